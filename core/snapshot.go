@@ -74,6 +74,10 @@ func (n *Node) onInstalled(in Installed) {
 	n.learner.rebuilding = false
 	n.learner.applied = in.Through
 	n.campaignAbove(in.Fence)
+	if len(n.identity.otherVoters) == 0 && n.election.abstainUntil > n.now {
+		n.election.abstainUntil = n.now // no other node can take over from a sole voter
+		n.campaignAfter(n.now, 0)
+	}
 	n.forgetDigests()
 	// Instances covered by the snapshot are never applied on this node, so requests that are
 	// waiting for them would never get a result.
@@ -103,3 +107,7 @@ func (n *Node) relay(env *Envelope) { n.effects.Relay = append(n.effects.Relay, 
 // Address wraps msg in an Envelope from this node to the given peer. The host uses it to send
 // snapshot and forwarding messages.
 func (n *Node) Address(to Seat, msg Message) Envelope { return n.envelope(to, msg) }
+
+// Uncommitted returns the accepted entries above the commit index in a new slice. The host uses them
+// to write a damaged log again.
+func (n *Node) Uncommitted() []Entry { return n.acceptor.suffix(n.acceptor.commit + 1) }

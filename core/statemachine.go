@@ -42,7 +42,8 @@ type StateMachine interface {
 	// not executed and has no results.
 	//
 	// Apply must handle every possible value. An error means that the local state is unreadable,
-	// unless it is a *MissingFunctionError or a *BugError. After any error, the node must stop.
+	// unless it is a *MissingFunctionError or a *BugError. After ErrStoreDamaged, the state must be
+	// replaced. After any other error, the node must stop.
 	Apply(i Instance, v Value, wanted bool) ([]any, error)
 	// Work returns the work of the updates in the last applied instance, in batch order. It omits
 	// the work that is explained by an update's size. The values may differ between nodes, and the
@@ -122,9 +123,9 @@ type StateMachine interface {
 	// Import starts installing a snapshot. manifest is the result of Export.Manifest on the sending
 	// node.
 	Import(manifest []byte) (Import, error)
-	// Adopt switches to the state that a finished Import has installed. It must not be called while
-	// any background job is running.
-	Adopt(i Import) error
+	// Adopt switches to the state that a finished Import or Replacement has installed. It must not
+	// be called while any background job is running.
+	Adopt(i Incoming) error
 	// Reset returns the state machine to its initial, empty state. The old state is kept on disk
 	// under a name that ends in label. If Reset returns disk.ErrFull, nothing has changed. It must
 	// not be called while any background job is running.
@@ -132,6 +133,29 @@ type StateMachine interface {
 	// Discard is like Reset, but deletes the old state. If it returns ErrInUse, nothing has changed.
 	// After any other error, the node must stop.
 	Discard() error
+
+	// Damage returns the first error, wrapping ErrStoreDamaged, with which any reader found the
+	// store file corrupt or unreadable. It returns nil if there was none since the last Adopt or
+	// Reset, and may be called during Apply.
+	Damage() error
+	// Halted reports whether damage prevents Apply, and whether it prevents checkpoints. Both last
+	// until Adopt. Halted must not be called during Apply.
+	Halted() (apply, checkpoints bool)
+	// Detached reports whether the store file was removed or replaced while it was open. It is safe
+	// for concurrent use, and is also true between Import.Finish and Adopt.
+	Detached() bool
+	// Scrub returns a step that verifies about limit bytes of the newest checkpoint on the disk,
+	// bypassing all caches. from is empty or a position that an earlier step returned, possibly in
+	// another process. Scrub returns nil if there is no store file. Neither Import.Finish nor Reset
+	// may be called until the step is finished.
+	Scrub(from []byte, limit int64) ScrubStep
+	// Copy starts a replacement of the store file with a copy of its newest checkpoint, which is
+	// read through the caches and the open file. It must not be called during an Import.
+	Copy() (Replacement, error)
+	// Replay starts a replacement of the store file that is built from all chosen entries, beginning
+	// with the first instance. It must not be called during an Import.
+	Replay() (Replacement, error)
+
 	// Close closes the state machine's files. It must not be called while any background job is
 	// running.
 	Close() error
@@ -213,16 +237,44 @@ type Export interface {
 // ErrSnapshot indicates that the contents of a snapshot do not match its manifest.
 var ErrSnapshot = errors.New("the snapshot does not match its manifest")
 
-// Import is a snapshot installation in progress. The current state remains usable until the
-// installation is finished.
+// ErrStoreDamaged indicates that part of the store file is corrupt or unreadable.
+var ErrStoreDamaged = errors.New("the store is damaged")
+
+// ScrubStep is a bounded part of a scrub.
+type ScrubStep interface {
+	// Run reads and verifies the data. It runs in a background job.
+	Run()
+	// Finish returns the position of the next step, which is empty after the last one, and the
+	// number of bytes verified. Damage is not returned as an error but recorded for
+	// StateMachine.Damage.
+	Finish() (next []byte, bytes int64, err error)
+}
+
+// Replacement is a store file that is being built from the node's own data.
+type Replacement interface {
+	Incoming
+	// Extend does a bounded amount of work in a background job. A replacement from
+	// StateMachine.Replay applies entries, which must follow Instance, and is complete after every
+	// call. A replacement from StateMachine.Copy takes no entries.
+	Extend(entries []Entry) (complete bool, err error)
+}
+
+// Import is a snapshot installation in progress.
 type Import interface {
-	Instance() Instance
+	Incoming
 	// After returns the last key that has been imported. begin is true if nothing has been imported
 	// yet.
 	After() (last []byte, begin bool)
 	// Add imports the next chunk. It runs in a background job. If the chunk is malformed, Add
 	// returns an error and changes nothing.
 	Add(chunk []byte) error
+}
+
+// Incoming is a store file that is being built. The current state remains usable until the new file
+// is finished. If the current file is damaged, it is then kept under another name.
+type Incoming interface {
+	// Instance returns the last instance that the file includes.
+	Instance() Instance
 	// Finish verifies the imported data against the manifest and durably installs it, so that a
 	// restart recovers from the snapshot. It runs in a background job.
 	//

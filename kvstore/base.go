@@ -50,6 +50,9 @@ type immutableMemtable struct {
 type file struct {
 	tree  *tree.Tree
 	views atomic.Int64
+	// damage holds the first damage that was not found by a page read of the tree, such as a finding
+	// of the scrub.
+	damage atomic.Pointer[error]
 }
 
 // retain adds a reference to the base's tree. It returns false if the tree has been replaced and

@@ -38,7 +38,7 @@ func (s *Store) Bind(incarnation core.Incarnation) error {
 		return s.foreignError()
 	}
 	o.incarnation = incarnation
-	if o.file == nil && s.opts.Disk != nil {
+	if o.file == nil && s.opts.Disk != nil && o.unopened == nil {
 		return s.create()
 	}
 	return nil

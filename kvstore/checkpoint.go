@@ -191,7 +191,11 @@ func (s *Store) FinishSlice(done core.Slice) error {
 		if !errors.Is(err, disk.ErrFull) {
 			o.checkpointErr = err
 		}
-		return s.withRepairAdvice(fmt.Errorf("kvstore: checkpoint of %s: %w", s.opts.Path, err))
+		err = fmt.Errorf("kvstore: checkpoint of %s: %w", s.opts.Path, err)
+		if !errors.Is(err, tree.ErrDamaged) && o.file.tree.Damage() == nil {
+			return err // a write or sync has failed
+		}
+		return o.file.noteDamage(err)
 	}
 	s.publishCheckpoint(c)
 	return nil

@@ -134,7 +134,7 @@ type export struct {
 // Export implements core.StateMachine.
 func (s *Store) Export() core.Export {
 	o := &s.owner
-	if o.file == nil || o.checkpointErr != nil {
+	if o.file == nil || o.checkpointErr != nil && s.Damage() == nil {
 		return nil
 	}
 	root := o.file.tree.Root()

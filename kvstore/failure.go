@@ -35,7 +35,7 @@ func (s *Store) failure(i core.Instance, panicked error) error {
 		return &core.BugError{Instance: i, Err: err}
 	case err != nil:
 		s.failedReads.Add(1)
-		return s.withRepairAdvice(fmt.Errorf("kvstore: %s: cannot apply instance %d: %w", s.opts.Path, i, err))
+		return s.base.p.Load().file.noteDamage(fmt.Errorf("kvstore: %s: cannot apply instance %d: %w", s.opts.Path, i, err))
 	case panicked != nil:
 		return panicked
 	case missing != nil:

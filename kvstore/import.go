@@ -17,6 +17,10 @@ type snapshotImport struct {
 	lastKey  string
 	begun    bool // true once at least one key has been imported
 	finished bool // true once the rename is durable
+	// target is the destination of a file that replaces the store file. It is zero for a Copy.
+	target target
+	// local is true for a copy of the node's own checkpoint that was built from the log.
+	local bool
 }
 
 // errMemory is returned by Import for an in-memory store.
@@ -32,11 +36,15 @@ func (s *Store) Import(manifest []byte) (core.Import, error) {
 		return nil, err
 	}
 	m.meta.incarnation = s.owner.incarnation
-	b, err := tree.Build(s.opts.Disk, s.opts.Path)
+	to, err := s.newTarget()
 	if err != nil {
 		return nil, err
 	}
-	return &snapshotImport{manifest: m, builder: b}, nil
+	b, err := tree.Build(s.opts.Disk, to.builtAt())
+	if err != nil {
+		return nil, err
+	}
+	return &snapshotImport{manifest: m, builder: b, target: to}, nil
 }
 
 // Instance implements core.Import.
@@ -82,7 +90,7 @@ func (i *snapshotImport) addEntry(key string, value []byte) error {
 
 // Finish implements core.Import.
 func (i *snapshotImport) Finish() error {
-	m := tree.Meta{Applied: i.manifest.applied, Installed: true, State: i.manifest.meta.encode(), Extra: i.manifest.policy}
+	m := tree.Meta{Applied: i.manifest.applied, Installed: !i.local, State: i.manifest.meta.encode(), Extra: i.manifest.policy}
 	var second tree.Totals
 	m.TwoTrees = i.manifest.second != nil
 	if m.TwoTrees {
@@ -92,7 +100,7 @@ func (i *snapshotImport) Finish() error {
 		return err
 	}
 	i.finished = true
-	return nil
+	return i.target.swap()
 }
 
 // Abort implements core.Import. If the partial file cannot be removed, the next Open removes it.
@@ -102,10 +110,11 @@ func (i *snapshotImport) Abort() {
 	}
 }
 
+func (i *snapshotImport) isFinished() bool { return i.finished }
+
 // Adopt implements core.StateMachine. Existing views continue to read the old file.
-func (s *Store) Adopt(i core.Import) error {
-	in := i.(*snapshotImport)
-	if !in.finished {
+func (s *Store) Adopt(i core.Incoming) error {
+	if !i.(interface{ isFinished() bool }).isFinished() {
 		panic("kvstore: Adopt called with an unfinished snapshot import")
 	}
 	t, err := tree.Open(s.opts.Disk, s.opts.Path, s.opts.tree())

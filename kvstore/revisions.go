@@ -224,7 +224,7 @@ func (s *Store) loadMVCC(b *base) error {
 	if errors.Is(err, mvcc.ErrInconsistent) {
 		return &core.BugError{Instance: s.applied, Err: err}
 	}
-	return s.withRepairAdvice(cmp.Or(r.Err(), err))
+	return cmp.Or(r.Err(), err)
 }
 
 // mvccMemtable returns the mutable memtable of the MVCC store, or nil if the MVCC store is

@@ -63,6 +63,11 @@ type Options struct {
 	// Revisions specifies how much MVCC history is retained while this node is master.
 	Revisions lessor.Retention
 
+	// OpenDamaged makes Open accept a damaged store file, so that the caller can replace it. The file
+	// is left in place, and the Store is halted (see Store.Halted). If no checkpoint can be loaded,
+	// the Store is also empty.
+	OpenDamaged bool
+
 	// Limits restricts the size of updates. The zero value selects command.DefaultLimits.
 	Limits    command.Limits
 	Functions command.Functions
@@ -88,7 +93,7 @@ func (o *Options) setDefaults() {
 
 // tree returns the options for opening the store file.
 func (o *Options) tree() tree.Options {
-	return tree.Options{Cache: o.Cache, VacuumPages: o.VacuumPages, SlicePages: o.SlicePages}
+	return tree.Options{Cache: o.Cache, VacuumPages: o.VacuumPages, SlicePages: o.SlicePages, WithoutFreeList: o.OpenDamaged}
 }
 
 // Store is the replicated state machine of one node. It is used by the node's event loop and by the
@@ -145,7 +150,10 @@ type owner struct {
 	incarnation core.Incarnation
 	// mayRebind is set when Keep succeeds. It allows Bind to associate the store with a different
 	// log directory.
-	mayRebind         bool
+	mayRebind bool
+	// unopened is the damage that prevented Open from loading the store file. The file stays in place
+	// until it is replaced.
+	unopened          error
 	contentDigests    []core.Digest // content digests of the most recent cluster-wide checkpoints
 	unreportedDigests []core.Digest // content digests not yet returned by Digests
 	running           *checkpoint
@@ -180,7 +188,7 @@ func newStore(opts Options) *Store {
 func Open(opts Options) (*Store, error) {
 	opts.setDefaults()
 	s := newStore(opts)
-	if err := opts.Disk.Remove(opts.Path + partSuffix); err != nil && !errors.Is(err, disk.ErrNotExist) {
+	if err := recoverReplacement(opts.Disk, opts.Path); err != nil {
 		return nil, err
 	}
 	t, err := tree.Open(opts.Disk, opts.Path, opts.tree())
@@ -188,10 +196,10 @@ func Open(opts Options) (*Store, error) {
 		return s, nil
 	}
 	if err != nil {
-		return nil, s.withRepairAdvice(err)
+		return openDamaged(opts, err)
 	}
 	if err := s.load(t); err != nil {
-		return nil, errors.Join(err, t.Close())
+		return openDamaged(opts, errors.Join(err, t.Close()))
 	}
 	return s, nil
 }
@@ -213,6 +221,9 @@ func (s *Store) load(t *tree.Tree) error {
 	o := &s.owner
 	o.file = &file{tree: t}
 	o.incarnation = m.incarnation
+	o.unopened = nil
+	o.checkpointErr = t.Failed()
+	o.file.noteDamage(t.Failed())
 	o.contentDigests = m.contentDigests
 	s.applied = t.Meta().Applied
 	s.fence = m.fence
@@ -254,6 +265,9 @@ func (s *Store) retire() {
 	o := &s.owner
 	if o.sliceRunning {
 		panic("kvstore: store file replaced while a slice is running")
+	}
+	if o.file == nil {
+		return
 	}
 	if o.running != nil {
 		o.file.tree.Abandon(o.running.tree)
@@ -304,7 +318,7 @@ func (s *Store) Reset(label string) error {
 		return fmt.Errorf("%w: not enough free space to create a new store file next to %s", disk.ErrFull, s.opts.Path)
 	}
 	s.retire()
-	if err := s.opts.Disk.Rename(s.opts.Path, s.opts.Path+"."+label); err != nil {
+	if err := s.opts.Disk.Rename(s.opts.Path, s.opts.Path+"."+label); err != nil && !errors.Is(err, disk.ErrNotExist) {
 		return err
 	}
 	if err := s.opts.Disk.SyncDir(path.Dir(s.opts.Path)); err != nil {
@@ -347,15 +361,4 @@ func (s *Store) Close() error {
 	}
 	o.retired = nil
 	return failed
-}
-
-// withRepairAdvice appends recovery instructions to err if it reports a corrupt or unreadable store
-// file. Such a file can be moved away, because its contents can be rebuilt from the log or from a
-// peer. The exception is a single-node cluster with a truncated log, which needs a backup.
-func (s *Store) withRepairAdvice(err error) error {
-	if !errors.Is(err, tree.ErrDamaged) && !errors.Is(err, disk.ErrIO) {
-		return err
-	}
-	return fmt.Errorf("%w; move %s away and start again: the node rebuilds the store from its log or from a peer "+
-		"(a single-node cluster with a truncated log must be restored from a backup)", err, s.opts.Path)
 }

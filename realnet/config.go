@@ -69,6 +69,9 @@ type Config struct {
 	// HistoryBytes (default 1 GiB). A negative value disables the corresponding limit.
 	HistoryAge   time.Duration
 	HistoryBytes int64
+	// ScrubPeriod is the time in which the node verifies its log and store once (default 24 h). A
+	// negative value disables the scrub.
+	ScrubPeriod time.Duration
 
 	LeasePeriod time.Duration // defaults to core.DefaultLease
 	// DiskTimeout is how long a sync or the transfer of a large message may take before it is

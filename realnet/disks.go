@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
-	"time"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -47,38 +46,6 @@ func (s *Server) diskSize() uint64 {
 		return store.Size
 	}
 	return log.Size
-}
-
-// lostFile returns a warning if one of the node's open files has been removed by another process,
-// and "" otherwise. The node keeps running in that case, because exiting would destroy the contents
-// of the file.
-func (s *Server) lostFile() string {
-	for _, d := range []disk.Disk{s.logDisk, s.storeDisk} {
-		if path := spaceOn(d).MissingFile; path != "" {
-			return fmt.Sprintf("%s was removed or moved, or another disk is mounted there: data written by this node will be lost when it stops. "+
-				"Before stopping it, check that the other nodes are healthy, or save the data: arakoon range --limit 0 -o plain", path)
-		}
-	}
-	return ""
-}
-
-// watchFiles logs an error whenever one of the node's files disappears. It runs until the node
-// stops.
-func (s *Server) watchFiles() {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for logged := ""; ; {
-		select {
-		case <-tick.C:
-			now := s.lostFile()
-			if now != "" && now != logged {
-				s.cfg.Log.Error("a data file of this node is missing", "node", s.cfg.Name, "reason", now)
-			}
-			logged = now
-		case <-s.workers.ended:
-			return
-		}
-	}
 }
 
 // resolve interprets dir relative to Home and follows symbolic links, so that different paths to

@@ -267,9 +267,6 @@ func (l *loop) sampleStore(now core.Time) {
 	} else {
 		f.Jobs = l.sample.Load().Jobs
 	}
-	if f.Store.FailedReads > 0 && l.sample.Load().Store.FailedReads == 0 {
-		l.log.Error("the store is damaged and reads of the affected data are failing: move the store file away and restart the node", "node", l.published.Load().Name)
-	}
 	l.sample.Store(f)
 }
 

@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"cmp"
 	"context"
 	crand "crypto/rand"
 	"encoding/binary"
@@ -146,6 +147,7 @@ func (s *Server) openStore() (*kvstore.Store, error) {
 	opts := kvstore.Options{Disk: s.storeDisk, Path: s.cfg.StoreFile, Cache: tree.NewCache(s.cfg.StoreCache),
 		Functions: s.cfg.Functions, CheckpointEntries: uint64(s.cfg.CheckpointEntries), CheckpointBytes: uint64(s.cfg.CheckpointBytes),
 		MemtablesPerPoint: uint64(s.cfg.Limits.MemoryDivisor), HistoryBytes: kvstore.DefaultHistoryBytes / s.cfg.Limits.MemoryDivisor}
+	opts.OpenDamaged = true
 	opts.Revisions.Age = s.cfg.HistoryAge
 	opts.Revisions.Bytes = s.cfg.HistoryBytes
 	store, err := kvstore.Open(opts)
@@ -170,7 +172,8 @@ func (s *Server) openReplica() (*replica.Replica, error) {
 		Retention:        tlog.Retention{Bytes: s.cfg.RetentionBytes, Entries: s.cfg.RetentionEntries},
 		LogCacheBytes:    int64(s.cfg.Limits.Scale(tlog.DefaultCacheBytes)),
 		Limits:           replica.Limits{Bytes: queuedBytes(&s.cfg.Limits), Log: s.cfg.Limits.Scale(replica.MaxUnwrittenBytes)},
-		CheckpointPeriod: s.cfg.CheckpointPeriod, ReadOnly: s.cfg.ReadOnly, Rand: random,
+		CheckpointPeriod: s.cfg.CheckpointPeriod, ScrubPeriod: max(cmp.Or(s.cfg.ScrubPeriod, replica.DefaultScrubPeriod), 0),
+		ReadOnly: s.cfg.ReadOnly, Rand: random,
 		RecentReopens: s.cfg.recentReopens,
 	}, s.logDisk, s.store, sys.BootClock())
 	if err != nil {
@@ -215,7 +218,6 @@ func (s *Server) start(ls *listeners) {
 		about = append(about, "max_connections_lowered_by", by)
 	}
 	s.cfg.Log.Info("node started", append(about, "lease", s.cfg.LeasePeriod, "disk_timeout", s.cfg.DiskTimeout)...)
-	go s.watchFiles()
 	go s.watchProtection()
 	go s.workers.watchHangs(&hangLogger{log: s.cfg.Log, node: s.cfg.Name})
 	go func() {

@@ -49,6 +49,15 @@ func (s *splitDisk) Open(path string) (disk.File, error) {
 	return f, err
 }
 
+// OpenDirect implements disk.Disk.
+func (s *splitDisk) OpenDirect(path string) (disk.File, error) {
+	f, err := s.diskFor(path).OpenDirect(path)
+	if tlog.Archived(path) && errors.Is(err, disk.ErrNotExist) {
+		return s.log.OpenDirect(path)
+	}
+	return f, err
+}
+
 // minArchiveSpace is the number of bytes that must be free on the archive disk before another
 // compressed segment is created there. The margin protects a store file on the same disk.
 const minArchiveSpace = 2 * replica.DefaultTLogMaxSize

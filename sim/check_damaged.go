@@ -1,8 +1,13 @@
 package sim
 
 import (
+	"io"
+	"strings"
+
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
@@ -19,7 +24,9 @@ func checkDamagedImage(n *cluster.Node, d *simdisk.Mem) *oracle.Violation {
 		n.NextRecoveryCheck = 0
 		return nil
 	}
-	store, err := kvstore.Open(cluster.StoreOptions(&n.W.Opts, d, n.Truth.Cache))
+	opts := cluster.StoreOptions(&n.W.Opts, d, n.Truth.Cache)
+	opts.OpenDamaged = n.Exemption != cluster.NotExempt
+	store, err := kvstore.Open(opts)
 	if err != nil {
 		return checkRefusal(n, err)
 	}
@@ -53,4 +60,26 @@ func checkRefusal(n *cluster.Node, err error) *oracle.Violation {
 		return oracle.Violated("answer-in-time", "after a power loss n%d would refuse to start with an error that does not name %s: %v", n.Seat, lacks, err)
 	}
 	return nil
+}
+
+// FindDamage implements cluster.Observer with the offline checks of the log and the store.
+func (*checks) FindDamage(n *cluster.Node) string {
+	d := n.Disk.Clone()
+	d.PowerLoss(simdisk.KeepAll) // only the page cache is lost
+	log, err := tlog.Verify(io.Discard, d, cluster.LogDir)
+	if err != nil {
+		return err.Error()
+	}
+	if len(log.Damage) > 0 {
+		return strings.Join(log.Damage, ", ")
+	}
+	store, err := tree.Check(d, cluster.StorePath, nil)
+	if err != nil {
+		return err.Error()
+	}
+	// A lost sync marker makes the check fall back to the older checkpoint, which is not scrubbed.
+	if !store.Clean() && len(store.Notes) == 0 {
+		return store.Findings[0].Text
+	}
+	return ""
 }

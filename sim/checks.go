@@ -128,6 +128,14 @@ func (c *checks) checkRecovered(n *cluster.Node, from string) {
 	c.w.Report(n.Truth.Reference.Matches(fmt.Sprintf("n%d, from %s,", n.Seat, from), v))
 }
 
+// repaired checks a store that a node has built from its own data, up to instance i.
+func (c *checks) repaired(n *cluster.Node, i core.Instance) {
+	n.InstalledAt = c.w.Now
+	n.Ledger.InStore = max(n.Ledger.InStore, i)
+	n.RecheckDivergence()
+	c.checkRecovered(n, "its own data")
+}
+
 // checkSetting verifies that a process uses the membership and the datacentre exemptions that the
 // chosen entries specify.
 func (c *checks) checkSetting(n *cluster.Node, when string) {
@@ -247,6 +255,10 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 	case core.ActSetting, core.ActSwitch:
 		c.checkSetting(n, "from its log")
 	case core.ActInstall:
+		if n.Machine.OwnData {
+			c.repaired(n, e.Instance)
+			break
+		}
 		w.Stats.Snapshots++
 		if n.Diverged {
 			w.Coverage.Hit(cluster.MarkDivergenceRepaired)

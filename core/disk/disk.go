@@ -21,6 +21,10 @@ type Disk interface {
 	Lock(dir string) (Unlocker, error)
 	// Open opens a file for reading and writing. It returns ErrNotExist if the file does not exist.
 	Open(path string) (File, error)
+	// OpenDirect opens a file for reads that bypass the operating system's page cache, so that they
+	// return the data that a restart after a power loss would find. The file must not be written
+	// through the result. OpenDirect returns ErrNotExist if the file does not exist.
+	OpenDirect(path string) (File, error)
 	// Create creates an empty file or truncates an existing one. It returns ErrNotExist if the
 	// directory does not exist.
 	Create(path string) (File, error)
@@ -57,6 +61,10 @@ type File interface {
 	// Sync makes all earlier writes and size changes to the file durable. If it fails, it is
 	// unknown which changes are durable, and the caller must stop.
 	Sync() error
+	// Detached reports whether the file is no longer found under its name, because it was removed,
+	// replaced, or hidden by another file system. Reads and writes still succeed, but the contents
+	// are lost when the file is closed. Detached is safe for concurrent use.
+	Detached() bool
 	Close() error
 }
 

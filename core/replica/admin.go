@@ -29,6 +29,8 @@ type checkpointWait struct {
 	both     bool
 	shrink   bool // shrink the store file after the checkpoint
 	forSpace bool // requested because of low disk space, not by an operator
+	// forRepair is true if a repair on this node or a peer has requested the checkpoint.
+	forRepair bool
 }
 
 // collapse is a log truncation in progress. Collapse requests that arrive while it is running join
@@ -121,7 +123,11 @@ func (r *Replica) Maintenance(now core.Time, begins bool) {
 	} else {
 		r.admin.maintenance--
 	}
-	r.step(now, core.Maintenance{Running: r.admin.maintenance > 0})
+	r.announceMaintenance(now)
+}
+
+func (r *Replica) announceMaintenance(now core.Time) {
+	r.step(now, core.Maintenance{Running: r.admin.maintenance > 0 || r.repairing()})
 }
 
 // Collapse removes the oldest log segments until at most leave segment files remain, but keeps any
@@ -156,6 +162,9 @@ func (r *Replica) tickAdmin(now core.Time) {
 	if r.rebuilding && r.stopping.begun {
 		r.completeCheckpointWaits()
 	}
+	if r.repair.store.readOnly && len(r.admin.checkpoints) > 0 {
+		r.failAdminRequests(fmt.Errorf("no checkpoint can be written until the store is repaired: %w", r.repair.store.found))
+	}
 	if len(r.admin.checkpoints) == 0 || r.applier.busy || r.quiescing() || r.rebuilding {
 		return
 	}
@@ -165,7 +174,7 @@ func (r *Replica) tickAdmin(now core.Time) {
 		switch {
 		case newest < w.instance || w.both && (older < w.instance || !r.checkpointer.written):
 			left = append(left, w)
-		case w.forSpace: // no caller is waiting, and log maintenance removes the old segments
+		case w.forSpace, w.forRepair: // no caller is waiting, and log maintenance removes the old segments
 		case w.shrink:
 			r.beginShrinking(now, w.tag)
 		case w.both:

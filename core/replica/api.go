@@ -127,14 +127,15 @@ const (
 	JobCheckpoint                 // writes part of a checkpoint or compacts the store file
 	JobMaintenance                // maintains the log's files or checks free disk space
 	JobExport                     // reads a snapshot chunk for a peer
-	JobImport                     // imports a snapshot chunk or installs the snapshot
+	JobImport                     // builds or installs a new store file, such as a snapshot
+	JobScrub                      // verifies part of the log or the store
 	jobKinds
 )
 
 // JobKinds is the number of job kinds.
 const JobKinds = int(jobKinds)
 
-var jobNames = [...]string{"sync", "apply", "read", "checkpoint", "upkeep", "export", "import"}
+var jobNames = [...]string{"sync", "apply", "read", "checkpoint", "upkeep", "export", "import", "scrub"}
 
 // String returns the name of the job kind as it appears in metrics and logs.
 func (k JobKind) String() string { return jobNames[k] }

@@ -79,7 +79,7 @@ type applyJob struct {
 // cache, it first starts a job that reads them from disk.
 func (r *Replica) startApply() {
 	a := &r.applier
-	if a.busy || a.applied >= a.commit || r.quiescing() || r.rebuilding || r.memoryFull {
+	if a.busy || a.applied >= a.commit || r.quiescing() || r.rebuilding || r.memoryFull || r.repair.log.blocksApply {
 		return
 	}
 	a.busy = true
@@ -102,6 +102,8 @@ func (r *Replica) finishApplyRead(now core.Time, read *tlog.ReadJob) {
 			// read.
 		case errors.Is(err, tlog.ErrCollapsed):
 			r.rebuild(now)
+		case r.noteLogError(now, err):
+			r.repair.log.blocksApply = true
 		default:
 			r.stopWithError(now, fmt.Errorf("cannot read chosen instance %d from the log: %w", r.applier.applied+1, err))
 		}
@@ -150,6 +152,10 @@ func (r *Replica) finishApply(now core.Time, j *applyJob) {
 		failed := r.applier.applied + 1 + core.Instance(len(j.done))
 		for k := range j.done {
 			j.done[k].releaseResults()
+		}
+		if errors.Is(j.err, core.ErrStoreDamaged) {
+			r.noteStoreHalted(now, j.err, true)
+			return
 		}
 		r.stopWithError(now, applyFailure(failed, j.err))
 		return

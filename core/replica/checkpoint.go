@@ -170,7 +170,7 @@ func (r *Replica) proposeFreeze(now core.Time) {
 // sliceDue returns the earliest time at which the next checkpoint or compaction job may start, or
 // core.Never.
 func (r *Replica) sliceDue() core.Time {
-	if r.checkpointer.busy || !r.checkpointer.mayHaveWork || r.quiescing() {
+	if r.checkpointer.busy || !r.checkpointer.mayHaveWork || r.quiescing() || r.repair.store.readOnly {
 		return core.Never
 	}
 	return r.checkpointer.nextSliceAt
@@ -190,7 +190,7 @@ func (r *Replica) startSlice(now core.Time) {
 	// A checkpoint must not get ahead of the log, so allow one only if the log is known to be
 	// durable up to the state being written. Use the recorded position, because a running apply job
 	// may just have frozen a state that the checkpointer has not seen yet.
-	s := r.sm.NextSlice(c.immutable != 0 && r.durable >= c.position)
+	s := r.sm.NextSlice(c.immutable != 0 && r.mayStore(c.position))
 	if s == nil {
 		c.mayHaveWork = c.immutable != 0
 		if c.mayHaveWork { // finishSync reschedules the checkpoint once the log is durable
@@ -209,12 +209,16 @@ func (r *Replica) startSlice(now core.Time) {
 }
 
 // finishSlice processes the result of a checkpoint or compaction job. If the disk was full, it
-// schedules a retry. Any other error stops the node.
+// schedules a retry. Damage begins a repair, and any other error stops the node.
 func (r *Replica) finishSlice(now core.Time, s core.Slice) {
 	c := &r.checkpointer
 	c.busy = false
 	c.slices++
 	err := r.sm.FinishSlice(s)
+	if errors.Is(err, core.ErrStoreDamaged) && !errors.Is(err, disk.ErrFull) {
+		r.noteStoreHalted(now, err, false)
+		return
+	}
 	if err != nil && !errors.Is(err, disk.ErrFull) {
 		r.stopWithError(now, fmt.Errorf("stopping because the store could not be written: %w", err))
 		return
@@ -228,7 +232,7 @@ func (r *Replica) finishSlice(now core.Time, s core.Slice) {
 	} else {
 		r.paceSlices(now)
 	}
-	if !r.applier.busy {
+	if !r.applier.busy && !r.repair.store.readOnly {
 		r.renewView()
 		r.noteApplied(now) // even a failed job may have freed memory
 	}

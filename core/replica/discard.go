@@ -96,7 +96,7 @@ func (r *Replica) reportSpace(now core.Time) {
 		d.lacking = 0
 	}
 	d.mostFree = max(d.mostFree, r.space.storeFree)
-	in := core.Space{HistoryLimit: r.space.historyLimit, Impaired: d.failing() || r.stopping.failure != nil, Stuck: r.stuck(now)}
+	in := core.Space{HistoryLimit: r.space.historyLimit, Impaired: d.failing() || r.repairing() || r.stopping.failure != nil, Stuck: r.stuck(now)}
 	if in != (core.Space{}) || in != d.reported {
 		d.reported = in
 		r.step(now, in)
@@ -136,10 +136,12 @@ func (r *Replica) tickDiscard(now core.Time) {
 }
 
 // mayDiscard reports whether permit covers everything that deleting the store would destroy. A
-// store whose digest is in doubt is never deleted, because it may have to be set aside.
+// store whose digest is in doubt is never deleted, because it may have to be set aside. The same
+// applies to a damaged store.
 func (r *Replica) mayDiscard(permit *core.DiscardPermit) bool {
 	newest, _ := r.sm.Checkpoints()
 	settled := r.verdict == core.VerdictNone && r.resetLabel == "" && r.installer.logBase == 0 && !r.stopping.begun
+	settled = settled && r.repair.store.found == nil
 	return settled && newest <= permit.Commit && r.discarder.failing()
 }
 
@@ -183,6 +185,7 @@ func (r *Replica) discardStore(now core.Time, permit *core.DiscardPermit) {
 		return
 	}
 	d.count++
+	r.storeGeneration++
 	d.through = r.removableThrough(permit)
 	d.failingSince = [spaceUses]core.Time{}
 	r.rebuild(now)
@@ -200,7 +203,7 @@ func (r *Replica) whyStuck() string {
 		return problem + "It keeps its data, because the cluster has no majority without it" + next
 	case r.discarder.lacking > 0:
 		return problem + fmt.Sprintf("Even without its store, it lacks %d MiB for a snapshot", r.discarder.lacking>>20+1) + next
-	case r.rebuilding || r.verdict != core.VerdictNone || version < core.ForwardVersion:
+	case r.rebuilding || r.repair.store.found != nil || r.verdict != core.VerdictNone || version < core.ForwardVersion:
 		return problem + "It has nothing that it may delete" + next
 	default:
 		return problem + "It will delete its store and start again from a snapshot if a master confirms that a majority without it is intact. " +

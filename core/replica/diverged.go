@@ -33,7 +33,8 @@ func (r *Replica) checkVerdict() {
 
 // tickReset moves a diverged store file aside once all running jobs have finished.
 func (r *Replica) tickReset(now core.Time) {
-	if r.resetLabel != "" && r.installer.phase == installFetching && !r.installer.busy {
+	if in := &r.installer; r.resetLabel != "" && (in.phase == installFetching || in.phase == installBuilding) && !in.busy {
+		r.abortImport()
 		r.abandonInstall(now, "the diverged store is about to be moved aside")
 	}
 	if r.resetLabel == "" || !r.idle() || r.installer.phase != installIdle || r.installer.logBase != 0 {
@@ -49,6 +50,7 @@ func (r *Replica) tickReset(now core.Time) {
 		return
 	}
 	r.resetLabel = ""
+	r.storeReplaced(now)
 	r.rebuild(now)
 }
 

@@ -16,6 +16,7 @@
 //	JobMaintenance  compress, remove or create log files     start the next maintenance job
 //	JobExport       read a snapshot chunk for a peer         send SnapshotChunk
 //	JobImport       import a chunk, or install the file      request the next chunk, or Installed
+//	JobScrub        verify part of the log or the store      schedule the next step, or repair
 //
 // Many Steps share one write and one fsync (group commit). Appends accumulate while an fsync is
 // running, and the next log batch contains all of them, up to a size limit. A log batch contains
@@ -100,6 +101,10 @@
 //	export.go       sending snapshots
 //	install.go      receiving and installing snapshots
 //	diverged.go     replacing a state machine whose digest differs from its peers'
+//	scrub.go        verifying the log and the store in the background
+//	repair.go       repairing damaged or lost files while the node runs
+//	repair_log.go   writing the log again from memory
+//	repair_store.go replacing the store from the node's own data or from a peer
 //	handover.go     leadership transfer
 //	diskhealth.go   transferring leadership away from a slow or hung disk
 //	stop.go         shutdown, graceful or after an error

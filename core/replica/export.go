@@ -25,7 +25,13 @@ type openExport struct {
 }
 
 // onSnapshotFetch queues a peer's request for a snapshot chunk.
+// A damaged peer asks for the oldest snapshot that it can use. If the newest checkpoint is older, a
+// new one is written for the peer's next attempt.
 func (r *Replica) onSnapshotFetch(env core.Envelope) {
+	m := env.Msg.(*core.SnapshotFetch)
+	if newest, _ := r.sm.Checkpoints(); m.Begin && newest < m.Instance && m.Instance <= r.applier.applied {
+		r.checkpointForRepair()
+	}
 	if len(r.chunkRequests) < core.MaxSeats { // the peer retries if its request is dropped
 		r.chunkRequests = append(r.chunkRequests, env)
 	}
@@ -73,6 +79,9 @@ func keySum(key []byte) uint32 { return crc32.ChecksumIEEE(key) }
 // exportAt returns an open snapshot of instance i, or of the newest checkpoint if i is 0. It
 // returns nil if that snapshot is not available.
 func (r *Replica) exportAt(now core.Time, i core.Instance) core.Export {
+	if r.sm.Damage() != nil {
+		return nil
+	}
 	newest, _ := r.sm.Checkpoints()
 	if i == 0 {
 		i = newest

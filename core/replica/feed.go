@@ -110,6 +110,7 @@ func (r *Replica) finishFeed(now core.Time, feed core.Feed, read *tlog.ReadJob) 
 		r.startFeed(now, feed)
 		return
 	case err != nil: // the entries are removed or corrupt, so offer a snapshot instead
+		r.noteLogError(now, err)
 		r.offerSnapshot(feed)
 		return
 	}

@@ -28,6 +28,9 @@ const (
 //
 //	idle -> fetching -> (last chunk) -> quiescing -> finishing -> idle
 //
+// A store file that a repair builds from the node's own data takes the same path, with the phase
+// building instead of fetching.
+//
 // On disk, it writes a temporary file, verifies, syncs and renames the file, syncs the directory,
 // and starts a new log segment. Old segments may be removed only after all of these steps.
 //
@@ -40,8 +43,11 @@ type installer struct {
 	// askedForNewest is true if the peer was asked for its newest snapshot rather than a specific
 	// one. If that request is refused, the peer has no usable snapshot.
 	askedForNewest bool
-	// incoming holds the snapshot chunks imported so far. It is never nil between the last chunk
-	// and the end of the install.
+	// announced is true if the Node has been told of the install, so that it neither leads nor fetches
+	// entries. A repair tells it only when the new file is complete.
+	announced bool
+	// incoming holds the snapshot chunks imported so far. It is nil if the file is built from the
+	// node's own data.
 	incoming core.Import
 	history  core.History // history of the node that sent the latest chunk
 	busy     bool         // true while an import job is running
@@ -72,26 +78,46 @@ type installPhase uint8
 const (
 	installIdle installPhase = iota
 	installFetching
+	installBuilding
 	installQuiescing // all chunks are imported, waiting for running jobs
 	installFinishing // verifying the file and renaming it into place
 )
 
-func (in *installer) check() {
+// check asserts the installer's invariants. own is true if a repair is building the new store file.
+func (in *installer) check(own bool) {
 	if in.awaitingChunk && (in.phase != installFetching || in.busy) {
 		assertf("unexpected outstanding chunk request in install phase %d (import job running: %t)", in.phase, in.busy)
 	}
-	if in.phase >= installQuiescing && in.incoming == nil {
+	if in.phase >= installBuilding && in.incoming == nil && !own {
 		assertf("no snapshot is being imported in install phase %d", in.phase)
 	}
+}
+
+// newStore returns the file that is being built to replace the store file.
+func (r *Replica) newStore() core.Incoming {
+	if own := r.repair.store.own; own != nil {
+		return own
+	}
+	return r.installer.incoming
+}
+
+// obsolete reports whether the node has no use for a snapshot of instance i.
+func (r *Replica) obsolete(i core.Instance) bool {
+	return i <= r.applier.applied && !r.rebuilding && r.repair.store.found == nil
 }
 
 // onInstall starts fetching a snapshot from the source selected by the Node, unless an install is
 // already in progress or the node is shutting down.
 func (r *Replica) onInstall(now core.Time, src core.SnapshotSource) {
 	in := &r.installer
-	if in.phase != installIdle || in.busy || r.stopping.begun {
-		return
+	if in.phase == installIdle && !in.busy && !r.stopping.begun && !(r.rebuilding && r.prefersOwnData()) {
+		r.beginFetching(now, src, true)
 	}
+}
+
+// beginFetching requests the first chunk from src. announce specifies whether the Node is told now.
+func (r *Replica) beginFetching(now core.Time, src core.SnapshotSource, announce bool) {
+	in := &r.installer
 	if in.incoming != nil && src.Instance != 0 && in.incoming.Instance() != src.Instance {
 		r.abortImport()
 	}
@@ -99,11 +125,27 @@ func (r *Replica) onInstall(now core.Time, src core.SnapshotSource) {
 	in.source = src.From
 	in.instance = src.Instance
 	in.tries = 0
-	in.askedForNewest = src.Instance == 0
+	if in.instance == 0 && r.needsSnapshot() {
+		in.instance = max(r.snapshotFloor(), 1)
+	}
+	in.askedForNewest = in.instance == 0
 	in.sourceSince = now
 	in.wastedWait = 0
-	r.step(now, core.Installing{On: true})
+	r.announceInstall(now, announce)
 	r.requestChunk(now)
+}
+
+func (r *Replica) announceInstall(now core.Time, on bool) {
+	if r.installer.announced != on {
+		r.installer.announced = on
+		r.step(now, core.Installing{On: on})
+	}
+}
+
+// awaitQuiescence begins to wait for the running jobs once the new store file is complete.
+func (r *Replica) awaitQuiescence(now core.Time) {
+	r.installer.phase = installQuiescing
+	r.announceInstall(now, true)
 }
 
 // requestChunk requests the next chunk from the source and sets its timeout.
@@ -164,7 +206,7 @@ func (r *Replica) sourceDeadline() core.Time {
 // large messages, every electable node could otherwise be stuck waiting for a chunk.
 func (r *Replica) leaderlessDue() core.Time {
 	in := &r.installer
-	if in.phase != installFetching || !in.awaitingChunk {
+	if in.phase != installFetching || !in.awaitingChunk || !in.announced {
 		return core.Never
 	}
 	return max(r.node.CampaignsAt(), in.firstRequestAt.Add(r.cfg.Core.LeasePeriod/2))
@@ -192,6 +234,7 @@ func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
 	if m.Gone {
 		r.abortImport()
 		if in.askedForNewest { // the source's snapshot may be corrupt, so try another peer
+			r.repair.store.refused = r.repair.store.refused.With(in.source)
 			r.abandonInstall(now, "the peer has no readable snapshot")
 			return
 		}
@@ -200,6 +243,7 @@ func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
 		r.requestChunk(now)
 		return
 	}
+	r.repair.store.refused &^= core.SeatSet(0).With(in.source)
 	if in.incoming == nil && !r.beginImport(now, m) {
 		return
 	}
@@ -221,13 +265,13 @@ func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
 // be used, it abandons the attempt and returns false.
 func (r *Replica) beginImport(now core.Time, m *core.SnapshotChunk) bool {
 	in := &r.installer
-	if m.Instance <= r.applier.applied && !r.rebuilding || !m.Begin {
+	if r.obsolete(m.Instance) || !m.Begin {
 		r.abandonInstall(now, "the peer's snapshot is not newer than the local state")
 		return false
 	}
 	// The log cannot continue from a snapshot that ends before the log begins. This can happen if
 	// the discarded local store had a newer checkpoint than the peer has.
-	if m.Instance+1 < r.log.Stats().Base {
+	if m.Instance < r.snapshotFloor() {
 		r.abandonInstall(now, "the peer's snapshot ends before the start of the local log")
 		return false
 	}
@@ -252,7 +296,7 @@ func (r *Replica) finishChunk(now core.Time, last bool, err error) {
 		r.abandonInstall(now, err.Error())
 	case last:
 		in.chunks++
-		in.phase = installQuiescing
+		r.awaitQuiescence(now)
 	default:
 		in.chunks++
 		r.requestChunk(now)
@@ -267,11 +311,15 @@ func (r *Replica) abandonInstall(now core.Time, why string) {
 	in.awaitingChunk = false
 	in.retryAt = core.Never
 	in.lastError = why
-	r.step(now, core.Installing{On: false})
+	r.announceInstall(now, false)
 }
 
-// abortImport discards the chunks imported so far.
+// abortImport discards the file that is being built to replace the store file.
 func (r *Replica) abortImport() {
+	if s := &r.repair.store; s.own != nil {
+		s.own.Abort()
+		s.own = nil
+	}
 	if r.installer.incoming != nil {
 		r.installer.incoming.Abort()
 		r.installer.incoming = nil
@@ -283,7 +331,7 @@ func (r *Replica) abortImport() {
 func (r *Replica) tickInstall(now core.Time) {
 	in := &r.installer
 	switch {
-	case in.phase == installIdle && in.incoming != nil && in.incoming.Instance() <= r.applier.applied && !r.rebuilding:
+	case in.phase == installIdle && in.incoming != nil && r.obsolete(in.incoming.Instance()):
 		r.abortImport() // the node has already caught up past the snapshot
 	case now >= r.leaderlessDue():
 		r.abandonInstall(now, "the cluster has no master and the peer is not responding")
@@ -311,12 +359,21 @@ func (r *Replica) onChunkTimeout(now core.Time) {
 // file with it. If the node has meanwhile caught up from the log, it discards the snapshot instead.
 func (r *Replica) startInstall(now core.Time) {
 	in := &r.installer
-	if in.incoming.Instance() <= r.applier.applied && !r.rebuilding {
+	store := r.newStore()
+	if store.Instance()+1 < r.log.Stats().Base {
+		r.installFailed(now, errLogMovedOn)
+		return
+	}
+	if in.incoming == nil && r.verdict != core.VerdictNone {
+		r.installFailed(now, errors.New("the node's own state is in doubt"))
+		return
+	}
+	if r.obsolete(store.Instance()) {
 		r.abortImport()
 		r.abandonInstall(now, "the node caught up from the log before the snapshot was complete")
 		return
 	}
-	if _, conflict := r.node.History().Conflict(in.history); conflict {
+	if _, conflict := r.node.History().Conflict(in.history); conflict && in.incoming != nil {
 		r.abortImport()
 		r.abandonInstall(now, "the node committed entries of a different history while it fetched the snapshot")
 		return
@@ -324,7 +381,16 @@ func (r *Replica) startInstall(now core.Time) {
 	in.phase = installFinishing
 	in.busy = true
 	var err error
-	r.startJob(JobImport, func() { err = in.incoming.Finish() }, func(now core.Time) { r.finishInstall(now, err) })
+	r.startJob(JobImport, func() { err = store.Finish() }, func(now core.Time) { r.finishInstall(now, err) })
+}
+
+func (r *Replica) installFailed(now core.Time, err error) {
+	if r.repair.store.own != nil {
+		r.replacementFailed(now, err)
+		return
+	}
+	r.abortImport()
+	r.abandonInstall(now, err.Error())
 }
 
 // finishInstall switches the state machine and then the Node to the installed snapshot. The log is
@@ -335,8 +401,7 @@ func (r *Replica) finishInstall(now core.Time, err error) {
 	r.discarder.noteWrite(now, forSnapshot, err)
 	switch {
 	case errors.Is(err, core.ErrSnapshot), errors.Is(err, disk.ErrFull):
-		r.abortImport()
-		r.abandonInstall(now, err.Error())
+		r.installFailed(now, err)
 		return
 	case err != nil:
 		// The node cannot continue, because the rename may have succeeded, in which case the open
@@ -345,33 +410,47 @@ func (r *Replica) finishInstall(now core.Time, err error) {
 		return
 	}
 	r.publishView(nil, 0) // an open view would keep the old store file alive
-	if err := r.sm.Adopt(in.incoming); err != nil {
+	through := r.newStore().Instance()
+	if err := r.sm.Adopt(r.newStore()); err != nil {
 		r.output.Fatal = fmt.Errorf("cannot open the installed snapshot: %w", err)
 		return
 	}
-	through := in.incoming.Instance()
+	fromPeer := in.incoming != nil
 	in.incoming = nil
+	in.announced = false
+	r.repair.store.own = nil
 	in.phase = installIdle
 	in.retryAt = core.Never
 	in.lastError = ""
-	in.completed++
 	in.silentSources = 0
 	// The snapshot has replaced any diverged state.
 	r.rebuilding = false
 	r.resetLabel = ""
 	clear(r.maintenance.fed) // stop retaining the log for lagging peers
+	rewound := through < r.applier.applied
+	if rewound { // reads must not go back in time
+		r.readFloor = max(r.readFloor, r.applier.applied)
+	}
 	r.applier.applied = through
 	r.failCovered(through)
 	r.failSent()
 	r.discarder.noteWrite(now, forCheckpoint, nil)
 	r.discarder.through = 0
+	r.checkpointer.nextSliceAt = min(r.checkpointer.nextSliceAt, max(now, r.checkpointer.cooldownUntil))
 	r.checkpointer.immutable = 0
 	r.checkpointer.written = true
 	r.checkpointer.mayHaveWork = true
 	r.checkpointer.newest, _ = r.sm.Checkpoints()
+	r.storeReplaced(now)
+	if rewound {
+		r.step(now, core.Rebuild{})
+	}
 	r.step(now, core.Installed{Through: through, Setting: r.sm.Setting(), Fence: r.sm.Fence()})
-	in.logBase = through
-	in.setting = r.sm.Setting()
+	if fromPeer { // the log already continues from a store that was built from the node's own data
+		in.completed++
+		in.logBase = through
+		in.setting = r.sm.Setting()
+	}
 	r.noteApplied(now) // reload the state machine's status, which the snapshot changed
 }
 
@@ -388,6 +467,9 @@ func (r *Replica) finishLogInstall(now core.Time, j *tlog.InstallJob) {
 	err := r.log.FinishInstall(j)
 	if errors.Is(err, tlog.ErrNoSpace) {
 		r.noteDiskFull(now)
+		return
+	}
+	if !r.log.Failed() && r.noteLogError(now, err) {
 		return
 	}
 	if err != nil {

@@ -340,7 +340,7 @@ func (i *journalImport) Finish() error {
 
 func (i *journalImport) Abort() {}
 
-func (j *journal) Adopt(core.Import) error {
+func (j *journal) Adopt(core.Incoming) error {
 	j.viewed = j.live
 	j.kept, j.frozen, j.since, j.dirty = *j.newest(), nil, 0, false
 	j.active = 0
@@ -360,6 +360,14 @@ func (j *journal) Discard() error {
 	j.kept, j.frozen, j.slots = kept{Serial: j.Serial}, nil, [2]kept{}
 	return nil
 }
+
+// A journal is never damaged. The simulator tests the repair of a real store.
+func (*journal) Damage() error                      { return nil }
+func (*journal) Halted() (apply, checkpoints bool)  { return false, false }
+func (*journal) Detached() bool                     { return false }
+func (*journal) Scrub([]byte, int64) core.ScrubStep { return nil }
+func (*journal) Copy() (core.Replacement, error)    { return nil, errors.ErrUnsupported }
+func (*journal) Replay() (core.Replacement, error)  { return nil, errors.ErrUnsupported }
 
 func (j *journal) Close() error { return nil }
 

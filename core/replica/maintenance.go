@@ -60,6 +60,11 @@ func (r *Replica) restartNeedsFrom() core.Instance {
 // far exceeds its retention limit, because peers can fetch a newer snapshot instead.
 func (r *Replica) logNeededFrom(now core.Time) core.Instance {
 	keep := r.restartNeedsFrom()
+	if in := &r.installer; r.prefersOwnData() {
+		return 0
+	} else if r.repair.store.found != nil && in.phase != installIdle {
+		keep = min(keep, in.instance+1) // the log must continue from the snapshot
+	}
 	if keep == 0 || r.space.low || r.log.Stats().Bytes > r.cfg.Retention.Bytes+feedHoldBytes {
 		return keep
 	}
@@ -90,7 +95,7 @@ func (r *Replica) collapseIsRemoving() bool {
 
 // maintenanceDue returns the time of the next log maintenance check, or core.Never.
 func (r *Replica) maintenanceDue() core.Time {
-	if r.maintenance.busy || r.quiescing() || r.stopped() {
+	if r.maintenance.busy || r.quiescing() || r.stopped() || r.repair.log.lost {
 		return core.Never
 	}
 	return r.maintenance.dueAt

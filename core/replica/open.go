@@ -47,7 +47,10 @@ type Config struct {
 	// CheckpointPeriod is how long a change may wait before the master tries to trigger a
 	// checkpoint. The default is DefaultCheckpointPeriod.
 	CheckpointPeriod time.Duration
-	Limits           Limits
+	// ScrubPeriod is the time in which the log and the store are verified once. Zero disables the
+	// scrub.
+	ScrubPeriod time.Duration
+	Limits      Limits
 	// RecentReopens is Reopen.Recent if the host is carrying out a reopen, and otherwise 0.
 	RecentReopens int
 	Rand          func([]byte)
@@ -124,6 +127,12 @@ func Open(cfg Config, d disk.Disk, sm StateMachine, now core.Time) (*Replica, er
 	if err := refuseIntent(d, cfg.Dir); err != nil {
 		return nil, err
 	}
+	if sm.Damage() != nil {
+		hasLog, _ := tlog.Exists(d, cmp.Or(cfg.Dir, ".")) // an unreadable directory holds no usable log
+		if err := refuseDamagedStore(sm, hasLog); err != nil {
+			return nil, err
+		}
+	}
 	o := tlog.Options{Dir: cfg.Dir, ClusterID: cfg.Core.ClusterID,
 		Node: cfg.nodeName(), TLogMaxSize: cfg.TLogMaxSize, TLogMaxEntries: cfg.TLogMaxEntries,
 		Preallocate: cfg.Preallocate, CacheBytes: cfg.LogCacheBytes, BatchBytes: cfg.BatchBytes, Rand: cfg.Rand,
@@ -165,6 +174,9 @@ var ErrConfiguration = errors.New("the log does not match the configuration")
 
 // restore builds the Replica and its node from the recovered log and the state machine.
 func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tlog.Opened, now core.Time) (*Replica, error) {
+	if err := refuseDamagedStore(sm, opened.Restored.Genesis != nil); err != nil {
+		return nil, err
+	}
 	if err := sm.Bind(opened.Incarnation); err != nil {
 		return nil, err
 	}
@@ -218,6 +230,10 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	r.admin.byID = map[core.RequestID]any{}
 	r.replay = replay{from: sm.Applied(), through: node.Commit(), last: node.Last(), blank: node.Cluster().IsZero(),
 		graceUntil: now.Add(r.electionGrace())}
+	r.initScrub(now)
+	if apply, checkpoints := sm.Halted(); checkpoints {
+		r.noteStoreHalted(now, sm.Damage(), apply)
+	}
 	if opened.Base > sm.Applied()+1 && opened.Restored.Commit > sm.Applied() {
 		r.recovery = append(r.recovery, fmt.Sprintf("the store is at instance %d but the log begins at %d: a snapshot is required", sm.Applied(), opened.Base))
 		r.rebuild(now)

@@ -178,10 +178,10 @@ func (r *Replica) failAllRequests(now core.Time) {
 	r.failQueries(core.Never, ErrNoView)
 	r.failAllReads(&r.leaseReads, ErrNotMaster)
 	r.serveReads(now)
-	r.failAdminRequests()
+	r.failAdminRequests(ErrReopening)
 }
 
-func (r *Replica) failAdminRequests() {
+func (r *Replica) failAdminRequests(err error) {
 	a := &r.admin
 	var tags []any
 	for _, w := range a.checkpoints {
@@ -201,6 +201,6 @@ func (r *Replica) failAdminRequests() {
 	a.shrinks = nil
 	a.collapse = nil
 	for _, tag := range tags {
-		r.respond(Response{Tag: tag, Err: ErrReopening})
+		r.respond(Response{Tag: tag, Err: err})
 	}
 }

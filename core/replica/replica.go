@@ -48,6 +48,8 @@ type Replica struct {
 	admin        adminRequests
 	leaderTasks  leaderTasks
 	succession   succession
+	scrub        scrubber
+	repair       repair
 
 	chunkRequests []core.Envelope // queued snapshot chunk requests from peers
 	exports       []*openExport
@@ -63,6 +65,8 @@ type Replica struct {
 	// resetLabel is the label to add to the name of a diverged store file when it is moved aside.
 	// It is empty unless such a move is pending.
 	resetLabel string
+	// storeGeneration counts how often the store file has been replaced.
+	storeGeneration uint64
 	// rebuilding is true if no entries can be applied until a snapshot has been installed.
 	rebuilding bool
 	// readFloor is the highest instance that readers may have seen before the state machine was
@@ -76,7 +80,8 @@ type Replica struct {
 	// afterSync holds the messages that must not be sent until the log has been synced further.
 	// They are ordered by the log position that they are waiting for.
 	afterSync []deferredSend
-	durable   core.Position // log position up to which all appends are synced
+	synced    core.Position // log position up to which all appends are synced
+	durable   core.Position // equal to synced, except that it does not advance while a file is missing
 	appended  core.Position // log position of the most recent append
 	syncing   bool          // true while a JobSync is running
 	// syncMarkerAt is the time at which to write an empty batch to the idle log, or core.Never.
@@ -188,8 +193,9 @@ func (r *Replica) advance(now core.Time) {
 func (r *Replica) tick(now core.Time) {
 	r.tickHandOvers(now)
 	r.tickStop(now) // must follow tickHandOvers, because it waits for the leadership transfer
-	r.tickInstall(now)
-	r.tickReset(now) // must follow tickInstall, because it waits for a running install
+	r.tickRepair(now)
+	r.tickInstall(now) // must follow tickRepair, which may complete a replacement for the store
+	r.tickReset(now)   // must follow tickInstall, because it waits for a running install
 	r.tickDiscard(now)
 	r.tickAdmin(now) // must follow tickReset and tickDiscard, which may discard the state to checkpoint
 	r.tickSpace(now)
@@ -207,7 +213,7 @@ func (r *Replica) nextWake() core.Time {
 		r.stopDue(), r.chunkTimeoutDue(), r.leaderlessDue(), r.spaceCheckDue())
 	syncAt, blocked := r.syncDue()
 	failed := r.stopping.failure != nil
-	wake = min(wake, r.leaderTasksDue(), r.replayDue(), r.incidentWriteDue(), r.joinDue())
+	wake = min(wake, r.leaderTasksDue(), r.replayDue(), r.incidentWriteDue(), r.joinDue(), r.repairDue())
 	switch {
 	case r.quiescing(), failed && blocked:
 		// No further timer is needed, because a finished job or a heartbeat from the new master
@@ -216,7 +222,7 @@ func (r *Replica) nextWake() core.Time {
 	case failed: // no store jobs are started after a failure
 		return min(wake, syncAt)
 	default:
-		return min(wake, syncAt, r.sliceDue(), r.freezeDue(), r.maintenanceDue())
+		return min(wake, syncAt, r.sliceDue(), r.freezeDue(), r.maintenanceDue(), r.scrubDue())
 	}
 }
 
@@ -353,6 +359,7 @@ func (r *Replica) startJobs(now core.Time) {
 	r.startSlice(now)
 	r.startMaintenance(now)
 	r.startExport(now)
+	r.startScrub(now)
 }
 
 // startJob adds a job to the next Output.
@@ -371,7 +378,7 @@ func (r *Replica) quiescing() bool {
 
 // idle reports whether no job is running, other than log reads for peers and free space checks.
 func (r *Replica) idle() bool {
-	return !r.applier.busy && !r.checkpointer.busy && !r.syncing && !r.exporting && !r.maintenance.busy && !r.installer.busy
+	return !r.applier.busy && !r.checkpointer.busy && !r.syncing && !r.exporting && !r.maintenance.busy && !r.installer.busy && !r.scrub.busy
 }
 
 // AwaitsJob reports whether the Replica is waiting for a job to finish. If it returns true while
@@ -420,7 +427,7 @@ func (r *Replica) check() {
 	if n := r.feeder.runningReads; n < 0 || n > maxFeedReads {
 		assertf("number of running log reads for peers is out of range: %d", n)
 	}
-	r.installer.check()
+	r.installer.check(r.repair.store.own != nil)
 	r.forwarder.check()
 }
 

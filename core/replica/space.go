@@ -93,7 +93,7 @@ func (r *Replica) spaceCheckDue() core.Time {
 }
 
 // tickSpace starts a free space check if one is due. The check runs as a job because it makes
-// system calls that may block.
+// system calls that may block. The same job checks that no file has been removed.
 func (r *Replica) tickSpace(now core.Time) {
 	s := &r.space
 	if now < r.spaceCheckDue() {
@@ -103,12 +103,21 @@ func (r *Replica) tickSpace(now core.Time) {
 	s.checkAt = now.Add(spaceCheckInterval)
 	var log, store uint64
 	var err, err2 error
+	var detached bool
+	presence := r.log.NextPresence()
+	generation := r.storeGeneration
 	run := func() {
+		presence.Run()
+		detached = r.sm.Detached()
 		log, err = r.disk.Free()
 		store, err2 = r.sm.Free()
 	}
 	r.startJob(JobMaintenance, run, func(now core.Time) {
 		s.busy = false
+		r.noteLogError(now, r.log.FinishPresence(presence))
+		if detached && generation == r.storeGeneration && r.installer.phase != installFinishing {
+			r.noteDamage(now, &r.repair.store.fileRepair, errStoreLost, true)
+		}
 		if err == nil && err2 == nil {
 			s.logFree = log
 			s.storeFree = store

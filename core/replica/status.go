@@ -96,6 +96,8 @@ type Status struct {
 	ChunksSent  uint64 // number of snapshot chunks sent
 	Collapsing  bool
 	Protocol    ProtocolStatus
+	Scrub       ScrubStatus
+	Repair      RepairStatus
 	// ConflictingPeers lists the peers whose history has recently conflicted with this node's.
 	ConflictingPeers []string
 	// Incidents lists the incidents that no operator has acknowledged yet, oldest first.
@@ -204,7 +206,9 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 	s.Diverged = r.counts.diverged
 	s.Rebuilding = r.rebuilding
 	in := &r.installer
-	s.Install = InstallStatus{Running: in.phase != installIdle, Instance: in.instance, Chunks: in.chunks, Done: in.completed, Error: in.lastError}
+	s.Install = InstallStatus{Running: in.phase != installIdle && r.repair.store.own == nil, Instance: in.instance, Chunks: in.chunks, Done: in.completed, Error: in.lastError}
+	s.Scrub = r.scrubStatus()
+	s.Repair = r.repairStatus()
 	if s.Install.Running {
 		s.Install.From = r.node.NameOf(in.source)
 	}
@@ -241,6 +245,8 @@ func (r *Replica) waitingFor() string {
 		return "this node's state differs from that of the other nodes: its store is being moved aside and will be replaced by a snapshot"
 	case r.verdict == core.VerdictUnverified:
 		return "the nodes' states differ and no majority agrees: no node is serving requests"
+	case r.rebuilding && r.repairing(), r.repair.log.lost, r.repair.store.lost, r.repair.log.blocksApply, r.repair.store.readOnly && r.memoryFull:
+		return r.repairStatus().Note
 	case r.rebuilding:
 		return "the store is older than the start of the log: waiting for a snapshot"
 	case r.node.Forked():

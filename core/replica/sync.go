@@ -18,7 +18,7 @@ const syncMarkerAfter = time.Second
 // true, new appends cannot be written before that time either.
 func (r *Replica) syncDue() (due core.Time, blocked bool) {
 	switch {
-	case r.syncing:
+	case r.syncing, r.repair.log.lost:
 		return core.Never, true
 	case r.space.full:
 		return r.space.retryAt, true
@@ -71,6 +71,9 @@ func (r *Replica) finishSync(now core.Time, j *tlog.SyncJob) {
 		r.noteDiskFull(now)
 		return
 	}
+	if r.noteLogError(now, err) {
+		return
+	}
 	if err != nil {
 		r.output.Fatal = fmt.Errorf("stopping because the log could not be made durable: %w", err)
 		return
@@ -78,15 +81,7 @@ func (r *Replica) finishSync(now core.Time, j *tlog.SyncJob) {
 	r.space.full = false
 	r.space.noteWritten(now, r.log.Written(), r.cfg.TLogMaxSize)
 	r.syncMarkerAt = now.Add(syncMarkerAfter)
-	if durable > r.durable && !r.Reopening() { // such a node no longer counts its own votes
-		r.durable = durable
-		r.noteDurableCommit()
-		r.sendSynced()
-		r.step(now, core.Durable{Through: durable})
-	}
-	if r.checkpointer.nextSliceAt == core.Never && r.durable >= r.checkpointer.position {
-		r.checkpointer.nextSliceAt = now
-	}
+	r.noteSynced(now, durable)
 }
 
 // deferredSend is a message that must not be sent until the log is durable up to position.

@@ -56,6 +56,7 @@
 //     (torn or damaged), recover.go, damage.go, bounds.go, checkpoint.go (reconciles the log with the state
 //     machine), carry.go, fingerprint.go.
 //   - Reclaiming space: maintenance.go, compress.go, space.go, install.go.
+//   - Finding and repairing damage while the log is open: scrub.go, rewrite.go.
 //   - Offline tools: inspect.go, dump.go, ls.go, salvage.go, verify.go.
 //
 // DESIGN.md explains the design decisions and the rejected alternatives.

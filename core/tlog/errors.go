@@ -42,6 +42,10 @@ func foreignf(format string, args ...any) error { return wrap(ErrForeign, "T101"
 func missingf(format string, args ...any) error { return wrap(ErrMissing, "T103", format, args) }
 func damagedf(format string, args ...any) error { return wrap(ErrDamaged, "T104", format, args) }
 
+func removedFile(name string) error {
+	return missingf("%s was removed while the node was running", name)
+}
+
 // explainIOError wraps a disk.ErrIO in ErrDamaged and adds advice for the operator. Other errors
 // are returned unchanged.
 func explainIOError(err error) error {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
 // InstallJob makes the log continue from an installed snapshot by starting a new segment that
@@ -58,21 +59,28 @@ func (l *Log) NextInstall(s core.Instance, setting []byte) *InstallJob {
 // Run writes and syncs the new segment. It may be called on any goroutine. If the disk is full and
 // the reserve file exists, Run deletes that file and retries once.
 func (j *InstallJob) Run() {
+	j.runWithReserve(j.writeSegment)
+}
+
+func (j *InstallJob) runWithReserve(write func() error) {
 	j.ran = true
-	j.err = j.writeSegment()
+	j.err = write()
 	if !isNoSpace(j.err) || !j.hasReserve {
 		return
 	}
 	j.releasedReserve = true
 	j.err = j.w.releaseReserve()
 	if j.err == nil {
-		j.err = j.writeSegment()
+		j.err = write()
 	}
 }
 
 // writeSegment writes the new segment and makes it part of the log. If the disk is full, the log is
 // left unchanged.
-func (j *InstallJob) writeSegment() error {
+func (j *InstallJob) writeSegment() error { return j.replaceSegments(j.carry) }
+
+// replaceSegments writes a segment that replaces all others, and calls fill to write its entries.
+func (j *InstallJob) replaceSegments(fill func() error) error {
 	w := j.w
 	h := segmentHeader{replaced: w.head.number, firstBatch: w.nextNumber, state: j.state, prevTable: w.table}
 	j.index = index{extentBytes: w.opts.stepBytes(extentBytes)}
@@ -81,7 +89,7 @@ func (j *InstallJob) writeSegment() error {
 	j.writtenUnknown = nil
 	j.damageSum = 0
 	return w.switchSegment(h, func() error {
-		err := j.carry()
+		err := fill()
 		if err == nil {
 			_, err = w.writeBatch(nil, j.state) // write an empty batch to mark the previous one as synced
 		}
@@ -241,8 +249,9 @@ func (j *InstallJob) writeNotice(r core.Record) error {
 }
 
 // FinishInstall completes a job that has run. If the disk is full, it returns ErrNoSpace, the
-// segments are unchanged, and the install may be retried. Any other error is permanent and the
-// caller must stop.
+// segments are unchanged, and the install may be retried. If a file was removed, it returns
+// ErrMissing, and the log must be rewritten instead. Any other error is permanent and the caller
+// must stop.
 func (l *Log) FinishInstall(j *InstallJob) error {
 	if j != l.installing || !j.ran {
 		assertf("FinishInstall called with a job that is not in flight or has not run")
@@ -256,10 +265,19 @@ func (l *Log) FinishInstall(j *InstallJob) error {
 		l.space.writeFailed()
 		return fmt.Errorf("%w: %w", ErrNoSpace, j.err)
 	}
+	if errors.Is(j.err, disk.ErrNotExist) {
+		return fmt.Errorf("%w: %w", ErrMissing, j.err)
+	}
 	if j.err != nil {
 		l.failed = true
 		return j.err
 	}
+	l.supersedeSegments(j)
+	return nil
+}
+
+// supersedeSegments makes the segment that j has written the only live segment.
+func (l *Log) supersedeSegments(j *InstallJob) {
 	l.space.writeSucceeded(j.releasedReserve, l.opts.Reserve)
 	if replaced := l.w.head.replaced; replaced != l.newest().number {
 		// A sync created this segment and then found the disk full. It must be removed like the others.
@@ -275,5 +293,4 @@ func (l *Log) FinishInstall(j *InstallJob) error {
 	l.damageSum = j.damageSum
 	l.endsWithMarker = true
 	l.updateRange()
-	return nil
 }

@@ -142,6 +142,7 @@ type Log struct {
 	// headerHasForgotten is true if the newest segment header records that the node has lost
 	// promises.
 	headerHasForgotten bool
+	headerOldest       uint64 // oldest live segment according to the newest segment header
 	// failed is true after a sync or install job has failed permanently. No further writes are
 	// allowed.
 	failed bool

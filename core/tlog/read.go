@@ -104,10 +104,10 @@ func (l *Log) explainRemoval(from core.Instance, segment uint64) error {
 	switch {
 	case removing && from < l.maintenance.job.manifest.base:
 		return collapsedError(from, l.maintenance.job.manifest.base)
-	case removing, l.segmentIndex(segment) < 0:
+	case removing, !l.isLive(segment):
 		return fmt.Errorf("%w: instance %d is no longer in %s", ErrMoved, from, segmentName(segment))
 	default:
-		return missingf("%s was removed while the node was running", segmentName(segment))
+		return removedFile(segmentName(segment))
 	}
 }
 
@@ -127,6 +127,9 @@ func collapsedError(i, base core.Instance) error {
 type removedError uint64
 
 func (e removedError) Error() string { return segmentName(uint64(e)) + " was removed" }
+
+// Unwrap returns disk.ErrNotExist.
+func (e removedError) Unwrap() error { return disk.ErrNotExist }
 
 // Run performs the read. It may be called on any goroutine.
 func (j *ReadJob) Run() {

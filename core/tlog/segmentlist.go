@@ -41,6 +41,12 @@ func (l *Log) segmentIndex(number uint64) int {
 	return slices.IndexFunc(l.segments, func(s segment) bool { return s.number == number })
 }
 
+// isLive reports whether a segment is part of the log and is not being removed.
+func (l *Log) isLive(number uint64) bool {
+	k := l.segmentIndex(number)
+	return k >= 0 && !l.segments[k].superseded && !l.removing(number)
+}
+
 // oldest returns the number of the oldest segment that has not been superseded by a snapshot.
 func (l *Log) oldest() uint64 {
 	for i := range l.segments {

@@ -22,6 +22,7 @@ type SyncJob struct {
 	releasedReserve bool
 
 	placement placement
+	detached  bool // true if the segment was found to be removed after the sync
 	err       error
 	ran       bool
 }
@@ -31,6 +32,7 @@ type SyncJob struct {
 // and retries once.
 func (j *SyncJob) Run() {
 	j.ran = true
+	defer func() { j.detached = j.err == nil && j.w.file.Detached() }()
 	j.placement, j.err = j.w.writeAndSync(j.recs, j.state)
 	if !isNoSpace(j.err) || !j.hasReserve {
 		return
@@ -101,9 +103,13 @@ func (l *Log) lendWriter() {
 // durable.
 //
 // If the disk is full, it returns ErrNoSpace and the records stay queued in order. The caller may
-// call NextSync again at any time, normally after a short delay such as 250 ms. Any other error is
-// permanent and the caller must stop. A failed sync is never retried, because it is unknown which
-// writes reached the disk.
+// call NextSync again at any time, normally after a short delay such as 250 ms.
+//
+// If another process has removed the segment or the directory, it returns ErrMissing. The caller
+// must then treat no further append as durable until it has rewritten the log (see NextRewrite).
+//
+// Any other error is permanent and the caller must stop. A failed sync is never retried, because it
+// is unknown which writes reached the disk.
 func (l *Log) FinishSync(j *SyncJob) (durable core.Position, err error) {
 	if !l.writerLent || j != &l.job || !j.ran {
 		assertf("FinishSync called with a job that is not in flight or has not run")
@@ -118,6 +124,9 @@ func (l *Log) FinishSync(j *SyncJob) (durable core.Position, err error) {
 	if isNoSpace(j.err) {
 		l.space.writeFailed()
 		return l.durable, fmt.Errorf("%w: %w", ErrNoSpace, j.err)
+	}
+	if errors.Is(j.err, disk.ErrNotExist) {
+		return l.durable, fmt.Errorf("%w: %w", ErrMissing, j.err)
 	}
 	if j.err != nil {
 		l.failed = true
@@ -134,6 +143,9 @@ func (l *Log) FinishSync(j *SyncJob) (durable core.Position, err error) {
 	l.written += j.placement.end - j.placement.off
 	l.addBatch(j.placement)
 	l.cache.trim(l.opts.CacheBytes, l.durable)
+	if j.detached {
+		return l.durable, removedFile(segmentName(j.placement.segment))
+	}
 	return l.durable, nil
 }
 
@@ -158,6 +170,7 @@ func (l *Log) applyNotices(j *SyncJob) {
 func (l *Log) reclaimWriter() {
 	l.writerLent = false
 	l.headerHasForgotten = l.w.head.forgotten.present
+	l.headerOldest = l.w.head.oldest
 	if l.w.usedAhead {
 		l.space.hasAhead = false
 		l.w.usedAhead = false

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
@@ -38,6 +39,10 @@ func Verify(w io.Writer, d disk.Disk, dir string) (*Report, error) {
 		s, err := in.segment(number, true)
 		if errors.Is(err, disk.ErrNotExist) {
 			continue // a running node removed the segment after it was listed
+		}
+		if errors.Is(err, disk.ErrIO) && in.id != nil && !slices.Contains(in.chain, number) {
+			r.notef("%s is unreadable, but is not part of the log", segmentName(number))
+			continue
 		}
 		if err != nil {
 			return nil, err

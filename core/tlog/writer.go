@@ -2,6 +2,7 @@ package tlog
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -140,6 +141,9 @@ func (w *writer) writeAndSync(recs []core.Record, state core.HardState) (placeme
 		return placement{}, err
 	}
 	if w.full(size) {
+		if w.file.Detached() {
+			return placement{}, fmt.Errorf("%w: %s", disk.ErrNotExist, segmentName(w.head.number))
+		}
 		if err := w.roll(); err != nil {
 			return placement{}, err
 		}
@@ -236,7 +240,8 @@ func (w *writer) roll() error {
 }
 
 // switchSegment creates a segment, calls fill to write its initial batches, and makes it the active
-// segment. If the disk is full, the log is left unchanged.
+// segment. If the disk is full, the directory was removed, or fill lacks an entry, the log is left
+// unchanged.
 func (w *writer) switchSegment(h segmentHeader, fill func() error) error {
 	old := *w
 	err := w.beginSegment(h)
@@ -246,7 +251,7 @@ func (w *writer) switchSegment(h segmentHeader, fill func() error) error {
 	if err == nil {
 		err = w.publish(w.nextNumber - 1)
 	}
-	if isNoSpace(err) {
+	if isNoSpace(err) || errors.Is(err, disk.ErrNotExist) || errors.As(err, new(*UnavailableError)) {
 		w.undo(&old)
 	}
 	if err != nil {

@@ -102,14 +102,25 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'A data file of {{ $labels.node }} of {{ $labels.cluster }} was removed or moved while in use'
-          description: 'Data written to that file is lost when the node stops, so do not restart it yet. Next: run arakoon node health {{ $labels.node }} to identify the file.'
+          description: 'The node has not been able to write the file again. Its data is lost when the node stops, so do not restart it yet. Next: run arakoon node health {{ $labels.node }}.'
 
-      # Fires if a corrupt page was read, if the log is corrupt or cannot be compressed or truncated,
-      # or if the node's digest differs or recently differed from those of the other nodes.
+      # The repair needs no command, but the disk may be failing, and a damaged store file is kept.
+      - alert: ArakoonDamageRepaired
+        expr: |
+          sum without (file) (increase(arakoon_damage_repairs_total[15m])) > 0
+            or (sum without (file) (arakoon_damage_repairs_total) > 0 and time() - arakoon_up_since_timestamp_seconds < 900)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.node }} of {{ $labels.cluster }} has repaired a damaged or missing file'
+          description: 'Next: check its disk, and read its log for the cause. Remove the kept store file (NAME.db.damaged-N) once all nodes are healthy.'
+
+      # Fires if damage has not been repaired yet, if the log cannot be compressed or truncated, or if
+      # the node's digest differs or recently differed from those of the other nodes.
       - alert: ArakoonDataDamaged
         expr: |
-          arakoon_store_failed_reads_total > 0
-            or max without (name) (arakoon_alarms{name=~"log|diverged"}) == 1
+          max without (name) (arakoon_alarms{name=~"damaged|log|diverged"}) == 1
+            or (arakoon_store_failed_reads_total > 0 unless arakoon_scrub_bytes_total)
             or increase(arakoon_diverged_total[15m]) > 0
         for: 1m
         labels: {severity: critical}

@@ -31,7 +31,8 @@
 //   - Checkpoints: checkpoint.go (phases and slices), merge.go (applying changes to the old tree),
 //     readahead.go, builder.go (building new pages bottom-up), writer.go.
 //   - Free space: allocator.go (in memory), freelist.go (on disk), vacuum.go (shrinking the file).
-//   - Whole-file operations: bulkload.go (loading a snapshot), check.go, dump.go, salvage.go.
+//   - Whole-file operations: bulkload.go (loading a snapshot), check.go, dump.go, salvage.go,
+//     scrub.go.
 //
 // Package treetest simulates a power loss at every disk operation. DESIGN.md explains the design
 // decisions.

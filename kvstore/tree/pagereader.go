@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
@@ -16,6 +17,9 @@ type pageReader struct {
 	// cache.
 	cache *Cache
 	tree  uint64
+
+	// damage holds the first error of a read that found a corrupt or unreadable page.
+	damage atomic.Pointer[error]
 
 	cacheOnly   bool        // if set, reads from disk fail with ErrNotCached
 	withoutDisk *pageReader // cache-only variant of this reader, or nil if there is no cache
@@ -94,8 +98,11 @@ func (f *pageReader) readVerified(buf []byte, page uint32, verify func() error) 
 			err = verify()
 		}
 		if !errors.Is(err, ErrDamaged) {
-			return err
+			break
 		}
+	}
+	if errors.Is(err, ErrDamaged) || errors.Is(err, disk.ErrIO) {
+		f.damage.CompareAndSwap(nil, new(err))
 	}
 	return err
 }

@@ -23,6 +23,9 @@ type Options struct {
 	// SlicePages is the approximate number of pages that Checkpoint.Run writes and syncs per call.
 	// The default is 256.
 	SlicePages int
+	// WithoutFreeList makes Open accept a file whose free list is damaged. The entries of such a tree
+	// can be read, but no checkpoint may begin (see Tree.Failed).
+	WithoutFreeList bool
 }
 
 // Tree is an open store file. Except for Root, its methods must be called by one goroutine at a
@@ -97,7 +100,11 @@ func open(d disk.Disk, file disk.File, o Options) (*Tree, error) {
 	o.SlicePages = cmp.Or(o.SlicePages, slicePages)
 	t := &Tree{d: d, file: file, slots: m.slots, size: m.size, highest: m.highest, vacuumPages: uint64(o.VacuumPages), slicePages: o.SlicePages,
 		f: newCachingReader(file, o.Cache)}
-	if t.freeList, err = t.f.readFreeList(t.newest()); err != nil {
+	t.freeList, err = t.f.readFreeList(t.newest())
+	if o.WithoutFreeList && (errors.Is(err, ErrDamaged) || errors.Is(err, disk.ErrIO)) {
+		t.freeList = &freeList{allocator: allocator{end: t.newest().pages}}
+		t.fatalErr = err
+	} else if err != nil {
 		return nil, err
 	}
 	if err := t.newest().readStateBlob(t.f); err != nil {
@@ -143,6 +150,22 @@ func (t *Tree) publishRoot() {
 		old.Release()
 	}
 }
+
+// Failed returns the error that prevents further checkpoints, or nil if there is none.
+func (t *Tree) Failed() error { return t.fatalErr }
+
+// Damage returns the error of the first read that found a corrupt or unreadable page, or nil if
+// there was none. It is safe for concurrent use.
+func (t *Tree) Damage() error {
+	if err := t.f.damage.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// Detached reports whether the file was removed or replaced while it was open. It is safe for
+// concurrent use.
+func (t *Tree) Detached() bool { return t.file.Detached() }
 
 // Meta returns the metadata of the newest checkpoint.
 func (t *Tree) Meta() Meta { return t.newest().Meta }

@@ -68,7 +68,4 @@ type Vitals struct {
 	// DiskSize is the size in bytes of the disk that holds the log or the store, whichever has less
 	// free space. It is 0 if unknown.
 	DiskSize uint64
-	// LostFile describes a data file that was removed while the node was running. It is empty if no
-	// file was lost.
-	LostFile string
 }

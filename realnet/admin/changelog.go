@@ -15,10 +15,15 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	if was == nil {
 		was = &replica.Status{}
 	}
-	if was.Waiting != is.Waiting && is.Waiting != "" {
+	if was.Waiting != is.Waiting && is.Waiting != "" && is.Waiting != is.Repair.Note {
 		log.Warn("waiting", "node", is.Name, "reason", is.Waiting)
 	}
 	logIncidents(log, was, is)
+	logRepair(log, is.Name, "log", &was.Repair.Log, &is.Repair.Log)
+	logRepair(log, is.Name, "store", &was.Repair.Store, &is.Repair.Store)
+	if is.Repair.Stuck && !was.Repair.Stuck {
+		log.Error("the damage cannot be repaired automatically", "node", is.Name, "reason", is.Repair.Note)
+	}
 	logVotes(log, was, is)
 	logMembers(log, was, is)
 	for _, name := range is.RefusedNodes {
@@ -55,6 +60,16 @@ func logIncidents(log *slog.Logger, was, is *replica.Status) {
 		if !slices.Contains(was.Incidents, incident) {
 			log.Error("incident: "+incident.Kind.Summary(), "node", is.Name, "reason", incident.Text, "next", "review it, and then run arakoon node acknowledge "+is.Name)
 		}
+	}
+}
+
+// logRepair logs the beginning and the end of a repair, which may both lie between two statuses.
+func logRepair(log *slog.Logger, node, file string, was, is *replica.FileStatus) {
+	if is.Findings > was.Findings {
+		log.Error("found damage and began to repair it", "node", node, "file", file, "reason", is.LastDamage)
+	}
+	if is.Repairs > was.Repairs {
+		log.Warn("repaired the damage", "node", node, "file", file, "next", "check the disk")
 	}
 }
 

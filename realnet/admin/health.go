@@ -41,18 +41,18 @@ var checks = []check{
 
 // storeFailing fails while the node lacks a complete state, because it has not joined a cluster, is
 // being rebuilt from a snapshot, or has a corrupt store.
-func storeFailing(s *Server, st *replica.Status) string {
+func storeFailing(_ *Server, st *replica.Status) string {
 	if st.Ancestry.Obsolete {
 		return st.Waiting
 	}
 	if st.Role == core.RoleBlank {
 		return "the cluster has not been bootstrapped, or this node has not joined it yet: " + st.Waiting
 	}
+	if st.Repair.Store.Damage != "" {
+		return st.Repair.Note
+	}
 	if st.Rebuilding {
 		return "the state is being rebuilt from a snapshot"
-	}
-	if s.backend.Vitals().Store.FailedReads > 0 {
-		return "the store is damaged"
 	}
 	return ""
 }
@@ -248,15 +248,15 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 // unreadyAfter is how long a job may hang before the node reports that it is not ready.
 const unreadyAfter = 3 * time.Second
 
-// diskFailing is the readiness check that fails if a background job hangs or a data file was
-// removed. A job usually hangs because of its disk, which may prevent the node from voting. A node
-// with a removed file loses its Paxos promises when it stops. In both cases, the cluster may
-// tolerate one failure fewer than expected.
-func diskFailing(s *Server, _ *replica.Status) string {
+// diskFailing is the readiness check that fails if a background job hangs, the log is damaged or a
+// data file was removed. A job usually hangs because of its disk, which may prevent the node from
+// voting. A node with a damaged log may be unable to vote after a restart. In all of these cases, the
+// cluster may tolerate one failure fewer than expected.
+func diskFailing(s *Server, st *replica.Status) string {
 	var all []string
 	vitals := s.backend.Vitals()
-	if lost := vitals.LostFile; lost != "" {
-		all = append(all, lost)
+	if st.Repair.Log.Damage != "" || st.Repair.Store.Lost {
+		all = append(all, st.Repair.Note)
 	}
 	for _, h := range vitals.Hanging {
 		if h.Seconds >= unreadyAfter.Seconds() {

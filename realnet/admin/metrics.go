@@ -107,6 +107,11 @@ var (
 	mCheckDone  = counter("checkpoints", "Number of checkpoints written.")
 	mCache      = counter("store_cache_lookups", "Number of page cache lookups, by result (hit or miss).", "result")
 	mDamaged    = counter("store_failed_reads", "Number of reads that encountered a corrupt page.")
+	mScrubBytes = counter("scrub_bytes", "Number of bytes of the log and the store that the scrub has verified.")
+	mScrubDone  = gauge("scrub_progress_ratio", "Progress of the current pass of the scrub, from 0 to 1. Absent if the scrub is disabled.")
+	mScrubPass  = counter("scrub_passes", "Number of passes over the log and the store that the scrub has completed.")
+	mFindings   = counter("damage_findings", "Number of times that the scrub or another read found a file damaged or missing, by file (log or store).", "file")
+	mRepairs    = counter("damage_repairs", "Number of completed repairs, by file (log or store).", "file")
 	mDiskFree   = gauge("disk_free_bytes", "Free space on the disk of the log or the store, whichever has less.")
 	mDiskSize   = gauge("disk_size_bytes", "Size of the disk of the log or the store, whichever has less free space.")
 	mDigests    = counter("digest_checks", "Number of digests from other nodes that were compared with this node's digests.", "of")
@@ -208,6 +213,22 @@ func (m *collector) replica(c scrape, st *replica.Status) {
 	}
 }
 
+// scrub emits the metrics and alarms for the scrub and for repairs.
+func (c scrape) scrub(st *replica.Status) {
+	c.value(mScrubBytes, float64(st.Scrub.Bytes))
+	c.value(mScrubPass, float64(st.Scrub.Passes))
+	if st.Scrub.Period > 0 {
+		c.value(mScrubDone, float64(st.Scrub.Done)/float64(st.Scrub.Total))
+	}
+	r := &st.Repair
+	c.value(mFindings, float64(r.Log.Findings), "log")
+	c.value(mFindings, float64(r.Store.Findings), "store")
+	c.value(mRepairs, float64(r.Log.Repairs), "log")
+	c.value(mRepairs, float64(r.Store.Repairs), "store")
+	c.flag(mAlarm, r.Lost(), "lost_file")
+	c.flag(mAlarm, r.Damaged(), "damaged")
+}
+
 // watchers emits the metrics for prefix watches.
 func (m *collector) watchers(c scrape) {
 	st := m.s.clients.WatchStats()
@@ -253,7 +274,7 @@ func (m *collector) files(c scrape, st *replica.Status, vitals *Vitals) {
 	c.value(mConflicts, float64(len(st.ConflictingPeers)))
 	c.flag(mAlarm, st.DiskLow, "disk_low")
 	c.flag(mAlarm, st.DiskFull, "disk_full")
-	c.flag(mAlarm, vitals.LostFile != "", "lost_file")
+	c.scrub(st)
 	c.flag(mAlarm, st.Verdict != core.VerdictNone, "diverged")
 	c.flag(mAlarm, len(st.Log.Damage) > 0 || st.MaintenanceError != "", "log")
 	for _, j := range vitals.Jobs {

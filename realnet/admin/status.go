@@ -90,9 +90,13 @@ func (s *Server) BriefPage() StatusPage {
 		Hanging:      orEmpty(vitals.Hanging),
 		ReplayedFrom: uint64(st.ReplayFrom), ReplayedThrough: uint64(st.ReplayThrough), Diverged: st.Diverged,
 		Log: logPage(&st), Store: storePage(&st, vitals.Store),
-		Disk: DiskPage{FreeBytes: st.DiskFree, Low: st.DiskLow, Full: st.DiskFull, LostFile: vitals.LostFile},
+		Disk:  DiskPage{FreeBytes: st.DiskFree, Low: st.DiskLow, Full: st.DiskFull},
+		Scrub: scrubPage(&st), Repair: st.Repair.Note,
 		Snapshots: SnapshotPage{Installed: st.Install.Done, Error: st.Install.Error, Serving: st.Exports,
 			ChunksSent: st.ChunksSent}}
+	if st.Repair.Lost() {
+		p.Disk.LostFile = st.Repair.Note
+	}
 	if st.Install.Running {
 		p.Snapshots.Installing = fmt.Sprintf("instance %d from %s", st.Install.Instance, st.Install.From)
 	}
@@ -165,6 +169,12 @@ func (p *StatusPage) protocol(st *replica.ProtocolStatus) {
 	p.ChainsCompared = st.ChainsCompared
 	p.DigestsCompared = st.DigestsCompared
 	p.Divergence = st.Divergence
+}
+
+func scrubPage(st *replica.Status) ScrubPage {
+	s, r := &st.Scrub, &st.Repair
+	return ScrubPage{PeriodSeconds: s.Period.Seconds(), DoneBytes: s.Done, TotalBytes: s.Total, Passes: s.Passes,
+		Findings: r.Log.Findings + r.Store.Findings, Repairs: r.Log.Repairs + r.Store.Repairs}
 }
 
 func logPage(st *replica.Status) LogPage {

@@ -80,6 +80,9 @@ type StatusPage struct {
 	// minutes.
 	LongestSync float64   `json:"log_fsync_max_seconds"`
 	Jobs        []JobPage `json:"jobs"` // background work in progress
+	Scrub       ScrubPage `json:"scrub"`
+	// Repair describes the damage that the node is repairing. It is empty if there is none.
+	Repair string `json:"repair,omitempty"`
 	// Hanging lists the jobs that are taking too long, usually because they are blocked on a disk.
 	Hanging []HangPage `json:"hanging"`
 	// ConflictingPeers lists the peers whose history has recently conflicted with this node's.
@@ -170,6 +173,19 @@ type StorePage struct {
 	Functions []string `json:"functions"`
 }
 
+// ScrubPage describes the background verification of the log and the store. The counts are totals
+// since the process started.
+type ScrubPage struct {
+	PeriodSeconds float64 `json:"period_seconds"` // 0 if the scrub is disabled
+	DoneBytes     int64   `json:"done_bytes"`     // verified in the current pass
+	TotalBytes    int64   `json:"total_bytes"`    // approximate size of a pass
+	Passes        uint64  `json:"passes"`
+	// Findings counts the damaged or lost files, whichever read found them, and Repairs counts those
+	// that were repaired.
+	Findings uint64 `json:"findings"`
+	Repairs  uint64 `json:"repairs"`
+}
+
 // DiskPage describes the free disk space.
 type DiskPage struct {
 	// FreeBytes is the free space on the disk of the log or the store, whichever is lower. It is 0
@@ -221,6 +237,7 @@ var jobDescriptions = map[string]string{
 	replica.JobMaintenance.String(): "log maintenance has been running",
 	replica.JobExport.String():      "a snapshot export has been running",
 	replica.JobImport.String():      "a snapshot import has been running",
+	replica.JobScrub.String():       "a read of the scrub has been running",
 }
 
 // ClientsPage is the section of a StatusPage that describes connections, watchers and etcd clients.

@@ -35,6 +35,10 @@ type Health struct {
 	// KeptHistory is the size in bytes of the history of the etcd key space if automatic compaction
 	// is off. It is 0 if compaction is on or the history is small.
 	KeptHistory uint64 `json:"kept_history_bytes,omitempty"`
+	// Repair describes the damage that the running node is repairing, followed by the operator's next
+	// step if there is one. RepairStuck is true if no intact copy is available for the repair.
+	Repair      string `json:"repair,omitempty"`
+	RepairStuck bool   `json:"repair_stuck,omitempty"`
 	// TooLarge describes a recent request or response that did not fit in the node's memory.
 	TooLarge string `json:"too_large,omitempty"`
 	// Incidents lists the kinds of the incidents that no operator has acknowledged yet. The kind

@@ -45,7 +45,9 @@ type Config struct {
 
 	// Limits on the history kept in the MVCC store. Zero selects the server's default, and -1
 	// disables the limit.
-	HistoryAge   time.Duration
+	HistoryAge time.Duration
+	// ScrubPeriod is 0 for the default, and negative if the scrub is disabled.
+	ScrubPeriod  time.Duration
 	HistoryBytes int64
 }
 

@@ -18,7 +18,7 @@ const (
 	maxHistoryAge = 10 * 365 * 24 * time.Hour
 )
 
-// store reads the [global] options for checkpoints, log retention and MVCC history.
+// store reads the [global] options for checkpoints, log retention, MVCC history and the scrub.
 func (l *loader) store(cfg *Config, global *Section) {
 	cfg.CheckpointEntries = int(l.int(global, "checkpoint_entries", 1, 1<<31-1))
 	cfg.CheckpointBytes = l.size(global, "checkpoint_bytes", minCheckpoint, maxCheckpoint, 0)
@@ -32,6 +32,10 @@ func (l *loader) store(cfg *Config, global *Section) {
 	}
 	if _, set := global.Lookup("history_age"); set && cfg.HistoryAge == 0 {
 		cfg.HistoryAge = -1
+	}
+	cfg.ScrubPeriod = l.duration(global, "scrub_period", 0, maxHistoryAge)
+	if _, set := global.Lookup("scrub_period"); set && cfg.ScrubPeriod == 0 {
+		cfg.ScrubPeriod = -1
 	}
 }
 

@@ -76,18 +76,18 @@ func (p *openFiles) forget(path string) {
 	}
 }
 
-// firstMissing returns the lexically first tracked path that no longer refers to its open file, or
-// "" if there is none.
-func (p *openFiles) firstMissing() (first string) {
+// detached reports whether the tracked path of f no longer refers to f.
+func (p *openFiles) detached(f *os.File) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for f, path := range p.paths {
-		open, err := f.Stat()
-		there, err2 := os.Stat(path)
-		gone := errors.Is(err2, fs.ErrNotExist) || err == nil && err2 == nil && !os.SameFile(open, there)
-		if gone && (first == "" || path < first) {
-			first = path
-		}
+	path, tracked := p.paths[f]
+	if !tracked {
+		return true
 	}
-	return first
+	there, err := os.Stat(path)
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	open, err := f.Stat()
+	return err == nil && !os.SameFile(open, there)
 }

@@ -226,7 +226,7 @@ func (d *Disk) Free() (uint64, error) {
 	if st.Files > 0 && st.Ffree < minFreeInodes {
 		free = 0
 	}
-	d.space.Store(&Space{Free: free, Size: (st.Blocks - st.Bfree + st.Bavail) * block, MissingFile: d.openFiles.firstMissing()})
+	d.space.Store(&Space{Free: free, Size: (st.Blocks - st.Bfree + st.Bavail) * block})
 	return d.Space().Free, nil
 }
 
@@ -234,9 +234,6 @@ func (d *Disk) Free() (uint64, error) {
 // reserved for the superuser.
 type Space struct {
 	Free, Size uint64
-	// MissingFile is the path of an open file that another process has removed or moved, or "" if
-	// there is none.
-	MissingFile string
 }
 
 // Space returns the values recorded by the last successful call to Free, or the zero value if there
@@ -297,6 +294,9 @@ func (f *file) Sync() error {
 	}
 	return f.syncErr
 }
+
+// Detached implements disk.File.
+func (f *file) Detached() bool { return f.openFiles.detached(f.f) }
 
 // Close implements disk.File.
 func (f *file) Close() error {

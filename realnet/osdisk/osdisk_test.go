@@ -1,6 +1,8 @@
 package osdisk
 
 import (
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -88,29 +90,40 @@ func TestADriveThatFails(t *testing.T) {
 	require.ErrorContains(t, err, "/data/log/003.tlog")
 }
 
-// A file that somebody else has removed, moved or replaced is missed. What the disk itself
-// removes or renames isn't, whether it is open or not.
+// An open file is detached if another process has removed, moved or replaced it, but not after the
+// disk itself has renamed it.
 func TestLostFiles(t *testing.T) {
 	d := open(t)
 	at := func(name string) string { return filepath.Join(d.Root(), name) }
-	lost := func() string {
-		_, err := d.Free()
-		require.NoError(t, err)
-		return d.Space().MissingFile
-	}
-	for _, name := range []string{"a", "b", "c"} {
-		f, err := d.Create(name)
-		require.NoError(t, err)
-		defer f.Close()
-	}
+	f, err := d.Create("a")
+	require.NoError(t, err)
+	defer f.Close()
 	require.NoError(t, d.Rename("a", "b"))
-	require.NoError(t, d.Remove("c"))
-	require.Empty(t, lost())
+	require.False(t, f.Detached())
 
 	require.NoError(t, os.Rename(at("b"), at("aside")))
-	require.Equal(t, at("b"), lost())
+	require.True(t, f.Detached())
 	require.NoError(t, os.WriteFile(at("b"), nil, 0o600))
-	require.Equal(t, at("b"), lost(), "another file has its name")
+	require.True(t, f.Detached(), "another file has its name")
 	require.NoError(t, os.Rename(at("aside"), at("b")))
-	require.Empty(t, lost(), "it is back")
+	require.False(t, f.Detached(), "it is back")
+}
+
+func TestDirectReadsNeedNoAlignment(t *testing.T) {
+	d := open(t)
+	data := make([]byte, 10_000)
+	for k := range data {
+		data[k] = byte(k % 251)
+	}
+	require.NoError(t, os.WriteFile(filepath.Join(d.Root(), "a"), data, 0o600))
+	f, err := d.OpenDirect("a")
+	require.NoError(t, err)
+	defer f.Close()
+	for _, r := range [][2]int{{0, 4096}, {1, 1}, {4000, 5000}, {9000, 1000}, {9000, 1001}, {10_000, 1}, {20_000, 1}} {
+		got := make([]byte, r[1])
+		n, err := f.ReadAt(got, int64(r[0]))
+		want := data[min(r[0], len(data)):min(r[0]+r[1], len(data))]
+		require.Equal(t, want, got[:n], r)
+		require.Equal(t, n < r[1], errors.Is(err, io.EOF), r)
+	}
 }

@@ -23,3 +23,10 @@ func syncData(f *os.File) error {
 	}
 	return err
 }
+
+// directFlag opens a file for direct I/O.
+const directFlag = unix.O_DIRECT
+
+// dropCache asks the kernel to drop the clean cached pages in a range of f. A failure is ignored,
+// because reading the cached pages is the only remaining option.
+func dropCache(f *os.File, off, n int64) { _ = unix.Fadvise(int(f.Fd()), off, n, unix.FADV_DONTNEED) }

@@ -7,3 +7,8 @@ import "os"
 // syncData makes the contents and size of f durable. On macOS, os.File.Sync uses F_FULLFSYNC, which
 // also flushes the drive's write cache.
 func syncData(f *os.File) error { return f.Sync() }
+
+// directFlag is 0, because reads bypass the page cache only on Linux.
+const directFlag = 0
+
+func dropCache(*os.File, int64, int64) {}

@@ -89,5 +89,6 @@ func (*observer) Served(*cluster.Node, *kvstore.View, core.Instance)         {}
 func (*observer) ServedAnywhere(*cluster.Node, *kvstore.View, core.Instance) {}
 func (*observer) ServedLocal(*cluster.Node, *kvstore.View, core.Instance)    {}
 func (*observer) Overdue()                                                   {}
+func (*observer) FindDamage(*cluster.Node) string                            { return "" }
 func (*observer) AfterEvent()                                                {}
 func (*observer) Ended()                                                     {}

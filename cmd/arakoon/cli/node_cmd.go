@@ -119,9 +119,9 @@ func (a *app) nodeSpareCommand() *cobra.Command {
 		Use:   "spare [NODE]",
 		Short: "Check whether a node can be stopped safely",
 		Long: `Check whether NODE can be stopped now without making the cluster unavailable. The
-default is the node on this machine. The check passes if all other voters are voting
-and have caught up. They must also form a quorum without NODE, and one of them must
-be eligible to be master.
+default is the node on this machine. The check passes if all other voters are voting,
+have caught up, and are not repairing a file. They must also form a quorum without NODE,
+and one of them must be eligible to be master.
 
 If the node cannot be stopped safely, the command keeps checking until --timeout
 expires, and then exits with status 1. It takes no lock, so check and stop only one

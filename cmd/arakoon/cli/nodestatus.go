@@ -158,13 +158,14 @@ func notes(p *admin.StatusPage) string {
 	}
 	add(p.Waiting != "", p.Waiting)
 	add(p.Votes != "" && (p.Serving || p.Master == "" && p.Vote == core.VoteCounts.String()), p.Votes)
-	add(p.Disk.LostFile != "", p.Disk.LostFile)
+	add(p.Repair != "" && p.Repair != p.Waiting, p.Repair)
+	add(p.Disk.LostFile != "" && p.Repair == "", p.Disk.LostFile)
 	add(p.Disk.Full, "disk full")
 	add(p.Disk.Low && !p.Disk.Full, "disk nearly full: only deletes are accepted while this node is master")
 	for _, h := range p.Hanging {
 		add(true, h.String())
 	}
-	add(p.Store.FailedReads > 0, "the store is corrupt")
+	add(p.Store.FailedReads > 0 && p.Scrub.Findings == 0, "the store is corrupt") // a node of release 0.1.0
 	add(len(p.Log.Damage) > 0, "the log is corrupt")
 	if h := p.Membership.Health; h != nil {
 		add(h.TooLarge != "", h.TooLarge)

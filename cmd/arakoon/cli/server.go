@@ -251,7 +251,7 @@ func serverConfig(cfg *config.Config, n *config.Node, o *nodeOptions, log *nodel
 		TLogMaxSize: cfg.TLogMaxSize, TLogMaxEntries: cfg.TLogMaxEntries, Log: log.Logger,
 		StoreCache: n.StoreCache, StoreFile: n.StoreFile(),
 		CheckpointEntries: cfg.CheckpointEntries, CheckpointBytes: cfg.CheckpointBytes, CheckpointPeriod: cfg.CheckpointPeriod,
-		HistoryAge: cfg.HistoryAge, HistoryBytes: cfg.HistoryBytes,
+		HistoryAge: cfg.HistoryAge, HistoryBytes: cfg.HistoryBytes, ScrubPeriod: cfg.ScrubPeriod,
 		RetentionBytes: cfg.RetentionBytes, RetentionEntries: cfg.RetentionEntries, NoCompression: n.NoCompression,
 		HeadThrottling: n.HeadThrottling, MaxValueBytes: cfg.MaxValueBytes, Reporting: n.Reporting, LogComponents: true,
 		CatchUpOnly: o.task != nil, OnlyPeer: o.onlyPeer,

@@ -145,6 +145,15 @@ func (m *Mem) Open(p string) (disk.File, error) {
 	return m.handle(n, p), nil
 }
 
+// OpenDirect implements disk.Disk. Reads through the result do not see stale writes (see Stale).
+func (m *Mem) OpenDirect(p string) (disk.File, error) {
+	f, err := m.Open(p)
+	if err == nil {
+		f.(*memFile).direct = true
+	}
+	return f, err
+}
+
 // absentError is a disk.ErrNotExist for the given path. It formats its message lazily, because
 // recovery often probes for files that do not exist.
 type absentError string
@@ -323,7 +332,8 @@ type memFile struct {
 	path       string
 	generation uint64
 	closed     bool
-	errors     int // number of the inode's writeback errors that this handle has seen
+	direct     bool // true if reads bypass the page cache
+	errors     int  // number of the inode's writeback errors that this handle has seen
 }
 
 func (f *memFile) usable() error {
@@ -365,6 +375,9 @@ func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 		return 0, err
 	}
 	n := f.n.visible.readAt(p, off)
+	if f.direct {
+		f.m.hideStale(f.n, p[:n], off)
+	}
 	f.m.counters.Reads++
 	if f.m.faults.shouldMisread(f.n, off, off+int64(n)) {
 		f.m.faults.misread(f.n, p[:n], off)
@@ -373,6 +386,16 @@ func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 		return n, io.EOF
 	}
 	return n, nil
+}
+
+// Detached implements disk.File.
+func (f *memFile) Detached() bool {
+	for _, n := range f.m.dirs[parent(f.path)].visible { // map order does not affect the result
+		if n == f.n {
+			return false
+		}
+	}
+	return true
 }
 
 // WriteAt implements disk.File.

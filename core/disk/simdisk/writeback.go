@@ -118,6 +118,23 @@ func (m *Mem) Evict(chosen func(Op) bool) int {
 	return before - len(m.stale)
 }
 
+// hideStale replaces the parts of p, which was read from n at offset off, that exist only in the
+// page cache with the durable data. A direct read writes dirty sectors back first, so sectors with
+// a pending write are left as they are.
+func (m *Mem) hideStale(n *inode, p []byte, off int64) {
+	for _, op := range m.stale {
+		from := max(op.Off, off)
+		to := min(op.Off+int64(op.Len), off+int64(len(p)))
+		dirty := func(o *pendingOp) bool {
+			return o.node == n && o.Kind == OpWrite && o.Off < to && from < o.Off+int64(o.Len)
+		}
+		if op.node == n && from < to && !slices.ContainsFunc(m.pending, dirty) {
+			clear(p[from-off : to-off])
+			n.durable.readAt(p[from-off:to-off], from)
+		}
+	}
+}
+
 // dropStale discards the stale writes that lie entirely within the range [from, to), which has been
 // overwritten.
 func (m *Mem) dropStale(n *inode, from, to int64) {

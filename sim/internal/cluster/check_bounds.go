@@ -88,7 +88,7 @@ func CheckJobConcurrency(seat core.Seat, jobs []*RunningJob) *oracle.Violation {
 // CheckImportExclusive checks that a snapshot import ran in isolation. The import job r must not
 // overlap with any job that uses the state machine or writes to the log.
 func CheckImportExclusive(seat core.Seat, r *RunningJob) *oracle.Violation {
-	for _, k := range []replica.JobKind{replica.JobSync, replica.JobApply, replica.JobCheckpoint, replica.JobExport} {
+	for _, k := range []replica.JobKind{replica.JobSync, replica.JobApply, replica.JobCheckpoint, replica.JobExport, replica.JobScrub} {
 		if r.Overlapped[k] {
 			return oracle.Violated("bounded-resources", "n%d installed a snapshot concurrently with a job of kind %s", seat, k)
 		}
@@ -138,6 +138,8 @@ func (n *Node) mayKeep(p string) bool {
 	switch {
 	case p == StorePath, p == LogDir, strings.HasPrefix(p, StorePath+".diverged"), isSetAside(p):
 		return true
+	case strings.HasPrefix(p, StorePath+".damaged-"):
+		return n.Damaged
 	case p == StorePath+".part":
 		return n.newestStateUnreachable()
 	case path.Dir(p) != LogDir:
@@ -145,7 +147,7 @@ func (n *Node) mayKeep(p string) bool {
 	}
 	name := path.Base(p)
 	switch strings.TrimSuffix(name, ".tmp") { // one temporary file per name may remain for reuse
-	case "ID", "BASE", "reserve", "ahead", "compress", "INCIDENTS":
+	case "ID", "BASE", "reserve", "ahead", "compress", "INCIDENTS", replica.ScrubFile:
 		return true
 	default:
 		return strings.HasSuffix(name, ".tlog") || strings.HasSuffix(name, ".tlx")

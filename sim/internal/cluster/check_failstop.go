@@ -32,8 +32,9 @@ func MissingDiagnosis(err error) string {
 }
 
 // CheckFatalError checks that a process had a valid reason to exit with err. Valid reasons are a
-// disk failure, a missing user function, and a full disk during startup. If the disk is corrupt or
-// belongs to another node, the error must also include a diagnosis.
+// disk failure, a missing user function, and a full disk during startup. A process may also refuse
+// to start on a disk that is corrupt or belongs to another node, with an error that includes a
+// diagnosis.
 func (n *Node) CheckFatalError(err error) *oracle.Violation {
 	w := n.W
 	refuses := n.Exemption != NotExempt || w.Nemesis.Swapped().Has(n.Seat)
@@ -42,7 +43,7 @@ func (n *Node) CheckFatalError(err error) *oracle.Violation {
 		return oracle.Violated("no-panic", "the process of n%d exited: %v", n.Seat, errors.Unwrap(err))
 	case n.stoppedForMissingFunction(err), n.MayStop, n.Replica == nil && n.FullUntil > w.Now && errors.Is(err, disk.ErrFull):
 		return nil
-	case !refuses:
+	case !refuses, n.Replica != nil: // a running process must repair its files
 		return oracle.Violated("liveness", "the process of n%d exited unexpectedly: %v", n.Seat, err)
 	}
 	if lacks := MissingDiagnosis(err); lacks != "" {

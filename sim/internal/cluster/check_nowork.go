@@ -17,6 +17,9 @@ func (n *Node) checkNoWorkLeft(now core.Time, out *replica.Output) {
 	if out.Wake <= now || len(n.Inbox) > 0 || !n.Up {
 		return
 	}
+	if n.Machine.Damage() != nil && n.Replica.Status(now).Repair.Store.Damage == "" {
+		return // a reader has found damage since the flush, which is new input
+	}
 	wake := out.Wake
 	again := n.Replica.Flush(now)
 	n.W.Report(rules.CheckNoWorkLeft(n.Seat, now, wake, again))

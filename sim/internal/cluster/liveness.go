@@ -328,6 +328,9 @@ func (l *Liveness) missing() string {
 		}
 	}
 	if lacks == nil {
+		lacks = l.unrepaired()
+	}
+	if lacks == nil {
 		return l.disagreement()
 	}
 	for _, n := range w.Nodes {
@@ -363,7 +366,7 @@ func (l *Liveness) present() []*Node {
 }
 
 func (n *Node) present() bool {
-	return !n.Excluded && !n.Off && n.Exemption.recoversByItself() && !n.abandoned() && !n.wasRemoved()
+	return !n.Excluded && !n.Off && (n.Exemption.recoversByItself() || n.scrubs()) && !n.abandoned() && !n.wasRemoved()
 }
 
 // disagreement compares the states of the nodes, which must all have the same applied index. It

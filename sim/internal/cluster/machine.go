@@ -13,6 +13,8 @@ import (
 type machine struct {
 	*kvstore.Store
 	n *Node
+	// OwnData is true if the last store file that was adopted was built from the node's own data.
+	OwnData bool
 }
 
 // StorePath is the path of the store file on a node's disk.
@@ -30,6 +32,7 @@ func (n *Node) openStore(d disk.Disk) (*machine, error) {
 		change(&opts)
 	}
 	opts.Functions = n.available(opts.Functions)
+	opts.OpenDamaged = true
 	s, err := kvstore.Open(opts)
 	if err != nil {
 		return nil, err
@@ -80,7 +83,14 @@ func (m *machine) Import(manifest []byte) (core.Import, error) {
 }
 
 // Adopt implements core.StateMachine.
-func (m *machine) Adopt(i core.Import) error { return m.Store.Adopt(i.(watchedImport).Import) }
+func (m *machine) Adopt(i core.Incoming) error {
+	snapshot, fromPeer := i.(watchedImport)
+	m.OwnData = !fromPeer
+	if fromPeer {
+		i = snapshot.Import
+	}
+	return m.Store.Adopt(i)
+}
 
 // watchedImport wraps a snapshot import in order to check that no conflicting job runs when it
 // finishes.

@@ -49,6 +49,8 @@ type Observer interface {
 	Traced(n *Node, e *core.Event)
 	// Overdue is called periodically to check for overdue requests and excessive resource use.
 	Overdue()
+	// FindDamage describes any damage in the log or the store on the node's disk, or returns "".
+	FindDamage(n *Node) string
 	// AfterEvent is called after each event and each input, to check invariants across all nodes.
 	AfterEvent()
 	// Ended is called at the end of the run, after the history has been checked.

@@ -206,6 +206,8 @@ type Options struct {
 	Segment int
 	// Retain is the number of log entries that are kept although checkpoints cover them.
 	Retain int
+	// Scrub is the period of the scrub in tenths of a lease period, or 0 to disable it.
+	Scrub int
 	// Hold is the time for which a node keeps log entries for a peer that is catching up, in tenths
 	// of a lease period. Zero selects the default.
 	Hold     int
@@ -450,6 +452,7 @@ var Fields = append([]field{
 	intField("flight", 0, core.MaxFlightBytes, func(o *Options) *int { return &o.Flight }),
 	intField("segment", 0, 1<<30, func(o *Options) *int { return &o.Segment }),
 	intField("retain", 0, 1<<30, func(o *Options) *int { return &o.Retain }),
+	intField("scrub", 0, 100_000, func(o *Options) *int { return &o.Scrub }),
 	intField("hold", 0, 100_000, func(o *Options) *int { return &o.Hold }),
 	boolField("compress", func(o *Options) *bool { return &o.Compress }),
 	intField("reserve", 0, 1<<30, func(o *Options) *int { return &o.Reserve }),

@@ -159,6 +159,7 @@ func (o *Options) ApplyStorage(c *replica.Config) {
 			Window: maxPendingBytes / 8}
 	}
 	c.MinSkippedBytes = int64(o.Skip)
+	c.ScrubPeriod = o.Lease * time.Duration(o.Scrub) / 10
 	c.FeedHold = o.Lease * time.Duration(o.Hold) / 10
 }
 

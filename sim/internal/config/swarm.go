@@ -40,6 +40,10 @@ func Swarm(seed uint64) Options {
 	o.swarmLinks(choice.NamedStream(seed, "options/links"))
 	o.swarmWorkload(choice.NamedStream(seed, "options/workload"))
 	o.Vacuum = choice.Pick(choice.NamedStream(seed, "options/vacuum"), 0, 1, 4, 16)
+	o.Scrub = choice.Pick(choice.NamedStream(seed, "options/scrub"), 0, 0, 0, 0, 0, 40)
+	if o.DiskCorruption > 0 {
+		o.Scrub = choice.Pick(choice.NamedStream(seed, "options/scrub"), 0, 10, 20, 40)
+	}
 	o.Skip = choice.Pick(choice.NamedStream(seed, "options/skip"), 0, 0, 1, 10_000)
 	o.ReadHold = choice.Pick(choice.NamedStream(seed, "options/read-hold"), 0, 0, 20_000, 200_000)
 	o.ReadAlone = choice.Pick(choice.NamedStream(seed, "options/read-alone"), 0, 500_000, choice.Million)

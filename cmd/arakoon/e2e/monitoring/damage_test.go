@@ -24,21 +24,19 @@ import (
 
 func (c *target) victimStore() string { return filepath.Join(c.victimHome(), victim+".db") }
 
+// moveStore moves the victim's store file away. A directory in the place of the temporary file keeps
+// the victim from writing the store again.
 func moveStore(t *testing.T, c *target) {
-	moved := c.victimStore() + ".moved"
-	require.NoError(t, os.Rename(c.victimStore(), moved))
-	t.Cleanup(func() { assert.NoError(t, os.Rename(moved, c.victimStore())) })
+	obstacle := c.victimStore() + ".new.part"
+	require.NoError(t, os.Mkdir(obstacle, 0o700))
+	require.NoError(t, os.Rename(c.victimStore(), c.victimStore()+".moved"))
+	t.Cleanup(func() { assert.NoError(t, os.Remove(obstacle)) })
 }
 
-// corruptStore changes a value in the victim's store file, and makes the victim read it.
+// corruptStore changes a value in the victim's store file, and waits until the victim has repaired it.
 func corruptStore(t *testing.T, c *target) {
 	const key = "on disk"
 	marker := c.storeMarker(t, key)
-	t.Cleanup(func() { // Without its store, the node fetches a new one from a peer.
-		require.NoError(t, c.Stop(victim))
-		require.NoError(t, os.Remove(c.victimStore()))
-		require.NoError(t, c.Start(victim))
-	})
 	require.NoError(t, c.Stop(victim))
 	content, err := os.ReadFile(c.victimStore())
 	require.NoError(t, err)
@@ -46,10 +44,10 @@ func corruptStore(t *testing.T, c *target) {
 	require.NoError(t, c.Start(victim))
 
 	require.NoError(t, c.poll(func() error {
-		_ = c.readFromVictim(key) // This is expected to fail.
+		_ = c.readFromVictim(key) // This fails until the repair is complete.
 		status, err := c.Brief(c.ctx, victim)
-		if err == nil && status.Store.FailedReads == 0 {
-			return errors.New("no read has reached the corrupt page")
+		if err == nil && status.Scrub.Repairs == 0 {
+			return errors.New("the corrupt page has not been repaired")
 		}
 		return err
 	}))

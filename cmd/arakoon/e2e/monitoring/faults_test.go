@@ -43,7 +43,7 @@ var faults = []fault{
 	{"ArakoonDiskFull", "1 MiB free", diskCluster, fillDisk(1 << 20)},
 	{"ArakoonFileLost", "store moved away", filesCluster, moveStore},
 	{"ArakoonFileDescriptors", "200 clients with a limit of 256", filesCluster, exhaustDescriptors},
-	{"ArakoonDataDamaged", "store corrupted", filesCluster, corruptStore},
+	{"ArakoonDamageRepaired", "store corrupted", filesCluster, corruptStore},
 	{"ArakoonDataDamaged", "memory corrupted", filesCluster, corruptMemory},
 	{"ArakoonMessageTooLarge", "response of 70 MiB", clientsCluster, readCopies(10)},
 	{"ArakoonClientsWaiting", "responses not read", clientsCluster, readCopies(4)},

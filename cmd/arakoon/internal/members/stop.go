@@ -88,8 +88,8 @@ func (q *stopCheck) queryMaster(ctx context.Context) (*client.Membership, error)
 	return ms, err
 }
 
-// checkVoter verifies that the named voter can reach all other remaining voters and has caught up
-// with the master.
+// checkVoter verifies that the named voter can reach all other remaining voters, has intact files,
+// and has caught up with the master.
 func (q *stopCheck) checkVoter(ctx context.Context, name string, others []client.Member) error {
 	ms, err := q.client.Members(ctx, name)
 	if err != nil {
@@ -97,6 +97,9 @@ func (q *stopCheck) checkVoter(ctx context.Context, name string, others []client
 	}
 	if err := allVote(ms, others); err != nil {
 		return err
+	}
+	if h := ms.Health; h != nil && (h.Damaged || h.LostFile) {
+		return fmt.Errorf("%s has a damaged or missing file, which is not repaired yet", name)
 	}
 	applied, err := q.client.GetTxID(ctx, name)
 	if err != nil {

@@ -155,3 +155,6 @@ func (h *handle) Close() error {
 	}
 	return nil
 }
+
+// Detached implements disk.File. It returns false, because writes never reach the real file.
+func (h *handle) Detached() bool { return false }

@@ -154,6 +154,9 @@ func (o *Disk) Open(p string) (disk.File, error) {
 	return &handle{content: c}, nil
 }
 
+// OpenDirect implements disk.Disk. The offline tools do not scrub, so it is the same as Open.
+func (o *Disk) OpenDirect(p string) (disk.File, error) { return o.Open(p) }
+
 // Create implements disk.Disk.
 func (o *Disk) Create(p string) (disk.File, error) {
 	if err := disk.CheckPath(p); err != nil {

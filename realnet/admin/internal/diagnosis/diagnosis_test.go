@@ -99,6 +99,7 @@ func TestDiagnosis(t *testing.T) {
 		{3, []event{health(2, func(h *client.Health) { h.Diverged = true })}, "The state of c differs", spareNone},
 		{3, []event{health(2, func(h *client.Health) { h.LostFile = true })}, "A file of c was removed", spareOne},
 		{3, []event{health(2, func(h *client.Health) { h.Damaged = true })}, "c has detected corruption", spareOne},
+		{3, []event{health(2, func(h *client.Health) { h.Damaged, h.Repair = true, "the store is damaged" })}, "c reports: the store is damaged. Next: wait", "Until c is repaired"},
 		{3, []event{health(2, func(h *client.Health) { h.Behind, h.Lag = true, 20000 })}, "c is catching up and is 20000 instances behind", spareOne},
 		{3, []event{health(2, func(h *client.Health) { h.Waiting = "it is no member. Next: add it" })}, "c reports: it is no member. Next: add it", spareOne},
 		{3, []event{warn(0, ending), warn(1, ending)}, "a and b report: " + ending, spareOne},

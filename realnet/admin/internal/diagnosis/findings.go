@@ -42,7 +42,7 @@ type check func(c *Cluster) []Finding
 // checks lists all checks. Findings of equal severity are shown in this order, which puts causes
 // before their effects.
 var checks = []check{
-	eachHealth(diverged), noMaster, awaitedDatacentres, eachHealth(lostFile), eachHealth(diskLow), eachHealth(incidents), eachHealth(conflicts),
+	eachHealth(diverged), eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(lostFile), eachHealth(diskLow), eachHealth(incidents), eachHealth(conflicts),
 	refusedByTLS, eachHealth(hanging), unresponsiveNodes, eachHealth(withoutVote), unreachableNodes, eachHealth(damaged),
 	eachHealth(diskNearlyFull), eachHealth(tooLarge), certificates, eachHealth(waiting),
 	membershipChange, eachHealth(behind), waivedDatacentres, mixedVersions, mixedLeasePeriods,

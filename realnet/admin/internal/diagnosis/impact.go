@@ -13,6 +13,7 @@ func (c *Cluster) NextFailure() string {
 	voting := c.names(c.votes)
 	m := c.membership()
 	spare := len(voting) - m.Needed
+	damaged := c.names(func(r *Report) bool { return c.votes(r) && r.Health() != nil && r.Health().Repair != "" })
 	switch {
 	case c.master() == nil:
 		return "Updates and consistent reads have already stopped. Running nodes still serve local reads."
@@ -20,9 +21,12 @@ func (c *Cluster) NextFailure() string {
 		return fmt.Sprintf("Unknown: a majority is %d of %d, but this node can confirm that only %d can vote.", m.Needed, m.Voters, len(voting))
 	case m.Voters == 1:
 		return "If " + voting[0] + " fails, nothing is served until it is back. If its disk fails, the data is lost unless there is a backup."
+	case len(damaged) > 0 && len(voting)-len(damaged) <= m.Needed:
+		return "Until " + list(damaged) + pluralize(damaged, " is", " are") + " repaired, the failure of another voter may stop updates or lose data."
 	case spare == 0:
 		return "If " + listOr(voting) + " fails, updates and consistent reads stop."
 	}
+	spare -= len(damaged)
 	if cost := c.indispensable(); cost != "" {
 		return cost
 	}

@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,8 +41,20 @@ func diverged(name string, h *client.Health) *Finding {
 		"read its log, and keep the store file that it moves aside. It rebuilds its state automatically if a majority agrees")
 }
 
+// repairing reports a node that is repairing its files. The damage is critical if no intact copy is
+// available, or if the node would lose data by stopping.
+func repairing(name string, h *client.Health) *Finding {
+	severity := Warning
+	if h.RepairStuck || h.LostFile {
+		severity = Critical
+	}
+	what, next := splitNext(h.Repair)
+	return when(what != "", severity, name+" reports: "+what, cmp.Or(next, "wait, and do not stop other nodes"))
+}
+
+// lostFile applies to nodes of release 0.1.0, which do not repair their files.
 func lostFile(name string, h *client.Health) *Finding {
-	return when(h.LostFile, Critical, "A file of "+name+" was removed or moved: data written to that file will be lost when the node stops",
+	return when(h.LostFile && h.Repair == "", Critical, "A file of "+name+" was removed or moved: data written to that file will be lost when the node stops",
 		"make sure that the other nodes are healthy before you stop it. Its log names the file")
 }
 
@@ -92,7 +105,7 @@ func tooLarge(name string, h *client.Health) *Finding {
 }
 
 func damaged(name string, h *client.Health) *Finding {
-	return when(h.Damaged && !h.VoteLost, Warning, name+" has detected corruption in its files", `see "Damaged store or log" in docs/operations/recovery.md`)
+	return when(h.Damaged && !h.VoteLost && h.Repair == "", Warning, name+" has detected corruption in its files", `see "Damaged store or log" in docs/operations/recovery.md`)
 }
 
 func withoutVote(name string, h *client.Health) *Finding {
@@ -112,7 +125,7 @@ func withoutVote(name string, h *client.Health) *Finding {
 // and datacentres that are blocking updates.
 func waiting(name string, h *client.Health) *Finding {
 	what, next := splitNext(h.Waiting)
-	return when(what != "" && !h.VoteLost && !h.Diverged && h.Undecided == 0 && len(h.Awaited) == 0, Warning, name+" reports: "+what, next)
+	return when(what != "" && h.Waiting != h.Repair && !h.VoteLost && !h.Diverged && h.Undecided == 0 && len(h.Awaited) == 0, Warning, name+" reports: "+what, next)
 }
 
 func behind(name string, h *client.Health) *Finding {

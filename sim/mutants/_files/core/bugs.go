@@ -112,6 +112,8 @@ var (
 	BugCollapseTooFar        = bug("collapse-too-far", "schedule", "no-log-gap", "log entries are removed before a durable checkpoint covers them")
 	BugSnapshotMislabelled   = bug("snapshot-mislabelled", "scenario snapshot", "", "a snapshot is recorded as covering one more instance than it contains")
 	BugInstallForgetsPromise = bug("install-forgets-promise", "seed 10", "promises-only-grow", "the first log segment after a snapshot omits the node's promise")
+	BugLostFileAcknowledged  = bug("lost-file-acknowledged", "test TestRepair_LostFilesAreWrittenAgainBeforeAnUpdateIsAcknowledged sim", "", "a node acknowledges writes while its store file is missing")
+	BugRewriteDropsVotes     = bug("rewrite-drops-votes", "test TestRepair_ARewrittenLogKeepsUndecidedEntries sim", "", "a log that is written again omits the accepted entries above the commit index")
 	BugUnsyncedMetaTrusted   = bug("unsynced-meta-trusted", "tree --from 1 --histories 1", "", "recovery trusts a meta page whose fsync may have failed")
 	BugTestAndSetBlind       = bug("test-and-set-blind", "seed 3", "linearizable", "test-and-set writes the new value even if the comparison fails")
 	BugMarksNotCompared      = bug("marks-not-compared", "scenario divergence", "", "nodes exchange state digests but never compare them")

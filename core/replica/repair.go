@@ -1,0 +1,263 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/tlog"
+)
+
+// A running node repairs its own files. It makes no difference whether the damage was found by the
+// scrub, by a client's read, by applying an entry, by a checkpoint or by a snapshot for a peer:
+//
+//   - The node reports itself as unhealthy, and a master transfers leadership.
+//   - While a file is missing, the node reports no further write as durable. It therefore sends no
+//     promise and no vote that it would forget at its next restart.
+//   - The log is written again from memory, after a checkpoint has made the damaged entries
+//     unnecessary (repair_log.go).
+//   - The store is replaced by a copy of itself, by the result of replaying a complete log, or by a
+//     peer's snapshot (repair_store.go).
+//
+// Until then, the node does all the work that the damage permits, because every node may be damaged.
+
+// repair holds the state of the repairs of the log and the store.
+type repair struct {
+	log   logRepair
+	store storeRepair
+	// handOverAt is the time of the next attempt to transfer leadership. It is core.Never after a
+	// successful transfer. Otherwise leadership would circulate forever among damaged nodes.
+	handOverAt core.Time
+	// announced is true while the Node knows of a repair, so that it does not reclaim leadership as a
+	// preferred master.
+	announced bool
+}
+
+// fileRepair is the state that the repairs of the log and of the store have in common.
+type fileRepair struct {
+	found   error     // the damage, or nil if the file needs no repair
+	lost    bool      // true if a file is missing, so that a restart would not find its data
+	last    string    // description of the most recent damage
+	retryAt core.Time // earliest time of the next attempt
+	failure string    // reason why the last attempt failed
+	// findings and repairs count the repairs that were begun and completed since startup.
+	findings, repairs uint64
+}
+
+// noteDamage begins the repair of a file, unless one is in progress.
+func (r *Replica) noteDamage(now core.Time, f *fileRepair, err error, lost bool) {
+	if f.found == nil {
+		f.findings++
+	}
+	if f.found == nil || lost && !f.lost {
+		f.found = err
+		f.last = withoutAdvice(err)
+		f.lost = lost
+		f.retryAt = now
+		r.repair.handOverAt = now
+	}
+}
+
+// repaired returns the state of a file whose repair is complete.
+func (f *fileRepair) repaired() fileRepair {
+	return fileRepair{last: f.last, findings: f.findings, repairs: f.repairs + 1}
+}
+
+func (r *Replica) repairing() bool { return r.repair.log.found != nil || r.repair.store.found != nil }
+
+// tickRepair collects the damage that other goroutines have found, and advances the repairs.
+func (r *Replica) tickRepair(now core.Time) {
+	if r.stopping.failure != nil {
+		return
+	}
+	if r.repair.log.found == nil {
+		r.noteLogError(now, r.log.ReadDamage())
+	}
+	if r.repair.store.found == nil {
+		if err := r.sm.Damage(); err != nil {
+			r.noteDamage(now, &r.repair.store.fileRepair, err, false)
+		}
+	}
+	if r.repair.announced != r.repairing() {
+		r.repair.announced = r.repairing()
+		r.announceMaintenance(now)
+	}
+	if now >= r.repairHandOverDue() {
+		r.repair.handOverAt = now.Add(r.handOverTimeout() / 4)
+		r.tryHandOver(now, &handOver{to: core.NoSeat, temporary: true, onDone: func(_ core.Time, err error) {
+			if err == nil || RefusedFor(err, core.ReasonOnlyVoter) {
+				r.repair.handOverAt = core.Never
+			}
+		}})
+	}
+	r.tickLogRepair(now)
+	r.tickStoreRepair(now)
+}
+
+// repairHandOverDue returns the time at which a damaged master tries to transfer leadership, or
+// core.Never.
+func (r *Replica) repairHandOverDue() core.Time {
+	if !r.repairing() || !r.Leads() || r.stopping.begun {
+		return core.Never
+	}
+	return r.repair.handOverAt
+}
+
+// repairDue returns the time at which tickRepair must run next, or core.Never.
+func (r *Replica) repairDue() core.Time {
+	if r.stopping.failure != nil {
+		return core.Never
+	}
+	return min(r.repairHandOverDue(), r.logRepairDue(), r.storeRepairDue(), r.reopenForEntryDue())
+}
+
+// noteSynced records that the log is synced up to position, and acknowledges the writes unless a
+// file is missing. A write to a removed file succeeds, but no restart would find it. A log without
+// its store is incomplete too, and every other node may have lost the same files. A node that is
+// being reopened does not count its own votes either.
+func (r *Replica) noteSynced(now core.Time, position core.Position) {
+	r.synced = max(r.synced, position)
+	if r.synced > r.durable && !r.repair.log.lost && !r.repair.store.lost && !r.Reopening() {
+		r.durable = r.synced
+		r.noteDurableCommit()
+		r.sendSynced()
+		r.step(now, core.Durable{Through: r.durable})
+	}
+	if r.checkpointer.nextSliceAt == core.Never && r.mayStore(r.checkpointer.position) {
+		r.checkpointer.nextSliceAt = now
+	}
+}
+
+// mayStore reports whether the store file may receive the state that the node had at the given log
+// position. The store must not get ahead of the log, unless the log is lost and will be written
+// again to continue from the store.
+func (r *Replica) mayStore(position core.Position) bool {
+	return r.synced >= position || r.repair.log.lost
+}
+
+// checkpointForRepair requests that both checkpoints include the applied state, if the store can
+// still be written.
+func (r *Replica) checkpointForRepair() {
+	if !r.rebuilding && !r.repair.store.readOnly && !r.awaitsRepairCheckpoint() {
+		r.admin.checkpoints = append(r.admin.checkpoints, checkpointWait{instance: r.applier.applied, both: true, forRepair: true})
+	}
+}
+
+// awaitsRepairCheckpoint reports whether the checkpoints for a repair are still being written.
+func (r *Replica) awaitsRepairCheckpoint() bool {
+	for k := range r.admin.checkpoints {
+		if r.admin.checkpoints[k].forRepair {
+			return !r.rebuilding
+		}
+	}
+	return false
+}
+
+// FileStatus describes the damage to the log or to the store.
+type FileStatus struct {
+	Damage string // the damage that is being repaired, or empty if there is none
+	Lost   bool   // true if a file is missing
+	// LastDamage is the most recent damage, even if it has been repaired.
+	LastDamage string
+	// Findings and Repairs count the repairs that were begun and completed since startup.
+	Findings, Repairs uint64
+}
+
+// RepairStatus describes the repair of the node's files while it runs.
+type RepairStatus struct {
+	Log, Store FileStatus
+	// Stuck is true if neither the node's own data nor any peer can supply what the repair needs.
+	Stuck bool
+	// Note explains the situation and the next step to an operator. It is empty if no file is damaged.
+	Note string
+}
+
+// Damaged reports whether the log or the store is being repaired.
+func (s *RepairStatus) Damaged() bool { return s.Log.Damage != "" || s.Store.Damage != "" }
+
+// Lost reports whether a file of the log or the store is missing.
+func (s *RepairStatus) Lost() bool { return s.Log.Lost || s.Store.Lost }
+
+func (f *fileRepair) status() FileStatus {
+	s := FileStatus{Lost: f.lost, LastDamage: f.last, Findings: f.findings, Repairs: f.repairs}
+	if f.found != nil {
+		s.Damage = f.last
+	}
+	return s
+}
+
+// withoutAdvice returns the text of err without its next step, which is meant for a stopped node.
+func withoutAdvice(err error) string {
+	text, _, _ := strings.Cut(err.Error(), ". Next:")
+	return text
+}
+
+func (r *Replica) repairStatus() RepairStatus {
+	s := RepairStatus{Log: r.repair.log.status(), Store: r.repair.store.status()}
+	if !s.Damaged() {
+		return s
+	}
+	var notes []string
+	if s.Log.Damage != "" {
+		notes = append(notes, fmt.Sprintf("the log is damaged (%s)", s.Log.Damage))
+	}
+	if s.Store.Damage != "" {
+		notes = append(notes, fmt.Sprintf("the store is damaged (%s)", s.Store.Damage))
+	}
+	outlook, stuck := r.repairOutlook()
+	s.Stuck = stuck
+	s.Note = strings.Join(notes, " and ") + ": " + outlook
+	return s
+}
+
+// repairOutlook describes how the repair will continue, and reports whether it cannot succeed.
+func (r *Replica) repairOutlook() (text string, stuck bool) {
+	log, store := &r.repair.log, &r.repair.store
+	// A node that has lost files holds data that exists only in its memory and its open files.
+	caution := ""
+	if log.lost || store.lost {
+		caution = ". It acknowledges no updates until then. Do not stop it unless the other nodes are healthy"
+	}
+	if !r.needsSnapshot() {
+		text = "the node is repairing it from its own data"
+		if failure := strings.Trim(log.failure+", "+store.failure, ", "); failure != "" {
+			text += " (the last attempt failed: " + failure + ")"
+		}
+		return text + caution, false
+	}
+	var awaited []string
+	sources := r.snapshotSources()
+	for _, seat := range sources {
+		if !store.refused.Has(seat) {
+			awaited = append(awaited, r.node.NameOf(seat))
+		}
+	}
+	advice := "stop the node and run arakoon cluster recover " + r.cfg.nodeName()
+	if caution != "" {
+		advice = "save the readable data (arakoon node backup " + r.cfg.nodeName() + " FILE), because stopping the node destroys its open files, and then " + advice
+	}
+	switch {
+	case len(sources) == 0:
+		return "its own data does not suffice for a repair and there is no other node. Next: " + advice, true
+	case len(awaited) == 0:
+		return "its own data does not suffice for a repair and no other node has an intact store. Keep the files of all nodes. Next: " +
+			advice + ", with --from for a copy of each other node's directory", true
+	case r.installer.phase != installIdle && r.installer.incoming != nil:
+		return "the node is fetching a snapshot from " + r.node.NameOf(r.installer.source) + caution, false
+	default:
+		return "the node is waiting for a snapshot from " + strings.Join(awaited, " or ") + caution + ". If no other node can be brought back, " + advice, false
+	}
+}
+
+// noteLogError begins the repair of the log if err reports damage or a missing file. It returns
+// false for any other error.
+func (r *Replica) noteLogError(now core.Time, err error) bool {
+	lost := errors.Is(err, tlog.ErrMissing)
+	if !lost && !errors.Is(err, tlog.ErrDamaged) {
+		return false
+	}
+	r.noteDamage(now, &r.repair.log.fileRepair, err, lost)
+	r.noteSynced(now, r.synced) // a checkpoint no longer waits for a log that is lost
+	return true
+}
