@@ -326,13 +326,13 @@ func (n *Node) whyNotCaughtUp(name string) string {
 	case voter != nil && slices.Contains(n.members.Retired, a.disk):
 		return "its disk was replaced by another disk: to restore its vote, run arakoon member promote " + name
 	case a.VoidID > n.members.LastID:
-		return "its log does not match this cluster's history: start it with empty directories"
+		return "its log does not match this cluster's history: stop it, move its directories to a safe place, and start it with empty ones"
 	case !a.caughtUp, voter == nil && a.Applied < n.members.Instance:
 		// A learner must have applied the current membership entry, because an older report may
 		// come from a disk that has since been replaced.
 		return fmt.Sprintf("the node is catching up and has applied instance %d of %d", a.Applied, n.learner.commit)
 	case a.Damaged:
-		return "its log is damaged: if this persists, start it with empty directories"
+		return "its log is damaged, and it is recovering the lost entries from the master"
 	default:
 		return ""
 	}

@@ -23,7 +23,7 @@ func (s *Store) Keep(cluster core.Incarnation) error {
 	case o.incarnation.IsZero(), own.IsZero() && s.applied > 0:
 		return s.foreignError()
 	case !own.IsZero() && !cluster.IsZero() && own != cluster:
-		return fmt.Errorf("%w: %s has cluster_incarnation %v, but the log has %v; mount the correct disks, or move away the store or log that belongs to the other cluster", ErrForeign, s.opts.Path, own, cluster)
+		return fmt.Errorf("%w: %s has cluster_incarnation %v, but the log has %v; mount the correct disks, or move the store or log that belongs to the other cluster to a safe place", ErrForeign, s.opts.Path, own, cluster)
 	}
 	o.mayRebind = true
 	return o.file.tree.Sync()
@@ -50,5 +50,6 @@ func (s *Store) foreignError() error {
 	if s.owner.incarnation.IsZero() {
 		return fmt.Errorf("%s is a backup: move it away, start the node without it, and load its entries into the cluster (arakoon load FILE); %w", s.opts.Path, ErrForeign)
 	}
-	return fmt.Errorf("%w: %s was written with log directory %v and does not record its cluster; mount the disk with that log, or point tlog_dir at it. If the log is lost, move the store away and let the node join as a new node (never restore an older copy of a log)", ErrForeign, s.opts.Path, s.owner.incarnation)
+	return fmt.Errorf("%w: %s was written with log directory %v and does not record its cluster; mount the disk with that log, or point tlog_dir at it. "+
+		"If the log is lost and the other nodes have a master, move the store to a safe place and start the node, which then rejoins. If they cannot elect one, run arakoon cluster recover. Never restore an older copy of a log", ErrForeign, s.opts.Path, s.owner.incarnation)
 }

@@ -141,22 +141,22 @@ func (r *Replica) saveIncidents() error {
 		return r.recordSetAside(req)
 	}
 	if r.incidents.dirty || r.incidents.busy {
-		return r.writeUsingReserve(r.incidents.file, incidentName)
+		return r.incidents.file.writeUsingReserve(r.disk, r.cfg.Dir, incidentName)
 	}
 	return nil
 }
 
-// writeUsingReserve writes record, at the expense of the log's reserved space if the disk is full.
+// writeUsingReserve writes f, at the expense of the log's reserved space if the disk is full.
 // The log must not be written afterwards.
-func (r *Replica) writeUsingReserve(record *incidentFile, name string) error {
-	err := record.write(r.disk, r.cfg.Dir, name)
+func (f *incidentFile) writeUsingReserve(d disk.Disk, dir, name string) error {
+	err := f.write(d, dir, name)
 	if !errors.Is(err, disk.ErrFull) {
 		return err
 	}
-	if err := tlog.RemoveReserve(r.disk, r.cfg.Dir); err != nil {
+	if err := tlog.RemoveReserve(d, dir); err != nil {
 		return err
 	}
-	return record.write(r.disk, r.cfg.Dir, name)
+	return f.write(d, dir, name)
 }
 
 // loadIncidents reads the incident file. The loss of that file is itself an incident.

@@ -163,8 +163,8 @@ func (c *Config) keepStore(sm StateMachine, cluster core.Incarnation) error {
 		return nil
 	}
 	return fmt.Errorf("%w (T101): the store belongs to another log directory (%v), and a single-node cluster has no other copy of that log. "+
-		"Mount the log's disk or point tlog_dir at it. If the log is lost, move the store file away, start the node, and load the store's entries (arakoon load FILE)",
-		tlog.ErrForeign, sm.Owner())
+		"Next: mount the log's disk or point tlog_dir at it. If the log is lost, run arakoon cluster recover %s, which continues from the store",
+		tlog.ErrForeign, sm.Owner(), c.nodeName())
 }
 
 // ErrConfiguration is wrapped by the error that Open returns if Config.Core is invalid or does not
@@ -182,8 +182,8 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	}
 	if opened.CheckpointAhead {
 		newest, _ := sm.Checkpoints()
-		return nil, fmt.Errorf("%w: the store is at instance %d but the log ends at %d, so the log was lost or replaced and this node must not vote. "+
-			"Move the node's entire directory away and start it as a new node", tlog.ErrMissing, newest, opened.Last)
+		return nil, fmt.Errorf("%w: the store is at instance %d but the log ends at %d, so the log was lost or replaced and this node must not vote",
+			tlog.ErrMissing, newest, opened.Last)
 	}
 	cfg.Core.Incarnation = opened.Incarnation
 	if cfg.Core.ProcessID == 0 {

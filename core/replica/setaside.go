@@ -150,16 +150,31 @@ func refuseIntent(d disk.Disk, dir string) error {
 // recordSetAside writes the intent file. If the disk is full, it gives up the space that the log
 // has reserved. If the write still fails, all files stay in place.
 func (r *Replica) recordSetAside(req *Reopen) error {
-	record := r.incidents.file.clone()
-	record.suffix = AsideSuffix(req.Label, r.cfg.Core.Incarnation)
+	return writeIntent(r.disk, r.cfg.Dir, r.incidents.file.clone(), AsideSuffix(req.Label, r.cfg.Core.Incarnation), req.Incident)
+}
+
+// RequestSetAside records the intent to set aside the files of a node that Open has rejected. The
+// next call of CompleteSetAside carries it out. The caller must hold the lock on the log directory,
+// and must have established that the other nodes hold all of the data.
+func RequestSetAside(files Files, suffix string, incident Incident) error {
+	known, err := loadIncidents(files.Log, files.LogDir)
+	if err != nil {
+		return err
+	}
+	return writeIntent(files.Log, files.LogDir, known.file, suffix, &incident)
+}
+
+// writeIntent adds the suffix and the optional cause to record, and writes it as the intent file.
+func writeIntent(d disk.Disk, dir string, record *incidentFile, suffix string, cause *Incident) error {
+	record.suffix = suffix
 	record.joins = true
-	if req.Incident != nil {
-		incident := *req.Incident
+	if cause != nil {
+		incident := *cause
 		incident.Text = fmt.Sprintf("%s. The old log and store are kept in the node's directories as *%s", strings.TrimSuffix(incident.Text, "."), record.suffix)
 		incident.ID = record.suffix
 		record.add(incident)
 	}
-	if err := r.writeUsingReserve(record, intentName); err != nil {
+	if err := record.writeUsingReserve(d, dir, intentName); err != nil {
 		return fmt.Errorf("cannot record that the log and the store must be set aside: %w", err)
 	}
 	return nil

@@ -218,6 +218,11 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 	s.Collapsing = r.admin.collapse != nil
 }
 
+// regainsVote covers both outcomes for a voter that has lost its promises, because the node may be
+// unable to reach the voters that decide between them.
+const regainsVote = "the node will catch up and then regain its vote automatically if a majority of the voters is available. " +
+	"If the other voters cannot form a majority without it, run arakoon status, which names the way out"
+
 // waitingFor returns a message that explains why this node cannot fully participate in the cluster,
 // or "" if it can.
 func (r *Replica) waitingFor() string {
@@ -250,12 +255,13 @@ func (r *Replica) waitingFor() string {
 	case r.rebuilding:
 		return "the store is older than the start of the log: waiting for a snapshot"
 	case r.node.Forked():
-		return "this disk is a copy from when the node was the only voter, and the cluster has since continued without it: updates acknowledged after the copy was restored are not in the cluster. Start the node with empty directories and the cluster's current configuration file"
+		return "this disk is a copy from when the node was the only voter, and the cluster has since continued without it: updates acknowledged after the copy was restored are not in the cluster. " +
+			"Next: stop the node and move its directories to a safe place, since they are the only copy of those updates. Then start it with empty directories and the cluster's current configuration file"
 	case r.node.Master() == core.NoSeat && len(r.node.ConflictingPeers()) > 0:
 		return "this node's history conflicts with that of " + strings.Join(r.node.ConflictingPeers(), ", ") + ", and the history that elects a master will win. " +
 			"Next: start all voters and keep all files. If arakoon status then shows no master on any node, run arakoon cluster recover on the node whose history you want to keep"
 	case r.node.Vote() == core.VoteForgotten:
-		return "this disk was restored from an older copy and has lost its promises: the node will catch up and then regain its vote automatically if a majority of the voters is available"
+		return "this disk was restored from an older copy and has lost its promises: " + regainsVote
 	case r.node.Vote() == core.VoteRetired:
 		return "another disk has replaced this one as a voter, so the node is only a learner. If the other disk is gone, run: arakoon member promote " + r.cfg.nodeName()
 	case r.node.Vote() == core.VoteDamaged:
@@ -265,14 +271,15 @@ func (r *Replica) waitingFor() string {
 	case r.node.Role() == core.RoleBlank && r.cfg.Core.ClusterIncarnation != "":
 		return "this node's log directory is empty although cluster_incarnation refers to an existing cluster: check that its disk is mounted. The node joins as soon as a member listed in its configuration file is up (arakoon member ls -o ini prints the current configuration). A new member must first be added with arakoon member add"
 	case r.node.LacksLog():
-		return "this node has a store and an empty log directory: check that the log's disk is mounted. The node joins as soon as a node of the store's cluster is up. To bootstrap a new cluster instead, move away the store file and head.db, if there is one"
+		return "this node has a store and an empty log directory: check that the log's disk is mounted. The node joins as soon as a node of the store's cluster is up. " +
+			"If the logs of a majority are lost, keep the store files, stop the nodes and run arakoon cluster recover on the one with the newest store"
 	case r.node.Role() == core.RoleBlank && missing != "":
 		return "first boot: waiting for " + missing + ". To bootstrap without waiting, start the other nodes with --bootstrap-without " +
 			strings.Join(r.node.Missing(), ",") + ", provided that they form a majority. A voter that starts later gets its vote automatically"
 	case r.node.Role() == core.RoleBlank:
 		return "first boot: waiting for the first voter to bootstrap the cluster"
 	case r.node.Vote() == core.VoteNewDisk:
-		return "this is not the directory with which the node voted (the disk was wiped or replaced): the node will catch up and then regain its vote automatically if a majority of the voters is available"
+		return "this is not the directory with which the node voted (the disk was wiped or replaced): " + regainsVote
 	case missing != "":
 		return "first boot: waiting for confirmation from " + missing + ". If a node is permanently lost, start this node with --bootstrap-without " + strings.Join(r.node.Missing(), ",")
 	case r.node.Starting():

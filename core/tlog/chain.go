@@ -80,8 +80,7 @@ func (c *segmentChain) openAll(names []string) error {
 	for number := c.id.newest; number != 0 && number >= c.oldest(); {
 		s, err := c.open(number)
 		if errors.Is(err, disk.ErrNotExist) {
-			return missingf("%s is missing. Next: restore the original file (never an older copy), or "+rejoinAdvice,
-				join(c.dir, segmentName(number)))
+			return missingf("%s is missing", join(c.dir, segmentName(number)))
 		}
 		if err != nil {
 			return err
@@ -119,7 +118,7 @@ func (c *segmentChain) open(number uint64) (*chainSegment, error) {
 	case errors.Is(err, errNewerSegment):
 		err = newerFile(path, err)
 	case errors.Is(err, errSegment):
-		err = damagedf("%s: both copies of the header are corrupt (%v). Next: "+rejoinAdvice, path, err)
+		err = damagedf("%s: both copies of the header are corrupt (%v)", path, err)
 	}
 	if err != nil {
 		closeQuietly(f)
@@ -135,7 +134,7 @@ func (c *segmentChain) checkIdentity(h *parsedHeader, path string, number uint64
 	if h.incarnation == c.id.incarnation && h.number == number && h.cluster == c.id.cluster && h.node == c.id.node {
 		return nil
 	}
-	return foreignf("%s is segment %d of node %q of cluster %q, incarnation %v, but segment %d of node %q of cluster %q, incarnation %v was expected. Next: restore the correct file",
+	return foreignf("%s is segment %d of node %q of cluster %q, incarnation %v, but segment %d of node %q of cluster %q, incarnation %v was expected. Next: mount the correct disks, or put back the original file (never an older copy)",
 		path, h.number, h.node, h.cluster, h.incarnation, number, c.id.node, c.id.cluster, c.id.incarnation)
 }
 

@@ -102,7 +102,7 @@ func (l *Log) repairSetting(chain *segmentChain, r *recovery, checkpoint core.In
 		j.Run()
 		entries, err := reader.FinishRead(j)
 		if err != nil {
-			return fmt.Errorf("%w (T104): %s: the record of the cluster's members and waivers is lost, and the entries needed to rebuild it cannot be read (%w). Next: "+rejoinAdvice, ErrDamaged, r.name, err)
+			return fmt.Errorf("%w (T104): %s: the record of the cluster's members and waivers is lost, and the entries needed to rebuild it cannot be read (%w)", ErrDamaged, r.name, err)
 		}
 		for _, e := range entries {
 			if e.Value.ChangesSetting() {

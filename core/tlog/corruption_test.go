@@ -404,7 +404,7 @@ func TestADriveThatCantReadIsRefusedLoudly(t *testing.T) {
 		_, _, err := Open(d, options())
 		require.ErrorIs(t, err, ErrDamaged)
 		require.ErrorContains(t, err, fmt.Sprintf("%s at offset %d", path, off))
-		require.ErrorContains(t, err, "rejoin as a new node")
+		require.ErrorContains(t, err, "the drive may be failing")
 	}
 }
 

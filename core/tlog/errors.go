@@ -8,8 +8,9 @@ import (
 )
 
 // These are the errors returned by this package, to be tested with errors.Is. When Open rejects a
-// log, the message usually includes an error code, the cause and the next step for the operator.
-// The codes are listed in docs/operations/recovery.md.
+// log, the message usually includes an error code and the cause. The codes are listed in
+// docs/operations/recovery.md. ErrMissing and ErrDamaged come without a next step for the operator,
+// because that step depends on whether a healthy peer exists.
 var (
 	// ErrForeign indicates that the directory or one of its files belongs to another log, node or
 	// cluster, or to the OCaml Arakoon.
@@ -34,10 +35,6 @@ var (
 	ErrNoSpace = errors.New("tlog: no space for the log")
 )
 
-// rejoinAdvice is the next step for an operator whose log is unusable. It recommends moving the
-// files rather than deleting them, because a single-node cluster has no other copy of its data.
-const rejoinAdvice = "move the node's files aside and let it rejoin as a new node (in a single-node cluster, export the data with --dump-store instead)"
-
 func foreignf(format string, args ...any) error { return wrap(ErrForeign, "T101", format, args) }
 func missingf(format string, args ...any) error { return wrap(ErrMissing, "T103", format, args) }
 func damagedf(format string, args ...any) error { return wrap(ErrDamaged, "T104", format, args) }
@@ -46,14 +43,12 @@ func removedFile(name string) error {
 	return missingf("%s was removed while the node was running", name)
 }
 
-// explainIOError wraps a disk.ErrIO in ErrDamaged and adds advice for the operator. Other errors
-// are returned unchanged.
+// explainIOError wraps a disk.ErrIO in ErrDamaged. Other errors are returned unchanged.
 func explainIOError(err error) error {
 	if !errors.Is(err, disk.ErrIO) || errors.Is(err, ErrDamaged) {
 		return err
 	}
-	return fmt.Errorf("%w (T104): read failed (%w). Next: replace the drive, or "+rejoinAdvice,
-		ErrDamaged, err)
+	return fmt.Errorf("%w (T104): read failed, so the drive may be failing (%w)", ErrDamaged, err)
 }
 
 func wrap(sentinel error, number, format string, args []any) error {
@@ -87,5 +82,6 @@ func assertf(format string, args ...any) {
 // newerFile returns the error for a file with a newer format version. The advice also covers
 // corruption, which can look like a newer version.
 func newerFile(path string, err error) error {
-	return wrap(ErrNewer, "T102", "%s: %v. Next: run the newer version. If no newer version has used this directory, "+rejoinAdvice, []any{path, err})
+	return wrap(ErrNewer, "T102", "%s: %v. Next: run the newer version. If no newer version has used this directory, the file is corrupt: "+
+		`keep it, and see "A node does not start" in docs/operations/recovery.md`, []any{path, err})
 }

@@ -47,5 +47,5 @@ func (s *fingerprinter) onTorn(number uint64, off int64) error {
 
 // unstableReadError returns the error for a segment in which two passes found different damage.
 func unstableReadError(segment uint64) error {
-	return damagedf("two reads of %s returned different data. Next: restart the node, and replace the drive if the error persists", segmentName(segment))
+	return damagedf("two reads of %s returned different data, so the drive may be failing", segmentName(segment))
 }

@@ -169,8 +169,7 @@ func readIDInto(b []byte, d disk.Disk, dir string) (id *idFile, damage string, e
 	case errors.Is(err1, errNewerSegment):
 		return nil, "", newerFile(join(dir, idName), err1)
 	default:
-		return nil, "", damagedf("%s is unreadable (%v). Next: "+rejoinAdvice,
-			join(dir, idName), err1)
+		return nil, "", damagedf("%s is unreadable (%v)", join(dir, idName), err1)
 	}
 }
 

@@ -247,8 +247,7 @@ func refuseOrphans(d disk.Disk, dir string, names []string) error {
 		} else if !ours {
 			return foreignf("%s has an unknown format and was probably written by the OCaml Arakoon. Next: point tlog_dir at an empty directory, and migrate the data with arakoon import", join(dir, name))
 		}
-		return missingf("%s exists but %s does not. Next: restore the original file (never an older copy), or "+rejoinAdvice,
-			join(dir, name), join(dir, idName))
+		return missingf("%s exists but %s does not", join(dir, name), join(dir, idName))
 	}
 	return nil
 }

@@ -111,10 +111,10 @@ func (l *Log) explainRemoval(from core.Instance, segment uint64) error {
 	}
 }
 
-// explainDamage adds advice for the operator if err indicates corruption or an I/O error.
+// explainDamage adds the directory to the message if err indicates corruption or an I/O error.
 func (j *ReadJob) explainDamage(err error) error {
 	if err = explainIOError(err); errors.Is(err, ErrDamaged) {
-		return fmt.Errorf("%w, in %s. Next: restart the node so that it fetches the lost data from its peers, or "+rejoinAdvice, err, j.dir)
+		return fmt.Errorf("%w, in %s", err, j.dir)
 	}
 	return err
 }

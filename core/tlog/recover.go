@@ -275,13 +275,13 @@ func (r *recovery) finish(checkpoint core.Instance) (core.Restored, error) {
 	}
 	if len(r.genesis) == 0 {
 		if r.genesisLost || r.damage.batchLost {
-			return restored, damagedf("%s: the cluster's genesis record is lost. Next: "+rejoinAdvice, r.name)
+			return restored, damagedf("%s: the cluster's genesis record is lost", r.name)
 		}
 		return restored, nil
 	}
 	g, err := core.DecodeGenesis(r.genesis)
 	if err != nil {
-		return restored, damagedf("%s: cannot decode the genesis record: %v. Next: "+rejoinAdvice, r.name, err)
+		return restored, damagedf("%s: cannot decode the genesis record: %v", r.name, err)
 	}
 	restored.Genesis = g
 	return restored, nil

@@ -365,7 +365,7 @@ func openSegmentFile(d disk.Disk, dir string, number uint64) (*segmentFile, erro
 		case errors.Is(err, errNewerSegment):
 			return nil, newerFile(join(dir, name), err)
 		case errors.Is(err, errSegment):
-			return nil, damagedf("%s: both copies of the header are corrupt (%v). Next: "+rejoinAdvice, join(dir, name), err)
+			return nil, damagedf("%s: both copies of the header are corrupt (%v)", join(dir, name), err)
 		case err != nil:
 			return nil, err
 		}

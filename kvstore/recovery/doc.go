@@ -38,6 +38,7 @@
 //	base.go      choosing the checkpoints to start from
 //	doubts.go    whether an acknowledged update can be missing
 //	permit.go    whether the responses of the members allow a recovery
+//	rejoin.go    whether a node that cannot open its files may give them up instead
 //	counters.go  the revision and the term of the new cluster
 //	execute.go   building the new store
 //	intent.go    replacing the files, and resuming after a crash

@@ -186,6 +186,11 @@ func segmentObject(s *tlog.SegmentInfo) object {
 		"sealed": s.KnownSynced, "counts": s.Live, "damage": orEmpty(s.Damage)}
 }
 
+// offlineDamageAdvice is the next step after a check of a stopped node's files has found damage. The
+// check cannot know whether a healthy peer exists.
+const offlineDamageAdvice = "Next: keep the files and start the node, which repairs them from its own data or from a healthy peer. " +
+	"If no intact copy exists, the node reports that. Then stop it and run arakoon cluster recover"
+
 func (a *app) verifyLog(d *offline.Disk) error {
 	var progress io.Writer = io.Discard
 	if isTerminal(a.stderr) {
@@ -218,6 +223,9 @@ func (a *app) verifyLog(d *offline.Disk) error {
 		word = "damaged"
 	}
 	fmt.Fprintf(w, "%s: %d files, %d batches, %d entries, %s\n", word, r.Segments, r.Batches, r.Entries, size(r.Bytes))
+	if failed != nil {
+		fmt.Fprintln(w, offlineDamageAdvice)
+	}
 	return errors.Join(w.Flush(), failed)
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -144,7 +145,7 @@ func (a *app) runNode(o *nodeOptions) error {
 		return startError(cfg, n, err)
 	}
 	unlinkWitnessStore(n)
-	node := &runningNode{file: cfg, section: n, options: o, log: log}
+	node := &runningNode{ctx: cmp.Or(a.ctx, context.Background()), file: cfg, section: n, options: o, log: log}
 	if err := node.start(rc); err != nil {
 		return err
 	}
@@ -164,6 +165,7 @@ func (a *app) runNode(o *nodeOptions) error {
 // runningNode is the node of this process. Its Server is replaced whenever the node reopens its
 // files.
 type runningNode struct {
+	ctx     context.Context // cancelled by a termination signal
 	file    *config.Config
 	section *config.Node
 	options *nodeOptions
@@ -173,6 +175,11 @@ type runningNode struct {
 
 func (r *runningNode) start(rc realnet.Config) error {
 	server, err := realnet.Start(rc)
+	if isUnusable(err) {
+		if err = r.rejoin(rc, err); err == nil {
+			server, err = realnet.Start(rc)
+		}
+	}
 	if err != nil {
 		err = startError(r.file, r.section, err)
 		r.log.Fatal("node failed to start", "reason", err)

@@ -149,6 +149,9 @@ func (a *app) checkStore(f storeFile) error {
 	}
 	fmt.Fprintf(w, "%s: %d keys at instance %d, content digest %v, %d pages of which %d are free\n",
 		word, r.Keys, r.Meta.Applied, r.Sum, r.Pages, r.FreePages)
+	if failed != nil {
+		fmt.Fprintln(w, offlineDamageAdvice+". If this file is a backup or a head.db, write a new one from a healthy node instead")
+	}
 	return errors.Join(w.Flush(), failed)
 }
 

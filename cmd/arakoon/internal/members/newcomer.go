@@ -40,7 +40,7 @@ func checkJoinable(a response, ms *client.Membership) error {
 		return fmt.Errorf("node %s has no cluster_incarnation and could bootstrap a second cluster. Next: set cluster_incarnation = %s in its [global] section, "+
 			"and start it again", n.Name, cluster)
 	case m.Cluster != cluster && (m.Cluster != "" || !ms.Matches(m.File.Cluster)):
-		return fmt.Errorf("%s belongs to another cluster, %s. Next: stop it, move the contents of its directories aside, "+
+		return fmt.Errorf("%s belongs to another cluster, %s. Next: stop it, move the contents of its directories to a safe place (they may be the only copy of that cluster's data), "+
 			"set cluster_incarnation = %s in its configuration file, and start it again", n.Name, cmp.Or(m.Cluster, m.File.Cluster), cluster)
 	}
 	return checkSameSection(n, &m.File)

@@ -1,0 +1,69 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// Remains describes what is still readable in the files of a node that cannot open them.
+type Remains struct {
+	Node    string
+	Cluster core.Incarnation // zero if no file records it
+	Chosen  core.Instance    // highest instance that the files show to be chosen
+}
+
+// ExamineRemains reads the first source of o without modifying it. Only o.ClusterID, o.Sources,
+// o.Store and o.Survivor.Name are used.
+func ExamineRemains(o Options) (Remains, error) {
+	p := &Plan{opts: o}
+	defer p.Close()
+	if err := p.openSources(); err != nil {
+		return Remains{}, err
+	}
+	if err := p.identify(); errors.Is(err, ErrConflict) { // files without any data are no obstacle here
+		return Remains{}, err
+	}
+	return Remains{Node: o.Survivor.Name, Cluster: p.Cluster, Chosen: p.Chosen}, nil
+}
+
+// Errors returned by Remains.Dispensable.
+var (
+	// ErrNoMajority means that the other nodes are not known to form an intact majority.
+	ErrNoMajority = errors.New("no intact majority of the other nodes has responded")
+	// ErrOtherHistory means that a master is serving, but may lack data that the files hold.
+	ErrOtherHistory = errors.New("the files may hold updates that the running cluster lacks")
+)
+
+// Dispensable returns the name of a master that has made the files unnecessary, so that the node may
+// set them aside and rejoin empty. Otherwise it returns ErrNoMajority or ErrOtherHistory.
+//
+// A serving master is not enough, because its lease may date from before this node stopped. If that
+// master then failed, the files might hold the only copy of an acknowledged update, under names that
+// Examine does not read. An intact majority without this node shares a voter with every quorum that
+// has acknowledged an update, and its master has recovered or proposed all of them.
+func (m Remains) Dispensable(responses []Response) (master string, err error) {
+	k := slices.IndexFunc(responses, func(r Response) bool { return r.Serving && r.Node != m.Node })
+	if k < 0 {
+		return "", ErrNoMajority
+	}
+	serving := responses[k]
+	if !m.Cluster.IsZero() && serving.Cluster != m.Cluster.String() {
+		return "", fmt.Errorf("%w: they have cluster_incarnation %v, but master %s has %s", ErrOtherHistory, m.Cluster, serving.Node, serving.Cluster)
+	}
+	if serving.Applied < m.Chosen {
+		return "", fmt.Errorf("%w: they reach instance %d, but master %s is at %d", ErrOtherHistory, m.Chosen, serving.Node, serving.Applied)
+	}
+	var intact []string
+	for _, r := range responses {
+		if r.Votes && r.Cluster == serving.Cluster && r.Node != m.Node && !slices.Contains(intact, r.Node) {
+			intact = append(intact, r.Node)
+		}
+	}
+	if len(intact) < serving.Majority {
+		return "", ErrNoMajority
+	}
+	return serving.Node, nil
+}

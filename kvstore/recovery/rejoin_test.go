@@ -1,0 +1,39 @@
+package recovery
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+func TestRemains_AreDispensableOnlyBesideAnIntactMajority(t *testing.T) {
+	remains := Remains{Node: "a", Cluster: core.Incarnation{1}, Chosen: 7}
+	own := remains.Cluster.String()
+	other := core.Incarnation{2}.String()
+	voter := func(node, cluster string) Response {
+		return Response{Node: node, Cluster: cluster, Votes: true, Majority: 2, Applied: 7}
+	}
+	master := func(cluster string, applied core.Instance) Response {
+		return Response{Node: "b", Cluster: cluster, Serving: true, Votes: true, Majority: 2, Applied: applied}
+	}
+	for name, c := range map[string]struct {
+		responses []Response
+		want      error
+	}{
+		"intact majority":          {[]Response{master(own, 7), voter("c", own)}, nil},
+		"silence":                  {nil, ErrNoMajority},
+		"no master":                {[]Response{voter("b", own), voter("c", own)}, ErrNoMajority},
+		"master with an old lease": {[]Response{master(own, 7)}, ErrNoMajority},
+		"master at two addresses":  {[]Response{master(own, 7), master(own, 7)}, ErrNoMajority},
+		"damaged peer":             {[]Response{master(own, 7), {Node: "c", Cluster: own}}, ErrNoMajority},
+		"copy of this node":        {[]Response{master(own, 7), voter("a", own)}, ErrNoMajority},
+		"peer of another cluster":  {[]Response{master(own, 7), voter("c", other)}, ErrNoMajority},
+		"another cluster":          {[]Response{master(other, 7), voter("c", other)}, ErrOtherHistory},
+		"majority rolled back":     {[]Response{master(own, 6), voter("c", own)}, ErrOtherHistory},
+	} {
+		_, err := remains.Dispensable(c.responses)
+		require.ErrorIs(t, err, c.want, name)
+	}
+}
