@@ -26,6 +26,7 @@ type machines struct {
 	here, page *strings.Replacer // from the page's terms, and back
 	servers    map[string]*exec.Cmd
 	services   map[string]string // what a machine's service runs; absent: its node of /etc/arakoon.ini
+	nodes      map[string]string // the node of a machine m1N, if it is not arakoon_N
 	exports    map[string]string // what each machine's shell begins with
 }
 
@@ -46,7 +47,8 @@ func newMachines(t *testing.T) *machines {
 	for i := range here {
 		page[i^1] = here[i]
 	}
-	m := &machines{t: t, dir: t.TempDir(), here: strings.NewReplacer(here...), page: strings.NewReplacer(page...), servers: map[string]*exec.Cmd{}, exports: map[string]string{}, services: map[string]string{}}
+	m := &machines{t: t, dir: t.TempDir(), here: strings.NewReplacer(here...), page: strings.NewReplacer(page...), servers: map[string]*exec.Cmd{}, exports: map[string]string{}, services: map[string]string{},
+		nodes: map[string]string{}}
 	t.Cleanup(func() {
 		for name := range m.servers {
 			m.powerOff(name)
@@ -104,11 +106,12 @@ const remoteShell = `chown() { :; }
 command -v curl > /dev/null || curl() { curl-stand-in "$@"; }
 ssh() { mkdir -p "../$1" && (cd "../$1" && shift && "$@"); }
 scp() {
+	[ "$1" != -r ] || shift
 	for to; do :; done
 	machine=${to%:*}
 	mkdir -p "../$machine"
 	for from; do
-		[ "$from" = "$to" ] || cp "$from" "../$machine/${to#*:}"
+		[ "$from" = "$to" ] || cp -r "$from" "../$machine/${to#*:}"
 	done
 	case $to in *.ini) sed -i "s,$PWD/,${PWD%/*}/$machine/," "../$machine/${to#*:}" ;; esac
 }
@@ -158,16 +161,21 @@ func (m *machines) start(machine, line string) {
 
 // restart stops a machine's node as a service manager does, and starts it again.
 func (m *machines) restart(machine string) {
+	m.stopService(machine)
+	m.startService(machine)
+}
+
+// stopService stops a machine's node as a service manager does.
+func (m *machines) stopService(machine string) {
 	cmd := m.servers[machine]
 	delete(m.servers, machine)
 	require.NoError(m.t, cmd.Process.Signal(syscall.SIGTERM))
 	require.NoError(m.t, cmd.Wait())
-	m.startService(machine)
 }
 
 // startService returns when the node responds, as a service manager does that is notified.
 func (m *machines) startService(machine string) {
-	node := "arakoon_" + strings.TrimPrefix(machine, "m1")
+	node := cmp.Or(m.nodes[machine], "arakoon_"+strings.TrimPrefix(machine, "m1"))
 	m.start(machine, cmp.Or(m.services[machine], "arakoon server --node "+node))
 	m.ok(machine, "until arakoon ping "+node+"; do sleep 1; done")
 }

@@ -1,0 +1,230 @@
+package cli
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var (
+	documentedSkip = regexp.MustCompile(`--skip \d+`)
+	number         = regexp.MustCompile(`\d+`)
+)
+
+// replayExcerpts replays a section of the page "Disaster recovery". In its outputs, "..." stands for
+// any text, and the instances are examples. A --skip takes the instance that the previous command named.
+func (m *machines) replayExcerpts(heading string) {
+	var got string
+	for _, c := range transcript(m.t, heading) {
+		line, refused := strings.CutSuffix(c.line, "  # exits with status 9")
+		switch {
+		case line == "systemctl stop arakoon":
+			m.stopService(c.machine)
+			continue
+		case line == "systemctl start arakoon":
+			m.startService(c.machine)
+			continue
+		case refused:
+			got = m.exits(exitIntegrity, c.machine, line)
+		default:
+			got = m.ok(c.machine, documentedSkip.ReplaceAllString(line, documentedSkip.FindString(got)))
+		}
+		want := number.ReplaceAllString(regexp.QuoteMeta(c.output), `\d+`)
+		want = strings.NewReplacer(`\.\.\.`+"\n", ".*", `\.\.\.`, ".*").Replace(want)
+		require.Regexp(m.t, "(?s)^"+want+"$", got, "%s$ %s", c.machine, line)
+	}
+}
+
+// await repeats a command until it succeeds.
+func (m *machines) await(machine, line string) {
+	m.t.Helper()
+	m.ok(machine, "until "+line+"; do sleep 1; done")
+}
+
+// awaitVotes waits until all three nodes vote.
+func (m *machines) awaitVotes() {
+	m.t.Helper()
+	for _, node := range []string{"arakoon_0", "arakoon_1", "arakoon_2"} {
+		m.await("m10", "arakoon node spare "+node)
+	}
+}
+
+// setEverywhere sets a key and waits until the given nodes have applied the update.
+func (m *machines) setEverywhere(key, value string, nodes ...string) {
+	m.await("m10", "arakoon set "+key+" "+value)
+	for _, node := range nodes {
+		m.await("m10", "arakoon get "+key+" --from "+node)
+	}
+}
+
+// corrupt changes every occurrence of a lower-case text in the matching files of a machine's node.
+func (m *machines) corrupt(machine, files, text string) {
+	m.ok(machine, "grep -q "+text+" data/"+files+"; LC_ALL=C sed -i s/"+text+"/"+strings.ToUpper(text)+"/g data/"+files)
+}
+
+func oneMachine(t *testing.T, global string) *machines {
+	t.Parallel()
+	m := newMachines(t)
+	m.bootstrap(fileOf(global, 0), 0)
+	return m
+}
+
+func TestRecovery_ALostMajority(t *testing.T) {
+	m := threeMachines(t, fileOf("", 0, 1, 2))
+	m.setEverywhere("shape", "round", "arakoon_0")
+	for _, machine := range []string{"m11", "m12"} {
+		m.powerOff(machine)
+		m.ok(machine, "rm -r data; mkdir data")
+	}
+	m.replayExcerpts("Recover from a survivor")
+	m.startService("m11")
+	m.startService("m12")
+	m.awaitVotes()
+	m.survives("m12")
+}
+
+func TestRecovery_ARollbackOfAMajority(t *testing.T) {
+	m := threeMachines(t, fileOf("", 0, 1, 2))
+	for _, machine := range []string{"m10", "m11"} {
+		m.awaitVotes()
+		m.stopService(machine)
+		m.ok(machine, "cp -r data snapshot")
+		m.startService(machine)
+	}
+	m.awaitVotes()
+	m.setEverywhere("shape", "abandoned", "arakoon_2")
+	for _, machine := range []string{"m12", "m10", "m11"} {
+		m.stopService(machine)
+	}
+	for _, machine := range []string{"m10", "m11"} {
+		m.ok(machine, "rm -r data; mv snapshot data")
+		m.startService(machine)
+	}
+	m.await("m10", "arakoon set size large")
+	m.startService("m12")
+	m.await("m12", "arakoon get size --from arakoon_2")
+	m.replayExcerpts("Acknowledge an incident")
+	m.exits(exitNotFound, "m10", "arakoon get shape")
+
+	// The abandoned update can be read from a clone of the files that were kept.
+	m.ok("m13", `mkdir data; for f in ../m12/data/*.aside-*; do name=${f##*/}; cp $f data/${name%.aside-*}; done`)
+	m.writeConfig(strings.ReplaceAll(fileOf("", 2), "192.168.1.12", "192.168.1.13"), 3)
+	m.ok("m13", "arakoon cluster recover arakoon_2 --clone --yes")
+	m.start("m13", "arakoon server --node arakoon_2")
+	m.await("m13", "arakoon get shape | grep abandoned")
+}
+
+func TestRecovery_DamageInDifferentPlaces(t *testing.T) {
+	m := threeMachines(t, fileOf("", 0, 1, 2))
+	for _, key := range []string{"first", "second", "third"} {
+		m.setEverywhere(key, key+"-value", "arakoon_0", "arakoon_1")
+	}
+	for _, machine := range []string{"m10", "m11", "m12"} {
+		m.powerOff(machine)
+	}
+	m.corrupt("m10", "*.tlog", "first-value")
+	m.corrupt("m11", "*.tlog", "second-value")
+	m.replayExcerpts("Merge several copies")
+	require.Equal(t, "first-value\nsecond-value\n", m.ok("m10", "arakoon get first; arakoon get second"))
+}
+
+func TestRecovery_ADestroyedEntry(t *testing.T) {
+	m := oneMachine(t, "")
+	m.ok("m10", "arakoon set shape shape-value; arakoon set size large")
+	m.powerOff("m10")
+	m.corrupt("m10", "*.tlog", "shape-value")
+	require.Contains(t, m.exits(exitIntegrity, "m10", "arakoon log verify data"), "arakoon cluster recover")
+	m.replayExcerpts("Skip a log entry")
+	require.Equal(t, "large\n", m.ok("m10", "arakoon get size"))
+}
+
+func TestRecovery_ADestroyedPage(t *testing.T) {
+	m := oneMachine(t, "")
+	m.ok("m10", "arakoon set shape shape-value; arakoon node checkpoint arakoon_0; arakoon set size large")
+	m.stopService("m10")
+	m.ok("m10", "rm data/*.tlog")
+	m.corrupt("m10", "*.db", "shape-value")
+	require.Contains(t, m.exits(exitIntegrity, "m10", "arakoon store check data/arakoon_0.db"), "arakoon cluster recover")
+	m.replayExcerpts("Drop unreadable keys")
+	m.ok("m10", "arakoon set shape round")
+}
+
+func TestRecovery_AClone(t *testing.T) {
+	m := oneMachine(t, "")
+	m.stopService("m10")
+	m.ok("m13", "cp -r ../m10/data data")
+	m.startService("m10")
+	m.writeConfig(strings.ReplaceAll(fileOf("", 0), "192.168.1.10", "192.168.1.13"), 3)
+	m.nodes["m13"] = "arakoon_0"
+	m.replayExcerpts("Clones and moves")
+	m.ok("m13", "arakoon get colour; arakoon set colour blue")
+	require.Equal(t, "green\n", m.ok("m10", "arakoon get colour"))
+}
+
+// unusableLogs lists commands after which a node cannot open its log.
+var unusableLogs = map[string]string{
+	"unreadable ID":     "echo garbage > data/ID",
+	"missing ID":        "rm data/ID",
+	"missing segment":   "rm data/*.tlog",
+	"unreadable header": "for f in data/*.tlog; do dd if=/dev/zero of=$f bs=4096 count=4 conv=notrunc; done",
+}
+
+func TestUnusableLog_IsSetAsideBesideAnIntactMajority(t *testing.T) {
+	m := threeMachines(t, fileOf("", 0, 1, 2))
+	for name, damage := range unusableLogs {
+		t.Log(name)
+		m.awaitVotes()
+		m.stopService("m12")
+		m.ok("m12", damage)
+		m.startService("m12")
+		require.Contains(t, m.ok("m12", "arakoon node acknowledge arakoon_2"), "could not open its files")
+		m.ok("m12", "rm data/arakoon_2.db.aside-unusable-*")
+	}
+	m.awaitVotes()
+	m.survives("m11")
+}
+
+// Without a healthy peer, a node keeps its files in place, and the command that it names works.
+func TestUnusableLog_OfASingleNodeNamesACommandThatWorks(t *testing.T) {
+	m := oneMachine(t, "")
+	for name, damage := range unusableLogs {
+		m.stopService("m10")
+		m.ok("m10", damage)
+		message, _ := m.run("m10", "arakoon server --node arakoon_0")
+		command := regexp.MustCompile(`no other node.* run (arakoon cluster recover [^,]*),`).FindStringSubmatch(message)
+		require.NotNil(t, command, "%s: %s", name, message)
+		m.ok("m10", command[1]+" --yes")
+		m.startService("m10")
+		require.Equal(t, "green\n", m.ok("m10", "arakoon get colour"), name)
+	}
+}
+
+func TestUnusableLog_StaysInPlaceWithoutAMajority(t *testing.T) {
+	m := threeMachines(t, fileOf("", 0, 1, 2))
+	m.setEverywhere("shape", "round", "arakoon_2")
+	m.powerOff("m11")
+	m.powerOff("m12")
+	m.ok("m12", unusableLogs["unreadable ID"])
+	message := m.exits(exitLogCorrupt, "m12", "arakoon server --node arakoon_2")
+	require.Regexp(t, "no intact majority.*start the other nodes.*arakoon cluster recover", message)
+	require.NotContains(t, m.ok("m12", "ls data"), "aside")
+	m.stopService("m10")
+	m.ok("m12", "arakoon cluster recover --yes")
+	m.startService("m12")
+	require.Equal(t, "round\n", m.ok("m12", "arakoon get shape"))
+}
+
+func TestRecoveryPage_HasTheSectionsThatAlertsName(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/operations/recovery.md")
+	require.NoError(t, err)
+	alerts, err := os.ReadFile("../../../docs/deploy/alerts.yml")
+	require.NoError(t, err)
+	named := regexp.MustCompile(`"([^"]+)" in docs/operations/recovery.md`).FindAllStringSubmatch(string(alerts), -1)
+	require.NotEmpty(t, named)
+	for _, section := range named {
+		require.Contains(t, string(page), "\n## "+section[1]+"\n")
+	}
+}
