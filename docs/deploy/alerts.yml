@@ -19,7 +19,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'No node of {{ $labels.cluster }} reports a master'
-          description: 'Without a master, updates and consistent reads fail. Next: run arakoon status to see which nodes are missing.'
+          description: 'Without a master, updates and consistent reads fail. Next: run arakoon status to see which nodes are missing or damaged. See "Loss of a majority" in docs/operations/recovery.md.'
 
       # Clusters of one or two voters tolerate no failure, so the second line also requires a missing vote.
       - alert: ArakoonNoVoteToSpare
@@ -38,7 +38,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} is running but has lost its vote'
-          description: 'Its disk is empty, corrupt or restored from an older copy. Next: run arakoon member ls to see its progress. See "Replace a failed disk" in docs/operations/membership.md.'
+          description: 'Its disk is empty, corrupt or restored from an older copy. It regains its vote by itself while the cluster has a master. Next: run arakoon status. If there is no master, see "Loss of a majority" in docs/operations/recovery.md.'
+
+      # A conflict normally ends within seconds, when the node without a master rejoins.
+      - alert: ArakoonHistoriesConflict
+        expr: max by (cluster) (arakoon_conflicting_peers) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Nodes of {{ $labels.cluster }} hold conflicting histories'
+          description: 'Some disks were probably restored from older copies. Keep all files. Next: start all voters and run arakoon status, which names arakoon cluster recover if no history can elect a master. See "Rollback of a majority" in docs/operations/recovery.md.'
 
       # A rolling restart changes the master at most once per node.
       - alert: ArakoonMasterChangesOften
@@ -135,7 +144,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} reports an incident: {{ if eq $labels.kind "writes_lost" }}acknowledged writes may have been lost{{ else }}{{ $labels.kind }}{{ end }}'
-          description: 'Next: run arakoon status for details and the names of the files that were kept. After reviewing them, run arakoon node acknowledge {{ $labels.node }}.'
+          description: 'Next: run arakoon status for details and the names of the files that were kept. After reviewing them, run arakoon node acknowledge {{ $labels.node }}. See "Acknowledge an incident" in docs/operations/recovery.md.'
 
       - alert: ArakoonCertificate
         expr: arakoon_certificate_days_left and ignoring (name) arakoon_alarms{name="certificate"} == 1

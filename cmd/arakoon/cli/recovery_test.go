@@ -52,11 +52,13 @@ func (m *machines) awaitVotes() {
 	}
 }
 
-// setEverywhere sets a key and waits until the given nodes have applied the update.
-func (m *machines) setEverywhere(key, value string, nodes ...string) {
+// setEverywhere sets a key and waits until the logs on the given machines record it as chosen, which
+// they do with the next update.
+func (m *machines) setEverywhere(key, value string, machines ...string) {
 	m.await("m10", "arakoon set "+key+" "+value)
-	for _, node := range nodes {
-		m.await("m10", "arakoon get "+key+" --from "+node)
+	m.await("m10", "arakoon set last after-"+key)
+	for _, machine := range machines {
+		m.await(machine, "grep -q after-"+key+" data/*.tlog")
 	}
 }
 
@@ -74,7 +76,7 @@ func oneMachine(t *testing.T, global string) *machines {
 
 func TestRecovery_ALostMajority(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
-	m.setEverywhere("shape", "round", "arakoon_0")
+	m.setEverywhere("shape", "round", "m10")
 	for _, machine := range []string{"m11", "m12"} {
 		m.powerOff(machine)
 		m.ok(machine, "rm -r data; mkdir data")
@@ -95,7 +97,7 @@ func TestRecovery_ARollbackOfAMajority(t *testing.T) {
 		m.startService(machine)
 	}
 	m.awaitVotes()
-	m.setEverywhere("shape", "abandoned", "arakoon_2")
+	m.setEverywhere("shape", "abandoned", "m12")
 	for _, machine := range []string{"m12", "m10", "m11"} {
 		m.stopService(machine)
 	}
@@ -105,7 +107,7 @@ func TestRecovery_ARollbackOfAMajority(t *testing.T) {
 	}
 	m.await("m10", "arakoon set size large")
 	m.startService("m12")
-	m.await("m12", "arakoon get size --from arakoon_2")
+	m.await("m12", "ls data/*.aside-* && arakoon node health arakoon_2")
 	m.replayExcerpts("Acknowledge an incident")
 	m.exits(exitNotFound, "m10", "arakoon get shape")
 
@@ -120,7 +122,7 @@ func TestRecovery_ARollbackOfAMajority(t *testing.T) {
 func TestRecovery_DamageInDifferentPlaces(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
 	for _, key := range []string{"first", "second", "third"} {
-		m.setEverywhere(key, key+"-value", "arakoon_0", "arakoon_1")
+		m.setEverywhere(key, key+"-value", "m10", "m11")
 	}
 	for _, machine := range []string{"m10", "m11", "m12"} {
 		m.powerOff(machine)
@@ -204,7 +206,7 @@ func TestUnusableLog_OfASingleNodeNamesACommandThatWorks(t *testing.T) {
 
 func TestUnusableLog_StaysInPlaceWithoutAMajority(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
-	m.setEverywhere("shape", "round", "arakoon_2")
+	m.setEverywhere("shape", "round", "m12")
 	m.powerOff("m11")
 	m.powerOff("m12")
 	m.ok("m12", unusableLogs["unreadable ID"])

@@ -32,6 +32,7 @@ var faults = []fault{
 	{"ArakoonNoMaster", "two of three killed", votesCluster, kill(secondNode, victim)},
 	{"ArakoonVoterWithoutVote", "disk wiped without a majority", votesCluster, wipeWithoutMajority},
 	{"ArakoonIncident", "two of three disks rolled back", votesCluster, rollBackMajority},
+	{"ArakoonHistoriesConflict", "two of three disks rolled back, and one of them killed", votesCluster, rollBackWithoutMajority},
 	{"ArakoonMasterChangesOften", "master released repeatedly", adminCluster, releaseMasterRepeatedly},
 	{"ArakoonCertificate", "expires in ten days", adminCluster, shortenCertificates},
 	{"ArakoonCertificate", "peer without TLS", adminCluster, restartPeerWithoutTLS},
@@ -71,6 +72,25 @@ func wipeWithoutMajority(t *testing.T, c *target) {
 // rollBackMajority restores the other two nodes from older copies, so that the victim's history is
 // abandoned.
 func rollBackMajority(t *testing.T, c *target) {
+	abandonVictim(t, c)
+	require.NoError(t, c.Start(victim))
+}
+
+// rollBackWithoutMajority leaves one running node in each history, so that neither has a master.
+func rollBackWithoutMajority(t *testing.T, c *target) {
+	abandonVictim(t, c)
+	require.NoError(t, c.Stop(firstNode))
+	require.NoError(t, c.Kill(secondNode))
+	require.NoError(t, c.Start(firstNode))
+	require.NoError(t, c.Start(victim))
+	t.Cleanup(func() {
+		assert.NoError(t, c.Start(secondNode))
+		assert.NoError(t, c.poll(c.settle))
+	})
+}
+
+// abandonVictim kills the victim, and lets the other nodes continue from older copies.
+func abandonVictim(t *testing.T, c *target) {
 	copies := map[string]string{firstNode: t.TempDir(), secondNode: t.TempDir()}
 	for node, dir := range copies {
 		require.NoError(t, c.Stop(node))
@@ -90,7 +110,6 @@ func rollBackMajority(t *testing.T, c *target) {
 		require.NoError(t, c.Start(node))
 	}
 	require.NoError(t, c.poll(func() error { return c.arakoon("set", "surviving", "value") }))
-	require.NoError(t, c.Start(victim))
 	t.Cleanup(func() {
 		assert.NoError(t, c.poll(func() error { return c.arakoon("node", "acknowledge", victim) }))
 	})
