@@ -221,7 +221,7 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 // regainsVote covers both outcomes for a voter that has lost its promises, because the node may be
 // unable to reach the voters that decide between them.
 const regainsVote = "the node will catch up and then regain its vote automatically if a majority of the voters is available. " +
-	"If the other voters cannot form a majority without it, run arakoon status, which names the way out"
+	"Without such a majority, bring back the disks that last voted, or run arakoon cluster recover on a node that has its data"
 
 // waitingFor returns a message that explains why this node cannot fully participate in the cluster,
 // or "" if it can.
@@ -249,7 +249,8 @@ func (r *Replica) waitingFor() string {
 	case r.verdict == core.VerdictDiverged || r.resetLabel != "":
 		return "this node's state differs from that of the other nodes: its store is being moved aside and will be replaced by a snapshot"
 	case r.verdict == core.VerdictUnverified:
-		return "the nodes' states differ and no majority agrees: no node is serving requests"
+		return "the nodes' states differ and no majority agrees: no node is serving requests. " +
+			"Next: keep all files and start all voters. If there is still no agreement, stop the nodes and run arakoon cluster recover on one whose data is correct"
 	case r.rebuilding && r.repairing(), r.repair.log.lost, r.repair.store.lost, r.repair.log.blocksApply, r.repair.store.readOnly && r.memoryFull:
 		return r.repairStatus().Note
 	case r.rebuilding:

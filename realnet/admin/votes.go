@@ -100,5 +100,5 @@ func voteAdvice(w replica.VoterStatus) string {
 	if w.Vote == core.VoteDamaged {
 		return "wait while it repairs its log. If an entry cannot be recovered, arakoon status names its instance"
 	}
-	return "wait for it to catch up: it regains its vote automatically if a majority remains"
+	return "wait for it to catch up: it regains its vote automatically if the other voters form a majority. Otherwise run arakoon status"
 }

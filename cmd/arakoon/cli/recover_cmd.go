@@ -221,6 +221,10 @@ func survivorOf(cfg *config.Config, args []string) (*config.Node, error) {
 	if len(args) == 0 {
 		nodes = slices.DeleteFunc(nodes, func(n *config.Node) bool { return !offline.HasFiles(n) })
 	}
+	// If all machines use the same directories, only the name of the store identifies the node.
+	if len(nodes) > 1 && slices.ContainsFunc(nodes, offline.HasStore) {
+		nodes = slices.DeleteFunc(nodes, func(n *config.Node) bool { return !offline.HasStore(n) })
+	}
 	if len(nodes) != 1 {
 		return nil, &usageError{fmt.Sprintf("%d nodes of %s have files on this machine: name the survivor, as in arakoon cluster recover NODE", len(nodes), cfg.File)}
 	}

@@ -109,6 +109,7 @@ func TestRecovery_ARollbackOfAMajority(t *testing.T) {
 	m.startService("m12")
 	m.await("m12", "ls data/*.aside-* && arakoon node health arakoon_2")
 	m.replayExcerpts("Acknowledge an incident")
+	require.NotContains(t, m.ok("m12", "arakoon status"), "may have been lost")
 	m.exits(exitNotFound, "m10", "arakoon get shape")
 
 	// The abandoned update can be read from a clone of the files that were kept.
@@ -182,8 +183,8 @@ func TestUnusableLog_IsSetAsideBesideAnIntactMajority(t *testing.T) {
 		m.stopService("m12")
 		m.ok("m12", damage)
 		m.startService("m12")
-		require.Contains(t, m.ok("m12", "arakoon node acknowledge arakoon_2"), "could not open its files")
-		m.ok("m12", "rm data/arakoon_2.db.aside-unusable-*")
+		m.await("m12", "arakoon node status arakoon_2 | grep 'could not open its files'")
+		m.ok("m12", "arakoon node acknowledge arakoon_2; rm data/arakoon_2.db.aside-unusable-*")
 	}
 	m.awaitVotes()
 	m.survives("m11")

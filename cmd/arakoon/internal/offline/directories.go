@@ -81,9 +81,13 @@ func fileExists(path string) bool {
 // HasFiles reports whether this machine has a log or a store of n, including files that were renamed.
 func HasFiles(n *config.Node) bool {
 	logs, _ := os.ReadDir(n.TLogDir) // a directory that cannot be read counts as empty
-	stores, _ := os.ReadDir(n.StoreDir())
-	return slices.ContainsFunc(logs, func(e fs.DirEntry) bool { return tlog.HoldsState(e.Name()) }) ||
-		slices.ContainsFunc(stores, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), n.StoreFile()) })
+	return HasStore(n) || slices.ContainsFunc(logs, func(e fs.DirEntry) bool { return tlog.HoldsState(e.Name()) })
+}
+
+// HasStore reports whether this machine has a store of n, including one that was renamed.
+func HasStore(n *config.Node) bool {
+	stores, _ := os.ReadDir(n.StoreDir()) // a directory that cannot be read counts as empty
+	return slices.ContainsFunc(stores, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), n.StoreFile()) })
 }
 
 // Find opens the files of one node, which may be in root or in directories below it. The store file

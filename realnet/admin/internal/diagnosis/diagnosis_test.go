@@ -89,6 +89,8 @@ func TestDiagnosis(t *testing.T) {
 		{3, []event{resign, down(1), down(2)}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: bring back b and c, each", stopped},
 		{3, []event{resign, down(1), loseVote(2, "new disk")}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: bring back b, with", stopped},
 		{3, []event{resign, loseVote(1, "new disk"), loseVote(2, "new disk")}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: find the disks", stopped},
+		{3, []event{resign, down(1), health(2, func(h *client.Health) { h.Conflicts = []string{"a"} })},
+			"There is no master, and c reports conflicting histories. Next: keep all files and start all voters. If there is still no master, stop the nodes and run arakoon cluster recover", stopped},
 		{3, []event{func(c *Cluster) { *c.Local = client.Membership{Source: "a"} }}, "There is no master: the cluster has not been bootstrapped", stopped},
 		{3, []event{loseVote(2, "new disk"), nearlyFull}, "c has no vote (new disk). Next: wait", spareNone},
 		{3, []event{loseVote(2, "replaced disk")}, "c has no vote (replaced disk). Next: shut it down. If its replacement disk is lost, run arakoon member promote c", spareNone},
@@ -121,5 +123,16 @@ func TestDiagnosis(t *testing.T) {
 		line := c.Findings()[0].String()
 		require.Equal(t, row.first, line[:min(len(line), len(row.first))], line)
 		require.Contains(t, c.NextFailure(), row.cost, line)
+	}
+}
+
+func TestDiagnosis_NeverAdvisesWaitingForALostMajority(t *testing.T) {
+	c := healthy(3)
+	for _, happen := range []event{resign, loseVote(1, "new disk"), loseVote(2, "older copy of its disk")} {
+		happen(c)
+	}
+	require.Contains(t, c.Findings()[0].Next, "arakoon cluster recover")
+	for _, f := range c.Findings() {
+		require.NotContains(t, f.Next, "wait", f.Summary)
 	}
 }

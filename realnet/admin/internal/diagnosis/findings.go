@@ -43,7 +43,7 @@ type check func(c *Cluster) []Finding
 // before their effects.
 var checks = []check{
 	eachHealth(diverged), eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(lostFile), eachHealth(diskLow), eachHealth(incidents), eachHealth(conflicts),
-	refusedByTLS, eachHealth(hanging), unresponsiveNodes, eachHealth(withoutVote), unreachableNodes, eachHealth(damaged),
+	refusedByTLS, eachHealth(hanging), unresponsiveNodes, withoutVotes, unreachableNodes, eachHealth(damaged),
 	eachHealth(diskNearlyFull), eachHealth(tooLarge), certificates, eachHealth(waiting),
 	membershipChange, eachHealth(behind), waivedDatacentres, mixedVersions, mixedLeasePeriods,
 }

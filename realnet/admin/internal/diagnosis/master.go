@@ -20,9 +20,13 @@ func noMaster(c *Cluster) []Finding {
 	election := (2 * slices.Max(c.leasePeriods())).Round(time.Second)
 	f := Finding{Severity: Critical, Summary: "There is no master, although a majority can vote",
 		Next: fmt.Sprintf("wait %s for an election, then check the messaging ports and the nodes' logs", Duration(election))}
+	conflicting := c.names(func(r *Report) bool { return r.Health() != nil && len(r.Health().Conflicts) > 0 })
 	switch undecided := c.undecided(); {
 	case undecided != nil:
 		f.Summary, f.Next = splitNext("There is no master: " + undecided.Waiting)
+	case len(conflicting) > 0:
+		f.Summary = "There is no master, and " + list(conflicting) + pluralize(conflicting, " reports", " report") + " conflicting histories"
+		f.Next = "keep all files and start all voters. If there is still no master, stop the nodes and run arakoon cluster recover on the one whose history you want to keep"
 	case m.Voters == 0:
 		f.Summary = "There is no master: the cluster has not been bootstrapped, or this node has not joined it yet"
 		f.Next = "start all nodes in the configuration file"

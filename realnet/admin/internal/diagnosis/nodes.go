@@ -38,7 +38,8 @@ func when(holds bool, severity Severity, what, next string) *Finding {
 
 func diverged(name string, h *client.Health) *Finding {
 	return when(h.Diverged, Critical, "The state of "+name+" differs from that of the other nodes, so it is not serving requests",
-		"read its log, and keep the store file that it moves aside. It rebuilds its state automatically if a majority agrees")
+		"read its log, and keep the store file that it moves aside. It rebuilds its state automatically if a majority agrees. "+
+			"If none does, stop the nodes and run arakoon cluster recover on one whose data is correct")
 }
 
 // repairing reports a node that is repairing its files. The damage is critical if no intact copy is
@@ -108,8 +109,17 @@ func damaged(name string, h *client.Health) *Finding {
 	return when(h.Damaged && !h.VoteLost && h.Repair == "", Warning, name+" has detected corruption in its files", `see "Damaged store or log" in docs/operations/recovery.md`)
 }
 
-func withoutVote(name string, h *client.Health) *Finding {
+// withoutVotes reports the nodes that cannot vote. Waiting helps only if a master can readmit them.
+// Otherwise noMaster names the next step.
+func withoutVotes(c *Cluster) []Finding {
 	next := "wait, and do not restart other nodes. It regains its vote automatically once it has caught up"
+	if c.master() == nil {
+		next = "keep its files, and follow the advice about the missing master"
+	}
+	return eachHealth(func(name string, h *client.Health) *Finding { return withoutVote(name, h, next) })(c)
+}
+
+func withoutVote(name string, h *client.Health, next string) *Finding {
 	if h.Vote == core.VoteObsolete.String() {
 		what, next := splitNext(h.Waiting)
 		return &Finding{Severity: Critical, Summary: name + " reports: " + what, Next: next}
