@@ -304,7 +304,8 @@ func (m *metas) unusable() error {
 	case errors.Is(err, ErrOCaml):
 		return err
 	case errors.Is(err, ErrForeign):
-		return fmt.Errorf("%w. Next: check the path in the configuration file, and move this file away", err)
+		return fmt.Errorf("%w. Next: check the path in the configuration file. If it is correct, move this file to a safe place and start the node, "+
+			"which rebuilds the store from its log or from a peer. If it has neither, run arakoon cluster recover", err)
 	default:
 		return fmt.Errorf("%w (both meta slots are invalid)", err)
 	}
