@@ -85,6 +85,8 @@ func TestHealth_ADamagedStoreIsNotReady(t *testing.T) {
 	file, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(path, bytes.ReplaceAll(file, []byte("value"), []byte("other")), 0o600))
+	obstacle := path + ".new.part" // keeps the node from building a new store file
+	require.NoError(t, os.Mkdir(obstacle, 0o700))
 	tr.configs[0].AdminListener = nettest.Listen(t, "127.0.0.1:0")
 	tr.start(0)
 	tr.master()
@@ -98,6 +100,12 @@ func TestHealth_ADamagedStoreIsNotReady(t *testing.T) {
 		_, body := nettest.HTTPGet(t, s.AdminAddr(), "/readyz")
 		return strings.Contains(body, "the store is damaged")
 	})
+	require.NoError(t, os.Remove(obstacle))
+	nettest.Eventually(t, "the repair", func() bool {
+		code, _ := nettest.HTTPGet(t, s.AdminAddr(), "/readyz")
+		return code == http.StatusOK
+	})
+	require.FileExists(t, path+".damaged-1")
 }
 
 // A learner hears of no master, ever: a rolling restart must not wait for it.
