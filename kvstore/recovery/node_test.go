@@ -215,6 +215,12 @@ func optionsFor(nodes ...*node) Options {
 	return o
 }
 
+// voiding returns the options that recover n without the entry of instance i.
+func voiding(n *node, i core.Instance) Options {
+	o := optionsFor(n)
+	return Options{ClusterID: o.ClusterID, Survivor: o.Survivor, Sources: o.Sources, Skip: []Span{{i, i}}}
+}
+
 func examine(t *testing.T, o Options) *Plan {
 	t.Helper()
 	p, err := Examine(o)

@@ -204,10 +204,10 @@ func TestExecute_VoidsADamagedEntryOnlyOnRequest(t *testing.T) {
 	o := optionsFor(a)
 	_, err := examine(t, o).Execute(testTime, seeded(1))
 	require.ErrorIs(t, err, ErrConsent)
-	o.Skip = []Span{{4, 4}}
+	o = voiding(a, 4)
 	_, err = Examine(o)
 	require.ErrorContains(t, err, "cannot skip instance 4")
-	o.Skip = []Span{{2, 2}}
+	o = voiding(a, 2)
 	result := execute(t, o)
 	require.Equal(t, map[string]string{"before": "1", "after": "3"}, a.keys())
 	require.Equal(t, []core.Instance{2}, result.Genesis.Ancestor(oldCluster).Skipped)
@@ -223,7 +223,7 @@ func TestExecute_NamesAnEntryThatCannotBeApplied(t *testing.T) {
 	require.ErrorAs(t, err, &failure)
 	require.EqualValues(t, 1, failure.Instance)
 	require.Equal(t, before, contents(t, a.store))
-	o.Skip = []Span{{1, 1}}
+	o = voiding(a, 1)
 	execute(t, o)
 	require.Equal(t, map[string]string{"after": "2"}, a.keys())
 }
