@@ -221,7 +221,7 @@ func (n *Node) onHeartbeat(from Seat, m *Heartbeat) {
 // has not expired (spec: LeaseGrant). All other cases are left to the Heartbeat that accompanies
 // the Renew.
 func (n *Node) onRenew(from Seat, m *Renew) {
-	granted := n.lease.grant == m.B && n.acceptor.promised == m.B && n.now < n.lease.grantEnd
+	granted := n.lease.grant == m.B && n.acceptor.promised == m.B && n.now < n.lease.grantEnd && n.lease.released.Less(m.B)
 	if !granted || m.Period != n.lease.masterPeriod || !n.votes() || !n.grantIsDurable(m.B, m.Period) {
 		return
 	}

@@ -5,13 +5,13 @@ import "slices"
 // This file adapts a state in trace mode to disasters, which are outside the fault model of the
 // specification. Each history that results from one is checked with a state of its own.
 
-// ForgetBallots discards the messages of all ballots, apart from proposals and votes. It is called
-// when disks are rolled back, because their owners may then start the same ballots again. No node
-// may be candidate or master.
+// ForgetBallots discards the messages of all ballots, apart from proposals, votes and releases. It
+// is called when disks are rolled back, because their owners may then start the same ballots again.
+// No node may be candidate or master.
 func (s *State) ForgetBallots() {
 	for k := range s.ballots {
 		t := &s.ballots[k]
-		*t = ballotMessages{b: t.b, epoch: t.epoch, elected: t.elected}
+		*t = ballotMessages{b: t.b, epoch: t.epoch, elected: t.elected, handedOver: t.handedOver}
 	}
 }
 

@@ -61,7 +61,9 @@ func startEffect(s *State, a *Args) {
 	n.ph = Candidate
 	n.mb = a.B
 	if s.cfg.Runs {
-		s.messagesOf(a.B).epoch = n.epoch
+		t := s.messagesOf(a.B)
+		t.epoch = n.epoch
+		t.handedOver = false // see ForgetBallots
 	}
 }
 

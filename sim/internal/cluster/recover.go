@@ -53,7 +53,7 @@ func (d *Disaster) beginLoss() {
 		w.EndCut(cut)
 		// A node that the old cluster has removed cannot fence its members.
 		leaves := slices.ContainsFunc(w.Budget.configurations(), func(c *oracle.Configuration) bool { return !c.Seats.Has(survivor.Seat) })
-		if leaves || !d.intact() {
+		if leaves || survivor.Ledger.Last == 0 || !d.intact() {
 			d.phase = noDisaster
 			return
 		}

@@ -65,9 +65,9 @@ func TestLossByKindSparesTheOthers(t *testing.T) {
 func TestAFullQueueDropsWhatIsNew(t *testing.T) {
 	w := newWires(choice.Schedule(nil), func(o *config.Options) { o.Bandwidth, o.Queue = 1_000, 250 })
 	for k := 1; k <= 10; k++ {
-		w.send(k) // 93 bytes each: 93 ms
+		w.send(k) // about 110 bytes each: 110 ms
 	}
-	w.until(200 * 1_000_000)
+	w.until(250 * 1_000_000)
 	require.Equal(t, []int{1, 2}, w.received(), "two have left")
 	w.send(11)
 	w.until(900 * 1_000_000)
