@@ -73,8 +73,8 @@ var (
 	BugFoundsAnew          = bug("founds-anew", "test TestFirstBoot_NotWithAStoreOrAFileThatKnowsOfACluster", "", "a node with an empty log bootstraps a new cluster although its configuration or store refers to an existing one")
 
 	// Rolled-back majorities and recovered clusters.
-	BugHistoriesNotCompared = bug("histories-not-compared", "scenario abandoned-shorter", "one-history", "a node accepts entries without comparing the sender's history with its own")
-	BugOldMemberNotFenced   = bug("old-member-not-fenced", "scenario old-majority", "stays-fenced", "a member of a replaced cluster ignores the news of the recovery")
+	BugHistoriesNotCompared = bug("histories-not-compared", "scenario abandoned-shorter", "", "a node accepts entries without comparing the sender's history with its own")
+	BugOldMemberNotFenced   = bug("old-member-not-fenced", "scenario old-majority", "", "a member of a replaced cluster ignores the news of the recovery")
 	BugFencingNotDurable    = bug("fencing-not-durable", "test TestRecovery_OldMembersAreFencedDurablyAndPassItOn", "", "a fenced node votes again after a restart")
 	BugNoWaitAtStart        = bug("no-wait-at-start", "test TestRecovery_AnOldMajorityWaitsForASlowSurvivor", "", "a starting voter votes without waiting for the other voters")
 	BugUnmergedSetAside     = bug("unmerged-set-aside", "test TestSuccession_ANodeJoinsOnlyIfItHoldsNothingMore core/replica", "", "an old member joins the recovered cluster although it holds updates beyond the recovery point")
