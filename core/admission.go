@@ -326,7 +326,7 @@ func (n *Node) whyNotCaughtUp(name string) string {
 	case voter != nil && slices.Contains(n.members.Retired, a.disk):
 		return "its disk was replaced by another disk: to restore its vote, run arakoon member promote " + name
 	case a.VoidID > n.members.LastID:
-		return "its log does not match this cluster's history: stop it, move its directories to a safe place, and start it with empty ones"
+		return "its log does not match this cluster's history: stop it, move its directories to a safe place, and start it with empty directories"
 	case !a.caughtUp, voter == nil && a.Applied < n.members.Instance:
 		// A learner must have applied the current membership entry, because an older report may
 		// come from a disk that has since been replaced.

@@ -34,6 +34,11 @@ func TestSecurity_ANewClusterARollAndAReader(t *testing.T) {
 	requireShippedMetrics(t, m.ok("m10", "cat metrics; "+scrapeOthers))
 	m.restart("m12")
 	m.ok("m12", "until arakoon node health arakoon_2; do sleep 1; done")
+	// A node that cannot open its log queries its peers with its own certificate.
+	m.stopService("m12")
+	m.ok("m12", unusableLogs["unreadable ID"])
+	m.startService("m12")
+	m.await("m12", "arakoon node health arakoon_2")
 	m.survives("m11")
 }
 
