@@ -26,6 +26,8 @@ func repairScenarios() []Scenario {
 			Bug: "loss-unbounded", script: func(s *sim.Stage) string { return runEveryLog(s, 6000) }, opts: logOnly(3)},
 		{Name: "both-logs", About: "both logs of a cluster of two lose batches near their ends, and the cluster recovers by itself",
 			Bug: "loss-unbounded", script: func(s *sim.Stage) string { return runEveryLog(s, 0) }, opts: logOnly(2)},
+		{Name: "damage-and-members", About: "every log loses batches before, at or after a change of voters, and the new voters recover by themselves",
+			Bug: "loss-unbounded", script: runDamageAndMembers, opts: func(o *config.Options) { logOnly(3)(o); spares(1)(o) }},
 		{Name: "lost-vote", About: "a voter loses the only reachable copy of a chosen entry: the cluster names the instance and waits for the other copy",
 			Bug: "lost-is-empty,repaired-too-early", script: runLostVote, opts: logOnly(3)},
 		{Name: "outranked", About: "a voter loses a chosen entry and its peer holds an older one: the cluster waits instead of using the older entry",
@@ -80,6 +82,36 @@ func runEveryLog(s *sim.Stage, after int) string {
 	took := s.Now - start
 	s.Converge()
 	return fmt.Sprintf("master_after=%s", cluster.FormatTime(took))
+}
+
+// runDamageAndMembers replaces a voter. One old voter then loses an entry from before the change, the
+// other one loses the change itself, and the new voter loses a later entry.
+func runDamageAndMembers(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	before := s.Status(m).Commit + 5
+	writeSingly(s, m, 20)
+	voters := []*cluster.Node{m, s.Others(m)[0], s.Nodes[3]}
+	changeMembers(s, s.Nodes[3].NewMemberChange(core.MemberOpReplace, s.Others(m)[1]))
+	m = s.Master(40)
+	if m == nil {
+		return ""
+	}
+	writeSingly(s, m, 20)
+	change := s.Status(m).Members.Instance
+	lost := []core.Instance{before, change, s.Status(m).Commit - 10}
+	awaitSyncMarkers(s)
+	for k, n := range voters {
+		s.Crash(n)
+		destroy(s, n, lost[k], 2)
+	}
+	for _, n := range voters {
+		s.StartNode(n)
+	}
+	s.Converge()
+	return fmt.Sprintf("lost=%v", lost)
 }
 
 // concealCommit keeps the followers from learning that instance i is chosen.
