@@ -384,7 +384,7 @@ func (n *Node) tickElection() {
 		if n.proposer.role == RoleCandidate {
 			n.election.failedElections++
 		}
-		n.abandonCampaign(n.election.retryInterval + n.jitter())
+		n.abandonCampaign(n.election.retryInterval + n.jitter() + n.undecidedPause())
 	case n.now >= n.election.retryAt && n.proposer.role == RolePreCandidate:
 		n.sendPreVote()
 	case n.now >= n.election.retryAt:

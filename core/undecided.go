@@ -1,6 +1,9 @@
 package core
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // This file implements the candidate's rule for promises that report lost entries (spec: Decide in
 // tla/TLogRepair.tla), and reports the instance that blocks the cluster if the rule cannot decide.
@@ -111,6 +114,15 @@ func (n *Node) noteUndecided(i Instance, promised SeatSet) {
 		*u = undecided{instance: i, since: n.now}
 	}
 	u.promised |= promised
+}
+
+// undecidedPause returns the extra time to wait after a campaign that left an instance undecided. The
+// other voters then campaign in turn, so that each of them can report the instance.
+func (n *Node) undecidedPause() time.Duration {
+	if n.proposer.role != RoleCandidate || n.election.undecided.instance <= n.learner.commit {
+		return 0
+	}
+	return n.cfg.LeasePeriod
 }
 
 // Undecided describes an instance that keeps the cluster from electing a master. A value may have

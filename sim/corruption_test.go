@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
@@ -28,6 +29,26 @@ func TestDiskCorruption(t *testing.T) {
 	for _, f := range []config.Fault{config.FaultFlip, config.FaultZeroed, config.FaultUnreadable, config.FaultTruncateFile, config.FaultFileLost, config.FaultLostWrite, config.FaultMisdirected,
 		config.FaultSwap, config.FaultRollback, config.FaultOverBudget, config.FaultRefused, config.FaultImage} {
 		require.NotZero(t, met[f], "%v", f)
+	}
+}
+
+// Random runs damage the logs of so many voters that the others are no majority, and the cluster
+// must recover nevertheless.
+func TestDamageInSeveralLogs(t *testing.T) {
+	t.Parallel()
+	for _, nodes := range []string{"2", "3", "4"} {
+		beyondSpare := 0
+		for seed := uint64(1); seed <= 20; seed++ {
+			o, err := config.ParseOptions(config.FaultFree(), "nodes="+nodes+",fault=1000000,rot=1000000,images=true,lease=200ms,leases=8,max-entries=64,"+
+				"freeze-entries=40,ops=20,torn=300000,faults=power+flip+zeroed+restart+kill-master+accepts+votes,campaign=recoverable")
+			require.NoError(t, err)
+			w := New(seed, o, choice.NewRandom(seed))
+			require.Nil(t, w.Run().Failure, "seed %d with %s", seed, o)
+			if !w.Budget.Viable(w.Budget.Unavailable()) {
+				beyondSpare++
+			}
+		}
+		require.NotZero(t, beyondSpare, "%s nodes", nodes)
 	}
 }
 

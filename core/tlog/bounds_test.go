@@ -87,3 +87,17 @@ func TestOpen_DamageBelowTheCheckpointKeepsTheCommitIndex(t *testing.T) {
 		require.Equal(t, core.Instance(7), r.Commit)
 	})
 }
+
+func TestOpen_ARepairRecordInAnUnreadableBatchIsVoid(t *testing.T) {
+	d := singles(t, 1, 1, 1, 1)
+	destroyBatchOf(t, d, 2)
+	l, opened := mustOpen(t, d, options())
+	repairAt := l.w.end
+	appendSync(t, l, 1, promised(1, 2), accepted(2, 1, "v"), core.Record{Kind: core.RecordHealed, Instance: opened.Restored.Commit})
+	appendSync(t, l, 2, promised(1, 3), accepted(4, 1, "v"))
+	require.NoError(t, l.Close())
+	require.NoError(t, d.Flip("log/002.tlog", repairAt+9, 1))
+	atEveryOpen(t, d, options(), func(_ *Log, r core.Restored) {
+		require.Len(t, r.Unknown, 1)
+	})
+}

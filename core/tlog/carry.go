@@ -136,6 +136,9 @@ func (c *carrier) flush() error {
 func (c *carrier) onUnreadable(number uint64, table []tableEntry) error {
 	c.oldDamageSum = addDamage(c.oldDamageSum, number)
 	for _, e := range table {
+		if e.kind == core.RecordHealed {
+			continue // the entries that completed the repair may have been in this batch too
+		}
 		if err := c.writeNotice(e); err != nil {
 			return err
 		}

@@ -140,7 +140,11 @@ func (b *LossBudget) allows(n *Node, h *Impact, id choice.Identity) bool {
 	if h.Exemption != NotExempt {
 		out = out.With(n.Seat)
 	}
-	if b.Recoverable(out, n, h.loses) || b.repairable(out, n, h) {
+	if b.Recoverable(out, n, h.loses) {
+		return true
+	}
+	if b.repairable(out, n, h) {
+		h.restartNow = true // the node reports lost entries to its peers only after it has opened the log
 		return true
 	}
 	id.M = 1

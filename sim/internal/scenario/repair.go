@@ -174,10 +174,10 @@ func expectWaitFor(s *sim.Stage, m, damaged, absent *cluster.Node) string {
 	s.StartNode(damaged)
 	s.StartNode(absent)
 	s.Wait(1)
-	s.Until("a report of the lost instance", 100, func() bool {
-		return slices.ContainsFunc([]*cluster.Node{damaged, absent}, func(n *cluster.Node) bool {
+	s.Until("a report of the lost instance by both nodes", 100, func() bool {
+		return !slices.ContainsFunc([]*cluster.Node{damaged, absent}, func(n *cluster.Node) bool {
 			u := s.Status(n).Undecided
-			return u != nil && u.Instance == lost && slices.Equal(u.MayHold, []string{m.Name()})
+			return u == nil || u.Instance != lost || !slices.Equal(u.MayHold, []string{m.Name()})
 		})
 	})
 	s.StartNode(m)
