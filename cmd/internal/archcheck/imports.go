@@ -117,6 +117,8 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{etcdPort, "google.golang.org/protobuf", "the encoding of etcd's messages"},
 	{e2eTests + "/security", "go.etcd.io/etcd/api", "requests to the etcd port under attack"},
 	{e2eTests + "/security", "google.golang.org/grpc", "the client of the etcd port under attack"},
+	{e2eTests + "/recovery", "go.etcd.io/etcd/api", "checking the etcd key space after a disaster"},
+	{e2eTests + "/recovery", "google.golang.org/grpc", "the client of the etcd port after a disaster"},
 	{simCLI, "github.com/spf13/cobra", "the commands of arakoon-sim"},
 	{simCLI, "github.com/spf13/pflag", "the flags of arakoon-sim"},
 	{simCLI, "golang.org/x/sync/errgroup", "limiting the number of concurrent runs"},

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/tlssetup"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -130,10 +131,22 @@ func clusterID(dir string) string {
 	return b.String()
 }
 
-// FreePorts returns n loopback TCP ports that are currently unused. The ports are not reserved.
+// lastTried is the port at which the previous search of FreePorts ended. The next search continues
+// from there, because two clusters of one process must not get the same port while the node that
+// owns it is stopped.
+var lastTried = struct {
+	sync.Mutex
+	port int
+}{port: lowPort + rand.IntN(highPort-lowPort)}
+
+// FreePorts returns n loopback TCP ports that are currently unused. The ports are not reserved, but
+// a process gets the same port again only after it has tried all others.
 func FreePorts(n int) ([]int, error) {
+	lastTried.Lock()
+	defer lastTried.Unlock()
 	var ports []int
-	port := lowPort + rand.IntN(highPort-lowPort)
+	port := lastTried.port
+	defer func() { lastTried.port = port }()
 	for range highPort - lowPort {
 		if len(ports) == n {
 			return ports, nil

@@ -1,0 +1,89 @@
+//go:build e2e && linux
+
+package recovery
+
+import (
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+)
+
+// The clone's configuration file contains no address of production, but its log contains them all.
+func TestCloneAtOtherAddressesStaysApartFromProduction(t *testing.T) {
+	t.Parallel()
+	production := startCluster(t, 3)
+	production.setEach("shared", 5)
+	production.waitEqual()
+	members := withoutNotes(production.status(node1).Membership.Members)
+	clone := production.otherMachines(production.Names()...)
+	clone.insertDisk(node0, production.copyDisk(node0))
+
+	clone.start(node0)
+	require.Equal(t, production.status(node0).Incarnation, clone.status(node0).Incarnation, "the clone must have the identity of the original")
+	clone.mustFail("--timeout", quietWindow.String(), "set", "from-clone", "1")
+	require.Empty(t, clone.status(node0).Connected)
+
+	// The clone must not take the place of the original while that is down.
+	production.stop(node0)
+	clone.requireNoMaster()
+	require.Empty(t, clone.status(node0).Connected)
+	production.start(node0)
+	production.requireHealed()
+	require.Equal(t, members, withoutNotes(production.status(node1).Membership.Members))
+
+	// A clone has no ancestors, so its file needs the incarnation that the command prints.
+	clone.stop(node0)
+	report := clone.mustRun("cluster", "recover", node0, "--clone", "--yes")
+	pin := regexp.MustCompile(`cluster_incarnation = \w+`)
+	require.Regexp(t, pin, report)
+	require.NoError(t, clone.Edit(func(text string) string { return pin.ReplaceAllString(text, pin.FindString(report)) }))
+	clone.start(clone.Names()...)
+	clone.set("from-clone", "1")
+	production.set("from-production", "1")
+	clone.requireHealed()
+	production.requireHealed()
+	require.NotEqual(t, production.status(node0).Cluster, clone.status(node0).Cluster)
+}
+
+func withoutNotes(members []client.Member) []client.Member {
+	for i := range members {
+		members[i].Note = ""
+	}
+	return members
+}
+
+func TestClusterSurvivesAMoveOfAllMachines(t *testing.T) {
+	forEachSize(t, []int{3, 1}, func(t *testing.T, nodes int) {
+		old := startCluster(t, nodes)
+		old.setEach("k", 5)
+		incarnation := old.status(node0).Cluster
+		old.stop(old.Names()...)
+		c := old.otherMachines(old.Names()...)
+		for _, node := range c.Names() {
+			require.NotEqual(t, old.Address(node), c.Address(node))
+			c.insertDisk(node, old.removeDisk(node))
+		}
+
+		c.start(c.Names()...)
+		c.requireHealed()
+		for _, node := range c.Names() {
+			page := c.waitForStatus(node, "to record the new addresses", func(p admin.StatusPage) bool {
+				for _, member := range p.Membership.Members {
+					if member.MessagingPort != c.Config().Node(member.Name).MessagingPort {
+						return false
+					}
+				}
+				return len(p.Differences) == 0
+			})
+			require.Equal(t, incarnation, page.Cluster)
+		}
+
+		c.kill(c.Names()...)
+		c.start(c.Names()...)
+		c.requireHealed()
+	})
+}

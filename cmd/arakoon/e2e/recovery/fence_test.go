@@ -1,0 +1,119 @@
+//go:build e2e && linux
+
+package recovery
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/realnet/admin"
+)
+
+// waitFenced waits until the nodes of an old cluster know of its successor.
+func (c *cluster) waitFenced(nodes ...string) {
+	c.t.Helper()
+	for _, node := range nodes {
+		c.waitForStatus(node, "to be fenced", func(p admin.StatusPage) bool { return p.Fenced })
+	}
+}
+
+// The old machines are a majority of the old cluster, and hold nothing beyond the recovery point.
+func TestOldNodesWithoutNewerUpdatesJoinTheRecoveredCluster(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	c.moveMaster(node0)
+	c.set("owner", "old")
+	c.waitEqual()
+	c.kill(c.Names()...)
+	c.recoverOn(node0)
+	c.set("owner", "new")
+
+	c.start(node1, node2)
+	c.requireHealed()
+	c.kill(node0)
+	c.requireData()
+}
+
+// Two new machines with other names have replaced the old ones, which then return with the old
+// configuration file.
+func TestOldMajorityThatReturnsDoesNotServeOldData(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	c.set("owner", "old")
+	c.waitEqual()
+	old := c.otherMachines()
+	for node, disk := range c.loseDisks(node1, node2) {
+		old.insertDisk(node, disk)
+		require.NoError(t, c.Drop(node))
+	}
+	replacements := []string{"arakoon_3", "arakoon_4"}
+	for _, node := range replacements {
+		require.NoError(t, c.Add(node, ""))
+	}
+	c.recoverOn(node0)
+	c.start(replacements...)
+	c.set("owner", "new")
+	c.waitHealthy()
+
+	old.start(node1, node2)
+	old.requireNoMaster(node1, node2)
+	require.Equal(t, "new\n", old.mustRun("get", "owner"), "a client with the old file must find the recovered cluster")
+	old.mustRun("set", "from-old-file", "1")
+	c.want.plain["from-old-file"] = "1"
+	c.requireData()
+}
+
+// The survivor was behind, so the old disks hold the only copies of some acknowledged updates.
+func TestOldNodesWithNewerUpdatesStayFencedAndKeepTheirFiles(t *testing.T) {
+	t.Parallel()
+	const key = "only-on-old-disks"
+	c := startCluster(t, 3)
+	c.waitEqual()
+	c.stop(node0)
+	c.set(key, marker(key))
+	delete(c.want.plain, key)
+	c.kill(node1, node2)
+	c.recoverOn(node0)
+	c.requireData()
+
+	c.start(node1)
+	c.waitFenced(node1)
+	c.requireData()
+
+	// The second old node can learn of the recovery only from the first one, after a restart.
+	c.stop(c.Names()...)
+	c.start(node1, node2)
+	c.waitFenced(node1, node2)
+	c.requireNoMaster()
+	for _, node := range []string{node1, node2} {
+		require.True(t, c.hasValue(node, key), "%s must keep its files", node)
+	}
+}
+
+// An old majority that reaches no new member cannot be stopped, so both clusters accept updates.
+func TestOldClusterStopsWhenItMeetsItsSuccessorAndNeitherIsErased(t *testing.T) {
+	t.Parallel()
+	const oldKey, newKey = "in-old-cluster", "in-new-cluster"
+	c := startCluster(t, 3)
+	c.waitEqual()
+	c.kill(c.Names()...)
+	c.recoverOn(node0)
+	c.set(newKey, marker(newKey))
+	c.stop(node0)
+
+	c.start(node1, node2)
+	c.set(oldKey, marker(oldKey))
+	delete(c.want.plain, oldKey)
+	require.Empty(t, c.readPlain(newKey), "the old majority must have a history of its own")
+
+	c.start(node0)
+	c.waitFenced(node1, node2)
+	c.requireNoMaster(node1, node2)
+	c.requireData()
+	require.True(t, c.hasValue(node1, oldKey) && c.hasValue(node2, oldKey), "the old nodes must keep their files")
+	for _, node := range c.Names() {
+		c.waitForStatus(node, "to report an incident", func(p admin.StatusPage) bool { return len(p.Incidents) > 0 })
+		require.Positive(t, c.metric(node, "arakoon_incidents"))
+	}
+}

@@ -1,0 +1,214 @@
+//go:build e2e && linux
+
+package recovery
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
+)
+
+// noRetention lets collapse remove log segments.
+var noRetention = setting("log_retention", 0)
+
+func (c *cluster) home(node string) string { return c.Config().Node(node).Home }
+
+func (c *cluster) storeFile(node string) string { return filepath.Join(c.home(node), node+".db") }
+
+func (c *cluster) logSegments(node string) []string {
+	paths, err := filepath.Glob(filepath.Join(c.home(node), "*.tlog"))
+	require.NoError(c.t, err)
+	return paths
+}
+
+func readFile(t *testing.T, path string) []byte {
+	t.Helper()
+	content, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return content
+}
+
+// corrupt overwrites two bytes of every occurrence of a key's marker in the files, in place. At
+// least one file must contain the marker.
+func corrupt(t *testing.T, key string, paths ...string) {
+	t.Helper()
+	hits := 0
+	for _, path := range paths {
+		content := readFile(t, path)
+		f, err := os.OpenFile(path, os.O_WRONLY, 0)
+		require.NoError(t, err)
+		for from := 0; ; from++ {
+			i := bytes.Index(content[from:], []byte(marker(key)))
+			if i < 0 {
+				break
+			}
+			from += i
+			_, err := f.WriteAt([]byte{0xa5, 0x5a}, int64(from))
+			require.NoError(t, err)
+			hits++
+		}
+		require.NoError(t, f.Sync())
+		require.NoError(t, f.Close())
+	}
+	require.Positive(t, hits, "%v do not contain the value of %s", paths, key)
+}
+
+// corruptLog damages the record of a key in a node's log, and confirms the damage.
+func (c *cluster) corruptLog(node, key string) {
+	c.t.Helper()
+	defer c.freeze(node)()
+	corrupt(c.t, key, c.logSegments(node)...)
+	out, status := c.run("log", "verify", c.copyOf(c.home(node)))
+	require.Equal(c.t, exitDamaged, status, "the log of %s should be damaged: %s", node, out)
+}
+
+// corruptStore damages the page of a key in a node's store, and confirms the damage.
+func (c *cluster) corruptStore(node, key string) {
+	c.t.Helper()
+	defer c.freeze(node)()
+	corrupt(c.t, key, c.storeFile(node))
+	out, status := c.run("store", "check", filepath.Join(c.copyOf(c.home(node)), node+".db"))
+	require.Equal(c.t, exitDamaged, status, "the store of %s should be damaged: %s", node, out)
+}
+
+// freeze pauses a node if it is running, so that its files do not change until resume is called.
+func (c *cluster) freeze(node string) (resume func()) {
+	c.t.Helper()
+	if c.PID(node) == 0 {
+		return func() {}
+	}
+	c.pause(node)
+	return func() { c.signal(syscall.SIGCONT, node) }
+}
+
+// requireIntactFiles stops all nodes and verifies their logs and stores.
+func (c *cluster) requireIntactFiles() {
+	c.t.Helper()
+	require.NoError(c.t, c.Failed())
+	c.stop(c.Names()...)
+	for _, node := range c.Names() {
+		c.mustRun("log", "verify", c.home(node))
+		c.mustRun("store", "check", c.storeFile(node))
+	}
+}
+
+// collapse writes filler and checkpoints until the nodes' logs contain none of the updates so far.
+// It requires the setting noRetention. Unlike "arakoon node collapse", it leaves no second copy of
+// the store.
+func (c *cluster) collapse(nodes ...string) {
+	c.t.Helper()
+	var last uint64
+	for _, node := range nodes {
+		last = max(last, c.status(node).Last)
+	}
+	c.waitFor("the logs to be collapsed", func(context.Context) error {
+		c.set("filler", strings.Repeat("x", 600_000))
+		var err error
+		for _, node := range nodes {
+			c.mustRun("node", "checkpoint", node)
+			if first := c.status(node).Log.First; first != 0 && first <= last {
+				err = fmt.Errorf("the log of %s begins at instance %d, but should begin after %d", node, first, last)
+			}
+		}
+		return err
+	})
+}
+
+// waitStoreIdle waits until a node is not moving or writing any page of its store.
+func (c *cluster) waitStoreIdle(node string) {
+	c.t.Helper()
+	c.waitForStatus(node, "to finish writing its store", func(p admin.StatusPage) bool { return !p.Store.Maintenance && p.Store.Writing == 0 })
+}
+
+// copyDisk returns a copy of a node's home directory. A running node is paused meanwhile, as for a
+// snapshot of a virtual machine.
+func (c *cluster) copyDisk(node string) (disk string) {
+	c.t.Helper()
+	defer c.freeze(node)()
+	return c.copyOf(c.home(node))
+}
+
+func (c *cluster) copyOf(dir string) string {
+	c.t.Helper()
+	disk := filepath.Join(harness.Dir(c.t), "disk")
+	require.NoError(c.t, os.CopyFS(disk, os.DirFS(dir)))
+	return disk
+}
+
+// pause sends SIGSTOP to a node, and waits until all of its threads have stopped.
+func (c *cluster) pause(node string) {
+	c.t.Helper()
+	c.signal(syscall.SIGSTOP, node)
+	c.waitFor(node+" to pause", func(context.Context) error {
+		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", c.PID(node)))
+		for _, path := range threads {
+			if status, err := os.ReadFile(path); err != nil || !bytes.Contains(status, []byte("(stopped)")) {
+				return fmt.Errorf("%s does not report a stopped thread", path)
+			}
+		}
+		return err
+	})
+}
+
+// removeDisk gives a stopped node an empty home directory, and returns the old one.
+func (c *cluster) removeDisk(node string) (disk string) {
+	c.t.Helper()
+	disk = filepath.Join(harness.Dir(c.t), "disk")
+	require.NoError(c.t, os.Rename(c.home(node), disk))
+	require.NoError(c.t, os.Mkdir(c.home(node), 0o755))
+	return disk
+}
+
+// insertDisk replaces the home directory of a stopped node.
+func (c *cluster) insertDisk(node, disk string) {
+	c.t.Helper()
+	require.NoError(c.t, os.RemoveAll(c.home(node)))
+	require.NoError(c.t, os.Rename(disk, c.home(node)))
+}
+
+// forEachFile calls f for every file in and below dir, except for the output of the process.
+func forEachFile(t *testing.T, dir string, f func(path string, content []byte)) {
+	t.Helper()
+	require.NoError(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() || filepath.Ext(path) == ".out" {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		if os.IsNotExist(err) { // A running node has removed or renamed the file.
+			return nil
+		}
+		f(path, content)
+		return err
+	}))
+}
+
+// hasValue reports whether any file in or below a node's home directory contains a key's marker.
+func (c *cluster) hasValue(node, key string) (found bool) {
+	c.t.Helper()
+	forEachFile(c.t, c.home(node), func(_ string, content []byte) {
+		found = found || bytes.Contains(content, []byte(marker(key)))
+	})
+	return found
+}
+
+// checksums returns the checksum of every file in or below a node's home directory, by path.
+func (c *cluster) checksums(node string) map[string]string {
+	c.t.Helper()
+	sums := map[string]string{}
+	forEachFile(c.t, c.home(node), func(path string, content []byte) {
+		sums[path] = fmt.Sprintf("%x", sha256.Sum256(content))
+	})
+	return sums
+}

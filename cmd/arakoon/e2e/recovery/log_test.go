@@ -1,0 +1,100 @@
+//go:build e2e && linux
+
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// No two logs are damaged at the same instance, so every record has an intact copy.
+func TestClusterHealsABadRecordInEveryLog(t *testing.T) {
+	forEachSize(t, []int{3, 2}, func(t *testing.T, nodes int) {
+		c := startCluster(t, nodes)
+		c.setEach("k", 30)
+		c.waitEqual()
+		c.kill(c.Names()...)
+		for i, node := range c.Names() {
+			c.corruptLog(node, numbered("k", 5+10*i))
+		}
+
+		c.start(c.Names()...)
+		c.requireHealed()
+
+		// The repair must be on the disks, and not only in memory.
+		c.kill(c.Names()...)
+		c.start(c.Names()...)
+		c.requireHealed()
+	})
+}
+
+// Without an intact copy, the cluster must wait and must not treat the instance as empty. The
+// operator can give up that one update and keep all later ones.
+func TestRecoverSkipsARecordThatIsBadInEveryLog(t *testing.T) {
+	forEachSize(t, []int{3, 1}, func(t *testing.T, nodes int) {
+		const lostKey = "lost"
+		c := startCluster(t, nodes)
+		c.setEach("before", 5)
+		c.set(lostKey, marker(lostKey))
+		instance := fmt.Sprint(c.status(c.master()).Commit)
+		c.setEach("after", 24)
+		c.waitEqual()
+		c.kill(c.Names()...)
+		for _, node := range c.Names() {
+			c.corruptLog(node, lostKey)
+		}
+
+		c.start(c.Names()...)
+		advice := c.waitForAdvice(`instance ` + instance + `\b.*arakoon cluster recover`)
+		if nodes == 1 {
+			require.NotRegexp(t, `the others|other nodes|from a peer|from its peers`, advice)
+		}
+		c.requireNoMaster()
+
+		c.stop(c.Names()...)
+		require.Contains(t, c.mustFail("cluster", "recover", node0, "--yes"), "--skip "+instance)
+		require.Contains(t, c.recoverOn(node0, "--skip", instance), "conditional")
+		c.start(c.namesExcept(node0)...)
+		delete(c.want.plain, lostKey)
+		c.requireHealed()
+	})
+}
+
+// The updates exist only in the deleted logs and in memory. Every update that is acknowledged
+// before, during or after the repair must survive a crash of all nodes.
+func TestNodesRewriteLogsThatAreDeletedEverywhere(t *testing.T) {
+	forEachSize(t, []int{3, 1}, func(t *testing.T, nodes int) {
+		c := startCluster(t, nodes)
+		c.setEach("before", 10)
+		c.waitEqual()
+		for _, node := range c.Names() {
+			for _, path := range c.logSegments(node) {
+				require.NoError(t, os.Remove(path))
+			}
+			require.NotContains(t, string(readFile(t, c.storeFile(node))), marker(numbered("before", 0)), "the store must not have the updates")
+		}
+
+		c.setEach("during", 10)
+		for _, node := range c.Names() {
+			c.waitFor(node+" to write a new log", func(context.Context) error {
+				if len(c.logSegments(node)) == 0 {
+					return errors.New("it has no log segment")
+				}
+				return nil
+			})
+		}
+		c.requireHealed()
+		c.setEach("after", 10)
+		c.put("/registry/after", "1")
+
+		c.kill(c.Names()...)
+		c.start(c.Names()...)
+		c.requireHealed()
+		c.requireIntactFiles()
+	})
+}
