@@ -353,7 +353,11 @@ func (n *Node) appendChosen(e *Entry) bool {
 	if own == nil || own.ballot.Less(e.Ballot) {
 		if n.acceptor.promised.Less(e.Ballot) && n.keepsPromises() {
 			// Keep the promise at or above every ballot in the log. Raising a promise is always
-			// safe, and a quorum has already promised this ballot.
+			// safe, and a quorum has already promised this ballot. After a rollback, the ballot can be
+			// this node's own, in which case promise would not end a campaign in a lower one.
+			if n.proposer.role >= RolePreCandidate {
+				n.stepDown()
+			}
 			n.promise(e.Ballot)
 			n.trace(Event{Action: ActFollow, Ballot: e.Ballot, From: NoSeat})
 		}

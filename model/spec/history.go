@@ -11,7 +11,13 @@ import "slices"
 func (s *State) ForgetBallots() {
 	for k := range s.ballots {
 		t := &s.ballots[k]
-		*t = ballotMessages{b: t.b, epoch: t.epoch, elected: t.elected, handedOver: t.handedOver}
+		*t = ballotMessages{b: t.b, epoch: t.epoch, elected: t.elected, handedOver: t.handedOver, prepares: []Inst{0}}
+		// A node that still has this promise repeats it if the ballot is started again.
+		for n := range s.nodes {
+			if s.nodes[n].dpro == t.b {
+				t.promises = append(t.promises, promise{node: n, com: s.nodes[n].com, log: s.suffix(n, 0)})
+			}
+		}
 	}
 }
 

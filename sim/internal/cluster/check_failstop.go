@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
@@ -22,6 +23,10 @@ func MissingDiagnosis(err error) string {
 	text := err.Error()
 	if !strings.Contains(text, LogDir+"/") && !strings.Contains(text, "in "+LogDir) && !strings.Contains(text, StorePath) && !strings.Contains(text, ".tlog") {
 		return "the affected file"
+	}
+	// For these errors the next step depends on the state of the peers, so the host adds it.
+	if errors.Is(err, tlog.ErrDamaged) || errors.Is(err, tlog.ErrMissing) {
+		return ""
 	}
 	for _, step := range nextSteps {
 		if strings.Contains(text, step) {

@@ -406,11 +406,17 @@ func (w *World) viable(t *Truth) bool {
 	}
 	c := t.Ghost.Configuration(top + 1)
 	for _, n := range w.Nodes {
-		if c.Voter(n.Seat).Incarnation != n.Ledger.Incarnation || n.Ledger.RolledBack && n.vote() == core.VoteForgotten {
+		if c.Voter(n.Seat).Incarnation != n.Ledger.Incarnation || n.Ledger.RolledBack && n.vote() == core.VoteForgotten || n.disputes(t) {
 			able &^= n.Self()
 		}
 	}
 	return w.Opts.CanElect(c.Seats, ^able)
+}
+
+// disputes reports whether the node has accepted a value other than the one that t has chosen, and
+// refuses to replace it. Such a node helps t only after a serving master has superseded it.
+func (n *Node) disputes(t *Truth) bool {
+	return n.Truth == t && n.isRunning() && n.Ledger.Genesis != nil && len(n.Replica.Status(n.ClockFn()).ConflictingPeers) > 0 && n.Ledger.ConflictsWith(t.Ghost, n.position())
 }
 
 // observe chooses the history to which the cluster must converge, and ends the disaster once it has.

@@ -2,6 +2,7 @@ package oracle
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/model"
@@ -141,7 +142,10 @@ func (g *Ghost) LastForwarded(floor, i core.Instance) core.Instance {
 // i. It returns a violation if the vote breaks a consensus invariant.
 func (g *Ghost) Record(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) *Violation {
 	seats, found := g.vote(seat, i, b, digest)
-	found = Earlier(found, g.checkBallotEpoch(seat, b, i))
+	// An entry from before a rollback may be copied after its ballot was reused in another epoch.
+	if !slices.ContainsFunc(g.Slots[i].Votes, func(v Vote) bool { return v.Stale && v.Ballot == b && v.Digest == digest }) {
+		found = Earlier(found, g.checkBallotEpoch(seat, b, i))
+	}
 	if !g.Configuration(i).Majority(seats) {
 		return found
 	}
