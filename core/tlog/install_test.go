@@ -43,16 +43,16 @@ func TestInstallRecordsEntriesCorruptedSinceOpen(t *testing.T) {
 	}
 }
 
-// A drive that can't read an own entry above the snapshot ends the install, and people hear
-// what to do.
-func TestInstallSaysWhatToDoAboutADriveThatCantRead(t *testing.T) {
+// A drive that can't read an own entry above the snapshot ends the install, and the error
+// names the drive as the likely cause.
+func TestInstallReportsADriveThatCantRead(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, options(), 4)
 	at := bytes.Index(bytesOf(t, d, "log/001.tlog"), []byte("value 3"))
 	require.NoError(t, d.Unreadable("log/001.tlog", int64(at)))
 	j := l.NextInstall(2, nil)
 	j.Run()
-	require.ErrorContains(t, l.FinishInstall(j), "replace the drive")
+	require.ErrorContains(t, l.FinishInstall(j), "the drive may be failing")
 }
 
 // TestTwoCorruptRecordsInABatch: both are unknown, whether an install or a start writes

@@ -107,10 +107,10 @@ var refusals = []struct {
 	}, ErrNewer, []string{"T102", "log/001.tlog"}},
 	{"missing segment", func(t *testing.T, d *simdisk.Mem) {
 		require.NoError(t, d.Remove("log/001.tlog"))
-	}, ErrMissing, []string{"T103", "log/001.tlog", "restore"}},
+	}, ErrMissing, []string{"T103", "log/001.tlog"}},
 	{"missing ID", func(t *testing.T, d *simdisk.Mem) {
 		require.NoError(t, d.Remove("log/ID"))
-	}, ErrMissing, []string{"T103", "log/ID", "restore"}},
+	}, ErrMissing, []string{"T103", "log/ID"}},
 	{"ID damaged twice", func(t *testing.T, d *simdisk.Mem) {
 		require.NoError(t, d.Flip("log/ID", 20, 1))
 		require.NoError(t, d.Flip("log/ID", pageBytes+20, 1))

@@ -115,7 +115,9 @@ func TestManaged_ToolsOnTheFilesOfAStoppedNode(t *testing.T) {
 	// No node starts from what was edited, and a cluster of one does not bootstrap again over its head.db.
 	m.wipe(0)
 	out, _ := exec.Command("arakoon", "--node", "n0").CombinedOutput()
-	require.Regexp(t, "arakoon load FILE.*the store was restored from .*head.db", string(out))
+	require.Regexp(t, "arakoon cluster recover n0.*the store was restored from .*head.db", string(out))
+	out, _ = exec.Command("arakoon", "cluster", "recover", "n0", "--config", "cfg/arakoon.ini").CombinedOutput()
+	require.Regexp(t, `(?s)Kept:.* [1-9]\d* keys.*--yes`, string(out))
 	m.expect(0, "--dev-set-store n0/head/head.db @k other", "^$")
 	m.expect(0, "--dump-store n0/head/head.db -dump-values", `"k"\t"other"\n`)
 	m.start(0)
