@@ -109,6 +109,11 @@ func (r *Replica) onReadIndexReply(m *core.ReadIndexReply) {
 	if m.Origin != r.cfg.Core.ProcessID || m.Number > x.asked {
 		return
 	}
+	// The response to a newer request is also valid for the earlier reads. Its index is lower only
+	// after a rollback of a majority, and those reads would then block the queue until they expire.
+	for k := len(x.applying) - 1; k >= 0 && m.Number > x.answered && x.applying[k].index > m.Commit; k-- {
+		x.applying[k].index = m.Commit
+	}
 	x.answered = max(x.answered, m.Number)
 	covered := 0
 	for ; covered < len(x.asking) && x.asking[covered].number <= m.Number; covered++ {
