@@ -79,7 +79,7 @@ func decodeScrubPosition(b []byte) scrubPosition {
 	if crc32.ChecksumIEEE(b[4:]) != le.Uint32(b) {
 		return scrubPosition{}
 	}
-	return scrubPosition{done: int64(le.Uint64(b[4:])), inStore: b[12] != 0, next: b[scrubHeader:]}
+	return scrubPosition{done: max(int64(le.Uint64(b[4:])), 0), inStore: b[12] != 0, next: b[scrubHeader:]}
 }
 
 // initScrub resumes the pass that an earlier process had begun.

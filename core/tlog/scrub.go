@@ -18,12 +18,15 @@ type scrubPosition struct {
 	segment uint64 // the scrub continues with the newest live segment that is not above this one
 	off     int64  // offset in that segment, or 0 for its header
 	batch   uint64 // number of the batch at off, or 0 after the last batch
+	// salt identifies the file to which off refers. A new log reuses the segment numbers.
+	salt uint64
 }
 
 func (p scrubPosition) encode() []byte {
 	b := endian.AppendUint64(nil, p.segment)
 	b = endian.AppendUint64(b, uint64(p.off))
-	return endian.AppendUint64(b, p.batch)
+	b = endian.AppendUint64(b, p.batch)
+	return endian.AppendUint64(b, p.salt)
 }
 
 // ScrubJob is one step of a scrub. It may run concurrently with all other jobs.
@@ -63,7 +66,7 @@ func (l *Log) ScrubBytes() (bytes int64) {
 func (l *Log) NextScrub(from []byte, limit int64) *ScrubJob {
 	j := &ScrubJob{d: directDisk{l.d}, dir: l.opts.Dir, limit: limit}
 	f := newDecoder(from)
-	j.at = scrubPosition{segment: f.U64(), off: int64(f.U64()), batch: f.U64()}
+	j.at = scrubPosition{segment: f.U64(), off: int64(f.U64()), batch: f.U64(), salt: f.U64()}
 	if !f.Done() {
 		j.at = scrubPosition{segment: l.newest().number}
 		j.id = &idFile{incarnation: l.incarnation, newest: l.newest().number}
@@ -77,8 +80,8 @@ func (l *Log) NextScrub(from []byte, limit int64) *ScrubJob {
 		if !l.isLive(s.number) {
 			return nil
 		}
-		if s.number < j.at.segment {
-			j.at = scrubPosition{segment: s.number}
+		if s.number < j.at.segment || s.salt != j.at.salt {
+			j.at = scrubPosition{segment: s.number, salt: s.salt}
 		}
 		j.segment = s
 		return j
@@ -153,7 +156,7 @@ func (j *ScrubJob) verifySegment() error {
 			return err
 		}
 	}
-	j.bytes += min(j.at.off, pg.size) - start
+	j.bytes += max(min(j.at.off, pg.size)-start, 0) // the file may have shrunk since the last step
 	if j.at.off >= pg.size && j.at.batch == 0 {
 		j.at = scrubPosition{segment: j.segment.number - 1}
 	}
