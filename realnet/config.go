@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
@@ -124,6 +125,9 @@ type Config struct {
 	EtcdListener   net.Listener // requires EtcdPort to be set as well
 
 	recentReopens int // set by Server.Successor
+	// pageCache is created by the first Server and passed on by Server.Successor. The runtime would
+	// have to clear all of a second cache, which can take seconds on a busy virtual machine.
+	pageCache *tree.Cache
 }
 
 // LogComponent is the log attribute key that identifies a component of the node. The other

@@ -30,6 +30,7 @@ func (s *Server) Successor() (cfg Config, ok bool) {
 	cfg.AdminListener = nil
 	cfg.EtcdListener = nil
 	cfg.recentReopens = s.reopen.request.Recent
+	cfg.pageCache = s.cfg.pageCache
 	return cfg, true
 }
 

@@ -86,7 +86,9 @@ func TestServer_ASupersededNodeKeepsItsFilesRejoinsAndReportsTheIncident(t *test
 	require.True(t, ok, "%v", tr.servers[2].Err())
 	next.AdminListener = nettest.Listen(t, "127.0.0.1:0")
 	tr.configs[2] = next
+	cache := tr.servers[2].cfg.pageCache
 	tr.start(2)
+	require.Same(t, cache, tr.servers[2].cfg.pageCache, "a reopen must not allocate a second page cache")
 	tr.converged(15)
 	nettest.Eventually(t, "the node votes again", func() bool { return tr.servers[2].Status().Vote == core.VoteCounts })
 	for _, name := range []string{"log/ID", "n2.db", "head/" + HeadFile} {

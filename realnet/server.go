@@ -144,7 +144,10 @@ func (s *Server) openStore() (*kvstore.Store, error) {
 	if err := removeCopies(s.storeDisk, s.cfg.StoreFile); err != nil {
 		return nil, err
 	}
-	opts := kvstore.Options{Disk: s.storeDisk, Path: s.cfg.StoreFile, Cache: tree.NewCache(s.cfg.StoreCache),
+	if s.cfg.pageCache == nil {
+		s.cfg.pageCache = tree.NewCache(s.cfg.StoreCache)
+	}
+	opts := kvstore.Options{Disk: s.storeDisk, Path: s.cfg.StoreFile, Cache: s.cfg.pageCache,
 		Functions: s.cfg.Functions, CheckpointEntries: uint64(s.cfg.CheckpointEntries), CheckpointBytes: uint64(s.cfg.CheckpointBytes),
 		MemtablesPerPoint: uint64(s.cfg.Limits.MemoryDivisor), HistoryBytes: kvstore.DefaultHistoryBytes / s.cfg.Limits.MemoryDivisor}
 	opts.OpenDamaged = true
