@@ -145,7 +145,7 @@ func TestRecoverMergesStoresThatEachHaveABadPage(t *testing.T) {
 
 	c.start(c.Names()...)
 	c.waitForAdvice(`arakoon cluster recover`)
-	c.mustFail("node", "spare", node1)
+	c.mustFail("--timeout", "2s", "node", "spare", node1)
 	require.NoError(t, c.Failed())
 
 	c.stop(c.Names()...)

@@ -3,6 +3,7 @@
 package system
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,15 +17,27 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
-// A node whose files are deleted keeps working on its open descriptors. It must report this while
-// the data can still be saved.
-func TestNodeReportsDeletedFiles(t *testing.T) {
+// A node whose files are deleted still has its open descriptors. It must write the files again, so
+// that the data survives a crash.
+func TestNodeRewritesDeletedFiles(t *testing.T) {
 	c := startCluster(t, 1)
 	node := c.Names()[0]
+	c.mustRun("set", "before", "1")
 	c.removeFiles(node, "*")
-	c.waitForFailure(10*time.Second, "was removed", "node", "health", node)
-	require.Contains(t, c.mustRun("status"), "save the data")
-	require.Contains(t, c.mustRun("range", "--limit", "0", "-o", "plain"), "1 entries")
+	waitFor(t, harness.Timeout, func() error {
+		page, err := c.Brief(t.Context(), node)
+		if err == nil && page.Scrub.Repairs == 0 {
+			return errors.New("the node has not repaired anything")
+		}
+		return err
+	})
+	c.waitHealthy(node)
+	c.waitForSuccess(harness.Timeout, "set", "after", "2")
+
+	require.NoError(t, c.Kill(node))
+	c.startAll()
+	require.Equal(t, "1\n", c.mustRun("get", "before"))
+	require.Equal(t, "2\n", c.mustRun("get", "after"))
 }
 
 // A node reports that it is healthy only when it votes again. An operator who waits for that can
