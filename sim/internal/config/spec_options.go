@@ -28,6 +28,8 @@ func SpecOptions(seed uint64) Options {
 	o.Bulk = 0
 	o.UnevenLeases = false
 	o.Rates[FaultLeasePeriod] = 0
+	o.Rates[FaultRollbackMost] = 0
+	o.Rates[FaultLoseMost] = 0
 	o.Drift = false
 	o.ReadPause = 0
 	// Pipelined requests would be batched into one instance, which makes the trace less
