@@ -41,7 +41,15 @@ func TestRecoverSkipsARecordThatIsBadInEveryLog(t *testing.T) {
 		c := startCluster(t, nodes)
 		c.setEach("before", 5)
 		c.set(lostKey, marker(lostKey))
-		instance := fmt.Sprint(c.status(c.master()).Commit)
+		var instance string
+		c.waitFor("the status to include the update", func(ctx context.Context) error {
+			page, err := c.Status(ctx, node0)
+			instance = fmt.Sprint(page.Instance)
+			if err == nil && page.KeyCount != uint64(len(c.want.plain)) {
+				return fmt.Errorf("it reports %d keys", page.KeyCount)
+			}
+			return err
+		})
 		c.setEach("after", 24)
 		c.waitEqual()
 		c.kill(c.Names()...)
