@@ -67,6 +67,7 @@ func (n *Node) Forget(dropProgress bool) Position {
 		p.acked = Acknowledged{}
 	}
 	n.forgetMembers()
+	n.history.sums = nil // the explorer rolls back no disks, so it compares no histories
 	if n.learner.fetchThrough <= n.learner.commit {
 		n.learner.fetchThrough = 0
 	}

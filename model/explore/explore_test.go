@@ -28,15 +28,15 @@ func TestSmallSpacesHaveExactStateCounts(t *testing.T) {
 		transitions uint64
 		depth       int
 	}{
-		{"nodes=2,values=0,crashes=0", 27, 32, 11},
-		{"nodes=2,values=1,crashes=1", 239, 506, 17},
-		{"ballots=1,values=0,crashes=0", 316, 780, 13},
-		{"ballots=1,values=0,crashes=1", 1765, 5766, 14},
-		{"ballots=1,values=1,crashes=0", 2863, 8646, 22},
-		{"ballots=1,values=0,crashes=0,alarms=1,hints=1", 2584, 7194, 20},
-		{"ballots=2,values=0,crashes=0,slow=0", 4138, 11229, 20},
-		{"nodes=2,ballots=1,values=0,crashes=0,handovers=1,rounds=1,alarms=0", 591, 1396, 20},
-		{"ballots=1,values=0,crashes=0,slow=0,catchup=0,standers=1,waivers=2", 5590, 20407, 20},
+		{"nodes=2,values=0,crashes=0", 29, 34, 12},
+		{"nodes=2,values=1,crashes=1", 317, 736, 18},
+		{"ballots=1,values=0,crashes=0", 355, 867, 14},
+		{"ballots=1,values=0,crashes=1", 2002, 6483, 15},
+		{"ballots=1,values=1,crashes=0", 4567, 14745, 24},
+		{"ballots=1,values=0,crashes=0,alarms=1,hints=1", 4522, 13173, 23},
+		{"ballots=2,values=0,crashes=0,slow=0", 3922, 10869, 20},
+		{"nodes=2,ballots=1,values=0,crashes=0,handovers=1,rounds=1,alarms=0", 1247, 3580, 22},
+		{"ballots=1,values=0,crashes=0,slow=0,catchup=0,standers=1,waivers=2", 5564, 20383, 20},
 		{"nodes=2,replace=1,values=0,crashes=0,slow=0", 1598, 4103, 25},
 	} {
 		e := walk(t, c.bounds)

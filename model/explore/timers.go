@@ -45,6 +45,8 @@ const (
 	wordBeat
 	wordStepDown
 	wordFreezePoint
+	wordRepairAsk
+	wordUndecided
 	wordDamage
 	wordSeenMasterUntil
 	wordLeap
@@ -97,6 +99,7 @@ var timerPolicies = [wordAdmitSince]timerPolicy{
 	wordReleaseAt: policyLater, wordReleaseUntil: policyLater,
 	wordGrantEnd: policyExpired, wordQuarantineEnd: policyExpired, wordLeaseEnd: policyExpired,
 	wordBeat: policyLater, wordStepDown: policyLater, wordFreezePoint: policyExpired,
+	wordRepairAsk: policyExpired, wordUndecided: policyExpired,
 	wordDamage: policyExpired, wordSeenMasterUntil: policyExpired, wordLeap: policyExpired, wordReport: policyLater,
 }
 
