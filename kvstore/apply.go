@@ -190,7 +190,8 @@ func (s *Store) freeze(point bool) {
 		return
 	}
 	imm := &immutableMemtable{memtable: s.txn.mutable.memtable, applied: s.applied, policy: s.Policy(), writtenEntries: s.counters.memtableEntries, writtenBytes: s.counters.memtableBytes,
-		meta: meta{atFreezePoint: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes, setting: s.Setting(), fence: s.fence}}
+		meta: meta{atFreezePoint: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes, setting: s.Setting(), fence: s.fence,
+			revisionFloor: s.revisionFloor}}
 	s.txn.mutable.reset()
 	if s.mvcc != nil {
 		imm.mvcc = &immutableMemtable{memtable: s.mvcc.mutable.memtable}

@@ -274,7 +274,7 @@ func (s *Store) CheckpointBytes() int64 {
 // FileBytes implements core.StateMachine.
 func (s *Store) FileBytes() int64 {
 	if s.owner.file == nil {
-		return 0
+		return s.owner.unopenedBytes
 	}
 	return s.owner.file.tree.Stats().FileBytes
 }

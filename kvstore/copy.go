@@ -37,6 +37,7 @@ func (c Copy) Build(e core.Export) error {
 	if c.Owner.IsZero() {
 		m.policy = nil
 		m.meta.fence = core.Ballot{} // ballots mean nothing in another cluster
+		m.meta.revisionFloor = 0
 	}
 	b, err := tree.Build(c.Disk, c.Path)
 	if err != nil {

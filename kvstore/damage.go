@@ -38,6 +38,10 @@ func openDamaged(opts Options, err error) (*Store, error) {
 	s.owner.unopened = damageError{err}
 	s.owner.checkpointErr = s.owner.unopened
 	s.applyErr = s.owner.unopened
+	if f, err := opts.Disk.Open(opts.Path); err == nil {
+		s.owner.unopenedBytes, _ = f.Size() // an unknown size counts as 0
+		_ = f.Close()                       // the file was not written
+	}
 	return s, nil
 }
 

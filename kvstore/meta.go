@@ -21,7 +21,8 @@ import (
 //
 // Flag 1 marks a checkpoint at a freeze point, and flag 2 indicates that a setting is present.
 // Flag 4 indicates that the fence (round u64, member u32) follows the setting. It is set only from
-// cluster version 6 on, because older versions reject it.
+// cluster version 6 on, because older versions reject it. Flag 8 indicates that the revision floor
+// (u64) follows. Only a recovered cluster has one, and such a cluster is at version 6 or later.
 //
 // The digests do not include the content digest of the checkpoint itself, which is computed from
 // the sums in the tree. If the setting is long, the oldest digests are omitted so that the encoding
@@ -38,6 +39,7 @@ type meta struct {
 	bytes          uint64      // bytes written since the last cluster-wide checkpoint
 	setting        []byte      // encoded core.Setting, or nil if there is none
 	fence          core.Ballot // see core.FenceAfter
+	revisionFloor  int64       // see Store.RevisionFloor
 	contentDigests []core.Digest
 }
 
@@ -50,6 +52,8 @@ const (
 	metaFreezePoint = 1
 	metaSetting     = 2
 	metaFence       = 4
+	metaFloor       = 8
+	metaFloorBytes  = 8
 	metaFenceBytes  = 8 + 4
 	metaHeader      = 2 + 16 + 32 + 8 + 8
 	metaDigestBytes = 8 + 16
@@ -70,12 +74,18 @@ func (m *meta) encode() []byte {
 	if !m.fence.IsZero() {
 		flags |= metaFence
 	}
-	b := append(make([]byte, 0, metaHeader+3+metaFenceBytes+len(m.setting)+len(m.contentDigests)*metaDigestBytes), metaVersion, flags)
+	if m.revisionFloor != 0 {
+		flags |= metaFloor
+	}
+	b := append(make([]byte, 0, metaHeader+3+metaFenceBytes+metaFloorBytes+len(m.setting)+len(m.contentDigests)*metaDigestBytes), metaVersion, flags)
 	b = append(append(b, m.incarnation[:]...), m.chain[:]...)
 	b = le.AppendUint64(le.AppendUint64(b, m.entries), m.bytes)
 	b = append(le.AppendUint16(b, uint16(len(m.setting))), m.setting...)
 	if !m.fence.IsZero() {
 		b = le.AppendUint32(le.AppendUint64(b, m.fence.Round), uint32(m.fence.Member))
+	}
+	if m.revisionFloor != 0 {
+		b = le.AppendUint64(b, uint64(m.revisionFloor))
 	}
 	fitting := (tree.MaxState - len(b) - 1) / metaDigestBytes
 	digests := m.contentDigests[max(0, len(m.contentDigests)-fitting):]
@@ -91,7 +101,7 @@ func decodeMeta(b []byte) (meta, error) {
 	if len(b) < metaHeader+3 {
 		return meta{}, fmt.Errorf("%w: too short (%d bytes)", errMeta, len(b))
 	}
-	if b[0] != metaVersion || b[1]&^(metaFreezePoint|metaSetting|metaFence) != 0 {
+	if b[0] != metaVersion || b[1]&^(metaFreezePoint|metaSetting|metaFence|metaFloor) != 0 {
 		return meta{}, fmt.Errorf("%w: unsupported version %d or flags %#x", errMeta, b[0], b[1])
 	}
 	m := meta{atFreezePoint: b[1]&metaFreezePoint != 0, incarnation: core.Incarnation(b[2:18]), chain: Chain(b[18:50]),
@@ -114,6 +124,16 @@ func decodeMeta(b []byte) (meta, error) {
 			return meta{}, fmt.Errorf("%w: the fence is present but zero", errMeta)
 		}
 		rest = rest[metaFenceBytes:]
+	}
+	if b[1]&metaFloor != 0 {
+		if len(rest) <= metaFloorBytes {
+			return meta{}, fmt.Errorf("%w: truncated revision floor", errMeta)
+		}
+		m.revisionFloor = int64(le.Uint64(rest))
+		if m.revisionFloor <= 0 {
+			return meta{}, fmt.Errorf("%w: invalid revision floor %d", errMeta, m.revisionFloor)
+		}
+		rest = rest[metaFloorBytes:]
 	}
 	count := int(rest[0])
 	rest = rest[1:]

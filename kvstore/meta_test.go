@@ -20,6 +20,7 @@ var anyMeta = rapid.Custom(func(t *rapid.T) meta {
 	}
 	if rapid.Bool().Draw(t, "has a fence") {
 		m.fence = core.Ballot{Round: rapid.Uint64().Draw(t, "round"), Member: core.MemberID(rapid.Uint32().Draw(t, "member"))}
+		m.revisionFloor = rapid.Int64Min(0).Draw(t, "floor")
 	}
 	for range rapid.IntRange(0, keptContentDigests).Draw(t, "marks") {
 		mark := core.Digest{Instance: core.Instance(rapid.Uint64().Draw(t, "instance")), Kind: core.DigestContent}

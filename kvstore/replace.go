@@ -20,10 +20,34 @@ import (
 //
 // After a crash, Open performs the last step if NAME is missing, and otherwise discards NAME.new.
 const (
-	newSuffix     = ".new"
+	// NewSuffix is appended to the name of a store file to form the name of its complete replacement.
+	NewSuffix = ".new"
+
 	replaySuffix  = ".replay"
 	damagedSuffix = ".damaged-"
 )
+
+// CurrentPath returns the path of the file that Open would use as the store file at p. It differs
+// from p only if a process ended in the middle of replacing that file.
+func CurrentPath(d disk.Disk, p string) (string, error) {
+	names, err := d.List(path.Dir(p))
+	if err != nil && !errors.Is(err, disk.ErrNotExist) {
+		return "", err
+	}
+	if name := path.Base(p); slices.Contains(names, name+NewSuffix) && !slices.Contains(names, name) {
+		return p + NewSuffix, nil
+	}
+	return p, nil
+}
+
+// CompleteReplacement durably gives the file at CurrentPath the name p.
+func CompleteReplacement(d disk.Disk, p string) error {
+	current, err := CurrentPath(d, p)
+	if err != nil || current == p {
+		return err
+	}
+	return rename(d, current, p)
+}
 
 // recoverReplacement completes or discards the replacement of the store file at p that an earlier
 // process had begun.
@@ -36,12 +60,10 @@ func recoverReplacement(d disk.Disk, p string) error {
 		return err
 	}
 	exists := func(suffix string) bool { return slices.Contains(names, path.Base(p)+suffix) }
-	if exists(newSuffix) && !exists("") {
-		if err := rename(d, p+newSuffix, p); err != nil {
-			return err
-		}
+	if err := CompleteReplacement(d, p); err != nil {
+		return err
 	}
-	for _, suffix := range []string{partSuffix, newSuffix, newSuffix + partSuffix, replaySuffix, replaySuffix + partSuffix} {
+	for _, suffix := range []string{partSuffix, NewSuffix, NewSuffix + partSuffix, replaySuffix, replaySuffix + partSuffix} {
 		if !exists(suffix) {
 			continue
 		}
@@ -79,7 +101,7 @@ func (s *Store) newTarget() (target, error) {
 // builtAt returns the path that the new file gets once it is complete.
 func (t target) builtAt() string {
 	if t.keep {
-		return t.path + newSuffix
+		return t.path + NewSuffix
 	}
 	return t.path
 }

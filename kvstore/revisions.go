@@ -124,10 +124,18 @@ func (s *Store) executeFeatureUpdate(caller string, u command.FeatureUpdate) out
 	}
 	err := cmp.Or(s.Policy().CheckUpdate(caller, u), command.CheckFeature(u.(command.EnableFeature).Name))
 	if err == nil && s.mvcc == nil {
-		s.mvcc = newMVCCSpace(s)
-		s.mvcc.use(s.txn.mutable.base)
+		s.enableMVCC()
 	}
 	return policyOutcome(err)
+}
+
+func (s *Store) enableMVCC() {
+	s.mvcc = newMVCCSpace(s)
+	space := s.mvcc.use(s.txn.mutable.base)
+	if s.revisionFloor != 0 {
+		s.txn.mutable.fail(mvcc.Leap(space, s.revisionFloor))
+		s.revisionFloor = 0
+	}
 }
 
 func (s *Store) executeMVCC(caller string, u command.MVCCUpdate) outcome {

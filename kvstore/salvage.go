@@ -59,7 +59,7 @@ func Merge(stores []*Store, d disk.Disk, path string, owner core.Incarnation) ([
 			first = root.Totals()
 			second = root.Second().Totals()
 		}
-		state := meta{incarnation: owner, chain: s.chain.value, setting: s.Setting(), fence: s.fence}
+		state := meta{incarnation: owner, chain: s.chain.value, setting: s.Setting(), fence: s.fence, revisionFloor: s.revisionFloor}
 		err = b.FinishBoth(tree.Meta{Applied: s.applied, State: state.encode(), Extra: s.Policy().Encode(), TwoTrees: s.mvcc != nil}, first, second)
 	}
 	if err != nil {
@@ -169,8 +169,13 @@ func (s *Store) MendMVCC() (orphans []string, err error) {
 type Rebirth struct {
 	Owner    core.Incarnation // incarnation of the new log
 	Setting  []byte           // encoded core.Setting of the new cluster
-	Revision int64            // see mvcc.Leap; ignored if the MVCC store is disabled
+	Revision int64            // see mvcc.Leap and Store.RevisionFloor
 }
+
+// RevisionFloor returns the revision at which the MVCC store starts when it is enabled, or 0 if it is
+// already enabled or starts at the first revision. A recovery sets the floor, because the MVCC store
+// may have been enabled and used in the part of the history that was lost.
+func (s *Store) RevisionFloor() int64 { return s.revisionFloor }
 
 // Reborn durably binds the store to the log of a new cluster. The store must come from Open and
 // must not be in use by a node.
@@ -180,6 +185,9 @@ func (s *Store) Reborn(r Rebirth) error {
 	}
 	if err := s.editMVCC(func(space mvcc.Space) error { return mvcc.Leap(space, r.Revision) }); err != nil {
 		return err
+	}
+	if s.mvcc == nil {
+		s.revisionFloor = r.Revision
 	}
 	s.setting.Store(&r.Setting)
 	s.owner.incarnation = r.Owner

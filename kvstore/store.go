@@ -110,17 +110,18 @@ type Store struct {
 
 	// While a job that applies chosen values is running, only that job may access the following
 	// fields. The exceptions are the atomic fields, which any goroutine may read.
-	applied      core.Instance
-	fence        core.Ballot // see core.FenceAfter
-	chain        chainHasher
-	txn          txn
-	mvcc         *mvccSpace // nil until the MVCC store is enabled
-	counters     counters
-	work         []core.UpdateWork // see Work
-	setting      atomic.Pointer[[]byte]
-	policy       atomic.Pointer[auth.Policy]
-	chainDigests []core.Digest // samples of the apply chain hash that Digests has not returned yet
-	applyErr     error         // sticky error returned by every later Apply
+	applied       core.Instance
+	fence         core.Ballot // see core.FenceAfter
+	revisionFloor int64       // see RevisionFloor
+	chain         chainHasher
+	txn           txn
+	mvcc          *mvccSpace // nil until the MVCC store is enabled
+	counters      counters
+	work          []core.UpdateWork // see Work
+	setting       atomic.Pointer[[]byte]
+	policy        atomic.Pointer[auth.Policy]
+	chainDigests  []core.Digest // samples of the apply chain hash that Digests has not returned yet
+	applyErr      error         // sticky error returned by every later Apply
 	// spaceLow is true if, at the last check, the disk lacked the space for two checkpoints of the
 	// mutable memtable.
 	spaceLow bool
@@ -154,6 +155,7 @@ type owner struct {
 	// unopened is the damage that prevented Open from loading the store file. The file stays in place
 	// until it is replaced.
 	unopened          error
+	unopenedBytes     int64         // size of that file
 	contentDigests    []core.Digest // content digests of the most recent cluster-wide checkpoints
 	unreportedDigests []core.Digest // content digests not yet returned by Digests
 	running           *checkpoint
@@ -222,11 +224,13 @@ func (s *Store) load(t *tree.Tree) error {
 	o.file = &file{tree: t}
 	o.incarnation = m.incarnation
 	o.unopened = nil
+	o.unopenedBytes = 0
 	o.checkpointErr = t.Failed()
 	o.file.noteDamage(t.Failed())
 	o.contentDigests = m.contentDigests
 	s.applied = t.Meta().Applied
 	s.fence = m.fence
+	s.revisionFloor = m.revisionFloor
 	s.chain.value = m.chain
 	s.applyErr = nil
 	s.counters = counters{entries: m.entries, bytes: m.bytes}
@@ -305,6 +309,7 @@ func (s *Store) Reset(label string) error {
 		s.txn.mutable = newMutableMemtable(s.changes)
 		s.applied = 0
 		s.fence = core.Ballot{}
+		s.revisionFloor = 0
 		s.chain.value = Chain{}
 		s.counters = counters{}
 		s.applyErr = nil
@@ -333,7 +338,7 @@ func (s *Store) Discard() error {
 	if s.opts.Disk == nil {
 		return s.Reset("")
 	}
-	if free, err := s.opts.Disk.Free(); err == nil && free < emptyBytes && s.owner.file.views.Load() > 0 {
+	if free, err := s.opts.Disk.Free(); err == nil && free < emptyBytes && s.owner.file != nil && s.owner.file.views.Load() > 0 {
 		return core.ErrInUse // there would be no space for the empty file
 	}
 	s.retire()

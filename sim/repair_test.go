@@ -88,13 +88,15 @@ func markCorrupted(n *cluster.Node) {
 }
 
 // rot flips a bit in every copy of the value of key k in a file.
-func (s *repairStage) rot(n *cluster.Node, path string, k int) {
+func (s *repairStage) rot(n *cluster.Node, path string, k int) { s.rotText(n, path, repairValue(k)) }
+
+func (s *repairStage) rotText(n *cluster.Node, path string, text []byte) {
 	size, _ := n.Disk.DurableSize(path)
 	content, err := n.Disk.DurableBytes(path, 0, int(size))
 	require.NoError(s.t, err)
-	require.True(s.t, bytes.Contains(content, repairValue(k)))
+	require.True(s.t, bytes.Contains(content, text))
 	markCorrupted(n)
-	for at := bytes.Index(content, repairValue(k)); at >= 0; at = bytes.Index(content, repairValue(k)) {
+	for at := bytes.Index(content, text); at >= 0; at = bytes.Index(content, text) {
 		content[at] ^= 1
 		require.NoError(s.t, n.Disk.Damage(path, int64(at), 1, func(b []byte) { b[0] ^= 1 }))
 	}
@@ -181,6 +183,66 @@ func TestRepair_ABadPageIsRepairedWhoeverFindsIt(t *testing.T) {
 				s.requireIntact()
 			})
 		}
+	}
+}
+
+// No client reads the damaged page, but a checkpoint must merge an update into it.
+func TestRepair_ABadPageThatACheckpointFindsIsRepaired(t *testing.T) {
+	t.Parallel()
+	for nodes, options := range map[int]string{1: "", 3: shortLog} { // the cases are independent, so map order does not matter
+		s := newRepairStage(t, nodes, options+"pages=4096,")
+		n := s.master()
+		neighbour := []byte("the value of a neighbour")
+		s.set("other0", neighbour)
+		for k := range 10 {
+			s.set(fmt.Sprint("other", k+1), nil)
+		}
+		s.Wait(30)
+		s.rotText(n, cluster.StorePath, neighbour)
+		halted := false
+		for range 8 {
+			s.Update(s.master(), command.Set{Key: "other0+"}, nil)
+		}
+		s.until("a failed checkpoint", func() bool {
+			apply, checkpoints := n.Machine.Halted()
+			halted = apply
+			return checkpoints
+		})
+		require.False(t, halted, "the damage was found by an update")
+		s.awaitRepair(n)
+		s.requireIntact()
+	}
+}
+
+func TestRepair_ADamagedStoreMakesWayForItsReplacementOnlyWithAPermit(t *testing.T) {
+	t.Parallel()
+	for _, opens := range []bool{true, false} {
+		s := newRepairStage(t, 3, shortLog+"segment=65536,scrub=20,")
+		for k := range 64 {
+			// These keys precede the damage, so a copy of the store fills the disk before it gets there.
+			s.set(fmt.Sprint("big", k), bytes.Repeat([]byte{1}, 32<<10))
+		}
+		s.Wait(30)
+		others := s.Others(s.master())
+		n := others[0]
+		s.Crash(others[1])
+		n.FullUntil = s.Now + s.Lease(10_000)
+		n.Disk.SetCapacity(n.Disk.Used() + 1<<20)
+		s.rot(n, cluster.StorePath, 3)
+		if !opens {
+			s.Crash(n)
+			require.NoError(t, n.Disk.Damage(cluster.StorePath, 0, 2*cluster.PageSize, func(b []byte) { clear(b) }))
+			s.StartNode(n)
+		}
+		s.Wait(40 * int64(n.DiskTimeout()) / int64(s.Opts.Lease))
+		s.check()
+		require.True(t, s.repair(n).Damaged())
+		require.Zero(t, s.Stats.Discards)
+
+		s.StartNode(others[1])
+		s.awaitRepair(n)
+		require.EqualValues(t, 1, s.Stats.Discards)
+		s.requireIntact()
 	}
 }
 

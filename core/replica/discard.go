@@ -136,12 +136,15 @@ func (r *Replica) tickDiscard(now core.Time) {
 }
 
 // mayDiscard reports whether permit covers everything that deleting the store would destroy. A
-// store whose digest is in doubt is never deleted, because it may have to be set aside. The same
-// applies to a damaged store.
+// store whose digest is in doubt is never deleted, because it may have to be set aside. Nothing is
+// deleted while a file is lost, because its repair depends on the remaining files.
+//
+// A damaged store may be deleted, because the permit shows that it is not the last copy of any key.
+// Its repair would otherwise never finish on a disk that cannot hold two stores.
 func (r *Replica) mayDiscard(permit *core.DiscardPermit) bool {
 	newest, _ := r.sm.Checkpoints()
 	settled := r.verdict == core.VerdictNone && r.resetLabel == "" && r.installer.logBase == 0 && !r.stopping.begun
-	settled = settled && r.repair.store.found == nil
+	settled = settled && !r.repair.store.lost && !r.repair.log.lost
 	return settled && newest <= permit.Commit && r.discarder.failing()
 }
 
@@ -164,7 +167,7 @@ func (r *Replica) evaluatePermit(now core.Time, permit *core.DiscardPermit) {
 	}
 	needed := permit.SnapshotBytes + permit.SnapshotBytes/snapshotSlack
 	d.lacking = needed - min(needed, available)
-	if newest, _ := r.sm.Checkpoints(); r.rebuilding && newest == 0 {
+	if newest, _ := r.sm.Checkpoints(); r.rebuilding && newest == 0 && r.sm.Damage() == nil {
 		// There is no store left to delete, but the log has continued to grow.
 		d.through = through
 		r.maintenance.dueAt = now
@@ -188,6 +191,9 @@ func (r *Replica) discardStore(now core.Time, permit *core.DiscardPermit) {
 	r.storeGeneration++
 	d.through = r.removableThrough(permit)
 	d.failingSince = [spaceUses]core.Time{}
+	if s := &r.repair.store; s.found != nil { // the repair ends when a snapshot is installed
+		s.source = fromPeers
+	}
 	r.rebuild(now)
 	r.checkpointer.endCooldown(now) // the next store job closes the deleted file if a reader still had it open
 	r.maintenance.dueAt = now
@@ -203,7 +209,7 @@ func (r *Replica) whyStuck() string {
 		return problem + "It keeps its data, because the cluster has no majority without it" + next
 	case r.discarder.lacking > 0:
 		return problem + fmt.Sprintf("Even without its store, it lacks %d MiB for a snapshot", r.discarder.lacking>>20+1) + next
-	case r.rebuilding || r.repair.store.found != nil || r.verdict != core.VerdictNone || version < core.ForwardVersion:
+	case r.rebuilding && r.sm.Damage() == nil, r.repair.store.lost, r.repair.log.lost, r.verdict != core.VerdictNone, version < core.ForwardVersion:
 		return problem + "It has nothing that it may delete" + next
 	default:
 		return problem + "It will delete its store and start again from a snapshot if a master confirms that a majority without it is intact. " +

@@ -96,6 +96,7 @@ func (r *Replica) comparePrevious(feed core.Feed) {
 			r.step(now, core.Mismatch{Feed: feed})
 			return
 		default:
+			r.noteLogError(now, err)
 			feed.Previous = 0
 		}
 		r.startFeed(now, feed)

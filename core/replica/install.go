@@ -469,7 +469,10 @@ func (r *Replica) finishLogInstall(now core.Time, j *tlog.InstallJob) {
 		r.noteDiskFull(now)
 		return
 	}
-	if !r.log.Failed() && r.noteLogError(now, err) {
+	if err != nil && !r.log.Failed() {
+		// The old segments are missing or unreadable, and nothing can be appended until they are replaced.
+		r.noteDamage(now, &r.repair.log.fileRepair, err, true)
+		r.noteSynced(now, r.synced)
 		return
 	}
 	if err != nil {

@@ -305,6 +305,37 @@ func TestSetAside_OnAFullDisk(t *testing.T) {
 	}
 }
 
+// Open either succeeds or reports the full disk. In both cases the node keeps the old files and its
+// incident, and catches up once there is space.
+func TestSetAside_TheOldFilesLeaveNoSpaceForNewOnes(t *testing.T) {
+	outcomes := map[bool]int{}
+	for free := int64(0); free <= 32<<10; free += 4 << 10 {
+		b, f := benchWithData(t)
+		d := b.disks[f]
+		cfg := b.nodes[f].cfg
+		b.nodes[f].reopen(b.now, setAsideRequest())
+		require.NoError(t, b.nodes[f].Close())
+		require.NoError(t, tlog.RemoveReserve(d, "tlog"))
+		_, err := CompleteSetAside(journalFiles(d))
+		require.NoError(t, err)
+		d.SetCapacity(d.Used() + free)
+		aside := contents(t, d, isAside)
+
+		b.nodes[f], err = Open(cfg, d, openJournal(d, b.freeze), b.now)
+		outcomes[err == nil]++
+		b.pass(2 * time.Second)
+		d.SetCapacity(0)
+		if err != nil {
+			require.ErrorIs(t, err, disk.ErrFull)
+			b.open(f)
+		}
+		b.until("the node has caught up", func() bool { return b.status(f).Applied >= 12 })
+		require.Equal(t, aside, contents(t, d, isAside))
+		require.Len(t, b.status(f).Incidents, 1)
+	}
+	require.Len(t, outcomes, 2)
+}
+
 func TestRenameAside_NeverReplacesAFile(t *testing.T) {
 	d := simdisk.NewMem(0)
 	require.NoError(t, d.MkdirAll("tlog"))

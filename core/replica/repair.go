@@ -37,7 +37,7 @@ type repair struct {
 // fileRepair is the state that the repairs of the log and of the store have in common.
 type fileRepair struct {
 	found   error     // the damage, or nil if the file needs no repair
-	lost    bool      // true if a file is missing, so that a restart would not find its data
+	lost    bool      // true if a file is missing or unusable, so that a restart would not find its data
 	last    string    // description of the most recent damage
 	retryAt core.Time // earliest time of the next attempt
 	failure string    // reason why the last attempt failed
@@ -82,6 +82,7 @@ func (r *Replica) tickRepair(now core.Time) {
 	if r.repair.announced != r.repairing() {
 		r.repair.announced = r.repairing()
 		r.announceMaintenance(now)
+		r.reportSpace(now) // a damaged node must not confirm that a peer may delete its store
 	}
 	if now >= r.repairHandOverDue() {
 		r.repair.handOverAt = now.Add(r.handOverTimeout() / 4)
@@ -157,7 +158,7 @@ func (r *Replica) awaitsRepairCheckpoint() bool {
 // FileStatus describes the damage to the log or to the store.
 type FileStatus struct {
 	Damage string // the damage that is being repaired, or empty if there is none
-	Lost   bool   // true if a file is missing
+	Lost   bool   // true if a file is missing or unusable
 	// LastDamage is the most recent damage, even if it has been repaired.
 	LastDamage string
 	// Findings and Repairs count the repairs that were begun and completed since startup.

@@ -239,6 +239,7 @@ func (r *Replica) replacementFailed(now core.Time, err error) {
 	s := &r.repair.store
 	r.abortImport()
 	r.abandonInstall(now, withoutAdvice(err))
+	r.discarder.noteWrite(now, forSnapshot, err)
 	s.failure = withoutAdvice(err)
 	if !rulesOutSource(err) {
 		s.checkpointed = false

@@ -111,7 +111,7 @@ func (j *InstallJob) carry() error {
 		r.from = from
 		r.through = j.last
 		r.maxBytes = noByteLimit
-		err := explainIOError(r.locate(&files))
+		err := unreadableSector(from, r.locate(&files))
 		if errors.Is(err, ErrNotHeld) {
 			continue
 		}
@@ -129,6 +129,15 @@ func (j *InstallJob) carry() error {
 		}
 	}
 	return nil
+}
+
+// unreadableSector turns a device error from reading instance i into an *UnavailableError, which
+// leaves the log unchanged. Other errors are returned as they are.
+func unreadableSector(i core.Instance, err error) error {
+	if !errors.Is(err, disk.ErrIO) {
+		return err
+	}
+	return &UnavailableError{i, explainIOError(err)}
 }
 
 // carryHoles records in the new segment each lost batch that affects instances above the snapshot,
@@ -170,7 +179,7 @@ func (j *InstallJob) carryEntries(r *ReadJob, files *openFiles) error {
 			continue
 		}
 		if err != nil {
-			return explainIOError(err)
+			return unreadableSector(loc.entry.instance, err)
 		}
 		if len(recs) > 0 && (int64(bytes+len(b)) > j.w.opts.stepBytes(carryBytes) || len(recs) == maxRecords) {
 			if err := j.writeBatch(recs); err != nil {
@@ -250,8 +259,8 @@ func (j *InstallJob) writeNotice(r core.Record) error {
 
 // FinishInstall completes a job that has run. If the disk is full, it returns ErrNoSpace, the
 // segments are unchanged, and the install may be retried. If a file was removed, it returns
-// ErrMissing, and the log must be rewritten instead. Any other error is permanent and the caller
-// must stop.
+// ErrMissing, and if a sector is unreadable, ErrDamaged. The log must then be rewritten instead. Any
+// other error is permanent, sets Failed, and the caller must stop.
 func (l *Log) FinishInstall(j *InstallJob) error {
 	if j != l.installing || !j.ran {
 		assertf("FinishInstall called with a job that is not in flight or has not run")
@@ -267,6 +276,9 @@ func (l *Log) FinishInstall(j *InstallJob) error {
 	}
 	if errors.Is(j.err, disk.ErrNotExist) {
 		return fmt.Errorf("%w: %w", ErrMissing, j.err)
+	}
+	if unreadable := new(UnavailableError); errors.As(j.err, &unreadable) {
+		return unreadable.Err
 	}
 	if j.err != nil {
 		l.failed = true

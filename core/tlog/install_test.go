@@ -43,16 +43,28 @@ func TestInstallRecordsEntriesCorruptedSinceOpen(t *testing.T) {
 	}
 }
 
-// A drive that can't read an own entry above the snapshot ends the install, and the error
-// names the drive as the likely cause.
-func TestInstallReportsADriveThatCantRead(t *testing.T) {
+func TestInstall_AnUnreadableSectorLeavesTheLogReadyForARewrite(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, options(), 4)
 	at := bytes.Index(bytesOf(t, d, "log/001.tlog"), []byte("value 3"))
 	require.NoError(t, d.Unreadable("log/001.tlog", int64(at)))
 	j := l.NextInstall(2, nil)
 	j.Run()
-	require.ErrorContains(t, l.FinishInstall(j), "the drive may be failing")
+	err := l.FinishInstall(j)
+	require.ErrorIs(t, err, ErrDamaged)
+	require.ErrorContains(t, err, "the drive may be failing")
+	require.False(t, l.Failed())
+
+	held := []core.Entry{entry(3, 1, "value 3"), entry(4, 1, "value 4")}
+	rewrite := l.NextRewrite(2, nil, held)
+	rewrite.Run()
+	_, err = l.FinishRewrite(rewrite)
+	require.NoError(t, err)
+	require.NoError(t, l.Close())
+	l, _ = mustOpen(t, d, options())
+	got, err := read(t, l, 3, 4, 99)
+	require.NoError(t, err)
+	require.Equal(t, held, got)
 }
 
 // TestTwoCorruptRecordsInABatch: both are unknown, whether an install or a start writes

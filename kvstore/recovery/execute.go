@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -78,6 +79,10 @@ func (p *Plan) Execute(now time.Time, random func([]byte)) (*Result, error) {
 	err := p.buildStore(work, in, result, now, random)
 	p.Close()
 	if err == nil {
+		// The next start would delete a store that still has the name of a replacement.
+		err = kvstore.CompleteReplacement(files.Stores[0].Disk, files.Stores[0].Path)
+	}
+	if err == nil {
 		err = in.prepare(files)
 	}
 	if errors.Is(err, disk.ErrFull) {
@@ -116,7 +121,8 @@ func (p *Plan) buildStore(work replica.File, in *intent, result *Result, now tim
 	if err := p.found(in, store.Setting(), now, random); err != nil {
 		return err
 	}
-	return store.Reborn(kvstore.Rebirth{Owner: in.seed.Incarnation, Setting: in.seed.Setting, Revision: result.Contents.Revision})
+	revision := cmp.Or(result.Contents.Revision, NextRevision(store.RevisionFloor(), now))
+	return store.Reborn(kvstore.Rebirth{Owner: in.seed.Incarnation, Setting: in.seed.Setting, Revision: revision})
 }
 
 // writeBase writes the state at p.Base to the work file and opens it.

@@ -92,6 +92,30 @@ func TestExecute_MovesRevisionsLeaseIDsAndTermsPastThoseOfAnEarlierRecovery(t *t
 	}
 }
 
+// The lost part of the history may have enabled the MVCC store and used its revisions.
+func TestExecute_RaisesTheFirstRevisionOfADisabledMVCCStore(t *testing.T) {
+	a := newCluster(t, "abc")[0]
+	a.commit(set("k", "v"))
+	execute(t, optionsFor(a))
+	floor := NextRevision(0, testTime)
+	_, err := examine(t, optionsFor(a)).Execute(time.Unix(0, 0), seeded(2))
+	require.NoError(t, err)
+	floor += revisionMargin // the second recovery cannot rely on the clock
+	a.read(func(store *kvstore.Store, v *kvstore.View, _ *tlog.Opened) {
+		require.Nil(t, v.MVCC())
+		results, err := store.Apply(store.Applied()+1, batch(enableMVCC, etcd(mvcc.Put{Key: "lock"}), enableMVCC), true)
+		require.NoError(t, err)
+		require.Equal(t, floor+1, results[1].(mvcc.Result).Revision)
+		store.Freeze()
+		require.NoError(t, store.FinishCheckpoint())
+		contents, err := ContentsOf(store, testTime)
+		require.NoError(t, err)
+		require.Equal(t, floor+1, contents.MVCC.Revision)
+		require.Equal(t, floor, contents.MVCC.Compacted)
+		require.Greater(t, contents.MVCC.Grants, int64(revisionMargin))
+	})
+}
+
 func TestNextRevision_FollowsTheClockAndStaysExactInLua(t *testing.T) {
 	origin := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	require.EqualValues(t, 86400*100_000, NextRevision(5, origin.Add(24*time.Hour)))
@@ -251,6 +275,23 @@ func TestExecute_NeedsOnlyOneOfLogAndStore(t *testing.T) {
 	original.store = simdisk.NewMem(0)
 	_, err := Examine(optionsFor(original))
 	require.ErrorContains(t, err, "no store is usable")
+}
+
+func TestExecute_UsesAndKeepsTheStoreOfAnInterruptedRepair(t *testing.T) {
+	a := newCluster(t, "a")[0]
+	a.commit(set("k", "v"))
+	a.collapse()
+	require.NoError(t, a.store.Rename(storePath, storePath+kvstore.NewSuffix))
+	before := contents(t, a.store)
+
+	b := &node{t: t, name: "b", log: simdisk.NewMem(0), store: simdisk.NewMem(0), random: seeded(2)}
+	execute(t, optionsFor(b, a))
+	require.Equal(t, map[string]string{"k": "v"}, b.keys())
+	require.Equal(t, before, contents(t, a.store))
+
+	result := execute(t, optionsFor(a))
+	require.Equal(t, map[string]string{"k": "v"}, a.keys())
+	require.Equal(t, before[storePath+kvstore.NewSuffix], contents(t, a.store)[storePath+result.Suffix])
 }
 
 func TestExecute_FillsEmptyDirectoriesFromACopy(t *testing.T) {

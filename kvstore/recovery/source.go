@@ -78,6 +78,11 @@ func (p *Plan) openSources() error {
 
 func (p *Plan) findImages(s *source, f *Finding) error {
 	for k, file := range s.Files.Stores {
+		current, err := kvstore.CurrentPath(file.Disk, file.Path)
+		if err != nil {
+			return err
+		}
+		file.Path = current
 		for _, older := range []bool{false, true} {
 			m := image{label: s.Label, file: file, older: older, isCopy: k > 0}
 			problem, err := p.describe(&m)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
 
@@ -77,4 +79,13 @@ func TestStartError_NamesTheNodeThatOwnsMachineOrDirectory(t *testing.T) {
 	require.ErrorContains(t, startError(cfg, cfg.Node("here"), disk.ErrLocked), "node beside uses the same directory: give each node its own")
 	cfg.Nodes = cfg.Nodes[:2]
 	require.ErrorContains(t, startError(cfg, cfg.Node("here"), disk.ErrLocked), "this node must already be running")
+}
+
+func TestStartError_AFullDiskIsNoReasonToDeleteFilesThatWereSetAside(t *testing.T) {
+	dir := t.TempDir()
+	cfg := &config.Config{Nodes: []config.Node{{Name: "n", Home: dir, TLogDir: dir}}}
+	full := fmt.Errorf("%w: %w", disk.ErrFull, &os.PathError{Op: "write", Path: filepath.Join(dir, "ID"), Err: syscall.ENOSPC})
+	require.NotContains(t, startError(cfg, cfg.Node("n"), full).Error(), "aside")
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "ID"+replica.AsideSuffix("superseded", core.Incarnation{1})), nil, 0o600))
+	require.ErrorContains(t, startError(cfg, cfg.Node("n"), full), "move them to another disk instead of deleting them")
 }

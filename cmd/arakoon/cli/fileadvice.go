@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -56,6 +57,10 @@ func spaceAdvice(path string) string {
 	var st unix.Statfs_t
 	if unix.Statfs(filepath.Dir(path), &st) == nil && st.Files > 0 && st.Ffree == 0 && st.Bavail > 0 {
 		return "the file system has no inodes left (df -i): remove files that do not belong to the node"
+	}
+	entries, _ := os.ReadDir(filepath.Dir(path)) // a directory that cannot be read counts as empty
+	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.Contains(e.Name(), ".aside-") }) {
+		return "free up disk space. The files *.aside-* may be the only copy of acknowledged updates, so move them to another disk instead of deleting them"
 	}
 	return "free up disk space"
 }

@@ -11,6 +11,7 @@ import (
 
 var (
 	documentedSkip = regexp.MustCompile(`--skip \d+`)
+	asideSuffix    = regexp.MustCompile(`\.aside-\S+`)
 	number         = regexp.MustCompile(`\d+`)
 )
 
@@ -113,11 +114,10 @@ func TestRecovery_ARollbackOfAMajority(t *testing.T) {
 	m.exits(exitNotFound, "m10", "arakoon get shape")
 
 	// The abandoned update can be read from a clone of the files that were kept.
-	m.ok("m13", `mkdir data; for f in ../m12/data/*.aside-*; do name=${f##*/}; cp $f data/${name%.aside-*}; done`)
+	m.exports["m12"] += "suffix=" + asideSuffix.FindString(m.ok("m12", "ls data")) + "; "
 	m.writeConfig(strings.ReplaceAll(fileOf("", 2), "192.168.1.12", "192.168.1.13"), 3)
-	m.ok("m13", "arakoon cluster recover arakoon_2 --clone --yes")
-	m.start("m13", "arakoon server --node arakoon_2")
-	m.await("m13", "arakoon get shape | grep abandoned")
+	m.nodes["m13"] = "arakoon_2"
+	m.replayExcerpts("Read files that were set aside")
 }
 
 func TestRecovery_DamageInDifferentPlaces(t *testing.T) {

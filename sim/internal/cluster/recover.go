@@ -280,6 +280,7 @@ func (n *Node) beginCluster(values []core.Value) error {
 	if err != nil {
 		return err
 	}
+	birth.Revision = max(birth.Revision, store.RevisionFloor())
 	if v := old.Ghost.CheckRebirth(birth, len(values), header.Hard.Promised); v != nil {
 		return errors.New(v.Text)
 	}

@@ -16,7 +16,7 @@ import (
 type Rebirth struct {
 	Genesis  *core.Genesis
 	Setting  core.Setting
-	Revision int64 // revision at which the MVCC store continues, or 0 if it is disabled
+	Revision int64 // revision at which the MVCC store continues, or starts once it is enabled
 }
 
 // Salvage returns the values that a recovery from the given logs must keep, starting with that of

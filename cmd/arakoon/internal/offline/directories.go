@@ -12,6 +12,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
+	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -98,7 +99,10 @@ func (d *Directories) Find(root string, nodes []string) (replica.Files, error) {
 		if err != nil {
 			return ignoreLostAndFound(path, err)
 		}
-		node, isStore := strings.CutSuffix(e.Name(), ".db")
+		if store, isNew := strings.CutSuffix(path, ".db"+kvstore.NewSuffix); isNew && !fileExists(store+".db") {
+			path = store + ".db" // see kvstore.CurrentPath
+		}
+		node, isStore := strings.CutSuffix(filepath.Base(path), ".db")
 		switch name := e.Name(); {
 		case e.IsDir():
 		case name == realnet.HeadFile:

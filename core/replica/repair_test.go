@@ -1,0 +1,177 @@
+package replica
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/tlog"
+)
+
+// uncached makes every node keep its whole log and read entries from the disk.
+func uncached(b *bench) {
+	b.configure = func(_ int, c *Config) {
+		c.LogCacheBytes = 1
+		c.Retention = tlog.Retention{Bytes: 1 << 40}
+	}
+}
+
+// locate returns the segment and the offset at which the log of node k holds text.
+func (b *bench) locate(k int, text string) (path string, offset int64) {
+	names, err := b.disks[k].List("tlog")
+	require.NoError(b.t, err)
+	for _, name := range names {
+		size, _ := b.disks[k].DurableSize("tlog/" + name)
+		content, _ := b.disks[k].DurableBytes("tlog/"+name, 0, int(size))
+		if at := bytes.Index(content, []byte(text)); at >= 0 {
+			return "tlog/" + name, int64(at)
+		}
+	}
+	b.t.Fatalf("%q is not in the log of node %d", text, k)
+	return "", 0
+}
+
+func (b *bench) corruptRecord(k int, update string) {
+	path, offset := b.locate(k, update)
+	require.NoError(b.t, b.disks[k].Flip(path, offset, 1))
+}
+
+func (b *bench) awaitLogRepair(k int) {
+	b.t.Helper()
+	b.until("the repair of the log", func() bool { return b.nodes[k].repair.log.repairs > 0 })
+}
+
+func (b *bench) awaitUpdate(k int, update string) {
+	b.t.Helper()
+	b.until("the update "+update, func() bool { return slices.Contains(b.sms[k].Updates, update) })
+}
+
+func TestRepair_ADamagedNodeDoesNotConfirmADiscard(t *testing.T) {
+	for name, damaged := range map[string]func(r *Replica) *fileRepair{
+		"log":   func(r *Replica) *fileRepair { return &r.repair.log.fileRepair },
+		"store": func(r *Replica) *fileRepair { return &r.repair.store.fileRepair },
+	} {
+		b := newBench(t, 3)
+		m := b.elect()
+		b.write(m, 0, 3)
+		b.pass(1500 * time.Millisecond)
+		f := (m + 1) % 3
+		confirms := func() bool {
+			b.mail = append(b.mail, b.nodes[m].node.Address(core.Seat(f), &core.IntactQuery{Commit: 1}))
+			b.iterate()
+			return slices.ContainsFunc(b.mail, func(env core.Envelope) bool { return env.Msg.Kind() == core.KindIntactReply })
+		}
+		require.True(t, confirms(), name)
+		r := b.nodes[f]
+		r.noteDamage(b.now, damaged(r), errors.New("damage"), false)
+		damaged(r).retryAt = core.Never
+		b.flush(f)
+		require.False(t, confirms(), name)
+	}
+}
+
+// The follower has the update "held" and lacks "missed". The master reads the first in order to
+// compare histories, and the second in order to send it.
+func TestRepair_ARecordThatIsReadForAPeerIsRepaired(t *testing.T) {
+	for _, update := range []string{"held", "missed"} {
+		t.Run(update, func(t *testing.T) {
+			b := newBench(t, 3, uncached)
+			m := b.elect()
+			f := (m + 1) % 3
+			b.submit(m, "held")
+			b.pass(1500 * time.Millisecond)
+			b.kill(f)
+			b.submit(m, "missed")
+			b.submitMany("later", 200) // more than the checksums that a node keeps in memory
+			b.kill((m + 2) % 3)
+			b.corruptRecord(m, update)
+			b.open(f)
+			b.awaitLogRepair(m)
+			b.awaitUpdate(f, "later199")
+			require.NoError(t, b.submit(b.elect(), "after").Err)
+		})
+	}
+}
+
+func TestRepair_AnUnreadableEntryThatIsNotAppliedYetComesFromAPeer(t *testing.T) {
+	b := newBench(t, 3, uncached)
+	m := b.elect()
+	f := (m + 1) % 3
+	b.hold[f] = true
+	for _, update := range []string{"first", "damaged", "last"} {
+		b.nodes[m].Submit(Request{Update: []byte(update), Tag: update})
+		b.iterateWithout(JobApply, f, 300)
+	}
+	require.Equal(t, b.status(m).Commit, b.status(f).Commit)
+	b.corruptRecord(f, "damaged")
+	b.hold[f] = false
+	b.until("the finding", func() bool { return b.nodes[f].repair.log.blocksApply })
+	b.awaitUpdate(f, "last")
+	b.until("the repair", func() bool { return !b.nodes[f].repairing() })
+	b.kill(f)
+	b.open(f)
+	b.awaitUpdate(f, "last")
+	require.Equal(t, []string{"first", "damaged", "last"}, b.sms[f].Updates)
+	require.Equal(t, core.VoteCounts, b.status(f).Vote)
+}
+
+func TestRepair_AnUnreadableSectorAboveASnapshotIsWrittenAgain(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	f := (m + 1) % 3
+	b.write(m, 0, 3)
+	b.pass(1500 * time.Millisecond)
+	b.nodes[f].Checkpoint("checkpoint")
+	b.await("checkpoint")
+	b.submit(m, "above")
+	b.pass(1500 * time.Millisecond)
+	require.NoError(t, b.disks[f].Unreadable(b.locate(f, "above")))
+	b.nodes[f].installer.logBase = b.status(f).Checkpoint
+	b.awaitLogRepair(f)
+	b.kill(m)
+	require.NoError(t, b.submit(b.elect(), "after").Err)
+	b.kill(f)
+	b.open(f)
+	require.Equal(t, core.VoteCounts, b.status(f).Vote)
+	b.awaitUpdate(f, "after")
+	require.Equal(t, []string{"above", "after"}, b.sms[f].Updates[3:])
+}
+
+// The node cannot rule out that the damaged entry is an update that the recovery lacks. A rewrite of
+// its log must not make it forget that, or the fencing.
+func TestSuccession_ANodeWithADamagedLogStaysFencedAndKeepsItsFiles(t *testing.T) {
+	for _, restartFirst := range []bool{false, true} {
+		b := newBench(t, 3, uncached)
+		m := b.elect()
+		kept := b.submit(m, "kept").Instance
+		b.submit(m, "damaged")
+		b.pass(1500 * time.Millisecond)
+		disk := b.status(m).Incarnation
+		b.kill((m + 1) % 3)
+		b.kill((m + 2) % 3)
+		b.corruptRecord(m, "damaged")
+		if restartFirst {
+			b.kill(m)
+			b.open(m)
+		}
+		for range 2 {
+			b.announceRecovery(m, core.Recovery{Through: kept})
+			b.pass(3 * time.Second)
+			require.Equal(t, disk, b.status(m).Incarnation)
+			require.Contains(t, b.status(m).Waiting, "keeps its files, because")
+			if !restartFirst {
+				b.nodes[m].noteLogError(b.now, tlog.ErrDamaged)
+				b.awaitLogRepair(m)
+			}
+			b.kill(m)
+			b.open(m)
+			require.Equal(t, core.VoteObsolete, b.status(m).Vote)
+		}
+		require.Equal(t, restartFirst, !slices.Contains(b.sms[m].Updates, "damaged"))
+	}
+}
