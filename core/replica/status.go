@@ -254,7 +254,7 @@ func (r *Replica) waitingFor() string {
 	case r.rebuilding && r.repairing(), r.repair.log.lost, r.repair.store.lost, r.repair.log.blocksApply, r.repair.store.readOnly && r.memoryFull:
 		return r.repairStatus().Note
 	case r.rebuilding:
-		return "the store is older than the start of the log: waiting for a snapshot"
+		return r.whyRebuilding()
 	case r.node.Forked():
 		return "this disk is a copy from when the node was the only voter, and the cluster has since continued without it: updates acknowledged after the copy was restored are not in the cluster. " +
 			"Next: stop the node and move its directories to a safe place, since they are the only copy of those updates. Then start it with empty directories and the cluster's current configuration file"
@@ -343,4 +343,19 @@ func (r *Replica) protocolStatus() ProtocolStatus {
 		s.RejectedBallot = fmt.Sprintf("refused ballot %v from %s (or a process using that name) because it is too far above this node's ballot", b, r.node.NameOf(from))
 	}
 	return s
+}
+
+// OlderStateAdvice names the ways to continue if no store is left and the log does not reach back to
+// the first instance.
+const OlderStateAdvice = "move the node's directories to a safe place, and load a backup into a new cluster. " +
+	"If they contain files named *.aside-*, you can instead copy those with one suffix into the empty directories, remove the suffix, and run arakoon cluster recover"
+
+// whyRebuilding explains the state of a node whose log does not reach back to its store.
+func (r *Replica) whyRebuilding() string {
+	const next = "stop the node, and put its store file back if it was moved or its disk is not mounted. Otherwise only an older state is left: " + OlderStateAdvice
+	if len(r.snapshotSources()) == 0 {
+		return "the store is missing or older than the start of the log, and there is no other node that could send a snapshot. The log holds only the latest updates. Next: " + next
+	}
+	return "the store is older than the start of the log: waiting for a snapshot. " +
+		"If no other node with a store can be brought back, stop the node and run arakoon cluster recover " + r.cfg.nodeName() + ", which shows what is left"
 }

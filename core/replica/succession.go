@@ -150,7 +150,7 @@ func (r *Replica) whyObsolete() string {
 			"Next: start it with a configuration file that lists a node of that cluster, or shut it down"
 	default:
 		return fmt.Sprintf("this node is fenced, because its cluster was recovered as %v at instance %d: it serves nothing and keeps its files, because %s. "+
-			"Next: stop it and move its directories to a safe place, since they may be the only copy of those updates (arakoon cluster recover --clone serves a copy of them). "+
+			"Next: stop it and move its directories to a safe place, since they may be the only copy of those updates (to read them, run arakoon cluster recover --clone on a copy, with a configuration file that gives every node a new address). "+
 			"It joins the recovered cluster when it is started with empty directories", s.successor, s.ancestor.Through, s.exceeded[s.successor])
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
@@ -55,7 +56,8 @@ func (p *Plan) checkLogsReachBase() error {
 	if p.Base > 0 || slices.ContainsFunc(p.sources, complete) {
 		return nil
 	}
-	return fmt.Errorf("no store is usable, and the logs no longer contain the oldest entries (%s). Next: add the directory of another node with --from, or load a backup into a new cluster", p.problems())
+	return fmt.Errorf("no store is usable, and the logs no longer contain the oldest entries (%s). Next: put the store file back if it was moved or its disk is not mounted, or add the directory of another node with --from. "+
+		"Otherwise only an older state is left: %s", p.problems(), replica.OlderStateAdvice)
 }
 
 // connects reports whether the values of the instances in (from, through] are known.

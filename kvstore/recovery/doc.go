@@ -25,10 +25,10 @@
 //
 // # Interruptions
 //
-// Execute builds the new store under a temporary name and then writes an intent file, which is the
-// commit point. Before that point the node's files are unchanged. After it, [Resume] completes the
-// remaining steps, and a host calls Resume whenever it starts a node. The old files are renamed and
-// never deleted.
+// Execute builds the new store under a temporary name, writes an intent file, and renames the old
+// files. The first of these renames is the commit point. Before that point the node's files are
+// unchanged, and [Resume] discards the recovery. After it, Resume completes the remaining steps. A
+// host calls Resume whenever it starts a node. The old files are never deleted.
 //
 // # Reading order
 //

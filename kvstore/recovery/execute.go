@@ -19,7 +19,9 @@ import (
 type Result struct {
 	Genesis *core.Genesis // genesis of the new cluster
 	Suffix  string        // suffix that was appended to the names of the old files
-	// Contents and Orphans are set by Execute, but not by Resume.
+	// Others lists the other members of the old cluster, which are learners in the new one.
+	Others []core.Member
+	// Contents and Orphans are set only by Execute.
 	Contents Contents
 	// Orphans lists the MVCC keys that were deleted because their leases are unreadable.
 	Orphans []string
@@ -96,6 +98,7 @@ func (p *Plan) Execute(now time.Time, random func([]byte)) (*Result, error) {
 	}
 	result.Genesis = in.seed.Genesis
 	result.Suffix = in.suffix
+	result.Others = in.result().Others
 	return result, nil
 }
 
@@ -167,6 +170,29 @@ func (p *Plan) found(in *intent, setting []byte, now time.Time, random func([]by
 	}
 	seed.State = core.HardState{Commit: r.Start, Promised: core.Ballot{Round: p.nextRound(now), Member: seed.Genesis.Voters[0].Member}}
 	in.seed = seed
-	in.suffix = replica.AsideSuffix("recovered", r.Cluster)
+	in.suffix = asideSuffix(r.Cluster)
+	return nil
+}
+
+func asideSuffix(cluster core.Incarnation) string { return replica.AsideSuffix("recovered", cluster) }
+
+// Unstarted returns the earlier recovery that wrote the survivor's files, if they are intact and the
+// node has not run since. Otherwise it returns nil. A node that has run has logged its election.
+//
+// Recovering such files again gains nothing. Its report would also be misleading, because it would
+// describe a cluster of one voter that has lost no update.
+func (p *Plan) Unstarted() *Result {
+	g := p.genesis
+	if g.Start == 0 || p.Through != g.Start || !p.survivorVotes() || p.sources[0].log.Incarnation != g.Voters[0].Incarnation {
+		return nil
+	}
+	return &Result{Genesis: g, Suffix: asideSuffix(g.Cluster), Others: decoded(p.setting).Members.Learners}
+}
+
+// Parent returns the cluster that the recovery replaced, or nil if the new cluster is a clone.
+func (r *Result) Parent() *core.Ancestor {
+	if n := len(r.Genesis.Ancestors); n > 0 {
+		return &r.Genesis.Ancestors[n-1]
+	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -25,6 +26,9 @@ import (
 //
 // Each step is repeated after a crash. Without the second name, a repeated first step could not
 // distinguish the new files from the old ones.
+//
+// The commit point is the first rename of an old file. Until then Resume discards the intent, because
+// the operator sees unchanged files and may have brought the old cluster back in the meantime.
 const (
 	intentTemp     = "RECOVERY.tmp"
 	intentRenaming = "RECOVERY.1"
@@ -140,7 +144,7 @@ func interrupted(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("the recovery was interrupted, and nothing was deleted: %w. Next: correct the cause, then start the node or repeat arakoon cluster recover --yes", err)
+	return fmt.Errorf("the recovery was interrupted, and nothing was deleted: %w. Next: correct the cause, and repeat arakoon cluster recover --yes. If files have already been renamed, starting the node also completes the recovery, without asking the members", err)
 }
 
 // complete performs the steps that remain if the intent file has the given name.
@@ -200,6 +204,44 @@ func findIntent(files replica.Files) (string, error) {
 	return "", nil
 }
 
+// Pending returns the recovery that Resume would complete, or nil if there is none. It does not modify
+// any file.
+func Pending(files replica.Files) (*Result, error) {
+	in, _, err := committedIntent(files)
+	if in == nil {
+		return nil, err
+	}
+	return in.result(), nil
+}
+
+// committedIntent returns the name of the intent file, or "" if there is none. It returns the intent
+// itself only if the recovery has passed its commit point.
+func committedIntent(files replica.Files) (in *intent, name string, err error) {
+	if name, err = findIntent(files); name == "" || err != nil {
+		return nil, "", err
+	}
+	if in, err = readIntent(files.Log, path.Join(files.LogDir, name)); err != nil {
+		return nil, "", fmt.Errorf("cannot complete an interrupted recovery: %s: %w. Next: copy the old files, without their suffix .aside-recovered-*, to another directory, empty this one, and run arakoon cluster recover --from with that directory", name, err)
+	}
+	if name == intentPlacing {
+		return in, name, nil
+	}
+	for _, f := range append(slices.Clone(files.Stores), replica.File{Disk: files.Log, Path: path.Join(files.LogDir, name)}) {
+		names, err := f.Disk.List(path.Dir(f.Path))
+		if err != nil && !errors.Is(err, disk.ErrNotExist) {
+			return nil, "", err
+		}
+		if slices.ContainsFunc(names, func(n string) bool { return strings.Contains(n, in.suffix) }) {
+			return in, name, nil
+		}
+	}
+	return nil, name, nil
+}
+
+func (in *intent) result() *Result {
+	return &Result{Genesis: in.seed.Genesis, Suffix: in.suffix, Others: decoded(in.seed.Setting).Members.Learners}
+}
+
 // Resume completes a recovery that was interrupted after its commit point, and returns nil if there
 // is none. It removes the remains of one that was interrupted earlier. A host must call Resume before
 // it opens the log or the store, and must not hold the lock on the log directory.
@@ -212,21 +254,28 @@ func Resume(files replica.Files, random func([]byte)) (_ *Result, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, lock.Unlock()) }()
-	name, err := findIntent(files)
+	in, name, err := committedIntent(files)
 	if err != nil {
 		return nil, err
 	}
-	if name == "" {
-		return nil, removeWorkFiles(files)
-	}
-	in, err := readIntent(files.Log, path.Join(files.LogDir, name))
-	if err != nil {
-		return nil, fmt.Errorf("cannot complete an interrupted recovery: %s: %w. Next: copy the old files, without their suffix .aside-recovered-*, to another directory, empty this one, and run arakoon cluster recover --from with that directory", name, err)
+	if in == nil {
+		return nil, discard(files, name)
 	}
 	if err := in.complete(files, name, random); err != nil {
 		return nil, interrupted(err)
 	}
-	return &Result{Genesis: in.seed.Genesis, Suffix: in.suffix}, nil
+	return in.result(), nil
+}
+
+// discard removes the intent file with the given name, if there is one, and the work files. An intent
+// that reappears after a power loss is discarded again, because no file has its suffix.
+func discard(files replica.Files, name string) error {
+	if name != "" {
+		if err := files.Log.Remove(path.Join(files.LogDir, name)); err != nil {
+			return err
+		}
+	}
+	return removeWorkFiles(files)
 }
 
 func readIntent(d disk.Disk, name string) (*intent, error) {

@@ -15,7 +15,10 @@ type Response struct {
 	// Cluster is the incarnation of the node's cluster in the format of core.Incarnation.String, or
 	// empty if the node has not joined one.
 	Cluster string
-	Serving bool // the node is the master and serves requests
+	// Ancestors lists the incarnations of the clusters from which Cluster was recovered.
+	Ancestors []string
+	Serving   bool // the node is the master and serves requests
+	Witness   bool
 	// Votes is true if the node is a voter that has not lost promises, entries or part of its store.
 	Votes bool
 	// Majority is the number of voters that make a majority according to the node.
@@ -27,11 +30,14 @@ type Response struct {
 var ErrRefused = errors.New("refusing to recover")
 
 // Permit returns an error if the responses show that a recovery is unnecessary or would create a
-// second cluster beside one that works. Empty nodes and voters that cannot vote are no obstacle. A
-// clone is always permitted.
+// second cluster beside one that works. Empty nodes and voters that cannot vote are no obstacle. The
+// caller must also check Ahead.
+//
+// For a clone, responses must come from the addresses that the clone will use. It is refused if a
+// member of the original is running at one of them.
 func (p *Plan) Permit(responses []Response) error {
 	if p.opts.Clone {
-		return nil
+		return p.permitClone(responses)
 	}
 	var voters []string
 	majority := 0
@@ -39,6 +45,8 @@ func (p *Plan) Permit(responses []Response) error {
 		own := r.Cluster == p.Cluster.String() || p.Cluster.IsZero()
 		switch {
 		case r.Cluster == "":
+		case r.Serving && !own && p.genesis.Matches(r.Cluster):
+			return errReplacedIsRunning(p.opts.Survivor.Name, r.Cluster, r.Node)
 		case r.Serving && p.genesis.Matches(r.Cluster):
 			return fmt.Errorf("%w: %s is the master of a working majority (cluster_incarnation %s). Next: start %s, which repairs itself from its peers. If the running nodes must be given up, stop them first",
 				ErrRefused, r.Node, r.Cluster, p.opts.Survivor.Name)
@@ -61,6 +69,66 @@ func (p *Plan) Permit(responses []Response) error {
 			ErrRefused, name, strings.Join(voters, ", "))
 	}
 	return nil
+}
+
+func (p *Plan) permitClone(responses []Response) error {
+	for _, r := range responses {
+		if r.Cluster != "" && (p.Cluster.IsZero() || p.genesis.Matches(r.Cluster) || slices.ContainsFunc(r.Ancestors, p.genesis.Matches)) {
+			return fmt.Errorf("%w as a clone: %s of the original cluster (cluster_incarnation %s) is running at an address in the configuration file. %s. If that node is itself a copy, stop it first",
+				ErrRefused, r.Node, r.Cluster, CloneAdvice)
+		}
+	}
+	return nil
+}
+
+// CloneAdvice is the next step if a clone would share an address with the original cluster.
+const CloneAdvice = "Next: run --clone on a copy of the node's directories, with a configuration file that gives every node a new IP address or new ports. " +
+	"To replace the original cluster instead, omit --clone"
+
+// Ahead returns the running members that have applied instances beyond the recovery point. A recovery
+// would give up those updates although they are within reach, so the caller must not execute it.
+func (p *Plan) Ahead(responses []Response) (ahead []Response) {
+	for _, r := range responses {
+		// A node that has lost only its log reports no cluster, but its store still counts.
+		own := r.Cluster == "" || r.Cluster == p.Cluster.String() || p.Cluster.IsZero()
+		if own && r.Applied > p.Through && !p.opts.Clone {
+			ahead = append(ahead, r)
+		}
+	}
+	return ahead
+}
+
+// Permit returns an error if the recovered cluster should not be started, because the responses show
+// that the cluster that it replaces works again, or that another cluster is running in its place.
+func (r *Result) Permit(responses []Response) error {
+	g := r.Genesis
+	survivor := g.Voters[0].Name
+	var voters []string
+	for _, a := range responses {
+		replaced := a.Cluster != g.Cluster.String() && g.Matches(a.Cluster)
+		switch {
+		case a.Cluster == "":
+		case !replaced:
+			return fmt.Errorf("%w: %s already belongs to a recovered or different cluster (cluster_incarnation %s), and the files of %s would start a second one. "+
+				"Next: to keep the running cluster, move the directories of %[4]s to a safe place and start it with empty ones. If that cluster must be given up, stop its nodes first",
+				ErrRefused, a.Node, a.Cluster, survivor)
+		case a.Serving:
+			return errReplacedIsRunning(survivor, a.Cluster, a.Node)
+		case a.Votes && !slices.Contains(voters, a.Node):
+			voters = append(voters, a.Node)
+			if len(voters) >= a.Majority {
+				return errReplacedIsRunning(survivor, a.Cluster, voters...)
+			}
+		}
+	}
+	return nil
+}
+
+func errReplacedIsRunning(survivor, cluster string, nodes ...string) error {
+	return fmt.Errorf("%w: the old cluster has a working majority (cluster_incarnation %s, reported by %s), but an earlier recovery has already replaced the files of %s. "+
+		"Starting %[4]s with these files FENCES that majority, and the recovered cluster lacks its newer updates. "+
+		"Next: to keep the running cluster, move the directories of %[4]s to a safe place and start it with empty ones. If the running nodes must be given up, stop them first",
+		ErrRefused, cluster, strings.Join(nodes, ", "), survivor)
 }
 
 // Matches reports whether the old cluster or one of its ancestors may have the given incarnation. The

@@ -484,7 +484,7 @@ func TestPermit_RefusesOnlyIfAClusterWorks(t *testing.T) {
 		require.ErrorIs(t, err, ErrRefused, c.name)
 		require.ErrorContains(t, err, c.want, c.name)
 		o.Clone = true
-		require.NoError(t, examine(t, o).Permit(c.responses), c.name)
+		require.Equal(t, c.responses[0].Cluster == old, examine(t, o).Permit(c.responses) != nil, "a clone is refused only beside the original: %s", c.name)
 	}
 	a.commit(set("damaged", "v"))
 	corrupt(t, a.log, "damaged")

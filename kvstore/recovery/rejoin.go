@@ -37,24 +37,27 @@ var (
 	ErrOtherHistory = errors.New("the files may hold updates that the running cluster lacks")
 )
 
-// Dispensable returns the name of a master that has made the files unnecessary, so that the node may
+// Dispensable returns the response of a master that has made the files unnecessary, so that the node may
 // set them aside and rejoin empty. Otherwise it returns ErrNoMajority or ErrOtherHistory.
 //
 // A serving master is not enough, because its lease may date from before this node stopped. If that
 // master then failed, the files might hold the only copy of an acknowledged update, under names that
 // Examine does not read. An intact majority without this node shares a voter with every quorum that
 // has acknowledged an update, and its master has recovered or proposed all of them.
-func (m Remains) Dispensable(responses []Response) (master string, err error) {
+//
+// The master may also belong to a successor of the node's cluster, in which the files can never be
+// used again. See [Remains.MayPrecede].
+func (m Remains) Dispensable(responses []Response) (master Response, err error) {
 	k := slices.IndexFunc(responses, func(r Response) bool { return r.Serving && r.Node != m.Node })
 	if k < 0 {
-		return "", ErrNoMajority
+		return Response{}, ErrNoMajority
 	}
 	serving := responses[k]
-	if !m.Cluster.IsZero() && serving.Cluster != m.Cluster.String() {
-		return "", fmt.Errorf("%w: they have cluster_incarnation %v, but master %s has %s", ErrOtherHistory, m.Cluster, serving.Node, serving.Cluster)
+	if !m.Cluster.IsZero() && serving.Cluster != m.Cluster.String() && !m.MayPrecede(serving) {
+		return Response{}, fmt.Errorf("%w: they have cluster_incarnation %v, but master %s has %s", ErrOtherHistory, m.Cluster, serving.Node, serving.Cluster)
 	}
 	if serving.Applied < m.Chosen {
-		return "", fmt.Errorf("%w: they reach instance %d, but master %s is at %d", ErrOtherHistory, m.Chosen, serving.Node, serving.Applied)
+		return Response{}, fmt.Errorf("%w: they reach instance %d, but master %s is at %d", ErrOtherHistory, m.Chosen, serving.Node, serving.Applied)
 	}
 	var intact []string
 	for _, r := range responses {
@@ -63,7 +66,16 @@ func (m Remains) Dispensable(responses []Response) (master string, err error) {
 		}
 	}
 	if len(intact) < serving.Majority {
-		return "", ErrNoMajority
+		return Response{}, ErrNoMajority
 	}
-	return serving.Node, nil
+	return serving, nil
+}
+
+// MayPrecede reports whether the files may belong to a cluster from which the master's cluster was
+// recovered. Damaged files cannot prove that the recovery kept all of their updates.
+func (m Remains) MayPrecede(master Response) bool {
+	if m.Cluster.IsZero() {
+		return len(master.Ancestors) > 0
+	}
+	return slices.Contains(master.Ancestors, m.Cluster.String())
 }

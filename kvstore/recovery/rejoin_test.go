@@ -18,11 +18,16 @@ func TestRemains_AreDispensableOnlyBesideAnIntactMajority(t *testing.T) {
 	master := func(cluster string, applied core.Instance) Response {
 		return Response{Node: "b", Cluster: cluster, Serving: true, Votes: true, Majority: 2, Applied: applied}
 	}
+	successor := func(applied core.Instance) Response {
+		return Response{Node: "b", Cluster: other, Ancestors: []string{own}, Serving: true, Votes: true, Majority: 1, Applied: applied}
+	}
 	for name, c := range map[string]struct {
 		responses []Response
 		want      error
 	}{
 		"intact majority":          {[]Response{master(own, 7), voter("c", own)}, nil},
+		"successor":                {[]Response{successor(7)}, nil},
+		"successor that is behind": {[]Response{successor(6)}, ErrOtherHistory},
 		"silence":                  {nil, ErrNoMajority},
 		"no master":                {[]Response{voter("b", own), voter("c", own)}, ErrNoMajority},
 		"master with an old lease": {[]Response{master(own, 7)}, ErrNoMajority},

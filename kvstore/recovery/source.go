@@ -246,10 +246,20 @@ func (s *source) chosen() core.Instance {
 
 func (p *Plan) problems() string {
 	var list []string
-	for _, f := range p.Findings {
-		list = append(list, fmt.Sprintf("%s: %s, and %s", f.Label, cmp.Or(f.LogProblem, "the log is empty"), cmp.Or(f.StoreProblem, "the store is empty")))
+	for k, f := range p.Findings {
+		list = append(list, fmt.Sprintf("%s: %s, and %s", f.Label, cmp.Or(f.LogProblem, p.sources[k].describeEntries()), cmp.Or(f.StoreProblem, "the store is empty")))
 	}
 	return strings.Join(list, "; ")
+}
+
+func (s *source) describeEntries() string {
+	switch {
+	case s.log == nil || s.log.Last == 0:
+		return "the log is empty"
+	case s.log.Last < s.log.Base:
+		return fmt.Sprintf("the log continues after instance %d and holds no entry yet", s.log.Last)
+	}
+	return fmt.Sprintf("the log holds only instances %d to %d", s.log.Base, s.log.Last)
 }
 
 // compareHistories returns ErrConflict if two sources disagree about a chosen value. Merging them

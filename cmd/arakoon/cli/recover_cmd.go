@@ -42,7 +42,8 @@ machine.
 
 Without --yes, nothing is changed. The command prints what would be kept, what may
 be lost, and which machines must stay off. It first asks all known members, and
-refuses if a working majority or a recovered cluster responds.
+refuses if a working majority or a recovered cluster responds. It also refuses
+while a member that holds more than the given files is running.
 
 With --yes, it writes a new store and a new log in the node's directories, which
 needs free space for one copy of the store. The old files are renamed and kept.
@@ -54,8 +55,9 @@ their history is compacted. If the command is interrupted, repeat it.
 parts of its store are merged in. Data that is unreadable in every copy is given up
 only with --skip or --drop-unreadable. Until then the command exits with status 9.
 
---clone turns a copy of a node's files into an independent cluster. It asks no
-members, and the original cluster is not affected.`,
+--clone turns a copy of a node's files into an independent cluster. The
+configuration file must give every node a new address. The original cluster is not
+affected.`,
 		Example: `  arakoon cluster recover arakoon_0
   arakoon cluster recover arakoon_0 --yes
   arakoon cluster recover arakoon_0 --from /mnt/arakoon_1 --skip 1207 --yes
@@ -95,11 +97,14 @@ func (a *app) recoverCluster(ctx context.Context, args []string, f *recoverFlags
 		return err
 	}
 	report := &recoverReport{app: a, cfg: cfg, node: n, flags: f}
-	if report.result, err = recovery.Resume(own.Files, fillRandom); err != nil {
+	if report.result, err = recovery.Pending(own.Files); err != nil {
 		return err
 	}
 	if report.result != nil {
-		return report.printResumed()
+		return report.resume(ctx, own.Files)
+	}
+	if _, err := recovery.Resume(own.Files, fillRandom); err != nil { // discards an attempt that replaced no file
+		return err
 	}
 	if _, err := replica.CompleteSetAside(own.Files); err != nil {
 		return err
@@ -126,16 +131,76 @@ func (a *app) recoverCluster(ctx context.Context, args []string, f *recoverFlags
 	return report.run(ctx)
 }
 
+// resume continues a recovery that was interrupted after it had renamed some of the old files.
+func (r *recoverReport) resume(ctx context.Context, files replica.Files) error {
+	if r.flags.clone && r.result.Parent() != nil {
+		return fmt.Errorf("%w as a clone: these files belong to an interrupted recovery that replaces the original cluster. "+
+			"Next: copy the old files to empty directories, remove the suffix %s where they have it, and clone that copy", recovery.ErrRefused, r.result.Suffix)
+	}
+	if err := r.permitEarlier(ctx); err != nil {
+		return err
+	}
+	if r.flags.yes {
+		if _, err := recovery.Resume(files, fillRandom); err != nil {
+			return err
+		}
+	}
+	return r.printResumed()
+}
+
+// permitEarlier asks the members again about r.result, which an earlier run has decided.
+func (r *recoverReport) permitEarlier(ctx context.Context) error {
+	if r.result.Parent() == nil {
+		return nil
+	}
+	if err := r.askMembers(ctx, r.result.Others); err != nil {
+		return err
+	}
+	return r.result.Permit(r.responses)
+}
+
+// repeated returns the earlier run that this one would merely repeat, or nil. A clone of unstarted
+// files is a new request, unless they already are a clone at these addresses.
+func (r *recoverReport) repeated() *recovery.Result {
+	earlier := r.plan.Unstarted()
+	if earlier != nil && r.flags.clone && (earlier.Parent() != nil || members.CheckCloneAddresses(r.cfg, r.plan.Members) == nil) {
+		return nil
+	}
+	return earlier
+}
+
+// permit returns an error unless the addresses and the responses of the members permit the plan.
+func (r *recoverReport) permit(ctx context.Context) error {
+	logged := r.plan.Members
+	if r.flags.clone {
+		if err := members.CheckCloneAddresses(r.cfg, logged); err != nil {
+			return err
+		}
+		logged = nil // the original may keep running at its own addresses
+	}
+	if err := r.askMembers(ctx, logged); err != nil {
+		return err
+	}
+	return r.plan.Permit(r.responses)
+}
+
 // run asks the members, rehearses or executes the plan, and prints the report.
 func (r *recoverReport) run(ctx context.Context) error {
 	p := r.plan
+	if r.result = r.repeated(); r.result != nil {
+		if err := r.permitEarlier(ctx); err != nil {
+			return err
+		}
+		return r.printRepeated()
+	}
 	if pinned := r.cfg.ClusterIncarnation; pinned != "" && !r.flags.clone && !p.Matches(pinned) {
 		return exitErrorf(exitConfig, "the files belong to cluster_incarnation %v, but %s specifies %s. Next: check that the correct disk is mounted, or correct the option", p.Cluster, r.cfg.File, pinned)
 	}
-	if !r.flags.clone {
-		if err := r.askMembers(ctx); err != nil {
-			return err
-		}
+	if err := r.permit(ctx); err != nil {
+		return err
+	}
+	if r.ahead = p.Ahead(r.responses); len(r.ahead) > 0 && r.flags.yes {
+		return errors.Join(r.print(), fmt.Errorf("%w while a running member holds more than these files. Nothing was changed. Next: %s", recovery.ErrRefused, r.aheadAdvice()))
 	}
 	now := time.Now()
 	err := p.Consented()
@@ -167,9 +232,8 @@ func (r *recoverReport) rehearse(now time.Time) error {
 	return err
 }
 
-// askMembers queries every node that the log or the configuration file lists, and returns an error
-// unless their responses permit a recovery.
-func (r *recoverReport) askMembers(ctx context.Context) error {
+// askMembers queries the given members and every node in the configuration file, and sets r.responses.
+func (r *recoverReport) askMembers(ctx context.Context, logged []core.Member) error {
 	cfg, _, err := config.LoadClient(r.cfg.File)
 	if err == nil {
 		err = overrideTLS(cfg, r.app.flags.tls)
@@ -177,10 +241,8 @@ func (r *recoverReport) askMembers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.responses, err = members.AskBeforeRecovery(ctx, cfg, r.plan.Members); err != nil {
-		return err
-	}
-	return r.plan.Permit(r.responses)
+	r.responses, err = members.AskBeforeRecovery(ctx, cfg, logged)
+	return err
 }
 
 // recoveryCacheBytes is the size of the page cache for replaying a log offline.

@@ -24,6 +24,7 @@ type recoverReport struct {
 
 	plan         *recovery.Plan
 	responses    []recovery.Response
+	ahead        []recovery.Response  // running members that hold more than the sources
 	contents     *recovery.Contents   // nil if the log was not replayed
 	inapplicable *recovery.ApplyError // nil unless an entry stopped the replay
 	result       *recovery.Result     // nil unless the recovery was carried out
@@ -38,11 +39,14 @@ func (r *recoverReport) print() error {
 	printSection(w, "Other members", r.memberLines())
 	printSection(w, "Kept", r.keptLines())
 	printSection(w, "Lost", r.lostLines())
-	printSection(w, "Must stay off", r.stayOffLines())
+	printSection(w, "Must stay off", r.stayOffLines(r.stayOff()))
 	switch {
 	case r.result != nil:
 		r.printResult(w)
-	case r.inapplicable == nil && r.plan.Consented() == nil:
+	case r.inapplicable != nil || r.plan.Consented() != nil || r.flags.yes: // the error names the next step
+	case len(r.ahead) > 0:
+		fmt.Fprintf(w, "This was a dry run, and nothing was changed. The recovery is refused while a running member holds more.\nNext: %s.\n", r.aheadAdvice())
+	default:
 		fmt.Fprintf(w, "This was a dry run, and nothing was changed. The new store needs about %d MiB of free space.\nNext: %s\n", r.plan.SpaceNeeded()>>20+1, r.commandLine())
 	}
 	return w.Flush()
@@ -59,7 +63,11 @@ func (r *recoverReport) printResult(w io.Writer) {
 	fmt.Fprintf(w, "%s is now the only voter of cluster_incarnation %v, which continues after instance %d.\n", r.node.Name, g.Cluster, g.Start)
 	fmt.Fprintf(w, "The old files are kept in its directories as *%s.\n", r.result.Suffix)
 	if pinned := r.cfg.ClusterIncarnation; pinned != "" && !g.Matches(pinned) {
-		fmt.Fprintf(w, "Next: set cluster_incarnation = %v in the configuration file of every node, and start %s.\n", g.Cluster, r.node.Name)
+		kind := "recovered cluster"
+		if r.result.Parent() == nil {
+			kind = "clone"
+		}
+		fmt.Fprintf(w, "Next: set cluster_incarnation = %v in the configuration file of every node of the %s, and start %s.\n", g.Cluster, kind, r.node.Name)
 		return
 	}
 	fmt.Fprintf(w, "Next: start %s.", r.node.Name)
@@ -72,16 +80,81 @@ func (r *recoverReport) printResult(w io.Writer) {
 // printResumed reports on a recovery that an earlier run had decided but not completed.
 func (r *recoverReport) printResumed() error {
 	if r.app.isJSON() {
-		return r.app.json(r.resultObject(object{"node": r.node.Name, "resumed": true}))
+		return r.app.json(r.earlierObject("resumed"))
 	}
 	w := bufio.NewWriter(r.app.stdout)
+	r.printEarlierWarnings(w)
 	if r.flags.yes {
 		fmt.Fprintln(w, "Completed an earlier recovery that was interrupted.")
 		r.printResult(w)
-	} else {
-		fmt.Fprintf(w, "An earlier recovery was interrupted. This was a dry run, and nothing was changed.\nNext: start %s, which completes it.\n", r.node.Name)
+		return w.Flush()
 	}
+	fmt.Fprintln(w, "An earlier recovery was interrupted after it had renamed old files. This was a dry run, and nothing was changed.")
+	if r.result.Parent() != nil {
+		fmt.Fprintf(w, "Starting %s would complete it without asking the members, and would fence every old member that it reaches.\n", r.node.Name)
+	}
+	fmt.Fprintln(w, "Next: repeat this command with --yes, which completes it.")
 	return w.Flush()
+}
+
+// printRepeated reports on a recovery that an earlier run has completed.
+func (r *recoverReport) printRepeated() error {
+	if r.app.isJSON() {
+		return r.app.json(r.earlierObject("already_recovered"))
+	}
+	w := bufio.NewWriter(r.app.stdout)
+	fmt.Fprintf(w, "%s is already recovered and has not run since. Nothing was changed.\n", r.node.Name)
+	r.printEarlierWarnings(w)
+	r.printResult(w)
+	return w.Flush()
+}
+
+func (r *recoverReport) earlierObject(state string) object {
+	return r.resultObject(object{"node": r.node.Name, state: true, "through": r.result.Genesis.Start, "stay_off": orEmpty(r.earlierStayOff())})
+}
+
+// printEarlierWarnings repeats the warnings of an earlier run, as far as its genesis records them. The
+// genesis does not record whether the sources were complete, so the warnings assume that they were not.
+func (r *recoverReport) printEarlierWarnings(w io.Writer) {
+	parent := r.result.Parent()
+	if parent == nil {
+		return
+	}
+	var lost []string
+	for _, i := range parent.Skipped {
+		lost = append(lost, fmt.Sprintf("The updates of instance %d are voided.", i))
+	}
+	lost = append(lost, fmt.Sprintf("Any update that was acknowledged after instance %d is lost, and so is any data that the first run gave up.", parent.Through))
+	printSection(w, "Lost", lost)
+	printSection(w, "Must stay off", r.stayOffLines(r.earlierStayOff()))
+}
+
+// earlierStayOff returns the other voters of the cluster that an earlier run has replaced.
+func (r *recoverReport) earlierStayOff() []string {
+	switch {
+	case r.result.Parent() == nil:
+		return nil
+	case len(r.result.Others) > 0:
+		return r.result.Genesis.Returning
+	}
+	return slices.DeleteFunc(r.cfg.Names(), func(name string) bool { return name == r.node.Name })
+}
+
+// aheadAdvice returns the next step if running members hold more than the sources.
+func (r *recoverReport) aheadAdvice() string {
+	best := slices.MaxFunc(r.ahead, func(a, b recovery.Response) int { return cmp.Compare(a.Applied, b.Applied) })
+	advice := fmt.Sprintf("stop %s, and add a current copy of its directories here with --from DIR", best.Node)
+	if !best.Witness && (r.cfg.Master == "" || r.cfg.Master == best.Node) {
+		advice = fmt.Sprintf("stop %s and run arakoon cluster recover %[1]s on its machine, or add a current copy of its directories here with --from DIR", best.Node)
+	}
+	return fmt.Sprintf("%s. To give up the updates after instance %d instead, stop %s and repeat this command", advice, r.plan.Through, strings.Join(r.aheadNames(), ", "))
+}
+
+func (r *recoverReport) aheadNames() (names []string) {
+	for _, a := range r.ahead {
+		names = append(names, a.Node)
+	}
+	return slices.Compact(names)
 }
 
 func (r *recoverReport) fileLines() (lines []string) {
@@ -119,10 +192,10 @@ func (r *recoverReport) memberState(name string) string {
 		return "does not respond"
 	}
 	switch a := r.responses[k]; {
-	case a.Cluster == "" || a.Applied == 0:
+	case slices.Contains(r.aheadNames(), name):
+		return fmt.Sprintf("running without a majority, and holds MORE (instance %d)", a.Applied)
+	case a.Applied == 0:
 		return "running without data"
-	case a.Applied > r.plan.Through:
-		return fmt.Sprintf("running without a majority, and holds MORE (instance %d): stop it, and add a copy of its directory with --from", a.Applied)
 	default:
 		return fmt.Sprintf("running without a majority, at instance %d", a.Applied)
 	}
@@ -240,8 +313,7 @@ func (r *recoverReport) stayOff() []string {
 	return r.otherMembers()
 }
 
-func (r *recoverReport) stayOffLines() []string {
-	names := r.stayOff()
+func (r *recoverReport) stayOffLines(names []string) []string {
 	if len(names) == 0 {
 		return nil
 	}
@@ -295,6 +367,8 @@ func shellWord(s string) string {
 // consentAdvice returns the next step if some data cannot be recovered.
 func (r *recoverReport) consentAdvice() string {
 	switch {
+	case len(r.ahead) > 0:
+		return r.aheadAdvice()
 	case r.inapplicable != nil:
 		return "use a binary that can apply the entry. To give the entry up instead: " + r.commandLine()
 	case len(r.otherMembers()) > 0:
@@ -317,7 +391,7 @@ func (r *recoverReport) object() object {
 	o := object{"node": r.node.Name, "clone": r.flags.clone, "old_cluster_incarnation": p.Cluster.String(), "sources": sources, "responses": responses,
 		"chosen": p.Chosen, "through": p.Through, "undecided_updates": r.undecidedUpdates(), "complete": p.Complete(), "complete_datacentre": p.CompleteDatacentre(),
 		"unreadable_instances": spanObjects(p.Unreadable), "skipped_instances": spanObjects(p.Skipped), "unreadable_ranges": r.lossObjects(),
-		"stay_off": orEmpty(r.stayOff()), "space_needed_bytes": p.SpaceNeeded()}
+		"stay_off": orEmpty(r.stayOff()), "members_ahead": orEmpty(r.aheadNames()), "space_needed_bytes": p.SpaceNeeded()}
 	if c := r.contents; c != nil {
 		o["contents"] = object{"keys": c.Keys, "users": c.Users, "etcd_keys": c.MVCC.Keys, "leases": c.MVCC.Leases, "old_revision": c.MVCC.Revision, "revision": c.Revision}
 	}

@@ -56,23 +56,30 @@ func (r *runningNode) setAsideIfDispensable(rc realnet.Config, damage error) err
 	}
 	var unique core.Incarnation // the incarnation of the log may be unreadable
 	fillRandom(unique[:])
-	text := fmt.Sprintf("this node could not open its files (%v). Master %s had an intact majority without it, so it rejoined empty. Check its disk", damage, master)
-	return replica.RequestSetAside(files, replica.AsideSuffix("unusable", unique), replica.Incident{Kind: replica.IncidentFilesSetAside, Text: text})
+	suffix := replica.AsideSuffix("unusable", unique)
+	incident := replica.Incident{Kind: replica.IncidentFilesSetAside,
+		Text: fmt.Sprintf("this node could not open its files (%v). Master %s had an intact majority without it, so it rejoined empty. Check its disk", damage, master.Node)}
+	if remains.MayPrecede(master) {
+		incident = replica.Incident{Kind: replica.IncidentUnmerged,
+			Text: fmt.Sprintf("this node could not open its files (%v), and joined the recovered cluster %s of master %s empty. The files may hold updates that the recovery did not keep. "+
+				"Check its disk, and keep the files until you have examined them", damage, master.Cluster, master.Node)}
+	}
+	return replica.RequestSetAside(files, suffix, incident)
 }
 
 // awaitMajority queries the other nodes until they have made the remains dispensable, and returns the
-// name of their master. It queries them only once if they are too few to form a majority.
-func (r *runningNode) awaitMajority(remains recovery.Remains, damage error) (master string, err error) {
+// response of their master. It gives up early if they cannot form a majority.
+func (r *runningNode) awaitMajority(remains recovery.Remains, damage error) (master recovery.Response, err error) {
 	cfg, _, err := config.LoadClient(r.file.File)
 	if err != nil {
-		return "", err
+		return master, err
 	}
 	if r.section.TLSCert != "" {
 		cfg.TLS.Cert = r.section.TLSCert
 		cfg.TLS.Key = r.section.TLSKey
 	}
 	deadline := time.Now()
-	if len(r.file.Nodes) > 2 || r.section.Learner {
+	if len(r.file.Nodes) > 1 || r.section.Learner {
 		deadline = deadline.Add(rejoinLeases * r.file.LeasePeriod)
 		r.log.Error("cannot open the files: asking the other nodes whether this node can rejoin without them", "reason", damage)
 	}
@@ -80,15 +87,21 @@ func (r *runningNode) awaitMajority(remains recovery.Remains, damage error) (mas
 		// A node whose state cannot be determined is left out, and so does not count as intact.
 		responses, _ := members.AskBeforeRecovery(r.ctx, cfg, nil)
 		master, err = remains.Dispensable(responses)
-		if err == nil || time.Now().After(deadline) {
+		if err == nil || time.Now().After(deadline) || r.onlyPeerNeedsThisNode(responses) {
 			return master, err
 		}
 		select {
 		case <-r.ctx.Done():
-			return "", err
+			return master, err
 		case <-time.After(r.file.LeasePeriod / 4):
 		}
 	}
+}
+
+// onlyPeerNeedsThisNode reports whether the other node of a cluster of two has responded that it is no
+// majority by itself. The configuration file does not show this, because a recovery leaves one voter.
+func (r *runningNode) onlyPeerNeedsThisNode(responses []recovery.Response) bool {
+	return len(r.file.Nodes) == 2 && !r.section.Learner && len(responses) == 1 && responses[0].Majority > 1
 }
 
 // unusableAdvice returns the next step for a node whose files stay in place for the given reason.
@@ -101,7 +114,7 @@ func (r *runningNode) unusableAdvice(damage, reason error) string {
 	const emptyStart = "move this node's directories to a safe place and start it with empty ones"
 	switch {
 	case errors.Is(reason, recovery.ErrOtherHistory):
-		return fmt.Sprintf("Nothing was changed, because %v. %s%s. To read the old data, run arakoon cluster recover --clone on a copy", reason, next, emptyStart)
+		return fmt.Sprintf("Nothing was changed, because %v. %s%s. To read the old data, run arakoon cluster recover --clone on a copy, with a configuration file that gives every node a new address", reason, next, emptyStart)
 	case len(r.file.Nodes) == 1:
 		return "Nothing was changed, and there is no other node to repair from. " + next + "run " + command + ", which shows what can be kept"
 	case errors.Is(reason, recovery.ErrNoMajority):

@@ -53,13 +53,39 @@ func AskBeforeRecovery(ctx context.Context, file *config.Config, logged []core.M
 }
 
 func responseOf(m *client.Membership) recovery.Response {
-	r := recovery.Response{Node: m.Source, Cluster: m.Cluster, Serving: m.Serving, Majority: m.Needed}
+	r := recovery.Response{Node: m.Source, Cluster: m.Cluster, Ancestors: m.Ancestors, Serving: m.Serving, Majority: m.Needed}
 	if self := m.Find(m.Source); self != nil {
 		r.Votes = self.Votes
+		r.Witness = self.Witness
 	}
 	if h := m.Health; h != nil {
 		r.Votes = h.Vote == core.VoteCounts.String() && !h.Damaged && !h.LostFile
 		r.Applied = core.Instance(h.Applied)
 	}
 	return r
+}
+
+// CheckCloneAddresses returns an error if the configuration file gives any node an address that the
+// log records for a member, under whichever name. Clients and nodes that use such a file could reach
+// both the clone and the original.
+func CheckCloneAddresses(file *config.Config, logged []core.Member) error {
+	var shared []string
+	for i := range file.Nodes {
+		n := &file.Nodes[i]
+		if slices.ContainsFunc(logged, func(m core.Member) bool { return sharesAddress(n, m) }) {
+			shared = append(shared, n.Name)
+		}
+	}
+	if len(shared) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w as a clone: %s gives %s an address that the log records for the original cluster, so one file would lead to two clusters. %s",
+		recovery.ErrRefused, file.File, strings.Join(shared, ", "), recovery.CloneAdvice)
+}
+
+func sharesAddress(n *config.Node, m core.Member) bool {
+	a, err := address.Parse(m.Address)
+	samePort := func(port int) bool { return port != 0 && (port == a.ClientPort || port == a.MessagingPort) }
+	sameIP := func(ip string) bool { return slices.Contains(a.IPs, ip) }
+	return err == nil && slices.ContainsFunc(n.IPs, sameIP) && (samePort(n.ClientPort) || samePort(n.MessagingPort))
 }

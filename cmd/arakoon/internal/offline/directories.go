@@ -139,7 +139,7 @@ func (d *Directories) Find(root string, nodes []string) (replica.Files, error) {
 	}
 	interrupted, err := recovery.Interrupted(files)
 	if interrupted {
-		return files, errors.New("a recovery of these files was interrupted. Next: start that node, which completes it")
+		return files, errors.New("a recovery of these files was interrupted. Next: repeat arakoon cluster recover on that node")
 	}
 	return files, err
 }

@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const listFiles = "cksum data/*.tlog data/*.db; ls data"
+
+func TestRecover_RepeatedKeepsTheWarningsAndAsksTheMembers(t *testing.T) {
+	m := threeMachines(t, fileOf("", 0, 1, 2))
+	m.awaitVotes()
+	for _, machine := range []string{"m10", "m11", "m12"} {
+		m.stopService(machine)
+	}
+	m.ok("m10", "arakoon cluster recover --yes")
+	files := m.ok("m10", listFiles)
+	require.Regexp(t, `(?s)already recovered.*Lost:.*Must stay off:\n  arakoon_1, arakoon_2.*Next: start arakoon_0`, m.ok("m10", "arakoon cluster recover --yes"))
+
+	m.startService("m11")
+	m.startService("m12")
+	m.await("m11", "arakoon set shape round")
+	require.Regexp(t, "working majority.*FENCES.*start it with empty ones", m.exits(1, "m10", "arakoon cluster recover --yes"))
+	require.Equal(t, files, m.ok("m10", listFiles))
+}
+
+func TestRecover_RefusesACloneAtTheAddressesOfTheOriginal(t *testing.T) {
+	m := threeMachines(t, fileOf("", 0, 1, 2))
+	m.awaitVotes()
+	m.setEverywhere("shape", "round", "m10")
+	for _, machine := range []string{"m10", "m11", "m12"} {
+		m.stopService(machine)
+	}
+	files := m.ok("m10", listFiles)
+	require.Regexp(t, "gives arakoon_0, arakoon_1, arakoon_2 an address.*new IP address", m.exits(1, "m10", "arakoon cluster recover --clone --yes"))
+	require.Equal(t, files, m.ok("m10", listFiles))
+}
+
+func TestRecover_RefusesWhileARunningMemberHoldsMore(t *testing.T) {
+	m := threeMachines(t, fileOf("", 0, 1, 2))
+	m.awaitVotes()
+	m.stopService("m10")
+	m.await("m11", "arakoon set shape round")
+	m.await("m11", "arakoon set size large")
+	m.powerOff("m12")
+	m.ok("m10", "rm data/*.tlog")
+	m.await("m10", "arakoon cluster recover") // the lease of the old master must expire
+	report := m.ok("m10", "arakoon cluster recover")
+	require.Regexp(t, "(?s)holds MORE.*Next: stop arakoon_1 and run arakoon cluster recover arakoon_1 .*--from", report)
+	require.NotContains(t, report, "--yes")
+	m.exits(1, "m10", "arakoon cluster recover --yes")
+	require.NotContains(t, m.ok("m10", "ls data"), "aside")
+	m.stopService("m11")
+	require.Contains(t, m.ok("m10", "arakoon cluster recover"), "--yes")
+}
+
+func TestUnusableLog_IsSetAsideBesideASuccessor(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	m.bootstrap(fileOf("", 0, 1), 0, 1)
+	m.stopService("m10")
+	m.stopService("m11")
+	m.ok("m11", "rm data/*.tlog")
+	m.ok("m10", "arakoon cluster recover --yes")
+	m.start("m11", "arakoon server --node arakoon_1")
+	m.startService("m10")
+	m.await("m11", "arakoon node status arakoon_1 | grep 'joined the recovered cluster'")
+	m.await("m11", "arakoon node health arakoon_1")
+	m.ok("m11", "ls data/arakoon_1.db.aside-unusable-*")
+}
+
+func TestLostStore_OfASingleNodeNamesAWayThatWorks(t *testing.T) {
+	m := oneMachine(t, "")
+	m.stopService("m10")
+	m.ok("m10", "arakoon cluster recover --yes")
+	m.startService("m10")
+	m.ok("m10", "arakoon set shape round")
+	m.stopService("m10")
+	m.ok("m10", "rm data/arakoon_0.db")
+	require.Regexp(t, `the log holds only instances \d+ to \d+.*aside`, m.exits(1, "m10", "arakoon cluster recover"))
+	m.startService("m10")
+	m.await("m10", "arakoon node status arakoon_0 | grep 'no other node that could send a snapshot.*aside'")
+	m.stopService("m10")
+	m.ok("m10", `mv data kept; mkdir data; for f in kept/*.aside-recovered-*; do name=${f##*/}; cp $f data/${name%.aside-*}; done`)
+	m.ok("m10", "arakoon cluster recover --yes")
+	m.startService("m10")
+	require.Equal(t, "green\n", m.ok("m10", "arakoon get colour"))
+}
