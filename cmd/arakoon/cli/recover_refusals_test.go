@@ -87,3 +87,26 @@ func TestLostStore_OfASingleNodeNamesAWayThatWorks(t *testing.T) {
 	m.startService("m10")
 	require.Equal(t, "green\n", m.ok("m10", "arakoon get colour"))
 }
+
+func TestRecover_InterruptedAfterRenamingAsksTheMembersAgain(t *testing.T) {
+	m := threeMachines(t, fileOf("", 0, 1, 2))
+	m.awaitVotes()
+	for _, machine := range []string{"m10", "m11", "m12"} {
+		m.stopService(machine)
+	}
+	m.ok("m10", "mkdir -p data/ID.tmp/obstacle") // the new log cannot be created
+	require.Contains(t, m.exits(1, "m10", "arakoon cluster recover --yes"), "interrupted")
+	m.ok("m10", "rm -r data/ID.tmp")
+	require.Regexp(t, "(?s)Must stay off.*would fence", m.ok("m10", "arakoon cluster recover arakoon_0"))
+	require.Contains(t, m.exits(1, "m10", "arakoon cluster recover arakoon_0 --clone --yes"), "clone that copy")
+
+	m.startService("m11")
+	m.startService("m12")
+	m.await("m11", "arakoon set shape round")
+	require.Contains(t, m.exits(1, "m10", "arakoon cluster recover arakoon_0 --yes"), "FENCES")
+	m.stopService("m11")
+	m.stopService("m12")
+	require.Contains(t, m.ok("m10", "arakoon cluster recover arakoon_0 --yes"), "Completed")
+	m.startService("m10")
+	require.Equal(t, "green\n", m.ok("m10", "arakoon get colour"))
+}
