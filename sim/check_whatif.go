@@ -40,6 +40,7 @@ func whatIf(n *cluster.Node) *oracle.Violation {
 	if !ok || !cluster.Corruptors[class].Shape(&at, size) {
 		return nil
 	}
+	at.Offline = true
 	bit := n.W.BitToFlip(id)
 	if v := checkStartAfterDamage(n, class, &at, bit); v != nil {
 		return v

@@ -124,6 +124,7 @@ func (c *segmentChain) open(number uint64) (*chainSegment, error) {
 		closeQuietly(f)
 		return nil, err
 	}
+	head.margin = c.id.hasMargin(number)
 	f.suspend()
 	return &chainSegment{pg, head, f}, nil
 }
@@ -156,7 +157,11 @@ func (c *segmentChain) visit(r *recovery, x *index, checkpoint core.Instance) er
 			continue
 		}
 		fingerprint := fingerprinter{visitor: r}
-		if err := walk(s.pager, s.head, next, &fingerprint); err != nil {
+		err := walk(s.pager, s.head, next, &fingerprint)
+		if errors.Is(err, errTruncated) {
+			return damagedf("%s: %v", join(c.dir, s.src.name), err)
+		}
+		if err != nil {
 			return fmt.Errorf("%s: %w", segmentName(s.head.number), err)
 		}
 		c.fingerprint = fingerprint.sum

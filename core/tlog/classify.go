@@ -79,7 +79,8 @@ type visitor interface {
 }
 
 // walk classifies the batches of one segment and passes them to v. next is the header of the
-// following segment, or nil if there is none.
+// following segment, or nil if there is none. If the segment has lost its margin, walk visits the
+// remaining batches and then returns errTruncated.
 func walk(pg *pager, head *parsedHeader, next *segmentHeader, v visitor) error {
 	return walkSegment(pg, head, next, v, true)
 }
@@ -88,12 +89,15 @@ func walk(pg *pager, head *parsedHeader, next *segmentHeader, v visitor) error {
 // the record bodies are intact.
 func walkSegment(pg *pager, head *parsedHeader, next *segmentHeader, v visitor, bodies bool) error {
 	w := walker{v: v, checkBodies: bodies, nextNumber: head.firstBatch, scan: scanner{pg: pg, segment: head.number, salt: head.salt,
-		off: head.batchesOffset, end: pg.size}, prevCRC: head.prevCRC}
+		off: head.batchesOffset, end: pg.size}, prevCRC: head.prevCRC, lastEnd: head.batchesOffset}
 	lastSynced := head.lastCarried
 	if next != nil {
 		lastSynced = max(lastSynced, next.prevLast)
 	}
-	return w.walk(lastSynced, next)
+	if err := w.walk(lastSynced, next); err != nil || !head.margin {
+		return err
+	}
+	return checkMargin(pg, w.lastEnd)
 }
 
 // walk visits all batches in the scanner's range. Batches with numbers up to lastSynced are known
@@ -123,6 +127,7 @@ type walker struct {
 	prevCRC       uint32 // CRC of the previous batch header
 	pending       region // batch awaiting classification, if pending.head is not nil
 	garbageOffset int64  // offset of invalid non-zero data after the pending batch, or 0
+	lastEnd       int64  // end offset of the last batch with an intact header
 }
 
 func (w *walker) advance(f region) error {
@@ -141,6 +146,7 @@ func (w *walker) advance(f region) error {
 		return err
 	}
 	w.pending = f
+	w.lastEnd = f.end
 	w.nextNumber = f.head.number + 1
 	w.prevCRC = f.head.crc
 	w.garbageOffset = 0

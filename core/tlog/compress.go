@@ -73,7 +73,7 @@ func (c *compression) verify(d disk.Disk, dir string) error {
 		return err
 	}
 	s := &SegmentInfo{}
-	err = s.describe(&segmentFile{made, f, compressedTemp, true, made.bytes}, successorOf(d, dir, c.number), true)
+	err = s.describe(&segmentFile{made, f, compressedTemp, true, made.bytes}, successorOf(d, dir, c.number), nil, true)
 	if err == nil && len(s.Damage) > 0 {
 		err = fmt.Errorf("%w: the compressed copy of %s failed verification, so the segment stays uncompressed until the next restart: %s", ErrDamaged, segmentName(c.number), s.Damage[0])
 	}

@@ -36,7 +36,8 @@
 // An invalid batch at the very end of the log is torn. It was never acknowledged and is discarded.
 // An invalid batch that is followed by other data must have been synced, so it is damaged, or lost
 // if even its record table is unknown. An idle log ends with an empty batch, the sync marker, so
-// that corruption of the last records is not mistaken for a torn write.
+// that corruption of the last records is not mistaken for a torn write. The newest segment
+// also keeps unused space after its last batch, so that truncation is not mistaken for one either.
 //
 // Damage is never silently dropped. Open reports the affected instances above the state machine's
 // checkpoint as unknown, reads do not return damaged entries, and a notice record stays in the log
@@ -48,7 +49,7 @@
 // # Reading order
 //
 //   - API: log.go, errors.go, stats.go.
-//   - Writing: queue.go, sync.go, writer.go, segmentlist.go.
+//   - Writing: queue.go, sync.go, writer.go, margin.go, segmentlist.go.
 //   - File formats, each documented above its codec: batch.go, segment.go, idfile.go, manifest.go,
 //     tlx.go. They share codec.go and header.go.
 //   - Reading: cache.go, index.go, read.go, lookup.go.

@@ -1,6 +1,7 @@
 package tlog
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -26,6 +27,8 @@ import (
 //	     …    16  incarnation of this directory
 //	     …     8  number of the newest segment, or 0 if there is none
 //	     …     …  cluster ID and node name, each a u16 length and bytes
+//	              Only if the newest segment has a margin (see margin.go):
+//	     …     1  the value 1
 //
 // Format version 1 is used as long as core.Version 1 can read everything in the log. A binary that
 // is too old for the log therefore rejects the directory before it reads any segment.
@@ -35,7 +38,7 @@ const (
 	idMagic   = "ARKLOGID"
 	idVersion = 2
 	idFixed   = 44
-	maxIDLen  = idFixed + 9 + 2*(2+maxName)
+	maxIDLen  = idFixed + 9 + 2*(2+maxName) + 1
 )
 
 type idFile struct {
@@ -45,6 +48,7 @@ type idFile struct {
 	minVersionSince core.Instance
 	cluster         string
 	node            string
+	margin          bool // true if the newest segment has a margin
 }
 
 // requireVersion raises minVersion, if necessary, to the lowest version that can read r.
@@ -67,6 +71,9 @@ func (id *idFile) encode() []byte {
 	b = append(b, id.incarnation[:]...)
 	b = endian.AppendUint64(b, id.newest)
 	b = appendStr(appendStr(b, id.cluster), id.node)
+	if id.margin {
+		b = append(b, 1)
+	}
 	b = idFormat.end(b)
 	return append(b, b...)
 }
@@ -99,6 +106,9 @@ func decodeID(b []byte) (*idFile, error) {
 	id.node = f.Text()
 	if id.minVersion > core.Version {
 		return nil, newerID(b)
+	}
+	if id.minVersion >= marginSince && bytes.Equal(f.Rest, []byte{1}) {
+		id.margin = f.U8() == 1
 	}
 	if f.Failed || version > 1 && id.minVersion < 2 || len(f.Rest) != 0 || id.incarnation.IsZero() || id.newest > maxNumber {
 		return nil, fmt.Errorf("%w: malformed fields", errID)

@@ -33,7 +33,7 @@ type Options struct {
 	// no limit.
 	TLogMaxEntries int
 	// Preallocate is the number of zero bytes written at a time to extend a segment before it is
-	// used. Zero disables preallocation.
+	// used. Zero disables preallocation, and with it the detection of a truncated newest segment.
 	Preallocate int64
 	// CacheBytes limits the size of the in-memory cache of recent entries. If zero,
 	// DefaultCacheBytes is used.

@@ -132,12 +132,12 @@ func (in *inspection) segment(number uint64, bodies bool) (*SegmentInfo, error) 
 		return nil, err
 	}
 	defer closeQuietly(f)
-	return s, s.describe(f, in.successor(number), bodies)
+	return s, s.describe(f, in.successor(number), in.id, bodies)
 }
 
 // describe fills in s from the contents of f. next is the header of the following segment, or nil
-// if there is none.
-func (s *SegmentInfo) describe(f *segmentFile, next *segmentHeader, bodies bool) error {
+// if there is none. id is nil if the ID file is unreadable.
+func (s *SegmentInfo) describe(f *segmentFile, next *segmentHeader, id *idFile, bodies bool) error {
 	s.Name = f.name
 	s.Bytes = f.bytes
 	if f.tlx {
@@ -161,7 +161,12 @@ func (s *SegmentInfo) describe(f *segmentFile, next *segmentHeader, bodies bool)
 	s.Base = max(head.base, 1)
 	s.Damage = append(s.Damage, head.damage...)
 	l := &lister{info: s}
-	if err := walkSegment(pg, head, next, l, bodies); err != nil {
+	// A running node may have compressed the segment since the ID file was read.
+	head.margin = id.hasMargin(head.number) && !f.tlx
+	if err := walkSegment(pg, head, next, l, bodies); errors.Is(err, errTruncated) {
+		l.damage("%v", err)
+		s.torn = ""
+	} else if err != nil {
 		return err
 	}
 	if next != nil && l.last == next.prevLast && !slices.Equal(l.table, next.prevTable) {

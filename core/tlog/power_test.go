@@ -21,6 +21,7 @@ type history struct {
 	acked   int // appends that FinishSync said are durable
 	doubt   int // appends through the batch that is being synced
 	ahead   int64
+	version byte // protocol version of the genesis
 }
 
 type historyAppend struct {
@@ -70,7 +71,7 @@ func (h *history) run(d *simdisk.Mem) error {
 		h.acked = base + int(p)
 		return nil
 	}
-	g := core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, testGenesis())}
+	g := genesisAtVersion(h.version)
 	adopted := core.Record{Kind: core.RecordAdopted, Bytes: []byte{3, 0, 0, 0, 0, 0, 0, 0}}
 	big := string(make([]byte, 5000))
 	steps := []func() error{
@@ -102,6 +103,12 @@ func (h *history) run(d *simdisk.Mem) error {
 		}
 	}
 	return nil
+}
+
+func genesisAtVersion(version byte) core.Record {
+	g := testGenesis()
+	g.Version = version
+	return core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, g)}
 }
 
 func testGenesis() *core.Genesis {
@@ -197,17 +204,24 @@ func boundaries(d *simdisk.Mem, f func(*simdisk.Mem) error) (int, error) {
 // history, and again at every operation of the recovery from a sample of what
 // that left. It enumerates the images where few operations are pending.
 func TestPowerLossAtEveryOperation(t *testing.T) {
-	total, err := boundaries(simdisk.NewMem(0), new(history).run)
+	t.Run("plain", func(t *testing.T) { losePowerAtEveryOperation(t, history{}, 1) })
+	t.Run("margin", func(t *testing.T) { losePowerAtEveryOperation(t, history{ahead: pageBytes, version: marginSince}, 10) })
+}
+
+// losePowerAtEveryOperation also interrupts the recovery after one in stride of the operations.
+func losePowerAtEveryOperation(t *testing.T, start history, stride int) {
+	whole := start
+	total, err := boundaries(simdisk.NewMem(0), whole.run)
 	require.NoError(t, err)
 	images, again := 0, 0
 	for n := range total {
 		d := simdisk.NewMem(0)
 		d.FailAfter(n)
-		h := new(history)
+		h := start
 		require.ErrorIs(t, h.run(d), disk.ErrCrashed)
 		here := 0
 		for label, image := range d.Images(8, true) {
-			if here%300 == 0 {
+			if here%300 == 0 && n%stride == 0 {
 				again += h.checkRecovery(t, image, fmt.Sprintf("operation %d, image %s", n, label))
 			}
 			here++
@@ -251,15 +265,16 @@ func (h *history) checkRecovery(t *testing.T, d *simdisk.Mem, where string) int 
 
 // TestPowerLossTearsAnything draws a fate for every pending operation: sectors
 // torn at either side, or garbled, also around what was being written. It does
-// so with and without zeros written ahead.
+// so with and without zeros written ahead, and with a margin.
 func TestPowerLossTearsAnything(t *testing.T) {
-	for _, ahead := range []int64{0, 2 * pageBytes} {
-		total, err := boundaries(simdisk.NewMem(0), (&history{ahead: ahead}).run)
+	for _, start := range []history{{}, {ahead: 2 * pageBytes}, {ahead: 2 * pageBytes, version: marginSince}} {
+		whole := start
+		total, err := boundaries(simdisk.NewMem(0), whole.run)
 		require.NoError(t, err)
 		for n := range total {
 			d := simdisk.NewMem(0)
 			d.FailAfter(n)
-			h := &history{ahead: ahead}
+			h := start
 			require.ErrorIs(t, h.run(d), disk.ErrCrashed)
 			for seed := range uint64(6) {
 				rng := rand.New(rand.NewPCG(seed, uint64(n)))
@@ -268,7 +283,7 @@ func TestPowerLossTearsAnything(t *testing.T) {
 					kind := simdisk.FateKind(rng.IntN(int(simdisk.GarbledSector) + 1))
 					return simdisk.Fate{Kind: kind, Cut: rng.IntN(disk.SectorSize), Seed: rng.Uint64()}
 				})
-				require.NoError(t, h.check(image), "%d bytes ahead, operation %d, seed %d", ahead, n, seed)
+				require.NoError(t, h.check(image), "%d bytes ahead, version %d, operation %d, seed %d", h.ahead, h.version, n, seed)
 			}
 		}
 	}

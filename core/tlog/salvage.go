@@ -131,6 +131,7 @@ func (s *Salvaged) readHeaders() (heads []*parsedHeader, newest uint64, err erro
 	}
 	for _, h := range heads {
 		s.Base = max(s.Base, h.base)
+		h.margin = id.hasMargin(h.number)
 	}
 	return heads, id.newest, nil
 }
@@ -173,6 +174,10 @@ func (s *Salvaged) scan(h *parsedHeader, next *segmentHeader) error {
 	pg, err := s.files.open(h.number)
 	if err == nil {
 		err = walk(pg, h, next, (*salvager)(s))
+	}
+	if errors.Is(err, errTruncated) {
+		s.addGap(segmentName(h.number) + " was truncated")
+		return nil
 	}
 	if err != nil && isUnreadable(err) {
 		s.addGap(fmt.Sprintf("%s cannot be read to its end", segmentName(h.number)))

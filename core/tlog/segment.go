@@ -259,6 +259,8 @@ type parsedHeader struct {
 	segmentHeader
 	batchesOffset int64    // offset of the first batch
 	damage        []string // describes the corrupt copy of the header, if any
+	// margin makes walk check that the segment is not truncated. The caller sets it from the ID file.
+	margin bool
 }
 
 // readSegmentHeader reads a segment's header from whichever copy is intact. It returns an error

@@ -329,16 +329,32 @@ func (f *reopeningFile) suspend() {
 	f.File = nil
 }
 
+func (f *reopeningFile) resume() error {
+	if f.File != nil {
+		return nil
+	}
+	file, err := f.d.Open(f.path)
+	if err != nil {
+		return err
+	}
+	f.File = file
+	return nil
+}
+
 // ReadAt implements segmentReader.
 func (f *reopeningFile) ReadAt(p []byte, off int64) (int, error) {
-	if f.File == nil {
-		file, err := f.d.Open(f.path)
-		if err != nil {
-			return 0, err
-		}
-		f.File = file
+	if err := f.resume(); err != nil {
+		return 0, err
 	}
 	return f.File.ReadAt(p, off)
+}
+
+// Size implements segmentReader.
+func (f *reopeningFile) Size() (int64, error) {
+	if err := f.resume(); err != nil {
+		return 0, err
+	}
+	return f.File.Size()
 }
 
 // Close implements segmentReader.

@@ -148,10 +148,11 @@ func (w *writer) writeAndSync(recs []core.Record, state core.HardState) (placeme
 			return placement{}, err
 		}
 	}
-	if err := w.preallocate(size); err != nil {
+	id := w.idFor(recs...)
+	if err := w.preallocate(size, id.margin); err != nil {
 		return placement{}, err
 	}
-	if err := w.requireVersion(recs); err != nil {
+	if err := w.updateID(id); err != nil {
 		return placement{}, err
 	}
 	placed, err := w.writeBatch(recs, state)
@@ -162,14 +163,9 @@ func (w *writer) writeAndSync(recs []core.Record, state core.HardState) (placeme
 	return placed, failedSync(err)
 }
 
-// requireVersion raises the minimum protocol version in the ID file if older binaries cannot read
-// recs. It must be called before the records are written.
-func (w *writer) requireVersion(recs []core.Record) error {
-	id := w.id
-	for i := range recs {
-		id.requireVersion(&recs[i])
-	}
-	if id.minVersion == w.id.minVersion {
+// updateID replaces the ID file if its contents differ from id.
+func (w *writer) updateID(id idFile) error {
+	if id == w.id {
 		return nil
 	}
 	if err := writeID(w.d, w.opts.Dir, &id); err != nil {
@@ -182,6 +178,9 @@ func (w *writer) requireVersion(recs []core.Record) error {
 // full reports whether a batch of approximately size bytes must go into a new segment. A segment
 // without entries accepts a batch of any size.
 func (w *writer) full(size int64) bool {
+	if w.id.margin {
+		size += marginBytes // otherwise the last batch would extend the preallocated file
+	}
 	return w.summary.entries > 0 && (w.end+size > w.opts.TLogMaxSize ||
 		w.opts.TLogMaxEntries > 0 && w.summary.entries >= uint64(w.opts.TLogMaxEntries))
 }
@@ -210,26 +209,46 @@ func (w *writer) zeroFailedWrite() error {
 // preallocate extends the segment with zeros, so that most syncs do not have to update the file
 // size. It never writes to a sector that contains part of a batch. The zeros are synced separately,
 // because an unsynced batch must be followed only by zeros (see zeroFailedWrite).
-func (w *writer) preallocate(size int64) error {
+//
+// If margin is true, the batch and its margin must fit, or preallocate returns disk.ErrFull.
+func (w *writer) preallocate(size int64, margin bool) error {
+	if margin {
+		size += marginBytes
+	}
 	if w.opts.Preallocate <= 0 || w.end+size <= w.allocated {
 		return nil
 	}
-	goal := padded(w.end + max(size, w.opts.Preallocate))
-	off := max(w.allocated, w.end)
-	for off < goal {
-		n := min(goal-off, int64(len(zeros)))
-		_, err := w.file.WriteAt(zeros[:n], off)
-		if errors.Is(err, disk.ErrFull) {
-			goal = off // stop preallocating, because the batch itself may still fit
-			break
-		}
-		if err != nil {
+	var err error
+	if margin {
+		err = w.extend(padded(w.end + size))
+	}
+	if err == nil {
+		err = w.extend(padded(w.end + max(size, w.opts.Preallocate)))
+	}
+	if err != nil && !errors.Is(err, disk.ErrFull) {
+		return err
+	}
+	if err := w.file.Sync(); err != nil {
+		return failedSync(err)
+	}
+	if margin && w.allocated < w.end+size {
+		return err
+	}
+	return nil // even on a full disk, the batch itself may still fit
+}
+
+// extend writes zeros from the end of the preallocated space up to the offset goal. The caller must
+// sync the file.
+func (w *writer) extend(goal int64) error {
+	w.allocated = max(w.allocated, w.end)
+	for w.allocated < goal {
+		n := min(goal-w.allocated, int64(len(zeros)))
+		if _, err := w.file.WriteAt(zeros[:n], w.allocated); err != nil {
 			return err
 		}
-		off += n
+		w.allocated += n
 	}
-	w.allocated = goal
-	return failedSync(w.file.Sync())
+	return nil
 }
 
 // roll starts a new segment after the active one, whose last batch must be durable.
@@ -347,26 +366,25 @@ func (w *writer) publish(carried uint64) error {
 	if _, err := w.file.WriteAt(b, 0); err != nil {
 		return err
 	}
+	// The cluster setting in the header may need a newer binary to read it. If it came from a
+	// checkpoint, it was never written as a record, so this has not been checked yet.
+	id := w.idFor(core.Record{Kind: core.RecordSetting, Bytes: w.head.setting})
+	if id.margin {
+		if err := w.extend(w.end + marginBytes); err != nil {
+			return err
+		}
+	}
 	if err := w.file.Sync(); err != nil {
 		return failedSync(err)
 	}
-	return w.recordInID()
+	return w.recordInID(id)
 }
 
 // recordInID updates the ID file to make the active segment the newest segment of the log. The
 // segment file must already be synced.
-func (w *writer) recordInID() error {
+func (w *writer) recordInID(id idFile) error {
 	if err := w.d.SyncDir(w.opts.Dir); err != nil {
 		return failedSync(err)
 	}
-	id := w.id
-	id.newest = w.head.number
-	// The cluster setting in the header may need a newer binary to read it. If it came from a
-	// checkpoint, it was never written as a record, so this has not been checked yet.
-	id.requireVersion(&core.Record{Kind: core.RecordSetting, Bytes: w.head.setting})
-	if err := writeID(w.d, w.opts.Dir, &id); err != nil {
-		return err
-	}
-	w.id = id
-	return nil
+	return w.updateID(id)
 }

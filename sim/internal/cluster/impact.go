@@ -19,6 +19,7 @@ type Corruption struct {
 	unreadable bool // reads return an error instead of wrong data
 	Truncated  bool // the file is truncated at Off
 	Deleted    bool // the file is deleted
+	Offline    bool // no process writes to the file before the next recovery
 }
 
 // Impact describes the expected effect of a Corruption on a correct node.
@@ -106,6 +107,8 @@ func (n *Node) assessSegment(w *Corruption, segment uint64) Impact {
 		return Impact{Exemption: ExemptNeedsRepair} // the outcome of recovery depends on the other files
 	case w.Deleted || w.unreadable:
 		return Impact{Exemption: ExemptNeedsRepair} // the next start fails with an error
+	case w.Truncated && w.Offline && segment == newest && n.keepsMargin():
+		return Impact{Exemption: ExemptNeedsRepair} // the next start fails with an error
 	case n.looksLikeTornTail(w, segment, max(newest, segment)): // the ID file may not list the newest segment yet
 		return Impact{Undetectable: true}
 	case newest == 0 || segment > newest:
@@ -158,6 +161,15 @@ func (n *Node) expendableThrough() core.Instance {
 		return 0
 	}
 	return n.CheckpointCover()
+}
+
+// keepsMargin reports whether the node must detect a truncation of its newest segment. That requires
+// preallocation, and an ID file that demands protocol version 6 or later.
+func (n *Node) keepsMargin() bool {
+	var c replica.Config
+	n.W.Opts.ApplyStorage(&c)
+	id, err := n.Disk.DurableBytes(IdPath, 0, PageSize)
+	return c.Preallocate > 0 && err == nil && len(id) == PageSize && oracle.LittleEndian.Uint32(id[8:]) > 1 && id[20] >= 6
 }
 
 // looksLikeTornTail reports whether w hits the last batch of the newest segment. No later batch
