@@ -95,7 +95,7 @@ func (r *Replica) collapseIsRemoving() bool {
 
 // maintenanceDue returns the time of the next log maintenance check, or core.Never.
 func (r *Replica) maintenanceDue() core.Time {
-	if r.maintenance.busy || r.quiescing() || r.stopped() || r.repair.log.lost {
+	if r.maintenance.busy || r.quiescing() || r.stopped() || r.repair.log.lost || r.repair.log.rewriting {
 		return core.Never
 	}
 	return r.maintenance.dueAt

@@ -20,6 +20,9 @@ type logRepair struct {
 	fileRepair
 	// checkpointed is true once checkpoints have been requested for the next attempt.
 	checkpointed bool
+	// rewriting is true while the rewrite is in flight. Log maintenance must not start then, because
+	// the rewrite resets its state.
+	rewriting bool
 	// blocksApply is true if the next entry to apply is unreadable.
 	blocksApply bool
 	// needed is the instance that a snapshot must include because its entry is gone, or 0.
@@ -69,6 +72,7 @@ func (r *Replica) tickLogRepair(now core.Time) {
 	}
 	floor := max(r.restartNeedsFrom(), 1) - 1
 	r.syncing = true
+	l.rewriting = true
 	j := r.log.NextRewrite(max(floor, r.installer.logBase), r.installer.setting, r.node.Uncommitted())
 	var storeLost bool
 	run := func() {
@@ -86,6 +90,7 @@ func (r *Replica) tickLogRepair(now core.Time) {
 func (r *Replica) finishRewrite(now core.Time, j *tlog.RewriteJob) {
 	l := &r.repair.log
 	r.syncing = false
+	l.rewriting = false
 	synced, err := r.log.FinishRewrite(j)
 	switch {
 	case r.log.Failed():
