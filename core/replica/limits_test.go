@@ -140,7 +140,7 @@ func TestReplica_AnUnverifiedStateIsNotRead(t *testing.T) {
 	r.verdict = core.VerdictDiverged
 	require.Contains(t, r.waitingFor(), "moved aside")
 	r.verdict, r.rebuilding = core.VerdictNone, true
-	require.Contains(t, r.waitingFor(), "waiting for a snapshot")
+	require.Contains(t, r.waitingFor(), "no other node that could send a snapshot")
 }
 
 // A stop gets one response, and a second request needn't wait for it.
