@@ -46,7 +46,6 @@ func (tr *trio) adminRequest(i int, method, path string) string {
 
 func TestServer_ASupersededNodeKeepsItsFilesRejoinsAndReportsTheIncident(t *testing.T) {
 	tr := newTrio(t, 3, func(_ int, c *Config) {
-		c.LeasePeriod = time.Second
 		c.TLogDir = "log"
 		c.TLXDir = "archive"
 		c.HeadDir = "head"
