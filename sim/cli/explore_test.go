@@ -12,10 +12,10 @@ import (
 func TestExplore_EndsWithItsStatistics(t *testing.T) {
 	var out, errs strings.Builder
 	require.Equal(t, 0, run([]string{"explore", "--bounds", "nodes=2,values=0,crashes=0"}, &out, &errs), errs.String())
-	require.Contains(t, out.String(), "complete=true distinct=27 transitions=32 depth=11 ")
+	require.Contains(t, out.String(), "complete=true distinct=29 transitions=34 depth=12 ")
 	out.Reset()
 	require.Equal(t, 0, run([]string{"explore", "--bounds", "nodes=2,values=0,crashes=0", "--output", "json"}, &out, &errs), errs.String())
-	require.Contains(t, out.String(), `"distinct":27,`)
+	require.Contains(t, out.String(), `"distinct":29,`)
 }
 
 func TestExplore_ALimitIsNoProof(t *testing.T) {
