@@ -158,6 +158,8 @@ func (n *Node) onSpaceMessage(env *Envelope) {
 		if m.Ticket == n.space.request.Ticket && m.Commit == n.space.request.Commit {
 			n.space.permit = m
 		}
+	default:
+		assertf("no handler for message %T", m)
 	}
 }
 

@@ -33,6 +33,7 @@ func (w *World) CheckDiscardMessage(env *core.Envelope) *oracle.Violation {
 		if !w.majorityOf(voters, func(n *Node) bool { return n.Seat != env.To && (n.Seat == env.From || n.confirmed[m.Ticket]) }) {
 			return oracle.Violated("discard-confirmed", "n%d allowed n%d to delete its store, although no majority of the other voters has confirmed that it is intact", env.From, env.To)
 		}
+	default: // other messages are not part of a discard
 	}
 	return nil
 }
