@@ -161,7 +161,12 @@ func (b *bug) detectedBy(fired []string) bool {
 // mutantTimeout limits each run, because an injected bug can cause an infinite loop.
 const mutantTimeout = 3 * time.Minute
 
-var firedCheck = regexp.MustCompile(`(?m)^(?:FAILED|FAIL|check) +([\w-]+)`)
+var (
+	// firedCheck matches the name of a failed check or scenario at the start of a report.
+	firedCheck = regexp.MustCompile(`(?m)^(?:FAILED|FAIL|check) +([\w-]+)`)
+	// firedInScenario matches the name of the check that made a scenario fail.
+	firedInScenario = regexp.MustCompile(`(?m)^FAIL .*?: ([\w-]+) at \d+\.\d+: `)
+)
 
 // run executes the simulation or test that should detect b in a subprocess, with the bugs named by
 // inject enabled. It returns the names of the checks that failed.
@@ -184,7 +189,7 @@ func (b *bug) run(ctx context.Context, inject string) (fired []string, err error
 	if err != nil && (!errors.As(err, &exit) || exit.ExitCode() < exitSafety) {
 		return nil, fmt.Errorf("%s: %v: %w", b.Name, args, err)
 	}
-	for _, f := range firedCheck.FindAllSubmatch(out, -1) {
+	for _, f := range slices.Concat(firedCheck.FindAllSubmatch(out, -1), firedInScenario.FindAllSubmatch(out, -1)) {
 		if check := string(f[1]); !slices.Contains(fired, check) {
 			fired = append(fired, check)
 		}

@@ -8,10 +8,10 @@ var (
 	BugPromiseNotPersisted  = bug("promise-not-persisted", "seed 1", "spec-step,durable-before-send", "an acceptor does not write its promise to the log")
 	BugVoteBeforeSync       = bug("vote-before-sync", "seed 1", "durable-before-send", "messages that must wait for the log's fsync are sent immediately")
 	BugAcceptIgnoresPromise = bug("accept-ignores-promise", "schedule", "spec-step,promises-only-grow", "an acceptor accepts a ballot lower than the one it promised")
-	BugBallotsNotUnique     = bug("ballots-not-unique", "seed 152", "agreement,one-value-per-ballot,checkers-agree", "ballots are compared by round only, ignoring the proposer's ID")
+	BugBallotsNotUnique     = bug("ballots-not-unique", "seed 200", "agreement,one-value-per-ballot,checkers-agree", "ballots are compared by round only, ignoring the proposer's ID")
 	BugParkedSurvives       = bug("parked-survives", "explorer ballots=2,values=1,crashes=0,slow=0,standers=2", "", "out-of-order entries buffered in one ballot are accepted in the next ballot")
 	BugHeldCutBehind        = bug("held-cut-behind", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "replacing an entry truncates the entries after it, as in Raft")
-	BugNotHighestBallot     = bug("not-highest-ballot", "seed 127", "spec-step,proposal-from-quorum", "a new master proposes the first reported value instead of the one with the highest ballot")
+	BugNotHighestBallot     = bug("not-highest-ballot", "seed 133", "spec-step,proposal-from-quorum", "a new master proposes the first reported value instead of the one with the highest ballot")
 	BugStalePromise         = bug("stale-promise", "explorer ballots=3,values=0,crashes=0,slow=0,catchup=0,standers=2", "", "a candidate counts a promise that was made for an earlier ballot")
 	BugElectionOneShort     = bug("election-one-short", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "a candidate wins an election with one promise fewer than a majority")
 	BugNoAskFirst           = bug("no-ask-first", "scenario quiet-return", "", "a node starts a new ballot without winning a pre-vote")
@@ -22,18 +22,18 @@ var (
 	BugOldBallotCounted     = bug("old-ballot-counted", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "an acceptor acknowledges entries that it accepted in a different ballot")
 	BugQuorumOneShort       = bug("quorum-one-short", "explorer ballots=1,values=1,crashes=1", "", "an instance is chosen with one vote fewer than a majority")
 	BugAcceptProvesPrevious = bug("accept-proves-previous", "explorer ballots=1,values=2,crashes=0,catchup=0,standers=1", "", "a follower treats an Accept as proof that the preceding instance is chosen")
-	BugApplyLocal           = bug("apply-local", "seed 8", "same-state", "the result of an update depends on whether the node is writing a checkpoint")
+	BugApplyLocal           = bug("apply-local", "seed 30", "same-state", "the result of an update depends on whether the node is writing a checkpoint")
 	BugReplayOffByOne       = bug("replay-off-by-one", "seed 1", "no-panic", "a restarted node skips the first instance that it must apply")
-	BugRestartCommits       = bug("restart-commits", "seed 1", "commit-is-chosen", "a restarted node treats all accepted entries as chosen")
+	BugRestartCommits       = bug("restart-commits", "seed 2", "commit-is-chosen", "a restarted node treats all accepted entries as chosen")
 	BugTrustsCommit         = bug("trusts-commit", "explorer ballots=2,values=1,crashes=0,slow=0,standers=2", "", "a follower adopts the commit index in a catch-up response without checking its own entries")
 
 	// Leases and leadership transfer.
 	BugLeaseFromAck           = bug("lease-from-ack", "schedule", "spec-step,one-lease-holder", "the master's lease starts when the grant arrives instead of when it was requested")
-	BugQuarantineSkipped      = bug("quarantine-skipped", "seed 71", "spec-step,one-lease-holder", "a restarted node does not wait for the leases that it granted to expire")
+	BugQuarantineSkipped      = bug("quarantine-skipped", "seed 1368", "spec-step,one-lease-holder", "a restarted node does not wait for the leases that it granted to expire")
 	BugLeaseMinority          = bug("lease-minority", "explorer ballots=1,values=0,crashes=0,catchup=0,rounds=1,beats=1,standers=1", "", "the master obtains a lease with a single grant instead of a quorum")
 	BugGrantsIgnored          = bug("grants-ignored", "seed 2", "spec-step", "an acceptor makes a promise while its lease grant to another node is still valid")
 	BugGrantOwnPeriod         = bug("grant-own-period", "scenario uneven-leases", "", "an acceptor grants a lease for its own configured period instead of the master's")
-	BugPeriodLoweredEarly     = bug("period-lowered-early", "seed 1", "promises-only-grow", "a node lowers its stored lease period to its configured one while the master still uses a longer period")
+	BugPeriodLoweredEarly     = bug("period-lowered-early", "seed 2", "promises-only-grow", "a node lowers its stored lease period to its configured one while the master still uses a longer period")
 	BugReadWithoutLease       = bug("read-without-lease", "schedule", "spec-step,one-lease-holder", "the master keeps serving consistent reads after its lease has expired")
 	BugReadsBeforeBarrier     = bug("reads-before-barrier", "seed 1", "spec-step", "a new master serves reads before its barrier is chosen")
 	BugClockBeforeView        = bug("clock-before-view", "scenario stopped-reader", "", "a reader checks the lease against a clock reading taken before it was suspended")
@@ -102,7 +102,7 @@ var (
 	BugLossUnbounded    = bug("loss-unbounded", "scenario every-log", "", "a lost batch is assumed to extend beyond the end of the log, whatever follows it")
 
 	// The log and the store file.
-	BugDamageIsTorn          = bug("damage-is-torn", "seed 50", "exact-recovery", "recovery truncates a corrupt batch as a torn write although intact batches follow it")
+	BugDamageIsTorn          = bug("damage-is-torn", "seed 85", "exact-recovery", "recovery truncates a corrupt batch as a torn write although intact batches follow it")
 	BugSegmentUnnamed        = bug("segment-unnamed", "seed 1", "exact-recovery", "the directory is not synced after a log segment is created")
 	BugOpenNotSynced         = bug("open-not-synced", "seed 2", "exact-recovery", "log data that is read back during recovery is not made durable")
 	BugFullDiskStops         = bug("full-disk-stops", "scenario disk-full", "", "a node exits when the disk of its log is full")
@@ -120,7 +120,7 @@ var (
 
 	// Client requests.
 	BugAnswersOtherValue = bug("answers-other-value", "scenario same-lock", "", "a client receives the result of another client's update that was chosen at the same instance")
-	BugTimeoutIsFailure  = bug("timeout-is-failure", "seed 1", "exactly-once", "an unknown outcome is reported to the client as a definite failure")
+	BugTimeoutIsFailure  = bug("timeout-is-failure", "seed 7", "exactly-once", "an unknown outcome is reported to the client as a definite failure")
 	BugTicketsForgotten  = bug("tickets-forgotten", "seed 28", "answer-in-time", "a master that steps down never responds to its pending requests")
 	BugReadOvertakes     = bug("read-overtakes", "seed 2", "connection-order", "a read does not wait for earlier updates on the same connection")
 	BugReadOnlyIgnored   = bug("read-only-ignored", "scenario read-only", "", "a read-only node accepts updates")
@@ -138,9 +138,9 @@ var (
 	// Users and roles.
 	BugRolesNotInCheckpoint = bug("roles-not-in-checkpoint", "seed 17", "same-state", "a checkpoint contains the keys but not the users")
 	BugRolesNotInSnapshot   = bug("roles-not-in-snapshot", "seed 54", "same-state", "a snapshot contains the keys but not the users")
-	BugFirstStepDecides     = bug("first-step-decides", "seed 77", "linearizable", "only the first step of a sequence is checked for permission")
+	BugFirstStepDecides     = bug("first-step-decides", "seed 138", "linearizable", "only the first step of a sequence is checked for permission")
 	BugLowerEndDecides      = bug("lower-end-decides", "seed 207", "linearizable", "only the lowest key of a range is checked for permission")
-	BugLastAdminGoes        = bug("last-admin-goes", "seed 46", "linearizable", "the last admin can be removed or lose the admin role")
+	BugLastAdminGoes        = bug("last-admin-goes", "seed 63", "linearizable", "the last admin can be removed or lose the admin role")
 
 	// The MVCC store and its etcd-style leases.
 	BugHeaderAlways           = bug("header-always", "test TestFeatureOff_WritesTheBytesOfBefore kvstore", "", "a checkpoint uses the two-tree format although the MVCC store is disabled")
@@ -163,7 +163,7 @@ var (
 	BugMissingFunctionSkipped = bug("missing-function-skipped", "scenario function-missed", "", "a node that lacks the function of a chosen call returns an error instead of stopping at that call")
 
 	// Watches on the native key space.
-	BugSnapshotUntold     = bug("snapshot-untold", "seed 36", "told-once", "watchers miss the changes that arrive in a snapshot")
+	BugSnapshotUntold     = bug("snapshot-untold", "seed 88", "told-once", "watchers miss the changes that arrive in a snapshot")
 	BugToldTwice          = bug("told-twice", "seed 2", "told-once", "a watch that resumes on another node repeats the last instance that it delivered")
 	BugRefusedTold        = bug("refused-told", "seed 10", "told-once", "a failed test-and-set is reported to watchers as a change")
 	BugFunctionsUntold    = bug("functions-untold", "seed 214", "told-once", "writes by user functions are not reported to watchers")
@@ -174,7 +174,7 @@ var (
 	BugBatchSharesRevision = bug("batch-shares-revision", "seed 110000000000001", "revised-answers", "every update in a batch starts from the revision that preceded the batch")
 	BugRunSkipped          = bug("run-skipped", "seed 110000000000003", "revised-answers", "a historical read skips the block of history that contains its revision")
 	BugOldReadSeesNew      = bug("old-read-sees-new", "seed 110000000000001", "revised-answers", "a historical read returns keys that were written at later revisions")
-	BugBoundaryDropped     = bug("boundary-dropped", "seed 110000000000007", "revised-events", "a compaction drops the events of the compaction revision itself")
+	BugBoundaryDropped     = bug("boundary-dropped", "seed 110000000000010", "revised-events", "a compaction drops the events of the compaction revision itself")
 	BugResumeSkipsOne      = bug("resume-skips-one", "seed 110000000000004", "revised-events", "a watch starts one revision too late")
 	BugRevisionSplit       = bug("revision-split", "seed 110000000000002", "revised-events", "a batch of watch events ends in the middle of a revision")
 	BugPreviousFromNow     = bug("previous-from-now", "seed 110000000000002", "revised-events", "a watch event reports the key's current value as its previous value")
