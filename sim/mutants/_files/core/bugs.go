@@ -22,7 +22,7 @@ var (
 	BugOldBallotCounted     = bug("old-ballot-counted", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "an acceptor acknowledges entries that it accepted in a different ballot")
 	BugQuorumOneShort       = bug("quorum-one-short", "explorer ballots=1,values=1,crashes=1", "", "an instance is chosen with one vote fewer than a majority")
 	BugAcceptProvesPrevious = bug("accept-proves-previous", "explorer ballots=1,values=2,crashes=0,catchup=0,standers=1", "", "a follower treats an Accept as proof that the preceding instance is chosen")
-	BugApplyLocal           = bug("apply-local", "seed 30", "same-state", "the result of an update depends on whether the node is writing a checkpoint")
+	BugApplyLocal           = bug("apply-local", "seed 54", "same-state", "the result of an update depends on whether the node is writing a checkpoint")
 	BugReplayOffByOne       = bug("replay-off-by-one", "seed 1", "no-panic", "a restarted node skips the first instance that it must apply")
 	BugRestartCommits       = bug("restart-commits", "seed 2", "commit-is-chosen", "a restarted node treats all accepted entries as chosen")
 	BugTrustsCommit         = bug("trusts-commit", "explorer ballots=2,values=1,crashes=0,slow=0,standers=2", "", "a follower adopts the commit index in a catch-up response without checking its own entries")
@@ -138,7 +138,7 @@ var (
 	// Users and roles.
 	BugRolesNotInCheckpoint = bug("roles-not-in-checkpoint", "seed 17", "same-state", "a checkpoint contains the keys but not the users")
 	BugRolesNotInSnapshot   = bug("roles-not-in-snapshot", "seed 54", "same-state", "a snapshot contains the keys but not the users")
-	BugFirstStepDecides     = bug("first-step-decides", "seed 138", "linearizable", "only the first step of a sequence is checked for permission")
+	BugFirstStepDecides     = bug("first-step-decides", "seed 158", "linearizable", "only the first step of a sequence is checked for permission")
 	BugLowerEndDecides      = bug("lower-end-decides", "seed 207", "linearizable", "only the lowest key of a range is checked for permission")
 	BugLastAdminGoes        = bug("last-admin-goes", "seed 63", "linearizable", "the last admin can be removed or lose the admin role")
 
@@ -213,7 +213,7 @@ var (
 	BugVacuumStopsEarly      = bug("vacuum-stops-early", "schedule", "bounded-resources", "a vacuum stops before the store file can be truncated")
 	BugPrepareQueued         = bug("prepare-queued", "schedule", "bounded-backlog", "a candidate with a slow disk queues another Prepare on every retry")
 	BugAllAwaitSnapshots     = bug("all-await-snapshots", "scenario short-frames", "", "a node that waits for a snapshot from an unresponsive peer does not campaign, even if there is no master")
-	BugMostChosenAsked       = bug("most-chosen-asked", "schedule", "liveness", "a node that rebuilds its store never requests a snapshot from peers with a lower commit index than its own")
+	BugMostChosenAsked       = bug("most-chosen-asked", "test TestRebuild_AsksAllInTurn", "", "a node that rebuilds its store never requests a snapshot from peers with a lower commit index than its own")
 	BugNeverGivesWay         = bug("never-gives-way", "schedule", "liveness", "a master that cannot send chosen entries to its followers does not step down, although their logs contain those entries")
 	BugReadersGoBack         = bug("readers-go-back", "schedule", "linearizable", "local reads return an older state after a snapshot replaces a diverged store")
 )
