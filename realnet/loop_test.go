@@ -8,21 +8,23 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// loneLoop is a loop around a one-node Replica on a memory disk, not yet running.
+// loneLoop is a loop around a one-node Replica, not yet running.
 func loneLoop(t *testing.T, now func() core.Time) *loop {
 	t.Helper()
 	cfg := Config{ClusterID: "c", Name: "n0", Home: "unused", Nodes: []peer.Node{{Name: "n0", IPs: []string{"::1"}}}}
 	require.NoError(t, cfg.prepare())
+	d, err := osdisk.New(t.TempDir()) // a simulated disk is not safe for concurrent jobs
+	require.NoError(t, err)
 	r, err := replica.Open(replica.Config{Core: cfg.coreConfig(1), Dir: ".", Rand: random},
-		simdisk.NewMem(0), kvstore.New(kvstore.Options{}), now())
+		d, kvstore.New(kvstore.Options{}), now())
 	require.NoError(t, err)
 	mail := newMailbox(cfg.Limits)
 	l := newLoop(r, mail, startWorkers(mail.putFinished), now, slog.New(slog.DiscardHandler))

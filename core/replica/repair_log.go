@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -73,6 +74,7 @@ func (r *Replica) tickLogRepair(now core.Time) {
 	floor := max(r.restartNeedsFrom(), 1) - 1
 	r.syncing = true
 	l.rewriting = true
+	r.dropOutdatedVotes()
 	j := r.log.NextRewrite(max(floor, r.installer.logBase), r.installer.setting, r.node.Uncommitted())
 	var storeLost bool
 	run := func() {
@@ -84,6 +86,16 @@ func (r *Replica) tickLogRepair(now core.Time) {
 			r.noteDamage(now, &r.repair.store.fileRepair, errStoreLost, true)
 		}
 		r.finishRewrite(now, j)
+	})
+}
+
+// dropOutdatedVotes discards the deferred messages that may describe an entry which a higher ballot
+// has since replaced. A rewrite stores only the newest entry of each instance, so the older one would
+// never become durable. A candidate that still needs a promise asks for it again.
+func (r *Replica) dropOutdatedVotes() {
+	r.afterSync = slices.DeleteFunc(r.afterSync, func(d deferredSend) bool {
+		vote, isVote := d.env.Msg.(*core.Accepted)
+		return isVote && vote.B.Less(r.node.Promised()) || d.env.Msg.Kind() == core.KindPromise
 	})
 }
 
