@@ -619,6 +619,11 @@ func (f guardedFile) WriteAt(p []byte, off int64) (n int, err error) {
 	return n, err
 }
 
+func (f guardedFile) Detached() (detached bool) {
+	_ = f.g.do(func() error { detached = f.File.Detached(); return nil })
+	return detached
+}
+
 func (f guardedFile) Size() (n int64, err error) {
 	err = f.g.do(func() error { n, err = f.File.Size(); return err })
 	return n, err
