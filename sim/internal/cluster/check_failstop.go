@@ -9,6 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
@@ -25,7 +26,7 @@ func MissingDiagnosis(err error) string {
 		return "the affected file"
 	}
 	// For these errors the next step depends on the state of the peers, so the host adds it.
-	if errors.Is(err, tlog.ErrDamaged) || errors.Is(err, tlog.ErrMissing) {
+	if errors.Is(err, tlog.ErrDamaged) || errors.Is(err, tlog.ErrMissing) || errors.Is(err, tree.ErrDamaged) {
 		return ""
 	}
 	for _, step := range nextSteps {
