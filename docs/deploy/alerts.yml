@@ -117,7 +117,8 @@ groups:
       - alert: ArakoonDamageRepaired
         expr: |
           sum without (file) (increase(arakoon_damage_repairs_total[15m])) > 0
-            or (sum without (file) (arakoon_damage_repairs_total) > 0 and changes(arakoon_up_since_timestamp_seconds[15m]) > 0)
+            or (sum without (file) (arakoon_damage_repairs_total) > 0
+              unless arakoon_up_since_timestamp_seconds == arakoon_up_since_timestamp_seconds offset 15m)
         for: 1m
         labels: {severity: warning}
         annotations:
