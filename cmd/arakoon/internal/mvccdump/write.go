@@ -39,6 +39,9 @@ func (w writer) Lease(l mvcc.Lease) error {
 }
 
 // Entry implements mvcc.Saver.
-func (w writer) Entry(e mvcc.Entry) error {
-	return w(fmt.Sprintf("%s%q %q %d %d %d %d", keyPrefix, e.Key, e.Value, e.CreateRevision, e.ModRevision, e.Version, e.Lease))
+func (w writer) Entry(e mvcc.Entry) error { return w(KeyLine(e)) }
+
+// KeyLine returns the dump line of a key, without a trailing newline.
+func KeyLine(e mvcc.Entry) string {
+	return fmt.Sprintf("%s%q %q %d %d %d %d", keyPrefix, e.Key, e.Value, e.CreateRevision, e.ModRevision, e.Version, e.Lease)
 }
