@@ -261,18 +261,3 @@ func (a *app) backup(ctx context.Context, r *remote, path string, anyMaster bool
 	}
 	return to.finish(r.backup(ctx, to, anyMaster, progress))
 }
-
-// progress returns a function that displays progress on standard error if that is a terminal. The
-// displayed values are done and total divided by unit.
-func (a *app) progress(what string, unit int) func(done, total int) {
-	if !isTerminal(a.stderr) {
-		return func(int, int) {}
-	}
-	return func(done, total int) {
-		end := ""
-		if done >= total {
-			end = "\n"
-		}
-		fmt.Fprintf(a.stderr, "\r%s %d of %d%s", what, done/unit, total/unit, end)
-	}
-}

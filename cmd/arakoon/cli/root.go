@@ -69,6 +69,7 @@ Run "arakoon -help" to list its options.`,
 	root.AddCommand(a.clusterCommands()...)
 	root.AddCommand(a.clusterCommand(), a.masterCommand(), a.memberCommand(), a.nodeCommand(), a.storeCommand(), a.logCommand(), a.versionCommand())
 	root.AddCommand(a.tlsCommand(), a.userCommand(), a.roleCommand(), a.featureCommand(), a.benchCommand())
+	root.AddCommand(a.backupCommand())
 	requireSubcommands(root)
 	addUsageToArgumentErrors(root)
 	a.trackCommandStart(root)
