@@ -130,12 +130,12 @@ func FuzzValue(f *testing.F) {
 	f.Add([]byte(EncodeBatch([][]byte{[]byte("a")})))
 	f.Add([]byte(BarrierValue(Ballot{1, 2})))
 	f.Add([]byte(FencingBarrierValue(Ballot{1, 2}, 7)))
-	f.Add([]byte(ForwardedValue(Ballot{1, 2}, []ForwardedRun{{Origin: 3, First: 4, Index: 1, Count: 1}}, [][]byte{[]byte("a"), {}})))
+	f.Add([]byte(ForwardedValue(Ballot{1, 2}, 0, []ForwardedRun{{Origin: 3, First: 4, Index: 1, Count: 1}}, [][]byte{[]byte("a"), {}})))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		updates, err := Value(b).Updates()
 		runs := Value(b).Runs()
 		if ballot, ok := Value(b).ProposedIn(); ok && err == nil {
-			require.Equal(t, b, []byte(ForwardedValue(ballot, runs, updates)))
+			require.Equal(t, b, []byte(ForwardedValue(ballot, 0, runs, updates)))
 		}
 		if err == nil && b[0] == KindBatch {
 			require.Equal(t, b, []byte(EncodeBatch(updates)))

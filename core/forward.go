@@ -154,12 +154,12 @@ type ForwardedRun struct {
 
 // The payload of a KindForwarded value precedes an ordinary batch with a header:
 //
-//	+-------+--------+------+-------------------------------------------------------+-------+
-//	| round | member | runs | per run: origin u64, first u64, index u16, count u16  | batch |
-//	|  u64  |  u32   | u16  |                                                       |       |
-//	+-------+--------+------+-------------------------------------------------------+-------+
+//	+-------+-------+--------+------+------------------------------------------------------+-------+
+//	| stamp | round | member | runs | per run: origin u64, first u64, index u16, count u16 | batch |
+//	|  u64  |  u64  |  u32   | u16  |                                                      |       |
+//	+-------+-------+--------+------+------------------------------------------------------+-------+
 const (
-	forwardedHeaderBytes = 8 + 4 + 2
+	forwardedHeaderBytes = StampBytes + 8 + 4 + 2
 	forwardedRunBytes    = 8 + 8 + 2 + 2
 )
 
@@ -168,10 +168,10 @@ const (
 func ForwardedBytes(runs int) int { return forwardedHeaderBytes + runs*forwardedRunBytes }
 
 // ForwardedValue encodes a batch that the master of ballot b proposes, and in which runs identifies
-// the forwarded updates.
-func ForwardedValue(b Ballot, runs []ForwardedRun, updates [][]byte) Value {
+// the forwarded updates. stamp is zero if the master has no wall clock.
+func ForwardedValue(b Ballot, stamp WallTime, runs []ForwardedRun, updates [][]byte) Value {
 	v := make([]byte, 0, ForwardedBytes(len(runs))+BatchBytes(len(updates), totalBytes(updates)))
-	v = appendBallot(append(v, KindForwarded), b)
+	v = appendBallot(appendUint64(append(v, KindForwarded), uint64(stamp)), b)
 	v = binary.LittleEndian.AppendUint16(v, uint16(len(runs)))
 	for _, run := range runs {
 		v = appendUint64(appendUint64(v, run.Origin), run.First)
@@ -188,6 +188,7 @@ func (v Value) splitForwarded() (b Ballot, runs, batch []byte, ok bool) {
 		return b, nil, nil, false
 	}
 	d := newDecoder(v[1:])
+	d.Take(StampBytes)
 	b = d.ballot()
 	runs = d.Take(int(d.U16()) * forwardedRunBytes)
 	return b, runs, d.Rest, !d.Failed

@@ -80,7 +80,7 @@ func TestCommit_IsAnnouncedAtOnceIfAFollowersClientWaitsForIt(t *testing.T) {
 		announced bool
 	}{
 		{"an ordinary batch", val("x"), false, false},
-		{"a forwarded batch", ForwardedValue(b1, nil, [][]byte{[]byte("x")}), false, true},
+		{"a forwarded batch", ForwardedValue(b1, 0, nil, [][]byte{[]byte("x")}), false, true},
 		{"an ordinary batch and a read", val("x"), true, true},
 	} {
 		s := newSoloAt(t, ForwardVersion, Restored{}).lead()
@@ -136,15 +136,15 @@ func TestFence_RisesOnlyWithAHigherFencingBarrier(t *testing.T) {
 	require.Equal(t, b3, FenceAfter(b2, FencingBarrierValue(b3, 7)))
 	for _, v := range []Value{
 		FencingBarrierValue(b1, 7), BarrierValue(b3), append(BarrierValue(b3), 0), append(FencingBarrierValue(b3, 7), 0),
-		ForwardedValue(b3, nil, nil), nil,
+		ForwardedValue(b3, 0, nil, nil), nil,
 	} {
 		require.Equal(t, b2, FenceAfter(b2, v), "value %x", []byte(v))
 	}
 }
 
 func TestFence_StopsOnlyForwardedBatchesOfLowerBallots(t *testing.T) {
-	require.True(t, ForwardedValue(b1, nil, nil).Fenced(b2))
-	for _, v := range []Value{ForwardedValue(b2, nil, nil), ForwardedValue(b3, nil, nil), val("x"), FencingBarrierValue(b1, 7), nil} {
+	require.True(t, ForwardedValue(b1, 0, nil, nil).Fenced(b2))
+	for _, v := range []Value{ForwardedValue(b2, 0, nil, nil), ForwardedValue(b3, 0, nil, nil), val("x"), FencingBarrierValue(b1, 7), nil} {
 		require.False(t, v.Fenced(b2), "value %x", []byte(v))
 	}
 }
@@ -152,7 +152,7 @@ func TestFence_StopsOnlyForwardedBatchesOfLowerBallots(t *testing.T) {
 func TestForwardedValue_RoundTripsAndRejectsAnyOtherLength(t *testing.T) {
 	runs := []ForwardedRun{{Origin: 7, First: 100, Index: 0, Count: 1}, {Origin: 8, First: 5, Index: 1, Count: 2}}
 	updates := [][]byte{[]byte("a"), []byte("bc"), []byte("def")}
-	v := ForwardedValue(b1, runs, updates)
+	v := ForwardedValue(b1, 0, runs, updates)
 	require.Len(t, v, ForwardedBytes(len(runs))+BatchBytes(len(updates), 6))
 	require.True(t, v.IsBatch())
 	require.Equal(t, runs, v.Runs())

@@ -60,6 +60,9 @@ type StateMachine interface {
 	// Fence returns the fence after the last applied instance (see FenceAfter). It must not be
 	// called during Apply.
 	Fence() Ballot
+	// Clock returns the time of the log after the last applied instance (see LogClock.After). It
+	// must not be called during Apply.
+	Clock() LogClock
 	// LeaderTasks returns the time-driven tasks that the master runs for this state machine. It
 	// always returns the same object.
 	LeaderTasks() LeaderTasks

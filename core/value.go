@@ -44,11 +44,15 @@ const (
 	// KindNoop fills an unused instance before a change of voters takes effect (see boundary.go).
 	// It has no payload.
 	KindNoop byte = 8
-	// KindBatch5 is a batch that was proposed at cluster version 5 or higher.
+	// KindBatch5 is a batch that was proposed at cluster version 5, or later without a wall clock.
 	KindBatch5 byte = 9
 	// KindForwarded is a batch that contains forwarded updates. It records the ballot in which it
 	// was first proposed and the origin of each such update (see forward.go).
 	KindForwarded byte = 10
+	// KindBatch6 is a batch that is preceded by a stamp (see stamp.go).
+	KindBatch6 byte = 11
+	// KindTimestamp contains only a stamp. It advances the time of an idle log.
+	KindTimestamp byte = 12
 )
 
 // The sizes of a barrier before and from cluster version 6.
@@ -136,7 +140,12 @@ func (v Value) Kind() byte {
 
 // IsBatch reports whether v is a batch of client updates.
 func (v Value) IsBatch() bool {
-	return v.Kind() == KindBatch || v.Kind() == KindBatch2 || v.Kind() == KindBatch5 || v.Kind() == KindForwarded
+	switch v.Kind() {
+	case KindBatch, KindBatch2, KindBatch5, KindBatch6, KindForwarded:
+		return true
+	default:
+		return false
+	}
 }
 
 // ChangesSetting reports whether v is a control entry whose effect is recorded in the Setting: a
@@ -187,6 +196,8 @@ func (v Value) Updates() ([][]byte, error) {
 		return batchUpdates(v[1:])
 	case KindForwarded:
 		return v.forwardedUpdates()
+	case KindBatch6, KindTimestamp:
+		return v.stampedUpdates()
 	default:
 		return nil, fmt.Errorf("%w: unknown kind %d", errValue, v[0])
 	}

@@ -31,6 +31,7 @@ import "fmt"
 //	   Recovered clusters: their genesis, and the Obsolete message.
 //	   Promises that report lost entries, and the Loss message.
 //	   The messages about disk space, and the MVCC request Purge.
+//	   Stamps: KindBatch6, KindTimestamp, and the LogClock in store files and snapshots.
 const (
 	OldestVersion = Version - 1
 	// Version is the highest protocol version that this binary supports.
@@ -174,6 +175,8 @@ func (v Value) MinVersion() byte {
 	switch {
 	case v.Kind() == KindForwarded, v.Kind() == KindBarrier && len(v) == fencingBarrierBytes:
 		return ForwardVersion
+	case v.Kind() == KindBatch6, v.Kind() == KindTimestamp:
+		return StampVersion
 	case v.Kind() == KindBatch5:
 		return functionsVersion
 	case v.Kind() == KindBatch2:

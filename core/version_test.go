@@ -137,7 +137,7 @@ func TestEnvelope_EncodableIn(t *testing.T) {
 }
 
 func TestEnvelope_ThePreviousVersionCannotCarryForwardedBatchesOrFences(t *testing.T) {
-	for _, v := range []Value{FencingBarrierValue(b1, 7), ForwardedValue(b1, nil, nil), BarrierValue(b1)} {
+	for _, v := range []Value{FencingBarrierValue(b1, 7), ForwardedValue(b1, 0, nil, nil), BarrierValue(b1)} {
 		e := Envelope{Msg: &Accept{Values: []Value{v}}}
 		require.True(t, e.EncodableIn(ForwardVersion))
 		require.Equal(t, len(v) == barrierBytes, e.EncodableIn(ForwardVersion-1), "value %x", []byte(v))

@@ -44,6 +44,7 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 		return nil, s.applyErr
 	}
 	s.applied = i
+	s.clock = s.clock.After(v)
 	s.changes.EndInstance()
 	s.countWrites(v, updates)
 	if s.isFreezePoint(v) {
@@ -191,7 +192,7 @@ func (s *Store) freeze(point bool) {
 	}
 	imm := &immutableMemtable{memtable: s.txn.mutable.memtable, applied: s.applied, policy: s.Policy(), writtenEntries: s.counters.memtableEntries, writtenBytes: s.counters.memtableBytes,
 		meta: meta{atFreezePoint: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes, setting: s.Setting(), fence: s.fence,
-			revisionFloor: s.revisionFloor}}
+			revisionFloor: s.revisionFloor, clock: s.clock}}
 	s.txn.mutable.reset()
 	if s.mvcc != nil {
 		imm.mvcc = &immutableMemtable{memtable: s.mvcc.mutable.memtable}
@@ -254,6 +255,9 @@ func (s *Store) Setting() []byte {
 
 // Fence implements core.StateMachine.
 func (s *Store) Fence() core.Ballot { return s.fence }
+
+// Clock implements core.StateMachine.
+func (s *Store) Clock() core.LogClock { return s.clock }
 
 // View implements core.StateMachine. The concrete type of the result is *View.
 func (s *Store) View() core.View {

@@ -38,6 +38,7 @@ func (c Copy) Build(e core.Export) error {
 		m.policy = nil
 		m.meta.fence = core.Ballot{} // ballots mean nothing in another cluster
 		m.meta.revisionFloor = 0
+		m.meta.clock = core.LogClock{} // release 0.1.0 cannot read a file that has a clock
 	}
 	b, err := tree.Build(c.Disk, c.Path)
 	if err != nil {

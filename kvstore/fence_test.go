@@ -17,7 +17,7 @@ var (
 
 // forwardedSet returns a batch of ballot b with one forwarded update that sets key.
 func forwardedSet(b core.Ballot, key string) core.Value {
-	return core.ForwardedValue(b, []core.ForwardedRun{{Origin: 1, First: 1, Count: 1}}, encodeSets([]string{key}))
+	return core.ForwardedValue(b, 0, []core.ForwardedRun{{Origin: 1, First: 1, Count: 1}}, encodeSets([]string{key}))
 }
 
 // requireFenced checks that s skips a batch from below atFence and executes a batch from atFence.
@@ -113,7 +113,7 @@ func TestForwardedBatch_HasTheResultsAndChainOfAnOrdinaryBatch(t *testing.T) {
 	// The runs only concern the origins, so even a run outside the batch has no effect.
 	runs := []core.ForwardedRun{{Origin: 1, First: 1, Index: 9, Count: 9}}
 	forwarded := New(Options{})
-	results := applyValue(forwarded, core.ForwardedValue(atFence, runs, updates))
+	results := applyValue(forwarded, core.ForwardedValue(atFence, 0, runs, updates))
 	ordinary := New(Options{})
 	require.Equal(t, applyValue(ordinary, batchOf(core.KindBatch5, set("a", "1"), del("missing"))), results)
 	require.Equal(t, ordinary.Chain(), forwarded.Chain())

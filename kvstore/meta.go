@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
@@ -23,6 +24,8 @@ import (
 // Flag 4 indicates that the fence (round u64, member u32) follows the setting. It is set only from
 // cluster version 6 on, because older versions reject it. Flag 8 indicates that the revision floor
 // (u64) follows. Only a recovered cluster has one, and such a cluster is at version 6 or later.
+// Flag 16 indicates that the clock (time u64, elapsed nanoseconds u64) follows. It is set once the
+// log has a stamp, which also requires version 6.
 //
 // The digests do not include the content digest of the checkpoint itself, which is computed from
 // the sums in the tree. If the setting is long, the oldest digests are omitted so that the encoding
@@ -40,6 +43,7 @@ type meta struct {
 	setting        []byte      // encoded core.Setting, or nil if there is none
 	fence          core.Ballot // see core.FenceAfter
 	revisionFloor  int64       // see Store.RevisionFloor
+	clock          core.LogClock
 	contentDigests []core.Digest
 }
 
@@ -53,6 +57,8 @@ const (
 	metaSetting     = 2
 	metaFence       = 4
 	metaFloor       = 8
+	metaClock       = 16
+	metaClockBytes  = 8 + 8
 	metaFloorBytes  = 8
 	metaFenceBytes  = 8 + 4
 	metaHeader      = 2 + 16 + 32 + 8 + 8
@@ -77,7 +83,10 @@ func (m *meta) encode() []byte {
 	if m.revisionFloor != 0 {
 		flags |= metaFloor
 	}
-	b := append(make([]byte, 0, metaHeader+3+metaFenceBytes+metaFloorBytes+len(m.setting)+len(m.contentDigests)*metaDigestBytes), metaVersion, flags)
+	if m.clock.Time != 0 {
+		flags |= metaClock
+	}
+	b := append(make([]byte, 0, metaHeader+3+metaFenceBytes+metaFloorBytes+metaClockBytes+len(m.setting)+len(m.contentDigests)*metaDigestBytes), metaVersion, flags)
 	b = append(append(b, m.incarnation[:]...), m.chain[:]...)
 	b = le.AppendUint64(le.AppendUint64(b, m.entries), m.bytes)
 	b = append(le.AppendUint16(b, uint16(len(m.setting))), m.setting...)
@@ -86,6 +95,9 @@ func (m *meta) encode() []byte {
 	}
 	if m.revisionFloor != 0 {
 		b = le.AppendUint64(b, uint64(m.revisionFloor))
+	}
+	if m.clock.Time != 0 {
+		b = le.AppendUint64(le.AppendUint64(b, uint64(m.clock.Time)), uint64(m.clock.Elapsed))
 	}
 	fitting := (tree.MaxState - len(b) - 1) / metaDigestBytes
 	digests := m.contentDigests[max(0, len(m.contentDigests)-fitting):]
@@ -101,7 +113,7 @@ func decodeMeta(b []byte) (meta, error) {
 	if len(b) < metaHeader+3 {
 		return meta{}, fmt.Errorf("%w: too short (%d bytes)", errMeta, len(b))
 	}
-	if b[0] != metaVersion || b[1]&^(metaFreezePoint|metaSetting|metaFence|metaFloor) != 0 {
+	if b[0] != metaVersion || b[1]&^(metaFreezePoint|metaSetting|metaFence|metaFloor|metaClock) != 0 {
 		return meta{}, fmt.Errorf("%w: unsupported version %d or flags %#x", errMeta, b[0], b[1])
 	}
 	m := meta{atFreezePoint: b[1]&metaFreezePoint != 0, incarnation: core.Incarnation(b[2:18]), chain: Chain(b[18:50]),
@@ -134,6 +146,16 @@ func decodeMeta(b []byte) (meta, error) {
 			return meta{}, fmt.Errorf("%w: invalid revision floor %d", errMeta, m.revisionFloor)
 		}
 		rest = rest[metaFloorBytes:]
+	}
+	if b[1]&metaClock != 0 {
+		if len(rest) <= metaClockBytes {
+			return meta{}, fmt.Errorf("%w: truncated clock", errMeta)
+		}
+		m.clock = core.LogClock{Time: core.WallTime(le.Uint64(rest)), Elapsed: time.Duration(le.Uint64(rest[8:]))}
+		if m.clock.Time <= 0 || m.clock.Elapsed < 0 {
+			return meta{}, fmt.Errorf("%w: invalid clock (time %d, elapsed %d)", errMeta, m.clock.Time, m.clock.Elapsed)
+		}
+		rest = rest[metaClockBytes:]
 	}
 	count := int(rest[0])
 	rest = rest[1:]

@@ -3,6 +3,7 @@ package kvstore
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
@@ -21,6 +22,9 @@ var anyMeta = rapid.Custom(func(t *rapid.T) meta {
 	if rapid.Bool().Draw(t, "has a fence") {
 		m.fence = core.Ballot{Round: rapid.Uint64().Draw(t, "round"), Member: core.MemberID(rapid.Uint32().Draw(t, "member"))}
 		m.revisionFloor = rapid.Int64Min(0).Draw(t, "floor")
+	}
+	if rapid.Bool().Draw(t, "has a clock") {
+		m.clock = core.LogClock{Time: core.WallTime(rapid.Int64Min(1).Draw(t, "time")), Elapsed: time.Duration(rapid.Int64Min(0).Draw(t, "elapsed"))}
 	}
 	for range rapid.IntRange(0, keptContentDigests).Draw(t, "marks") {
 		mark := core.Digest{Instance: core.Instance(rapid.Uint64().Draw(t, "instance")), Kind: core.DigestContent}
@@ -46,7 +50,7 @@ func TestMeta_RoundTrips(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, man, back)
 	})
-	largest := meta{fence: core.Ballot{Round: 1, Member: 1}, setting: make([]byte, core.MaxSettingBytes), contentDigests: make([]core.Digest, keptContentDigests)}
+	largest := meta{revisionFloor: 1, clock: core.LogClock{Time: 1}, fence: core.Ballot{Round: 1, Member: 1}, setting: make([]byte, core.MaxSettingBytes), contentDigests: make([]core.Digest, keptContentDigests)}
 	largest.contentDigests[keptContentDigests-1].Instance = 7
 	require.LessOrEqual(t, len(largest.encode()), tree.MaxState)
 	back, err := decodeManifest((&manifest{meta: largest}).encode())

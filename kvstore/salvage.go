@@ -59,7 +59,7 @@ func Merge(stores []*Store, d disk.Disk, path string, owner core.Incarnation) ([
 			first = root.Totals()
 			second = root.Second().Totals()
 		}
-		state := meta{incarnation: owner, chain: s.chain.value, setting: s.Setting(), fence: s.fence, revisionFloor: s.revisionFloor}
+		state := meta{incarnation: owner, chain: s.chain.value, setting: s.Setting(), fence: s.fence, revisionFloor: s.revisionFloor, clock: s.clock}
 		err = b.FinishBoth(tree.Meta{Applied: s.applied, State: state.encode(), Extra: s.Policy().Encode(), TwoTrees: s.mvcc != nil}, first, second)
 	}
 	if err != nil {
@@ -170,6 +170,9 @@ type Rebirth struct {
 	Owner    core.Incarnation // incarnation of the new log
 	Setting  []byte           // encoded core.Setting of the new cluster
 	Revision int64            // see mvcc.Leap and Store.RevisionFloor
+	// Now is the present time, or zero if it is unknown. A log time that is later is lowered to Now,
+	// so that the new cluster does not inherit the error of a wrong clock.
+	Now core.WallTime
 }
 
 // RevisionFloor returns the revision at which the MVCC store starts when it is enabled, or 0 if it is
@@ -188,6 +191,9 @@ func (s *Store) Reborn(r Rebirth) error {
 	}
 	if s.mvcc == nil {
 		s.revisionFloor = r.Revision
+	}
+	if r.Now != 0 {
+		s.clock.Time = min(s.clock.Time, r.Now)
 	}
 	s.setting.Store(&r.Setting)
 	s.owner.incarnation = r.Owner

@@ -113,6 +113,7 @@ type Store struct {
 	applied       core.Instance
 	fence         core.Ballot // see core.FenceAfter
 	revisionFloor int64       // see RevisionFloor
+	clock         core.LogClock
 	chain         chainHasher
 	txn           txn
 	mvcc          *mvccSpace // nil until the MVCC store is enabled
@@ -231,6 +232,7 @@ func (s *Store) load(t *tree.Tree) error {
 	s.applied = t.Meta().Applied
 	s.fence = m.fence
 	s.revisionFloor = m.revisionFloor
+	s.clock = m.clock
 	s.chain.value = m.chain
 	s.applyErr = nil
 	s.counters = counters{entries: m.entries, bytes: m.bytes}
@@ -310,6 +312,7 @@ func (s *Store) Reset(label string) error {
 		s.applied = 0
 		s.fence = core.Ballot{}
 		s.revisionFloor = 0
+		s.clock = core.LogClock{}
 		s.chain.value = Chain{}
 		s.counters = counters{}
 		s.applyErr = nil

@@ -161,6 +161,7 @@ func (j *journal) freezeNow() {
 
 func (j *journal) Applied() core.Instance { return j.At }
 func (j *journal) Fence() core.Ballot     { return j.Fenced }
+func (j *journal) Clock() core.LogClock   { return core.LogClock{} }
 func (j *journal) Setting() []byte        { return nil }
 func (j *journal) Full() bool             { return j.freeze > 0 && j.active >= 2*j.freeze && j.frozen != nil }
 func (j *journal) Dirty() bool            { return j.dirty }

@@ -268,7 +268,7 @@ func (r *Replica) nextProposal(k, bytes int, runs []core.ForwardedRun) (*proposa
 	r.proposals.lastID++
 	prop := &proposal{Proposed: core.Proposed{RequestID: r.proposals.lastID}, clients: clients, tickets: tickets}
 	if len(runs) > 0 {
-		return prop, core.ForwardedValue(r.sessions.ballot, runs, updates)
+		return prop, core.ForwardedValue(r.sessions.ballot, 0, runs, updates)
 	}
 	return prop, r.node.Batch(updates)
 }

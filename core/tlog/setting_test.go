@@ -195,7 +195,7 @@ func TestDump_ShowsTheBallotsOfFencesAndForwardedBatches(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
 	barrier := core.FencingBarrierValue(core.Ballot{Round: 8, Member: 2}, 7)
-	batch := core.ForwardedValue(core.Ballot{Round: 7, Member: 1}, nil, [][]byte{[]byte("update")})
+	batch := core.ForwardedValue(core.Ballot{Round: 7, Member: 1}, 0, nil, [][]byte{[]byte("update")})
 	appendSync(t, l, 1, promised(9, 0), accepted(1, 9, string(barrier)), accepted(2, 9, string(batch)))
 	var out strings.Builder
 	require.NoError(t, DumpWithUpdates(&out, d, "log", func(update []byte) string { return string(update) }))

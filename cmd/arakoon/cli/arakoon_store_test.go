@@ -22,7 +22,7 @@ func TestDumpTLog_ShowsAFencedBatchAsANoop(t *testing.T) {
 	accepted := func(i core.Instance, round uint64, v core.Value) core.Record {
 		return core.Record{Kind: core.RecordAccepted, Instance: i, Ballot: ballot(round), Bytes: v}
 	}
-	batch := core.ForwardedValue(ballot(1), nil, [][]byte{command.Encode(command.Set{Key: "k", Value: []byte("v")})})
+	batch := core.ForwardedValue(ballot(1), 0, nil, [][]byte{command.Encode(command.Set{Key: "k", Value: []byte("v")})})
 	l.Append([]core.Record{
 		accepted(1, 2, core.FencingBarrierValue(ballot(2), 7)), // replaced by the next record, so it fences nothing
 		accepted(1, 3, batch),

@@ -23,7 +23,7 @@ var forwardCases = []Case{
 	{Flaw: "a resent update is executed twice, because the barrier does not raise the fence", Run: func(flawed bool) *Violation {
 		update := command.Encode(command.Delete{Key: "k"})
 		batch := func(b core.Ballot) core.Value {
-			return core.ForwardedValue(b, []core.ForwardedRun{{Origin: 1, First: 1, Count: 1}}, [][]byte{update})
+			return core.ForwardedValue(b, 0, []core.ForwardedRun{{Origin: 1, First: 1, Count: 1}}, [][]byte{update})
 		}
 		first, second := Ballot(1, 1), Ballot(1, 2)
 		barrier := Pick(flawed, core.BarrierValue(second), core.FencingBarrierValue(second, 7))

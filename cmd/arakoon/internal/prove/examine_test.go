@@ -132,7 +132,7 @@ func TestExamine_DoesNotCountTheUpdatesOfAFencedBatch(t *testing.T) {
 	old := core.Ballot{Round: 1, Member: 1}
 	current := core.Ballot{Round: 2, Member: 1}
 	forwarded := func(b core.Ballot, key string) core.Value {
-		return core.ForwardedValue(b, nil, [][]byte{command.Encode(command.Set{Key: key, Value: []byte("v")})})
+		return core.ForwardedValue(b, 0, nil, [][]byte{command.Encode(command.Set{Key: key, Value: []byte("v")})})
 	}
 	s.accept("a", 0, nil)
 	s.open("a", func(l *tlog.Log) {
