@@ -99,6 +99,9 @@ func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []a
 	}
 	for n, encoded := range updates {
 		s.txn.longFailureText = ""
+		if s.observation != nil {
+			s.observeUpdate(n, encoded)
+		}
 		workBefore := s.totalWork()
 		o := s.executeUpdate(encoded)
 		var value []byte

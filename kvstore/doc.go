@@ -67,7 +67,8 @@
 //
 // Each effective write to the native key space is recorded in the store's change feed (package
 // changefeed), so a rejected update produces no change. A restart, a snapshot installation and a
-// reset all clear the change feed.
+// reset all clear the change feed. A replay can instead follow the same writes, in both key spaces and
+// with their users, through [Store.Observe].
 //
 // # Users
 //
@@ -97,7 +98,7 @@
 //
 //   - The store: store.go, bind.go (association with a log directory).
 //   - Writes: admit.go, apply.go, txn.go (atomicity), execute.go (each kind of update), call.go
-//     (user functions), pending.go (results).
+//     (user functions), pending.go (results), observe.go (effects during a replay).
 //   - Memtables: entry.go, arena.go, memtable.go, mutable.go, base.go (the immutable memtable over
 //     the tree), rangesums.go.
 //   - Reads: view.go, query.go, cursor.go (the merging iterator), emptyranges.go.

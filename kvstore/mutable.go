@@ -21,6 +21,7 @@ type mutableMemtable struct {
 	// changes records each effective write for watchers. It is nil for the memtable of the MVCC
 	// store.
 	changes *changefeed.Recorder
+	tap     tap // see Store.Observe
 
 	writtenEntries, writtenBytes int // entries and bytes written by the instance that is being applied
 	// work is the running total of the entries and bytes accessed (see admission.EntryWork). Unlike
@@ -54,9 +55,14 @@ func (m *mutableMemtable) countWrite(bytes int) {
 	m.work += entryWork + int64(bytes)
 }
 
+// recordChange must be called before a key is set or removed, because an observer reads the previous
+// value.
 func (m *mutableMemtable) recordChange(kind watch.Kind, key string, value []byte) {
 	if m.changes != nil {
 		m.changes.Note(kind, key, value)
+	}
+	if m.tap.observation != nil && kind != watch.DeletePrefix {
+		m.observeWrite(key, value, kind == watch.Delete)
 	}
 }
 
@@ -174,6 +180,9 @@ func (m *mutableMemtable) remove(key string) (visible bool) {
 
 // clearPrefix deletes all keys with the given prefix and returns how many were deleted.
 func (m *mutableMemtable) clearPrefix(prefix string) int {
+	if m.tap.observation != nil {
+		m.observeClear(prefix)
+	}
 	below := 0
 	if !m.covers(prefix) {
 		var err error

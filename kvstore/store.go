@@ -116,7 +116,8 @@ type Store struct {
 	clock         core.LogClock
 	chain         chainHasher
 	txn           txn
-	mvcc          *mvccSpace // nil until the MVCC store is enabled
+	mvcc          *mvccSpace   // nil until the MVCC store is enabled
+	observation   *observation // nil unless Observe was called
 	counters      counters
 	work          []core.UpdateWork // see Work
 	setting       atomic.Pointer[[]byte]

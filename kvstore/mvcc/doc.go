@@ -16,7 +16,7 @@
 // # Reading order
 //
 //   - Requests and results: request.go, result.go, limits.go, check.go, footprint.go, codec.go.
-//   - Storage: space.go, layout.go, leasewrite.go.
+//   - Storage: space.go, layout.go, leasewrite.go, current.go.
 //   - Reads: state.go, past.go (historical reads), range.go, query.go.
 //   - Writes: execute.go, txn.go, commit.go, lease.go, owner.go (shares of leases), runs.go (history
 //     and compaction).
