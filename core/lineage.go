@@ -85,7 +85,8 @@ func (l Lineage) tagAt(i Instance) (tag uint32, ok bool) {
 	return 0, false
 }
 
-func (l Lineage) wellFormed() bool {
+// WellFormed reports whether l is a valid encoding. The other methods require a valid one.
+func (l Lineage) WellFormed() bool {
 	marked := l.Len() > 0 && l[:len(l)%lineageItemBytes] == omittedMarker
 	if !l.complete() && !marked || l.Len() > MaxLineage {
 		return false
@@ -196,7 +197,7 @@ func (d *decoder) history() History {
 
 func (d *decoder) lineage() Lineage {
 	l := Lineage(d.Text())
-	if !l.wellFormed() {
+	if !l.WellFormed() {
 		d.Failed = true
 		return ""
 	}

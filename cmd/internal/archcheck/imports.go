@@ -53,7 +53,8 @@ var importRules = []importRule{
 	{"kvstore/auth", []string{"core/le", "kvstore/command"}, "authorization depends only on the command, never on the stored data"},
 	{"kvstore/tree", []string{"core", "core/disk"}, "the store file must be independent of the meaning of its entries"},
 	{"kvstore/tree/treetest", []string{"core", "core/disk", "core/disk/simdisk", "kvstore/tree"}, "crash tests of the store file require only the simulated disk"},
-	{"kvstore/recovery", []string{"core", "core/disk", "core/le", "core/replica", "core/tlog", "kvstore", "kvstore/mvcc", "kvstore/tree"}, "the simulator and the command share these steps, which access files only through the disk interface"},
+	{"kvstore/archive", []string{"core", "core/disk", "core/le", "core/replica", "kvstore"}, "the simulator, the server and the commands share this code, which accesses storage only through an interface"},
+	{"kvstore/recovery", []string{"core", "core/disk", "core/le", "core/replica", "core/tlog", "kvstore", "kvstore/archive", "kvstore/mvcc", "kvstore/tree"}, "the simulator and the command share these steps, which access files only through the disk interface"},
 	{"kvstore", []string{"core", "core/admission", "core/disk", "kvstore/auth", "kvstore/command", "kvstore/tree", "kvstore/changefeed", "kvstore/watch", "kvstore/mvcc", "kvstore/mvcc/lessor", "kvstore/internal/memtree"}, "the state machine depends only on the basic protocol types, the disk and its own subpackages"},
 	{"model", []string{"core", "kvstore/command"}, "the reference model must not share code with the implementation that it checks"},
 	{"model/revisions", []string{"kvstore/mvcc"}, "the reference model may use the MVCC types, but must not share any logic with the implementation"},
@@ -107,6 +108,7 @@ func wholeTree(ruleDir, used string) bool {
 // thirdParty lists the third-party modules that non-test code in each directory tree may import.
 var thirdParty = []struct{ dir, module, reason string }{
 	{"core/tlog", "github.com/klauspost/compress", "compression of older log segments"},
+	{"kvstore/archive", "github.com/klauspost/compress", "compression of backups"},
 	{"kvstore", "github.com/tidwall/btree", "sorted maps with constant-time copies, used alongside the memtable"},
 	{"model", "github.com/anishathalye/porcupine", "linearizability checking"},
 	{"realnet", "golang.org/x/sys", "system calls that the standard library lacks"},

@@ -1,0 +1,278 @@
+package archive
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// Catalog describes the contents of an archive at one moment. It is built from the names and the
+// headers of objects, so only Verify finds all damage.
+type Catalog struct {
+	Histories []*History // sorted by number
+	// Damage lists the damaged objects that were noticed while the catalog was read.
+	Damage []*DamageError
+
+	bucket Bucket
+}
+
+// History describes the objects of one history.
+type History struct {
+	Number   int
+	Start    *Start          // nil if the record is missing or damaged
+	Backups  []*Backup       // sorted by instance
+	Segments []core.Instance // first instance of each segment, sorted
+	LogBytes int64           // total size of the segments
+	// End is the end of the last intact segment. If there is none, it is Start.After or zero.
+	End Position
+	// TailDamage describes the first of the damaged segments after End, or is nil.
+	TailDamage *DamageError
+}
+
+// Backup describes one full backup.
+type Backup struct {
+	Object
+	Instance     core.Instance
+	Info         *Info         // nil if the beginning of the backup is damaged
+	Verification *Verification // nil if the backup has not been verified
+	Damage       *DamageError  // known damage, or nil
+}
+
+// Verified reports whether the backup was intact when the cluster read it back, and is not known to
+// have been damaged since.
+func (b *Backup) Verified() bool { return b.Damage == nil && b.Verification != nil }
+
+// Range is a sequence of points of one history, all of which can be restored.
+type Range struct {
+	History  int
+	From, To Point // inclusive
+}
+
+// String formats the range for a message.
+func (r Range) String() string {
+	if r.From == r.To {
+		return r.From.String()
+	}
+	return fmt.Sprintf("%v to %v", r.From, r.To)
+}
+
+// ReadCatalog lists an archive and reads the objects that describe it. Damage is recorded in the
+// Catalog, and an error means that the storage could not be read.
+func ReadCatalog(b Bucket) (*Catalog, error) {
+	c := &Catalog{bucket: b}
+	// The log is listed first. Retention removes a backup before the segments that it needs, so a
+	// backup that is still listed afterwards cannot appear to lack them.
+	for _, prefix := range []string{logPrefix, backupPrefix, verifiedPrefix, historyPrefix} {
+		objects, err := b.List(prefix)
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range objects {
+			if err := c.add(o); err != nil {
+				return nil, err
+			}
+		}
+	}
+	for _, h := range c.Histories {
+		if err := c.describe(h); err != nil {
+			return nil, err
+		}
+	}
+	return c, nil
+}
+
+// SingleBackup returns a catalog that holds only the given backup, such as a file. open is called
+// each time that the backup is read.
+func SingleBackup(o Object, open func() (io.ReadCloser, error)) (*Catalog, error) {
+	c := &Catalog{bucket: singleObject{open: open}}
+	b := &Backup{Object: o}
+	c.history(1).Backups = []*Backup{b}
+	if err := c.readInfo(b); err != nil {
+		return nil, err
+	}
+	if b.Info != nil {
+		b.Instance = b.Info.Instance
+	}
+	return c, nil
+}
+
+// singleObject is the Bucket of a catalog without records and segments, which only calls Open.
+type singleObject struct {
+	Bucket
+	open func() (io.ReadCloser, error)
+}
+
+func (s singleObject) Open(string) (io.ReadCloser, error) { return s.open() }
+
+// Log returns a reader for the entries of h that follow the given point.
+func (c *Catalog) Log(h *History, after Point) *LogReader { return NewLogReader(c.bucket, h, after) }
+
+// history returns the history with the given number, and adds it if necessary.
+func (c *Catalog) history(number int) *History {
+	k, found := slices.BinarySearchFunc(c.Histories, number, func(h *History, n int) int { return cmp.Compare(h.Number, n) })
+	if !found {
+		c.Histories = slices.Insert(c.Histories, k, &History{Number: number})
+	}
+	return c.Histories[k]
+}
+
+// note records err if it reports damage, and otherwise returns it.
+func (c *Catalog) note(err error) error {
+	damage := asDamage(err)
+	if damage == nil {
+		return err
+	}
+	if !slices.ContainsFunc(c.Damage, func(known *DamageError) bool { return known.Object == damage.Object }) {
+		c.Damage = append(c.Damage, damage)
+	}
+	return nil
+}
+
+func (c *Catalog) add(o Object) (err error) {
+	prefix, number, i, ok := parseName(o.Name)
+	if !ok {
+		return nil // other programs may keep files here
+	}
+	h := c.history(number)
+	switch prefix {
+	case logPrefix:
+		h.Segments = append(h.Segments, i)
+		h.LogBytes += o.Size
+	case backupPrefix:
+		h.Backups = append(h.Backups, &Backup{Object: o, Instance: i})
+	case verifiedPrefix:
+		if k := slices.IndexFunc(h.Backups, func(b *Backup) bool { return b.Instance == i }); k >= 0 {
+			h.Backups[k].Verification, err = ReadVerification(c.bucket, number, i)
+		}
+	}
+	return c.note(err)
+}
+
+// describe reads the start and the end of a history, and the beginnings of its backups.
+func (c *Catalog) describe(h *History) (err error) {
+	h.Start, err = ReadStart(c.bucket, h.Number)
+	if err := c.note(err); err != nil {
+		return err
+	}
+	if h.Start != nil {
+		h.End = h.Start.After
+	}
+	for _, b := range h.Backups {
+		if err := c.readInfo(b); err != nil {
+			return err
+		}
+		switch v := b.Verification; {
+		case b.Damage != nil:
+		case v != nil && v.Problem != "":
+			c.markDamaged(b, damaged(b.Name, "failed its verification: %s", v.Problem))
+		case b.Info.Instance != b.Instance || h.Start != nil && b.Info.Genesis.Cluster != h.Start.Genesis.Cluster:
+			c.markDamaged(b, damaged(b.Name, "is in the wrong place: it holds %v of cluster %v", b.Info.Point(), b.Info.Genesis.Cluster))
+		}
+	}
+	for _, first := range slices.Backward(h.Segments) {
+		s, err := ReadSegment(c.bucket, h.Number, first)
+		if err == nil {
+			h.End = s.End
+			break
+		}
+		h.TailDamage = asDamage(err)
+		if err := c.note(err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Catalog) markDamaged(b *Backup, damage *DamageError) {
+	b.Damage = damage
+	_ = c.note(damage) // damage is always recorded
+}
+
+func (c *Catalog) readInfo(b *Backup) error {
+	return c.readBackup(b, func(d *Decoder) error {
+		b.Info = &d.Info
+		return nil
+	})
+}
+
+// readBackup passes a decoder of b to use. If it turns out that b is damaged, readBackup sets b.Damage
+// and returns nil.
+func (c *Catalog) readBackup(b *Backup, use func(*Decoder) error) error {
+	err := decodeBackup(c.bucket, b.Name, use)
+	if damage := asDamage(err); damage != nil {
+		c.markDamaged(b, damage)
+		return nil
+	}
+	return err
+}
+
+func decodeBackup(b opener, name string, use func(*Decoder) error) error {
+	from, err := openObject(b, name)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	d, err := NewDecoder(name, from)
+	if err != nil {
+		return err
+	}
+	return use(d)
+}
+
+// Ranges returns the points that can be restored as far as the catalog shows, ordered by history and
+// instance. The points between two ranges form a gap.
+func (c *Catalog) Ranges() []Range {
+	var ranges []Range
+	for _, h := range c.Histories {
+		ranges = append(ranges, h.Ranges()...)
+	}
+	return ranges
+}
+
+// Ranges returns the points of this history that can be restored, in order.
+func (h *History) Ranges() []Range {
+	var ranges []Range
+	for _, b := range h.Backups {
+		if b.Damage == nil {
+			ranges = withRange(ranges, Range{History: h.Number, From: b.Info.Point(), To: h.reach(b)})
+		}
+	}
+	return ranges
+}
+
+// reach returns the last point that can be restored from the intact backup b.
+func (h *History) reach(b *Backup) Point {
+	if len(h.Segments) == 0 || h.Segments[0] > b.Instance+1 || h.End.Instance <= b.Instance {
+		return b.Info.Point()
+	}
+	end := h.End.Point
+	for _, later := range h.Backups {
+		v := later.Verification
+		if v != nil && v.LogProblem != "" && later.Instance > b.Instance && v.Intact.Instance < end.Instance {
+			end = v.Intact
+		}
+	}
+	if end.Instance < b.Instance {
+		return b.Info.Point()
+	}
+	return end
+}
+
+// withRange appends r, or merges it with the last range if they overlap. r must not begin before the
+// last range.
+func withRange(ranges []Range, r Range) []Range {
+	if len(ranges) == 0 {
+		return append(ranges, r)
+	}
+	last := &ranges[len(ranges)-1]
+	if last.History != r.History || last.To.Instance < r.From.Instance {
+		return append(ranges, r)
+	}
+	if last.To.Instance < r.To.Instance {
+		last.To = r.To
+	}
+	return ranges
+}

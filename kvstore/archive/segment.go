@@ -1,0 +1,172 @@
+package archive
+
+import (
+	"encoding/binary"
+	"io"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/le"
+)
+
+// Segment holds consecutive chosen entries of one history. It is stored as a container with a header
+// frame, followed by frames of values that are each preceded by their length (u32).
+type Segment struct {
+	// After is the position that precedes the first entry. Its Lineage is not stored.
+	After Position
+	End   Position // position of the last entry
+	// Values holds at least one value.
+	Values []core.Value
+}
+
+// NewSegment returns the segment that continues a history at the position after. lineage is that of
+// the node which has read the values.
+func NewSegment(after Position, values []core.Value, lineage core.Lineage) *Segment {
+	s := &Segment{After: after, End: after, Values: values}
+	for _, v := range values {
+		s.End = s.End.After(v)
+	}
+	s.End.Lineage = lineage
+	s.After.Lineage = ""
+	return s
+}
+
+// First returns the instance of the first entry.
+func (s *Segment) First() core.Instance { return s.After.Instance + 1 }
+
+// Encode returns the contents of the object SegmentName(history, s.First()).
+func (s *Segment) Encode(history int) []byte {
+	w := newContainerWriter(typeSegment)
+	header := binary.LittleEndian.AppendUint32(nil, uint32(history))
+	w.add(appendPosition(appendPosition(header, s.After), s.End))
+	var frame []byte
+	for k, v := range s.Values {
+		frame = append(binary.LittleEndian.AppendUint32(frame, uint32(len(v))), v...)
+		if len(frame) >= chunkBytes || k == len(s.Values)-1 {
+			w.add(frame)
+			frame = frame[:0]
+		}
+	}
+	w.end()
+	return w.buf
+}
+
+// ReadSegment reads and checks the segment that begins with instance first. It returns a *DamageError
+// if the segment is missing or damaged.
+func ReadSegment(b Bucket, history int, first core.Instance) (*Segment, error) {
+	name := SegmentName(history, first)
+	from, err := openObject(b, name)
+	if err != nil {
+		return nil, err
+	}
+	defer from.Close()
+	r, err := newContainerReader(name, from, typeSegment)
+	if err != nil {
+		return nil, err
+	}
+	s := &Segment{}
+	var recorded int
+	err = r.decode(func(header *le.Reader) {
+		recorded = int(header.U32())
+		s.After = readPosition(header)
+		s.End = readPosition(header)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if recorded != history || s.First() != first {
+		return nil, damaged(name, "is in the wrong place: it was written as %s", SegmentName(recorded, s.First()))
+	}
+	if err := s.readValues(r); err != nil {
+		return nil, err
+	}
+	if len(s.Values) == 0 || NewSegment(s.After, s.Values, s.End.Lineage).End != s.End {
+		return nil, r.malformed()
+	}
+	return s, nil
+}
+
+func (s *Segment) readValues(r *containerReader) error {
+	for {
+		frame, err := r.next(nil)
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		values := le.Reader{Rest: frame}
+		for len(values.Rest) > 0 && !values.Failed {
+			s.Values = append(s.Values, slices.Clip(values.Take(int(values.U32()))))
+		}
+		if values.Failed {
+			return r.malformed()
+		}
+	}
+}
+
+// LogReader reads the entries of a history in order, one segment at a time.
+type LogReader struct {
+	// At is the position of the last entry that has been read.
+	At Position
+
+	bucket  Bucket
+	history *History
+}
+
+// NewLogReader returns a reader for the entries of h that follow the given point. It reads only the
+// segments in h.Segments.
+func NewLogReader(b Bucket, h *History, after Point) *LogReader {
+	return &LogReader{At: Position{Point: after}, bucket: b, history: h}
+}
+
+// Next returns the values that follow At in the next segment, and advances At past them. It returns
+// io.EOF at the end of the history. It returns a *DamageError if the segment is missing or damaged, or
+// does not continue from At.
+func (r *LogReader) Next() ([]core.Value, error) {
+	h := r.history
+	next := r.At.Instance + 1
+	k, starts := slices.BinarySearch(h.Segments, next)
+	if !starts {
+		if r.At.Sum != 0 || k == 0 { // at the end of a segment, or before the first one
+			return nil, r.endOrMissing(k)
+		}
+		k--
+	}
+	s, err := ReadSegment(r.bucket, h.Number, h.Segments[k])
+	if err != nil {
+		return nil, err
+	}
+	if s.End.Instance < next {
+		r.At.Sum = s.End.Sum
+		if s.End.Instance < r.At.Instance {
+			r.At.Sum = 0
+		}
+		return nil, r.endOrMissing(k + 1)
+	}
+	at := s.After
+	values := s.Values
+	for ; at.Instance < r.At.Instance; values = values[1:] {
+		at = at.After(values[0])
+	}
+	if at.Point != r.At.Point || r.At.Sum != 0 && at.Sum != r.At.Sum {
+		return nil, damaged(SegmentName(h.Number, s.First()), "belongs to another history: it does not continue from %v", r.At.Point)
+	}
+	r.At = s.End
+	return values, nil
+}
+
+// endOrMissing returns the error for an entry that no segment contains. k is the index of the first
+// segment after that entry.
+func (r *LogReader) endOrMissing(k int) error {
+	h := r.history
+	if k == len(h.Segments) {
+		return io.EOF
+	}
+	next := r.At.Instance + 1
+	if r.At.Sum != 0 || h.Start != nil && h.Start.After.Instance == r.At.Instance {
+		return damaged(SegmentName(h.Number, next), "is missing: no segment holds the instances %d to %d", next, h.Segments[k]-1)
+	}
+	return damaged(directoryName(logPrefix, h.Number), "lacks the segment before %s: no segment holds the instances %d to %d",
+		SegmentName(h.Number, h.Segments[k]), next, h.Segments[k]-1)
+}

@@ -1,0 +1,127 @@
+package kvstore
+
+import (
+	"encoding/binary"
+	"fmt"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
+)
+
+// Summary describes the state in a snapshot.
+type Summary struct {
+	Instance core.Instance
+	Clock    core.LogClock // zero if the log had no timestamps yet
+	Chain    Chain
+	Setting  []byte // encoded core.Setting, or nil
+	Keys     uint64 // number of native keys
+	Users    int
+	MVCC     bool // whether the feature "revisions" is enabled
+	// Entries is the number of entries in the snapshot's chunks, including the history of the MVCC
+	// store.
+	Entries uint64
+}
+
+// Summarize decodes the manifest of a snapshot (see core.Export).
+func Summarize(manifest []byte) (Summary, error) {
+	m, err := decodeManifest(manifest)
+	if err != nil {
+		return Summary{}, err
+	}
+	policy, err := auth.Decode(m.policy)
+	if err != nil {
+		return Summary{}, err
+	}
+	s := Summary{Instance: m.applied, Clock: m.meta.clock, Chain: m.meta.chain, Setting: m.meta.setting, Keys: m.keys, Users: policy.Len(), Entries: m.keys}
+	if m.second != nil {
+		s.MVCC = true
+		s.Entries += m.second.Keys
+	}
+	return s, nil
+}
+
+// ExportCounters reads the counters of the MVCC store in e, which must come from Store.Export. They
+// are zero if the MVCC store is disabled. The call may read from the disk.
+func ExportCounters(e core.Export) (mvcc.Counters, error) {
+	own, ok := e.(*export)
+	if !ok {
+		return mvcc.Counters{}, fmt.Errorf("kvstore: %T does not come from Store.Export", e)
+	}
+	if own.manifest.second == nil {
+		return mvcc.Counters{}, nil
+	}
+	var empty mutableMemtable
+	empty.reset()
+	return mvcc.ReadCounters(&mapReader{memtable: &empty.memtable, base: &base{root: own.root.Second(), file: own.file}, failedReads: own.failedReads})
+}
+
+// SnapshotCheck makes the same checks on a snapshot as an import does, but writes no file.
+type SnapshotCheck struct {
+	manifest      manifest
+	first, second tree.Totals
+	lastKey       string
+	begun         bool
+	scratch       []byte
+}
+
+// NewSnapshotCheck starts to check the snapshot with the given manifest.
+func NewSnapshotCheck(manifest []byte) (*SnapshotCheck, error) {
+	m, err := decodeManifest(manifest)
+	return &SnapshotCheck{manifest: m}, err
+}
+
+// Add checks the next chunk.
+func (c *SnapshotCheck) Add(chunk []byte) error {
+	if err := checkChunk(chunk, c.lastKey, c.begun); err != nil {
+		return err
+	}
+	return eachEntry(chunk, c.addEntry)
+}
+
+func (c *SnapshotCheck) addEntry(key string, value []byte) error {
+	c.lastKey = key
+	c.begun = true
+	totals := &c.first
+	if c.manifest.second != nil {
+		if err := checkTag(key, value); err != nil {
+			return err
+		}
+		if strings.HasPrefix(key, secondTreeTag) {
+			totals = &c.second
+		}
+		key = key[len(secondTreeTag):]
+	}
+	var digest tree.Digest
+	digest, c.scratch = tree.EntryDigest(c.scratch, key, value)
+	totals.Keys++
+	totals.Sum = totals.Sum.Add(digest)
+	return nil
+}
+
+// Finish returns an error that wraps core.ErrSnapshot if the entries differ from the manifest in
+// their number or their digest.
+func (c *SnapshotCheck) Finish() error {
+	m := &c.manifest
+	if c.first != (tree.Totals{Keys: m.keys, Sum: m.sum}) || m.second != nil && c.second != *m.second {
+		return core.ErrSnapshot
+	}
+	return nil
+}
+
+// ChunkEntries returns the number of entries in a chunk of a snapshot.
+func ChunkEntries(chunk []byte) int {
+	if len(chunk) < chunkHeader {
+		return 0
+	}
+	return int(binary.LittleEndian.Uint32(chunk[4:]))
+}
+
+// EmptyChunk returns a chunk of a snapshot that has no entries.
+func EmptyChunk() []byte {
+	chunk := make([]byte, chunkHeader)
+	finishChunk(chunk, 0)
+	return chunk
+}
