@@ -204,7 +204,7 @@ func (h *History) damageBefore(t Target) *DamageError {
 		case included && b.Damage != nil:
 			damage = b.Damage
 		case included && len(h.Segments) > 0 && h.Segments[0] > b.Instance+1:
-			damage = asDamage(NewLogReader(nil, h, b.Info.Point()).endOrMissing(0))
+			damage = asDamage(h.missingBeginning(b.Instance + 1))
 		case included:
 			damage = h.TailDamage
 		case damage == nil && b != h.Backups[0] && v != nil && v.LogProblem != "" && t.includes(v.Intact):

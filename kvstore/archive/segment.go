@@ -128,8 +128,11 @@ func (r *LogReader) Next() ([]core.Value, error) {
 	next := r.At.Instance + 1
 	k, starts := slices.BinarySearch(h.Segments, next)
 	if !starts {
-		if r.At.Sum != 0 || k == 0 { // at the end of a segment, or before the first one
-			return nil, r.endOrMissing(k)
+		if r.At.Sum != 0 { // at the end of a segment
+			return nil, h.endOrMissing(next, k)
+		}
+		if k == 0 {
+			return nil, h.missingBeginning(next)
 		}
 		k--
 	}
@@ -138,11 +141,7 @@ func (r *LogReader) Next() ([]core.Value, error) {
 		return nil, err
 	}
 	if s.End.Instance < next {
-		r.At.Sum = s.End.Sum
-		if s.End.Instance < r.At.Instance {
-			r.At.Sum = 0
-		}
-		return nil, r.endOrMissing(k + 1)
+		return nil, h.endOrMissing(s.End.Instance+1, k+1)
 	}
 	at := s.After
 	values := s.Values
@@ -156,17 +155,21 @@ func (r *LogReader) Next() ([]core.Value, error) {
 	return values, nil
 }
 
-// endOrMissing returns the error for an entry that no segment contains. k is the index of the first
-// segment after that entry.
-func (r *LogReader) endOrMissing(k int) error {
-	h := r.history
+// endOrMissing returns the error for a segment that would begin with instance first and does not
+// exist. k is the index of the segment after it.
+func (h *History) endOrMissing(first core.Instance, k int) error {
 	if k == len(h.Segments) {
 		return io.EOF
 	}
-	next := r.At.Instance + 1
-	if r.At.Sum != 0 || h.Start != nil && h.Start.After.Instance == r.At.Instance {
-		return damaged(SegmentName(h.Number, next), "is missing: no segment holds the instances %d to %d", next, h.Segments[k]-1)
+	return damaged(SegmentName(h.Number, first), "is missing: no segment holds the instances %d to %d", first, h.Segments[k]-1)
+}
+
+// missingBeginning returns the error for an instance that precedes all segments. The name of the
+// missing segment is unknown unless it was the first one of the history.
+func (h *History) missingBeginning(i core.Instance) error {
+	if len(h.Segments) == 0 || h.Start != nil && h.Start.After.Instance+1 == i {
+		return h.endOrMissing(i, 0)
 	}
 	return damaged(directoryName(logPrefix, h.Number), "lacks the segment before %s: no segment holds the instances %d to %d",
-		SegmentName(h.Number, h.Segments[k]), next, h.Segments[k]-1)
+		SegmentName(h.Number, h.Segments[0]), i, h.Segments[0]-1)
 }

@@ -1,0 +1,316 @@
+package archive
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+)
+
+var (
+	sampleGenesis = &core.Genesis{ClusterID: "ricky", Cluster: core.Incarnation{1}, Alpha: 4, Voters: []core.Voter{{Name: "a", Member: 1}}}
+	sampleOwner   = core.Incarnation{2}
+)
+
+// timeOf returns the time of instance i in a sample archive.
+func timeOf(i core.Instance) core.WallTime {
+	return core.WallTimeOf(time.Unix(1_800_000_000+10*int64(i), 0))
+}
+
+// sample writes an archive from a real store, and records the apply chain of every instance.
+type sample struct {
+	t       *testing.T
+	bucket  Memory
+	store   *kvstore.Store
+	history int
+	at      Position
+	chains  map[core.Instance]kvstore.Chain
+}
+
+func newSample(t *testing.T) *sample {
+	store, err := kvstore.Open(kvstore.Options{Disk: simdisk.NewMem(1 << 30), Path: "store"})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, store.Close()) })
+	require.NoError(t, store.Bind(sampleOwner))
+	marker := Marker{ID: core.Incarnation{3}, ClusterID: "ricky", Cluster: sampleGenesis.Cluster}
+	return &sample{t: t, bucket: Memory{MarkerName: marker.Encode()}, store: store, chains: map[core.Instance]kvstore.Chain{}}
+}
+
+func (s *sample) apply(count int) (values []core.Value) {
+	for range count {
+		i := s.store.Applied() + 1
+		var u command.Update = command.Set{Key: fmt.Sprint("key", i%7), Value: bytes.Repeat([]byte{byte(i)}, 300)}
+		if i == 1 {
+			u = command.EnableFeature{Name: command.FeatureRevisions}
+		}
+		v := core.StampedBatch(timeOf(i), [][]byte{command.Encode(u)})
+		_, err := s.store.Apply(i, v, false)
+		require.NoError(s.t, err)
+		s.chains[i] = s.store.Chain()
+		values = append(values, v)
+	}
+	return values
+}
+
+func (s *sample) startHistory() {
+	s.history++
+	s.at = Position{Point: Point{Instance: s.store.Applied(), Clock: s.store.Clock()}}
+	start := Start{Genesis: sampleGenesis, After: s.at}
+	require.NoError(s.t, Put(s.bucket, HistoryName(s.history), start.Encode()))
+}
+
+func (s *sample) segment(values []core.Value) {
+	segment := NewSegment(s.at, values, "")
+	require.NoError(s.t, Put(s.bucket, SegmentName(s.history, segment.First()), segment.Encode(s.history)))
+	s.at = segment.End
+}
+
+func (s *sample) backup() {
+	s.store.Freeze()
+	require.NoError(s.t, s.store.FinishCheckpoint())
+	snapshot := s.store.Export()
+	defer snapshot.Close()
+	e, err := NewEncoder(snapshot, Origin{Genesis: sampleGenesis, Node: "a"})
+	require.NoError(s.t, err)
+	e.ChunkBytes = 1000
+	var data []byte
+	for piece, err := e.Next(); err != io.EOF; piece, err = e.Next() {
+		require.NoError(s.t, err)
+		data = append(data, piece...)
+	}
+	require.NoError(s.t, Put(s.bucket, BackupName(s.history, e.Info.Instance), data))
+	verification := Verification{Checksum: e.Checksum}
+	require.NoError(s.t, Put(s.bucket, VerificationName(s.history, e.Info.Instance), verification.Encode()))
+}
+
+// twoHistories returns an archive that holds the instances 2 to 14 and, after a gap, 19 to 25. The full
+// backups are at 2, at 7 (within a segment), at 11 (between two segments) and at 19.
+func twoHistories(t *testing.T) *sample {
+	s := newSample(t)
+	s.apply(2)
+	s.startHistory()
+	s.backup()
+	s.segment(s.apply(3))
+	values := s.apply(2)
+	s.backup()
+	s.segment(append(values, s.apply(1)...))
+	s.segment(s.apply(3))
+	s.backup()
+	s.segment(s.apply(3))
+	s.apply(3)
+	s.startHistory()
+	values = s.apply(2)
+	s.backup()
+	s.segment(append(values, s.apply(2)...))
+	s.segment(s.apply(2))
+	s.segment(s.apply(2))
+	return s
+}
+
+// restore returns the instance that a restore reaches, after checking the state at that instance.
+func (s *sample) restore(b Bucket, target Target) (core.Instance, error) {
+	c, err := ReadCatalog(b)
+	if err != nil {
+		return 0, err
+	}
+	route, err := c.Locate(target)
+	if err != nil {
+		return 0, err
+	}
+	store, err := route.Open(Replay{Store: kvstore.Options{Disk: simdisk.NewMem(1 << 30), Path: "store"}, Owner: sampleOwner})
+	if err != nil {
+		return 0, err
+	}
+	defer func() { require.NoError(s.t, store.Close()) }()
+	require.Equal(s.t, s.chains[store.Applied()], store.Chain())
+	return store.Applied(), nil
+}
+
+func covers(ranges []Range, i core.Instance) bool {
+	return slices.ContainsFunc(ranges, func(r Range) bool { return r.From.Instance <= i && i <= r.To.Instance })
+}
+
+func TestRoute_ReachesExactlyTheAdvertisedPoints(t *testing.T) {
+	s := twoHistories(t)
+	c, err := ReadCatalog(s.bucket)
+	require.NoError(t, err)
+	require.Empty(t, c.Damage)
+	ranges := c.Ranges()
+	require.Len(t, ranges, 2)
+	for i := core.Instance(1); i <= 26; i++ {
+		require.Equal(t, 2 <= i && i <= 14 || 19 <= i && i <= 25, covers(ranges, i), "instance %d", i)
+		for _, target := range []Target{{Instance: i}, {Time: timeOf(i)}, {Time: timeOf(i).Add(time.Second)}} {
+			reached, err := s.restore(s.bucket, target)
+			if covers(ranges, i) && (target.Time <= timeOf(i) || covers(ranges, i+1)) {
+				require.NoError(t, err, "%v", target)
+				require.Equal(t, i, reached, "%v", target)
+				continue
+			}
+			require.ErrorAs(t, err, new(*UnreachableError), "%v", target)
+			require.Nil(t, asDamage(err), "%v", target)
+		}
+	}
+	reached, err := s.restore(s.bucket, Target{})
+	require.NoError(t, err)
+	require.Equal(t, core.Instance(25), reached)
+}
+
+func TestRoute_ExplainsWhyAPointIsMissing(t *testing.T) {
+	s := twoHistories(t)
+	for i, text := range map[core.Instance]string{
+		1:  "before the oldest full backup. The earliest point that can be restored is instance 2 ",
+		16: "in a gap of the archive. The latest point before it that can be restored is instance 14 ",
+		26: "after the end of the archive. The latest point that can be restored is instance 25 ",
+	} {
+		_, err := s.restore(s.bucket, Target{Instance: i})
+		require.ErrorContains(t, err, text)
+	}
+	_, err := s.restore(Memory{}, Target{})
+	require.ErrorIs(t, err, ErrEmpty)
+}
+
+func TestDamage_IsNamedAndNeverYieldsAWrongState(t *testing.T) {
+	s := twoHistories(t)
+	flip := func(at func(size int) int) func([]byte) []byte {
+		return func(data []byte) []byte {
+			data[at(len(data))] ^= 0x10
+			return data
+		}
+	}
+	faults := map[string]func([]byte) []byte{
+		"first byte flipped":  flip(func(int) int { return 0 }),
+		"middle byte flipped": flip(func(size int) int { return size * 2 / 3 }),
+		"last byte flipped":   flip(func(size int) int { return size - 1 }),
+		"truncated":           func(data []byte) []byte { return data[:len(data)-frameHeaderBytes-len(Checksum{})] },
+		"extended":            func(data []byte) []byte { return append(data, 0) },
+		"removed":             nil,
+	}
+	// Nothing else records that these objects have existed.
+	lastSegments := []string{SegmentName(1, 12), SegmentName(2, 24)}
+	for name, data := range s.bucket {
+		for faultName, fault := range faults {
+			if fault == nil && (!strings.HasPrefix(name, logPrefix) || slices.Contains(lastSegments, name)) {
+				continue
+			}
+			t.Run(name+" "+faultName, func(t *testing.T) {
+				broken := maps.Clone(s.bucket)
+				delete(broken, name)
+				if fault != nil {
+					broken[name] = fault(slices.Clone(data))
+				}
+				own := *s
+				own.t = t
+				own.checkDamage(broken, name)
+			})
+		}
+	}
+}
+
+// checkDamage checks that Verify and restores agree on the points that survive the damage to an object.
+func (s *sample) checkDamage(broken Memory, name string) {
+	t := s.t
+	c, err := ReadCatalog(broken)
+	require.NoError(t, err)
+	report, err := c.Verify(nil)
+	require.NoError(t, err)
+	if _, exists := broken[name]; !exists && name == SegmentName(2, 18) {
+		name = directoryName(logPrefix, 2) // retention may have removed any number of segments before it
+	}
+	require.Len(t, report.Damage, 1)
+	require.Equal(t, name, report.Damage[0].Object)
+	for i := core.Instance(2); i <= 25; i++ {
+		if 14 < i && i < 19 {
+			continue
+		}
+		targets := []Target{{Instance: i}, {Time: timeOf(i)}}
+		if i == 25 {
+			targets = append(targets, Target{})
+		}
+		for _, target := range targets {
+			reached, err := s.restore(broken, target)
+			if covers(report.Ranges, i) {
+				require.NoError(t, err, "%v", target)
+				require.Equal(t, i, reached)
+				continue
+			}
+			refusal, ok := errors.AsType[*UnreachableError](err)
+			require.True(t, ok, "%v: %v", target, err)
+			require.ErrorContains(t, err, name)
+			latest := i
+			for latest > 0 && !covers(report.Ranges, latest) {
+				latest--
+			}
+			if latest > 0 {
+				require.NotNil(t, refusal.Before, "%v", err)
+				require.Equal(t, latest, refusal.Before.Instance, "%v", err)
+			}
+		}
+	}
+}
+
+func TestDecoder_DetectsEveryFlippedByteAndEveryTruncation(t *testing.T) {
+	data := twoHistories(t).bucket[BackupName(1, 11)]
+	require.True(t, IsBackup(data))
+	check := func(from io.Reader) error {
+		d, err := NewDecoder("backup", from)
+		for err == nil {
+			err = d.CheckNext()
+		}
+		return err
+	}
+	require.Equal(t, io.EOF, check(iotest.DataErrReader(iotest.OneByteReader(bytes.NewReader(data)))))
+	for k := range data {
+		flipped := slices.Clone(data)
+		flipped[k] ^= 1
+		require.NotNil(t, asDamage(check(bytes.NewReader(flipped))), "byte %d", k)
+		require.NotNil(t, asDamage(check(bytes.NewReader(data[:k]))), "length %d", k)
+		// A broken connection is no evidence of damage.
+		err := check(io.MultiReader(bytes.NewReader(data[:k]), iotest.ErrReader(io.ErrUnexpectedEOF)))
+		require.ErrorIs(t, err, io.ErrUnexpectedEOF)
+		require.Nil(t, asDamage(err))
+	}
+}
+
+func TestLogReader_RefusesASegmentOfAnotherHistory(t *testing.T) {
+	s := twoHistories(t)
+	original, err := ReadSegment(s.bucket, 2, 22)
+	require.NoError(t, err)
+	original.After.Sum++
+	s.bucket[SegmentName(2, 22)] = original.Encode(2)
+	_, err = s.restore(s.bucket, Target{})
+	require.ErrorContains(t, err, SegmentName(2, 22)+" belongs to another history")
+}
+
+func TestCatalog_DoesNotAdvertisePointsThatFailedVerification(t *testing.T) {
+	s := twoHistories(t)
+	second, err := ReadSegment(s.bucket, 1, 6)
+	require.NoError(t, err)
+	v, err := ReadVerification(s.bucket, 1, 11)
+	require.NoError(t, err)
+	v.LogProblem = SegmentName(1, 9) + " is missing"
+	v.Intact = second.End.Point
+	s.bucket[VerificationName(1, 11)] = v.Encode()
+	s.bucket[VerificationName(2, 19)] = (&Verification{Problem: "it is truncated"}).Encode()
+	c, err := ReadCatalog(s.bucket)
+	require.NoError(t, err)
+	for i := range core.Instance(26) {
+		require.Equal(t, 2 <= i && i <= 8 || 11 <= i && i <= 14, covers(c.Ranges(), i), "instance %d", i)
+	}
+	_, err = c.Locate(Target{Instance: 10})
+	require.ErrorContains(t, err, v.LogProblem)
+	_, err = c.Locate(Target{})
+	require.ErrorContains(t, err, BackupName(2, 19))
+}
