@@ -255,6 +255,8 @@ type Replay struct {
 	Loading func(bytes int64) error
 	// Loaded, if not nil, is called before the first entry is applied.
 	Loaded func(*kvstore.Store) error
+	// Applying, if not nil, is called before each entry with the point to which the entry leads.
+	Applying func(Point)
 	// Applied, if not nil, is called after each entry. An error aborts Open.
 	Applied func(*kvstore.Store) error
 }
@@ -278,7 +280,7 @@ func (r *Route) Open(o Replay) (*kvstore.Store, error) {
 		err = o.Loaded(store)
 	}
 	if err == nil {
-		err = r.replay(store, &o)
+		err = r.Continue(store, o)
 	}
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
@@ -320,8 +322,10 @@ func (r *Route) refuse(damage *DamageError) error {
 	return nearest(report.Ranges, r.asked, damage)
 }
 
-func (r *Route) replay(store *kvstore.Store, o *Replay) error {
-	at := r.Base.Info.Point()
+// Continue applies the entries up to r.To to a store that Open has returned. It returns the same errors
+// as Open. After an *UnreachableError, the store holds the last point that could be reached.
+func (r *Route) Continue(store *kvstore.Store, o Replay) error {
+	at := Point{Instance: store.Applied(), Clock: store.Clock()}
 	log := r.catalog.Log(r.History, at)
 	for r.To.Time != 0 || !r.To.reachedBy(at) { // several entries may have the same time
 		values, err := log.Next()
@@ -339,7 +343,10 @@ func (r *Route) replay(store *kvstore.Store, o *Replay) error {
 			if !r.To.includes(next) {
 				return nil
 			}
-			if err := apply(store, next.Instance, v, o); err != nil {
+			if o.Applying != nil {
+				o.Applying(next)
+			}
+			if err := apply(store, next.Instance, v, &o); err != nil {
 				return err
 			}
 			at = next
