@@ -96,7 +96,7 @@ type Recovery struct {
 	// is ignored, and an empty Datacentre is taken from the old membership.
 	Survivor Member
 	// Clone makes the new cluster independent of the old one. It then has no ancestors and knows
-	// none of the old addresses.
+	// neither the old addresses nor the old archive.
 	Clone bool
 }
 
@@ -136,6 +136,9 @@ func (r *Recovery) Found() (*Genesis, []byte, error) {
 	s.Waived = nil
 	s.Provisional = nil
 	s.Members = m
+	if r.Clone {
+		s.Archive = Incarnation{}
+	}
 	return g, EncodeSetting(nil, s), nil
 }
 

@@ -162,6 +162,8 @@ func appendMessage(dst []byte, msg Message) []byte {
 		return appendForwarding(dst, msg)
 	case *SpaceReport, *DiscardRequest, *IntactQuery, *IntactReply, *DiscardPermit:
 		return appendSpace(dst, msg)
+	case *LogHold, *LogRead, *LogReadReply:
+		return appendArchiving(dst, msg)
 	default:
 		panic(fmt.Sprintf("core: no encoding for %T", msg))
 	}
@@ -232,6 +234,8 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 		return decodeForwarding(d, kind)
 	case KindSpaceReport, KindDiscardRequest, KindIntactQuery, KindIntactReply, KindDiscardPermit:
 		return decodeSpace(d, kind)
+	case KindLogHold, KindLogRead, KindLogReadReply:
+		return decodeArchiving(d, kind)
 	default:
 		return nil
 	}

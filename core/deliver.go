@@ -80,6 +80,8 @@ func (n *Node) dispatch(env *Envelope) {
 		n.onForwardResponse(env)
 	case *SpaceReport, *DiscardRequest, *DiscardPermit:
 		n.onSpaceMessage(env)
+	case *LogHold, *LogRead, *LogReadReply:
+		n.onArchiveMessage(env)
 	default:
 		if n.fromMember(env) && n.fitsRoleAndBallot(env) && n.ballotPlausible(env.From, env.Msg) {
 			n.onMemberMessage(env)

@@ -88,6 +88,7 @@
 //	quorum                          quorum rules, and the check that quorums intersect
 //	setting, locality               datacentre-aware quorums and waivers
 //	space                           limiting history and discarding data when a disk is full
+//	archive                         the ID of the archive, and messages about unarchived entries
 //	digests                         detection of diverged state machines
 //	logtracker, pace, rng           durability tracking, pipeline window, random numbers
 //	version, functions              clusters whose nodes run different binaries

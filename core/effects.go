@@ -137,8 +137,8 @@ type Effects struct {
 
 	// Install lists the peers from which the host should fetch a snapshot.
 	Install []SnapshotSource
-	// Relay contains snapshot and forwarding messages from nodes of this cluster, which the host
-	// handles itself.
+	// Relay contains snapshot, forwarding and archiving messages from nodes of this cluster, which
+	// the host handles itself.
 	Relay []Envelope
 
 	// Outcomes contains the results of HandOver, Waive and ChangeMembers requests.

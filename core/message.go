@@ -51,6 +51,9 @@ const (
 	KindIntactQuery
 	KindIntactReply
 	KindDiscardPermit
+	KindLogHold
+	KindLogRead
+	KindLogReadReply
 	kindEnd
 )
 

@@ -158,6 +158,8 @@ func (n *Node) onRareInput(in Input) {
 		n.onFreeze()
 	case Space:
 		n.onSpace(in)
+	case UseArchive:
+		n.onUseArchive(in)
 	default:
 		assertf("no handler for input %T", in)
 	}

@@ -64,7 +64,7 @@ func (n *Node) refusesRemoved(env *Envelope) bool {
 		return false
 	}
 	switch env.Msg.(type) {
-	case *Fetch, *SnapshotFetch, *Report, *Forward, *ReadIndex, *Query:
+	case *Fetch, *SnapshotFetch, *Report, *Forward, *ReadIndex, *Query, *LogRead:
 		return true
 	case *Release, *TimeoutNow:
 		if env.Epoch <= n.members.Epoch { // a master that has removed itself transfers leadership

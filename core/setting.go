@@ -8,8 +8,8 @@ import (
 
 // Setting is the cluster-wide configuration that results from applying the log's control entries in
 // order. It consists of the waived datacentres (locality.go), the membership (membership.go), the
-// protocol version (version.go) and the recent barriers (lineage.go). The zero Setting represents a
-// cluster that has not changed since its bootstrap.
+// protocol version (version.go), the recent barriers (lineage.go) and the ID of the archive
+// (archive.go). The zero Setting represents a cluster that has not changed since its bootstrap.
 type Setting struct {
 	Instance Instance // instance of the last control entry applied
 	Waived   []string // datacentres exempt from the locality rule, sorted by name
@@ -21,6 +21,9 @@ type Setting struct {
 	Provisional []string
 	Members     Membership // current membership, or zero if unchanged since bootstrap
 	Lineage     Lineage    // most recent tagged barriers
+	// Archive is the ID in the marker of the destination to which the cluster archives its log, or
+	// zero if it has never had one.
+	Archive Incarnation
 }
 
 // Waiver exempts one datacentre from the locality quorum rule, or ends the exemption. It is the
@@ -45,7 +48,7 @@ const MaxDatacentreBytes = 60
 // version that can represent it. Future Setting encodings must start with the same fields as
 // version 2, so that an older binary can report which protocol version is required.
 const (
-	settingVersion = 4
+	settingVersion = 5
 	// waiverVersion is 2 because the obsolete version 1 encoded a complete Setting instead of a
 	// single change.
 	waiverVersion = 2
@@ -155,11 +158,14 @@ func (s Setting) withBarrier(i Instance, tag uint32) Setting {
 
 // with returns the cluster-wide settings after the control entry v, chosen at instance i, has been
 // applied. Such an entry changes the membership, raises the protocol version, exempts a failed
-// datacentre from quorums (a waiver), or is a tagged barrier. It returns an error if v is not a
-// valid control entry.
+// datacentre from quorums (a waiver), names the archive, or is a tagged barrier. It returns an error
+// if v is not a valid control entry.
 func (s Setting) with(i Instance, v Value) (Setting, error) {
 	if tag, ok := v.barrierTag(); ok {
 		return s.withBarrier(i, tag), nil
+	}
+	if id, ok := v.Archive(); ok {
+		return s.withArchive(i, id), nil
 	}
 	if v.Kind() == KindVersion {
 		if _, err := v.Updates(); err != nil {
@@ -215,6 +221,7 @@ func (w Waiver) String() string {
 //	instance u64, number of waived datacentres u8
 //	per datacentre: name (u16 length and bytes), provisional u8 (version 3)
 //	has membership u8, then the membership if there is one (version 3)
+//	archive [16]byte (version 5)
 //	lineage: u16 length and bytes, shortened to fit in MaxSettingBytes (version 4)
 func EncodeSetting(dst []byte, s Setting) []byte {
 	start := len(dst)
@@ -236,6 +243,9 @@ func EncodeSetting(dst []byte, s Setting) []byte {
 	if s.Members.Instance != 0 {
 		dst = appendMembership(dst, &s.Members)
 	}
+	if version > 4 {
+		dst = append(dst, s.Archive[:]...)
+	}
 	if version > 3 {
 		free := MaxSettingBytes - (len(dst) - start) - 2 - len(omittedMarker)
 		dst = appendString(dst, string(s.Lineage.newest(max(1, free/lineageItemBytes))))
@@ -245,6 +255,8 @@ func EncodeSetting(dst []byte, s Setting) []byte {
 
 func (s Setting) encoding() byte {
 	switch {
+	case !s.Archive.IsZero():
+		return 5
 	case s.Lineage != "":
 		return 4
 	case s.Members.Instance != 0 || len(s.Provisional) > 0:
@@ -285,6 +297,9 @@ func DecodeSetting(b []byte) (Setting, error) {
 	}
 	if version > 2 && d.Bool() {
 		s.Members = d.membership()
+	}
+	if version > 4 {
+		s.Archive = d.incarnation()
 	}
 	if version > 3 {
 		s.Lineage = d.lineage()

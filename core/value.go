@@ -53,6 +53,8 @@ const (
 	KindBatch6 byte = 11
 	// KindTimestamp contains only a stamp. It advances the time of an idle log.
 	KindTimestamp byte = 12
+	// KindArchive contains the 16-byte ID of the cluster's archive (see archive.go).
+	KindArchive byte = 13
 )
 
 // The sizes of a barrier before and from cluster version 6.
@@ -149,10 +151,10 @@ func (v Value) IsBatch() bool {
 }
 
 // ChangesSetting reports whether v is a control entry whose effect is recorded in the Setting: a
-// waiver, a version upgrade, a membership or a tagged barrier.
+// waiver, a version upgrade, a membership, an archive ID or a tagged barrier.
 func (v Value) ChangesSetting() bool {
 	_, tagged := v.barrierTag()
-	return tagged || v.Kind() == KindLocality || v.Kind() == KindVersion || v.Kind() == KindMembers
+	return tagged || v.Kind() == KindLocality || v.Kind() == KindVersion || v.Kind() == KindMembers || v.Kind() == KindArchive
 }
 
 var errValue = errors.New("core: malformed value")
@@ -187,6 +189,11 @@ func (v Value) Updates() ([][]byte, error) {
 	case KindMembers:
 		_, _, err := v.Members()
 		return nil, err
+	case KindArchive:
+		if _, ok := v.Archive(); !ok {
+			return nil, fmt.Errorf("%w: invalid archive entry of %d bytes", errValue, len(v))
+		}
+		return nil, nil
 	case KindNoop:
 		if len(v) != 1 {
 			return nil, fmt.Errorf("%w: no-op entry has an invalid length of %d bytes", errValue, len(v))

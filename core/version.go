@@ -31,6 +31,7 @@ import "fmt"
 //	   Recovered clusters: their genesis, and the Obsolete message.
 //	   Promises that report lost entries, and the Loss message.
 //	   The messages about disk space, and the MVCC request Purge.
+//	   Continuous backup: KindArchive, the archive in the Setting, LogHold and LogRead.
 //	   Stamps: KindBatch6, KindTimestamp, and the LogClock in store files and snapshots.
 const (
 	OldestVersion = Version - 1
@@ -177,6 +178,8 @@ func (v Value) MinVersion() byte {
 		return ForwardVersion
 	case v.Kind() == KindBatch6, v.Kind() == KindTimestamp:
 		return StampVersion
+	case v.Kind() == KindArchive:
+		return ArchiveVersion
 	case v.Kind() == KindBatch5:
 		return functionsVersion
 	case v.Kind() == KindBatch2:

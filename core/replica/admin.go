@@ -39,6 +39,10 @@ type collapse struct {
 	requests []collapseRequest
 	leave    int  // number of log files to keep (minimum of all requests)
 	removing bool // true once the checkpoints are written and removal has begun
+	// through is the instance that was applied when the collapse began. The collapse waits until
+	// archiveDeadline for the entries up to it to be archived.
+	through         core.Instance
+	archiveDeadline core.Time
 }
 
 // collapseRequest is a single collapse request and the progress last reported for it.
@@ -133,7 +137,8 @@ func (r *Replica) announceMaintenance(now core.Time) {
 // Collapse removes the oldest log segments until at most leave segment files remain, but keeps any
 // entries that are still needed. It first brings both checkpoints up to date and then removes the
 // files one at a time, reporting each step in a Response with Progress set. A request that arrives
-// during a collapse joins that collapse.
+// during a collapse joins that collapse. The final Response wraps ErrNotArchived if files had to be
+// kept for the archive.
 func (r *Replica) Collapse(leave int, tag any) {
 	if leave < 1 {
 		r.respond(Response{Tag: tag, Err: fmt.Errorf("cannot collapse the log to %d files: at least 1 file must be kept", leave)})
@@ -141,7 +146,7 @@ func (r *Replica) Collapse(leave int, tag any) {
 	}
 	c := r.admin.collapse
 	if c == nil {
-		c = &collapse{leave: leave}
+		c = &collapse{leave: leave, through: r.applier.applied}
 		r.admin.collapse = c
 		r.admin.checkpoints = append(r.admin.checkpoints, checkpointWait{instance: r.applier.applied, both: true})
 	}
@@ -218,6 +223,7 @@ func (r *Replica) completeCheckpointWaits() {
 func (r *Replica) beginRemoving(now core.Time) {
 	if c := r.admin.collapse; c != nil {
 		c.removing = true
+		c.archiveDeadline = now.Add(collapseArchiveWait)
 		r.reportCollapseSteps(c, func(*collapseRequest) int { return 2 })
 		r.maintenance.dueAt = now
 	}
@@ -228,7 +234,7 @@ func (r *Replica) beginRemoving(now core.Time) {
 func (r *Replica) noteCollapseProgress(now core.Time) {
 	if c := r.admin.collapse; c != nil && c.removing {
 		if left := r.log.Collapsible(r.logNeededFrom(now), c.leave); left == 0 {
-			r.finishCollapse()
+			r.finishCollapse(now)
 		} else {
 			r.reportCollapseSteps(c, func(o *collapseRequest) int { return o.steps - left })
 		}
@@ -249,15 +255,21 @@ func (r *Replica) reportCollapseSteps(c *collapse, reached func(o *collapseReque
 }
 
 // finishCollapse completes the current collapse and responds to its requests. It does nothing
-// unless the collapse has started removing files.
-func (r *Replica) finishCollapse() {
+// unless the collapse has started removing files, or while it waits for entries to be archived.
+func (r *Replica) finishCollapse(now core.Time) {
 	c := r.admin.collapse
 	if c == nil || !c.removing {
 		return
 	}
-	r.reportCollapseSteps(c, func(o *collapseRequest) int { return o.steps })
+	err := r.collapseBlockedByArchive(now, c)
+	if err != nil && now < c.archiveDeadline {
+		return
+	}
+	if err == nil {
+		r.reportCollapseSteps(c, func(o *collapseRequest) int { return o.steps })
+	}
 	r.admin.collapse = nil
 	for _, o := range c.requests {
-		r.respond(Response{Tag: o.tag})
+		r.respond(Response{Tag: o.tag, Err: err})
 	}
 }

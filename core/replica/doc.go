@@ -50,7 +50,8 @@
 // point, the immutable state is written as a checkpoint, in slices separated by pauses. A restart
 // may find only the older of the two most recent checkpoints, so the log is retained from that
 // checkpoint onward. The log is also retained for peers that are being fed (sent chosen entries so
-// that they can catch up), for snapshots that are being sent, and for the configured retention.
+// that they can catch up), for snapshots that are being sent, for the archive, and for the
+// configured retention.
 //
 // A node also freezes its state on its own, without a freeze point, for a shutdown, at an
 // operator's request, or when disk space is short.
@@ -97,6 +98,8 @@
 //	space.go        handling low disk space
 //	discard.go      starting again from a snapshot when the disk is too full to catch up
 //	feed.go         sending log entries to lagging peers
+//	loghold.go      keeping the entries that are not archived yet, on all nodes
+//	logread.go      reading those entries from the log of any node
 //	offer.go        choosing between log replay and a snapshot
 //	export.go       sending snapshots
 //	install.go      receiving and installing snapshots

@@ -7,7 +7,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// These constants limit how much log is kept for lagging peers beyond the configured retention.
+// These constants limit how much log is kept for lagging peers and for the archive beyond the
+// configured retention.
 const (
 	feedHold      = 60 * time.Second // default time for which entries are kept for a lagging peer
 	feedHoldBytes = 2 << 30          // maximum bytes kept beyond the retention limit
@@ -55,17 +56,31 @@ func (r *Replica) restartNeedsFrom() core.Instance {
 	return min(newest, older) + 1
 }
 
-// logNeededFrom returns the first instance that must stay in the log for a restart, a lagging peer
-// or a snapshot that is being sent. Only restarts are considered while disk space is low or the log
-// far exceeds its retention limit, because peers can fetch a newer snapshot instead.
+// logNeededFrom returns the first instance that must stay in the log, for the nodes or the archive.
 func (r *Replica) logNeededFrom(now core.Time) core.Instance {
+	keep := r.nodesNeedFrom(now)
+	if from := r.archiveNeedsFrom(now); from != 0 {
+		keep = min(keep, from)
+	}
+	return keep
+}
+
+// keepsOnlyForRestart reports whether disk space is low or the log far exceeds its retention limit.
+// Peers must then fetch a newer snapshot, and the archive needs a new full backup.
+func (r *Replica) keepsOnlyForRestart() bool {
+	return r.space.low || r.log.Stats().Bytes > r.cfg.Retention.Bytes+feedHoldBytes
+}
+
+// nodesNeedFrom returns the first instance that must stay in the log for a restart, a lagging peer
+// or a snapshot that is being sent.
+func (r *Replica) nodesNeedFrom(now core.Time) core.Instance {
 	keep := r.restartNeedsFrom()
 	if in := &r.installer; r.prefersOwnData() {
 		return 0
 	} else if r.repair.store.found != nil && in.phase != installIdle {
 		keep = min(keep, in.instance+1) // the log must continue from the snapshot
 	}
-	if keep == 0 || r.space.low || r.log.Stats().Bytes > r.cfg.Retention.Bytes+feedHoldBytes {
+	if keep == 0 || r.keepsOnlyForRestart() {
 		return keep
 	}
 	hold := r.cfg.FeedHold
@@ -110,13 +125,13 @@ func (r *Replica) startMaintenance(now core.Time) {
 	u.dueAt = now.Add(maintenanceInterval)
 	r.checkpointer.mayHaveWork = true // pages released by readers may allow compaction
 	if r.collapseIsRemoving() && r.log.Collapsible(r.logNeededFrom(now), r.admin.collapse.leave) == 0 {
-		r.finishCollapse()
+		r.finishCollapse(now)
 	}
 	// Call logNeededFrom and retention after finishCollapse, because both depend on whether a
 	// collapse is running.
 	j := r.log.NextMaintenance(r.logNeededFrom(now), r.retention())
 	if j == nil {
-		r.finishCollapse()
+		r.finishCollapse(now)
 		return
 	}
 	u.busy = true

@@ -203,7 +203,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 		return nil, err
 	}
 	opened.Restored.Joins = opened.StoreKept || incidents.file.joins
-	opened.Restored.Committed = readChosen(log, opened.Restored.Commit)
+	opened.Restored.Committed = chosenValue(log, opened.Restored.Commit)
 	node, err := core.New(cfg.Core, opened.Restored, now)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfiguration, err)
@@ -242,8 +242,8 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	return r, nil
 }
 
-// readChosen returns the chosen value of instance i, or nil if the log cannot supply it. It blocks.
-func readChosen(log *tlog.Log, i core.Instance) core.Value {
+// chosenValue returns the chosen value of instance i, or nil if the log cannot supply it. It blocks.
+func chosenValue(log *tlog.Log, i core.Instance) core.Value {
 	if i == 0 || i < log.Stats().Base {
 		return nil
 	}

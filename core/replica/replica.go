@@ -40,6 +40,8 @@ type Replica struct {
 	applier      applier
 	freshness    freshness
 	feeder       feeder
+	chosenReads  chosenReads
+	hold         logHold
 	checkpointer checkpointer
 	maintenance  logMaintenance
 	space        spaceMonitor
@@ -201,6 +203,8 @@ func (r *Replica) tick(now core.Time) {
 	r.tickSpace(now)
 	r.tickSuccession(now)
 	r.expireExports(now)
+	r.tickChosenReads(now)
+	r.tickHold(now)
 }
 
 // nextWake returns the time at which Flush must run again if no input arrives.
@@ -214,6 +218,7 @@ func (r *Replica) nextWake() core.Time {
 	syncAt, blocked := r.syncDue()
 	failed := r.stopping.failure != nil
 	wake = min(wake, r.leaderTasksDue(), r.replayDue(), r.incidentWriteDue(), r.joinDue(), r.repairDue())
+	wake = min(wake, r.chosenReadsDue(), r.holdAnnouncementDue())
 	switch {
 	case r.quiescing(), failed && blocked:
 		// No further timer is needed, because a finished job or a heartbeat from the new master
@@ -325,6 +330,12 @@ func (r *Replica) onRelayed(now core.Time, env core.Envelope) {
 		r.onSnapshotFetch(env)
 	case *core.SnapshotChunk:
 		r.onSnapshotChunk(now, env)
+	case *core.LogHold:
+		r.onLogHold(now, m)
+	case *core.LogRead:
+		r.onLogRead(env, m)
+	case *core.LogReadReply:
+		r.onLogReadReply(now, env.From, m)
 	default:
 		assertf("no handler for relayed message %T", m)
 	}
@@ -355,6 +366,7 @@ func (r *Replica) startJobs(now core.Time) {
 	}
 	r.startApply()
 	r.startSalvage()
+	r.startLocalRead()
 	r.startFeeds(now)
 	r.startSlice(now)
 	r.startMaintenance(now)

@@ -215,6 +215,9 @@ func describeValue(v core.Value) string {
 	if _, m, err := v.Members(); err == nil {
 		return fmt.Sprintf(" members: %v", m)
 	}
+	if id, ok := v.Archive(); ok {
+		return fmt.Sprintf(" archive: %v", id)
+	}
 	if v.Kind() == core.KindNoop {
 		return " no-op"
 	}

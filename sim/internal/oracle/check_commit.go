@@ -42,6 +42,8 @@ func (c *Commits) Sent(env *core.Envelope) *Violation {
 		return c.claim(env.From, m.Commit, "ReadIndexReply")
 	case *core.Entries:
 		return c.entries(env.From, m)
+	case *core.LogReadReply:
+		return c.entries(env.From, &core.Entries{Entries: m.Entries})
 	case *core.TimeoutNow:
 		return c.claim(env.From, m.Commit, "TimeoutNow")
 	case *core.Report:
@@ -59,7 +61,7 @@ func (c *Commits) Sent(env *core.Envelope) *Violation {
 	case *core.DiscardRequest:
 		return c.claim(env.From, m.Commit, "DiscardRequest")
 	case *core.Renewed, *core.Forward, *core.ForwardReply, *core.ReadIndex, *core.Query, *core.QueryReply, *core.Compare, *core.CompareReply,
-		*core.SpaceReport, *core.IntactQuery, *core.IntactReply, *core.DiscardPermit:
+		*core.SpaceReport, *core.IntactQuery, *core.IntactReply, *core.DiscardPermit, *core.LogHold, *core.LogRead:
 		return nil
 	default:
 		panic("sim: unknown message type in the commit-is-chosen check")

@@ -46,6 +46,8 @@ func lastDisclosed(msg core.Message) (last core.Instance) {
 		for _, e := range m.Entries {
 			last = max(last, e.Instance)
 		}
+	case *core.LogReadReply:
+		return lastDisclosed(&core.Entries{Entries: m.Entries})
 	case *core.Accept:
 		if len(m.Values) > 0 {
 			last = m.From + core.Instance(len(m.Values)) - 1

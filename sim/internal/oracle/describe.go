@@ -91,8 +91,10 @@ func describeForwarding(msg core.Message) string {
 		return fmt.Sprintf("Removal commit=%d", m.Commit)
 	case *core.QueryReply:
 		return fmt.Sprintf("QueryReply origin=%x items=%d", m.Origin, len(m.Items))
-	case *core.SpaceReport, *core.DiscardRequest, *core.IntactQuery, *core.IntactReply, *core.DiscardPermit:
+	case *core.SpaceReport, *core.DiscardRequest, *core.IntactQuery, *core.IntactReply, *core.DiscardPermit, *core.LogHold, *core.LogRead:
 		return fmt.Sprintf("%s %+v", MessageNames[m.Kind()], m)
+	case *core.LogReadReply:
+		return fmt.Sprintf("LogReadReply %+v %s", m.Ticket, describeEntries(m.Entries))
 	default:
 		panic(fmt.Sprintf("sim: unknown message type %T", msg))
 	}
@@ -133,4 +135,4 @@ var MessageNames = [...]string{"", "Probe", "Identity", "PreVote", "PreVoteGrant
 	"Accepted", "Chosen", "Heartbeat", "HeartbeatReply", "Fetch", "Entries", "Release", "TimeoutNow", "SnapshotOffer",
 	"SnapshotFetch", "SnapshotChunk", "Report", "ReportReply", "Renew", "Renewed", "Forward", "ForwardReply",
 	"ReadIndex", "ReadIndexReply", "Query", "QueryReply", "Removal", "Compare", "CompareReply", "Obsolete", "Loss",
-	"SpaceReport", "DiscardRequest", "IntactQuery", "IntactReply", "DiscardPermit"}
+	"SpaceReport", "DiscardRequest", "IntactQuery", "IntactReply", "DiscardPermit", "LogHold", "LogRead", "LogReadReply"}

@@ -8,20 +8,23 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// This file computes the cluster setting (waivers, version, membership and lineage) from the chosen
-// control entries. Like members.go, it is independent of the implementation in package core.
+// This file computes the cluster setting (waivers, version, membership, lineage and archive) from
+// the chosen control entries. Like members.go, it is independent of the implementation in package core.
 
 // fold updates the cluster-wide settings with the value chosen at instance i. All earlier instances
 // must be chosen.
 func (g *Ghost) fold(i core.Instance, v core.Value) (found *Violation) {
 	tag, tagged := barrierTag(v)
-	if k := v.Kind(); !tagged && k != core.KindLocality && k != core.KindVersion && k != core.KindMembers {
+	if k := v.Kind(); !tagged && k != core.KindLocality && k != core.KindVersion && k != core.KindMembers && k != core.KindArchive {
 		return nil
 	}
 	s := g.InForce(i)
 	s.Instance = i
 	if tagged {
 		s.Lineage = withBarrier(s.Lineage, i, tag)
+	}
+	if v.Kind() == core.KindArchive {
+		copy(s.Archive[:], v[1:])
 	}
 	if w, err := v.Waiver(); err == nil {
 		waive(&s, w)

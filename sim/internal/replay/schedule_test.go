@@ -58,7 +58,7 @@ func TestEveryKindHasWords(t *testing.T) {
 	for k := core.MessageKind(1); k < core.MessageKind(len(oracle.MessageNames)); k++ {
 		require.NotEmpty(t, oracle.MessageNames[k])
 	}
-	require.Equal(t, int(core.KindDiscardPermit), len(oracle.MessageNames)-1, "a new message gets a name")
+	require.Equal(t, int(core.KindLogReadReply), len(oracle.MessageNames)-1, "a new message gets a name")
 }
 
 func TestWordsReadWell(t *testing.T) {

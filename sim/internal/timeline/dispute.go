@@ -74,6 +74,8 @@ func describeValue(v core.Value) string {
 		return "a freeze point"
 	case core.KindVersion:
 		return fmt.Sprintf("version %d", v[1])
+	case core.KindArchive:
+		return "the ID of the archive"
 	case core.KindLocality:
 		w, _ := v.Waiver()
 		return w.String()

@@ -1,0 +1,35 @@
+package core
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestArchiveID_IsKeptByASuccessorAndNotByAClone(t *testing.T) {
+	id := Incarnation{9}
+	setting := SettingAfter(nil, 3, ArchiveValue(id))
+	old := &Genesis{ClusterID: "test", Cluster: Incarnation{1}, Voters: []Voter{{Name: "a", Member: 1, Incarnation: Incarnation{2}}}}
+	for clone, want := range map[bool]Incarnation{false: id, true: {}} {
+		r := Recovery{Genesis: old, Setting: setting, Through: 5, Start: 5, Cluster: Incarnation{3},
+			Survivor: Member{Name: "a", Incarnation: Incarnation{4}}, Clone: clone}
+		_, encoded, err := r.Found()
+		require.NoError(t, err)
+		s, err := DecodeSetting(encoded)
+		require.NoError(t, err)
+		require.Equal(t, want, s.Archive)
+	}
+}
+
+func TestArchiveID_NeedsItsVersionAndAWellFormedEntry(t *testing.T) {
+	v := ArchiveValue(Incarnation{9})
+	require.EqualValues(t, ArchiveVersion, v.MinVersion())
+	record := Record{Kind: RecordSetting, Bytes: SettingAfter(nil, 3, v)}
+	version, _ := record.MinVersion()
+	require.EqualValues(t, ArchiveVersion, version)
+	for _, malformed := range []Value{v[:len(v)-1], append(v, 0), ArchiveValue(Incarnation{})} {
+		_, err := malformed.Updates()
+		require.Error(t, err)
+		require.Empty(t, SettingAfter(nil, 3, malformed))
+	}
+}
