@@ -74,6 +74,12 @@ type Config struct {
 	// negative value disables the scrub.
 	ScrubPeriod time.Duration
 
+	// BackupDestination enables continuous backup to a directory or an s3:// URL. The master then
+	// takes a full backup every BackupInterval, and keeps every point restorable for BackupRetention.
+	BackupDestination string
+	BackupInterval    time.Duration
+	BackupRetention   time.Duration
+
 	LeasePeriod time.Duration // defaults to core.DefaultLease
 	// DiskTimeout is how long a sync or the transfer of a large message may take before it is
 	// treated as a failure. It defaults to core.DefaultDiskTimeout, and is raised to LeasePeriod if

@@ -49,6 +49,12 @@ type Config struct {
 	// ScrubPeriod is 0 for the default, and negative if the scrub is disabled.
 	ScrubPeriod  time.Duration
 	HistoryBytes int64
+
+	// BackupDestination is the absolute directory or s3:// URL of the archive. It contains no
+	// credentials, and is empty if continuous backup is disabled.
+	BackupDestination string
+	BackupInterval    time.Duration // time between full backups
+	BackupRetention   time.Duration // time for which a point remains restorable
 }
 
 // Node holds the settings from one node's section of the configuration file.

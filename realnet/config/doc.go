@@ -9,6 +9,7 @@
 //	parse.go, scalar.go  the grammar of files and values
 //	load.go              Load, LoadClient, and the loader's typed getters
 //	server.go, roles.go  reading and validating the options
+//	backup.go            the options of continuous backup
 //	tls.go, dial.go      the TLS options, and dialers that use them
 //	lint.go, nearest.go  warnings, with "did you mean" suggestions
 //	edit.go              editing a file while preserving its layout

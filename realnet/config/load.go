@@ -26,9 +26,9 @@ func loadServer(f *File) (*Config, []Warning, error) {
 }
 
 // LoadClient reads the subset of a configuration that clients need: the cluster ID, the TLS
-// settings, and each node's name, addresses and ports. Every valid server configuration is also a
-// valid client configuration. Unlike Load, LoadClient does not warn about options that the server
-// ignores.
+// settings, the backup destination, and each node's name, addresses and ports. Every valid server
+// configuration is also a valid client configuration. Unlike Load, LoadClient does not warn about
+// options that the server ignores.
 func LoadClient(location string) (*Config, []Warning, error) {
 	f, err := Open(location)
 	if err != nil {

@@ -28,6 +28,7 @@ func (l *loader) serverConfig() (*Config, error) {
 		l.node(&cfg.Nodes[i], global)
 	}
 	l.timing(cfg, global)
+	l.backup(cfg, global)
 	l.checkGlobal(cfg, global)
 	l.tls(cfg, global)
 	l.roles(cfg, global)
@@ -50,6 +51,7 @@ func (l *loader) clientConfig() (*Config, error) {
 		l.address(&cfg.Nodes[i], l.file.Section(cfg.Nodes[i].Name))
 	}
 	l.tls(cfg, global)
+	l.backupDestination(cfg, global)
 	l.lint(cfg)
 	if l.err != nil {
 		return nil, l.err

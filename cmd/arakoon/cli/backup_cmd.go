@@ -59,6 +59,15 @@ func (a *app) resolveSource(location string) (backupSource, error) {
 
 // configuredDestination returns the backup_destination in the configuration file.
 func (a *app) configuredDestination() (string, error) {
+	if a.configPath() != "" {
+		cfg, err := a.findCluster()
+		if err != nil {
+			return "", err
+		}
+		if cfg.BackupDestination != "" {
+			return cfg.BackupDestination, nil
+		}
+	}
 	return "", &usageError{"no backup specified: pass a backup file, a directory or an s3:// URL, or set backup_destination in the configuration file"}
 }
 

@@ -259,6 +259,7 @@ func serverConfig(cfg *config.Config, n *config.Node, o *nodeOptions, log *nodel
 		StoreCache: n.StoreCache, StoreFile: n.StoreFile(),
 		CheckpointEntries: cfg.CheckpointEntries, CheckpointBytes: cfg.CheckpointBytes, CheckpointPeriod: cfg.CheckpointPeriod,
 		HistoryAge: cfg.HistoryAge, HistoryBytes: cfg.HistoryBytes, ScrubPeriod: cfg.ScrubPeriod,
+		BackupDestination: cfg.BackupDestination, BackupInterval: cfg.BackupInterval, BackupRetention: cfg.BackupRetention,
 		RetentionBytes: cfg.RetentionBytes, RetentionEntries: cfg.RetentionEntries, NoCompression: n.NoCompression,
 		HeadThrottling: n.HeadThrottling, MaxValueBytes: cfg.MaxValueBytes, Reporting: n.Reporting, LogComponents: true,
 		CatchUpOnly: o.task != nil, OnlyPeer: o.onlyPeer,

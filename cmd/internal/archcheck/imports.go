@@ -85,7 +85,9 @@ var importRules = []importRule{
 	{"realnet/internal/sys", []string{"core"}, "operating system wrappers must be independent of the code that uses them"},
 	{"realnet/wire", []string{"core", "kvstore/command"}, "the wire format only encodes messages and commands and must not execute them"},
 	{"realnet/client", []string{"kvstore/command", "realnet/address", "realnet/certs", "realnet/wire", "kvstore/watch"}, "importing the client must not link in the server or the store"},
-	{"realnet/config", []string{"core", "realnet/address", "realnet/certs"}, "the configuration is loaded before any component starts and must not depend on one"},
+	{"realnet/bucket", []string{"kvstore/archive", "realnet/bucket/destination"}, "a bucket only stores objects and must be independent of their contents"},
+	{"realnet/bucket/destination", nil, "the configuration also parses destinations, so this package must have no dependencies"},
+	{"realnet/config", []string{"core", "realnet/address", "realnet/bucket/destination", "realnet/certs"}, "the configuration is loaded before any component starts and must not depend on one"},
 	{"realnet/internal/epoll", nil, "the poller handles sockets and must be independent of any protocol"},
 	{"realnet/guard", []string{"core", "core/admission", "kvstore/command"}, "connection limits are shared by all ports and must be independent of them"},
 	{"realnet/watchers", []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/auth", "kvstore/changefeed", "kvstore/mvcc", "realnet/guard"}, "the watcher registry is shared by all ports and must be independent of them"},
@@ -113,6 +115,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{"model", "github.com/anishathalye/porcupine", "linearizability checking"},
 	{"realnet", "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"realnet/admin", "github.com/prometheus/client_golang", "the Prometheus metrics endpoint"},
+	{"realnet/bucket", "github.com/minio/minio-go", "the S3 client of continuous backup"},
 	{"realnet", "golang.org/x/sync/singleflight", "deduplication of concurrent requests for the same page"},
 	{etcdPort, "go.etcd.io/etcd/api", "etcd's message types and error texts"},
 	{etcdPort, "google.golang.org/grpc", "the transport protocol of etcd clients"},
@@ -145,7 +148,7 @@ var testModules = []string{
 
 // stdOnly lists the directories whose non-test code must not import any third-party module, even if
 // thirdParty allows it for a parent directory.
-var stdOnly = []string{"realnet/address", "realnet/certs", "realnet/client", "realnet/wire", "realnet/config", "kvstore/command", "kvstore/function", "kvstore/watch"}
+var stdOnly = []string{"realnet/address", "realnet/bucket/destination", "realnet/certs", "realnet/client", "realnet/wire", "realnet/config", "kvstore/command", "kvstore/function", "kvstore/watch"}
 
 // below reports whether dir is root or one of its subdirectories.
 func below(dir, root string) bool { return dir == root || strings.HasPrefix(dir, root+"/") }
