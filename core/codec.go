@@ -33,7 +33,8 @@ var ErrEnvelope = errors.New("core: malformed envelope")
 //	+---------+------+------+----+---------+---------+-------+-------+---------+
 //
 // The first byte is the protocol version plus 3. From version 6 on, the sender's History follows the
-// epoch: commit index u64, checksum u32, and the Lineage with a u16 length. The message kinds that carry the sender's user
+// epoch: commit index u64, checksum u32, and the Lineage with a u16 length. The Clock (u64)
+// comes next in the message kinds that have one. The message kinds that carry the sender's user
 // functions have them before the body, as a u16 length followed by the hashes.
 // Package core/frame adds framing and checksums, and can put many envelopes in one frame.
 func AppendEnvelope(dst []byte, e *Envelope) []byte {
@@ -44,6 +45,9 @@ func AppendEnvelope(dst []byte, e *Envelope) []byte {
 	dst = appendUint64(dst, uint64(e.Epoch))
 	if e.Version >= ForwardVersion {
 		dst = appendHistory(dst, e.History)
+	}
+	if e.Version >= StampVersion && e.Msg.Kind().carriesClock() {
+		dst = appendUint64(dst, uint64(e.Clock))
 	}
 	if e.Msg.Kind().carriesFunctions() {
 		dst = appendString(dst, string(e.Functions))
@@ -73,6 +77,9 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 	e.Epoch = d.instance()
 	if version >= ForwardVersion {
 		e.History = d.history()
+	}
+	if version >= StampVersion && kind.carriesClock() {
+		e.Clock = WallTime(d.U64())
 	}
 	if kind.carriesFunctions() {
 		e.Functions = FunctionSet(d.Text())

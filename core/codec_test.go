@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"encoding/binary"
 	"testing"
 	"time"
 
@@ -49,6 +50,9 @@ func inFirstVersion(msg Message) Envelope {
 	if version := msg.Kind().MinVersion(); version > OldestVersion {
 		env.Version = version
 		env.History = History{Commit: 9, Sum: 8, Lineage: Lineage("").with(2, 3).with(4, 5).newest(1)}
+		if msg.Kind().carriesClock() {
+			env.Clock = 7
+		}
 	}
 	return env
 }
@@ -136,7 +140,7 @@ func FuzzValue(f *testing.F) {
 		updates, err := Value(b).Updates()
 		runs := Value(b).Runs()
 		if ballot, ok := Value(b).ProposedIn(); ok && err == nil {
-			require.Equal(t, b, []byte(ForwardedValue(ballot, 0, runs, updates)))
+			require.Equal(t, b, []byte(ForwardedValue(ballot, WallTime(binary.LittleEndian.Uint64(b[1:])), runs, updates)))
 		}
 		if err == nil && b[0] == KindBatch {
 			require.Equal(t, b, []byte(EncodeBatch(updates)))

@@ -78,7 +78,11 @@ type Envelope struct {
 	Functions FunctionSet
 	// History summarizes the sender's chosen entries. It is not encoded below protocol version 6.
 	History History
-	Msg     Message
+	// Clock is the sender's wall clock in a Promise or HeartbeatReply, and the master's estimate of
+	// the time in a Renew or ReportReply. Only package replica sets and reads it. It is not encoded
+	// for other messages or below protocol version 6.
+	Clock WallTime
+	Msg   Message
 }
 
 type (

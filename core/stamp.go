@@ -113,3 +113,22 @@ func (c LogClock) After(v Value) LogClock {
 	c.Time = stamp
 	return c
 }
+
+// carriesClock reports whether envelopes of this message kind include a Clock.
+func (k MessageKind) carriesClock() bool {
+	return k == KindPromise || k == KindHeartbeatReply || k == KindRenew || k == KindReportReply
+}
+
+// Timely reports whether msg is a Promise for this node's current campaign, or a HeartbeatReply to a
+// heartbeat that this node has sent within the last lease period.
+func (n *Node) Timely(now Time, msg Message) bool {
+	switch m := msg.(type) {
+	case *Promise:
+		return m.B == n.proposer.ballot && n.proposer.role == RoleCandidate
+	case *HeartbeatReply:
+		r := &n.lease.rounds[m.Round%leaseRounds]
+		return m.B == n.proposer.ballot && m.Round != 0 && r.round == m.Round && now.Sub(r.sentAt) <= n.cfg.LeasePeriod
+	default:
+		return false
+	}
+}

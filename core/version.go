@@ -31,8 +31,9 @@ import "fmt"
 //	   Recovered clusters: their genesis, and the Obsolete message.
 //	   Promises that report lost entries, and the Loss message.
 //	   The messages about disk space, and the MVCC request Purge.
+//	   Stamps: KindBatch6, KindTimestamp, the Clock in envelopes, and the LogClock in store
+//	   files and snapshots.
 //	   Continuous backup: KindArchive, the archive in the Setting, LogHold and LogRead.
-//	   Stamps: KindBatch6, KindTimestamp, and the LogClock in store files and snapshots.
 const (
 	OldestVersion = Version - 1
 	// Version is the highest protocol version that this binary supports.
@@ -99,10 +100,14 @@ func (n *Node) checkVersion(accepted []Entry) error {
 }
 
 // Batch encodes updates as a Value, using the batch kind that corresponds to the cluster's current
-// protocol version.
-func (n *Node) Batch(updates [][]byte) Value {
+// protocol version. The batch has the given stamp, unless that is zero or the version has no stamps.
+func (n *Node) Batch(stamp WallTime, updates [][]byte) Value {
+	version, _ := n.Version()
+	if version >= StampVersion && stamp != 0 {
+		return StampedBatch(stamp, updates)
+	}
 	v := EncodeBatch(updates)
-	switch version, _ := n.Version(); {
+	switch {
 	case version >= functionsVersion:
 		v[0] = KindBatch5
 	case version > 1:

@@ -94,7 +94,7 @@ func TestVersion_AClusterStartsWithTheVersionThatAllVotersSupport(t *testing.T) 
 		require.Equal(t, old, v == OldestVersion)
 		require.Zero(t, since, "no entry brought it")
 		require.Equal(t, v, max(OldestVersion, Value(c.chosen[1]).MinVersion()), "the version that the first barrier needs")
-		require.Equal(t, KindBatch5, m.node.Batch([][]byte{nil}).Kind())
+		require.Equal(t, KindBatch5, m.node.Batch(0, [][]byte{nil}).Kind())
 	}
 }
 

@@ -15,17 +15,21 @@ type Fence struct {
 	member uint32
 }
 
-// Both a barrier and a forwarded batch start with their kind and a ballot. A version 6 barrier has
-// one more byte.
-const kindAndBallotBytes = 1 + 8 + 4
+// A barrier has a ballot after its kind, and a forwarded batch has one after its kind and stamp. More
+// bytes follow in a forwarded batch and in a version 6 barrier.
+const ballotBytes = 8 + 4
 
 // Skips advances the fence past v and reports whether v must be skipped. It must be called once for
 // each chosen value, in log order.
 func (f *Fence) Skips(v core.Value) bool {
-	if len(v) <= kindAndBallotBytes {
+	at := 1
+	if v.Kind() == core.KindForwarded {
+		at += core.StampBytes
+	}
+	if len(v) <= at+ballotBytes {
 		return false
 	}
-	ballot := Fence{round: binary.LittleEndian.Uint64(v[1:]), member: binary.LittleEndian.Uint32(v[9:])}
+	ballot := Fence{round: binary.LittleEndian.Uint64(v[at:]), member: binary.LittleEndian.Uint32(v[at+8:])}
 	older := ballot.round < f.round || ballot.round == f.round && ballot.member < f.member
 	if v.Kind() == core.KindBarrier && !older {
 		*f = ballot

@@ -96,8 +96,10 @@ func (l *loop) run() error {
 			l.finishJobs(&in, core.Time(l.lastIteration.Load()))
 			return nil
 		}
+		wall := core.WallTimeOf(time.Now()) // read first, so that a pause cannot make it look ahead
 		now := l.now()
 		l.lastIteration.Store(int64(now))
+		l.r.SetWallClock(now, wall)
 		l.passInputs(&in, now)
 		in.reset()
 		l.sampleStore(now)

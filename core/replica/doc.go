@@ -92,6 +92,7 @@
 //	replay.go       holding reads back after a restart
 //	freshness.go    tracking whether the published state is current, for watchers
 //	leadertasks.go  timer-driven work of the master, such as expiring client leases
+//	clock.go        choosing the stamps of entries from the voters' wall clocks
 //	open.go         Config, recovery and Close
 //	checkpoint.go   freeze points and checkpoints
 //	maintenance.go  compressing and removing old log segments

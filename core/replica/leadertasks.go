@@ -46,7 +46,7 @@ func (r *Replica) leaderTasksDue() core.Time {
 		return core.Never
 	}
 	due := d.Due()
-	if due == core.Never || r.proposals.byID[d.proposalID] != nil || !r.mayPropose() || !r.node.Fits(core.MaxLeaderTaskBytes) {
+	if due == core.Never || r.proposals.byID[d.proposalID] != nil || !r.mayPropose() || !r.node.Fits(core.StampBytes+core.MaxLeaderTaskBytes) {
 		return core.Never
 	}
 	return due
@@ -67,7 +67,7 @@ func (r *Replica) proposeLeaderTasks(now core.Time) {
 	id := r.proposals.lastID
 	r.leaderTasks.proposalID = id
 	r.proposals.byID[id] = &proposal{Proposed: core.Proposed{RequestID: id}, proposedAt: now}
-	r.step(now, core.Propose{RequestID: id, Value: r.node.Batch(updates)})
+	r.step(now, core.Propose{RequestID: id, Value: r.node.Batch(r.logTime(now), updates)})
 }
 
 // proposeAlternately lets the state machine's timer-driven updates and client updates take turns at

@@ -220,7 +220,7 @@ func TestReplica_QueuedUpdatesAreProposedInBoundedBatches(t *testing.T) {
 		next := 0
 		for _, want := range c.want {
 			count, bytes := r.queue.batch(core.MaxBatchBytes)
-			fl, _ := r.nextProposal(count, bytes, nil)
+			fl, _ := r.nextProposal(count, bytes, 0, nil)
 			require.Len(t, fl.clients, want)
 			require.Equal(t, next, fl.clients[0].tag, "in order")
 			next += want

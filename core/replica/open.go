@@ -225,6 +225,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	r.discarder.durableCommit = node.Commit()
 	r.installer.retryAt = core.Never
 	r.diskHealth.init()
+	r.initClock(now, &opened.Restored)
 	r.forwarder.polled = core.NoSeat
 	r.leaderTasks.held = map[queryID]bool{}
 	r.admin.byID = map[core.RequestID]any{}

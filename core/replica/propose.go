@@ -147,15 +147,18 @@ func (r *Replica) propose(now core.Time) {
 	r.queue.admitWaiting(now)
 	for len(r.queue.requests) > 0 && r.mayPropose() {
 		k, bytes := r.queue.batch(r.log.StepBytes(core.MaxBatchBytes))
+		stamp := r.logTime(now)
 		size := core.BatchBytes(k, bytes)
 		runs := forwardedRuns(r.queue.requests[:k])
 		if len(runs) > 0 {
 			size += core.ForwardedBytes(len(runs))
+		} else if stamp != 0 {
+			size += core.StampBytes
 		}
 		if !r.node.Fits(size) {
 			return
 		}
-		prop, value := r.nextProposal(k, bytes, runs)
+		prop, value := r.nextProposal(k, bytes, stamp, runs)
 		prop.proposedAt = now
 		r.proposals.byID[prop.RequestID] = prop
 		r.counts.batches++
@@ -246,7 +249,7 @@ func (q *queue) batch(maxBytes int) (k, bytes int) {
 }
 
 // nextProposal removes the first k updates from the queue and encodes them as one value.
-func (r *Replica) nextProposal(k, bytes int, runs []core.ForwardedRun) (*proposal, core.Value) {
+func (r *Replica) nextProposal(k, bytes int, stamp core.WallTime, runs []core.ForwardedRun) (*proposal, core.Value) {
 	updates := make([][]byte, k)
 	tickets := make([]admission.Ticket, k)
 	var clients []client
@@ -268,9 +271,9 @@ func (r *Replica) nextProposal(k, bytes int, runs []core.ForwardedRun) (*proposa
 	r.proposals.lastID++
 	prop := &proposal{Proposed: core.Proposed{RequestID: r.proposals.lastID}, clients: clients, tickets: tickets}
 	if len(runs) > 0 {
-		return prop, core.ForwardedValue(r.sessions.ballot, 0, runs, updates)
+		return prop, core.ForwardedValue(r.sessions.ballot, stamp, runs, updates)
 	}
-	return prop, r.node.Batch(updates)
+	return prop, r.node.Batch(stamp, updates)
 }
 
 // failUnlessAccepting fails all queued updates and linearizable reads with ErrNotMaster if the node

@@ -14,6 +14,7 @@ import (
 //
 // Both the production server and the simulator drive a Replica with this loop:
 //
+//	first:                  r.SetWallClock(now, wall)
 //	for each pending input: r.Deliver | r.Submit | r.Forward | r.Read | r.ReadAnywhere | r.Finish …
 //	then:                   out := r.Flush(now), and handle the fields of out in order
 //
@@ -91,6 +92,7 @@ type Replica struct {
 	syncMarkerAt core.Time
 
 	diskHealth diskHealth
+	clock      timekeeper
 
 	// output accumulates the result of the next Flush, and spareOutput is the result of the
 	// previous one. Flush swaps them to reuse their memory.
@@ -115,6 +117,7 @@ func (r *Replica) Deliver(now core.Time, env core.Envelope) {
 	if r.congested() && carriesEntries(env.Msg) {
 		return // the entries will be resent or fetched later
 	}
+	r.receiveClock(now, &env)
 	r.step(now, core.Deliver{Envelope: env})
 }
 
@@ -152,6 +155,7 @@ func (r *Replica) Flush(now core.Time) *Output {
 	if r.Reopening() { // possibly since the call above
 		r.output.Wake = r.tickReopen(now)
 	}
+	r.sendClock(now)
 	r.output.Version, r.output.Since = r.node.Version()
 	clear(r.queue.refusing) // accept updates again, because this Output delivers the refusals
 	out := r.output
@@ -166,6 +170,7 @@ func (r *Replica) advance(now core.Time) {
 	if now >= r.nodeWake {
 		r.step(now, core.Tick{})
 	}
+	r.tickClock(now)
 	r.endOldSessions()
 	r.tickForwarder(now)
 	r.proposeAlternately(now)
@@ -258,6 +263,7 @@ func (r *Replica) step(now core.Time, in core.Input) {
 	if len(eff.Append) > 0 || eff.Save {
 		r.log.Append(eff.Append, eff.State, eff.Position)
 		r.appended = eff.Position
+		r.noteStamps(now, eff.Append)
 	}
 	if eff.PeersChanged {
 		r.updatePeers()

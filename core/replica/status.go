@@ -98,6 +98,7 @@ type Status struct {
 	Protocol    ProtocolStatus
 	Scrub       ScrubStatus
 	Repair      RepairStatus
+	Clock       ClockStatus
 	// ConflictingPeers lists the peers whose history has recently conflicted with this node's.
 	ConflictingPeers []string
 	// Incidents lists the incidents that no operator has acknowledged yet, oldest first.
@@ -209,6 +210,7 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 	s.Install = InstallStatus{Running: in.phase != installIdle && r.repair.store.own == nil, Instance: in.instance, Chunks: in.chunks, Done: in.completed, Error: in.lastError}
 	s.Scrub = r.scrubStatus()
 	s.Repair = r.repairStatus()
+	s.Clock = r.clockStatus(now)
 	if s.Install.Running {
 		s.Install.From = r.node.NameOf(in.source)
 	}

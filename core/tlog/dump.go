@@ -182,7 +182,7 @@ func (p *printer) onBatch(s *scanner, f region, bad []int, padding bool) error {
 			if value, err = s.body(f, i); err != nil {
 				return err
 			}
-			state = describeValue(value)
+			state = describeStamp(value) + describeValue(value)
 		}
 		p.line("    %v%s", &h.table[i], state)
 		p.updates(value)
@@ -200,6 +200,13 @@ func (p *printer) updates(v core.Value) {
 			p.line("      %s", text)
 		}
 	}
+}
+
+func describeStamp(v core.Value) string {
+	if stamp, ok := v.Stamp(); ok {
+		return " time=" + stamp.String()
+	}
+	return ""
 }
 
 // describeValue returns a description of a membership change, a no-op, a barrier that raises the

@@ -1,0 +1,288 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// This file chooses the stamps of log entries (see core/stamp.go). The time of the log can never
+// run backwards, so a single stamp from a clock that is a year ahead would spoil the stamps of the
+// next year. No wall clock is therefore used directly. Each node keeps an estimate of the time,
+// which advances with the monotonic clock, and the voters' wall clocks only correct that estimate.
+//
+// Voters report their wall clocks to the master in Promise and HeartbeatReply messages. The master
+// sends its estimate in Renew and ReportReply messages, so that its successor can continue from it.
+// DESIGN.md, "Time in the log", states the rules and their limits.
+
+// MaxClockSkew is the difference up to which two clocks are considered to agree.
+const MaxClockSkew = 5 * time.Second
+
+const (
+	// correctionInterval is the longest time between two corrections of the estimate on a busy node.
+	correctionInterval = 100 * time.Millisecond
+	// readingLeases is the number of lease periods for which a peer's clock reading is used.
+	readingLeases = 3
+	// maxTieStep is the largest step that the estimate takes towards one of two clocks that disagree.
+	maxTieStep = time.Minute
+	// slewDivisor limits the correction by a clock that no other clock confirms to 500 ppm, as in NTP.
+	slewDivisor = 2000
+	// After a start, a clock that no other clock confirms may be up to maxOutage ahead of the log. A
+	// clock that is further ahead is believed only if nobody has corrected it after probation.
+	maxOutage = 30 * 24 * time.Hour
+	probation = time.Hour
+)
+
+// reading is a wall time that was valid at a given monotonic time. The zero value is unknown.
+type reading struct {
+	time core.WallTime
+	at   core.Time
+}
+
+// continued returns the wall time at now according to the monotonic clock, or zero if it is unknown.
+func (r reading) continued(now core.Time) core.WallTime {
+	if r.time == 0 {
+		return 0
+	}
+	return r.time.Add(now.Sub(r.at))
+}
+
+// timekeeper estimates the present time.
+type timekeeper struct {
+	own   reading // this node's wall clock
+	peers [core.MaxSeats]reading
+	// estimate is the present time if settled is true. Until then it continues from the newest stamp
+	// and is too early by the length of the outage before this process started.
+	estimate reading
+	settled  bool
+	newest   reading // highest stamp that this process has seen or issued, and when it first did
+
+	startedAt   core.Time
+	correctedAt core.Time
+	correctAt   core.Time // time from which a Flush corrects the estimate again
+}
+
+// noteStamp records a stamp that is in the log or is about to enter it. A zero stamp is ignored.
+func (k *timekeeper) noteStamp(now core.Time, stamp core.WallTime) {
+	if stamp <= k.newest.time {
+		return
+	}
+	k.newest = reading{stamp, now}
+	if !k.settled && stamp > k.estimate.continued(now) {
+		k.estimate = k.newest
+	}
+}
+
+func (k *timekeeper) noteValue(now core.Time, v core.Value) {
+	stamp, _ := v.Stamp()
+	k.noteStamp(now, stamp)
+}
+
+// time returns the stamp for an entry that is proposed now, or zero if the time is unknown. If the
+// log is ahead of the estimate, stamps advance at half speed until the estimate has caught up, so
+// that entries still have distinct times.
+func (k *timekeeper) time(now core.Time) core.WallTime {
+	if k.estimate.time == 0 {
+		return 0
+	}
+	slowed := k.newest.time.Add(now.Sub(k.newest.at) / 2)
+	return min(max(k.estimate.continued(now), slowed), core.MaxWallTime)
+}
+
+func (k *timekeeper) settle(now core.Time, t core.WallTime) {
+	k.estimate = reading{t, now}
+	k.settled = true
+}
+
+// correct adjusts the estimate to the present readings of the voters' clocks, of which there is at
+// least one. alone is true if this node is the only voter.
+//
+// If at most one clock is wrong, the median of three or more lies between two correct clocks, and at
+// least one of the two middle readings of an even number does.
+func (k *timekeeper) correct(now core.Time, clocks []core.WallTime, alone bool) {
+	slices.Sort(clocks)
+	low := clocks[(len(clocks)-1)/2]
+	high := clocks[len(clocks)/2]
+	several := len(clocks) > 1
+	agreed := several && high.Sub(low) <= MaxClockSkew
+
+	estimate := k.estimate.continued(now)
+	nearest := low
+	if k.settled && high.Sub(estimate).Abs() < low.Sub(estimate).Abs() {
+		nearest = high
+	}
+	gap := nearest.Sub(estimate)
+	switch {
+	case agreed, k.settled && several && gap.Abs() <= maxTieStep:
+		k.settle(now, nearest)
+	case k.settled:
+		limit := now.Sub(k.correctedAt) / slewDivisor
+		k.estimate.time = k.estimate.time.Add(min(max(gap, -limit), limit))
+	case !several && !alone:
+		// Wait for the other voters.
+	case k.plausible(now, low):
+		k.settle(now, low) // a time that is too early can be corrected later, unlike one that is too late
+	case k.plausible(now, high):
+		k.settle(now, high)
+	}
+	k.correctedAt = now
+}
+
+// plausible reports whether a node that has just started may believe the unconfirmed time t.
+func (k *timekeeper) plausible(now core.Time, t core.WallTime) bool {
+	if k.estimate.time == 0 {
+		return true
+	}
+	outage := t.Sub(k.estimate.continued(now))
+	return outage >= -MaxClockSkew && (outage <= maxOutage || now.Sub(k.startedAt) >= probation)
+}
+
+// SetWallClock passes a reading of the host's wall clock, which may be wrong and may jump. The host
+// calls it before the other inputs of each Flush. Without such calls, entries have no stamps.
+func (r *Replica) SetWallClock(now core.Time, wall core.WallTime) { r.clock.own = reading{wall, now} }
+
+// initClock starts the estimate from the newest stamp that recovery has found.
+func (r *Replica) initClock(now core.Time, restored *core.Restored) {
+	k := &r.clock
+	k.startedAt = now
+	k.correctedAt = now
+	k.correctAt = now
+	k.noteStamp(now, r.sm.Clock().Time)
+	k.noteValue(now, restored.Committed)
+	for _, e := range restored.Entries {
+		k.noteValue(now, e.Value)
+	}
+}
+
+// noteStamps records the stamps of the entries that are appended to the log.
+func (r *Replica) noteStamps(now core.Time, records []core.Record) {
+	for i := range records {
+		if records[i].Kind == core.RecordAccepted {
+			r.clock.noteValue(now, records[i].Bytes)
+		}
+	}
+}
+
+// sendClock sets the Clock of the outgoing messages that carry one.
+func (r *Replica) sendClock(now core.Time) {
+	for i := range r.output.Send {
+		switch env := &r.output.Send[i]; env.Msg.(type) {
+		case *core.Promise, *core.HeartbeatReply:
+			env.Clock = r.clock.own.continued(now)
+		case *core.Renew, *core.ReportReply:
+			if r.clock.settled {
+				env.Clock = r.clock.estimate.continued(now)
+			}
+		}
+	}
+}
+
+// receiveClock records the Clock of a voter's message.
+func (r *Replica) receiveClock(now core.Time, env *core.Envelope) {
+	if env.Clock <= 0 || env.Clock > core.MaxWallTime || env.Cluster != r.node.Cluster() || !r.node.IsVoter(env.From, env.FromInc) {
+		return
+	}
+	switch env.Msg.(type) {
+	case *core.Renew, *core.ReportReply:
+		if !r.Leads() {
+			r.clock.settle(now, env.Clock)
+		}
+	default:
+		if r.node.Timely(now, env.Msg) { // a delayed reading would look like a clock that is behind
+			r.clock.peers[env.From] = reading{env.Clock, now}
+			r.clock.correctAt = now
+		}
+	}
+}
+
+// tickClock corrects the estimate. It needs no wake-up, because only a Flush issues stamps.
+func (r *Replica) tickClock(now core.Time) {
+	k := &r.clock
+	if k.own.time == 0 || k.settled && now < k.correctAt {
+		return
+	}
+	k.correctAt = now.Add(correctionInterval)
+	clocks := []core.WallTime{k.own.continued(now)}
+	for _, seat := range r.node.Voters() {
+		if p := k.peers[seat]; p.time != 0 && now.Sub(p.at) <= readingLeases*r.cfg.Core.LeasePeriod {
+			clocks = append(clocks, p.continued(now))
+		}
+	}
+	k.correct(now, clocks, r.onlyVoter())
+}
+
+func (r *Replica) onlyVoter() bool {
+	voters := r.node.Voters()
+	return len(voters) == 1 && voters[0] == r.cfg.Core.Self
+}
+
+// logTime returns the stamp for an entry that is proposed now. It returns zero if entries have no
+// stamps, because the cluster's version is too low or the time is unknown.
+func (r *Replica) logTime(now core.Time) core.WallTime {
+	if version, _ := r.node.Version(); version < core.StampVersion || r.clock.own.time == 0 {
+		return 0
+	}
+	return r.clock.time(now)
+}
+
+// mayProposeTimestamp reports whether proposeTimestamp would propose an entry.
+func (r *Replica) mayProposeTimestamp(now core.Time) bool {
+	return r.mayPropose() && r.node.Fits(1+core.StampBytes) && r.logTime(now) != 0
+}
+
+// proposeTimestamp proposes an entry that only advances the time of the log, and reports whether it
+// has done so. The entry is lost if the master changes before it is chosen.
+func (r *Replica) proposeTimestamp(now core.Time) bool {
+	if !r.mayProposeTimestamp(now) {
+		return false
+	}
+	r.step(now, core.Propose{Value: core.TimestampValue(r.logTime(now))})
+	return true
+}
+
+// ClockStatus compares a node's wall clock with the time of the log.
+type ClockStatus struct {
+	// LogTime is the stamp that an entry would get now, or zero if this node does not know it.
+	LogTime core.WallTime
+	// Skew is the time by which the wall clock is ahead of LogTime, or 0 if LogTime is unknown.
+	Skew time.Duration
+	// Note describes a Skew beyond MaxClockSkew and gives the next step. Otherwise it is empty.
+	Note string
+}
+
+func (r *Replica) clockStatus(now core.Time) ClockStatus {
+	s := ClockStatus{LogTime: r.logTime(now)}
+	if s.LogTime == 0 || !r.clock.settled && !r.onlyVoter() {
+		return ClockStatus{}
+	}
+	s.Skew = r.clock.own.continued(now).Sub(s.LogTime)
+	if s.Skew.Abs() <= MaxClockSkew {
+		return s
+	}
+	direction := "ahead of"
+	if s.Skew < 0 {
+		direction = "behind"
+	}
+	s.Note = fmt.Sprintf("this node's clock is %v %s the time of the log, which backups use. Next: correct the clock, for example with NTP. If the clock is right, %s",
+		s.Skew.Abs().Round(time.Second), direction, r.clockAdvice(s.Skew))
+	return s
+}
+
+// clockAdvice returns the next step for a node whose clock is right although it has the given skew.
+func (r *Replica) clockAdvice(skew time.Duration) string {
+	const lower = "wait until it has caught up with the log, or lower the time of the log with arakoon cluster recover"
+	switch {
+	case !r.onlyVoter() && skew > 0:
+		return "check the clocks of the other nodes"
+	case !r.onlyVoter():
+		return "check the clocks of the other nodes. If they are right too, " + lower
+	case skew < 0:
+		return "restart the node, and then " + lower
+	case r.clock.settled:
+		return "restart the node"
+	default:
+		return "the log adopts it one hour after the start of the node"
+	}
+}
