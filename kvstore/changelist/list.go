@@ -1,0 +1,274 @@
+// Package changelist finds the changes to a key or prefix in an archive (package archive).
+//
+// The log holds commands rather than changes. For example, it does not show whether a transaction
+// succeeded, or which keys a user function wrote. [List] therefore restores a full backup, replays the
+// log after it, and observes the writes of the store (see kvstore.Store.Observe). The package is
+// deterministic, and its memory use does not depend on the number of changes.
+//
+// # Reading order
+//
+//	list.go       choosing the parts of the archive to replay, and reporting gaps
+//	collector.go  turning the effects of an update into changes or summaries
+//	change.go     the description of a change
+package changelist
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/archive"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+)
+
+// Query selects the changes to list.
+type Query struct {
+	Keys kvstore.Selection
+	MVCC bool // whether Keys refers to the MVCC store or to the native key space
+	// Since and Until are inclusive bounds on the time of a change. Zero selects the beginning and the
+	// end of the archive.
+	Since, Until core.WallTime
+	Values       bool // whether to set Change.Previous and Change.Value
+	EveryKey     bool // whether to list each key even if an update changes more than MaxKeysListed
+}
+
+// Host provides List with storage and receives its output. An error from any method aborts List.
+type Host interface {
+	// Open calls route.Open to create a temporary store. List closes each store before it opens the
+	// next one.
+	Open(route *archive.Route) (*kvstore.Store, error)
+	// Applied is called after each replayed instance.
+	Applied(*kvstore.Store) error
+	// Change is called for each change, in the order of the archive.
+	Change(Change) error
+}
+
+// Result describes a completed List.
+type Result struct {
+	Searched []archive.Range // parts of the archive that were replayed
+	Gaps     []Gap           // parts of the interval whose changes are unknown
+	Warnings []string        // see archive.Route.Warnings
+
+	Changes    int  // number of changes of single keys, including those in summaries
+	Updates    int  // number of updates that made them
+	Summarized bool // whether any Change is a summary
+	// Last is the last update that changed a selected key, if Updates is not 0. EarlierInInstance is
+	// the number of other such updates in its instance.
+	Last              Update
+	EarlierInInstance int
+	// InOtherSpace is the number of changes that the query would find in the other key space.
+	InOtherSpace int
+}
+
+// Gap is a part of the requested interval that could not be replayed.
+type Gap struct {
+	// After is the last point that was searched before the gap, and Before is the first one after it.
+	// Each is nil if there is none.
+	After, Before *archive.Point
+	Reason        string               // empty if the interval merely extends beyond the archive
+	Damage        *archive.DamageError // the object that caused the gap, or nil
+	// KeysDiffer reports whether the selected keys at After differ from those at Before.
+	KeysDiffer bool
+}
+
+// List passes the selected changes in all histories of an archive to host. It continues after damage
+// and gaps at the next usable full backup, so the list is complete only if Result.Gaps is empty. List
+// returns archive.ErrEmpty if there is no full backup.
+func List(catalog *archive.Catalog, q Query, host Host) (*Result, error) {
+	if !slices.ContainsFunc(catalog.Histories, func(h *archive.History) bool { return len(h.Backups) > 0 }) {
+		return nil, archive.ErrEmpty
+	}
+	s := &search{catalog: catalog, query: q, host: host}
+	for _, h := range catalog.Histories {
+		if err := s.history(h); err != nil {
+			return nil, err
+		}
+	}
+	if !s.reachedUntil && (q.Until != 0 || s.gap.Reason != "" || len(s.result.Searched) == 0) {
+		s.result.Gaps = append(s.result.Gaps, s.gap)
+	}
+	return &s.result, nil
+}
+
+// search is the state of one call to List.
+type search struct {
+	catalog *archive.Catalog
+	query   Query
+	host    Host
+	result  Result
+
+	gap          Gap               // the gap that follows the last searched range
+	digest       [sha256.Size]byte // of the selected keys at gap.After
+	reachedUntil bool              // whether the last searched range extends to query.Until
+}
+
+// history searches as much of h as possible.
+func (s *search) history(h *archive.History) error {
+	if s.isOutside(h) {
+		return nil
+	}
+	if len(s.result.Searched) > 0 {
+		s.gap.Reason = cmp.Or(s.gap.Reason, newHistoryReason(h))
+	}
+	for _, b := range h.Backups[s.firstBackup(h):] {
+		var err error
+		switch {
+		case s.hasSearched(h, b.Instance):
+		case b.Info != nil && s.query.Until != 0 && b.Info.Clock.Time > s.query.Until:
+			return nil
+		case b.Damage != nil:
+			s.noteDamage(b.Damage)
+		default:
+			err = s.replayFrom(h, b)
+		}
+		if unreachable, ok := errors.AsType[*archive.UnreachableError](err); ok {
+			s.noteDamage(unreachable.Damage)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isOutside reports whether h is known to have no entry in the interval.
+func (s *search) isOutside(h *archive.History) bool {
+	if h.Start != nil && s.query.Until != 0 && h.Start.After.Clock.Time > s.query.Until {
+		return true
+	}
+	endsLater := func(b *archive.Backup) bool { return b.Info == nil || b.Info.Clock.Time >= s.query.Since }
+	return h.End.Clock.Time < s.query.Since && h.TailDamage == nil && !slices.ContainsFunc(h.Backups, endsLater)
+}
+
+func newHistoryReason(h *archive.History) string {
+	reason := fmt.Sprintf("the archive continues with history %d", h.Number)
+	if len(h.Backups) == 0 {
+		reason += ", which has no full backup"
+	}
+	if h.Start != nil && h.Start.Reason != "" {
+		reason += " (" + h.Start.Reason + ")"
+	}
+	return reason
+}
+
+// firstBackup returns the index of the newest intact backup that precedes the interval, or 0.
+func (s *search) firstBackup(h *archive.History) int {
+	for k, b := range slices.Backward(h.Backups) {
+		if b.Damage == nil && b.Info.Clock.Time < s.query.Since {
+			return k
+		}
+	}
+	return 0
+}
+
+func (s *search) hasSearched(h *archive.History, i core.Instance) bool {
+	if len(s.result.Searched) == 0 {
+		return false
+	}
+	last := s.result.Searched[len(s.result.Searched)-1]
+	return last.History == h.Number && (last.To.Instance >= i || s.reachedUntil)
+}
+
+// noteDamage records the first damage in the current gap. damage may be nil.
+func (s *search) noteDamage(damage *archive.DamageError) {
+	if damage != nil && s.gap.Damage == nil {
+		s.gap.Damage = damage
+		s.gap.Reason = damage.Error()
+	}
+}
+
+// replayFrom searches the entries that follow b. It returns an *archive.UnreachableError if it ends
+// before the end of the interval or of h.
+func (s *search) replayFrom(h *archive.History, b *archive.Backup) (err error) {
+	route, err := s.catalog.Locate(archive.Target{History: h.Number, Instance: b.Instance})
+	if err != nil {
+		return err
+	}
+	store, err := s.host.Open(route)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if closeErr := store.Close(); closeErr != nil {
+			err = closeErr
+		}
+	}()
+	s.result.Warnings = append(s.result.Warnings, route.Warnings...)
+	from := pointOf(store)
+	if err := s.endGap(store); err != nil {
+		return err
+	}
+	c := &collector{query: s.query, emit: s.host.Change, result: &s.result}
+	store.Observe(c.observer())
+	route.To = archive.Target{Time: s.query.Until}
+	stopped := route.Continue(store, archive.Replay{
+		Applying: func(p archive.Point) { c.beginInstance(h.Number, p.Instance, p.Clock.Time) },
+		Applied: func(store *kvstore.Store) error {
+			c.flush()
+			return cmp.Or(c.err, s.host.Applied(store))
+		},
+	})
+	if stopped != nil && !errors.As(stopped, new(*archive.UnreachableError)) {
+		return stopped
+	}
+	to := pointOf(store)
+	s.result.Searched = append(s.result.Searched, archive.Range{History: h.Number, From: from, To: to})
+	s.reachedUntil = stopped == nil && s.query.Until != 0
+	s.gap = Gap{After: &to}
+	if s.mayResume(h, to) {
+		s.digest, err = s.digestOf(store)
+	}
+	return cmp.Or(err, stopped)
+}
+
+// mayResume reports whether the archive has a full backup after the point p of h.
+func (s *search) mayResume(h *archive.History, p archive.Point) bool {
+	return h != s.catalog.Histories[len(s.catalog.Histories)-1] || h.Backups[len(h.Backups)-1].Instance > p.Instance
+}
+
+// endGap records the gap that ends with the state of store, unless it is outside the interval.
+func (s *search) endGap(store *kvstore.Store) error {
+	gap := s.gap
+	gap.Before = new(pointOf(store))
+	if gap.After != nil {
+		digest, err := s.digestOf(store)
+		if err != nil {
+			return err
+		}
+		gap.KeysDiffer = digest != s.digest
+	}
+	startsArchive := gap.After == nil && gap.Reason == "" && s.query.Since == 0
+	if gap.Before.Clock.Time >= s.query.Since && !startsArchive {
+		s.result.Gaps = append(s.result.Gaps, gap)
+	}
+	return nil
+}
+
+func pointOf(store *kvstore.Store) archive.Point {
+	return archive.Point{Instance: store.Applied(), Clock: store.Clock()}
+}
+
+// digestOf returns a hash of the selected keys and their values.
+func (s *search) digestOf(store *kvstore.Store) (digest [sha256.Size]byte, err error) {
+	v := store.View().(*kvstore.View)
+	defer v.Release()
+	hash := sha256.New()
+	var head []byte
+	err = v.EachSelected(s.query.Keys, s.query.MVCC, func(e mvcc.Entry) bool {
+		head = binary.AppendUvarint(head[:0], uint64(len(e.Key)))
+		head = binary.AppendUvarint(head, uint64(len(e.Value)))
+		head = append(head, e.Key...)
+		hash.Write(head)
+		hash.Write(e.Value)
+		return true
+	})
+	if errors.Is(err, mvcc.ErrRestoring) {
+		return digest, nil // clients see no keys in this state
+	}
+	hash.Sum(digest[:0])
+	return digest, err
+}
