@@ -103,6 +103,7 @@
 //	logread.go      reading those entries from the log of any node
 //	offer.go        choosing between log replay and a snapshot
 //	export.go       sending snapshots
+//	backup.go       opening a checkpoint that is recent enough for a backup
 //	install.go      receiving and installing snapshots
 //	diverged.go     replacing a state machine whose digest differs from its peers'
 //	scrub.go        verifying the log and the store in the background

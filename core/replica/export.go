@@ -133,7 +133,9 @@ func (r *Replica) expireExports(now core.Time) {
 	r.exports = left
 }
 
+// closeExports closes the checkpoints that are open for peers and for backups.
 func (r *Replica) closeExports() {
+	r.revokeBackups(errBackupRevoked)
 	for _, e := range r.exports {
 		e.snapshot.Close()
 	}

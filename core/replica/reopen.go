@@ -179,6 +179,7 @@ func (r *Replica) failAllRequests(now core.Time) {
 	r.failAllReads(&r.leaseReads, ErrNotMaster)
 	r.serveReads(now)
 	r.failAdminRequests(ErrReopening)
+	r.failBackups(ErrReopening)
 }
 
 func (r *Replica) failAdminRequests(err error) {

@@ -53,6 +53,7 @@ type Replica struct {
 	succession   succession
 	scrub        scrubber
 	repair       repair
+	backups      backups
 
 	chunkRequests []core.Envelope // queued snapshot chunk requests from peers
 	exports       []*openExport
@@ -191,7 +192,7 @@ func (r *Replica) advance(now core.Time) {
 	r.startJobs(now)
 	r.noteStarted(now)
 	r.check()
-	r.output.Wake = min(r.nextWake(), r.forwardingDue(now))
+	r.output.Wake = min(r.nextWake(), r.forwardingDue(now), r.backupsDue(now))
 }
 
 // tick advances the operations that are waiting for a deadline or for running jobs to finish. The
@@ -204,7 +205,8 @@ func (r *Replica) tick(now core.Time) {
 	r.tickInstall(now) // must follow tickRepair, which may complete a replacement for the store
 	r.tickReset(now)   // must follow tickInstall, because it waits for a running install
 	r.tickDiscard(now)
-	r.tickAdmin(now) // must follow tickReset and tickDiscard, which may discard the state to checkpoint
+	r.tickBackups(now)
+	r.tickAdmin(now) // must follow tickReset and tickDiscard, which may discard the state, and tickBackups
 	r.tickSpace(now)
 	r.tickSuccession(now)
 	r.expireExports(now)
@@ -386,7 +388,14 @@ func (r *Replica) startJob(kind JobKind, run func(), finish func(core.Time)) {
 	r.output.Jobs = append(r.output.Jobs, &Job{Kind: kind, run: run, finish: finish})
 }
 
-func (r *Replica) respond(a Response) { r.output.Responses = append(r.output.Responses, a) }
+// respond passes a to the host, unless the Replica made the request itself for a backup.
+func (r *Replica) respond(a Response) {
+	if w, ok := a.Tag.(*backupWait); ok {
+		w.onResponse(a)
+		return
+	}
+	r.output.Responses = append(r.output.Responses, a)
+}
 
 // quiescing reports whether the Replica is waiting for running jobs to finish so that the store
 // file can be replaced by a snapshot, moved aside or deleted.

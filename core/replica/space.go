@@ -177,6 +177,7 @@ func (r *Replica) evaluateSpace(now core.Time) {
 			r.sm.Shrink()
 		}
 	}
+	r.revokeBackupsForSpace()
 	if s.unevaluated { // once per space check, not after every apply job
 		s.unevaluated = false
 		if !r.awaitsCompaction(now) {
