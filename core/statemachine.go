@@ -237,6 +237,14 @@ type Export interface {
 	Close()
 }
 
+// RevocableExport wraps the Export of a StateMachine, which its owner may close at any time.
+type RevocableExport interface {
+	Export
+	// Use calls read with the wrapped Export, which stays open until read returns. It fails if that
+	// Export has been closed. It must not be called concurrently with itself or with Read.
+	Use(read func(Export) error) error
+}
+
 // ErrSnapshot indicates that the contents of a snapshot do not match its manifest.
 var ErrSnapshot = errors.New("the snapshot does not match its manifest")
 

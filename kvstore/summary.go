@@ -45,7 +45,14 @@ func Summarize(manifest []byte) (Summary, error) {
 
 // ExportCounters reads the counters of the MVCC store in e, which must come from Store.Export. They
 // are zero if the MVCC store is disabled. The call may read from the disk.
-func ExportCounters(e core.Export) (mvcc.Counters, error) {
+func ExportCounters(e core.Export) (counters mvcc.Counters, err error) {
+	if revocable, ok := e.(core.RevocableExport); ok {
+		err = revocable.Use(func(e core.Export) error {
+			counters, err = ExportCounters(e)
+			return err
+		})
+		return counters, err
+	}
 	own, ok := e.(*export)
 	if !ok {
 		return mvcc.Counters{}, fmt.Errorf("kvstore: %T does not come from Store.Export", e)

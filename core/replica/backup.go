@@ -204,7 +204,7 @@ func (r *Replica) pinCheckpoint(atLeast core.Instance) (*Backup, error) {
 		e.Close()
 		return nil, fmt.Errorf("%w: its store ends at instance %d", ErrNoBackupState, instance)
 	}
-	b := &Backup{Genesis: *r.node.Genesis(), Bytes: r.sm.CheckpointBytes(), export: e, instance: e.Instance(), manifest: e.Manifest(),
+	b := &Backup{Genesis: r.node.Genesis(), Bytes: r.sm.CheckpointBytes(), export: e, instance: e.Instance(), manifest: e.Manifest(),
 		fileBytes: r.sm.FileBytes(), generation: r.storeGeneration}
 	b.references.Store(1)
 	r.backups.open = append(r.backups.open, b)
@@ -239,8 +239,8 @@ func (r *Replica) revokeBackups(reason error) {
 // read and close it. The Replica never waits for the reader. It withdraws the checkpoint if
 // necessary, after which Read returns the reason. No Read may be running during Replica.Close.
 type Backup struct {
-	Genesis core.Genesis // origin of the cluster
-	Bytes   int64        // approximate size of the checkpoint
+	Genesis *core.Genesis // origin of the cluster
+	Bytes   int64         // approximate size of the checkpoint
 
 	export     core.Export
 	instance   core.Instance
@@ -261,12 +261,21 @@ func (b *Backup) Manifest() []byte { return b.manifest }
 
 // Read implements core.Export.
 func (b *Backup) Read(after []byte, begin bool, limit int) (chunk, last []byte, done bool, err error) {
+	err = b.Use(func(e core.Export) (err error) {
+		chunk, last, done, err = e.Read(after, begin, limit)
+		return err
+	})
+	return chunk, last, done, err
+}
+
+// Use implements core.RevocableExport.
+func (b *Backup) Use(read func(core.Export) error) error {
 	// Reads are not concurrent, so the count is either 1 or, after the end, 0.
 	if !b.references.CompareAndSwap(1, 2) {
-		return nil, nil, false, *b.ended.Load()
+		return *b.ended.Load()
 	}
 	defer b.release()
-	return b.export.Read(after, begin, limit)
+	return read(b.export)
 }
 
 // Close implements core.Export.

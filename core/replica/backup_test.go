@@ -14,7 +14,7 @@ var confirmed = BackupRequest{Confirm: true}
 
 // openBackup starts a request and returns its tag.
 func (b *bench) openBackup(k int, req BackupRequest) (tag any) {
-	tag = new(int)
+	tag = fmt.Sprint("backup", b.now, req)
 	b.nodes[k].OpenBackup(b.now, req, tag)
 	return tag
 }

@@ -1,8 +1,11 @@
 package cli
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"time"
@@ -10,6 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/archive"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/realnet/bucket"
 )
 
 func (a *app) backupCommand() *cobra.Command {
@@ -57,6 +63,88 @@ func (a *app) resolveSource(location string) (backupSource, error) {
 	return backupSource{location: location, isFile: !info.IsDir()}, nil
 }
 
+// openedSource is a backupSource whose catalog has been read.
+type openedSource struct {
+	backupSource
+	// Catalog describes an archive, or a single backup as if it were an archive. It is nil if the
+	// source is a store file, as written by "arakoon node backup" and by release 0.1.0.
+	Catalog *archive.Catalog
+	Bucket  archive.Bucket // nil for a file
+	// close releases the connections to the storage.
+	close func()
+}
+
+// openSource resolves the SOURCE argument of a command and reads its catalog. The caller must call
+// close. Cancelling ctx interrupts the reads from an archive that are in progress.
+func (a *app) openSource(ctx context.Context, location string) (*openedSource, error) {
+	source, err := a.resolveSource(location)
+	if err != nil {
+		return nil, err
+	}
+	s := &openedSource{backupSource: source, close: func() {}}
+	if s.isFile {
+		return s, s.readFile()
+	}
+	b, err := bucket.Open(s.location)
+	if err != nil {
+		return nil, &usageError{err.Error()}
+	}
+	stop := context.AfterFunc(ctx, b.Interrupt)
+	s.Bucket = b
+	s.close = func() {
+		stop()
+		b.Close()
+	}
+	if s.Catalog, err = archive.ReadCatalog(b); err != nil {
+		s.close()
+		return nil, fmt.Errorf("cannot read the archive %s: %w", s.location, cmp.Or(ctx.Err(), err))
+	}
+	return s, nil
+}
+
+func (s *openedSource) readFile() error {
+	format, size, err := fileFormatOf(s.location)
+	if err != nil || format == formatStore {
+		return err
+	}
+	s.Catalog, err = archive.SingleBackup(archive.Object{Name: s.location, Size: size}, func() (io.ReadCloser, error) { return os.Open(s.location) })
+	return err
+}
+
+// fileFormat classifies a file by its first bytes.
+type fileFormat uint8
+
+const (
+	formatOther  fileFormat = iota
+	formatBackup            // written by "arakoon backup create"
+	formatStore             // a store file, which may be a backup by "arakoon node backup"
+)
+
+// fileFormatOf returns the format and the size of a regular file.
+func fileFormatOf(path string) (format fileFormat, size int64, err error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return formatOther, 0, err
+	}
+	defer func() { _ = f.Close() }() // opened read-only
+	info, err := f.Stat()
+	if err != nil {
+		return formatOther, 0, err
+	}
+	var begin [8]byte
+	n, err := f.ReadAt(begin[:], 0)
+	switch {
+	case err != nil && err != io.EOF:
+		return formatOther, 0, err
+	case archive.IsBackup(begin[:n]):
+		return formatBackup, info.Size(), nil
+	case tree.HasMagic(begin[:n]):
+		return formatStore, info.Size(), nil
+	default:
+		return formatOther, info.Size(), nil
+	}
+}
+
 // configuredDestination returns the backup_destination in the configuration file.
 func (a *app) configuredDestination() (string, error) {
 	if a.configPath() != "" {
@@ -84,31 +172,36 @@ type pointFlags struct {
 	command    *cobra.Command
 	toTime     string
 	toInstance uint64
+	history    int
 }
 
-// addPointFlags adds --to-time and --to-instance to c.
+// addPointFlags adds --to-time, --to-instance and --history to c.
 func addPointFlags(c *cobra.Command) *pointFlags {
 	p := &pointFlags{command: c}
 	c.Flags().StringVar(&p.toTime, "to-time", "", "use the state at this time (RFC 3339, such as 2026-03-01T14:05:00Z) instead of the latest")
 	c.Flags().Uint64Var(&p.toInstance, "to-instance", 0, "use the state after this instance (log index) instead of the latest")
+	c.Flags().IntVar(&p.history, "history", 0, "use this history of the archive (see arakoon backup list) instead of the newest that has the point")
 	return p
 }
 
-// parse returns the chosen time or instance. Both are zero if neither flag was given. A flag with
-// an empty or zero value is an error, so that an unset shell variable does not select the latest
-// state.
-func (p *pointFlags) parse() (at time.Time, instance core.Instance, err error) {
-	byTime := p.command.Flags().Changed("to-time")
-	byInstance := p.command.Flags().Changed("to-instance")
+// target returns the chosen point. A flag with an empty or zero value is an error, so that an unset
+// shell variable does not select the latest state.
+func (p *pointFlags) target() (archive.Target, error) {
+	given := p.command.Flags().Changed
+	t := archive.Target{Instance: core.Instance(p.toInstance), History: p.history}
 	switch {
-	case byTime && byInstance:
-		err = &usageError{"--to-time and --to-instance cannot be used together"}
-	case byInstance && p.toInstance == 0:
-		err = &usageError{"--to-instance 0: the first instance is 1"}
-	case byTime:
-		at, err = parseTimeFlag("--to-time", p.toTime)
+	case given("to-time") && given("to-instance"):
+		return t, &usageError{"--to-time and --to-instance cannot be used together"}
+	case given("to-instance") && p.toInstance == 0:
+		return t, &usageError{"--to-instance 0: the first instance is 1"}
+	case given("history") && p.history < 1:
+		return t, &usageError{fmt.Sprintf("--history %d: the first history is 1", p.history)}
+	case given("to-time"):
+		at, err := parseTimeFlag("--to-time", p.toTime)
+		t.Time = core.WallTimeOf(at)
+		return t, err
 	}
-	return at, core.Instance(p.toInstance), err
+	return t, nil
 }
 
 // parseTimeFlag parses the value of a flag that holds a time in RFC 3339 format.

@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -50,7 +51,7 @@ func exitCode(err error) int {
 		return exit.code
 	case errors.As(err, &config):
 		return config.Code
-	case errors.Is(err, errIntegrity):
+	case errors.Is(err, errIntegrity), errors.As(err, new(*archive.DamageError)):
 		return exitIntegrity
 	case errors.Is(err, client.ErrDenied), errors.As(err, new(*certs.Error)):
 		return exitDenied
