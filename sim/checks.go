@@ -100,6 +100,9 @@ func (c *checks) Applied(n *cluster.Node, i core.Instance, v core.Value, chain [
 	c.w.Report(order)
 	c.w.Report(chosen)
 	c.w.Report(same)
+	if c.w.Opts.WallClocks {
+		c.w.Report(n.Truth.LogTimes.Applied(n.Seat, i, v, n.Machine.Clock()))
+	}
 }
 
 // Counted checks that all nodes agree on whether to start a checkpoint at instance i. dirty is true
@@ -239,6 +242,10 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 			w.Live.Campaigns++
 		}
 		w.Net.ReplayStaleResponses(n.Seat)
+	case core.ActPropose:
+		if w.Opts.WallClocks {
+			n.Truth.LogTimes.Proposed(e.Instance, e.ValueHash, n.StampBounds())
+		}
 	case core.ActSync:
 		n.Ledger.SyncReported = true
 	case core.ActMaster:

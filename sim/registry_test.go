@@ -39,6 +39,7 @@ var cases = map[string][]oracle.Case{ // each on its own: order can't matter
 	"locality":          localityCases,
 	"no-work-left":      dueCases,
 	"bounded-backlog":   sameCases,
+	"log-time":          logTimeCases,
 	"no-panic":          panicCases,
 }
 

@@ -118,7 +118,7 @@ func (r *Replica) noteApplied(now core.Time) {
 	c := &r.checkpointer
 	r.memoryFull = r.sm.Full()
 	r.applier.fence = r.sm.Fence()
-	r.clock.noteStamp(now, r.sm.Clock().Time)
+	r.clock.noteApplied(now, r.sm.Clock().Time)
 	r.leaderTasks.observeApplied(now)
 	r.evaluateSpace(now)
 	if f := r.sm.Immutable(); f != 0 && f != c.immutable {

@@ -75,6 +75,15 @@ func (k *timekeeper) noteStamp(now core.Time, stamp core.WallTime) {
 	}
 }
 
+// noteApplied records the time of the state machine. A replay can reveal stamps that were not known
+// when the estimate settled, and that show the chosen clock to be behind. The choice is then repeated.
+func (k *timekeeper) noteApplied(now core.Time, t core.WallTime) {
+	if t > k.newest.time && t.Sub(k.estimate.continued(now)) > MaxClockSkew {
+		k.settled = false
+	}
+	k.noteStamp(now, t)
+}
+
 func (k *timekeeper) noteValue(now core.Time, v core.Value) {
 	stamp, _ := v.Stamp()
 	k.noteStamp(now, stamp)

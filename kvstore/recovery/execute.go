@@ -125,7 +125,7 @@ func (p *Plan) buildStore(work replica.File, in *intent, result *Result, now tim
 		return err
 	}
 	revision := cmp.Or(result.Contents.Revision, NextRevision(store.RevisionFloor(), now))
-	return store.Reborn(kvstore.Rebirth{Owner: in.seed.Incarnation, Setting: in.seed.Setting, Revision: revision})
+	return store.Reborn(kvstore.Rebirth{Owner: in.seed.Incarnation, Setting: in.seed.Setting, Revision: revision, Now: core.WallTimeOf(now)})
 }
 
 // writeBase writes the state at p.Base to the work file and opens it.

@@ -24,6 +24,9 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	if is.Repair.Stuck && !was.Repair.Stuck {
 		log.Error("the damage cannot be repaired automatically", "node", is.Name, "reason", is.Repair.Note)
 	}
+	if was.Clock.Note == "" && is.Clock.Note != "" {
+		log.Warn("the clock differs from the time of the log", "node", is.Name, "reason", is.Clock.Note)
+	}
 	logVotes(log, was, is)
 	logMembers(log, was, is)
 	for _, name := range is.RefusedNodes {

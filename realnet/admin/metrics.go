@@ -114,6 +114,7 @@ var (
 	mRepairs    = counter("damage_repairs", "Number of completed repairs, by file (log or store).", "file")
 	mDiskFree   = gauge("disk_free_bytes", "Free space on the disk of the log or the store, whichever has less.")
 	mDiskSize   = gauge("disk_size_bytes", "Size of the disk of the log or the store, whichever has less free space.")
+	mClockSkew  = gauge("clock_skew_seconds", "Time by which this node's clock is ahead of the time of the log, or 0 if that time is unknown.")
 	mDigests    = counter("digest_checks", "Number of digests from other nodes that were compared with this node's digests.", "of")
 	mDiscards   = counter("store_discards", "Number of times that this node deleted its store to catch up on a full disk.")
 	mDiverged   = counter("diverged", "Number of times that this node's state was found to differ from that of the other nodes.")
@@ -265,6 +266,7 @@ func (m *collector) files(c scrape, st *replica.Status, vitals *Vitals) {
 	}
 	c.value(mDigests, float64(st.Protocol.ChainsCompared), "apply_chain")
 	c.value(mDigests, float64(st.Protocol.DigestsCompared), "content")
+	c.value(mClockSkew, st.Clock.Skew.Seconds())
 	c.value(mDiscards, float64(st.Discards))
 	c.value(mDiverged, float64(st.Diverged))
 	c.value(mSnapshots, float64(st.Install.Done))

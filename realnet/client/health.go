@@ -41,6 +41,9 @@ type Health struct {
 	RepairStuck bool   `json:"repair_stuck,omitempty"`
 	// TooLarge describes a recent request or response that did not fit in the node's memory.
 	TooLarge string `json:"too_large,omitempty"`
+	// Clock describes a difference of several seconds between the node's clock and the time of the
+	// log, followed by the operator's next step.
+	Clock string `json:"clock,omitempty"`
 	// Incidents lists the kinds of the incidents that no operator has acknowledged yet. The kind
 	// "writes_lost" means that acknowledged writes may have been lost.
 	Incidents []string `json:"incidents,omitempty"`

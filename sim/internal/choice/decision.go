@@ -103,6 +103,7 @@ const (
 	DecideLeasePeriod                                // whether a node restarts with the other lease period
 	DecideDisaster                                   // which disaster begins in a time slot, if any
 	DecideDisasterPart                               // one detail of a disaster
+	DecideClockJump                                  // the error to which a wall clock jumps in a time slot, if any
 	DecisionEnd
 )
 
@@ -113,7 +114,7 @@ var decisionNames = [...]string{"", "lose", "duplicate", "delay", "copy-delay", 
 	"lose-kind", "burst", "burst-lose", "damage", "reset", "suffix", "redial", "replay", "left-how", "left-who", "left-lose",
 	"read-hold", "weak", "repeat",
 	"rot-if", "rot-file", "rot-at", "rot-bit", "rot-then", "images", "timers-first", "echo", "rot-aim", "read-alone", "haunt", "crawl", "sync-aim", "together", "call-late", "alike", "result", "mixed", "unnamed", "cut-write", "misread", "misread-at", "misread-again", "lose-site", "astray",
-	"rot-head", "build", "inject", "mid-change", "users", "lease-period", "disaster", "disaster-part"}
+	"rot-head", "build", "inject", "mid-change", "users", "lease-period", "disaster", "disaster-part", "clock-jump"}
 
 func (k DecisionKind) String() string { return decisionNames[k] }
 

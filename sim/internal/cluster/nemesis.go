@@ -25,6 +25,7 @@ type Nemesis struct {
 
 // Begin schedules all fault slots of the run.
 func (m *Nemesis) Begin() {
+	m.W.drawClockJump(0)
 	for n := range uint32(2 * m.W.Opts.Leases) {
 		m.W.Push(Event{At: int64(n+1) * int64(m.W.Opts.Lease) / 2, Kind: evFaultSlot, N: n + 1})
 	}
@@ -43,6 +44,7 @@ func (m *Nemesis) slot(n uint32) {
 		return
 	}
 	w.Disaster.draw(n)
+	w.drawClockJump(n)
 	for f := range config.SlotFaults {
 		id := choice.Identity{A: uint8(f), N: n}
 		if !w.Opts.Faults.Has(f) || w.Choose(id, choice.DecideFault, w.slotOdds(f)) == 0 {

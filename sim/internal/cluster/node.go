@@ -168,6 +168,7 @@ func (n *Node) Start() {
 	}
 	n.drawVersion()
 	n.drawPeriod()
+	n.noteClockAtStart()
 	n.updateConfigFile()
 	w.Line(trace.Process, n.Id(), "starts: process %d, protocol version %d", n.Life, n.MaxVersion)
 	r, err := n.open()
@@ -346,6 +347,7 @@ func (n *Node) Resume() {
 func (n *Node) iterate() {
 	w := n.W
 	n.IterationScheduled = false
+	n.readWallClock()
 	inputs := n.Inbox
 	n.Inbox = n.spareInbox
 	n.spareInbox = nil

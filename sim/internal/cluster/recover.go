@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -211,9 +210,6 @@ func (n *Node) recoveryOptions(sources []Image) recovery.Options {
 	return opts
 }
 
-// recoveryEpoch is the wall-clock time at the start of a run, in seconds since 1970.
-const recoveryEpoch = 1_800_000_000
-
 // runRecovery runs package recovery on the node's disk. After an interruption, the operator starts
 // the node's host, and repeats the command unless that has completed the recovery.
 func (n *Node) runRecovery(opts recovery.Options, crashAt int) error {
@@ -224,7 +220,7 @@ func (n *Node) runRecovery(opts recovery.Options, crashAt int) error {
 	n.Disk.FailAfter(crashAt - 1)
 	plan, err := recovery.Examine(opts)
 	if err == nil {
-		_, err = plan.Execute(time.Unix(recoveryEpoch, w.Now), dice.Fill)
+		_, err = plan.Execute(w.TrueTime(), dice.Fill)
 		plan.Close()
 	}
 	if !n.Disk.Crashed() {

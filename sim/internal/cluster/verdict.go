@@ -104,6 +104,7 @@ type Truth struct {
 	Serving      oracle.Serving
 	ClientLeases oracle.ClientLeases
 	Locality     oracle.Locality
+	LogTimes     oracle.LogTimes
 	HandOvers    *oracle.HandOvers
 	Abstains     oracle.StepDownBackoff
 	Wishes       oracle.PreferredBackoff
@@ -136,6 +137,7 @@ func (t *Truth) setGhost(g *oracle.Ghost, opts *config.Options) {
 	t.Ghost = g
 	t.Members.Ghost = g
 	t.Locality = oracle.Locality{Ghost: g, Opts: opts}
+	t.LogTimes = oracle.LogTimes{}
 	t.Reference = &oracle.Reference{Ghost: g}
 	t.Digests = oracle.Digests{Reference: t.Reference}
 	t.ClientLeases = oracle.ClientLeases{Drift: opts.Drift}

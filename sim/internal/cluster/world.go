@@ -25,6 +25,7 @@ type World struct {
 	connCount uint32 // pipelined connections opened so far
 	Nemesis   Nemesis
 	Disaster  Disaster
+	wallClocks
 	Bulk      *Bulk
 	Truth     *Truth   // the history to which the cluster must converge
 	Truths    []*Truth // all histories, oldest first

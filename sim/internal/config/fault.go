@@ -132,6 +132,7 @@ const (
 	FaultLeasePeriod
 	FaultRollbackMost
 	FaultLoseMost
+	FaultClockJump
 	faultEnd
 )
 
@@ -283,6 +284,8 @@ var classes = [faultEnd]FaultClass{
 		Purpose: "a majority chooses new values for instances that were already decided", PPM: []int{0, 0, 0, 0, 0, 0, 0, 100_000}},
 	FaultLoseMost: {Name: "lose-most", Family: familyDataLoss, Description: "a majority is lost, and an operator recovers the cluster from one survivor",
 		Purpose: "the members of a replaced cluster return", PPM: []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 50_000}},
+	FaultClockJump: {Name: "clock-jump", Family: familyTiming, Description: "the wall clock of one node jumps forwards or backwards, or is corrected",
+		Purpose: "a master stamps entries while its clock is wrong", PPM: []int{0, 50_000, 300_000}},
 	FaultCoalesce: {Name: "pairs", Family: familyMessage, Description: "a frame is delayed so that it arrives together with the next frame",
 		Purpose: "a response and the next request are handled in one event loop iteration", PPM: []int{0, 0, 0, 100_000, 500_000}},
 }

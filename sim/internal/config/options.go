@@ -103,6 +103,8 @@ type Options struct {
 	// Drift allows clocks to exceed the declared drift bound. Overlapping leases are then counted
 	// instead of reported, and reads may be stale.
 	Drift bool
+	// WallClocks gives the nodes wall clocks, so that they stamp entries. FaultClockJump requires it.
+	WallClocks bool
 	// AdverseClocks gives the master the slowest clock and the other nodes the fastest.
 	AdverseClocks bool
 	// UnevenLeases configures the nodes with different lease periods.
@@ -406,6 +408,7 @@ var Fields = append([]field{
 	ppmField("misread", func(o *Options) *int { return &o.Misread }),
 	ppmField("older", func(o *Options) *int { return &o.OldVersion }),
 	intField("rate", 0, 200_000, func(o *Options) *int { return &o.ClockError }),
+	boolField("wall-clocks", func(o *Options) *bool { return &o.WallClocks }),
 	boolField("drift", func(o *Options) *bool { return &o.Drift }),
 	boolField("adverse", func(o *Options) *bool { return &o.AdverseClocks }),
 	boolField("uneven", func(o *Options) *bool { return &o.UnevenLeases }),

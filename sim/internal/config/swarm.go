@@ -76,6 +76,7 @@ func Swarm(seed uint64) Options {
 			o.Rates[f] = choice.Pick(choice.NamedStream(seed, "options/"+f.String()), rates...)
 		}
 	}
+	o.WallClocks = choice.NamedStream(seed, "options/wall-clocks").Below(3) == 0
 	o.swarmPreset(seed)
 	if !IsFocused(seed) {
 		o.swarmMembers(choice.NamedStream(seed, "options/members"))

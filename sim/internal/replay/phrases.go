@@ -121,6 +121,7 @@ var phrases = []phrase{
 	{kind: choice.DecideMidChange, text: "the {N} step of {A} in a change of members brings {C}", choice: cluster.MidChangeWords},
 	{kind: choice.DecideDisaster, text: "slot {n} brings the disaster {class}"},
 	{kind: choice.DecideDisasterPart, text: "the disaster of slot {n} has {part} {C}", choice: cluster.DisasterWords},
+	{kind: choice.DecideClockJump, text: "slot {n} sets the unreliable wall clock {C}", choice: words(cluster.ClockJumpWords...)},
 	{kind: choice.DecideLeasePeriod, text: "the {N} process of {A} starts with the other lease period"},
 	{kind: choice.DecideOldVersion, text: "the {N} process of {A} is of the build before"},
 	{kind: choice.DecideSlowJob, text: "the {N} {job} of {A} crawls for {C}", choice: from1(times(func(o *config.Options) choice.Distribution { return choice.SlowJobDelays(o.Lease) }))},

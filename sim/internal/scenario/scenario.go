@@ -22,7 +22,7 @@ type Scenario struct {
 
 // Scenarios returns all scenarios.
 func Scenarios() []Scenario {
-	return slices.Concat(protocolScenarios(), forgeryScenarios(), roleScenarios(), siteScenarios(), storeScenarios(), spaceScenarios(), diskScenarios(), repairScenarios(), memberScenarios(), functionScenarios(), watchScenarios(), forwardScenarios(), disasterScenarios())
+	return slices.Concat(protocolScenarios(), clockScenarios(), forgeryScenarios(), roleScenarios(), siteScenarios(), storeScenarios(), spaceScenarios(), diskScenarios(), repairScenarios(), memberScenarios(), functionScenarios(), watchScenarios(), forwardScenarios(), disasterScenarios())
 }
 
 // protocolScenarios returns the scenarios for elections, leases, catch-up and first boot.

@@ -105,6 +105,11 @@ func tooLarge(name string, h *client.Health) *Finding {
 	return when(h.TooLarge != "", Warning, name+" "+h.TooLarge, "give the node more memory, or request less data at a time. Its log names the client")
 }
 
+func wrongClock(name string, h *client.Health) *Finding {
+	what, next := splitNext(h.Clock)
+	return when(what != "", Warning, name+" reports: "+what, next)
+}
+
 func damaged(name string, h *client.Health) *Finding {
 	return when(h.Damaged && !h.VoteLost && h.Repair == "", Warning, name+" has detected corruption in its files", `see "Damaged store or log" in docs/operations/recovery.md`)
 }
