@@ -190,6 +190,9 @@ var (
 	BugQueuePerWatcher     = bug("queue-per-watcher", "test TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp realnet/etcd", "", "events for a slow watch stream are queued without a limit")
 	BugReaderHoldsApply    = bug("reader-holds-apply", "test TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp realnet/etcd", "", "a watch stream sends while holding a lock that the node needs to publish new state")
 
+	// Time in the log.
+	BugOwnClockBelieved = bug("own-clock-believed", "scenario clock-jump", "log-time", "the master stamps entries with its own wall clock")
+
 	// Admission control.
 	BugFIFOQueue          = bug("fifo-queue", "test TestQueue_ClientsShareTheMasterEqually core/replica", "", "waiting requests are served in order of arrival, whichever client sent them")
 	BugExpensiveUnbounded = bug("expensive-unbounded", "test TestQueue_ExpensiveUpdatesDoNotHoldUpOthers core/replica", "", "the master proposes any number of potentially expensive updates at a time")
