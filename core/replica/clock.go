@@ -32,7 +32,7 @@ const (
 	// After a start, a clock that no other clock confirms may be up to maxOutage ahead of the log. A
 	// clock that is further ahead is believed only if nobody has corrected it after probation.
 	maxOutage = 30 * 24 * time.Hour
-	probation = time.Hour
+	probation = 15 * time.Minute
 )
 
 // reading is a wall time that was valid at a given monotonic time. The zero value is unknown.
@@ -292,6 +292,6 @@ func (r *Replica) clockAdvice(skew time.Duration) string {
 	case r.clock.settled:
 		return "restart the node"
 	default:
-		return "the log adopts it one hour after the start of the node"
+		return fmt.Sprintf("the log adopts it %.0f minutes after the start of the node", probation.Minutes())
 	}
 }

@@ -202,6 +202,15 @@ func TestDump_ShowsTheBallotsOfFencesAndForwardedBatches(t *testing.T) {
 	require.Regexp(t, `i=1 .* raises the fence to 8.2\n.*i=2 .* skipped if the fence is above 7.1\n +update\n`, out.String())
 }
 
+func TestDump_ShowsStamps(t *testing.T) {
+	d := simdisk.NewMem(0)
+	l, _ := mustOpen(t, d, options())
+	appendSync(t, l, 1, promised(1, 0), accepted(1, 1, string(core.StampedBatch(1_800_000_000e6, nil))))
+	var out strings.Builder
+	require.NoError(t, Dump(&out, d, "log"))
+	require.Regexp(t, `i=1 .* time=2027-01-15T08:00:00Z\n`, out.String())
+}
+
 func TestDump_DescribesUpdates(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())

@@ -98,6 +98,7 @@ func TestDiagnosis(t *testing.T) {
 		{3, []event{down(2), health(1, func(h *client.Health) { h.DiskLow = true })}, "The disk of b is full", spareNone},
 		{3, []event{health(2, func(h *client.Health) { h.Hanging = "a sync for 4 s" })}, "c is stalled: a sync for 4 s. Next: check its disk", spareNone},
 		{3, []event{health(2, func(h *client.Health) { h.TooLarge = "refused a response" })}, "c refused a response. Next: give the node more memory", spareOne},
+		{3, []event{health(2, func(h *client.Health) { h.Clock = "the clock is wrong. Next: correct it" })}, "c reports: the clock is wrong. Next: correct it", spareOne},
 		{3, []event{health(2, func(h *client.Health) { h.Diverged = true })}, "The state of c differs", spareNone},
 		{3, []event{health(2, func(h *client.Health) { h.LostFile = true })}, "A file of c was removed", spareOne},
 		{3, []event{health(2, func(h *client.Health) { h.Damaged = true })}, "c has detected corruption", spareOne},

@@ -1,0 +1,234 @@
+package replica
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+const (
+	clockDay  = 24 * time.Hour
+	clockYear = 365 * clockDay
+)
+
+// clockBench is a bench whose nodes have wall clocks.
+type clockBench struct {
+	*bench
+	newest core.WallTime // result of the last call to stampError
+}
+
+// newClockBench starts one node for each of the given clock errors.
+func newClockBench(t *testing.T, errors ...time.Duration) *clockBench {
+	b := &clockBench{bench: newBench(t, len(errors), withServerTimeouts)}
+	for k, ahead := range errors {
+		b.setClock(k, ahead)
+	}
+	b.elect()
+	b.pass(time.Second)
+	return b
+}
+
+func (b *clockBench) trueTime() core.WallTime {
+	return core.WallTime(1_800_000_000e6).Add(time.Duration(b.now))
+}
+
+func (b *clockBench) setClock(k int, ahead time.Duration) {
+	b.nodes[k].SetWallClock(b.now, b.trueTime().Add(ahead))
+}
+
+// restart stops all nodes, and after the outage starts one node for each of the given clock errors.
+func (b *clockBench) restart(outage time.Duration, errors ...time.Duration) {
+	for k := range b.nodes {
+		b.kill(k)
+	}
+	b.mail = nil
+	b.now = b.now.Add(outage)
+	for k, ahead := range errors {
+		b.open(k)
+		b.setClock(k, ahead)
+	}
+}
+
+func (b *clockBench) lastValue(k int) core.Value {
+	last := b.nodes[k].node.Last()
+	return b.nodes[k].log.Cached(last, last, 1<<20)[0].Value
+}
+
+// stampError writes an update and returns the time by which its stamp is ahead of the true time.
+func (b *clockBench) stampError() time.Duration {
+	b.t.Helper()
+	m := b.elect()
+	at := b.trueTime()
+	response := b.submit(m, fmt.Sprint("at ", b.now))
+	require.NoError(b.t, response.Err)
+	stamp, ok := b.nodes[m].log.Cached(response.Instance, response.Instance, 1<<20)[0].Value.Stamp()
+	require.True(b.t, ok)
+	require.Greater(b.t, stamp, b.newest)
+	b.newest = stamp
+	return stamp.Sub(at)
+}
+
+func (b *clockBench) requireStampError(want time.Duration) {
+	b.t.Helper()
+	require.InDelta(b.t, want.Seconds(), b.stampError().Seconds(), 0.1)
+}
+
+func (b *clockBench) note(k int) string { return b.nodes[k].Status(b.now).Clock.Note }
+
+func TestClock_AJumpOfTheMastersClockIsReportedAndChangesNoStamp(t *testing.T) {
+	for _, size := range []int{1, 2, 3, 4, 5} {
+		b := newClockBench(t, make([]time.Duration, size)...)
+		m := b.master()
+		for _, ahead := range []time.Duration{clockYear, 0, -clockYear, 10 * time.Second, -10 * time.Second, 0} {
+			b.setClock(m, ahead)
+			b.requireStampError(0)
+			b.pass(time.Second)
+			b.requireStampError(0)
+			for k := range size {
+				require.Equal(t, k == m && ahead != 0, b.note(k) != "", "node %d of %d with an error of %v", k, size, ahead)
+			}
+			require.InDelta(t, ahead.Seconds(), b.nodes[m].Status(b.now).Clock.Skew.Seconds(), 0.1)
+		}
+	}
+}
+
+func TestClock_ANewMasterContinuesTheTimeOfItsPredecessor(t *testing.T) {
+	// In an idle cluster, the log alone cannot show that a clock is an hour behind.
+	for _, ahead := range []time.Duration{time.Hour, -time.Hour} {
+		for wrong := range 2 {
+			b := newClockBench(t, 0, 0, 0)
+			m := b.master()
+			b.setClock((m+1+wrong)%3, ahead)
+			b.pass(time.Second)
+			b.kill(m)
+			b.requireStampError(0)
+		}
+	}
+}
+
+func TestClock_AClockThatIsWrongFromTheFirstStartIsOutvoted(t *testing.T) {
+	for _, ahead := range []time.Duration{clockYear, -clockYear} {
+		for wrong := range 3 {
+			errors := make([]time.Duration, 3)
+			errors[wrong] = ahead
+			newClockBench(t, errors...).requireStampError(0)
+		}
+	}
+}
+
+func TestClock_StampsAreTrueAfterAnOutage(t *testing.T) {
+	for _, c := range []struct {
+		size   int
+		errors []time.Duration
+	}{
+		{1, []time.Duration{0}},
+		{2, []time.Duration{time.Hour, 0}},
+		{2, []time.Duration{0, time.Hour}},
+		{3, []time.Duration{-clockYear, 0}},
+		{3, []time.Duration{0, -clockYear}},
+		{3, []time.Duration{clockYear, 0, 0}},
+	} {
+		b := newClockBench(t, make([]time.Duration, c.size)...)
+		b.stampError()
+		b.restart(5*clockDay, c.errors...)
+		b.requireStampError(0)
+	}
+}
+
+func TestClock_ALoneNodeThatStartsWithAWildClockContinuesFromItsLog(t *testing.T) {
+	for _, ahead := range []time.Duration{clockYear, -clockYear} {
+		b := newClockBench(t, 0)
+		b.stampError()
+		b.restart(time.Minute, ahead)
+		b.requireStampError(-time.Minute)
+		require.Contains(t, b.note(0), "Next: correct the clock")
+		b.setClock(0, 0)
+		b.requireStampError(0)
+		require.Empty(t, b.note(0))
+	}
+}
+
+func TestClock_ALoneNodeBelievesAVeryLongOutageAfterProbation(t *testing.T) {
+	b := newClockBench(t, 0)
+	b.stampError()
+	b.restart(clockYear, 0)
+	b.requireStampError(-clockYear)
+	b.now = b.now.Add(probation)
+	b.requireStampError(0)
+}
+
+func TestClock_AReplayedStampRefutesAClockThatIsBehind(t *testing.T) {
+	const now core.WallTime = 1_800_000_000e6
+	var k timekeeper
+	clocks := []core.WallTime{now.Add(-clockYear), now}
+	k.correct(0, clocks, false)
+	k.noteApplied(0, now.Add(-time.Hour))
+	k.correct(0, clocks, false)
+	require.Equal(t, now, k.time(0))
+}
+
+func TestClock_ALoneNodeSlewsTowardsItsClock(t *testing.T) {
+	b := newClockBench(t, 0)
+	b.setClock(0, 10*time.Second)
+	b.now = b.now.Add(time.Hour)
+	b.requireStampError(time.Hour / slewDivisor)
+	b.now = b.now.Add(clockDay)
+	b.requireStampError(10 * time.Second)
+}
+
+func TestClock_ALogThatIsAheadOfAllClocksRunsAtHalfSpeed(t *testing.T) {
+	const ahead = 8 * time.Second
+	b := newClockBench(t, ahead, ahead, ahead)
+	b.requireStampError(ahead)
+	for k := range 3 {
+		b.setClock(k, 0)
+	}
+	b.pass(2 * time.Second)
+	b.requireStampError(ahead - time.Second)
+	require.Contains(t, b.note(b.master()), "7s behind the time of the log")
+	b.pass(2 * ahead)
+	b.requireStampError(0)
+}
+
+func TestClock_LateRepliesAreNoReadings(t *testing.T) {
+	b := newClockBench(t, 0, 0, 0)
+	var late []core.Envelope
+	b.until("replies to a heartbeat", func() bool {
+		late = b.inMail(core.KindHeartbeatReply)
+		return len(late) == 2
+	})
+	b.pass(3 * time.Second)
+	b.mail = append(b.mail, late...)
+	b.requireStampError(0)
+}
+
+func TestClock_ForwardedBatchesAndTimestampsHaveStamps(t *testing.T) {
+	b := newClockBench(t, 0, 0, 0)
+	m := b.master()
+	follower := (m + 1) % 3
+	requireLast := func(kind byte) {
+		stamp, _ := b.lastValue(follower).Stamp()
+		require.Equal(t, kind, b.lastValue(follower).Kind())
+		require.Less(t, b.trueTime().Sub(stamp).Abs(), time.Second)
+	}
+	require.NoError(t, b.await(b.forward(follower, "forwarded")).Err)
+	requireLast(core.KindForwarded)
+	require.False(t, b.nodes[follower].proposeTimestamp(b.now))
+	require.True(t, b.nodes[m].proposeTimestamp(b.now))
+	b.pass(10 * time.Millisecond)
+	requireLast(core.KindTimestamp)
+}
+
+func TestClock_AClusterOfVersion5HasNoStamps(t *testing.T) {
+	b := &clockBench{bench: newBench(t, 1, func(b *bench) {
+		b.configure = func(_ int, c *Config) { c.Core.MaxVersion = core.StampVersion - 1 }
+	})}
+	b.setClock(0, 0)
+	require.NoError(t, b.submit(b.elect(), "update").Err)
+	require.False(t, b.nodes[0].proposeTimestamp(b.now))
+	require.Equal(t, core.KindBatch5, b.lastValue(0).Kind())
+}
