@@ -91,16 +91,17 @@ func (d *directory) read(_ context.Context, name string, offset, size int64) ([]
 }
 
 func (d *directory) list(ctx context.Context, prefix string) ([]archive.Object, error) {
-	objects, err := d.walk(ctx, prefix, nil)
+	dir, _ := path.Split(prefix)
+	objects, err := d.walk(ctx, dir, prefix, nil)
 	if err := d.checkRoot(); err != nil {
 		return nil, err
 	}
 	return objects, err
 }
 
-// walk appends the objects below dir, which is empty or ends in a slash. Files and directories that
-// are deleted during the walk are left out.
-func (d *directory) walk(ctx context.Context, dir string, objects []archive.Object) ([]archive.Object, error) {
+// walk appends the objects below dir whose names start with prefix. dir is empty or ends in a slash.
+// Files and directories that are deleted during the walk are left out.
+func (d *directory) walk(ctx context.Context, dir, prefix string, objects []archive.Object) ([]archive.Object, error) {
 	f, err := os.Open(d.path(dir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return objects, nil
@@ -121,7 +122,7 @@ func (d *directory) walk(ctx context.Context, dir string, objects []archive.Obje
 			reportProgress(ctx, 0)
 			name := dir + entry.Name()
 			// The root of a file system contains lost+found, which only the superuser can read.
-			if reserved(name) || name == "lost+found" {
+			if !strings.HasPrefix(name, prefix) || reserved(name) || name == "lost+found" {
 				continue
 			}
 			info, err := os.Stat(d.path(name))
@@ -130,7 +131,7 @@ func (d *directory) walk(ctx context.Context, dir string, objects []archive.Obje
 				continue
 			case err != nil:
 			case info.IsDir():
-				objects, err = d.walk(ctx, name+"/", objects)
+				objects, err = d.walk(ctx, name+"/", prefix, objects)
 			default:
 				objects = append(objects, archive.Object{Name: name, Size: info.Size()})
 			}

@@ -122,6 +122,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{etcdPort, "go.etcd.io/etcd/api", "etcd's message types and error texts"},
 	{etcdPort, "google.golang.org/grpc", "the transport protocol of etcd clients"},
 	{etcdPort, "google.golang.org/protobuf", "the encoding of etcd's messages"},
+	{e2eTests + "/backup", "github.com/minio/minio-go", "listing the unfinished uploads on the S3 server"},
 	{e2eTests + "/security", "go.etcd.io/etcd/api", "requests to the etcd port under attack"},
 	{e2eTests + "/security", "google.golang.org/grpc", "the client of the etcd port under attack"},
 	{e2eTests + "/recovery", "go.etcd.io/etcd/api", "checking the etcd key space after a disaster"},
@@ -224,7 +225,7 @@ func ruleFor(dir string) *importRule {
 
 // checkThirdParty checks an import of a third-party package.
 func (s *source) checkThirdParty(p token.Pos, used string) []finding {
-	if s.isTest() || path.Base(s.Dir()) == "disktest" || s.Dir() == "realnet/nettest" || below(s.Dir(), e2eTests) {
+	if s.isTest() || path.Base(s.Dir()) == "disktest" || path.Base(s.Dir()) == "buckettest" || s.Dir() == "realnet/nettest" || below(s.Dir(), e2eTests) {
 		if slices.ContainsFunc(testModules, func(m string) bool { return below(used, m) }) {
 			return nil
 		}

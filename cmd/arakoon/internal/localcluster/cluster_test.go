@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 func runParent() {
 	s := newSpawner()
 	cmd := exec.Command("sleep", "300")
-	cmd.SysProcAttr = childAttributes()
+	cmd.SysProcAttr = ChildAttributes()
 	if err := s.start(cmd); err != nil {
 		panic(err)
 	}

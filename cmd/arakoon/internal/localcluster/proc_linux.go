@@ -6,10 +6,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// childAttributes makes the kernel kill the child when the parent exits. It also puts the child in
+// ChildAttributes makes the kernel kill the child when the parent exits. It also puts the child in
 // its own process group, so that Ctrl-C reaches only the parent, which can then stop the children
 // cleanly.
-func childAttributes() *syscall.SysProcAttr {
+func ChildAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 }
 

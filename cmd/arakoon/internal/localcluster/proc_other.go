@@ -4,9 +4,9 @@ package localcluster
 
 import "syscall"
 
-// childAttributes puts the child in its own process group. Only Linux can kill a child when its
+// ChildAttributes puts the child in its own process group. Only Linux can kill a child when its
 // parent dies, so on other systems the children are only stopped by Close.
-func childAttributes() *syscall.SysProcAttr {
+func ChildAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true}
 }
 

@@ -75,7 +75,7 @@ func (c *Cluster) Start(name string) error {
 	cmd.Env = append(os.Environ(), c.opts.Env...)
 	cmd.Stdout = out
 	cmd.Stderr = out
-	cmd.SysProcAttr = childAttributes()
+	cmd.SysProcAttr = ChildAttributes()
 	if err := c.spawn.start(cmd); err != nil {
 		return fmt.Errorf("node %s: %w", name, err)
 	}

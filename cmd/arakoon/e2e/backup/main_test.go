@@ -1,0 +1,13 @@
+//go:build e2e
+
+// Package backup tests continuous backup to a directory and to an S3 server. The tests of S3 need
+// SeaweedFS, whose program weed must be on PATH.
+package backup
+
+import (
+	"testing"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
