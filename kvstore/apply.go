@@ -88,6 +88,7 @@ func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []a
 		}
 		return nil, 0
 	}
+	s.applyingAt = s.clock.After(v).Time
 	whole := chainsValues(v)
 	s.txn.maxFailureText = command.MaxTextBytes
 	if whole {
@@ -193,7 +194,7 @@ func (s *Store) freeze(point bool) {
 	if s.readOnly {
 		return
 	}
-	imm := &immutableMemtable{memtable: s.txn.mutable.memtable, applied: s.applied, policy: s.Policy(), writtenEntries: s.counters.memtableEntries, writtenBytes: s.counters.memtableBytes,
+	imm := &immutableMemtable{memtable: s.txn.mutable.memtable, applied: s.applied, policy: s.Policy(), loads: s.Loads(), writtenEntries: s.counters.memtableEntries, writtenBytes: s.counters.memtableBytes,
 		meta: meta{atFreezePoint: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes, setting: s.Setting(), fence: s.fence,
 			revisionFloor: s.revisionFloor, clock: s.clock}}
 	s.txn.mutable.reset()

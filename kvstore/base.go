@@ -26,6 +26,7 @@ type immutableMemtable struct {
 	applied core.Instance
 	meta    meta
 	policy  *auth.Policy
+	loads   []Load
 	// mvcc is the frozen memtable of the MVCC store, or nil if the MVCC store is disabled. Only its
 	// embedded memtable is set, not the metadata or the write counters.
 	mvcc *immutableMemtable

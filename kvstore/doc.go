@@ -103,6 +103,7 @@
 //     the tree), rangesums.go.
 //   - Reads: view.go, query.go, cursor.go (the merging iterator), emptyranges.go.
 //   - Authorization of reads and writes: users.go.
+//   - Bulk loads: loads.go.
 //   - The MVCC store: revisions.go (feature gate, updates), access.go (authorization), owners.go
 //     (owners of leases), mvccmap.go (the second map), restore.go.
 //   - Durability: checkpoint.go, meta.go, digest.go.

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -39,7 +38,7 @@ type manifest struct {
 	keys    uint64
 	sum     Digest
 	meta    meta
-	policy  []byte       // encoded auth.Policy
+	policy  []byte       // the policy and the unfinished loads (see encodeExtra)
 	second  *tree.Totals // totals of the MVCC tree, or nil if there is none
 }
 
@@ -113,7 +112,7 @@ func decodeManifest(b []byte) (manifest, error) {
 	if b[0] != m.version() {
 		return manifest{}, fmt.Errorf("%w: version %d with a policy of %d bytes", errManifest, b[0], len(m.policy))
 	}
-	_, err := auth.Decode(m.policy)
+	_, _, err := decodeExtra(m.policy)
 	if err == nil {
 		m.meta, err = decodeMeta(body[manifestHeader:metaEnd])
 	}

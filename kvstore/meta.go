@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// meta holds the store's state other than its entries and its access policy, which is kept in
-// tree.Meta.Extra. It is saved in tree.Meta.State with every checkpoint, in little-endian byte
+// meta holds the store's state other than its entries and the contents of tree.Meta.Extra (see
+// encodeExtra). It is saved in tree.Meta.State with every checkpoint, in little-endian byte
 // order:
 //
 //	+---------+------+-------------+-------+---------+-------+----------------+--------------------------+

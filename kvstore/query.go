@@ -96,6 +96,8 @@ func (v *View) query(caller string, q command.Query, reserve func(int) bool) (co
 		return command.QueryResult{Value: users}, nil
 	case command.ListLeaseOwners:
 		return v.leaseOwners(reserve)
+	case command.MVCCQuery:
+		return v.queryMVCC(caller, q, reserve)
 	case command.ListFeatures:
 		return command.QueryResult{Keys: v.features()}, nil
 	default:

@@ -60,7 +60,7 @@ func Merge(stores []*Store, d disk.Disk, path string, owner core.Incarnation) ([
 			second = root.Second().Totals()
 		}
 		state := meta{incarnation: owner, chain: s.chain.value, setting: s.Setting(), fence: s.fence, revisionFloor: s.revisionFloor, clock: s.clock}
-		err = b.FinishBoth(tree.Meta{Applied: s.applied, State: state.encode(), Extra: s.Policy().Encode(), TwoTrees: s.mvcc != nil}, first, second)
+		err = b.FinishBoth(tree.Meta{Applied: s.applied, State: state.encode(), Extra: encodeExtra(s.Policy(), s.Loads()), TwoTrees: s.mvcc != nil}, first, second)
 	}
 	if err != nil {
 		return nil, errors.Join(err, b.Abort())

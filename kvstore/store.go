@@ -115,6 +115,7 @@ type Store struct {
 	revisionFloor int64       // see RevisionFloor
 	clock         core.LogClock
 	chain         chainHasher
+	applyingAt    core.WallTime // time of the instance that is being applied
 	txn           txn
 	mvcc          *mvccSpace   // nil until the MVCC store is enabled
 	observation   *observation // nil unless Observe was called
@@ -122,6 +123,7 @@ type Store struct {
 	work          []core.UpdateWork // see Work
 	setting       atomic.Pointer[[]byte]
 	policy        atomic.Pointer[auth.Policy]
+	loads         atomic.Pointer[[]Load]
 	chainDigests  []core.Digest // samples of the apply chain hash that Digests has not returned yet
 	applyErr      error         // sticky error returned by every later Apply
 	// spaceLow is true if, at the last check, the disk lacked the space for two checkpoints of the
@@ -217,11 +219,12 @@ func (s *Store) load(t *tree.Tree) error {
 	if err != nil {
 		return err
 	}
-	policy, err := auth.Decode(t.Meta().Extra)
+	policy, loads, err := decodeExtra(t.Meta().Extra)
 	if err != nil {
 		return err
 	}
 	s.policy.Store(policy)
+	s.loads.Store(&loads)
 	o := &s.owner
 	o.file = &file{tree: t}
 	o.incarnation = m.incarnation
@@ -320,6 +323,7 @@ func (s *Store) Reset(label string) error {
 		s.chainDigests = nil
 		s.setting.Store(nil)
 		s.policy.Store(nil)
+		s.loads.Store(nil)
 		s.changes.Restart(0)
 		return s.loadMVCC(&base{})
 	}

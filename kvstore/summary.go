@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
@@ -31,7 +30,7 @@ func Summarize(manifest []byte) (Summary, error) {
 	if err != nil {
 		return Summary{}, err
 	}
-	policy, err := auth.Decode(m.policy)
+	policy, _, err := decodeExtra(m.policy)
 	if err != nil {
 		return Summary{}, err
 	}

@@ -59,6 +59,8 @@ func (s *Store) executeAs(caller string, u command.Update) outcome {
 		next, err := policy.Apply(caller, u)
 		s.policy.Store(next)
 		return policyOutcome(err)
+	case command.RecordLoad:
+		return policyOutcome(s.recordLoad(caller, u))
 	case command.FeatureUpdate:
 		return s.executeFeatureUpdate(caller, u)
 	case command.UserFunction:

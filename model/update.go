@@ -89,7 +89,7 @@ func (t *transaction) execute(u command.Update) command.Result {
 		}
 	case command.UserFunction:
 		return t.call(u)
-	case command.Nop, command.EnableFeature, command.MVCCUpdate:
+	case command.Nop, command.EnableFeature, command.MVCCUpdate, command.RecordLoad:
 		// These updates do not affect the native key space. Package revisions models the MVCC
 		// store.
 	default:

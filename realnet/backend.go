@@ -101,5 +101,5 @@ func (s *Server) Vitals() admin.Vitals {
 	sample := s.loop.sample.Load()
 	return admin.Vitals{SinceLastIteration: s.Clock().Sub(core.Time(s.loop.lastIteration.Load())), Behind: s.loop.behind.Load(),
 		Store: &sample.Store, Jobs: sample.Jobs, JobTimes: &s.workers.watches, Hanging: s.workers.hanging(time.Now()),
-		DiskSize: s.diskSize()}
+		Loads: s.store.Loads(), DiskSize: s.diskSize()}
 }

@@ -105,6 +105,11 @@ func (c caller) update(u command.Update) (missing string) {
 	case command.Nop, command.MVCCUpdate:
 		// Nop accesses no keys, and the store authorizes an MVCCUpdate itself.
 		return ""
+	case command.RecordLoad:
+		if c.user == nil || len(c.user.widest[command.RoleWrite]) == 0 {
+			return "write on any prefix"
+		}
+		return ""
 	case command.EnableFeature:
 		return c.prefix(command.RoleAdmin, "")
 	case command.UpdateAs:
@@ -167,6 +172,8 @@ func (c caller) query(q command.Query) (missing string) {
 		return c.prefix(command.RoleRead, "")
 	case command.ListLeaseOwners:
 		return c.prefix(command.RoleAdmin, "")
+	case command.MVCCQuery:
+		return "" // the store authorizes its keys
 	case command.ListUsers, command.ListFeatures:
 		return ""
 	case command.QueryAs:

@@ -60,6 +60,8 @@ func NeedsVersion(u Update) byte {
 		return FeaturesVersion
 	case UpdateAs:
 		return max(UsersVersion, NeedsVersion(u.Update))
+	case RecordLoad:
+		return LoadsVersion
 	case RevokeLeases:
 		return OwnersVersion
 	case UserChange:

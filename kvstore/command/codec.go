@@ -15,6 +15,7 @@ import (
 //	 35 RemoveUser    name               38 SetToken      name, hash
 //	 36 GrantRole     name, grant        39 EnableFeature name
 //	 40 MVCCUpdate    ballot, request    41 RevokeLeases  name
+//	 42 RecordLoad    ID u64, done u64, entries u64, name, finished u8
 //	update   := kind u8, then
 //	  1 Set           key, value         14 DeletePrefix  prefix
 //	  2 Delete        key                15 AssertExists  key
@@ -53,6 +54,7 @@ const (
 	kindEnableFeature = 39
 	kindMVCCUpdate    = 40
 	kindRevokeLeases  = 41
+	kindRecordLoad    = 42
 )
 
 // loggedSteps is the maximum number of sequence steps that Decode accepts in one update. It exceeds
@@ -115,6 +117,8 @@ func appendUpdate(dst []byte, u Update) []byte {
 		return appendUpdate(appendString(append(dst, kindUpdateAs), u.User), u.Update)
 	case UserChange:
 		return appendUserChange(dst, u)
+	case RecordLoad:
+		return appendRecordLoad(dst, u)
 	case FeatureUpdate:
 		return appendFeatureUpdate(dst, u)
 	default:

@@ -85,6 +85,8 @@ func describe(u Update, depth int) string {
 		return describe(u.Update, depth) + " as " + QuoteShort(u.User)
 	case UserChange:
 		return describeUserChange(u)
+	case RecordLoad:
+		return describeRecordLoad(u)
 	case FeatureUpdate:
 		return describeFeatureUpdate(u)
 	default:

@@ -68,7 +68,7 @@ func (f *Footprint) addUpdate(u Update) {
 		f.Users = true
 	case UpdateAs:
 		f.addUpdate(u.Update)
-	case Nop, FeatureUpdate:
+	case Nop, FeatureUpdate, RecordLoad:
 	default:
 		panic("command: unknown update")
 	}
@@ -102,7 +102,7 @@ func QueryKeys(q Query) Footprint {
 		f.All = true
 	case ListUsers, ListLeaseOwners:
 		f.Users = true
-	case ListFeatures:
+	case ListFeatures, MVCCQuery:
 	case QueryAs:
 		return QueryKeys(q.Query)
 	default:

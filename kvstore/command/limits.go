@@ -73,6 +73,8 @@ func Size(u Update) int {
 		return Size(u.Update)
 	case UserChange:
 		return tag - 1 + len(appendUserChange(nil, u))
+	case RecordLoad:
+		return tag - 1 + len(appendRecordLoad(nil, u))
 	case FeatureUpdate:
 		return tag + featureUpdateBytes(u)
 	default:

@@ -2,7 +2,7 @@ package command
 
 // Query is a read-only request. It is one of Get, Exists, Assert, AssertExists, MultiGet,
 // MultiGetOption, Range, RangeEntries, RevRangeEntries, PrefixKeys, KeyCount, ListUsers,
-// ListLeaseOwners and ListFeatures, optionally wrapped in a QueryAs.
+// ListLeaseOwners, ListFeatures and MVCCQuery, optionally wrapped in a QueryAs.
 type Query interface{ isQuery() }
 
 type (

@@ -196,7 +196,7 @@ type QueryResult struct {
 	Message string   // failure message, exactly as sent to the client
 	Found   bool     // set by Exists
 	Count   int64    // set by KeyCount
-	Value   []byte   // set by Get, ListUsers and ListLeaseOwners
+	Value   []byte   // set by Get, ListUsers, ListLeaseOwners and MVCCQuery
 	Values  [][]byte // set by MultiGet
 	Options []Option // set by MultiGetOption
 	Keys    []string // set by Range, PrefixKeys and ListFeatures

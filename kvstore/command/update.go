@@ -1,8 +1,8 @@
 package command
 
 // Update is a request that may change the state. It is one of Set, Delete, DeletePrefix, Confirm,
-// TestAndSet, Replace, Assert, AssertExists, AssertRange, Sequence, UserFunction, Nop, a UserChange
-// or a FeatureUpdate, optionally wrapped in an UpdateAs.
+// TestAndSet, Replace, Assert, AssertExists, AssertRange, Sequence, UserFunction, Nop, RecordLoad,
+// a UserChange or a FeatureUpdate, optionally wrapped in an UpdateAs.
 type Update interface{ isUpdate() }
 
 type (

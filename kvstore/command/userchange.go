@@ -123,13 +123,15 @@ func appendGrant(dst []byte, g Grant) []byte {
 func (d *decoder) grant() Grant { return Grant{Role: Role(d.u8()), Prefix: d.string()} }
 
 // userChangeOrUpdate decodes a top-level update, which, unlike a step of a sequence, may also be a
-// UserChange or a FeatureUpdate.
+// UserChange, a FeatureUpdate or a RecordLoad.
 func (d *decoder) userChangeOrUpdate() Update {
 	switch {
 	case len(d.b) > 0 && d.b[0] < kindAddUser: // fast path for ordinary updates
 		return d.update(MaxDepth)
 	case d.skip(kindMVCCUpdate):
 		return MVCCUpdate{Ballot: d.string(), Request: d.bytes()}
+	case d.skip(kindRecordLoad):
+		return d.recordLoad()
 	case d.skip(kindEnableFeature):
 		return EnableFeature{Name: d.string()}
 	case d.skip(kindAddUser):

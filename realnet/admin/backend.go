@@ -62,7 +62,8 @@ type Vitals struct {
 	// that the entry was chosen.
 	Behind   bool
 	Store    *kvstore.Stats
-	Jobs     []JobPage // background work in progress
+	Loads    []kvstore.Load // unfinished bulk loads
+	Jobs     []JobPage      // background work in progress
 	JobTimes *[replica.JobKinds]metrics.Stopwatch
 	Hanging  []HangPage
 	// DiskSize is the size in bytes of the disk that holds the log or the store, whichever has less

@@ -115,6 +115,7 @@ func (s *Server) BriefPage() StatusPage {
 			p.Connected = append(p.Connected, peer.Name())
 		}
 	}
+	p.Loads = describeLoads(vitals.Loads, time.Now())
 	p.Incidents = incidentPages(&st)
 	p.ConflictingPeers = orEmpty(st.ConflictingPeers)
 	p.PeerTrouble = s.peerTrouble(&st.Protocol)

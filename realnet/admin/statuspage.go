@@ -89,6 +89,8 @@ type StatusPage struct {
 	ConflictingPeers []string `json:"conflicting_peers"`
 	// Incidents lists the events that are reported until an operator acknowledges them, oldest first.
 	Incidents []IncidentPage `json:"incidents"`
+	// Loads lists the bulk loads that are running or were interrupted, oldest first.
+	Loads []client.Load `json:"loads"`
 
 	Log       LogPage      `json:"log"`
 	Store     StorePage    `json:"store"`

@@ -87,7 +87,7 @@ func (e *Error) Error() string {
 	case ErrDenied:
 		return fmt.Sprintf("%s: %v: %s", &b, e.Err, e.Message)
 	}
-	if (e.Op == wire.OpChangeUser.String() || e.Op == wire.OpEnableFeature.String()) && e.Code != command.CodeOK && e.Err != ErrOutcomeUnknown {
+	if (e.Op == wire.OpChangeUser.String() || e.Op == wire.OpEnableFeature.String() || e.Op == wire.OpLoad.String()) && e.Code != command.CodeOK && e.Err != ErrOutcomeUnknown {
 		return fmt.Sprintf("%s: %v: %s", &b, e.Err, e.Message) // the server's message is a complete sentence
 	}
 	if errors.Is(e.Err, ErrNoMaster) && errors.Is(e.Cause, context.Canceled) && len(e.Failures) == 0 {
@@ -183,7 +183,7 @@ func sentinelFor(e *command.Error, op wire.Op) error {
 		if op == wire.OpUserFunction || command.AboutCall(e.Message) {
 			return ErrUserFunction
 		}
-		if op == wire.OpChangeUser || op == wire.OpEnableFeature || op == wire.OpWatch {
+		if op == wire.OpChangeUser || op == wire.OpEnableFeature || op == wire.OpLoad || op == wire.OpWatch {
 			return ErrRefused
 		}
 		return ErrLimit

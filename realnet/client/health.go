@@ -47,6 +47,8 @@ type Health struct {
 	// Incidents lists the kinds of the incidents that no operator has acknowledged yet. The kind
 	// "writes_lost" means that acknowledged writes may have been lost.
 	Incidents []string `json:"incidents,omitempty"`
+	// Loads lists the bulk loads that are running or were interrupted.
+	Loads []Load `json:"loads,omitempty"`
 	// Conflicts lists the peers whose history has recently conflicted with that of the node.
 	Conflicts []string `json:"conflicts,omitempty"`
 	// Awaited lists the datacentres whose missing acknowledgement is blocking updates.

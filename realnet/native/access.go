@@ -3,6 +3,7 @@ package native
 import (
 	"errors"
 
+	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
@@ -39,7 +40,7 @@ func (s *session) signQuery(q command.Query) command.Query {
 // The node's local policy may be stale, so a denial is confirmed with a linearizable read after the
 // connection's earlier updates have completed.
 func (s *session) checkAccess(u command.Update) (denied error, alive bool) {
-	if s.server.backend.Policy().CheckUpdate(s.user, u) == nil {
+	if kvstore.CheckNativeUpdate(s.server.backend.Policy(), s.user, u) == nil {
 		return nil, true
 	}
 	if !s.submitUpdates() || !s.waitIdle() {
@@ -53,7 +54,7 @@ func (s *session) checkAccess(u command.Update) (denied error, alive bool) {
 		return refusal, true
 	}
 	defer view.Release()
-	return view.Policy().CheckUpdate(s.user, u), true
+	return kvstore.CheckNativeUpdate(view.Policy(), s.user, u), true
 }
 
 // logDenial logs a denied request without revealing its key, and returns the error message for the

@@ -110,7 +110,7 @@ func (c *Call) drop() {
 // pending returns a non-nil value.
 func (c *Call) result() command.Result {
 	if c.response.Err == nil {
-		return c.response.Result.(command.Result)
+		return kvstore.NativeResultOf(c.response.Result)
 	}
 	return c.failure(c.response.Err)
 }

@@ -64,6 +64,8 @@ func UpdateOp(u command.Update) Op {
 		return OpSequence
 	case command.UserChange:
 		return OpChangeUser
+	case command.RecordLoad, command.MVCCUpdate:
+		return OpLoad
 	case command.EnableFeature:
 		return OpEnableFeature
 	default:
@@ -93,7 +95,7 @@ func AppendUpdate(b []byte, u command.Update) []byte {
 		return b
 	case command.Sequence:
 		return appendPayload(b, u)
-	case command.UserChange:
+	case command.UserChange, command.RecordLoad, command.MVCCUpdate:
 		return AppendString(b, command.Encode(u))
 	case command.EnableFeature:
 		return AppendString(b, u.Name)
@@ -131,6 +133,8 @@ func QueryOp(q command.Query) Op {
 		return OpListUsers
 	case command.ListLeaseOwners:
 		return OpListLeaseOwners
+	case command.MVCCQuery:
+		return OpMVCCQuery
 	case command.ListFeatures:
 		return OpListFeatures
 	default:
@@ -167,6 +171,8 @@ func AppendQuery(b []byte, c Consistency, q command.Query) []byte {
 		return appendRange(b, q.High, q.Low, q.Max)
 	case command.PrefixKeys:
 		return AppendInt32(AppendString(b, q.Prefix), q.Max)
+	case command.MVCCQuery:
+		return AppendString(b, q.Request)
 	case command.ListUsers, command.ListLeaseOwners, command.ListFeatures:
 		return b
 	default:

@@ -3,8 +3,7 @@ package wire
 import "github.com/openvstorage/arakoon-go/kvstore/command"
 
 // The following commands are extensions to the Arakoon protocol. They manage optional features,
-// such as the etcd key space. That key space itself cannot be updated through this protocol,
-// because no command carries a command.MVCCUpdate.
+// such as the etcd key space.
 //
 //	ENABLE_FEATURE  name string  ->  no result
 //	LIST_FEATURES   consistency  ->  names of the enabled features

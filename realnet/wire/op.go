@@ -72,6 +72,8 @@ const (
 	OpEnableFeature   Op = 0x62 // enables an optional cluster feature
 	OpListFeatures    Op = 0x63
 	OpListLeaseOwners Op = 0x64
+	OpLoad            Op = 0x66 // records a bulk load, or writes its etcd keys
+	OpMVCCQuery       Op = 0x67
 	OpWatch           Op = 0x68 // streams the changes under a prefix
 
 	// OpEnd is one more than the highest opcode.
@@ -171,6 +173,8 @@ var layouts = map[Op]*layout{
 	OpEnableFeature:          {"ENABLE_FEATURE", true, true, []field{fieldString}},
 	OpListLeaseOwners:        {"LIST_LEASE_OWNERS", true, true, []field{fieldConsistency}},
 	OpListFeatures:           {"LIST_FEATURES", true, true, []field{fieldConsistency}},
+	OpLoad:                   {"LOAD", true, true, []field{fieldString}},
+	OpMVCCQuery:              {"MVCC_QUERY", true, true, []field{fieldConsistency, fieldString}},
 	OpWatch:                  {"WATCH", true, true, []field{fieldString, fieldString}},
 
 	OpLastEntries:     {name: "LAST_ENTRIES"},

@@ -76,8 +76,8 @@ func ReadReply(r *bufio.Reader, op Op) (Reply, error) {
 func (d *replyReader) result(a *Reply, op Op) {
 	switch op {
 	case OpSet, OpDelete, OpSequence, OpSyncedSequence, OpConfirm, OpAssert, OpAssertExists,
-		OpNop, OpFlushStore, OpDropMaster, OpOptDB, OpDefragDB, OpCopyDBToHead, OpChangeUser, OpEnableFeature:
-	case OpPing, OpGet, OpCurrentState, OpStatistics, OpUserHook, OpListUsers, OpListLeaseOwners:
+		OpNop, OpFlushStore, OpDropMaster, OpOptDB, OpDefragDB, OpCopyDBToHead, OpChangeUser, OpEnableFeature, OpLoad:
+	case OpPing, OpGet, OpCurrentState, OpStatistics, OpUserHook, OpListUsers, OpListLeaseOwners, OpMVCCQuery:
 		a.Bytes = d.string()
 	case OpWhoMaster, OpTestAndSet, OpReplace, OpUserFunction:
 		a.Option = d.option()

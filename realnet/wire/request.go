@@ -34,7 +34,7 @@ func DecodeRequest(frame []byte) (Request, error) {
 		r.Consistency = c.consistency()
 		r.Name = c.text()
 	case OpExists, OpGet, OpAssert, OpAssertExists, OpMultiGet, OpMultiGetOption, OpPrefixKeys,
-		OpRange, OpRangeEntries, OpRevRangeEntries, OpListUsers, OpListLeaseOwners, OpListFeatures:
+		OpRange, OpRangeEntries, OpRevRangeEntries, OpListUsers, OpListLeaseOwners, OpListFeatures, OpMVCCQuery:
 		r.Consistency = c.consistency()
 		r.Query = c.query(r.Op)
 	case OpGetKeyCount:
@@ -47,6 +47,10 @@ func DecodeRequest(frame []byte) (Request, error) {
 		r.Update = s
 	case OpSet, OpConfirm, OpDelete, OpDeletePrefix, OpTestAndSet, OpReplace, OpUserFunction, OpNop, OpEnableFeature:
 		r.Update = c.update(r.Op)
+	case OpLoad:
+		var err error
+		r.Update, err = decodeLoad(c.string())
+		return r, err
 	case OpChangeUser:
 		var err error
 		r.Update, err = decodeUserChange(c.string())
@@ -60,7 +64,7 @@ func DecodeRequest(frame []byte) (Request, error) {
 // reads only the opcode, so the rest of the frame may be missing.
 func IsUpdate(frame []byte) bool {
 	switch c := (requestReader{b: frame}); Op(uint32(c.int32())) {
-	case OpSet, OpConfirm, OpDelete, OpDeletePrefix, OpTestAndSet, OpReplace, OpUserFunction, OpNop, OpSequence, OpSyncedSequence, OpChangeUser, OpEnableFeature:
+	case OpSet, OpConfirm, OpDelete, OpDeletePrefix, OpTestAndSet, OpReplace, OpUserFunction, OpNop, OpSequence, OpSyncedSequence, OpChangeUser, OpEnableFeature, OpLoad:
 		return true
 	default:
 		return false
@@ -127,6 +131,8 @@ func (c *requestReader) query(op Op) command.Query {
 		return command.RangeEntries{First: c.bound(), Last: c.bound(), Max: c.int32()}
 	case OpRevRangeEntries:
 		return command.RevRangeEntries{High: c.bound(), Low: c.bound(), Max: c.int32()}
+	case OpMVCCQuery:
+		return command.MVCCQuery{Request: []byte(c.text())}
 	case OpListFeatures:
 		return command.ListFeatures{}
 	case OpListLeaseOwners:

@@ -70,7 +70,7 @@ func StreamQueryResult(b []byte, op Op, a command.QueryResult, flush func([]byte
 	switch op {
 	case OpExists:
 		return AppendBool(b, a.Found)
-	case OpGet, OpListUsers, OpListLeaseOwners:
+	case OpGet, OpListUsers, OpListLeaseOwners, OpMVCCQuery:
 		return streamString(b, a.Value, flush)
 	case OpGetKeyCount:
 		return AppendInt64(b, a.Count)

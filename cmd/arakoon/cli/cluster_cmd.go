@@ -279,7 +279,7 @@ func (a *app) printStatus(all []nodeStatus, survey *members.Survey) error {
 		return errors.Join(a.jsonList("nodes", list), err)
 	}
 	settings := slices.Concat(securityLines(survey.Protections()), leasePeriodLines(survey.LeasePeriods()), ancestryLines(all))
-	return errors.Join(t.end(), a.printSettings(incidentLines(all)), a.printSettings(settings), a.printIncarnation(all), err)
+	return errors.Join(t.end(), a.printSettings(incidentLines(all)), a.printSettings(loadLines(all)), a.printSettings(settings), a.printIncarnation(all), err)
 }
 
 // leasePeriodLines describes the lease periods of the nodes, given their names grouped by period. It
@@ -397,6 +397,9 @@ func statusObject(s *nodeStatus) object {
 	o := object{"name": p.Name, "role": p.Role, "master": p.Master, "serving": p.Serving, "applied": p.Applied}
 	if len(p.Incidents) > 0 {
 		o["incidents"] = p.Incidents
+	}
+	if len(p.Loads) > 0 {
+		o["loads"] = p.Loads
 	}
 	return o
 }

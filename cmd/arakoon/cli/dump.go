@@ -27,6 +27,7 @@ const dumpBegin = "# arakoon dump"
 type dumpScope struct {
 	etcd   bool // true for the etcd key space, false for the native one
 	prefix string
+	single bool // the scope is only the key that equals prefix
 }
 
 // dumpScopeBegin is the prefix of the line that records a dumpScope.
@@ -37,6 +38,9 @@ func (s dumpScope) String() string {
 	space := "native"
 	if s.etcd {
 		space = "etcd"
+	}
+	if s.single {
+		return fmt.Sprintf("%s keys equal to %q", space, s.prefix)
 	}
 	return fmt.Sprintf("%s keys with prefix %q", space, s.prefix)
 }

@@ -101,14 +101,14 @@ func (a *app) dumpLog(d *offline.Disk) error {
 	return errors.Join(tlog.DumpWithUpdates(w, d, ".", describeUserChange), w.Flush())
 }
 
-// describeUserChange describes an encoded update that changes users or enables a feature. The
-// description includes the caller but no token hash. It returns "" for all other updates, so that a
-// log dump does not reveal keys.
+// describeUserChange describes an encoded update that changes users, enables a feature or records a
+// load. The description includes the caller but no token hash. It returns "" for all other updates,
+// so that a log dump does not reveal keys.
 func describeUserChange(update []byte) string {
 	u, _ := command.Decode(update)
 	_, bare := command.Caller(u)
 	switch bare.(type) {
-	case command.UserChange, command.EnableFeature:
+	case command.UserChange, command.EnableFeature, command.RecordLoad:
 		return command.Describe(u)
 	default:
 		return ""

@@ -201,6 +201,20 @@ func incidentLines(all []nodeStatus) (lines []string) {
 	return lines
 }
 
+// loadLines describes the unfinished loads according to the node that has applied the most.
+func loadLines(all []nodeStatus) (lines []string) {
+	var newest admin.StatusPage
+	for i := range all {
+		if p := &all[i].page; p.Serving || !newest.Serving && p.Applied > newest.Applied {
+			newest = *p
+		}
+	}
+	for _, l := range newest.Loads {
+		lines = append(lines, l.String(), "Next: "+l.Advice())
+	}
+	return lines
+}
+
 // setHealth fills in the parts of a status from the client port that the node's health report
 // provides. That report names only the kinds of the node's incidents. h may be nil.
 func (s *nodeStatus) setHealth(h *client.Health) {
@@ -208,6 +222,7 @@ func (s *nodeStatus) setHealth(h *client.Health) {
 	if h == nil {
 		return
 	}
+	s.page.Loads = h.Loads
 	for _, kind := range h.Incidents {
 		text := replica.IncidentKind(kind).Summary() + " (see the node's log, or run this command on its machine)"
 		s.page.Incidents = append(s.page.Incidents, admin.IncidentPage{Kind: kind, Text: text})

@@ -24,6 +24,7 @@ type Cluster struct {
 	Local       *client.Membership // the local node's own view of the membership
 	Nodes       []Report           // one report for each member and for the local node
 	LeasePeriod time.Duration      // the local node's lease period
+	Loads       []client.Load      // the unfinished loads, according to the local node
 }
 
 // A Report holds the information collected about one node.

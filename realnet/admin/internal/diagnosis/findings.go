@@ -45,7 +45,7 @@ var checks = []check{
 	eachHealth(diverged), eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(lostFile), eachHealth(diskLow), eachHealth(incidents), eachHealth(conflicts),
 	refusedByTLS, eachHealth(hanging), unresponsiveNodes, withoutVotes, unreachableNodes, eachHealth(damaged),
 	eachHealth(diskNearlyFull), eachHealth(tooLarge), eachHealth(wrongClock), certificates, eachHealth(waiting),
-	membershipChange, eachHealth(behind), waivedDatacentres, mixedVersions, mixedLeasePeriods,
+	unfinishedLoads, membershipChange, eachHealth(behind), waivedDatacentres, mixedVersions, mixedLeasePeriods,
 }
 
 // Findings returns the cluster's problems, most severe first. If there are none, it returns a
@@ -69,4 +69,15 @@ func (c *Cluster) healthyFinding() Finding {
 		return Finding{Summary: fmt.Sprintf("The cluster is healthy: %s is master, and %d of %d voters can vote", c.master().Name, len(c.names(c.votes)), n)}
 	}
 	return Finding{Summary: fmt.Sprintf("The cluster is healthy: %s is master and the only voter", c.master().Name)}
+}
+
+func unfinishedLoads(c *Cluster) (findings []Finding) {
+	for _, l := range c.Loads {
+		f := Finding{Severity: Notice, Summary: "The " + l.String(), Next: l.Advice()}
+		if l.Stalled {
+			f.Severity = Warning
+		}
+		findings = append(findings, f)
+	}
+	return findings
 }

@@ -1,0 +1,214 @@
+package kvstore
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/le"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+)
+
+// Load describes a bulk load that is running or was interrupted. See command.RecordLoad.
+type Load struct {
+	ID               uint64
+	User, Source     string
+	Done, Entries    uint64
+	Started, Updated core.WallTime // times of the first and the latest record
+}
+
+// maxLoadsBytes limits the encoded size of all loads, so that they fit in a snapshot manifest
+// together with the largest policy. It can change only with the cluster version.
+const maxLoadsBytes = 4000
+
+// Loads returns the unfinished loads as of the last applied update, oldest first. It is safe to call
+// from any goroutine. The caller must not modify the result.
+func (s *Store) Loads() []Load {
+	if loads := s.loads.Load(); loads != nil {
+		return *loads
+	}
+	return nil
+}
+
+func (s *Store) recordLoad(caller string, u command.RecordLoad) error {
+	policy := s.Policy()
+	if err := policy.CheckUpdate(caller, u); err != nil {
+		return err
+	}
+	if len(u.Source) > command.MaxLoadSourceBytes || !isPrintable(u.Source) {
+		return command.Errorf(command.CodeBadInput, "the source of a load must be printable ASCII of at most %d bytes", command.MaxLoadSourceBytes)
+	}
+	loads := slices.Clone(s.Loads())
+	i := slices.IndexFunc(loads, func(l Load) bool { return l.ID == u.ID })
+	if i < 0 {
+		i = len(loads)
+		loads = append(loads, Load{ID: u.ID, User: caller, Source: u.Source, Started: s.applyingAt})
+	}
+	if loads[i].User != caller {
+		if err := policy.Require(caller, command.Grant{Role: command.RoleAdmin}); err != nil {
+			return err
+		}
+	}
+	loads[i].Done = u.Done
+	loads[i].Entries = u.Entries
+	loads[i].Updated = s.applyingAt
+	if u.Finished {
+		loads = slices.Delete(loads, i, i+1)
+	}
+	if len(appendLoads(nil, loads)) > maxLoadsBytes {
+		return command.Errorf(command.CodeBadInput, "%d loads are unfinished, and no more can be recorded. Next: finish or dismiss the loads that arakoon status lists", len(loads)-1)
+	}
+	s.loads.Store(&loads)
+	return nil
+}
+
+func isPrintable(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' })
+}
+
+// extraWithLoads is the first byte of a tree.Meta.Extra that contains loads. No encoded policy
+// begins with this byte. Without loads, Extra is only the policy, as in release 0.1.0.
+//
+//	extra := [0x80 u8, count u16, loads,] policy
+//	load  := ID u64, done u64, entries u64, started u64, updated u64, user, source
+//	user, source := length u16, bytes
+const extraWithLoads = 0x80
+
+// encodeExtra returns the tree.Meta.Extra of a checkpoint.
+func encodeExtra(policy *auth.Policy, loads []Load) []byte {
+	if len(loads) == 0 {
+		return policy.Encode()
+	}
+	return append(appendLoads(nil, loads), policy.Encode()...)
+}
+
+func appendLoads(b []byte, loads []Load) []byte {
+	order := binary.LittleEndian
+	b = order.AppendUint16(append(b, extraWithLoads), uint16(len(loads)))
+	for _, l := range loads {
+		for _, n := range []uint64{l.ID, l.Done, l.Entries, uint64(l.Started), uint64(l.Updated)} {
+			b = order.AppendUint64(b, n)
+		}
+		for _, text := range []string{l.User, l.Source} {
+			b = append(order.AppendUint16(b, uint16(len(text))), text...)
+		}
+	}
+	return b
+}
+
+// decodeExtra decodes the output of encodeExtra.
+func decodeExtra(b []byte) (*auth.Policy, []Load, error) {
+	r := le.Reader{Rest: b}
+	var loads []Load
+	if len(b) > 0 && b[0] == extraWithLoads {
+		r.U8()
+		for count := int(r.U16()); len(loads) < count && !r.Failed; {
+			loads = append(loads, Load{ID: r.U64(), Done: r.U64(), Entries: r.U64(),
+				Started: core.WallTime(r.U64()), Updated: core.WallTime(r.U64()), User: r.Text(), Source: r.Text()})
+		}
+		if r.Failed || len(loads) == 0 {
+			return nil, nil, fmt.Errorf("%w: invalid list of loads", errMeta)
+		}
+	}
+	policy, err := auth.Decode(r.Rest)
+	return policy, loads, err
+}
+
+// CheckNativeUpdate is like auth.Policy.CheckUpdate for an update that has arrived through the
+// native protocol. It also authorizes the keys of an MVCCUpdate.
+//
+// Such an update must be a list of puts and deletions. Any other request could use a lease, which
+// the policy alone cannot authorize, or return entries, which the protocol cannot carry.
+func CheckNativeUpdate(policy *auth.Policy, user string, u command.Update) error {
+	envelope, isMVCC := u.(command.MVCCUpdate)
+	if !isMVCC {
+		return policy.CheckUpdate(user, u)
+	}
+	request, _ := mvcc.Decode(envelope.Request) // request is nil if decoding fails
+	txn, isTxn := request.(mvcc.Txn)
+	if !isTxn || len(txn.If)+len(txn.Else) > 0 || slices.ContainsFunc(txn.Then, isMoreThanWrite) {
+		return command.Errorf(command.CodeBadInput, "a load may only put and delete etcd keys")
+	}
+	if policy.Open() {
+		return nil
+	}
+	return mvccAccess{policy: policy, user: user}.check(txn)
+}
+
+func isMoreThanWrite(operation mvcc.Request) bool {
+	switch o := operation.(type) {
+	case mvcc.Put:
+		return o.Lease != 0 || o.Previous || o.IgnoreLease
+	case mvcc.DeleteRange:
+		return o.Previous
+	default:
+		return true
+	}
+}
+
+// NativeResultOf converts a result of Apply other than a *Pending for the native protocol. Of an
+// MVCC result, only the refusal remains.
+func NativeResultOf(result any) command.Result {
+	r, isMVCC := result.(mvcc.Result)
+	switch {
+	case !isMVCC:
+		return result.(command.Result)
+	case r.Refusal != 0:
+		return command.Failed(command.CodeBadInput, r.Refusal.Error())
+	default:
+		return command.Result{}
+	}
+}
+
+// queryMVCC implements command.MVCCQuery.
+func (v *View) queryMVCC(caller string, q command.MVCCQuery, reserve func(int) bool) (command.QueryResult, error) {
+	request, err := mvcc.Decode(q.Request)
+	if err != nil {
+		return command.Refused(command.CodeBadInput, err.Error()), nil
+	}
+	if err := v.CheckMVCC(caller, request); err != nil {
+		denied := policyOutcome(err)
+		return command.Refused(denied.Code, denied.Message), nil
+	}
+	meter := &reservingMeter{reserve: reserve}
+	reader := v.AdmittedMVCC(meter.admit)
+	result := mvcc.QueryMetered(reader, request, mvcc.MaxResultBytes, meter)
+	if meter.stopped {
+		return command.QueryResult{}, nil
+	}
+	return command.QueryResult{Value: mvcc.EncodeResult(result)}, reader.Err()
+}
+
+// reservingMeter implements mvcc.Meter with the callback of View.QueryWithin.
+type reservingMeter struct {
+	reserve func(int) bool
+	work    int64 // work that has not been reported yet
+	stopped bool  // reserve has returned false
+}
+
+func (m *reservingMeter) admit(bytes int64) bool {
+	m.stopped = m.stopped || !m.reserve(int(bytes))
+	return !m.stopped
+}
+
+// Work implements mvcc.Meter.
+func (m *reservingMeter) Work(n int64) bool {
+	const longScanWork = LongScanEntries * entryWork
+	m.work += n
+	for ; m.work >= longScanWork; m.work -= longScanWork {
+		m.admit(ReserveLongScan)
+	}
+	return !m.stopped
+}
+
+// Hold implements mvcc.Meter. An entry is held twice, because the result is then encoded.
+func (m *reservingMeter) Hold(e mvcc.Entry) bool {
+	return m.admit(2 * int64(ListItemOverhead+len(e.Key)+len(e.Value)))
+}
+
+// Drop implements mvcc.Meter. The callback cannot release memory.
+func (*reservingMeter) Drop(mvcc.Entry) {}

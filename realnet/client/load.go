@@ -1,0 +1,69 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+)
+
+// Load describes a run of "arakoon load" that has not finished.
+type Load struct {
+	ID      string    `json:"id"`
+	User    string    `json:"user,omitempty"`   // empty in a Health
+	Source  string    `json:"source,omitempty"` // name of the input, empty in a Health
+	Done    uint64    `json:"done"`             // number of entries that were loaded by the time Updated
+	Entries uint64    `json:"entries"`
+	Started time.Time `json:"started"`
+	Updated time.Time `json:"updated"`
+	// Stalled is true if the load has reported no progress for so long that it must have been
+	// interrupted.
+	Stalled bool `json:"stalled"`
+}
+
+// String returns one sentence for operators, without the final period.
+func (l Load) String() string {
+	name := "load " + l.ID
+	if l.Source != "" {
+		name += " of " + l.Source
+	}
+	if l.User != "" {
+		name += " by " + l.User
+	}
+	state := "is running or was interrupted"
+	if l.Stalled {
+		state = "was interrupted"
+	}
+	return fmt.Sprintf("%s %s: started at %s, %d of %d entries done at %s", name, state,
+		l.Started.Format(time.RFC3339), l.Done, l.Entries, l.Updated.Format(time.RFC3339))
+}
+
+// Advice returns the operator's next step.
+func (l Load) Advice() string {
+	advice := "load the same input again, or keep the partial data with arakoon load --dismiss " + l.ID
+	if !l.Stalled {
+		return "if it is no longer running, " + advice
+	}
+	return advice
+}
+
+// RecordLoad records the progress of a bulk load, which "arakoon status" shows until the load is
+// recorded as finished. It returns [ErrRefused] below cluster version 6.
+func (c *Client) RecordLoad(ctx context.Context, r command.RecordLoad) error {
+	_, err := c.update(ctx, r, "")
+	return err
+}
+
+// UpdateMVCC executes a transaction of puts and deletions in the etcd key space. Package kvstore/mvcc
+// encodes the request. The method serves "arakoon load". Applications should use an etcd client.
+func (c *Client) UpdateMVCC(ctx context.Context, request []byte) error {
+	_, err := c.update(ctx, command.MVCCUpdate{Request: request}, "")
+	return err
+}
+
+// QueryMVCC is like [Client.UpdateMVCC] for a read-only request, and returns the encoded result.
+func (c *Client) QueryMVCC(ctx context.Context, request []byte) ([]byte, error) {
+	reply, err := c.query(ctx, command.MVCCQuery{Request: request}, "", nil)
+	return reply.Bytes, err
+}
