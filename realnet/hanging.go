@@ -20,6 +20,9 @@ const importHangsAfter = time.Minute
 // hanging returns the jobs that have been running long enough to be considered hung.
 func (w *workers) hanging(now time.Time) (all []admin.HangPage) {
 	for k := range w.watches {
+		if replica.JobKind(k).UsesDestination() {
+			continue // the archiver has its own timeouts, and reports them in the status
+		}
 		after := hangsAfter
 		if replica.JobKind(k) == replica.JobImport {
 			after = importHangsAfter

@@ -291,6 +291,7 @@ func (s *Server) finish(cause error) {
 	}
 	s.admin.Close()
 	s.watchers.Close()
+	go s.workers.interruptArchiver(s.replica)
 	s.workers.stop()
 	s.loop.finishLastJobs()
 	closeErr := s.replica.Close()

@@ -48,6 +48,21 @@ func (w *workers) stop() {
 	close(w.ended)
 }
 
+// interruptArchiver keeps the jobs of r from waiting for the backup destination, until the workers
+// have stopped.
+func (w *workers) interruptArchiver(r *replica.Replica) {
+	tick := time.NewTicker(replica.ArchiveInterruptInterval)
+	defer tick.Stop()
+	for {
+		r.InterruptArchiver()
+		select {
+		case <-tick.C:
+		case <-w.ended:
+			return
+		}
+	}
+}
+
 // jobQueue is the queue of one worker. It needs no limit of its own, because the Replica has at
 // most a few jobs of each kind outstanding.
 type jobQueue struct {

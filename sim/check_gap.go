@@ -38,7 +38,7 @@ func needsGapCheck(n *cluster.Node, kind replica.JobKind, nth uint32) bool {
 		n.StoreTruncated = n.StoreTruncated && int64(nth)%max(1, n.Disk.Used()/truncateSampleBytes) == 0
 		n.KeepSizes = n.StoreTruncated || n.KeepSizes
 		return n.StoreTruncated || nth%gapCheckEvery == 0 && gapCheckDue(n)
-	case replica.JobSync, replica.JobApply, replica.JobRead, replica.JobExport, replica.JobScrub:
+	case replica.JobSync, replica.JobApply, replica.JobRead, replica.JobExport, replica.JobScrub, replica.JobArchive, replica.JobBackup:
 		return false
 	default:
 		panic("sim: unknown job kind " + kind.String())

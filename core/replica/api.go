@@ -129,16 +129,22 @@ const (
 	JobExport                     // reads a snapshot chunk for a peer
 	JobImport                     // builds or installs a new store file, such as a snapshot
 	JobScrub                      // verifies part of the log or the store
+	JobArchive                    // checks the backup destination or writes a log segment to it
+	JobBackup                     // writes, verifies or deletes part of a backup in the destination
 	jobKinds
 )
 
 // JobKinds is the number of job kinds.
 const JobKinds = int(jobKinds)
 
-var jobNames = [...]string{"sync", "apply", "read", "checkpoint", "upkeep", "export", "import", "scrub"}
+var jobNames = [...]string{"sync", "apply", "read", "checkpoint", "upkeep", "export", "import", "scrub", "archive", "backup"}
 
 // String returns the name of the job kind as it appears in metrics and logs.
 func (k JobKind) String() string { return jobNames[k] }
+
+// UsesDestination reports whether jobs of this kind access the backup destination. Their duration is
+// no sign of a slow disk.
+func (k JobKind) UsesDestination() bool { return k == JobArchive || k == JobBackup }
 
 // Job is a unit of slow work, such as disk I/O. Run may be called concurrently with the methods of
 // the Replica. After Run returns, the host must pass the Job to Replica.Finish.

@@ -119,6 +119,7 @@ func (r *Replica) noteApplied(now core.Time) {
 	r.memoryFull = r.sm.Full()
 	r.applier.fence = r.sm.Fence()
 	r.clock.noteApplied(now, r.sm.Clock().Time)
+	r.archiving.clock = r.sm.Clock()
 	r.leaderTasks.observeApplied(now)
 	r.evaluateSpace(now)
 	if f := r.sm.Immutable(); f != 0 && f != c.immutable {

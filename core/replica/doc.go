@@ -17,6 +17,8 @@
 //	JobExport       read a snapshot chunk for a peer         send SnapshotChunk
 //	JobImport       import a chunk, or install the file      request the next chunk, or Installed
 //	JobScrub        verify part of the log or the store      schedule the next step, or repair
+//	JobArchive      check the destination, write a segment   advance the end of the archive
+//	JobBackup       write, verify or delete part of a backup continue with the next part
 //
 // Many Steps share one write and one fsync (group commit). Appends accumulate while an fsync is
 // running, and the next log batch contains all of them, up to a size limit. A log batch contains
@@ -110,6 +112,7 @@
 //	repair.go       repairing damaged or lost files while the node runs
 //	repair_log.go   writing the log again from memory
 //	repair_store.go replacing the store from the node's own data or from a peer
+//	archiver.go     continuous backup: the services that the Archiver uses
 //	handover.go     leadership transfer
 //	diskhealth.go   transferring leadership away from a slow or hung disk
 //	stop.go         shutdown, graceful or after an error

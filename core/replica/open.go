@@ -51,6 +51,9 @@ type Config struct {
 	// scrub.
 	ScrubPeriod time.Duration
 	Limits      Limits
+	// Archiver takes continuous backups, and is nil if there is no destination. Each call to Open
+	// needs a new one. Close closes it.
+	Archiver core.Archiver
 	// RecentReopens is Reopen.Recent if the host is carrying out a reopen, and otherwise 0.
 	RecentReopens int
 	Rand          func([]byte)
@@ -219,6 +222,11 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	r.leaderTasks.observeApplied(now)
 	r.applier = applier{commit: node.Commit(), applied: sm.Applied(), fence: sm.Fence()}
 	r.checkpointer.init(sm, now)
+	r.archiving.clock = sm.Clock()
+	r.archiving.wake = core.Never
+	if cfg.Archiver != nil {
+		r.holdWholeLog()
+	}
 	r.updatePeers()
 	r.maintenance.dueAt = now
 	r.space.checkAt = now
@@ -273,6 +281,9 @@ func (r *Replica) Restarted() []core.Event { return r.node.Restarted() }
 // files aside, whether or not Output.Reopen has been set yet.
 func (r *Replica) Close() error {
 	r.publishView(nil, 0)
+	if r.cfg.Archiver != nil {
+		r.cfg.Archiver.Close()
+	}
 	r.closeExports()
 	r.abortImport()
 	return errors.Join(r.saveIncidents(), r.sm.Close(), r.log.Close())

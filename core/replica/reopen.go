@@ -103,6 +103,7 @@ func (r *Replica) tickReopen(now core.Time) core.Time {
 		r.step(now, core.DropMaster{})
 	}
 	r.failAllRequests(now)
+	r.tickArchiver(now)
 	r.publishFreshness()
 	r.afterSync = nil
 	r.output.Send = slices.DeleteFunc(r.output.Send, func(env core.Envelope) bool { return !neededForHandOver(env.Msg) })
@@ -110,7 +111,7 @@ func (r *Replica) tickReopen(now core.Time) core.Time {
 		return core.Never
 	}
 	r.startIncidentWrite(now)
-	wake := r.incidentWriteDue()
+	wake := min(r.incidentWriteDue(), r.archiving.wake)
 	switch {
 	case !state.resigned:
 		r.startFeeds(now) // the next master may still need entries from this node

@@ -54,6 +54,7 @@ type Replica struct {
 	scrub        scrubber
 	repair       repair
 	backups      backups
+	archiving    archiving
 
 	chunkRequests []core.Envelope // queued snapshot chunk requests from peers
 	exports       []*openExport
@@ -181,6 +182,7 @@ func (r *Replica) advance(now core.Time) {
 	r.tick(now)
 	r.tickQueries(now)
 	r.tickLeaderTasks(now)
+	r.tickArchiver(now)
 	r.failUnlessAccepting() // must follow every step that can end leadership
 	r.tickSessions(now)
 	r.tickReadIndex(now)
@@ -192,7 +194,7 @@ func (r *Replica) advance(now core.Time) {
 	r.startJobs(now)
 	r.noteStarted(now)
 	r.check()
-	r.output.Wake = min(r.nextWake(), r.forwardingDue(now), r.backupsDue(now))
+	r.output.Wake = min(r.nextWake(), r.forwardingDue(now), r.backupsDue(now), r.archiving.wake)
 }
 
 // tick advances the operations that are waiting for a deadline or for running jobs to finish. The
@@ -390,11 +392,14 @@ func (r *Replica) startJob(kind JobKind, run func(), finish func(core.Time)) {
 
 // respond passes a to the host, unless the Replica made the request itself for a backup.
 func (r *Replica) respond(a Response) {
-	if w, ok := a.Tag.(*backupWait); ok {
-		w.onResponse(a)
-		return
+	switch tag := a.Tag.(type) {
+	case *backupWait:
+		tag.onResponse(a)
+	case checkpointCallback:
+		tag.onResponse(a)
+	default:
+		r.output.Responses = append(r.output.Responses, a)
 	}
-	r.output.Responses = append(r.output.Responses, a)
 }
 
 // quiescing reports whether the Replica is waiting for running jobs to finish so that the store
@@ -411,7 +416,7 @@ func (r *Replica) idle() bool {
 // AwaitsJob reports whether the Replica is waiting for a job to finish. If it returns true while
 // the host has no outstanding job, the Replica is stuck.
 func (r *Replica) AwaitsJob() bool {
-	return !r.idle() || r.feeder.runningReads > 0 || r.feeder.salvaging || r.space.busy || r.incidents.busy || r.succession.reading
+	return !r.idle() || r.feeder.runningReads > 0 || r.feeder.salvaging || r.space.busy || r.incidents.busy || r.succession.reading || r.archiving.jobs > 0
 }
 
 // AddPeer returns the peer index of a node that has connected. It assigns an index if the name is

@@ -99,6 +99,7 @@ type Status struct {
 	Scrub       ScrubStatus
 	Repair      RepairStatus
 	Clock       ClockStatus
+	Archive     core.ArchiveStatus
 	// ConflictingPeers lists the peers whose history has recently conflicted with this node's.
 	ConflictingPeers []string
 	// Incidents lists the incidents that no operator has acknowledged yet, oldest first.
@@ -211,6 +212,7 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 	s.Scrub = r.scrubStatus()
 	s.Repair = r.repairStatus()
 	s.Clock = r.clockStatus(now)
+	s.Archive = r.archiveStatus(now)
 	if s.Install.Running {
 		s.Install.From = r.node.NameOf(in.source)
 	}

@@ -21,10 +21,11 @@ type stopping struct {
 	successorDeadline core.Time
 }
 
-// Stop prepares for a graceful shutdown. A master first attempts a leadership transfer. The applied
-// state is then checkpointed, so that the next startup has little to replay. The Response signals
-// that these steps are complete, but it is also safe to call Close earlier, once no job is running.
-// If a shutdown has already begun, Stop responds immediately.
+// Stop prepares for a graceful shutdown. A master first attempts a leadership transfer, and tries
+// briefly to archive its last entries. The applied state is then checkpointed, so that the next
+// startup has little to replay. The Response signals that these steps are complete, but it is also
+// safe to call Close earlier, once no job is running. If a shutdown has already begun, Stop responds
+// immediately.
 func (r *Replica) Stop(now core.Time, tag any) {
 	if r.stopping.begun || r.Reopening() {
 		r.respond(Response{Tag: tag})
@@ -99,6 +100,9 @@ func (r *Replica) stopped() bool { return r.stopping.begun && len(r.admin.checkp
 func (r *Replica) finishStop() {
 	if r.stopping.failure != nil {
 		r.output.Fatal = r.stopping.failure
+		return
+	}
+	if r.drainArchiver() {
 		return
 	}
 	tag := r.stopping.tag

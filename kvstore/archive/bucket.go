@@ -19,8 +19,8 @@ type Bucket interface {
 	// The reader returns io.EOF only at the end of the stored object, and never reports a broken
 	// transfer as io.EOF.
 	Open(name string) (io.ReadCloser, error)
-	// List returns all objects whose names begin with prefix, sorted by name. prefix is empty or ends
-	// with a slash.
+	// List returns all objects whose names begin with prefix, sorted by name. prefix may end in the
+	// middle of a name.
 	List(prefix string) ([]Object, error)
 	// Delete removes an object. It succeeds if the object does not exist.
 	Delete(name string) error

@@ -30,6 +30,8 @@ type History struct {
 	End Position
 	// TailDamage describes the first of the damaged segments after End, or is nil.
 	TailDamage *DamageError
+
+	records []core.Instance // instances that have a verification record, even if the backup is gone
 }
 
 // Backup describes one full backup.
@@ -144,6 +146,7 @@ func (c *Catalog) add(o Object) (err error) {
 	case backupPrefix:
 		h.Backups = append(h.Backups, &Backup{Object: o, Instance: i})
 	case verifiedPrefix:
+		h.records = append(h.records, i)
 		if k := slices.IndexFunc(h.Backups, func(b *Backup) bool { return b.Instance == i }); k >= 0 {
 			h.Backups[k].Verification, err = ReadVerification(c.bucket, number, i)
 		}
@@ -167,7 +170,7 @@ func (c *Catalog) describe(h *History) (err error) {
 		switch v := b.Verification; {
 		case b.Damage != nil:
 		case v != nil && v.Problem != "":
-			c.markDamaged(b, damaged(b.Name, "failed its verification: %s", v.Problem))
+			c.markDamaged(b, failedVerification(b))
 		case b.Info.Instance != b.Instance || h.Start != nil && b.Info.Genesis.Cluster != h.Start.Genesis.Cluster:
 			c.markDamaged(b, damaged(b.Name, "is in the wrong place: it holds %v of cluster %v", b.Info.Point(), b.Info.Genesis.Cluster))
 		}
@@ -184,6 +187,10 @@ func (c *Catalog) describe(h *History) (err error) {
 		}
 	}
 	return nil
+}
+
+func failedVerification(b *Backup) *DamageError {
+	return damaged(b.Name, "failed its verification: %s", b.Verification.Problem)
 }
 
 func (c *Catalog) markDamaged(b *Backup, damage *DamageError) {

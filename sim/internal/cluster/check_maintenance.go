@@ -24,7 +24,7 @@ func (n *Node) CheckLogMaintenance(kind replica.JobKind) *oracle.Violation {
 		}
 	case replica.JobSync, replica.JobCheckpoint, replica.JobImport:
 		n.LogMaintenanceJobs = 0
-	case replica.JobApply, replica.JobRead, replica.JobExport, replica.JobScrub: // these jobs create no maintenance work
+	case replica.JobApply, replica.JobRead, replica.JobExport, replica.JobScrub, replica.JobArchive, replica.JobBackup: // these jobs create no maintenance work
 	}
 	if n.LogMaintenanceJobs > MaxLogMaintenanceJobs+n.logFiles {
 		return oracle.Violated("bounded-resources", "n%d has run %d log maintenance jobs since the last write", n.Seat, n.LogMaintenanceJobs)

@@ -29,7 +29,7 @@ func Writes(k replica.JobKind) bool {
 	switch k {
 	case replica.JobSync, replica.JobCheckpoint, replica.JobMaintenance, replica.JobImport:
 		return true
-	case replica.JobApply, replica.JobRead, replica.JobExport, replica.JobScrub: // the scrub saves only its position
+	case replica.JobApply, replica.JobRead, replica.JobExport, replica.JobScrub, replica.JobArchive, replica.JobBackup: // the scrub saves only its position
 		return false
 	default:
 		panic("sim: unexpected job kind " + k.String())
@@ -172,7 +172,7 @@ func crashIn(k replica.JobKind) config.Fault {
 		return config.FaultMaintenanceCrash
 	case replica.JobImport:
 		return config.FaultInstall
-	case replica.JobSync, replica.JobApply, replica.JobRead, replica.JobExport, replica.JobScrub:
+	case replica.JobSync, replica.JobApply, replica.JobRead, replica.JobExport, replica.JobScrub, replica.JobArchive, replica.JobBackup:
 		return config.FaultJobCrash
 	default:
 		panic("sim: unexpected job kind " + k.String())

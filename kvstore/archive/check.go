@@ -1,0 +1,203 @@
+package archive
+
+import (
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// segmentsPerJob limits the number of segments that one job verifies.
+const segmentsPerJob = 32
+
+// check is the verification of one full backup and of the segments that lead to it from the previous
+// intact backup. It ends by writing a Verification.
+type check struct {
+	history  int
+	backup   *Backup
+	progress core.BackupProgress
+	// segments is the number of segments to read, and segmentBytes estimates the size of each.
+	segments, segmentBytes int64
+
+	// Only jobs access these fields while the bulk lane is busy.
+	from     io.ReadCloser // nil unless the backup is being read
+	decoder  *Decoder
+	log      *LogReader // nil if no segments remain to be read
+	read     int64      // approximate number of bytes that have been read
+	result   Verification
+	recorded bool
+}
+
+func (a *Archiver) beginCheck() {
+	k := &a.keeper
+	h := k.summary.unverifiedIn
+	b := k.summary.unverified
+	c := &check{history: h.Number, backup: b, progress: core.BackupProgress{Phase: core.BackupVerifying}}
+	for _, older := range slices.Backward(h.Backups) {
+		if older.Instance < b.Instance && older.Damage == nil {
+			c.log = NewLogReader(&a.bulkLane, &History{Number: h.Number, Start: h.Start, Segments: h.Segments}, older.Info.Point())
+			first, _ := slices.BinarySearch(h.Segments, older.Instance+1)
+			last, _ := slices.BinarySearch(h.Segments, b.Instance+1)
+			c.segments = int64(last - first)
+			c.segmentBytes = h.LogBytes / int64(max(1, len(h.Segments)))
+			break
+		}
+	}
+	k.check = c
+	a.continueCheck()
+}
+
+func (a *Archiver) continueCheck() {
+	k := &a.keeper
+	c := k.check
+	marker := a.term.marker
+	now := a.view.Clock.Time
+	limit := a.opts.ChunkBytes
+	run := func(b Bucket) error {
+		switch {
+		case c.result.Checksum == Checksum{} && c.result.Problem == "":
+			return c.readBackup(b)
+		case c.log != nil && c.result.Problem == "":
+			return c.readSegments(limit)
+		default:
+			c.result.At = now
+			return c.record(b, marker)
+		}
+	}
+	a.startBulkJob(run, func(err error) {
+		switch {
+		case err != nil:
+			err = a.describe("verify "+c.backup.Name, err)
+			a.endCheck()
+			a.failWork(&k.checks, err)
+			a.completeBackupRequests(true, core.FullBackup{}, err)
+		case c.recorded:
+			a.endCheck()
+			a.finishCheck(c)
+		default:
+			c.progress.Bytes = c.read
+			c.progress.Percent = percent(c.read, c.backup.Size+c.segments*c.segmentBytes)
+		}
+	})
+}
+
+// readBackup checks the next chunk of the backup.
+func (c *check) readBackup(b Bucket) error {
+	err := c.nextChunk(b)
+	if err == nil {
+		c.read = c.decoder.Offset()
+		return nil
+	}
+	c.close()
+	if damage := asDamage(err); damage != nil {
+		c.result.Problem = damage.Error()
+		return nil
+	}
+	if err != io.EOF {
+		return err
+	}
+	c.result.Checksum = c.decoder.Checksum()
+	return nil
+}
+
+func (c *check) nextChunk(b Bucket) error {
+	if c.decoder == nil {
+		from, err := openObject(b, c.backup.Name)
+		if err != nil {
+			return err
+		}
+		c.from = from
+		if c.decoder, err = NewDecoder(c.backup.Name, from); err != nil {
+			return err
+		}
+	}
+	return c.decoder.CheckNext()
+}
+
+func (c *check) close() {
+	if c.from != nil {
+		_ = c.from.Close() // the contents have their own checksums
+		c.from = nil
+	}
+}
+
+// readSegments checks segments with about limit bytes of entries, and stops at the backup's instance.
+func (c *check) readSegments(limit int) error {
+	for range segmentsPerJob {
+		before := c.log.At
+		values, err := c.log.Next()
+		if err == io.EOF {
+			err = damaged(SegmentName(c.history, before.Instance+1), "is missing")
+		}
+		if damage := asDamage(err); damage != nil {
+			c.result.LogProblem = damage.Error()
+			c.result.Intact = before.Point
+		} else if err != nil {
+			return err
+		}
+		if err != nil || c.log.At.Instance >= c.backup.Instance {
+			c.log = nil
+			return nil
+		}
+		c.read += c.segmentBytes
+		for _, v := range values {
+			limit -= len(v)
+		}
+		if limit <= 0 {
+			break
+		}
+	}
+	return nil
+}
+
+// record writes the result. If another master has recorded damage first, that result is adopted,
+// because readers of the archive will use it.
+func (c *check) record(b Bucket, marker core.Incarnation) error {
+	if err := checkMarker(b, marker); err != nil {
+		return err
+	}
+	err := Put(b, VerificationName(c.history, c.backup.Instance), c.result.Encode())
+	if errors.Is(err, ErrExists) {
+		var first *Verification
+		first, err = ReadVerification(b, c.history, c.backup.Instance)
+		if err == nil && c.result.Problem == "" {
+			c.result = *first
+		}
+	}
+	c.recorded = err == nil || asDamage(err) != nil
+	if c.recorded {
+		return nil
+	}
+	return err
+}
+
+func (a *Archiver) finishCheck(c *check) {
+	k := &a.keeper
+	b := c.backup
+	b.Verification = &c.result
+	k.checks = retry{}
+	if c.result.Problem != "" {
+		b.Damage = failedVerification(b)
+	} else {
+		a.counters.Verifications++
+	}
+	concluded := b.Instance == k.written && b.Damage != nil // counted by rejectBackup
+	if c.result.LogProblem != "" || b.Damage != nil && !concluded {
+		a.counters.VerificationFailures++
+	}
+	h := k.catalog.history(c.history)
+	h.records = append(h.records, b.Instance)
+	a.catalogChanged()
+}
+
+func (a *Archiver) endCheck() {
+	c := a.keeper.check
+	if c == nil {
+		return
+	}
+	a.keeper.check = nil
+	if a.bulkLane.running || c.from != nil {
+		a.unreleased = append(a.unreleased, c.close)
+	}
+}

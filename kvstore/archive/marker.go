@@ -1,0 +1,106 @@
+package archive
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// blockedError reports a destination to which the cluster must not write until an operator has acted.
+// Its text follows the name of the destination.
+type blockedError struct {
+	text        string
+	wrongMarker bool
+	// foreign is true if the archive belongs to another cluster. There is then no point in keeping
+	// entries for it.
+	foreign bool
+}
+
+func (e *blockedError) Error() string { return e.text }
+
+func asBlocked(err error) *blockedError {
+	blocked, _ := errors.AsType[*blockedError](err)
+	return blocked
+}
+
+const (
+	sharedAdvice  = "Next: check that the destination is mounted, and that all nodes use the same shared one. If it is new or was emptied on purpose, run arakoon backup init"
+	foreignAdvice = "Next: give this cluster a backup_destination of its own, restart the nodes one by one, and run arakoon backup init"
+)
+
+func foreignError(what, clusterID string, cluster core.Incarnation) *blockedError {
+	return &blockedError{foreign: true, text: fmt.Sprintf("%s another cluster (%s, incarnation %v), so nothing is written to it. %s", what, clusterID, cluster, foreignAdvice)}
+}
+
+// readIntactMarker is like ReadMarker, but returns a *blockedError for a damaged marker.
+func readIntactMarker(b Bucket) (*Marker, error) {
+	m, err := ReadMarker(b)
+	if damage := asDamage(err); damage != nil {
+		return nil, &blockedError{wrongMarker: true, text: fmt.Sprintf("cannot be identified, because its %v. Next: delete that object and run arakoon backup init", damage)}
+	}
+	return m, err
+}
+
+// checkMarker returns a *blockedError unless the destination has the marker with the given ID.
+//
+// Every job calls it before it changes the archive. A shared directory that is not mounted would
+// otherwise receive objects that no other node can see.
+func checkMarker(b Bucket, id core.Incarnation) error {
+	m, err := readIntactMarker(b)
+	switch {
+	case errors.Is(err, ErrNotFound):
+		return &blockedError{wrongMarker: true, text: "has no marker file, so this node writes nothing to it. " + sharedAdvice}
+	case err != nil:
+		return err
+	case m.ID != id:
+		return &blockedError{wrongMarker: true, text: fmt.Sprintf("has a different marker file (%v of cluster %s, expected %v), so this node writes nothing to it. %s", m.ID, m.ClusterID, id, sharedAdvice)}
+	default:
+		return nil
+	}
+}
+
+// owns reports whether the cluster with genesis g may use an archive of the given cluster. A clone has
+// no ancestors, so it never uses the archive of its original.
+func owns(g *core.Genesis, cluster core.Incarnation) bool {
+	return g.Cluster == cluster || g.Ancestor(cluster) != nil
+}
+
+// claimMarker adopts the marker of the destination or creates one with the ID fresh, and returns its
+// ID. It replaces the lost marker of an existing archive only if an operator has requested that.
+func claimMarker(b Bucket, g *core.Genesis, fresh core.Incarnation, requested bool) (core.Incarnation, error) {
+	m, err := readIntactMarker(b)
+	if errors.Is(err, ErrNotFound) {
+		m = &Marker{ID: fresh, ClusterID: g.ClusterID, Cluster: g.Cluster}
+		err = createMarker(b, g, m, requested)
+	}
+	if err != nil {
+		return core.Incarnation{}, err
+	}
+	if !owns(g, m.Cluster) {
+		blocked := foreignError("belongs to", m.ClusterID, m.Cluster)
+		blocked.wrongMarker = true
+		return core.Incarnation{}, blocked
+	}
+	return m.ID, nil
+}
+
+func createMarker(b Bucket, g *core.Genesis, m *Marker, requested bool) error {
+	histories, err := listHistories(b)
+	if err != nil {
+		return err
+	}
+	if len(histories) > 0 && !requested {
+		return &blockedError{wrongMarker: true, text: "holds backups but has no marker file. Next: if they are backups of this cluster, run arakoon backup init"}
+	}
+	if len(histories) > 0 {
+		start, err := ReadStart(b, histories[len(histories)-1])
+		if err != nil {
+			return err
+		}
+		if !owns(g, start.Genesis.Cluster) {
+			return foreignError("holds the backups of", start.Genesis.ClusterID, start.Genesis.Cluster)
+		}
+	}
+	return Put(b, MarkerName, m.Encode())
+}

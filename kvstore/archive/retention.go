@@ -1,0 +1,157 @@
+package archive
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// keptBackups is the number of newest verified full backups that are kept whatever their age.
+const keptBackups = 2
+
+// deletesPerJob limits the number of objects that one job deletes.
+const deletesPerJob = 16
+
+var errLeaseEnded = errors.New("the master's lease has ended")
+
+// floor is the oldest part of the archive that is kept: an instance of a history, and everything that
+// follows it in that history and in later ones. The zero floor keeps everything.
+type floor struct {
+	history  int
+	instance core.Instance
+}
+
+func (f floor) before(g floor) bool {
+	return f.history < g.history || f.history == g.history && f.instance < g.instance
+}
+
+// newestVerifiedFloor returns the floor that keeps the newest verified backups.
+func (c *Catalog) newestVerifiedFloor() floor {
+	count := 0
+	for _, h := range slices.Backward(c.Histories) {
+		for _, b := range slices.Backward(h.Backups) {
+			if b.Verified() {
+				count++
+			}
+			if count == keptBackups {
+				return floor{h.Number, b.Instance}
+			}
+		}
+	}
+	return floor{}
+}
+
+// retentionFloor returns the floor that keeps every point of at most the given age restorable. end is
+// the clock at the end of the current history.
+//
+// The age of a point is the Elapsed time that the archive covers after it, summed over the histories.
+// The clocks of two histories cannot be compared, because a rollback or a restore sets them back. Gaps
+// and outages do not count, and neither does the present time, so no clock can make a backup expire.
+func (c *Catalog) retentionFloor(end core.LogClock, retention time.Duration) floor {
+	var age time.Duration // of the end of h
+	for k, h := range slices.Backward(c.Histories) {
+		if age > retention {
+			return floor{history: h.Number + 1}
+		}
+		if k < len(c.Histories)-1 {
+			end = h.End.Clock
+		}
+		for _, b := range slices.Backward(h.Backups) {
+			if b.Verified() && age+end.Elapsed-b.Info.Clock.Elapsed > retention {
+				return floor{h.Number, b.Instance}
+			}
+		}
+		if h.Start != nil {
+			age += max(0, end.Elapsed-h.Start.After.Clock.Elapsed)
+		}
+	}
+	return floor{}
+}
+
+// expire removes the objects that are no longer needed from the catalog, and returns their names in the
+// order in which they must be deleted.
+//
+// A full backup is deleted before the segments that follow it, and the start of a history comes last.
+// After a crash at any point, the remaining objects therefore advertise only points that can be
+// restored. The result depends only on the archive, and an expired object never becomes necessary
+// again, so a deletion that takes effect late does no harm.
+func (c *Catalog) expire(end core.LogClock, retention time.Duration) (names []string) {
+	keep := c.retentionFloor(end, retention)
+	if verified := c.newestVerifiedFloor(); verified.before(keep) {
+		keep = verified
+	}
+	for len(c.Histories) > 0 && c.Histories[0].Number < keep.history {
+		h := c.Histories[0]
+		names = h.expireBackups(names, ^core.Instance(0))
+		names = h.expireSegments(names, len(h.Segments))
+		names = append(names, HistoryName(h.Number))
+		c.Histories = c.Histories[1:]
+	}
+	if keep.instance != 0 {
+		h := c.Histories[0]
+		names = h.expireBackups(names, keep.instance)
+		// The segment that contains the floor stays. It may be the end of the history.
+		count, _ := slices.BinarySearch(h.Segments, keep.instance+1)
+		names = h.expireSegments(names, max(count-1, 0))
+	}
+	return names
+}
+
+// expireBackups removes the backups before instance i. Their verification records follow them, because a
+// damaged backup would look intact without its record.
+func (h *History) expireBackups(names []string, i core.Instance) []string {
+	for len(h.Backups) > 0 && h.Backups[0].Instance < i {
+		names = append(names, h.Backups[0].Name)
+		h.Backups = h.Backups[1:]
+	}
+	h.records = slices.DeleteFunc(h.records, func(record core.Instance) bool {
+		if record < i {
+			names = append(names, VerificationName(h.Number, record))
+		}
+		return record < i
+	})
+	return names
+}
+
+func (h *History) expireSegments(names []string, count int) []string {
+	for _, first := range h.Segments[:count] {
+		names = append(names, SegmentName(h.Number, first))
+	}
+	h.Segments = h.Segments[count:]
+	return names
+}
+
+// deleteExpired deletes the next expired objects. The job is stopped when the lease ends.
+func (a *Archiver) deleteExpired() {
+	k := &a.keeper
+	names := k.expired[:min(len(k.expired), deletesPerJob)]
+	marker := a.term.marker
+	deleted := 0
+	run := func(b Bucket) error {
+		if err := checkMarker(b, marker); err != nil {
+			return err
+		}
+		for _, name := range names {
+			if err := b.Delete(name); err != nil {
+				return err
+			}
+			deleted++
+		}
+		return nil
+	}
+	k.deleting = true
+	a.reached(a.view.LeaseEnd)
+	a.startBulkJob(run, func(err error) {
+		k.deleting = false
+		k.expired = k.expired[deleted:]
+		a.counters.Deleted += uint64(deleted)
+		switch {
+		case err == nil:
+			k.deletions = retry{}
+		case !errors.Is(err, errLeaseEnded):
+			a.failWork(&k.deletions, a.describe("delete expired objects", err))
+		}
+	})
+}
