@@ -17,7 +17,7 @@ const StampVersion = 6
 type WallTime int64
 
 // MaxWallTime is the last time that RFC 3339 can express, at the end of the year 9999.
-const MaxWallTime WallTime = 253402300800e6 - 1
+const MaxWallTime WallTime = 253_402_300_799_999_999
 
 // WallTimeOf converts t to a WallTime. It returns zero if t is not after the Unix epoch, which
 // includes the zero time.Time.

@@ -292,6 +292,6 @@ func (r *Replica) clockAdvice(skew time.Duration) string {
 	case r.clock.settled:
 		return "restart the node"
 	default:
-		return fmt.Sprintf("the log adopts it %.0f minutes after the start of the node", probation.Minutes())
+		return fmt.Sprintf("the log adopts it %d minutes after the start of the node", int(probation/time.Minute))
 	}
 }
