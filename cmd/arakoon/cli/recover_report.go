@@ -358,7 +358,7 @@ func (r *recoverReport) commandLine() string {
 
 // shellWord quotes s if a shell would not read it as one word.
 func shellWord(s string) string {
-	if strings.ContainsAny(s, " \t\n\"'\\$&|;<>()*?[]#~`") {
+	if s == "" || strings.ContainsAny(s, " \t\n\"'\\$&|;<>()*?[]{}!#~`") {
 		return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 	}
 	return s
