@@ -30,7 +30,8 @@ const (
 // the recovery kept.
 type Ancestor struct {
 	Cluster Incarnation
-	// Through is the recovery point, the last instance that was taken from the ancestor's log.
+	// Through is the recovery point, the last instance that was taken from the ancestor's log. It is 0
+	// for an abandoned cluster (see Recovery.Abandoned).
 	Through Instance
 	// Tail contains a hash of each of the last len(Tail) values up to Through. The survivor had
 	// accepted these values but did not know them to be chosen, so other nodes may hold different
@@ -98,6 +99,13 @@ type Recovery struct {
 	// Clone makes the new cluster independent of the old one. It then has no ancestors and knows
 	// neither the old addresses nor the old archive.
 	Clone bool
+	// Voters, if not empty, replaces the old membership. The new cluster then takes its members and
+	// their addresses from this list only. IDs and incarnations are ignored.
+	Voters []Member
+	// Abandoned lists further clusters that the new one replaces, although it keeps nothing of their
+	// histories. They were recovered from the old cluster or from one of its ancestors. A clone
+	// ignores them.
+	Abandoned []Incarnation
 }
 
 // Found returns the genesis of the new cluster and its encoded Setting as of instance r.Start. The
@@ -122,6 +130,9 @@ func (r *Recovery) Found() (*Genesis, []byte, error) {
 		old = r.Genesis.Membership()
 	}
 	old = old.withChange(old.Change)
+	if len(r.Voters) > 0 {
+		old = Membership{Voters: r.Voters, LastID: old.LastID}
+	}
 	m := r.membership(old)
 	g := r.genesis(old, m.Voters[0], s.Lineage)
 	if err := g.validate(); err != nil {
@@ -152,7 +163,7 @@ func (r *Recovery) membership(old Membership) Membership {
 	m := Membership{Cluster: r.Cluster, Instance: r.Start, Voters: []Member{survivor}, LastID: survivor.ID}
 	for _, v := range withoutMember(slices.Concat(old.Voters, old.Learners), survivor.Name) {
 		learner := Member{Name: v.Name, Datacentre: v.Datacentre, Witness: v.Witness}
-		if !r.Clone {
+		if !r.Clone || len(r.Voters) > 0 {
 			learner.Address = v.Address
 		}
 		m.Learners = withMember(m.Learners, learner)
@@ -176,9 +187,16 @@ func (r *Recovery) genesis(old Membership, survivor Member, lineage Lineage) *Ge
 		}
 	}
 	slices.Sort(g.Returning)
-	if !r.Clone {
-		g.Ancestors = withAncestor(r.Genesis.Ancestors, r.ancestor(lineage))
+	if r.Clone {
+		return g
 	}
+	g.Ancestors = r.Genesis.Ancestors
+	for _, cluster := range r.Abandoned {
+		if cluster != r.Genesis.Cluster && g.Ancestor(cluster) == nil {
+			g.Ancestors = withAncestor(g.Ancestors, Ancestor{Cluster: cluster})
+		}
+	}
+	g.Ancestors = withAncestor(g.Ancestors, r.ancestor(lineage))
 	return g
 }
 

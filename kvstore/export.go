@@ -133,7 +133,7 @@ type export struct {
 // Export implements core.StateMachine.
 func (s *Store) Export() core.Export {
 	o := &s.owner
-	if o.file == nil || o.checkpointErr != nil && s.Damage() == nil {
+	if o.file == nil || o.checkpointErr != nil && s.Damage() == nil && !s.readOnly {
 		return nil
 	}
 	root := o.file.tree.Root()

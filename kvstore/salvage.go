@@ -6,6 +6,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
@@ -173,6 +174,8 @@ type Rebirth struct {
 	// Now is the present time, or zero if it is unknown. A log time that is later is lowered to Now,
 	// so that the new cluster does not inherit the error of a wrong clock.
 	Now core.WallTime
+	// Policy, if not nil, replaces the users and their roles.
+	Policy *auth.Policy
 }
 
 // RevisionFloor returns the revision at which the MVCC store starts when it is enabled, or 0 if it is
@@ -194,6 +197,9 @@ func (s *Store) Reborn(r Rebirth) error {
 	}
 	if r.Now != 0 {
 		s.clock.Time = min(s.clock.Time, r.Now)
+	}
+	if r.Policy != nil {
+		s.policy.Store(r.Policy)
 	}
 	s.setting.Store(&r.Setting)
 	s.owner.incarnation = r.Owner

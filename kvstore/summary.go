@@ -18,6 +18,7 @@ type Summary struct {
 	Setting  []byte // encoded core.Setting, or nil
 	Keys     uint64 // number of native keys
 	Users    int
+	Access   Access
 	MVCC     bool // whether the feature "revisions" is enabled
 	// Entries is the number of entries in the snapshot's chunks, including the history of the MVCC
 	// store.
@@ -35,6 +36,7 @@ func Summarize(manifest []byte) (Summary, error) {
 		return Summary{}, err
 	}
 	s := Summary{Instance: m.applied, Clock: m.meta.clock, Chain: m.meta.chain, Setting: m.meta.setting, Keys: m.keys, Users: policy.Len(), Entries: m.keys}
+	s.Access = Access{Policy: policy, Fence: m.meta.fence}
 	if m.second != nil {
 		s.MVCC = true
 		s.Entries += m.second.Keys

@@ -351,7 +351,7 @@ func (r *Replica) protocolStatus() ProtocolStatus {
 
 // OlderStateAdvice names the ways to continue if no store is left and the log does not reach back to
 // the first instance.
-const OlderStateAdvice = "move the node's directories to a safe place, and load a backup into a new cluster. " +
+const OlderStateAdvice = "move the node's directories to a safe place, and restore a backup (arakoon restore). " +
 	"If they contain files named *.aside-*, you can instead copy those with one suffix into the empty directories, remove the suffix, and run arakoon cluster recover"
 
 // whyRebuilding explains the state of a node whose log does not reach back to its store.

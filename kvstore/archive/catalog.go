@@ -101,6 +101,12 @@ func SingleBackup(o Object, open func() (io.ReadCloser, error)) (*Catalog, error
 	return c, nil
 }
 
+// IsSingle reports whether the catalog comes from SingleBackup.
+func (c *Catalog) IsSingle() bool {
+	_, single := c.bucket.(singleObject)
+	return single
+}
+
 // singleObject is the Bucket of a catalog without records and segments, which only calls Open.
 type singleObject struct {
 	Bucket

@@ -35,7 +35,7 @@ func (c *Catalog) Verify(progress func(done, total int64) error) (*Report, error
 			v.total += b.Size
 		}
 	}
-	if _, single := c.bucket.(singleObject); !single {
+	if !c.IsSingle() {
 		if _, err := ReadMarker(c.bucket); !errors.Is(err, ErrNotFound) && c.note(err) != nil {
 			return nil, err
 		}

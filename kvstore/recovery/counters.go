@@ -1,6 +1,10 @@
 package recovery
 
-import "time"
+import (
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
 
 // Clients have seen revisions and terms that the survivor's files do not show. They may come from the
 // lost nodes, or from an earlier recovery of the same files. Both counters therefore jump ahead to a
@@ -26,22 +30,61 @@ func sinceOrigin(now time.Time, perSecond int64) int64 {
 	return max(0, (now.Unix()-clockOrigin)*perSecond+int64(now.Nanosecond())*perSecond/int64(time.Second))
 }
 
-// NextRevision returns the revision at which a key space that was at revision old continues if it is
-// recovered at the given time.
-func NextRevision(old int64, now time.Time) int64 {
-	byClock := sinceOrigin(now, revisionsPerSecond)
-	if old < maxExactRevision && byClock >= maxExactRevision {
-		byClock = 0 // the clock is decades ahead
+// revisionAt returns the revision that corresponds to a time, or 0 if the time is decades ahead.
+func revisionAt(t time.Time) int64 {
+	if revision := sinceOrigin(t, revisionsPerSecond); revision < maxExactRevision {
+		return revision
 	}
-	return max(old+revisionMargin, byClock)
+	return 0
 }
 
-// nextRound returns the round that the survivor promises at first. Its elections use higher rounds.
-func (p *Plan) nextRound(now time.Time) uint64 {
-	old := p.newestFence().Round
-	for _, f := range p.Findings {
-		old = max(old, f.Promised.Round)
+// clockRevision is like revisionAt, but uses the scale of a key space that is at revision old. In release
+// 0.1.0, "arakoon load" continued at the Unix time in microseconds.
+func clockRevision(old int64, t time.Time) int64 {
+	if old >= maxExactRevision && revisionAt(t) != 0 {
+		return t.UnixMicro()
 	}
+	return revisionAt(t)
+}
+
+// nextRevision returns the revision at which a key space continues if it is recovered at time now. The
+// key space had reached revision old at the given time, which is zero if it is unknown. repeatable is
+// true if a later call could return the same revision.
+//
+// As long as the clocks are right, the result depends only on now, and no cluster ever gets ahead of
+// it. The result therefore exceeds every revision that any related cluster has used, whichever state
+// each of them started from. A margin on top of it would break this, because the recovered cluster
+// would be ahead of the clock for hours.
+//
+// If a clock is or was wrong, the result adds the margin to old, and still grows with the time since
+// old was reached, or since clockOrigin if that time is unknown.
+func nextRevision(old int64, reached core.WallTime, now time.Time) (revision int64, repeatable bool) {
+	byClock := clockRevision(old, now)
+	then := old
+	if reached != 0 {
+		then = clockRevision(old, reached.Time())
+	}
+	if old <= then && then < byClock {
+		return byClock, false
+	}
+	elapsed := max(0, revisionAt(now)-revisionAt(reached.Time()))
+	revision = old + revisionMargin + elapsed
+	return max(revision, byClock), elapsed == 0 && revision >= byClock
+}
+
+// reachedAt returns a time at which the key space had revision old, or zero if it is unknown. written
+// is false if the revision may have been set by a recovery, which does not advance the log's time.
+func reachedAt(old int64, written bool, logTime core.WallTime, now time.Time) core.WallTime {
+	if !written && old < clockRevision(old, now) {
+		return 0
+	}
+	return logTime
+}
+
+// nextRound returns the round that the only voter promises at first. Its elections use higher rounds.
+// old is the highest known round of the old cluster, and must not be below the fence of the store.
+// Otherwise the store would skip the updates that the new master's followers forward.
+func nextRound(old uint64, now time.Time) uint64 {
 	if byClock := uint64(sinceOrigin(now, roundsPerSecond)); byClock > old {
 		return byClock
 	}

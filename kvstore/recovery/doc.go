@@ -1,11 +1,14 @@
 // Package recovery starts a new cluster from the files of one that cannot continue, because it has
 // lost its majority or because the same data is damaged on every node. It implements the command
-// "arakoon cluster recover". The package is deterministic and uses files only through disk.Disk, so
-// the simulator runs the same code.
+// "arakoon cluster recover", and "arakoon restore", which starts a new cluster from a backup in the same
+// way. The package is deterministic and uses files only through disk.Disk, so the simulator runs the
+// same code.
 //
 //	Examine -> Plan -+- Permit(responses of the members)
 //	                 +- Rehearse   replays in memory and writes nothing
 //	                 +- Execute    writes the new store and log
+//
+//	Backup -> BeginRestore -> Permit -> Prepare -> Permit -> Commit
 //
 // # What is kept
 //
@@ -30,6 +33,9 @@
 // unchanged, and [Resume] discards the recovery. After it, Resume completes the remaining steps. A
 // host calls Resume whenever it starts a node. The old files are never deleted.
 //
+// A restore begins with empty directories, so its commit point is the rename of the intent file. Before
+// that point Resume refuses to start the node. A repeated restore discards an interrupted one.
+//
 // # Reading order
 //
 //	plan.go      Options, Plan, Examine
@@ -40,6 +46,11 @@
 //	permit.go    whether the responses of the members allow a recovery
 //	rejoin.go    whether a node that cannot open its files may give them up instead
 //	counters.go  the revision and the term of the new cluster
+//	found.go     the identity of the new cluster, for a recovery and a restore alike
 //	execute.go   building the new store
 //	intent.go    replacing the files, and resuming after a crash
+//	restore.go   the steps and the checks of a restore
+//	backup.go    the sources of a restore
+//	later.go     access that was revoked after the restored point
+//	restart.go   discarding an interrupted restore
 package recovery

@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,52 +9,19 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
 // Result describes a completed recovery.
 type Result struct {
 	Genesis *core.Genesis // genesis of the new cluster
-	Suffix  string        // suffix that was appended to the names of the old files
+	Suffix  string        // suffix that was appended to the names of the old files, or empty after a restore
 	// Others lists the other members of the old cluster, which are learners in the new one.
 	Others []core.Member
 	// Contents and Orphans are set only by Execute.
 	Contents Contents
 	// Orphans lists the MVCC keys that were deleted because their leases are unreadable.
 	Orphans []string
-}
-
-// Contents summarizes a recovered state.
-type Contents struct {
-	Keys  int // number of native keys
-	Users int
-	// MVCC holds the counters of the MVCC store before the recovery. They are zero if the MVCC store
-	// is disabled.
-	MVCC mvcc.Counters
-	// Revision is the revision at which the MVCC store continues, or 0 if it is disabled.
-	Revision int64
-}
-
-// Repeatable reports whether a second recovery of the same files could continue at the same revision,
-// because the old revision is ahead of the clock. This is the case for some hours after an earlier
-// recovery, and after a backup was loaded.
-func (c *Contents) Repeatable() bool { return c.Revision == c.MVCC.Revision+revisionMargin }
-
-// ContentsOf summarizes a store that Rehearse has returned.
-func ContentsOf(store *kvstore.Store, now time.Time) (c Contents, err error) {
-	v := store.View().(*kvstore.View)
-	defer v.Release()
-	c.Users = v.Policy().Len()
-	if c.Keys, err = v.KeyCount(); err != nil {
-		return c, err
-	}
-	if r := v.MVCC(); r != nil {
-		c.MVCC, err = mvcc.ReadCounters(r)
-		c.Revision = NextRevision(c.MVCC.Revision, now)
-	}
-	return c, err
 }
 
 // SpaceNeeded returns the approximate size in bytes of the new store, which is written next to the
@@ -118,14 +84,12 @@ func (p *Plan) buildStore(work replica.File, in *intent, result *Result, now tim
 	if err := p.replay(store, p.Through, len(p.Losses) == 0); err != nil {
 		return err
 	}
-	if result.Contents, err = ContentsOf(store, now); err != nil {
+	f := founding{Recovery: p.recovery(store.Setting()), round: p.highestRound()}
+	if result.Contents, err = in.found(store, f, now, random); err != nil {
 		return err
 	}
-	if err := p.found(in, store.Setting(), now, random); err != nil {
-		return err
-	}
-	revision := cmp.Or(result.Contents.Revision, NextRevision(store.RevisionFloor(), now))
-	return store.Reborn(kvstore.Rebirth{Owner: in.seed.Incarnation, Setting: in.seed.Setting, Revision: revision, Now: core.WallTimeOf(now)})
+	in.suffix = asideSuffix(in.seed.Genesis.Cluster)
+	return nil
 }
 
 // writeBase writes the state at p.Base to the work file and opens it.
@@ -153,25 +117,25 @@ func (p *Plan) writeBase(work replica.File, owner core.Incarnation) (*kvstore.St
 	return store, nil
 }
 
-// found creates the identity of the new cluster. setting is the result of the replay.
-func (p *Plan) found(in *intent, setting []byte, now time.Time, random func([]byte)) (err error) {
+// recovery describes what the new cluster keeps of the old one. setting is the result of the replay.
+func (p *Plan) recovery(setting []byte) core.Recovery {
 	r := core.Recovery{Genesis: p.genesis, Setting: core.NewestSetting(p.setting, setting), Through: p.Through, Tail: p.tail,
-		Start: p.Through, Survivor: p.opts.Survivor, Clone: p.opts.Clone}
-	r.Survivor.Incarnation = in.seed.Incarnation
-	random(r.Cluster[:])
+		Survivor: p.opts.Survivor, Clone: p.opts.Clone}
 	for _, s := range p.Skipped {
 		for i := s.From; i <= s.Through; i++ {
 			r.Skipped = append(r.Skipped, i)
 		}
 	}
-	seed := tlog.Seed{Incarnation: in.seed.Incarnation}
-	if seed.Genesis, seed.Setting, err = r.Found(); err != nil {
-		return err
+	return r
+}
+
+// highestRound returns the highest round that any source has promised or used as a fence.
+func (p *Plan) highestRound() uint64 {
+	round := p.newestFence().Round
+	for _, f := range p.Findings {
+		round = max(round, f.Promised.Round)
 	}
-	seed.State = core.HardState{Commit: r.Start, Promised: core.Ballot{Round: p.nextRound(now), Member: seed.Genesis.Voters[0].Member}}
-	in.seed = seed
-	in.suffix = asideSuffix(r.Cluster)
-	return nil
+	return round
 }
 
 func asideSuffix(cluster core.Incarnation) string { return replica.AsideSuffix("recovered", cluster) }

@@ -29,7 +29,14 @@ import (
 //
 // The commit point is the first rename of an old file. Until then Resume discards the intent, because
 // the operator sees unchanged files and may have brought the old cluster back in the meantime.
+//
+// A restore has no old files. It creates its temporary intent file before anything else, and its commit
+// point is the rename to RECOVERY.2:
+//
+//	RESTORE.tmp   A restore has begun. The node refuses to start, because it would otherwise join the
+//	              other empty nodes in a new cluster, and serve without any data.
 const (
+	intentRestore  = "RESTORE.tmp"
 	intentTemp     = "RECOVERY.tmp"
 	intentRenaming = "RECOVERY.1"
 	intentPlacing  = "RECOVERY.2"
@@ -40,8 +47,18 @@ const (
 // intent holds everything that is needed to complete a recovery once the new store is written.
 type intent struct {
 	node   string
-	suffix string // for the names of the old files
+	suffix string // for the names of the old files, or empty for a restore
 	seed   tlog.Seed
+}
+
+func (in *intent) isRestore() bool { return in.suffix == "" }
+
+// firstNames returns the names that the intent file has before and after it is committed.
+func (in *intent) firstNames() (temp, committed string) {
+	if in.isRestore() {
+		return intentRestore, intentPlacing
+	}
+	return intentTemp, intentRenaming
 }
 
 const intentMagic = "ARKRECOV\x01"
@@ -121,7 +138,8 @@ func (in *intent) prepare(files replica.Files) error {
 	if err := files.Log.MkdirAll(files.LogDir); err != nil {
 		return err
 	}
-	f, err := files.Log.Create(path.Join(files.LogDir, intentTemp))
+	temp, _ := in.firstNames()
+	f, err := files.Log.Create(path.Join(files.LogDir, temp))
 	if err != nil {
 		return err
 	}
@@ -133,16 +151,20 @@ func (in *intent) prepare(files replica.Files) error {
 
 // commit decides the recovery and completes it.
 func (in *intent) commit(files replica.Files, random func([]byte)) error {
-	err := files.Log.Rename(path.Join(files.LogDir, intentTemp), path.Join(files.LogDir, intentRenaming))
+	temp, committed := in.firstNames()
+	err := files.Log.Rename(path.Join(files.LogDir, temp), path.Join(files.LogDir, committed))
 	if err == nil {
-		err = in.complete(files, intentRenaming, random)
+		err = in.complete(files, committed, random)
 	}
-	return interrupted(err)
+	return in.interrupted(err)
 }
 
-func interrupted(err error) error {
+func (in *intent) interrupted(err error) error {
 	if err == nil {
 		return nil
+	}
+	if in.isRestore() {
+		return fmt.Errorf("the restore was interrupted: %w. Next: correct the cause, and repeat arakoon restore", err)
 	}
 	return fmt.Errorf("the recovery was interrupted, and nothing was deleted: %w. Next: correct the cause, and repeat arakoon cluster recover --yes. If files have already been renamed, starting the node also completes the recovery, without asking the members", err)
 }
@@ -217,14 +239,15 @@ func Pending(files replica.Files) (*Result, error) {
 // committedIntent returns the name of the intent file, or "" if there is none. It returns the intent
 // itself only if the recovery has passed its commit point.
 func committedIntent(files replica.Files) (in *intent, name string, err error) {
-	if name, err = findIntent(files); name == "" || err != nil {
+	restoring, err := exists(files.Log, path.Join(files.LogDir, intentRestore))
+	if err != nil {
 		return nil, "", err
 	}
-	if in, err = readIntent(files.Log, path.Join(files.LogDir, name)); err != nil {
-		return nil, "", fmt.Errorf("cannot complete an interrupted recovery: %s: %w. Next: copy the old files, without their suffix .aside-recovered-*, to another directory, empty this one, and run arakoon cluster recover --from with that directory", name, err)
+	if restoring {
+		return nil, "", ErrRestoreInterrupted
 	}
-	if name == intentPlacing {
-		return in, name, nil
+	if in, name, err = readPendingIntent(files); in == nil || name == intentPlacing {
+		return in, name, err
 	}
 	for _, f := range append(slices.Clone(files.Stores), replica.File{Disk: files.Log, Path: path.Join(files.LogDir, name)}) {
 		names, err := f.Disk.List(path.Dir(f.Path))
@@ -238,6 +261,18 @@ func committedIntent(files replica.Files) (in *intent, name string, err error) {
 	return nil, name, nil
 }
 
+// readPendingIntent returns the intent that has lost its temporary name and its current name, or nil and
+// "" if there is none.
+func readPendingIntent(files replica.Files) (in *intent, name string, err error) {
+	if name, err = findIntent(files); name == "" || err != nil {
+		return nil, "", err
+	}
+	if in, err = readIntent(files.Log, path.Join(files.LogDir, name)); err != nil {
+		return nil, "", fmt.Errorf("cannot complete an interrupted recovery: %s: %w. Next: copy the old files, without their suffix .aside-recovered-*, to another directory, empty this one, and run arakoon cluster recover --from with that directory", name, err)
+	}
+	return in, name, nil
+}
+
 func (in *intent) result() *Result {
 	return &Result{Genesis: in.seed.Genesis, Suffix: in.suffix, Others: decoded(in.seed.Setting).Members.Learners}
 }
@@ -245,6 +280,9 @@ func (in *intent) result() *Result {
 // Resume completes a recovery that was interrupted after its commit point, and returns nil if there
 // is none. It removes the remains of one that was interrupted earlier. A host must call Resume before
 // it opens the log or the store, and must not hold the lock on the log directory.
+//
+// Resume completes a restore in the same way. If that was interrupted before its commit point, Resume
+// returns ErrRestoreInterrupted.
 func Resume(files replica.Files, random func([]byte)) (_ *Result, err error) {
 	lock, err := files.Log.Lock(files.LogDir)
 	if errors.Is(err, disk.ErrNotExist) {
@@ -262,7 +300,7 @@ func Resume(files replica.Files, random func([]byte)) (_ *Result, err error) {
 		return nil, discard(files, name)
 	}
 	if err := in.complete(files, name, random); err != nil {
-		return nil, interrupted(err)
+		return nil, in.interrupted(err)
 	}
 	return in.result(), nil
 }

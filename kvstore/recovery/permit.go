@@ -103,25 +103,38 @@ func (p *Plan) Ahead(responses []Response) (ahead []Response) {
 func (r *Result) Permit(responses []Response) error {
 	g := r.Genesis
 	survivor := g.Voters[0].Name
-	var voters []string
 	for _, a := range responses {
 		replaced := a.Cluster != g.Cluster.String() && g.Matches(a.Cluster)
-		switch {
-		case a.Cluster == "":
-		case !replaced:
+		if a.Cluster != "" && !replaced {
 			return fmt.Errorf("%w: %s already belongs to a recovered or different cluster (cluster_incarnation %s), and the files of %s would start a second one. "+
 				"Next: to keep the running cluster, move the directories of %[4]s to a safe place and start it with empty ones. If that cluster must be given up, stop its nodes first",
 				ErrRefused, a.Node, a.Cluster, survivor)
-		case a.Serving:
-			return errReplacedIsRunning(survivor, a.Cluster, a.Node)
-		case a.Votes && !slices.Contains(voters, a.Node):
-			voters = append(voters, a.Node)
-			if len(voters) >= a.Majority {
-				return errReplacedIsRunning(survivor, a.Cluster, voters...)
-			}
+		}
+		if nodes := workingMajority(responses, a.Cluster); len(nodes) > 0 {
+			return errReplacedIsRunning(survivor, a.Cluster, nodes...)
 		}
 	}
 	return nil
+}
+
+// workingMajority returns the master of the given cluster, or else the running voters if they form a
+// majority. Otherwise it returns nil.
+func workingMajority(responses []Response, cluster string) (voters []string) {
+	majority := 0
+	for _, a := range responses {
+		switch {
+		case a.Cluster == "" || a.Cluster != cluster:
+		case a.Serving:
+			return []string{a.Node}
+		case a.Votes && !slices.Contains(voters, a.Node):
+			voters = append(voters, a.Node)
+			majority = max(majority, a.Majority)
+		}
+	}
+	if len(voters) < majority {
+		return nil
+	}
+	return voters
 }
 
 func errReplacedIsRunning(survivor, cluster string, nodes ...string) error {

@@ -97,7 +97,7 @@ func TestExecute_RaisesTheFirstRevisionOfADisabledMVCCStore(t *testing.T) {
 	a := newCluster(t, "abc")[0]
 	a.commit(set("k", "v"))
 	execute(t, optionsFor(a))
-	floor := NextRevision(0, testTime)
+	floor := revisionAt(testTime)
 	_, err := examine(t, optionsFor(a)).Execute(time.Unix(0, 0), seeded(2))
 	require.NoError(t, err)
 	floor += revisionMargin // the second recovery cannot rely on the clock
@@ -118,10 +118,28 @@ func TestExecute_RaisesTheFirstRevisionOfADisabledMVCCStore(t *testing.T) {
 
 func TestNextRevision_FollowsTheClockAndStaysExactInLua(t *testing.T) {
 	origin := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	require.EqualValues(t, 86400*100_000, NextRevision(5, origin.Add(24*time.Hour)))
-	require.EqualValues(t, 1_000_000_005, NextRevision(5, time.Unix(0, 0)))
-	require.EqualValues(t, 1_000_000_005, NextRevision(5, origin.AddDate(100, 0, 0)))
-	require.EqualValues(t, 1<<50+1_000_000_000, NextRevision(1<<50, testTime))
+	hourAgo := core.WallTimeOf(testTime.Add(-time.Hour))
+	const hour = 3600 * 100_000
+	for name, c := range map[string]struct {
+		old        int64
+		reached    core.WallTime
+		now        time.Time
+		want       int64
+		repeatable bool
+	}{
+		"right clock":                {5, 0, origin.Add(24 * time.Hour), 24 * hour, false},
+		"recovered an hour ago":      {revisionAt(testTime) - hour, hourAgo, testTime, revisionAt(testTime), false},
+		"clock at the epoch":         {5, 0, time.Unix(0, 0), 1_000_000_005, true},
+		"clock a century ahead":      {5, 0, origin.AddDate(100, 0, 0), 1_000_000_005, true},
+		"clock behind the log":       {revisionAt(testTime) - 2*hour, hourAgo, testTime.Add(-61 * time.Minute), revisionAt(testTime) - 2*hour + 1_000_000_000, true},
+		"ahead, and time is unknown": {1 << 52, 0, testTime, 1<<52 + 1_000_000_000 + revisionAt(testTime), false},
+		"loaded by release 0.1.0":    {origin.UnixMicro(), 0, testTime, testTime.UnixMicro(), false},
+		"ahead, and time is known":   {1 << 52, hourAgo, testTime, 1<<52 + 1_000_000_000 + hour, false},
+	} {
+		revision, repeatable := nextRevision(c.old, c.reached, c.now)
+		require.Equal(t, c.want, revision, name)
+		require.Equal(t, c.repeatable, repeatable, name)
+	}
 }
 
 func TestExecute_RaisesTheTermIfTheClockIsWrong(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
 )
 
 // Remains describes what is still readable in the files of a node that cannot open them.
@@ -27,6 +28,23 @@ func ExamineRemains(o Options) (Remains, error) {
 		return Remains{}, err
 	}
 	return Remains{Node: o.Survivor.Name, Cluster: p.Cluster, Chosen: p.Chosen}, nil
+}
+
+// ClusterOf returns the cluster that the log or the store of a node records, or zero if neither is readable
+// and records one. It does not modify any file.
+func ClusterOf(files replica.Files) core.Incarnation {
+	p := &Plan{opts: Options{Sources: []Source{{Files: files}}}}
+	defer p.Close()
+	if err := p.openSources(); err != nil {
+		return core.Incarnation{}
+	}
+	switch s := p.sources[0]; {
+	case s.log != nil && s.log.Genesis != nil:
+		return s.log.Genesis.Cluster
+	case s.store != nil:
+		return s.store.cluster
+	}
+	return core.Incarnation{}
 }
 
 // Errors returned by Remains.Dispensable.

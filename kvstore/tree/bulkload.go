@@ -25,7 +25,6 @@ type Builder struct {
 	totals      Totals // key count and digest of the tree that is being built
 	firstTotals Totals // key count and digest of the first tree, once it is complete
 	closed      bool
-	scratch     []byte
 }
 
 // partSuffix is appended to the name of a file while it is being built.
@@ -53,9 +52,7 @@ func (b *Builder) Add(key string, value []byte) error {
 	if err := b.builder.addEntry(key, value); err != nil {
 		return err
 	}
-	var digest Digest
-	digest, b.scratch = EntryDigest(b.scratch, key, value)
-	b.totals = Totals{b.totals.Keys + 1, b.totals.Sum.Add(digest)}
+	b.totals = Totals{b.totals.Keys + 1, b.totals.Sum.Add(b.builder.digest)}
 	b.lastKey = key
 	b.hasLast = true
 	if b.w.unsynced >= 4*slicePages {

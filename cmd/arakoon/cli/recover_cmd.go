@@ -78,11 +78,7 @@ func (a *app) recoverCluster(ctx context.Context, args []string, f *recoverFlags
 	if err != nil {
 		return err
 	}
-	if a.configPath() == "" {
-		return &usageError{"no configuration file specified: pass --config FILE, which lists the node's directories"}
-	}
-	cfg, warnings, err := config.Load(a.configPath())
-	a.printConfigWarnings(warnings)
+	cfg, err := a.loadNodeConfig()
 	if err != nil {
 		return err
 	}
@@ -115,8 +111,7 @@ func (a *app) recoverCluster(ctx context.Context, args []string, f *recoverFlags
 	}
 	defer func() { _ = lock.Unlock() }() // a failure to unlock cannot lose data
 	o := recovery.Options{ClusterID: cfg.ClusterID, Sources: []recovery.Source{own}, Rule: cfg.Rule, Store: a.recoveryStore(cfg),
-		Survivor: core.Member{Name: n.Name, Datacentre: n.Datacentre, Address: peerNodes(cfg).Find(n.Name).LogAddress()},
-		Skip:     skip, DropUnreadable: f.dropUnreadable, Clone: f.clone}
+		Survivor: configuredMember(cfg, n), Skip: skip, DropUnreadable: f.dropUnreadable, Clone: f.clone}
 	for _, dir := range f.from {
 		files, err := dirs.Find(dir, cfg.Names())
 		if err != nil {
@@ -129,6 +124,21 @@ func (a *app) recoverCluster(ctx context.Context, args []string, f *recoverFlags
 	}
 	defer report.plan.Close()
 	return report.run(ctx)
+}
+
+// loadNodeConfig loads the configuration file for a command that writes the files of a stopped node.
+func (a *app) loadNodeConfig() (*config.Config, error) {
+	if a.configPath() == "" {
+		return nil, &usageError{"no configuration file specified: pass --config FILE, which lists the node's directories"}
+	}
+	cfg, warnings, err := config.Load(a.configPath())
+	a.printConfigWarnings(warnings)
+	return cfg, err
+}
+
+// configuredMember describes n as the log records it.
+func configuredMember(cfg *config.Config, n *config.Node) core.Member {
+	return core.Member{Name: n.Name, Datacentre: n.Datacentre, Witness: n.Witness, Address: peerNodes(cfg).Find(n.Name).LogAddress()}
 }
 
 // resume continues a recovery that was interrupted after it had renamed some of the old files.
@@ -233,16 +243,26 @@ func (r *recoverReport) rehearse(now time.Time) error {
 }
 
 // askMembers queries the given members and every node in the configuration file, and sets r.responses.
-func (r *recoverReport) askMembers(ctx context.Context, logged []core.Member) error {
-	cfg, _, err := config.LoadClient(r.cfg.File)
+func (r *recoverReport) askMembers(ctx context.Context, logged []core.Member) (err error) {
+	r.responses, err = r.app.askMembers(ctx, r.cfg, logged, recovery.ErrRefused)
+	return err
+}
+
+// askMembers queries the given members and every node in the configuration file. The error wraps refusal
+// if the state of a running node cannot be determined.
+func (a *app) askMembers(ctx context.Context, file *config.Config, logged []core.Member, refusal error) ([]recovery.Response, error) {
+	cfg, _, err := config.LoadClient(file.File)
 	if err == nil {
-		err = overrideTLS(cfg, r.app.flags.tls)
+		err = overrideTLS(cfg, a.flags.tls)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	r.responses, err = members.AskBeforeRecovery(ctx, cfg, logged)
-	return err
+	responses, err := members.AskBeforeRecovery(ctx, cfg, logged)
+	if errors.Is(err, members.ErrUndetermined) {
+		err = fmt.Errorf("%w while %w", refusal, err)
+	}
+	return responses, err
 }
 
 // recoveryCacheBytes is the size of the page cache for replaying a log offline.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
@@ -61,8 +62,10 @@ func printSection(w io.Writer, title string, lines []string) {
 func (r *recoverReport) printResult(w io.Writer) {
 	g := r.result.Genesis
 	fmt.Fprintf(w, "%s is now the only voter of cluster_incarnation %v, which continues after instance %d.\n", r.node.Name, g.Cluster, g.Start)
-	fmt.Fprintf(w, "The old files are kept in its directories as *%s.\n", r.result.Suffix)
-	if pinned := r.cfg.ClusterIncarnation; pinned != "" && !g.Matches(pinned) {
+	if r.result.Suffix != "" {
+		fmt.Fprintf(w, "The old files are kept in its directories as *%s.\n", r.result.Suffix)
+	}
+	if contradictsPin(r.cfg, g) {
 		kind := "recovered cluster"
 		if r.result.Parent() == nil {
 			kind = "clone"
@@ -75,6 +78,12 @@ func (r *recoverReport) printResult(w io.Writer) {
 		fmt.Fprintf(w, " Nodes that start with empty directories join and vote by themselves: %s.", strings.Join(g.Returning, ", "))
 	}
 	fmt.Fprintln(w)
+}
+
+// contradictsPin reports whether the option cluster_incarnation keeps the nodes of a new cluster from
+// starting.
+func contradictsPin(cfg *config.Config, g *core.Genesis) bool {
+	return cfg.ClusterIncarnation != "" && !g.Matches(cfg.ClusterIncarnation)
 }
 
 // printResumed reports on a recovery that an earlier run had decided but not completed.
@@ -217,16 +226,23 @@ func (r *recoverReport) keptLines() []string {
 	if p.Merged && len(p.Losses) == 0 {
 		lines = append(lines, fmt.Sprintf("The store is damaged, but every key range is readable in some copy at instance %d.", p.Base))
 	}
-	c := r.contents
-	if c == nil {
+	if r.contents == nil {
 		return lines
 	}
-	lines = append(lines, fmt.Sprintf("%d keys, %d users, %d etcd keys, %d leases.", c.Keys, c.Users, c.MVCC.Keys, c.MVCC.Leases))
+	return append(lines, contentsLines(r.contents)...)
+}
+
+func contentsObject(c *recovery.Contents) object {
+	return object{"keys": c.Keys, "users": c.Users, "etcd_keys": c.MVCC.Keys, "leases": c.MVCC.Leases, "old_revision": c.MVCC.Revision, "revision": c.Revision}
+}
+
+func contentsLines(c *recovery.Contents) []string {
+	lines := []string{fmt.Sprintf("%d keys, %d users, %d etcd keys, %d leases.", c.Keys, c.Users, c.MVCC.Keys, c.MVCC.Leases)}
 	if c.Revision != 0 {
 		lines = append(lines, fmt.Sprintf("The etcd revision jumps from %d to %d, and earlier revisions count as compacted.", c.MVCC.Revision, c.Revision))
 	}
-	if c.Repeatable() {
-		lines = append(lines, "The revision is ahead of the clock, so recovering these same files a second time would reuse revisions.")
+	if c.Repeatable {
+		lines = append(lines, "This machine's clock is behind the data, so a second run from the same data could reuse revisions. Check the clock.")
 	}
 	return lines
 }
@@ -392,8 +408,8 @@ func (r *recoverReport) object() object {
 		"chosen": p.Chosen, "through": p.Through, "undecided_updates": r.undecidedUpdates(), "complete": p.Complete(), "complete_datacentre": p.CompleteDatacentre(),
 		"unreadable_instances": spanObjects(p.Unreadable), "skipped_instances": spanObjects(p.Skipped), "unreadable_ranges": r.lossObjects(),
 		"stay_off": orEmpty(r.stayOff()), "members_ahead": orEmpty(r.aheadNames()), "space_needed_bytes": p.SpaceNeeded()}
-	if c := r.contents; c != nil {
-		o["contents"] = object{"keys": c.Keys, "users": c.Users, "etcd_keys": c.MVCC.Keys, "leases": c.MVCC.Leases, "old_revision": c.MVCC.Revision, "revision": c.Revision}
+	if r.contents != nil {
+		o["contents"] = contentsObject(r.contents)
 	}
 	if e := r.inapplicable; e != nil {
 		o["inapplicable_instance"] = e.Instance

@@ -18,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -227,7 +228,7 @@ func startError(cfg *config.Config, n *config.Node, err error) error {
 		return &exitError{exitStoreCorrupt, err}
 	case errors.As(err, new(*core.NewerError)), errors.Is(err, tlog.ErrNewer), errors.Is(err, tree.ErrNewer):
 		return &exitError{exitNewerVersion, err}
-	case errors.Is(err, tlog.ErrMissing), errors.Is(err, tlog.ErrForeign),
+	case errors.Is(err, tlog.ErrMissing), errors.Is(err, tlog.ErrForeign), errors.Is(err, recovery.ErrRestoreInterrupted),
 		errors.Is(err, kvstore.ErrForeign), errors.Is(err, tree.ErrForeign):
 		return &exitError{exitLogMissing, err}
 	}

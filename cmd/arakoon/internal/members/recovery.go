@@ -20,6 +20,9 @@ import (
 // can lead to two clusters.
 const recoveryTimeout = 5 * time.Second
 
+// ErrUndetermined is wrapped by the error for a running node whose state is unknown.
+var ErrUndetermined = errors.New("its state cannot be determined")
+
 // AskBeforeRecovery queries the configured nodes, the members that a log lists, and every further
 // member that their responses list. It returns the responses of the nodes that are running.
 //
@@ -43,8 +46,7 @@ func AskBeforeRecovery(ctx context.Context, file *config.Config, logged []core.M
 		case a.membership != nil:
 			responses = append(responses, responseOf(a.membership))
 		case errors.As(a.err, new(*certs.Error)), errors.Is(a.err, client.ErrDenied), errors.Is(a.err, ErrOldVersion):
-			failure = fmt.Errorf("%w while %s is running at %s and its state cannot be determined: %w",
-				recovery.ErrRefused, a.node.Name, addressText(a.node), a.err)
+			failure = fmt.Errorf("%s is running at %s and %w: %w", a.node.Name, addressText(a.node), ErrUndetermined, a.err)
 		}
 	}
 	slices.SortStableFunc(responses, func(a, b recovery.Response) int { return strings.Compare(a.Node, b.Node) })
@@ -69,18 +71,23 @@ func responseOf(m *client.Membership) recovery.Response {
 // log records for a member, under whichever name. Clients and nodes that use such a file could reach
 // both the clone and the original.
 func CheckCloneAddresses(file *config.Config, logged []core.Member) error {
-	var shared []string
+	shared := SharingAddresses(file, logged)
+	if len(shared) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w as a clone: %s gives %s an address that the log records for the original cluster, so one file would lead to two clusters. %s",
+		recovery.ErrRefused, file.File, strings.Join(shared, ", "), recovery.CloneAdvice)
+}
+
+// SharingAddresses returns the names of the configured nodes that have the address of one of the members.
+func SharingAddresses(file *config.Config, logged []core.Member) (shared []string) {
 	for i := range file.Nodes {
 		n := &file.Nodes[i]
 		if slices.ContainsFunc(logged, func(m core.Member) bool { return sharesAddress(n, m) }) {
 			shared = append(shared, n.Name)
 		}
 	}
-	if len(shared) == 0 {
-		return nil
-	}
-	return fmt.Errorf("%w as a clone: %s gives %s an address that the log records for the original cluster, so one file would lead to two clusters. %s",
-		recovery.ErrRefused, file.File, strings.Join(shared, ", "), recovery.CloneAdvice)
+	return shared
 }
 
 func sharesAddress(n *config.Node, m core.Member) bool {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
@@ -74,6 +75,16 @@ func (d *Directories) Node(n *config.Node) (replica.Files, error) {
 	return d.files(n.TLogDir, n.TLXDir, stores)
 }
 
+// File opens a file that no running node writes, such as a backup.
+func (d *Directories) File(path string) (replica.File, error) {
+	disk, err := Open(filepath.Dir(path), "")
+	if err != nil {
+		return replica.File{}, err
+	}
+	d.disks = append(d.disks, disk)
+	return replica.File{Disk: disk, Path: filepath.Base(path)}, nil
+}
+
 func fileExists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
@@ -89,6 +100,21 @@ func HasFiles(n *config.Node) bool {
 func HasStore(n *config.Node) bool {
 	stores, _ := os.ReadDir(n.StoreDir()) // a directory that cannot be read counts as empty
 	return slices.ContainsFunc(stores, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), n.StoreFile()) })
+}
+
+// ClusterOf returns the cluster to which the files of the stopped node n belong. It returns zero if this
+// machine has no store of n, or if the node has not joined a cluster or its files cannot be read.
+func ClusterOf(n *config.Node) core.Incarnation {
+	if !fileExists(filepath.Join(n.StoreDir(), n.StoreFile())) {
+		return core.Incarnation{}
+	}
+	var dirs Directories
+	defer dirs.Close()
+	files, err := dirs.Node(n)
+	if err != nil {
+		return core.Incarnation{}
+	}
+	return recovery.ClusterOf(files)
 }
 
 // Find opens the files of one node, which may be in root or in directories below it. The store file

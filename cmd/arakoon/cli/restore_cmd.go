@@ -1,0 +1,286 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/ocamlimport"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/archive"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+// restoreFlags holds the flags of "restore".
+type restoreFlags struct {
+	point            *pointFlags
+	node, admin      string
+	replace, noUsers bool
+}
+
+func (a *app) restoreCommand() *cobra.Command {
+	var f restoreFlags
+	c := &cobra.Command{
+		Use:   "restore [SOURCE]",
+		Short: "Found a new cluster from a backup",
+		Long: `Found a new cluster from a backup. SOURCE is a backup file, including one of release
+0.1.0 or of --backup-db, or the directory or s3:// URL of an archive. The default is
+the backup_destination in the configuration file. An archive can be restored to any
+point that "arakoon backup list" shows, and the default is the latest.
+
+Run the command on one machine, for a stopped voter whose directories are empty. It
+checks the whole input before it creates the node's files. If it is interrupted,
+repeat it. Then start all nodes in any order, the others with empty directories.
+They copy the data and become voters by themselves. Members and addresses come from
+the configuration file.
+
+Both key spaces, leases, users, roles, tokens and features are restored. etcd
+revisions jump ahead and their history is compacted. The command lists the users,
+roles and tokens that were revoked after the point.
+
+By default the result is an independent copy, which fences no node and never writes
+to the original's archive. With --replace it is the successor of the original: it
+fences the old nodes that it reaches, and continues the archive. --replace is refused
+while the original has a master.
+
+If the backup has no users and the configuration uses TLS, either --admin or
+--no-users is required. The command exits with status 9 if the backup is damaged.`,
+		Example: `  arakoon restore /backup/ricky.backup --config copy.ini --node arakoon_0
+  arakoon restore --to-time 2026-03-01T14:05:00Z --replace
+  arakoon restore /backup/old-release.db --admin admin`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("admin") && f.admin == "" || len(args) == 1 && args[0] == "" {
+				return &usageError{"SOURCE and --admin must not be empty"}
+			}
+			return a.restore(cmd.Context(), optionalArgument(args), &f)
+		},
+	}
+	f.point = addPointFlags(c)
+	c.Flags().StringVar(&f.node, "node", "", "node that gets the data (default: the node of this machine)")
+	c.Flags().BoolVar(&f.replace, "replace", false, "make the new cluster the successor of the original, and fence its nodes")
+	c.Flags().StringVar(&f.admin, "admin", "", "if the backup has no users, make this certificate name the first admin")
+	c.Flags().BoolVar(&f.noUsers, "no-users", false, "if the backup has no users, give every client full access")
+	return c
+}
+
+// restoreRun is one run of "restore".
+type restoreRun struct {
+	app   *app
+	flags *restoreFlags
+	cfg   *config.Config
+	node  *config.Node
+
+	source    *openedSource
+	backup    *recovery.Backup
+	restore   *recovery.Restore
+	responses []recovery.Response
+	result    *recovery.Restored
+}
+
+func (a *app) restore(ctx context.Context, location string, f *restoreFlags) error {
+	target, err := f.point.target()
+	if err != nil {
+		return err
+	}
+	r := &restoreRun{app: a, flags: f}
+	if r.cfg, err = a.loadNodeConfig(); err != nil {
+		return err
+	}
+	if r.node, err = founderOf(r.cfg, f.node); err != nil {
+		return err
+	}
+	if err := r.checkUserFlags(); err != nil {
+		return err
+	}
+	var dirs offline.Directories
+	defer dirs.Close()
+	files, err := r.founderFiles(&dirs)
+	if err != nil {
+		return err
+	}
+	if r.source, err = a.openSource(ctx, location); err != nil {
+		return err
+	}
+	defer r.source.close()
+	if r.backup, err = r.locate(&dirs, target); err == nil {
+		err = r.run(ctx, files)
+	}
+	if err != nil {
+		return explainRestore(cmp.Or(ctx.Err(), err))
+	}
+	return r.print(time.Now())
+}
+
+// founderOf returns the named node, or this machine's node if name is empty.
+func founderOf(cfg *config.Config, name string) (n *config.Node, err error) {
+	if name == "" {
+		if n, err = configfile.LocalNode(cfg); err != nil {
+			return nil, &usageError{err.Error()}
+		}
+		name = n.Name
+	}
+	nodes, err := selectNodes(cfg, []string{name})
+	if err != nil {
+		return nil, err
+	}
+	if cfg.Master != "" && cfg.Master != name {
+		return nil, &usageError{fmt.Sprintf("%s allows only %s to be master, so %s could not serve. Next: restore on %[2]s, or remove the option master", cfg.File, cfg.Master, name)}
+	}
+	return nodes[0], nil
+}
+
+// identifiesClients reports whether clients can present a certificate to the new cluster.
+func (r *restoreRun) identifiesClients() bool { return r.node.TLSCert != "" && r.cfg.TLS.Service }
+
+func (r *restoreRun) checkUserFlags() error {
+	switch {
+	case r.flags.admin != "" && r.flags.noUsers:
+		return &usageError{"--admin and --no-users cannot be used together"}
+	case r.flags.admin != "" && !r.identifiesClients():
+		return &usageError{fmt.Sprintf("--admin would lock every client out, because %s does not use TLS on the client port. Next: enable TLS first (arakoon tls init), or restore without users", r.cfg.File)}
+	}
+	return nil
+}
+
+func (r *restoreRun) founderFiles(dirs *offline.Directories) (replica.Files, error) {
+	if err := checkDirs(r.node); err != nil {
+		return replica.Files{}, err
+	}
+	if err := ocamlimport.CheckFinished(r.node.Home); err != nil {
+		return replica.Files{}, err
+	}
+	own, err := survivorFiles(dirs, r.node, true)
+	return own.Files, err
+}
+
+func (r *restoreRun) locate(dirs *offline.Directories, target archive.Target) (*recovery.Backup, error) {
+	if r.source.Catalog != nil {
+		return recovery.FromCatalog(r.source.Catalog, target)
+	}
+	file, err := dirs.File(r.source.location)
+	if err != nil {
+		return nil, err
+	}
+	return recovery.FromStoreFile(r.source.location, file, target)
+}
+
+func (r *restoreRun) run(ctx context.Context, files replica.Files) (err error) {
+	meter := r.app.newProgress()
+	defer meter.clear()
+	o := recovery.RestoreOptions{Backup: r.backup, Files: files, ClusterID: r.cfg.ClusterID, Rule: r.cfg.Rule, Founder: r.node.Name,
+		Store: r.app.recoveryStore(r.cfg), Replace: r.flags.replace, Admin: r.flags.admin, NoUsers: r.flags.noUsers, TLS: r.node.TLSCert != "",
+		Progress: func(step recovery.Step, done, total int64) error {
+			reportRestoreStep(meter, step, done, total)
+			return ctx.Err()
+		}}
+	for i := range r.cfg.Nodes {
+		if n := &r.cfg.Nodes[i]; n.Voter() {
+			o.Voters = append(o.Voters, configuredMember(r.cfg, n))
+		}
+	}
+	if r.restore, err = recovery.BeginRestore(o); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, r.restore.Close()) }()
+	if err := r.permit(ctx); err != nil {
+		return err
+	}
+	if err := r.restore.Prepare(fillRandom); err != nil {
+		return err
+	}
+	// The original may have come back in the meantime, and the log may have revealed more addresses.
+	if err := r.permit(ctx); err != nil {
+		return err
+	}
+	r.result, err = r.restore.Commit(time.Now(), fillRandom)
+	return err
+}
+
+func reportRestoreStep(meter *progressMeter, step recovery.Step, done, total int64) {
+	switch step {
+	case recovery.StepChecking:
+		meter.bytes("checking the backup", done, total)
+	case recovery.StepLoading:
+		meter.bytes("restoring the full backup", done, total)
+	case recovery.StepReplaying:
+		meter.printf("replaying the log: instance %d", done)
+	case recovery.StepFollowing:
+		meter.printf("searching for later revocations: instance %d", done)
+	}
+}
+
+// sharesAddresses reports whether the configuration gives some node an address of the original.
+func (r *restoreRun) sharesAddresses() bool {
+	return len(members.SharingAddresses(r.cfg, r.restore.Members())) > 0
+}
+
+// permit returns an error unless the configuration and the running nodes permit the restore.
+func (r *restoreRun) permit(ctx context.Context) (err error) {
+	// A store file does not list the ancestors of its cluster, which the option may name.
+	listsAncestors := len(r.backup.Info.Genesis.Voters) > 0
+	if pinned := r.cfg.ClusterIncarnation; r.flags.replace && pinned != "" && listsAncestors && !r.restore.Related(pinned) {
+		return exitErrorf(exitConfig, "%w with --replace: the backup belongs to cluster_incarnation %v, but %s specifies %s. Next: check that this is the right backup, or remove the option",
+			recovery.ErrRestoreRefused, r.backup.Info.Genesis.Cluster, r.cfg.File, pinned)
+	}
+	var recorded []core.Member
+	if r.flags.replace || r.sharesAddresses() {
+		recorded = r.restore.Members()
+	}
+	if r.responses, err = r.app.askMembers(ctx, r.cfg, recorded, recovery.ErrRestoreRefused); err != nil {
+		return err
+	}
+	if err := r.restore.Permit(r.responses); err != nil {
+		return err
+	}
+	return r.checkNeighbours()
+}
+
+// checkNeighbours returns an error if another configured node has a store on this machine that would
+// keep it out of the new cluster. Several such nodes could continue their own cluster at its addresses.
+func (r *restoreRun) checkNeighbours() error {
+	for i := range r.cfg.Nodes {
+		n := &r.cfg.Nodes[i]
+		running := slices.ContainsFunc(r.responses, func(a recovery.Response) bool { return a.Node == n.Name })
+		if n == r.node || running {
+			continue
+		}
+		cluster := offline.ClusterOf(n)
+		if cluster.IsZero() || r.flags.replace && r.restore.Related(cluster.String()) {
+			continue
+		}
+		return fmt.Errorf("%w: the directories of %s hold data of cluster_incarnation %v, so that node would not join. Next: move the contents of %s to a safe place, or configure other directories",
+			recovery.ErrRestoreRefused, n.Name, cluster, n.Home)
+	}
+	return nil
+}
+
+// explainRestore adds the exit status and the next step to an error of a restore.
+func explainRestore(err error) error {
+	if missing, ok := errors.AsType[*core.MissingFunctionError](err); ok {
+		return fmt.Errorf("%w: instance %d calls user function %q, which this binary lacks. Nothing was changed. Next: restore with a binary that has it, or pass --to-instance %d",
+			recovery.ErrRestoreRefused, missing.Instance, missing.Function, missing.Instance-1)
+	}
+	unreachable, _ := errors.AsType[*archive.UnreachableError](err)
+	switch {
+	case errors.Is(err, recovery.ErrUsers):
+		return &exitError{exitUsage, err}
+	case unreachable != nil && (unreachable.Before != nil || unreachable.After != nil):
+		return fmt.Errorf("%w. Nothing was changed. Next: choose a point with --to-instance or --to-time (see arakoon backup list)", err)
+	case unreachable != nil, errors.As(err, new(*archive.DamageError)):
+		return fmt.Errorf("%w. Nothing was changed. Next: use another backup", err)
+	case errors.Is(err, archive.ErrEmpty):
+		return fmt.Errorf("%w. Next: check the location, and that its file system is mounted", err)
+	}
+	return err
+}

@@ -1,0 +1,172 @@
+package cli
+
+import (
+	"bufio"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+)
+
+func (r *restoreRun) print(now time.Time) error {
+	r.app.printWarnings(r.warnings())
+	if r.app.isJSON() {
+		return r.app.json(r.object())
+	}
+	w := bufio.NewWriter(r.app.stdout)
+	printSection(w, "Restored", append([]string{r.pointLine(now)}, contentsLines(&r.result.Contents)...))
+	printSection(w, "New cluster", r.clusterLines())
+	printSection(w, "Revoked after this point", r.revokedLines())
+	printSection(w, "Next", r.nextSteps())
+	return w.Flush()
+}
+
+func (r *restoreRun) warnings() []string {
+	warnings := r.backup.Warnings()
+	if r.result.Contents.Users > 0 && !r.identifiesClients() {
+		warnings = append(warnings, fmt.Sprintf("the backup has users, but %s does not use TLS on the client port, so every client is the user %s. Next: enable TLS before you start the nodes", r.cfg.File, command.Anonymous))
+	}
+	for _, a := range r.responses {
+		if a.Applied > r.result.Point.Instance {
+			warnings = append(warnings, fmt.Sprintf("%s is running and holds later updates (instance %d). To keep them, run arakoon cluster recover on its machine instead of starting %s", a.Node, a.Applied, r.node.Name))
+		}
+	}
+	return warnings
+}
+
+func (r *restoreRun) pointLine(now time.Time) string {
+	p := r.result.Point
+	if p.Clock.Time == 0 {
+		return fmt.Sprintf("The state after instance %d, from %s. The backup does not record the time of that instance.", p.Instance, r.source.location)
+	}
+	age := max(0, now.Sub(p.Clock.Time.Time())).Round(time.Second)
+	return fmt.Sprintf("The state after %v (%v ago), from %s.", p, age, r.source.location)
+}
+
+func (r *restoreRun) clusterLines() []string {
+	g := r.result.Genesis
+	if parent := r.result.Parent(); parent != nil {
+		return []string{
+			fmt.Sprintf("cluster_incarnation %v is the successor of %v. It fences the old nodes that it reaches, and may continue their archive.", g.Cluster, parent.Cluster),
+			"Old nodes that hold later updates keep their files, and join only once their directories are empty.",
+			"Keep the old nodes off until they can reach the new cluster. An old majority that cannot would accept writes.",
+		}
+	}
+	lines := []string{fmt.Sprintf("cluster_incarnation %v is an independent copy. It fences no node, and does not write to the original's backup destination.", g.Cluster)}
+	if r.sharesAddresses() {
+		lines = append(lines, "It uses addresses of the original, whose nodes must therefore never start with their old disks.")
+	}
+	return lines
+}
+
+func (r *restoreRun) revokedLines() (lines []string) {
+	revoked := r.result.Revocations
+	for _, change := range revoked.Changes {
+		lines = append(lines, revocationCommand(change))
+	}
+	switch {
+	case len(lines) > 0:
+		lines = slices.Insert(lines, 0, "The restore has brought back users, roles or tokens. These commands revoke them again:")
+	case len(revoked.Unknown) == 0 && revoked.Through.Instance != 0:
+		lines = append(lines, fmt.Sprintf("No user, role or token, up to the end of the archive (%v).", revoked.Through))
+	}
+	for _, reason := range revoked.Unknown {
+		lines = append(lines, "Unknown, because "+reason+". Review arakoon user ls.")
+	}
+	return lines
+}
+
+// revocationCommand returns the command that makes one of the changes of auth.Policy.Revoked.
+func revocationCommand(change command.UserChange) string {
+	user := shellWord(change.Subject())
+	switch c := change.(type) {
+	case command.RevokeRole:
+		return roleCommandLine("revoke", user, c.Grant)
+	case command.GrantRole:
+		return roleCommandLine("grant", user, c.Grant)
+	case command.SetToken:
+		return "arakoon user token --remove " + operands(user)
+	default:
+		return "arakoon user remove " + operands(user)
+	}
+}
+
+func roleCommandLine(verb, user string, g command.Grant) string {
+	if strings.ContainsFunc(g.Prefix, func(c rune) bool { return c > unicode.MaxASCII || !unicode.IsPrint(c) }) {
+		return fmt.Sprintf("arakoon role %s --hex %s", verb, operands(user, g.Role.String(), hex.EncodeToString([]byte(g.Prefix))))
+	}
+	return fmt.Sprintf("arakoon role %s %s", verb, operands(user, g.Role.String(), shellWord(g.Prefix)))
+}
+
+// operands joins shell words so that none of them is taken for a flag.
+func operands(words ...string) string {
+	if slices.ContainsFunc(words, func(w string) bool { return strings.HasPrefix(strings.TrimPrefix(w, "'"), "-") }) {
+		words = slices.Insert(words, 0, "--")
+	}
+	return strings.Join(words, " ")
+}
+
+func (r *restoreRun) nextSteps() (steps []string) {
+	g := r.result.Genesis
+	if r.mustRepin() {
+		steps = append(steps, fmt.Sprintf("Set cluster_incarnation = %v in the configuration file of every new node and client. The nodes cannot start with %s.", g.Cluster, r.cfg.ClusterIncarnation))
+	} else if r.cfg.ClusterIncarnation == "" {
+		steps = append(steps, fmt.Sprintf("Set cluster_incarnation = %v in the configuration file of every node, so that empty nodes never form another cluster.", g.Cluster))
+	}
+	if !r.flags.replace && r.cfg.BackupDestination != "" {
+		steps = append(steps, fmt.Sprintf("If backup_destination (%s) is that of the original, set it to an empty location. Until then the copy takes no backups.", r.cfg.BackupDestination))
+	}
+	steps = append(steps, "Start "+r.node.Name+".")
+	if len(g.Returning) > 0 {
+		steps = append(steps, fmt.Sprintf("Start %s with empty directories. They copy the data and become voters by themselves. Until then %s holds the only copy.", strings.Join(g.Returning, ", "), r.node.Name))
+	}
+	if len(r.result.Revocations.Changes) > 0 {
+		steps = append(steps, "Run the commands above before clients can reach the cluster.")
+	}
+	if r.flags.admin != "" {
+		steps = append(steps, fmt.Sprintf("As %s, add the other users with arakoon user add and arakoon role grant. Until then they are denied.", r.flags.admin))
+	}
+	return steps
+}
+
+func (r *restoreRun) mustRepin() bool { return contradictsPin(r.cfg, r.result.Genesis) }
+
+func (r *restoreRun) object() object {
+	g := r.result.Genesis
+	revoked := []object{}
+	for _, change := range r.result.Revocations.Changes {
+		revoked = append(revoked, r.revocationObject(change))
+	}
+	replaced := []string{}
+	for _, a := range g.Ancestors {
+		replaced = append(replaced, a.Cluster.String())
+	}
+	o := object{"node": r.node.Name, "source": r.source.location, "instance": r.result.Point.Instance, "time": nil, "contents": contentsObject(&r.result.Contents),
+		"cluster_incarnation": g.Cluster.String(), "replaces": replaced, "must_set_cluster_incarnation": r.mustRepin(), "joining": orEmpty(g.Returning),
+		"revoked": revoked, "revoked_unknown": orEmpty(r.result.Revocations.Unknown), "warnings": orEmpty(r.warnings()), "next_steps": r.nextSteps()}
+	if t := r.result.Point.Clock.Time; t != 0 {
+		o["time"] = t.String()
+	}
+	return o
+}
+
+func (r *restoreRun) revocationObject(change command.UserChange) object {
+	o := object{"kind": "user"}
+	switch c := change.(type) {
+	case command.RevokeRole:
+		o = r.app.grantObject(c.Grant)
+		o["kind"] = "role"
+	case command.GrantRole:
+		o = r.app.grantObject(c.Grant)
+		o["kind"] = "lowered_role"
+	case command.SetToken:
+		o["kind"] = "token"
+	}
+	o["user"] = change.Subject()
+	o["command"] = revocationCommand(change)
+	return o
+}

@@ -1,0 +1,81 @@
+package recovery
+
+import (
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+)
+
+// Contents summarizes a recovered or restored state.
+type Contents struct {
+	Keys  int // number of native keys
+	Users int
+	// MVCC holds the counters of the MVCC store before the recovery. They are zero if the MVCC store
+	// is disabled.
+	MVCC mvcc.Counters
+	// Revision is the revision at which the MVCC store continues, or 0 if it is disabled.
+	Revision int64
+	// Repeatable is true if a second recovery of the same state could continue at the same Revision.
+	// This happens only while the machine's clock is behind the time or the revision of that state.
+	Repeatable bool
+}
+
+// ContentsOf summarizes a store that Rehearse has returned.
+func ContentsOf(store *kvstore.Store, now time.Time) (c Contents, err error) {
+	v := store.View().(*kvstore.View)
+	defer v.Release()
+	c.Users = v.Policy().Len()
+	if c.Keys, err = v.KeyCount(); err != nil {
+		return c, err
+	}
+	if r := v.MVCC(); r != nil {
+		c.MVCC, err = mvcc.ReadCounters(r)
+		old := c.MVCC.Revision
+		c.Revision, c.Repeatable = nextRevision(old, reachedAt(old, old > c.MVCC.Compacted, store.Clock().Time, now), now)
+	}
+	return c, err
+}
+
+// founding describes the cluster that a recovery or a restore creates.
+type founding struct {
+	// Recovery lacks Start, Cluster and the survivor's incarnation.
+	core.Recovery
+	round  uint64       // highest round that the old cluster is known to have used
+	policy *auth.Policy // replaces the users of the store, unless it is nil
+	// revision is the lowest revision at which the MVCC store may continue.
+	revision int64
+}
+
+// found creates the identity of the new cluster, records it in the intent, and durably binds the store
+// to it. The intent must already have its incarnation. found returns the contents of the store.
+func (in *intent) found(store *kvstore.Store, f founding, now time.Time, random func([]byte)) (Contents, error) {
+	contents, err := ContentsOf(store, now)
+	if err != nil {
+		return contents, err
+	}
+	seed := &in.seed
+	f.Start = f.Through
+	f.Survivor.Incarnation = seed.Incarnation
+	random(f.Cluster[:])
+	if seed.Genesis, seed.Setting, err = f.Found(); err != nil {
+		return contents, err
+	}
+	round := nextRound(max(f.round, store.Fence().Round), now)
+	seed.State = core.HardState{Commit: f.Start, Promised: core.Ballot{Round: round, Member: seed.Genesis.Voters[0].Member}}
+	birth := kvstore.Rebirth{Owner: seed.Incarnation, Setting: seed.Setting, Revision: contents.Revision, Now: core.WallTimeOf(now), Policy: f.policy}
+	if birth.Revision == 0 {
+		floor := store.RevisionFloor()
+		birth.Revision, _ = nextRevision(floor, reachedAt(floor, false, store.Clock().Time, now), now)
+	}
+	birth.Revision = max(birth.Revision, f.revision)
+	if contents.Revision != 0 {
+		contents.Revision = birth.Revision
+	}
+	if f.policy != nil {
+		contents.Users = f.policy.Len()
+	}
+	return contents, store.Reborn(birth)
+}

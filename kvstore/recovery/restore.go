@@ -1,0 +1,353 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/archive"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+)
+
+// RestoreOptions specifies the input of BeginRestore.
+type RestoreOptions struct {
+	Backup *Backup
+	// Files locates the empty directories of the founder.
+	Files replica.Files
+
+	// These fields come from the configuration. Founder names the voter that gets the data. The other
+	// voters start as learners, and the master promotes them as they catch up.
+	ClusterID string
+	Rule      core.Rule
+	Voters    []core.Member
+	Founder   string
+
+	// Store configures the state machine, in particular its user functions. Disk and Path are
+	// ignored.
+	Store kvstore.Options
+	// Replace makes the new cluster the successor of the original. Otherwise it is an independent copy.
+	Replace bool
+
+	// Admin names the first user of a state that has no users. NoUsers accepts such a state as it is. If
+	// TLS is set, one of the two is required for such a state. Both are refused for any other.
+	Admin   string
+	NoUsers bool
+	TLS     bool
+
+	Progress Progress // may be nil
+}
+
+// Progress receives reports on a long operation, and aborts it by returning an error. total is 0 if it
+// is unknown.
+type Progress func(step Step, done, total int64) error
+
+// Step identifies a long operation of a restore.
+type Step uint8
+
+// The steps, with the unit in which each reports its progress.
+const (
+	StepChecking  Step = iota // bytes of a store file that have been verified
+	StepLoading               // bytes of the full backup that have been read
+	StepReplaying             // instance that has been applied
+	StepFollowing             // instance after the point that has been searched for revocations
+)
+
+// Errors that callers can test for with errors.Is.
+var (
+	// ErrRestoreRefused is wrapped by the errors that refuse a restore although its backup is usable.
+	ErrRestoreRefused = errors.New("refusing to restore")
+	// ErrUsers means that Admin and NoUsers do not fit the backup.
+	ErrUsers = fmt.Errorf("%w", ErrRestoreRefused)
+)
+
+// Restore founds a cluster from a backup. The caller calls Permit, Prepare, Permit again and Commit,
+// and must call Close in any case. A Restore is not safe for concurrent use.
+type Restore struct {
+	opts     RestoreOptions
+	lock     disk.Unlocker
+	intent   intent
+	settings [][]byte // encoded settings of the original and its successors
+	// prepared is true while the work files exist and must be removed if the restore fails.
+	prepared bool
+	store    *kvstore.Store // the restored state, between Prepare and Commit
+	result   Restored
+}
+
+// Restored describes a completed restore.
+type Restored struct {
+	Result
+	Point       archive.Point
+	Revocations Revocations
+}
+
+// BeginRestore locks the founder's directories and makes the checks that need no pass over the backup.
+// It does not modify any file.
+func BeginRestore(o RestoreOptions) (*Restore, error) {
+	if o.Progress == nil {
+		o.Progress = func(Step, int64, int64) error { return nil }
+	}
+	r := &Restore{opts: o, intent: intent{node: o.Founder}}
+	if err := r.checkOptions(); err != nil {
+		return nil, err
+	}
+	var err error
+	r.lock, err = o.Files.Log.Lock(o.Files.LogDir)
+	if errors.Is(err, disk.ErrLocked) {
+		return nil, fmt.Errorf("%w: a node or another restore is running in the directories of %s. Next: stop it", ErrRestoreRefused, o.Founder)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := r.checkEmpty(); err != nil {
+		return nil, errors.Join(err, r.Close())
+	}
+	r.settings = append(r.settings, o.Backup.Info.Setting)
+	for _, h := range o.Backup.histories() {
+		if info := newestBackup(h); info != nil {
+			r.settings = append(r.settings, info.Setting)
+		}
+	}
+	return r, nil
+}
+
+func (r *Restore) founder() *core.Member {
+	return core.Membership{Voters: r.opts.Voters}.Voter(r.opts.Founder)
+}
+
+func (r *Restore) checkOptions() error {
+	o := &r.opts
+	info := o.Backup.Info
+	original := info.Genesis
+	// A founder that the others do not count as a voter could not keep them from bootstrapping an empty
+	// cluster, which requires that every voter is empty.
+	if founder := r.founder(); founder == nil || founder.Witness {
+		return fmt.Errorf("%w on %s, which is a learner or a witness. Next: choose a voter that serves data with --node", ErrRestoreRefused, o.Founder)
+	}
+	switch {
+	case o.Replace && original.Cluster.IsZero():
+		return fmt.Errorf("%w with --replace: the backup does not record its cluster, so the original's nodes could not be fenced. Next: omit --replace, and keep those nodes off", ErrRestoreRefused)
+	case o.Replace && original.ClusterID != "" && original.ClusterID != o.ClusterID:
+		return fmt.Errorf("%w with --replace: the backup belongs to cluster %q, but the configuration specifies %q. Next: check that this is the right backup, and correct cluster_id or omit --replace",
+			ErrRestoreRefused, original.ClusterID, o.ClusterID)
+	case o.Backup.IsSingle() || info.Users > 0: // the log cannot remove the last user
+		_, err := r.firstPolicy(info.Users)
+		return err
+	}
+	return nil
+}
+
+// firstPolicy returns the policy that replaces that of a state with the given number of users, or nil if
+// that policy stays.
+func (r *Restore) firstPolicy(users int) (*auth.Policy, error) {
+	o := &r.opts
+	chosen := o.Admin != "" || o.NoUsers
+	switch {
+	case users > 0 && chosen:
+		return nil, fmt.Errorf("%w: the backup has users, which a restore always keeps. Next: omit --admin and --no-users", ErrUsers)
+	case users == 0 && !chosen && o.TLS:
+		return nil, fmt.Errorf("%w: the backup has no users, so every client that can connect would have full access, although the configuration uses TLS. "+
+			"Next: pass --admin NAME with the name in your certificate and add the other users afterwards, or pass --no-users", ErrUsers)
+	case o.Admin == "":
+		return nil, nil
+	case o.Admin == command.Anonymous:
+		return nil, fmt.Errorf("%w: %s represents all unauthenticated clients and cannot be an admin. Next: pass --admin with the name in your certificate", ErrUsers, o.Admin)
+	}
+	policy, err := (*auth.Policy)(nil).Apply(o.Admin, command.AddUser{Name: o.Admin})
+	if err != nil {
+		return nil, fmt.Errorf("%w: --admin: %w", ErrUsers, err)
+	}
+	return policy, nil
+}
+
+// checkEmpty returns an error if the directories hold a log or a store, other than those of an
+// interrupted restore.
+func (r *Restore) checkEmpty() error {
+	files := r.opts.Files
+	in, name, err := readPendingIntent(files)
+	if err != nil || in != nil && in.isRestore() {
+		return err
+	}
+	found, err := stateFiles(files)
+	if name != "" {
+		found = append(found, replica.File{Path: name})
+	}
+	if err != nil || len(found) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w: the directories of %s hold data (%s). Next: if this is the result of an earlier restore, start the node. "+
+		"Otherwise stop all nodes of the configuration, and move the contents of their directories to a safe place", ErrRestoreRefused, r.opts.Founder, found[0].Path)
+}
+
+// Members returns the members that the backup records for the original cluster and its successors.
+// Prepare may reveal more of them.
+func (r *Restore) Members() (members []core.Member) {
+	for _, setting := range r.settings {
+		m := decoded(setting).Members
+		for _, member := range slices.Concat(m.Voters, m.Learners, []core.Member{m.Change.Added}) {
+			known := slices.ContainsFunc(members, func(k core.Member) bool { return k.Name == member.Name && k.Address == member.Address })
+			if member.Name != "" && !known {
+				members = append(members, member)
+			}
+		}
+	}
+	return members
+}
+
+// Related reports whether the incarnation, in the format of core.Incarnation.String, is that of a
+// cluster which RestoreOptions.Replace fences.
+func (r *Restore) Related(incarnation string) bool {
+	return slices.ContainsFunc(r.opts.Backup.clusters(), func(c core.Incarnation) bool { return c.String() == incarnation })
+}
+
+// Permit returns an error if the responses show that the new cluster would disturb one that is running.
+// Empty nodes are no obstacle.
+//
+// For a successor, the responses must come from the configured addresses and from those of Members. For
+// a copy, the addresses of Members matter only if the configuration uses one of them, because the
+// original could then take an empty node of the copy for its own.
+func (r *Restore) Permit(responses []Response) error {
+	for _, a := range responses {
+		switch {
+		case a.Cluster == "":
+		case !r.opts.Replace:
+			return fmt.Errorf("%w: %s is running in cluster_incarnation %s, and the configuration uses an address of that cluster. "+
+				"Next: for a copy beside it, give every node a new IP address or new ports. To give that cluster up, stop its nodes first, and either empty their directories or pass --replace", ErrRestoreRefused, a.Node, a.Cluster)
+		case !r.Related(a.Cluster):
+			return fmt.Errorf("%w with --replace: %s is running in cluster_incarnation %s, which the backup does not know and could not fence. "+
+				"Next: check that this is the right backup. To give that cluster up, stop its nodes and move the contents of their directories to a safe place", ErrRestoreRefused, a.Node, a.Cluster)
+		}
+		if nodes := workingMajority(responses, a.Cluster); len(nodes) > 0 {
+			return fmt.Errorf("%w with --replace: the original has a master or a working majority (cluster_incarnation %s, reported by %s). "+
+				"Next: stop its nodes first. For an independent copy instead, omit --replace and give every node a new address", ErrRestoreRefused, a.Cluster, strings.Join(nodes, ", "))
+		}
+	}
+	return nil
+}
+
+// Prepare checks the whole input while it builds the state under a temporary name. From now until Commit
+// or Close has completed, the founder refuses to start.
+//
+// Damage yields an *archive.UnreachableError or an *archive.DamageError. An entry that calls a missing
+// user function yields an error that wraps *core.MissingFunctionError.
+func (r *Restore) Prepare(random func([]byte)) (err error) {
+	o := &r.opts
+	if err := beginRestore(o.Files); err != nil {
+		return err
+	}
+	r.prepared = true
+	work := workFile(o.Files)
+	if free, err := work.Disk.Free(); err == nil && free < uint64(o.Backup.Info.Bytes) {
+		return explainFull(fmt.Errorf("%w: the store needs about %d MiB, but only %d MiB are free", disk.ErrFull, o.Backup.Info.Bytes>>20+1, free>>20))
+	}
+	opts := o.Store
+	opts.Disk = work.Disk
+	opts.Path = work.Path
+	random(r.intent.seed.Incarnation[:])
+	if r.store, err = o.Backup.open(opts, r.intent.seed.Incarnation, o.Progress); err != nil {
+		return explainFull(err)
+	}
+	if r.store.Applied() == 0 {
+		return fmt.Errorf("%w: the backup is empty, because its node had applied nothing. Next: use another backup", ErrRestoreRefused)
+	}
+	if _, err := r.firstPolicy(r.store.Policy().Len()); err != nil {
+		return err
+	}
+	return r.examineLater()
+}
+
+// examineLater reads the archive after the point, for revocations and for the addresses of the original.
+func (r *Restore) examineLater() error {
+	restored := outline{Point: archive.Point{Instance: r.store.Applied(), Clock: r.store.Clock()}, Access: r.store.Access(), setting: r.store.Setting()}
+	r.result.Point = restored.Point
+	r.settings = append(r.settings, restored.setting)
+	if restored.Policy.Open() && !r.opts.Replace {
+		return nil
+	}
+	ends, unknown, err := r.opts.Backup.follow(restored, r.opts.Progress)
+	for _, end := range ends {
+		r.settings = append(r.settings, end.setting)
+	}
+	if !restored.Policy.Open() {
+		r.result.Revocations = revocations(restored, ends, unknown)
+	}
+	return err
+}
+
+func explainFull(err error) error {
+	if !errors.Is(err, disk.ErrFull) {
+		return err
+	}
+	return fmt.Errorf("the restored store does not fit: %w. Next: free some space, or configure directories on a larger disk", err)
+}
+
+// Commit creates the new cluster and puts its files in place. now is the wall-clock time. If Commit is
+// interrupted, the restore can be repeated. Until then the founder either refuses to start, or completes
+// the restore when it starts.
+func (r *Restore) Commit(now time.Time, random func([]byte)) (*Restored, error) {
+	f, err := r.founding(now)
+	if err != nil {
+		return nil, err
+	}
+	contents, err := r.intent.found(r.store, f, now, random)
+	if err := errors.Join(err, r.closeStore()); err != nil {
+		return nil, explainFull(err)
+	}
+	if err := r.intent.prepare(r.opts.Files); err != nil {
+		return nil, explainFull(err)
+	}
+	r.prepared = false
+	if err := r.intent.commit(r.opts.Files, random); err != nil {
+		return nil, err
+	}
+	r.result.Result = *r.intent.result()
+	r.result.Contents = contents
+	return &r.result, nil
+}
+
+func (r *Restore) founding(now time.Time) (f founding, err error) {
+	o := &r.opts
+	original := *o.Backup.Info.Genesis
+	original.ClusterID = o.ClusterID
+	original.Rule = o.Rule
+	f.Recovery = core.Recovery{Genesis: &original, Setting: r.store.Setting(), Through: r.store.Applied(), Survivor: *r.founder(),
+		Voters: o.Voters, Clone: !o.Replace, Abandoned: o.Backup.clusters()}
+	// A later state is ahead of the clock if a machine's clock was wrong, or if it uses another scale.
+	for _, h := range o.Backup.histories() {
+		if info := newestBackup(h); info != nil && info.Revision >= revisionAt(now) {
+			revision, _ := nextRevision(info.Revision, reachedAt(info.Revision, false, info.Clock.Time, now), now)
+			f.revision = max(f.revision, revision)
+		}
+	}
+	f.policy, err = r.firstPolicy(r.store.Policy().Len())
+	return f, err
+}
+
+func (r *Restore) closeStore() error {
+	store := r.store
+	if store == nil {
+		return nil
+	}
+	r.store = nil
+	return store.Close()
+}
+
+// Close removes the temporary files of a restore that was not committed, and unlocks the directories.
+func (r *Restore) Close() (err error) {
+	_ = r.closeStore() // the file is removed
+	if r.prepared {
+		r.prepared = false
+		err = abandonRestore(r.opts.Files)
+	}
+	if r.lock != nil {
+		err = errors.Join(err, r.lock.Unlock())
+		r.lock = nil
+	}
+	return err
+}
