@@ -12,78 +12,132 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
-// Backup writes a checkpoint, copies it to a compacted and verified store file, and returns a
-// reader for that file. Closing the reader removes the file. If maxBackups backups are already
-// running, Backup waits up to backupWait for one to finish. It fails if cancel is closed.
-func (s *Server) Backup(cancel <-chan struct{}) (size int64, from io.ReadCloser, err error) {
+// Backup returns a reader for a backup of a new checkpoint. A full backup is encoded while it is read.
+// A store file is first written to a temporary file, which is removed when the reader is closed. If
+// maxBackups backups are already running, Backup waits up to backupWait for one to finish. It fails if
+// cancel is closed.
+func (s *Server) Backup(req native.BackupRequest, cancel <-chan struct{}) (size int64, from io.ReadCloser, err error) {
 	if err := s.backups.begin(cancel, backupWait); err != nil {
 		return 0, nil, err
 	}
-	c, err := s.copyStore(cancel)
+	defer func() {
+		if err != nil {
+			s.backups.end()
+		}
+	}()
+	checkpoint, err := s.openCheckpoint(req.BackupRequest, cancel)
 	if err != nil {
-		s.backups.end()
+		return 0, nil, err
+	}
+	if !req.StoreFile {
+		from, err = s.streamBackup(checkpoint, !req.Confirm && req.AtLeast == 0)
+		return 0, from, err
+	}
+	defer checkpoint.Close()
+	c, err := s.copyStore(checkpoint, cancel)
+	if err != nil {
 		return 0, nil, err
 	}
 	return c.size, c, nil
 }
 
-// copyStore creates the temporary copy of the store for a backup. The caller must hold a backup
-// slot.
-func (s *Server) copyStore(cancel <-chan struct{}) (*storeCopy, error) {
-	e, size, err := s.exportStore(cancel)
-	if err != nil {
+// openCheckpoint writes a checkpoint that satisfies req, and opens it. The caller must close it.
+func (s *Server) openCheckpoint(req replica.BackupRequest, cancel <-chan struct{}) (*replica.Backup, error) {
+	responses := make(chan replica.Response, 1)
+	var claimed atomic.Bool // set by the response or the cancellation, whichever is first
+	tag := func(a replica.Response) {
+		if claimed.CompareAndSwap(false, true) {
+			responses <- a
+		} else if a.Err == nil {
+			a.Result.(*replica.Backup).Close()
+		}
+	}
+	if err := s.mail.putTask(func(r *replica.Replica, now core.Time) { r.OpenBackup(now, req, tag) }); err != nil {
 		return nil, err
 	}
-	defer e.Close()
-	if err := s.backups.checkSpace(size); err != nil {
+	var a replica.Response
+	select {
+	case a = <-responses:
+	case <-cancel:
+		if claimed.CompareAndSwap(false, true) {
+			return nil, native.ErrStopped
+		}
+		a = <-responses
+	}
+	if a.Err != nil {
+		return nil, a.Err
+	}
+	return a.Result.(*replica.Backup), nil
+}
+
+// backupStream is an io.ReadCloser that encodes a checkpoint as a full backup.
+type backupStream struct {
+	backups    *backups
+	checkpoint *replica.Backup
+	encoder    *archive.Encoder
+	piece      []byte // encoded bytes that have not been read yet
+	began      time.Time
+	// taken is the approximate number of bytes read before compression. The compressed size would make
+	// a fast client look slow if the data compresses well.
+	taken int64
+}
+
+// streamBackup takes ownership of checkpoint. The caller must hold a backup slot.
+func (s *Server) streamBackup(checkpoint *replica.Backup, stale bool) (io.ReadCloser, error) {
+	now := time.Now()
+	origin := archive.Origin{Genesis: checkpoint.Genesis, Node: s.cfg.Name, Taken: core.WallTimeOf(now), Stale: stale, Bytes: checkpoint.Bytes}
+	encoder, err := archive.NewEncoder(checkpoint, origin)
+	if err != nil {
+		checkpoint.Close()
+		return nil, err
+	}
+	return &backupStream{backups: s.backups, checkpoint: checkpoint, encoder: encoder, began: now}, nil
+}
+
+// Read implements io.Reader.
+func (b *backupStream) Read(p []byte) (n int, err error) {
+	if b.backups.tooSlow(b.taken, b.began) {
+		return 0, errSlowBackup
+	}
+	if len(b.piece) == 0 {
+		if b.piece, err = b.encoder.Next(); err != nil {
+			return 0, err
+		}
+		b.taken += int64(max(len(b.piece), b.encoder.ChunkBytes))
+	}
+	n = copy(p, b.piece)
+	b.piece = b.piece[n:]
+	return n, nil
+}
+
+// Close releases the checkpoint and the backup slot.
+func (b *backupStream) Close() error {
+	b.checkpoint.Close()
+	b.backups.end()
+	return nil
+}
+
+// copyStore creates the temporary copy of a checkpoint. The caller must hold a backup slot.
+func (s *Server) copyStore(checkpoint *replica.Backup, cancel <-chan struct{}) (*storeCopy, error) {
+	if err := s.backups.checkSpace(checkpoint.Bytes); err != nil {
 		return nil, err
 	}
 	path := fmt.Sprintf("%s%s%d", s.cfg.StoreFile, backupInfix, s.backups.number.Add(1))
-	err = kvstore.Copy{Disk: s.storeDisk, Path: path, BeforeChunk: func(bytes int) error {
+	err := kvstore.Copy{Disk: s.storeDisk, Path: path, BeforeChunk: func(bytes int) error {
 		// Check the free space before every chunk, because other writers share the disk.
 		return errors.Join(errIfCanceled(cancel), s.backups.checkSpace(int64(bytes)))
-	}}.Build(e)
+	}}.Build(checkpoint)
 	if err != nil {
 		return nil, fmt.Errorf("backup: %w", err)
 	}
 	return openCopy(s.backups, path)
-}
-
-// exportStore writes a checkpoint and opens it for export. size is the estimated size of a copy, in
-// bytes.
-func (s *Server) exportStore(cancel <-chan struct{}) (e core.Export, size int64, err error) {
-	written := make(chan error, 1)
-	s.Checkpoint(func(err error) { written <- err })
-	select {
-	case err = <-written:
-	case <-cancel:
-		err = native.ErrStopped
-	}
-	if err != nil {
-		return nil, 0, err
-	}
-	// Do not use the named results here, because the event loop may run the closure after a
-	// cancellation has made this function return.
-	var opened core.Export
-	var bytes int64
-	err = s.onLoop(cancel, func() {
-		file := &s.loop.sample.Load().Store.Tree
-		opened = s.store.Export()
-		bytes = file.FileBytes - int64(file.FreePages)*tree.PageSize
-	})
-	if err != nil {
-		return nil, 0, err
-	}
-	if opened == nil {
-		return nil, 0, errors.New("there is no checkpoint yet")
-	}
-	return opened, bytes, nil
 }
 
 // errIfCanceled returns an error if cancel is closed, and nil otherwise.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
@@ -37,7 +38,9 @@ func (c *Config) headPath() string { return filepath.Join(c.resolve(c.HeadDir), 
 // WriteHead writes a checkpoint and replaces head.db with a copy of it, calling progress with the
 // fraction completed. It does nothing if HeadDir is empty or head.db is the store file. Concurrent
 // calls run one at a time. If there is not enough disk space, WriteHead logs a warning and returns
-// nil, because a collapse must still be able to free space.
+// nil, because a collapse must still be able to free space. For the same reason, the node does not
+// have to reach a master. A node without a valid state keeps its old head.db, which may be the last
+// copy of its data.
 func (s *Server) WriteHead(cancel <-chan struct{}, progress func(part float64)) error {
 	if !s.cfg.keepsHead() {
 		return nil
@@ -53,16 +56,21 @@ func (s *Server) WriteHead(cancel <-chan struct{}, progress func(part float64)) 
 		s.cfg.Log.Warn("skipped writing the optional head.db because of insufficient disk space", "node", s.cfg.Name, "file", s.cfg.headPath(), "reason", err)
 		return nil
 	}
+	if errors.Is(err, replica.ErrNoBackupState) || errors.Is(err, replica.ErrUnconfirmed) {
+		s.cfg.Log.Warn("skipped writing the optional head.db because the store is incomplete", "node", s.cfg.Name, "file", s.cfg.headPath(), "reason", err)
+		return nil
+	}
 	return err
 }
 
 func (s *Server) writeHead(cancel <-chan struct{}, progress func(part float64)) error {
 	d := s.headDisk
-	e, size, err := s.exportStore(cancel)
+	e, err := s.openCheckpoint(replica.BackupRequest{}, cancel)
 	if err != nil {
 		return err
 	}
 	defer e.Close()
+	size := e.Bytes
 	free, err := d.Free()
 	if err != nil {
 		return err

@@ -44,6 +44,22 @@ var metaMagic = []byte("ARKTREE\n")
 // HasMagic reports whether b starts with the magic bytes of a store file.
 func HasMagic(b []byte) bool { return bytes.HasPrefix(b, metaMagic) }
 
+// HeaderBytes is the number of bytes that PeekHeader needs.
+const HeaderBytes = 2 * PageSize
+
+// PeekHeader returns the last instance and the number of keys in the first tree of a store file that
+// begins with b. It is meant for a completed copy that cannot be opened, such as one in a pipe.
+func PeekHeader(b []byte) (applied core.Instance, keys uint64, err error) {
+	var slots [2]metaPage
+	slots[0], err = decodeMeta(b)
+	slots[1], _ = decodeMeta(b[min(len(b), PageSize):]) // an invalid slot is zero
+	newest := &slots[newestOf(&slots)]
+	if newest.ckpt == 0 {
+		return 0, 0, err
+	}
+	return newest.Applied, newest.root.keys, nil
+}
+
 // Meta is the metadata that is stored with a checkpoint.
 type Meta struct {
 	Applied core.Instance // last log instance included in the checkpoint

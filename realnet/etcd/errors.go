@@ -29,7 +29,7 @@ var (
 	errStarting       = status.Error(codes.Unavailable, "arakoon: this node has just started and has not loaded the user accounts yet: try another node")
 	errNoState        = status.Error(codes.Unavailable, "arakoon: this node cannot serve reads at the moment: try another node")
 	errRestoring      = status.Error(codes.Unavailable, "arakoon: "+mvcc.ErrRestoring.Error())
-	errNoService      = status.Error(codes.Unimplemented, "arakoon: this etcd method is not supported. To manage users, members, leadership and snapshots, use arakoon user, arakoon member, arakoon master move and arakoon node backup")
+	errNoService      = status.Error(codes.Unimplemented, "arakoon: this etcd method is not supported. To manage users, members, leadership and snapshots, use arakoon user, arakoon member, arakoon master move and arakoon backup create")
 )
 
 // etcdErrors maps internal errors to gRPC status errors. Clients recognize etcd's errors by their

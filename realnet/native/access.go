@@ -69,8 +69,9 @@ func (s *session) logDenial(message string) string {
 
 // adminRoles maps each admin command to the role that its caller must have on all keys.
 var adminRoles = map[wire.Op]command.Role{
-	wire.OpGetDB: command.RoleRead, wire.OpBackup: command.RoleRead,
-	wire.OpFlushStore: command.RoleAdmin, wire.OpCollapseTLogs: command.RoleAdmin, wire.OpCopyDBToHead: command.RoleAdmin,
+	wire.OpGetDB: command.RoleRead, wire.OpBackup: command.RoleRead, wire.OpCopyStore: command.RoleRead,
+	wire.OpCreateBackup: command.RoleAdmin, // a full backup contains the users and their token hashes
+	wire.OpFlushStore:   command.RoleAdmin, wire.OpCollapseTLogs: command.RoleAdmin, wire.OpCopyDBToHead: command.RoleAdmin,
 	wire.OpOptDB: command.RoleAdmin, wire.OpDefragDB: command.RoleAdmin, wire.OpDropMaster: command.RoleAdmin,
 }
 

@@ -28,7 +28,7 @@ func (c *catchingUp) PolicyPending() bool { return c.replays.Load() }
 
 func (c *catchingUp) Policy() *auth.Policy { return c.policy.Load() }
 
-func (c *catchingUp) Backup(<-chan struct{}) (int64, io.ReadCloser, error) {
+func (c *catchingUp) Backup(BackupRequest, <-chan struct{}) (int64, io.ReadCloser, error) {
 	c.policy.Store(c.users)
 	return 6, io.NopCloser(strings.NewReader("secret")), nil
 }

@@ -59,9 +59,9 @@ type Maintainer interface {
 	// BeginMaintenance prevents the node from automatically taking over leadership, even if it is
 	// configured as a preferred master. The restriction lasts until end is called.
 	BeginMaintenance() (end func())
-	// Backup returns the size of a copy of the store and a reader for its contents, which the
-	// caller must close. It aborts if cancel is closed.
-	Backup(cancel <-chan struct{}) (size int64, from io.ReadCloser, err error)
+	// Backup returns a reader for a backup, which the caller must close, and the size of the backup.
+	// The size is 0 unless req.StoreFile is set. Backup aborts if cancel is closed.
+	Backup(req BackupRequest, cancel <-chan struct{}) (size int64, from io.ReadCloser, err error)
 }
 
 // ErrStopped is returned for requests that are submitted after the node has stopped.

@@ -39,7 +39,8 @@ func (s *session) handleCommand(r *wire.Request) bool {
 		s.replies = wire.AppendString(ok, v.currentState())
 	case wire.OpGetTxID:
 		s.replies = wire.AppendStamp(s.replies, int64(v.backend.Reads().Applied()))
-	case wire.OpFlushStore, wire.OpCollapseTLogs, wire.OpCopyDBToHead, wire.OpGetDB, wire.OpBackup, wire.OpOptDB, wire.OpDefragDB:
+	case wire.OpFlushStore, wire.OpCollapseTLogs, wire.OpCopyDBToHead, wire.OpOptDB, wire.OpDefragDB,
+		wire.OpGetDB, wire.OpBackup, wire.OpCopyStore, wire.OpCreateBackup:
 		return s.serveAdmin(r, s.maintain)
 	case wire.OpDropMaster:
 		return s.serveAdmin(r, s.dropMaster)

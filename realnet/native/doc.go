@@ -38,7 +38,8 @@
 //	fastpath, eventloop          the fast path for small requests
 //	reads                        consistent and local reads
 //	access                       authorization and audit logging
-//	commands, maintenance        informational commands such as PING, and collapse and backup
+//	commands, maintenance        informational commands such as PING, and collapse
+//	backup                       the backup commands
 //	watch, watcher               the WATCH command, and the generation of its messages
 //	large, memory, buffers       memory for large requests, for updates and their responses, and for output
 //	departure                    noticing that a client has left during a read

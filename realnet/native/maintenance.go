@@ -2,7 +2,6 @@ package native
 
 import (
 	"errors"
-	"io"
 	"slices"
 	"time"
 
@@ -20,11 +19,13 @@ import (
 //	COPY_DB_TO_HEAD    like COLLAPSE_TLOGS, but without progress frames
 //	OPT_DB, DEFRAG_DB  checkpoints and shrinks the store file
 //	GET_DB, BACKUP     checkpoints and streams a compacted copy of the store
+//	COPY_STORE         like BACKUP, but the client specifies how recent the copy must be
+//	CREATE_BACKUP      checkpoints and streams a full backup, including the users
 //
 // The OCaml Arakoon rejects COPY_DB_TO_HEAD, OPT_DB, DEFRAG_DB and GET_DB on the master, and
 // existing scripts use that error to identify the master, so this server does the same. The
 // commands do not pause the node, however, so a master serves them if it is the only voter with
-// data, and always serves BACKUP.
+// data, and always serves the commands that the OCaml Arakoon lacks.
 
 // maintain serves a maintenance command. The connection counts as idle while the command runs, so
 // that it can be evicted. Otherwise unauthenticated clients could occupy all connection slots with
@@ -39,8 +40,8 @@ func (s *session) maintain(r *wire.Request) bool {
 	switch r.Op {
 	case wire.OpFlushStore:
 		return s.runAdmin(backend.Checkpoint)
-	case wire.OpGetDB, wire.OpBackup:
-		return s.backup()
+	case wire.OpGetDB, wire.OpBackup, wire.OpCopyStore, wire.OpCreateBackup:
+		return s.backup(r)
 	case wire.OpCollapseTLogs:
 		return s.collapse(int(r.Keep))
 	case wire.OpCopyDBToHead:
@@ -64,11 +65,15 @@ func (v *Server) maintenanceRefusal(r *wire.Request) error {
 		return nil
 	case v.cfg.Witness:
 		return &command.Error{Code: command.CodeNotSupported, Message: wire.MsgOnWitness}
-	case r.Op != wire.OpBackup && v.leadsOthersWithData():
+	case !allowedOnMaster(r) && v.leadsOthersWithData():
 		return &command.Error{Code: command.CodeNotSupported, Message: wire.MsgOnMaster}
 	default:
 		return nil
 	}
+}
+
+func allowedOnMaster(r *wire.Request) bool {
+	return r.Op == wire.OpBackup || r.Op == wire.OpCreateBackup || r.Op == wire.OpCopyStore && !r.FollowerOnly
 }
 
 // leadsOthersWithData reports whether this node is the master and at least one other voter is not a
@@ -124,6 +129,8 @@ func adminError(err error) error {
 	switch {
 	case errors.Is(err, ErrStopped):
 		return &command.Error{Code: command.CodeGoingDown, Message: wire.MsgClosing}
+	case errors.Is(err, replica.ErrUnconfirmed):
+		return &command.Error{Code: command.CodeInconsistentRead, Message: err.Error()}
 	case errors.Is(err, replica.ErrBusy):
 		return &command.Error{Code: command.CodeMaxConnections, Message: MsgBusy}
 	default:
@@ -218,40 +225,6 @@ func (s *session) startCollapse(keep int) <-chan collapseState {
 			report()
 		})
 	return states
-}
-
-// backup serves GET_DB and BACKUP by streaming a copy of the store. Once the size has been sent, a
-// failure can only be reported by closing the connection. The backup is aborted if the client
-// closes its side of the connection.
-func (s *session) backup() bool {
-	defer s.watchHangUp(s.kill)()
-	size, from, err := s.server.backend.Backup(s.closed)
-	if err != nil {
-		return s.failWith(adminError(err))
-	}
-	defer func() { _ = from.Close() }() // errors from closing a reader do not matter
-	// Authorize again. A node that is catching up may have applied new users since the command
-	// arrived, along with keys that their roles protect.
-	if err := s.authorizeAdmin(wire.OpGetDB); err != nil {
-		return s.failWith(err)
-	}
-	s.replies = wire.AppendBackupSize(s.replies, size)
-	if !s.flushReplies() {
-		return false
-	}
-	piece := make([]byte, writeChunk)
-	for size > 0 {
-		n, err := io.ReadFull(from, piece[:min(size, writeChunk)])
-		if err != nil {
-			s.server.warnings.Warn("backup aborted", "client", s.nc.RemoteAddr().String(), "reason", err)
-			return false
-		}
-		if s.send(nil, piece[:n]) != nil {
-			return false
-		}
-		size -= int64(n)
-	}
-	return true
 }
 
 // watchHangUp starts a goroutine that calls gone if the client closes its side of the connection.

@@ -65,7 +65,7 @@ func (c *maintenanceBackend) report(step, steps int) {
 	c.step(replica.Progress{Step: step, Steps: steps})
 }
 
-func (c *maintenanceBackend) Backup(over <-chan struct{}) (int64, io.ReadCloser, error) {
+func (c *maintenanceBackend) Backup(_ BackupRequest, over <-chan struct{}) (int64, io.ReadCloser, error) {
 	if c.copying != nil {
 		c.copying <- true
 		<-over

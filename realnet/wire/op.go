@@ -75,9 +75,11 @@ const (
 	OpLoad            Op = 0x66 // records a bulk load, or writes its etcd keys
 	OpMVCCQuery       Op = 0x67
 	OpWatch           Op = 0x68 // streams the changes under a prefix
+	OpCreateBackup    Op = 0x69 // streams a full backup
+	OpCopyStore       Op = 0x6a // like BACKUP, but with a choice of consistency
 
 	// OpEnd is one more than the highest opcode.
-	OpEnd = OpWatch + 1
+	OpEnd = OpCopyStore + 1
 )
 
 // String returns the name of the command as used in the Arakoon documentation, such as
@@ -176,6 +178,8 @@ var layouts = map[Op]*layout{
 	OpLoad:                   {"LOAD", true, true, []field{fieldString}},
 	OpMVCCQuery:              {"MVCC_QUERY", true, true, []field{fieldConsistency, fieldString}},
 	OpWatch:                  {"WATCH", true, true, []field{fieldString, fieldString}},
+	OpCreateBackup:           {"CREATE_BACKUP", true, true, []field{fieldConsistency, fieldInt32}},
+	OpCopyStore:              {"COPY_STORE", true, true, []field{fieldConsistency, fieldInt32, fieldBool}},
 
 	OpLastEntries:     {name: "LAST_ENTRIES"},
 	OpSetInterval:     {name: "SET_INTERVAL"},

@@ -23,6 +23,7 @@ var ErrReply = errors.New("wire: malformed response")
 //	EXISTS, EXPECT_PROGRESS_POSSIBLE                    Found
 //	GET_KEY_COUNT, DELETE_PREFIX, GET_TXID              Count
 //	COLLAPSE_TLOGS, GET_DB, BACKUP                      Count (frames or bytes that follow)
+//	CREATE_BACKUP, COPY_STORE                           Count (bytes that follow), Total, Last
 //	RANGE, PREFIX_KEYS, LIST_FEATURES                   Keys
 //	RANGE_ENTRIES, REV_RANGE_ENTRIES                    Entries
 //	MULTI_GET                                           Values
@@ -38,6 +39,8 @@ type Reply struct {
 	Option  command.Option
 	Found   bool
 	Count   int64
+	Total   int64
+	Last    bool
 	Keys    []string
 	Values  [][]byte
 	Options []command.Option
@@ -103,6 +106,13 @@ func (d *replyReader) result(a *Reply, op Op) {
 	case OpRangeEntries, OpRevRangeEntries:
 		a.Entries = list(d, d.entry)
 		reverse(a.Entries)
+	case OpCreateBackup, OpCopyStore:
+		a.Last = d.bool()
+		a.Total = d.int64()
+		a.Count = int64(d.int32())
+		if a.Count < 0 {
+			d.fail("backup frame has a negative length")
+		}
 	case OpWatch:
 		a.Count = int64(d.int32())
 		a.Bytes = d.string()

@@ -1,18 +1,24 @@
 package wire
 
-import "github.com/openvstorage/arakoon-go/kvstore/command"
+import (
+	"time"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+)
 
 // Request is a decoded command. The values in Update, and the expected value of an ASSERT query,
 // alias the buffer from which the command was decoded. Keys and all other fields are copies.
 type Request struct {
 	Op                  Op
-	Consistency         Consistency    // set for queries and USER_HOOK
+	Consistency         Consistency    // set for queries, USER_HOOK, CREATE_BACKUP and COPY_STORE
 	Update              command.Update // set for commands that are replicated through the log
 	Query               command.Query  // set for commands that read the state machine
 	Cluster             string         // cluster ID, for PING
 	Name                string         // hook name, for USER_HOOK
 	Keep                int32          // log files to retain, for COLLAPSE_TLOGS and COPY_DB_TO_HEAD
 	Prefix, ResumeToken string         // arguments of WATCH
+	Wait                time.Duration  // argument of CREATE_BACKUP and COPY_STORE
+	FollowerOnly        bool           // argument of COPY_STORE
 }
 
 // DecodeRequest decodes a complete command that a Scanner has validated. Because the Scanner does
@@ -30,6 +36,12 @@ func DecodeRequest(frame []byte) (Request, error) {
 	case OpWatch:
 		r.Prefix = c.text()
 		r.ResumeToken = c.text()
+	case OpCreateBackup, OpCopyStore:
+		r.Consistency = c.consistency()
+		r.Wait = time.Duration(c.int32()) * time.Millisecond
+		if r.Op == OpCopyStore {
+			r.FollowerOnly = c.bool()
+		}
 	case OpUserHook:
 		r.Consistency = c.consistency()
 		r.Name = c.text()
