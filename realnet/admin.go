@@ -153,17 +153,3 @@ func (s *Server) Await(ctx context.Context, give func(done func(error))) error {
 		return native.ErrStopped
 	}
 }
-
-// onLoop runs f on the event loop goroutine and waits until f returns or cancel is closed.
-func (s *Server) onLoop(cancel <-chan struct{}, f func()) error {
-	done := make(chan struct{})
-	if err := s.mail.putTask(func(*replica.Replica, core.Time) { f(); close(done) }); err != nil {
-		return err
-	}
-	select {
-	case <-done:
-		return nil
-	case <-cancel:
-		return native.ErrStopped
-	}
-}

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -88,4 +90,58 @@ func TestBackup_LeavesNothingBehind(t *testing.T) {
 		}
 		return len(slave.backups.slots) == 0
 	})
+}
+
+func TestBackup_AStreamUsesNoCopyAndYieldsToAWaitingClient(t *testing.T) {
+	tr := newTrio(t, 1, nil)
+	tr.write(0, 10)
+	s := tr.servers[0]
+	_, from, err := s.Backup(native.BackupRequest{BackupRequest: replica.BackupRequest{Confirm: true}}, nil)
+	require.NoError(t, err)
+	names, err := s.storeDisk.List(".")
+	require.NoError(t, err)
+	for _, name := range names {
+		require.NotContains(t, name, backupInfix)
+	}
+
+	from.(*backupStream).began = time.Now().Add(-2 * backupGrace)
+	s.backups.waiting.Store(1)
+	_, err = from.Read(make([]byte, 1))
+	require.ErrorIs(t, err, errSlowBackup)
+	require.NoError(t, from.Close())
+	require.Empty(t, s.backups.slots)
+}
+
+func TestBackup_ConcurrentClientsThatDisconnectReleaseTheirSlots(t *testing.T) {
+	tr := newTrio(t, 3, nil)
+	tr.write(0, 300)
+	tr.converged(300)
+	follower := tr.servers[(tr.master()+1)%3]
+	var clients []*nettest.RawClient
+	for range 4 * maxBackups {
+		p := nettest.Connect(t, follower.ClientAddrs()[0])
+		p.Send(wire.AppendCreateBackup(nil, wire.Consistency{}, 0))
+		clients = append(clients, p)
+	}
+	for k, p := range clients {
+		if k%2 == 0 {
+			require.Nil(t, p.Receive(wire.OpCreateBackup).Err)
+		}
+		require.NoError(t, p.Close())
+	}
+	nettest.Eventually(t, "the slots are free", func() bool { return len(follower.backups.slots) == 0 && follower.backups.waiting.Load() == 0 })
+}
+
+// Clients of the OCaml Arakoon send GET_DB, which has no way to accept a stale backup.
+func TestBackup_GetDBIsRefusedByANodeWithoutAMaster(t *testing.T) {
+	tr := newTrio(t, 2, func(_ int, c *Config) { c.DiskTimeout = testLease })
+	tr.write(0, 3)
+	tr.converged(3)
+	master := tr.master()
+	tr.stop(master)
+	p := nettest.Connect(t, tr.servers[1-master].ClientAddrs()[0])
+	p.Send(wire.AppendCommand(nil, wire.OpGetDB))
+	refusal := p.Receive(wire.OpGetDB).Err
+	require.NotNil(t, refusal)
+	require.Equal(t, command.CodeInconsistentRead, refusal.Code)
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
@@ -50,4 +52,11 @@ func (tr *trio) attempt() {
 	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
 	defer cancel()
 	_ = tr.client.Set(ctx, "key", []byte("value")) // it must fail, or be executed elsewhere
+}
+
+// export opens the newest checkpoint of s without writing another one.
+func (tr *trio) export(s *Server) core.Export {
+	opened := make(chan core.Export)
+	require.NoError(tr.t, s.mail.putTask(func(*replica.Replica, core.Time) { opened <- s.store.Export() }))
+	return <-opened
 }

@@ -135,8 +135,7 @@ func TestBackup_LeavesNothingWhenItFails(t *testing.T) {
 	tr.halt(0)
 	tr.start(0)
 	s := tr.servers[0]
-	var e core.Export
-	require.NoError(t, s.onLoop(nil, func() { e = s.store.Export() }))
+	e := tr.export(s)
 	defer e.Close()
 	require.ErrorIs(t, kvstore.Copy{Disk: s.storeDisk, Path: "copy"}.Build(firstEntry{e}), core.ErrSnapshot)
 	left, err := filepath.Glob(filepath.Join(tr.configs[0].Home, "copy*"))

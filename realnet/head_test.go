@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
@@ -59,4 +60,24 @@ func TestHead_OfTheOCamlArakoonStartsNoEmptyNode(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(c.HeadDir, HeadFile), append([]byte("ToKyO CaBiNeT\n"), make([]byte, 64<<10)...), 0o600))
 	_, err := Start(c)
 	require.ErrorContains(t, err, "arakoon import")
+}
+
+func TestHead_IsNotReplacedByANodeWithoutData(t *testing.T) {
+	tr := newTrio(t, 2, func(_ int, c *Config) { c.HeadDir = t.TempDir() })
+	tr.write(0, 2)
+	tr.converged(2)
+	require.NoError(t, tr.servers[0].WriteHead(nil, func(float64) {}))
+	tr.stop(0)
+	tr.stop(1)
+	good, err := os.ReadFile(filepath.Join(tr.configs[0].HeadDir, HeadFile))
+	require.NoError(t, err)
+
+	tr.configs[1].Home = t.TempDir()
+	tr.start(1)
+	head := filepath.Join(tr.configs[1].HeadDir, HeadFile)
+	require.NoError(t, os.WriteFile(head, good, 0o600))
+	require.NoError(t, tr.servers[1].WriteHead(nil, func(float64) {}))
+	kept, err := os.ReadFile(head)
+	require.NoError(t, err)
+	require.True(t, bytes.Equal(good, kept))
 }

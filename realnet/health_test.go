@@ -91,8 +91,7 @@ func TestHealth_ADamagedStoreIsNotReady(t *testing.T) {
 	tr.start(0)
 	tr.master()
 	s := tr.servers[0]
-	var e core.Export
-	require.NoError(t, s.onLoop(nil, func() { e = s.store.Export() }))
+	e := tr.export(s)
 	defer e.Close()
 	_, _, _, err = e.Read(nil, true, 1<<20)
 	require.ErrorIs(t, err, tree.ErrDamaged)

@@ -89,6 +89,12 @@ var operations = []operation{
 	{"count", read, 0, func(_, _ string) (wire.Op, []byte) { return querying(command.KeyCount{}) }},
 	{"backup", read, 0, ordering(wire.OpGetDB)},
 	{"backup of a master", read, 0, ordering(wire.OpBackup)},
+	{"copy of the store", read, 0, func(_, _ string) (wire.Op, []byte) {
+		return wire.OpCopyStore, wire.AppendCopyStore(nil, wire.Consistency{}, 0, false)
+	}},
+	{"full backup", rule, 0, func(_, _ string) (wire.Op, []byte) {
+		return wire.OpCreateBackup, wire.AppendCreateBackup(nil, wire.Consistency{}, 0)
+	}},
 	{"set", write, 2, func(p, _ string) (wire.Op, []byte) { return updating(command.Set{Key: p + "k"}) }},
 	{"confirm", write, 2, func(p, _ string) (wire.Op, []byte) { return updating(command.Confirm{Key: p + "k"}) }},
 	{"delete", write, 2, func(p, _ string) (wire.Op, []byte) { return updating(command.Delete{Key: p + "k"}) }},
@@ -176,6 +182,15 @@ func (s *rawSession) ask(t *testing.T, op wire.Op, request []byte) wire.Reply {
 	s.send(t, request)
 	reply, err := wire.ReadReply(s.reader, op)
 	require.NoError(t, err)
+	for op == wire.OpCopyStore || op == wire.OpCreateBackup {
+		_, err = s.reader.Discard(int(reply.Count))
+		require.NoError(t, err)
+		if reply.Last || reply.Err != nil {
+			break
+		}
+		reply, err = wire.ReadReply(s.reader, op)
+		require.NoError(t, err)
+	}
 	if reply.Err == nil && (op == wire.OpGetDB || op == wire.OpBackup) {
 		reply.Bytes = make([]byte, reply.Count)
 		_, err = io.ReadFull(s.reader, reply.Bytes)

@@ -193,9 +193,6 @@ func (r *Replica) failBackups(err error) {
 // pinCheckpoint opens the newest checkpoint, which must include the given instance. A checkpoint
 // request does not ensure that, because it also completes if the store is replaced by an older one.
 func (r *Replica) pinCheckpoint(atLeast core.Instance) (*Backup, error) {
-	if damage := r.sm.Damage(); damage != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNoBackupState, damage)
-	}
 	e := r.sm.Export()
 	if e == nil {
 		return nil, fmt.Errorf("%w: its store has no checkpoint", ErrNoBackupState)

@@ -236,7 +236,7 @@ func (r *Replica) repairOutlook() (text string, stuck bool) {
 	}
 	advice := "stop the node and run arakoon cluster recover " + r.cfg.nodeName()
 	if caution != "" {
-		advice = "save the readable data for a later arakoon load (arakoon node backup " + r.cfg.nodeName() + " FILE), because stopping the node destroys its open files, and then " + advice
+		advice = "save the readable data for a later arakoon load (arakoon node backup " + r.cfg.nodeName() + " FILE --allow-stale), because stopping the node destroys its open files, and then " + advice
 	}
 	switch {
 	case len(sources) == 0:

@@ -139,7 +139,7 @@ func (a *app) inspectCluster(call *arakoonInvocation) error {
 	for try := 0; try == 0 || try < inspectAttempts && slices.Min(instances) != slices.Max(instances); try++ {
 		for k, n := range nodes {
 			dumps[k] = filepath.Join(cfg.ClusterID, n.Name, "store.dump")
-			if instances[k], err = a.saveAndDump(call, n.Name, dumps[k]); err != nil {
+			if instances[k], err = a.saveAndDump(call, &n, dumps[k]); err != nil {
 				return err
 			}
 		}
@@ -153,23 +153,24 @@ func (a *app) inspectCluster(call *arakoonInvocation) error {
 	return nil
 }
 
-// saveAndDump writes a backup of the named node into the directory of the file dump, and then dumps
+// saveAndDump writes a backup of node n into the directory of the file dump, and then dumps
 // the backup to that file. It returns the last instance applied to the backup.
-func (a *app) saveAndDump(call *arakoonInvocation, name, dump string) (core.Instance, error) {
-	store := filepath.Join(filepath.Dir(dump), name+".db")
+func (a *app) saveAndDump(call *arakoonInvocation, n *config.Node, dump string) (core.Instance, error) {
+	store := filepath.Join(filepath.Dir(dump), n.Name+".db")
 	if err := os.MkdirAll(filepath.Dir(dump), 0o700); err != nil {
 		return 0, err
 	}
-	r, err := a.dialNode(call, name)
+	cfg, _, err := call.cluster()
 	if err != nil {
 		return 0, err
 	}
-	defer r.close()
-	if err := a.backup(a.ctx, r, store, true, func(int64, int64) {}); err != nil {
+	// The copies serve to compare the nodes, so each shows the node's state as it is.
+	d := &backupDownload{backupCall: backupCall{storeFile: true, stale: true}, cfg: cfg, nodes: []*config.Node{n}, timeout: arakoonTimeout, force: true}
+	saved, err := a.downloadBackup(a.ctx, d, store)
+	if err != nil {
 		return 0, err
 	}
-	saved, err := offline.DescribeStore(store)
-	return saved.Instance, errors.Join(err, a.dumpToFile(store, dump))
+	return saved.instance, a.dumpToFile(store, dump)
 }
 
 func (a *app) dumpToFile(store, dump string) error {

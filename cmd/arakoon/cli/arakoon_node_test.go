@@ -215,7 +215,7 @@ func (m *managed) injectsAsHead() {
 	require.NoError(m.t, os.WriteFile("garbage", []byte("no store"), 0o600))
 	m.expect(exitNewHead, "--inject-as-head garbage n2", "cannot read the new head")
 	m.expect(2, "--inject-as-head old.db n2", "new head is not an improvement")
-	m.expect(0, "--backup-db "+m.at(3)+" new.db", "^$")
+	m.expect(0, "--backup-db "+m.at(3)+" new.db", `keys at instance \d+\n$`)
 	m.expect(0, "--inject-as-head new.db n2", "cp new.db n2/head/head.db\n")
 	require.True(m.t, readFile(m.t, "new.db") == readFile(m.t, "n2/head/head.db"))
 	m.expect(0, "--inject-as-head new.db n1 --inplace", "was not replaced")

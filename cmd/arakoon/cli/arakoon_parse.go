@@ -29,7 +29,7 @@ type arakoonInvocation struct {
 	daemonize, catchUpOnly, autofix bool
 	sourceNode                      string
 	without                         []string
-	force, inPlace                  bool
+	force, inPlace, allowStale      bool
 	benchmark                       legacybench.Options
 	tls                             certs.Paths
 	tlsVersion                      uint16 // minimum TLS version, or 0 to use the configured one
@@ -116,11 +116,11 @@ func (c *arakoonInvocation) applyOption(o *arakoonOption, args []string) error {
 	return nil
 }
 
-// applyToolOption records a modifier of --node, --inject-as-head or --benchmark.
+// applyToolOption records a modifier of --node, --inject-as-head, --backup-db or --benchmark.
 func (c *arakoonInvocation) applyToolOption(name string, args []string) {
 	b := &c.benchmark
 	switches := map[string]*bool{"-start": new(bool), "-daemonize": &c.daemonize, "-catchup-only": &c.catchUpOnly, "-autofix": &c.autofix,
-		"--force": &c.force, "--inplace": &c.inPlace}
+		"--force": &c.force, "--inplace": &c.inPlace, "--allow-stale": &c.allowStale}
 	numbers := map[string]*int{"-max_n": &b.Keys, "-key_size": &b.KeyBytes, "-value_size": &b.ValueBytes, "-tx_size": &b.Batch, "-n_clients": &b.Clients}
 	switch {
 	case switches[name] != nil:

@@ -14,7 +14,7 @@ const exitCollapse = 255
 
 // runArakoonRemote runs a legacy maintenance action on one node and returns the exit code.
 //
-// These actions print nothing on success. They have no timeout because they can be slow: even
+// These actions print nothing to standard output. They have no timeout because they can be slow: even
 // --drop-master takes up to 2.5 lease periods.
 func (a *app) runArakoonRemote(call *arakoonInvocation) int {
 	ctx, stop := interruptible()
@@ -37,14 +37,16 @@ func (a *app) remoteAction(ctx context.Context, call *arakoonInvocation) error {
 	if err := call.overrideTLS(cfg); err != nil {
 		return err
 	}
-	r, err := dialRemote(ctx, cfg, &config.Node{Name: args[1] + ":" + args[2], IPs: []string{args[1]}, ClientPort: port}, arakoonTimeout)
+	n := &config.Node{Name: args[1] + ":" + args[2], IPs: []string{args[1]}, ClientPort: port}
+	if call.action == "--backup-db" {
+		return a.backupDB(ctx, call, cfg, n)
+	}
+	r, err := dialRemote(ctx, cfg, n, arakoonTimeout)
 	if err != nil {
 		return err
 	}
 	defer r.close()
 	switch call.action {
-	case "--backup-db":
-		return a.backup(ctx, r, args[3], false, func(int64, int64) {})
 	case "--drop-master":
 		return r.do(ctx, wire.OpDropMaster, wire.AppendCommand(nil, wire.OpDropMaster))
 	case "--optimize-db":
@@ -61,4 +63,17 @@ func (a *app) remoteAction(ctx context.Context, call *arakoonInvocation) error {
 	default:
 		return r.collapse(ctx, int32(keep), func(int, int) {})
 	}
+}
+
+// backupDB implements --backup-db. It describes the backup on standard error, because the OCaml
+// Arakoon prints nothing to standard output.
+func (a *app) backupDB(ctx context.Context, call *arakoonInvocation, cfg *config.Config, n *config.Node) error {
+	path := call.args[3]
+	d := &backupDownload{backupCall: backupCall{storeFile: true, followerOnly: true}, cfg: cfg, nodes: []*config.Node{n},
+		timeout: arakoonTimeout, allowStale: call.allowStale, force: call.force}
+	saved, err := a.downloadBackup(ctx, d, path)
+	if err == nil {
+		fmt.Fprintln(a.stderr, saved.describe(path))
+	}
+	return err
 }

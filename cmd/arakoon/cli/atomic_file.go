@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,9 +16,33 @@ import (
 // outputFile is the destination of a backup or dump. A regular file is replaced atomically once the
 // new content is complete. A pipe or device is written directly and never replaced.
 type outputFile struct {
-	io.Writer
-	file *os.File // nil for standard output
-	path string   // final name of file, or "" if file is written directly
+	to      io.Writer
+	file    *os.File // nil for standard output
+	path    string   // final name of file, or "" if file is written directly
+	written bool     // true once a byte has been written
+	failure error    // error of a failed write
+}
+
+// Write implements io.Writer.
+func (t *outputFile) Write(p []byte) (int, error) {
+	n, err := t.to.Write(p)
+	t.written = t.written || n > 0
+	t.failure = cmp.Or(t.failure, err)
+	return n, err
+}
+
+// restart discards the data that has been written. That is impossible for a pipe or a device.
+func (t *outputFile) restart() error {
+	if !t.written {
+		return nil
+	}
+	if t.path == "" {
+		return errors.New("the output is incomplete and must be discarded")
+	}
+	if _, err := t.file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	return t.file.Truncate(0)
 }
 
 // openOutputFile opens path for writing. If path is "-" or refers to standard output, the data goes
@@ -26,7 +51,7 @@ func (a *app) openOutputFile(ctx context.Context, path string) (*outputFile, err
 	info, err := os.Stat(path)
 	switch {
 	case path == "-" || err == nil && a.isStdout(info):
-		t := &outputFile{Writer: a.stdout}
+		t := &outputFile{to: a.stdout}
 		a.stdout = a.stderr
 		return t, nil
 	case errors.Is(err, os.ErrNotExist) || err == nil && info.Mode().IsRegular():
@@ -37,7 +62,7 @@ func (a *app) openOutputFile(ctx context.Context, path string) (*outputFile, err
 		return nil, &usageError{fmt.Sprintf("%s is a directory; specify a file name", path)}
 	}
 	f, err := openInterruptibly(ctx, path)
-	return &outputFile{Writer: f, file: f}, err
+	return &outputFile{to: f, file: f}, err
 }
 
 // isStdout reports whether info describes the same file as standard output, for example
@@ -97,7 +122,7 @@ func newAtomicFile(path string, old os.FileInfo) (*outputFile, error) {
 			return nil, errors.Join(err, f.Close(), os.Remove(f.Name()))
 		}
 	}
-	return &outputFile{Writer: f, file: f, path: path}, nil
+	return &outputFile{to: f, file: f, path: path}, nil
 }
 
 // finish closes the file. If err is nil, it syncs the data and renames the temporary file to its

@@ -30,6 +30,7 @@ backup_destination in the configuration file.`,
   arakoon backup verify /backup/ricky.backup`,
 	}
 	c.AddCommand(a.backupChangesCommand(), a.backupExportCommand())
+	c.AddCommand(a.backupCreateCommand(), a.backupListCommand(), a.backupVerifyCommand())
 	return c
 }
 

@@ -40,13 +40,9 @@ and the command waits until that backup has been verified.`,
 		Example: `  arakoon backup create /backup/ricky.backup
   arakoon backup create - | ssh vault 'cat > ricky.backup'
   arakoon backup create`,
-		Args: cobra.MaximumNArgs(1),
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case len(args) == 0 && (node != "" || d.allowStale || d.force):
-				return &usageError{"--node, --allow-stale and --force require a FILE, because only the master writes to backup_destination"}
-			case len(args) == 0:
-				return a.backUpToDestination(cmd.Context())
 			case args[0] == "" || strings.Contains(args[0], "://"):
 				return &usageError{"FILE must be a path or -; to write to the configured backup_destination, omit it"}
 			case args[0] == "-" && isTerminal(a.stdout):

@@ -90,11 +90,11 @@ func (d *backupDownload) fromAnyNode(ctx context.Context) (saved *savedBackup, f
 	for k := 0; k < len(queue); k++ {
 		next := queue[k]
 		saved, err := d.fromNode(ctx, next.node, next.stale)
-		if err == nil {
-			return saved, failures, nil
-		}
 		if d.to.failure != nil {
 			return nil, nil, d.to.failure
+		}
+		if err == nil {
+			return saved, failures, nil
 		}
 		if ctx.Err() != nil || errors.Is(err, client.ErrDenied) {
 			return nil, nil, err

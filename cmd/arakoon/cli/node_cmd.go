@@ -50,12 +50,9 @@ func (a *app) withNode(ctx context.Context, name string, f func(r *remote) error
 	if err != nil {
 		return err
 	}
-	r, err := dialRemote(ctx, cfg, n, a.flags.timeout)
-	if exitCode(err) == exitDenied {
-		return err
-	}
+	r, err := dialAvailable(ctx, cfg, n, a.flags.timeout)
 	if err != nil {
-		return fmt.Errorf("%w: %w", client.ErrUnavailable, err)
+		return err
 	}
 	defer r.close()
 	return f(r)
@@ -229,35 +226,33 @@ head.db. Only a witness (a voter that serves no data) depends on that file.`,
 }
 
 func (a *app) nodeBackupCommand() *cobra.Command {
-	return &cobra.Command{
+	d := backupDownload{backupCall: backupCall{storeFile: true}}
+	c := &cobra.Command{
 		Use:   "backup NODE FILE",
 		Short: "Back up a node's store",
-		Long: `Write a complete, compacted copy of a node's applied state to FILE. The node keeps
-serving during the backup. Any node except a witness can be backed up, including the
-master. The backup is a store file: check it with "arakoon store check" and restore
-it with "arakoon load".
+		Long: `Write a complete, compacted copy of a node's store to FILE, and print its instance
+and its number of keys. The node keeps serving during the backup. Any node except a
+witness can be backed up, including the master. The backup is a store file without
+users and roles. To include them, use "arakoon backup create" instead.
 
-An existing file is replaced only once the backup is complete. FILE may also be a
-pipe, a device, or - for standard output.`,
+The backup contains every write that was acknowledged before the command started. If
+the node cannot confirm that within --timeout, the command exits with status 5. With
+--allow-stale, it prints a warning instead and copies the node's state as it is.
+
+An existing file is replaced only once the backup is complete. --force is needed to
+replace a backup of another cluster or a more recent backup. FILE may also be a pipe,
+a device, or - for standard output.`,
 		Example: `  arakoon node backup arakoon_1 /backup/ricky.db
-  arakoon store check /backup/ricky.db
-  arakoon node backup arakoon_1 - | gzip > ricky.db.gz
-  arakoon load --config new.ini /backup/ricky.db`,
+  arakoon backup verify /backup/ricky.db
+  arakoon node backup arakoon_1 - | gzip > ricky.db.gz`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			report := a.progress("MiB", 1<<20)
-			return a.withNode(cmd.Context(), args[0], func(r *remote) error {
-				return a.printOutcome(a.backup(cmd.Context(), r, args[1], true, func(done, total int64) { report(int(done), int(total)) }))
-			})
+			if args[0] == "" {
+				return &usageError{"NODE is empty: pass the name of a node"}
+			}
+			return a.backUpToFile(cmd.Context(), &d, args[0], args[1])
 		},
 	}
-}
-
-// backup writes a backup of the node r to path, which may be "-" for standard output.
-func (a *app) backup(ctx context.Context, r *remote, path string, anyMaster bool, progress func(done, total int64)) error {
-	to, err := a.openOutputFile(ctx, path)
-	if err != nil {
-		return err
-	}
-	return to.finish(r.backup(ctx, to, anyMaster, progress))
+	d.addFlags(c)
+	return c
 }

@@ -28,6 +28,7 @@ type remote struct {
 	// release unregisters the callback that closes the connection when the context is cancelled.
 	release func() bool
 	redial  func() (*remote, error) // opens a new connection to the same node
+	timeout time.Duration           // limit for a request that a node serves at once
 }
 
 // dialTimeout limits each attempt to connect to one of a node's addresses.
@@ -49,7 +50,7 @@ func dialRemote(ctx context.Context, cfg *config.Config, n *config.Node, timeout
 			errs = append(errs, err)
 			continue
 		}
-		r := &remote{nc: nc, r: bufio.NewReader(nc), label: "node " + n.Name}
+		r := &remote{nc: nc, r: bufio.NewReader(nc), label: "node " + n.Name, timeout: timeout}
 		r.redial = func() (*remote, error) { return dialRemote(ctx, cfg, n, timeout) }
 		r.release = context.AfterFunc(ctx, func() { _ = nc.Close() }) // unblocks pending reads and writes
 		if err := r.handshake(cfg.ClusterID, timeout); err != nil {
@@ -60,6 +61,26 @@ func dialRemote(ctx context.Context, cfg *config.Config, n *config.Node, timeout
 		return r, nil
 	}
 	return nil, fmt.Errorf("node %s: %w", n.Name, errors.Join(errs...))
+}
+
+// dialAvailable is like dialRemote, but its errors other than TLS failures wrap client.ErrUnavailable.
+func dialAvailable(ctx context.Context, cfg *config.Config, n *config.Node, timeout time.Duration) (*remote, error) {
+	r, err := dialRemote(ctx, cfg, n, timeout)
+	if err != nil && exitCode(err) != exitDenied {
+		return nil, fmt.Errorf("%w: %w", client.ErrUnavailable, err)
+	}
+	return r, err
+}
+
+// reconnect replaces a connection that the node has closed after an error response.
+func (r *remote) reconnect() error {
+	next, err := r.redial()
+	if err != nil {
+		return err
+	}
+	r.close()
+	*r = *next
+	return nil
 }
 
 // handshake sends the protocol prologue and a WHO_MASTER request, to which every node responds
@@ -91,9 +112,21 @@ func (r *remote) close() {
 
 // call sends a request and reads the first response to it.
 func (r *remote) call(ctx context.Context, op wire.Op, request []byte) (wire.Reply, error) {
-	if _, err := r.nc.Write(request); err != nil {
-		return wire.Reply{}, r.connectionError(ctx, err)
+	if err := r.send(ctx, request); err != nil {
+		return wire.Reply{}, err
 	}
+	return r.receive(ctx, op)
+}
+
+func (r *remote) send(ctx context.Context, request []byte) error {
+	if _, err := r.nc.Write(request); err != nil {
+		return r.connectionError(ctx, err)
+	}
+	return nil
+}
+
+// receive reads the next response to a request. It returns an error response as an error too.
+func (r *remote) receive(ctx context.Context, op wire.Op) (wire.Reply, error) {
 	reply, err := wire.ReadReply(r.r, op)
 	if err != nil {
 		return reply, r.connectionError(ctx, err)
@@ -110,6 +143,8 @@ func (r *remote) connectionError(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		err = ctx.Err()
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		err = errors.New("the node has stopped responding")
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET):
 		err = errors.New("the node closed the connection, probably because it is shutting down")
 	}
@@ -146,45 +181,6 @@ func (r *remote) collapse(ctx context.Context, keep int32, step func(done, total
 			return r.serverError(failure)
 		}
 		step(done+1, total)
-	}
-	return nil
-}
-
-// backup writes a backup of the node's store to w.
-//
-// It first sends GET_DB, which all versions support but a master rejects. If the node is the master
-// and anyMaster is set, backup retries with BACKUP, which older versions do not support.
-func (r *remote) backup(ctx context.Context, w io.Writer, anyMaster bool, progress func(done, total int64)) error {
-	reply, err := r.call(ctx, wire.OpGetDB, wire.AppendCommand(nil, wire.OpGetDB))
-	if anyMaster && reply.Err != nil && reply.Err.Message == wire.MsgOnMaster {
-		if r, err = r.redial(); err != nil {
-			return err
-		}
-		defer r.close()
-		reply, err = r.call(ctx, wire.OpBackup, wire.AppendCommand(nil, wire.OpBackup))
-	}
-	if reply.Err != nil && reply.Err.Message == wire.MsgOnWitness {
-		return fmt.Errorf("%w. Next: back up a node that is not a witness (see arakoon node status)", err)
-	}
-	if err != nil {
-		return err
-	}
-	return r.save(ctx, w, reply.Count, progress)
-}
-
-// save copies size bytes from the connection to w, calling progress after each MiB.
-func (r *remote) save(ctx context.Context, w io.Writer, size int64, progress func(done, total int64)) error {
-	const step = 1 << 20
-	for done := int64(0); done < size; {
-		n, err := io.CopyN(w, r.r, min(step, size-done))
-		done += n
-		if errors.As(err, new(*os.PathError)) {
-			return err // writing to w failed, not the connection
-		}
-		if err != nil {
-			return r.connectionError(ctx, err)
-		}
-		progress(done, size)
 	}
 	return nil
 }

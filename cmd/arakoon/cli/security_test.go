@@ -25,7 +25,7 @@ func TestSecurity_ANewClusterARollAndAReader(t *testing.T) {
 	require.Contains(t, m.exits(exitFailure, "m10", "arakoon tls issue admin --force --config kept.ini"), "arakoon_1 does not trust the new CA yet")
 
 	m.replay("Grant read access")
-	for _, line := range []string{"master move arakoon_1", "member remove arakoon_2", "node backup arakoon_0 copy", "drop-master", "user add eve"} {
+	for _, line := range []string{"master move arakoon_1", "member remove arakoon_2", "node backup arakoon_0 copy", "backup create copy", "drop-master", "user add eve"} {
 		require.Contains(t, m.exits(exitDenied, "m10", "arakoon --tls-cert /etc/arakoon-tls/alice.crt "+line), "alice lacks the role")
 	}
 	m.ok("m11", "arakoon status; arakoon node health arakoon_1") // with the node's certificate, which is no user's

@@ -30,6 +30,10 @@ height, the fill factor and both checkpoints.`, a.statStore))
 	return c
 }
 
+// errFullBackup is returned by commands that were given a full backup but need another format.
+var errFullBackup = errors.New("it is a backup from arakoon backup create. Next: inspect it with arakoon backup list or arakoon backup verify, " +
+	"found a new cluster from it with arakoon restore, or extract keys for arakoon load with arakoon backup export")
+
 // storeFile identifies a store file on a read-only disk.
 type storeFile struct {
 	*offline.Disk
@@ -65,6 +69,9 @@ func (a *app) openStore(args []string, node string) (storeFile, error) {
 	var dir, name string
 	switch {
 	case len(args) == 1 && node == "":
+		if format, _, _ := fileFormatOf(args[0]); format == formatBackup { // any error is reported below
+			return storeFile{}, fmt.Errorf("%s is not a store file: %w", args[0], errFullBackup)
+		}
 		dir, name = filepath.Split(args[0])
 		if dir == "" {
 			dir = "."

@@ -14,6 +14,8 @@ type Store struct {
 	Instance core.Instance    // instance of the latest checkpoint
 	Cluster  core.Incarnation // zero if the file does not record its cluster
 	Copied   bool             // the file was installed from a checkpoint and has not been updated since
+	IsBackup bool             // the file belongs to no node
+	Keys     uint64           // number of native keys
 }
 
 // DescribeStore returns the metadata of the store file at path. It only reads the first pages of
@@ -34,7 +36,8 @@ func DescribeStore(path string) (Store, error) {
 	if err != nil {
 		return Store{}, err
 	}
-	return Store{Instance: s.Applied(), Cluster: s.Cluster(), Copied: s.Installed()}, s.Close()
+	described := Store{Instance: s.Applied(), Cluster: s.Cluster(), Copied: s.Installed(), IsBackup: s.Owner().IsZero(), Keys: s.Stats().Keys}
+	return described, s.Close()
 }
 
 // CheckStore is like DescribeStore, but first verifies every page of the file and returns an error

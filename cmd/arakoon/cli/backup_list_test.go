@@ -1,0 +1,97 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/kvstore/archive/archivetest"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/bucket"
+)
+
+// archiveWithGap holds the instances 1 to 2 and, in a second history, 4 to 7.
+type archiveWithGap struct {
+	dir           string
+	backup, sixth string // paths of the newest full backup, and of the segment with instance 6
+}
+
+func newArchiveWithGap(t *testing.T) archiveWithGap {
+	dir := t.TempDir()
+	to, err := bucket.Open(dir)
+	require.NoError(t, err)
+	defer to.Close()
+	b := archivetest.New(t, to, nil)
+	write := func() { b.Apply(command.Set{Key: "k", Value: []byte("v")}) }
+	segment := func() string {
+		write()
+		return filepath.Join(dir, b.Segment())
+	}
+	write()
+	b.StartHistory("")
+	b.Backup()
+	segment()
+	write()
+	write()
+	b.StartHistory("the logs no longer reached back")
+	a := archiveWithGap{dir: dir, backup: filepath.Join(dir, b.Backup())}
+	segment()
+	a.sixth = segment()
+	segment()
+	return a
+}
+
+// inspect runs a backup command on the archive.
+func (a archiveWithGap) inspect(t *testing.T, wantCode int, args ...string) (stdout, stderr string) {
+	t.Helper()
+	var out, errs bytes.Buffer
+	cmd := exec.Command("arakoon", append(append([]string{"backup"}, args...), a.dir)...)
+	cmd.Stdout = &out
+	cmd.Stderr = &errs
+	_ = cmd.Run() // the exit code is checked
+	require.Equal(t, wantCode, cmd.ProcessState.ExitCode(), "%s%s", &out, &errs)
+	return out.String(), errs.String()
+}
+
+func TestBackupList_ShowsBackupsRangesAndGaps(t *testing.T) {
+	a := newArchiveWithGap(t)
+	for _, name := range []string{"list", "verify"} {
+		out, _ := a.inspect(t, exitOK, name)
+		require.Contains(t, out, "full/000002/00000000000000000004")
+		require.Regexp(t, `restorable: instance 1 at \S+ to instance 2 at \S+ \(history 1\)
+gap: after instance 2 at \S+ and before instance 4 at \S+ the logs no longer reached back
+restorable: instance 4 at \S+ to instance 7 at \S+ \(history 2\)
+`, out)
+
+		out, _ = a.inspect(t, exitOK, name, "-o", "json")
+		var report struct {
+			Clean                 bool
+			Backups, Ranges, Gaps []any
+			Latest                struct{ Instance int }
+		}
+		require.NoError(t, json.Unmarshal([]byte(out), &report))
+		require.True(t, report.Clean)
+		require.Equal(t, []int{2, 2, 1, 7}, []int{len(report.Backups), len(report.Ranges), len(report.Gaps), report.Latest.Instance})
+	}
+}
+
+func TestBackupVerify_NamesTheDamagedObjectAndTheLatestRestorablePoint(t *testing.T) {
+	a := newArchiveWithGap(t)
+	require.NoError(t, os.Remove(a.sixth))
+	_, message := a.inspect(t, exitIntegrity, "verify")
+	require.Regexp(t, `log/000002/0+6 .*The latest point that can be restored is instance 5 `, message)
+
+	data, err := os.ReadFile(a.backup)
+	require.NoError(t, err)
+	require.NoError(t, os.Remove(a.backup))
+	require.NoError(t, os.WriteFile(a.backup, data[:len(data)-1], 0o600))
+	_, message = a.inspect(t, exitIntegrity, "verify")
+	require.Regexp(t, `full/000002/0+4 is truncated.*The latest point that can be restored is instance 2 `, message)
+	out, _ := a.inspect(t, exitIntegrity, "verify", "-o", "json")
+	require.Contains(t, out, `"clean":false`)
+}
