@@ -203,7 +203,7 @@ func (p *process) WriteHead(<-chan struct{}, func(float64)) error { return nil }
 
 // Backup implements native.Backend. It always fails, because the client API has no way to request a
 // backup.
-func (p *process) Backup(<-chan struct{}) (int64, io.ReadCloser, error) {
+func (p *process) Backup(native.BackupRequest, <-chan struct{}) (int64, io.ReadCloser, error) {
 	return 0, nil, errors.New("backups are not supported by simulated nodes")
 }
 
