@@ -61,6 +61,7 @@
 //	protection, protectionlog     TLS setup, and warnings about certificates and users
 //	mailbox, loop, workers        input processing
 //	backend, admin, backup, head  the methods used by packages native and admin
+//	archive                       continuous backup, whose destinations are in package bucket
 //	etcd                          the methods used by package etcd
 //	disks, splitdisk, resources   directories, disk space and memory
 //	lag, hanging, jobmeter        detecting slow nodes and slow jobs

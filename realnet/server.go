@@ -168,6 +168,10 @@ func (s *Server) openReplica() (*replica.Replica, error) {
 		return nil, errors.Join(err, s.store.Close())
 	}
 	s.segmentBytes = segment
+	archiver, err := s.cfg.newArchiver()
+	if err != nil {
+		return nil, errors.Join(err, s.store.Close())
+	}
 	r, err := replica.Open(replica.Config{
 		Core: s.cfg.coreConfig(binary.LittleEndian.Uint64(seed[:])), Dir: ".",
 		TLogMaxSize: segment, TLogMaxEntries: s.cfg.TLogMaxEntries, Preallocate: min(preallocate, segment/4),
@@ -176,7 +180,7 @@ func (s *Server) openReplica() (*replica.Replica, error) {
 		LogCacheBytes:    int64(s.cfg.Limits.Scale(tlog.DefaultCacheBytes)),
 		Limits:           replica.Limits{Bytes: queuedBytes(&s.cfg.Limits), Log: s.cfg.Limits.Scale(replica.MaxUnwrittenBytes)},
 		CheckpointPeriod: s.cfg.CheckpointPeriod, ScrubPeriod: max(cmp.Or(s.cfg.ScrubPeriod, replica.DefaultScrubPeriod), 0),
-		ReadOnly: s.cfg.ReadOnly, Rand: random,
+		ReadOnly: s.cfg.ReadOnly, Rand: random, Archiver: archiver,
 		RecentReopens: s.cfg.recentReopens,
 	}, s.logDisk, s.store, sys.BootClock())
 	if err != nil {
@@ -265,6 +269,7 @@ func (s *Server) startServices(ls *listeners) {
 	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Name: c.Name, Release: c.Release,
 		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleInterval, Limits: c.Limits, Log: c.logOf(LogServer),
 		LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, Dialer: s.protection.clientDialer(), Gate: s.gate, ClientSlots: s.slots,
+		BackupDestination: c.BackupDestination, BackupInterval: c.BackupInterval,
 		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd), Audit: audit}, s, s.peers, s.native)
 	s.loop.flushed = s.watchers.Published
 	s.native.Start()

@@ -163,6 +163,34 @@ groups:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} uses {{ $value | humanizePercentage }} of its file descriptors'
           description: 'Next: run ss -tnp on its machine to see which clients are connected, and raise LimitNOFILE or ulimit -n.'
 
+  # These rules are silent unless a node of the cluster has a backup_destination.
+  - name: arakoon-backup
+    rules:
+      # The last two lines detect a master without a destination in a cluster whose other nodes have one.
+      - alert: ArakoonBackupFailing
+        expr: |
+          arakoon_backup_problem == 1
+            or arakoon_backup_lag_seconds > 30
+            or (arakoon_is_master == 1 unless arakoon_backup_interval_seconds)
+              and on (cluster) arakoon_backup_interval_seconds
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Continuous backup is failing or behind on {{ $labels.node }} of {{ $labels.cluster }}'
+          description: 'While this node is master, recent updates may not be restorable. Next: run arakoon status on its machine, which shows the cause and the restorable time range. See "Continuous backup" in docs/operations/monitoring.md.'
+
+      # Only the master reports the verification, so the rule also fires if it reports none at all.
+      - alert: ArakoonBackupOverdue
+        expr: |
+          max by (cluster) (arakoon_backup_interval_seconds)
+            unless time() - max by (cluster) (arakoon_backup_last_verified_timestamp_seconds)
+              < 1.25 * max by (cluster) (arakoon_backup_interval_seconds)
+        for: 1h
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.cluster }} has no recent verified backup'
+          description: 'A full backup is due every {{ $value | humanizeDuration }}. {{ with printf "arakoon_backup_last_verified_timestamp_seconds{cluster=%q}" $labels.cluster | query }}The last verification was at {{ . | first | value | humanizeTimestamp }}. {{ end }}{{ with printf "arakoon_backup_restorable_from_timestamp_seconds{cluster=%q}" $labels.cluster | query }}The newest restorable range is from {{ . | first | value | humanizeTimestamp }}{{ end }}{{ with printf "arakoon_backup_restorable_to_timestamp_seconds{cluster=%q}" $labels.cluster | query }} to {{ . | first | value | humanizeTimestamp }}. {{ end }}Next: run arakoon status for the cause, and then arakoon backup create.'
+
   - name: arakoon-clients
     rules:
       # Such a request fails every time, although the node passes all health checks.

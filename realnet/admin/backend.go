@@ -49,6 +49,10 @@ type Controller interface {
 	ChangeMembers(o core.MemberRequest, done func(error))
 	// Acknowledge durably clears the node's incidents.
 	Acknowledge(done func(error))
+	// InitArchive makes the master create or adopt the marker of its backup destination.
+	InitArchive(done func(error))
+	// BackUp makes the master take a full backup into its destination and verify it.
+	BackUp(progress func(core.BackupProgress), done func(core.FullBackup, error))
 	// Await calls give to submit a request, and blocks until the request completes, ctx is done or
 	// the node stops.
 	Await(ctx context.Context, give func(done func(error))) error

@@ -27,6 +27,7 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	if was.Clock.Note == "" && is.Clock.Note != "" {
 		log.Warn("the clock differs from the time of the log", "node", is.Name, "reason", is.Clock.Note)
 	}
+	logBackup(log, is.Name, &was.Archive, &is.Archive)
 	logVotes(log, was, is)
 	logMembers(log, was, is)
 	for _, name := range is.RefusedNodes {

@@ -5,7 +5,7 @@
 //	Backend: Status, Vitals --+
 //	peer.Transport -----------+--> Server --> GET /, /keys, /watch, /statusz, /livez, /readyz, /metrics
 //	native.Server ------------+
-//	Controller <------------------ Server <-- POST /handover, /locality, /members, /acknowledge
+//	Controller <------------------ Server <-- POST /handover, /locality, /members, /acknowledge, /backup
 //
 // Pages are built from the state that the node last published, so they remain available if its
 // event loop hangs. Only /keys, /watch and the full /statusz may wait for the event loop, because
@@ -27,6 +27,7 @@
 //	members, votes              the membership, and how many more failures the cluster tolerates
 //	health, metrics             /livez, /readyz and /metrics
 //	etcd                        the etcd sections of /statusz and /metrics
+//	backup                      requests, status, metrics and log messages of continuous backup
 //	report, survey              reporting this node's health, and querying that of other nodes
 //	index, cards, keys, html    the HTML pages, whose templates are in the directory pages
 //	changelog                   logging changes of master, votes and membership

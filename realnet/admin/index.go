@@ -17,6 +17,7 @@ type indexData struct {
 	Findings  []diagnosis.Finding // most severe first, never empty
 	Cost      string              // describes the impact of one more voter failure
 	Cards     []card
+	Archive   []diagnosis.Fact // nil if the cluster has no backup destination
 	Charts    []chart.Chart
 	Checks    []CheckResult
 	Ready     bool
@@ -36,6 +37,7 @@ func (s *Server) renderIndex() []byte {
 	cluster := s.survey(&d.Membership)
 	d.Findings = cluster.Findings()
 	d.Cost = cluster.NextFailure()
+	d.Archive = cluster.Backup()
 	d.Cards = cardsOf(cluster, d.Findings)
 	return render("status.html", &d)
 }

@@ -160,6 +160,7 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 	vitals := m.s.backend.Vitals()
 	m.files(c, &st, &vitals)
 	m.jobs(c, &vitals)
+	c.backup(&st.Archive, m.s.cfg.BackupInterval)
 	m.clients(c)
 	c.admission(m.s.cfg.Gate.Stats())
 	m.watchers(c)

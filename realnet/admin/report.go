@@ -24,7 +24,7 @@ func (s *Server) health(st *replica.Status) *client.Health {
 		Diverged: st.Verdict != core.VerdictNone, Behind: st.Rebuilding || lagFailing(s, st) != "",
 		Hanging: s.hanging(&vitals), TooLarge: s.tooLarge(), Waiting: cmp.Or(s.whyExcluded(st), st.Waiting),
 		Undecided: undecidedInstance(st), Awaited: st.Protocol.Awaited, Waived: st.Protocol.Setting.Waived,
-		Incidents: incidentKinds(st), Conflicts: st.ConflictingPeers, Clock: st.Clock.Note, Loads: publicLoads(vitals.Loads, time.Now())}
+		Backup: s.backupHealth(&st.Archive), Incidents: incidentKinds(st), Conflicts: st.ConflictingPeers, Clock: st.Clock.Note, Loads: publicLoads(vitals.Loads, time.Now())}
 }
 
 // hanging describes a job or an event loop iteration that is taking too long. It returns "" if

@@ -37,6 +37,8 @@ type Config struct {
 	LiveWithin         time.Duration // /livez fails if the event loop stalls for longer than this
 	LeasePeriod        time.Duration
 	DiskTimeout        time.Duration
+	BackupDestination  string // empty if the node has none
+	BackupInterval     time.Duration
 	Dialer             certs.Dialer // used to connect to the client ports of other nodes
 	Limits             guard.Limits // resource limits, with defaults already filled in
 	Gate               *guard.Gate  // admits the reads of the key browser, and provides metrics
@@ -118,6 +120,8 @@ func (s *Server) routes() *http.ServeMux {
 	mux.HandleFunc("POST /locality", s.privileged("locality", s.requireCluster(s.locality)))
 	mux.HandleFunc("POST /acknowledge", s.privileged("acknowledge", s.requireCluster(s.acknowledge)))
 	mux.HandleFunc("POST /members", s.privileged("member", s.requireCluster(s.members)))
+	mux.HandleFunc("POST /backup", s.privileged("backup", s.requireCluster(s.backUp)))
+	mux.HandleFunc("POST /backup/init", s.privileged("backup init", s.requireCluster(s.initArchive)))
 	mux.HandleFunc("GET /debug/pprof/", s.privileged("profile", s.profile(pprof.Index)))
 	mux.HandleFunc("GET /debug/pprof/profile", s.privileged("profile", s.profile(pprof.Profile)))
 	return mux

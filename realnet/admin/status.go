@@ -116,6 +116,7 @@ func (s *Server) BriefPage() StatusPage {
 		}
 	}
 	p.Loads = describeLoads(vitals.Loads, time.Now())
+	p.Backup = backupStatus(&st.Archive, s.cfg.BackupDestination)
 	p.Incidents = incidentPages(&st)
 	p.ConflictingPeers = orEmpty(st.ConflictingPeers)
 	p.PeerTrouble = s.peerTrouble(&st.Protocol)

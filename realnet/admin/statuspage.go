@@ -83,6 +83,8 @@ type StatusPage struct {
 	Scrub       ScrubPage `json:"scrub"`
 	// Repair describes the damage that the node is repairing. It is empty if there is none.
 	Repair string `json:"repair,omitempty"`
+	// Backup describes continuous backup. It is nil if the node has no backup destination.
+	Backup *client.BackupStatus `json:"backup,omitempty"`
 	// Hanging lists the jobs that are taking too long, usually because they are blocked on a disk.
 	Hanging []HangPage `json:"hanging"`
 	// ConflictingPeers lists the peers whose history has recently conflicted with this node's.

@@ -44,6 +44,8 @@ type Health struct {
 	// Clock describes a difference of several seconds between the node's clock and the time of the
 	// log, followed by the operator's next step.
 	Clock string `json:"clock,omitempty"`
+	// Backup describes continuous backup. It is nil if the node has no backup destination.
+	Backup *BackupStatus `json:"backup,omitempty"`
 	// Incidents lists the kinds of the incidents that no operator has acknowledged yet. The kind
 	// "writes_lost" means that acknowledged writes may have been lost.
 	Incidents []string `json:"incidents,omitempty"`

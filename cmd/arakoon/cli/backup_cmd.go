@@ -29,6 +29,7 @@ backup_destination in the configuration file.`,
   arakoon backup list
   arakoon backup verify /backup/ricky.backup`,
 	}
+	c.AddCommand(a.backupInitCommand())
 	c.AddCommand(a.backupChangesCommand(), a.backupExportCommand())
 	c.AddCommand(a.backupCreateCommand(), a.backupListCommand(), a.backupVerifyCommand())
 	return c

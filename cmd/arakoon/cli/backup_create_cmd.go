@@ -36,13 +36,18 @@ backup of another cluster, or a more recent backup. FILE may also be a pipe, a
 device, or - for standard output.
 
 Without FILE, the master writes a full backup to the configured backup_destination,
-and the command waits until that backup has been verified.`,
+and the command waits until that backup has been verified. That request is sent to the
+master's admin port.`,
 		Example: `  arakoon backup create /backup/ricky.backup
   arakoon backup create - | ssh vault 'cat > ricky.backup'
   arakoon backup create`,
-		Args: cobra.ExactArgs(1),
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
+			case len(args) == 0 && (node != "" || d.allowStale || d.force):
+				return &usageError{"--node, --allow-stale and --force require FILE, because only the master writes to the backup_destination"}
+			case len(args) == 0:
+				return a.backUpToDestination(cmd.Context())
 			case args[0] == "" || strings.Contains(args[0], "://"):
 				return &usageError{"FILE must be a path or -; to write to the configured backup_destination, omit it"}
 			case args[0] == "-" && isTerminal(a.stdout):

@@ -155,8 +155,9 @@ file differs from the actual membership.
 The DIGEST column is a checksum of a node's data, and AT is the instance (log index)
 at which it was computed. Nodes with the same AT must have the same DIGEST. The
 digest is omitted above 100,000 keys or 64 MiB, because computing it would be slow.
-The lines after the table show when the certificates expire, who can access the
-cluster, and the lease period. Exit with status 5 if no master is serving.`,
+The lines after the table show the restorable time range and the last verification of
+continuous backup, when the certificates expire, who can access the cluster, and the
+lease period. Exit with status 5 if no master is serving.`,
 		Example: `  arakoon status
   arakoon status --output json`,
 		Args: cobra.NoArgs,
@@ -266,6 +267,7 @@ func (a *app) printStatus(all []nodeStatus, survey *members.Survey) error {
 		}
 		if !s.fromAdminPort {
 			s.setHealth(survey.Health(p.Name))
+			s.page.Witness = survey.IsWitness(p.Name)
 		}
 		list = append(list, statusObject(s))
 		if err := t.row(statusCells(s)...); err != nil {
@@ -279,7 +281,7 @@ func (a *app) printStatus(all []nodeStatus, survey *members.Survey) error {
 		return errors.Join(a.jsonList("nodes", list), err)
 	}
 	settings := slices.Concat(securityLines(survey.Protections()), leasePeriodLines(survey.LeasePeriods()), ancestryLines(all))
-	return errors.Join(t.end(), a.printSettings(incidentLines(all)), a.printSettings(loadLines(all)), a.printSettings(settings), a.printIncarnation(all), err)
+	return errors.Join(t.end(), a.printSettings(incidentLines(all)), a.printSettings(loadLines(all)), a.printSettings(backupLines(all)), a.printSettings(settings), a.printIncarnation(all), err)
 }
 
 // leasePeriodLines describes the lease periods of the nodes, given their names grouped by period. It
@@ -397,6 +399,9 @@ func statusObject(s *nodeStatus) object {
 	o := object{"name": p.Name, "role": p.Role, "master": p.Master, "serving": p.Serving, "applied": p.Applied}
 	if len(p.Incidents) > 0 {
 		o["incidents"] = p.Incidents
+	}
+	if p.Backup != nil {
+		o["backup"] = p.Backup
 	}
 	if len(p.Loads) > 0 {
 		o["loads"] = p.Loads

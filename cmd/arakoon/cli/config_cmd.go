@@ -202,7 +202,7 @@ func (a *app) configCheckCommand() *cobra.Command {
 		Long: `Load a configuration file as a node would, and report errors and options that have
 no effect, with line numbers and suggestions for misspelled names. The certificates
 on this machine are checked too, and with --node so are that node's directories.
-The command also prints the lease period that a node would use.
+The command also prints the lease period and the backup schedule that a node would use.
 
 The exit code is 0 if the file is valid, 1 if a node would start with warnings, and
 otherwise the exit code that "arakoon server" would return for this file.`,
@@ -232,6 +232,11 @@ func (a *app) configCheck(path, node string) error {
 	if err == nil {
 		settings = append(settings, fmt.Sprintf("lease period: %v", cfg.LeasePeriod))
 		result["lease_period_ms"] = cfg.LeasePeriod.Milliseconds()
+		if cfg.BackupDestination != "" {
+			settings = append(settings, fmt.Sprintf("backup: to %s, in full every %v, restorable for %v", cfg.BackupDestination, cfg.BackupInterval, cfg.BackupRetention))
+			result["backup"] = object{"destination": cfg.BackupDestination, "interval_seconds": cfg.BackupInterval.Seconds(), "retention_seconds": cfg.BackupRetention.Seconds()}
+			findings = append(findings, checkBackupDirectory(cfg, cfg.Node(node))...)
+		}
 		var more []string
 		more, err = checkNodes(cfg, node)
 		findings = append(findings, more...)

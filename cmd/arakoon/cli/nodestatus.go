@@ -160,6 +160,8 @@ func notes(p *admin.StatusPage) string {
 	add(p.Votes != "" && (p.Serving || p.Master == "" && p.Vote == core.VoteCounts.String()), p.Votes)
 	add(p.Repair != "" && p.Repair != p.Waiting, p.Repair)
 	add(p.Disk.LostFile != "" && p.Repair == "", p.Disk.LostFile)
+	add(p.Backup != nil && p.Backup.WrongMarker, "backup marker missing or different")
+	add(p.Backup != nil && !p.Backup.WrongMarker && p.Backup.Problem != "", "backup problem")
 	add(p.Disk.Full, "disk full")
 	add(p.Disk.Low && !p.Disk.Full, "disk nearly full: only deletes are accepted while this node is master")
 	for _, h := range p.Hanging {
@@ -223,6 +225,7 @@ func (s *nodeStatus) setHealth(h *client.Health) {
 		return
 	}
 	s.page.Loads = h.Loads
+	s.page.Backup = h.Backup
 	for _, kind := range h.Incidents {
 		text := replica.IncidentKind(kind).Summary() + " (see the node's log, or run this command on its machine)"
 		s.page.Incidents = append(s.page.Incidents, admin.IncidentPage{Kind: kind, Text: text})

@@ -32,7 +32,7 @@ func TestAlertRules(t *testing.T) {
 
 	healthy := startTarget(ctx, t, healthyCluster)
 	targets := []*target{healthy, startTarget(ctx, t, idleCluster)}
-	for _, name := range []string{votesCluster, adminCluster, diskCluster, filesCluster, clientsCluster} {
+	for _, name := range []string{votesCluster, adminCluster, diskCluster, filesCluster, clientsCluster, backupCluster} {
 		targets = append(targets, startTarget(ctx, t, name))
 	}
 	prom := startPrometheus(ctx, t, prometheusConfig(t, targets), shortenDurations(readDeployFile(t, "alerts.yml")))

@@ -50,6 +50,10 @@ var faults = []fault{
 	{"ArakoonClientsWaiting", "responses not read", clientsCluster, readCopies(4)},
 	{"ArakoonTransfersStalled", "responses not read", clientsCluster, readCopies(4)},
 	{"ArakoonUpdateResponsesDropped", "responses not read", clientsCluster, ignoreUpdateResponses},
+	{"ArakoonBackupFailing", "follower with a directory of its own", backupCluster, separateDestination},
+	{"ArakoonBackupFailing", "master without a destination", backupCluster, leadWithoutDestination},
+	{"ArakoonBackupFailing", "destination unmounted", backupCluster, unmountDestination},
+	{"ArakoonBackupOverdue", "destination unmounted", backupCluster, unmountDestination},
 }
 
 func kill(nodes ...string) func(*testing.T, *target) {
@@ -167,4 +171,36 @@ func exhaustDescriptors(t *testing.T, c *target) {
 		require.NoError(t, err)
 	}
 	require.NoError(t, unix.Prlimit(c.PID(victim), unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 256, Max: 256}, nil))
+}
+
+// unmountDestination leaves an empty directory in place of the backup destination.
+func unmountDestination(t *testing.T, c *target) {
+	dir := c.Config().BackupDestination
+	require.NoError(t, os.Rename(dir, dir+".unmounted"))
+	require.NoError(t, os.Mkdir(dir, 0o700))
+	t.Cleanup(func() {
+		// An upload that was in flight may have written to the empty directory.
+		assert.NoError(t, os.RemoveAll(dir))
+		assert.NoError(t, os.Rename(dir+".unmounted", dir))
+	})
+}
+
+// restartVictimWith restarts the victim with line in place of its backup_destination.
+func restartVictimWith(t *testing.T, c *target, line string) {
+	original := "backup_destination = " + c.Config().BackupDestination
+	restartWithChange := func(from, to string) {
+		require.NoError(t, c.Edit(func(text string) string { return strings.Replace(text, from, to, 1) }))
+		c.restart(t, victim)
+	}
+	t.Cleanup(func() { restartWithChange(line, original) })
+	restartWithChange(original, line)
+}
+
+func separateDestination(t *testing.T, c *target) {
+	restartVictimWith(t, c, "backup_destination = "+harness.Dir(t))
+}
+
+func leadWithoutDestination(t *testing.T, c *target) {
+	restartVictimWith(t, c, "# no destination")
+	require.NoError(t, c.poll(func() error { return c.arakoon("master", "move", victim) }))
 }

@@ -20,13 +20,14 @@ import (
 
 // The names of the clusters that Prometheus scrapes.
 const (
-	healthyCluster = "healthy" // two full nodes and a witness, without faults
+	healthyCluster = "healthy" // two full nodes and a witness, with continuous backup and without faults
 	idleCluster    = "idle"    // one node, without faults or clients
 	votesCluster   = "votes"
 	adminCluster   = "commands"
 	diskCluster    = "disks" // the victim has a file system of its own
 	filesCluster   = "files"
 	clientsCluster = "clients" // the nodes have little memory
+	backupCluster  = "backups"
 )
 
 // The names of a cluster's nodes.
@@ -60,6 +61,9 @@ func startTarget(ctx context.Context, t *testing.T, name string) *target {
 	}
 	if name == clientsCluster {
 		opts.Env = []string{clientsMemory}
+	}
+	if name == healthyCluster || name == backupCluster {
+		opts.Settings = append(opts.Settings, localcluster.Setting{Key: "backup_destination", Value: harness.Dir(t)}, localcluster.Setting{Key: "backup_interval", Value: "15s"})
 	}
 	c := &target{Cluster: harness.NewCluster(t, opts), name: name, binary: harness.Binary(t), ctx: ctx}
 	switch name {

@@ -50,6 +50,28 @@ func (e *StatusError) Is(target error) bool {
 // status is not 200, it returns the body together with a *StatusError. If the node cannot be
 // reached, the error wraps client.ErrUnavailable, client.ErrTLS or ErrLoopbackOnly.
 func Request(ctx context.Context, cfg *config.Config, method string, n *config.Node, path string) ([]byte, error) {
+	resp, err := connect(ctx, cfg, method, n, path)
+	if err != nil {
+		return nil, err
+	}
+	return readResponse(n, resp)
+}
+
+// Stream is like Request, but returns the body of a successful response before it has ended. The
+// caller must close the body.
+func Stream(ctx context.Context, cfg *config.Config, method string, n *config.Node, path string) (io.ReadCloser, error) {
+	resp, err := connect(ctx, cfg, method, n, path)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode != http.StatusOK {
+		_, err := readResponse(n, resp)
+		return nil, err
+	}
+	return resp.Body, nil
+}
+
+func connect(ctx context.Context, cfg *config.Config, method string, n *config.Node, path string) (*http.Response, error) {
 	if n.AdminPort == 0 {
 		return nil, fmt.Errorf("node %s: %w", n.Name, ErrNoAdminPort)
 	}
@@ -61,6 +83,10 @@ func Request(ctx context.Context, cfg *config.Config, method string, n *config.N
 	if err != nil {
 		return nil, connectError(n, certs.Explain(err))
 	}
+	return resp, nil
+}
+
+func readResponse(n *config.Node, resp *http.Response) ([]byte, error) {
 	defer func() { _ = resp.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes))
 	if err != nil {

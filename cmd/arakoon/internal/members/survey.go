@@ -353,6 +353,12 @@ func (s *Survey) Health(name string) *client.Health {
 	return nil
 }
 
+// IsWitness reports whether a node has reported that it is a witness.
+func (s *Survey) IsWitness(name string) bool {
+	m := s.responses[name].membership
+	return m != nil && m.Find(name) != nil && m.Find(name).Witness
+}
+
 // leasePeriod returns the lease period of the node that reported m, or 0 if it is unknown.
 func leasePeriod(m *client.Membership) time.Duration {
 	if m.Health == nil {

@@ -8,6 +8,7 @@
 //	findings     the Finding type, and the list of checks in priority order
 //	master       cluster-wide checks: master, datacentres, membership and versions
 //	nodes        per-node checks
+//	backup       checks and description of continuous backup
 //	impact       the impact of one more failure
 //	format       formatting of lists, durations and sizes
 package diagnosis

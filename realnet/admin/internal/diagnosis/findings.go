@@ -44,7 +44,7 @@ type check func(c *Cluster) []Finding
 var checks = []check{
 	eachHealth(diverged), eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(lostFile), eachHealth(diskLow), eachHealth(incidents), eachHealth(conflicts),
 	refusedByTLS, eachHealth(hanging), unresponsiveNodes, withoutVotes, unreachableNodes, eachHealth(damaged),
-	eachHealth(diskNearlyFull), eachHealth(tooLarge), eachHealth(wrongClock), certificates, eachHealth(waiting),
+	eachHealth(diskNearlyFull), eachHealth(backupTrouble), partialBackup, eachHealth(tooLarge), eachHealth(wrongClock), certificates, eachHealth(waiting),
 	unfinishedLoads, membershipChange, eachHealth(behind), waivedDatacentres, mixedVersions, mixedLeasePeriods,
 }
 

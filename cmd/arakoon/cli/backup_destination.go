@@ -1,0 +1,225 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/archive"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/bucket"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+// This file holds the commands that act on the master's backup destination, and the lines that
+// describe it in "arakoon status".
+
+func (a *app) backupInitCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "init",
+		Short: "Prepare a new or emptied backup destination",
+		Long: `Make the master create the marker file in its backup_destination, or adopt a marker
+that this cluster or one of its predecessors wrote. A full backup follows if the
+destination has none. The archive of another cluster is never taken over.
+
+A cluster prepares its first destination by itself. Afterwards, its nodes refuse to
+write to a destination without that marker, because it may be an empty mount point.
+Run this command after you have changed or emptied the destination on purpose, and
+check first that it is mounted on the master.
+
+The request needs the admin role, and is sent to the master's admin port.`,
+		Example: "  arakoon backup init",
+		Args:    cobra.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return a.initDestination(cmd.Context()) },
+	}
+}
+
+func (a *app) initDestination(ctx context.Context) error {
+	var master string
+	err := a.atArchivingMaster(ctx, func(cfg *config.Config, n *config.Node) error {
+		master = n.Name
+		ctx, cancel := context.WithTimeout(ctx, a.flags.timeout)
+		defer cancel()
+		_, err := adminclient.Request(ctx, cfg, http.MethodPost, n, "/backup/init")
+		return err
+	})
+	if err != nil || a.isJSON() {
+		return a.printOutcome(err)
+	}
+	_, err = fmt.Fprintf(a.stdout, "%s has prepared the backup destination\nnext: check in arakoon status that no node reports a problem with it\n", master)
+	return err
+}
+
+// backUpToDestination makes the master take a full backup into its destination, and waits until
+// that backup has been verified.
+func (a *app) backUpToDestination(ctx context.Context) error {
+	var report admin.BackupReport
+	var master string
+	meter := a.newProgress()
+	err := a.atArchivingMaster(ctx, func(cfg *config.Config, n *config.Node) (err error) {
+		master = n.Name
+		report, err = a.requestBackup(ctx, cfg, n, meter)
+		return err
+	})
+	meter.clear()
+	if err != nil {
+		return err
+	}
+	b := &report.Backup
+	if a.isJSON() {
+		return a.json(object{"ok": true, "node": master, "destination": report.Destination, "object": b.Object,
+			"instance": b.Instance, "time": b.Time, "bytes": b.Bytes, "verified_at": b.VerifiedAt})
+	}
+	_, err = fmt.Fprintf(a.stdout, "%s wrote and verified %s in %s: instance %d, %s, %s\n",
+		master, b.Object, report.Destination, b.Instance, b.Time.Format(time.RFC3339Nano), size(b.Bytes))
+	return err
+}
+
+// requestBackup sends POST /backup to n. The timeout applies to each line of the response.
+func (a *app) requestBackup(ctx context.Context, cfg *config.Config, n *config.Node, meter *progressMeter) (admin.BackupReport, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	limit := a.flags.timeout + admin.BackupReportInterval
+	silence := time.AfterFunc(limit, func() { cancel(fmt.Errorf("no response within %v", a.flags.timeout)) })
+	defer silence.Stop()
+	body, err := adminclient.Stream(ctx, cfg, http.MethodPost, n, "/backup")
+	if err != nil {
+		return admin.BackupReport{}, err
+	}
+	defer func() { _ = body.Close() }()
+	return readBackupReports(body, n.Name, func(p client.BackupProgress) {
+		silence.Reset(limit)
+		meter.printf("full backup on %s: %s, %d %%", n.Name, p.Phase, p.Percent)
+	})
+}
+
+// readBackupReports returns the line of a response that describes the verified backup.
+func readBackupReports(body io.Reader, node string, progress func(client.BackupProgress)) (admin.BackupReport, error) {
+	lines := json.NewDecoder(body)
+	for {
+		var report admin.BackupReport
+		err := lines.Decode(&report)
+		switch {
+		case err != nil:
+			return report, &exitError{exitUnknown, fmt.Errorf("lost contact with %s before the backup was verified (%v). Next: check arakoon backup list, or repeat the command", node, err)}
+		case report.Error != "":
+			return report, &adminclient.StatusError{Node: node, Text: report.Error, Status: http.StatusConflict, Reason: report.Reason}
+		case report.Backup.Object != "":
+			return report, nil
+		}
+		progress(report.Progress)
+	}
+}
+
+// masterRetryDelay is the pause before a request that a former master has refused is sent again.
+const masterRetryDelay = 100 * time.Millisecond
+
+// atArchivingMaster calls request with the current master. Until the timeout has passed, it follows
+// changes of master.
+func (a *app) atArchivingMaster(ctx context.Context, request func(*config.Config, *config.Node) error) error {
+	return a.withMembers(ctx, nil, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
+		for {
+			name, err := c.WhoMaster(ctx)
+			if err != nil {
+				return err
+			}
+			n := cfg.Node(name)
+			if n == nil {
+				return fmt.Errorf("the master %s is not in the configuration. Next: arakoon member ls -o ini", name)
+			}
+			err = request(cfg, n)
+			refused, _ := errors.AsType[*adminclient.StatusError](err)
+			switch {
+			case refused != nil && refused.Status == http.StatusNotFound:
+				return fmt.Errorf("the master %s runs a version without continuous backup. Next: upgrade all nodes", name)
+			case refused == nil || refused.Reason != core.ReasonNotMaster.String():
+				return err
+			}
+			select {
+			case <-time.After(masterRetryDelay):
+			case <-ctx.Done():
+				return fmt.Errorf("%w: %w", client.ErrNoMaster, err)
+			}
+		}
+	})
+}
+
+// checkBackupDirectory returns a finding if node n, which may be nil, cannot read the backup
+// directory. S3 is not checked, because the node's environment may hold other credentials.
+func checkBackupDirectory(cfg *config.Config, n *config.Node) []string {
+	if n == nil || n.Witness || !filepath.IsAbs(cfg.BackupDestination) {
+		return nil
+	}
+	b, err := bucket.Open(cfg.BackupDestination)
+	if err == nil {
+		defer b.Close()
+		_, err = b.List(archive.MarkerName)
+	}
+	if err != nil {
+		return []string{fmt.Sprintf("node %s would take no backups: %v", n.Name, err)}
+	}
+	return nil
+}
+
+// masterBackup returns the status of continuous backup as the master reports it. The result is nil
+// if no node has a destination, and is not active if no master has one.
+func masterBackup(all []nodeStatus) *client.BackupStatus {
+	var found *client.BackupStatus
+	for i := range all {
+		switch p := &all[i].page; {
+		case p.Backup == nil:
+		case p.Backup.Active && p.Serving:
+			return p.Backup
+		default:
+			found = &client.BackupStatus{}
+		}
+	}
+	return found
+}
+
+// backupLines describes the archive and each node's problem with the destination. It returns no lines
+// if no node has a destination.
+func backupLines(all []nodeStatus) []string {
+	master := masterBackup(all)
+	if master == nil {
+		return nil
+	}
+	lines := admin.BackupLines(master)
+	var problems []string
+	nodes := map[string][]string{}
+	for i := range all {
+		problem := backupProblem(&all[i])
+		if problem != "" && nodes[problem] == nil {
+			problems = append(problems, problem)
+		}
+		nodes[problem] = append(nodes[problem], all[i].page.Name)
+	}
+	for _, problem := range problems {
+		lines = append(lines, fmt.Sprintf("backup problem on %s: %s", strings.Join(nodes[problem], ", "), problem))
+	}
+	return lines
+}
+
+// backupProblem returns the problem of one node in a cluster that has a backup destination, or "".
+func backupProblem(s *nodeStatus) string {
+	p := &s.page
+	switch {
+	case p.Backup != nil:
+		return p.Backup.Problem
+	case s.err != nil || p.Membership.Health == nil || p.Witness || p.Membership.Health.Role == core.RoleLearner.String():
+		return ""
+	default:
+		return "no backup_destination is set, so no backups are taken during its time as master. Next: use the same backup_destination on every node"
+	}
+}
