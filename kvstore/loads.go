@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/core/le"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -102,20 +101,39 @@ func appendLoads(b []byte, loads []Load) []byte {
 
 // decodeExtra decodes the output of encodeExtra.
 func decodeExtra(b []byte) (*auth.Policy, []Load, error) {
-	r := le.Reader{Rest: b}
 	var loads []Load
 	if len(b) > 0 && b[0] == extraWithLoads {
-		r.U8()
-		for count := int(r.U16()); len(loads) < count && !r.Failed; {
-			loads = append(loads, Load{ID: r.U64(), Done: r.U64(), Entries: r.U64(),
-				Started: core.WallTime(r.U64()), Updated: core.WallTime(r.U64()), User: r.Text(), Source: r.Text()})
-		}
-		if r.Failed || len(loads) == 0 {
+		var ok bool
+		loads, b, ok = cutLoads(b[1:])
+		if !ok {
 			return nil, nil, fmt.Errorf("%w: invalid list of loads", errMeta)
 		}
 	}
-	policy, err := auth.Decode(r.Rest)
+	policy, err := auth.Decode(b)
 	return policy, loads, err
+}
+
+// cutLoads decodes the count and the loads at the beginning of b.
+func cutLoads(b []byte) (loads []Load, rest []byte, ok bool) {
+	order := binary.LittleEndian
+	ok = true
+	// take consumes n bytes. If b is too short, it clears ok and returns zeros.
+	take := func(n int) []byte {
+		if len(b) < n {
+			ok = false
+			return make([]byte, n)
+		}
+		taken := b[:n]
+		b = b[n:]
+		return taken
+	}
+	number := func() uint64 { return order.Uint64(take(8)) }
+	text := func() string { return string(take(int(order.Uint16(take(2))))) }
+	for count := int(order.Uint16(take(2))); ok && len(loads) < count; {
+		loads = append(loads, Load{ID: number(), Done: number(), Entries: number(),
+			Started: core.WallTime(number()), Updated: core.WallTime(number()), User: text(), Source: text()})
+	}
+	return loads, b, ok && len(loads) > 0
 }
 
 // CheckNativeUpdate is like auth.Policy.CheckUpdate for an update that has arrived through the

@@ -12,6 +12,9 @@ import (
 // argument is an encoded mvcc.Part. It requires the admin role on all keys, and enables the feature
 // "revisions".
 //
+// Release 0.1.0 restored backups with this function, so logs may contain such calls. Now its only
+// use is to discard a restore that release 0.1.0 left unfinished (see mvcc.DiscardRestore).
+//
 // Not every binary of this protocol version supports restores. A restore is therefore logged as a
 // user function call, so that the checks for missing functions apply. The master rejects the
 // restore while any node lacks support. A node without support that finds one in the log stops

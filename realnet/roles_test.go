@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
@@ -279,6 +280,26 @@ func TestRoles_AClientCantNameItsOwnUser(t *testing.T) {
 	for _, u := range []command.Update{command.UpdateAs{User: "root", Update: command.AddUser{Name: "eve"}}, command.Set{Key: "k"}} {
 		request := wire.AppendString(wire.AppendCommand(nil, wire.OpChangeUser), command.Encode(u))
 		require.Equal(t, command.CodeUnknownFailure, l.rawAs("eve").ask(t, wire.OpChangeUser, request).Err.Code)
+	}
+}
+
+// A ballot exempts an update from authorization, and a lease could belong to another user.
+func TestRoles_ALoadCantBypassAuthorization(t *testing.T) {
+	l := newSecuredCluster(t, 1, nil)
+	l.withAdminUser()
+	put := mvcc.Encode(mvcc.Txn{Then: []mvcc.Request{mvcc.Put{Key: "k"}}})
+	for _, c := range []struct {
+		update command.Update
+		want   command.Code
+	}{
+		{command.UpdateAs{User: "root", Update: command.MVCCUpdate{Request: put}}, command.CodeUnknownFailure},
+		{command.MVCCUpdate{Request: put, Ballot: "\xff"}, command.CodeUnknownFailure},
+		{command.MVCCUpdate{Request: mvcc.Encode(mvcc.Revoke{ID: 1})}, command.CodeBadInput},
+		{command.MVCCUpdate{Request: put}, command.CodeDenied},
+		{command.RecordLoad{}, command.CodeDenied},
+	} {
+		request := wire.AppendString(wire.AppendCommand(nil, wire.OpLoad), command.Encode(c.update))
+		require.Equal(t, c.want, l.rawAs("eve").ask(t, wire.OpLoad, request).Err.Code, command.Describe(c.update))
 	}
 }
 

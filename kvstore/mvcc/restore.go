@@ -27,6 +27,11 @@ type Part struct {
 	Last    bool
 }
 
+// DiscardRestore returns an encoded Part that deletes the data of an unfinished restore and makes the
+// key space available again. It fails with ErrNotEmpty in a key space that is in use. id must differ
+// from the ID of the unfinished restore.
+func DiscardRestore(id int64) []byte { return EncodePart(Part{ID: id, Revision: 1, Last: true}) }
+
 // MaxRestoredRevision is the highest allowed Part.Revision. It leaves ample headroom before
 // revisions, versions and the serial numbers of leases overflow.
 const MaxRestoredRevision = 1 << 62

@@ -4,9 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/mvccdump"
@@ -28,6 +26,10 @@ type dumpScope struct {
 	etcd   bool // true for the etcd key space, false for the native one
 	prefix string
 	single bool // the scope is only the key that equals prefix
+}
+
+func (s dumpScope) contains(e dumpEntry) bool {
+	return e.etcd == s.etcd && (e.key == s.prefix || !s.single && strings.HasPrefix(e.key, s.prefix))
 }
 
 // dumpScopeBegin is the prefix of the line that records a dumpScope.
@@ -115,82 +117,4 @@ func (d *dumpWriter) end(missing string) error {
 	}
 	_, err := fmt.Fprintf(d.w, "# end of dump, %d entries%s\n", d.entries, missing)
 	return err
-}
-
-// errTruncatedDump is returned for a dump that has a header but no trailer.
-var errTruncatedDump = errors.New("the dump is truncated: its last line is missing. Next: create the dump again, or load the partial data by removing the line that begins with " + dumpBegin)
-
-// dumpReader tracks the header, trailer and entry count while a dump is read line by line.
-type dumpReader struct {
-	sawLine bool   // set once trackLine has been called
-	inside  bool   // true between the header and the trailer
-	entries int    // number of entries since the header
-	warning string // reason why the input may be incomplete, if any
-	damaged bool   // set if the dump was taken from a corrupt store
-}
-
-// finalWarning returns the reason why the input may be incomplete, or "" if it is complete. Call it
-// after the last line has been read.
-func (d *dumpReader) finalWarning() string {
-	if !d.sawLine {
-		return "the input is empty, but even a dump without entries has a header and a trailer"
-	}
-	return d.warning
-}
-
-// trackLine processes one line of input and reports whether it is a dump header or trailer. Any
-// other line is counted as an entry. When it reads a header, trackLine sets the --hex and --base64
-// flags to match the encoding of the dump.
-func (d *dumpReader) trackLine(a *app, line string) (bool, error) {
-	d.sawLine = true
-	if form, found := strings.CutPrefix(line, dumpBegin); found && !strings.Contains(line, "\t") {
-		if d.inside {
-			return true, errTruncatedDump
-		}
-		d.inside = true
-		d.entries = 0
-		a.flags.hex = form == " hex"
-		a.flags.base64 = form == " base64"
-		return true, nil
-	}
-	end := dumpEnd.FindStringSubmatch(line)
-	if end == nil {
-		d.entries++
-		if !d.inside {
-			d.warning = "the input has no dump header and trailer, so it may be incomplete (written by an older version, an excerpt, or truncated)"
-		}
-		return false, nil
-	}
-	if n, err := strconv.Atoi(end[1]); err != nil || !d.inside || n != d.entries {
-		return true, fmt.Errorf("the dump should have %s entries but has %d. Next: create the dump again, or load the partial data by removing its first and last lines", end[1], d.entries)
-	}
-	d.inside = false
-	if missing := strings.TrimPrefix(end[2], "; "); missing != "" {
-		d.warning = missing
-		d.damaged = true
-	}
-	return true, nil
-}
-
-// checkDumpComplete returns errTruncatedDump if f starts with a dump header but does not end with a
-// trailer. This lets load reject a truncated file before it stores any entries.
-func checkDumpComplete(f *os.File) error {
-	info, err := f.Stat()
-	if err != nil || !info.Mode().IsRegular() {
-		return err // a pipe can only be checked at the end of input
-	}
-	const headerWindow = 4096 // --dump-store prints a few lines before the header
-	begin := make([]byte, min(info.Size(), headerWindow))
-	end := make([]byte, min(info.Size(), 100))
-	if _, err := f.ReadAt(begin, 0); err != nil {
-		return err
-	}
-	if _, err := f.ReadAt(end, info.Size()-int64(len(end))); err != nil {
-		return err
-	}
-	lines := strings.Split(strings.TrimSuffix(string(end), "\n"), "\n")
-	if strings.Contains("\n"+string(begin), "\n"+dumpBegin) && !dumpEnd.MatchString(lines[len(lines)-1]) {
-		return errTruncatedDump
-	}
-	return nil
 }

@@ -1,257 +1,213 @@
 package cli
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"regexp"
-	"strings"
-	"time"
+	"math/rand/v2"
+	"slices"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/bulk"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/mvccdump"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/ocaml"
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// maxEntryLine is the maximum length of an input line, in bytes. It allows for a value of the
-// maximum size with every byte escaped.
-const maxEntryLine = 64 << 20
+// loadFlags holds the flags of the load command.
+type loadFlags struct {
+	yes, prune bool
+	dismiss    string
+	unlockEtcd bool
+}
 
 func (a *app) loadCommand() *cobra.Command {
-	return &cobra.Command{
+	var f loadFlags
+	c := &cobra.Command{
 		Use:   "load [FILE]",
-		Short: "Load entries from a backup or a dump",
-		Long: `Store all entries from FILE or standard input in the cluster, and print their
-number. The input is either a backup from "arakoon node backup", which must be an
-uncompressed regular file, or a dump.
+		Short: "Write the keys of a dump or a backup to a running cluster",
+		Long: `Write the keys from FILE or standard input to the cluster, and print their number.
+The cluster stays available to all clients. The input is a dump or a backup file.
+Only keys and values are copied: to get back users, leases and revisions as well,
+use "arakoon restore".
 
 A dump is a text file with one entry per line: key, tab, value. Keys and values in
 double quotes may contain escape sequences. The commands "range" and "prefix" write
-a dump when given --limit 0 --output plain. So does "--dump-store FILE
--dump-values", which the OCaml Arakoon also supports. The last line of a dump gives
-the number of entries, so a truncated dump is rejected.
+a dump when given --limit 0 --output plain. So do "backup export" and "--dump-store
+FILE -dump-values", which the OCaml Arakoon also supports. The last line of a dump
+gives the number of entries, so a truncated dump is rejected.
 
-Entries are sent in batches of about one megabyte, and --timeout applies to each
-batch. Other keys in the cluster are not affected. If a load is interrupted, it is
-safe to load the same file again.
+Before the first write, the command reads the whole input and checks the size
+limits, your roles and the free disk space. It asks for confirmation if it would
+overwrite or delete keys, or enable the revisions feature. Without a terminal, it
+then refuses unless --yes is given. Input from a pipe, and the contents of a
+compressed backup, are kept in TMPDIR meanwhile.
 
-If the input contains etcd keys and leases, they are loaded after all other keys.
-The cluster must not have any etcd keys or leases yet. Loading them requires the
-admin role and enables the revisions feature. Keys keep their revisions, but their
-history is not restored, and new revisions are higher than all revisions of the old
-cluster. The cluster rejects etcd clients until the last key is loaded.`,
-		Example: `  arakoon load /backup/ricky-1.db
-  arakoon range --config old.ini --limit 0 --output plain > all.tsv
-  arakoon load --config new.ini all.tsv`,
+Keys of the etcd key space are written as ordinary puts and get new revisions. Keys
+that were attached to a lease are skipped and counted, because they would never
+expire. For a dump from "backup export", --prune also deletes the keys under the
+exported prefix that the dump lacks, except for keys that are attached to a lease.
+
+A load is not atomic. It sends batches of up to one megabyte, and --timeout applies
+to each batch. "arakoon status" shows an interrupted load until the same input is
+loaded again, or until the load is dismissed.`,
+		Example: `  arakoon range --config old.ini --limit 0 --output plain > all.tsv
+  arakoon load --config new.ini all.tsv
+  arakoon load --prune exported.tsv
+  arakoon load --dismiss 5c1f0e2a9b7d3c44`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 || args[0] == "-" {
-				return a.load(cmd.Context(), "standard input", a.input(), func(int) {})
-			}
-			f, err := os.Open(args[0])
-			if err != nil {
+		RunE: func(cmd *cobra.Command, args []string) error { return a.runLoad(cmd.Context(), args, f) },
+	}
+	c.Flags().BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
+	c.Flags().BoolVar(&f.prune, "prune", false, "delete the keys under the dump's prefix that the dump lacks")
+	c.Flags().StringVar(&f.dismiss, "dismiss", "", "load nothing, and remove the interrupted load with this `ID` from the status")
+	c.Flags().BoolVar(&f.unlockEtcd, "unlock-etcd", false, "load nothing, and discard the etcd keys of an interrupted load of release 0.1.0")
+	c.MarkFlagsMutuallyExclusive("prune", "dismiss", "unlock-etcd")
+	return c
+}
+
+func (a *app) runLoad(ctx context.Context, args []string, f loadFlags) error {
+	switch {
+	case len(args) > 0 && (f.dismiss != "" || f.unlockEtcd):
+		return &usageError{"--dismiss and --unlock-etcd load nothing: omit the file"}
+	case f.dismiss != "":
+		return a.dismissLoad(ctx, f.dismiss)
+	case f.unlockEtcd:
+		return a.unlockEtcd(ctx, f.yes)
+	}
+	path := "-"
+	if len(args) > 0 {
+		path = args[0]
+	}
+	in, err := a.openLoadInput(ctx, path)
+	if err != nil {
+		return err
+	}
+	defer in.close()
+	return a.load(ctx, in, f)
+}
+
+// load plans the load, asks for confirmation, and then writes.
+func (a *app) load(ctx context.Context, in *loadInput, f loadFlags) error {
+	return a.withConnection(func(c *client.Client, cfg *config.Config) error {
+		l := &loader{app: a, client: c, input: in, prune: f.prune, progress: a.newProgress()}
+		err := l.plan(ctx)
+		l.progress.clear()
+		if err != nil {
+			return fmt.Errorf("%w; nothing was stored", err)
+		}
+		a.printWarnings(l.warnings)
+		if question := l.question(cfg.ClusterID); question != "" {
+			if err := a.confirm(f.yes, cfg.ClusterID, question); err != nil {
 				return err
 			}
-			defer func() { _ = f.Close() }() // opened read-only
-			var begin [8]byte
-			// ReadAt fails on a pipe, so piped input is always treated as a text dump.
-			if n, _ := f.ReadAt(begin[:], 0); tree.HasMagic(begin[:n]) {
-				return a.load(cmd.Context(), args[0], a.dumpOfStore(args[0]), func(int) {})
-			}
-			if err := checkDumpComplete(f); err != nil {
-				return fmt.Errorf("%s: %w; nothing was stored", args[0], err)
-			}
-			return a.load(cmd.Context(), args[0], f, a.readProgress(f))
-		},
-	}
+		}
+		err = l.write(ctx)
+		l.progress.clear()
+		if err != nil {
+			return err
+		}
+		return l.printResult()
+	})
 }
 
-// dumpOfStore returns a reader that yields the store file at path in the format of --dump-store
-// -dump-values.
-func (a *app) dumpOfStore(path string) io.Reader {
-	r, w := io.Pipe()
-	go func() {
-		f, err := a.openStore([]string{path}, "")
-		if err == nil {
-			defer f.Close()
-			text := bufio.NewWriter(w)
-			err = errors.Join(dumpAsArakoon(text, a.stderr, f, true), text.Flush())
-		}
-		if errors.Is(err, errIntegrity) { // the dump's trailer reports the corruption
-			err = nil
-		}
-		_ = w.CloseWithError(err) // always returns nil
-	}()
-	return r
-}
-
-// readProgress returns a function that displays how many bytes of f have been read.
-func (a *app) readProgress(f *os.File) func(done int) {
-	info, err := f.Stat()
-	if err != nil || info.Size() == 0 {
-		return func(int) {}
-	}
-	report := a.progress("MiB", 1<<20)
-	return func(done int) { report(done, int(info.Size())) }
-}
-
-// rejectBinaryInput returns an error with advice if the input is compressed data or a backup
-// instead of a text dump.
-func rejectBinaryInput(in *bufio.Reader) error {
-	// The error can be ignored here, because the next read reports it again.
-	begin, _ := in.Peek(8)
-	for magic, unpack := range map[string]string{"\x1f\x8b": "gunzip", "(\xb5/\xfd": "unzstd", "\xfd7zXZ": "unxz", "BZh91AY&": "bunzip2"} {
-		if bytes.HasPrefix(begin, []byte(magic)) {
-			return fmt.Errorf("the input is compressed: decompress it with %s first", unpack)
-		}
-	}
-	if tree.HasMagic(begin) {
-		return errors.New("a backup cannot be read from a pipe: write it to a file and load the file")
-	}
-	return nil
-}
-
-// load reads a dump from in and stores its entries in the cluster. name identifies the input in
-// messages, and progress is called with the number of bytes read so far.
-func (a *app) load(ctx context.Context, name string, in io.Reader, progress func(read int)) error {
-	cfg, err := a.clientConfig()
-	if err != nil {
-		return err
-	}
-	c, err := a.newClient(cfg)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = c.Close() }() // a close error does not affect the result
-	l := &loader{Writer: bulk.Writer{Client: c, Timeout: a.flags.timeout}, a: a}
-	l.etcd = mvccdump.Loader{Send: l.sendPart, Now: time.Now()}
-	defer l.reportEtcd()
-	text := bufio.NewReader(in)
-	if err := rejectBinaryInput(text); err != nil {
-		return fmt.Errorf("%s: %w; nothing was stored", name, err)
-	}
-	lines := bufio.NewScanner(text)
-	lines.Buffer(nil, maxEntryLine)
-	lines.Split(scanCompleteLines)
-	read := 0
-	n := 1
-	for ; lines.Scan(); n++ {
-		read += len(lines.Bytes()) + 1
-		if err := l.addLine(ctx, lines.Text()); err != nil {
-			return fmt.Errorf("%s:%d: %w; %d entries were stored", name, n, err, l.Stored)
-		}
-		progress(read)
-	}
-	if err := lines.Err(); err != nil {
-		if errors.Is(err, bufio.ErrTooLong) {
-			err = fmt.Errorf("the line exceeds the maximum length of %s", size(maxEntryLine))
-		}
-		return fmt.Errorf("%s:%d: %w; %d entries were stored", name, n, err, l.Stored)
-	}
-	err = l.Flush(ctx)
-	if err == nil && l.dump.inside {
-		err = errTruncatedDump
-	} else if err == nil {
-		err = l.etcd.Finish(ctx)
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w; %d entries were stored", name, err, l.Stored)
-	}
-	if warning := l.dump.finalWarning(); warning != "" {
-		fmt.Fprintf(a.stderr, "warning: %s: %s\n", name, warning)
-	}
+func (l *loader) printResult() (err error) {
+	a := l.app
+	stored := l.native.keys + l.etcd.keys
 	if a.isJSON() {
-		err = a.json(object{"stored": l.Stored})
+		err = a.json(object{"stored": stored, "etcd_keys": l.etcd.keys, "overwritten": l.native.different + l.etcd.different,
+			"deleted": l.surplus, "skipped_leased": l.leased, "kept_leased": l.surplusLeased})
 	} else {
-		_, err = fmt.Fprintln(a.stdout, l.Stored)
+		if l.prune {
+			fmt.Fprintf(a.stderr, "deleted %d keys that the dump lacks\n", l.surplus)
+		}
+		_, err = fmt.Fprintln(a.stdout, stored)
 	}
 	if err == nil && l.dump.damaged {
-		err = &silentError{errIntegrity}
+		return &silentError{errIntegrity}
 	}
 	return err
 }
 
-// scanCompleteLines is like bufio.ScanLines, but returns an error if the last line has no newline.
-// Otherwise a value that was cut off in a truncated file would be stored as if it were complete.
-func scanCompleteLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
-	if atEOF && len(data) > 0 && !bytes.Contains(data, []byte("\n")) {
-		return 0, nil, errors.New("the file is truncated: its last line does not end with a newline")
-	}
-	return bufio.ScanLines(data, atEOF)
-}
-
-// loader parses the lines of a dump and stores their entries in the cluster.
-type loader struct {
-	bulk.Writer
-	a    *app
-	dump dumpReader
-	etcd mvccdump.Loader
-}
-
-// sendPart sends one chunk of the dumped MVCC store (the etcd key space) to the cluster. It first
-// flushes the buffered ordinary keys, so that they are stored even if the cluster rejects the
-// chunk.
-func (l *loader) sendPart(ctx context.Context, part []byte) error {
-	if err := l.Flush(ctx); err != nil {
-		return err
-	}
-	return l.UserFunction(ctx, kvstore.RestoreFunction, part)
-}
-
-func (l *loader) reportEtcd() {
-	switch e := &l.etcd; {
-	case e.Unfinished():
-		fmt.Fprintln(l.a.stderr, "warning: the cluster rejects etcd clients until a load completes. Next: load the whole file again")
-	case e.Finished():
-		fmt.Fprintf(l.a.stderr, "restored the etcd key space: %d keys, %d leases; revisions continue above %d\n", e.Keys, e.Leases, e.Revision())
-	}
-}
-
-// dumpHead matches the metadata lines that --dump-store prints before the entries.
-var dumpHead = regexp.MustCompile(`^(i|master|routing|interval|cluster_id) ?:[^\t]*$`)
-
-func (l *loader) addLine(ctx context.Context, line string) error {
-	if l.Added() == 0 && dumpHead.MatchString(line) {
-		return nil
-	}
-	if delimiter, err := l.dump.trackLine(l.a, line); delimiter {
-		return err
-	}
-	if mvccdump.IsLine(line) {
-		return l.etcd.ReadLine(ctx, line)
-	}
-	k, v, found := strings.Cut(line, "\t")
-	if !found {
-		return &usageError{"no tab between key and value; write the entries with --output plain"}
-	}
-	key, err := l.a.parseWord(k)
+func (a *app) dismissLoad(ctx context.Context, text string) error {
+	id, err := strconv.ParseUint(text, 16, 64)
 	if err != nil {
-		return err
+		return &usageError{fmt.Sprintf("--dismiss %s: expected the ID of a load, as shown by arakoon status", text)}
 	}
-	value, err := l.a.parseWord(v)
-	if err != nil {
-		return err
-	}
-	return l.Set(ctx, string(key), value)
+	return a.withClient(ctx, func(ctx context.Context, c *client.Client, _ *config.Config) error {
+		m, err := masterMembership(ctx, c)
+		if err != nil {
+			return err
+		}
+		if !isUnfinished(m.Health, id) {
+			return fmt.Errorf("unfinished load %s: %w (arakoon status lists the unfinished loads)", text, client.ErrNotFound)
+		}
+		return a.printOutcome(c.RecordLoad(ctx, command.RecordLoad{ID: id, Finished: true}))
+	})
 }
 
-// parseWord decodes a key or value that was written by app.show or by the OCaml Arakoon's
-// --dump-store.
-func (a *app) parseWord(s string) ([]byte, error) {
-	if a.flags.hex || a.flags.base64 || !strings.HasPrefix(s, `"`) {
-		return a.argument(s)
+// masterMembership returns the membership and health according to the master. Health is not nil.
+// Both are empty if the server is too old to report them.
+func masterMembership(ctx context.Context, c *client.Client) (*client.Membership, error) {
+	// Any node responds to Members, so a linearizable read must locate the master first.
+	_, err := c.Features(ctx)
+	if err != nil && !errors.Is(err, client.ErrNotFound) {
+		return nil, err
 	}
-	b, ok := ocaml.Unquote(s)
-	if !ok {
-		return nil, &usageError{fmt.Sprintf("%.40s: unterminated quoted string or invalid escape sequence", s)}
+	m, err := c.Members(ctx, "")
+	if errors.Is(err, client.ErrRefused) {
+		m = &client.Membership{}
+	} else if err != nil {
+		return nil, err
 	}
-	return b, nil
+	if m.Health == nil {
+		m.Health = &client.Health{}
+	}
+	return m, nil
+}
+
+func isUnfinished(h *client.Health, id uint64) bool {
+	return slices.ContainsFunc(h.Loads, func(l client.Load) bool { return l.ID == fmt.Sprintf("%016x", id) })
+}
+
+// discardWarning describes the effect of discardRestore.
+const discardWarning = "The etcd keys that an unfinished load of release 0.1.0 has written will be discarded, and etcd clients will be admitted again."
+
+func (a *app) unlockEtcd(ctx context.Context, yes bool) error {
+	return a.withConnection(func(c *client.Client, cfg *config.Config) error {
+		locked, err := a.isEtcdLocked(ctx, c)
+		if err != nil {
+			return err
+		}
+		if !locked {
+			return errors.New("the etcd key space is not locked; nothing was changed")
+		}
+		if err := a.confirm(yes, cfg.ClusterID, discardWarning); err != nil {
+			return err
+		}
+		return a.printOutcome(a.discardRestore(ctx, c))
+	})
+}
+
+// isEtcdLocked reports whether etcd clients are refused because of an unfinished load of release
+// 0.1.0. The revisions feature must be enabled.
+func (a *app) isEtcdLocked(ctx context.Context, c *client.Client) (bool, error) {
+	_, err := bulk.Reader{Client: c, Timeout: a.flags.timeout}.Query(ctx, mvcc.Txn{})
+	if errors.Is(err, mvcc.ErrRestoring) {
+		return true, nil
+	}
+	return false, err
+}
+
+func (a *app) discardRestore(ctx context.Context, c *client.Client) error {
+	part := client.Some(mvcc.DiscardRestore(rand.Int64()))
+	w := bulk.Writer{Client: c, Timeout: a.flags.timeout}
+	return w.Retry(ctx, func(ctx context.Context) error {
+		_, err := c.UserFunction(ctx, kvstore.RestoreFunction, part)
+		return err
+	})
 }

@@ -15,8 +15,8 @@ import (
 func TestLoad_KeepsNoEndlessLine(t *testing.T) {
 	a := &app{stdout: io.Discard, stderr: io.Discard, flags: flags{cluster: "c", endpoints: []string{"n0=127.0.0.1:1"}, timeout: time.Second}}
 	endless := io.MultiReader(strings.NewReader("a\t1\n"), forever('x'))
-	err := a.load(t.Context(), "f", endless, func(int) {})
-	require.ErrorContains(t, err, "f:2: the line exceeds the maximum length of 64.0 MiB; 0 entries were stored")
+	err := a.load(t.Context(), a.streamInput("f", endless), loadFlags{})
+	require.ErrorContains(t, err, "f:2: the line exceeds the maximum length of 64.0 MiB; nothing was stored")
 }
 
 // TestInputsWithoutAnEnd: what is piped in may never end, and is refused all the same.

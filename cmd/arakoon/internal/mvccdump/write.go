@@ -1,5 +1,5 @@
 // Package mvccdump writes the MVCC store (the etcd key space) as lines of a dump (write.go), and
-// restores those lines into a cluster (load.go). The lines contain no tab, so they cannot be
+// parses those lines (read.go). The lines contain no tab, so they cannot be
 // confused with entries of the native key space:
 //
 //	etcd revision REVISION

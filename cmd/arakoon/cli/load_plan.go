@@ -1,0 +1,402 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/bulk"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+)
+
+// loader performs one load. It reads the input three times: to check it, to compare it with the
+// cluster, and to write it. This file contains the first two passes, which change nothing.
+type loader struct {
+	app      *app
+	client   *client.Client
+	input    *loadInput
+	prune    bool
+	progress *progressMeter
+	warnings []string
+
+	// These fields describe the input.
+	dump         *dumpReader
+	native, etcd loadSpace
+	leased       int // number of keys that are skipped because they had a lease
+
+	// These fields describe the cluster.
+	members     *client.Membership
+	users       []client.User // the users that the caller can see
+	enablesEtcd bool          // the load must enable the revisions feature
+	unlocksEtcd bool          // the load must discard an unfinished load of release 0.1.0
+
+	// These fields are the result of the comparison.
+	unchanged     []bool    // for each key to load, whether it need not be written
+	writes        int       // number of keys to write
+	bytes         uint64    // total size of these keys and their values
+	surplus       int       // number of keys that --prune deletes
+	surplusKeys   spoolFile // these keys, as a dump without values
+	surplusLeased int       // number of keys that --prune keeps because they have a lease
+}
+
+// loadSpace describes the keys to load into one key space.
+type loadSpace struct {
+	keys      int
+	last      string
+	unordered bool // the keys are not strictly ascending, so a key may occur twice
+	different int  // number of keys that have another value in the cluster
+	example   string
+}
+
+func (l *loader) space(e dumpEntry) *loadSpace {
+	if e.etcd {
+		return &l.etcd
+	}
+	return &l.native
+}
+
+func (l *loader) warn(format string, args ...any) {
+	l.warnings = append(l.warnings, fmt.Sprintf(format, args...))
+}
+
+// plan makes all checks, and determines the changes.
+func (l *loader) plan(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{l.checkInput, l.inspectCluster, l.inspectEtcd, l.compare, l.checkSpace} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *loader) checkInput(ctx context.Context) (err error) {
+	l.dump, err = l.input.read(func(e dumpEntry) error {
+		if e.leased {
+			l.leased++
+			return nil
+		}
+		if err := bulk.Check(e.key, e.value, e.etcd); err != nil {
+			return fmt.Errorf("key %s with a value of %d bytes is outside the limits (%w): %w", command.QuoteShort(e.key), len(e.value), client.ErrLimit, err)
+		}
+		s := l.space(e)
+		s.unordered = s.unordered || s.keys > 0 && e.key <= s.last
+		s.last = e.key
+		s.keys++
+		l.reportProgress("checked", l.native.keys+l.etcd.keys)
+		return ctx.Err()
+	})
+	if err != nil {
+		return err
+	}
+	if l.prune && (l.dump.dumps != 1 || len(l.dump.scopes) != 1 || l.dump.warning != "") {
+		return &usageError{l.input.name + ": --prune needs one complete dump that records its prefix, as written by arakoon backup export"}
+	}
+	if l.dump.warning != "" {
+		l.warn("%s: %s", l.input.name, l.dump.warning)
+	}
+	if l.input.isBackup {
+		l.warn("%s is a backup, but load copies only keys and values. Users, leases and revisions need arakoon restore", l.input.name)
+	}
+	if l.leased > 0 {
+		l.warn("%d etcd keys are skipped because they were attached to leases, and would never expire without them", l.leased)
+	}
+	return nil
+}
+
+func (l *loader) reportProgress(activity string, keys int) {
+	if keys%1024 == 0 {
+		l.progress.printf("%s %d keys", activity, keys)
+	}
+}
+
+func (l *loader) inspectCluster(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, l.app.flags.timeout)
+	defer cancel()
+	l.members, err = masterMembership(ctx, l.client)
+	if err != nil {
+		return err
+	}
+	if !l.canRecord() {
+		l.warn("arakoon status cannot show this load if it is interrupted, because the cluster version is below %d", command.LoadsVersion)
+	}
+	if l.members.Health.Version >= command.UsersVersion {
+		l.users, err = l.client.Users(ctx)
+	}
+	return err
+}
+
+func (l *loader) canRecord() bool { return l.members.Health.Version >= command.LoadsVersion }
+
+// require returns an error unless the caller has the role on key. The caller need not know its own
+// name, because it can see another user's grant only if it is an admin on that grant's prefix.
+func (l *loader) require(role command.Role, key string) error {
+	covers := func(g command.Grant) bool { return g.Role >= role && strings.HasPrefix(key, g.Prefix) }
+	if len(l.users) == 0 || slices.ContainsFunc(l.users, func(u client.User) bool { return slices.ContainsFunc(u.Grants, covers) }) {
+		return nil
+	}
+	return fmt.Errorf("%w: you lack the role %v on %s", client.ErrDenied, role, command.QuoteShort(key))
+}
+
+func (l *loader) prunesEtcd() bool { return l.prune && l.dump.scopes[0].etcd }
+
+// inspectEtcd determines what must happen before etcd keys can be written.
+func (l *loader) inspectEtcd(ctx context.Context) error {
+	if l.etcd.keys == 0 && !l.prunesEtcd() {
+		return nil
+	}
+	if l.members.Health.Speaks < command.LoadsVersion {
+		return errors.New("the input has etcd keys, which a master of release 0.1.0 or older cannot load: upgrade the nodes first")
+	}
+	ctx, cancel := context.WithTimeout(ctx, l.app.flags.timeout)
+	defer cancel()
+	features, err := l.client.Features(ctx)
+	if err != nil {
+		return err
+	}
+	l.enablesEtcd = !slices.Contains(features, command.FeatureRevisions)
+	if !l.enablesEtcd {
+		l.unlocksEtcd, err = l.app.isEtcdLocked(ctx, l.client)
+	}
+	if err != nil || !l.startsEtcd() {
+		return err
+	}
+	if err := l.require(command.RoleAdmin, ""); err != nil {
+		return fmt.Errorf("the etcd key space is disabled or locked, which only an admin can change: %w", err)
+	}
+	return nil
+}
+
+// startsEtcd reports whether the etcd key space is unavailable now, and empty once the load begins.
+func (l *loader) startsEtcd() bool { return l.enablesEtcd || l.unlocksEtcd }
+
+func (l *loader) reader(etcd bool) bulk.Reader {
+	return bulk.Reader{Client: l.client, Timeout: l.app.flags.timeout, Etcd: etcd}
+}
+
+// compare checks the caller's role on each key, and reads the key in the cluster.
+func (l *loader) compare(ctx context.Context) error {
+	l.unchanged = make([]bool, l.native.keys+l.etcd.keys)
+	native := l.newComparer(&l.native, false)
+	etcd := l.newComparer(&l.etcd, true)
+	var surplus *surplusFinder
+	if l.prune {
+		var err error
+		surplus, err = l.findSurplus(ctx)
+		if err != nil {
+			return err
+		}
+		defer surplus.stop()
+	}
+	err := l.eachKey(surplus.keep, func(index int, e dumpEntry) error {
+		l.reportProgress("compared", index+1)
+		if err := l.require(command.RoleWrite, e.key); err != nil {
+			return err
+		}
+		switch {
+		case !e.etcd:
+			return native.Add(ctx, index, e.key, e.value)
+		case l.startsEtcd():
+			etcd.Report(index, e.key, e.value, bulk.Absent)
+			return nil
+		default:
+			return etcd.Add(ctx, index, e.key, e.value)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if err := native.Flush(ctx); err != nil {
+		return err
+	}
+	if err := etcd.Flush(ctx); err != nil {
+		return err
+	}
+	return surplus.finish()
+}
+
+// eachKey reads the input again. It calls every for each key, and then load for each key that the
+// load stores, with the key's index in l.unchanged.
+func (l *loader) eachKey(every func(dumpEntry) error, load func(index int, e dumpEntry) error) error {
+	next := 0
+	_, err := l.input.read(func(e dumpEntry) error {
+		if err := every(e); err != nil || e.leased {
+			return err
+		}
+		if next == len(l.unchanged) {
+			return errInputChanged
+		}
+		next++
+		return load(next-1, e)
+	})
+	return err
+}
+
+func (l *loader) newComparer(s *loadSpace, etcd bool) *bulk.Comparer {
+	return &bulk.Comparer{Reader: l.reader(etcd), Report: func(index int, key string, value []byte, state bulk.State) {
+		// If a key occurs twice, an equal value may have to replace the one that the load wrote earlier.
+		if state == bulk.Equal && !s.unordered {
+			l.unchanged[index] = true
+			return
+		}
+		l.writes++
+		l.bytes += uint64(len(key) + len(value))
+		if state == bulk.Different {
+			s.different++
+			s.example = key
+		}
+	}}
+}
+
+// surplusFinder finds the keys that --prune deletes, by merging the keys of the dump with those of
+// the cluster. It saves them, so that a key that is created after the confirmation is not deleted.
+// A nil surplusFinder finds nothing.
+type surplusFinder struct {
+	loader *loader
+	scope  dumpScope
+	saved  *bufio.Writer
+	next   func() (bulk.Key, error, bool)
+	stop   func()
+	head   *bulk.Key // key of the cluster that has been read but not merged, or nil
+	last   *string   // previous key of the dump, or nil
+}
+
+func (l *loader) findSurplus(ctx context.Context) (f *surplusFinder, err error) {
+	l.surplusKeys, err = l.input.newSpoolFile()
+	if err != nil {
+		return nil, err
+	}
+	f = &surplusFinder{loader: l, scope: l.dump.scopes[0], saved: bufio.NewWriter(l.surplusKeys)}
+	keys := l.reader(f.scope.etcd).Keys(ctx, f.scope.prefix, f.scope.single)
+	if f.scope.etcd && l.startsEtcd() {
+		keys = func(func(bulk.Key, error) bool) {}
+	}
+	f.next, f.stop = iter.Pull2(keys)
+	return f, nil
+}
+
+// keep processes the next key of the dump.
+func (f *surplusFinder) keep(e dumpEntry) error {
+	if f == nil {
+		return nil
+	}
+	if !f.scope.contains(e) || f.last != nil && e.key <= *f.last {
+		return &usageError{fmt.Sprintf("key %s is out of order or outside the dump's scope, but --prune needs the %v in ascending order", command.QuoteShort(e.key), f.scope)}
+	}
+	f.last = &e.key
+	if err := f.saveWhile(func(key string) bool { return key < e.key }); err != nil {
+		return err
+	}
+	if f.head != nil && f.head.Name == e.key {
+		f.head = nil
+	}
+	return nil
+}
+
+// finish processes the keys of the cluster that follow the last key of the dump.
+func (f *surplusFinder) finish() error {
+	if f == nil {
+		return nil
+	}
+	if err := f.saveWhile(func(string) bool { return true }); err != nil {
+		return err
+	}
+	if l := f.loader; l.surplusLeased > 0 {
+		l.warn("%d etcd keys that the dump lacks are kept because they are attached to leases, and may be locks that clients hold", l.surplusLeased)
+	}
+	return f.saved.Flush()
+}
+
+func (f *surplusFinder) saveWhile(isSurplus func(key string) bool) error {
+	for {
+		if f.head == nil {
+			key, err, more := f.next()
+			if err != nil || !more {
+				return err
+			}
+			f.head = &key
+		}
+		if !isSurplus(f.head.Name) {
+			return nil
+		}
+		if err := f.save(*f.head); err != nil {
+			return err
+		}
+		f.head = nil
+	}
+}
+
+func (f *surplusFinder) save(key bulk.Key) error {
+	l := f.loader
+	if key.Leased {
+		l.surplusLeased++
+		return nil
+	}
+	if err := l.require(command.RoleWrite, key.Name); err != nil {
+		return err
+	}
+	l.surplus++
+	_, err := fmt.Fprintf(f.saved, "%s\t\n", command.Quote(key.Name))
+	return err
+}
+
+// checkSpace compares the size of the changes with the free disk space of each node. It refuses the
+// load only because of the master, so that one full disk elsewhere does not prevent an urgent repair.
+func (l *loader) checkSpace(ctx context.Context) error {
+	if l.writes == 0 {
+		return nil
+	}
+	if err := checkLoadFits(l.members.Source, l.members.Health, l.bytes); err != nil {
+		return err
+	}
+	for _, m := range l.members.Members {
+		if m.Witness || m.Name == l.members.Source || m.Voter && !m.Votes {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+		other, err := l.client.Members(ctx, m.Name)
+		cancel()
+		if err != nil || other.Health == nil {
+			continue // the load does not need this node
+		}
+		if err := checkLoadFits(m.Name, other.Health, l.bytes); err != nil {
+			l.warn("%v", err)
+		}
+	}
+	return nil
+}
+
+// checkLoadFits returns an error if a node has no space for keys and values of the given size.
+func checkLoadFits(node string, h *client.Health, bytes uint64) error {
+	needed := 2 * bytes // once in the log and once in the store
+	if !h.DiskLow && (h.DiskFree == 0 || needed <= h.DiskFree) {
+		return nil
+	}
+	return &exitError{code: exitLimit, err: fmt.Errorf("node %s is too low on disk space: the load needs about %s, and %s are free. Next: free up disk space, or enlarge the disk",
+		node, size(int64(needed)), size(int64(h.DiskFree)))}
+}
+
+// question describes the effects that need confirmation, or returns "" if there are none.
+func (l *loader) question(cluster string) string {
+	var lines []string
+	if s := &l.native; s.different > 0 {
+		lines = append(lines, fmt.Sprintf("%d keys of cluster %s have a different value and will be overwritten, for example %s.", s.different, cluster, command.QuoteShort(s.example)))
+	}
+	if s := &l.etcd; s.different > 0 {
+		lines = append(lines, fmt.Sprintf("%d etcd keys of cluster %s have a different value or a lease and will be overwritten, for example %s.", s.different, cluster, command.QuoteShort(s.example)))
+	}
+	if l.surplus > 0 {
+		lines = append(lines, fmt.Sprintf("%d %v will be deleted from cluster %s, because the dump lacks them.", l.surplus, l.dump.scopes[0], cluster))
+	}
+	if l.enablesEtcd {
+		lines = append(lines, fmt.Sprintf("The input has etcd keys, so the revisions feature of cluster %s will be enabled permanently.", cluster))
+	}
+	if l.unlocksEtcd {
+		lines = append(lines, discardWarning)
+	}
+	return strings.Join(lines, "\n")
+}

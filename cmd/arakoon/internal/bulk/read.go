@@ -1,0 +1,188 @@
+package bulk
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+)
+
+// Reader reads one key space with linearizable reads. Client and Timeout must be set.
+type Reader struct {
+	Client  *client.Client
+	Timeout time.Duration // timeout for each request
+	Etcd    bool          // read the etcd key space instead of the native one
+}
+
+// Query executes a read-only request in the etcd key space. A refusal is returned as an mvcc.Error.
+func (r Reader) Query(ctx context.Context, request mvcc.Request) (mvcc.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	encoded, err := r.Client.QueryMVCC(ctx, mvcc.Encode(request))
+	if err != nil {
+		return mvcc.Result{}, err
+	}
+	result, err := mvcc.DecodeResult(encoded)
+	return result, cmp.Or(err, result.Err())
+}
+
+// Key is a key that exists in the cluster.
+type Key struct {
+	Name   string
+	Leased bool // the key is attached to a lease
+}
+
+// Keys iterates in ascending order over the keys that start with prefix or, if single is true, over
+// the key that equals prefix. The iteration ends after the first error.
+func (r Reader) Keys(ctx context.Context, prefix string, single bool) iter.Seq2[Key, error] {
+	if r.Etcd {
+		return r.etcdKeys(ctx, etcdSpan(prefix, single))
+	}
+	span := client.Prefix(prefix)
+	if single {
+		span = client.Between(prefix, prefix)
+	}
+	return func(yield func(Key, error) bool) {
+		for name, err := range r.Client.ScanKeys(ctx, span) {
+			if !yield(Key{Name: name}, err) {
+				return
+			}
+		}
+	}
+}
+
+func etcdSpan(prefix string, single bool) mvcc.Span {
+	if single {
+		return mvcc.Span{Key: prefix}
+	}
+	const lowestKey = "\x00"
+	_, end := command.PrefixBounds(prefix)
+	return mvcc.Span{Key: cmp.Or(prefix, lowestKey), End: cmp.Or(end.Key, mvcc.NoEnd)}
+}
+
+func (r Reader) etcdKeys(ctx context.Context, span mvcc.Span) iter.Seq2[Key, error] {
+	return func(yield func(Key, error) bool) {
+		// The pages are large, because the cluster counts all remaining keys for each of them.
+		request := mvcc.Range{Span: span, Limit: 16 * maxEntries, KeysOnly: true}
+		for {
+			page, err := r.Query(ctx, request)
+			if isRefusal(err) && request.Limit > 1 {
+				request.Limit /= 2
+				continue
+			}
+			if err != nil {
+				yield(Key{}, err)
+				return
+			}
+			for _, e := range page.Entries {
+				if !yield(Key{Name: e.Key, Leased: e.Lease != 0}, nil) {
+					return
+				}
+				request.Span.Key = e.Key + "\x00"
+			}
+			if !page.More {
+				return
+			}
+		}
+	}
+}
+
+// State describes a key in the cluster, relative to the entry with which it was compared.
+type State int
+
+// Values of State.
+const (
+	Absent    State = iota
+	Equal           // the key has the same value and no lease
+	Different       // the key has another value, or is attached to a lease
+)
+
+// Comparer compares entries with the contents of a key space, in batches. It is not safe for
+// concurrent use.
+type Comparer struct {
+	Reader
+	// Report receives the result for each entry, in the order in which the entries were added.
+	Report func(tag int, key string, value []byte, state State)
+
+	batch batch
+}
+
+// Add adds an entry to the current batch. If the batch is full, Add flushes it first. The tag is
+// passed to Report.
+func (c *Comparer) Add(ctx context.Context, tag int, key string, value []byte) error {
+	next := item{key: key, value: value, tag: tag}
+	if !c.batch.fits(next, c.Etcd) {
+		if err := c.Flush(ctx); err != nil {
+			return err
+		}
+	}
+	c.batch.add(next)
+	return nil
+}
+
+// Flush compares the buffered entries.
+func (c *Comparer) Flush(ctx context.Context) error {
+	compare := c.compareNative
+	if c.Etcd {
+		compare = c.compareEtcd
+	}
+	return c.batch.flush(func(items []item) error {
+		states, err := compare(ctx, items)
+		if err != nil {
+			return err
+		}
+		if len(states) != len(items) {
+			return fmt.Errorf("the cluster returned %d results for %d keys", len(states), len(items))
+		}
+		for i, it := range items {
+			c.Report(it.tag, it.key, it.value, states[i])
+		}
+		return nil
+	})
+}
+
+func (c *Comparer) compareNative(ctx context.Context, items []item) ([]State, error) {
+	keys := make([]string, len(items))
+	for i, it := range items {
+		keys[i] = it.key
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	stored, err := c.Client.MultiGetOption(ctx, keys)
+	states := make([]State, len(stored))
+	for i, o := range stored[:min(len(stored), len(items))] {
+		states[i] = stateOf(o.Some, bytes.Equal(o.Bytes, items[i].value))
+	}
+	return states, err
+}
+
+func (c *Comparer) compareEtcd(ctx context.Context, items []item) ([]State, error) {
+	var txn mvcc.Txn
+	for _, it := range items {
+		txn.Then = append(txn.Then, mvcc.Range{Span: mvcc.Span{Key: it.key}})
+	}
+	result, err := c.Query(ctx, txn)
+	states := make([]State, len(result.Results))
+	for i, r := range result.Results[:min(len(states), len(items))] {
+		found := len(r.Entries) > 0
+		states[i] = stateOf(found, found && r.Entries[0].Lease == 0 && bytes.Equal(r.Entries[0].Value, items[i].value))
+	}
+	return states, err
+}
+
+func stateOf(found, equal bool) State {
+	switch {
+	case !found:
+		return Absent
+	case equal:
+		return Equal
+	default:
+		return Different
+	}
+}

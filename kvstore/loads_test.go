@@ -1,0 +1,69 @@
+package kvstore
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+)
+
+func TestLoads_OnlyTheOwnerOrAnAdminChangesARecord(t *testing.T) {
+	s := storeWithOwners(t)
+	require.Equal(t, command.CodeDenied, applyAs(s, "idle", command.RecordLoad{ID: 1}))
+	require.Zero(t, applyAs(s, "alice", command.RecordLoad{ID: 1}, command.RecordLoad{ID: 2}))
+	require.Zero(t, applyAs(s, "bob", command.RecordLoad{ID: 3, Source: "b.tsv", Entries: 9}))
+	require.Equal(t, command.CodeDenied, applyAs(s, "bob", command.RecordLoad{ID: 1, Finished: true}))
+	require.Equal(t, command.CodeBadInput, applyAs(s, "bob", command.RecordLoad{ID: 4, Source: "\x1b[2J"}))
+	require.Len(t, s.Loads(), 3)
+
+	require.Zero(t, applyAs(s, "alice", command.RecordLoad{ID: 1, Finished: true}, command.RecordLoad{ID: 1, Finished: true}))
+	require.Zero(t, applyAs(s, "root", command.RecordLoad{ID: 2, Finished: true}))
+	require.Equal(t, []Load{{ID: 3, User: "bob", Source: "b.tsv", Entries: 9}}, s.Loads())
+}
+
+func TestLoads_SurviveACheckpointAndASnapshot(t *testing.T) {
+	for _, hasUsers := range []bool{false, true} {
+		from := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30})
+		if hasUsers {
+			addUsers(t, from)
+		}
+		require.Zero(t, applyAs(from, "alice", command.RecordLoad{ID: 1, Source: "a.tsv", Done: 2, Entries: 3}))
+		applyValue(from, core.CheckpointValue(1))
+		settle(from)
+		s := copyOf(t, from, from.Export().Manifest(), simdisk.NewMem(0))
+		require.Equal(t, []Load{{ID: 1, User: "alice", Source: "a.tsv", Done: 2, Entries: 3}}, s.Loads())
+		require.Equal(t, from.Policy().Encode(), s.Policy().Encode())
+		require.Zero(t, keyCount(view(s)))
+	}
+}
+
+// Limit: Unfinished runs of `arakoon load`
+func TestLoads_AreLimited(t *testing.T) {
+	s := New(Options{})
+	user := strings.Repeat("u", command.MaxUserNameBytes)
+	record := command.RecordLoad{Source: strings.Repeat("s", command.MaxLoadSourceBytes)}
+	for record.ID = 0; record.ID < 14; record.ID++ {
+		require.Zero(t, applyAs(s, user, record))
+	}
+	require.Equal(t, command.CodeBadInput, applyAs(s, user, record))
+	require.Zero(t, applyAs(s, user, command.RecordLoad{ID: 0, Finished: true}, record))
+}
+
+func TestMVCCQuery_RequiresTheReadRoleAndWritesNothing(t *testing.T) {
+	s := storeWithOwners(t)
+	require.NoError(t, executeAs(s, "bob", mvcc.Put{Key: "b", Value: []byte("secret")}))
+	ask := func(user string, r mvcc.Request) command.QueryResult {
+		return view(s).Query(command.QueryAs{User: user, Query: command.MVCCQuery{Request: mvcc.Encode(r)}})
+	}
+	read := mvcc.Range{Span: mvcc.Span{Key: "b"}}
+	require.Equal(t, command.CodeDenied, ask("alice", read).Code)
+	require.Contains(t, string(ask("bob", read).Value), "secret")
+	result, err := mvcc.DecodeResult(ask("bob", mvcc.Put{Key: "b"}).Value)
+	require.NoError(t, err)
+	require.Equal(t, mvcc.ErrMalformed, result.Refusal)
+}
