@@ -77,6 +77,7 @@ func (w *World) fork(old *Truth) {
 	t.setGhost(old.Ghost.Fork(w.ledgers(), w.votersChanged(t)), &w.Opts)
 	t.Sends = old.Sends.Fork(t.Ghost)
 	t.Proposals = old.Proposals.Fork(t.Ghost)
+	t.LogTimes = old.LogTimes.Fork()
 	t.Commits = old.Commits.Fork(t.Ghost)
 	t.Applies = old.Applies.Fork(t.Ghost, shared)
 	w.addHistory(t, old, shared)

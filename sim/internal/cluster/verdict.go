@@ -137,7 +137,6 @@ func (t *Truth) setGhost(g *oracle.Ghost, opts *config.Options) {
 	t.Ghost = g
 	t.Members.Ghost = g
 	t.Locality = oracle.Locality{Ghost: g, Opts: opts}
-	t.LogTimes = oracle.LogTimes{}
 	t.Reference = &oracle.Reference{Ghost: g}
 	t.Digests = oracle.Digests{Reference: t.Reference}
 	t.ClientLeases = oracle.ClientLeases{Drift: opts.Drift}

@@ -37,6 +37,10 @@ func (l *LogTimes) Proposed(i core.Instance, hash uint64, bounds StampBounds) {
 	}
 }
 
+// Fork returns the check for a history in which instances may get other values. The proposals are kept, because
+// that history may propose a value of the old one again.
+func (l *LogTimes) Fork() LogTimes { return LogTimes{proposals: l.proposals} }
+
 // Applied checks the value of instance i, and the clock of a node's store after that instance.
 func (l *LogTimes) Applied(seat core.Seat, i core.Instance, v core.Value, clock core.LogClock) *Violation {
 	if other, known := l.clocks[i]; known && other != clock {

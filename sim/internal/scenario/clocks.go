@@ -37,6 +37,9 @@ func runClockJump(s *sim.Stage) string {
 	for _, ahead := range []time.Duration{year, -year, 0} {
 		wrong.JumpClock(ahead)
 		s.Wait(20)
+		if !s.OK() {
+			return ""
+		}
 		for _, n := range s.Nodes {
 			if note := s.Status(n).Clock.Note; (note != "") != (n == wrong && ahead != 0) {
 				s.Failf("while the clock of n%d is %v ahead, n%d reports %q", wrong.Seat, ahead, n.Seat, note)
@@ -46,6 +49,9 @@ func runClockJump(s *sim.Stage) string {
 			s.Restart(n)
 		}
 		s.Wait(40)
+	}
+	if !s.OK() {
+		return ""
 	}
 	age := core.WallTimeOf(s.TrueTime()).Sub(wrong.Machine.Clock().Time)
 	if age > s.Opts.Lease {
