@@ -171,6 +171,7 @@ func notes(p *admin.StatusPage) string {
 	add(len(p.Log.Damage) > 0, "the log is corrupt")
 	if h := p.Membership.Health; h != nil {
 		add(h.TooLarge != "", h.TooLarge)
+		add(h.Clock != "", h.Clock)
 		add(len(h.Conflicts) > 0 && p.Waiting == "", "history conflicts with that of "+strings.Join(h.Conflicts, ", "))
 	}
 	for _, port := range slices.Sorted(maps.Keys(p.Connections)) {
