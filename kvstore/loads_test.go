@@ -32,13 +32,14 @@ func TestLoads_SurviveACheckpointAndASnapshot(t *testing.T) {
 		if hasUsers {
 			addUsers(t, from)
 		}
+		keys := keyCount(view(from))
 		require.Zero(t, applyAs(from, "alice", command.RecordLoad{ID: 1, Source: "a.tsv", Done: 2, Entries: 3}))
 		applyValue(from, core.CheckpointValue(1))
 		settle(from)
 		s := copyOf(t, from, from.Export().Manifest(), simdisk.NewMem(0))
 		require.Equal(t, []Load{{ID: 1, User: "alice", Source: "a.tsv", Done: 2, Entries: 3}}, s.Loads())
 		require.Equal(t, from.Policy().Encode(), s.Policy().Encode())
-		require.Zero(t, keyCount(view(s)))
+		require.Equal(t, keys, keyCount(view(s)))
 	}
 }
 

@@ -197,6 +197,22 @@ func TestLoad_PrunesEtcdKeysButLeavesLeasesAlone(t *testing.T) {
 	r.exits(exitNotFound, "m10", "arakoon user leases bob --revoke")
 }
 
+func TestLoad_OfAnExportUndoesAMistake(t *testing.T) {
+	r := newLoadRig(t, 0)
+	r.writeDump("good.tsv", "", "p/a\t1", "p/b\t2", etcdLine("p/a", "1"), etcdLine("p/b", "2"))
+	r.writeDump("mistake.tsv", "", "p/b\t0", "p/c\t0", etcdLine("p/b", "0"), etcdLine("p/c", "0"))
+	r.ok("m10", "arakoon load good.tsv && arakoon backup create good.backup && arakoon load --yes mistake.tsv && arakoon delete p/a")
+	for _, space := range []string{"", "--etcd"} {
+		r.ok("m10", "arakoon backup export p/ --from good.backup "+space+" | arakoon load --prune --yes")
+	}
+	require.Equal(t, "p/a\t1\np/b\t2\n", r.ok("m10", "arakoon prefix p/ -o plain"))
+	var got []string
+	for _, e := range r.etcdRange("p/").Entries {
+		got = append(got, e.Key, string(e.Value))
+	}
+	require.Equal(t, []string{"p/a", "1", "p/b", "2"}, got)
+}
+
 func TestLoad_UnlocksAClusterThatRelease010LeftLocked(t *testing.T) {
 	r := newLoadRig(t, 0)
 	r.writeDump("k.tsv", "", etcdLine("k", "v"))
