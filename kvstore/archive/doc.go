@@ -19,6 +19,37 @@
 // masters that extend the same history compete for one name, and exactly one of them succeeds. A
 // history can therefore neither branch nor overlap, even if a deposed master's write arrives late.
 //
+// # The archiver
+//
+// Every node that has a destination runs an [Archiver], which its Replica drives through
+// core.Archiver. The master writes the archive, followers only check the marker, and witnesses do
+// nothing. All access to the destination happens in jobs, on two lanes that do not wait for each other:
+//
+//	log lane    check the marker -> find the end -> compare it -> append a segment every second
+//	                  ^                                 | gap, rollback or successor
+//	                  | failure, or every 10 s          v
+//	                                               start the next history
+//
+//	bulk lane   list the archive -> write a full backup -> verify it -> delete expired objects
+//
+// A job has a time limit and can be interrupted. It never uses the log, and it reads the store only
+// through a checkpoint that the node can withdraw. A hanging destination therefore delays neither
+// clients nor repairs. All nodes keep the entries that are not archived yet, as far as their disks
+// allow.
+//
+// The Archiver keeps no state on the node. A new master learns everything from the destination, and
+// so does a master after any failure. These rules keep every advertised point restorable:
+//
+//   - Every job that changes the archive first checks the marker, whose ID the cluster has recorded.
+//   - A master appends only after it has found the end of the archive in its own history. It needs its
+//     lease to decide that, to start a history, and to delete. It needs no lease to append chosen
+//     entries, so a master that has stepped down spends up to a second on its last ones.
+//   - A full backup is published only once the segments have reached its instance.
+//   - A verification reads a full backup and the segments since the previous one. Its record marks
+//     any damage for all readers, and another full backup follows.
+//   - Retention measures age by the log in the archive, never by the present time. It keeps the two
+//     newest verified backups, and deletes a backup before the segments that follow it.
+//
 // # Reading order
 //
 //	bucket.go     the storage interface and the names of objects
@@ -29,5 +60,15 @@
 //	catalog.go    the contents of an archive, and the ranges that can be restored
 //	route.go      rebuilding the state at one point
 //	verify.go     reading everything
+//	archiver.go   the Archiver: options, terms, and the timestamps of an idle cluster
+//	lane.go       jobs with time limits
+//	marker.go     checking, creating and adopting the marker
+//	tail.go       finding the end of the archive
+//	appender.go   the log lane
+//	keeper.go     the bulk lane: the order of its work, and requests for a full backup
+//	upload.go     writing a full backup
+//	check.go      verifying a full backup
+//	retention.go  choosing and deleting expired objects
+//	status.go     the restorable ranges and the lag
 //	memory.go     a Bucket for tests and the simulator
 package archive

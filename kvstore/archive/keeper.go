@@ -90,7 +90,7 @@ func (a *Archiver) tickKeeper() {
 		a.beginUpload()
 	case k.summary.unverified != nil && a.reached(k.checks.at):
 		a.beginCheck()
-	case len(a.requests) > 0 && a.mayBackUp():
+	case a.backupRequested() && a.appender.healthy():
 		a.beginUpload()
 	case len(k.expired) > 0 && a.leased() && a.reached(k.deletions.at):
 		a.deleteExpired()
@@ -101,12 +101,21 @@ func (a *Archiver) tickKeeper() {
 
 func (a *Archiver) mayBackUp() bool { return a.appender.healthy() && a.reached(a.keeper.backups.at) }
 
+func (a *Archiver) backupRequested() bool {
+	return slices.ContainsFunc(a.requests, func(r *backupRequest) bool { return !r.started })
+}
+
 // backupDue reports whether a full backup is scheduled or must be repeated. The time of the log covers
 // the periods in which the cluster was down, and the node's own clock those in which that time stands
 // still.
 func (a *Archiver) backupDue() bool {
 	k := &a.keeper
-	return k.summary.damage != nil || a.view.Clock.Time.Sub(k.summary.backupTime) >= a.opts.Interval || a.reached(k.backupAt)
+	if k.summary.damage != nil || k.backups.problem != nil {
+		return true
+	}
+	age := min(max(a.view.Clock.Time.Sub(k.summary.backupTime), 0), a.opts.Interval)
+	k.backupAt = min(k.backupAt, a.now.Add(a.opts.Interval-age))
+	return a.reached(k.backupAt)
 }
 
 // startBulkJob runs a job, and schedules the pause that follows it. There is no pause while an
@@ -178,8 +187,7 @@ func (a *Archiver) catalogChanged() {
 		k.checks = retry{}
 	}
 	if k.summary.backupTime != previous {
-		age := min(max(a.view.Clock.Time.Sub(k.summary.backupTime), 0), a.opts.Interval)
-		k.backupAt = a.now.Add(a.opts.Interval - age)
+		k.backupAt = a.now.Add(a.opts.Interval)
 	}
 	if k.written != 0 {
 		a.concludeBackup()

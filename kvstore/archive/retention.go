@@ -43,23 +43,30 @@ func (c *Catalog) newestVerifiedFloor() floor {
 	return floor{}
 }
 
-// retentionFloor returns the floor that keeps every point of at most the given age restorable. end is
+// retentionFloor returns the floor that keeps every point of at most the given age restorable. latest is
 // the clock at the end of the current history.
 //
 // The age of a point is the Elapsed time that the archive covers after it, summed over the histories.
 // The clocks of two histories cannot be compared, because a rollback or a restore sets them back. Gaps
 // and outages do not count, and neither does the present time, so no clock can make a backup expire.
-func (c *Catalog) retentionFloor(end core.LogClock, retention time.Duration) floor {
+//
+// The first entry after a rollback adds a step to Elapsed that the abandoned history already covers. A
+// point therefore expires only if its stamp is old enough too.
+func (c *Catalog) retentionFloor(latest core.LogClock, retention time.Duration) floor {
 	var age time.Duration // of the end of h
+	end := latest
+	expired := func(at core.LogClock) bool {
+		return age+end.Elapsed-at.Elapsed > retention && latest.Time.Sub(at.Time) > retention
+	}
 	for k, h := range slices.Backward(c.Histories) {
-		if age > retention {
-			return floor{history: h.Number + 1}
-		}
 		if k < len(c.Histories)-1 {
 			end = h.End.Clock
 		}
+		if expired(end) {
+			return floor{history: h.Number + 1}
+		}
 		for _, b := range slices.Backward(h.Backups) {
-			if b.Verified() && age+end.Elapsed-b.Info.Clock.Elapsed > retention {
+			if b.Verified() && expired(b.Info.Clock) {
 				return floor{h.Number, b.Instance}
 			}
 		}

@@ -170,6 +170,7 @@ func (a *Archiver) commitUpload(u *upload) {
 		a.counters.Backups++
 		a.counters.BackupBytes += uint64(u.bytes)
 		k.written = u.instance
+		k.checks.at = 0
 		a.endUpload()
 	})
 }
