@@ -220,7 +220,7 @@ func TestArchiver_ASupersededMasterIsReopenedThoughItsDestinationHangs(t *testin
 		n.disk.Crash()
 		n.start()
 	}
-	c.awaitVerifiedAfter(c.write(1))
+	c.within(time.Minute, "a new history", func() bool { return len(c.names(verifiedPrefix)) == 2 })
 	c.within(time.Minute, "the hang", func() bool { return len(old.hanging) > 0 })
 	old.cut = false
 	c.within(time.Minute, "the reopen", func() bool { return old.reopen != nil })
