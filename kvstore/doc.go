@@ -74,7 +74,7 @@
 //
 // Users and their roles (package auth) are part of the state. An update is authorized when it is
 // applied, and a query is authorized against the policy of its view. Checkpoints and snapshots
-// contain the policy. Backups do not.
+// contain the policy, and so do full backups (package archive). A backup that is a store file does not.
 //
 // # The MVCC store
 //

@@ -56,7 +56,10 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 			"TestManaged_ToolsOnTheFilesOfAStoppedNode"},
 		{"--dump-tlog", same, "TestManaged_ToolsOnTheFilesOfAStoppedNode. Entries without an update, and forwarded batches that an earlier entry of the file has fenced, are printed as `NOP`"},
 		{"--collapse-remote --verify-db", same, "TestManaged_Maintenance"},
-		{"--backup-db --optimize-db --defrag-db --copy-db-to-head", same,
+		{"--backup-db", safer,
+			"The file is a store file, as before (TestManaged_Maintenance). The command fails if the node may lack acknowledged writes, unless `--allow-stale` is given. " +
+				"A master accepts the request if it is the only node with data"},
+		{"--optimize-db --defrag-db --copy-db-to-head", same,
 			"TestManaged_Maintenance. A master accepts the request if it is the only node with data"},
 		{"--drop-master", same, "TestNative_DropMasterThroughTheClient, TestReplica_DropMasterCompletesWhenTheNextMasterServes"},
 		{"--truncate-tlog --mark-tlog --unsafe-close-tlog", safer,
@@ -98,7 +101,10 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 		{"COLLAPSE_TLOGS", safer,
 			"Matches the OCaml Arakoon (TestManaged_Maintenance), but a concurrent collapse joins the running one, and `head.db` is not written if it would fill " +
 				"the disk"},
-		{"GET_DB OPT_DB DEFRAG_DB COPY_DB_TO_HEAD", same, "TestManaged_Maintenance. A master accepts the request if it is the only node with data"},
+		{"GET_DB", safer,
+			"A node refuses the request if it cannot confirm that it has every acknowledged write (TestBackup_GetDBIsRefusedByANodeWithoutAMaster). " +
+				"A master accepts the request if it is the only node with data"},
+		{"OPT_DB DEFRAG_DB COPY_DB_TO_HEAD", same, "TestManaged_Maintenance. A master accepts the request if it is the only node with data"},
 		{"DROP_MASTER", same,
 			"TestReplica_DropMasterCompletesWhenTheNextMasterServes, TestWantsToLead_AsSoonAsMaintenanceHasEnded. A preferred master " +
 				"regains leadership even if no maintenance command follows"},
