@@ -239,6 +239,61 @@ func TestArchiver_ADifferentEntryAtTheEndStartsANewHistory(t *testing.T) {
 	c.requireIntact(2)
 }
 
+func TestArchiver_ADifferentLineageAtTheEndStartsANewHistory(t *testing.T) {
+	c := runningCluster(t, 1)
+	first := slices.Max(c.catalog().Histories[0].Segments)
+	s, err := ReadSegment(c.shared, 1, first)
+	require.NoError(t, err)
+	lineage := []byte(s.End.Lineage)
+	lineage[len(lineage)-1] ^= 1
+	s.End.Lineage = core.Lineage(lineage)
+	c.shared[SegmentName(1, first)] = s.Encode(1)
+	c.nodes[0].kill()
+	c.nodes[0].start()
+	c.awaitVerifiedAfter(s.End.Instance)
+	c.requireIntact(2)
+}
+
+func TestArchiver_AMasterWithoutALeaseDoesNotJudgeEntriesThatItLacks(t *testing.T) {
+	c := runningCluster(t, 1)
+	c.pass(5 * time.Second)
+	m := c.master()
+	m.leaseEnd = c.now
+	end := c.catalog().Histories[0].End
+	newer := NewSegment(end, slices.Repeat([]core.Value{core.TimestampValue(end.Clock.Time + 1)}, 50), end.Lineage)
+	require.NoError(t, Put(c.shared, SegmentName(1, newer.First()), newer.Encode(1)))
+	c.pass(20 * time.Second)
+	require.Len(t, c.names(historyPrefix), 1)
+	require.Len(t, m.status().Ranges, 1)
+	m.leaseEnd = 0
+	c.awaitVerifiedAfter(end.Instance)
+	require.Len(t, c.names(historyPrefix), 2)
+}
+
+func TestArchiver_OnlyScheduledBackupsPauseBetweenJobs(t *testing.T) {
+	const jobTime = 20 * time.Millisecond
+	c := runningCluster(t, 1, func(c *cluster) { c.options.Interval = time.Minute })
+	m := c.master()
+	c.write(20)
+	pause := func() time.Duration {
+		m.hangs = func(kind replica.JobKind) bool { return kind == replica.JobBackup }
+		c.within(2*time.Minute, "a job", func() bool { return len(m.hanging) > 0 })
+		c.pass(jobTime)
+		hangs := m.hangs
+		m.hangs = nil
+		m.runJobs()
+		m.hangs = hangs
+		finished := c.now
+		c.within(time.Second, "the next job", func() bool { return len(m.hanging) > 0 })
+		m.hangs = nil
+		return c.now.Sub(finished)
+	}
+	require.InDelta(t, jobTime, pause(), float64(2*time.Millisecond))
+	c.pass(time.Second)
+	c.send(m, (*replica.Replica).BackUp)
+	require.LessOrEqual(t, pause(), time.Millisecond)
+}
+
 func TestArchiver_AFullBackupIsNeverAheadOfTheSegments(t *testing.T) {
 	c := runningCluster(t, 1)
 	m := c.master()

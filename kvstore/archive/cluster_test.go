@@ -56,11 +56,24 @@ type node struct {
 	bucket  Memory
 	reopen  *replica.Reopen // request in the last Output
 	cut     bool            // true if the node exchanges no messages
+	// leaseEnd, if not zero, makes the Archiver see the lease end at that time although the node stays
+	// the master.
+	leaseEnd core.Time
 	// hangs, if not nil, selects the jobs that do not finish until their bucket is interrupted.
 	hangs   func(replica.JobKind) bool
 	hanging []*replica.Job
 	handles map[replica.JobKind]*handle
 	open    int // number of open readers and writers
+}
+
+type leaseLimiter struct {
+	*Archiver
+	node *node
+}
+
+func (l leaseLimiter) Tick(now core.Time, host core.ArchiveHost, view *core.ArchiveView) core.Time {
+	view.LeaseEnd = cmp.Or(l.node.leaseEnd, view.LeaseEnd)
+	return l.Archiver.Tick(now, host, view)
 }
 
 func always(replica.JobKind) bool { return true }
@@ -98,7 +111,7 @@ func (n *node) start() {
 	o := c.options
 	o.Bucket = n.handles[replica.JobArchive]
 	o.BulkBucket = n.handles[replica.JobBackup]
-	cfg := replica.Config{Dir: "tlog", TLogMaxEntries: 10, Archiver: NewArchiver(o), Rand: func(p []byte) { _, _ = c.rng.Read(p) },
+	cfg := replica.Config{Dir: "tlog", TLogMaxEntries: 10, Archiver: leaseLimiter{NewArchiver(o), n}, Rand: func(p []byte) { _, _ = c.rng.Read(p) },
 		Core: core.Config{ClusterID: "ricky", Self: n.seat, LeasePeriod: 2 * time.Second, Seed: c.rng.Uint64()}}
 	for k := range c.nodes {
 		cfg.Core.Seats = append(cfg.Core.Seats, core.SeatConfig{Name: fmt.Sprint("n", k)})

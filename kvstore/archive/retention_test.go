@@ -74,6 +74,13 @@ func TestRetention_KeepsTwoVerifiedBackupsAndTheBaseOfEveryRecentPoint(t *testin
 	}
 }
 
+func TestRetention_KeepsTheSegmentThatContainsTheOldestBackup(t *testing.T) {
+	c := describedCatalog(t, "0 v1 v20 v40 1000")
+	c.Histories[0].Segments = []core.Instance{1, 10, 18, 25, 41}
+	names := c.expire(c.Histories[0].End.Clock, time.Hour)
+	require.Equal(t, []string{"v1", SegmentName(1, 1), SegmentName(1, 10)}, names)
+}
+
 func shortRetention(c *cluster) {
 	c.options.Interval = 10 * time.Second
 	c.options.Retention = 25 * time.Second
@@ -147,4 +154,23 @@ func TestRetention_ADeposedMasterDeletesNothing(t *testing.T) {
 	c.writeFor(10 * time.Second)
 	require.NotZero(t, c.master().status().Counters.Deleted)
 	c.requireIntact(1)
+}
+
+func TestRetention_DeletesOnlyWhileTheLeaseLasts(t *testing.T) {
+	c := runningCluster(t, 1, shortRetention)
+	m := c.master()
+	c.fail("delete", "")
+	c.writeFor(50 * time.Second)
+	m.hangs = func(kind replica.JobKind) bool { return kind == replica.JobBackup && m.status().Progress.Phase == "" }
+	c.within(time.Minute, "a deletion", func() bool { return len(m.hanging) > 0 })
+	m.leaseEnd = c.now.Add(10 * time.Millisecond)
+	m.wake = c.now
+	c.pass(10 * time.Millisecond)
+	c.fault = nil
+	m.hangs = nil
+	c.writeFor(20 * time.Second)
+	require.Zero(t, m.status().Counters.Deleted)
+	m.leaseEnd = 0
+	c.writeFor(2 * time.Second)
+	require.NotZero(t, m.status().Counters.Deleted)
 }
