@@ -54,7 +54,7 @@ func testEmptiedDestination(t *testing.T, destination string) {
 	require.Regexp(t, `(?m)^restorable: 2\S+ \(instance \d+\) to 2.*\nlast verification: 2`, succeed("status"))
 	for _, command := range []string{"init", "create"} {
 		_, err := arakoon("backup", command, "--tls-cert", filepath.Join(filepath.Dir(cluster.Config().TLS.CA), "guest.crt"))
-		require.ErrorContains(t, err, "denied")
+		require.ErrorContains(t, err, "lacks the role admin")
 	}
 
 	// The nodes are stopped, so that none of them writes while the objects are deleted.
