@@ -246,5 +246,7 @@ func (s *session) transfer(claim *guard.Claim, b []byte) error {
 		}
 	}
 	// Clear the deadline, because crypto/tls may write at any time to respond to a key update.
-	return s.nc.SetWriteDeadline(time.Time{})
+	// This fails if the client has hung up after the last byte, but the transfer has still succeeded.
+	_ = s.nc.SetWriteDeadline(time.Time{})
+	return nil
 }

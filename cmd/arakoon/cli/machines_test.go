@@ -36,8 +36,9 @@ const commandTimeout = time.Minute
 func newMachines(t *testing.T) *machines {
 	ports, err := localcluster.FreePorts(3)
 	require.NoError(t, err)
+	dir := t.TempDir()
 	here := []string{"192.168.1.", fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), rand.IntN(250)), "/etc/arakoon.ini", "./arakoon.ini", "/var/lib/arakoon", "./data",
-		"/etc/arakoon-tls", "./arakoon-tls"}
+		"/etc/arakoon-tls", "./arakoon-tls", "/mnt/backups", filepath.Join(dir, "backups")}
 	for i, port := range ports {
 		for _, format := range []string{":%d", "_port = %d"} {
 			here = append(here, fmt.Sprintf(format, 4000+10*i), fmt.Sprintf(format, port))
@@ -47,7 +48,7 @@ func newMachines(t *testing.T) *machines {
 	for i := range here {
 		page[i^1] = here[i]
 	}
-	m := &machines{t: t, dir: t.TempDir(), here: strings.NewReplacer(here...), page: strings.NewReplacer(page...), servers: map[string]*exec.Cmd{}, exports: map[string]string{}, services: map[string]string{},
+	m := &machines{t: t, dir: dir, here: strings.NewReplacer(here...), page: strings.NewReplacer(page...), servers: map[string]*exec.Cmd{}, exports: map[string]string{}, services: map[string]string{},
 		nodes: map[string]string{}}
 	t.Cleanup(func() {
 		for name := range m.servers {

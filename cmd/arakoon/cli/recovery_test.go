@@ -10,17 +10,19 @@ import (
 )
 
 var (
-	documentedSkip = regexp.MustCompile(`--skip \d+`)
-	asideSuffix    = regexp.MustCompile(`\.aside-\S+`)
-	number         = regexp.MustCompile(`\d+`)
+	documentedInstance = regexp.MustCompile(`--(skip|to-instance) \d+`)
+	padding            = regexp.MustCompile(` +`)
+	asideSuffix        = regexp.MustCompile(`\.aside-\S+`)
+	number             = regexp.MustCompile(`\d+`)
 )
 
-// replayExcerpts replays a section of the page "Disaster recovery". In its outputs, "..." stands for
-// any text, and the instances are examples. A --skip takes the instance that the previous command named.
-func (m *machines) replayExcerpts(heading string) {
+// replayExcerpts replays a section in whose outputs "..." stands for any text, and numbers are examples.
+// A --skip or --to-instance takes the instance that the previous command named. examples lists pairs of
+// a text in the commands and its replacement.
+func (m *machines) replayExcerpts(heading string, examples ...string) {
 	var got string
 	for _, c := range transcript(m.t, heading) {
-		line, refused := strings.CutSuffix(c.line, "  # exits with status 9")
+		line, refused := strings.CutSuffix(strings.NewReplacer(examples...).Replace(c.line), "  # exits with status 9")
 		switch {
 		case line == "systemctl stop arakoon":
 			m.stopService(c.machine)
@@ -31,9 +33,10 @@ func (m *machines) replayExcerpts(heading string) {
 		case refused:
 			got = m.exits(exitIntegrity, c.machine, line)
 		default:
-			got = m.ok(c.machine, documentedSkip.ReplaceAllString(line, documentedSkip.FindString(got)))
+			got = m.ok(c.machine, documentedInstance.ReplaceAllString(line, documentedInstance.FindString(got)))
 		}
 		want := number.ReplaceAllString(regexp.QuoteMeta(c.output), `\d+`)
+		want = padding.ReplaceAllString(want, " +")
 		want = strings.NewReplacer(`\.\.\.`+"\n", ".*", `\.\.\.`, ".*").Replace(want)
 		require.Regexp(m.t, "(?s)^"+want+"$", got, "%s$ %s", c.machine, line)
 	}

@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestBackupGuide_TranscriptsAreTrue(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	m.ok("m10", "mkdir /mnt/backups")
+	m.bootstrap(fileOf("backup_destination = /mnt/backups\n", 0, 1, 2), 0, 1, 2)
+	m.await("m10", "arakoon status | grep 'last verification: 2'")
+	m.await("m10", "arakoon set user/1 alice")
+	m.await("m10", "arakoon set user/2 bob")
+	m.replayExcerpts("Check the archive")
+	m.replayExcerpts("Create a backup")
+
+	m.ok("m10", "arakoon delete-prefix user/")
+	m.await("m10", "arakoon backup changes user/2 | grep deleted")
+	created := m.ok("m10", "arakoon backup changes user/2 | grep created")
+	beforeMistake := regexp.MustCompile(`(?m)^\S+Z`).FindString(created)
+	m.writeConfig(fileOf("", 3), 3)
+	m.ok("m13", "mkdir data")
+	m.replayExcerpts("Restore a copy", "2026-03-01T14:05:00Z", beforeMistake)
+	m.exits(exitNotFound, "m10", "arakoon get user/2")
+	m.replayExcerpts("Undo a mistake")
+
+	m.ok("m10", "arakoon set colour red")
+	m.replayExcerpts("Restore a single key")
+	m.ok("m10", "arakoon backup create")
+	for _, machine := range []string{"m10", "m11", "m12"} {
+		m.powerOff(machine)
+		m.ok(machine, "rm -r data; mkdir data")
+	}
+	m.replayExcerpts("Restore a backup")
+	m.startService("m11")
+	m.startService("m12")
+	m.awaitVotes()
+	require.Equal(t, "alice\n", m.ok("m11", "arakoon get user/1"))
+	m.await("m10", "arakoon backup list | grep full/000002")
+	m.survives("m12")
+}
