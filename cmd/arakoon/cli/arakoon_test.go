@@ -30,7 +30,7 @@ func TestArakoonOptionsAreComplete(t *testing.T) {
 		_, err := parseArakoon(append([]string{o.name}, args...))
 		require.NoError(t, err, "modifier %s has a meaning", o.name)
 	}
-	require.Len(t, arakoonOptions, 80+2, "Arakoon has 80, and -help; --bootstrap-without is ours")
+	require.Len(t, arakoonOptions, 80+3, "Arakoon has 80, and -help; --bootstrap-without and --allow-stale are ours")
 }
 
 func TestParseArakoonGoesFromLeftToRight(t *testing.T) {
