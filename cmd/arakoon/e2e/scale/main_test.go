@@ -7,6 +7,7 @@
 //   - handover_test.go: the gap between two writes when the master steps down.
 //   - steady_test.go: ten minutes of full load during constant maintenance of the log and the store.
 //   - sites_test.go: after the loss of a datacentre, the other one has all acknowledged updates.
+//   - backup_test.go: backup and restore of a store of 2 GB, and the cost of continuous backup.
 //   - import_test.go: the import of a million entries from a log of the OCaml Arakoon.
 //
 // The tests fail if a scenario does not complete or data is wrong. Performance depends on the
