@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -182,6 +183,20 @@ type Rebirth struct {
 // already enabled or starts at the first revision. A recovery sets the floor, because the MVCC store
 // may have been enabled and used in the part of the history that was lost.
 func (s *Store) RevisionFloor() int64 { return s.revisionFloor }
+
+// HighestRound returns the highest round that the state records. The masters of a new cluster must use
+// higher ones. Otherwise the store would skip forwarded updates, and would never let a lease expire.
+func (s *Store) HighestRound() (uint64, error) {
+	v := s.View().(*View)
+	defer v.Release()
+	r := v.MVCC()
+	if r == nil {
+		return s.fence.Round, nil
+	}
+	// A backup in a store file has no fence, but it has this key.
+	ballot, _ := r.Get(ballotKey)
+	return max(s.fence.Round, lessor.RoundOf(string(ballot))), r.Err()
+}
 
 // Reborn durably binds the store to the log of a new cluster. The store must come from Open and
 // must not be in use by a node.

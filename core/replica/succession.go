@@ -146,12 +146,16 @@ func (r *Replica) whyObsolete() string {
 	case s.state != comparisonIdle:
 		return fmt.Sprintf("this node is fenced, because its cluster was recovered as %v: it joins that cluster automatically unless it holds updates beyond the recovery point", s.successor)
 	case s.successor.IsZero():
-		return "this node is fenced, because its cluster was replaced by arakoon cluster recover: it serves nothing, keeps its files, and has not reached the recovered cluster since it started. " +
+		return "this node is fenced, because its cluster was replaced by arakoon cluster recover or arakoon restore: it serves nothing, keeps its files, and has not reached the recovered cluster since it started. " +
 			"Next: start it with a configuration file that lists a node of that cluster, or shut it down"
 	default:
-		return fmt.Sprintf("this node is fenced, because its cluster was recovered as %v at instance %d: it serves nothing and keeps its files, because %s. "+
+		how := fmt.Sprintf("recovered as %v at instance %d", s.successor, s.ancestor.Through)
+		if s.ancestor.Through == 0 {
+			how = fmt.Sprintf("replaced by %v, which was restored from another history", s.successor)
+		}
+		return fmt.Sprintf("this node is fenced, because its cluster was %s: it serves nothing and keeps its files, because %s. "+
 			"Next: stop it and move its directories to a safe place, since they may be the only copy of those updates (to read them, run arakoon cluster recover --clone on a copy, with a configuration file that gives every node a new address). "+
-			"It joins the recovered cluster when it is started with empty directories", s.successor, s.ancestor.Through, s.exceeded[s.successor])
+			"It joins the recovered cluster when it is started with empty directories", how, s.exceeded[s.successor])
 	}
 }
 

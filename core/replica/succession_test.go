@@ -14,6 +14,12 @@ func (b *bench) announceRecovery(k int, r core.Recovery) {
 	node := b.nodes[k]
 	survivor := core.Seat((k + 1) % len(b.nodes))
 	r.Genesis = node.node.Genesis()
+	if len(r.Abandoned) > 0 { // the node belongs to the abandoned cluster, and another one is kept
+		kept := *r.Genesis
+		kept.Cluster = core.Incarnation{0xbb}
+		r.Abandoned = []core.Incarnation{r.Genesis.Cluster}
+		r.Genesis = &kept
+	}
 	r.Start = r.Through
 	r.Cluster = core.Incarnation{0xcc}
 	r.Survivor = core.Member{Name: node.node.NameOf(survivor), Incarnation: core.Incarnation{0xdd}}
@@ -42,6 +48,9 @@ func TestSuccession_ANodeJoinsOnlyIfItHoldsNothingMore(t *testing.T) {
 		}},
 		"other history": {recovery: func(e []core.Entry) core.Recovery {
 			return core.Recovery{Through: e[1].Instance, Setting: core.SettingAfter(nil, 1, core.FencingBarrierValue(e[0].Ballot, 12345))}
+		}},
+		"abandoned": {recovery: func([]core.Entry) core.Recovery {
+			return core.Recovery{Through: 1000, Abandoned: []core.Incarnation{{}}}
 		}},
 		"skipped": {recovery: func(e []core.Entry) core.Recovery {
 			return core.Recovery{Through: e[1].Instance, Skipped: []core.Instance{e[0].Instance}}

@@ -82,8 +82,7 @@ func reachedAt(old int64, written bool, logTime core.WallTime, now time.Time) co
 }
 
 // nextRound returns the round that the only voter promises at first. Its elections use higher rounds.
-// old is the highest known round of the old cluster, and must not be below the fence of the store.
-// Otherwise the store would skip the updates that the new master's followers forward.
+// old is the highest known round of the old cluster.
 func nextRound(old uint64, now time.Time) uint64 {
 	if byClock := uint64(sinceOrigin(now, roundsPerSecond)); byClock > old {
 		return byClock

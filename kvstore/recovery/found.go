@@ -63,7 +63,11 @@ func (in *intent) found(store *kvstore.Store, f founding, now time.Time, random 
 	if seed.Genesis, seed.Setting, err = f.Found(); err != nil {
 		return contents, err
 	}
-	round := nextRound(max(f.round, store.Fence().Round), now)
+	stored, err := store.HighestRound()
+	if err != nil {
+		return contents, err
+	}
+	round := nextRound(max(f.round, stored), now)
 	seed.State = core.HardState{Commit: f.Start, Promised: core.Ballot{Round: round, Member: seed.Genesis.Voters[0].Member}}
 	birth := kvstore.Rebirth{Owner: seed.Incarnation, Setting: seed.Setting, Revision: contents.Revision, Now: core.WallTimeOf(now), Policy: f.policy}
 	if birth.Revision == 0 {

@@ -210,6 +210,17 @@ func TestRestore_KeepsTheStateAndTakesTheMembersFromTheConfiguration(t *testing.
 	})
 }
 
+func TestRestore_PassesTheBallotThatExpiresLeases(t *testing.T) {
+	last := ballot(1 << 40)
+	file := replica.File{Disk: newArchive(t, batch(enableMVCC), core.FencingBarrierValue(last, 7)).storeFile(), Path: "backup"}
+	b, err := FromStoreFile("old.db", file, archive.Target{})
+	require.NoError(t, err)
+	n, _ := restored(t, b, testTime, false)
+	n.read(func(_ *kvstore.Store, _ *kvstore.View, opened *tlog.Opened) {
+		require.True(t, last.Less(opened.Restored.Promised))
+	})
+}
+
 // Each restore starts seconds after the one before, from the original or from a restored cluster.
 func TestRestore_RepeatsNoRevision(t *testing.T) {
 	now := testTime
@@ -225,6 +236,7 @@ func TestRestore_RepeatsNoRevision(t *testing.T) {
 		n, r := restored(t, w.at(targets[source]), now, true)
 		require.Greater(t, r.Contents.Revision, used)
 		require.False(t, r.Contents.Repeatable)
+		require.Equal(t, revisionAt(now), r.Contents.Revision, "a restore from a file would not know about this cluster")
 		w.continueWith(n, r)
 		targets = append(targets, archive.Target{History: w.history, Instance: r.Point.Instance}, archive.Target{History: w.history, Instance: w.commit(put())})
 		w.commit(put(), put())

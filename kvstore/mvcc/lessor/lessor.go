@@ -150,6 +150,13 @@ func BallotBytes(b core.Ballot) string {
 	return string(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, b.Round), uint32(b.Member)))
 }
 
+// RoundOf returns the round in a result of BallotBytes, or 0 if ballot is empty.
+func RoundOf(ballot string) uint64 {
+	var round [8]byte
+	copy(round[:], ballot)
+	return binary.BigEndian.Uint64(round[:])
+}
+
 // later returns now + d, or core.Never if the sum overflows.
 func later(now core.Time, d time.Duration) core.Time {
 	if sum := now.Add(d); sum >= now {

@@ -1,0 +1,179 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/kvstore/archive/archivetest"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/function"
+	"github.com/openvstorage/arakoon-go/realnet/bucket"
+)
+
+var pinAdvice = regexp.MustCompile(`cluster_incarnation = \w+`)
+
+// loseDisks powers the machines off and empties the directories of their nodes.
+func (m *machines) loseDisks(machines ...string) {
+	for _, machine := range machines {
+		m.powerOff(machine)
+		m.ok(machine, "rm -r data; mkdir data")
+	}
+}
+
+// enableTLS gives m10 certificates for a cluster of one node, and one for the client guest.
+func (m *machines) enableTLS() {
+	m.writeConfig(fileOf("", 0), 0)
+	m.ok("m10", "mkdir data; arakoon tls init; arakoon tls issue guest")
+}
+
+const asGuest = "arakoon --tls-cert /etc/arakoon-tls/guest.crt "
+
+func TestRestore_ADeniedClientIsStillDenied(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	m.enableTLS()
+	m.startService("m10")
+	m.await("m10", "arakoon user add admin")
+	m.ok("m10", "arakoon set secret 42; arakoon backup create full.backup; arakoon node backup arakoon_0 store.db")
+	requireDenied := func() {
+		m.startService("m10")
+		m.await("m10", "arakoon get secret")
+		m.exits(exitDenied, "m10", asGuest+"get secret")
+		m.exits(exitDenied, "m10", asGuest+"delete-prefix '' --yes")
+	}
+	m.loseDisks("m10")
+	require.Contains(t, m.ok("m10", "arakoon restore full.backup"), "Unknown, because a single backup file")
+	requireDenied()
+
+	// A store file has no users.
+	m.loseDisks("m10")
+	require.Regexp(t, "--admin NAME.*--no-users", m.exits(exitUsage, "m10", "arakoon restore store.db"))
+	require.Empty(t, m.ok("m10", "ls data"))
+	m.ok("m10", "arakoon restore store.db --admin admin")
+	requireDenied()
+}
+
+// The empty nodes start first, and include the one that would bootstrap a new cluster.
+func TestRestore_NothingIsServedBeforeTheData(t *testing.T) {
+	m := threeMachines(t, fileOf("", 0, 1, 2))
+	m.ok("m12", "arakoon set lock A; arakoon backup create full.backup")
+	m.loseDisks("m10", "m11", "m12")
+	m.boot(fileOf("", 0, 1, 2), 0, 1)
+	m.writeConfig(fileOf("", 0, 1, 2), 2)
+	requireNoMaster := func() { m.exits(exitUnavailable, "m10", "arakoon --timeout 1s get lock") }
+
+	m.ok("m12", "touch data/RESTORE.tmp") // a restore was killed
+	require.Contains(t, m.exits(exitLogMissing, "m12", "arakoon server --node arakoon_2"), "repeat arakoon restore")
+	requireNoMaster()
+	require.Contains(t, m.ok("m12", "arakoon restore full.backup --node arakoon_2"), "It uses addresses of the original")
+	require.Contains(t, m.exits(exitFailure, "m12", "arakoon restore full.backup --node arakoon_2"), "hold data")
+	requireNoMaster()
+
+	m.startService("m12")
+	require.Equal(t, "A\n", m.ok("m10", "arakoon get lock"))
+	m.awaitVotes()
+	m.survives("m12")
+}
+
+func TestRestore_ACopyRunsBesideTheOriginalAndOnlyASuccessorFencesIt(t *testing.T) {
+	m := oneMachine(t, "")
+	pin := m.ok("m10", "arakoon status | grep ^cluster_incarnation")
+	m.ok("m10", "arakoon backup create ../full.backup; arakoon set colour later")
+	m.writeConfig(fileOf(pin, 3), 3)
+	m.ok("m13", "mkdir data")
+	require.Contains(t, m.exits(exitFailure, "m13", "arakoon restore ../full.backup --replace"), "the original has a master")
+
+	out := m.ok("m13", "arakoon restore ../full.backup")
+	require.Contains(t, out, "does not write to the original's backup destination")
+	m.writeConfig(fileOf(pinAdvice.FindString(out)+"\n", 3), 3)
+	m.startService("m13")
+	require.Equal(t, "green\n", m.ok("m13", "arakoon get colour; arakoon set colour copy"))
+	require.Equal(t, "later\n", m.ok("m10", "arakoon get colour; arakoon set colour last"))
+
+	m.loseDisks("m13")
+	m.writeConfig(fileOf(pin, 0, 3), 3)
+	require.Contains(t, m.exits(exitFailure, "m13", "arakoon restore ../full.backup --node arakoon_3"), "uses an address of that cluster")
+	m.powerOff("m10")
+	require.NotContains(t, m.ok("m13", "arakoon restore ../full.backup --node arakoon_3 --replace"), "Set cluster_incarnation")
+	m.startService("m13")
+	m.writeConfig(fileOf(pin, 0, 3), 0)
+	m.startService("m10")
+	m.await("m10", "arakoon node status arakoon_0 | grep 'is fenced.*keeps its files'")
+	require.Equal(t, "green\n", m.ok("m13", "arakoon get colour"))
+}
+
+func TestRestore_ACopyIsRefusedBesideTheStoppedOriginalsFiles(t *testing.T) {
+	m := oneMachine(t, "")
+	m.ok("m10", "arakoon backup create ../full.backup")
+	m.stopService("m10")
+	m.writeConfig(strings.Replace(fileOf("", 0, 3), "/var/lib/arakoon", "../m10/data", 1), 3)
+	require.Contains(t, m.exits(exitFailure, "m13", "mkdir data; arakoon restore ../full.backup --node arakoon_3"), "the directories of arakoon_0 hold data")
+}
+
+// The file was written by "arakoon node backup" of release 0.1.0, after "arakoon load".
+func TestRestore_AcceptsABackupOfTheFirstRelease(t *testing.T) {
+	t.Parallel()
+	file, err := filepath.Abs("testdata/backup-0.1.0.db")
+	require.NoError(t, err)
+	m := newMachines(t)
+	m.writeConfig(fileOf("", 0), 0)
+	revision := regexp.MustCompile(`"revision":(\d+)`)
+	first := revision.FindString(m.ok("m10", "mkdir data; arakoon restore -o json "+file))
+	out := m.ok("m10", "rm data/*; arakoon restore -o json --replace "+file)
+	require.Greater(t, revision.FindString(out), first)
+	require.Contains(t, out, `"replaces":["313cfcb4"]`)
+
+	m.startService("m10")
+	require.Equal(t, "green\n", m.ok("m10", "arakoon get colour; arakoon set colour blue"))
+	require.Regexp(t, `etcd lease 7 600.*\netcd key "config" "blue" 2 40 3 0\netcd key "lock" "" 41 41 1 7\n`,
+		m.ok("m10", "arakoon node backup arakoon_0 new.db; arakoon --dump-store new.db -dump-values"))
+}
+
+func TestRestore_ReachesAPointOfAnArchiveAndPrintsCommandsThatRevokeAgain(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	m.enableTLS()
+	dir := filepath.Join(m.dir, "archive")
+	require.NoError(t, os.Mkdir(dir, 0o755))
+	destination, err := bucket.Open(dir)
+	require.NoError(t, err)
+	defer destination.Close()
+	b := archivetest.New(t, destination, command.Functions{"audit": func(function.Tx, command.Option) (command.Option, error) { return command.None, nil }})
+	apply := func(updates ...command.Update) string {
+		for k, u := range updates {
+			updates[k] = command.UpdateAs{User: "admin", Update: u}
+		}
+		b.Apply(updates...)
+		return b.Segment()
+	}
+	b.StartHistory("first")
+	var grants, revocations []command.Update
+	for _, prefix := range []string{"", "-it's", "\xff\n"} {
+		g := command.Grant{Role: command.RoleRead, Prefix: prefix}
+		grants = append(grants, command.GrantRole{User: "guest", Grant: g})
+		revocations = append(revocations, command.RevokeRole{User: "guest", Grant: g})
+	}
+	apply(command.AddUser{Name: "admin"}, command.AddUser{Name: "guest"}, command.AddUser{Name: "eve"})
+	b.Backup()
+	second := apply(append(grants, command.Set{Key: "secret", Value: []byte("42")})...)
+	apply(command.UserFunction{Name: "audit"}, command.Delete{Key: "secret"})
+	apply(append(revocations, command.RemoveUser{Name: "eve"})...)
+
+	require.Regexp(t, `user function "audit".*--to-instance 2`, m.exits(exitFailure, "m10", "arakoon restore ../archive"))
+	require.Contains(t, m.exits(exitFailure, "m10", "arakoon restore ../archive --to-instance 5"), "after the end of the archive")
+	out := m.exits(exitIntegrity, "m10", "cp -r ../archive broken; rm broken/"+second+"; arakoon restore broken")
+	require.Regexp(t, second+" is missing.*latest point that can be restored is instance 1 ", out)
+	require.Empty(t, m.ok("m10", "ls data"))
+
+	out = m.ok("m10", "arakoon restore ../archive --to-time 2026-03-01T14:00:02.5Z")
+	require.Regexp(t, `instance 2 at 2026-03-01T14:00:02Z \(.* ago\).*\n +1 keys, 3 users`, out)
+	m.startService("m10")
+	m.await("m10", asGuest+"get secret")
+	m.ok("m10", strings.Join(regexp.MustCompile(`(?m)^  arakoon .*`).FindAllString(out, -1), "\n"))
+	require.Equal(t, "admin\tno\tadmin on all keys\nguest\tno\t\n", m.ok("m10", "arakoon user ls -o plain"))
+}
