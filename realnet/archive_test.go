@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -33,6 +34,20 @@ func (tr *trio) backUp(i int) (report admin.BackupReport) {
 	return report
 }
 
+// requireShippedBackupMetrics checks that page has every backup metric that the alert rules and the
+// dashboard use.
+func requireShippedBackupMetrics(t *testing.T, page string) {
+	for _, file := range []string{"alerts.yml", "dashboard.json"} {
+		text, err := os.ReadFile("../docs/deploy/" + file)
+		require.NoError(t, err)
+		names := regexp.MustCompile(`\barakoon_backup_[a-z_]+`).FindAllString(string(text), -1)
+		require.NotEmpty(t, names, file)
+		for _, name := range names {
+			require.Regexp(t, "\n"+name+"[ {]", page, "%s uses this metric", file)
+		}
+	}
+}
+
 func TestArchive_OnlyTheMasterTakesAndReportsBackups(t *testing.T) {
 	dir := t.TempDir()
 	tr := newArchivingTrio(t, dir, dir, dir)
@@ -53,7 +68,7 @@ func TestArchive_OnlyTheMasterTakesAndReportsBackups(t *testing.T) {
 	})
 	tr.logged("verified a full backup")
 	require.Contains(t, tr.adminRequest(follower, http.MethodGet, "/"), "<dt>last verification</dt><dd>2")
-	require.Contains(t, tr.adminRequest(master, http.MethodGet, "/metrics"), "\narakoon_backup_last_verified_timestamp_seconds ")
+	requireShippedBackupMetrics(t, tr.adminRequest(master, http.MethodGet, "/metrics"))
 	metrics := tr.adminRequest(follower, http.MethodGet, "/metrics")
 	require.Contains(t, metrics, `arakoon_backup_state{state="standby"} 1`)
 	require.NotContains(t, metrics, "arakoon_backup_restorable")

@@ -31,6 +31,11 @@ func TestHanging_AJobCountsWithItsAge(t *testing.T) {
 		}
 		text.Reset()
 		s.Begin(at)
+		if kind.UsesDestination() {
+			require.Empty(t, w.hanging(at.Add(time.Hour)), "a backup destination that hangs must not make the node unready")
+			s.End(at.Add(time.Hour))
+			continue
+		}
 		require.Empty(t, w.hanging(at.Add(after-1)), "%v", kind)
 		_, longest := s.Read(at.Add(after))
 		require.Equal(t, after, longest, "%v: the longest of late is still running", kind)
