@@ -179,7 +179,7 @@ func (a *app) dumpToFile(store, dump string) error {
 		return err
 	}
 	defer f.Close()
-	to, err := a.openOutputFile(a.ctx, dump)
+	to, err := a.openDumpFile(a.ctx, dump)
 	if err != nil {
 		return err
 	}

@@ -65,6 +65,21 @@ func (a *app) openOutputFile(ctx context.Context, path string) (*outputFile, err
 	return &outputFile{to: f, file: f}, err
 }
 
+// openDumpFile is like openOutputFile, but never replaces a backup or a store file, which may be the
+// command's own input or the only copy of the data.
+func (a *app) openDumpFile(ctx context.Context, path string) (*outputFile, error) {
+	if info, err := os.Stat(path); path != "-" && err == nil && info.Mode().IsRegular() && !a.isStdout(info) {
+		format, _, err := fileFormatOf(path)
+		if err != nil {
+			return nil, err
+		}
+		if format != formatOther {
+			return nil, &usageError{fmt.Sprintf("%s is a backup or a store file, and a dump would destroy it; choose another name for the output", path)}
+		}
+	}
+	return a.openOutputFile(ctx, path)
+}
+
 // isStdout reports whether info describes the same file as standard output, for example
 // /dev/stdout. Such a file must not be reopened, because writes would then start at offset 0.
 func (a *app) isStdout(info os.FileInfo) bool {

@@ -75,7 +75,7 @@ func (e *prefixExport) run(ctx context.Context, target archive.Target) error {
 		return err
 	}
 	defer source.close()
-	out, err := e.a.openOutputFile(ctx, e.file)
+	out, err := e.a.openDumpFile(ctx, e.file)
 	if err != nil {
 		return err
 	}

@@ -29,6 +29,7 @@ func TestBackupGuide_TranscriptsAreTrue(t *testing.T) {
 	m.replayExcerpts("Undo a mistake")
 
 	m.ok("m10", "arakoon set colour red")
+	require.Contains(t, m.exits(exitUsage, "m10", "arakoon backup export colour --file ricky.backup"), "a dump would destroy it")
 	m.replayExcerpts("Restore a single key")
 	m.ok("m10", "arakoon backup create")
 	for _, machine := range []string{"m10", "m11", "m12"} {

@@ -101,7 +101,7 @@ func proveOptions(cfg *config.Config, dc string) (prove.Options, error) {
 }
 
 func (a *app) dumpState(ctx context.Context, path string, st *prove.State) error {
-	to, err := a.openOutputFile(ctx, path)
+	to, err := a.openDumpFile(ctx, path)
 	if err != nil {
 		return err
 	}

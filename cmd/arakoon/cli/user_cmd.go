@@ -34,9 +34,10 @@ func (a *app) roleCommand() *cobra.Command {
 		Long: `List, grant and revoke roles. A role applies to the keys with a given prefix, or to
 all keys if the prefix is "". Each role includes the ones before it.
 
-  read    read keys; on all keys, also count keys and take backups
+  read    read keys; on all keys, also count keys and run node backup
   write   change keys; on all keys, also call user functions
-  admin   grant and revoke roles; on all keys, also manage users and the cluster`,
+  admin   grant and revoke roles; on all keys, also manage users and the cluster,
+          and run backup create`,
 		Example: `  arakoon role grant alice read config/
   arakoon role grant billing write invoices/
   arakoon role ls`,
@@ -124,7 +125,7 @@ func (a *app) roleChangeCommand(name, short, long string, change func(*client.Cl
 		Use:     name + " USER read|write|admin PREFIX",
 		Short:   short,
 		Long:    long,
-		Example: fmt.Sprintf("  arakoon role %s alice read config/\n  arakoon role %[1]s backup read \"\"", name),
+		Example: fmt.Sprintf("  arakoon role %s alice read config/\n  arakoon role %[1]s auditor read \"\"", name),
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 3 {
 				return fmt.Errorf(`role %s takes a user, a role and a prefix; use "" for all keys`, name)
