@@ -18,35 +18,35 @@ func TestCloneAtOtherAddressesStaysApartFromProduction(t *testing.T) {
 	production := startCluster(t, 3)
 	production.setEach("shared", 5)
 	production.waitEqual()
-	members := withoutNotes(production.status(node1).Membership.Members)
+	members := withoutNotes(production.BriefStatus(node1).Membership.Members)
 	clone := production.otherMachines(production.Names()...)
 	clone.insertDisk(node0, production.copyDisk(node0))
 
-	clone.start(node0)
-	require.Equal(t, production.status(node0).Incarnation, clone.status(node0).Incarnation, "the clone must have the identity of the original")
-	clone.mustFail("--timeout", quietWindow.String(), "set", "from-clone", "1")
-	require.Empty(t, clone.status(node0).Connected)
+	clone.StartNodes(node0)
+	require.Equal(t, production.BriefStatus(node0).Incarnation, clone.BriefStatus(node0).Incarnation, "the clone must have the identity of the original")
+	clone.MustFail("--timeout", quietWindow.String(), "set", "from-clone", "1")
+	require.Empty(t, clone.BriefStatus(node0).Connected)
 
 	// The clone must not take the place of the original while that is down.
-	production.stop(node0)
+	production.StopNodes(node0)
 	clone.requireNoMaster()
-	require.Empty(t, clone.status(node0).Connected)
-	production.start(node0)
+	require.Empty(t, clone.BriefStatus(node0).Connected)
+	production.StartNodes(node0)
 	production.requireHealed()
-	require.Equal(t, members, withoutNotes(production.status(node1).Membership.Members))
+	require.Equal(t, members, withoutNotes(production.BriefStatus(node1).Membership.Members))
 
 	// A clone has no ancestors, so its file needs the incarnation that the command prints.
-	clone.stop(node0)
-	report := clone.mustRun("cluster", "recover", node0, "--clone", "--yes")
+	clone.StopNodes(node0)
+	report := clone.MustRun("cluster", "recover", node0, "--clone", "--yes")
 	pin := regexp.MustCompile(`cluster_incarnation = \w+`)
 	require.Regexp(t, pin, report)
 	require.NoError(t, clone.Edit(func(text string) string { return pin.ReplaceAllString(text, pin.FindString(report)) }))
-	clone.start(clone.Names()...)
+	clone.StartNodes(clone.Names()...)
 	clone.set("from-clone", "1")
 	production.set("from-production", "1")
 	clone.requireHealed()
 	production.requireHealed()
-	require.NotEqual(t, production.status(node0).Cluster, clone.status(node0).Cluster)
+	require.NotEqual(t, production.BriefStatus(node0).Cluster, clone.BriefStatus(node0).Cluster)
 }
 
 func withoutNotes(members []client.Member) []client.Member {
@@ -60,18 +60,18 @@ func TestClusterSurvivesAMoveOfAllMachines(t *testing.T) {
 	forEachSize(t, []int{3, 1}, func(t *testing.T, nodes int) {
 		old := startCluster(t, nodes)
 		old.setEach("k", 5)
-		incarnation := old.status(node0).Cluster
-		old.stop(old.Names()...)
+		incarnation := old.BriefStatus(node0).Cluster
+		old.StopNodes(old.Names()...)
 		c := old.otherMachines(old.Names()...)
 		for _, node := range c.Names() {
 			require.NotEqual(t, old.Address(node), c.Address(node))
 			c.insertDisk(node, old.removeDisk(node))
 		}
 
-		c.start(c.Names()...)
+		c.StartNodes(c.Names()...)
 		c.requireHealed()
 		for _, node := range c.Names() {
-			page := c.waitForStatus(node, "to record the new addresses", func(p admin.StatusPage) bool {
+			page := c.WaitForStatus(node, "to record the new addresses", func(p admin.StatusPage) bool {
 				for _, member := range p.Membership.Members {
 					if member.MessagingPort != c.Config().Node(member.Name).MessagingPort {
 						return false
@@ -82,8 +82,8 @@ func TestClusterSurvivesAMoveOfAllMachines(t *testing.T) {
 			require.Equal(t, incarnation, page.Cluster)
 		}
 
-		c.kill(c.Names()...)
-		c.start(c.Names()...)
+		c.KillNodes(c.Names()...)
+		c.StartNodes(c.Names()...)
 		c.requireHealed()
 	})
 }

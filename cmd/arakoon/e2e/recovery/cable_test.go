@@ -71,7 +71,7 @@ func withCable(t *testing.T, remote string, test func(*cluster, cable)) {
 			if node == remote {
 				address = farAddress
 			}
-			text = editSection(text, node, func(section string) string {
+			text = harness.EditSection(text, node, func(section string) string {
 				return strings.Replace(section, "ip = 127.0.0.1", fmt.Sprintf("ip = %s\nadmin_ip = %[1]s", address), 1)
 			})
 		}

@@ -14,7 +14,7 @@ import (
 func (c *cluster) waitFenced(nodes ...string) {
 	c.t.Helper()
 	for _, node := range nodes {
-		c.waitForStatus(node, "to be fenced", func(p admin.StatusPage) bool { return p.Fenced })
+		c.WaitForStatus(node, "to be fenced", func(p admin.StatusPage) bool { return p.Fenced })
 	}
 }
 
@@ -22,16 +22,16 @@ func (c *cluster) waitFenced(nodes ...string) {
 func TestOldNodesWithoutNewerUpdatesJoinTheRecoveredCluster(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	c.moveMaster(node0)
+	c.MoveMaster(node0)
 	c.set("owner", "old")
 	c.waitEqual()
-	c.kill(c.Names()...)
+	c.KillNodes(c.Names()...)
 	c.recoverOn(node0)
 	c.set("owner", "new")
 
-	c.start(node1, node2)
+	c.StartNodes(node1, node2)
 	c.requireHealed()
-	c.kill(node0)
+	c.KillNodes(node0)
 	c.requireData()
 }
 
@@ -52,14 +52,14 @@ func TestOldMajorityThatReturnsDoesNotServeOldData(t *testing.T) {
 		require.NoError(t, c.Add(node, ""))
 	}
 	c.recoverOn(node0)
-	c.start(replacements...)
+	c.StartNodes(replacements...)
 	c.set("owner", "new")
-	c.waitHealthy()
+	c.WaitHealthy()
 
-	old.start(node1, node2)
+	old.StartNodes(node1, node2)
 	old.requireNoMaster(node1, node2)
-	require.Equal(t, "new\n", old.mustRun("get", "owner"), "a client with the old file must find the recovered cluster")
-	old.mustRun("set", "from-old-file", "1")
+	require.Equal(t, "new\n", old.MustRun("get", "owner"), "a client with the old file must find the recovered cluster")
+	old.MustRun("set", "from-old-file", "1")
 	c.want.plain["from-old-file"] = "1"
 	c.requireData()
 }
@@ -70,20 +70,20 @@ func TestOldNodesWithNewerUpdatesStayFencedAndKeepTheirFiles(t *testing.T) {
 	const key = "only-on-old-disks"
 	c := startCluster(t, 3)
 	c.waitEqual()
-	c.stop(node0)
+	c.StopNodes(node0)
 	c.set(key, marker(key))
 	delete(c.want.plain, key)
-	c.kill(node1, node2)
+	c.KillNodes(node1, node2)
 	c.recoverOn(node0)
 	c.requireData()
 
-	c.start(node1)
+	c.StartNodes(node1)
 	c.waitFenced(node1)
 	c.requireData()
 
 	// The second old node can learn of the recovery only from the first one, after a restart.
-	c.stop(c.Names()...)
-	c.start(node1, node2)
+	c.StopNodes(c.Names()...)
+	c.StartNodes(node1, node2)
 	c.waitFenced(node1, node2)
 	c.requireNoMaster()
 	for _, node := range []string{node1, node2} {
@@ -97,23 +97,23 @@ func TestOldClusterStopsWhenItMeetsItsSuccessorAndNeitherIsErased(t *testing.T) 
 	const oldKey, newKey = "in-old-cluster", "in-new-cluster"
 	c := startCluster(t, 3)
 	c.waitEqual()
-	c.kill(c.Names()...)
+	c.KillNodes(c.Names()...)
 	c.recoverOn(node0)
 	c.set(newKey, marker(newKey))
-	c.stop(node0)
+	c.StopNodes(node0)
 
-	c.start(node1, node2)
+	c.StartNodes(node1, node2)
 	c.set(oldKey, marker(oldKey))
 	delete(c.want.plain, oldKey)
-	require.Empty(t, c.readPlain(newKey), "the old majority must have a history of its own")
+	require.Empty(t, c.ReadPlain(newKey), "the old majority must have a history of its own")
 
-	c.start(node0)
+	c.StartNodes(node0)
 	c.waitFenced(node1, node2)
 	c.requireNoMaster(node1, node2)
 	c.requireData()
 	require.True(t, c.hasValue(node1, oldKey) && c.hasValue(node2, oldKey), "the old nodes must keep their files")
 	for _, node := range c.Names() {
-		c.waitForStatus(node, "to report an incident", func(p admin.StatusPage) bool { return len(p.Incidents) > 0 })
+		c.WaitForStatus(node, "to report an incident", func(p admin.StatusPage) bool { return len(p.Incidents) > 0 })
 		require.Positive(t, c.metric(node, "arakoon_incidents"))
 	}
 }

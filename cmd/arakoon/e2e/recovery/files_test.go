@@ -70,7 +70,7 @@ func (c *cluster) corruptLog(node, key string) {
 	c.t.Helper()
 	defer c.freeze(node)()
 	corrupt(c.t, key, c.logSegments(node)...)
-	out, status := c.run("log", "verify", c.copyOf(c.home(node)))
+	out, status := c.Run("log", "verify", c.copyOf(c.home(node)))
 	require.Equal(c.t, exitDamaged, status, "the log of %s should be damaged: %s", node, out)
 }
 
@@ -79,7 +79,7 @@ func (c *cluster) corruptStore(node, key string) {
 	c.t.Helper()
 	defer c.freeze(node)()
 	corrupt(c.t, key, c.storeFile(node))
-	out, status := c.run("store", "check", filepath.Join(c.copyOf(c.home(node)), node+".db"))
+	out, status := c.Run("store", "check", filepath.Join(c.copyOf(c.home(node)), node+".db"))
 	require.Equal(c.t, exitDamaged, status, "the store of %s should be damaged: %s", node, out)
 }
 
@@ -90,17 +90,17 @@ func (c *cluster) freeze(node string) (resume func()) {
 		return func() {}
 	}
 	c.pause(node)
-	return func() { c.signal(syscall.SIGCONT, node) }
+	return func() { c.SignalNodes(syscall.SIGCONT, node) }
 }
 
 // requireIntactFiles stops all nodes and verifies their logs and stores.
 func (c *cluster) requireIntactFiles() {
 	c.t.Helper()
 	require.NoError(c.t, c.Failed())
-	c.stop(c.Names()...)
+	c.StopNodes(c.Names()...)
 	for _, node := range c.Names() {
-		c.mustRun("log", "verify", c.home(node))
-		c.mustRun("store", "check", c.storeFile(node))
+		c.MustRun("log", "verify", c.home(node))
+		c.MustRun("store", "check", c.storeFile(node))
 	}
 }
 
@@ -111,14 +111,14 @@ func (c *cluster) collapse(nodes ...string) {
 	c.t.Helper()
 	var last uint64
 	for _, node := range nodes {
-		last = max(last, c.status(node).Last)
+		last = max(last, c.BriefStatus(node).Last)
 	}
-	c.waitFor("the logs to be collapsed", func(context.Context) error {
+	c.WaitFor("the logs to be collapsed", func(context.Context) error {
 		c.set("filler", strings.Repeat("x", 600_000))
 		var err error
 		for _, node := range nodes {
-			c.mustRun("node", "checkpoint", node)
-			if first := c.status(node).Log.First; first != 0 && first <= last {
+			c.MustRun("node", "checkpoint", node)
+			if first := c.BriefStatus(node).Log.First; first != 0 && first <= last {
 				err = fmt.Errorf("the log of %s begins at instance %d, but should begin after %d", node, first, last)
 			}
 		}
@@ -129,7 +129,7 @@ func (c *cluster) collapse(nodes ...string) {
 // waitStoreIdle waits until a node is not moving or writing any page of its store.
 func (c *cluster) waitStoreIdle(node string) {
 	c.t.Helper()
-	c.waitForStatus(node, "to finish writing its store", func(p admin.StatusPage) bool { return !p.Store.Maintenance && p.Store.Writing == 0 })
+	c.WaitForStatus(node, "to finish writing its store", func(p admin.StatusPage) bool { return !p.Store.Maintenance && p.Store.Writing == 0 })
 }
 
 // copyDisk returns a copy of a node's home directory. A running node is paused meanwhile, as for a
@@ -150,8 +150,8 @@ func (c *cluster) copyOf(dir string) string {
 // pause sends SIGSTOP to a node, and waits until all of its threads have stopped.
 func (c *cluster) pause(node string) {
 	c.t.Helper()
-	c.signal(syscall.SIGSTOP, node)
-	c.waitFor(node+" to pause", func(context.Context) error {
+	c.SignalNodes(syscall.SIGSTOP, node)
+	c.WaitFor(node+" to pause", func(context.Context) error {
 		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", c.PID(node)))
 		for _, path := range threads {
 			if status, err := os.ReadFile(path); err != nil || !bytes.Contains(status, []byte("(stopped)")) {

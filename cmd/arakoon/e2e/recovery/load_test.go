@@ -77,29 +77,29 @@ func TestRecoverUnderLoadKeepsALargeStore(t *testing.T) {
 	const keysPerMegabyte = 1000
 	megabytes := harness.Size(1000, 5)
 	c := startCluster(t, 3, setting("tlog_max_size", harness.Size(64<<20, 4<<20)), setting("log_retention", 128<<20))
-	c.timeout = harness.Size(10*time.Minute, harness.Timeout)
+	c.Timeout = harness.Size(10*time.Minute, harness.Timeout)
 	keys := load.Keys{Count: keysPerMegabyte * megabytes, Value: 1000}
 	for first := 0; first < keys.Count; first += keysPerMegabyte {
 		batch := client.NewSequence()
 		for i := first; i < first+keysPerMegabyte; i++ {
 			batch.Set(keys.Name(i), keys.AppendValue(nil, uint64(i)))
 		}
-		c.call("a batch of updates", func(ctx context.Context, cl *client.Client) error { return cl.Apply(ctx, batch) })
+		c.Call("a batch of updates", func(ctx context.Context, cl *client.Client) error { return cl.Apply(ctx, batch) })
 	}
 	for _, node := range c.Names() {
-		c.mustRun("node", "checkpoint", node)
+		c.MustRun("node", "checkpoint", node)
 	}
-	size := c.status(node0).Store.FileBytes
+	size := c.BriefStatus(node0).Store.FileBytes
 	require.GreaterOrEqual(t, size, int64(megabytes)*1_000_000)
 
 	outage := diskLoss{wasFollower, true}.run(c, "round", node0)
 	harness.LogAtMost(t, fmt.Sprintf("time from recover to serving with a store of %d MB", size/1_000_000), outage, 30*time.Second)
 
 	c.waitEqual()
-	cl := c.newClient()
+	cl := c.NewClient()
 	defer cl.Close()
 	for i := 0; i < keys.Count; i += 997 {
-		c.waitFor("a read of a large value", func(ctx context.Context) error {
+		c.WaitFor("a read of a large value", func(ctx context.Context) error {
 			value, err := cl.Get(ctx, keys.Name(i))
 			if err == nil {
 				require.Equal(t, keys.AppendValue(nil, uint64(i)), value)
@@ -121,9 +121,9 @@ func (l diskLoss) run(c *cluster, name, survivor string) (outage time.Duration) 
 	t := c.t
 	lost := c.namesExcept(survivor)
 	if l.survivor == wasMaster {
-		c.moveMaster(survivor)
+		c.MoveMaster(survivor)
 	} else {
-		c.moveMaster(lost[0])
+		c.MoveMaster(lost[0])
 	}
 	revision := c.put("/registry/"+name, "before").Revision
 	c.waitEqual()
@@ -132,18 +132,18 @@ func (l diskLoss) run(c *cluster, name, survivor string) (outage time.Duration) 
 	w.waitForAcks()
 
 	if l.survivor == wasBehind {
-		c.kill(survivor)
+		c.KillNodes(survivor)
 		w.waitForAcks()
 	}
 	disks := c.loseDisks(lost...)
 	w.noteLoss()
 	if l.replacedFirst {
-		c.start(lost...)
+		c.StartNodes(lost...)
 		for _, node := range lost {
-			c.status(node)
+			c.BriefStatus(node)
 		}
 	}
-	c.stop(survivor)
+	c.StopNodes(survivor)
 	logged := c.loggedKeys(survivor, w.prefix)
 
 	start := time.Now()
@@ -151,22 +151,22 @@ func (l diskLoss) run(c *cluster, name, survivor string) (outage time.Duration) 
 	c.set("writable", name)
 	outage = time.Since(start)
 	if !l.replacedFirst {
-		c.start(lost...)
+		c.StartNodes(lost...)
 	}
-	c.waitHealthy()
+	c.WaitHealthy()
 	require.Greater(t, c.put("/registry/"+name, "after").Revision, revision)
 
 	old := c.otherMachines(lost...)
 	for node, disk := range disks {
 		old.insertDisk(node, disk)
 	}
-	old.start(lost...)
+	old.StartNodes(lost...)
 	old.requireNoMaster(lost...)
-	old.stop(lost...)
+	old.StopNodes(lost...)
 	w.waitForAcks()
 	w.stop()
 
-	present := c.readPlain(w.prefix)
+	present := c.ReadPlain(w.prefix)
 	var reached, missed int
 	for key, beforeLoss := range w.acked {
 		_, ok := present[key]
@@ -225,7 +225,7 @@ func (c *cluster) startWriters(prefix string) *writers {
 		pause = 20 * time.Millisecond
 	)
 	w := &writers{cluster: c, prefix: prefix, acked: map[string]bool{}}
-	cl := c.newClient()
+	cl := c.NewClient()
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var wg sync.WaitGroup
 	for id := range count {
@@ -248,7 +248,7 @@ func (w *writers) write(ctx context.Context, cl *client.Client, key string) {
 	beforeLoss := !w.lost
 	w.mu.Unlock()
 	// A write that stop interrupted could be applied after the test has read the keys.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), harness.RequestTimeout)
 	defer cancel()
 	if cl.Set(ctx, key, []byte(marker(key))) != nil {
 		return
@@ -274,7 +274,7 @@ func (w *writers) waitForAcks() {
 		return len(w.acked)
 	}
 	target := count() + 100
-	w.cluster.waitFor("updates to be acknowledged", func(context.Context) error {
+	w.cluster.WaitFor("updates to be acknowledged", func(context.Context) error {
 		if missing := target - count(); missing > 0 {
 			return fmt.Errorf("%d are missing", missing)
 		}

@@ -18,17 +18,17 @@ func TestClusterHealsABadRecordInEveryLog(t *testing.T) {
 		c := startCluster(t, nodes)
 		c.setEach("k", 30)
 		c.waitEqual()
-		c.kill(c.Names()...)
+		c.KillNodes(c.Names()...)
 		for i, node := range c.Names() {
 			c.corruptLog(node, numbered("k", 5+10*i))
 		}
 
-		c.start(c.Names()...)
+		c.StartNodes(c.Names()...)
 		c.requireHealed()
 
 		// The repair must be on the disks, and not only in memory.
-		c.kill(c.Names()...)
-		c.start(c.Names()...)
+		c.KillNodes(c.Names()...)
+		c.StartNodes(c.Names()...)
 		c.requireHealed()
 	})
 }
@@ -42,7 +42,7 @@ func TestRecoverSkipsARecordThatIsBadInEveryLog(t *testing.T) {
 		c.setEach("before", 5)
 		c.set(lostKey, marker(lostKey))
 		var instance string
-		c.waitFor("the status to include the update", func(ctx context.Context) error {
+		c.WaitFor("the status to include the update", func(ctx context.Context) error {
 			page, err := c.Status(ctx, node0)
 			instance = fmt.Sprint(page.Instance)
 			if err == nil && page.KeyCount != uint64(len(c.want.plain)) {
@@ -52,22 +52,22 @@ func TestRecoverSkipsARecordThatIsBadInEveryLog(t *testing.T) {
 		})
 		c.setEach("after", 24)
 		c.waitEqual()
-		c.kill(c.Names()...)
+		c.KillNodes(c.Names()...)
 		for _, node := range c.Names() {
 			c.corruptLog(node, lostKey)
 		}
 
-		c.start(c.Names()...)
-		advice := c.waitForAdvice(`instance ` + instance + `\b.*arakoon cluster recover`)
+		c.StartNodes(c.Names()...)
+		advice := c.WaitForAdvice(`instance ` + instance + `\b.*arakoon cluster recover`)
 		if nodes == 1 {
 			require.NotRegexp(t, `the others|other nodes|from a peer|from its peers`, advice)
 		}
 		c.requireNoMaster()
 
-		c.stop(c.Names()...)
-		require.Contains(t, c.mustFail("cluster", "recover", node0, "--yes"), "--skip "+instance)
+		c.StopNodes(c.Names()...)
+		require.Contains(t, c.MustFail("cluster", "recover", node0, "--yes"), "--skip "+instance)
 		require.Contains(t, c.recoverOn(node0, "--skip", instance), "conditional")
-		c.start(c.namesExcept(node0)...)
+		c.StartNodes(c.namesExcept(node0)...)
 		delete(c.want.plain, lostKey)
 		c.requireHealed()
 	})
@@ -89,7 +89,7 @@ func TestNodesRewriteLogsThatAreDeletedEverywhere(t *testing.T) {
 
 		c.setEach("during", 10)
 		for _, node := range c.Names() {
-			c.waitFor(node+" to write a new log", func(context.Context) error {
+			c.WaitFor(node+" to write a new log", func(context.Context) error {
 				if len(c.logSegments(node)) == 0 {
 					return errors.New("it has no log segment")
 				}
@@ -100,8 +100,8 @@ func TestNodesRewriteLogsThatAreDeletedEverywhere(t *testing.T) {
 		c.setEach("after", 10)
 		c.put("/registry/after", "1")
 
-		c.kill(c.Names()...)
-		c.start(c.Names()...)
+		c.KillNodes(c.Names()...)
+		c.StartNodes(c.Names()...)
 		c.requireHealed()
 		c.requireIntactFiles()
 	})

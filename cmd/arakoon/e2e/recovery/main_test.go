@@ -8,8 +8,8 @@
 // either issues no command at all, or the three commands of cluster.recoverOn. Finally it compares
 // both key spaces with the acknowledged updates.
 //
-// Read the helpers first: cluster_test.go (nodes and commands), data_test.go (the expected data) and
-// files_test.go (damage). log_test.go contains the simplest tests.
+// Read the helpers first: harness.Operator and cluster_test.go (nodes and commands), data_test.go (the
+// expected data) and files_test.go (damage). log_test.go contains the simplest tests.
 //
 // The tests with "FullDisk" in their names need root and mount. The test with "Partitioned" in its
 // name needs root, network namespaces and ip.

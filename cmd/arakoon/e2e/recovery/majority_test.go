@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -20,7 +21,7 @@ import (
 // loseDisks kills the nodes and gives them empty disks. It returns the old disks by node.
 func (c *cluster) loseDisks(nodes ...string) map[string]string {
 	c.t.Helper()
-	c.kill(nodes...)
+	c.KillNodes(nodes...)
 	disks := map[string]string{}
 	for _, node := range nodes {
 		disks[node] = c.removeDisk(node)
@@ -33,19 +34,19 @@ func TestRecoverOnTheSurvivorRestoresALostMajority(t *testing.T) {
 	c := startCluster(t, 3)
 	c.fill("k", 1000)
 	c.waitEqual()
-	incarnation := c.status(node0).Cluster
+	incarnation := c.BriefStatus(node0).Cluster
 	c.loseDisks(node1, node2)
-	c.start(node1, node2)
+	c.StartNodes(node1, node2)
 	c.requireNoMaster()
-	c.waitForAdvice(`arakoon cluster recover`)
+	c.WaitForAdvice(`arakoon cluster recover`)
 
 	c.recoverOn(node0)
 	c.requireHealed()
-	require.NotEqual(t, incarnation, c.status(node0).Cluster)
+	require.NotEqual(t, incarnation, c.BriefStatus(node0).Cluster)
 
 	// The two nodes that joined are now a majority. The file still names the old incarnation.
-	c.kill(c.Names()...)
-	c.start(node1, node2)
+	c.KillNodes(c.Names()...)
+	c.StartNodes(node1, node2)
 	c.requireData()
 }
 
@@ -54,18 +55,18 @@ func TestRecoverIsADryRunThatKeepsTheOldFilesWhenConfirmed(t *testing.T) {
 	c := startCluster(t, 3)
 	c.waitEqual()
 	c.loseDisks(node1, node2)
-	c.mustFail("cluster", "recover", node0, "--yes") // The survivor is running.
-	c.stop(node0)
+	c.MustFail("cluster", "recover", node0, "--yes") // The survivor is running.
+	c.StopNodes(node0)
 	files := c.checksums(node0)
 
-	report := c.mustRun("cluster", "recover", node0)
+	report := c.MustRun("cluster", "recover", node0)
 	require.Equal(t, files, c.checksums(node0), "a dry run must not change any file")
 	for _, text := range []string{node1, node2, "--yes"} {
 		require.Contains(t, report, text)
 	}
 
 	data := append(c.logSegments(node0), c.storeFile(node0))
-	c.mustRun("cluster", "recover", node0, "--yes")
+	c.MustRun("cluster", "recover", node0, "--yes")
 	kept := slices.Collect(maps.Values(c.checksums(node0)))
 	for _, path := range data {
 		require.Contains(t, kept, files[path], "%s must be kept", path)
@@ -75,16 +76,16 @@ func TestRecoverIsADryRunThatKeepsTheOldFilesWhenConfirmed(t *testing.T) {
 func TestRecoverRefusesWhileAClusterAnswers(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
-	c.stop(node0)
-	c.waitHealthy(node1, node2)
+	c.StopNodes(node0)
+	c.WaitHealthy(node1, node2)
 	files := c.checksums(node0)
-	require.Contains(t, c.mustFail("cluster", "recover", node0, "--yes"), "majority")
+	require.Contains(t, c.MustFail("cluster", "recover", node0, "--yes"), "majority")
 	require.Equal(t, files, c.checksums(node0))
 
-	c.stop(node1, node2)
+	c.StopNodes(node1, node2)
 	c.recoverOn(node1)
 	c.requireData()
-	require.Contains(t, c.mustFail("cluster", "recover", node0, "--yes"), "recovered")
+	require.Contains(t, c.MustFail("cluster", "recover", node0, "--yes"), "recovered")
 	require.Equal(t, files, c.checksums(node0))
 }
 
@@ -97,16 +98,16 @@ func TestRecoverKeepsUsersAndNeverReusesRevisionsLeaseIDsOrTerms(t *testing.T) {
 	users := c.addUsers()
 	issued := issuedValues{leases: map[int64]bool{}}
 	lease := issued.advance(c)
-	c.callEtcd("a put with a lease", func(ctx context.Context, cl etcdClient) error {
+	c.CallEtcd("a put with a lease", func(ctx context.Context, cl harness.EtcdClient) error {
 		_, err := cl.Put(ctx, &pb.PutRequest{Key: []byte("/lock"), Value: []byte("held"), Lease: lease})
 		return err
 	})
 	c.want.etcd["/lock"] = "held"
 	c.waitEqual()
-	c.stop(node0)
+	c.StopNodes(node0)
 	original := c.copyDisk(node0)
 	atLoss := c.want.clone()
-	c.waitHealthy(node1, node2)
+	c.WaitHealthy(node1, node2)
 	issued.advance(c) // The survivor never learns of these values.
 	c.loseDisks(node1, node2)
 
@@ -114,11 +115,11 @@ func TestRecoverKeepsUsersAndNeverReusesRevisionsLeaseIDsOrTerms(t *testing.T) {
 		c.insertDisk(node0, c.copyOf(original))
 		c.want = atLoss.clone()
 		c.recoverOn(node0)
-		c.start(node1, node2)
+		c.StartNodes(node1, node2)
 		c.requireHealed()
 		require.Equal(t, users, c.users())
 		c.requireRolesApply()
-		c.callEtcd("the keys of the lease", func(ctx context.Context, cl etcdClient) error {
+		c.CallEtcd("the keys of the lease", func(ctx context.Context, cl harness.EtcdClient) error {
 			response, err := cl.LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: lease, Keys: true})
 			if err == nil {
 				require.Equal(t, [][]byte{[]byte("/lock")}, response.Keys)
@@ -126,7 +127,7 @@ func TestRecoverKeepsUsersAndNeverReusesRevisionsLeaseIDsOrTerms(t *testing.T) {
 			return err
 		})
 		// A client that resumes from an old revision must learn that it may have missed updates.
-		require.GreaterOrEqual(t, c.status(node0).Etcd.Compacted, issued.revision)
+		require.GreaterOrEqual(t, c.BriefStatus(node0).Etcd.Compacted, issued.revision)
 
 		issued.advance(c)
 		c.loseDisks(c.Names()...)
@@ -147,7 +148,7 @@ func (v *issuedValues) advance(c *cluster) (lease int64) {
 	firstTerm := uint64(0)
 	for i := range 3 {
 		if i > 0 {
-			c.moveMaster(c.runningFollower())
+			c.MoveMaster(c.runningFollower())
 		}
 		header := c.put("/counter", "1")
 		require.Greater(c.t, header.Revision, v.revision)
@@ -159,7 +160,7 @@ func (v *issuedValues) advance(c *cluster) (lease int64) {
 			firstTerm = header.RaftTerm
 		}
 
-		c.callEtcd("a lease", func(ctx context.Context, cl etcdClient) error {
+		c.CallEtcd("a lease", func(ctx context.Context, cl harness.EtcdClient) error {
 			response, err := cl.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: 3600})
 			lease = response.GetID()
 			return err
@@ -172,7 +173,7 @@ func (v *issuedValues) advance(c *cluster) (lease int64) {
 }
 
 func (c *cluster) runningFollower() string {
-	followers := c.namesExcept(c.master())
+	followers := c.namesExcept(c.Master())
 	return followers[slices.IndexFunc(followers, func(node string) bool { return c.PID(node) != 0 })]
 }
 
@@ -186,9 +187,9 @@ func (c *cluster) addUsers() []client.User {
 		require.NoError(c.t, ca.Issue(authority.Subject{Name: name}))
 	}
 	c.set("config/colour", "green")
-	c.mustRun("user", "add", "admin")
-	c.mustRun("user", "add", "alice")
-	c.mustRun("role", "grant", "alice", "read", "config/")
+	c.MustRun("user", "add", "admin")
+	c.MustRun("user", "add", "alice")
+	c.MustRun("role", "grant", "alice", "read", "config/")
 	c.requireRolesApply()
 	users := c.users()
 	require.Len(c.t, users, 2)
@@ -197,7 +198,7 @@ func (c *cluster) addUsers() []client.User {
 
 func (c *cluster) users() (users []client.User) {
 	c.t.Helper()
-	c.call("the list of users", func(ctx context.Context, cl *client.Client) (err error) {
+	c.Call("the list of users", func(ctx context.Context, cl *client.Client) (err error) {
 		users, err = cl.Users(ctx)
 		return err
 	})
@@ -209,7 +210,7 @@ func (c *cluster) requireRolesApply() {
 	as := func(user string, args ...string) []string {
 		return append(args, "--tls-cert", filepath.Join(filepath.Dir(c.Config().TLS.CA), user+".crt"))
 	}
-	require.Equal(c.t, "green\n", c.mustRun(as("alice", "get", "config/colour")...))
-	require.Contains(c.t, c.mustFail(as("alice", "get", "plain")...), "denied")
-	require.Contains(c.t, c.mustFail(as("guest", "get", "config/colour")...), "denied")
+	require.Equal(c.t, "green\n", c.MustRun(as("alice", "get", "config/colour")...))
+	require.Contains(c.t, c.MustFail(as("alice", "get", "plain")...), "denied")
+	require.Contains(c.t, c.MustFail(as("guest", "get", "config/colour")...), "denied")
 }

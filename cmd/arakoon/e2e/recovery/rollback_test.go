@@ -29,10 +29,10 @@ type rollback struct {
 	isolate, reconnect func(c *cluster)
 }
 
-func killThird(c *cluster)   { c.kill(node2) }
-func startThird(c *cluster)  { c.start(node2) }
+func killThird(c *cluster)   { c.KillNodes(node2) }
+func startThird(c *cluster)  { c.StartNodes(node2) }
 func pauseThird(c *cluster)  { c.pause(node2) }
-func resumeThird(c *cluster) { c.signal(syscall.SIGCONT, node2) }
+func resumeThird(c *cluster) { c.SignalNodes(syscall.SIGCONT, node2) }
 
 func TestAbandonedHistoryIsSetAsideAfterARollbackOfTheMajority(t *testing.T) {
 	t.Parallel()
@@ -71,11 +71,11 @@ func (r rollback) run(c *cluster) {
 	snapshots := []string{c.copyDisk(node0), c.copyDisk(node1)}
 	atSnapshot := c.want.clone()
 
-	c.moveMaster(r.master)
+	c.MoveMaster(r.master)
 	c.setEach("abandoned", r.abandoned)
 	c.set("v", "abandoned")
 	c.put("/registry/pod", "abandoned")
-	c.call("a deletion of the orders", func(ctx context.Context, cl *client.Client) error {
+	c.Call("a deletion of the orders", func(ctx context.Context, cl *client.Client) error {
 		_, err := cl.DeletePrefix(ctx, "orders/")
 		return err
 	})
@@ -83,14 +83,14 @@ func (r rollback) run(c *cluster) {
 		c.collapse(node2)
 	}
 	c.waitEqual()
-	abandonedCommit := c.status(node2).Commit
+	abandonedCommit := c.BriefStatus(node2).Commit
 
 	r.isolate(c)
-	c.kill(node0, node1)
+	c.KillNodes(node0, node1)
 	c.insertDisk(node0, snapshots[0])
 	c.insertDisk(node1, snapshots[1])
 	c.want = atSnapshot
-	c.start(node0, node1)
+	c.StartNodes(node0, node1)
 	c.requireData() // The abandoned updates are gone.
 	c.setEach("orders/", r.current)
 	c.set("v", "current")
@@ -98,23 +98,23 @@ func (r rollback) run(c *cluster) {
 	if r.collapse {
 		c.collapse(node0, node1)
 	} else {
-		require.Equal(t, r.abandoned > r.current, abandonedCommit > c.status(c.master()).Commit, "whether the abandoned history is the longer one")
+		require.Equal(t, r.abandoned > r.current, abandonedCommit > c.BriefStatus(c.Master()).Commit, "whether the abandoned history is the longer one")
 	}
 	require.True(t, c.hasValue(node2, numbered("abandoned", 0)), "the third node must have the abandoned history")
 
 	r.reconnect(c)
-	c.waitForAdvice(lossWarning)
+	c.WaitForAdvice(lossWarning)
 	c.requireHealed()
 	require.True(t, c.hasValue(node2, numbered("abandoned", 0)), "the files of the abandoned history must be kept")
 
 	// The warning outlasts a restart, and ends only with the operator's command.
-	c.stop(node2)
-	c.start(node2)
-	c.waitHealthy()
-	c.waitForAdvice(lossWarning)
+	c.StopNodes(node2)
+	c.StartNodes(node2)
+	c.WaitHealthy()
+	c.WaitForAdvice(lossWarning)
 	require.Positive(t, c.metric(node2, "arakoon_incidents"))
-	c.mustRun("node", "acknowledge", node2)
-	out, _ := c.run("status")
+	c.MustRun("node", "acknowledge", node2)
+	out, _ := c.Run("status")
 	require.False(t, strings.Contains(out, lossWarning), out)
 	require.Zero(t, c.metric(node2, "arakoon_incidents"))
 	require.True(t, c.hasValue(node2, numbered("abandoned", 0)), "an acknowledgement must not delete files")

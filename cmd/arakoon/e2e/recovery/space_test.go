@@ -40,7 +40,7 @@ func TestFullDiskIsClearedByCompactingHistory(t *testing.T) {
 	forEachSize(t, []int{3, 1}, func(t *testing.T, nodes int) {
 		diskMegabytes := harness.Size(300, 80)
 		c := startOnSmallDisks(t, nodes, diskMegabytes)
-		require.Zero(t, c.status(node0).Etcd.Compacted)
+		require.Zero(t, c.BriefStatus(node0).Etcd.Compacted)
 
 		value := megabyte()
 		for range 2 * diskMegabytes {
@@ -48,7 +48,7 @@ func TestFullDiskIsClearedByCompactingHistory(t *testing.T) {
 		}
 		c.set("large", value)
 		c.requireHealed()
-		require.Positive(t, c.status(node0).Etcd.Compacted)
+		require.Positive(t, c.BriefStatus(node0).Etcd.Compacted)
 	})
 }
 
@@ -63,22 +63,22 @@ func TestFullDiskKeepsHistoryIfCompactionIsOff(t *testing.T) {
 	refused := false
 	for puts := 0; !refused; puts++ {
 		require.Less(t, puts, diskMegabytes, "the history is larger than the disk")
-		c.callEtcd("a put, or its refusal for a whole window", func(ctx context.Context, cl etcdClient) error {
+		c.CallEtcd("a put, or its refusal for a whole window", func(ctx context.Context, cl harness.EtcdClient) error {
 			var err error
 			for ctx.Err() == nil {
 				if _, err = cl.Put(ctx, request); err == nil {
 					return nil
 				}
-				_ = harness.Sleep(ctx, 5*pollPause)
+				_ = harness.Sleep(ctx, 5*harness.PollPause)
 			}
-			refused = c.status(node0).Disk.Low
+			refused = c.BriefStatus(node0).Disk.Low
 			if refused {
 				return nil
 			}
 			return err
 		})
 	}
-	page := c.waitForStatus(node0, "to report a full disk", func(p admin.StatusPage) bool { return p.Disk.Low })
+	page := c.WaitForStatus(node0, "to report a full disk", func(p admin.StatusPage) bool { return p.Disk.Low })
 	require.Zero(t, page.Etcd.Compacted)
 	require.NoError(t, c.Failed())
 }

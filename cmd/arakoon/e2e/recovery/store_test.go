@@ -27,9 +27,9 @@ func startWithStoredKeys(t *testing.T, nodes int, settings ...localcluster.Setti
 	c := startCluster(t, nodes, append(settings, noRetention)...)
 	c.fill("stored", storedKeys)
 	c.collapse(c.Names()...)
-	c.stop(c.Names()...)
-	c.start(c.Names()...)
-	c.waitHealthy()
+	c.StopNodes(c.Names()...)
+	c.StartNodes(c.Names()...)
+	c.WaitHealthy()
 	for _, node := range c.Names() {
 		c.waitStoreIdle(node)
 	}
@@ -40,8 +40,8 @@ func startWithStoredKeys(t *testing.T, nodes int, settings ...localcluster.Setti
 // copy nor the check makes the node read anything.
 func (c *cluster) waitForIntactCopy(node string, check func(disk string) []string) {
 	c.t.Helper()
-	c.waitFor(node+" to repair its files", func(context.Context) error {
-		if out, status := c.run(check(c.copyDisk(node))...); status != 0 {
+	c.WaitFor(node+" to repair its files", func(context.Context) error {
+		if out, status := c.Run(check(c.copyDisk(node))...); status != 0 {
 			time.Sleep(leasePeriod) // A copy pauses the node, so it must be rare.
 			return errors.New(out)
 		}
@@ -63,11 +63,11 @@ func TestMasterRepairsABadPageThatAClientReads(t *testing.T) {
 	forEachSize(t, []int{3, 2}, func(t *testing.T, nodes int) {
 		key := storedKey(4321)
 		c := startWithStoredKeys(t, nodes)
-		c.moveMaster(node0)
+		c.MoveMaster(node0)
 		c.corruptStore(node0, key)
-		c.moveMaster(node0) // The node may have lost its lease while it was paused.
+		c.MoveMaster(node0) // The node may have lost its lease while it was paused.
 
-		c.call("a read of the damaged key", func(ctx context.Context, cl *client.Client) error {
+		c.Call("a read of the damaged key", func(ctx context.Context, cl *client.Client) error {
 			value, err := cl.Get(ctx, key)
 			if err == nil {
 				require.Equal(t, marker(key), string(value))
@@ -75,8 +75,8 @@ func TestMasterRepairsABadPageThatAClientReads(t *testing.T) {
 			return err
 		})
 		c.waitForIntactStore(node0)
-		c.waitHealthy()
-		c.moveMaster(node0)
+		c.WaitHealthy()
+		c.MoveMaster(node0)
 		c.requireHealed()
 		c.requireIntactFiles()
 	})
@@ -88,9 +88,9 @@ func TestMasterRepairsABadPageThatAnUpdateNeeds(t *testing.T) {
 	key := storedKey(4321)
 	c := startWithStoredKeys(t, 3)
 	c.corruptStore(node0, key)
-	c.moveMaster(node0)
+	c.MoveMaster(node0)
 
-	c.call("a conditional update of the damaged key", func(ctx context.Context, cl *client.Client) error {
+	c.Call("a conditional update of the damaged key", func(ctx context.Context, cl *client.Client) error {
 		_, err := cl.TestAndSet(ctx, key, client.Some([]byte(marker(key))), client.Some([]byte("new")))
 		return err
 	})
@@ -108,18 +108,18 @@ func TestRecoverDropsUnreadableKeysOfTheOnlyNodeOnRequest(t *testing.T) {
 	c := startWithStoredKeys(t, 1)
 	c.corruptStore(node0, key)
 
-	c.waitHealthy()
-	c.mustFail("--timeout", "2s", "get", key)
-	c.waitForAdvice(`arakoon cluster recover`)
-	require.Contains(t, c.mustRun("get", storedKey(0)), marker(storedKey(0)))
+	c.WaitHealthy()
+	c.MustFail("--timeout", "2s", "get", key)
+	c.WaitForAdvice(`arakoon cluster recover`)
+	require.Contains(t, c.MustRun("get", storedKey(0)), marker(storedKey(0)))
 
-	c.stop(node0)
+	c.StopNodes(node0)
 	files := c.checksums(node0)
-	require.Contains(t, c.mustFail("cluster", "recover", node0, "--yes"), "--drop-unreadable")
+	require.Contains(t, c.MustFail("cluster", "recover", node0, "--yes"), "--drop-unreadable")
 	require.Equal(t, files, c.checksums(node0), "a refused recovery must not change any file")
 
 	report := c.recoverOn(node0, "--drop-unreadable")
-	kept := c.readPlain("stored")
+	kept := c.ReadPlain("stored")
 	var dropped []int
 	for i := range storedKeys {
 		if _, ok := kept[storedKey(i)]; !ok {
@@ -138,20 +138,20 @@ func TestRecoverDropsUnreadableKeysOfTheOnlyNodeOnRequest(t *testing.T) {
 func TestRecoverMergesStoresThatEachHaveABadPage(t *testing.T) {
 	t.Parallel()
 	c := startWithStoredKeys(t, 3, setting("scrub_period", "5s"))
-	c.stop(c.Names()...)
+	c.StopNodes(c.Names()...)
 	for i, node := range c.Names() {
 		c.corruptStore(node, storedKey(4321+6000*i))
 	}
 
-	c.start(c.Names()...)
-	c.waitForAdvice(`arakoon cluster recover`)
-	c.mustFail("--timeout", "2s", "node", "spare", node1)
+	c.StartNodes(c.Names()...)
+	c.WaitForAdvice(`arakoon cluster recover`)
+	c.MustFail("--timeout", "2s", "node", "spare", node1)
 	require.NoError(t, c.Failed())
 
-	c.stop(c.Names()...)
+	c.StopNodes(c.Names()...)
 	c.recoverOn(node0, "--from", c.copyDisk(node1), "--from", c.copyDisk(node2))
 	c.requireData()
-	c.start(node1, node2)
+	c.StartNodes(node1, node2)
 	c.waitForIntactStore(node1)
 	c.waitForIntactStore(node2)
 	c.requireHealed()
@@ -163,8 +163,8 @@ func TestScrubRepairsDamageThatNoClientReads(t *testing.T) {
 	t.Parallel()
 	period := harness.Size(time.Minute, 5*time.Second)
 	c := startWithStoredKeys(t, 3, setting("scrub_period", period))
-	c.timeout += 2 * period
-	c.moveMaster(node2)
+	c.Timeout += 2 * period
+	c.MoveMaster(node2)
 	c.setEach("logged", 10)
 	c.waitEqual()
 

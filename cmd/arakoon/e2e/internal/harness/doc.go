@@ -14,6 +14,8 @@
 //		}
 //	}
 //
+// An [Operator] adds commands, waits and reads of both key spaces to a cluster.
+//
 // All suites have the same two flags, -seed and -duration (see [Seed] and [Duration]). Other
 // parameters are constants or subtests, except for -lease-period in the security suite. The standard
 // flag -short selects the shortest form of a test that can still detect the failure that the test

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -64,12 +65,8 @@ func StartS3(t testing.TB) *S3 {
 	cmd.Stdout = log
 	cmd.Stderr = log
 	cmd.SysProcAttr = localcluster.ChildAttributes()
-	require.NoError(t, cmd.Start())
+	startUntilCleanup(t, cmd)
 	s.process = cmd.Process
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
 
 	err = Poll(t.Context(), Timeout, func() error { return makeFilerDirectory(filerPort, "buckets/"+S3Bucket) })
 	require.NoError(t, err, "see %s", log.Name())
@@ -77,6 +74,25 @@ func StartS3(t testing.TB) *S3 {
 	err = Poll(t.Context(), Timeout, func() error { return archive.Put(b, rand.Text(), []byte("ready")) })
 	require.NoError(t, err, "see %s", log.Name())
 	return s
+}
+
+// startUntilCleanup starts cmd, and kills it when the test ends. The thread that starts cmd is reserved
+// until then. Otherwise the runtime could end that thread, and Linux would send the parent-death signal.
+func startUntilCleanup(t testing.TB, cmd *exec.Cmd) {
+	started := make(chan error)
+	exited := make(chan struct{})
+	go func() {
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		defer close(exited)
+		started <- cmd.Start()
+		_ = cmd.Wait()
+	}()
+	require.NoError(t, <-started)
+	t.Cleanup(func() {
+		_ = cmd.Process.Kill()
+		<-exited
+	})
 }
 
 // makeFilerDirectory creates a directory in SeaweedFS, which serves those in /buckets as buckets.
