@@ -275,6 +275,7 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 		n.Diverged = false
 		n.Storeless = false
 		n.InstalledAt = w.Now
+		n.InstalledThrough = max(n.InstalledThrough, e.Instance)
 		n.Installed = e.Instance > 0 // an empty snapshot leaves the log unchanged
 		n.Ledger.InStore = max(n.Ledger.InStore, e.Instance)
 		w.Report(rules.CheckLogReleased(n.Seat, n.Replica.Status(n.Clk.At(w.Now))))

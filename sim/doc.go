@@ -25,6 +25,7 @@
 //	simnet       links, connections and partitions
 //	workload     operations that clients request
 //	oracle       checks that use only disk contents and messages, never a node's memory
+//	archives     checks of the backup destination
 //	rules        limits on the behaviour of a single process
 //	cluster      nodes and clients
 //	fault        injection of faults that last for a period

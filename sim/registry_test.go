@@ -20,6 +20,9 @@ var cases = map[string][]oracle.Case{ // each on its own: order can't matter
 	"chosen-before-applied": {{Flaw: "a state beyond the commit index", Run: func(flawed bool) *oracle.Violation {
 		return checkAppliedIndex(0, 7, oracle.Pick(flawed, core.Instance(6), 7))
 	}}},
+	"archive-restores":  archiveRestoreCases,
+	"archive-retains":   archiveRetentionCases,
+	"archive-continues": archiveGapCases,
 	"discard-confirmed": discardCases,
 	"commit-is-chosen":  stateCommitCases,
 	"applied-in-order":  applyCases,

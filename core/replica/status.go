@@ -77,7 +77,9 @@ type Status struct {
 	Full                        bool          // true if applying is blocked until a checkpoint frees memory
 	Log                         tlog.Stats
 	LogNeededFrom               core.Instance // first log instance that is still needed
-	MaintenanceError            string
+	// LogHeldFrom is the first instance that is kept for the archive, or 0 if none is.
+	LogHeldFrom      core.Instance
+	MaintenanceError string
 	// DiskFree is the number of free bytes on the log disk or the store disk, whichever has fewer,
 	// or 0 if unknown.
 	DiskFree uint64
@@ -198,6 +200,7 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 	s.Full = r.memoryFull
 	s.Log = r.log.Stats()
 	s.LogNeededFrom = r.logNeededFrom(now)
+	s.LogHeldFrom = r.archiveNeedsFrom(now)
 	s.MaintenanceError = r.maintenance.lastError
 	s.DiskFree = min(r.space.logFree, r.space.storeFree)
 	s.DiskLow = r.space.low

@@ -70,8 +70,10 @@ func (c *Catalog) retentionFloor(latest core.LogClock, retention time.Duration) 
 				return floor{h.Number, b.Instance}
 			}
 		}
-		if h.Start != nil {
-			age += max(0, end.Elapsed-h.Start.After.Clock.Elapsed)
+		// The start of h is no measure. After a rollback, its clock is that of an old disk, and the step
+		// to the present would count the abandoned period a second time.
+		if first := slices.IndexFunc(h.Backups, func(b *Backup) bool { return b.Damage == nil }); first >= 0 {
+			age += max(0, end.Elapsed-h.Backups[first].Info.Clock.Elapsed)
 		}
 	}
 	return floor{}

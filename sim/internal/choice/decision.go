@@ -104,6 +104,12 @@ const (
 	DecideDisaster                                   // which disaster begins in a time slot, if any
 	DecideDisasterPart                               // one detail of a disaster
 	DecideClockJump                                  // the error to which a wall clock jumps in a time slot, if any
+	DecideAllClocksJump                              // whether all wall clocks jump in a time slot
+	DecideOutage                                     // how long an outage of the backup destination lasts, if one begins in a time slot
+	DecideOutageTarget                               // which node the outage affects, unless it affects all
+	DecideDestinationDelay                           // the extra delay of a job that accesses the backup destination
+	DecideDestinationFault                           // whether and how a request to the backup destination fails
+	DecideBackupRequest                              // whether an operator asks for a full backup in a time slot
 	DecisionEnd
 )
 
@@ -114,7 +120,8 @@ var decisionNames = [...]string{"", "lose", "duplicate", "delay", "copy-delay", 
 	"lose-kind", "burst", "burst-lose", "damage", "reset", "suffix", "redial", "replay", "left-how", "left-who", "left-lose",
 	"read-hold", "weak", "repeat",
 	"rot-if", "rot-file", "rot-at", "rot-bit", "rot-then", "images", "timers-first", "echo", "rot-aim", "read-alone", "haunt", "crawl", "sync-aim", "together", "call-late", "alike", "result", "mixed", "unnamed", "cut-write", "misread", "misread-at", "misread-again", "lose-site", "astray",
-	"rot-head", "build", "inject", "mid-change", "users", "lease-period", "disaster", "disaster-part", "clock-jump"}
+	"rot-head", "build", "inject", "mid-change", "users", "lease-period", "disaster", "disaster-part", "clock-jump",
+	"all-clocks-jump", "outage", "outage-who", "dest-delay", "dest-fault", "backup-now"}
 
 func (k DecisionKind) String() string { return decisionNames[k] }
 

@@ -10,10 +10,11 @@ import (
 // recovered cluster without client load is observed for a few lease periods, during which it must
 // hold almost no elections and send little besides heartbeats.
 type Quiescence struct {
-	since     int64  // start of the observation, or 0 if the cluster has not recovered
-	campaigns uint64 // total number of election campaigns when the observation began
-	messages  uint64 // total number of messages sent when the observation began
-	starts    uint64 // total number of process starts when the observation began
+	since     int64         // start of the observation, or 0 if the cluster has not recovered
+	campaigns uint64        // total number of election campaigns when the observation began
+	messages  uint64        // total number of messages sent when the observation began
+	starts    uint64        // total number of process starts when the observation began
+	chosen    core.Instance // last instance that was chosen when the observation began
 
 	// secondHalf is true once half of the observation time has passed. Log syncs are counted only
 	// from then on, when outstanding writes have completed. The remaining fields are recorded at
@@ -56,7 +57,7 @@ const (
 
 // beginQuiescence starts the observation of a recovered, idle cluster.
 func (l *Liveness) beginQuiescence() {
-	l.quiescence = Quiescence{since: l.W.Now, campaigns: l.Campaigns, messages: l.W.Stats.Messages, starts: l.W.starts()}
+	l.quiescence = Quiescence{since: l.W.Now, campaigns: l.Campaigns, messages: l.W.Stats.Messages, starts: l.W.starts(), chosen: l.W.Truth.Ghost.Prefix}
 }
 
 // checkQuiescence reports whether the idle cluster has been observed for long enough. If so, it
@@ -80,7 +81,8 @@ func (l *Liveness) checkQuiescence() bool {
 	// Allow extra messages for each process start. A starting process asks every peer for its own
 	// earlier acknowledgements, and a node with a damaged disk may restart repeatedly.
 	begun := (w.starts() - c.starts) * 2 * uint64(len(w.Nodes)-1)
-	w.Report(rules.CheckIdleMessages(w.Stats.Messages-c.messages, w.heartbeats(took)*2+w.preVotes(took)+w.reports(took)+begun+idleMessages*uint64(len(w.Nodes))))
+	archiving := w.archiveMessages(took, w.Truth.Ghost.Prefix-c.chosen)
+	w.Report(rules.CheckIdleMessages(w.Stats.Messages-c.messages, w.heartbeats(took)*2+w.preVotes(took)+w.reports(took)+begun+archiving+idleMessages*uint64(len(w.Nodes))))
 	return true
 }
 

@@ -153,7 +153,7 @@ func (n *Node) CheckRetention() *oracle.Violation {
 		// not apply to a full disk, because the process then retries.
 		return nil
 	}
-	keep := n.CheckpointCover() + 1
+	keep := min(n.CheckpointCover()+1, n.W.Live.archiveNeedsFrom())
 	for seat := range n.Fetches {
 		if f := &n.Fetches[seat]; n.mayPinLog(f) {
 			keep = min(keep, f.lowest)

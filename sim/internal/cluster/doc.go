@@ -19,5 +19,6 @@
 //	diskchange.go, members.go  disk replacement and membership changes
 //	disaster.go, histories.go  a rolled-back or lost majority, and the histories that result
 //	recover.go                 recovery from a lost majority
+//	destination.go, archive.go the backup destination, and the checks of continuous backup
 //	liveness.go                the final phase, in which faults stop and the cluster must recover
 package cluster

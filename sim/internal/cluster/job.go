@@ -18,6 +18,11 @@ type RunningJob struct {
 	// crash is the position, counting from 1, of the disk operation before which the node crashes
 	// during this job. It is 0 if no crash is injected.
 	crash int
+	// These fields concern jobs that access the backup destination.
+	leased       bool // the node held the master lease when it issued the job
+	hangs        bool // the job does not complete until an outage ends or the job is interrupted
+	interrupted  bool // the job may start only requestsLeft more requests
+	requestsLeft int
 	// Overlapped records the kinds of the jobs that were running at any time during this job.
 	Overlapped [replica.JobKinds]bool
 }
@@ -61,6 +66,10 @@ func (n *Node) scheduleJob(j *replica.Job) {
 	}
 	n.Jobs = append(n.Jobs, r)
 	w.Report(CheckJobConcurrency(n.Seat, n.Jobs))
+	if j.Kind.UsesDestination() {
+		d += n.destinationDelay(id)
+		r.leased = n.Replica.Reads().Leased(n.ClockFn)
+	}
 	w.Push(Event{At: w.Now + d, Kind: evJob, Node: n.Id(), Life: n.Life, N: r.N, job: r})
 }
 
@@ -109,6 +118,9 @@ func (n *Node) stall(id choice.Identity) int64 {
 // completeJob executes a job and delivers its result to the process, unless the node crashes during
 // the job.
 func (n *Node) completeJob(r *RunningJob) {
+	if r.Job.Kind.UsesDestination() && !n.destinationResponds(r) {
+		return
+	}
 	if r.crash > 0 {
 		n.failAfter(r.crash - 1)
 	}
@@ -300,8 +312,10 @@ func (n *Node) runJobsPartially(id choice.Identity) {
 	if len(n.Jobs) == 0 {
 		return
 	}
-	n.failAfter(CrashOps[n.W.Choose(id, choice.DecideCrashOps, choice.Always(len(CrashOps)-1))])
+	ops := CrashOps[n.W.Choose(id, choice.DecideCrashOps, choice.Always(len(CrashOps)-1))]
+	n.failAfter(ops)
 	for _, r := range n.Jobs {
+		r.cutShort(ops)
 		if r.Job.Kind != replica.JobApply {
 			n.execute(r)
 		}

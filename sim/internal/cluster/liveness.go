@@ -34,6 +34,7 @@ type Liveness struct {
 	acked      bool
 	Campaigns  uint64 // election campaigns in the whole run
 	quiescence Quiescence
+	archive    archiveCatchUp
 
 	changedAt core.Instance // instance of the latest change of membership or protocol version
 	changes   int           // changes of membership or protocol version since the last fault
@@ -70,6 +71,7 @@ func (l *Liveness) restart() {
 		l.marker = nil
 		l.extended = false
 		l.quiescence = Quiescence{}
+		l.archive = archiveCatchUp{}
 		l.changes = 0
 		l.changedAt = l.W.Truth.Ghost.LastChange()
 		l.Deadline = max(l.Deadline, l.W.Now+l.W.recoveryTime())
@@ -191,6 +193,11 @@ func (l *Liveness) Probe() {
 	missing := l.missing()
 	stalled := l.silentlyStalled()
 	if l.acked && missing == "" && stalled == "" && l.idle() && !l.hasOldJobs() && w.Now > w.Net.LateUntil {
+		if l.awaitsArchive() {
+			l.Deadline = max(l.Deadline, w.Now+w.recoveryTime()) // the archiver keeps proposing entries
+			l.scheduleProbe()
+			return
+		}
 		w.traceCluster(trace.World, -1, "all nodes agree")
 		l.beginQuiescence()
 		l.scheduleProbe()
@@ -270,7 +277,7 @@ func (l *Liveness) idle() bool {
 // ended. More writes may be queued after such a job.
 func (l *Liveness) hasOldJobs() bool {
 	return slices.ContainsFunc(l.present(), func(n *Node) bool {
-		return slices.ContainsFunc(n.Jobs, func(j *RunningJob) bool { return j.issuedAt < l.from })
+		return slices.ContainsFunc(n.Jobs, func(j *RunningJob) bool { return j.issuedAt < l.from && !j.Job.Kind.UsesDestination() })
 	})
 }
 

@@ -82,6 +82,11 @@ const (
 	MarkRecovered
 	MarkRecoveryCut
 	MarkObsolete
+	MarkBackupVerified
+	MarkArchiveExpired
+	MarkNewArchiveHistory
+	MarkArchivedFromPeer
+	MarkRestored
 	markEnd
 )
 
@@ -168,6 +173,11 @@ var markTable = [markEnd]markInfo{
 	MarkRecovered:          {"recovered", "an operator recovered the cluster from one survivor", 0},
 	MarkRecoveryCut:        {"recovery-cut", "a power loss interrupted a recovery", 0},
 	MarkObsolete:           {"obsolete", "a member of a replaced cluster was fenced", 0},
+	MarkBackupVerified:     {"backup-verified", "a master wrote a full backup and verified it", 0},
+	MarkArchiveExpired:     {"archive-expired", "the retention deleted an object from the archive", 0},
+	MarkNewArchiveHistory:  {"archive-history", "a master started another history in the archive", 0},
+	MarkArchivedFromPeer:   {"archived-from-peer", "a peer sent entries that the master's log lacked for the archive", 0},
+	MarkRestored:           {"restored", "an advertised point was restored from the archive", 0},
 	MarkQuietPeriod:        {"truce", "a cluster recovered in a quiet period and fault injection resumed", 741},
 }
 

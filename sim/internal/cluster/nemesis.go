@@ -40,6 +40,7 @@ func (m *Nemesis) slot(n uint32) {
 	m.drawAdminOp(n)
 	m.drawDivergence(n)
 	w.Disaster.observe()
+	w.Destination.slot(n)
 	if w.Healed {
 		return
 	}

@@ -19,6 +19,7 @@ func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults, new
 	w.Disaster = Disaster{w: w}
 	w.Live = Liveness{W: w}
 	w.Bulk = &Bulk{W: w}
+	w.Destination = newDestination(w)
 	w.Budget = LossBudget{W: w}
 	w.History = History{W: w}
 	w.Coverage = NewCoverage(w)

@@ -33,6 +33,7 @@ type Node struct {
 	processCheckState
 	functions
 	periodState
+	archiveState
 	Disk               *simdisk.Mem
 	Clk                Clock
 	Truth              *Truth // the history to which the disk belongs
@@ -224,7 +225,9 @@ func (n *Node) open() (*replica.Replica, error) {
 	n.openedCheckpoint, _ = m.Checkpoints()
 	n.Ledger.InStore = max(n.Ledger.InStore, n.openedCheckpoint)
 	n.recordSkippedMeta(d)
-	return replica.Open(n.Config(), d, m, n.Clk.At(n.W.Now))
+	cfg := n.Config()
+	cfg.Archiver = n.newArchiver()
+	return replica.Open(cfg, d, m, n.Clk.At(n.W.Now))
 }
 
 // openCrash decides whether the process crashes during startup. It returns the position, counting
@@ -360,6 +363,7 @@ func (n *Node) iterate() {
 	out := n.Replica.Flush(now)
 	n.noteQueueAdvances()
 	w.Report(oracle.CheckRepeats(out.Send, len(inputs)))
+	n.checkArchiveStatus(now, inputs)
 	clear(inputs)
 	n.spareInbox = inputs[:0]
 	if !n.emit(now, out) {
@@ -383,6 +387,7 @@ func (n *Node) emit(now core.Time, out *replica.Output) bool {
 	n.observeVersion(out.Version, out.Since)
 	for i := range out.Send {
 		w.Checks.Sent(&out.Send[i])
+		n.noteLogRead(&out.Send[i])
 		w.Nemesis.ObserveSend(n, out.Send[i].Msg)
 		w.Stats.Messages++
 		w.Net.Send(&out.Send[i])

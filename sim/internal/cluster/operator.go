@@ -117,7 +117,11 @@ func (n *Node) StopCleanly() {
 // closeWhenIdle completes a graceful shutdown once no job is running, and schedules the restart.
 func (n *Node) closeWhenIdle() {
 	w := n.W
-	if !n.closing || !n.Up || len(n.Jobs)+n.pendingResults > 0 {
+	if !n.closing || !n.Up {
+		return
+	}
+	n.Replica.InterruptArchiver()
+	if len(n.Jobs)+n.pendingResults > 0 {
 		return
 	}
 	w.TraceExit(trace.Stopped, n.Id(), "stops cleanly")

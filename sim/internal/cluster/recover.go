@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -220,7 +221,7 @@ func (n *Node) runRecovery(opts recovery.Options, crashAt int) error {
 	n.Disk.FailAfter(crashAt - 1)
 	plan, err := recovery.Examine(opts)
 	if err == nil {
-		_, err = plan.Execute(w.TrueTime(), dice.Fill)
+		_, err = plan.Execute(w.TrueTime().Add(w.commonError), dice.Fill)
 		plan.Close()
 	}
 	if !n.Disk.Crashed() {
@@ -276,6 +277,7 @@ func (n *Node) beginCluster(values []core.Value) error {
 	if err != nil {
 		return err
 	}
+	birth.Time = store.Clock().Time
 	birth.Revision = max(birth.Revision, store.RevisionFloor())
 	if v := old.Ghost.CheckRebirth(birth, len(values), header.Hard.Promised); v != nil {
 		return errors.New(v.Text)
@@ -376,11 +378,21 @@ func (w *World) successorOf(t *Truth) *Truth {
 	return nil
 }
 
+func (n *Node) reportsUnmerged() bool {
+	return n.needsWipe() && slices.ContainsFunc(n.Replica.Status(n.ClockFn()).Incidents, func(i replica.Incident) bool { return i.Kind == replica.IncidentUnmerged })
+}
+
+// reportsOldCopy reports whether the node belongs to a replaced cluster and ignores the successor,
+// because it was rolled back to a time when it was the only voter (see core.Node.Forked).
+func (n *Node) reportsOldCopy() bool {
+	return n.isRunning() && !n.Truth.sameCluster(n.W.Truth) && strings.HasPrefix(n.Replica.Status(n.ClockFn()).Waiting, "this disk is a copy")
+}
+
 // wipeFenced lets the operator empty the directories of the old members that must not do so
 // themselves, once they have reported that they keep their files.
 func (w *World) wipeFenced() {
 	for _, n := range w.Nodes {
-		if n.needsWipe() && slices.ContainsFunc(n.Replica.Status(n.ClockFn()).Incidents, func(i replica.Incident) bool { return i.Kind == replica.IncidentUnmerged }) {
+		if n.reportsUnmerged() || n.reportsOldCopy() {
 			n.keepDown("an operator moves its files away")
 			n.ReplaceDisk()
 			w.release(n.Self())

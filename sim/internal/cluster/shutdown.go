@@ -22,6 +22,7 @@ const ShutdownTimeout = 4
 func (l *Liveness) stopAll() {
 	l.W.traceCluster(trace.World, -1, "shutting down all nodes")
 	l.Stopping = l.W.Now
+	l.W.Destination.hangAtShutdown()
 	for _, n := range l.present() {
 		n.StaysDown = true
 		if n.Up && n.Replica != nil {

@@ -13,7 +13,8 @@ import (
 )
 
 // This file simulates wall clocks, which nodes have if Options.WallClocks is set. Each clock has a
-// small constant skew. The clock of one node per run may also jump, any number of times.
+// small constant skew. The clock of one node per run may also jump, any number of times. In
+// some runs, all clocks jump together, as they do if their time server is wrong.
 
 // wallEpoch is the true time at the start of a run, in seconds since 1970.
 const wallEpoch = 1_800_000_000
@@ -31,8 +32,9 @@ var (
 
 // wallClocks is the part of World that tracks the wrong clock.
 type wallClocks struct {
-	wrongClock *Node // the only node whose clock jumps, or nil before the first jump
-	clockError time.Duration
+	wrongClock  *Node // the only node whose clock jumps, or nil before the first jump
+	clockError  time.Duration
+	commonError time.Duration // error that all clocks share
 	// startedWrong is true once a process has started with a wrong clock.
 	startedWrong bool
 	// wasBehind is true once the wrong clock has been behind. blindProposal is true if a node has
@@ -53,7 +55,7 @@ func (n *Node) readWallClock() {
 	if n == w.wrongClock {
 		skew += w.clockError
 	}
-	n.Replica.SetWallClock(n.Clk.At(w.Now), core.WallTimeOf(w.TrueTime().Add(skew)))
+	n.Replica.SetWallClock(n.Clk.At(w.Now), core.WallTimeOf(w.TrueTime().Add(w.commonError+skew)))
 }
 
 // drawClockJump decides whether a clock jumps in the given slot. Slot 0 precedes the first start. The
@@ -62,6 +64,7 @@ func (w *World) drawClockJump(slot uint32) {
 	if !w.Opts.WallClocks {
 		return
 	}
+	w.drawCommonJump(slot)
 	odds := choice.Odds{PPM: w.Opts.Rates[config.FaultClockJump], Outcomes: len(clockErrors)}
 	c := w.Choose(choice.Identity{N: slot}, choice.DecideClockJump, odds)
 	if c == 0 {
@@ -75,6 +78,16 @@ func (w *World) drawClockJump(slot uint32) {
 		}
 	}
 	n.JumpClock(clockErrors[c-1])
+}
+
+// drawCommonJump decides whether all clocks jump in the given slot. They do so at most once.
+func (w *World) drawCommonJump(slot uint32) {
+	odds := choice.Odds{PPM: w.Opts.Rates[config.FaultAllClocksJump], Outcomes: 1}
+	if w.commonError == 0 && w.Choose(choice.Identity{N: slot}, choice.DecideAllClocksJump, odds) != 0 {
+		w.commonError = year
+		w.Counts[config.FaultAllClocksJump]++
+		w.traceCluster(trace.Clock, -1, "all wall clocks jump a year ahead")
+	}
 }
 
 // JumpClock sets the error of the node's wall clock. Only one node of a run may be given an error.
@@ -102,6 +115,7 @@ func (n *Node) noteClockAtStart() {
 // delayed by a lease period. No implementation can detect the wrong clock in two situations, in which
 // a bound is lifted for the rest of the run. A single voter that starts has nothing to compare its
 // clock with. Without any stamp, nothing shows that the earlier of two clocks is the wrong one.
+// Both bounds are also lifted once all clocks are wrong.
 func (n *Node) StampBounds() oracle.StampBounds {
 	const unlimited = time.Duration(math.MaxInt64)
 	w := n.W
@@ -113,7 +127,7 @@ func (n *Node) StampBounds() oracle.StampBounds {
 	if w.blindProposal {
 		bounds.Early = unlimited
 	}
-	if w.Opts.Drift || w.wrongClock != nil && w.mayHaveStartedAlone() {
+	if w.Opts.Drift || w.commonError != 0 || w.wrongClock != nil && w.mayHaveStartedAlone() {
 		bounds.Early = unlimited
 		bounds.Late = unlimited
 	}

@@ -26,15 +26,16 @@ type World struct {
 	Nemesis   Nemesis
 	Disaster  Disaster
 	wallClocks
-	Bulk      *Bulk
-	Truth     *Truth   // the history to which the cluster must converge
-	Truths    []*Truth // all histories, oldest first
-	Checks    Observer
-	History   History
-	Live      Liveness
-	Budget    LossBudget
-	Coverage  coverage
-	Durations Durations
+	Bulk        *Bulk
+	Destination *Destination
+	Truth       *Truth   // the history to which the cluster must converge
+	Truths      []*Truth // all histories, oldest first
+	Checks      Observer
+	History     History
+	Live        Liveness
+	Budget      LossBudget
+	Coverage    coverage
+	Durations   Durations
 
 	faults            *Faults
 	Script            script
@@ -119,6 +120,7 @@ func (w *World) Run() Result {
 			w.Report(t.submissions.Check(t.Ghost.Order()))
 			w.Report(t.orders.Check(t.Ghost.Order()))
 		}
+		w.Destination.restoreAll()
 		w.Checks.Ended()
 	}
 	return w.result()

@@ -133,6 +133,15 @@ const (
 	FaultRollbackMost
 	FaultLoseMost
 	FaultClockJump
+	FaultAllClocksJump
+	FaultDestinationSlow
+	FaultDestinationFail
+	FaultDestinationLose
+	FaultDestinationLate
+	FaultDestinationDown
+	FaultDestinationFull
+	FaultDestinationHang
+	FaultBackupRequest
 	faultEnd
 )
 
@@ -158,6 +167,7 @@ const (
 	familyTiming      = "time"     // a process pauses, or an operation is slow
 	familyDisk        = "disks"    // a disk operation fails
 	familyDataLoss    = "damage"   // a disk loses durable data
+	familyDestination = "backups"  // the backup destination fails
 	familyOperator    = "people"   // operators and clients perform valid actions
 	familyEffect      = "effect"   // consequences of other faults
 )
@@ -286,6 +296,24 @@ var classes = [faultEnd]FaultClass{
 		Purpose: "the members of a replaced cluster return", PPM: []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 50_000}},
 	FaultClockJump: {Name: "clock-jump", Family: familyTiming, Description: "the wall clock of one node jumps forwards or backwards, or is corrected",
 		Purpose: "a master stamps entries while its clock is wrong", PPM: []int{0, 50_000, 300_000}},
+	FaultAllClocksJump: {Name: "all-clocks-jump", Family: familyTiming, Description: "the wall clocks of all nodes jump a year ahead",
+		Purpose: "the time of the log jumps, which must not expire any backup", PPM: []int{0, 0, 0, 10_000}},
+	FaultDestinationSlow: {Name: "dest-slow", Family: familyDestination, Description: "a job that accesses the backup destination is slow",
+		Purpose: "a master is deposed while it writes or deletes an object", PPM: []int{0, 20_000, 200_000}},
+	FaultDestinationFail: {Name: "dest-fail", Family: familyDestination, Description: "a request to the backup destination fails without an effect",
+		Purpose: "a sequence of requests ends at any point", PPM: []int{0, 0, 10_000, 50_000}},
+	FaultDestinationLose: {Name: "dest-lose", Family: familyDestination, Description: "the response of the backup destination is lost or cut short",
+		Purpose: "an object exists although its write has failed", PPM: []int{0, 20_000, 100_000}},
+	FaultDestinationLate: {Name: "dest-late", Family: familyDestination, Description: "a write or a deletion takes effect long after it has failed",
+		Purpose: "an object appears or disappears under a later master", PPM: []int{0, 30_000, 200_000}},
+	FaultDestinationDown: {Name: "dest-down", Family: familyDestination, Description: "the backup destination is unreachable from one node or from all",
+		Purpose: "archiving resumes from the logs", PPM: []int{0, 0, 30_000, 100_000}},
+	FaultDestinationFull: {Name: "dest-full", Family: familyDestination, Description: "the backup destination refuses new objects for a while",
+		Purpose: "reads and deletions succeed while writes fail", PPM: []int{0, 0, 50_000}},
+	FaultDestinationHang: {Name: "dest-hang", Family: familyDestination, Description: "requests to the backup destination get no response for a while",
+		Purpose: "an installation, a reopen or a shutdown must not wait for the destination", PPM: []int{0, 0, 50_000}},
+	FaultBackupRequest: {Name: "backup-now", Family: familyOperator, Description: "an operator asks the master for a full backup",
+		Purpose: "a requested backup overlaps with a scheduled one", PPM: []int{0, 100_000}},
 	FaultCoalesce: {Name: "pairs", Family: familyMessage, Description: "a frame is delayed so that it arrives together with the next frame",
 		Purpose: "a response and the next request are handled in one event loop iteration", PPM: []int{0, 0, 0, 100_000, 500_000}},
 }

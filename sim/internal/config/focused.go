@@ -245,6 +245,7 @@ var FocusedPresets = []preset{
 		}
 	}},
 	{"bare disasters", focusedDisasters},
+	{"bare archive", focusedArchive},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

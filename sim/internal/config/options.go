@@ -262,6 +262,15 @@ type Options struct {
 	// period.
 	AdminRequests int
 
+	// Archive is the interval between full backups in tenths of a lease period, or 0 for a cluster
+	// without a backup destination. It requires WallClocks.
+	Archive int
+	// ArchiveRetention is the retention period of the archive in tenths of a lease period.
+	ArchiveRetention int
+	// ArchiveBytes is the approximate size of a segment of the archive and of a piece of a full
+	// backup. Zero selects the defaults, which a run never reaches.
+	ArchiveBytes int
+
 	// Rates holds the injection probabilities of the fault classes that have no dedicated option.
 	// See FaultClass.PPM.
 	Rates [faultEnd]int
@@ -474,6 +483,9 @@ var Fields = append([]field{
 	nameField("sectors", sectorRules, func(o *Options) *string { return &o.Sectors }),
 	boolField("images", func(o *Options) *bool { return &o.Images }),
 	ppmField("orders", func(o *Options) *int { return &o.AdminRequests }),
+	intField("archive", 0, 1<<30, func(o *Options) *int { return &o.Archive }),
+	intField("archive-retention", 0, 1<<30, func(o *Options) *int { return &o.ArchiveRetention }),
+	intField("archive-bytes", 0, 1<<30, func(o *Options) *int { return &o.ArchiveBytes }),
 }, rateFields()...)
 
 // rateFields returns one option for each fault class that is configured through Options.Rates.

@@ -82,6 +82,7 @@ func Swarm(seed uint64) Options {
 		o.swarmMembers(choice.NamedStream(seed, "options/members"))
 		o.Users = choice.Pick(choice.NamedStream(seed, "options/users"), 0, 0, 0, 0, 0, 0, 0, 0, 50_000, 250_000)
 		o.swarmRouting(choice.NamedStream(seed, "options/routing"))
+		o.swarmArchive(choice.NamedStream(seed, "options/archive"))
 	}
 	return o
 }

@@ -22,6 +22,7 @@ type Reference struct {
 	// start when necessary.
 	front, back *kvstore.Store
 	chains      []kvstore.Chain             // expected hash chain after each instance computed so far
+	clocks      []core.LogClock             // expected time of the log after each of those instances
 	contents    map[core.Instance]contentAt // cache, only used for lookups
 	cache       DigestCache
 }
@@ -40,12 +41,20 @@ func (r *Reference) Chain(i core.Instance) kvstore.Chain {
 	if r.front == nil {
 		r.front = r.newStore()
 		r.chains = append(r.chains, r.front.Chain())
+		r.clocks = append(r.clocks, r.front.Clock())
 	}
 	for k := r.front.Applied() + 1; k <= i; k++ {
 		r.apply(r.front, k)
 		r.chains = append(r.chains, r.front.Chain())
+		r.clocks = append(r.clocks, r.front.Clock())
 	}
 	return r.chains[i]
+}
+
+// Clock returns the expected time of the log after instance i, which must be chosen.
+func (r *Reference) Clock(i core.Instance) core.LogClock {
+	r.Chain(i)
+	return r.clocks[i]
 }
 
 // newStore returns an empty store. A store needs a file in order to go through a recovery.
@@ -70,7 +79,7 @@ func (r *Reference) apply(s *kvstore.Store, i core.Instance) {
 		err = s.FinishCheckpoint()
 	}
 	for _, birth := range r.Ghost.RebirthsAt(i) {
-		err = cmp.Or(err, s.Reborn(kvstore.Rebirth{Owner: core.Incarnation{1}, Setting: core.EncodeSetting(nil, birth.Setting), Revision: birth.Revision}))
+		err = cmp.Or(err, s.Reborn(kvstore.Rebirth{Owner: core.Incarnation{1}, Setting: core.EncodeSetting(nil, birth.Setting), Revision: birth.Revision, Now: birth.Time}))
 	}
 	if err != nil {
 		panic(fmt.Sprintf("sim: reference store failed to apply instance %d: %v", i, err))
@@ -147,6 +156,14 @@ func (r *Reference) At(i core.Instance) *kvstore.Store {
 		r.apply(r.back, k)
 	}
 	return r.back
+}
+
+// HasKeysAndUsers reports whether got has the native keys and the users that are expected after
+// instance i, which must be chosen.
+func (r *Reference) HasKeysAndUsers(got *kvstore.View, i core.Instance) bool {
+	want := r.content(i)
+	_, digest, err := r.Scan(got)
+	return err == nil && digest == want.digest && bytes.Equal(got.Policy().Encode(), want.policy)
 }
 
 // Matches verifies that a state loaded from disk or from a snapshot equals the expected state. The

@@ -16,7 +16,8 @@ import (
 type Rebirth struct {
 	Genesis  *core.Genesis
 	Setting  core.Setting
-	Revision int64 // revision at which the MVCC store continues, or starts once it is enabled
+	Revision int64         // revision at which the MVCC store continues, or starts once it is enabled
+	Time     core.WallTime // time of the log, which a recovery lowers if it is in the future
 }
 
 // Salvage returns the values that a recovery from the given logs must keep, starting with that of

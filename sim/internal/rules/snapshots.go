@@ -177,7 +177,11 @@ func (s *Source) CheckFetch(seat, to core.Seat, st *replica.Status, voters int) 
 // CheckLogReleased checks that a node that has installed a snapshot no longer retains its old log.
 // The log restarts after the snapshot, so the older entries cannot be served to any peer.
 func CheckLogReleased(seat core.Seat, s replica.Status) *oracle.Violation {
-	if free := min(s.Checkpoint, s.OlderCheckpoint) + 1; s.Exports == 0 && s.LogNeededFrom < free {
+	free := min(s.Checkpoint, s.OlderCheckpoint) + 1
+	if s.LogHeldFrom != 0 { // the hold for the archive is the same on all nodes, whatever their logs contain
+		free = min(free, s.LogHeldFrom)
+	}
+	if s.Exports == 0 && s.LogNeededFrom < free {
 		return oracle.Violated("bounded-resources", "n%d installed the snapshot of instance %d but still retains its log from instance %d", seat, s.Checkpoint, s.LogNeededFrom)
 	}
 	return nil
