@@ -15,7 +15,8 @@ type Archiver interface {
 	// Tick starts the work that is due, and returns the time at which it must be called again. It is
 	// also called after every job and every change of the view.
 	Tick(now Time, host ArchiveHost, view *ArchiveView) (wake Time)
-	// Init makes the master create or adopt the marker of the destination. It calls done once.
+	// Init makes the master create or adopt the marker of the destination, take the archive over from
+	// a related cluster, and list the full backups again. It calls done once.
 	Init(done func(error))
 	// BackUp makes the master take a full backup that contains every entry chosen so far. It calls
 	// progress any number of times, and then done once, after the backup has been verified.

@@ -299,6 +299,8 @@ func (a *Archiver) compare() bool {
 	switch {
 	case p.found.history == 0:
 		a.requireHistory(0, "")
+	case p.found.taken != nil && len(a.inits) == 0:
+		a.failAppender(a.describe("continue the archive", p.found.taken))
 	case p.found.unusable != "":
 		a.requireHistory(p.found.history, p.found.unusable)
 	case conflict || end.Instance > a.view.History.Commit:
@@ -356,6 +358,9 @@ func (a *Archiver) resumeAt(t tail) {
 	p := &a.appender
 	if t.history != p.tail.history {
 		a.forgetTail()
+	}
+	if t.end.Instance < p.tail.end.Instance {
+		a.keeper.recountAt = 0 // full backups may have been lost together with the segments
 	}
 	p.known = true
 	p.everKnown = true
@@ -494,6 +499,9 @@ func (a *Archiver) writeSegment() {
 	var size int
 	run := func(b Bucket) error {
 		if err := checkMarker(b, marker); err != nil {
+			return err
+		}
+		if err := t.checkPresent(b); err != nil {
 			return err
 		}
 		s := NewSegment(t.end, values, lineage)

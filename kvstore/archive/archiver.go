@@ -206,6 +206,8 @@ func (a *Archiver) Init(done func(error)) {
 	a.inits = append(a.inits, done)
 	a.appender.retryNow()
 	a.appender.claimWanted = true
+	a.keeper.recountAt = 0
+	a.keeper.retryNow()
 }
 
 func (a *Archiver) completeInits(err error) {

@@ -501,14 +501,90 @@ func TestArchiver_ADamagedSegmentEndsTheAdvertisedRange(t *testing.T) {
 			delete(c.shared, name)
 		}
 		first := c.backUp()
-		require.Contains(t, c.master().status().Problem, name)
-		c.awaitVerifiedAfter(first.Instance)
+		c.pass(5 * time.Second)
+		c.awaitArchived()
+		require.Contains(t, c.master().status().LastGap.Reason, name)
+		require.Len(t, c.names(backupPrefix), 2, "one backup closes the gap")
+		require.Equal(t, name, c.catalog().KnownDamage()[0].Object)
 		report, err := c.catalog().Verify(nil)
 		require.NoError(t, err)
 		require.Len(t, report.Ranges, 2)
 		c.requireAdvertised(report.Ranges)
 		require.Equal(t, first.ArchivePoint, c.master().status().LastGap.Before)
+		require.Equal(t, first.Object, report.Unaffected.Name)
+
+		delete(c.shared, c.names(backupPrefix)[0])
+		require.Empty(t, c.catalog().KnownDamage(), "the damage must expire with the older backup")
 	}
+}
+
+func TestArchiver_DamageToTheSegmentOfABackupCausesAnotherBackup(t *testing.T) {
+	c := runningCluster(t, 1)
+	c.changed = func(_, name string) {
+		if strings.HasPrefix(name, backupPrefix) {
+			c.changed = nil
+			segment := c.shared[slices.Max(c.names(logPrefix))]
+			segment[len(segment)/2] ^= 1
+		}
+	}
+	m := c.master()
+	m.hangs = func(kind replica.JobKind) bool {
+		return kind == replica.JobBackup && c.changed == nil && len(c.names(verifiedPrefix)) == 1 && m.status().Progress.Bytes > 0
+	}
+	tag := c.send(m, (*replica.Replica).BackUp)
+	c.within(time.Second, "the verification", func() bool { return len(m.hanging) > 0 })
+	c.write(1)
+	c.awaitArchived()
+	m.hangs = nil
+	first := c.await(tag, time.Second).Result.(core.FullBackup)
+	require.Contains(t, m.status().Problem, logPrefix)
+	c.awaitVerifiedAfter(first.Instance)
+}
+
+func TestArchiver_AVanishedBackupIsReportedAndReplaced(t *testing.T) {
+	for _, requested := range []bool{false, true} {
+		c := runningCluster(t, 3)
+		m := c.master()
+		lost := m.status().LastVerified
+		delete(c.shared, lost.Object)
+		wait := time.Minute
+		if requested {
+			require.NoError(t, c.request(m, (*replica.Replica).InitArchive).Err)
+			wait = 10 * time.Millisecond
+		}
+		c.within(wait, "a report", func() bool { return strings.Contains(m.status().Problem, lost.Object) })
+		require.Empty(t, m.status().Ranges)
+		require.Zero(t, m.status().LastBackup)
+		require.Equal(t, uint64(1), m.status().Counters.VerificationFailures)
+		c.awaitVerifiedAfter(lost.Instance)
+		c.requireIntact(1)
+	}
+}
+
+func TestArchiver_ARequestedBackupAloneReplacesAVanishedOne(t *testing.T) {
+	c := runningCluster(t, 1)
+	delete(c.shared, c.names(backupPrefix)[0])
+	backup := c.backUp()
+	c.pass(2 * time.Minute)
+	require.Equal(t, []string{backup.Object}, c.names(backupPrefix))
+	require.Empty(t, c.master().status().Problem)
+	c.requireIntact(1)
+}
+
+func TestArchiver_ALostEndIsWrittenAgain(t *testing.T) {
+	c := runningCluster(t, 3)
+	old := maps.Clone(c.shared)
+	for range 2 {
+		c.write(1)
+		c.awaitArchived()
+	}
+	clear(c.shared)
+	maps.Copy(c.shared, old)
+	last := c.write(1)
+	c.pass(3 * time.Second)
+	c.requireIntact(1)
+	i, _ := c.restore(Target{})
+	require.GreaterOrEqual(t, i, last)
 }
 
 func TestArchiver_ADamagedEndStartsANewHistory(t *testing.T) {
@@ -536,7 +612,11 @@ func TestArchiver_APartlyDeletedArchiveIsNotMixedWithNewObjects(t *testing.T) {
 		i, chain := c.restore(Target{})
 		require.Greater(t, i, last)
 		require.Equal(t, c.chains[i], chain)
-		require.Equal(t, []string{HistoryName(2)}, c.names(historyPrefix))
+		history := 2
+		if len(kept) == 0 {
+			history = 1
+		}
+		require.Equal(t, []string{HistoryName(history)}, c.names(historyPrefix))
 	}
 }
 
@@ -617,7 +697,7 @@ func TestArchiver_AnotherClusterNeverWritesToTheArchive(t *testing.T) {
 	require.ErrorContains(t, c.request(m, (*replica.Replica).InitArchive).Err, "another cluster")
 }
 
-func TestArchiver_AClusterThatWasReplacedStopsWriting(t *testing.T) {
+func TestArchiver_AClusterThatWasReplacedStopsWritingUntilInit(t *testing.T) {
 	c := runningCluster(t, 1)
 	m := c.master()
 	start := Start{Genesis: sampleGenesis}
@@ -627,9 +707,18 @@ func TestArchiver_AClusterThatWasReplacedStopsWriting(t *testing.T) {
 	last := c.write(40)
 	c.collapse()
 	require.Greater(t, m.r.Status(c.now).Log.Base, last-20, "the log must not be kept for that archive")
+
+	c.changed = nil
+	require.NoError(t, c.request(m, (*replica.Replica).InitArchive).Err)
+	c.awaitVerifiedAfter(last)
+	c.pass(15 * time.Second)
+	c.awaitArchived()
+	require.Len(t, c.names(historyPrefix), 3)
+	i, chain := c.restore(Target{})
+	require.Equal(t, c.chains[i], chain)
 }
 
-func TestCheckSuccession_OnlyASuccessorTakesOverAndOnlyOnce(t *testing.T) {
+func TestCheckSuccession_OnlyADescendantOfTheWriterTakesOverAndOnlyOnce(t *testing.T) {
 	cluster := func(id byte, ancestors ...byte) *core.Genesis {
 		g := *sampleGenesis
 		g.Cluster = core.Incarnation{id}
@@ -647,7 +736,9 @@ func TestCheckSuccession_OnlyASuccessorTakesOverAndOnlyOnce(t *testing.T) {
 		allowed bool
 	}{
 		"successor":               {[]*core.Genesis{original}, first, true},
-		"second restore":          {[]*core.Genesis{original, first}, sibling, true},
+		"sibling":                 {[]*core.Genesis{original, first}, sibling, false},
+		"successor of both":       {[]*core.Genesis{original, first}, cluster(4, 1, 2), true},
+		"taken back":              {[]*core.Genesis{original, first, original}, first, false},
 		"first restore again":     {[]*core.Genesis{original, first, sibling}, first, false},
 		"original":                {[]*core.Genesis{first}, original, false},
 		"replaced before writing": {[]*core.Genesis{original, cluster(4, 1, 2)}, first, false},
@@ -658,12 +749,9 @@ func TestCheckSuccession_OnlyASuccessorTakesOverAndOnlyOnce(t *testing.T) {
 			b[HistoryName(k+1)] = (&Start{Genesis: g}).Encode()
 		}
 		found, err := findTail(b, test.asks, 100, tail{})
-		if test.allowed {
-			require.NoError(t, err, name)
-			require.NotEmpty(t, found.unusable, name)
-		} else {
-			require.ErrorContains(t, err, "taken over", name)
-		}
+		require.NoError(t, err, name)
+		require.NotEmpty(t, found.unusable, name)
+		require.Equal(t, test.allowed, found.taken == nil, name)
 	}
 }
 

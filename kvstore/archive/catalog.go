@@ -127,6 +127,31 @@ func (c *Catalog) history(number int) *History {
 	return c.Histories[k]
 }
 
+// backups returns the objects of all full backups.
+func (c *Catalog) backups() (all []Object) {
+	for _, h := range c.Histories {
+		for _, b := range h.Backups {
+			all = append(all, b.Object)
+		}
+	}
+	return all
+}
+
+// KnownDamage returns c.Damage and the damage to the log that the cluster's verifications have
+// recorded. A record is ignored once the backups that need the damaged segment have expired.
+func (c *Catalog) KnownDamage() []*DamageError {
+	known := Catalog{Damage: slices.Clone(c.Damage)}
+	for _, h := range c.Histories {
+		for _, b := range h.Backups {
+			v := b.Verification
+			if v != nil && v.LogProblem != "" && h.Backups[0].Instance <= v.Intact.Instance {
+				_ = known.note(v.logDamage()) // damage is always recorded
+			}
+		}
+	}
+	return known.Damage
+}
+
 // note records err if it reports damage, and otherwise returns it.
 func (c *Catalog) note(err error) error {
 	damage := asDamage(err)

@@ -133,10 +133,12 @@ func (c *check) readSegments(limit int) error {
 		if damage := asDamage(err); damage != nil {
 			c.result.LogProblem = damage.Error()
 			c.result.Intact = before.Point
-		} else if err != nil {
+			return c.checkIsolation()
+		}
+		if err != nil {
 			return err
 		}
-		if err != nil || c.log.At.Instance >= c.backup.Instance {
+		if c.log.At.Instance >= c.backup.Instance {
 			c.log = nil
 			return nil
 		}
@@ -148,6 +150,24 @@ func (c *check) readSegments(limit int) error {
 			break
 		}
 	}
+	return nil
+}
+
+// checkIsolation ends the reading of a damaged log. It reads the segment with which a restore from the
+// backup would begin, because another full backup is needed only if that segment is affected too.
+func (c *check) checkIsolation() error {
+	log := c.log
+	c.log = nil
+	count, _ := slices.BinarySearch(log.history.Segments, c.backup.Instance+2)
+	if count == 0 {
+		c.result.Isolated = true
+		return nil
+	}
+	s, err := ReadSegment(log.bucket, c.history, log.history.Segments[count-1])
+	if err != nil && asDamage(err) == nil {
+		return err
+	}
+	c.result.Isolated = err != nil || s.End.Instance < c.backup.Instance
 	return nil
 }
 

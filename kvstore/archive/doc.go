@@ -46,7 +46,11 @@
 //     entries, so a master that has stepped down spends up to a second on its last ones.
 //   - A full backup is published only once the segments have reached its instance.
 //   - A verification reads a full backup and the segments since the previous one. Its record marks
-//     any damage for all readers, and another full backup follows.
+//     any damage for all readers. Another full backup follows if the damage affects the latest point.
+//   - A segment is written only if its predecessor still exists, and the full backups are listed every
+//     minute. The master writes again what the destination has lost.
+//   - A cluster starts a history after that of another cluster only if it descends from that cluster,
+//     or if an operator requests it with Init.
 //   - Retention measures age by the log in the archive, never by the present time. It keeps the two
 //     newest verified backups, and deletes a backup before the segments that follow it.
 //

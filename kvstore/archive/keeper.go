@@ -19,13 +19,16 @@ const (
 	bulkTimeouts = 120
 	// longestRetry limits the pause between attempts, as a multiple of Options.SegmentPeriod.
 	longestRetry = 600
+	// recountPeriods is the time between listings of the full backups, as a multiple of
+	// Options.CheckPeriod.
+	recountPeriods = 6
 )
 
 // keeper holds the state of the bulk lane, which works only while the cluster is writing the current
 // history. Each kind of work has its own retry state, so that none can block the others by failing.
 type keeper struct {
 	// catalog describes the archive, without the objects that retention is about to delete. It is nil
-	// until the first survey. stale is true if it lacks a full backup that may have been written.
+	// until the first survey. stale is true if a full backup may have been written or lost since.
 	catalog *Catalog
 	stale   bool
 	summary summary
@@ -42,6 +45,7 @@ type keeper struct {
 
 	nextJobAt core.Time
 	backupAt  core.Time // time of the next scheduled full backup
+	recountAt core.Time // time of the next listing of the full backups
 }
 
 func (k *keeper) retries() [4]*retry {
@@ -86,6 +90,8 @@ func (a *Archiver) tickKeeper() {
 		if a.reached(k.surveys.at) {
 			a.survey()
 		}
+	case a.appender.healthy() && a.reached(k.recountAt):
+		a.recount()
 	case k.summary.unrestorable && a.mayBackUp():
 		a.beginUpload()
 	case k.summary.unverified != nil && a.reached(k.checks.at):
@@ -141,8 +147,48 @@ func (a *Archiver) postpone(r *retry, err error) {
 
 var errOtherHistory = errors.New("the listing does not end with the current history")
 
-// survey reads the catalog. It lists the whole archive, so it runs only once per term and after each
-// full backup.
+// recount lists only the full backups, and requests a survey unless all known ones still exist.
+func (a *Archiver) recount() {
+	k := &a.keeper
+	var listed []Object
+	run := func(b Bucket) (err error) {
+		listed, err = b.List(backupPrefix)
+		return err
+	}
+	k.surveying = true
+	k.recountAt = a.now.Add(recountPeriods * a.opts.CheckPeriod)
+	a.startBulkJob(run, func(err error) {
+		k.surveying = false
+		k.stale = err != nil || slices.ContainsFunc(k.catalog.backups(), func(o Object) bool { return !slices.Contains(listed, o) })
+	})
+}
+
+// noteVanished counts the known full backups that the newer catalog lacks. It schedules a replacement
+// for those that retention keeps at any age. Replacing older ones too would multiply the backups in a
+// destination that has an expiry rule of its own.
+func (a *Archiver) noteVanished(newer *Catalog) {
+	k := &a.keeper
+	listed := newer.backups()
+	kept := k.catalog.newestVerifiedFloor()
+	var lost error
+	for _, h := range k.catalog.Histories {
+		for _, b := range h.Backups {
+			if b.Damage != nil || slices.ContainsFunc(listed, func(o Object) bool { return o.Name == b.Name }) {
+				continue
+			}
+			a.counters.VerificationFailures++
+			if !(floor{h.Number, b.Instance}).before(kept) {
+				lost = damaged(b.Name, "has disappeared")
+			}
+		}
+	}
+	if lost != nil {
+		a.postpone(&k.backups, a.damageError(lost))
+	}
+}
+
+// survey reads the catalog. It lists the whole archive, so it runs only once per term, after each full
+// backup, and after one has disappeared.
 func (a *Archiver) survey() {
 	k := &a.keeper
 	history := a.appender.tail.history
@@ -158,6 +204,7 @@ func (a *Archiver) survey() {
 		return checkMarker(b, marker)
 	}
 	k.surveying = true
+	k.recountAt = a.now.Add(recountPeriods * a.opts.CheckPeriod)
 	a.startBulkJob(run, func(err error) {
 		k.surveying = false
 		if err != nil {
@@ -167,6 +214,9 @@ func (a *Archiver) survey() {
 			return
 		}
 		k.surveys = retry{}
+		if k.catalog != nil {
+			a.noteVanished(c)
+		}
 		k.catalog = c
 		k.stale = false
 		k.expired = nil

@@ -33,6 +33,12 @@ func foreignError(what, clusterID string, cluster core.Incarnation) *blockedErro
 	return &blockedError{foreign: true, text: fmt.Sprintf("%s another cluster (%s, incarnation %v), so nothing is written to it. %s", what, clusterID, cluster, foreignAdvice)}
 }
 
+func takenError(writer *core.Genesis) *blockedError {
+	return &blockedError{foreign: true, text: fmt.Sprintf("has been taken over by another cluster (%s, incarnation %v), so nothing is written to it. "+
+		"Next: decide which of the two clusters to keep. To keep this one, stop the other and run arakoon backup init. "+
+		"To keep both, give this cluster a backup_destination of its own first", writer.ClusterID, writer.Cluster)}
+}
+
 // readIntactMarker is like ReadMarker, but returns a *blockedError for a damaged marker.
 func readIntactMarker(b Bucket) (*Marker, error) {
 	m, err := ReadMarker(b)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -109,6 +110,14 @@ type Verification struct {
 	// set, Intact is the last point that older backups can still reach.
 	LogProblem string
 	Intact     Point
+	// Isolated is true if the segment that leads on from this backup is damaged too.
+	Isolated bool
+}
+
+// logDamage returns the error whose text is LogProblem.
+func (v *Verification) logDamage() *DamageError {
+	object, problem, _ := strings.Cut(v.LogProblem, " ")
+	return damaged(object, "%s", problem)
 }
 
 // Encode returns the contents of the object VerificationName.
@@ -116,7 +125,11 @@ func (v *Verification) Encode() []byte {
 	b := binary.LittleEndian.AppendUint64(nil, uint64(v.At))
 	b = append(b, v.Checksum[:]...)
 	b = appendText(appendText(b, v.Problem), v.LogProblem)
-	return encodeRecord(typeVerification, appendPoint(b, v.Intact))
+	var isolated byte
+	if v.Isolated {
+		isolated = 1
+	}
+	return encodeRecord(typeVerification, append(appendPoint(b, v.Intact), isolated))
 }
 
 // ReadVerification reads the verification record of the full backup at instance i.
@@ -128,6 +141,7 @@ func ReadVerification(b Bucket, history int, i core.Instance) (*Verification, er
 		v.Problem = r.Text()
 		v.LogProblem = r.Text()
 		v.Intact = readPoint(r)
+		v.Isolated = r.U8() != 0
 	})
 	if err != nil {
 		return nil, err

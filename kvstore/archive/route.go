@@ -208,7 +208,7 @@ func (h *History) damageBefore(t Target) *DamageError {
 		case included:
 			damage = h.TailDamage
 		case damage == nil && b != h.Backups[0] && v != nil && v.LogProblem != "" && t.includes(v.Intact):
-			return damaged(directoryName(logPrefix, h.Number), "failed its verification: %s", v.LogProblem)
+			return v.logDamage()
 		}
 	}
 	last := h.Backups[len(h.Backups)-1]

@@ -18,7 +18,8 @@ type summary struct {
 	lastBackup, lastVerified core.FullBackup
 	// unrestorable is true if no full backup leads to the end of the current history.
 	unrestorable bool
-	// damage is set if the newest full backup of the current history, or the log before it, is damaged.
+	// damage is set if the newest full backup of the current history, or the segment that leads on from
+	// it, is damaged.
 	damage     error
 	backupTime core.WallTime // time of the newest intact backup of the current history
 	// unverified is the newest backup that has not been verified, and unverifiedIn is its history.
@@ -42,7 +43,7 @@ func summarize(c *Catalog) summary {
 			continue
 		}
 		s.backupTime = b.Info.Clock.Time
-		if b.Verification != nil && b.Verification.LogProblem != "" {
+		if b.Verification != nil && b.Verification.Isolated {
 			s.damage = errors.New(b.Verification.LogProblem)
 		}
 	}
@@ -84,6 +85,11 @@ func (s *summary) lastGap(c *Catalog) *core.ArchiveGap {
 	older := ranges[len(ranges)-2]
 	newer := ranges[len(ranges)-1]
 	gap := &core.ArchiveGap{After: older.To, Before: newer.From, Open: s.unrestorable, Reason: "a log segment is damaged or missing"}
+	for _, b := range c.history(older.History).Backups {
+		if v := b.Verification; v != nil && v.LogProblem != "" && v.Intact.Instance == older.To.Instance {
+			gap.Reason = v.LogProblem
+		}
+	}
 	if start := c.history(newer.History).Start; older.History != newer.History && start != nil {
 		gap.Reason = start.Reason
 	}

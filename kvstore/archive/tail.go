@@ -18,6 +18,8 @@ type tail struct {
 	end     Position
 	// unusable explains why the history cannot be continued, whatever the nodes' logs contain.
 	unusable string
+	// taken is set if another cluster writes the history, and only an operator may end that.
+	taken *blockedError
 }
 
 // listHistories returns the numbers of the histories in ascending order. It includes those whose start
@@ -40,7 +42,7 @@ func listHistories(b Bucket) ([]int, error) {
 }
 
 // findTail returns the tail for the cluster with genesis g and the given commit index. known is the
-// caller's last tail, or zero. The error is a *blockedError if another cluster has taken over.
+// caller's last tail, or zero.
 //
 // If the archive extends beyond commit, the result is some position after commit.
 func findTail(b Bucket, g *core.Genesis, commit core.Instance, known tail) (tail, error) {
@@ -63,8 +65,7 @@ func (t *tail) read(b Bucket, g *core.Genesis, commit core.Instance, known tail,
 		return err
 	}
 	if start.Genesis.Cluster != g.Cluster {
-		t.unusable = "the cluster was recovered or restored"
-		return checkSuccession(b, g, start.Genesis, histories)
+		return t.checkSuccession(b, g, start.Genesis, histories)
 	}
 	if known.history == t.history && known.last != 0 {
 		current, err := known.isCurrent(b)
@@ -115,6 +116,20 @@ func (t *tail) isCurrent(b Bucket) (bool, error) {
 	return !continued, err
 }
 
+// checkPresent returns an error if the object that the next segment would follow has disappeared, as
+// it does when the storage is rolled back. No segment after such a hole could be restored.
+func (t *tail) checkPresent(b Bucket) error {
+	name := HistoryName(t.history)
+	if t.last != 0 {
+		name = SegmentName(t.history, t.last)
+	}
+	found, err := exists(b, name)
+	if err == nil && !found {
+		return fmt.Errorf("%s has disappeared", name)
+	}
+	return err
+}
+
 func exists(b Bucket, name string) (bool, error) {
 	from, err := b.Open(name)
 	if errors.Is(err, ErrNotFound) {
@@ -127,24 +142,37 @@ func exists(b Bucket, name string) (bool, error) {
 	return true, nil
 }
 
-// checkSuccession returns an error unless the cluster with genesis g may start a history after that of
-// the cluster writer. Only a successor may do so, and only once. Two clusters would otherwise take the
-// archive from each other forever.
-func checkSuccession(b Bucket, g, writer *core.Genesis, histories []int) error {
-	taken := foreignError("has been taken over by", writer.ClusterID, writer.Cluster)
-	if len(g.Ancestors) == 0 || writer.Ancestor(g.Cluster) != nil {
-		return taken
+// checkSuccession describes a history that the cluster writer has started, for another cluster with
+// genesis g.
+//
+// Only a descendant of the writer takes the archive over by itself. A cluster that was restored from an
+// old file would otherwise hide the newer data of its sibling. It does so only once, so that it does
+// not undo an operator's decision.
+func (t *tail) checkSuccession(b Bucket, g, writer *core.Genesis, histories []int) error {
+	wrote, err := hasHistory(b, g.Cluster, histories)
+	if err != nil {
+		return err
 	}
+	t.unusable = "the cluster was recovered or restored"
+	if wrote || g.Ancestor(writer.Cluster) == nil {
+		t.unusable = "another cluster took the archive over with arakoon backup init"
+		t.taken = takenError(writer)
+	}
+	return nil
+}
+
+// hasHistory reports whether the cluster has started one of the given histories.
+func hasHistory(b Bucket, cluster core.Incarnation, histories []int) (bool, error) {
 	for _, number := range histories {
 		start, err := ReadStart(b, number)
 		if err != nil && asDamage(err) == nil {
-			return err
+			return false, err
 		}
-		if err == nil && start.Genesis.Cluster == g.Cluster {
-			return taken
+		if err == nil && start.Genesis.Cluster == cluster {
+			return true, nil
 		}
 	}
-	return nil
+	return false, nil
 }
 
 // lastSegmentNear returns the first instance of a segment such that no later segment begins at or

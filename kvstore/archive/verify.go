@@ -12,6 +12,9 @@ type Report struct {
 	// Checksums holds the checksum of each intact full backup, by name.
 	Checksums map[string]Checksum
 	Segments  int // number of intact segments that were read
+	// Unaffected is the newest full backup if it is intact, leads to the end of the archive, and is newer
+	// than all damage. Otherwise it is nil.
+	Unaffected *Backup
 }
 
 // Latest returns the latest point that can be restored, or nil if there is none.
@@ -46,7 +49,27 @@ func (c *Catalog) Verify(progress func(done, total int64) error) (*Report, error
 		}
 	}
 	v.report.Damage = c.Damage
+	v.report.Unaffected = v.unaffected()
 	return v.report, nil
+}
+
+func (v *verifier) unaffected() *Backup {
+	if len(v.report.Ranges) == 0 {
+		return nil
+	}
+	h := v.Histories[len(v.Histories)-1]
+	last := v.report.Ranges[len(v.report.Ranges)-1]
+	if last.History != h.Number || last.To.Instance < h.End.Instance {
+		return nil
+	}
+	b := h.Backups[len(h.Backups)-1]
+	for _, d := range v.Damage {
+		_, number, i, ok := parseName(d.Object)
+		if d.Object == MarkerName || d.Object == HistoryName(h.Number) || ok && number == h.Number && i >= b.Instance {
+			return nil
+		}
+	}
+	return b
 }
 
 type verifier struct {

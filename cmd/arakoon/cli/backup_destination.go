@@ -31,7 +31,12 @@ func (a *app) backupInitCommand() *cobra.Command {
 		Short: "Prepare a new or emptied backup destination",
 		Long: `Make the master create the marker file in its backup_destination, or adopt a marker
 that this cluster or one of its predecessors wrote. A full backup follows if the
-destination has none. The archive of another cluster is never taken over.
+destination has none. The archive of an unrelated cluster or of a clone's original is
+never taken over.
+
+If several clusters were restored from the same original, only one of them writes to
+its archive. This command makes this cluster that one, and starts a new history that
+"arakoon restore" then uses by default. Stop the other cluster first.
 
 A cluster prepares its first destination by itself. Afterwards, its nodes refuse to
 write to a destination without that marker, because it may be an empty mount point.

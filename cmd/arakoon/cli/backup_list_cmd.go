@@ -24,9 +24,10 @@ gaps between those ranges. SOURCE is a backup file, or the directory or s3:// UR
 an archive. The default is the configured backup_destination.
 
 An archive starts a new history after a gap in the log or a rollback of the cluster.
-The command reads only the beginnings of objects, so use "arakoon backup verify" to
-find all damage. It exits with status 9 if it notices damage, and with status 1 if
-SOURCE has no full backup. It does not contact the cluster.`,
+The command reads only the beginnings of objects and does not check the ranges for
+holes, so use "arakoon backup verify" to find all damage. It exits with status 9 if it
+notices damage or the cluster has recorded some, and with status 1 if SOURCE has no
+full backup. It does not contact the cluster.`,
 		Example: `  arakoon backup list
   arakoon backup list s3://backups/ricky`,
 		Args: cobra.MaximumNArgs(1),
@@ -97,8 +98,11 @@ func (s *openedSource) onlyBackup() *archive.Backup { return s.backups()[0] }
 
 func (a *app) listBackups(s *openedSource) error {
 	c := s.Catalog
+	damage := c.KnownDamage()
 	if a.isJSON() {
-		return errors.Join(a.json(catalogObject(s, c.Ranges(), nil)), damageOutcome(c.Damage))
+		o := catalogObject(s, c.Ranges(), damage, nil)
+		o["ranges_checked"] = false
+		return errors.Join(a.json(o), damageOutcome(damage))
 	}
 	t := a.table("BACKUP", "TIME", "INSTANCE", "KEYS", "ETCD KEYS", "USERS", "SIZE", "CLUSTER", "NOTE")
 	for _, b := range s.backups() {
@@ -114,11 +118,14 @@ func (a *app) listBackups(s *openedSource) error {
 	if a.flags.output == outputTable {
 		w = a.stdout
 	}
-	_, err := fmt.Fprint(w, describeRanges(c, c.Ranges()), describeDamage(c.Damage))
-	if len(c.Damage) > 0 {
-		fmt.Fprintln(a.stderr, "Next: run arakoon backup verify to find the latest point that can still be restored")
+	_, err := fmt.Fprint(w, describeRanges(c, c.Ranges()), describeDamage(damage))
+	switch {
+	case len(damage) > 0:
+		fmt.Fprintln(a.stderr, "These ranges were not checked for further holes. Next: run arakoon backup verify to find the latest point that can still be restored")
+	case !s.isFile:
+		fmt.Fprintln(a.stderr, "These ranges were not checked for holes. To check them, run arakoon backup verify")
 	}
-	return errors.Join(err, damageOutcome(c.Damage))
+	return errors.Join(err, damageOutcome(damage))
 }
 
 func backupRow(b *archive.Backup, isFile bool) []string {
@@ -204,7 +211,8 @@ func (a *app) verifyBackups(ctx context.Context, s *openedSource) error {
 		return fmt.Errorf("the verification of %s did not complete: %w", s.location, err)
 	}
 	if a.isJSON() {
-		o := catalogObject(s, report.Ranges, report.Checksums)
+		o := catalogObject(s, report.Ranges, report.Damage, report.Checksums)
+		o["ranges_checked"] = true
 		o["log_segments"] = report.Segments
 		return errors.Join(a.json(o), damageOutcome(report.Damage))
 	}
@@ -221,6 +229,10 @@ func (a *app) verifyBackups(ctx context.Context, s *openedSource) error {
 	text.WriteString(describeDamage(report.Damage))
 	if _, err := fmt.Fprint(a.stdout, text.String()); err != nil || len(report.Damage) == 0 {
 		return err
+	}
+	if b := report.Unaffected; b != nil {
+		return exitErrorf(exitIntegrity, "%v. The latest point that can be restored is %v. Only points before the intact full backup at instance %d can be affected, "+
+			"so no new backup is needed. The damage is reported until it expires with backup_retention. Next: check the storage", report.Damage[0], report.Latest(), b.Instance)
 	}
 	return damagedSourceError(report.Damage[0], report.Latest())
 }
@@ -316,7 +328,7 @@ func rangeObjects(ranges []archive.Range) []object {
 }
 
 // catalogObject returns the JSON output of "backup list" and "backup verify". checksums may be nil.
-func catalogObject(s *openedSource, ranges []archive.Range, checksums map[string]archive.Checksum) object {
+func catalogObject(s *openedSource, ranges []archive.Range, found []*archive.DamageError, checksums map[string]archive.Checksum) object {
 	backups := []object{}
 	for _, h := range s.Catalog.Histories {
 		for _, b := range h.Backups {
@@ -328,7 +340,7 @@ func catalogObject(s *openedSource, ranges []archive.Range, checksums map[string
 		gaps = append(gaps, object{"after": pointObject(ranges[k-1].To), "before": pointObject(ranges[k].From), "reason": gapReason(s.Catalog, ranges[k-1], ranges[k])})
 	}
 	damage := []object{}
-	for _, d := range s.Catalog.Damage {
+	for _, d := range found {
 		damage = append(damage, object{"object": d.Object, "problem": d.Problem})
 	}
 	o := object{"source": s.location, "clean": len(damage) == 0, "backups": backups, "ranges": rangeObjects(ranges), "gaps": gaps, "damage": damage, "latest": nil}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/kvstore/archive/archivetest"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/bucket"
@@ -94,4 +95,35 @@ func TestBackupVerify_NamesTheDamagedObjectAndTheLatestRestorablePoint(t *testin
 	require.Regexp(t, `full/000002/0+4 is truncated.*The latest point that can be restored is instance 2 `, message)
 	out, _ := a.inspect(t, exitIntegrity, "verify", "-o", "json")
 	require.Contains(t, out, `"clean":false`)
+}
+
+func TestBackupListAndVerify_DescribeAHoleBeforeAnIntactBackup(t *testing.T) {
+	a := archiveWithGap{dir: t.TempDir()}
+	to, err := bucket.Open(a.dir)
+	require.NoError(t, err)
+	defer to.Close()
+	b := archivetest.New(t, to, nil)
+	b.Apply(command.Set{Key: "k"})
+	b.StartHistory("")
+	b.Backup()
+	var segments []string
+	for range 3 {
+		b.Apply(command.Set{Key: "k"})
+		segments = append(segments, b.Segment())
+	}
+	require.NoError(t, to.Delete(segments[1]))
+	_, message := a.inspect(t, exitOK, "list")
+	require.Contains(t, message, "not checked for holes")
+	_, message = a.inspect(t, exitIntegrity, "verify")
+	require.Contains(t, message, "take a new backup")
+
+	b.Backup()
+	_, message = a.inspect(t, exitIntegrity, "verify")
+	require.Regexp(t, `Only points before the intact full backup at instance 4 .* expires with backup_retention`, message)
+
+	record := archive.Verification{LogProblem: segments[1] + " is missing", Intact: archive.Point{Instance: 2}}
+	require.NoError(t, to.Delete(archive.VerificationName(1, 4)))
+	require.NoError(t, archive.Put(to, archive.VerificationName(1, 4), record.Encode()))
+	out, _ := a.inspect(t, exitIntegrity, "list", "-o", "json")
+	require.Contains(t, out, segments[1])
 }
