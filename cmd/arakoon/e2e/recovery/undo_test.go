@@ -30,10 +30,10 @@ func TestMistakesAreFoundInTheArchiveAndUndoneInTheRunningCluster(t *testing.T) 
 	c := newCluster(t, localcluster.Options{TLS: true, Binary: binary, Settings: []localcluster.Setting{setting("backup_destination", destination)}})
 	c.bootstrap()
 	c.addUsers()
-	c.mustRun("role", "grant", "alice", "write", "app/")
+	c.MustRun("role", "grant", "alice", "write", "app/")
 	c.fill("app/s/", 500)
-	c.waitFor("the first full backup", func(context.Context) error {
-		if out, status := c.run("backup", "export", "plain"); status != 0 {
+	c.WaitFor("the first full backup", func(context.Context) error {
+		if out, status := c.Run("backup", "export", "plain"); status != 0 {
 			return errors.New(out)
 		}
 		return nil
@@ -44,34 +44,34 @@ func TestMistakesAreFoundInTheArchiveAndUndoneInTheRunningCluster(t *testing.T) 
 	}
 
 	alice := filepath.Join(filepath.Dir(c.Config().TLS.CA), "alice.crt")
-	c.mustRun("delete-prefix", "app/", "--tls-cert", alice)
+	c.MustRun("delete-prefix", "app/", "--tls-cert", alice)
 	c.undo(`alice +delete-prefix app/ +deleted +501 keys`, "app/", "--prefix")
 
-	c.call("a sequence", func(ctx context.Context, cl *client.Client) error {
+	c.Call("a sequence", func(ctx context.Context, cl *client.Client) error {
 		wrong := []byte("wrong")
 		return cl.Apply(ctx, client.NewSequence().Set("app/s/000001", wrong).Set("app/unwanted", wrong).DeletePrefix("app/after"))
 	})
 	c.undo(`admin +sequence +created +app/unwanted`, "app/", "--prefix")
 
-	c.call("a user function", func(ctx context.Context, cl *client.Client) error {
+	c.Call("a user function", func(ctx context.Context, cl *client.Client) error {
 		_, err := cl.UserFunction(ctx, "finish", client.Some([]byte("app/ 000007")))
 		return err
 	})
 	c.undo(`admin +user-function finish +deleted +app/s/000007`, "app/", "--prefix")
 
 	// The undo of one key must keep the later change to a longer key.
-	c.mustRun("set", "app/s/00001", "unwanted")
+	c.MustRun("set", "app/s/00001", "unwanted")
 	c.set("app/s/000010", "wanted")
 	c.undo(`admin +set +created +app/s/00001`, "app/s/00001")
 
-	c.callEtcd("a prefix delete", func(ctx context.Context, cl etcdClient) error {
+	c.CallEtcd("a prefix delete", func(ctx context.Context, cl harness.EtcdClient) error {
 		_, err := cl.DeleteRange(ctx, &pb.DeleteRangeRequest{Key: []byte("app/"), RangeEnd: []byte("app0")})
 		return err
 	})
 	c.undo(`admin +delete-range +deleted +30 keys`, "app/", "--prefix", "--etcd")
 
-	c.moveMaster(c.namesExcept(c.master())[0])
-	c.callEtcd("a transaction and a compaction", func(ctx context.Context, cl etcdClient) error {
+	c.MoveMaster(c.namesExcept(c.Master())[0])
+	c.CallEtcd("a transaction and a compaction", func(ctx context.Context, cl harness.EtcdClient) error {
 		put := func(key string) *pb.RequestOp {
 			return &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte(key), Value: []byte("wrong")}}}
 		}
@@ -92,12 +92,12 @@ func TestMistakesAreFoundInTheArchiveAndUndoneInTheRunningCluster(t *testing.T) 
 // that the output suggests, loads the dump, and checks that the expected data is back.
 func (c *cluster) undo(pattern string, selection ...string) {
 	c.t.Helper()
-	require.NotEmpty(c.t, differences(c.want.plain, c.readPlain(""))+differences(c.want.etcd, c.readEtcd()), "the mistake has changed nothing")
+	require.NotEmpty(c.t, harness.Differences(c.want.plain, c.ReadPlain(""))+harness.Differences(c.want.etcd, c.ReadEtcd()), "the mistake has changed nothing")
 	c.set(fmt.Sprint("later/", len(c.want.plain)), "1")
 	c.put(fmt.Sprint("later/", len(c.want.etcd)), "1")
 	var out string
-	c.waitFor("backup changes to list "+pattern, func(context.Context) error {
-		out = c.mustRun(append([]string{"backup", "changes"}, selection...)...)
+	c.WaitFor("backup changes to list "+pattern, func(context.Context) error {
+		out = c.MustRun(append([]string{"backup", "changes"}, selection...)...)
 		if !regexp.MustCompile(pattern).MatchString(out) {
 			return errors.New(out)
 		}
@@ -106,7 +106,7 @@ func (c *cluster) undo(pattern string, selection ...string) {
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	dump := filepath.Join(c.t.TempDir(), "undo.dump")
 	export := strings.Fields(strings.Replace(lines[len(lines)-1], "undo.dump", dump, 1))
-	c.mustRun(export[1:]...)
-	c.mustRun("load", "--prune", "--yes", dump)
+	c.MustRun(export[1:]...)
+	c.MustRun("load", "--prune", "--yes", dump)
 	c.requireData()
 }
