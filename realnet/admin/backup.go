@@ -246,6 +246,9 @@ func logBackup(log *slog.Logger, node string, was, is *core.ArchiveStatus) {
 	case is.Problem == "" && was.Problem != "" && is.Active == was.Active && is.State != core.ArchiveStarting:
 		log.Info("the problem with continuous backup has ended", "node", node)
 	}
+	if newDamage && is.Problem == "" {
+		log.Warn("an older part of the archive is damaged or missing", "node", node, "next", "check the storage, and run arakoon backup verify")
+	}
 	if g := is.LastGap; g != nil && g.Open && (was.LastGap == nil || !was.LastGap.Open) {
 		log.Error("the archive has a gap: later points can be restored only from the next full backup on", "node", node,
 			"after_instance", g.After.Instance, "after_time", g.After.Time.String(), "reason", g.Reason)
