@@ -193,6 +193,12 @@ var (
 	// Time in the log.
 	BugOwnClockBelieved = bug("own-clock-believed", "scenario clock-jump", "log-time", "the master stamps entries with its own wall clock")
 
+	// Continuous backup.
+	BugAppendUnchecked      = bug("append-unchecked", "seed 160000000000001", "archive-restores", "a master appends to the archive without checking that its end is part of the master's history")
+	BugNeededSegmentExpires = bug("needed-segment-expires", "seed 160000000000004", "archive-retains", "the retention deletes a segment that the oldest remaining backup needs")
+	BugExpiryByWallTime     = bug("expiry-by-wall-time", "seed 160000000000014", "archive-retains", "the retention measures the age of a backup by its stamp, so a jump of the clocks expires it")
+	BugOnlyMasterHoldsLog   = bug("only-master-holds-log", "seed 160000000000020", "archive-continues", "followers remove entries that are not archived yet")
+
 	// Admission control.
 	BugFIFOQueue          = bug("fifo-queue", "test TestQueue_ClientsShareTheMasterEqually core/replica", "", "waiting requests are served in order of arrival, whichever client sent them")
 	BugExpensiveUnbounded = bug("expensive-unbounded", "test TestQueue_ExpensiveUpdatesDoNotHoldUpOthers core/replica", "", "the master proposes any number of potentially expensive updates at a time")
