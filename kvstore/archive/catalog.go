@@ -34,6 +34,30 @@ type History struct {
 	records []core.Instance // instances that have a verification record, even if the backup is gone
 }
 
+// Genesis describes the cluster that wrote the history. It returns nil if no intact object records it.
+func (h *History) Genesis() *core.Genesis {
+	if h.Start != nil {
+		return h.Start.Genesis
+	}
+	for _, b := range slices.Backward(h.Backups) {
+		if b.Damage == nil {
+			return b.Info.Genesis
+		}
+	}
+	return nil
+}
+
+// AbandonedBy reports whether h comes from a cluster other than g, and holds entries that g did not
+// inherit.
+func (h *History) AbandonedBy(g *core.Genesis) bool {
+	writer := h.Genesis()
+	if writer == nil || writer.Cluster == g.Cluster {
+		return false
+	}
+	ancestor := g.Ancestor(writer.Cluster)
+	return ancestor == nil || ancestor.Through < h.End.Instance
+}
+
 // Backup describes one full backup.
 type Backup struct {
 	Object

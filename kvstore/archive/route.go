@@ -162,6 +162,12 @@ func (c *Catalog) locateLatest(t Target, h *History) (*Route, error) {
 	if newest := c.Histories[len(c.Histories)-1]; newest != h && t.History == 0 {
 		r.warn("the archive holds newer entries in history %d, but they cannot be restored, because that history has no full backup", newest.Number)
 	}
+	for _, older := range c.Histories {
+		if older.Number < h.Number && older.AbandonedBy(r.Base.Info.Genesis) {
+			r.warn("the latest point is taken from history %d, which does not continue the end of history %d (%v) and may lack its updates. Next: if you need those instead, pass --history %[2]d",
+				h.Number, older.Number, older.End.Point)
+		}
+	}
 	return r, nil
 }
 

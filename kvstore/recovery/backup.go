@@ -23,6 +23,8 @@ type Backup struct {
 	route   *archive.Route
 	file    replica.File
 	name    string // identifies the store file in errors
+
+	consulted *archive.Catalog // see Consult, may be nil
 }
 
 // FromCatalog returns the backup of the given point. The errors are those of Catalog.Locate.
@@ -75,6 +77,40 @@ func (b *Backup) damaged(problem string) error {
 
 // IsSingle reports whether the backup is one file, which reveals nothing about later events.
 func (b *Backup) IsSingle() bool { return b.catalog == nil || b.catalog.IsSingle() }
+
+// Consult makes the restore take a further archive into account, although no data is restored from it.
+// That archive reveals the successors of the backup's cluster, their addresses and later revocations.
+// Consult returns false and has no effect if the archive belongs to an unrelated cluster or is empty.
+// It must be called before BeginRestore.
+func (b *Backup) Consult(c *archive.Catalog) bool {
+	known := b.clusters()
+	for _, h := range c.Histories {
+		if slices.ContainsFunc(lineageOf(h.Genesis()), func(cluster core.Incarnation) bool { return slices.Contains(known, cluster) }) {
+			b.consulted = c
+			return true
+		}
+	}
+	return false
+}
+
+// LaterPoint returns the latest point of the consulted archive, if the backup's source ends before it.
+func (b *Backup) LaterPoint() (p archive.Point, found bool) {
+	if b.consulted == nil {
+		return p, false
+	}
+	ranges := b.consulted.Ranges()
+	if len(ranges) == 0 {
+		return p, false
+	}
+	p = ranges[len(ranges)-1].To
+	end := b.Info.Point()
+	if !b.IsSingle() {
+		for _, r := range b.catalog.Ranges() {
+			end = r.To
+		}
+	}
+	return p, p.Clock.Time > end.Clock.Time
+}
 
 // Warnings returns facts about the backup that the operator should know.
 func (b *Backup) Warnings() (warnings []string) {
@@ -136,12 +172,14 @@ func (b *Backup) checkStoreFile(progress Progress) error {
 	return stopped
 }
 
-// histories returns all histories of the archive, or none for a store file.
-func (b *Backup) histories() []*archive.History {
-	if b.catalog == nil {
-		return nil
+// histories returns all histories of the source and of the consulted archive.
+func (b *Backup) histories() (histories []*archive.History) {
+	for _, c := range []*archive.Catalog{b.catalog, b.consulted} {
+		if c != nil {
+			histories = append(histories, c.Histories...)
+		}
 	}
-	return b.catalog.Histories
+	return histories
 }
 
 // newestBackup returns the description of the newest usable full backup of h, or nil if there is none.
@@ -157,19 +195,19 @@ func newestBackup(h *archive.History) *archive.Info {
 // clusters returns every cluster that has written to the archive, and all their ancestors. They are
 // related to each other, because only a successor may continue an archive.
 func (b *Backup) clusters() (clusters []core.Incarnation) {
-	add := func(g *core.Genesis) {
-		for _, a := range g.Ancestors {
-			clusters = append(clusters, a.Cluster)
-		}
-		clusters = append(clusters, g.Cluster)
-	}
 	for _, h := range b.histories() {
-		if h.Start != nil {
-			add(h.Start.Genesis)
-		} else if info := newestBackup(h); info != nil {
-			add(info.Genesis)
-		}
+		clusters = append(clusters, lineageOf(h.Genesis())...)
 	}
-	add(b.Info.Genesis)
-	return clusters
+	return append(clusters, lineageOf(b.Info.Genesis)...)
+}
+
+// lineageOf returns the ancestors of a cluster followed by the cluster itself, or nothing if g is nil.
+func lineageOf(g *core.Genesis) (clusters []core.Incarnation) {
+	if g == nil {
+		return nil
+	}
+	for _, a := range g.Ancestors {
+		clusters = append(clusters, a.Cluster)
+	}
+	return append(clusters, g.Cluster)
 }

@@ -3,6 +3,7 @@ package recovery
 import (
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
@@ -28,36 +29,118 @@ type outline struct {
 	setting []byte
 }
 
-// follow returns the outline at the end of the history that contains the restored state, and at the end
-// of each later history. A later history alone would not be enough, because it may itself have been
-// restored from a point before a revocation. unknown lists the parts that could not be read.
-func (b *Backup) follow(restored outline, progress Progress) (ends []outline, unknown []string, err error) {
-	if b.IsSingle() {
-		return nil, []string{"a single backup file does not show what happened after it was taken"}, nil
-	}
-	for _, h := range b.histories() {
-		own := h == b.route.History
-		info := newestBackup(h)
-		o := restored
-		switch {
-		case h.Number < b.route.History.Number:
-			continue
-		case info == nil:
-			unknown = append(unknown, fmt.Sprintf("history %d has no usable full backup", h.Number))
-			continue
-		case !own || info.Instance > restored.Instance:
-			o = outline{Point: info.Point(), Access: info.Access, setting: info.Setting}
+// sequel describes the events after the restored state.
+type sequel struct {
+	// ends holds the outline at the end of the history that contains the restored state, and at the end
+	// of each later history. A later history alone would not be enough, because it may itself have been
+	// restored from a point before a revocation.
+	ends []outline
+	// unknown lists the parts that could not be examined.
+	unknown []string
+}
+
+// follow reads the source and the consulted archive after the restored state.
+func (b *Backup) follow(restored outline, progress Progress) (s sequel, err error) {
+	covered := !b.IsSingle()
+	if covered {
+		if err := b.followSource(&s, restored, progress); err != nil {
+			return s, err
 		}
-		problem, err := o.follow(b.catalog.Log(h, o.Point), progress)
+	}
+	if b.consulted != nil {
+		continued, err := b.followConsulted(&s, restored, progress)
 		if err != nil {
-			return nil, nil, err
+			return s, err
 		}
-		if problem != nil {
-			unknown = append(unknown, fmt.Sprintf("history %d cannot be read after %v: %v", h.Number, o.Point, problem))
-		}
-		ends = append(ends, o)
+		covered = covered || continued
 	}
-	return ends, unknown, nil
+	if !covered {
+		s.addUnknown("a single backup file does not show what happened after it was taken")
+	}
+	return s, nil
+}
+
+func (b *Backup) followSource(s *sequel, restored outline, progress Progress) error {
+	for _, h := range b.catalog.Histories {
+		if h.Number < b.route.History.Number {
+			s.skip(h, b.Info.Genesis)
+			continue
+		}
+		o, usable := s.newestOutline(h)
+		if !usable {
+			continue
+		}
+		if h == b.route.History && o.Instance <= restored.Instance {
+			o = restored
+		}
+		if err := s.advance(&o, b.catalog, h, progress); err != nil {
+			return err
+		}
+		s.ends = append(s.ends, o)
+	}
+	return nil
+}
+
+// followConsulted reports whether the backup's own cluster has archived the restored state or a later
+// one. A state that precedes the restored one is never compared with it, because every user that was
+// added in between would appear to be revoked.
+func (b *Backup) followConsulted(s *sequel, restored outline, progress Progress) (continued bool, err error) {
+	own := b.Info.Genesis
+	for _, h := range b.consulted.Histories {
+		writer := h.Genesis()
+		if writer != nil && own.Ancestor(writer.Cluster) != nil {
+			s.skip(h, own)
+			continue
+		}
+		o, usable := s.newestOutline(h)
+		if !usable {
+			continue
+		}
+		if err := s.advance(&o, b.consulted, h, progress); err != nil {
+			return false, err
+		}
+		switch {
+		case writer.Cluster == own.Cluster && o.Instance >= restored.Instance:
+			continued = true
+		case writer.Ancestor(own.Cluster) == nil && o.Clock.Time <= restored.Clock.Time:
+			s.skip(h, own)
+			continue
+		}
+		s.ends = append(s.ends, o)
+	}
+	return continued, nil
+}
+
+func (s *sequel) addUnknown(format string, args ...any) {
+	if reason := fmt.Sprintf(format, args...); !slices.Contains(s.unknown, reason) {
+		s.unknown = append(s.unknown, reason)
+	}
+}
+
+// skip passes over a history that precedes the restored state of cluster g.
+func (s *sequel) skip(h *archive.History, g *core.Genesis) {
+	if h.AbandonedBy(g) {
+		s.addUnknown("the restored state does not continue the end of history %d, which may hold revocations", h.Number)
+	}
+}
+
+// newestOutline returns the outline in the newest usable full backup of h.
+func (s *sequel) newestOutline(h *archive.History) (o outline, usable bool) {
+	info := newestBackup(h)
+	if info == nil {
+		s.addUnknown("history %d has no usable full backup", h.Number)
+		return o, false
+	}
+	return outline{Point: info.Point(), Access: info.Access, setting: info.Setting}, true
+}
+
+// advance moves o to the end of h, or as far as h can be read.
+func (s *sequel) advance(o *outline, c *archive.Catalog, h *archive.History, progress Progress) error {
+	problem, err := o.follow(c.Log(h, o.Point), progress)
+	if problem != nil {
+		s.addUnknown("history %d cannot be read after %v: %v", h.Number, o.Point, problem)
+	}
+	return err
 }
 
 // follow advances o as far as the log can be read. A problem with the log does not stop the restore,
@@ -86,10 +169,10 @@ func (o *outline) follow(log *archive.LogReader, progress Progress) (problem, er
 }
 
 // revocations compares the restored state with the results of Backup.follow.
-func revocations(restored outline, ends []outline, unknown []string) Revocations {
-	r := Revocations{Through: restored.Point, Unknown: unknown}
+func revocations(restored outline, s sequel) Revocations {
+	r := Revocations{Through: restored.Point, Unknown: s.unknown}
 	var later []*auth.Policy
-	for _, end := range ends {
+	for _, end := range s.ends {
 		later = append(later, end.Policy)
 		r.Through = end.Point
 	}

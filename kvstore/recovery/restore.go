@@ -206,6 +206,9 @@ func (r *Restore) Related(incarnation string) bool {
 	return slices.ContainsFunc(r.opts.Backup.clusters(), func(c core.Incarnation) bool { return c.String() == incarnation })
 }
 
+// joinAdvice is for an operator who repeats a restore on each machine.
+const joinAdvice = "If this node is to join that cluster, do not restore here, but start the node with empty directories"
+
 // Permit returns an error if the responses show that the new cluster would disturb one that is running.
 // Empty nodes are no obstacle.
 //
@@ -213,19 +216,24 @@ func (r *Restore) Related(incarnation string) bool {
 // a copy, the addresses of Members matter only if the configuration uses one of them, because the
 // original could then take an empty node of the copy for its own.
 func (r *Restore) Permit(responses []Response) error {
+	original := r.opts.Backup.Info.Genesis.Cluster.String()
 	for _, a := range responses {
+		nodes := workingMajority(responses, a.Cluster)
 		switch {
 		case a.Cluster == "":
+		case r.opts.Replace && slices.Contains(a.Ancestors, original) && (len(nodes) > 0 || !r.Related(a.Cluster)):
+			return fmt.Errorf("%w with --replace: %s is already running in cluster_incarnation %s, which was restored or recovered from the cluster of this backup. "+
+				"Next: to give that cluster up, stop its nodes first. %s", ErrRestoreRefused, a.Node, a.Cluster, joinAdvice)
 		case !r.opts.Replace:
 			return fmt.Errorf("%w: %s is running in cluster_incarnation %s, and the configuration uses an address of that cluster. "+
-				"Next: for a copy beside it, give every node a new IP address or new ports. To give that cluster up, stop its nodes first, and either empty their directories or pass --replace", ErrRestoreRefused, a.Node, a.Cluster)
+				"Next: for a copy beside it, give every node a new IP address or new ports. To give that cluster up, stop its nodes first, and either empty their directories or pass --replace. %s", ErrRestoreRefused, a.Node, a.Cluster, joinAdvice)
 		case !r.Related(a.Cluster):
 			return fmt.Errorf("%w with --replace: %s is running in cluster_incarnation %s, which the backup does not know and could not fence. "+
 				"Next: check that this is the right backup. To give that cluster up, stop its nodes and move the contents of their directories to a safe place", ErrRestoreRefused, a.Node, a.Cluster)
 		}
-		if nodes := workingMajority(responses, a.Cluster); len(nodes) > 0 {
+		if len(nodes) > 0 {
 			return fmt.Errorf("%w with --replace: the original has a master or a working majority (cluster_incarnation %s, reported by %s). "+
-				"Next: stop its nodes first. For an independent copy instead, omit --replace and give every node a new address", ErrRestoreRefused, a.Cluster, strings.Join(nodes, ", "))
+				"Next: stop its nodes first. For an independent copy instead, omit --replace and give every node a new address. %s", ErrRestoreRefused, a.Cluster, strings.Join(nodes, ", "), joinAdvice)
 		}
 	}
 	return nil
@@ -270,12 +278,12 @@ func (r *Restore) examineLater() error {
 	if restored.Policy.Open() && !r.opts.Replace {
 		return nil
 	}
-	ends, unknown, err := r.opts.Backup.follow(restored, r.opts.Progress)
-	for _, end := range ends {
+	later, err := r.opts.Backup.follow(restored, r.opts.Progress)
+	for _, end := range later.ends {
 		r.settings = append(r.settings, end.setting)
 	}
 	if !restored.Policy.Open() {
-		r.result.Revocations = revocations(restored, ends, unknown)
+		r.result.Revocations = revocations(restored, later)
 	}
 	return err
 }

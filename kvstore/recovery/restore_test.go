@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -533,4 +534,66 @@ func TestRestorePermit_RefusesToDisturbARunningCluster(t *testing.T) {
 			require.NoError(t, r.Close())
 		}
 	}
+}
+
+// file returns a full backup as a single file.
+func (w *archiveWriter) file(history int, i core.Instance) *Backup {
+	data := w.bucket[archive.BackupName(history, i)]
+	c, err := archive.SingleBackup(archive.Object{Name: "file"}, func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(data)), nil })
+	require.NoError(w.t, err)
+	b, err := FromCatalog(c, archive.Target{})
+	require.NoError(w.t, err)
+	return b
+}
+
+func (w *archiveWriter) catalog() *archive.Catalog {
+	c, err := archive.ReadCatalog(w.bucket)
+	require.NoError(w.t, err)
+	return c
+}
+
+func TestRestore_OfAFileConsultsTheArchive(t *testing.T) {
+	w := newArchive(t, byRoot(addRoot, addAlice))
+	n, successor := restored(t, w.latest(), testTime, true)
+	w.continueWith(n, successor)
+	removeAlice := command.RemoveUser{Name: "alice"}
+	w.commit(stamped(testTime.Add(time.Minute), command.UpdateAs{User: "root", Update: removeAlice}))
+
+	b := w.file(1, 1)
+	require.True(t, b.Consult(w.catalog()))
+	later, found := b.LaterPoint()
+	require.True(t, found)
+	require.Equal(t, w.end.Point, later)
+	n, r := restored(t, b, testTime.Add(time.Hour), true)
+	require.NotNil(t, r.Genesis.Ancestor(successor.Genesis.Cluster))
+	require.Equal(t, Revocations{Changes: []command.UserChange{removeAlice}, Through: later}, r.Revocations)
+
+	// The newest history has brought alice back.
+	w.continueWith(n, r)
+	latest := w.latest()
+	require.Len(t, latest.Warnings(), 1)
+	require.Contains(t, latest.Warnings()[0], "--history 2")
+	_, r = restored(t, latest, testTime.Add(2*time.Hour), true)
+	require.Len(t, r.Revocations.Unknown, 1)
+	require.Contains(t, r.Revocations.Unknown[0], "history 2")
+}
+
+func TestRestore_OfAFileLearnsNothingFromAnOlderOrUnrelatedArchive(t *testing.T) {
+	w := newArchive(t, byRoot(addRoot))
+	older, err := archive.ReadCatalog(maps.Clone(w.bucket))
+	require.NoError(t, err)
+	i := w.commit(byRoot(addAlice))
+	w.backUp()
+	b := w.file(1, i)
+	require.True(t, b.Consult(older))
+	_, found := b.LaterPoint()
+	require.False(t, found)
+	_, r := restored(t, b, testTime, true)
+	require.Empty(t, r.Revocations.Changes)
+	require.NotEmpty(t, r.Revocations.Unknown)
+
+	n, clone := restored(t, w.latest(), testTime, false)
+	w.bucket = archive.Memory{}
+	w.continueWith(n, clone)
+	require.False(t, w.file(2, clone.Point.Instance).Consult(older))
 }

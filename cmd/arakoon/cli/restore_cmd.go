@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -41,8 +42,9 @@ point that "arakoon backup list" shows, and the default is the latest.
 Run the command on one machine, for a stopped voter whose directories are empty. It
 checks the whole input before it creates the node's files. If it is interrupted,
 repeat it. Then start all nodes in any order, the others with empty directories.
-They copy the data and become voters by themselves. Members and addresses come from
-the configuration file.
+They copy the data and become voters by themselves. Do not run the command on the
+other machines, because each run founds a separate cluster. Members and addresses
+come from the configuration file.
 
 Both key spaces, leases, users, roles, tokens and features are restored. etcd
 revisions jump ahead and their history is compacted. The command lists the users,
@@ -51,7 +53,8 @@ roles and tokens that were revoked after the point.
 By default the result is an independent copy, which fences no node and never writes
 to the original's archive. With --replace it is the successor of the original: it
 fences the old nodes that it reaches, and continues the archive. --replace is refused
-while the original has a master.
+while the original or a successor has a master. With any SOURCE, it also reads the
+configured backup_destination to find successors and revocations.
 
 If the backup has no users and the configuration uses TLS, either --admin or
 --no-users is required. The command exits with status 9 if the backup is damaged.`,
@@ -86,6 +89,8 @@ type restoreRun struct {
 	restore   *recovery.Restore
 	responses []recovery.Response
 	result    *recovery.Restored
+	// destinationWarning describes the result of consultDestination, or is empty.
+	destinationWarning string
 }
 
 func (a *app) restore(ctx context.Context, location string, f *restoreFlags) error {
@@ -114,6 +119,8 @@ func (a *app) restore(ctx context.Context, location string, f *restoreFlags) err
 	}
 	defer r.source.close()
 	if r.backup, err = r.locate(&dirs, target); err == nil {
+		release := r.consultDestination(ctx)
+		defer release()
 		err = r.run(ctx, files)
 	}
 	if err != nil {
@@ -173,6 +180,30 @@ func (r *restoreRun) locate(dirs *offline.Directories, target archive.Target) (*
 		return nil, err
 	}
 	return recovery.FromStoreFile(r.source.location, file, target)
+}
+
+// consultDestination lets a successor take into account the archive that it is going to continue. A
+// destination that cannot be read is no obstacle, because it may have been lost with the cluster. The
+// caller must call release after the restore.
+func (r *restoreRun) consultDestination(ctx context.Context) (release func()) {
+	const consequence = "so the restore could not check it for later updates, revocations or a running successor. Next: before you start the nodes, make sure that no other restore of this cluster is running"
+	location := r.cfg.BackupDestination
+	if !r.flags.replace || location == "" || location == r.source.location {
+		return func() {}
+	}
+	destination, err := r.app.openSource(ctx, location)
+	if err != nil {
+		cause, _, _ := strings.Cut(err.Error(), ". Next: ")
+		r.destinationWarning = fmt.Sprintf("backup_destination cannot be read (%s), %s", cause, consequence)
+		return func() {}
+	}
+	if destination.isFile || !r.backup.Consult(destination.Catalog) {
+		r.destinationWarning = fmt.Sprintf("backup_destination (%s) holds no archive of this cluster, %s", location, consequence)
+	} else if later, found := r.backup.LaterPoint(); found {
+		r.destinationWarning = fmt.Sprintf("the archive %s holds a later point than %s: %v. Next: to use that point, empty the directories of %s and run arakoon restore --replace without SOURCE",
+			location, r.source.location, later, r.node.Name)
+	}
+	return destination.close
 }
 
 func (r *restoreRun) run(ctx context.Context, files replica.Files) (err error) {

@@ -27,6 +27,9 @@ func (r *restoreRun) print(now time.Time) error {
 
 func (r *restoreRun) warnings() []string {
 	warnings := r.backup.Warnings()
+	if r.destinationWarning != "" {
+		warnings = append(warnings, r.destinationWarning)
+	}
 	if r.result.Contents.Users > 0 && !r.identifiesClients() {
 		warnings = append(warnings, fmt.Sprintf("the backup has users, but %s does not use TLS on the client port, so every client is the user %s. Next: enable TLS before you start the nodes", r.cfg.File, command.Anonymous))
 	}
@@ -123,6 +126,7 @@ func (r *restoreRun) nextSteps() (steps []string) {
 	steps = append(steps, "Start "+r.node.Name+".")
 	if len(g.Returning) > 0 {
 		steps = append(steps, fmt.Sprintf("Start %s with empty directories. They copy the data and become voters by themselves. Until then %s holds the only copy.", strings.Join(g.Returning, ", "), r.node.Name))
+		steps = append(steps, fmt.Sprintf("Do NOT run arakoon restore for %s. Each run founds a separate cluster, and all of them would accept writes.", strings.Join(g.Returning, ", ")))
 	}
 	if len(r.result.Revocations.Changes) > 0 {
 		steps = append(steps, "Run the commands above before clients can reach the cluster.")

@@ -177,3 +177,30 @@ func TestRestore_ReachesAPointOfAnArchiveAndPrintsCommandsThatRevokeAgain(t *tes
 	m.ok("m10", strings.Join(regexp.MustCompile(`(?m)^  arakoon .*`).FindAllString(out, -1), "\n"))
 	require.Equal(t, "admin\tno\tadmin on all keys\nguest\tno\t\n", m.ok("m10", "arakoon user ls -o plain"))
 }
+
+func TestRestore_OfAFileIsRefusedBesideTheOwnerOfTheArchive(t *testing.T) {
+	t.Parallel()
+	const destination = "backup_destination = /mnt/backups\n"
+	m := newMachines(t)
+	m.ok("m10", "mkdir /mnt/backups")
+	m.bootstrap(fileOf(destination, 0), 0)
+	m.ok("m10", "arakoon backup create ../full.backup")
+	m.await("m10", "arakoon backup list | grep full/000001")
+	m.powerOff("m10")
+	m.writeConfig(fileOf(destination, 1, 2), 1, 2)
+	require.Contains(t, m.ok("m11", "mkdir data; arakoon restore --replace --node arakoon_1"), "Do NOT run arakoon restore for arakoon_2")
+	m.startService("m11")
+	m.await("m11", "arakoon set colour later")
+	m.await("m11", "arakoon backup list | grep full/000002")
+
+	const refusal = "arakoon_1 is already running .* restored or recovered .* start the node with empty directories"
+	m.writeConfig(fileOf("", 1, 2), 2)
+	require.Regexp(t, refusal, m.exits(exitFailure, "m12", "mkdir data; arakoon restore ../full.backup --replace --node arakoon_2"))
+	m.writeConfig(fileOf(destination, 3), 3)
+	require.Regexp(t, refusal, m.exits(exitFailure, "m13", "mkdir data; arakoon restore ../full.backup --replace"))
+
+	m.powerOff("m11")
+	require.Contains(t, m.ok("m13", "arakoon restore ../full.backup --replace 2>&1"), "holds a later point")
+	m.writeConfig(fileOf("backup_destination = /mnt/lost\n", 3), 3)
+	require.Contains(t, m.ok("m13", "rm -r data/*; arakoon restore ../full.backup --replace 2>&1"), "backup_destination cannot be read")
+}
