@@ -118,6 +118,17 @@ func (s *Server) maySeeDigests(r *http.Request) bool {
 	return err == nil && !s.backend.PolicyPending() && s.backend.Policy().Require(user, command.Grant{Role: command.RoleRead}) == nil
 }
 
+// maySeeDetails reports whether the caller is a node or has a role, or the cluster has no users. Other
+// callers get the same description of loads and backups as in a health report.
+func (s *Server) maySeeDetails(r *http.Request) bool {
+	if tlslistener.Describe(connectionOf(r).Conn).Identity.Node {
+		return true
+	}
+	policy := s.backend.Policy()
+	user, _ := s.identify(r) // a caller that fails to authenticate is anonymous
+	return !s.backend.PolicyPending() && (policy.Open() || policy.HasRole(user))
+}
+
 // authorizeAdmin returns the caller's user name, and an error if the caller is not allowed to make
 // admin requests.
 func (s *Server) authorizeAdmin(r *http.Request) (user string, err error) {

@@ -28,13 +28,22 @@ func (s *Server) index(w http.ResponseWriter, r *http.Request) {
 	// Mark the connection as idle, so that a health probe can take its slot while this request
 	// waits for other nodes.
 	connectionOf(r).slot.SetIdle()
-	writePage(w, http.StatusOK, s.indexPage.get(s.renderIndex))
+	details := s.maySeeDetails(r)
+	cache := &s.publicIndexPage
+	if details {
+		cache = &s.indexPage
+	}
+	writePage(w, http.StatusOK, cache.get(func() []byte { return s.renderIndex(details) }))
 }
 
-func (s *Server) renderIndex() []byte {
+func (s *Server) renderIndex(details bool) []byte {
 	d := indexData{StatusPage: s.BriefPage(), Generated: time.Now().UTC(), Charts: s.history.Charts()}
 	d.Checks, d.Ready = s.Ready(false, nil)
+	if !details {
+		d.hideDetails()
+	}
 	cluster := s.survey(&d.Membership)
+	cluster.Loads = d.Loads
 	d.Findings = cluster.Findings()
 	d.Cost = cluster.NextFailure()
 	d.Archive = cluster.Backup()
@@ -54,7 +63,7 @@ func (s *Server) sample() chart.Sample {
 // pageLifetime is how long a rendered status page is cached.
 const pageLifetime = time.Second
 
-// pageCache shares one rendered status page among all requests. Rendering queries every other node,
+// pageCache shares one rendered status page among requests. Rendering queries every other node,
 // so without the cache a high request rate would load the whole cluster.
 type pageCache struct {
 	mu      sync.Mutex

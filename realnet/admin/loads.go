@@ -22,12 +22,15 @@ func describeLoads(loads []kvstore.Load, now time.Time) []client.Load {
 	return described
 }
 
-// publicLoads is like describeLoads, but omits the names of users and files.
+// publicLoads is like describeLoads, but omits the numbers of entries and the names of users and
+// files.
 func publicLoads(loads []kvstore.Load, now time.Time) []client.Load {
 	described := describeLoads(loads, now)
 	for i := range described {
 		described[i].User = ""
 		described[i].Source = ""
+		described[i].Done = 0
+		described[i].Entries = 0
 	}
 	return described
 }

@@ -68,11 +68,12 @@ type Server struct {
 	wg       sync.WaitGroup
 	stop     context.CancelFunc // stops the goroutine that samples the counters for charts
 
-	history     chart.History
-	indexPage   pageCache
-	watchers    atomic.Int32 // number of active /watch requests
-	lastPending atomic.Pointer[pendingRequest]
-	profiling   sync.Mutex // held while a profile is being collected
+	history         chart.History
+	indexPage       pageCache
+	publicIndexPage pageCache    // for callers without a role
+	watchers        atomic.Int32 // number of active /watch requests
+	lastPending     atomic.Pointer[pendingRequest]
+	profiling       sync.Mutex // held while a profile is being collected
 }
 
 // New returns a Server that does not listen until Start is called. The Server queries peers and

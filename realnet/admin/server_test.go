@@ -49,8 +49,11 @@ func (follower) Protection() client.Protection { return client.Protection{} }
 func (follower) LocalView() (*kvstore.View, core.Instance) { return nil, 0 }
 
 // adminOf starts the admin port of a follower that has neither peers nor clients.
-func adminOf(t *testing.T, handshakeMS int) *Server {
-	cfg := Config{Name: "n0", Nodes: peer.Nodes{{Name: "n0"}}, Limits: guard.Limits{HandshakeMS: handshakeMS}, Log: slog.New(slog.DiscardHandler)}
+func adminOf(t *testing.T, handshakeMS int) *Server { return adminFor(t, follower{}, "", handshakeMS) }
+
+// adminFor is like adminOf for any backend and backup destination.
+func adminFor(t *testing.T, backend Backend, destination string, handshakeMS int) *Server {
+	cfg := Config{Name: "n0", BackupDestination: destination, Nodes: peer.Nodes{{Name: "n0"}}, Limits: guard.Limits{HandshakeMS: handshakeMS}, Log: slog.New(slog.DiscardHandler)}
 	cfg.Limits.SetDefaults()
 	cfg.Gate = guard.NewGate(cfg.Limits.Gate(), cfg.Log)
 	cfg.ClientSlots = guard.NewSlots("client", cfg.Limits.Connections, cfg.Log)
@@ -59,7 +62,7 @@ func adminOf(t *testing.T, handshakeMS int) *Server {
 		[]net.Listener{nettest.Listen(t, "127.0.0.1:0")}, nil, nil)
 	clients := native.New(native.Config{Watchers: watchers.New(unchanged{}), Log: cfg.Log}, unchanged{}, nil)
 	clients.Start()
-	s := New(cfg, follower{}, peers, clients)
+	s := New(cfg, backend, peers, clients)
 	s.Start(nettest.Listen(t, "127.0.0.1:0"))
 	t.Cleanup(func() {
 		clients.Close()

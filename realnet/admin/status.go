@@ -204,13 +204,23 @@ func (s *Server) statusz(w http.ResponseWriter, r *http.Request) {
 	e.SetIndent("", "  ")
 	q := r.URL.Query()
 	digests := s.maySeeDigests(r)
+	var p StatusPage
 	if digests && !q.Has("brief") {
-		_ = e.Encode(s.StatusPage(q.Has("content"))) // fails only if the client has disconnected
-		return
+		p = s.StatusPage(q.Has("content"))
+	} else {
+		p = s.BriefPage()
 	}
-	p := s.BriefPage()
 	if !digests {
 		p.Store.ContentDigest = ""
 	}
+	if !s.maySeeDetails(r) {
+		p.hideDetails()
+	}
 	_ = e.Encode(p) // fails only if the client has disconnected
+}
+
+// hideDetails replaces the descriptions of loads and backups with those of the health report.
+func (p *StatusPage) hideDetails() {
+	p.Loads = p.Membership.Health.Loads
+	p.Backup = p.Membership.Health.Backup
 }

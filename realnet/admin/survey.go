@@ -24,7 +24,6 @@ func (s *Server) survey(local *client.Membership) *diagnosis.Cluster {
 	defer cancel()
 	members := s.expectedMembers(local)
 	c := &diagnosis.Cluster{Local: local, LeasePeriod: s.cfg.LeasePeriod, Nodes: make([]diagnosis.Report, len(members))}
-	c.Loads = describeLoads(s.backend.Vitals().Loads, time.Now())
 	var wg sync.WaitGroup
 	for i := range members {
 		wg.Go(func() { c.Nodes[i] = s.reportOf(ctx, &members[i], local) })

@@ -13,8 +13,8 @@ type Load struct {
 	ID      string    `json:"id"`
 	User    string    `json:"user,omitempty"`   // empty in a Health
 	Source  string    `json:"source,omitempty"` // name of the input, empty in a Health
-	Done    uint64    `json:"done"`             // number of entries that were loaded by the time Updated
-	Entries uint64    `json:"entries"`
+	Done    uint64    `json:"done"`             // number of entries that were loaded by the time Updated. More may have followed.
+	Entries uint64    `json:"entries"`          // like Done, 0 in a Health
 	Started time.Time `json:"started"`
 	Updated time.Time `json:"updated"`
 	// Stalled is true if the load has reported no progress for so long that it must have been
@@ -35,8 +35,12 @@ func (l Load) String() string {
 	if l.Stalled {
 		state = "was interrupted"
 	}
-	return fmt.Sprintf("%s %s: started at %s, %d of %d entries done at %s", name, state,
-		l.Started.Format(time.RFC3339), l.Done, l.Entries, l.Updated.Format(time.RFC3339))
+	progress := "some entries may have been written"
+	if l.Entries > 0 {
+		progress = fmt.Sprintf("at least %d of %d entries done, and more may have been written", l.Done, l.Entries)
+	}
+	return fmt.Sprintf("%s %s: started at %s, last report at %s, %s", name, state,
+		l.Started.Format(time.RFC3339), l.Updated.Format(time.RFC3339), progress)
 }
 
 // Advice returns the operator's next step.
