@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/bucket"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 func (a *app) backupCommand() *cobra.Command {
@@ -39,20 +41,23 @@ backup_destination in the configuration file.`,
 type backupSource struct {
 	location string // path or s3:// URL
 	isFile   bool   // true for a single backup file, false for an archive
+	// config is the configuration from which location was taken, or nil if SOURCE was given.
+	config *config.Config
 }
 
 // resolveSource checks the SOURCE argument of a command. If location is empty, the source is the
 // configured backup_destination.
 func (a *app) resolveSource(location string) (backupSource, error) {
+	var cfg *config.Config
 	if location == "" {
-		destination, err := a.configuredDestination()
-		if err != nil {
+		var err error
+		if cfg, err = a.configWithDestination(); err != nil {
 			return backupSource{}, err
 		}
-		location = destination
+		location = cfg.BackupDestination
 	}
 	if strings.Contains(location, "://") {
-		return backupSource{location: location}, nil
+		return backupSource{location: location, config: cfg}, nil
 	}
 	info, err := os.Stat(location)
 	switch {
@@ -63,7 +68,7 @@ func (a *app) resolveSource(location string) (backupSource, error) {
 	case err != nil:
 		return backupSource{}, err
 	}
-	return backupSource{location: location, isFile: !info.IsDir()}, nil
+	return backupSource{location: location, isFile: !info.IsDir(), config: cfg}, nil
 }
 
 // openedSource is a backupSource whose catalog has been read.
@@ -102,7 +107,35 @@ func (a *app) openSource(ctx context.Context, location string) (*openedSource, e
 		s.close()
 		return nil, fmt.Errorf("cannot read the archive %s: %w", s.location, cmp.Or(ctx.Err(), err))
 	}
+	if mismatch := s.ownerMismatch(); mismatch != "" {
+		a.printWarnings([]string{mismatch})
+	}
 	return s, nil
+}
+
+// ownerMismatch describes a configured destination whose newest history was written neither by the
+// configured cluster nor by a successor. It returns "" for any other source.
+func (s *openedSource) ownerMismatch() string {
+	if s.config == nil || s.Catalog == nil {
+		return ""
+	}
+	var owner *core.Genesis
+	for _, h := range s.Catalog.Histories {
+		owner = cmp.Or(h.Genesis(), owner)
+	}
+	if owner == nil {
+		return ""
+	}
+	const format = "the archive %s belongs to %s %v, but %s specifies %s. Next: check backup_destination, and run arakoon status"
+	if owner.ClusterID != s.config.ClusterID {
+		return fmt.Sprintf(format, s.location, "cluster_id", owner.ClusterID, s.config.File, s.config.ClusterID)
+	}
+	pinned := s.config.ClusterIncarnation
+	isPinned := func(a core.Ancestor) bool { return a.Cluster.String() == pinned }
+	if pinned != "" && pinned != owner.Cluster.String() && !slices.ContainsFunc(owner.Ancestors, isPinned) {
+		return fmt.Sprintf(format, s.location, "cluster_incarnation", owner.Cluster, s.config.File, pinned)
+	}
+	return ""
 }
 
 func (s *openedSource) readFile() error {
@@ -148,18 +181,18 @@ func fileFormatOf(path string) (format fileFormat, size int64, err error) {
 	}
 }
 
-// configuredDestination returns the backup_destination in the configuration file.
-func (a *app) configuredDestination() (string, error) {
+// configWithDestination returns the configuration, or an error if it has no backup_destination.
+func (a *app) configWithDestination() (*config.Config, error) {
 	if a.configPath() != "" {
 		cfg, err := a.findCluster()
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 		if cfg.BackupDestination != "" {
-			return cfg.BackupDestination, nil
+			return cfg, nil
 		}
 	}
-	return "", &usageError{"no backup specified: pass a backup file, a directory or an s3:// URL, or set backup_destination in the configuration file"}
+	return nil, &usageError{"no backup specified: pass a backup file, a directory or an s3:// URL, or set backup_destination in the configuration file"}
 }
 
 // optionalArgument returns the only argument of a command, or "" if there is none.

@@ -53,7 +53,8 @@ backup_destination.
 
 If an object is damaged or missing, the command names it, prints the latest point
 that can still be restored, and exits with status 9. It exits with status 1 if SOURCE
-has no full backup. It changes nothing and does not contact the cluster.`,
+has no full backup, or if the default belongs to another cluster than the configured
+one. It changes nothing and does not contact the cluster.`,
 		Example: `  arakoon backup verify
   arakoon backup verify /backup/ricky.backup`,
 		Args: cobra.MaximumNArgs(1),
@@ -61,6 +62,9 @@ has no full backup. It changes nothing and does not contact the cluster.`,
 			return a.withBackups(cmd.Context(), args, func(s *openedSource) error {
 				if s.Catalog == nil {
 					return a.reportStoreBackup(s.location, true)
+				}
+				if s.ownerMismatch() != "" {
+					return fmt.Errorf("nothing was verified, because %s holds the backups of another cluster. Next: to verify those, pass the location as SOURCE", s.location)
 				}
 				return a.verifyBackups(cmd.Context(), s)
 			})

@@ -18,7 +18,7 @@ func (r *restoreRun) print(now time.Time) error {
 		return r.app.json(r.object())
 	}
 	w := bufio.NewWriter(r.app.stdout)
-	printSection(w, "Restored", append([]string{r.pointLine(now)}, contentsLines(&r.result.Contents)...))
+	printSection(w, "Restored", slices.Concat([]string{r.pointLine(now)}, contentsLines(&r.result.Contents), r.originLines()))
 	printSection(w, "New cluster", r.clusterLines())
 	printSection(w, "Revoked after this point", r.revokedLines())
 	printSection(w, "Next", r.nextSteps())
@@ -48,6 +48,17 @@ func (r *restoreRun) pointLine(now time.Time) string {
 	}
 	age := max(0, now.Sub(p.Clock.Time.Time())).Round(time.Second)
 	return fmt.Sprintf("The state after %v (%v ago), from %s.", p, age, r.source.location)
+}
+
+// originLines names the cluster of the backup, as far as the backup records it.
+func (r *restoreRun) originLines() []string {
+	switch g := r.backup.Info.Genesis; {
+	case g.ClusterID != "":
+		return []string{fmt.Sprintf("The backup belongs to cluster %s, cluster_incarnation %v.", g.ClusterID, g.Cluster)}
+	case !g.Cluster.IsZero():
+		return []string{fmt.Sprintf("The backup belongs to cluster_incarnation %v.", g.Cluster)}
+	}
+	return nil
 }
 
 func (r *restoreRun) clusterLines() []string {
@@ -152,6 +163,9 @@ func (r *restoreRun) object() object {
 	o := object{"node": r.node.Name, "source": r.source.location, "instance": r.result.Point.Instance, "time": nil, "contents": contentsObject(&r.result.Contents),
 		"cluster_incarnation": g.Cluster.String(), "replaces": replaced, "must_set_cluster_incarnation": r.mustRepin(), "joining": orEmpty(g.Returning),
 		"revoked": revoked, "revoked_unknown": orEmpty(r.result.Revocations.Unknown), "warnings": orEmpty(r.warnings()), "next_steps": r.nextSteps()}
+	if origin := r.backup.Info.Genesis.Cluster; !origin.IsZero() {
+		o["source_cluster_incarnation"] = origin.String()
+	}
 	if t := r.result.Point.Clock.Time; t != 0 {
 		o["time"] = t.String()
 	}

@@ -204,3 +204,23 @@ func TestRestore_OfAFileIsRefusedBesideTheOwnerOfTheArchive(t *testing.T) {
 	m.writeConfig(fileOf("backup_destination = /mnt/lost\n", 3), 3)
 	require.Contains(t, m.ok("m13", "rm -r data/*; arakoon restore ../full.backup --replace 2>&1"), "backup_destination cannot be read")
 }
+
+func TestRestore_AndVerifyReportADestinationOfAnotherCluster(t *testing.T) {
+	t.Parallel()
+	dir := newArchiveWithGap(t).dir
+	own := fileOf("backup_destination = "+dir+"\n", 0)
+	m := newMachines(t)
+	m.writeConfig(own, 0)
+	require.NotContains(t, m.ok("m10", "arakoon backup verify 2>&1"), "belongs to")
+	for option, file := range map[string]string{
+		"cluster_id":          strings.Replace(own, "ricky", "lucy", 1),
+		"cluster_incarnation": strings.Replace(own, "cluster_id", "cluster_incarnation = 11111111\ncluster_id", 1),
+	} {
+		m.writeConfig(file, 0)
+		require.Contains(t, m.exits(exitFailure, "m10", "arakoon backup verify"), "belongs to "+option)
+		m.ok("m10", "arakoon backup verify "+dir)
+		out := m.ok("m10", "rm -rf data; mkdir data; arakoon restore 2>&1")
+		require.Contains(t, out, dir+" belongs to "+option)
+		require.Contains(t, out, "The backup belongs to cluster ricky")
+	}
+}
