@@ -56,9 +56,14 @@ func TestServer_IdleConnectionsMakeWay(t *testing.T) {
 		p.Send(nettest.Get("nope"))
 		require.Equal(t, command.CodeNotFound, p.Receive(wire.OpGet).Err.Code, "a newcomer is served")
 		all = append(all, p)
-		// The server marks a connection idle after it has sent the response.
+		// A connection already counts as idle while its response is being written. It can be sent the
+		// reason for an eviction only once the server waits for its next request.
 		nettest.Eventually(t, "all connections are idle", func() bool {
-			return !slices.ContainsFunc(v.openSessions(&counters{}), func(s *session) bool { return s.slot.Busy() })
+			return !slices.ContainsFunc(v.openSessions(&counters{}), func(s *session) bool {
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				return s.slot.Busy() || !s.receiving
+			})
 		})
 	}
 	for _, p := range all[:3] {
