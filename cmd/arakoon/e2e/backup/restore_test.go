@@ -22,7 +22,7 @@ func TestEveryPointIsRestorableAfterKillsAndAnOutage(t *testing.T) {
 	forEachDestination(t, func(t *testing.T, d destination) {
 		random := rand.New(rand.NewPCG(harness.Seed(t), 0))
 		length := harness.Duration(5*time.Minute, 20*time.Second)
-		// The nodes retain so little of their logs that only the archiver's hold bridges the outage.
+		// Small log files and frequent checkpoints make the archiver read across files after the outage.
 		c := startCluster(t, d.location, localcluster.Options{Tiny: true,
 			Settings: []localcluster.Setting{{Key: "backup_interval", Value: (length / 4).String()}}})
 		w := c.startWorkload()
