@@ -180,6 +180,9 @@ const discardWarning = "The etcd keys that an unfinished load of release 0.1.0 h
 func (a *app) unlockEtcd(ctx context.Context, yes bool) error {
 	return a.withConnection(func(c *client.Client, cfg *config.Config) error {
 		locked, err := a.isEtcdLocked(ctx, c)
+		if errors.Is(err, client.ErrNotFound) { // the master does not know the command
+			return errors.New("a master of release 0.1.0 or older cannot be unlocked by this command; nothing was changed. Next: upgrade the nodes, or repeat the interrupted load with that release")
+		}
 		if err != nil {
 			return err
 		}

@@ -49,6 +49,7 @@ func TestBackupsAreCurrentDuringAnUpgrade(t *testing.T) {
 		}
 	}
 	require.Contains(t, run(5, "backup", "create", file), "use arakoon node backup")
+	require.Contains(t, run(1, "load", "--unlock-etcd", "--yes"), "upgrade the nodes")
 
 	upgraded := followers[0]
 	require.NoError(t, c.Stop(upgraded))
