@@ -844,3 +844,16 @@ func TestLagMeter_ReportsTheOldestEntryWithBoundedMemory(t *testing.T) {
 	m.archived(1000)
 	require.Zero(t, m.at(second(2000)))
 }
+
+func TestReadCatalog_ALateSegmentOfAnExpiredHistoryIsNotDamage(t *testing.T) {
+	s := NewSegment(Position{Point: Point{Instance: 7}}, []core.Value{core.TimestampValue(1)}, "")
+	b := Memory{SegmentName(1, s.First()): s.Encode(1)}
+	c, err := ReadCatalog(b)
+	require.NoError(t, err)
+	require.Len(t, c.Damage, 1, "the current history needs its start")
+
+	b[HistoryName(2)] = (&Start{Genesis: sampleGenesis}).Encode()
+	c, err = ReadCatalog(b)
+	require.NoError(t, err)
+	require.Empty(t, c.Damage)
+}

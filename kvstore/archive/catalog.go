@@ -212,6 +212,9 @@ func (c *Catalog) add(o Object) (err error) {
 // describe reads the start and the end of a history, and the beginnings of its backups.
 func (c *Catalog) describe(h *History) (err error) {
 	h.Start, err = ReadStart(c.bucket, h.Number)
+	if asDamage(err) != nil && c.isRemnant(h) {
+		err = nil
+	}
 	if err := c.note(err); err != nil {
 		return err
 	}
@@ -242,6 +245,12 @@ func (c *Catalog) describe(h *History) (err error) {
 		}
 	}
 	return nil
+}
+
+// isRemnant reports whether h is a former history without full backups, which no restore needs. Its
+// start may be missing, because a deposed master can add a segment while retention deletes the history.
+func (c *Catalog) isRemnant(h *History) bool {
+	return len(h.Backups) == 0 && h != c.Histories[len(c.Histories)-1]
 }
 
 func failedVerification(b *Backup) *DamageError {
