@@ -184,6 +184,7 @@ func (r *Replica) sendClock(now core.Time) {
 			if r.clock.settled {
 				env.Clock = r.clock.estimate.continued(now)
 			}
+		default:
 		}
 	}
 }

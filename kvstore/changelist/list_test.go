@@ -191,14 +191,13 @@ func TestList_ListsEachChangeOrReportsItsGap(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		bucket, b := begun(t)
 		var damageable []string
-		last := core.Instance(1)
 		for range rapid.IntRange(1, 8).Draw(r, "segments") {
 			if rapid.IntRange(0, 4).Draw(r, "gap") == 0 {
-				last = b.Apply(set("k/1", "lost"))
+				b.Apply(set("k/1", "lost"))
 				b.StartHistory("")
 			}
 			for range rapid.IntRange(1, 3).Draw(r, "entries") {
-				last = b.Apply(set("k/1", "x"))
+				b.Apply(set("k/1", "x"))
 				if rapid.IntRange(0, 3).Draw(r, "backup") == 0 {
 					damageable = append(damageable, b.Backup())
 				}
@@ -206,7 +205,7 @@ func TestList_ListsEachChangeOrReportsItsGap(t *testing.T) {
 			damageable = append(damageable, b.Segment())
 		}
 		// The end stays intact, because the loss of the last segments would leave no trace.
-		last = b.Apply(set("k/1", "x"))
+		last := b.Apply(set("k/1", "x"))
 		b.Segment()
 		b.Backup()
 		bucket = maps.Clone(bucket)

@@ -183,6 +183,7 @@ func (r *restoreRun) revocationObject(change command.UserChange) object {
 		o["kind"] = "lowered_role"
 	case command.SetToken:
 		o["kind"] = "token"
+	default: // the user was removed
 	}
 	o["user"] = change.Subject()
 	o["command"] = revocationCommand(change)
