@@ -26,6 +26,9 @@ const (
 	targetArchivingThroughput = 0.9
 )
 
+// entryOverheadBytes is the approximate size of a key and its metadata in a store file.
+const entryOverheadBytes = 25
+
 // timeCommand runs arakoon for a cluster, and returns its duration and its peak memory in bytes.
 func timeCommand(t *testing.T, c *localcluster.Cluster, args ...string) (elapsed time.Duration, memory int64) {
 	t.Helper()
@@ -40,8 +43,7 @@ func timeCommand(t *testing.T, c *localcluster.Cluster, args ...string) (elapsed
 func TestBackupAndRestoreOfALargeStore(t *testing.T) {
 	for _, valueSize := range []int{100, 1000} {
 		t.Run(fmt.Sprintf("values of %d bytes", valueSize), func(t *testing.T) {
-			const overheadBytes = 25 // of one entry in the store file
-			count := harness.Size(2_000_000_000, 20_000_000) / (valueSize + overheadBytes) / 2 * 2
+			count := harness.Size(2_000_000_000, 20_000_000) / (valueSize + entryOverheadBytes) / 2 * 2
 			testBackupAndRestore(t, load.Keys{Count: count, Value: valueSize})
 		})
 	}
@@ -53,11 +55,12 @@ func testBackupAndRestore(t *testing.T, keys load.Keys) {
 	node := startNodes(t, c)
 	fill(t, c, keys)
 	stopNodes(t, c) // so that the node's peak memory excludes the writes
-	size := diskUse(t, c.Dir(), "*.db")
+	// Speeds refer to the live data. After scattered writes, most of the file can be free pages.
+	size := int64(keys.Count * (keys.Value + entryOverheadBytes))
 	dir := harness.Dir(t)
 	copyRate := copySpeed(t, dir, size) / 1e6
 	target := min(targetBackupMBPerSecond, copyRate/2)
-	t.Logf("the store has %d MB, and the disk copies and syncs %.0f MB/s", size/1e6, copyRate)
+	t.Logf("the store holds %d MB in a file of %d MB, and the disk copies and syncs %.0f MB/s", size/1e6, diskUse(t, c.Dir(), "*.db")/1e6, copyRate)
 
 	startNodes(t, c)
 	before, _, err := localcluster.Memory(c.PID(node))
