@@ -8,7 +8,7 @@ var (
 	BugPromiseNotPersisted  = bug("promise-not-persisted", "seed 1", "spec-step,durable-before-send", "an acceptor does not write its promise to the log")
 	BugVoteBeforeSync       = bug("vote-before-sync", "seed 1", "durable-before-send", "messages that must wait for the log's fsync are sent immediately")
 	BugAcceptIgnoresPromise = bug("accept-ignores-promise", "schedule", "spec-step,promises-only-grow", "an acceptor accepts a ballot lower than the one it promised")
-	BugBallotsNotUnique     = bug("ballots-not-unique", "seed 200", "agreement,one-value-per-ballot,checkers-agree", "ballots are compared by round only, ignoring the proposer's ID")
+	BugBallotsNotUnique     = bug("ballots-not-unique", "seed 375", "agreement,one-value-per-ballot,checkers-agree", "ballots are compared by round only, ignoring the proposer's ID")
 	BugParkedSurvives       = bug("parked-survives", "explorer ballots=2,values=1,crashes=0,slow=0,standers=2", "", "out-of-order entries buffered in one ballot are accepted in the next ballot")
 	BugHeldCutBehind        = bug("held-cut-behind", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "replacing an entry truncates the entries after it, as in Raft")
 	BugNotHighestBallot     = bug("not-highest-ballot", "seed 133", "spec-step,proposal-from-quorum", "a new master proposes the first reported value instead of the one with the highest ballot")
@@ -197,7 +197,7 @@ var (
 	BugAppendUnchecked      = bug("append-unchecked", "seed 160000000000001", "archive-restores", "a master appends to the archive without checking that its end is part of the master's history")
 	BugNeededSegmentExpires = bug("needed-segment-expires", "seed 160000000000004", "archive-retains", "the retention deletes a segment that the oldest remaining backup needs")
 	BugExpiryByWallTime     = bug("expiry-by-wall-time", "seed 160000000000014", "archive-retains", "the retention measures the age of a backup by its stamp, so a jump of the clocks expires it")
-	BugOnlyMasterHoldsLog   = bug("only-master-holds-log", "seed 160000000000020", "archive-continues", "followers remove entries that are not archived yet")
+	BugOnlyMasterHoldsLog   = bug("only-master-holds-log", "seed 555", "archive-continues", "followers remove entries that are not archived yet")
 
 	// Admission control.
 	BugFIFOQueue          = bug("fifo-queue", "test TestQueue_ClientsShareTheMasterEqually core/replica", "", "waiting requests are served in order of arrival, whichever client sent them")
