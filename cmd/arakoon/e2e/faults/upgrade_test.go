@@ -129,7 +129,13 @@ func (s *scenario) upgrade(t *testing.T, from, to build) {
 	}
 	require.NoError(t, s.cluster.Stop(names[0]))
 	message, _ := s.startExpectingExit(t, names[0], from.binary)
-	require.Contains(t, message, fmt.Sprintf("version %d", to.version))
+	want := fmt.Sprintf("version %d", to.version)
+	if from.version == firstReleaseVersion {
+		// Such a build opens the store before it reads the cluster's version, and rejects a checkpoint
+		// that records the time of the log.
+		want += "|malformed meta state: version 1, flags"
+	}
+	require.Regexp(t, want, message)
 	s.restartWith(t, names[0], to.binary)
 }
 
