@@ -7,6 +7,7 @@ package etcd
 // the required modules in go.mod. The file is never compiled.
 import (
 	_ "go.etcd.io/etcd/etcdctl/v3/ctlv3"
+	_ "go.etcd.io/etcd/etcdutl/v3/etcdutl"
 	_ "go.etcd.io/etcd/server/v3/etcdmain"
 	_ "go.etcd.io/etcd/tests/v3/framework"
 	_ "k8s.io/apiserver/pkg/storage/etcd3"
