@@ -1,0 +1,11 @@
+// Package etcdsnapshot reads and writes the file that "etcdctl snapshot save" produces.
+//
+// The file is a bbolt database followed by the SHA-256 of that database. The bucket "key" holds
+// every version of every key since the last compaction, in the order of the revisions. The bucket
+// "lease" holds the leases, and "meta" the revision of the last compaction. The other buckets
+// describe the etcd cluster and its users.
+//
+// # Reading order
+//
+//	format.go  the names of the buckets and the encoding of their entries
+package etcdsnapshot

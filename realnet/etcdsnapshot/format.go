@@ -1,0 +1,79 @@
+package etcdsnapshot
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// checksumSize is the length of the SHA-256 that follows the database. The length of a database is
+// a multiple of sectorSize, so the length of a file shows whether it has a checksum.
+const (
+	checksumSize = sha256.Size
+	sectorSize   = 512
+)
+
+// The buckets of a snapshot.
+const (
+	bucketKey            = "key"   // position -> mvccpb.KeyValue
+	bucketLease          = "lease" // leaseKey -> leaseValue
+	bucketMeta           = "meta"
+	bucketAlarm          = "alarm"
+	bucketCluster        = "cluster"
+	bucketMembers        = "members"
+	bucketMembersRemoved = "members_removed"
+	bucketAuth           = "auth"
+	bucketUsers          = "authUsers"
+	bucketRoles          = "authRoles"
+)
+
+// Keys of bucketMeta, whose values are positions. The two differ while a compaction is in progress.
+const (
+	metaScheduledCompaction = "scheduledCompactRev"
+	metaFinishedCompaction  = "finishedCompactRev"
+)
+
+// A position identifies one change to one key. It is the key of an entry in bucketKey.
+type position struct {
+	revision  int64
+	sub       int64 // distinguishes the changes of one revision
+	tombstone bool  // the change is a deletion, and its KeyValue holds only the key
+}
+
+const (
+	positionSize      = 17
+	positionSeparator = '_'
+	tombstoneMark     = 't'
+)
+
+// encode returns the bytes of p, which sort by revision and then by sub.
+func (p position) encode() []byte {
+	b := make([]byte, 0, positionSize+1)
+	b = binary.BigEndian.AppendUint64(b, uint64(p.revision))
+	b = append(b, positionSeparator)
+	b = binary.BigEndian.AppendUint64(b, uint64(p.sub))
+	if p.tombstone {
+		b = append(b, tombstoneMark)
+	}
+	return b
+}
+
+// The field numbers of the protobuf message in bucketLease.
+const (
+	leaseFieldID  protowire.Number = 1
+	leaseFieldTTL protowire.Number = 2
+)
+
+// leaseKey returns the key of a lease in bucketLease.
+func leaseKey(id int64) []byte {
+	return binary.BigEndian.AppendUint64(nil, uint64(id))
+}
+
+// leaseValue returns the value of a lease in bucketLease. The TTL is in seconds.
+func leaseValue(id, ttl int64) []byte {
+	b := protowire.AppendTag(nil, leaseFieldID, protowire.VarintType)
+	b = protowire.AppendVarint(b, uint64(id))
+	b = protowire.AppendTag(b, leaseFieldTTL, protowire.VarintType)
+	return protowire.AppendVarint(b, uint64(ttl))
+}
