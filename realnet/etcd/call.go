@@ -26,12 +26,14 @@ const (
 	maxMessageBytes = 2 << 20
 )
 
-// caller identifies the client that made a call.
+// caller identifies the client that made a call. Service handlers use its user, its account and its
+// methods. They do not use conn and stream, so that they work for gRPC and for the JSON gateway.
 type caller struct {
 	conn      *conn
 	stream    *stream
 	user      string
-	forwarded bool // set if the call arrived over the link, so it must not use the link again
+	account   *guard.Account // pays for the call
+	forwarded bool           // set if the call arrived over the link, so it must not use the link again
 	// response pays for the result of the call's latest read or update, until it is sent. It is nil
 	// if that result needs no more than freeBytes.
 	response *guard.Claim
@@ -47,7 +49,7 @@ func callerOf(ctx context.Context) *caller { return ctx.Value(callerKey{}).(*cal
 func (c *caller) send(stream grpc.ServerStream, m proto.Message, claim *guard.Claim) error {
 	length := proto.Size(m)
 	if claim == nil && length > freeBytes {
-		claim = c.conn.account.NewClaim(admission.Responses)
+		claim = c.account.NewClaim(admission.Responses)
 		if err := claim.Acquire(stream.Context(), int64(length+queuedBytes)); err != nil {
 			return admissionError(err)
 		}
@@ -82,6 +84,9 @@ func (c *caller) sendEncoded(stream grpc.ServerStream, e *encoded, claim *guard.
 	}
 	return stream.SendMsg(e)
 }
+
+// takeRequest returns the claim of the last request, which the handler must then release.
+func (c *caller) takeRequest() *guard.Claim { return c.stream.takeRequest() }
 
 // releaseResponse releases the memory of a result that will not be sent.
 func (c *caller) releaseResponse() {
@@ -144,7 +149,7 @@ func (s *Server) admit(ctx context.Context, info *tap.Info) (context.Context, er
 	if !counted {
 		c.spare = st
 	}
-	return context.WithValue(ctx, callerKey{}, &caller{conn: c, stream: st, user: c.user}), nil
+	return context.WithValue(ctx, callerKey{}, &caller{conn: c, stream: st, user: c.user, account: c.account}), nil
 }
 
 // needsRole reports whether a method is denied to every caller without a role.

@@ -58,7 +58,7 @@ func (s *Server) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 			return err
 		}
 		// The decoded request is small. Its claim must not be held while a response waits for the client.
-		callerOf(stream.Context()).stream.takeRequest().Release()
+		callerOf(stream.Context()).takeRequest().Release()
 		response, err := atMaster(stream.Context(), s, keepAliveMethod, r, s.keepAlive)
 		if err != nil {
 			return readError(err)

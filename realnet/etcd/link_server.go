@@ -111,7 +111,7 @@ func (s *Server) serveForwardStream(stream grpc.ServerStream) error {
 	serve := func(r *forwardedRequest, slot *guard.Claim) {
 		defer slot.Release()
 		defer func() { r.claim.Release() }()
-		forwarded := &caller{conn: c, stream: own.stream, user: r.text, forwarded: true}
+		forwarded := &caller{conn: c, stream: own.stream, account: own.account, user: r.text, forwarded: true}
 		defer forwarded.releaseResponse()
 		response := s.respondToForwarded(context.WithValue(ctx, callerKey{}, forwarded), trusted, r)
 		sending.Lock()
@@ -126,7 +126,7 @@ func (s *Server) serveForwardStream(stream grpc.ServerStream) error {
 		if err != nil {
 			return err
 		}
-		request := &forwardedRequest{forwardMessage: r, claim: own.stream.takeRequest()}
+		request := &forwardedRequest{forwardMessage: r, claim: own.takeRequest()}
 		slot := c.account.NewClaim(admission.Streams)
 		if slot.Resize(1) {
 			running.Go(func() { serve(request, slot) })
@@ -173,7 +173,7 @@ func (s *Server) serveForwarded(ctx context.Context, trusted bool, r *forwardedR
 		return nil, rpctypes.ErrGRPCNotLeader
 	}
 	return method(s, ctx, func(v any) (err error) {
-		r.claim, err = decode(ctx, own.conn.account, r.body, v, r.claim)
+		r.claim, err = decode(ctx, own.account, r.body, v, r.claim)
 		return err
 	}, nil)
 }

@@ -43,7 +43,7 @@ const maxResultBytes = math.MaxInt32 - 1<<20
 func (s *Server) query(ctx context.Context, q mvcc.Request, serializable bool) (mvcc.Result, error) {
 	result, err := s.queryUpTo(ctx, q, serializable, maxResultBytes)
 	if result.Refusal == mvcc.ErrResultTooLarge {
-		s.warnings.Warn("refused a response that exceeds gRPC's limit of 2 GiB", "client", callerOf(ctx).conn.account.Client(), "next", "request less data at a time")
+		s.warnings.Warn("refused a response that exceeds gRPC's limit of 2 GiB", "client", callerOf(ctx).account.Client(), "next", "request less data at a time")
 	}
 	return result, err
 }
@@ -70,7 +70,7 @@ func (s *Server) queryUpTo(ctx context.Context, q mvcc.Request, serializable boo
 func (s *Server) read(ctx context.Context, serializable bool, attempt func(*kvstore.View, meter) error) (err error) {
 	c := callerOf(ctx)
 	c.releaseResponse()
-	claim, refused := c.conn.account.Read(ctx, freeBytes, func(m *guard.Meter) {
+	claim, refused := c.account.Read(ctx, freeBytes, func(m *guard.Meter) {
 		var view *kvstore.View
 		view, err = s.view(ctx, serializable)
 		if err != nil {
@@ -162,8 +162,8 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	encoded := command.Encode(update)
 	proposal := replica.Request{Update: encoded, Err: s.node.Admit(encoded), NeedsVersion: command.NeedsVersion(update)}
 	proposal.Demand = kvstore.MVCCDemandOf(request)
-	proposal.Demand.Client = c.conn.account.Client()
-	proposal.Demand.Conn = c.conn.account.ID()
+	proposal.Demand.Client = c.account.Client()
+	proposal.Demand.Conn = c.account.ID()
 	if c.response != nil {
 		proposal.Demand.Cost += kvstore.ResultCost(c.response.Size())
 	}
@@ -208,7 +208,7 @@ func (s *Server) reserveResult(ctx context.Context, request mvcc.Request) error 
 	if errors.Is(err, errStarting) || errors.Is(err, errNoState) || errors.Is(err, replica.ErrNoView) {
 		// A node that cannot serve reads can still forward updates.
 		c := callerOf(ctx)
-		c.response = c.conn.account.NewClaim(admission.Responses)
+		c.response = c.account.NewClaim(admission.Responses)
 		return admissionError(c.response.Acquire(ctx, mvcc.MaxResultBytes))
 	}
 	return err
@@ -221,7 +221,7 @@ func (c *caller) settleResult(memory int64) error {
 		return nil
 	}
 	if c.response == nil {
-		c.response = c.conn.account.NewClaim(admission.Responses)
+		c.response = c.account.NewClaim(admission.Responses)
 	}
 	if !c.response.Overdraw(memory) {
 		return kvstore.ErrResultDropped

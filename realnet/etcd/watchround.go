@@ -70,7 +70,7 @@ func (ws *watchStream) acquire(l *lane) {
 		return
 	}
 	l.acquiring = true
-	g := grant{lane: l, watcher: l.waiting[0], claim: ws.caller.conn.account.NewClaim(admission.Responses)}
+	g := grant{lane: l, watcher: l.waiting[0], claim: ws.caller.account.NewClaim(admission.Responses)}
 	size := g.watcher.needs
 	ws.server.wg.Go(func() {
 		g.err = g.claim.Acquire(ws.ctx, size)
@@ -185,7 +185,7 @@ type watchRead struct {
 
 // runRound reads and sends the responses of a round, and releases its claim.
 func (ws *watchStream) runRound(r *round) (err error) {
-	_, refused := ws.caller.conn.account.Read(ws.ctx, 0, func(m *guard.Meter) { err = ws.attempt(r, m) })
+	_, refused := ws.caller.account.Read(ws.ctx, 0, func(m *guard.Meter) { err = ws.attempt(r, m) })
 	if err := cmp.Or(refused, err, ws.check()); err != nil {
 		r.claim.Release()
 		return err
@@ -260,7 +260,7 @@ func (ws *watchStream) reserve(r *round, bytes int64) bool {
 		return true
 	}
 	if r.claim == nil {
-		r.claim = ws.caller.conn.account.NewClaim(admission.Responses)
+		r.claim = ws.caller.account.NewClaim(admission.Responses)
 	}
 	for _, size := range [...]int64{bytes + min(r.held, roundBytes), bytes} {
 		if r.claim.Resize(size) {

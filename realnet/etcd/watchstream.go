@@ -50,7 +50,7 @@ func (s *Server) Watch(stream pb.Watch_WatchServer) error {
 	ctx, cancel := context.WithCancelCause(stream.Context())
 	defer cancel(nil)
 	c := callerOf(ctx)
-	ws := &watchStream{server: s, stream: stream, ctx: ctx, end: cancel, caller: c, consumer: s.cfg.Watchers.Open(c.conn.account),
+	ws := &watchStream{server: s, stream: stream, ctx: ctx, end: cancel, caller: c, consumer: s.cfg.Watchers.Open(c.account),
 		watchers: map[int64]*watcher{}, grants: make(chan grant)}
 	defer ws.close()
 	err := ws.run()
@@ -108,7 +108,7 @@ func (ws *watchStream) receive(requests chan<- *pb.WatchRequest) error {
 		}
 		// The request waits for the client to read earlier responses. That must count as a transfer,
 		// or a client that never reads could keep the request's memory forever.
-		claim := ws.caller.stream.takeRequest()
+		claim := ws.caller.takeRequest()
 		claim.BeginTransfer(func() { ws.end(errStalledWatch) })
 		select {
 		case requests <- r:
