@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -27,17 +26,17 @@ type S3 struct {
 	Address   string // HOST:PORT of the S3 API, which uses plain HTTP
 	AccessKey string
 	SecretKey string
-	process   *os.Process
+	process   *Process
 }
 
-// StartS3 runs SeaweedFS until the test ends, and returns when it can store objects. It skips the
-// test unless the program weed is on PATH.
+// StartS3 runs SeaweedFS until the test ends, and returns when it can store objects. It installs
+// the program with [Conda].
 //
 // It puts the credentials in the environment of the test, from which nodes and commands inherit
 // them. The test therefore cannot be parallel.
 func StartS3(t testing.TB) *S3 {
 	t.Helper()
-	RequireTools(t, "weed")
+	weed := filepath.Join(Conda(t, "seaweedfs==4.18"), "weed")
 	dir := Dir(t)
 	components := []string{"master", "volume", "filer", "s3"}
 	ports, err := localcluster.FreePorts(2 * len(components))
@@ -56,43 +55,17 @@ func StartS3(t testing.TB) *S3 {
 		args = append(args, fmt.Sprintf("-%s.port=%d", component, ports[i]))
 		args = append(args, fmt.Sprintf("-%s.port.grpc=%d", component, ports[len(components)+i]))
 	}
-	log, err := os.Create(filepath.Join(dir, "weed.log"))
-	require.NoError(t, err)
-	defer func() { _ = log.Close() }()
-	cmd := exec.Command("weed", args...)
+	cmd := exec.Command(weed, args...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "TMPDIR="+dir)
-	cmd.Stdout = log
-	cmd.Stderr = log
-	cmd.SysProcAttr = localcluster.ChildAttributes()
-	startUntilCleanup(t, cmd)
-	s.process = cmd.Process
+	s.process = StartProcess(t, cmd, filepath.Join(dir, "weed.log"))
 
-	err = Poll(t.Context(), Timeout, func() error { return makeFilerDirectory(filerPort, "buckets/"+S3Bucket) })
-	require.NoError(t, err, "see %s", log.Name())
+	err = s.process.Poll(t.Context(), Timeout, func() error { return makeFilerDirectory(filerPort, "buckets/"+S3Bucket) })
+	require.NoError(t, err)
 	b := OpenBucket(t, s.Destination("ready"))
-	err = Poll(t.Context(), Timeout, func() error { return archive.Put(b, rand.Text(), []byte("ready")) })
-	require.NoError(t, err, "see %s", log.Name())
+	err = s.process.Poll(t.Context(), Timeout, func() error { return archive.Put(b, rand.Text(), []byte("ready")) })
+	require.NoError(t, err)
 	return s
-}
-
-// startUntilCleanup starts cmd, and kills it when the test ends. The thread that starts cmd is reserved
-// until then. Otherwise the runtime could end that thread, and Linux would send the parent-death signal.
-func startUntilCleanup(t testing.TB, cmd *exec.Cmd) {
-	started := make(chan error)
-	exited := make(chan struct{})
-	go func() {
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		defer close(exited)
-		started <- cmd.Start()
-		_ = cmd.Wait()
-	}()
-	require.NoError(t, <-started)
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		<-exited
-	})
 }
 
 // makeFilerDirectory creates a directory in SeaweedFS, which serves those in /buckets as buckets.

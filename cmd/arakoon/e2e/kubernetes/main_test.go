@@ -1,0 +1,35 @@
+//go:build e2e
+
+// Package kubernetes runs a real Kubernetes control plane on Arakoon's etcd port. The tests install
+// the programs with micromamba, which must be on PATH.
+package kubernetes
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+)
+
+const kubernetesVersion = "1.34.3"
+
+func TestMain(m *testing.M) { harness.Main(m) }
+
+// program returns the path of a program of Kubernetes.
+func program(t testing.TB, name string) string {
+	t.Helper()
+	dir := harness.Conda(t,
+		"kubernetes-server=="+kubernetesVersion,
+		"kubernetes-client=="+kubernetesVersion,
+		"kubernetes-node=="+kubernetesVersion)
+	return filepath.Join(dir, name)
+}
+
+// TestInstall only installs the programs, so that the download can overlap with other work.
+func TestInstall(t *testing.T) {
+	version, err := harness.Output("", program(t, "kube-apiserver"), "--version")
+	require.NoError(t, err)
+	require.Contains(t, version, kubernetesVersion)
+}
