@@ -23,6 +23,8 @@ import (
 
 func (a *app) initCommand() *cobra.Command {
 	var o configfile.Cluster
+	var etcd bool
+	var etcdPorts []int
 	c := &cobra.Command{
 		Use:   "init [[NAME=]HOST[:PORT]...]",
 		Short: "Create the configuration file and certificates for a new cluster",
@@ -33,19 +35,30 @@ Each argument specifies a node by IP address or host name. PORT is the client po
 (default 4000). The messaging port is PORT+10 and the admin port is PORT+20. Without
 arguments, the command prompts for the nodes.
 
+With --etcd, the nodes also serve etcd clients on port 2379, and the cluster starts
+with the etcd key space enabled. Nodes that share a host use the following ports.
+
 The file sets a lease period of 750 ms, so a failed master is replaced in about a
 second. Raise lease_period_ms if the nodes are far apart or often pause.`,
 		Example: `  arakoon init
   arakoon init --cluster ricky 192.168.1.10 192.168.1.11 192.168.1.12
+  arakoon init --etcd cp1.example.org=10.0.0.1 cp2.example.org=10.0.0.2 cp3.example.org=10.0.0.3
   arakoon init --config test.ini --clear-text a=db1.example.org b=db2.example.org:5000`,
-		RunE: func(_ *cobra.Command, args []string) error { return a.initCluster(o, args) },
+		RunE: func(_ *cobra.Command, args []string) error {
+			if etcd || len(etcdPorts) > 0 {
+				o.EtcdPort = configfile.DefaultEtcdPort
+			}
+			return a.initCluster(o, args, etcdPorts)
+		},
 	}
+	c.Flags().BoolVar(&etcd, "etcd", false, "serve etcd clients")
+	c.Flags().IntSliceVar(&etcdPorts, "etcd-port", nil, "port for etcd clients instead of 2379, or one port for each node (implies --etcd)")
 	c.Flags().StringVar(&o.Home, "home", "", "data directory on each node (default "+configfile.DefaultHome+")")
 	c.Flags().BoolVar(&o.Plaintext, "clear-text", false, "disable TLS, which gives full access to anyone who can connect")
 	return c
 }
 
-func (a *app) initCluster(c configfile.Cluster, args []string) (err error) {
+func (a *app) initCluster(c configfile.Cluster, args []string, etcdPorts []int) (err error) {
 	path := cmp.Or(a.flags.config, configfile.SystemPath)
 	if _, err := os.Lstat(path); err == nil {
 		return fmt.Errorf("%s already exists. Next: choose another file with --config, or edit this one with arakoon config node", path)
@@ -61,6 +74,9 @@ func (a *app) initCluster(c configfile.Cluster, args []string) (err error) {
 	if c.Nodes, err = parseNodes(args); err != nil {
 		return err
 	}
+	if err := setEtcdPorts(&c, etcdPorts); err != nil {
+		return err
+	}
 	if err := configfile.Write(path, c); errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("a CA already exists (%w). Next: move the existing CA elsewhere, or choose another configuration file with --config", err)
 	} else if err != nil {
@@ -74,6 +90,27 @@ func (a *app) initCluster(c configfile.Cluster, args []string) (err error) {
 		files += fmt.Sprintf(" and, from %s, ca.crt and its own .crt and .key", tlssetup.DefaultDir(path))
 	}
 	return a.printWritten(path, fmt.Sprintf("copy to each node %s; then create each node's home directory and run arakoon server", files))
+}
+
+// setEtcdPorts applies the value of --etcd-port.
+func setEtcdPorts(c *configfile.Cluster, ports []int) error {
+	for _, port := range ports {
+		if port < 1 || port > 65535 {
+			return &usageError{fmt.Sprintf("--etcd-port %d: the port must be between 1 and 65535", port)}
+		}
+	}
+	switch len(ports) {
+	case 0:
+	case 1:
+		c.EtcdPort = ports[0]
+	case len(c.Nodes):
+		for i, port := range ports {
+			c.Nodes[i].EtcdPort = port
+		}
+	default:
+		return &usageError{fmt.Sprintf("--etcd-port lists %d ports for %d nodes: pass one port, or one for each node", len(ports), len(c.Nodes))}
+	}
+	return nil
 }
 
 // promptForCluster asks the user for the node addresses and returns them. It also asks for any

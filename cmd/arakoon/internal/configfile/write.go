@@ -1,6 +1,7 @@
 package configfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -24,6 +25,9 @@ const (
 	portStep    = 10
 )
 
+// DefaultEtcdPort is the port at which etcd's clients expect a server.
+const DefaultEtcdPort = 2379
+
 // Node specifies the name and address of a node to be written to a configuration file.
 type Node struct {
 	Name string // defaults to the first unused name among arakoon_0, arakoon_1, ...
@@ -31,6 +35,9 @@ type Node struct {
 	// Port is the client port. If it is 0, the default port is used, or the next port that no other
 	// node on the same host uses.
 	Port int
+	// EtcdPort is the port for etcd clients. If it is 0 and the cluster serves such clients, the
+	// cluster's usual port is used, or the next port that no node on the same host uses.
+	EtcdPort int
 }
 
 // These patterns match valid node names and option values. A value consists of printable ASCII
@@ -70,6 +77,8 @@ type Cluster struct {
 	// PlainAdmin makes the admin ports accept plain HTTP even if TLS is enabled. They then listen
 	// only on the loopback interface.
 	PlainAdmin bool
+	// EtcdPort is the usual port for etcd clients, or 0 if the cluster does not serve them.
+	EtcdPort int
 }
 
 // Write creates a configuration file at path and, unless c.Plaintext is set, the certificates. It
@@ -83,10 +92,13 @@ func Write(path string, c Cluster) error {
 		return fmt.Errorf("cluster ID %q and node directory %q must be printable ASCII without spaces", c.ID, c.Home)
 	}
 	var placed []config.Node
-	text := &config.Text{}
 	for _, n := range c.Nodes {
 		placed = append(placed, n.assign(placed, DefaultPort, !c.Plaintext && !c.PlainAdmin))
-		added := &placed[len(placed)-1]
+	}
+	text := &config.Text{}
+	for i, n := range c.Nodes {
+		added := &placed[i]
+		added.EtcdPort = cmp.Or(n.EtcdPort, freeEtcdPort(added, placed, c.EtcdPort))
 		text.AddSection(added.Name, append(addressEntries(added), config.Entry{Key: "home", Value: c.homeOn(n.Host, added.Name)}, config.Entry{Key: "log_level", Value: "info"}))
 	}
 	names := strings.Join((&config.Config{Nodes: placed}).Names(), ", ")
@@ -148,6 +160,25 @@ func (n Node) assign(others []config.Node, basePort int, openAdmin bool) config.
 		placed.AdminIP = "0.0.0.0"
 	}
 	return placed
+}
+
+// freeEtcdPort returns the first port from usual upwards that is not taken on the host of n, by n
+// itself or by another node. It returns 0 if usual is 0.
+func freeEtcdPort(n *config.Node, nodes []config.Node, usual int) int {
+	if usual == 0 {
+		return 0
+	}
+	taken := []int{n.ClientPort, n.MessagingPort, n.AdminPort}
+	for _, o := range nodes {
+		if o.Name != n.Name && slices.Contains(o.IPs, n.IPs[0]) {
+			taken = append(taken, o.ClientPort, o.MessagingPort, o.AdminPort, o.EtcdPort)
+		}
+	}
+	port := usual
+	for slices.Contains(taken, port) {
+		port++
+	}
+	return port
 }
 
 func addressEntries(n *config.Node) []config.Entry {
