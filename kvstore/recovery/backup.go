@@ -12,17 +12,19 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// Backup is the input of a restore. It is a point in an archive, a full backup in a single file, or a
-// store file.
+// Backup is the input of a restore. It is a point in an archive, a full backup in a single file, a
+// store file, or a bare key space.
 type Backup struct {
 	// Info describes the full backup from which the state is built. A store file records no origin.
 	// Its Genesis holds only the cluster's incarnation, and even that may be zero.
 	Info *archive.Info
 
-	catalog *archive.Catalog // nil for a store file
+	catalog *archive.Catalog // nil for a store file and a key space
 	route   *archive.Route
 	file    replica.File
 	name    string // identifies the store file in errors
+
+	keySpace KeySpace // nil unless the backup comes from FromKeySpace
 
 	consulted *archive.Catalog // see Consult, may be nil
 }
@@ -125,6 +127,9 @@ func (b *Backup) Warnings() (warnings []string) {
 
 // open checks the backup while it writes its state to a new store file, and opens that file.
 func (b *Backup) open(opts kvstore.Options, owner core.Incarnation, progress Progress) (*kvstore.Store, error) {
+	if b.keySpace != nil {
+		return b.storeKeySpace(opts, owner, progress)
+	}
 	if b.route == nil {
 		return b.copyStoreFile(opts, owner, progress)
 	}

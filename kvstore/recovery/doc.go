@@ -51,6 +51,7 @@
 //	intent.go    replacing the files, and resuming after a crash
 //	restore.go   the steps and the checks of a restore
 //	backup.go    the sources of a restore
+//	keyspace.go  a source that holds only etcd keys and leases
 //	later.go     access that was revoked after the restored point
 //	restart.go   discarding an interrupted restore
 package recovery

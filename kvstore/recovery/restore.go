@@ -53,7 +53,7 @@ type Step uint8
 
 // The steps, with the unit in which each reports its progress.
 const (
-	StepChecking  Step = iota // bytes of a store file that have been verified
+	StepChecking  Step = iota // bytes of a store file or a key space that have been verified
 	StepLoading               // bytes of the full backup that have been read
 	StepReplaying             // instance that has been applied
 	StepFollowing             // instance after the point that has been searched for revocations
@@ -246,6 +246,9 @@ func (r *Restore) Permit(responses []Response) error {
 // user function yields an error that wraps *core.MissingFunctionError.
 func (r *Restore) Prepare(random func([]byte)) (err error) {
 	o := &r.opts
+	if err := o.Backup.checkKeySpace(o.Progress); err != nil {
+		return err
+	}
 	if err := beginRestore(o.Files); err != nil {
 		return err
 	}

@@ -8,4 +8,8 @@
 // # Reading order
 //
 //	format.go  the names of the buckets and the encoding of their entries
+//	reader.go  Read, which checks a file, and Snapshot.Save, which exports its keys and leases
+//	live.go    finding the latest version of each key in bounded memory
+//	entry.go   decoding and validating keys and leases
+//	pages.go   reading a bbolt database that cannot be trusted
 package etcdsnapshot

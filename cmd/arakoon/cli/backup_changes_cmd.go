@@ -104,6 +104,9 @@ func (l *changeListing) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer source.close()
+	if source.etcd != nil {
+		return etcdSnapshotRefusal(source.location)
+	}
 	if source.isFile {
 		return &usageError{fmt.Sprintf("%s is a single backup, which holds no log of changes: pass the directory or URL of an archive, or read the keys with backup export", source.location)}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/bucket"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/etcdsnapshot"
 )
 
 func (a *app) backupCommand() *cobra.Command {
@@ -75,10 +76,11 @@ func (a *app) resolveSource(location string) (backupSource, error) {
 type openedSource struct {
 	backupSource
 	// Catalog describes an archive, or a single backup as if it were an archive. It is nil if the
-	// source is a store file, as written by "arakoon node backup" and by release 0.1.0.
+	// source is a store file, as written by "arakoon node backup" and by release 0.1.0, or an etcd snapshot.
 	Catalog *archive.Catalog
 	Bucket  archive.Bucket // nil for a file
-	// close releases the connections to the storage.
+	etcd    *etcdSnapshot  // nil unless the source is an etcd snapshot
+	// close releases the file or the connections to the storage.
 	close func()
 }
 
@@ -143,6 +145,12 @@ func (s *openedSource) readFile() error {
 	if err != nil || format == formatStore {
 		return err
 	}
+	if format == formatEtcd {
+		if s.etcd, err = openEtcdSnapshot(s.location); err == nil {
+			s.close = s.etcd.close
+		}
+		return err
+	}
 	s.Catalog, err = archive.SingleBackup(archive.Object{Name: s.location, Size: size}, func() (io.ReadCloser, error) { return os.Open(s.location) })
 	return err
 }
@@ -154,6 +162,7 @@ const (
 	formatOther  fileFormat = iota
 	formatBackup            // written by "arakoon backup create"
 	formatStore             // a store file, which may be a backup by "arakoon node backup"
+	formatEtcd              // a bbolt database, which may be a snapshot by "etcdctl snapshot save"
 )
 
 // fileFormatOf returns the format and the size of a regular file.
@@ -167,7 +176,7 @@ func fileFormatOf(path string) (format fileFormat, size int64, err error) {
 	if err != nil {
 		return formatOther, 0, err
 	}
-	var begin [8]byte
+	var begin [etcdsnapshot.MagicSize]byte
 	n, err := f.ReadAt(begin[:], 0)
 	switch {
 	case err != nil && err != io.EOF:
@@ -176,6 +185,8 @@ func fileFormatOf(path string) (format fileFormat, size int64, err error) {
 		return formatBackup, info.Size(), nil
 	case tree.HasMagic(begin[:n]):
 		return formatStore, info.Size(), nil
+	case etcdsnapshot.HasMagic(begin[:n]):
+		return formatEtcd, info.Size(), nil
 	default:
 		return formatOther, info.Size(), nil
 	}

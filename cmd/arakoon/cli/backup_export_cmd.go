@@ -75,6 +75,9 @@ func (e *prefixExport) run(ctx context.Context, target archive.Target) error {
 		return err
 	}
 	defer source.close()
+	if source.etcd != nil {
+		return etcdSnapshotRefusal(source.location)
+	}
 	out, err := e.a.openDumpFile(ctx, e.file)
 	if err != nil {
 		return err

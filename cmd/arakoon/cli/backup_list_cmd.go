@@ -33,6 +33,9 @@ full backup. It does not contact the cluster.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withBackups(cmd.Context(), args, func(s *openedSource) error {
+				if s.etcd != nil {
+					return etcdSnapshotRefusal(s.location)
+				}
 				if s.Catalog == nil {
 					return a.reportStoreBackup(s.location, false)
 				}
@@ -48,8 +51,8 @@ func (a *app) backupVerifyCommand() *cobra.Command {
 		Short: "Check that backups are intact",
 		Long: `Read every full backup and log segment in SOURCE, and check the checksums, the digests
 of the keys, and that the log has no holes. SOURCE is a backup file of either format,
-or the directory or s3:// URL of an archive. The default is the configured
-backup_destination.
+an etcd snapshot, or the directory or s3:// URL of an archive. The default is the
+configured backup_destination.
 
 If an object is damaged or missing, the command names it, prints the latest point
 that can still be restored, and exits with status 9. It exits with status 1 if SOURCE
@@ -60,6 +63,9 @@ one. It changes nothing and does not contact the cluster.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withBackups(cmd.Context(), args, func(s *openedSource) error {
+				if s.etcd != nil {
+					return a.reportEtcdSnapshot(cmd.Context(), s.etcd)
+				}
 				if s.Catalog == nil {
 					return a.reportStoreBackup(s.location, true)
 				}

@@ -14,6 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/ocaml"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/realnet/etcdsnapshot"
 )
 
 // maxEntryLine is the maximum length of an input line, in bytes. It allows for a value of the
@@ -160,11 +161,14 @@ func (d *dumpReader) end(count, missing string) error {
 // instead of a text dump.
 func rejectBinaryInput(in *bufio.Reader) error {
 	// The error can be ignored here, because the next read reports it again.
-	begin, _ := in.Peek(8)
+	begin, _ := in.Peek(etcdsnapshot.MagicSize)
 	for magic, unpack := range map[string]string{"\x1f\x8b": "gunzip", "(\xb5/\xfd": "unzstd", "\xfd7zXZ": "unxz", "BZh91AY&": "bunzip2"} {
 		if bytes.HasPrefix(begin, []byte(magic)) {
 			return fmt.Errorf("the input is compressed: decompress it with %s first", unpack)
 		}
+	}
+	if etcdsnapshot.HasMagic(begin) {
+		return etcdSnapshotRefusal("the input")
 	}
 	if tree.HasMagic(begin) || archive.IsBackup(begin) {
 		return errors.New("a backup cannot be read from a pipe: write it to a file and load the file")

@@ -50,6 +50,11 @@ import needs free space in $TMPDIR for twice the size of the data.`,
 			case options.First < 0 || options.First > options.Last || options.First > 0 && options.Store != "":
 				return &usageError{"--from and --until must be instance numbers, --from must not exceed --until, and --from cannot be combined with --store"}
 			}
+			for _, path := range append([]string{options.Store}, dirs...) {
+				if err := refuseEtcdSnapshot(path); err != nil {
+					return err
+				}
+			}
 			options.Dirs = dirs
 			options.Input = a.input()
 			options.Functions = a.functions

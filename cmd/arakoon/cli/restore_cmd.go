@@ -35,9 +35,10 @@ func (a *app) restoreCommand() *cobra.Command {
 		Use:   "restore [SOURCE]",
 		Short: "Found a new cluster from a backup",
 		Long: `Found a new cluster from a backup. SOURCE is a backup file, including one of release
-0.1.0 or of --backup-db, or the directory or s3:// URL of an archive. The default is
-the backup_destination in the configuration file. An archive can be restored to any
-point that "arakoon backup list" shows, and the default is the latest.
+0.1.0 or of --backup-db, a file from "etcdctl snapshot save", or the directory or
+s3:// URL of an archive. The default is the backup_destination in the configuration
+file. An archive can be restored to any point that "arakoon backup list" shows, and
+the default is the latest.
 
 Run the command on one machine, for a stopped voter whose directories are empty. It
 checks the whole input before it creates the node's files. If it is interrupted,
@@ -50,6 +51,10 @@ Both key spaces, leases, users, roles, tokens and features are restored. etcd
 revisions jump ahead and their history is compacted. The command lists the users,
 roles and tokens that were revoked after the point.
 
+From an etcd snapshot, the command restores the keys with their revisions and
+versions, and the leases. It lists what it leaves out, such as etcd's users and roles.
+--replace and the flags that choose a point cannot be used with such a file.
+
 By default the result is an independent copy, which fences no node and never writes
 to the original's archive. With --replace it is the successor of the original: it
 fences the old nodes that it reaches, and continues the archive. --replace is refused
@@ -60,7 +65,8 @@ If the backup has no users and the configuration uses TLS, either --admin or
 --no-users is required. The command exits with status 9 if the backup is damaged.`,
 		Example: `  arakoon restore /backup/ricky.backup --config copy.ini --node arakoon_0
   arakoon restore --to-time 2026-03-01T14:05:00Z --replace
-  arakoon restore /backup/old-release.db --admin admin`,
+  arakoon restore /backup/old-release.db --admin admin
+  arakoon restore etcd-snapshot.db --admin admin`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("admin") && f.admin == "" || len(args) == 1 && args[0] == "" {
@@ -123,8 +129,14 @@ func (a *app) restore(ctx context.Context, location string, f *restoreFlags) err
 		defer release()
 		err = r.run(ctx, files)
 	}
+	if r.source.etcd != nil && errors.Is(err, recovery.ErrUsers) {
+		err = fmt.Errorf("the users of an etcd snapshot are never restored: %w", err)
+	}
 	if err != nil {
 		return explainRestore(cmp.Or(ctx.Err(), err))
+	}
+	if r.source.etcd != nil {
+		r.result.Contents.MVCC.Revision = r.source.etcd.snapshot.Revision // the store's was slightly higher
 	}
 	return r.print(time.Now())
 }
@@ -174,6 +186,9 @@ func (r *restoreRun) founderFiles(dirs *offline.Directories) (replica.Files, err
 func (r *restoreRun) locate(dirs *offline.Directories, target archive.Target) (*recovery.Backup, error) {
 	if r.source.Catalog != nil {
 		return recovery.FromCatalog(r.source.Catalog, target)
+	}
+	if e := r.source.etcd; e != nil {
+		return recovery.FromKeySpace(e, core.WallTimeOf(e.info.ModTime())), r.flags.checkEtcdSnapshotFlags(r.source.location)
 	}
 	file, err := dirs.File(r.source.location)
 	if err != nil {

@@ -19,6 +19,9 @@ func (r *restoreRun) print(now time.Time) error {
 	}
 	w := bufio.NewWriter(r.app.stdout)
 	printSection(w, "Restored", slices.Concat([]string{r.pointLine(now)}, contentsLines(&r.result.Contents), r.originLines()))
+	if r.source.etcd != nil {
+		printSection(w, "Left out", r.source.etcd.leftOutLines())
+	}
 	printSection(w, "New cluster", r.clusterLines())
 	printSection(w, "Revoked after this point", r.revokedLines())
 	printSection(w, "Next", r.nextSteps())
@@ -27,6 +30,13 @@ func (r *restoreRun) print(now time.Time) error {
 
 func (r *restoreRun) warnings() []string {
 	warnings := r.backup.Warnings()
+	if e := r.source.etcd; e != nil {
+		warnings = append(warnings, e.warnings()...)
+		if e.snapshot.AuthEnabled && r.flags.admin == "" {
+			warnings = append(warnings, "etcd required authentication, but the new cluster has NO USERS, so every client that can connect may read and write all keys. "+
+				"Next: before clients can reach the cluster, create the users with arakoon user add, or empty the directories and restore again with TLS and --admin NAME")
+		}
+	}
 	if r.destinationWarning != "" {
 		warnings = append(warnings, r.destinationWarning)
 	}
@@ -43,6 +53,10 @@ func (r *restoreRun) warnings() []string {
 
 func (r *restoreRun) pointLine(now time.Time) string {
 	p := r.result.Point
+	if e := r.source.etcd; e != nil {
+		age := max(0, now.Sub(e.info.ModTime())).Round(time.Second)
+		return fmt.Sprintf("The state at revision %d, from the etcd snapshot %s. The file was last modified %v ago.", e.snapshot.Revision, r.source.location, age)
+	}
 	if p.Clock.Time == 0 {
 		return fmt.Sprintf("The state after instance %d, from %s. The backup does not record the time of that instance.", p.Instance, r.source.location)
 	}
@@ -69,6 +83,9 @@ func (r *restoreRun) clusterLines() []string {
 			"Old nodes that hold later updates keep their files, and join only once their directories are empty.",
 			"Keep the old nodes off until they can reach the new cluster. An old majority that cannot would accept writes.",
 		}
+	}
+	if r.source.etcd != nil {
+		return []string{fmt.Sprintf("cluster_incarnation %v cannot fence the cluster of the snapshot. Keep that cluster off, or make sure that no client uses both.", g.Cluster)}
 	}
 	lines := []string{fmt.Sprintf("cluster_incarnation %v is an independent copy. It fences no node, and does not write to the original's backup destination.", g.Cluster)}
 	if r.sharesAddresses() {
@@ -134,6 +151,9 @@ func (r *restoreRun) nextSteps() (steps []string) {
 	if !r.flags.replace && r.cfg.BackupDestination != "" {
 		steps = append(steps, fmt.Sprintf("If backup_destination (%s) is that of the original, set it to an empty location. Until then the copy takes no backups.", r.cfg.BackupDestination))
 	}
+	if r.source.etcd != nil && r.node.EtcdPort == 0 {
+		steps = append(steps, fmt.Sprintf("Set etcd_port for the nodes in %s. Without it, no client can reach the restored keys.", r.cfg.File))
+	}
 	steps = append(steps, "Start "+r.node.Name+".")
 	if len(g.Returning) > 0 {
 		steps = append(steps, fmt.Sprintf("Start %s with empty directories. They copy the data and become voters by themselves. Until then %s holds the only copy.", strings.Join(g.Returning, ", "), r.node.Name))
@@ -166,7 +186,9 @@ func (r *restoreRun) object() object {
 	if origin := r.backup.Info.Genesis.Cluster; !origin.IsZero() {
 		o["source_cluster_incarnation"] = origin.String()
 	}
-	if t := r.result.Point.Clock.Time; t != 0 {
+	if r.source.etcd != nil {
+		o["etcd_snapshot"] = r.source.etcd.object()
+	} else if t := r.result.Point.Clock.Time; t != 0 {
 		o["time"] = t.String()
 	}
 	return o

@@ -72,6 +72,9 @@ func (a *app) openStore(args []string, node string) (storeFile, error) {
 		if format, _, _ := fileFormatOf(args[0]); format == formatBackup { // any error is reported below
 			return storeFile{}, fmt.Errorf("%s is not a store file: %w", args[0], errFullBackup)
 		}
+		if err := refuseEtcdSnapshot(args[0]); err != nil {
+			return storeFile{}, err
+		}
 		dir, name = filepath.Split(args[0])
 		if dir == "" {
 			dir = "."

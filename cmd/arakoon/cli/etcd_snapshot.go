@@ -1,0 +1,211 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/recovery"
+	"github.com/openvstorage/arakoon-go/realnet/etcdsnapshot"
+)
+
+// etcdSnapshot is a file that "etcdctl snapshot save" has written. It implements recovery.KeySpace.
+type etcdSnapshot struct {
+	file *os.File
+	info os.FileInfo // at the time when the file was opened
+	// snapshot is nil until Check has succeeded.
+	snapshot *etcdsnapshot.Snapshot
+	// reading is called before each read with its size, and aborts the read by returning an error.
+	reading func(bytes int) error
+}
+
+func openEtcdSnapshot(path string) (*etcdSnapshot, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	info, err := file.Stat()
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return &etcdSnapshot{file: file, info: info}, nil
+}
+
+func (e *etcdSnapshot) close() { _ = e.file.Close() } // only read
+
+// ReadAt implements io.ReaderAt.
+func (e *etcdSnapshot) ReadAt(p []byte, offset int64) (int, error) {
+	if err := e.reading(len(p)); err != nil {
+		return 0, err
+	}
+	return e.file.ReadAt(p, offset)
+}
+
+// storedEntryOverhead estimates the bytes that a store needs for a key or a lease, beyond the key and
+// its value.
+const storedEntryOverhead = 32
+
+// Check implements recovery.KeySpace.
+func (e *etcdSnapshot) Check(progress recovery.Progress) (bytes int64, err error) {
+	// The file is read at least twice, and more often if it has millions of keys.
+	var done int64
+	e.reading = func(bytes int) error {
+		done += int64(bytes)
+		return progress(recovery.StepChecking, min(done/2, e.info.Size()), e.info.Size())
+	}
+	if e.snapshot, err = etcdsnapshot.Read(e, e.info.Size()); err != nil {
+		return 0, e.explain(err)
+	}
+	return e.snapshot.Bytes + (e.snapshot.Keys+e.snapshot.Leases)*storedEntryOverhead, nil
+}
+
+// Save implements recovery.KeySpace.
+func (e *etcdSnapshot) Save(to mvcc.Saver, progress recovery.Progress) error {
+	counter := &countingSaver{Saver: to}
+	e.reading = func(int) error { return progress(recovery.StepLoading, counter.bytes, e.snapshot.Bytes) }
+	if err := e.snapshot.Save(counter); err != nil {
+		return e.explain(err)
+	}
+	now, err := e.file.Stat()
+	if err == nil && (now.Size() != e.info.Size() || !now.ModTime().Equal(e.info.ModTime())) {
+		return fmt.Errorf("%s was modified after it had been checked. Nothing was changed. Next: repeat the command", e.file.Name())
+	}
+	return err
+}
+
+// countingSaver counts the bytes of the keys and values that it passes on.
+type countingSaver struct {
+	mvcc.Saver
+	bytes int64
+}
+
+// Entry implements mvcc.Saver.
+func (c *countingSaver) Entry(e mvcc.Entry) error {
+	c.bytes += int64(len(e.Key) + len(e.Value))
+	return c.Saver.Entry(e)
+}
+
+// explain adds the file's name, the exit status and the next step to an error of package etcdsnapshot.
+func (e *etcdSnapshot) explain(err error) error {
+	name := e.file.Name()
+	switch {
+	case errors.Is(err, etcdsnapshot.ErrDamaged):
+		return exitErrorf(exitIntegrity, "%s %w. Nothing was changed. Next: copy the file again, or take a new one with etcdctl snapshot save", name, err)
+	case errors.Is(err, etcdsnapshot.ErrNoChecksum):
+		return exitErrorf(exitIntegrity, "%s %w. A copy of member/snap/db can be inconsistent, and can lack updates that are only in etcd's log. Nothing was changed. "+
+			"Next: run etcdctl snapshot save. If etcd cannot start any more, first start one member from this file with etcdutl snapshot restore --skip-hash-check", name, err)
+	case errors.Is(err, etcdsnapshot.ErrOverLimit):
+		return fmt.Errorf("%s %w. Nothing was changed. Next: remove or reduce that data in etcd, run etcdctl compact --physical with the current revision, and take a new snapshot", name, err)
+	}
+	return err
+}
+
+// etcdSnapshotRefusal is the error of the commands that cannot use an etcd snapshot.
+func etcdSnapshotRefusal(name string) error {
+	return &usageError{fmt.Sprintf("%s is an etcd snapshot, which this command cannot read. Next: check the file with arakoon backup verify, "+
+		"or found a cluster from it with arakoon restore. Both take the path of the file", name)}
+}
+
+// refuseEtcdSnapshot returns an error if path is an etcd snapshot. The caller reports any other problem
+// with the file.
+func refuseEtcdSnapshot(path string) error {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	if format, _, _ := fileFormatOf(path); format == formatEtcd {
+		return etcdSnapshotRefusal(path)
+	}
+	return nil
+}
+
+// checkEtcdSnapshotFlags rejects the flags of "restore" that need a backup of an Arakoon cluster.
+func (f *restoreFlags) checkEtcdSnapshotFlags(path string) error {
+	for _, flag := range []string{"to-time", "to-instance", "history"} {
+		if f.point.command.Flags().Changed(flag) {
+			return &usageError{fmt.Sprintf("--%s cannot be used with %s, because only the latest state of an etcd snapshot can be restored. Next: omit the flag", flag, path)}
+		}
+	}
+	if f.replace {
+		return &usageError{fmt.Sprintf("--replace cannot be used with %s, because an etcd snapshot does not identify an Arakoon cluster whose nodes could be fenced. "+
+			"Next: stop the old cluster, keep it off, and omit the flag", path)}
+	}
+	return nil
+}
+
+// reportEtcdSnapshot checks an etcd snapshot and describes it.
+func (a *app) reportEtcdSnapshot(ctx context.Context, e *etcdSnapshot) error {
+	meter := a.newProgress()
+	_, err := e.Check(func(_ recovery.Step, done, total int64) error {
+		meter.bytes("verifying", done, total)
+		return ctx.Err()
+	})
+	meter.clear()
+	if err != nil {
+		return err
+	}
+	s := e.snapshot
+	name := e.file.Name()
+	a.printWarnings(e.warnings())
+	if a.isJSON() {
+		backup := object{"name": name, "format": "etcd", "etcd_keys": s.Keys, "leases": s.Leases, "revision": s.Revision, "etcd_snapshot": e.object()}
+		return a.json(object{"source": name, "clean": true, "backups": []object{backup}, "ranges": []object{}, "gaps": []object{}, "damage": []object{},
+			"latest": nil, "warnings": orEmpty(e.warnings())})
+	}
+	_, err = fmt.Fprintf(a.stdout, "intact: %s: an etcd snapshot with %d keys and %d leases at revision %d\nA restore leaves out:\n  %s\n",
+		name, s.Keys, s.Leases, s.Revision, strings.Join(e.leftOutLines(), "\n  "))
+	return err
+}
+
+func (e *etcdSnapshot) leftOutLines() []string {
+	s := e.snapshot
+	return []string{
+		fmt.Sprintf("The history: %d earlier versions and deletions.", s.History),
+		"The time that leases have already run. Each lease starts again with its full TTL.",
+		fmt.Sprintf("etcd's users: %s.", describeNames(s.Users)),
+		fmt.Sprintf("etcd's roles: %s.", describeNames(s.Roles)),
+		fmt.Sprintf("etcd's members: %d.", s.Members),
+		fmt.Sprintf("etcd's alarms: %s.", describeNames(s.Alarms)),
+	}
+}
+
+// describeNames returns the length of a list and its names. They are quoted, because they come from a
+// file and could contain control characters.
+func describeNames(names etcdsnapshot.Names) string {
+	if names.Count == 0 {
+		return "0"
+	}
+	var quoted []string
+	for _, name := range names.First {
+		quoted = append(quoted, fmt.Sprintf("%q", name))
+	}
+	if more := names.Count - int64(len(names.First)); more > 0 {
+		quoted = append(quoted, fmt.Sprintf("and %d more", more))
+	}
+	return fmt.Sprintf("%d (%s)", names.Count, strings.Join(quoted, ", "))
+}
+
+func (e *etcdSnapshot) warnings() (warnings []string) {
+	s := e.snapshot
+	if s.Keys == 0 {
+		warnings = append(warnings, "the snapshot has no keys. Next: check that it was taken from the right cluster")
+	}
+	if s.Orphans.Count > 0 {
+		warnings = append(warnings, fmt.Sprintf("the snapshot lacks the lease of some keys: %s. A restore keeps them without a lease, so they never expire, as in etcd. "+
+			"Next: delete those that are no longer needed", describeNames(s.Orphans)))
+	}
+	if slices.Contains(s.Alarms.First, etcdsnapshot.AlarmCorrupt) {
+		warnings = append(warnings, "etcd had raised the alarm CORRUPT, so the data of its members differed. Next: check that the snapshot was taken from a healthy member")
+	}
+	return warnings
+}
+
+func (e *etcdSnapshot) object() object {
+	s := e.snapshot
+	names := func(n etcdsnapshot.Names) object { return object{"count": n.Count, "names": orEmpty(n.First)} }
+	return object{"auth_enabled": s.AuthEnabled, "keys_without_lease": names(s.Orphans),
+		"left_out": object{"history": s.History, "users": names(s.Users), "roles": names(s.Roles), "members": s.Members, "alarms": names(s.Alarms)}}
+}

@@ -1,0 +1,57 @@
+package recovery
+
+import (
+	"errors"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/archive"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+)
+
+// KeySpace is an etcd key space without a cluster, users or native keys, such as a snapshot of etcd.
+type KeySpace interface {
+	// Check verifies the whole key space without writing anything. It returns the approximate size of
+	// a store that holds the key space.
+	Check(Progress) (bytes int64, err error)
+	// Save passes the key space to a Saver, in the order of mvcc.Save. Check must have succeeded.
+	Save(mvcc.Saver, Progress) error
+}
+
+// FromKeySpace returns the backup that consists of a key space, which was saved at the given time.
+//
+// The restored key space does not continue at its own revision, but jumps ahead as after any restore.
+// Clients may have seen later revisions than the saved one, and would otherwise miss the changes that
+// reuse those revisions.
+//
+// The time matters only for a key space whose revision is ahead of the clock (see nextRevision), which
+// is the case for some hours after it was moved to etcd with a revision bump. If the time were unknown,
+// each such round trip would add the whole clock value to the revision.
+func FromKeySpace(keys KeySpace, saved core.WallTime) *Backup {
+	info := &archive.Info{Origin: archive.Origin{Genesis: &core.Genesis{}}}
+	info.Clock.Time = max(0, saved)
+	return &Backup{Info: info, keySpace: keys}
+}
+
+// checkKeySpace does nothing for other kinds of backup, which are checked while their store is built.
+func (b *Backup) checkKeySpace(progress Progress) (err error) {
+	if b.keySpace != nil {
+		b.Info.Bytes, err = b.keySpace.Check(progress)
+	}
+	return err
+}
+
+func (b *Backup) storeKeySpace(opts kvstore.Options, owner core.Incarnation, progress Progress) (*kvstore.Store, error) {
+	store, err := kvstore.Open(opts)
+	if err != nil {
+		return nil, err
+	}
+	err = store.Bind(owner)
+	if err == nil {
+		err = store.Populate(b.Info.Clock.Time, func(to mvcc.Saver) error { return b.keySpace.Save(to, progress) })
+	}
+	if err != nil {
+		return nil, errors.Join(err, store.Close())
+	}
+	return store, nil
+}

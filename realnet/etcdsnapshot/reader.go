@@ -1,0 +1,317 @@
+package etcdsnapshot
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+)
+
+// The errors for a file that cannot be restored. Their texts are phrases that follow the file's name.
+var (
+	// ErrDamaged is wrapped by the errors for a file that etcd cannot have written.
+	ErrDamaged = errors.New("is a damaged etcd snapshot")
+	// ErrNoChecksum is returned for a bare database, such as member/snap/db in etcd's data directory.
+	ErrNoChecksum = errors.New("is a bbolt database without the checksum of an etcd snapshot")
+	// ErrOverLimit is wrapped by the errors for data that the MVCC store cannot hold.
+	ErrOverLimit = errors.New("exceeds a limit of Arakoon")
+)
+
+func damaged(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrDamaged, fmt.Sprintf(format, args...))
+}
+
+func overLimit(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrOverLimit, fmt.Sprintf(format, args...))
+}
+
+var errModified = damaged("it was modified while it was being read")
+
+// readError converts the error of a read that should have been within the file.
+func readError(err error) error {
+	if err == io.EOF {
+		return errModified
+	}
+	return err
+}
+
+// Contents describes a snapshot.
+type Contents struct {
+	Revision int64
+	Keys     int64 // number of keys that exist at Revision
+	Bytes    int64 // total size of these keys and their values
+	Leases   int64
+	// Orphans lists the keys that are attached to a lease which the snapshot lacks. Such keys never
+	// expire in etcd, so Save passes them on without a lease.
+	Orphans Names
+
+	// The remaining fields describe the data that Save leaves out.
+
+	History      int64 // number of earlier versions and deletions
+	AuthEnabled  bool
+	Users, Roles Names
+	Members      int64
+	Alarms       Names // the type of each active alarm, such as AlarmCorrupt
+}
+
+// AlarmCorrupt is the alarm that etcd raises when the data of its members differ.
+const AlarmCorrupt = "CORRUPT"
+
+// Names is a list of which only the beginning is kept.
+type Names struct {
+	Count int64
+	First []string // at most maxNames names, each cut to maxNameBytes
+}
+
+const (
+	maxNames     = 100
+	maxNameBytes = 256
+)
+
+func (n *Names) add(name []byte) {
+	n.Count++
+	if len(n.First) < maxNames {
+		n.First = append(n.First, string(name[:min(len(name), maxNameBytes)]))
+	}
+}
+
+// Snapshot is a snapshot file that has passed all checks. It is not safe for concurrent use.
+type Snapshot struct {
+	Contents
+
+	db         *database
+	buckets    map[string]extent
+	leases     map[int64]leaseUse
+	batchBytes int
+}
+
+// leaseUse counts the keys that are attached to a lease, and their bytes.
+type leaseUse struct{ keys, bytes int64 }
+
+// Read checks the whole snapshot in file, which has the given size. It accepts any input, writes
+// nothing, and uses a bounded amount of memory. The file must remain open while the result is in use.
+//
+// The error wraps ErrDamaged, ErrNoChecksum or ErrOverLimit, or is an error of file.
+func Read(file io.ReaderAt, size int64) (*Snapshot, error) {
+	return read(file, size, defaultBatchBytes)
+}
+
+func read(file io.ReaderAt, size int64, batchBytes int) (*Snapshot, error) {
+	db, err := openDatabase(file, size)
+	if err != nil {
+		return nil, err
+	}
+	if err := verifyChecksum(file, size); err != nil {
+		return nil, err
+	}
+	s := &Snapshot{db: db, buckets: map[string]extent{}, leases: map[int64]leaseUse{}, batchBytes: batchBytes}
+	for _, step := range []func() error{s.findBuckets, s.readLeases, s.countKeys, s.readCompaction, s.readAuth, s.readCluster} {
+		if err := step(); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+func verifyChecksum(file io.ReaderAt, size int64) error {
+	switch size % sectorSize {
+	case checksumSize:
+	case 0:
+		return ErrNoChecksum
+	default:
+		return damaged("it is truncated or has trailing bytes, because a snapshot cannot have %d bytes", size)
+	}
+	hash := sha256.New()
+	if _, err := io.CopyBuffer(hash, io.NewSectionReader(file, 0, size-checksumSize), make([]byte, readAhead)); err != nil {
+		return err
+	}
+	var stored [checksumSize]byte
+	if n, err := file.ReadAt(stored[:], size-checksumSize); n < checksumSize {
+		return readError(err)
+	}
+	if !bytes.Equal(hash.Sum(nil), stored[:]) {
+		return damaged("its SHA-256 checksum does not match")
+	}
+	return nil
+}
+
+func (s *Snapshot) findBuckets() error {
+	err := s.db.eachBucket(func(e element) error {
+		if !e.isBucket {
+			return damaged("%.40q is not a bucket", e.key)
+		}
+		switch name := string(e.key); name {
+		case bucketKey, bucketLease, bucketMeta, bucketAlarm, bucketMembers, bucketAuth, bucketUsers, bucketRoles:
+			s.buckets[name] = e.value
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, name := range []string{bucketKey, bucketLease, bucketMeta} {
+		if _, found := s.buckets[name]; !found {
+			return damaged("it has no bucket %q", name)
+		}
+	}
+	return nil
+}
+
+// each calls visit for each entry of the named bucket, if that bucket exists.
+func (s *Snapshot) each(name string, visit func(element) error) error {
+	bucket, found := s.buckets[name]
+	if !found {
+		return nil
+	}
+	return s.db.each(bucket, func(e element) error {
+		if e.isBucket {
+			return damaged("bucket %q contains another bucket", name)
+		}
+		return visit(e)
+	})
+}
+
+func (s *Snapshot) eachLease(visit func(mvcc.Lease) error) error {
+	return s.each(bucketLease, func(e element) error {
+		l, err := s.db.readLease(e)
+		if err != nil {
+			return err
+		}
+		return visit(l)
+	})
+}
+
+func (s *Snapshot) readLeases() error {
+	return s.eachLease(func(l mvcc.Lease) error {
+		s.Leases++
+		if s.Leases > mvcc.MaxLeases {
+			return overLimit("it has more than %d leases", mvcc.MaxLeases)
+		}
+		s.leases[l.ID] = leaseUse{}
+		return nil
+	})
+}
+
+func (s *Snapshot) countKeys() error {
+	last, changes, err := s.eachLiveKey(func(key []byte, r *record) error {
+		size := int64(len(key)) + int64(r.valueSize)
+		s.Keys++
+		s.Bytes += size
+		if r.lease == 0 {
+			return nil
+		}
+		use, found := s.leases[r.lease]
+		if !found {
+			s.Orphans.add(key)
+			return nil
+		}
+		use.keys++
+		use.bytes += size
+		if use.keys > mvcc.MaxLeaseKeys || use.bytes > mvcc.MaxLeaseBytes {
+			return overLimit("more than %d keys or %d bytes are attached to lease %x", mvcc.MaxLeaseKeys, mvcc.MaxLeaseBytes, r.lease)
+		}
+		s.leases[r.lease] = use
+		return nil
+	})
+	s.Revision = max(1, last)
+	s.History = changes - s.Keys
+	return err
+}
+
+// readCompaction raises the revision to that of the last compaction, which may have removed the
+// entries of the last revisions. A compaction that has not finished counts too. It cannot bring back a
+// deleted key, because it removes the entries of a key from the oldest to the newest.
+func (s *Snapshot) readCompaction() error {
+	return s.each(bucketMeta, func(e element) error {
+		if name := string(e.key); name != metaScheduledCompaction && name != metaFinishedCompaction {
+			return nil
+		}
+		value, err := s.db.readSmall(e)
+		if err != nil {
+			return err
+		}
+		p, err := decodePosition(value)
+		s.Revision = max(s.Revision, p.revision)
+		return err
+	})
+}
+
+// authEnabledKey is the key in bucketAuth whose value is the byte 1 if authentication is enabled.
+const authEnabledKey = "authEnabled"
+
+func (s *Snapshot) readAuth() error {
+	if err := s.listKeys(bucketUsers, &s.Users); err != nil {
+		return err
+	}
+	if err := s.listKeys(bucketRoles, &s.Roles); err != nil {
+		return err
+	}
+	return s.each(bucketAuth, func(e element) error {
+		if string(e.key) != authEnabledKey {
+			return nil
+		}
+		value, err := s.db.readSmall(e)
+		s.AuthEnabled = bytes.Equal(value, []byte{1})
+		return err
+	})
+}
+
+func (s *Snapshot) listKeys(bucket string, names *Names) error {
+	return s.each(bucket, func(e element) error {
+		names.add(e.key)
+		return nil
+	})
+}
+
+func (s *Snapshot) readCluster() error {
+	err := s.each(bucketMembers, func(element) error {
+		s.Members++
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return s.each(bucketAlarm, func(e element) error {
+		s.Alarms.add([]byte(alarmType(e.key)))
+		return nil
+	})
+}
+
+// alarmType returns the type of the alarm in an encoded etcdserverpb.AlarmMember.
+func alarmType(encoded []byte) string {
+	const typeField, noSpace, corrupt = 2, 1, 2
+	var m message
+	m.decode(encoded) // a malformed alarm has an unknown type
+	switch m.integers[typeField] {
+	case noSpace:
+		return "NOSPACE"
+	case corrupt:
+		return AlarmCorrupt
+	}
+	return "UNKNOWN"
+}
+
+// Save passes the revision, then all leases, and then all keys in ascending order to a Saver. It returns
+// the first error of the Saver or the file.
+func (s *Snapshot) Save(to mvcc.Saver) error {
+	if err := to.Revision(s.Revision); err != nil {
+		return err
+	}
+	if err := s.eachLease(to.Lease); err != nil {
+		return err
+	}
+	_, _, err := s.eachLiveKey(func(key []byte, r *record) error {
+		c, err := s.db.readChange(position{revision: r.revision}, extent{r.offset, int64(r.size)})
+		if err != nil {
+			return err
+		}
+		if _, found := s.leases[c.lease]; !found {
+			c.lease = 0
+		}
+		return to.Entry(mvcc.Entry{Key: string(key), Value: c.value, CreateRevision: c.created, ModRevision: c.revision, Version: c.version, Lease: c.lease})
+	})
+	return err
+}
