@@ -132,6 +132,8 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{e2eTests + "/backup", "go.etcd.io/etcd/api", "writing to the etcd key space before a restore"},
 	{e2eTests + "/internal/harness", "go.etcd.io/etcd/api", "reading the etcd key space"},
 	{e2eTests + "/internal/harness", "google.golang.org/grpc", "the client of the etcd port"},
+	{e2eTests + "/internal/etcdcluster", "go.etcd.io/etcd/api", "finding the leader of a real etcd"},
+	{e2eTests + "/internal/etcdcluster", "google.golang.org/grpc", "the client of a real etcd"},
 	{simCLI, "github.com/spf13/cobra", "the commands of arakoon-sim"},
 	{simCLI, "github.com/spf13/pflag", "the flags of arakoon-sim"},
 	{simCLI, "golang.org/x/sync/errgroup", "limiting the number of concurrent runs"},

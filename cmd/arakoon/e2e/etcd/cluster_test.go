@@ -16,7 +16,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/etcd/control"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/etcd/internal/etcdcluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )

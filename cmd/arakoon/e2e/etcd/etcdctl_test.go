@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/etcd/internal/etcdcluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 )
 
@@ -27,7 +27,7 @@ const prelude = `lines() { until [ "$(cat "$2" 2>/dev/null | wc -l)" -ge "$1" ];
 // with "$ " are commands for one shell, and the other lines are their expected output.
 func TestEtcdctlOutputMatchesTranscripts(t *testing.T) {
 	harness.RequireTools(t, "bash", "xargs")
-	etcdctl := harness.Build(t, harness.Program{Dir: etcdcluster.ModuleDir(t), Package: "go.etcd.io/etcd/etcdctl/v3"})
+	etcdctl := etcdcluster.Etcdctl(t)
 	binDir := t.TempDir()
 	require.NoError(t, os.Symlink(etcdctl, filepath.Join(binDir, "etcdctl")))
 	t.Setenv("PATH", binDir+string(os.PathListSeparator)+os.Getenv("PATH"))

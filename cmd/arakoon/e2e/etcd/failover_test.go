@@ -17,7 +17,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/etcd/internal/etcdcluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )

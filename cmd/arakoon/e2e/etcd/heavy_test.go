@@ -21,7 +21,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/etcd/internal/etcdcluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )

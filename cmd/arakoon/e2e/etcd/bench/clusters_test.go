@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/etcd/internal/etcdcluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"

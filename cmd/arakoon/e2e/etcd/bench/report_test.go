@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/version"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/etcd/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 )
 
@@ -139,7 +139,7 @@ func (p *report) write(b *testing.B) {
 	p.Seconds = roundDuration().Seconds()
 	p.Names = map[role]string{
 		ours:      "working tree",
-		etcd:      "etcd " + etcdcluster.Version(),
+		etcd:      "etcd " + version.Version,
 		base:      baseName(),
 		plaintext: "plaintext",
 		echo:      "echo server",

@@ -1,32 +1,35 @@
 // Package etcdcluster runs a cluster of the real etcd as processes on loopback ports. Tests and
 // benchmarks use it as the reference that Arakoon is compared with.
+//
+// The programs are built from the module in cmd/arakoon/e2e/etcd when a test asks for them, so
+// importing this package does not add etcd's server to a module's dependencies.
 package etcdcluster
 
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"go.etcd.io/etcd/api/v3/version"
-	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
-
-// Version returns the version of etcd that go.mod selects.
-func Version() string { return version.Version }
 
 // ModuleDir returns the directory of the Go module that selects the version of etcd.
 func ModuleDir(t testing.TB) string {
@@ -40,6 +43,18 @@ func Binary(t testing.TB) string {
 	return harness.Build(t, harness.Program{Dir: ModuleDir(t), Package: "go.etcd.io/etcd/server/v3"})
 }
 
+// Etcdctl builds etcdctl and returns its path. The file has another name than "etcdctl".
+func Etcdctl(t testing.TB) string {
+	t.Helper()
+	return harness.Build(t, harness.Program{Dir: ModuleDir(t), Package: "go.etcd.io/etcd/etcdctl/v3"})
+}
+
+// Etcdutl builds etcdutl and returns its path. The file has another name than "etcdutl".
+func Etcdutl(t testing.TB) string {
+	t.Helper()
+	return harness.Build(t, harness.Program{Dir: ModuleDir(t), Package: "go.etcd.io/etcd/etcdutl/v3"})
+}
+
 // Options configures a cluster. The zero value selects three members with etcd's default
 // settings, so they sync to disk.
 type Options struct {
@@ -47,6 +62,33 @@ type Options struct {
 	Members int
 	// Flags are added to the command line of every member.
 	Flags []string
+	// ClientPorts holds one port for each member. The default is a set of free ports.
+	ClientPorts []int
+	// TLS makes the client ports require mutual TLS, unless it is nil.
+	TLS *TLS
+	// Restore is the command line of "etcdutl snapshot restore" that creates the data directory of
+	// each member, without the flags that identify the member. If it is nil, the cluster starts empty.
+	Restore []string
+}
+
+// TLS holds the paths of the certificates for the client ports. All members use the same
+// certificate, which must be valid for 127.0.0.1, and for clients as well as servers.
+type TLS struct {
+	CA, Cert, Key string
+}
+
+func (files *TLS) clientConfig() (*tls.Config, error) {
+	ca, err := os.ReadFile(files.CA)
+	if err != nil {
+		return nil, err
+	}
+	certificate, err := tls.LoadX509KeyPair(files.Cert, files.Key)
+	if err != nil {
+		return nil, err
+	}
+	config := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{certificate}}
+	config.RootCAs.AppendCertsFromPEM(ca)
+	return config, nil
 }
 
 // Cluster is a set of etcd members, numbered from 0. It is not safe for concurrent use.
@@ -57,12 +99,13 @@ type Cluster struct {
 
 type member struct {
 	endpoint string
-	args     []string
-	logPath  string
+	url      string
+	// tls is nil if the client port uses plaintext.
+	tls     *tls.Config
+	args    []string
+	logPath string
 	// process is nil if the member has been killed.
-	process *os.Process
-	// exited is closed when process has exited.
-	exited chan struct{}
+	process *harness.Process
 }
 
 // Start starts a cluster in a temporary directory and waits until all members are ready. The
@@ -83,6 +126,7 @@ func Launch(ctx context.Context, binary, dir string, opts Options) (*Cluster, er
 	if err != nil {
 		return nil, err
 	}
+	copy(ports[:size], opts.ClientPorts)
 	peerURL := func(i int) string { return fmt.Sprint("http://127.0.0.1:", ports[size+i]) }
 	var peers []string
 	for i := range size {
@@ -91,27 +135,47 @@ func Launch(ctx context.Context, binary, dir string, opts Options) (*Cluster, er
 	c := &Cluster{binary: binary}
 	for i := range size {
 		name := fmt.Sprint("m", i)
-		endpoint := fmt.Sprint("127.0.0.1:", ports[i])
-		args := []string{
+		identity := []string{
 			"--name=" + name,
 			"--data-dir=" + filepath.Join(dir, name),
 			"--initial-cluster=" + strings.Join(peers, ","),
-			"--listen-client-urls=http://" + endpoint,
-			"--advertise-client-urls=http://" + endpoint,
-			"--listen-peer-urls=" + peerURL(i),
 			"--initial-advertise-peer-urls=" + peerURL(i),
 		}
-		c.members = append(c.members, &member{
-			endpoint: endpoint,
-			args:     append(args, opts.Flags...),
-			logPath:  filepath.Join(dir, name+".log"),
-		})
+		if opts.Restore != nil {
+			if _, err := harness.Output("", opts.Restore[0], slices.Concat(opts.Restore[1:], identity)...); err != nil {
+				return nil, err
+			}
+		}
+		m, err := newMember(ports[i], opts.TLS)
+		if err != nil {
+			return nil, err
+		}
+		m.args = slices.Concat(m.args, identity, []string{"--listen-peer-urls=" + peerURL(i)}, opts.Flags)
+		m.logPath = filepath.Join(dir, name+".log")
+		c.members = append(c.members, m)
 	}
 	if err := c.startAll(ctx); err != nil {
 		c.Close()
 		return nil, err
 	}
 	return c, nil
+}
+
+// newMember returns a member with the arguments for its client port.
+func newMember(port int, files *TLS) (*member, error) {
+	m := &member{endpoint: fmt.Sprint("127.0.0.1:", port)}
+	m.url = "http://" + m.endpoint
+	if files != nil {
+		config, err := files.clientConfig()
+		if err != nil {
+			return nil, err
+		}
+		m.tls = config
+		m.url = "https://" + m.endpoint
+		m.args = []string{"--client-cert-auth", "--trusted-ca-file=" + files.CA, "--cert-file=" + files.Cert, "--key-file=" + files.Key}
+	}
+	m.args = append(m.args, "--listen-client-urls="+m.url, "--advertise-client-urls="+m.url)
+	return m, nil
 }
 
 func (c *Cluster) startAll(ctx context.Context) error {
@@ -142,7 +206,7 @@ func (c *Cluster) PIDs() []int {
 	pids := make([]int, len(c.members))
 	for i, m := range c.members {
 		if m.process != nil {
-			pids[i] = m.process.Pid
+			pids[i] = m.process.PID()
 		}
 	}
 	return pids
@@ -155,10 +219,7 @@ func (c *Cluster) Kill(i int) error {
 	if m.process == nil {
 		return nil
 	}
-	if err := m.process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		return err
-	}
-	<-m.exited
+	m.process.Kill()
 	m.process = nil
 	return nil
 }
@@ -178,7 +239,7 @@ func (c *Cluster) Start(ctx context.Context, i int) error {
 // Close kills all members.
 func (c *Cluster) Close() {
 	for i := range c.members {
-		_ = c.Kill(i) // Kill cannot fail here, because a process may always signal its own children.
+		_ = c.Kill(i)
 	}
 }
 
@@ -201,53 +262,16 @@ func (c *Cluster) Leader(ctx context.Context) (leader int, err error) {
 	return leader, err
 }
 
-func (m *member) spawn(binary string) error {
-	log, err := os.OpenFile(m.logPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		return err
-	}
-	defer log.Close()
-	cmd := exec.Command(binary, m.args...)
-	cmd.Stdout = log
-	cmd.Stderr = log
-	cmd.SysProcAttr = childAttributes()
-	started := make(chan error)
-	exited := make(chan struct{})
-	go func() {
-		defer close(exited)
-		// Linux sends the parent-death signal when the thread that started the process
-		// exits, so this thread must outlive the process.
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		err := cmd.Start()
-		started <- err
-		if err == nil {
-			_ = cmd.Wait() // the exit status is irrelevant, because members are stopped with SIGKILL
-		}
-	}()
-	if err := <-started; err != nil {
-		return err
-	}
-	m.process = cmd.Process
-	m.exited = exited
-	return nil
+func (m *member) spawn(binary string) (err error) {
+	m.process, err = harness.LaunchProcess(exec.Command(binary, m.args...), m.logPath)
+	return err
 }
 
 // waitReady waits until the member serves client requests and has a leader.
 func (m *member) waitReady(ctx context.Context) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	err := harness.Poll(ctx, harness.Timeout, func() error {
-		select {
-		case <-m.exited:
-			cancel()
-			return errors.New("the process has exited")
-		default:
-			return m.checkHealth(ctx)
-		}
-	})
+	err := m.process.Poll(ctx, harness.Timeout, func() error { return m.checkHealth(ctx) })
 	if err != nil {
-		return fmt.Errorf("etcd member %s is not ready (see %s): %w", m.endpoint, m.logPath, err)
+		return fmt.Errorf("etcd member %s is not ready: %w", m.endpoint, err)
 	}
 	return nil
 }
@@ -256,29 +280,33 @@ func (m *member) waitReady(ctx context.Context) error {
 func (m *member) checkHealth(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+m.endpoint+"/health?exclude=NOSPACE", nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, m.url+"/health?exclude=NOSPACE", nil)
 	if err != nil {
 		return err
 	}
-	request.Close = true
-	response, err := http.DefaultClient.Do(request)
+	client := http.Client{Transport: &http.Transport{TLSClientConfig: m.tls, DisableKeepAlives: true}}
+	response, err := client.Do(request)
 	if err != nil {
 		return err
 	}
-	defer response.Body.Close()
+	_ = response.Body.Close()
 	if response.StatusCode != http.StatusOK {
 		return fmt.Errorf("the health check returned %s", response.Status)
 	}
 	return nil
 }
 
-func (m *member) status(ctx context.Context) (*clientv3.StatusResponse, error) {
+func (m *member) status(ctx context.Context) (*pb.StatusResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{m.endpoint}, Logger: zap.NewNop()})
+	transport := insecure.NewCredentials()
+	if m.tls != nil {
+		transport = credentials.NewTLS(m.tls)
+	}
+	conn, err := grpc.NewClient("passthrough:///"+m.endpoint, grpc.WithTransportCredentials(transport))
 	if err != nil {
 		return nil, err
 	}
-	defer client.Close()
-	return client.Status(ctx, m.endpoint)
+	defer func() { _ = conn.Close() }()
+	return pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
 }
