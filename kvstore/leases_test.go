@@ -366,3 +366,31 @@ func TestLease_ThatIsOverdueOnTheNewMasterStillExpires(t *testing.T) {
 	})
 	require.InDelta(t, ttl, c.lastsFor(c.now), float64(ttl/4))
 }
+
+func (c *testCluster) enabledEverywhere() bool {
+	return !slices.ContainsFunc(c.nodes, func(n *testNode) bool { return n.store.Stats().MVCC.Revision == 0 })
+}
+
+func TestEnableRevisions_NeedsNoClient(t *testing.T) {
+	for size := 1; size <= 3; size++ {
+		c := newTestCluster(t, size, 0, Options{EnableRevisions: true})
+		c.until("enabling", c.enabledEverywhere)
+		applied := c.master().store.Applied()
+		c.pass(5 * testLeasePeriod)
+		require.LessOrEqual(t, c.master().store.Applied(), applied+1, "the master keeps proposing")
+	}
+}
+
+func TestEnableRevisions_WorksWithUsersAndInVersion5(t *testing.T) {
+	c := newTestCluster(t, 3, command.FeaturesVersion, Options{})
+	for _, name := range []string{"root", "alice"} {
+		require.NoError(t, c.submit(command.UpdateAs{User: "root", Update: command.AddUser{Name: name}}).Err)
+	}
+	c.pass(5 * testLeasePeriod)
+	require.False(t, c.enabledEverywhere())
+
+	for _, n := range c.nodes {
+		n.store.lessor.EnableAs(func() string { return n.store.Policy().Admin() })
+	}
+	c.until("enabling", c.enabledEverywhere)
+}

@@ -62,6 +62,8 @@ type Options struct {
 	HistoryBytes int
 	// Revisions specifies how much MVCC history is retained while this node is master.
 	Revisions lessor.Retention
+	// EnableRevisions makes this node enable the MVCC store when it is master.
+	EnableRevisions bool
 
 	// OpenDamaged makes Open accept a damaged store file, so that the caller can replace it. The file
 	// is left in place, and the Store is halted (see Store.Halted). If no checkpoint can be loaded,
@@ -179,6 +181,9 @@ func New(opts Options) *Store {
 func newStore(opts Options) *Store {
 	s := &Store{opts: opts, chain: newChainHasher(), changes: changefeed.NewRecorder(opts.HistoryBytes)}
 	s.lessor = lessor.New(opts.Revisions, func() uint64 { return s.fingerprints.of(s.Policy()) })
+	if opts.EnableRevisions {
+		s.lessor.EnableAs(func() string { return s.Policy().Admin() })
+	}
 	s.txn.calls.functions = opts.Functions
 	s.functionNames = opts.Functions.Names()
 	s.txn.mutable = newMutableMemtable(s.changes)

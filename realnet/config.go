@@ -114,6 +114,8 @@ type Config struct {
 	// request them, and defaults to 5 s.
 	Etcd               backend.Start
 	EtcdProgressPeriod time.Duration
+	// EnableEtcd makes the master enable the etcd key space. Until then, etcd clients wait.
+	EnableEtcd bool
 
 	TLS       TLS
 	Functions command.Functions // user functions, which must behave identically on all nodes

@@ -151,6 +151,7 @@ func (s *Server) openStore() (*kvstore.Store, error) {
 		Functions: s.cfg.Functions, CheckpointEntries: uint64(s.cfg.CheckpointEntries), CheckpointBytes: uint64(s.cfg.CheckpointBytes),
 		MemtablesPerPoint: uint64(s.cfg.Limits.MemoryDivisor), HistoryBytes: kvstore.DefaultHistoryBytes / s.cfg.Limits.MemoryDivisor}
 	opts.OpenDamaged = true
+	opts.EnableRevisions = s.cfg.EnableEtcd
 	opts.Revisions.Age = s.cfg.HistoryAge
 	opts.Revisions.Bytes = s.cfg.HistoryBytes
 	store, err := kvstore.Open(opts)

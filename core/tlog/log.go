@@ -246,4 +246,8 @@ func (l *Log) Close() error {
 
 // Archived reports whether name is a compressed segment or the temporary file used to create one. A
 // host may store these files on a separate disk.
-func Archived(name string) bool { return strings.Contains(name, ".tlx") || name == compressedTemp }
+func Archived(name string) bool {
+	// The name of a store file begins with that of its node, which may also contain ".tlx".
+	number, _, found := strings.Cut(name[strings.LastIndexByte(name, '/')+1:], ".tlx")
+	return found && strings.Trim(number, "0123456789") == "" || name == compressedTemp
+}

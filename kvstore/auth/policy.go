@@ -67,6 +67,17 @@ func (u *user) isClusterAdmin() bool { return u.has(command.RoleAdmin, "") }
 // Open reports whether the policy has no users, in which case every client may do everything.
 func (p *Policy) Open() bool { return p == nil }
 
+// Admin returns the first user who has the admin role on all keys, or command.Anonymous if the policy
+// is open.
+func (p *Policy) Admin() string {
+	for _, u := range p.all() {
+		if u.isClusterAdmin() {
+			return u.name
+		}
+	}
+	return command.Anonymous
+}
+
 // Len returns the number of users.
 func (p *Policy) Len() int { return len(p.all()) }
 

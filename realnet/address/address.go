@@ -12,6 +12,7 @@ package address
 import (
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -140,4 +141,12 @@ func (a Address) SeenFrom(remote net.Addr) Address {
 		a.IPs = []string{host}
 	}
 	return a
+}
+
+// nodeName matches words that are joined by dots.
+var nodeName = regexp.MustCompile(`^[A-Za-z0-9_:-]+(\.[A-Za-z0-9_:-]+)*$`)
+
+// ValidNodeName reports whether name can be the name of a node's section in a configuration file.
+func ValidNodeName(name string) bool {
+	return len(name) <= 255 && name != "global" && nodeName.MatchString(name)
 }

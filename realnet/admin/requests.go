@@ -113,18 +113,15 @@ func MemberRequestPath(o *core.MemberRequest) string {
 		"witness": {strconv.FormatBool(o.Node.Witness)}, "address": {o.Node.Address}, "repeated": {strconv.FormatBool(o.Repeated)}}.Encode()
 }
 
-// Patterns for the fields of a membership request. These fields are later written to configuration
-// files, so they must be valid in that syntax.
-var (
-	sectionName = regexp.MustCompile(`^[A-Za-z0-9_:-]{1,255}$`)
-	fileValue   = regexp.MustCompile(`^[!-~]{0,255}$`)
-)
+// fileValue matches the fields of a membership request. These fields are later written to
+// configuration files, so they must be valid in that syntax.
+var fileValue = regexp.MustCompile(`^[!-~]{0,255}$`)
 
 // parseMemberRequest decodes a query that was encoded by MemberRequestPath.
 func parseMemberRequest(q url.Values) (core.MemberRequest, error) {
 	o := core.MemberRequest{Old: q.Get("old"), Repeated: q.Get("repeated") == "true",
 		Node: core.Member{Name: q.Get("node"), Datacentre: q.Get("datacentre"), Witness: q.Get("witness") == "true", Address: q.Get("address")}}
-	if !sectionName.MatchString(o.Node.Name) || o.Node.Name == "global" || !fileValue.MatchString(o.Old) || !fileValue.MatchString(o.Node.Datacentre) {
+	if !address.ValidNodeName(o.Node.Name) || !fileValue.MatchString(o.Old) || !fileValue.MatchString(o.Node.Datacentre) {
 		return o, errors.New("node and datacentre names must be valid in a configuration file. Next: arakoon member ls")
 	}
 	if _, err := address.Parse(o.Node.Address); err != nil {
@@ -139,12 +136,20 @@ func parseMemberRequest(q url.Values) (core.MemberRequest, error) {
 	return o, errors.New("verb must be add, add-learner, promote, replace or remove")
 }
 
+// dottedNamesVersion is the first protocol version in which all nodes can read a configuration file
+// that has a dot in a node name.
+const dottedNamesVersion = 6
+
 // members handles POST /members. It responds immediately with the progress of the membership change
 // instead of waiting for the change to complete.
 func (s *Server) members(w http.ResponseWriter, r *http.Request, o guard.AuditEntry) {
 	change, err := parseMemberRequest(r.URL.Query())
 	if err != nil {
 		s.refuse(w, o, http.StatusBadRequest, err.Error())
+		return
+	}
+	if version := s.backend.Status().Protocol.Version; version < dottedNamesVersion && strings.Contains(change.Node.Name, ".") {
+		s.refuse(w, o, http.StatusConflict, fmt.Sprintf("a node name with a dot needs protocol version %d, but the cluster uses version %d. Next: upgrade all nodes, or choose another name", dottedNamesVersion, version))
 		return
 	}
 	o.Object = strings.Join(strings.Fields(memberOpNames[change.Op]+" "+change.Old+" "+change.Node.Name), " ")

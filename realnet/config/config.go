@@ -43,6 +43,8 @@ type Config struct {
 	RetentionBytes   int64 // bytes of log to keep before the checkpoint, or -1 for the default
 	RetentionEntries uint64
 
+	EnableEtcd bool // the master enables the etcd key space
+
 	// Limits on the history kept in the MVCC store. Zero selects the server's default, and -1
 	// disables the limit.
 	HistoryAge time.Duration

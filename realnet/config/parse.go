@@ -54,7 +54,7 @@ func (s *Section) Lookup(key string) (Entry, bool) {
 // Parse parses a file in Arakoon's INI dialect. The name is used in error messages. The grammar is:
 //
 //	file    = { empty | section }           lines with # in column 1 are removed first
-//	section = "[" name "]" entry { empty | entry }
+//	section = "[" name { "." name } "]" entry { empty | entry }
 //	entry   = name "=" value                white space around names is skipped
 //	name    = letters, digits, "-", "_", ":"
 //	value   = printable ASCII and tabs up to the end of the line, which a
@@ -147,8 +147,8 @@ func (p *parser) section(line numberedLine, trimmed string) error {
 	}
 	inner, closed := strings.CutSuffix(trimmed[1:], "]")
 	name := strings.Trim(inner, " \t")
-	if !closed || !isName(name) {
-		return p.fail(line, fmt.Sprintf("invalid section header: %.40q", trimmed), "write [name], with letters, digits, - _ and : in the name")
+	if !closed || !isSectionName(name) {
+		return p.fail(line, fmt.Sprintf("invalid section header: %.40q", trimmed), "write [name], with letters, digits, - _ and : in the name, and single dots between them")
 	}
 	p.file.Sections = append(p.file.Sections, &Section{Name: name, Line: line.n})
 	return nil
@@ -223,7 +223,18 @@ func (p *parser) fail(line numberedLine, cause, next string) error {
 	return &Error{File: p.file.Name, Line: line.n, Cause: cause, Next: next, Code: ExitSyntax}
 }
 
-// isName reports whether s is a valid section name or key.
+// isSectionName reports whether s consists of names that are joined by dots. A node's name becomes
+// part of file names, so it must not be "." or "..", or begin with a dot.
+func isSectionName(s string) bool {
+	for part := range strings.SplitSeq(s, ".") {
+		if !isName(part) {
+			return false
+		}
+	}
+	return true
+}
+
+// isName reports whether s is a valid key.
 func isName(s string) bool {
 	for i := 0; i < len(s); i++ {
 		c := s[i]

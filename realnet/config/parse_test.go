@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/realnet/address"
 )
 
 func TestParseReadsTheDialect(t *testing.T) {
@@ -173,7 +175,7 @@ func FuzzINI(f *testing.F) {
 func render(t *testing.T, f *File) string {
 	var b strings.Builder
 	for _, s := range f.Sections {
-		require.True(t, isName(s.Name))
+		require.True(t, isSectionName(s.Name))
 		b.WriteString("[" + s.Name + "]\n")
 		require.NotEmpty(t, s.Entries)
 		for _, e := range s.Entries {
@@ -208,4 +210,13 @@ func TestLoad_ReadsNoEndlessFile(t *testing.T) {
 	require.ErrorContains(t, err, "more than 4194304 bytes")
 	_, _, err = Load("/dev/zero")
 	require.ErrorContains(t, err, "more than 4194304 bytes")
+}
+
+func TestSectionNamesAreTheValidNodeNames(t *testing.T) {
+	for name, valid := range map[string]bool{"cp1.example.org": true, "10.0.0.1": true, "a": true,
+		".": false, "..": false, ".a": false, "a.": false, "a..b": false, "../a": false, "a/b": false} {
+		_, err := Parse(strings.NewReader("["+name+"]\nkey = value\n"), "test.ini")
+		require.Equal(t, valid, err == nil, name)
+		require.Equal(t, valid, address.ValidNodeName(name), name)
+	}
 }

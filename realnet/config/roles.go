@@ -25,6 +25,7 @@ func (l *loader) store(cfg *Config, global *Section) {
 	cfg.CheckpointPeriod = l.duration(global, "checkpoint_period", 10*time.Millisecond, 24*time.Hour)
 	cfg.RetentionBytes = l.size(global, "log_retention", 0, maxRetention, -1)
 	cfg.RetentionEntries = uint64(l.int(global, "log_retention_entries", 0, 1<<62))
+	cfg.EnableEtcd = l.bool(global, "enable_etcd")
 	cfg.HistoryBytes = l.size(global, "history_bytes", 0, maxRetention, 0)
 	cfg.HistoryAge = l.duration(global, "history_age", 0, maxHistoryAge)
 	if _, set := global.Lookup("history_bytes"); set && cfg.HistoryBytes == 0 {

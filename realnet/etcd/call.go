@@ -200,7 +200,7 @@ func (s *Server) intercept(_ any, stream grpc.ServerStream, info *grpc.StreamSer
 	if err := s.checkRole(ctx, c.conn, info.FullMethod); err != nil {
 		return statusOf(err)
 	}
-	return statusOf(serve(s, &admittedStream{ServerStream: stream, caller: c, oneRequest: !info.IsClientStream}))
+	return s.clientError(serve(s, &admittedStream{ServerStream: stream, caller: c, oneRequest: !info.IsClientStream}))
 }
 
 // admittedStream charges the messages of a call to the account of its connection.

@@ -65,7 +65,7 @@ func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRes
 		DbSize: max(store.Tree.FileBytes, int64(store.Bytes())), DbSizeInUse: int64(store.Bytes()), DowngradeInfo: &pb.DowngradeInfo{}}
 	response.DbSizeQuota = response.DbSize + int64(st.DiskFree)
 	if err != nil {
-		response.Errors = append(response.Errors, status.Convert(statusOf(err)).Message())
+		response.Errors = append(response.Errors, status.Convert(s.clientError(err)).Message())
 	}
 	if !s.followsMaster() {
 		response.Errors = append(response.Errors, rpctypes.ErrNoLeader.Error())

@@ -57,7 +57,7 @@ func newCluster(t *testing.T, n int, limits guard.Limits) *cluster {
 			PeerListener: nettest.Listen(t, "127.0.0.1:0"), ClientListener: nettest.Listen(t, "127.0.0.1:0"), EtcdListener: nettest.Listen(t, "127.0.0.1:0"),
 			AdminListener: nettest.Listen(t, "127.0.0.1:0"),
 			TLS:           realnet.TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(name), Key: ca.KeyPath(name)}, Service: true},
-			Etcd:          c.startPort, EtcdProgressPeriod: 100 * time.Millisecond}
+			Etcd:          c.startPort, EtcdProgressPeriod: 100 * time.Millisecond, EnableEtcd: true}
 		node := peer.Node{Name: name, IPs: []string{"127.0.0.1"}, MessagingPort: nettest.PortOf(cfg.PeerListener),
 			ClientPort: nettest.PortOf(cfg.ClientListener), EtcdPort: nettest.PortOf(cfg.EtcdListener)}
 		c.nodes, configs = append(c.nodes, node), append(configs, cfg)
@@ -74,7 +74,6 @@ func newCluster(t *testing.T, n int, limits guard.Limits) *cluster {
 	c.root, err = client.New(own)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, c.root.Close()) })
-	nettest.Eventually(t, "revisions are enabled", func() bool { return c.root.EnableFeature(ctx, "revisions") == nil })
 	for i := range n {
 		kv := pb.NewKVClient(c.dial(i, "root"))
 		nettest.Eventually(t, "the node reads", func() bool { _, err := kv.Range(ctx, &pb.RangeRequest{Key: []byte("k")}); return err == nil })

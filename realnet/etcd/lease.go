@@ -100,6 +100,9 @@ func (s *Server) timeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (
 // true. It authorizes the caller with the local view, which may be stale. If that view denies the
 // query or differs from the master's state, consult tries again with a linearizable read.
 func (s *Server) consult(ctx context.Context, id int64, keepAlive bool) (lessor.LeaseStatus, error) {
+	if err := s.awaitKeySpace(ctx); err != nil {
+		return lessor.LeaseStatus{}, err
+	}
 	for serializable := true; ; serializable = false {
 		q, err := s.authorizeLeaseQuery(ctx, id, keepAlive, serializable)
 		if err != nil && serializable {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
@@ -15,11 +17,57 @@ func (s *Server) view(ctx context.Context, serializable bool) (*kvstore.View, er
 	if serializable {
 		return s.serializableView(ctx)
 	}
+	if err := s.awaitKeySpace(ctx); err != nil {
+		return nil, err
+	}
 	view, _, err := s.linearizableView(ctx)
 	if errors.Is(err, replica.ErrNotMaster) {
 		view, err = s.viewThroughLink(ctx)
 	}
 	return view, readError(err)
+}
+
+// awaitKeySpace waits until this node has applied the update with which the master enables the etcd
+// key space. It returns at once if the master does not do so. Clients that start together with a new
+// cluster would otherwise get errFeatureOff, which they do not retry.
+func (s *Server) awaitKeySpace(ctx context.Context) error {
+	if !s.cfg.MasterEnables || s.enabled.Load() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.callTimeout())
+	defer cancel()
+	for {
+		changed := s.applied.changed()
+		view, err := s.localView(ctx)
+		if err != nil {
+			// A node that cannot serve reads can still forward updates, unless the time is up.
+			return readError(ctx.Err())
+		}
+		enabled := view.MVCC() != nil
+		view.Release()
+		if enabled {
+			s.enabled.Store(true)
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			if !s.followsMaster() {
+				return rpctypes.ErrGRPCNoLeader
+			}
+			return errEnabling
+		}
+	}
+}
+
+// clientError is like statusOf, but makes errFeatureOff a transient error if the master is about to
+// enable the key space.
+func (s *Server) clientError(err error) error {
+	err = statusOf(err)
+	if s.cfg.MasterEnables && errors.Is(err, errFeatureOff) {
+		return errEnabling
+	}
+	return err
 }
 
 // linearizableView returns a view that includes every update that any client has seen, and the last

@@ -37,6 +37,7 @@ type Server struct {
 	connections atomic.Int64 // number of open connections
 
 	applied applied
+	enabled atomic.Bool // set once awaitKeySpace has seen the key space
 
 	forwardersMu sync.Mutex
 	forwarders   map[string]*forwarder // keyed by node name

@@ -145,6 +145,9 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	if err := mvcc.Check(request); err != nil {
 		return mvcc.Result{}, err
 	}
+	if err := s.awaitKeySpace(ctx); err != nil {
+		return mvcc.Result{}, err
+	}
 	// Before cluster version 6, the right to use a lease is not checked again when the update is
 	// applied, so this check must see all keys that have been attached to the lease.
 	usesLeases := len(mvcc.LeasesUsed(request)) > 0

@@ -23,7 +23,6 @@ import (
 
 func (a *app) initCommand() *cobra.Command {
 	var o configfile.Cluster
-	var etcd bool
 	var etcdPorts []int
 	c := &cobra.Command{
 		Use:   "init [[NAME=]HOST[:PORT]...]",
@@ -45,13 +44,11 @@ second. Raise lease_period_ms if the nodes are far apart or often pause.`,
   arakoon init --etcd cp1.example.org=10.0.0.1 cp2.example.org=10.0.0.2 cp3.example.org=10.0.0.3
   arakoon init --config test.ini --clear-text a=db1.example.org b=db2.example.org:5000`,
 		RunE: func(_ *cobra.Command, args []string) error {
-			if etcd || len(etcdPorts) > 0 {
-				o.EtcdPort = configfile.DefaultEtcdPort
-			}
+			o.Etcd = o.Etcd || len(etcdPorts) > 0
 			return a.initCluster(o, args, etcdPorts)
 		},
 	}
-	c.Flags().BoolVar(&etcd, "etcd", false, "serve etcd clients")
+	c.Flags().BoolVar(&o.Etcd, "etcd", false, "serve etcd clients")
 	c.Flags().IntSliceVar(&etcdPorts, "etcd-port", nil, "port for etcd clients instead of 2379, or one port for each node (implies --etcd)")
 	c.Flags().StringVar(&o.Home, "home", "", "data directory on each node (default "+configfile.DefaultHome+")")
 	c.Flags().BoolVar(&o.Plaintext, "clear-text", false, "disable TLS, which gives full access to anyone who can connect")
@@ -71,10 +68,7 @@ func (a *app) initCluster(c configfile.Cluster, args []string, etcdPorts []int) 
 	}
 	c.ID = cmp.Or(c.ID, "arakoon")
 	c.Home = cmp.Or(c.Home, configfile.DefaultHome)
-	if c.Nodes, err = parseNodes(args); err != nil {
-		return err
-	}
-	if err := setEtcdPorts(&c, etcdPorts); err != nil {
+	if c.Nodes, err = parseNodes(args, etcdPorts); err != nil {
 		return err
 	}
 	if err := configfile.Write(path, c); errors.Is(err, fs.ErrExist) {
@@ -90,27 +84,6 @@ func (a *app) initCluster(c configfile.Cluster, args []string, etcdPorts []int) 
 		files += fmt.Sprintf(" and, from %s, ca.crt and its own .crt and .key", tlssetup.DefaultDir(path))
 	}
 	return a.printWritten(path, fmt.Sprintf("copy to each node %s; then create each node's home directory and run arakoon server", files))
-}
-
-// setEtcdPorts applies the value of --etcd-port.
-func setEtcdPorts(c *configfile.Cluster, ports []int) error {
-	for _, port := range ports {
-		if port < 1 || port > 65535 {
-			return &usageError{fmt.Sprintf("--etcd-port %d: the port must be between 1 and 65535", port)}
-		}
-	}
-	switch len(ports) {
-	case 0:
-	case 1:
-		c.EtcdPort = ports[0]
-	case len(c.Nodes):
-		for i, port := range ports {
-			c.Nodes[i].EtcdPort = port
-		}
-	default:
-		return &usageError{fmt.Sprintf("--etcd-port lists %d ports for %d nodes: pass one port, or one for each node", len(ports), len(c.Nodes))}
-	}
-	return nil
 }
 
 // promptForCluster asks the user for the node addresses and returns them. It also asks for any
@@ -137,11 +110,23 @@ func (a *app) promptForCluster(c *configfile.Cluster) (nodes []string, err error
 	return nodes, err
 }
 
-func parseNodes(args []string) (nodes []configfile.Node, err error) {
-	for _, arg := range args {
+// parseNodes parses the nodes of a command line. etcdPorts is the value of --etcd-port.
+func parseNodes(args []string, etcdPorts []int) (nodes []configfile.Node, err error) {
+	if len(etcdPorts) > 1 && len(etcdPorts) != len(args) {
+		return nil, &usageError{fmt.Sprintf("--etcd-port lists %d ports for %d nodes: pass one port, or one for each node", len(etcdPorts), len(args))}
+	}
+	for _, port := range etcdPorts {
+		if port < 1 || port > 65535 {
+			return nil, &usageError{fmt.Sprintf("--etcd-port %d: the port must be between 1 and 65535", port)}
+		}
+	}
+	for i, arg := range args {
 		n, err := configfile.ParseNode(arg)
 		if err != nil {
 			return nil, &usageError{err.Error()}
+		}
+		if len(etcdPorts) > 0 {
+			n.EtcdPort = etcdPorts[min(i, len(etcdPorts)-1)]
 		}
 		nodes = append(nodes, n)
 	}
@@ -174,24 +159,28 @@ func (a *app) configCommand() *cobra.Command {
 }
 
 func (a *app) configNodeCommand() *cobra.Command {
-	return &cobra.Command{
+	var etcdPorts []int
+	c := &cobra.Command{
 		Use:   "node [NAME=]HOST[:PORT]...",
 		Short: "Add nodes to the configuration file or change their addresses",
 		Long: `Add nodes to the configuration file, or change the addresses of existing nodes. A
 new node uses the same directories as the first node, and gets a certificate if TLS
-is enabled. If the cluster is running, its cluster_incarnation is added to the file.
+is enabled. It gets an etcd port if another node has one. If the cluster is running,
+its cluster_incarnation is added to the file.
 
 This command does not change the membership. A new node votes only after
 "arakoon member add".`,
 		Example: `  arakoon config node 192.168.1.13 192.168.1.14
   arakoon config node arakoon_0=db0.example.org`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.configNode(cmd.Context(), args) },
+		RunE: func(cmd *cobra.Command, args []string) error { return a.configNode(cmd.Context(), args, etcdPorts) },
 	}
+	c.Flags().IntSliceVar(&etcdPorts, "etcd-port", nil, "port for etcd clients, or one port for each node")
+	return c
 }
 
-func (a *app) configNode(ctx context.Context, args []string) error {
-	nodes, err := parseNodes(args)
+func (a *app) configNode(ctx context.Context, args []string, etcdPorts []int) error {
+	nodes, err := parseNodes(args, etcdPorts)
 	if err != nil {
 		return err
 	}
@@ -314,7 +303,7 @@ func checkNodes(cfg *config.Config, name string) (findings []string, err error) 
 		if name == "" {
 			err = cfg.CheckCertificate(n)
 		}
-		if _, absent := os.Stat(n.TLSKey); err == nil && n.TLSKey != "" && (n.Name == name || name == "" && absent == nil) {
+		if _, absent := os.Stat(n.TLSKey); err == nil && n.TLSKey != "" && (n.Name == name || name == "" && absent == nil && !holdsOtherNode(cfg, n)) {
 			findings, err = checkCertificate(findings, cfg, n)
 		}
 		if err != nil {
@@ -322,6 +311,17 @@ func checkNodes(cfg *config.Config, name string) (findings []string, err error) 
 		}
 	}
 	return findings, nil
+}
+
+// holdsOtherNode reports whether the certificate file of n belongs to another node that uses the same
+// path on its own machine, as the nodes of a kubeadm installation do.
+func holdsOtherNode(cfg *config.Config, n *config.Node) bool {
+	chain, err := certs.ReadFile(n.TLSCert)
+	if err != nil {
+		return false
+	}
+	owner := cfg.Node(certs.Name(chain[0]))
+	return owner != nil && owner.Name != n.Name && owner.TLSCert == n.TLSCert && !slices.Equal(owner.IPs, n.IPs)
 }
 
 func checkCertificate(findings []string, cfg *config.Config, n *config.Node) ([]string, error) {

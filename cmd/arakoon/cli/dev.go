@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 func (a *app) devCommand() *cobra.Command {
@@ -74,7 +76,11 @@ func openCluster(o devOptions) (*localcluster.Cluster, error) {
 	if err := claimDir(o.dir); err != nil {
 		return nil, err
 	}
-	c, err := localcluster.Open(localcluster.Options{Dir: o.dir, Lease: o.lease, TLS: !o.clearText, PlainAdmin: true, Etcd: o.etcd, Binary: self, Env: []string{selfEnv}})
+	opts := localcluster.Options{Dir: o.dir, Lease: o.lease, TLS: !o.clearText, PlainAdmin: true, Etcd: o.etcd, Binary: self, Env: []string{selfEnv}}
+	if o.etcd {
+		opts.Settings = []localcluster.Setting{{Key: "enable_etcd", Value: "true"}}
+	}
+	c, err := localcluster.Open(opts)
 	if err != nil {
 		return nil, err
 	}
@@ -138,12 +144,8 @@ func (a *app) dev(ctx context.Context, o devOptions) (err error) {
 	if err != nil {
 		return errors.Join(err, errors.New(nodeLogs(c)))
 	}
-	etcdUsage, err := c.EnableEtcd(wait)
-	if err != nil {
-		return err
-	}
 	a.printUsage(c, master, time.Since(start))
-	fmt.Fprint(a.stderr, etcdUsage)
+	a.printEtcdUsage(c.Config())
 	a.watch(ctx, c, master)
 	return nil
 }
@@ -178,6 +180,24 @@ Kill the master, check the status, and restart the node:
 Press Ctrl-C to stop the nodes. The data is kept.
 
 `, envConfig, c.ConfigPath(), os.Args[0], c.PID(master), master)
+}
+
+// printEtcdUsage explains how to connect with etcdctl, if the cluster has etcd ports.
+func (a *app) printEtcdUsage(cfg *config.Config) {
+	var endpoints []string
+	for _, n := range cfg.Nodes {
+		if n.EtcdPort != 0 {
+			endpoints = append(endpoints, fmt.Sprint("127.0.0.1:", n.EtcdPort))
+		}
+	}
+	if len(endpoints) == 0 {
+		return
+	}
+	fmt.Fprintf(a.stderr, "etcd clients use a separate key space:\n\n  export ETCDCTL_ENDPOINTS=%s\n", strings.Join(endpoints, ","))
+	if t := &cfg.TLS; t.CA != "" {
+		fmt.Fprintf(a.stderr, "  export ETCDCTL_CACERT=%s ETCDCTL_CERT=%s ETCDCTL_KEY=%s\n", t.CA, t.Cert, t.Key)
+	}
+	fmt.Fprint(a.stderr, "  etcdctl put colour blue\n\n")
 }
 
 // watch reports node exits and changes of master until ctx is cancelled.

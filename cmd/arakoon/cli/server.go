@@ -263,7 +263,7 @@ func serverConfig(cfg *config.Config, n *config.Node, o *nodeOptions, log *nodel
 		RetentionBytes: cfg.RetentionBytes, RetentionEntries: cfg.RetentionEntries, NoCompression: n.NoCompression,
 		HeadThrottling: n.HeadThrottling, MaxValueBytes: cfg.MaxValueBytes, Reporting: n.Reporting, LogComponents: true,
 		CatchUpOnly: o.task != nil, OnlyPeer: o.onlyPeer,
-		Etcd: etcd.Start, EtcdProgressPeriod: n.EtcdProgress,
+		Etcd: etcd.Start, EtcdProgressPeriod: n.EtcdProgress, EnableEtcd: cfg.EnableEtcd,
 	}
 	if t := &cfg.TLS; n.TLSCert != "" {
 		c.TLS = realnet.TLS{Paths: certs.Paths{CA: t.CA, Cert: n.TLSCert, Key: n.TLSKey}, Protocol: t.Protocol, Optional: t.Optional,

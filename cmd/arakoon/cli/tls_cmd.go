@@ -81,6 +81,7 @@ one at a time.`,
 	}
 	c.Flags().StringVar(&o.Dir, "dir", "", "directory for the certificates (default NAME-tls next to the configuration file)")
 	c.Flags().BoolVar(&o.Running, "running", false, "assume that the cluster is running without TLS, even if no node responds")
+	hostFlag(c, &o.Hosts)
 	end := daysFlag(c)
 	c.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if o.Expiry, err = end(); err != nil {
@@ -89,6 +90,10 @@ one at a time.`,
 		return a.tlsInit(cmd.Context(), o)
 	}
 	return c
+}
+
+func hostFlag(c *cobra.Command, hosts *[]string) {
+	c.Flags().StringSliceVar(hosts, "host", nil, "further host name or address under which etcd and HTTP clients reach a node, such as that of a load balancer")
 }
 
 func (a *app) tlsInit(ctx context.Context, o tlssetup.Options) error {
@@ -155,6 +160,7 @@ func uncheckedFlag(c *cobra.Command) *bool {
 
 func (a *app) tlsIssueCommand() *cobra.Command {
 	var force bool
+	var hosts []string
 	c := &cobra.Command{
 		Use:   "issue NAME",
 		Short: "Issue a certificate for a user or a node",
@@ -175,13 +181,17 @@ certificate, which cannot authenticate as a node.`,
 		if err != nil {
 			return err
 		}
-		return a.tlsIssue(cfg, ca, args[0], force)
+		return a.tlsIssue(cfg, ca, args[0], hosts, force)
 	}
+	hostFlag(c, &hosts)
 	c.Flags().BoolVar(&force, "force", false, "replace an existing key and certificate; copies of the old ones remain valid")
 	return c
 }
 
-func (a *app) tlsIssue(cfg *config.Config, ca *authority.Authority, name string, force bool) (err error) {
+func (a *app) tlsIssue(cfg *config.Config, ca *authority.Authority, name string, hosts []string, force bool) (err error) {
+	if len(hosts) > 0 && (cfg.Node(name) == nil || cfg.File == "") {
+		return &usageError{"--host applies only to the nodes of a configuration file, and " + name + " is not one"}
+	}
 	if _, err := os.Lstat(ca.KeyPath(name)); err == nil && !force {
 		return fmt.Errorf("key file %s already exists. Next: run arakoon tls renew to renew the certificate, or pass --force to create a new key", ca.KeyPath(name))
 	}
@@ -192,7 +202,7 @@ func (a *app) tlsIssue(cfg *config.Config, ca *authority.Authority, name string,
 	if n := cfg.Node(name); n == nil || cfg.File == "" {
 		err = ca.Issue(authority.Subject{Name: name})
 	} else {
-		err = tlssetup.IssueNode(ca, cfg, n)
+		err = tlssetup.IssueNode(ca, cfg, n, hosts...)
 		next = fmt.Sprintf("copy the .crt and .key files, ca.crt and %s to the node", cfg.File)
 	}
 	if err != nil {

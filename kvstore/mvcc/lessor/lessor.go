@@ -23,6 +23,7 @@ type Lessor struct {
 	counters   mvcc.Counters
 	leases     leases
 	compaction compaction
+	enabling   enabling
 }
 
 // notes accumulates the changes that have been applied since the last call to Observe.
@@ -104,6 +105,7 @@ func (le *Lessor) History() (bytes uint64, compacts bool) {
 
 // LimitHistory implements core.LeaderTasks.
 func (le *Lessor) LimitHistory(bytes uint64, version byte) {
+	le.enabling.version = version
 	le.compaction.mayPurge = version >= command.OwnersVersion
 	le.compaction.spaceLimit = int64(min(bytes, math.MaxInt64))
 }
@@ -126,11 +128,17 @@ func (le *Lessor) Due() core.Time {
 	if le.counters.Restoring {
 		return core.Never
 	}
+	if le.mustEnable() {
+		return 0
+	}
 	return min(le.leases.due(), le.compaction.due(&le.counters), le.compaction.purgeDue(&le.counters))
 }
 
 // Updates implements core.LeaderTasks.
 func (le *Lessor) Updates(now core.Time) (updates [][]byte) {
+	if le.mustEnable() {
+		return [][]byte{le.enabling.update()}
+	}
 	requests := le.leases.requests(now, le.counters.Clock)
 	if now >= le.compaction.due(&le.counters) {
 		requests = append(requests, mvcc.Compact{Revision: le.compaction.target(now, &le.counters)})

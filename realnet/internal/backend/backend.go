@@ -66,8 +66,10 @@ type Config struct {
 	// ProgressPeriod is the interval between progress notifications to idle watchers. Zero selects
 	// the default.
 	ProgressPeriod time.Duration
-	Encrypted      bool         // true if the port uses TLS
-	Dialer         certs.Dialer // connects to the etcd ports of other nodes
+	// MasterEnables is true if the master enables the etcd key space without a command.
+	MasterEnables bool
+	Encrypted     bool         // true if the port uses TLS
+	Dialer        certs.Dialer // connects to the etcd ports of other nodes
 	// Slots limits the number of connections. It is shared with the client port because both ports
 	// draw on the same file descriptor limit.
 	Slots    *guard.Slots

@@ -127,7 +127,7 @@ func (c arakoonCluster) startAll(ctx context.Context) error {
 	if _, err := harness.Up(ctx, c.nodes); err != nil {
 		return err
 	}
-	if _, err := c.nodes.EnableEtcd(ctx); err != nil {
+	if err := c.nodes.EnableEtcd(ctx); err != nil {
 		return fmt.Errorf("enabling the etcd key space: %w", err)
 	}
 	for i := range c.nodes.Names() {

@@ -24,8 +24,7 @@ func withEtcdKeys(ctx context.Context, a *attacker) {
 		require.NoError(a.t, ca.Issue(authority.Subject{Name: otherUser}))
 	}
 	startNodes(ctx, a)
-	_, err := a.cluster.EnableEtcd(ctx)
-	require.NoError(a.t, err)
+	require.NoError(a.t, a.cluster.EnableEtcd(ctx))
 	cl := a.newEtcdClient(ctx, a.cluster.Names()[0])
 	for _, key := range []string{"0", "1", "2", "3"} {
 		_, err := cl.Put(ctx, &pb.PutRequest{Key: []byte(key), Value: make([]byte, 1<<20)})

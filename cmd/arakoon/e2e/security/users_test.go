@@ -135,8 +135,7 @@ func newClusterForUsers(t *testing.T, opts localcluster.Options) *localcluster.C
 // startWithUsers starts the nodes, enables the etcd key space, and adds the users.
 func startWithUsers(ctx context.Context, a *attacker) {
 	startNodes(ctx, a)
-	_, err := a.cluster.EnableEtcd(ctx)
-	require.NoError(a.t, err)
+	require.NoError(a.t, a.cluster.EnableEtcd(ctx))
 	admin := a.newClient(ctx, a.cluster.ClientConfig())
 	require.NoError(a.t, admin.AddUser(ctx, adminUser))
 	for name, roles := range grants {

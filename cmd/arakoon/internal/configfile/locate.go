@@ -1,6 +1,7 @@
 package configfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -60,8 +61,7 @@ func LocalNode(cfg *config.Config) (*config.Node, error) {
 		return &cfg.Nodes[0], nil
 	}
 	host, _ := os.Hostname() // on error, the empty name matches no node
-	host, _, _ = strings.Cut(host, ".")
-	if n := cfg.Node(host); n != nil {
+	if n := nodeOfHost(cfg, host); n != nil {
 		return n, nil
 	}
 	var here []*config.Node
@@ -77,4 +77,10 @@ func LocalNode(cfg *config.Config) (*config.Node, error) {
 		return nil, fmt.Errorf("no node in %s has an address of this machine: select a node with --node (one of: %s)", cfg.File, strings.Join(cfg.Names(), ", "))
 	}
 	return nil, fmt.Errorf("several nodes in %s have an address of this machine: select a node with --node (one of: %s)", cfg.File, strings.Join(cfg.Names(), ", "))
+}
+
+// nodeOfHost returns the node that is named after a host, with or without its domain, or nil.
+func nodeOfHost(cfg *config.Config, host string) *config.Node {
+	short, _, _ := strings.Cut(host, ".")
+	return cmp.Or(cfg.Node(host), cfg.Node(short))
 }

@@ -1,6 +1,7 @@
 package configfile
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -65,16 +66,27 @@ func (e *editor) set(n Node) error {
 		placed.MessagingPort = like.MessagingPort
 		placed.AdminPort = like.AdminPort
 	}
-	// Keep the offset between the etcd port and the client port.
-	if like.EtcdPort != 0 {
-		placed.EtcdPort = like.EtcdPort + placed.ClientPort - like.ClientPort
+	usual := like.EtcdPort
+	if was == nil {
+		usual = UsualEtcdPort(e.cfg)
 	}
+	placed.EtcdPort = FreeEtcdPort(&placed, e.nodes, cmp.Or(n.EtcdPort, usual))
 	if was == nil {
 		e.addNode(&placed)
 	} else {
 		e.move(was, &placed)
 	}
 	return nil
+}
+
+// UsualEtcdPort returns the etcd port of the first node that has one, or 0.
+func UsualEtcdPort(cfg *config.Config) int {
+	for _, n := range cfg.Nodes {
+		if n.EtcdPort != 0 {
+			return n.EtcdPort
+		}
+	}
+	return 0
 }
 
 func (e *editor) move(was, now *config.Node) {

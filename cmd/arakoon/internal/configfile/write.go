@@ -14,6 +14,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/tlssetup"
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
@@ -25,8 +26,8 @@ const (
 	portStep    = 10
 )
 
-// DefaultEtcdPort is the port at which etcd's clients expect a server.
-const DefaultEtcdPort = 2379
+// defaultEtcdPort is the port at which etcd's clients expect a server.
+const defaultEtcdPort = 2379
 
 // Node specifies the name and address of a node to be written to a configuration file.
 type Node struct {
@@ -35,17 +36,17 @@ type Node struct {
 	// Port is the client port. If it is 0, the default port is used, or the next port that no other
 	// node on the same host uses.
 	Port int
-	// EtcdPort is the port for etcd clients. If it is 0 and the cluster serves such clients, the
-	// cluster's usual port is used, or the next port that no node on the same host uses.
+	// EtcdPort is the port for etcd clients, or 0 for the cluster's usual port. If that port is taken
+	// on the node's host, the next free one is used.
 	EtcdPort int
 }
 
-// These patterns match valid node names and option values. A value consists of printable ASCII
-// characters other than space, and must not end with a backslash.
-var (
-	nodeNamePattern = regexp.MustCompile(`^[A-Za-z0-9_:-]{1,128}$`)
-	valuePattern    = regexp.MustCompile(`^[!-~]*[!-\[\]-~]$`)
-)
+// valuePattern matches valid option values. A value consists of printable ASCII characters other
+// than space, and must not end with a backslash.
+var valuePattern = regexp.MustCompile(`^[!-~]*[!-\[\]-~]$`)
+
+// maxNameBytes is the length of the longest name for which a certificate can be issued.
+const maxNameBytes = 128
 
 // ParseNode parses a node specification of the form [NAME=]HOST[:PORT].
 func ParseNode(text string) (n Node, err error) {
@@ -53,8 +54,8 @@ func ParseNode(text string) (n Node, err error) {
 	if name, rest, named := strings.Cut(text, "="); named {
 		n.Name = name
 		n.Host = rest
-		if !nodeNamePattern.MatchString(name) || name == "global" {
-			return n, fmt.Errorf("invalid node name %q: use letters, digits, _ and -", name)
+		if !address.ValidNodeName(name) || len(name) > maxNameBytes {
+			return n, fmt.Errorf("invalid node name %q: use letters, digits, _ and -, with single dots between them", name)
 		}
 	}
 	if host, port, err := net.SplitHostPort(n.Host); err == nil {
@@ -77,8 +78,7 @@ type Cluster struct {
 	// PlainAdmin makes the admin ports accept plain HTTP even if TLS is enabled. They then listen
 	// only on the loopback interface.
 	PlainAdmin bool
-	// EtcdPort is the usual port for etcd clients, or 0 if the cluster does not serve them.
-	EtcdPort int
+	Etcd       bool // gives each node an etcd port, and enables the etcd key space
 }
 
 // Write creates a configuration file at path and, unless c.Plaintext is set, the certificates. It
@@ -98,12 +98,17 @@ func Write(path string, c Cluster) error {
 	text := &config.Text{}
 	for i, n := range c.Nodes {
 		added := &placed[i]
-		added.EtcdPort = cmp.Or(n.EtcdPort, freeEtcdPort(added, placed, c.EtcdPort))
+		if c.Etcd {
+			added.EtcdPort = FreeEtcdPort(added, placed, cmp.Or(n.EtcdPort, defaultEtcdPort))
+		}
 		text.AddSection(added.Name, append(addressEntries(added), config.Entry{Key: "home", Value: c.homeOn(n.Host, added.Name)}, config.Entry{Key: "log_level", Value: "info"}))
 	}
 	names := strings.Join((&config.Config{Nodes: placed}).Names(), ", ")
-	whole := fmt.Sprintf("[global]\ncluster = %s\ncluster_id = %s\nlease_period_ms = %d\n%s", names, c.ID, core.FastLease.Milliseconds(), text)
-	return install(path, whole, c)
+	global := fmt.Sprintf("[global]\ncluster = %s\ncluster_id = %s\nlease_period_ms = %d\n", names, c.ID, core.FastLease.Milliseconds())
+	if c.Etcd {
+		global += "enable_etcd = true\n"
+	}
+	return install(path, global+text.String(), c)
 }
 
 // homeOn returns the home directory of the named node. Nodes that share a host get separate
@@ -162,9 +167,9 @@ func (n Node) assign(others []config.Node, basePort int, openAdmin bool) config.
 	return placed
 }
 
-// freeEtcdPort returns the first port from usual upwards that is not taken on the host of n, by n
+// FreeEtcdPort returns the first port from usual upwards that is not taken on the host of n, by n
 // itself or by another node. It returns 0 if usual is 0.
-func freeEtcdPort(n *config.Node, nodes []config.Node, usual int) int {
+func FreeEtcdPort(n *config.Node, nodes []config.Node, usual int) int {
 	if usual == 0 {
 		return 0
 	}

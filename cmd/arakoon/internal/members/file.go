@@ -29,8 +29,15 @@ func File(cfg *config.Config, ms *client.Membership) (string, error) {
 		settings.set("lease_period_ms", strconv.FormatInt(period.Milliseconds(), 10))
 	}
 	sections := []string{settings.String()}
+	placed := slices.Clone(cfg.Nodes)
 	for i := range ms.Members {
 		s := member(copyOf(old, ms.Members[i].Name), &ms.Members[i])
+		// The cluster does not store etcd ports, so choose one as "arakoon config node" does.
+		if n := missingNode(cfg, &ms.Members[i]); n != nil {
+			n.EtcdPort = configfile.FreeEtcdPort(n, placed, configfile.UsualEtcdPort(cfg))
+			placed = append(placed, *n)
+			s.set("etcd_port", when(n.EtcdPort != 0, strconv.Itoa(n.EtcdPort)))
+		}
 		// Use the paths at which "arakoon tls" stores node certificates.
 		if _, ok := s.Lookup("tls_cert"); !ok && cfg.TLS.CA != "" && ms.Protection.Certificate != nil {
 			s.set("tls_cert", filepath.Join(filepath.Dir(cfg.TLS.CA), s.Name+".crt"))
@@ -46,6 +53,15 @@ func File(cfg *config.Config, ms *client.Membership) (string, error) {
 		}
 	}
 	return strings.Join(sections, "\n"), nil
+}
+
+// missingNode returns the addresses of a member that is missing from cfg and could serve etcd
+// clients. It returns nil for any other member.
+func missingNode(cfg *config.Config, m *client.Member) *config.Node {
+	if cfg.Node(m.Name) != nil || m.Witness || len(m.IPs) == 0 {
+		return nil
+	}
+	return &config.Node{Name: m.Name, IPs: m.IPs, ClientPort: m.ClientPort, MessagingPort: m.MessagingPort, AdminPort: m.AdminPort}
 }
 
 // listed reports whether a member belongs in the "cluster" option. Joining nodes are included

@@ -8,10 +8,10 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
 // Disk is a copy-on-write disk.Disk on top of a real directory. Writes, creations, renames and
@@ -121,7 +121,7 @@ func (o *Disk) find(p string) (*content, error) {
 		return c, nil
 	}
 	f, err := os.Open(o.realPath(p))
-	if errors.Is(err, os.ErrNotExist) && o.archive != "" && strings.Contains(p, ".tlx") {
+	if errors.Is(err, os.ErrNotExist) && o.archive != "" && tlog.Archived(p) {
 		f, err = os.Open(filepath.Join(o.archive, filepath.FromSlash(p)))
 	}
 	if err != nil {
@@ -253,7 +253,7 @@ func (o *Disk) realNames(dir string) ([]string, error) {
 			return nil, err
 		}
 		for _, e := range entries {
-			if !e.IsDir() && (root == o.root || strings.Contains(e.Name(), ".tlx")) {
+			if !e.IsDir() && (root == o.root || tlog.Archived(e.Name())) {
 				names = append(names, e.Name())
 			}
 		}

@@ -25,6 +25,8 @@ type Options struct {
 	// tls_optional, so that they accept both plaintext and TLS during the transition.
 	Running    bool
 	PlainAdmin bool // also allow plain HTTP on the admin port
+	// Hosts lists further host names and addresses for the certificate of every node.
+	Hosts []string
 }
 
 // DefaultDir returns the default certificate directory for a configuration file, for example
@@ -58,7 +60,7 @@ func Init(cfg *config.Config, o Options) (*authority.Authority, error) {
 	}
 	setGlobal(text, ca, o)
 	for i := range cfg.Nodes {
-		if err := issueNode(ca, &cfg.Nodes[i], text); err != nil {
+		if err := issueNode(ca, &cfg.Nodes[i], text, o.Hosts); err != nil {
 			return nil, err
 		}
 	}
@@ -119,20 +121,20 @@ func save(text *config.Text) error {
 }
 
 // IssueNode creates a certificate for node n. If the node's section of the configuration file has
-// no tls_cert, the section is updated to use the new certificate.
-func IssueNode(ca *authority.Authority, cfg *config.Config, n *config.Node) error {
+// no tls_cert, the section is updated to use the new certificate. hosts is like Options.Hosts.
+func IssueNode(ca *authority.Authority, cfg *config.Config, n *config.Node, hosts ...string) error {
 	text, err := config.OpenText(cfg.File)
 	if err != nil {
 		return err
 	}
-	if err := issueNode(ca, n, text); err != nil || n.TLSCert != "" {
+	if err := issueNode(ca, n, text, hosts); err != nil || n.TLSCert != "" {
 		return err
 	}
 	return save(text)
 }
 
-func issueNode(ca *authority.Authority, n *config.Node, text *config.Text) error {
+func issueNode(ca *authority.Authority, n *config.Node, text *config.Text, hosts []string) error {
 	text.Set(n.Name, "tls_cert", ca.CertPath(n.Name))
 	text.Set(n.Name, "tls_key", ca.KeyPath(n.Name))
-	return ca.Issue(authority.Subject{Name: n.Name, Node: true, Hosts: append(slices.Clone(n.IPs), n.AdminIP)})
+	return ca.Issue(authority.Subject{Name: n.Name, Node: true, Hosts: slices.Concat(n.IPs, []string{n.AdminIP}, hosts)})
 }

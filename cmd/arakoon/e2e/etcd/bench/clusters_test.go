@@ -154,8 +154,7 @@ func startEtcdAPI(b *testing.B, r role, binary string) *cluster {
 	c, nodes := startNodes(b, r, localcluster.Options{Binary: binary, Etcd: true})
 	ctx, cancel := context.WithTimeout(b.Context(), harness.Timeout)
 	defer cancel()
-	_, err := nodes.EnableEtcd(ctx)
-	require.NoError(b, err)
+	require.NoError(b, nodes.EnableEtcd(ctx))
 	require.NoError(b, harness.WaitHealthy(ctx, nodes))
 	var endpoints []string
 	for _, node := range nodes.Config().Nodes {

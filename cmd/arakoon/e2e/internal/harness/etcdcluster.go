@@ -1,7 +1,6 @@
 package harness
 
 import (
-	"context"
 	"fmt"
 	"net"
 	"os"
@@ -33,10 +32,6 @@ func InitEtcdCluster(t testing.TB, opts EtcdOptions) *Operator {
 	c := NewEtcdCluster(t, opts)
 	c.StartNodes(c.Names()...)
 	c.WaitHealthy()
-	ctx, cancel := context.WithTimeout(t.Context(), Timeout)
-	defer cancel()
-	_, err := c.EnableEtcd(ctx)
-	require.NoError(t, err)
 	return c
 }
 

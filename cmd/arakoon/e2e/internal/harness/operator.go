@@ -258,5 +258,5 @@ func WithNewPorts(t testing.TB, text string, nodes ...string) string {
 
 // EditSection returns the text of a configuration file in which edit has changed the section of a node.
 func EditSection(text, node string, edit func(section string) string) string {
-	return regexp.MustCompile(`\[`+node+`\]\n(.+\n)*`).ReplaceAllStringFunc(text, edit)
+	return regexp.MustCompile(`\[`+regexp.QuoteMeta(node)+`\]\n(.+\n)*`).ReplaceAllStringFunc(text, edit)
 }
