@@ -31,6 +31,8 @@ func (us users) hasRolesFor(name string, request any) bool {
 		return us.mayReadBetween(name, c.Low, c.High)
 	case command.SetToken:
 		return c.User == name || us.hasRole(name, command.RoleAdmin, "")
+	case command.SetPassword:
+		return c.User == name || us.hasRole(name, command.RoleAdmin, "")
 	default:
 		role, start := requiredRole(request)
 		return us.hasRole(name, role, start)

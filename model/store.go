@@ -13,10 +13,10 @@ type store struct {
 	users
 }
 
-func (s store) tables() [3]state { return [3]state{s.content, s.tokens, s.roles} }
+func (s store) tables() [4]state { return [4]state{s.content, s.tokens, s.passwords, s.roles} }
 
 func (s store) equal(t store) bool {
-	return slices.Equal(s.content, t.content) && slices.Equal(s.tokens, t.tokens) && slices.Equal(s.roles, t.roles)
+	return slices.Equal(s.content, t.content) && slices.Equal(s.tokens, t.tokens) && slices.Equal(s.passwords, t.passwords) && slices.Equal(s.roles, t.roles)
 }
 
 // apply checks the caller's permissions and executes a top-level update. It returns the new store

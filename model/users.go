@@ -1,6 +1,7 @@
 package model
 
 import (
+	"encoding/binary"
 	"slices"
 	"strings"
 
@@ -10,8 +11,9 @@ import (
 // users holds the user accounts and their roles. Unlike the real store, the model does not limit
 // their size.
 type users struct {
-	tokens state // maps a user name to its token hash, which is empty if there is no token
-	roles  state // maps a grantKey to a role, encoded as one byte
+	tokens    state // maps a user name to its token hash, which is empty if there is no token
+	passwords state // maps a user name to its password hash, if it has one
+	roles     state // maps a grantKey to a role, encoded as one byte
 }
 
 // grantKey returns the key of a user's grant on a prefix. The key is unambiguous because user names
@@ -44,6 +46,9 @@ func (us users) change(caller string, c command.UserChange) (users, command.Code
 	if _, revokes := c.(command.RevokeLeases); revokes {
 		return us, command.CodeOK // package revisions models the leases
 	}
+	if first, ok := c.(command.AddFirstUser); ok {
+		return us.addedFirst(first)
+	}
 	if _, adds := c.(command.AddUser); !adds && !us.exists(c.Subject()) {
 		return us, command.CodeNotFound
 	}
@@ -65,6 +70,7 @@ func (us users) changed(caller string, c command.UserChange) (users, command.Cod
 		return us.added(caller, c.Name)
 	case command.RemoveUser:
 		us.tokens = us.tokens.with(c.Name, command.None)
+		us.passwords = us.passwords.with(c.Name, command.None)
 		us.roles = us.roles.only(func(key string) bool { return !strings.HasPrefix(key, grantKey(c.Name, "")) })
 		return us, command.CodeOK
 	case command.GrantRole:
@@ -77,9 +83,33 @@ func (us users) changed(caller string, c command.UserChange) (users, command.Cod
 		taken := slices.ContainsFunc(us.tokens, func(p pair) bool { return p.key != c.User && p.value == string(c.Hash) })
 		us.tokens = us.tokens.with(c.User, command.Some(c.Hash))
 		return us, unless(len(c.Hash) == 0 || len(c.Hash) == 32 && !taken && c.User != command.Anonymous, command.CodeBadInput)
+	case command.SetPassword:
+		return us.withPassword(c)
 	default:
 		panic("model: unknown type of user change")
 	}
+}
+
+func (us users) withPassword(c command.SetPassword) (users, command.Code) {
+	if len(c.Hash) == 0 {
+		us.passwords = us.passwords.with(c.User, command.None)
+		return us, command.CodeOK
+	}
+	if len(c.Hash) != 52 || c.User == command.Anonymous {
+		return us, command.CodeBadInput
+	}
+	iterations := binary.LittleEndian.Uint32(c.Hash)
+	us.passwords = us.passwords.with(c.User, command.Some(c.Hash))
+	return us, unless(4096 <= iterations && iterations <= 600_000, command.CodeBadInput)
+}
+
+func (us users) addedFirst(c command.AddFirstUser) (users, command.Code) {
+	next, code := us.added(c.Name, c.Name)
+	if code != command.CodeOK || len(us.tokens) > 0 || len(c.TokenHash) != 32 {
+		return us, command.CodeBadInput
+	}
+	next.tokens = next.tokens.with(c.Name, command.Some(c.TokenHash))
+	return next, command.CodeOK
 }
 
 // unless returns CodeOK if good is true, and failure otherwise.
@@ -119,7 +149,8 @@ func (us users) visibleTo(caller string) []command.User {
 			return !whole && !us.hasRole(caller, command.RoleAdmin, g.Prefix)
 		})
 		if whole || len(grants) > 0 {
-			list = append(list, command.User{Name: p.key, Grants: grants, HasToken: whole && p.value != ""})
+			list = append(list, command.User{Name: p.key, Grants: grants, HasToken: whole && p.value != "",
+				HasPassword: whole && us.passwords.get(p.key).Some})
 		}
 	}
 	return list

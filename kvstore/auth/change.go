@@ -48,6 +48,9 @@ func (p *Policy) with(name string, u *user) *Policy {
 // changedUser returns the affected user as it will be after the change, or nil if the change
 // removes the user.
 func (p *Policy) changedUser(caller string, change command.UserChange) (*user, error) {
+	if first, ok := change.(command.AddFirstUser); ok {
+		return p.firstUser(first)
+	}
 	u := p.find(change.Subject())
 	if _, adds := change.(command.AddUser); u == nil && !adds {
 		return nil, command.Errorf(command.CodeNotFound, "%s is not a known user", displayName(change.Subject()))
@@ -68,6 +71,8 @@ func (p *Policy) changedUser(caller string, change command.UserChange) (*user, e
 		return u.withoutGrant(change.Grant)
 	case command.SetToken:
 		return p.withToken(u, string(change.Hash))
+	case command.SetPassword:
+		return u.withPassword(string(change.Hash))
 	default:
 		panic(fmt.Sprintf("auth: unknown change %T", change))
 	}
@@ -78,14 +83,35 @@ func (p *Policy) addedUser(caller, name string) (*user, error) {
 	case err != nil:
 		return nil, err
 	case !p.Open():
-		return newUser(name, "", nil), nil
+		return newUser(name, credentials{}, nil), nil
 	case caller == command.Anonymous:
-		return nil, badInput("the first user becomes the admin, but this client is not authenticated: connect with a client certificate")
+		return nil, badInput("the first user becomes the admin, but this client is not authenticated: connect with a client certificate, or pass --token-file on a cluster without TLS")
 	case caller != name:
 		return nil, badInput("the first user must be the caller, %s, who would otherwise be locked out: add that user first", displayName(caller))
 	default:
-		return newUser(name, "", []command.Grant{{Role: command.RoleAdmin}}), nil
+		return newUser(name, credentials{}, []command.Grant{{Role: command.RoleAdmin}}), nil
 	}
+}
+
+func (p *Policy) firstUser(c command.AddFirstUser) (*user, error) {
+	admin := command.Grant{Role: command.RoleAdmin}
+	switch err := command.CheckUserName(c.Name); {
+	case err != nil:
+		return nil, err
+	case !p.Open():
+		return nil, badInput("the cluster already has users: add further users as one of its admins")
+	case len(c.TokenHash) == 0:
+		return nil, badInput("the first user needs a token, or nobody could act as that user: send the token's SHA-256 hash")
+	default:
+		return p.withToken(newUser(c.Name, credentials{}, []command.Grant{admin}), string(c.TokenHash))
+	}
+}
+
+func (u *user) withPassword(hash string) (*user, error) {
+	if err := checkPassword(u.name, hash); err != nil {
+		return nil, err
+	}
+	return newUser(u.name, credentials{tokenHash: u.tokenHash, passwordHash: hash}, u.grants), nil
 }
 
 func (u *user) withGrant(g command.Grant) (*user, error) {
@@ -98,7 +124,7 @@ func (u *user) withGrant(g command.Grant) (*user, error) {
 	} else {
 		grants = slices.Insert(grants, i, g)
 	}
-	return newUser(u.name, u.tokenHash, grants), nil
+	return newUser(u.name, u.credentials, grants), nil
 }
 
 func byPrefix(a, b command.Grant) int { return strings.Compare(a.Prefix, b.Prefix) }
@@ -122,7 +148,7 @@ func (u *user) withoutGrant(g command.Grant) (*user, error) {
 	if i < 0 {
 		return nil, command.Errorf(command.CodeNotFound, "%s was not granted the role %v", u.name, g)
 	}
-	return newUser(u.name, u.tokenHash, slices.Delete(slices.Clone(u.grants), i, i+1)), nil
+	return newUser(u.name, u.credentials, slices.Delete(slices.Clone(u.grants), i, i+1)), nil
 }
 
 func (p *Policy) withToken(u *user, hash string) (*user, error) {
@@ -132,7 +158,7 @@ func (p *Policy) withToken(u *user, hash string) (*user, error) {
 	if hash != "" && slices.ContainsFunc(p.all(), func(other *user) bool { return other != u && other.tokenHash == hash }) {
 		return nil, badInput("another user has this token: generate a new token")
 	}
-	return newUser(u.name, hash, u.grants), nil
+	return newUser(u.name, credentials{tokenHash: hash, passwordHash: u.passwordHash}, u.grants), nil
 }
 
 // checkToken returns an error if hash is invalid or the named user cannot have a token.

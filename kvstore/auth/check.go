@@ -137,8 +137,8 @@ func (c caller) userChange(change command.UserChange) (missing string) {
 		return c.prefix(command.RoleAdmin, change.Grant.Prefix)
 	case command.RevokeRole:
 		return c.prefix(command.RoleAdmin, change.Grant.Prefix)
-	case command.SetToken:
-		if change.User == c.name {
+	case command.SetToken, command.SetPassword:
+		if change.Subject() == c.name {
 			return ""
 		}
 	default:

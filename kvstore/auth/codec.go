@@ -12,16 +12,17 @@ import (
 
 // A policy is encoded as follows, with little-endian numbers. A policy without users has an empty
 // encoding. The encoding is canonical: for any input that Decode accepts, Encode reproduces the
-// same bytes.
+// same bytes. Version 2 is used only if a user has a password, which release 0.1.0 cannot read.
 //
-//	policy := version u8 (1), users to the end
-//	user   := name, token hash, count u16, grants
+//	policy := version u8 (1 or 2), users to the end
+//	user   := name, token hash, password hash (in version 2), count u16, grants
 //	grant  := role u8, prefix
-//	name, token hash, prefix := length u16, bytes
+//	name, hash, prefix := length u16, bytes
 const (
-	encodingVersion = 1
-	userHeader      = 3 * 2
-	grantHeader     = 1 + 2
+	withoutPasswords = 1
+	withPasswords    = 2
+	userHeader       = 3 * 2
+	grantHeader      = 1 + 2
 )
 
 // MaxBytes is the maximum size of an encoded policy. The limit ensures that the policy fits in a
@@ -31,14 +32,24 @@ const MaxBytes = 56 << 10
 // ErrMalformed is wrapped by every error that Decode returns.
 var ErrMalformed = errors.New("auth: malformed policy")
 
+func (p *Policy) encodingVersion() byte {
+	if p.HasPasswords() {
+		return withPasswords
+	}
+	return withoutPasswords
+}
+
 // Size returns the size of the encoded policy in bytes.
 func (p *Policy) Size() int {
 	if p.Open() {
 		return 0
 	}
 	size := 1
+	if p.HasPasswords() {
+		size += 2 * len(p.users)
+	}
 	for _, u := range p.users {
-		size += userHeader + len(u.name) + len(u.tokenHash)
+		size += userHeader + len(u.name) + len(u.tokenHash) + len(u.passwordHash)
 		for _, g := range u.grants {
 			size += grantHeader + len(g.Prefix)
 		}
@@ -46,15 +57,19 @@ func (p *Policy) Size() int {
 	return size
 }
 
-// Encode returns the encoded policy, which includes the token hashes. It returns nil if there are
-// no users.
+// Encode returns the encoded policy, which includes the hashes of tokens and passwords. It returns
+// nil if there are no users.
 func (p *Policy) Encode() []byte {
 	if p.Open() {
 		return nil
 	}
-	b := append(make([]byte, 0, p.Size()), encodingVersion)
+	version := p.encodingVersion()
+	b := append(make([]byte, 0, p.Size()), version)
 	for _, u := range p.users {
 		b = appendString(appendString(b, u.name), u.tokenHash)
+		if version == withPasswords {
+			b = appendString(b, u.passwordHash)
+		}
 		b = binary.LittleEndian.AppendUint16(b, uint16(len(u.grants)))
 		for _, g := range u.grants {
 			b = appendString(append(b, byte(g.Role)), g.Prefix)
@@ -73,12 +88,12 @@ func Decode(b []byte) (*Policy, error) {
 	if len(b) == 0 {
 		return nil, nil
 	}
-	if len(b) > MaxBytes || b[0] != encodingVersion {
+	if len(b) > MaxBytes || b[0] != withoutPasswords && b[0] != withPasswords {
 		return nil, fmt.Errorf("%w: unsupported version %d or size %d", ErrMalformed, b[0], len(b))
 	}
 	p := &Policy{}
 	for r := (le.Reader{Rest: b[1:]}); len(r.Rest) > 0; {
-		u := decodeUser(&r)
+		u := decodeUser(&r, b[0])
 		if n := len(p.users); u == nil || n > 0 && p.users[n-1].name >= u.name {
 			return nil, fmt.Errorf("%w: user %d is invalid or out of order", ErrMalformed, n+1)
 		}
@@ -87,12 +102,19 @@ func Decode(b []byte) (*Policy, error) {
 	if !slices.ContainsFunc(p.users, (*user).isClusterAdmin) {
 		return nil, fmt.Errorf("%w: no user is an admin on all keys", ErrMalformed)
 	}
+	if b[0] != p.encodingVersion() {
+		return nil, fmt.Errorf("%w: version %d without any password", ErrMalformed, b[0])
+	}
 	return p, nil
 }
 
 // decodeUser decodes one user from r. It returns nil if the input is invalid.
-func decodeUser(r *le.Reader) *user {
-	name, hash := r.Text(), r.Text()
+func decodeUser(r *le.Reader, version byte) *user {
+	name := r.Text()
+	c := credentials{tokenHash: r.Text()}
+	if version == withPasswords {
+		c.passwordHash = r.Text()
+	}
 	var grants []command.Grant
 	for n := range int(r.U16()) {
 		g := command.Grant{Role: command.Role(r.U8()), Prefix: r.Text()}
@@ -101,8 +123,8 @@ func decodeUser(r *le.Reader) *user {
 		}
 		grants = append(grants, g)
 	}
-	if r.Failed || command.CheckUserName(name) != nil || checkToken(name, hash) != nil {
+	if r.Failed || command.CheckUserName(name) != nil || checkToken(name, c.tokenHash) != nil || checkPassword(name, c.passwordHash) != nil {
 		return nil
 	}
-	return newUser(name, hash, grants)
+	return newUser(name, c, grants)
 }

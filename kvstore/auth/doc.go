@@ -1,6 +1,6 @@
 // Package auth implements role-based access control. A [Policy] holds the users of a cluster with
-// their roles and tokens. It is part of the replicated state and changes only through updates in
-// the log, so all nodes have the same policy after applying the same instance.
+// their roles, tokens and passwords. It is part of the replicated state and changes only through
+// updates in the log, so all nodes have the same policy after applying the same instance.
 //
 // # Rules
 //
@@ -13,11 +13,11 @@
 //     role. Counting keys requires read on all keys, and calling a user function requires write on
 //     all keys.
 //   - Granting and revoking a role require admin on the prefix. Adding or removing a user, setting
-//     another user's token, enabling a feature, listing the owners of leases and revoking a user's
-//     leases require admin on all keys.
-//   - A Nop, listing users or features, and setting the caller's own token require no role.
-//   - The first user must be the caller, and becomes an admin on all keys. From then on there is
-//     always at least one such admin, so a cluster never becomes open again.
+//     another user's token or password, enabling a feature, listing the owners of leases and
+//     revoking a user's leases require admin on all keys.
+//   - A Nop, listing users or features, and setting the caller's own token or password require no role.
+//   - The first user must be the caller or come with a token, and becomes an admin on all keys. From
+//     then on there is always at least one such admin, so a cluster never becomes open again.
 //
 // # Reading order
 //
@@ -25,5 +25,6 @@
 //	check.go   the roles that each command requires
 //	keyset.go  roles on sets of keys, such as the keys of a lease
 //	change.go  changes to users
+//	login.go   passwords, and the tokens that prove them
 //	codec.go   the encoding of a policy
 package auth

@@ -7,27 +7,33 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Policy holds the users of a cluster with their roles and tokens. It is immutable and safe for
+// Policy holds the users of a cluster with their roles and credentials. It is immutable and safe for
 // concurrent use. A nil *Policy is valid and represents an open cluster, which has no users and
 // allows everything.
 type Policy struct {
 	users []*user // sorted by name, never empty
 }
 
-// user holds the token hash and the grants of one user. It is immutable, because successive
+// user holds the credentials and the grants of one user. It is immutable, because successive
 // policies share it.
 type user struct {
-	name      string
-	tokenHash string          // empty if the user has no token
-	grants    []command.Grant // sorted by prefix, with at most one grant per prefix
+	name string
+	credentials
+	grants []command.Grant // sorted by prefix, with at most one grant per prefix
 	// widest is an index of the user's grants by role. Each element is a sorted list of the key
 	// prefixes on which the user has at least that role. Prefixes that are covered by a shorter one
 	// are omitted, so one binary search finds the prefix that covers a key.
 	widest [command.RoleAdmin + 1][]string
 }
 
-func newUser(name, tokenHash string, grants []command.Grant) *user {
-	u := &user{name: name, tokenHash: tokenHash, grants: grants}
+// credentials holds the hashes with which a user without a certificate is authenticated.
+type credentials struct {
+	tokenHash    string // empty if the user has no token
+	passwordHash string // a command.PasswordHash, or empty if the user has no password
+}
+
+func newUser(name string, c credentials, grants []command.Grant) *user {
+	u := &user{name: name, credentials: c, grants: grants}
 	for _, g := range grants {
 		for role := command.RoleRead; role <= g.Role; role++ {
 			if w := u.widest[role]; len(w) == 0 || !strings.HasPrefix(g.Prefix, w[len(w)-1]) {
@@ -81,6 +87,9 @@ func (p *Policy) Admin() string {
 // Len returns the number of users.
 func (p *Policy) Len() int { return len(p.all()) }
 
+// HasUser reports whether the named user exists.
+func (p *Policy) HasUser(name string) bool { return p.find(name) != nil }
+
 // HasRole reports whether the policy is open, or user exists and has at least one role.
 func (p *Policy) HasRole(user string) bool {
 	if p.Open() {
@@ -131,7 +140,7 @@ func (p *Policy) Users(caller string) []command.User {
 	for _, u := range p.all() {
 		grants := slices.Clone(u.grants)
 		if u == viewer || viewer.isClusterAdmin() {
-			seen = append(seen, command.User{Name: u.name, Grants: grants, HasToken: u.tokenHash != ""})
+			seen = append(seen, command.User{Name: u.name, Grants: grants, HasToken: u.tokenHash != "", HasPassword: u.passwordHash != ""})
 			continue
 		}
 		grants = slices.DeleteFunc(grants, func(g command.Grant) bool { return !viewer.has(command.RoleAdmin, g.Prefix) })

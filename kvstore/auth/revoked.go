@@ -13,6 +13,7 @@ import (
 //   - a RevokeRole for a grant that is gone, unless a shorter prefix still gives that role
 //   - a GrantRole for a grant that was replaced by a lower role
 //   - a SetToken without a hash for a token that was removed or replaced
+//   - a SetPassword without a hash for a password that was removed or replaced
 //
 // An open policy revokes nothing.
 func (p *Policy) Revoked(later ...*Policy) (changes []command.UserChange) {
@@ -46,6 +47,9 @@ func (u *user) revoked(versions []*user) (changes []command.UserChange) {
 	}
 	if u.tokenHash != "" && slices.ContainsFunc(versions, func(v *user) bool { return v.tokenHash != u.tokenHash }) {
 		changes = append(changes, command.SetToken{User: u.name})
+	}
+	if u.passwordHash != "" && slices.ContainsFunc(versions, func(v *user) bool { return v.passwordHash != u.passwordHash }) {
+		changes = append(changes, command.SetPassword{User: u.name})
 	}
 	return changes
 }

@@ -64,6 +64,8 @@ func NeedsVersion(u Update) byte {
 		return LoadsVersion
 	case RevokeLeases:
 		return OwnersVersion
+	case SetPassword, AddFirstUser:
+		return PasswordsVersion
 	case UserChange:
 		return UsersVersion
 	default:

@@ -16,6 +16,7 @@ import (
 //	 36 GrantRole     name, grant        39 EnableFeature name
 //	 40 MVCCUpdate    ballot, request    41 RevokeLeases  name
 //	 42 RecordLoad    ID u64, done u64, entries u64, name, finished u8
+//	 43 SetPassword   name, hash         44 AddFirstUser  name, hash
 //	update   := kind u8, then
 //	  1 Set           key, value         14 DeletePrefix  prefix
 //	  2 Delete        key                15 AssertExists  key
@@ -55,6 +56,8 @@ const (
 	kindMVCCUpdate    = 40
 	kindRevokeLeases  = 41
 	kindRecordLoad    = 42
+	kindSetPassword   = 43
+	kindAddFirstUser  = 44
 )
 
 // loggedSteps is the maximum number of sequence steps that Decode accepts in one update. It exceeds

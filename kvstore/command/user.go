@@ -6,7 +6,7 @@ import (
 )
 
 // Anonymous is the user name of unauthenticated clients. This user can be granted the read and
-// write roles, but cannot be an admin or have a token.
+// write roles, but cannot be an admin or have a token or a password.
 const Anonymous = "anonymous"
 
 // These are the size limits, in bytes, for user names, grants and token hashes.
@@ -90,18 +90,35 @@ func (g Grant) String() string {
 
 // User describes a user in the result of ListUsers.
 type User struct {
-	Name     string
-	Grants   []Grant // sorted by prefix, with at most one grant per prefix
-	HasToken bool
+	Name        string
+	Grants      []Grant // sorted by prefix, with at most one grant per prefix
+	HasToken    bool
+	HasPassword bool
+}
+
+// These are the bits of the credentials in an encoded User.
+const (
+	hasToken = 1 << iota
+	hasPassword
+)
+
+func (u User) credentials() (bits byte) {
+	if u.HasToken {
+		bits |= hasToken
+	}
+	if u.HasPassword {
+		bits |= hasPassword
+	}
+	return bits
 }
 
 // EncodeUsers encodes the result of a ListUsers query. The format uses the notation of codec.go:
 //
-//	users := count u32, then per user: name, has a token u8, count u32, grants
+//	users := count u32, then per user: name, credentials u8, count u32, grants
 func EncodeUsers(users []User) []byte {
 	b := appendCount(nil, len(users))
 	for _, u := range users {
-		b = appendCount(appendFlag(appendString(b, u.Name), u.HasToken), len(u.Grants))
+		b = appendCount(append(appendString(b, u.Name), u.credentials()), len(u.Grants))
 		for _, g := range u.Grants {
 			b = appendGrant(b, g)
 		}
@@ -115,7 +132,13 @@ func DecodeUsers(b []byte) ([]User, error) {
 	d := decoder{b: b, steps: loggedSteps}
 	var users []User
 	for range d.count(minUserBytes) {
-		u := User{Name: d.string(), HasToken: d.flag()}
+		u := User{Name: d.string()}
+		bits := d.u8()
+		u.HasToken = bits&hasToken != 0
+		u.HasPassword = bits&hasPassword != 0
+		if bits != u.credentials() {
+			d.fail("unknown credentials %#x", bits)
+		}
 		for range d.count(minGrantBytes) {
 			u.Grants = append(u.Grants, d.grant())
 		}

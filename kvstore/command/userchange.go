@@ -2,11 +2,11 @@ package command
 
 import "fmt"
 
-// UserChange is an update that manages a user. It is one of AddUser, RemoveUser, GrantRole,
-// RevokeRole, SetToken and RevokeLeases, and cannot be a step of a sequence. It fails with
-// CodeDenied if the caller lacks the required role, with CodeNotFound if the user does not exist
-// (except for AddUser and RevokeLeases), and with CodeBadInput if it violates another rule of
-// package auth.
+// UserChange is an update that manages a user. It is one of AddUser, AddFirstUser, RemoveUser,
+// GrantRole, RevokeRole, SetToken, SetPassword and RevokeLeases, and cannot be a step of a sequence.
+// It fails with CodeDenied if the caller lacks the required role, with CodeNotFound if the user does
+// not exist (except for AddUser, AddFirstUser and RevokeLeases), and with CodeBadInput if it violates
+// another rule of package auth.
 type UserChange interface {
 	Update
 	// Subject returns the name of the user that the change applies to.
@@ -18,7 +18,14 @@ type (
 	// user of a cluster must be the caller, and becomes an admin on all keys.
 	AddUser struct{ Name string }
 
-	// RemoveUser removes a user, along with the user's roles and token.
+	// AddFirstUser adds the first user of a cluster whose clients have no certificates. The user
+	// becomes an admin on all keys, and authenticates with the token whose SHA-256 is TokenHash.
+	AddFirstUser struct {
+		Name      string
+		TokenHash []byte
+	}
+
+	// RemoveUser removes a user, along with the user's roles, token and password.
 	RemoveUser struct{ Name string }
 
 	// GrantRole grants a user a role on a prefix, replacing any role that the user had on the same
@@ -42,6 +49,13 @@ type (
 		Hash []byte
 	}
 
+	// SetPassword replaces a user's password. Hash is a PasswordHash. An empty Hash removes the
+	// password.
+	SetPassword struct {
+		User string
+		Hash []byte
+	}
+
 	// RevokeLeases revokes leases of the MVCC store that a user owns, and deletes their keys. One
 	// update revokes at least one lease, if there is any, and at most 1,024. The user may have been
 	// removed already.
@@ -49,14 +63,19 @@ type (
 )
 
 func (AddUser) isUpdate()      {}
+func (AddFirstUser) isUpdate() {}
 func (RemoveUser) isUpdate()   {}
 func (GrantRole) isUpdate()    {}
 func (RevokeRole) isUpdate()   {}
 func (SetToken) isUpdate()     {}
+func (SetPassword) isUpdate()  {}
 func (RevokeLeases) isUpdate() {}
 
 // Subject implements UserChange.
 func (c AddUser) Subject() string { return c.Name }
+
+// Subject implements UserChange.
+func (c AddFirstUser) Subject() string { return c.Name }
 
 // Subject implements UserChange.
 func (c RemoveUser) Subject() string { return c.Name }
@@ -71,14 +90,25 @@ func (c RevokeRole) Subject() string { return c.User }
 func (c SetToken) Subject() string { return c.User }
 
 // Subject implements UserChange.
+func (c SetPassword) Subject() string { return c.User }
+
+// Subject implements UserChange.
 func (c RevokeLeases) Subject() string { return c.User }
 
 // Format implements fmt.Formatter. It redacts the token hash. Package fmt does not call Format for
 // a SetToken in an unexported struct field, so printing such a struct reveals the hash.
-func (c SetToken) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "{%q %s}", c.User, c.tokenWord()) }
+func (c SetToken) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "{%q %s}", c.User, redact(c.Hash)) }
 
-func (c SetToken) tokenWord() string {
-	if len(c.Hash) == 0 {
+// Format implements fmt.Formatter. It redacts the hash, like SetToken.Format.
+func (c SetPassword) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "{%q %s}", c.User, redact(c.Hash)) }
+
+// Format implements fmt.Formatter. It redacts the hash, like SetToken.Format.
+func (c AddFirstUser) Format(f fmt.State, _ rune) {
+	fmt.Fprintf(f, "{%q %s}", c.Name, redact(c.TokenHash))
+}
+
+func redact(hash []byte) string {
+	if len(hash) == 0 {
 		return "none"
 	}
 	return "hidden"
@@ -97,6 +127,10 @@ func userChangeKind(c UserChange) byte {
 		return kindRevokeRole
 	case RevokeLeases:
 		return kindRevokeLeases
+	case SetPassword:
+		return kindSetPassword
+	case AddFirstUser:
+		return kindAddFirstUser
 	default:
 		return kindSetToken
 	}
@@ -111,6 +145,10 @@ func appendUserChange(dst []byte, c UserChange) []byte {
 		return appendGrant(dst, c.Grant)
 	case SetToken:
 		return appendBytes(dst, c.Hash)
+	case SetPassword:
+		return appendBytes(dst, c.Hash)
+	case AddFirstUser:
+		return appendBytes(dst, c.TokenHash)
 	default:
 		return dst
 	}
@@ -146,6 +184,10 @@ func (d *decoder) userChangeOrUpdate() Update {
 		return RevokeLeases{User: d.string()}
 	case d.skip(kindSetToken):
 		return SetToken{User: d.string(), Hash: d.bytes()}
+	case d.skip(kindSetPassword):
+		return SetPassword{User: d.string(), Hash: d.bytes()}
+	case d.skip(kindAddFirstUser):
+		return AddFirstUser{Name: d.string(), TokenHash: d.bytes()}
 	default:
 		return d.update(MaxDepth)
 	}
@@ -164,7 +206,11 @@ func describeUserChange(c UserChange) string {
 	case RevokeLeases:
 		return describeKey("RevokeLeases", c.User)
 	case SetToken:
-		return describeKey("SetToken", c.User) + ";" + c.tokenWord()
+		return describeKey("SetToken", c.User) + ";" + redact(c.Hash)
+	case SetPassword:
+		return describeKey("SetPassword", c.User) + ";" + redact(c.Hash)
+	case AddFirstUser:
+		return describeKey("AddFirstUser", c.Name) + ";" + redact(c.TokenHash)
 	default:
 		panic(fmt.Sprintf("command: unknown change %T", c))
 	}

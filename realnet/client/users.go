@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"fmt"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
@@ -35,8 +36,8 @@ func (c *Client) AddUser(ctx context.Context, name string) error {
 	return c.changeUser(ctx, command.AddUser{Name: name})
 }
 
-// RemoveUser deletes a user, including the user's roles and token. It returns [ErrRefused] if the
-// user is the last one with the admin role on all keys. The user's etcd leases remain until they
+// RemoveUser deletes a user, including the user's roles, token and password. It returns [ErrRefused]
+// if the user is the last one with the admin role on all keys. The user's etcd leases remain until they
 // expire or are revoked.
 func (c *Client) RemoveUser(ctx context.Context, name string) error {
 	return c.changeUser(ctx, command.RemoveUser{Name: name})
@@ -70,6 +71,24 @@ func (c *Client) NewToken(ctx context.Context, user string) (token string, err e
 // RemoveToken revokes the user's token for the admin port.
 func (c *Client) RemoveToken(ctx context.Context, user string) error {
 	return c.changeUser(ctx, command.SetToken{User: user})
+}
+
+// SetPassword sets the password with which the user logs in on the etcd port, and ends the user's
+// earlier logins. The password must have 1 to 1,024 bytes. Only a salted hash of it is sent to the
+// cluster. A user needs no role to set its own password.
+func (c *Client) SetPassword(ctx context.Context, user, password string) error {
+	if password == "" || len(password) > command.MaxPasswordBytes {
+		return fmt.Errorf("%w: the password has %d bytes: use 1 to %d", ErrRefused, len(password), command.MaxPasswordBytes)
+	}
+	var salt [command.SaltBytes]byte
+	_, _ = rand.Read(salt[:]) // never fails
+	hash := command.HashPassword(password, salt, command.PasswordIterations)
+	return c.changeUser(ctx, command.SetPassword{User: user, Hash: hash[:]})
+}
+
+// RemovePassword removes the user's password, and ends the user's logins.
+func (c *Client) RemovePassword(ctx context.Context, user string) error {
+	return c.changeUser(ctx, command.SetPassword{User: user})
 }
 
 func (c *Client) changeUser(ctx context.Context, change command.UserChange) error {

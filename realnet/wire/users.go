@@ -29,13 +29,20 @@ func decodeUserChange(payload []byte) (command.Update, error) {
 }
 
 // DescribeChange formats a user change in command-line syntax, for the audit log. verb is the
-// subcommand, such as "role grant", and object contains its arguments. The hash of a token is never
-// included.
+// subcommand, such as "role grant", and object contains its arguments. The hash of a token or
+// password is never included.
 func DescribeChange(c command.UserChange) (verb, object string) {
 	grant := func(g command.Grant) string { return " " + g.Role.String() + " " + strconv.Quote(g.Prefix) }
 	switch c := c.(type) {
 	case command.AddUser:
 		return "user add", c.Name
+	case command.AddFirstUser:
+		return "user add", c.Name + " --token-file"
+	case command.SetPassword:
+		if len(c.Hash) == 0 {
+			return "user passwd", c.User + " --remove"
+		}
+		return "user passwd", c.User
 	case command.RemoveUser:
 		return "user remove", c.Name
 	case command.GrantRole:

@@ -121,6 +121,8 @@ func revocationCommand(change command.UserChange) string {
 		return roleCommandLine("grant", user, c.Grant)
 	case command.SetToken:
 		return "arakoon user token --remove " + operands(user)
+	case command.SetPassword:
+		return "arakoon user passwd --remove " + operands(user)
 	default:
 		return "arakoon user remove " + operands(user)
 	}
@@ -205,6 +207,8 @@ func (r *restoreRun) revocationObject(change command.UserChange) object {
 		o["kind"] = "lowered_role"
 	case command.SetToken:
 		o["kind"] = "token"
+	case command.SetPassword:
+		o["kind"] = "password"
 	default: // the user was removed
 	}
 	o["user"] = change.Subject()

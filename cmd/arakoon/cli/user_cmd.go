@@ -23,7 +23,7 @@ every client that can connect.`,
   arakoon user add alice
   arakoon user ls`,
 	}
-	c.AddCommand(a.userListCommand(), a.userAddCommand(), a.userRemoveCommand(), a.userTokenCommand(), a.userLeasesCommand())
+	c.AddCommand(a.userListCommand(), a.userAddCommand(), a.userRemoveCommand(), a.userPasswordCommand(), a.userTokenCommand(), a.userLeasesCommand())
 	return c
 }
 
@@ -74,9 +74,9 @@ again, so collect the names of all clients first.`,
 func (a *app) userRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "remove NAME",
-		Short: "Remove a user, including its roles and token",
-		Long: `Remove a user, including its roles and token. This takes effect immediately, even on
-open connections. The last admin on all keys cannot be removed. The user's etcd
+		Short: "Remove a user, including its roles, token and password",
+		Long: `Remove a user, including its roles, token and password. This takes effect immediately,
+even on open connections. The last admin on all keys cannot be removed. The user's etcd
 leases remain until they expire or "arakoon user leases NAME --revoke" revokes them.`,
 		Example: "  arakoon user remove alice",
 		Args:    cobra.ExactArgs(1),
@@ -175,7 +175,7 @@ func (a *app) listCommand(parent, short string, print func([]client.User) error)
 func (a *app) userListCommand() *cobra.Command {
 	return a.listCommand("user", "List users and their roles", func(users []client.User) error {
 		var list []object
-		t := a.table("USER", "TOKEN", "ROLES")
+		t := a.table("USER", "TOKEN", "PASSWORD", "ROLES")
 		for _, u := range users {
 			grants := []object{}
 			texts := []string{}
@@ -183,8 +183,8 @@ func (a *app) userListCommand() *cobra.Command {
 				grants = append(grants, a.grantObject(g))
 				texts = append(texts, g.String())
 			}
-			list = append(list, object{"name": u.Name, "has_token": u.HasToken, "roles": grants})
-			if err := t.row(u.Name, yesNo(u.HasToken), strings.Join(texts, ", ")); err != nil {
+			list = append(list, object{"name": u.Name, "has_token": u.HasToken, "has_password": u.HasPassword, "roles": grants})
+			if err := t.row(u.Name, yesNo(u.HasToken), yesNo(u.HasPassword), strings.Join(texts, ", ")); err != nil {
 				return err
 			}
 		}

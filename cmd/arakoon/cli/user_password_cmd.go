@@ -1,0 +1,119 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+const warnPlaintextSecrets = "clients use plaintext: anyone who can observe the network can read passwords and tokens, and use them. Next: arakoon tls init"
+
+func (a *app) userPasswordCommand() *cobra.Command {
+	var remove bool
+	c := &cobra.Command{
+		Use:   "passwd NAME",
+		Short: "Set the password with which a user logs in on the etcd port",
+		Long: `Set the password with which a user logs in on the etcd port. The command prompts for
+the password, or reads it as one line from standard input if that is not a terminal.
+The cluster receives only a salted hash. Setting or removing a password ends the
+user's logins, including their watches. A user needs no role to set its own password.`,
+		Example: "  arakoon user passwd patroni\n  arakoon user passwd patroni < password.txt\n  arakoon user passwd patroni --remove",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if remove {
+				return a.changeUsers(cmd.Context(), func(ctx context.Context, c *client.Client) error { return c.RemovePassword(ctx, args[0]) })
+			}
+			return a.withConnection(func(c *client.Client, cfg *config.Config) error {
+				if !cfg.TLS.Service || cfg.TLS.Optional {
+					a.printWarnings([]string{warnPlaintextSecrets})
+				}
+				password, err := a.readPassword(cmd.Context(), args[0])
+				if err != nil {
+					return err
+				}
+				ctx, cancel := context.WithTimeout(cmd.Context(), a.flags.timeout)
+				defer cancel()
+				return a.printOutcome(c.SetPassword(ctx, args[0], password))
+			})
+		},
+	}
+	c.Flags().BoolVar(&remove, "remove", false, "remove the password instead of setting one")
+	return c
+}
+
+// readPassword returns the new password of a user from the terminal or from standard input.
+func (a *app) readPassword(ctx context.Context, user string) (string, error) {
+	if f, ok := a.stdin.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+		return a.promptPassword(ctx, int(f.Fd()), user)
+	}
+	input, err := io.ReadAll(io.LimitReader(a.input(), command.MaxPasswordBytes+3)) // one more than a password with CR and LF
+	if err != nil {
+		return "", err
+	}
+	password := strings.TrimSuffix(strings.TrimSuffix(string(input), "\n"), "\r")
+	return password, checkNewPassword(password)
+}
+
+func (a *app) promptPassword(ctx context.Context, terminal int, user string) (string, error) {
+	password, err := a.promptSecret(ctx, terminal, "New password for "+user+": ")
+	if err != nil {
+		return "", err
+	}
+	if err := checkNewPassword(password); err != nil {
+		return "", err
+	}
+	repeated, err := a.promptSecret(ctx, terminal, "Repeat the password: ")
+	if err == nil && repeated != password {
+		return "", &usageError{"the passwords differ; nothing was changed"}
+	}
+	return password, err
+}
+
+// promptSecret reads a line from the terminal without echo. It turns the echo on again even if a
+// signal cancels ctx.
+func (a *app) promptSecret(ctx context.Context, terminal int, prompt string) (string, error) {
+	state, err := term.GetState(terminal)
+	if err != nil {
+		return "", err
+	}
+	fmt.Fprint(a.stderr, prompt)
+	defer fmt.Fprintln(a.stderr)
+	type result struct {
+		line []byte
+		err  error
+	}
+	done := make(chan result, 1)
+	go func() {
+		line, err := term.ReadPassword(terminal)
+		done <- result{line, err}
+	}()
+	select {
+	case r := <-done:
+		return string(r.line), r.err
+	case <-ctx.Done():
+		_ = term.Restore(terminal, state) // the command fails in any case
+		return "", ctx.Err()
+	}
+}
+
+func checkNewPassword(password string) error {
+	switch {
+	case password == "":
+		return &usageError{"the password is empty; nothing was changed. To remove a password, pass --remove"}
+	case len(password) > command.MaxPasswordBytes:
+		return &usageError{fmt.Sprintf("the password is longer than %d bytes; nothing was changed", command.MaxPasswordBytes)}
+	case strings.ContainsAny(password, "\r\n"):
+		return &usageError{"the password must be a single line; nothing was changed"}
+	default:
+		return nil
+	}
+}
