@@ -18,7 +18,8 @@ func (s *Server) startEtcd(listeners []net.Listener) {
 	}
 	c := &s.cfg
 	s.etcd = c.Etcd(backend.Config{ClusterID: c.ClusterID, Name: c.Name, LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, ProgressPeriod: c.EtcdProgressPeriod,
-		MasterEnables: c.EnableEtcd, Encrypted: c.TLS.Service, Dialer: s.protection.clientDialer(), Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, Log: c.Log}, s, listeners)
+		MasterEnables: c.EnableEtcd, Encrypted: c.TLS.Service, NeedsIdentity: c.TLS.Service && c.TLS.ValidateService && !c.TLS.Optional,
+		Dialer: s.protection.clientDialer(), Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, Log: c.Log}, s, listeners)
 	s.loop.flushed = func() {
 		s.watchers.Published()
 		s.etcd.Published()

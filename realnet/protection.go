@@ -24,7 +24,7 @@ type TLS struct {
 	Protocol certs.Protocol // versions below TLS 1.2 apply only to the client port
 
 	// Service requires TLS on the client port and the etcd port. ValidateService also requires
-	// clients to present a certificate.
+	// clients to present a certificate, or on the etcd port to log in with a password.
 	Service, ValidateService bool
 	// Admin requires TLS on the admin port, which otherwise accepts both TLS and plaintext.
 	// ValidateAdmin also requires TLS clients to present a certificate.
@@ -108,7 +108,8 @@ func (p *protection) wrap(ls *listeners, clients *guard.Slots) {
 		wrap(ls.client, tlslistener.Config{Name: "client", Slots: handshakes, Protocol: t.Protocol, Mutual: t.ValidateService, Refusal: native.TLSRefusal()})
 	}
 	if t.Service && len(ls.etcd) > 0 {
-		wrap(ls.etcd, tlslistener.Config{Name: "etcd", Slots: handshakes, Protocol: t.Protocol.Modern(), Mutual: t.ValidateService, NextProtocols: []string{"h2"}})
+		wrap(ls.etcd, tlslistener.Config{Name: "etcd", Slots: handshakes, Protocol: t.Protocol.Modern(), Mutual: t.ValidateService, AllowNoCertificate: true,
+			NextProtocols: []string{"h2"}})
 	}
 }
 

@@ -27,5 +27,6 @@
 //	queue                 hierarchical fair queueing
 //	limits, pool          resources, the memory budget, and each client's share
 //	controller, transfer  claims, and the detection of stalled transfers
+//	login                 the rate of password checks
 //	scheduler             the window of updates in flight
 package admission

@@ -23,6 +23,8 @@ const (
 	// Processors counts the scans that are running. A scan offers its processor to others after
 	// every Quantum of work.
 	Processors
+	// Logins counts the password checks that are running. See Controller.EndLogin.
+	Logins
 )
 
 // Sizes of claims for memory, in bytes. Small, medium and large claims draw on separate parts of
@@ -101,6 +103,7 @@ func (l Limits) capacities() (c [poolCount]int64) {
 	c[shortScans] = maxScans
 	c[longScans] = maxScans
 	c[processors] = l.Processors
+	c[logins] = 1
 
 	unit := min(l.Memory, maxPartitionedMemory) / 48
 	c[smallRequests] = unit

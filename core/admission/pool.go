@@ -20,6 +20,7 @@ const (
 	shortScans
 	longScans
 	processors
+	logins
 	poolCount
 
 	// noPool is the pool of a claim that is empty or lies within its connection's allowance.
@@ -28,7 +29,7 @@ const (
 
 var poolNames = [poolCount]string{"streams", "watchers", "small_requests", "medium_requests", "large_requests", "reserve_requests",
 	"small_responses", "medium_responses", "large_responses", "reserve_responses",
-	"update_responses", "short_scans", "long_scans", "processors"}
+	"update_responses", "short_scans", "long_scans", "processors", "logins"}
 
 // poolOf returns the pool from which a claim of the given size draws.
 func poolOf(r Resource, size int64) poolID {
@@ -55,6 +56,8 @@ func poolOf(r Resource, size int64) poolID {
 		return shortScans
 	case LongScans:
 		return longScans
+	case Logins:
+		return logins
 	default:
 		return processors
 	}

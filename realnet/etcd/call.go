@@ -15,6 +15,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
@@ -33,6 +34,8 @@ type caller struct {
 	stream    *stream
 	user      string
 	account   *guard.Account // pays for the call
+	login     *auth.Login    // the call's token, or nil if it has none
+	session   *session       // nil unless the token has been verified
 	forwarded bool           // set if the call arrived over the link, so it must not use the link again
 	// response pays for the result of the call's latest read or update, until it is sent. It is nil
 	// if that result needs no more than freeBytes.
@@ -131,15 +134,16 @@ func (s *Server) register(service grpc.ServiceDesc) {
 // runs it on the goroutine that reads the connection, right after the call's headers.
 func (s *Server) admit(ctx context.Context, info *tap.Info) (context.Context, error) {
 	c := connOf(ctx)
-	hasRole := c.hasRole()
-	slot := c.account.NewClaim(admission.Streams)
+	call := c.newCaller(ctx)
+	hasRole := call.hasRole()
+	slot := call.account.NewClaim(admission.Streams)
 	// A health check must succeed on a node that is at its limit, so each connection has a spare
 	// stream for it.
 	counted := slot.Resize(1)
 	if !counted && (info.FullMethodName != health.Health_Check_FullMethodName || c.usesSpareStream()) {
 		err := rpctypes.ErrGRPCRequestTooManyRequests
 		if !hasRole && s.needsRole(info.FullMethodName) && s.followsMaster() {
-			err = rpctypes.ErrGRPCPermissionDenied
+			err = s.denial(call, info.FullMethodName)
 		}
 		m, began := s.meters.begin(info.FullMethodName)
 		m.end(ctx, began, err)
@@ -149,7 +153,8 @@ func (s *Server) admit(ctx context.Context, info *tap.Info) (context.Context, er
 	if !counted {
 		c.spare = st
 	}
-	return context.WithValue(ctx, callerKey{}, &caller{conn: c, stream: st, user: c.user, account: c.account}), nil
+	call.stream = st
+	return context.WithValue(ctx, callerKey{}, call), nil
 }
 
 // needsRole reports whether a method is denied to every caller without a role.
@@ -167,8 +172,8 @@ func (s *Server) needsRole(method string) bool {
 
 // checkRole denies a call of a caller without a role before its request is received. The local
 // policy may be stale, so a linearizable read confirms the denial.
-func (s *Server) checkRole(ctx context.Context, c *conn, method string) error {
-	if c.hasRole() || !s.needsRole(method) || c.isNode && method == forwardMethod {
+func (s *Server) checkRole(ctx context.Context, c *caller, method string) error {
+	if c.hasRole() || !s.needsRole(method) || c.conn.isNode && method == forwardMethod {
 		return nil
 	}
 	view, err := s.view(ctx, false)
@@ -197,10 +202,14 @@ func (s *Server) intercept(_ any, stream grpc.ServerStream, info *grpc.StreamSer
 	if requiresMaster(ctx) && !s.followsMaster() {
 		return rpctypes.ErrGRPCNoLeader
 	}
-	if err := s.checkRole(ctx, c.conn, info.FullMethod); err != nil {
+	admitted := &admittedStream{ServerStream: stream, caller: c, oneRequest: !info.IsClientStream}
+	if err := s.identify(ctx, info.FullMethod); err != nil {
+		return statusOf(s.refuse(admitted, info.FullMethod, err))
+	}
+	if err := s.checkRole(ctx, c, info.FullMethod); err != nil {
 		return statusOf(err)
 	}
-	return s.clientError(serve(s, &admittedStream{ServerStream: stream, caller: c, oneRequest: !info.IsClientStream}))
+	return s.clientError(s.serveInSession(admitted, info, serve))
 }
 
 // admittedStream charges the messages of a call to the account of its connection.

@@ -39,13 +39,16 @@ func (l listener) Accept() (net.Conn, error) {
 // responses (see frames.go), so that each stream can wait for its memory separately.
 type conn struct {
 	net.Conn
-	server  *Server
-	user    string // user named by the client certificate, or command.Anonymous
-	isNode  bool   // whether the peer presented a verified node certificate
-	slot    guard.Slot
-	account *guard.Account
-	ctx     context.Context // cancelled when the connection is closed
-	end     func()
+	server *Server
+	user   string // user named by the client certificate, or command.Anonymous
+	isNode bool   // whether the peer presented a verified node certificate
+	// unidentified is true if the port needs an identity and the client presented no certificate. Only
+	// a token then gives access, whatever the policy grants to command.Anonymous.
+	unidentified bool
+	slot         guard.Slot
+	account      *guard.Account
+	ctx          context.Context // cancelled when the connection is closed
+	end          func()
 
 	// Only gRPC's reading goroutine uses reader and spare.
 	reader frameReader
@@ -65,6 +68,7 @@ func (s *Server) newConn(nc net.Conn) *conn {
 	guard.BoundUnsent(nc)
 	identity := tlslistener.Describe(nc).Identity
 	c := &conn{Conn: nc, server: s, user: command.UserNamed(identity.Name), isNode: identity.Verified && identity.Node, streams: map[uint32]*stream{}}
+	c.unidentified = s.cfg.NeedsIdentity && !identity.Verified
 	c.reader.passing = prefaceBytes
 	c.account = s.cfg.Gate.Open(c.user, nc.RemoteAddr(), c.hasRole)
 	c.ctx, c.end = context.WithCancel(s.ctx)
@@ -76,12 +80,15 @@ func (s *Server) newConn(nc net.Conn) *conn {
 // hasRole reports whether the client may use more than a minimum of the node's resources. A node
 // that forwards over the link acts for many users.
 func (c *conn) hasRole() bool {
-	return c.server.node.Policy().HasRole(c.user) || c.isNode && c.server.usesLink()
+	return !c.unidentified && c.server.node.Policy().HasRole(c.user) || c.isNode && c.server.usesLink()
 }
 
 // slotCaller returns the identity under which the connection holds its slot. A policy that is still
 // pending may lack the user's role, so it does not count against the user.
 func (c *conn) slotCaller() guard.Caller {
+	if c.unidentified {
+		return guard.Caller{HasRole: func() bool { return false }}
+	}
 	return guard.Caller{Name: c.user, Node: c.isNode, HasRole: func() bool { return c.server.node.PolicyPending() || c.hasRole() }}
 }
 
@@ -100,6 +107,7 @@ func (c *conn) evict() {
 
 // release frees the resources of a closed connection.
 func (c *conn) release() {
+	c.pruneSessions()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, st := range c.streams { // order does not matter
@@ -140,7 +148,7 @@ const roleCheckPeriod = 5 * time.Second
 // recheckRole closes a connection whose client has lost its last role but keeps its streams open. The
 // calls that were in flight have one period to end with their proper result.
 func (c *conn) recheckRole() {
-	hasRole := c.hasRole()
+	hasRole := c.hasRole() || c.hasSessionWithRole()
 	c.mu.Lock()
 	inUse := len(c.streams) > 0
 	overdue := inUse && !hasRole && c.lostRole

@@ -15,6 +15,7 @@
 // # Reading order
 //
 //	server, call                    the gRPC server and the interceptor for all calls
+//	identify, auth, session         tokens, password checks, and the logins of a connection
 //	kv, convert, errors             the KV service, and conversion of messages and errors
 //	store, node, reads              authorization and updates, event loop calls, linearizable reads
 //	watch, watchstream, watchround  single watchers, watch streams, and reading their events

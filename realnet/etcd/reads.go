@@ -12,7 +12,7 @@ import (
 )
 
 // view returns a view of the local state machine for a serializable or linearizable read. The
-// caller must release it.
+// caller must release it. A linearizable read also verifies the token of the call.
 func (s *Server) view(ctx context.Context, serializable bool) (*kvstore.View, error) {
 	if serializable {
 		return s.serializableView(ctx)
@@ -20,6 +20,16 @@ func (s *Server) view(ctx context.Context, serializable bool) (*kvstore.View, er
 	if err := s.awaitKeySpace(ctx); err != nil {
 		return nil, err
 	}
+	view, err := s.currentView(ctx)
+	if c, isCall := ctx.Value(callerKey{}).(*caller); err == nil && isCall && !c.session.validIn(view.Policy()) {
+		view.Release()
+		return nil, rpctypes.ErrGRPCInvalidAuthToken
+	}
+	return view, err
+}
+
+// currentView returns the view for a linearizable read, at any cluster version.
+func (s *Server) currentView(ctx context.Context) (*kvstore.View, error) {
 	view, _, err := s.linearizableView(ctx)
 	if errors.Is(err, replica.ErrNotMaster) {
 		view, err = s.viewThroughLink(ctx)

@@ -24,6 +24,7 @@ type Server struct {
 	pb.UnimplementedLeaseServer
 	pb.UnimplementedClusterServer
 	pb.UnimplementedMaintenanceServer
+	pb.UnimplementedAuthServer
 
 	cfg                 backend.Config
 	node                backend.Node
@@ -38,6 +39,10 @@ type Server struct {
 
 	applied applied
 	enabled atomic.Bool // set once awaitKeySpace has seen the key space
+
+	sessions     sessions
+	passwords    *passwordCache
+	failedLogins atomic.Uint64
 
 	forwardersMu sync.Mutex
 	forwarders   map[string]*forwarder // keyed by node name
@@ -63,6 +68,10 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 	s := &Server{cfg: cfg, node: node, clusterID: numberOf(cfg.ClusterID), memberID: numberOf(cfg.Name),
 		warnings: guard.NewWarnings(cfg.Log.With("port", "etcd")), forwarders: map[string]*forwarder{}}
 	s.ctx, s.end = context.WithCancel(context.Background())
+	s.passwords = newPasswordCache()
+	s.sessions.changed = make(chan struct{}, 1)
+	s.sessions.byConn = map[*conn][]*session{}
+	s.wg.Go(s.endStaleSessions)
 	s.methods = map[string]grpc.MethodHandler{readIndexMethod: methodOf(s.ownReadIndex), keepAliveMethod: methodOf(s.keepAlive)}
 	s.grpc = grpc.NewServer(s.options()...)
 	// Register only the Check method of the health service, because etcd clients do not use the
@@ -72,7 +81,7 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 	check.Streams = nil
 	check.Methods = []grpc.MethodDesc{{MethodName: "Check", Handler: methodOf(s.Check)}}
 	for _, service := range []grpc.ServiceDesc{pb.KV_ServiceDesc, pb.Watch_ServiceDesc, pb.Lease_ServiceDesc, pb.Cluster_ServiceDesc,
-		pb.Maintenance_ServiceDesc, check, forwardService} {
+		pb.Maintenance_ServiceDesc, pb.Auth_ServiceDesc, check, forwardService} {
 		s.register(service)
 	}
 	s.meters = newMethodMeters(s.grpc.GetServiceInfo())
@@ -103,7 +112,10 @@ func (s *Server) connStreams() uint32 {
 }
 
 // Published implements backend.Port.
-func (s *Server) Published() { s.applied.publish(s.node.Reads().Applied()) }
+func (s *Server) Published() {
+	s.applied.publish(s.node.Reads().Applied())
+	s.sessions.publish(s.node.Policy())
+}
 
 // Drain implements backend.Port. GracefulStop returns at the latest when Close is called.
 func (s *Server) Drain() { go s.grpc.GracefulStop() }

@@ -86,7 +86,7 @@ func (m *methodMeter) stats(method string) backend.MethodStats {
 
 // Stats implements backend.Port.
 func (s *Server) Stats() backend.Stats {
-	st := backend.Stats{Connections: s.connections.Load(), Watchers: s.cfg.Watchers.SpanWatchers(), Methods: []backend.MethodStats{}}
+	st := backend.Stats{Connections: s.connections.Load(), Watchers: s.cfg.Watchers.SpanWatchers(), FailedLogins: s.failedLogins.Load(), Methods: []backend.MethodStats{}}
 	for method, m := range s.meters { // the result is sorted below
 		if one := m.stats(method); one.InFlight > 0 || len(one.Ended) > 0 {
 			st.Methods = append(st.Methods, one)

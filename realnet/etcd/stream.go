@@ -199,14 +199,14 @@ func (st *stream) receive(ctx context.Context, m any, only bool) error {
 	}
 	var claim *guard.Claim
 	if size > freeBytes {
-		claim = st.conn.account.NewClaim(admission.Requests)
+		claim = callerOf(ctx).account.NewClaim(admission.Requests)
 		if err := claim.Acquire(ctx, int64(size)); err != nil {
 			return admissionError(err)
 		}
 	}
 	body, err := st.awaitBody(ctx, size, claim, only)
 	if err == nil {
-		claim, err = decode(ctx, st.conn.account, body, m, claim)
+		claim, err = decode(ctx, callerOf(ctx).account, body, m, claim)
 	}
 	st.conn.mu.Lock()
 	defer st.conn.mu.Unlock()

@@ -127,6 +127,8 @@ func (ws *watchStream) check() error {
 	switch s := ws.server; {
 	case ws.consumer.InDoubt():
 		return errNoState
+	case !ws.caller.session.validIn(s.node.Policy()):
+		return rpctypes.ErrGRPCInvalidAuthToken
 	case !s.followsMaster() && requiresMaster(ws.ctx):
 		return rpctypes.ErrGRPCNoLeader
 	}

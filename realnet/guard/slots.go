@@ -207,6 +207,26 @@ func (a *Slots) joinUser(p *Slot, caller Caller) {
 	p.user.open[p] = struct{}{}
 }
 
+// leaveUser undoes joinUser. a.mu must be held.
+func (a *Slots) leaveUser(p *Slot) {
+	delete(p.user.open, p)
+	if len(p.user.open) == 0 {
+		delete(a.users, p.user.userKey)
+	}
+}
+
+// Reassign makes the slot count as one of caller, who has authenticated on the open connection. It
+// does nothing if the slot was evicted or released.
+func (p *Slot) Reassign(caller Caller) {
+	a := p.slots
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if _, open := a.open[p]; open {
+		a.leaveUser(p)
+		a.joinUser(p, caller)
+	}
+}
+
 // LogValue implements slog.LogValuer.
 func (a *Slots) LogValue() slog.Value {
 	p := a.Stats()
@@ -372,10 +392,7 @@ func (a *Slots) remove(p *Slot) {
 		return // already evicted or released
 	}
 	delete(a.open, p)
-	delete(p.user.open, p)
-	if len(p.user.open) == 0 {
-		delete(a.users, p.user.userKey)
-	}
+	a.leaveUser(p)
 	p.origin.slots--
 	if p.origin.slots == 0 {
 		delete(a.origins, p.origin.address)

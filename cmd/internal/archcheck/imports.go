@@ -138,6 +138,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{simCLI, "github.com/spf13/pflag", "the flags of arakoon-sim"},
 	{simCLI, "golang.org/x/sync/errgroup", "limiting the number of concurrent runs"},
 	{simCLI, "golang.org/x/sys", "system calls that the standard library lacks"},
+	{"cmd/arakoon/cli", "golang.org/x/term", "reading a password without echo"},
 	{"cmd", "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"cmd", "github.com/spf13/cobra", "command-line subcommands"},
 	{"cmd", "github.com/spf13/pflag", "command-line flags"},

@@ -43,6 +43,7 @@ type Stats struct {
 	RequestBytes  int64         `json:"request_bytes"` // request memory in use beyond the per-connection allowance
 	ResponseBytes int64         `json:"answer_bytes"`  // response memory in use beyond the per-connection allowance
 	Evicted       uint64        `json:"evicted"`       // connections closed to reclaim memory
+	FailedLogins  uint64        `json:"failed_logins"` // logins with a wrong password or an unknown user
 	Methods       []MethodStats `json:"methods"`       // methods that have been called, sorted by name
 }
 
@@ -69,6 +70,7 @@ type Config struct {
 	// MasterEnables is true if the master enables the etcd key space without a command.
 	MasterEnables bool
 	Encrypted     bool         // true if the port uses TLS
+	NeedsIdentity bool         // true if a client needs a certificate or a token, even in a cluster without users
 	Dialer        certs.Dialer // connects to the etcd ports of other nodes
 	// Slots limits the number of connections. It is shared with the client port because both ports
 	// draw on the same file descriptor limit.

@@ -72,7 +72,7 @@ func (p *Port) serverConfig(b *certs.Bundle, conn *Conn) *tls.Config {
 	c.ClientCAs = b.Pool
 	c.ClientAuth = tls.RequestClientCert
 	c.NextProtos = p.cfg.NextProtocols
-	if p.cfg.Mutual {
+	if p.cfg.Mutual && !p.cfg.AllowNoCertificate {
 		c.ClientAuth = tls.RequireAnyClientCert
 	}
 	c.VerifyConnection = func(s tls.ConnectionState) error {

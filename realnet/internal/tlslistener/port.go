@@ -20,10 +20,13 @@ type Config struct {
 	Protocol certs.Protocol
 	// Mutual requires clients to present a valid certificate. If it is false, a client without one
 	// is admitted as unauthenticated.
-	Mutual         bool
-	AllowPlaintext bool   // also accept connections without TLS
-	Optional       bool   // like AllowPlaintext, but logs a warning (used while migrating to TLS)
-	Refusal        []byte // response to refused plaintext connections, in the port's own protocol
+	Mutual bool
+	// AllowNoCertificate makes a Mutual port admit a client that presents no certificate at all. The
+	// port's protocol must then authenticate the client.
+	AllowNoCertificate bool
+	AllowPlaintext     bool   // also accept connections without TLS
+	Optional           bool   // like AllowPlaintext, but logs a warning (used while migrating to TLS)
+	Refusal            []byte // response to refused plaintext connections, in the port's own protocol
 	// NextProtocols lists the protocols offered through ALPN. gRPC clients require "h2".
 	NextProtocols []string
 	CPU           Semaphore // limits the CPUs used for handshakes, shared by all ports of a node

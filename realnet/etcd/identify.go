@@ -1,0 +1,157 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"strings"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	health "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+)
+
+// The user of a call is the user of its token. Without a token, it is the user of the connection's
+// certificate, or else command.Anonymous.
+//
+// Clients log in again after the errors for an invalid token and an empty user name, and then repeat
+// the call. These errors must therefore never be returned for an update that may have been executed.
+
+// newCaller returns the caller of a new call, as far as the local policy can identify it. It does not
+// block.
+func (c *conn) newCaller(ctx context.Context) *caller {
+	call := &caller{conn: c, user: c.user, account: c.account, login: loginOf(ctx)}
+	if call.login != nil && c.server.node.Policy().Accepts(*call.login) {
+		call.joinSession()
+	}
+	return call
+}
+
+// loginOf returns the login in the metadata of a call, or nil if the call has no token.
+func loginOf(ctx context.Context) *auth.Login {
+	for _, key := range [...]string{rpctypes.TokenFieldNameGRPC, rpctypes.TokenFieldNameSwagger} {
+		if tokens := metadata.ValueFromIncomingContext(ctx, key); len(tokens) > 0 {
+			return new(auth.ParseLogin(strings.TrimPrefix(tokens[0], "Bearer ")))
+		}
+	}
+	return nil
+}
+
+// joinSession makes the user of c.login, which must have been verified, the user of the call.
+func (c *caller) joinSession() {
+	c.session = c.conn.openSession(*c.login)
+	c.user = c.session.login.User
+	c.account = c.session.account
+}
+
+// hasRole reports whether the caller may use more than a minimum of the node's resources.
+func (c *caller) hasRole() bool {
+	if c.session != nil {
+		return c.session.hasRole()
+	}
+	return c.conn.hasRole()
+}
+
+// identify completes the identification of the caller. It returns etcd's error if the token is
+// invalid, or if the method is not open to a caller without credentials. The local policy may be
+// stale, so a linearizable read confirms a refusal that depends on it.
+func (s *Server) identify(ctx context.Context, method string) error {
+	c := callerOf(ctx)
+	if c.session != nil || method == pb.Auth_Authenticate_FullMethodName || method == health.Health_Check_FullMethodName {
+		return nil
+	}
+	if c.login == nil {
+		refusal := s.checkCredentials(c, s.node.Policy(), method)
+		if refusal == nil || c.conn.unidentified {
+			return refusal
+		}
+	}
+	policy, err := s.currentPolicy(ctx)
+	if err != nil {
+		return err
+	}
+	if c.login != nil && policy.Accepts(*c.login) {
+		c.joinSession()
+		return nil
+	}
+	return s.checkCredentials(c, policy, method)
+}
+
+// checkCredentials returns the error for a caller that has no valid token, or nil if the caller may
+// continue as the user of its connection. Like etcd, a cluster without users ignores tokens.
+func (s *Server) checkCredentials(c *caller, policy *auth.Policy, method string) error {
+	switch {
+	case c.login != nil && !policy.Open():
+		return rpctypes.ErrGRPCInvalidAuthToken
+	case c.conn.unidentified:
+		return rpctypes.ErrGRPCUserEmpty
+	case c.user != command.Anonymous || policy.Open() || policy.HasUser(command.Anonymous) || s.needsNoUser(method):
+		return nil
+	default:
+		return rpctypes.ErrGRPCUserEmpty
+	}
+}
+
+// denial returns the error for a caller without a role, according to the local policy.
+func (s *Server) denial(c *caller, method string) error {
+	if c.session != nil {
+		return rpctypes.ErrGRPCPermissionDenied
+	}
+	return cmp.Or(s.checkCredentials(c, s.node.Policy(), method), rpctypes.ErrGRPCPermissionDenied)
+}
+
+// needsNoUser reports whether a port that admits anonymous clients serves a method to them even if
+// there is no user command.Anonymous.
+func (s *Server) needsNoUser(method string) bool {
+	return method == pb.Auth_AuthStatus_FullMethodName || method == forwardMethod && s.usesLink()
+}
+
+// currentPolicy returns the users and roles with a linearizable read.
+func (s *Server) currentPolicy(ctx context.Context) (*auth.Policy, error) {
+	view, err := s.currentView(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer view.Release()
+	return view.Policy(), nil
+}
+
+// refuse ends a call for which identify has failed. Like etcd, it reports missing or invalid
+// credentials to each new watcher instead of failing the watch stream.
+func (s *Server) refuse(stream grpc.ServerStream, method string, reason error) error {
+	if method != pb.Watch_Watch_FullMethodName || !errors.Is(reason, rpctypes.ErrGRPCInvalidAuthToken) && !errors.Is(reason, rpctypes.ErrGRPCUserEmpty) {
+		return reason
+	}
+	c := callerOf(stream.Context())
+	for {
+		creates, err := receivesCreateRequest(stream)
+		c.takeRequest().Release()
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if !creates {
+			continue
+		}
+		response := &pb.WatchResponse{Header: &pb.ResponseHeader{}, WatchId: noWatcher, Created: true, Canceled: true, CancelReason: reason.Error()}
+		if !c.conn.unidentified {
+			response.Header = s.localHeader(stream.Context())
+		}
+		if err := stream.SendMsg(response); err != nil {
+			return err
+		}
+	}
+}
+
+func receivesCreateRequest(stream grpc.ServerStream) (bool, error) {
+	var r pb.WatchRequest
+	err := stream.RecvMsg(&r)
+	return r.GetCreateRequest() != nil, err
+}

@@ -1,0 +1,185 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+)
+
+// session is the use of one login on one connection. Its calls are charged to the login's user. It
+// ends with the connection, or when the local policy no longer accepts the login.
+type session struct {
+	server  *Server
+	login   auth.Login
+	account *guard.Account
+	ctx     context.Context // cancelled when the session ends
+	end     func()
+	// accepted is the last policy that was found to accept the login.
+	accepted atomic.Pointer[auth.Policy]
+}
+
+// validIn reports whether policy accepts the session's login. A call without a session needs no
+// login, so the result is true if se is nil.
+func (se *session) validIn(policy *auth.Policy) bool {
+	if se == nil || policy != nil && se.accepted.Load() == policy {
+		return true
+	}
+	if !policy.Accepts(se.login) {
+		return false
+	}
+	se.accepted.Store(policy)
+	return true
+}
+
+func (se *session) hasRole() bool {
+	policy := se.server.node.Policy()
+	return se.validIn(policy) && policy.HasRole(se.login.User)
+}
+
+// sessions holds the sessions of all connections.
+type sessions struct {
+	policy  *auth.Policy  // the policy at the last call of publish, accessed only by the event loop
+	changed chan struct{} // signals a new policy, with capacity 1
+
+	mu     sync.Mutex
+	byConn map[*conn][]*session // contains no empty lists
+}
+
+// publish wakes endStaleSessions if the policy has changed. It must be called from the event loop.
+func (all *sessions) publish(policy *auth.Policy) {
+	if policy == all.policy {
+		return
+	}
+	all.policy = policy
+	select {
+	case all.changed <- struct{}{}:
+	default:
+	}
+}
+
+// openSession returns the connection's session for a verified login. If the connection's own user
+// has no role, the connection holds its slot as the user of the login from now on.
+func (c *conn) openSession(login auth.Login) *session {
+	all := &c.server.sessions
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, se := range all.byConn[c] {
+		if se.login == login {
+			return se
+		}
+	}
+	se := &session{server: c.server, login: login}
+	se.account = c.server.cfg.Gate.Open(login.User, c.RemoteAddr(), se.hasRole)
+	se.ctx, se.end = context.WithCancel(context.Background())
+	all.byConn[c] = append(all.byConn[c], se)
+	c.pruneSessionsLocked() // the connection may have been closed or the password changed since the check
+	return se
+}
+
+// pruneSessions ends the connection's sessions that are no longer valid, or all of them if the
+// connection is closed.
+func (c *conn) pruneSessions() {
+	c.server.sessions.mu.Lock()
+	defer c.server.sessions.mu.Unlock()
+	if len(c.server.sessions.byConn[c]) > 0 {
+		c.pruneSessionsLocked()
+	}
+}
+
+func (c *conn) pruneSessionsLocked() {
+	s := c.server
+	holder := c.slotCaller()
+	hasRole := c.hasRole()
+	var valid []*session
+	for _, se := range s.sessions.byConn[c] {
+		if c.ctx.Err() != nil || !se.validIn(s.node.Policy()) {
+			se.end()
+			se.account.Close()
+			continue
+		}
+		valid = append(valid, se)
+		if !hasRole && se.hasRole() {
+			hasRole = true
+			holder = guard.Caller{Name: se.login.User, HasRole: func() bool { return s.node.Policy().HasRole(se.login.User) }}
+		}
+	}
+	c.slot.Reassign(holder)
+	s.sessions.byConn[c] = valid
+	if len(valid) == 0 {
+		delete(s.sessions.byConn, c)
+	}
+}
+
+// hasSessionWithRole reports whether the user of one of the connection's sessions has a role.
+func (c *conn) hasSessionWithRole() bool {
+	all := &c.server.sessions
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return slices.ContainsFunc(all.byConn[c], (*session).hasRole)
+}
+
+// endStaleSessions checks all sessions after each change of the policy, until the server is closed.
+func (s *Server) endStaleSessions() {
+	for {
+		select {
+		case <-s.sessions.changed:
+		case <-s.ctx.Done():
+			return
+		}
+		s.passwords.prune(s.node.Policy())
+		s.sessions.mu.Lock()
+		conns := slices.Collect(maps.Keys(s.sessions.byConn))
+		s.sessions.mu.Unlock()
+		for _, c := range conns {
+			c.pruneSessions()
+		}
+	}
+}
+
+// waitsIndefinitely reports whether a call can stay open for any length of time. Every such call is
+// safe to repeat.
+func waitsIndefinitely(info *grpc.StreamServerInfo) bool {
+	return info.IsServerStream || info.FullMethod == "/v3lockpb.Lock/Lock" || info.FullMethod == "/v3electionpb.Election/Campaign"
+}
+
+// serveInSession runs the handler of a call. If the call can stay open, it is ended together with the
+// caller's session.
+func (s *Server) serveInSession(stream *admittedStream, info *grpc.StreamServerInfo, serve grpc.StreamHandler) error {
+	se := stream.caller.session
+	if se == nil || !waitsIndefinitely(info) {
+		return serve(s, stream)
+	}
+	outer := stream.Context()
+	ctx, cancel := context.WithCancel(outer)
+	defer cancel()
+	defer context.AfterFunc(se.ctx, cancel)()
+	stream.ServerStream = streamWithContext{stream.ServerStream, ctx}
+	err := serve(s, stream)
+	if err == nil || outer.Err() != nil || se.ctx.Err() == nil && se.validIn(s.node.Policy()) {
+		return err
+	}
+	// A node that is replacing its store has no policy. The error for an invalid token would make
+	// its clients give up their watches instead of moving them to another node.
+	policy, err := s.currentPolicy(outer)
+	if err != nil || se.validIn(policy) {
+		return cmp.Or(err, errNoState)
+	}
+	return rpctypes.ErrGRPCInvalidAuthToken
+}
+
+type streamWithContext struct {
+	grpc.ServerStream
+	ctx context.Context
+}
+
+// Context implements grpc.ServerStream.
+func (s streamWithContext) Context() context.Context { return s.ctx }
