@@ -13,7 +13,7 @@ import (
 func TestKeySet_SeekingAgreesWithCheckingEveryKey(t *testing.T) {
 	word := rapid.Map(rapid.SliceOfN(rapid.SampledFrom([]byte{0, 'a', 'b', 0xff}), 0, 3), func(b []byte) string { return string(b) })
 	rapid.Check(t, func(t *rapid.T) {
-		u := newUser("u", "", nil)
+		u := newUser("u", credentials{}, nil)
 		for _, prefix := range rapid.SliceOfN(word, 0, 6).Draw(t, "prefixes") {
 			u, _ = u.withGrant(command.Grant{Role: command.Role(rapid.IntRange(1, 3).Draw(t, "role")), Prefix: prefix})
 		}

@@ -57,13 +57,14 @@ var (
 	mHistoryBytes = gauge("etcd_history_bytes", "Size of the old versions and events in the etcd key space.")
 	mRestoring    = gauge("etcd_restoring", "1 while etcd clients are refused because a restore has not finished.")
 
-	mEtcdCalls    = counter("etcd_calls", "Number of completed calls and streams on etcd_port, by gRPC status code. Forwarded calls are counted on the node that the client is connected to.", "method", "code")
-	mEtcdInFlight = gauge("etcd_calls_under_way", "Number of in-flight calls and open streams on etcd_port.", "method")
-	mEtcdDuration = histogram("etcd_call_duration_seconds", "Time from the start of a unary call to its response.", "method")
-	mEtcdOpen     = gauge("etcd_connections", "Number of open connections to etcd_port. They count towards the connection limit of the client port.")
-	mEtcdWatchers = gauge("etcd_watchers", "Number of watchers across all streams on etcd_port.")
-	mEtcdBuffered = gauge("etcd_buffered_bytes", "Memory for requests and responses on all client ports. See arakoon_admission_held for details.", "kind")
-	mEtcdEvicted  = counter("etcd_connections_evicted", "Number of connections to etcd_port that were closed because a transfer had stalled. See arakoon_admission_stalls_total for details.")
+	mEtcdCalls        = counter("etcd_calls", "Number of completed calls and streams on etcd_port, by gRPC status code. Forwarded calls are counted on the node that the client is connected to.", "method", "code")
+	mEtcdInFlight     = gauge("etcd_calls_under_way", "Number of in-flight calls and open streams on etcd_port.", "method")
+	mEtcdDuration     = histogram("etcd_call_duration_seconds", "Time from the start of a unary call to its response.", "method")
+	mEtcdOpen         = gauge("etcd_connections", "Number of open connections to etcd_port. They count towards the connection limit of the client port.")
+	mEtcdWatchers     = gauge("etcd_watchers", "Number of watchers across all streams on etcd_port.")
+	mEtcdBuffered     = gauge("etcd_buffered_bytes", "Memory for requests and responses on all client ports. See arakoon_admission_held for details.", "kind")
+	mEtcdFailedLogins = counter("etcd_logins_failed", "Number of logins on etcd_port that were refused for a wrong password or an unknown user.")
+	mEtcdEvicted      = counter("etcd_connections_evicted", "Number of connections to etcd_port that were closed because a transfer had stalled. See arakoon_admission_stalls_total for details.")
 )
 
 // etcd emits the etcd metrics. It does nothing if p is nil.
@@ -86,6 +87,7 @@ func (c scrape) etcdPort(st *backend.Stats) {
 	c.value(mEtcdWatchers, float64(st.Watchers))
 	c.value(mEtcdBuffered, float64(st.RequestBytes), "requests")
 	c.value(mEtcdBuffered, float64(st.ResponseBytes), "answers")
+	c.value(mEtcdFailedLogins, float64(st.FailedLogins))
 	c.value(mEtcdEvicted, float64(st.Evicted))
 	for _, m := range st.Methods {
 		c.value(mEtcdInFlight, float64(m.InFlight), m.Name)

@@ -19,6 +19,7 @@ import (
 // get the same error after the same work.
 func (s *Server) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
 	if len(r.Name) > command.MaxUserNameBytes || len(r.Password) > command.MaxPasswordBytes {
+		s.logFailedLogin(callerOf(ctx), s.node.Policy(), r.Name)
 		return nil, rpctypes.ErrGRPCAuthFailed // such a request must not hold its memory in the queue
 	}
 	policy, err := s.currentPolicy(ctx)

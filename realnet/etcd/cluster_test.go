@@ -44,7 +44,7 @@ type cluster struct {
 }
 
 // newCluster starts n nodes, and returns when each of them serves every kind of request.
-func newCluster(t *testing.T, n int, limits guard.Limits) *cluster {
+func newCluster(t *testing.T, n int, limits guard.Limits, adjust ...func(*realnet.Config)) *cluster {
 	ca, err := authority.Create(t.TempDir(), time.Now().Add(time.Hour))
 	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(context.Background(), 6*nettest.Timeout)
@@ -65,6 +65,9 @@ func newCluster(t *testing.T, n int, limits guard.Limits) *cluster {
 	}
 	for _, cfg := range configs {
 		cfg.Nodes = c.nodes
+		for _, f := range adjust {
+			f(&cfg)
+		}
 		s, err := realnet.Start(cfg)
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, s.Close()) })

@@ -1,0 +1,199 @@
+package etcd
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	health "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+)
+
+// dialWithoutCertificate connects like a client that has only the CA certificate.
+func (c *cluster) dialWithoutCertificate(node int) *grpc.ClientConn {
+	config := c.tlsOf("root")
+	config.Certificates = nil
+	conn, err := grpc.NewClient(c.address(node), grpc.WithNoProxy(), grpc.WithTransportCredentials(credentials.NewTLS(config)))
+	require.NoError(c.t, err)
+	c.t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+// addAlice enables access control, and adds a user with a password that may write under "a/".
+func (c *cluster) addAlice() {
+	require.NoError(c.t, c.root.AddUser(c.ctx, "root"))
+	require.NoError(c.t, c.root.AddUser(c.ctx, "alice"))
+	require.NoError(c.t, c.root.GrantRole(c.ctx, "alice", command.Grant{Role: command.RoleWrite, Prefix: "a/"}))
+	require.NoError(c.t, c.root.SetPassword(c.ctx, "alice", "secret"))
+}
+
+func logIn(ctx context.Context, conn *grpc.ClientConn, name, password string) (token string, err error) {
+	response, err := pb.NewAuthClient(conn).Authenticate(ctx, &pb.AuthenticateRequest{Name: name, Password: password})
+	return response.GetToken(), err
+}
+
+func (c *cluster) withToken(token string) context.Context {
+	return metadata.AppendToOutgoingContext(c.ctx, rpctypes.TokenFieldNameGRPC, token)
+}
+
+func putAs(ctx context.Context, conn *grpc.ClientConn, key string) error {
+	_, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte(key)})
+	return err
+}
+
+func (c *cluster) watchAs(ctx context.Context, conn *grpc.ClientConn) watching {
+	stream, err := pb.NewWatchClient(conn).Watch(ctx)
+	require.NoError(c.t, err)
+	return watching{c.t, stream}
+}
+
+var watchAlicesKey = &pb.WatchCreateRequest{Key: []byte("a/1")}
+
+func TestPasswords(t *testing.T) {
+	c := newCluster(t, 3, guard.Limits{})
+	master, follower := c.roles()
+	conn := c.dialWithoutCertificate(follower)
+	_, err := logIn(c.ctx, conn, "alice", "secret")
+	require.ErrorIs(t, err, rpctypes.ErrGRPCAuthNotEnabled)
+	require.NoError(t, putAs(c.withToken("abc.1"), conn, "k"), "a cluster without users ignores tokens")
+	require.False(t, c.authEnabled(conn))
+
+	c.addAlice()
+	require.True(t, c.authEnabled(conn))
+	token, err := logIn(c.withToken("abc.1"), c.dialWithoutCertificate(master), "alice", "secret")
+	require.NoError(t, err, "a login ignores a bad token")
+	c.badCredentialsGetTheErrorsOfEtcd(follower, conn)
+	c.aTokenActsAsItsUser(follower, conn, token)
+	c.aNewPasswordEndsTheStreams(conn, token)
+}
+
+func (c *cluster) authEnabled(conn *grpc.ClientConn) bool {
+	response, err := pb.NewAuthClient(conn).AuthStatus(c.ctx, &pb.AuthStatusRequest{})
+	require.NoError(c.t, err)
+	return response.Enabled
+}
+
+// Limit: Password
+func (c *cluster) badCredentialsGetTheErrorsOfEtcd(node int, conn *grpc.ClientConn) {
+	t := c.t
+	for _, wrong := range [][2]string{{"alice", "wrong"}, {"nobody", "secret"}, {"alice", strings.Repeat("x", command.MaxPasswordBytes+1)}} {
+		_, err := logIn(c.ctx, conn, wrong[0], wrong[1])
+		require.ErrorIs(t, err, rpctypes.ErrGRPCAuthFailed)
+	}
+	require.EqualValues(t, 3, c.ports[node].Stats().FailedLogins)
+	require.Error(t, c.root.SetPassword(c.ctx, "alice", strings.Repeat("x", command.MaxPasswordBytes+1)))
+
+	for ctx, want := range map[context.Context]error{c.ctx: rpctypes.ErrGRPCUserEmpty, c.withToken("abc.1"): rpctypes.ErrGRPCInvalidAuthToken} {
+		require.ErrorIs(t, putAs(ctx, conn, "a/1"), want)
+		_, err := pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{})
+		require.ErrorIs(t, err, want)
+		w := c.watchAs(ctx, conn)
+		for range 2 {
+			refusal := w.create(watchAlicesKey)
+			require.True(t, refusal.Created && refusal.Canceled && refusal.WatchId == noWatcher)
+			require.Equal(t, want.Error(), refusal.CancelReason)
+		}
+	}
+	require.ErrorIs(t, putAs(c.withToken("abc.1"), c.dial(node, "root"), "k"), rpctypes.ErrGRPCInvalidAuthToken, "a certificate makes up for a bad token")
+}
+
+func (c *cluster) aTokenActsAsItsUser(node int, conn *grpc.ClientConn, token string) {
+	t := c.t
+	ctx := c.withToken(token)
+	require.NoError(t, putAs(metadata.AppendToOutgoingContext(c.ctx, "authorization", "Bearer "+token), conn, "a/1"))
+	require.ErrorIs(t, putAs(ctx, conn, "k"), rpctypes.ErrGRPCPermissionDenied)
+	require.ErrorIs(t, putAs(ctx, c.dial(node, "root"), "k"), rpctypes.ErrGRPCPermissionDenied, "the certificate takes precedence")
+	require.ErrorIs(t, putAs(c.ctx, conn, "a/1"), rpctypes.ErrGRPCUserEmpty, "the connection has kept the identity")
+
+	// A caller without a role could neither send this much nor have this many streams.
+	_, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte("a/2"), Value: make([]byte, 1<<20)})
+	require.NoError(t, err)
+	for range 30 {
+		require.False(t, c.watchAs(ctx, conn).create(watchAlicesKey).Canceled)
+	}
+	var logins errgroup.Group
+	for range 50 {
+		logins.Go(func() error { _, err := logIn(ctx, conn, "alice", "secret"); return err })
+	}
+	require.NoError(t, logins.Wait())
+}
+
+func (c *cluster) aNewPasswordEndsTheStreams(conn *grpc.ClientConn, token string) {
+	t := c.t
+	ctx := c.withToken(token)
+	w := c.watchAs(ctx, conn)
+	require.False(t, w.create(watchAlicesKey).Canceled)
+	keepAlives, err := pb.NewLeaseClient(conn).LeaseKeepAlive(ctx)
+	require.NoError(t, err)
+	require.NoError(t, keepAlives.Send(&pb.LeaseKeepAliveRequest{ID: 7}))
+	_, err = keepAlives.Recv()
+	require.NoError(t, err)
+
+	require.NoError(t, c.root.SetPassword(c.ctx, "alice", "new"))
+	_, err = pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("a/1")})
+	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
+	c.put(c.dial(0, "root"), "a/1", "not for the old password")
+	_, err = w.Recv()
+	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
+	_, err = keepAlives.Recv()
+	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
+	_, err = logIn(c.ctx, conn, "alice", "secret")
+	require.ErrorIs(t, err, rpctypes.ErrGRPCAuthFailed)
+
+	token, err = logIn(ctx, conn, "alice", "new")
+	require.NoError(t, err)
+	w = c.watchAs(c.withToken(token), conn)
+	require.False(t, w.create(watchAlicesKey).Canceled)
+	require.NoError(t, c.root.RemoveUser(c.ctx, "alice"))
+	_, err = w.Recv()
+	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
+}
+
+func TestPortThatIdentifiesItsClients(t *testing.T) {
+	const slots = 16
+	c := newCluster(t, 1, guard.Limits{Connections: slots}, func(cfg *realnet.Config) { cfg.TLS.ValidateService = true })
+	conn := c.dialWithoutCertificate(0)
+	getsOnlyHealthChecks := func() {
+		require.ErrorIs(t, putAs(c.ctx, conn, "k"), rpctypes.ErrGRPCUserEmpty)
+		_, err := pb.NewAuthClient(conn).AuthStatus(c.ctx, &pb.AuthStatusRequest{})
+		require.ErrorIs(t, err, rpctypes.ErrGRPCUserEmpty)
+		require.Zero(t, c.watch(conn).create(watchAlicesKey).Header.Revision)
+		_, err = health.NewHealthClient(conn).Check(c.ctx, &health.HealthCheckRequest{})
+		require.NoError(t, err)
+	}
+	getsOnlyHealthChecks()
+	require.ErrorIs(t, putAs(c.withToken("abc.1"), conn, "k"), rpctypes.ErrGRPCUserEmpty)
+	c.addAlice()
+	require.NoError(t, c.root.AddUser(c.ctx, command.Anonymous))
+	require.NoError(t, c.root.GrantRole(c.ctx, command.Anonymous, command.Grant{Role: command.RoleWrite}))
+	getsOnlyHealthChecks()
+
+	// The oldest idle connection would be the first to be displaced, if it had not logged in.
+	_, err := logIn(c.ctx, conn, "alice", "secret")
+	require.NoError(t, err)
+	for range 2 * slots {
+		_, _ = health.NewHealthClient(c.dialWithoutCertificate(0)).Check(c.ctx, &health.HealthCheckRequest{}) // it may be displaced at once
+	}
+	require.NotZero(t, c.ports[0].cfg.Slots.Stats().Displaced)
+	require.Equal(t, 1, c.connectionsWithSessions(0))
+	require.NoError(t, conn.Close())
+	nettest.Eventually(t, "the session ends with its connection", func() bool { return c.connectionsWithSessions(0) == 0 })
+}
+
+func (c *cluster) connectionsWithSessions(node int) int {
+	all := &c.ports[node].sessions
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return len(all.byConn)
+}
