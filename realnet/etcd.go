@@ -16,10 +16,12 @@ func (s *Server) startEtcd(listeners []net.Listener) {
 	if len(listeners) == 0 {
 		return
 	}
+	s.etcdStarting.Add(1)
+	defer s.etcdStarting.Done()
 	c := &s.cfg
 	s.etcd = c.Etcd(backend.Config{ClusterID: c.ClusterID, Name: c.Name, LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, ProgressPeriod: c.EtcdProgressPeriod,
 		MasterEnables: c.EnableEtcd, Encrypted: c.TLS.Service, NeedsIdentity: c.TLS.Service && c.TLS.ValidateService && !c.TLS.Optional,
-		Dialer: s.protection.clientDialer(), Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, Log: c.Log}, s, listeners)
+		Dialer: s.protection.clientDialer(), Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, Log: c.Log, Admin: s.admin}, s, listeners)
 	s.loop.flushed = func() {
 		s.watchers.Published()
 		s.etcd.Published()
@@ -32,7 +34,10 @@ func (s *Server) etcdStats(listeners []net.Listener) func() backend.Stats {
 	if len(listeners) == 0 {
 		return nil
 	}
-	return func() backend.Stats { return s.etcd.Stats() }
+	return func() backend.Stats {
+		s.etcdStarting.Wait() // the port serves metrics as soon as it listens
+		return s.etcd.Stats()
+	}
 }
 
 // CallReplica implements backend.Node.

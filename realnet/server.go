@@ -30,19 +30,20 @@ import (
 
 // Server is a running Arakoon node. Its methods are safe for concurrent use.
 type Server struct {
-	original Config // as passed to Start
-	cfg      Config
-	replica  *replica.Replica
-	store    *kvstore.Store
-	loop     *loop
-	mail     *mailbox
-	workers  *workers
-	peers    *peer.Transport
-	gate     *guard.Gate  // shared by all client ports
-	slots    *guard.Slots // shared by all client ports
-	native   *native.Server
-	admin    *admin.Server // listens only if the node has an admin port
-	etcd     backend.Port  // nil if the node has no etcd port
+	original     Config // as passed to Start
+	cfg          Config
+	replica      *replica.Replica
+	store        *kvstore.Store
+	loop         *loop
+	mail         *mailbox
+	workers      *workers
+	peers        *peer.Transport
+	gate         *guard.Gate  // shared by all client ports
+	slots        *guard.Slots // shared by all client ports
+	native       *native.Server
+	admin        *admin.Server  // listens only if the node has an admin port
+	etcd         backend.Port   // nil if the node has no etcd port
+	etcdStarting sync.WaitGroup // done when etcd has been set
 
 	watchers   *watchers.Registry // shared by all client ports
 	protection *protection

@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/keylist"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/site"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
@@ -70,10 +70,15 @@ func tokenOf(r *http.Request) (token string, sent bool) {
 	return strings.TrimSpace(token), strings.EqualFold(scheme, "Bearer")
 }
 
+// PagesNeedIdentity implements backend.Admin.
+func (s *Server) PagesNeedIdentity() bool {
+	rules := &s.cfg.Rules
+	return rules.PagesNeedIdentity || rules.Encrypted && (s.backend.PolicyPending() || !s.backend.Policy().Open())
+}
+
 // authorizePages returns an error if the caller is not allowed to view the status pages.
 func (s *Server) authorizePages(r *http.Request) error {
-	rules := &s.cfg.Rules
-	if !rules.PagesNeedIdentity && (!rules.Encrypted || !s.backend.PolicyPending() && s.backend.Policy().Open()) {
+	if !s.PagesNeedIdentity() {
 		return nil
 	}
 	_, err := s.identify(r)
@@ -168,28 +173,19 @@ func (s *Server) privileged(action string, do adminHandler) http.HandlerFunc {
 	}
 }
 
-// errCrossSite is wrapped by the error for a request that a third-party web page may have sent
-// through an operator's browser.
-var errCrossSite = errors.New("possible cross-site request")
-
 // checkSite rejects cross-origin requests and requests for a host name that does not belong to this
-// node. The second check prevents DNS rebinding, in which an attacker points a host name at this
-// machine so that the attacker's page appears to have the same origin.
+// node.
 func (s *Server) checkSite(r *http.Request) error {
-	// CrossOriginProtection allows all GET requests, so check the request as if it were a POST.
-	if new(http.CrossOriginProtection).Check(&http.Request{Method: http.MethodPost, Host: r.Host, URL: r.URL, Header: r.Header}) != nil {
-		return fmt.Errorf("%w: the Origin header does not match this port", errCrossSite)
+	if err := site.CheckOrigin(r); err != nil {
+		return err
 	}
-	host, _, err := net.SplitHostPort(r.Host)
-	if err != nil {
-		host = strings.Trim(r.Host, "[]")
-	}
+	return site.CheckHost(r, s.HostNames())
+}
+
+// HostNames implements backend.Admin.
+func (s *Server) HostNames() []string {
 	n := s.cfg.Nodes.Find(s.cfg.Name)
-	own := slices.Concat([]string{"localhost", n.Name, n.AdminIP}, n.IPs)
-	if net.ParseIP(host) == nil && (host == "" || !slices.ContainsFunc(own, func(name string) bool { return strings.EqualFold(name, host) })) {
-		return fmt.Errorf("%w: the Host header is neither an IP address nor a configured name of this node", errCrossSite)
-	}
-	return nil
+	return slices.Concat([]string{n.Name, n.AdminIP}, n.IPs)
 }
 
 // deny responds with status 403 if the caller lacks a role or the request is cross-site, and with
@@ -198,7 +194,7 @@ func deny(w http.ResponseWriter, err error) {
 	w.Header().Set(ReasonHeader, ReasonDenied)
 	if e, lacksRole := errors.AsType[*command.Error](err); lacksRole {
 		http.Error(w, e.Message, http.StatusForbidden)
-	} else if errors.Is(err, errCrossSite) {
+	} else if errors.Is(err, site.ErrCrossSite) {
 		http.Error(w, err.Error(), http.StatusForbidden)
 	} else {
 		askForToken(w)

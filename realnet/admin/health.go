@@ -196,12 +196,19 @@ func (s *Server) Ready(local bool, exclude []string) (all []CheckResult, ok bool
 	return all, ok
 }
 
+// Live implements backend.Admin.
+func (s *Server) Live() error {
+	if idle := s.backend.Vitals().SinceLastIteration; idle > s.cfg.LiveWithin {
+		return fmt.Errorf("the event loop has been stalled for %v", idle)
+	}
+	return nil
+}
+
 // livez handles the liveness probe. It checks only that the event loop is running, so a node
 // without a master is still live.
 func (s *Server) livez(w http.ResponseWriter, _ *http.Request) {
-	idle := s.backend.Vitals().SinceLastIteration
-	if idle > s.cfg.LiveWithin {
-		http.Error(w, fmt.Sprintf("the event loop has been stalled for %v", idle), http.StatusServiceUnavailable)
+	if err := s.Live(); err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
 	_, _ = fmt.Fprintln(w, "ok")

@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/keylist"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/site"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
@@ -32,7 +33,7 @@ func (s *Server) keys(w http.ResponseWriter, r *http.Request) {
 	}
 	d := keysData{Name: s.cfg.Name, ClusterID: s.cfg.ClusterID, HasUsers: !s.backend.Policy().Open()}
 	switch user, err := s.authorizeRead(r); {
-	case errors.Is(err, errCrossSite):
+	case errors.Is(err, site.ErrCrossSite):
 		deny(w, err)
 	case err != nil:
 		explainToken(w, &d, err)

@@ -58,11 +58,12 @@ type Server struct {
 	peers   *peer.Transport
 	clients *native.Server
 	started time.Time
+	metrics func() http.Handler
 	scans   singleflight.Group // lets concurrent status requests share one scan of the store
 
 	// The following fields are set by Start.
 	addr     net.Addr
-	slots    *guard.Slots
+	slots    atomic.Pointer[guard.Slots] // the etcd port may serve metrics before Start
 	warnings *guard.Warnings
 	http     http.Server
 	wg       sync.WaitGroup
@@ -79,8 +80,13 @@ type Server struct {
 // New returns a Server that does not listen until Start is called. The Server queries peers and
 // clients but does not start or close them.
 func New(cfg Config, backend Backend, peers *peer.Transport, clients *native.Server) *Server {
-	return &Server{cfg: cfg, backend: backend, peers: peers, clients: clients, started: time.Now()}
+	s := &Server{cfg: cfg, backend: backend, peers: peers, clients: clients, started: time.Now()}
+	s.metrics = sync.OnceValue(func() http.Handler { return promhttp.HandlerFor(newCollector(s).registry, promhttp.HandlerOpts{}) })
+	return s
 }
+
+// Metrics implements backend.Admin.
+func (s *Server) Metrics() http.Handler { return s.metrics() }
 
 // Addr returns the address of the admin port, or nil before Start.
 func (s *Server) Addr() net.Addr { return s.addr }
@@ -94,13 +100,14 @@ const (
 // Start begins serving the admin port on l in the background.
 func (s *Server) Start(l net.Listener) {
 	s.addr = l.Addr()
-	s.slots = guard.NewSlots("admin", maxConnections, s.cfg.Log)
+	slots := guard.NewSlots("admin", maxConnections, s.cfg.Log)
+	s.slots.Store(slots)
 	s.warnings = guard.NewWarnings(s.cfg.Log.With("node", s.cfg.Name))
 	timeout := s.cfg.Limits.HandshakeTimeout()
 	s.http = http.Server{Handler: trackBusy(s.requireNode(s.routes()), timeout), ReadHeaderTimeout: timeout, MaxHeaderBytes: maxHeaderBytes,
 		IdleTimeout: time.Minute, ConnContext: withConnection, ErrorLog: log.New(s, "", 0)}
 	stall := time.Duration(s.cfg.Limits.ClientStallMS) * time.Millisecond
-	s.wg.Go(func() { _ = s.http.Serve(&listener{Listener: l, slots: s.slots, stall: stall, warnings: s.warnings}) })
+	s.wg.Go(func() { _ = s.http.Serve(&listener{Listener: l, slots: slots, stall: stall, warnings: s.warnings}) })
 	ctx, stop := context.WithCancel(context.Background())
 	s.stop = stop
 	s.wg.Go(func() { s.history.Record(ctx, s.sample) })
@@ -115,7 +122,7 @@ func (s *Server) routes() *http.ServeMux {
 	mux.HandleFunc("GET /{$}", s.page(s.index))
 	mux.HandleFunc("GET /keys", s.page(s.keys))
 	mux.HandleFunc("GET /watch", s.page(s.watch))
-	mux.HandleFunc("GET /metrics", s.page(promhttp.HandlerFor(newCollector(s).registry, promhttp.HandlerOpts{}).ServeHTTP))
+	mux.HandleFunc("GET /metrics", s.page(s.Metrics().ServeHTTP))
 	mux.HandleFunc("GET /statusz", s.page(s.statusz))
 	mux.HandleFunc("POST /handover", s.privileged("hand over", s.requireCluster(s.handOver)))
 	mux.HandleFunc("POST /locality", s.privileged("locality", s.requireCluster(s.locality)))

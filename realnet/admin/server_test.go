@@ -111,7 +111,7 @@ func TestAdmin_EndlessHeadersAreRefused(t *testing.T) {
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	require.NoError(t, err)
 	require.Equal(t, http.StatusRequestHeaderFieldsTooLarge, resp.StatusCode)
-	nettest.Eventually(t, "the connection ends", func() bool { return s.slots.Stats().Open == 0 })
+	nettest.Eventually(t, "the connection ends", func() bool { return s.slots.Load().Stats().Open == 0 })
 }
 
 // Limit: Concurrent profiling requests

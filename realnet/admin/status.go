@@ -126,8 +126,8 @@ func (s *Server) BriefPage() StatusPage {
 // ports returns the connection statistics of each port, keyed by port name.
 func (s *Server) ports() map[string]guard.PortStats {
 	ports := map[string]guard.PortStats{"client": s.cfg.ClientSlots.Stats(), "messaging": s.peers.PortStats()}
-	if s.slots != nil {
-		ports["admin"] = s.slots.Stats()
+	if slots := s.slots.Load(); slots != nil {
+		ports["admin"] = slots.Stats()
 	}
 	return ports
 }

@@ -274,28 +274,21 @@ func TestUpdates_OfAClientThatDoesNotReadWaitBeforeTheyAreExecuted(t *testing.T)
 	c.awaitAllReleased(follower)
 }
 
-// recordingListener passes each connection that it accepts to a test.
-type recordingListener struct {
-	listener
-	accepted chan *conn
-}
-
-func (l recordingListener) Accept() (net.Conn, error) {
-	nc, err := l.listener.Accept()
-	if err == nil {
-		l.accepted <- nc.(*conn)
-	}
-	return nc, err
-}
-
-// dialObserved returns both ends of a plaintext connection to the first node.
-func (c *cluster) dialObserved() (rawConn, *conn) {
-	port := c.ports[0]
-	l := recordingListener{listener{nettest.Listen(c.t, "127.0.0.1:0"), port}, make(chan *conn, 1)}
-	port.wg.Go(func() { _ = port.grpc.Serve(l) }) // Serve returns when the port is closed
-	nc, err := net.Dial("tcp", l.Addr().String())
+// connectObserved returns both ends of a plaintext connection to the first node.
+func (c *cluster) connectObserved() (net.Conn, *conn) {
+	l := nettest.Listen(c.t, "127.0.0.1:0")
+	defer l.Close()
+	client, err := net.Dial("tcp", l.Addr().String())
 	require.NoError(c.t, err)
-	return c.beginRaw(nc), <-l.accepted
+	server, err := l.Accept()
+	require.NoError(c.t, err)
+	return client, c.ports[0].admitConn(server)
+}
+
+// dialObserved is like connectObserved for HTTP/2.
+func (c *cluster) dialObserved() (rawConn, *conn) {
+	client, server := c.connectObserved()
+	return c.beginRaw(client), server
 }
 
 // transferring waits until a stream has begun a transfer.

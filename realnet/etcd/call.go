@@ -32,6 +32,7 @@ const (
 type caller struct {
 	conn      *conn
 	stream    *stream
+	http      *httpCall // nil for a gRPC call
 	user      string
 	account   *guard.Account // pays for the call
 	login     *auth.Login    // the call's token, or nil if it has none
@@ -57,6 +58,9 @@ func (c *caller) send(stream grpc.ServerStream, m proto.Message, claim *guard.Cl
 			return admissionError(err)
 		}
 	}
+	if c.http != nil {
+		return c.http.enqueue(stream.Context(), m, claim)
+	}
 	e, err := encode(m, length)
 	if err != nil {
 		claim.Release()
@@ -70,6 +74,11 @@ func (c *caller) send(stream grpc.ServerStream, m proto.Message, claim *guard.Cl
 func (c *caller) respond(stream grpc.ServerStream, m proto.Message) error {
 	if c.response == nil {
 		return c.send(stream, m, nil)
+	}
+	if c.http != nil {
+		claim := c.response
+		c.response = nil
+		return c.http.enqueue(stream.Context(), m, claim) // the message is kept until it has been written
 	}
 	e, err := encode(m, proto.Size(m))
 	if err != nil {
@@ -128,6 +137,17 @@ func (s *Server) register(service grpc.ServiceDesc) {
 	service.Methods = nil
 	service.Streams = streams
 	s.grpc.RegisterService(&service, s)
+	for _, desc := range streams {
+		s.streamDescs["/"+service.ServiceName+"/"+desc.StreamName] = desc
+	}
+}
+
+// streamDesc returns the description with which the gRPC server would serve a method.
+func (s *Server) streamDesc(method string) grpc.StreamDesc {
+	if desc, ok := s.streamDescs[method]; ok {
+		return desc
+	}
+	return grpc.StreamDesc{Handler: serveUnknown}
 }
 
 // admit counts a new call against the limit on streams, and adds the caller to its context. gRPC
@@ -222,6 +242,9 @@ type admittedStream struct {
 // RecvMsg implements grpc.ServerStream. The request is charged until the next call of RecvMsg or the
 // end of the handler.
 func (s *admittedStream) RecvMsg(m any) error {
+	if s.caller.http != nil {
+		return s.caller.http.receive(s.Context(), m.(proto.Message))
+	}
 	return s.caller.stream.receive(s.Context(), m, s.oneRequest)
 }
 

@@ -14,27 +14,6 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 )
 
-// listener wraps a net.Listener and closes new connections that cannot acquire a connection slot.
-type listener struct {
-	net.Listener
-	server *Server
-}
-
-// Accept implements net.Listener.
-func (l listener) Accept() (net.Conn, error) {
-	for {
-		nc, err := l.Listener.Accept()
-		if err != nil {
-			return nil, err
-		}
-		c := l.server.newConn(nc)
-		if l.server.cfg.Slots.AcquireAs(&c.slot, c.slotCaller(), nc.RemoteAddr(), c.evict) {
-			return c, nil
-		}
-		c.evict()
-	}
-}
-
 // conn wraps a client connection beneath gRPC. It receives the requests itself and observes the
 // responses (see frames.go), so that each stream can wait for its memory separately.
 type conn struct {
@@ -64,7 +43,7 @@ type conn struct {
 }
 
 func (s *Server) newConn(nc net.Conn) *conn {
-	guard.SetUserTimeout(nc, time.Duration(s.cfg.Limits.ClientStallMS)*time.Millisecond)
+	guard.SetUserTimeout(nc, s.stallTime())
 	guard.BoundUnsent(nc)
 	identity := tlslistener.Describe(nc).Identity
 	c := &conn{Conn: nc, server: s, user: command.UserNamed(identity.Name), isNode: identity.Verified && identity.Node, streams: map[uint32]*stream{}}
@@ -75,6 +54,12 @@ func (s *Server) newConn(nc net.Conn) *conn {
 	s.connections.Add(1)
 	context.AfterFunc(c.ctx, c.release)
 	return c
+}
+
+// stallTime returns the time after which a client that has stopped in the middle of a transfer is
+// disconnected.
+func (s *Server) stallTime() time.Duration {
+	return time.Duration(s.cfg.Limits.ClientStallMS) * time.Millisecond
 }
 
 // hasRole reports whether the client may use more than a minimum of the node's resources. A node

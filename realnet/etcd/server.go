@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"net"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,6 +34,12 @@ type Server struct {
 
 	grpc    *grpc.Server
 	methods map[string]grpc.MethodHandler // handlers that can be invoked by forwarded requests
+
+	http        *http.Server
+	streamDescs map[string]grpc.StreamDesc // all registered methods, for the JSON gateway
+
+	listeners            []net.Listener
+	grpcConns, httpConns *connQueue
 
 	meters      methodMeters
 	connections atomic.Int64 // number of open connections
@@ -73,6 +80,7 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 	s.sessions.byConn = map[*conn][]*session{}
 	s.wg.Go(s.endStaleSessions)
 	s.methods = map[string]grpc.MethodHandler{readIndexMethod: methodOf(s.ownReadIndex), keepAliveMethod: methodOf(s.keepAlive)}
+	s.streamDescs = map[string]grpc.StreamDesc{}
 	s.grpc = grpc.NewServer(s.options()...)
 	// Register only the Check method of the health service, because etcd clients do not use the
 	// other two.
@@ -86,17 +94,36 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 	}
 	s.meters = newMethodMeters(s.grpc.GetServiceInfo())
 	cfg.Watchers.ServeSpans(s.localView, max(cfg.LeasePeriod, cfg.DiskTimeout/3))
-	for _, l := range listeners {
-		s.wg.Go(func() { _ = s.grpc.Serve(listener{l, s}) }) // Serve returns when the listener is closed
-	}
+	s.http = s.newHTTPServer()
+	s.listen(listeners)
 	return s
 }
+
+func (s *Server) listen(listeners []net.Listener) {
+	s.listeners = listeners
+	s.grpcConns = newConnQueue(listeners[0].Addr())
+	s.httpConns = newConnQueue(listeners[0].Addr())
+	// Serve returns when its server is stopped, and closes its queue.
+	s.wg.Go(func() { _ = s.grpc.Serve(s.grpcConns) })
+	s.wg.Go(func() { _ = s.http.Serve(s.httpConns) })
+	for _, l := range listeners {
+		s.wg.Go(func() { s.accept(l) })
+	}
+}
+
+func (s *Server) closeListeners() {
+	for _, l := range s.listeners {
+		_ = l.Close() // the listener may already be closed
+	}
+}
+
+func serveUnknown(any, grpc.ServerStream) error { return errNoService }
 
 func (s *Server) options() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.InTapHandle(s.admit), grpc.StreamInterceptor(s.intercept), grpc.ForceServerCodecV2(codec{}),
 		grpc.WaitForHandlers(true), grpc.NumStreamWorkers(streamWorkers),
-		grpc.UnknownServiceHandler(func(any, grpc.ServerStream) error { return errNoService }),
+		grpc.UnknownServiceHandler(serveUnknown),
 		grpc.MaxHeaderListSize(maxHeaderBytes), grpc.MaxConcurrentStreams(s.connStreams()),
 		// A conn sets the windows and buffers its reads. gRPC must do neither.
 		grpc.StaticStreamWindowSize(defaultWindowBytes), grpc.StaticConnWindowSize(defaultWindowBytes), grpc.ReadBufferSize(0),
@@ -117,12 +144,18 @@ func (s *Server) Published() {
 	s.sessions.publish(s.node.Policy())
 }
 
-// Drain implements backend.Port. GracefulStop returns at the latest when Close is called.
-func (s *Server) Drain() { go s.grpc.GracefulStop() }
+// Drain implements backend.Port. Its goroutines end at the latest when Close is called.
+func (s *Server) Drain() {
+	go s.closeListeners()
+	go s.grpc.GracefulStop()
+	go func() { _ = s.http.Shutdown(s.ctx) }() // Close ends the requests that remain
+}
 
 // Close implements backend.Port.
 func (s *Server) Close() {
 	s.end()
+	s.closeListeners()
 	s.grpc.Stop()
+	_ = s.http.Close() // closing a connQueue cannot fail
 	s.wg.Wait()
 }

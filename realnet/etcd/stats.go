@@ -34,7 +34,7 @@ type methodMeter struct {
 }
 
 func newMethodMeters(services map[string]grpc.ServiceInfo) methodMeters {
-	all := methodMeters{unknownMethod: {}}
+	all := methodMeters{unknownMethod: {}, metricsMethod: {timed: true}}
 	for name, service := range services { // order does not matter
 		for _, m := range service.Methods {
 			all["/"+name+"/"+m.Name] = &methodMeter{timed: !m.IsClientStream && !m.IsServerStream}

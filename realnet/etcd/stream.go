@@ -131,6 +131,12 @@ func (st *stream) failLocked(err error) {
 	st.writable.raise()
 }
 
+func (st *stream) close() {
+	st.conn.mu.Lock()
+	defer st.conn.mu.Unlock()
+	st.closeLocked()
+}
+
 // closeLocked records that gRPC has dropped the stream and its responses.
 func (st *stream) closeLocked() {
 	c := st.conn
@@ -208,6 +214,12 @@ func (st *stream) receive(ctx context.Context, m any, only bool) error {
 	if err == nil {
 		claim, err = decode(ctx, callerOf(ctx).account, body, m, claim)
 	}
+	return st.holdRequest(claim, err)
+}
+
+// holdRequest takes over the claim of a request that has been received with the result err. It
+// releases the claim instead if it returns an error.
+func (st *stream) holdRequest(claim *guard.Claim, err error) error {
 	st.conn.mu.Lock()
 	defer st.conn.mu.Unlock()
 	if err == nil {
@@ -250,10 +262,15 @@ func (st *stream) awaitPrefix(ctx context.Context) (size int, err error) {
 	}
 	length := binary.BigEndian.Uint32(st.early[1:])
 	if length > maxMessageBytes {
-		// Clients know this text from etcd's gRPC server.
-		return 0, status.Errorf(codes.ResourceExhausted, "grpc: received message larger than max (%d vs. %d)", length, maxMessageBytes)
+		return 0, messageTooLarge(int64(length))
 	}
 	return int(length), nil
+}
+
+// messageTooLarge returns the error for a request above maxMessageBytes. Clients know its text from
+// etcd's gRPC server.
+func messageTooLarge(length int64) error {
+	return status.Errorf(codes.ResourceExhausted, "grpc: received message larger than max (%d vs. %d)", length, maxMessageBytes)
 }
 
 // awaitBody opens the window for a request that has been admitted, and returns the request.

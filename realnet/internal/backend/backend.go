@@ -6,6 +6,7 @@ package backend
 import (
 	"log/slog"
 	"net"
+	"net/http"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -79,6 +80,20 @@ type Config struct {
 	Watchers *watchers.Registry // holds the watchers of all client ports, and must not be started yet
 	Limits   guard.Limits       // resource limits, with defaults already filled in
 	Log      *slog.Logger
+	Admin    Admin
+}
+
+// Admin provides the parts of the admin port that the etcd port also serves over HTTP. Its methods are
+// safe for concurrent use, and work on a node without an admin port.
+type Admin interface {
+	// Metrics returns the handler for /metrics. The handler does not authorize its callers.
+	Metrics() http.Handler
+	// PagesNeedIdentity reports whether the metrics are hidden from unauthenticated callers.
+	PagesNeedIdentity() bool
+	// Live returns an error if the event loop has stalled.
+	Live() error
+	// HostNames returns the configured names and addresses of this node.
+	HostNames() []string
 }
 
 // Node is the interface through which a Port accesses its node. Its methods are safe for concurrent

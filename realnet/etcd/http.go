@@ -1,0 +1,213 @@
+package etcd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/realnet/internal/site"
+	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
+)
+
+const (
+	// httpIdleTime is how long an HTTP connection stays open between requests. It is longer than the
+	// corresponding time of common connection pools (90 s in Go, 5 min in OkHttp). A client whose
+	// update meets a connection that is being closed cannot know whether the update was executed.
+	httpIdleTime = 10 * time.Minute
+	// maxHeaderLines limits the header of an HTTP request. A parsed line needs up to 20 times as much
+	// memory as its text, so maxHeaderBytes alone would allow too much.
+	maxHeaderLines = 100
+	// headerReadBytes is how much is read at a time while a header is incomplete.
+	headerReadBytes = 1 << 10
+)
+
+// newHTTPServer returns the server for the connections that use HTTP/1.
+func (s *Server) newHTTPServer() *http.Server {
+	mux := http.NewServeMux()
+	gateway := s.newGateway()
+	mux.Handle("/v3/", gateway)
+	mux.Handle("/v3beta/", gateway)
+	mux.HandleFunc("GET /version", serveVersion)
+	mux.HandleFunc("GET /metrics", s.serveMetrics)
+	s.handleProbes(mux)
+	return &http.Server{
+		Handler:                      s.screen(mux),
+		DisableGeneralOptionsHandler: true,
+		ReadHeaderTimeout:            s.cfg.Limits.HandshakeTimeout(),
+		IdleTimeout:                  httpIdleTime,
+		MaxHeaderBytes:               maxHeaderBytes,
+		ErrorLog:                     log.New(httpErrorLog{s}, "", 0),
+		ConnState:                    s.trackHTTPConn,
+		ConnContext: func(_ context.Context, nc net.Conn) context.Context {
+			c := nc.(*httpConn)
+			return context.WithValue(c.conn.ctx, httpConnKey{}, c)
+		},
+	}
+}
+
+// httpErrorLog turns the error log of the HTTP server into rate-limited warnings.
+type httpErrorLog struct{ server *Server }
+
+// Write implements io.Writer.
+func (l httpErrorLog) Write(line []byte) (int, error) {
+	l.server.warnings.Warn("HTTP server error", "reason", string(bytes.TrimSpace(line)))
+	return len(line), nil
+}
+
+// trackHTTPConn follows the state of an HTTP connection. It lets Close wait for the handlers, which
+// http.Server.Close does not do.
+func (s *Server) trackHTTPConn(nc net.Conn, state http.ConnState) {
+	switch state {
+	case http.StateNew:
+		s.wg.Add(1)
+	case http.StateActive:
+	case http.StateIdle:
+		c := nc.(*httpConn)
+		c.headerLines.Store(0)
+		c.inRequest.Store(false)
+		c.slot.SetIdle()
+		if c.finished.Load() {
+			_ = c.Close() // the header that would have announced this may have left earlier
+		}
+	case http.StateClosed, http.StateHijacked:
+		s.wg.Done()
+	}
+}
+
+// screen wraps a handler with the checks that apply to all HTTP requests.
+func (s *Server) screen(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		c := httpConnOf(r)
+		if c.ctx.Err() != nil {
+			panic(http.ErrAbortHandler) // net/http had buffered these bytes before the connection was closed
+		}
+		c.inRequest.Store(true)
+		if r.Body != http.NoBody {
+			// net/http discards a body that the handler has not read. It must not wait for it forever.
+			c.limitReading(s.cfg.Limits.HandshakeTimeout())
+		}
+		if len(r.Header) > maxHeaderLines {
+			http.Error(w, errManyHeaderLines.Error(), http.StatusRequestHeaderFieldsTooLarge)
+			return
+		}
+		if err := s.checkSite(r); err != nil {
+			s.warnings.Warn("refused an HTTP request from a web page", "remote", r.RemoteAddr, "reason", err)
+			http.Error(w, err.Error(), http.StatusForbidden)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// checkSite rejects the requests that a third-party web page makes through a browser.
+//
+// Other clients may use any host name, such as that of a Kubernetes Service or a load balancer. So
+// may a browser with TLS, because it refuses the node's certificate for an attacker's name.
+func (s *Server) checkSite(r *http.Request) error {
+	if err := site.CheckOrigin(r); err != nil {
+		return err
+	}
+	if tlslistener.Describe(httpConnOf(r).Conn).Encrypted || !fromBrowser(r) {
+		return nil
+	}
+	return site.CheckHost(r, s.cfg.Admin.HostNames())
+}
+
+// fromBrowser reports whether a browser may have sent the request. Browsers add Origin to every POST.
+// Only the user agent reveals them in a plaintext GET for the same origin. Some health checkers also
+// call themselves Mozilla, so that counts only for the one page that is worth stealing.
+func fromBrowser(r *http.Request) bool {
+	if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
+		return true
+	}
+	return r.URL.Path == "/metrics" && strings.HasPrefix(r.UserAgent(), "Mozilla/")
+}
+
+func serveVersion(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = fmt.Fprintf(w, `{"etcdserver":%[1]q,"etcdcluster":%[1]q,"storage":%[1]q}`, etcdVersion) // a failed write closes the connection
+}
+
+// httpConn is a connection beneath the HTTP server. It shares the slot, the account and the identity
+// of its conn, but not the processing of HTTP/2 frames.
+type httpConn struct {
+	*conn
+	first []byte // bytes that Server.dispatch has read
+
+	finished    atomic.Bool  // set if the connection must be closed after the current response
+	inRequest   atomic.Bool  // whether the header of the current request is complete
+	headerLines atomic.Int64 // lines that were read while inRequest was false
+}
+
+type httpConnKey struct{}
+
+func httpConnOf(r *http.Request) *httpConn { return r.Context().Value(httpConnKey{}).(*httpConn) }
+
+var errManyHeaderLines = errors.New("the request has more than 100 header lines")
+
+// Read implements net.Conn.
+func (c *httpConn) Read(b []byte) (int, error) {
+	if c.inRequest.Load() {
+		return c.read(b)
+	}
+	if c.headerLines.Load() > maxHeaderLines {
+		return 0, errManyHeaderLines
+	}
+	n, err := c.read(b[:min(len(b), headerReadBytes)])
+	c.headerLines.Add(int64(bytes.Count(b[:n], []byte("\n"))))
+	return n, err
+}
+
+func (c *httpConn) read(b []byte) (int, error) {
+	if len(c.first) == 0 {
+		return c.Conn.Read(b)
+	}
+	n := copy(b, c.first)
+	c.first = c.first[n:]
+	return n, nil
+}
+
+// limitReading makes reads fail after the given time.
+func (c *httpConn) limitReading(d time.Duration) {
+	_ = c.SetReadDeadline(time.Now().Add(d)) // any error also makes the read fail
+}
+
+// Write implements net.Conn. It closes the connection if the client has stopped reading.
+func (c *httpConn) Write(b []byte) (int, error) {
+	_ = c.SetWriteDeadline(time.Now().Add(c.server.stallTime())) // any error also makes the write fail
+	n, err := c.Conn.Write(b)
+	if err != nil {
+		c.evict()
+	}
+	return n, err
+}
+
+// lingerTime is how long a client may go on sending after its last response.
+const lingerTime = 500 * time.Millisecond
+
+// Close implements net.Conn. If the client may still be sending, Close first discards its bytes for
+// lingerTime. The connection would otherwise be reset, and the client might not receive the response.
+func (c *httpConn) Close() error {
+	if c.finished.Swap(false) && c.ctx.Err() == nil && c.CloseWrite() == nil {
+		c.limitReading(lingerTime)
+		_, _ = io.Copy(io.Discard, c.Conn) // ends with the deadline or with the connection
+	}
+	return c.conn.Close()
+}
+
+// CloseWrite half-closes the connection. The HTTP server calls it before Close so that the client
+// receives the final response.
+func (c *httpConn) CloseWrite() error {
+	if h, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+		return h.CloseWrite()
+	}
+	return nil
+}

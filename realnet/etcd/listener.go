@@ -1,0 +1,127 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+)
+
+// acceptPause is the delay before retrying after Accept fails, for example because the process has
+// run out of file descriptors.
+const acceptPause = 10 * time.Millisecond
+
+// accept admits the connections of l until l is closed.
+func (s *Server) accept(l net.Listener) {
+	for {
+		nc, err := l.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil {
+			time.Sleep(acceptPause)
+			continue
+		}
+		s.admitConn(nc)
+	}
+}
+
+// admitConn starts serving a new connection, or closes it if it cannot acquire a connection slot. It
+// does not block.
+func (s *Server) admitConn(nc net.Conn) *conn {
+	c := s.newConn(nc)
+	if s.cfg.Slots.AcquireAs(&c.slot, c.slotCaller(), nc.RemoteAddr(), c.evict) {
+		s.wg.Go(func() { s.dispatch(c) })
+	} else {
+		c.evict()
+	}
+	return c
+}
+
+// prefaceMethod begins the connection preface of HTTP/2. No HTTP/1 request begins with it (RFC 9113,
+// section 3.4).
+const prefaceMethod = "PRI "
+
+// dispatch passes a connection to the gRPC server or to the HTTP server, depending on its first
+// bytes. ALPN cannot decide this, because plaintext connections have none and some clients ignore
+// its result.
+func (s *Server) dispatch(c *conn) {
+	first, err := c.readFirstBytes()
+	switch {
+	case err != nil: // nothing is logged, because TCP health probes disconnect without sending data
+		_ = c.Close()
+	case strings.HasPrefix(string(first), prefaceMethod):
+		c.reader.unread = first
+		s.grpcConns.put(c)
+	case certs.BeginsTLS(first[0]):
+		s.warnings.Warn("refused a connection: "+guard.Cause(certs.PeerUsesTLS.String()), "remote", c.RemoteAddr().String(), "next", certs.PeerUsesTLS.Next())
+		guard.WriteLast(c.Conn, []byte(certs.PlaintextResponse))
+		_ = c.Close()
+	default:
+		s.httpConns.put(&httpConn{conn: c, first: first})
+	}
+}
+
+// readFirstBytes reads enough bytes to recognize the protocol.
+func (c *conn) readFirstBytes() ([]byte, error) {
+	stop := context.AfterFunc(c.ctx, c.evict)
+	defer stop()
+	_ = c.SetReadDeadline(time.Now().Add(c.server.cfg.Limits.HandshakeTimeout())) // any error also makes the read fail
+	buffer := c.reader.idle[:]
+	n := 0
+	for n < len(prefaceMethod) {
+		more, err := c.Conn.Read(buffer[n:])
+		if err != nil {
+			return nil, err
+		}
+		n += more
+	}
+	return buffer[:n], c.SetReadDeadline(time.Time{})
+}
+
+// connQueue is the net.Listener from which the gRPC server or the HTTP server accepts its
+// connections.
+type connQueue struct {
+	addr  net.Addr
+	conns chan net.Conn
+	open  context.Context // cancelled by Close
+	close func()
+}
+
+func newConnQueue(addr net.Addr) *connQueue {
+	q := &connQueue{addr: addr, conns: make(chan net.Conn)}
+	q.open, q.close = context.WithCancel(context.Background())
+	return q
+}
+
+// put waits until c is accepted. It closes c if the queue is closed first.
+func (q *connQueue) put(c net.Conn) {
+	select {
+	case q.conns <- c:
+	case <-q.open.Done():
+		_ = c.Close()
+	}
+}
+
+// Accept implements net.Listener.
+func (q *connQueue) Accept() (net.Conn, error) {
+	select {
+	case c := <-q.conns:
+		return c, nil
+	case <-q.open.Done():
+		return nil, net.ErrClosed
+	}
+}
+
+// Close implements net.Listener.
+func (q *connQueue) Close() error {
+	q.close()
+	return nil
+}
+
+// Addr implements net.Listener.
+func (q *connQueue) Addr() net.Addr { return q.addr }
