@@ -159,6 +159,7 @@ func (c *httpConn) Read(b []byte) (int, error) {
 		return c.read(b)
 	}
 	if c.headerLines.Load() > maxHeaderLines {
+		c.finished.Store(true)
 		return 0, errManyHeaderLines
 	}
 	n, err := c.read(b[:min(len(b), headerReadBytes)])

@@ -126,6 +126,8 @@ func putJSON(valueBytes int) string {
 
 const watchJSON = `{"create_request":{"key":"aw=="}}`
 
+// Limit: JSON request to the etcd port
+// Limit: Header of an HTTP request to the etcd port
 func TestHTTP(t *testing.T) {
 	shared := newCluster(t, 1, leastMemory)
 	for _, test := range []struct {
@@ -223,7 +225,6 @@ func testCrossSite(t *testing.T, c *cluster) {
 	}
 }
 
-// Limit: Header of an HTTP request to the etcd port
 func testHeaderLimits(t *testing.T, c *cluster) {
 	w := c.dialWeb(0, "root")
 	w.send("GET /version HTTP/1.1\r\nHost: n0\r\n" + strings.Repeat("a:\n", 1000) + "\r\n")
@@ -234,7 +235,6 @@ func testHeaderLimits(t *testing.T, c *cluster) {
 	require.Regexp(t, "^200 ", c.dialWeb(0, "root").post("/v3/kv/range", strings.Repeat("\n", 5000)+`{"key":"eA=="}`))
 }
 
-// Limit: JSON request
 func testJSONLimits(t *testing.T, c *cluster) {
 	w := c.dialWeb(0, "root")
 	require.Regexp(t, "^200 ", w.post("/v3/kv/put", putJSON(maxRequestBytes-100)))
@@ -315,6 +315,7 @@ func testHTTPRoles(t *testing.T, c *cluster) {
 	mallory.awaitClosed(c)
 }
 
+// Limit: Silent HTTP clients of the etcd port
 func TestHTTP_SilentClientsAreDisconnected(t *testing.T) {
 	c := newCluster(t, 1, guard.Limits{})
 	// The short limits apply to a second port, so that they cannot disturb the start of the cluster.
