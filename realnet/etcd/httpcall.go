@@ -57,7 +57,7 @@ func metadataOf(header http.Header) metadata.MD {
 		}
 	}
 	if token := header.Get("Authorization"); token != "" {
-		md.Append(rpctypes.TokenFieldNameGRPC, strings.TrimPrefix(token, "Bearer "))
+		md.Append(rpctypes.TokenFieldNameGRPC, token)
 	}
 	return md
 }

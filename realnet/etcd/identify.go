@@ -109,7 +109,7 @@ func (s *Server) denial(c *caller, method string) error {
 // needsNoUser reports whether a port that admits anonymous clients serves a method to them even if
 // there is no user command.Anonymous.
 func (s *Server) needsNoUser(method string) bool {
-	return method == pb.Auth_AuthStatus_FullMethodName || method == forwardMethod && s.usesLink()
+	return method == pb.Auth_AuthStatus_FullMethodName || method == metricsMethod || method == forwardMethod && s.usesLink()
 }
 
 // currentPolicy returns the users and roles with a linearizable read.

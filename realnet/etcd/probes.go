@@ -82,7 +82,7 @@ func serveChecks(w http.ResponseWriter, r *http.Request, checks []check) {
 // probeContext returns the context for the reads of a probe. They return no data, so they need no
 // claim and no role.
 func probeContext(r *http.Request) (context.Context, func()) {
-	ctx := context.WithValue(r.Context(), callerKey{}, &caller{user: command.Anonymous})
+	ctx := context.WithValue(r.Context(), callerKey{}, &caller{conn: httpConnOf(r).conn, user: command.Anonymous})
 	return context.WithTimeout(ctx, probeTimeout)
 }
 
