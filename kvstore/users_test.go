@@ -28,9 +28,12 @@ func applyAs(s *Store, user string, updates ...command.Update) command.Code {
 	return ResultOf(applyValue(s, core.EncodeBatch(encoded))[len(updates)-1]).Code
 }
 
-// addUsers adds root with a token, and alice with write on "a".
+var passwordHash = command.HashPassword("secret", [command.SaltBytes]byte{}, command.MinPasswordIterations)
+
+// addUsers adds root with a token and a password, and alice with write on "a".
 func addUsers(t *testing.T, s *Store) {
 	require.Zero(t, applyAs(s, "root", command.AddUser{Name: "root"}, command.SetToken{User: "root", Hash: tokenHash}, set("a", "1"),
+		command.SetPassword{User: "root", Hash: passwordHash[:]},
 		command.AddUser{Name: "alice"}, command.GrantRole{User: "alice", Grant: command.Grant{Role: command.RoleWrite, Prefix: "a"}}))
 }
 
@@ -133,9 +136,11 @@ var (
 	anyUserChange = rapid.Custom(func(t *rapid.T) command.Update {
 		user, grant := anyUser.Draw(t, "user"), anyGrant.Draw(t, "grant")
 		hash := rapid.SampledFrom([][]byte{nil, tokenHash, make([]byte, len(tokenHash)), tokenHash[1:]}).Draw(t, "hash")
+		password := rapid.SampledFrom([][]byte{nil, passwordHash[:], make([]byte, len(passwordHash)), passwordHash[1:]}).Draw(t, "password")
 		grants := command.GrantRole{User: user, Grant: grant}
 		return rapid.SampledFrom([]command.Update{grants, grants, grants, command.AddUser{Name: user}, command.RevokeRole(grants),
-			command.SetToken{User: user, Hash: hash}, command.RemoveUser{Name: user}}).Draw(t, "change")
+			command.SetToken{User: user, Hash: hash}, command.SetPassword{User: user, Hash: password}, command.AddFirstUser{Name: user, TokenHash: hash},
+			command.RemoveUser{Name: user}}).Draw(t, "change")
 	})
 )
 

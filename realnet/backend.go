@@ -51,7 +51,7 @@ func (s *Server) Policy() *auth.Policy { return s.store.Policy() }
 func (s *Server) PolicyPending() bool { return s.protection.files != nil && s.loop.starting.Load() }
 
 // Protection describes the node's TLS configuration and any ways in which the node is unprotected.
-func (s *Server) Protection() client.Protection { return s.protection.describe(s.Policy().Open()) }
+func (s *Server) Protection() client.Protection { return s.protection.describe(s.Policy()) }
 
 // singleton reports whether this node is the only voter. Before the cluster is bootstrapped, the
 // result is based on the configuration file.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -178,11 +179,12 @@ func (p *protection) inspectFiles() {
 
 // These warnings describe the ways in which a node can be unprotected.
 const (
-	warnPlaintext        = "TLS is disabled: anyone with network access can read all traffic, connect without authentication, and impersonate a node. Next: arakoon tls init, then restart the nodes"
-	warnPlaintextClients = "clients use plaintext: anyone with access to the client port can read its traffic and connect without authentication. Next: tls_service = true"
-	warnTLSOptional      = "tls_optional is on: plaintext connections are accepted, even from nodes. Next, once no plaintext connections remain: remove that option"
-	warnNoUsers          = "the cluster has no users: anyone who connects can read, write and administer it. Next: connect with a client certificate and run arakoon user add NAME, with the name in that certificate"
-	warnNoUsersWithTLS   = "the cluster has no users: anyone with a certificate can read, write and administer it. Next: arakoon user add NAME, with the name in your own certificate"
+	warnPlaintext          = "TLS is disabled: anyone with network access can read all traffic, connect without authentication, and impersonate a node. Next: arakoon tls init, then restart the nodes"
+	warnPlaintextClients   = "clients use plaintext: anyone with access to the client port can read its traffic and connect without authentication. Next: tls_service = true"
+	warnTLSOptional        = "tls_optional is on: plaintext connections are accepted, even from nodes. Next, once no plaintext connections remain: remove that option"
+	warnPlaintextPasswords = "passwords are accepted without TLS: anyone who can observe the network can read them, and the tokens that replace them. Next: enable TLS, then set new passwords"
+	warnNoUsers            = "the cluster has no users: anyone who connects can read, write and administer it. Next: connect with a client certificate and run arakoon user add NAME, with the name in that certificate"
+	warnNoUsersWithTLS     = "the cluster has no users: anyone with a certificate can read, write and administer it. Next: arakoon user add NAME, with the name in your own certificate"
 )
 
 // unencrypted returns a warning if the node allows plaintext client or peer traffic, and ""
@@ -199,6 +201,11 @@ func (p *protection) unencrypted() string {
 	return ""
 }
 
+// exposesPasswords reports whether clients can send a valid password without TLS.
+func (p *protection) exposesPasswords(policy *auth.Policy) bool {
+	return p.unencrypted() != "" && policy.HasPasswords()
+}
+
 // withoutUsers returns the warning for a cluster that has no users.
 func (p *protection) withoutUsers() string {
 	if t := &p.cfg.TLS; t.ValidateService && !t.Optional {
@@ -207,12 +214,15 @@ func (p *protection) withoutUsers() string {
 	return warnNoUsers
 }
 
-// describe returns the security status reported to clients and operators. open must be true if the
-// cluster has no users.
-func (p *protection) describe(open bool) client.Protection {
+// describe returns the security status reported to clients and operators.
+func (p *protection) describe(policy *auth.Policy) client.Protection {
+	open := policy.Open()
 	d := client.Protection{HasUsers: !open, Open: []string{}, Warnings: []string{}, ClearText: []string{}}
 	if text := p.unencrypted(); text != "" {
 		d.Open = append(d.Open, text)
+	}
+	if p.exposesPasswords(policy) {
+		d.Open = append(d.Open, warnPlaintextPasswords)
 	}
 	if open && p.files != nil {
 		d.Open = append(d.Open, p.withoutUsers())

@@ -15,6 +15,7 @@ type protectionLog struct {
 	log         *slog.Logger
 	certificate certificateState
 	open        bool // true if the cluster was last logged as having no users
+	exposed     bool // true if the node was last logged as accepting passwords without TLS
 }
 
 // watchProtection monitors the certificate files and the cluster's users until the node stops. It
@@ -35,6 +36,7 @@ func (s *Server) watchProtection() {
 		// Wait until the node has caught up, because unapplied entries may create users.
 		if st := s.Status(); st.Master != "" && st.Applied >= st.HighestKnownCommit {
 			l.noteUsers(s.Policy().Open(), p.withoutUsers())
+			l.notePasswords(p.exposesPasswords(s.Policy()))
 		}
 		select {
 		case <-tick.C:
@@ -56,6 +58,13 @@ func (l *protectionLog) noteCertificate(st *certificateState) {
 		}
 	}
 	l.certificate = *st
+}
+
+func (l *protectionLog) notePasswords(exposed bool) {
+	if exposed && !l.exposed {
+		l.log.Warn(warnPlaintextPasswords)
+	}
+	l.exposed = exposed
 }
 
 func (l *protectionLog) noteUsers(open bool, warning string) {

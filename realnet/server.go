@@ -264,7 +264,7 @@ func (s *Server) startServices(ls *listeners) {
 	audit := guard.NewAudit(c.Log)
 	s.gate = guard.NewGate(c.Limits.Gate(), c.logOf(LogClients))
 	s.watchers = watchers.New(s)
-	s.native = native.New(native.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly,
+	s.native = native.New(native.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly, Encrypted: c.TLS.Service,
 		Witness: c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.logOf(LogClients), Audit: audit,
 		Gate: s.gate, Watchers: s.watchers, Slots: s.slots, MaxValueBytes: c.MaxValueBytes, Reporting: c.Reporting,
 		Singleton: s.singleton, Members: func() client.Membership { return s.admin.Membership() }}, s, ls.client)

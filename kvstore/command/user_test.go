@@ -94,7 +94,7 @@ func TestParseRole(t *testing.T) {
 }
 
 func FuzzDecodeUsers(f *testing.F) {
-	users := []User{{Name: "a", Grants: []Grant{{RoleAdmin, ""}, {RoleRead, "p\xff"}}, HasToken: true}, {Name: "b"}}
+	users := []User{{Name: "a", Grants: []Grant{{RoleAdmin, ""}, {RoleRead, "p\xff"}}, HasToken: true}, {Name: "b"}, {Name: "c", HasPassword: true}}
 	decoded, err := DecodeUsers(EncodeUsers(users))
 	require.NoError(f, err)
 	require.Equal(f, users, decoded)

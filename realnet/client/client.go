@@ -38,6 +38,9 @@ type Config struct {
 	// TLSOptional makes the Client fall back to plaintext when a TLS handshake fails. It is
 	// intended for migrating a running cluster to TLS, and provides no security.
 	TLSOptional bool
+	// Token identifies the Client as a user if it has no certificate (see [Client.NewToken]). Without
+	// TLS, the token is sent in plaintext. Nodes of release 0.1.0 refuse a connection with a token.
+	Token string
 	// DialTimeout limits each attempt to connect to an address, and each WHO_MASTER request during
 	// master discovery. If zero, DefaultDialTimeout is used.
 	DialTimeout time.Duration

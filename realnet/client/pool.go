@@ -264,7 +264,7 @@ func (n *node) dial(ctx context.Context, a affinity) (nc net.Conn, address strin
 func (n *node) startLoops(c *conn, address string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	first := wire.AppendPrologue(nil, n.client.cfg.Cluster)
+	first := wire.AppendPrologueWithToken(nil, n.client.cfg.Cluster, n.client.cfg.Token)
 	if !n.client.spawn(func() { c.writeLoop(first) }) {
 		return ErrClosed
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
 // Types used for access control.
@@ -36,6 +37,21 @@ func (c *Client) AddUser(ctx context.Context, name string) error {
 	return c.changeUser(ctx, command.AddUser{Name: name})
 }
 
+// MaxTokenBytes is the maximum length of a token.
+const MaxTokenBytes = wire.MaxToken
+
+// AddFirstUser enables access control on a cluster whose client port does not use TLS. The user
+// receives the admin role on all keys, and must set [Config.Token] to token from then on. The caller
+// should generate the token with [rand.Text], and store it durably first. AddFirstUser returns
+// [ErrRefused] if the cluster has users or TLS.
+func (c *Client) AddFirstUser(ctx context.Context, name, token string) error {
+	if token == "" || len(token) > MaxTokenBytes {
+		return fmt.Errorf("%w: the token has %d bytes: use 1 to %d", ErrRefused, len(token), MaxTokenBytes)
+	}
+	hash := sha256.Sum256([]byte(token))
+	return c.changeUser(ctx, command.AddFirstUser{Name: name, TokenHash: hash[:]})
+}
+
 // RemoveUser deletes a user, including the user's roles, token and password. It returns [ErrRefused]
 // if the user is the last one with the admin role on all keys. The user's etcd leases remain until they
 // expire or are revoked.
@@ -56,9 +72,9 @@ func (c *Client) RevokeRole(ctx context.Context, user string, g Grant) error {
 	return c.changeUser(ctx, command.RevokeRole{User: user, Grant: g})
 }
 
-// NewToken generates a token with which the user can authenticate on the admin port, replacing any
-// previous token. Only a hash of the token is sent to the cluster, so the token cannot be retrieved
-// later.
+// NewToken generates a token with which the user can authenticate on the admin port, or on the client
+// port without a certificate. It replaces any previous token. Only a hash of the token is sent to the
+// cluster, so the token cannot be retrieved later.
 func (c *Client) NewToken(ctx context.Context, user string) (token string, err error) {
 	token = rand.Text()
 	hash := sha256.Sum256([]byte(token))
@@ -68,7 +84,7 @@ func (c *Client) NewToken(ctx context.Context, user string) (token string, err e
 	return token, nil
 }
 
-// RemoveToken revokes the user's token for the admin port.
+// RemoveToken revokes the user's token.
 func (c *Client) RemoveToken(ctx context.Context, user string) error {
 	return c.changeUser(ctx, command.SetToken{User: user})
 }

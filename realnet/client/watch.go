@@ -218,7 +218,7 @@ func (w *watchState) follow(ctx context.Context, n *node) (served bool, err erro
 	// Errors from setting the deadline and from the write are ignored, because they also make the
 	// read below fail.
 	_ = nc.SetWriteDeadline(time.Now().Add(cfg.StallTimeout))
-	_, _ = nc.Write(wire.AppendWatch(wire.AppendPrologue(nil, cfg.Cluster), w.prefix, w.receiver.Resume().String()))
+	_, _ = nc.Write(wire.AppendWatch(wire.AppendPrologueWithToken(nil, cfg.Cluster, cfg.Token), w.prefix, w.receiver.Resume().String()))
 	for r := bufio.NewReader(in); ; served = true {
 		reply, err := wire.ReadReply(r, wire.OpWatch)
 		if err != nil || reply.Err != nil {

@@ -26,6 +26,8 @@ type Config struct {
 	MaxValueBytes      int           // values of this length or more are refused (0 for the default)
 
 	TLS TLS
+	// Token identifies a client that has no certificate. It is not read from the configuration file.
+	Token string
 
 	Rule      core.Rule // quorum rule for committing updates
 	Master    string    // if not empty, the only node that may become master

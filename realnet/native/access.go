@@ -61,6 +61,9 @@ func (s *session) checkAccess(u command.Update) (denied error, alive bool) {
 // client. If the client's certificate failed verification, the reason is appended to the message.
 func (s *session) logDenial(message string) string {
 	s.server.warnings.Warn("denied a request because the user does not have the required role", "port", "client", "user", s.user, "remote", s.nc.RemoteAddr().String())
+	if s.userToken != nil && s.user == command.Anonymous {
+		return message + "; the token does not belong to any user"
+	}
 	if s.unverified == nil {
 		return message
 	}
@@ -158,7 +161,12 @@ func (s *session) auditedUpdate(r *wire.Request, verb, object string) bool {
 // checkFirstUser prevents a client that uses a node's certificate from creating the first user,
 // because that node would become the only admin. Operators can do this by accident, since the
 // command-line tool falls back to the node's certificate when it runs on a node's machine.
+//
+// If clients can have certificates, it also prevents a client without one from becoming the admin.
 func (s *session) checkFirstUser(u command.Update) error {
+	if _, withToken := u.(command.AddFirstUser); withToken && s.server.cfg.Encrypted {
+		return command.Errorf(command.CodeBadInput, "the client port uses TLS, so the first user must have a certificate: connect with that certificate and without a token")
+	}
 	if _, adds := u.(command.AddUser); !adds || !tlslistener.Describe(s.nc).Identity.Node || !s.server.backend.Policy().Open() {
 		return nil
 	}

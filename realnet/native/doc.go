@@ -37,7 +37,7 @@
 //	call, writer                 returning responses from the node loop to the socket
 //	fastpath, eventloop          the fast path for small requests
 //	reads                        consistent and local reads
-//	access                       authorization and audit logging
+//	access, token                authorization, audit logging, and clients that present a token
 //	commands, maintenance        informational commands such as PING, and collapse
 //	backup                       the backup commands
 //	watch, watcher               the WATCH command, and the generation of its messages

@@ -16,7 +16,7 @@ import (
 // is closed, and then releases the session's resources.
 func (s *session) readLoop() {
 	s.openAccount()
-	defer s.account.Close()
+	defer func() { s.account.Close() }() // a token in the prologue replaces the account
 	defer func() {
 		s.kill()
 		s.releaseLarge()
@@ -55,6 +55,7 @@ func (s *session) prologue() bool {
 		n, err := wire.ReadPrologue(s.buf, s.server.cfg.ClusterID)
 		if err == nil {
 			s.consumed = n
+			s.useToken(wire.PrologueToken(s.buf[:n]))
 			return true
 		}
 		if !errors.Is(err, wire.ErrShort) {

@@ -21,6 +21,8 @@ const maxReadBatch = 64
 // handled.
 func (s *session) handle(r *wire.Request) bool {
 	switch {
+	case s.checkToken() != nil:
+		return s.protocolError(&wire.ProtocolError{Reason: "token changed", Response: wire.AppendError(nil, errTokenChanged.Code, errTokenChanged.Message)})
 	case s.forOperators && (r.Update != nil || r.Query != nil):
 		return s.fail(command.CodeMaxConnections, wire.MsgTooMany)
 	case r.Update != nil:

@@ -25,6 +25,7 @@ type Config struct {
 	Name      string // name of the local node
 	ReadOnly  bool   // reject updates, and serve all reads from local state
 	Witness   bool   // the node is a witness and cannot serve reads
+	Encrypted bool   // the port uses TLS
 	Functions command.Functions
 	Limits    guard.Limits       // resource limits, with defaults already filled in
 	Gate      *guard.Gate        // admits the work of all client ports

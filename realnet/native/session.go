@@ -18,8 +18,9 @@ import (
 type session struct {
 	server     *Server
 	nc         net.Conn
-	user       string // user name from the client certificate, or command.Anonymous
-	unverified error  // non-nil if the client presented a certificate that failed verification
+	user       string        // user name from the client certificate or token, or command.Anonymous
+	userToken  *sessionToken // nil unless the client identifies itself with a token
+	unverified error         // non-nil if the client presented a certificate that failed verification
 	stall      time.Duration
 	wake       chan struct{}   // signals the writer that responses may be ready
 	closed     <-chan struct{} // closed when dead is set

@@ -90,6 +90,9 @@ func (w *watcher) check() error {
 	case policy.Open() && v.backend.PolicyPending():
 		return &command.Error{Code: command.CodeInconsistentRead, Message: MsgReplaying}
 	}
+	if err := w.session.checkToken(); err != nil {
+		return err
+	}
 	return policy.Require(w.session.user, command.Grant{Role: command.RoleRead, Prefix: w.prefix})
 }
 

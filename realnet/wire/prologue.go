@@ -10,6 +10,13 @@ import (
 // MaxClusterID is the maximum length in bytes of the cluster ID in a prologue.
 const MaxClusterID = 1 << 10
 
+// MaxToken is the maximum length in bytes of the token in a prologue.
+const MaxToken = 256
+
+// versionWithToken replaces Version in a prologue whose cluster ID is followed by a token. This is an
+// extension of the Arakoon protocol. A server that does not implement it closes the connection.
+const versionWithToken = Version | 1<<16
+
 // ErrShort is returned by ReadPrologue if its input is an incomplete prologue.
 var ErrShort = errors.New("wire: incomplete prologue")
 
@@ -18,6 +25,27 @@ func AppendPrologue(b []byte, cluster string) []byte {
 	b = binary.LittleEndian.AppendUint32(b, Magic)
 	b = binary.LittleEndian.AppendUint32(b, uint32(Version))
 	return AppendString(b, cluster)
+}
+
+// AppendPrologueWithToken is like AppendPrologue, but also presents a user's token unless token is
+// empty.
+func AppendPrologueWithToken(b []byte, cluster, token string) []byte {
+	if token == "" {
+		return AppendPrologue(b, cluster)
+	}
+	b = binary.LittleEndian.AppendUint32(b, Magic)
+	b = binary.LittleEndian.AppendUint32(b, uint32(versionWithToken))
+	return AppendString(AppendString(b, cluster), token)
+}
+
+// PrologueToken returns the token in a prologue that ReadPrologue has validated, or "" if it has none.
+func PrologueToken(prologue []byte) string {
+	c := requestReader{b: prologue[4:]}
+	if c.int32() != versionWithToken {
+		return ""
+	}
+	c.string() // skip the cluster ID
+	return c.text()
 }
 
 // ReadPrologue validates the prologue at the start of b and returns its length. It returns ErrShort
@@ -36,7 +64,8 @@ func ReadPrologue(b []byte, cluster string) (int, error) {
 	if len(b) < 8 {
 		return 0, ErrShort
 	}
-	if v := int32(binary.LittleEndian.Uint32(b[4:])); v != Version {
+	v := int32(binary.LittleEndian.Uint32(b[4:]))
+	if v != Version && v != versionWithToken {
 		return 0, &ProtocolError{Reason: fmt.Sprintf("prologue has protocol version %d, expected %d", v, Version)}
 	}
 	if len(b) < 12 {
@@ -52,7 +81,26 @@ func ReadPrologue(b []byte, cluster string) (int, error) {
 	if id := string(b[12 : 12+size]); id != cluster {
 		return 0, &ProtocolError{Reason: fmt.Sprintf("prologue has cluster ID %q, expected %q", id, cluster)}
 	}
+	if v == versionWithToken {
+		return skipToken(b, 12+size)
+	}
 	return 12 + size, nil
+}
+
+// skipToken returns the end of the token that starts at b[start].
+func skipToken(b []byte, start int) (int, error) {
+	if len(b) < start+4 {
+		return 0, ErrShort
+	}
+	size := binary.LittleEndian.Uint32(b[start:])
+	if size > MaxToken {
+		return 0, &ProtocolError{Reason: fmt.Sprintf("invalid token length %d in prologue", size)}
+	}
+	end := start + 4 + int(size)
+	if len(b) < end {
+		return 0, ErrShort
+	}
+	return end, nil
 }
 
 // httpHint is the response body for HTTP requests that are sent to the client port by mistake.

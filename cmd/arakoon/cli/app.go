@@ -37,6 +37,7 @@ const (
 	envCluster   = "ARAKOON_CLUSTER"
 	envEndpoints = "ARAKOON_ENDPOINTS"
 	envCA        = "ARAKOON_TLS_CA_CERT"
+	envTokenFile = "ARAKOON_TOKEN_FILE"
 	envCert      = "ARAKOON_TLS_CERT"
 	envKey       = "ARAKOON_TLS_KEY"
 )
@@ -51,6 +52,7 @@ type flags struct {
 	cluster   string
 	endpoints []string
 	tls       certs.Paths
+	tokenFile string
 	timeout   time.Duration
 	output    string
 	hex       bool

@@ -20,13 +20,13 @@ import (
 // default locations. It returns "" if there is none.
 func (a *app) configPath() string { return cmp.Or(a.flags.config, configfile.ForClient()) }
 
-// clientConfig returns the configuration for connecting to the cluster, with the TLS flags applied.
+// clientConfig returns the configuration for connecting to the cluster, with the credentials applied.
 func (a *app) clientConfig() (*config.Config, error) {
 	cfg, err := a.findCluster()
 	if err != nil {
 		return nil, err
 	}
-	return cfg, overrideTLS(cfg, a.flags.tls)
+	return cfg, a.applyCredentials(cfg)
 }
 
 // overrideTLS replaces the TLS file paths in cfg with those that are set in files. If only NAME.crt
@@ -100,7 +100,7 @@ func (a *app) newClient(cfg *config.Config) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := client.Config{Cluster: cfg.ClusterID, TLS: d.TLS, TLSOptional: d.Optional, PageTimeout: a.flags.timeout}
+	c := client.Config{Cluster: cfg.ClusterID, TLS: d.TLS, TLSOptional: d.Optional, Token: cfg.Token, PageTimeout: a.flags.timeout}
 	for _, n := range cfg.Nodes {
 		node := client.Node{Name: n.Name}
 		for _, ip := range n.IPs {

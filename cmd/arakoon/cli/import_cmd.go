@@ -98,7 +98,7 @@ func (a *app) runImport(ctx context.Context, options ocamlimport.Options, into s
 		return err
 	}
 	if !isLocalAndStopped(cfg) {
-		if err := overrideTLS(cfg, a.flags.tls); err != nil {
+		if err := a.applyCredentials(cfg); err != nil {
 			return err
 		}
 		return a.connected(cfg, func(c *client.Client, cfg *config.Config) error {

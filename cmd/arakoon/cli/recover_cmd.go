@@ -253,7 +253,7 @@ func (r *recoverReport) askMembers(ctx context.Context, logged []core.Member) (e
 func (a *app) askMembers(ctx context.Context, file *config.Config, logged []core.Member, refusal error) ([]recovery.Response, error) {
 	cfg, _, err := config.LoadClient(file.File)
 	if err == nil {
-		err = overrideTLS(cfg, a.flags.tls)
+		err = a.applyCredentials(cfg)
 	}
 	if err != nil {
 		return nil, err

@@ -53,7 +53,7 @@ func dialRemote(ctx context.Context, cfg *config.Config, n *config.Node, timeout
 		r := &remote{nc: nc, r: bufio.NewReader(nc), label: "node " + n.Name, timeout: timeout}
 		r.redial = func() (*remote, error) { return dialRemote(ctx, cfg, n, timeout) }
 		r.release = context.AfterFunc(ctx, func() { _ = nc.Close() }) // unblocks pending reads and writes
-		if err := r.handshake(cfg.ClusterID, timeout); err != nil {
+		if err := r.handshake(cfg, timeout); err != nil {
 			r.close()
 			errs = append(errs, err)
 			continue
@@ -86,11 +86,11 @@ func (r *remote) reconnect() error {
 // handshake sends the protocol prologue and a WHO_MASTER request, to which every node responds
 // immediately. It detects a node that hangs or belongs to another cluster. The check is needed
 // because the maintenance request that follows has no timeout.
-func (r *remote) handshake(cluster string, timeout time.Duration) error {
+func (r *remote) handshake(cfg *config.Config, timeout time.Duration) error {
 	if err := r.nc.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
-	if _, err := r.nc.Write(wire.AppendCommand(wire.AppendPrologue(nil, cluster), wire.OpWhoMaster)); err != nil {
+	if _, err := r.nc.Write(wire.AppendCommand(wire.AppendPrologueWithToken(nil, cfg.ClusterID, cfg.Token), wire.OpWhoMaster)); err != nil {
 		return err
 	}
 	reply, err := wire.ReadReply(r.r, wire.OpWhoMaster)

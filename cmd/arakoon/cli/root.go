@@ -60,6 +60,7 @@ Run "arakoon -help" to list its options.`,
 	f.StringVar(&a.flags.tls.CA, "tls-ca-cert", os.Getenv(envCA), "CA certificate file; enables TLS (or "+envCA+")")
 	f.StringVar(&a.flags.tls.Cert, "tls-cert", os.Getenv(envCert), "client certificate file; overrides the configuration (or "+envCert+")")
 	f.StringVar(&a.flags.tls.Key, "tls-key", os.Getenv(envKey), "private key file; defaults to NAME.key for NAME.crt (or "+envKey+")")
+	f.StringVar(&a.flags.tokenFile, "token-file", os.Getenv(envTokenFile), "file with a user's token, for a cluster without TLS (or "+envTokenFile+")")
 	f.DurationVar(&a.flags.timeout, "timeout", defaultTimeout, "maximum time to wait for a response")
 	f.StringVarP(&a.flags.output, "output", "o", outputTable, "output format: table, plain (tab-separated), json or jsonl (one object per line)")
 	f.BoolVar(&a.flags.hex, "hex", false, "read and print keys and values in hexadecimal")

@@ -307,7 +307,7 @@ could have created them. This requires the admin role on all keys.`,
 			return err
 		}
 		const next = "copy ca.crt to all nodes and users; if a key was stolen, restart the nodes and run: arakoon tls ca finish"
-		if err := a.revokeTokens(cmd.Context(), cfg); err != nil {
+		if err := a.revokeTokens(cmd.Context(), cfg, false); err != nil {
 			err = fmt.Errorf("removed the old CA from %s, but %v. Next: copy ca.crt to all nodes and users, then run arakoon tls ca finish", ca.CAPath(), err)
 			if !*unchecked {
 				return err
@@ -320,13 +320,14 @@ could have created them. This requires the admin role on all keys.`,
 }
 
 func (a *app) caFinishCommand() *cobra.Command {
-	return &cobra.Command{
+	var keepPasswords bool
+	c := &cobra.Command{
 		Use:   "finish",
-		Short: "Check that no node trusts the old CA, and revoke all tokens again",
-		Long: `Check that no running node trusts the old CA, and revoke the tokens of all users.
-A stolen key can create a token until every node has the new ca.crt and has been
-restarted, so run this command after those steps. Then create new tokens with
-"arakoon user token".`,
+		Short: "Check that no node trusts the old CA, and revoke all tokens and passwords",
+		Long: `Check that no running node trusts the old CA, and remove the tokens and passwords
+of all users. A stolen key can set both until every node has the new ca.crt and has
+been restarted, so run this command after those steps. Then set new ones with
+"arakoon user token" and "arakoon user passwd".`,
 		Example: "  arakoon tls ca finish",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -340,13 +341,16 @@ restarted, so run this command after those steps. Then create new tokens with
 			if err := a.awaitNodes(cmd.Context(), cfg, ca.Signer(), trustsOnlySigner); err != nil {
 				return err
 			}
-			return a.printOutcome(a.revokeTokens(cmd.Context(), cfg))
+			return a.printOutcome(a.revokeTokens(cmd.Context(), cfg, !keepPasswords))
 		},
 	}
+	c.Flags().BoolVar(&keepPasswords, "keep-passwords", false, "do not remove passwords; use this if no key was stolen")
+	return c
 }
 
-// revokeTokens removes the token of every user, and prints a warning for each token.
-func (a *app) revokeTokens(ctx context.Context, cfg *config.Config) error {
+// revokeTokens removes the token of every user, and prints a warning for each token. If
+// passwords is true, it does the same for their passwords.
+func (a *app) revokeTokens(ctx context.Context, cfg *config.Config, passwords bool) error {
 	err := a.connected(cfg, func(c *client.Client, _ *config.Config) error {
 		ctx, cancel := context.WithTimeout(ctx, a.flags.timeout)
 		defer cancel()
@@ -361,6 +365,12 @@ func (a *app) revokeTokens(ctx context.Context, cfg *config.Config) error {
 			return errors.New("the certificate in use lacks the role admin on all keys")
 		}
 		for _, u := range users {
+			if passwords && u.HasPassword {
+				if err := c.RemovePassword(ctx, u.Name); err != nil {
+					return err
+				}
+				a.printWarnings([]string{fmt.Sprintf("removed the password of %s. Next: arakoon user passwd %[1]s", u.Name)})
+			}
 			if !u.HasToken {
 				continue
 			}

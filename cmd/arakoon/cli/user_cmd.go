@@ -16,9 +16,9 @@ func (a *app) userCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "user COMMAND",
 		Short: "Manage users",
-		Long: `List, add and remove users. A client's user name is the name in its certificate, or
-anonymous if it has no certificate. A cluster without users gives full access to
-every client that can connect.`,
+		Long: `List, add and remove users. A client's user name is the name in its certificate, the
+user of its token or password, or else anonymous. A cluster without users gives full
+access to every client that can connect.`,
 		Example: `  arakoon user add admin
   arakoon user add alice
   arakoon user ls`,
@@ -62,11 +62,16 @@ func (a *app) userAddCommand() *cobra.Command {
 		Long: `Add a user without any roles. The name of the first user must match your own client
 certificate, and that user gets the admin role on all keys. From then on, the
 cluster denies every request that no role allows. Access control cannot be disabled
-again, so collect the names of all clients first.`,
-		Example: "  arakoon user add admin\n  arakoon user add alice",
+again, so collect the names of all clients first.
+
+Without TLS there are no certificates. Pass --token-file for the first user instead.
+The command writes a new token to that file, and later commands need the same flag.`,
+		Example: "  arakoon user add admin\n  arakoon user add alice\n  arakoon user add admin --token-file admin.token",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.changeUsers(cmd.Context(), func(ctx context.Context, c *client.Client) error { return c.AddUser(ctx, args[0]) })
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, cfg *config.Config) error {
+				return a.printOutcome(a.addUser(ctx, c, cfg, args[0]))
+			})
 		},
 	}
 }
@@ -92,8 +97,9 @@ func (a *app) userTokenCommand() *cobra.Command {
 		Use:   "token NAME",
 		Short: "Create a token for access to the admin port",
 		Long: `Create and print a token for a user, replacing any previous token. The admin port
-accepts it as a bearer token, or as the password when a browser prompts for one. The
-cluster stores only a hash of the token.`,
+accepts it as a bearer token, or as the password when a browser prompts for one. On a
+cluster without TLS, the arakoon command uses it with --token-file. The cluster
+stores only a hash of the token.`,
 		Example: "  arakoon user token prometheus > token\n  arakoon user token prometheus --remove",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

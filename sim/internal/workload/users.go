@@ -2,6 +2,7 @@ package workload
 
 import (
 	"bytes"
+	"encoding/binary"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
@@ -58,7 +59,7 @@ func (d *draw) mostly(name string) string {
 
 func (d *draw) user() string { return UserNames[d.below(len(UserNames))] }
 
-// userOperation returns an operation that lists users or changes users, roles or tokens.
+// userOperation returns an operation that lists users or changes users, roles or credentials.
 func (d *draw) userOperation(caller string) Operation {
 	switch d.below(12) {
 	case 0:
@@ -71,13 +72,33 @@ func (d *draw) userOperation(caller string) Operation {
 	case 4:
 		return Operation{Update: command.RemoveUser{Name: d.user()}}
 	case 5:
-		return Operation{Update: command.SetToken{User: d.user(), Hash: bytes.Repeat([]byte{byte(d.below(3))}, d.below(2)*command.TokenHashBytes)}}
+		return Operation{Update: d.credentialChange()}
 	case 6:
 		return Operation{Update: command.RevokeRole{User: d.user(), Grant: command.Grant{Role: command.RoleWrite, Prefix: "k"}}}
 	case 7:
 		return Operation{Update: command.RevokeRole{User: d.user(), Grant: d.grant()}}
 	default:
 		return Operation{Update: command.GrantRole{User: d.user(), Grant: d.grant()}}
+	}
+}
+
+// credentialChange returns a change that sets or removes a token or a password, or that adds a first
+// user with a token. Some of the hashes are invalid.
+func (d *draw) credentialChange() command.UserChange {
+	user := d.user()
+	filler := []byte{byte(d.below(3))}
+	copies := d.below(2) // none removes the credential
+	switch d.below(5) {
+	case 0:
+		return command.AddFirstUser{Name: user, TokenHash: bytes.Repeat(filler, copies*command.TokenHashBytes)}
+	case 1, 2:
+		hash := bytes.Repeat(filler, copies*command.PasswordHashBytes)
+		if copies > 0 && filler[0] > 0 {
+			binary.LittleEndian.PutUint32(hash, command.PasswordIterations)
+		}
+		return command.SetPassword{User: user, Hash: hash}
+	default:
+		return command.SetToken{User: user, Hash: bytes.Repeat(filler, copies*command.TokenHashBytes)}
 	}
 }
 

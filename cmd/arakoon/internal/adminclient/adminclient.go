@@ -79,7 +79,7 @@ func connect(ctx context.Context, cfg *config.Config, method string, n *config.N
 	if err != nil {
 		return nil, err
 	}
-	resp, err := send(ctx, dialer, cfg.ClusterID, method, n, path)
+	resp, err := send(ctx, dialer, cfg, method, n, path)
 	if err != nil {
 		return nil, connectError(n, certs.Explain(err))
 	}
@@ -106,7 +106,7 @@ func readResponse(n *config.Node, resp *http.Response) ([]byte, error) {
 
 // send sends the request on a new connection. The URL always uses the http scheme, because the
 // dialer performs the TLS handshake if TLS is configured.
-func send(ctx context.Context, dialer certs.Dialer, cluster, method string, n *config.Node, path string) (*http.Response, error) {
+func send(ctx context.Context, dialer certs.Dialer, cfg *config.Config, method string, n *config.Node, path string) (*http.Response, error) {
 	host := n.AdminHost()
 	// A node that listens on all interfaces is reachable at its first configured address.
 	if net.ParseIP(host).IsUnspecified() {
@@ -117,7 +117,10 @@ func send(ctx context.Context, dialer certs.Dialer, cluster, method string, n *c
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set(admin.ClusterHeader, cluster)
+	req.Header.Set(admin.ClusterHeader, cfg.ClusterID)
+	if hasCertificate := dialer.TLS != nil && cfg.TLS.Cert != ""; cfg.Token != "" && !hasCertificate {
+		req.Header.Set("Authorization", "Bearer "+cfg.Token)
+	}
 	req.Header.Set(admin.NodeHeader, n.Name)
 	dial := func(context.Context, string, string) (net.Conn, error) { return dialer.Dial(ctx, n.Name, address) }
 	return (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(req)
