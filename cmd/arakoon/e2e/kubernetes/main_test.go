@@ -2,6 +2,10 @@
 
 // Package kubernetes runs a real Kubernetes control plane on Arakoon's etcd port. The tests install
 // the programs with micromamba, which must be on PATH.
+//
+// Read the helpers first: guide_test.go (runs the commands of docs/guides/kubernetes.md),
+// controlplane_test.go (the processes), api_test.go (the client) and workload_test.go (the load and
+// its checks). With -short, the suite does not build etcd or its tools.
 package kubernetes
 
 import (
