@@ -3,13 +3,13 @@
 package kubernetes
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 )
 
@@ -48,6 +48,8 @@ const (
 
 var (
 	errNotFound = errors.New("not found")
+	// errBusy means that the request should be repeated, usually because a cache is being filled.
+	errBusy = errors.New("too many requests")
 	// errExpired means that an API server no longer has the events that a watch asks for.
 	errExpired = errors.New("the resourceVersion of the watch has expired")
 )
@@ -59,7 +61,7 @@ type api struct {
 }
 
 func (a api) send(ctx context.Context, method, path, accept, body string) (io.ReadCloser, error) {
-	request, err := http.NewRequestWithContext(ctx, method, a.url+path, bytes.NewReader([]byte(body)))
+	request, err := http.NewRequestWithContext(ctx, method, a.url+path, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
@@ -73,8 +75,11 @@ func (a api) send(ctx context.Context, method, path, accept, body string) (io.Re
 		return response.Body, nil
 	}
 	defer func() { _ = response.Body.Close() }()
-	if response.StatusCode == http.StatusNotFound {
+	switch response.StatusCode {
+	case http.StatusNotFound:
 		return nil, fmt.Errorf("%s %s: %w", method, path, errNotFound)
+	case http.StatusTooManyRequests:
+		return nil, fmt.Errorf("%s %s: %w", method, path, errBusy)
 	}
 	text, _ := io.ReadAll(response.Body) // the status alone is a sufficient error
 	return nil, fmt.Errorf("%s %s: %s: %s", method, path, response.Status, text)

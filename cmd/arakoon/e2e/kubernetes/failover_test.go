@@ -51,7 +51,7 @@ func TestKubernetesSurvivesMasterKills(t *testing.T) {
 	require.Equal(t, leaders, c.leaders())
 	c.requireNoStoreErrors()
 
-	require.Regexp(t, `^ok\{"health":"true".*\}\s*etcd_server_has_leader 1\n$`, g.follow("Monitoring"))
+	require.Regexp(t, `^ok\{"health":"true".*\}\s*etcd_server_has_leader(\{.*\})? 1\n$`, g.follow("Monitoring"))
 	if !testing.Short() {
 		g.provide("etcdctl", etcdcluster.Etcdctl(t))
 		g.provide("etcdutl", etcdcluster.Etcdutl(t))

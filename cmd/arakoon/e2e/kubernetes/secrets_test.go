@@ -8,7 +8,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
-	"strings"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
@@ -52,7 +51,7 @@ func (s *secrets) next() (name, body string) {
 	content := base64.StdEncoding.EncodeToString(random)
 	name = fmt.Sprint("secret-", len(s.digests))
 	s.digests[name] = digest(content)
-	return name, strings.Join([]string{`{"metadata": {"name": "`, name, `"}, "data": {"content": "`, content, `"}}`}, "")
+	return name, fmt.Sprintf(`{"metadata": {"name": %q}, "data": {"content": "%s"}}`, name, content)
 }
 
 // requireWatch checks that a watch delivers all Secrets from the cache of an API server, and then

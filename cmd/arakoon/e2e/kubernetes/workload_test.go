@@ -119,7 +119,7 @@ type watcher struct {
 
 func (w *watcher) run(ctx context.Context, server api, path string, version int64) {
 	defer close(w.done)
-	// Like any client of Kubernetes, the watcher resumes a watch that the server has ended.
+	// Like any client of Kubernetes, the watcher resumes a watch that the server has ended or deferred.
 	for {
 		w.err = server.watch(ctx, path, version, func(eventType string, o object) bool {
 			version = o.Metadata.ResourceVersion
@@ -130,9 +130,10 @@ func (w *watcher) run(ctx context.Context, server api, path string, version int6
 			w.events = append(w.events, e)
 			return e.name != finalObject
 		})
-		if !errors.Is(w.err, io.EOF) {
+		if !errors.Is(w.err, io.EOF) && !errors.Is(w.err, errBusy) {
 			return
 		}
+		time.Sleep(harness.PollPause)
 	}
 }
 
