@@ -104,12 +104,15 @@ func (m *migration) checkMove(name string, move func()) {
 	move()
 	moved := time.Since(start)
 	during.waitProgress()
+	m.waitCaches("caches-" + name)
+	cached := time.Since(start)
 	for _, s := range m.servers {
 		m.waitReady(s)
 	}
 	// The history is not moved, so a watch may expire. It must not skip events silently.
 	during.finish(true)
-	t.Logf("%s: the steps took %s, and the downtime of writes was %s", name, harness.Format(moved), harness.Format(during.longestPause))
+	t.Logf("%s: the steps took %s, writes were down for %s, and the caches were current after %s",
+		name, harness.Format(moved), harness.Format(during.longestPause), harness.Format(cached))
 
 	stored := map[string]string{}
 	for path := range before {
@@ -118,7 +121,6 @@ func (m *migration) checkMove(name string, move func()) {
 		stored[path] = identity(path, found)
 	}
 	require.Empty(t, harness.Differences(before, stored), "in the store")
-	m.waitCaches("caches-" + name)
 	for i, s := range m.servers {
 		listed := m.inventory(s)
 		maps.DeleteFunc(listed, func(path, _ string) bool { return before[path] == "" })
