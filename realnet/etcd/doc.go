@@ -20,6 +20,7 @@
 //	store, node, reads              authorization and updates, event loop calls, linearizable reads
 //	watch, watchstream, watchround  single watchers, watch streams, and reading their events
 //	lease, cluster                  the Lease, Cluster and Maintenance services
+//	lock, lockwaiter, lockwatch     the Lock and Election services, which run the rules of package locks
 //	conn, frames, stream, codec     connections, flow control, the claims of a call, and encoding
 //	link, link_client, link_server  forwarding during a rolling upgrade from release 0.1.0
 //	stats                           metrics for the admin port

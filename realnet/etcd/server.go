@@ -9,6 +9,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	electionpb "go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
+	lockpb "go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc"
 	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
@@ -26,6 +28,8 @@ type Server struct {
 	pb.UnimplementedClusterServer
 	pb.UnimplementedMaintenanceServer
 	pb.UnimplementedAuthServer
+	lockpb.UnimplementedLockServer
+	electionpb.UnimplementedElectionServer
 
 	cfg                 backend.Config
 	node                backend.Node
@@ -45,6 +49,7 @@ type Server struct {
 	connections atomic.Int64 // number of open connections
 
 	applied applied
+	waiters waiters
 	enabled atomic.Bool // set once awaitKeySpace has seen the key space
 
 	sessions     sessions
@@ -79,6 +84,7 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 	s.sessions.changed = make(chan struct{}, 1)
 	s.sessions.byConn = map[*conn][]*session{}
 	s.wg.Go(s.endStaleSessions)
+	s.waiters.ctx, s.waiters.end = context.WithCancel(s.ctx)
 	s.methods = map[string]grpc.MethodHandler{readIndexMethod: methodOf(s.ownReadIndex), keepAliveMethod: methodOf(s.keepAlive)}
 	s.streamDescs = map[string]grpc.StreamDesc{}
 	s.grpc = grpc.NewServer(s.options()...)
@@ -89,7 +95,7 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 	check.Streams = nil
 	check.Methods = []grpc.MethodDesc{{MethodName: "Check", Handler: methodOf(s.Check)}}
 	for _, service := range []grpc.ServiceDesc{pb.KV_ServiceDesc, pb.Watch_ServiceDesc, pb.Lease_ServiceDesc, pb.Cluster_ServiceDesc,
-		pb.Maintenance_ServiceDesc, pb.Auth_ServiceDesc, check, forwardService} {
+		pb.Maintenance_ServiceDesc, pb.Auth_ServiceDesc, lockpb.Lock_ServiceDesc, electionpb.Election_ServiceDesc, check, forwardService} {
 		s.register(service)
 	}
 	s.meters = newMethodMeters(s.grpc.GetServiceInfo())
@@ -149,6 +155,7 @@ func (s *Server) Drain() {
 	go s.closeListeners()
 	go s.grpc.GracefulStop()
 	go func() { _ = s.http.Shutdown(s.ctx) }() // Close ends the requests that remain
+	s.waiters.drain()
 }
 
 // Close implements backend.Port.

@@ -31,7 +31,8 @@ type Port interface {
 	// Stats returns the Port's statistics. It is safe for concurrent use.
 	Stats() Stats
 	// Drain closes the listeners and asks the clients to send new calls to other nodes. Calls in
-	// flight continue. It does not block, and must be followed by Close.
+	// flight continue, except those that wait for a lock. Drain blocks for a short time while their
+	// keys are deleted, and must be followed by Close.
 	Drain()
 	// Close closes the listeners, cancels all calls and waits for them to return.
 	Close()
