@@ -1,8 +1,8 @@
 package kvstore
 
 import (
+	"cmp"
 	"encoding/binary"
-	"fmt"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -46,24 +46,14 @@ func Summarize(manifest []byte) (Summary, error) {
 
 // ExportCounters reads the counters of the MVCC store in e, which must come from Store.Export. They
 // are zero if the MVCC store is disabled. The call may read from the disk.
-func ExportCounters(e core.Export) (counters mvcc.Counters, err error) {
-	if revocable, ok := e.(core.RevocableExport); ok {
-		err = revocable.Use(func(e core.Export) error {
-			counters, err = ExportCounters(e)
-			return err
-		})
-		return counters, err
+func ExportCounters(e core.Export) (mvcc.Counters, error) {
+	m, err := decodeManifest(e.Manifest())
+	if err != nil || m.second == nil {
+		return mvcc.Counters{}, err
 	}
-	own, ok := e.(*export)
-	if !ok {
-		return mvcc.Counters{}, fmt.Errorf("kvstore: %T does not come from Store.Export", e)
-	}
-	if own.manifest.second == nil {
-		return mvcc.Counters{}, nil
-	}
-	var empty mutableMemtable
-	empty.reset()
-	return mvcc.ReadCounters(&mapReader{memtable: &empty.memtable, base: &base{root: own.root.Second(), file: own.file}, failedReads: own.failedReads})
+	r := ExportedMVCC(e)
+	counters, err := mvcc.ReadCounters(r)
+	return counters, cmp.Or(r.Err(), err)
 }
 
 // SnapshotCheck makes the same checks on a snapshot as an import does, but writes no file.

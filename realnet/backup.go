@@ -16,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
@@ -129,7 +130,7 @@ func (s *Server) copyStore(checkpoint *replica.Backup, cancel <-chan struct{}) (
 	if err := s.backups.checkSpace(checkpoint.Bytes); err != nil {
 		return nil, err
 	}
-	path := fmt.Sprintf("%s%s%d", s.cfg.StoreFile, backupInfix, s.backups.number.Add(1))
+	path := s.nextCopyName()
 	err := kvstore.Copy{Disk: s.storeDisk, Path: path, BeforeChunk: func(bytes int) error {
 		// Check the free space before every chunk, because other writers share the disk.
 		return errors.Join(errIfCanceled(cancel), s.backups.checkSpace(int64(bytes)))
@@ -138,6 +139,11 @@ func (s *Server) copyStore(checkpoint *replica.Backup, cancel <-chan struct{}) (
 		return nil, fmt.Errorf("backup: %w", err)
 	}
 	return openCopy(s.backups, path)
+}
+
+// nextCopyName returns a new name for a temporary file in the store directory.
+func (s *Server) nextCopyName() string {
+	return fmt.Sprintf("%s%s%d", s.cfg.StoreFile, backupInfix, s.backups.number.Add(1))
 }
 
 // errIfCanceled returns an error if cancel is closed, and nil otherwise.
@@ -239,6 +245,8 @@ type backups struct {
 	slots   chan struct{} // semaphore with capacity maxBackups
 	waiting atomic.Int32  // number of clients waiting for a slot
 	number  atomic.Uint64 // sequence number of the most recent temporary file
+	// converting is a semaphore that is held while ConvertBackup builds a file.
+	converting chan struct{}
 
 	mu      sync.Mutex
 	running int
@@ -246,7 +254,7 @@ type backups struct {
 }
 
 func newBackups(d disk.Disk) *backups {
-	return &backups{disk: d, slots: make(chan struct{}, maxBackups)}
+	return &backups{disk: d, slots: make(chan struct{}, maxBackups), converting: make(chan struct{}, 1)}
 }
 
 // begin acquires a backup slot. It fails if cancel is closed or no slot becomes free within wait.
@@ -281,7 +289,10 @@ func (b *backups) end() {
 
 // checkSpace returns an error if writing the given number of additional bytes would reduce the free
 // space below the reserve.
-func (b *backups) checkSpace(more int64) error {
+func (b *backups) checkSpace(more int64) error { return b.checkSpaceAbove(0, more) }
+
+// checkSpaceAbove is like checkSpace with a reserve of at least floor bytes.
+func (b *backups) checkSpaceAbove(floor uint64, more int64) error {
 	free, err := b.disk.Free()
 	if err != nil {
 		return err
@@ -291,12 +302,27 @@ func (b *backups) checkSpace(more int64) error {
 	if b.reserve == 0 {
 		b.reserve = min(backupReserve, free/2)
 	}
-	if free < b.reserve || int64(min(free-b.reserve, math.MaxInt64)) < more {
-		return fmt.Errorf("not enough disk space for a copy of the store: %d MiB are free, the copy needs %d MiB, and %d MiB must stay free",
-			free>>20, more>>20, b.reserve>>20)
+	reserve := max(b.reserve, floor)
+	if free < reserve || int64(min(free-reserve, math.MaxInt64)) < more {
+		return &spaceError{free: free, more: more, reserve: reserve}
 	}
 	return nil
 }
+
+// spaceError reports that a temporary file does not fit on the disk. All fields are in bytes.
+type spaceError struct {
+	free, reserve uint64
+	more          int64
+}
+
+// Error implements error.
+func (e *spaceError) Error() string {
+	return fmt.Sprintf("not enough disk space for a copy of the store: %d MiB are free, the copy needs %d MiB, and %d MiB must stay free",
+		e.free>>20, e.more>>20, e.reserve>>20)
+}
+
+// Is makes the error match backend.ErrNoSpace.
+func (*spaceError) Is(target error) bool { return target == backend.ErrNoSpace }
 
 // tooSlow reports whether a backup download should be aborted because it is slower than
 // minBackupRate while another client is waiting. taken is the number of bytes downloaded so far,

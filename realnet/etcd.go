@@ -6,13 +6,14 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
 // startEtcd starts the etcd API server if the node has an etcd port. It must be called before the
 // event loop starts.
-func (s *Server) startEtcd(listeners []net.Listener) {
+func (s *Server) startEtcd(listeners []net.Listener, audit *guard.Audit) {
 	if len(listeners) == 0 {
 		return
 	}
@@ -21,7 +22,7 @@ func (s *Server) startEtcd(listeners []net.Listener) {
 	c := &s.cfg
 	s.etcd = c.Etcd(backend.Config{ClusterID: c.ClusterID, Name: c.Name, LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, ProgressPeriod: c.EtcdProgressPeriod,
 		MasterEnables: c.EnableEtcd, Encrypted: c.TLS.Service, NeedsIdentity: c.TLS.Service && c.TLS.ValidateService && !c.TLS.Optional,
-		Dialer: s.protection.clientDialer(), Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, Log: c.Log, Admin: s.admin}, s, listeners)
+		Dialer: s.protection.clientDialer(), Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, Log: c.Log, Admin: s.admin, Audit: audit}, s, listeners)
 	s.loop.flushed = func() {
 		s.watchers.Published()
 		s.etcd.Published()

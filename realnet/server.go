@@ -275,7 +275,7 @@ func (s *Server) startServices(ls *listeners) {
 		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd), Audit: audit}, s, s.peers, s.native)
 	s.loop.flushed = s.watchers.Published
 	s.native.Start()
-	s.startEtcd(ls.etcd)
+	s.startEtcd(ls.etcd, audit)
 	s.watchers.Start()
 	if len(ls.admin) > 0 {
 		s.admin.Start(ls.admin[0])

@@ -43,11 +43,13 @@ type spaceMonitor struct {
 	writtenAtCheck int64
 	logFree        uint64 // free bytes on the log's disk at the last check
 	storeFree      uint64 // free bytes on the store's disk at the last check
-	known          bool   // true once a check has succeeded
-	unevaluated    bool   // true until evaluateSpace has processed the last check
-	short          bool   // true if space is short enough to force early checkpoints
-	dropRetention  bool   // true if log retention is ignored to free space
-	low            bool   // true if updates that grow the store are rejected
+	// needed is the free space on the store's disk below which space is or stays low.
+	needed        uint64
+	known         bool // true once a check has succeeded
+	unevaluated   bool // true until evaluateSpace has processed the last check
+	short         bool // true if space is short enough to force early checkpoints
+	dropRetention bool // true if log retention is ignored to free space
+	low           bool // true if updates that grow the store are rejected
 	// full is true after a write has failed because the disk is full. It is cleared when a log
 	// write succeeds or no log write is pending.
 	full    bool
@@ -154,6 +156,7 @@ func (r *Replica) evaluateSpace(now core.Time) {
 	wanted := need + max((shortSegments-1)*segment, shortBytes)
 	s.short = min(s.logFree, s.storeFree) < wanted
 	s.dropRetention = s.logFree < wanted
+	s.needed = need + need/4
 	s.historyLimit = 0
 	if s.storeFree < wanted {
 		// History may use half of the space that remains until updates are rejected.

@@ -83,6 +83,8 @@ type Status struct {
 	// DiskFree is the number of free bytes on the log disk or the store disk, whichever has fewer,
 	// or 0 if unknown.
 	DiskFree uint64
+	// DiskNeeded is the number of bytes that must be free on the store disk for DiskLow to be false.
+	DiskNeeded uint64
 	// DiskLow is true if updates that grow the store are being rejected. DiskFull is true from the
 	// time a write fails because the disk is full until a log write succeeds or none is pending.
 	DiskLow, DiskFull bool
@@ -203,6 +205,7 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 	s.LogHeldFrom = r.archiveNeedsFrom(now)
 	s.MaintenanceError = r.maintenance.lastError
 	s.DiskFree = min(r.space.logFree, r.space.storeFree)
+	s.DiskNeeded = r.space.needed
 	s.DiskLow = r.space.low
 	s.DiskFull = r.space.full
 	s.KeptHistory = r.keptHistory()

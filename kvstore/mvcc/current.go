@@ -36,3 +36,16 @@ func EachWithPrefix(r Reader, prefix string, visit func(Entry) bool) error {
 	})
 	return s.err()
 }
+
+// EachLatestDeletion calls visit for each key that the current revision has deleted, until visit
+// returns false. visit must not use r. EachLatestDeletion returns ErrUnreadable if a read fails.
+func EachLatestDeletion(r Reader, visit func(key string) bool) error {
+	s := open(r, unbounded, 0)
+	revision := s.counters.Revision
+	events := eventsPrefix(s.runsFrom(revision)[0].first) + number(revision)
+	s.ascend(events, prefixEnd(events), func(_ string, stored []byte) bool {
+		e := s.parseEvent(revision, stored)
+		return s.refusal == 0 && (!e.deleted || visit(e.key))
+	})
+	return s.err()
+}

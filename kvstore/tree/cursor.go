@@ -14,6 +14,7 @@ type Cursor struct {
 	key         []byte
 	value       []byte
 	valueLoaded bool // true once the current entry's value has been loaded
+	uncached    bool // true if pages are not added to the cache
 }
 
 // pathElement is a page on the cursor's path and the index of the current cell in that page.
@@ -29,11 +30,22 @@ func (r *Root) Cursor() *Cursor {
 	return &Cursor{r: r, path: make([]pathElement, r.meta.height)}
 }
 
+// Scanner is like Cursor, but the result does not add pages to the cache. It suits a caller that
+// reads many entries once.
+func (r *Root) Scanner() *Cursor {
+	c := r.Cursor()
+	c.uncached = true
+	return c
+}
+
 // open loads the page that ref points to into c.path[level], unless it is already loaded.
 func (c *Cursor) open(ref ref, level int) bool {
 	f := &c.path[level]
 	if f.ref == ref && f.buf != nil {
 		return true
+	}
+	if c.uncached {
+		return c.openUncached(ref, level)
 	}
 	p, err := c.r.f.load(ref, nodeKind(level), level)
 	if err != nil {
@@ -44,6 +56,21 @@ func (c *Cursor) open(ref ref, level int) bool {
 	f.buf = append(f.buf[:0], p.buf...)
 	f.ref = ref
 	c.r.f.unpin(p)
+	return true
+}
+
+func (c *Cursor) openUncached(ref ref, level int) bool {
+	f := &c.path[level]
+	if f.buf == nil {
+		f.buf = make([]byte, PageSize)
+	}
+	if _, err := c.r.f.copyTo(f.buf, ref, nodeKind(level), level); err != nil {
+		*f = pathElement{}
+		c.err = err
+		c.valid = false
+		return false
+	}
+	f.ref = ref
 	return true
 }
 

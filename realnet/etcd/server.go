@@ -56,6 +56,8 @@ type Server struct {
 	passwords    *passwordCache
 	failedLogins atomic.Uint64
 
+	snapshotIdleTime time.Duration // the constant of that name, except in tests
+
 	forwardersMu sync.Mutex
 	forwarders   map[string]*forwarder // keyed by node name
 
@@ -79,6 +81,7 @@ const (
 func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) backend.Port {
 	s := &Server{cfg: cfg, node: node, clusterID: numberOf(cfg.ClusterID), memberID: numberOf(cfg.Name),
 		warnings: guard.NewWarnings(cfg.Log.With("port", "etcd")), forwarders: map[string]*forwarder{}}
+	s.snapshotIdleTime = snapshotIdleTime
 	s.ctx, s.end = context.WithCancel(context.Background())
 	s.passwords = newPasswordCache()
 	s.sessions.changed = make(chan struct{}, 1)

@@ -7,9 +7,12 @@
 //
 // # Reading order
 //
-//	format.go  the names of the buckets and the encoding of their entries
-//	reader.go  Read, which checks a file, and Snapshot.Save, which exports its keys and leases
-//	live.go    finding the latest version of each key in bounded memory
-//	entry.go   decoding and validating keys and leases
-//	pages.go   reading a bbolt database that cannot be trusted
+//	format.go   the names of the buckets and the encoding of their entries
+//	reader.go   Read, which checks a file, and Snapshot.Save, which exports its keys and leases
+//	live.go     finding the latest version of each key in bounded memory
+//	entry.go    decoding and validating keys and leases
+//	pages.go    reading a bbolt database that cannot be trusted
+//	writer.go   Writer, which converts a key space to a snapshot
+//	sorter.go   ordering the keys by revision in bounded memory
+//	builder.go  writing a bbolt database in bounded memory
 package etcdsnapshot

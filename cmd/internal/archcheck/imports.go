@@ -102,7 +102,7 @@ var importRules = []importRule{
 	{"realnet/native", []string{"core", "core/admission", "core/connorder", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "realnet/certs", "realnet/client", "realnet/guard", "realnet/watchers", "realnet/internal/metrics", "realnet/internal/epoll", "realnet/internal/tlslistener", "realnet/wire", "kvstore/changefeed", "kvstore/watch"}, "the native protocol server uses its node through an interface and must not depend on other servers"},
 	{"realnet/admin", []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/tree", "realnet/address", "realnet/certs", "realnet/client", "realnet/internal/backend", "realnet/guard", "realnet/watchers", "realnet/internal/metrics", "realnet/peer", "realnet/native", "realnet/internal/site", "realnet/internal/tlslistener", "realnet/wire", "kvstore/watch"}, "the admin server may query the other servers, but uses its node only through an interface"},
 	{"realnet/internal/backend", []string{"core", "core/replica", "kvstore", "kvstore/auth", "realnet/certs", "realnet/guard", "realnet/watchers", "realnet/internal/metrics"}, "the backend interface must not depend on its implementation or on the servers that use it"},
-	{etcdPort, []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/mvcc/lessor", "kvstore/mvcc/locks", "kvstore/mvcc", "realnet/internal/backend", "realnet/guard", "realnet/watchers", "realnet/internal/metrics", "realnet/certs", "realnet/internal/site", "realnet/internal/tlslistener"}, "the etcd server uses its node through an interface and must not depend on other servers"},
+	{etcdPort, []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/mvcc/lessor", "kvstore/mvcc/locks", "kvstore/mvcc", "realnet/etcdsnapshot", "realnet/internal/backend", "realnet/guard", "realnet/watchers", "realnet/internal/metrics", "realnet/certs", "realnet/internal/site", "realnet/internal/tlslistener"}, "the etcd server uses its node through an interface and must not depend on other servers"},
 	{"realnet", []string{"core", "core/admission", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/auth", "kvstore/tree", "kvstore/command", "kvstore/changefeed", "kvstore/archive", "kvstore/recovery"}, "the server assembles the production components, including the page cache, and must not depend on simulation code"},
 	{"cmd", []string{"core", "docs", "kvstore", "model", "sim", "realnet"}, "commands may import only the main package trees of this repository"},
 }
@@ -123,6 +123,8 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{"realnet/admin", "github.com/prometheus/client_golang", "the Prometheus metrics endpoint"},
 	{"realnet/bucket", "github.com/minio/minio-go", "the S3 client of continuous backup"},
 	{"realnet", "golang.org/x/sync/singleflight", "deduplication of concurrent requests for the same page"},
+	{"realnet/etcdsnapshot", "go.etcd.io/bbolt", "writing the database in etcd's snapshots"},
+	{"realnet/etcdsnapshot", "go.etcd.io/etcd/api/v3/mvccpb", "the message for the keys in etcd's snapshots"},
 	{"realnet/etcdsnapshot", "google.golang.org/protobuf", "the encoding of the entries in etcd's snapshots"},
 	{etcdPort, "go.etcd.io/etcd/api", "etcd's message types and error texts"},
 	{etcdPort, "go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb", "the messages of etcd's Lock service"},

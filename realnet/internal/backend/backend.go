@@ -4,9 +4,12 @@
 package backend
 
 import (
+	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -81,6 +84,7 @@ type Config struct {
 	Watchers *watchers.Registry // holds the watchers of all client ports, and must not be started yet
 	Limits   guard.Limits       // resource limits, with defaults already filled in
 	Log      *slog.Logger
+	Audit    *guard.Audit // records admin requests
 	Admin    Admin
 }
 
@@ -123,7 +127,27 @@ type Node interface {
 	PolicyPending() bool
 	// EtcdMembers returns all voters and learners.
 	EtcdMembers() []Member
+	// ConvertBackup converts a new checkpoint that includes the given instance to a file, and returns
+	// the size and the contents of that file. The conversion counts as one of the node's backups
+	// until the reader is closed. It waits for any other conversion, and fails if cancel is closed.
+	ConvertBackup(atLeast core.Instance, cancel <-chan struct{}, convert Converter) (size int64, from io.ReadCloser, err error)
 }
+
+// Converter writes a checkpoint to a file from scratch, and returns that file. It must close its
+// other files, and may close the checkpoint.
+type Converter func(checkpoint core.Export, scratch Scratch) (*os.File, error)
+
+// Scratch provides temporary files on the node's disk.
+type Scratch interface {
+	// Create returns an empty file without a name, whose space is freed when it is closed.
+	Create() (*os.File, error)
+	// Reserve must be called before the files grow by the given number of bytes. It fails with
+	// ErrNoSpace if the node needs that space, and also if the conversion has been canceled.
+	Reserve(bytes int64) error
+}
+
+// ErrNoSpace matches the errors that report a lack of disk space for a temporary file.
+var ErrNoSpace = errors.New("not enough disk space for a temporary file")
 
 // Member describes a node of the cluster.
 type Member struct {

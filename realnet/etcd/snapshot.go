@@ -1,0 +1,181 @@
+package etcd
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/etcdsnapshot"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
+)
+
+const (
+	// snapshotChunkBytes is the size of the part of a snapshot that one response carries.
+	snapshotChunkBytes = 32 << 10
+	// snapshotIdleTime is how long a node keeps a snapshot for a client that does not read it.
+	snapshotIdleTime = 30 * time.Second
+)
+
+var (
+	errSnapshotUnread = errors.New("the client stopped reading the snapshot")
+	errSnapshotLeft   = errors.New("the client disconnected")
+)
+
+// Snapshot sends the etcd key space in the format of etcd's snapshots. The snapshot includes every
+// update that was acknowledged before the call. It counts as one of the node's backups.
+func (s *Server) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
+	ctx := stream.Context()
+	c := callerOf(ctx)
+	err := s.snapshot(ctx, stream)
+	if err != nil && ctx.Err() != nil {
+		err = errSnapshotLeft
+	}
+	entry := guard.AuditEntry{Action: "etcd snapshot", User: c.user, Remote: c.conn.RemoteAddr(), Outcome: guard.Done}
+	if err != nil {
+		entry.Outcome = guard.Failed
+		entry.Reason = err.Error()
+		err = snapshotError(err)
+	}
+	if errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
+		entry.Outcome = guard.Denied
+	}
+	s.cfg.Audit.Record(entry)
+	return err
+}
+
+func (s *Server) snapshot(ctx context.Context, stream pb.Maintenance_SnapshotServer) error {
+	began := time.Now()
+	instance, err := s.admitSnapshot(ctx)
+	if err != nil {
+		return err
+	}
+	var counters mvcc.Counters
+	size, from, err := s.node.ConvertBackup(instance, ctx.Done(), func(checkpoint core.Export, scratch backend.Scratch) (*os.File, error) {
+		counters, err = kvstore.ExportCounters(checkpoint)
+		if err != nil {
+			return nil, err
+		}
+		return buildSnapshot(checkpoint, scratch)
+	})
+	if err != nil {
+		return err
+	}
+	built := time.Since(began)
+	if err := s.sendSnapshot(stream, size, from); err != nil {
+		return err
+	}
+	s.cfg.Log.Info("sent an etcd snapshot", "client", callerOf(ctx).account.Client(), "revision", counters.Revision, "keys", counters.Keys,
+		"leases", counters.Leases, "bytes", size, "built_in", built.Round(time.Millisecond), "took", time.Since(began).Round(time.Millisecond))
+	return nil
+}
+
+// admitSnapshot authorizes the caller, and returns an instance that includes every acknowledged
+// update.
+func (s *Server) admitSnapshot(ctx context.Context) (core.Instance, error) {
+	view, err := s.view(ctx, false)
+	if err != nil {
+		if denied := s.authorizeSnapshot(ctx); denied != nil {
+			return 0, denied
+		}
+		return 0, fmt.Errorf("%w (%s)", replica.ErrUnconfirmed, status.Convert(statusOf(err)).Message())
+	}
+	defer view.Release()
+	if err := view.Policy().Require(callerOf(ctx).user, command.Grant{Role: command.RoleAdmin}); err != nil {
+		return 0, err
+	}
+	_, err = spaceOf(view)
+	return view.Applied(), err
+}
+
+// authorizeSnapshot checks the caller's role against this node's latest policy.
+func (s *Server) authorizeSnapshot(ctx context.Context) error {
+	return s.node.Policy().Require(callerOf(ctx).user, command.Grant{Role: command.RoleAdmin})
+}
+
+// buildSnapshot converts a checkpoint to a snapshot. It closes the checkpoint as early as possible,
+// because the store cannot reuse the pages of an open checkpoint.
+func buildSnapshot(checkpoint core.Export, scratch backend.Scratch) (*os.File, error) {
+	w, err := etcdsnapshot.NewWriter(scratch)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = w.Close() }() // the contents of the remaining files no longer matter
+	if err := w.Copy(kvstore.ExportedMVCC(checkpoint)); err != nil {
+		return nil, err
+	}
+	checkpoint.Close()
+	return w.Finish()
+}
+
+// sendSnapshot sends a snapshot of the given size and closes it. As in etcd, the checksum has its own
+// response and does not count towards the remaining bytes.
+func (s *Server) sendSnapshot(stream pb.Maintenance_SnapshotServer, size int64, from io.ReadCloser) error {
+	release := sync.OnceFunc(func() { _ = from.Close() }) // the file was only read
+	defer release()
+	send := func(length, remaining int64) error {
+		// The caller may have lost its role since the call began.
+		if err := s.authorizeSnapshot(stream.Context()); err != nil {
+			return err
+		}
+		blob := make([]byte, length)
+		if _, err := io.ReadFull(from, blob); err != nil {
+			return err
+		}
+		// Send cannot be interrupted, so the timer frees the disk space and the backup slot.
+		idle := time.AfterFunc(s.snapshotIdleTime, release)
+		err := stream.Send(&pb.SnapshotResponse{RemainingBytes: uint64(remaining), Blob: blob, Version: etcdVersion})
+		if !idle.Stop() {
+			return errSnapshotUnread
+		}
+		return err
+	}
+	for remaining := size - sha256.Size; remaining > 0; {
+		length := min(remaining, snapshotChunkBytes)
+		remaining -= length
+		if err := send(length, remaining); err != nil {
+			return err
+		}
+	}
+	return send(sha256.Size, 0)
+}
+
+// snapshotError converts the failure of a snapshot to a status error. It avoids the code
+// UNAVAILABLE, after which etcdctl repeats the call on the same node without any time limit.
+func snapshotError(err error) error {
+	code := codes.Aborted
+	next := "try again, or use another node"
+	refusal, refused := errors.AsType[*command.Error](err)
+	switch {
+	case errors.Is(err, errFeatureOff), refused && refusal.Code == command.CodeDenied:
+		return statusOf(err)
+	case refused && refusal.Code == command.CodeMaxConnections:
+		return status.Error(codes.ResourceExhausted, "arakoon: no snapshot was taken: "+refusal.Message)
+	case errors.Is(err, backend.ErrNoSpace):
+		code = codes.ResourceExhausted
+		next = "make space for twice the size of the etcd keys and values in the node's store directory, use another node, " +
+			"or run arakoon backup create, which needs no space on the node"
+	case errors.Is(err, replica.ErrUnconfirmed), errors.Is(err, replica.ErrNoBackupState):
+		code = codes.FailedPrecondition
+		next = "use another node. If the cluster has no master, arakoon backup create --allow-stale saves the state that a node has"
+	case errors.Is(err, mvcc.ErrRestoring):
+		code = codes.FailedPrecondition
+		next = "try again when the restore has finished"
+	}
+	return status.Errorf(code, "arakoon: the snapshot failed: %v. Next: %s", err, next)
+}
