@@ -107,10 +107,25 @@ func (c *Operator) SignalNodes(signal syscall.Signal, nodes ...string) {
 // Run runs an arakoon command, and returns its combined output and its exit status.
 func (c *Operator) Run(args ...string) (out string, status int) {
 	c.t.Helper()
+	return c.runWithInput("", args...)
+}
+
+// AddPasswordUser adds a user who has a password and one role on a prefix.
+func (c *Operator) AddPasswordUser(name, password, role, prefix string) {
+	c.t.Helper()
+	c.MustRun("user", "add", name)
+	out, status := c.runWithInput(password+"\n", "user", "passwd", name)
+	require.Zero(c.t, status, "setting the password of %s: %s", name, out)
+	c.MustRun("role", "grant", name, role, prefix)
+}
+
+func (c *Operator) runWithInput(input string, args ...string) (out string, status int) {
+	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), c.Timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, c.Binary, args...)
 	cmd.Env = append(os.Environ(), "ARAKOON_CONFIG="+c.ConfigPath())
+	cmd.Stdin = strings.NewReader(input)
 	output, err := cmd.CombinedOutput()
 	require.NotNil(c.t, cmd.ProcessState, "starting arakoon %v: %v", args, err)
 	require.NoError(c.t, ctx.Err(), "arakoon %v: %s", args, output)
