@@ -85,7 +85,7 @@ func (s *Server) Check(context.Context, *health.HealthCheckRequest) (*health.Hea
 	return &health.HealthCheckResponse{Status: health.HealthCheckResponse_NOT_SERVING}, nil
 }
 
-// MemberList lists voters and learners.
+// MemberList lists voters and learners. As in etcd, the header has no revision.
 func (s *Server) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
 	if r.Linearizable {
 		view, err := s.view(ctx, false)
@@ -98,7 +98,7 @@ func (s *Server) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.M
 	if s.cfg.Encrypted {
 		scheme = "https://"
 	}
-	return &pb.MemberListResponse{Header: s.localHeader(ctx), Members: each(s.node.EtcdMembers(), func(m backend.Member) *pb.Member {
+	return &pb.MemberListResponse{Header: s.header(0), Members: each(s.node.EtcdMembers(), func(m backend.Member) *pb.Member {
 		return &pb.Member{ID: numberOf(m.Name), Name: m.Name, IsLearner: !m.Voter,
 			PeerURLs:   each(m.Messaging, func(address string) string { return "arakoon://" + address }),
 			ClientURLs: each(m.Etcd, func(address string) string { return scheme + address })}

@@ -41,6 +41,12 @@ type httpRequest struct {
 	messages int
 	// generated names a field that contains a lease ID which the server has chosen.
 	generated string
+	// refused marks a watch without valid credentials. Arakoon sends the same messages as etcd, but
+	// then ends the stream, on which nothing more could arrive.
+	refused bool
+	// unidentified is the response of a port that identifies its clients, if it differs from etcd's.
+	// Such a port reveals nothing about the cluster to a caller without credentials.
+	unidentified *httpResponse
 }
 
 // httpResponse is the part of a response that must be equal for both stores.
@@ -148,16 +154,18 @@ var requestsWithUsers = []httpRequest{
 	{path: "/v3/cluster/member/list", body: ownKeyRequest},
 	{path: "/v3/maintenance/status", body: ownKeyRequest},
 	{path: "/v3/maintenance/alarm", body: ownKeyRequest},
-	{path: "/v3/auth/status", body: ownKeyRequest},
+	{path: "/v3/auth/status", body: ownKeyRequest, unidentified: &userNameIsEmpty},
 	{path: "/v3/lease/leases", body: ownKeyRequest},
 	{path: "/v3/lease/grant", body: `{"TTL":9}`},
 	{path: "/v3/lease/keepalive", body: `{"ID":9}`},
-	{path: "/v3/watch", body: ownWatchRequest, stream: true, messages: 1},
+	{path: "/v3/watch", body: ownWatchRequest, stream: true, messages: 1, refused: true,
+		unidentified: watchRefusal("InvalidArgument", "user name is empty")},
 	{method: "GET", path: "/version"},
 	{method: "GET", path: "/health"},
 
 	{path: "/v3/kv/range", body: ownKeyRequest, token: badToken},
-	{path: "/v3/watch", body: ownWatchRequest, token: badToken, stream: true, messages: 1},
+	{path: "/v3/watch", body: ownWatchRequest, token: badToken, stream: true, messages: 1, refused: true,
+		unidentified: watchRefusal("Unauthenticated", "invalid auth token")},
 	{path: "/v3/lease/keepalive", body: `{"ID":9}`, token: badToken},
 	{path: "/v3/auth/authenticate", body: loginRequest, token: badToken},
 
@@ -169,6 +177,24 @@ var requestsWithUsers = []httpRequest{
 	{path: "/v3/kv/range", body: ownKeyRequest, token: "TOKEN", member: 1},
 	{path: "/v3/kv/put", body: ownKeyRequest, token: "TOKEN"},
 	{path: "/v3/watch", body: `{"create_request":{"key":"L2E=","start_revision":1}}`, token: "TOKEN", stream: true, messages: 2},
+}
+
+var userNameIsEmpty = httpResponse{
+	Status:      http.StatusBadRequest,
+	ContentType: "application/json",
+	Messages:    []any{map[string]any{"code": 3.0, "message": "etcdserver: user name is empty"}},
+}
+
+// watchRefusal returns etcd's response to a watch without valid credentials, with an empty header.
+func watchRefusal(code, text string) *httpResponse {
+	result := map[string]any{
+		"header":        map[string]any{},
+		"watch_id":      "-1",
+		"created":       true,
+		"canceled":      true,
+		"cancel_reason": "rpc error: code = " + code + " desc = etcdserver: " + text,
+	}
+	return &httpResponse{Status: http.StatusOK, ContentType: "application/json", Messages: []any{map[string]any{"result": result}}}
 }
 
 // memberNames are the names that package etcdcluster gives to its members.
@@ -203,6 +229,12 @@ func TestHTTPResponsesWithPasswordsMatchEtcd(t *testing.T) {
 func compareGateways(t *testing.T, ours, theirs *gateway, requests []httpRequest) {
 	for _, r := range requests {
 		want := theirs.send(t, r)
+		if r.refused {
+			want.Open = false
+		}
+		if r.unidentified != nil && strings.HasPrefix(ours.urls[0], "https:") {
+			want = *r.unidentified
+		}
 		got := ours.send(t, r)
 		assert.Equal(t, want, got, "etcd (expected) and Arakoon (actual) differ for %+v", r)
 	}
@@ -311,7 +343,8 @@ func (g *gateway) send(t *testing.T, r httpRequest) (result httpResponse) {
 		for lines := bufio.NewReader(response.Body); err == nil; {
 			var line string
 			line, err = lines.ReadString('\n')
-			if line != "" {
+			// The server's reaction to the cancellation may still arrive, and is not compared.
+			if line != "" && ctx.Err() == nil {
 				result.Messages = append(result.Messages, g.parse(r, line))
 				expectMore()
 			}
