@@ -28,3 +28,19 @@ func TestMVCCClients_ReachWhatIsChecked(t *testing.T) {
 	}
 	t.Logf("%+v", counts)
 }
+
+func TestLockContenders_WinAndGiveUp(t *testing.T) {
+	var counts mvccclients.Counts
+	for k := uint64(1); min(counts.LocksWon, counts.LocksAbandoned) < 10; k++ {
+		require.Less(t, k, uint64(30), "all runs together have only %+v", counts)
+		for _, seed := range config.WithFocused(k) {
+			if o := config.Swarm(seed); o.LockContenders > 0 {
+				w := New(seed, o, choice.NewRandom(seed))
+				group := w.Checks.(*checks).mvcc[0]
+				group.Counts = counts
+				require.Nil(t, w.Run().Failure, "arakoon-sim run %d", seed)
+				counts = group.Counts
+			}
+		}
+	}
+}

@@ -246,6 +246,17 @@ var FocusedPresets = []preset{
 	}},
 	{"bare disasters", focusedDisasters},
 	{"bare archive", focusedArchive},
+	// Clients of the Lock service abandon and repeat their calls while nodes fail.
+	{"bare locks", func(o *Options, s *choice.Stream) {
+		o.onlyFaults(FaultIsolate, choice.Pick(s, FaultRestart, FaultForceSnapshot), choice.Pick(s, FaultIsolateMaster, FaultPauseMaster, FaultDropMaster))
+		o.Fault = choice.Pick(s, 100_000, 400_000)
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 16
+		o.Ops = 5
+		o.LockContenders = 3
+		o.Delay = choice.Pick(s, "local", "lan")
+		o.Sync = choice.Pick(s, "fast", "disk")
+	}},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

@@ -176,6 +176,9 @@ type Options struct {
 	// LeaseHolders is the number of clients that keep a lease of the etcd key space alive. It is
 	// ignored if Users is nonzero.
 	LeaseHolders int
+	// LockContenders is the number of clients that call the Lock service. It is ignored if Users is
+	// nonzero.
+	LockContenders int
 	// Routing determines which requests clients send to any node. See [RoutingMaster].
 	Routing string
 
@@ -449,6 +452,7 @@ var Fields = append([]field{
 	intField("bulk", 0, 10_000, func(o *Options) *int { return &o.Bulk }),
 	intField("revisions", 0, 16, func(o *Options) *int { return &o.MVCCClients }),
 	intField("lease-holders", 0, 16, func(o *Options) *int { return &o.LeaseHolders }),
+	intField("lock-contenders", 0, 16, func(o *Options) *int { return &o.LockContenders }),
 	nameField("routing", routings, func(o *Options) *string { return &o.Routing }),
 	intField("datacentres", 0, 3, func(o *Options) *int { return &o.Datacentres }),
 	nameField("rule", []string{core.RuleMajority.String(), core.RuleLocality.String()}, func(o *Options) *string { return &o.Rule }),

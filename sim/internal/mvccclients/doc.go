@@ -1,7 +1,8 @@
-// Package mvccclients simulates clients of the MVCC store. There are six types:
+// Package mvccclients simulates clients of the MVCC store. There are seven types:
 //
 //   - Writers submit random updates and query random nodes at current and past revisions.
 //   - Lockers compete for one lock, pause while they hold it, and write using a fencing token.
+//   - Contenders call the Lock service, whose state machine runs on the simulated nodes.
 //   - Watchers watch a random node, stall occasionally, and resume on other nodes.
 //   - Readers perform linearizable reads on random nodes.
 //   - Holders send keep-alives for a lease to random nodes, and eventually abandon the lease.
@@ -10,8 +11,8 @@
 //
 // Like etcd clients, they send their updates to random nodes, which forward them to the master.
 //
-// Package oracle checks their results (see check_mvcc.go and check_client_lease.go). Each client
-// has its own random stream.
+// Package oracle checks their results (see check_mvcc.go, check_client_lease.go and
+// check_lock.go). Each client has its own random stream.
 //
 //	group.go     the set of clients and their common code
 //	writer.go    updates and queries
@@ -19,5 +20,6 @@
 //	holder.go    leases and keep-alives
 //	tenant.go    the owners of leases
 //	locker.go    the distributed lock
+//	contender.go the Lock service
 //	watcher.go   watches
 package mvccclients

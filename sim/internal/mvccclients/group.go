@@ -17,7 +17,8 @@ import (
 )
 
 // Group manages the MVCC clients of one history, which use only the nodes of that history. There
-// are Options.LeaseHolders holders, and Options.MVCCClients clients of each other type.
+// are Options.LeaseHolders holders, Options.LockContenders contenders, and Options.MVCCClients
+// clients of each other type.
 type Group struct {
 	Counts Counts
 
@@ -27,12 +28,16 @@ type Group struct {
 	fence    oracle.Fence
 	clients  []*client
 	indexes  map[process]*mvcc.Index // only used for lookups
+	settled  map[settledWrite]bool   // only used for lookups
 	enabled  bool                    // whether a client has successfully enabled the MVCC store
 	observed core.Instance           // chosen prefix at the last call to observeLeases
 }
 
 // Counts holds the number of operations and events that the clients have checked.
-type Counts struct{ Updates, Queries, FollowerReads, Events, Compacted, FencedWrites, FencedOut int }
+type Counts struct {
+	Updates, Queries, FollowerReads, Events, Compacted, FencedWrites, FencedOut int
+	LocksWon, LocksAbandoned                                                    int
+}
 
 // process identifies one process lifetime of a node, from its start until it stops.
 type process struct {
@@ -55,7 +60,7 @@ const leasesPerHistory = 1 << 24
 
 // New returns a Group with the clients that the options of w specify.
 func New(w *cluster.World, t *cluster.Truth) *Group {
-	c := &Group{w: w, truth: t, checker: oracle.NewMVCC(t.Ghost), indexes: map[process]*mvcc.Index{}}
+	c := &Group{w: w, truth: t, checker: oracle.NewMVCC(t.Ghost), indexes: map[process]*mvcc.Index{}, settled: map[settledWrite]bool{}}
 	first := int64(t.Number) * leasesPerHistory
 	for k := 0; k < w.Opts.MVCCClients && w.Opts.Users == 0; k++ {
 		writer := c.add("writer", k)
@@ -70,6 +75,9 @@ func New(w *cluster.World, t *cluster.Truth) *Group {
 	for k := 0; k < w.Opts.LeaseHolders && w.Opts.Users == 0; k++ {
 		holder := &holder{client: c.add("lease holder", k), lease: first + int64(k+1)*leasesPerHolder}
 		holder.act = holder.step
+	}
+	for k := 0; k < w.Opts.LockContenders && w.Opts.Users == 0; k++ {
+		c.addContender(k, first)
 	}
 	for k := 0; k < w.Opts.MVCCClients && w.Opts.Users > 0; k++ {
 		tenant := c.add("tenant", k)
@@ -109,12 +117,15 @@ func (c *client) submit(u command.Update, done func(*cluster.Request)) {
 // send sends a request to a random node and suspends the client until the response arrives or the
 // client times out. done is called only if the request succeeds.
 func (c *client) send(r *cluster.Request, done func(*cluster.Request)) {
-	w := c.w
-	if w.Healed {
-		return
+	if !c.w.Healed {
+		c.sendTo(c.anyProcess().node, r, done)
 	}
-	n := c.anyProcess().node
-	if n.Truth != c.truth {
+}
+
+// sendTo is like send for a given node.
+func (c *client) sendTo(n *cluster.Node, r *cluster.Request, done func(*cluster.Request)) {
+	w := c.w
+	if w.Healed || n.Truth != c.truth {
 		return
 	}
 	r.AnyNode = true

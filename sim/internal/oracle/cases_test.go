@@ -33,6 +33,7 @@ var cases = map[string][]Case{ // each on its own: order can't matter
 	"fresh-reads":          freshnessCases,
 	"exactly-once":         forwardCases,
 	"client-leases":        clientLeaseCases,
+	"lock-service":         lockCases,
 	"clean-handover":       handOverCases,
 }
 

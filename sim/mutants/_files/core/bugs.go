@@ -135,6 +135,12 @@ var (
 	BugReadsDuringReplay    = bug("reads-during-replay", "seed 130000000000015", "fresh-reads", "a restarted node serves reads while it replays its log")
 	BugKeepAliveBeforeGrant = bug("keep-alive-before-grant", "seed 110000000000014", "client-leases", "the master evaluates a keep-alive before it has applied the grant that a follower has acknowledged")
 
+	// The Lock service.
+	BugLockNotAdopted  = bug("lock-not-adopted", "seed 170000000000001", "lock-service", "a repeated call wins without adopting the key, which an earlier call then deletes")
+	BugLockOfOtherCall = bug("lock-of-other-call", "seed 170000000000001", "lock-service", "a call that leaves deletes the key although a later call has adopted it")
+	BugLockUnconfirmed = bug("lock-unconfirmed", "seed 170000000000001", "lock-service", "a call wins as soon as its wait ends, without a linearizable read")
+	BugLockKeyStays    = bug("lock-key-stays", "seed 170000000000001", "lock-service", "a call that leaves before it has begun to wait does not delete its key")
+
 	// Users and roles.
 	BugRolesNotInCheckpoint = bug("roles-not-in-checkpoint", "seed 17", "same-state", "a checkpoint contains the keys but not the users")
 	BugRolesNotInSnapshot   = bug("roles-not-in-snapshot", "seed 54", "same-state", "a snapshot contains the keys but not the users")
