@@ -108,6 +108,7 @@
 //     (owners of leases), mvccmap.go (the second map), restore.go.
 //   - Durability: checkpoint.go, meta.go, digest.go.
 //   - Snapshots: export.go, import.go, copy.go (backups and head.db).
-//   - Offline recovery: salvage.go (merging damaged stores, continuing in a new cluster).
+//   - Offline recovery: salvage.go (merging damaged stores, continuing in a new cluster),
+//     populate.go (filling a new store with the keys of an etcd snapshot).
 //   - Statistics and disk space estimates: stats.go.
 package kvstore

@@ -20,9 +20,9 @@ const (
 // the order of mvcc.Save. The result counts as the state after instance 1, reached at the given time,
 // which may be zero. Its revision is slightly above that of the key space, and has no history.
 //
-// The store must be new and bound, and must not be in use by a node. Keys and leases pass the checks of
-// mvcc.CheckPart and mvcc.Restore, so save need not be trusted. After an error, the caller must discard
-// the store.
+// The store must be new and bound, and must be opened again before a node uses it. Keys and leases pass
+// the checks of mvcc.CheckPart and mvcc.Restore, so save need not be trusted. After an error, the caller
+// must discard the store.
 func (s *Store) Populate(at core.WallTime, save func(mvcc.Saver) error) error {
 	if s.applied != 0 {
 		panic("kvstore: Populate called on a store that is not new")
@@ -67,7 +67,7 @@ func (p *populator) Entry(e mvcc.Entry) error {
 
 func (p *populator) added(size int) error {
 	p.partBytes += size + populateOverhead
-	if p.partBytes < populatePartBytes {
+	if p.partBytes < populatePartBytes && len(p.part.Leases)+len(p.part.Entries) < mvcc.MaxSteps {
 		return nil
 	}
 	return p.applyPart()
@@ -91,6 +91,10 @@ func (p *populator) applyPart() error {
 		return nil
 	}
 	p.memtableBytes = 0
+	// The lessor would keep every lease in memory. Open loads them again.
+	if err := p.store.lessor.Load(nil); err != nil {
+		return err
+	}
 	p.store.freeze(false)
 	return p.store.FinishCheckpoint()
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 
@@ -49,8 +50,13 @@ func (e *etcdSnapshot) ReadAt(p []byte, offset int64) (int, error) {
 // its value.
 const storedEntryOverhead = 32
 
+// snapshotGCPercent applies while a snapshot is read. The heap then consists mostly of large buffers
+// without pointers, so frequent collections cost little, and the default would double the memory.
+const snapshotGCPercent = 25
+
 // Check implements recovery.KeySpace.
 func (e *etcdSnapshot) Check(progress recovery.Progress) (bytes int64, err error) {
+	defer debug.SetGCPercent(debug.SetGCPercent(snapshotGCPercent))
 	// The file is read at least twice, and more often if it has millions of keys.
 	var done int64
 	e.reading = func(bytes int) error {
@@ -65,6 +71,7 @@ func (e *etcdSnapshot) Check(progress recovery.Progress) (bytes int64, err error
 
 // Save implements recovery.KeySpace.
 func (e *etcdSnapshot) Save(to mvcc.Saver, progress recovery.Progress) error {
+	defer debug.SetGCPercent(debug.SetGCPercent(snapshotGCPercent))
 	counter := &countingSaver{Saver: to}
 	e.reading = func(int) error { return progress(recovery.StepLoading, counter.bytes, e.snapshot.Bytes) }
 	if err := e.snapshot.Save(counter); err != nil {

@@ -98,7 +98,7 @@ var importRules = []importRule{
 	{"realnet/guard", []string{"core", "core/admission", "kvstore/command"}, "connection limits are shared by all ports and must be independent of them"},
 	{"realnet/watchers", []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/auth", "kvstore/changefeed", "kvstore/mvcc", "realnet/guard"}, "the watcher registry is shared by all ports and must be independent of them"},
 	{"realnet/internal/metrics", nil, "metric types must be independent of the code that they measure"},
-	{"realnet/peer", []string{"core", "core/frame", "realnet/address", "realnet/certs", "realnet/guard", "realnet/peer/handshake", "realnet/peer/internal/route", "realnet/internal/tlslistener"}, "the peer transport only carries messages and must not depend on the replica or the store"},
+	{"realnet/peer", []string{"core", "core/frame", "realnet/address", "realnet/certs", "realnet/guard", "realnet/peer/handshake", "realnet/peer/internal/route", "realnet/internal/metrics", "realnet/internal/tlslistener"}, "the peer transport only carries messages and must not depend on the replica or the store"},
 	{"realnet/native", []string{"core", "core/admission", "core/connorder", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "realnet/certs", "realnet/client", "realnet/guard", "realnet/watchers", "realnet/internal/metrics", "realnet/internal/epoll", "realnet/internal/tlslistener", "realnet/wire", "kvstore/changefeed", "kvstore/watch"}, "the native protocol server uses its node through an interface and must not depend on other servers"},
 	{"realnet/admin", []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/tree", "realnet/address", "realnet/certs", "realnet/client", "realnet/internal/backend", "realnet/guard", "realnet/watchers", "realnet/internal/metrics", "realnet/peer", "realnet/native", "realnet/internal/site", "realnet/internal/tlslistener", "realnet/wire", "kvstore/watch"}, "the admin server may query the other servers, but uses its node only through an interface"},
 	{"realnet/internal/backend", []string{"core", "core/replica", "kvstore", "kvstore/auth", "realnet/certs", "realnet/guard", "realnet/watchers", "realnet/internal/metrics"}, "the backend interface must not depend on its implementation or on the servers that use it"},
@@ -129,8 +129,11 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{etcdPort, "go.etcd.io/etcd/api", "etcd's message types and error texts"},
 	{etcdPort, "go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb", "the messages of etcd's Lock service"},
 	{etcdPort, "go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb", "the messages of etcd's Election service"},
+	{etcdPort, "github.com/grpc-ecosystem/grpc-gateway/v2/runtime", "the runtime of etcd's generated JSON gateway"},
 	{etcdPort, "google.golang.org/grpc", "the transport protocol of etcd clients"},
 	{etcdPort, "google.golang.org/protobuf", "the encoding of etcd's messages"},
+	{e2eTests + "/kubernetes", "go.etcd.io/etcd/api", "a test connects with the API server's certificate"},
+	{e2eTests + "/kubernetes", "google.golang.org/grpc", "a test connects with the API server's certificate"},
 	{e2eTests + "/backup", "github.com/minio/minio-go", "listing the unfinished uploads on the S3 server"},
 	{e2eTests + "/security", "go.etcd.io/etcd/api", "requests to the etcd port under attack"},
 	{e2eTests + "/security", "google.golang.org/grpc", "the client of the etcd port under attack"},
@@ -160,7 +163,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 var testModules = []string{
 	"github.com/stretchr/testify", "pgregory.net/rapid", "go.uber.org/goleak",
 	"github.com/rogpeppe/go-internal", "github.com/anishathalye/porcupine",
-	"go.etcd.io/bbolt", "go.yaml.in/yaml/v3",
+	"go.etcd.io/bbolt", "go.yaml.in/yaml/v3", "github.com/tidwall/btree",
 }
 
 // stdOnly lists the directories whose non-test code must not import any third-party module, even if

@@ -44,5 +44,5 @@
 // # Reading order
 //
 // lessor.go (the methods called by the state machine and the Replica), query.go, leases.go,
-// compaction.go.
+// compaction.go, enable.go (enabling the MVCC store without a client's request).
 package lessor

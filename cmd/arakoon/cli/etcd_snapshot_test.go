@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// withEtcdSnapshot returns machines on which m10 has empty directories and the file etcd.db. The
+// source of that snapshot had authentication enabled.
+func withEtcdSnapshot(t *testing.T) *machines {
+	m := newMachines(t)
+	m.writeConfig(fileOf("", 0), 0)
+	path, err := filepath.Abs("../../../realnet/etcdsnapshot/testdata/etcd-3.5.db.gz")
+	require.NoError(t, err)
+	m.ok("m10", "mkdir data; gunzip < '"+path+"' > etcd.db")
+	return m
+}
+
+func TestEtcdSnapshot_RestoreReportsWhatIsLeftOut(t *testing.T) {
+	t.Parallel()
+	m := withEtcdSnapshot(t)
+	require.Contains(t, m.ok("m10", "arakoon backup verify etcd.db"), "intact: etcd.db: an etcd snapshot with 4 keys and 2 leases at revision 13")
+	out := m.ok("m10", "arakoon restore etcd.db")
+	for _, want := range []string{"4 etcd keys, 2 leases", "jumps from 13 to", "7 earlier versions", `users: 2 ("app", "root")`, `roles: 1 ("root")`,
+		"members: 1", `alarms: 1 ("NOSPACE")`, "NO USERS", "Set etcd_port"} {
+		require.Contains(t, out, want)
+	}
+
+	m.ok("m10", "rm -r data; mkdir data; arakoon tls init")
+	require.Regexp(t, "never restored.*--admin NAME.*--no-users", m.exits(exitUsage, "m10", "arakoon restore etcd.db"))
+	out = m.ok("m10", "arakoon restore etcd.db --admin admin -o jsonl")
+	require.NotContains(t, out, "NO USERS")
+	require.Contains(t, out, `"users":{"count":2,"names":["app","root"]}`)
+}
+
+func TestEtcdSnapshot_RefusalsWriteNothingAndNameTheNextStep(t *testing.T) {
+	t.Parallel()
+	m := withEtcdSnapshot(t)
+	m.ok("m10", "head -c -32 etcd.db > bare.db; head -c 9000 etcd.db > cut.db; tr v w < etcd.db > changed.db")
+	for _, c := range []struct {
+		status     int
+		line, want string
+	}{
+		{exitIntegrity, "restore bare.db", "run etcdctl snapshot save"},
+		{exitIntegrity, "restore cut.db", "truncated"},
+		{exitIntegrity, "restore changed.db", "damaged etcd snapshot"},
+		{exitIntegrity, "backup verify changed.db", "damaged etcd snapshot"},
+		{exitUsage, "restore etcd.db --replace", "--replace cannot be used"},
+		{exitUsage, "restore etcd.db --to-instance 1", "--to-instance cannot be used"},
+		{exitUsage, "load etcd.db", "arakoon restore"},
+		{exitUsage, "load - < etcd.db", "arakoon restore"},
+		{exitUsage, "import etcd.db", "arakoon restore"},
+		{exitUsage, "import --store etcd.db", "arakoon restore"},
+		{exitUsage, "backup list etcd.db", "arakoon restore"},
+		{exitUsage, "backup export k --etcd --from etcd.db", "arakoon restore"},
+		{exitUsage, "store check etcd.db", "arakoon restore"},
+	} {
+		require.Contains(t, m.exits(c.status, "m10", "arakoon "+c.line), c.want, c.line)
+	}
+	require.Empty(t, m.ok("m10", "ls -A data"))
+}
