@@ -59,7 +59,7 @@ func (s *Server) EtcdMembers() (all []backend.Member) {
 		if n := s.cfg.Nodes.Find(m.Name); n != nil {
 			port = n.EtcdPort
 		}
-		member := backend.Member{Name: m.Name, Voter: m.Voter, Messaging: at.Addresses(m.MessagingPort)}
+		member := backend.Member{Name: m.Name, Voter: m.Voter, Witness: m.Witness, Messaging: at.Addresses(m.MessagingPort)}
 		if port != 0 && !m.Witness {
 			member.Etcd = at.Addresses(port)
 		}

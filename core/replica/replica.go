@@ -103,6 +103,7 @@ type Replica struct {
 	recovery            []string
 	replay              replay
 	counts              counters
+	masters             mastersSeen
 }
 
 type counters struct{ elections, batches, syncs, updates, chunks, diverged, doubts, resent uint64 }
@@ -193,6 +194,7 @@ func (r *Replica) advance(now core.Time) {
 	r.failLateReads(now)
 	r.startJobs(now)
 	r.noteStarted(now)
+	r.masters.note(r.node)
 	r.check()
 	r.output.Wake = min(r.nextWake(), r.forwardingDue(now), r.backupsDue(now), r.archiving.wake)
 }

@@ -23,6 +23,7 @@ type Status struct {
 	// failed to commit anything.
 	AcceptsRequests bool
 	Master          string // name of the master, or empty if unknown
+	MastersSeen     uint64 // number of elections since startup whose winner this node has seen
 	Ballot          core.Ballot
 	Promised        core.Ballot
 	Commit          core.Instance
@@ -118,6 +119,22 @@ type Status struct {
 // since startup.
 type Counters struct{ Elections, Batches, Syncs, Updates uint64 }
 
+// mastersSeen counts the changes of master. A master that returns in the same ballot after a period
+// of silence does not count again.
+type mastersSeen struct {
+	count  uint64
+	seat   core.Seat
+	ballot core.Ballot
+}
+
+func (m *mastersSeen) note(n *core.Node) {
+	seat := n.Master()
+	if seat == core.NoSeat || m.count > 0 && seat == m.seat && n.Promised() == m.ballot {
+		return
+	}
+	*m = mastersSeen{count: m.count + 1, seat: seat, ballot: n.Promised()}
+}
+
 // NodeInstance is the last committed instance that a node is known to hold.
 type NodeInstance struct {
 	Name     string
@@ -148,6 +165,7 @@ func (r *Replica) Status(now core.Time) Status {
 		Queued: r.queue.len(), StallTimeout: n.StallTimeout(), LagBackoff: n.LagBackoff(), Incarnation: r.cfg.Core.Incarnation, Cluster: n.Cluster(), Voter: n.Voter(), HighestKnownCommit: n.HighestKnownCommit(), Vote: n.Vote(),
 		Counters: Counters{Elections: r.counts.elections, Batches: r.counts.batches, Syncs: r.counts.syncs, Updates: r.counts.updates},
 		Members:  n.Membership(), Joining: n.Joining(), Waiting: r.waitingFor(), Refused: map[string]uint64{}}
+	s.MastersSeen = r.masters.count
 	s.Forwarding = r.forwarder.count
 	s.ForwardingBytes = r.forwarder.bytes
 	s.WasRemoved = n.WasRemoved()

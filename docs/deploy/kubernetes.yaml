@@ -23,6 +23,7 @@ spec:
     - {name: client, port: 4000}
     - {name: messaging, port: 4010}
     - {name: admin, port: 4020}
+    - {name: etcd, port: 2379}
 ---
 # This Service exposes the status page of any ready node. The client port cannot be load-balanced,
 # because clients locate the master themselves and verify each node's name in its certificate.
@@ -37,6 +38,19 @@ spec:
   ports:
     - {name: admin, port: 4020}
 ---
+# This Service gives etcd clients one address, because any ready node accepts any of their requests.
+# Its name must be in the certificates of the nodes: see the option --host of "arakoon tls init".
+apiVersion: v1
+kind: Service
+metadata:
+  name: etcd
+  namespace: arakoon
+spec:
+  selector:
+    app.kubernetes.io/name: arakoon
+  ports:
+    - {name: etcd, port: 2379}
+---
 # Each pod runs the node whose name matches its host name. Nodes read this file only at startup.
 apiVersion: v1
 kind: ConfigMap
@@ -49,6 +63,7 @@ data:
     cluster = arakoon-0, arakoon-1, arakoon-2
     cluster_id = arakoon
     lease_period_ms = 750
+    enable_etcd = true
     tls_ca_cert = /etc/arakoon-tls/ca.crt
     tls_service = true
     tls_service_validate_peer = true
@@ -61,6 +76,7 @@ data:
     client_port = 4000
     messaging_port = 4010
     admin_port = 4020
+    etcd_port = 2379
     admin_ip = arakoon-0.nodes.arakoon.svc
     home = /var/lib/arakoon
     log_level = info
@@ -73,6 +89,7 @@ data:
     client_port = 4000
     messaging_port = 4010
     admin_port = 4020
+    etcd_port = 2379
     admin_ip = arakoon-1.nodes.arakoon.svc
     home = /var/lib/arakoon
     log_level = info
@@ -85,6 +102,7 @@ data:
     client_port = 4000
     messaging_port = 4010
     admin_port = 4020
+    etcd_port = 2379
     admin_ip = arakoon-2.nodes.arakoon.svc
     home = /var/lib/arakoon
     log_level = info
@@ -139,6 +157,7 @@ spec:
             - {name: client, containerPort: 4000}
             - {name: messaging, containerPort: 4010}
             - {name: admin, containerPort: 4020}
+            - {name: etcd, containerPort: 2379}
           startupProbe:
             httpGet: {scheme: HTTPS, port: admin, path: /livez}
             periodSeconds: 2

@@ -27,6 +27,7 @@
 //	members, votes              the membership, and how many more failures the cluster tolerates
 //	health, metrics             /livez, /readyz and /metrics
 //	etcd                        the etcd sections of /statusz and /metrics
+//	etcdnames                   the metrics that have etcd's names
 //	backup                      requests, status, metrics and log messages of continuous backup
 //	report, survey              reporting this node's health, and querying that of other nodes
 //	index, cards, keys, html    the HTML pages, whose templates are in the directory pages

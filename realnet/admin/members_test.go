@@ -1,6 +1,9 @@
 package admin
 
 import (
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
@@ -9,17 +12,18 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
 func TestParseMemberRequest(t *testing.T) {
-	want := core.MemberRequest{Op: core.MemberOpReplace, Old: "a", Repeated: true, Node: core.Member{Name: "b", Datacentre: "west", Witness: true, Address: "::1 client=1"}}
+	want := core.MemberRequest{Op: core.MemberOpReplace, Old: "a", Repeated: true, Node: core.Member{Name: "b.example.org", Datacentre: "west", Witness: true, Address: "::1 client=1"}}
 	u, err := url.Parse(MemberRequestPath(&want))
 	require.NoError(t, err)
 	got, err := parseMemberRequest(u.Query())
 	require.NoError(t, err)
 	require.Equal(t, want, got)
-	for _, bad := range [][2]string{{"verb", ""}, {"node", ""}, {"node", "global"}, {"node", "b]"}, {"old", "\n"},
+	for _, bad := range [][2]string{{"verb", ""}, {"node", ""}, {"node", "global"}, {"node", "b]"}, {"node", ".."}, {"old", "\n"},
 		{"datacentre", "west\nhome = /"}, {"address", strings.Repeat("a", 256)}} {
 		q := u.Query()
 		q.Set(bad[0], bad[1])
@@ -49,4 +53,13 @@ func TestStatusHTML_ShowsAChangeOfMembers(t *testing.T) {
 	require.True(t, d.Membership.Changing && d.Membership.Find("b").Leaving && d.Membership.Find("c").Joining)
 	require.Equal(t, []string{"far:7"}, d.Membership.Find("c").Addresses())
 	require.Regexp(t, `(?s)unreachable; leaves when c votes.*it copies.*second cluster`, string(render("details.html", &d)))
+}
+
+func TestMembers_RefusesADottedNameUntilAllNodesCanReadIt(t *testing.T) {
+	s := adminOf(t, 0) // its cluster has an old version
+	request := core.MemberRequest{Op: core.MemberOpAdd, Node: core.Member{Name: "b.example.org", Address: "::1 client=1"}}
+	w := httptest.NewRecorder()
+	s.members(w, httptest.NewRequest(http.MethodPost, MemberRequestPath(&request), http.NoBody), guard.AuditEntry{Remote: &net.TCPAddr{}})
+	require.Equal(t, http.StatusConflict, w.Code)
+	require.Contains(t, w.Body.String(), "needs protocol version 6")
 }

@@ -164,7 +164,9 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 	m.clients(c)
 	c.admission(m.s.cfg.Gate.Stats())
 	m.watchers(c)
-	c.etcd(m.s.etcdPage(vitals.Store))
+	etcd := m.s.etcdPage(vitals.Store)
+	c.etcd(etcd)
+	m.etcdNames(c, etcd, &st, &vitals)
 	m.peers(c, &st)
 	m.protection(c, &st)
 }

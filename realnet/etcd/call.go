@@ -96,6 +96,7 @@ func (c *caller) sendEncoded(stream grpc.ServerStream, e *encoded, claim *guard.
 	if err := c.stream.enqueue(stream.Context(), e.length, claim); err != nil {
 		return err
 	}
+	c.conn.server.counts.bytesOut.Add(uint64(e.length))
 	return stream.SendMsg(e)
 }
 
@@ -233,7 +234,7 @@ func (s *Server) intercept(_ any, stream grpc.ServerStream, info *grpc.StreamSer
 	if err := s.checkRole(ctx, c, info.FullMethod); err != nil {
 		return statusOf(err)
 	}
-	return s.clientError(s.serveInSession(admitted, info, serve))
+	return s.clientError(info.FullMethod, s.serveInSession(admitted, info, serve))
 }
 
 // admittedStream charges the messages of a call to the account of its connection.

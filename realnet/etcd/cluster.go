@@ -5,12 +5,10 @@ import (
 	"context"
 	"encoding/binary"
 	"hash/crc32"
-	"hash/fnv"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc/codes"
 	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
@@ -22,16 +20,6 @@ import (
 // etcdVersion is the etcd release that this server is compatible with. Kubernetes and other clients
 // use the reported version to select features.
 const etcdVersion = "3.7.0"
-
-// numberOf derives an etcd member ID or cluster ID from a name. It returns 0 for the empty name.
-func numberOf(name string) uint64 {
-	if name == "" {
-		return 0
-	}
-	h := fnv.New64a()
-	_, _ = h.Write([]byte(name)) // writing to a hash cannot fail
-	return h.Sum64()
-}
 
 // header returns a response header. The Raft term is set to the round of the node's promised
 // ballot, which never decreases.
@@ -60,12 +48,12 @@ func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRes
 	counters, err := s.counters(ctx)
 	st := s.node.Status()
 	store := s.node.StoreStats()
-	response := &pb.StatusResponse{Header: s.header(counters.Revision), Version: etcdVersion, StorageVersion: etcdVersion, Leader: numberOf(st.Master),
+	response := &pb.StatusResponse{Header: s.header(counters.Revision), Version: etcdVersion, StorageVersion: etcdVersion, Leader: backend.IDOf(st.Master),
 		RaftIndex: uint64(st.Commit), RaftAppliedIndex: uint64(st.Applied), RaftTerm: st.Promised.Round, IsLearner: !st.Voter,
 		DbSize: max(store.Tree.FileBytes, int64(store.Bytes())), DbSizeInUse: int64(store.Bytes()), DowngradeInfo: &pb.DowngradeInfo{}}
 	response.DbSizeQuota = response.DbSize + int64(st.DiskFree)
 	if err != nil {
-		response.Errors = append(response.Errors, status.Convert(s.clientError(err)).Message())
+		response.Errors = append(response.Errors, status.Convert(s.clientError(pb.Maintenance_Status_FullMethodName, err)).Message())
 	}
 	if !s.followsMaster() {
 		response.Errors = append(response.Errors, rpctypes.ErrNoLeader.Error())
@@ -85,7 +73,7 @@ func (s *Server) Check(context.Context, *health.HealthCheckRequest) (*health.Hea
 	return &health.HealthCheckResponse{Status: health.HealthCheckResponse_NOT_SERVING}, nil
 }
 
-// MemberList lists voters and learners. As in etcd, the header has no revision.
+// MemberList lists voters and learners. As in etcd, its header has no revision.
 func (s *Server) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
 	if r.Linearizable {
 		view, err := s.view(ctx, false)
@@ -99,19 +87,17 @@ func (s *Server) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.M
 		scheme = "https://"
 	}
 	return &pb.MemberListResponse{Header: s.header(0), Members: each(s.node.EtcdMembers(), func(m backend.Member) *pb.Member {
-		return &pb.Member{ID: numberOf(m.Name), Name: m.Name, IsLearner: !m.Voter,
+		return &pb.Member{ID: backend.IDOf(m.Name), Name: m.Name, IsLearner: !m.Voter,
 			PeerURLs:   each(m.Messaging, func(address string) string { return "arakoon://" + address }),
 			ClientURLs: each(m.Etcd, func(address string) string { return scheme + address })}
 	})}, nil
 }
 
-var errNoAlarms = status.Error(codes.Unimplemented, "arakoon: alarms reflect the state of the disk and cannot be activated manually")
-
 // Alarm reports NOSPACE while this node rejects writes because its disk is full or nearly full.
 // Alarms cannot be activated by clients, and deactivating one has no effect.
 func (s *Server) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
 	if r.Action == pb.AlarmRequest_ACTIVATE {
-		return nil, errNoAlarms
+		return nil, unsupported(activateAlarm)
 	}
 	response := &pb.AlarmResponse{Header: s.localHeader(ctx)}
 	if st := s.node.Status(); r.Action == pb.AlarmRequest_GET && r.Alarm != pb.AlarmType_CORRUPT && (st.DiskLow || st.DiskFull) {
@@ -124,6 +110,26 @@ func (s *Server) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmRespon
 // file shrinks automatically.
 func (s *Server) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
 	return &pb.DefragmentResponse{Header: s.localHeader(ctx)}, s.node.Policy().Require(callerOf(ctx).user, command.Grant{Role: command.RoleAdmin})
+}
+
+// requireAdmin returns an error unless the caller has the admin role on all keys.
+func (s *Server) requireAdmin(ctx context.Context) error {
+	view, err := s.serializableView(ctx)
+	if err != nil {
+		return err
+	}
+	defer view.Release()
+	return view.Policy().Require(callerOf(ctx).user, command.Grant{Role: command.RoleAdmin})
+}
+
+// Hash returns the checksum that HashKV computes for this node's latest revision. It needs the admin
+// role on all keys.
+func (s *Server) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.HashResponse, error) {
+	if err := s.requireAdmin(ctx); err != nil {
+		return nil, err
+	}
+	keys, err := s.HashKV(ctx, &pb.HashKVRequest{})
+	return &pb.HashResponse{Header: keys.GetHeader(), Hash: keys.GetHash()}, err
 }
 
 // HashKV returns a checksum of all keys as of a revision. Unlike in etcd, the checksum does not

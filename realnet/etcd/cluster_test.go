@@ -79,7 +79,11 @@ func newCluster(t *testing.T, n int, limits guard.Limits, adjust ...func(*realne
 	t.Cleanup(func() { require.NoError(t, c.root.Close()) })
 	for i := range n {
 		kv := pb.NewKVClient(c.dial(i, "root"))
-		nettest.Eventually(t, "the node reads", func() bool { _, err := kv.Range(ctx, &pb.RangeRequest{Key: []byte("k")}); return err == nil })
+		nettest.Eventually(t, "the node reads", func() bool {
+			_, err := kv.Range(ctx, &pb.RangeRequest{Key: []byte("k")})
+			require.NotContains(t, fmt.Sprint(err), "key space", "a call must wait until the key space is enabled")
+			return err == nil
+		})
 		c.awaitPolicy(c.servers[i])
 	}
 	return c

@@ -1,4 +1,4 @@
-// Package etcd serves etcd's gRPC API on one node, backed by the MVCC store of package mvcc. It is
+// Package etcd serves etcd's gRPC API and its JSON gateway on one node, backed by package mvcc. It is
 // the only package that imports gRPC. The node accesses it through the interfaces in package
 // backend.
 //
@@ -21,7 +21,12 @@
 //	watch, watchstream, watchround  single watchers, watch streams, and reading their events
 //	lease, cluster                  the Lease, Cluster and Maintenance services
 //	lock, lockwaiter, lockwatch     the Lock and Election services, which run the rules of package locks
+//	moveleader, unsupported         leadership transfers, and the alternatives to the missing calls
+//	snapshot                        the Snapshot call, which converts one of the node's backups
 //	conn, frames, stream, codec     connections, flow control, the claims of a call, and encoding
+//	listener, http, probes          detection of the protocol, the HTTP server, and health endpoints
+//	gateway, httpcall               the JSON gateway, whose calls pass through the same interceptor
+//	jsonreader, jsonwriter          JSON requests and responses in bounded memory
 //	link, link_client, link_server  forwarding during a rolling upgrade from release 0.1.0
 //	stats                           metrics for the admin port
 package etcd

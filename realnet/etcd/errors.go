@@ -30,7 +30,6 @@ var (
 	errStarting       = status.Error(codes.Unavailable, "arakoon: this node has just started and has not loaded the user accounts yet: try another node")
 	errNoState        = status.Error(codes.Unavailable, "arakoon: this node cannot serve reads at the moment: try another node")
 	errRestoring      = status.Error(codes.Unavailable, "arakoon: "+mvcc.ErrRestoring.Error())
-	errNoService      = status.Error(codes.Unimplemented, "arakoon: this etcd method is not supported. To manage users, members, leadership and snapshots, use arakoon user, arakoon member, arakoon master move and arakoon backup create")
 )
 
 // etcdErrors maps internal errors to gRPC status errors. Clients recognize etcd's errors by their
@@ -75,10 +74,7 @@ var storeErrors = map[command.Code]error{
 
 // statusOf converts err to the gRPC status error that is returned to the client.
 func statusOf(err error) error {
-	if st, isStatus := status.FromError(err); isStatus {
-		if st.Code() == codes.Unimplemented && !strings.HasPrefix(st.Message(), "arakoon: ") {
-			return errNoService
-		}
+	if _, isStatus := status.FromError(err); isStatus {
 		return err
 	}
 	for _, e := range etcdErrors {
@@ -93,6 +89,21 @@ func statusOf(err error) error {
 		return status.Error(codes.InvalidArgument, "arakoon: "+err.Error())
 	}
 	return status.Error(codes.Unknown, "arakoon: "+err.Error())
+}
+
+// clientError is like statusOf for the error with which a call of method ends.
+func (s *Server) clientError(method string, err error) error {
+	err = statusOf(err)
+	switch {
+	case err == nil:
+		return nil
+	case s.cfg.MasterEnables && errors.Is(err, errFeatureOff):
+		return errEnabling
+	case status.Code(err) == codes.Unimplemented && !strings.HasPrefix(status.Convert(err).Message(), "arakoon: "):
+		return unsupported(method)
+	default:
+		return err
+	}
 }
 
 // admissionError converts the failure of a claim into an error which indicates that the request had

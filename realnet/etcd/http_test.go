@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,9 +21,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -135,6 +139,7 @@ func TestHTTP(t *testing.T) {
 		run  func(*testing.T, *cluster)
 	}{
 		{"probes respond like etcd's", testProbes},
+		{"probes fail on an ailing node", testFailingProbes},
 		{"one connection survives errors", testGatewayErrors},
 		{"each streamed message is one chunk", testChunks},
 		{"web pages are refused", testCrossSite},
@@ -167,6 +172,30 @@ func testProbes(t *testing.T, c *cluster) {
 		require.Equal(t, probe[1], w.get(probe[0]))
 	}
 	require.Contains(t, w.get("/metrics"), "\narakoon_is_master 1\n")
+}
+
+// ailingNode is a learner with a full disk that has lost its master.
+type ailingNode struct{ backend.Node }
+
+func (ailingNode) Clock() core.Time       { return core.Never }
+func (ailingNode) Status() replica.Status { return replica.Status{DiskFull: true} }
+
+func testFailingProbes(t *testing.T, c *cluster) {
+	port := c.ports[0]
+	mux := http.NewServeMux()
+	(&Server{cfg: port.cfg, node: ailingNode{port.node}}).handleProbes(mux)
+	for _, probe := range [][2]string{
+		{"/health", `503 {"health":"false","reason":"ALARM NOSPACE"}`},
+		{"/health?exclude=NOSPACE", `503 {"health":"false","reason":"RAFT NO LEADER"}`},
+		{"/health?exclude=NOSPACE&serializable=true", `200 {"health":"true","reason":""}`},
+		{"/livez", "200 ok"},
+		{"/readyz/linearizable_read", "503 [-]linearizable_read failed: etcdserver: no leader"},
+		{"/readyz/non_learner", "503 [-]non_learner failed: not supported for learner"},
+	} {
+		w := httptest.NewRecorder()
+		mux.ServeHTTP(w, httptest.NewRequestWithContext(context.WithValue(c.ctx, httpConnKey{}, &httpConn{}), http.MethodGet, probe[0], nil))
+		require.Equal(t, probe[1], fmt.Sprint(w.Code, " ", strings.TrimSpace(w.Body.String())))
+	}
 }
 
 func testGatewayErrors(t *testing.T, c *cluster) {

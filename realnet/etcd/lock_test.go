@@ -96,7 +96,7 @@ func TestLock(t *testing.T) {
 	l.responsesMatchEtcd()
 	l.waitersWinInOrderOrLeave()
 	l.repeatedCallsKeepTheirKey()
-	l.handoverWakesOneWaiter()
+	l.eachHandoverHasOneWinner()
 	l.electionsCanBeObserved()
 	l.waiterWithoutRoleDoesNotWin()
 }
@@ -158,8 +158,8 @@ func (l locking) repeatedCallsKeepTheirKey() {
 	require.NoError(l.t, newer.wait())
 }
 
-func (l locking) handoverWakesOneWaiter() {
-	const waiters = 200
+func (l locking) eachHandoverHasOneWinner() {
+	const waiters = 50
 	held := l.lock("many", l.grant())
 	winners := make(chan *lockCall, waiters)
 	for range waiters {

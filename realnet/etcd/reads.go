@@ -70,16 +70,6 @@ func (s *Server) awaitKeySpace(ctx context.Context) error {
 	}
 }
 
-// clientError is like statusOf, but makes errFeatureOff a transient error if the master is about to
-// enable the key space.
-func (s *Server) clientError(err error) error {
-	err = statusOf(err)
-	if s.cfg.MasterEnables && errors.Is(err, errFeatureOff) {
-		return errEnabling
-	}
-	return err
-}
-
 // linearizableView returns a view that includes every update that any client has seen, and the last
 // instance in that view.
 func (s *Server) linearizableView(ctx context.Context) (*kvstore.View, core.Instance, error) {

@@ -47,6 +47,7 @@ type Server struct {
 
 	meters      methodMeters
 	connections atomic.Int64 // number of open connections
+	counts      counts
 
 	applied applied
 	waiters waiters
@@ -56,7 +57,7 @@ type Server struct {
 	passwords    *passwordCache
 	failedLogins atomic.Uint64
 
-	snapshotIdleTime time.Duration // the constant of that name, except in tests
+	snapshotIdleTime atomic.Int64 // the constant of that name, except in tests
 
 	forwardersMu sync.Mutex
 	forwarders   map[string]*forwarder // keyed by node name
@@ -79,9 +80,9 @@ const (
 
 // Start implements backend.Start.
 func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) backend.Port {
-	s := &Server{cfg: cfg, node: node, clusterID: numberOf(cfg.ClusterID), memberID: numberOf(cfg.Name),
+	s := &Server{cfg: cfg, node: node, clusterID: backend.IDOf(cfg.ClusterID), memberID: backend.IDOf(cfg.Name),
 		warnings: guard.NewWarnings(cfg.Log.With("port", "etcd")), forwarders: map[string]*forwarder{}}
-	s.snapshotIdleTime = snapshotIdleTime
+	s.snapshotIdleTime.Store(int64(snapshotIdleTime))
 	s.ctx, s.end = context.WithCancel(context.Background())
 	s.passwords = newPasswordCache()
 	s.sessions.changed = make(chan struct{}, 1)
@@ -125,8 +126,6 @@ func (s *Server) closeListeners() {
 		_ = l.Close() // the listener may already be closed
 	}
 }
-
-func serveUnknown(any, grpc.ServerStream) error { return errNoService }
 
 func (s *Server) options() []grpc.ServerOption {
 	return []grpc.ServerOption{

@@ -24,9 +24,12 @@ func TestThreeNodes(t *testing.T) {
 	c := newCluster(t, 3, guard.Limits{})
 	conns := []*grpc.ClientConn{c.dial(0, "root"), c.dial(1, "root"), c.dial(2, "root")}
 	c.readsSeeEveryAcknowledgedPut(conns)
+	c.snapshotsHaveEveryAcknowledgedPut(conns)
 	c.errorsAreForwarded(conns)
 	c.leasesLiveAndEnd(conns)
 	c.rolesHoldThroughAFollower()
+	c.hashesAgree(conns)
+	c.leadershipMoves(conns)
 	c.aLostMajorityIsToldApart(conns)
 }
 

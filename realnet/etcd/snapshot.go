@@ -34,7 +34,7 @@ const (
 
 var (
 	errSnapshotUnread = errors.New("the client stopped reading the snapshot")
-	errSnapshotLeft   = errors.New("the client disconnected")
+	errSnapshotLeft   = errors.New("the client disconnected, its login ended, or the node is stopping")
 )
 
 // Snapshot sends the etcd key space in the format of etcd's snapshots. The snapshot includes every
@@ -128,6 +128,7 @@ func buildSnapshot(checkpoint core.Export, scratch backend.Scratch) (*os.File, e
 func (s *Server) sendSnapshot(stream pb.Maintenance_SnapshotServer, size int64, from io.ReadCloser) error {
 	release := sync.OnceFunc(func() { _ = from.Close() }) // the file was only read
 	defer release()
+	idleTime := time.Duration(s.snapshotIdleTime.Load())
 	send := func(length, remaining int64) error {
 		// The caller may have lost its role since the call began.
 		if err := s.authorizeSnapshot(stream.Context()); err != nil {
@@ -138,7 +139,7 @@ func (s *Server) sendSnapshot(stream pb.Maintenance_SnapshotServer, size int64, 
 			return err
 		}
 		// Send cannot be interrupted, so the timer frees the disk space and the backup slot.
-		idle := time.AfterFunc(s.snapshotIdleTime, release)
+		idle := time.AfterFunc(idleTime, release)
 		err := stream.Send(&pb.SnapshotResponse{RemainingBytes: uint64(remaining), Blob: blob, Version: etcdVersion})
 		if !idle.Stop() {
 			return errSnapshotUnread

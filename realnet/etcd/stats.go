@@ -17,6 +17,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 )
 
+// counts holds the counters of the same names in backend.Stats.
+type counts struct{ bytesIn, bytesOut, failedUpdates atomic.Uint64 }
+
 // methodMeters holds the call metrics for each gRPC method, keyed by full method name. It is
 // populated before the server starts, so clients cannot create new metric labels.
 type methodMeters map[string]*methodMeter
@@ -25,8 +28,11 @@ type methodMeters map[string]*methodMeter
 const unknownMethod = "unknown"
 
 type methodMeter struct {
-	timed    bool
-	inFlight atomic.Int64
+	timed bool
+	// These fields hold the values of etcd's metric labels.
+	callType, service, method string
+
+	started atomic.Uint64
 
 	mu        sync.Mutex
 	ended     [codes.Unauthenticated + 1]uint64
@@ -37,10 +43,23 @@ func newMethodMeters(services map[string]grpc.ServiceInfo) methodMeters {
 	all := methodMeters{unknownMethod: {}, metricsMethod: {timed: true}}
 	for name, service := range services { // order does not matter
 		for _, m := range service.Methods {
-			all["/"+name+"/"+m.Name] = &methodMeter{timed: !m.IsClientStream && !m.IsServerStream}
+			all["/"+name+"/"+m.Name] = &methodMeter{timed: !m.IsClientStream && !m.IsServerStream, callType: typeOf(m), service: name, method: m.Name}
 		}
 	}
 	return all
+}
+
+func typeOf(m grpc.MethodInfo) string {
+	switch {
+	case m.IsClientStream && m.IsServerStream:
+		return "bidi_stream"
+	case m.IsClientStream:
+		return "client_stream"
+	case m.IsServerStream:
+		return "server_stream"
+	default:
+		return "unary"
+	}
 }
 
 // begin records the start of a call. The caller must call end on the returned meter.
@@ -49,7 +68,7 @@ func (all methodMeters) begin(method string) (*methodMeter, time.Time) {
 	if m == nil {
 		m = all[unknownMethod]
 	}
-	m.inFlight.Add(1)
+	m.started.Add(1)
 	return m, time.Now()
 }
 
@@ -62,7 +81,6 @@ func (m *methodMeter) end(ctx context.Context, began time.Time, err error) {
 	if err != nil && ctx.Err() != nil {
 		code = status.FromContextError(ctx.Err()).Code()
 	}
-	m.inFlight.Add(-1)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.ended[min(code, codes.Unauthenticated)]++
@@ -72,8 +90,10 @@ func (m *methodMeter) end(ctx context.Context, began time.Time, err error) {
 func (m *methodMeter) stats(method string) backend.MethodStats {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	st := backend.MethodStats{Name: method[strings.LastIndex(method, ".")+1:], InFlight: m.inFlight.Load(), Ended: map[string]uint64{}}
+	st := backend.MethodStats{Name: method[strings.LastIndex(method, ".")+1:], InFlight: int64(m.started.Load()), Ended: map[string]uint64{},
+		Type: m.callType, Service: m.service, Method: m.method}
 	for code, n := range m.ended {
+		st.InFlight -= int64(n)
 		if n > 0 {
 			st.Ended[codes.Code(code).String()] = n
 		}
@@ -86,7 +106,8 @@ func (m *methodMeter) stats(method string) backend.MethodStats {
 
 // Stats implements backend.Port.
 func (s *Server) Stats() backend.Stats {
-	st := backend.Stats{Connections: s.connections.Load(), Watchers: s.cfg.Watchers.SpanWatchers(), FailedLogins: s.failedLogins.Load(), Methods: []backend.MethodStats{}}
+	st := backend.Stats{Connections: s.connections.Load(), Watchers: s.cfg.Watchers.SpanWatchers(), FailedLogins: s.failedLogins.Load(), Methods: []backend.MethodStats{},
+		BytesIn: s.counts.bytesIn.Load(), BytesOut: s.counts.bytesOut.Load(), FailedUpdates: s.counts.failedUpdates.Load()}
 	for method, m := range s.meters { // the result is sorted below
 		if one := m.stats(method); one.InFlight > 0 || len(one.Ended) > 0 {
 			st.Methods = append(st.Methods, one)

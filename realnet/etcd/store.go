@@ -183,6 +183,9 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 		_ = s.node.CallReplica(func(r *replica.Replica, _ core.Time, _ any) { r.Cancel(forwarded) }, nil)
 	}
 	if err != nil {
+		if !errors.Is(err, replica.ErrNotMaster) { // atMaster sends such an update over the link
+			s.counts.failedUpdates.Add(1)
+		}
 		return mvcc.Result{}, err
 	}
 	result, err := kvstore.MVCCResultOf(a.Result)

@@ -212,6 +212,7 @@ func (st *stream) receive(ctx context.Context, m any, only bool) error {
 	}
 	body, err := st.awaitBody(ctx, size, claim, only)
 	if err == nil {
+		st.conn.server.counts.bytesIn.Add(uint64(size))
 		claim, err = decode(ctx, callerOf(ctx).account, body, m, claim)
 	}
 	return st.holdRequest(claim, err)

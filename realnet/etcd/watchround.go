@@ -325,7 +325,7 @@ func (ws *watchStream) appendResponses(responses []*pb.WatchResponse, w *watcher
 		response.CancelReason = reasonDenied
 		return append(responses, response)
 	case batch.Compacted != 0:
-		response := ws.cancel(w, 0) // as in etcd, the header has no revision
+		response := ws.cancel(w, 0) // etcd's header has no revision here
 		response.CompactRevision = batch.Compacted
 		return append(responses, response)
 	case len(batch.Events) == 0 && (!w.progressDue || batch.Progress == 0):

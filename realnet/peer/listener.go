@@ -306,6 +306,7 @@ func (t *Transport) read(in *incoming) error {
 		}
 		in.recordMessage()
 		t.stats.bytesIn.Add(uint64(size))
+		in.peer.bytesIn.Add(uint64(size))
 		t.stats.messagesIn.Add(uint64(len(envs)))
 		if len(envs) > 0 && !t.deliver(in.peer.name, envs, size) {
 			return nil

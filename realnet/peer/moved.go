@@ -29,7 +29,8 @@ func (p *Peer) serveWatched(l *link) error {
 
 // watchAddresses closes a link when the IP address of either end is no longer valid, and returns
 // the reason. It returns nil if ctx is done first. TCP would need the user timeout to detect the
-// failure, which is long enough for a master to lose its lease.
+// failure, which is long enough for a master to lose its lease. Each check also samples the
+// round-trip time.
 func (p *Peer) watchAddresses(ctx context.Context, l *link) error {
 	for {
 		select {
@@ -37,6 +38,7 @@ func (p *Peer) watchAddresses(ctx context.Context, l *link) error {
 		case <-ctx.Done():
 			return nil
 		}
+		p.sampleRoundTrip()
 		if err := errors.Join(checkOwnAddress(ipOf(l.conn.LocalAddr())), p.checkName(ctx, l)); err != nil {
 			_ = l.conn.Close()
 			return err

@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/frame"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 	"github.com/openvstorage/arakoon-go/realnet/peer/internal/route"
 )
 
@@ -39,6 +40,8 @@ type Peer struct {
 	expected      atomic.Bool // true if the peer should be running
 	failureLogged atomic.Bool // a failure was logged, so the next reconnect must be logged too
 
+	bytesIn, bytesOut, dropped atomic.Uint64 // see Traffic
+
 	writerMu     sync.Mutex   // held by the writer goroutine
 	loggedSource route.Origin // address source of the last link, guarded by writerMu
 
@@ -53,6 +56,7 @@ type Peer struct {
 	tlsErrorAt time.Time
 	unsentAt   time.Time // last time a message was dropped for lack of a connection
 	detachedAt time.Time // time at which the last outgoing connection closed
+	roundTrips metrics.Histogram
 	sendQueue
 
 	wake  chan struct{}                   // wakes the writer goroutine (capacity 1)
@@ -97,7 +101,7 @@ func (p *Peer) enqueue(e *core.Envelope) {
 	}
 	if p.conn == nil {
 		p.unsentAt = time.Now()
-		p.t.stats.dropped.Add(1)
+		p.countDropped()
 		return
 	}
 	e.Version = p.version
@@ -110,7 +114,7 @@ func (p *Peer) enqueue(e *core.Envelope) {
 		p.warnings.Warn("a peer's version is too old for the entries in the log: upgrade that peer", "speaks", p.version)
 	}
 	if !allowed || !encodable {
-		p.t.stats.dropped.Add(1)
+		p.countDropped()
 		return
 	}
 	err := p.queue.Add(e)
@@ -118,7 +122,7 @@ func (p *Peer) enqueue(e *core.Envelope) {
 		p.t.stats.messagesOut.Add(1)
 		return
 	}
-	p.t.stats.dropped.Add(1)
+	p.countDropped()
 	if errors.Is(err, frame.ErrTooLarge) {
 		p.warnings.Warn("dropped a message to a peer because it exceeds the maximum frame size", "kind", e.Msg.Kind(), "limit", frame.MaxBody)
 	}
@@ -175,7 +179,7 @@ func (p *Peer) writeNow() {
 		return true
 	})
 	if n > 0 {
-		p.t.stats.bytesOut.Add(uint64(n))
+		p.countSent(n)
 		p.unsent = p.unsent[:copy(p.unsent, p.unsent[n:])]
 	}
 }
@@ -221,7 +225,7 @@ func (p *Peer) write(conn net.Conn, broken <-chan error) error {
 			if _, err := conn.Write(b); err != nil {
 				return describeEOF(err)
 			}
-			p.t.stats.bytesOut.Add(uint64(len(b)))
+			p.countSent(len(b))
 		}
 	}
 }

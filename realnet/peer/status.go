@@ -9,6 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/frame"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 )
 
 // Connected reports whether messages can be sent to the named node.
@@ -118,6 +119,40 @@ func (p *Peer) RoundTrip() (d time.Duration, ok bool) {
 	defer p.mu.Unlock()
 	d = guard.RoundTrip(p.conn)
 	return d, d > 0
+}
+
+// Traffic describes the traffic with one peer since it was added to the peer table.
+type Traffic struct {
+	BytesIn, BytesOut uint64
+	Dropped           uint64            // number of messages that could not be sent
+	RoundTrips        metrics.Histogram // periodic samples of Peer.RoundTrip
+}
+
+// Traffic returns the statistics of the traffic with this peer.
+func (p *Peer) Traffic() Traffic {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return Traffic{BytesIn: p.bytesIn.Load(), BytesOut: p.bytesOut.Load(), Dropped: p.dropped.Load(), RoundTrips: p.roundTrips}
+}
+
+func (p *Peer) countSent(bytes int) {
+	p.t.stats.bytesOut.Add(uint64(bytes))
+	p.bytesOut.Add(uint64(bytes))
+}
+
+func (p *Peer) countDropped() {
+	p.t.stats.dropped.Add(1)
+	p.dropped.Add(1)
+}
+
+func (p *Peer) sampleRoundTrip() {
+	d, ok := p.RoundTrip()
+	if !ok {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.roundTrips.Observe(d)
 }
 
 // LastRefusal returns the reason why the peer recently refused this node's connection, or nil if

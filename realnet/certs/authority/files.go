@@ -35,12 +35,24 @@ func readKey(path string) (crypto.Signer, error) {
 		return nil, err
 	}
 	if block, _ := pem.Decode(text); block != nil {
-		key, _ := x509.ParsePKCS8PrivateKey(block.Bytes) // on error, the type assertion below fails
-		if signer, ok := key.(crypto.Signer); ok {
+		key, err := parseKey(block)
+		if signer, ok := key.(crypto.Signer); ok && err == nil {
 			return signer, nil
 		}
 	}
-	return nil, fmt.Errorf("%s contains no private key in PEM format (PKCS #8)", path)
+	return nil, fmt.Errorf("%s contains no private key in PEM format (PKCS #8, PKCS #1 or SEC 1)", path)
+}
+
+// parseKey also accepts the older formats in which kubeadm writes the key of a CA.
+func parseKey(block *pem.Block) (any, error) {
+	switch block.Type {
+	case "RSA PRIVATE KEY":
+		return x509.ParsePKCS1PrivateKey(block.Bytes)
+	case "EC PRIVATE KEY":
+		return x509.ParseECPrivateKey(block.Bytes)
+	default:
+		return x509.ParsePKCS8PrivateKey(block.Bytes)
+	}
 }
 
 // ReplaceFile atomically replaces the contents of a file, creating the file if necessary.

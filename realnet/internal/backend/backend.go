@@ -4,7 +4,9 @@
 package backend
 
 import (
+	"context"
 	"errors"
+	"hash/fnv"
 	"io"
 	"log/slog"
 	"net"
@@ -50,6 +52,10 @@ type Stats struct {
 	Evicted       uint64        `json:"evicted"`       // connections closed to reclaim memory
 	FailedLogins  uint64        `json:"failed_logins"` // logins with a wrong password or an unknown user
 	Methods       []MethodStats `json:"methods"`       // methods that have been called, sorted by name
+
+	BytesIn       uint64 `json:"-"` // total size of the gRPC messages received
+	BytesOut      uint64 `json:"-"` // total size of the gRPC messages sent
+	FailedUpdates uint64 `json:"-"` // updates that were not admitted to the log or have an unknown outcome
 }
 
 // MethodStats holds the statistics of one gRPC method. A forwarded call is counted on the node to
@@ -59,6 +65,10 @@ type MethodStats struct {
 	InFlight  int64              `json:"under_way"`
 	Ended     map[string]uint64  `json:"ended"` // completed calls by gRPC status code name
 	Durations *metrics.Histogram `json:"-"`     // nil for streaming methods
+
+	// These fields hold the values of etcd's metric labels, such as "unary", "etcdserverpb.KV" and "Put".
+	// They are empty for unknown methods and for requests that are not gRPC calls.
+	Type, Service, Method string `json:"-"`
 }
 
 // Config holds the settings of a Port.
@@ -125,6 +135,11 @@ type Node interface {
 	Policy() *auth.Policy
 	// PolicyPending reports whether Policy may be too stale to authorize a local read.
 	PolicyPending() bool
+	// HandOver transfers leadership to the named node, and passes the outcome to done.
+	HandOver(to string, done func(error))
+	// Await starts an admin request by calling give, and returns its result. It returns early if ctx
+	// is done or the node stops.
+	Await(ctx context.Context, give func(done func(error))) error
 	// EtcdMembers returns all voters and learners.
 	EtcdMembers() []Member
 	// ConvertBackup converts a new checkpoint that includes the given instance to a file, and returns
@@ -153,6 +168,17 @@ var ErrNoSpace = errors.New("not enough disk space for a temporary file")
 type Member struct {
 	Name      string
 	Voter     bool
+	Witness   bool
 	Messaging []string // host:port addresses of the messaging port
 	Etcd      []string // host:port addresses of the etcd port, if the node has one
+}
+
+// IDOf derives an etcd member ID or cluster ID from a name. It returns 0 for the empty name.
+func IDOf(name string) uint64 {
+	if name == "" {
+		return 0
+	}
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(name)) // writing to a hash cannot fail
+	return h.Sum64()
 }

@@ -129,7 +129,7 @@ func TestFile_IsOneThatServersRead(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "f.ini")
 	const rest = "client_port = 1\nmessaging_port = 2\nhome = /data\nlog_level = error\n"
 	require.NoError(t, os.WriteFile(path, []byte("[global]\ncluster = gone\ncluster_id = ricky\nlease_period = 3\nmaster = gone\n"+
-		"[gone]\nip = h0\n"+rest+"[a]\nlearner = true\nip = h1\n"+rest+"[copy]\nlearner = true\nip = h2\n"+rest), 0o600))
+		"[gone]\nip = h0\netcd_port = 2379\n"+rest+"[a]\nlearner = true\nip = h1\n"+rest+"[copy]\nlearner = true\nip = h2\n"+rest), 0o600))
 	old, _, err := config.LoadClient(path)
 	require.NoError(t, err)
 	ms := known(voter("a"), client.Member{Name: "w", Witness: true}, client.Member{Name: "l"})
@@ -147,6 +147,7 @@ func TestFile_IsOneThatServersRead(t *testing.T) {
 	a := cfg.Node("a")
 	require.Equal(t, []any{"5a0c91e7", 3 * time.Second, "at-a:3", "/data", false, true, true},
 		[]any{cfg.ClusterIncarnation, cfg.LeasePeriod, addressText(a), a.Home, a.Learner, cfg.Node("w").Witness, cfg.Node("l").Learner})
+	require.Equal(t, []int{0, 0, 2379}, []int{a.EtcdPort, cfg.Node("w").EtcdPort, cfg.Node("l").EtcdPort})
 	require.Contains(t, text, "directories of l: check home")
 }
 
