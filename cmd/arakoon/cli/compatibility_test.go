@@ -91,11 +91,41 @@ func lookupEntry(t *testing.T, kind, name string) compatibilityEntry {
 	return j
 }
 
-const compatibilityHead = `# Compatibility with the OCaml Arakoon
+const compatibilityHead = `# Compatibility
 
-<!-- Generated from cmd/arakoon/cli/compatibility_data_test.go and the option tables. To update: go test ./cmd/arakoon/cli -run Page -rewrite -->
+<!-- Generated from cmd/arakoon/cli/compatibility_test.go, compatibility_data_test.go and the option tables. To update: go test ./cmd/arakoon/cli -run Page -rewrite -->
 
-This page lists every configuration option, command-line option, signal, exit code, protocol command and
+This page lists the [programs for etcd](#etcd-programs) that have been run against Arakoon, and the differences from
+[the OCaml Arakoon](#the-ocaml-arakoon).
+
+## etcd programs
+
+The end-to-end tests install the following programs and run them without changes. A program that is not on this page may
+work too. The [etcd guide](../guides/etcd.md#differences-from-etcd) lists the differences from etcd.
+
+| Program | Connection | What is checked | Test |
+|---|---|---|---|
+| [Kubernetes 1.34.3](../guides/kubernetes.md): API server, controller-manager and scheduler | gRPC, mutual TLS | No object, watch event or leadership is lost when the master is killed. The control plane moves from etcd to Arakoon and back. | TestKubernetesSurvivesMasterKills, TestMigrationFromEtcdAndBackKeepsObjects |
+| kubeadm 1.34.3 | HTTP, mutual TLS | The preflight check for an external etcd passes. | TestKubernetesSurvivesMasterKills |
+| [Patroni 4.1.5](../guides/patroni.md) with PostgreSQL 15 | JSON, TLS, password | Bootstrap, replication and failover work. Killing the master does not demote the primary. Patroni moves from etcd to Arakoon and back. | TestPatroniFailsOverOnlyWhenPrimaryDies, TestPatroniMovesFromEtcdToArakoonAndBack |
+| etcd3gw 2.8.0 (Python, OpenStack) | JSON, plaintext | Its 23 own tests pass, as they do against etcd. | TestEtcd3gwSuitePasses |
+| jetcd 0.8.6 (Java) | gRPC, plaintext or TLS with a password | Locks and elections work, and exclude a Go client. | TestJetcdAndGoClientExcludeEachOther |
+| etcd-client (Rust), through its Python binding etcd-client-py 0.5.1 | gRPC, plaintext, password | Login and locks work, and the locks exclude a Go client. | TestRustClientLogsInAndLocks |
+| etcdctl 3.7.3 and etcd's Go client | gRPC, plaintext | Recorded sessions and etcd's common test suite, except for the [known differences](../../cmd/arakoon/e2e/etcd/known.txt). | TestEtcdctlOutputMatchesTranscripts, TestEtcdCommonSuitePasses |
+| etcd's Go client, etcd3gw, jetcd and curl | TLS, password | The [client examples](../guides/etcd-clients.md) run. | TestGuideClientExamplesRun |
+
+The following programs were run once by hand, and no test repeats those runs:
+
+| Program | Arakoon | What was checked |
+|---|---|---|
+| tooz 9.2.0 (OpenStack) | The release after 0.1.0 | Of its coordination and partitioner tests, 80 pass, 18 are skipped and none fails. |
+| etcd3 1.1.2 (npm) | The release after 0.1.0 | Keys, watches, leases, locks and transactions with a password give the same results and errors as with etcd. |
+| etcd's grpc-proxy 3.7.3 | The release after 0.1.0 | Keys, watches, leases, locks and elections work through the proxy with a password. |
+| Vault 2.0.1, Traefik 3.7.1, CoreDNS 1.8.4, SeaweedFS 4.18 | Release 0.1.0 only | They work without a password, also after kills of the master. |
+
+## The OCaml Arakoon
+
+This section lists every configuration option, command-line option, signal, exit code, protocol command and
 statistic of Arakoon 1.9.25, the OCaml implementation, and describes how this implementation handles it.
 Each has one of three statuses:
 
@@ -119,7 +149,7 @@ func compatibilityPage(t *testing.T, names map[string][]string) string {
 	total := map[verdict]int{}
 	for _, k := range compatibilityKinds {
 		count := map[verdict]int{}
-		tables += fmt.Sprintf("\n## %s\n\n| Name | Status | Test or explanation |\n|---|---|---|\n", k.title)
+		tables += fmt.Sprintf("\n### %s\n\n| Name | Status | Test or explanation |\n|---|---|---|\n", k.title)
 		for _, name := range names[k.kind] {
 			j := lookupEntry(t, k.kind, name)
 			count[j.verdict]++
@@ -137,7 +167,7 @@ func systemTestsTable(t *testing.T, tests []string) string {
 	for _, name := range tests {
 		count[lookupEntry(t, "system", name).verdict]++
 	}
-	text := fmt.Sprintf("\n## System tests of the OCaml Arakoon\n\nThe OCaml Arakoon has %d system tests. Of these, %d are covered by an equivalent test at a smaller scale,\n%d do not involve a server, and %d are not applicable because this implementation deliberately behaves differently.\n"+
+	text := fmt.Sprintf("\n### System tests of the OCaml Arakoon\n\nThe OCaml Arakoon has %d system tests. Of these, %d are covered by an equivalent test at a smaller scale,\n%d do not involve a server, and %d are not applicable because this implementation deliberately behaves differently.\n"+
 		"The original tests are not run. Tests that parse log files directly would have to use `--dump-tlog` instead.\n\n| Tests | Status | Equivalent test or explanation |\n|---|---|---|\n",
 		len(tests), count[done], count[noServer], count[notWanted])
 	for _, j := range compatibilityEntries["system"] {

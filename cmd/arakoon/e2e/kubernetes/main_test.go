@@ -5,7 +5,7 @@
 //
 // Read the helpers first: guide_test.go (runs the commands of docs/guides/kubernetes.md),
 // controlplane_test.go (the processes), api_test.go (the client) and workload_test.go (the load and
-// its checks). With -short, the suite does not build etcd or its tools.
+// its checks). With -short, only the migration test builds etcd and its tools.
 package kubernetes
 
 import (

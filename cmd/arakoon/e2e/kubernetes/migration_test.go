@@ -44,7 +44,7 @@ func TestMigrationFromEtcdAndBackKeepsObjects(t *testing.T) {
 	}
 	m.etcd = etcdcluster.Start(t, m.etcdOptions)
 	m.controlPlane = startControlPlane(t, g, 2)
-	m.secrets = createSecrets(m.controlPlane, secretCount)
+	m.secrets = createSecrets(m.controlPlane, harness.Size(secretCount, 20))
 	m.startControllers()
 	m.deploy("on-etcd")
 	m.createCustomResource()

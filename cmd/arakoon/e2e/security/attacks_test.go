@@ -112,6 +112,8 @@ var attacks = []attack{
 	{name: "idle-etcd-streams", etcd: true, setup: withEtcdKeys, run: idleEtcdStreams, shortDuration: defaultDuration, manyConnections: true},
 	{name: "many-etcd-streams", etcd: true, setup: withEtcdKeys, run: manyEtcdStreams},
 	{name: "huge-etcd-messages", etcd: true, setup: withEtcdKeys, run: hugeEtcdMessages},
+	{name: "huge-json-requests", etcd: true, setup: withEtcdKeys, run: hugeJSONRequests},
+	{name: "unfinished-http-requests", etcd: true, setup: withEtcdKeys, run: unfinishedHTTPRequests},
 
 	// TLS, attacked without a valid certificate.
 	{name: "information-leak", setup: startWithRelays, run: searchForLeaks, finite: true, needsTLS: true},

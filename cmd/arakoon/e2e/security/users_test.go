@@ -79,11 +79,13 @@ var attacksOnUsers = []attack{
 	{name: "abandoned-scans", users: true, setup: withData(60_000, 0), run: abandonedScans, finite: true},
 	{name: "undone-deletions", users: true, setup: withNativeData(100_000, 0), run: undoneDeletions},
 	{name: "filtered-events", users: true, setup: withFilteredWatchers, run: filteredEvents},
+	{name: "endless-etcd-probes", users: true, run: endlessProbesOfEtcd, duration: defaultDuration},
 
 	// Legitimate transfers that exceed the memory budget.
 	{name: "puts-of-1MB", users: true, run: concurrentPuts(80, megabyte), duration: defaultDuration, finite: true},
 	{name: "puts-of-100kB", users: true, run: concurrentPuts(1000, megabyte/10), duration: defaultDuration, finite: true},
 	{name: "slow-lists", users: true, setup: withData(listKeys, megabyte), run: slowLists, duration: defaultDuration, finite: true},
+	{name: "slow-json-lists", users: true, setup: withData(listKeys, megabyte), run: slowJSONLists, duration: defaultDuration, finite: true},
 	{name: "slow-large-events", users: true, setup: withData(listKeys, megabyte), run: slowLargeEvents, duration: defaultDuration, finite: true},
 	{name: "slow-native-transfers", users: true, setup: withNativeData(listKeys, megabyte), run: slowNativeTransfers, duration: defaultDuration, finite: true},
 
@@ -94,6 +96,7 @@ var attacksOnUsers = []attack{
 
 	// Resources that all users share.
 	{name: "stolen-leases", users: true, run: stolenLeases, duration: defaultDuration, finite: true},
+	{name: "stalled-json-transfers", users: true, setup: withData(listKeys, megabyte), run: stalledJSONTransfers, duration: defaultDuration, finite: true},
 	{name: "hoarded-leases", users: true, run: hoardedLeases},
 	{name: "hoarded-streams", users: true, run: hoardedStreams, duration: defaultDuration, finite: true},
 	{name: "hoarded-watchers", users: true, run: hoardedWatchers, duration: defaultDuration, finite: true},
@@ -146,7 +149,7 @@ func startWithUsers(ctx context.Context, a *attacker) {
 	}
 	require.NoError(a.t, harness.WaitHealthy(ctx, a.cluster))
 	// A follower authorizes requests with its own copy of the roles.
-	_, err = a.cluster.WaitEqual(ctx)
+	_, err := a.cluster.WaitEqual(ctx)
 	require.NoError(a.t, err)
 }
 

@@ -21,18 +21,9 @@ import (
 const manifestsFile = "deploy/kubernetes.yaml"
 
 func TestKubernetesManifestsMatchSchema(t *testing.T) {
-	const validator = "kubernetes-validate==1.37.0"
-	harness.RequireTools(t, "python3")
-	venv := t.TempDir()
-	if _, err := harness.Output("", "python3", "-m", "venv", venv); err != nil {
-		harness.Skip(t, "this test needs Python's venv module: %v", err)
-	}
-	if _, err := harness.Output("", filepath.Join(venv, "bin/pip"), "install", "--quiet", "--disable-pip-version-check", validator); err != nil {
-		harness.Skip(t, "this test needs %s from PyPI: %v", validator, err)
-	}
-
+	binDir := harness.Pip(t, "kubernetes-validate==1.37.0")
 	path := filepath.Join(harness.Root(t), "docs", manifestsFile)
-	out, err := combinedOutput(exec.Command(filepath.Join(venv, "bin/kubernetes-validate"), "--strict", path))
+	out, err := combinedOutput(exec.Command(filepath.Join(binDir, "kubernetes-validate"), "--strict", path))
 	require.NoError(t, err)
 	// The validator only warns about a kind that its schema lacks, so count the objects that passed.
 	kinds := submatches(`(?m)^kind:(.*)`, readFile(t, path))

@@ -64,7 +64,7 @@ type Options struct {
 	Flags []string
 	// ClientPorts holds one port for each member. The default is a set of free ports.
 	ClientPorts []int
-	// TLS makes the client ports require mutual TLS, unless it is nil.
+	// TLS makes the client ports require TLS, unless it is nil.
 	TLS *TLS
 	// Restore is the command line of "etcdutl snapshot restore" that creates the data directory of
 	// each member, without the flags that identify the member. If it is nil, the cluster starts empty.
@@ -75,6 +75,8 @@ type Options struct {
 // certificate, which must be valid for 127.0.0.1, and for clients as well as servers.
 type TLS struct {
 	CA, Cert, Key string
+	// ServerOnly admits clients without a certificate, such as those that log in with a password.
+	ServerOnly bool
 }
 
 func (files *TLS) clientConfig() (*tls.Config, error) {
@@ -172,7 +174,10 @@ func newMember(port int, files *TLS) (*member, error) {
 		}
 		m.tls = config
 		m.url = "https://" + m.endpoint
-		m.args = []string{"--client-cert-auth", "--trusted-ca-file=" + files.CA, "--cert-file=" + files.Cert, "--key-file=" + files.Key}
+		m.args = []string{"--cert-file=" + files.Cert, "--key-file=" + files.Key}
+		if !files.ServerOnly {
+			m.args = append(m.args, "--client-cert-auth", "--trusted-ca-file="+files.CA)
+		}
 	}
 	m.args = append(m.args, "--listen-client-urls="+m.url, "--advertise-client-urls="+m.url)
 	return m, nil

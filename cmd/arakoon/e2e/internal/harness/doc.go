@@ -14,8 +14,8 @@
 //		}
 //	}
 //
-// An [Operator] adds commands, waits and reads of both key spaces to a cluster. [Install] and [Conda]
-// install third-party programs, and [StartProcess] runs them.
+// An [Operator] adds commands, waits and reads of both key spaces to a cluster. [Conda], [Pip],
+// [Maven] and [Debian] install third-party programs, and [StartProcess] runs them.
 //
 // All suites have the same two flags, -seed and -duration (see [Seed] and [Duration]). Other
 // parameters are constants or subtests, except for -lease-period in the security suite. The standard
