@@ -163,7 +163,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 var testModules = []string{
 	"github.com/stretchr/testify", "pgregory.net/rapid", "go.uber.org/goleak",
 	"github.com/rogpeppe/go-internal", "github.com/anishathalye/porcupine",
-	"go.etcd.io/bbolt", "go.yaml.in/yaml/v3", "github.com/tidwall/btree",
+	"go.etcd.io/bbolt", "go.yaml.in/yaml/v3", "github.com/tidwall/btree", "golang.org/x/sync/errgroup",
 }
 
 // stdOnly lists the directories whose non-test code must not import any third-party module, even if
