@@ -137,13 +137,6 @@ func appendString(dst []byte, s string) []byte { return append(appendCount(dst, 
 
 func appendBytes(dst, b []byte) []byte { return append(appendCount(dst, len(b)), b...) }
 
-func appendFlag(dst []byte, set bool) []byte {
-	if set {
-		return append(dst, 1)
-	}
-	return append(dst, 0)
-}
-
 func appendOption(dst []byte, o Option) []byte {
 	if !o.Some {
 		return append(dst, 0)
