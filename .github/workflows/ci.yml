@@ -25,6 +25,7 @@ jobs:
         with:
           distribution: temurin
           java-version: "17"
+      - uses: mamba-org/setup-micromamba@v2
       - run: make ci
         env:
           SIM_FLAGS: --junit sim-out/junit.xml --json sim-out/fuzz.json

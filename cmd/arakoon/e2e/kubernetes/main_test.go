@@ -12,8 +12,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 )
 
@@ -29,11 +27,4 @@ func program(t testing.TB, name string) string {
 		"kubernetes-client=="+kubernetesVersion,
 		"kubernetes-node=="+kubernetesVersion)
 	return filepath.Join(dir, name)
-}
-
-// TestInstall only installs the programs, so that the download can overlap with other work.
-func TestInstall(t *testing.T) {
-	version, err := harness.Output("", program(t, "kube-apiserver"), "--version")
-	require.NoError(t, err)
-	require.Contains(t, version, kubernetesVersion)
 }
