@@ -69,7 +69,7 @@ func TestControlPatroniIsDemotedUnderLongLeasePeriod(t *testing.T) {
 	store.WaitHealthy()
 	l := patroniSecurity.login(store)
 	store.MustRun("user", "add", "admin")
-	patroniSecurity.addArakoonUser(t, store, l)
+	patroniSecurity.addArakoonUser(store, l)
 	db := programs.bootstrap(t, l)
 
 	before := db.primary.tenure()
@@ -98,7 +98,7 @@ func TestPatroniMovesFromEtcdToArakoonAndBack(t *testing.T) {
 		store.MustRun("restore", snapshot, "--admin", "admin", "--node", store.Names()[0])
 		store.StartNodes(store.Names()...)
 		store.WaitHealthy()
-		patroniSecurity.addArakoonUser(t, store, l)
+		patroniSecurity.addArakoonUser(store, l)
 	})
 	db.whilePaused(t, "from Arakoon to etcd", func() {
 		snapshot := filepath.Join(snapshots, "arakoon.db")

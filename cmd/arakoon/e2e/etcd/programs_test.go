@@ -5,7 +5,6 @@ package etcd
 import (
 	"crypto/rand"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -125,18 +124,12 @@ func (s security) deployArakoon(t *testing.T) (*harness.Operator, login) {
 		t.Setenv("ARAKOON_TOKEN_FILE", filepath.Join(c.Dir(), "admin.token"))
 	}
 	c.MustRun("user", "add", "admin")
-	s.addArakoonUser(t, c, l)
+	s.addArakoonUser(c, l)
 	return c, l
 }
 
-func (s security) addArakoonUser(t *testing.T, c *harness.Operator, l login) {
-	t.Helper()
-	c.MustRun("user", "add", s.user)
-	passwd := exec.CommandContext(t.Context(), c.Binary, "--config", c.ConfigPath(), "user", "passwd", s.user)
-	passwd.Stdin = strings.NewReader(l.password + "\n")
-	out, err := passwd.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	c.MustRun("role", "grant", s.user, "write", s.prefix)
+func (s security) addArakoonUser(c *harness.Operator, l login) {
+	c.AddPasswordUser(s.user, l.password, "write", s.prefix)
 }
 
 // deployEtcd starts the real etcd with its default timers, on the etcd ports and with a certificate of

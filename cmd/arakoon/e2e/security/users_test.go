@@ -79,6 +79,7 @@ var attacksOnUsers = []attack{
 	{name: "abandoned-scans", users: true, setup: withData(60_000, 0), run: abandonedScans, finite: true},
 	{name: "undone-deletions", users: true, setup: withNativeData(100_000, 0), run: undoneDeletions},
 	{name: "filtered-events", users: true, setup: withFilteredWatchers, run: filteredEvents},
+	{name: "wrong-passwords", users: true, run: wrongPasswords, duration: defaultDuration},
 	{name: "endless-etcd-probes", users: true, run: endlessProbesOfEtcd, duration: defaultDuration},
 
 	// Legitimate transfers that exceed the memory budget.

@@ -1,0 +1,78 @@
+//go:build e2e
+
+package security
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+)
+
+// wrongPasswords guesses a user's password on many connections. Unlimited checks would occupy every
+// CPU, and a queue in order of arrival would delay the user's own logins by twenty seconds.
+func wrongPasswords(ctx context.Context, a *attacker) {
+	const (
+		guessers         = 200
+		guessesPerSecond = 10
+		password         = "correct horse"
+	)
+	require.NoError(a.t, a.newClient(ctx, a.clientConfig()).SetPassword(ctx, writerUser, password))
+	master := a.master(ctx)
+	caller := a.withCertificate(noCertificate)
+	caller.handshakes = make(chan struct{}, 4)
+
+	var refused atomic.Int64
+	began := time.Now()
+	wait := inBackground(func() {
+		times(guessers, func(i int) {
+			for harness.Sleep(ctx, retryPause) == nil {
+				if code, _ := caller.logIn(ctx, net.IPv4(127, 0, 0, 2), master, fmt.Sprint("guess", i)); code == http.StatusBadRequest {
+					refused.Add(1)
+				}
+			}
+		})
+	})
+	for harness.Sleep(ctx, time.Second/2) == nil {
+		attempt, cancel := context.WithTimeout(context.WithoutCancel(ctx), operationTimeout)
+		code, err := a.withCertificate(noCertificate).logIn(attempt, net.IPv4(127, 0, 0, 3), master, password)
+		cancel()
+		if code != http.StatusOK {
+			a.reportf("%w: a login with the correct password got status %d and the error %v", errClientHarmed, code, err)
+		}
+	}
+	wait()
+
+	seconds := time.Since(began).Seconds()
+	a.t.Logf("the node refused %d passwords in %.1f s", refused.Load(), seconds)
+	require.Positive(a.t, refused.Load())
+	if float64(refused.Load()) > guessesPerSecond*seconds+1 {
+		a.reportf("the node checked %d wrong passwords in %.1f s", refused.Load(), seconds)
+	}
+}
+
+// logIn tries a password of writerUser on a new connection, and returns the HTTP status.
+func (a *attacker) logIn(ctx context.Context, source net.IP, node, password string) (int, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	conn, err := a.dialFrom(ctx, source, a.etcdAddress(node))
+	if err != nil {
+		return 0, err
+	}
+	a.hits.Add(1)
+	if _, err := conn.Write(post("/v3/auth/authenticate", fmt.Sprintf(`{"name":%q,"password":%q}`, writerUser, password))); err != nil {
+		return 0, err
+	}
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		return 0, err
+	}
+	return response.StatusCode, nil
+}
