@@ -24,6 +24,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/certs"
@@ -31,6 +32,15 @@ import (
 
 // caName is the base name of the CA's certificate and key files.
 const caName = "ca"
+
+// signerPrefix begins the common name of every CA that this package creates.
+const signerPrefix = "Arakoon CA "
+
+// isForeign reports whether another tool, such as kubeadm, has created a CA. That tool and its other
+// users depend on the files of the CA, so they must not be rewritten.
+func isForeign(ca *x509.Certificate) bool {
+	return !strings.HasPrefix(ca.Subject.CommonName, signerPrefix)
+}
 
 // DefaultDays is the default validity period of certificates, in days.
 const DefaultDays = 730
@@ -65,6 +75,7 @@ func Create(dir string, end time.Time) (*Authority, error) {
 
 // AddCA starts a CA rotation by adding a second CA to dir, which signs all new certificates. The
 // old CA remains trusted until DropCA is called. Its private key is not needed and is overwritten.
+// AddCA returns an error instead if that key may belong to a CA that another tool has created.
 func AddCA(dir string, end time.Time) (*Authority, error) {
 	a, err := openTrusted(dir)
 	if err != nil {
@@ -72,6 +83,10 @@ func AddCA(dir string, end time.Time) (*Authority, error) {
 	}
 	if a.Replacing() {
 		return nil, fmt.Errorf("%s already has two CAs. Next: arakoon tls renew, then arakoon tls ca drop", a.CAPath())
+	}
+	if _, err := os.Lstat(a.KeyPath(caName)); err == nil && isForeign(a.trusted[0]) {
+		return nil, fmt.Errorf("the CA %q was not created by Arakoon, and %s would be overwritten. Next: replace the CA with the tool that created it, or move that key elsewhere first",
+			a.trusted[0].Subject.CommonName, a.KeyPath(caName))
 	}
 	return a, a.addSigner(end)
 }
@@ -125,7 +140,7 @@ func (a *Authority) addSigner(end time.Time) (err error) {
 	if a.key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
 		return err
 	}
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "Arakoon CA " + rand.Text()[:8]},
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: signerPrefix + rand.Text()[:8]},
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign}
 	if a.signer, err = a.sign(template, template, a.key.Public(), end); err != nil {
 		return err

@@ -35,6 +35,28 @@ func accepts(listener, caller *certs.Bundle) bool {
 	return mixed.Check("n0") == nil
 }
 
+func TestFilesOfAForeignCAAreNotRewritten(t *testing.T) {
+	a := withNode(t)
+	a.signer.RawSubject = nil
+	a.signer.Subject.CommonName = "etcd-ca"
+	require.NoError(t, a.extend(inAYear))
+	a, err := Open(a.dir)
+	require.NoError(t, err)
+
+	_, err = a.Renew(time.Now().Add(time.Hour))
+	require.ErrorContains(t, err, "not created by Arakoon")
+	_, err = AddCA(a.dir, inAYear)
+	require.ErrorContains(t, err, "not created by Arakoon")
+	a, err = Open(a.dir)
+	require.NoError(t, err)
+	require.WithinDuration(t, inAYear, a.End(), time.Second)
+	require.NoError(t, a.Issue(Subject{Name: "alice"}))
+
+	require.NoError(t, os.Remove(a.KeyPath(caName)))
+	_, err = AddCA(a.dir, inAYear)
+	require.NoError(t, err)
+}
+
 // Machines get their files one after the other, so each step must work with the one before, both ways.
 func TestEachStepOfARollWorksWithTheOneBefore(t *testing.T) {
 	a := withNode(t)

@@ -118,12 +118,16 @@ func (a *Authority) Issued() (all []Issued, err error) {
 }
 
 // Renew reissues the signing CA and all issued certificates so that they expire at end. It returns
-// the issued certificates as they were before the renewal.
+// the issued certificates as they were before the renewal. It refuses a CA that another tool has
+// created.
 //
 // Certificates of the signing CA keep their keys, so no secrets need to be distributed.
 // Certificates of a CA that is being replaced get new keys. Otherwise an attacker who had stolen a
 // node's key could pair it with the renewed certificate, which the node presents to every client.
 func (a *Authority) Renew(end time.Time) ([]Issued, error) {
+	if isForeign(a.signer) {
+		return nil, fmt.Errorf("the CA %q was not created by Arakoon, so nothing was renewed. Next: renew the certificates with the tool that issued them, such as kubeadm certs renew", a.Signer())
+	}
 	issued, err := a.Issued()
 	if err == nil {
 		err = a.extend(end)
