@@ -5,6 +5,7 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"net/netip"
 	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -30,13 +31,16 @@ func (s *Server) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*
 		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	}
 	c := callerOf(ctx)
-	var login auth.Login
-	correct, err := c.account.CheckPassword(ctx, func() (correct bool) {
-		login, correct = s.passwords.check(policy, r.Name, r.Password)
-		return correct
-	})
-	if err != nil {
-		return nil, admissionError(err)
+	origin := c.conn.slot.Origin()
+	login, correct := s.passwords.checkReturning(policy, r.Name, r.Password, origin)
+	if !correct {
+		correct, err = c.account.CheckPassword(ctx, func() (correct bool) {
+			login, correct = s.passwords.check(policy, r.Name, r.Password, origin)
+			return correct
+		})
+		if err != nil {
+			return nil, admissionError(err)
+		}
 	}
 	if !correct {
 		s.logFailedLogin(c, policy, r.Name)
@@ -70,8 +74,9 @@ func (s *Server) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (*pb.A
 // passwordCache remembers the last correct password of each user as a keyed hash, so that only the
 // user's first login on this node is slow. etcd's Go client logs in again for every stream.
 //
-// The cache must be consulted only during a turn at the Gate. Otherwise a client could test passwords
-// at any rate, by giving up on each login that does not succeed at once.
+// A host from which a user has logged in may repeat that login without a turn at the Gate, so that a
+// flood of wrong passwords cannot delay it. One wrong password ends this privilege. Otherwise the host
+// could test passwords at any rate, by giving up on each login that does not succeed at once.
 type passwordCache struct {
 	secret string
 
@@ -80,33 +85,63 @@ type passwordCache struct {
 }
 
 type cachedPassword struct {
-	digest []byte
-	login  auth.Login
+	digest  []byte
+	login   auth.Login
+	origins map[netip.Prefix]bool // hosts that have the privilege
 }
+
+// maxLoginOrigins is the number of hosts that are remembered for each user.
+const maxLoginOrigins = 256
 
 func newPasswordCache() *passwordCache {
 	return &passwordCache{secret: rand.Text(), entries: map[string]cachedPassword{}}
 }
 
-// check reports whether password is that of the named user, and returns the login if it is.
-func (p *passwordCache) check(policy *auth.Policy, name, password string) (auth.Login, bool) {
+func (p *passwordCache) digestOf(password string) []byte {
 	mac := hmac.New(sha256.New, []byte(p.secret))
 	_, _ = mac.Write([]byte(password)) // writing to a hash cannot fail
-	digest := mac.Sum(nil)
+	return mac.Sum(nil)
+}
+
+// checkReturning is like check, but needs no turn. It also returns false for a correct password if
+// origin does not have the privilege.
+func (p *passwordCache) checkReturning(policy *auth.Policy, name, password string, origin netip.Prefix) (auth.Login, bool) {
+	digest := p.digestOf(password)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	cached := p.entries[name]
+	if cached.origins[origin] && hmac.Equal(cached.digest, digest) && policy.Accepts(cached.login) {
+		return cached.login, true
+	}
+	delete(cached.origins, origin)
+	return auth.Login{}, false
+}
+
+// check reports whether password is that of the named user, and returns the login if it is. It must be
+// called during a turn at the Gate.
+func (p *passwordCache) check(policy *auth.Policy, name, password string, origin netip.Prefix) (auth.Login, bool) {
+	digest := p.digestOf(password)
 	p.mu.Lock()
 	cached := p.entries[name]
 	p.mu.Unlock()
-	if hmac.Equal(cached.digest, digest) && policy.Accepts(cached.login) {
-		return cached.login, true
-	}
-	login := auth.Login{User: name, Key: policy.PasswordHash(name).Derive(password)}
-	if !policy.Accepts(login) {
-		return auth.Login{}, false
+	if !hmac.Equal(cached.digest, digest) || !policy.Accepts(cached.login) {
+		login := auth.Login{User: name, Key: policy.PasswordHash(name).Derive(password)}
+		if !policy.Accepts(login) {
+			return auth.Login{}, false
+		}
+		cached = cachedPassword{digest: digest, login: login, origins: map[netip.Prefix]bool{}}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.entries[name] = cachedPassword{digest: digest, login: login}
-	return login, true
+	for other := range cached.origins { // if the set is full, drop an arbitrary host
+		if len(cached.origins) < maxLoginOrigins {
+			break
+		}
+		delete(cached.origins, other)
+	}
+	cached.origins[origin] = true
+	p.entries[name] = cached
+	return cached.login, true
 }
 
 // prune forgets the passwords that are no longer valid.

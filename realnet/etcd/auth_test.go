@@ -2,6 +2,9 @@ package etcd
 
 import (
 	"context"
+	"crypto/tls"
+	"net"
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -75,7 +78,41 @@ func TestPasswords(t *testing.T) {
 	require.NoError(t, err, "a login ignores a bad token")
 	c.badCredentialsGetTheErrorsOfEtcd(follower, conn)
 	c.aTokenActsAsItsUser(follower, conn, token)
+	c.aReturningHostNeedsNoTurn(follower, conn)
 	c.aNewPasswordEndsTheStreams(conn, token)
+	c.theLongestPasswordWorksInJSON(master)
+}
+
+func (c *cluster) aReturningHostNeedsNoTurn(node int, conn *grpc.ClientConn) {
+	port := c.ports[node]
+	turn := port.cfg.Gate.Open("guesser", &net.TCPAddr{}, func() bool { return true })
+	defer turn.Close()
+	_, err := turn.CheckPassword(c.ctx, func() bool {
+		_, err := logIn(c.ctx, conn, "alice", "secret")
+		require.NoError(c.t, err)
+		return true
+	})
+	require.NoError(c.t, err)
+
+	skipsQueue := func(password, host string) bool {
+		_, correct := port.passwords.checkReturning(port.node.Policy(), "alice", password, netip.MustParsePrefix(host+"/32"))
+		return correct
+	}
+	require.False(c.t, skipsQueue("secret", "192.0.2.1"))
+	require.True(c.t, skipsQueue("secret", "127.0.0.1"))
+	require.False(c.t, skipsQueue("wrong", "127.0.0.1"))
+	require.False(c.t, skipsQueue("secret", "127.0.0.1"), "the host could guess without limit")
+}
+
+func (c *cluster) theLongestPasswordWorksInJSON(node int) {
+	require.NoError(c.t, c.root.AddUser(c.ctx, "bob"))
+	require.NoError(c.t, c.root.SetPassword(c.ctx, "bob", strings.Repeat("\x01", command.MaxPasswordBytes)))
+	config := c.tlsOf("root")
+	config.Certificates = nil
+	conn, err := tls.Dial("tcp", c.address(node), config)
+	require.NoError(c.t, err)
+	request := `{"name":"bob","password":"` + strings.Repeat(`\u0001`, command.MaxPasswordBytes) + `"}`
+	require.Regexp(c.t, `^200 .*"token"`, c.beginWeb(conn).post("/v3/auth/authenticate", request))
 }
 
 func (c *cluster) authEnabled(conn *grpc.ClientConn) bool {

@@ -72,9 +72,10 @@ func (c *conn) hasRole() bool {
 // pending may lack the user's role, so it does not count against the user.
 func (c *conn) slotCaller() guard.Caller {
 	if c.unidentified {
-		return guard.Caller{HasRole: func() bool { return false }}
+		return guard.Caller{MayLogIn: true, HasRole: func() bool { return false }}
 	}
-	return guard.Caller{Name: c.user, Node: c.isNode, HasRole: func() bool { return c.server.node.PolicyPending() || c.hasRole() }}
+	hasRole := func() bool { return c.server.node.PolicyPending() || c.hasRole() }
+	return guard.Caller{Name: c.user, Node: c.isNode, MayLogIn: c.user == command.Anonymous && !hasRole(), HasRole: hasRole}
 }
 
 // Close implements net.Conn.

@@ -321,7 +321,7 @@ func testJSONTransfers(t *testing.T, c *cluster) {
 	require.Greater(t, c.pool(0, "large_responses").Held, int64(12<<20))
 	sender, _ := c.dialWebObserved()
 	sender.send(postHeader("/v3/kv/put", 100_000) + "{")
-	nettest.Eventually(t, "the request is charged", func() bool { return c.pool(0, "medium_requests").Held == jsonCopies*100_000 })
+	nettest.Eventually(t, "the request is charged", func() bool { return c.pool(0, "medium_requests").Held == jsonCopies*100_000+flatStructureBytes })
 }
 
 func testHTTPRoles(t *testing.T, c *cluster) {

@@ -49,6 +49,10 @@ const (
 	maxStructureBytes = 2 << 20
 )
 
+// flatStructureBytes covers the structure of a request without nested objects. It is claimed together
+// with the text, because a caller that has yet to log in cannot enlarge a claim.
+const flatStructureBytes = stepBytes + 16*elementBytes
+
 var (
 	errLongJSON = status.Errorf(codes.ResourceExhausted, "arakoon: a JSON request may have at most %d bytes", maxJSONBytes)
 	errSlowJSON = status.Error(codes.Unavailable, "arakoon: the request was not executed: the client stopped sending it")
@@ -285,7 +289,11 @@ func (r *jsonRequest) grow(length int) error {
 		capacity = min(max(length, 2*cap(r.text), firstBufferBytes), r.limit)
 	}
 	r.reader.transfer.EndTransfer() // the client is not to blame for a wait
-	if err := r.reserve(jsonCopies * int64(capacity)); err != nil {
+	size := jsonCopies * int64(capacity)
+	if size > freeBytes {
+		size += flatStructureBytes
+	}
+	if err := r.reserve(size); err != nil {
 		return err
 	}
 	r.reader.transfer = r.claim

@@ -27,6 +27,10 @@ import (
 // also loses its own idle connections before it displaces a busy connection of another user. This
 // does not protect the connections of a user without a role from a user with one.
 //
+// A client with a password has no role until it has logged in on its new connection. Connections that
+// may still log in therefore count as a user with a role while there are only a few of them, but never
+// displace a busy connection. They are also counted apart from the other connections of their origin.
+//
 // If there are more than maxCandidates connections or users, a random sample of them is examined.
 type Slots struct {
 	reserved int    // the capacity without borrowed slots
@@ -49,15 +53,18 @@ type Caller struct {
 	Name string
 	// Node is true for a node of the cluster, which is counted apart from a user of the same name.
 	Node bool
+	// MayLogIn is true for a connection without a role that may get one through Slot.Reassign.
+	MayLogIn bool
 	// HasRole reports whether the caller currently has a role, or may have one. It is called when
-	// a connection must be evicted, and must be cheap and must not block. Callers with the same Name
-	// and Node must return the same result.
+	// a connection must be evicted, and must be cheap and must not block. Callers whose other fields
+	// are equal must return the same result.
 	HasRole func() bool
 }
 
 type userKey struct {
-	name string
-	node bool
+	name     string
+	node     bool
+	mayLogIn bool
 }
 
 // A user is a Caller that has open connections. All unauthenticated connections share one.
@@ -71,6 +78,7 @@ type user struct {
 type origin struct {
 	address netip.Prefix
 	slots   int
+	pending int // the part of slots whose callers may still log in
 	trusted bool
 }
 
@@ -198,17 +206,23 @@ func (a *Slots) AcquireAs(p *Slot, caller Caller, from net.Addr, evict func()) b
 
 // joinUser adds p to the connections of caller. a.mu must be held.
 func (a *Slots) joinUser(p *Slot, caller Caller) {
-	key := userKey{name: caller.Name, node: caller.Node}
+	key := userKey{name: caller.Name, node: caller.Node, mayLogIn: caller.MayLogIn}
 	p.user = a.users[key]
 	if p.user == nil {
 		p.user = &user{userKey: key, hasRole: caller.HasRole, open: map[*Slot]struct{}{}}
 		a.users[key] = p.user
 	}
 	p.user.open[p] = struct{}{}
+	if key.mayLogIn {
+		p.origin.pending++
+	}
 }
 
 // leaveUser undoes joinUser. a.mu must be held.
 func (a *Slots) leaveUser(p *Slot) {
+	if p.user.mayLogIn {
+		p.origin.pending--
+	}
 	delete(p.user.open, p)
 	if len(p.user.open) == 0 {
 		delete(a.users, p.user.userKey)
@@ -241,13 +255,13 @@ func (a *Slots) add(p *Slot, caller Caller, from netip.Prefix) (loser candidate,
 	if a.lender != nil {
 		a.capacity = a.reserved + a.lender.lendable()
 	}
-	a.joinUser(p, caller)
 	p.origin = a.origins[from]
 	if p.origin == nil {
 		p.origin = &origin{address: from, trusted: a.trusted[from]}
 		a.origins[from] = p.origin
 	}
 	p.origin.slots++
+	a.joinUser(p, caller)
 	a.open[p] = struct{}{}
 	if len(a.open) <= a.capacity {
 		return candidate{}, false
@@ -273,7 +287,21 @@ type candidate struct {
 }
 
 func (p *Slot) examine() candidate {
-	return candidate{slot: p, hasRole: p.user.hasRole(), idleSince: p.idleSince.Load()}
+	return candidate{slot: p, hasRole: p.slots.ranksWithRole(p.user), idleSince: p.idleSince.Load()}
+}
+
+// ranksWithRole reports whether the connections of u are evicted as those of a user with a role. The
+// caller must hold a.mu.
+func (a *Slots) ranksWithRole(u *user) bool {
+	return u.mayLogIn && len(u.open) <= a.fewSlots() || u.hasRole()
+}
+
+// originSlots returns the number of slots of its origin that count against p.
+func (p *Slot) originSlots() int {
+	if p.user.mayLogIn {
+		return p.origin.pending
+	}
+	return p.origin.slots
 }
 
 // selectLoser returns the connection that must make way for the new connection p, which may be p
@@ -286,6 +314,9 @@ func (a *Slots) selectLoser(p *Slot) candidate {
 		if u := a.userWithoutRole(); u != nil {
 			loser = a.firstToEvict(loser, u.open)
 		}
+	}
+	if p.user.mayLogIn && (loser.slot == p || loser.hasRole && loser.idleSince == busy) {
+		return candidate{slot: p, hasRole: p.user.hasRole(), idleSince: newcomer.idleSince}
 	}
 	if loser.idleSince != busy || loser.slot.user == p.user || loser.hasRole != newcomer.hasRole {
 		return loser
@@ -322,7 +353,7 @@ func (a *Slots) firstToEvict(first candidate, slots map[*Slot]struct{}) candidat
 func (a *Slots) userWithoutRole() *user {
 	examined := 0
 	for _, u := range a.users { // the random order of map iteration selects the sample
-		if !u.hasRole() {
+		if !a.ranksWithRole(u) {
 			return u
 		}
 		examined++
@@ -345,7 +376,7 @@ func (a *Slots) evictsBefore(p, q candidate) bool {
 	if m, n := max(len(p.slot.user.open), few), max(len(q.slot.user.open), few); m != n {
 		return m > n
 	}
-	if m, n := max(p.slot.origin.slots, few), max(q.slot.origin.slots, few); m != n {
+	if m, n := max(p.slot.originSlots(), few), max(q.slot.originSlots(), few); m != n {
 		return m > n
 	}
 	return p.idleSince < q.idleSince

@@ -182,6 +182,40 @@ func TestSlots_AUserWithoutARoleNeverEvictsAUserWithOne(t *testing.T) {
 	}
 }
 
+// Limit: Connections to the etcd port that have yet to log in
+func TestSlots_AClientCanLogInOnAFullPort(t *testing.T) {
+	const capacity = 4 * fewSlotsDivisor
+	pending := Caller{MayLogIn: true, HasRole: func() bool { return false }}
+	full := func(state int64) *visitors {
+		v := &visitors{t: t, a: NewSlots("test", capacity, slog.New(slog.DiscardHandler))}
+		v.connect(withRole("alice"), capacity, state)
+		return v
+	}
+
+	v := full(1)
+	require.Equal(t, 4, v.connect(pending, 4, 2))
+	v.connect(withRole("alice"), capacity, 3)
+	require.NotContains(t, v.left, "", "the user that fills the port has displaced a login")
+	v.left = nil
+	v.connect(pending, capacity, 4)
+	require.NotContains(t, v.left, "alice", "more than a few connections without a role hold slots")
+
+	v = full(busy)
+	require.Zero(t, v.connect(pending, 1, 2))
+	require.False(t, v.a.RefusedWithin(time.Hour), "the refusal does not affect readiness")
+
+	// Unauthenticated clients fill the port with one connection from each of many addresses.
+	v = &visitors{t: t, a: NewSlots("test", capacity, slog.New(slog.DiscardHandler))}
+	v.connect(withRole("alice"), 10, busy)
+	for i := range 2 * capacity {
+		if i == 2*capacity-10 {
+			require.Equal(t, 1, v.connect(pending, 1, int64(time.Since(processStart))))
+		}
+		require.True(t, v.a.AcquireAs(&Slot{}, pending, &net.TCPAddr{IP: net.IPv4(10, 1, byte(i>>8), byte(i))}, func() {}))
+	}
+	require.Empty(t, v.left, "the connections that alice has count against her next login")
+}
+
 func TestSlots_TheLossOfARoleCountsForOpenConnections(t *testing.T) {
 	v := &visitors{t: t, a: NewSlots("test", DefaultConnections, slog.New(slog.DiscardHandler))}
 	hasRole := true
