@@ -21,6 +21,8 @@ type Contents struct {
 	// Repeatable is true if a second recovery of the same state could continue at the same Revision.
 	// This happens only while the machine's clock is behind the time or the revision of that state.
 	Repeatable bool
+	// AheadOfClock is true if Revision is above the value that corresponds to the current time.
+	AheadOfClock bool
 }
 
 // ContentsOf summarizes a store that Rehearse has returned.
@@ -35,6 +37,7 @@ func ContentsOf(store *kvstore.Store, now time.Time) (c Contents, err error) {
 		c.MVCC, err = mvcc.ReadCounters(r)
 		old := c.MVCC.Revision
 		c.Revision, c.Repeatable = nextRevision(old, reachedAt(old, old > c.MVCC.Compacted, store.Clock().Time, now), now)
+		c.AheadOfClock = c.Revision > clockRevision(old, now)
 	}
 	return c, err
 }

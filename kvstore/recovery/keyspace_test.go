@@ -55,10 +55,11 @@ func TestKeySpace_IsRestoredAcrossSeveralCheckpoints(t *testing.T) {
 	require.EqualValues(t, 1, r.Contents.MVCC.Leases)
 	require.False(t, r.Contents.MVCC.Restoring)
 	require.Equal(t, revisionAt(migrationTime), r.Contents.Revision)
+	require.False(t, r.Contents.AheadOfClock)
 }
 
 func TestKeySpace_RoundTripsAddLittleToTheRevision(t *testing.T) {
-	const bump = 1_000_000_000 // the value that the migration guide passes to etcdutl
+	const bump = 1_000_000_000 // the value that etcd's documentation passes to etcdutl
 	now := migrationTime
 	revision := int64(5)
 	for range 100 {
@@ -66,6 +67,7 @@ func TestKeySpace_RoundTripsAddLittleToTheRevision(t *testing.T) {
 		now = now.Add(time.Minute)
 		_, r := restored(t, FromKeySpace(listedKeys{revision: revision}, saved), now, false)
 		require.Greater(t, r.Contents.Revision, revision+bump, "the source may have continued after the snapshot")
+		require.Equal(t, revision > revisionAt(saved.Time()), r.Contents.AheadOfClock)
 		_, again := restored(t, FromKeySpace(listedKeys{revision: revision}, saved), now.Add(time.Second), false)
 		require.GreaterOrEqual(t, again.Contents.Revision, r.Contents.Revision+revisionsPerSecond)
 		revision = r.Contents.Revision + bump

@@ -17,14 +17,14 @@ const activateAlarm = pb.Maintenance_Alarm_FullMethodName + " with ACTIVATE"
 var alternatives = map[string]string{
 	pb.Cluster_MemberAdd_FullMethodName:     "arakoon config node NAME=HOST, then start the node and run arakoon member add NAME",
 	pb.Cluster_MemberRemove_FullMethodName:  "arakoon member remove NAME",
-	pb.Cluster_MemberUpdate_FullMethodName:  "arakoon config node NAME=HOST, then restart that node",
+	pb.Cluster_MemberUpdate_FullMethodName:  "arakoon config node NAME=HOST, then follow the steps that it prints",
 	pb.Cluster_MemberPromote_FullMethodName: "arakoon member promote NAME",
 
 	pb.Maintenance_Downgrade_FullMethodName: "to return to an older release, use arakoon restore with a backup from before the upgrade",
 	activateAlarm:                           "to stop the updates of a user, run arakoon role revoke USER write PREFIX (NOSPACE is raised and cleared automatically)",
 
 	pb.Auth_AuthEnable_FullMethodName:           "arakoon user add NAME (access control begins with the first user)",
-	pb.Auth_AuthDisable_FullMethodName:          `to admit unidentified clients, run arakoon user add anonymous and arakoon role grant anonymous write ""`,
+	pb.Auth_AuthDisable_FullMethodName:          `to admit unidentified clients, run arakoon user add anonymous and arakoon role grant anonymous write "", and set tls_service_validate_peer = false`,
 	pb.Auth_UserAdd_FullMethodName:              "arakoon user add NAME",
 	pb.Auth_UserGet_FullMethodName:              "arakoon role ls",
 	pb.Auth_UserList_FullMethodName:             "arakoon user ls",

@@ -98,7 +98,7 @@ func (d *database) readChange(p position, at extent) (change, error) {
 	modified := m.integers[kvFieldModRevision]
 	switch {
 	case at.size > maxMessageSize || len(c.key) > mvcc.MaxKeyBytes || len(c.value) > mvcc.MaxValueBytes:
-		return c, overLimit("key %.80q has %d bytes with its value at revision %d, but the limits are %d bytes for a key and %d for a value",
+		return c, overLimit("the record of key %.80q has %d bytes at revision %d, but the limits are %d bytes for a key and %d for a value",
 			c.key, at.size, p.revision, mvcc.MaxKeyBytes, mvcc.MaxValueBytes)
 	case !wellFormed || len(c.key) == 0 && len(b) > 0:
 		return c, damaged("the entry at revision %d is malformed", p.revision)

@@ -76,6 +76,9 @@ func (a *app) initCluster(c configfile.Cluster, args []string, etcdPorts []int) 
 	} else if err != nil {
 		return err
 	}
+	if err := a.warnAboutEtcdPorts(path, c.Nodes); err != nil {
+		return err
+	}
 	if len(c.Nodes)%2 == 0 {
 		a.printWarnings([]string{fmt.Sprintf("%d nodes tolerate no more failures than %d", len(c.Nodes), len(c.Nodes)-1)})
 	}
@@ -84,6 +87,20 @@ func (a *app) initCluster(c configfile.Cluster, args []string, etcdPorts []int) 
 		files += fmt.Sprintf(" and, from %s, ca.crt and its own .crt and .key", tlssetup.DefaultDir(path))
 	}
 	return a.printWritten(path, fmt.Sprintf("copy to each node %s; then create each node's home directory and run arakoon server", files))
+}
+
+// warnAboutEtcdPorts reports the nodes of a new file that did not get the etcd port that was requested.
+func (a *app) warnAboutEtcdPorts(path string, requested []configfile.Node) error {
+	cfg, _, err := config.LoadClient(path)
+	if err != nil {
+		return err
+	}
+	for i, n := range cfg.Nodes {
+		if port := requested[i].EtcdPort; port != 0 && port != n.EtcdPort {
+			a.printWarnings([]string{fmt.Sprintf("%s has etcd port %d, because the file already uses port %d on its host", n.Name, n.EtcdPort, port)})
+		}
+	}
+	return nil
 }
 
 // promptForCluster asks the user for the node addresses and returns them. It also asks for any
@@ -203,10 +220,16 @@ func (a *app) configNode(ctx context.Context, args []string, etcdPorts []int) er
 	if err != nil {
 		return err
 	}
-	return a.printWritten(cfg.File, stepsAfter(change, cfg.TLS.CA != "")...)
+	return a.printWritten(cfg.File, stepsAfter(change, cfg)...)
 }
 
-func stepsAfter(c configfile.Change, encrypted bool) (steps []string) {
+func stepsAfter(c configfile.Change, cfg *config.Config) (steps []string) {
+	encrypted := cfg.TLS.CA != ""
+	for _, name := range c.Moved {
+		if encrypted && cfg.Node(name).EtcdPort != 0 {
+			steps = append(steps, fmt.Sprintf("if the host of %s has changed, run arakoon tls issue %[1]s --force and copy the .crt and .key to it, because etcd clients check the address", name))
+		}
+	}
 	if len(c.Moved) > 0 {
 		steps = append(steps, "restart "+strings.Join(c.Moved, ", ")+" with this file")
 	}

@@ -106,7 +106,7 @@ func (e *etcdSnapshot) explain(err error) error {
 		return exitErrorf(exitIntegrity, "%s %w. A copy of member/snap/db can be inconsistent, and can lack updates that are only in etcd's log. Nothing was changed. "+
 			"Next: run etcdctl snapshot save. If etcd cannot start any more, first start one member from this file with etcdutl snapshot restore --skip-hash-check", name, err)
 	case errors.Is(err, etcdsnapshot.ErrOverLimit):
-		return fmt.Errorf("%s %w. Nothing was changed. Next: remove or reduce that data in etcd, run etcdctl compact --physical with the current revision, and take a new snapshot", name, err)
+		return fmt.Errorf("%s %w. Nothing was changed. Next: remove or reduce that data in etcd if it still exists, run etcdctl compact --physical with the current revision, and take a new snapshot", name, err)
 	}
 	return err
 }
@@ -167,11 +167,18 @@ func (a *app) reportEtcdSnapshot(ctx context.Context, e *etcdSnapshot) error {
 	return err
 }
 
+// isFromArakoon reports whether an Arakoon node wrote the snapshot. etcd always records its members.
+func (e *etcdSnapshot) isFromArakoon() bool { return e.snapshot.Members == 0 }
+
 func (e *etcdSnapshot) leftOutLines() []string {
+	const leaseTime = "The time that leases have already run. Each lease starts again with its full TTL."
+	if e.isFromArakoon() {
+		return []string{"Arakoon's native keys, users and roles, the history and the owners of leases. Only arakoon backup create saves everything.", leaseTime}
+	}
 	s := e.snapshot
 	return []string{
 		fmt.Sprintf("The history: %d earlier versions and deletions.", s.History),
-		"The time that leases have already run. Each lease starts again with its full TTL.",
+		leaseTime,
 		fmt.Sprintf("etcd's users: %s.", describeNames(s.Users)),
 		fmt.Sprintf("etcd's roles: %s.", describeNames(s.Roles)),
 		fmt.Sprintf("etcd's members: %d.", s.Members),

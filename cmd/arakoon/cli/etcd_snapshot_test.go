@@ -32,7 +32,11 @@ func TestEtcdSnapshot_RestoreReportsWhatIsLeftOut(t *testing.T) {
 	require.Regexp(t, "never restored.*--admin NAME.*--no-users", m.exits(exitUsage, "m10", "arakoon restore etcd.db"))
 	out = m.ok("m10", "arakoon restore etcd.db --admin admin -o jsonl")
 	require.NotContains(t, out, "NO USERS")
+	require.NotContains(t, out, "will be denied")
 	require.Contains(t, out, `"users":{"count":2,"names":["app","root"]}`)
+
+	m.ok("m10", "rm -r data; mkdir data")
+	require.Regexp(t, "will be denied.*--admin admin", m.ok("m10", "arakoon restore etcd.db --admin typo"))
 }
 
 func TestEtcdSnapshot_RefusalsWriteNothingAndNameTheNextStep(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
 
 func (r *restoreRun) print(now time.Time) error {
@@ -30,18 +31,19 @@ func (r *restoreRun) print(now time.Time) error {
 
 func (r *restoreRun) warnings() []string {
 	warnings := r.backup.Warnings()
-	if e := r.source.etcd; e != nil {
-		warnings = append(warnings, e.warnings()...)
-		if e.snapshot.AuthEnabled && r.flags.admin == "" {
-			warnings = append(warnings, "etcd required authentication, but the new cluster has NO USERS, so every client that can connect may read and write all keys. "+
-				"Next: before clients can reach the cluster, create the users with arakoon user add, or empty the directories and restore again with TLS and --admin NAME")
-		}
+	if r.source.etcd != nil {
+		warnings = append(warnings, r.etcdSnapshotWarnings()...)
+	}
+	if own := r.clientName(); r.flags.admin != "" && own != "" && own != r.flags.admin {
+		warnings = append(warnings, fmt.Sprintf("the only user is %s, but %s is issued to %s, so commands with this configuration will be denied. "+
+			"Next: use a certificate with the name %[1]s, or empty the directories and restore again with --admin %[3]s", r.flags.admin, r.cfg.TLS.Cert, own))
 	}
 	if r.destinationWarning != "" {
 		warnings = append(warnings, r.destinationWarning)
 	}
 	if r.result.Contents.Users > 0 && !r.identifiesClients() {
-		warnings = append(warnings, fmt.Sprintf("the backup has users, but %s does not use TLS on the client port, so every client is the user %s. Next: enable TLS before you start the nodes", r.cfg.File, command.Anonymous))
+		warnings = append(warnings, fmt.Sprintf("the backup has users, but %s does not use TLS on the client port, so every client without a token or a password is the user %s. "+
+			"Next: unless you have the token of an admin, enable TLS before you start the nodes", r.cfg.File, command.Anonymous))
 	}
 	for _, a := range r.responses {
 		if a.Applied > r.result.Point.Instance {
@@ -49,6 +51,35 @@ func (r *restoreRun) warnings() []string {
 		}
 	}
 	return warnings
+}
+
+func (r *restoreRun) etcdSnapshotWarnings() []string {
+	const consequence = "the new cluster has NO USERS, so every client that can connect may read and write all keys. " +
+		"Next: before clients can reach the cluster, create the users with arakoon user add, or empty the directories and restore again with TLS and --admin NAME"
+	e := r.source.etcd
+	warnings := e.warnings()
+	switch {
+	case r.flags.admin != "":
+	case e.snapshot.AuthEnabled:
+		warnings = append(warnings, "etcd required authentication, but "+consequence)
+	case e.isFromArakoon() && !r.flags.noUsers:
+		warnings = append(warnings, "the snapshot does not record whether its Arakoon cluster had users, and "+consequence)
+	}
+	// The file records no time, and a copy of it has a later modification time.
+	if r.result.Contents.AheadOfClock {
+		warnings = append(warnings, "the snapshot's revision is ahead of the clock, so another restore of it could continue below this one. Running watches would then miss updates. "+
+			"Next: if you restore this snapshot again, restart all clients")
+	}
+	return warnings
+}
+
+// clientName returns the name in the configured client certificate, or "" if that cannot be read.
+func (r *restoreRun) clientName() string {
+	chain, err := certs.ReadFile(r.cfg.TLS.Cert)
+	if err != nil {
+		return ""
+	}
+	return certs.Name(chain[0])
 }
 
 func (r *restoreRun) pointLine(now time.Time) string {

@@ -106,7 +106,7 @@ func TestPatroniMovesFromEtcdToArakoonAndBack(t *testing.T) {
 		l.etcdctl(t, "--cert", admin.Cert, "--key", admin.Key, "snapshot", "save", snapshot)
 		store.StopNodes(store.Names()...)
 		db.waitForStoreFailure()
-		restore := []string{etcdcluster.Etcdutl(t), "snapshot", "restore", snapshot, "--bump-revision=1000000000", "--mark-compacted"}
+		restore := []string{etcdcluster.Etcdutl(t), "snapshot", "restore", snapshot, "--bump-revision=1000000", "--mark-compacted"}
 		patroniSecurity.deployEtcd(t, store, l, restore)
 	})
 	db.checkFailover(t)

@@ -91,7 +91,7 @@ func (m *migration) moveToEtcd() {
 	m.saveSnapshot(m.arakoon.EtcdURLs()[0], "arakoon.db")
 	m.arakoon.StopNodes(m.arakoon.Names()...)
 	options := m.etcdOptions
-	options.Restore = []string{m.guide.path("bin", "etcdutl"), "snapshot", "restore", m.guide.path("arakoon.db"), "--bump-revision=1000000000", "--mark-compacted"}
+	options.Restore = []string{m.guide.path("bin", "etcdutl"), "snapshot", "restore", m.guide.path("arakoon.db"), "--bump-revision=1000000", "--mark-compacted"}
 	m.etcd = etcdcluster.Start(m.t, options)
 }
 

@@ -55,7 +55,7 @@ func ParseNode(text string) (n Node, err error) {
 		n.Name = name
 		n.Host = rest
 		if !address.ValidNodeName(name) || len(name) > maxNameBytes {
-			return n, fmt.Errorf("invalid node name %q: use letters, digits, _ and -, with single dots between them", name)
+			return n, fmt.Errorf("invalid node name %q: use up to %d letters, digits, _ and -, with single dots between them (the name global is reserved)", name, maxNameBytes)
 		}
 	}
 	if host, port, err := net.SplitHostPort(n.Host); err == nil {

@@ -51,6 +51,11 @@ func Init(cfg *config.Config, o Options) (*authority.Authority, error) {
 	if err := checkNoTLS(text.File, cfg); err != nil {
 		return nil, err
 	}
+	for _, name := range cfg.Names() {
+		if err := authority.CheckName(name); err != nil {
+			return nil, err
+		}
+	}
 	ca, err := create(cfg.File, o)
 	if err != nil {
 		return nil, err
