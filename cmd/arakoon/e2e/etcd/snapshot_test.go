@@ -140,6 +140,7 @@ func restoreArakoon(t *testing.T, path string) (c *harness.Operator, peak int64)
 	c = harness.NewEtcdCluster(t, singleNodeOptions)
 	out, peak, err := runSnapshotTool(t, c.Binary, "restore", path, "--config", c.ConfigPath(), "--node", soleNode)
 	require.NoError(t, err, out)
+	require.Contains(t, out, "NO USERS")
 	c.StartNodes(soleNode)
 	c.WaitHealthy()
 	return c, peak
