@@ -45,8 +45,8 @@ func dialEndpoint(t *testing.T, endpoint string) *clientv3.Client {
 	return client
 }
 
-// runSnapshotTool runs a program, and returns its combined output and its peak resident memory.
-func runSnapshotTool(t *testing.T, program string, args ...string) (out string, peak int64, err error) {
+// runSnapshotTool runs a program, and returns its combined output.
+func runSnapshotTool(t *testing.T, program string, args ...string) (string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), snapshotTimeout)
 	defer cancel()
@@ -54,13 +54,13 @@ func runSnapshotTool(t *testing.T, program string, args ...string) (out string, 
 	output, err := cmd.CombinedOutput()
 	require.NotNil(t, cmd.ProcessState, "starting %s: %v", program, err)
 	require.NoError(t, ctx.Err(), "%s %v: %s", program, args, output)
-	return string(output), cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss << 10, err
+	return string(output), err
 }
 
 func trySave(t *testing.T, c *harness.Operator, node string) (path, out string, err error) {
 	t.Helper()
 	path = filepath.Join(harness.Dir(t), "snapshot.db")
-	out, _, err = runSnapshotTool(t, etcdcluster.Etcdctl(t), "--endpoints", c.EtcdAddress(node), "snapshot", "save", path)
+	out, err = runSnapshotTool(t, etcdcluster.Etcdctl(t), "--endpoints", c.EtcdAddress(node), "snapshot", "save", path)
 	return path, out, err
 }
 
@@ -76,7 +76,7 @@ type snapshotStatus struct{ Revision, TotalKey int64 }
 
 func statusOfSnapshot(t *testing.T, path string) (status snapshotStatus) {
 	t.Helper()
-	out, _, err := runSnapshotTool(t, etcdcluster.Etcdutl(t), "snapshot", "status", path, "-w", "json")
+	out, err := runSnapshotTool(t, etcdcluster.Etcdutl(t), "snapshot", "status", path, "-w", "json")
 	require.NoError(t, err, out)
 	require.NoError(t, json.Unmarshal([]byte(out), &status), out)
 	return status
@@ -138,8 +138,7 @@ func fillScattered(t *testing.T, client *clientv3.Client, keys, valueBytes int) 
 func restoreArakoon(t *testing.T, path string) (c *harness.Operator, peak int64) {
 	t.Helper()
 	c = harness.NewEtcdCluster(t, singleNodeOptions)
-	out, peak, err := runSnapshotTool(t, c.Binary, "restore", path, "--config", c.ConfigPath(), "--node", soleNode)
-	require.NoError(t, err, out)
+	out, peak := peakMemoryOf(t, c, "restore", path, "--node", soleNode)
 	require.Contains(t, out, "NO USERS")
 	c.StartNodes(soleNode)
 	c.WaitHealthy()
@@ -253,7 +252,7 @@ func requireFlippedByteIsRefused(t *testing.T, path string, offset int64) {
 	require.Contains(t, c.MustFail("restore", path, "--node", soleNode), "damaged")
 	written, _ := os.ReadDir(c.Config().Node(soleNode).Home) // the directory need not exist
 	require.Empty(t, written)
-	out, _, err := runSnapshotTool(t, etcdcluster.Etcdutl(t), "snapshot", "restore", path, "--data-dir", filepath.Join(harness.Dir(t), "data"))
+	out, err := runSnapshotTool(t, etcdcluster.Etcdutl(t), "snapshot", "restore", path, "--data-dir", filepath.Join(harness.Dir(t), "data"))
 	require.Error(t, err)
 	require.Contains(t, out, "expected sha256")
 }
