@@ -15,6 +15,8 @@ func TestBackupGuide_TranscriptsAreTrue(t *testing.T) {
 	m.await("m10", "arakoon status | grep 'last verification: 2'")
 	m.await("m10", "arakoon set user/1 alice")
 	m.await("m10", "arakoon set user/2 bob")
+	// The archive lags behind the log, and the guide shows a range that includes a segment.
+	m.await("m10", "arakoon backup changes user/2 | grep created")
 	m.replayExcerpts("Check the archive")
 	m.replayExcerpts("Create a backup")
 
