@@ -44,8 +44,8 @@ func TestMutantsTakeTheRunOfTheTable(t *testing.T) {
 	require.Regexp(t, `^mutants injected=1 detected=1 seconds=\d+$`, lastLine(out))
 
 	file := filepath.Join(t.TempDir(), "bugs.go")
-	b := bug{Name: "vote-before-sync", Run: "scenario lift", Checks: "durable-before-send"}
-	require.NoError(t, os.WriteFile(file, []byte(`bug("vote-before-sync", "scenario lift", `), 0o600))
+	b := bug{Name: "vote-before-sync", Run: "scenario read-only", Checks: "durable-before-send"}
+	require.NoError(t, os.WriteFile(file, []byte(`bug("vote-before-sync", "scenario read-only", `), 0o600))
 	var said strings.Builder
 	m := mutants{out: &said, table: file}
 	require.NoError(t, m.verify(t.Context(), b))
