@@ -3,6 +3,7 @@ package realnet
 import (
 	"bytes"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -108,7 +109,11 @@ func TestHanging_AnUnresponsiveDiskIsReported(t *testing.T) {
 		_, body := nettest.HTTPGet(t, s.AdminAddr(), "/metrics")
 		return strings.Contains(body, `arakoon_alarms{name="hanging"} 1`)
 	})
-	require.Equal(t, "sync", s.admin.StatusPage(false).Hanging[0].Job)
+	// The scrub and the checkpoint also sync files. They may hang before the log's sync does, and may
+	// still be running when it has finished.
+	nettest.Eventually(t, "a hanging sync", func() bool {
+		return slices.ContainsFunc(s.admin.StatusPage(false).Hanging, func(h admin.HangPage) bool { return h.Job == "sync" })
+	})
 	require.GreaterOrEqual(t, s.admin.StatusPage(false).LongestSync, 1.0)
 	nettest.Eventually(t, "not ready", func() bool {
 		_, body := nettest.HTTPGet(t, s.AdminAddr(), "/readyz")
@@ -116,5 +121,5 @@ func TestHanging_AnUnresponsiveDiskIsReported(t *testing.T) {
 	})
 	gates[m].Unlock()
 	nettest.Eventually(t, "ready", func() bool { code, _ := nettest.HTTPGet(t, s.AdminAddr(), "/readyz"); return code == 200 })
-	require.Empty(t, s.admin.StatusPage(false).Hanging)
+	nettest.Eventually(t, "no hanging job", func() bool { return len(s.admin.StatusPage(false).Hanging) == 0 })
 }
