@@ -1,9 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -32,38 +35,60 @@ the next run. Nodes are not restarted automatically, so you can kill one and wat
 the failover. A directory that another user owns or can write to is refused.
 
 Nodes and clients use TLS with certificates in the same directory. The admin ports
-also accept plain HTTP for browsers.
+also accept plain HTTP for browsers. With --plaintext, clients need no certificates,
+and every user of this machine has full access.
+
+The nodes also serve the etcd API, the first one on port 2379 if that is free. With
+--plaintext, programs that default to http://localhost:2379 need no settings.
 
 With --once, run an unattended demo: start the cluster, write and read keys, kill
 the master with SIGKILL, write and read through the new master, restart the killed
 node, wait until all three content digests match, and clean up. The exit code is 0
 if every step succeeds.`,
 		Example: `  arakoon dev
+  arakoon dev --plaintext
   arakoon dev --dir /tmp/ark --lease 5s
   arakoon dev --once`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if o.etcdPort < 0 || o.etcdPort > math.MaxUint16 {
+				return &usageError{fmt.Sprintf("--etcd-port %d: must be between 1 and %d", o.etcdPort, math.MaxUint16)}
+			}
+			if o.etcdPort != 0 && !o.etcd {
+				return &usageError{"--etcd-port and --etcd=false cannot be used together"}
+			}
 			a.flush = a.spoolOutputs()
 			if once {
 				return a.runDemo(cmd.Context(), o)
 			}
+			o.preferredEtcdPort = usualEtcdPort
 			return a.dev(cmd.Context(), o)
 		},
 	}
 	c.Flags().BoolVar(&once, "once", false, "run an unattended failover demo and exit")
 	c.Flags().StringVar(&o.dir, "dir", "", "data directory (default arakoon-dev in the temporary directory; with --once, a new directory that is removed afterwards)")
 	c.Flags().DurationVar(&o.lease, "lease", core.FastLease, "lease period of a new cluster")
-	c.Flags().BoolVar(&o.clearText, "clear-text", false, "create the cluster without TLS, for clients that do not support it")
-	c.Flags().BoolVar(&o.etcd, "etcd", false, "create the cluster with the etcd API enabled")
+	c.Flags().BoolVar(&o.plaintext, "plaintext", false, "create the cluster without TLS; it listens only on loopback")
+	c.Flags().BoolVar(&o.plaintext, "clear-text", false, "former name of --plaintext")
+	c.Flags().Lookup("clear-text").Hidden = true
+	c.Flags().BoolVar(&o.etcd, "etcd", true, "serve the etcd API; --etcd=false turns it off")
+	c.Flags().IntVar(&o.etcdPort, "etcd-port", 0, "etcd port of the first node (default 2379, or another port if that is in use)")
 	return c
 }
+
+// usualEtcdPort is the port at which etcd's clients expect a server.
+const usualEtcdPort = 2379
 
 // devOptions holds the flags of the dev command.
 type devOptions struct {
 	dir       string
 	lease     time.Duration
-	clearText bool
+	plaintext bool
 	etcd      bool
+	etcdPort  int // the required etcd port of the first node, or 0
+	// preferredEtcdPort is used if etcdPort is 0 and the port is free. It is 0 for the demo, which has
+	// no etcd clients.
+	preferredEtcdPort int
 }
 
 // openCluster creates or reopens a local cluster whose nodes run the current executable. It does
@@ -76,23 +101,55 @@ func openCluster(o devOptions) (*localcluster.Cluster, error) {
 	if err := claimDir(o.dir); err != nil {
 		return nil, err
 	}
-	opts := localcluster.Options{Dir: o.dir, Lease: o.lease, TLS: !o.clearText, PlainAdmin: true, Etcd: o.etcd, Binary: self, Env: []string{selfEnv}}
-	if o.etcd {
-		opts.Settings = []localcluster.Setting{{Key: "enable_etcd", Value: "true"}}
-	}
-	c, err := localcluster.Open(opts)
+	c, err := localcluster.Open(localcluster.Options{Dir: o.dir, Lease: o.lease, TLS: !o.plaintext, PlainAdmin: true, Binary: self, Env: []string{selfEnv}})
 	if err != nil {
 		return nil, err
 	}
 	for _, n := range c.Config().Nodes {
-		if o.etcd && n.EtcdPort == 0 {
-			return nil, fmt.Errorf("the cluster in %s was created without --etcd: remove that directory, or choose another --dir", c.Dir())
-		}
 		if running, err := offline.Running(n.TLogDir); running || err != nil {
 			return nil, errors.Join(err, fmt.Errorf("node %s is already running in %s: stop it first, or choose another --dir", n.Name, c.Dir()))
 		}
 	}
+	if o.plaintext {
+		if err := checkPlaintext(c); err != nil {
+			return nil, err
+		}
+	}
+	if err := setEtcdPorts(c, o); err != nil {
+		return nil, err
+	}
 	return c, renewIfDue(c)
+}
+
+// checkPlaintext returns an error if an existing cluster does not match --plaintext.
+func checkPlaintext(c *localcluster.Cluster) error {
+	cfg := c.Config()
+	if cfg.TLS.CA != "" {
+		return fmt.Errorf("the cluster in %s was created with TLS: omit --plaintext, remove that directory, or choose another --dir", c.Dir())
+	}
+	for _, n := range cfg.Nodes {
+		for _, host := range append([]string{n.AdminHost()}, n.IPs...) {
+			if host != "localhost" && !net.ParseIP(host).IsLoopback() {
+				return fmt.Errorf("--plaintext allows only loopback addresses, but node %s has the address %s: change it in %s, or choose another --dir", n.Name, host, cfg.File)
+			}
+		}
+	}
+	return nil
+}
+
+// setEtcdPorts chooses the etcd ports for this run. It does so at every start, because another
+// program may have taken or released the preferred port since the previous one.
+func setEtcdPorts(c *localcluster.Cluster, o devOptions) error {
+	switch {
+	case !o.etcd:
+		return c.CloseEtcdPorts()
+	case o.etcdPort != 0 && !localcluster.PortIsFree(o.etcdPort):
+		return fmt.Errorf("cannot listen on --etcd-port %d: stop the program that uses it, or choose another port", o.etcdPort)
+	case o.etcdPort == 0 && o.preferredEtcdPort != 0 && localcluster.PortIsFree(o.preferredEtcdPort):
+		return c.ServeEtcd(o.preferredEtcdPort)
+	default:
+		return c.ServeEtcd(o.etcdPort)
+	}
 }
 
 // renewIfDue renews the certificates of a development cluster if they are about to expire, so that
@@ -145,7 +202,7 @@ func (a *app) dev(ctx context.Context, o devOptions) (err error) {
 		return errors.Join(err, errors.New(nodeLogs(c)))
 	}
 	a.printUsage(c, master, time.Since(start))
-	a.printEtcdUsage(c.Config())
+	a.printEtcdUsage(c.Config(), cmp.Or(o.etcdPort, o.preferredEtcdPort))
 	a.watch(ctx, c, master)
 	return nil
 }
@@ -182,8 +239,9 @@ Press Ctrl-C to stop the nodes. The data is kept.
 `, envConfig, c.ConfigPath(), os.Args[0], c.PID(master), master)
 }
 
-// printEtcdUsage explains how to connect with etcdctl, if the cluster has etcd ports.
-func (a *app) printEtcdUsage(cfg *config.Config) {
+// printEtcdUsage explains how to connect with etcdctl, if the cluster has etcd ports. wanted is the
+// port that the first node has unless it was in use.
+func (a *app) printEtcdUsage(cfg *config.Config, wanted int) {
 	var endpoints []string
 	for _, n := range cfg.Nodes {
 		if n.EtcdPort != 0 {
@@ -192,6 +250,9 @@ func (a *app) printEtcdUsage(cfg *config.Config) {
 	}
 	if len(endpoints) == 0 {
 		return
+	}
+	if cfg.Nodes[0].EtcdPort != wanted {
+		fmt.Fprintf(a.stderr, "Port %d is in use, so etcd clients with default settings do not reach this cluster.\n", wanted)
 	}
 	fmt.Fprintf(a.stderr, "etcd clients use a separate key space:\n\n  export ETCDCTL_ENDPOINTS=%s\n", strings.Join(endpoints, ","))
 	if t := &cfg.TLS; t.CA != "" {
