@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
+	"fmt"
 	"net"
 	"os"
+	"slices"
 	"time"
 )
 
@@ -52,6 +55,18 @@ type Dialer struct {
 // In TLS 1.3, the node verifies the client's certificate after Dial has returned. Callers should
 // therefore pass any error from the first read to Explain.
 func (d Dialer) Dial(ctx context.Context, node, address string) (net.Conn, error) {
+	return d.dial(ctx, address, func() *tls.Config { return configFor(d.TLS, node) })
+}
+
+// DialUnnamed is like Dial, but accepts any node, for a caller that knows only an address. If the TLS
+// configuration leaves verification to crypto/tls and has no ServerName, the certificate must contain
+// the host of the address.
+func (d Dialer) DialUnnamed(ctx context.Context, address string) (net.Conn, error) {
+	return d.dial(ctx, address, func() *tls.Config { return configForUnnamed(d.TLS, address) })
+}
+
+// dial connects to address. It calls config only if the Dialer uses TLS.
+func (d Dialer) dial(ctx context.Context, address string, config func() *tls.Config) (net.Conn, error) {
 	if d.Connect == nil {
 		d.Connect = new(net.Dialer).DialContext
 	}
@@ -59,7 +74,7 @@ func (d Dialer) Dial(ctx context.Context, node, address string) (net.Conn, error
 	if err != nil || d.TLS == nil {
 		return socket, err
 	}
-	conn := newClientConn(socket, configFor(d.TLS, node))
+	conn := newClientConn(socket, config())
 	if err = conn.HandshakeContext(ctx); err == nil {
 		return conn, nil
 	}
@@ -81,6 +96,36 @@ func configFor(shared *tls.Config, node string) *tls.Config {
 			s.ServerName = c.ServerName
 			return shared.VerifyConnection(s)
 		}
+	}
+	return c
+}
+
+// configForUnnamed returns a copy of shared for connecting to a node whose name is unknown.
+//
+// Without a name to compare, only the key usage distinguishes a node from a user, so the certificate
+// must list both usages of a node explicitly. Otherwise a user could impersonate a node with a
+// certificate that has no extended key usage, which is valid for every purpose.
+func configForUnnamed(shared *tls.Config, address string) *tls.Config {
+	var name string
+	if !shared.InsecureSkipVerify {
+		name, _, _ = net.SplitHostPort(address) // the connection to address has succeeded
+	}
+	c := configFor(shared, name)
+	verify := c.VerifyConnection
+	if shared.ServerName != "" || shared.InsecureSkipVerify && verify == nil {
+		return c // the caller has specified the name, or disabled verification
+	}
+	c.VerifyConnection = func(s tls.ConnectionState) error {
+		if verify != nil {
+			if err := verify(s); err != nil {
+				return err
+			}
+		}
+		leaf := s.PeerCertificates[0]
+		if !slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageServerAuth) || !slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageClientAuth) {
+			return &Error{NotANode, fmt.Sprintf("issued to %.64q; a certificate that lists no key usage is accepted only together with the node's name", Name(leaf))}
+		}
+		return nil
 	}
 	return c
 }

@@ -250,6 +250,9 @@ func (c *Client) WhoMaster(ctx context.Context) (string, error) {
 	if err := ctx.Err(); err != nil {
 		return "", c.failCall(&s, ErrNoMaster, err)
 	}
+	if err := c.awaitEndpoints(ctx, &s, ErrNoMaster); err != nil {
+		return "", err
+	}
 	var election electionWait
 	for {
 		s.attempts++
@@ -289,7 +292,10 @@ func (c *Client) AskMaster(ctx context.Context, node string) (string, error) {
 // Ping returns the server identification of the named node, for example "Arakoon 1.9.25". If node
 // is empty, the request is sent to the master.
 func (c *Client) Ping(ctx context.Context, node string) (string, error) {
-	r := request{op: wire.OpPing, frame: wire.AppendPing(nil, "arakoon-go", c.cfg.Cluster)}
+	if err := c.awaitEndpoints(ctx, &attemptLog{op: wire.OpPing}, ErrUnavailable); err != nil {
+		return "", err
+	}
+	r := request{op: wire.OpPing, frame: wire.AppendPing(nil, "arakoon-go", c.endpoints.clusterID())}
 	if node == "" {
 		reply, err := c.onMaster(ctx, r)
 		return string(reply.Bytes), err

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,17 +15,22 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/address"
 )
 
-// Config holds the settings of a [Client]. Cluster and Nodes are required, and all other fields are
+// Config holds the settings of a [Client]. Endpoints or Nodes is required, and all other fields are
 // optional.
 type Config struct {
-	// Cluster is the cluster ID. It must match cluster_id in the configuration file of the nodes.
+	// Endpoints lists the host:port addresses of the client ports to contact initially. One
+	// reachable node is sufficient, because the Client discovers the others from the cluster.
+	Endpoints []string
+	// Cluster is the cluster ID, which is cluster_id in the configuration file of the nodes. The
+	// Client never uses a node with another ID. If empty, the Client keeps the first ID that it
+	// learns from a node. Nodes of release 0.1.0 and of the OCaml Arakoon do not report their ID.
 	Cluster string
-	// Nodes lists the nodes to contact initially. One reachable node is sufficient, because the
-	// Client discovers the others from the cluster.
+	// Nodes is like Endpoints, but also specifies the name of each node, which is then verified
+	// from the first TLS connection on. The OCaml Arakoon requires Nodes instead of Endpoints.
 	Nodes []Node
 
-	// FixedNodes disables node discovery. If it is true, the Client uses only the names and
-	// addresses in Nodes.
+	// FixedNodes disables node discovery. If it is true, the Client uses only the addresses in
+	// Endpoints and Nodes.
 	FixedNodes bool
 	// MembersPeriod is the interval at which the Client refreshes the list of cluster members.
 	// Refreshing starts once the Client has found the master or a node has responded to a local
@@ -33,7 +39,9 @@ type Config struct {
 
 	// TLS is the TLS configuration for all connections, typically obtained from LoadTLS. If nil,
 	// connections are not encrypted. If its ServerName is empty, the certificate of each node must
-	// contain the name of that node.
+	// contain the name of that node. On the first connection to one of the Endpoints, that name is
+	// unknown. A configuration from LoadTLS then accepts the certificate of any node but not of a
+	// user, and crypto/tls requires a certificate for the endpoint's host.
 	TLS *tls.Config
 	// TLSOptional makes the Client fall back to plaintext when a TLS handshake fails. It is
 	// intended for migrating a running cluster to TLS, and provides no security.
@@ -102,6 +110,7 @@ const (
 // [Client.Close] to release its resources.
 type Client struct {
 	cfg       Config
+	endpoints endpoints
 	directory directory
 	finder    finder
 	random    *rand.Rand // safe for concurrent use
@@ -120,11 +129,13 @@ type Client struct {
 // New returns a Client for the cluster described by cfg, or an error if cfg is invalid. It does not
 // connect to any node and does not block.
 func New(cfg Config) (*Client, error) {
-	if cfg.Cluster == "" {
-		return nil, errors.New("arakoon: Config.Cluster is empty")
+	if len(cfg.Endpoints) == 0 && len(cfg.Nodes) == 0 {
+		return nil, errors.New("arakoon: Config.Endpoints and Config.Nodes are both empty")
 	}
-	if len(cfg.Nodes) == 0 {
-		return nil, errors.New("arakoon: Config.Nodes is empty")
+	for _, a := range cfg.Endpoints {
+		if _, port, err := net.SplitHostPort(a); err != nil || port == "" || strings.Contains(a, "/") {
+			return nil, fmt.Errorf("arakoon: endpoint %q is not host:port", a)
+		}
 	}
 	if cfg.DialTimeout <= 0 {
 		cfg.DialTimeout = DefaultDialTimeout
@@ -160,6 +171,7 @@ func New(cfg Config) (*Client, error) {
 	}
 	c.finder.client = c
 	c.directory.client = c
+	c.endpoints.init(c)
 	return c, nil
 }
 

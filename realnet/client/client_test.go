@@ -77,7 +77,8 @@ const severalRounds = 4
 func TestNewOnlyValidates(t *testing.T) {
 	node := Node{Name: "n0", Addresses: []string{"192.0.2.1:1"}} // leads nowhere
 	for name, cfg := range map[string]Config{                    // any order: each is on its own
-		"no cluster":   {Nodes: []Node{node}},
+		"a bare host":  {Endpoints: []string{"localhost"}},
+		"a URL":        {Endpoints: []string{"http://localhost"}},
 		"no nodes":     {Cluster: "c"},
 		"no name":      {Cluster: "c", Nodes: []Node{{Addresses: node.Addresses}}},
 		"no address":   {Cluster: "c", Nodes: []Node{{Name: "n0"}}},

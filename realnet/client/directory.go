@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// directory is the set of nodes known to the Client. It always contains the nodes in Config.Nodes,
-// and contains discovered nodes for as long as they are cluster members.
+// directory is the set of nodes known to the Client. It always contains the nodes in Config.Nodes
+// and those found at Config.Endpoints. It contains other nodes for as long as they are cluster members.
 type directory struct {
 	client  *Client
 	polling sync.Once
@@ -133,8 +133,21 @@ func (d *directory) addMember(m *Member) {
 	n.learnAddresses(addresses)
 }
 
+// addEndpoint makes address a configured address of the named node, and returns that node.
+func (d *directory) addEndpoint(name, address string) *node {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	n := d.find(name)
+	if n == nil {
+		n = newNode(d.client, name, nil)
+		d.nodes = append(d.nodes, n)
+	}
+	n.addConfigured(address)
+	return n
+}
+
 // dropFormerMembers marks members that are missing from m as removed, and deletes them from the
-// directory unless they are listed in Config.Nodes. The connections of deleted nodes are drained
+// directory unless they have a configured address. The connections of deleted nodes are drained
 // rather than closed, because closing them would leave the outcome of in-flight updates unknown.
 // d.mu must be held.
 func (d *directory) dropFormerMembers(m *Membership) {

@@ -4,12 +4,7 @@
 // Create a [Client] with [New] and share it between goroutines:
 //
 //	c, err := client.New(client.Config{
-//		Cluster: "ricky",
-//		Nodes: []client.Node{
-//			{Name: "arakoon_0", Addresses: []string{"10.0.0.1:26400"}},
-//			{Name: "arakoon_1", Addresses: []string{"10.0.0.2:26400"}},
-//			{Name: "arakoon_2", Addresses: []string{"10.0.0.3:26400"}},
-//		},
+//		Endpoints: []string{"10.0.0.1:4000", "10.0.0.2:4000", "10.0.0.3:4000"},
 //	})
 //	if err != nil {
 //		return err
@@ -26,6 +21,10 @@
 // New only validates the configuration. Connections are opened on demand. A Client is safe for
 // concurrent use, and sharing one is faster than creating several, because concurrent requests are
 // pipelined and written in batches.
+//
+// The address of one node is sufficient. The Client learns the cluster ID and the other members from
+// the first node that responds, and from then on uses only nodes with that ID. Set [Config.Cluster] to
+// make sure that a wrong address cannot lead to another cluster.
 //
 // # Master discovery and timeouts
 //
@@ -55,7 +54,7 @@
 //
 // Once it is in use, the Client refreshes the list of cluster members periodically (see
 // [Config.MembersPeriod]) and whenever it cannot find the master. A running Client therefore keeps
-// working after all of the machines in [Config.Nodes] have been replaced, although a new Client
+// working after all of the machines in its [Config] have been replaced, although a new Client
 // must be able to reach at least one of them. If [Config.FixedNodes] is set or the servers do not
 // report their membership, the Client uses only the configured nodes.
 //
@@ -102,6 +101,7 @@
 //	tls.go, users.go      certificates, users and roles
 //	features.go           optional cluster features
 //	retry.go              request routing and retries
+//	endpoints.go          learning the cluster ID and node names from addresses
 //	master.go             master discovery
 //	watchdog.go           leaving a silent node once another one is the master
 //	members.go, health.go membership and health reports

@@ -43,6 +43,14 @@ var (
 	// ErrTLS indicates that the TLS configurations of the client and the nodes are incompatible.
 	// Error.Cause describes the problem and how to fix it. Nothing was changed.
 	ErrTLS = errors.New("no connection")
+	// ErrWrongCluster indicates that all endpoints belong to another cluster than Config.Cluster, or
+	// that Config.Cluster is empty and the endpoints belong to different clusters. Nothing was
+	// changed.
+	ErrWrongCluster = errors.New("wrong cluster")
+	// ErrNoClusterID indicates that Config.Cluster is empty and that the nodes have kept closing the
+	// connection for Config.StallTimeout instead of reporting their ID, as nodes of release 0.1.0 do.
+	// Set Config.Cluster to use such nodes. Nothing was changed.
+	ErrNoClusterID = errors.New("the cluster ID is required")
 	// ErrRefused indicates that a node rejected the request for a reason not covered by the other
 	// errors. Error.Code and Error.Message contain the reason.
 	ErrRefused = errors.New("refused")

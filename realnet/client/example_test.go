@@ -15,10 +15,7 @@ func Example() {
 	address, stop := startNode() // runs a single-node cluster in this process
 	defer stop()
 
-	c, err := client.New(client.Config{
-		Cluster: "ricky",
-		Nodes:   []client.Node{{Name: "arakoon_0", Addresses: []string{address}}},
-	})
+	c, err := client.New(client.Config{Endpoints: []string{address}})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -38,26 +35,19 @@ func Example() {
 
 // New validates the configuration without contacting the cluster.
 func ExampleNew() {
-	_, err := client.New(client.Config{
-		Cluster: "ricky",
-		Nodes:   []client.Node{{Name: "arakoon_0", Addresses: []string{"localhost"}}},
-	})
+	_, err := client.New(client.Config{Endpoints: []string{"localhost"}})
 	fmt.Println(err)
 
 	c, err := client.New(client.Config{
-		Cluster: "ricky",
-		Nodes: []client.Node{
-			{Name: "arakoon_0", Addresses: []string{"10.0.0.1:26400"}},
-			{Name: "arakoon_1", Addresses: []string{"10.0.0.2:26400"}},
-			{Name: "arakoon_2", Addresses: []string{"10.0.0.3:26400"}},
-		},
+		Endpoints: []string{"10.0.0.1:4000", "10.0.0.2:4000", "10.0.0.3:4000"},
+		Cluster:   "ricky", // optional
 	})
 	if err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println(c.Close())
 	// Output:
-	// arakoon: node "arakoon_0": address "localhost" is not host:port
+	// arakoon: endpoint "localhost" is not host:port
 	// <nil>
 }
 

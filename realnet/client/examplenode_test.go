@@ -45,10 +45,7 @@ func startNode() (address string, stop func()) {
 // newExampleClient starts a node and returns a client for it, and a function that stops both.
 func newExampleClient(options ...func(*client.Config)) (c *client.Client, cleanup func()) {
 	address, stop := startNode()
-	cfg := client.Config{
-		Cluster: "ricky",
-		Nodes:   []client.Node{{Name: "arakoon_0", Addresses: []string{address}}},
-	}
+	cfg := client.Config{Endpoints: []string{address}}
 	for _, option := range options {
 		option(&cfg)
 	}

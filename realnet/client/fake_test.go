@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,7 +45,9 @@ type fake struct {
 	seen int // connections
 	// members is what it tells of them; nil: it is an old server.
 	members *Membership
-	asked   int // for them
+	asked   int    // for them
+	id      string // the cluster ID, if it is not "ricky"
+	old     bool   // the node does not serve identification requests
 	// frozen makes the node stop responding without closing its connections. unreachable also
 	// makes attempts to connect to it hang.
 	frozen, unreachable bool
@@ -181,11 +184,15 @@ func (f *fake) serve(nc net.Conn) {
 		}
 		buf = append(buf, chunk[:n]...)
 		if !prologue {
-			used, err := wire.ReadPrologue(buf, "ricky")
+			used, err := wire.ReadPrologue(buf, f.clusterID())
 			if errors.Is(err, wire.ErrShort) {
 				continue
 			}
 			if err != nil {
+				return
+			}
+			if wire.IsIdentify(buf) {
+				f.identify(nc)
 				return
 			}
 			prologue, buf = true, buf[used:]
@@ -208,6 +215,26 @@ func (f *fake) serve(nc net.Conn) {
 			}
 		}
 	}
+}
+
+func (f *fake) clusterID() string { return cmp.Or(f.id, "ricky") }
+
+func (f *fake) identify(nc net.Conn) {
+	if f.old {
+		return
+	}
+	var members []byte
+	f.set(func() { members = f.encodeMembers() })
+	_, _ = nc.Write(wire.AppendIdentity(nil, f.clusterID(), members))
+}
+
+// encodeMembers requires f.mu to be held.
+func (f *fake) encodeMembers() []byte {
+	m := *f.members
+	m.Source = f.name
+	m.Serving = f.master == f.name
+	text, _ := json.Marshal(m)
+	return text
 }
 
 func (f *fake) handle(nc net.Conn, r wire.Request) bool {
@@ -257,10 +284,7 @@ func (f *fake) respond(r wire.Request) (b []byte, closes bool) {
 		if f.asked++; f.members == nil {
 			return fail(command.CodeUserHookNotFound, r.Name)
 		}
-		m := *f.members
-		m.Source, m.Serving = f.name, f.master == f.name
-		text, _ := json.Marshal(m)
-		return wire.AppendString(wire.AppendOK(nil), text), false
+		return wire.AppendString(wire.AppendOK(nil), f.encodeMembers()), false
 	case r.Op == wire.OpGetTxID:
 		return wire.AppendStamp(nil, int64(f.sets)), false
 	case r.Op == wire.OpVersion:
@@ -270,6 +294,8 @@ func (f *fake) respond(r wire.Request) (b []byte, closes bool) {
 	case r.Op == wire.OpStatistics:
 		stats := wire.AppendField(nil, wire.List("arakoon_stats", wire.Int32("n", 3)))
 		return wire.AppendString(wire.AppendOK(nil), stats), false
+	case r.Op == wire.OpPing && r.Cluster != f.clusterID():
+		return fail(command.CodeUnknownFailure, command.UnknownFailureText)
 	case r.Op == wire.OpPing:
 		return wire.AppendString(wire.AppendOK(nil), "Arakoon 1.9.25"), false
 	case r.Op == wire.OpExpectProgressPossible:

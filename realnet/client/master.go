@@ -124,6 +124,8 @@ func (f *finder) run(r *round) {
 	}
 	if r.master != nil {
 		f.client.directory.startPolling(r.master)
+	} else {
+		f.client.endpoints.refresh()
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()

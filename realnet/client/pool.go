@@ -28,9 +28,11 @@ const maxIdle = 4
 // node holds the addresses of one cluster node and the connections to it. Reads and updates use
 // separate pools, so that a read is not blocked by an update that is waiting to be committed.
 type node struct {
-	client     *Client
-	name       string
-	configured []string // addresses from Config.Nodes, or nil for a discovered node
+	client *Client
+	name   string
+	// configured holds the node's addresses from the Config, and is nil for a discovered node. It is
+	// replaced only while both mu and directory.mu are held.
+	configured []string
 	reads      pool
 	updates    pool
 
@@ -73,6 +75,22 @@ func (n *node) learnAddresses(learned []string) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.setAddresses(learned)
+}
+
+// addConfigured appends address to the configured addresses. directory.mu must be held.
+func (n *node) addConfigured(address string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !slices.Contains(n.configured, address) {
+		n.configured = slices.Concat(n.configured, []string{address})
+		n.setAddresses(slices.Clone(n.addresses))
+	}
+}
+
+// setAddresses sets the addresses to the configured ones followed by the rest of learned, which it
+// modifies. n.mu must be held.
+func (n *node) setAddresses(learned []string) {
 	n.addresses = slices.Concat(n.configured, slices.DeleteFunc(learned, func(a string) bool { return slices.Contains(n.configured, a) }))
 }
 
@@ -250,7 +268,7 @@ func (n *node) dial(ctx context.Context, a affinity) (nc net.Conn, address strin
 	n.mu.Unlock()
 	for i := range addresses {
 		address = addresses[(good+i)%len(addresses)]
-		if nc, err = n.dialOne(ctx, address); err == nil {
+		if nc, err = n.client.dial(ctx, n.name, address); err == nil {
 			break
 		}
 		if context.Cause(ctx) == errAbandoned {
@@ -262,9 +280,9 @@ func (n *node) dial(ctx context.Context, a affinity) (nc net.Conn, address strin
 
 // startLoops starts the reader and writer goroutines of c and adds c to the node's connections.
 func (n *node) startLoops(c *conn, address string) error {
+	first := n.client.prologue()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	first := wire.AppendPrologueWithToken(nil, n.client.cfg.Cluster, n.client.cfg.Token)
 	if !n.client.spawn(func() { c.writeLoop(first) }) {
 		return ErrClosed
 	}
@@ -283,12 +301,21 @@ func (n *node) forget(c *conn) {
 	n.conns = slices.DeleteFunc(n.conns, func(o *conn) bool { return o == c })
 }
 
-func (n *node) dialOne(ctx context.Context, address string) (net.Conn, error) {
-	cfg := &n.client.cfg
-	ctx, cancel := context.WithTimeout(ctx, cfg.DialTimeout)
+// prologue returns the first bytes of a connection. The cluster ID must be known.
+func (c *Client) prologue() []byte {
+	return wire.AppendPrologueWithToken(nil, c.endpoints.clusterID(), c.cfg.Token)
+}
+
+// dial connects to the named node at address, or to any node if name is empty.
+func (c *Client) dial(ctx context.Context, name, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.DialTimeout)
 	defer cancel()
-	defer context.AfterFunc(n.client.ctx, cancel)()
-	return certs.Dialer{TLS: cfg.TLS, Optional: cfg.TLSOptional, Connect: cfg.Dial}.Dial(ctx, n.name, address)
+	defer context.AfterFunc(c.ctx, cancel)()
+	d := certs.Dialer{TLS: c.cfg.TLS, Optional: c.cfg.TLSOptional, Connect: c.cfg.Dial}
+	if name == "" {
+		return d.DialUnnamed(ctx, address)
+	}
+	return d.Dial(ctx, name, address)
 }
 
 // drain arranges for each connection to close after its pending responses have arrived. It returns

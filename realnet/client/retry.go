@@ -158,6 +158,9 @@ func (c *Client) onMaster(ctx context.Context, r request) (wire.Reply, error) {
 	s := attemptLog{op: r.op, key: r.key}
 	why := ErrNoMaster // the error to report if ctx expires
 	r.affinity = masterNode
+	if err := c.awaitEndpoints(ctx, &s, why); err != nil {
+		return wire.Reply{}, err
+	}
 	for n := 0; ; n++ {
 		if err := c.backOff(ctx, n/2); err != nil { // halve the count so that the first retry is not delayed
 			return wire.Reply{}, c.failCall(&s, why, err)
@@ -259,6 +262,9 @@ func (c *Client) master(ctx context.Context, s *attemptLog) (*node, error) {
 func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 	s := attemptLog{op: r.op, key: r.key}
 	r.affinity = anyNode
+	if err := c.awaitEndpoints(ctx, &s, ErrUnavailable); err != nil {
+		return wire.Reply{}, err
+	}
 	for n := 0; ; n++ {
 		if err := c.backOff(ctx, n); err != nil {
 			return wire.Reply{}, c.failCall(&s, ErrUnavailable, err)
@@ -299,6 +305,7 @@ func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 		if tlsMisconfigured(s.failures) {
 			return wire.Reply{}, s.failTLS()
 		}
+		c.endpoints.refresh()
 	}
 }
 
@@ -338,6 +345,9 @@ func (c *Client) localNodes(yield func(*node) bool) {
 // onNode sends r to the named node, without failing over to any other node.
 func (c *Client) onNode(ctx context.Context, name string, r request) (wire.Reply, error) {
 	s := attemptLog{op: r.op}
+	if err := c.awaitEndpoints(ctx, &s, ErrUnavailable); err != nil {
+		return wire.Reply{}, err
+	}
 	n := c.directory.named(name)
 	if n == nil {
 		return wire.Reply{}, s.fail(ErrUnknownNode, fmt.Errorf("node %q", name))
@@ -370,5 +380,6 @@ func (c *Client) failCall(s *attemptLog, kind, cause error) error {
 		}
 		return s.fail(ErrClosed, nil)
 	}
+	c.endpoints.recordForeign(s)
 	return s.fail(kind, cause)
 }

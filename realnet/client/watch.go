@@ -79,9 +79,9 @@ func OnOutage(report func(error)) WatchOption { return func(w *watchState) { w.o
 // the watch keeps retrying.
 //
 // The iteration ends after the first error, which matches the context's error, [ErrClosed],
-// [ErrDenied], [ErrTLS] or [ErrRefused] when tested with [errors.Is]. ErrRefused means that the
-// token is ahead of the cluster's log, that the prefix is longer than 4 KiB, or that the servers do
-// not support watches.
+// [ErrDenied], [ErrTLS], [ErrWrongCluster], [ErrNoClusterID] or [ErrRefused] when tested with
+// [errors.Is]. ErrRefused means that the token is ahead of the cluster's log, that the prefix is
+// longer than 4 KiB, or that the servers do not support watches.
 func (c *Client) Watch(ctx context.Context, prefix string, from ResumeToken, opts ...WatchOption) iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
@@ -150,6 +150,13 @@ func (w *watchState) run(ctx context.Context) error {
 // until it fails. served reports whether any node accepted the watch. A non-nil error ends the
 // watch.
 func (w *watchState) round(ctx context.Context) (served bool, err error) {
+	endpoints := &w.client.endpoints
+	if !endpoints.ready.Load() {
+		if err := endpoints.ask(ctx, &w.attempts); err != nil || !endpoints.ready.Load() {
+			return false, err
+		}
+		w.attempts.failures = nil
+	}
 	for _, n := range w.nodes() {
 		w.attempts.attempts++
 		served, err := w.follow(ctx, n)
@@ -164,6 +171,7 @@ func (w *watchState) round(ctx context.Context) (served bool, err error) {
 			return true, nil
 		}
 	}
+	endpoints.refresh()
 	return false, w.fatalError()
 }
 
@@ -218,7 +226,7 @@ func (w *watchState) follow(ctx context.Context, n *node) (served bool, err erro
 	// Errors from setting the deadline and from the write are ignored, because they also make the
 	// read below fail.
 	_ = nc.SetWriteDeadline(time.Now().Add(cfg.StallTimeout))
-	_, _ = nc.Write(wire.AppendWatch(wire.AppendPrologueWithToken(nil, cfg.Cluster, cfg.Token), w.prefix, w.receiver.Resume().String()))
+	_, _ = nc.Write(wire.AppendWatch(w.client.prologue(), w.prefix, w.receiver.Resume().String()))
 	for r := bufio.NewReader(in); ; served = true {
 		reply, err := wire.ReadReply(r, wire.OpWatch)
 		if err != nil || reply.Err != nil {

@@ -28,6 +28,9 @@ type Config struct {
 	TLS TLS
 	// Token identifies a client that has no certificate. It is not read from the configuration file.
 	Token string
+	// Endpoints holds the host:port addresses of nodes whose names a client does not know. Like
+	// Token, it is not read from the configuration file.
+	Endpoints []string
 
 	Rule      core.Rule // quorum rule for committing updates
 	Master    string    // if not empty, the only node that may become master

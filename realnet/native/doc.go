@@ -33,6 +33,7 @@
 // # Reading order
 //
 //	backend, server, session     the node interface, the listener, and per-connection state
+//	identify                     reporting the cluster ID to a client that lacks it
 //	reader, requests             decoding requests and submitting updates
 //	call, writer                 returning responses from the node loop to the socket
 //	fastpath, eventloop          the fast path for small requests

@@ -40,7 +40,7 @@ func (s *session) readLoop() {
 }
 
 // prologue reads and validates the protocol prologue, which must arrive within the handshake
-// timeout.
+// timeout. It reports whether commands may follow.
 func (s *session) prologue() bool {
 	s.buf = make([]byte, 0, minBuffer)
 	s.setReadTimeout(s.server.cfg.Limits.HandshakeTimeout())
@@ -56,6 +56,10 @@ func (s *session) prologue() bool {
 		if err == nil {
 			s.consumed = n
 			s.useToken(wire.PrologueToken(s.buf[:n]))
+			if wire.IsIdentify(s.buf) {
+				s.identify()
+				return false
+			}
 			return true
 		}
 		if !errors.Is(err, wire.ErrShort) {

@@ -34,6 +34,7 @@
 //	op.go           opcodes and the field layout of each command
 //	messages.go     fixed error messages
 //	prologue.go     the connection prologue, and the hint for HTTP clients
+//	identify.go     protocol extension for clients that do not know the cluster ID
 //	scan.go         Scanner, which finds command boundaries in a byte stream
 //	request.go      command decoding
 //	encode.go       command encoding

@@ -41,15 +41,20 @@ func AppendPrologueWithToken(b []byte, cluster, token string) []byte {
 // PrologueToken returns the token in a prologue that ReadPrologue has validated, or "" if it has none.
 func PrologueToken(prologue []byte) string {
 	c := requestReader{b: prologue[4:]}
-	if c.int32() != versionWithToken {
+	switch c.int32() {
+	case versionWithToken:
+		c.string() // skip the cluster ID
+		return c.text()
+	case versionIdentify:
+		return c.text()
+	default:
 		return ""
 	}
-	c.string() // skip the cluster ID
-	return c.text()
 }
 
 // ReadPrologue validates the prologue at the start of b and returns its length. It returns ErrShort
-// if more input is needed.
+// if more input is needed. It also accepts an identification request, which contains no cluster ID,
+// so the caller must check IsIdentify before it serves commands.
 //
 // As soon as a field is complete and invalid, ReadPrologue returns a *ProtocolError, and the caller
 // must close the connection. The error contains a response only if the client appears to be using
@@ -65,6 +70,9 @@ func ReadPrologue(b []byte, cluster string) (int, error) {
 		return 0, ErrShort
 	}
 	v := int32(binary.LittleEndian.Uint32(b[4:]))
+	if v == versionIdentify {
+		return skipToken(b, 8)
+	}
 	if v != Version && v != versionWithToken {
 		return 0, &ProtocolError{Reason: fmt.Sprintf("prologue has protocol version %d, expected %d", v, Version)}
 	}

@@ -3,9 +3,11 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -21,7 +23,45 @@ import (
 func (a *app) configPath() string { return cmp.Or(a.flags.config, configfile.ForClient()) }
 
 // clientConfig returns the configuration for connecting to the cluster, with the credentials applied.
+// If --endpoints lacks the cluster ID or the node names, it requests them from the cluster.
 func (a *app) clientConfig() (*config.Config, error) {
+	cfg, err := a.givenConfig()
+	if err != nil || cfg.ClusterID != "" && len(cfg.Endpoints) == 0 {
+		return cfg, err
+	}
+	return cfg, a.connected(cfg, a.discover)
+}
+
+// discoverTimeout limits the wait for an endpoint in commands that report unreachable nodes instead
+// of waiting for them. It exceeds the time after which the client returns client.ErrNoClusterID.
+const discoverTimeout = 2 * client.DefaultStallTimeout
+
+// discover replaces the endpoints in cfg with the cluster ID and the nodes that c finds.
+func (a *app) discover(c *client.Client, cfg *config.Config) error {
+	ctx, cancel := context.WithTimeout(cmp.Or(a.ctx, context.Background()), min(a.flags.timeout, discoverTimeout))
+	defer cancel()
+	id, nodes, err := c.Discover(ctx)
+	if call, ok := errors.AsType[*client.Error](err); ok && call.Cause == context.DeadlineExceeded {
+		call.Cause = nil // a longer --timeout would not help
+	}
+	if err != nil {
+		return err
+	}
+	cfg.ClusterID = id
+	cfg.Endpoints = nil
+	cfg.Nodes = nil
+	slices.SortFunc(nodes, func(a, b client.Node) int { return strings.Compare(a.Name, b.Name) })
+	for _, n := range nodes {
+		if host, port, ok := splitEndpoint(n.Addresses[0]); ok {
+			cfg.Nodes = append(cfg.Nodes, config.Node{Name: n.Name, IPs: []string{host}, ClientPort: port})
+		}
+	}
+	return nil
+}
+
+// givenConfig is like clientConfig, but does not contact the cluster. The result may therefore have
+// Endpoints, and lack ClusterID and Nodes.
+func (a *app) givenConfig() (*config.Config, error) {
 	cfg, err := a.findCluster()
 	if err != nil {
 		return nil, err
@@ -65,7 +105,7 @@ func (a *app) findCluster() (*config.Config, error) {
 	}
 	path := a.configPath()
 	if path == "" {
-		return nil, &usageError{"no cluster specified: pass --config FILE or set ARAKOON_CONFIG, or pass --cluster ID with --endpoints NODE=HOST:PORT,... (if you have no cluster yet, run arakoon server)"}
+		return nil, &usageError{"no cluster specified: pass --config FILE or set ARAKOON_CONFIG, or pass --endpoints HOST:PORT (if you have no cluster yet, run arakoon server)"}
 	}
 	cfg, warnings, err := config.LoadClient(path)
 	a.printConfigWarnings(warnings)
@@ -75,23 +115,33 @@ func (a *app) findCluster() (*config.Config, error) {
 	return cfg, err
 }
 
-// fromEndpoints builds a client configuration from a cluster ID and endpoints of the form
-// NODE=HOST:PORT.
+// fromEndpoints builds a client configuration from endpoints of the form [NODE=]HOST:PORT and a
+// cluster ID, which may be empty.
 func fromEndpoints(cluster string, endpoints []string) (*config.Config, error) {
-	if cluster == "" {
-		return nil, &usageError{"--endpoints requires the cluster ID: pass --cluster ID"}
-	}
 	cfg := &config.Config{ClusterID: cluster}
 	for _, e := range endpoints {
-		name, address, found := strings.Cut(e, "=")
-		host, port, err := net.SplitHostPort(address)
-		number, perr := strconv.ParseUint(port, 10, 16)
-		if !found || name == "" || err != nil || perr != nil {
-			return nil, &usageError{fmt.Sprintf("--endpoints %s: expected NODE=HOST:PORT, where NODE is the node's configured name", e)}
+		e = strings.TrimSpace(e)
+		name, address, named := strings.Cut(e, "=")
+		if !named {
+			address = e
 		}
-		cfg.Nodes = append(cfg.Nodes, config.Node{Name: name, IPs: []string{host}, ClientPort: int(number)})
+		host, port, ok := splitEndpoint(address)
+		switch {
+		case !ok || name == "":
+			return nil, &usageError{fmt.Sprintf("--endpoints %q: expected HOST:PORT or NODE=HOST:PORT, where PORT is the node's client_port (%d by default)", e, configfile.DefaultPort)}
+		case named:
+			cfg.Nodes = append(cfg.Nodes, config.Node{Name: name, IPs: []string{host}, ClientPort: port})
+		default:
+			cfg.Endpoints = append(cfg.Endpoints, address)
+		}
 	}
 	return cfg, nil
+}
+
+func splitEndpoint(address string) (host string, port int, ok bool) {
+	host, text, err := net.SplitHostPort(address)
+	number, parseErr := strconv.ParseUint(text, 10, 16)
+	return host, int(number), err == nil && parseErr == nil
 }
 
 // newClient returns a client for the cluster described by cfg.
@@ -100,7 +150,7 @@ func (a *app) newClient(cfg *config.Config) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := client.Config{Cluster: cfg.ClusterID, TLS: d.TLS, TLSOptional: d.Optional, Token: cfg.Token, PageTimeout: a.flags.timeout}
+	c := client.Config{Endpoints: cfg.Endpoints, Cluster: cfg.ClusterID, TLS: d.TLS, TLSOptional: d.Optional, Token: cfg.Token, PageTimeout: a.flags.timeout}
 	for _, n := range cfg.Nodes {
 		node := client.Node{Name: n.Name}
 		for _, ip := range n.IPs {
@@ -121,8 +171,18 @@ func (a *app) withClient(ctx context.Context, f func(ctx context.Context, c *cli
 }
 
 // withConnection calls f with a client for the cluster. Unlike withClient, it leaves applying
-// --timeout to f.
+// --timeout to f. Both pass the result of givenConfig, so that the client waits for its endpoints as
+// it waits for a master.
 func (a *app) withConnection(f func(c *client.Client, cfg *config.Config) error) error {
+	cfg, err := a.givenConfig()
+	if err != nil {
+		return err
+	}
+	return a.connected(cfg, f)
+}
+
+// withKnownCluster is like withConnection, but the configuration always has the cluster ID.
+func (a *app) withKnownCluster(f func(c *client.Client, cfg *config.Config) error) error {
 	cfg, err := a.clientConfig()
 	if err != nil {
 		return err

@@ -45,7 +45,8 @@ func exitCode(err error) int {
 	switch {
 	case err == nil:
 		return exitOK
-	case errors.As(err, &usage), errors.Is(err, adminclient.ErrNoAdminPort):
+	case errors.As(err, &usage), errors.Is(err, adminclient.ErrNoAdminPort),
+		errors.Is(err, client.ErrWrongCluster), errors.Is(err, client.ErrNoClusterID):
 		return exitUsage
 	case errors.As(err, &exit):
 		return exit.code
@@ -95,6 +96,10 @@ func nextStep(err error) string {
 		return "connect with a certificate (--tls-cert), or on a cluster without TLS with an existing file that holds a user's token (--token-file)"
 	case errors.Is(err, client.ErrDenied):
 		return "your user name is the name in your certificate (--tls-cert); an admin can add the user (user add) and grant roles (role grant)"
+	case errors.Is(err, client.ErrWrongCluster):
+		return "check --endpoints and --cluster, or " + envEndpoints + " and " + envCluster
+	case errors.Is(err, client.ErrNoClusterID):
+		return "pass --cluster ID with the cluster_id of the node's configuration file, and check that the port is its client_port"
 	case errors.Is(err, context.Canceled):
 		return "" // interrupted by the user
 	case errors.As(err, &call) && errors.Is(err, client.ErrNoMaster) && !call.Answered():

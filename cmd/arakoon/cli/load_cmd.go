@@ -93,7 +93,7 @@ func (a *app) runLoad(ctx context.Context, args []string, f loadFlags) error {
 
 // load plans the load, asks for confirmation, and then writes.
 func (a *app) load(ctx context.Context, in *loadInput, f loadFlags) error {
-	return a.withConnection(func(c *client.Client, cfg *config.Config) error {
+	return a.withKnownCluster(func(c *client.Client, cfg *config.Config) error {
 		l := &loader{app: a, client: c, input: in, prune: f.prune, progress: a.newProgress()}
 		err := l.plan(ctx)
 		l.progress.clear()
@@ -178,7 +178,7 @@ func isUnfinished(h *client.Health, id uint64) bool {
 const discardWarning = "The etcd keys that an unfinished load of release 0.1.0 has written will be discarded, and etcd clients will be admitted again."
 
 func (a *app) unlockEtcd(ctx context.Context, yes bool) error {
-	return a.withConnection(func(c *client.Client, cfg *config.Config) error {
+	return a.withKnownCluster(func(c *client.Client, cfg *config.Config) error {
 		locked, err := a.isEtcdLocked(ctx, c)
 		if errors.Is(err, client.ErrNotFound) { // the master does not know the command
 			return errors.New("a master of release 0.1.0 or older cannot be unlocked by this command; nothing was changed. Next: upgrade the nodes, or repeat the interrupted load with that release")

@@ -76,7 +76,7 @@ func (m *machines) replay(heading string) {
 // expect runs a command. One that only looks may be repeated: people type more slowly.
 func (m *machines) expect(c transcriptCommand) {
 	got := m.ok(c.machine, c.line)
-	looks := c.line == "arakoon member ls" || c.line == "cat seen"
+	looks := strings.HasPrefix(c.line, "arakoon member ls") || c.line == "cat seen"
 	for end := time.Now().Add(commandTimeout); looks && normalizeOutput(got) != normalizeOutput(c.output) && time.Now().Before(end); {
 		got = m.ok(c.machine, "sleep 1; "+c.line)
 	}

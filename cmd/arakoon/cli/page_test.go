@@ -24,7 +24,8 @@ The master is the cluster's leader, and an instance is an index in the replicate
 
 ## Selecting a cluster
 
-Specify the cluster with ` + "`--config FILE`" + `, or with ` + "`--cluster ID --endpoints NODE=HOST:PORT,...`" + `.
+Specify the cluster with ` + "`--config FILE`" + `, or with ` + "`--endpoints HOST:PORT,...`" + `. The client port of
+[one node is sufficient](../guides/connecting.md), and ` + "`--cluster ID`" + ` makes sure that it belongs to the right cluster.
 The environment variables ` + "`ARAKOON_CONFIG`" + `, ` + "`ARAKOON_CLUSTER`" + ` and ` + "`ARAKOON_ENDPOINTS`" + ` provide defaults
 for these flags. If none of them is set, the first of these files that exists is used:
 

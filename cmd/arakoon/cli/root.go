@@ -55,8 +55,8 @@ Run "arakoon -help" to list its options.`,
 	root.CompletionOptions.HiddenDefaultCmd = true
 	f := root.PersistentFlags()
 	f.StringVar(&a.flags.config, "config", os.Getenv(envConfig), "configuration file (or "+envConfig+")")
-	f.StringVar(&a.flags.cluster, "cluster", os.Getenv(envCluster), "cluster ID, for use with --endpoints instead of --config")
-	f.StringSliceVar(&a.flags.endpoints, "endpoints", nil, "node addresses as NODE=HOST:PORT,... (or "+envEndpoints+")")
+	f.StringVar(&a.flags.cluster, "cluster", os.Getenv(envCluster), "cluster ID that the --endpoints must have (or "+envCluster+")")
+	f.StringSliceVar(&a.flags.endpoints, "endpoints", nil, "addresses of one or more nodes as HOST:PORT,..., instead of --config (or "+envEndpoints+")")
 	f.StringVar(&a.flags.tls.CA, "tls-ca-cert", os.Getenv(envCA), "CA certificate file; enables TLS (or "+envCA+")")
 	f.StringVar(&a.flags.tls.Cert, "tls-cert", os.Getenv(envCert), "client certificate file; overrides the configuration (or "+envCert+")")
 	f.StringVar(&a.flags.tls.Key, "tls-key", os.Getenv(envKey), "private key file; defaults to NAME.key for NAME.crt (or "+envKey+")")

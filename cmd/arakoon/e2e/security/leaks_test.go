@@ -145,6 +145,8 @@ func (a *attacker) clientRequests() [][]byte {
 	return [][]byte{
 		wire.AppendCommand(wire.AppendPrologue(nil, "guess"), wire.OpStatistics),
 		append(a.prologue(), encodeQuery(everything)...),
+		wire.AppendIdentify(nil, ""),
+		wire.AppendIdentify(nil, "guess"),
 	}
 }
 

@@ -256,14 +256,13 @@ func (s *Survey) locate(m *client.Member) config.Node {
 	n := *nodeOf(m)
 	own := s.file.Node(m.Name)
 	if own != nil && !s.moved(own, m) {
+		if s.file.File == "" { // --endpoints provides only the client address
+			n.IPs = own.IPs
+			n.ClientPort = own.ClientPort
+			return n
+		}
 		n = *own
 		n.Learner = !m.Voter
-		// Without a configuration file, --endpoints only provides client ports, so take the admin
-		// address from the membership.
-		if s.file.File == "" {
-			n.AdminPort = m.AdminPort
-			n.AdminIP = m.AdminIP
-		}
 	}
 	return n
 }

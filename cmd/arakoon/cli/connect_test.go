@@ -1,0 +1,43 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestConnect_AnAddressIsEnough(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	m.writeConfig(fileOf("", 0, 1, 2), 0)
+	m.ok("m20", "true")
+	m.ok("m10", "arakoon tls init; cp /etc/arakoon-tls/ca.crt /etc/arakoon-tls/admin.* ../m20")
+	m.bootstrap(m.ok("m10", `sed "s,$PWD/,../m10/," /etc/arakoon.ini`), 0, 1, 2)
+	m.await("m10", "arakoon user add admin")
+	m.await("m10", "arakoon node health arakoon_1")
+	m.replay("Connect with an address")
+	m.replay("Check the cluster ID")
+
+	m.await("m10", "arakoon master move arakoon_0") // the endpoint is now a follower
+	for _, c := range []struct{ line, output string }{
+		{"who-master", "arakoon_"},
+		{"get colour --endpoints arakoon_1=192.168.1.11:4000", "green"},
+		{"get colour --endpoints 192.168.1.13:4000,192.168.1.12:4000", "green"},
+		{"status", "arakoon_2"},
+		{"ping", "arakoon_2"},
+		{"node status arakoon_2", "arakoon_2"},
+		{"member ls -o ini", "cluster_id = ricky"},
+		{"user ls", "admin on all keys"},
+		{"backup create full.backup", "full.backup"},
+	} {
+		require.Contains(t, m.ok("m20", "until arakoon "+c.line+"; do sleep 1; done"), c.output, c.line)
+	}
+	require.Contains(t, m.exits(exitUsage, "m20", "arakoon status --cluster lucy"), `belongs to cluster "ricky", not to "lucy"`)
+	require.Contains(t, m.exits(exitUnavailable, "m20", "arakoon status --endpoints 192.168.1.13:4000 --timeout 100ms"), "no node responded")
+
+	m.start("m20", "arakoon watch colour > seen")
+	m.await("m20", "grep green seen")
+	m.powerOff("m11")
+	m.await("m10", "arakoon set colour blue")
+	m.await("m20", "grep blue seen")
+}
