@@ -149,7 +149,7 @@ func CheckNativeUpdate(policy *auth.Policy, user string, u command.Update) error
 	request, _ := mvcc.Decode(envelope.Request) // request is nil if decoding fails
 	txn, isTxn := request.(mvcc.Txn)
 	if !isTxn || len(txn.If)+len(txn.Else) > 0 || slices.ContainsFunc(txn.Then, isMoreThanWrite) {
-		return command.Errorf(command.CodeBadInput, "a load may only put and delete etcd keys")
+		return command.Errorf(command.CodeBadInput, "the client port only puts and deletes etcd keys: use an etcd client")
 	}
 	if policy.Open() {
 		return nil
@@ -169,7 +169,8 @@ func isMoreThanWrite(operation mvcc.Request) bool {
 }
 
 // NativeResultOf converts a result of Apply other than a *Pending for the native protocol. Of an
-// MVCC result, only the refusal remains.
+// MVCC result, only the refusal remains, or else an encoded mvcc.Result with the revision and the
+// total number of deleted keys.
 func NativeResultOf(result any) command.Result {
 	r, isMVCC := result.(mvcc.Result)
 	switch {
@@ -177,9 +178,12 @@ func NativeResultOf(result any) command.Result {
 		return result.(command.Result)
 	case r.Refusal != 0:
 		return command.Failed(command.CodeBadInput, r.Refusal.Error())
-	default:
-		return command.Result{}
 	}
+	summary := mvcc.Result{Revision: r.Revision}
+	for _, operation := range r.Results {
+		summary.Count += operation.Count
+	}
+	return command.Result{Option: command.Some(mvcc.EncodeResult(summary))}
 }
 
 // queryMVCC implements command.MVCCQuery.
@@ -193,7 +197,7 @@ func (v *View) queryMVCC(caller string, q command.MVCCQuery, reserve func(int) b
 		return command.Refused(denied.Code, denied.Message), nil
 	}
 	meter := &reservingMeter{reserve: reserve}
-	reader := v.AdmittedMVCC(meter.admit)
+	reader := v.AdmittedMVCC(meter.expect)
 	result := mvcc.QueryMetered(reader, request, mvcc.MaxResultBytes, meter)
 	if meter.stopped {
 		return command.QueryResult{}, nil
@@ -205,12 +209,20 @@ func (v *View) queryMVCC(caller string, q command.MVCCQuery, reserve func(int) b
 type reservingMeter struct {
 	reserve func(int) bool
 	work    int64 // work that has not been reported yet
+	spare   int64 // reserved memory that no entry of the result uses
 	stopped bool  // reserve has returned false
 }
 
 func (m *reservingMeter) admit(bytes int64) bool {
 	m.stopped = m.stopped || !m.reserve(int(bytes))
 	return !m.stopped
+}
+
+// expect makes sure that the given amount of memory is spare, for a value that is about to be read.
+func (m *reservingMeter) expect(bytes int64) bool {
+	missing := max(bytes-m.spare, 0)
+	m.spare += missing
+	return m.admit(missing)
 }
 
 // Work implements mvcc.Meter.
@@ -223,10 +235,17 @@ func (m *reservingMeter) Work(n int64) bool {
 	return !m.stopped
 }
 
-// Hold implements mvcc.Meter. An entry is held twice, because the result is then encoded.
+// Hold implements mvcc.Meter.
 func (m *reservingMeter) Hold(e mvcc.Entry) bool {
-	return m.admit(2 * int64(ListItemOverhead+len(e.Key)+len(e.Value)))
+	admitted := m.expect(heldBytes(e))
+	m.spare -= heldBytes(e)
+	return admitted
 }
 
-// Drop implements mvcc.Meter. The callback cannot release memory.
-func (*reservingMeter) Drop(mvcc.Entry) {}
+// Drop implements mvcc.Meter. The callback cannot release memory, so it is kept for later entries.
+// Otherwise a descending range with a small limit would reserve memory for every key in its span.
+func (m *reservingMeter) Drop(e mvcc.Entry) { m.spare += heldBytes(e) }
+
+// heldBytes returns the memory for an entry of a result. It counts the entry twice, because the
+// result is then encoded.
+func heldBytes(e mvcc.Entry) int64 { return 2 * int64(ListItemOverhead+len(e.Key)+len(e.Value)) }

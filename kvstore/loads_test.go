@@ -68,3 +68,22 @@ func TestMVCCQuery_RequiresTheReadRoleAndWritesNothing(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, mvcc.ErrMalformed, result.Refusal)
 }
+
+func TestMVCCQuery_ReservesMemoryForItsResultOnly(t *testing.T) {
+	s := storeWithOwners(t)
+	const keys, valueBytes = 20, 1000
+	for i := range keys {
+		require.NoError(t, executeAs(s, "root", mvcc.Put{Key: "m" + strings.Repeat("x", i), Value: make([]byte, valueBytes)}))
+	}
+	reserved := func(r mvcc.Request) (total int) {
+		result := view(s).QueryWithin(command.QueryAs{User: "root", Query: command.MVCCQuery{Request: mvcc.Encode(r)}}, func(bytes int) bool {
+			total += bytes
+			return true
+		})
+		require.Zero(t, result.Code)
+		return total
+	}
+	span := mvcc.Span{Key: "m", End: "n"}
+	require.Less(t, reserved(mvcc.Range{Span: span, Descending: true, Limit: 1}), keys*valueBytes)
+	require.Greater(t, reserved(mvcc.Events{Span: span}), keys*valueBytes)
+}

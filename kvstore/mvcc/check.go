@@ -23,6 +23,8 @@ func check(request Request, legacy bool) Error {
 		return refuseIf(len(r.Leases) > MaxSteps, ErrTooManyOperations)
 	case Purge:
 		return refuseIf(legacy, ErrMalformed)
+	case Events:
+		return cmp.Or(refuseIf(legacy || r.After < 0, ErrMalformed), checkSpan(r.Span))
 	case Compact, Revoke, Renewed, Tick, GetLease, ListLeases:
 		return 0
 	default:

@@ -22,6 +22,7 @@ const (
 	kindGetLease
 	kindListLeases
 	kindPurge
+	kindEvents
 )
 
 // Encode returns the encoding of a request that has passed Check.
@@ -211,6 +212,8 @@ func kindOf(request Request) uint8 {
 		return kindGetLease
 	case ListLeases:
 		return kindListLeases
+	case Events:
+		return kindEvents
 	default:
 		return 0
 	}
@@ -246,6 +249,11 @@ func (c *codec) request(r *Request) {
 		variant(c, r, func(g *GetLease) { c.numbers(&g.ID); c.flags(&g.Keys) })
 	case kindListLeases:
 		variant(c, r, func(*ListLeases) {})
+	case kindEvents:
+		variant(c, r, func(e *Events) {
+			c.span(&e.Span)
+			c.numbers(&e.After)
+		})
 	default:
 		c.fail()
 	}

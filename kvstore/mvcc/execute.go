@@ -64,6 +64,8 @@ func (s *state) perform(request Request) (result Result) {
 		result = s.getLease(r)
 	case ListLeases:
 		result.Leases = s.listLeases()
+	case Events:
+		return s.readEvents(r)
 	default:
 		s.refuse(ErrMalformed)
 	}

@@ -8,7 +8,7 @@ func ReadOnly(request Request) bool {
 	only := true
 	walk(request, func(r Request) {
 		switch r.(type) {
-		case Range, Txn, GetLease, ListLeases:
+		case Range, Txn, GetLease, ListLeases, Events:
 		default:
 			only = false
 		}
@@ -53,6 +53,8 @@ func FootprintOf(request Request) (f Footprint) {
 				f.Reads = append(f.Reads, q.Span)
 			}
 		case Range:
+			f.Reads = append(f.Reads, q.Span)
+		case Events:
 			f.Reads = append(f.Reads, q.Span)
 		case Txn:
 			for _, c := range q.If {

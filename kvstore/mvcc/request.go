@@ -146,6 +146,18 @@ type GetLease struct {
 // ListLeases returns all leases in Result.Leases.
 type ListLeases struct{}
 
+// Events reads the next events in a span, for a client that polls instead of holding a Watcher. It
+// fails with ErrCompacted if a new watch could not start at the revision that follows After, and with
+// ErrFutureRevision if After does not exist yet. Release 0.1.0 does not have this request.
+//
+// Result.Entries holds the Event.Entry of each event, so a deletion has Version 0. A revision is
+// never split. Result.Revision is the revision up to which all events have been returned, and
+// Result.More reports whether later revisions exist.
+type Events struct {
+	Span  Span
+	After int64 // last revision whose events the client has
+}
+
 func (Put) isRequest()         {}
 func (DeleteRange) isRequest() {}
 func (Range) isRequest()       {}
@@ -159,3 +171,4 @@ func (Tick) isRequest()        {}
 func (Purge) isRequest()       {}
 func (GetLease) isRequest()    {}
 func (ListLeases) isRequest()  {}
+func (Events) isRequest()      {}

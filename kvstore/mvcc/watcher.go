@@ -121,6 +121,28 @@ func (w *Watcher) NextWithin(r Reader, maxBytes int, budget Budget) (Batch, erro
 	return batch, nil
 }
 
+// eventsResultBytes is the size after which the result of Events ends at the next revision boundary.
+const eventsResultBytes = 1 << 20
+
+// readEvents implements Events. It ignores the limit on the size of a result, because the client
+// could not get past a revision that exceeds it.
+func (s *state) readEvents(q Events) Result {
+	n := s.counters
+	s.refuse(refuseIf(q.After > n.Revision, ErrFutureRevision))
+	s.refuse(refuseIf(q.After+1 < max(n.oldest, n.Compacted), ErrCompacted))
+	if s.refusal != 0 {
+		return Result{}
+	}
+	w := Watcher{Span: q.Span, Cursor: q.After}
+	var batch Batch
+	w.read(s, &batch, eventsResultBytes, nil)
+	result := Result{Revision: batch.Progress, More: batch.Progress < n.Revision}
+	for _, e := range batch.Events {
+		result.Entries = append(result.Entries, e.Entry)
+	}
+	return result
+}
+
 // storedEvent is an event as it is stored in the history, without values.
 type storedEvent struct {
 	key      string
@@ -147,6 +169,10 @@ func (w *Watcher) read(s *state, batch *Batch, maxBytes int64, fits func(bytes i
 			before = *batch
 		}
 		event := w.loadEvent(s, e, runs)
+		if s.meter != nil && !s.meter.Hold(event.Entry) {
+			s.refuse(ErrTooMuchWork)
+			return false
+		}
 		maxBytes -= event.Entry.size() + event.Previous.bytes()
 		batch.Bytes += event.Entry.bytes() + event.Previous.bytes() + eventMemory
 		refused = refused || fits != nil && !fits(batch.Bytes)

@@ -174,6 +174,14 @@ func clientsFailing(s *Server, _ *replica.Status) string {
 	return fmt.Sprintf("clients are refused: %d connections have requests in flight, %d of them from %s", p.Open, p.TopOriginOpen, p.TopOrigin)
 }
 
+// CheckNames returns the names of the readiness checks.
+func CheckNames() (names []string) {
+	for _, c := range checks {
+		names = append(names, c.name)
+	}
+	return names
+}
+
 // CheckResult is the outcome of one readiness check.
 type CheckResult struct {
 	Name    string

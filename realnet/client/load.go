@@ -60,14 +60,15 @@ func (c *Client) RecordLoad(ctx context.Context, r command.RecordLoad) error {
 }
 
 // UpdateMVCC executes a transaction of puts and deletions in the etcd key space. Package kvstore/mvcc
-// encodes the request. The method serves "arakoon load". Applications should use an etcd client.
-func (c *Client) UpdateMVCC(ctx context.Context, request []byte) error {
-	_, err := c.update(ctx, command.MVCCUpdate{Request: request}, "")
-	return err
+// encodes the request and the result, which holds the revision and the number of deleted keys. The
+// method serves the arakoon command. Applications should use an etcd client.
+func (c *Client) UpdateMVCC(ctx context.Context, request []byte) ([]byte, error) {
+	reply, err := c.update(ctx, command.MVCCUpdate{Request: request}, "")
+	return reply.Option.Bytes, err
 }
 
-// QueryMVCC is like [Client.UpdateMVCC] for a read-only request, and returns the encoded result.
-func (c *Client) QueryMVCC(ctx context.Context, request []byte) ([]byte, error) {
-	reply, err := c.query(ctx, command.MVCCQuery{Request: request}, "", nil)
+// QueryMVCC is like [Client.UpdateMVCC] for a read-only request, and returns its full result.
+func (c *Client) QueryMVCC(ctx context.Context, request []byte, opts ...ReadOption) ([]byte, error) {
+	reply, err := c.query(ctx, command.MVCCQuery{Request: request}, "", opts)
 	return reply.Bytes, err
 }

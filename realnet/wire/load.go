@@ -3,10 +3,12 @@ package wire
 import "github.com/openvstorage/arakoon-go/kvstore/command"
 
 // The following commands are extensions to the Arakoon protocol. They let "arakoon load" record its
-// progress and reach the etcd key space of a cluster that may have no etcd port.
+// progress, and let the command line reach the etcd key space of a cluster that may have no etcd port.
 //
-//	LOAD        string (a command.RecordLoad or command.MVCCUpdate, see command.Encode)  ->  no result
+//	LOAD        string (a command.RecordLoad or command.MVCCUpdate, see command.Encode)  ->  option
 //	MVCC_QUERY  consistency, request string  ->  string (see command.MVCCQuery)
+//
+// The option is absent for a RecordLoad. For an MVCCUpdate, see kvstore.NativeResultOf.
 
 // decodeLoad decodes the payload of LOAD. It rejects every other update. Otherwise a client could
 // specify its own caller, or a ballot, which exempts an update from authorization.

@@ -20,6 +20,7 @@ var ErrReply = errors.New("wire: malformed response")
 //	PING, GET, CURRENT_STATE, STATISTICS                Bytes
 //	USER_HOOK, LIST_USERS, LIST_LEASE_OWNERS            Bytes
 //	WHO_MASTER, TEST_AND_SET, REPLACE, USER_FUNCTION    Option
+//	LOAD                                                Option
 //	EXISTS, EXPECT_PROGRESS_POSSIBLE                    Found
 //	GET_KEY_COUNT, DELETE_PREFIX, GET_TXID              Count
 //	COLLAPSE_TLOGS, GET_DB, BACKUP                      Count (frames or bytes that follow)
@@ -79,10 +80,10 @@ func ReadReply(r *bufio.Reader, op Op) (Reply, error) {
 func (d *replyReader) result(a *Reply, op Op) {
 	switch op {
 	case OpSet, OpDelete, OpSequence, OpSyncedSequence, OpConfirm, OpAssert, OpAssertExists,
-		OpNop, OpFlushStore, OpDropMaster, OpOptDB, OpDefragDB, OpCopyDBToHead, OpChangeUser, OpEnableFeature, OpLoad:
+		OpNop, OpFlushStore, OpDropMaster, OpOptDB, OpDefragDB, OpCopyDBToHead, OpChangeUser, OpEnableFeature:
 	case OpPing, OpGet, OpCurrentState, OpStatistics, OpUserHook, OpListUsers, OpListLeaseOwners, OpMVCCQuery:
 		a.Bytes = d.string()
-	case OpWhoMaster, OpTestAndSet, OpReplace, OpUserFunction:
+	case OpWhoMaster, OpTestAndSet, OpReplace, OpUserFunction, OpLoad:
 		a.Option = d.option()
 	case OpExists, OpExpectProgressPossible:
 		a.Found = d.bool()

@@ -39,7 +39,7 @@ func StreamResult(b []byte, op Op, r command.Result, flush func([]byte) []byte) 
 	}
 	b = AppendOK(b)
 	switch op {
-	case OpTestAndSet, OpReplace, OpUserFunction:
+	case OpTestAndSet, OpReplace, OpUserFunction, OpLoad:
 		return streamOption(b, r.Option, flush)
 	case OpDeletePrefix:
 		return AppendInt32(b, int32(r.Count))

@@ -46,7 +46,7 @@ const (
 // lease period of 10 s.
 const defaultTimeout = 30 * time.Second
 
-// flags holds the global flags, which all commands accept.
+// flags holds the global flags, which all commands accept, and --etcd.
 type flags struct {
 	config    string
 	cluster   string
@@ -57,6 +57,7 @@ type flags struct {
 	output    string
 	hex       bool
 	base64    bool
+	etcd      bool // see addEtcdFlag
 }
 
 // interruptible returns a context that is cancelled by SIGINT, SIGTERM or SIGHUP, so that a command
@@ -70,20 +71,47 @@ func interruptible() (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(context.Background(), signals...)
 }
 
-// printError prints err to standard error, followed by a suggested next step if there is one. It
-// prints nothing for nil or a silentError.
-func (a *app) printError(err error) {
+// printError prints err to standard error, with a hint and a suggested next step if there are any.
+// With JSON output, it prints them as one object. It prints nothing for nil or a silentError.
+func (a *app) printError(err error, code int) {
 	var silent *silentError
 	if err == nil || errors.As(err, &silent) {
 		return
 	}
-	fmt.Fprintf(a.stderr, "arakoon: %s\n", strings.TrimPrefix(errorText(err), "arakoon: "))
-	var usage *usageError
-	if errors.As(err, &usage) {
-		fmt.Fprintln(a.stderr, "  next: arakoon help, or arakoon help COMMAND")
-	} else if next := nextStep(err); next != "" {
-		fmt.Fprintln(a.stderr, "  next: "+next)
+	report := errorReport{Code: exitName(code), ExitCode: code, Message: strings.TrimPrefix(errorText(err), "arakoon: "), Next: nextStep(err)}
+	if errors.As(err, new(*usageError)) {
+		report.Next = "arakoon help, or arakoon help COMMAND"
 	}
+	if hinted, ok := errors.AsType[*hintedError](err); ok {
+		report.Hint = hinted.hint
+	}
+	if a.isJSON() {
+		a.printDiagnostic(object{"error": report})
+		return
+	}
+	fmt.Fprintf(a.stderr, "arakoon: %s\n", report.Message)
+	if report.Hint != "" {
+		fmt.Fprintln(a.stderr, "  hint: "+report.Hint)
+	}
+	if report.Next != "" {
+		fmt.Fprintln(a.stderr, "  next: "+report.Next)
+	}
+}
+
+// errorReport is the JSON form of an error. The command-line reference documents its fields.
+type errorReport struct {
+	Code     string `json:"code"`
+	ExitCode int    `json:"exit_code"`
+	Message  string `json:"message"`
+	Hint     string `json:"hint,omitempty"`
+	Next     string `json:"next,omitempty"`
+}
+
+// printDiagnostic is like json, but prints to standard error.
+func (a *app) printDiagnostic(o object) {
+	o["api_version"] = apiVersion
+	text, _ := encodeJSON(o) // strings and numbers can always be encoded
+	fmt.Fprintln(a.stderr, text)
 }
 
 // errorText returns the message of err, with the messages of the context package replaced by "timed

@@ -35,7 +35,7 @@ func (a *app) runArakoonNode(call *arakoonInvocation, args []string) int {
 			return a.runNode(o)
 		}
 	})
-	a.printError(err)
+	a.printError(err, exitCode(err))
 	return exitCode(err)
 }
 

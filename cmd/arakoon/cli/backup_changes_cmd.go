@@ -323,7 +323,7 @@ func (l *changeListing) printSummary(w io.Writer, r *changelist.Result) error {
 		add("To list the keys of the summarized updates, add --every-key.")
 	}
 	if r.InOtherSpace > 0 {
-		space, advice := l.flags.otherSpaceAdvice()
+		space, advice := otherKeySpace(l.flags.etcd)
 		add("Matching keys were changed in the %s key space. To list these changes, %s.", space, advice)
 	}
 	if r.EarlierInInstance > 0 {

@@ -184,7 +184,7 @@ func (e *prefixExport) report() error {
 		fmt.Fprintf(a.stderr, "warning: %d of the keys had a lease, and load does not store such keys\n", e.leased)
 	}
 	if e.inOtherSpace {
-		space, advice := e.flags.otherSpaceAdvice()
+		space, advice := otherKeySpace(e.flags.etcd)
 		fmt.Fprintf(a.stderr, "note: the %s key space had matching keys. To export them, %s\n", space, advice)
 	}
 	if a.isJSON() {

@@ -27,18 +27,10 @@ type replayFlags struct {
 
 func addReplayFlags(c *cobra.Command) *replayFlags {
 	f := &replayFlags{}
-	c.Flags().BoolVar(&f.etcd, "etcd", false, "use the etcd key space instead of the native one")
+	c.Flags().BoolVar(&f.etcd, "etcd", false, etcdFlagUsage)
 	c.Flags().StringVar(&f.from, "from", "", "read from this `SOURCE` instead of the configured backup_destination")
 	c.Flags().StringVar(&f.tempDir, "temp-dir", "", "build the temporary store in this `directory` (default $TMPDIR or /tmp)")
 	return f
-}
-
-// otherSpaceAdvice names the key space that was not selected, and the way to select it.
-func (f *replayFlags) otherSpaceAdvice() (space, advice string) {
-	if f.etcd {
-		return "native", "repeat the command without --etcd"
-	}
-	return "etcd", "repeat the command with --etcd"
 }
 
 const (

@@ -48,37 +48,36 @@ func (a *app) getCommand() *cobra.Command {
 		Use:   "get KEY",
 		Short: "Print the value of a key",
 		Long: `Print the value of a key, followed by a newline unless --raw is given. Exit with
-status 3 if the key does not exist.`,
+status 3 if the key does not exist. With --etcd, JSON output includes the key's
+revisions, version and lease.`,
 		Example: `  arakoon get colour
   arakoon get picture --raw > picture.png
-  arakoon get colour --output json`,
+  arakoon get app/flag --etcd --output json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			key, err := a.key(args[0])
+			key, err := a.singleKey(args[0])
 			if err != nil {
 				return err
 			}
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
-				value, err := c.Get(ctx, key, consistency.options()...)
+			return a.withKeySpace(consistency.options(), func(s keySpaces) error {
+				e, revision, err := s.selected.Get(cmd.Context(), key)
 				if err != nil {
-					return err
+					return s.explainMissing(cmd.Context(), key, err)
 				}
-				return a.printValue(key, value, raw)
+				if a.isJSON() {
+					return a.json(a.withRevision(a.entry(e, true), revision))
+				}
+				return a.printValue(e.Value, raw)
 			})
 		},
 	}
 	consistency.register(c)
+	a.addEtcdFlag(c)
 	c.Flags().BoolVar(&raw, "raw", false, "print only the bytes of the value, without a newline")
 	return c
 }
 
-func (a *app) printValue(key string, value []byte, raw bool) error {
-	if a.isJSON() {
-		o := object{}
-		a.put(o, "key", []byte(key))
-		a.put(o, "value", value)
-		return a.json(o)
-	}
+func (a *app) printValue(value []byte, raw bool) error {
 	if raw || !a.flags.hex && !a.flags.base64 {
 		if _, err := a.stdout.Write(value); err != nil || raw {
 			return err
@@ -99,18 +98,28 @@ func (a *app) printOutcome(err error) error {
 	return a.json(object{"ok": true})
 }
 
+// printUpdate reports a successful update of one key, like printOutcome.
+func (a *app) printUpdate(revision int64) error {
+	if !a.isJSON() {
+		return nil
+	}
+	return a.json(a.withRevision(object{"ok": true}, revision))
+}
+
 func (a *app) setCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "set KEY VALUE",
-		Short: "Set the value of a key",
+	c := &cobra.Command{
+		Use:     "set KEY VALUE",
+		Aliases: []string{"put"},
+		Short:   "Set the value of a key",
 		Long: `Set the value of a key. If VALUE is -, the value is read verbatim from standard
-input.`,
+input. With --etcd, the key is detached from its lease, as by "etcdctl put".`,
 		Example: `  arakoon set colour green
   arakoon set picture - < picture.png
-  arakoon set --hex 00ff cafe`,
+  arakoon set --hex 00ff cafe
+  arakoon set app/flag on --etcd`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			key, err := a.key(args[0])
+			key, err := a.singleKey(args[0])
 			if err != nil {
 				return err
 			}
@@ -118,30 +127,43 @@ input.`,
 			if err != nil {
 				return err
 			}
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
-				return a.printOutcome(c.Set(ctx, key, value))
+			return a.withKeySpace(nil, func(s keySpaces) error {
+				revision, err := s.selected.Set(cmd.Context(), key, value)
+				if err != nil {
+					return err
+				}
+				return a.printUpdate(revision)
 			})
 		},
 	}
+	a.addEtcdFlag(c)
+	return c
 }
 
 func (a *app) deleteCommand() *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use:     "delete KEY",
+		Aliases: []string{"del"},
 		Short:   "Delete a key",
 		Long:    "Delete a key. Exit with status 3 if the key does not exist.",
-		Example: "  arakoon delete colour",
+		Example: "  arakoon delete colour\n  arakoon delete app/flag --etcd",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			key, err := a.key(args[0])
+			key, err := a.singleKey(args[0])
 			if err != nil {
 				return err
 			}
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
-				return a.printOutcome(c.Delete(ctx, key))
+			return a.withKeySpace(nil, func(s keySpaces) error {
+				revision, err := s.selected.Delete(cmd.Context(), key)
+				if err != nil {
+					return s.explainMissing(cmd.Context(), key, err)
+				}
+				return a.printUpdate(revision)
 			})
 		},
 	}
+	a.addEtcdFlag(c)
+	return c
 }
 
 func (a *app) deletePrefixCommand() *cobra.Command {
@@ -162,13 +184,16 @@ deletes every key and requires --yes.`,
 			if prefix == "" && !yes {
 				return &usageError{"the empty prefix deletes every key: pass --yes to confirm"}
 			}
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
-				n, err := c.DeletePrefix(ctx, prefix)
+			return a.withKeySpace(nil, func(s keySpaces) error {
+				n, revision, err := s.selected.DeletePrefix(cmd.Context(), prefix)
 				if err != nil {
 					return err
 				}
+				if n == 0 {
+					defer s.explainEmpty(cmd.Context(), client.Prefix(prefix))
+				}
 				if a.isJSON() {
-					return a.json(object{"deleted": n})
+					return a.json(a.withRevision(object{"deleted": n}, revision))
 				}
 				_, err = fmt.Fprintln(a.stdout, n)
 				return err
@@ -176,6 +201,7 @@ deletes every key and requires --yes.`,
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "confirm deleting every key")
+	a.addEtcdFlag(c)
 	return c
 }
 

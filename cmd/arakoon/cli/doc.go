@@ -25,13 +25,14 @@
 //	shared code          main.go, root.go, app.go, connect.go, exit.go, input.go, output.go, version.go
 //	configuration file   config_cmd.go
 //	running a node       server.go, single.go, startup_error.go, fileadvice.go, crash.go
-//	keys and values      data_cmd.go, list_cmd.go, watch_cmd.go, sequence_cmd.go
+//	keys and values      keyspace.go, data_cmd.go, list_cmd.go, watch_cmd.go, sequence_cmd.go
 //	dumps and imports    dump.go, load_cmd.go, import_cmd.go, atomic_file.go
 //	backups              backup_cmd.go, backup_create_cmd.go, backup_download.go, remote_backup.go,
 //	                     backup_list_cmd.go, progress.go
 //	cluster operations   cluster_cmd.go, admin_request.go, master_cmd.go, locality_cmd.go, member_cmd.go
 //	TLS and roles        tls_cmd.go, tlsshow.go, user_cmd.go
 //	optional features    feature_cmd.go
+//	shell completion     completion.go
 //	benchmark            bench_cmd.go
 //	node maintenance     node_cmd.go, nodestatus.go, remote.go
 //	offline tools        log_cmd.go, store_cmd.go, prove_cmd.go

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -28,6 +29,30 @@ const (
 	exitIntegrity   = 9 // corruption was found
 	exitInterrupted = 130
 )
+
+// exitNames holds the names of the exit codes, for errors in JSON output. They must not change.
+var exitNames = map[int]string{
+	exitUsage:        "usage",
+	exitNotFound:     "not_found",
+	exitAssertion:    "assertion_failed",
+	exitUnavailable:  "unavailable",
+	exitUnknown:      "outcome_unknown",
+	exitDenied:       "denied",
+	exitLimit:        "limit_exceeded",
+	exitIntegrity:    "corrupt",
+	exitInterrupted:  "interrupted",
+	exitTLogDir:      "directory",
+	exitHomeDir:      "directory",
+	exitTLXDir:       "directory",
+	exitHeadDir:      "directory",
+	exitStoreCorrupt: "store_corrupt",
+	exitLogCorrupt:   "log_corrupt",
+	exitLogMissing:   "log_missing",
+	exitNewerVersion: "newer_version_required",
+	exitConfig:       "configuration",
+}
+
+func exitName(code int) string { return cmp.Or(exitNames[code], "failure") }
 
 // usageError reports invalid command-line arguments.
 type usageError struct{ text string }

@@ -5,12 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/keyspace"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // defaultLimit is the default of --limit.
@@ -18,13 +17,12 @@ const defaultLimit = 100
 
 // listFlags holds the flags of the range and prefix commands.
 type listFlags struct {
-	consistency  readFlags
-	limit        int
-	limitReached bool // set once limit entries have been printed
-	keysOnly     bool
-	reverse      bool
-	exFirst      bool
-	exLast       bool
+	consistency readFlags
+	limit       int
+	keysOnly    bool
+	reverse     bool
+	exFirst     bool
+	exLast      bool
 }
 
 func (l *listFlags) register(c *cobra.Command) {
@@ -44,10 +42,14 @@ is unlimited. FIRST is always the lower bound, even with --reverse.
 
 --timeout applies to each response, not to the whole listing. With --limit 0
 --output plain, the output is a dump that "arakoon load" can read, with a header
-line and a trailer line that gives the number of entries.`,
+line and a trailer line that gives the number of entries.
+
+With --etcd, all entries are read at one revision, and JSON output includes their
+revisions, versions and leases.`,
 		Example: `  arakoon range a b
   arakoon range user/ --exclude-first --limit 0 --keys-only
-  arakoon range --reverse --limit 1`,
+  arakoon range --reverse --limit 1
+  arakoon range a b --etcd`,
 		Args: cobra.MaximumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			span := client.All()
@@ -66,6 +68,7 @@ line and a trailer line that gives the number of entries.`,
 		},
 	}
 	l.register(c)
+	a.addEtcdFlag(c)
 	c.Flags().BoolVar(&l.exFirst, "exclude-first", false, "exclude FIRST from the range")
 	c.Flags().BoolVar(&l.exLast, "exclude-last", false, "exclude LAST from the range")
 	return c
@@ -81,13 +84,19 @@ func bound(key string, exclude bool) client.Bound {
 func (a *app) prefixCommand() *cobra.Command {
 	var l listFlags
 	c := &cobra.Command{
-		Use:   "prefix PREFIX",
-		Short: "List the entries with a key prefix",
-		Long:  "List the entries whose keys begin with PREFIX, in ascending order.",
+		Use:     "prefix [PREFIX]",
+		Aliases: []string{"list", "ls"},
+		Short:   "List the entries with a key prefix",
+		Long: `List the entries whose keys begin with PREFIX, or all entries, in ascending order.
+The output is the same as that of "arakoon range".`,
 		Example: `  arakoon prefix user/
-  arakoon prefix user/ --keys-only --limit 0 --output plain`,
-		Args: cobra.ExactArgs(1),
+  arakoon prefix user/ --keys-only --limit 0 --output plain
+  arakoon list --etcd`,
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return a.list(cmd.Context(), client.Prefix(""), &l)
+			}
 			prefix, err := a.key(args[0])
 			if err != nil {
 				return err
@@ -96,6 +105,7 @@ func (a *app) prefixCommand() *cobra.Command {
 		},
 	}
 	l.register(c)
+	a.addEtcdFlag(c)
 	return c
 }
 
@@ -105,69 +115,54 @@ func (a *app) list(ctx context.Context, span client.Span, l *listFlags) error {
 	if l.limit < 0 {
 		return &usageError{fmt.Sprintf("--limit %d: must not be negative", l.limit)}
 	}
-	return a.withConnection(func(c *client.Client, _ *config.Config) error {
-		entries := scan(ctx, c, span, l)
+	return a.withKeySpace(l.consistency.options(), func(s keySpaces) error {
+		scan := &keyspace.Scan{Span: span, Limit: l.limit, KeysOnly: l.keysOnly}
 		print := a.listRows
 		switch {
+		case a.isJSONL():
+			print = a.listJSONL
 		case a.isJSON():
 			print = a.listJSON
 		case a.flags.output == outputPlain && l.limit == 0 && !l.keysOnly:
 			print = a.listDump
 		}
-		err := print(entries, l)
-		if err == nil && l.limitReached && l.limit == defaultLimit { // the user may be unaware of the default limit
+		if err := print(s.selected.Scan(ctx, scan), scan); err != nil {
+			return err
+		}
+		switch {
+		case scan.Count == 0:
+			s.explainEmpty(ctx, span)
+		case scan.Count == l.limit && l.limit == defaultLimit: // the user may be unaware of the default limit
 			fmt.Fprintf(a.stderr, "showing the first %d entries; use --limit 0 to list all\n", l.limit)
 		}
-		return err
+		return nil
 	})
 }
 
-// scan returns an iterator over the entries in span, up to the limit in l. With --keys-only, the
-// entries have no values.
-func scan(ctx context.Context, c *client.Client, span client.Span, l *listFlags) iter.Seq2[client.Entry, error] {
-	return func(yield func(client.Entry, error) bool) {
-		n := 0
-		take := func(e client.Entry, err error) bool {
-			n++
-			l.limitReached = n == l.limit
-			return yield(e, err) && !l.limitReached
-		}
-		if l.keysOnly {
-			for key, err := range c.ScanKeys(ctx, span, l.consistency.options()...) {
-				if !take(client.Entry{Key: key}, err) {
-					return
-				}
-			}
-			return
-		}
-		for e, err := range c.Scan(ctx, span, l.consistency.options()...) {
-			if !take(e, err) {
-				return
-			}
-		}
-	}
-}
-
 // listDump prints entries in dump format, whose trailer lets the load command detect truncation.
-func (a *app) listDump(entries iter.Seq2[client.Entry, error], _ *listFlags) error {
+func (a *app) listDump(entries iter.Seq2[keyspace.Entry, error], _ *keyspace.Scan) error {
 	d, err := a.newDump(a.stdout)
 	if err != nil {
 		return err
 	}
 	for e, err := range entries {
-		if err != nil {
-			return err
+		switch {
+		case err != nil:
+		case a.flags.etcd:
+			err = d.etcdEntry(e)
+		default:
+			err = d.entry([]byte(e.Key), e.Value)
 		}
-		if err := d.entry([]byte(e.Key), e.Value); err != nil {
+		if err != nil {
 			return err
 		}
 	}
 	return d.end("")
 }
 
-func (a *app) listRows(entries iter.Seq2[client.Entry, error], l *listFlags) error {
+func (a *app) listRows(entries iter.Seq2[keyspace.Entry, error], scan *keyspace.Scan) error {
 	header := []string{"KEY", "VALUE"}
-	if l.keysOnly {
+	if scan.KeysOnly {
 		header = header[:1]
 	}
 	t := a.table(header...)
@@ -176,7 +171,7 @@ func (a *app) listRows(entries iter.Seq2[client.Entry, error], l *listFlags) err
 			return errors.Join(t.end(), err)
 		}
 		cells := []string{a.show([]byte(e.Key))}
-		if !l.keysOnly {
+		if !scan.KeysOnly {
 			cells = append(cells, a.show(e.Value))
 		}
 		if err := t.row(cells...); err != nil {
@@ -186,50 +181,40 @@ func (a *app) listRows(entries iter.Seq2[client.Entry, error], l *listFlags) err
 	return t.end()
 }
 
-// listJSON prints entries as a single JSON object, streaming one entry per line. With --output
-// jsonl, it prints one object per entry instead.
-func (a *app) listJSON(entries iter.Seq2[client.Entry, error], l *listFlags) error {
-	if a.isJSONL() {
-		return a.listJSONL(entries, l)
-	}
-	if _, err := fmt.Fprintf(a.stdout, "{\"api_version\":%d,\"entries\":[", apiVersion); err != nil {
-		return err
-	}
-	separator := "\n"
+// listJSON prints entries as a single JSON object, streaming one entry per line. It prints nothing
+// if the first read fails.
+func (a *app) listJSON(entries iter.Seq2[keyspace.Entry, error], scan *keyspace.Scan) error {
+	opening := fmt.Sprintf(`{"api_version":%d,"entries":[`, apiVersion)
+	beforeEntry := opening + "\n"
+	closing := opening + "]"
 	for e, err := range entries {
 		if err != nil {
 			return err
 		}
-		text, err := encodeJSON(a.entry(&e, l))
+		text, err := encodeJSON(a.entry(e, !scan.KeysOnly))
 		if err != nil {
 			return err
 		}
-		if _, err := fmt.Fprint(a.stdout, separator, text); err != nil {
+		if _, err := fmt.Fprint(a.stdout, beforeEntry, text); err != nil {
 			return err
 		}
-		separator = ",\n"
+		beforeEntry = ",\n"
+		closing = "\n]"
 	}
-	_, err := fmt.Fprintln(a.stdout, strings.Repeat("\n", len(separator)-1)+"]}")
+	if a.flags.etcd {
+		closing += fmt.Sprintf(`,"revision":%d`, scan.Revision)
+	}
+	_, err := fmt.Fprintln(a.stdout, closing+"}")
 	return err
 }
 
-// entry returns the JSON representation of e.
-func (a *app) entry(e *client.Entry, l *listFlags) object {
-	o := object{}
-	a.put(o, "key", []byte(e.Key))
-	if !l.keysOnly {
-		a.put(o, "value", e.Value)
-	}
-	return o
-}
-
 // listJSONL prints one JSON object per entry, as the entries arrive.
-func (a *app) listJSONL(entries iter.Seq2[client.Entry, error], l *listFlags) error {
+func (a *app) listJSONL(entries iter.Seq2[keyspace.Entry, error], scan *keyspace.Scan) error {
 	for e, err := range entries {
 		if err != nil {
 			return err
 		}
-		if err := a.json(a.entry(&e, l)); err != nil {
+		if err := a.json(a.withRevision(a.entry(e, !scan.KeysOnly), scan.Revision)); err != nil {
 			return err
 		}
 	}

@@ -34,15 +34,37 @@ func run(functions command.Functions, args []string, in io.Reader, out, errw io.
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
 	if err != nil && !a.commandStarted {
-		text := err.Error()
-		var unknown *pflag.NotExistError
-		if errors.As(err, &unknown) && unknown.GetSpecifiedShortnames() != "" {
-			text += "; put -- before a key or value that begins with -"
-		}
-		err = &usageError{text}
+		err = &usageError{err.Error() + flagAdvice(err)}
+		a.flags.output = requestedOutput(args)
 	}
-	a.printError(err)
-	return interrupted(ctx, exitCode(err))
+	code := interrupted(ctx, exitCode(err))
+	a.printError(err, code)
+	return code
+}
+
+// flagAdvice returns the text to append to an error about an unknown flag, or "".
+func flagAdvice(err error) string {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	switch {
+	case !ok:
+		return ""
+	case unknown.GetSpecifiedShortnames() != "":
+		return "; put -- before a key or value that begins with -"
+	case unknown.GetSpecifiedName() == "etcd":
+		return "; get, set, delete, delete-prefix, range, prefix and watch accept it. For transactions and leases, use an etcd client such as etcdctl"
+	}
+	return ""
+}
+
+// requestedOutput returns the value of --output in an invalid command line. Cobra stops at the first
+// mistake, and may not have reached that flag.
+func requestedOutput(args []string) string {
+	f := pflag.NewFlagSet("", pflag.ContinueOnError)
+	f.SetOutput(io.Discard)
+	f.ParseErrorsAllowlist.UnknownFlags = true
+	output := f.StringP("output", "o", outputTable, "")
+	_ = f.Parse(args) // the caller reports cobra's error
+	return *output
 }
 
 // interrupted returns exitInterrupted if the command failed after a signal cancelled ctx, and code

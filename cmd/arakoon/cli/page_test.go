@@ -36,27 +36,51 @@ for these flags. If none of them is set, the first of these files that exists is
 The client authenticates with the certificate given by ` + "`--tls-cert`" + `, or otherwise with the one named in
 the configuration file. See [Security](../operations/security.md).
 
+## Key spaces
+
+The commands ` + "`get`" + `, ` + "`set`" + `, ` + "`delete`" + `, ` + "`delete-prefix`" + `, ` + "`range`" + `, ` + "`prefix`" + ` and ` + "`watch`" + ` use the native key space, or
+with ` + "`--etcd`" + ` the [etcd key space](../guides/etcd.md#use-the-arakoon-command). If they find nothing, but the other key space has
+a matching key that you may read, they print a hint to standard error.
+
+## Errors in JSON
+
+With ` + "`--output json`" + ` or ` + "`jsonl`" + `, a command that fails prints one JSON object as the last line of standard error. This
+includes mistakes in the command line. Warnings and progress reports before that line remain text.
+
+` + "```console" + `
+m10$ arakoon get shape -o json || echo "status $?"
+{"api_version":1,"error":{"code":"not_found","exit_code":3,"message":"GET \"shape\": not found"}}
+status 3
+` + "```" + `
+
+* ` + "`code`" + ` is the name of the exit code in the table below, and ` + "`exit_code`" + ` is its number.
+* ` + "`message`" + ` states the cause. Its wording may change between releases.
+* ` + "`hint`" + ` and ` + "`next`" + ` are present if there is a hint or a suggested next step.
+
+A command whose result itself describes the failure, such as ` + "`status`" + ` without a master, prints only that result.
+After an empty listing, a hint is an object with the fields ` + "`api_version`" + ` and ` + "`hint`" + `.
+
 ## Exit codes
 
 | Code | Meaning |
 |---|---|
 | 0 | Success. |
-| 1 | A failure that has no more specific code. |
-| 2 | Invalid usage, or the configuration file cannot be read. With the legacy command line, any failure of a client action. |
-| 3 | The key, the user or the role to revoke does not exist. |
-| 4 | An assertion failed, or a value was not as expected. Nothing was changed. |
-| 5 | There is no master, or no node responded. Nothing was changed. |
-| 6 | The outcome of an update is unknown, so read the key before retrying. For a membership change, the change is still in progress. |
-| 7 | Access was denied because of a missing role or identity, or a TLS misconfiguration. Nothing was changed. |
-| 8 | A limit was exceeded. Nothing was changed. |
-| 9 | A store or log is corrupt, or ` + "`bench`" + ` read an incorrect value. |
-| 43, 44, 46, 47 | Server: ` + "`tlog_dir`" + `, ` + "`home`" + `, ` + "`tlx_dir`" + ` or ` + "`head_dir`" + `, respectively, is missing or not writable. |
-| 45 | Server: the store is corrupt. |
-| 49 | Server: the log is corrupt. |
-| 50 | Server: a log file is missing, or the log or store belongs to another node. |
-| 51 | Server: the cluster or this node's files require a newer version, or the log calls a user function that this binary lacks. |
-| 66 | Server: the configuration is invalid, a port is in use, or the node is already running. |
-| 130 | Interrupted by a signal. |
+| 1 (` + "`failure`" + `) | A failure that has no more specific code. |
+| 2 (` + "`usage`" + `) | Invalid usage, or the configuration file cannot be read. With the legacy command line, any failure of a client action. |
+| 3 (` + "`not_found`" + `) | The key, the user or the role to revoke does not exist. |
+| 4 (` + "`assertion_failed`" + `) | An assertion failed, or a value was not as expected. Nothing was changed. |
+| 5 (` + "`unavailable`" + `) | There is no master, or no node responded. Nothing was changed. |
+| 6 (` + "`outcome_unknown`" + `) | The outcome of an update is unknown, so read the key before retrying. For a membership change, the change is still in progress. |
+| 7 (` + "`denied`" + `) | Access was denied because of a missing role or identity, or a TLS misconfiguration. Nothing was changed. |
+| 8 (` + "`limit_exceeded`" + `) | A limit was exceeded. Nothing was changed. |
+| 9 (` + "`corrupt`" + `) | A store or log is corrupt, or ` + "`bench`" + ` read an incorrect value. |
+| 43, 44, 46, 47 (` + "`directory`" + `) | Server: ` + "`tlog_dir`" + `, ` + "`home`" + `, ` + "`tlx_dir`" + ` or ` + "`head_dir`" + `, respectively, is missing or not writable. |
+| 45 (` + "`store_corrupt`" + `) | Server: the store is corrupt. |
+| 49 (` + "`log_corrupt`" + `) | Server: the log is corrupt. |
+| 50 (` + "`log_missing`" + `) | Server: a log file is missing, or the log or store belongs to another node. |
+| 51 (` + "`newer_version_required`" + `) | Server: the cluster or this node's files require a newer version, or the log calls a user function that this binary lacks. |
+| 66 (` + "`configuration`" + `) | Server: the configuration is invalid, a port is in use, or the node is already running. |
+| 130 (` + "`interrupted`" + `) | Interrupted by a signal. |
 `
 
 const legacyHead = `
@@ -95,7 +119,7 @@ func page() string {
 
 // writeCommand writes the section for c, or the sections for its subcommands if it has any.
 func writeCommand(b *strings.Builder, c *cobra.Command) {
-	if c.IsAdditionalHelpTopicCommand() || c.Name() == "help" || c.Name() == "completion" {
+	if c.IsAdditionalHelpTopicCommand() || c.Name() == "help" {
 		return
 	}
 	if c.HasSubCommands() {
@@ -112,6 +136,9 @@ func writeCommand(b *strings.Builder, c *cobra.Command) {
 		} else {
 			fmt.Fprintf(b, "\n%s\n", paragraph)
 		}
+	}
+	if len(c.Aliases) > 0 {
+		fmt.Fprintf(b, "\nAlso available as `%s`.\n", parent+strings.Join(c.Aliases, "` and `"+parent))
 	}
 	writeCodeBlock(b, "sh", c.Example)
 	if flags := c.LocalNonPersistentFlags().FlagUsages(); flags != "" {

@@ -17,7 +17,10 @@ const helpTemplate = `{{with (or .Long .Short)}}{{. | trimTrailingWhitespaces}}
 {{.Example}}
 
 {{end}}Usage:
-  {{.UseLine}}{{if .HasAvailableSubCommands}}
+  {{.UseLine}}{{if .Aliases}}
+
+Aliases:
+  {{.NameAndAliases}}{{end}}{{if .HasAvailableSubCommands}}
 
 Commands:{{range .Commands}}{{if .IsAvailableCommand}}
   {{rpad .Name .NamePadding}} {{.Short}}{{end}}{{end}}{{end}}{{if .HasAvailableLocalFlags}}
@@ -52,7 +55,6 @@ Run "arakoon -help" to list its options.`,
 	root.SetOut(a.stdout)
 	root.SetErr(a.stderr)
 	root.SetHelpTemplate(helpTemplate)
-	root.CompletionOptions.HiddenDefaultCmd = true
 	f := root.PersistentFlags()
 	f.StringVar(&a.flags.config, "config", os.Getenv(envConfig), "configuration file (or "+envConfig+")")
 	f.StringVar(&a.flags.cluster, "cluster", os.Getenv(envCluster), "cluster ID that the --endpoints must have (or "+envCluster+")")
@@ -71,10 +73,26 @@ Run "arakoon -help" to list its options.`,
 	root.AddCommand(a.clusterCommand(), a.masterCommand(), a.memberCommand(), a.nodeCommand(), a.storeCommand(), a.logCommand(), a.versionCommand())
 	root.AddCommand(a.tlsCommand(), a.userCommand(), a.roleCommand(), a.featureCommand(), a.benchCommand())
 	root.AddCommand(a.backupCommand())
+	root.AddCommand(a.completionCommand())
+	addListAliases(root)
+	a.addCompletion(root)
 	requireSubcommands(root)
 	addUsageToArgumentErrors(root)
 	a.trackCommandStart(root)
 	return root
+}
+
+// addListAliases makes "list" and "ls" interchangeable in all subcommands of c.
+func addListAliases(c *cobra.Command) {
+	for _, sub := range c.Commands() {
+		addListAliases(sub)
+	}
+	switch c.Name() {
+	case "ls":
+		c.Aliases = append(c.Aliases, "list")
+	case "list":
+		c.Aliases = append(c.Aliases, "ls")
+	}
 }
 
 // addUsageToArgumentErrors makes c and its descendants report the correct usage when they receive

@@ -19,8 +19,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/keyspace"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 func (a *app) watchCommand() *cobra.Command {
@@ -42,30 +42,36 @@ The commands run one at a time. COMMAND receives the value on standard input, an
 the environment variables ARAKOON_CHANGE (set, delete, delete-prefix or reset),
 ARAKOON_KEY and ARAKOON_INSTANCE (the log index). If COMMAND fails, the watch stops
 and prints a resume token that points to the start of the current log entry. After
-you resume, COMMAND may therefore run twice for the same change.`,
+you resume, COMMAND may therefore run twice for the same change.
+
+With --etcd, revisions take the place of log entries: the resume token is a
+revision, and COMMAND receives ARAKOON_REVISION instead of ARAKOON_INSTANCE. The
+command asks the master for new changes ten times a second. If changes that it has
+not printed have been compacted, it prints a warning and a reset.`,
 		Example: `  arakoon watch config/
   arakoon watch config/ --output json --from "$token"
-  arakoon watch config/ --exec 'echo "$ARAKOON_CHANGE $ARAKOON_KEY $(cat)"'`,
+  arakoon watch config/ --exec 'echo "$ARAKOON_CHANGE $ARAKOON_KEY $(cat)"'
+  arakoon watch app/ --etcd --from 42`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			prefix, err := a.key(args[0])
 			if err != nil {
 				return err
 			}
-			place, err := client.ParseResumeToken(from)
-			if err != nil {
+			if err := keyspace.CheckToken(from, a.flags.etcd); err != nil {
 				return &usageError{"--from: " + err.Error()}
 			}
 			if command == "" && cmd.Flags().Changed("exec") {
 				return &usageError{"--exec: the command is empty"}
 			}
 			w := &prefixWatch{app: a, prefix: prefix, command: command}
-			w.resumeToken.Store(&place)
-			return a.withConnection(func(c *client.Client, _ *config.Config) error { return w.run(cmd.Context(), c) })
+			w.resumeToken.Store(&from)
+			return a.withKeySpace(nil, func(s keySpaces) error { return w.run(cmd.Context(), s.selected) })
 		},
 	}
 	c.Flags().StringVar(&from, "from", "", "resume an earlier watch of the same prefix after this `TOKEN`")
 	c.Flags().StringVar(&command, "exec", "", "run this `COMMAND` for each change")
+	a.addEtcdFlag(c)
 	return c
 }
 
@@ -73,9 +79,9 @@ you resume, COMMAND may therefore run twice for the same change.`,
 type prefixWatch struct {
 	app             *app
 	prefix, command string
-	resumeToken     atomic.Pointer[client.ResumeToken] // position after the last batch that was fully processed
-	started         bool                               // set once the first batch has arrived
-	outage          bool                               // true from the report of an outage until the watch recovers
+	resumeToken     atomic.Pointer[string] // position after the last batch that was fully processed
+	started         bool                   // set once the first batch has arrived
+	outage          bool                   // true from the report of an outage until the watch recovers
 }
 
 // execGracePeriod is the time that an --exec command has to exit after SIGTERM before it is killed.
@@ -87,16 +93,16 @@ var errStdoutClosed = errors.New("standard output is closed")
 // run watches the prefix until an error occurs or ctx is cancelled, and then prints the resume
 // token. Cancellation is not an error, and makes run return even if a write to standard output is
 // blocked.
-func (w *prefixWatch) run(ctx context.Context, c *client.Client) error {
+func (w *prefixWatch) run(ctx context.Context, space keyspace.Space) error {
 	ended := make(chan error, 1)
-	go func() { ended <- w.follow(ctx, c) }()
+	go func() { ended <- w.follow(ctx, space) }()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(execGracePeriod+time.Second, func() { ended <- nil }) })()
 	err := <-ended
 	if err == errStdoutClosed {
 		return nil
 	}
-	if place := w.resumeToken.Load(); *place != (client.ResumeToken{}) && !errors.Is(err, client.ErrRefused) {
-		fmt.Fprintf(w.app.stderr, "to resume: --from %v\n", place)
+	if place := w.resumeToken.Load(); *place != "" && !errors.Is(err, client.ErrRefused) {
+		fmt.Fprintf(w.app.stderr, "to resume: --from %s\n", *place)
 	}
 	if ctx.Err() != nil {
 		return nil
@@ -104,12 +110,12 @@ func (w *prefixWatch) run(ctx context.Context, c *client.Client) error {
 	return err
 }
 
-func (w *prefixWatch) follow(ctx context.Context, c *client.Client) error {
+func (w *prefixWatch) follow(ctx context.Context, space keyspace.Space) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	first := time.AfterFunc(w.app.flags.timeout, cancel)
 	defer first.Stop()
-	for b, err := range c.Watch(ctx, w.prefix, *w.resumeToken.Load(), client.OnOutage(w.warnOnce)) {
+	for b, err := range space.Watch(ctx, w.prefix, *w.resumeToken.Load(), w.warnOnce) {
 		if errors.Is(err, context.Canceled) {
 			return watchTimeoutError(err)
 		}
@@ -120,7 +126,7 @@ func (w *prefixWatch) follow(ctx context.Context, c *client.Client) error {
 		if err != nil {
 			return err
 		}
-		w.resumeToken.Store(&b.Place)
+		w.resumeToken.Store(&b.Token)
 	}
 	return nil
 }
@@ -142,9 +148,12 @@ func (w *prefixWatch) warnOnce(err error) {
 	}
 }
 
-func (w *prefixWatch) deliver(ctx context.Context, b client.Batch) error {
+func (w *prefixWatch) deliver(ctx context.Context, b keyspace.Batch) error {
 	if w.outage {
 		fmt.Fprintln(w.app.stderr, "the watch has resumed")
+	}
+	if b.Gap != "" {
+		w.app.printWarnings([]string{b.Gap + ", so the watch starts again with the current entries"})
 	}
 	header := !w.started && w.app.flags.output == outputTable
 	w.started = true
@@ -176,30 +185,31 @@ func isClosedPipe(out io.Writer) bool {
 // watchRow is one row in the output of the watch command. It describes either a changed key or a
 // reset, which means that the client must discard its earlier view of the keys.
 type watchRow struct {
-	instance, change, key string
-	value                 []byte // nil if the change has no value
+	position    string // instance or revision
+	change, key string
+	value       []byte // nil if the change has no value
 }
 
-func (w *prefixWatch) eachRow(b client.Batch, do func(watchRow) error) (err error) {
-	instance := fmt.Sprint(b.Place.Instance)
+func (w *prefixWatch) eachRow(b keyspace.Batch, do func(watchRow) error) (err error) {
+	position := fmt.Sprint(b.Position)
 	if b.Reset {
-		err = do(watchRow{instance, "reset", w.app.show([]byte(w.prefix)), nil})
+		err = do(watchRow{position, "reset", w.app.show([]byte(w.prefix)), nil})
 	}
 	for i := 0; i < len(b.Changes) && err == nil; i++ {
 		c := b.Changes[i]
-		err = do(watchRow{instance, c.Kind.String(), w.app.show([]byte(c.Key)), c.Value})
+		err = do(watchRow{position, c.Kind.String(), w.app.show([]byte(c.Key)), c.Value})
 	}
 	return err
 }
 
 // print writes the rows of one batch and flushes them. The columns have fixed widths because future
 // rows are not known yet.
-func (w *prefixWatch) print(b client.Batch, header bool) error {
+func (w *prefixWatch) print(b keyspace.Batch, header bool) error {
 	table := w.app.flags.output == outputTable
 	out := bufio.NewWriter(w.app.stdout)
 	if header {
 		// Flush reports any write error
-		fmt.Fprintf(out, watchColumns+"%-24s  %s\n", "INSTANCE", "CHANGE", "KEY", "VALUE")
+		fmt.Fprintf(out, watchColumns+"%-24s  %s\n", w.positionName(), "CHANGE", "KEY", "VALUE")
 	}
 	return cmp.Or(w.eachRow(b, func(r watchRow) (err error) {
 		value := ""
@@ -208,17 +218,25 @@ func (w *prefixWatch) print(b client.Batch, header bool) error {
 		}
 		switch {
 		case !table:
-			_, err = fmt.Fprintf(out, "%s\t%s\t%s\t%s\n", r.instance, r.change, r.key, value)
+			_, err = fmt.Fprintf(out, "%s\t%s\t%s\t%s\n", r.position, r.change, r.key, value)
 		case r.value == nil:
-			_, err = fmt.Fprintf(out, watchColumns+"%s\n", r.instance, r.change, quotePadded(r.key))
+			_, err = fmt.Fprintf(out, watchColumns+"%s\n", r.position, r.change, quotePadded(r.key))
 		default:
-			_, err = fmt.Fprintf(out, watchColumns+"%-24s  %s\n", r.instance, r.change, quotePadded(r.key), quotePadded(value))
+			_, err = fmt.Fprintf(out, watchColumns+"%-24s  %s\n", r.position, r.change, quotePadded(r.key), quotePadded(value))
 		}
 		return err
 	}), out.Flush())
 }
 
-// watchColumns is the format string for the INSTANCE and CHANGE columns.
+// positionName returns the name of watchRow.position, for the table's header and the environment.
+func (w *prefixWatch) positionName() string {
+	if w.app.flags.etcd {
+		return "REVISION"
+	}
+	return "INSTANCE"
+}
+
+// watchColumns is the format string for the first two columns.
 const watchColumns = "%-10s  %-13s  "
 
 // quotePadded quotes cell if it has leading or trailing spaces, which would be mistaken for column
@@ -232,23 +250,20 @@ func quotePadded(cell string) string {
 
 // object returns the JSON representation of a batch. It matches the format of the admin port's
 // /watch endpoint.
-func (w *prefixWatch) object(b client.Batch) object {
+func (w *prefixWatch) object(b keyspace.Batch) object {
 	changes := make([]object, len(b.Changes))
 	for i, c := range b.Changes {
-		changes[i] = object{"kind": c.Kind.String()}
-		w.app.put(changes[i], "key", []byte(c.Key))
-		if c.Kind == client.ChangeSet {
-			w.app.put(changes[i], "value", c.Value)
-		}
+		changes[i] = w.app.entry(c.Entry, c.Kind == client.ChangeSet)
+		changes[i]["kind"] = c.Kind.String()
 	}
-	return object{"place": b.Place, "reset": b.Reset, "content": b.Content, "changes": changes}
+	return w.app.withRevision(object{"place": b.Token, "reset": b.Reset, "content": b.Content, "changes": changes}, b.Position)
 }
 
 // execute runs the --exec command for one row. The key and value are passed in the environment and
 // on standard input, never in the command string, which prevents shell injection.
 func (w *prefixWatch) execute(ctx context.Context, r watchRow) error {
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", w.command)
-	cmd.Env = append(os.Environ(), "ARAKOON_INSTANCE="+r.instance, "ARAKOON_CHANGE="+r.change, "ARAKOON_KEY="+r.key)
+	cmd.Env = append(os.Environ(), "ARAKOON_"+w.positionName()+"="+r.position, "ARAKOON_CHANGE="+r.change, "ARAKOON_KEY="+r.key)
 	cmd.Stdin = bytes.NewReader(r.value)
 	cmd.Stdout = w.app.stdout
 	cmd.Stderr = w.app.stderr

@@ -160,7 +160,10 @@ func (w *Writer) writeEtcd(ctx context.Context, items []item) error {
 		}
 	}
 	request := mvcc.Encode(txn)
-	return w.Retry(ctx, func(ctx context.Context) error { return w.Client.UpdateMVCC(ctx, request) })
+	return w.Retry(ctx, func(ctx context.Context) error {
+		_, err := w.Client.UpdateMVCC(ctx, request)
+		return err
+	})
 }
 
 // Apply executes a sequence, and retries until the timeout while the outcome is unknown. The

@@ -2,13 +2,12 @@ package bulk
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"iter"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/keyspace"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
@@ -22,14 +21,7 @@ type Reader struct {
 
 // Query executes a read-only request in the etcd key space. A refusal is returned as an mvcc.Error.
 func (r Reader) Query(ctx context.Context, request mvcc.Request) (mvcc.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
-	defer cancel()
-	encoded, err := r.Client.QueryMVCC(ctx, mvcc.Encode(request))
-	if err != nil {
-		return mvcc.Result{}, err
-	}
-	result, err := mvcc.DecodeResult(encoded)
-	return result, cmp.Or(err, result.Err())
+	return keyspace.Etcd{Client: r.Client, Timeout: r.Timeout}.Query(ctx, request)
 }
 
 // Key is a key that exists in the cluster.
@@ -41,52 +33,14 @@ type Key struct {
 // Keys iterates in ascending order over the keys that start with prefix or, if single is true, over
 // the key that equals prefix. The iteration ends after the first error.
 func (r Reader) Keys(ctx context.Context, prefix string, single bool) iter.Seq2[Key, error] {
-	if r.Etcd {
-		return r.etcdKeys(ctx, etcdSpan(prefix, single))
-	}
 	span := client.Prefix(prefix)
 	if single {
 		span = client.Between(prefix, prefix)
 	}
+	space := keyspace.New(r.Client, r.Etcd, r.Timeout)
 	return func(yield func(Key, error) bool) {
-		for name, err := range r.Client.ScanKeys(ctx, span) {
-			if !yield(Key{Name: name}, err) {
-				return
-			}
-		}
-	}
-}
-
-func etcdSpan(prefix string, single bool) mvcc.Span {
-	if single {
-		return mvcc.Span{Key: prefix}
-	}
-	const lowestKey = "\x00"
-	_, end := command.PrefixBounds(prefix)
-	return mvcc.Span{Key: cmp.Or(prefix, lowestKey), End: cmp.Or(end.Key, mvcc.NoEnd)}
-}
-
-func (r Reader) etcdKeys(ctx context.Context, span mvcc.Span) iter.Seq2[Key, error] {
-	return func(yield func(Key, error) bool) {
-		// The pages are large, because the cluster counts all remaining keys for each of them.
-		request := mvcc.Range{Span: span, Limit: 16 * maxEntries, KeysOnly: true}
-		for {
-			page, err := r.Query(ctx, request)
-			if isRefusal(err) && request.Limit > 1 {
-				request.Limit /= 2
-				continue
-			}
-			if err != nil {
-				yield(Key{}, err)
-				return
-			}
-			for _, e := range page.Entries {
-				if !yield(Key{Name: e.Key, Leased: e.Lease != 0}, nil) {
-					return
-				}
-				request.Span.Key = e.Key + "\x00"
-			}
-			if !page.More {
+		for e, err := range space.Scan(ctx, &keyspace.Scan{Span: span, KeysOnly: true, Latest: true}) {
+			if !yield(Key{Name: e.Key, Leased: e.Lease != 0}, err) {
 				return
 			}
 		}
