@@ -35,6 +35,11 @@ func TestEtcdKeys_TranscriptsAreTrueAndAWatchSurvivesAFailover(t *testing.T) {
 	require.Equal(t, want, r.ok("m13", "cut -f 2- seen"))
 }
 
+func TestEtcdKeys_ALeaseIsShownAsByEtcdctl(t *testing.T) {
+	o := (&app{}).entry(keyspace.Entry{Key: "k", Version: 1, Lease: 0x094d77aa9e38260f}, false)
+	require.Equal(t, "094d77aa9e38260f", o["lease"])
+}
+
 func TestEtcdKeys_AScanReadsLargeValuesInBothDirections(t *testing.T) {
 	r := newLoadRig(t, 0)
 	space := keyspace.New(r.client, true, defaultTimeout)
