@@ -47,6 +47,22 @@ func (v *View) AdmittedMVCC(admit func(bytes int64) bool) mvcc.Reader {
 	return &mapReader{memtable: v.mvcc, base: v.base.second(), failedReads: v.failedReads, admitLoad: admit}
 }
 
+// FirstMVCCKey returns the smallest key of the etcd key space that has the given prefix and is not
+// less than from. It reads no value and does not check permissions. It calls reserve in the same
+// way as QueryWithin, and finds no key if reserve returns false.
+func (v *View) FirstMVCCKey(prefix, from string, reserve func(bytes int) bool) (key string, found bool, err error) {
+	if v.mvcc == nil {
+		return "", false, ErrRevisionsOff
+	}
+	first := command.Including(mvcc.CurrentKey(max(prefix, from)))
+	_, last := command.PrefixBounds(mvcc.CurrentKey(prefix))
+	err = ascendKeys(v.mvcc, v.base.second(), first, last, 1, reserve, func(mapKey string) {
+		key = mapKey[len(mvcc.CurrentKey("")):]
+		found = true
+	})
+	return key, found, v.countFailure(err)
+}
+
 // features returns the names of the enabled features.
 func (v *View) features() []string {
 	if v.mvcc == nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
@@ -136,6 +137,9 @@ type Config struct {
 	// pageCache is created by the first Server and passed on by Server.Successor. The runtime would
 	// have to clear all of a second cache, which can take seconds on a busy virtual machine.
 	pageCache *tree.Cache
+	// events is also passed on by Server.Successor, so that the status page still shows what led to
+	// the reopening.
+	events *admin.Events
 }
 
 // LogComponent is the log attribute key that identifies a component of the node. The other

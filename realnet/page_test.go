@@ -6,11 +6,13 @@ import (
 	"html"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
@@ -26,6 +28,11 @@ func TestPage_ShowsTheOtherNodesUnderTLS(t *testing.T) {
 		require.True(t, strings.HasSuffix(page, "</html>\n"), page)
 		return strings.Count(page, "<dt>uptime</dt>") == 2
 	})
+	_, page := l.https(t, certificate, request{path: "/"})
+	require.Regexp(t, "</time><span>(master changed|this node is master)", page)
+	require.NotContains(t, page, "Counters since startup")
+	_, page = l.https(t, certificate, request{path: "/internals"})
+	require.Regexp(t, "(?s)Counters since startup.*</html>\n$", page)
 }
 
 func TestKeys_WithUsersTheRolesDecide(t *testing.T) {
@@ -41,11 +48,14 @@ func TestKeys_WithUsersTheRolesDecide(t *testing.T) {
 		code, page := l.https(t, certificate, r)
 		require.Equal(t, wantCode, code, page)
 		require.Contains(t, page, want)
-		require.Equal(t, want == "secret", strings.Contains(page, "secret") || strings.Contains(page, "q/k"), page)
+		require.Equal(t, want == "secret", strings.Contains(page, "secret") || strings.Contains(page, "q/k") || strings.Contains(page, "q%2fk"), page)
 	}
-	check(l.tlsOf("root"), request{path: "/keys"}, http.StatusOK, "secret")
-	check(l.tlsOf("alice"), request{path: "/keys"}, http.StatusOK, "shared")
-	check(nil, request{path: "/keys", token: token}, http.StatusOK, `href="/keys?prefix=p%2f"`)
+	check(l.tlsOf("root"), request{path: "/keys?prefix=q/"}, http.StatusOK, "secret")
+	check(l.tlsOf("root"), request{path: "/key?key=q/k"}, http.StatusOK, "secret")
+	check(l.tlsOf("alice"), request{path: "/key?key=q/other"}, http.StatusForbidden, "alice lacks the role read")
+	check(l.tlsOf("root"), request{path: "/key?key=q/k&download", host: "evil.example"}, http.StatusForbidden, "cross-site request")
+	check(l.tlsOf("alice"), request{path: "/keys?prefix=p/"}, http.StatusOK, "shared")
+	check(nil, request{path: "/keys", token: token}, http.StatusOK, `href="keys?space=native&amp;prefix=p%2f"`)
 	check(nil, request{path: "/keys?prefix=q/", token: token}, http.StatusForbidden, "alice lacks the role read")
 	check(nil, request{path: "/keys?prefix=p/&start=q", token: token}, http.StatusOK, "No keys")
 	check(l.tlsOf("outsider"), request{path: "/keys"}, http.StatusForbidden, "outsider is not a known user")
@@ -55,7 +65,7 @@ func TestKeys_WithUsersTheRolesDecide(t *testing.T) {
 
 	require.NoError(t, root.AddUser(ctx, command.Anonymous))
 	require.NoError(t, root.GrantRole(ctx, command.Anonymous, client.Grant{Role: read, Prefix: "p/"}))
-	check(nil, request{path: "/keys"}, http.StatusOK, "shared")
+	check(nil, request{path: "/keys?prefix=p/"}, http.StatusOK, "shared")
 	check(nil, request{path: "/keys", token: "wrong"}, http.StatusUnauthorized, "the token does not belong to any user")
 }
 
@@ -87,13 +97,36 @@ func TestKeys_ArePagedAndEscaped(t *testing.T) {
 	}
 	require.NoError(t, tr.client.Apply(testContext(t), s))
 	var all strings.Builder
-	for next := []string{"", "/keys?prefix=%3Ci%3E%26%FF"}; next != nil; {
-		code, page := nettest.HTTPGet(t, tr.servers[0].AdminAddr(), html.UnescapeString(next[1]))
+	for next := []string{"", "keys?prefix=%3Ci%3E%26%FF"}; next != nil; {
+		code, page := nettest.HTTPGet(t, tr.servers[0].AdminAddr(), "/"+html.UnescapeString(next[1]))
 		require.Equal(t, http.StatusOK, code, page)
 		all.WriteString(page)
 		next = regexp.MustCompile(`rel="next" href="([^"]*)"`).FindStringSubmatch(page)
 	}
 	require.Equal(t, count, strings.Count(all.String(), "<tr><td>"))
-	require.Contains(t, all.String(), `<code>&lt;i&gt;&amp;\xff #119</code></td><td><code>&lt;i&gt;\x00</code>`)
+	require.Contains(t, all.String(), `<code>&lt;i&gt;&amp;\xff #119</code></a></td><td><code>&lt;i&gt;\x00</code>`)
 	require.NotContains(t, all.String(), "<i>")
+
+	link := "/" + html.UnescapeString(regexp.MustCompile(`href="(key\?[^"]*)"`).FindStringSubmatch(all.String())[1])
+	get := func(path string, wantCode int) string {
+		t.Helper()
+		code, page := nettest.HTTPGet(t, tr.servers[0].AdminAddr(), path)
+		require.Equal(t, wantCode, code, page)
+		return page
+	}
+	page := get(link, http.StatusOK)
+	require.Contains(t, page, "3c 69 3e 00")
+	require.NotContains(t, page, "<i>")
+	require.Equal(t, "<i>\x00", get(link+"&download", http.StatusOK))
+
+	large := strings.Repeat("<i>", 1<<18)
+	require.NoError(t, tr.client.Set(testContext(t), "large", []byte(large)))
+	require.True(t, strings.Contains(get("/key?key=large", http.StatusOK), html.EscapeString(large)+"</pre>"), "the page has the whole value")
+	require.True(t, get("/key?key=large&download", http.StatusOK) == large, "the download has the whole value")
+	require.Contains(t, get("/key?key=missing&download", http.StatusNotFound), "does not exist in the native key space")
+	require.Contains(t, get("/keys?space=etcd", http.StatusNotFound), "arakoon feature enable revisions")
+	get("/keys?space=other", http.StatusBadRequest)
+	nettest.Eventually(t, "the pages have released their memory", func() bool {
+		return !slices.ContainsFunc(tr.servers[0].gate.Stats(), func(p admission.PoolStats) bool { return p.Held > 0 })
+	})
 }

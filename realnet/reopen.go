@@ -31,6 +31,7 @@ func (s *Server) Successor() (cfg Config, ok bool) {
 	cfg.EtcdListener = nil
 	cfg.recentReopens = s.reopen.request.Recent
 	cfg.pageCache = s.cfg.pageCache
+	cfg.events = s.cfg.events
 	return cfg, true
 }
 

@@ -86,8 +86,10 @@ func TestServer_ASupersededNodeKeepsItsFilesRejoinsAndReportsTheIncident(t *test
 	next.AdminListener = nettest.Listen(t, "127.0.0.1:0")
 	tr.configs[2] = next
 	cache := tr.servers[2].cfg.pageCache
+	events := tr.servers[2].cfg.events
 	tr.start(2)
 	require.Same(t, cache, tr.servers[2].cfg.pageCache, "a reopen must not allocate a second page cache")
+	require.Same(t, events, tr.servers[2].cfg.events, "a reopen must keep the events of the status page")
 	tr.converged(15)
 	nettest.Eventually(t, "the node votes again", func() bool { return tr.servers[2].Status().Vote == core.VoteCounts })
 	for _, name := range []string{"log/ID", "n2.db", "head/" + HeadFile} {

@@ -212,7 +212,10 @@ func (s *Server) start(ls *listeners) {
 	s.slots = guard.NewSlots("client", s.cfg.Limits.Connections, s.cfg.logOf(LogClients))
 	s.protection.wrap(ls, s.slots)
 	s.workers = startWorkers(s.mail.putFinished)
-	s.loop = newLoop(s.replica, s.mail, s.workers, sys.BootClock, s.cfg.logOf(LogPaxos))
+	if s.cfg.events == nil {
+		s.cfg.events = new(admin.Events)
+	}
+	s.loop = newLoop(s.replica, s.mail, s.workers, sys.BootClock, s.cfg.events.Tee(s.cfg.logOf(LogPaxos)))
 	s.loop.store = s.store
 	s.loop.setMembers = s.protection.setMembers
 	s.loop.respond = deliverResponses
@@ -272,7 +275,7 @@ func (s *Server) startServices(ls *listeners) {
 		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleInterval, Limits: c.Limits, Log: c.logOf(LogServer),
 		LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, Dialer: s.protection.clientDialer(), Gate: s.gate, ClientSlots: s.slots,
 		BackupDestination: c.BackupDestination, BackupInterval: c.BackupInterval,
-		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd), Audit: audit}, s, s.peers, s.native)
+		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd), Events: c.events, Audit: audit}, s, s.peers, s.native)
 	s.loop.flushed = s.watchers.Published
 	s.native.Start()
 	s.startEtcd(ls.etcd, audit)

@@ -148,7 +148,7 @@ const adminRequestPath = "/handover?to=n9"
 func TestAdminPort_WithoutUsers(t *testing.T) {
 	l := newSecuredCluster(t, 1, mutual)
 	alice := l.tlsOf("alice")
-	for _, path := range []string{"/", "/keys", "/statusz", "/metrics", "/debug/pprof/heap", adminRequestPath, "/readyz?verbose"} {
+	for _, path := range []string{"/", "/internals", "/keys", "/key?key=k", "/statusz", "/metrics", "/debug/pprof/heap", adminRequestPath, "/readyz?verbose"} {
 		code, body := l.https(t, nil, request{path: path})
 		require.True(t, code == http.StatusUnauthorized || path == "/readyz?verbose", "%s: %d", path, code)
 		require.NotRegexp(t, `ricky|\[.\]`, body, path)

@@ -9,14 +9,18 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
+// msgWaiting is logged whenever the reason changes why the node cannot participate fully.
+const msgWaiting = "waiting"
+
 // LogChanges compares the previous status (was) with the current status (is), and logs the changes
-// that matter to an operator. The previous status is nil on the first call.
+// that matter to an operator. The previous status is nil on the first call. The messages also
+// become the events of the status page (see Events.Tee).
 func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	if was == nil {
 		was = &replica.Status{}
 	}
 	if was.Waiting != is.Waiting && is.Waiting != "" && is.Waiting != is.Repair.Note {
-		log.Warn("waiting", "node", is.Name, "reason", is.Waiting)
+		log.Warn(msgWaiting, "node", is.Name, "reason", is.Waiting)
 	}
 	logIncidents(log, was, is)
 	logRepair(log, is.Name, "log", &was.Repair.Log, &is.Repair.Log)

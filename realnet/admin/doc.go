@@ -3,13 +3,13 @@
 // of the node's status.
 //
 //	Backend: Status, Vitals --+
-//	peer.Transport -----------+--> Server --> GET /, /keys, /watch, /statusz, /livez, /readyz, /metrics
-//	native.Server ------------+
+//	peer.Transport -----------+--> Server --> GET /, /internals, /keys, /key, /watch,
+//	native.Server ------------+                   /statusz, /livez, /readyz, /metrics
 //	Controller <------------------ Server <-- POST /handover, /locality, /members, /acknowledge, /backup
 //
 // Pages are built from the state that the node last published, so they remain available if its
-// event loop hangs. Only /keys, /watch and the full /statusz may wait for the event loop, because
-// they need a view of the state machine.
+// event loop hangs. Only the key browser, /watch and the full /statusz may wait for the event loop,
+// because they need a view of the state machine.
 //
 // The HTML status page shows the whole cluster. The admin ports of other nodes may be bound to
 // loopback, so the page sends a membership query to their client ports instead. Each response
@@ -31,5 +31,5 @@
 //	backup                      requests, status, metrics and log messages of continuous backup
 //	report, survey              reporting this node's health, and querying that of other nodes
 //	index, cards, keys, html    the HTML pages, whose templates are in the directory pages
-//	changelog                   logging changes of master, votes and membership
+//	changelog, events           logging changes of the status, and keeping them for the status page
 package admin

@@ -5,6 +5,7 @@ import (
 	"embed"
 	"fmt"
 	"html/template"
+	"io"
 	"net/http"
 	"strings"
 	"time"
@@ -17,7 +18,7 @@ import (
 var pageFiles embed.FS
 
 // templates holds the HTML pages. Each page is self-contained and uses no external resources or
-// scripts.
+// scripts. Links are relative, because "arakoon ui" serves the pages below a path of its own.
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"words":     func(s string) string { return strings.ReplaceAll(s, "_", " ") },
 	"duration":  diagnosis.Duration,
@@ -26,24 +27,40 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"bytes":     diagnosis.Bytes,
 	"size":      func(n int64) string { return diagnosis.Bytes(uint64(n)) },
 	"printable": keylist.Printable,
+	"escape":    keylist.Escape,
 }).ParseFS(pageFiles, "pages/*"))
 
-const contentSecurityPolicy = "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'"
+// ContentSecurityPolicy is sent with every HTML page. It forbids scripts and external resources.
+const ContentSecurityPolicy = "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'"
 
-// render executes the named template. An error indicates a bug in the template, and is appended to
-// the partial output.
+const htmlType = "text/html; charset=utf-8"
+
+// execute writes the output of the named template. An error indicates a bug in the template or a
+// client that has disconnected, and is appended to the partial output.
+func execute(w io.Writer, name string, data any) {
+	if err := templates.ExecuteTemplate(w, name, data); err != nil {
+		fmt.Fprintf(w, "<p>%s", template.HTMLEscapeString(err.Error()))
+	}
+}
+
+// render returns the output of the named template.
 func render(name string, data any) []byte {
 	var b bytes.Buffer
-	if err := templates.ExecuteTemplate(&b, name, data); err != nil {
-		fmt.Fprintf(&b, "<p>%s", template.HTMLEscapeString(err.Error()))
-	}
+	execute(&b, name, data)
 	return b.Bytes()
 }
 
-func writePage(w http.ResponseWriter, code int, page []byte) {
-	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.Header().Set("Content-Security-Policy", contentSecurityPolicy)
+// writeHeader begins a response that is meant for a browser.
+func writeHeader(w http.ResponseWriter, code int, contentType string) {
+	w.Header().Set("Content-Type", contentType)
+	w.Header().Set("Content-Security-Policy", ContentSecurityPolicy)
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.Header().Set("Referrer-Policy", "no-referrer") // a second URL with a long key could exceed maxHeaderBytes
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(code)
+}
+
+func writePage(w http.ResponseWriter, code int, page []byte) {
+	writeHeader(w, code, htmlType)
 	_, _ = w.Write(page) // fails only if the client has disconnected
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/chart"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 
 // indexData is the input of the status page template.
@@ -19,6 +20,7 @@ type indexData struct {
 	Cards     []card
 	Archive   []diagnosis.Fact // nil if the cluster has no backup destination
 	Charts    []chart.Chart
+	Events    []event // newest first
 	Checks    []CheckResult
 	Ready     bool
 }
@@ -37,7 +39,7 @@ func (s *Server) index(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) renderIndex(details bool) []byte {
-	d := indexData{StatusPage: s.BriefPage(), Generated: time.Now().UTC(), Charts: s.history.Charts()}
+	d := indexData{StatusPage: s.BriefPage(), Generated: time.Now().UTC(), Charts: s.history.Charts(), Events: s.cfg.Events.list(details)}
 	d.Checks, d.Ready = s.Ready(false, nil)
 	if !details {
 		d.hideDetails()
@@ -51,13 +53,35 @@ func (s *Server) renderIndex(details bool) []byte {
 	return render("status.html", &d)
 }
 
+// internals serves the page with the node's internal state and counters. It is separate from the
+// status page, whose automatic refresh would close a section that the user has unfolded.
+func (s *Server) internals(w http.ResponseWriter, _ *http.Request) {
+	writePage(w, http.StatusOK, render("internals.html", new(s.BriefPage())))
+}
+
 // sample reads the counters that the status page's charts are based on.
 func (s *Server) sample() chart.Sample {
 	now := chart.Sample{Time: time.Now()}
 	now.Updates, now.Reads = s.clients.Totals()
+	if s.cfg.EtcdStats != nil {
+		includeEtcdCalls(&now, s.cfg.EtcdStats().Methods)
+	}
 	syncs, _ := s.backend.Vitals().JobTimes[replica.JobSync].Read(now.Time)
 	now.Syncs.Include(&syncs)
 	return now
+}
+
+// includeEtcdCalls adds the calls of etcd's KV service to a sample. Every transaction counts as an
+// update.
+func includeEtcdCalls(sample *chart.Sample, methods []backend.MethodStats) {
+	for _, m := range methods {
+		switch m.Name {
+		case "KV/Put", "KV/DeleteRange", "KV/Txn":
+			sample.Updates.Include(m.Durations)
+		case "KV/Range":
+			sample.Reads.Include(m.Durations)
+		}
+	}
 }
 
 // pageLifetime is how long a rendered status page is cached.

@@ -18,10 +18,14 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/admin/internal/chart"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/keylist"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
+	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
@@ -85,13 +89,13 @@ func (replaying) PolicyPending() bool { return true }
 
 func TestKeys_AreRefusedWhileThePolicyIsPending(t *testing.T) {
 	w := httptest.NewRecorder()
-	New(Config{}, replaying{}, nil, nil).keys(w, httptest.NewRequest(http.MethodGet, "/keys", nil))
+	New(Config{}, replaying{}, nil, nil).browse(nil)(w, httptest.NewRequest(http.MethodGet, "/keys", nil))
 	require.Equal(t, http.StatusServiceUnavailable, w.Code)
 	require.Contains(t, w.Body.String(), "doesn't know the users yet")
 }
 
 func TestKeys_AWitnessHasNone(t *testing.T) {
-	_, err := New(Config{Name: "n0", Nodes: peer.Nodes{{Name: "n0", Witness: true}}}, follower{}, nil, nil).readKeys(t.Context(), nil, keylist.Request{})
+	_, err := New(Config{Name: "n0", Nodes: peer.Nodes{{Name: "n0", Witness: true}}}, follower{}, nil, nil).readKeys(t.Context(), nil, "", nil)
 	require.ErrorContains(t, err, "witness")
 }
 
@@ -107,6 +111,36 @@ func (b withKeys) LocalView() (*kvstore.View, core.Instance) {
 
 func (b withKeys) Policy() *auth.Policy { return b.store.Policy() }
 
+func TestKeys_PointToTheOtherKeySpace(t *testing.T) {
+	store := kvstore.New(kvstore.Options{})
+	_, err := store.Apply(1, core.EncodeBatch([][]byte{
+		command.Encode(command.EnableFeature{Name: command.FeatureRevisions}),
+		command.Encode(command.MVCCUpdate{Request: mvcc.Encode(mvcc.Put{Key: "app/flag", Value: []byte("on")})}),
+	}), false)
+	require.NoError(t, err)
+	s := adminFor(t, withKeys{store: store}, "", guard.DefaultHandshake)
+	for path, want := range map[string]string{
+		"/keys":                          `href="keys?space=etcd&amp;prefix=app%2f"`,
+		"/keys?space=native&prefix=app/": "The etcd key space has some.",
+		"/keys?space=native&prefix=b":    "in the native key space.</p>",
+		"/key?key=app/flag":              "It exists in the etcd key space.",
+		"/key?key=app/":                  "in the native key space.</p>",
+	} {
+		_, page := nettest.HTTPGet(t, s.Addr(), path)
+		require.Contains(t, page, want, path)
+	}
+}
+
+func TestCharts_IncludeTheCallsOfEtcdClients(t *testing.T) {
+	var one metrics.Histogram
+	one.Observe(time.Millisecond)
+	var sample chart.Sample
+	includeEtcdCalls(&sample, []backend.MethodStats{{Name: "KV/Put", Durations: &one}, {Name: "KV/Txn", Durations: &one},
+		{Name: "KV/Range", Durations: &one}, {Name: "Watch/Watch"}})
+	require.EqualValues(t, 2, sample.Updates.Timed.Count())
+	require.EqualValues(t, 1, sample.Reads.Timed.Count())
+}
+
 // Limit: Concurrent key browser requests
 func TestKeys_AScanWaitsAtTheGate(t *testing.T) {
 	store := kvstore.New(kvstore.Options{})
@@ -121,11 +155,18 @@ func TestKeys_AScanWaitsAtTheGate(t *testing.T) {
 		require.NoError(t, other.Acquire(t.Context(), 1))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		_, err := s.readKeys(ctx, remote, keylist.Request{})
+		var page keylist.Page
+		list := func(keys keylist.Reader) (err error) {
+			page, err = keys.List(keylist.Native, "", "")
+			return err
+		}
+		done, err := s.readKeys(ctx, remote, "", list)
+		done.release()
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 
 		other.Release()
-		page, err := s.readKeys(t.Context(), remote, keylist.Request{})
+		done, err = s.readKeys(t.Context(), remote, "", list)
+		done.release()
 		require.NoError(t, err)
 		require.Len(t, page.Rows, 1)
 	})

@@ -46,6 +46,7 @@ type Config struct {
 	Rules              Rules
 	TLSPorts           map[string]*tlslistener.Port // the node's TLS ports by name, used for metrics
 	EtcdStats          func() backend.Stats         // nil if the node has no etcd port
+	Events             *Events                      // shown on the status page, or nil
 	Log                *slog.Logger
 	Audit              *guard.Audit
 }
@@ -120,7 +121,9 @@ func (s *Server) routes() *http.ServeMux {
 	mux.HandleFunc("GET /livez", s.livez)
 	mux.HandleFunc("GET /readyz", s.readyz)
 	mux.HandleFunc("GET /{$}", s.page(s.index))
-	mux.HandleFunc("GET /keys", s.page(s.keys))
+	mux.HandleFunc("GET /internals", s.page(s.internals))
+	mux.HandleFunc("GET /keys", s.page(s.browse(s.keys)))
+	mux.HandleFunc("GET /key", s.page(s.browse(s.key)))
 	mux.HandleFunc("GET /watch", s.page(s.watch))
 	mux.HandleFunc("GET /metrics", s.page(s.Metrics().ServeHTTP))
 	mux.HandleFunc("GET /statusz", s.page(s.statusz))

@@ -23,7 +23,7 @@ import (
 
 // clusterCommands returns the top-level commands that query or control the cluster.
 func (a *app) clusterCommands() []*cobra.Command {
-	return []*cobra.Command{a.whoMasterCommand(), a.statusCommand(), a.dropMasterCommand(), a.pingCommand()}
+	return []*cobra.Command{a.whoMasterCommand(), a.statusCommand(), a.uiCommand(), a.dropMasterCommand(), a.pingCommand()}
 }
 
 func (a *app) whoMasterCommand() *cobra.Command {
@@ -280,8 +280,16 @@ func (a *app) printStatus(all []nodeStatus, survey *members.Survey) error {
 	if a.isJSON() {
 		return errors.Join(a.jsonList("nodes", list), err)
 	}
-	settings := slices.Concat(securityLines(survey.Protections()), leasePeriodLines(survey.LeasePeriods()), ancestryLines(all))
+	settings := slices.Concat(securityLines(survey.Protections()), leasePeriodLines(survey.LeasePeriods()), ancestryLines(all), statusPageLines(all))
 	return errors.Join(t.end(), a.printSettings(incidentLines(all)), a.printSettings(loadLines(all)), a.printSettings(backupLines(all)), a.printSettings(settings), a.printIncarnation(all), err)
+}
+
+// statusPageLines mentions "arakoon ui" if that command can reach a node from this machine.
+func statusPageLines(all []nodeStatus) []string {
+	if !slices.ContainsFunc(all, func(s nodeStatus) bool { return s.fromAdminPort }) {
+		return nil
+	}
+	return []string{"status page: run arakoon ui"}
 }
 
 // leasePeriodLines describes the lease periods of the nodes, given their names grouped by period. It

@@ -55,16 +55,53 @@ func (b *Histogram) Cumulative() (count uint64, below map[float64]uint64) {
 	return count + b.counts[boundedBuckets], below
 }
 
-// Total holds a count of operations and their total duration.
+// Count returns the number of observations.
+func (b *Histogram) Count() (count uint64) {
+	for _, n := range b.counts {
+		count += n
+	}
+	return count
+}
+
+// Since returns the observations that b has gained since it was equal to earlier.
+func (b *Histogram) Since(earlier *Histogram) Histogram {
+	gained := Histogram{Sum: b.Sum - earlier.Sum}
+	for i := range b.counts {
+		gained.counts[i] = b.counts[i] - earlier.counts[i]
+	}
+	return gained
+}
+
+// The range of the results of Histogram.Quantile.
+const (
+	MinQuantile = minBucket
+	MaxQuantile = minBucket << (boundedBuckets - 1)
+)
+
+// Quantile estimates the duration that the fraction q of the observations do not exceed, by linear
+// interpolation within a bucket. The result MinQuantile stands for that duration or less, and
+// MaxQuantile for that duration or more. The histogram must not be empty.
+func (b *Histogram) Quantile(q float64) time.Duration {
+	rank := q * float64(b.Count())
+	for i, n := range b.counts[:boundedBuckets] {
+		switch {
+		case n == 0 || rank > float64(n):
+			rank -= float64(n)
+		case i == 0:
+			return MinQuantile
+		default:
+			lower := minBucket << (i - 1) // also the width of the bucket
+			return lower + time.Duration(float64(lower)*rank/float64(n))
+		}
+	}
+	return MaxQuantile
+}
+
+// Total counts the operations of one kind.
 type Total struct {
-	Timed, Untimed uint64        // number of operations with and without a measured duration
-	Sum            time.Duration // total duration of the timed operations
+	Timed   Histogram // durations of the operations that were measured
+	Untimed uint64    // number of the other operations
 }
 
 // Include adds the observations in b to t as timed operations.
-func (t *Total) Include(b *Histogram) {
-	for _, n := range b.counts {
-		t.Timed += n
-	}
-	t.Sum += b.Sum
-}
+func (t *Total) Include(b *Histogram) { t.Timed.Merge(b) }

@@ -52,7 +52,6 @@ func startLoad(t *testing.T, c *localcluster.Cluster, rate float64, updatePercen
 		return c.Address(master), nil
 	})
 	router.Dialer = c.Dialer()
-	// These keys sort after those of storeAwkwardKeys, which must stay on the first page of /keys.
 	requests := func(b []byte, rng *rand.Rand) ([]byte, load.Shape) {
 		key := fmt.Sprintf("orders/%04d", rng.IntN(200))
 		if rng.IntN(100) < updatePercent {

@@ -5,8 +5,11 @@ package monitoring
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"testing"
 	"time"
 
@@ -74,34 +77,92 @@ func startBrowser(t *testing.T) *browser {
 type layout struct {
 	Width, Height int
 	DetailsTop    int // the offset at which the node's details begin
+	EventsTop     int // the offset at which the events begin
+	ContentHeight int // unlike Height, it can be less than the height of the window
 }
 
 const measureLayout = `({
 	width: document.documentElement.scrollWidth,
 	height: document.documentElement.scrollHeight,
 	detailsTop: (document.getElementById("details")?.offsetTop ?? 8) - 8,
+	eventsTop: (document.getElementById("events")?.offsetTop ?? 8) - 8,
+	contentHeight: document.body.offsetHeight,
 })`
 
 // open loads a page in a window and returns its dimensions.
 func (b *browser) open(t *testing.T, url string, w window) layout {
 	b.loaded = false
 	b.log = nil
-	b.call(t, "Emulation.setDeviceMetricsOverride", object{"width": w.width, "height": maxImageHeight, "deviceScaleFactor": 1, "mobile": false}, nil)
-	b.call(t, "Emulation.setEmulatedMedia", object{"features": []object{{"name": "prefers-color-scheme", "value": w.scheme}}}, nil)
+	b.resize(t, w)
 	b.call(t, "Page.navigate", object{"url": url}, nil)
 	for !b.loaded {
 		b.receive(t)
 	}
-	var measured struct{ Result struct{ Value layout } }
-	b.call(t, "Runtime.evaluate", object{"expression": measureLayout, "returnByValue": true}, &measured)
-	require.Positive(t, measured.Result.Value.Width, "the page could not be measured")
-	return measured.Result.Value
+	return b.measure(t)
 }
 
-// screenshot returns the top left part of the current page as a PNG image.
-func (b *browser) screenshot(t *testing.T, width, height int) []byte {
+func (b *browser) resize(t *testing.T, w window) {
+	b.call(t, "Emulation.setDeviceMetricsOverride", object{"width": w.width, "height": maxImageHeight, "deviceScaleFactor": 1, "mobile": false}, nil)
+	b.call(t, "Emulation.setEmulatedMedia", object{"features": []object{{"name": "prefers-color-scheme", "value": w.scheme}}}, nil)
+}
+
+// measure returns the dimensions of the current page.
+func (b *browser) measure(t *testing.T) (size layout) {
+	b.await(t, measureLayout, &size)
+	require.Positive(t, size.Width, "the page could not be measured")
+	return size
+}
+
+// await evaluates a JavaScript expression in the current page until that page has finished loading
+// and the value is neither false nor null. It decodes the value into result unless that is nil.
+func (b *browser) await(t *testing.T, expression string, result any) {
+	t.Helper()
+	params := object{"expression": `document.readyState == "complete" && (` + expression + `)`, "returnByValue": true, "awaitPromise": true}
+	require.NoError(t, harness.Poll(t.Context(), browserTimeout, func() error {
+		m := b.send(t, "Runtime.evaluate", params)
+		if m.Error != nil { // the page is being replaced
+			return errors.New(m.Error.Message)
+		}
+		var evaluated struct {
+			Result           struct{ Value json.RawMessage }
+			ExceptionDetails any
+		}
+		require.NoError(t, json.Unmarshal(m.Result, &evaluated))
+		value := evaluated.Result.Value
+		if evaluated.ExceptionDetails != nil || slices.Contains([]string{"", "false", "null"}, string(value)) {
+			return fmt.Errorf("the result is %s", m.Result)
+		}
+		if result != nil {
+			require.NoError(t, json.Unmarshal(value, result))
+		}
+		return nil
+	}), expression)
+}
+
+// awaitText waits until the page shows a text, and returns all text of the page.
+func (b *browser) awaitText(t *testing.T, text string) (all string) {
+	t.Helper()
+	b.await(t, fmt.Sprintf(`document.body.innerText.includes(%q) && document.body.innerText`, text), &all)
+	return all
+}
+
+// click follows the links with the given texts, one after the other, and returns the text of the
+// last page. It clicks again if the automatic refresh of a page has overtaken the click.
+func (b *browser) click(t *testing.T, links ...string) (text string) {
+	t.Helper()
+	for _, link := range links {
+		find := fmt.Sprintf(`[...document.links].find(a => a.innerText == %q)`, link)
+		var target string
+		b.await(t, find+".href", &target)
+		b.await(t, fmt.Sprintf(`location.href == %q || (window.clicked ??= %s.click() ?? false)`, target, find), nil)
+	}
+	return b.awaitText(t, "")
+}
+
+// screenshot returns a horizontal strip of the current page as a PNG image.
+func (b *browser) screenshot(t *testing.T, top, width, height int) []byte {
 	var shot struct{ Data []byte }
-	clip := object{"x": 0, "y": 0, "width": width, "height": height, "scale": 1}
+	clip := object{"x": 0, "y": top, "width": width, "height": height, "scale": 1}
 	b.call(t, "Page.captureScreenshot", object{"captureBeyondViewport": true, "clip": clip}, &shot)
 	return compressPNG(t, shot.Data)
 }
@@ -118,6 +179,16 @@ type message struct {
 // call sends a command and waits for its response, which it decodes into result unless that is nil.
 func (b *browser) call(t *testing.T, method string, params object, result any) {
 	t.Helper()
+	m := b.send(t, method, params)
+	require.Nil(t, m.Error, method)
+	if result != nil {
+		require.NoError(t, json.Unmarshal(m.Result, result), method)
+	}
+}
+
+// send sends a command and returns its response, which may be an error.
+func (b *browser) send(t *testing.T, method string, params object) message {
+	t.Helper()
 	b.lastID++
 	command := object{"id": b.lastID, "method": method, "params": params}
 	if b.sessionID != "" {
@@ -132,10 +203,7 @@ func (b *browser) call(t *testing.T, method string, params object, result any) {
 	for m.ID != b.lastID {
 		m = b.receive(t)
 	}
-	require.Nil(t, m.Error, method)
-	if result != nil {
-		require.NoError(t, json.Unmarshal(m.Result, result), method)
-	}
+	return m
 }
 
 // receive reads the next message, and records load and log events.

@@ -9,12 +9,13 @@
 //	make e2e SUITE=monitoring RUN=TestAlertRules/ArakoonDiskFull
 //
 // TestStatusPage renders the status page in a headless browser. It needs chromium, unshare, and
-// user namespaces. It writes the screenshots for the documents to its artifact directory, which
-// go test keeps only with the flag -artifacts. To update them, run the test without -short, so that
+// user namespaces. TestUI uses that browser through "arakoon ui", and also needs root and curl.
+// Both write the screenshots for the documents to their artifact directories, which go test keeps
+// only with the flag -artifacts. To update them, run the tests without -short, so that
 // the graphs have a minute of data, and copy the files:
 //
 //	out=$(mktemp -d)
-//	go test -tags e2e -run TestStatusPage -artifacts -outputdir $out ./cmd/arakoon/e2e/monitoring
+//	go test -tags e2e -run 'TestStatusPage|TestUI' -artifacts -outputdir $out ./cmd/arakoon/e2e/monitoring
 //	find $out -name 'status-*.png' -exec cp {} docs/images \;
 //
 // With -artifacts, the directory also has a screenshot of every complete page in every window.

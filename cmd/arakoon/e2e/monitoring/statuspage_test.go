@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -51,6 +52,7 @@ type scene struct {
 	path     string
 	headline string            // a regular expression for the page's heading
 	images   map[window]string // the names of the screenshots in docs/images
+	events   string            // the name of the screenshot of the page's events, if any
 }
 
 var scenes = []scene{
@@ -65,6 +67,11 @@ var scenes = []scene{
 		path:     "/keys",
 		headline: `^$`,
 	},
+	{name: "hostile-folder", path: "/keys?prefix=html/", headline: `^$`},
+	{name: "hostile-key", path: "/key?key=" + url.QueryEscape(hostileKey), headline: `^$`},
+	{name: "long-key", path: "/key?key=" + longKey, headline: `^$`},
+	{name: "binary-key", path: "/key?key=binary/%00%ff", headline: `^$`},
+	{name: "internals", path: "/internals", headline: `^$`},
 	{
 		name:     "disk-full",
 		enter:    fillFollowerDisk,
@@ -94,6 +101,7 @@ var scenes = []scene{
 		},
 		path:     "/",
 		headline: `^There is no master: 1 of 3 voters can vote, and a majority is 2\. Next: bring back`,
+		events:   "status-events.png",
 	},
 }
 
@@ -106,7 +114,6 @@ func TestStatusPage(t *testing.T) {
 	pages := capturePages(t)
 	b := startBrowser(t)
 	dir := t.ArtifactDir()
-	keepArtifacts := flag.Lookup("test.artifacts").Value.String() == "true"
 
 	for i, s := range scenes {
 		t.Run(s.name, func(t *testing.T) {
@@ -115,21 +122,34 @@ func TestStatusPage(t *testing.T) {
 			for _, w := range []window{wideLight, wideDark, narrowLight, narrowDark} {
 				t.Run(w.String(), func(t *testing.T) {
 					size := b.open(t, server.URL, w)
-					assert.Empty(t, b.log, "the browser's log")
-					assert.LessOrEqual(t, size.Width, w.width, "width of the page")
+					checkPage(t, b, dir, s.name, w, size)
 					if name := s.images[w]; name != "" {
-						image := b.screenshot(t, size.Width, min(size.DetailsTop, maxImageHeight))
-						assert.LessOrEqual(t, len(image), maxImageBytes, "size of %s", name)
-						require.NoError(t, os.WriteFile(filepath.Join(dir, name), image, 0o644))
+						saveImage(t, dir, name, b.screenshot(t, 0, size.Width, min(size.DetailsTop, maxImageHeight)))
 					}
-					if keepArtifacts {
-						name := fmt.Sprintf("page-%s-%s.png", s.name, w)
-						require.NoError(t, os.WriteFile(filepath.Join(dir, name), b.screenshot(t, size.Width, size.Height), 0o644))
+					if s.events != "" && w == wideLight {
+						saveImage(t, dir, s.events, b.screenshot(t, size.EventsTop, size.Width, min(size.ContentHeight-size.EventsTop, maxImageHeight)))
 					}
 				})
 			}
 		})
 	}
+}
+
+// checkPage checks that the current page fits the window and has not made the browser log anything.
+// With the flag -artifacts, it also saves a screenshot of the whole page in dir.
+func checkPage(t *testing.T, b *browser, dir, name string, w window, size layout) {
+	assert.Empty(t, b.log, "the browser's log")
+	assert.LessOrEqual(t, size.Width, w.width, "width of the page")
+	if flag.Lookup("test.artifacts").Value.String() == "true" {
+		path := filepath.Join(dir, fmt.Sprintf("page-%s-%s.png", name, w))
+		require.NoError(t, os.WriteFile(path, b.screenshot(t, 0, size.Width, size.Height), 0o644))
+	}
+}
+
+// saveImage saves a screenshot for the documents.
+func saveImage(t *testing.T, dir, name string, image []byte) {
+	assert.LessOrEqual(t, len(image), maxImageBytes, "size of %s", name)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, name), image, 0o644))
 }
 
 // capturePages returns the page of each scene. It stops the cluster afterwards, so that the
@@ -146,11 +166,11 @@ func capturePages(t *testing.T) []*page {
 		if s.enter != nil {
 			s.enter(t, c)
 		}
-		url := fmt.Sprintf("http://127.0.0.1:%d%s", c.Config().Node(c.master).AdminPort, s.path)
+		address := fmt.Sprintf("http://127.0.0.1:%d%s", c.Config().Node(c.master).AdminPort, s.path)
 		headline := regexp.MustCompile(s.headline)
 		var p *page
 		require.NoError(t, harness.Poll(t.Context(), harness.Timeout, func() error {
-			p = fetchPage(t, url)
+			p = fetchPage(t, address)
 			if !headline.MatchString(p.headline()) {
 				return fmt.Errorf("the heading %q does not match %s", p.headline(), headline)
 			}
@@ -197,14 +217,18 @@ func startPageCluster(t *testing.T) *pageCluster {
 	return &pageCluster{Cluster: c, master: master, victim: followers[1], otherFollower: followers[0]}
 }
 
+const hostileKey = "html/<script>alert(1)</script>"
+
+var longKey = "long/" + strings.Repeat("k", 300)
+
 // storeAwkwardKeys stores keys and values that the page must escape or truncate.
 func storeAwkwardKeys(t *testing.T, c *pageCluster) {
 	writer := newClient(t, c.ClientConfig())
 	ctx := t.Context()
 	require.NoError(t, writer.Set(ctx, "binary/\x00\xff", []byte{0, 1, 2, 0xfe, '\n'}))
-	require.NoError(t, writer.Set(ctx, "html/<script>alert(1)</script>", []byte(`<img src="/nowhere">`)))
+	require.NoError(t, writer.Set(ctx, hostileKey, []byte(`<img src="/nowhere">`)))
 	require.NoError(t, writer.Set(ctx, "large", make([]byte, 1<<20)))
-	require.NoError(t, writer.Set(ctx, "long/"+strings.Repeat("k", 300), bytes.Repeat([]byte("v"), 3000)))
+	require.NoError(t, writer.Set(ctx, longKey, bytes.Repeat([]byte("v"), 3000)))
 }
 
 // fillFollowerDisk leaves 28 MiB free on the victim's tmpfs, which it reaches through /proc.

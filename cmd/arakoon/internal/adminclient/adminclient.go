@@ -71,6 +71,20 @@ func Stream(ctx context.Context, cfg *config.Config, method string, n *config.No
 	return resp.Body, nil
 }
 
+// Get returns a node's response to a GET request, whatever its status. The caller must close the
+// body. An error means that the node could not be reached, and is as described for Request.
+func Get(ctx context.Context, cfg *config.Config, n *config.Node, path string) (*http.Response, error) {
+	resp, err := connect(ctx, cfg, http.MethodGet, n, path)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode == http.StatusMisdirectedRequest || resp.StatusCode == http.StatusUpgradeRequired {
+		_, err := readResponse(n, resp)
+		return nil, err
+	}
+	return resp, nil
+}
+
 func connect(ctx context.Context, cfg *config.Config, method string, n *config.Node, path string) (*http.Response, error) {
 	if n.AdminPort == 0 {
 		return nil, fmt.Errorf("node %s: %w", n.Name, ErrNoAdminPort)
@@ -116,6 +130,11 @@ func send(ctx context.Context, dialer certs.Dialer, cfg *config.Config, method s
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, http.NoBody)
 	if err != nil {
 		return nil, err
+	}
+	// The node refuses host names that it does not know, such as an alias that only this machine
+	// uses. NodeHeader identifies the node instead.
+	if net.ParseIP(host) == nil {
+		req.Host = "localhost"
 	}
 	req.Header.Set(admin.ClusterHeader, cfg.ClusterID)
 	if hasCertificate := dialer.TLS != nil && cfg.TLS.Cert != ""; cfg.Token != "" && !hasCertificate {

@@ -3,6 +3,7 @@ package chart
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +19,8 @@ type Chart struct {
 	Top, Middle string // labels of the vertical axis, including the unit
 	Span        string // time covered by the horizontal axis, for example "30 min"
 	Line, Area  string
+	// A latency chart plots the 99th percentile. These fields add the mean.
+	LatestMean, MeanLine string
 }
 
 // A point is the value computed for the interval between two samples.
@@ -28,17 +31,22 @@ type point struct {
 
 // A quantity defines how a chart's values are computed from two samples and how they are formatted.
 type quantity struct {
-	value  func(before, now metrics.Total, elapsed time.Duration) float64
-	format func(float64) string
-	minTop float64 // lower bound for the maximum of the vertical axis
+	value        measure
+	mean         measure // nil if the chart has only one line
+	format       func(float64) string
+	formatLatest func(float64) string // formats Chart.Latest
+	minTop       float64              // lower bound for the maximum of the vertical axis
 }
 
+// A measure computes the value of an interval, or NaN if the interval has none.
+type measure func(before, now metrics.Total, elapsed time.Duration) float64
+
 var (
-	rate         = quantity{perSecond, formatRate, 2}
-	meanDuration = quantity{meanSeconds, formatSeconds, 2e-6}
+	rate    = quantity{value: perSecond, format: formatRate, formatLatest: formatRate, minTop: 2}
+	latency = quantity{value: p99Seconds, mean: meanSeconds, format: formatSeconds, formatLatest: formatQuantile, minTop: 2e-6}
 )
 
-// Charts returns six charts: the rate and the mean latency of updates, reads and log syncs, in that
+// Charts returns six charts: the rate and the latency of updates, reads and log syncs, in that
 // order.
 func (h *History) Charts() []Chart {
 	samples := h.spaced()
@@ -46,44 +54,53 @@ func (h *History) Charts() []Chart {
 	reads := func(s *Sample) metrics.Total { return s.Reads }
 	syncs := func(s *Sample) metrics.Total { return s.Syncs }
 	return []Chart{
-		rate.chart("Updates", samples, updates), meanDuration.chart("Update latency", samples, updates),
-		rate.chart("Reads", samples, reads), meanDuration.chart("Read latency", samples, reads),
-		rate.chart("Log syncs", samples, syncs), meanDuration.chart("Sync latency", samples, syncs),
+		rate.chart("Updates", samples, updates), latency.chart("Update latency", samples, updates),
+		rate.chart("Reads", samples, reads), latency.chart("Read latency", samples, reads),
+		rate.chart("Log syncs", samples, syncs), latency.chart("Sync latency", samples, syncs),
 	}
 }
 
 func (q quantity) chart(title string, samples []Sample, total func(*Sample) metrics.Total) Chart {
-	c := Chart{Title: title}
+	points := q.value.points(samples, total)
+	var means []point
+	if q.mean != nil {
+		means = q.mean.points(samples, total)
+	}
 	top := q.minTop
 	span := time.Minute
-	points := q.points(samples, total)
-	for _, p := range points {
+	for _, p := range slices.Concat(points, means) {
 		span = max(span, p.age)
-		c.Latest = ""
 		if !math.IsNaN(p.value) {
 			top = max(top, p.value)
-			c.Latest = q.format(p.value)
 		}
 	}
 	top = roundUp(top)
-	c.Top = q.format(top)
-	c.Middle = q.format(top / 2)
-	c.Span = formatNumber(span.Minutes()) + " min"
-	c.draw(points, top, span)
+	c := Chart{Title: title, Top: q.format(top), Middle: q.format(top / 2), Span: formatNumber(span.Minutes()) + " min",
+		Latest: latest(points, q.formatLatest), LatestMean: latest(means, q.format)}
+	c.Line, c.Area = draw(points, top, span)
+	c.MeanLine, _ = draw(means, top, span)
 	return c
 }
 
-func (q quantity) points(samples []Sample, total func(*Sample) metrics.Total) (points []point) {
+// latest formats the value of the last interval. It returns "" if that interval has no value.
+func latest(points []point, format func(float64) string) string {
+	if len(points) == 0 || math.IsNaN(points[len(points)-1].value) {
+		return ""
+	}
+	return format(points[len(points)-1].value)
+}
+
+func (m measure) points(samples []Sample, total func(*Sample) metrics.Total) (points []point) {
 	for i := 1; i < len(samples); i++ {
 		before, now := &samples[i-1], &samples[i]
-		points = append(points, point{samples[len(samples)-1].Time.Sub(now.Time), q.value(total(before), total(now), now.Time.Sub(before.Time))})
+		points = append(points, point{samples[len(samples)-1].Time.Sub(now.Time), m(total(before), total(now), now.Time.Sub(before.Time))})
 	}
 	return points
 }
 
-// draw sets the SVG paths c.Line and c.Area. An interval without a value leaves a gap, and an
-// isolated value is drawn as a dot.
-func (c *Chart) draw(points []point, top float64, span time.Duration) {
+// draw returns the SVG paths of a line and of the area below it. An interval without a value leaves
+// a gap, and an isolated value is drawn as a dot.
+func draw(points []point, top float64, span time.Duration) (linePath, areaPath string) {
 	var line, area strings.Builder
 	absent := func(i int) bool { return i < 0 || i == len(points) || math.IsNaN(points[i].value) }
 	for i, p := range points {
@@ -101,19 +118,27 @@ func (c *Chart) draw(points []point, top float64, span time.Duration) {
 			area.WriteString("V100Z")
 		}
 	}
-	c.Line = line.String()
-	c.Area = area.String()
+	return line.String(), area.String()
 }
 
 func perSecond(before, now metrics.Total, elapsed time.Duration) float64 {
-	return float64(now.Timed+now.Untimed-before.Timed-before.Untimed) / max(elapsed, time.Millisecond).Seconds()
+	return float64(now.Timed.Count()+now.Untimed-before.Timed.Count()-before.Untimed) / max(elapsed, time.Millisecond).Seconds()
 }
 
 func meanSeconds(before, now metrics.Total, _ time.Duration) float64 {
-	if now.Timed == before.Timed {
+	timed := now.Timed.Since(&before.Timed)
+	if timed.Count() == 0 {
 		return math.NaN()
 	}
-	return (now.Sum - before.Sum).Seconds() / float64(now.Timed-before.Timed)
+	return timed.Sum.Seconds() / float64(timed.Count())
+}
+
+func p99Seconds(before, now metrics.Total, _ time.Duration) float64 {
+	timed := now.Timed.Since(&before.Timed)
+	if timed.Count() == 0 {
+		return math.NaN()
+	}
+	return timed.Quantile(0.99).Seconds()
 }
 
 // roundUp rounds v up to 1, 2, 4, 6 or 8 times a power of ten, so that both the result and its half
@@ -143,6 +168,17 @@ func formatSeconds(s float64) string {
 		return formatNumber(s*1e3) + " ms"
 	}
 	return formatNumber(s*1e6) + " µs"
+}
+
+// formatQuantile is like formatSeconds, but marks the values at which a histogram ends.
+func formatQuantile(s float64) string {
+	switch {
+	case s <= metrics.MinQuantile.Seconds():
+		return "≤ " + formatSeconds(s)
+	case s >= metrics.MaxQuantile.Seconds():
+		return "≥ " + formatSeconds(s)
+	}
+	return formatSeconds(s)
 }
 
 // formatNumber rounds v to one decimal place if it is below 10, and to an integer otherwise.

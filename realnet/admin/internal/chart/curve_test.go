@@ -15,8 +15,9 @@ func historyOf(updates ...int) *History {
 	h.put(s)
 	for _, n := range updates {
 		s.Time = s.Time.Add(samplePeriod)
-		s.Updates.Timed += uint64(n)
-		s.Updates.Sum += time.Duration(n) * 3 * time.Millisecond
+		for range n {
+			s.Updates.Timed.Observe(3 * time.Millisecond)
+		}
 		h.put(s)
 	}
 	return h
@@ -26,9 +27,31 @@ func TestCharts(t *testing.T) {
 	charts := historyOf(300, 0, 450).Charts()
 	require.Equal(t, Chart{Title: "Updates", Latest: "150/s", Top: "200/s", Middle: "100/s", Span: "1 min",
 		Line: "M90.0 50.0L90.0 50.0L95.0 100.0L100.0 25.0", Area: "M90.0 100L90.0 50.0L95.0 100.0L100.0 25.0V100Z"}, charts[0])
-	require.Equal(t, []string{"3 ms", "4 ms", "M90.0 25.0L90.0 25.0M100.0 25.0L100.0 25.0"}, []string{charts[1].Latest, charts[1].Top, charts[1].Line},
+	require.Equal(t, []string{"3 ms", "4 ms", "M90.0 25.0L90.0 25.0M100.0 25.0L100.0 25.0"}, []string{charts[1].LatestMean, charts[1].Top, charts[1].MeanLine},
 		"an interval without updates has no latency")
 	require.Empty(t, new(History).Charts()[0].Line)
+}
+
+func TestCharts_ShowThe99thPercentileOfEachInterval(t *testing.T) {
+	var s Sample
+	h := &History{}
+	h.put(s)
+	interval := func(durations map[time.Duration]int) Chart {
+		for d, n := range durations {
+			for range n {
+				s.Reads.Timed.Observe(d)
+			}
+		}
+		s.Time = s.Time.Add(samplePeriod)
+		h.put(s)
+		return h.Charts()[3]
+	}
+	require.Equal(t, "≥ 8.2 s", interval(map[time.Duration]int{time.Minute: 500}).Latest)
+	c := interval(map[time.Duration]int{time.Millisecond: 980, 100 * time.Millisecond: 20})
+	require.Equal(t, "96 ms", c.Latest, "the middle of the bucket from 64 to 128 ms")
+	require.Equal(t, "3 ms", c.LatestMean)
+	require.Equal(t, "≤ 250 µs", interval(map[time.Duration]int{time.Microsecond: 995, time.Second: 5}).Latest)
+	require.Empty(t, interval(nil).Latest)
 }
 
 // Limit: Samples in the status page charts

@@ -1,16 +1,20 @@
-// Package keylist reads pages of keys for the key browser. The work per page is bounded. Queries
-// run on behalf of a user, so the store enforces that user's roles.
+// Package keylist reads folders and keys of both key spaces for the key browser. A folder is a
+// prefix that ends with a slash. The work per page is bounded, and a user learns nothing about the
+// keys that it may not read, including the names of their folders.
 //
-// The file keylist.go reads the pages, and printable.go converts arbitrary bytes to displayable
-// text.
+// The file keylist.go reads the pages, space.go accesses the two key spaces, and printable.go
+// converts arbitrary bytes to displayable text.
 package keylist
 
 import (
 	"errors"
+	"slices"
+	"strings"
 
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
 // Limits on the work done for one page.
@@ -19,45 +23,51 @@ const (
 	// maxKeyBytes limits the total size of the keys on a page. The key that exceeds the limit is
 	// the last one included.
 	maxKeyBytes   = 256 << 10
-	maxValueBytes = 64 << 10 // longer values are not read
+	maxValueBytes = 64 << 10 // longer values are not read for a listing
 	maxSkipped    = 100_000  // maximum number of deleted entries to skip
-	maxStartBytes = 1 << 10  // maximum length of Page.Next, which must fit in a URL
+	maxCrumbs     = 16       // maximum length of the result of Crumbs
 )
 
-// View is the subset of kvstore.View's methods that this package uses. Its queries are subject to
-// the access policy.
-type View interface {
-	Policy() *auth.Policy
-	QueryWithin(q command.Query, reserve func(bytes int) bool) command.QueryResult
-}
+// Limits on the keys in links. A byte can take three characters in a URL, and the admin port limits
+// the size of a request.
+const (
+	maxFolderBytes = 1 << 10 // later slashes do not begin a folder
+	maxStartBytes  = 2 << 10 // maximum length of Page.Next
+	maxLinkBytes   = 4 << 10 // longer keys have no page of their own
+)
 
-// A Request selects a page of keys.
-type Request struct {
+// A Reader reads one view on behalf of a user. Its methods return a *command.Error with CodeDenied
+// if the user lacks a role, and kvstore.ErrRevisionsOff if the etcd key space is not enabled.
+type Reader struct {
+	View *kvstore.View
 	User string // command.Anonymous for an unauthenticated caller
-	// Prefix selects the keys to list. If it is empty, the first prefix on which the user has a
-	// role is used, or all keys if there is no such prefix.
-	Prefix string
-	Start  string // inclusive lower bound for the keys on the page
+	// Charge is called like the reserve function of kvstore.View.QueryWithin. If it returns false,
+	// the Reader stops, and the caller must discard the result.
+	Charge func(bytes int) bool
 }
 
-// A Page is a sequence of consecutive keys that share a prefix.
+// A Page is a sequence of consecutive keys and folders that share a prefix.
 type Page struct {
-	Prefix   string
-	Prefixes []string // prefixes on which the user has a role
-	Rows     []Row
-	Next     string // Request.Start for the next page, or "" on the last page
+	Rows []Row
+	Next string // start of the next page, or "" on the last page
 }
 
-// A Row holds one key and the beginning of its value.
+// A Row is a folder, or a key with the beginning of its value.
 type Row struct {
-	Key, Value string // escaped and truncated by Printable
-	Size       int64  // length of the value in bytes
-	Unread     bool   // true if the value was too large to read
+	Name   string // the part of the key after the page's folder, converted by Printable
+	Path   string // the whole key or the folder's prefix, or "" if TooLong is true
+	Folder bool
+	// The following fields apply only to keys.
+	TooLong bool   // true if the key does not fit in a link
+	Value   string // converted by Printable
+	Size    int64  // see Entry.Size
+	Unread  bool   // true if the value was too large to read
 }
 
-// Prefixes returns the prefixes on which a user has a role. The user can read all of them, because
-// every role includes read access.
-func Prefixes(p *auth.Policy, user string) (prefixes []string) {
+// Prefixes returns the prefixes on which a user has a role, sorted, without those that lie within
+// another. The user can read all of them, because every role includes read access.
+func Prefixes(p *auth.Policy, user string) []string {
+	var prefixes []string
 	for _, u := range p.Users(user) {
 		if u.Name == user {
 			for _, g := range u.Grants {
@@ -65,88 +75,188 @@ func Prefixes(p *auth.Policy, user string) (prefixes []string) {
 			}
 		}
 	}
-	return prefixes
-}
-
-// Read returns the requested page of keys. If the store rejects a query, the error is a
-// *command.Error. After any error, only the page's Prefix and Prefixes are set.
-func Read(v View, r Request) (Page, error) {
-	p := Page{Prefix: r.Prefix, Prefixes: Prefixes(v.Policy(), r.User)}
-	if p.Prefix == "" && len(p.Prefixes) > 0 {
-		p.Prefix = p.Prefixes[0]
-	}
-	keys, more, err := listKeys(v, r.User, p.Prefix, r.Start)
-	if err != nil {
-		return p, err
-	}
-	rows := make([]Row, len(keys))
-	for i, key := range keys {
-		if rows[i], err = readRow(v, r.User, key); err != nil {
-			return p, err
+	slices.Sort(prefixes)
+	var outermost []string
+	for _, prefix := range prefixes {
+		if len(outermost) == 0 || !strings.HasPrefix(prefix, outermost[len(outermost)-1]) {
+			outermost = append(outermost, prefix)
 		}
 	}
-	p.Rows = rows
-	if more {
-		p.Next = startAfter(keys[len(keys)-1])
+	return outermost
+}
+
+// readable returns the disjoint prefixes that cover the user's keys with the given prefix, sorted.
+func (r Reader) readable(prefix string) ([]string, error) {
+	policy := r.View.Policy()
+	denied := policy.Require(r.User, command.Grant{Role: command.RoleRead, Prefix: prefix})
+	if denied == nil {
+		return []string{prefix}, nil
 	}
-	return p, nil
+	within := slices.DeleteFunc(Prefixes(policy, r.User), func(granted string) bool { return !strings.HasPrefix(granted, prefix) })
+	if len(within) == 0 {
+		return nil, denied
+	}
+	return within, nil
+}
+
+func (r Reader) source(space Space) source {
+	if space == Etcd {
+		return etcdSource{r.View, r.User}
+	}
+	return nativeSource{r.View, r.User}
+}
+
+// List returns the page of keys and folders with the given prefix that begins at the key start.
+func (r Reader) List(space Space, prefix, start string) (Page, error) {
+	readable, err := r.readable(prefix)
+	if err != nil {
+		return Page{}, err
+	}
+	l := lister{source: r.source(space), charge: r.Charge, readable: readable}
+	return l.page(prefix, start)
+}
+
+// HasKeys reports whether the user can read a key with the given prefix. It returns false if the
+// search fails.
+func (r Reader) HasKeys(space Space, prefix string) bool {
+	readable, _ := r.readable(prefix) // empty after an error
+	l := lister{source: r.source(space), charge: r.Charge, readable: readable}
+	_, err := l.seek("")
+	return err == nil
+}
+
+// Exists reports whether a key exists and the user can read it. It returns false if the search fails.
+func (r Reader) Exists(space Space, key string) bool {
+	l := lister{source: r.source(space), charge: r.Charge, readable: []string{key}}
+	first, err := l.seek(key)
+	return err == nil && first == key
+}
+
+// Get returns the entry of a key with its whole value, or ErrNotFound. The value remains valid after
+// the view has been released.
+func (r Reader) Get(space Space, key string) (Entry, error) {
+	e, err := r.source(space).get(key, r.Charge)
+	if err != nil || e.Lease == 0 {
+		return e, err
+	}
+	lease, err := mvcc.ReadLease(r.View.MVCC(), int64(e.Lease))
+	e.LeaseTTL = lease.TTL
+	return e, err
+}
+
+// A lister reads one page. It seeks once for each row, so the size of a folder does not matter.
+type lister struct {
+	source   source
+	charge   func(bytes int) bool
+	readable []string // the prefixes that remain to be searched, sorted
+
+	keyBytes, skipped int // key bytes found and deleted entries skipped so far
+	exhausted         bool
 }
 
 var errSkipped = errors.New("too many keys in this range were deleted recently: use a longer prefix, or try again after the next checkpoint")
 
-// listKeys returns the keys of a page. If it succeeds and more is true, keys is not empty.
-func listKeys(v View, user, prefix, start string) (keys []string, more bool, err error) {
-	_, last := command.PrefixBounds(prefix)
-	var b budget
-	q := command.Range{First: command.Including(max(prefix, start)), Last: last, Max: maxRows + 1}
-	a, err := query(v, user, q, b.reserve)
-	if err == nil && b.exhausted && len(a.Keys) == 0 {
-		err = errSkipped
+func (l *lister) page(prefix, start string) (Page, error) {
+	var p Page
+	from := command.Including(start)
+	for from.Some {
+		key, err := l.seek(from.Key)
+		switch {
+		case errors.Is(err, ErrNotFound):
+			return p, nil
+		case l.exhausted && len(p.Rows) > 0, err == nil && len(p.Rows) == maxRows:
+			p.Next = fitStart(from.Key)
+			return p, nil
+		case err != nil:
+			return Page{}, err
+		}
+		row, err := l.row(prefix, key)
+		if err != nil {
+			return Page{}, err
+		}
+		p.Rows = append(p.Rows, row)
+		if row.Folder {
+			_, from = command.PrefixBounds(row.Path)
+		} else {
+			from = command.Including(key + "\x00")
+		}
 	}
-	return a.Keys[:min(len(a.Keys), maxRows)], b.exhausted || len(a.Keys) > maxRows, err
+	return p, nil
 }
 
-// budget tracks the key bytes returned and the deleted entries skipped while listing one page.
-type budget struct {
-	bytes, skipped int
-	exhausted      bool
+// seek returns the smallest readable key that is not less than from, or ErrNotFound. The argument
+// must not decrease from one call to the next.
+func (l *lister) seek(from string) (string, error) {
+	for ; len(l.readable) > 0; l.readable = l.readable[1:] {
+		key, err := l.source.first(l.readable[0], from, l.reserve)
+		if l.exhausted {
+			return "", errSkipped
+		}
+		if !errors.Is(err, ErrNotFound) {
+			return key, err
+		}
+		l.exhausted = !l.charge(0) // a user can have thousands of prefixes without keys
+	}
+	return "", ErrNotFound
 }
 
-func (b *budget) reserve(bytes int) bool {
-	b.exhausted = b.bytes > maxKeyBytes || b.skipped >= maxSkipped
+func (l *lister) reserve(bytes int) bool {
+	l.exhausted = l.exhausted || l.keyBytes > maxKeyBytes || l.skipped >= maxSkipped || !l.charge(bytes)
 	if bytes == kvstore.ReserveLongScan {
-		b.skipped += kvstore.LongScanEntries
+		l.skipped += kvstore.LongScanEntries
 	} else {
-		b.bytes += bytes
+		l.keyBytes += bytes
 	}
-	return !b.exhausted
+	return !l.exhausted
 }
 
-func readRow(v View, user, key string) (Row, error) {
-	row := Row{Key: Printable(key)}
-	a, err := query(v, user, command.Get{Key: key}, func(bytes int) bool {
+// row returns the row that represents key on the page of prefix.
+func (l *lister) row(prefix, key string) (Row, error) {
+	nameAt := strings.LastIndexByte(prefix, '/') + 1
+	if slash := strings.IndexByte(key[len(prefix):], '/'); slash >= 0 && len(prefix)+slash < maxFolderBytes {
+		folder := strings.Clone(key[:len(prefix)+slash+1]) // the key may be much longer
+		return Row{Name: Printable(folder[nameAt:]), Path: folder, Folder: true}, nil
+	}
+	row := Row{Name: Printable(key[nameAt:]), TooLong: len(key) > maxLinkBytes}
+	if !row.TooLong {
+		row.Path = key
+	}
+	e, err := l.source.get(key, func(bytes int) bool {
 		row.Size = int64(bytes)
 		row.Unread = bytes > maxValueBytes
-		return !row.Unread
+		return !row.Unread && l.charge(bytes)
 	})
-	row.Value = Printable(string(a.Value))
+	if row.Unread {
+		return row, nil
+	}
+	row.Size = e.Size
+	row.Value = Printable(string(e.Value))
 	return row, err
 }
 
-func query(v View, user string, q command.Query, reserve func(bytes int) bool) (command.QueryResult, error) {
-	a := v.QueryWithin(command.QueryAs{User: user, Query: q}, reserve)
-	if a.Code != command.CodeOK {
-		return a, &command.Error{Code: a.Code, Message: a.Message}
+// fitStart shortens the start of the next page so that it fits in a URL. The next page then skips
+// all keys that share the first maxStartBytes bytes.
+func fitStart(start string) string {
+	if len(start) <= maxStartBytes {
+		return start
 	}
-	return a, nil
+	_, end := command.PrefixBounds(start[:maxStartBytes])
+	return end.Key
 }
 
-// startAfter returns the start key of the page that follows key. If key is too long to fit in a
-// URL, the next page skips all keys that share its first maxStartBytes bytes.
-func startAfter(key string) string {
-	if len(key) < maxStartBytes {
-		return key + "\x00"
+// Crumbs returns the folders that contain a key or prefix, outermost first, and the rest of the path
+// after them. The first crumb stands for several folders if the path is very deep.
+func Crumbs(path string) (crumbs []Row, rest string) {
+	var ends []int
+	for i := range min(len(path), maxFolderBytes) {
+		if path[i] == '/' {
+			ends = append(ends, i+1)
+		}
 	}
-	_, end := command.PrefixBounds(key[:maxStartBytes])
-	return end.Key
+	begin := 0
+	for _, end := range ends[max(len(ends)-maxCrumbs, 0):] {
+		crumbs = append(crumbs, Row{Name: Printable(path[begin:end]), Path: path[:end], Folder: true})
+		begin = end
+	}
+	return crumbs, path[begin:]
 }
