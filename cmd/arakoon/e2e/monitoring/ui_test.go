@@ -119,7 +119,7 @@ func TestUI(t *testing.T) {
 		require.Contains(t, b.click(t, master), "as seen by "+master)
 		c.KillNodes(master)
 		b.awaitText(t, "because the chosen node is not available")
-		require.Regexp(t, "master changed|this node is master", b.awaitText(t, master+" has been down"))
+		require.Regexp(t, "(?i)master changed|this node is master", b.awaitText(t, master+" has been down"))
 		b.log = nil
 		b.click(t, "Keys", "app/")
 		checkPage(t, b, dir, "failover", wideLight, b.measure(t))
