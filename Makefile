@@ -14,6 +14,10 @@ SUITE =
 # JOBS is the number of processes that the simulator and the fuzzer run at once.
 export JOBS ?= 2
 
+# All targets compile with the same flags, so that they share the build cache. -trimpath extends that
+# to clones in other directories. Omitting the information for debuggers saves a tenth of the time.
+export GOFLAGS := $(shell go env GOFLAGS) -trimpath -gcflags=github.com/openvstorage/arakoon-go/...=-dwarf=false -ldflags=-w
+
 .PHONY: help build dev check test lint cover fuzz sim explore mutants tla e2e bench release ci nightly
 
 help: ## List the targets

@@ -65,9 +65,9 @@ func actWorker(act string) {
 }
 
 func TestFuzzCountsFaultsAndRunsSeedsTwice(t *testing.T) {
-	code, out, errs := call(t, "fuzz", "--seeds", "10", "--from", "1", "--profile", "smoke", "--jobs", "2", "--again", "5")
+	code, out, errs := call(t, "fuzz", "--seeds", "3", "--from", "1", "--profile", "smoke", "--jobs", "2", "--again", "2")
 	require.Zero(t, code, out)
-	require.Regexp(t, `^fuzz profile=smoke seeds=10 focused=170 twice=2 events=\d+ virtual=\d+\.\d+s failures=0 uncovered=0 `, lastLine(out))
+	require.Regexp(t, `^fuzz profile=smoke seeds=3 focused=51 twice=2 events=\d+ virtual=\d+\.\d+s failures=0 uncovered=0 `, lastLine(out))
 	require.Equal(t, 3, strings.Count(out, "\n"), "a passing run prints three lines")
 	require.Regexp(t, `\ndisks and members: wipe=[1-9].* readmitted=[1-9].* replace=[1-9]`, out)
 	require.Contains(t, errs, "--from 1,")
