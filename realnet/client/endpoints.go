@@ -60,8 +60,9 @@ type identity struct {
 }
 
 var (
-	errUnidentified = errors.New("the node closed the connection without reporting its cluster ID: it runs release 0.1.0 or older, it has just stopped, or this is not its client_port")
-	errNoName       = errors.New("the node does not report its name, so it must be configured with its name")
+	errUnidentified   = errors.New("the node closed the connection without reporting its cluster ID: it runs release 0.1.0 or older, it has just stopped, or this is not its client_port")
+	errSilentEndpoint = errors.New("timed out waiting for a response: the node hangs, or this is another port than its client_port, such as the etcd port")
+	errNoName         = errors.New("the node does not report its name, so it must be configured with its name")
 )
 
 // otherClusterError indicates that a node belongs to another cluster than the Client.
@@ -358,7 +359,7 @@ func (c *Client) exchange(p endpoint, request []byte, read func(*bufio.Reader) (
 	case err == io.EOF, errors.Is(err, syscall.ECONNRESET):
 		id.err = errClosedBeforeResponse
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		id.err = errStalled
+		id.err = errSilentEndpoint
 	case err != nil:
 		id.err = fmt.Errorf("reading response: %w", err)
 	case reply.Err != nil && reply.Err.Code == command.CodeUserHookNotFound:

@@ -114,6 +114,7 @@ func isDiskFull(err error) bool {
 // error message already contains one.
 func nextStep(err error) string {
 	var call *client.Error
+	var mistake *certs.Error
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		return "read the key to check whether the update was applied before you retry it"
@@ -121,6 +122,8 @@ func nextStep(err error) string {
 		return "connect with a certificate (--tls-cert), or on a cluster without TLS with an existing file that holds a user's token (--token-file)"
 	case errors.Is(err, client.ErrDenied):
 		return "your user name is the name in your certificate (--tls-cert); an admin can add the user (user add) and grant roles (role grant)"
+	case errors.Is(err, client.ErrTLS) && errors.As(err, &mistake) && mistake.Reason == certs.PeerUsesTLS:
+		return "to connect with TLS, pass the cluster's CA certificate with --tls-ca-cert and your own certificate with --tls-cert"
 	case errors.Is(err, client.ErrWrongCluster):
 		return "check --endpoints and --cluster, or " + envEndpoints + " and " + envCluster
 	case errors.Is(err, client.ErrNoClusterID):
