@@ -35,7 +35,7 @@ configure:* | [2-9]:) upgrade=true ;;
 esac
 
 add_user
-$upgrade || echo "arakoon: no node was started. Next: systemctl enable --now arakoon (starts a single node unless /etc/arakoon.ini exists)"
+$upgrade || echo "arakoon: no node was started. Next: arakoon install FILE.bundle --start (with --new-cluster for a new cluster), or for a single node: systemctl enable --now arakoon"
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload
   ! $upgrade || restart_if_spared
