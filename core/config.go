@@ -48,6 +48,9 @@ type Config struct {
 	// in the format of Incarnation.String. The node then never bootstraps a new cluster, even if
 	// all disks are empty.
 	ClusterIncarnation string
+	// ExplicitBootstrap prevents this node from taking part in bootstrapping a new cluster until it
+	// gets the input AllowBootstrap. The node can still join an existing cluster.
+	ExplicitBootstrap bool
 	// LeasePeriod is the length of the lease that this node requests as master. It determines how
 	// soon a failed master is replaced. The nodes of a cluster may use different periods.
 	LeasePeriod time.Duration

@@ -25,6 +25,8 @@ type (
 	// BootstrapWithout is an admin request to bootstrap the cluster without waiting for the named
 	// voters.
 	BootstrapWithout struct{ Names []string }
+	// AllowBootstrap lets a node with Config.ExplicitBootstrap take part in bootstrapping a cluster.
+	AllowBootstrap struct{}
 	// HandOver asks the master to transfer leadership to the node To, or to the most suitable node
 	// if To is NoSeat. The result is reported in an Outcome with the same RequestID.
 	HandOver struct {
@@ -89,6 +91,7 @@ func (Durable) isInput()          {}
 func (Applied) isInput()          {}
 func (DropMaster) isInput()       {}
 func (BootstrapWithout) isInput() {}
+func (AllowBootstrap) isInput()   {}
 func (HandOver) isInput()         {}
 func (Maintenance) isInput()      {}
 func (Waive) isInput()            {}

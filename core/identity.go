@@ -25,6 +25,8 @@ type identity struct {
 	electionQuorum Quorum
 	// joins is set if the node started with an existing state machine but no log.
 	joins bool
+	// forbidden is set if the node needs the input AllowBootstrap and has not received it.
+	forbidden bool
 
 	// pending and pendingAdopted are new values for genesis and adopted that have been appended to
 	// the log. They take effect once the append at pendingPosition is durable.
@@ -49,6 +51,7 @@ func (id *identity) allAdopted() bool {
 
 func (n *Node) restoreIdentity(r Restored) error {
 	n.identity = identity{adopted: r.Adopted, joins: r.Genesis == nil && (r.Joins || r.Commit > 0), blankIncarnations: make([]Incarnation, len(n.cfg.Seats)), probeAt: n.now}
+	n.identity.forbidden = n.cfg.ExplicitBootstrap
 	for _, name := range n.cfg.BootstrapWithout {
 		seat, err := n.cfg.seatOf(name)
 		if err != nil {
@@ -142,6 +145,13 @@ func (n *Node) blank() bool {
 	return n.identity.genesis == nil && n.identity.pending == nil && n.cfg.ClusterIncarnation == "" && !n.identity.joins
 }
 
+// MayBootstrap reports whether this node is blank and has the operator's permission, if it needs one.
+func (n *Node) MayBootstrap() bool { return n.blank() && !n.identity.forbidden }
+
+// NeedsBootstrapPermission reports whether only the lack of the input AllowBootstrap keeps this node
+// from taking part in bootstrapping a cluster.
+func (n *Node) NeedsBootstrapPermission() bool { return n.blank() && n.identity.forbidden }
+
 // LacksLog reports whether this node started with an existing state machine but no log, and has not
 // yet rejoined a cluster.
 func (n *Node) LacksLog() bool { return n.identity.joins && n.identity.genesis == nil }
@@ -184,7 +194,7 @@ func (n *Node) probeAll() {
 // replyWithIdentity sends this node's Identity to the incarnation that sent env. The response waits
 // for the fsync, because it describes durable state.
 func (n *Node) replyWithIdentity(env *Envelope) {
-	identity := &Identity{Blank: n.blank(), Voters: n.voterHash(), Genesis: n.identity.genesis, Adopted: n.identity.adopted}
+	identity := &Identity{Blank: n.MayBootstrap(), Voters: n.voterHash(), Genesis: n.identity.genesis, Adopted: n.identity.adopted}
 	probe, asks := env.Msg.(*Probe)
 	if asks {
 		identity.ProcessID = probe.ProcessID
@@ -270,7 +280,7 @@ func (n *Node) noteBlank(from Seat, inc Incarnation, voters uint64) {
 // those nodes would bootstrap a new, empty cluster while the remaining node still held the data.
 func (n *Node) tryGenesis() {
 	want := n.cfg.voters() &^ n.identity.bootstrapWithout
-	if !n.blank() || !want.Has(n.cfg.Self) || want&(1<<n.cfg.Self-1) != 0 {
+	if !n.MayBootstrap() || !want.Has(n.cfg.Self) || want&(1<<n.cfg.Self-1) != 0 {
 		return
 	}
 	if 2*want.Len() <= n.cfg.voters().Len() {

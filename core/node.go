@@ -128,6 +128,8 @@ func (n *Node) Step(now Time, in Input) *Effects {
 // state machine as a whole.
 func (n *Node) onRareInput(in Input) {
 	switch in := in.(type) {
+	case AllowBootstrap:
+		n.identity.forbidden = false
 	case HandOver:
 		n.onHandOver(in)
 	case Maintenance:

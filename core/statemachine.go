@@ -177,6 +177,9 @@ type LeaderTasks interface {
 	// History returns the size in bytes of the history of old versions as of the last Observe, and
 	// whether this node compacts it automatically when it is the master.
 	History() (bytes uint64, compacts bool)
+	// HoldsUpdates reports whether the master must propose no client updates, because an update from
+	// Updates has to be applied before them.
+	HoldsUpdates() bool
 	// Lead is called when this node has acquired or regained the master lease in ballot b, after
 	// Observe has processed the first entry of that ballot. The methods below are called only while
 	// the node holds that lease.

@@ -64,6 +64,9 @@ type Options struct {
 	Revisions lessor.Retention
 	// EnableRevisions makes this node enable the MVCC store when it is master.
 	EnableRevisions bool
+	// InitialAdmin, if not empty, is the user that this node adds before any client's update when it
+	// is the master of a cluster without users.
+	InitialAdmin string
 
 	// OpenDamaged makes Open accept a damaged store file, so that the caller can replace it. The file
 	// is left in place, and the Store is halted (see Store.Halted). If no checkpoint can be loaded,
@@ -181,6 +184,7 @@ func New(opts Options) *Store {
 func newStore(opts Options) *Store {
 	s := &Store{opts: opts, chain: newChainHasher(), changes: changefeed.NewRecorder(opts.HistoryBytes)}
 	s.lessor = lessor.New(opts.Revisions, func() uint64 { return s.fingerprints.of(s.Policy()) })
+	s.lessor.AddInitialAdmin(opts.InitialAdmin)
 	if opts.EnableRevisions {
 		s.lessor.EnableAs(func() string { return s.Policy().Admin() })
 	}

@@ -109,6 +109,12 @@ func (s *Server) Acknowledge(done func(error)) {
 	}, func(r *replica.Replica, now core.Time, tag any) { r.Acknowledge(now, tag) })
 }
 
+// AllowBootstrap lets a node with Config.ExplicitBootstrap take part in bootstrapping a cluster until
+// it is restarted.
+func (s *Server) AllowBootstrap(done func(error)) {
+	s.submitAdmin(done, func(r *replica.Replica, now core.Time, tag any) { r.AllowBootstrap(now, tag) })
+}
+
 // Checkpoint writes the applied state to the store file.
 func (s *Server) Checkpoint(done func(error)) {
 	s.submitAdmin(done, func(r *replica.Replica, _ core.Time, tag any) { r.Checkpoint(tag) })

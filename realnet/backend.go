@@ -47,8 +47,11 @@ func (s *Server) Version() byte { return s.loop.published.Load().Protocol.Versio
 func (s *Server) Policy() *auth.Policy { return s.store.Policy() }
 
 // PolicyPending reports whether TLS is enabled and the node is still catching up after startup.
-// During that time, Policy may be stale and may even predate the creation of the first user.
-func (s *Server) PolicyPending() bool { return s.protection.files != nil && s.loop.starting.Load() }
+// During that time, Policy may be stale and may even predate the creation of the first user. It also
+// reports true until Config.InitialAdmin has been added, so that a new cluster is never open.
+func (s *Server) PolicyPending() bool {
+	return s.protection.files != nil && s.loop.starting.Load() || s.cfg.InitialAdmin != "" && s.Policy().Open()
+}
 
 // Protection describes the node's TLS configuration and any ways in which the node is unprotected.
 func (s *Server) Protection() client.Protection { return s.protection.describe(s.Policy()) }

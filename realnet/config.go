@@ -33,6 +33,12 @@ type Config struct {
 	// when that cluster was bootstrapped, as shown in the status. If it is empty, the node may join
 	// any cluster or bootstrap a new one.
 	ClusterIncarnation string
+	// ExplicitBootstrap lets this node bootstrap a cluster only if its log directory contains the
+	// file replica.NewClusterMarker, or after a call to Server.AllowBootstrap.
+	ExplicitBootstrap bool
+	// InitialAdmin, if not empty, is the user that the master adds before any client's update if the
+	// cluster has no users. It requires TLS with client certificates.
+	InitialAdmin string
 
 	// Home is the node's data directory. TLogDir is the log directory, either absolute or relative
 	// to Home, and defaults to Home.
@@ -251,7 +257,8 @@ func (c *Config) self() int { return c.Nodes.Index(c.Name) }
 // coreConfig returns the core.Config for this node.
 func (c *Config) coreConfig(seed uint64) core.Config {
 	cc := core.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Self: core.Seat(c.self()), LeasePeriod: c.LeasePeriod,
-		DiskTimeout: c.DiskTimeout, Alpha: core.DefaultAlpha, Seed: seed, BootstrapWithout: c.BootstrapWithout, Rule: c.Rule, StableFor: c.StableFor, CatchUpOnly: c.CatchUpOnly}
+		DiskTimeout: c.DiskTimeout, Alpha: core.DefaultAlpha, Seed: seed, BootstrapWithout: c.BootstrapWithout, Rule: c.Rule, StableFor: c.StableFor, CatchUpOnly: c.CatchUpOnly,
+		ExplicitBootstrap: c.ExplicitBootstrap}
 	for i, n := range c.Nodes {
 		if n.Name == c.Master {
 			cc.Masters = cc.Masters.With(core.Seat(i))

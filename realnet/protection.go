@@ -224,7 +224,7 @@ func (p *protection) describe(policy *auth.Policy) client.Protection {
 	if p.exposesPasswords(policy) {
 		d.Open = append(d.Open, warnPlaintextPasswords)
 	}
-	if open && p.files != nil {
+	if open && p.files != nil && p.cfg.InitialAdmin == "" {
 		d.Open = append(d.Open, p.withoutUsers())
 	}
 	if st := p.certificate.Load(); st != nil {

@@ -35,7 +35,7 @@ func (s *Server) watchProtection() {
 		}
 		// Wait until the node has caught up, because unapplied entries may create users.
 		if st := s.Status(); st.Master != "" && st.Applied >= st.HighestKnownCommit {
-			l.noteUsers(s.Policy().Open(), p.withoutUsers())
+			l.noteUsers(s.Policy().Open() && s.cfg.InitialAdmin == "", p.withoutUsers())
 			l.notePasswords(p.exposesPasswords(s.Policy()))
 		}
 		select {

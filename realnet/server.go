@@ -153,6 +153,7 @@ func (s *Server) openStore() (*kvstore.Store, error) {
 		MemtablesPerPoint: uint64(s.cfg.Limits.MemoryDivisor), HistoryBytes: kvstore.DefaultHistoryBytes / s.cfg.Limits.MemoryDivisor}
 	opts.OpenDamaged = true
 	opts.EnableRevisions = s.cfg.EnableEtcd
+	opts.InitialAdmin = s.cfg.InitialAdmin
 	opts.Revisions.Age = s.cfg.HistoryAge
 	opts.Revisions.Bytes = s.cfg.HistoryBytes
 	store, err := kvstore.Open(opts)
@@ -271,7 +272,8 @@ func (s *Server) startServices(ls *listeners) {
 		Witness: c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.logOf(LogClients), Audit: audit,
 		Gate: s.gate, Watchers: s.watchers, Slots: s.slots, MaxValueBytes: c.MaxValueBytes, Reporting: c.Reporting,
 		Singleton: s.singleton, Members: func() client.Membership { return s.admin.Membership() }}, s, ls.client)
-	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Name: c.Name, Release: c.Release,
+	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, ExplicitBootstrap: c.ExplicitBootstrap, InitialAdmin: c.InitialAdmin,
+		Name: c.Name, Release: c.Release,
 		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleInterval, Limits: c.Limits, Log: c.logOf(LogServer),
 		LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, Dialer: s.protection.clientDialer(), Gate: s.gate, ClientSlots: s.slots,
 		BackupDestination: c.BackupDestination, BackupInterval: c.BackupInterval,

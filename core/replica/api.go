@@ -115,8 +115,8 @@ type Output struct {
 }
 
 // JobKind selects the worker goroutine on which a Job runs. Jobs of the same kind run in order. At
-// most one job of each kind is outstanding, except for JobRead, and for free space checks and writes
-// of the incident file, which use JobMaintenance.
+// most one job of each kind is outstanding, except for JobRead, and for free space checks, writes of
+// the incident file and the removal of the NewClusterMarker, which use JobMaintenance.
 type JobKind uint8
 
 // These are the kinds of jobs that a Replica can start.

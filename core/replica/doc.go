@@ -96,6 +96,7 @@
 //	leadertasks.go  timer-driven work of the master, such as expiring client leases
 //	clock.go        choosing the stamps of entries from the voters' wall clocks
 //	open.go         Config, recovery and Close
+//	bootstrap.go    the one-time permission to bootstrap a cluster
 //	checkpoint.go   freeze points and checkpoints
 //	maintenance.go  compressing and removing old log segments
 //	space.go        handling low disk space

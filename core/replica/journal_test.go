@@ -377,6 +377,7 @@ func (*journal) LeaderTasks() core.LeaderTasks { return noLeaderTasks{} }
 type noLeaderTasks struct{}
 
 func (noLeaderTasks) History() (uint64, bool)                        { return 0, true }
+func (noLeaderTasks) HoldsUpdates() bool                             { return false }
 func (noLeaderTasks) LimitHistory(uint64, byte)                      {}
 func (noLeaderTasks) Observe(core.Time)                              {}
 func (noLeaderTasks) Lead(core.Time, core.Ballot)                    {}

@@ -18,6 +18,7 @@ import (
 //   - Core.NewCluster and Core.ProcessID, from Rand, if they are zero.
 //   - Core.Functions, from the state machine.
 //   - Core.AwaitVoters, which is always set.
+//   - Core.ExplicitBootstrap, which is cleared if Dir contains the NewClusterMarker.
 type Config struct {
 	Core           core.Config
 	Dir            string // TLog directory, relative to the root of the Disk
@@ -207,6 +208,13 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	}
 	opened.Restored.Joins = opened.StoreKept || incidents.file.joins
 	opened.Restored.Committed = chosenValue(log, opened.Restored.Commit)
+	marked, err := findMarker(d, cfg.Dir)
+	if err != nil {
+		return nil, err
+	}
+	if marked {
+		cfg.Core.ExplicitBootstrap = false
+	}
 	node, err := core.New(cfg.Core, opened.Restored, now)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfiguration, err)
@@ -214,6 +222,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	r := &Replica{cfg: cfg, node: node, disk: d, log: log, sm: sm, recovery: opened.Report,
 		output: &Output{}, spareOutput: &Output{}, nodeWake: now, syncMarkerAt: core.Never}
 	r.incidents = incidents
+	r.marker = marker{present: marked, retryAt: now}
 	r.reopening.openedAt = now
 	r.proposals.init()
 	r.queue.init(&r.cfg.Limits)

@@ -145,7 +145,7 @@ func (r *Replica) checkCalls(functions []string) error {
 // has free slots. It never waits for a batch to fill up.
 func (r *Replica) propose(now core.Time) {
 	r.queue.admitWaiting(now)
-	for len(r.queue.requests) > 0 && r.mayPropose() {
+	for len(r.queue.requests) > 0 && r.mayPropose() && !r.leaderTasks.HoldsUpdates() {
 		k, bytes := r.queue.batch(r.log.StepBytes(core.MaxBatchBytes))
 		stamp := r.logTime(now)
 		size := core.BatchBytes(k, bytes)

@@ -63,6 +63,7 @@ type Replica struct {
 	stopping  stopping
 	reopening reopening
 	incidents incidents
+	marker    marker
 	// runningJobs is the number of jobs that have been started and not yet passed to Finish.
 	runningJobs int
 	// verdict is the last result of the digest comparison with peers. It is kept to detect changes.
@@ -229,7 +230,7 @@ func (r *Replica) nextWake() core.Time {
 	syncAt, blocked := r.syncDue()
 	failed := r.stopping.failure != nil
 	wake = min(wake, r.leaderTasksDue(), r.replayDue(), r.incidentWriteDue(), r.joinDue(), r.repairDue())
-	wake = min(wake, r.chosenReadsDue(), r.holdAnnouncementDue())
+	wake = min(wake, r.chosenReadsDue(), r.holdAnnouncementDue(), r.markerRemovalDue())
 	switch {
 	case r.quiescing(), failed && blocked:
 		// No further timer is needed, because a finished job or a heartbeat from the new master
@@ -371,6 +372,7 @@ func (r *Replica) startJobs(now core.Time) {
 		return
 	}
 	r.startIncidentWrite(now)
+	r.startMarkerRemoval(now)
 	r.startSync(now)
 	if r.stopping.failure != nil { // the next master may still need entries from this node
 		r.startFeeds(now)

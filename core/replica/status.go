@@ -299,6 +299,8 @@ func (r *Replica) waitingFor() string {
 		return "this node cannot be elected because the ballot numbers are exhausted: move the data to a new cluster"
 	case r.node.Role() == core.RoleBlank && r.cfg.Core.ClusterIncarnation != "":
 		return "this node's log directory is empty although cluster_incarnation refers to an existing cluster: check that its disk is mounted. The node joins as soon as a member listed in its configuration file is up (arakoon member ls -o ini prints the current configuration). A new member must first be added with arakoon member add"
+	case r.node.NeedsBootstrapPermission():
+		return whyNoBootstrap
 	case r.node.LacksLog():
 		return "this node has a store and an empty log directory: check that the log's disk is mounted. The node joins as soon as a node of the store's cluster is up. " +
 			"If the logs of a majority are lost, keep the store files, stop the nodes and run arakoon cluster recover on the one with the newest store"

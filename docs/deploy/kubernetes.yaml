@@ -64,10 +64,13 @@ data:
     cluster_id = arakoon
     lease_period_ms = 750
     enable_etcd = true
+    # Pods with empty volumes wait for "arakoon cluster bootstrap" instead of creating a new cluster.
+    explicit_bootstrap = true
+    initial_admin = admin
     tls_ca_cert = /etc/arakoon-tls/ca.crt
     tls_service = true
     tls_service_validate_peer = true
-    # These files are not in the Secret, so commands run in a pod use a node's certificate instead.
+    # Commands that run in a pod use this certificate, or a node's if it is not in the Secret.
     tls_cert = /etc/arakoon-tls/admin.crt
     tls_key = /etc/arakoon-tls/admin.key
 

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -40,6 +41,9 @@ type RestoreOptions struct {
 	Admin   string
 	NoUsers bool
 	TLS     bool
+	// InitialAdmin is the user that the new cluster's master would add to a state without users. If it is
+	// not empty, it is the default for Admin, and NoUsers is refused.
+	InitialAdmin string
 
 	Progress Progress // may be nil
 }
@@ -85,6 +89,8 @@ type Restored struct {
 	Result
 	Point       archive.Point
 	Revocations Revocations
+	// FirstAdmin is the user that was added because the backup had none, or empty.
+	FirstAdmin string
 }
 
 // BeginRestore locks the founder's directories and makes the checks that need no pass over the backup.
@@ -148,21 +154,27 @@ func (r *Restore) checkOptions() error {
 func (r *Restore) firstPolicy(users int) (*auth.Policy, error) {
 	o := &r.opts
 	chosen := o.Admin != "" || o.NoUsers
+	admin := cmp.Or(o.Admin, o.InitialAdmin)
 	switch {
 	case users > 0 && chosen:
 		return nil, fmt.Errorf("%w: the backup has users, which a restore always keeps. Next: omit --admin and --no-users", ErrUsers)
-	case users == 0 && !chosen && o.TLS:
+	case users > 0:
+		return nil, nil
+	case o.NoUsers && o.InitialAdmin != "":
+		return nil, fmt.Errorf("%w: the nodes would add the user %s when they start. Next: omit --no-users, or remove initial_admin from the configuration file of every node", ErrUsers, o.InitialAdmin)
+	case admin == "" && !chosen && o.TLS:
 		return nil, fmt.Errorf("%w: the backup has no users, so every client that can connect would have full access, although the configuration uses TLS. "+
 			"Next: pass --admin NAME with the name in your certificate and add the other users afterwards, or pass --no-users", ErrUsers)
-	case o.Admin == "":
+	case admin == "":
 		return nil, nil
-	case o.Admin == command.Anonymous:
-		return nil, fmt.Errorf("%w: %s represents all unauthenticated clients and cannot be an admin. Next: pass --admin with the name in your certificate", ErrUsers, o.Admin)
+	case admin == command.Anonymous:
+		return nil, fmt.Errorf("%w: %s represents all unauthenticated clients and cannot be an admin. Next: pass --admin with the name in your certificate", ErrUsers, admin)
 	}
-	policy, err := (*auth.Policy)(nil).Apply(o.Admin, command.AddUser{Name: o.Admin})
+	policy, err := (*auth.Policy)(nil).Apply(admin, command.AddUser{Name: admin})
 	if err != nil {
 		return nil, fmt.Errorf("%w: --admin: %w", ErrUsers, err)
 	}
+	r.result.FirstAdmin = admin
 	return policy, nil
 }
 

@@ -145,6 +145,20 @@ func (s *Server) authorizeAdmin(r *http.Request) (user string, err error) {
 	return user, policy.Require(user, command.Grant{Role: command.RoleAdmin})
 }
 
+// authorizeBootstrap is like authorizeAdmin for a node that has no cluster, and therefore no users
+// yet. It accepts the future admin. It also accepts nodes, because their machines have no other
+// certificate, and because a node's certificate already allows its holder to act as a peer.
+func (s *Server) authorizeBootstrap(r *http.Request) (user string, err error) {
+	if s.cfg.InitialAdmin == "" {
+		return s.authorizeAdmin(r)
+	}
+	user, err = s.identify(r)
+	if err != nil || user == s.cfg.InitialAdmin || tlslistener.Describe(connectionOf(r).Conn).Identity.Node {
+		return user, err
+	}
+	return user, command.Errorf(command.CodeDenied, "only %s or a node may bootstrap the cluster", s.cfg.InitialAdmin)
+}
+
 // An adminHandler serves an authorized admin request. It is responsible for completing the audit
 // entry o and recording it.
 type adminHandler func(w http.ResponseWriter, r *http.Request, o guard.AuditEntry)
@@ -152,12 +166,20 @@ type adminHandler func(w http.ResponseWriter, r *http.Request, o guard.AuditEntr
 // privileged wraps an admin handler with authorization and protection against cross-site request
 // forgery. Denied requests are recorded in the audit log.
 func (s *Server) privileged(action string, do adminHandler) http.HandlerFunc {
+	serve := s.audited(action, s.authorizeAdmin, do)
 	return func(w http.ResponseWriter, r *http.Request) {
 		if s.backend.PolicyPending() {
 			http.Error(w, native.MsgReplaying, http.StatusServiceUnavailable)
 			return
 		}
-		user, err := s.authorizeAdmin(r)
+		serve(w, r)
+	}
+}
+
+// audited is like privileged, but leaves the decision entirely to authorize.
+func (s *Server) audited(action string, authorize func(*http.Request) (user string, err error), do adminHandler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		user, err := authorize(r)
 		if err == nil {
 			err = s.checkSite(r)
 		}

@@ -47,6 +47,8 @@ type Controller interface {
 	// ChangeMembers starts or continues a membership change. While the change is in progress, done
 	// receives a *replica.Pending error that describes its state.
 	ChangeMembers(o core.MemberRequest, done func(error))
+	// AllowBootstrap lets an empty node take part in bootstrapping a new cluster.
+	AllowBootstrap(done func(error))
 	// Acknowledge durably clears the node's incidents.
 	Acknowledge(done func(error))
 	// InitArchive makes the master create or adopt the marker of its backup destination.

@@ -86,7 +86,8 @@ func describeFile(cfg *Config, ms *core.Membership) client.NodeFile {
 		}
 	}
 	return client.NodeFile{Cluster: cfg.ClusterIncarnation, Datacentre: self.Datacentre, Witness: self.Witness, MessagingPort: self.MessagingPort,
-		MayFound: cfg.ClusterIncarnation == "" && !self.Learner && others > 0 && 2*others >= len(ms.Voters)}
+		ExplicitBootstrap: cfg.ExplicitBootstrap,
+		MayFound:          cfg.ClusterIncarnation == "" && !cfg.ExplicitBootstrap && !self.Learner && others > 0 && 2*others >= len(ms.Voters)}
 }
 
 func describeMember(cfg *Config, st *replica.Status, m *core.Member) client.Member {

@@ -80,6 +80,11 @@ func (s *Server) handOver(w http.ResponseWriter, r *http.Request, o guard.AuditE
 	s.execute(w, r, o, func(done func(error)) { s.backend.HandOver(to, done) })
 }
 
+// bootstrap handles POST /bootstrap, which lets an empty node take part in bootstrapping a cluster.
+func (s *Server) bootstrap(w http.ResponseWriter, r *http.Request, o guard.AuditEntry) {
+	s.execute(w, r, o, s.backend.AllowBootstrap)
+}
+
 // locality handles POST /locality?datacentre=NAME&waived=BOOL. With waived=true, updates no longer
 // need an acknowledgement from that datacentre. With waived=false, they need it again.
 func (s *Server) locality(w http.ResponseWriter, r *http.Request, o guard.AuditEntry) {

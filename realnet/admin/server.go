@@ -30,25 +30,30 @@ type Config struct {
 	// ClusterIncarnation is the random ID, generated at bootstrap, of the cluster that this node
 	// must belong to. It is empty if the configuration file does not specify one.
 	ClusterIncarnation string
-	Name               string // name of this node, which must be in Nodes
-	Release            string // version number of the binary
-	Nodes              peer.Nodes
-	ReadOnly           bool
-	LiveWithin         time.Duration // /livez fails if the event loop stalls for longer than this
-	LeasePeriod        time.Duration
-	DiskTimeout        time.Duration
-	BackupDestination  string // empty if the node has none
-	BackupInterval     time.Duration
-	Dialer             certs.Dialer // used to connect to the client ports of other nodes
-	Limits             guard.Limits // resource limits, with defaults already filled in
-	Gate               *guard.Gate  // admits the reads of the key browser, and provides metrics
-	ClientSlots        *guard.Slots // connection slots of the client ports, used for metrics and readiness
-	Rules              Rules
-	TLSPorts           map[string]*tlslistener.Port // the node's TLS ports by name, used for metrics
-	EtcdStats          func() backend.Stats         // nil if the node has no etcd port
-	Events             *Events                      // shown on the status page, or nil
-	Log                *slog.Logger
-	Audit              *guard.Audit
+	// ExplicitBootstrap is true if the configuration alone never lets the node bootstrap a cluster.
+	ExplicitBootstrap bool
+	// InitialAdmin is the user that becomes the admin of a new cluster, or empty if there is none.
+	InitialAdmin string
+
+	Name              string // name of this node, which must be in Nodes
+	Release           string // version number of the binary
+	Nodes             peer.Nodes
+	ReadOnly          bool
+	LiveWithin        time.Duration // /livez fails if the event loop stalls for longer than this
+	LeasePeriod       time.Duration
+	DiskTimeout       time.Duration
+	BackupDestination string // empty if the node has none
+	BackupInterval    time.Duration
+	Dialer            certs.Dialer // used to connect to the client ports of other nodes
+	Limits            guard.Limits // resource limits, with defaults already filled in
+	Gate              *guard.Gate  // admits the reads of the key browser, and provides metrics
+	ClientSlots       *guard.Slots // connection slots of the client ports, used for metrics and readiness
+	Rules             Rules
+	TLSPorts          map[string]*tlslistener.Port // the node's TLS ports by name, used for metrics
+	EtcdStats         func() backend.Stats         // nil if the node has no etcd port
+	Events            *Events                      // shown on the status page, or nil
+	Log               *slog.Logger
+	Audit             *guard.Audit
 }
 
 // Server reports the status of one node. After Start, it also serves the status over HTTP and
@@ -127,6 +132,7 @@ func (s *Server) routes() *http.ServeMux {
 	mux.HandleFunc("GET /watch", s.page(s.watch))
 	mux.HandleFunc("GET /metrics", s.page(s.Metrics().ServeHTTP))
 	mux.HandleFunc("GET /statusz", s.page(s.statusz))
+	mux.HandleFunc("POST /bootstrap", s.audited("bootstrap", s.authorizeBootstrap, s.requireCluster(s.bootstrap)))
 	mux.HandleFunc("POST /handover", s.privileged("hand over", s.requireCluster(s.handOver)))
 	mux.HandleFunc("POST /locality", s.privileged("locality", s.requireCluster(s.locality)))
 	mux.HandleFunc("POST /acknowledge", s.privileged("acknowledge", s.requireCluster(s.acknowledge)))

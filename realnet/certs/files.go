@@ -166,6 +166,11 @@ func readText(path string) (string, error) {
 	return string(b), err
 }
 
+// Parse returns the certificates in the contents of PEM files. The paths are used only in errors.
+func Parse(p Paths, ca, cert, key []byte) (*Bundle, error) {
+	return p.parse(content{ca: string(ca), cert: string(cert), key: string(key)})
+}
+
 func (p Paths) parse(c content) (*Bundle, error) {
 	authorities, err := parsePEM([]byte(c.ca))
 	if err != nil {

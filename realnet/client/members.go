@@ -79,6 +79,8 @@ type NodeFile struct {
 	// MayFound is true if starting this configuration with empty directories could bootstrap a
 	// second cluster while the existing cluster keeps running.
 	MayFound bool `json:"may_found"`
+	// ExplicitBootstrap is true if the file alone never lets the node bootstrap a cluster.
+	ExplicitBootstrap bool `json:"explicit_bootstrap,omitempty"`
 }
 
 // Find returns the member with the given name, or nil if there is none.

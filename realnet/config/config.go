@@ -18,12 +18,17 @@ type Config struct {
 	// when that cluster was bootstrapped. If it is empty, the nodes may join any cluster with the
 	// same cluster_id or bootstrap a new one.
 	ClusterIncarnation string
-	LeasePeriod        time.Duration
-	DiskTimeout        time.Duration // 0 for the default
-	TLogMaxEntries     int           // maximum entries per log segment, or 0 for no limit
-	TLogMaxSize        int64         // maximum bytes per log segment, or 0 for the default
-	Nodes              []Node        // nodes in the order of the cluster option, followed by any other learners
-	MaxValueBytes      int           // values of this length or more are refused (0 for the default)
+	// ExplicitBootstrap prevents empty nodes from bootstrapping a cluster without an operator's
+	// permission.
+	ExplicitBootstrap bool
+	// InitialAdmin is the user that the master adds if the cluster has no users, or empty.
+	InitialAdmin   string
+	LeasePeriod    time.Duration
+	DiskTimeout    time.Duration // 0 for the default
+	TLogMaxEntries int           // maximum entries per log segment, or 0 for no limit
+	TLogMaxSize    int64         // maximum bytes per log segment, or 0 for the default
+	Nodes          []Node        // nodes in the order of the cluster option, followed by any other learners
+	MaxValueBytes  int           // values of this length or more are refused (0 for the default)
 
 	TLS TLS
 	// Token identifies a client that has no certificate. It is not read from the configuration file.

@@ -36,17 +36,29 @@ func (c *Config) dialer(encrypted bool) (certs.Dialer, error) {
 }
 
 // borrowCertificate falls back to a node's certificate if the configured client certificate does
-// not exist on this machine. This allows all machines to share one configuration file without
-// copying the administrator's key to the nodes.
+// not exist on this machine, or if its key belongs to another user. This allows all machines to share
+// one configuration file without giving the administrator's key to the nodes.
 func (c *Config) borrowCertificate() {
-	if _, err := os.Stat(c.TLS.Cert); c.TLS.Cert == "" || !errors.Is(err, fs.ErrNotExist) {
+	_, err := os.Stat(c.TLS.Cert)
+	missing := errors.Is(err, fs.ErrNotExist)
+	if c.TLS.Cert == "" || !missing && !errors.Is(probeFile(c.TLS.Key), fs.ErrPermission) {
 		return
 	}
 	for _, n := range c.Nodes {
-		if _, err := os.Stat(n.TLSKey); err == nil {
+		// A node's key that cannot be read still gives a better error than a missing certificate.
+		if err := probeFile(n.TLSKey); err == nil || missing && errors.Is(err, fs.ErrPermission) {
 			c.TLS.Cert = n.TLSCert
 			c.TLS.Key = n.TLSKey
 			return
 		}
 	}
+}
+
+// probeFile returns an error if the file at path cannot be opened for reading.
+func probeFile(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return f.Close()
 }

@@ -25,8 +25,15 @@ func OpenText(path string) (*Text, error) {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }()
+	return readText(f, path)
+}
+
+// ParseText is like OpenText for the contents of a file. The file name is used in errors.
+func ParseText(text, name string) (*Text, error) { return readText(strings.NewReader(text), name) }
+
+func readText(r io.Reader, name string) (*Text, error) {
 	var text strings.Builder
-	parsed, err := Parse(io.TeeReader(f, &text), path)
+	parsed, err := Parse(io.TeeReader(r, &text), name)
 	if err != nil {
 		return nil, err
 	}
@@ -83,4 +90,16 @@ func Check(text, name string) (*Config, []Warning, error) {
 		return nil, nil, err
 	}
 	return loadServer(f)
+}
+
+// CheckClient is like Check for a client configuration. Unlike LoadClient, it does not replace a
+// client certificate that is missing on this machine.
+func CheckClient(text, name string) (*Config, []Warning, error) {
+	f, err := Parse(strings.NewReader(text), name)
+	if err != nil {
+		return nil, nil, err
+	}
+	l := loader{file: f, client: true}
+	cfg, err := l.clientConfig()
+	return cfg, l.sortedWarnings(), err
 }

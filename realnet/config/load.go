@@ -36,6 +36,9 @@ func LoadClient(location string) (*Config, []Warning, error) {
 	}
 	l := loader{file: f, client: true}
 	cfg, err := l.clientConfig()
+	if err == nil {
+		cfg.borrowCertificate()
+	}
 	return cfg, l.sortedWarnings(), err
 }
 

@@ -31,6 +31,7 @@ func (l *loader) serverConfig() (*Config, error) {
 	l.backup(cfg, global)
 	l.checkGlobal(cfg, global)
 	l.tls(cfg, global)
+	l.initialAdmin(cfg, global)
 	l.roles(cfg, global)
 	l.checkAddresses(cfg)
 	l.checkValues(cfg)
@@ -56,7 +57,6 @@ func (l *loader) clientConfig() (*Config, error) {
 	if l.err != nil {
 		return nil, l.err
 	}
-	cfg.borrowCertificate()
 	return cfg, nil
 }
 
@@ -78,6 +78,7 @@ func (l *loader) global() (*Config, *Section) {
 		l.fail(l.line(global, "cluster_incarnation"), ExitConfig, fmt.Sprintf("cluster_incarnation = %s: must be 8 lower-case hexadecimal digits", cfg.ClusterIncarnation),
 			"copy the line that arakoon status prints, or remove this line until the cluster has been bootstrapped")
 	}
+	cfg.ExplicitBootstrap = l.bool(global, "explicit_bootstrap")
 	names := l.list(global, "cluster")
 	if len(names) == 0 {
 		l.missing(global, "cluster")

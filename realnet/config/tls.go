@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -57,6 +58,22 @@ func (l *loader) tls(cfg *Config, global *Section) {
 	}
 	l.checkTLS(cfg, global)
 }
+
+// initialAdmin reads the option initial_admin. The TLS options must have been read.
+func (l *loader) initialAdmin(cfg *Config, global *Section) {
+	cfg.InitialAdmin = l.string(global, "initial_admin")
+	line := l.line(global, "initial_admin")
+	switch name := cfg.InitialAdmin; {
+	case name == "":
+	case !cfg.TLS.ValidateService:
+		l.fail(line, ExitConfig, "initial_admin needs tls_service_validate_peer = true, because only a certificate can identify that user", "enable TLS, or remove this line")
+	case !userName.MatchString(name) || name == "anonymous" || cfg.Node(name) != nil:
+		l.fail(line, ExitConfig, fmt.Sprintf("initial_admin = %s: not a valid user name, or the name of a node", name), "write the name in the administrator's certificate")
+	}
+}
+
+// userName matches names that are valid both for a user and for a certificate.
+var userName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.@-]{0,63}$`)
 
 func (c *Config) nodesHaveCertificates() bool {
 	return slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.TLSCert != "" })

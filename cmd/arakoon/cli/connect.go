@@ -196,7 +196,16 @@ func (a *app) connected(cfg *config.Config, f func(c *client.Client, cfg *config
 		return err
 	}
 	defer func() { _ = c.Close() }() // a close error does not affect the result
-	return f(c, cfg)
+	err = f(c, cfg)
+	if errors.Is(err, client.ErrDenied) && usesNodeCertificate(cfg) {
+		a.printWarnings([]string{"this machine has only the certificate of its node, which has no role. Run the command on the administrator's machine, or install the bundle of a user here"})
+	}
+	return err
+}
+
+// usesNodeCertificate reports whether a client of cfg identifies itself as a node.
+func usesNodeCertificate(cfg *config.Config) bool {
+	return cfg.TLS.Cert != "" && slices.ContainsFunc(cfg.Nodes, func(n config.Node) bool { return n.TLSCert == cfg.TLS.Cert })
 }
 
 // survey queries the configured nodes for the current membership. It returns the configuration and

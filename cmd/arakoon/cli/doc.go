@@ -23,6 +23,7 @@
 // # Reading order
 //
 //	shared code          main.go, root.go, app.go, connect.go, exit.go, input.go, output.go, version.go
+//	setting up           init_cmd.go, install_cmd.go, bundle_cmd.go, bootstrap_cmd.go, env_cmd.go
 //	configuration file   config_cmd.go
 //	running a node       server.go, single.go, startup_error.go, fileadvice.go, crash.go
 //	keys and values      keyspace.go, data_cmd.go, list_cmd.go, watch_cmd.go, sequence_cmd.go

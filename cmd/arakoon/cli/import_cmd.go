@@ -150,6 +150,10 @@ func (a *app) addVoters(nodes *ocamlimport.Nodes, file string) error {
 			a.printWarnings([]string{warning})
 		}
 		c.Functions = a.functions
+		// The import is itself the request for a new cluster. The initial admin is added at the first
+		// regular start, after the data.
+		c.ExplicitBootstrap = false
+		c.InitialAdmin = ""
 		nodes.Configs = append(nodes.Configs, c)
 	}
 	return nil

@@ -9,38 +9,68 @@ import (
 func TestInstall_SingleNodeGrowsToThreeAndUpgrades(t *testing.T) {
 	t.Parallel()
 	m := newMachines(t)
-	for n := range 3 {
-		m.exports[machineOf(n)] = "export ARAKOON_CONFIG=/var/lib/arakoon/arakoon.ini; "
-		m.services[machineOf(n)] = "arakoon server --dir /var/lib/arakoon --listen 192.168.1.99"
-		if n > 0 { // every machine has these addresses, so they can't tell which node it is
-			m.services[machineOf(n)] += " --node arakoon_" + machineOf(n)[2:]
-		}
-	}
+	m.exports["m10"] = "export ARAKOON_CONFIG=/var/lib/arakoon/arakoon.ini; "
+	m.services["m10"] = "arakoon server --dir /var/lib/arakoon --listen 192.168.1.99"
 	m.replay("Install a package")
-	m.services["m10"] += " --node arakoon_0"
+	m.services["m10"] += " --node arakoon_0" // every machine has all addresses, so none can tell which node it is
+	// The new nodes inherit this directory, and only a relative path differs between the machines.
+	m.ok("m10", "sed -i 's,^home.*,home = /var/lib/arakoon/data,' /var/lib/arakoon/arakoon.ini")
 	m.replay("Grow a single node into a cluster")
 	m.replay("Upgrade the binary")
 	m.survives("m11")
 }
 
-func TestInstall_SetUpACluster(t *testing.T) {
+// setUpCluster replays the getting-started page.
+func setUpCluster(t *testing.T) *machines {
 	t.Parallel()
 	m := newMachines(t)
-	m.replay("Step 1: Generate the configuration and certificates")
-	// init writes the real default directory and ports. Setting them again in a command lets m
-	// replace them with those of the test.
-	m.ok("m10", `sed -i -e 's,^home.*,home = /var/lib/arakoon,' -e 's/^client_port.*/client_port = 4000/' `+
-		`-e 's/^messaging_port.*/messaging_port = 4010/' -e 's/^admin_port.*/admin_port = 4020/' /etc/arakoon.ini`)
-	m.replay("Step 2: Copy the files to each machine")
-	m.replay("Step 3: Start the nodes")
-	m.replay("Step 4: Verify the cluster")
-	m.replay("Step 5: Pin the cluster incarnation")
+	m.ok("m9", "mkdir /mnt/backups")
+	m.replay("Step 1: Create the bundles")
+	// Every start of a node reserves three log segments.
+	m.ok("m9", "sed -i '/^cluster_id/a tlog_max_size = 1048576' /etc/arakoon.ini; arakoon bundle")
+	m.replay("Step 2: Copy the bundles")
+	m.replay("Step 3: Install the bundles")
+	m.await("m9", "arakoon user ls")
+	m.replay("Check the cluster")
+	return m
+}
 
-	incarnation := m.ok("m10", "arakoon status | grep ^cluster_incarnation")
-	for n := range 3 {
-		require.Equal(t, incarnation, m.ok(machineOf(n), "grep ^cluster_incarnation /etc/arakoon.ini"))
+func TestInstall_SetUpAClusterAndReplaceAMachine(t *testing.T) {
+	m := setUpCluster(t)
+	m.powerOff("m11")
+	m.replay("Replace a machine")
+	m.replay("Add machines")
+	m.powerOff("m10")
+	m.powerOff("m12")
+	m.await("m9", "arakoon set colour blue")
+}
+
+func TestInstall_UsersGetBundlesAndLostDisksFoundNoCluster(t *testing.T) {
+	m := setUpCluster(t)
+	m.replay("Step 4: Add a user")
+	m.replay("Step 5: Write a key")
+	m.exports["m20"] = "unset ARAKOON_CONFIG; "
+	m.replay("Give a user access")
+	require.Contains(t, m.exits(exitDenied, "m11", "arakoon get colour"), "only the certificate of its node")
+	require.Contains(t, m.exits(exitFailure, "m9", "arakoon cluster bootstrap"), "already been bootstrapped")
+	m.await("m9", "arakoon backup create")
+
+	nodes := []string{"m10", "m11", "m12"}
+	for _, machine := range nodes {
+		m.await(machine, "test ! -e /var/lib/arakoon/NEW_CLUSTER")
+		m.powerOff(machine)
+		m.ok(machine, "rm /var/lib/arakoon/*")
 	}
-	m.restart("m12")
-	m.ok("m12", "until arakoon node health arakoon_2; do sleep 1; done")
-	m.survives("m11")
+	for _, machine := range nodes {
+		m.startService(machine)
+	}
+	m.await("m9", "test $(arakoon status | grep -c 'blank.*arakoon restore') = 3")
+	m.exits(exitUnavailable, "m9", "arakoon who-master --timeout 1s")
+	m.exits(exitDenied, "m9", "arakoon cluster bootstrap --tls-cert /etc/arakoon-tls/bob.crt")
+
+	m.stopService("m10")
+	m.ok("m10", "arakoon restore --replace --node arakoon_0")
+	m.startService("m10")
+	m.await("m20", "arakoon get app/colour")
+	m.await("m9", "arakoon member ls | grep '^3 of 3 vote'")
 }

@@ -36,7 +36,7 @@ all updates until an operator waives it.`,
   arakoon cluster locality restore west`,
 	}
 	locality.AddCommand(a.localityShowCommand(), a.localityCommand(true), a.localityCommand(false))
-	c.AddCommand(a.statusCommand(), locality, a.proveCommand(), a.recoverCommand())
+	c.AddCommand(a.statusCommand(), locality, a.bootstrapCommand(), a.proveCommand(), a.recoverCommand())
 	return c
 }
 

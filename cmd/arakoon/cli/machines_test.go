@@ -38,7 +38,8 @@ func newMachines(t *testing.T) *machines {
 	require.NoError(t, err)
 	dir := t.TempDir()
 	here := []string{"192.168.1.", fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), rand.IntN(250)), "/etc/arakoon.ini", "./arakoon.ini", "/var/lib/arakoon", "./data",
-		"/etc/arakoon-tls", "./arakoon-tls", "/mnt/backups", filepath.Join(dir, "backups")}
+		"/etc/arakoon-tls", "./arakoon-tls", "/etc/arakoon-bundles", "./arakoon-bundles", "~/.config", "./config",
+		"/mnt/backups", filepath.Join(dir, "backups")}
 	for i, port := range ports {
 		for _, format := range []string{":%d", "_port = %d"} {
 			here = append(here, fmt.Sprintf(format, 4000+10*i), fmt.Sprintf(format, port))
@@ -121,7 +122,7 @@ scp() {
 func (m *machines) command(ctx context.Context, machine, line string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "sh", "-ec", remoteShell+strings.ReplaceAll(m.here.Replace(m.exports[machine]+line), "sleep 1", "sleep 0.1"))
 	cmd.Dir, cmd.WaitDelay = filepath.Join(m.dir, machine), time.Second
-	cmd.Env = append(os.Environ(), "ARAKOON_CONFIG=./arakoon.ini", "GORACE=atexit_sleep_ms=0")
+	cmd.Env = append(os.Environ(), "ARAKOON_CONFIG=./arakoon.ini", "XDG_CONFIG_HOME="+filepath.Join(cmd.Dir, "config"), "GORACE=atexit_sleep_ms=0")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	require.NoError(m.t, os.MkdirAll(cmd.Dir, 0o755))

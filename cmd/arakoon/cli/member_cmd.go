@@ -113,7 +113,7 @@ func (a *app) memberAddCommand() *cobra.Command {
 		Use:   "add NODE...",
 		Short: "Add nodes to the cluster",
 		Long: `Add nodes one at a time. Each node must have a section in --config, and must already
-be running with a configuration file that sets cluster_incarnation. A node joins as
+be running, from a bundle or with cluster_incarnation in its file. A node joins as
 a learner, and becomes a voter once it has caught up and its digest matches. The Go
 client discovers new nodes automatically. Give OCaml Arakoon clients the new
 configuration file before you add a node.` + membershipChangeHelp,

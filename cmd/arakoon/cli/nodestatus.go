@@ -182,7 +182,7 @@ func notes(p *admin.StatusPage) string {
 		add(true, dc+" is waived")
 	}
 	add(p.Watch.Watchers > 0, fmt.Sprintf("watchers: %d, the slowest %d instances and %.1f s behind", p.Watch.Watchers, p.Watch.BehindInstances, p.Watch.BehindSeconds))
-	if p.Etcd != nil && !p.Witness {
+	if p.Etcd != nil && !p.Witness && p.Applied > 0 {
 		add(true, p.Etcd.String())
 	}
 	add(p.ReadOnly, "read-only")

@@ -62,6 +62,12 @@ func (m *machines) replay(heading string) {
 			m.startService(c.machine)
 		case line == "systemctl restart arakoon":
 			m.restart(c.machine)
+		case strings.HasPrefix(line, "arakoon init "):
+			c.line += " --home /var/lib/arakoon" // the real default must not be used
+			m.expect(c)
+		case strings.HasPrefix(line, "arakoon install "):
+			m.install(c)
+		case strings.HasPrefix(line, "etcdctl "): // the end-to-end tests have that program
 		case strings.Contains(line, "install "): // there is only one build here; .ci/package and the end-to-end upgrade tests use two
 		case strings.HasPrefix(line, "export "):
 			m.exports[c.machine] += "unset ARAKOON_CONFIG; " + line + "; "
@@ -71,6 +77,20 @@ func (m *machines) replay(heading string) {
 			m.expect(c)
 		}
 	}
+}
+
+// install replays "arakoon install". The test takes the place of systemd, because it must be able to
+// stop the node. The end-to-end tests and the test of the package run --start itself.
+func (m *machines) install(c transcriptCommand) {
+	line, start := strings.CutSuffix(c.line, " --start")
+	if !start {
+		m.expect(c)
+		return
+	}
+	installed, _, _ := strings.Cut(c.output, "\n")
+	require.Contains(m.t, m.ok(c.machine, line), installed+"\n")
+	m.nodes[c.machine] = strings.TrimSuffix(strings.Fields(line)[2], ".bundle")
+	m.startService(c.machine)
 }
 
 // expect runs a command. One that only looks may be repeated: people type more slowly.

@@ -62,7 +62,8 @@ while the original or a successor has a master. With any SOURCE, it also reads t
 configured backup_destination to find successors and revocations.
 
 If the backup has no users and the configuration uses TLS, either --admin or
---no-users is required. The command exits with status 9 if the backup is damaged.`,
+--no-users is required, unless the file sets initial_admin. The command exits with
+status 9 if the backup is damaged.`,
 		Example: `  arakoon restore /backup/ricky.backup --config copy.ini --node arakoon_0
   arakoon restore --to-time 2026-03-01T14:05:00Z --replace
   arakoon restore /backup/old-release.db --admin admin
@@ -226,6 +227,7 @@ func (r *restoreRun) run(ctx context.Context, files replica.Files) (err error) {
 	defer meter.clear()
 	o := recovery.RestoreOptions{Backup: r.backup, Files: files, ClusterID: r.cfg.ClusterID, Rule: r.cfg.Rule, Founder: r.node.Name,
 		Store: r.app.recoveryStore(r.cfg), Replace: r.flags.replace, Admin: r.flags.admin, NoUsers: r.flags.noUsers, TLS: r.node.TLSCert != "",
+		InitialAdmin: r.cfg.InitialAdmin,
 		Progress: func(step recovery.Step, done, total int64) error {
 			reportRestoreStep(meter, step, done, total)
 			return ctx.Err()

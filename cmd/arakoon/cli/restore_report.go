@@ -59,7 +59,7 @@ func (r *restoreRun) etcdSnapshotWarnings() []string {
 	e := r.source.etcd
 	warnings := e.warnings()
 	switch {
-	case r.flags.admin != "":
+	case r.result.FirstAdmin != "":
 	case e.snapshot.AuthEnabled:
 		warnings = append(warnings, "etcd required authentication, but "+consequence)
 	case e.isFromArakoon() && !r.flags.noUsers:
@@ -178,7 +178,7 @@ func (r *restoreRun) nextSteps() (steps []string) {
 	g := r.result.Genesis
 	if r.mustRepin() {
 		steps = append(steps, fmt.Sprintf("Set cluster_incarnation = %v in the configuration file of every new node and client. The nodes cannot start with %s.", g.Cluster, r.cfg.ClusterIncarnation))
-	} else if r.cfg.ClusterIncarnation == "" {
+	} else if r.cfg.ClusterIncarnation == "" && !r.cfg.ExplicitBootstrap {
 		steps = append(steps, fmt.Sprintf("Set cluster_incarnation = %v in the configuration file of every node, so that empty nodes never form another cluster.", g.Cluster))
 	}
 	if !r.flags.replace && r.cfg.BackupDestination != "" {
@@ -195,8 +195,8 @@ func (r *restoreRun) nextSteps() (steps []string) {
 	if len(r.result.Revocations.Changes) > 0 {
 		steps = append(steps, "Run the commands above before clients can reach the cluster.")
 	}
-	if r.flags.admin != "" {
-		steps = append(steps, fmt.Sprintf("As %s, add the other users with arakoon user add and arakoon role grant. Until then they are denied.", r.flags.admin))
+	if admin := r.result.FirstAdmin; admin != "" {
+		steps = append(steps, fmt.Sprintf("As %s, add the other users with arakoon user add and arakoon role grant. Until then they are denied.", admin))
 	}
 	return steps
 }

@@ -67,7 +67,7 @@ Run "arakoon -help" to list its options.`,
 	f.StringVarP(&a.flags.output, "output", "o", outputTable, "output format: table, plain (tab-separated), json or jsonl (one object per line)")
 	f.BoolVar(&a.flags.hex, "hex", false, "read and print keys and values in hexadecimal")
 	f.BoolVar(&a.flags.base64, "base64", false, "read and print keys and values in base64")
-	root.AddCommand(a.devCommand(), a.serverCommand(), a.initCommand(), a.configCommand(), a.importCommand(), a.restoreCommand())
+	root.AddCommand(a.devCommand(), a.serverCommand(), a.initCommand(), a.installCommand(), a.bundleCommand(), a.envCommand(), a.configCommand(), a.importCommand(), a.restoreCommand())
 	root.AddCommand(a.dataCommands()...)
 	root.AddCommand(a.clusterCommands()...)
 	root.AddCommand(a.clusterCommand(), a.masterCommand(), a.memberCommand(), a.nodeCommand(), a.storeCommand(), a.logCommand(), a.versionCommand())

@@ -253,6 +253,7 @@ func (a *app) openNodeLog(n *config.Node, o *nodeOptions) (*nodelog.Log, error) 
 func serverConfig(cfg *config.Config, n *config.Node, o *nodeOptions, log *nodelog.Log) (realnet.Config, error) {
 	c := realnet.Config{
 		ClusterID: cfg.ClusterID, ClusterIncarnation: cfg.ClusterIncarnation, Name: n.Name, Release: docs.Version(),
+		ExplicitBootstrap: cfg.ExplicitBootstrap, InitialAdmin: cfg.InitialAdmin,
 		LeasePeriod: cfg.LeasePeriod, DiskTimeout: cfg.DiskTimeout, BootstrapWithout: o.without, ReadOnly: cfg.ReadOnly,
 		Rule: cfg.Rule, Master: cfg.Master, Preferred: cfg.Preferred, StableFor: cfg.StableFor,
 		TLogMaxSize: cfg.TLogMaxSize, TLogMaxEntries: cfg.TLogMaxEntries, Log: log.Logger,

@@ -455,6 +455,9 @@ func checkReady(s *members.Survey, signer string, ready readiness) (warnings []s
 func (a *app) printFiles(ca *authority.Authority, names []string, next string) error {
 	dir := filepath.Dir(ca.CAPath())
 	end := ca.End().Format(time.DateOnly)
+	if err := a.refreshBundles(ca); err != nil {
+		return err
+	}
 	if a.isJSON() {
 		return a.json(object{"dir": dir, "names": names, "expires": ca.End(), "next": next})
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/bundle"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -56,24 +57,94 @@ func (a *app) changeUsers(ctx context.Context, change func(ctx context.Context, 
 }
 
 func (a *app) userAddCommand() *cobra.Command {
-	return &cobra.Command{
+	var roles []string
+	var withBundle bool
+	c := &cobra.Command{
 		Use:   "add NAME",
-		Short: "Add a user; adding the first user enables access control",
-		Long: `Add a user without any roles. The name of the first user must match your own client
-certificate, and that user gets the admin role on all keys. From then on, the
-cluster denies every request that no role allows. Access control cannot be disabled
-again, so collect the names of all clients first.
+		Short: "Add a user, optionally with roles and a bundle",
+		Long: `Add a user, and grant the roles that --role specifies. With --bundle, also issue a
+certificate and write a bundle, which the user installs with "arakoon install". If the
+user exists, its other roles and its certificate are kept.
+
+A cluster from "arakoon init" starts with the user admin. In a cluster without users,
+the name of the first user must match your own client certificate, and that user gets
+the admin role on all keys. From then on, the cluster denies every request that no role
+allows. Access control cannot be disabled again, so collect the names of all clients first.
 
 Without TLS there are no certificates. Pass --token-file for the first user instead.
 The command writes a new token to that file, and later commands need the same flag.`,
-		Example: "  arakoon user add admin\n  arakoon user add alice\n  arakoon user add admin --token-file admin.token",
-		Args:    cobra.ExactArgs(1),
+		Example: `  arakoon user add alice --role read --bundle
+  arakoon user add billing --role write:invoices/ --role read:config/
+  arakoon user add admin --token-file admin.token`,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, cfg *config.Config) error {
-				return a.printOutcome(a.addUser(ctx, c, cfg, args[0]))
-			})
+			return a.addUserWithRoles(cmd.Context(), args[0], roles, withBundle)
 		},
 	}
+	c.Flags().StringArrayVar(&roles, "role", nil, "grant read, write or admin on all keys, or as ROLE:PREFIX on a prefix; may be repeated")
+	c.Flags().BoolVar(&withBundle, "bundle", false, "write a bundle with the user's certificate")
+	return c
+}
+
+// parseGrants parses the values of --role.
+func (a *app) parseGrants(values []string) (grants []client.Grant, err error) {
+	for _, value := range values {
+		name, prefix, _ := strings.Cut(value, ":")
+		role, ok := command.ParseRole(name)
+		if !ok {
+			return nil, &usageError{fmt.Sprintf("--role %s: expected read, write or admin, optionally followed by :PREFIX", value)}
+		}
+		// An empty prefix after the colon is probably an unset shell variable, and would grant all keys.
+		if value == name+":" {
+			return nil, &usageError{fmt.Sprintf("--role %s: the prefix is empty; for all keys, pass --role %s", value, name)}
+		}
+		if prefix, err = a.key(prefix); err != nil {
+			return nil, err
+		}
+		grants = append(grants, client.Grant{Role: role, Prefix: prefix})
+	}
+	return grants, nil
+}
+
+func (a *app) addUserWithRoles(ctx context.Context, name string, roles []string, withBundle bool) error {
+	grants, err := a.parseGrants(roles)
+	if err != nil {
+		return err
+	}
+	var source *bundle.Source
+	if withBundle {
+		if source, err = a.bundleSource(); err != nil {
+			return err
+		}
+		if err := source.CheckUser(name); err != nil {
+			return err
+		}
+	}
+	err = a.withClient(ctx, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
+		if source != nil && cfg.File == "" {
+			return &usageError{"--bundle uses the configuration file, which may belong to another cluster than --endpoints: pass --config FILE instead"}
+		}
+		if err := a.addUser(ctx, c, cfg, name); err != nil {
+			return err
+		}
+		for _, g := range grants {
+			if err := c.GrantRole(ctx, name, g); err != nil {
+				return fmt.Errorf("added the user %s, but could not grant %v: %w", name, g, err)
+			}
+		}
+		return nil
+	})
+	if err != nil || source == nil {
+		return a.printOutcome(err)
+	}
+	if err := source.Write(name); err != nil {
+		return fmt.Errorf("added the user %s, but could not write its bundle: %w", name, err)
+	}
+	next := []string{fmt.Sprintf("give the bundle to %s, who runs: arakoon install %[1]s.bundle", name)}
+	if a.isJSON() {
+		return a.json(object{"ok": true, "bundle": bundle.Path(source.Config.File, name), "next": next})
+	}
+	return a.printSteps([]string{describeBundles(source, []string{name})}, next)
 }
 
 func (a *app) userRemoveCommand() *cobra.Command {

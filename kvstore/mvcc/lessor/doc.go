@@ -44,5 +44,6 @@
 // # Reading order
 //
 // lessor.go (the methods called by the state machine and the Replica), query.go, leases.go,
-// compaction.go, enable.go (enabling the MVCC store without a client's request).
+// compaction.go, enable.go (enabling the MVCC store without a client's request), initialadmin.go
+// (adding the first user).
 package lessor

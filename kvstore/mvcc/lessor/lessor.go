@@ -24,6 +24,8 @@ type Lessor struct {
 	leases     leases
 	compaction compaction
 	enabling   enabling
+
+	initialAdmin string // user to add if there are none, or empty
 }
 
 // notes accumulates the changes that have been applied since the last call to Observe.
@@ -123,6 +125,9 @@ func (le *Lessor) Lead(now core.Time, b core.Ballot) {
 
 // Due implements core.LeaderTasks.
 func (le *Lessor) Due() core.Time {
+	if le.HoldsUpdates() {
+		return 0
+	}
 	// Propose nothing during a restore, because every update would be rejected and immediately
 	// become due again.
 	if le.counters.Restoring {
@@ -136,6 +141,9 @@ func (le *Lessor) Due() core.Time {
 
 // Updates implements core.LeaderTasks.
 func (le *Lessor) Updates(now core.Time) (updates [][]byte) {
+	if le.HoldsUpdates() {
+		return [][]byte{le.addInitialAdmin()}
+	}
 	if le.mustEnable() {
 		return [][]byte{le.enabling.update()}
 	}

@@ -12,11 +12,15 @@ import (
 )
 
 func writeCertificates(path string, all ...*x509.Certificate) error {
-	var text []byte
+	return ReplaceFile(path, EncodeCertificates(all...), 0o644)
+}
+
+// EncodeCertificates returns certificates in PEM format.
+func EncodeCertificates(all ...*x509.Certificate) (text []byte) {
 	for _, c := range all {
 		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
 	}
-	return ReplaceFile(path, text, 0o644)
+	return text
 }
 
 // writeKey writes a private key that only its owner can read, regardless of the permissions of the
@@ -26,7 +30,7 @@ func writeKey(path string, key crypto.Signer) error {
 	if err != nil {
 		return err
 	}
-	return writeAtomically(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600)
+	return WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600)
 }
 
 func readKey(path string) (crypto.Signer, error) {
@@ -64,11 +68,11 @@ func ReplaceFile(path string, content []byte, mode os.FileMode) error {
 	if old, err := os.Stat(path); err == nil {
 		mode = old.Mode().Perm()
 	}
-	return writeAtomically(path, content, mode)
+	return WriteFile(path, content, mode)
 }
 
-// writeAtomically is like ReplaceFile, but also applies mode to an existing file.
-func writeAtomically(path string, content []byte, mode os.FileMode) error {
+// WriteFile is like ReplaceFile, but also applies mode to an existing file.
+func WriteFile(path string, content []byte, mode os.FileMode) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}

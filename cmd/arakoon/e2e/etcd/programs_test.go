@@ -111,7 +111,7 @@ func (s security) login(c *harness.Operator) login {
 	return l
 }
 
-// deployArakoon starts a cluster from "arakoon init --etcd", with default timers.
+// deployArakoon starts a cluster from "arakoon init", with default timers.
 func (s security) deployArakoon(t *testing.T) (*harness.Operator, login) {
 	t.Helper()
 	c := harness.InitEtcdCluster(t, harness.EtcdOptions{Plaintext: !s.tls})

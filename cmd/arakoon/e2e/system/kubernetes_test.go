@@ -4,7 +4,6 @@ package system
 
 import (
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -21,7 +20,7 @@ import (
 func TestKubernetesPodsSurviveRescheduling(t *testing.T) {
 	k := newKubernetes(t)
 	k.startPods()
-	k.recordIncarnation()
+	k.bootstrap()
 	k.underLoad(3*core.DefaultLease, func() {
 		order := k.masterFirst(k.statefulSet.Metadata.Name + "-")
 		k.replace(k.pods[order[0]], (*pod).crash, hostAddress(20))
@@ -70,11 +69,15 @@ func (k *kubernetes) object(name string) *object {
 // secrets/NAME. It ignores other commands.
 const fakeKubectl = `kubectl() { [ "$3" != create ] || { name=$6; shift 6; install -D -t secrets/$name "${@#--from-file=}"; }; }`
 
-// runInstallGuide runs the commands of "Run on Kubernetes" in docs/getting-started/cluster.md.
-func (k *kubernetes) runInstallGuide() {
+func (k *kubernetes) installGuide() string {
 	_, section, _ := strings.Cut(readDoc(k.t, "getting-started/cluster.md"), "\n### Run on Kubernetes\n")
 	section, _, _ = strings.Cut(section, "\n#")
-	commands := submatches(`(?m)^ *\$ (.*)$`, section)
+	return section
+}
+
+// runInstallGuide runs the commands of "Run on Kubernetes" in docs/getting-started/cluster.md.
+func (k *kubernetes) runInstallGuide() {
+	commands := submatches(`(?m)^ *\$ (.*)$`, k.installGuide())
 	require.NotEmpty(k.t, commands, "docs/getting-started/cluster.md has no commands for Kubernetes")
 	writeFile(k.t, filepath.Join(k.dir, filepath.Base(manifestsFile)), readDoc(k.t, manifestsFile))
 	k.mustRun("%s\n%s", fakeKubectl, strings.Join(commands, "\n"))
@@ -93,22 +96,24 @@ func (k *kubernetes) startPods() {
 	for _, p := range k.pods {
 		p.publish()
 	}
-	for _, p := range k.pods {
-		p.waitFor(p.Readiness)
-	}
 }
 
-// recordIncarnation copies the last line of "arakoon status" into the ConfigMap, as an operator
-// does after the first start.
-func (k *kubernetes) recordIncarnation() {
-	out, err := combinedOutput(k.pods[0].arakoon("status"))
-	require.NoError(k.t, err)
-	line := regexp.MustCompile(`(?m)^cluster_incarnation = \w+\n\z`).FindString(out)
-	require.NotEmpty(k.t, line, "the output of arakoon status does not end with cluster_incarnation: %s", out)
-	files := k.object("ConfigMap/arakoon").Data
-	files["arakoon.ini"] = strings.Replace(files["arakoon.ini"], "[global]\n", "[global]\n"+line, 1)
+// bootstrap checks that the pods form no cluster by themselves. It then runs the guide's commands that
+// execute in a pod, the first of which creates the cluster.
+func (k *kubernetes) bootstrap() {
+	k.waitForSuccess("test $(arakoon status | grep -c 'blank.*arakoon cluster bootstrap') = %d", len(k.pods))
+	time.Sleep(2 * time.Second) // Let the nodes find each other.
 	for _, p := range k.pods {
-		p.updateVolumes()
+		require.Error(k.t, p.check(p.Readiness), "%s is ready although the cluster was not bootstrapped", p.name)
+	}
+	commands := submatches(`(?m)^ *\$ kubectl -n arakoon exec arakoon-0 -- arakoon (.*)$`, k.installGuide())
+	require.NotEmpty(k.t, commands)
+	for _, args := range commands {
+		_, err := combinedOutput(k.pods[0].arakoon(args))
+		require.NoError(k.t, err)
+	}
+	for _, p := range k.pods {
+		p.waitFor(p.Readiness)
 	}
 }
 

@@ -22,6 +22,7 @@ func TestHostNamesFollowAddressChanges(t *testing.T) {
 	n := newNamedNetwork(t)
 	n.startNode(0)
 	n.startNode(1)
+	n.mustRun("arakoon cluster bootstrap --timeout %v", harness.Timeout)
 	n.waitForSuccess("arakoon set colour green")
 	n.mustRun("arakoon config node %s", hostName(2))
 	n.exposeAdminPorts()
@@ -51,6 +52,7 @@ func TestHostNamesWorkWithSlowDNS(t *testing.T) {
 	n.resolver.delay.Store(int64(2500 * time.Millisecond))
 	n.startNode(0)
 	n.startNode(1)
+	n.mustRun("arakoon cluster bootstrap --timeout %v", harness.Timeout)
 	n.waitForSuccess("arakoon set colour green")
 }
 

@@ -37,11 +37,27 @@ func StateDir() string {
 	return ""
 }
 
+// UserPath returns the default configuration file of the current user, or "" if the user has no home
+// directory.
+func UserPath() string {
+	dir := os.Getenv("XDG_CONFIG_HOME")
+	if home, err := os.UserHomeDir(); dir == "" && err == nil {
+		dir = filepath.Join(home, ".config")
+	}
+	if dir == "" {
+		return ""
+	}
+	return filepath.Join(dir, "arakoon", stateFileName)
+}
+
+// SinglePath returns the configuration file of a single node with the given state directory.
+func SinglePath(dir string) string { return filepath.Join(dir, stateFileName) }
+
 // ForClient returns the first configuration file that exists in one of the default locations, or ""
 // if there is none. If DefaultHome is not accessible, the path in that directory is returned
 // anyway, because a permission error is more helpful to the user than "not found".
 func ForClient() string {
-	candidates := []string{LegacyPath, SystemPath}
+	candidates := []string{LegacyPath, UserPath(), SystemPath}
 	if dir := StateDir(); dir != "" {
 		candidates = append(candidates, filepath.Join(dir, stateFileName))
 	}

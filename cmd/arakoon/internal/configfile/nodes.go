@@ -18,7 +18,7 @@ type Change struct{ Added, Moved []string }
 // SetNodes updates the configuration file at path. Nodes that are already in the file get their new
 // addresses. Other nodes are added as voters, inherit the directories of the first node, and get a
 // certificate if TLS is enabled. A non-empty incarnation is written as cluster_incarnation unless
-// the file already has one. On error the file is left unchanged.
+// the file already has one or sets explicit_bootstrap. On error the file is left unchanged.
 func SetNodes(path string, nodes []Node, incarnation string) (Change, error) {
 	text, err := config.OpenText(path)
 	if err != nil {
@@ -132,7 +132,7 @@ func (e *editor) setGlobal(incarnation string) {
 		voters := slices.DeleteFunc(slices.Clone(e.nodes), func(n config.Node) bool { return n.Learner })
 		e.text.Set("global", "cluster", strings.Join((&config.Config{Nodes: voters}).Names(), ", "))
 	}
-	if e.cfg.ClusterIncarnation == "" && incarnation != "" {
+	if e.cfg.ClusterIncarnation == "" && !e.cfg.ExplicitBootstrap && incarnation != "" {
 		e.text.Set("global", "cluster_incarnation", incarnation)
 	}
 	if t := &e.cfg.TLS; t.Service && !t.Optional && !t.Admin {

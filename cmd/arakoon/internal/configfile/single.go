@@ -22,7 +22,7 @@ func Single(dir string, node Node) (path string, err error) {
 	if dir, err = filepath.Abs(dir); err != nil {
 		return "", err
 	}
-	path = filepath.Join(dir, stateFileName)
+	path = SinglePath(dir)
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
 		return path, nil // other errors are reported when the file is read
 	}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -79,6 +80,11 @@ type Cluster struct {
 	// only on the loopback interface.
 	PlainAdmin bool
 	Etcd       bool // gives each node an etcd port, and enables the etcd key space
+	// ExplicitBootstrap prevents the nodes from bootstrapping a cluster without an operator's permission.
+	ExplicitBootstrap bool
+	// Admin makes tlssetup.FirstUser the admin of the new cluster. It requires TLS.
+	Admin  bool
+	Backup string // destination of continuous backup, or empty
 }
 
 // Write creates a configuration file at path and, unless c.Plaintext is set, the certificates. It
@@ -90,6 +96,9 @@ func Write(path string, c Cluster) error {
 	}
 	if !valuePattern.MatchString(c.ID) || !valuePattern.MatchString(c.Home) {
 		return fmt.Errorf("cluster ID %q and node directory %q must be printable ASCII without spaces", c.ID, c.Home)
+	}
+	if c.Backup != "" && !valuePattern.MatchString(c.Backup) {
+		return errors.New("the backup destination must be printable ASCII without spaces")
 	}
 	var placed []config.Node
 	for _, n := range c.Nodes {
@@ -107,6 +116,12 @@ func Write(path string, c Cluster) error {
 	global := fmt.Sprintf("[global]\ncluster = %s\ncluster_id = %s\nlease_period_ms = %d\n", names, c.ID, core.FastLease.Milliseconds())
 	if c.Etcd {
 		global += "enable_etcd = true\n"
+	}
+	if c.ExplicitBootstrap {
+		global += "explicit_bootstrap = true\n"
+	}
+	if c.Backup != "" {
+		global += "backup_destination = " + c.Backup + "\n"
 	}
 	return install(path, global+text.String(), c)
 }
@@ -127,6 +142,9 @@ func install(path, text string, c Cluster) error {
 	if err != nil {
 		return err
 	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
 	if c.Plaintext {
 		return authority.ReplaceFile(path, []byte(text), 0o644)
 	}
@@ -134,7 +152,7 @@ func install(path, text string, c Cluster) error {
 	if err := authority.ReplaceFile(cfg.File, []byte(text), 0o644); err != nil {
 		return err
 	}
-	if _, err := tlssetup.Init(cfg, tlssetup.Options{Dir: tlssetup.DefaultDir(path), PlainAdmin: c.PlainAdmin}); err != nil {
+	if _, err := tlssetup.Init(cfg, tlssetup.Options{Dir: tlssetup.DefaultDir(path), PlainAdmin: c.PlainAdmin, InitialAdmin: c.Admin}); err != nil {
 		return errors.Join(err, os.Remove(cfg.File))
 	}
 	return os.Rename(cfg.File, path)

@@ -34,8 +34,9 @@ func checkJoinable(a response, ms *client.Membership) error {
 	case errors.Is(a.err, ErrOldVersion):
 		return fmt.Errorf("%s: %w", n.Name, a.err)
 	case a.err != nil:
-		return fmt.Errorf("%s does not respond at %s (%s). Next: on the new node's machine, set cluster_incarnation = %s in the configuration file and run: arakoon server --node %[1]s",
-			n.Name, addressText(n), a.err.Error(), cluster)
+		return fmt.Errorf("%s does not respond at %s (%s). Next: on the new node's machine, run arakoon install %[1]s.bundle --start. "+
+			"Without a bundle, set cluster_incarnation = %[4]s in the configuration file and run: arakoon server --node %[1]s", n.Name, addressText(n), a.err.Error(), cluster)
+	case m.Cluster == "" && m.File.Cluster == "" && m.File.ExplicitBootstrap:
 	case m.Cluster == "" && m.File.Cluster == "":
 		return fmt.Errorf("node %s has no cluster_incarnation and could bootstrap a second cluster. Next: set cluster_incarnation = %s in its [global] section, "+
 			"and start it again", n.Name, cluster)

@@ -1,5 +1,6 @@
 // Package systemd reports the state of a node to the service manager using the sd_notify(3)
-// protocol. It does nothing unless the environment variable NOTIFY_SOCKET is set.
+// protocol, if the environment variable NOTIFY_SOCKET is set. It also starts a node that has just been
+// installed.
 package systemd
 
 import (

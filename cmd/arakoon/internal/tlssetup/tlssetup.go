@@ -25,6 +25,8 @@ type Options struct {
 	// tls_optional, so that they accept both plaintext and TLS during the transition.
 	Running    bool
 	PlainAdmin bool // also allow plain HTTP on the admin port
+	// InitialAdmin makes FirstUser the admin of the cluster, if that has no users.
+	InitialAdmin bool
 	// Hosts lists further host names and addresses for the certificate of every node.
 	Hosts []string
 }
@@ -115,6 +117,9 @@ func setGlobal(text *config.Text, ca *authority.Authority, o Options) {
 	text.Set("global", "tls_key", ca.KeyPath(FirstUser))
 	if o.PlainAdmin {
 		text.Set("global", "tls_admin", "false")
+	}
+	if o.InitialAdmin {
+		text.Set("global", "initial_admin", FirstUser)
 	}
 	if o.Running {
 		text.Set("global", "tls_optional", "true")

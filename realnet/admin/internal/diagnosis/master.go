@@ -29,12 +29,21 @@ func noMaster(c *Cluster) []Finding {
 		f.Next = "keep all files and start all voters. If there is still no master, stop the nodes and run arakoon cluster recover on the one whose history you want to keep"
 	case m.Voters == 0:
 		f.Summary = "There is no master: the cluster has not been bootstrapped, or this node has not joined it yet"
-		f.Next = "start all nodes in the configuration file"
+		f.Next = cmp.Or(c.localAdvice(), "start all nodes in the configuration file")
 	case voting < m.Needed:
 		f.Summary = fmt.Sprintf("There is no master: %d of %d voters can vote, and a majority is %d", voting, m.Voters, m.Needed)
 		f.Next = c.majorityAdvice()
 	}
 	return []Finding{f}
+}
+
+// localAdvice returns the next step that this node itself reports, or "" if there is none.
+func (c *Cluster) localAdvice() string {
+	if c.Local.Health == nil {
+		return ""
+	}
+	_, next := splitNext(c.Local.Health.Waiting)
+	return next
 }
 
 // undecided returns the health of the node that reports the latest instance which log damage keeps

@@ -12,10 +12,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/bundle"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
-// EtcdOptions holds the arguments that [InitEtcdCluster] passes to "arakoon init --etcd".
+// EtcdOptions holds the arguments that [InitEtcdCluster] passes to "arakoon init".
 type EtcdOptions struct {
 	Plaintext bool
 	// Names lists the nodes. The default is arakoon_0, arakoon_1 and arakoon_2.
@@ -35,8 +36,8 @@ func InitEtcdCluster(t testing.TB, opts EtcdOptions) *Operator {
 	return c
 }
 
-// NewEtcdCluster runs "arakoon init --etcd" for nodes on 127.0.0.1, and starts none of them. The
-// configuration file is used as that command wrote it. With TLS, Config().TLS holds the paths of the
+// NewEtcdCluster runs "arakoon init" for nodes on 127.0.0.1, installs their bundles, and starts none of
+// them. The configuration file is used as that command wrote it. With TLS, Config().TLS holds the paths of the
 // CA certificate and of the administrator's certificate and key.
 func NewEtcdCluster(t testing.TB, opts EtcdOptions) *Operator {
 	t.Helper()
@@ -51,19 +52,26 @@ func NewEtcdCluster(t testing.TB, opts EtcdOptions) *Operator {
 	}
 	dir := filepath.Join(Dir(t), "cluster")
 	require.NoError(t, os.Mkdir(dir, 0o755))
-	args := []string{"init", "--etcd", "--config", filepath.Join(dir, localcluster.ConfigName), "--home", dir}
+	file := filepath.Join(dir, localcluster.ConfigName)
+	args := []string{"init", "--config", file, "--home", dir}
 	if len(opts.Names) == 1 {
 		// Only nodes that share a host get a subdirectory of the home directory.
 		args[len(args)-1] = filepath.Join(dir, opts.Names[0])
 	}
 	if opts.Plaintext {
-		args = append(args, "--clear-text")
+		args = append(args, "--plaintext")
 	}
 	for i, name := range opts.Names {
 		args = append(args, fmt.Sprint("--etcd-port=", opts.EtcdPorts[i]), fmt.Sprintf("%s=127.0.0.1:%d", name, freeClientPort(t)))
 	}
-	out, err := exec.CommandContext(t.Context(), opts.Binary, args...).CombinedOutput()
-	require.NoError(t, err, "arakoon %v: %s", args, out)
+	run := func(args ...string) {
+		out, err := exec.CommandContext(t.Context(), opts.Binary, args...).CombinedOutput()
+		require.NoError(t, err, "arakoon %v: %s", args, out)
+	}
+	run(args...)
+	for _, name := range opts.Names {
+		run("install", bundle.Path(file, name), "--config", file, "--new-cluster")
+	}
 	return NewOperator(t, localcluster.Options{Dir: dir, Binary: opts.Binary})
 }
 

@@ -1,0 +1,81 @@
+package replica
+
+import (
+	"errors"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
+)
+
+// NewClusterMarker is the name of the file in the log directory that allows a node with
+// Config.Core.ExplicitBootstrap to take part in bootstrapping a cluster. Its contents are ignored.
+//
+// Empty disks are no evidence that a cluster is new: all nodes may have lost their disks, or may
+// have started before their disks were mounted. If they then bootstrapped, clients would be served
+// an empty database in place of an error. The permission is therefore kept on the disk itself, where
+// it is lost together with the data, and the node removes it as soon as it belongs to a cluster.
+const NewClusterMarker = "NEW_CLUSTER"
+
+// markerRetry is the pause after a failed attempt to remove the marker.
+const markerRetry = time.Second
+
+// marker tracks the removal of the NewClusterMarker file.
+type marker struct {
+	present bool
+	busy    bool // true while a job is removing the file
+	retryAt core.Time
+}
+
+// findMarker reports whether dir contains the NewClusterMarker file.
+func findMarker(d disk.Disk, dir string) (bool, error) {
+	names, err := d.List(path.Clean(dir))
+	return slices.Contains(names, NewClusterMarker), err
+}
+
+// AllowBootstrap gives this process the permission that the NewClusterMarker file would give. The
+// permission does not survive a restart. The Response is delivered immediately. Its error is a
+// *Refused if the node has ever belonged to a cluster, or is restricted to one.
+func (r *Replica) AllowBootstrap(now core.Time, tag any) {
+	if r.node.NeedsBootstrapPermission() {
+		r.step(now, core.AllowBootstrap{})
+	}
+	response := Response{Tag: tag}
+	if !r.node.MayBootstrap() {
+		response.Err = &Refused{Reason: core.ReasonRefused, Text: "the node has data of an existing cluster, or its configuration file sets cluster_incarnation"}
+	}
+	r.respond(response)
+}
+
+// markerRemovalDue returns the time at which to remove the marker, or core.Never. The marker must
+// remain until the genesis is durable, so that a bootstrap can continue after a crash.
+func (r *Replica) markerRemovalDue() core.Time {
+	if !r.marker.present || r.marker.busy || r.node.Cluster().IsZero() {
+		return core.Never
+	}
+	return r.marker.retryAt
+}
+
+// startMarkerRemoval starts a job that durably removes the marker, if one is due.
+func (r *Replica) startMarkerRemoval(now core.Time) {
+	if now < r.markerRemovalDue() {
+		return
+	}
+	r.marker.busy = true
+	var err error
+	run := func() {
+		err = r.disk.Remove(path.Join(r.cfg.Dir, NewClusterMarker))
+		if err == nil || errors.Is(err, disk.ErrNotExist) {
+			err = r.disk.SyncDir(path.Clean(r.cfg.Dir))
+		}
+	}
+	r.startJob(JobMaintenance, run, func(now core.Time) {
+		r.marker = marker{present: err != nil, retryAt: now.Add(markerRetry)}
+	})
+}
+
+// whyNoBootstrap is the Status.Waiting of a node that is empty and may not bootstrap a cluster.
+const whyNoBootstrap = "this node has no data, and has found no cluster to join. Next: check that its disk is mounted and that the other nodes are running. " +
+	"If all nodes have lost their data, stop them and run arakoon restore. Only if the cluster has never run, create it with arakoon cluster bootstrap"
