@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
@@ -77,7 +78,8 @@ type Restore struct {
 	opts     RestoreOptions
 	lock     disk.Unlocker
 	intent   intent
-	settings [][]byte // encoded settings of the original and its successors
+	settings [][]byte       // encoded settings of the original and its successors
+	blank    []replica.File // empty files of a node that has never belonged to a cluster
 	// prepared is true while the work files exist and must be removed if the restore fails.
 	prepared bool
 	store    *kvstore.Store // the restored state, between Prepare and Commit
@@ -178,8 +180,36 @@ func (r *Restore) firstPolicy(users int) (*auth.Policy, error) {
 	return policy, nil
 }
 
+// neverJoined reports whether the files are those that a node creates when it starts on an empty disk
+// and finds no cluster. An operator usually learns that a restore is needed from such a node.
+//
+// These files are deleted, so they must be proven empty. A log without a genesis holds no promise
+// and no entry, but damage could make any log look like that. Both the log and the store must
+// therefore be intact, and there must be no copy of a store.
+func (r *Restore) neverJoined(found []replica.File) bool {
+	o := &r.opts
+	// Inspect describes a missing log as a new one. Its incarnation then differs from the store's owner.
+	placeholder := func(id []byte) { copy(id, "no log") }
+	log, err := tlog.Inspect(o.Files.Log, tlog.Options{Dir: o.Files.LogDir, ClusterID: o.ClusterID, Node: o.Founder, Rand: placeholder})
+	if err != nil || log.Restored.Genesis != nil || log.Last != 0 || log.Restored.Reach != 0 || len(log.Restored.Unknown) > 0 {
+		return false
+	}
+	if slices.ContainsFunc(o.Files.Stores[1:], func(f replica.File) bool { return slices.Contains(found, f) }) {
+		return false
+	}
+	opts := o.Store
+	opts.Disk = o.Files.Stores[0].Disk
+	opts.Path = o.Files.Stores[0].Path
+	store, err := kvstore.OpenReadOnly(opts, false)
+	if err != nil {
+		return false
+	}
+	empty := store.Applied() == 0 && store.Cluster().IsZero() && store.Owner() == log.Incarnation
+	return store.Close() == nil && empty
+}
+
 // checkEmpty returns an error if the directories hold a log or a store, other than those of an
-// interrupted restore.
+// interrupted restore or of a node that has never belonged to a cluster.
 func (r *Restore) checkEmpty() error {
 	files := r.opts.Files
 	in, name, err := readPendingIntent(files)
@@ -192,6 +222,10 @@ func (r *Restore) checkEmpty() error {
 	}
 	if err != nil || len(found) == 0 {
 		return err
+	}
+	if name == "" && r.neverJoined(found) {
+		r.blank = found
+		return nil
 	}
 	return fmt.Errorf("%w: the directories of %s hold data (%s). Next: if this is the result of an earlier restore, start the node. "+
 		"Otherwise stop all nodes of the configuration, and move the contents of their directories to a safe place", ErrRestoreRefused, r.opts.Founder, found[0].Path)
@@ -259,6 +293,9 @@ func (r *Restore) Permit(responses []Response) error {
 func (r *Restore) Prepare(random func([]byte)) (err error) {
 	o := &r.opts
 	if err := o.Backup.checkKeySpace(o.Progress); err != nil {
+		return err
+	}
+	if err := removeDurably(r.blank...); err != nil {
 		return err
 	}
 	if err := beginRestore(o.Files); err != nil {

@@ -405,6 +405,35 @@ func TestRestore_RefusesDirectoriesThatHoldDataOrAreInUse(t *testing.T) {
 	require.Equal(t, map[string]string{"k": "v"}, n.keys())
 }
 
+func TestRestore_ReplacesOnlyTheFilesOfANodeThatNeverJoined(t *testing.T) {
+	w := newArchive(t, set("k", "v"))
+	blank := emptyNode(t)
+	blank.open(func(*tlog.Log, *tlog.Opened, *kvstore.Store) {})
+	_, err := runRestore(blank.restoreOptions(w.latest()), testTime)
+	require.NoError(t, err)
+	require.Equal(t, map[string]string{"k": "v"}, blank.keys())
+
+	// This node has applied nothing either, but it has joined a cluster.
+	joined := newCluster(t, "b")[0]
+	_, err = runRestore(joined.restoreOptions(w.latest()), testTime)
+	require.ErrorContains(t, err, "hold data")
+}
+
+func TestRestore_InitialAdminIsTheDefaultFirstUser(t *testing.T) {
+	w := newArchive(t, set("k", "v"))
+	o := emptyNode(t).restoreOptions(w.latest())
+	o.TLS = true
+	o.InitialAdmin = "root"
+	o.NoUsers = true
+	_, err := runRestore(o, testTime)
+	require.ErrorIs(t, err, ErrUsers)
+	o.NoUsers = false
+	r, err := runRestore(o, testTime)
+	require.NoError(t, err)
+	require.Equal(t, "root", r.FirstAdmin)
+	require.Equal(t, 1, r.Contents.Users)
+}
+
 func TestRestore_RefusesAStoreFileWithAnyDamagedPage(t *testing.T) {
 	many, keys := fill()
 	intact := newArchive(t, many, batch(enableMVCC, etcd(mvcc.Put{Key: "k"}))).storeFile()

@@ -14,7 +14,7 @@ import (
 
 func (a *app) bundleCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:   "bundle [NODE|USER]...",
+		Use:   "bundle [NAME]...",
 		Short: "Write the bundles of nodes and users again",
 		Long: `Write bundles from the current configuration file and certificates, for example after
 editing the file. Without arguments, the command writes the bundles of all nodes, of the

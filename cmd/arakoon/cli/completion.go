@@ -80,7 +80,7 @@ func completeWords(words ...string) completion { return completion{words: words}
 var completions = map[string]completion{
 	"NODE": completeNodes, "OLD": completeNodes, "NEW": completeNodes,
 	"USER": completeUsers,
-	"FILE": completeFiles, "SOURCE": completeFiles, "BUNDLE": completeFiles,
+	"FILE": completeFiles, "SOURCE": completeFiles,
 	"DIR":  completeDirs,
 	"LOAD": completeWords(string(load.Updates), string(load.Reads), string(load.Mixed), string(load.Sequences), string(load.Ranges)),
 
@@ -104,7 +104,7 @@ var completions = map[string]completion{
 	"--node": completeNodes, "--bootstrap-without": completeNodes,
 	"--config": completeFiles, "--tls-ca-cert": completeFiles, "--tls-cert": completeFiles, "--tls-key": completeFiles,
 	"--token-file": completeFiles, "--file": completeFiles, "--dump": completeFiles, "--store": completeFiles,
-	"--into": completeFiles, "--bundle": completeFiles,
+	"--into":                completeFiles,
 	"backup changes --from": completeFiles, "backup export --from": completeFiles,
 	"--dir": completeDirs, "--home": completeDirs, "--temp-dir": completeDirs, "--backup": completeDirs,
 	"cluster recover --from": completeDirs,

@@ -1,0 +1,99 @@
+package replica
+
+import (
+	"path"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+)
+
+func newExplicitBench(t *testing.T) *bench {
+	return newBench(t, 3, func(b *bench) {
+		b.configure = func(_ int, c *Config) { c.Core.ExplicitBootstrap = true }
+	})
+}
+
+// startMarked restarts a node with the marker in its log directory.
+func (b *bench) startMarked(k int) {
+	b.kill(k)
+	f, err := b.disks[k].Create(path.Join("tlog", NewClusterMarker))
+	require.NoError(b.t, err)
+	require.NoError(b.t, f.Close())
+	require.NoError(b.t, b.disks[k].SyncDir("tlog"))
+	b.open(k)
+}
+
+func (b *bench) marked(k int) bool {
+	marked, err := findMarker(b.disks[k], "tlog")
+	require.NoError(b.t, err)
+	return marked
+}
+
+func (b *bench) requireNoCluster() {
+	b.t.Helper()
+	for range 3000 {
+		b.iterate()
+	}
+	for _, r := range b.nodes {
+		require.True(b.t, r.node.Cluster().IsZero())
+	}
+}
+
+func TestBootstrap_NeedsThePermissionOfEveryVoter(t *testing.T) {
+	for last := range 3 {
+		b := newExplicitBench(t)
+		for k := range 3 {
+			if k != last {
+				b.startMarked(k)
+			}
+		}
+		b.requireNoCluster()
+		require.Contains(t, b.nodes[last].Status(b.now).Waiting, "arakoon restore")
+		b.nodes[last].AllowBootstrap(b.now, "first")
+		b.elect()
+		require.NoError(t, b.responses["first"].Err)
+
+		b.nodes[last].AllowBootstrap(b.now, "again")
+		b.iterate()
+		require.ErrorContains(t, b.responses["again"].Err, "existing cluster")
+	}
+}
+
+// All nodes crash after each possible number of steps. The bootstrap must complete, and must use up
+// the markers.
+func TestBootstrap_ConsumesTheMarkersDespiteACrash(t *testing.T) {
+	for steps := range 12 {
+		b := newExplicitBench(t)
+		for k := range 3 {
+			b.startMarked(k)
+		}
+		for range steps {
+			b.iterate()
+		}
+		b.mail = nil
+		for k := range 3 {
+			b.kill(k)
+			b.open(k)
+		}
+		require.NoError(t, b.submit(b.elect(), "update").Err)
+		for k := range 3 {
+			b.kill(k)
+		}
+		require.False(t, slices.ContainsFunc([]int{0, 1, 2}, b.marked), "after a crash at step %d", steps)
+	}
+}
+
+func TestBootstrap_EmptyNodeJoinsWithoutPermission(t *testing.T) {
+	b := newExplicitBench(t)
+	for k := range 3 {
+		b.startMarked(k)
+	}
+	wiped := (b.elect() + 1) % 3
+	b.kill(wiped)
+	b.disks[wiped] = simdisk.NewMem(0)
+	b.open(wiped)
+	b.until("the node has joined", func() bool { return !b.nodes[wiped].node.Cluster().IsZero() })
+}
