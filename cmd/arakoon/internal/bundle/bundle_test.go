@@ -33,7 +33,7 @@ func (m *machine) configFile() string { return filepath.Join(m.root, "etc/arakoo
 // cluster creates a cluster whose node "here" runs on m.
 func (m *machine) cluster(id string, plaintext bool, port int) *Source {
 	path := filepath.Join(m.t.TempDir(), "arakoon.ini")
-	nodes := []configfile.Node{{Name: "here", Host: "127.0.0.1", Port: port}, {Name: "far", Host: "192.0.2.1", Port: port}}
+	nodes := []configfile.Node{{Name: "here", Host: "127.0.0.1", Port: port}, {Name: "far", Host: "203.0.113.1", Port: port}}
 	require.NoError(m.t, configfile.Write(path, configfile.Cluster{ID: id, Home: m.home, Nodes: nodes, Plaintext: plaintext, ExplicitBootstrap: true}))
 	s, err := OpenSource(path)
 	require.NoError(m.t, err)
@@ -216,7 +216,7 @@ func TestOnlyTheAdministratorGetsTheKeyOfTheCA(t *testing.T) {
 
 func TestMovedNodeGetsACertificateForItsNewAddress(t *testing.T) {
 	path := newMachine(t).cluster("ricky", false, 4000).Config.File
-	_, err := configfile.SetNodes(path, []configfile.Node{{Name: "far", Host: "192.0.2.9"}}, "")
+	_, err := configfile.SetNodes(path, []configfile.Node{{Name: "far", Host: "203.0.113.9"}}, "")
 	require.NoError(t, err)
 	s, err := OpenSource(path)
 	require.NoError(t, err)
@@ -224,5 +224,5 @@ func TestMovedNodeGetsACertificateForItsNewAddress(t *testing.T) {
 	require.NoError(t, err)
 	parsed, err := b.certificates()
 	require.NoError(t, err)
-	require.NoError(t, parsed.Certificate.Leaf.VerifyHostname("192.0.2.9"))
+	require.NoError(t, parsed.Certificate.Leaf.VerifyHostname("203.0.113.9"))
 }
