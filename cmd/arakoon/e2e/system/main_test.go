@@ -9,7 +9,8 @@
 //
 //   - Disks: root, loop devices, mount, mkfs.ext4 and fsfreeze.
 //   - Machines and pods: root, network namespaces, ip, bash, unshare and chroot.
-//   - Slow links: the same, and tc with the tbf queueing discipline.
+//   - The getting-started page: the same, setpriv, and access to the Go module proxy for etcdctl.
+//   - Slow links: as for machines, and tc with the tbf queueing discipline.
 //   - Memory limits: root and the memory controller of cgroup v1.
 //   - Files of another user: root and setpriv.
 //   - Schema validation: python3 with its venv module, and access to PyPI.

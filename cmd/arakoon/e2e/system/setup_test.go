@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/etcdcluster"
@@ -185,17 +186,20 @@ func (s *site) follow(step setupStep) {
 
 // stopNodes kills the nodes, and waits until they have released their files.
 func (s *site) stopNodes() {
-	for _, pid := range s.nodes {
-		require.NoError(s.t, syscall.Kill(pid, syscall.SIGKILL))
-		waitFor(s.t, harness.Timeout, func() error {
-			// The process is not a child of the test, and may remain as a zombie with one thread.
-			if threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid)); len(threads) > 1 {
-				return fmt.Errorf("process %d is still running", pid)
-			}
-			return nil
-		})
-	}
+	nodes := s.nodes
 	s.nodes = nil
+	for _, pid := range nodes {
+		assert.NoError(s.t, syscall.Kill(pid, syscall.SIGKILL))
+	}
+	for _, pid := range nodes {
+		// The process is not a child of the test, and may remain as a zombie.
+		gone := func() bool {
+			threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
+			stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+			return err != nil || len(threads) == 1 && bytes.Contains(stat, []byte(") Z "))
+		}
+		require.Eventually(s.t, gone, harness.Timeout, 10*time.Millisecond, "process %d is still running", pid)
+	}
 }
 
 // restartAll stops all nodes, runs a script on their machines, and installs the original bundles again.
