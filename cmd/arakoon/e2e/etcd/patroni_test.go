@@ -68,7 +68,6 @@ func TestControlPatroniIsDemotedUnderLongLeasePeriod(t *testing.T) {
 	store.StartNodes(store.Names()...)
 	store.WaitHealthy()
 	l := patroniSecurity.login(store)
-	store.MustRun("user", "add", "admin")
 	patroniSecurity.addArakoonUser(store, l)
 	db := programs.bootstrap(t, l)
 

@@ -61,7 +61,6 @@ func startDotted(t *testing.T) administrator {
 	// The first request arrives before the first election has ended.
 	require.Equal(t, "OK\n", a.mustEtcdctl(names, "put", "greeting", "hello"))
 	a.WaitHealthy()
-	a.MustRun("user", "add", "admin")
 	return a
 }
 

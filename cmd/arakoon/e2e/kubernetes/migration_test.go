@@ -80,10 +80,10 @@ func (m *migration) moveToArakoon() {
 	}
 	m.saveSnapshot(m.arakoon.EtcdURLs()[leader], "etcd.db")
 	m.etcd.Close()
-	m.guide.shell("arakoon restore etcd.db --node arakoon_0 --admin admin")
+	m.guide.shell("arakoon restore etcd.db --node arakoon_0")
 	m.arakoon.StartNodes(m.arakoon.Names()...)
 	m.arakoon.WaitHealthy()
-	m.guide.shell(`arakoon user add kube-apiserver; arakoon role grant kube-apiserver admin ""`)
+	m.guide.shell("arakoon user add kube-apiserver --role admin")
 }
 
 func (m *migration) moveToEtcd() {
