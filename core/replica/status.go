@@ -306,7 +306,7 @@ func (r *Replica) waitingFor() string {
 			"If the logs of a majority are lost, keep the store files, stop the nodes and run arakoon cluster recover on the one with the newest store"
 	case r.node.Role() == core.RoleBlank && missing != "":
 		return "first boot: waiting for " + missing + ". To bootstrap without waiting, start the other nodes with --bootstrap-without " +
-			strings.Join(r.node.Missing(), ",") + ", provided that they form a majority. A voter that starts later gets its vote automatically"
+			strings.Join(r.node.Missing(), ",") + ", provided that they form a majority and that the cluster has never run. A voter that starts later gets its vote automatically"
 	case r.node.Role() == core.RoleBlank:
 		return "first boot: waiting for the first voter to bootstrap the cluster"
 	case r.node.Vote() == core.VoteNewDisk:

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
@@ -194,7 +195,7 @@ func fileFormatOf(path string) (format fileFormat, size int64, err error) {
 
 // configWithDestination returns the configuration, or an error if it has no backup_destination.
 func (a *app) configWithDestination() (*config.Config, error) {
-	if a.configPath() != "" {
+	if cmp.Or(a.flags.config, configfile.ForClient()) != "" {
 		cfg, err := a.findCluster()
 		if err != nil {
 			return nil, err

@@ -11,6 +11,8 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/archive"
+	"github.com/openvstorage/arakoon-go/realnet/bucket"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
@@ -24,7 +26,8 @@ explicit_bootstrap need this command unless they were installed with "arakoon in
 --new-cluster". All voters must be running, and none of them may have data.
 
 Run this command only for a cluster that has never run. If the nodes have lost their
-data, use "arakoon restore" instead.`,
+data, use "arakoon restore" instead. The command refuses if it finds an archive in the
+configured backup_destination.`,
 		Example: `  arakoon cluster bootstrap
   kubectl -n arakoon exec arakoon-0 -- arakoon cluster bootstrap --timeout 5m`,
 		Args: cobra.NoArgs,
@@ -33,11 +36,11 @@ data, use "arakoon restore" instead.`,
 }
 
 func (a *app) bootstrap(ctx context.Context, c *client.Client, cfg *config.Config) error {
-	if cfg.File == "" {
+	if cfg.File == "" || a.configPath() == "" {
 		return &usageError{"cluster bootstrap must know all voters: pass the nodes' configuration file with --config"}
 	}
 	// The nodes' own file says which of them are learners.
-	nodes, _, err := config.Load(cfg.File)
+	nodes, _, err := config.Load(a.configPath())
 	if err != nil {
 		return err
 	}
@@ -52,6 +55,9 @@ func (a *app) bootstrap(ctx context.Context, c *client.Client, cfg *config.Confi
 		if err := awaitEmptyNode(ctx, cfg, n); err != nil {
 			return err
 		}
+	}
+	if err := checkNeverBackedUp(ctx, nodes); err != nil {
+		return err
 	}
 	for _, n := range voters {
 		_, err := adminclient.Request(ctx, cfg, http.MethodPost, n, "/bootstrap")
@@ -69,6 +75,38 @@ func (a *app) bootstrap(ctx context.Context, c *client.Client, cfg *config.Confi
 	}
 	_, err = fmt.Fprintf(a.stdout, "bootstrapped cluster %s, whose master is %s\n", cfg.ClusterID, master)
 	return err
+}
+
+// archiveLookupTimeout limits how long checkNeverBackedUp waits for the backup destination.
+const archiveLookupTimeout = 5 * time.Second
+
+// checkNeverBackedUp returns an error if the backup destination of cfg holds an archive, which shows that
+// the cluster is not new. A destination that this machine cannot read is no evidence either way.
+func checkNeverBackedUp(ctx context.Context, cfg *config.Config) error {
+	if cfg.BackupDestination == "" {
+		return nil
+	}
+	found := make(chan *archive.Marker, 1)
+	go func() {
+		var marker *archive.Marker
+		if b, err := bucket.Open(cfg.BackupDestination); err == nil {
+			marker, _ = archive.ReadMarker(b) // nil if there is no readable marker
+			b.Close()
+		}
+		found <- marker
+	}()
+	select {
+	case marker := <-found:
+		if marker == nil {
+			return nil
+		}
+		return fmt.Errorf("%s holds backups of cluster %s, so this cluster may have run before. Next: if the other nodes have their data, start this node without a new cluster, "+
+			"and it joins them. If all nodes have lost their data, run arakoon restore. To start with an empty cluster, configure an empty backup_destination", cfg.BackupDestination, marker.ClusterID)
+	case <-time.After(archiveLookupTimeout):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // awaitEmptyNode waits until n responds, and returns an error if it has data of a cluster.

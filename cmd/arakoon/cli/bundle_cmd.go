@@ -53,11 +53,20 @@ the key of the CA. Bundles are written to NAME-bundles next to the configuration
 
 // bundleSource opens the configuration file from which to create bundles.
 func (a *app) bundleSource() (*bundle.Source, error) {
-	path := a.configPath()
-	if path == "" {
-		return nil, &usageError{"bundles are created from the administrator's configuration file: pass --config FILE, or create a cluster with arakoon init"}
+	path, err := a.requireAdminConfig()
+	if err != nil {
+		return nil, err
 	}
 	return bundle.OpenSource(path)
+}
+
+// requireAdminConfig is like adminConfigPath, but returns an error if there is no such file.
+func (a *app) requireAdminConfig() (string, error) {
+	path, err := a.adminConfigPath()
+	if err == nil && path == "" {
+		err = &usageError{"this command needs the administrator's configuration file: run it where arakoon init was run, install admin.bundle, or pass --config FILE"}
+	}
+	return path, err
 }
 
 // allBundles returns the names of all nodes, of the administrator, and of the users that have a bundle.
@@ -88,9 +97,9 @@ func writeBundles(source *bundle.Source, names []string) error {
 // refreshBundles rewrites the existing bundles after a change to the certificates of ca, so that a
 // machine that is installed later does not get outdated ones.
 func (a *app) refreshBundles(ca *authority.Authority) error {
-	path := a.configPath()
-	if path == "" || len(bundle.Written(path)) == 0 {
-		return nil
+	path, err := a.adminConfigPath()
+	if err != nil || path == "" || len(bundle.Written(path)) == 0 {
+		return err
 	}
 	source, err := bundle.OpenSource(path)
 	if err == nil {

@@ -55,13 +55,21 @@ func (a *app) configNode(ctx context.Context, args []string, etcdPorts []int) er
 	if err != nil {
 		return err
 	}
+	if len(a.flags.endpoints) > 0 {
+		return &usageError{"config node edits the configuration file: pass --config FILE"}
+	}
+	if a.flags.config, err = a.requireAdminConfig(); err != nil {
+		return err
+	}
 	cfg, err := a.clientConfig()
 	if err != nil {
 		return err
 	}
-	if cfg.File == "" {
-		return &usageError{"config node edits the configuration file: pass --config FILE"}
+	unlock, err := configfile.Lock(cfg.File)
+	if err != nil {
+		return err
 	}
+	defer unlock()
 	change, err := configfile.SetNodes(cfg.File, nodes, a.incarnationToPin(ctx, cfg))
 	if err != nil {
 		return err

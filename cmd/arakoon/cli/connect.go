@@ -18,9 +18,39 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// configPath returns the value of --config, or else the first configuration file found in the
+// configPath returns the value of --config, or else the file with the options of the nodes in the
 // default locations. It returns "" if there is none.
-func (a *app) configPath() string { return cmp.Or(a.flags.config, configfile.ForClient()) }
+func (a *app) configPath() string { return cmp.Or(a.flags.config, configfile.ForServer()) }
+
+// clientConfigPath is like configPath for a command that connects to the cluster, and prefers the user's
+// own file. It returns an error if that file and the machine's belong to different clusters, because
+// the command might change the wrong one.
+func (a *app) clientConfigPath() (string, error) {
+	if a.flags.config != "" {
+		return a.flags.config, nil
+	}
+	path := configfile.ForClient()
+	other := configfile.ForMachine()
+	if other == "" || other == path {
+		return path, nil
+	}
+	own, _, ownErr := config.LoadClient(path)
+	machine, _, machineErr := config.LoadClient(other)
+	if ownErr != nil || machineErr != nil || configfile.SameCluster(own, machine) || a.flags.cluster == own.ClusterID && a.flags.cluster != machine.ClusterID {
+		return path, nil
+	}
+	return "", &usageError{fmt.Sprintf("%s (cluster %s) and %s (cluster %s) belong to different clusters: choose one with --config FILE or %s",
+		path, own.ClusterID, other, machine.ClusterID, envConfig)}
+}
+
+// adminConfigPath returns the file from which to create bundles and certificates, or "" if there is none.
+func (a *app) adminConfigPath() (string, error) {
+	path, err := a.clientConfigPath()
+	if err != nil || configfile.DescribesServers(path) {
+		return path, err
+	}
+	return a.configPath(), nil
+}
 
 // clientConfig returns the configuration for connecting to the cluster, with the credentials applied.
 // If --endpoints lacks the cluster ID or the node names, it requests them from the cluster.
@@ -103,7 +133,10 @@ func (a *app) findCluster() (*config.Config, error) {
 	if len(endpoints) > 0 {
 		return fromEndpoints(a.flags.cluster, endpoints)
 	}
-	path := a.configPath()
+	path, err := a.clientConfigPath()
+	if err != nil {
+		return nil, err
+	}
 	if path == "" {
 		return nil, &usageError{"no cluster specified: pass --config FILE or set ARAKOON_CONFIG, or pass --endpoints HOST:PORT (if you have no cluster yet, run arakoon server)"}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"os"
 	"strings"
 
@@ -78,13 +79,21 @@ func defaultInitPath() string {
 	return cmp.Or(configfile.UserPath(), configfile.SystemPath)
 }
 
-func (a *app) initCluster(c configfile.Cluster, args []string, etcdPorts []int) (err error) {
-	path := cmp.Or(a.flags.config, defaultInitPath())
+// checkAbsent returns an error if there is a configuration file at path, or bundles of one.
+func checkAbsent(path string) error {
 	if _, err := os.Lstat(path); err == nil {
 		return fmt.Errorf("%s already exists. Next: choose another file with --config, or edit this one with arakoon config node", path)
 	}
 	if len(bundle.Written(path)) > 0 {
 		return fmt.Errorf("%s holds the bundles of another cluster. Next: move them elsewhere, or choose another configuration file with --config", bundle.Dir(path))
+	}
+	return nil
+}
+
+func (a *app) initCluster(c configfile.Cluster, args []string, etcdPorts []int) (err error) {
+	path := cmp.Or(a.flags.config, defaultInitPath())
+	if err := checkAbsent(path); err != nil {
+		return err
 	}
 	c.ID = a.flags.cluster
 	if len(args) == 0 {
@@ -97,12 +106,20 @@ func (a *app) initCluster(c configfile.Cluster, args []string, etcdPorts []int) 
 	if c.Nodes, err = parseNodes(args, etcdPorts); err != nil {
 		return err
 	}
+	unlock, err := configfile.Lock(path)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if err := checkAbsent(path); err != nil {
+		return err // another command has created the file since the first check
+	}
 	if err := configfile.Write(path, c); errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("a CA already exists (%w). Next: move the existing CA elsewhere, or choose another configuration file with --config", err)
 	} else if err != nil {
 		return err
 	}
-	if err := a.warnAboutEtcdPorts(path, c.Nodes); err != nil {
+	if err := a.warnAboutFile(path, c.Nodes); err != nil {
 		return err
 	}
 	if len(c.Nodes)%2 == 0 {
@@ -136,12 +153,14 @@ func (a *app) writeBundlesAndReport(source *bundle.Source, names, next []string)
 	return a.printSteps([]string{written, describeBundles(source, names)}, next)
 }
 
-// warnAboutEtcdPorts reports the nodes of a new file that did not get the etcd port that was requested.
-func (a *app) warnAboutEtcdPorts(path string, requested []configfile.Node) error {
-	cfg, _, err := config.LoadClient(path)
+// warnAboutFile prints the warnings about a new file, and reports the nodes that did not get the etcd
+// port that was requested.
+func (a *app) warnAboutFile(path string, requested []configfile.Node) error {
+	cfg, warnings, err := config.Load(path)
 	if err != nil {
 		return err
 	}
+	a.printConfigWarnings(warnings)
 	for i, n := range cfg.Nodes {
 		if port := requested[i].EtcdPort; port != 0 && port != n.EtcdPort {
 			a.printWarnings([]string{fmt.Sprintf("%s has etcd port %d, because the file already uses port %d on its host", n.Name, n.EtcdPort, port)})
@@ -188,6 +207,9 @@ func parseNodes(args []string, etcdPorts []int) (nodes []configfile.Node, err er
 		n, err := configfile.ParseNode(arg)
 		if err != nil {
 			return nil, &usageError{err.Error()}
+		}
+		if net.ParseIP(n.Host).IsUnspecified() {
+			return nil, &usageError{fmt.Sprintf("%s: a node needs the address at which the other nodes and clients reach it", arg)}
 		}
 		if len(etcdPorts) > 0 {
 			n.EtcdPort = etcdPorts[min(i, len(etcdPorts)-1)]

@@ -85,6 +85,11 @@ func (a *app) install(ctx context.Context, path string, f installFlags) error {
 			return err
 		}
 	}
+	if f.newCluster {
+		if err := checkNeverBackedUp(ctx, cfg); err != nil {
+			return fmt.Errorf("--new-cluster: %w", err)
+		}
+	}
 	if err := plan.Apply(); err != nil {
 		return withInstallAdvice(err)
 	}
@@ -242,7 +247,9 @@ func (a *app) printSteps(lines, next []string) error {
 
 // commandFor returns the command line that runs a command with the given configuration file.
 func (a *app) commandFor(file, command string) string {
-	if cmp.Or(os.Getenv(envConfig), configfile.ForClient()) == file {
+	implicit := app{}
+	implicit.flags.config = os.Getenv(envConfig)
+	if path, err := implicit.clientConfigPath(); err == nil && path == file {
 		return "arakoon " + command
 	}
 	return "arakoon " + command + " --config " + shellWord(file)

@@ -51,6 +51,7 @@ func TestInstall_UsersGetBundlesAndLostDisksFoundNoCluster(t *testing.T) {
 	m.replay("Step 5: Write a key")
 	m.exports["m20"] = "unset ARAKOON_CONFIG; "
 	m.replay("Give a user access")
+	require.Contains(t, m.ok("m9", "arakoon user remove alice; arakoon user add alice --bundle"), "was issued earlier")
 	require.Contains(t, m.exits(exitDenied, "m11", "arakoon get colour"), "only the certificate of its node")
 	require.Contains(t, m.exits(exitFailure, "m9", "arakoon cluster bootstrap"), "already been bootstrapped")
 	m.await("m9", "arakoon backup create")
@@ -66,7 +67,9 @@ func TestInstall_UsersGetBundlesAndLostDisksFoundNoCluster(t *testing.T) {
 	}
 	m.await("m9", "test $(arakoon status | grep -c 'blank.*arakoon restore') = 3")
 	m.exits(exitUnavailable, "m9", "arakoon who-master --timeout 1s")
-	m.exits(exitDenied, "m9", "arakoon cluster bootstrap --tls-cert /etc/arakoon-tls/bob.crt")
+	require.Contains(t, m.exits(exitFailure, "m9", "arakoon cluster bootstrap"), "holds backups of cluster ricky")
+	require.Contains(t, m.exits(exitFailure, "m21", "arakoon install ../m11/arakoon_1.bundle --new-cluster"), "holds backups of cluster ricky")
+	m.exits(exitDenied, "m9", "grep -v ^backup /etc/arakoon.ini > other.ini; arakoon cluster bootstrap --config other.ini --tls-cert /etc/arakoon-tls/bob.crt")
 
 	m.stopService("m10")
 	m.ok("m10", "arakoon restore --replace --node arakoon_0")

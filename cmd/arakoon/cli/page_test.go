@@ -30,8 +30,12 @@ The environment variables ` + "`ARAKOON_CONFIG`" + `, ` + "`ARAKOON_CLUSTER`" + 
 for these flags. If none of them is set, the first of these files that exists is used:
 
 * ` + "`cfg/arakoon.ini`" + `, the default of the OCaml Arakoon
+* ` + "`~/.config/arakoon/arakoon.ini`" + `, where the bundle of a user is installed
 * ` + "`/etc/arakoon.ini`" + `
 * the configuration file of a single node that ` + "`arakoon server`" + ` created on this machine
+
+If the user's file and the machine's file belong to different clusters, you must choose one. Commands that work on
+a node's files, such as ` + "`restore`" + `, prefer the machine's file.
 
 The client authenticates with the certificate given by ` + "`--tls-cert`" + `, or otherwise with the one named in
 the configuration file. See [Security](../operations/security.md).

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -106,6 +107,14 @@ func (a *app) parseGrants(values []string) (grants []client.Grant, err error) {
 	return grants, nil
 }
 
+// warnAboutOldCertificate warns if name, which already has a certificate, is not a user at present.
+func (a *app) warnAboutOldCertificate(ctx context.Context, c *client.Client, name string) {
+	users, err := c.Users(ctx)
+	if err == nil && !slices.ContainsFunc(users, func(u client.User) bool { return u.Name == name }) {
+		a.printWarnings([]string{fmt.Sprintf("a certificate for %s was issued earlier, and every copy of it now has this user's roles. If its key was lost, remove the user again and choose another name", name)})
+	}
+}
+
 func (a *app) addUserWithRoles(ctx context.Context, name string, roles []string, withBundle bool) error {
 	grants, err := a.parseGrants(roles)
 	if err != nil {
@@ -123,6 +132,9 @@ func (a *app) addUserWithRoles(ctx context.Context, name string, roles []string,
 	err = a.withClient(ctx, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
 		if source != nil && cfg.File == "" {
 			return &usageError{"--bundle uses the configuration file, which may belong to another cluster than --endpoints: pass --config FILE instead"}
+		}
+		if source != nil && source.HasUserCertificate(name) {
+			a.warnAboutOldCertificate(ctx, c, name)
 		}
 		if err := a.addUser(ctx, c, cfg, name); err != nil {
 			return err

@@ -30,6 +30,18 @@ type file struct {
 	mode    fs.FileMode
 	owner   *Owner // nil to keep the owner of the existing file or of the directory
 	old     []byte // different contents that are replaced, or nil
+	keptAs  string // path of the copy of old
+}
+
+// unusedName returns path, with a number appended if a file of that name exists.
+func unusedName(path string) string {
+	name := path
+	for i := 2; ; i++ {
+		if _, err := os.Lstat(name); err != nil {
+			return name
+		}
+		name = fmt.Sprintf("%s.%d", path, i)
+	}
 }
 
 // directory is a directory of a node.
@@ -56,7 +68,7 @@ func planDirectory(path string, owner *Owner) (directory, error) {
 		return directory{}, err
 	}
 	if stat, ok := info.Sys().(*syscall.Stat_t); ok && owner != nil && int(stat.Uid) != owner.UID {
-		return directory{}, fmt.Errorf("%s is not empty and does not belong to the user %s, who runs the node. Next: empty it, or run chown -R %[2]s: %[1]s", path, owner.Name)
+		return directory{}, fmt.Errorf("%s is not empty and does not belong to the user %s, who runs the node. Next: give the node a directory of its own. If this one holds only the files of the node, change their owner to %[2]s", path, owner.Name)
 	}
 	return directory{path: path, keep: true}, nil
 }
@@ -65,7 +77,7 @@ func planDirectory(path string, owner *Owner) (directory, error) {
 func (in *Installation) Replaced() (paths []string) {
 	for _, f := range in.files {
 		if f.old != nil {
-			paths = append(paths, f.path+replacedSuffix)
+			paths = append(paths, f.keptAs)
 		}
 	}
 	return paths
@@ -92,7 +104,7 @@ func (in *Installation) apply(t *transaction) error {
 	}
 	for _, f := range in.files {
 		if f.old != nil {
-			if err := t.write(file{path: f.path + replacedSuffix, content: f.old, mode: f.mode}); err != nil {
+			if err := t.write(file{path: f.keptAs, content: f.old, mode: f.mode}); err != nil {
 				return err
 			}
 		}
@@ -100,7 +112,11 @@ func (in *Installation) apply(t *transaction) error {
 			return err
 		}
 	}
-	return nil
+	if in.options.Owner == nil || len(in.bundle.ca) == 0 {
+		return nil
+	}
+	// arakoon init may have created this directory under a strict umask. The keys have their own modes.
+	return os.Chmod(in.tlsDir, parentMode)
 }
 
 // transaction makes changes to the file system and records how to undo them.

@@ -177,21 +177,13 @@ func (in *Installation) sameCluster(old *config.Config) bool {
 	if trusted, err := certs.ReadFile(old.TLS.CA); err == nil {
 		return in.sharesAuthority(trusted)
 	}
-	return slices.ContainsFunc(old.Nodes, func(o config.Node) bool {
-		n := in.Config.Node(o.Name)
-		return n != nil && n.ClientPort == o.ClientPort && slices.Equal(n.IPs, o.IPs)
-	})
+	return configfile.ShareNode(old, in.Config)
 }
 
-// sharesAuthority reports whether the bundle trusts one of the given CAs. It compares their keys,
-// because a renewal changes the certificate of a CA.
+// sharesAuthority reports whether the bundle trusts one of the given CAs.
 func (in *Installation) sharesAuthority(trusted []*x509.Certificate) bool {
 	parsed, err := in.bundle.certificates()
-	return err == nil && slices.ContainsFunc(parsed.Authorities, func(own *x509.Certificate) bool {
-		return slices.ContainsFunc(trusted, func(c *x509.Certificate) bool {
-			return bytes.Equal(c.RawSubjectPublicKeyInfo, own.RawSubjectPublicKeyInfo)
-		})
-	})
+	return err == nil && configfile.ShareAuthority(parsed.Authorities, trusted)
 }
 
 // checkNoSingleNode returns an error if the service has run as a single node, whose configuration
@@ -252,12 +244,14 @@ func (in *Installation) checkReplacements() error {
 		default:
 			different = append(different, f.path)
 			f.old = old
+			f.keptAs = unusedName(f.path + replacedSuffix)
 		}
 	}
 	recorded := slices.Contains(in.installedNodes(), b.Name)
 	switch {
 	case recorded && in.options.NewCluster:
-		return fmt.Errorf("the bundle of %s is already installed, and --new-cluster applies only to the first installation. Next: arakoon status. If the cluster has never run, start all nodes and run arakoon cluster bootstrap", b.Name)
+		return fmt.Errorf("the bundle of %s is already installed, and --new-cluster applies only to the first installation. "+
+			"Next: arakoon status. If all nodes have lost their data, run arakoon restore. Only if the cluster has never run, start all nodes and run arakoon cluster bootstrap", b.Name)
 	case in.options.Update:
 		return nil
 	case len(different) > 0:

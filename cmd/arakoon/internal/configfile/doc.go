@@ -7,4 +7,5 @@
 //	single.go  the file generated for a node that is started without one
 //	write.go   generating a new file
 //	nodes.go   adding and moving nodes in an existing file
+//	lock.go    excluding concurrent changes to a file
 package configfile

@@ -1,15 +1,19 @@
 package configfile
 
 import (
+	"bytes"
 	"cmp"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -54,19 +58,77 @@ func UserPath() string {
 func SinglePath(dir string) string { return filepath.Join(dir, stateFileName) }
 
 // ForClient returns the first configuration file that exists in one of the default locations, or ""
-// if there is none. If DefaultHome is not accessible, the path in that directory is returned
-// anyway, because a permission error is more helpful to the user than "not found".
-func ForClient() string {
-	candidates := []string{LegacyPath, UserPath(), SystemPath}
+// if there is none.
+func ForClient() string { return cmp.Or(firstExisting(LegacyPath, UserPath()), ForMachine()) }
+
+// ForMachine returns the configuration file of this machine's node, or "" if there is none. If
+// DefaultHome is not accessible, the path in that directory is returned anyway, because a permission
+// error is more helpful to the user than "not found".
+func ForMachine() string {
+	candidates := []string{LegacyPath, SystemPath}
 	if dir := StateDir(); dir != "" {
-		candidates = append(candidates, filepath.Join(dir, stateFileName))
+		candidates = append(candidates, SinglePath(dir))
 	}
-	for _, path := range append(candidates, filepath.Join(DefaultHome, stateFileName)) {
+	return firstExisting(append(candidates, SinglePath(DefaultHome))...)
+}
+
+// ForServer is like ForClient for commands that need the options of the nodes. It prefers the
+// machine's file, and ignores the user's file if that has only the options of a client.
+func ForServer() string {
+	if path := ForMachine(); path != "" || !DescribesServers(UserPath()) {
+		return path
+	}
+	return UserPath()
+}
+
+// DescribesServers reports whether the file at path has options that only nodes need.
+func DescribesServers(path string) bool {
+	f, err := config.Open(path)
+	return err == nil && slices.ContainsFunc(f.Sections, func(s *config.Section) bool {
+		_, found := s.Lookup("messaging_port")
+		return found
+	})
+}
+
+func firstExisting(paths ...string) string {
+	for _, path := range paths {
 		if _, err := os.Lstat(path); err == nil || errors.Is(err, fs.ErrPermission) && filepath.Dir(path) == DefaultHome {
 			return path
 		}
 	}
 	return ""
+}
+
+// SameCluster reports whether two configurations describe one cluster. Many clusters have the default
+// ID, so they must also share a CA or, if there is none to compare, a node.
+func SameCluster(a, b *config.Config) bool {
+	if a.ClusterID != b.ClusterID {
+		return false
+	}
+	first, firstErr := certs.ReadFile(a.TLS.CA)
+	second, secondErr := certs.ReadFile(b.TLS.CA)
+	if firstErr == nil && secondErr == nil {
+		return ShareAuthority(first, second)
+	}
+	return ShareNode(a, b)
+}
+
+// ShareAuthority reports whether two lists of CAs have one in common. It compares their keys, because a
+// renewal changes the certificate of a CA.
+func ShareAuthority(a, b []*x509.Certificate) bool {
+	return slices.ContainsFunc(a, func(x *x509.Certificate) bool {
+		return slices.ContainsFunc(b, func(y *x509.Certificate) bool {
+			return bytes.Equal(x.RawSubjectPublicKeyInfo, y.RawSubjectPublicKeyInfo)
+		})
+	})
+}
+
+// ShareNode reports whether two configurations have a node with the same name and address.
+func ShareNode(a, b *config.Config) bool {
+	return slices.ContainsFunc(a.Nodes, func(x config.Node) bool {
+		y := b.Node(x.Name)
+		return y != nil && x.ClientPort == y.ClientPort && slices.Equal(x.IPs, y.IPs)
+	})
 }
 
 // LocalNode returns the configured node that runs on this machine. It selects, in order of

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -140,9 +139,6 @@ func (c *Cluster) homeOn(host, name string) string {
 func install(path, text string, c Cluster) error {
 	cfg, _, err := config.Check(text, path)
 	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
 	if c.Plaintext {
