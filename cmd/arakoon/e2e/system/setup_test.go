@@ -43,7 +43,7 @@ func TestTenCommandsSetUpACluster(t *testing.T) {
 	require.Equal(t, "arakoon 750\narakoon 600\nroot 644\n", s.run("m11", "stat -c '%U %a' /var/lib/arakoon /etc/arakoon-tls/arakoon_1.key /etc/arakoon.ini"))
 	require.Equal(t, "arakoon_1.crt\narakoon_1.key\nca.crt\n", s.run("m11", "ls /etc/arakoon-tls"))
 	s.run("m9", "scp /etc/arakoon-bundles/alice.bundle m12:")
-	asAlice := `export HOME=/root/alice; arakoon install alice.bundle --update; eval "$(arakoon env)"; `
+	asAlice := `export HOME=$HOME/alice; arakoon install alice.bundle --update; eval "$(arakoon env)"; `
 	require.Contains(t, s.run("m12", asAlice+"etcdctl get app/flag"), "app/flag\non\n")
 	require.Contains(t, s.refused("m12", asAlice+"etcdctl put app/flag off"), "permission denied")
 
@@ -109,7 +109,7 @@ var startedNode = regexp.MustCompile(`(?m)^started \S+ in the background with pi
 func (s *site) shell(machine, script string) (stdout, stderr string, err error) {
 	enter := fmt.Sprintf(`for d in etc var/lib run root; do mount --bind %[1]s/%[2]s/$d /$d; done
 		mount --bind %[1]s/mnt /mnt; mount --bind %[1]s/bin /usr/local/bin; cd /root
-		scp() { cp "$1" "%[1]s/${2%%:}/root/"; }
+		scp() { cp "$1" "%[1]s/${2%%:}$HOME"; }
 		`, s.dir, machine)
 	var out, diagnostics bytes.Buffer
 	for i, name := range siteMachines {
