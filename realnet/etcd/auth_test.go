@@ -3,8 +3,10 @@ package etcd
 import (
 	"context"
 	"crypto/tls"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -73,13 +75,16 @@ func TestPasswords(t *testing.T) {
 	require.False(t, c.authEnabled(conn))
 
 	c.addAlice()
+	// A connection that has lost its role is closed after a while, and hashing passwords is slow.
+	conn = c.dialWithoutCertificate(follower)
 	require.True(t, c.authEnabled(conn))
 	token, err := logIn(c.withToken("abc.1"), c.dialWithoutCertificate(master), "alice", "secret")
 	require.NoError(t, err, "a login ignores a bad token")
 	c.badCredentialsGetTheErrorsOfEtcd(follower, conn)
 	c.aTokenActsAsItsUser(follower, conn, token)
 	c.aReturningHostNeedsNoTurn(follower, conn)
-	c.aNewPasswordEndsTheStreams(conn, token)
+	c.aRegainedRoleRestartsTheGracePeriod(follower, conn, token)
+	c.aNewPasswordEndsTheStreams(follower, conn, token)
 	c.theLongestPasswordWorksInJSON(master)
 }
 
@@ -166,7 +171,26 @@ func (c *cluster) aTokenActsAsItsUser(node int, conn *grpc.ClientConn, token str
 	require.NoError(t, logins.Wait())
 }
 
-func (c *cluster) aNewPasswordEndsTheStreams(conn *grpc.ClientConn, token string) {
+func (c *cluster) aRegainedRoleRestartsTheGracePeriod(node int, conn *grpc.ClientConn, token string) {
+	all := &c.ports[node].sessions
+	all.mu.Lock()
+	conns := slices.Collect(maps.Keys(all.byConn))
+	all.mu.Unlock()
+	swapLostRole := func(lost bool) (cleared bool) {
+		for _, server := range conns {
+			server.mu.Lock()
+			cleared = cleared || !server.lostRole
+			server.lostRole = lost
+			server.mu.Unlock()
+		}
+		return cleared
+	}
+	swapLostRole(true)
+	require.NoError(c.t, putAs(c.withToken(token), conn, "a/1"))
+	require.True(c.t, swapLostRole(false), "the next check without a role would close the connection at once")
+}
+
+func (c *cluster) aNewPasswordEndsTheStreams(node int, conn *grpc.ClientConn, token string) {
 	t := c.t
 	ctx := c.withToken(token)
 	w := c.watchAs(ctx, conn)
@@ -185,6 +209,7 @@ func (c *cluster) aNewPasswordEndsTheStreams(conn *grpc.ClientConn, token string
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
 	_, err = keepAlives.Recv()
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
+	conn = c.dialWithoutCertificate(node)
 	_, err = logIn(c.ctx, conn, "alice", "secret")
 	require.ErrorIs(t, err, rpctypes.ErrGRPCAuthFailed)
 

@@ -39,7 +39,7 @@ type conn struct {
 	aborted     []uint32           // streams that gRPC has yet to be told to reset
 	interrupted atomic.Bool        // whether aborted is not empty
 	roleCheck   *time.Timer        // non-nil while a call of recheckRole is scheduled
-	lostRole    bool               // whether the last recheckRole found no role
+	lostRole    bool               // whether the client has had no role since the last recheckRole
 }
 
 func (s *Server) newConn(nc net.Conn) *conn {
@@ -116,6 +116,7 @@ func (c *conn) openStream(slot *guard.Claim, hasRole bool) *stream {
 	c.streams[st.id] = st
 	if hasRole {
 		c.slot.SetBusy()
+		c.lostRole = false // a later loss of the role gets a full period again
 		if c.roleCheck == nil {
 			c.roleCheck = time.AfterFunc(roleCheckPeriod, c.recheckRole)
 		}
