@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"strings"
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -165,16 +164,18 @@ func (e *export) Close() {
 
 // Read implements core.Export.
 func (e *export) Read(after []byte, begin bool, limit int) (chunk, last []byte, done bool, err error) {
-	w := chunkWriter{chunk: make([]byte, chunkHeader, chunkHeader+min(limit, 1<<20)), last: after, limit: limit, lowestKey: string(after)}
+	from := string(after)
 	if !begin {
-		w.lowestKey += "\x00" // the immediate successor of the last key sent
+		from += "\x00" // the immediate successor of the last key sent
 	}
+	var w chunkWriter
+	w.reset(limit)
 	if e.manifest.second == nil {
-		done, err = w.fill(e.root, "")
+		done, err = w.fill(e.root, "", from, "")
 	} else {
-		done, err = w.fill(e.root, firstTreeTag)
+		done, err = w.fill(e.root, firstTreeTag, from, "")
 		if done && err == nil {
-			done, err = w.fill(e.root.Second(), secondTreeTag)
+			done, err = w.fill(e.root.Second(), secondTreeTag, from, "")
 		}
 	}
 	if err != nil {
@@ -182,93 +183,8 @@ func (e *export) Read(after []byte, begin bool, limit int) (chunk, last []byte, 
 		return nil, nil, false, err
 	}
 	finishChunk(w.chunk, w.count)
+	if w.count == 0 {
+		return w.chunk, after, done, nil
+	}
 	return w.chunk, w.last, done, nil
-}
-
-// chunkWriter encodes entries into one snapshot chunk.
-type chunkWriter struct {
-	lowestKey   string // inclusive lower bound for the keys in this chunk
-	limit       int
-	chunk, last []byte
-	count       uint32
-}
-
-// fill appends entries from root until the chunk is full, prefixing each key with tag. It reports
-// whether it reached the end of the tree.
-func (w *chunkWriter) fill(root *tree.Root, tag string) (done bool, err error) {
-	from, inside := strings.CutPrefix(max(w.lowestKey, tag), tag)
-	if !inside {
-		return true, nil // earlier chunks covered this whole tree
-	}
-	c := root.Cursor()
-	at := c.SeekGE(from)
-	for ; at; at = c.Next() {
-		key := c.Key()
-		if size := entryHeader + len(tag) + len(key) + c.ValueLen(); w.count > 0 && len(w.chunk)+size > w.limit {
-			break
-		}
-		value := c.Value()
-		if c.Err() != nil {
-			break
-		}
-		w.last = append(append(make([]byte, 0, len(tag)+len(key)), tag...), key...)
-		w.chunk = appendEntry(w.chunk, w.last, value)
-		w.count++
-	}
-	return !at, c.Err()
-}
-
-func appendEntry(chunk, key, value []byte) []byte {
-	chunk = binary.LittleEndian.AppendUint32(chunk, uint32(len(key)))
-	chunk = binary.LittleEndian.AppendUint32(chunk, uint32(len(value)))
-	return append(append(chunk, key...), value...)
-}
-
-// finishChunk writes the entry count and the checksum into the chunk's header.
-func finishChunk(chunk []byte, count uint32) {
-	binary.LittleEndian.PutUint32(chunk[4:], count)
-	binary.LittleEndian.PutUint32(chunk, crc32.Checksum(chunk[4:], castagnoli))
-}
-
-// eachEntry calls fn for each entry of the chunk b, and stops at the first error. The values passed
-// to fn alias b.
-func eachEntry(b []byte, fn func(key string, value []byte) error) error {
-	le := binary.LittleEndian
-	if len(b) < chunkHeader || crc32.Checksum(b[4:], castagnoli) != le.Uint32(b) {
-		return fmt.Errorf("%w: bad checksum over %d bytes", errChunk, len(b))
-	}
-	rest := b[chunkHeader:]
-	for range le.Uint32(b[4:]) {
-		if len(rest) < entryHeader {
-			return fmt.Errorf("%w: truncated entry", errChunk)
-		}
-		keyLen := uint64(le.Uint32(rest))
-		valueLen := uint64(le.Uint32(rest[4:]))
-		rest = rest[entryHeader:]
-		if keyLen+valueLen > uint64(len(rest)) {
-			return fmt.Errorf("%w: truncated entry", errChunk)
-		}
-		if err := fn(string(rest[:keyLen]), rest[keyLen:keyLen+valueLen]); err != nil {
-			return err
-		}
-		rest = rest[keyLen+valueLen:]
-	}
-	if len(rest) > 0 {
-		return fmt.Errorf("%w: %d trailing bytes after the entries", errChunk, len(rest))
-	}
-	return nil
-}
-
-// checkChunk verifies that a snapshot chunk is well formed and that its keys are in ascending
-// order. The some argument is true if there is a previous key, last, which all keys must then
-// follow.
-func checkChunk(b []byte, last string, some bool) error {
-	return eachEntry(b, func(key string, _ []byte) error {
-		if some && key <= last {
-			return fmt.Errorf("%w: key %.40q is out of order after %.40q", errChunk, key, last)
-		}
-		last = key
-		some = true
-		return nil
-	})
 }

@@ -68,30 +68,34 @@ func (r *exportReader) Count(from, to string) int {
 	return int(n)
 }
 
-// Ascend implements mvcc.Reader. It uses the export for about copyChunk bytes at a time.
+// firstAscendBytes is the size of the first batch that Ascend reads. Later batches double in size up to
+// copyChunk, so that a caller that stops early has caused few unnecessary reads.
+const firstAscendBytes = 16 << 10
+
+// Ascend implements mvcc.Reader. It uses the export only while it reads a batch of entries.
 func (r *exportReader) Ascend(from, to string, visit func(key string, value []byte) bool) {
-	for more := true; more; {
-		more = false
-		r.use(func(root *tree.Root) error {
-			c := root.Scanner()
-			bytes := 0
-			for at := c.SeekGE(from); at; at = c.Next() {
-				key := string(c.Key())
-				if key >= to {
-					break
-				}
-				if bytes >= copyChunk {
-					from = key
-					more = true
-					break
-				}
-				value := c.Value()
-				if c.Err() != nil || !visit(key, value) {
-					break
-				}
-				bytes += len(key) + len(value)
-			}
-			return c.Err()
+	var w chunkWriter
+	for limit := firstAscendBytes; ; limit = min(2*limit, copyChunk) {
+		done := true
+		w.reset(limit)
+		r.use(func(root *tree.Root) (err error) {
+			done, err = w.fill(root, "", from, to)
+			return err
 		})
+		if r.err != nil {
+			return
+		}
+		rest := w.chunk[chunkHeader:]
+		for range w.count {
+			var key, value []byte
+			key, value, rest, _ = cutEntry(rest) // w has encoded the entry
+			if !visit(string(key), value) {
+				return
+			}
+		}
+		if done {
+			return
+		}
+		from = string(w.last) + "\x00"
 	}
 }

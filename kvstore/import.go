@@ -2,8 +2,6 @@ package kvstore
 
 import (
 	"errors"
-	"fmt"
-	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
@@ -14,8 +12,7 @@ import (
 type snapshotImport struct {
 	manifest manifest
 	builder  *tree.Builder
-	lastKey  string
-	begun    bool // true once at least one key has been imported
+	chunks   chunkReader
 	finished bool // true once the rename is durable
 	// target is the destination of a file that replaces the store file. It is zero for a Copy.
 	target target
@@ -51,41 +48,23 @@ func (s *Store) Import(manifest []byte) (core.Import, error) {
 func (i *snapshotImport) Instance() core.Instance { return i.manifest.applied }
 
 // After implements core.Import.
-func (i *snapshotImport) After() (last []byte, begin bool) { return []byte(i.lastKey), !i.begun }
+func (i *snapshotImport) After() (last []byte, begin bool) {
+	return []byte(i.chunks.lastKey), !i.chunks.begun
+}
 
 // Add implements core.Import. It validates the whole chunk first, so a malformed chunk adds
 // nothing.
 func (i *snapshotImport) Add(chunk []byte) error {
-	if err := checkChunk(chunk, i.lastKey, i.begun); err != nil {
-		return err
-	}
-	if i.manifest.second != nil {
-		if err := eachEntry(chunk, checkTag); err != nil {
-			return err
-		}
-	}
-	return eachEntry(chunk, i.addEntry)
+	return i.chunks.each(chunk, i.manifest.second != nil, i.addEntry)
 }
 
-func checkTag(key string, _ []byte) error {
-	if !strings.HasPrefix(key, firstTreeTag) && !strings.HasPrefix(key, secondTreeTag) {
-		return fmt.Errorf("%w: key %.40q belongs to neither tree", errChunk, key)
-	}
-	return nil
-}
-
-func (i *snapshotImport) addEntry(key string, value []byte) error {
-	i.lastKey = key
-	i.begun = true
-	if i.manifest.second == nil {
-		return i.builder.Add(key, value)
-	}
-	if strings.HasPrefix(key, secondTreeTag) {
+func (i *snapshotImport) addEntry(second bool, key string, value []byte) error {
+	if second {
 		if err := i.builder.BeginSecondTree(); err != nil {
 			return err
 		}
 	}
-	return i.builder.Add(key[len(secondTreeTag):], value)
+	return i.builder.Add(key, value)
 }
 
 // Finish implements core.Import.

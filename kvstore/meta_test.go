@@ -109,8 +109,17 @@ func TestChunk_KeysAscend(t *testing.T) {
 			chunk = appendEntry(chunk, []byte(k), []byte("v"))
 		}
 		finishChunk(chunk, uint32(len(c.keys)))
-		require.Equal(t, c.good, checkChunk(chunk, c.last, c.some) == nil, "%+v", c)
+		require.Equal(t, c.good, (&chunkReader{lastKey: c.last, begun: c.some}).check(chunk, false) == nil, "%+v", c)
 	}
+}
+
+func appendEntry(chunk, key, value []byte) []byte {
+	return append(appendKey(chunk, "", key, len(value)), value...)
+}
+
+// eachEntry decodes a single chunk of a snapshot that has one tree.
+func eachEntry(chunk []byte, visit func(key string, value []byte) error) error {
+	return new(chunkReader).each(chunk, false, func(_ bool, key string, value []byte) error { return visit(key, value) })
 }
 
 func FuzzChunk(f *testing.F) {

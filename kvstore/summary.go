@@ -3,7 +3,6 @@ package kvstore
 import (
 	"cmp"
 	"encoding/binary"
-	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -60,8 +59,7 @@ func ExportCounters(e core.Export) (mvcc.Counters, error) {
 type SnapshotCheck struct {
 	manifest      manifest
 	first, second tree.Totals
-	lastKey       string
-	begun         bool
+	chunks        chunkReader
 	scratch       []byte
 }
 
@@ -73,24 +71,13 @@ func NewSnapshotCheck(manifest []byte) (*SnapshotCheck, error) {
 
 // Add checks the next chunk.
 func (c *SnapshotCheck) Add(chunk []byte) error {
-	if err := checkChunk(chunk, c.lastKey, c.begun); err != nil {
-		return err
-	}
-	return eachEntry(chunk, c.addEntry)
+	return c.chunks.each(chunk, c.manifest.second != nil, c.addEntry)
 }
 
-func (c *SnapshotCheck) addEntry(key string, value []byte) error {
-	c.lastKey = key
-	c.begun = true
+func (c *SnapshotCheck) addEntry(second bool, key string, value []byte) error {
 	totals := &c.first
-	if c.manifest.second != nil {
-		if err := checkTag(key, value); err != nil {
-			return err
-		}
-		if strings.HasPrefix(key, secondTreeTag) {
-			totals = &c.second
-		}
-		key = key[len(secondTreeTag):]
+	if second {
+		totals = &c.second
 	}
 	var digest tree.Digest
 	digest, c.scratch = tree.EntryDigest(c.scratch, key, value)
