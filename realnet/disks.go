@@ -68,14 +68,14 @@ func (c *Config) logDisk() (disk.Disk, error) {
 	if c.Disk != nil {
 		return c.Disk, nil
 	}
-	log, err := osdisk.New(c.resolve(c.TLogDir))
+	log, err := osdisk.NewUncached(c.resolve(c.TLogDir))
 	if err != nil {
 		return nil, fmt.Errorf("realnet: cannot open the log directory: %w", err)
 	}
 	if c.tlxDir() == c.resolve(c.TLogDir) {
 		return log, nil
 	}
-	archive, err := osdisk.New(c.tlxDir())
+	archive, err := osdisk.NewUncached(c.tlxDir())
 	if err != nil {
 		return nil, fmt.Errorf("realnet: cannot open the directory for compressed segments: %w", err)
 	}

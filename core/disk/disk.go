@@ -56,6 +56,8 @@ type File interface {
 	// WriteAt writes all of p at offset off. If it returns an error, part of p may have been
 	// written.
 	WriteAt(p []byte, off int64) (int, error)
+	// Truncate changes the size of the file. If the file grows, the new range reads as zeros. Its space
+	// is allocated if the file system supports that, but no data is written.
 	Truncate(size int64) error
 	Size() (int64, error)
 	// Sync makes all earlier writes and size changes to the file durable. If it fails, it is

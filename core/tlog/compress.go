@@ -26,16 +26,30 @@ type compression struct {
 	compressedHead
 	batchesOffset int64 // offset of the first batch in the uncompressed segment
 	writeOffset   int64 // offset of the next block in the compressed file
+	// If sampleFirst is true, the compression is given up if a sample of the segment shrinks little.
+	// That sets shrinksLittle.
+	sampleFirst, shrinksLittle bool
 }
 
+// A segment shrinks little unless its first sampleBytes shrink by at least the factor goodRatio.
+const (
+	sampleBytes = 256 << 10
+	goodRatio   = 4
+)
+
 // run compresses the next chunk of the segment. After the last chunk, it replaces the segment with
-// the compressed file and returns true.
+// the compressed file and returns true. It also returns true if it has given up after the sample.
 func (c *compression) run(d disk.Disk, dir string) (done bool, err error) {
 	src, err := d.Open(join(dir, segmentName(c.number)))
 	if err != nil {
 		return false, err
 	}
 	defer closeQuietly(src)
+	if c.sampleFirst {
+		if err := c.sample(src); err != nil || c.shrinksLittle {
+			return c.shrinksLittle, err
+		}
+	}
 	f, err := c.openTarget(d, dir, src)
 	if err != nil {
 		return false, err
@@ -58,6 +72,18 @@ func (c *compression) run(d disk.Disk, dir string) (done bool, err error) {
 		return false, err
 	}
 	return true, c.publish(d, dir)
+}
+
+// sample compresses the first batches in memory to determine whether the segment shrinks little.
+func (c *compression) sample(src disk.File) error {
+	raw := make([]byte, min(sampleBytes, max(c.rawBytes-c.batchesOffset, 0)))
+	n, err := src.ReadAt(raw, c.batchesOffset)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	c.sampleFirst = false
+	c.shrinksLittle = goodRatio*len(s2.Encode(nil, raw[:n])) > n
+	return nil
 }
 
 // verify reads and checks the compressed file before it replaces the original. Otherwise a

@@ -49,7 +49,7 @@
 // # Reading order
 //
 //   - API: log.go, errors.go, stats.go.
-//   - Writing: queue.go, sync.go, writer.go, margin.go, segmentlist.go.
+//   - Writing: queue.go, sync.go, writer.go, margin.go, batchsizes.go, segmentlist.go.
 //   - File formats, each documented above its codec: batch.go, segment.go, idfile.go, manifest.go,
 //     tlx.go. They share codec.go and header.go.
 //   - Reading: cache.go, index.go, read.go, lookup.go.

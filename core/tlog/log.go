@@ -32,8 +32,8 @@ type Options struct {
 	// TLogMaxEntries is the number of entries at which the log rolls to a new segment. Zero means
 	// no limit.
 	TLogMaxEntries int
-	// Preallocate is the number of zero bytes written at a time to extend a segment before it is
-	// used. Zero disables preallocation, and with it the detection of a truncated newest segment.
+	// Preallocate is the number of bytes by which a segment is extended before they are used. Zero
+	// disables preallocation, and with it the detection of a truncated newest segment.
 	Preallocate int64
 	// CacheBytes limits the size of the in-memory cache of recent entries. If zero,
 	// DefaultCacheBytes is used.
@@ -159,6 +159,7 @@ type Log struct {
 	segments    []segment // oldest first, ending with the active segment
 	maintenance maintenance
 	space       space
+	batchSizes  batchSizes
 	readDamage  []string // descriptions of damage found by reads
 	startDamage []string // descriptions of damage that prevents the node from voting
 	damageSum   uint64   // hash of all known damaged batches (see addDamage)

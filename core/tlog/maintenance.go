@@ -189,14 +189,7 @@ func (l *Log) nextCompress(j *MaintenanceJob, keep core.Instance) bool {
 		return false
 	}
 	if u.compress == nil {
-		for i := range l.segments {
-			s := &l.segments[i]
-			small := s.end <= maxBlocks*blockBytes && s.batchesOffset <= maxRawHeader
-			if !s.tlx && !s.superseded && small && l.unneeded(i, keep) && !slices.Contains(u.uncompressible, s.number) && l.hasSpace(s.end) {
-				u.compress = &compression{compressedHead: newCompressedHead(compressedVersion, s.number, s.end), batchesOffset: s.batchesOffset}
-				break
-			}
-		}
+		u.compress = l.chooseCompression(keep)
 	}
 	if u.compress == nil {
 		return false
@@ -204,6 +197,29 @@ func (l *Log) nextCompress(j *MaintenanceJob, keep core.Instance) bool {
 	j.kind = MaintenanceCompress
 	j.compress = u.compress
 	return true
+}
+
+// maxPostponingLogBytes is the size of the largest log in which compression is postponed. It is twice
+// the default retention.
+const maxPostponingLogBytes = 2 << 30
+
+// chooseCompression starts the compression of the oldest suitable segment, or returns nil.
+//
+// While batches are large, a log of moderate size soon removes its segments anyway. Compressing one that
+// shrinks little would then add most of its size to the bytes written, so it waits until the load ends.
+func (l *Log) chooseCompression(keep core.Instance) *compression {
+	postpone := l.batchSizes.large && l.Stats().Bytes <= maxPostponingLogBytes && l.hasSpace(maxPostponingLogBytes)
+	for i := range l.segments {
+		s := &l.segments[i]
+		if s.tlx || s.superseded || postpone && s.shrinksLittle || slices.Contains(l.maintenance.uncompressible, s.number) {
+			continue
+		}
+		small := s.end <= maxBlocks*blockBytes && s.batchesOffset <= maxRawHeader
+		if small && l.unneeded(i, keep) && l.hasSpace(s.end) {
+			return &compression{compressedHead: newCompressedHead(compressedVersion, s.number, s.end), batchesOffset: s.batchesOffset, sampleFirst: postpone}
+		}
+	}
+	return nil
 }
 
 // hasSpace reports whether maintenance can write the given number of bytes and still leave space
@@ -316,12 +332,18 @@ func (l *Log) finishCompress(done *MaintenanceReport, j *MaintenanceJob) {
 		return
 	}
 	l.maintenance.compress = nil
-	if i := l.segmentIndex(c.number); i >= 0 {
-		s := &l.segments[i]
-		done.Freed = s.bytes - c.writeOffset
-		s.tlx = true
-		s.bytes = c.writeOffset
+	i := l.segmentIndex(c.number)
+	if i < 0 {
+		return
 	}
+	s := &l.segments[i]
+	if c.shrinksLittle {
+		s.shrinksLittle = true
+		return
+	}
+	done.Freed = s.bytes - c.writeOffset
+	s.tlx = true
+	s.bytes = c.writeOffset
 }
 
 // maintenanceFailed abandons the work of a failed job and determines which maintenance may still

@@ -114,7 +114,8 @@ func TestASegmentIsRemovedDuringItsCompression(t *testing.T) {
 func TestTemporaryFilesAreRemovedTogether(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
-	o.TLogMaxSize, o.Compress, o.Preallocate = 16*pageBytes, true, pageBytes
+	o.TLogMaxSize, o.Compress = 16*pageBytes, true
+	o.Preallocate = largeBatchBytes * minLargeBatchesPerStep // the batches below count as small
 	l, _ := mustOpen(t, d, o)
 	next := 1
 	add := func(segment uint64) {

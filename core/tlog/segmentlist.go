@@ -15,6 +15,8 @@ type segment struct {
 	bytes         int64 // approximate size of the file on disk
 	summary
 	tlx bool // true if the file is compressed
+	// shrinksLittle is true if a sample has shown that compression saves little space.
+	shrinksLittle bool
 	// superseded is true if a snapshot has replaced the segment and it is awaiting removal.
 	superseded bool
 }

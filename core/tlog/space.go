@@ -165,7 +165,7 @@ func (l *Log) nextZeros(j *MaintenanceJob) bool {
 			if l.hasSpace(l.opts.Reserve + leave) {
 				u.zeros = &zeroFile{name: reserveName, temp: reserveTemp, size: l.opts.Reserve, slice: slice}
 			}
-		case l.opts.Preallocate > 0 && !l.space.hasAhead:
+		case l.opts.Preallocate > 0 && !l.space.hasAhead && !l.batchSizes.large:
 			if size := l.aheadBytes(); l.hasSpace(size + leave) {
 				u.zeros = &zeroFile{name: aheadName, temp: aheadTemp, size: size, slice: slice}
 			}

@@ -61,6 +61,7 @@ func (l *Log) NextSync() *SyncJob {
 		return nil
 	}
 	recs, state, completes, prefix := l.queue.peek(l.job.recs[:0], l.w.state.Commit, l.opts.BatchBytes)
+	l.batchSizes.add(recs, &l.opts)
 	l.prepareSync(SyncJob{recs: recs, state: state, completes: completes, prefix: prefix})
 	return &l.job
 }
@@ -75,6 +76,7 @@ func (l *Log) NextSyncMarker() *SyncJob {
 	}
 	state := l.w.state
 	state.Commit = max(state.Commit, l.state.Commit)
+	l.batchSizes = batchSizes{} // the load has ended
 	l.prepareSync(SyncJob{recs: l.job.recs[:0], state: state, isMarker: true})
 	return &l.job
 }
@@ -97,6 +99,7 @@ func (l *Log) lendWriter() {
 	l.w.base = l.base
 	l.w.oldest = l.oldest()
 	l.w.hasAhead = l.space.hasAhead
+	l.w.largeBatches = l.batchSizes.large
 }
 
 // FinishSync completes a job that has run and returns the position up to which all appends are

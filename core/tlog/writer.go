@@ -21,6 +21,7 @@ type writer struct {
 	batchesOffset int64   // offset of the first batch
 	end           int64   // offset of the next batch
 	allocated     int64   // end offset of the preallocated space
+	zeroed        int64   // end offset of the part of that space that was written with zeros
 	dirtyEnd      int64   // end offset of data left by a failed write, or 0 if none
 	summary       summary // summary of the active segment
 
@@ -41,6 +42,8 @@ type writer struct {
 	oldest    uint64
 	hasAhead  bool // true if a preallocated file is available for the next segment
 	usedAhead bool // true if the preallocated file was consumed or is unusable
+	// largeBatches is true if space is allocated without writing zeros to it (see batchSizes).
+	largeBatches bool
 
 	buf []byte
 }
@@ -206,6 +209,10 @@ func (w *writer) zeroFailedWrite() error {
 	return failedSync(w.file.Sync())
 }
 
+// batchesPerAllocation is the number of large batches that share the sync of one allocation, unless
+// Options.Preallocate has space for more.
+const batchesPerAllocation = 4
+
 // preallocate extends the segment with zeros, so that most syncs do not have to update the file
 // size. It never writes to a sector that contains part of a batch. The zeros are synced separately,
 // because an unsynced batch must be followed only by zeros (see zeroFailedWrite).
@@ -215,7 +222,13 @@ func (w *writer) preallocate(size int64, margin bool) error {
 	if margin {
 		size += marginBytes
 	}
-	if w.opts.Preallocate <= 0 || w.end+size <= w.allocated {
+	ready := w.zeroed
+	step := w.opts.Preallocate
+	if w.largeBatches {
+		ready = w.allocated
+		step = min(max(step, batchesPerAllocation*size), w.opts.TLogMaxSize-w.end)
+	}
+	if w.opts.Preallocate <= 0 || w.end+size <= ready {
 		return nil
 	}
 	var err error
@@ -223,7 +236,7 @@ func (w *writer) preallocate(size int64, margin bool) error {
 		err = w.extend(padded(w.end + size))
 	}
 	if err == nil {
-		err = w.extend(padded(w.end + max(size, w.opts.Preallocate)))
+		err = w.extend(padded(w.end + max(size, step)))
 	}
 	if err != nil && !errors.Is(err, disk.ErrFull) {
 		return err
@@ -237,16 +250,33 @@ func (w *writer) preallocate(size int64, margin bool) error {
 	return nil // even on a full disk, the batch itself may still fit
 }
 
-// extend writes zeros from the end of the preallocated space up to the offset goal. The caller must
-// sync the file.
+// extend preallocates the space up to the offset goal, which then reads as zeros. The caller must sync
+// the file.
 func (w *writer) extend(goal int64) error {
 	w.allocated = max(w.allocated, w.end)
-	for w.allocated < goal {
-		n := min(goal-w.allocated, int64(len(zeros)))
-		if _, err := w.file.WriteAt(zeros[:n], w.allocated); err != nil {
+	if !w.largeBatches {
+		return w.writeZeros(goal)
+	}
+	if goal <= w.allocated {
+		return nil
+	}
+	if err := w.file.Truncate(goal); err != nil {
+		return err
+	}
+	w.allocated = goal
+	return nil
+}
+
+func (w *writer) writeZeros(goal int64) error {
+	// Large batches may have been written beyond w.zeroed, and must not be overwritten.
+	w.zeroed = max(w.zeroed, w.end)
+	for w.zeroed < goal {
+		n := min(goal-w.zeroed, int64(len(zeros)))
+		if _, err := w.file.WriteAt(zeros[:n], w.zeroed); err != nil {
 			return err
 		}
-		w.allocated += n
+		w.zeroed += n
+		w.allocated = max(w.allocated, w.zeroed)
 	}
 	return nil
 }
@@ -324,6 +354,7 @@ func (w *writer) beginSegment(h segmentHeader) error {
 	w.batchesOffset = h.size()
 	w.end = w.batchesOffset
 	w.allocated = max(w.batchesOffset, allocated)
+	w.zeroed = w.allocated
 	w.nextNumber = h.firstBatch
 	// Clone the header's record table. The writer reuses its table buffers, so the table could
 	// otherwise be overwritten before publish writes the header.

@@ -20,6 +20,7 @@ type Disk struct {
 	root      string
 	space     atomic.Pointer[Space]
 	openFiles openFiles
+	uncached  bool // see NewUncached
 }
 
 // New returns a Disk for the directory root, creating the directory if it does not exist.
@@ -32,6 +33,17 @@ func New(root string) (*Disk, error) {
 		return nil, fmt.Errorf("create directory %s: %w", root, translateError(err))
 	}
 	return &Disk{root: root}, nil
+}
+
+// NewUncached is like New, but the Disk removes written data from the page cache once it is synced. It
+// suits the log, which is rarely read and would otherwise displace the pages of the store.
+func NewUncached(root string) (*Disk, error) {
+	d, err := New(root)
+	if err != nil {
+		return nil, err
+	}
+	d.uncached = true
+	return d, nil
 }
 
 // Root returns the absolute path of the root directory.
@@ -107,7 +119,7 @@ func (d *Disk) open(p string, flags int) (disk.File, error) {
 	if err != nil {
 		return nil, translateError(err)
 	}
-	return &file{f: f, openFiles: &d.openFiles}, nil
+	return &file{f: f, openFiles: &d.openFiles, uncached: d.uncached}, nil
 }
 
 // Rename implements disk.Disk.
@@ -253,7 +265,16 @@ type file struct {
 	// writeback error only once and let the next sync succeed even though data was lost.
 	syncErr error
 	closed  bool
+
+	uncached bool
+	// If uncached is true, written is the number of bytes written since the file's pages were last
+	// dropped from the page cache.
+	written int
 }
+
+// dropCacheBytes is the number of bytes that are written to an uncached file before its pages are
+// dropped, so that few syncs need the additional system call.
+const dropCacheBytes = 2 << 20
 
 // ReadAt implements disk.File.
 func (f *file) ReadAt(p []byte, off int64) (int, error) {
@@ -268,11 +289,25 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 // WriteAt implements disk.File.
 func (f *file) WriteAt(p []byte, off int64) (int, error) {
 	n, err := f.f.WriteAt(p, off)
+	if f.uncached {
+		f.written += n
+	}
 	return n, translateError(err)
 }
 
 // Truncate implements disk.File.
-func (f *file) Truncate(size int64) error { return translateError(f.f.Truncate(size)) }
+func (f *file) Truncate(size int64) error {
+	old, err := f.Size()
+	if err != nil {
+		return err
+	}
+	if size > old {
+		if err := allocate(f.f, old, size-old); !errors.Is(err, errors.ErrUnsupported) {
+			return translateError(err)
+		}
+	}
+	return translateError(f.f.Truncate(size))
+}
 
 // Size implements disk.File.
 func (f *file) Size() (int64, error) {
@@ -291,6 +326,10 @@ func (f *file) Sync() error {
 	}
 	if f.syncErr == nil {
 		f.syncErr = translateError(syncData(f.f))
+	}
+	if f.syncErr == nil && f.written >= dropCacheBytes {
+		f.written = 0
+		dropCache(f.f, 0, 0)
 	}
 	return f.syncErr
 }

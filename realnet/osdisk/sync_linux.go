@@ -7,7 +7,16 @@ import (
 )
 
 // syncData makes the contents and size of f durable using fdatasync.
-func syncData(f *os.File) error {
+func syncData(f *os.File) error { return control(f, "fdatasync", unix.Fdatasync) }
+
+// allocate extends f by n bytes at offset off without writing them. The error matches
+// errors.ErrUnsupported if the file system cannot do that.
+func allocate(f *os.File, off, n int64) error {
+	return control(f, "fallocate", func(fd int) error { return unix.Fallocate(fd, 0, off, n) })
+}
+
+// control makes the system call op on the descriptor of f, and repeats it if it is interrupted.
+func control(f *os.File, op string, call func(fd int) error) error {
 	conn, err := f.SyscallConn()
 	if err != nil {
 		return err
@@ -15,11 +24,11 @@ func syncData(f *os.File) error {
 	var failed error
 	err = conn.Control(func(fd uintptr) {
 		for failed = unix.EINTR; failed == unix.EINTR; {
-			failed = unix.Fdatasync(int(fd))
+			failed = call(int(fd))
 		}
 	})
 	if err == nil && failed != nil {
-		err = &os.PathError{Op: "fdatasync", Path: f.Name(), Err: failed}
+		err = &os.PathError{Op: op, Path: f.Name(), Err: failed}
 	}
 	return err
 }
@@ -27,6 +36,6 @@ func syncData(f *os.File) error {
 // directFlag opens a file for direct I/O.
 const directFlag = unix.O_DIRECT
 
-// dropCache asks the kernel to drop the clean cached pages in a range of f. A failure is ignored,
-// because reading the cached pages is the only remaining option.
+// dropCache asks the kernel to drop the clean cached pages in a range of f. If n is 0, the range
+// extends to the end of the file. A failure is ignored, because the cached pages remain valid.
 func dropCache(f *os.File, off, n int64) { _ = unix.Fadvise(int(f.Fd()), off, n, unix.FADV_DONTNEED) }
