@@ -14,7 +14,7 @@ func Check(request Request) error { return Result{Refusal: check(request, false)
 func check(request Request, legacy bool) Error {
 	switch r := request.(type) {
 	case Put, DeleteRange, Range:
-		return checkOperation(r, 0)
+		return checkOperation(request, 0)
 	case Txn:
 		return checkWholeTxn(r, legacy)
 	case Grant:
@@ -71,11 +71,15 @@ func checkTxn(t Txn, remaining int) (refusal Error) {
 		unknown := c.Field == FieldKey || c.Field > FieldLease || c.Relation > NotEqual
 		refusal = cmp.Or(refusal, checkSpan(c.Span), refuseIf(unknown, ErrMalformed))
 	}
-	for _, operation := range slices.Concat(t.Then, t.Else) {
-		refusal = cmp.Or(refusal, checkOperation(operation, remaining))
+	for _, branch := range t.branches() {
+		for _, operation := range branch {
+			refusal = cmp.Or(refusal, checkOperation(operation, remaining))
+		}
 	}
 	return refusal
 }
+
+func (t Txn) branches() [2][]Request { return [2][]Request{t.Then, t.Else} }
 
 func checkWholeTxn(t Txn, legacy bool) Error {
 	if refusal := checkTxn(t, MaxOperations); refusal != 0 {
@@ -89,16 +93,17 @@ func checkWholeTxn(t Txn, legacy bool) Error {
 	if steps > MaxSteps {
 		return ErrTooManyOperations
 	}
-	_, twice := writesOf(t, legacy)
-	return refuseIf(twice, ErrDuplicateKey)
+	return refuseIf(writesTwice(t, legacy), ErrDuplicateKey)
 }
 
 // walk calls visit for request and, recursively, for the operations in both branches of a Txn.
 func walk(request Request, visit func(Request)) {
 	visit(request)
 	if t, ok := request.(Txn); ok {
-		for _, operation := range slices.Concat(t.Then, t.Else) {
-			walk(operation, visit)
+		for _, branch := range t.branches() {
+			for _, operation := range branch {
+				walk(operation, visit)
+			}
 		}
 	}
 }
@@ -119,9 +124,39 @@ func (w write) conflicts(earlier write, legacy bool) bool {
 	return w.put && earlier.span.Covers(w.span.Key) || earlier.put && w.span.Covers(earlier.span.Key)
 }
 
+// writesTwice reports whether two writes of a single execution of t could conflict. Such requests
+// must be rejected, because the history stores at most one superseded version per key and revision.
+func writesTwice(t Txn, legacy bool) bool {
+	for _, branch := range t.branches() {
+		if hasOnlyDistinctPuts(branch) {
+			continue
+		}
+		if _, twice := writesOfList(branch, legacy); twice {
+			return true
+		}
+	}
+	return false
+}
+
+// hasOnlyDistinctPuts reports whether operations consists of reads and of puts of different keys.
+// It saves most transactions from the comparison of all pairs in writesOfList.
+func hasOnlyDistinctPuts(operations []Request) bool {
+	keys := make([]string, 0, MaxOperations)
+	for _, operation := range operations {
+		switch o := operation.(type) {
+		case Put:
+			keys = append(keys, o.Key)
+		case Range:
+		default:
+			return false
+		}
+	}
+	slices.Sort(keys)
+	return len(slices.Compact(keys)) == len(keys)
+}
+
 // writesOf returns the writes that an operation may perform, and reports whether two writes of a
-// single execution could conflict. Such requests must be rejected, because the history stores at
-// most one superseded version per key and revision.
+// single execution could conflict.
 func writesOf(operation Request, legacy bool) (writes []write, twice bool) {
 	switch o := operation.(type) {
 	case Put:

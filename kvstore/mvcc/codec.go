@@ -27,9 +27,31 @@ const (
 
 // Encode returns the encoding of a request that has passed Check.
 func Encode(request Request) []byte {
-	c := codec{data: make([]byte, 0, 64)}
+	c := codec{data: make([]byte, 0, expectedSize(request))}
 	c.request(&request)
 	return c.data
+}
+
+// expectedSize estimates the size of an encoded request, so that Encode copies each value only once.
+func expectedSize(request Request) (size int) {
+	const fieldBytes = 20 // the usual size of the other fields of an operation or comparison
+	walk(request, func(r Request) {
+		size += fieldBytes
+		switch r := r.(type) {
+		case Put:
+			size += len(r.Key) + len(r.Value)
+		case DeleteRange:
+			size += len(r.Span.Key) + len(r.Span.End)
+		case Range:
+			size += len(r.Span.Key) + len(r.Span.End)
+		case Txn:
+			for _, c := range r.If {
+				size += fieldBytes + len(c.Span.Key) + len(c.Span.End) + len(c.Value)
+			}
+		default:
+		}
+	})
+	return size
 }
 
 // Decode decodes a request that was encoded by Encode. On failure, it returns an Error. The values
@@ -224,13 +246,20 @@ func (c *codec) request(r *Request) {
 	small(c, &kind)
 	switch kind {
 	case kindPut:
-		variant(c, r, c.put)
+		// The frequent requests do not use variant, whose indirect call moves the request to the heap.
+		p, _ := (*r).(Put)
+		c.put(&p)
+		setDecoded(c, r, p)
 	case kindDeleteRange:
 		variant(c, r, func(d *DeleteRange) { c.span(&d.Span); c.flags(&d.Previous) })
 	case kindRange:
-		variant(c, r, c.rangeRequest)
+		q, _ := (*r).(Range)
+		c.rangeRequest(&q)
+		setDecoded(c, r, q)
 	case kindTxn:
-		variant(c, r, c.txn)
+		t, _ := (*r).(Txn)
+		c.txn(&t)
+		setDecoded(c, r, t)
 	case kindCompact:
 		variant(c, r, func(q *Compact) { c.numbers(&q.Revision) })
 	case kindGrant:
@@ -263,6 +292,10 @@ func (c *codec) request(r *Request) {
 func variant[T Request](c *codec, r *Request, fields func(*T)) {
 	request, _ := (*r).(T)
 	fields(&request)
+	setDecoded(c, r, request)
+}
+
+func setDecoded[T Request](c *codec, r *Request, request T) {
 	if c.reading {
 		*r = request
 	}

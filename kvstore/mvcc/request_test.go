@@ -39,6 +39,7 @@ func TestCheck(t *testing.T) {
 		"nested lists share the limit":  {then(then(times(MaxOperations, get)...)), ErrTooManyOperations},
 		"many short lists":              {then(times(40, then(times(40, get)...))...), ErrTooManyOperations},
 		"two puts":                      {then(put, put), ErrDuplicateKey},
+		"two puts far apart":            {Txn{Else: []Request{put, Put{Key: "other"}, put}}, ErrDuplicateKey},
 		"a put, then its delete":        {then(put, del), ErrDuplicateKey},
 		"a delete, then a nested put":   {then(del, Txn{Else: []Request{put}}), ErrDuplicateKey},
 		"in two nested ones":            {then(then(put), then(del)), ErrDuplicateKey},
