@@ -84,7 +84,7 @@ func (r *ReadView) ServeCommitted(clock func() core.Time) (View, core.Instance, 
 // Leased reports whether this node currently holds the lease required for linearizable reads.
 func (r *ReadView) Leased(clock func() core.Time) bool {
 	p := r.state.Load()
-	return p != nil && clock() < p.leaseEnd
+	return p != nil && p.leaseEnd != 0 && clock() < p.leaseEnd // a follower saves the system call
 }
 
 // Behind reports whether another node may have acknowledged a forwarded update that this node has

@@ -2,19 +2,24 @@ package etcd
 
 import (
 	"context"
+	"math"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 )
 
+// callTimers holds the timers of callReplica. Reusing a timer is several times cheaper than deriving
+// a context with a timeout for every call.
+var callTimers = sync.Pool{New: func() any { return time.NewTimer(math.MaxInt64) }}
+
 // callReplica runs call on the node's event loop and waits for the Replica's response. If ctx is
 // done or callTimeout passes first, it returns the error of a context. If the response then arrives
 // late and holds a view of the state machine, that view is released.
 func (s *Server) callReplica(ctx context.Context, call func(r *replica.Replica, now core.Time, tag any)) (replica.Response, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.callTimeout())
-	defer cancel()
 	responses := make(chan replica.Response, 1)
 	var settled atomic.Bool
 	err := s.node.CallReplica(call, func(a replica.Response) {
@@ -27,13 +32,20 @@ func (s *Server) callReplica(ctx context.Context, call func(r *replica.Replica, 
 	if err != nil {
 		return replica.Response{}, mailboxError(err)
 	}
+	timer := callTimers.Get().(*time.Timer)
+	defer callTimers.Put(timer)
+	timer.Reset(s.callTimeout())
+	defer timer.Stop()
 	select {
 	case a := <-responses:
 		return a, a.Err
 	case <-ctx.Done():
+		err = ctx.Err()
+	case <-timer.C:
+		err = context.DeadlineExceeded
 	}
 	if settled.CompareAndSwap(false, true) {
-		return replica.Response{}, ctx.Err()
+		return replica.Response{}, err
 	}
 	a := <-responses
 	return a, a.Err
