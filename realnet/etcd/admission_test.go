@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -163,6 +164,45 @@ func TestFrames_TheDefaultWindowHoldsOnlyUntilTheSettingsCanHaveArrived(t *testi
 	_, _ = io.Copy(io.Discard, raw)
 	require.NoError(t, c.ctx.Err(), "the node has kept the connection")
 	c.awaitAllReleased(0)
+}
+
+func TestFrames_APingIsAcknowledgedOnAnIdleConnection(t *testing.T) {
+	r := newCluster(t, 1, guard.Limits{}).dialRaw(0)
+	for _, payload := range []string{"ping one", "ping two"} {
+		r.send(frame(pingFrame, 0, 0, []byte(payload)))
+		require.Equal(t, payload, string(r.await(pingFrame, 0)))
+	}
+}
+
+// recordedConn records the argument of each call of Write.
+type recordedConn struct {
+	net.Conn
+	writes [][]byte
+}
+
+func (c *recordedConn) Write(b []byte) (int, error) {
+	c.writes = append(c.writes, slices.Clone(b))
+	return len(b), nil
+}
+
+func TestFrames_ThePingAcknowledgementSharesTheNextWriteThatEndsAFrame(t *testing.T) {
+	socket := &recordedConn{}
+	c := &conn{Conn: socket}
+	c.writer.started = true
+	c.writer.configured = true
+	c.writer.ackTimer = time.AfterFunc(time.Hour, func() {})
+	first := frame(pingFrame, ackFlag, 0, []byte("ping one"))
+	second := frame(pingFrame, ackFlag, 0, []byte("ping two"))
+	data := frame(dataFrame, 0, 1, slices.Concat(second, []byte("rest")))
+	header, lookalike, rest := data[:frameHeaderBytes], second, []byte("rest")
+
+	for _, b := range [][]byte{first, header, lookalike, rest, header, lookalike, rest, first, second} {
+		n, err := c.Write(b)
+		require.NoError(t, err)
+		require.Len(t, b, n)
+	}
+	want := [][]byte{header, lookalike, slices.Concat(rest, first), header, lookalike, rest, slices.Concat(second, first)}
+	require.Equal(t, want, socket.writes)
 }
 
 func TestFrames_AStreamCannotBeResetBeforeItsCall(t *testing.T) {

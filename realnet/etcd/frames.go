@@ -20,10 +20,12 @@ const (
 	headersFrame      = 1
 	resetFrame        = 3
 	settingsFrame     = 4
+	pingFrame         = 6
 	windowUpdateFrame = 8
 	continuationFrame = 9
 
 	endStreamFlag  = 1
+	ackFlag        = 1
 	endHeadersFlag = 4
 	paddedFlag     = 8
 )
@@ -32,6 +34,7 @@ const (
 const (
 	prefaceBytes         = 24
 	frameHeaderBytes     = 9
+	pingFrameBytes       = frameHeaderBytes + 8
 	maxFrameBytes        = 16 << 10
 	maxPaddingBytes      = 256
 	defaultWindowBytes   = 65535
@@ -49,6 +52,9 @@ const (
 	// more data than that is arriving.
 	idleBufferBytes = 2 << 10
 	bulkBufferBytes = 32 << 10
+	// pingAckDelay is how long the acknowledgement of a PING waits for a response with which it can
+	// share a write.
+	pingAckDelay = 10 * time.Millisecond
 )
 
 var bulkBuffers = sync.Pool{New: func() any { return new([bulkBufferBytes]byte) }}
@@ -322,8 +328,13 @@ func (c *conn) endDataLocked() {
 // frameWriter is the sending side of a connection.
 type frameWriter struct {
 	writing sync.Mutex // held while writing to the socket, and acquired before conn.mu
+	// heldAck is the acknowledgement of a PING that has not been sent, and ackTimer sends it after
+	// pingAckDelay. Both are guarded by writing.
+	heldAck  []byte
+	ackTimer *time.Timer
 
-	// The remaining fields are guarded by conn.mu.
+	// The remaining fields are guarded by conn.mu. The position in the frames changes only while
+	// writing is held too.
 	headerParser
 	left       int            // bytes of the current frame's payload that gRPC has yet to write
 	started    bool           // whether gRPC has begun its first frame
@@ -337,21 +348,78 @@ func (w *frameWriter) betweenFrames() bool {
 	return w.started && w.left == 0 && w.filled == 0 && !w.frame.continues()
 }
 
-// Write implements net.Conn. It inserts the pending window updates at the first frame boundary.
+// Write implements net.Conn. It inserts the pending window updates at the first frame boundary, and
+// appends a held acknowledgement if b ends at a frame boundary.
 func (c *conn) Write(b []byte) (int, error) {
-	c.writer.writing.Lock()
-	defer c.writer.writing.Unlock()
+	w := &c.writer
+	w.writing.Lock()
+	defer w.writing.Unlock()
+	if c.holdPingAck(b) {
+		return len(b), nil
+	}
 	at, inserted := c.observe(b)
-	for _, part := range [][]byte{b[:at], inserted, b[at:]} {
+	var ack []byte
+	if len(w.heldAck) > 0 && w.betweenFrames() {
+		ack = w.heldAck
+		w.heldAck = w.heldAck[:0]
+		w.ackTimer.Stop()
+	}
+	if err := c.writeParts(b[:at], inserted, b[at:], ack); err != nil {
+		c.evict()
+		return 0, err
+	}
+	return len(b), nil
+}
+
+// holdPingAck keeps b for the next write if it consists of the acknowledgement of a PING. It holds
+// at most one such frame. The caller must hold frameWriter.writing.
+//
+// gRPC clients send a PING whenever a response arrives, to measure the bandwidth. Acknowledging it at
+// once would cost both sides up to one more system call for each call. The delay also makes the
+// client send fewer PINGs.
+func (c *conn) holdPingAck(b []byte) bool {
+	w := &c.writer
+	if len(b) != pingFrameBytes || b[3] != pingFrame || b[4] != ackFlag || len(w.heldAck) > 0 || !w.betweenFrames() {
+		return false
+	}
+	w.heldAck = append(w.heldAck, b...)
+	if w.ackTimer == nil {
+		w.ackTimer = time.AfterFunc(pingAckDelay, c.flush)
+	} else {
+		w.ackTimer.Reset(pingAckDelay)
+	}
+	return true
+}
+
+// flush sends the frames that wait for the next write.
+func (c *conn) flush() { _, _ = c.Write(nil) } // an error closes the connection
+
+// writeParts writes the concatenation of parts, with one system call if it fits in a bulk buffer.
+func (c *conn) writeParts(parts ...[]byte) error {
+	total, longest := 0, 0
+	for _, part := range parts {
+		total += len(part)
+		longest = max(longest, len(part))
+	}
+	if longest < total && total <= bulkBufferBytes {
+		buffer := bulkBuffers.Get().(*[bulkBufferBytes]byte)
+		defer bulkBuffers.Put(buffer)
+		joined := buffer[:0]
+		for _, part := range parts {
+			joined = append(joined, part...)
+		}
+		_, err := c.Conn.Write(joined)
+		return err
+	}
+	for _, part := range parts {
 		if len(part) == 0 {
 			continue
 		}
 		if _, err := c.Conn.Write(part); err != nil {
-			c.evict()
-			return 0, err
+			return err
 		}
 	}
-	return len(b), nil
+	return nil
 }
 
 // observe records that b is being written. It returns the frames to insert and their position.
@@ -418,6 +486,6 @@ func (c *conn) openWindowLocked(stream uint32, increment int) {
 	if !w.flushing {
 		w.flushing = true
 		// If gRPC has written only part of a frame, its next write takes the update along.
-		go func() { _, _ = c.Write(nil) }() // an error closes the connection
+		go c.flush()
 	}
 }
