@@ -21,6 +21,9 @@ type Disk struct {
 	space     atomic.Pointer[Space]
 	openFiles openFiles
 	uncached  bool // see NewUncached
+	reclaimer *reclaimer
+	// backgroundSyncErr is the error of a directory sync by the reclaimer, or nil.
+	backgroundSyncErr atomic.Pointer[error]
 }
 
 // New returns a Disk for the directory root, creating the directory if it does not exist.
@@ -32,7 +35,7 @@ func New(root string) (*Disk, error) {
 	if err := makeDirs(root); err != nil {
 		return nil, fmt.Errorf("create directory %s: %w", root, translateError(err))
 	}
-	return &Disk{root: root}, nil
+	return &Disk{root: root, reclaimer: processReclaimer}, nil
 }
 
 // NewUncached is like New, but the Disk removes written data from the page cache once it is synced. It
@@ -135,7 +138,7 @@ func (d *Disk) Rename(oldPath, newPath string) error {
 	if path.Dir(oldPath) != path.Dir(newPath) {
 		return fmt.Errorf("%w: cannot rename %s to %s because they are in different directories", disk.ErrPath, oldPath, newPath)
 	}
-	return translateError(d.openFiles.rename(from, to))
+	return translateError(d.unlinking(to, func() error { return d.openFiles.rename(from, to) }))
 }
 
 // Remove implements disk.Disk.
@@ -145,7 +148,7 @@ func (d *Disk) Remove(p string) error {
 		return err
 	}
 	// unlike os.Remove, Unlink does not remove directories
-	if err := d.openFiles.remove(full, unix.Unlink); err != nil {
+	if err := d.unlinking(full, func() error { return d.openFiles.remove(full, unix.Unlink) }); err != nil {
 		return translateError(&os.PathError{Op: "remove", Path: full, Err: err})
 	}
 	return nil
@@ -206,7 +209,19 @@ func (d *Disk) SyncDir(dir string) error {
 	if err != nil {
 		return err
 	}
-	return translateError(syncDir(p))
+	err = syncDir(p)
+	if earlier := d.backgroundSyncErr.Swap(nil); earlier != nil {
+		err = errors.Join(err, *earlier)
+	}
+	return translateError(err)
+}
+
+// noteBackgroundSyncError makes the next SyncDir fail. The kernel may report a write error to only one
+// sync, and the caller of SyncDir must not conclude that its own changes are durable.
+func (d *Disk) noteBackgroundSyncError(err error) {
+	if errors.Is(err, syscall.EIO) {
+		d.backgroundSyncErr.Store(&err)
+	}
 }
 
 func syncDir(p string) error {
@@ -227,19 +242,31 @@ const minFreeInodes = 16
 
 // Free implements disk.Disk. It returns the number of bytes available to unprivileged users, or 0
 // if the file system is running out of inodes. A file system that reports no inode count is assumed
-// to allocate inodes on demand. Free also updates the result of Space.
+// to allocate inodes on demand. Removed files that no reader uses count as free, even while they are
+// still being freed in the background. Free also updates the result of Space.
 func (d *Disk) Free() (uint64, error) {
+	space, err := d.statSpace()
+	if err != nil {
+		return 0, err
+	}
+	if space.Free > 0 {
+		space.Free += d.reclaimer.pending(d.root)
+	}
+	d.space.Store(&space)
+	return space.Free, nil
+}
+
+func (d *Disk) statSpace() (Space, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(d.root, &st); err != nil {
-		return 0, &os.PathError{Op: "statfs", Path: d.root, Err: err}
+		return Space{}, &os.PathError{Op: "statfs", Path: d.root, Err: err}
 	}
 	block := uint64(st.Bsize)
 	free := uint64(st.Bavail) * block
 	if st.Files > 0 && st.Ffree < minFreeInodes {
 		free = 0
 	}
-	d.space.Store(&Space{Free: free, Size: (st.Blocks - st.Bfree + st.Bavail) * block})
-	return d.Space().Free, nil
+	return Space{Free: free, Size: (st.Blocks - st.Bfree + st.Bavail) * block}, nil
 }
 
 // Space describes the free space and total size of a file system in bytes, excluding blocks

@@ -1,6 +1,7 @@
 package osdisk
 
 import (
+	"errors"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -13,6 +14,23 @@ func syncData(f *os.File) error { return control(f, "fdatasync", unix.Fdatasync)
 // errors.ErrUnsupported if the file system cannot do that.
 func allocate(f *os.File, off, n int64) error {
 	return control(f, "fallocate", func(fd int) error { return unix.Fallocate(fd, 0, off, n) })
+}
+
+// openElsewhere reports whether any process has opened or mapped the file other than through f. The
+// kernel grants a write lease only if none has. It fails if the file system has no leases or the file
+// belongs to another user.
+func openElsewhere(f *os.File) (bool, error) {
+	err := control(f, "fcntl", func(fd int) error {
+		if _, err := unix.FcntlInt(uintptr(fd), unix.F_SETLEASE, unix.F_WRLCK); err != nil {
+			return err
+		}
+		_, err := unix.FcntlInt(uintptr(fd), unix.F_SETLEASE, unix.F_UNLCK)
+		return err
+	})
+	if errors.Is(err, unix.EAGAIN) {
+		return true, nil
+	}
+	return false, err
 }
 
 // control makes the system call op on the descriptor of f, and repeats it if it is interrupted.

@@ -13,6 +13,8 @@ func syncData(f *os.File) error { return f.Sync() }
 
 func allocate(*os.File, int64, int64) error { return errors.ErrUnsupported }
 
+func openElsewhere(*os.File) (bool, error) { return false, errors.ErrUnsupported }
+
 // directFlag is 0, because reads bypass the page cache only on Linux.
 const directFlag = 0
 
