@@ -44,6 +44,9 @@ func (c Copy) Build(e core.Export) error {
 	if err != nil {
 		return err
 	}
+	if !c.Owner.IsZero() && m.meta.allowsPacking() {
+		b.Pack()
+	}
 	in := &snapshotImport{manifest: m, builder: b}
 	defer in.Abort()
 	if err := c.fill(in, e); err != nil {

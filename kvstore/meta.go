@@ -47,6 +47,21 @@ type meta struct {
 	contentDigests []core.Digest
 }
 
+// allowsPacking reports whether the store file may use the layout of tree.Meta.Packed. Below cluster
+// version 6 it may not, because the node could still be rolled back to release 0.1.0.
+func (m *meta) allowsPacking() bool { return atVersion6(m.fence, m.setting) }
+
+// atVersion6 reports whether a state with the given fence and encoded setting is at cluster version 6
+// or later. A cluster that was upgraded has its version in the setting. A cluster that was
+// bootstrapped with version 6 does not, but its first barrier has raised the fence.
+func atVersion6(fence core.Ballot, encodedSetting []byte) bool {
+	if fence != (core.Ballot{}) {
+		return true
+	}
+	setting, err := core.DecodeSetting(encodedSetting)
+	return err == nil && setting.Version >= core.ForwardVersion
+}
+
 // keptContentDigests is the number of recent content digests that are kept for comparison with
 // other nodes.
 const keptContentDigests = 16

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
@@ -194,16 +193,8 @@ func (s *mvccSpace) Delete(key string) {
 // DeletePrefix implements mvcc.Space.
 func (s *mvccSpace) DeletePrefix(prefix string) { s.mutable.clearPrefix(prefix) }
 
-// Legacy implements mvcc.Space. It depends only on replicated state. A cluster that was upgraded
-// has its version in the setting. A cluster that was bootstrapped with version 6 does not, but its
-// first barrier has raised the fence.
-func (s *mvccSpace) Legacy() bool {
-	if s.store.fence != (core.Ballot{}) {
-		return false
-	}
-	setting, err := core.DecodeSetting(s.store.Setting())
-	return err != nil || setting.Version < core.ForwardVersion
-}
+// Legacy implements mvcc.Space. It depends only on replicated state.
+func (s *mvccSpace) Legacy() bool { return !atVersion6(s.store.fence, s.store.Setting()) }
 
 // stopIfFatal makes the current instance fail if r reports a read error or an inconsistency.
 func (s *mvccSpace) stopIfFatal(r *mvcc.Result) {

@@ -88,7 +88,7 @@ func mvccMilestoneOf(t *testing.T, s *Store, v *View) (m mvccMilestone) {
 		return m
 	}
 	r.Ascend("", "\xff", func(key string, value []byte) bool {
-		d, _ := tree.EntryDigest(nil, key, value)
+		d, _ := tree.SecondEntryDigest(nil, key, value)
 		m.totals = tree.Totals{Keys: m.totals.Keys + 1, Sum: m.totals.Sum.Add(d)}
 		return true
 	})

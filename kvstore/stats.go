@@ -135,7 +135,9 @@ func checkpointSpace(fileBytes int64, size uint64, policy *auth.Policy, memtable
 		}
 	}
 	rewritten := min(entries*pageBytes, fileBytes)
-	// Each blob needs an allowance of one page, because its last page may be almost empty.
+	// Each blob needs an allowance of one page, because its last page may be almost empty. A
+	// packed value uses that allowance and the doubled size for the values that it causes to be
+	// relocated.
 	added := 2*int64(size) + entries*entryHeader + blobs*pageBytes
 	sum := rewritten + added + int64(policy.Size())
 	return sum + sum/needBranch + needFixed

@@ -76,11 +76,13 @@ func (c *SnapshotCheck) Add(chunk []byte) error {
 
 func (c *SnapshotCheck) addEntry(second bool, key string, value []byte) error {
 	totals := &c.first
+	digestOf := tree.EntryDigest
 	if second {
 		totals = &c.second
+		digestOf = tree.SecondEntryDigest
 	}
 	var digest tree.Digest
-	digest, c.scratch = tree.EntryDigest(c.scratch, key, value)
+	digest, c.scratch = digestOf(c.scratch, key, value)
 	totals.Keys++
 	totals.Sum = totals.Sum.Add(digest)
 	return nil

@@ -191,6 +191,25 @@ func (s *allocator) runFrom(from int, n, below uint32) (uint32, bool) {
 	return 0, false
 }
 
+// nextGap returns the first page, not before from, at which n contiguous pages are available. If
+// there is none, it returns the end of the bitmap and false. n must be at most 64.
+func (s *allocator) nextGap(from, n uint32) (page uint32, found bool) {
+	for w := max(int(from/64), s.firstWord); w < len(s.avail); w++ {
+		var next uint64
+		if w+1 < len(s.avail) {
+			next = s.avail[w+1]
+		}
+		starts := s.avail[w]
+		for k := uint32(1); k < n && starts != 0; k++ {
+			starts &= s.avail[w]>>k | next<<(64-k)
+		}
+		if starts != 0 {
+			return uint32(w*64 + bits.TrailingZeros64(starts)), true
+		}
+	}
+	return uint32(len(s.avail) * 64), false
+}
+
 // tail returns the number of contiguous available pages at the end of the file.
 func (s *allocator) tail() uint32 {
 	n := uint32(0)

@@ -81,6 +81,15 @@ func verifyRun(b []byte, r blobRef) (run, error) {
 	return got, nil
 }
 
+// verifyWholeRun is like verifyRun, but b holds all pages of the run.
+func verifyWholeRun(b []byte, r blobRef) (run, error) {
+	got, err := verifyRun(b[:PageSize], r)
+	if err == nil && checksum(b[PageSize:]) != got.restCRC {
+		err = fmt.Errorf("%w: page %d (run): checksum mismatch in a run of %d pages", ErrDamaged, r.page, r.pages)
+	}
+	return got, err
+}
+
 // readBlob returns the first size bytes of a blob. It returns ErrDamaged if the blob is shorter
 // than size, or if whole is set and the blob is longer.
 func (f *pageReader) readBlob(r blobRef, size int, whole bool) ([]byte, error) {
@@ -142,9 +151,7 @@ func (f *pageReader) readBlobPrefix(r blobRef, size int) ([]byte, error) {
 // readRun reads the contiguous blob pages that r points to into buf and verifies their checksums.
 func (f *pageReader) readRun(buf []byte, r blobRef) (got run, err error) {
 	err = f.readVerified(buf, r.page, func() error {
-		if got, err = verifyRun(buf[:PageSize], r); err == nil && checksum(buf[PageSize:]) != got.restCRC {
-			err = fmt.Errorf("%w: page %d (run): checksum mismatch in a run of %d pages", ErrDamaged, r.page, r.pages)
-		}
+		got, err = verifyWholeRun(buf, r)
 		return err
 	})
 	return got, err

@@ -22,7 +22,7 @@ type leafBuilder struct {
 // leafCell describes a cell in leafBuilder.data.
 type leafCell struct {
 	offset, size int
-	blob         bool
+	overflow     bool // whether the cell refers to a blob or a pack
 	hasDigest    bool // whether the digest field is valid
 	digest       Digest
 	longKey      []byte // complete key if it is longer than maxInlineKey, otherwise nil
@@ -37,7 +37,7 @@ func (b *leafBuilder) add(from int, c leafCell) {
 	b.cells = append(b.cells, c)
 }
 
-// addOld appends the cells [from, to) of an existing leaf. The cells must not reference blobs.
+// addOld appends the cells [from, to) of an existing leaf. The cells must all be inline.
 func (b *leafBuilder) addOld(page []byte, from, to int) {
 	first := cellOffset(page, from)
 	shift := len(b.data) - first
@@ -58,12 +58,7 @@ func (b *leafBuilder) key(i int) []byte {
 	if c.longKey != nil {
 		return c.longKey
 	}
-	cell := b.data[c.offset : c.offset+c.size]
-	n := int(le.Uint16(cell[1:]))
-	if cell[0] == formInline {
-		return cell[inlineHead : inlineHead+n]
-	}
-	return cell[largeHead : largeHead+n]
+	return inlineKey(b.data[c.offset:])
 }
 
 // cellsFitting returns the number of leading cells that fit in about target bytes.
@@ -129,9 +124,12 @@ type treeBuilder struct {
 	leaf        leafBuilder
 	branches    []branchBuilder // branches[k] builds the pages of level k+1
 	scratch     []byte
+	packed      bool        // see Meta.Packed
+	inSecond    bool        // whether this is the second tree
 	cacheLeaves bool        // whether to add written leaves to the cache
 	blob        *blobWriter // non-nil while the blob of a new entry is being written
-	digest      Digest      // digest of the entry that is being added
+	stored      entry       // describes the large value that is being added
+	added       Totals      // count and digest of the new entries
 }
 
 // underfull reports whether flushing the buffered cells up to the given level would write a page
@@ -236,7 +234,7 @@ func (b *treeBuilder) writeLeaf(n int) error {
 		c := &l.cells[i]
 		le.PutUint16(buf[headerSize+2*i:], uint16(at))
 		at += copy(buf[at:], l.data[c.offset:c.offset+c.size])
-		ptr.overflow = ptr.overflow || c.blob
+		ptr.overflow = ptr.overflow || c.overflow
 	}
 	ptr.sum = b.sumOf(n)
 	l.sum = l.sum.Sub(ptr.sum)
@@ -267,9 +265,8 @@ func (b *treeBuilder) sumOf(n int) Digest {
 	for i := range n {
 		c := &b.leaf.cells[i]
 		if !c.hasDigest {
-			cell := b.leaf.data[c.offset : c.offset+c.size]
-			k := int(le.Uint16(cell[1:]))
-			c.digest, b.scratch = entryDigest(b.scratch, cell[inlineHead:inlineHead+k], cell[inlineHead+k:])
+			e := decodeCell(b.leaf.data[c.offset:])
+			c.digest, b.scratch = e.entryDigest(b.scratch)
 		}
 		sum = sum.Add(c.digest)
 	}
@@ -363,8 +360,8 @@ func (b *treeBuilder) empty(k int) bool {
 }
 
 // addEntry adds an entry and writes its entire blob, if it has one.
-func (b *treeBuilder) addEntry(key string, value []byte) error {
-	b.beginEntry(key, value)
+func (b *treeBuilder) addEntry(key string, value []byte, s slot) error {
+	b.beginEntry(key, value, s)
 	for {
 		if done, err := b.continueEntry(key, value); done || err != nil {
 			return err
@@ -372,13 +369,21 @@ func (b *treeBuilder) addEntry(key string, value []byte) error {
 	}
 }
 
-// beginEntry starts adding an entry. The caller must then call continueEntry until it returns true.
-func (b *treeBuilder) beginEntry(key string, value []byte) {
+// beginEntry starts adding an entry. If s is valid, the value has already been written to that slot.
+// The caller must then call continueEntry until it returns true.
+func (b *treeBuilder) beginEntry(key string, value []byte, s slot) {
 	if len(key)+len(value) > maxEntry {
 		assertf("entry of %d bytes exceeds the maximum size", len(key)+len(value))
 	}
-	b.digest, b.scratch = entryDigest(b.scratch, key, value)
-	if !isInline(key, value) {
+	e := &b.stored
+	*e = entry{valueLen: len(value), slot: s}
+	if b.inSecond && b.packed && len(key) <= maxInlineKey && isSplit(value) {
+		e.head = value[:headLen(value)]
+		e.digest = valueHash(value)
+	} else {
+		e.digest, b.scratch = digestFunc(b.inSecond)(b.scratch, key, value)
+	}
+	if !isInline(key, value) && !s.valid() {
 		b.blob = newBlob(key, value)
 	}
 }
@@ -387,25 +392,42 @@ func (b *treeBuilder) beginEntry(key string, value []byte) {
 // writes at most one range of contiguous blob pages, so that a checkpoint can pause in the middle
 // of a large value.
 func (b *treeBuilder) continueEntry(key string, value []byte) (bool, error) {
-	l := &b.leaf
-	c := leafCell{hasDigest: true, digest: b.digest}
-	from := len(l.data)
-	if b.blob == nil {
-		l.data = appendInline(l.data, key, value)
-	} else {
+	if isInline(key, value) {
+		from := len(b.leaf.data)
+		b.leaf.data = appendInline(b.leaf.data, key, value)
+		return true, b.addCell(from, leafCell{digest: b.stored.digest})
+	}
+	if b.blob != nil {
 		if err := b.blob.next(b.w); err != nil || !b.blob.done() {
 			return false, err
 		}
-		c.blob = true
-		if len(key) > maxInlineKey {
-			c.longKey = []byte(key)
-		}
-		l.data = appendLarge(l.data, key, len(value), c.digest, b.blob.ref)
+		b.stored.blob = b.blob.ref
 		b.blob = nil
 	}
-	l.sum = l.sum.Add(c.digest)
-	l.add(from, c)
-	return true, b.spill()
+	return true, b.addStored(key, &b.stored)
+}
+
+// addStored adds an entry whose value is already in a blob or a pack (see appendLarge).
+func (b *treeBuilder) addStored(key string, e *entry) error {
+	c := leafCell{overflow: true, digest: e.digest}
+	if e.head != nil {
+		c.digest, b.scratch = splitDigest(b.scratch, key, e.digest)
+	}
+	if len(key) > maxInlineKey {
+		c.longKey = []byte(key)
+	}
+	from := len(b.leaf.data)
+	b.leaf.data = appendLarge(b.leaf.data, key, e)
+	return b.addCell(from, c)
+}
+
+// addCell records that b.leaf.data[from:] holds the cell of a new entry, whose digest is in c.
+func (b *treeBuilder) addCell(from int, c leafCell) error {
+	c.hasDigest = true
+	b.leaf.sum = b.leaf.sum.Add(c.digest)
+	b.added = Totals{b.added.Keys + 1, b.added.Sum.Add(c.digest)}
+	b.leaf.add(from, c)
+	return b.spill()
 }
 
 // spill writes a leaf page if more than two pages of cells are buffered.

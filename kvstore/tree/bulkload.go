@@ -17,15 +17,25 @@ type Builder struct {
 	file        disk.File
 	w           writer
 	allocator   allocator
+	packs       packTable
 	builder     treeBuilder
 	lastKey     string
 	hasLast     bool
 	meta        metaPage // holds the roots of the completed trees
-	inSecond    bool
-	totals      Totals // key count and digest of the tree that is being built
-	firstTotals Totals // key count and digest of the first tree, once it is complete
+	firstTotals Totals   // key count and digest of the first tree, once it is complete
 	closed      bool
+
+	// waiting holds the entries since the first one whose value still has to be written to a pack.
+	// Their values are copied to waitingValues.
+	waiting       []windowEdit
+	waitingValues []byte
 }
+
+// maxWaitingBytes and maxWaitingEntries limit the entries that a Builder buffers to fill its packs.
+const (
+	maxWaitingBytes   = slicePages * PageSize
+	maxWaitingEntries = pageEdits * slicePages
+)
 
 // partSuffix is appended to the name of a file while it is being built.
 const partSuffix = ".part"
@@ -38,10 +48,14 @@ func Build(d disk.Disk, path string) (*Builder, error) {
 		return nil, fmt.Errorf("tree: %s%s: %w", path, partSuffix, err)
 	}
 	b := &Builder{d: d, path: path, file: file, allocator: allocator{end: firstPage}}
-	b.w = writer{f: &pageReader{file: file}, ckpt: 1, allocator: &b.allocator}
+	b.w = writer{f: &pageReader{file: file}, ckpt: 1, allocator: &b.allocator, packs: &b.packs}
 	b.builder.w = &b.w
 	return b, nil
 }
+
+// Pack selects the layout of Meta.Packed for the file. Adding a split value has the same effect,
+// because releases without that layout would compute another digest for it.
+func (b *Builder) Pack() { b.builder.packed = true }
 
 // Add appends an entry. It returns an error if key is not greater than the previous key. After any
 // error, the caller must call Abort.
@@ -49,10 +63,12 @@ func (b *Builder) Add(key string, value []byte) error {
 	if b.hasLast && key <= b.lastKey {
 		return fmt.Errorf("tree: key %q is not greater than the previous key %q", key, b.lastKey)
 	}
-	if err := b.builder.addEntry(key, value); err != nil {
+	if b.builder.inSecond && isSplit(value) {
+		b.Pack()
+	}
+	if err := b.add(key, value); err != nil {
 		return err
 	}
-	b.totals = Totals{b.totals.Keys + 1, b.totals.Sum.Add(b.builder.digest)}
 	b.lastKey = key
 	b.hasLast = true
 	if b.w.unsynced >= 4*slicePages {
@@ -63,27 +79,65 @@ func (b *Builder) Add(key string, value []byte) error {
 	return nil
 }
 
+func (b *Builder) add(key string, value []byte) error {
+	if len(b.waitingValues)+len(value) > maxWaitingBytes || len(b.waiting) == maxWaitingEntries {
+		if err := b.addWaiting(); err != nil {
+			return err
+		}
+	}
+	if len(b.waiting) == 0 && !(b.builder.packed && isPackable(key, value)) {
+		return b.builder.addEntry(key, value, slot{})
+	}
+	start := len(b.waitingValues)
+	b.waitingValues = append(b.waitingValues, value...)
+	b.waiting = append(b.waiting, windowEdit{Edit: Edit{Key: key, Value: b.waitingValues[start:]}})
+	return nil
+}
+
+// addWaiting writes the packs for the buffered entries, and adds the entries to the tree.
+func (b *Builder) addWaiting() error {
+	var items []packItem
+	for i := range b.waiting {
+		if e := &b.waiting[i]; isPackable(e.Key, e.Value) {
+			items = append(items, packItem{value: e.Value, slot: &e.slot})
+		}
+	}
+	if err := b.w.writePacks(items); err != nil {
+		return err
+	}
+	b.packs.commit()
+	for _, e := range b.waiting {
+		if err := b.builder.addEntry(e.Key, e.Value, e.slot); err != nil {
+			return err
+		}
+	}
+	b.waiting = b.waiting[:0]
+	b.waitingValues = b.waitingValues[:0]
+	return nil
+}
+
 // BeginSecondTree completes the first tree, so that subsequent entries are added to the second
 // tree. Repeated calls have no effect.
 func (b *Builder) BeginSecondTree() error {
-	if b.inSecond {
+	if b.builder.inSecond {
 		return nil
 	}
 	if err := b.endTree(); err != nil {
 		return err
 	}
-	b.inSecond = true
 	b.hasLast = false
 	b.lastKey = ""
-	b.builder = treeBuilder{w: &b.w}
-	b.firstTotals = b.totals
-	b.totals = Totals{}
+	b.firstTotals = b.builder.added
+	b.builder = treeBuilder{w: &b.w, packed: b.builder.packed, inSecond: true}
 	return nil
 }
 
 func (b *Builder) endTree() error {
+	if err := b.addWaiting(); err != nil {
+		return err
+	}
 	root, height, err := b.builder.finish()
-	*b.meta.rootOf(b.inSecond) = rootInfo{root.ptr, height}
+	*b.meta.rootOf(b.builder.inSecond) = rootInfo{root.ptr, height}
 	return err
 }
 
@@ -105,13 +159,14 @@ func (b *Builder) FinishBoth(m Meta, first, second Totals) error {
 	if err := b.BeginSecondTree(); err != nil {
 		return err
 	}
-	if err := cmp.Or(b.firstTotals.mismatch(first), b.totals.mismatch(second)); err != nil {
-		return err
-	}
 	if err := b.endTree(); err != nil {
 		return err
 	}
+	if err := cmp.Or(b.firstTotals.mismatch(first), b.builder.added.mismatch(second)); err != nil {
+		return err
+	}
 	b.meta.Meta = m
+	b.meta.Packed = m.Packed || b.builder.packed
 	b.meta.ckpt = 1
 	return b.commit(&b.meta)
 }
@@ -126,6 +181,9 @@ func (t Totals) mismatch(want Totals) error {
 // commit writes the file header, syncs the file and renames it to its final path.
 func (b *Builder) commit(meta *metaPage) error {
 	if err := meta.writeStateBlob(&b.w); err != nil {
+		return err
+	}
+	if err := b.writeFreeList(meta); err != nil {
 		return err
 	}
 	meta.pages = b.allocator.end
@@ -146,6 +204,21 @@ func (b *Builder) commit(meta *metaPage) error {
 		return fmt.Errorf("tree: %s: %w", b.path, err)
 	}
 	return renameDurably(b.d, b.path+partSuffix, b.path)
+}
+
+// writeFreeList writes a free list that records the packs, if there are any.
+func (b *Builder) writeFreeList(meta *metaPage) error {
+	list := freeListWriter{words: b.packs.fullWords(nil), full: true}
+	for range (len(list.words) + chainWords - 1) / chainWords {
+		list.pages = append(list.pages, b.w.allocate())
+	}
+	for len(list.pages) > 0 {
+		if err := list.writePage(&b.w); err != nil {
+			return err
+		}
+	}
+	meta.freeList = list.next
+	return nil
 }
 
 // end flushes the buffered pages and syncs the file.

@@ -89,19 +89,40 @@ func (c *Cache) slotBytes(i int) []byte { return c.arena[i*PageSize : (i+1)*Page
 
 // get pins and returns the page that r refers to, if it is cached.
 func (c *Cache) get(tree uint64, r ref) (pin, bool) {
+	i, counter := c.find(tree, r)
+	if i < 0 {
+		counter.misses.Add(1)
+		return pin{}, false
+	}
+	counter.hits.Add(1)
+	return pin{c.slotBytes(i), i}, true
+}
+
+// has reports whether the page that r refers to is cached. It counts only a miss, because the caller
+// is expected to get the page afterwards.
+func (c *Cache) has(tree uint64, r ref) bool {
+	i, counter := c.find(tree, r)
+	if i < 0 {
+		counter.misses.Add(1)
+	}
+	c.unpin(pin{slot: i})
+	return i >= 0
+}
+
+// find pins the page that r refers to and returns its slot, or -1 if the page is not cached. It also
+// returns the counter for the page's set.
+func (c *Cache) find(tree uint64, r ref) (int, *cacheCounter) {
 	tag := tagOf(tree, r.page)
 	set := c.setOf(tag)
 	for i := set * cacheWays; i < (set+1)*cacheWays; i++ {
 		if c.tryPin(i, tag) {
 			if c.ckpts[i] == r.ckpt && c.crcs[i] == r.crc {
-				c.counts[set&15].hits.Add(1)
-				return pin{c.slotBytes(i), i}, true
+				return i, &c.counts[set&15]
 			}
 			c.words[i].Add(^uint64(0)) // unpin, because the slot holds another version of the page
 		}
 	}
-	c.counts[set&15].misses.Add(1)
-	return pin{}, false
+	return -1, &c.counts[set&15]
 }
 
 // tryPin pins slot i if it holds the page with the given tag.

@@ -11,6 +11,13 @@ package tree
 //	+0 form u8 | +1 inline key length u16 | +3 key length u32 | +7 value length u32
 //	+11 digest 16 | +27 blob 20 | +47 key bytes
 //
+// A file with Meta.Packed has three more forms. A value of form 3 is stored in a pack (see pack.go):
+//
+//	+0 form u8 | +1 key length u16 | +3 value length u16 | +5 digest 16 | +21 slot 10 | +31 key
+//
+// Forms 4 and 5 are the variants of forms 3 and 1 for a split value (see split.go). The head of the
+// value follows the key, and the cell contains the hash of the value instead of the digest.
+//
 // A branch cell holds a pointer to a child and a separator key. The separator is less than or equal
 // to every key in the child, and greater than every key in the preceding children. The first cell
 // of a branch has an empty separator, because that separator is stored in the parent. If a
@@ -23,7 +30,13 @@ const (
 	formValue  = 1
 	formLong   = 2
 
+	formPacked      = 3
+	formPackedSplit = 4
+	formValueSplit  = 5
+
 	inlineHead     = 5
+	packedSlot     = 21
+	packedHead     = packedSlot + slotSize
 	largeHead      = 47
 	branchHead     = 43
 	branchLongHead = 67
@@ -44,9 +57,44 @@ type entry struct {
 	value    []byte // the value, if it is stored inline
 	keyLen   int
 	valueLen int
-	digest   Digest  // hash of the entry, or zero if the entry is stored inline
-	blob     blobRef // location of the value, or zero if the entry is stored inline
+	head     []byte // the head of a split value including its prefix, or nil if the cell has none
+	// digest is the hash of the value if head is set, zero if the entry is stored inline, and the
+	// digest of the entry otherwise.
+	digest Digest
+	blob   blobRef // location of a value that is stored in a blob
+	slot   slot    // location of a value that is stored in a pack
 }
+
+// entryDigest returns the digest of the entry without reading the file. It uses scratch in the same
+// way as EntryDigest.
+func (e *entry) entryDigest(scratch []byte) (Digest, []byte) {
+	switch {
+	case e.form == formInline:
+		return entryDigest(scratch, e.key, e.value)
+	case e.head != nil:
+		return splitDigest(scratch, e.key, e.digest)
+	default:
+		return e.digest, scratch
+	}
+}
+
+// keyOffset returns the offset of the key in a leaf cell of the given form.
+func keyOffset(form byte) int {
+	switch form {
+	case formInline:
+		return inlineHead
+	case formPacked, formPackedSplit:
+		return packedHead
+	default:
+		return largeHead
+	}
+}
+
+// inlineKey returns the key of the leaf cell at the start of b, truncated to maxInlineKey bytes.
+func inlineKey(b []byte) []byte { return b[keyOffset(b[0]):][:le.Uint16(b[1:])] }
+
+// inPack reports whether the value of cell i of a verified leaf is stored in a pack.
+func inPack(page []byte, i int) bool { return keyOffset(page[cellOffset(page, i)]) == packedHead }
 
 // leafCellLen returns the length of the leaf cell at the start of b, or -1 if the cell is
 // malformed. It accepts a slice of any length.
@@ -58,7 +106,17 @@ func leafCellLen(b []byte) int {
 	switch b[0] {
 	case formInline:
 		return inlineHead + inline + int(le.Uint16(b[3:]))
-	case formValue, formLong:
+	case formPacked, formPackedSplit:
+		if len(b) < packedHead {
+			return -1
+		}
+		valueLen := int(le.Uint16(b[3:]))
+		s := getSlot(b[packedSlot:])
+		if inline > maxInlineKey || valueLen == 0 || s.page < firstPage || int(s.offset)+valueLen > maxPackPages*PageSize {
+			return -1
+		}
+		return withHeadLen(b, packedHead+inline)
+	case formValue, formLong, formValueSplit:
 		if len(b) < largeHead {
 			return -1
 		}
@@ -69,24 +127,51 @@ func leafCellLen(b []byte) int {
 			long && (inline != maxInlineKey || keyLen <= maxInlineKey) || !long && (keyLen != uint64(inline) || valueLen == 0) {
 			return -1
 		}
-		return largeHead + inline
+		return withHeadLen(b, largeHead+inline)
 	default:
 		return -1
 	}
 }
 
-// leafEntry decodes cell i of a verified leaf.
-func leafEntry(page []byte, i int) entry {
-	b := page[le.Uint16(page[headerSize+2*i:]):]
-	inline := int(le.Uint16(b[1:]))
-	if b[0] == formInline {
-		valueLen := int(le.Uint16(b[3:]))
-		return entry{key: b[inlineHead : inlineHead+inline], value: b[inlineHead+inline:][:valueLen],
-			keyLen: inline, valueLen: valueLen}
+// withHeadLen returns the length of the leaf cell at the start of b whose key ends at the given
+// offset, or -1 if the cell should have a head but does not.
+func withHeadLen(b []byte, keyEnd int) int {
+	if b[0] != formPackedSplit && b[0] != formValueSplit {
+		return keyEnd
 	}
-	return entry{form: b[0], key: b[largeHead : largeHead+inline], keyLen: int(le.Uint32(b[3:])),
-		valueLen: int(le.Uint32(b[7:])), digest: Digest{Hi: le.Uint64(b[11:]), Lo: le.Uint64(b[19:])},
-		blob: getBlobRef(b[27:])}
+	n := headLen(b[min(keyEnd, len(b)):])
+	if n < 0 {
+		return -1
+	}
+	return keyEnd + n
+}
+
+// leafEntry decodes cell i of a verified leaf.
+func leafEntry(page []byte, i int) entry { return decodeCell(page[le.Uint16(page[headerSize+2*i:]):]) }
+
+// decodeCell decodes the well-formed leaf cell at the start of b.
+func decodeCell(b []byte) entry {
+	e := entry{form: b[0], key: inlineKey(b)}
+	e.keyLen = len(e.key)
+	rest := b[keyOffset(e.form)+len(e.key):]
+	switch e.form {
+	case formInline:
+		e.valueLen = int(le.Uint16(b[3:]))
+		e.value = rest[:e.valueLen]
+	case formPacked, formPackedSplit:
+		e.valueLen = int(le.Uint16(b[3:]))
+		e.digest = getDigest(b[5:])
+		e.slot = getSlot(b[packedSlot:])
+	default:
+		e.keyLen = int(le.Uint32(b[3:]))
+		e.valueLen = int(le.Uint32(b[7:]))
+		e.digest = getDigest(b[11:])
+		e.blob = getBlobRef(b[27:])
+	}
+	if e.form == formPackedSplit || e.form == formValueSplit {
+		e.head = rest[:headLen(rest)]
+	}
+	return e
 }
 
 // appendInline appends a leaf cell that contains the whole key and value.
@@ -97,22 +182,38 @@ func appendInline(b []byte, key string, value []byte) []byte {
 	return append(append(b, key...), value...)
 }
 
-// appendLarge appends a leaf cell for an entry whose value is stored in a blob.
-func appendLarge(b []byte, key string, valueLen int, digest Digest, blob blobRef) []byte {
-	form := byte(formValue)
-	inline := key
-	if len(key) > maxInlineKey {
-		form = formLong
-		inline = key[:maxInlineKey]
-	}
-	b = append(b, form)
+// appendLarge appends a leaf cell for an entry whose value is stored in a blob or a pack. It uses the
+// value length, head, digest and location of e.
+func appendLarge(b []byte, key string, e *entry) []byte {
+	inline := key[:min(len(key), maxInlineKey)]
+	b = append(b, largeForm(key, e))
 	b = le.AppendUint16(b, uint16(len(inline)))
-	b = le.AppendUint32(b, uint32(len(key)))
-	b = le.AppendUint32(b, uint32(valueLen))
-	b = le.AppendUint64(b, digest.Hi)
-	b = le.AppendUint64(b, digest.Lo)
-	b = blob.append(b)
-	return append(b, inline...)
+	if e.slot.valid() {
+		var s [slotSize]byte
+		e.slot.put(s[:])
+		b = le.AppendUint16(b, uint16(e.valueLen))
+		b = append(e.digest.append(b), s[:]...)
+	} else {
+		b = le.AppendUint32(b, uint32(len(key)))
+		b = le.AppendUint32(b, uint32(e.valueLen))
+		b = e.blob.append(e.digest.append(b))
+	}
+	return append(append(b, inline...), e.head...)
+}
+
+func largeForm(key string, e *entry) byte {
+	switch {
+	case len(key) > maxInlineKey:
+		return formLong
+	case e.slot.valid() && e.head != nil:
+		return formPackedSplit
+	case e.slot.valid():
+		return formPacked
+	case e.head != nil:
+		return formValueSplit
+	default:
+		return formValue
+	}
 }
 
 // isInline reports whether an entry is small enough to be stored entirely in a leaf.

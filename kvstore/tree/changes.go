@@ -26,6 +26,13 @@ type Edit struct {
 	// Deleted indicates that the key is deleted, in which case Value is ignored. Deleting a missing
 	// key has no effect.
 	Deleted bool
+	// Source, if not empty, is a key that exists before the checkpoint. Key is then set to the value
+	// that Source had at that time, and Value is ignored.
+	//
+	// In the second tree of a file with Meta.Packed, a large value is moved instead of copied if
+	// Source is less than Key, and another edit of the checkpoint overwrites or deletes Source. Moving
+	// a split value does not read it either.
+	Source string
 }
 
 // Edits iterates over edits in strictly ascending key order.

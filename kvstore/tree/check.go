@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -44,6 +45,10 @@ type checker struct {
 	lastKey  []byte // previous key, used to verify the key order
 	hasLast  bool
 	scratch  []byte
+	inSecond bool
+	// packs holds the units of each pack that the free list records and no cell has accounted for yet.
+	// It is nil if the free list is unreadable.
+	packs *packTable
 }
 
 func (c *checker) addFinding(page uint32, format string, args ...any) {
@@ -84,11 +89,20 @@ func Check(d disk.Disk, path string, progress func(done, total uint64)) (Report,
 	if ms.newestUnsynced {
 		c.report.Notes = append(c.report.Notes, fmt.Sprintf("checkpoint %d is ignored because its fsync is not known to have completed", ms.highest))
 	}
+	list, err := c.f.readFreeList(c.m)
+	if err == nil {
+		c.claimPacks(&list.packs)
+	}
 	first := c.tree(c.m.rootInfo)
 	c.report.Keys = first.Keys
 	c.report.Sum = first.Sum
+	c.inSecond = true
 	c.report.Second = c.tree(c.m.second)
-	c.free()
+	if err != nil {
+		c.addFinding(c.m.freeList.page, "%v", err)
+	} else {
+		c.free(list)
+	}
 	return c.report, nil
 }
 
@@ -184,7 +198,8 @@ func (c *checker) branch(buf []byte, level int, got *pointer, lo []byte, hi Boun
 }
 
 func (c *checker) leaf(buf []byte, got *pointer, lo []byte, hi Bound) {
-	for i := range pageCount(buf) {
+	values := c.f.leafValues(buf, 0, pageCount(buf))
+	for i := range values {
 		e := leafEntry(buf, i)
 		key, err := c.f.fullKey(e.key, e.keyLen, e.blob)
 		if err != nil {
@@ -199,23 +214,50 @@ func (c *checker) leaf(buf []byte, got *pointer, lo []byte, hi Bound) {
 		}
 		c.lastKey = append(c.lastKey[:0], key...)
 		c.hasLast = true
-		value := e.value
-		if e.form != formInline {
-			c.blob(e.blob)
-			got.overflow = true
-			if value, err = c.f.value(&e); err != nil {
-				c.addFinding(got.page, "%v", err)
-				continue
-			}
+		c.claimValue(&e)
+		got.overflow = got.overflow || e.form != formInline
+		value, err := values[i].Read()
+		if err != nil {
+			c.addFinding(got.page, "%v", err)
+			continue
 		}
 		var digest Digest
-		digest, c.scratch = EntryDigest(c.scratch, string(key), value)
-		if e.form != formInline && digest != e.digest {
-			c.addFinding(got.page, "key %.40q: the value does not match the digest in its cell", key)
+		digest, c.scratch = digestFunc(c.inSecond)(c.scratch, string(key), value)
+		if e.form != formInline {
+			var recorded Digest
+			recorded, c.scratch = e.entryDigest(c.scratch)
+			if digest != recorded || !bytes.HasPrefix(value, e.head) {
+				c.addFinding(got.page, "key %.40q: the value does not match the digest in its cell", key)
+			}
 		}
 		got.keys++
 		got.sum = got.sum.Add(digest)
 	}
+}
+
+// claimPacks marks the pages of all packs as accounted for.
+func (c *checker) claimPacks(packs *packTable) {
+	c.packs = packs
+	for page, state := range packs.states {
+		c.claim(extent{uint32(page), uint32(state.pages())}, "a pack page")
+	}
+}
+
+// claimValue marks the blob or the slot of an entry as accounted for, if it has one.
+func (c *checker) claimValue(e *entry) {
+	if e.blob.valid() {
+		c.blob(e.blob)
+	}
+	if !e.slot.valid() || c.packs == nil {
+		return
+	}
+	state := c.packs.get(e.slot.page)
+	units := unitsOf(e.valueLen)
+	if state.units() < units || int(e.slot.offset)+e.valueLen > state.pages()*PageSize {
+		c.addFinding(e.slot.page, "key %.40q: the value is missing from the free list's record of its pack", e.key)
+		return
+	}
+	c.packs.store(e.slot.page, newPackState(state.pages(), state.units()-units))
 }
 
 func (c *checker) blob(r blobRef) {
@@ -226,12 +268,7 @@ func (c *checker) blob(r blobRef) {
 }
 
 // free verifies the free list, and then reports the pages that are neither in use nor free.
-func (c *checker) free() {
-	l, err := c.f.readFreeList(c.m)
-	if err != nil {
-		c.addFinding(c.m.freeList.page, "%v", err)
-		return
-	}
+func (c *checker) free(l *freeList) {
 	for _, r := range l.chain {
 		c.claim(extent{r.page, 1}, "a free list page")
 	}
@@ -246,6 +283,11 @@ func (c *checker) free() {
 	c.report.FreePages = l.allocator.availPages + l.allocator.pendingPages
 	for _, t := range l.toFree {
 		c.unlinked(t)
+	}
+	for page, state := range c.packs.states {
+		if state.units() > 0 {
+			c.addFinding(uint32(page), "%d bytes of the pack are neither in use nor free", state.units()*packUnit)
+		}
 	}
 	lost := 0
 	for p := range c.m.pages {
@@ -271,16 +313,14 @@ func (c *checker) unlinked(t subtree) {
 		return
 	}
 	for i := range pageCount(buf) {
-		var blob blobRef
+		var e entry
 		if t.level == 0 {
-			blob = leafEntry(buf, i).blob
+			e = leafEntry(buf, i)
 		} else {
 			child := branchChild(buf, i)
-			blob = child.blob
+			e.blob = child.blob
 			c.unlinked(subtree{ref: child.ptr.ref, level: t.level - 1, overflow: child.ptr.overflow})
 		}
-		if blob.valid() {
-			c.blob(blob)
-		}
+		c.claimValue(&e)
 	}
 }

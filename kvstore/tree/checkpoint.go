@@ -3,6 +3,7 @@ package tree
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
@@ -38,6 +39,7 @@ type Checkpoint struct {
 	size            int64 // file size in bytes, valid once done is set
 	spaceLow        bool  // true if the disk is nearly full
 	hasChanges      bool  // false for a maintenance checkpoint, which only frees and moves pages
+	repack          bool  // whether the checkpoint relocates the values of sparse packs
 	done            bool
 	err             error
 }
@@ -116,12 +118,11 @@ func (c *Checkpoint) step() (bool, error) {
 	case phaseFreeList:
 		if len(c.group.pages) == 0 {
 			c.meta.freeList = c.group.next
-			for _, r := range c.group.chain {
-				c.freeList.chain = append([]ref{r}, c.freeList.chain...)
-			}
+			slices.Reverse(c.group.chain)
+			c.freeList.chain = append(c.group.chain, c.freeList.chain...)
 			return true, nil
 		}
-		return false, c.writeGroupPage()
+		return false, c.group.writePage(&c.w)
 	case phaseMeta:
 	}
 	panic(fmt.Sprintf("tree: step called in invalid checkpoint phase %d", c.phase))
@@ -139,8 +140,7 @@ func (c *Checkpoint) prepare() error {
 
 func (c *Checkpoint) mergeStep() (bool, error) {
 	if !c.merge.started {
-		old := c.t.newest().rootOf(c.merge.inSecond)
-		return false, c.merge.begin(old.root, old.height)
+		return false, c.merge.begin()
 	}
 	if uint64(c.freeList.allocator.end) > maxPages {
 		return false, fmt.Errorf("tree: the store file has reached its limit of 16 TiB: %w", disk.ErrFull)
@@ -185,6 +185,7 @@ func (c *Checkpoint) finish() error {
 	for _, e := range c.w.freed {
 		c.freeList.allocator.free(e, c.meta.ckpt)
 	}
+	c.freeList.packs.commit()
 	if err := c.shorten(); err != nil {
 		return fmt.Errorf("tree: cannot truncate the store file: %w", syncError{err})
 	}

@@ -15,6 +15,9 @@ type Cursor struct {
 	value       []byte
 	valueLoaded bool // true once the current entry's value has been loaded
 	uncached    bool // true if pages are not added to the cache
+
+	leavesEntered int       // number of leaves entered by Next since the last seek
+	leaves        pageBatch // leaves that were read ahead
 }
 
 // pathElement is a page on the cursor's path and the index of the current cell in that page.
@@ -42,6 +45,14 @@ func (r *Root) Scanner() *Cursor {
 func (c *Cursor) open(ref ref, level int) bool {
 	f := &c.path[level]
 	if f.ref == ref && f.buf != nil {
+		return true
+	}
+	if page := c.leaves.find(ref, level); page != nil {
+		f.buf = append(f.buf[:0], page...)
+		f.ref = ref
+		if !c.uncached {
+			c.r.f.cache.offer(c.r.f.tree, ref, page)
+		}
 		return true
 	}
 	if c.uncached {
@@ -79,6 +90,9 @@ func (c *Cursor) openUncached(ref ref, level int) bool {
 func (c *Cursor) descend(level int, last bool) bool {
 	for ; level > 0; level-- {
 		ptr := branchChild(c.path[level].buf, c.path[level].i).ptr
+		if level == 1 && !last {
+			c.readAhead(ptr.ref)
+		}
 		if !c.open(ptr.ref, level-1) {
 			return false
 		}
@@ -91,8 +105,24 @@ func (c *Cursor) descend(level int, last bool) bool {
 	return c.loadEntry()
 }
 
-// loadEntry decodes the entry at the cursor's position. It does not read a value that is stored in
-// a blob.
+// maxLeavesAhead is the maximum number of leaves that a cursor reads in one batch.
+const maxLeavesAhead = 64
+
+// readAhead is called when the cursor moves forward to a leaf. If that leaf has to be read from the
+// file, the next leaves are read together with it. Their number is at most that of the leaves that the
+// cursor has passed, so a short scan reads at most twice what it needs.
+func (c *Cursor) readAhead(leaf ref) {
+	c.leavesEntered++
+	f := c.r.f
+	if c.leavesEntered < 2 || c.leaves.find(leaf, 0) != nil || f.cache != nil && f.cache.has(f.tree, leaf) {
+		return
+	}
+	parent := &c.path[1]
+	c.leaves.load(f, childRefs(parent.buf, parent.i, min(c.leavesEntered, maxLeavesAhead)), 0)
+}
+
+// loadEntry decodes the entry at the cursor's position. It does not read a value that is stored
+// outside the leaf.
 func (c *Cursor) loadEntry() bool {
 	f := &c.path[0]
 	b := f.buf[le.Uint16(f.buf[headerSize+2*f.i:]):]
@@ -121,6 +151,7 @@ func (c *Cursor) loadEntry() bool {
 func (c *Cursor) begin() bool {
 	c.valid = false
 	c.err = nil
+	c.leavesEntered = 0
 	if len(c.path) == 0 {
 		return false
 	}

@@ -44,8 +44,16 @@ func entryDigest[K string | []byte](scratch []byte, key K, value []byte) (Digest
 	if cap(scratch) > maxScratch {
 		scratch = nil
 	}
-	return Digest{Hi: binary.LittleEndian.Uint64(sum[8:]), Lo: binary.LittleEndian.Uint64(sum[:])}, scratch
+	return truncatedHash(sum), scratch
 }
+
+func truncatedHash(sum [sha256.Size]byte) Digest {
+	return Digest{Hi: le.Uint64(sum[8:]), Lo: le.Uint64(sum[:])}
+}
+
+func (d Digest) append(b []byte) []byte { return le.AppendUint64(le.AppendUint64(b, d.Hi), d.Lo) }
+
+func getDigest(b []byte) Digest { return Digest{Hi: le.Uint64(b), Lo: le.Uint64(b[8:])} }
 
 // maxScratch is the maximum size of a scratch buffer that is kept for reuse, in bytes.
 const maxScratch = 64 << 10

@@ -3,7 +3,7 @@
 //
 // # Overview
 //
-//	meta 0, meta 1 ──> root ──> branches ──> leaves ──> blobs (large values, long keys)
+//	meta 0, meta 1 ──> root ──> branches ──> leaves ──> packs and blobs (large values, long keys)
 //	       ├─────────> root of the optional second tree
 //	       ├─────────> free list (free pages, subtrees to be freed)
 //	       └─────────> optional blob for state that does not fit in the meta page
@@ -26,10 +26,11 @@
 // # Reading order
 //
 //   - API: tree.go, changes.go, errors.go, digest.go, second.go.
-//   - File format: page.go, cell.go, blob.go, meta.go, extra.go.
-//   - Reads: root.go, value.go, cursor.go, pagereader.go, cache.go.
+//   - File format: page.go, cell.go, blob.go, pack.go, split.go, meta.go, extra.go.
+//   - Reads: root.go, value.go, cursor.go, pagereader.go, cache.go, readahead.go.
 //   - Checkpoints: checkpoint.go (phases and slices), merge.go (applying changes to the old tree),
-//     readahead.go, builder.go (building new pages bottom-up), writer.go.
+//     window.go (batches of edits, relocation), move.go (Edit.Source), builder.go (building
+//     new pages bottom-up), writer.go.
 //   - Free space: allocator.go (in memory), freelist.go (on disk), vacuum.go (shrinking the file).
 //   - Whole-file operations: bulkload.go (loading a snapshot), check.go, dump.go, salvage.go,
 //     scrub.go.

@@ -31,7 +31,7 @@ type FileStat struct {
 	Second        Totals
 	LeafPages     uint64
 	BranchPages   uint64
-	OverflowPages uint64
+	OverflowPages uint64 // pages of blobs and packs
 	FreePages     uint64
 	FreeListPages uint64 // pages that store the free list
 	ToFree        uint64 // number of deleted subtrees whose pages have not been freed yet
@@ -89,6 +89,9 @@ func Stat(d disk.Disk, path string) (FileStat, error) {
 	st.FreeListPages = uint64(len(l.chain))
 	st.ToFree = uint64(len(l.toFree))
 	st.OverflowPages = uint64(o.m.blob.pages)
+	for _, state := range l.packs.states {
+		st.OverflowPages += uint64(state.pages())
+	}
 	used := uint64(0)
 	count := func(page []byte, level int) error {
 		if level > 0 {

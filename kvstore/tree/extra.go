@@ -1,7 +1,7 @@
 package tree
 
 // If Meta.Extra is not empty, a checkpoint stores Meta.State followed by Meta.Extra in a blob. A
-// checkpoint with two trees does the same, because its meta page has no space for a long State.
+// checkpoint with two trees or Meta.Packed does the same, because its meta page has no space for a long State.
 // Every checkpoint writes a new blob and frees the previous one, so vacuum never has to move the
 // blob.
 
@@ -17,7 +17,7 @@ type stateBlob struct {
 
 // writeStateBlob writes State and Extra to a blob, unless they can be stored in the meta page.
 func (m *metaPage) writeStateBlob(w *writer) error {
-	if len(m.Extra) == 0 && (!m.TwoTrees || len(m.State) == 0) {
+	if len(m.Extra) == 0 && (!m.stateInBlob() || len(m.State) == 0) {
 		return nil
 	}
 	if len(m.Extra) > MaxExtra {

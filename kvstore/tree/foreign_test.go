@@ -15,19 +15,21 @@ func TestFreeList_InvalidWordsAreRefused(t *testing.T) {
 		want  string
 		words []uint64
 	}{
-		"a meta page is free":        {"page range out of bounds", []uint64{ext(wordFreed, 1, 1)}},
-		"no pages":                   {"page range out of bounds", []uint64{ext(wordFreed, 5, 0)}},
-		"beyond the end":             {"page range out of bounds", []uint64{ext(wordFreed, 99, 2)}},
-		"taken, but in use":          {"allocated pages were not free", []uint64{ext(wordAllocated, 5, 1)}},
-		"partly free":                {"allocated pages were not free", []uint64{word(wordFreedBy, 0), ext(wordFreed, 5, 1), ext(wordAllocated, 5, 2)}},
-		"free twice at once":         {"page freed twice", []uint64{word(wordFreedBy, 0), ext(wordFreed, 5, 3), ext(wordFreed, 7, 1)}},
-		"free twice when ripe":       {"page freed twice", []uint64{word(wordFreedBy, 3), ext(wordFreed, 5, 1), ext(wordFreed, 5, 1), word(wordReusable, 3)}},
-		"fewer bits than said":       {"invalid free page bitmap", []uint64{word(wordBits, 2), 1 << 5}},
-		"more bits than pages":       {"invalid free page bitmap", []uint64{word(wordBits, 3), 0, 0, 0}},
-		"a bit past the end":         {"invalid free page bitmap", []uint64{word(wordBits, 2), 0, 1 << (end - 64)}},
-		"a bit of a meta page":       {"invalid free page bitmap", []uint64{word(wordBits, 1), 1 << 1}},
-		"half a subtree":             {"truncated subtree record", []uint64{word(wordToFree, 1), 5}},
-		"a kind of no version so fa": {"unknown record type", []uint64{word(7, 0)}},
+		"a meta page is free":  {"page range out of bounds", []uint64{ext(wordFreed, 1, 1)}},
+		"no pages":             {"page range out of bounds", []uint64{ext(wordFreed, 5, 0)}},
+		"beyond the end":       {"page range out of bounds", []uint64{ext(wordFreed, 99, 2)}},
+		"taken, but in use":    {"allocated pages were not free", []uint64{ext(wordAllocated, 5, 1)}},
+		"partly free":          {"allocated pages were not free", []uint64{word(wordFreedBy, 0), ext(wordFreed, 5, 1), ext(wordAllocated, 5, 2)}},
+		"free twice at once":   {"page freed twice", []uint64{word(wordFreedBy, 0), ext(wordFreed, 5, 3), ext(wordFreed, 7, 1)}},
+		"free twice when ripe": {"page freed twice", []uint64{word(wordFreedBy, 3), ext(wordFreed, 5, 1), ext(wordFreed, 5, 1), word(wordReusable, 3)}},
+		"fewer bits than said": {"invalid free page bitmap", []uint64{word(wordBits, 2), 1 << 5}},
+		"more bits than pages": {"invalid free page bitmap", []uint64{word(wordBits, 3), 0, 0, 0}},
+		"a bit past the end":   {"invalid free page bitmap", []uint64{word(wordBits, 2), 0, 1 << (end - 64)}},
+		"a bit of a meta page": {"invalid free page bitmap", []uint64{word(wordBits, 1), 1 << 1}},
+		"half a subtree":       {"truncated subtree record", []uint64{word(wordToFree, 1), 5}},
+		"an unknown tag":       {"unknown record type", []uint64{word(8, 0)}},
+		"a pack past the end":  {"invalid pack", []uint64{packWord(end-1, newPackState(2, 1))}},
+		"an overfull pack":     {"invalid pack", []uint64{packWord(5, newPackState(1, pageUnits+1))}},
 	} {
 		l := freeList{allocator: allocator{end: end}}
 		require.Equal(t, c.want, l.replay(group{ckpt: 4, words: c.words}, true), name)

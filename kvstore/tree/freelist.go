@@ -24,6 +24,7 @@ import (
 //	5  Subtree to be freed (bit 8: overflow, bits 0-7: level). The next two words hold its page
 //	   number and checksum, and its checkpoint. Every group lists all such subtrees.
 //	6  Checkpoint up to which freed pages became reusable. It precedes the words with tag 2.
+//	7  State of a pack (first page 32, packState 16). A state of 0 means that the pack is gone.
 const (
 	listHead   = 40
 	chainWords = (PageSize - listHead) / 8
@@ -35,6 +36,7 @@ const (
 	wordFreedBy   = 4
 	wordToFree    = 5
 	wordReusable  = 6
+	wordPack      = 7
 )
 
 // subtree is the root of a deleted subtree whose pages have not been freed yet.
@@ -47,12 +49,13 @@ type subtree struct {
 // freeList is the in-memory form of the free list. It is built by replaying the on-disk records.
 type freeList struct {
 	allocator allocator
+	packs     packTable
 	toFree    []subtree
 	chain     []ref // pages that store the free list, newest first
 }
 
 func (l *freeList) clone() freeList {
-	return freeList{allocator: l.allocator.clone(), toFree: append([]subtree(nil), l.toFree...), chain: l.chain}
+	return freeList{allocator: l.allocator.clone(), packs: l.packs, toFree: append([]subtree(nil), l.toFree...), chain: l.chain}
 }
 
 func word(tag, value uint64) uint64 { return tag<<56 | value }
@@ -75,7 +78,7 @@ func extentWords(words []uint64, tag uint64, all []extent) []uint64 {
 // allocated and freed extents.
 func (l *freeList) changeWords(reusable uint64, allocated, freed []extent) []uint64 {
 	words := extentWords([]uint64{word(wordReusable, reusable)}, wordAllocated, allocated)
-	return l.toFreeWords(extentWords(words, wordFreed, freed))
+	return l.packs.changeWords(l.toFreeWords(extentWords(words, wordFreed, freed)))
 }
 
 // fullWords encodes the complete state of the free list. It adds the given extents as freed by
@@ -95,7 +98,8 @@ func (l *freeList) fullWords(ckpt uint64, freed []extent) []uint64 {
 		}
 		words = append(words, extentWord(wordFreed, p.extent))
 	}
-	return l.toFreeWords(extentWords(append(words, word(wordFreedBy, ckpt)), wordFreed, freed))
+	words = extentWords(append(words, word(wordFreedBy, ckpt)), wordFreed, freed)
+	return l.packs.fullWords(l.toFreeWords(words))
 }
 
 func (l *freeList) toFreeWords(words []uint64) []uint64 {
@@ -183,6 +187,13 @@ func (l *freeList) replay(g group, newest bool) string {
 			}
 		case wordFreedBy:
 			freedBy = wordValue(w)
+		case wordPack:
+			page := uint32(w)
+			state := packState(w >> 32)
+			if page < firstPage || !state.valid() || uint64(page)+uint64(max(state.pages(), 1)) > uint64(l.allocator.end) {
+				return "invalid pack"
+			}
+			l.packs.load(page, state)
 		case wordToFree:
 			if left < 2 {
 				return "truncated subtree record"
@@ -260,12 +271,12 @@ func (c *Checkpoint) composeFreeList() {
 	w.allocated = coalesce(w.allocated)
 	freed := coalesce(w.freed)
 	c.trimmedPages = l.allocator.trimTail(c.t.vacuumPages / minTrimDivisor)
-	change := len(w.allocated) + len(freed) + 3*len(l.toFree) + 1
+	change := len(w.allocated) + len(freed) + 3*len(l.toFree) + 1 + len(l.packs.changedPages)
 	avail := len(l.allocator.avail) + 1
 	if runs, few := l.allocator.runs(avail); few {
 		avail = len(runs) + 1
 	}
-	all := avail + 2*len(l.allocator.pending) + 1 + len(freed) + 3*len(l.toFree)
+	all := avail + 2*len(l.allocator.pending) + 1 + len(freed) + 3*len(l.toFree) + l.packs.packs
 	fullPages := listPages(all)
 	out := &c.group
 	out.full = c.trimmedPages > 0 || len(l.chain) == 0 || fullPages <= listPages(change) || len(l.chain) > 4+2*fullPages || c.mustMoveFreeList()
@@ -310,17 +321,15 @@ func (c *Checkpoint) mustMoveFreeList() bool {
 // It reserves one extra word per page to record the allocation of that page.
 func listPages(words int) int { return 1 + (words+2)/(chainWords-1) }
 
-// writeGroupPage writes one of the checkpoint's free list pages. Successive calls write the pages
-// from last to first.
-func (c *Checkpoint) writeGroupPage() error {
-	g := &c.group
+// writePage writes one page of the group. Successive calls write the pages from last to first.
+func (g *freeListWriter) writePage(w *writer) error {
 	i := len(g.pages) - 1
 	part := g.words[min(i*chainWords, len(g.words)):]
-	buf, err := c.w.buffer(g.pages[i], 1)
+	buf, err := w.buffer(g.pages[i], 1)
 	if err != nil {
 		return err
 	}
-	setHeader(buf, kindFree, 0, len(part), g.pages[i], c.meta.ckpt)
+	setHeader(buf, kindFree, 0, len(part), g.pages[i], w.ckpt)
 	g.next.put(buf[16:])
 	if g.full {
 		buf[32] = fullFlag
@@ -328,7 +337,7 @@ func (c *Checkpoint) writeGroupPage() error {
 	for k, word := range part {
 		le.PutUint64(buf[listHead+8*k:], word)
 	}
-	g.next = ref{page: g.pages[i], crc: checksum(buf), ckpt: c.meta.ckpt}
+	g.next = ref{page: g.pages[i], crc: checksum(buf), ckpt: w.ckpt}
 	g.chain = append(g.chain, g.next)
 	g.pages = g.pages[:i]
 	g.words = g.words[:len(g.words)-len(part)]

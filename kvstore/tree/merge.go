@@ -12,18 +12,31 @@ type merge struct {
 	stack    []oldBranch // branches on the current path, root first
 	leaf     oldLeaf
 
-	cleared   []Range
-	edits     Edits
-	edit      Edit
-	hasEdit   bool // true if the edit field holds an edit that has not been applied yet
-	editsDone uint64
-	started   bool
-	inSecond  bool // set while merging the second tree
-	pagesRead int  // pages read in the current call to Checkpoint.Run
+	old *Root // the tree before the checkpoint
 
-	page   []byte // buffer for one page
-	leaves readAhead
-	mover  *mover // vacuum state, or nil if the checkpoint does not vacuum
+	cleared    []Range
+	edits      Edits        // the edits after the window, or nil if there are none
+	tookEdit   bool         // whether any edit has entered a window
+	lastKey    string       // key of the last edit that has entered a window
+	window     []windowEdit // see window.go
+	windowNext int          // index of edit in window
+	edit       windowEdit
+	hasEdit    bool // true if the edit field holds an edit that has not been applied yet
+	editsDone  uint64
+	removed    removedValues
+
+	started    bool
+	inSecond   bool // set while merging the second tree
+	repack     bool // whether windows may relocate the values of sparse packs
+	slicePages int
+	pagesRead  int // pages read in the current call to Checkpoint.Run
+
+	page   []byte    // buffer for one page
+	leaves pageBatch // the leaves of the window
+
+	mover      *mover // vacuum state, or nil if the checkpoint does not vacuum
+	searchFrom string // first key that the vacuum has not searched for packed values
+	searched   bool   // true once that search has reached the end of the tree
 }
 
 // oldBranch is a branch page whose children are being visited.
@@ -49,9 +62,14 @@ type oldLeaf struct {
 	rewriting bool
 }
 
-func (c *Checkpoint) newMerge() merge {
-	f := c.t.f
-	return merge{f: f, w: &c.w, builder: treeBuilder{w: &c.w}, freeList: &c.freeList, page: make([]byte, PageSize), leaves: readAhead{f: f, window: 1}}
+func (c *Checkpoint) newMerge(inSecond bool) merge {
+	t := c.t
+	old := t.current.Load() // stays retained until the checkpoint is finished
+	if inSecond {
+		old = old.Second()
+	}
+	return merge{f: t.f, w: &c.w, builder: treeBuilder{w: &c.w, packed: c.meta.Packed, inSecond: inSecond}, freeList: &c.freeList,
+		old: old, inSecond: inSecond, repack: c.repack, slicePages: t.slicePages, page: make([]byte, PageSize)}
 }
 
 // setChanges sets the changes to apply, which may be nil.
@@ -62,27 +80,30 @@ func (m *merge) setChanges(changes Changes) {
 	}
 }
 
-func (m *merge) nextEdit() {
-	last := m.edit.Key
-	m.edit, m.hasEdit = m.edits.Next()
-	m.editsDone++
-	if m.hasEdit && m.edit.Key <= last {
-		assertf("edits are not in ascending key order: %q is followed by %q", last, m.edit.Key)
+// finishedEdit advances to the next edit.
+func (m *merge) finishedEdit() error {
+	if !m.edit.relocation {
+		m.editsDone++
 	}
+	return m.nextEdit()
 }
 
 // begin starts the merge at the root of the old tree. If the old tree is empty, all edits are
 // inserted into new leaves.
-func (m *merge) begin(root pointer, height int) error {
+func (m *merge) begin() error {
 	m.started = true
-	if m.edits != nil {
-		m.edit, m.hasEdit = m.edits.Next()
+	if m.mover != nil && m.mover.startAt.inSecond == m.inSecond {
+		m.searchFrom = m.mover.startAt.key
 	}
+	if err := m.nextEdit(); err != nil {
+		return err
+	}
+	height := m.old.meta.height
 	if height == 0 {
 		m.insertHere(separator{}, Bound{})
 		return nil
 	}
-	return m.visit(root, height-1, separator{}, Bound{})
+	return m.visit(m.old.meta.root, height-1, separator{}, Bound{})
 }
 
 // step performs a bounded amount of work. It returns false when the merge is complete.
@@ -90,6 +111,8 @@ func (m *merge) step() (bool, error) {
 	switch {
 	case m.leaf.merging:
 		return true, m.stepLeaf()
+	case len(m.stack) == 0 && len(m.removed.keys) > 0:
+		return true, m.freeNextRemoved()
 	case len(m.stack) == 0:
 		if m.hasEdit {
 			assertf("merge finished with unapplied edits, starting at key %q", m.edit.Key)
@@ -167,7 +190,7 @@ func (m *merge) open(ptr pointer, level int, sep separator, hi Bound, must bool)
 }
 
 func (m *merge) openLeaf(ptr pointer, sep separator, hi Bound, must bool) error {
-	cached, err := m.leaves.copyTo(m.page, ptr.ref, kindLeaf, 0)
+	cached, err := m.leaves.copyTo(m.f, m.page, ptr.ref, 0)
 	if err != nil {
 		return err
 	}
@@ -212,7 +235,7 @@ func (m *merge) beginLeaf() error {
 func (m *merge) stepLeaf() error {
 	l := &m.leaf
 	if m.builder.blob != nil {
-		return m.finishEdit()
+		return m.continueEdit()
 	}
 	if !m.hasEdit || !l.hi.contains(m.edit.Key) {
 		return m.endLeaf()
@@ -226,8 +249,7 @@ func (m *merge) stepLeaf() error {
 		}
 	}
 	if m.edit.Deleted && !equal {
-		m.nextEdit() // the key to delete does not exist
-		return nil
+		return m.finishedEdit() // the key to delete does not exist
 	}
 	if err := m.clearTo(to); err != nil {
 		return err
@@ -235,30 +257,52 @@ func (m *merge) stepLeaf() error {
 	if err := m.copyEntries(to); err != nil {
 		return err
 	}
+	if m.edit.relocation {
+		if !equal {
+			assertf("key %q is relocated, but is not in its leaf", m.edit.Key)
+		}
+		if err := m.relocate(to); err != nil {
+			return err
+		}
+		return m.finishedEdit()
+	}
 	if equal {
-		if err := m.remove(); err != nil {
+		if err := m.remove(true); err != nil {
 			return err
 		}
 	}
 	if m.edit.Deleted {
-		m.nextEdit()
-		return nil
+		return m.finishedEdit()
 	}
+	return m.insert()
+}
+
+// insert starts adding the entry of the current edit.
+func (m *merge) insert() error {
 	if err := m.beginLeaf(); err != nil {
 		return err
 	}
-	m.builder.beginEntry(m.edit.Key, m.edit.Value)
-	return m.finishEdit()
+	if m.edit.Source != "" {
+		moved, err := m.beginSourceEdit()
+		if err != nil {
+			return err
+		}
+		if moved {
+			return m.finishedEdit()
+		}
+	}
+	m.builder.beginEntry(m.edit.Key, m.edit.Value, m.edit.slot)
+	return m.continueEdit()
 }
 
-// finishEdit writes the next part of a new entry, and advances to the next edit once the entry is
+// continueEdit writes the next part of a new entry, and advances to the next edit once the entry is
 // complete.
-func (m *merge) finishEdit() error {
+func (m *merge) continueEdit() error {
 	done, err := m.builder.continueEntry(m.edit.Key, m.edit.Value)
-	if err == nil && done {
-		m.nextEdit()
+	if err != nil || !done {
+		return err
 	}
-	return err
+	return m.finishedEdit()
 }
 
 // endLeaf finishes the current leaf. The old page is reused unless it had to be rewritten, for
@@ -300,7 +344,7 @@ func (m *merge) clearTo(to int) error {
 		if err := m.copyEntries(i); err != nil {
 			return err
 		}
-		if err := m.remove(); err != nil {
+		if err := m.remove(false); err != nil {
 			return err
 		}
 	}
@@ -315,22 +359,23 @@ func (m *merge) clears(key []byte) bool {
 	return len(m.cleared) > 0 && m.cleared[0].Lo <= string(key)
 }
 
-// remove deletes the next entry of the current leaf and frees its blob, if it has one.
-func (m *merge) remove() error {
+// remove deletes the next entry of the current leaf and frees its value. The edited argument is true
+// if the current edit, rather than a range deletion, removes the entry.
+func (m *merge) remove(edited bool) error {
 	if err := m.beginLeaf(); err != nil {
 		return err
 	}
 	l := &m.leaf
 	e := leafEntry(l.buf, l.i)
 	l.i++
-	if e.form != formInline {
-		m.builder.leaf.sum = m.builder.leaf.sum.Sub(e.digest)
-		return m.freeBlob(e.blob)
-	}
 	var digest Digest
-	digest, m.builder.scratch = entryDigest(m.builder.scratch, e.key, e.value)
+	digest, m.builder.scratch = e.entryDigest(m.builder.scratch)
 	m.builder.leaf.sum = m.builder.leaf.sum.Sub(digest)
-	return nil
+	if edited && m.inSecond && m.builder.packed && e.form != formInline && e.form != formLong {
+		m.removed.add(m.edit.Key, e)
+		return nil
+	}
+	return m.freeValue(&e)
 }
 
 // copyEntries copies the old leaf's entries into the builder, up to but excluding the given index.
@@ -365,7 +410,7 @@ func (m *merge) copyEntry() error {
 		l.addOld(page, i, i+1)
 		return m.builder.spill()
 	}
-	c := leafCell{blob: true, hasDigest: true, digest: e.digest}
+	c := leafCell{overflow: true}
 	if e.form == formLong {
 		key, err := m.f.fullKey(e.key, e.keyLen, e.blob)
 		if err != nil {
@@ -388,6 +433,18 @@ func (m *merge) dropSep(s separator) error {
 		return nil
 	}
 	return m.freeBlob(s.blob)
+}
+
+// freeValue frees the blob or the slot of an entry, if it has one.
+func (m *merge) freeValue(e *entry) error {
+	switch {
+	case e.slot.valid():
+		return m.w.release(e.slot, e.valueLen)
+	case e.blob.valid():
+		return m.freeBlob(e.blob)
+	default:
+		return nil
+	}
 }
 
 func (m *merge) freeBlob(r blobRef) error {

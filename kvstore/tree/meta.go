@@ -27,10 +27,15 @@ import (
 // root of the second tree (see second.go):
 //
 //	+124 root pointer of the second tree 40 | +164 height of the second tree u32
+//
+// Version 4 is used if Meta.Packed is set. It has the fields of version 3, and flag 2 indicates
+// Meta.TwoTrees.
 const (
 	metaVersion     = 1
 	blobVersion     = 2
 	twoTreesVersion = 3
+	packedVersion   = 4
+	twoTreesFlag    = 2
 	metaState       = 100
 	metaSecond      = 124
 	metaCRC         = PageSize - 4
@@ -74,7 +79,14 @@ type Meta struct {
 	// only one tree refuse to open such a file. Once set, TwoTrees must be set in every later
 	// checkpoint.
 	TwoTrees bool
+	// Packed selects the layout in which values share pages, and split values have their heads in
+	// the leaves. Release 0.1.0 refuses to open such a file. Existing entries keep their layout until
+	// they are overwritten. Once a checkpoint has set Packed, all later checkpoints have it too.
+	Packed bool
 }
+
+// stateInBlob reports whether the format has no space for State in the meta page.
+func (m *Meta) stateInBlob() bool { return m.TwoTrees || m.Packed }
 
 // rootInfo holds the root pointer and height of a tree. The zero value represents an empty tree.
 type rootInfo struct {
@@ -126,7 +138,7 @@ func (m *metaPage) encode() []byte {
 // putState encodes the version-dependent part of the meta page: the format version, the state or
 // its blob reference, and the root of the second tree.
 func (m *metaPage) putState(b []byte) {
-	if !m.blob.valid() && !m.TwoTrees {
+	if !m.blob.valid() && !m.stateInBlob() {
 		le.PutUint32(b[8:], metaVersion)
 		le.PutUint32(b[96:], uint32(len(m.State)))
 		copy(b[metaState:], m.State)
@@ -138,6 +150,12 @@ func (m *metaPage) putState(b []byte) {
 	if m.TwoTrees {
 		le.PutUint32(b[8:], twoTreesVersion)
 		m.second.put(b[metaSecond:])
+	}
+	if m.Packed {
+		le.PutUint32(b[8:], packedVersion)
+	}
+	if m.Packed && m.TwoTrees {
+		b[12] |= twoTreesFlag
 	}
 }
 
@@ -154,11 +172,12 @@ func (m *metaPage) getState(b []byte) bool {
 	}
 	extra := le.Uint32(b[metaState+blobRefSize:])
 	m.blob = stateBlob{getBlobRef(b[metaState:]), int(n), int(extra)}
-	m.TwoTrees = le.Uint32(b[8:]) == twoTreesVersion
+	m.Packed = le.Uint32(b[8:]) == packedVersion
+	m.TwoTrees = le.Uint32(b[8:]) == twoTreesVersion || m.Packed && b[12]&twoTreesFlag != 0
 	if m.TwoTrees {
 		m.second = getRootInfo(b[metaSecond:])
 	}
-	return (m.TwoTrees || extra > 0) && extra <= MaxExtra && m.blob.valid() == (n+extra > 0) && !m.blob.more
+	return (m.stateInBlob() || extra > 0) && extra <= MaxExtra && m.blob.valid() == (n+extra > 0) && !m.blob.more
 }
 
 // decodeMeta decodes a meta slot. It returns an error for invalid input and never panics.
@@ -175,8 +194,8 @@ func decodeMeta(b []byte) (metaPage, error) {
 		return metaPage{}, fmt.Errorf("%w: the magic number does not match", ErrForeign)
 	case le.Uint32(b[metaCRC:]) != checksum(b[:metaCRC]):
 		return metaPage{}, fmt.Errorf("%w: meta page checksum mismatch", ErrDamaged)
-	case le.Uint32(b[8:]) < metaVersion || le.Uint32(b[8:]) > twoTreesVersion:
-		return metaPage{}, fmt.Errorf("%w: found version %d, but this binary supports only up to version %d. Next: start a newer version of arakoon", ErrNewer, le.Uint32(b[8:]), twoTreesVersion)
+	case le.Uint32(b[8:]) < metaVersion || le.Uint32(b[8:]) > packedVersion:
+		return metaPage{}, fmt.Errorf("%w: found version %d, but this binary supports only up to version %d. Next: start a newer version of arakoon", ErrNewer, le.Uint32(b[8:]), packedVersion)
 	}
 	m := metaPage{ckpt: le.Uint64(b[16:]), rootInfo: getRootInfo(b[32:]), pages: le.Uint32(b[76:]), freeList: getRef(b[80:])}
 	if m.ckpt == 0 || !m.getState(b) || m.pages < firstPage || !m.rootInfo.valid() || !m.second.valid() {

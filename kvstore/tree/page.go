@@ -82,7 +82,7 @@ func getRef(b []byte) ref {
 type pointer struct {
 	ref
 	keys     uint64 // number of keys in the subtree, less than 2^56
-	overflow bool   // set if the subtree references a blob
+	overflow bool   // set if the subtree references a blob or a pack
 	sum      Digest
 }
 

@@ -33,15 +33,18 @@ func newCachingReader(file disk.File, cache *Cache) *pageReader {
 	return &pageReader{file: file, cache: cache, tree: tree, withoutDisk: &pageReader{cache: cache, tree: tree, cacheOnly: true}}
 }
 
-// readAt fills buf with data from the file, starting at the given page.
-func (f *pageReader) readAt(buf []byte, page uint32) error {
+func pageOffset(page uint32) int64 { return int64(page) * PageSize }
+
+// readAt fills buf with data from the file, starting at the given offset in bytes.
+func (f *pageReader) readAt(buf []byte, offset int64) error {
 	if f.cacheOnly {
 		return ErrNotCached
 	}
-	n, err := f.file.ReadAt(buf, int64(page)*PageSize)
+	n, err := f.file.ReadAt(buf, offset)
 	if n == len(buf) {
 		return nil
 	}
+	page := offset / PageSize
 	if err == nil || errors.Is(err, io.EOF) {
 		return fmt.Errorf("%w: page %d is past the end of the file", ErrDamaged, page)
 	}
@@ -92,9 +95,14 @@ func (f *pageReader) read(buf []byte, r ref, k kind, level int) error {
 
 // readVerified reads into buf and calls verify. It retries once after ErrDamaged, so that a single
 // misdirected read does not make an intact file appear corrupt.
-func (f *pageReader) readVerified(buf []byte, page uint32, verify func() error) (err error) {
+func (f *pageReader) readVerified(buf []byte, page uint32, verify func() error) error {
+	return f.readVerifiedAt(buf, pageOffset(page), verify)
+}
+
+// readVerifiedAt is like readVerified, but takes an offset in bytes.
+func (f *pageReader) readVerifiedAt(buf []byte, offset int64, verify func() error) (err error) {
 	for range 2 {
-		if err = f.readAt(buf, page); err == nil {
+		if err = f.readAt(buf, offset); err == nil {
 			err = verify()
 		}
 		if !errors.Is(err, ErrDamaged) {

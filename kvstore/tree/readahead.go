@@ -1,57 +1,198 @@
 package tree
 
-// maxReadAhead is the maximum number of pages in one read.
-const maxReadAhead = 64
+import (
+	"cmp"
+	"slices"
+	"sort"
 
-// maxReadAheadGap is the maximum number of pages between two consecutive reads that still count as
-// sequential. Such gaps are caused by free or cached pages.
-const maxReadAheadGap = 16
+	"github.com/openvstorage/arakoon-go/core/disk"
+)
 
-// readAhead prefetches leaves during a traversal in key order. Checkpoints write adjacent leaves to
-// adjacent pages, so the reads are usually sequential. The read-ahead window doubles for as long as
-// they are.
-type readAhead struct {
-	f        *pageReader
-	buf      []byte
-	first    uint32 // number of the first page in buf
-	buffered uint32 // number of pages in buf
-	next     uint32 // page that follows the last requested page
-	window   uint32 // number of pages to fetch per read
+// Reading ahead is only an optimization. A read of a batch that fails, or whose data does not pass
+// verification, is dropped without an error. If the data is needed after all, the ordinary read
+// path reads it again and reports the damage.
+
+// maxReadBytes is the size up to which adjacent reads of a batch are combined.
+const maxReadBytes = 64 * PageSize
+
+// fileRange is a part of the file that is read as part of a batch.
+type fileRange struct {
+	offset int64
+	length int
+	index  int    // identifies the range to the caller
+	data   []byte // the bytes that were read, or nil if the read failed
 }
 
-// copyTo is like pageReader.copyTo, but uses read-ahead.
-func (a *readAhead) copyTo(buf []byte, r ref, k kind, level int) (cached bool, err error) {
-	cached = a.f.copyCached(buf, r, k, level)
-	if cached {
-		return true, nil
+// readRanges sorts the ranges by offset and reads them in parallel. Ranges that are at most maxGap
+// bytes apart share one read. The data is stored in buf, which is replaced if it is too small, and
+// returned.
+func (f *pageReader) readRanges(ranges []fileRange, maxGap int64, buf []byte) []byte {
+	if f.cacheOnly || len(ranges) == 0 {
+		return buf
 	}
-	if r.page-a.first >= a.buffered {
-		a.fetch(r.page)
+	slices.SortFunc(ranges, func(a, b fileRange) int { return cmp.Compare(a.offset, b.offset) })
+	var reads []disk.Read
+	var lengths []int
+	readOf := make([]int, len(ranges))
+	for i, r := range ranges {
+		end := r.offset + int64(r.length)
+		last := len(reads) - 1
+		if last >= 0 && r.offset <= reads[last].Offset+int64(lengths[last])+maxGap && end-reads[last].Offset <= maxReadBytes {
+			lengths[last] = max(lengths[last], int(end-reads[last].Offset))
+		} else {
+			reads = append(reads, disk.Read{Offset: r.offset})
+			lengths = append(lengths, r.length)
+		}
+		readOf[i] = len(reads) - 1
 	}
-	a.next = r.page + 1
-	if at := r.page - a.first; at < a.buffered {
-		copy(buf, a.buf[at*PageSize:])
-		if verifyPage(buf, r, k, level) == nil {
-			return false, nil
+	total := 0
+	for _, n := range lengths {
+		total += n
+	}
+	if cap(buf) < total {
+		buf = make([]byte, total)
+	}
+	rest := buf[:total]
+	for i, n := range lengths {
+		reads[i].Data = rest[:n]
+		rest = rest[n:]
+	}
+	disk.ReadBatch(f.file, reads)
+	for i := range ranges {
+		r := &ranges[i]
+		read := &reads[readOf[i]]
+		start := int(r.offset - read.Offset)
+		if end := start + r.length; end <= read.N {
+			r.data = read.Data[start:end:end]
 		}
 	}
-	return false, a.f.read(buf, r, k, level)
+	return buf
 }
 
-// fetch fills the buffer starting at page, if recent reads have been sequential. It ignores read
-// errors, because the failing page may never be needed. If it is needed, copyTo reads it again and
-// reports the error.
-func (a *readAhead) fetch(page uint32) {
-	a.buffered = 0
-	if page-a.next > maxReadAheadGap {
-		a.window = 1
-		return
+// pageBatch holds leaves or branches that were read in parallel. The zero value is an empty batch.
+type pageBatch struct {
+	refs  []ref
+	pages []fileRange // sorted by offset; index refers to refs
+	buf   []byte
+	level int
+}
+
+// load replaces the contents of b with those of the given pages that are not in the cache.
+func (b *pageBatch) load(f *pageReader, refs []ref, level int) {
+	b.refs = append(b.refs[:0], refs...)
+	b.pages = b.pages[:0]
+	b.level = level
+	for i, r := range refs {
+		if f.cache == nil || !f.cache.has(f.tree, r) {
+			b.pages = append(b.pages, fileRange{offset: pageOffset(r.page), length: PageSize, index: i})
+		}
 	}
-	a.window = min(2*a.window, maxReadAhead)
-	if int(a.window)*PageSize > len(a.buf) {
-		a.buf = make([]byte, a.window*PageSize)
+	b.buf = f.readRanges(b.pages, 0, b.buf)
+	for i := range b.pages {
+		p := &b.pages[i]
+		if p.data != nil && verifyPage(p.data, refs[p.index], nodeKind(level), level) != nil {
+			p.data = nil
+		}
 	}
-	n, _ := a.f.file.ReadAt(a.buf[:a.window*PageSize], int64(page)*PageSize)
-	a.first = page
-	a.buffered = uint32(n / PageSize)
+}
+
+// find returns the verified page that r points to, or nil if it is not in the batch.
+func (b *pageBatch) find(r ref, level int) []byte {
+	i, found := slices.BinarySearchFunc(b.pages, pageOffset(r.page), func(p fileRange, offset int64) int {
+		return cmp.Compare(p.offset, offset)
+	})
+	if !found || level != b.level || b.refs[b.pages[i].index] != r {
+		return nil
+	}
+	return b.pages[i].data
+}
+
+// copyTo is like pageReader.copyTo, but takes the page from the batch if it is there.
+func (b *pageBatch) copyTo(f *pageReader, buf []byte, r ref, level int) (cached bool, err error) {
+	if page := b.find(r, level); page != nil {
+		copy(buf, page)
+		return false, nil
+	}
+	return f.copyTo(buf, r, nodeKind(level), level)
+}
+
+// addToCache adds the pages of the batch to the cache.
+func (b *pageBatch) addToCache(f *pageReader) {
+	for _, p := range b.pages {
+		if p.data != nil {
+			f.cache.offer(f.tree, b.refs[p.index], p.data)
+		}
+	}
+}
+
+// childRefs returns the refs of at most limit children of a branch, starting at the given index.
+func childRefs(branch []byte, from, limit int) []ref {
+	var refs []ref
+	for i := from; i < pageCount(branch) && len(refs) < limit; i++ {
+		refs = append(refs, branchChild(branch, i).ptr.ref)
+	}
+	return refs
+}
+
+// Prefetch loads the leaves that hold the given keys into the cache, with parallel reads. The keys
+// must be sorted. Prefetch ignores errors, which the lookups themselves will report.
+func (r *Root) Prefetch(keys []string) {
+	var batch pageBatch
+	// Small batches keep the buffer small, and do not evict their own pages from a small cache.
+	for part := range slices.Chunk(keys, 256) {
+		batch.load(r.f, r.leavesOf(part, &batch), 0)
+		batch.addToCache(r.f)
+	}
+}
+
+// leavesOf returns the leaves that would contain the sorted keys, in key order. It reads the branches
+// one level at a time, using batch, and adds them to the cache. It omits leaves that it cannot reach.
+func (r *Root) leavesOf(keys []string, batch *pageBatch) []ref {
+	if r.meta.height == 0 || len(keys) == 0 {
+		return nil
+	}
+	refs := []ref{r.meta.root.ref}
+	groups := [][]string{keys} // groups[i] holds the keys below refs[i]
+	for level := r.meta.height - 1; level > 0; level-- {
+		batch.load(r.f, refs, level)
+		batch.addToCache(r.f)
+		var children []ref
+		var childGroups [][]string
+		for i, branch := range refs {
+			r.f.peek(batch, branch, level, func(page []byte) {
+				for rest := groups[i]; len(rest) > 0; {
+					child, n := r.f.childOfFirst(page, rest)
+					children = append(children, child)
+					childGroups = append(childGroups, rest[:n])
+					rest = rest[n:]
+				}
+			})
+		}
+		refs = slices.Clip(children)
+		groups = childGroups
+	}
+	return slices.Compact(refs)
+}
+
+// childOfFirst returns the child of a branch that covers the first of the sorted keys, and the number
+// of keys that the child is known to cover, which is at least 1.
+func (f *pageReader) childOfFirst(page []byte, keys []string) (child ref, covered int) {
+	i, err := f.childAt(page, keys[0])
+	child = branchChild(page, i).ptr.ref
+	if err != nil || i+1 == pageCount(page) {
+		return child, len(keys)
+	}
+	next := branchChild(page, i+1).key // may be truncated, which only lowers the count
+	return child, max(1, sort.Search(len(keys), func(k int) bool { return keys[k] >= string(next) }))
+}
+
+// peek calls fn with a page if it is in the batch or in the cache. The page is valid only during
+// the call.
+func (f *pageReader) peek(batch *pageBatch, r ref, level int, fn func(page []byte)) {
+	if page := batch.find(r, level); page != nil {
+		fn(page)
+	} else if p, ok := f.cached(r, nodeKind(level), level); ok {
+		fn(p.buf)
+		f.unpin(p)
+	}
 }

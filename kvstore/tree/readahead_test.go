@@ -13,15 +13,24 @@ import (
 type counted struct {
 	disk.File
 	reads, bytes int
+	waits        int   // calls that wait for the disk: single reads and batches
 	fail         error // of every read of more than a page
 }
 
 func (f *counted) ReadAt(p []byte, off int64) (int, error) {
-	f.reads, f.bytes = f.reads+1, f.bytes+len(p)
+	f.waits++
+	f.reads++
+	f.bytes += len(p)
 	if f.fail != nil && len(p) > PageSize {
 		return 0, f.fail
 	}
 	return f.File.ReadAt(p, off)
+}
+
+func (f *counted) ReadBatch(reads []disk.Read) {
+	waits := f.waits
+	disk.ReadBatch(struct{ disk.File }{f}, reads)
+	f.waits = waits + 1
 }
 
 // wide makes a tree of some 800 leaves on a file that counts.

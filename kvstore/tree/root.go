@@ -125,8 +125,8 @@ func (f *pageReader) entryFrom(page []byte, from int, key string) (i int, found 
 		mid := (lo + hi) / 2
 		b := page[le.Uint16(page[headerSize+2*mid:]):]
 		order := 0
-		if n := int(le.Uint16(b[1:])); b[0] == formInline {
-			order = compareBytes(key, b[inlineHead:inlineHead+n])
+		if b[0] != formLong {
+			order = compareBytes(key, inlineKey(b))
 		} else {
 			e := leafEntry(page, mid)
 			if order, err = f.compare(key, e.key, e.keyLen, e.blob); err != nil {
@@ -194,7 +194,7 @@ func (r *Root) Find(key string) (v Value, found bool, err error) {
 }
 
 // FindCached is like Find, but never reads from disk. It returns ErrNotCached if a required page is
-// not in the cache, or if the value is stored in a blob.
+// not in the cache, or if the value is stored outside its leaf.
 func (r *Root) FindCached(key string) (v Value, found bool, err error) {
 	cached := *r
 	cached.f = r.f.withoutDisk

@@ -188,8 +188,14 @@ func IsUnreadable(err error) bool { return errors.Is(err, ErrDamaged) || errors.
 
 // Totals returns the key counts and digests of the entries that have been added to both trees.
 func (b *Builder) Totals() (first, second Totals) {
-	if b.inSecond {
-		return b.firstTotals, b.totals
+	current := b.builder.added
+	digestOf := digestFunc(b.builder.inSecond)
+	for _, e := range b.waiting {
+		digest, _ := digestOf(nil, e.Key, e.Value)
+		current = Totals{current.Keys + 1, current.Sum.Add(digest)}
 	}
-	return b.totals, Totals{}
+	if b.builder.inSecond {
+		return b.firstTotals, current
+	}
+	return current, Totals{}
 }

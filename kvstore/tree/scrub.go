@@ -28,6 +28,7 @@ type Scrub struct {
 	limit   int64
 
 	f       pageReader
+	leaves  pageBatch
 	bytes   int64
 	next    []byte
 	err     error
@@ -122,13 +123,16 @@ func (s *Scrub) header() error {
 // page verifies the entries of the subtree at r whose keys are at least from.
 func (s *Scrub) page(tree byte, r ref, level int, from string) error {
 	buf := make([]byte, PageSize)
-	if err := s.f.read(buf, r, nodeKind(level), level); err != nil {
+	if _, err := s.leaves.copyTo(&s.f, buf, r, level); err != nil {
 		return err
 	}
 	if level == 0 {
 		return s.leaf(tree, buf, from)
 	}
 	first, err := s.f.childAt(buf, from)
+	if level == 1 && err == nil {
+		s.leaves.load(&s.f, childRefs(buf, first, int((s.limit-s.bytes)/PageSize)), 0)
+	}
 	for i := first; i < pageCount(buf) && err == nil; i++ {
 		child := branchChild(buf, i)
 		if child.blob.valid() {
@@ -142,15 +146,19 @@ func (s *Scrub) page(tree byte, r ref, level int, from string) error {
 	return err
 }
 
-// leaf verifies the blobs of the entries in a leaf whose keys are at least from. Branch pages do not
-// count towards the limit, so every step verifies at least the header or one entry.
+// leaf verifies the large values of the entries in a leaf whose keys are at least from. Branch pages
+// do not count towards the limit, so every step verifies at least the header or one entry.
 func (s *Scrub) leaf(tree byte, buf []byte, from string) error {
 	first, _, err := s.f.entryAt(buf, from)
+	var values []Value // values that are read in one batch
 	for i := first; i < pageCount(buf) && err == nil; i++ {
 		e := leafEntry(buf, i)
-		if s.bytes >= s.limit && (i == first || e.blob.valid()) {
+		if s.bytes >= s.limit && (i == first || e.form != formInline) {
 			key, err := s.f.fullKey(e.key, e.keyLen, e.blob)
 			if err != nil {
+				return err
+			}
+			if err := ReadValues(values); err != nil {
 				return err
 			}
 			s.next = append([]byte{tree}, key...)
@@ -159,11 +167,21 @@ func (s *Scrub) leaf(tree byte, buf []byte, from string) error {
 		if i == first {
 			s.bytes += PageSize
 		}
-		if e.blob.valid() {
+		switch {
+		case e.blob.more:
 			err = s.blob(e.blob)
+		case e.blob.valid():
+			values = append(values, s.f.lazyValue(&e))
+			s.bytes += int64(e.blob.pages) * PageSize
+		case e.slot.valid():
+			values = append(values, s.f.lazyValue(&e))
+			s.bytes += int64(e.valueLen)
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return ReadValues(values)
 }
 
 func (s *Scrub) blob(r blobRef) error {

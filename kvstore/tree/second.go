@@ -41,8 +41,7 @@ func (t *Tree) BeginBoth(m Meta, first, second Changes) *Checkpoint {
 // its remaining budget.
 func (c *Checkpoint) beginSecondTree() {
 	first := c.merge
-	c.merge = c.newMerge()
-	c.merge.inSecond = true
+	c.merge = c.newMerge(true)
 	c.merge.mover = first.mover
 	c.merge.editsDone = first.editsDone
 	c.merge.pagesRead = first.pagesRead

@@ -42,6 +42,8 @@ type Tree struct {
 	vacuumPages uint64
 	// spaceLow is set if the disk is nearly full, which lowers the vacuum threshold.
 	spaceLow bool
+	// wasFull is set if the last checkpoint failed because the disk was full.
+	wasFull bool
 	// shrinking is true while the vacuum threshold is lowered. It is set by Shrink and cleared by
 	// the next checkpoint that modifies entries.
 	shrinking  bool
@@ -221,10 +223,13 @@ func (t *Tree) begin(m Meta) *Checkpoint {
 		assertf("cannot begin a checkpoint while another is in progress or after a fatal error: %v", t.fatalErr)
 	}
 	c := &Checkpoint{t: t, slot: 1 - newestOf(&t.slots), reusableThrough: t.reusableThrough()}
+	// Relocating values takes space now and returns it only once the old packs can be reused.
+	c.repack = !t.spaceLow && !t.wasFull && !t.oldRootRetained()
+	m.Packed = m.Packed || t.Meta().Packed
 	c.meta = metaPage{Meta: m, ckpt: t.highest + 1}
 	t.highest++
-	c.w = writer{f: t.f, ckpt: c.meta.ckpt, allocator: &c.freeList.allocator}
-	c.merge = c.newMerge()
+	c.w = writer{f: t.f, ckpt: c.meta.ckpt, allocator: &c.freeList.allocator, packs: &c.freeList.packs}
+	c.merge = c.newMerge(false)
 	t.running = c
 	return c
 }
@@ -239,7 +244,7 @@ func (t *Tree) BeginMaintenance() *Checkpoint {
 		if t.shrinking {
 			slack = used / shrinkDivisor / 2
 		}
-		c.merge.mover = &mover{tailStart: uint32(used + slack), budget: moveBudget, startAt: t.vacuumResumeAt}
+		c.merge.mover = &mover{tailStart: uint32(used + slack), budget: moveBudget, searchBudget: searchBudget, startAt: t.vacuumResumeAt}
 	}
 	return c
 }
@@ -265,9 +270,15 @@ func (t *Tree) Shrink() {
 	t.vacuumPasses = 0
 }
 
+// reclaimablePages returns the number of free pages plus the unused space in sparse packs.
+func (t *Tree) reclaimablePages() uint64 {
+	l := t.freeList
+	return l.allocator.availPages + l.allocator.pendingPages + uint64(l.packs.reclaimableUnits/pageUnits)
+}
+
 // needsVacuum reports whether enough of the file is free to be worth shrinking it.
 func (t *Tree) needsVacuum() bool {
-	free := t.freeList.allocator.availPages + t.freeList.allocator.pendingPages
+	free := t.reclaimablePages()
 	if t.shrinking {
 		return free > max(shrinkPages, uint64(t.freeList.allocator.end)/shrinkDivisor)
 	}
@@ -294,6 +305,7 @@ func (t *Tree) Finish(c *Checkpoint) error {
 	t.slots[c.slot] = c.meta
 	t.size = c.size
 	t.spaceLow = c.spaceLow
+	t.wasFull = false
 	t.trackVacuumProgress(c)
 	t.publishRoot()
 	return nil
@@ -304,6 +316,7 @@ func (t *Tree) Finish(c *Checkpoint) error {
 func (t *Tree) abort(c *Checkpoint) error {
 	t.running = nil
 	if c.isFull() {
+		t.wasFull = true
 		err := t.truncateUnused()
 		if err == nil {
 			return c.err
@@ -336,13 +349,16 @@ func (t *Tree) truncateUnused() (err error) {
 //
 //   - The file is shorter than at any time since the last checkpoint that had changes.
 //   - Pages of an unlinked subtree were freed.
-//   - A blob was moved to lower pages.
-//   - Pages were moved and the pass advanced, during the first maxIdle passes.
+//   - A value was moved to lower pages, or out of a sparse pack.
+//   - Pages were moved or searched and the pass advanced, during the first maxIdle passes.
 func (t *Tree) trackVacuumProgress(c *Checkpoint) {
 	further := false
 	if v := c.merge.mover; v != nil {
+		if v.searchStopped && (!v.ended || v.searchStoppedAt.before(v.resumeAt)) {
+			v.resumeAt = v.searchStoppedAt
+		}
 		advanced := v.startAt.before(v.resumeAt)
-		further = v.movedBlob || v.budget < moveBudget && advanced && t.vacuumPasses < maxIdle
+		further = v.movedValue || (v.budget < moveBudget || v.searchStopped) && advanced && t.vacuumPasses < maxIdle
 		t.vacuumResumeAt = v.resumeAt
 		if v.resumeAt.key == "" && !advanced {
 			t.vacuumPasses++
@@ -415,7 +431,7 @@ func (t *Tree) Stats() Stats {
 	st := Stats{FileBytes: t.size, Pages: uint64(m.pages), FreePages: s.availPages + s.pendingPages,
 		ToFree: uint64(len(t.freeList.toFree)), Height: m.height, Keys: m.root.keys, Checkpoint: m.ckpt}
 	if t.needsVacuum() {
-		st.VacuumPages = st.FreePages
+		st.VacuumPages = t.reclaimablePages()
 	}
 	st.NeedsMaintenance = st.ToFree > 0 || (st.VacuumPages > 0 || t.size > int64(m.pages)*PageSize) && t.idleCheckpoints < maxIdle && !t.oldRootRetained()
 	return st

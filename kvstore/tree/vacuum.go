@@ -4,10 +4,12 @@ package tree
 const DefaultVacuumPages = 1024
 
 // These constants bound the maintenance work in one checkpoint. Vacuum moves about moveBudget pages
-// at most, and about freeBudget page ranges of deleted subtrees are freed at most.
+// at most, and about freeBudget page ranges of deleted subtrees are freed at most. The search
+// for packed values ends when it has read searchBudget leaves and values.
 const (
-	moveBudget = 2048
-	freeBudget = 16384
+	moveBudget   = 2048
+	searchBudget = 4096
+	freeBudget   = 16384
 )
 
 // minTrimDivisor sets the smallest worthwhile truncation of the file, which is Options.VacuumPages
@@ -17,12 +19,18 @@ const minTrimDivisor = 64
 // mover holds the vacuum state of one checkpoint. Vacuum moves pages from the tail of the file to
 // free pages with lower numbers, so that the file can be truncated.
 type mover struct {
-	tailStart uint32         // first page of the region that vacuum is emptying
-	budget    int            // remaining number of pages that may be moved
-	startAt   vacuumPosition // position at which the previous checkpoint stopped
-	resumeAt  vacuumPosition // position for the next checkpoint, or zero after a complete pass
-	ended     bool
-	movedBlob bool // set if a blob was moved to lower pages
+	tailStart  uint32         // first page of the region that vacuum is emptying
+	budget     int            // remaining number of pages that may be moved
+	startAt    vacuumPosition // position at which the previous checkpoint stopped
+	resumeAt   vacuumPosition // position for the next checkpoint, or zero after a complete pass
+	ended      bool
+	movedValue bool // set if a blob or a packed value was moved
+
+	// The search for packed values (see window.go) runs ahead of the traversal that moves pages. The
+	// next checkpoint resumes at the earlier of their two positions.
+	searchBudget    int
+	searchStopped   bool
+	searchStoppedAt vacuumPosition
 }
 
 // vacuumPosition is a position in a vacuum pass, which traverses the first tree and then the
@@ -56,8 +64,9 @@ func (m *merge) mustMove(ptr pointer, level int, sep separator, hi Bound) bool {
 	if v == nil || v.ended || v.visited(m.inSecond, hi) {
 		return false
 	}
-	if v.budget <= 0 || !m.w.allocator.anyBelow(v.tailStart) {
-		v.resumeAt = vacuumPosition{m.inSecond, string(sep.key)}
+	at := vacuumPosition{m.inSecond, string(sep.key)}
+	if v.budget <= 0 || !m.w.allocator.anyBelow(v.tailStart) || v.searchStopped && !at.before(v.searchStoppedAt) {
+		v.resumeAt = at
 		v.ended = true
 		return false
 	}
@@ -120,7 +129,7 @@ func (m *merge) inTail(r blobRef) (bool, error) {
 // entry to the builder. To guarantee progress, it moves the blob only if the whole blob fits in
 // free pages before its current last range of pages.
 func (m *merge) moveBlob(e *entry, c leafCell) (moved bool, err error) {
-	if m.mover == nil {
+	if m.mover == nil || !e.blob.valid() {
 		return false, nil
 	}
 	last, err := m.lastRun(e.blob)
@@ -138,10 +147,12 @@ func (m *merge) moveBlob(e *entry, c leafCell) (moved bool, err error) {
 		return false, err
 	}
 	m.mover.budget -= 1 + len(data)/PageSize
-	m.mover.movedBlob = true
+	m.mover.movedValue = true
 	l := &m.builder.leaf
 	from := len(l.data)
-	l.data = appendLarge(l.data, key, e.valueLen, e.digest, ref)
+	relocated := *e
+	relocated.blob = ref
+	l.data = appendLarge(l.data, key, &relocated)
 	l.add(from, c)
 	if err := m.freeBlob(e.blob); err != nil {
 		return false, err
@@ -176,32 +187,41 @@ func (m *merge) unlink(ptr pointer, level int) {
 	m.freeList.toFree = append(m.freeList.toFree, subtree{ref: ptr.ref, level: level, overflow: ptr.overflow})
 }
 
-// freeNext frees the root page and blobs of the most recently unlinked subtree, and unlinks its
-// children. It returns the number of extents freed.
+// freeNext frees the root page and values of the most recently unlinked subtree, and unlinks its
+// children. It returns the number of extents and slots freed.
 func (m *merge) freeNext() (int, error) {
 	l := m.freeList
 	t := l.toFree[len(l.toFree)-1]
 	l.toFree = l.toFree[:len(l.toFree)-1]
 	m.pagesRead++
-	if _, err := m.f.copyTo(m.page, t.ref, nodeKind(t.level), t.level); err != nil {
+	if _, err := m.leaves.copyTo(m.f, m.page, t.ref, t.level); err != nil {
 		return 0, err
 	}
 	before := len(m.w.freed)
+	slots := 0
 	m.w.free(t.page, 1)
+	var leaves []ref
 	for i := range pageCount(m.page) {
-		var blob blobRef
+		var e entry
 		if t.level == 0 {
-			blob = leafEntry(m.page, i).blob
+			e = leafEntry(m.page, i)
 		} else {
 			c := branchChild(m.page, i)
-			blob = c.blob
+			e.blob = c.blob
 			m.unlink(c.ptr, t.level-1)
-		}
-		if blob.valid() {
-			if err := m.freeBlob(blob); err != nil {
-				return 0, err
+			if t.level == 1 && c.ptr.overflow {
+				leaves = append(leaves, c.ptr.ref)
 			}
 		}
+		if e.slot.valid() {
+			slots++
+		}
+		if err := m.freeValue(&e); err != nil {
+			return 0, err
+		}
 	}
-	return len(m.w.freed) - before, nil
+	if len(leaves) > 0 {
+		m.leaves.load(m.f, leaves, 0)
+	}
+	return len(m.w.freed) - before + slots, nil
 }

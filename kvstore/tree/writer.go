@@ -22,6 +22,10 @@ type writer struct {
 	allocator *allocator
 	allocated []extent // free pages that were reused, excluding pages that extend the file
 	freed     []extent
+	packs     *packTable
+	// packSearch holds, for each size of a pack in pages, a page before which no gap has that size.
+	// No page becomes available during a checkpoint, so the searches never have to go back.
+	packSearch [maxPackPages + 1]uint32
 
 	buf      []byte // contiguous pages that have not been written to the file yet
 	first    uint32
@@ -44,6 +48,25 @@ func (w *writer) allocateRun(n int) uint32 {
 		w.allocated = append(w.allocated, e)
 	}
 	return e.page
+}
+
+// allocatePack allocates the lowest n contiguous pages. If below is not 0, the pages must precede that
+// page, and allocatePack returns false if there are no such pages.
+func (w *writer) allocatePack(n int, below uint32) (page uint32, found bool) {
+	s := w.allocator
+	page, found = s.nextGap(w.packSearch[n], uint32(n))
+	w.packSearch[n] = page
+	switch {
+	case below != 0 && (!found || page+uint32(n) > below):
+		return 0, false
+	case found:
+		s.markUsed(extent{page, uint32(n)})
+		w.allocated = append(w.allocated, extent{page, uint32(n)})
+		return page, true
+	default:
+		s.end += uint32(n)
+		return s.end - uint32(n), true
+	}
 }
 
 // free records that n pages of an earlier checkpoint, starting at page, are no longer used.

@@ -138,7 +138,7 @@ func (h *history) checkOlderCheckpoint(image *simdisk.Mem) error {
 // checkSecondPowerLoss starts a checkpoint on a recovered disk image, simulates another power loss
 // during it, and verifies the result. It then checks that a further checkpoint succeeds.
 func (h *history) checkSecondPowerLoss(image *simdisk.Mem, at core.Instance) error {
-	c := h.changes(h.at + 1)
+	c := h.changes(h.at+1, h.models[at])
 	next := h.models[at].with(c)
 	later := h.at + 1
 	t, err := tree.Open(image, path, h.options())
@@ -176,7 +176,7 @@ func (h *history) checkSecondPowerLoss(image *simdisk.Mem, at core.Instance) err
 		return fmt.Errorf("after the second power loss: %w", err)
 	}
 	r.Release()
-	cp = begin(t, later+1, h.changes(later+1))
+	cp = begin(t, later+1, h.changes(later+1, want))
 	for !cp.Done() {
 		if err := cp.Run(); err != nil {
 			return err

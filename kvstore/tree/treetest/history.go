@@ -62,6 +62,7 @@ func Run(seed uint64, o Options) (Result, error) {
 	h.profile = profiles[h.rng.IntN(len(profiles))]
 	h.secondProfile = profiles[h.rng.IntN(len(profiles))]
 	h.secondFrom = core.Instance(2 + h.rng.IntN(o.Checkpoints*3/2)) // in some runs, the second tree is never created
+	h.packedFrom = core.Instance(h.rng.IntN(o.Checkpoints * 3 / 2))
 	h.models = map[core.Instance]model{0: {}}
 	err := h.run()
 	if err != nil {
@@ -80,6 +81,7 @@ type history struct {
 
 	secondProfile profile
 	secondFrom    core.Instance // instance of the first checkpoint with two trees
+	packedFrom    core.Instance // instance of the first checkpoint with Meta.Packed
 
 	tree    *tree.Tree
 	at      core.Instance // instance of the newest checkpoint that may be durable
@@ -156,14 +158,14 @@ func (h *history) options() tree.Options {
 	return tree.Options{Cache: tree.NewCache(64 << 10), VacuumPages: 8}
 }
 
-// changes generates random changes for the checkpoint at instance i. If the file has two trees, one
-// of them is sometimes left unchanged.
-func (h *history) changes(i core.Instance) bothChanges {
-	c := bothChanges{first: h.profile.changes(h.rng)}
+// changes generates random changes for the checkpoint at instance i, which follows the state old. If
+// the file has two trees, one of them is sometimes left unchanged.
+func (h *history) changes(i core.Instance, old model) bothChanges {
+	c := bothChanges{first: h.profile.changes(h.rng, old.first), packed: i >= h.packedFrom}
 	if i < h.secondFrom {
 		return c
 	}
-	c.second = h.secondProfile.changes(h.rng)
+	c.second = h.secondProfile.changes(h.rng, old.second)
 	switch h.rng.IntN(6) {
 	case 0:
 		c.first = &changes{}
@@ -177,6 +179,7 @@ func (h *history) changes(i core.Instance) bothChanges {
 func begin(t *tree.Tree, i core.Instance, c bothChanges) *tree.Checkpoint {
 	m := metaOf(i)
 	m.TwoTrees = c.second != nil
+	m.Packed = c.packed
 	if m.TwoTrees {
 		return t.BeginBoth(m, c.first, c.second)
 	}
@@ -187,7 +190,7 @@ func begin(t *tree.Tree, i core.Instance, c bothChanges) *tree.Checkpoint {
 // fills the disk or injects an fsync failure.
 func (h *history) checkpoint() error {
 	i := h.at + 1
-	c := h.changes(i)
+	c := h.changes(i, h.models[h.at])
 	h.models[i] = h.models[h.at].with(c)
 	switch {
 	case h.chance(8):

@@ -19,7 +19,10 @@ type model struct{ first, second entries }
 
 // bothChanges holds the changes that one checkpoint makes to each tree. The second field is nil
 // while the file has only one tree.
-type bothChanges struct{ first, second *changes }
+type bothChanges struct {
+	first, second *changes
+	packed        bool // see tree.Meta.Packed
+}
 
 func (m model) with(c bothChanges) model {
 	m.first = m.first.with(c.first)
@@ -34,10 +37,10 @@ func (m model) compare(r *tree.Root) error {
 	if r.Meta().TwoTrees != (m.second != nil) {
 		return fmt.Errorf("Meta.TwoTrees is %v, which does not match the model", r.Meta().TwoTrees)
 	}
-	if err := m.second.compare(r.Second()); err != nil {
+	if err := m.second.compare(r.Second(), tree.SecondEntryDigest); err != nil {
 		return fmt.Errorf("second tree: %w", err)
 	}
-	return errors.Join(m.first.compare(r), compareMeta(r.Meta()))
+	return errors.Join(m.first.compare(r, tree.EntryDigest), compareMeta(r.Meta()))
 }
 
 // entries holds the expected contents of one tree.
@@ -75,7 +78,10 @@ func (m entries) with(c *changes) entries {
 	})
 	for _, e := range c.edits {
 		delete(out, e.Key)
-		if !e.Deleted {
+		switch {
+		case e.Source != "":
+			out[e.Key] = m[e.Source]
+		case !e.Deleted:
 			out[e.Key] = string(e.Value)
 		}
 	}
@@ -98,6 +104,8 @@ var profiles = []profile{
 	{keys: 3000, edits: 300, value: 100, delete: 10, clear: 5},
 	{keys: 30, edits: 4, value: 100, large: 40, delete: 30, clear: 15},
 	{keys: 60, edits: 10, value: 60, large: 3, long: 50, delete: 30, clear: 15},
+	{keys: 50, edits: 30, value: 5000, large: 3, long: 5, delete: 30, clear: 10},
+	{keys: 40, edits: 40, value: 3000, delete: 50, clear: 5},
 }
 
 func (p *profile) key(rng *rand.Rand) string {
@@ -113,7 +121,9 @@ func (p *profile) key(rng *rand.Rand) string {
 	}
 }
 
-func (p *profile) changes(rng *rand.Rand) *changes {
+// changes returns random changes to a tree that has the given entries. Some of the values that they
+// overwrite or delete move to other keys.
+func (p *profile) changes(rng *rand.Rand, old entries) *changes {
 	c := &changes{}
 	if rng.IntN(100) < p.clear {
 		lo, hi := p.key(rng), p.key(rng)
@@ -136,6 +146,10 @@ func (p *profile) changes(rng *rand.Rand) *changes {
 			e.Value = p.bytes(rng)
 		}
 		edits[e.Key] = e
+		if _, exists := old[e.Key]; exists && rng.IntN(2) == 0 {
+			moved := tree.Edit{Key: p.key(rng), Source: e.Key}
+			edits[moved.Key] = moved
+		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(edits)) {
 		c.edits = append(c.edits, edits[key])
@@ -153,11 +167,15 @@ func (p *profile) bytes(rng *rand.Rand) []byte {
 	for i := range b {
 		b[i] = byte(seed >> (i % 57))
 	}
+	if n > 2 && rng.IntN(2) == 0 { // a split value, if it is long enough
+		b[0] = 0
+		b[1] = byte(rng.IntN(tree.MaxHead + 2))
+	}
 	return b
 }
 
 // compare iterates over r in both directions and returns an error for the first difference from m.
-func (m entries) compare(r *tree.Root) error {
+func (m entries) compare(r *tree.Root, digestOf func([]byte, string, []byte) (tree.Digest, []byte)) error {
 	keys := slices.Sorted(maps.Keys(m))
 	if r.Keys() != uint64(len(keys)) {
 		return fmt.Errorf("tree has %d keys, expected %d", r.Keys(), len(keys))
@@ -165,10 +183,15 @@ func (m entries) compare(r *tree.Root) error {
 	var sum tree.Digest
 	c := r.Cursor()
 	for i, ok := 0, c.First(); ok; i, ok = i+1, c.Next() {
+		value := c.Find()
+		head, err := value.Head()
+		if i < len(keys) && (err != nil || !strings.HasPrefix(m[keys[i]], string(head))) {
+			return errors.Join(fmt.Errorf("the head of key %.40q does not match the model", c.Key()), err)
+		}
 		if i >= len(keys) || string(c.Key()) != keys[i] || string(c.Value()) != m[keys[i]] {
 			return errors.Join(fmt.Errorf("entry %d does not match the model: key %.40q, value of %d bytes", i, c.Key(), c.ValueLen()), c.Err())
 		}
-		d, _ := tree.EntryDigest(nil, keys[i], []byte(m[keys[i]]))
+		d, _ := digestOf(nil, keys[i], []byte(m[keys[i]]))
 		sum = sum.Add(d)
 	}
 	if c.Err() != nil || sum != r.Sum() {

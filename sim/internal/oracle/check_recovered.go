@@ -127,7 +127,7 @@ func scanMVCC(v *kvstore.View) ([]byte, error) {
 	}
 	var all tree.Totals
 	r.Ascend("", "\xff", func(key string, value []byte) bool {
-		digest, _ := tree.EntryDigest(nil, key, value)
+		digest, _ := tree.SecondEntryDigest(nil, key, value)
 		all = tree.Totals{Keys: all.Keys + 1, Sum: all.Sum.Add(digest)}
 		return true
 	})
