@@ -56,6 +56,9 @@ func AppendEnvelope(dst []byte, e *Envelope) []byte {
 	if m, ok := e.Msg.(*Identity); ok {
 		dst = appendMemberID(dst, m.AckedBy)
 	}
+	if e.Version >= pipelinedSnapshotVersion {
+		dst = appendSnapshotTrailer(dst, e.Msg)
+	}
 	return dst
 }
 
@@ -87,6 +90,9 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 	e.Msg = decodeMessage(&d, kind)
 	if m, ok := e.Msg.(*Identity); ok {
 		m.AckedBy = MemberID(d.U32())
+	}
+	if version >= pipelinedSnapshotVersion {
+		d.snapshotTrailer(e.Msg)
 	}
 	if e.Msg == nil || version < kind.MinVersion() || !d.Done() || !e.Functions.wellFormed() {
 		return Envelope{}, fmt.Errorf("%w: kind %d, %d bytes", ErrEnvelope, kind, len(b))

@@ -38,6 +38,38 @@ func decodeSnapshot(d *decoder, kind MessageKind) Message {
 	}
 }
 
+// pipelinedSnapshotVersion is the first protocol version in which snapshot messages have a trailer.
+const pipelinedSnapshotVersion = 6
+
+// appendSnapshotTrailer appends the fields that follow the body of a snapshot message. It appends
+// nothing for other messages.
+func appendSnapshotTrailer(dst []byte, msg Message) []byte {
+	switch m := msg.(type) {
+	case *SnapshotOffer:
+		return appendString(dst, m.Follower)
+	case *SnapshotFetch:
+		return appendBool(append(appendUint64(dst, m.Number), m.Ahead), m.Continues)
+	case *SnapshotChunk:
+		return appendUint64(dst, m.Number)
+	default:
+		return dst
+	}
+}
+
+func (d *decoder) snapshotTrailer(msg Message) {
+	switch m := msg.(type) {
+	case *SnapshotOffer:
+		m.Follower = d.Text()
+	case *SnapshotFetch:
+		m.Number = d.U64()
+		m.Ahead = d.U8()
+		m.Continues = d.Bool()
+	case *SnapshotChunk:
+		m.Number = d.U64()
+	default:
+	}
+}
+
 // bounded reads a byte slice with a u32 length prefix. The decoder fails if the length exceeds
 // limit.
 func (d *decoder) bounded(limit int) []byte {

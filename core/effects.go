@@ -51,6 +51,9 @@ type (
 	// Installing reports that the host has started to install a snapshot or, if On is false, has
 	// abandoned the installation.
 	Installing struct{ On bool }
+	// Redirected reports that the host fetches a snapshot from the peer To instead of the peer that
+	// the Node selected. The Node asks that peer for the entries after the snapshot.
+	Redirected struct{ To Seat }
 	// Installed reports that the state machine has been durably replaced by a snapshot taken after
 	// instance Through. Setting is the encoded Setting that was in force at that instance, and
 	// Fence is the state machine's fence (see FenceAfter).
@@ -97,6 +100,7 @@ func (Maintenance) isInput()      {}
 func (Waive) isInput()            {}
 func (Digests) isInput()          {}
 func (Installing) isInput()       {}
+func (Redirected) isInput()       {}
 func (Installed) isInput()        {}
 func (Salvaged) isInput()         {}
 func (Rebuild) isInput()          {}

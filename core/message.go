@@ -285,6 +285,9 @@ type (
 	SnapshotOffer struct {
 		Instance Instance
 		Commit   Instance
+		// Follower names a node that the recipient should try first, in order to spare the master. It
+		// may be empty, and is not encoded below protocol version 6.
+		Follower string
 	}
 	// SnapshotFetch requests a chunk of the snapshot taken at Instance, or of the newest snapshot
 	// if Instance is 0. If Begin is set, it requests the first chunk. Otherwise it requests the
@@ -293,6 +296,18 @@ type (
 		Instance Instance
 		Begin    bool
 		After    []byte
+
+		// The remaining fields let several chunks be in flight. They are not encoded below protocol
+		// version 6, where each request yields one chunk.
+
+		// Number is the number that the source gives to the requested chunk. The chunks after it get
+		// consecutive numbers.
+		Number uint64
+		// Ahead is the number of chunks that the source may send after the requested one.
+		Ahead uint8
+		// Continues is set if the request only acknowledges the chunks before Number. The source then
+		// does not repeat the chunks that it has already sent.
+		Continues bool
 	}
 	// SnapshotChunk is the response to a SnapshotFetch. If Gone is set, the sender cannot supply
 	// the requested snapshot, and the recipient should request the newest one or try another peer.
@@ -309,6 +324,8 @@ type (
 		After    uint32
 		Manifest []byte
 		Bytes    []byte
+		// Number is the chunk's number (see SnapshotFetch). It is 0 below protocol version 6.
+		Number uint64
 	}
 )
 

@@ -146,6 +146,8 @@ func (n *Node) onRareInput(in Input) {
 		n.onDigests(in.Digests)
 	case Installing:
 		n.onInstalling(in.On)
+	case Redirected:
+		n.learner.source = in.To
 	case Installed:
 		n.onInstalled(in)
 	case Rebuild:

@@ -1,5 +1,7 @@
 package core
 
+import "slices"
+
 // This file implements state transfer for a node that needs chosen entries which its peers have
 // already removed from their logs. The Node decides which peer to ask and when a snapshot takes
 // effect. The hosts transfer the data directly.
@@ -10,6 +12,8 @@ package core
 type SnapshotSource struct {
 	From     Seat
 	Instance Instance
+	// Follower is a node that the host should try before From, or nil.
+	Follower *Seat
 }
 
 // onSnapshotOffer handles a peer's offer of a snapshot in response to a Fetch.
@@ -24,7 +28,51 @@ func (n *Node) onSnapshotOffer(from Seat, m *SnapshotOffer) {
 	}
 	n.learner.fetchDeadline = n.now.Add(minFetchTimeout)
 	n.learner.source = from // if the installation fails, continue with the next peer
-	n.effects.Install = append(n.effects.Install, SnapshotSource{From: from, Instance: m.Instance})
+	source := SnapshotSource{From: from, Instance: m.Instance}
+	if seat := n.SeatOf(m.Follower); seat != NoSeat && seat != n.cfg.Self {
+		source.Follower = &seat
+	}
+	n.effects.Install = append(n.effects.Install, source)
+}
+
+// SnapshotFollower returns the name of a follower that should send a snapshot to the given peer in
+// place of this master. The follower is up to date and healthy, and is not a witness. A source in
+// the peer's datacentre is preferred, even if it is the master. The result is "" if there is no such
+// follower or this node is not the master.
+func (n *Node) SnapshotFollower(peer Seat) string {
+	if n.proposer.role != RoleMaster {
+		return ""
+	}
+	responsive := n.responsiveVoters(n.now.Add(-n.cfg.LeasePeriod/2), n.learner.commit)
+	var all, near []Seat
+	for _, seat := range n.identity.otherVoters {
+		healthy := n.proposer.progress[seat].ready || !n.cfg.allowsMaster(seat) // the latter never reports that it is ready
+		if seat == peer || !responsive.Has(seat) || !healthy || n.Witness(seat) {
+			continue
+		}
+		all = append(all, seat)
+		if n.sameDatacentre(seat, peer) {
+			near = append(near, seat)
+		}
+	}
+	if len(near) > 0 || n.sameDatacentre(n.cfg.Self, peer) {
+		all = near
+	}
+	if len(all) == 0 {
+		return ""
+	}
+	return n.NameOf(all[int(peer)%len(all)]) // different peers tend to get different followers
+}
+
+func (n *Node) sameDatacentre(a, b Seat) bool {
+	first := n.members.Find(n.NameOf(a))
+	second := n.members.Find(n.NameOf(b))
+	return first != nil && second != nil && first.Datacentre == second.Datacentre
+}
+
+// CatchingUp reports whether a peer has reported a higher commit index than this node's.
+func (n *Node) CatchingUp() bool {
+	return slices.ContainsFunc(n.learner.peers, func(p peer) bool { return p.commit > n.learner.commit })
 }
 
 // onInstalling records that the host has started or abandoned a snapshot installation. The node
@@ -58,6 +106,9 @@ func (n *Node) onRebuild() {
 	n.learner.rebuilding = true
 	n.learner.applied = 0
 	n.learner.fetchDeadline = n.now
+	if master := n.Master(); master != NoSeat {
+		n.learner.source = master // the peers are asked in turn, so the master is asked last
+	}
 }
 
 // onInstalled records that the state machine has been durably replaced by a snapshot taken after

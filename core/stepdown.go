@@ -1,9 +1,6 @@
 package core
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // This file implements the main conditions under which a master leaves its ballot
 // (tla/TLogLive.tla): a peer has a higher commit index, a voter has promised a higher ballot, the
@@ -228,8 +225,7 @@ func (n *Node) lags(commit Instance, afterSilence bool) bool {
 // although a peer has reported a higher one.
 func (n *Node) Lags() bool {
 	l := &n.learner.lag
-	return l.since != 0 && n.now >= l.since.Add(lagsAfter*n.cfg.diskTimeout()) &&
-		slices.ContainsFunc(n.learner.peers, func(p peer) bool { return p.commit > n.learner.commit })
+	return l.since != 0 && n.now >= l.since.Add(lagsAfter*n.cfg.diskTimeout()) && n.CatchingUp()
 }
 
 // lagBackoff rate-limits how often a master steps down because of lagging followers.

@@ -30,6 +30,7 @@ import "fmt"
 //	   envelopes, with Compare and CompareReply.
 //	   Recovered clusters: their genesis, and the Obsolete message.
 //	   Promises that report lost entries, and the Loss message.
+//	   Snapshots with several chunks in flight, and offers that name a follower.
 //	   The messages about disk space, and the MVCC request Purge.
 //	   Stamps: KindBatch6, KindTimestamp, the Clock in envelopes, and the LogClock in store
 //	   files and snapshots.

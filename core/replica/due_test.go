@@ -19,7 +19,7 @@ func TestExports_RequestsForAMissingSnapshotGetAnImmediateResponse(t *testing.T)
 	}
 	r.startExport(b.now)
 	require.Len(t, r.output.Send, 2)
-	require.Empty(t, r.chunkRequests)
+	require.Empty(t, r.exporter.requests)
 }
 
 func TestReplica_AStopContinuesAfterAFailedHandOver(t *testing.T) {

@@ -71,6 +71,7 @@ func (r *Replica) startFeed(now core.Time, feed core.Feed) {
 		return
 	}
 	r.maintenance.noteFeed(feed.Envelope.To, feed.From, now)
+	r.endTransfer(now, feed)
 	maxBytes := r.log.StepBytes(feedBytes)
 	if entries := r.log.Cached(feed.From, feed.Through, maxBytes); len(entries) > 0 {
 		r.sendFeed(feed, entries)

@@ -10,19 +10,6 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// These constants control the retries of snapshot chunk requests.
-//
-// The timeout doubles with each attempt. A chunk may be a single large value on a slow link, where
-// each unnecessary retry would queue another copy. Once all peers have timed out, each peer gets
-// one additional attempt, which doubles the total time allowed for it.
-const (
-	// chunkWait is the initial timeout of a chunk request. A fifth of the disk timeout is used
-	// instead if that is shorter.
-	chunkWait = time.Second
-	// minChunkTries is the number of times that a chunk is requested before another peer is tried.
-	minChunkTries = 4
-)
-
 // installer fetches a snapshot in chunks while the state machine keeps running. After the last
 // chunk, it waits for running jobs to finish and switches to the snapshot:
 //
@@ -34,8 +21,8 @@ const (
 // On disk, it writes a temporary file, verifies, syncs and renames the file, syncs the directory,
 // and starts a new log segment. Old segments may be removed only after all of these steps.
 //
-// Imported chunks are kept when a source stops responding. The transfer resumes from the next
-// source if that source has a snapshot of the same instance.
+// Imported chunks are kept when a source stops responding. download.go describes how the chunks are
+// requested and how a transfer resumes.
 type installer struct {
 	phase    installPhase
 	source   core.Seat     // peer from which chunks are requested
@@ -64,6 +51,10 @@ type installer struct {
 	// expectedWait is the time to allow for the next chunk. It is twice the latency of the previous
 	// chunk, or 0 if none has arrived.
 	expectedWait time.Duration
+	window       chunkWindow
+	progress     transferProgress
+	referral     referralState
+	declined     uint64 // number of offers that were declined
 	chunks       uint64
 	completed    uint64 // number of snapshots installed
 	// logBase is the last instance of a snapshot that is installed in the state machine but not yet
@@ -110,16 +101,23 @@ func (r *Replica) obsolete(i core.Instance) bool {
 // already in progress or the node is shutting down.
 func (r *Replica) onInstall(now core.Time, src core.SnapshotSource) {
 	in := &r.installer
-	if in.phase == installIdle && !in.busy && !r.stopping.begun && !(r.rebuilding && r.prefersOwnData()) {
+	switch {
+	case in.phase != installIdle, in.busy, r.stopping.begun, r.rebuilding && r.prefersOwnData():
+	case r.awaitsLogFromHolder(now, src.From):
+		in.declined++
+	default:
 		r.beginFetching(now, src, true)
 	}
 }
 
-// beginFetching requests the first chunk from src. announce specifies whether the Node is told now.
+// beginFetching requests the first chunk from src, or from a better source. announce specifies
+// whether the Node is told now.
 func (r *Replica) beginFetching(now core.Time, src core.SnapshotSource, announce bool) {
 	in := &r.installer
-	if in.incoming != nil && src.Instance != 0 && in.incoming.Instance() != src.Instance {
-		r.abortImport()
+	selected := src.From
+	src = r.chooseSource(now, src)
+	if src.From != selected {
+		r.step(now, core.Redirected{To: src.From})
 	}
 	in.phase = installFetching
 	in.source = src.From
@@ -131,6 +129,7 @@ func (r *Replica) beginFetching(now core.Time, src core.SnapshotSource, announce
 	in.askedForNewest = in.instance == 0
 	in.sourceSince = now
 	in.wastedWait = 0
+	in.progress.installed = false
 	r.announceInstall(now, announce)
 	r.requestChunk(now)
 }
@@ -145,120 +144,8 @@ func (r *Replica) announceInstall(now core.Time, on bool) {
 // awaitQuiescence begins to wait for the running jobs once the new store file is complete.
 func (r *Replica) awaitQuiescence(now core.Time) {
 	r.installer.phase = installQuiescing
+	r.installer.window.clear()
 	r.announceInstall(now, true)
-}
-
-// requestChunk requests the next chunk from the source and sets its timeout.
-func (r *Replica) requestChunk(now core.Time) {
-	in := &r.installer
-	m := &core.SnapshotFetch{Instance: in.instance, Begin: true}
-	if in.incoming != nil {
-		m.Instance = in.incoming.Instance()
-		m.After, m.Begin = in.incoming.After()
-	}
-	in.lastRequestAt = now
-	if in.tries == 0 {
-		in.firstRequestAt = now
-	}
-	first := r.firstChunkWait()
-	wait := max(first<<in.tries, min(in.expectedWait, first<<(r.chunkTries()-1)))
-	in.awaitingChunk = true
-	in.retryAt = min(now.Add(wait), r.sourceDeadline())
-	r.output.Send = append(r.output.Send, r.node.Address(in.source, m))
-}
-
-func (r *Replica) firstChunkWait() time.Duration { return min(chunkWait, r.node.DiskTimeout()/5) }
-
-// chunkTries returns the maximum number of times that a chunk is requested from one source.
-func (r *Replica) chunkTries() int {
-	return minChunkTries + min(r.silentRounds(), 1)
-}
-
-// silentRounds returns the number of complete rounds in which every peer has failed to send a
-// snapshot chunk in time, counted since the last install. Timeouts are extended only after a full
-// round, because until then a dead peer is as likely a cause as a slow link.
-func (r *Replica) silentRounds() int {
-	peers := 0 // number of other voters, because learners are not used as sources
-	for _, seat := range r.node.Voters() {
-		if seat != r.cfg.Core.Self {
-			peers++
-		}
-	}
-	return r.installer.silentSources / max(peers, 1)
-}
-
-// chunkTimeoutDue returns the time at which the outstanding chunk request times out, or core.Never.
-func (r *Replica) chunkTimeoutDue() core.Time {
-	if !r.installer.awaitingChunk {
-		return core.Never
-	}
-	return r.installer.retryAt
-}
-
-// sourceDeadline returns the time at which the current source is abandoned if the requested chunk
-// has not arrived.
-func (r *Replica) sourceDeadline() core.Time {
-	return r.installer.firstRequestAt.Add(r.firstChunkWait() * (1<<r.chunkTries() - 1))
-}
-
-// leaderlessDue returns the time at which to abandon a stalled snapshot transfer if the cluster has
-// no master. A node does not campaign while it is installing a snapshot. If the network lost only
-// large messages, every electable node could otherwise be stuck waiting for a chunk.
-func (r *Replica) leaderlessDue() core.Time {
-	in := &r.installer
-	if in.phase != installFetching || !in.awaitingChunk || !in.announced {
-		return core.Never
-	}
-	return max(r.node.CampaignsAt(), in.firstRequestAt.Add(r.cfg.Core.LeasePeriod/2))
-}
-
-// sourceTooLossy reports whether the link to the snapshot's sender loses so many chunks that
-// another peer should be tried. This is the case once the time lost to timeouts reaches both a
-// threshold and half of the total time spent on this peer. The threshold doubles each time all
-// peers have been tried, because all links may be equally bad.
-func (r *Replica) sourceTooLossy(now core.Time) bool {
-	in := &r.installer
-	tolerated := r.firstChunkWait() * (1<<min(minChunkTries+r.silentRounds(), 20) - 1)
-	return in.wastedWait >= tolerated && 2*in.wastedWait >= now.Sub(in.sourceSince)
-}
-
-// onSnapshotChunk starts importing a chunk if it matches the outstanding request, and ignores stale
-// chunks. If the source no longer has the snapshot, onSnapshotChunk discards the import and
-// requests the source's newest snapshot. If that has already been tried, it abandons the source.
-func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
-	in := &r.installer
-	m := env.Msg.(*core.SnapshotChunk)
-	if in.phase != installFetching || in.busy || !in.awaitingChunk || env.From != in.source {
-		return
-	}
-	if m.Gone {
-		r.abortImport()
-		if in.askedForNewest { // the source's snapshot may be corrupt, so try another peer
-			r.repair.store.refused = r.repair.store.refused.With(in.source)
-			r.abandonInstall(now, "the peer has no readable snapshot")
-			return
-		}
-		in.instance = 0
-		in.askedForNewest = true
-		r.requestChunk(now)
-		return
-	}
-	r.repair.store.refused &^= core.SeatSet(0).With(in.source)
-	if in.incoming == nil && !r.beginImport(now, m) {
-		return
-	}
-	after, begin := in.incoming.After()
-	if m.Instance != in.incoming.Instance() || m.Begin != begin || m.After != keySum(after) {
-		return // stale response to an earlier request
-	}
-	in.history = env.History
-	in.awaitingChunk = false
-	in.busy = true
-	in.tries = 0
-	in.retryAt = core.Never
-	in.expectedWait = 2 * now.Sub(in.firstRequestAt)
-	var err error
-	r.startJob(JobImport, func() { err = in.incoming.Add(m.Bytes) }, func(now core.Time) { r.finishChunk(now, m.Done, err) })
 }
 
 // beginImport starts an import when the first chunk of a snapshot arrives. If the snapshot cannot
@@ -283,24 +170,27 @@ func (r *Replica) beginImport(now core.Time, m *core.SnapshotChunk) bool {
 	}
 	in.incoming = imp
 	in.instance = m.Instance
+	in.progress = transferProgress{advancedAt: now}
 	return true
 }
 
 func (r *Replica) finishChunk(now core.Time, last bool, err error) {
 	in := &r.installer
 	in.busy = false
-	switch {
-	case err != nil:
+	if err != nil {
 		r.discarder.noteWrite(now, forSnapshot, err)
 		r.abortImport()
 		r.abandonInstall(now, err.Error())
-	case last:
-		in.chunks++
-		r.awaitQuiescence(now)
-	default:
-		in.chunks++
-		r.requestChunk(now)
+		return
 	}
+	in.chunks++
+	r.noteTransferProgress(now, in.lastRequestAt)
+	if last {
+		r.awaitQuiescence(now)
+		return
+	}
+	r.sendChunkRequest(now, true)
+	r.takeChunk(now)
 }
 
 // abandonInstall stops fetching from the current source. Chunks that were already imported are kept
@@ -311,6 +201,8 @@ func (r *Replica) abandonInstall(now core.Time, why string) {
 	in.awaitingChunk = false
 	in.retryAt = core.Never
 	in.lastError = why
+	in.window.clear()
+	in.referral = min(in.referral, referralUsed)
 	r.announceInstall(now, false)
 }
 
@@ -323,6 +215,7 @@ func (r *Replica) abortImport() {
 	if r.installer.incoming != nil {
 		r.installer.incoming.Abort()
 		r.installer.incoming = nil
+		r.installer.window.skip()
 	}
 }
 
@@ -330,6 +223,7 @@ func (r *Replica) abortImport() {
 // all running jobs have finished.
 func (r *Replica) tickInstall(now core.Time) {
 	in := &r.installer
+	r.trackCatchUp(now)
 	switch {
 	case in.phase == installIdle && in.incoming != nil && r.obsolete(in.incoming.Instance()):
 		r.abortImport() // the node has already caught up past the snapshot
@@ -340,19 +234,6 @@ func (r *Replica) tickInstall(now core.Time) {
 	case in.phase == installQuiescing && r.idle():
 		r.startInstall(now)
 	}
-}
-
-// onChunkTimeout retries the chunk request or abandons the source.
-func (r *Replica) onChunkTimeout(now core.Time) {
-	in := &r.installer
-	in.tries++
-	in.wastedWait += now.Sub(in.lastRequestAt)
-	if now >= r.sourceDeadline() || r.sourceTooLossy(now) {
-		in.silentSources++
-		r.abandonInstall(now, fmt.Sprintf("no response from %s", r.node.NameOf(in.source)))
-		return
-	}
-	r.requestChunk(now)
 }
 
 // startInstall starts the job that verifies the complete snapshot and durably replaces the store
@@ -448,6 +329,9 @@ func (r *Replica) finishInstall(now core.Time, err error) {
 	r.step(now, core.Installed{Through: through, Setting: r.sm.Setting(), Fence: r.sm.Fence()})
 	if fromPeer { // the log already continues from a store that was built from the node's own data
 		in.completed++
+		r.noteTransferProgress(now, in.progress.advancedAt)
+		in.progress.installed = true
+		in.referral = referralNone
 		in.logBase = through
 		in.setting = r.sm.Setting()
 	}

@@ -184,19 +184,21 @@ func TestReadView_BeforeAnythingIsPublished(t *testing.T) {
 // all are being read.
 func TestExports_TheLeastRecentlyUsedIsClosedForANewOne(t *testing.T) {
 	now := core.Time(100 * chunkWait)
-	old, young := &openExport{snapshot: &journalExport{}, lastUsedAt: now.Add(-2 * chunkWait)}, &openExport{snapshot: &journalExport{}, lastUsedAt: now}
-	r := &Replica{exports: []*openExport{young, old}}
-	require.True(t, r.closeIdlest(now))
-	require.Equal(t, []*openExport{young}, r.exports)
-	require.False(t, r.closeIdlest(now), "it is being read")
-	require.Len(t, r.exports, 1)
+	old, young := &openExport{snapshot: &journalExport{}, openedAt: now}, &openExport{snapshot: &journalExport{}, openedAt: now}
+	old.noteProgress(now.Add(-2 * chunkWait))
+	young.noteProgress(now)
+	x := &exporter{open: []*openExport{young, old}}
+	require.True(t, x.closeIdlest(now))
+	require.Equal(t, []*openExport{young}, x.open)
+	require.False(t, x.closeIdlest(now), "it is being read")
+	require.Len(t, x.open, 1)
 }
 
 // Each key may be as long as an update: with its neighbour's an entry wouldn't fit a frame.
 func TestExports_AChunkHoldsNoKeyButItsEntries(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[0]
-	r.exports = []*openExport{{snapshot: &journalExport{kept{At: 7}}}}
+	r.exporter.open = []*openExport{{snapshot: &journalExport{kept{At: 7}}}}
 	r.onSnapshotFetch(core.Envelope{Msg: &core.SnapshotFetch{Instance: 7, After: make([]byte, 1<<20)}})
 	r.startExport(b.now)
 	job := r.output.Jobs[len(r.output.Jobs)-1]

@@ -89,7 +89,7 @@ func (r *Replica) onLogHold(now core.Time, m *core.LogHold) {
 // none. The hold yields as soon as space on the log's disk is short, which is before the node starts
 // to reject updates, so that a failing destination never affects clients.
 func (r *Replica) archiveNeedsFrom(now core.Time) core.Instance {
-	if now >= r.hold.until || r.space.dropRetention || r.keepsOnlyForRestart() {
+	if now >= r.hold.until || r.space.dropRetention || r.space.low || r.excessLogBytes() > 0 {
 		return 0
 	}
 	return r.hold.from

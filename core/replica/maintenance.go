@@ -10,8 +10,8 @@ import (
 // These constants limit how much log is kept for lagging peers and for the archive beyond the
 // configured retention.
 const (
-	feedHold      = 60 * time.Second // default time for which entries are kept for a lagging peer
-	feedHoldBytes = 2 << 30          // maximum bytes kept beyond the retention limit
+	feedHold  = 60 * time.Second // default time for which entries are kept for a lagging peer
+	holdBytes = 2 << 30          // default of Config.HoldBytes
 )
 
 // maintenanceInterval is the maximum interval between checks for log maintenance work.
@@ -28,8 +28,9 @@ type logMaintenance struct {
 }
 
 type feedProgress struct {
-	from   core.Instance
-	sentAt core.Time
+	from       core.Instance
+	sentAt     core.Time
+	advancedAt core.Time // time of the last request that began later than the one before it
 }
 
 // scheduleSoon schedules the next maintenance check within a tenth of the usual interval.
@@ -39,7 +40,12 @@ func (u *logMaintenance) scheduleSoon(now core.Time) {
 
 // noteFeed records that a peer is being sent entries starting at instance i.
 func (u *logMaintenance) noteFeed(seat core.Seat, i core.Instance, now core.Time) {
-	u.fed[seat] = feedProgress{from: i, sentAt: now}
+	f := &u.fed[seat]
+	if i > f.from {
+		f.advancedAt = now
+	}
+	f.from = i
+	f.sentAt = now
 }
 
 // restartNeedsFrom returns the first instance that a restart may have to replay, from either of the
@@ -65,10 +71,20 @@ func (r *Replica) logNeededFrom(now core.Time) core.Instance {
 	return keep
 }
 
-// keepsOnlyForRestart reports whether disk space is low or the log far exceeds its retention limit.
-// Peers must then fetch a newer snapshot, and the archive needs a new full backup.
-func (r *Replica) keepsOnlyForRestart() bool {
-	return r.space.low || r.log.Stats().Bytes > r.cfg.Retention.Bytes+feedHoldBytes
+// excessLogBytes returns the amount by which the log exceeds its retention limit plus
+// Config.HoldBytes. The result is negative for a shorter log.
+func (r *Replica) excessLogBytes() int64 {
+	return r.log.Stats().Bytes - r.cfg.Retention.Bytes - r.cfg.HoldBytes
+}
+
+// hasSpaceForPeers reports whether the disk has space for the entries that peers need. If it has
+// not, the peers must fetch a newer snapshot. The excess of the log may take up to half of the
+// space that would be free without it, and yields before the node starts to reject updates.
+func (r *Replica) hasSpaceForPeers() bool {
+	if excess := r.excessLogBytes(); excess > 0 && (r.space.short || uint64(excess) > r.space.logFree) {
+		return false
+	}
+	return !r.space.low
 }
 
 // nodesNeedFrom returns the first instance that must stay in the log for a restart, a lagging peer
@@ -80,7 +96,7 @@ func (r *Replica) nodesNeedFrom(now core.Time) core.Instance {
 	} else if r.repair.store.found != nil && in.phase != installIdle {
 		keep = min(keep, in.instance+1) // the log must continue from the snapshot
 	}
-	if keep == 0 || r.keepsOnlyForRestart() {
+	if keep == 0 || !r.hasSpaceForPeers() {
 		return keep
 	}
 	hold := r.cfg.FeedHold
@@ -91,13 +107,20 @@ func (r *Replica) nodesNeedFrom(now core.Time) core.Instance {
 		// asked to remove.
 		hold = min(hold, r.node.DiskTimeout()/2)
 	}
+	excessive := r.excessLogBytes() > 0
 	for _, f := range r.maintenance.fed {
-		if f.from != 0 && now < f.sentAt.Add(hold) {
+		since := f.sentAt
+		if excessive {
+			since = f.advancedAt
+		}
+		if f.from != 0 && now < since.Add(hold) {
 			keep = min(keep, f.from)
 		}
 	}
-	for _, e := range r.exports {
-		keep = min(keep, e.snapshot.Instance()+1)
+	for _, e := range r.exporter.open {
+		if next := e.snapshot.Instance() + 1; next >= r.log.Stats().Base { // a log with a gap is of no use
+			keep = min(keep, next)
+		}
 	}
 	return keep
 }

@@ -37,9 +37,12 @@ type Config struct {
 	// that a peer that was offline can catch up without a snapshot.
 	Retention tlog.Retention
 	// FeedHold is how long log entries are kept for a lagging peer after it was last sent any. The
-	// default is one minute. FeedHold is ignored while disk space is low or the log exceeds
-	// Retention.Bytes by more than 2 GiB.
+	// default is one minute. FeedHold is ignored while disk space is low.
 	FeedHold time.Duration
+	// HoldBytes is the amount by which the log may exceed Retention.Bytes for the archive or for a
+	// peer that makes no progress. The default is 2 GiB. For a peer that makes progress, the log
+	// grows further while the disk has space.
+	HoldBytes int64
 	// ChunkBytes is the approximate size of a snapshot chunk. The default is 1 MiB.
 	ChunkBytes int
 	// MinSkippedBytes is the minimum amount of log replay that a snapshot must save before it is
@@ -111,6 +114,7 @@ func (l *Limits) setDefaults() {
 func (c *Config) setDefaults() {
 	c.TLogMaxSize = cmp.Or(c.TLogMaxSize, DefaultTLogMaxSize)
 	c.FeedHold = cmp.Or(c.FeedHold, feedHold)
+	c.HoldBytes = cmp.Or(c.HoldBytes, holdBytes)
 	c.ChunkBytes = cmp.Or(c.ChunkBytes, chunkBytes)
 	c.MinSkippedBytes = cmp.Or(c.MinSkippedBytes, minSkippedBytes)
 	c.CheckpointPeriod = cmp.Or(c.CheckpointPeriod, DefaultCheckpointPeriod)

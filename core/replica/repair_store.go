@@ -31,7 +31,7 @@ type storeRepair struct {
 	// position.
 	complete bool
 	position core.Position
-	asked    core.Seat    // peer that was last asked for a snapshot
+	asked    core.SeatSet // peers that were asked for a snapshot in the current round
 	refused  core.SeatSet // peers whose last response was that they have no usable snapshot
 }
 
@@ -152,12 +152,17 @@ func (r *Replica) beginStoreRepair(now core.Time) {
 	}
 }
 
-// askNextPeer begins to fetch a snapshot from the next member, and pauses after the last one.
+// askNextPeer begins to fetch a snapshot from the next member, and pauses after the last one. The
+// master is asked last, because it has the most work.
 func (r *Replica) askNextPeer(now core.Time) {
 	s := &r.repair.store
-	for _, seat := range r.snapshotSources() {
-		if seat >= s.asked {
-			s.asked = seat + 1
+	sources := r.snapshotSources()
+	if k := slices.Index(sources, r.node.Master()); k >= 0 {
+		sources = append(slices.Delete(sources, k, k+1), r.node.Master())
+	}
+	for _, seat := range sources {
+		if !s.asked.Has(seat) {
+			s.asked = s.asked.With(seat)
 			r.beginFetching(now, core.SnapshotSource{From: seat}, false)
 			return
 		}

@@ -48,6 +48,7 @@ type Replica struct {
 	space        spaceMonitor
 	discarder    discarder
 	installer    installer
+	exporter     exporter
 	admin        adminRequests
 	leaderTasks  leaderTasks
 	succession   succession
@@ -55,10 +56,6 @@ type Replica struct {
 	repair       repair
 	backups      backups
 	archiving    archiving
-
-	chunkRequests []core.Envelope // queued snapshot chunk requests from peers
-	exports       []*openExport
-	exporting     bool // true while an export job is running
 
 	stopping  stopping
 	reopening reopening
@@ -414,7 +411,7 @@ func (r *Replica) quiescing() bool {
 
 // idle reports whether no job is running, other than log reads for peers and free space checks.
 func (r *Replica) idle() bool {
-	return !r.applier.busy && !r.checkpointer.busy && !r.syncing && !r.exporting && !r.maintenance.busy && !r.installer.busy && !r.scrub.busy
+	return !r.applier.busy && !r.checkpointer.busy && !r.syncing && !r.exporter.busy && !r.maintenance.busy && !r.installer.busy && !r.scrub.busy
 }
 
 // AwaitsJob reports whether the Replica is waiting for a job to finish. If it returns true while

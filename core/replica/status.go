@@ -154,6 +154,7 @@ type InstallStatus struct {
 	Instance core.Instance
 	Chunks   uint64 // chunks imported since startup
 	Done     uint64 // snapshots installed since startup
+	Declined uint64 // offers declined because another peer keeps the log after the last snapshot
 	Error    string // reason why the last attempt was abandoned
 }
 
@@ -232,7 +233,8 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 	s.Diverged = r.counts.diverged
 	s.Rebuilding = r.rebuilding
 	in := &r.installer
-	s.Install = InstallStatus{Running: in.phase != installIdle && r.repair.store.own == nil, Instance: in.instance, Chunks: in.chunks, Done: in.completed, Error: in.lastError}
+	s.Install = InstallStatus{Running: in.phase != installIdle && r.repair.store.own == nil, Instance: in.instance, Chunks: in.chunks, Done: in.completed,
+		Declined: in.declined, Error: in.lastError}
 	s.Scrub = r.scrubStatus()
 	s.Repair = r.repairStatus()
 	s.Clock = r.clockStatus(now)
@@ -241,7 +243,7 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 		s.Install.From = r.node.NameOf(in.source)
 	}
 	s.Protocol = r.protocolStatus()
-	s.Exports = len(r.exports)
+	s.Exports = len(r.exporter.open)
 	s.ChunksSent = r.counts.chunks
 	s.Collapsing = r.admin.collapse != nil
 }

@@ -43,7 +43,9 @@ func (n *Node) deliver(now core.Time, env core.Envelope) {
 		}
 	case *core.SnapshotChunk:
 		if m.Gone {
-			n.transfer.Unavailable |= n.transfer.AskedNewest & core.SeatSet(0).With(env.From)
+			if m.Number == 0 || m.Number == n.transfer.Number { // otherwise it responds to another request
+				n.transfer.Unavailable |= n.transfer.AskedNewest & core.SeatSet(0).With(env.From)
+			}
 			if in := n.Replica.Status(now).Install; in.Running && in.From == config.NodeName(env.From) {
 				n.Chunk.FirstRequest = 0 // the source responded, so restart its timeout
 			}

@@ -14,14 +14,16 @@ type Transfer struct {
 	AskedNewest core.SeatSet // peers that were asked for their newest snapshot
 	// Unavailable is the set of peers that responded that they have no readable snapshot.
 	Unavailable core.SeatSet
+	Number      uint64 // chunk number in the latest request for the newest snapshot
 }
 
 // CheckOfferAccepted checks that a node starts to install an offered snapshot that is newer than
 // its state. The node may ignore the offer if it is a master or candidate, or is already installing
-// a snapshot. It may also reject the message, provided that it counts the rejection in its status.
+// a snapshot. It may also reject the message, or decline the offer, provided that its status
+// counts that decision.
 func CheckOfferAccepted(seat core.Seat, m *core.SnapshotOffer, before, after *replica.Status) *oracle.Violation {
 	needs := before.Role < core.RoleCandidate && !before.Install.Running && m.Instance > before.Applied
-	if !needs || after.Install.Running || totalRefused(before) != totalRefused(after) {
+	if !needs || after.Install.Running || totalRefused(before) != totalRefused(after) || before.Install.Declined != after.Install.Declined {
 		return nil
 	}
 	return oracle.Violated("liveness", "n%d (applied index %d, role %v) ignored the offered snapshot of instance %d", seat, before.Applied, before.Role, m.Instance)
@@ -56,6 +58,7 @@ func (t *Transfer) CheckRequest(seat, to core.Seat, m *core.SnapshotFetch) *orac
 		return nil
 	}
 	t.AskedNewest = t.AskedNewest.With(to)
+	t.Number = m.Number
 	if t.Unavailable.Has(to) {
 		return oracle.Violated("liveness", "n%d requested the newest snapshot from n%d again, although that peer reported that it cannot read it", seat, to)
 	}

@@ -28,6 +28,12 @@ func storeScenarios() []Scenario {
 			Bug: "collapse-too-far", script: runCollapse, opts: short},
 		{Name: "snapshot", About: "a node that needs collapsed entries recovers from a snapshot, although it crashes at every disk operation along the way",
 			Bug: "snapshot-mislabelled", script: runSnapshot, opts: short},
+		{Name: "long-snapshot", About: "a wiped node votes again after one snapshot from a follower, although the transfer outlasts the log retention and its connection breaks twice",
+			Bug: "snapshot-tail-dropped", script: runLongSnapshot, opts: func(o *config.Options) {
+				short(o)
+				o.Chunk = 200
+				o.Hold = 100
+			}},
 		{Name: "short-frames", About: "only a master's small messages are delivered, so its snapshot never arrives: the followers stop waiting and elect a new master",
 			Bug: "all-await-snapshots", script: runShortFrames, opts: func(o *config.Options) {
 				o.MaxEntries = 2

@@ -1,0 +1,346 @@
+package replica
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
+
+// This file requests the chunks of a snapshot, and chooses the peer to request them from.
+//
+// Each request names the last imported key, so any request can begin or resume a transfer. It also
+// permits the source to send some chunks ahead, so that the source reads, the network transmits and
+// this node writes at the same time. After a timeout, the source starts again at the named key.
+// A source with protocol version 5 ignores the permission and sends one chunk per request.
+
+// These constants control the retries of snapshot chunk requests.
+//
+// The timeout doubles with each attempt. A chunk may be a single large value on a slow link, where
+// each unnecessary retry would queue another copy. Once all peers have timed out, each peer gets
+// one additional attempt, which doubles the total time allowed for it.
+const (
+	// chunkWait is the initial timeout of a chunk request. A fifth of the disk timeout is used
+	// instead if that is shorter.
+	chunkWait = time.Second
+	// minChunkTries is the number of times that a chunk is requested before another peer is tried.
+	minChunkTries = 4
+	// referralTries replaces minChunkTries for the first chunk from a follower that the master has
+	// named, because the master is known to be reachable.
+	referralTries = 2
+)
+
+// maxChunkWindow is the maximum number of chunks that are in flight or waiting to be imported.
+const maxChunkWindow = 8
+
+// maxResumeHolds limits how long a node waits for the source of an interrupted transfer, as a
+// multiple of Config.FeedHold.
+const maxResumeHolds = 10
+
+// chunkWindow holds the chunks that have been requested and not yet imported.
+type chunkWindow struct {
+	taken uint64 // number of the last chunk that has left the window
+	// ahead is the number of chunks that the source may send after the next one. It grows while
+	// chunks arrive promptly and shrinks otherwise. On a slow link, heartbeats and log entries
+	// therefore wait behind only one chunk.
+	ahead int
+	slots [maxChunkWindow]chunkSlot // indexed by chunk number, modulo the length
+}
+
+type chunkSlot struct {
+	requestedAt core.Time           // time of the first request that included the chunk, or 0
+	chunk       *core.SnapshotChunk // nil until it arrives
+	history     core.History        // history of the sender
+}
+
+func (w *chunkWindow) next() uint64 { return w.taken + 1 }
+
+func (w *chunkWindow) slot(number uint64) *chunkSlot { return &w.slots[number%maxChunkWindow] }
+
+func (w *chunkWindow) noteRequest(now core.Time) {
+	for k := range uint64(w.ahead) + 1 {
+		if s := w.slot(w.next() + k); s.requestedAt == 0 {
+			s.requestedAt = now
+		}
+	}
+}
+
+func (w *chunkWindow) bytes() (total int) {
+	for _, s := range w.slots {
+		if s.chunk != nil {
+			total += len(s.chunk.Bytes)
+		}
+	}
+	return total
+}
+
+// adapt resizes the window after a chunk has arrived.
+func (w *chunkWindow) adapt(prompt bool) {
+	if prompt {
+		w.ahead = min(w.ahead+1, maxChunkWindow-1)
+	} else {
+		w.ahead = max(w.ahead-1, 0)
+	}
+}
+
+func (w *chunkWindow) clear() { w.slots = [maxChunkWindow]chunkSlot{} }
+
+// skip moves the window past all chunk numbers that have been requested, so that the responses that
+// are still in flight are ignored.
+func (w *chunkWindow) skip() {
+	w.clear()
+	w.taken += maxChunkWindow
+}
+
+// transferProgress determines how long the node waits for the holder, which is the peer that sent
+// the latest chunk. Under load, other peers soon have neither that snapshot nor the log after it, so
+// accepting one of their offers means starting again.
+//
+// The node waits for as long as starting again would take. It thus never loses much more time than
+// it would with the best decision, whether or not the holder returns.
+type transferProgress struct {
+	holder     core.Seat
+	advancedAt core.Time // time at which the last chunk was imported, or the commit index advanced
+	// credit is the time spent on the imported chunks, less the time lost to timeouts.
+	credit time.Duration
+	// installed is true from the installation of the snapshot until the node has caught up. commit is
+	// the last commit index that was seen in that period.
+	installed bool
+	commit    core.Instance
+}
+
+func (p *transferProgress) worthWaiting(now core.Time) bool { return now < p.advancedAt.Add(p.credit) }
+
+// noteTransferProgress records that a step of the transfer, which began at the given time, is done.
+func (r *Replica) noteTransferProgress(now, began core.Time) {
+	p := &r.installer.progress
+	lost := max(began.Sub(p.advancedAt), 0)
+	p.credit = min(max(p.credit-lost, 0)+now.Sub(began), maxResumeHolds*r.cfg.FeedHold)
+	p.advancedAt = now
+	p.holder = r.installer.source
+}
+
+// referralState records whether the node has tried the follower that a master named in its offer. It
+// tries once per catch-up, and then uses the peers that make offers.
+type referralState uint8
+
+const (
+	referralNone       referralState = iota
+	referralUsed                     // the follower has sent a chunk, or was abandoned
+	referralUnanswered               // the follower is the source and has not sent a chunk yet
+)
+
+// chooseSource returns the source to use in place of src. It discards the imported chunks if they
+// are of no use with that source.
+func (r *Replica) chooseSource(now core.Time, src core.SnapshotSource) core.SnapshotSource {
+	in := &r.installer
+	if in.incoming != nil && in.incoming.Instance() != src.Instance {
+		if in.progress.worthWaiting(now) {
+			return core.SnapshotSource{From: in.progress.holder, Instance: in.incoming.Instance()}
+		}
+		if src.Instance != 0 {
+			r.abortImport()
+		}
+	}
+	if in.incoming == nil && src.Follower != nil && in.referral == referralNone {
+		in.referral = referralUnanswered
+		return core.SnapshotSource{From: *src.Follower}
+	}
+	return src
+}
+
+// awaitsLogFromHolder reports whether the node should decline a snapshot from the given peer, because
+// the source of the last snapshot is keeping the entries after it. The Node asks its peers in turn,
+// so it soon reaches that source again.
+func (r *Replica) awaitsLogFromHolder(now core.Time, from core.Seat) bool {
+	p := &r.installer.progress
+	return p.installed && from != p.holder && !r.rebuilding && p.worthWaiting(now)
+}
+
+// trackCatchUp follows the commit index after a snapshot, until the node has caught up.
+func (r *Replica) trackCatchUp(now core.Time) {
+	in := &r.installer
+	p := &in.progress
+	switch {
+	case in.phase != installIdle, !p.installed && in.referral == referralNone:
+	case !r.node.CatchingUp():
+		p.installed = false
+		in.referral = referralNone
+	case p.installed && r.node.Commit() > p.commit:
+		p.commit = r.node.Commit()
+		p.advancedAt = now
+	}
+}
+
+// requestChunk asks the source to send the next chunk, even if it has sent that chunk before.
+func (r *Replica) requestChunk(now core.Time) {
+	r.installer.window.ahead = 0
+	r.sendChunkRequest(now, false)
+}
+
+// sendChunkRequest requests the chunks in the window and sets the timeout of the next one. continues
+// is true if the request acknowledges a chunk.
+func (r *Replica) sendChunkRequest(now core.Time, continues bool) {
+	in := &r.installer
+	w := &in.window
+	w.noteRequest(now)
+	m := &core.SnapshotFetch{Instance: in.instance, Begin: true, Number: w.next(), Ahead: uint8(w.ahead), Continues: continues}
+	if in.incoming != nil {
+		m.Instance = in.incoming.Instance()
+		m.After, m.Begin = in.incoming.After()
+	}
+	in.lastRequestAt = now
+	if in.tries == 0 {
+		in.firstRequestAt = now
+	}
+	first := r.firstChunkWait()
+	wait := max(first<<in.tries, min(in.expectedWait, first<<(r.chunkTries()-1)))
+	in.awaitingChunk = true
+	in.retryAt = min(now.Add(wait), r.sourceDeadline())
+	r.output.Send = append(r.output.Send, r.node.Address(in.source, m))
+}
+
+func (r *Replica) firstChunkWait() time.Duration { return min(chunkWait, r.node.DiskTimeout()/5) }
+
+// chunkTries returns the maximum number of times that a chunk is requested from one source.
+func (r *Replica) chunkTries() int {
+	if r.installer.referral == referralUnanswered {
+		return referralTries
+	}
+	return minChunkTries + min(r.silentRounds(), 1)
+}
+
+// silentRounds returns the number of complete rounds in which every peer has failed to send a
+// snapshot chunk in time, counted since the last install. Timeouts are extended only after a full
+// round, because until then a dead peer is as likely a cause as a slow link.
+func (r *Replica) silentRounds() int {
+	peers := 0 // number of other voters, because learners are not used as sources
+	for _, seat := range r.node.Voters() {
+		if seat != r.cfg.Core.Self {
+			peers++
+		}
+	}
+	return r.installer.silentSources / max(peers, 1)
+}
+
+// chunkTimeoutDue returns the time at which the outstanding chunk request times out, or core.Never.
+func (r *Replica) chunkTimeoutDue() core.Time {
+	if !r.installer.awaitingChunk {
+		return core.Never
+	}
+	return r.installer.retryAt
+}
+
+// sourceDeadline returns the time at which the current source is abandoned if the requested chunk
+// has not arrived.
+func (r *Replica) sourceDeadline() core.Time {
+	return r.installer.firstRequestAt.Add(r.firstChunkWait() * (1<<r.chunkTries() - 1))
+}
+
+// leaderlessDue returns the time at which to abandon a stalled snapshot transfer if the cluster has
+// no master. A node does not campaign while it is installing a snapshot. If the network lost only
+// large messages, every electable node could otherwise be stuck waiting for a chunk.
+func (r *Replica) leaderlessDue() core.Time {
+	in := &r.installer
+	if in.phase != installFetching || !in.awaitingChunk || !in.announced {
+		return core.Never
+	}
+	return max(r.node.CampaignsAt(), in.firstRequestAt.Add(r.cfg.Core.LeasePeriod/2))
+}
+
+// sourceTooLossy reports whether the link to the snapshot's sender loses so many chunks that
+// another peer should be tried. This is the case once the time lost to timeouts reaches both a
+// threshold and half of the total time spent on this peer. The threshold doubles each time all
+// peers have been tried, because all links may be equally bad.
+func (r *Replica) sourceTooLossy(now core.Time) bool {
+	in := &r.installer
+	tolerated := r.firstChunkWait() * (1<<min(minChunkTries+r.silentRounds(), 20) - 1)
+	return in.wastedWait >= tolerated && 2*in.wastedWait >= now.Sub(in.sourceSince)
+}
+
+// onChunkTimeout retries the chunk request or abandons the source.
+func (r *Replica) onChunkTimeout(now core.Time) {
+	in := &r.installer
+	in.tries++
+	in.wastedWait += now.Sub(in.lastRequestAt)
+	if now >= r.sourceDeadline() || r.sourceTooLossy(now) {
+		in.silentSources++
+		r.abandonInstall(now, fmt.Sprintf("no response from %s", r.node.NameOf(in.source)))
+		return
+	}
+	r.requestChunk(now)
+}
+
+// onSnapshotChunk puts a chunk from the source into the window, and ignores stale chunks.
+func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
+	in := &r.installer
+	w := &in.window
+	m := env.Msg.(*core.SnapshotChunk)
+	number := m.Number
+	if number == 0 && in.awaitingChunk { // the source uses protocol version 5
+		number = w.next()
+	}
+	if in.phase != installFetching || env.From != in.source || number < w.next() || number >= w.next()+maxChunkWindow {
+		return
+	}
+	s := w.slot(number)
+	if m.Gone && s.chunk != nil || number > w.next() && w.bytes() >= maxChunkWindow*r.cfg.ChunkBytes {
+		return
+	}
+	if s.chunk == nil && s.requestedAt != 0 {
+		w.adapt(now.Sub(s.requestedAt) <= r.firstChunkWait()/4)
+	}
+	s.chunk = m
+	s.history = env.History
+	r.takeChunk(now)
+}
+
+// takeChunk starts importing the next chunk if the node is waiting for it and it has arrived.
+func (r *Replica) takeChunk(now core.Time) {
+	in := &r.installer
+	s := in.window.slot(in.window.next())
+	m := s.chunk
+	if m == nil || !in.awaitingChunk || r.quiescing() || r.Reopening() { // the last two wait for the jobs to end
+		return
+	}
+	s.chunk = nil
+	if m.Gone {
+		r.onSnapshotGone(now)
+		return
+	}
+	r.repair.store.refused &^= core.SeatSet(0).With(in.source)
+	if in.incoming == nil && !r.beginImport(now, m) {
+		return
+	}
+	after, begin := in.incoming.After()
+	if m.Instance != in.incoming.Instance() || m.Begin != begin || m.After != keySum(after) {
+		return // stale response to an earlier request
+	}
+	in.history = s.history
+	*s = chunkSlot{}
+	in.window.taken++
+	in.referral = min(in.referral, referralUsed)
+	in.awaitingChunk = false
+	in.busy = true
+	in.tries = 0
+	in.retryAt = core.Never
+	in.expectedWait = 2 * now.Sub(in.firstRequestAt)
+	var err error
+	r.startJob(JobImport, func() { err = in.incoming.Add(m.Bytes) }, func(now core.Time) { r.finishChunk(now, m.Done, err) })
+}
+
+// onSnapshotGone discards the import of a snapshot that the source no longer has, and requests the
+// source's newest snapshot. If that has already been tried, it abandons the source.
+func (r *Replica) onSnapshotGone(now core.Time) {
+	in := &r.installer
+	r.abortImport()
+	in.window.skip() // the source responds in the same way to each request that is in flight
+	if in.askedForNewest { // the source's snapshot may be corrupt, so try another peer
+		r.repair.store.refused = r.repair.store.refused.With(in.source)
+		r.abandonInstall(now, "the peer has no readable snapshot")
+		return
+	}
+	in.instance = 0
+	in.askedForNewest = true
+	r.requestChunk(now)
+}
