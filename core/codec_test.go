@@ -57,6 +57,20 @@ func inFirstVersion(msg Message) Envelope {
 	return env
 }
 
+func TestEnvelope_SnapshotTrailersAreEncodedFromVersion6(t *testing.T) {
+	for _, c := range []struct{ full, bare Message }{
+		{&SnapshotOffer{Instance: 8, Follower: "n1"}, &SnapshotOffer{Instance: 8}},
+		{&SnapshotFetch{Instance: 8, Number: 3, Ahead: 2, Continues: true}, &SnapshotFetch{Instance: 8}},
+		{&SnapshotChunk{Instance: 8, Number: 3}, &SnapshotChunk{Instance: 8}},
+	} {
+		for version, want := range map[byte]Message{5: c.bare, 6: c.full} {
+			got, err := DecodeEnvelope(AppendEnvelope(nil, &Envelope{Version: version, Msg: c.full}))
+			require.NoError(t, err)
+			require.Equal(t, want, got.Msg)
+		}
+	}
+}
+
 func TestEnvelope_EveryKindRoundTrips(t *testing.T) {
 	seen := map[MessageKind]bool{}
 	for _, msg := range samples() {

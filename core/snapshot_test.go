@@ -18,6 +18,23 @@ func TestSnapshot_AnOfferIsTakenUpByFollowersOnly(t *testing.T) {
 	require.Empty(t, m.eff.Install, "what a master counts must be its own")
 }
 
+func TestSnapshotFollower_IsAliveAndNearThePeer(t *testing.T) {
+	c := newClusterOf(t, RuleMajority, []SeatConfig{{Name: "a1", Datacentre: "a"}, {Name: "a2", Datacentre: "a"},
+		{Name: "b1", Datacentre: "b"}, {Name: "b2", Datacentre: "b"}, {Name: "w", Datacentre: "c", Witness: true}})
+	master := c.elect()
+	n := master.node
+	c.run(n.cfg.LeasePeriod)
+	neighbour := n.cfg.Self ^ 1
+	far := n.cfg.Self ^ 2
+	require.Equal(t, n.NameOf(far^1), n.SnapshotFollower(far))
+	require.Empty(t, n.SnapshotFollower(neighbour), "the master is the only source in that datacentre")
+	require.Empty(t, c.hosts[neighbour].node.SnapshotFollower(far), "only the master knows who is up to date")
+
+	c.crash(int(far ^ 1))
+	c.run(n.cfg.LeasePeriod)
+	require.Equal(t, n.NameOf(neighbour), n.SnapshotFollower(far))
+}
+
 func TestSnapshot_EndsAPreVote(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.wait(time.Minute)

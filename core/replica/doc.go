@@ -63,8 +63,8 @@
 // When a peer requests entries that are no longer in the log, the node offers its newest checkpoint
 // as a snapshot. It also makes this offer, once per catch-up, if replaying the entries would take
 // longer than installing the snapshot. The lagging node fetches the snapshot in chunks into a file
-// next to its store file, and can resume from another source that has the same snapshot. It then
-// waits for its running jobs to finish and performs four steps:
+// next to its store file, from a follower if possible, and resumes an interrupted transfer (see
+// download.go). It then waits for its running jobs to finish and performs four steps:
 //
 //   - The file is verified and durably renamed into place.
 //   - The state machine adopts the file.
@@ -107,7 +107,8 @@
 //	offer.go        choosing between log replay and a snapshot
 //	export.go       sending snapshots
 //	backup.go       opening a checkpoint that is recent enough for a backup
-//	install.go      receiving and installing snapshots
+//	download.go     requesting snapshots: the source, flow control, and resuming
+//	install.go      importing and installing snapshots
 //	diverged.go     replacing a state machine whose digest differs from its peers'
 //	scrub.go        verifying the log and the store in the background
 //	repair.go       repairing damaged or lost files while the node runs

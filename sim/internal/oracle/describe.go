@@ -47,12 +47,13 @@ func Describe(msg core.Message) string {
 	case *core.TimeoutNow:
 		return fmt.Sprintf("TimeoutNow b=%v commit=%d", m.B, m.Commit)
 	case *core.SnapshotOffer:
-		return fmt.Sprintf("SnapshotOffer instance=%d commit=%d", m.Instance, m.Commit)
+		return fmt.Sprintf("SnapshotOffer instance=%d commit=%d follower=%q", m.Instance, m.Commit, m.Follower)
 	case *core.SnapshotFetch:
-		return fmt.Sprintf("SnapshotFetch instance=%d begin=%t after=%q", m.Instance, m.Begin, m.After)
+		return fmt.Sprintf("SnapshotFetch instance=%d begin=%t after=%q number=%d ahead=%d continues=%t", m.Instance, m.Begin, m.After,
+			m.Number, m.Ahead, m.Continues)
 	case *core.SnapshotChunk:
-		return fmt.Sprintf("SnapshotChunk instance=%d gone=%t begin=%t done=%t after=%08x bytes=%d", m.Instance, m.Gone, m.Begin, m.Done,
-			m.After, len(m.Bytes))
+		return fmt.Sprintf("SnapshotChunk instance=%d gone=%t begin=%t done=%t after=%08x bytes=%d number=%d", m.Instance, m.Gone, m.Begin, m.Done,
+			m.After, len(m.Bytes), m.Number)
 	case *core.Report:
 		return fmt.Sprintf("Report applied=%d void=%d marks=%d", m.Applied, m.VoidID, len(m.Digests))
 	case *core.ReportReply:
