@@ -4,7 +4,6 @@ package scale
 
 import (
 	"fmt"
-	"os"
 	"strconv"
 	"testing"
 	"time"
@@ -204,10 +203,7 @@ func TestFollowerCatchesUpFromEmptyDisk(t *testing.T) {
 	for range harness.Size(3, 1) {
 		follower := healthyFollower(t, c)
 		applied := status(t, c, follower).Applied
-		home := c.Config().Node(follower).Home
-		require.NoError(t, c.Kill(follower))
-		require.NoError(t, os.RemoveAll(home))
-		require.NoError(t, os.Mkdir(home, 0o755))
+		wipe(t, c, follower)
 		require.NoError(t, c.Start(follower))
 
 		start := time.Now()

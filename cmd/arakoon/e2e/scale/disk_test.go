@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
@@ -28,14 +27,7 @@ func requireSpaceFor(t *testing.T, keys int) {
 		// fixedBytes covers the log segments that the nodes allocate in advance.
 		fixedBytes = 1 << 30
 	)
-	var stat unix.Statfs_t
-	require.NoError(t, unix.Statfs(os.TempDir(), &stat))
-	free := int64(stat.Bavail) * int64(stat.Bsize)
-	needed := fixedBytes + int64(keys)*bytesPerKey
-	if free < needed {
-		harness.Skip(t, "this test needs %d MiB in %s, but only %d MiB are free; set TMPDIR to use another disk",
-			needed>>20, os.TempDir(), free>>20)
-	}
+	harness.RequireSpace(t, fixedBytes+int64(keys)*bytesPerKey)
 }
 
 // diskUse returns the total size in bytes of the files below dir whose names match pattern.

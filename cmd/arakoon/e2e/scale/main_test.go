@@ -9,13 +9,28 @@
 //   - sites_test.go: after the loss of a datacentre, the other one has all acknowledged updates.
 //   - backup_test.go: backup and restore of a store of 2 GB, and the cost of continuous backup.
 //   - import_test.go: the import of a million entries from a log of the OCaml Arakoon.
+//   - kube_test.go: gigabytes of data like that of Kubernetes in 1 GiB of memory per node, with
+//     sustained load, crashes, wiped nodes, slow reads and mass deletions.
+//   - growth_test.go: the chart of latency, memory and recovery time over the size of that store.
+//   - upgrade_test.go: a store of release 0.1.0 keeps its values and its history through an upgrade.
 //
 // The tests fail if a scenario does not complete or data is wrong. Performance depends on the
 // machine, so results are only logged, together with their targets. Run the tests with -v and
 // without -short on an idle machine to get meaningful results.
 //
 // The largest tests need about 16 GB in the temporary directory, and are skipped if that much is
-// not free. The tests in bigstore_test.go need Linux.
+// not free. The tests in bigstore_test.go and kube_test.go need Linux.
+//
+// The subtests in kube_test.go share one loaded cluster, and -run or -skip may omit any of them. The
+// flag -duration sets the length of their sustained load. These environment variables also apply:
+//
+//	ARAKOON_E2E_GB          the size of the values on each node, in GB (default: 4 for one node, 2 for three)
+//	ARAKOON_E2E_PROFILES    a directory for CPU and heap profiles of the nodes
+//	ARAKOON_E2E_KEEP_DATA   1 keeps the stores and transaction logs after a failure
+//	ARAKOON_BENCH_OUT       a directory for growth.json and growth.svg
+//
+// Each node needs 1.3 times that size plus 4 GB of disk space. With root and cgroup v1, the memory
+// limit is enforced and includes the page cache. Otherwise the tests only check the peak resident memory.
 package scale
 
 import (

@@ -44,6 +44,7 @@
 //	router.go     finding the master, and reconnecting
 //	keys.go       keys and requests of raw workloads
 //	closed.go     raw clients for the closed-loop engine
+//	calls.go      clients for the closed-loop engine that call a function
 //	open.go       the open-loop engine
 //	batches.go    bulk loading of Keys
 //	store.go      the Store interface and its implementations

@@ -25,7 +25,7 @@ type requester interface {
 	close()
 }
 
-// Run is a running closed-loop load. [Data.Start] and [Closed.Start] create one, and the caller
+// Run is a running closed-loop load. [Data.Start], [Closed.Start] and [Calls.Start] create one. The caller
 // must end it with [Run.Stop]. Its methods are safe for concurrent use.
 type Run struct {
 	*Recorder

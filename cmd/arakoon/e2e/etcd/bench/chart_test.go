@@ -4,8 +4,8 @@ package bench
 
 import (
 	"fmt"
-	"html"
-	"strings"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/svg"
 )
 
 // The dimensions of the chart, in pixels.
@@ -19,17 +19,11 @@ const (
 	legendWidth = 110
 )
 
-// The attributes of the chart's text.
-const (
-	bold = `font-weight="600"`
-	grey = `fill="#59636e"`
-)
-
 // series lists the bars of a row.
 var series = []struct {
 	role   role
 	colour string
-}{{ours, "#1f6fc5"}, {etcd, "#aab4c0"}}
+}{{ours, svg.Primary}, {etcd, svg.Secondary}}
 
 // A panel is a group of rows that were measured through the same API.
 type panel struct {
@@ -56,19 +50,19 @@ var panels = []panel{
 	}},
 }
 
-// drawing accumulates SVG elements.
-type drawing struct{ strings.Builder }
+// drawing is a bar chart in progress.
+type drawing struct{ svg.Drawing }
 
 // chart returns an SVG bar chart of the throughput relative to etcd. It omits the rows that were
 // not measured.
 func (p *report) chart() string {
 	var d drawing
-	d.text(margin, 34, `font-size="18" `+bold, "Throughput relative to "+p.Names[etcd])
-	d.text(margin, 56, grey, "Three nodes on one machine. "+p.setting()+".")
+	d.Text(margin, 34, `font-size="18" `+svg.Bold, "Throughput relative to "+p.Names[etcd])
+	d.Text(margin, 56, svg.Grey, "Three nodes on one machine. "+p.setting()+".")
 	for i, name := range []string{"Arakoon", "etcd"} {
 		x := chartWidth - (len(series)-i)*legendWidth
 		d.bar(x, 21, barHeight, series[i].colour)
-		d.text(x+barHeight+6, 33, "", name)
+		d.Text(x+barHeight+6, 33, "", name)
 	}
 
 	// All rows share one scale, so etcd's bar has the same length in each.
@@ -83,7 +77,7 @@ func (p *report) chart() string {
 
 	y := 70
 	for _, panel := range panels {
-		d.text(margin, y+22, `font-size="15" `+bold, panel.title)
+		d.Text(margin, y+22, `font-size="15" `+svg.Bold, panel.title)
 		y += 34
 		for _, row := range panel.rows {
 			if r, ok := p.find(panel.api, row.name); ok {
@@ -92,10 +86,7 @@ func (p *report) chart() string {
 			}
 		}
 	}
-	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" font-family="sans-serif" font-size="13" fill="#1f2328">
-<rect width="100%%" height="100%%" fill="#fff"/>
-%s</svg>
-`, chartWidth, y+margin/2, d.String())
+	return d.Document(chartWidth, y+margin/2)
 }
 
 // find returns the result of the named row, if that row was compared with etcd.
@@ -110,27 +101,23 @@ func (p *report) find(api, name string) (result, bool) {
 
 // row draws the bars of one row from y downwards. etcd's bar is unit pixels long.
 func (d *drawing) row(y int, label string, r result, unit float64) {
-	d.text(margin, y+barHeight+3, "", label)
+	d.Text(margin, y+barHeight+3, "", label)
 	for _, s := range series {
 		width := int(unit)
 		caption := thousands(r.medians(s.role).PerSecond) + "/s"
-		attributes := grey
+		attributes := svg.Grey
 		if s.role == ours {
 			ratio := r.Ratios[etcd].Median
 			width = int(unit * ratio)
 			caption = fmt.Sprintf("%.1f× (%s)", ratio, caption)
-			attributes = bold
+			attributes = svg.Bold
 		}
 		d.bar(margin+labelWidth, y, width, s.colour)
-		d.text(margin+labelWidth+width+6, y+barHeight-4, attributes, caption)
+		d.Text(margin+labelWidth+width+6, y+barHeight-4, attributes, caption)
 		y += barHeight
 	}
 }
 
 func (d *drawing) bar(x, y, width int, colour string) {
-	fmt.Fprintf(d, `<rect x="%d" y="%d" width="%d" height="%d" fill="%s"/>`+"\n", x, y, width, barHeight-2, colour)
-}
-
-func (d *drawing) text(x, y int, attributes, content string) {
-	fmt.Fprintf(d, `<text x="%d" y="%d" %s>%s</text>`+"\n", x, y, attributes, html.EscapeString(content))
+	d.Rect(x, y, width, barHeight-2, colour)
 }

@@ -89,14 +89,19 @@ func (c *cluster) side(b *testing.B, r row) side {
 	return side{role: c.role, pids: c.pids, masterPID: c.masterPID, start: start}
 }
 
-// startEtcd starts and fills a cluster of the real etcd, with its default settings.
-func startEtcd(b *testing.B) *cluster {
-	members := etcdcluster.Start(b, etcdcluster.Options{})
+func etcdCluster(members *etcdcluster.Cluster) *cluster {
 	c := &cluster{role: etcd, pids: members.PIDs()}
 	c.masterPID = func(ctx context.Context) (int, error) {
 		leader, err := members.Leader(ctx)
 		return c.pids[leader], err
 	}
+	return c
+}
+
+// startEtcd starts and fills a cluster of the real etcd, with its default settings.
+func startEtcd(b *testing.B) *cluster {
+	members := etcdcluster.Start(b, etcdcluster.Options{})
+	c := etcdCluster(members)
 	c.dial = func(ctx context.Context, conns connections) (load.Store, error) {
 		if conns == spread {
 			return dialEtcd(members.Endpoints()...)
@@ -118,7 +123,8 @@ func startEtcd(b *testing.B) *cluster {
 
 // startNative starts and fills an Arakoon cluster whose clients use the native protocol.
 func startNative(b *testing.B, r role, opts localcluster.Options) *cluster {
-	c, nodes := startNodes(b, r, opts)
+	nodes := harness.NewCluster(b, opts)
+	c := startNodes(b, r, nodes)
 	c.dial = func(ctx context.Context, conns connections) (load.Store, error) {
 		if conns == bare {
 			return dialBare(ctx, nodes)
@@ -149,17 +155,26 @@ func dialBare(ctx context.Context, nodes *localcluster.Cluster) (load.Store, err
 	return &load.ConnStore{Conn: conn}, err
 }
 
-// startEtcdAPI starts and fills an Arakoon cluster whose clients use the etcd API.
-func startEtcdAPI(b *testing.B, r role, binary string) *cluster {
-	c, nodes := startNodes(b, r, localcluster.Options{Binary: binary, Etcd: true})
+// startEtcdPorts starts an empty Arakoon cluster with default settings and nodeMemory per node. The
+// endpoints are the addresses of its etcd ports.
+func startEtcdPorts(b *testing.B, r role, binary string) (c *cluster, nodes *localcluster.Cluster, endpoints []string) {
+	nodes = harness.NewCluster(b, localcluster.Options{Binary: binary, Etcd: true})
+	harness.SetLeasePeriod(b, nodes, 0)
+	harness.LimitMemory(b, nodes, binary, nodeMemory)
+	c = startNodes(b, r, nodes)
 	ctx, cancel := context.WithTimeout(b.Context(), harness.Timeout)
 	defer cancel()
 	require.NoError(b, nodes.EnableEtcd(ctx))
 	require.NoError(b, harness.WaitHealthy(ctx, nodes))
-	var endpoints []string
 	for _, node := range nodes.Config().Nodes {
 		endpoints = append(endpoints, fmt.Sprint("127.0.0.1:", node.EtcdPort))
 	}
+	return c, nodes, endpoints
+}
+
+// startEtcdAPI starts and fills an Arakoon cluster whose clients use the etcd API.
+func startEtcdAPI(b *testing.B, r role, binary string) *cluster {
+	c, nodes, endpoints := startEtcdPorts(b, r, binary)
 	c.dial = func(ctx context.Context, conns connections) (load.Store, error) {
 		if conns == spread {
 			return dialEtcd(endpoints...)
@@ -175,8 +190,9 @@ func startEtcdAPI(b *testing.B, r role, binary string) *cluster {
 	return c
 }
 
-func startNodes(b *testing.B, r role, opts localcluster.Options) (*cluster, *localcluster.Cluster) {
-	nodes, _ := harness.StartCluster(b, opts)
+func startNodes(b *testing.B, r role, nodes *localcluster.Cluster) *cluster {
+	_, err := harness.Up(b.Context(), nodes)
+	require.NoError(b, err)
 	c := &cluster{role: r}
 	for _, name := range nodes.Names() {
 		c.pids = append(c.pids, nodes.PID(name))
@@ -185,7 +201,7 @@ func startNodes(b *testing.B, r role, opts localcluster.Options) (*cluster, *loc
 		master, err := harness.WaitMaster(ctx, nodes)
 		return nodes.PID(master), err
 	}
-	return c, nodes
+	return c
 }
 
 // checkpoint moves the data from memory tables to pages. Otherwise this would happen during the
@@ -221,22 +237,13 @@ func baseBinary(b *testing.B) string {
 	if value == "" {
 		return harness.BinaryAt(b, defaultBase)
 	}
-	path := fromRoot(b, value)
+	path := harness.FromRoot(b, value)
 	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
 		return path
 	}
 	commit, err := harness.Output(harness.Root(b), "git", "rev-parse", "--verify", value+"^{commit}")
 	require.NoError(b, err, "%s=%s is neither a file nor a commit", baseEnv, value)
 	return harness.BinaryAt(b, commit)
-}
-
-// fromRoot resolves a relative path against the root of the repository, because go test runs
-// benchmarks in the directory of their package.
-func fromRoot(b *testing.B, path string) string {
-	if filepath.IsAbs(path) {
-		return path
-	}
-	return filepath.Join(harness.Root(b), path)
 }
 
 func supportsTLS(binary string) bool { return exec.Command(binary, "tls", "--help").Run() == nil }

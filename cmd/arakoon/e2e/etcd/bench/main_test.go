@@ -16,16 +16,21 @@
 //	master-µs/op   CPU time of the master per request or event
 //	nodes-µs/op    CPU time of all three nodes
 //	client-µs/op   CPU time of the benchmark's own process
+//	written-B/B    bytes that each node writes to the disk per byte of keys and values (a mean)
 //
-// No rate is enforced. A benchmark fails if a request fails, a response is wrong or stale, or a
-// watcher misses a revision.
+// Targets are logged, but not enforced. A benchmark fails if a request fails, a response is wrong or
+// stale, or a watcher misses a revision.
 //
-// The flag -duration sets how long each cluster is measured in a round (default 1s). With -short,
-// each row runs one brief round without waiting for idle clusters, which only shows that it works.
+// The flag -duration sets how long each cluster is measured in a round (default 1s, and 15s for
+// the updates of BenchmarkKubernetes). With -short, each row runs one brief round without waiting for
+// idle clusters, which only shows that it works.
+//
 // Relative paths in these environment variables are relative to the root of the repository:
 //
-//	ARAKOON_BENCH_BASE   the earlier build: a commit or the path of a binary (default: release 0.1.0)
-//	ARAKOON_BENCH_OUT    a directory for bench.md, bench.json and bench.svg (default: write no files)
+//	ARAKOON_BENCH_BASE     the earlier build: a commit or the path of a binary (default: release 0.1.0)
+//	ARAKOON_BENCH_OUT      a directory for bench.md, bench.json and bench.svg (default: write no files)
+//	ARAKOON_E2E_GB         the size of the data in BenchmarkKubernetes (default: 2)
+//	ARAKOON_E2E_PROFILES   a directory for profiles of the nodes in BenchmarkKubernetes
 //
 // Building the earlier commit needs git and tar. CPU times are read from /proc, and are zero on
 // systems other than Linux.
@@ -55,9 +60,13 @@ func TestMain(m *testing.M) {
 
 const (
 	baseEnv = "ARAKOON_BENCH_BASE"
-	outEnv  = "ARAKOON_BENCH_OUT"
 	// defaultBase is the commit of release 0.1.0.
 	defaultBase = "bf408179"
+
+	// nodeMemory is the memory limit in bytes of each node that is measured through the etcd API.
+	nodeMemory = 1 << 30
+	// nativeTarget is the geometric mean of the native rates relative to those of the earlier build.
+	nativeTarget = 0.9
 
 	keyCount   = 10_000
 	valueBytes = 100
@@ -86,6 +95,11 @@ type row struct {
 	watchers    int  // if not zero, the row counts the events of this many watchers instead of requests
 	readBack    bool // whether each update is followed by a linearizable read of its key
 	echo        bool // whether the row is also compared with an echo server
+
+	// The targets of the row. Zero means that there is none.
+	target        float64 // the lowest rate relative to etcd's
+	cpuTarget     float64 // the lowest CPU time of etcd's nodes per request, relative to ours
+	writtenTarget float64 // the highest sample.WrittenPerByte
 }
 
 // nativeRows has the reads first, so that all clusters have had the same updates when they are read.
@@ -120,8 +134,9 @@ var tlsRows = []row{
 }
 
 var etcdAPIRows = []row{
-	{title: "gets", kind: load.Reads, clients: 64, connections: spread},
+	{title: "gets", kind: load.Reads, clients: 64, connections: spread, target: 1.8},
 	{title: "puts", kind: load.Updates, clients: 64, connections: spread},
+	{title: "puts", kind: load.Updates, clients: 256, connections: spread, target: 2, cpuTarget: 2.2},
 	{title: "events", kind: load.Updates, clients: 64, connections: spread, watchers: 64},
 	{title: "put-get", kind: load.Updates, clients: 1, connections: follower, readBack: true},
 }
@@ -142,6 +157,9 @@ func BenchmarkNative(b *testing.B) {
 		startNative(b, ours, localcluster.Options{}),
 	}
 	runRows(b, nativeAPI, nativeRows, clusters)
+	if mean, rows := results.geometricMean(nativeAPI, base); rows > 0 {
+		harness.LogAtLeast(b, fmt.Sprintf("geometric mean of %d rates relative to %s", rows, baseName()), mean, nativeTarget)
+	}
 }
 
 // BenchmarkTLS measures the native protocol with mutual TLS on all ports. etcd runs in plaintext.
@@ -177,12 +195,7 @@ func runRows(b *testing.B, api string, rows []row, clusters []*cluster) {
 	m := newMeter(clusters)
 	for _, r := range rows {
 		b.Run(r.name(), func(b *testing.B) {
-			res := newResult(b.Name(), api, r, m.measure(b, connectSides(b, r, clusters)))
-			res.reportMetrics(b)
-			if r.readBack {
-				harness.LogAtMost(b, "median latency, with that of etcd as the target", res.medianLatency(ours), res.medianLatency(etcd))
-			}
-			results.Rows = append(results.Rows, res)
+			results.add(b, newResult(b.Name(), api, r, m.measure(b, connectSides(b, r, clusters))))
 		})
 	}
 	for _, c := range clusters {

@@ -56,6 +56,9 @@ type sample struct {
 	ClientMicros float64 `json:"client_cpu_us"`
 	P50Micros    int64   `json:"p50_us"`
 	P99Micros    int64   `json:"p99_us"`
+	// WrittenPerByte is the number of bytes that the disk has written, per node and per byte of the
+	// keys and values that were put. It is zero if it was not measured.
+	WrittenPerByte float64 `json:"written_per_byte,omitempty"`
 	// Disturbed is set if another cluster was busy during the measurement.
 	Disturbed bool `json:"disturbed,omitempty"`
 }
@@ -92,7 +95,7 @@ func (m *meter) measure(b *testing.B, sides []side) map[role][]sample {
 
 // undisturbedSample tries to take a sample during which the other clusters are idle.
 func (m *meter) undisturbedSample(b *testing.B, s side) sample {
-	others := slices.DeleteFunc(slices.Clone(m.pids), func(pid int) bool { return slices.Contains(s.pids, pid) })
+	others := m.pidsExcept(s.pids)
 	for attempt := 1; ; attempt++ {
 		m.settle()
 		result, err := s.sample(b.Context(), others)
@@ -103,6 +106,10 @@ func (m *meter) undisturbedSample(b *testing.B, s side) sample {
 		m.repeated++
 		m.budget -= settleStep + warmUp + roundDuration()
 	}
+}
+
+func (m *meter) pidsExcept(pids []int) []int {
+	return slices.DeleteFunc(slices.Clone(m.pids), func(pid int) bool { return slices.Contains(pids, pid) })
 }
 
 // settle waits until the clusters have finished the background work that follows a start or a

@@ -30,6 +30,9 @@ func TestRatiosAreTakenWithinRounds(t *testing.T) {
 
 	require.Regexp(t, `\| 14,000 \| 3,000 \| 7.00 +\| 3.50–10.00 \|`, p.markdown())
 	require.Regexp(t, `\| 14,000 \| 10,000 \| 1.20 +\| 1.00–1.40 \|`, p.markdown())
+	p.Rows = append(p.Rows, newResult("other", nativeAPI, row{}, map[role][]sample{ours: samplesWithRates(300), base: samplesWithRates(1000)}))
+	mean, _ := p.geometricMean(nativeAPI, base)
+	require.InDelta(t, 0.6, mean, 1e-9)
 	require.NotContains(t, p.markdown(), "echo server", "a baseline without samples has no table")
 	require.NoError(t, xml.Unmarshal([]byte(p.chart()), new(struct{})))
 }

@@ -5,8 +5,7 @@ package bench
 import (
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
+	"math"
 	"runtime"
 	"slices"
 	"strconv"
@@ -23,9 +22,10 @@ import (
 
 // The values of result.API.
 const (
-	nativeAPI = "native"
-	tlsAPI    = "native, TLS"
-	etcdAPI   = "etcd"
+	nativeAPI     = "native"
+	tlsAPI        = "native, TLS"
+	etcdAPI       = "etcd"
+	kubernetesAPI = "etcd, Kubernetes"
 )
 
 // results collects the rows of all benchmarks of this process, which run one after another.
@@ -101,6 +101,39 @@ func (r result) medianLatency(of role) time.Duration {
 	return harness.Median(latencies)
 }
 
+// writtenPerByte returns the mean of one side's bytes written per byte. A median would miss the
+// background work that falls into only some of the rounds.
+func (r result) writtenPerByte(of role) (mean float64) {
+	for _, s := range r.Samples[of] {
+		mean += s.WrittenPerByte / float64(len(r.Samples[of]))
+	}
+	return mean
+}
+
+// cpuRatio returns the median over all rounds of etcd's CPU time per request divided by ours.
+func (r result) cpuRatio() float64 {
+	var ratios []float64
+	for round, their := range r.Samples[etcd] {
+		ratios = append(ratios, their.NodesMicros/r.Samples[ours][round].NodesMicros)
+	}
+	return harness.Median(ratios)
+}
+
+func (r result) logTargets(b *testing.B) {
+	if r.row.readBack {
+		harness.LogAtMost(b, "median latency, with that of etcd as the target", r.medianLatency(ours), r.medianLatency(etcd))
+	}
+	if r.row.target > 0 {
+		harness.LogAtLeast(b, "rate relative to etcd", r.Ratios[etcd].Median, r.row.target)
+	}
+	if r.row.cpuTarget > 0 && r.medians(ours).NodesMicros > 0 {
+		harness.LogAtLeast(b, "etcd's CPU time per request divided by ours", r.cpuRatio(), r.row.cpuTarget)
+	}
+	if written := r.writtenPerByte(ours); r.row.writtenTarget > 0 && written > 0 {
+		harness.LogAtMost(b, fmt.Sprintf("bytes written per byte updated, where etcd writes %.2f", r.writtenPerByte(etcd)), written, r.row.writtenTarget)
+	}
+}
+
 func (r result) reportMetrics(b *testing.B) {
 	m := r.medians(ours)
 	b.ReportMetric(0, "ns/op") // This hides the default metric, which would be the length of the row.
@@ -108,6 +141,9 @@ func (r result) reportMetrics(b *testing.B) {
 	b.ReportMetric(m.MasterMicros, "master-µs/op")
 	b.ReportMetric(m.NodesMicros, "nodes-µs/op")
 	b.ReportMetric(m.ClientMicros, "client-µs/op")
+	if written := r.writtenPerByte(ours); written > 0 {
+		b.ReportMetric(written, "written-B/B")
+	}
 	for baseline, ratio := range r.Ratios {
 		b.ReportMetric(ratio.Median, "x-"+string(baseline))
 	}
@@ -121,16 +157,33 @@ func (r result) title() string {
 	return r.row.loadName()
 }
 
+// add reports and records the result of a row.
+func (p *report) add(b *testing.B, r result) {
+	r.reportMetrics(b)
+	r.logTargets(b)
+	p.Rows = append(p.Rows, r)
+}
+
+// geometricMean returns the geometric mean of the ratios to a baseline over the rows of an API, and
+// the number of those rows.
+func (p *report) geometricMean(api string, baseline role) (mean float64, rows int) {
+	var sum float64
+	for _, r := range p.filter(func(r result) bool { return r.API == api && len(r.Samples[baseline]) > 0 }) {
+		sum += math.Log(r.Ratios[baseline].Median)
+		rows++
+	}
+	return math.Exp(sum / float64(rows)), rows
+}
+
 // note records why a comparison is missing.
 func (p *report) note(b *testing.B, format string, args ...any) {
 	b.Logf(format, args...)
-	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
+	p.Notes = append(p.Notes, "Not measured: "+fmt.Sprintf(format, args...))
 }
 
-// write writes the output files if outEnv is set.
+// write writes the output files if harness.OutEnv is set.
 func (p *report) write(b *testing.B) {
-	dir := os.Getenv(outEnv)
-	if dir == "" || len(p.Rows) == 0 {
+	if len(p.Rows) == 0 {
 		return
 	}
 	p.Date = time.Now().Format(time.DateOnly)
@@ -146,13 +199,7 @@ func (p *report) write(b *testing.B) {
 	}
 	encoded, err := json.MarshalIndent(p, "", " ")
 	require.NoError(b, err)
-
-	dir = fromRoot(b, dir)
-	require.NoError(b, os.MkdirAll(dir, 0o755))
-	files := map[string]string{"bench.md": p.markdown(), "bench.json": string(encoded) + "\n", "bench.svg": p.chart()}
-	for name, text := range files {
-		require.NoError(b, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
-	}
+	harness.WriteResults(b, map[string]string{"bench.md": p.markdown(), "bench.json": string(encoded) + "\n", "bench.svg": p.chart()})
 }
 
 func (p *report) setting() string {
@@ -168,9 +215,12 @@ func (p *report) markdown() string {
 	for _, baseline := range baselines {
 		p.table(&b, baseline)
 	}
+	for _, r := range p.filter(func(r result) bool { return r.writtenPerByte(ours) > 0 }) {
+		fmt.Fprintf(&b, "\nBytes written per byte in the row %q: %.1f / %.1f.\n", r.title(), r.writtenPerByte(ours), r.writtenPerByte(etcd))
+	}
 	fmt.Fprintf(&b, "\nMeasurements during which another cluster was busy: %d repeated, %d kept.\n", p.Repeated, p.disturbed())
 	for _, note := range p.Notes {
-		fmt.Fprintf(&b, "Not measured: %s.\n", note)
+		fmt.Fprintf(&b, "%s.\n", note)
 	}
 	return b.String()
 }

@@ -31,6 +31,16 @@ func Root(t testing.TB) string {
 	return root
 }
 
+// FromRoot resolves a relative path against the root of the repository, because go test runs tests
+// in the directory of their package.
+func FromRoot(t testing.TB, path string) string {
+	t.Helper()
+	if filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(Root(t), path)
+}
+
 // Output runs a program in dir and returns its standard output without surrounding white space.
 // An empty dir means the current directory. The error includes the program's standard error.
 func Output(dir, program string, args ...string) (string, error) {

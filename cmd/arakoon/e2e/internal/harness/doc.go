@@ -18,9 +18,9 @@
 // [Maven] and [Debian] install third-party programs, and [StartProcess] runs them.
 //
 // All suites have the same two flags, -seed and -duration (see [Seed] and [Duration]). Other
-// parameters are constants or subtests, except for -lease-period in the security suite. The standard
-// flag -short selects the shortest form of a test that can still detect the failure that the test
-// is about.
+// parameters are constants or subtests, except for -lease-period in the security suite and the sizes
+// of the largest stores (see [Gigabytes]). The standard flag -short selects the shortest form of a
+// test that can still detect the failure that the test is about.
 //
 // A negative control runs a test's scenario against a server with an injected bug (see [Mutant])
 // or without a defence, and passes only if the scenario's check detects that. Its name begins with
@@ -30,5 +30,5 @@
 // because speed depends on the machine.
 //
 // Package cmd/arakoon/internal/load generates load, and cmd/arakoon/internal/localcluster manages
-// the processes.
+// the processes. Package kubeload, beside this one, generates a load like that of Kubernetes.
 package harness

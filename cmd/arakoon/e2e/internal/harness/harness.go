@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -69,6 +70,19 @@ func Size[T any](full, short T) T {
 		return short
 	}
 	return full
+}
+
+// Gigabytes returns the size of a test's data in bytes. The environment variable env sets it in
+// units of 10^9 bytes, which may be fractional. The defaults are in the same unit, and [Size] selects one.
+func Gigabytes(t testing.TB, env string, full, short float64) int64 {
+	t.Helper()
+	size := Size(full, short)
+	if text := os.Getenv(env); text != "" {
+		var err error
+		size, err = strconv.ParseFloat(text, 64)
+		require.True(t, err == nil && size >= 0.01, "%s=%s is not a number of gigabytes of at least 0.01", env, text)
+	}
+	return int64(size * 1e9)
 }
 
 // Skip skips a test that this machine cannot run, and logs the reason. If [NoSkipEnv] is set, the

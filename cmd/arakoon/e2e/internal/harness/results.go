@@ -3,11 +3,32 @@ package harness
 import (
 	"cmp"
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 )
+
+// OutEnv is the environment variable that names the directory for [WriteResults].
+const OutEnv = "ARAKOON_BENCH_OUT"
+
+// WriteResults writes files, given by name and content, to the directory that [OutEnv] names. It does
+// nothing if that variable is not set.
+func WriteResults(t testing.TB, files map[string]string) {
+	t.Helper()
+	if os.Getenv(OutEnv) == "" {
+		return
+	}
+	dir := FromRoot(t, os.Getenv(OutEnv))
+	require.NoError(t, os.MkdirAll(dir, 0o755))
+	for name, text := range files {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
+	}
+}
 
 // LogAtMost logs a result and whether it meets an upper target. It never fails the test.
 func LogAtMost[T cmp.Ordered](t testing.TB, name string, value, target T) {
