@@ -45,6 +45,10 @@ type StateMachine interface {
 	// unless it is a *MissingFunctionError or a *BugError. After ErrStoreDamaged, the state must be
 	// replaced. After any other error, the node must stop.
 	Apply(i Instance, v Value, wanted bool) ([]any, error)
+	// ReadAhead loads the data that Apply will need for a prefix of entries, which are the next ones to
+	// be applied, and returns the length of that prefix. The length is at least 1, and entries must not
+	// be empty. ReadAhead has no effect on results. Only the caller of Apply may call it.
+	ReadAhead(entries []Entry) int
 	// Work returns the work of the updates in the last applied instance, in batch order. It omits
 	// the work that is explained by an update's size. The values may differ between nodes, and the
 	// slice is valid until the next Apply. Only the caller of Apply may call Work.

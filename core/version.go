@@ -31,7 +31,8 @@ import "fmt"
 //	   Recovered clusters: their genesis, and the Obsolete message.
 //	   Promises that report lost entries, and the Loss message.
 //	   Snapshots with several chunks in flight, and offers that name a follower.
-//	   The messages about disk space, and the MVCC request Purge.
+//	   The messages about disk space, and the MVCC requests Purge and Trim.
+//	   Split MVCC records, and the index of creations and deletions in the MVCC history.
 //	   Stamps: KindBatch6, KindTimestamp, the Clock in envelopes, and the LogClock in store
 //	   files and snapshots.
 //	   Continuous backup: KindArchive, the archive in the Setting, LogHold and LogRead.

@@ -2,10 +2,12 @@ package kvstore
 
 import (
 	"cmp"
+	"fmt"
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -204,7 +206,8 @@ type treeFind func(r *tree.Root, key string) (tree.Value, bool, error)
 func (b *base) findWith(find treeFind, key string) (v tree.Value, found bool, err error) {
 	if imm := b.immutable; imm != nil {
 		if e, ok := imm.entries.Get(key); ok {
-			return tree.ValueOf(imm.values.of(e)), !e.deleted(), nil
+			v, err = imm.valueOf(e, &base{root: b.root})
+			return v, !e.deleted(), err
 		}
 		if imm.covers(key) {
 			return tree.Value{}, false, nil
@@ -223,12 +226,26 @@ func (m *memtable) findOver(b *base, key string) (stored tree.Value, found bool,
 
 func (m *memtable) findWith(find treeFind, b *base, key string) (stored tree.Value, found bool, err error) {
 	if e, ok := m.entries.Get(key); ok {
-		return tree.ValueOf(m.values.of(e)), !e.deleted(), nil
+		stored, err = m.valueOf(e, b)
+		return stored, !e.deleted(), err
 	}
 	if m.covers(key) {
 		return tree.Value{}, false, nil
 	}
 	return b.findWith(find, key)
+}
+
+// valueOf returns the value of an entry of m. It resolves a link in b, the older state that m overlays.
+func (m *memtable) valueOf(e entry, b *base) (tree.Value, error) {
+	if !e.link() {
+		return tree.ValueOf(m.values.of(e)), nil
+	}
+	source := string(m.values.of(e))
+	v, found, err := b.find(source)
+	if !found && err == nil {
+		err = fmt.Errorf("%w: the source %.60q of an old version does not exist", mvcc.ErrInconsistent, source)
+	}
+	return v, err
 }
 
 // has reports whether key exists in the base.

@@ -73,6 +73,9 @@ func (e *edits) Next() (tree.Edit, bool) {
 	key := e.iter.Key()
 	c := e.iter.Value()
 	e.more = e.iter.Next()
+	if c.link() {
+		return tree.Edit{Key: key, Source: string(e.values.of(c))}, true
+	}
 	return tree.Edit{Key: key, Value: e.values.of(c), Deleted: c.deleted()}, true
 }
 
@@ -153,7 +156,7 @@ func (s *Store) beginCheckpoint(logDurable bool) {
 		m := imm.meta
 		m.incarnation = o.incarnation
 		m.contentDigests = o.contentDigests
-		state := tree.Meta{Applied: imm.applied, State: m.encode(), Extra: encodeExtra(imm.policy, imm.loads), Packed: m.allowsPacking()}
+		state := tree.Meta{Applied: imm.applied, State: m.encode(), Extra: encodeExtra(imm.policy, imm.loads), Packed: m.allowsPacking() || s.populated}
 		o.running = &checkpoint{tree: imm.beginCheckpoint(o.file.tree, state), immutable: imm}
 	case o.file.tree.Stats().NeedsMaintenance:
 		o.running = &checkpoint{tree: o.file.tree.BeginMaintenance()}

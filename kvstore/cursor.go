@@ -1,6 +1,8 @@
 package kvstore
 
 import (
+	"cmp"
+
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/internal/memtree"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
@@ -14,6 +16,8 @@ type cursor struct {
 	memtables     [3]memtableCursor // newest first
 	memtableCount int               // number of elements of memtables in use
 	tree          treeCursor
+	base          *base
+	linkErr       error // error from resolving a link in value
 	descending    bool
 	// current identifies the input that holds the current key. It is an index into memtables, or
 	// memtableCount for the tree, or -1 if the cursor is not positioned at a key.
@@ -38,7 +42,7 @@ type memtableCursor struct {
 // newCursor returns an unpositioned cursor that merges b with the given memtables, which are
 // ordered newest first.
 func newCursor(b *base, memtables ...*memtable) cursor {
-	c := cursor{current: -1}
+	c := cursor{current: -1, base: b}
 	for _, l := range memtables {
 		c.addMemtable(l)
 	}
@@ -60,8 +64,8 @@ func (c *cursor) addMemtable(m *memtable) {
 
 // err returns the read error that ended the scan early, if any.
 func (c *cursor) err() error {
-	if c.tree.c == nil {
-		return nil
+	if c.linkErr != nil || c.tree.c == nil {
+		return c.linkErr
 	}
 	return c.tree.c.Err()
 }
@@ -75,13 +79,20 @@ func (c *cursor) key() string {
 	return c.tree.copies.copyKey(c.tree.key)
 }
 
-// value returns the value of the current entry. The caller must not modify it.
+// value returns the value of the current entry. The caller must not modify it. In the MVCC store, which
+// has links, the caller must check c.linkErr before it uses the value.
 func (c *cursor) value() tree.Value {
-	if c.current < c.memtableCount {
-		t := &c.memtables[c.current]
-		return tree.ValueOf(t.memtable.values.of(t.entry))
+	if c.current == c.memtableCount {
+		return c.tree.value()
 	}
-	return c.tree.value()
+	t := &c.memtables[c.current]
+	below := c.base
+	if imm := below.immutable; imm != nil && t.memtable == &imm.memtable {
+		below = &base{root: below.root}
+	}
+	v, err := t.memtable.valueOf(t.entry, below)
+	c.linkErr = cmp.Or(c.linkErr, err)
+	return v
 }
 
 // seek starts an ascending scan at the first key that is greater than or equal to key.

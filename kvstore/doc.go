@@ -97,8 +97,8 @@
 // # Reading order
 //
 //   - The store: store.go, bind.go (association with a log directory).
-//   - Writes: admit.go, apply.go, txn.go (atomicity), execute.go (each kind of update), call.go
-//     (user functions), pending.go (results), observe.go (effects during a replay).
+//   - Writes: admit.go, apply.go, readahead.go, txn.go (atomicity), execute.go (each kind of update),
+//     call.go (user functions), pending.go (results), observe.go (effects during a replay).
 //   - Memtables: entry.go, arena.go, memtable.go, mutable.go, base.go (the immutable memtable over
 //     the tree), rangesums.go.
 //   - Reads: view.go, query.go, cursor.go (the merging iterator), emptyranges.go.

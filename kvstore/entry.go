@@ -4,7 +4,7 @@ package kvstore
 // arena into one word without pointers, so that the garbage collector does not have to scan
 // millions of entries. The zero value means that there is no entry.
 //
-//	bit 0 present | 1 deleted | 2 shadows | 3 unresolved | 4 whole block | 5..17 length | 18..33 offset | 34.. block
+//	bit 0 present | 1 deleted | 2 shadows | 3 unresolved | 4 whole block | 5 link | 6..18 length | 19..34 offset | 35.. block
 type entry uint64
 
 const (
@@ -21,10 +21,14 @@ const (
 	// entryWholeBlock is set if the value occupies a whole arena block. The entry's length and
 	// offset bits are then unused.
 	entryWholeBlock
+	// entryLink is set if the stored bytes are not the value, but another key. The entry then has the
+	// value that this key has in the older state underneath the memtable. A link names a key rather than
+	// a position in the file, because checkpoints move values but do not change that state's content.
+	entryLink
 )
 
 const (
-	lengthShift = 5
+	lengthShift = 6
 	offsetShift = lengthShift + 13
 	blockShift  = offsetShift + 16
 )
@@ -33,25 +37,32 @@ const (
 const tombstone = entryPresent | entryDeleted | entryShadows
 
 func (e entry) deleted() bool    { return e&entryDeleted != 0 }
+func (e entry) link() bool       { return e&entryLink != 0 }
 func (e entry) shadows() bool    { return e&entryShadows != 0 }
 func (e entry) unresolved() bool { return e&entryUnresolved != 0 }
 
 // netKeys returns the entry's effect on the key count: -1 for a tombstone, 0 for an overwrite, and
 // 1 for a new key.
 func (e entry) netKeys(key string, below lookup) (int, error) {
+	if !e.unresolved() {
+		return e.resolvedNetKeys(), nil
+	}
+	visible, err := below(key)
+	if visible {
+		return 0, err
+	}
+	return 1, err
+}
+
+// resolvedNetKeys is like netKeys for an entry that is not unresolved.
+func (e entry) resolvedNetKeys() int {
 	switch {
 	case e.deleted():
-		return -1, nil
-	case e.unresolved():
-		visible, err := below(key)
-		if visible {
-			return 0, err
-		}
-		return 1, err
+		return -1
 	case e.shadows():
-		return 0, nil
+		return 0
 	default:
-		return 1, nil
+		return 1
 	}
 }
 
@@ -59,7 +70,7 @@ func (e entry) netKeys(key string, below lookup) (int, error) {
 // refers to are never modified, so views can read a copy of the slice without locking.
 type valueBlocks [][]byte
 
-// of returns the value of e. The caller must not modify it.
+// of returns the value of e, or the source key if e is a link. The caller must not modify it.
 func (v valueBlocks) of(e entry) []byte {
 	if e.deleted() {
 		return nil

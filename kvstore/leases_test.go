@@ -319,6 +319,17 @@ func TestCompaction_ByBytesOrNever(t *testing.T) {
 	}
 }
 
+func TestCompaction_FreesTheLastDeletionInAnIdleCluster(t *testing.T) {
+	c := newMVCCCluster(t, lessor.Retention{Age: -1, Bytes: -1})
+	c.revise(mvcc.Put{Key: "k", Value: make([]byte, 100_000)})
+	revision := c.revise(mvcc.DeleteRange{Span: mvcc.Span{Key: "k"}}).Revision
+	c.revise(mvcc.Compact{Revision: revision})
+	c.pass(time.Second)
+	require.Greater(t, c.counters().HistoryBytes, int64(100_000), "running watchers may still need the old version")
+	c.until("the trim", func() bool { return c.counters().HistoryBytes < 1000 })
+	require.Equal(t, revision, c.counters().Revision)
+}
+
 func TestCompaction_ClearsAFullDiskUnlessItIsOff(t *testing.T) {
 	for retention, want := range map[lessor.Retention]error{{}: nil, {Age: -1}: nil, {Age: -1, Bytes: -1}: replica.ErrHistoryKept} {
 		c := newMVCCCluster(t, retention)

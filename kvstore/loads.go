@@ -236,16 +236,19 @@ func (m *reservingMeter) Work(n int64) bool {
 }
 
 // Hold implements mvcc.Meter.
-func (m *reservingMeter) Hold(e mvcc.Entry) bool {
-	admitted := m.expect(heldBytes(e))
-	m.spare -= heldBytes(e)
+func (m *reservingMeter) Hold(keyBytes, valueBytes int) bool {
+	held := heldBytes(keyBytes, valueBytes)
+	admitted := m.expect(held)
+	m.spare -= held
 	return admitted
 }
 
 // Drop implements mvcc.Meter. The callback cannot release memory, so it is kept for later entries.
 // Otherwise a descending range with a small limit would reserve memory for every key in its span.
-func (m *reservingMeter) Drop(e mvcc.Entry) { m.spare += heldBytes(e) }
+func (m *reservingMeter) Drop(keyBytes, valueBytes int) { m.spare += heldBytes(keyBytes, valueBytes) }
 
 // heldBytes returns the memory for an entry of a result. It counts the entry twice, because the
 // result is then encoded.
-func heldBytes(e mvcc.Entry) int64 { return 2 * int64(ListItemOverhead+len(e.Key)+len(e.Value)) }
+func heldBytes(keyBytes, valueBytes int) int64 {
+	return 2 * int64(ListItemOverhead+keyBytes+valueBytes)
+}

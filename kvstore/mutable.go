@@ -11,10 +11,11 @@ import (
 // nodes checkpoint.
 type mutableMemtable struct {
 	memtable
-	base       *base       // older state underneath the memtable, non-nil only while Apply runs
-	published  *memtable   // read-only clone shared by views, reset to nil by every write
-	arena      arena       // storage for keys and values
-	knownEmpty emptyRanges // cache of key ranges that contain no live keys
+	base       *base           // older state underneath the memtable, non-nil only while Apply runs
+	published  *memtable       // read-only clone shared by views, reset to nil by every write
+	arena      arena           // storage for keys and values
+	knownEmpty emptyRanges     // cache of key ranges that contain no live keys
+	preloaded  preloadedValues // see Store.ReadAhead
 	// err is the first error from reading the store file. Once it is set, the memtable is invalid.
 	err error
 
@@ -69,21 +70,17 @@ func (m *mutableMemtable) recordChange(kind watch.Kind, key string, value []byte
 // find looks up key in the memtable and then in the base. A read error is recorded in m.err.
 func (m *mutableMemtable) find(key string) (v tree.Value, found bool) {
 	m.work += entryWork
-	if e, ok := m.entries.Get(key); ok {
-		return tree.ValueOf(m.values.of(e)), !e.deleted()
-	}
-	if m.covers(key) {
-		return tree.Value{}, false
-	}
-	v, found, err := m.base.find(key)
+	v, found, err := m.findOver(m.base, key)
 	if err != nil {
 		m.fail(err)
 	}
+	m.preloaded.substitute(m.base, key, &v)
 	return v, found && err == nil
 }
 
 // read returns the bytes of v, recording any read error in m.err. The caller must not modify them.
 func (m *mutableMemtable) read(v *tree.Value) []byte {
+	m.preloaded.needed = m.preloaded.needed || v.InFile()
 	b, err := v.Read()
 	m.work += int64(len(b))
 	if err != nil {
@@ -117,22 +114,52 @@ func (m *mutableMemtable) hasBelow(key string) bool {
 // memory. To avoid a disk read, set does not check whether the key already exists underneath the
 // memtable. If it might, the new entry is marked entryUnresolved.
 func (m *mutableMemtable) set(key string, value []byte) {
-	m.published = nil
+	var below entry
+	if !m.covers(key) && !m.base.empty() {
+		below = entryUnresolved
+	}
+	m.setOver(key, value, below)
+}
+
+// setKnown is like set for a caller that knows whether key exists.
+func (m *mutableMemtable) setKnown(key string, value []byte, exists bool) {
+	var below entry
+	if exists {
+		below = entryShadows
+	}
+	m.setOver(key, value, below)
+}
+
+// setOver implements set. The below argument is as in store.
+func (m *mutableMemtable) setOver(key string, value []byte, below entry) {
 	m.countWrite(len(key) + len(value))
 	m.recordChange(watch.Set, key, value)
-	m.knownEmpty.splitAt(key)
 	if tree.NeedsBlob(key, value) {
 		m.blobs++
 	}
+	m.store(key, m.copyValue(value), below)
+}
+
+// store makes e the entry for key. If the memtable has no entry for key yet, below describes the key in
+// the older state: it is entryShadows, entryUnresolved, or 0 if the key does not exist there.
+func (m *mutableMemtable) store(key string, e, below entry) {
+	m.published = nil
+	m.knownEmpty.splitAt(key)
 	slot := m.slot(key)
-	e := m.copyValue(value)
-	switch before := *slot; {
-	case before != 0:
-		e |= before & (entryShadows | entryUnresolved)
-	case !m.covers(key) && !m.base.empty():
-		e |= entryUnresolved
+	if before := *slot; before != 0 {
+		below = before & (entryShadows | entryUnresolved)
 	}
-	m.replace(slot, e)
+	m.replace(slot, e|below)
+}
+
+// setFrom gives key, which must not exist, the present value of source, without reading or copying it.
+// The caller counts the write. It is not reported to watchers or observers.
+func (m *mutableMemtable) setFrom(key, source string) {
+	e, here := m.entries.Get(source)
+	if !here {
+		e = m.copyValue([]byte(source)) | entryLink
+	}
+	m.store(key, e&^(entryShadows|entryUnresolved), 0)
 }
 
 // slot returns a pointer to the entry for key. For a new key the entry is zero, and the caller must

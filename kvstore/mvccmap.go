@@ -26,11 +26,12 @@ func (b *base) second() *base {
 	return second
 }
 
-// mapReader implements mvcc.Reader.
+// mapReader implements mvcc.HeadReader.
 type mapReader struct {
 	memtable    *memtable
 	base        *base
 	knownEmpty  *emptyRanges           // cache of key ranges without live keys, or nil when reading from a view
+	preloaded   *preloadedValues       // see Store.ReadAhead, or nil when reading from a view
 	failedReads *atomic.Uint64         // counter of failed reads, or nil during Apply, which counts them itself
 	admitLoad   func(bytes int64) bool // see View.AdmittedMVCC, or nil
 	err         error
@@ -51,13 +52,81 @@ func (r *mapReader) succeeded(err error) bool {
 
 var errLoadRefused = errors.New("the read was stopped before it loaded a value")
 
-// mayLoad reports whether v may be read. If not, all further reads fail.
-func (r *mapReader) mayLoad(v *tree.Value) bool {
-	if r.admitLoad == nil || !v.InFile() || r.admitLoad(int64(v.Len())) {
-		return true
+// load reads the values that are still in the file, in parallel, and reports whether all reads so far
+// have succeeded. If admitLoad refuses, all further reads fail.
+func (r *mapReader) load(values []tree.Value) bool {
+	var bytes int64
+	for i := range values {
+		if values[i].InFile() {
+			bytes += int64(values[i].Len())
+		}
 	}
-	r.err = cmp.Or(r.err, errLoadRefused)
-	return false
+	if bytes == 0 || r.err != nil {
+		return r.err == nil
+	}
+	if r.admitLoad != nil && !r.admitLoad(bytes) {
+		r.err = errLoadRefused
+		return false
+	}
+	if r.preloaded != nil {
+		r.preloaded.needed = true
+	}
+	return r.succeeded(tree.ReadValues(values))
+}
+
+// read returns the bytes of v, or nil if a read has failed.
+func (r *mapReader) read(v tree.Value) []byte {
+	if v.InFile() {
+		loaded := []tree.Value{v}
+		if !r.load(loaded) {
+			return nil
+		}
+		v = loaded[0]
+	}
+	value, _ := v.Read() // cannot fail, because the value is in memory
+	r.work += int64(len(value))
+	return value
+}
+
+// maxLoadedWithHead is the size up to which a value is loaded completely if its head has to be read
+// from the file. This applies to the records of release 0.1.0, and saves a second read.
+const maxLoadedWithHead = 16 << 10
+
+func loadsWithHead(v *tree.Value) bool { return !v.HasHead() && v.Len() <= maxLoadedWithHead }
+
+// record converts v without loading a large value.
+func (r *mapReader) record(v tree.Value) mvcc.Record {
+	if !v.InFile() || loadsWithHead(&v) {
+		return mvcc.Record{Bytes: r.read(v), Len: v.Len()}
+	}
+	handle := new(v)
+	if !handle.HasHead() {
+		r.work += tree.PageSize
+	}
+	head, err := handle.Head()
+	r.succeeded(err)
+	return mvcc.Record{Bytes: head, Len: v.Len(), Handle: handle}
+}
+
+func (r *mapReader) find(key string) (v tree.Value, found bool) {
+	r.work += entryWork
+	v, found, err := r.memtable.findOver(r.base, key)
+	if r.preloaded != nil {
+		r.preloaded.substitute(r.base, key, &v)
+	}
+	return v, r.succeeded(err) && found
+}
+
+// walk calls visit for each entry in [from, to), until visit returns false or a read fails.
+func (r *mapReader) walk(from, to string, visit func(key string, v tree.Value) bool) {
+	c := newCursor(r.base, r.memtable)
+	c.knownEmpty = r.knownEmpty
+	c.seek(from)
+	r.succeeded(walkKeys(&c, func(key string) bool { return key < to }, -1, func(key string) bool {
+		v := c.value()
+		r.work += entryWork + int64(len(key))
+		return r.succeeded(c.linkErr) && visit(key, v)
+	}))
 }
 
 // Err implements mvcc.Reader.
@@ -65,39 +134,113 @@ func (r *mapReader) Err() error { return r.err }
 
 // Get implements mvcc.Reader.
 func (r *mapReader) Get(key string) (value []byte, found bool) {
-	stored, found, err := r.memtable.findOver(r.base, key)
-	if found && err == nil && r.mayLoad(&stored) {
-		value, err = stored.Read()
+	v, found := r.find(key)
+	if found {
+		value = r.read(v)
 	}
-	r.work += entryWork + int64(len(value))
-	return value, r.succeeded(err) && found
+	return value, found && r.err == nil
+}
+
+// Find implements mvcc.HeadReader.
+func (r *mapReader) Find(key string) (record mvcc.Record, found bool) {
+	v, found := r.find(key)
+	if found {
+		record = r.record(v)
+	}
+	return record, found && r.err == nil
 }
 
 // Ascend implements mvcc.Reader.
 func (r *mapReader) Ascend(from, to string, visit func(key string, value []byte) bool) {
-	c := newCursor(r.base, r.memtable)
-	c.knownEmpty = r.knownEmpty
-	c.seek(from)
-	r.succeeded(walkKeys(&c, func(key string) bool { return key < to }, -1, func(key string) bool {
-		stored := c.value()
-		if !r.mayLoad(&stored) {
-			return false
-		}
-		value, err := stored.Read()
-		r.work += entryWork + int64(len(key)+len(value))
-		return r.succeeded(err) && visit(key, value)
-	}))
+	r.walk(from, to, func(key string, v tree.Value) bool {
+		value := r.read(v)
+		return r.err == nil && visit(key, value)
+	})
 }
 
-// Count implements mvcc.Reader. It iterates over the memtable entries in the range, but counts the
-// tree's keys without visiting them.
+// maxScanAhead is the most entries by which Scan reads ahead of its caller.
+const maxScanAhead = 64
+
+// Scan implements mvcc.HeadReader. While it meets heads that are not in the leaves, it reads them in
+// batches that double in size.
+func (r *mapReader) Scan(from, to string, visit func(key string, record mvcc.Record) bool) {
+	var keys []string
+	var values []tree.Value
+	window := 1
+	going := true
+	emit := func(key string, v tree.Value) {
+		record := r.record(v)
+		going = r.err == nil && visit(key, record)
+	}
+	flush := func() {
+		going = going && r.loadHeads(values)
+		for i := 0; i < len(keys) && going; i++ {
+			emit(keys[i], values[i])
+		}
+		keys = keys[:0]
+		values = values[:0]
+		window = min(2*window, maxScanAhead)
+	}
+	r.walk(from, to, func(key string, v tree.Value) bool {
+		if len(keys) == 0 && v.HasHead() {
+			emit(key, v)
+			return going
+		}
+		keys = append(keys, key)
+		values = append(values, v)
+		if len(keys) == window {
+			flush()
+		}
+		return going
+	})
+	flush()
+}
+
+// loadHeads performs the reads that record would perform for the values, in parallel.
+func (r *mapReader) loadHeads(values []tree.Value) bool {
+	var small []tree.Value
+	for i := range values {
+		if loadsWithHead(&values[i]) {
+			small = append(small, values[i])
+		}
+	}
+	if !r.load(small) {
+		return false
+	}
+	for i := range values {
+		if loadsWithHead(&values[i]) {
+			values[i] = small[0]
+			small = small[1:]
+		}
+	}
+	return true
+}
+
+// Load implements mvcc.HeadReader.
+func (r *mapReader) Load(handles []any) [][]byte {
+	values := make([]tree.Value, len(handles))
+	for i, handle := range handles {
+		values[i] = *handle.(*tree.Value)
+	}
+	if !r.load(values) {
+		return nil
+	}
+	loaded := make([][]byte, len(values))
+	for i := range values {
+		loaded[i] = r.read(values[i])
+	}
+	return loaded
+}
+
+// Count implements mvcc.Reader. It visits only the keys near the ends of the range.
 func (r *mapReader) Count(from, to string) int {
-	return r.countOver(r.memtable, from, to, r.countInBase, r.base.ascendingLookup())
+	r.work += entryWork
+	return countOver(r.memtable, from, to, r.countInBase)
 }
 
 func (r *mapReader) countInBase(from, to string) int {
 	if imm := r.base.immutable; imm != nil {
-		return r.countOver(&imm.memtable, from, to, r.countInTree, r.base.treeLookup())
+		return countOver(&imm.memtable, from, to, r.countInTree)
 	}
 	return r.countInTree(from, to)
 }
@@ -112,9 +255,9 @@ func (r *mapReader) countInTree(from, to string) int {
 }
 
 // countOver returns the number of live keys in [from, to) in the memtable m combined with the older
-// state underneath it. The countBelow function counts keys in that older state, and below looks up
-// a single key in it.
-func (r *mapReader) countOver(m *memtable, from, to string, countBelow func(from, to string) int, below lookup) int {
+// state underneath it. The countBelow function counts keys in that older state. The memtables of the
+// MVCC store have no unresolved entries.
+func countOver(m *memtable, from, to string, countBelow func(from, to string) int) int {
 	n := countBelow(from, to)
 	first, covered := m.covering(from)
 	if !covered {
@@ -128,16 +271,7 @@ func (r *mapReader) countOver(m *memtable, from, to string, countBelow func(from
 		n -= countBelow(max(prefix, from), end)
 		return end < to
 	})
-	m.entries.Ascend(from, func(key string, e entry) bool {
-		if key >= to {
-			return false
-		}
-		net, err := e.netKeys(key, below)
-		n += net
-		r.work += entryWork
-		return r.succeeded(err)
-	})
-	return n
+	return n + m.entries.Sum(from, to, entry.resolvedNetKeys)
 }
 
 // mvccSpace gives updates read and write access to the MVCC store. It implements mvcc.Space and is
@@ -159,6 +293,7 @@ func newMVCCSpace(store *Store) *mvccSpace {
 	s := &mvccSpace{mutable: newMutableMemtable(nil), store: store}
 	s.memtable = &s.mutable.memtable
 	s.knownEmpty = &s.mutable.knownEmpty
+	s.preloaded = &s.mutable.preloaded
 	return s
 }
 
@@ -180,8 +315,26 @@ func (s *mvccSpace) Err() error { return cmp.Or(s.err, s.mutable.err) }
 
 // Set implements mvcc.Space.
 func (s *mvccSpace) Set(key string, value []byte) {
-	s.mutable.set(key, value)
+	s.SetKnown(key, value, s.mutable.has(key))
+}
+
+// SetKnown implements mvcc.Space.
+func (s *mvccSpace) SetKnown(key string, value []byte, exists bool) {
+	s.mutable.setKnown(key, value, exists)
 	s.notifyLessor(key, value)
+}
+
+// Copy implements mvcc.Space. The write counters depend only on the arguments, because the source may
+// be in the mutable memtable on one node and in the tree on another. A checkpoint moves a split record,
+// but has to write any other value again.
+func (s *mvccSpace) Copy(key string, from mvcc.Source) {
+	if from.Split {
+		s.mutable.countWrite(len(key) + len(from.Key))
+	} else {
+		s.mutable.countWrite(len(key) + from.Len)
+		s.mutable.blobs++
+	}
+	s.mutable.setFrom(key, from.Key)
 }
 
 // Delete implements mvcc.Space.
@@ -194,7 +347,9 @@ func (s *mvccSpace) Delete(key string) {
 func (s *mvccSpace) DeletePrefix(prefix string) { s.mutable.clearPrefix(prefix) }
 
 // Legacy implements mvcc.Space. It depends only on replicated state.
-func (s *mvccSpace) Legacy() bool { return !atVersion6(s.store.fence, s.store.Setting()) }
+func (s *mvccSpace) Legacy() bool {
+	return !s.store.populated && !atVersion6(s.store.fence, s.store.Setting())
+}
 
 // stopIfFatal makes the current instance fail if r reports a read error or an inconsistency.
 func (s *mvccSpace) stopIfFatal(r *mvcc.Result) {

@@ -27,6 +27,7 @@ func (s *Store) Populate(at core.WallTime, save func(mvcc.Saver) error) error {
 	if s.applied != 0 {
 		panic("kvstore: Populate called on a store that is not new")
 	}
+	s.populated = true
 	s.applied = 1
 	s.clock.Time = at
 	s.mvcc = newMVCCSpace(s)

@@ -158,22 +158,27 @@ func (l *deferredValues) bytes(index int, stored *tree.Value) []byte {
 	return b
 }
 
-// read reads each queued value and passes it to fn along with its index in the result. It stops
-// early if reserve returns false.
+// read reads the queued values, in parallel batches, and passes each to fn along with its index in the
+// result. It stops early if reserve returns false.
 func (l *deferredValues) read(reserve func(int) bool, fn func(index int, value []byte)) error {
 	unreported := 0
-	for i, index := range l.indexes {
+	for first := 0; first < len(l.values); {
 		for ; unreported >= longReadBytes; unreported -= longReadBytes {
 			if !reserve(ReserveLongScan) {
 				return nil
 			}
 		}
-		unreported += l.values[i].Len()
-		value, err := l.values[i].Read()
-		if err != nil {
+		end := first
+		for ; end < len(l.values) && unreported < longReadBytes; end++ {
+			unreported += l.values[end].Len()
+		}
+		if err := tree.ReadValues(l.values[first:end]); err != nil {
 			return err
 		}
-		fn(index, value)
+		for ; first < end; first++ {
+			value, _ := l.values[first].Read() // cannot fail, because the value is loaded
+			fn(l.indexes[first], value)
+		}
 	}
 	return nil
 }

@@ -37,8 +37,8 @@ const ballotKey = "\x00ballot"
 // retained. The Reader does not check permissions. Use CheckMVCC for that.
 func (v *View) MVCC() mvcc.Reader { return v.AdmittedMVCC(nil) }
 
-// AdmittedMVCC is like MVCC, but the Reader calls admit with the size of a value before it copies
-// that value from the store file. If admit returns false, the Reader fails. A mvcc.Meter learns the
+// AdmittedMVCC is like MVCC, but the Reader calls admit with the size of one or more values before it
+// copies them from the store file. If admit returns false, the Reader fails. A mvcc.Meter learns the
 // size only afterwards, which would let thousands of concurrent reads allocate a large value each.
 func (v *View) AdmittedMVCC(admit func(bytes int64) bool) mvcc.Reader {
 	if v.mvcc == nil {
@@ -121,7 +121,7 @@ func admitFeatureUpdate(u command.FeatureUpdate) error {
 	}
 	masterOnly := envelope.Ballot != ""
 	switch r := request.(type) {
-	case mvcc.Renewed, mvcc.Expire, mvcc.Tick, mvcc.Purge:
+	case mvcc.Renewed, mvcc.Expire, mvcc.Tick, mvcc.Purge, mvcc.Trim:
 		masterOnly = true
 	case mvcc.Grant:
 		masterOnly = masterOnly || r.Clock != 0

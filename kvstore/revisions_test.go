@@ -45,7 +45,11 @@ func rarelyFrozen(d *simdisk.Mem) *Store {
 // before the feature is enabled.
 func withMVCC(rng *rand.Rand, plain []core.Value) (log []core.Value) {
 	enableAt := rng.IntN(len(plain) / 3)
+	upgradeAt := rng.IntN(len(plain))
 	for i, v := range plain {
+		if i == upgradeAt {
+			log = append(log, core.VersionValue(core.Version))
+		}
 		if log = append(log, v); i == enableAt {
 			log = append(log, updatesValue(enableRevisions))
 		}
@@ -181,7 +185,7 @@ func TestFeature_IsOffUntilEnabledAndKeepsTheKeySpacesApart(t *testing.T) {
 func TestAdmit_RejectsMasterOnlyUpdatesFromClients(t *testing.T) {
 	s := New(Options{})
 	for _, u := range []command.Update{
-		envelope(mvcc.Expire{}), envelope(mvcc.Renewed{}), envelope(mvcc.Tick{}), envelope(mvcc.Purge{}), envelope(mvcc.Grant{Clock: 1}),
+		envelope(mvcc.Expire{}), envelope(mvcc.Renewed{}), envelope(mvcc.Tick{}), envelope(mvcc.Purge{}), envelope(mvcc.Trim{}), envelope(mvcc.Grant{Clock: 1}),
 		command.UpdateAs{User: "u", Update: command.MVCCUpdate{Request: mvcc.Encode(mvcc.Put{Key: "k"}), Ballot: "\xff"}},
 		command.MVCCUpdate{Request: []byte("junk")}, command.EnableFeature{Name: "other"},
 	} {

@@ -115,7 +115,7 @@ func (m *merger) read(copies []layers, within tree.Range) error {
 	advance := func(end tree.Bound, keep bool) error {
 		for ; more && (!end.Some || iter.Key() < end.Key); more = iter.Next() {
 			if e := iter.Value(); keep && !e.deleted() {
-				if err := m.add(iter.Key(), own.memtable.values.of(e)); err != nil {
+				if err := m.addEntry(copies, iter.Key(), e); err != nil {
 					return err
 				}
 			}
@@ -143,6 +143,26 @@ func (m *merger) read(copies []layers, within tree.Range) error {
 		return err
 	}
 	return advance(within.Hi, true)
+}
+
+// addEntry passes on an entry of the memtable of copies[0]. If it is a link to a value that cannot be
+// read, the key is treated like a hole.
+func (m *merger) addEntry(copies []layers, key string, e entry) error {
+	own := copies[0]
+	stored, err := own.memtable.valueOf(e, &base{root: own.root})
+	var value []byte
+	if err == nil {
+		value, err = stored.Read()
+	}
+	if err == nil {
+		return m.add(key, value)
+	}
+	only := tree.Range{Lo: key, Hi: tree.Below(key + "\x00")}
+	if len(copies) > 1 {
+		return m.read(copies[1:], only)
+	}
+	m.losses = append(m.losses, Loss{tree.Hole{Range: only, Keys: 1}, m.inMVCC})
+	return nil
 }
 
 // editMVCC lets edit modify the MVCC store outside of any instance. It does nothing if the MVCC

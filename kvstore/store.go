@@ -112,6 +112,9 @@ type Store struct {
 	functionNames []string
 	fingerprints  fingerprintCache
 	readOnly      bool // see OpenReadOnly
+	// populated is set by Populate. Such a store has no setting yet, but it can only start a new cluster,
+	// which has the current version.
+	populated bool
 
 	// While a job that applies chosen values is running, only that job may access the following
 	// fields. The exceptions are the atomic fields, which any goroutine may read.
@@ -131,6 +134,7 @@ type Store struct {
 	loads         atomic.Pointer[[]Load]
 	chainDigests  []core.Digest // samples of the apply chain hash that Digests has not returned yet
 	applyErr      error         // sticky error returned by every later Apply
+	cacheMisses   uint64        // misses of the page cache at the last call to ReadAhead
 	// spaceLow is true if, at the last check, the disk lacked the space for two checkpoints of the
 	// mutable memtable.
 	spaceLow bool

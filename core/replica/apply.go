@@ -127,7 +127,11 @@ func (r *Replica) startApplyJob(entries []core.Entry) {
 }
 
 func (j *applyJob) run() {
+	loaded := 0 // number of entries that ReadAhead has covered
 	for k := range j.entries {
+		if k == loaded {
+			loaded += j.sm.ReadAhead(j.entries[k:])
+		}
 		e := &j.entries[k]
 		results, err := j.sm.Apply(e.Instance, e.Value, j.wanted[k])
 		if err != nil {

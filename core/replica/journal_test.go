@@ -104,6 +104,8 @@ func (j *journal) Bind(i core.Incarnation) error {
 }
 
 // Work reports that every update whose text begins with "costly" has read 100 MiB.
+func (j *journal) ReadAhead([]core.Entry) int { return 1 }
+
 func (j *journal) Work() []core.UpdateWork { return j.work }
 
 func (j *journal) Admit(u []byte) error {

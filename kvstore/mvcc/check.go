@@ -21,7 +21,7 @@ func check(request Request, legacy bool) Error {
 		return refuseIf(r.TTL > MaxTTL, ErrTTLTooLarge)
 	case Expire:
 		return refuseIf(len(r.Leases) > MaxSteps, ErrTooManyOperations)
-	case Purge:
+	case Purge, Trim:
 		return refuseIf(legacy, ErrMalformed)
 	case Events:
 		return cmp.Or(refuseIf(legacy || r.After < 0, ErrMalformed), checkSpan(r.Span))

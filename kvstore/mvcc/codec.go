@@ -23,6 +23,7 @@ const (
 	kindListLeases
 	kindPurge
 	kindEvents
+	kindTrim
 )
 
 // Encode returns the encoding of a request that has passed Check.
@@ -230,6 +231,8 @@ func kindOf(request Request) uint8 {
 		return kindTick
 	case Purge:
 		return kindPurge
+	case Trim:
+		return kindTrim
 	case GetLease:
 		return kindGetLease
 	case ListLeases:
@@ -274,6 +277,8 @@ func (c *codec) request(r *Request) {
 		variant(c, r, func(t *Tick) { c.numbers(&t.Clock) })
 	case kindPurge:
 		variant(c, r, func(p *Purge) { c.numbers(&p.Revision) })
+	case kindTrim:
+		variant(c, r, func(t *Trim) { c.numbers(&t.Revision) })
 	case kindGetLease:
 		variant(c, r, func(g *GetLease) { c.numbers(&g.ID); c.flags(&g.Keys) })
 	case kindListLeases:
@@ -373,9 +378,21 @@ func (c *codec) lease(l *Lease) {
 func (c *codec) counters(n *Counters) {
 	c.numbers(&n.Revision, &n.Compacted, &n.Clock, &n.Keys, &n.Leases, &n.Grants, &n.HistoryBytes,
 		&n.oldest, &n.runFirst, &n.runBytes)
-	// The flags byte is present only while a restore is in progress.
-	if n.Restoring || c.reading && len(c.data) > 0 {
-		c.flags(&n.Restoring)
+	// The flags byte is present only if a flag is set.
+	extended := n.indexedFrom|n.runVersionBytes|n.ObsoleteBytes|n.trimmed != 0
+	if n.Restoring || extended || c.reading && len(c.data) > 0 {
+		c.flags(&n.Restoring, &extended)
+	}
+	if extended {
+		c.numbers(&n.indexedFrom, &n.runVersionBytes, &n.ObsoleteBytes, &n.trimmed)
+	}
+}
+
+// run encodes or decodes a closed history segment without its last revision.
+func (c *codec) run(r *run) {
+	c.numbers(&r.first, &r.bytes)
+	if r.versionBytes != 0 || c.reading && len(c.data) > 0 {
+		c.numbers(&r.versionBytes)
 	}
 }
 

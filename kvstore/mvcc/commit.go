@@ -4,8 +4,8 @@ package mvcc
 func (s *state) commit(space Space, before Counters) {
 	s.counters.Revision = s.revision()
 	for index, c := range s.changes {
+		s.writeHistory(space, c, index) // first, because it may refer to the current version
 		s.writeCurrent(space, c)
-		s.writeHistory(space, c, index)
 	}
 	for _, key := range s.staleAttachments {
 		space.Delete(key)
@@ -35,7 +35,7 @@ func (s *state) writeCurrent(space Space, c *change) {
 	key := c.new.Key
 	s.counters.Keys += c.addedKeys()
 	if c.new.exists() {
-		space.Set(currentPrefix+key, encodeVersion(c.new))
+		space.SetKnown(currentPrefix+key, s.encodeVersion(c.new), c.old.exists())
 	} else {
 		space.Delete(currentPrefix + key)
 	}
@@ -52,20 +52,48 @@ func (s *state) writeCurrent(space Space, c *change) {
 func (s *state) writeHistory(space Space, c *change, index int) {
 	n := &s.counters
 	key := c.new.Key
-	kind := byte(eventDelete)
-	add := func(key string, value []byte) {
-		size := int64(len(key) + len(value))
-		n.runBytes += size
-		n.HistoryBytes += size
-		space.Set(key, value)
+	if s.legacy {
+		n.indexedFrom = 0
+	} else if n.indexedFrom == 0 {
+		n.indexedFrom = n.Revision
 	}
-	if c.old.exists() {
-		add(endedKey(n.runFirst, key, n.Revision), encodeVersion(c.old))
+	kind := byte(eventPut)
+	versionBytes := s.writeOldVersion(space, c)
+	switch {
+	case !c.new.exists():
+		kind = eventDelete
+		if !s.legacy {
+			versionBytes += insert(space, deletedPrefix(n.runFirst)+escape(key)+number(n.Revision), []byte{})
+		}
+	case !c.old.exists() && !s.legacy:
+		kind = eventCreate
+		versionBytes += insert(space, createdPrefix(n.runFirst)+escape(key)+number(n.Revision), []byte{})
 	}
-	if c.new.exists() {
-		kind = eventPut
+	eventBytes := insert(space, eventKey(n.runFirst, n.Revision, index), append([]byte{kind}, key...))
+	n.runBytes += versionBytes + eventBytes
+	n.HistoryBytes += versionBytes + eventBytes
+	if !s.legacy {
+		n.runVersionBytes += versionBytes
 	}
-	add(eventKey(n.runFirst, n.Revision, index), append([]byte{kind}, key...))
+}
+
+// writeOldVersion stores the version that c supersedes, if there is one, and returns its size.
+func (s *state) writeOldVersion(space Space, c *change) int64 {
+	if !c.old.exists() {
+		return 0
+	}
+	ended := endedKey(s.counters.runFirst, c.old.Key, s.counters.Revision)
+	if c.rewrite {
+		return insert(space, ended, s.encodeVersion(c.old.Entry))
+	}
+	space.Copy(ended, Source{Key: currentPrefix + c.old.Key, Len: c.old.recordLen, Split: c.old.split})
+	return int64(len(ended) + c.old.recordLen)
+}
+
+// insert stores a record that does not exist yet, and returns its size.
+func insert(space Space, key string, value []byte) int64 {
+	space.SetKnown(key, value, false)
+	return int64(len(key) + len(value))
 }
 
 func writeLease(space Space, id int64, l *Lease) {

@@ -16,8 +16,8 @@
 // # Reading order
 //
 //   - Requests and results: request.go, result.go, limits.go, check.go, footprint.go, codec.go.
-//   - Storage: space.go, layout.go, leasewrite.go, current.go.
-//   - Reads: state.go, past.go (historical reads), range.go, query.go.
+//   - Storage: space.go, layout.go, version.go (records and their values), leasewrite.go, current.go.
+//   - Reads: state.go, past.go (historical reads), count.go, range.go, query.go.
 //   - Writes: execute.go, txn.go, commit.go, lease.go, owner.go (shares of leases), runs.go (history
 //     and compaction).
 //   - Watches: watcher.go, spanscan.go, index.go, spantree.go, eventorder.go.

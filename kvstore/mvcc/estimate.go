@@ -81,9 +81,9 @@ func ExpectedResultBytes(r Reader, request Request, meter Meter) (total int64) {
 		switch {
 		case total >= MaxResultBytes:
 		case span.End == "":
-			stored, _ := s.get(currentPrefix + span.Key)
+			stored := s.load(span.Key, currentPrefix+span.Key)
 			// The margin covers the copies that a port makes of the key and the metadata.
-			total += max(int64(len(stored)), written) + 2*(int64(len(span.Key))+2*entryOverhead)
+			total += max(int64(stored.recordLen), written) + 2*(int64(len(span.Key))+2*entryOverhead)
 		case limit > 0:
 			total += min(limit, MaxResultBytes) * assumedEntryBytes
 		default:

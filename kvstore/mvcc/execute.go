@@ -28,6 +28,7 @@ func (s *state) evaluate(request Request) (result Result) {
 	s.refuse(refuseIf(s.counters.Restoring, ErrRestoring))
 	if s.refusal == 0 {
 		result = s.perform(request)
+		s.fetch(len(s.changes), func(i int) *version { return &s.changes[i].old }) // commit must not read
 	}
 	if refusal := s.outcome(); refusal != 0 {
 		return Result{Refusal: refusal, Revision: s.counters.Revision}
@@ -49,6 +50,8 @@ func (s *state) perform(request Request) (result Result) {
 		s.compact(r.Revision)
 	case Purge:
 		s.purge(r.Revision)
+	case Trim:
+		s.trim(r.Revision)
 	case Grant:
 		s.refuse(refuseIf(!s.hasShareLeft(s.owner), ErrLeaseShareUsed))
 		result.Leases = []Lease{s.grant(r, s.owner)}

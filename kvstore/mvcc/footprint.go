@@ -34,7 +34,7 @@ func Grows(request Request) (grows bool) {
 type Footprint struct {
 	Reads, Writes []Span
 	Admin         bool // true if the request requires the admin role on all keys (Compact)
-	Master        bool // true if only the master may send the request (Renewed, Expire, Tick and Purge)
+	Master        bool // true if only the master may send the request (Renewed, Expire, Tick, Purge and Trim)
 }
 
 // FootprintOf returns the permissions that request requires. They do not include the keys of the
@@ -62,7 +62,7 @@ func FootprintOf(request Request) (f Footprint) {
 			}
 		case Compact:
 			f.Admin = true
-		case Renewed, Expire, Tick, Purge:
+		case Renewed, Expire, Tick, Purge, Trim:
 			f.Master = true
 		default: // the other requests do not name any keys
 		}
@@ -92,5 +92,46 @@ func KeysOfLease(r Reader, id int64) func(from string) (key string, found bool) 
 			return false
 		})
 		return key, found
+	}
+}
+
+// EachLookup calls visit for the map keys at which an update is likely to start reading, so that the
+// caller can load them in advance. needsValue is true if the update reads the whole value, provided
+// that its comparisons succeed.
+func EachLookup(request Request, visit func(mapKey string, needsValue bool)) {
+	eachLookup(request, true, visit)
+}
+
+func eachLookup(request Request, likely bool, visit func(string, bool)) {
+	switch r := request.(type) {
+	case Put:
+		visit(currentPrefix+r.Key, likely && (r.Previous || r.IgnoreValue))
+		if r.Lease != 0 {
+			visit(leaseKey(r.Lease), false)
+			visit(attachedTo(r.Lease)+r.Key, false)
+		}
+	case DeleteRange:
+		visit(currentPrefix+r.Span.Key, likely && r.Previous)
+	case Range:
+		visit(currentPrefix+r.Span.Key, likely && !r.KeysOnly && !r.CountOnly && r.Revision <= 0)
+	case Txn:
+		for _, c := range r.If {
+			visit(currentPrefix+c.Span.Key, likely && c.Field == FieldValue)
+		}
+		for _, operation := range r.Then {
+			eachLookup(operation, likely, visit)
+		}
+		for _, operation := range r.Else {
+			eachLookup(operation, false, visit)
+		}
+	case Revoke:
+		visit(leaseKey(r.ID), false)
+		visit(attachedTo(r.ID), false)
+	case Expire:
+		for _, l := range r.Leases {
+			visit(leaseKey(l.ID), false)
+			visit(attachedTo(l.ID), false)
+		}
+	default:
 	}
 }

@@ -18,14 +18,18 @@ const (
 	// record maps a segment's last revision to its first revision and size.
 	closedPrefix = "\x05"
 	// runsPrefix is the key prefix of all history records. It is followed by the first revision of
-	// the history segment, and then by a tag for the record type (endedTag or eventTag).
+	// the history segment, and then by a tag for the record type (endedTag and so on).
 	runsPrefix = "\x06"
 	// endedTag marks a history record that holds an old version of a key. It is followed by the
 	// escaped key and the revision that superseded the version.
 	endedTag = "\x01"
 	// eventTag marks a history record that holds the type and key of an event. It is followed by
 	// the revision and the event's index within that revision.
-	eventTag   = "\x02"
+	eventTag = "\x02"
+	// createdTag and deletedTag mark the empty history records that index creations and deletions,
+	// from cluster version 6 on. They are followed by the escaped key and the revision.
+	createdTag = "\x03"
+	deletedTag = "\x04"
 	restoreKey = "\x07" // stores the ID of the latest restore and its next part number
 	// ownerPrefix is the key prefix of the records that map a user to the number of leases that it
 	// owns. A user without leases has no record.
@@ -36,6 +40,7 @@ const (
 const (
 	eventPut    = 1
 	eventDelete = 2
+	eventCreate = 3 // a put of a key that did not exist, from cluster version 6 on
 )
 
 const numberBytes = 8
@@ -71,6 +76,9 @@ func attachedTo(id int64) string    { return attachedPrefix + number(id) }
 func runPrefix(run int64) string    { return runsPrefix + number(run) }
 func endedPrefix(run int64) string  { return runsPrefix + number(run) + endedTag }
 func eventsPrefix(run int64) string { return runsPrefix + number(run) + eventTag }
+
+func createdPrefix(run int64) string { return runsPrefix + number(run) + createdTag }
+func deletedPrefix(run int64) string { return runsPrefix + number(run) + deletedTag }
 
 func eventKey(run, revision int64, index int) string {
 	return eventsPrefix(run) + number(revision) + number(int64(index))
@@ -108,9 +116,3 @@ func (s Span) bounds(prefix string, encodeKey func(string) string) (from, to str
 }
 
 func verbatim(key string) string { return key }
-
-func encodeVersion(e Entry) []byte {
-	c := codec{data: make([]byte, 0, len(e.Value)+24)}
-	c.version(&e)
-	return c.data
-}

@@ -73,7 +73,7 @@ func (s *state) renew(ref LeaseRef) Lease {
 
 // moveBetweenLeases updates the key and byte counts of the affected leases when old is replaced by
 // new.
-func (s *state) moveBetweenLeases(old, new Entry) {
+func (s *state) moveBetweenLeases(old *version, new Entry) {
 	s.addToLease(old.Lease, -1, -old.bytes())
 	s.addToLease(new.Lease, 1, new.bytes())
 }
@@ -93,7 +93,7 @@ func (s *state) addToLease(id, keys, bytes int64) {
 // endLease deletes a lease and its attached keys, in key order.
 func (s *state) endLease(l Lease) Lease {
 	for _, key := range s.keysOfLease(l.ID) {
-		old := s.load(key, currentPrefix+key).clone()
+		old := s.load(key, currentPrefix+key)
 		if old.Lease != l.ID {
 			// Under the legacy rules, a put that overflows the version deletes the key but still
 			// attaches it to the lease. Release 0.1.0 stopped here, so there is no result to keep.
@@ -140,7 +140,7 @@ func (s *state) getLease(q GetLease) Result {
 	s.ascend(prefix, prefixEnd(prefix), func(key string, _ []byte) bool {
 		e := Entry{Key: key[len(prefix):]}
 		result.Entries = append(result.Entries, e)
-		return s.hold(e)
+		return s.hold(&version{Entry: e})
 	})
 	return result
 }
@@ -152,7 +152,7 @@ func (s *state) eachLease(visit func(Lease) bool) {
 func (s *state) listLeases() (all []Lease) {
 	s.eachLease(func(l Lease) bool {
 		all = append(all, l)
-		return s.hold(Entry{Key: l.Owner})
+		return s.hold(&version{Entry: Entry{Key: l.Owner}})
 	})
 	return all
 }

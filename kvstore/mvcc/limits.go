@@ -22,7 +22,7 @@ const (
 // Limits on the work done by a single update, which blocks all other updates while it runs.
 const (
 	MaxChanges     = 1 << 17   // number of keys put or deleted
-	MaxChangeBytes = 64 << 20  // total size of the changed keys and their old and new values
+	MaxChangeBytes = 64 << 20  // total size of the changed keys and their new values (see state.record)
 	MaxReadBytes   = 256 << 20 // total size of the entries read, including entryOverhead
 	MaxResultBytes = 16 << 20  // total size of the entries returned, including entryOverhead
 )
@@ -60,11 +60,14 @@ const (
 	entryOverhead = 128
 	// countedKeyBytes is charged against the read limit for each key counted by Reader.Count.
 	countedKeyBytes = 32
+	// maxChargedKeys limits that charge for one call, except under the legacy rules. A count reads only
+	// the keys near the ends of its range.
+	maxChargedKeys = 256
+	// maxRewrittenBytes is the total size of the small old versions that one update writes into the
+	// history. It uses Space.Copy for all further versions, so that it does not hold them in memory.
+	maxRewrittenBytes = 1 << 20
 	// runBytes is the size at which a history segment (run) is closed and a new one is started.
 	runBytes = 64 << 20
 )
-
-// size returns the number of bytes that e counts towards the result size limit.
-func (e Entry) size() int64 { return e.bytes() + entryOverhead }
 
 func (e Entry) bytes() int64 { return int64(len(e.Key) + len(e.Value)) }

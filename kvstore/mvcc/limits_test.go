@@ -23,8 +23,22 @@ func TestLargeValues_MeetTheLimits(t *testing.T) {
 	m.must(t, Put{Key: "last", Value: mebibyte, Lease: 2})
 
 	scan := Compare{Span: everything, Field: FieldVersion, Number: 1}
+	scans := Txn{If: []Compare{scan, scan, scan, scan, scan}, Then: []Request{Put{Key: "a"}}}
+	m.copy().must(t, scans)
+	m.copy().must(t, DeleteRange{Span: everything})
+	legacy := m.copy()
+	legacy.legacy = true
+	legacy.refuses(t, scans, ErrTooMuchWork)
+	legacy.refuses(t, DeleteRange{Span: everything}, ErrTooMuchWork)
+
+	scan = Compare{Span: everything, Field: FieldValue, Relation: Greater}
 	m.refuses(t, Txn{If: []Compare{scan, scan, scan, scan, scan}, Then: []Request{Put{Key: "a"}}}, ErrTooMuchWork)
-	m.refuses(t, DeleteRange{Span: everything}, ErrTooMuchWork)
+	var rewrites Txn
+	for i := range MaxChangeBytes >> 20 {
+		rewrites.Then = append(rewrites.Then, Put{Key: fmt.Sprint("k", i), IgnoreValue: true})
+	}
+	rewrites.Then = append(rewrites.Then, Put{Key: "last", IgnoreValue: true})
+	m.refuses(t, rewrites, ErrTooMuchWork)
 	m.refuses(t, then(Put{Key: "a"}, Range{Span: everything}), ErrResultTooLarge)
 	require.Equal(t, ErrResultTooLarge, Query(m, Range{Span: everything}, 8<<20).Refusal)
 	require.Len(t, Query(m, Range{Span: everything, Limit: 2, Descending: true}, 8<<20).Entries, 2, "what a limit drops doesn't count")

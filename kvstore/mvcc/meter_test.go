@@ -15,9 +15,9 @@ type tally struct {
 	held, maxHeld int
 }
 
-func (t *tally) Work(n int64) bool { t.work += n; return t.work <= t.maxWork }
-func (t *tally) Hold(Entry) bool   { t.held++; return t.held <= t.maxHeld }
-func (t *tally) Drop(Entry)        { t.held-- }
+func (t *tally) Work(n int64) bool  { t.work += n; return t.work <= t.maxWork }
+func (t *tally) Hold(int, int) bool { t.held++; return t.held <= t.maxHeld }
+func (t *tally) Drop(int, int)      { t.held-- }
 
 func TestQueryMetered_ChargesEveryKindOfReadAndStopsOnRequest(t *testing.T) {
 	const keys = 200

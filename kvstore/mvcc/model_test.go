@@ -21,7 +21,8 @@ func TestRandomHistories_AgreeWithTheModel(t *testing.T) {
 	for seed := range uint64(15) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			h := history{t: t, d: drawer(seed), space: &memory{}, model: revisions.New(), compacts: seed%3 != 0}
-			for range 400 {
+			for step := range 400 {
+				h.space.legacy = step < int(seed%5)*70 // the cluster is upgraded along the way
 				h.step()
 			}
 		})
@@ -50,7 +51,13 @@ func (h *history) step() {
 	if _, is := u.(Compact); is && !h.compacts {
 		return
 	}
+	if n := h.space.counters(h.t); n.ObsoleteBytes > 0 && h.d.Below(3) == 0 {
+		u = Trim{Revision: n.Compacted}
+	}
 	writes, got := h.space.writes, h.space.do(u)
+	if h.space.legacy && got.Refusal == ErrDuplicateKey {
+		return // the model lets a transaction put a key that it has deleted
+	}
 	h.agree(u, got)
 	require.True(h.t, got.Refusal == 0 || writes == h.space.writes, "a refused update has written: %+v", u)
 	h.d.Revision = h.model.Revision()

@@ -6,16 +6,16 @@ package mvcc
 // superseded it, so the segments are searched from oldest to newest.
 
 // entryAt returns the version of key that was written at exactly the given revision.
-func (s *state) entryAt(key string, revision int64, runs []run) Entry {
+func (s *state) entryAt(key string, revision int64, runs []run) version {
 	e := s.load(key, currentPrefix+key)
 	if e.ModRevision == revision {
 		return e
 	}
-	e = Entry{}
+	e = version{}
 	for i := 0; i < len(runs) && !e.exists(); i++ {
 		first := runs[i].first
-		s.ascend(endedKey(first, key, revision+1), endedKey(first, key, unbounded), func(_ string, stored []byte) bool {
-			e = s.parse(key, stored).clone()
+		s.ascendHeads(endedKey(first, key, revision+1), endedKey(first, key, unbounded), func(_ string, r Record) bool {
+			e = s.parseRecord(key, r)
 			return false
 		})
 	}
@@ -23,10 +23,9 @@ func (s *state) entryAt(key string, revision int64, runs []run) Entry {
 	return e
 }
 
-// candidate is a version of a key that may have been current at the requested revision. It holds
-// the storage key from which the value can be read, instead of the value itself.
+// candidate is a version of a key that may have been current at the requested revision.
 type candidate struct {
-	entry  Entry
+	entry  version
 	mapKey string
 }
 
@@ -59,7 +58,7 @@ func (s *state) refill(src *source, revision int64) {
 	from := src.lower
 	seen := 0
 	src.lower = src.upper
-	s.ascend(from, src.upper, func(mapKey string, stored []byte) bool {
+	s.ascendHeads(from, src.upper, func(mapKey string, r Record) bool {
 		key := mapKey[len(currentPrefix):]
 		early := false
 		if src.run != 0 {
@@ -67,9 +66,7 @@ func (s *state) refill(src *source, revision int64) {
 			early = numberAt(mapKey, 1) <= revision
 		}
 		if n := len(src.ready); !early && (n == 0 || src.ready[n-1].entry.Key != key) {
-			e := s.parse(key, stored)
-			e.Value = nil
-			src.ready = append(src.ready, candidate{e, mapKey})
+			src.ready = append(src.ready, candidate{s.parseRecord(key, r), mapKey})
 		}
 		seen++
 		if seen < sourceBatch {
@@ -95,8 +92,8 @@ func (src *source) resume(key string, early bool, revision int64) string {
 }
 
 // scanPast calls visit, in key order, for each version in span that was current at the given
-// revision.
-func (s *state) scanPast(span Span, revision int64, visit func(candidate)) {
+// revision, until visit returns false.
+func (s *state) scanPast(span Span, revision int64, visit func(candidate) bool) {
 	var sources []*source
 	for _, r := range s.runsFrom(revision + 1) {
 		from, to := span.bounds(endedPrefix(r.first), escape)
@@ -105,8 +102,8 @@ func (s *state) scanPast(span Span, revision int64, visit func(candidate)) {
 	from, to := span.bounds(currentPrefix, verbatim)
 	sources = append(sources, &source{lower: from, upper: to})
 	for c := s.takeLowest(sources, revision); c != nil && s.refusal == 0; c = s.takeLowest(sources, revision) {
-		if c.entry.ModRevision <= revision {
-			visit(*c)
+		if c.entry.ModRevision <= revision && !visit(*c) {
+			return
 		}
 	}
 }

@@ -15,11 +15,11 @@ type Meter interface {
 	// Work records n units of work: the bytes that are read, plus a fixed amount for each entry that
 	// is visited, counted or compared. It may block.
 	Work(n int64) bool
-	// Hold is called before an entry is copied into the result. A lease counts as an entry whose key
-	// is its owner. Hold must not retain e.
-	Hold(e Entry) bool
+	// Hold is called with the sizes of an entry before it is loaded into the result. A lease counts as
+	// an entry whose key is its owner.
+	Hold(keyBytes, valueBytes int) bool
 	// Drop reverses Hold for an entry that a limit removes from the result.
-	Drop(e Entry)
+	Drop(keyBytes, valueBytes int)
 }
 
 // QueryMetered is like Query, and reports its cost to meter.

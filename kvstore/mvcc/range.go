@@ -21,28 +21,28 @@ func (s *state) readRange(q Range) Result {
 	p.trim()
 	if q.KeysOnly {
 		for i := range p.entries {
-			p.entries[i].Value = nil
+			p.entries[i].forgetValue()
 		}
 	}
-	return Result{Revision: s.revision(), Entries: p.entries, Count: p.count, More: p.more}
+	return Result{Revision: s.revision(), Entries: s.entries(p.entries), Count: p.count, More: p.more}
 }
 
 // page accumulates the result of a Range. If the request has a limit, it buffers at most twice that
-// many entries.
+// many entries. It loads their values only at the end, unless it sorts by value.
 type page struct {
 	state   *state
 	query   Range
-	entries []Entry
+	entries []version
 	count   int64
 	more    bool
 }
 
 func (p *page) readPresent() {
 	if !p.query.CountOnly {
-		p.state.scan(p.query.Span, func(e Entry) bool {
+		p.state.scan(p.query.Span, func(v version) bool {
 			p.count++
-			if p.admits(e) {
-				p.collect(e)
+			if p.admits(v.Entry) {
+				p.collect(v)
 			}
 			return !p.complete()
 		})
@@ -53,16 +53,24 @@ func (p *page) readPresent() {
 }
 
 func (p *page) readPast() {
-	p.state.scanPast(p.query.Span, p.query.Revision, func(c candidate) {
-		p.count++
-		if p.complete() || !p.admits(c.entry) {
-			return
-		}
-		if p.needsValues() {
-			c.entry = p.state.load(c.entry.Key, c.mapKey)
-		}
-		p.collect(c.entry)
-	})
+	s := p.state
+	fromHistory := s.countsFromHistory(p.query.Span, p.query.Revision)
+	final := func() bool { return fromHistory && p.complete() }
+	if !final() {
+		s.scanPast(p.query.Span, p.query.Revision, func(c candidate) bool {
+			p.count++
+			if !p.complete() && p.admits(c.entry.Entry) {
+				if s.legacy && p.needsValues() {
+					s.charge(len(c.mapKey) + c.entry.recordLen) // release 0.1.0 reads the record again
+				}
+				p.collect(c.entry)
+			}
+			return !final()
+		})
+	}
+	if final() {
+		p.count = s.countPast(p.query.Span, p.query.Revision)
+	}
 }
 
 func (p *page) inKeyOrder() bool { return p.query.SortBy == FieldKey && !p.query.Descending }
@@ -79,17 +87,18 @@ func (p *page) admits(e Entry) bool {
 		within(e.CreateRevision, q.MinCreateRevision, q.MaxCreateRevision)
 }
 
-func (p *page) collect(e Entry) {
+func (p *page) collect(v version) {
 	limit := p.query.Limit
 	if limit > 0 && int64(len(p.entries)) == limit && p.inKeyOrder() {
 		p.more = true
 		return
 	}
 	if !p.needsValues() {
-		e.Value = nil
+		v.forgetValue()
+		v.valueLen = 0
 	}
-	if p.state.hold(e) {
-		p.entries = append(p.entries, e.clone())
+	if p.state.hold(&v) {
+		p.entries = append(p.entries, v)
 	}
 	if limit > 0 && int64(len(p.entries))/2 >= limit {
 		p.trim()
@@ -98,12 +107,15 @@ func (p *page) collect(e Entry) {
 
 // trim sorts the entries and drops any that exceed the limit.
 func (p *page) trim() {
+	if p.query.SortBy == FieldValue {
+		p.state.fetchAll(p.entries)
+	}
 	if !p.inKeyOrder() {
 		slices.SortFunc(p.entries, p.order)
 	}
 	if limit := p.query.Limit; limit > 0 && int64(len(p.entries)) > limit {
-		for _, e := range p.entries[limit:] {
-			p.state.drop(e)
+		for _, v := range p.entries[limit:] {
+			p.state.drop(&v)
 		}
 		p.entries = slices.Delete(p.entries, int(limit), len(p.entries))
 		p.more = true
@@ -114,7 +126,7 @@ func (p *page) trim() {
 // unit for each word that is compared. The sorts of an update do not count against MaxReadBytes.
 const comparisonWork = 16
 
-func (p *page) order(a, b Entry) int {
+func (p *page) order(a, b version) int {
 	if s := p.state; s.meter != nil {
 		compared := min(len(a.Key), len(b.Key))
 		if p.query.SortBy == FieldValue {
@@ -125,7 +137,7 @@ func (p *page) order(a, b Entry) int {
 			return 0 // ends the sort quickly
 		}
 	}
-	order := compareField(p.query.SortBy, a, b)
+	order := compareField(p.query.SortBy, a.Entry, b.Entry)
 	if p.query.Descending {
 		order = -order
 	}

@@ -26,12 +26,18 @@ func Leap(space Space, revision int64) error {
 func (s *state) dropHistory(space Space) {
 	space.DeletePrefix(closedPrefix)
 	space.DeletePrefix(runsPrefix)
-	n := &s.counters
+	s.counters.forgetHistory()
+}
+
+// forgetHistory updates the counters for a key space that has no history before its current revision.
+func (n *Counters) forgetHistory() {
 	n.Compacted = n.Revision
 	n.oldest = n.Revision
 	n.runFirst = n.Revision
 	n.HistoryBytes = 0
+	n.ObsoleteBytes = 0
 	n.runBytes = 0
+	n.runVersionBytes = 0
 }
 
 // Mend makes a key space consistent after arbitrary records were lost from it. It deletes the

@@ -136,6 +136,13 @@ type Tick struct{ Clock int64 }
 // and the compacted revision. Release 0.1.0 does not have this request.
 type Purge struct{ Revision int64 }
 
+// Trim is proposed by the master shortly after a compaction. If a history segment ends at the compacted
+// revision, the compaction has kept it for the events of that revision. Trim deletes the segment's old
+// versions, which may be large after a mass deletion. Those events then have no Previous, and running
+// watchers can no longer read earlier events. Trim has no effect unless Revision is the compacted
+// revision. Release 0.1.0 does not have this request.
+type Trim struct{ Revision int64 }
+
 // GetLease returns one lease in Result.Leases. If Keys is set, it also returns the attached keys in
 // Result.Entries, with only the Key field set.
 type GetLease struct {
@@ -169,6 +176,7 @@ func (Renewed) isRequest()     {}
 func (Expire) isRequest()      {}
 func (Tick) isRequest()        {}
 func (Purge) isRequest()       {}
+func (Trim) isRequest()        {}
 func (GetLease) isRequest()    {}
 func (ListLeases) isRequest()  {}
 func (Events) isRequest()      {}

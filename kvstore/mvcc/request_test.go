@@ -92,7 +92,14 @@ func TestFootprint_HasBothBranches(t *testing.T) {
 
 // Logs hold these requests and stores these entries: other bytes need another version of the cluster.
 func TestFormats_StayAsTheyAre(t *testing.T) {
-	m, sum, ref := &memory{}, sha256.New(), LeaseRef{ID: 7, Serial: 1}
+	require.Equal(t, "ff68e510d91ef7bb", hashOfFormats(t, &memory{legacy: true}), "release 0.1.0")
+	m := &memory{}
+	m.must(t, Put{Key: "large", Value: make([]byte, MaxPlainBytes)})
+	require.Equal(t, "4ca45750f56f1d7a", hashOfFormats(t, m), "cluster version 6")
+}
+
+func hashOfFormats(t *testing.T, m *memory) string {
+	sum, ref := sha256.New(), LeaseRef{ID: 7, Serial: 1}
 	get := Range{Span: everything, Revision: 2, Limit: 3, SortBy: FieldValue, Descending: true, MinModRevision: 1, MaxModRevision: 4, MaxCreateRevision: 5}
 	for _, r := range []Request{
 		Grant{ID: 7, TTL: 10, Clock: 3}, Grant{}, Put{Key: "a\x00", Value: []byte("1"), Lease: 7}, Renewed{Lease: ref}, Tick{Clock: 9},
@@ -104,5 +111,5 @@ func TestFormats_StayAsTheyAre(t *testing.T) {
 		keys, values := m.entries.KeyValues()
 		fmt.Fprintf(sum, "%x %x %x %x\n", Encode(r), EncodeResult(result), keys, values)
 	}
-	require.Equal(t, "ff68e510d91ef7bb", fmt.Sprintf("%x", sum.Sum(nil)[:8]))
+	return fmt.Sprintf("%x", sum.Sum(nil)[:8])
 }

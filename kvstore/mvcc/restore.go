@@ -151,8 +151,8 @@ func (s *state) restoreEntry(e Entry, revision int64) {
 	if e.Lease != 0 {
 		s.needLease(e.Lease)
 	}
-	s.record(Entry{Key: e.Key}, e)
-	s.moveBetweenLeases(Entry{}, e)
+	s.record(versionOf(Entry{Key: e.Key}), e)
+	s.moveBetweenLeases(&version{}, e)
 }
 
 // commitPart writes the contents of p without generating events. It skips at least one revision and
@@ -170,11 +170,7 @@ func (s *state) commitPart(space Space, p Part) {
 	n := &s.counters
 	revision := max(p.Revision, s.counters.Revision+2)
 	n.Revision = revision
-	n.Compacted = revision
-	n.oldest = revision
-	n.runFirst = revision
-	n.HistoryBytes = 0
-	n.runBytes = 0
+	n.forgetHistory()
 	n.Restoring = !p.Last
 	s.writeCounters(space)
 	var c codec

@@ -64,11 +64,18 @@ type Counters struct {
 	Leases       int64
 	Grants       int64 // highest lease serial number used or skipped so far
 	HistoryBytes int64 // total size of the stored old versions and events
-	Restoring    bool  // true while a restore is in progress
+	// ObsoleteBytes is the part of HistoryBytes that a Trim would delete.
+	ObsoleteBytes int64
+	Restoring     bool // true while a restore is in progress
 
-	oldest   int64 // first revision of the oldest history segment
+	oldest   int64 // first revision whose events can be read
 	runFirst int64 // first revision of the history segment that receives new events
 	runBytes int64 // size of the history segment that receives new events
+
+	// These fields and ObsoleteBytes are zero before cluster version 6.
+	runVersionBytes int64 // see run.versionBytes
+	indexedFrom     int64 // first revision whose creations and deletions are indexed, or 0 for none
+	trimmed         int64 // revision of the latest effective Trim
 }
 
 // Error is the reason why a request failed. The numeric values are part of the encoding and must

@@ -2,6 +2,7 @@ package mvcc_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,12 +14,13 @@ import (
 
 // memory is a Space that is as unkind as the interface allows: what it gave out is overwritten by the next read.
 type memory struct {
-	entries       btree.Map[string, []byte]
-	given         []byte
-	reads, writes int
-	failsAt       int // the read from which on it finds nothing; 0: never
-	visiting      bool
-	legacy        bool
+	entries        btree.Map[string, []byte]
+	given          []byte
+	reads, writes  int
+	loads, batches int // values that Load has returned, and calls to it
+	failsAt        int // the read from which on it finds nothing; 0: never
+	visiting       bool
+	legacy         bool
 }
 
 func (m *memory) give(value []byte) []byte {
@@ -40,6 +42,11 @@ func (m *memory) Get(key string) ([]byte, bool) {
 }
 
 func (m *memory) Ascend(from, to string, visit func(string, []byte) bool) {
+	m.each(from, to, func(key string, value []byte) bool { return visit(key, m.give(value)) })
+	m.give(nil)
+}
+
+func (m *memory) each(from, to string, visit func(string, []byte) bool) {
 	m.read()
 	m.entries.Ascend(from, func(key string, value []byte) bool {
 		if key >= to || !m.read() {
@@ -47,9 +54,53 @@ func (m *memory) Ascend(from, to string, visit func(string, []byte) bool) {
 		}
 		m.visiting = true
 		defer func() { m.visiting = false }()
-		return visit(key, m.give(value))
+		return visit(key, value)
 	})
-	m.give(nil)
+}
+
+// record hides a large value behind a handle, except for a head that is as short as the interface allows.
+func record(value []byte) Record {
+	if len(value) <= 64 {
+		return Record{Bytes: slices.Clone(value), Len: len(value)}
+	}
+	return Record{Bytes: slices.Clone(value[:64]), Len: len(value), Handle: value}
+}
+
+func (m *memory) Find(key string) (Record, bool) {
+	value, found := m.entries.Get(key)
+	return record(value), m.read() && found
+}
+
+func (m *memory) Scan(from, to string, visit func(string, Record) bool) {
+	m.each(from, to, func(key string, value []byte) bool { return visit(key, record(value)) })
+}
+
+func (m *memory) Load(handles []any) (values [][]byte) {
+	m.reads++
+	m.batches++
+	m.loads += len(handles)
+	if m.Err() != nil {
+		return nil
+	}
+	for _, handle := range handles {
+		values = append(values, slices.Clone(handle.([]byte)))
+	}
+	return values
+}
+
+func (m *memory) SetKnown(key string, value []byte, exists bool) {
+	if _, found := m.entries.Get(key); found != exists {
+		panic(fmt.Sprintf("key %q exists: %v, but the caller claims %v", key, found, exists))
+	}
+	m.Set(key, value)
+}
+
+func (m *memory) Copy(key string, from Source) {
+	value, _ := m.entries.Get(from.Key)
+	if m.legacy || len(value) != from.Len || (value[0] == 0) != from.Split {
+		panic(fmt.Sprintf("wrong source %+v", from))
+	}
+	m.SetKnown(key, value, false)
 }
 
 func (m *memory) Count(from, to string) (n int) {
@@ -83,7 +134,7 @@ func (m *memory) DeletePrefix(prefix string) {
 
 func (m *memory) Legacy() bool { return m.legacy }
 
-func (m *memory) copy() *memory { return &memory{entries: *m.entries.Copy()} }
+func (m *memory) copy() *memory { return &memory{entries: *m.entries.Copy(), legacy: m.legacy} }
 
 func (m *memory) do(r Request) Result { return Execute(m, Encode(r)) }
 

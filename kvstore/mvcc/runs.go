@@ -2,18 +2,23 @@ package mvcc
 
 // run is a segment of history. It contains the events of the revisions [first, last] and the
 // versions that those events superseded.
-type run struct{ first, last, bytes int64 }
+type run struct {
+	first, last, bytes int64
+	// versionBytes is the part of bytes that is not events. It omits the records that were written
+	// under the legacy rules.
+	versionBytes int64
+}
 
 // openRun returns the history segment that receives new events. The segment is empty if it starts
 // after the current revision.
-func (n *Counters) openRun() run { return run{n.runFirst, n.Revision, n.runBytes} }
+func (n *Counters) openRun() run { return run{n.runFirst, n.Revision, n.runBytes, n.runVersionBytes} }
 
 // eachClosedRun calls visit for each closed history segment whose last revision is in [from, to).
 func (s *state) eachClosedRun(from, to int64, visit func(run)) {
 	s.ascend(closedPrefix+number(from), closedPrefix+number(to), func(key string, stored []byte) bool {
 		r := run{last: numberAt(key, 1)}
 		c := codec{data: stored, reading: true}
-		c.numbers(&r.first, &r.bytes)
+		c.run(&r)
 		s.expect(c.done())
 		visit(r)
 		return true
@@ -40,7 +45,45 @@ func (s *state) compact(revision int64) {
 	default:
 		n.Compacted = revision
 		s.eachClosedRun(0, revision, func(r run) { s.dropped = append(s.dropped, r) })
+		n.ObsoleteBytes = 0
+		if !s.legacy {
+			n.ObsoleteBytes = s.runEndingAt(revision).versionBytes
+		}
 	}
+}
+
+// runEndingAt returns the history segment whose last revision is the given one, or the zero run.
+func (s *state) runEndingAt(revision int64) (found run) {
+	if open := s.counters.openRun(); open.first <= revision && open.last == revision {
+		return open
+	}
+	s.eachClosedRun(revision, revision+1, func(r run) { found = r })
+	return found
+}
+
+func (s *state) trim(revision int64) {
+	if n := &s.counters; revision == n.Compacted && n.ObsoleteBytes > 0 {
+		s.trimmed = new(s.runEndingAt(revision))
+		s.expect(s.trimmed.versionBytes == n.ObsoleteBytes)
+	}
+}
+
+func writeClosedRun(space Space, r run) {
+	var c codec
+	c.run(&r)
+	space.Set(closedPrefix+number(r.last), c.data)
+}
+
+func (s *state) writeTrimmed(space Space, r run) {
+	for _, prefix := range []string{endedPrefix(r.first), createdPrefix(r.first), deletedPrefix(r.first)} {
+		space.DeletePrefix(prefix)
+	}
+	writeClosedRun(space, run{first: r.first, last: r.last, bytes: r.bytes - r.versionBytes})
+	n := &s.counters
+	n.HistoryBytes -= r.versionBytes
+	n.ObsoleteBytes = 0
+	n.oldest = r.last
+	n.trimmed = r.last
 }
 
 func (s *state) purge(revision int64) {
@@ -63,11 +106,13 @@ func (s *state) writeRuns(space Space, before Counters) {
 		n.HistoryBytes -= r.bytes
 	}
 	if n.runBytes >= runBytes || n.Compacted != before.Compacted && n.Compacted >= n.runFirst {
-		var c codec
-		c.numbers(&n.runFirst, &n.runBytes)
-		space.Set(closedPrefix+number(n.Revision), c.data)
+		writeClosedRun(space, n.openRun())
 		n.runFirst = n.Revision + 1
 		n.runBytes = 0
+		n.runVersionBytes = 0
+	}
+	if s.trimmed != nil {
+		s.writeTrimmed(space, *s.trimmed)
 	}
 }
 

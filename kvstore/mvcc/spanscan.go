@@ -69,7 +69,7 @@ func (p *spanScan) scan(cursor int64) (through int64, shortcut func() int64) {
 		misses++
 		if _, sorted := p.orders.find(revision); sorted {
 			shortcut = func() int64 { return p.readRevision(revision) }
-		} else if misses == nextLookup {
+		} else if misses == nextLookup && p.runs[0].last != p.s.counters.trimmed { // a lookup needs the old versions
 			nextLookup *= lookupGrowth
 			l := lookup{s: p.s, after: revision - 1, through: p.runs[0].last}
 			if l.read(p.span, p.runs, int64(misses)*lookupBytesPerMiss) {
@@ -166,7 +166,7 @@ func (l *lookup) read(span Span, runs []run, limit int64) bool {
 			from = l.readVersions(r, from, to, floor, limit/4)
 		}
 	}
-	s.scanStored(span, func(e Entry) bool {
+	s.scanStored(span, func(e version) bool {
 		l.add(e.Key, e.ModRevision, keyChange{version: e.Version})
 		return s.readBudget >= floor
 	})
@@ -181,7 +181,7 @@ func (l *lookup) readVersions(r run, from, to string, floor, keyLimit int64) (ne
 	s := l.s
 	var key string
 	var keyFloor int64
-	s.ascend(from, to, func(mapKey string, stored []byte) bool {
+	s.ascendHeads(from, to, func(mapKey string, stored Record) bool {
 		end := numberAt(mapKey, 1)
 		if k := keyOfEnded(mapKey); k != key {
 			key = k
@@ -194,7 +194,7 @@ func (l *lookup) readVersions(r run, from, to string, floor, keyLimit int64) (ne
 		if s.readBudget < keyFloor {
 			l.through = min(l.through, end-1)
 		}
-		e := s.parse(key, stored)
+		e := s.parseRecord(key, stored)
 		l.add(key, e.ModRevision, keyChange{version: e.Version})
 		l.add(key, end, keyChange{superseded: true})
 		if end > l.through {
@@ -224,10 +224,10 @@ func (l *lookup) events() (events []storedEvent) {
 		}
 		c := l.changes[at]
 		if c.superseded && c.version <= 1 {
-			events = append(events, storedEvent{at.key, true, at.revision})
+			events = append(events, storedEvent{key: at.key, deleted: true, revision: at.revision})
 		}
 		if c.version != 0 {
-			events = append(events, storedEvent{at.key, false, at.revision})
+			events = append(events, storedEvent{key: at.key, revision: at.revision})
 		}
 	}
 	return events

@@ -1,7 +1,6 @@
 package mvcc
 
 import (
-	"bytes"
 	"math"
 
 	"github.com/tidwall/btree"
@@ -18,8 +17,9 @@ const maxVersion = math.MaxInt64
 // further reads.
 type state struct {
 	reader Reader
-	meter  Meter  // nil unless the request is a metered query
-	owner  string // owner of the lease that the request grants, or empty for none
+	heads  HeadReader // reader, or an adapter for it
+	meter  Meter      // nil unless the request is a metered query
+	owner  string     // owner of the lease that the request grants, or empty for none
 	// counters is the request's working copy of the counters. The revision is not incremented until
 	// commit.
 	counters     Counters
@@ -28,22 +28,36 @@ type state struct {
 	readBudget   int64 // remaining bytes that the request may read
 	resultBudget int64 // remaining bytes that the request may return
 
-	changes     []*change                  // buffered changes in execution order
-	changed     btree.Map[string, *change] // net change of each key
-	changeBytes int64
-	leases      btree.Map[int64, *Lease] // modified leases, with nil for a deleted lease
-	owned       btree.Map[string, int64] // modified numbers of leases, by owner
-	dropped     []run                    // history segments to delete because of a compaction
+	changes        []*change                  // buffered changes in execution order
+	changed        btree.Map[string, *change] // net change of each key
+	changeBytes    int64                      // size of the changed keys and their old and new values
+	oldBytes       int64                      // part of changeBytes that the old values account for
+	rewrittenBytes int                        // see maxRewrittenBytes
+	leases         btree.Map[int64, *Lease]   // modified leases, with nil for a deleted lease
+	owned          btree.Map[string, int64]   // modified numbers of leases, by owner
+	dropped        []run                      // history segments to delete because of a compaction
+	trimmed        *run                       // history segment whose old versions are to be deleted, or nil
 
 	staleAttachments []string // map keys to delete from the index of keys by lease
 }
 
 // change records the old and new version of a modified key. An Entry with Version 0 means that the
 // key does not exist.
-type change struct{ old, new Entry }
+type change struct {
+	old version
+	new Entry
+	// rewrite is true if the value of old is loaded and written into the history. Otherwise the history
+	// gets it from Space.Copy.
+	rewrite bool
+}
 
 func open(r Reader, readBudget, resultBudget int64) *state {
 	s := &state{reader: r, readBudget: readBudget, resultBudget: resultBudget, counters: Counters{Revision: 1, oldest: 1, runFirst: 1}}
+	if heads, ok := r.(HeadReader); ok {
+		s.heads = heads
+	} else {
+		s.heads = wholeRecords{r}
+	}
 	if stored, found := s.get(countersKey); found {
 		s.parseCounters(stored)
 	}
@@ -101,18 +115,18 @@ func (s *state) charge(bytes int) bool {
 
 // hold accounts for an entry that is about to be added to the result of a query, and reports whether
 // the request may continue.
-func (s *state) hold(e Entry) bool {
-	if s.reserve(e.size()) && s.meter != nil && !s.meter.Hold(e) {
+func (s *state) hold(v *version) bool {
+	if s.reserve(v.size()) && s.meter != nil && !s.meter.Hold(len(v.Key), v.valueLen) {
 		s.refuse(ErrTooMuchWork)
 	}
 	return s.refusal == 0
 }
 
 // drop reverses hold.
-func (s *state) drop(e Entry) {
-	s.reserve(-e.size())
+func (s *state) drop(v *version) {
+	s.reserve(-v.size())
 	if s.meter != nil {
-		s.meter.Drop(e)
+		s.meter.Drop(len(v.Key), v.valueLen)
 	}
 }
 
@@ -142,34 +156,10 @@ func (s *state) ascend(from, to string, visit func(key string, value []byte) boo
 // revision returns the current revision, plus one if the request has modified any keys.
 func (s *state) revision() int64 { return s.counters.Revision + int64(min(len(s.changes), 1)) }
 
-// parse decodes a stored version of key. The value of the returned entry aliases stored, so it is
-// valid only until the next read.
-func (s *state) parse(key string, stored []byte) Entry {
-	e := Entry{Key: key}
-	c := codec{data: stored, reading: true}
-	c.version(&e)
-	s.expect(c.done() && e.Version > 0)
-	return e
-}
-
-// load reads the version of key that is stored under mapKey. If there is none, it returns an Entry
-// with Version 0.
-func (s *state) load(key, mapKey string) Entry {
-	if stored, found := s.get(mapKey); found {
-		return s.parse(key, stored)
-	}
-	return Entry{Key: key}
-}
-
 func (e Entry) exists() bool { return e.Version > 0 }
 
-func (e Entry) clone() Entry {
-	e.Value = bytes.Clone(e.Value)
-	return e
-}
-
 // scanStored calls visit for each entry in span, ignoring the request's uncommitted changes.
-func (s *state) scanStored(span Span, visit func(Entry) bool) {
+func (s *state) scanStored(span Span, visit func(version) bool) {
 	if span.End == "" {
 		if e := s.load(span.Key, currentPrefix+span.Key); e.exists() {
 			visit(e)
@@ -177,17 +167,17 @@ func (s *state) scanStored(span Span, visit func(Entry) bool) {
 		return
 	}
 	from, to := span.bounds(currentPrefix, verbatim)
-	s.ascend(from, to, func(key string, stored []byte) bool { return visit(s.parse(key[len(currentPrefix):], stored)) })
+	s.ascendHeads(from, to, func(key string, r Record) bool { return visit(s.parseRecord(key[len(currentPrefix):], r)) })
 }
 
 // scan calls visit for each entry in span, including the request's uncommitted changes.
-func (s *state) scan(span Span, visit func(Entry) bool) {
+func (s *state) scan(span Span, visit func(version) bool) {
 	own := s.changesIn(span)
 	going := true
-	offer := func(e Entry) { going = going && (!e.exists() || visit(e)) }
-	s.scanStored(span, func(stored Entry) bool {
+	offer := func(v version) { going = going && (!v.exists() || visit(v)) }
+	s.scanStored(span, func(stored version) bool {
 		for ; len(own) > 0 && own[0].new.Key < stored.Key; own = own[1:] {
-			offer(own[0].new)
+			offer(versionOf(own[0].new))
 		}
 		if len(own) == 0 || own[0].new.Key != stored.Key {
 			offer(stored)
@@ -195,7 +185,7 @@ func (s *state) scan(span Span, visit func(Entry) bool) {
 		return going
 	})
 	for _, c := range own {
-		offer(c.new)
+		offer(versionOf(c.new))
 	}
 }
 
@@ -208,18 +198,6 @@ func (s *state) changesIn(span Span) (own []*change) {
 		return s.charge(len(key))
 	})
 	return own
-}
-
-// count returns the number of keys in span, including the request's uncommitted changes.
-func (s *state) count(span Span) (n int64) {
-	if from, to := span.bounds(currentPrefix, verbatim); from < to && s.refusal == 0 {
-		n = int64(s.reader.Count(from, to))
-		s.charge(int(n) * countedKeyBytes)
-	}
-	for _, c := range s.changesIn(span) {
-		n += c.addedKeys()
-	}
-	return n
 }
 
 func (c *change) addedKeys() int64 { return min(c.new.Version, 1) - min(c.old.Version, 1) }

@@ -19,11 +19,23 @@ func (s *state) txn(t Txn) Result {
 // holds evaluates a comparison against the state before the request.
 func (s *state) holds(c Compare) bool {
 	holds := c.Field != FieldValue && c.holdsFor(Entry{})
-	s.scanStored(c.Span, func(e Entry) bool {
-		holds = c.holdsFor(e)
+	s.scanStored(c.Span, func(v version) bool {
+		holds = s.holdsForVersion(c, v)
 		return holds
 	})
 	return holds
+}
+
+// holdsForVersion is like Compare.holdsFor. It loads the value only if the result depends on it.
+func (s *state) holdsForVersion(c Compare, v version) bool {
+	switch {
+	case c.Field != FieldValue:
+		return c.holdsFor(v.Entry)
+	case v.valueLen != len(c.Value) && (c.Relation == Equal || c.Relation == NotEqual):
+		return c.Relation == NotEqual
+	default:
+		return c.holdsFor(s.withValue(v).Entry)
+	}
 }
 
 func (c Compare) holdsFor(e Entry) bool {
@@ -46,9 +58,9 @@ func (s *state) put(p Put) (result Result) {
 	if p.Lease != 0 {
 		s.needLease(p.Lease)
 	}
-	old := s.load(p.Key, currentPrefix+p.Key).clone()
+	old := s.load(p.Key, currentPrefix+p.Key)
 	if _, deleted := s.changed.Get(p.Key); deleted {
-		old = Entry{Key: p.Key}
+		old = versionOf(Entry{Key: p.Key})
 	}
 	s.refuse(refuseIf(old.Version == maxVersion && !s.legacy, ErrVersionLimit))
 	revision := s.counters.Revision + 1
@@ -58,44 +70,63 @@ func (s *state) put(p Put) (result Result) {
 		s.refuse(refuseIf(p.IgnoreValue || p.IgnoreLease, ErrKeyNotFound))
 	}
 	if p.IgnoreValue {
+		old = s.withValue(old)
 		e.Value = old.Value
 	}
 	if p.IgnoreLease {
 		e.Lease = old.Lease
 	}
 	s.record(old, e)
-	s.moveBetweenLeases(old, e)
+	s.moveBetweenLeases(&old, e)
 	if p.Previous && old.exists() && s.reserve(old.size()) {
-		result.Entries = []Entry{old}
+		result.Entries = s.entries([]version{old})
 	}
 	return result
 }
 
 func (s *state) deleteRange(d DeleteRange) (result Result) {
 	first := len(s.changes)
-	s.scan(d.Span, func(e Entry) bool { return s.record(e.clone(), Entry{Key: e.Key}) })
+	var previous []version
+	previousBudget := s.resultBudget
+	s.scan(d.Span, func(v version) bool {
+		previousBudget -= v.size()
+		if d.Previous && previousBudget >= 0 {
+			previous = append(previous, v)
+		}
+		return s.record(v, Entry{Key: v.Key})
+	})
 	for _, c := range s.changes[first:] {
-		s.moveBetweenLeases(c.old, c.new)
+		s.moveBetweenLeases(&c.old, c.new)
 		result.Count++
-		if d.Previous && s.reserve(c.old.size()) {
-			result.Entries = append(result.Entries, c.old)
+		if d.Previous {
+			s.reserve(c.old.size())
 		}
 	}
+	result.Entries = s.entries(previous)
 	return result
 }
 
-// record buffers a change and reports whether the request may continue. It retains both values
-// without copying them.
-func (s *state) record(old, new Entry) bool {
+// record buffers a change and reports whether the request may continue. It retains the new value
+// without copying it. The old value counts against MaxChangeBytes only under the legacy rules.
+func (s *state) record(old version, new Entry) bool {
 	s.changeBytes += old.bytes() + int64(len(new.Value))
-	s.refuse(refuseIf(len(s.changes) >= MaxChanges || s.changeBytes > MaxChangeBytes, ErrTooMuchWork))
+	if !s.legacy {
+		s.oldBytes += int64(old.valueLen)
+	}
+	s.refuse(refuseIf(len(s.changes) >= MaxChanges || s.changeBytes-s.oldBytes > MaxChangeBytes, ErrTooMuchWork))
 	if s.refusal != 0 {
 		return false
 	}
-	c := &change{old, new}
+	c := &change{old: old, new: new}
+	c.rewrite = s.legacy || old.recordLen <= MaxPlainBytes && s.rewrittenBytes < maxRewrittenBytes
+	if c.rewrite {
+		s.rewrittenBytes += old.recordLen
+	} else {
+		c.old.forgetValue()
+	}
 	s.changes = append(s.changes, c)
 	if deletion, again := s.changed.Set(new.Key, c); again {
-		s.changed.Set(new.Key, &change{deletion.old, new})
+		s.changed.Set(new.Key, &change{old: deletion.old, new: new})
 	}
 	return true
 }

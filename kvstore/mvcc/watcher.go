@@ -5,8 +5,8 @@ type Event struct {
 	Deleted bool
 	// Entry is the new version of the key. For a deletion, only Key and ModRevision are set.
 	Entry Entry
-	// Previous is the entry that the change replaced. It has Version 0 if the key did not exist, or
-	// if the watcher did not request previous entries.
+	// Previous is the entry that the change replaced. It has Version 0 if the key did not exist, if
+	// the watcher did not request previous entries, or if a Trim has deleted the entry.
 	Previous Entry
 }
 
@@ -90,10 +90,10 @@ type workMeter func(n int64) bool
 func (f workMeter) Work(n int64) bool { return f(n) }
 
 // Hold implements Meter.
-func (workMeter) Hold(Entry) bool { return true }
+func (workMeter) Hold(int, int) bool { return true }
 
 // Drop implements Meter.
-func (workMeter) Drop(Entry) {}
+func (workMeter) Drop(int, int) {}
 
 // NextWithin is like Next for a caller that has a budget and has called Skip itself.
 func (w *Watcher) NextWithin(r Reader, maxBytes int, budget Budget) (Batch, error) {
@@ -147,6 +147,7 @@ func (s *state) readEvents(q Events) Result {
 type storedEvent struct {
 	key      string
 	deleted  bool
+	created  bool // set only in a stored event of type eventCreate
 	revision int64
 }
 
@@ -155,6 +156,7 @@ func (w *Watcher) read(s *state, batch *Batch, maxBytes int64, fits func(bytes i
 	runs := s.runsFrom(w.Cursor + 1)
 	var revision int64 // revision of the last matching event
 	var before Batch   // the batch without the events of that revision
+	var values eventValues
 	refused := false
 	scan := spanScan{s: s, span: w.Span, runs: runs, orders: w.orders, budget: eventsPerBatch}
 	scan.visit = func(e storedEvent) bool {
@@ -168,48 +170,81 @@ func (w *Watcher) read(s *state, batch *Batch, maxBytes int64, fits func(bytes i
 			revision = e.revision
 			before = *batch
 		}
-		event := w.loadEvent(s, e, runs)
-		if s.meter != nil && !s.meter.Hold(event.Entry) {
+		entry, previous := w.loadEvent(s, e, runs)
+		if s.meter != nil && !s.meter.Hold(len(entry.Key), entry.valueLen) {
 			s.refuse(ErrTooMuchWork)
 			return false
 		}
-		maxBytes -= event.Entry.size() + event.Previous.bytes()
-		batch.Bytes += event.Entry.bytes() + event.Previous.bytes() + eventMemory
+		maxBytes -= entry.size() + previous.bytes()
+		batch.Bytes += entry.bytes() + previous.bytes() + eventMemory
 		refused = refused || fits != nil && !fits(batch.Bytes)
 		if !refused {
-			batch.Events = append(batch.Events, event)
+			values.add(entry, len(batch.Events), false)
+			values.add(previous, len(batch.Events), true)
+			batch.Events = append(batch.Events, Event{Deleted: e.deleted, Entry: entry.Entry, Previous: previous.Entry})
 		}
 		return !refused || len(before.Events) == 0 // measure the rest of the first revision
 	}
 	batch.Progress = scan.each(w.Cursor)
-	if !refused {
-		return
+	if refused {
+		if len(before.Events) == 0 {
+			before.Needs = batch.Bytes
+		}
+		clear(batch.Events[len(before.Events):])
+		before.Events = batch.Events[:len(before.Events)]
+		before.Progress = revision - 1
+		*batch = before
 	}
-	if len(before.Events) == 0 {
-		before.Needs = batch.Bytes
+	values.fill(s, batch.Events)
+}
+
+// eventValues lists the values that the events of a batch need, in the order of the events. They are
+// loaded together once the batch is known to fit in memory.
+type eventValues []eventValue
+
+type eventValue struct {
+	version  version
+	event    int  // index in Batch.Events
+	previous bool // whether the value belongs to Event.Previous
+}
+
+func (l *eventValues) add(v version, event int, previous bool) {
+	if v.valueLen > 0 {
+		*l = append(*l, eventValue{v, event, previous})
 	}
-	clear(batch.Events[len(before.Events):])
-	before.Events = batch.Events[:len(before.Events)]
-	before.Progress = revision - 1
-	*batch = before
+}
+
+// fill sets the values of events, which may be a prefix of the events that were added.
+func (l eventValues) fill(s *state, events []Event) {
+	for len(l) > 0 && l[len(l)-1].event >= len(events) {
+		l = l[:len(l)-1]
+	}
+	s.fetch(len(l), func(i int) *version { return &l[i].version })
+	for i := range l {
+		if v := &l[i]; v.previous {
+			events[v.event].Previous = v.version.entry()
+		} else {
+			events[v.event].Entry = v.version.entry()
+		}
+	}
 }
 
 func (w *Watcher) wants(e storedEvent) bool {
 	return e.deleted && !w.NoDelete || !e.deleted && !w.NoPut
 }
 
-// loadEvent builds an Event by loading the new and previous versions of the key. The first history
-// segment in runs must contain e.
-func (w *Watcher) loadEvent(s *state, e storedEvent, runs []run) Event {
-	event := Event{Deleted: e.deleted, Entry: Entry{Key: e.key, ModRevision: e.revision}}
+// loadEvent reads the heads of an event's new and previous versions. The first history segment in runs
+// must contain e.
+func (w *Watcher) loadEvent(s *state, e storedEvent, runs []run) (entry, previous version) {
+	entry = versionOf(Entry{Key: e.key, ModRevision: e.revision})
 	if !e.deleted {
-		event.Entry = s.entryAt(e.key, e.revision, runs).clone()
+		entry = s.entryAt(e.key, e.revision, runs)
 	}
-	if w.Previous && event.Entry.Version != 1 {
-		event.Previous = s.load(e.key, endedKey(runs[0].first, e.key, e.revision)).clone()
-		s.expect(event.Previous.exists())
+	if w.Previous && entry.Version != 1 && e.revision != s.counters.trimmed {
+		previous = s.load(e.key, endedKey(runs[0].first, e.key, e.revision))
+		s.expect(previous.exists())
 	}
-	return event
+	return entry, previous
 }
 
 // eventsPerChunk is the number of events that eachEvent reads ahead. An event with a long key counts
@@ -245,7 +280,7 @@ func (s *state) parseEvent(revision int64, stored []byte) storedEvent {
 	if s.refusal != 0 {
 		return storedEvent{revision: revision}
 	}
-	return storedEvent{string(stored[1:]), stored[0] == eventDelete, revision}
+	return storedEvent{key: string(stored[1:]), deleted: stored[0] == eventDelete, created: stored[0] == eventCreate, revision: revision}
 }
 
 func (e storedEvent) weight() int { return 1 + (1+len(e.key))/entryOverhead }

@@ -68,6 +68,9 @@ func (c *Cache) Stats() CacheStats {
 	return s
 }
 
+// CacheMisses returns the cumulative number of misses of the cache that r reads through.
+func (r *Root) CacheMisses() uint64 { return r.f.cache.Stats().Misses }
+
 // newTree returns an ID that distinguishes the pages of one Tree from those of other trees that
 // share the cache.
 func (c *Cache) newTree() uint64 { return uint64(c.trees.Add(1)) % treeIDs }

@@ -10,6 +10,7 @@
 package revisions
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -31,6 +32,7 @@ type state map[string]mvcc.Entry
 // unversioned holds the state that can change without creating a revision.
 type unversioned struct {
 	compacted, clock, grants int64
+	trimmed                  int64 // revision up to which events may have lost their previous entries
 	// leases holds the leases by ID. Their Keys and Bytes fields are not stored, but computed on
 	// demand.
 	leases map[int64]mvcc.Lease
@@ -96,7 +98,15 @@ func (m *Model) ApplyAs(c Caller, request mvcc.Request) mvcc.Result {
 }
 
 // Agree reports whether two results are equal. Empty slices and nil slices are considered equal.
-func Agree(a, b mvcc.Result) bool { return Format(a) == Format(b) }
+func Agree(a, b mvcc.Result) bool {
+	return a.Refusal == b.Refusal && a.Revision == b.Revision && a.Count == b.Count && a.More == b.More && a.Succeeded == b.Succeeded &&
+		slices.EqualFunc(a.Entries, b.Entries, sameEntry) && slices.EqualFunc(a.Results, b.Results, Agree) && slices.Equal(a.Leases, b.Leases)
+}
+
+func sameEntry(a, b mvcc.Entry) bool {
+	return a.Key == b.Key && bytes.Equal(a.Value, b.Value) && a.CreateRevision == b.CreateRevision && a.ModRevision == b.ModRevision &&
+		a.Version == b.Version && a.Lease == b.Lease
+}
 
 // Format returns the type and all fields of a request, result or event as text.
 func Format(v any) string { return fmt.Sprintf("%T%+v", v, v) }
@@ -137,6 +147,10 @@ func (s *step) do(request mvcc.Request) (result mvcc.Result) {
 		s.require(r.Revision > s.compacted || r.Revision == 0 && s.compacted == 0, mvcc.ErrCompacted)
 		s.require(r.Revision <= s.before.Revision(), mvcc.ErrFutureRevision)
 		s.compacted = r.Revision
+	case mvcc.Trim:
+		if r.Revision == s.compacted {
+			s.trimmed = r.Revision
+		}
 	case mvcc.Purge:
 		s.purged = r.Revision == s.compacted && r.Revision == s.before.Revision()
 		if s.purged {

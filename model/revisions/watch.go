@@ -2,6 +2,7 @@ package revisions
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
@@ -31,10 +32,20 @@ func (t *WatchChecker) CheckBatch(m *Model, b mvcc.Batch) error {
 		return fmt.Errorf("received progress %d, which is below its cursor %d", b.Progress, cursor)
 	}
 	t.Watcher.Cursor = max(cursor, b.Progress)
-	if want := t.between(m, cursor, b.Progress); Format(want) != Format(b.Events) {
+	want := t.between(m, cursor, b.Progress)
+	for i := range min(len(want), len(b.Events)) {
+		if want[i].Entry.ModRevision <= m.trimmed && b.Events[i].Previous.Version == 0 {
+			want[i].Previous = mvcc.Entry{}
+		}
+	}
+	if !slices.EqualFunc(want, b.Events, sameEvent) {
 		return fmt.Errorf("received wrong events for revisions (%d, %d]: got %+v, want %+v", cursor, b.Progress, b.Events, want)
 	}
 	return nil
+}
+
+func sameEvent(a, b mvcc.Event) bool {
+	return a.Deleted == b.Deleted && sameEntry(a.Entry, b.Entry) && sameEntry(a.Previous, b.Previous)
 }
 
 func (t *WatchChecker) between(m *Model, after, through int64) (events []mvcc.Event) {

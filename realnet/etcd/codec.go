@@ -125,10 +125,10 @@ const (
 )
 
 // entryMemory returns the most memory that an entry needs on its way from the store to gRPC.
-func entryMemory(e mvcc.Entry) int64 {
-	memory := entryBytes + 2*len(e.Key) + len(e.Value)
-	if len(e.Value) < minSharedBytes {
-		memory += len(e.Value)
+func entryMemory(keyBytes, valueBytes int) int64 {
+	memory := entryBytes + 2*keyBytes + valueBytes
+	if valueBytes < minSharedBytes {
+		memory += valueBytes
 	}
 	return int64(memory)
 }
@@ -136,7 +136,7 @@ func entryMemory(e mvcc.Entry) int64 {
 // resultMemory is like entryMemory for a whole result.
 func resultMemory(r mvcc.Result) (memory int64) {
 	for _, e := range r.Entries {
-		memory += entryMemory(e)
+		memory += entryMemory(len(e.Key), len(e.Value))
 	}
 	for _, nested := range r.Results {
 		memory += stepBytes + resultMemory(nested)

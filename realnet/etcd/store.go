@@ -95,10 +95,12 @@ func (s *Server) read(ctx context.Context, serializable bool, attempt func(*kvst
 type meter struct{ *guard.Meter }
 
 // Hold implements mvcc.Meter.
-func (m meter) Hold(e mvcc.Entry) bool { return m.Meter.Hold(entryMemory(e)) }
+func (m meter) Hold(keyBytes, valueBytes int) bool {
+	return m.Meter.Hold(entryMemory(keyBytes, valueBytes))
+}
 
 // Drop implements mvcc.Meter.
-func (m meter) Drop(e mvcc.Entry) { m.Meter.Hold(-entryMemory(e)) }
+func (m meter) Drop(keyBytes, valueBytes int) { m.Meter.Hold(-entryMemory(keyBytes, valueBytes)) }
 
 // resultOverhead returns the memory that the result of a request needs apart from its entries.
 func resultOverhead(request mvcc.Request) int64 {

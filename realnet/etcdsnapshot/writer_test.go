@@ -6,48 +6,19 @@ import (
 	"fmt"
 	"os"
 	"reflect"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"github.com/tidwall/btree"
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/mvcctest"
 )
 
 // writerSpace implements mvcc.Space in memory.
-type writerSpace struct {
-	btree.Map[string, []byte]
-	err error
-}
-
-func (s *writerSpace) Set(key string, value []byte) { s.Map.Set(key, value) }
-func (s *writerSpace) Delete(key string)            { s.Map.Delete(key) }
-func (s *writerSpace) Err() error                   { return s.err }
-func (s *writerSpace) Legacy() bool                 { return false }
-
-func (s *writerSpace) Ascend(from, to string, visit func(string, []byte) bool) {
-	s.Map.Ascend(from, func(key string, value []byte) bool { return key < to && visit(key, value) })
-}
-
-func (s *writerSpace) Count(from, to string) (n int) {
-	s.Ascend(from, to, func(string, []byte) bool {
-		n++
-		return true
-	})
-	return n
-}
-
-func (s *writerSpace) DeletePrefix(prefix string) {
-	for _, key := range s.Keys() {
-		if strings.HasPrefix(key, prefix) {
-			s.Delete(key)
-		}
-	}
-}
+type writerSpace struct{ mvcctest.Space }
 
 func (s *writerSpace) execute(t *testing.T, r mvcc.Request) mvcc.Result {
 	result := mvcc.Execute(s, mvcc.Encode(r))
@@ -216,9 +187,9 @@ func TestWriter_RefusesAnIncompleteKeySpace(t *testing.T) {
 	_, err := (&writerScratch{t: t}).write(space)
 	require.ErrorIs(t, err, mvcc.ErrRestoring)
 
-	unreadable := &writerSpace{err: errors.New("the checkpoint was withdrawn")}
+	unreadable := &writerSpace{mvcctest.Space{Failure: errors.New("the checkpoint was withdrawn")}}
 	_, err = (&writerScratch{t: t}).write(unreadable)
-	require.ErrorIs(t, err, unreadable.err)
+	require.ErrorIs(t, err, unreadable.Failure)
 }
 
 func TestWriter_ClosesItsFilesWhereverTheSpaceRunsOut(t *testing.T) {

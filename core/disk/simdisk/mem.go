@@ -34,6 +34,7 @@ type Counters struct {
 	Mutations    int // operations that can modify the disk, as counted by FailAfter
 	Reads        int // file reads that returned data
 	Syncs        int // file and directory syncs
+	BytesRead    int64
 	BytesWritten int64
 	Full         int // operations that failed because the disk was full
 	Removed      int // files removed
@@ -379,6 +380,7 @@ func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 		f.m.hideStale(f.n, p[:n], off)
 	}
 	f.m.counters.Reads++
+	f.m.counters.BytesRead += int64(n)
 	if f.m.faults.shouldMisread(f.n, off, off+int64(n)) {
 		f.m.faults.misread(f.n, p[:n], off)
 	}

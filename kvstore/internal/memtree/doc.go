@@ -23,4 +23,5 @@
 //	node.go      nodes, copy-on-write and splits
 //	map.go       reads and writes
 //	iterator.go  iteration in both directions
+//	sum.go       sums over key ranges
 package memtree

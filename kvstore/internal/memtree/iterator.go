@@ -46,7 +46,7 @@ func (it *Iterator[V]) Seek(key string) bool {
 		it.enter(it.node.childFor(key))
 	}
 	it.index, _ = it.node.keys.search(key)
-	return it.index < it.node.size || it.leaveLeaf(up)
+	return it.index < len(it.node.values) || it.leaveLeaf(up)
 }
 
 // Last moves to the last key.
@@ -105,7 +105,7 @@ func (it *Iterator[V]) enterLeaf(direction int) {
 	for !it.node.leaf() {
 		it.enter(begin(len(it.node.children)))
 	}
-	it.index = begin(it.node.size)
+	it.index = begin(len(it.node.values))
 }
 
 // enter descends to the given child of the current node.

@@ -19,7 +19,7 @@ func (m *Map[V]) Len() int {
 	if m.root == nil {
 		return 0
 	}
-	return m.root.size
+	return int(m.root.size)
 }
 
 // Get returns the value for key, and reports whether the key exists.
@@ -47,8 +47,8 @@ func (m *Map[V]) GetAt(index int) (key string, value V, found bool) {
 	n := m.root
 	for !n.leaf() {
 		i := 0
-		for ; index >= n.children[i].size; i++ {
-			index -= n.children[i].size
+		for ; index >= int(n.children[i].size); i++ {
+			index -= int(n.children[i].size)
 		}
 		n = n.children[i]
 	}

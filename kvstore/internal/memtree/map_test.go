@@ -60,6 +60,20 @@ func (m *modelled) checkWalks(t *rapid.T) {
 	}
 }
 
+func weight(value int) int { return value%3 - 1 }
+
+func (m *modelled) checkSum(t *rapid.T, from, to string) {
+	first, _ := m.find(from)
+	end, _ := m.find(to)
+	want := 0
+	for _, p := range m.want[first:max(first, end)] {
+		want += weight(p.value)
+	}
+	if got := m.Sum(from, to, weight); got != want {
+		t.Fatalf("Sum(%q, %q) = %d, not %d", from, to, got, want)
+	}
+}
+
 // checkAround reads a key in every way, and walks to and fro from there.
 func (m *modelled) checkAround(t *rapid.T, key string, rng *rand.Rand) {
 	i, found := m.find(key)
@@ -69,6 +83,7 @@ func (m *modelled) checkAround(t *rapid.T, key string, rng *rand.Rand) {
 	if k, value, ok := m.GetAt(i); ok != (i < len(m.want)) || ok && m.want[i] != (pair{k, value}) {
 		t.Fatalf("GetAt(%d) = %q, %d, %t", i, k, value, ok)
 	}
+	m.checkSum(t, key, randomKey(rng))
 	it := m.Iterator()
 	ok := it.Seek(key)
 	for range 8 {
@@ -148,4 +163,22 @@ func TestMap_MemoryPerKeyIsBounded(t *testing.T) {
 	}
 	runtime.ReadMemStats(&after)
 	require.Less(t, int(after.TotalAlloc-before.TotalAlloc)/m.Len(), 80)
+}
+
+func TestSum_VisitsFewEntriesAfterAWrite(t *testing.T) {
+	var m Map[int]
+	for i := range 10_000 {
+		m.Set(fmt.Sprintf("%05d", i), 1)
+	}
+	visited := 0
+	count := func(value int) int {
+		visited++
+		return value
+	}
+	require.Equal(t, 9000, m.Sum("00500", "09500", count))
+	m.Clone()
+	m.Set("05000", -1)
+	visited = 0
+	require.Equal(t, 8998, m.Sum("00500", "09500", count))
+	require.LessOrEqual(t, visited, 3*maxKeys)
 }

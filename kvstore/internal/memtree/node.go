@@ -1,6 +1,9 @@
 package memtree
 
-import "slices"
+import (
+	"slices"
+	"sync/atomic"
+)
 
 // owner is the copy-on-write token of a Map, and is replaced after each Clone. A node that carries
 // the Map's current owner is not shared, so the Map may modify it in place. The byte field gives
@@ -14,8 +17,10 @@ type node[V any] struct {
 	keys     *keys
 	children []*node[V] // nil in a leaf
 	values   []V
-	size     int // number of entries in the subtree
-	owner    *owner
+	size     int32 // number of entries in the subtree
+	// cachedSum is twice the total weight of the subtree plus one, or 0 if it is unknown (see Map.Sum).
+	cachedSum atomic.Int32
+	owner     *owner
 }
 
 // newLeaf returns a leaf that holds a copy of values. The node and its value array share a single
@@ -27,13 +32,13 @@ func newLeaf[V any](o *owner, k *keys, values []V) *node[V] {
 	})
 	n.keys = k
 	n.values = append(n.array[:0], values...)
-	n.size = len(values)
+	n.size = int32(len(values))
 	n.owner = o
 	return &n.node
 }
 
 // newInner is like newLeaf, but returns an inner node.
-func newInner[V any](o *owner, k *keys, children []*node[V], size int) *node[V] {
+func newInner[V any](o *owner, k *keys, children []*node[V], size int32) *node[V] {
 	n := new(struct {
 		node[V]
 		array [maxKeys + 1]*node[V]
@@ -92,6 +97,7 @@ func (n *node[V]) ownKeys() *keys {
 // slot implements Map.Slot for the subtree of n, which must not be full. It splits full nodes on
 // the way down, so that a split never has to propagate upwards.
 func (n *node[V]) slot(key string, keep func(string) string) (value *V, added bool) {
+	n.forgetSum()
 	if n.leaf() {
 		return n.slotInLeaf(key, keep)
 	}
@@ -122,6 +128,7 @@ func (n *node[V]) slotInLeaf(key string, keep func(string) string) (value *V, ad
 func (n *node[V]) splitChild(i int) {
 	const half = maxKeys / 2
 	left := n.ownChild(i)
+	left.forgetSum()
 	upper := new(*left.ownKeys())
 	n.ownKeys().insert(i, upper.whole[half])
 	left.keys.keepOnly(0, half)
@@ -139,7 +146,7 @@ func (n *node[V]) splitChild(i int) {
 	n.children = slices.Insert(n.children, i+1, right)
 }
 
-func sizeOf[V any](nodes []*node[V]) (size int) {
+func sizeOf[V any](nodes []*node[V]) (size int32) {
 	for _, n := range nodes {
 		size += n.size
 	}
@@ -148,15 +155,16 @@ func sizeOf[V any](nodes []*node[V]) (size int) {
 
 // remove implements Map.Remove for the subtree of n. It returns the number of entries removed.
 func (n *node[V]) remove(from string, count int) (removed int) {
+	n.forgetSum()
 	if n.leaf() {
 		i, _ := n.keys.search(from)
-		removed = min(count, n.size-i)
+		removed = min(count, len(n.values)-i)
 		n.ownKeys().remove(i, i+removed)
 		n.values = slices.Delete(n.values, i, i+removed)
 	} else {
 		removed = n.removeFromChildren(from, count)
 	}
-	n.size -= removed
+	n.size -= int32(removed)
 	return removed
 }
 

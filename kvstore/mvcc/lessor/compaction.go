@@ -38,12 +38,14 @@ const stepsPerAge = 8
 // change of master therefore does not delay compaction, but a process restart does.
 type compaction struct {
 	Retention
-	ages       []revisionAge // creation times of the uncompacted revisions, oldest first
-	sizeTarget int64         // revision at which to compact to meet Retention.Bytes, or 0
-	spaceLimit int64         // bytes of history for which every voter has space, or 0 for no limit
-	mayPurge   bool          // whether every node can execute mvcc.Purge
-	revision   int64         // newest revision observed
-	revisionAt core.Time     // time at which revision was observed
+	ages        []revisionAge // creation times of the uncompacted revisions, oldest first
+	sizeTarget  int64         // revision at which to compact to meet Retention.Bytes, or 0
+	spaceLimit  int64         // bytes of history for which every voter has space, or 0 for no limit
+	mayPurge    bool          // whether every node can execute mvcc.Purge
+	revision    int64         // newest revision observed
+	revisionAt  core.Time     // time at which revision was observed
+	compacted   int64         // newest compacted revision observed
+	compactedAt core.Time     // time at which compacted was observed
 }
 
 // revisionAge records an upper bound on the time at which a revision was created.
@@ -57,6 +59,10 @@ func (c *compaction) observe(now core.Time, n mvcc.Counters, sizeTarget int64) {
 	if n.Revision != c.revision {
 		c.revision = n.Revision
 		c.revisionAt = now
+	}
+	if n.Compacted != c.compacted {
+		c.compacted = n.Compacted
+		c.compactedAt = now
 	}
 	for len(c.ages) > 0 && c.ages[0].revision <= n.Compacted || len(c.ages) > 1 && now >= c.tooOldAt(1) {
 		c.ages = c.ages[1:]
@@ -93,6 +99,23 @@ func (c *compaction) purgeDue(n *mvcc.Counters) core.Time {
 		return core.Never
 	}
 	return later(c.revisionAt, purgeAfter)
+}
+
+const (
+	// trimAfter is how long running watchers have to read the events up to the compacted revision
+	// before the old versions in their history segment are deleted.
+	trimAfter = 5 * time.Second
+	// minTrimmedBytes is the size below which those versions are left for the next compaction.
+	minTrimmedBytes = 16 << 10
+)
+
+// trimDue returns the time at which to propose an mvcc.Trim. It does not depend on the retention
+// settings, because it only completes a compaction that has already happened.
+func (c *compaction) trimDue(n *mvcc.Counters) core.Time {
+	if n.ObsoleteBytes < minTrimmedBytes {
+		return core.Never
+	}
+	return later(c.compactedAt, trimAfter)
 }
 
 // due returns the time at which the next compaction is needed.

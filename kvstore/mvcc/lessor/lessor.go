@@ -136,7 +136,7 @@ func (le *Lessor) Due() core.Time {
 	if le.mustEnable() {
 		return 0
 	}
-	return min(le.leases.due(), le.compaction.due(&le.counters), le.compaction.purgeDue(&le.counters))
+	return min(le.leases.due(), le.compaction.due(&le.counters), le.compaction.purgeDue(&le.counters), le.compaction.trimDue(&le.counters))
 }
 
 // Updates implements core.LeaderTasks.
@@ -153,6 +153,9 @@ func (le *Lessor) Updates(now core.Time) (updates [][]byte) {
 	}
 	if now >= le.compaction.purgeDue(&le.counters) {
 		requests = append(requests, mvcc.Purge{Revision: le.counters.Revision})
+	}
+	if now >= le.compaction.trimDue(&le.counters) {
+		requests = append(requests, mvcc.Trim{Revision: le.counters.Compacted})
 	}
 	for _, r := range requests {
 		updates = append(updates, command.Encode(command.MVCCUpdate{Request: mvcc.Encode(r), Ballot: BallotBytes(le.ballot)}))

@@ -1,49 +1,23 @@
 package locks
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"github.com/tidwall/btree"
 
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/mvcctest"
 )
 
 // space is an mvcc.Space in memory, and an mvcc.Meter without limits.
 type space struct {
-	t       *testing.T
-	entries btree.Map[string, []byte]
+	t *testing.T
+	mvcctest.Space
 }
 
-func (s *space) Get(key string) ([]byte, bool) { return s.entries.Get(key) }
-func (s *space) Set(key string, value []byte)  { s.entries.Set(key, value) }
-func (s *space) Delete(key string)             { s.entries.Delete(key) }
-func (s *space) Err() error                    { return nil }
-func (s *space) Legacy() bool                  { return false }
-func (s *space) Work(int64) bool               { return true }
-func (s *space) Hold(mvcc.Entry) bool          { return true }
-func (s *space) Drop(mvcc.Entry)               {}
-
-func (s *space) Ascend(from, to string, visit func(string, []byte) bool) {
-	s.entries.Ascend(from, func(key string, value []byte) bool { return key < to && visit(key, value) })
-}
-
-func (s *space) Count(from, to string) (n int) {
-	s.Ascend(from, to, func(string, []byte) bool {
-		n++
-		return true
-	})
-	return n
-}
-
-func (s *space) DeletePrefix(prefix string) {
-	for _, key := range s.entries.Keys() {
-		if strings.HasPrefix(key, prefix) {
-			s.Delete(key)
-		}
-	}
-}
+func (s *space) Work(int64) bool    { return true }
+func (s *space) Hold(int, int) bool { return true }
+func (s *space) Drop(int, int)      {}
 
 // newSpace returns a key space with the leases 1 to 3.
 func newSpace(t *testing.T) *space {

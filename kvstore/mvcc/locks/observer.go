@@ -57,7 +57,7 @@ func (o Observer) Next(r mvcc.Reader, meter mvcc.Meter) (Observer, Observation, 
 	if event.Deleted {
 		return o.lookUp(r, meter)
 	}
-	if !meter.Hold(event.Entry) {
+	if !meter.Hold(len(event.Entry.Key), len(event.Entry.Value)) {
 		return o, Observation{}, mvcc.ErrTooMuchWork
 	}
 	return o.follow(event.Entry, event.Entry.ModRevision)

@@ -2,6 +2,7 @@
 package mvcctest
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -116,6 +117,10 @@ func (g *Generator) put() mvcc.Put {
 	p := mvcc.Put{Key: g.key(), Previous: g.oneIn(2), IgnoreValue: g.oneIn(12), IgnoreLease: g.oneIn(12)}
 	if !p.IgnoreValue && !g.oneIn(8) {
 		p.Value = fmt.Appendf(nil, "%d.%s.%d", g.Below(10), g.Name, g.values)
+		if g.oneIn(4) {
+			// The sizes lie on both sides of the limits for inline entries and for plain records.
+			p.Value = bytes.Repeat(p.Value, (mvcc.MaxPlainBytes-40+g.Below(1<<g.Below(12)))/len(p.Value)+1)
+		}
 	}
 	if !p.IgnoreLease && g.oneIn(3) {
 		p.Lease = g.lease()

@@ -53,6 +53,43 @@ func TestDifferential_RandomCallsMatchEtcd(t *testing.T) {
 	}
 }
 
+// TestDifferential_PagedListsMatchEtcd reads lists page by page at the revision of their first page,
+// while keys are created, updated and deleted between the pages.
+func TestDifferential_PagedListsMatchEtcd(t *testing.T) {
+	d := &differential{t: t, ours: dialAlone(t, arakoon), theirs: dialAlone(t, realEtcd), seen: map[string]int{}}
+	d.generator = callGenerator{Rand: rand.New(rand.NewPCG(harness.Seed(t), 1)), revision: 1}
+	g := &d.generator
+	for range 150 {
+		d.exchange(g.podUpdate())
+	}
+	compacted := int64(1)
+	pages := 0
+	for range 30 {
+		revision := pick(g, g.revision, compacted, compacted+g.Int64N(g.revision-compacted+1))
+		prefix := pick(g, "/pods/", "/pods/1/", "/pods/3/")
+		request := &pb.RangeRequest{Key: []byte(prefix), RangeEnd: []byte(prefix + "~"), Revision: revision,
+			Limit: pick[int64](g, 7, 30, 100), KeysOnly: g.oneIn(4)}
+		for more := true; more; pages++ {
+			for range 3 {
+				d.exchange(g.podUpdate())
+			}
+			if revision > compacted && g.oneIn(10) {
+				compacted += 1 + g.Int64N(revision-compacted)
+				d.exchange(&pb.CompactionRequest{Revision: compacted, Physical: true})
+			}
+			d.exchange(&pb.RangeRequest{Key: request.Key, RangeEnd: request.RangeEnd, Revision: revision, CountOnly: true})
+			result := d.exchange(request).theirs
+			require.Empty(t, result.err)
+			page := result.messages[0].(*pb.RangeResponse)
+			more = page.More
+			if more {
+				request.Key = append(slices.Clone(page.Kvs[len(page.Kvs)-1].Key), 0)
+			}
+		}
+	}
+	t.Logf("compared %d pages and counts in %d revisions", pages, g.revision)
+}
+
 // differential holds the state of the differential test.
 type differential struct {
 	t            *testing.T

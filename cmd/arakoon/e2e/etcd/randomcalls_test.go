@@ -4,6 +4,7 @@ package etcd
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -89,6 +90,21 @@ func (g *callGenerator) call() any {
 	default:
 		return g.watchScript()
 	}
+}
+
+// podUpdate returns an update of up to 400 keys, most of which have large values.
+func (g *callGenerator) podUpdate() any {
+	key := func(n int) []byte { return fmt.Appendf(nil, "/pods/%d/%02d", n/100, n%100) }
+	first := g.IntN(400)
+	if g.oneIn(4) {
+		return &pb.DeleteRangeRequest{Key: key(first), RangeEnd: pick(g, nil, key(first+g.IntN(20))), PrevKv: g.oneIn(4)}
+	}
+	t := &pb.TxnRequest{}
+	for i := range 1 + g.IntN(8) {
+		value := bytes.Repeat([]byte{byte(g.IntN(256))}, pick(g, 10, 1200+g.IntN(150), 2000+g.IntN(2000), g.IntN(20_000)))
+		t.Success = append(t.Success, operation(&pb.PutRequest{Key: key((first + 37*i) % 400), Value: value, PrevKv: g.oneIn(4)}))
+	}
+	return t
 }
 
 func (g *callGenerator) rangeRequest() *pb.RangeRequest {

@@ -3,46 +3,18 @@ package keyspace
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/mvcctest"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
 // memory implements mvcc.Space.
-type memory map[string][]byte
-
-func (m memory) Get(key string) ([]byte, bool) { return m[key], m[key] != nil }
-func (m memory) Set(key string, value []byte)  { m[key] = append([]byte{}, value...) }
-func (m memory) Delete(key string)             { delete(m, key) }
-func (m memory) Err() error                    { return nil }
-func (m memory) Legacy() bool                  { return false }
-
-func (m memory) DeletePrefix(prefix string) {
-	maps.DeleteFunc(m, func(key string, _ []byte) bool { return strings.HasPrefix(key, prefix) })
-}
-
-func (m memory) Ascend(from, to string, visit func(string, []byte) bool) {
-	for _, key := range slices.Sorted(maps.Keys(m)) {
-		if from <= key && key < to && !visit(key, m[key]) {
-			return
-		}
-	}
-}
-
-func (m memory) Count(from, to string) (n int) {
-	m.Ascend(from, to, func(string, []byte) bool {
-		n++
-		return true
-	})
-	return n
-}
+type memory struct{ *mvcctest.Space }
 
 func (m memory) query(_ context.Context, request mvcc.Request) (mvcc.Result, error) {
 	decoded, err := mvcc.Decode(mvcc.Encode(request))
@@ -58,7 +30,7 @@ func (m memory) execute(t *testing.T, request mvcc.Request) int64 {
 
 // twoPages returns a key space whose listing takes two pages.
 func twoPages(t *testing.T) memory {
-	m := memory{}
+	m := memory{&mvcctest.Space{}}
 	for i := range firstPage + 1 {
 		m.execute(t, mvcc.Put{Key: fmt.Sprintf("k%03d", i)})
 	}
