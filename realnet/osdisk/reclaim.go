@@ -11,7 +11,7 @@ import (
 
 // A file system frees all blocks of a file when its last name and its last descriptor are gone. For a
 // file of many gigabytes, that can delay every sync on the disk for seconds. Remove and Rename therefore
-// keep a large file open while it loses its name, and a goroutine then truncates it in steps. If the
+// keep a large file open while it loses its name, and then truncate it in steps, in the background. If the
 // process exits first, the file system frees the rest.
 
 const (
@@ -35,15 +35,15 @@ const (
 // reclaimer frees removed files, one step at a time. It is safe for concurrent use.
 type reclaimer struct {
 	plenty uint64 // plentyBytes, except in tests
-	// start runs the function that frees the files. Tests replace it in order to take single steps.
-	start func(run func())
+	// after calls f on another goroutine after the delay. Tests replace it in order to take single steps.
+	after func(delay time.Duration, f func())
 
 	mu    sync.Mutex
-	files []*removedFile // oldest first; run is active unless this is empty
+	files []*removedFile // oldest first; a step is scheduled unless this is empty
 }
 
 // processReclaimer serves all Disks, because their directories usually share a file system.
-var processReclaimer = &reclaimer{plenty: plentyBytes, start: func(run func()) { go run() }}
+var processReclaimer = &reclaimer{plenty: plentyBytes, after: func(delay time.Duration, f func()) { time.AfterFunc(delay, f) }}
 
 // removedFile is an open file that has lost its name.
 type removedFile struct {
@@ -106,7 +106,7 @@ func (r *reclaimer) add(file *removedFile) {
 	defer r.mu.Unlock()
 	r.files = append(r.files, file)
 	if len(r.files) == 1 {
-		r.start(r.run)
+		r.after(reclaimDelay, r.run)
 	}
 }
 
@@ -139,13 +139,10 @@ func (f *removedFile) checkUnused() bool {
 	return f.unused
 }
 
+// run takes one step and schedules the next.
 func (r *reclaimer) run() {
-	for {
-		pause, more := r.step(time.Now())
-		if !more {
-			return
-		}
-		time.Sleep(pause)
+	if pause, more := r.step(time.Now()); more {
+		r.after(pause, r.run)
 	}
 }
 

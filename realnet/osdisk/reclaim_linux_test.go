@@ -24,7 +24,7 @@ type steppedDisk struct {
 
 func newSteppedDisk(t *testing.T) steppedDisk {
 	d := steppedDisk{Disk: open(t), t: t}
-	d.reclaimer = &reclaimer{start: func(func()) {}}
+	d.reclaimer = &reclaimer{after: func(time.Duration, func()) {}}
 	d.path = filepath.Join(d.root, "large")
 	f, err := d.Create("large")
 	require.NoError(t, err)
@@ -141,16 +141,12 @@ func TestReclaim_PendingSpaceCountsAsFree(t *testing.T) {
 
 func TestReclaim_FinishesInTheBackground(t *testing.T) {
 	d := newSteppedDisk(t)
-	finished := make(chan struct{})
-	d.reclaimer.start = func(run func()) {
-		go func() {
-			defer close(finished)
-			run()
-		}()
-	}
+	d.reclaimer.after = processReclaimer.after
 	require.NoError(t, d.Remove("large"))
-	_, err := d.Free()
-	require.NoError(t, err)
-	<-finished
-	require.Empty(t, d.reclaimer.files)
+	require.Eventually(t, func() bool {
+		_, _ = d.Free() // for the race detector
+		d.reclaimer.mu.Lock()
+		defer d.reclaimer.mu.Unlock()
+		return len(d.reclaimer.files) == 0
+	}, time.Minute, 10*time.Millisecond)
 }
