@@ -271,7 +271,7 @@ func (s *Store) CheckpointBytes() int64 {
 		return 0
 	}
 	st := s.owner.file.tree.Stats()
-	return int64(st.Pages-st.FreePages) * pageBytes
+	return int64(st.Pages-st.FreePages-st.SparsePages) * pageBytes
 }
 
 // FileBytes implements core.StateMachine.

@@ -23,9 +23,14 @@ const maxPause = 50 * time.Millisecond
 // The cooldown lasts cooldownFactor times as long as the checkpoint took, up to maxCooldown. After
 // startup it lasts maxCooldown, because the previous load may resume. Low disk space or a Shrink
 // request ends it early.
+//
+// Under a heavy load, the next checkpoint always begins before the cooldown ends. There is therefore
+// no cooldown while most of the file, and at least minUnusedBytes, is unused. That is more than the
+// next checkpoints can reuse.
 const (
 	cooldownFactor = 4
 	maxCooldown    = time.Minute
+	minUnusedBytes = 512 << 20
 )
 
 // checkpointer schedules the state machine's checkpoints. Each checkpoint is written in small jobs,
@@ -185,7 +190,7 @@ func (r *Replica) startSlice(now core.Time) {
 	if now < r.sliceDue() {
 		return
 	}
-	if c.immutable == 0 && now < c.cooldownUntil {
+	if c.immutable == 0 && now < c.cooldownUntil && !r.storeIsMostlyUnused() {
 		c.nextSliceAt = c.cooldownUntil
 		return
 	}
@@ -208,6 +213,11 @@ func (r *Replica) startSlice(now core.Time) {
 		c.startedAt = now
 	}
 	r.startJob(JobCheckpoint, s.Run, func(now core.Time) { r.finishSlice(now, s) })
+}
+
+func (r *Replica) storeIsMostlyUnused() bool {
+	used := r.sm.CheckpointBytes()
+	return r.sm.FileBytes()-used > max(used, minUnusedBytes)
 }
 
 // finishSlice processes the result of a checkpoint or compaction job. If the disk was full, it

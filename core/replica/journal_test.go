@@ -15,8 +15,9 @@ import (
 // journal is a state machine that remembers what was applied; its checkpoints are
 // two files that take turns.
 type journal struct {
-	chores int // slices that change nothing
-	parts  int // slices of the next checkpoint before the one that writes; each frees memory
+	unused int64 // free space in the store file
+	chores int   // slices that change nothing
+	parts  int   // slices of the next checkpoint before the one that writes; each frees memory
 	d      disk.Disk
 	freeze int // updates between freeze points; 0: none
 	needs  int64
@@ -357,7 +358,7 @@ func (j *journal) Reset(label string) error {
 	return nil
 }
 
-func (j *journal) FileBytes() int64 { return j.size }
+func (j *journal) FileBytes() int64 { return j.size + j.unused }
 
 func (j *journal) Discard() error {
 	j.kept, j.frozen, j.slots = kept{Serial: j.Serial}, nil, [2]kept{}

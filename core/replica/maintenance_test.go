@@ -584,6 +584,24 @@ func TestReplica_TheMasterKnowsHowFarAllNodesAre(t *testing.T) {
 	require.Len(t, b.status(m).Protocol.LastKnown, 3)
 }
 
+func TestReplica_OnlyAMostlyUnusedStoreShrinksDuringTheCooldown(t *testing.T) {
+	for _, c := range []struct {
+		used, unused int64
+		shrinks      bool
+	}{
+		{used: 1 << 30, unused: 2 << 30, shrinks: true},
+		{used: 3 << 30, unused: 2 << 30},
+		{used: 1 << 20, unused: 100 << 20},
+	} {
+		b := newBench(t, 1)
+		b.sms[0].size = c.used
+		b.sms[0].unused = c.unused
+		b.sms[0].chores = 3
+		b.pass(maxCooldown / 10)
+		require.Equal(t, c.shrinks, b.sms[0].chores == 0, "%+v", c)
+	}
+}
+
 func TestReplica_AShrinkCompletesWhenTheStoreHasNoMoreToDo(t *testing.T) {
 	b := newBench(t, 1)
 	b.write(b.elect(), 0, 3)

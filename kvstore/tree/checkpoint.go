@@ -168,7 +168,9 @@ func (c *Checkpoint) writeRoot() error {
 }
 
 func (c *Checkpoint) freeStep() (bool, error) {
-	if len(c.freeList.toFree) == 0 || c.freedPages >= freeBudget {
+	// The budget grows with the edits. Otherwise a heavy load could delete data faster than the
+	// checkpoints free it.
+	if len(c.freeList.toFree) == 0 || uint64(c.freedPages) >= freeBudget+2*c.totalEdits {
 		return true, nil
 	}
 	n, err := c.merge.freeNext()

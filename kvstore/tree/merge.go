@@ -372,7 +372,7 @@ func (m *merge) remove(edited bool) error {
 	digest, m.builder.scratch = e.entryDigest(m.builder.scratch)
 	m.builder.leaf.sum = m.builder.leaf.sum.Sub(digest)
 	if edited && m.inSecond && m.builder.packed && e.form != formInline && e.form != formLong {
-		m.removed.add(m.edit.Key, e)
+		m.removed.add(m.edit.Key, &e)
 		return nil
 	}
 	return m.freeValue(&e)

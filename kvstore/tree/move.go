@@ -1,9 +1,6 @@
 package tree
 
-import (
-	"bytes"
-	"fmt"
-)
+import "fmt"
 
 // When an edit removes a large value from the second tree, the merge keeps the value in the file until
 // the end of the checkpoint. A later edit whose Source is the removed key then takes over the value's
@@ -12,30 +9,32 @@ import (
 
 // removedValues holds the large values that edits have removed and that no edit has taken over.
 type removedValues struct {
-	byKey map[string]entry // entries without their keys
-	keys  []string         // keys that have been in byKey, in order
+	cells []byte         // the leaf cells of the values, without their keys
+	byKey map[string]int // offsets in cells
+	keys  []string       // keys that have been in byKey, in order
 }
 
-func (r *removedValues) add(key string, e entry) {
+func (r *removedValues) add(key string, e *entry) {
 	if r.byKey == nil {
-		r.byKey = map[string]entry{}
+		r.byKey = map[string]int{}
 	}
-	e.key = nil
-	e.head = bytes.Clone(e.head)
-	r.byKey[key] = e
+	r.byKey[key] = len(r.cells)
+	r.cells = appendLarge(r.cells, "", e)
 	r.keys = append(r.keys, key)
 }
 
-// take returns the value that was removed from key, and forgets it.
-func (r *removedValues) take(key string) (e entry, found bool) {
-	e, found = r.byKey[key]
-	delete(r.byKey, key)
-	return e, found
+// find returns the value that was removed from key.
+func (r *removedValues) find(key string) (e entry, found bool) {
+	offset, found := r.byKey[key]
+	if !found {
+		return entry{}, false
+	}
+	return decodeCell(r.cells[offset:]), true
 }
 
 // freeNextRemoved frees one removed value, unless an edit has taken it over.
 func (m *merge) freeNextRemoved() error {
-	e, found := m.removed.take(m.removed.keys[0])
+	e, found := m.removed.find(m.removed.keys[0])
 	m.removed.keys = m.removed.keys[1:]
 	if !found {
 		return nil
@@ -47,8 +46,9 @@ func (m *merge) freeNextRemoved() error {
 // moved the value, which completes the entry. Otherwise it has read the value into m.edit.Value.
 func (m *merge) beginSourceEdit() (moved bool, err error) {
 	key := m.edit.Key
-	if old, found := m.removed.byKey[m.edit.Source]; found && len(key) <= maxInlineKey && len(key)+old.valueLen > maxInlineEntry {
-		m.removed.take(m.edit.Source)
+	old, found := m.removed.find(m.edit.Source)
+	if found && len(key) <= maxInlineKey && len(key)+old.valueLen > maxInlineEntry {
+		delete(m.removed.byKey, m.edit.Source)
 		if old.head == nil {
 			// The digest of an ordinary entry cannot be derived from its digest under another key.
 			m.pagesRead++

@@ -405,7 +405,9 @@ type Stats struct {
 	FileBytes int64  // current size of the file
 	Pages     uint64 // pages in the newest checkpoint, including free pages
 	FreePages uint64 // free pages, including those that cannot be reused yet
-	ToFree    uint64 // number of deleted subtrees whose pages have not been freed yet
+	// SparsePages is the unused space in sparse packs, in pages. It is not included in FreePages.
+	SparsePages uint64
+	ToFree      uint64 // number of deleted subtrees whose pages have not been freed yet
 	// VacuumPages is the number of pages that vacuum is trying to reclaim, or 0 if no vacuum is
 	// needed.
 	VacuumPages uint64
@@ -430,6 +432,7 @@ func (t *Tree) Stats() Stats {
 	s := &t.freeList.allocator
 	st := Stats{FileBytes: t.size, Pages: uint64(m.pages), FreePages: s.availPages + s.pendingPages,
 		ToFree: uint64(len(t.freeList.toFree)), Height: m.height, Keys: m.root.keys, Checkpoint: m.ckpt}
+	st.SparsePages = t.reclaimablePages() - st.FreePages
 	if t.needsVacuum() {
 		st.VacuumPages = t.reclaimablePages()
 	}
