@@ -186,6 +186,8 @@ var (
 	BugBatchSharesRevision = bug("batch-shares-revision", "seed 110000000000001", "revised-answers", "every update in a batch starts from the revision that preceded the batch")
 	BugRunSkipped          = bug("run-skipped", "seed 110000000000003", "revised-answers", "a historical read skips the block of history that contains its revision")
 	BugOldReadSeesNew      = bug("old-read-sees-new", "seed 110000000000001", "revised-answers", "a historical read returns keys that were written at later revisions")
+	BugCountFromNow        = bug("count-from-now", "seed 110000000000001", "revised-answers", "a page at a past revision reports the present number of keys")
+	BugLinkToOwnWrite      = bug("link-to-own-write", "seed 110000000000001", "revised-answers", "the history takes an old value from the last checkpoint although the memtable has a newer one")
 	BugBoundaryDropped     = bug("boundary-dropped", "seed 110000000000010", "revised-events", "a compaction drops the events of the compaction revision itself")
 	BugResumeSkipsOne      = bug("resume-skips-one", "seed 110000000000004", "revised-events", "a watch starts one revision too late")
 	BugRevisionSplit       = bug("revision-split", "seed 110000000000002", "revised-events", "a batch of watch events ends in the middle of a revision")
