@@ -2,11 +2,13 @@ package kvstore
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -44,6 +46,49 @@ func BenchmarkApplyOverTree(b *testing.B) {
 			b.StartTimer()
 		}
 		must(values[n/batch%len(values)])
+	}
+}
+
+// mvccPuts returns a store with the given number of small keys in the tree of the MVCC store, and
+// the batches that have put them.
+func mvccPuts(keys, batch int) (*Store, []core.Value) {
+	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 40, CheckpointBytes: 1 << 40, Cache: tree.NewCache(64 << 20)})
+	upgrade(s)
+	applyValue(s, updatesValue(command.EnableFeature{Name: command.FeatureRevisions}))
+	var values []core.Value
+	for from := 0; from < keys; from += batch {
+		updates := make([]command.Update, batch)
+		for i := range updates {
+			updates[i] = envelope(mvcc.Put{Key: fmt.Sprintf("key/%012d", (from+i)*7919%keys), Value: make([]byte, 100)})
+		}
+		values = append(values, updatesValue(updates...))
+		applyValue(s, slices.Clone(values[len(values)-1]))
+	}
+	s.Freeze()
+	settle(s)
+	return s, values
+}
+
+// BenchmarkMVCCPut overwrites small keys of the MVCC store. Checkpoints are not measured.
+func BenchmarkMVCCPut(b *testing.B) {
+	const keys, batch = 10_000, 25
+	s, values := mvccPuts(keys, batch)
+	b.ReportAllocs()
+	b.ResetTimer()
+	for n := 0; n < b.N; n += batch {
+		if _, err := s.Apply(s.Applied()+1, values[n/batch%len(values)], false); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+// BenchmarkMVCCFilteredRange visits 10,000 keys of the tree and returns none of them.
+func BenchmarkMVCCFilteredRange(b *testing.B) {
+	s, _ := mvccPuts(10_000, 100)
+	scan := updatesValue(envelope(mvcc.Range{Span: mvcc.Span{Key: "key", End: "kez"}, MinModRevision: 1 << 40}))
+	b.ReportAllocs()
+	for b.Loop() {
+		applyValue(s, slices.Clone(scan))
 	}
 }
 

@@ -18,7 +18,7 @@ func (s *state) commit(space Space, before Counters) {
 }
 
 func (s *state) writeCounters(space Space) {
-	c := codec{data: make([]byte, 0, 48)}
+	c := codec{data: s.buffer(64)}
 	c.counters(&s.counters)
 	space.Set(countersKey, c.data)
 }
@@ -69,7 +69,8 @@ func (s *state) writeHistory(space Space, c *change, index int) {
 		kind = eventCreate
 		versionBytes += insert(space, createdPrefix(n.runFirst)+escape(key)+number(n.Revision), []byte{})
 	}
-	eventBytes := insert(space, eventKey(n.runFirst, n.Revision, index), append([]byte{kind}, key...))
+	event := append(append(s.buffer(1+len(key)), kind), key...)
+	eventBytes := insert(space, eventKey(n.runFirst, n.Revision, index), event)
 	n.runBytes += versionBytes + eventBytes
 	n.HistoryBytes += versionBytes + eventBytes
 	if !s.legacy {

@@ -10,6 +10,7 @@ func Execute(space Space, encoded []byte) Result { return ExecuteAs(space, "", e
 // against that user's share, unless space.Legacy is true. It does not check permissions.
 func ExecuteAs(space Space, owner string, encoded []byte) Result {
 	s := openForUpdate(space, MaxResultBytes)
+	defer s.release()
 	if !s.legacy {
 		s.owner = owner
 	}

@@ -81,20 +81,25 @@ func createdPrefix(run int64) string { return runsPrefix + number(run) + created
 func deletedPrefix(run int64) string { return runsPrefix + number(run) + deletedTag }
 
 func eventKey(run, revision int64, index int) string {
-	return eventsPrefix(run) + number(revision) + number(int64(index))
+	return runsPrefix + number(run) + eventTag + number(revision) + number(int64(index))
 }
 
 func endedKey(run int64, key string, end int64) string {
-	return endedPrefix(run) + escape(key) + number(end)
+	return runsPrefix + number(run) + endedTag + escapeZeros(key) + keyEnd + number(end)
 }
 
 // escape encodes key such that the sort order is preserved and no encoded key is a prefix of
 // another. This keeps all versions of a key adjacent when a revision is appended.
-func escape(key string) string { return strings.ReplaceAll(key, "\x00", "\x00\xff") + "\x00\x00" }
+func escape(key string) string { return escapeZeros(key) + keyEnd }
+
+// keyEnd terminates an escaped key.
+const keyEnd = "\x00\x00"
+
+func escapeZeros(key string) string { return strings.ReplaceAll(key, "\x00", "\x00\xff") }
 
 // keyOfEnded extracts the user key from the storage key of a superseded version (see endedKey).
 func keyOfEnded(stored string) string {
-	const front, back = len(runsPrefix) + numberBytes + len(endedTag), len("\x00\x00") + numberBytes
+	const front, back = len(runsPrefix) + numberBytes + len(endedTag), len(keyEnd) + numberBytes
 	if len(stored) < front+back {
 		return ""
 	}

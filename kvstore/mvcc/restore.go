@@ -146,7 +146,7 @@ func (s *state) beginRestore(p Part) {
 func (s *state) restoreEntry(e Entry, revision int64) {
 	s.refuse(checkOperation(Put{Key: e.Key, Value: e.Value}, 0))
 	s.refuse(refuseIf(!e.precedes(revision), ErrMalformed))
-	_, twice := s.changed.Get(e.Key)
+	_, twice := s.netChanges().Get(e.Key)
 	s.refuse(refuseIf(twice || s.load(e.Key, currentPrefix+e.Key).exists(), ErrDuplicateKey))
 	if e.Lease != 0 {
 		s.needLease(e.Lease)

@@ -121,8 +121,12 @@ func (m *memory) Err() error {
 	return nil
 }
 
-func (m *memory) Set(key string, value []byte) { m.writes++; m.entries.Set(key, value) }
-func (m *memory) Delete(key string)            { m.writes++; m.entries.Delete(key) }
+func (m *memory) Set(key string, value []byte) {
+	m.writes++
+	m.entries.Set(key, slices.Clone(value))
+}
+
+func (m *memory) Delete(key string) { m.writes++; m.entries.Delete(key) }
 
 func (m *memory) DeletePrefix(prefix string) {
 	for _, key := range m.entries.Keys() {

@@ -71,8 +71,7 @@ type Source struct {
 // Space is a writable Reader. An empty Space represents a new key space at revision 1.
 type Space interface {
 	Reader
-	// Set stores value under key. The implementation may retain both arguments without copying
-	// them.
+	// Set stores value under key. The implementation may retain key, but must copy value.
 	Set(key string, value []byte)
 	// SetKnown is like Set for a caller that knows whether key exists, which saves a lookup.
 	SetKnown(key string, value []byte, exists bool)

@@ -2,6 +2,8 @@ package mvcc
 
 import (
 	"math"
+	"slices"
+	"sync"
 
 	"github.com/tidwall/btree"
 )
@@ -29,7 +31,10 @@ type state struct {
 	resultBudget int64 // remaining bytes that the request may return
 
 	changes        []*change                  // buffered changes in execution order
-	changed        btree.Map[string, *change] // net change of each key
+	firstChange    change                     // saves an allocation for changes[0]
+	changed        btree.Map[string, *change] // see netChanges
+	indexed        int                        // number of changes that changed includes
+	deletes        bool                       // whether changes contains a deletion
 	changeBytes    int64                      // size of the changed keys and their old and new values
 	oldBytes       int64                      // part of changeBytes that the old values account for
 	rewrittenBytes int                        // see maxRewrittenBytes
@@ -39,6 +44,36 @@ type state struct {
 	trimmed        *run                       // history segment whose old versions are to be deleted, or nil
 
 	staleAttachments []string // map keys to delete from the index of keys by lease
+
+	scratch []byte // buffer for the record that is being written
+}
+
+// states holds unused states. A state and its buffers would otherwise be a third of the memory that a
+// small update allocates.
+var states = sync.Pool{New: func() any { return new(state) }}
+
+// maxKeptScratch is the capacity of the largest buffer that an unused state keeps.
+const maxKeptScratch = 64 << 10
+
+// release makes s available to another request. Calling it is optional. A Result does not refer to the
+// memory of its state.
+func (s *state) release() {
+	var kept state
+	if cap(s.changes) <= MaxOperations {
+		clear(s.changes)
+		kept.changes = s.changes[:0]
+	}
+	if cap(s.scratch) <= maxKeptScratch {
+		kept.scratch = s.scratch
+	}
+	*s = kept
+	states.Put(s)
+}
+
+// buffer returns an empty buffer with at least the given capacity. It is valid until the next call.
+func (s *state) buffer(capacity int) []byte {
+	s.scratch = slices.Grow(s.scratch[:0], capacity)
+	return s.scratch
 }
 
 // change records the old and new version of a modified key. An Entry with Version 0 means that the
@@ -52,7 +87,11 @@ type change struct {
 }
 
 func open(r Reader, readBudget, resultBudget int64) *state {
-	s := &state{reader: r, readBudget: readBudget, resultBudget: resultBudget, counters: Counters{Revision: 1, oldest: 1, runFirst: 1}}
+	s := states.Get().(*state)
+	s.reader = r
+	s.readBudget = readBudget
+	s.resultBudget = resultBudget
+	s.counters = Counters{Revision: 1, oldest: 1, runFirst: 1}
 	if heads, ok := r.(HeadReader); ok {
 		s.heads = heads
 	} else {
@@ -189,8 +228,20 @@ func (s *state) scan(span Span, visit func(version) bool) {
 	}
 }
 
+// netChanges returns the net change of each modified key. The map is built on demand, because most
+// requests never read their own changes.
+func (s *state) netChanges() *btree.Map[string, *change] {
+	for _, c := range s.changes[s.indexed:] {
+		if deletion, again := s.changed.Set(c.new.Key, c); again {
+			s.changed.Set(c.new.Key, &change{old: deletion.old, new: c.new})
+		}
+	}
+	s.indexed = len(s.changes)
+	return &s.changed
+}
+
 func (s *state) changesIn(span Span) (own []*change) {
-	s.changed.Ascend(span.Key, func(key string, c *change) bool {
+	s.netChanges().Ascend(span.Key, func(key string, c *change) bool {
 		if !span.Covers(key) {
 			return false
 		}

@@ -59,8 +59,10 @@ func (s *state) put(p Put) (result Result) {
 		s.needLease(p.Lease)
 	}
 	old := s.load(p.Key, currentPrefix+p.Key)
-	if _, deleted := s.changed.Get(p.Key); deleted {
-		old = versionOf(Entry{Key: p.Key})
+	if s.deletes {
+		if _, deleted := s.netChanges().Get(p.Key); deleted {
+			old = versionOf(Entry{Key: p.Key})
+		}
 	}
 	s.refuse(refuseIf(old.Version == maxVersion && !s.legacy, ErrVersionLimit))
 	revision := s.counters.Revision + 1
@@ -117,7 +119,12 @@ func (s *state) record(old version, new Entry) bool {
 	if s.refusal != 0 {
 		return false
 	}
-	c := &change{old: old, new: new}
+	c := &s.firstChange
+	if len(s.changes) > 0 {
+		c = &change{}
+	}
+	c.old = old
+	c.new = new
 	c.rewrite = s.legacy || old.recordLen <= MaxPlainBytes && s.rewrittenBytes < maxRewrittenBytes
 	if c.rewrite {
 		s.rewrittenBytes += old.recordLen
@@ -125,8 +132,6 @@ func (s *state) record(old version, new Entry) bool {
 		c.old.forgetValue()
 	}
 	s.changes = append(s.changes, c)
-	if deletion, again := s.changed.Set(new.Key, c); again {
-		s.changed.Set(new.Key, &change{old: deletion.old, new: new})
-	}
+	s.deletes = s.deletes || !new.exists()
 	return true
 }

@@ -27,8 +27,9 @@ const maxHeadBytes = 64
 // loadBatchBytes is the size at which a batch of values is loaded.
 const loadBatchBytes = 1 << 20
 
+// encodeVersion returns the record for e, which is valid until the next call of s.buffer.
 func (s *state) encodeVersion(e Entry) []byte {
-	c := codec{data: make([]byte, 2, len(e.Value)+32)}
+	c := codec{data: s.buffer(maxHeadBytes + len(e.Value))[:2]}
 	c.version(&e)
 	plain := c.data[2:]
 	if s.legacy || len(plain) <= MaxPlainBytes {

@@ -1,6 +1,7 @@
 package mvcctest
 
 import (
+	"bytes"
 	"strings"
 
 	"github.com/tidwall/btree"
@@ -33,7 +34,7 @@ func (s *Space) Count(from, to string) (n int) {
 func (s *Space) Err() error { return s.Failure }
 
 // Set implements mvcc.Space.
-func (s *Space) Set(key string, value []byte) { s.Map.Set(key, value) }
+func (s *Space) Set(key string, value []byte) { s.Map.Set(key, bytes.Clone(value)) }
 
 // SetKnown implements mvcc.Space.
 func (s *Space) SetKnown(key string, value []byte, _ bool) { s.Set(key, value) }
