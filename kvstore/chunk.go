@@ -21,6 +21,11 @@ type chunkWriter struct {
 	count uint32
 	last  []byte // last key in the chunk, including its tag
 
+	// If headsOnly is true, a value whose head is in the leaf is cut off after that head, and lengths
+	// holds the whole length of each value.
+	headsOnly bool
+	lengths   []int
+
 	unread []tree.Value
 	gaps   []int // gaps[k] is the offset in chunk of unread[k]
 }
@@ -31,6 +36,7 @@ func (w *chunkWriter) reset(limit int) {
 	w.limit = limit
 	w.chunk = slices.Grow(w.chunk[:0], chunkHeader+min(limit, copyChunk))[:chunkHeader]
 	w.count = 0
+	w.lengths = w.lengths[:0]
 }
 
 // fill appends the entries of root until the chunk is full, prefixing each key with tag. It starts at
@@ -45,12 +51,20 @@ func (w *chunkWriter) fill(root *tree.Root, tag, from, to string) (done bool, er
 	c := root.Scanner()
 	for at := c.SeekGE(from); at && (to == "" || string(c.Key()) < to); at = c.Next() {
 		value := c.Find()
+		length := value.Len()
+		if w.headsOnly && value.HasHead() {
+			head, _ := value.Head() // only a read can fail
+			value = tree.ValueOf(head)
+		}
 		if size := entryHeader + len(tag) + len(c.Key()) + value.Len(); w.count > 0 && len(w.chunk)+size > w.limit {
 			done = false
 			break
 		}
 		if err := w.add(tag, c.Key(), value); err != nil {
 			return false, err
+		}
+		if w.headsOnly {
+			w.lengths = append(w.lengths, length)
 		}
 	}
 	if err := c.Err(); err != nil {
@@ -76,6 +90,9 @@ func (w *chunkWriter) add(tag string, key []byte, value tree.Value) error {
 
 // fillGaps copies the values that add has skipped into the chunk.
 func (w *chunkWriter) fillGaps() error {
+	if err := tree.ReadValues(w.unread); err != nil {
+		return err
+	}
 	for k := range w.unread {
 		b, err := w.unread[k].Read()
 		if err != nil {

@@ -107,7 +107,7 @@
 //   - The MVCC store: revisions.go (feature gate, updates), access.go (authorization), owners.go
 //     (owners of leases), mvccmap.go (the second map), restore.go.
 //   - Durability: checkpoint.go, meta.go, digest.go.
-//   - Snapshots: export.go, import.go, chunk.go, copy.go (backups and head.db).
+//   - Snapshots: export.go, import.go, chunk.go, copy.go and stream.go (backups and head.db).
 //   - Offline recovery: salvage.go (merging damaged stores, continuing in a new cluster),
 //     populate.go (filling a new store with the keys of an etcd snapshot).
 //   - Statistics and disk space estimates: stats.go.

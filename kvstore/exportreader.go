@@ -2,6 +2,7 @@ package kvstore
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -11,11 +12,14 @@ import (
 // ExportedMVCC returns a reader for the MVCC store in e, which must come from Store.Export. If the
 // MVCC store is disabled, the reader finds no entries. It is not safe for concurrent use.
 //
-// The reader suits long scans. They do not fill the page cache, and they fail soon after the owner
+// The reader suits long scans. They add no pages to the cache, and they fail soon after the owner
 // of a core.RevocableExport has closed it.
-func ExportedMVCC(e core.Export) mvcc.Reader { return &exportReader{export: e} }
+func ExportedMVCC(e core.Export) mvcc.BatchReader { return &exportReader{export: e} }
 
-// exportReader implements mvcc.Reader.
+var _ mvcc.HeadReader = (*exportReader)(nil)
+
+// exportReader implements mvcc.BatchReader and mvcc.HeadReader. The handle of a record is its key,
+// because the export may be closed between two calls.
 type exportReader struct {
 	export core.Export
 	err    error
@@ -68,15 +72,35 @@ func (r *exportReader) Count(from, to string) int {
 	return int(n)
 }
 
-// firstAscendBytes is the size of the first batch that Ascend reads. Later batches double in size up to
+// firstAscendBytes is the size of the first batch that a scan reads. Later batches double in size up to
 // copyChunk, so that a caller that stops early has caused few unnecessary reads.
 const firstAscendBytes = 16 << 10
 
-// Ascend implements mvcc.Reader. It uses the export only while it reads a batch of entries.
+// Ascend implements mvcc.Reader.
 func (r *exportReader) Ascend(from, to string, visit func(key string, value []byte) bool) {
-	var w chunkWriter
+	r.scan(&chunkWriter{}, from, to, func(key string, value []byte, _ int) bool { return visit(key, value) })
+}
+
+// Scan implements mvcc.HeadReader.
+func (r *exportReader) Scan(from, to string, visit func(key string, record mvcc.Record) bool) {
+	w := &chunkWriter{headsOnly: true}
+	r.scan(w, from, to, func(key string, value []byte, index int) bool {
+		record := mvcc.Record{Bytes: value, Len: w.lengths[index]}
+		if len(value) < record.Len {
+			record.Handle = key
+		}
+		return visit(key, record)
+	})
+}
+
+// scan calls visit for the entries of [from, to), which it reads in batches through w. index is the
+// position of an entry in its batch. The export is in use only while a batch is read.
+func (r *exportReader) scan(w *chunkWriter, from, to string, visit func(key string, value []byte, index int) bool) {
 	for limit := firstAscendBytes; ; limit = min(2*limit, copyChunk) {
 		done := true
+		if w.headsOnly {
+			w.chunk = nil // the records of the previous batch must remain valid
+		}
 		w.reset(limit)
 		r.use(func(root *tree.Root) (err error) {
 			done, err = w.fill(root, "", from, to)
@@ -86,10 +110,10 @@ func (r *exportReader) Ascend(from, to string, visit func(key string, value []by
 			return
 		}
 		rest := w.chunk[chunkHeader:]
-		for range w.count {
+		for index := range int(w.count) {
 			var key, value []byte
 			key, value, rest, _ = cutEntry(rest) // w has encoded the entry
-			if !visit(string(key), value) {
+			if !visit(string(key), value, index) {
 				return
 			}
 		}
@@ -98,4 +122,47 @@ func (r *exportReader) Ascend(from, to string, visit func(key string, value []by
 		}
 		from = string(w.last) + "\x00"
 	}
+}
+
+// Find implements mvcc.HeadReader. It always loads the whole value.
+func (r *exportReader) Find(key string) (mvcc.Record, bool) {
+	value, found := r.Get(key)
+	return mvcc.Record{Bytes: value, Len: len(value)}, found
+}
+
+// Load implements mvcc.HeadReader.
+func (r *exportReader) Load(handles []any) [][]byte {
+	keys := make([]string, len(handles))
+	for i, handle := range handles {
+		keys[i] = handle.(string)
+	}
+	return r.GetAll(keys)
+}
+
+// prefetchKeys is the number of keys whose leaves GetAll prefetches at a time, so that the leaves are
+// still in a small cache when they are needed.
+const prefetchKeys = 256
+
+// GetAll implements mvcc.BatchReader.
+func (r *exportReader) GetAll(keys []string) [][]byte {
+	all := make([][]byte, len(keys))
+	r.use(func(root *tree.Root) (err error) {
+		values := make([]tree.Value, 0, len(keys))
+		for part := range slices.Chunk(keys, prefetchKeys) {
+			root.Prefetch(slices.Sorted(slices.Values(part)))
+			for _, key := range part {
+				value, _, err := root.Find(key) // the value of a missing key reads as nil
+				if err != nil {
+					return err
+				}
+				values = append(values, value)
+			}
+		}
+		err = tree.ReadValues(values)
+		for i := 0; i < len(values) && err == nil; i++ {
+			all[i], err = values[i].Read()
+		}
+		return err
+	})
+	return all
 }

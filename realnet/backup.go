@@ -1,9 +1,11 @@
 package realnet
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"math"
 	"strings"
 	"sync"
@@ -20,33 +22,40 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
-// Backup returns a reader for a backup of a new checkpoint. A full backup is encoded while it is read.
-// A store file is first written to a temporary file, which is removed when the reader is closed. If
-// maxBackups backups are already running, Backup waits up to backupWait for one to finish. It fails if
-// cancel is closed.
+// Backup returns a reader for a backup of a new checkpoint, and its size, which is 0 unless the format is
+// native.StoreFile. The backup is encoded while it is read, and needs no disk space. If maxBackups backups
+// are already running, Backup waits up to backupWait for one to finish. It fails if cancel is closed.
 func (s *Server) Backup(req native.BackupRequest, cancel <-chan struct{}) (size int64, from io.ReadCloser, err error) {
+	stream, err := s.beginBackup(req.BackupRequest, cancel)
+	if err != nil {
+		return 0, nil, err
+	}
+	switch req.Format {
+	case native.FullBackup:
+		err = s.encodeFullBackup(stream, !req.Confirm && req.AtLeast == 0)
+	case native.StoreFileHeaderLast:
+		stream.encodeStoreFileHeaderLast()
+	case native.StoreFile:
+		size, err = stream.encodeStoreFile(cancel)
+	}
+	if err != nil {
+		return 0, nil, errors.Join(err, stream.Close())
+	}
+	return size, stream, nil
+}
+
+// beginBackup acquires a backup slot and opens a checkpoint. The caller must choose the encoding of the
+// stream, and close it.
+func (s *Server) beginBackup(req replica.BackupRequest, cancel <-chan struct{}) (*backupStream, error) {
 	if err := s.backups.begin(cancel, backupWait); err != nil {
-		return 0, nil, err
+		return nil, err
 	}
-	defer func() {
-		if err != nil {
-			s.backups.end()
-		}
-	}()
-	checkpoint, err := s.openCheckpoint(req.BackupRequest, cancel)
+	checkpoint, err := s.openCheckpoint(req, cancel)
 	if err != nil {
-		return 0, nil, err
+		s.backups.end()
+		return nil, err
 	}
-	if !req.StoreFile {
-		from, err = s.streamBackup(checkpoint, !req.Confirm && req.AtLeast == 0)
-		return 0, from, err
-	}
-	defer checkpoint.Close()
-	c, err := s.copyStore(checkpoint, cancel)
-	if err != nil {
-		return 0, nil, err
-	}
-	return c.size, c, nil
+	return &backupStream{backups: s.backups, checkpoint: checkpoint}, nil
 }
 
 // openCheckpoint writes a checkpoint that satisfies req, and opens it. The caller must close it.
@@ -78,28 +87,55 @@ func (s *Server) openCheckpoint(req replica.BackupRequest, cancel <-chan struct{
 	return a.Result.(*replica.Backup), nil
 }
 
-// backupStream is an io.ReadCloser that encodes a checkpoint as a full backup.
+// backupStream is an io.ReadCloser that encodes a checkpoint while it is read. It holds a backup slot.
+// Close must not be called during a Read.
 type backupStream struct {
 	backups    *backups
 	checkpoint *replica.Backup
-	encoder    *archive.Encoder
-	piece      []byte // encoded bytes that have not been read yet
-	began      time.Time
+	scratch    *scratch // temporary files of the encoder, or nil
+
+	// next resumes the encoder until it has written the next piece, and stop ends it.
+	next  func() ([]byte, bool)
+	stop  func()
+	err   error  // result of the encoder
+	piece []byte // encoded bytes that have not been read yet
+
+	began time.Time
 	// taken is the approximate number of bytes read before compression. The compressed size would make
 	// a fast client look slow if the data compresses well.
 	taken int64
 }
 
-// streamBackup takes ownership of checkpoint. The caller must hold a backup slot.
-func (s *Server) streamBackup(checkpoint *replica.Backup, stale bool) (io.ReadCloser, error) {
-	now := time.Now()
-	origin := archive.Origin{Genesis: checkpoint.Genesis, Node: s.cfg.Name, Taken: core.WallTimeOf(now), Stale: stale, Bytes: checkpoint.Bytes}
-	encoder, err := archive.NewEncoder(checkpoint, origin)
-	if err != nil {
-		checkpoint.Close()
-		return nil, err
+var errBackupClosed = errors.New("the backup was closed")
+
+// writerFunc implements io.Writer with a function.
+type writerFunc func(p []byte) error
+
+// Write implements io.Writer.
+func (f writerFunc) Write(p []byte) (int, error) {
+	if err := f(p); err != nil {
+		return 0, err
 	}
-	return &backupStream{backups: s.backups, checkpoint: checkpoint, encoder: encoder, began: now}, nil
+	return len(p), nil
+}
+
+// encodeWith makes the stream return the bytes that encode writes. encode runs only during calls to Read.
+func (b *backupStream) encodeWith(encode func(io.Writer) error) {
+	b.began = time.Now()
+	b.next, b.stop = iter.Pull(func(yield func([]byte) bool) {
+		open := true
+		b.err = encode(writerFunc(func(p []byte) error {
+			open = open && yield(p)
+			if !open {
+				return errBackupClosed
+			}
+			return nil
+		}))
+		if errors.Is(b.err, io.EOF) {
+			// The reader must not mistake a short read of the encoder for the end of the backup.
+			b.err = fmt.Errorf("backup: %v", b.err)
+		}
+	})
 }
 
 // Read implements io.Reader.
@@ -107,43 +143,84 @@ func (b *backupStream) Read(p []byte) (n int, err error) {
 	if b.backups.tooSlow(b.taken, b.began) {
 		return 0, errSlowBackup
 	}
-	if len(b.piece) == 0 {
-		if b.piece, err = b.encoder.Next(); err != nil {
+	for len(b.piece) == 0 {
+		if err := b.scratch.checkStillFits(); err != nil {
 			return 0, err
 		}
-		b.taken += int64(max(len(b.piece), b.encoder.ChunkBytes))
+		piece, more := b.next()
+		if !more {
+			return 0, cmp.Or(b.err, io.EOF)
+		}
+		b.piece = piece
+		b.taken += int64(len(piece))
 	}
 	n = copy(p, b.piece)
 	b.piece = b.piece[n:]
 	return n, nil
 }
 
-// Close releases the checkpoint and the backup slot.
+// Close releases the checkpoint, the temporary files and the backup slot.
 func (b *backupStream) Close() error {
+	defer b.backups.end()
+	if b.stop != nil {
+		b.stop()
+	}
 	b.checkpoint.Close()
-	b.backups.end()
+	return b.scratch.removeAll()
+}
+
+func (s *Server) encodeFullBackup(b *backupStream, stale bool) error {
+	origin := archive.Origin{Genesis: b.checkpoint.Genesis, Node: s.cfg.Name, Taken: core.WallTimeOf(time.Now()), Stale: stale, Bytes: b.checkpoint.Bytes}
+	encoder, err := archive.NewEncoder(b.checkpoint, origin)
+	if err != nil {
+		return err
+	}
+	b.encodeWith(func(w io.Writer) error {
+		for {
+			piece, err := encoder.Next()
+			if err == io.EOF {
+				return nil
+			}
+			if err != nil {
+				return err
+			}
+			b.taken += int64(max(encoder.ChunkBytes-len(piece), 0))
+			if _, err := w.Write(piece); err != nil {
+				return err
+			}
+		}
+	})
 	return nil
 }
 
-// copyStore creates the temporary copy of a checkpoint. The caller must hold a backup slot.
-func (s *Server) copyStore(checkpoint *replica.Backup, cancel <-chan struct{}) (*storeCopy, error) {
-	if err := s.backups.checkSpace(checkpoint.Bytes); err != nil {
-		return nil, err
-	}
-	path := s.nextCopyName()
-	err := kvstore.Copy{Disk: s.storeDisk, Path: path, BeforeChunk: func(bytes int) error {
-		// Check the free space before every chunk, because other writers share the disk.
-		return errors.Join(errIfCanceled(cancel), s.backups.checkSpace(int64(bytes)))
-	}}.Build(checkpoint)
-	if err != nil {
-		return nil, fmt.Errorf("backup: %w", err)
-	}
-	return openCopy(s.backups, path)
+func (b *backupStream) encodeStoreFileHeaderLast() {
+	b.encodeWith(func(w io.Writer) error {
+		header, err := kvstore.StreamBackup(b.checkpoint, w)
+		if err == nil {
+			_, err = w.Write(header)
+		}
+		return err
+	})
 }
 
-// nextCopyName returns a new name for a temporary file in the store directory.
-func (s *Server) nextCopyName() string {
-	return fmt.Sprintf("%s%s%d", s.cfg.StoreFile, backupInfix, s.backups.number.Add(1))
+// encodeStoreFile returns the size of the store file. The size and the header are known only once the
+// whole file has been produced, so it is produced twice and discarded the first time.
+func (b *backupStream) encodeStoreFile(cancel <-chan struct{}) (size int64, err error) {
+	header, err := kvstore.StreamBackup(b.checkpoint, writerFunc(func(p []byte) error {
+		size += int64(len(p))
+		return errIfCanceled(cancel)
+	}))
+	if err != nil {
+		return 0, fmt.Errorf("backup: %w", err)
+	}
+	b.encodeWith(func(w io.Writer) error {
+		if _, err := w.Write(header); err != nil {
+			return err
+		}
+		_, err := kvstore.StreamBackup(b.checkpoint, w)
+		return err
+	})
+	return size + int64(len(header)), nil
 }
 
 // errIfCanceled returns an error if cancel is closed, and nil otherwise.
@@ -154,49 +231,6 @@ func errIfCanceled(cancel <-chan struct{}) error {
 	default:
 		return nil
 	}
-}
-
-// storeCopy is an io.ReadCloser for the temporary file of a backup.
-type storeCopy struct {
-	disk.File
-	backups      *backups
-	path         string
-	began        time.Time // time at which the copy was opened for reading
-	offset, size int64
-}
-
-func openCopy(b *backups, path string) (*storeCopy, error) {
-	f, err := b.disk.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	size, err := f.Size()
-	if err != nil {
-		return nil, errors.Join(err, f.Close(), b.disk.Remove(path))
-	}
-	return &storeCopy{File: f, backups: b, path: path, began: time.Now(), size: size}, nil
-}
-
-// Read implements io.Reader.
-func (c *storeCopy) Read(p []byte) (int, error) {
-	if c.backups.tooSlow(c.offset, c.began) {
-		return 0, errSlowBackup
-	}
-	n, err := c.ReadAt(p[:min(int64(len(p)), c.size-c.offset)], c.offset)
-	c.offset += int64(n)
-	if n > 0 {
-		return n, nil
-	}
-	if err == nil {
-		err = io.EOF
-	}
-	return 0, err
-}
-
-// Close removes the temporary file and releases the backup slot.
-func (c *storeCopy) Close() error {
-	defer c.backups.end()
-	return errors.Join(c.File.Close(), c.backups.disk.Remove(c.path))
 }
 
 // backupInfix separates the store file name from the sequence number in the name of a temporary
@@ -223,7 +257,7 @@ func removeCopies(d disk.Disk, storeFile string) error {
 const (
 	maxBackups = 2           // maximum number of concurrent backups
 	backupWait = time.Minute // how long a client waits for a backup slot
-	// backupReserve is the number of bytes that backups must leave free on the disk. The reserve is
+	// backupReserve is the number of bytes that temporary files must leave free on the disk. It is
 	// capped at half of the space that was free when the backups started.
 	backupReserve = 512 << 20
 	// minBackupRate is the minimum rate, in bytes per second, at which a client must read its
@@ -245,7 +279,7 @@ type backups struct {
 	slots   chan struct{} // semaphore with capacity maxBackups
 	waiting atomic.Int32  // number of clients waiting for a slot
 	number  atomic.Uint64 // sequence number of the most recent temporary file
-	// converting is a semaphore that is held while ConvertBackup builds a file.
+	// converting is a semaphore that is held while ConvertBackup prepares a conversion.
 	converting chan struct{}
 
 	mu      sync.Mutex
@@ -288,11 +322,8 @@ func (b *backups) end() {
 }
 
 // checkSpace returns an error if writing the given number of additional bytes would reduce the free
-// space below the reserve.
-func (b *backups) checkSpace(more int64) error { return b.checkSpaceAbove(0, more) }
-
-// checkSpaceAbove is like checkSpace with a reserve of at least floor bytes.
-func (b *backups) checkSpaceAbove(floor uint64, more int64) error {
+// space below the reserve, or below floor.
+func (b *backups) checkSpace(floor uint64, more int64) error {
 	free, err := b.disk.Free()
 	if err != nil {
 		return err
@@ -317,7 +348,7 @@ type spaceError struct {
 
 // Error implements error.
 func (e *spaceError) Error() string {
-	return fmt.Sprintf("not enough disk space for a copy of the store: %d MiB are free, the copy needs %d MiB, and %d MiB must stay free",
+	return fmt.Sprintf("not enough disk space for a temporary file: %d MiB are free, the file needs %d MiB, and %d MiB must stay free",
 		e.free>>20, e.more>>20, e.reserve>>20)
 }
 

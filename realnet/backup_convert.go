@@ -4,12 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
-	"syscall"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
@@ -17,7 +15,7 @@ import (
 )
 
 var errManyConversions = &command.Error{Code: command.CodeMaxConnections,
-	Message: "this node is still building another snapshot: try again later or use another node"}
+	Message: "this node is still preparing another snapshot: try again later or use another node"}
 
 // ConvertBackup implements backend.Node.
 func (s *Server) ConvertBackup(atLeast core.Instance, cancel <-chan struct{}, convert backend.Converter) (size int64, from io.ReadCloser, err error) {
@@ -26,32 +24,20 @@ func (s *Server) ConvertBackup(atLeast core.Instance, cancel <-chan struct{}, co
 		return 0, nil, err
 	}
 	defer s.backups.endConversion()
-	if err := s.backups.begin(cancel, backupWait); err != nil {
-		return 0, nil, err
-	}
-	defer func() {
-		if err != nil {
-			s.backups.end()
-		}
-	}()
-	checkpoint, err := s.openCheckpoint(replica.BackupRequest{AtLeast: atLeast}, cancel)
+	stream, err := s.beginBackup(replica.BackupRequest{AtLeast: atLeast}, cancel)
 	if err != nil {
 		return 0, nil, err
 	}
-	defer checkpoint.Close()
-	space := scratch{server: s, cancel: cancel}
-	file, err := convert(checkpoint, space)
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	stream.scratch = &scratch{server: s, cancel: cancel}
+	size, write, err := convert(stream.checkpoint, stream.scratch)
+	if errors.Is(err, disk.ErrFull) {
 		err = fmt.Errorf("%w: %w", backend.ErrNoSpace, err)
 	}
 	if err != nil {
-		return 0, nil, err
+		return 0, nil, errors.Join(err, stream.Close())
 	}
-	info, err := file.Stat()
-	if err != nil {
-		return 0, nil, errors.Join(err, file.Close())
-	}
-	return info.Size(), &convertedBackup{scratch: space, file: file, began: time.Now()}, nil
+	stream.encodeWith(write)
+	return size, stream, nil
 }
 
 // beginConversion waits until no other conversion is running. It fails if cancel is closed or wait
@@ -73,55 +59,52 @@ func (b *backups) endConversion() { <-b.converting }
 type scratch struct {
 	server *Server
 	cancel <-chan struct{}
+	files  []scratchFile
 }
 
-// Create implements backend.Scratch. It removes the name of the file at once, so that the space is
-// freed even if the process is killed. If that happens in between, removeCopies finds the empty file.
-func (s scratch) Create() (*os.File, error) {
-	cfg := &s.server.cfg
-	path := filepath.Join(cfg.resolve(cfg.StoreDir), s.server.nextCopyName())
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+type scratchFile struct {
+	disk.File
+	name string
+}
+
+// Create implements backend.Scratch. If the process is killed, removeCopies finds the file.
+func (s *scratch) Create() (disk.File, error) {
+	name := fmt.Sprintf("%s%s%d", s.server.cfg.StoreFile, backupInfix, s.server.backups.number.Add(1))
+	file, err := s.server.storeDisk.Create(name)
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Remove(path); err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
+	s.files = append(s.files, scratchFile{file, name})
 	return file, nil
 }
 
 // Reserve implements backend.Scratch. On a small disk, the node may need more than the reserve of
 // all backups in order to accept updates.
-func (s scratch) Reserve(bytes int64) error {
+func (s *scratch) Reserve(bytes int64) error {
 	if err := errIfCanceled(s.cancel); err != nil {
 		return err
 	}
-	return s.server.backups.checkSpaceAbove(s.server.Status().DiskNeeded, bytes)
-}
-
-// convertedBackup is an io.ReadCloser for the result of a conversion.
-type convertedBackup struct {
-	scratch scratch
-	file    *os.File
-	began   time.Time
-	offset  int64
-}
-
-// Read implements io.Reader. It fails if the node needs the space that the file occupies.
-func (c *convertedBackup) Read(p []byte) (int, error) {
-	if c.scratch.server.backups.tooSlow(c.offset, c.began) {
-		return 0, errSlowBackup
+	if bytes == 0 && len(s.files) == 0 {
+		return nil
 	}
-	if err := c.scratch.Reserve(0); err != nil {
-		return 0, err
-	}
-	n, err := c.file.ReadAt(p, c.offset)
-	c.offset += int64(n)
-	return n, err
+	return s.server.backups.checkSpace(s.server.Status().DiskNeeded, bytes)
 }
 
-// Close frees the file and releases the backup slot.
-func (c *convertedBackup) Close() error {
-	defer c.scratch.server.backups.end()
-	return c.file.Close()
+// checkStillFits returns an error if the node needs the space that the files occupy. s may be nil.
+func (s *scratch) checkStillFits() error {
+	if s == nil {
+		return nil
+	}
+	return s.Reserve(0)
+}
+
+// removeAll closes and removes the files. s may be nil.
+func (s *scratch) removeAll() (err error) {
+	if s == nil {
+		return nil
+	}
+	for _, f := range s.files {
+		err = errors.Join(err, f.Close(), s.server.storeDisk.Remove(f.name))
+	}
+	return err
 }

@@ -2,14 +2,17 @@ package realnet
 
 import (
 	"io"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -31,24 +34,24 @@ func TestBackups_TakeTurns(t *testing.T) {
 	require.NoError(t, <-next)
 }
 
-// Limit: Disk space that backups leave free
+// Limit: Disk space that the index of an etcd snapshot leaves free
 func TestBackups_LeaveFreeSpaceTogether(t *testing.T) {
 	d := simdisk.NewMem(1 << 40)
 	b := newBackups(d)
 	d.SetCapacity(100 << 20)
 	require.NoError(t, b.begin(nil, nettest.Timeout))
-	require.NoError(t, b.checkSpace(50<<20), "a small disk is left half of what was free")
+	require.NoError(t, b.checkSpace(0, 50<<20), "a small disk is left half of what was free")
 	f, err := d.Create("copy")
 	require.NoError(t, err)
 	_, err = f.WriteAt(make([]byte, 40<<20), 0)
 	require.NoError(t, err)
 	require.NoError(t, b.begin(nil, nettest.Timeout))
-	require.NoError(t, b.checkSpace(10<<20))
-	require.ErrorContains(t, b.checkSpace(11<<20), "60 MiB are free, the copy needs 11 MiB, and 50 MiB must stay free",
+	require.NoError(t, b.checkSpace(0, 10<<20))
+	require.ErrorContains(t, b.checkSpace(0, 11<<20), "60 MiB are free, the file needs 11 MiB, and 50 MiB must stay free",
 		"a second copy must not take half of what the first one left")
 	b.end()
 	b.end()
-	require.NoError(t, b.checkSpace(30<<20), "all are gone: the reserve is computed again")
+	require.NoError(t, b.checkSpace(0, 30<<20), "all are gone: the reserve is computed again")
 }
 
 // Limit: Minimum download rate of a backup while another backup is waiting
@@ -63,7 +66,6 @@ func TestBackups_ASlowClientHoldsUpNobody(t *testing.T) {
 	require.False(t, b.tooSlow(0, time.Now()), "it has just begun")
 }
 
-// A copy is there for as long as it is read, and one whose client has gone never stays.
 func TestBackup_LeavesNothingBehind(t *testing.T) {
 	tr := newTrio(t, 3, nil)
 	tr.write(0, 300)
@@ -96,20 +98,37 @@ func TestBackup_AStreamUsesNoCopyAndYieldsToAWaitingClient(t *testing.T) {
 	tr := newTrio(t, 1, nil)
 	tr.write(0, 10)
 	s := tr.servers[0]
-	_, from, err := s.Backup(native.BackupRequest{BackupRequest: replica.BackupRequest{Confirm: true}}, nil)
-	require.NoError(t, err)
-	names, err := s.storeDisk.List(".")
-	require.NoError(t, err)
-	for _, name := range names {
-		require.NotContains(t, name, backupInfix)
+	for _, format := range []native.BackupFormat{native.FullBackup, native.StoreFile, native.StoreFileHeaderLast} {
+		_, from, err := s.Backup(native.BackupRequest{BackupRequest: replica.BackupRequest{Confirm: true}, Format: format}, nil)
+		require.NoError(t, err)
+		_, err = from.Read(make([]byte, 1))
+		require.NoError(t, err)
+		names, err := s.storeDisk.List(".")
+		require.NoError(t, err)
+		for _, name := range names {
+			require.NotContains(t, name, backupInfix)
+		}
+
+		from.(*backupStream).began = time.Now().Add(-2 * backupGrace)
+		s.backups.waiting.Store(1)
+		_, err = from.Read(make([]byte, 1))
+		require.ErrorIs(t, err, errSlowBackup)
+		s.backups.waiting.Store(0)
+		require.NoError(t, from.Close())
+		require.Empty(t, s.backups.slots)
 	}
 
-	from.(*backupStream).began = time.Now().Add(-2 * backupGrace)
-	s.backups.waiting.Store(1)
-	_, err = from.Read(make([]byte, 1))
-	require.ErrorIs(t, err, errSlowBackup)
+	_, from, err := s.ConvertBackup(0, nil, func(_ core.Export, scratch backend.Scratch) (int64, func(io.Writer) error, error) {
+		_, err := scratch.Create()
+		return 1, func(io.Writer) error { return io.EOF }, err
+	})
+	require.NoError(t, err)
+	_, err = io.ReadAll(from)
+	require.Error(t, err, "a short read of the encoder is not the end of the backup")
 	require.NoError(t, from.Close())
-	require.Empty(t, s.backups.slots)
+	names, err := s.storeDisk.List(".")
+	require.NoError(t, err)
+	require.NotContains(t, strings.Join(names, " "), backupInfix)
 }
 
 func TestBackup_ConcurrentClientsThatDisconnectReleaseTheirSlots(t *testing.T) {

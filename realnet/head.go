@@ -70,6 +70,10 @@ func (s *Server) writeHead(cancel <-chan struct{}, progress func(part float64)) 
 		return err
 	}
 	defer e.Close()
+	// Remove a partial copy that a crash has left, because overwriting it would free its space all at once.
+	if err := d.Remove(HeadFile + ".part"); err != nil && !errors.Is(err, disk.ErrNotExist) {
+		return err
+	}
 	size := e.Bytes
 	free, err := d.Free()
 	if err != nil {

@@ -91,7 +91,7 @@ var operations = []operation{
 	{"backup", read, 0, ordering(wire.OpGetDB)},
 	{"backup of a master", read, 0, ordering(wire.OpBackup)},
 	{"copy of the store", read, 0, func(_, _ string) (wire.Op, []byte) {
-		return wire.OpCopyStore, wire.AppendCopyStore(nil, wire.Consistency{}, 0, false)
+		return wire.OpCopyStore, wire.AppendCopyStore(nil, wire.Consistency{}, 0, false, true)
 	}},
 	{"full backup", rule, 0, func(_, _ string) (wire.Op, []byte) {
 		return wire.OpCreateBackup, wire.AppendCreateBackup(nil, wire.Consistency{}, 0)

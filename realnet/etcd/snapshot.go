@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"sync"
 	"time"
 
@@ -66,22 +65,26 @@ func (s *Server) snapshot(ctx context.Context, stream pb.Maintenance_SnapshotSer
 		return err
 	}
 	var counters mvcc.Counters
-	size, from, err := s.node.ConvertBackup(instance, ctx.Done(), func(checkpoint core.Export, scratch backend.Scratch) (*os.File, error) {
+	size, from, err := s.node.ConvertBackup(instance, ctx.Done(), func(checkpoint core.Export, scratch backend.Scratch) (int64, func(io.Writer) error, error) {
 		counters, err = kvstore.ExportCounters(checkpoint)
 		if err != nil {
-			return nil, err
+			return 0, nil, err
 		}
-		return buildSnapshot(checkpoint, scratch)
+		w, err := etcdsnapshot.NewWriter(kvstore.ExportedMVCC(checkpoint), scratch)
+		if err != nil {
+			return 0, nil, err
+		}
+		return w.Size(), w.Write, nil
 	})
 	if err != nil {
 		return err
 	}
-	built := time.Since(began)
+	prepared := time.Since(began)
 	if err := s.sendSnapshot(stream, size, from); err != nil {
 		return err
 	}
 	s.cfg.Log.Info("sent an etcd snapshot", "client", callerOf(ctx).account.Client(), "revision", counters.Revision, "keys", counters.Keys,
-		"leases", counters.Leases, "bytes", size, "built_in", built.Round(time.Millisecond), "took", time.Since(began).Round(time.Millisecond))
+		"leases", counters.Leases, "bytes", size, "prepared_in", prepared.Round(time.Millisecond), "took", time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
@@ -108,25 +111,10 @@ func (s *Server) authorizeSnapshot(ctx context.Context) error {
 	return s.node.Policy().Require(callerOf(ctx).user, command.Grant{Role: command.RoleAdmin})
 }
 
-// buildSnapshot converts a checkpoint to a snapshot. It closes the checkpoint as early as possible,
-// because the store cannot reuse the pages of an open checkpoint.
-func buildSnapshot(checkpoint core.Export, scratch backend.Scratch) (*os.File, error) {
-	w, err := etcdsnapshot.NewWriter(scratch)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = w.Close() }() // the contents of the remaining files no longer matter
-	if err := w.Copy(kvstore.ExportedMVCC(checkpoint)); err != nil {
-		return nil, err
-	}
-	checkpoint.Close()
-	return w.Finish()
-}
-
 // sendSnapshot sends a snapshot of the given size and closes it. As in etcd, the checksum has its own
 // response and does not count towards the remaining bytes.
 func (s *Server) sendSnapshot(stream pb.Maintenance_SnapshotServer, size int64, from io.ReadCloser) error {
-	release := sync.OnceFunc(func() { _ = from.Close() }) // the file was only read
+	release := sync.OnceFunc(func() { _ = from.Close() }) // the next start removes a remaining temporary file
 	defer release()
 	idleTime := time.Duration(s.snapshotIdleTime.Load())
 	send := func(length, remaining int64) error {
@@ -138,7 +126,7 @@ func (s *Server) sendSnapshot(stream pb.Maintenance_SnapshotServer, size int64, 
 		if _, err := io.ReadFull(from, blob); err != nil {
 			return err
 		}
-		// Send cannot be interrupted, so the timer frees the disk space and the backup slot.
+		// Send cannot be interrupted, so the timer frees the checkpoint and the backup slot.
 		idle := time.AfterFunc(idleTime, release)
 		err := stream.Send(&pb.SnapshotResponse{RemainingBytes: uint64(remaining), Blob: blob, Version: etcdVersion})
 		if !idle.Stop() {
@@ -169,7 +157,7 @@ func snapshotError(err error) error {
 		return status.Error(codes.ResourceExhausted, "arakoon: no snapshot was taken: "+refusal.Message)
 	case errors.Is(err, backend.ErrNoSpace):
 		code = codes.ResourceExhausted
-		next = "make space for twice the size of the etcd keys and values in the node's store directory, use another node, " +
+		next = "make space for an index of the etcd keys in the node's store directory, use another node, " +
 			"or run arakoon backup create, which needs no space on the node"
 	case errors.Is(err, replica.ErrUnconfirmed), errors.Is(err, replica.ErrNoBackupState):
 		code = codes.FailedPrecondition

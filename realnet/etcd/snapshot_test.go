@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/etcdsnapshot"
@@ -110,30 +110,32 @@ func (c *cluster) clientsThatLeaveHoldNothing(conn *grpc.ClientConn) {
 	}
 }
 
-// Limit: Concurrent builds of etcd snapshots per node
+// Limit: etcd snapshots that a node prepares at a time
 func (c *cluster) conversionsTakeTurnsAndStopWithTheirClients() {
 	node := c.servers[0]
 	left := make(chan struct{})
-	_, _, err := node.ConvertBackup(0, left, func(checkpoint core.Export, scratch backend.Scratch) (*os.File, error) {
-		file, err := scratch.Create()
+	var file disk.File
+	_, _, err := node.ConvertBackup(0, left, func(checkpoint core.Export, scratch backend.Scratch) (int64, func(io.Writer) error, error) {
+		var err error
+		file, err = scratch.Create()
 		require.NoError(c.t, err)
-		require.NoFileExists(c.t, file.Name(), "a killed node would leave the file behind")
-		require.NoError(c.t, file.Close())
+		require.False(c.t, file.Detached())
 
 		impatient := make(chan struct{})
 		time.AfterFunc(50*time.Millisecond, func() { close(impatient) })
-		_, _, err = node.ConvertBackup(0, impatient, func(core.Export, backend.Scratch) (*os.File, error) {
+		_, _, err = node.ConvertBackup(0, impatient, func(core.Export, backend.Scratch) (int64, func(io.Writer) error, error) {
 			c.t.Error("two conversions run at once")
-			return nil, io.EOF
+			return 0, nil, io.EOF
 		})
 		require.Error(c.t, err)
 
 		require.ErrorIs(c.t, scratch.Reserve(1<<60), backend.ErrNoSpace)
 		c.scansStopWhenTheCheckpointIsWithdrawn(checkpoint)
 		close(left)
-		return nil, scratch.Reserve(0)
+		return 0, nil, scratch.Reserve(0)
 	})
 	require.ErrorContains(c.t, err, "the client disconnected")
+	require.ErrorIs(c.t, file.Sync(), disk.ErrClosed)
 }
 
 func (c *cluster) scansStopWhenTheCheckpointIsWithdrawn(checkpoint core.Export) {

@@ -1,155 +1,207 @@
 package etcdsnapshot
 
 import (
-	"bytes"
-	"crypto/sha256"
-	"errors"
-	"io"
-	"os"
-
-	bolt "go.etcd.io/bbolt"
-	"golang.org/x/sys/unix"
+	"bufio"
+	"encoding/binary"
+	"hash/fnv"
 )
+
+// This file writes a bbolt database from front to back. The bbolt library needs a file that it can map
+// and rewrite, which would be a second copy of the data. pages.go describes the layout.
 
 const (
-	// transactionBytes is the approximate size of one transaction. bbolt keeps the entries and the pages
-	// of a transaction in memory.
-	transactionBytes = 4 << 20
-	// batchEntryBytes is the memory that an entry of a transaction needs apart from its key and value.
-	batchEntryBytes = 128
-	// rewrittenEntries is the number of entries that bbolt keeps in one leaf regardless of their size.
-	// A transaction that appends to the leaf writes them again.
-	rewrittenEntries = 4
+	builtPageSize = 4096
+	metaPage      = 4
+	freelistPage  = 16
+	// The list of free pages, which is empty, follows the headers. The trees follow that list.
+	freelistPageNumber = headerPages
+	firstTreePage      = freelistPageNumber + 1
+	headerFreelistAt   = headerMagicAt + 32
+
+	// minLeafEntries is the number of entries that a leaf takes regardless of their size. A leaf with a
+	// single large value could leave half of its pages empty.
+	minLeafEntries = 4
+	// branchChildren is the number of children that fit in one page if their keys are positions.
+	branchChildren = (builtPageSize - pageHeaderSize) / (elementSize + positionSize + 1)
+	// minBranchChildren is the smallest branch that bbolt accepts when it rebalances a tree.
+	minBranchChildren = 2
 )
 
-// builder writes the bbolt file of a snapshot. It is efficient only if the keys of each bucket are
-// put in ascending order.
+var zeroPage [builtPageSize]byte
+
+// layout holds the numbers in the headers of a database.
+type layout struct {
+	pages uint64 // length of the database
+	root  uint64 // page that lists the buckets
+}
+
+// builder writes the trees of a database, children before their parents. The headers come first in the
+// file but describe the finished trees, so the same entries must first be given to a builder that only
+// counts pages.
 type builder struct {
-	scratch Scratch
-	file    *os.File // nil after finish or close
-	size    int64    // length of the database after the last transaction
-
-	batch   []batchEntry
-	bytes   int // memory of batch
-	largest int // length of the longest value so far
+	out   *bufio.Writer // nil if the builder only counts
+	err   error         // first error of out
+	pages uint64        // number of the next page
+	table []byte        // buffer for the header and the elements of a page
 }
 
-type batchEntry struct {
-	bucket     string
-	key, value []byte
+func newBuilder(out *bufio.Writer) *builder { return &builder{out: out, pages: firstTreePage} }
+
+func (b *builder) write(p []byte) {
+	if b.err == nil {
+		_, b.err = b.out.Write(p)
+	}
 }
 
-func newBuilder(scratch Scratch) (*builder, error) {
-	file, err := scratch.Create()
-	if err != nil {
-		return nil, err
+// writeHeaders writes the pages that precede the trees.
+func (b *builder) writeHeaders(l layout) {
+	le := binary.LittleEndian
+	page := make([]byte, builtPageSize)
+	for number := range uint64(headerPages) {
+		appendPageHeader(page[:0], number, metaPage, 0, 1)
+		le.PutUint32(page[headerMagicAt:], databaseMagic)
+		le.PutUint32(page[headerVersionAt:], databaseVersion)
+		le.PutUint32(page[headerPageSizeAt:], builtPageSize)
+		le.PutUint64(page[headerRootAt:], l.root)
+		le.PutUint64(page[headerFreelistAt:], freelistPageNumber)
+		le.PutUint64(page[headerPagesAt:], l.pages)
+		le.PutUint64(page[headerTransactionAt:], number)
+		sum := fnv.New64a()
+		sum.Write(page[headerMagicAt:headerChecksumAt])
+		le.PutUint64(page[headerChecksumAt:], sum.Sum64())
+		b.write(page)
 	}
-	return &builder{scratch: scratch, file: file}, nil
+	clear(page)
+	appendPageHeader(page[:0], freelistPageNumber, freelistPage, 0, 1)
+	b.write(page)
 }
 
-// put adds an entry to a bucket. It retains key, but not value.
-func (b *builder) put(bucket string, key, value []byte) error {
-	b.batch = append(b.batch, batchEntry{bucket, key, bytes.Clone(value)})
-	b.bytes += len(key) + len(value) + batchEntryBytes
-	b.largest = max(b.largest, len(value))
-	if b.bytes < transactionBytes {
-		return nil
-	}
-	return b.commit()
+func appendPageHeader(b []byte, number uint64, kind uint16, elements, pages int) []byte {
+	le := binary.LittleEndian
+	b = le.AppendUint64(b, number)
+	b = le.AppendUint16(b, kind)
+	b = le.AppendUint16(b, uint16(elements))
+	return le.AppendUint32(b, uint32(pages-1))
 }
 
-// commit writes the batch in one transaction.
-//
-// Each transaction opens the database again, because the pages that bbolt has read through its
-// memory mapping stay resident until it is closed. The sync keeps unwritten pages from accumulating
-// in the kernel, where they would count against the node's memory limit and delay the syncs of its log.
-func (b *builder) commit() error {
-	// A leaf may fill only half of its pages.
-	if err := b.scratch.Reserve(int64(2*b.bytes + rewrittenEntries*b.largest)); err != nil {
-		return err
-	}
-	db, err := bolt.Open(b.file.Name(), 0, &bolt.Options{NoSync: true, NoGrowSync: true, OpenFile: b.duplicateFile})
-	if err != nil {
-		return err
-	}
-	err = db.Update(b.putBatch)
-	if err == nil {
-		err = db.View(func(tx *bolt.Tx) error {
-			b.size = tx.Size()
-			return nil
-		})
-	}
-	if err := errors.Join(err, db.Close()); err != nil {
-		return err
-	}
-	clear(b.batch)
-	b.batch = b.batch[:0]
-	b.bytes = 0
-	return b.file.Sync()
+// node collects the elements of a leaf or a branch.
+type node struct {
+	elements []nodeElement
+	data     []byte // keys and values; a builder that only counts omits the values
+	bytes    int    // length of the elements, keys and values in the page
 }
 
-// duplicateFile gives bbolt a descriptor that it may close. The file has no name by which it could
-// be opened.
-func (b *builder) duplicateFile(name string, _ int, _ os.FileMode) (*os.File, error) {
-	fd, err := unix.FcntlInt(b.file.Fd(), unix.F_DUPFD_CLOEXEC, 0)
-	if err != nil {
-		return nil, os.NewSyscallError("fcntl", err)
-	}
-	return os.NewFile(uintptr(fd), name), nil
+type nodeElement struct {
+	keySize, valueSize int
+	child              uint64 // only in a branch
 }
 
-func (b *builder) putBatch(tx *bolt.Tx) error {
-	buckets := map[string]*bolt.Bucket{}
-	for _, name := range []string{bucketKey, bucketLease, bucketMeta, bucketAlarm, bucketCluster,
-		bucketMembers, bucketMembersRemoved, bucketAuth, bucketUsers, bucketRoles} {
-		bucket, err := tx.CreateBucketIfNotExists([]byte(name))
-		if err != nil {
-			return err
+func (n *node) add(key, value []byte, e nodeElement) {
+	e.keySize = len(key)
+	n.elements = append(n.elements, e)
+	n.data = append(append(n.data, key...), value...)
+	n.bytes += elementSize + e.keySize + e.valueSize
+}
+
+// pagesFor returns the number of pages that a node of the given length occupies.
+func pagesFor(bytes int) int { return (pageHeaderSize + bytes + builtPageSize - 1) / builtPageSize }
+
+// writeNode writes n and empties it. flags applies to the elements of a leaf.
+func (b *builder) writeNode(n *node, kind uint16, flags uint32) (number uint64) {
+	le := binary.LittleEndian
+	number = b.pages
+	pages := pagesFor(n.bytes)
+	b.pages += uint64(pages)
+	if b.out != nil {
+		b.table = appendPageHeader(b.table[:0], number, kind, len(n.elements), pages)
+		keyAt := len(n.elements) * elementSize // relative to the current element
+		for _, e := range n.elements {
+			if kind == leafPage {
+				b.table = le.AppendUint32(b.table, flags)
+			}
+			b.table = le.AppendUint32(b.table, uint32(keyAt))
+			b.table = le.AppendUint32(b.table, uint32(e.keySize))
+			if kind == leafPage {
+				b.table = le.AppendUint32(b.table, uint32(e.valueSize))
+			} else {
+				b.table = le.AppendUint64(b.table, e.child)
+			}
+			keyAt += e.keySize + e.valueSize - elementSize
 		}
-		bucket.FillPercent = 1
-		buckets[name] = bucket
+		b.write(b.table)
+		b.write(n.data)
+		b.write(zeroPage[:pages*builtPageSize-pageHeaderSize-n.bytes])
 	}
-	for _, e := range b.batch {
-		if err := buckets[e.bucket].Put(e.key, e.value); err != nil {
-			return err
-		}
-	}
-	return nil
+	*n = node{elements: n.elements[:0], data: n.data[:0]}
+	return number
 }
 
-// finish appends the checksum, and passes the ownership of the file to the caller.
-func (b *builder) finish() (*os.File, error) {
-	if err := b.commit(); err != nil {
-		return nil, err
-	}
-	if err := b.file.Truncate(b.size); err != nil {
-		return nil, err
-	}
-	sum := sha256.New()
-	for offset := int64(0); offset < b.size; offset += transactionBytes {
-		if err := b.scratch.Reserve(checksumSize); err != nil {
-			return nil, err
-		}
-		if _, err := io.Copy(sum, io.NewSectionReader(b.file, offset, transactionBytes)); err != nil {
-			return nil, err
-		}
-	}
-	if _, err := b.file.WriteAt(sum.Sum(nil), b.size); err != nil {
-		return nil, err
-	}
-	file := b.file
-	b.file = nil
-	return file, nil
+// treeBuilder writes one tree from entries in ascending order of their keys. Only one tree of a builder
+// may be in progress at a time.
+type treeBuilder struct {
+	*builder
+	flags  uint32 // flags of the entries
+	leaf   node
+	branch node
+	// levels[k] lists the written pages that have no parent yet. Level 0 holds leaves.
+	levels [][]child
 }
 
-func (b *builder) close() error { return closeOnce(&b.file) }
+type child struct {
+	firstKey []byte
+	page     uint64
+}
 
-// closeOnce closes a file unless it is nil, and sets it to nil.
-func closeOnce(file **os.File) error {
-	f := *file
-	if f == nil {
-		return nil
+// put adds an entry. It retains neither key nor value.
+func (t *treeBuilder) put(key, value []byte) { t.putSized(key, value, len(value)) }
+
+// putSized is like put, but value may be nil if the builder only counts.
+func (t *treeBuilder) putSized(key, value []byte, valueSize int) {
+	grown := t.leaf.bytes + elementSize + len(key) + valueSize
+	if len(t.leaf.elements) >= minLeafEntries && pagesFor(grown) > pagesFor(t.leaf.bytes) {
+		t.writeLeaf()
 	}
-	*file = nil
-	return f.Close()
+	t.leaf.add(key, value, nodeElement{valueSize: valueSize})
+}
+
+func (t *treeBuilder) writeLeaf() {
+	var firstKey []byte
+	if len(t.leaf.elements) > 0 {
+		firstKey = append(firstKey, t.leaf.data[:t.leaf.elements[0].keySize]...)
+	}
+	t.addChild(0, child{firstKey, t.writeNode(&t.leaf, leafPage, t.flags)})
+}
+
+func (t *treeBuilder) addChild(level int, c child) {
+	if level == len(t.levels) {
+		t.levels = append(t.levels, nil)
+	}
+	t.levels[level] = append(t.levels[level], c)
+	// Keep enough children for the last branch of the level.
+	if len(t.levels[level]) == branchChildren+minBranchChildren {
+		t.writeBranch(level, branchChildren)
+	}
+}
+
+// writeBranch writes a parent for the first n pages of a level.
+func (t *treeBuilder) writeBranch(level, n int) {
+	children := t.levels[level]
+	for _, c := range children[:n] {
+		t.branch.add(c.firstKey, nil, nodeElement{child: c.page})
+	}
+	parent := child{children[0].firstKey, t.writeNode(&t.branch, branchPage, 0)}
+	t.levels[level] = append(children[:0], children[n:]...)
+	t.addChild(level+1, parent)
+}
+
+// finish writes the remaining pages and returns the number of the root.
+func (t *treeBuilder) finish() uint64 {
+	t.writeLeaf()
+	for level := 0; ; level++ {
+		children := t.levels[level]
+		if len(children) == 1 {
+			return children[0].page
+		}
+		t.writeBranch(level, len(children))
+	}
 }

@@ -14,5 +14,5 @@
 //	pages.go    reading a bbolt database that cannot be trusted
 //	writer.go   Writer, which converts a key space to a snapshot
 //	sorter.go   ordering the keys by revision in bounded memory
-//	builder.go  writing a bbolt database in bounded memory
+//	builder.go  writing a bbolt database as a stream
 package etcdsnapshot

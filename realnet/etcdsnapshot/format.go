@@ -28,6 +28,10 @@ const (
 	bucketRoles          = "authRoles"
 )
 
+// sortedBuckets lists all buckets in ascending order.
+var sortedBuckets = []string{bucketAlarm, bucketAuth, bucketRoles, bucketUsers, bucketCluster,
+	bucketKey, bucketLease, bucketMembers, bucketMembersRemoved, bucketMeta}
+
 // Keys of bucketMeta, whose values are positions. The two differ while a compaction is in progress.
 const (
 	metaScheduledCompaction = "scheduledCompactRev"

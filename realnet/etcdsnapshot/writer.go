@@ -1,129 +1,260 @@
 package etcdsnapshot
 
 import (
+	"bufio"
 	"cmp"
-	"errors"
-	"os"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"io"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// Scratch provides the temporary files of a Writer.
+// Scratch provides the temporary file of a Writer.
 type Scratch interface {
-	// Create returns an empty file whose space is freed when it is closed.
-	Create() (*os.File, error)
-	// Reserve is called before the files grow by about the given number of bytes, and at least once
-	// for every few megabytes that are processed. An error aborts the snapshot.
+	// Create returns an empty file. The Writer does not close it.
+	Create() (disk.File, error)
+	// Reserve is called before the file grows by the given number of bytes, and with 0 at intervals while
+	// NewWriter does other work. An error aborts the snapshot.
 	Reserve(bytes int64) error
 }
+
+const (
+	// A batch of values is loaded when it has loadBytes or loadEntries.
+	loadBytes   = 2 << 20
+	loadEntries = 4096
+	// outputBytes is the size of the writes to the output.
+	outputBytes = 256 << 10
+	// entriesPerReserve is the interval between calls of Scratch.Reserve while pages are counted.
+	entriesPerReserve = 1 << 16
+)
 
 // Writer converts a key space to a snapshot. The snapshot holds the leases and the current version
 // of each key, and is compacted at the revision of the key space.
 //
-// The key space is in the order of its keys, and the snapshot in the order of revisions. Inserting
-// in the wrong order would rewrite most of the database in every transaction, so the Writer sorts
-// the keys in a second file. It needs disk space for two copies of the keys and values, and an
-// amount of memory that does not depend on their size.
-//
-// The caller must call Copy, then Finish, and Close in any case.
+// The key space is in the order of its keys, and the snapshot in the order of revisions. The Writer
+// therefore sorts an index of the keys, which needs no values, and then loads the values as it writes
+// them. An index of more than a few megabytes is kept in a temporary file. The amount of memory does not
+// depend on the size of the key space.
 type Writer struct {
-	db       *builder
-	sorter   *sorter
+	space    mvcc.BatchReader
+	scratch  Scratch
 	revision int64
-	encoded  []byte // buffer for one KeyValue
+	// index holds the length of the encoded KeyValue (u32) and the key of each change.
+	index   sorter
+	layout  layout
+	message mvccpb.KeyValue
+	encoded []byte
 }
 
-// NewWriter returns a Writer that keeps its files in scratch.
-func NewWriter(scratch Scratch) (*Writer, error) {
-	db, err := newBuilder(scratch)
-	if err != nil {
+// NewWriter reads the keys of space and computes the size of the snapshot. It returns mvcc.ErrRestoring
+// if the key space is incomplete. The key space and the file from scratch must remain usable until Write
+// has returned.
+func NewWriter(space mvcc.BatchReader, scratch Scratch) (*Writer, error) {
+	return newWriter(space, scratch, sortBytes)
+}
+
+func newWriter(space mvcc.BatchReader, scratch Scratch, runBytes int) (*Writer, error) {
+	w := &Writer{space: space, scratch: scratch, index: sorter{scratch: scratch, runBytes: runBytes}}
+	err := w.buildIndex()
+	if err == nil {
+		w.layout, err = w.build(newBuilder(nil), w.countChanges)
+	}
+	// The reader's error is the cause of mvcc.ErrUnreadable.
+	if err := cmp.Or(space.Err(), err); err != nil {
 		return nil, err
 	}
-	sorter, err := newSorter(scratch)
-	if err != nil {
-		return nil, errors.Join(err, db.close())
+	return w, nil
+}
+
+// Size returns the length of the snapshot in bytes, including its checksum.
+func (w *Writer) Size() int64 { return int64(w.layout.pages)*builtPageSize + checksumSize }
+
+// Write writes the snapshot to out.
+func (w *Writer) Write(out io.Writer) error {
+	sum := sha256.New()
+	b := newBuilder(bufio.NewWriterSize(io.MultiWriter(out, sum), outputBytes))
+	b.writeHeaders(w.layout)
+	written, err := w.build(b, w.writeChanges)
+	if err := cmp.Or(w.space.Err(), err, b.err); err != nil {
+		return err
 	}
-	return &Writer{db: db, sorter: sorter}, nil
+	if written != w.layout {
+		return fmt.Errorf("the snapshot has the layout %+v instead of %+v", written, w.layout)
+	}
+	if err := b.out.Flush(); err != nil {
+		return err
+	}
+	_, err = out.Write(sum.Sum(nil))
+	return err
 }
 
-// Copy reads the key space, which the Writer does not use afterwards. It returns mvcc.ErrRestoring
-// if the key space is incomplete.
-func (w *Writer) Copy(space mvcc.Reader) error {
-	err := w.copy(space)
-	// The reader's error is the cause of mvcc.ErrUnreadable.
-	return cmp.Or(space.Err(), err)
-}
-
-func (w *Writer) copy(space mvcc.Reader) error {
-	counters, err := mvcc.ReadCounters(space)
+func (w *Writer) buildIndex() error {
+	counters, err := mvcc.ReadCounters(w.space)
 	if err != nil {
 		return err
 	}
 	w.revision = counters.Revision
 	var failed error
-	err = mvcc.EachWithPrefix(space, "", func(e mvcc.Entry) bool {
-		kv := &mvccpb.KeyValue{Key: []byte(e.Key), Value: e.Value, CreateRevision: e.CreateRevision,
-			ModRevision: e.ModRevision, Version: e.Version, Lease: e.Lease}
-		failed = w.addChange(position{revision: e.ModRevision}, kv)
+	last := int64(0)
+	add := func(p position, e mvcc.Entry, valueLen int) bool {
+		size := proto.Size(w.messageOf(e))
+		if valueLen > 0 {
+			size += protowire.SizeTag(kvFieldValue) + protowire.SizeBytes(valueLen)
+		}
+		w.encoded = append(binary.BigEndian.AppendUint32(w.encoded[:0], uint32(size)), e.Key...)
+		last = max(last, p.revision)
+		failed = w.index.add(p, w.encoded)
 		return failed == nil
-	})
+	}
+	err = mvcc.EachHead(w.space, func(e mvcc.Entry, valueLen int) bool { return add(position{revision: e.ModRevision}, e, valueLen) })
 	if err := cmp.Or(failed, err); err != nil {
 		return err
 	}
 	// A watcher may start at the compacted revision, and must then receive all of its events.
-	err = mvcc.EachLatestDeletion(space, func(key string) bool {
-		failed = w.addChange(position{revision: w.revision, tombstone: true}, &mvccpb.KeyValue{Key: []byte(key)})
-		return failed == nil
-	})
+	deleted := position{revision: w.revision, tombstone: true}
+	err = mvcc.EachLatestDeletion(w.space, func(key string) bool { return add(deleted, mvcc.Entry{Key: key}, 0) })
+	if last < w.revision && failed == nil {
+		// The revision has no changes, for example because a restore has skipped to it. etcdutl takes
+		// the revision that it reports and bumps from the last change, so one is needed. The
+		// deletion of the empty key is invisible to clients.
+		add(deleted, mvcc.Entry{}, 0)
+	}
 	if err := cmp.Or(failed, err); err != nil {
 		return err
 	}
-	err = mvcc.EachLease(space, func(l mvcc.Lease) bool {
-		failed = w.db.put(bucketLease, leaseKey(l.ID), leaseValue(l.ID, l.TTL))
-		return failed == nil
-	})
-	return cmp.Or(failed, err)
+	return w.index.finish()
 }
 
-func (w *Writer) addChange(p position, kv *mvccpb.KeyValue) (err error) {
-	w.encoded, err = proto.MarshalOptions{}.MarshalAppend(w.encoded[:0], kv)
-	if err != nil {
-		return err
+// messageOf returns e as a message that is valid until the next call.
+func (w *Writer) messageOf(e mvcc.Entry) *mvccpb.KeyValue {
+	m := &w.message
+	m.Key = append(m.Key[:0], e.Key...)
+	m.Value = e.Value
+	m.CreateRevision = e.CreateRevision
+	m.ModRevision = e.ModRevision
+	m.Version = e.Version
+	m.Lease = e.Lease
+	return m
+}
+
+// build gives all buckets to b. putChanges fills bucketKey.
+func (w *Writer) build(b *builder, putChanges func(*treeBuilder) error) (layout, error) {
+	fill := map[string]func(*treeBuilder) error{bucketKey: putChanges, bucketLease: w.putLeases, bucketMeta: w.putCompaction}
+	root := &treeBuilder{builder: b, flags: bucketFlag}
+	for _, name := range sortedBuckets {
+		bucket := &treeBuilder{builder: b}
+		if put := fill[name]; put != nil {
+			if err := put(bucket); err != nil {
+				return layout{}, err
+			}
+		}
+		var header [bucketHeaderSize]byte
+		binary.LittleEndian.PutUint64(header[:], bucket.finish())
+		root.put([]byte(name), header[:])
 	}
-	return w.sorter.add(p, w.encoded)
+	rootPage := root.finish()
+	return layout{pages: b.pages, root: rootPage}, nil
 }
 
-// Finish returns the complete snapshot, including its checksum. The caller must close the file.
-func (w *Writer) Finish() (*os.File, error) {
+func (w *Writer) putLeases(t *treeBuilder) error {
+	return mvcc.EachLease(w.space, func(l mvcc.Lease) bool {
+		t.put(leaseKey(l.ID), leaseValue(l.ID, l.TTL))
+		return t.err == nil
+	})
+}
+
+func (w *Writer) putCompaction(t *treeBuilder) error {
+	for _, name := range []string{metaFinishedCompaction, metaScheduledCompaction} {
+		t.put([]byte(name), position{revision: w.revision}.encode())
+	}
+	return nil
+}
+
+// eachChange calls visit for the entries of the index in order. size is the length of the encoded
+// KeyValue, and key is valid only during the call.
+func (w *Writer) eachChange(visit func(p position, size int, key []byte) error) error {
 	var last position
-	err := w.sorter.merge(func(p position, kv []byte) error {
+	return w.index.merge(func(p position, record []byte) error {
 		if p.revision == last.revision {
 			p.sub = last.sub + 1
 		}
 		last = p
-		return w.db.put(bucketKey, p.encode(), kv)
+		return visit(p, int(binary.BigEndian.Uint32(record)), record[4:])
 	})
-	if err := errors.Join(err, w.sorter.close()); err != nil {
-		return nil, err
-	}
-	if last.revision < w.revision {
-		// The revision has no changes, for example because a restore has skipped to it. etcdutl takes
-		// the revision that it reports and bumps from the last change, so one is needed. The
-		// deletion of the empty key is invisible to clients.
-		if err := w.db.put(bucketKey, position{revision: w.revision, tombstone: true}.encode(), nil); err != nil {
-			return nil, err
-		}
-	}
-	for _, name := range []string{metaFinishedCompaction, metaScheduledCompaction} {
-		if err := w.db.put(bucketMeta, []byte(name), position{revision: w.revision}.encode()); err != nil {
-			return nil, err
-		}
-	}
-	return w.db.finish()
 }
 
-// Close frees the temporary files, except for the file that Finish has returned.
-func (w *Writer) Close() error { return errors.Join(w.sorter.close(), w.db.close()) }
+func (w *Writer) countChanges(t *treeBuilder) error {
+	count := 0
+	return w.eachChange(func(p position, size int, _ []byte) error {
+		t.putSized(p.encode(), nil, size)
+		count++
+		if count%entriesPerReserve == 0 {
+			return w.scratch.Reserve(0)
+		}
+		return nil
+	})
+}
+
+// indexEntry is a change whose value has not been loaded yet.
+type indexEntry struct {
+	position
+	key  string
+	size int
+}
+
+func (w *Writer) writeChanges(t *treeBuilder) error {
+	var batch []indexEntry
+	bytes := 0
+	err := w.eachChange(func(p position, size int, key []byte) error {
+		batch = append(batch, indexEntry{p, string(key), size})
+		bytes += size
+		if bytes < loadBytes && len(batch) < loadEntries {
+			return nil
+		}
+		full := batch
+		batch = batch[:0]
+		bytes = 0
+		return w.writeBatch(t, full)
+	})
+	if err != nil {
+		return err
+	}
+	return w.writeBatch(t, batch)
+}
+
+// writeBatch loads the values of the changes and adds the changes to t.
+func (w *Writer) writeBatch(t *treeBuilder, batch []indexEntry) error {
+	keys := make([]string, 0, len(batch))
+	for _, change := range batch {
+		if !change.tombstone {
+			keys = append(keys, change.key)
+		}
+	}
+	entries, err := mvcc.LoadCurrent(w.space, keys)
+	if err != nil {
+		return err
+	}
+	for _, change := range batch {
+		e := mvcc.Entry{Key: change.key}
+		if !change.tombstone {
+			e = entries[0]
+			entries = entries[1:]
+		}
+		if w.encoded, err = (proto.MarshalOptions{}).MarshalAppend(w.encoded[:0], w.messageOf(e)); err != nil {
+			return err
+		}
+		// The checksum of the snapshot would hide a temporary file that was read back wrongly.
+		if len(w.encoded) != change.size || !change.tombstone && e.ModRevision != change.revision {
+			return fmt.Errorf("key %.80q does not match its entry in the temporary index", change.key)
+		}
+		t.put(change.encode(), w.encoded)
+	}
+	return t.err
+}

@@ -1,10 +1,13 @@
 package etcdsnapshot
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
+	"path/filepath"
 	"reflect"
 	"testing"
 
@@ -13,12 +16,17 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/mvcctest"
 )
 
 // writerSpace implements mvcc.Space in memory.
-type writerSpace struct{ mvcctest.Space }
+type writerSpace struct {
+	mvcctest.Space
+	batches []int // number of keys in each call of GetAll
+}
 
 func (s *writerSpace) execute(t *testing.T, r mvcc.Request) mvcc.Result {
 	result := mvcc.Execute(s, mvcc.Encode(r))
@@ -26,32 +34,34 @@ func (s *writerSpace) execute(t *testing.T, r mvcc.Request) mvcc.Result {
 	return result
 }
 
+func (s *writerSpace) GetAll(keys []string) (values [][]byte) {
+	s.batches = append(s.batches, len(keys))
+	for _, key := range keys {
+		value, _ := s.Get(key)
+		values = append(values, value)
+	}
+	return values
+}
+
 // writerScratch implements Scratch, and checks that no file grows without a reservation.
 type writerScratch struct {
 	t       *testing.T
-	files   []*os.File
+	disk    *simdisk.Mem
 	allowed int64 // total size up to which the files may grow
 	calls   int
 	failAt  int // number of the call of Reserve that fails, or 0
 }
 
+func newScratch(t *testing.T) *writerScratch { return &writerScratch{t: t, disk: simdisk.NewMem(0)} }
+
 var errScratchFull = errors.New("the scratch space is full")
 
-func (s *writerScratch) Create() (*os.File, error) {
-	file, err := os.CreateTemp(s.t.TempDir(), "")
-	s.files = append(s.files, file)
-	return file, err
-}
+func (s *writerScratch) Create() (disk.File, error) { return s.disk.Create("index") }
 
 func (s *writerScratch) Reserve(bytes int64) error {
-	var size int64
-	for _, file := range s.files {
-		if info, err := file.Stat(); err == nil {
-			size += info.Size()
-		}
-	}
+	size := s.disk.Counters().BytesWritten
 	require.LessOrEqual(s.t, size, s.allowed, "the files have outgrown the reservation")
-	s.allowed = size + bytes + int64(8*os.Getpagesize())
+	s.allowed = size + bytes
 	s.calls++
 	if s.calls == s.failAt {
 		return errScratchFull
@@ -59,15 +69,40 @@ func (s *writerScratch) Reserve(bytes int64) error {
 	return nil
 }
 
-func (s *writerScratch) write(space mvcc.Reader) (*os.File, error) {
-	w, err := NewWriter(s)
-	require.NoError(s.t, err)
-	defer func() { require.NoError(s.t, w.Close()) }()
-	w.sorter.runBytes = 1 << 20
-	if err := w.Copy(space); err != nil {
+// testRunBytes makes the index of scatteredSpace need several runs.
+const testRunBytes = 1 << 10
+
+func (s *writerScratch) write(space *writerSpace) ([]byte, error) {
+	w, err := newWriter(space, s, testRunBytes)
+	if err != nil {
 		return nil, err
 	}
-	return w.Finish()
+	var file bytes.Buffer
+	if err := w.Write(&file); err != nil {
+		return nil, err
+	}
+	require.EqualValues(s.t, w.Size(), file.Len())
+	return file.Bytes(), nil
+}
+
+// openWithBolt opens a copy of a database, and checks its consistency.
+func openWithBolt(t *testing.T, file []byte) *bolt.DB {
+	path := filepath.Join(t.TempDir(), "db")
+	require.NoError(t, os.WriteFile(path, file, 0o600))
+	db, err := bolt.Open(path, 0, &bolt.Options{NoSync: true})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, db.Close()) })
+	requireConsistent(t, db)
+	return db
+}
+
+func requireConsistent(t *testing.T, db *bolt.DB) {
+	require.NoError(t, db.View(func(tx *bolt.Tx) (all error) {
+		for err := range tx.Check() {
+			all = errors.Join(all, err)
+		}
+		return all
+	}))
 }
 
 // writerOutput holds the contents of a snapshot. It implements mvcc.Saver.
@@ -95,24 +130,15 @@ func (o *writerOutput) Entry(e mvcc.Entry) error {
 }
 
 // writeAndRead writes a snapshot, and checks it with bbolt and with Read.
-func writeAndRead(t *testing.T, space mvcc.Reader) *writerOutput {
-	file, err := (&writerScratch{t: t}).write(space)
+func writeAndRead(t *testing.T, space *writerSpace) *writerOutput {
+	file, err := newScratch(t).write(space)
 	require.NoError(t, err)
-	defer func() { require.NoError(t, file.Close()) }()
-	info, err := file.Stat()
-	require.NoError(t, err)
-	snapshot, err := Read(file, info.Size())
+	snapshot, err := Read(bytes.NewReader(file), int64(len(file)))
 	require.NoError(t, err)
 	out := &writerOutput{leases: map[int64]int64{}}
 	require.NoError(t, snapshot.Save(out))
 
-	db, err := bolt.Open(file.Name(), 0, &bolt.Options{ReadOnly: true})
-	require.NoError(t, err)
-	defer func() { require.NoError(t, db.Close()) }()
-	require.NoError(t, db.View(func(tx *bolt.Tx) error {
-		for err := range tx.Check() {
-			require.NoError(t, err)
-		}
+	require.NoError(t, openWithBolt(t, file[:len(file)-checksumSize]).View(func(tx *bolt.Tx) error {
 		compacted := position{revision: out.revision}.encode()
 		require.Equal(t, compacted, tx.Bucket([]byte(bucketMeta)).Get([]byte(metaFinishedCompaction)))
 		c := tx.Bucket([]byte(bucketKey)).Cursor()
@@ -130,7 +156,7 @@ func writeAndRead(t *testing.T, space mvcc.Reader) *writerOutput {
 	return out
 }
 
-// scatteredSpace returns a key space that needs several runs and transactions. The order of its
+// scatteredSpace returns a key space that needs several runs and batches. The order of its
 // revisions differs from that of its keys, and each revision has keys in several runs.
 func scatteredSpace(t *testing.T) *writerSpace {
 	space := &writerSpace{}
@@ -184,27 +210,90 @@ func TestWriter_KeepsARevisionThatNoKeyHas(t *testing.T) {
 func TestWriter_RefusesAnIncompleteKeySpace(t *testing.T) {
 	space := &writerSpace{}
 	require.NoError(t, mvcc.Restore(space, mvcc.EncodePart(mvcc.Part{ID: 1, Revision: 100})).Err())
-	_, err := (&writerScratch{t: t}).write(space)
+	_, err := newScratch(t).write(space)
 	require.ErrorIs(t, err, mvcc.ErrRestoring)
 
-	unreadable := &writerSpace{mvcctest.Space{Failure: errors.New("the checkpoint was withdrawn")}}
-	_, err = (&writerScratch{t: t}).write(unreadable)
+	unreadable := &writerSpace{Space: mvcctest.Space{Failure: errors.New("the checkpoint was withdrawn")}}
+	_, err = newScratch(t).write(unreadable)
 	require.ErrorIs(t, err, unreadable.Failure)
 }
 
-func TestWriter_ClosesItsFilesWhereverTheSpaceRunsOut(t *testing.T) {
+func TestWriter_StopsWhereverTheSpaceRunsOut(t *testing.T) {
 	space := scatteredSpace(t)
 	for failAt := 1; ; failAt++ {
-		scratch := &writerScratch{t: t, failAt: failAt}
-		file, err := scratch.write(space)
+		scratch := newScratch(t)
+		scratch.failAt = failAt
+		_, err := scratch.write(space)
 		if scratch.calls < failAt {
 			require.NoError(t, err)
-			require.NoError(t, file.Close())
+			require.Greater(t, failAt, 2)
 			return
 		}
 		require.ErrorIs(t, err, errScratchFull)
-		for _, file := range scratch.files {
-			require.ErrorIs(t, file.Close(), os.ErrClosed)
+	}
+}
+
+// closedOutput is an io.Writer that fails.
+type closedOutput struct{}
+
+func (closedOutput) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
+
+func TestWriter_KeepsNoValuesOnDiskAndLoadsThemAsItWrites(t *testing.T) {
+	space := scatteredSpace(t)
+	scratch := newScratch(t)
+	w, err := newWriter(space, scratch, testRunBytes)
+	require.NoError(t, err)
+	require.Empty(t, space.batches)
+	require.Less(t, scratch.disk.Counters().BytesWritten, w.Size()/500)
+
+	require.ErrorIs(t, w.Write(closedOutput{}), io.ErrClosedPipe)
+	require.Len(t, space.batches, 1)
+	require.Greater(t, w.Size(), int64(2*loadBytes))
+
+	space.Failure = errors.New("the checkpoint was withdrawn")
+	require.ErrorIs(t, w.Write(io.Discard), space.Failure)
+}
+
+// The sizes are those at which a branch or a level is added.
+func TestBuilder_BoltCanReadAndEmptyTreesOfAnyHeight(t *testing.T) {
+	const twoLevels = (branchChildren + minBranchChildren) * branchChildren
+	sizes := []int{0, 1, 2, branchChildren + 1, branchChildren + 2, 2*branchChildren + 1, twoLevels + 2}
+	value := make([]byte, 950)
+	keyOf := func(i int) []byte { return position{revision: int64(i)}.encode() }
+	for _, leaves := range sizes {
+		keys := leaves * minLeafEntries
+		w := &Writer{space: &writerSpace{}}
+		fill := func(tree *treeBuilder) error {
+			for i := range keys {
+				tree.put(keyOf(i), value)
+			}
+			return nil
+		}
+		counted, err := w.build(newBuilder(nil), fill)
+		require.NoError(t, err)
+		var file bytes.Buffer
+		b := newBuilder(bufio.NewWriter(&file))
+		b.writeHeaders(counted)
+		_, err = w.build(b, fill)
+		require.NoError(t, errors.Join(err, b.out.Flush()))
+
+		db := openWithBolt(t, file.Bytes())
+		// Deleting the last keys first makes bbolt rebalance the smallest branches.
+		for _, keep := range []int{max(keys-minLeafEntries, 0), 0} {
+			require.NoError(t, db.Update(func(tx *bolt.Tx) error {
+				bucket := tx.Bucket([]byte(bucketKey))
+				require.Equal(t, keys, bucket.Stats().KeyN)
+				for ; keys > keep; keys-- {
+					if bucket.Get(keyOf(keys-1)) == nil {
+						return fmt.Errorf("key %d is missing from a tree of %d leaves", keys-1, leaves)
+					}
+					if err := bucket.Delete(keyOf(keys - 1)); err != nil {
+						return err
+					}
+				}
+				return nil
+			}))
+			requireConsistent(t, db)
 		}
 	}
 }

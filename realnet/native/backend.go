@@ -60,7 +60,7 @@ type Maintainer interface {
 	// configured as a preferred master. The restriction lasts until end is called.
 	BeginMaintenance() (end func())
 	// Backup returns a reader for a backup, which the caller must close, and the size of the backup.
-	// The size is 0 unless req.StoreFile is set. Backup aborts if cancel is closed.
+	// The size is 0 unless the format is StoreFile. Backup aborts if cancel is closed.
 	Backup(req BackupRequest, cancel <-chan struct{}) (size int64, from io.ReadCloser, err error)
 }
 

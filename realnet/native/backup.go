@@ -13,7 +13,13 @@ import (
 // backupRequestOf translates a backup command. GET_DB and BACKUP have no consistency argument, and
 // so always require every acknowledged write.
 func backupRequestOf(r *wire.Request) BackupRequest {
-	req := BackupRequest{StoreFile: r.Op != wire.OpCreateBackup}
+	req := BackupRequest{Format: StoreFile}
+	switch {
+	case r.Op == wire.OpCreateBackup:
+		req.Format = FullBackup
+	case r.HeaderLast:
+		req.Format = StoreFileHeaderLast
+	}
 	req.Wait = r.Wait
 	req.Confirm = r.Consistency.Strictness == wire.Consistent
 	if r.Consistency.Strictness == wire.AtLeast {
@@ -120,6 +126,20 @@ func (s *session) warnBackupAborted(reason error) {
 // BackupRequest specifies the format of a backup and the writes that it must contain.
 type BackupRequest struct {
 	replica.BackupRequest
-	// StoreFile selects a store file without users instead of the format of package archive.
-	StoreFile bool
+	Format BackupFormat
 }
+
+// BackupFormat is the encoding of a backup.
+type BackupFormat uint8
+
+// The formats of a backup.
+const (
+	// FullBackup is the format of package archive.
+	FullBackup BackupFormat = iota
+	// StoreFile is a store file without users. The node must read its store once before it can send
+	// the first byte.
+	StoreFile
+	// StoreFileHeaderLast is the same file with its header moved to the end, which the node can send
+	// at once (see kvstore.StreamBackup).
+	StoreFileHeaderLast
+)

@@ -9,7 +9,7 @@ import (
 // backup in the format of package archive. COPY_STORE returns a store file, as GET_DB does. Both
 // respond with a stream of frames, which ends with the last frame or with an error response.
 //
-//	request:  consistency, wait in milliseconds i32, and for COPY_STORE: follower only bool
+//	request:  consistency, wait in milliseconds i32, and for COPY_STORE: follower only bool, header last bool
 //	frame:    last bool, total size i64 (0 if unknown), length i32, bytes
 //
 // The consistency specifies the writes that the backup must contain, as it does for a read. The wait
@@ -25,9 +25,11 @@ func AppendCreateBackup(b []byte, c Consistency, wait time.Duration) []byte {
 }
 
 // AppendCopyStore appends a COPY_STORE command. If followerOnly is set, a master rejects the command
-// in the same way as GET_DB.
-func AppendCopyStore(b []byte, c Consistency, wait time.Duration, followerOnly bool) []byte {
-	return AppendBool(appendWait(appendConsistency(appendWord(b, OpCopyStore), c), wait), followerOnly)
+// in the same way as GET_DB. If headerLast is set, the node sends the first 12,288 bytes of the file
+// after all others, which allows it to start at once.
+func AppendCopyStore(b []byte, c Consistency, wait time.Duration, followerOnly, headerLast bool) []byte {
+	b = appendWait(appendConsistency(appendWord(b, OpCopyStore), c), wait)
+	return AppendBool(AppendBool(b, followerOnly), headerLast)
 }
 
 func appendWait(b []byte, wait time.Duration) []byte {

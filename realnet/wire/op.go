@@ -179,7 +179,7 @@ var layouts = map[Op]*layout{
 	OpMVCCQuery:              {"MVCC_QUERY", true, true, []field{fieldConsistency, fieldString}},
 	OpWatch:                  {"WATCH", true, true, []field{fieldString, fieldString}},
 	OpCreateBackup:           {"CREATE_BACKUP", true, true, []field{fieldConsistency, fieldInt32}},
-	OpCopyStore:              {"COPY_STORE", true, true, []field{fieldConsistency, fieldInt32, fieldBool}},
+	OpCopyStore:              {"COPY_STORE", true, true, []field{fieldConsistency, fieldInt32, fieldBool, fieldBool}},
 
 	OpLastEntries:     {name: "LAST_ENTRIES"},
 	OpSetInterval:     {name: "SET_INTERVAL"},

@@ -19,6 +19,7 @@ type Request struct {
 	Prefix, ResumeToken string         // arguments of WATCH
 	Wait                time.Duration  // argument of CREATE_BACKUP and COPY_STORE
 	FollowerOnly        bool           // argument of COPY_STORE
+	HeaderLast          bool           // argument of COPY_STORE
 }
 
 // DecodeRequest decodes a complete command that a Scanner has validated. Because the Scanner does
@@ -41,6 +42,7 @@ func DecodeRequest(frame []byte) (Request, error) {
 		r.Wait = time.Duration(c.int32()) * time.Millisecond
 		if r.Op == OpCopyStore {
 			r.FollowerOnly = c.bool()
+			r.HeaderLast = c.bool()
 		}
 	case OpUserHook:
 		r.Consistency = c.consistency()

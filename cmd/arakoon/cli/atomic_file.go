@@ -31,6 +31,20 @@ func (t *outputFile) Write(p []byte) (int, error) {
 	return n, err
 }
 
+// moveToFront reads the last len(p) bytes of a regular file, which start at offset off, into p. It writes
+// them over the beginning of the file and removes them from the end.
+func (t *outputFile) moveToFront(p []byte, off int64) error {
+	_, err := t.file.ReadAt(p, off)
+	if err == nil {
+		_, err = t.file.WriteAt(p, 0)
+	}
+	if err == nil {
+		err = t.file.Truncate(off)
+	}
+	t.failure = cmp.Or(t.failure, err)
+	return err
+}
+
 // restart discards the data that has been written. That is impossible for a pipe or a device.
 func (t *outputFile) restart() error {
 	if !t.written {

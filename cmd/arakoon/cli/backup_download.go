@@ -14,6 +14,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -151,6 +152,7 @@ func (d *backupDownload) fromNode(ctx context.Context, n *config.Node, stale boo
 	defer r.close()
 	call := d.backupCall
 	call.stale = stale
+	call.headerLast = d.to.path != "" // a pipe cannot be rewound
 	call.wait = max(d.timeout/time.Duration(len(d.nodes)), time.Millisecond)
 	from, err := r.openBackup(ctx, d.cfg, call)
 	if err != nil {
@@ -189,11 +191,40 @@ func (d *backupDownload) receiveFullBackup(from *backupReader, saved *savedBacku
 func withoutReadingPrefix(err error) error { return cmp.Or(errors.Unwrap(err), err) }
 
 func (d *backupDownload) receiveStoreFile(from *backupReader, saved *savedBackup) error {
+	if from.headerLast {
+		return d.receiveHeaderLast(from, saved)
+	}
 	in := bufio.NewReaderSize(from, tree.HeaderBytes)
 	header, err := in.Peek(tree.HeaderBytes)
 	if err != nil && err != io.EOF {
 		return err
 	}
+	if err := checkStoreHeader(header, from, saved); err != nil {
+		return err
+	}
+	return d.copyStoreFile(in, from, saved)
+}
+
+// receiveHeaderLast leaves a gap for the header, and moves the header there at the end.
+func (d *backupDownload) receiveHeaderLast(from *backupReader, saved *savedBackup) error {
+	header := make([]byte, kvstore.StreamHeaderBytes)
+	if _, err := d.to.Write(header); err != nil {
+		return err
+	}
+	if err := d.copyStoreFile(from, from, saved); err != nil {
+		return err
+	}
+	if from.done < kvstore.StreamHeaderBytes {
+		return fmt.Errorf("%s sent an invalid store file of %d bytes", from.remote.label, from.done)
+	}
+	if err := d.to.moveToFront(header, from.done); err != nil {
+		return err
+	}
+	return checkStoreHeader(header, from, saved)
+}
+
+// checkStoreHeader verifies that the store file is recent enough, and describes it in saved.
+func checkStoreHeader(header []byte, from *backupReader, saved *savedBackup) (err error) {
 	// A node of release 0.1.0 sends its store whatever it holds.
 	saved.instance, saved.keys, err = tree.PeekHeader(header)
 	switch {
@@ -205,6 +236,11 @@ func (d *backupDownload) receiveStoreFile(from *backupReader, saved *savedBackup
 	case saved.instance < from.atLeast:
 		return fmt.Errorf("%s: %w: its store ends at instance %d of %d", from.remote.label, errMayBeStale, saved.instance, from.atLeast)
 	}
+	return nil
+}
+
+// copyStoreFile writes the rest of in, which reads from the node, to the output.
+func (d *backupDownload) copyStoreFile(in io.Reader, from *backupReader, saved *savedBackup) error {
 	const step = 1 << 20
 	for {
 		d.progress.bytes("backing up "+saved.node, from.done, from.total)

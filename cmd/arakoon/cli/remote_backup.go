@@ -28,6 +28,7 @@ var errMayBeStale = errors.New("the backup may lack acknowledged writes")
 // backupCall specifies a request for a backup.
 type backupCall struct {
 	storeFile    bool          // request a store file instead of a full backup
+	headerLast   bool          // accept a store file whose header comes last
 	followerOnly bool          // let a master refuse, as the OCaml Arakoon does
 	stale        bool          // accept the node's state as it is
 	cluster      string        // incarnation that the node must have, or "" for any
@@ -65,7 +66,8 @@ func (r *remote) openBackup(ctx context.Context, cfg *config.Config, call backup
 		return b, b.requestFromOldNode(call.followerOnly)
 	case call.storeFile:
 		b.op = wire.OpCopyStore
-		return b, r.send(ctx, wire.AppendCopyStore(nil, consistency, call.wait, call.followerOnly))
+		b.headerLast = call.headerLast
+		return b, r.send(ctx, wire.AppendCopyStore(nil, consistency, call.wait, call.followerOnly, call.headerLast))
 	default:
 		b.op = wire.OpCreateBackup
 		return b, r.send(ctx, wire.AppendCreateBackup(nil, consistency, call.wait))
@@ -163,6 +165,8 @@ type backupReader struct {
 	remote  *remote
 	op      wire.Op
 	atLeast core.Instance // instance that the client has required, or 0
+	// headerLast is true if the response is a store file whose header comes last.
+	headerLast bool
 	// onWait, if not nil, is called for each frame that the node sends while it prepares the backup.
 	onWait func()
 

@@ -123,7 +123,6 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{"realnet/admin", "github.com/prometheus/client_golang", "the Prometheus metrics endpoint"},
 	{"realnet/bucket", "github.com/minio/minio-go", "the S3 client of continuous backup"},
 	{"realnet", "golang.org/x/sync/singleflight", "deduplication of concurrent requests for the same page"},
-	{"realnet/etcdsnapshot", "go.etcd.io/bbolt", "writing the database in etcd's snapshots"},
 	{"realnet/etcdsnapshot", "go.etcd.io/etcd/api/v3/mvccpb", "the message for the keys in etcd's snapshots"},
 	{"realnet/etcdsnapshot", "google.golang.org/protobuf", "the encoding of the entries in etcd's snapshots"},
 	{etcdPort, "go.etcd.io/etcd/api", "etcd's message types and error texts"},

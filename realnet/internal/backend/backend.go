@@ -11,10 +11,10 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
@@ -142,20 +142,21 @@ type Node interface {
 	Await(ctx context.Context, give func(done func(error))) error
 	// EtcdMembers returns all voters and learners.
 	EtcdMembers() []Member
-	// ConvertBackup converts a new checkpoint that includes the given instance to a file, and returns
-	// the size and the contents of that file. The conversion counts as one of the node's backups
-	// until the reader is closed. It waits for any other conversion, and fails if cancel is closed.
+	// ConvertBackup converts a new checkpoint that includes the given instance to another format, and
+	// returns the size and the contents of the result. The conversion counts as one of the node's
+	// backups until the reader is closed. It waits for any other call of a Converter, and fails if
+	// cancel is closed.
 	ConvertBackup(atLeast core.Instance, cancel <-chan struct{}, convert Converter) (size int64, from io.ReadCloser, err error)
 }
 
-// Converter writes a checkpoint to a file from scratch, and returns that file. It must close its
-// other files, and may close the checkpoint.
-type Converter func(checkpoint core.Export, scratch Scratch) (*os.File, error)
+// Converter prepares the conversion of a checkpoint. It returns the size of the result, and a function
+// that writes the result. The checkpoint and the scratch files stay open until that function returns.
+type Converter func(checkpoint core.Export, scratch Scratch) (size int64, write func(io.Writer) error, err error)
 
 // Scratch provides temporary files on the node's disk.
 type Scratch interface {
-	// Create returns an empty file without a name, whose space is freed when it is closed.
-	Create() (*os.File, error)
+	// Create returns an empty file, which is closed and removed when the conversion ends.
+	Create() (disk.File, error)
 	// Reserve must be called before the files grow by the given number of bytes. It fails with
 	// ErrNoSpace if the node needs that space, and also if the conversion has been canceled.
 	Reserve(bytes int64) error
