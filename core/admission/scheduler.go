@@ -26,9 +26,15 @@ type Scheduler[T any] struct {
 	// Window is the total cost in flight, in bytes, at which further updates wait. While the total
 	// is lower, an update of any cost is admitted.
 	Window int64
+	// Forwards is true if the admitted updates then pass through the master's Scheduler, which
+	// enforces MaxExpensiveWork for all clients together. This Scheduler then applies that limit to
+	// each client separately. Otherwise an update would first wait here for the whole round trip of
+	// another client's costly update, and then wait again on the master.
+	Forwards bool
 
 	cost, maxWork int64            // totals of the tickets in flight
 	inFlight      map[string]int64 // cost in flight by client, without zeros
+	maxWorkOf     map[string]int64 // maxWork in flight by client, without zeros
 	// recent holds the cost that was admitted in the current and in the previous period.
 	recent   [2]period
 	waiting  Queue[waitingUpdate[T]]
@@ -115,7 +121,15 @@ func (s *Scheduler[T]) TryAdmit(u Update) (Ticket, bool) {
 }
 
 func (s *Scheduler[T]) mustWait(u *Update) bool {
-	return u.MaxWork > 0 && s.maxWork >= MaxExpensiveWork
+	return u.MaxWork > 0 && s.competingWork(u.Client) >= MaxExpensiveWork
+}
+
+// competingWork returns the core.Demand.MaxWork in flight that counts against the limit of a client.
+func (s *Scheduler[T]) competingWork(client string) int64 {
+	if s.Forwards {
+		return s.maxWorkOf[client]
+	}
+	return s.maxWork
 }
 
 // crowdsOut reports whether a client has a quarter of the window in flight while other clients have
@@ -154,8 +168,22 @@ func (s *Scheduler[T]) admit(u *Update, class Class) Ticket {
 	}
 	s.noteAdmitted(u.Client, t.cost)
 	s.cost += t.cost
-	s.maxWork += t.maxWork
+	s.addMaxWork(u.Client, t.maxWork)
 	return t
+}
+
+func (s *Scheduler[T]) addMaxWork(client string, work int64) {
+	if work == 0 {
+		return
+	}
+	if s.maxWorkOf == nil {
+		s.maxWorkOf = map[string]int64{}
+	}
+	s.maxWork += work
+	s.maxWorkOf[client] += work
+	if s.maxWorkOf[client] == 0 {
+		delete(s.maxWorkOf, client)
+	}
 }
 
 // Push makes an update wait for its turn.
@@ -262,7 +290,7 @@ func (s *Scheduler[T]) Measured(t Ticket, work int64) {
 // Done records that the ticket's update is no longer in flight.
 func (s *Scheduler[T]) Done(t Ticket) {
 	s.cost -= t.cost
-	s.maxWork -= t.maxWork
+	s.addMaxWork(t.path.Client, -t.maxWork)
 	if left := s.inFlight[t.path.Client] - t.cost; left > 0 {
 		s.inFlight[t.path.Client] = left
 	} else {

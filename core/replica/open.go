@@ -231,6 +231,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	r.proposals.init()
 	r.queue.init(&r.cfg.Limits)
 	r.forwarder.waiting.Window = maxForwardedBytes
+	r.forwarder.waiting.Forwards = true
 	r.leaderTasks.LeaderTasks = sm.LeaderTasks()
 	r.leaderTasks.observeApplied(now)
 	r.applier = applier{commit: node.Commit(), applied: sm.Applied(), fence: sm.Fence()}

@@ -89,6 +89,24 @@ func TestQueue_ExpensiveUpdatesDoNotHoldUpOthers(t *testing.T) {
 	})
 }
 
+func TestQueue_AnExpensiveUpdateWaitsForOtherClientsOnlyOnTheMaster(t *testing.T) {
+	b, m, followers := newForwardingBench(t, 3)
+	origin := b.nodes[followers[0]]
+	forward := route(func(req Request) { origin.Forward(req) })
+	b.hold[m] = true
+	route(b.nodes[m].Submit).many("submitted", 2, scan("attacker"))
+	last := forward.many("forwarded", 40, scan("attacker"))
+	b.iterateWithout(JobApply, m, 100)
+	require.Equal(t, 2, b.nodes[m].queue.scheduler.Waiting().Updates, "the origin must limit each client")
+
+	other := forward.many("other", 1, scan("other"))
+	b.iterateWithout(JobApply, m, 100)
+	require.Equal(t, 3, b.nodes[m].queue.scheduler.Waiting().Updates)
+	b.hold[m] = false
+	require.NoError(t, b.await(other).Err)
+	require.NoError(t, b.await(last).Err)
+}
+
 func TestQueue_MeasuredWorkDelaysTheNextTurn(t *testing.T) {
 	eachRoute(t, func(t *testing.T, b *bench, m int, attacker, other route) {
 		lastCostly := attacker.many("costly", 40, scan("attacker"))
