@@ -19,7 +19,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
-// growthClients is the number of clients whose latency is measured. It does not saturate a node.
+// growthClients is the number of clients whose latency is measured. It is low, so that requests rarely queue.
 const growthClients = 8
 
 // stagesUpTo returns the sizes in bytes at which a growing store is measured. They double from 1 GB,
@@ -149,11 +149,11 @@ func (g *growth) chart() string {
 		latencyPanel("Page of 500 keys (ms)", func(s stage) latency { return s.Pages }),
 		{title: "Peak memory (MiB)", value: func(s stage) float64 { return s.MemoryMiB }, limit: float64(g.MemoryLimitMiB)},
 		{title: "Recovery after kill -9 (s)", value: func(s stage) float64 { return s.RecoverySeconds }},
-		{title: "Store file (GB)", value: func(s stage) float64 { return s.FileGB }},
+		{title: "Store file per GB of data (GB)", value: func(s stage) float64 { return s.FileGB / s.GB }},
 	}
 	var d svg.Drawing
 	d.Text(chartMargin, 34, `font-size="18" `+svg.Bold, "One node as its store grows")
-	d.Text(chartMargin, 56, svg.Grey, fmt.Sprintf("Values of 2 to 4 kB through the etcd API, memory limited to %d MiB. %s, %d CPUs for the node and its clients.",
+	d.Text(chartMargin, 56, svg.Grey, fmt.Sprintf("etcd API, values of 2 to 4 kB, %d MiB of memory. %s, %d CPUs for all processes.",
 		g.MemoryLimitMiB, g.Date, g.CPUs))
 	for _, entry := range []struct {
 		x            int

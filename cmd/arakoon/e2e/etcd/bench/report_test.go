@@ -151,6 +151,9 @@ func (r result) reportMetrics(b *testing.B) {
 
 // title describes the load of the row.
 func (r result) title() string {
+	if r.row.batch > 0 && r.API == kubernetesAPI {
+		return fmt.Sprintf("%s, %d keys per request", r.row.loadName(), r.row.batch)
+	}
 	if r.row.batch > 0 {
 		return fmt.Sprintf("%s of %s", r.row.loadName(), thousands(float64(r.row.batch)))
 	}
