@@ -257,8 +257,11 @@ func (k *kubeCluster) testShortLog(t *testing.T, target float64) {
 // testMassDeletion deletes 90 % of the keys and compacts, and then watches the store files under a
 // light load.
 func (k *kubeCluster) testMassDeletion(t *testing.T) {
-	// gracePeriod is how long the files may stay at one size before the test stops waiting.
-	gracePeriod := harness.Size(2*time.Minute, 10*time.Second)
+	// gracePeriod is how long the files may stay at one size before the test stops waiting. It allows
+	// for several checkpoints, and for moving the remaining data before a file is truncated.
+	gracePeriod := 2*time.Minute + time.Duration(k.pods.LiveBytes()/50e6)*time.Second
+	// period is the time between two compactions, and the grace period once the target has been met.
+	period := harness.Size(40*time.Second, 5*time.Second)
 	before := map[string]int64{}
 	for _, node := range k.Names() {
 		before[node] = k.fileBytes(node)
@@ -269,7 +272,7 @@ func (k *kubeCluster) testMassDeletion(t *testing.T) {
 	require.NoError(t, err)
 	checkWindow(t, "transactions of deletions", &deletions)
 	require.NoError(t, k.pods.Compact(t.Context(), k.conns[0]))
-	stopCompacting := background(t, func(ctx context.Context) error { return k.pods.CompactEvery(ctx, k.conns[0], gracePeriod/4) })
+	stopCompacting := background(t, func(ctx context.Context) error { return k.pods.CompactEvery(ctx, k.conns[0], period) })
 
 	start := time.Now()
 	shrunk := start
@@ -286,7 +289,7 @@ func (k *kubeCluster) testMassDeletion(t *testing.T) {
 			smallest = total
 			shrunk = time.Now()
 		}
-		if returned >= targetReturned && time.Since(shrunk) > gracePeriod/4 {
+		if returned >= targetReturned && time.Since(shrunk) > period {
 			break
 		}
 	}
