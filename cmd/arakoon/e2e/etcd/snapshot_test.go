@@ -296,13 +296,16 @@ func TestSnapshotLeavesTheDiskAsItWas(t *testing.T) {
 	client := dialEndpoint(t, c.EtcdAddress(soleNode))
 	fillScattered(t, client, dataBytes/megabyte, megabyte)
 	mustSave(t, c, soleNode) // writes the checkpoint
-	before := free()
+	temporaryFiles := func() []string {
+		names, err := filepath.Glob(filepath.Join(home, "*.backup-*"))
+		require.NoError(t, err)
+		return names
+	}
 	beginDownload := func() pb.Maintenance_SnapshotClient {
 		stream, err := pb.NewMaintenanceClient(client.ActiveConnection()).Snapshot(t.Context(), &pb.SnapshotRequest{})
 		require.NoError(t, err)
 		_, err = stream.Recv()
 		require.NoError(t, err)
-		require.Less(t, free(), before-dataBytes/2, "the node holds the snapshot")
 		return stream
 	}
 	ballast := filepath.Join(home, "ballast")
@@ -312,32 +315,41 @@ func TestSnapshotLeavesTheDiskAsItWas(t *testing.T) {
 		require.NoError(t, err)
 	}
 
-	t.Log("the disk has space for only one of the two temporary files")
+	t.Log("the values need no space")
 	leaveFree(3 * dataBytes)
-	path, out, err := trySave(t, c, soleNode)
-	require.Error(t, err)
-	require.Contains(t, out, "not enough disk space")
-	require.Contains(t, out, "Next: make space")
-	require.NoFileExists(t, path)
-	require.Greater(t, free(), int64(3*dataBytes-10*megabyte))
-	_, err = client.Put(t.Context(), "still", "writable")
-	require.NoError(t, err)
+	mustSave(t, c, soleNode)
 	require.NoError(t, os.Remove(ballast))
 
-	t.Log("the disk fills up during the download")
+	t.Log("the disk fills up during the download of a snapshot whose index needs a file")
+	require.NoError(t, runAll(30, 4, func(txn int) error {
+		var puts []clientv3.Op
+		for i := range 100 {
+			puts = append(puts, clientv3.OpPut(fmt.Sprintf("%04000d", 100*txn+i), ""))
+		}
+		_, err := client.Txn(t.Context()).Then(puts...).Commit()
+		return err
+	}))
 	stream := beginDownload()
+	require.Len(t, temporaryFiles(), 1)
 	leaveFree(3 * dataBytes)
-	for err = nil; err == nil; {
+	var err error
+	for err == nil {
 		_, err = stream.Recv()
 	}
 	require.ErrorContains(t, err, "not enough disk space")
+	require.ErrorContains(t, err, "Next: make space")
+	require.Empty(t, temporaryFiles())
+	_, err = client.Put(t.Context(), "still", "writable")
+	require.NoError(t, err)
 	require.NoError(t, os.Remove(ballast))
 
 	t.Log("the node is killed during the download")
 	beginDownload()
 	c.KillNodes(soleNode)
-	require.Greater(t, free(), before-10*megabyte)
+	c.StartNodes(soleNode)
+	c.WaitHealthy()
+	require.Empty(t, temporaryFiles())
 	log, err := os.ReadFile(c.LogPath(soleNode))
 	require.NoError(t, err)
-	require.Equal(t, 2, strings.Count(string(log), `"outcome":"failed"`), "lines in the audit log")
+	require.Equal(t, 1, strings.Count(string(log), `"outcome":"failed"`), "lines in the audit log")
 }

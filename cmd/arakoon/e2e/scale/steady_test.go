@@ -30,7 +30,8 @@ const (
 // Segments are so small and checkpoints so frequent that every node is always busy with
 // maintenance.
 func TestUpdatesContinueDuringMaintenance(t *testing.T) {
-	keys := load.Keys{Count: 100_000, Value: valueBytes}
+	// Under load, a node compresses only segments that shrink well.
+	keys := load.Keys{Count: 100_000, Value: valueBytes, Zeros: true}
 	length := harness.Duration(10*time.Minute, 5*time.Second)
 	segmentBytes := harness.Size(4<<20, 512<<10)
 	requireSpaceFor(t, keys.Count)

@@ -24,6 +24,8 @@ const stride = 2_654_435_761
 type Keys struct {
 	Count int // the number of keys, which must be even
 	Value int // the size of a value in bytes
+	// Zeros makes all values consist of zeros, which compress well.
+	Zeros bool
 }
 
 // Name returns the i-th key. The keys sort in the order of their numbers.
@@ -49,8 +51,11 @@ func (k Keys) AppendName(b []byte, i int) []byte {
 // The mapping is a permutation of the key numbers.
 func (k Keys) Scattered(i int) int { return int(uint64(i) * stride % uint64(k.Count)) }
 
-// AppendValue appends a value of pseudo-random bytes that depend only on seed.
+// AppendValue appends a value of pseudo-random bytes that depend only on seed, unless k.Zeros is set.
 func (k Keys) AppendValue(b []byte, seed uint64) []byte {
+	if k.Zeros {
+		return append(b, make([]byte, k.Value)...)
+	}
 	have := len(b)
 	pcg := rand.NewPCG(seed, 1)
 	for len(b) < have+k.Value {
