@@ -223,3 +223,33 @@ func TestLog_GrowsBeyondItsLimitOnlyForProgressAndWithinTheFreeSpace(t *testing.
 	r.maintenance.noteFeed(1, next+1, later)
 	require.Equal(t, next+1, r.nodesNeedFrom(later))
 }
+
+// The new segment after a snapshot takes over the later entries, and the old segments are removed.
+func TestInstall_AReadOfEntriesThatHaveMovedIsRepeated(t *testing.T) {
+	b := newBench(t, 3, small(10))
+	m := b.elect()
+	k := (m + 1) % 3
+	r := b.nodes[k]
+	b.hold[k] = true
+	for i := range 25 {
+		b.write(m, i, 1)
+		b.iterateWithout(JobApply, k, 10)
+	}
+	r.onInstall(b.now, core.SnapshotSource{From: core.Seat(m)})
+	b.until("a complete snapshot", func() bool {
+		b.iterateWithout(JobApply, k, 1)
+		return r.quiescing()
+	})
+	b.until("an installed snapshot", func() bool {
+		b.runHeld(k, JobApply)
+		b.iterateWithout(JobRead, k, 1)
+		return r.installer.completed > 0 && r.installer.logBase == 0
+	})
+	b.iterateWithout(JobRead, k, 2000) // the old segments are removed
+	require.True(t, b.holds(JobRead, k))
+	b.hold[k] = false
+	b.until("all updates", func() bool {
+		require.False(t, r.rebuilding)
+		return len(b.sms[k].Updates) == 25
+	})
+}
