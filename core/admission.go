@@ -21,11 +21,14 @@ type applicant struct {
 	Report
 	disk   Incarnation // ID of the applicant's disk, or zero if it has not reported
 	seenAt Time
-	commit Instance // local commit index when the report arrived
+	// commit is the applicant's next target. It was the local commit index at time commitAt, when a
+	// report arrived. A target that has been missed stays for half a lease period, because a distant
+	// node is always several round trips behind while updates continue.
+	commit   Instance
+	commitAt Time
 	// caughtUp reports whether the applicant is keeping up with the log. It must know the current
-	// set of voters, and its applied index must be at most alpha (the pipeline depth) behind a
-	// target. The target is this node's commit index at the time of the previous report, or the
-	// current commit index if there is no recent report.
+	// set of voters, and its applied index must be at most alpha (the pipeline depth) behind its
+	// target, which is the current commit index if there is no recent report.
 	caughtUp bool
 }
 
@@ -99,12 +102,18 @@ func (n *Node) onReport(env *Envelope, m *Report) {
 		return
 	}
 	a := &n.learner.peers[env.From].applicant
-	target := n.learner.commit
-	if n.hasApplicant(env.From) {
-		target = a.commit
+	if !n.hasApplicant(env.From) {
+		a.commit = n.learner.commit
+		a.commitAt = n.now
 	}
-	*a = applicant{Report: *m, disk: env.FromInc, seenAt: n.now, commit: n.learner.commit,
-		caughtUp: env.Epoch == n.members.Epoch && m.Applied+n.alpha() >= target}
+	a.Report = *m
+	a.disk = env.FromInc
+	a.seenAt = n.now
+	a.caughtUp = env.Epoch == n.members.Epoch && m.Applied+n.alpha() >= a.commit
+	if a.caughtUp || n.now >= a.commitAt.Add(n.cfg.LeasePeriod/2) {
+		a.commit = n.learner.commit
+		a.commitAt = n.now
+	}
 	if n.proposer.role == RoleMaster {
 		n.proposer.admissions.due = true
 		reply := n.envelope(env.From, &ReportReply{Commit: n.learner.commit, Digests: n.agreedDigests()})

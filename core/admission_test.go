@@ -366,3 +366,20 @@ func TestProgress_EndsWithTheSecondUnacknowledgedHeartbeat(t *testing.T) {
 		require.NotEqual(t, NoSeat, stays.node.Master(), "the lease is still running")
 	}
 }
+
+func TestReadmission_ADistantNodeCatchesUpWhileUpdatesContinue(t *testing.T) {
+	const perReport = 1000 // instances that are chosen between two reports
+	for reportsBehind, want := range map[Instance]bool{1: true, 3: true, 4: false} {
+		s := newSolo(t, Restored{})
+		caughtUp := false
+		for k := range Instance(20) {
+			s.now = s.now.Add(s.n.cfg.LeasePeriod / 5)
+			s.n.now = s.now
+			s.n.learner.commit = (10 + k) * perReport
+			report := &Report{Applied: s.n.learner.commit - reportsBehind*perReport}
+			s.n.onReport(&Envelope{From: 1, FromInc: Incarnation{99}, Epoch: s.n.members.Epoch}, report)
+			caughtUp = caughtUp || s.n.learner.peers[1].applicant.caughtUp
+		}
+		require.Equal(t, want, caughtUp, "%d reports behind", reportsBehind)
+	}
+}

@@ -397,6 +397,7 @@ func (n *Node) codeTimers(c *coder) {
 		word(c, &n.learner.peers[k].waitingSince)
 		word(c, &n.learner.peers[k].voterSeenAt)
 		word(c, &n.learner.peers[k].applicant.seenAt)
+		word(c, &n.learner.peers[k].applicant.commitAt)
 	}
 }
 

@@ -334,7 +334,7 @@ func (r *Replica) takeChunk(now core.Time) {
 func (r *Replica) onSnapshotGone(now core.Time) {
 	in := &r.installer
 	r.abortImport()
-	in.window.skip() // the source responds in the same way to each request that is in flight
+	in.window.skip()       // the source responds in the same way to each request that is in flight
 	if in.askedForNewest { // the source's snapshot may be corrupt, so try another peer
 		r.repair.store.refused = r.repair.store.refused.With(in.source)
 		r.abandonInstall(now, "the peer has no readable snapshot")
