@@ -278,8 +278,9 @@ func countOver(m *memtable, from, to string, countBelow func(from, to string) in
 // not safe for concurrent use.
 type mvccSpace struct {
 	mapReader
-	mutable mutableMemtable
-	store   *Store
+	mutable  mutableMemtable
+	store    *Store
+	executor mvcc.Executor
 	// used is true if the instance that is being applied has accessed the MVCC store. The base
 	// fields are nil while it is false.
 	used bool

@@ -162,7 +162,7 @@ func (s *Store) executeMVCC(caller string, u command.MVCCUpdate) outcome {
 	if err := s.mayExecuteMVCC(caller, u); err != nil {
 		return policyOutcome(err)
 	}
-	r := mvcc.ExecuteAs(space, s.ownerFor(caller), u.Request)
+	r := space.executor.ExecuteAs(space, s.ownerFor(caller), u.Request)
 	space.stopIfFatal(&r)
 	return outcome{Result: summaryOf(&r), mvccResult: &r, textUnchained: r.Refusal != 0}
 }

@@ -70,7 +70,6 @@ func ReturnsEntries(request Request) (returns bool) {
 // undefined if meter stops the reads.
 func ExpectedResultBytes(r Reader, request Request, meter Meter) (total int64) {
 	s := open(r, unbounded, 0)
-	defer s.release()
 	s.meter = meter
 	var written int64
 	walk(request, func(r Request) {

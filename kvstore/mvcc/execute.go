@@ -9,8 +9,37 @@ func Execute(space Space, encoded []byte) Result { return ExecuteAs(space, "", e
 // ExecuteAs is like Execute, but a lease that the request grants belongs to owner and counts
 // against that user's share, unless space.Legacy is true. It does not check permissions.
 func ExecuteAs(space Space, owner string, encoded []byte) Result {
-	s := openForUpdate(space, MaxResultBytes)
-	defer s.release()
+	return new(Executor).ExecuteAs(space, owner, encoded)
+}
+
+// Executor executes requests one after the other and reuses their working memory. The zero value is
+// ready to use. An Executor is not safe for concurrent use.
+type Executor struct {
+	state       state
+	firstChange change
+}
+
+// maxKeptScratch is the capacity of the largest buffer that an Executor keeps between requests.
+const maxKeptScratch = 64 << 10
+
+// reset forgets the last request and keeps only its buffers. A Result does not refer to them.
+func (x *Executor) reset() {
+	changes, scratch := x.state.changes, x.state.scratch
+	*x = Executor{}
+	if cap(changes) <= MaxOperations {
+		clear(changes)
+		x.state.changes = changes[:0]
+	}
+	if cap(scratch) <= maxKeptScratch {
+		x.state.scratch = scratch
+	}
+}
+
+// ExecuteAs is like the function of the same name.
+func (x *Executor) ExecuteAs(space Space, owner string, encoded []byte) Result {
+	defer x.reset()
+	s := x.state.openForUpdate(space, MaxResultBytes)
+	s.spareChange = &x.firstChange
 	if !s.legacy {
 		s.owner = owner
 	}

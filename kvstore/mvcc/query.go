@@ -25,7 +25,6 @@ type Meter interface {
 // QueryMetered is like Query, and reports its cost to meter.
 func QueryMetered(r Reader, request Request, maxBytes int, meter Meter) Result {
 	s := open(r, MaxQueryReadBytes, int64(maxBytes))
-	defer s.release()
 	s.meter = meter
 	s.refuse(cmp.Or(check(request, false), refuseIf(!ReadOnly(request), ErrMalformed)))
 	return s.evaluate(request)

@@ -3,7 +3,6 @@ package mvcc
 import (
 	"math"
 	"slices"
-	"sync"
 
 	"github.com/tidwall/btree"
 )
@@ -31,7 +30,7 @@ type state struct {
 	resultBudget int64 // remaining bytes that the request may return
 
 	changes        []*change                  // buffered changes in execution order
-	firstChange    change                     // saves an allocation for changes[0]
+	spareChange    *change                    // unused memory for the next change, or nil
 	changed        btree.Map[string, *change] // see netChanges
 	indexed        int                        // number of changes that changed includes
 	deletes        bool                       // whether changes contains a deletion
@@ -46,28 +45,6 @@ type state struct {
 	staleAttachments []string // map keys to delete from the index of keys by lease
 
 	scratch []byte // buffer for the record that is being written
-}
-
-// states holds unused states. A state and its buffers would otherwise be a third of the memory that a
-// small update allocates.
-var states = sync.Pool{New: func() any { return new(state) }}
-
-// maxKeptScratch is the capacity of the largest buffer that an unused state keeps.
-const maxKeptScratch = 64 << 10
-
-// release makes s available to another request. Calling it is optional. A Result does not refer to the
-// memory of its state.
-func (s *state) release() {
-	var kept state
-	if cap(s.changes) <= MaxOperations {
-		clear(s.changes)
-		kept.changes = s.changes[:0]
-	}
-	if cap(s.scratch) <= maxKeptScratch {
-		kept.scratch = s.scratch
-	}
-	*s = kept
-	states.Put(s)
 }
 
 // buffer returns an empty buffer with at least the given capacity. It is valid until the next call.
@@ -87,7 +64,11 @@ type change struct {
 }
 
 func open(r Reader, readBudget, resultBudget int64) *state {
-	s := states.Get().(*state)
+	return new(state).open(r, readBudget, resultBudget)
+}
+
+// open initializes an unused state and returns it.
+func (s *state) open(r Reader, readBudget, resultBudget int64) *state {
 	s.reader = r
 	s.readBudget = readBudget
 	s.resultBudget = resultBudget
@@ -105,7 +86,11 @@ func open(r Reader, readBudget, resultBudget int64) *state {
 
 // openForUpdate is like open, for a request that may write to space.
 func openForUpdate(space Space, resultBudget int64) *state {
-	s := open(space, MaxReadBytes, resultBudget)
+	return new(state).openForUpdate(space, resultBudget)
+}
+
+func (s *state) openForUpdate(space Space, resultBudget int64) *state {
+	s.open(space, MaxReadBytes, resultBudget)
 	s.legacy = space.Legacy()
 	if !s.legacy {
 		// A version that overflowed under the legacy rules has flipped the sign bit of the count.

@@ -119,8 +119,9 @@ func (s *state) record(old version, new Entry) bool {
 	if s.refusal != 0 {
 		return false
 	}
-	c := &s.firstChange
-	if len(s.changes) > 0 {
+	c := s.spareChange
+	s.spareChange = nil
+	if c == nil {
 		c = &change{}
 	}
 	c.old = old
