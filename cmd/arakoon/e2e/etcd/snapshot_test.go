@@ -249,9 +249,11 @@ func requireFlippedByteIsRefused(t *testing.T, path string, offset int64) {
 	require.NoError(t, file.Close())
 
 	c := harness.NewEtcdCluster(t, singleNodeOptions)
+	home := c.Config().Node(soleNode).Home
+	before, _ := os.ReadDir(home) // the directory need not exist
 	require.Contains(t, c.MustFail("restore", path, "--node", soleNode), "damaged")
-	written, _ := os.ReadDir(c.Config().Node(soleNode).Home) // the directory need not exist
-	require.Empty(t, written)
+	after, _ := os.ReadDir(home)
+	require.Len(t, after, len(before))
 	out, err := runSnapshotTool(t, etcdcluster.Etcdutl(t), "snapshot", "restore", path, "--data-dir", filepath.Join(harness.Dir(t), "data"))
 	require.Error(t, err)
 	require.Contains(t, out, "expected sha256")
@@ -285,7 +287,11 @@ func TestSnapshotLeavesTheDiskAsItWas(t *testing.T) {
 	c := harness.NewEtcdCluster(t, singleNodeOptions)
 	home := c.Config().Node(soleNode).Home
 	require.NoError(t, os.MkdirAll(home, 0o755))
+	// The mount would hide the file that permits the bootstrap.
+	initial := filepath.Join(harness.Dir(t), "home")
+	require.NoError(t, os.CopyFS(initial, os.DirFS(home)))
 	harness.MountHome(t, c.Cluster, soleNode, "-t", "tmpfs", "-o", fmt.Sprint("size=", diskBytes), "tmpfs")
+	require.NoError(t, os.CopyFS(home, os.DirFS(initial)))
 	free := func() int64 {
 		var fs syscall.Statfs_t
 		require.NoError(t, syscall.Statfs(home, &fs))
