@@ -6,8 +6,10 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
@@ -181,4 +183,18 @@ func TestSum_VisitsFewEntriesAfterAWrite(t *testing.T) {
 	visited = 0
 	require.Equal(t, 8998, m.Sum("00500", "09500", count))
 	require.LessOrEqual(t, visited, 3*maxKeys)
+}
+
+func TestSum_OfACloneRunsBesideWrites(t *testing.T) {
+	var m Map[int]
+	var readers sync.WaitGroup
+	for i := range 2000 {
+		m.Set(fmt.Sprintf("%05d", i*7%2000), 2)
+		if i%50 == 0 {
+			clone := m.Clone()
+			readers.Go(func() { assert.Equal(t, i+1, clone.Sum("", "~", weight)) })
+			require.Equal(t, i+1, m.Sum("", "~", weight))
+		}
+	}
+	readers.Wait()
 }
