@@ -68,7 +68,7 @@ type scratchFile struct {
 }
 
 // Create implements backend.Scratch. If the process is killed, removeCopies finds the file.
-func (s *scratch) Create() (disk.File, error) {
+func (s *scratch) Create() (backend.ScratchFile, error) {
 	name := fmt.Sprintf("%s%s%d", s.server.cfg.StoreFile, backupInfix, s.server.backups.number.Add(1))
 	file, err := s.server.storeDisk.Create(name)
 	if err != nil {

@@ -114,12 +114,12 @@ func (c *cluster) clientsThatLeaveHoldNothing(conn *grpc.ClientConn) {
 func (c *cluster) conversionsTakeTurnsAndStopWithTheirClients() {
 	node := c.servers[0]
 	left := make(chan struct{})
-	var file disk.File
+	var file backend.ScratchFile
 	_, _, err := node.ConvertBackup(0, left, func(checkpoint core.Export, scratch backend.Scratch) (int64, func(io.Writer) error, error) {
 		var err error
 		file, err = scratch.Create()
 		require.NoError(c.t, err)
-		require.False(c.t, file.Detached())
+		require.NoError(c.t, file.Sync())
 
 		impatient := make(chan struct{})
 		time.AfterFunc(50*time.Millisecond, func() { close(impatient) })

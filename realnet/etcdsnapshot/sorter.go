@@ -8,8 +8,6 @@ import (
 	"encoding/binary"
 	"io"
 	"slices"
-
-	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
 const (
@@ -28,8 +26,8 @@ const (
 // run stays in memory, so a small input needs no file.
 type sorter struct {
 	scratch  Scratch
-	runBytes int       // sortBytes, except in tests
-	file     disk.File // nil until the first run is written
+	runBytes int  // sortBytes, except in tests
+	file     File // nil until the first run is written
 	size     int64
 	runs     []*io.SectionReader
 

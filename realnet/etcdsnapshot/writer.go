@@ -12,14 +12,20 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
+
+// File is a temporary file.
+type File = interface {
+	io.ReaderAt
+	io.WriterAt
+	Sync() error
+}
 
 // Scratch provides the temporary file of a Writer.
 type Scratch interface {
 	// Create returns an empty file. The Writer does not close it.
-	Create() (disk.File, error)
+	Create() (File, error)
 	// Reserve is called before the file grows by the given number of bytes, and with 0 at intervals while
 	// NewWriter does other work. An error aborts the snapshot.
 	Reserve(bytes int64) error

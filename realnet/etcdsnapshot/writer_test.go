@@ -16,7 +16,6 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/mvcctest"
@@ -56,7 +55,7 @@ func newScratch(t *testing.T) *writerScratch { return &writerScratch{t: t, disk:
 
 var errScratchFull = errors.New("the scratch space is full")
 
-func (s *writerScratch) Create() (disk.File, error) { return s.disk.Create("index") }
+func (s *writerScratch) Create() (File, error) { return s.disk.Create("index") }
 
 func (s *writerScratch) Reserve(bytes int64) error {
 	size := s.disk.Counters().BytesWritten

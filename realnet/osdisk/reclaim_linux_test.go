@@ -30,9 +30,6 @@ func newSteppedDisk(t *testing.T) steppedDisk {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, f.Close()) }()
 	require.NoError(t, f.Truncate(largeBytes))
-	if _, err := openElsewhere(f.(*file).f); err != nil {
-		t.Skipf("this file system has no leases: %v", err)
-	}
 	return d
 }
 

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
@@ -153,10 +152,17 @@ type Node interface {
 // that writes the result. The checkpoint and the scratch files stay open until that function returns.
 type Converter func(checkpoint core.Export, scratch Scratch) (size int64, write func(io.Writer) error, err error)
 
+// ScratchFile is a temporary file.
+type ScratchFile = interface {
+	io.ReaderAt
+	io.WriterAt
+	Sync() error
+}
+
 // Scratch provides temporary files on the node's disk.
 type Scratch interface {
 	// Create returns an empty file, which is closed and removed when the conversion ends.
-	Create() (disk.File, error)
+	Create() (ScratchFile, error)
 	// Reserve must be called before the files grow by the given number of bytes. It fails with
 	// ErrNoSpace if the node needs that space, and also if the conversion has been canceled.
 	Reserve(bytes int64) error
