@@ -188,6 +188,8 @@ var (
 	BugOldReadSeesNew      = bug("old-read-sees-new", "seed 110000000000001", "revised-answers", "a historical read returns keys that were written at later revisions")
 	BugCountFromNow        = bug("count-from-now", "seed 110000000000001", "revised-answers", "a page at a past revision reports the present number of keys")
 	BugLinkToOwnWrite      = bug("link-to-own-write", "seed 110000000000003", "revised-answers", "the history takes an old value from the last checkpoint although the memtable has a newer one")
+	BugMovedValueFreed     = bug("moved-value-freed", "seed 110000000000001", "exact-recovery", "a checkpoint frees a value that it has moved to the history")
+	BugRelocationUnlinked  = bug("relocation-unlinked", "seed 110000000000002", "exact-recovery", "a leaf still refers to the old pack after its value has been relocated")
 	BugBoundaryDropped     = bug("boundary-dropped", "seed 110000000000002", "revised-events", "a compaction drops the events of the compaction revision itself")
 	BugResumeSkipsOne      = bug("resume-skips-one", "seed 110000000000004", "revised-events", "a watch starts one revision too late")
 	BugRevisionSplit       = bug("revision-split", "seed 110000000000004", "revised-events", "a batch of watch events ends in the middle of a revision")
