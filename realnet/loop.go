@@ -2,6 +2,7 @@ package realnet
 
 import (
 	"log/slog"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -285,6 +286,11 @@ func (l *loop) wait(now, wake core.Time) {
 	}
 	select {
 	case <-l.mail.wake:
+		// The first etcd call of a burst wakes the loop, which Go would run before the handlers of the
+		// other calls. Yielding lets those calls share one message to the master.
+		if l.mail.hasOnlyTasks() {
+			runtime.Gosched()
+		}
 	case <-l.timer.C:
 		l.timerAt = core.Never
 	}

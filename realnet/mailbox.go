@@ -142,6 +142,13 @@ func (m *mailbox) stop() {
 	m.drained.Broadcast()
 }
 
+// hasOnlyTasks reports whether no inputs other than tasks are queued.
+func (m *mailbox) hasOnlyTasks() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.in.finished)+len(m.in.messages)+len(m.in.calls) == 0
+}
+
 // drain moves all queued inputs into in, which must be empty.
 func (m *mailbox) drain(in *inputs) {
 	m.mu.Lock()
