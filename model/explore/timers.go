@@ -68,7 +68,7 @@ const (
 	wordRounds
 	wordsPerRound = 3
 	leaseRounds   = 8
-	wordsPerPeer  = 3
+	wordsPerPeer  = 4
 	wordLists     = wordRounds + wordsPerRound*leaseRounds
 )
 
