@@ -630,6 +630,10 @@ func (f guardedFile) Size() (n int64, err error) {
 	return n, err
 }
 
+func (f guardedFile) Truncate(size int64) error {
+	return f.g.do(func() error { return f.File.Truncate(size) })
+}
+
 func (f guardedFile) Sync() error  { return f.g.do(f.File.Sync) }
 func (f guardedFile) Close() error { return f.g.do(f.File.Close) }
 
