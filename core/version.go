@@ -32,6 +32,7 @@ import "fmt"
 //	   Promises that report lost entries, and the Loss message.
 //	   Snapshots with several chunks in flight, and offers that name a follower.
 //	   The messages about disk space, and the MVCC requests Purge and Trim.
+//	   Store files with packs (meta page version 4).
 //	   Split MVCC records, and the index of creations and deletions in the MVCC history.
 //	   Stamps: KindBatch6, KindTimestamp, the Clock in envelopes, and the LogClock in store
 //	   files and snapshots.

@@ -93,8 +93,8 @@ func ReadValues(values []Value) error {
 }
 
 // maxValueGap is the largest gap, in bytes, between two values that are fetched by one read. It
-// covers the unused end of a pack.
-const maxValueGap = PageSize / 4
+// covers the unused end of a pack, and usually one value that is not wanted.
+const maxValueGap = PageSize
 
 // loadInParallel loads the values that consist of one contiguous part of the same file. It leaves a
 // value unchanged if the read fails.

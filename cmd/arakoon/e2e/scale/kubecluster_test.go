@@ -155,7 +155,10 @@ func (k *kubeCluster) printProgress(ctx context.Context, t *testing.T) error {
 			page, _ := k.Brief(ctx, node)                      // Nor has it a status.
 			line += fmt.Sprintf(" | %s: %d MiB, file %s, log %s", page.Role, resident>>20, gigabytes(k.fileBytes(node)), gigabytes(page.Log.SizeBytes))
 			for _, job := range page.Jobs {
-				line += fmt.Sprintf(", %s %.0f%%", job.Job, job.Percent)
+				line += ", " + job.Job
+				if job.Percent > 0 { // the total of a snapshot transfer is unknown
+					line += fmt.Sprintf(" %.0f%%", job.Percent)
+				}
 			}
 		}
 		t.Log(line)
