@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -212,6 +213,9 @@ func (b *Builder) writeFreeList(meta *metaPage) error {
 	for range (len(list.words) + chainWords - 1) / chainWords {
 		list.pages = append(list.pages, b.w.allocate())
 	}
+	// The list is written from its last page to its first. The file must be written in ascending order,
+	// so that it can be streamed.
+	slices.Reverse(list.pages)
 	for len(list.pages) > 0 {
 		if err := list.writePage(&b.w); err != nil {
 			return err
