@@ -1,6 +1,7 @@
 package kvstore
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -127,6 +128,37 @@ type export struct {
 	file        *file
 	manifest    manifest
 	failedReads *atomic.Uint64 // counter of failed reads, shared with the Store
+	ahead       entryBatch
+}
+
+// maxBatchChunks is the maximum number of chunks that an export loads together. The values of
+// neighboring keys are adjacent in the file if the same checkpoint wrote them. One chunk contains only
+// a few values from each checkpoint, so several chunks together need far fewer reads.
+const maxBatchChunks = 8
+
+// entryBatch holds entries that an export has loaded before they were requested.
+type entryBatch struct {
+	from    string // tagged key at which the next consecutive chunk starts
+	entries []byte // encoded entries from that key on
+	final   bool   // true if no entry of the checkpoint follows entries
+	chunks  int    // size of the last batch, in chunks
+	buffer  chunkWriter
+}
+
+// nextChunk returns the length, the count and the last key of the entries that form the next chunk.
+// complete is false if entries that are not loaded yet might belong to that chunk.
+func (b *entryBatch) nextChunk(limit int) (length int, count uint32, last []byte, complete bool) {
+	for rest := b.entries; len(rest) > 0; count++ {
+		key, _, after, _ := cutEntry(rest) // b.buffer has encoded the entry
+		end := len(b.entries) - len(after)
+		if count > 0 && chunkHeader+end > limit {
+			return length, count, last, true
+		}
+		length = end
+		last = key
+		rest = after
+	}
+	return length, count, last, b.final || count > 0 && chunkHeader+length >= limit
 }
 
 // Export implements core.StateMachine.
@@ -168,23 +200,49 @@ func (e *export) Read(after []byte, begin bool, limit int) (chunk, last []byte, 
 	if !begin {
 		from += "\x00" // the immediate successor of the last key sent
 	}
-	var w chunkWriter
-	w.reset(limit)
+	b := &e.ahead
+	if from != b.from {
+		*b = entryBatch{from: from, buffer: b.buffer}
+	}
+	length, count, last, complete := b.nextChunk(limit)
+	if !complete {
+		if err := e.loadBatch(limit); err != nil {
+			e.failedReads.Add(1)
+			e.ahead = entryBatch{}
+			return nil, nil, false, err
+		}
+		length, count, last, _ = b.nextChunk(limit)
+	}
+	chunk = append(make([]byte, chunkHeader, chunkHeader+length), b.entries[:length]...)
+	finishChunk(chunk, count)
+	last = bytes.Clone(last)
+	if count == 0 {
+		last = after
+	}
+	b.from = string(last) + "\x00"
+	b.entries = b.entries[length:]
+	done = b.final && len(b.entries) == 0
+	if done {
+		e.ahead = entryBatch{}
+	}
+	return chunk, last, done, nil
+}
+
+// loadBatch replaces the entries of e.ahead. The batches double in size while the caller asks for
+// consecutive chunks, so that a caller that jumps between positions causes no unnecessary reads.
+func (e *export) loadBatch(chunkLimit int) (err error) {
+	b := &e.ahead
+	b.chunks = min(max(2*b.chunks, 1), maxBatchChunks)
+	w := &b.buffer
+	w.reset(max(chunkLimit, min(chunkLimit, copyChunk)*b.chunks))
 	if e.manifest.second == nil {
-		done, err = w.fill(e.root, "", from, "")
+		b.final, err = w.fill(e.root, "", b.from, "")
 	} else {
-		done, err = w.fill(e.root, firstTreeTag, from, "")
-		if done && err == nil {
-			done, err = w.fill(e.root.Second(), secondTreeTag, from, "")
+		b.final, err = w.fill(e.root, firstTreeTag, b.from, "")
+		if b.final && err == nil {
+			b.final, err = w.fill(e.root.Second(), secondTreeTag, b.from, "")
 		}
 	}
-	if err != nil {
-		e.failedReads.Add(1)
-		return nil, nil, false, err
-	}
-	finishChunk(w.chunk, w.count)
-	if w.count == 0 {
-		return w.chunk, after, done, nil
-	}
-	return w.chunk, w.last, done, nil
+	b.entries = w.chunk[chunkHeader:]
+	return err
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -100,6 +101,31 @@ func TestExport_ReadsValuesInBatches(t *testing.T) {
 	require.Less(t, d.roundTrips, scatteredKeys/20, "scattered keys")
 }
 
+func TestExport_ReadingAheadDoesNotChangeTheChunks(t *testing.T) {
+	e, d, _ := scatteredExport(t)
+	const limit = 20_000
+	var chunks, positions [][]byte
+	var last []byte
+	for done := false; !done; {
+		positions = append(positions, last)
+		chunk, next, end, err := e.Read(last, len(chunks) == 0, limit)
+		require.NoError(t, err)
+		chunks = append(chunks, chunk)
+		last = next
+		done = end
+	}
+	consecutive := d.roundTrips
+
+	d.roundTrips = 0
+	for i, position := range slices.Backward(positions) {
+		chunk, _, done, err := e.Read(position, i == 0, limit)
+		require.NoError(t, err)
+		require.True(t, bytes.Equal(chunks[i], chunk), "chunk %d", i)
+		require.Equal(t, i == len(chunks)-1, done)
+	}
+	require.Less(t, consecutive, d.roundTrips/4)
+}
+
 func TestExport_AScanOfHeadsReadsNoValues(t *testing.T) {
 	e, d, _ := scatteredExport(t)
 	before := d.Counters().BytesRead
@@ -126,6 +152,23 @@ func TestChunks_NeedNoAllocationPerEntry(t *testing.T) {
 	}), float64(entries/5))
 }
 
+// exportWithManyPacks returns an export of about 15 MB. The record of its packs takes several pages of
+// the free list.
+func exportWithManyPacks(t *testing.T) (core.Export, *simdisk.Mem) {
+	d := simdisk.NewMem(0)
+	s := rarelyFrozen(d)
+	applyValue(s, core.FencingBarrierValue(atFence, 7))
+	for i := range 5000 {
+		applyValue(s, updatesValue(envelope(mvcc.Put{Key: fmt.Sprint(i), Value: make([]byte, 2000+i*37%2000)})))
+	}
+	for s.Freeze() {
+		settle(s)
+	}
+	e := s.Export()
+	t.Cleanup(e.Close)
+	return e, d
+}
+
 func TestStreamBackup_EqualsACopy(t *testing.T) {
 	scattered, _, _ := scatteredExport(t)
 	s := rarelyFrozen(simdisk.NewMem(0))
@@ -137,7 +180,9 @@ func TestStreamBackup_EqualsACopy(t *testing.T) {
 	huge := s.Export()
 	defer huge.Close()
 
-	for _, e := range []core.Export{empty, huge, scattered} {
+	manyPacks, _ := exportWithManyPacks(t)
+
+	for _, e := range []core.Export{empty, huge, scattered, manyPacks} {
 		var body bytes.Buffer
 		header, err := StreamBackup(e, &body)
 		require.NoError(t, err)
@@ -152,11 +197,11 @@ func TestStreamBackup_EqualsACopy(t *testing.T) {
 }
 
 func TestStreamBackup_WritesBeforeItHasReadEverything(t *testing.T) {
-	e, d, _ := scatteredExport(t)
+	e, d := exportWithManyPacks(t)
 	before := d.Counters().BytesRead
 	r, w := io.Pipe()
 	require.NoError(t, r.Close())
 	_, err := StreamBackup(e, w)
 	require.Equal(t, io.ErrClosedPipe, err)
-	require.Less(t, d.Counters().BytesRead-before, int64(scatteredKeys*scatteredValueBytes))
+	require.Less(t, d.Counters().BytesRead-before, int64(4*copyChunk))
 }

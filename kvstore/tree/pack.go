@@ -1,7 +1,6 @@
 package tree
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 )
@@ -279,93 +278,47 @@ func (w *writer) writePack(group []packItem) (written bool, err error) {
 // The waste that is tolerated grows by 1% of the pack per item, so that groups stay small even if
 // no sizes fit together.
 func groupItems(items []packItem) (groups [][]packItem) {
-	pool := newItemPool(items)
-	for len(pool.bySize) > 0 {
+	rest := slices.Clone(items)
+	for len(rest) > 0 {
 		var group []packItem
 		units := 0
-		for len(pool.bySize) > 0 {
-			best, found := pool.bestFit(units)
+		for complete := false; !complete && len(rest) > 0; {
+			next, found := bestFit(rest[:min(len(rest), fillerCandidates)], units)
 			if !found {
 				break
 			}
-			total := units + items[best].units()
+			total := units + rest[next].units()
 			capacity := pagesFor(total) * pageUnits
-			next := pool.first()
-			complete := (capacity-total)*100 <= capacity*(len(group)+1) || pagesFor(units+items[next].units()) >= maxPackPages
-			if complete {
-				next = best
+			complete = (capacity-total)*100 <= capacity*(len(group)+1) || pagesFor(units+rest[0].units()) >= maxPackPages
+			if !complete {
+				next = 0
 			}
-			group = append(group, items[next])
-			units += items[next].units()
-			pool.take(next)
-			if complete {
-				break
-			}
+			group = append(group, rest[next])
+			units += rest[next].units()
+			copy(rest[1:], rest[:next])
+			rest = rest[1:]
 		}
 		groups = append(groups, group)
 	}
 	return groups
 }
 
-// itemPool holds the items that are not in a group yet.
-type itemPool struct {
-	items  []packItem
-	bySize []int // indexes of the remaining items, sorted by size and then by index
-	taken  []bool
-	next   int // all items before this index are taken
-}
+// fillerCandidates is the number of items from which groupItems chooses the one that completes a pack.
+// The items are in key order. A distant item would fit slightly better, but a scan would then need a
+// separate read for that item and for each of the gaps that such items leave.
+const fillerCandidates = 12
 
-func newItemPool(items []packItem) *itemPool {
-	p := &itemPool{items: items, bySize: make([]int, len(items)), taken: make([]bool, len(items))}
-	for i := range p.bySize {
-		p.bySize[i] = i
-	}
-	slices.SortFunc(p.bySize, p.compare)
-	return p
-}
-
-func (p *itemPool) compare(a, b int) int {
-	return cmp.Or(cmp.Compare(p.items[a].units(), p.items[b].units()), cmp.Compare(a, b))
-}
-
-// first returns the index of the first remaining item.
-func (p *itemPool) first() int {
-	for p.taken[p.next] {
-		p.next++
-	}
-	return p.next
-}
-
-func (p *itemPool) take(index int) {
-	at, _ := slices.BinarySearchFunc(p.bySize, index, p.compare)
-	p.bySize = slices.Delete(p.bySize, at, at+1)
-	p.taken[index] = true
-}
-
-// bestFit returns the remaining item that leaves the least space in the last page of a pack that
+// bestFit returns the index of the item that leaves the least space in the last page of a pack that
 // already holds the given number of units. It returns false if no item fits in the pack.
-func (p *itemPool) bestFit(units int) (index int, found bool) {
-	leastWaste := 0
-	for pages := units/pageUnits + 1; pages <= min(pagesFor(units+unitsOf(maxPackedValue)), maxPackPages); pages++ {
-		free := pages*pageUnits - units
-		tooLarge := p.firstOfSize(free + 1)
-		if tooLarge == 0 {
-			continue
-		}
-		size := p.items[p.bySize[tooLarge-1]].units()
-		if !found || free-size < leastWaste {
-			index = p.bySize[p.firstOfSize(size)]
-			leastWaste = free - size
+func bestFit(items []packItem, units int) (index int, found bool) {
+	leastWaste := pageUnits
+	for i, item := range items {
+		total := units + item.units()
+		if waste := pagesFor(total)*pageUnits - total; pagesFor(total) <= maxPackPages && waste < leastWaste {
+			index = i
+			leastWaste = waste
 			found = true
 		}
 	}
 	return index, found
-}
-
-// firstOfSize returns the position in bySize of the first item that has at least the given size.
-func (p *itemPool) firstOfSize(units int) int {
-	at, _ := slices.BinarySearchFunc(p.bySize, units, func(index, units int) int {
-		return cmp.Compare(p.items[index].units(), units)
-	})
-	return at
 }

@@ -278,3 +278,26 @@ func TestPackedValue_ThatIsDamagedIsReportedAndNotRelocated(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, report.Clean())
 }
+
+func TestGroupItems_KeepsNeighborsCloseAndFillsPages(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	items := make([]packItem, 2000)
+	for i := range items {
+		items[i] = packItem{value: make([]byte, 2000+random.IntN(2000)), below: uint32(i)}
+	}
+	position := 0
+	used := 0
+	pages := 0
+	for _, group := range groupItems(items) {
+		units := 0
+		for _, item := range group {
+			require.InDelta(t, position, item.below, fillerCandidates)
+			position++
+			units += item.units()
+		}
+		used += units
+		pages += pagesFor(units)
+	}
+	require.Equal(t, len(items), position)
+	require.Greater(t, float64(used)/float64(pages*pageUnits), 0.97)
+}
