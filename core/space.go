@@ -116,7 +116,9 @@ func (n *Node) onSpace(in Space) {
 	if version, _ := n.Version(); version < spaceVersion {
 		return
 	}
-	if in.HistoryLimit != 0 && n.identity.voters.Has(n.cfg.Self) {
+	// The disk of a node that has not received the data yet may be too small for any amount of history.
+	// The clients of the cluster should not lose theirs because of it.
+	if in.HistoryLimit != 0 && n.identity.voters.Has(n.cfg.Self) && n.Vote() != VoteNewDisk {
 		n.broadcast(&SpaceReport{HistoryLimit: in.HistoryLimit})
 	}
 	if !in.Stuck {

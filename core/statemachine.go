@@ -286,6 +286,9 @@ type Import interface {
 	// Add imports the next chunk. It runs in a background job. If the chunk is malformed, Add
 	// returns an error and changes nothing.
 	Add(chunk []byte) error
+	// Progress returns the number of entries that have been imported, and the number in the whole
+	// snapshot. It must not be called during Add.
+	Progress() (entries, total uint64)
 }
 
 // Incoming is a store file that is being built. The current state remains usable until the new file

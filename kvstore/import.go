@@ -13,7 +13,8 @@ type snapshotImport struct {
 	manifest manifest
 	builder  *tree.Builder
 	chunks   chunkReader
-	finished bool // true once the rename is durable
+	entries  uint64 // number of entries added
+	finished bool   // true once the rename is durable
 	// target is the destination of a file that replaces the store file. It is zero for a Copy.
 	target target
 	// local is true for a copy of the node's own checkpoint that was built from the log.
@@ -61,7 +62,17 @@ func (i *snapshotImport) Add(chunk []byte) error {
 	return i.chunks.each(chunk, i.manifest.second != nil, i.addEntry)
 }
 
+// Progress implements core.Import.
+func (i *snapshotImport) Progress() (entries, total uint64) {
+	total = i.manifest.keys
+	if i.manifest.second != nil {
+		total += i.manifest.second.Keys
+	}
+	return i.entries, total
+}
+
 func (i *snapshotImport) addEntry(second bool, key string, value []byte) error {
+	i.entries++
 	if second {
 		if err := i.builder.BeginSecondTree(); err != nil {
 			return err

@@ -69,7 +69,7 @@ func jobsOf(st *replica.Status) []jobProgress {
 		jobs = append(jobs, jobProgress{"catch up", uint64(st.Applied), uint64(st.Commit)})
 	}
 	if st.Install.Running {
-		jobs = append(jobs, jobProgress{"install snapshot from " + st.Install.From, st.Install.Chunks, 0})
+		jobs = append(jobs, jobProgress{"install snapshot from " + st.Install.From, st.Install.Entries, st.Install.TotalEntries})
 	}
 	if st.Exports > 0 {
 		jobs = append(jobs, jobProgress{"serve snapshot", st.ChunksSent, 0})

@@ -188,6 +188,7 @@ func (r *Replica) discardStore(now core.Time, permit *core.DiscardPermit) {
 		return
 	}
 	d.count++
+	r.installer.pause = spacePause{}
 	r.storeGeneration++
 	d.through = r.removableThrough(permit)
 	d.failingSince = [spaceUses]core.Time{}

@@ -1,10 +1,12 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
 // This file requests the chunks of a snapshot, and chooses the peer to request them from.
@@ -118,6 +120,35 @@ func (r *Replica) noteTransferProgress(now, began core.Time) {
 	p.credit = min(max(p.credit-lost, 0)+now.Sub(began), maxResumeHolds*r.cfg.FeedHold)
 	p.advancedAt = now
 	p.holder = r.installer.source
+}
+
+// These constants determine the pause after a transfer that has filled the disk.
+const (
+	// spacePauseFactor is the length of the pause as a multiple of the time that the transfer took.
+	spacePauseFactor = 9
+	maxSpacePause    = 10 * time.Minute
+)
+
+// spacePause keeps a node from downloading a snapshot that does not fit again and again, which would
+// load the source and the network for as long as the disk stays too small. The node does try again
+// after the pause, because the snapshot may have shrunk.
+type spacePause struct {
+	until core.Time
+	// triedWith is the most free space, in bytes, with which a transfer has begun since the last
+	// install. The pause ends as soon as the disk has clearly more.
+	triedWith uint64
+}
+
+func (p *spacePause) applies(now core.Time, free uint64) bool {
+	return now < p.until && free <= p.triedWith+p.triedWith/snapshotSlack
+}
+
+// noteImportResult records the result of a write to the new store file.
+func (r *Replica) noteImportResult(now core.Time, err error) {
+	r.discarder.noteWrite(now, forSnapshot, err)
+	if in := &r.installer; in.incoming != nil && errors.Is(err, disk.ErrFull) {
+		in.pause.until = now.Add(min(spacePauseFactor*in.progress.credit, maxSpacePause))
+	}
 }
 
 // referralState records whether the node has tried the follower that a master named in its offer. It

@@ -54,9 +54,12 @@ type installer struct {
 	window       chunkWindow
 	progress     transferProgress
 	referral     referralState
+	pause        spacePause
 	declined     uint64 // number of offers that were declined
 	chunks       uint64
-	completed    uint64 // number of snapshots installed
+	// entries and totalEntries are the results of incoming.Progress after the last import job.
+	entries, totalEntries uint64
+	completed             uint64 // number of snapshots installed
 	// logBase is the last instance of a snapshot that is installed in the state machine but not yet
 	// recorded in the log, or 0 if there is none.
 	logBase   core.Instance
@@ -103,7 +106,7 @@ func (r *Replica) onInstall(now core.Time, src core.SnapshotSource) {
 	in := &r.installer
 	switch {
 	case in.phase != installIdle, in.busy, r.stopping.begun, r.rebuilding && r.prefersOwnData():
-	case r.awaitsLogFromHolder(now, src.From):
+	case r.awaitsLogFromHolder(now, src.From), in.pause.applies(now, r.space.storeFree):
 		in.declined++
 	default:
 		r.beginFetching(now, src, true)
@@ -164,13 +167,15 @@ func (r *Replica) beginImport(now core.Time, m *core.SnapshotChunk) bool {
 	}
 	imp, err := r.sm.Import(m.Manifest)
 	if err != nil {
-		r.discarder.noteWrite(now, forSnapshot, err)
+		r.noteImportResult(now, err)
 		r.abandonInstall(now, err.Error())
 		return false
 	}
 	in.incoming = imp
 	in.instance = m.Instance
 	in.progress = transferProgress{advancedAt: now}
+	in.entries, in.totalEntries = imp.Progress()
+	in.pause.triedWith = max(in.pause.triedWith, r.space.storeFree)
 	return true
 }
 
@@ -178,12 +183,13 @@ func (r *Replica) finishChunk(now core.Time, last bool, err error) {
 	in := &r.installer
 	in.busy = false
 	if err != nil {
-		r.discarder.noteWrite(now, forSnapshot, err)
+		r.noteImportResult(now, err)
 		r.abortImport()
 		r.abandonInstall(now, err.Error())
 		return
 	}
 	in.chunks++
+	in.entries, in.totalEntries = in.incoming.Progress()
 	r.noteTransferProgress(now, in.lastRequestAt)
 	if last {
 		r.awaitQuiescence(now)
@@ -279,7 +285,7 @@ func (r *Replica) installFailed(now core.Time, err error) {
 func (r *Replica) finishInstall(now core.Time, err error) {
 	in := &r.installer
 	in.busy = false
-	r.discarder.noteWrite(now, forSnapshot, err)
+	r.noteImportResult(now, err)
 	switch {
 	case errors.Is(err, core.ErrSnapshot), errors.Is(err, disk.ErrFull):
 		r.installFailed(now, err)
@@ -304,6 +310,7 @@ func (r *Replica) finishInstall(now core.Time, err error) {
 	in.retryAt = core.Never
 	in.lastError = ""
 	in.silentSources = 0
+	in.pause = spacePause{}
 	// The snapshot has replaced any diverged state.
 	r.rebuilding = false
 	r.resetLabel = ""

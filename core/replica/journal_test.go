@@ -327,6 +327,8 @@ func (i *journalImport) After() ([]byte, bool) {
 	return fmt.Appendf(nil, "%d", len(i.got)-1), false
 }
 
+func (i *journalImport) Progress() (entries, total uint64) { return uint64(len(i.got)), 0 }
+
 func (i *journalImport) Add(chunk []byte) error {
 	if len(chunk) > 0 {
 		i.got = append(i.got, string(bytes.Clone(chunk)))

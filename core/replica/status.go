@@ -93,18 +93,20 @@ type Status struct {
 	// enough to matter. Otherwise it is 0.
 	KeptHistory uint64
 	Discards    uint64 // number of times since startup that the store was deleted for lack of space
-	Verdict     core.Verdict
-	Diverged    uint64 // number of times since startup that this node's state was found to have diverged
-	Rebuilding  bool
-	Install     InstallStatus
-	Exports     int    // number of snapshots open for peers
-	ChunksSent  uint64 // number of snapshot chunks sent
-	Collapsing  bool
-	Protocol    ProtocolStatus
-	Scrub       ScrubStatus
-	Repair      RepairStatus
-	Clock       ClockStatus
-	Archive     core.ArchiveStatus
+	// Stuck is true if the node cannot catch up for lack of disk space.
+	Stuck      bool
+	Verdict    core.Verdict
+	Diverged   uint64 // number of times since startup that this node's state was found to have diverged
+	Rebuilding bool
+	Install    InstallStatus
+	Exports    int    // number of snapshots open for peers
+	ChunksSent uint64 // number of snapshot chunks sent
+	Collapsing bool
+	Protocol   ProtocolStatus
+	Scrub      ScrubStatus
+	Repair     RepairStatus
+	Clock      ClockStatus
+	Archive    core.ArchiveStatus
 	// ConflictingPeers lists the peers whose history has recently conflicted with this node's.
 	ConflictingPeers []string
 	// Incidents lists the incidents that no operator has acknowledged yet, oldest first.
@@ -154,8 +156,13 @@ type InstallStatus struct {
 	Instance core.Instance
 	Chunks   uint64 // chunks imported since startup
 	Done     uint64 // snapshots installed since startup
-	Declined uint64 // offers declined because another peer keeps the log after the last snapshot
+	// Declined is the number of offers that were declined, because another peer keeps the log after the
+	// last snapshot or because the last attempt filled the disk.
+	Declined uint64
 	Error    string // reason why the last attempt was abandoned
+	// Entries is the number of imported entries of an unfinished snapshot, which has TotalEntries in
+	// all. Both are 0 if there is no such snapshot.
+	Entries, TotalEntries uint64
 }
 
 // Status returns the current status of the Replica.
@@ -235,6 +242,11 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 	in := &r.installer
 	s.Install = InstallStatus{Running: in.phase != installIdle && r.repair.store.own == nil, Instance: in.instance, Chunks: in.chunks, Done: in.completed,
 		Declined: in.declined, Error: in.lastError}
+	if in.incoming != nil {
+		s.Install.Entries = in.entries
+		s.Install.TotalEntries = in.totalEntries
+	}
+	s.Stuck = r.discarder.reported.Stuck
 	s.Scrub = r.scrubStatus()
 	s.Repair = r.repairStatus()
 	s.Clock = r.clockStatus(now)

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"log/slog"
 	"slices"
 
@@ -32,6 +33,7 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 		log.Warn("the clock differs from the time of the log", "node", is.Name, "reason", is.Clock.Note)
 	}
 	logBackup(log, is.Name, &was.Archive, &is.Archive)
+	logInstall(log, is.Name, &was.Install, &is.Install)
 	logVotes(log, was, is)
 	logMembers(log, was, is)
 	for _, name := range is.RefusedNodes {
@@ -78,6 +80,20 @@ func logRepair(log *slog.Logger, node, file string, was, is *replica.FileStatus)
 	}
 	if is.Repairs > was.Repairs {
 		log.Warn("repaired the damage", "node", node, "file", file, "next", "check the disk")
+	}
+}
+
+// logInstall logs the course of a snapshot transfer. It ignores attempts that receive no data, because
+// a node repeats those for as long as its peers are unreachable.
+func logInstall(log *slog.Logger, node string, was, is *replica.InstallStatus) {
+	receiving := is.Running && is.Entries > 0
+	switch {
+	case is.Done > was.Done:
+		log.Info("installed a snapshot", "node", node, "instance", is.Instance)
+	case receiving && (was.Entries == 0 || is.Entries < was.Entries):
+		log.Info("receiving a snapshot", "node", node, "from", is.From, "instance", is.Instance, "entries", is.TotalEntries)
+	case was.Entries > 0 && is.Entries == 0:
+		log.Warn("discarded an incomplete snapshot", "node", node, "entries", was.Entries, "of", was.TotalEntries, "reason", cmp.Or(is.Error, "it is no longer available or needed"))
 	}
 }
 

@@ -18,7 +18,7 @@ func (s *Server) health(st *replica.Status) *client.Health {
 		Applied: uint64(st.Applied), Lag: uint64(lag(st)), UpSeconds: int64(time.Since(s.started).Seconds()),
 		Build: cmp.Or(s.cfg.Release, "unknown"), Version: st.Protocol.Version, Speaks: st.Protocol.MaxVersion,
 		LeasePeriodMS: s.cfg.LeasePeriod.Milliseconds(),
-		DiskFree:      st.DiskFree, DiskSize: vitals.DiskSize, DiskLow: st.DiskLow || st.DiskFull, KeptHistory: st.KeptHistory,
+		DiskFree:      st.DiskFree, DiskSize: vitals.DiskSize, DiskLow: st.DiskLow || st.DiskFull || st.Stuck, KeptHistory: st.KeptHistory,
 		LostFile: st.Repair.Lost(), Damaged: st.Repair.Damaged() || len(st.Log.Damage) > 0,
 		Repair: st.Repair.Note, RepairStuck: st.Repair.Stuck,
 		Diverged: st.Verdict != core.VerdictNone, Behind: st.Rebuilding || lagFailing(s, st) != "",

@@ -146,7 +146,7 @@ func (r *remote) connectionError(ctx context.Context, err error) error {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		err = errors.New("the node has stopped responding")
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET):
-		err = errors.New("the node closed the connection, probably because it is shutting down")
+		err = errors.New("the node closed the connection, because it is shutting down or because its response was read too slowly")
 	}
 	return fmt.Errorf("%s: %w", r.label, err)
 }

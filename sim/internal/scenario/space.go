@@ -3,6 +3,7 @@ package scenario
 import (
 	"fmt"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/sim"
@@ -25,6 +26,8 @@ func spaceScenarios() []Scenario {
 			Bug: "history-before-room", script: runHistoryFillsDisk, opts: smallSegments},
 		{Name: "snapshot-does-not-fit", About: "a node whose disk cannot hold a snapshot beside its store deletes the store, but not while another voter is down",
 			Bug: "discard-unconfirmed", script: runSnapshotDoesNotFit, opts: smallSegments},
+		{Name: "new-disk-too-small", About: "a node whose new disk cannot hold the snapshot rarely repeats the download, costs the cluster no history, and catches up once the disk is enlarged",
+			script: runNewDiskTooSmall, opts: smallSegments},
 	}
 }
 
@@ -118,4 +121,43 @@ func runSnapshotDoesNotFit(s *sim.Stage) string {
 	})
 	s.Converge()
 	return fmt.Sprintf("discards=%d", s.Stats.Discards)
+}
+
+func runNewDiskTooSmall(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	awaitUpdate(s, command.EnableFeature{Name: command.FeatureRevisions})
+	for k := range 128 {
+		awaitUpdate(s, oracle.WrapMVCC(mvcc.Put{Key: fmt.Sprint("k", k%96), Value: make([]byte, largeValueBytes)}))
+	}
+	s.WriteMany(50)
+	s.Wait(30)
+	history := m.Machine.Stats().MVCC.HistoryBytes
+	small := s.Others(m)[0]
+	s.Crash(small)
+	s.WipeDisk(small)
+	leaveFree(small, 2<<20)
+	s.StartNode(small)
+	s.Until("the node reports that it is stuck", 300, func() bool { return small.Up && small.Replica != nil && s.Status(small).Stuck })
+
+	const samples = 200
+	downloading := 0
+	for i := 0; i < samples && s.OK(); i++ {
+		s.Wait(1)
+		if s.Status(small).Install.Running {
+			downloading++
+		}
+	}
+	if downloading > samples/5 {
+		s.Failf("the node was downloading in %d of %d samples", downloading, samples)
+	}
+	if left := m.Machine.Stats().MVCC.HistoryBytes; left < history {
+		s.Failf("the history was compacted from %d to %d bytes", history, left)
+	}
+	small.Disk.SetCapacity(0)
+	s.Until("the node votes again", 300, func() bool { return s.Status(small).Vote == core.VoteCounts })
+	s.Converge()
+	return fmt.Sprintf("downloading=%d%% history=%d", 100*downloading/samples, history)
 }
