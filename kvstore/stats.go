@@ -30,6 +30,9 @@ type Stats struct {
 	Content        Digest        // content digest of the native keys in the newest checkpoint
 	ContentDigests []core.Digest // content digests of recent checkpoints, oldest first
 
+	// TwoTrees is true if the latest checkpoint contains the MVCC store.
+	TwoTrees bool
+
 	MVCC mvcc.Counters // counters of the MVCC store, or zero if it is disabled
 }
 
@@ -55,6 +58,7 @@ func (s *Store) Stats() Stats {
 	if o.file != nil {
 		st.Tree = o.file.tree.Stats()
 		st.Checkpoint = b.root.Meta().Applied
+		st.TwoTrees = b.root.Meta().TwoTrees
 		st.Keys = b.root.Keys()
 		st.Content = b.root.Sum()
 	}

@@ -52,17 +52,25 @@ func HasMagic(b []byte) bool { return bytes.HasPrefix(b, metaMagic) }
 // HeaderBytes is the number of bytes that PeekHeader needs.
 const HeaderBytes = 2 * PageSize
 
-// PeekHeader returns the last instance and the number of keys in the first tree of a store file that
-// begins with b. It is meant for a completed copy that cannot be opened, such as one in a pipe.
-func PeekHeader(b []byte) (applied core.Instance, keys uint64, err error) {
+// Header describes the latest checkpoint of a store file.
+type Header struct {
+	Applied  core.Instance // last log instance included in the checkpoint
+	Keys     uint64        // number of keys in the first tree
+	TwoTrees bool          // see Meta.TwoTrees
+}
+
+// PeekHeader describes a store file that begins with b. It is meant for a completed copy that cannot
+// be opened, such as one in a pipe.
+func PeekHeader(b []byte) (Header, error) {
 	var slots [2]metaPage
+	var err error
 	slots[0], err = decodeMeta(b)
 	slots[1], _ = decodeMeta(b[min(len(b), PageSize):]) // an invalid slot is zero
 	newest := &slots[newestOf(&slots)]
 	if newest.ckpt == 0 {
-		return 0, 0, err
+		return Header{}, err
 	}
-	return newest.Applied, newest.root.keys, nil
+	return Header{Applied: newest.Applied, Keys: newest.root.keys, TwoTrees: newest.TwoTrees}, nil
 }
 
 // Meta is the metadata that is stored with a checkpoint.

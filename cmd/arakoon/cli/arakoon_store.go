@@ -197,7 +197,7 @@ func verifyStore(w io.Writer, f storeFile) error {
 	for _, x := range r.Findings {
 		fmt.Fprintf(w, "page %d: %s\n", x.Page, x.Text)
 	}
-	fmt.Fprintf(w, "%d keys, content digest %v\n", r.Keys, r.Sum)
+	fmt.Fprintf(w, "%s, content digest %v\n", describeStoreKeys(r.Keys, r.Meta.TwoTrees), r.Sum)
 	if !r.Clean() {
 		return errIntegrity
 	}

@@ -44,6 +44,7 @@ type savedBackup struct {
 	keys     uint64
 	bytes    int64
 	stale    bool
+	etcd     bool // true for a store file that contains the etcd key space
 	// These fields are not set for a store file.
 	info     *archive.Info
 	checksum archive.Checksum
@@ -224,9 +225,12 @@ func (d *backupDownload) receiveHeaderLast(from *backupReader, saved *savedBacku
 }
 
 // checkStoreHeader verifies that the store file is recent enough, and describes it in saved.
-func checkStoreHeader(header []byte, from *backupReader, saved *savedBackup) (err error) {
+func checkStoreHeader(header []byte, from *backupReader, saved *savedBackup) error {
 	// A node of release 0.1.0 sends its store whatever it holds.
-	saved.instance, saved.keys, err = tree.PeekHeader(header)
+	h, err := tree.PeekHeader(header)
+	saved.instance = h.Applied
+	saved.keys = h.Keys
+	saved.etcd = h.TwoTrees
 	switch {
 	case errors.Is(err, tree.ErrOCaml):
 	case err != nil:
@@ -341,7 +345,7 @@ func (s *savedBackup) describe(path string) string {
 	case s.info != nil:
 		text += ": " + describeBackupInfo(s.info)
 	case s.instance != 0:
-		text += fmt.Sprintf(": %d keys at instance %d", s.keys, s.instance)
+		text += fmt.Sprintf(": %s at instance %d", describeStoreKeys(s.keys, s.etcd), s.instance)
 	}
 	if s.stale && s.info == nil {
 		text += ", possibly stale"

@@ -281,7 +281,7 @@ func (a *app) reportStoreBackup(path string, check bool) error {
 	if check {
 		prefix = "intact: "
 	}
-	_, err = fmt.Fprintf(a.stdout, "%s%s: a store file with %d keys at instance %d\nrestorable: %v\n", prefix, path, s.Keys, s.Instance, point)
+	_, err = fmt.Fprintf(a.stdout, "%s%s: a store file with %s at instance %d\nrestorable: %v\n", prefix, path, describeStoreKeys(s.Keys, s.Etcd), s.Instance, point)
 	return err
 }
 
@@ -297,6 +297,15 @@ func (a *app) checkStoreBackup(path string) error {
 		return err
 	}
 	return fmt.Errorf("%w: page %d: %s", tree.ErrDamaged, r.Findings[0].Page, r.Findings[0].Text)
+}
+
+// describeStoreKeys summarizes the contents of a store file. It mentions the etcd key space, because
+// the store of a cluster that serves only etcd clients would otherwise appear to be empty.
+func describeStoreKeys(nativeKeys uint64, etcd bool) string {
+	if etcd {
+		return fmt.Sprintf("the etcd key space and %d native keys", nativeKeys)
+	}
+	return fmt.Sprintf("%d keys", nativeKeys)
 }
 
 // describeBackupInfo summarizes a full backup in one phrase.

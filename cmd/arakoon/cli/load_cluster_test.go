@@ -112,7 +112,11 @@ func TestLoad_ChangesNothingInAClusterInUseWithoutConsent(t *testing.T) {
 	r := newLoadRig(t, 0)
 	r.writeDump("old.tsv", "", "v\told", etcdLine("a", "old"))
 	r.writeDump("new.tsv", "", "v\tnew", etcdLine("a", "new"))
-	r.ok("m10", "arakoon load old.tsv && arakoon node backup arakoon_0 store.db && arakoon backup create full.backup && arakoon load --yes new.tsv")
+	r.ok("m10", "arakoon load old.tsv")
+	for _, line := range []string{"arakoon node backup arakoon_0 store.db", "arakoon backup list store.db"} {
+		require.Contains(t, r.ok("m10", line), "the etcd key space and", line)
+	}
+	r.ok("m10", "arakoon backup create full.backup && arakoon load --yes new.tsv")
 	for _, backup := range []string{"store.db", "full.backup"} {
 		out := r.exits(exitUsage, "m10", "arakoon load "+backup)
 		require.Contains(t, out, "1 keys of cluster ricky have a different value")

@@ -16,6 +16,7 @@ type Store struct {
 	Copied   bool             // the file was installed from a checkpoint and has not been updated since
 	IsBackup bool             // the file belongs to no node
 	Keys     uint64           // number of native keys
+	Etcd     bool             // the file contains the etcd key space
 }
 
 // DescribeStore returns the metadata of the store file at path. It only reads the first pages of
@@ -37,6 +38,7 @@ func DescribeStore(path string) (Store, error) {
 		return Store{}, err
 	}
 	described := Store{Instance: s.Applied(), Cluster: s.Cluster(), Copied: s.Installed(), IsBackup: s.Owner().IsZero(), Keys: s.Stats().Keys}
+	described.Etcd = s.Stats().TwoTrees
 	return described, s.Close()
 }
 
