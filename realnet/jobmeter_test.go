@@ -33,6 +33,6 @@ func TestJobsOf_NamesWhatGoesOn(t *testing.T) {
 	require.Empty(t, jobsOf(&st))
 	st.Commit++
 	require.Equal(t, []jobProgress{{"catch up", 100, 101 + uint64(catchUpLag)}}, jobsOf(&st))
-	st = replica.Status{Install: replica.InstallStatus{Running: true, From: "n2", Chunks: 7}, Exports: 1, ChunksSent: 9}
-	require.Equal(t, []jobProgress{{"install snapshot from n2", 7, 0}, {"serve snapshot", 9, 0}}, jobsOf(&st))
+	st = replica.Status{Install: replica.InstallStatus{Running: true, From: "n2", Entries: 7, TotalEntries: 20}, Exports: 1, ChunksSent: 9}
+	require.Equal(t, []jobProgress{{"install snapshot from n2", 7, 20}, {"serve snapshot", 9, 0}}, jobsOf(&st))
 }
