@@ -22,8 +22,7 @@ type applicant struct {
 	disk   Incarnation // ID of the applicant's disk, or zero if it has not reported
 	seenAt Time
 	// commit is the applicant's next target. It was the local commit index at time commitAt, when a
-	// report arrived. A target that has been missed stays for half a lease period, because a distant
-	// node is always several round trips behind while updates continue.
+	// report arrived. A target that has been missed stays for a while. See targetLifetime.
 	commit   Instance
 	commitAt Time
 	// caughtUp reports whether the applicant is keeping up with the log. It must know the current
@@ -110,7 +109,7 @@ func (n *Node) onReport(env *Envelope, m *Report) {
 	a.disk = env.FromInc
 	a.seenAt = n.now
 	a.caughtUp = env.Epoch == n.members.Epoch && m.Applied+n.alpha() >= a.commit
-	if a.caughtUp || n.now >= a.commitAt.Add(n.cfg.LeasePeriod/2) {
+	if a.caughtUp || n.now >= a.commitAt.Add(n.targetLifetime(a, env.History.Commit)) {
 		a.commit = n.learner.commit
 		a.commitAt = n.now
 	}
@@ -120,6 +119,23 @@ func (n *Node) onReport(env *Envelope, m *Report) {
 		reply.ToInc = env.FromInc
 		n.effects.Send = append(n.effects.Send, reply)
 	}
+}
+
+// maxApplyLag is the number of lease periods by which an applicant's state machine may trail the log.
+const maxApplyLag = 8
+
+// targetLifetime returns the time that an applicant has to reach its target. logged is the
+// applicant's commit index, which is 0 below protocol version 6.
+//
+// While updates continue, an applicant never reaches the current commit index. Its log is several
+// round trips behind, and must reach the target within half a lease period, because a quorum may
+// have to wait for it after the admission. Its state machine has longer. Votes do not wait for the
+// state machine, and nothing slows the clients down for an applicant that is busy with a checkpoint.
+func (n *Node) targetLifetime(a *applicant, logged Instance) time.Duration {
+	if logged+n.alpha() >= a.commit {
+		return maxApplyLag * n.cfg.LeasePeriod
+	}
+	return n.cfg.LeasePeriod / 2
 }
 
 // onVoterReport handles a Report from a current voter. A master records the voter's address. Any

@@ -367,19 +367,30 @@ func TestProgress_EndsWithTheSecondUnacknowledgedHeartbeat(t *testing.T) {
 	}
 }
 
-func TestReadmission_ADistantNodeCatchesUpWhileUpdatesContinue(t *testing.T) {
+func TestReadmission_ALaggingNodeCatchesUpWhileUpdatesContinue(t *testing.T) {
 	const perReport = 1000 // instances that are chosen between two reports
-	for reportsBehind, want := range map[Instance]bool{1: true, 3: true, 4: false} {
+	// Lags are measured in reports, of which there are five per lease period.
+	for _, c := range []struct {
+		logLag, applyLag Instance
+		want             bool
+	}{
+		{logLag: 1, applyLag: 1, want: true},
+		{logLag: 3, applyLag: 3, want: true},
+		{logLag: 4, applyLag: 4, want: false},
+		{logLag: 3, applyLag: 5 * maxApplyLag, want: true},
+		{logLag: 1, applyLag: 5*maxApplyLag + 1, want: false},
+	} {
 		s := newSolo(t, Restored{})
 		caughtUp := false
-		for k := range Instance(20) {
+		for k := range Instance(100) {
 			s.now = s.now.Add(s.n.cfg.LeasePeriod / 5)
 			s.n.now = s.now
-			s.n.learner.commit = (10 + k) * perReport
-			report := &Report{Applied: s.n.learner.commit - reportsBehind*perReport}
-			s.n.onReport(&Envelope{From: 1, FromInc: Incarnation{99}, Epoch: s.n.members.Epoch}, report)
+			commit := (100 + k) * perReport
+			s.n.learner.commit = commit
+			env := &Envelope{From: 1, FromInc: Incarnation{99}, Epoch: s.n.members.Epoch, History: History{Commit: commit - c.logLag*perReport}}
+			s.n.onReport(env, &Report{Applied: commit - c.applyLag*perReport})
 			caughtUp = caughtUp || s.n.learner.peers[1].applicant.caughtUp
 		}
-		require.Equal(t, want, caughtUp, "%d reports behind", reportsBehind)
+		require.Equal(t, c.want, caughtUp, "%+v", c)
 	}
 }

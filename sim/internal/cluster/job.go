@@ -56,6 +56,9 @@ func (n *Node) scheduleJob(j *replica.Job) {
 	if !Writes(j.Kind) {
 		d += n.slowdown(id)
 	}
+	if j.Kind == replica.JobApply && !w.Healed {
+		d += n.ApplyDelay
+	}
 	if Writes(j.Kind) && !w.Healed {
 		d += n.stall(id)
 		r.crash = w.Choose(id, choice.DecideJobCrash, n.crashOdds(j.Kind))

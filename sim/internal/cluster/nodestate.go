@@ -15,6 +15,7 @@ type timingState struct {
 	ResumedAt      int64
 	SlowDiskUntil  int64  // syncs stall until this time
 	SlowLoopUntil  int64  // event loop iterations are delayed until this time
+	ApplyDelay     int64  // extra duration of every apply job, which a scenario may set
 	resumes        uint32 // number of times that the process has resumed
 	ClockStopped   bool   // the machine is suspended together with its clock
 	ClockStoppedAt int64  // time at which the clock was stopped

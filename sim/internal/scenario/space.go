@@ -27,7 +27,7 @@ func spaceScenarios() []Scenario {
 		{Name: "snapshot-does-not-fit", About: "a node whose disk cannot hold a snapshot beside its store deletes the store, but not while another voter is down",
 			Bug: "discard-unconfirmed", script: runSnapshotDoesNotFit, opts: smallSegments},
 		{Name: "new-disk-too-small", About: "a node whose new disk cannot hold the snapshot rarely repeats the download, costs the cluster no history, and catches up once the disk is enlarged",
-			script: runNewDiskTooSmall, opts: smallSegments},
+			Bug: "full-disk-downloads", script: runNewDiskTooSmall, opts: smallSegments},
 	}
 }
 
@@ -139,25 +139,27 @@ func runNewDiskTooSmall(s *sim.Stage) string {
 	s.Crash(small)
 	s.WipeDisk(small)
 	leaveFree(small, 2<<20)
+	for _, source := range s.Others(small) { // the pause is a multiple of the duration of a download
+		s.Net.Extra[source.Seat][small.Seat] = s.Lease(4)
+	}
 	s.StartNode(small)
 	s.Until("the node reports that it is stuck", 300, func() bool { return small.Up && small.Replica != nil && s.Status(small).Stuck })
 
-	const samples = 200
-	downloading := 0
-	for i := 0; i < samples && s.OK(); i++ {
-		s.Wait(1)
-		if s.Status(small).Install.Running {
-			downloading++
-		}
-	}
-	if downloading > samples/5 {
-		s.Failf("the node was downloading in %d of %d samples", downloading, samples)
+	const maxChunks = 24 // a node that never pauses imports about 40
+	before := s.Status(small).Install.Chunks
+	s.Wait(600)
+	chunks := s.Status(small).Install.Chunks - before
+	if chunks > maxChunks {
+		s.Failf("the node imported %d chunks in 60 lease periods, and the limit is %d", chunks, maxChunks)
 	}
 	if left := m.Machine.Stats().MVCC.HistoryBytes; left < history {
 		s.Failf("the history was compacted from %d to %d bytes", history, left)
 	}
 	small.Disk.SetCapacity(0)
+	for _, source := range s.Others(small) {
+		s.Net.Extra[source.Seat][small.Seat] = 0
+	}
 	s.Until("the node votes again", 300, func() bool { return s.Status(small).Vote == core.VoteCounts })
 	s.Converge()
-	return fmt.Sprintf("downloading=%d%% history=%d", 100*downloading/samples, history)
+	return fmt.Sprintf("chunks=%d history=%d", chunks, history)
 }

@@ -34,6 +34,8 @@ func storeScenarios() []Scenario {
 				o.Chunk = 200
 				o.Hold = 100
 			}},
+		{Name: "slow-applicant", About: "a wiped node votes again while updates continue, although its state machine stays more than a lease period behind",
+			Bug: "apply-lag-blocks-vote", script: runSlowApplicant},
 		{Name: "short-frames", About: "only a master's small messages are delivered, so its snapshot never arrives: the followers stop waiting and elect a new master",
 			Bug: "all-await-snapshots", script: runShortFrames, opts: func(o *config.Options) {
 				o.MaxEntries = 2

@@ -82,3 +82,24 @@ func runLongSnapshot(s *sim.Stage) string {
 	s.Converge()
 	return fmt.Sprintf("chunks=%d declined=%d commits_meanwhile=%d", done.Chunks, done.Declined, len(wr.Acked))
 }
+
+func runSlowApplicant(s *sim.Stage) string {
+	master := s.Boot()
+	if master == nil {
+		return ""
+	}
+	wiped := s.Others(master)[0]
+	s.WipeDisk(wiped)
+	wiped.ApplyDelay = s.Lease(10)
+	wr := s.Writer(1, 0)
+	s.Wait(5)
+	start := s.Now
+	s.StartNode(wiped)
+	s.Until("the node votes again", 200, func() bool {
+		return wiped.Up && wiped.Replica != nil && s.Status(wiped).Vote == core.VoteCounts
+	})
+	leases := (s.Now - start) / s.Lease(10)
+	wr.Stopped = true
+	s.Converge()
+	return fmt.Sprintf("leases=%d commits_meanwhile=%d", leases, len(wr.Acked))
+}

@@ -160,6 +160,11 @@ func (k *kubeCluster) printProgress(ctx context.Context, t *testing.T) error {
 					line += fmt.Sprintf(" %.0f%%", job.Percent)
 				}
 			}
+			for _, member := range page.Membership.Members {
+				if page.Role == "master" && member.Note != "" {
+					line += fmt.Sprintf(", %s: %s", member.Name, member.Note)
+				}
+			}
 		}
 		t.Log(line)
 	}

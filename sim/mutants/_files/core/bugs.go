@@ -109,6 +109,8 @@ var (
 	BugRetentionBeforeRoom   = bug("retention-before-room", "scenario small-disk", "", "the log keeps its full retention while updates are rejected for lack of disk space")
 	BugHistoryBeforeRoom     = bug("history-before-room", "scenario history-fills-disk", "", "the master keeps history although it fills the disk of a follower")
 	BugDiscardUnconfirmed    = bug("discard-unconfirmed", "scenario snapshot-does-not-fit", "discard-confirmed", "the master counts a node towards the intact majority that allows that node to delete its store")
+	BugFullDiskDownloads     = bug("full-disk-downloads", "scenario new-disk-too-small", "", "a node downloads a snapshot again as soon as the previous one has filled its disk")
+	BugApplyLagBlocksVote    = bug("apply-lag-blocks-vote", "scenario slow-applicant", "", "an applicant's state machine must keep up as closely as its log, so a busy node never votes")
 	BugCollapseTooFar        = bug("collapse-too-far", "schedule", "no-log-gap", "log entries are removed before a durable checkpoint covers them")
 	BugSnapshotMislabelled   = bug("snapshot-mislabelled", "scenario snapshot", "", "a snapshot is recorded as covering one more instance than it contains")
 	BugSnapshotTailDropped   = bug("snapshot-tail-dropped", "scenario long-snapshot", "", "the log after a snapshot is removed at a fixed size, although the transfer makes progress")
