@@ -24,6 +24,8 @@ func spaceScenarios() []Scenario {
 	return []Scenario{
 		{Name: "history-fills-disk", About: "history is compacted before it fills the small disk of a follower, and is freed when it has filled the disks of an idle cluster",
 			Bug: "history-before-room", script: runHistoryFillsDisk, opts: smallSegments},
+		{Name: "deleted-values-trimmed", About: "a compaction at the revision of a deletion frees the deleted values, although the master crashes before it has trimmed them",
+			Bug: "trim-never-due", script: runDeletedValuesTrimmed, opts: smallSegments},
 		{Name: "snapshot-does-not-fit", About: "a node whose disk cannot hold a snapshot beside its store deletes the store, but not while another voter is down",
 			Bug: "discard-unconfirmed", script: runSnapshotDoesNotFit, opts: smallSegments},
 		{Name: "new-disk-too-small", About: "a node whose new disk cannot hold the snapshot rarely repeats the download, costs the cluster no history, and catches up once the disk is enlarged",
@@ -90,6 +92,39 @@ func runHistoryFillsDisk(s *sim.Stage) string {
 	})
 	s.Converge()
 	return fmt.Sprintf("history_before=%d", before)
+}
+
+func runDeletedValuesTrimmed(s *sim.Stage) string {
+	m := s.Boot()
+	if m == nil {
+		return ""
+	}
+	awaitUpdate(s, command.EnableFeature{Name: command.FeatureRevisions})
+	for k := range 32 {
+		awaitUpdate(s, oracle.WrapMVCC(mvcc.Put{Key: fmt.Sprint("k", k), Value: make([]byte, largeValueBytes)}))
+	}
+	awaitUpdate(s, oracle.WrapMVCC(mvcc.DeleteRange{Span: mvcc.Span{Key: "k", End: "l"}}))
+	awaitUpdate(s, oracle.WrapMVCC(mvcc.Compact{Revision: m.Machine.Stats().MVCC.Revision}))
+	obsolete := m.Machine.Stats().MVCC.ObsoleteBytes
+	if obsolete < largeValueBytes {
+		s.Failf("the compaction left only %d bytes to be trimmed", obsolete)
+	}
+	s.Crash(m)
+	s.Master(100)
+	s.StartNode(m)
+	s.Until("every node has freed the deleted values", 300, func() bool {
+		for _, n := range s.Nodes {
+			if !n.Up || n.Machine == nil {
+				return false
+			}
+			if stats := n.Machine.Stats().MVCC; stats.Compacted == 0 || stats.HistoryBytes >= largeValueBytes {
+				return false
+			}
+		}
+		return true
+	})
+	s.Converge()
+	return fmt.Sprintf("trimmed=%d", obsolete)
 }
 
 func runSnapshotDoesNotFit(s *sim.Stage) string {

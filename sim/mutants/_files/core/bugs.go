@@ -111,6 +111,7 @@ var (
 	BugDiscardUnconfirmed    = bug("discard-unconfirmed", "scenario snapshot-does-not-fit", "discard-confirmed", "the master counts a node towards the intact majority that allows that node to delete its store")
 	BugFullDiskDownloads     = bug("full-disk-downloads", "scenario new-disk-too-small", "", "a node downloads a snapshot again as soon as the previous one has filled its disk")
 	BugApplyLagBlocksVote    = bug("apply-lag-blocks-vote", "scenario slow-applicant", "", "an applicant's state machine must keep up as closely as its log, so a busy node never votes")
+	BugTrimNeverDue          = bug("trim-never-due", "scenario deleted-values-trimmed", "", "the values that were deleted at the compacted revision stay until the next compaction")
 	BugCollapseTooFar        = bug("collapse-too-far", "schedule", "no-log-gap", "log entries are removed before a durable checkpoint covers them")
 	BugSnapshotMislabelled   = bug("snapshot-mislabelled", "scenario snapshot", "", "a snapshot is recorded as covering one more instance than it contains")
 	BugSnapshotTailDropped   = bug("snapshot-tail-dropped", "scenario long-snapshot", "", "the log after a snapshot is removed at a fixed size, although the transfer makes progress")
