@@ -46,7 +46,9 @@ type admissions struct {
 	poll    poll
 }
 
-const maxFreezeBackoff = 5
+// maxFreezeBackoff limits the wait between those checkpoints to 256 lease periods. Busy nodes miss
+// a proposed checkpoint, so the wait must become long enough for a regular one to fall due.
+const maxFreezeBackoff = 8
 
 // mustReport reports whether this node should send periodic Reports, either because it needs a new
 // member ID in order to vote or because its address differs from the address in the membership. It
@@ -234,6 +236,7 @@ func (n *Node) tickAdmissions() {
 	}
 	for _, name := range n.awaitingVote() {
 		if n.whyNoVoteYet(name) == "" {
+			n.proposer.admissions.freezes = 0
 			n.proposeMembers(n.withAdmitted(name))
 			return
 		}

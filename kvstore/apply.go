@@ -58,15 +58,40 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 	return results, nil
 }
 
-// freezeIfMemtableFull starts a local checkpoint between two cluster-wide ones, to keep memtables
-// small on nodes with little memory. It freezes the mutable memtable once it reaches its share
-// (1/Options.MemtablesPerPoint) of the entry limit or byte limit. It does nothing if that option is
-// 1, the store has no file, or a checkpoint is pending.
-func (s *Store) freezeIfMemtableFull() {
+// memtableLimits returns the number of entries and bytes at which the mutable memtable is full.
+func (s *Store) memtableLimits() (entries, bytes uint64) {
 	c := &s.counters
 	n := s.opts.MemtablesPerPoint
-	full := c.memtableEntries*n >= s.opts.CheckpointEntries || c.memtableBytes*n >= s.opts.CheckpointBytes
-	if b := s.base.p.Load(); n > 1 && full && b.root != nil && b.immutable == nil {
+	return memtableLimit(s.opts.CheckpointEntries, c.entries, c.memtableEntries, n), memtableLimit(s.opts.CheckpointBytes, c.bytes, c.memtableBytes, n)
+}
+
+// memtableLimit returns the size at which a memtable is full, which is at most 1/n of the interval
+// between two freeze points. sincePoint is the amount written since the last freeze point, and size
+// is the amount in the memtable.
+//
+// The writes up to the next freeze point are divided into memtables of equal size, so that the last
+// one ends there. Full then ensures that no checkpoint is pending at that point. With a fixed size,
+// a node that had missed one freeze point would stay out of step. Under a heavy load, it would miss
+// the later ones too, and have no content digest to compare.
+func memtableLimit(interval, sincePoint, size, n uint64) uint64 {
+	if n == 1 {
+		return interval
+	}
+	// A memtable that began just before the freeze point ignores it, because updates would otherwise
+	// have to wait for most of the pending checkpoint.
+	remaining := max(interval-min(sincePoint, interval)+size, interval/(2*n), 1)
+	memtables := (remaining*n + interval - 1) / interval
+	return (remaining + memtables - 1) / memtables
+}
+
+// freezeIfMemtableFull starts a local checkpoint between two cluster-wide ones, to keep memtables
+// small on nodes with little memory. It does nothing if Options.MemtablesPerPoint is 1, the store has
+// no file, or a checkpoint is pending.
+func (s *Store) freezeIfMemtableFull() {
+	c := &s.counters
+	entries, bytes := s.memtableLimits()
+	full := c.memtableEntries >= entries || c.memtableBytes >= bytes
+	if b := s.base.p.Load(); s.opts.MemtablesPerPoint > 1 && full && b.root != nil && b.immutable == nil {
 		s.freeze(false)
 	}
 }

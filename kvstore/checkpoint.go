@@ -93,8 +93,8 @@ func (s *Store) Full() bool {
 	}
 	c := &s.counters
 	parts := progressScale/2 + uint64(imm.progress.Load())*15/32
-	all := progressScale * s.opts.MemtablesPerPoint
-	return c.memtableEntries*all >= s.opts.CheckpointEntries*parts || c.memtableBytes*all >= s.opts.CheckpointBytes*parts
+	entries, bytes := s.memtableLimits()
+	return c.memtableEntries*progressScale >= entries*parts || c.memtableBytes*progressScale >= bytes*parts
 }
 
 // progressScale is the fixed-point denominator for checkpoint progress and memtable fill level.

@@ -100,8 +100,8 @@ func TestMemtablesPerPoint_TakeLessMemoryAndChangeNoDigest(t *testing.T) {
 		}
 		return marks
 	}
-	large := onDisk(simdisk.NewMem(0), Options{CheckpointBytes: bytes})
-	little := onDisk(simdisk.NewMem(0), Options{CheckpointBytes: bytes, MemtablesPerPoint: 4})
+	large := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: bytes, CheckpointBytes: bytes})
+	little := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: bytes, CheckpointBytes: bytes, MemtablesPerPoint: 4})
 	var most uint64
 	var one, two []core.Digest
 	for i := range 1000 {
@@ -121,6 +121,44 @@ func TestMemtablesPerPoint_TakeLessMemoryAndChangeNoDigest(t *testing.T) {
 	require.NotEmpty(t, one)
 	require.Subset(t, one, two)
 	require.Equal(t, large.Chain(), little.Chain())
+}
+
+// The store is saturated: it writes a checkpoint only when updates have to wait for it.
+func TestMemtablesPerPoint_ABusyStoreMissesOnlyProposedFreezePoints(t *testing.T) {
+	const interval = 1 << 20
+	const memtables = 4
+	const valueBytes = 2000
+	for before := 1; before < 600; before += 37 {
+		s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: interval, CheckpointBytes: interval, MemtablesPerPoint: memtables})
+		var points, digests []core.Instance
+		for i := range before + 1200 {
+			if i == before {
+				applyValue(s, core.CheckpointValue(7))
+			}
+			applyValue(s, core.EncodeBatch([][]byte{command.Encode(command.Set{Key: fmt.Sprint(i % 50), Value: make([]byte, valueBytes)})}))
+			if !s.Dirty() {
+				points = append(points, s.applied)
+			}
+			require.Less(t, s.Stats().MutableBytes, uint64(interval/memtables+2*valueBytes))
+			if s.Full() {
+				settle(s)
+			}
+			digests = appendContentDigests(digests, s)
+		}
+		settle(s)
+		require.GreaterOrEqual(t, len(points), 2)
+		require.Subset(t, appendContentDigests(digests, s), points, "freeze point proposed after %d updates", before)
+	}
+}
+
+// appendContentDigests appends the instances of the store's new content digests.
+func appendContentDigests(instances []core.Instance, s *Store) []core.Instance {
+	for _, d := range s.Digests() {
+		if d.Kind == core.DigestContent {
+			instances = append(instances, d.Instance)
+		}
+	}
+	return instances
 }
 
 // TestCheckpointEntry_IsAFreezePoint follows the master's checkpoint request.

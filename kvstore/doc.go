@@ -37,7 +37,8 @@
 //
 // A freeze point is an instance at which the write counters reach their limit or the master has
 // proposed a checkpoint. Every node freezes its memtable there, unless its previous checkpoint is
-// still pending. A node may also freeze at other instances, for example to save memory.
+// still pending. A node may also freeze at other instances, for example to save memory. It spaces those
+// freezes so that a heavy load makes it miss only the freeze points that the master proposes.
 //
 // The store's owner, which is the node's event loop, obtains the checkpoint work in bounded slices
 // (NextSlice), runs each slice on any goroutine, and returns it (FinishSlice). Between checkpoints,

@@ -131,6 +131,9 @@ func (r *Replica) noteApplied(now core.Time) {
 		c.immutable = f
 		c.position = r.appended
 		c.mayHaveWork = true
+		// A local checkpoint postpones the periodic one. Under a heavy load, the nodes would miss a
+		// proposed freeze point, and it would put off the next regular one, which they never miss.
+		c.dirtySince = core.Never
 		if c.nextSliceAt == c.cooldownUntil {
 			c.nextSliceAt = now // start now, because only compaction has to wait for the cooldown
 		}
