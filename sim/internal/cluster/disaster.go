@@ -463,6 +463,13 @@ func (d *Disaster) assist() {
 			w.Restart(n)
 		}
 	}
+	// A node that was not a member when the cluster converged may have been added since, with the
+	// history that the disaster had cut off.
+	inOtherHistory := func(n *Node) bool { return n.Truth != w.Truth && n.Truth.sameCluster(w.Truth) }
+	if !d.Active() && slices.ContainsFunc(w.Live.present(), inOtherHistory) {
+		d.phase = disasterAftermath
+		d.settledAt = 0
+	}
 	w.wipeFenced()
 	if d.Active() && !w.viable(w.Truth) {
 		w.recoverFromBest()

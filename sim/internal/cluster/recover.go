@@ -351,8 +351,8 @@ func (n *Node) noteFencing(env *core.Envelope) {
 func (n *Node) Fenced() bool { return n.fenced || n.Ledger.Obsolete }
 
 // needsWipe reports whether the node belongs to a replaced cluster and is not required to join the
-// successor by itself. That is the case if it holds updates that the recovery did not keep, or if
-// its log no longer shows whether it does.
+// successor by itself. That is the case if it holds updates that the recovery did not keep, if its
+// log no longer shows whether it does, or if its history had forked from the recovered one.
 func (n *Node) needsWipe() bool {
 	successor := n.W.Truth.Ghost
 	if !n.isRunning() || !n.Ledger.Obsolete || n.Truth.sameCluster(n.W.Truth) {
@@ -365,7 +365,9 @@ func (n *Node) needsWipe() bool {
 			return true
 		}
 	}
-	return n.Ledger.Unmerged(n.W.successorOf(n.Truth).Ghost, n.position(), false) != 0
+	next := n.W.successorOf(n.Truth).Ghost
+	forked := n.Truth.Ghost.SharedWith(next) < min(n.position(), next.Genesis.Start)
+	return forked || n.Ledger.Unmerged(next, n.position(), false) != 0
 }
 
 // successorOf returns the history that was recovered directly from the cluster of t.
