@@ -11,7 +11,6 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
@@ -34,7 +33,7 @@ func (s *Server) Reads() *replica.ReadView { return s.replica.Reads() }
 func (s *Server) History() *changefeed.History { return s.store.History() }
 
 // Clock returns the current time on the monotonic clock that is used for leases.
-func (s *Server) Clock() core.Time { return sys.BootClock() }
+func (s *Server) Clock() core.Time { return s.cfg.Environment.Clock() }
 
 // Status returns the most recently published status. On a busy node it is at most statusInterval
 // old.

@@ -60,6 +60,9 @@ type Config struct {
 	// Disk holds the log and the store file. If it is nil, the operating system's file system is
 	// used with the directories configured above.
 	Disk disk.Disk
+	// Environment replaces the clock, the outgoing connections and the randomness of the operating
+	// system.
+	Environment Environment
 
 	StoreCache int64 // page cache size in bytes (default DefaultStoreCache)
 	// A checkpoint is written after CheckpointEntries changed entries (default 1,048,576), after
@@ -191,6 +194,7 @@ func bySeat(a, b peer.Node) int {
 
 // prepare fills in defaults, sorts the nodes by peer index, and validates the configuration.
 func (c *Config) prepare() error {
+	c.Environment.setDefaults()
 	c.Limits.SetDefaults()
 	c.Limits.ReserveDescriptors(c.tlsPorts())
 	c.LeasePeriod = cmp.Or(c.LeasePeriod, core.DefaultLease)

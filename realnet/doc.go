@@ -58,6 +58,7 @@
 // # Reading order
 //
 //	config, server, listen        configuration, startup and shutdown
+//	environment                   the clock, connections and randomness that a simulation replaces
 //	protection, protectionlog     TLS setup, and warnings about certificates and users
 //	mailbox, loop, workers        input processing
 //	backend, admin, backup, head  the methods used by packages native and admin

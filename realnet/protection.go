@@ -130,16 +130,18 @@ func (p *protection) wasRemoved(node string) bool {
 
 // peerDialer returns the dialer for connections to the messaging ports of other nodes.
 func (p *protection) peerDialer() certs.Dialer {
-	if p.files == nil {
-		return certs.Dialer{}
+	d := certs.Dialer{Connect: p.cfg.Environment.Dial}
+	if p.files != nil {
+		d.TLS = p.files.ClientConfig(p.cfg.TLS.Protocol.Modern(), false)
+		d.Optional = p.cfg.TLS.Optional
 	}
-	return certs.Dialer{TLS: p.files.ClientConfig(p.cfg.TLS.Protocol.Modern(), false), Optional: p.cfg.TLS.Optional}
+	return d
 }
 
 // clientDialer returns the dialer for connections to the client and etcd ports of other nodes.
 func (p *protection) clientDialer() certs.Dialer {
 	if !p.cfg.TLS.Service {
-		return certs.Dialer{}
+		return certs.Dialer{Connect: p.cfg.Environment.Dial}
 	}
 	return p.peerDialer()
 }

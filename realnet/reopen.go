@@ -71,7 +71,7 @@ func (s *Server) completeSetAside() error {
 	if err != nil {
 		return err
 	}
-	resumed, err := recovery.Resume(files, random)
+	resumed, err := recovery.Resume(files, c.Environment.Rand)
 	if err != nil {
 		return err
 	}

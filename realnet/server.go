@@ -3,8 +3,6 @@ package realnet
 import (
 	"cmp"
 	"context"
-	crand "crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -164,8 +162,7 @@ func (s *Server) openStore() (*kvstore.Store, error) {
 }
 
 func (s *Server) openReplica() (*replica.Replica, error) {
-	var seed [8]byte
-	random(seed[:])
+	env := &s.cfg.Environment
 	segment, err := s.cfg.segmentSize(s.logDisk)
 	if err != nil {
 		return nil, errors.Join(err, s.store.Close())
@@ -176,16 +173,16 @@ func (s *Server) openReplica() (*replica.Replica, error) {
 		return nil, errors.Join(err, s.store.Close())
 	}
 	r, err := replica.Open(replica.Config{
-		Core: s.cfg.coreConfig(binary.LittleEndian.Uint64(seed[:])), Dir: ".",
+		Core: s.cfg.coreConfig(env.newSeed()), Dir: ".",
 		TLogMaxSize: segment, TLogMaxEntries: s.cfg.TLogMaxEntries, Preallocate: min(preallocate, segment/4),
 		Compress: !s.cfg.NoCompression, Reserve: reserveSegments * segment,
 		Retention:        tlog.Retention{Bytes: s.cfg.RetentionBytes, Entries: s.cfg.RetentionEntries},
 		LogCacheBytes:    int64(s.cfg.Limits.Scale(tlog.DefaultCacheBytes)),
 		Limits:           replica.Limits{Bytes: queuedBytes(&s.cfg.Limits), Log: s.cfg.Limits.Scale(replica.MaxUnwrittenBytes)},
 		CheckpointPeriod: s.cfg.CheckpointPeriod, ScrubPeriod: max(cmp.Or(s.cfg.ScrubPeriod, replica.DefaultScrubPeriod), 0),
-		ReadOnly: s.cfg.ReadOnly, Rand: random, Archiver: archiver,
+		ReadOnly: s.cfg.ReadOnly, Rand: env.Rand, Trace: env.trace(), Archiver: archiver,
 		RecentReopens: s.cfg.recentReopens,
-	}, s.logDisk, s.store, sys.BootClock())
+	}, s.logDisk, env.stateMachine(s.store), env.Clock())
 	if err != nil {
 		return nil, errors.Join(err, s.store.Close())
 	}
@@ -200,9 +197,6 @@ const preallocate = 4 << 20
 // the disk is full.
 const reserveSegments = 2
 
-// random fills b with bytes from the system's random number generator, which cannot fail on Linux.
-func random(b []byte) { _, _ = crand.Read(b) }
-
 // start starts the workers, the servers for all ports, and the event loop.
 func (s *Server) start(ls *listeners) {
 	s.cfg.Log, s.endLog = sys.StartAsyncLog(s.cfg.Log)
@@ -216,7 +210,7 @@ func (s *Server) start(ls *listeners) {
 	if s.cfg.events == nil {
 		s.cfg.events = new(admin.Events)
 	}
-	s.loop = newLoop(s.replica, s.mail, s.workers, sys.BootClock, s.cfg.events.Tee(s.cfg.logOf(LogPaxos)))
+	s.loop = newLoop(s.replica, s.mail, s.workers, s.cfg.Environment.Clock, s.cfg.events.Tee(s.cfg.logOf(LogPaxos)))
 	s.loop.store = s.store
 	s.loop.setMembers = s.protection.setMembers
 	s.loop.respond = deliverResponses
@@ -242,13 +236,13 @@ func (s *Server) start(ls *listeners) {
 func (s *Server) startPeers(listeners []net.Listener) {
 	c := &s.cfg
 	cfg := &peer.Config{ClusterID: c.ClusterID, Name: c.Name, Nodes: c.Nodes, LeasePeriod: c.LeasePeriod,
-		Dialer: s.protection.peerDialer(), Limits: c.Limits, Log: c.logOf(LogPeers)}
-	s.peers = peer.NewTransport(cfg, s.Status().Incarnation, listeners, s.mail.putMessages, s.loop.meet)
+		Dialer: s.protection.peerDialer(), Seed: c.Environment.newSeed(), Limits: c.Limits, Log: c.logOf(LogPeers)}
+	s.peers = peer.NewTransport(cfg, s.Status().Incarnation, listeners, s.receive, s.loop.meet)
 	s.peers.SetDirectory(s.loop.directory)
 	s.peers.Start()
 	s.loop.setVersion = s.peers.SetVersion
 	s.loop.setDirectory = s.peers.SetDirectory
-	s.loop.send = s.peers.Send
+	s.loop.send = s.send
 	if c.OnlyPeer != "" {
 		s.loop.send = s.sendToOnlyPeer
 	}
@@ -257,7 +251,7 @@ func (s *Server) startPeers(listeners []net.Listener) {
 // sendToOnlyPeer sends the messages addressed to Config.OnlyPeer and drops all others. It runs on
 // the event loop goroutine.
 func (s *Server) sendToOnlyPeer(all []core.Envelope) {
-	s.peers.Send(slices.DeleteFunc(slices.Clone(all), func(e core.Envelope) bool { return s.loop.directory.Seats[e.To].Name != s.cfg.OnlyPeer }))
+	s.send(slices.DeleteFunc(slices.Clone(all), func(e core.Envelope) bool { return s.loop.directory.Seats[e.To].Name != s.cfg.OnlyPeer }))
 }
 
 // startServices starts the servers for the client, etcd and admin ports. The admin server is

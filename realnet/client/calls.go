@@ -63,10 +63,14 @@ func AtLeast(s Stamp) ReadOption {
 
 // query sends a consistent read to the master, and any other read to the first node that can serve
 // it.
-func (c *Client) query(ctx context.Context, q command.Query, key string, opts []ReadOption) (wire.Reply, error) {
+func (c *Client) query(ctx context.Context, q command.Query, key string, opts []ReadOption) (reply wire.Reply, err error) {
 	var k wire.Consistency
 	for _, o := range opts {
 		k = o.consistency()
+	}
+	if c.cfg.Trace != nil {
+		done := c.cfg.Trace(ctx, Call{Query: q, Local: k.Strictness != wire.Consistent})
+		defer func() { done(reply, err) }()
 	}
 	r := request{op: wire.QueryOp(q), key: key, frame: wire.AppendQuery(nil, k, q)}
 	if k.Strictness == wire.Consistent {
@@ -76,7 +80,11 @@ func (c *Client) query(ctx context.Context, q command.Query, key string, opts []
 }
 
 // update checks u against the size limits and sends it to the master.
-func (c *Client) update(ctx context.Context, u command.Update, key string) (wire.Reply, error) {
+func (c *Client) update(ctx context.Context, u command.Update, key string) (reply wire.Reply, err error) {
+	if c.cfg.Trace != nil {
+		done := c.cfg.Trace(ctx, Call{Update: u})
+		defer func() { done(reply, err) }()
+	}
 	op := wire.UpdateOp(u)
 	if err := command.DefaultLimits().Check(u); err != nil {
 		s := attemptLog{op: op, key: key}

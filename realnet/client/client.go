@@ -12,7 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/address"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
 // Config holds the settings of a [Client]. Endpoints or Nodes is required, and all other fields are
@@ -85,6 +87,18 @@ type Config struct {
 	// The Client serializes its calls to the source and never uses it for secrets. If nil, a
 	// randomly seeded source is used.
 	Rand rand.Source
+	// Trace, if not nil, is called at the start of each read and update, on the caller's goroutine.
+	// The function that it returns is called with the outcome before the call returns. Retries are a
+	// part of one call. Trace is intended for metrics and tests, and must be safe for concurrent use.
+	Trace func(ctx context.Context, call Call) (done func(wire.Reply, error))
+}
+
+// Call describes a read or an update for Config.Trace. Exactly one of Update and Query is set. The
+// Call and the reply share memory with the caller, and must not be modified.
+type Call struct {
+	Update command.Update
+	Query  command.Query
+	Local  bool // true if the read may return stale data
 }
 
 // Node identifies a node of the cluster and lists its addresses.

@@ -2,8 +2,6 @@ package etcd
 
 import (
 	"context"
-	"math"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -11,10 +9,6 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 )
-
-// callTimers holds the timers of callReplica. Reusing a timer is several times cheaper than deriving
-// a context with a timeout for every call.
-var callTimers = sync.Pool{New: func() any { return time.NewTimer(math.MaxInt64) }}
 
 // callReplica runs call on the node's event loop and waits for the Replica's response. If ctx is
 // done or callTimeout passes first, it returns the error of a context. If the response then arrives
@@ -32,8 +26,8 @@ func (s *Server) callReplica(ctx context.Context, call func(r *replica.Replica, 
 	if err != nil {
 		return replica.Response{}, mailboxError(err)
 	}
-	timer := callTimers.Get().(*time.Timer)
-	defer callTimers.Put(timer)
+	timer := s.callTimers.Get().(*time.Timer)
+	defer s.callTimers.Put(timer)
 	timer.Reset(s.callTimeout())
 	defer timer.Stop()
 	select {

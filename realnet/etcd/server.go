@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"math"
 	"net"
 	"net/http"
 	"sync"
@@ -49,6 +50,10 @@ type Server struct {
 	connections atomic.Int64 // number of open connections
 	counts      counts
 
+	// callTimers holds the timers of callReplica. Reusing a timer is several times cheaper than
+	// deriving a context with a timeout for every call.
+	callTimers sync.Pool
+
 	applied applied
 	waiters waiters
 	enabled atomic.Bool // set once awaitKeySpace has seen the key space
@@ -84,6 +89,7 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 		warnings: guard.NewWarnings(cfg.Log.With("port", "etcd")), forwarders: map[string]*forwarder{}}
 	s.snapshotIdleTime.Store(int64(snapshotIdleTime))
 	s.ctx, s.end = context.WithCancel(context.Background())
+	s.callTimers.New = func() any { return time.NewTimer(math.MaxInt64) }
 	s.passwords = newPasswordCache()
 	s.sessions.changed = make(chan struct{}, 1)
 	s.sessions.byConn = map[*conn][]*session{}

@@ -62,6 +62,19 @@ const unsentBytes = 128 << 10
 // BoundUnsent limits the amount of unsent data that the kernel buffers for a connection.
 func BoundUnsent(c net.Conn) { setTCPOption(c, unix.TCP_NOTSENT_LOWAT, unsentBytes) }
 
+// SetUserTimeout makes the kernel close the connection if transmitted data remains unacknowledged
+// for longer than d. A connection that is not a socket may provide a method of the same name.
+func SetUserTimeout(c net.Conn, d time.Duration) {
+	switch c := c.(type) {
+	case interface{ SetUserTimeout(time.Duration) }:
+		c.SetUserTimeout(d)
+	case interface{ NetConn() net.Conn }:
+		SetUserTimeout(c.NetConn(), d)
+	default:
+		setUserTimeout(c, d)
+	}
+}
+
 // setTCPOption sets a TCP socket option. Errors are ignored because the connection still works
 // without the option.
 func setTCPOption(c net.Conn, option, value int) {

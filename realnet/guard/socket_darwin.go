@@ -7,9 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SetUserTimeout makes the kernel close the connection if transmitted data remains unacknowledged
-// for longer than d.
-func SetUserTimeout(c net.Conn, d time.Duration) {
+func setUserTimeout(c net.Conn, d time.Duration) {
 	setTCPOption(c, unix.TCP_RXT_CONNDROPTIME, int((d+time.Second-1)/time.Second)) // rounded up to whole seconds
 }
 

@@ -21,6 +21,7 @@ type Config struct {
 	Nodes       Nodes  // ordered by peer index
 	LeasePeriod time.Duration
 	Dialer      certs.Dialer // used for outgoing connections only
+	Seed        uint64       // seeds the jitter of reconnection attempts
 	Limits      guard.Limits // resource limits, with defaults already filled in
 	Log         *slog.Logger
 }

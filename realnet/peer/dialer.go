@@ -34,17 +34,18 @@ func (p *Peer) start() {
 // dialLoop dials the addresses from one source in rotation, whenever they could provide a better
 // link than the current one.
 func (p *Peer) dialLoop(source route.Origin) {
+	jitter := rand.New(rand.NewPCG(p.t.cfg.Seed, uint64(p.seat)<<8|uint64(source)))
 	wait := reconnectFirst
 	for attempt := 0; p.ctx.Err() == nil; {
 		addrs := p.candidates(source)
 		if len(addrs) == 0 {
 			wait = reconnectFirst
-			p.backOff(source, reconnectCap)
+			p.backOff(source, jitter, reconnectCap)
 			continue
 		}
 		err := p.tryAddress(source, addrs[attempt%len(addrs)])
 		attempt++
-		p.backOff(source, min(wait, p.t.cfg.backOffCap(source, err)))
+		p.backOff(source, jitter, min(wait, p.t.cfg.backOffCap(source, err)))
 		wait = min(2*wait, reconnectCap)
 	}
 }
@@ -184,11 +185,11 @@ func (p *Peer) logFailure(c guard.Cause, err error) {
 
 // backOff sleeps for a random time between d/2 and d, or until dialNow is called. It first sleeps
 // for a fixed minimum time, because an unauthenticated client can trigger dialNow.
-func (p *Peer) backOff(source route.Origin, d time.Duration) {
+func (p *Peer) backOff(source route.Origin, jitter *rand.Rand, d time.Duration) {
 	if !p.t.sleep(reconnectFirst / 2) {
 		return
 	}
-	timer := time.NewTimer(d/2 + rand.N(d/2+1))
+	timer := time.NewTimer(d/2 + time.Duration(jitter.Int64N(int64(d/2+1))))
 	defer timer.Stop()
 	select {
 	case <-timer.C:
@@ -237,8 +238,23 @@ func (p *Peer) connect(addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, dialTimeout+handshakeTimeout)
 	defer cancel()
 	d := p.t.cfg.Dialer
-	d.Connect = p.t.resolver.Dial(net.Dialer{Timeout: dialTimeout})
+	if d.Connect == nil {
+		d.Connect = p.t.resolver.Dial(net.Dialer{Timeout: dialTimeout})
+	} else {
+		d.Connect = withDialTimeout(d.Connect)
+	}
 	return d.Dial(ctx, p.name, addr)
+}
+
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// withDialTimeout limits each call of dial to dialTimeout.
+func withDialTimeout(dial dialFunc) dialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+		defer cancel()
+		return dial(ctx, network, address)
+	}
 }
 
 // sendHello sends the hello message, reads the response, and returns the negotiated protocol

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/address"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
 // movePeriod is the interval at which a link's addresses are checked for changes.
@@ -37,6 +38,9 @@ func (p *Peer) watchAddresses(ctx context.Context, l *link) error {
 		case <-time.After(movePeriod):
 		case <-ctx.Done():
 			return nil
+		}
+		if guard.Socket(l.conn) == nil {
+			continue // the addresses do not belong to the operating system's network
 		}
 		p.sampleRoundTrip()
 		if err := errors.Join(checkOwnAddress(ipOf(l.conn.LocalAddr())), p.checkName(ctx, l)); err != nil {

@@ -138,11 +138,9 @@ func (t *Transport) Close() {
 // setSocketOptions enables TCP keep-alive and the user timeout, so that dead peers are detected. Go
 // already sets TCP_NODELAY by default.
 func (t *Transport) setSocketOptions(c net.Conn) {
-	tc := guard.Socket(c)
-	if tc == nil {
-		return
+	if tc := guard.Socket(c); tc != nil {
+		_ = tc.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true,
+			Idle: peerKeepIdle, Interval: peerKeepInterval, Count: peerKeepCount})
 	}
-	_ = tc.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true,
-		Idle: peerKeepIdle, Interval: peerKeepInterval, Count: peerKeepCount})
-	guard.SetUserTimeout(tc, t.cfg.userTimeout())
+	guard.SetUserTimeout(c, t.cfg.userTimeout())
 }

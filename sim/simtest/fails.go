@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -58,7 +59,7 @@ func failure(t *testing.T, cfg Config, program func(*testing.T, *Cluster)) strin
 		Run(t, cfg, program)
 		t.SkipNow()
 	}
-	report, err := runAgain(t)
+	report, err := runAgain(t.Context(), t.Name(), failsVariable+"="+t.Name())
 	fmt.Fprint(t.Output(), report)
 	switch {
 	case err == nil:
@@ -69,21 +70,22 @@ func failure(t *testing.T, cfg Config, program func(*testing.T, *Cluster)) strin
 	return report
 }
 
-// runAgain runs test t in a child process, forwarding the -simtest flags. It returns the child's
-// output with the FAIL lines removed, because they would make the parent test look as if it had
-// failed.
-func runAgain(t *testing.T) (string, error) {
+// runAgain runs the named test in a child process with one more environment variable. It forwards the
+// -simtest flags, which args may override. It returns the child's output with the FAIL lines removed,
+// because they would make the parent test look as if it had failed.
+func runAgain(ctx context.Context, test, variable string, args ...string) (string, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return "", err
 	}
-	cmd := exec.CommandContext(t.Context(), self, "-test.run="+pattern(t.Name()))
+	cmd := exec.CommandContext(ctx, self, "-test.run="+pattern(test))
 	flag.Visit(func(f *flag.Flag) {
 		if strings.HasPrefix(f.Name, "simtest.") {
 			cmd.Args = append(cmd.Args, "-"+f.Name+"="+f.Value.String())
 		}
 	})
-	cmd.Env = append(os.Environ(), failsVariable+"="+t.Name())
+	cmd.Args = append(cmd.Args, args...)
+	cmd.Env = append(os.Environ(), variable)
 	out, err := cmd.CombinedOutput()
 	var report strings.Builder
 	for line := range strings.Lines(string(out)) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/sim/simtest/internal/host"
 )
 
 var outsideTheBubble = make(chan struct{})
@@ -76,7 +77,7 @@ func TestMistakesAreExplained(t *testing.T) {
 		tests.Go(func() {
 			t.Run(name, func(t *testing.T) {
 				if os.Getenv(failsVariable) != "" && name == "spin" {
-					busyLimit = 200 * time.Millisecond
+					host.BusyLimit = 200 * time.Millisecond
 				}
 				cfg := Config{Without: AllFaults, Timeout: 2 * time.Minute, Functions: command.Functions{"counting": counting}}
 				assert.Regexp(t, "(?s)"+m.want+".*To replay this seed", failure(t, cfg, m.program))

@@ -3,123 +3,183 @@ package simtest
 import (
 	"cmp"
 	"fmt"
-	"os"
-	"path/filepath"
+	"io"
 	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
-	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/model"
-	"github.com/openvstorage/arakoon-go/sim/internal/page"
-	"github.com/openvstorage/arakoon-go/sim/internal/timeline"
+	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
+	"github.com/openvstorage/arakoon-go/sim/simtest/internal/host"
 )
 
-// eventLog is a human-readable record of the faults and cluster events of a run, for use in failure
-// reports.
-type eventLog struct {
-	lines  []page.Decision
-	faults []page.Decision        // the subset of lines that describe injected faults
-	cause  atomic.Pointer[string] // message of the first failure detected by this package
-	// failedAt is the virtual time of the first failure, or 0 if the test did not fail while the
-	// simulation was running.
-	failedAt int64
-}
-
-// logEvent appends an event with the current virtual time to the event log.
-func (c *Cluster) logEvent(format string, args ...any) {
-	c.events.lines = append(c.events.lines, page.Decision{At: c.world.Now, Text: fmt.Sprintf(format, args...)})
-}
-
-// logFault is like logEvent, but also marks the event as an injected fault.
-func (c *Cluster) logFault(format string, args ...any) {
-	c.logEvent(format, args...)
-	c.events.faults = append(c.events.faults, c.events.lines[len(c.events.lines)-1])
-}
-
-// fail prints cause and marks the test as failed. It does nothing if cause is empty.
-func (c *Cluster) fail(t *testing.T, cause string) {
-	if cause != "" {
-		c.events.cause.CompareAndSwap(nil, &cause)
-		fmt.Fprintln(t.Output(), cause)
-		t.Fail()
-	}
-}
-
-func (s *eventLog) noteFailure(t *testing.T, now int64) {
-	if s.failedAt == 0 && t.Failed() {
-		s.failedAt = now
-	}
-}
-
-// failedAt returns the virtual time of the failure. For a linearizability violation, this is the
-// time at which the offending operation returned.
-func (c *Cluster) failedAt() int64 {
-	if c.history.verdict.Verdict == model.Violation {
-		_, later := c.history.verdict.Contradiction()
-		return later.Return
-	}
-	return cmp.Or(c.events.failedAt, c.world.Now)
-}
-
-func stamp(ns int64) string { return fmt.Sprintf("%.4f s", float64(ns)/1e9) }
-
+// These constants limit the length of a failure report. They do not apply to a replay.
 const (
-	// maxReportEvents is the maximum number of events in a failure report. It does not apply to a
-	// replay with -simtest.seed.
 	maxReportEvents = 12
-	replayHeading   = "To replay this seed (append -simtest.page for an HTML timeline):"
+	maxMarkedCalls  = 5
+	maxLastCalls    = 6
 )
 
-// report prints the events that preceded a failure, and the command that replays the seed.
-func (s *suite) report(t *testing.T, c *Cluster) {
+const replayHeading = "To replay this seed (append -simtest.page for an HTML timeline):"
+
+// isReplay reports whether a user has asked for one seed.
+func isReplay() bool { return *seedFlag != 0 && !isTrial() }
+
+// reportFailure prints the report for a failed run, or for a minimized run that fails in the same way.
+func (s *suite) reportFailure(t *testing.T, r *run) {
 	out := t.Output()
-	at := c.failedAt()
-	lines := until(c.events.lines, at)
-	unacknowledged := until(c.history.unacknowledged(), at)
-	fmt.Fprintf(out, "\nSeed %d failed at %s of virtual time. Events before the failure:\n", c.seed, stamp(at))
-	if all := len(lines) + len(unacknowledged); all > maxReportEvents && *seedFlag == 0 {
-		fmt.Fprintf(out, "  (%d omitted, replay the seed to see all events)\n", all-maxReportEvents)
-		unacknowledged = last(unacknowledged, max(maxReportEvents/3, maxReportEvents-len(lines)))
-		lines = last(lines, maxReportEvents-len(unacknowledged))
+	var minimized string
+	var faults []string
+	if *seedFlag == 0 && *minimizeFlag > 0 && !r.Abandoned && len(r.Faults) > 0 {
+		minimized, faults = s.minimize(r)
+		if minimized == "" {
+			fmt.Fprintf(out, "\nThe failure was not minimized, because seed %d did not fail again within %v. See \"Reproducible runs\" in the guide.\n", r.seed, *minimizeFlag)
+		}
 	}
-	lines = slices.Concat(lines, unacknowledged)
-	slices.SortStableFunc(lines, func(a, b page.Decision) int { return cmp.Compare(a.At, b.At) })
-	for _, l := range lines {
-		fmt.Fprintf(out, "  %11s  %s\n", stamp(l.At), l.Text)
+	args := fmt.Sprint("-simtest.seed=", r.seed)
+	if *faultsFlag != "" {
+		args += " -simtest.faults=" + *faultsFlag
 	}
-	fmt.Fprintf(out, "%s\n  %s\n", replayHeading, s.replayCommand(c.seed))
-	s.keepFailure(c)
+	if minimized != "" && len(faults) < len(r.Faults) {
+		fmt.Fprintf(out, "\nThe seed still fails with %d of its %d random faults. The rest of this report describes that smaller run.\n\n%s", len(faults), len(r.Faults), minimized)
+		args += " " + faultsArgument(faults)
+		if *pageFlag {
+			s.writePageInChild(t, r.seed, faults)
+		}
+	} else {
+		r.describe(out)
+		if *pageFlag {
+			s.writePage(t, r)
+		}
+	}
+	fmt.Fprintf(out, "%s\n  %s\n", replayHeading, s.replayCommand(args))
+	s.keepFailure(r)
 }
 
-func until(lines []page.Decision, at int64) []page.Decision {
-	return slices.DeleteFunc(slices.Clone(lines), func(l page.Decision) bool { return l.At > at })
+// failedAt returns the virtual time of the failure.
+func (r *run) failedAt() int64 { return cmp.Or(r.FailedAt, r.Duration) }
+
+func (r *run) faults() []host.Event {
+	return slices.DeleteFunc(slices.Clone(r.Events), func(e host.Event) bool { return !e.Fault })
 }
 
-func last(lines []page.Decision, n int) []page.Decision { return lines[max(len(lines)-n, 0):] }
+func last[T any](all []T, n int) []T {
+	if isReplay() {
+		return all
+	}
+	return all[max(len(all)-n, 0):]
+}
 
-// unacknowledged returns an event for each update that was executed although its client never
-// received the result. Such updates are the most common cause of application failures.
-func (h *history) unacknowledged() (lines []page.Decision) {
-	counts := h.unacknowledgedExecutions()
-	for _, r := range h.requests {
-		if r.op.Update == nil || !r.op.Unknown {
+// describe prints the events and the calls that preceded the failure.
+func (r *run) describe(out io.Writer) {
+	at := r.failedAt()
+	fmt.Fprintf(out, "\nSeed %d failed at %s of virtual time. Events before the failure:\n", r.seed, history.Stamp(at))
+	events := slices.DeleteFunc(slices.Clone(r.Events), func(e host.Event) bool { return e.At > at })
+	shown := last(events, maxReportEvents)
+	printOmitted(out, len(events)-len(shown), "events")
+	for _, e := range shown {
+		fmt.Fprintf(out, "  %11s  %s\n", history.Stamp(e.At), e.Text)
+	}
+	calls := r.involvedCalls()
+	if len(calls) == 0 {
+		return
+	}
+	fmt.Fprintln(out, "Calls on the keys involved:")
+	selected := selectCalls(calls)
+	omitted := 0
+	for _, c := range calls {
+		if !selected[c] {
+			omitted++
 			continue
 		}
-		if encoded := string(command.Encode(r.op.Update)); counts[encoded] > 0 {
-			counts[encoded]--
-			lines = append(lines, page.Decision{At: r.op.Call, Text: fmt.Sprintf("client %d: sent %v, which was executed but never acknowledged", r.op.Client, r)})
-		}
+		printOmitted(out, omitted, "calls")
+		omitted = 0
+		printCall(out, c)
 	}
-	return lines
 }
 
-// replayCommand returns the go test command that runs one seed of this test, with the same -race
-// and -tags flags as the current binary.
-func (s *suite) replayCommand(seed uint64) string {
+func printOmitted(out io.Writer, n int, what string) {
+	if n > 0 {
+		fmt.Fprintf(out, "  (%d omitted, replay the seed to see all %s)\n", n, what)
+	}
+}
+
+func printCall(out io.Writer, c *history.Call) {
+	const indent = "               "
+	fmt.Fprintf(out, "  %11s  call %d, client %d, %s: %v\n", history.Stamp(c.Begin), c.Number, c.Client, cmp.Or(host.Source(c.Stack), "inside the client"), c)
+	fmt.Fprintf(out, "%s  = %s\n", indent, c.Returned())
+	for _, m := range c.Marks {
+		fmt.Fprintf(out, "%s  ^ %s: %s\n", indent, m.Kind, m.Text)
+	}
+}
+
+// involvedCalls returns the calls before the failure that access an involved key, and the calls that
+// their marks refer to.
+func (r *run) involvedCalls() []*history.Call {
+	calls := slices.DeleteFunc(slices.Clone(r.Calls), func(c *history.Call) bool { return c.Begin > r.failedAt() })
+	keys := r.involvedKeys(calls)
+	involved := map[*history.Call]bool{}
+	for _, c := range calls {
+		if !c.Keys().Overlaps(keys) {
+			continue
+		}
+		involved[c] = true
+		for _, m := range c.Marks {
+			involved[m.Cause] = true
+		}
+	}
+	return slices.DeleteFunc(calls, func(c *history.Call) bool { return !involved[c] })
+}
+
+// involvedKeys returns the keys that the failed invariant has read. Any other failure does not name its
+// keys, so those of the last call are used. The keys of marked calls are included in both cases, because
+// a stale read of one key can cause a wrong write of another.
+func (r *run) involvedKeys(calls []*history.Call) history.Keys {
+	keys := slices.Clone(r.Involved)
+	for _, c := range slices.Backward(calls) {
+		if len(keys) > 0 {
+			break
+		}
+		keys = c.Keys()
+	}
+	for _, c := range calls {
+		if suspicious(c) && !c.Keys().Overlaps(keys) {
+			keys = append(keys, c.Keys()...)
+		}
+	}
+	return keys
+}
+
+// suspicious reports whether c has a mark, other than for an update that had no effect.
+func suspicious(c *history.Call) bool {
+	return len(c.Marks) > 0 && (!c.IsUpdate() || c.Step != nil && c.Step.Changed)
+}
+
+// selectCalls chooses the calls to print. These are the last calls, the last suspicious calls, the calls
+// that their marks refer to, and the next call of the same client, which shows what it did about them.
+func selectCalls(calls []*history.Call) map[*history.Call]bool {
+	selected := map[*history.Call]bool{}
+	for _, c := range last(calls, maxLastCalls) {
+		selected[c] = true
+	}
+	marked := slices.DeleteFunc(slices.Clone(calls), func(c *history.Call) bool { return !suspicious(c) })
+	for _, c := range last(marked, maxMarkedCalls) {
+		selected[c] = true
+		for _, m := range c.Marks {
+			selected[m.Cause] = true
+		}
+		next := slices.IndexFunc(calls, func(other *history.Call) bool { return other.Client == c.Client && other.Sequence > c.Sequence })
+		if next >= 0 {
+			selected[calls[next]] = true
+		}
+	}
+	return selected
+}
+
+// replayCommand returns the go test command that runs this test with the given arguments, and with the
+// same -race and -tags flags as the current binary.
+func (s *suite) replayCommand(args string) string {
 	flags := ""
 	pkg := "."
 	if info, ok := debug.ReadBuildInfo(); ok {
@@ -132,7 +192,7 @@ func (s *suite) replayCommand(seed uint64) string {
 			}
 		}
 	}
-	return fmt.Sprintf("go test%s -v -run '%s' %s -simtest.seed=%d", flags, strings.ReplaceAll(pattern(s.name), "'", `'\''`), pkg, seed)
+	return fmt.Sprintf("go test%s -v -run '%s' %s %s", flags, strings.ReplaceAll(pattern(s.name), "'", `'\''`), pkg, args)
 }
 
 // pattern returns a -run pattern that matches exactly the named test.
@@ -145,41 +205,4 @@ var unsafeInFileName = regexp.MustCompile(`[^\w.-]+`)
 // fileName returns a file name, without an extension, that identifies this test and seed.
 func (s *suite) fileName(seed uint64) string {
 	return fmt.Sprintf("%s-%d", unsafeInFileName.ReplaceAllString(s.name, "_"), seed)
-}
-
-// writeTimeline writes an HTML timeline of the run to the test's working directory.
-func (s *suite) writeTimeline(t *testing.T, c *Cluster) {
-	c.timeline.Calls = c.history.calls()
-	data := page.Data{Title: fmt.Sprintf("%s, seed %d", s.name, c.seed), Replay: s.replayCommand(c.seed), Lease: int64(c.cfg.Lease),
-		Also: []page.Failure{}, Decisions: append([]page.Decision{}, c.events.faults...), Timeline: c.timeline}
-	if t.Failed() {
-		cause := cmp.Or(c.events.cause.Load(), new("See the output of go test for the cause."))
-		data.Failure = &page.Failure{Check: "failed", At: c.failedAt(), Text: *cause, Explanation: s.name + " failed."}
-	}
-	text, err := page.Render(&data, "")
-	file, _ := filepath.Abs("simtest-" + s.fileName(c.seed) + ".html")
-	if err = cmp.Or(err, os.WriteFile(file, text, 0o644)); err != nil {
-		t.Error("simtest: cannot write the timeline:", err)
-		return
-	}
-	fmt.Fprintf(t.Output(), "Timeline of this run: %s\n", file)
-}
-
-// calls converts the recorded updates and reads into entries for the HTML timeline.
-func (h *history) calls() []timeline.Call {
-	calls := []timeline.Call{}
-	for _, r := range h.requests {
-		if r.op.Update == nil && r.op.Query == nil {
-			continue
-		}
-		call := timeline.Call{Client: r.op.Client, Begin: r.op.Call, End: cmp.Or(r.op.Return, r.op.Call), Nodes: []int{int(r.node.Seat)},
-			Text: describeOp(&r.op), Outcome: "ok"}
-		if r.op.Unknown {
-			call.Outcome = "unknown"
-		} else if r.op.Refused {
-			call.Outcome = "refused"
-		}
-		calls = append(calls, call)
-	}
-	return calls
 }

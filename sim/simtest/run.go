@@ -2,20 +2,24 @@ package simtest
 
 import (
 	"cmp"
-	"flag"
 	"fmt"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
+	"github.com/openvstorage/arakoon-go/sim/simtest/internal/host"
 )
 
 // Config configures [Run] and [Fails]. The zero value runs 20 seeds on three nodes with all kinds
 // of faults enabled.
 type Config struct {
-	// Seeds is the number of runs, which use the seeds 1 to Seeds. The default is 20. The flag
-	// -simtest.seeds overrides this field.
+	// Seeds is the number of runs, which use the seeds 1 to Seeds. The default is 20. The flags in
+	// the package documentation select other seeds.
 	Seeds int
 	// Nodes is the size of the cluster, from 1 to 7. The nodes are named n0, n1, and so on. The
 	// default is 3.
@@ -30,24 +34,21 @@ type Config struct {
 	// Functions holds the user functions that are registered on every node. A seed fails if a call
 	// has different effects on different nodes.
 	Functions command.Functions
-	// Linearizable enables a check at the end of each seed that all updates and consistent reads
-	// were linearizable. Local reads and watches are not checked.
+	// Configure, if not nil, changes the settings of each node before it starts. Set it to
+	// etcdsim.EnablePort to open the etcd port. It must not change the names or addresses of the nodes,
+	// and the simulation replaces the disk, the listeners and the environment afterwards.
+	Configure func(*realnet.Config)
+	// Linearizable enables a check at the end of each seed that all updates and consistent reads were
+	// linearizable, and that each local read returned a state that once existed. Watches are not checked.
 	Linearizable bool
 	// Timeout limits the virtual time of one seed. A seed that takes longer fails. Timeout must be
 	// at least Lease. The default is one hour.
 	Timeout time.Duration
 }
 
-var (
-	seedFlag  = flag.Uint64("simtest.seed", 0, "run only this seed")
-	seedsFlag = flag.Int("simtest.seeds", 0, "run this many seeds, overriding Config.Seeds")
-	pageFlag  = flag.Bool("simtest.page", false, "write an HTML timeline of the failed seed, or of the seed selected by -simtest.seed")
-	twiceFlag = flag.Bool("simtest.twice", false, "run each seed twice, and count the seeds whose two runs are identical")
-)
-
 // prepare fills in the defaults and validates the configuration.
 func (c *Config) prepare() error {
-	c.Seeds = cmp.Or(*seedsFlag, c.Seeds, 20)
+	c.Seeds = cmp.Or(c.Seeds, 20)
 	c.Nodes = cmp.Or(c.Nodes, 3)
 	c.Lease = cmp.Or(c.Lease, 2*time.Second)
 	c.Timeout = cmp.Or(c.Timeout, time.Hour)
@@ -68,32 +69,40 @@ func (c *Config) prepare() error {
 // with a new cluster that has just elected its first master. The program must use the *testing.T
 // that is passed to it, and must follow the rules in the package documentation.
 //
-// Run stops at the first seed that fails. It then prints a report that includes the command to
-// replay the seed, and calls t.FailNow. Run also fails the test if cfg is invalid, and skips the
-// test if the program skips every seed. The last line of output, shown by go test -v, contains
-// statistics for all seeds.
+// Run stops at the first seed that fails. It then leaves out as many faults as possible, prints a report
+// that includes the command to replay the seed, and calls t.FailNow. Run also fails the test if cfg or a
+// flag is invalid, and skips the test if the program skips every seed. The last line of output, shown by
+// go test -v, contains statistics for all seeds.
+//
+// To minimize a failure, Run executes the calling test again from its beginning in child processes.
+// While a seed runs, GOMAXPROCS is 1 for the whole process.
 func Run(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	if err := cfg.prepare(); err != nil {
 		t.Fatal("simtest:", err)
 	}
-	first := uint64(1)
-	count := cfg.Seeds
-	if *seedFlag != 0 {
-		first = *seedFlag
-		count = 1
+	seeds, err := selectSeeds(cfg.Seeds)
+	if err != nil {
+		t.Fatal("simtest:", err)
 	}
-	s := &suite{name: t.Name(), cfg: cfg, program: program, began: time.Now()}
+	s := newSuite(t, cfg, program)
+	if s.skippedByTrial() {
+		return
+	}
 	passed := true
-	for k := 0; k < count && passed; k++ {
-		seed := first + uint64(k)
+	for seed := range seeds {
 		passed = t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { s.runSeed(t, seed) })
+		if !passed {
+			break
+		}
 	}
 	fmt.Fprintln(t.Output(), s.summary())
-	if !passed {
+	switch {
+	case !passed:
 		t.FailNow()
-	}
-	if s.seeds > 0 && s.skipped == s.seeds {
+	case s.seeds == 0:
+		t.Fatal("simtest: this shard has no seed. Next: use -simtest.seeds or -simtest.for to run at least as many seeds as there are shards.")
+	case s.skipped == s.seeds:
 		t.SkipNow()
 	}
 }
@@ -101,55 +110,100 @@ func Run(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) {
 // suite holds the state of one call of Run.
 type suite struct {
 	name    string // name of the test
+	call    int    // position among the calls of Run in that test, starting at 1
 	cfg     Config
 	program func(*testing.T, *Cluster)
 
-	began                       time.Time // wall-clock time
-	seeds, skipped, runs, same  int
-	virtual                     time.Duration
-	elections, faults, requests int
+	began                      time.Time     // wall-clock time
+	beganCPU                   time.Duration // CPU time of the process
+	lastSeed                   uint64
+	seeds, skipped, runs, same int
+	virtual                    time.Duration
+	elections, faults, calls   int
+}
+
+func newSuite(t *testing.T, cfg Config, program func(*testing.T, *Cluster)) *suite {
+	return &suite{name: t.Name(), call: countCall(t), cfg: cfg, program: program, began: time.Now(), beganCPU: host.ProcessorTime()}
+}
+
+// run is a finished run of one seed.
+type run struct {
+	*host.Record
+	cluster *host.Cluster
+	seed    uint64
+}
+
+// runOnce runs the program with one seed.
+func (s *suite) runOnce(t *testing.T, seed uint64) *run {
+	opts := host.Options{Seed: seed, Nodes: s.cfg.Nodes, Lease: s.cfg.Lease, Timeout: s.cfg.Timeout, Without: host.Faults(s.cfg.Without),
+		Functions: s.cfg.Functions, Configure: s.cfg.Configure, Only: selectedFaults(), Timeline: *pageFlag}
+	if *logFlag {
+		opts.Log = slog.New(slog.NewTextHandler(t.Output(), nil))
+	}
+	r := &run{seed: seed}
+	r.cluster, r.Record = host.Run(t, opts, func(t *testing.T, c *host.Cluster) { s.program(t, (*Cluster)(c)) })
+	s.runs++
+	s.virtual += time.Duration(r.Duration)
+	s.elections += r.Elections
+	s.faults += len(r.faults())
+	s.calls += len(r.Calls)
+	return r
 }
 
 // runSeed runs the program with one seed and prints a report if the run fails.
 func (s *suite) runSeed(t *testing.T, seed uint64) {
 	s.seeds++
-	c := s.runOnce(t, seed)
-	if c.t.Skipped() && !t.Failed() {
+	s.lastSeed = seed
+	if isTrial() {
+		fmt.Fprintln(t.Output(), trialMarker)
+	}
+	r := s.runOnce(t, seed)
+	if r.Skipped && !t.Failed() {
 		s.skipped++
 		t.SkipNow()
 	}
-	if s.cfg.Linearizable {
-		c.fail(t, c.history.checkLinearizable(s.cfg.Functions))
+	if s.cfg.Linearizable || t.Failed() || *pageFlag {
+		if v := history.Analyze(r.Calls, r.Log); v != nil && s.cfg.Linearizable {
+			r.failWith(t, v)
+		}
 	}
-	if *seedFlag != 0 {
-		s.compareWithFailure(t, c)
+	if isReplay() {
+		s.compareWithFailure(t, r)
 	}
 	if t.Failed() {
-		s.report(t, c)
-	} else if *twiceFlag {
-		s.compareTwo(t, c, s.runOnce(t, seed))
+		s.reportFailure(t, r)
+		return
 	}
-	if *pageFlag && (t.Failed() || *seedFlag != 0) {
-		s.writeTimeline(t, c)
+	if *twiceFlag {
+		s.compareTwo(t, r, s.runOnce(t, seed))
+	}
+	if *pageFlag && *seedFlag != 0 {
+		s.writePage(t, r)
 	}
 }
 
-// addToTotals adds the statistics of a finished run to the suite's totals.
-func (s *suite) addToTotals(c *Cluster) {
-	s.runs++
-	s.virtual += time.Duration(c.world.Now)
-	s.elections += c.observer.elections
-	s.faults += len(c.events.faults)
-	s.requests += len(c.history.requests)
+// failWith fails the test because of a violation of linearizability.
+func (r *run) failWith(t *testing.T, v *history.Violation) {
+	text := "simtest: the history is not linearizable: " + v.Text + ".\nNext: report this as a bug in Arakoon, and include the test and the seed."
+	fmt.Fprintln(t.Output(), text)
+	if !t.Failed() {
+		r.Cause = text
+		r.FailedAt = cmp.Or(v.Call.End, r.Duration)
+		r.Involved = v.Call.Keys()
+	}
+	t.Fail()
 }
 
 func (s *suite) summary() string {
 	runs := float64(max(s.runs, 1))
-	took := time.Since(s.began).Seconds()
-	line := fmt.Sprintf("simtest seeds=%d seconds=%.1f virtual_seconds_per_second=%.0f; per run: virtual_seconds=%.1f elections=%.1f faults=%.1f requests=%.0f",
-		s.seeds, took, s.virtual.Seconds()/took, s.virtual.Seconds()/runs, float64(s.elections)/runs, float64(s.faults)/runs, float64(s.requests)/runs)
+	cpu := max(host.ProcessorTime()-s.beganCPU, time.Millisecond).Seconds()
+	var line strings.Builder
+	fmt.Fprintf(&line, "simtest seeds=%d last_seed=%d seconds=%.1f", s.seeds, s.lastSeed, time.Since(s.began).Seconds())
+	fmt.Fprintf(&line, "; per CPU second: virtual_seconds=%.0f calls=%.0f", s.virtual.Seconds()/cpu, float64(s.calls)/cpu)
+	fmt.Fprintf(&line, "; per run: virtual_seconds=%.1f elections=%.1f faults=%.1f calls=%.0f",
+		s.virtual.Seconds()/runs, float64(s.elections)/runs, float64(s.faults)/runs, float64(s.calls)/runs)
 	if *twiceFlag {
-		line += fmt.Sprintf("; same_twice=%d", s.same)
+		fmt.Fprintf(&line, "; same_twice=%d", s.same)
 	}
-	return line
+	return line.String()
 }

@@ -33,7 +33,7 @@ func TestEveryCallWorks(t *testing.T) {
 	Run(t, cfg, func(t *testing.T, c *Cluster) {
 		ctx, k := t.Context(), c.Client()
 		ok := func(v any, err error) any { t.Helper(); require.NoError(t, err); return v }
-		large := bytes.Repeat([]byte("x"), 2*window)
+		large := bytes.Repeat([]byte("x"), 2<<20)
 		require.NoError(t, k.Apply(ctx, client.NewSequence().Set("a", []byte("1")).Set("b", large).UserFunction("increment", client.Some([]byte("a")))))
 		require.Equal(t, client.Some([]byte("3")), ok(k.UserFunction(ctx, "increment", client.Some([]byte("a")))))
 		require.Equal(t, [][]byte{[]byte("3"), large}, ok(k.MultiGet(ctx, []string{"a", "b"})))
@@ -157,12 +157,13 @@ func TestSameSeedSameRun_ClientsBesideEachOther(t *testing.T) {
 	require.NoError(t, s.cfg.prepare())
 	first := s.runOnce(t, 1).transcript()
 	require.Empty(t, difference(first, s.runOnce(t, 1).transcript()))
-	require.Contains(t, difference(first, s.runOnce(t, 2).transcript()), "The first request that differs is number 1:\n  earlier run: ")
+	require.Contains(t, difference(first, s.runOnce(t, 2).transcript()), "and then differ:\n  earlier run: ")
 }
 
 func TestEachKindOfFaultComesUnlessLeftOut(t *testing.T) {
 	words := map[Faults]string{Crashes: "killed", Partitions: "partitioned from", Pauses: "paused", SlowDisks: "fsyncs stalled", FullDisks: "disk full",
-		LostDisks: "disk replaced", HandOvers: "transfer leadership", Connections: "disconnected from all nodes"}
+		LostDisks: "disk replaced", HandOvers: "transfer leadership", Connections: "disconnected from all nodes",
+		ClockDrift: "clock rate off", MemberChanges: "removed from the cluster"}
 	for kind, word := range words {
 		s := &suite{cfg: Config{Without: AllFaults &^ kind}, program: func(_ *testing.T, c *Cluster) {
 			c.Client()
@@ -171,7 +172,7 @@ func TestEachKindOfFaultComesUnlessLeftOut(t *testing.T) {
 		require.NoError(t, s.cfg.prepare())
 		logged := ""
 		for seed := uint64(1); seed <= 20 && !strings.Contains(logged, word); seed++ {
-			logged += fmt.Sprint(s.runOnce(t, seed).events.faults)
+			logged += fmt.Sprint(s.runOnce(t, seed).faults())
 		}
 		for other, word := range words {
 			assert.Equal(t, other == kind, strings.Contains(logged, word), "%q in %s", word, logged)

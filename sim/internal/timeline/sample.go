@@ -38,8 +38,8 @@ func (t *Timeline) AfterEvent() {
 
 func (t *Timeline) sampleNode(l *Lane, n *cluster.Node) {
 	now := t.w.Now
-	l.Lives = updateSpans(l.Lives, n.Up && n.Replica != nil, now, 0, "")
-	l.Stops = updateSpans(l.Stops, n.Up && n.PausedUntil > now, now, n.PausedUntil, "")
+	l.Lives = UpdateSpans(l.Lives, n.Up && n.Replica != nil, now, 0, "")
+	l.Stops = UpdateSpans(l.Stops, n.Up && n.PausedUntil > now, now, n.PausedUntil, "")
 	trouble := ""
 	switch {
 	case n.FullUntil > now:
@@ -47,22 +47,22 @@ func (t *Timeline) sampleNode(l *Lane, n *cluster.Node) {
 	case n.SlowDiskUntil > now:
 		trouble = "slow"
 	}
-	l.Disk = updateSpans(l.Disk, trouble != "", now, max(n.FullUntil, n.SlowDiskUntil), trouble)
+	l.Disk = UpdateSpans(l.Disk, trouble != "", now, max(n.FullUntil, n.SlowDiskUntil), trouble)
 	owed := ""
 	if len(n.Waiting) > 0 {
 		owed = n.Waiting[0].String()
 	}
-	l.Pending = updateSpans(l.Pending, owed != "", now, 0, owed)
+	l.Pending = UpdateSpans(l.Pending, owed != "", now, 0, owed)
 	until := leasedUntil(n)
-	l.Leases = updateSpans(l.Leases, until > now, now, until, "")
+	l.Leases = UpdateSpans(l.Leases, until > now, now, until, "")
 	if s := nodeState(n, now); len(l.States) == 0 || l.States[len(l.States)-1].differs(s) {
 		l.States = append(l.States, s)
 	}
 }
 
-// updateSpans opens or extends the last span if on is true, and closes it otherwise. until is the
+// UpdateSpans opens or extends the last span if on is true, and closes it otherwise. until is the
 // time at which the span expires by itself, or 0 if it does not expire.
-func updateSpans(spans []Span, on bool, now, until int64, text string) []Span {
+func UpdateSpans(spans []Span, on bool, now, until int64, text string) []Span {
 	last := len(spans) - 1
 	open := last >= 0 && spans[last].End < 0
 	switch {

@@ -18,5 +18,5 @@ func TestInjected_StaleReadsAreNotLinearizable(t *testing.T) {
 	require.NoError(t, core.Inject("read-without-lease"))
 	defer core.ClearInjectedBugs()
 	report := simtest.Fails(t, simtest.Config{Seeds: 500, Linearizable: true}, threeWriters((*Writer).Add))
-	assert.Regexp(t, `not linearizable. These two operations contradict each other:\n.* client \d: .*\n.* client \d: MultiGetOption`, report)
+	assert.Regexp(t, `not linearizable: call \d+ of client \d, MultiGetOption.* That is stale`, report)
 }

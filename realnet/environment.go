@@ -1,0 +1,116 @@
+package realnet
+
+import (
+	"context"
+	crand "crypto/rand"
+	"encoding/binary"
+	"net"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
+)
+
+// Environment provides a node with its clock, its outgoing connections and its randomness. The zero
+// value uses those of the operating system. Together with Config.Disk and the listeners in Config, it
+// lets package sim/simtest run an unmodified node on a simulated machine.
+//
+// Timers and the wall clock are not a part of the Environment. They come from package time, which
+// package testing/synctest replaces with virtual time.
+type Environment struct {
+	// Clock returns the time on a monotonic clock, which is used for leases. The clock must continue
+	// while the machine is suspended. Clock must be safe for concurrent use.
+	Clock func() core.Time
+	// Dial opens a connection to another node, like net.Dialer.DialContext.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Rand fills b with random bytes, which become the IDs of disks and clusters and the seeds of
+	// timeouts. Outsiders must be unable to guess these IDs. The node does not call Rand concurrently.
+	Rand func(b []byte)
+	// Observer, if not nil, is informed of the node's progress.
+	Observer Observer
+}
+
+// An Observer is informed of the progress of a node. Its methods are called concurrently by the
+// goroutines that do the work. They must not block, and must not modify their arguments.
+type Observer interface {
+	// Applied reports that the store has executed the value v of instance i.
+	Applied(i core.Instance, v core.Value)
+	// Traced reports an action of the consensus protocol.
+	Traced(e core.Event)
+	// Sent reports that the node has queued a message for the named peer.
+	Sent(to string, m core.Message)
+	// Received reports that a message from the named peer has arrived.
+	Received(from string, m core.Message)
+}
+
+// setDefaults selects the clock and the randomness of the operating system. A nil Dial is left to the
+// dialers, because each of them has its own default.
+func (e *Environment) setDefaults() {
+	if e.Clock == nil {
+		e.Clock = sys.BootClock
+	}
+	if e.Rand == nil {
+		e.Rand = random
+	}
+}
+
+// random fills b with bytes from the system's random number generator, which cannot fail on Linux.
+func random(b []byte) { _, _ = crand.Read(b) }
+
+// newSeed returns a seed for a pseudo-random number generator.
+func (e *Environment) newSeed() uint64 {
+	var seed [8]byte
+	e.Rand(seed[:])
+	return binary.LittleEndian.Uint64(seed[:])
+}
+
+// stateMachine returns the store as the Replica's state machine.
+func (e *Environment) stateMachine(store *kvstore.Store) core.StateMachine {
+	if e.Observer == nil {
+		return store
+	}
+	return observedStore{store, e.Observer}
+}
+
+// observedStore reports each applied instance to an Observer.
+type observedStore struct {
+	*kvstore.Store
+	observer Observer
+}
+
+// Apply implements core.StateMachine.
+func (s observedStore) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error) {
+	results, err := s.Store.Apply(i, v, wanted)
+	if err == nil {
+		s.observer.Applied(i, v)
+	}
+	return results, err
+}
+
+// trace returns the value for replica.Config.Trace.
+func (e *Environment) trace() func(core.Time, core.Event) {
+	if e.Observer == nil {
+		return nil
+	}
+	return func(_ core.Time, event core.Event) { e.Observer.Traced(event) }
+}
+
+// send passes messages from the event loop to the transport.
+func (s *Server) send(envs []core.Envelope) {
+	if o := s.cfg.Environment.Observer; o != nil {
+		for i := range envs {
+			o.Sent(s.loop.directory.Seats[envs[i].To].Name, envs[i].Msg)
+		}
+	}
+	s.peers.Send(envs)
+}
+
+// receive passes messages from the transport to the mailbox. See mailbox.putMessages.
+func (s *Server) receive(from string, envs []core.Envelope, size int) bool {
+	if o := s.cfg.Environment.Observer; o != nil {
+		for i := range envs {
+			o.Received(from, envs[i].Msg)
+		}
+	}
+	return s.mail.putMessages(from, envs, size)
+}

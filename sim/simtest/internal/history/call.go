@@ -1,0 +1,193 @@
+package history
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
+)
+
+// A Call is one read or update of a client. Exactly one of Update, Query and Etcd is set. Times are in
+// nanoseconds since the start of the run.
+type Call struct {
+	Client   int    // number of the client, starting at 1
+	Sequence int    // position among the calls of that client, starting at 1
+	User     string // user that the client authenticates as, or ""
+	Stack    []uintptr
+	Begin    int64
+	End      int64  // 0 until the call has returned
+	Node     string // node that responded, or "" if none did
+
+	Update command.Update
+	Query  command.Query
+	Etcd   mvcc.Request
+	Local  bool // true for a read that may return stale data
+
+	Outcome    Outcome
+	Err        error
+	Result     command.Result
+	Response   command.QueryResult
+	EtcdResult mvcc.Result
+
+	// The remaining fields are set by Analyze.
+	Number int   // position among all calls, starting at 1
+	Step   *Step // execution of an update, or nil if it was not executed
+	Marks  []Mark
+	// instance is the instance that executed the update, or the first whose state explains the read.
+	instance core.Instance
+}
+
+// Outcome is what a client knows about a call.
+type Outcome uint8
+
+// The outcomes of a call.
+const (
+	Unknown  Outcome = iota // the call may or may not have been executed
+	Answered                // the store has evaluated the call, and the client has the result
+	Refused                 // the call was certainly not executed
+)
+
+// NewNativeCall returns the record of a call of the native client. It returns nil for calls that do not
+// access plain keys, such as the management of users.
+func NewNativeCall(c client.Call) *Call {
+	switch c.Update.(type) {
+	case command.FeatureUpdate, command.UserChange, command.RecordLoad:
+		return nil
+	}
+	switch c.Query.(type) {
+	case command.MVCCQuery, command.ListUsers, command.ListFeatures, command.ListLeaseOwners:
+		return nil
+	}
+	call := &Call{Query: c.Query, Local: c.Local}
+	if c.Update != nil {
+		// The update is copied, because the program may reuse its buffers.
+		var err error
+		if call.Update, err = command.Decode(command.Encode(c.Update)); err != nil {
+			return nil
+		}
+	}
+	return call
+}
+
+// CompleteNative records the outcome of a call of the native client.
+func (c *Call) CompleteNative(reply wire.Reply, err error) {
+	c.Err = err
+	var failure command.Error
+	if reply.Err != nil {
+		failure = *reply.Err
+	}
+	switch {
+	case errors.Is(err, client.ErrOutcomeUnknown) || failure.Code == command.CodeUnknownFailure:
+		c.Outcome = Unknown
+	case err != nil && reply.Err == nil || refusal(failure.Code):
+		c.Outcome = Refused
+	case c.Update != nil:
+		c.Outcome = Answered
+		c.Result = command.Result{Code: failure.Code, Message: failure.Message, Option: cloneOption(reply.Option), Count: int(reply.Count)}
+	default:
+		c.Outcome = Answered
+		c.Response = command.QueryResult{Code: failure.Code, Message: failure.Message, Found: reply.Found, Count: reply.Count, Value: bytes.Clone(reply.Bytes),
+			Keys: slices.Clone(reply.Keys), Values: cloneEach(reply.Values, bytes.Clone), Options: cloneEach(reply.Options, cloneOption), Entries: cloneEach(reply.Entries, cloneEntry)}
+	}
+}
+
+func cloneOption(o command.Option) command.Option {
+	return command.Option{Some: o.Some, Bytes: bytes.Clone(o.Bytes)}
+}
+
+func cloneEntry(e command.Entry) command.Entry {
+	return command.Entry{Key: e.Key, Value: bytes.Clone(e.Value)}
+}
+
+func cloneEach[T any](all []T, clone func(T) T) (copies []T) {
+	for _, v := range all {
+		copies = append(copies, clone(v))
+	}
+	return copies
+}
+
+// IsUpdate reports whether the call goes through the log.
+func (c *Call) IsUpdate() bool { return c.Update != nil || c.Etcd != nil && !mvcc.ReadOnly(c.Etcd) }
+
+// Is reports whether the encoded update from the log has the same request as the call.
+func (c *Call) Is(encoded []byte) bool {
+	u, err := command.Decode(encoded)
+	if err != nil {
+		return false
+	}
+	_, u = unwrap(u)
+	var request mvcc.Request
+	if envelope, isEtcd := u.(command.MVCCUpdate); isEtcd {
+		request, _ = mvcc.Decode(envelope.Request)
+	}
+	return identity(u, request) == identity(c.Update, c.Etcd)
+}
+
+// identity returns a string that is equal for a call and its update in the log.
+func identity(u command.Update, etcd mvcc.Request) string {
+	if grant, isGrant := etcd.(mvcc.Grant); isGrant {
+		etcd = mvcc.Grant{ID: grant.ID} // the server adjusts the other fields
+	}
+	if etcd != nil {
+		u = command.MVCCUpdate{Request: mvcc.Encode(etcd)}
+	}
+	return string(command.Encode(u))
+}
+
+// A Span is a range of keys in one of the two key spaces.
+type Span struct {
+	Etcd bool
+	mvcc.Span
+}
+
+// Keys is a set of keys.
+type Keys []Span
+
+// Overlaps reports whether the two sets have a key in common.
+func (k Keys) Overlaps(other Keys) bool {
+	return slices.ContainsFunc(k, func(a Span) bool {
+		return slices.ContainsFunc(other, func(b Span) bool { return a.Etcd == b.Etcd && (a.Covers(b.Key) || b.Covers(a.Key)) })
+	})
+}
+
+// Keys returns the keys that the call may read or write.
+func (c *Call) Keys() Keys {
+	if c.Query != nil {
+		return nativeKeys(command.QueryKeys(c.Query))
+	}
+	return keysOf(c.Update, c.Etcd)
+}
+
+func keysOf(u command.Update, etcd mvcc.Request) (keys Keys) {
+	if etcd == nil {
+		return nativeKeys(command.Keys(u))
+	}
+	f := mvcc.FootprintOf(etcd)
+	for _, s := range slices.Concat(f.Reads, f.Writes) {
+		keys = append(keys, Span{Etcd: true, Span: s})
+	}
+	return keys
+}
+
+// nativeKeys returns a set that includes the footprint, and possibly the excluded bounds of its ranges.
+func nativeKeys(f command.Footprint) (keys Keys) {
+	if f.All {
+		return Keys{{Span: mvcc.Span{End: mvcc.NoEnd}}}
+	}
+	for _, key := range f.Keys {
+		keys = append(keys, Span{Span: mvcc.Span{Key: key}})
+	}
+	for _, r := range f.Ranges {
+		s := mvcc.Span{Key: r.First.Key, End: mvcc.NoEnd}
+		if r.Last.Some {
+			s.End = r.Last.Key + "\x00"
+		}
+		keys = append(keys, Span{Span: s})
+	}
+	return keys
+}

@@ -1,0 +1,212 @@
+package history
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+)
+
+// Stamp formats a time in nanoseconds since the start of the run.
+func Stamp(ns int64) string { return fmt.Sprintf("%.4f s", float64(ns)/1e9) }
+
+func shorten(text string) string {
+	const most = 160
+	if len(text) > most {
+		return strings.ToValidUTF8(text[:most], "") + "..."
+	}
+	return text
+}
+
+// String formats the request as a function call, for example TestAndSet("k", none, "v").
+func (c *Call) String() string {
+	var text string
+	switch {
+	case c.Etcd != nil:
+		text = etcdRequest(c.Etcd)
+	case c.Update != nil:
+		text = nativeRequest(c.Update)
+	default:
+		text = nativeRequest(c.Query)
+	}
+	switch {
+	case c.Local && c.Etcd != nil:
+		return "serializable " + shorten(text)
+	case c.Local:
+		return "local " + shorten(text)
+	default:
+		return shorten(text)
+	}
+}
+
+// Returned formats the result or the error of the call.
+func (c *Call) Returned() string {
+	switch {
+	case c.End == 0:
+		return "no response yet"
+	case c.Outcome != Answered:
+		return shorten(fmt.Sprint("error: ", c.Err))
+	case c.Etcd != nil:
+		return shorten(etcdResult(c.Etcd, c.EtcdResult))
+	case c.Update != nil:
+		return shorten(c.Result.String())
+	default:
+		return shorten(c.Response.String())
+	}
+}
+
+func (s *Step) returned() string {
+	if s.Etcd != nil {
+		return shorten(etcdResult(s.Etcd, s.EtcdResult))
+	}
+	return shorten(s.Result.String())
+}
+
+// DescribeValue formats the updates in the log entry v that may call user functions.
+func DescribeValue(v core.Value) string {
+	var texts []string
+	updates, _ := v.Updates() // cannot fail, because a node has already applied v
+	for _, encoded := range updates {
+		if u, err := command.Decode(encoded); err == nil && command.MayClose(u) {
+			texts = append(texts, shorten(nativeRequest(u)))
+		}
+	}
+	if len(texts) == 0 {
+		return "a log entry"
+	}
+	return strings.Join(texts, ", ")
+}
+
+func join[T any](all []T, separator string, format func(T) string) string {
+	var texts []string
+	for _, v := range all {
+		texts = append(texts, format(v))
+	}
+	return strings.Join(texts, separator)
+}
+
+func nativeRequest(request any) string {
+	v := reflect.ValueOf(request)
+	var args []string
+	for _, field := range v.Fields() {
+		args = append(args, argument(field.Interface()))
+	}
+	return v.Type().Name() + "(" + strings.Join(args, ", ") + ")"
+}
+
+func argument(a any) string {
+	switch a := a.(type) {
+	case []byte:
+		return quote(a)
+	case string, []string:
+		return fmt.Sprintf("%+q", a)
+	case command.Option:
+		if !a.Some {
+			return "none"
+		}
+		return argument(a.Bytes)
+	case command.Bound:
+		if !a.Some {
+			return "open"
+		}
+		return argument(a.Key)
+	case []command.Update:
+		return join(a, ", ", func(u command.Update) string { return nativeRequest(u) })
+	default:
+		return fmt.Sprint(a)
+	}
+}
+
+// quote formats a value, and abbreviates a long one.
+func quote(value []byte) string {
+	const most = 40
+	if len(value) > most {
+		return fmt.Sprintf("%+q... (%d bytes)", value[:most], len(value))
+	}
+	return fmt.Sprintf("%+q", value)
+}
+
+// etcdRequest formats a request with the names of the methods of etcd's client.
+func etcdRequest(request mvcc.Request) string {
+	switch r := request.(type) {
+	case mvcc.Range:
+		return "Get(" + etcdSpan(r.Span) + optional(", revision %d", r.Revision) + optional(", limit %d", r.Limit) + ")"
+	case mvcc.Put:
+		return fmt.Sprintf("Put(%+q, %s%s)", r.Key, quote(r.Value), optional(", lease %x", r.Lease))
+	case mvcc.DeleteRange:
+		return "Delete(" + etcdSpan(r.Span) + ")"
+	case mvcc.Txn:
+		clauses := optional("if %s ", join(r.If, " and ", etcdCompare)) + optional("then %s ", join(r.Then, ", ", etcdRequest)) + optional("else %s", join(r.Else, ", ", etcdRequest))
+		return "Txn(" + strings.TrimSpace(clauses) + ")"
+	case mvcc.Grant:
+		return fmt.Sprintf("Grant(%d s)", r.TTL)
+	case mvcc.Revoke:
+		return fmt.Sprintf("Revoke(%x)", r.ID)
+	default:
+		return nativeRequest(r)
+	}
+}
+
+// optional formats v unless it is the zero value.
+func optional[T comparable](format string, v T) string {
+	var zero T
+	if v == zero {
+		return ""
+	}
+	return fmt.Sprintf(format, v)
+}
+
+func etcdSpan(s mvcc.Span) string {
+	last := len(s.Key) - 1
+	switch {
+	case s.End == "":
+		return argument(s.Key)
+	case s.End == mvcc.NoEnd:
+		return "from " + argument(s.Key)
+	case len(s.End) == len(s.Key) && s.End[:last] == s.Key[:last] && s.End[last] == s.Key[last]+1:
+		return "prefix " + argument(s.Key)
+	default:
+		return argument(s.Key) + " to " + argument(s.End)
+	}
+}
+
+func etcdCompare(c mvcc.Compare) string {
+	field := map[mvcc.Field]string{mvcc.FieldVersion: "Version", mvcc.FieldCreateRevision: "CreateRevision", mvcc.FieldModRevision: "ModRevision",
+		mvcc.FieldValue: "Value", mvcc.FieldLease: "LeaseValue"}[c.Field]
+	relation := map[mvcc.Relation]string{mvcc.Equal: "=", mvcc.Greater: ">", mvcc.Less: "<", mvcc.NotEqual: "!="}[c.Relation]
+	operand := fmt.Sprint(c.Number)
+	if c.Field == mvcc.FieldValue {
+		operand = quote(c.Value)
+	}
+	return fmt.Sprintf("%s(%s) %s %s", field, etcdSpan(c.Span), relation, operand)
+}
+
+func etcdResult(request mvcc.Request, r mvcc.Result) string {
+	switch request := request.(type) {
+	case mvcc.Range:
+		entries := join(r.Entries, ", ", func(e mvcc.Entry) string {
+			if request.Span.End == "" {
+				return fmt.Sprintf("%s (modified at %d)", quote(e.Value), e.ModRevision)
+			}
+			return fmt.Sprintf("%+q: %s", e.Key, quote(e.Value))
+		})
+		if entries == "" {
+			entries = fmt.Sprint(r.Count, " keys")
+		}
+		return fmt.Sprintf("%s at revision %d", entries, r.Revision)
+	case mvcc.DeleteRange:
+		return fmt.Sprintf("%d deleted at revision %d", r.Count, r.Revision)
+	case mvcc.Txn:
+		if r.Succeeded {
+			return fmt.Sprintf("succeeded at revision %d", r.Revision)
+		}
+		return fmt.Sprintf("not succeeded at revision %d", r.Revision)
+	case mvcc.Grant:
+		return fmt.Sprintf("lease %x for %d s", r.Leases[0].ID, r.Leases[0].TTL)
+	default:
+		return fmt.Sprintf("revision %d", r.Revision)
+	}
+}

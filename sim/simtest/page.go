@@ -1,0 +1,76 @@
+package simtest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/page"
+	"github.com/openvstorage/arakoon-go/sim/internal/timeline"
+	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
+	"github.com/openvstorage/arakoon-go/sim/simtest/internal/host"
+)
+
+const pageHeading = "Timeline of this run: "
+
+// writePage writes an HTML timeline of the run to the test's working directory.
+func (s *suite) writePage(t *testing.T, r *run) {
+	args := fmt.Sprint("-simtest.seed=", r.seed)
+	if *faultsFlag != "" {
+		args += " -simtest.faults=" + *faultsFlag
+	}
+	data := page.Data{Title: fmt.Sprintf("%s, seed %d", s.name, r.seed), Replay: s.replayCommand(args), Lease: int64(s.cfg.Lease),
+		Also: []page.Failure{}, Decisions: []page.Decision{}, Timeline: r.cluster.Timeline()}
+	data.Timeline.Calls = r.pageCalls()
+	for _, e := range r.faults() {
+		data.Decisions = append(data.Decisions, page.Decision{At: e.At, Text: e.Text})
+	}
+	if t.Failed() {
+		cause := cmp.Or(r.Cause, "The test failed. See the output of go test for its message.")
+		data.Failure = &page.Failure{Check: "failed", At: r.failedAt(), Text: cause, Explanation: s.name + " failed."}
+	}
+	text, err := page.Render(&data, "")
+	file, _ := filepath.Abs("simtest-" + s.fileName(r.seed) + ".html")
+	if err = cmp.Or(err, os.WriteFile(file, text, 0o644)); err != nil {
+		t.Error("simtest: cannot write the timeline:", err)
+		return
+	}
+	fmt.Fprintln(t.Output(), pageHeading+file)
+}
+
+// writePageInChild is like writePage for a minimized run, which must be repeated to record it.
+func (s *suite) writePageInChild(t *testing.T, seed uint64, faults []string) {
+	output, err := runAgain(context.Background(), s.name, trialVariable+"="+s.id(), fmt.Sprint("-simtest.seed=", seed), faultsArgument(faults))
+	_, file, written := strings.Cut(output, pageHeading)
+	if !written {
+		t.Error("simtest: the minimized run wrote no timeline:", err)
+		return
+	}
+	file, _, _ = strings.Cut(file, "\n")
+	fmt.Fprintln(t.Output(), pageHeading+file)
+}
+
+var outcomeNames = [...]string{history.Unknown: "unknown", history.Answered: "ok", history.Refused: "refused"}
+
+// pageCalls converts the calls of the run for the HTML timeline.
+func (r *run) pageCalls() []timeline.Call {
+	calls := []timeline.Call{}
+	involved := map[*history.Call]bool{}
+	for _, c := range r.involvedCalls() {
+		involved[c] = true
+	}
+	for _, c := range r.Calls {
+		call := timeline.Call{Client: c.Client, Begin: c.Begin, End: cmp.Or(c.End, -1), Nodes: []int{}, Text: c.String(), Outcome: outcomeNames[c.Outcome]}
+		if node := slices.Index(r.cluster.Nodes(), c.Node); node >= 0 {
+			call.Nodes = []int{node}
+		}
+		_ = host.Source
+		calls = append(calls, call)
+	}
+	return calls
+}

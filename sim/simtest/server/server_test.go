@@ -1,0 +1,232 @@
+package server
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/cryptotest"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
+	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/sim/simtest"
+	"github.com/openvstorage/arakoon-go/sim/simtest/etcdsim"
+	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
+	"github.com/openvstorage/arakoon-go/sim/simtest/internal/host"
+)
+
+const (
+	leasePeriod = time.Second
+	// faultTime is how long the workload runs under faults, and calmTime how long it runs once the
+	// cluster has recovered.
+	faultTime = 20 * time.Second
+	calmTime  = 2 * time.Second
+	// recoveryTime is the time that the cluster and its clients have to recover once the faults have stopped.
+	recoveryTime = time.Minute
+)
+
+// The users of the cluster.
+const (
+	admin = "root"
+	app   = "app"   // may write the keys under appPrefix
+	guest = "guest" // may at times read the keys under dataPrefix
+)
+
+func TestServer(t *testing.T) {
+	cfg, program := newTest(t)
+	cfg.Seeds = 24
+	simtest.Run(t, cfg, program)
+}
+
+// newTest returns the configuration and the program of the simulation.
+func newTest(t *testing.T) (simtest.Config, func(*testing.T, *simtest.Cluster)) {
+	ca := newAuthority(t)
+	configure := func(cfg *realnet.Config) {
+		etcdsim.EnablePort(cfg)
+		cfg.TLS = realnet.TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(cfg.Name), Key: ca.KeyPath(cfg.Name)}, Service: true, ValidateService: true}
+		cfg.InitialAdmin = admin
+		// These times are shorter than their defaults, so that they pass within one seed.
+		cfg.EtcdProgressPeriod = leasePeriod / 2
+		cfg.Limits.ClientStallMS = 3000
+		cfg.HistoryAge = faultTime / 2
+		cfg.DiskTimeout = 3 * leasePeriod
+	}
+	cfg := simtest.Config{Lease: leasePeriod, Linearizable: true, Configure: configure, Timeout: 10 * time.Minute}
+	return cfg, func(t *testing.T, c *simtest.Cluster) {
+		cryptotest.SetGlobalRandom(t, c.Seed())
+		(&world{t: t, c: c, host: (*host.Cluster)(c), ca: ca}).run()
+	}
+}
+
+// newAuthority issues the certificates of the nodes and the users. It runs in a bubble, because the
+// certificates must be valid in virtual time.
+func newAuthority(t *testing.T) (ca *authority.Authority) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		cryptotest.SetGlobalRandom(t, 1)
+		var err error
+		ca, err = authority.Create(dir, time.Now().AddDate(1, 0, 0))
+		require.NoError(t, err)
+		for _, name := range []string{"n0", "n1", "n2"} {
+			require.NoError(t, ca.Issue(authority.Subject{Name: name, Node: true}))
+		}
+		for _, name := range []string{admin, app, guest} {
+			require.NoError(t, ca.Issue(authority.Subject{Name: name}))
+		}
+	})
+	return ca
+}
+
+// world holds the state of one seed.
+type world struct {
+	t    *testing.T
+	c    *simtest.Cluster
+	host *host.Cluster
+	ca   *authority.Authority
+
+	// working ends when the writers must stop, and watching when the watchers must.
+	working, watching context.Context
+	workers, watchers sync.WaitGroup
+	actors            []*actor
+	watches           []*watcher
+	calm              atomic.Bool // true while every call must be answered
+	faulty            atomic.Bool // true while the actors may disturb the cluster
+	// checks compare the observations of the actors with the log, once all actors have stopped.
+	checks []func(*history.Log)
+}
+
+func (w *world) run() {
+	w.c.Setup(w.addUsers)
+	idle := w.serverGoroutines()
+
+	var stopWorkers, stopWatchers context.CancelFunc
+	w.working, stopWorkers = context.WithCancel(w.t.Context())
+	w.watching, stopWatchers = context.WithCancel(w.t.Context())
+	defer w.watchers.Wait()
+	defer stopWatchers()
+	defer w.workers.Wait()
+	defer stopWorkers()
+	w.faulty.Store(true)
+	w.startKeyWorkload()
+	w.startWatches()
+	w.startLeases()
+	w.startRoles()
+	w.startOperator()
+	time.Sleep(faultTime)
+
+	w.faulty.Store(false)
+	w.c.Heal()
+	w.eventually("the cluster has not recovered", w.host.Unsettled)
+	w.checkEveryNodeServes()
+	w.eventually("a client has not recovered", w.awaitActors())
+	w.calm.Store(true)
+	time.Sleep(calmTime)
+	stopWorkers()
+	w.workers.Wait()
+
+	w.eventually("leases have not expired", w.remainingLeases)
+	w.awaitWatchers()
+	stopWatchers()
+	w.watchers.Wait()
+	for _, a := range w.actors {
+		a.close()
+	}
+	w.host.Locked(func(r *host.Record) {
+		for _, check := range w.checks {
+			check(r.Log)
+		}
+	})
+	w.checkLeaks(idle)
+}
+
+// eventually fails the test unless problem returns "" within recoveryTime.
+func (w *world) eventually(what string, problem func() string) {
+	began := time.Now()
+	for pause := leasePeriod / 10; problem() != ""; pause += pause / 2 {
+		if time.Since(began) > recoveryTime {
+			w.t.Fatalf("progress: %s %v after the last fault: %s", what, time.Since(began).Round(time.Second), problem())
+		}
+		time.Sleep(pause)
+	}
+}
+
+func (w *world) addUsers() {
+	a := w.newActor("setup")
+	defer a.close()
+	ctx := w.t.Context()
+	root := a.native(admin)
+	w.eventually("the first user was not added", func() string { return errorText(root.AddUser(ctx, app)) })
+	require.NoError(w.t, root.AddUser(ctx, guest))
+	require.NoError(w.t, root.GrantRole(ctx, app, client.Grant{Role: client.RoleWrite, Prefix: appPrefix}))
+	// A node starts some of its goroutines only when it is first used.
+	w.checkEveryNodeServes()
+}
+
+func errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}
+
+// checkEveryNodeServes requires that each node passes on an update, and then serves a linearizable read.
+func (w *world) checkEveryNodeServes() {
+	for _, n := range w.host.Peers() {
+		a := w.newActor("probe of " + n.Name)
+		cli := a.etcd(app, onNode(n))
+		w.eventually(n.Name+" serves no etcd client", func() string {
+			return errorText(a.try(func(ctx context.Context) error {
+				_, err := cli.Put(ctx, appPrefix+"probe", n.Name)
+				if err == nil {
+					_, err = cli.Get(ctx, appPrefix+"probe")
+				}
+				return err
+			}))
+		})
+		a.close()
+	}
+}
+
+// awaitActors returns a function that names an actor whose latest calls have failed. A call fails even
+// without a fault if it is the first on a connection that broke earlier, so several must succeed.
+func (w *world) awaitActors() func() string {
+	const required = 4 // more than the connections of a client
+	for _, a := range w.actors {
+		a.successes.Store(0)
+	}
+	return func() string {
+		for _, a := range w.actors {
+			if a.mustRecover && a.successes.Load() < required {
+				return a.name + ": " + a.lastError()
+			}
+		}
+		return ""
+	}
+}
+
+// serverGoroutines counts the goroutines of the nodes by the function that they run.
+func (w *world) serverGoroutines() map[string]int {
+	time.Sleep(leasePeriod / 10) // for the connections that were just closed
+	return w.host.Goroutines().ByOrigin("arakoon-go/realnet")
+}
+
+// checkLeaks requires that the nodes return to the goroutines that they had before the workload.
+func (w *world) checkLeaks(idle map[string]int) {
+	w.eventually("goroutines have leaked", func() string {
+		now := w.serverGoroutines()
+		for _, function := range slices.Sorted(maps.Keys(now)) {
+			if now[function] > idle[function] {
+				return function
+			}
+		}
+		return ""
+	})
+}
