@@ -1,4 +1,7 @@
 // Package page renders a simulated run as a self-contained HTML page.
+//
+// By default, the page shows the protocol messages and the state of each node, for developers of
+// the consensus core. If [Data.Program] is set, it shows the calls of a user's program instead.
 package page
 
 import (
@@ -27,9 +30,15 @@ type Data struct {
 	Timeline  *timeline.Timeline   `json:"timeline"`
 	Failed    []timeline.Call      `json:"failed"` // calls that cannot be linearized
 	Disputed  []timeline.HeldValue `json:"disputed"`
+
+	// Program reports whether the run tests a user's program. If so, the main panel is a table of
+	// Timeline.Calls, and protocol details are hidden until the reader asks for them. Decisions
+	// lists the injected faults. The page derives elections and restarts from Timeline.Lanes.
+	Program bool `json:"program,omitempty"`
 }
 
-// Failure describes a failed check and explains its meaning.
+// Failure describes a failed check and explains its meaning. The first line of Text is the headline
+// of the page. The rest of Text and the general Explanation appear below it in smaller type.
 type Failure struct {
 	Check       string `json:"check"`
 	At          int64  `json:"at"`
@@ -55,7 +64,8 @@ func Render(data *Data, history string) ([]byte, error) {
 		history = `<iframe id="history" title="non-linearizable history" srcdoc="` + html.EscapeString(history) + `"></iframe>`
 	}
 	parts := strings.NewReplacer("{{TITLE}}", html.EscapeString(data.Title), "{{DATA}}", string(text), "{{PICTURE}}", history,
-		"{{STYLE}}", asset("page.css"), "{{SCRIPT}}", asset("page.js"), "{{DRAW}}", asset("draw.js"), "{{MARKS}}", asset("marks.js"))
+		"{{STYLE}}", asset("page.css"), "{{SCRIPT}}", asset("page.js"), "{{DRAW}}", asset("draw.js"), "{{MARKS}}", asset("marks.js"),
+		"{{PROGRAM}}", asset("program.js"))
 	return []byte(parts.Replace(asset("page.html"))), nil
 }
 

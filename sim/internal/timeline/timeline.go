@@ -113,6 +113,20 @@ type Call struct {
 	Nodes   []int  `json:"nodes"` // nodes that the client contacted, in order
 	Text    string `json:"text"`
 	Outcome string `json:"outcome"` // "ok", "unknown", "refused" or "open"
+
+	// The remaining fields are set only for the calls of a user's program.
+
+	Number   int    `json:"number,omitempty"`   // number of the call in the text report, from 1
+	Source   string `json:"source,omitempty"`   // location of the call, such as "file.go:42"
+	Result   string `json:"result,omitempty"`   // value or error that the call returned
+	Marks    []Mark `json:"marks,omitempty"`    // notable properties of the call
+	Involved bool   `json:"involved,omitempty"` // the call touches a key that is involved in the failure
+}
+
+// A Mark highlights a property of a call that may explain a failure.
+type Mark struct {
+	Kind string `json:"kind"` // short label, such as "STALE READ" or "UNKNOWN OUTCOME"
+	Text string `json:"text"` // one explanatory sentence
 }
 
 // A Choice records the time at which all instances up to Instance were chosen, as computed from the

@@ -4,8 +4,21 @@
 
 const D = JSON.parse(document.getElementById("data").textContent);
 const T = D.timeline;
+
+// Go encodes a nil slice as null.
+function fillLists(object, ...names) {
+  for (const name of names) object[name] ??= [];
+}
+fillLists(D, "also", "decisions");
+fillLists(T, "entries", "arrows", "lanes", "cuts", "calls", "chosen", "budget");
+for (const lane of T.lanes) fillLists(lane, "lives", "stops", "leases", "disk", "owes", "states");
+for (const call of T.calls) fillLists(call, "nodes", "marks");
+
+// A program can make calls and fail after the last event of the cluster.
+T.end = T.calls.reduce((end, c) => Math.max(end, c.begin, c.end), Math.max(T.end, D.failure ? D.failure.at : 0));
+
 const canvas = document.getElementById("picture");
-const GUTTER = 96, RULER = 26, LANE = T.lanes.length <= 3 ? 124 : 96, ROW = 22;
+const GUTTER = 96, RULER = 26, ROW = 22, CLIENT_ROW = D.program ? 30 : ROW;
 const NUMBERED = 60; // decisions are drawn as numbered markers only if there are at most this many
 
 const GROUPS = {
@@ -19,7 +32,14 @@ const GROUPS = {
 const groupOf = {};
 for (const [group, kinds] of Object.entries(GROUPS)) for (const k of kinds) groupOf[k] = group;
 
-const view = { from: 0, to: Math.max(T.end, 1), cursor: D.failure ? D.failure.at : T.end, hidden: new Set() };
+const view = {
+  from: 0,
+  to: Math.max(T.end, 1),
+  cursor: D.failure ? D.failure.at : T.end,
+  hidden: new Set(), // groups of messages that are not drawn
+  protocol: !D.program, // whether protocol details are shown
+  call: null, // the program's call that is selected, if any
+};
 const colour = {};
 let hits = [];
 
@@ -37,12 +57,17 @@ const guilty = new Set();
 if (D.failure) for (const m of D.failure.text.split(/\n|; \[/)[0].matchAll(/\bn(\d)\b/g)) guilty.add(+m[1]);
 
 const clientRows = [...new Set(T.calls.map(c => c.client))].sort((a, b) => a - b);
-const height = () => RULER + T.lanes.length * LANE + 2 * ROW + clientRows.length * ROW + 14;
-const width = () => canvas.clientWidth;
+const clientName = client => (D.program ? "client " : "client c") + client;
+const clusterRows = () => view.protocol ? ["links cut", "chosen"] : ["links cut"];
+const laneHeight = () => !view.protocol ? 56 : T.lanes.length <= 3 ? 124 : 96;
+const rowTop = row => laneTop(T.lanes.length) + clusterRows().length * ROW + row * CLIENT_ROW;
+const height = () => rowTop(clientRows.length) + 14;
+let canvasWidth = 0; // measured once per drawing, because reading clientWidth for every shape is slow
+const width = () => canvasWidth;
 const x = t => GUTTER + (t - view.from) / (view.to - view.from) * (width() - GUTTER - 12);
 const timeAt = px => view.from + (px - GUTTER) / (width() - GUTTER - 12) * (view.to - view.from);
-const laneTop = n => RULER + n * LANE;
-const mid = n => laneTop(n) + 60;
+const laneTop = n => RULER + n * laneHeight();
+const mid = n => laneTop(n) + (view.protocol ? 60 : 33);
 const endOf = s => s.end < 0 ? T.end : s.end;
 const goesTo = s => s.end < 0 && s.until > T.end ? s.until : endOf(s);
 const seconds = t => (Math.floor(t / 1e3) / 1e6).toFixed(6);
@@ -50,12 +75,14 @@ const seconds = t => (Math.floor(t / 1e3) / 1e6).toFixed(6);
 function draw() {
   const ratio = window.devicePixelRatio || 1;
   canvas.style.height = height() + "px";
+  canvasWidth = canvas.clientWidth;
   canvas.width = width() * ratio;
   canvas.height = height() * ratio;
   const g = canvas.getContext("2d");
   g.scale(ratio, ratio);
   g.font = "12px system-ui, sans-serif";
   hits = [];
+  named = [];
   g.save();
   g.beginPath();
   g.rect(GUTTER, 0, width() - GUTTER, height());
@@ -63,11 +90,17 @@ function draw() {
   T.lanes.forEach((lane, n) => drawLane(g, lane, n));
   drawRuler(g);
   drawOverlaps(g);
-  drawArrows(g);
+  if (view.protocol) drawArrows(g);
   T.lanes.forEach((lane, n) => drawEnds(g, lane, n));
   drawRows(g);
-  drawMarks(g);
-  drawDecisions(g);
+  if (D.program) {
+    drawProgramCalls(g);
+    drawProgramFaults(g);
+  } else {
+    drawCalls(g);
+    drawMarks(g);
+    drawDecisions(g);
+  }
   drawFailure(g);
   drawCursor(g);
   g.restore();
@@ -115,13 +148,26 @@ function hatch(g, from, to, y, h, ink) {
 function drawLane(g, lane, n) {
   const top = laneTop(n);
   g.fillStyle = guilty.has(n) ? colour.badwash : n % 2 ? colour.panel : colour.lane;
-  g.fillRect(GUTTER, top, width(), LANE);
+  g.fillRect(GUTTER, top, width(), laneHeight());
   let last = 0;
   for (const life of lane.lives) { // hatch the periods in which the node is down
     hatch(g, last, life.begin, mid(n) - 14, 28, colour.blank);
     last = endOf(life);
   }
   if (!lane.lives.length || lane.lives[lane.lives.length - 1].end >= 0) hatch(g, last, T.end, mid(n) - 14, 28, colour.blank);
+  if (view.protocol) drawLeasesAndRequests(g, lane, n);
+  for (const s of lane.disk) bar(g, s.begin, endOf(s), top + laneHeight() - 12, 5, colour.warn, `disk of n${n} is ${s.text}\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
+  drawRoles(g, lane, n);
+  for (const s of lane.stops) {
+    bar(g, s.begin, endOf(s), mid(n) - 7, 14, colour.panel, `n${n} is paused\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
+    hatch(g, s.begin, endOf(s), mid(n) - 7, 14, colour.warn);
+    const left = Math.max(x(s.begin), GUTTER);
+    if (x(endOf(s)) - left > 50) label(g, "paused", left + 6, mid(n) + 21, colour.warn);
+  }
+}
+
+function drawLeasesAndRequests(g, lane, n) {
+  const top = laneTop(n);
   for (const s of lane.leases) {
     g.globalAlpha = .35;
     if (goesTo(s) > endOf(s)) bar(g, endOf(s), goesTo(s), top + 12, 11, colour.lease, `this lease of n${n} would have lasted until ${seconds(goesTo(s))}`);
@@ -131,15 +177,8 @@ function drawLane(g, lane, n) {
   }
   for (const s of lane.owes) {
     const late = endOf(s) - s.begin > D.lease;
-    bar(g, s.begin, endOf(s), top + LANE - 5, late ? 5 : 2, late ? colour.bad : colour.dim, `n${n} has a pending request: ${s.text}\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
-    if (late) label(g, "request pending", x(s.begin) + 4, top + LANE - 8, colour.bad);
-  }
-  for (const s of lane.disk) bar(g, s.begin, endOf(s), top + LANE - 12, 5, colour.warn, `disk of n${n} is ${s.text}\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
-  drawRoles(g, lane, n);
-  for (const s of lane.stops) {
-    bar(g, s.begin, endOf(s), mid(n) - 7, 14, colour.panel, `n${n} is paused\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
-    hatch(g, s.begin, endOf(s), mid(n) - 7, 14, colour.warn);
-    if (x(endOf(s)) - x(s.begin) > 50) label(g, "paused", x(s.begin) + 6, mid(n) + 21, colour.warn);
+    bar(g, s.begin, endOf(s), top + laneHeight() - 5, late ? 5 : 2, late ? colour.bad : colour.dim, `n${n} has a pending request: ${s.text}\n${seconds(s.begin)} to ${seconds(endOf(s))}`);
+    if (late) label(g, "request pending", x(s.begin) + 4, top + laneHeight() - 8, colour.bad);
   }
 }
 
@@ -155,7 +194,7 @@ function drawRoles(g, lane, n) {
   for (let i = 0; i < s.length; i++) {
     const now = s[i].up ? s[i].role : "";
     if (now !== role) { close(s[i].at); role = now; begun = s[i].at; }
-    if (i > 0 && s[i].up && s[i].commit !== s[i - 1].commit && s[i].at >= view.from && s[i].at <= view.to) {
+    if (view.protocol && i > 0 && s[i].up && s[i].commit !== s[i - 1].commit && s[i].at >= view.from && s[i].at <= view.to) {
       const px = x(s[i].at), text = "" + s[i].commit;
       g.fillStyle = colour.dim;
       g.fillRect(px - .5, mid(n) + 4, 1, 5);
@@ -214,6 +253,6 @@ function drawNames(g) {
   });
   g.font = "11px system-ui, sans-serif";
   g.fillStyle = colour.dim;
-  let y = RULER + T.lanes.length * LANE + 15;
-  for (const name of ["links cut", "chosen", ...clientRows.map(c => "client c" + c)]) { g.fillText(name, 14, y); y += ROW; }
+  clusterRows().forEach((name, row) => g.fillText(name, 14, laneTop(T.lanes.length) + row * ROW + 15));
+  clientRows.forEach((client, row) => g.fillText(clientName(client), 14, rowTop(row + 1) - 7));
 }

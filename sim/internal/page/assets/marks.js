@@ -18,7 +18,6 @@ function free(px, y, w) {
 }
 
 function drawArrows(g) {
-  named = [];
   const shown = T.arrows.filter(a => !view.hidden.has(groupOf[a.kind] || "identity") && a.sent <= view.to &&
     (arrowEnd(a) === null ? a.sent : arrowEnd(a)) >= view.from);
   const crowded = shown.length > 900, few = shown.length < 150;
@@ -79,14 +78,15 @@ function drawHead(g, a, x1, y1, x2, y2) {
   g.fill();
 }
 
-// drawRows draws cuts, the chosen prefix, and the calls of clients.
+// drawRows draws cuts and the chosen prefix.
 function drawRows(g) {
-  let y = RULER + T.lanes.length * LANE;
+  let y = laneTop(T.lanes.length);
   for (const c of T.cuts) {
     const w = bar(g, c.begin, endOf(c), y + 3, ROW - 6, colour.badwash, `links cut: ${c.text}\n${seconds(c.begin)} to ${seconds(endOf(c))}`);
     hatch(g, c.begin, endOf(c), y + 3, ROW - 6, colour.badwash);
     if (w) label(g, c.text, x(c.begin) + 4, y + 15, colour.bad, Math.min(w, x(endOf(c)) - GUTTER) - 6);
   }
+  if (!view.protocol) return;
   y += ROW;
   let free = -1e9;
   for (const c of T.chosen) {
@@ -97,10 +97,10 @@ function drawRows(g) {
     if (px > free) { g.fillText(c.instance, px + 3, y + 15); free = px + g.measureText(c.instance).width + 10; }
     hits.push({ rect: [px - 3, y + 2, 6, ROW - 4], at: c.at, tip: `instances through ${c.instance} are chosen: a quorum of disks holds them\n${seconds(c.at)}` });
   }
-  for (const client of clientRows) {
-    y += ROW;
-    for (const c of T.calls) if (c.client === client) drawCall(g, c, y);
-  }
+}
+
+function drawCalls(g) {
+  for (const c of T.calls) drawCall(g, c, rowTop(clientRows.indexOf(c.client)));
 }
 
 function drawCall(g, c, y) {
@@ -112,14 +112,18 @@ function drawCall(g, c, y) {
   if (w !== false) label(g, c.text, x(c.begin) + 4, y + 15, failed ? colour.bg : colour.fg, Math.min(w, x(endOf(c)) - GUTTER) - 6);
 }
 
+function diamond(g, px, y, ink) {
+  g.fillStyle = ink;
+  g.beginPath();
+  g.moveTo(px, y - 5); g.lineTo(px + 5, y); g.lineTo(px, y + 5); g.lineTo(px - 5, y);
+  g.fill();
+}
+
 function drawMarks(g) {
   for (const e of T.entries) {
     if (!["fault", "network", "disk", "clock"].includes(e.kind) || e.at < view.from || e.at > view.to) continue;
     const px = x(e.at), y = e.node < 0 ? RULER + 6 : laneTop(e.node) + 32;
-    g.fillStyle = e.kind === "clock" ? colour.dim : colour.warn;
-    g.beginPath();
-    g.moveTo(px, y - 5); g.lineTo(px + 5, y); g.lineTo(px, y + 5); g.lineTo(px - 5, y);
-    g.fill();
+    diamond(g, px, y, e.kind === "clock" ? colour.dim : colour.warn);
     const words = e.text.replace(/^fault (\S+) n\d/, "$1");
     if (e.kind !== "clock" && free(px, y + 4, g.measureText(words).width + 14)) label(g, words, px + 8, y + 4, colour.warn);
     hits.push({ rect: [px - 6, y - 6, 12, 12], at: e.at, tip: `${e.text}\n${seconds(e.at)}` });
@@ -133,7 +137,7 @@ function drawDecisions(g) {
   D.decisions.forEach((d, i) => {
     const node = /\bn(\d)\b/.exec(d.text), client = /\bc(\d+)\b/.exec(d.text), lane = node ? +node[1] : -1;
     const r = client ? 6 : 8.5; // small enough to leave a call's label legible
-    const y = client ? RULER + T.lanes.length * LANE + (2 + clientRows.indexOf(+client[1])) * ROW + 3 : node ? laneTop(lane) + LANE - 22 : RULER + 8;
+    const y = client ? rowTop(clientRows.indexOf(+client[1])) + 3 : node ? laneTop(lane + 1) - 22 : RULER + 8;
     const px = Math.max(x(d.at) + 8, (taken[y] || -1e9) + 2 * r + 2);
     if (d.at < view.from || d.at > view.to) return;
     taken[y] = px;

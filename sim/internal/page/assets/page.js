@@ -1,7 +1,13 @@
 // This file implements the header, the controls, and the panels that show the state at the cursor.
 
 const $ = id => document.getElementById(id);
-const times = [...new Set([...T.entries.map(e => e.at), D.failure ? D.failure.at : T.end])].sort((a, b) => a - b);
+
+// stepTimes returns the times at which the arrow keys stop, in ascending order.
+function stepTimes() {
+  const events = [...(view.protocol ? T.entries : []), ...incidents];
+  const times = [...events.map(e => e.at), ...listedCalls.map(c => c.begin), D.failure ? D.failure.at : T.end];
+  return [...new Set(times)].sort((a, b) => a - b);
+}
 
 function element(tag, text, cls) {
   const e = document.createElement(tag);
@@ -20,12 +26,28 @@ function lastBy(list, value, t) {
   return low;
 }
 
+// splitFailure separates the sentence that explains a failure from the details that follow it, such
+// as a stack trace or the state of each node.
+function splitFailure(failure) {
+  const text = failure.text.trim();
+  const end = text.search(D.program ? /\n/ : /\n|; \[/);
+  if (end < 0) return { headline: text || failure.means || "A check failed.", details: "" };
+  return { headline: text.slice(0, end), details: text.slice(end).replace(/^(\n|; )/, "") };
+}
+
+function fillFailure() {
+  const { headline, details } = splitFailure(D.failure);
+  const later = D.also.map(f => `later ${f.check}, ${seconds(f.at)} s: ${f.text.split("\n")[0]}`);
+  $("headline").textContent = headline;
+  $("said").textContent = [details, ...later].filter(Boolean).join("\n");
+  $("means").textContent = `Failed at ${seconds(D.failure.at)} s. ${headline === D.failure.means ? "" : D.failure.means}`;
+}
+
 function fillHeader() {
   $("check").textContent = D.failure ? D.failure.check : "ok";
   $("check").classList.toggle("ok", !D.failure);
-  $("means").textContent = D.failure ? D.failure.means || "A check failed." : "All checks passed.";
-  $("said").textContent = D.failure ? `${seconds(D.failure.at)} s: ${D.failure.text}` : "";
-  for (const f of D.also) $("said").textContent += `\nlater ${f.check}, ${seconds(f.at)} s: ${f.text.split("\n")[0]}`;
+  if (D.failure) fillFailure();
+  else $("headline").textContent = "All checks passed.";
   $("facts").append(D.commit ? `commit ${D.commit} · ` : "", element("code", D.replay));
   if (D.options) {
     const options = element("details", D.options);
@@ -61,14 +83,22 @@ function fillKinds() {
     l.title = GROUPS[group].join(", ");
     $("kinds").append(l);
   }
-  for (const [text, ink] of [["follower", "follower"], ["pre-vote or candidate", "candidate"], ["master", "master"], ["holds the master lease", "lease"],
-    ["overlapping leases", "bad"], ["learner", "learner"], ["down", "blank"], ["client request pending", "dim"], ["fault, or slow or full disk", "warn"]]) {
+}
+
+const PROTOCOL_LEGEND = [["follower", "follower"], ["pre-vote or candidate", "candidate"], ["master", "master"], ["holds the master lease", "lease"],
+  ["overlapping leases", "bad"], ["learner", "learner"], ["down", "blank"], ["client request pending", "dim"], ["fault, or slow or full disk", "warn"]];
+const PROGRAM_LEGEND = [["follower", "follower"], ["candidate in an election", "candidate"], ["master (leader)", "master"], ["down", "blank"],
+  ["successful call", "lease"], ["other call", "dim"], ["marked call", "warn"]];
+
+function fillLegend() {
+  $("legend").replaceChildren();
+  for (const [text, ink] of view.protocol ? PROTOCOL_LEGEND : PROGRAM_LEGEND) {
     const s = element("span"), i = element("i");
     i.style.background = `var(--${ink})`;
     s.append(i, text);
     $("legend").append(s);
   }
-  $("legend").append("numbers below a line: commit index · ▸ start · ✕ crash · ϟ power loss");
+  $("legend").append(view.protocol ? "numbers below a line: commit index · " : "", "◆ fault · ▸ start · ✕ crash · ϟ power loss");
 }
 
 // These are the rows of the state table. Each has a label and an accessor. An in-memory row may also
@@ -76,7 +106,13 @@ function fillKinds() {
 const inMemory = [["role", s => s.role], ["ballot", s => s.ballot], ["promised", s => s.promised, s => s.durable.promised],
   ["commit", s => s.commit], ["applied", s => s.applied], ["last accepted", s => s.last, s => s.durable.last], ["waiting for", s => s.waiting]];
 const onDisk = [["promised", s => s.durable.promised], ["commit", s => s.durable.commit], ["last accepted", s => s.durable.last],
-  ["checkpoint", s => s.up ? s.durable.checkpoint : "–"]];
+  ["checkpoint", s => s.up ? s.durable.checkpoint : ""]];
+const drift = s => s.ppm;
+const exemption = s => s.excused;
+
+// A program's run records only part of the state. recorded holds the accessors that have data.
+const accessors = [...inMemory, ...onDisk].flatMap(row => row.slice(1)).concat(drift, exemption);
+const recorded = new Set(accessors.filter(value => !D.program || T.lanes.some(l => l.states.some(value))));
 
 function stateRow(name, at, cell) {
   const tr = element("tr");
@@ -104,15 +140,17 @@ function fillState() {
   head.append(line);
   table.append(head, stateRow("process", at, s => s.up ? ["up", ""] : ["down", "down"]), groupRow("in memory"));
   for (const [name, value, durable] of inMemory) {
-    table.append(stateRow(name, at, s => s.up ? [value(s), durable && durable(s) !== value(s) ? "memory" : ""] : ["–", "down"]));
+    if (!recorded.has(value)) continue;
+    table.append(stateRow(name, at, s => s.up ? [value(s), recorded.has(durable) && durable(s) !== value(s) ? "memory" : ""] : ["–", "down"]));
   }
-  table.append(groupRow("durable"));
-  for (const [name, value] of onDisk) table.append(stateRow(name, at, s => [value(s), ""]));
+  const durableRows = onDisk.filter(([, value]) => recorded.has(value));
+  if (durableRows.length) table.append(groupRow("durable"));
+  for (const [name, value] of durableRows) table.append(stateRow(name, at, s => [value(s), ""]));
   table.append(groupRow("environment"));
   extra(table, "serves reads", l => during(l.leases) ? "until " + seconds(goesTo(during(l.leases))) : "no", text => text === "no" ? "down" : "serves");
-  extra(table, "clock drift", (l, n) => at[n] && at[n].ppm ? at[n].ppm + " ppm" : "no", () => "");
+  if (recorded.has(drift)) extra(table, "clock drift", (l, n) => at[n] && at[n].ppm ? at[n].ppm + " ppm" : "no", () => "");
   extra(table, "faults", l => (during(l.stops) ? "paused " : "") + (during(l.disk) ? "disk " + during(l.disk).text : "") || "–", () => "");
-  extra(table, "exempt from recovery", (l, n) => at[n] && at[n].excused || "no", text => text === "no" ? "down" : "memory");
+  if (recorded.has(exemption)) extra(table, "exempt from recovery", (l, n) => at[n] && at[n].excused || "no", text => text === "no" ? "down" : "memory");
   wide(table, "budget", during(T.budget), b => b.text.startsWith("fault budget exceeded") ? "wrong" : "");
   wide(table, "links cut", during(T.cuts), () => "wrong");
 }
@@ -162,14 +200,19 @@ function fillDecisions() {
   if (D.decisions.length > most) $("decisions").append(element("li", "… shrink the run to see all decisions"));
 }
 
-function moveTo(t) {
+// moveTo moves the cursor to time t. On a program's page, it also selects call, if there is one.
+function moveTo(t, call = null) {
+  view.call = call;
   view.cursor = Math.min(Math.max(t, 0), T.end);
   const span = view.to - view.from;
   if (view.cursor < view.from || view.cursor > view.to) { view.from = Math.max(0, view.cursor - span / 2); view.to = view.from + span; }
   $("now").textContent = seconds(view.cursor) + " s";
   $("slider").value = Math.round(view.cursor / Math.max(T.end, 1) * 1e6);
-  fillState();
-  fillLines();
+  if (view.protocol) {
+    fillState();
+    fillLines();
+  }
+  if (D.program) followCursor();
   draw();
 }
 
@@ -192,11 +235,14 @@ function whole() { show(0, T.end * 1.06); }
 
 function failure() {
   const at = D.failure ? D.failure.at : T.end;
-  show(at - Math.min(at, D.lease * 1.2), at + D.lease * .12);
+  if (D.program) show(...rangeAround(at));
+  else show(at - Math.min(at, D.lease * 1.2), at + D.lease * .12);
   moveTo(at);
+  if (D.program) scrollToCursor();
 }
 
 function step(by) {
+  const times = stepTimes();
   const here = lastBy(times, t => t, view.cursor);
   moveTo(times[Math.min(Math.max(here + by, 0), times.length - 1)]);
 }
@@ -221,7 +267,14 @@ function listen() {
   let held = null;
   canvas.onwheel = e => { e.preventDefault(); zoom(e.deltaY > 0 ? 1.25 : .8, timeAt(e.offsetX)); };
   canvas.onpointerdown = e => { held = { px: e.offsetX, from: view.from, to: view.to, moved: false }; canvas.setPointerCapture(e.pointerId); };
-  canvas.onpointerup = e => { if (held && !held.moved) moveTo(timeAt(e.offsetX)); held = null; };
+  canvas.onpointerup = e => {
+    if (held && !held.moved) {
+      const call = hitAt(e.offsetX, e.offsetY)?.call;
+      if (call) selectCall(call);
+      else moveTo(timeAt(e.offsetX));
+    }
+    held = null;
+  };
   canvas.onpointerleave = () => { $("tip").hidden = true; };
   canvas.onpointermove = e => {
     if (held && Math.abs(e.offsetX - held.px) > 3) {
@@ -263,8 +316,10 @@ function theme(name) {
 fillHeader();
 fillDisputed();
 fillKinds();
-fillDecisions();
+fillLegend();
+if (D.program) setUpProgram();
+else fillDecisions();
 listen();
 theme(matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light");
 failure();
-if (T.arrows.length < 600) whole(); // a short run is easiest to read from the start
+if (!D.failure && (D.program || T.arrows.length < 600)) whole(); // a run without a failure is easiest to read from the start
