@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
 )
 
 // A range over a map in the simulator's own loop makes runs that look well, each
@@ -56,6 +58,16 @@ func TestMutantsTakeTheRunOfTheTable(t *testing.T) {
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	require.Equal(t, `bug("vote-before-sync", "seed 1", `, string(text))
+}
+
+func TestMutantsSkipTheBugsOfTheServerSimulation(t *testing.T) {
+	chosen, err := choose(injectableBugs(), nil)
+	require.NoError(t, err)
+	require.Len(t, chosen, len(core.InjectableBugs())-len(core.ServerBugs()))
+	for _, b := range core.ServerBugs() {
+		_, err := choose(injectableBugs(), []string{b.Name})
+		require.ErrorContains(t, err, "sim/simtest/server")
+	}
 }
 
 // The last line has all that made the run: bugs that the file itself names are not repeated.

@@ -62,7 +62,8 @@ func mutantsCommand() *cobra.Command {
 		Use:   "mutants [BUG…]",
 		Short: "Inject each known bug and verify that it is detected",
 		Long: `Injects each bug in the bug table (sim/mutants/_files/core/bugs.go) and executes the run
-that the table lists for it. The run must fail the listed checks.
+that the table lists for it. The run must fail the listed checks. Bugs whose run is
+"server" are skipped, because only the whole-server simulation executes their code.
 
 A change to the simulator's options or random choices can alter the run of a seed, so that
 it no longer detects its bug. --seek searches for another seed and writes it to the table.`,
@@ -104,17 +105,26 @@ func (m *mutants) run(ctx context.Context, names []string) error {
 	return nil
 }
 
-// choose returns the bugs with the given names, or all bugs if names is empty.
+// needsServer reports whether the bug is left to the whole-server simulation. The table lists no run
+// that the mutants command could execute for such a bug.
+func (b *bug) needsServer() bool { return b.Run == "server" }
+
+// choose returns the bugs with the given names. If names is empty, it returns all bugs except those
+// that are left to the whole-server simulation.
 func choose(all []bug, names []string) ([]bug, error) {
 	if all == nil {
 		return nil, usagef("this binary cannot inject bugs. Next: run make mutants and use bin/arakoon-sim-mutants")
 	}
 	for _, name := range names {
-		if !slices.ContainsFunc(all, func(b bug) bool { return b.Name == name }) {
+		i := slices.IndexFunc(all, func(b bug) bool { return b.Name == name })
+		if i < 0 {
 			return nil, usagef("unknown bug %q", name)
 		}
+		if all[i].needsServer() {
+			return nil, usagef("bug %q is in code that this simulator does not run. Next: use the whole-server simulation in sim/simtest/server", name)
+		}
 	}
-	return slices.DeleteFunc(all, func(b bug) bool { return len(names) > 0 && !slices.Contains(names, b.Name) }), nil
+	return slices.DeleteFunc(all, func(b bug) bool { return b.needsServer() || len(names) > 0 && !slices.Contains(names, b.Name) }), nil
 }
 
 // verify executes the run that the bug table lists for b, and prints whether the bug is detected.

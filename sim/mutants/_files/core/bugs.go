@@ -224,6 +224,20 @@ var (
 	BugWorkNotCharged     = bug("work-not-charged", "test TestQueue_MeasuredWorkDelaysTheNextTurn core/replica", "", "the measured work of an update does not delay its client's next turn")
 	BugLargeClaimPassed   = bug("large-claim-passed", "test TestController_SeededOverload core/admission", "", "claims that fit are granted while a larger claim waits for memory, so that claim starves")
 
+	// The client ports, the peer transport and the event loop, which only the whole-server simulation runs.
+	BugResumeAfterCatchUp        = bug("resume-after-catch-up", "server", "", "a node that has not reached the start revision of a watch catches up first, and then starts the watch at its new revision")
+	BugProgressOvertakes         = bug("progress-overtakes", "server", "", "a progress request is answered immediately with the node's revision, although earlier events have not been sent")
+	BugCompactedDeleteDropped    = bug("compacted-delete-dropped", "server", "", "a watch that starts at the compacted revision omits the delete events of that revision")
+	BugKeepAliveWithoutMaster    = bug("keep-alive-without-master", "server", "", "a node that has lost contact with the master acknowledges keep-alives from its own state")
+	BugAuthorizedBeforeReadIndex = bug("authorized-before-read-index", "server", "", "a linearizable read is authorized with the roles that the node had before it caught up with the read index")
+	BugReadJoinsEarlierRead      = bug("read-joins-earlier-read", "server", "", "a linearizable read uses the read index of a read that was already in flight when it arrived")
+	BugUnknownOutcomeRedirected  = bug("unknown-outcome-redirected", "server", "", "a native update with an unknown outcome is reported as not executed, so the client repeats it on the next master")
+	BugFirstPollSkipsBacklog     = bug("first-poll-skips-backlog", "server", "", "a resumed native watch treats the instances before its subscription as having no changes")
+	BugPeerReaderLeaks           = bug("peer-reader-leaks", "server", "", "the goroutine that reads an outgoing peer connection blocks forever if the writer detects the failure first")
+	BugWritingFlagSurvives       = bug("writing-flag-survives", "server", "", "after a peer connection breaks during a write, the writer of the next connection is never woken")
+	BugResponsesForOnePort       = bug("responses-for-one-port", "server", "", "the event loop drops the responses for the native port from a batch that starts with a response for another port")
+	BugProcessIDFromName         = bug("process-id-from-name", "server", "", "a restarted node reuses its process ID, so the master takes its forwarded updates for duplicates")
+
 	// Determinism of the simulator.
 	BugMapRange = bug("map-range", "fuzz smoke:1 --seeds 20 --again 1 --out=", "deterministic", "the simulator processes a node's inputs in map iteration order")
 

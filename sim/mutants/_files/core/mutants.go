@@ -11,8 +11,8 @@ type Bug int
 type BugInfo struct {
 	Name string // the name to pass to Inject
 	// Run specifies the run that detects the bug. It is "seed N", "schedule", "scenario NAME",
-	// "explorer BOUNDS", "test NAME [PACKAGE]", "e2e NAME SUITE", or the arguments of an
-	// arakoon-sim command.
+	// "explorer BOUNDS", "test NAME [PACKAGE]", "e2e NAME SUITE", "server" (see ServerBugs), or
+	// the arguments of an arakoon-sim command.
 	Run string
 	// Checks lists the simulator checks that are expected to fail in that run, separated by commas.
 	// If it is empty, any failure counts.
@@ -49,6 +49,18 @@ func ClearInjectedBugs() { clear(injected) }
 
 // InjectableBugs returns the descriptions of all bugs that can be injected.
 func InjectableBugs() []BugInfo { return bugs }
+
+// ServerBugs returns the descriptions of the bugs whose run is "server". They are left to the
+// whole-server simulation in package sim/simtest/server, and the table lists no seed for them.
+func ServerBugs() []BugInfo {
+	var selected []BugInfo
+	for _, b := range bugs {
+		if b.Run == "server" {
+			selected = append(selected, b)
+		}
+	}
+	return selected
+}
 
 // Injected reports whether bug b is enabled.
 func Injected(b Bug) bool { return injected[b] }
