@@ -19,7 +19,7 @@
 //
 // The program that drives a Node is called its host. Package core/replica executes the Effects,
 // using the same code for both hosts: the simulator and the production server (package realnet).
-// Package sim/simtest is a third host that combines parts of both.
+// Package sim/simtest runs the production server itself on simulated machines.
 //
 // # Terminology
 //

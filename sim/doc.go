@@ -37,7 +37,7 @@
 //	page         rendering of a timeline as a web page
 //	scenario     scripted scenarios
 //	spectrace    export of runs as steps of the TLA+ specifications
-//	simtest      a separate host that runs an application's tests against a simulated cluster
+//	simtest      whole production nodes in virtual time, for the tests of applications and of the server
 //	cli          the arakoon-sim command
 //
 // Each package imports only packages listed above it. All except sim, spectrace, simtest and cli

@@ -7,11 +7,13 @@
 //		})
 //	}
 //
-// [Run] calls the test function once per seed, each time with a new cluster. The nodes run the
-// production code for consensus, logging, storage and the client protocol on simulated disks and a
-// simulated network. The seed determines which nodes crash, which connections break and which
-// responses are lost. When a seed fails, the report shows the seed, the cluster events that
-// preceded the failure, and a command that replays the run.
+// [Run] calls the test function once per seed, each time with a new cluster. The nodes are unmodified
+// production servers on simulated disks and a simulated network. The seed determines which nodes crash,
+// which connections break and which responses are lost. When a seed fails, Run leaves out the faults that
+// the failure does not need. The report then shows the remaining faults, the program's last calls on the
+// keys involved, and a command that replays the run.
+//
+// For programs that use etcd's Go client, add package etcdsim. This package does not link gRPC.
 //
 // In this documentation, "the program" is the test function together with the application code that
 // it calls. See docs/guides/simtest.md for a tutorial, and the examples directory for complete
@@ -37,39 +39,43 @@
 //
 // # Determinism
 //
-// A seed always produces the same run, provided that each goroutine has its own client and that the
-// program depends neither on map iteration order nor on randomness other than [Cluster.Seed]. If
-// goroutines share a client, the Go scheduler determines the order of their requests. A replay that
-// diverges from the failed run reports the first request that differs.
+// A seed almost always produces the same run, provided that each goroutine has its own client and that
+// the program depends neither on map iteration order nor on randomness other than [Cluster.Seed]. The
+// simulation releases one network or disk event at a time, but the Go scheduler orders the goroutines
+// that one event wakes. The race detector makes that order random. A replay that diverges from the
+// failed run reports the first event or call that differs.
 //
 // # Flags
 //
 // The package adds these flags to go test:
 //
-//	-simtest.seed=17    run only this seed
-//	-simtest.seeds=500  run this many seeds, overriding Config.Seeds
-//	-simtest.page       write an HTML timeline of the failed seed, or of the selected seed
-//	-simtest.twice      run each seed twice, and count the seeds whose runs are identical
+//	-simtest.seed=17       run only this seed
+//	-simtest.faults=t1,t4  with -simtest.seed, inject only these random faults
+//	-simtest.seeds=500     run this many seeds, overriding Config.Seeds
+//	-simtest.from=1000     start at this seed, or at a random one with the value "random"
+//	-simtest.for=10m       start new seeds for this long in each call of Run
+//	-simtest.shard=2/8     run only every eighth seed, starting with the second
+//	-simtest.minimize=30s  time limit for minimizing a failure, or 0 to turn that off
+//	-simtest.page          write an HTML timeline of the failed seed, or of the selected seed
+//	-simtest.log           print the log output of the nodes
+//	-simtest.twice         run each seed twice, and count the seeds whose runs are identical
 //
 // # Implementation
 //
-//	program ─► client ─► conn ─► network ─► conn ─► realnet/native ─► process ─► sim/internal/cluster
-//	                                │                                                  │
-//	                             history       loop: one goroutine runs the simulation ┘
+// This package selects seeds and writes reports. The packages below it do the rest:
 //
-// The nodes live in a single-threaded discrete-event simulation, called the world. Clients and the
-// nodes' protocol servers are ordinary goroutines. Read the files in this order:
+//	internal/sched    the loop that runs one event at a time
+//	internal/vnet     the network
+//	internal/host     nodes, disks, faults, and the supervision of a run
+//	internal/history  calls, the log, and the linearizability check
+//	etcdsim           etcd's client
+//	server            the tests that use all of this to check Arakoon itself
 //
-//	run.go, fails.go        running all seeds of a test, and tests that are expected to fail
-//	seed.go, goroutines.go  running one seed in a bubble, and diagnosing a stuck bubble
-//	cluster.go, loop.go     the Cluster type, and the loop that alternates world and goroutines
-//	process.go, disk.go     adapting a simulated node to the native protocol server
-//	observer.go             receiving events from the world
-//	functions.go            detecting nondeterministic user functions
-//	conn.go, network.go     simulated client connections
-//	faults.go, injector.go  manual faults and random faults
-//	history.go              recording requests and responses, and checking linearizability
-//	format.go               formatting requests and responses for reports
-//	invariant.go            the program's invariants
-//	report.go, replay.go    failure reports, timelines, and comparison of runs
+// Read the files of this package in this order:
+//
+//	run.go, flags.go                     running the seeds of a test
+//	cluster.go, faults.go, invariant.go  the methods of Cluster
+//	fails.go                             tests that are expected to fail
+//	minimize.go                          leaving out faults
+//	report.go, page.go, replay.go        failure reports, timelines, and comparison of runs
 package simtest

@@ -20,12 +20,8 @@ const pageHeading = "Timeline of this run: "
 
 // writePage writes an HTML timeline of the run to the test's working directory.
 func (s *suite) writePage(t *testing.T, r *run) {
-	args := fmt.Sprint("-simtest.seed=", r.seed)
-	if *faultsFlag != "" {
-		args += " -simtest.faults=" + *faultsFlag
-	}
-	data := page.Data{Title: fmt.Sprintf("%s, seed %d", s.name, r.seed), Replay: s.replayCommand(args), Lease: int64(s.cfg.Lease),
-		Also: []page.Failure{}, Decisions: []page.Decision{}, Timeline: r.cluster.Timeline()}
+	data := page.Data{Title: fmt.Sprintf("%s, seed %d", s.name, r.seed), Replay: s.replayCommand(r.replayArguments()), Lease: int64(s.cfg.Lease),
+		Also: []page.Failure{}, Decisions: []page.Decision{}, Timeline: r.cluster.Timeline(), Program: true}
 	data.Timeline.Calls = r.pageCalls()
 	for _, e := range r.faults() {
 		data.Decisions = append(data.Decisions, page.Decision{At: e.At, Text: e.Text})
@@ -65,11 +61,14 @@ func (r *run) pageCalls() []timeline.Call {
 		involved[c] = true
 	}
 	for _, c := range r.Calls {
-		call := timeline.Call{Client: c.Client, Begin: c.Begin, End: cmp.Or(c.End, -1), Nodes: []int{}, Text: c.String(), Outcome: outcomeNames[c.Outcome]}
+		call := timeline.Call{Client: c.Client, Begin: c.Begin, End: cmp.Or(c.End, -1), Nodes: []int{}, Text: c.String(), Outcome: outcomeNames[c.Outcome],
+			Number: c.Number, Source: host.Source(c.Stack), Result: c.Returned(), Involved: involved[c]}
 		if node := slices.Index(r.cluster.Nodes(), c.Node); node >= 0 {
 			call.Nodes = []int{node}
 		}
-		_ = host.Source
+		for _, m := range c.Marks {
+			call.Marks = append(call.Marks, timeline.Mark{Kind: m.Kind, Text: m.Text})
+		}
 		calls = append(calls, call)
 	}
 	return calls

@@ -37,10 +37,7 @@ func (s *suite) reportFailure(t *testing.T, r *run) {
 			fmt.Fprintf(out, "\nThe failure was not minimized, because seed %d did not fail again within %v. See \"Reproducible runs\" in the guide.\n", r.seed, *minimizeFlag)
 		}
 	}
-	args := fmt.Sprint("-simtest.seed=", r.seed)
-	if *faultsFlag != "" {
-		args += " -simtest.faults=" + *faultsFlag
-	}
+	args := r.replayArguments()
 	if minimized != "" && len(faults) < len(r.Faults) {
 		fmt.Fprintf(out, "\nThe seed still fails with %d of its %d random faults. The rest of this report describes that smaller run.\n\n%s", len(faults), len(r.Faults), minimized)
 		args += " " + faultsArgument(faults)
@@ -55,6 +52,15 @@ func (s *suite) reportFailure(t *testing.T, r *run) {
 	}
 	fmt.Fprintf(out, "%s\n  %s\n", replayHeading, s.replayCommand(args))
 	s.keepFailure(r)
+}
+
+// replayArguments returns the flags that select this run.
+func (r *run) replayArguments() string {
+	args := fmt.Sprint("-simtest.seed=", r.seed)
+	if *faultsFlag != "" {
+		args += " -simtest.faults=" + *faultsFlag
+	}
+	return args
 }
 
 // failedAt returns the virtual time of the failure.

@@ -17,9 +17,12 @@ type importRule struct {
 	reason string
 }
 
-// simtest is the only package below sim that may import realnet, because it connects real clients
-// and servers to a simulated cluster.
+// simtest is the only tree below sim that may import realnet, because it runs real clients and
+// servers on simulated machines.
 const simtest = "sim/simtest"
+
+// etcdSim is the only part of simtest that may import gRPC.
+const etcdSim = simtest + "/etcdsim"
 
 // simCLI implements arakoon-sim. It starts processes and writes files, but never imports realnet.
 const simCLI = "sim/cli"
@@ -80,8 +83,10 @@ var importRules = []importRule{
 	{"sim/internal/scenario", []string{"core", "core/disk/simdisk", "core/replica", "core/tlog", "kvstore", "kvstore/command", "kvstore/mvcc", "sim", "sim/internal/choice", "sim/internal/cluster", "sim/internal/config", "sim/internal/oracle", "sim/internal/trace"}, "scenarios may use only the packages that are available to the simulator's tests"},
 	{simCLI, []string{"core", "kvstore", "model", "sim"}, "the simulator's command line drives all parts of the simulator"},
 	{mutantSwitches, nil, "any package may be instrumented, so the mutation switches must have no dependencies"},
-	{simtest, []string{"core", "core/disk", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/changefeed", "model", "realnet/client", "realnet/guard", "realnet/watchers", "realnet/native", "realnet/wire", "sim", "sim/internal/choice", "sim/internal/cluster", "sim/internal/config", "sim/internal/oracle", "sim/internal/page", "sim/internal/simnet", "sim/internal/timeline"}, "simtest only connects the client and the native protocol server to a simulated cluster"},
+	{simtest, []string{"core", "core/disk", "core/disk/simdisk", "kvstore", "kvstore/command", "kvstore/mvcc", "model", "realnet", "realnet/client", "realnet/peer", "realnet/wire", "sim/internal/choice", "sim/internal/cluster", "sim/internal/config", "sim/internal/oracle", "sim/internal/page", "sim/internal/timeline", "sim/internal/trace"}, "simtest runs whole nodes through realnet.Config and must not reach into their ports"},
 	{simtest + "/examples", []string{"realnet/client"}, "examples may use only the public API, like an application"},
+	{etcdSim, []string{"kvstore/mvcc", "realnet", etcdPort, "sim/internal/choice", simtest, simtest + "/internal/history", simtest + "/internal/host"}, "etcdsim only connects etcd's client and the etcd port to simtest"},
+	{etcdSim + "/examples", nil, "these examples may use only etcd's client, like an application"},
 	{"realnet/address", nil, "clients also parse addresses, so this package must have no dependencies"},
 	{"realnet/certs", nil, "clients also load certificates, so this package must have no dependencies"},
 	{"realnet/certs/authority", []string{"realnet/certs"}, "the certificate authority only writes certificate files"},
@@ -147,6 +152,11 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{e2eTests + "/scale", "google.golang.org/grpc", "watching that history"},
 	{e2eTests + "/internal/etcdcluster", "go.etcd.io/etcd/api", "finding the leader of a real etcd"},
 	{e2eTests + "/internal/etcdcluster", "google.golang.org/grpc", "the client of a real etcd"},
+	{etcdSim, "go.etcd.io/etcd/api", "recording the calls of etcd's client"},
+	{etcdSim, "go.etcd.io/etcd/client/v3", "the client that programs under test use"},
+	{etcdSim, "go.uber.org/zap", "silencing the log of etcd's client"},
+	{etcdSim, "google.golang.org/grpc", "a deterministic balancer and dialer for etcd's client"},
+	{simtest + "/server", "go.etcd.io/etcd", "the workload of the etcd port"},
 	{simCLI, "github.com/spf13/cobra", "the commands of arakoon-sim"},
 	{simCLI, "github.com/spf13/pflag", "the flags of arakoon-sim"},
 	{simCLI, "golang.org/x/sync/errgroup", "limiting the number of concurrent runs"},
@@ -202,8 +212,8 @@ func (s *source) checkOwnImport(p token.Pos, used string) []finding {
 	if below(used, "cmd") && !below(dir, "cmd") {
 		return s.at(p, "imports", "%s imports %s: packages outside cmd must not import cmd", dir, used)
 	}
-	if used == etcdPort && dir != etcdPort && dir != "cmd/arakoon/cli" {
-		return s.at(p, "imports", "%s imports %s: only cmd/arakoon/cli may import it, so that no other package links gRPC", dir, used)
+	if used == etcdPort && dir != etcdPort && dir != "cmd/arakoon/cli" && dir != etcdSim {
+		return s.at(p, "imports", "%s imports %s: only cmd/arakoon/cli and etcdsim may import it, so that no other package links gRPC", dir, used)
 	}
 	if below(used, simtest) && !below(dir, simtest) {
 		return s.at(p, "imports", "%s imports %s: only its examples may import it", dir, used)
