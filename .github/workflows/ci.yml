@@ -92,3 +92,44 @@ jobs:
         with:
           name: soak-${{ matrix.shard }}
           path: sim-out
+          overwrite: true
+
+  # Merges the reports of the soak shards into the job summary. It also runs if a shard has failed,
+  # and it fails if the report of a shard is missing or incomplete.
+  soak-report:
+    if: ${{ !cancelled() && github.event_name == 'schedule' }}
+    needs: soak
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - run: go build -o bin/arakoon-sim ./cmd/arakoon-sim && mkdir -p sim-out/shards
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: soak-*
+          path: sim-out/shards
+      - name: Merge the reports
+        run: |
+          status=0
+          bin/arakoon-sim merge sim-out/shards --junit sim-out/junit.xml --json sim-out/merged.json \
+            >sim-out/merged.txt 2>&1 || status=$?
+          {
+            echo '## Simulator soak test'
+            echo '```text'
+            cat sim-out/merged.txt
+            echo '```'
+            echo "To download the schedules, run \`gh run download $GITHUB_RUN_ID --pattern 'soak-*' --dir sim-out/shards\`."
+          } | tee -a "$GITHUB_STEP_SUMMARY"
+          exit "$status"
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: merged-soak
+          path: |
+            sim-out/junit.xml
+            sim-out/merged.json
+          if-no-files-found: ignore
+          overwrite: true

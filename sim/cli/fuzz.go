@@ -29,6 +29,10 @@ type fuzzer struct {
 	shard      string
 	files      reportFiles
 	out        string // directory for failure artifacts, or "" to write none
+	binary     string // result of binaryHash, if a JSON report is requested
+	// extent holds the flags that select the seeds and limit their number, such as "--for 1h0m0s".
+	// It is the same for all shards of a sweep.
+	extent string
 
 	mu    sync.Mutex
 	queue *seedQueue
@@ -86,7 +90,7 @@ deterministic, 13 no failure but coverage too low, 130 interrupted, 143 terminat
 	f.DurationVar(&h.duration, "for", 0, "time limit (default by profile: 20s, 1m, 1h)")
 	f.Uint64Var(&seeds, "seeds", 0, "number of seeds to run, instead of --for")
 	f.Uint64Var(&h.from, "from", 0, "first seed (default: the profile's fixed seeds, then a random start)")
-	f.StringVar(&h.shard, "shard", "", "i/n: run only the seeds that are i modulo n")
+	f.StringVar(&h.shard, "shard", "", "i/n: run only the seeds that are i modulo n (the merge command combines the reports)")
 	f.IntVar(&h.jobs, "jobs", 1, "number of worker processes")
 	f.StringVar(&h.options, "options", "", "override the options of every seed: name=value,… (disables the coverage targets)")
 	f.Uint64Var(&h.rerunEvery, "again", 0, "run one in this many seeds twice and compare the runs (default by profile: 25, 50, 100)")
@@ -126,12 +130,21 @@ func (h *fuzzer) prepare(cmd *cobra.Command, profileName string, seeds uint64) (
 	if h.limit <= 0 {
 		h.limit = h.profile.limit
 	}
+	var extent []string
 	fixed := h.profile.fixed
 	if h.from > 0 || cmd.Flags().Changed("from") {
 		fixed = 0
+		extent = append(extent, fmt.Sprintf("--from %d", h.from))
 	} else {
 		h.from = randomStart()
 	}
+	if seeds > 0 {
+		extent = append(extent, fmt.Sprintf("--seeds %d", seeds))
+	}
+	if h.duration > 0 {
+		extent = append(extent, fmt.Sprintf("--for %v", h.duration))
+	}
+	h.extent = strings.Join(extent, " ")
 	i, n, err := parseShard(h.shard)
 	if err != nil {
 		return err
@@ -146,6 +159,12 @@ func (h *fuzzer) fuzz(cmd *cobra.Command) error {
 	defer stop()
 	if err := h.files.open(); err != nil { // fail now instead of after a long run
 		return err
+	}
+	if h.files.json != "" || asJSON(cmd) {
+		var err error
+		if h.binary, err = binaryHash(); err != nil {
+			return fmt.Errorf("hashing the executable for the report: %w", err)
+		}
 	}
 	fixed := ""
 	if h.queue.fixed > 0 {

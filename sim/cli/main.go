@@ -52,6 +52,7 @@ func newRoot(out, errs io.Writer, profile *cpuProfile, began *bool) *cobra.Comma
 		Short: "Simulate Arakoon clusters under faults, deterministically",
 		Example: `  arakoon-sim run 42 --trace             run one seed and print every event
   arakoon-sim fuzz --for 60s             run many seeds until one fails
+  arakoon-sim merge reports/             combine the reports of several fuzz shards
   arakoon-sim coverage --seeds 1000      report how often each fault occurs
   arakoon-sim replay ci:42               replay seed 42 of profile ci
   arakoon-sim shrink 42                  reduce a failing run to a short schedule
@@ -84,7 +85,7 @@ func newRoot(out, errs io.Writer, profile *cpuProfile, began *bool) *cobra.Comma
 	}
 	root.AddCommand(runCommand(), fuzzCommand(), replayCommand(), powerCommand(), scenariosCommand(), mutantsCommand(), treeCommand(),
 		shrinkCommand(), showCommand(), traceCommand(), coverageCommand(), checksCommand(), workerCommand(),
-		exploreCommand(), huntCommand())
+		exploreCommand(), mergeCommand(), huntCommand())
 	root.SetGlobalNormalizationFunc(resolveFlagAlias)
 	return root
 }

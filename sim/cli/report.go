@@ -1,15 +1,20 @@
 package cli
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"io"
+	"os"
 	"runtime/debug"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
+
+// commitDigits is the length to which commit hashes are abbreviated.
+const commitDigits = 12
 
 // commit returns the revision that this binary was built from.
 func commit() string {
@@ -20,13 +25,35 @@ func commit() string {
 	revision, dirty := "unknown", ""
 	for _, s := range info.Settings {
 		switch {
-		case s.Key == "vcs.revision" && len(s.Value) >= 12:
-			revision = s.Value[:12]
+		case s.Key == "vcs.revision" && len(s.Value) >= commitDigits:
+			revision = s.Value[:commitDigits]
 		case s.Key == "vcs.modified" && s.Value == "true":
 			dirty = "+"
 		}
 	}
 	return revision + dirty
+}
+
+// binaryHash returns a hash of this executable if commit does not identify its source code, because
+// the revision is unknown or the checkout had uncommitted changes. Otherwise it returns "".
+func binaryHash() (string, error) {
+	if c := commit(); c != "unknown" && !strings.HasSuffix(c, "+") {
+		return "", nil
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return "", err
+	}
+	file, err := os.Open(self)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+	hash := sha256.New()
+	if _, err := io.Copy(hash, file); err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%x", hash.Sum(nil)[:6]), nil
 }
 
 // printFailure prints a failure report: the name of the check, its message, and an explanation of
@@ -55,15 +82,21 @@ func printHints(w io.Writer, hints ...hint) {
 
 // exitFor returns the exitError for a failure, or nil if f is nil.
 func exitFor(f *cluster.Failure) error {
-	switch {
-	case f == nil:
+	if f == nil {
 		return nil
-	case f.Check == "liveness" || f.Check == checkHung:
-		return exitError(exitLiveness)
-	case f.Check == "deterministic":
-		return exitError(exitDeterminism)
+	}
+	return exitForCheck(f.Check)
+}
+
+// exitForCheck returns the exitError for a failure of the named check.
+func exitForCheck(check string) exitError {
+	switch check {
+	case "liveness", checkHung:
+		return exitLiveness
+	case "deterministic":
+		return exitDeterminism
 	default:
-		return exitError(exitSafety)
+		return exitSafety
 	}
 }
 
@@ -84,6 +117,9 @@ type outcome struct {
 	Page      string            `json:"page,omitempty"` // path of the HTML timeline, if one was written
 	Schedule  string            `json:"schedule,omitempty"`
 	Commit    string            `json:"commit"`
+
+	// ScheduleEvents is the number of events in the run that Schedule describes.
+	ScheduleEvents uint64 `json:"schedule_events,omitempty"`
 }
 
 // outcomeOf converts a result to its JSON representation. name holds the command-line arguments

@@ -4,13 +4,12 @@ import (
 	"encoding/xml"
 	"fmt"
 	"os"
-	"strings"
 
 	"github.com/spf13/pflag"
 )
 
-// reportFiles holds the paths of the reports that the fuzz command writes. An empty path disables
-// that report.
+// reportFiles holds the paths of the reports that the fuzz and merge commands write. An empty path
+// disables that report.
 type reportFiles struct{ json, junit string }
 
 func (f *reportFiles) flags(flags *pflag.FlagSet) {
@@ -18,13 +17,14 @@ func (f *reportFiles) flags(flags *pflag.FlagSet) {
 	flags.StringVar(&f.junit, "junit", "", "write a JUnit XML report to this file")
 }
 
-// open verifies that the report files are writable, creating them if necessary.
+// open verifies that the report files are writable, and leaves them empty. Otherwise a process that
+// is killed would leave the report of an earlier run behind, which could be taken for its result.
 func (f *reportFiles) open() error {
 	for _, name := range []string{f.json, f.junit} {
 		if name == "" {
 			continue
 		}
-		file, err := os.OpenFile(name, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+		file, err := os.OpenFile(name, os.O_TRUNC|os.O_CREATE|os.O_WRONLY, 0o644)
 		if err != nil {
 			return err
 		}
@@ -35,14 +35,14 @@ func (f *reportFiles) open() error {
 	return nil
 }
 
-// write writes the summary to the requested JSON and JUnit files.
-func (f *reportFiles) write(s *summary) error {
+// write writes report to the JSON file and suite to the JUnit file, if they were requested.
+func (f *reportFiles) write(report any, suite *junitSuite) error {
 	if f.json != "" {
 		file, err := os.Create(f.json)
 		if err != nil {
 			return err
 		}
-		err = printJSON(file, s)
+		err = printJSON(file, report)
 		if closed := file.Close(); err == nil {
 			err = closed
 		}
@@ -53,7 +53,7 @@ func (f *reportFiles) write(s *summary) error {
 	if f.junit == "" {
 		return nil
 	}
-	text, err := xml.MarshalIndent(junitOf(s), "", "  ")
+	text, err := xml.MarshalIndent(suite, "", "  ")
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func (f *reportFiles) write(s *summary) error {
 }
 
 // These types define the JUnit report. It has a single suite with one test case for all passing
-// seeds, one for each failed seed, and one for each missed coverage target.
+// seeds, one for each failure, and one for each missed coverage target.
 type (
 	junitSuite struct {
 		XMLName  xml.Name    `xml:"testsuite"`
@@ -85,21 +85,30 @@ type (
 	}
 )
 
-func junitOf(s *summary) *junitSuite {
-	class := "arakoon-sim.fuzz." + s.Profile
-	suite := &junitSuite{Name: "arakoon-sim fuzz", Time: fmt.Sprintf("%.1f", s.Seconds)}
-	suite.Cases = append(suite.Cases, junitCase{Class: class, Name: "seeds", Time: suite.Time,
+// junitOf returns the JUnit report for s, with the given failed test cases.
+func junitOf(s *sweepResults, failed []junitCase) *junitSuite {
+	suite := &junitSuite{Name: "arakoon-sim " + s.Command, Time: fmt.Sprintf("%.1f", s.Seconds)}
+	suite.Cases = append(suite.Cases, junitCase{Name: "seeds", Time: suite.Time,
 		Output: fmt.Sprintf("commit %s: %d seeds, %d events, %s virtual seconds", s.Commit, s.Seeds, s.Stats.Events, s.Virtual)})
-	for _, o := range s.Failures {
-		first, _, _ := strings.Cut(o.Text, "\n")
-		suite.Cases = append(suite.Cases, junitCase{Class: class, Name: o.Run,
-			Failure: &junitFailure{Kind: o.Check, Message: o.Check + ": " + first, Text: o.Text + "\n" + o.Replay}})
-	}
+	suite.Cases = append(suite.Cases, failed...)
 	for _, miss := range s.Misses {
-		suite.Cases = append(suite.Cases, junitCase{Class: class, Name: "target: " + miss,
+		suite.Cases = append(suite.Cases, junitCase{Name: "target: " + miss,
 			Failure: &junitFailure{Kind: "coverage", Message: miss, Text: miss}})
+	}
+	for i := range suite.Cases {
+		suite.Cases[i].Class = "arakoon-sim." + s.Command + "." + s.Profile
 	}
 	suite.Tests = len(suite.Cases)
 	suite.Failures = len(suite.Cases) - 1
 	return suite
+}
+
+// seedCases returns one test case for each failed seed.
+func seedCases(failures []outcome) []junitCase {
+	var cases []junitCase
+	for _, o := range failures {
+		cases = append(cases, junitCase{Name: o.Run,
+			Failure: &junitFailure{Kind: o.Check, Message: o.Check + ": " + firstLine(o.Text), Text: o.Text + "\n" + o.Replay}})
+	}
+	return cases
 }

@@ -30,28 +30,38 @@ func (h *fuzzer) progress() string {
 	return line
 }
 
+// sweepResults holds the fields that the JSON reports of the fuzz and merge commands have in common.
+type sweepResults struct {
+	Command  string            `json:"command,omitempty"` // "fuzz" or "merge"
+	Commit   string            `json:"commit"`
+	Profile  string            `json:"profile"`
+	Options  string            `json:"options,omitempty"`
+	Inject   string            `json:"inject,omitempty"`
+	Seconds  float64           `json:"seconds"`
+	Seeds    uint64            `json:"seeds"`
+	Focused  uint64            `json:"bare_runs"`
+	Twice    uint64            `json:"seeds_run_twice"`
+	Virtual  string            `json:"virtual_seconds"`
+	Stats    cluster.Stats     `json:"stats"`
+	Faults   map[string]uint64 `json:"faults"`
+	Marks    map[string]uint64 `json:"marks"`
+	Misses   []string          `json:"goals_missed"`
+	Failures []outcome         `json:"failures"`
+}
+
 // summary is the result of the fuzz command, in the format that --json writes.
 type summary struct {
-	Commit      string            `json:"commit"`
-	Profile     string            `json:"profile"`
-	Options     string            `json:"options,omitempty"`
-	From        uint64            `json:"from"`
-	Shard       string            `json:"shard,omitempty"`
-	Seconds     float64           `json:"seconds"`
-	Jobs        int               `json:"jobs"`
-	Seeds       uint64            `json:"seeds"`
-	Focused     uint64            `json:"bare_runs"`
-	Twice       uint64            `json:"seeds_run_twice"`
-	Virtual     string            `json:"virtual_seconds"`
-	EventRate   float64           `json:"events_per_core_second"`
-	VirtualRate float64           `json:"virtual_per_core_second"`
-	Median      medians           `json:"median_per_seed"`
-	Stats       cluster.Stats     `json:"stats"`
-	Faults      map[string]uint64 `json:"faults"`
-	Marks       map[string]uint64 `json:"marks"`
-	Misses      []string          `json:"goals_missed"`
-	Interrupted bool              `json:"interrupted"`
-	Failures    []outcome         `json:"failures"`
+	sweepResults
+	Binary      string  `json:"binary,omitempty"` // see binaryHash
+	Extent      string  `json:"extent"`           // see fuzzer.extent
+	From        uint64  `json:"from"`
+	Shard       string  `json:"shard,omitempty"`
+	Jobs        int     `json:"jobs"`
+	EventRate   float64 `json:"events_per_core_second"`
+	VirtualRate float64 `json:"virtual_per_core_second"`
+	Median      medians `json:"median_per_seed"`
+	Interrupted bool    `json:"interrupted"`
+	Error       string  `json:"error,omitempty"` // error that stopped the fuzzer, other than a failed seed
 }
 
 // medians holds the medians of per-run statistics. Short runs with a single kind of fault are
@@ -64,11 +74,16 @@ type medians struct {
 
 func (h *fuzzer) summary(interrupted bool) *summary {
 	wall := time.Since(h.start)
-	s := &summary{Commit: commit(), Profile: h.profile.name, Options: h.options, From: h.from, Shard: h.shard,
-		Seconds: wall.Seconds(), Jobs: h.jobs, Seeds: h.seeds, Focused: h.focused, Twice: h.twice, Virtual: seconds(h.virtual),
+	s := &summary{
+		sweepResults: sweepResults{Commit: commit(), Profile: h.profile.name, Options: h.options, Inject: h.inject,
+			Seconds: wall.Seconds(), Seeds: h.seeds, Focused: h.focused, Twice: h.twice, Virtual: seconds(h.virtual), Stats: h.stats,
+			Faults: map[string]uint64{}, Marks: map[string]uint64{}, Misses: []string{}, Failures: []outcome{}},
+		Binary: h.binary, Extent: h.extent, From: h.from, Shard: h.shard, Jobs: h.jobs,
 		EventRate: h.perCore(float64(h.tally.stats.Events)), VirtualRate: h.perCore(float64(h.virtual) / 1e9),
-		Median: medians{medianOf(h.events), medianOf(h.elections), medianOf(h.powerLosses)}, Stats: h.stats,
-		Faults: map[string]uint64{}, Marks: map[string]uint64{}, Misses: []string{}, Interrupted: interrupted, Failures: []outcome{}}
+		Median: medians{medianOf(h.events), medianOf(h.elections), medianOf(h.powerLosses)}, Interrupted: interrupted}
+	if h.err != nil && !errors.Is(h.err, context.Canceled) {
+		s.Error = h.err.Error()
+	}
 	for _, f := range config.Faults() {
 		s.Faults[f.String()] = h.faults[f]
 	}
@@ -83,6 +98,7 @@ func (h *fuzzer) summary(interrupted bool) *summary {
 		o := outcomeOf(&f.Result, f.name)
 		o.Page = f.page
 		o.Schedule = f.schedule
+		o.ScheduleEvents = f.events
 		s.Failures = append(s.Failures, o)
 	}
 	return s
@@ -92,8 +108,9 @@ func (h *fuzzer) summary(interrupted bool) *summary {
 // exit status. interrupted is the exitError of the signal that stopped the fuzzer, or nil.
 func (h *fuzzer) report(cmd *cobra.Command, interrupted error) error {
 	s := h.summary(interrupted != nil)
+	s.Command = "fuzz"
 	out := cmd.OutOrStdout()
-	if err := h.files.write(s); err != nil {
+	if err := h.files.write(s, junitOf(&s.sweepResults, seedCases(s.Failures))); err != nil {
 		return err
 	}
 	if asJSON(cmd) {
@@ -123,8 +140,8 @@ func (h *fuzzer) print(out io.Writer, s *summary, all bool) {
 	if all {
 		h.printCounters(out, s)
 	}
-	if h.err != nil && !errors.Is(h.err, context.Canceled) {
-		fmt.Fprintf(out, "error: %v\n", h.err)
+	if s.Error != "" {
+		fmt.Fprintf(out, "error: %s\n", s.Error)
 	}
 	if len(h.failed) == 0 {
 		fmt.Fprintf(out, "No failures in %d runs (%v of simulated time) and %d short focused runs.\n",
