@@ -13,9 +13,10 @@ import (
 
 // Options holds the parameters of one run. Together with the seed, they determine the run
 // completely. Probabilities are in parts per million (ppm), and durations are in simulated time.
-// [Fields] maps each field to its name in the text form.
+// [Fields] maps each field to its name in the text form. The comments on the fields are the source of
+// the list of options in docs/internals/simulator.md.
 type Options struct {
-	Nodes  int           // number of nodes, from 1 to MaxNodes, including learners
+	Nodes  int           // number of nodes, including learners
 	Lease  time.Duration // lease period of the nodes
 	Leases int           // duration of the fault injection phase, in lease periods
 	// DiskTimeout is the disk timeout of the nodes in lease periods, or 0 for their own lease period.
@@ -97,8 +98,8 @@ type Options struct {
 	// newest protocol version.
 	OldVersion int
 
-	// ClockError is the maximum error of a clock's rate, in parts per million. Leases are safe up
-	// to 19,600, because their margin is twice the drift bound of 2%.
+	// ClockError is the maximum error of a clock's rate, in parts per million. A lease is safe up
+	// to 19,600, because its margin is twice the drift bound of 2%.
 	ClockError int
 	// Drift allows clocks to exceed the declared drift bound. Overlapping leases are then counted
 	// instead of reported, and reads may be stale.
@@ -135,7 +136,8 @@ type Options struct {
 	Clients int // number of concurrent clients
 	Ops     int // number of operations per client
 	Keys    int // number of distinct keys, accessed with a skew towards the first keys
-	Ranges  bool
+	// Ranges enables the operations on ranges of keys.
+	Ranges bool
 	// LongKeys uses keys with a common prefix of about 512 bytes.
 	LongKeys bool
 	// EdgeSizes pads many values to lengths at or near the size limits of the store's pages and
@@ -189,7 +191,7 @@ type Options struct {
 	Witnesses   core.SeatSet // nodes that vote but serve no data
 	Learners    core.SeatSet // nodes that do not vote until an operator promotes them
 	Preferred   core.SeatSet // nodes that are preferred as master
-	Masters     core.SeatSet // nodes that may be master, or empty to allow all
+	Masters     core.SeatSet // nodes that may be master, or none to allow all
 	Addresses   bool         // whether nodes have addresses, which are stored in the log
 	// Delta is the number of instances after which a membership change takes effect, or 0 for the
 	// default.
@@ -215,7 +217,8 @@ type Options struct {
 	Scrub int
 	// Hold is the time for which a node keeps log entries for a peer that is catching up, in tenths
 	// of a lease period. Zero selects the default.
-	Hold     int
+	Hold int
+	// Compress enables the compression of older log segments.
 	Compress bool
 	// Reserve is the number of bytes that the log sets aside for use when the disk is full.
 	Reserve int
@@ -251,8 +254,8 @@ type Options struct {
 	DiskCorruption int
 	// HeaderCorruption is the probability that a disk corruption targets the header of a log file.
 	HeaderCorruption int
-	// Campaign is "recoverable" if data loss must remain repairable, or "refusal" if it may exceed
-	// that limit.
+	// Campaign limits the loss of data. It is "recoverable" if the loss must remain repairable, or
+	// "refusal" if it may exceed that limit.
 	Campaign string
 	// Sectors determines how a power loss tears sectors. It is [SectorsAny], [SectorsPSOW] or
 	// [SectorsAtomic].
@@ -288,13 +291,14 @@ func FaultFree() Options {
 
 // field describes how one option is formatted, parsed and validated.
 type field struct {
-	Name  string
-	Print func(*Options) string
-	Parse func(*Options, string) error
+	Name   string
+	Values string // the valid values, for the manual
+	Print  func(*Options) string
+	Parse  func(*Options, string) error
 }
 
 func intField(name string, lo, hi int, at func(*Options) *int) field {
-	return field{Name: name,
+	return field{Name: name, Values: fmt.Sprintf("%d to %d", lo, hi),
 		Print: func(o *Options) string { return strconv.Itoa(*at(o)) },
 		Parse: func(o *Options, s string) error {
 			n, err := strconv.Atoi(s)
@@ -307,11 +311,13 @@ func intField(name string, lo, hi int, at func(*Options) *int) field {
 }
 
 func ppmField(name string, at func(*Options) *int) field {
-	return intField(name, 0, choice.Million, at)
+	f := intField(name, 0, choice.Million, at)
+	f.Values = "ppm"
+	return f
 }
 
 func nameField(name string, allowed []string, at func(*Options) *string) field {
-	return field{Name: name,
+	return field{Name: name, Values: "`" + strings.Join(allowed, "`, `") + "`",
 		Print: func(o *Options) string { return *at(o) },
 		Parse: func(o *Options, s string) error {
 			if !slices.Contains(allowed, s) {
@@ -323,7 +329,7 @@ func nameField(name string, allowed []string, at func(*Options) *string) field {
 }
 
 func boolField(name string, at func(*Options) *bool) field {
-	return field{Name: name,
+	return field{Name: name, Values: "`true`, `false`",
 		Print: func(o *Options) string { return strconv.FormatBool(*at(o)) },
 		Parse: func(o *Options, s string) (err error) {
 			if *at(o), err = strconv.ParseBool(s); err != nil {
@@ -335,7 +341,7 @@ func boolField(name string, at func(*Options) *bool) field {
 
 // seatsField returns the field for an option that holds a set of nodes, such as "n0+n3".
 func seatsField(name string, at func(*Options) *core.SeatSet) field {
-	return field{Name: name,
+	return field{Name: name, Values: "set of nodes",
 		Print: func(o *Options) string { return SeatNames(*at(o)) },
 		Parse: func(o *Options, s string) error {
 			var all core.SeatSet
@@ -371,7 +377,7 @@ func SeatNames(set core.SeatSet) string {
 // Fields lists all options in the order in which they are printed.
 var Fields = append([]field{
 	intField("nodes", 1, MaxNodes, func(o *Options) *int { return &o.Nodes }),
-	{Name: "lease",
+	{Name: "lease", Values: "100ms to 1h",
 		Print: func(o *Options) string { return o.Lease.String() },
 		Parse: func(o *Options, s string) error {
 			d, err := time.ParseDuration(s)
@@ -405,7 +411,7 @@ var Fields = append([]field{
 	ppmField("stall", func(o *Options) *int { return &o.Stall }),
 	ppmField("crawl", func(o *Options) *int { return &o.SlowJob }),
 	ppmField("fault", func(o *Options) *int { return &o.Fault }),
-	{Name: "faults",
+	{Name: "faults", Values: "set of [fault classes](#fault-classes)",
 		Print: func(o *Options) string { return o.Faults.String() },
 		Parse: parseFaults},
 	ppmField("job-crash", func(o *Options) *int { return &o.JobCrash }),
@@ -559,7 +565,23 @@ next:
 				continue next
 			}
 		}
-		return Options{}, fmt.Errorf("sim: unknown option %q", name)
+		return Options{}, unknownOption(name)
 	}
 	return base, nil
+}
+
+// unknownOption returns the error for an unknown option name. It suggests the options whose names
+// contain that name.
+func unknownOption(name string) error {
+	var similar []string
+	for _, f := range Fields {
+		if len(name) >= 3 && strings.Contains(f.Name, name) {
+			similar = append(similar, f.Name)
+		}
+	}
+	hint := ""
+	if similar != nil {
+		hint = fmt.Sprintf(" (did you mean %s?)", strings.Join(similar, " or "))
+	}
+	return fmt.Errorf("sim: unknown option %q%s: all options are listed in docs/internals/simulator.md#options", name, hint)
 }

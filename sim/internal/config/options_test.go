@@ -24,8 +24,9 @@ func TestOptionErrors(t *testing.T) {
 		"faults=a+b":    `"a" is not one of crash+power`,
 		"lease=1":       "100ms to 1h",
 		"fifo=perhaps":  "true or false",
-		"speed=1":       `unknown option "speed"`,
-		"nodes=3, x=y":  `unknown option "x"`,
+		"speed=1":       `unknown option "speed": all options are listed in docs/internals/simulator.md#options`,
+		"crash=1":       `unknown option "crash" (did you mean job-crash or open-crash?)`,
+		"nodes=3, x=y":  `unknown option "x": `,
 		"rate=-5":       "from 0",
 		"faults=crash+": `"" is not one of`,
 	} {

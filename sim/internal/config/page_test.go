@@ -1,0 +1,143 @@
+package config
+
+import (
+	"flag"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"os"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var rewrite = flag.Bool("rewrite", false, "rewrite the list of options in docs/internals/simulator.md from the code")
+
+// TestOptionsPageIsCurrent compares the end of docs/internals/simulator.md with the code.
+func TestOptionsPageIsCurrent(t *testing.T) {
+	const name = "../../../docs/internals/simulator.md"
+	const marker = "-run Page -rewrite -->\n"
+	text, err := os.ReadFile(name)
+	require.NoError(t, err)
+	manual, got, found := strings.Cut(string(text), marker)
+	require.True(t, found, "%s lacks the comment that precedes the generated text", name)
+	want := optionsTable(t) + faultClassesTable()
+	if *rewrite {
+		require.NoError(t, os.WriteFile(name, []byte(manual+marker+want), 0o644))
+		return
+	}
+	require.Equal(t, want, got, "run: go test ./sim/internal/config -run Page -rewrite")
+}
+
+func optionsTable(t *testing.T) string {
+	meanings := optionMeanings(t)
+	defaults := FaultFree()
+	var b strings.Builder
+	b.WriteString("\n| Option | Values | Default | Meaning |\n|---|---|---|---|\n")
+	for _, f := range slices.SortedFunc(slices.Values(Fields), func(a, b field) int { return strings.Compare(a.Name, b.Name) }) {
+		require.NotEmpty(t, f.Values, "option %s does not describe its values", f.Name)
+		require.NotEmpty(t, meanings[f.Name], "option %s needs a comment on its field in Options", f.Name)
+		fmt.Fprintf(&b, "| `%s` | %s | `%s` | %s |\n", f.Name, f.Values, f.Print(&defaults), meanings[f.Name])
+	}
+	return b.String()
+}
+
+func faultClassesTable() string {
+	var b strings.Builder
+	b.WriteString("\n### Fault classes\n\nThe option `faults` accepts these names:\n\n| Class | Fault |\n|---|---|\n")
+	for f := range SlotFaults {
+		fmt.Fprintf(&b, "| `%s` | %s |\n", f, sentence(f.Class().Description))
+	}
+	return b.String()
+}
+
+// optionMeanings returns the description of each option, keyed by its name.
+func optionMeanings(t *testing.T) map[string]string {
+	options := optionsByGoName()
+	// names maps the Go identifiers that occur in comments to the names that users know.
+	names := map[string]string{"SectorsAny": SectorsAny, "SectorsPSOW": SectorsPSOW, "SectorsAtomic": SectorsAtomic,
+		"FaultClockJump": FaultClockJump.String()}
+	for goName, option := range options {
+		names[goName] = option
+	}
+	meanings := map[string]string{}
+	for goName, comment := range fieldComments(t) {
+		if option, ok := options[goName]; ok && comment != "" {
+			meanings[option] = describeField(goName, comment, names)
+		}
+	}
+	for _, f := range Faults() {
+		if f.Class().PPM != nil {
+			meanings[f.String()] = sentence("the probability that " + f.Class().Description)
+		}
+	}
+	return meanings
+}
+
+// optionsByGoName maps each field of Options to the name of its option. It finds the option by
+// changing the field and comparing the text forms.
+func optionsByGoName() map[string]string {
+	options := map[string]string{}
+	for _, goField := range reflect.VisibleFields(reflect.TypeFor[Options]()) {
+		var o Options
+		switch v := reflect.ValueOf(&o).Elem().FieldByIndex(goField.Index); {
+		case v.CanInt():
+			v.SetInt(1)
+		case v.CanUint():
+			v.SetUint(1)
+		case v.Kind() == reflect.Bool:
+			v.SetBool(true)
+		case v.Kind() == reflect.String:
+			v.SetString("changed")
+		}
+		if option, _, ok := strings.Cut(o.Diff(Options{}), "="); ok {
+			options[goField.Name] = option
+		}
+	}
+	return options
+}
+
+// fieldComments returns the comment on each field of Options as a single line.
+func fieldComments(t *testing.T) map[string]string {
+	file, err := parser.ParseFile(token.NewFileSet(), "options.go", nil, parser.ParseComments)
+	require.NoError(t, err)
+	comments := map[string]string{}
+	ast.Inspect(file, func(n ast.Node) bool {
+		if spec, ok := n.(*ast.TypeSpec); ok && spec.Name.Name == "Options" {
+			for _, f := range spec.Type.(*ast.StructType).Fields.List {
+				comments[f.Names[0].Name] = strings.Join(strings.Fields(f.Doc.Text()+f.Comment.Text()), " ")
+			}
+		}
+		return true
+	})
+	return comments
+}
+
+var (
+	goIdentifier = regexp.MustCompile(`\[?\b[A-Z]\w+\]?`)
+	goReference  = regexp.MustCompile(` See \[\w+\]\.`)
+)
+
+// describeField turns the comment on a field into text for the manual. It removes the subject of the
+// first sentence and references to Go documentation, and replaces the identifiers in names.
+func describeField(goName, comment string, names map[string]string) string {
+	text := strings.TrimPrefix(comment, goName+" ")
+	text = strings.TrimPrefix(text, "is ")
+	text = goReference.ReplaceAllString(text, "")
+	text = goIdentifier.ReplaceAllStringFunc(text, func(word string) string {
+		if name, ok := names[strings.Trim(word, "[]")]; ok {
+			return "`" + name + "`"
+		}
+		return word
+	})
+	return sentence(text)
+}
+
+func sentence(text string) string {
+	return strings.ToUpper(text[:1]) + strings.TrimSuffix(text[1:], ".") + "."
+}
