@@ -77,6 +77,11 @@ func (f *logChecker) add(op *Op) {
 	if op.Refused || op.Query != nil && op.Unknown {
 		return
 	}
+	// A Nop with an unknown outcome explains no result. It also cannot be told from the Nops that others
+	// have put into the log, so matching it to one of them could place it before its call.
+	if _, isNop := op.Update.(command.Nop); isNop && op.Unknown {
+		return
+	}
 	o := &operation{Op: op}
 	if op.Update != nil {
 		o.encoded = string(command.Encode(op.Update))

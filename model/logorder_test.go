@@ -56,6 +56,8 @@ func TestCheckLogOrder(t *testing.T) {
 		{"the same result twice", chosen([]command.Update{put("k", "1"), command.Delete{Key: "k"}, command.Delete{Key: "k"}}), []Op{
 			at(1, update(2, 0, 9, command.Delete{Key: "k"}, command.Result{})),
 			at(1, update(3, 0, 9, command.Delete{Key: "k"}, command.Result{}))}, "not executed in instance 1 with that result"},
+		{"an unknown Nop is not one from outside the history", chosen([]command.Update{command.Nop{}}, one), []Op{
+			at(2, set(1, 0, 10, "k", "1")), {Client: 2, Call: 20, Update: command.Nop{}, Unknown: true}}, ""},
 		{"not where it says", chosen(one, two), []Op{at(2, set(1, 0, 10, "k", "1"))}, "does not contain the update"},
 		{"behind the end", chosen(one), []Op{at(2, set(1, 0, 10, "k", "1"))}, "only 1 instances are chosen"},
 		{"another result", chosen(del), []Op{at(1, update(1, 0, 9, command.Delete{Key: "k"}, command.Result{}))}, "the model returns not found"},

@@ -93,6 +93,7 @@ func (s *Stats) Add(o Stats) {
 	s.Elections += o.Elections
 	s.Snapshots += o.Snapshots
 	s.Overlaps += o.Overlaps
+	s.Discards += o.Discards
 }
 
 // maxEvents is the number of events after which a run fails the liveness check, because the cluster
