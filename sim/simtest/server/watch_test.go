@@ -42,7 +42,7 @@ func (w *world) startWatches() {
 	for i := range 3 {
 		k := &etcdWatcher{watcher: w.newWatcher(fmt.Sprint("etcd watcher ", i)), next: 1}
 		k.cli = k.etcd(app)
-		w.checks = append(w.checks, func(*history.Log) { k.check(model) })
+		w.checks = append(w.checks, func(log *history.Log) { k.check(model, log) })
 		w.watchers.Go(k.run)
 	}
 }
@@ -156,7 +156,12 @@ type etcdWatcher struct {
 // etcdWatch records one watch, which etcd's client resumes by itself if its connection breaks.
 type etcdWatch struct {
 	revisions.WatchChecker
-	batches []mvcc.Batch
+	batches []etcdBatch
+}
+
+type etcdBatch struct {
+	mvcc.Batch
+	at int64 // time of arrival
 }
 
 // run watches with pauses. Each watch starts where the previous one has ended, a little earlier or
@@ -207,7 +212,7 @@ func (k *etcdWatcher) watch(ctx context.Context) {
 func (k *etcdWatcher) receive(record *etcdWatch, r clientv3.WatchResponse) bool {
 	switch err := r.Err(); {
 	case errors.Is(err, rpctypes.ErrCompacted):
-		record.batches = append(record.batches, mvcc.Batch{Compacted: r.CompactRevision})
+		record.batches = append(record.batches, etcdBatch{Batch: mvcc.Batch{Compacted: r.CompactRevision}})
 		k.next = r.CompactRevision
 		return false
 	case err != nil:
@@ -221,7 +226,7 @@ func (k *etcdWatcher) receive(record *etcdWatch, r clientv3.WatchResponse) bool 
 			k.sawEnd.Store(true)
 		}
 	}
-	record.batches = append(record.batches, b)
+	record.batches = append(record.batches, etcdBatch{b, k.w.host.Now()})
 	k.next = b.Progress + 1
 	return true
 }
@@ -231,13 +236,35 @@ func entryOf(kv *mvccpb.KeyValue) mvcc.Entry {
 		Version: kv.GetVersion(), Lease: kv.GetLease()}
 }
 
-func (k *etcdWatcher) check(model *revisions.Model) {
+func (k *etcdWatcher) check(model *revisions.Model, log *history.Log) {
 	for _, record := range k.watches {
 		start := record.Watcher.Cursor + 1
 		for _, b := range record.batches {
-			if err := record.CheckBatch(model, b); err != nil {
+			if record.Watcher.Previous {
+				b.restorePrevious(model, log)
+			}
+			if err := record.CheckBatch(model, b.Batch); err != nil {
 				k.w.t.Errorf("watch: %s, which started at revision %d, %.600s", k.name, start, err)
 				return
+			}
+		}
+	}
+}
+
+// restorePrevious fills in the previous entries that may be missing, as in etcd, because their revision
+// had been compacted when the batch arrived.
+func (b *etcdBatch) restorePrevious(model *revisions.Model, log *history.Log) {
+	if len(b.Events) == 0 {
+		return
+	}
+	counters, _ := mvcc.ReadCounters(log.View(log.AppliedAt(b.at)).MVCC())
+	for i, e := range b.Events {
+		if e.Previous.Version != 0 || e.Entry.ModRevision > counters.Compacted {
+			continue
+		}
+		for _, want := range model.Events(e.Entry.ModRevision) {
+			if want.Entry.Key == e.Entry.Key {
+				b.Events[i].Previous = want.Previous
 			}
 		}
 	}

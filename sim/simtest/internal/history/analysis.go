@@ -70,7 +70,7 @@ func (a *analysis) answeredByEnd() []*Call {
 func (a *analysis) placeUpdates() {
 	free := map[string][]*Step{} // the maps are only used for lookups
 	for _, s := range a.log.Steps() {
-		if !s.Refused {
+		if s.fromClient() {
 			id := identity(s.Update, s.Etcd)
 			free[id] = append(free[id], s)
 		}
@@ -89,7 +89,7 @@ func (a *analysis) placeUpdates() {
 		}
 	}
 	for _, s := range a.log.Steps() {
-		if !s.Refused && !taken[s] {
+		if s.fromClient() && !taken[s] {
 			a.placeUnanswered(s, senders[identity(s.Update, s.Etcd)])
 		}
 	}
@@ -118,7 +118,7 @@ func (a *analysis) placeAnswered(c *Call, candidates []*Step, taken map[*Step]bo
 }
 
 // placeUnanswered assigns s to the latest call with an unknown outcome that can have caused it. A step
-// that no client has sent comes from the master or from a service of the etcd port.
+// that no call matches comes from a service of the etcd port or from a client that is not recorded.
 func (a *analysis) placeUnanswered(s *Step, senders []*Call) {
 	var latest *Call
 	for _, c := range slices.Backward(senders) {

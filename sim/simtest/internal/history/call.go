@@ -174,7 +174,7 @@ func keysOf(u command.Update, etcd mvcc.Request) (keys Keys) {
 	return keys
 }
 
-// nativeKeys returns a set that includes the footprint, and possibly the excluded bounds of its ranges.
+// nativeKeys returns a set that includes the footprint, and possibly the excluded lower bounds of its ranges.
 func nativeKeys(f command.Footprint) (keys Keys) {
 	if f.All {
 		return Keys{{Span: mvcc.Span{End: mvcc.NoEnd}}}
@@ -185,7 +185,10 @@ func nativeKeys(f command.Footprint) (keys Keys) {
 	for _, r := range f.Ranges {
 		s := mvcc.Span{Key: r.First.Key, End: mvcc.NoEnd}
 		if r.Last.Some {
-			s.End = r.Last.Key + "\x00"
+			s.End = r.Last.Key
+		}
+		if r.Last.Some && r.Last.Inclusive {
+			s.End += "\x00"
 		}
 		keys = append(keys, Span{Span: s})
 	}

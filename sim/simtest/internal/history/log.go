@@ -132,6 +132,13 @@ func (l *Log) newStep(i core.Instance, u command.Update, result any) *Step {
 	return s
 }
 
+// fromClient reports whether s can be the execution of a call. The master's own updates, such as an
+// automatic compaction, carry its ballot.
+func (s *Step) fromClient() bool {
+	envelope, _ := s.Update.(command.MVCCUpdate)
+	return !s.Refused && envelope.Ballot == ""
+}
+
 func unwrap(u command.Update) (user string, bare command.Update) {
 	if as, wrapped := u.(command.UpdateAs); wrapped {
 		return as.User, as.Update

@@ -23,6 +23,7 @@ const (
 	StaleRead      = "STALE READ"
 	UnknownOutcome = "UNKNOWN OUTCOME"
 	RanTwice       = "RAN TWICE"
+	MaybeRanTwice  = "RAN TWICE IF A RETRY"
 	ExpiredLease   = "EXPIRED LEASE"
 )
 
@@ -91,7 +92,7 @@ func (s *clientState) markRepetition(c *Call) {
 		if identity(first.Update, first.Etcd) == identity(c.Update, c.Etcd) {
 			c.addMark(RanTwice, first, "It repeats call %d, and both took effect.", first.Number)
 		} else {
-			c.addMark(RanTwice, first, "If this is a retry of call %d from the same line, the change was made twice.", first.Number)
+			c.addMark(MaybeRanTwice, first, "It follows call %d from the same line and on the same keys, and both took effect.", first.Number)
 		}
 	}
 	if c.Outcome == Unknown {
