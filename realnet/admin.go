@@ -3,7 +3,6 @@ package realnet
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -65,11 +64,11 @@ func (s *Server) DropMaster(done func(error)) {
 // must be called on the event loop goroutine.
 func (s *Server) postpone(now core.Time, again func()) bool {
 	since := s.loop.leadsSince(now)
-	left := since.Add(s.cfg.LeasePeriod).Sub(now)
-	if since == core.Never || left <= 0 {
+	if since == core.Never || now >= since.Add(s.cfg.LeasePeriod) {
 		return false
 	}
-	time.AfterFunc(left, again)
+	s.loop.postponed = append(s.loop.postponed, again)
+	s.loop.postponedUntil = since.Add(s.cfg.LeasePeriod)
 	return true
 }
 

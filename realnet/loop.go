@@ -44,6 +44,9 @@ type loop struct {
 	// leadingSince is the time at which this node became master, or core.Never if it was not the
 	// master at the end of the last iteration.
 	leadingSince core.Time
+	// postponed holds the functions that submit requests again at the time postponedUntil.
+	postponed      []func()
+	postponedUntil core.Time
 
 	published       atomic.Pointer[replica.Status]
 	statusAt        core.Time
@@ -115,8 +118,21 @@ func (l *loop) run() error {
 			l.publish(now)
 			return &reopenError{*out.Reopen}
 		}
-		l.wait(now, l.publishIfDue(now, out.Wake))
+		l.wait(now, l.publishIfDue(now, min(out.Wake, l.resubmitIfDue(now))))
 	}
+}
+
+// resubmitIfDue submits the postponed requests if they are due. It returns the time at which it must be
+// called again, or core.Never.
+func (l *loop) resubmitIfDue(now core.Time) core.Time {
+	if len(l.postponed) > 0 && now < l.postponedUntil {
+		return l.postponedUntil
+	}
+	for _, again := range l.postponed {
+		again()
+	}
+	l.postponed = nil
+	return core.Never
 }
 
 // leadsSince returns the time at which this node became master, or core.Never if it is not the

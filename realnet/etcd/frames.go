@@ -7,6 +7,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
 // This file implements the part of HTTP/2 (RFC 9113) that the port takes over from gRPC: DATA frames
@@ -327,7 +329,7 @@ func (c *conn) endDataLocked() {
 
 // frameWriter is the sending side of a connection.
 type frameWriter struct {
-	writing sync.Mutex // held while writing to the socket, and acquired before conn.mu
+	writing guard.IOMutex // held while writing to the socket, and acquired before conn.mu
 	// heldAck is the acknowledgement of a PING that has not been sent, and ackTimer sends it after
 	// pingAckDelay. Both are guarded by writing.
 	heldAck  []byte

@@ -66,7 +66,7 @@ type jsonReader struct {
 	manyRequests bool  // whether the method takes a stream of requests
 
 	// receiving is held while the body is in use, and guards the following fields.
-	receiving sync.Mutex
+	receiving guard.IOMutex
 	body      io.Reader
 	buffered  *bufio.Reader // reads body through Read
 	transfer  *guard.Claim  // pays for the request that is arriving

@@ -42,8 +42,8 @@ type Peer struct {
 
 	bytesIn, bytesOut, dropped atomic.Uint64 // see Traffic
 
-	writerMu     sync.Mutex   // held by the writer goroutine
-	loggedSource route.Origin // address source of the last link, guarded by writerMu
+	writerMu     guard.IOMutex // held by the writer goroutine
+	loggedSource route.Origin  // address source of the last link, guarded by writerMu
 
 	mu         sync.Mutex
 	routes     *route.Table

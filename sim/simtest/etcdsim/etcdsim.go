@@ -103,12 +103,18 @@ func newMachine(c *simtest.Cluster) (*host.Client, clientv3.Config) {
 		DialOptions: []grpc.DialOption{
 			grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) { return machine.Dial(ctx, "tcp", address) }),
 			grpc.WithConnectParams(grpc.ConnectParams{Backoff: reconnect, MinConnectTimeout: defaultConnectTimeout}),
+			grpc.WithStaticConnWindowSize(windowBytes),
+			grpc.WithStaticStreamWindowSize(windowBytes),
 			grpc.WithDisableServiceConfig(),
 			grpc.WithDefaultServiceConfig(`{"loadBalancingPolicy": "` + balancerName + `"}`),
 			grpc.WithChainUnaryInterceptor(recorder(machine)),
 		},
 	}
 }
+
+// windowBytes is the initial size of gRPC's flow control windows. Keeping it fixed turns off the pings with
+// which gRPC measures the bandwidth. Their times depend on how the Go scheduler groups the server's writes.
+const windowBytes = 64 << 10
 
 // defaultConnectTimeout is gRPC's default, which ConnectParams would otherwise reset to zero.
 const defaultConnectTimeout = 20 * time.Second

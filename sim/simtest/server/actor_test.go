@@ -66,7 +66,13 @@ func (a *actor) native(user string, options ...func(*client.Config)) *client.Cli
 }
 
 func (a *actor) etcd(user string, options ...func(*clientv3.Config)) *clientv3.Client {
-	made := etcdsim.Client(a.w.c, append(options, func(cfg *clientv3.Config) { cfg.TLS = a.anyNodeTLS(user) })...)
+	made := etcdsim.Client(a.w.c, append(options, func(cfg *clientv3.Config) {
+		cfg.TLS = a.anyNodeTLS(user)
+		if a.IntN(2) == 0 {
+			cfg.DialKeepAliveTime = 10*time.Second + a.upTo(time.Second) // gRPC's minimum is 10 s
+			cfg.DialKeepAliveTimeout = leasePeriod + a.upTo(leasePeriod)
+		}
+	})...)
 	a.clients = append(a.clients, made)
 	return made
 }

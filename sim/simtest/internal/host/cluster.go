@@ -88,7 +88,7 @@ type Record struct {
 	Faults    []string
 	Elections int
 	Duration  int64  // virtual time of the run, in nanoseconds
-	Hash      uint64 // hash of the times of all network and disk events
+	Hash      uint64 // hash of the times at which data has arrived and fsyncs have ended
 	Skipped   bool
 
 	// Cause is the message of the first failure that this package has detected, or "".

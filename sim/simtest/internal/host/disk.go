@@ -44,7 +44,12 @@ func (p *process) sync(path string, operation func() error) error {
 		d := 1 + time.Duration(c.loop.Random(key)%uint64(c.tuning.syncTime))
 		// The limit is needed because Heal cannot shorten an fsync that has already started.
 		d += min(max(time.Duration(n.slowUntil-c.Now()), 0), 2*c.opts.Lease)
-		c.loop.After(d, key, func() { close(done) })
+		c.loop.After(d, key, func() {
+			if !p.dead {
+				c.loop.Record(key)
+			}
+			close(done)
+		})
 		return nil
 	})
 	if err != nil {

@@ -210,6 +210,10 @@ func explainBlocked(holding, all Goroutines) string {
 	}
 	others := all.ofProgram().only(func(g goroutine) bool { return strings.Contains(g.state, "(durable)") })
 	switch {
+	case len(holding.ofProgram()) == 0:
+		return fmt.Sprintf("simtest: virtual time cannot advance, because a goroutine of a node or a client is blocked outside the simulation:\n%v"+
+			"Next: if it waits for a context or a channel of yours, create that inside the test function. "+
+			"Otherwise report this as a bug in Arakoon, and include the test and the seed.", holding)
 	case waitsFor("IO wait"):
 		return fmt.Sprintf("simtest: virtual time cannot advance, because the program is blocked on a real socket:\n%v"+
 			"The other goroutines of the program are at:\n%v"+

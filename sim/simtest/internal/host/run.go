@@ -19,7 +19,7 @@ import (
 // using the wall clock. If the bubble gets stuck, Run fails the test and returns, leaving the
 // bubble's goroutines blocked forever.
 func Run(t *testing.T, opts Options, program func(*testing.T, *Cluster)) (*Cluster, *Record) {
-	defer useOneThread()()
+	defer steadyScheduler()()
 	c := &Cluster{opts: opts, record: Record{Log: history.NewLog(opts.Functions)}}
 	c.abortReason = make(chan string)
 	c.never = make(chan struct{})
@@ -49,30 +49,55 @@ func Run(t *testing.T, opts Options, program func(*testing.T, *Cluster)) (*Clust
 	return c, r
 }
 
-// threads counts the runs in progress, which share the settings of the Go runtime.
-var threads struct {
+// runtimeSettings counts the runs in progress, and holds the settings of the Go runtime from before them.
+var runtimeSettings struct {
 	sync.Mutex
-	runs, saved int
+	runs, threads, gcPercent int
+	memoryLimit              int64
 }
 
-// useOneThread sets GOMAXPROCS to 1 until restore is called. The Go scheduler then runs the goroutines
-// that one event has woken in a nearly fixed order. The limits of a node also no longer depend on the
-// number of processors.
-func useOneThread() (restore func()) {
-	threads.Lock()
-	defer threads.Unlock()
-	if threads.runs == 0 {
-		threads.saved = runtime.GOMAXPROCS(1)
+// A run normally ends before it has allocated maxUncollectedBytes. The garbage of earlier runs is
+// collected once it exceeds maxGarbageBytes.
+const (
+	maxUncollectedBytes = 768 << 20
+	maxGarbageBytes     = 64 << 20
+)
+
+// steadyScheduler sets GOMAXPROCS to 1 and postpones garbage collection until restore is called. The Go
+// scheduler then runs the goroutines that one event has woken in a nearly fixed order. The limits of a node
+// also no longer depend on the number of processors.
+func steadyScheduler() (restore func()) {
+	s := &runtimeSettings
+	s.Lock()
+	defer s.Unlock()
+	if s.runs == 0 {
+		s.threads = runtime.GOMAXPROCS(1)
+		s.gcPercent = debug.SetGCPercent(-1)
+		s.memoryLimit = debug.SetMemoryLimit(-1) // a negative argument only queries the limit
+		debug.SetMemoryLimit(min(s.memoryLimit, collectGarbage()+maxUncollectedBytes))
 	}
-	threads.runs++
+	s.runs++
 	return func() {
-		threads.Lock()
-		defer threads.Unlock()
-		threads.runs--
-		if threads.runs == 0 {
-			runtime.GOMAXPROCS(threads.saved)
+		s.Lock()
+		defer s.Unlock()
+		s.runs--
+		if s.runs == 0 {
+			debug.SetMemoryLimit(s.memoryLimit)
+			debug.SetGCPercent(s.gcPercent)
+			runtime.GOMAXPROCS(s.threads)
 		}
 	}
+}
+
+// collectGarbage returns the size of the heap, after a collection if that is large.
+func collectGarbage() int64 {
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	if stats.HeapAlloc > maxGarbageBytes {
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+	}
+	return int64(stats.HeapAlloc)
 }
 
 // The functions in the rest of this file are called without the mutex, except for abandonLater.

@@ -68,7 +68,11 @@ func (l *Loop) After(d time.Duration, key uint64, run func()) {
 // blocked. Only events may call Outside.
 func (l *Loop) Outside(f func()) { l.outside = append(l.outside, f) }
 
-// Hash returns a hash of the times of the events so far. The caller must hold the mutex.
+// Record adds the current time and key to the hash by which two runs are compared. The caller must hold the
+// mutex.
+func (l *Loop) Record(key uint64) { l.hash = choice.Mix(l.hash ^ l.Random(key)) }
+
+// Hash returns the hash of all calls of Record. The caller must hold the mutex.
 func (l *Loop) Hash() uint64 { return l.hash }
 
 // Stop makes Run return. Only events may call Stop.
@@ -106,7 +110,6 @@ func (l *Loop) step() time.Duration {
 		return time.Duration(next - now)
 	}
 	e := heap.Pop(&l.events).(event)
-	l.hash = choice.Mix(l.hash ^ uint64(now))
 	e.run()
 	if l.AfterEvent != nil {
 		l.AfterEvent()

@@ -13,9 +13,13 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/sched"
 )
 
-// splitOneIn is the inverse of the share of segments that arrive in two parts, so that readers see
-// partial messages even without faults.
-const splitOneIn = 16
+// One in splitOneIn segments arrives in two parts, so that readers see partial messages even without
+// faults. The first part is shorter than maxSplitBytes, and so never holds a whole TLS record. Otherwise
+// the run would depend on how the Go scheduler has grouped the writes into records.
+const (
+	splitOneIn    = 16
+	maxSplitBytes = 22
+)
 
 // Conn is one end of a connection. It implements net.Conn.
 type Conn struct {
@@ -69,10 +73,10 @@ const (
 	segmentRST
 )
 
-func (p *Process) newConn(port uint16) *Conn {
-	n := p.Machine.network
-	n.conns++
-	c := &Conn{process: p, loop: p.loop, id: n.conns, port: port}
+// newConn returns one end of a connection. Its ID comes from key and the time, and not from a counter, so
+// that an additional connection in a replay does not change the latencies of all later ones.
+func (p *Process) newConn(port uint16, key uint64) *Conn {
+	c := &Conn{process: p, loop: p.loop, id: p.loop.Random(key) >> 1, port: port}
 	p.conns = append(p.conns, c)
 	return c
 }
@@ -278,6 +282,7 @@ func (c *Conn) deliver(s *segment) {
 func (c *Conn) deliverData(s *segment) {
 	to := c.peer
 	pass, fault := c.choosePart(s)
+	c.loop.Record(c.id)
 	if pass > 0 {
 		to.received = append(to.received, s.bytes[:pass]...)
 		to.process.LastSender = c.Machine()
@@ -307,7 +312,7 @@ func (c *Conn) choosePart(s *segment) (pass int, fault func()) {
 		return pass, fault
 	}
 	if random := c.loop.Random(^c.id); random%splitOneIn == 0 {
-		return Part(size, random), nil
+		return Part(min(size, maxSplitBytes), random), nil
 	}
 	return size, nil
 }

@@ -39,7 +39,6 @@ type Network struct {
 	window   int
 	jitter   time.Duration
 	machines map[netip.Addr]*Machine // only used for lookups
-	conns    uint64                  // number of connection ends so far
 }
 
 // New returns a network without machines. A write blocks once the remote end has window unread bytes.
@@ -235,8 +234,8 @@ func (d *dial) arrive() {
 		return
 	case l != nil:
 		m.dials++
-		d.conn = d.from.newConn(uint16(firstEphemeralPort + m.dials%firstEphemeralPort))
-		accepted := l.process.newConn(d.port)
+		d.conn = d.from.newConn(uint16(firstEphemeralPort+m.dials%firstEphemeralPort), d.key)
+		accepted := l.process.newConn(d.port, ^d.key)
 		d.conn.peer = accepted
 		accepted.peer = d.conn
 		l.backlog = append(l.backlog, accepted)
