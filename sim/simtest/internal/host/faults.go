@@ -245,9 +245,9 @@ const maxDriftPPM = 10_000
 // drift changes the rate of the node's monotonic clock for d.
 func (c *Cluster) drift(d time.Duration, n *node, ppm int64) {
 	c.logFault("%s: clock rate off by %+.1f%% for %v", list([]*node{n}), float64(ppm)/10_000, short(d))
-	setRate := func(ppm int64) { n.clock.Store(&cluster.Clock{Base: n.now(), Since: c.Now(), Ppm: ppm}) }
-	setRate(ppm)
-	c.lasts(d, func() { setRate(0) })
+	clock := n.clock
+	clock.setRate(ppm)
+	c.lasts(d, func() { clock.setRate(0) })
 }
 
 func (c *Cluster) handOver() {

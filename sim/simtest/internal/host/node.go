@@ -38,7 +38,7 @@ type node struct {
 	ip      netip.Addr
 	machine *vnet.Machine
 	disk    *simdisk.Mem
-	clock   atomic.Pointer[cluster.Clock] // readable without the mutex
+	clock   *bootClock
 
 	process   *process // nil while the node is down
 	starts    int
@@ -58,11 +58,23 @@ func newNode(c *Cluster, index int) *node {
 // boot restarts the monotonic clock at a random reading.
 func (n *node) boot() {
 	uptime := time.Minute + time.Duration(n.c.loop.Random(uint64(n.index))%uint64(time.Hour))
-	n.clock.Store(&cluster.Clock{Base: core.Time(uptime), Since: n.c.Now()})
+	n.clock = &bootClock{c: n.c}
+	n.clock.state.Store(&cluster.Clock{Base: core.Time(uptime), Since: n.c.Now()})
 }
 
-// now reads the node's monotonic clock. It does not require the mutex.
-func (n *node) now() core.Time { return n.clock.Load().At(n.c.Now()) }
+// bootClock is the monotonic clock of a machine between two power losses. Its methods do not require the
+// mutex.
+type bootClock struct {
+	c     *Cluster
+	state atomic.Pointer[cluster.Clock]
+}
+
+func (b *bootClock) now() core.Time { return b.state.Load().At(b.c.Now()) }
+
+// setRate sets the error of the clock's rate, in parts per million.
+func (b *bootClock) setRate(ppm int64) {
+	b.state.Store(&cluster.Clock{Base: b.now(), Since: b.c.Now(), Ppm: ppm})
+}
 
 // server returns the running Server, or nil if the node is down or still starting.
 func (n *node) server() *realnet.Server {
@@ -72,7 +84,7 @@ func (n *node) server() *realnet.Server {
 	return n.process.server
 }
 
-func (n *node) leased() bool { return n.server() != nil && n.server().Reads().Leased(n.now) }
+func (n *node) leased() bool { return n.server() != nil && n.server().Reads().Leased(n.clock.now) }
 
 func (n *node) peer() peer.Node {
 	return peer.Node{Name: n.name, IPs: []string{n.ip.String()}, ClientPort: clientPort, MessagingPort: messagingPort}
@@ -104,6 +116,7 @@ func (n *node) baseConfig() realnet.Config {
 type process struct {
 	node   *node
 	net    *vnet.Process
+	clock  *bootClock
 	server *realnet.Server // nil until realnet.Start has returned
 	dead   bool
 
@@ -119,7 +132,7 @@ func (n *node) startIfDue() {
 	if n.process != nil || n.heldDown > 0 || n.c.stopping {
 		return
 	}
-	p := &process{node: n, net: n.machine.Start()}
+	p := &process{node: n, net: n.machine.Start(), clock: n.clock}
 	p.killed, p.kill = context.WithCancel(context.Background())
 	p.terminated, p.terminate = context.WithCancel(p.killed)
 	n.process = p
@@ -242,7 +255,7 @@ func (p *process) now() core.Time {
 		loop.Unlock()
 		<-resumed
 	}
-	return p.node.now()
+	return p.clock.now()
 }
 
 // resume wakes the goroutines that the pause has stopped. They race with the input that has arrived

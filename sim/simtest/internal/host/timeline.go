@@ -119,7 +119,7 @@ func (r *recorder) cuts() string {
 }
 
 func (r *recorder) sampleNode(l *timeline.Lane, n *node, now int64) {
-	state := timeline.LaneState{Up: n.server() != nil, PPM: n.clock.Load().Ppm}
+	state := timeline.LaneState{Up: n.server() != nil, PPM: n.clock.state.Load().Ppm}
 	trouble := ""
 	if n.diskFull > 0 {
 		trouble = "full"
