@@ -145,7 +145,10 @@ func (n *Node) Undecided() *Undecided {
 	result := &Undecided{Instance: u.instance}
 	for _, seat := range n.identity.otherVoters {
 		seenAt := n.learner.peers[seat].voterSeenAt
-		if !u.promised.Has(seat) && (seenAt == 0 || n.now >= seenAt.Add(grace)) {
+		absent := seenAt == 0 || n.now >= seenAt.Add(grace)
+		// A node with an older version does not reveal an entry that it holds without having committed it.
+		outdated := n.learner.peers[seat].protocol.version < repairVersion
+		if !u.promised.Has(seat) && (absent || outdated) {
 			result.MayHold = append(result.MayHold, n.NameOf(seat))
 		}
 	}

@@ -34,7 +34,7 @@ func DescribeUndecided(u *core.Undecided) string {
 	}
 	names := strings.Join(u.MayHold, ", ")
 	return fmt.Sprintf("log damage has destroyed instance %d, which may have been chosen, on the nodes within reach. "+
-		"Next: bring back %s, which may hold it. If that is impossible, stop the nodes and run %s, which shows what would be lost", u.Instance, names, command)
+		"Next: bring back %s, which may hold it, with this release of Arakoon. If that is impossible, stop the nodes and run %s, which shows what would be lost", u.Instance, names, command)
 }
 
 // describeRepair describes the state of a voter that has not yet repaired its log.

@@ -183,13 +183,29 @@ func (n *Node) discardInputs(discard func(*core.Envelope) bool) {
 
 // delivers reports whether the network may deliver a message. Between two histories of one cluster,
 // it does so only if both nodes have committed an instance on which the histories differ.
+//
+// An Accept names only the latest barriers of its history. If they all lie beyond the recipient's log,
+// it proves no conflict, and the recipient would follow a master that its own history does not know.
 func (w *World) delivers(env *core.Envelope) bool {
 	from, to := w.Nodes[env.From], w.Nodes[env.To]
 	if from.Truth == to.Truth || !from.Truth.sameCluster(to.Truth) {
 		return true
 	}
 	shared := from.Truth.sharedWith(to.Truth)
+	if env.Msg.Kind() == core.KindAccept && from.Truth.barriersBetween(to.position(), env.History.Commit) >= env.History.Lineage.Len() {
+		return false
+	}
 	return env.History.Commit > shared && to.position() > shared
+}
+
+// barriersBetween returns the number of barriers that t has chosen after one instance and up to another.
+func (t *Truth) barriersBetween(after, through core.Instance) (count int) {
+	for i := after + 1; i <= min(through, t.Ghost.Prefix); i++ {
+		if t.Ghost.Value(i).Kind() == core.KindBarrier {
+			count++
+		}
+	}
+	return count
 }
 
 // CheckOneHistory checks that the value that the node commits or applies at instance i does not come

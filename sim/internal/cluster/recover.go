@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -315,17 +316,25 @@ func readRebirth(header *oracle.Batch, view *kvstore.View) (r oracle.Rebirth, er
 	return r, err
 }
 
-// recoverFromBest recovers the cluster from the running node that has the most entries.
+// recoverFromBest recovers the cluster from the running node that has the most entries. It prefers a
+// node that no other knows to be removed, because the others would not believe that node's recovery.
 func (w *World) recoverFromBest() {
-	var best *Node
-	for _, n := range w.nodesIn(w.Opts.Eligible(w.Seats())) {
-		if n.Truth == w.Truth && n.isRunning() && n.DiskHealthy() && (best == nil || n.position() > best.position()) {
-			best = n
-		}
+	candidates := slices.DeleteFunc(w.nodesIn(w.Opts.Eligible(w.Seats())), func(n *Node) bool {
+		return n.Truth != w.Truth || !n.isRunning() || !n.DiskHealthy()
+	})
+	if believed := slices.DeleteFunc(slices.Clone(candidates), (*Node).knownAsRemoved); len(believed) > 0 {
+		candidates = believed
 	}
-	if best != nil {
-		w.Recover(best, Recovery{})
+	if len(candidates) > 0 {
+		w.Recover(slices.MaxFunc(candidates, func(a, b *Node) int { return cmp.Compare(a.position(), b.position()) }), Recovery{})
 	}
+}
+
+// knownAsRemoved reports whether a running node holds a membership from which n was removed.
+func (n *Node) knownAsRemoved() bool {
+	return slices.ContainsFunc(n.W.Nodes, func(other *Node) bool {
+		return other.isRunning() && other.Replica.Status(other.ClockFn()).Members.WasRemoved(config.NodeName(n.Seat))
+	})
 }
 
 // noteFencing records that a message informs the node that its cluster has been replaced. A node

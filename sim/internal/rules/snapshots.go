@@ -19,10 +19,11 @@ type Transfer struct {
 
 // CheckOfferAccepted checks that a node starts to install an offered snapshot that is newer than
 // its state. The node may ignore the offer if it is a master or candidate, or is already installing
-// a snapshot. It may also reject the message, or decline the offer, provided that its status
-// counts that decision.
+// a snapshot or a store that it has repaired from its own data. It may also reject the message, or
+// decline the offer, provided that its status counts that decision.
 func CheckOfferAccepted(seat core.Seat, m *core.SnapshotOffer, before, after *replica.Status) *oracle.Violation {
-	needs := before.Role < core.RoleCandidate && !before.Install.Running && m.Instance > before.Applied
+	repairsItself := before.Repair.Store.Damage != "" && !before.Rebuilding
+	needs := before.Role < core.RoleCandidate && !before.Install.Running && !repairsItself && m.Instance > before.Applied
 	if !needs || after.Install.Running || totalRefused(before) != totalRefused(after) || before.Install.Declined != after.Install.Declined {
 		return nil
 	}
