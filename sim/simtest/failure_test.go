@@ -98,7 +98,7 @@ func TestAFailureIsReplayed(t *testing.T) {
 		require.NoError(t, k.Set(t.Context(), "key", []byte(os.Getenv("VALUE"))))
 	}
 	report := failure(t, noRandomFaults, program)
-	assert.Contains(t, report, `client 1: sent Set("key", ""), which was executed but never acknowledged`)
+	assert.Regexp(t, `call 1, client 1, failure_test.go:\d+: Set\("key", ""\)\n.*\n\s+\^ UNKNOWN OUTCOME: The update took effect`, report)
 	assert.Contains(t, report, " -v -run '^TestAFailureIsReplayed$' github.com/openvstorage/arakoon-go/sim/simtest -simtest.seed=1\n")
 
 	for name, value := range map[string]string{"simtest.seed": "1", "simtest.page": "true"} {

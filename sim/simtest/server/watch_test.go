@@ -196,14 +196,18 @@ func (k *etcdWatcher) watch(ctx context.Context) {
 		opts = append(opts, clientv3.WithProgressNotify())
 	}
 	responses := k.cli.Watch(ctx, dataPrefix, opts...)
+	pause := func() time.Duration { return k.upTo(pick(k.actor, 2*time.Millisecond, 2*leasePeriod)) }
+	askForProgress := time.NewTimer(pause())
+	defer askForProgress.Stop()
 	for {
 		select {
 		case r, open := <-responses:
 			if !open || !k.receive(record, r) {
 				return
 			}
-		case <-time.After(k.upTo(pick(k.actor, 2*time.Millisecond, 2*leasePeriod))):
+		case <-askForProgress.C:
 			_ = k.cli.RequestProgress(ctx) // a failure also ends the watch
+			askForProgress.Reset(pause())
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
-	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/vnet"
@@ -207,7 +206,7 @@ func (c *Cluster) slowDisk(d time.Duration, nodes ...*node) {
 
 // fullDiskFreeBytes is the free space that remains on a full disk. It is too small for a node to
 // accept new data, but large enough to process deletions.
-const fullDiskFreeBytes = 1 << 20
+const fullDiskFreeBytes = 128 << 10
 
 func (c *Cluster) fullDisk(d time.Duration, nodes ...*node) {
 	c.logFault("%s: disk full for %v", list(nodes), short(d))
