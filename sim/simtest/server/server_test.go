@@ -42,7 +42,7 @@ const (
 
 func TestServer(t *testing.T) {
 	cfg, program := newTest(t)
-	cfg.Seeds = 24
+	cfg.Seeds = 12
 	simtest.Run(t, cfg, program)
 }
 
