@@ -139,8 +139,8 @@ func (r *run) involvedCalls() []*history.Call {
 }
 
 // involvedKeys returns the keys that the failed invariant has read. Any other failure does not name its
-// keys, so those of the last call are used. The keys of marked calls are included in both cases, because
-// a stale read of one key can cause a wrong write of another.
+// keys, so those of the last call and of all suspicious calls are used. The keys of stale reads are included
+// in both cases, because a stale read of one key can cause a wrong write of another.
 func (r *run) involvedKeys(calls []*history.Call) history.Keys {
 	keys := slices.Clone(r.Involved)
 	for _, c := range slices.Backward(calls) {
@@ -150,7 +150,7 @@ func (r *run) involvedKeys(calls []*history.Call) history.Keys {
 		keys = c.Keys()
 	}
 	for _, c := range calls {
-		if suspicious(c) && !c.Keys().Overlaps(keys) {
+		if suspicious(c) && (len(r.Involved) == 0 || !c.IsUpdate()) && !c.Keys().Overlaps(keys) {
 			keys = append(keys, c.Keys()...)
 		}
 	}

@@ -163,12 +163,24 @@ func (c *Call) Keys() Keys {
 	return keysOf(c.Update, c.Etcd)
 }
 
-func keysOf(u command.Update, etcd mvcc.Request) (keys Keys) {
+func keysOf(u command.Update, etcd mvcc.Request) Keys {
 	if etcd == nil {
 		return nativeKeys(command.Keys(u))
 	}
 	f := mvcc.FootprintOf(etcd)
-	for _, s := range slices.Concat(f.Reads, f.Writes) {
+	return etcdKeys(slices.Concat(f.Reads, f.Writes))
+}
+
+// writtenKeys is like Keys, but leaves out the keys that an etcd update only reads.
+func (c *Call) writtenKeys() Keys {
+	if c.Etcd == nil {
+		return c.Keys()
+	}
+	return etcdKeys(mvcc.FootprintOf(c.Etcd).Writes)
+}
+
+func etcdKeys(spans []mvcc.Span) (keys Keys) {
+	for _, s := range spans {
 		keys = append(keys, Span{Etcd: true, Span: s})
 	}
 	return keys

@@ -82,7 +82,7 @@ func markUnknown(c *Call) {
 // markRepetition marks an update that follows one with an unknown outcome from the same place in the
 // program and on the same keys, if both took effect.
 func (s *clientState) markRepetition(c *Call) {
-	i := slices.IndexFunc(s.unknown, func(u *Call) bool { return slices.Equal(u.Stack, c.Stack) && u.Keys().Overlaps(c.Keys()) })
+	i := slices.IndexFunc(s.unknown, func(u *Call) bool { return slices.Equal(u.Stack, c.Stack) && u.writtenKeys().Overlaps(c.writtenKeys()) })
 	if !c.changedKeys() {
 		return
 	}
