@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"math/rand/v2"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -42,6 +43,8 @@ func selectSeeds(count int) (iter.Seq[uint64], error) {
 		return nil, err
 	case *seedsFlag < 0 || *forFlag < 0 || *minimizeFlag < 0:
 		return nil, errors.New("-simtest.seeds, -simtest.for and -simtest.minimize must not be negative")
+	case !faultList.MatchString(*faultsFlag):
+		return nil, fmt.Errorf("invalid -simtest.faults=%s: must be \"none\" or a list of IDs from a failure report, such as t1,c2.5", *faultsFlag)
 	case *seedFlag != 0:
 		return func(yield func(uint64) bool) { yield(*seedFlag) }, nil
 	case *faultsFlag != "":
@@ -72,6 +75,9 @@ func parseShard(text string) (shard, shards int, err error) {
 
 // noFaults is the value of -simtest.faults that selects no fault.
 const noFaults = "none"
+
+// faultList matches the valid values of -simtest.faults.
+var faultList = regexp.MustCompile(`^(` + noFaults + `|((t\d+|c\d+\.\d+)(,|$))*)$`)
 
 // selectedFaults returns the set of IDs in -simtest.faults, or nil if the flag is not set.
 func selectedFaults() map[string]bool {
