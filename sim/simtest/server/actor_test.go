@@ -48,9 +48,8 @@ func (a *actor) tls(user string) *tls.Config {
 	return cfg
 }
 
-// anyNodeTLS is for clients that know the nodes only by their addresses.
-func (a *actor) anyNodeTLS(user string) *tls.Config {
-	cfg := a.tls(user)
+// acceptingAnyNode changes cfg for a client that knows the nodes only by their addresses.
+func acceptingAnyNode(cfg *tls.Config) *tls.Config {
 	verify := cfg.VerifyConnection
 	cfg.VerifyConnection = func(s tls.ConnectionState) error {
 		s.ServerName = ""
@@ -67,7 +66,7 @@ func (a *actor) native(user string, options ...func(*client.Config)) *client.Cli
 
 func (a *actor) etcd(user string, options ...func(*clientv3.Config)) *clientv3.Client {
 	made := etcdsim.Client(a.w.c, append(options, func(cfg *clientv3.Config) {
-		cfg.TLS = a.anyNodeTLS(user)
+		cfg.TLS = acceptingAnyNode(a.tls(user))
 		if a.IntN(2) == 0 {
 			cfg.DialKeepAliveTime = 10*time.Second + a.upTo(time.Second) // gRPC's minimum is 10 s
 			cfg.DialKeepAliveTimeout = leasePeriod + a.upTo(leasePeriod)

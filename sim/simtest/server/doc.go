@@ -24,7 +24,7 @@
 //	keys_test.go      reads and updates in both key spaces
 //	watch_test.go     watches in both key spaces
 //	lease_test.go     leases, locks and elections
-//	roles_test.go     users whose roles change
+//	roles_test.go     users whose roles change, logins, and an intruder
 //	operator_test.go  admin requests, backups and the JSON gateway
 //	mutants_test.go   the injected bugs that the checks must find
 package server

@@ -48,7 +48,7 @@ func (a *actor) nativeCall(ctx context.Context, c *client.Client) (err error) {
 	key := a.key()
 	switch a.IntN(14) {
 	case 0, 1:
-		return c.Set(ctx, key, []byte(a.value()))
+		return pick(a, c.Set, c.Set, c.Confirm)(ctx, key, []byte(a.value()))
 	case 2:
 		return c.Delete(ctx, key)
 	case 3:
@@ -56,7 +56,7 @@ func (a *actor) nativeCall(ctx context.Context, c *client.Client) (err error) {
 	case 4:
 		_, err = c.DeletePrefix(ctx, pick(a, key, key, dataPrefix))
 	case 5:
-		return c.Apply(ctx, client.NewSequence().AssertExists(key).Set(a.key(), []byte(a.value())).Set(a.key(), []byte(a.value())))
+		return c.Apply(ctx, a.sequence())
 	case 6:
 		var old []client.Option
 		if old, err = c.MultiGetOption(ctx, []string{key}); err == nil {
@@ -68,6 +68,16 @@ func (a *actor) nativeCall(ctx context.Context, c *client.Client) (err error) {
 	return err
 }
 
+// sequence returns a transaction with a condition and two changes.
+func (a *actor) sequence() *client.Sequence {
+	key := a.key()
+	start := client.NewSequence
+	condition := pick(a, start().AssertExists(key), start().Assert(key, client.None), start().AssertRange(key, key), start())
+	value := client.Some([]byte(a.value()))
+	change := pick(a, start().Replace(key, value), start().TestAndSet(key, client.None, value), start().Delete(key), start().DeletePrefix(key))
+	return condition.Then(change).Set(a.key(), []byte(a.value()))
+}
+
 func (a *actor) nativeRead(ctx context.Context, c *client.Client) (err error) {
 	var opts []client.ReadOption
 	if a.IntN(4) == 0 {
@@ -75,7 +85,7 @@ func (a *actor) nativeRead(ctx context.Context, c *client.Client) (err error) {
 	}
 	first := client.Including(dataPrefix)
 	last := client.Including(fmt.Sprint(dataPrefix, dataKeys))
-	switch a.IntN(8) {
+	switch a.IntN(10) {
 	case 0:
 		_, err = c.Exists(ctx, a.key(), opts...)
 	case 1:
@@ -86,6 +96,10 @@ func (a *actor) nativeRead(ctx context.Context, c *client.Client) (err error) {
 		_, err = c.RevRangeEntries(ctx, last, first, -1, opts...)
 	case 4:
 		_, err = c.PrefixKeys(ctx, dataPrefix, -1, opts...)
+	case 5:
+		return c.Assert(ctx, a.key(), client.None, opts...)
+	case 6:
+		_, err = c.Range(ctx, first, last, -1, opts...)
 	default:
 		_, err = c.Get(ctx, a.key(), opts...)
 	}

@@ -41,7 +41,7 @@ func (w *world) startOperator() {
 	o.mustRecover = false
 
 	g := &gatewayUser{actor: w.newActor("gateway user"), nodes: o.nodes}
-	transport := &http.Transport{DialContext: w.host.AddClient().Dial, TLSClientConfig: g.anyNodeTLS(app)}
+	transport := &http.Transport{DialContext: w.host.AddClient().Dial, TLSClientConfig: acceptingAnyNode(g.tls(app))}
 	g.http = &http.Client{Transport: transport}
 	g.clients = append(g.clients, closerFunc(transport.CloseIdleConnections))
 	g.repeat(leasePeriod, func() { _ = g.try(pick(g.actor, g.putAndGet, g.putAndGet, g.watch, g.probe)) })

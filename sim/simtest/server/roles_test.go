@@ -2,10 +2,17 @@ package server
 
 import (
 	"context"
+	"crypto/tls"
+	"io"
+	"time"
 
+	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
+	"github.com/openvstorage/arakoon-go/sim/simtest/etcdsim"
 )
 
 // startRoles starts an admin who grants and revokes the role of the guest, and guests who read. Package
@@ -35,6 +42,69 @@ func (w *world) startRoles() {
 	etcd := &etcdWorker{actor: w.newActor("etcd guest")}
 	etcd.cli = etcd.etcd(guest)
 	etcd.repeat(leasePeriod/4, func() { _ = etcd.call(etcd.guestStep) })
+}
+
+const password = "correct horse"
+
+// startLogin starts a client without a certificate that logs in with a password. The admin sets the same
+// password once more, which ends the login, so the client must log in again.
+func (w *world) startLogin() {
+	k := &etcdWorker{actor: w.newActor("password user")}
+	root := k.native(admin)
+	anonymous, err := client.LoadTLS(w.ca.CAPath(), "", "")
+	require.NoError(w.t, err)
+	w.c.Setup(func() {
+		require.NoError(w.t, root.SetPassword(w.t.Context(), app, password))
+		k.cli = etcdsim.Client(w.c, func(cfg *clientv3.Config) {
+			cfg.TLS = acceptingAnyNode(anonymous)
+			cfg.Username = app
+			cfg.Password = password
+		})
+	})
+	k.clients = append(k.clients, k.cli)
+	changeAt := time.Now().Add(k.upTo(faultTime))
+	k.repeat(leasePeriod, func() {
+		if time.Now().After(changeAt) && w.faulty.Load() {
+			changeAt = changeAt.Add(faultTime)
+			_ = k.try(func(ctx context.Context) error { return root.SetPassword(ctx, app, password) })
+		}
+		_ = k.call(k.step)
+	})
+}
+
+// startIntruder starts an actor that connects to all ports and sends what their protocols do not allow.
+func (w *world) startIntruder() {
+	a := w.newActor("intruder")
+	machine := w.host.AddClient()
+	nodes := w.host.Peers()
+	identities := []*tls.Config{nil, a.tls(guest), a.tls(guest)}
+	a.repeat(2*leasePeriod, func() {
+		_ = a.try(func(ctx context.Context) error {
+			n := pick(a, nodes...)
+			address := n.Addresses(pick(a, n.ClientPort, n.MessagingPort, n.EtcdPort))[0]
+			conn, err := certs.Dialer{TLS: pick(a, identities...), Connect: machine.Dial}.Dial(ctx, n.Name, address)
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			_ = conn.SetDeadline(time.Now().Add(a.upTo(leasePeriod)))
+			if _, err = conn.Write(a.nonsense(machine.NativeConfig().Cluster)); err == nil {
+				_, err = io.Copy(io.Discard, conn)
+			}
+			return err
+		})
+	})
+	a.mustRecover = false
+}
+
+// nonsense returns the start of some protocol, followed by random bytes.
+func (a *actor) nonsense(cluster string) []byte {
+	text := pick(a, nil, []byte("GET / HTTP/1.1\r\n"), []byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), wire.AppendPrologue(nil, cluster),
+		wire.AppendPrologue(nil, "another cluster"), wire.AppendPrologueWithToken(nil, cluster, "wrong token"), wire.AppendIdentify(nil, ""))
+	for range a.IntN(40) {
+		text = append(text, byte(a.Uint32()))
+	}
+	return text
 }
 
 func (a *actor) requireFailure(what string, err error) error {

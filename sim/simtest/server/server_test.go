@@ -115,10 +115,12 @@ func (w *world) run() {
 	defer w.workers.Wait()
 	defer stopWorkers()
 	w.faulty.Store(true)
+	w.startLogin()
 	w.startKeyWorkload()
 	w.startWatches()
 	w.startLeases()
 	w.startRoles()
+	w.startIntruder()
 	w.startOperator()
 	time.Sleep(faultTime)
 
