@@ -27,8 +27,8 @@ const failsVariable = "ARAKOON_SIMTEST_FAILS"
 //		t.Errorf("the program failed for an unexpected reason:\n%s", report)
 //	}
 //
-// A goroutine leak or a violation of the other rules for virtual time does not count as detecting
-// the bug, and fails the test.
+// A goroutine leak, a violation of the other rules for virtual time, or a misuse of this package does
+// not count as detecting the bug, and fails the test.
 //
 // Package testing cannot undo a failure, so the seeds run in a child process that executes the
 // calling test again from its beginning. For that reason, each test or subtest may call Fails only
@@ -41,14 +41,14 @@ func Fails(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) (re
 	t.Cleanup(func() { failsCalled.Delete(t) })
 	report = failure(t, cfg, program)
 	if brokenRule.MatchString(report) {
-		t.Fatal("simtest: the program failed because it violates a rule for virtual time, not because a bug was detected")
+		t.Fatal("simtest: the program failed because it violates a rule for virtual time or misuses this package, not because a bug was detected")
 	}
 	return report
 }
 
 var (
 	failsCalled sync.Map // set of running tests that have called Fails
-	brokenRule  = regexp.MustCompile(`simtest: (goroutine leak|virtual time cannot advance)`)
+	brokenRule  = regexp.MustCompile(`simtest: (goroutine leak|virtual time cannot advance|a check)|panic: (simtest|etcdsim):`)
 )
 
 // failure runs the program in a child process and returns the report of the seed that failed,

@@ -31,11 +31,11 @@ const maxRandomSeed = 1e12
 
 // selectSeeds returns the seeds that the flags select. The argument count is Config.Seeds.
 func selectSeeds(count int) (iter.Seq[uint64], error) {
-	first, err := strconv.ParseUint(*fromFlag, 10, 64)
+	first, err := strconv.ParseUint(*fromFlag, 10, 63) // the last bit leaves room for the later seeds
 	if *fromFlag == "random" {
 		first = 1 + rand.Uint64N(maxRandomSeed)
 	} else if err != nil || first == 0 {
-		return nil, fmt.Errorf("invalid -simtest.from=%s: must be a positive number or \"random\"", *fromFlag)
+		return nil, fmt.Errorf("invalid -simtest.from=%s: must be a positive number below 2^63 or \"random\"", *fromFlag)
 	}
 	shard, shards, err := parseShard(*shardFlag)
 	switch {

@@ -41,7 +41,7 @@ func difference(first, second []string) string {
 		if first[i] != second[i] {
 			return fmt.Sprintf("The runs are equal for %d events and calls, and then differ:\n  earlier run: %s\n  this run:    %s\n"+
 				"Either the program has changed, its goroutines share a client, it depends on map iteration order or other randomness, "+
-				"or the Go scheduler has ordered two goroutines differently.\n", i, strings.TrimSpace(first[i]), strings.TrimSpace(second[i]))
+				"or the Go scheduler has ordered two goroutines differently. If the test did not fail, repeat it with -count=10.\n", i, strings.TrimSpace(first[i]), strings.TrimSpace(second[i]))
 		}
 	}
 	return ""
@@ -92,4 +92,14 @@ func (s *suite) compareWithFailure(t *testing.T, r *run) {
 		return
 	}
 	fmt.Fprintln(t.Output(), "This replay is identical to the run that failed.")
+}
+
+// warnOfMissingFaults prints the faults in -simtest.faults that did not occur, because a replay without
+// them says little about a fix.
+func (r *run) warnOfMissingFaults(t *testing.T) {
+	missing := slices.DeleteFunc(strings.Split(*faultsFlag, ","), func(id string) bool { return id == "" || id == noFaults || slices.Contains(r.Faults, id) })
+	if len(missing) > 0 {
+		fmt.Fprintf(t.Output(), "Warning: the faults %s did not occur, because the program has ended earlier or makes other calls. "+
+			"Next: run the test with all of its seeds to confirm a fix.\n", strings.Join(missing, ","))
+	}
 }

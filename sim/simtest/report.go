@@ -140,7 +140,8 @@ func (r *run) involvedCalls() []*history.Call {
 
 // involvedKeys returns the keys that the failed invariant has read. Any other failure does not name its
 // keys, so those of the last call and of all suspicious calls are used. The keys of stale reads are included
-// in both cases, because a stale read of one key can cause a wrong write of another.
+// in both cases, because a stale read of one key can cause a wrong write of another. So are the other keys
+// of a suspicious update of an involved key.
 func (r *run) involvedKeys(calls []*history.Call) history.Keys {
 	keys := slices.Clone(r.Involved)
 	for _, c := range slices.Backward(calls) {
@@ -150,7 +151,7 @@ func (r *run) involvedKeys(calls []*history.Call) history.Keys {
 		keys = c.Keys()
 	}
 	for _, c := range calls {
-		if suspicious(c) && (len(r.Involved) == 0 || !c.IsUpdate()) && !c.Keys().Overlaps(keys) {
+		if suspicious(c) && (len(r.Involved) == 0 || !c.IsUpdate() || c.Keys().Overlaps(r.Involved)) {
 			keys = append(keys, c.Keys()...)
 		}
 	}
@@ -210,5 +211,9 @@ var unsafeInFileName = regexp.MustCompile(`[^\w.-]+`)
 
 // fileName returns a file name, without an extension, that identifies this test and seed.
 func (s *suite) fileName(seed uint64) string {
-	return fmt.Sprintf("%s-%d", unsafeInFileName.ReplaceAllString(s.name, "_"), seed)
+	name := unsafeInFileName.ReplaceAllString(s.name, "_")
+	if s.call > 1 {
+		name += fmt.Sprint("_", s.call)
+	}
+	return fmt.Sprintf("%s-%d", name, seed)
 }

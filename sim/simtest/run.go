@@ -101,7 +101,7 @@ func Run(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) {
 	case !passed:
 		t.FailNow()
 	case s.seeds == 0:
-		t.Fatal("simtest: this shard has no seed. Next: use -simtest.seeds or -simtest.for to run at least as many seeds as there are shards.")
+		t.Fatal("simtest: no seed has run. Next: select one seed with -simtest.seed instead of -run. With -simtest.shard, run at least as many seeds as there are shards.")
 	case s.skipped == s.seeds:
 		t.SkipNow()
 	}
@@ -169,6 +169,7 @@ func (s *suite) runSeed(t *testing.T, seed uint64) {
 	}
 	if isReplay() {
 		s.compareWithFailure(t, r)
+		r.warnOfMissingFaults(t)
 	}
 	if t.Failed() {
 		s.reportFailure(t, r)

@@ -2,11 +2,13 @@ package etcdsim
 
 import (
 	"slices"
-	"sync/atomic"
+	"sync"
 
 	"google.golang.org/grpc/balancer"
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/resolver"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
 const balancerName = "etcdsim_round_robin"
@@ -18,7 +20,7 @@ type builder struct{}
 func (builder) Name() string { return balancerName }
 
 func (builder) Build(cc balancer.ClientConn, _ balancer.BuildOptions) balancer.Balancer {
-	return &roundRobin{cc: cc}
+	return &roundRobin{cc: cc, picks: pickCounts{byMethod: map[string]int{}}}
 }
 
 // roundRobin is like gRPC's policy round_robin, which etcd's client uses, but keeps the endpoints in their
@@ -26,7 +28,21 @@ func (builder) Build(cc balancer.ClientConn, _ balancer.BuildOptions) balancer.B
 type roundRobin struct {
 	cc        balancer.ClientConn
 	endpoints []*endpoint
-	picks     atomic.Uint64
+	picks     pickCounts
+}
+
+// pickCounts counts the calls of each method. With one count for all methods, the Go scheduler would decide
+// where two calls go that start together, such as the keep-alive stream of a session and its first update.
+type pickCounts struct {
+	mu       sync.Mutex
+	byMethod map[string]int
+}
+
+func (c *pickCounts) next(method string) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.byMethod[method]++
+	return c.byMethod[method]
 }
 
 type endpoint struct {
@@ -115,14 +131,17 @@ func (*roundRobin) Close()                                                     {
 
 type picker struct {
 	ready []balancer.SubConn
-	picks *atomic.Uint64
+	picks *pickCounts
 	err   error // returned if ready is empty
 }
 
 // Pick implements balancer.Picker.
-func (p *picker) Pick(balancer.PickInfo) (balancer.PickResult, error) {
+func (p *picker) Pick(call balancer.PickInfo) (balancer.PickResult, error) {
 	if len(p.ready) == 0 {
 		return balancer.PickResult{}, p.err
 	}
-	return balancer.PickResult{SubConn: p.ready[p.picks.Add(1)%uint64(len(p.ready))]}, nil
+	// The offset keeps a read and the update that follows it from always going to the same node.
+	offset := int(choice.StreamKey(0, call.FullMethodName) >> 33)
+	turn := p.picks.next(call.FullMethodName)
+	return balancer.PickResult{SubConn: p.ready[(offset+turn)%len(p.ready)]}, nil
 }

@@ -3,6 +3,7 @@ package etcdsim
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -145,4 +146,24 @@ func TestReportPointsAtAStaleRead(t *testing.T) {
 	})
 	assert.Regexp(t, `etcdsim_test.go:\d+: serializable Get\("stock"\)\n\s+= "1".*\n\s+\^ STALE READ: Node n\d was 1 update behind. The current result was "0"`, report)
 	assert.NotContains(t, report, "UNKNOWN OUTCOME")
+}
+
+// A check that reads the wrong key space would pass forever.
+func TestCheckOfNativeKeysIsAMistake(t *testing.T) {
+	const variable = "ETCDSIM_TEST_CHILD"
+	if os.Getenv(variable) != "" {
+		simtest.Fails(t, noRandomFaults, func(_ *testing.T, c *simtest.Cluster) {
+			Client(c)
+			c.Invariant(func(s simtest.State) error {
+				s.Get("key")
+				return nil
+			})
+		})
+		return
+	}
+	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+	child.Env = append(os.Environ(), variable+"=1")
+	output, err := child.CombinedOutput()
+	require.Error(t, err)
+	assert.Regexp(t, `(?s)Next: read from State.Etcd.*misuses this package`, string(output))
 }

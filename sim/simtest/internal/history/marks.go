@@ -71,7 +71,7 @@ func markUnknown(c *Call) {
 	switch {
 	case c.Outcome != Unknown:
 	case c.Step == nil:
-		c.addMark(UnknownOutcome, nil, "The update was not executed.")
+		c.addMark(UnknownOutcome, nil, "The client could not know that the update was not executed.")
 	case !c.Step.Changed:
 		c.addMark(UnknownOutcome, nil, "The update was executed at %s and changed no keys.", Stamp(c.Step.At))
 	default:

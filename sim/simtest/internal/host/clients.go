@@ -115,6 +115,7 @@ func (k *Client) Begin(call *history.Call) (end func(complete func())) {
 // longer than its default, so that it never expires at the same instant as a timeout in the program.
 // Otherwise the Go scheduler would decide which one takes effect.
 func (k *Client) NativeConfig() client.Config {
+	k.c.usesNativeKeys.Store(true)
 	cfg := client.Config{Cluster: clusterID, Rand: rand.NewPCG(k.c.opts.Seed, uint64(k.Number)), Dial: k.Dial, Trace: k.traceNative,
 		DialTimeout: client.DefaultDialTimeout + 101, StallTimeout: client.DefaultStallTimeout + 1009, ProbeDelay: client.DefaultProbeDelay + 2012,
 		AnswerTimeout: client.DefaultAnswerTimeout + 10007, MembersPeriod: time.Minute + 100003}
@@ -139,7 +140,7 @@ func (c *Cluster) machineOf(client io.Closer) *Client {
 	defer c.loop.Unlock()
 	i := slices.IndexFunc(c.clients, func(k *Client) bool { return k.client == client && client != nil })
 	if i < 0 {
-		panic("simtest: the client was not created by Cluster.Client or etcdsim.Client in this seed")
+		panic("simtest: the client was not created by Cluster.Client or etcdsim.Client in this seed. Next: use one of those, with options for your settings.")
 	}
 	return c.clients[i]
 }

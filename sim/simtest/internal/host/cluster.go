@@ -61,6 +61,8 @@ type Cluster struct {
 	opts Options
 	t    *testing.T // the test inside the bubble
 	supervision
+	// usesNativeKeys is set once there is a native client, and checksNativeKeys once a check reads its keys.
+	usesNativeKeys, checksNativeKeys atomic.Bool
 
 	// The mutex of loop guards the fields below.
 	loop       *sched.Loop

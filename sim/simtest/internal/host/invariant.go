@@ -3,6 +3,7 @@ package host
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -116,6 +117,9 @@ func (c *Cluster) runChecks(checks []func(State) error, view *kvstore.View) <-ch
 			if err := check(State{view, &read}); err != nil {
 				c.fail(c.t, fmt.Sprintf("invariant violated at %s: %v", history.Stamp(c.Now()), err))
 				return
+			}
+			if slices.ContainsFunc(read, func(s history.Span) bool { return !s.Etcd }) {
+				c.checksNativeKeys.Store(true)
 			}
 		}
 		held = true

@@ -136,6 +136,9 @@ func (c *Cluster) finish() {
 	if !c.t.Failed() {
 		c.Check()
 	}
+	if c.checksNativeKeys.Load() && !c.usesNativeKeys.Load() && len(c.clients) > 0 {
+		c.fail(c.t, "simtest: a check has read the native key space, which is empty because the program has only etcd clients.\nNext: read from State.Etcd().")
+	}
 	c.act(func() {
 		c.stopping = true
 		c.record.Duration = c.Now()
