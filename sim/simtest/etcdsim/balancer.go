@@ -76,6 +76,7 @@ func (b *roundRobin) UpdateClientConnState(state balancer.ClientConnState) error
 func (b *roundRobin) connect(address resolver.Address) (err error) {
 	e := &endpoint{address: address.Addr}
 	listener := func(state balancer.SubConnState) { b.onState(e, state) }
+	//lint:ignore SA1019 The notice is about several addresses, and gRPC has no other way to create a connection.
 	if e.conn, err = b.cc.NewSubConn([]resolver.Address{address}, balancer.NewSubConnOptions{StateListener: listener}); err != nil {
 		return err
 	}

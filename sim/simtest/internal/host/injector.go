@@ -70,7 +70,9 @@ func (c *Cluster) startInjector() {
 	s := &c.injector
 	r := c.drawFor("kinds")
 	// The OR of two random words enables each fault kind with probability 3/4.
-	s.kinds = Faults(r.Next()|r.Next()) & AllFaults &^ c.opts.Without
+	some := r.Next()
+	more := r.Next()
+	s.kinds = Faults(some|more) & AllFaults &^ c.opts.Without
 	s.meanInterval = c.opts.Lease * choice.Pick[time.Duration](r.Stream, 2, 4, 8)
 	s.percent = choice.Pick(r.Stream, 5, 15, 40)
 	c.scheduleFault(1)
