@@ -58,10 +58,12 @@ func NewNativeCall(c client.Call) *Call {
 	switch c.Update.(type) {
 	case command.FeatureUpdate, command.UserChange, command.RecordLoad:
 		return nil
+	default:
 	}
 	switch c.Query.(type) {
 	case command.MVCCQuery, command.ListUsers, command.ListFeatures, command.ListLeaseOwners:
 		return nil
+	default:
 	}
 	call := &Call{Query: c.Query, Local: c.Local}
 	if c.Update != nil {
