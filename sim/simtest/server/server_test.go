@@ -104,8 +104,11 @@ type world struct {
 }
 
 func (w *world) run() {
-	w.c.Setup(w.addUsers)
-	idle := w.serverGoroutines()
+	var idle map[string]int
+	w.c.Setup(func() {
+		w.addUsers()
+		idle = w.serverGoroutines()
+	})
 
 	var stopWorkers, stopWatchers context.CancelFunc
 	w.working, stopWorkers = context.WithCancel(w.t.Context())
