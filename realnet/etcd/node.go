@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -26,7 +27,10 @@ func (s *Server) callReplica(ctx context.Context, call func(r *replica.Replica, 
 	if err != nil {
 		return replica.Response{}, mailboxError(err)
 	}
-	timer := s.callTimers.Get().(*time.Timer)
+	timer, reused := s.callTimers.Get().(*time.Timer)
+	if !reused {
+		timer = time.NewTimer(math.MaxInt64)
+	}
 	defer s.callTimers.Put(timer)
 	timer.Reset(s.callTimeout())
 	defer timer.Stop()

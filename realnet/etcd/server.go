@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"context"
-	"math"
 	"net"
 	"net/http"
 	"sync"
@@ -89,7 +88,6 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 		warnings: guard.NewWarnings(cfg.Log.With("port", "etcd")), forwarders: map[string]*forwarder{}}
 	s.snapshotIdleTime.Store(int64(snapshotIdleTime))
 	s.ctx, s.end = context.WithCancel(context.Background())
-	s.callTimers.New = func() any { return time.NewTimer(math.MaxInt64) }
 	s.passwords = newPasswordCache()
 	s.sessions.changed = make(chan struct{}, 1)
 	s.sessions.byConn = map[*conn][]*session{}

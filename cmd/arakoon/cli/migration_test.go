@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -162,8 +163,12 @@ func TestMigrationAndMaintenanceUnderLoad(t *testing.T) {
 	d.goesOn(110)
 
 	before := d.logFiles(1)
-	remote("--collapse-remote", 1, "1")
-	require.NotContains(t, d.logFiles(1), before[0], "the collapse removes the oldest log file")
+	// The other follower may have caught up from this one. A collapse keeps the entries that a peer has
+	// fetched in the last few seconds.
+	nettest.Eventually(t, "a collapse removes the oldest log file", func() bool {
+		remote("--collapse-remote", 1, "1")
+		return !slices.Contains(d.logFiles(1), before[0])
+	})
 	acknowledged := d.written.Load()
 	d.goesOn(1)
 	remote("--backup-db", 2, "../backup.db")
