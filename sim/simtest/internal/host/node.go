@@ -260,9 +260,16 @@ func (p *process) now() core.Time {
 
 // resume wakes the goroutines that the pause has stopped. They race with the input that has arrived
 // meanwhile.
+//
+// The goroutines of a dead process continue at once. Its shutdown may wait for them while it holds a mutex
+// of gRPC, and no event can run while another goroutine is blocked on that mutex.
 func (p *process) resume() {
 	loop := p.node.c.loop
 	for i, resumed := range p.waiting {
+		if p.dead {
+			close(resumed)
+			continue
+		}
 		delay := time.Duration(loop.Random(uint64(i)) % uint64(time.Millisecond))
 		loop.After(delay, uint64(i), func() { close(resumed) })
 	}
