@@ -5,6 +5,7 @@ import (
 	crand "crypto/rand"
 	"encoding/binary"
 	"net"
+	"runtime"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
@@ -26,6 +27,9 @@ type Environment struct {
 	// Rand fills b with random bytes, which become the IDs of disks and clusters and the seeds of
 	// timeouts. Outsiders must be unable to guess these IDs. The node does not call Rand concurrently.
 	Rand func(b []byte)
+	// Yield lets the other runnable goroutines run first, like runtime.Gosched. The event loop calls it to
+	// collect the calls of a burst.
+	Yield func()
 	// Observer, if not nil, is informed of the node's progress.
 	Observer Observer
 }
@@ -43,7 +47,7 @@ type Observer interface {
 	Received(from string, m core.Message)
 }
 
-// setDefaults selects the clock and the randomness of the operating system. A nil Dial is left to the
+// setDefaults selects the clock, the randomness and the scheduler of the system. A nil Dial is left to the
 // dialers, because each of them has its own default.
 func (e *Environment) setDefaults() {
 	if e.Clock == nil {
@@ -51,6 +55,9 @@ func (e *Environment) setDefaults() {
 	}
 	if e.Rand == nil {
 		e.Rand = random
+	}
+	if e.Yield == nil {
+		e.Yield = runtime.Gosched
 	}
 }
 

@@ -34,6 +34,7 @@ type loop struct {
 	respond      func([]replica.Response)
 	flushed      func() // notifies watchers after each Flush
 	now          func() core.Time
+	yield        func() // see Environment.Yield
 	log          *slog.Logger
 
 	timer   *time.Timer
@@ -78,7 +79,7 @@ const sampleInterval = 100 * time.Millisecond
 // always available.
 func newLoop(r *replica.Replica, mail *mailbox, w *workers, now func() core.Time, log *slog.Logger) *loop {
 	l := &loop{setVersion: func(byte, core.Instance) {}, setDirectory: func(peer.Directory) {}, directory: peer.Directory{Seats: r.Peers()},
-		setMembers: func(core.Membership) {}, flushed: func() {}, r: r, mail: mail, workers: w, now: now, log: log, timerAt: core.Never, leadingSince: core.Never}
+		setMembers: func(core.Membership) {}, flushed: func() {}, yield: runtime.Gosched, r: r, mail: mail, workers: w, now: now, log: log, timerAt: core.Never, leadingSince: core.Never}
 	l.timer = time.NewTimer(time.Hour)
 	l.timer.Stop()
 	l.sample.Store(&storeSample{})
@@ -305,7 +306,7 @@ func (l *loop) wait(now, wake core.Time) {
 		// The first etcd call of a burst wakes the loop, which Go would run before the handlers of the
 		// other calls. Yielding lets those calls share one message to the master.
 		if l.mail.hasOnlyTasks() {
-			runtime.Gosched()
+			l.yield()
 		}
 	case <-l.timer.C:
 		l.timerAt = core.Never

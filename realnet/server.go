@@ -212,6 +212,7 @@ func (s *Server) start(ls *listeners) {
 	}
 	s.loop = newLoop(s.replica, s.mail, s.workers, s.cfg.Environment.Clock, s.cfg.events.Tee(s.cfg.logOf(LogPaxos)))
 	s.loop.store = s.store
+	s.loop.yield = s.cfg.Environment.Yield
 	s.loop.setMembers = s.protection.setMembers
 	s.loop.respond = deliverResponses
 	s.startPeers(ls.peer)

@@ -117,6 +117,8 @@ func (a *actor) repeat(mean time.Duration, step func()) {
 			}
 			for range 1 + a.IntN(2) {
 				step()
+				// Actors that share a client may get their responses together, and would then race.
+				time.Sleep(a.upTo(time.Microsecond))
 			}
 		}
 	})

@@ -146,7 +146,7 @@ func (n *node) startIfDue() {
 		o := newObserver(p)
 		cfg.Functions = recording(cfg.Functions, o.effects)
 		cfg.Disk = processDisk{p, n.disk}
-		cfg.Environment = realnet.Environment{Clock: p.now, Dial: p.net.Dial, Rand: random.Fill, Observer: o}
+		cfg.Environment = realnet.Environment{Clock: p.now, Dial: p.net.Dial, Rand: random.Fill, Yield: p.yield, Observer: o}
 		p.exit(p.run(cfg))
 	})
 }
@@ -256,6 +256,20 @@ func (p *process) now() core.Time {
 		<-resumed
 	}
 	return p.clock.now()
+}
+
+// yield waits until all other goroutines are blocked. It must be called without the mutex. After
+// runtime.Gosched, the number of goroutines that run first would differ between two runs of a seed.
+func (p *process) yield() {
+	resumed := make(chan struct{})
+	loop := p.node.c.loop
+	loop.Lock()
+	loop.After(0, uint64(p.node.index), func() { close(resumed) })
+	loop.Unlock()
+	select {
+	case <-resumed:
+	case <-p.killed.Done():
+	}
 }
 
 // resume wakes the goroutines that the pause has stopped. They race with the input that has arrived
