@@ -18,7 +18,7 @@ export JOBS ?= 2
 # to clones in other directories. Omitting the information for debuggers saves a tenth of the time.
 export GOFLAGS := $(shell go env GOFLAGS) -trimpath -gcflags=github.com/openvstorage/arakoon-go/...=-dwarf=false -ldflags=-w
 
-.PHONY: help build dev check test lint cover fuzz sim explore mutants tla e2e bench release ci nightly
+.PHONY: help build dev check test lint cover fuzz sim explore mutants tla prove e2e bench release ci nightly
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^##@ / { print "\n" substr($$0, 5) } /^[a-z][a-z0-9]*:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' Makefile
@@ -63,6 +63,9 @@ mutants: ## Verify that the checks detect every injected bug (ARGS="--seek 1000"
 tla: ## Check the TLA+ models, which requires Java and Maven (ARGS="--tier all", "--traces 100", "--oracle")
 	@go build -buildvcs=false -o bin/tlacheck ./cmd/internal/tlacheck
 	@bin/tlacheck $(ARGS)
+
+prove: ## Prove the protocol's theorems with Z3, which requires Python with pip (ARGS="--only Commit/ -v", "--cvc5")
+	@go run ./cmd/internal/prove $(ARGS)
 
 ##@ Real processes
 

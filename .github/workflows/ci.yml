@@ -36,11 +36,12 @@ jobs:
           path: sim-out
           if-no-files-found: ignore
 
-  # Checks all short TLA+ models. The ci job checks them only if a change modifies them.
+  # Checks the short and nightly TLA+ models, and compares the prover's translation with TLC. The ci
+  # job checks only the short models, and only if a change modifies them.
   specs:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-latest
-    timeout-minutes: 18
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
@@ -51,6 +52,8 @@ jobs:
           distribution: temurin
           java-version: "17"
       - run: make tla
+      - run: make tla ARGS="--tier nightly"
+      - run: go test -count=1 -tags solvers ./cmd/internal/prove
 
   # The etcd suite and the benchmarks are a separate module that is too large to compile for
   # every change.

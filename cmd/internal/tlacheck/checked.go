@@ -7,12 +7,18 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/openvstorage/arakoon-go/cmd/internal/tlc"
 )
 
 // checkedSum is the name of the file that stores a hash of the specifications as of the last
 // successful check of the quick ("short" tier) models. As long as the hash matches, another check
 // would give the same result.
 const checkedSum = "checked.sum"
+
+// proofPrefix starts the names of the proved module and of its ties. The fingerprint omits them,
+// because no model of the short tier reads them.
+const proofPrefix = "TLogProof"
 
 // fingerprintInputs returns a hash of everything that determines the results of the models: the
 // specifications, the model configurations, models.txt and the TLC jar. The files are hashed byte
@@ -30,9 +36,10 @@ func fingerprintInputs(dir string) (string, error) {
 		}
 		files = append(files, found...)
 	}
+	files = slices.DeleteFunc(files, func(name string) bool { return strings.HasPrefix(filepath.Base(name), proofPrefix) })
 	slices.Sort(files)
 	h := sha256.New()
-	fmt.Fprintln(h, jarSHA256)
+	fmt.Fprintln(h, tlc.JarSHA256)
 	for _, name := range files {
 		text, err := os.ReadFile(name)
 		if err != nil {

@@ -9,6 +9,7 @@
 //
 //	go run ./cmd/internal/tlacheck                            check the short tier, two models at a time
 //	go run ./cmd/internal/tlacheck --changed                  the same, but only if tla/ has changed
+//	go run ./cmd/internal/tlacheck --tier nightly             check the models that the proof covers, and the ties to it
 //	go run ./cmd/internal/tlacheck --tier all                 check all models
 //	go run ./cmd/internal/tlacheck --only MCtiny --output json
 //	go run ./cmd/internal/tlacheck --only MCtiny --measure    print the line for models.txt
@@ -30,6 +31,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/cmd/internal/tlc"
 )
 
 // manyModels is the number of models above which it is worth building a class data archive to speed
@@ -55,7 +58,7 @@ type settings struct {
 func main() {
 	var s settings
 	flag.StringVar(&s.dir, "dir", "tla", "`directory` that contains the specifications")
-	flag.StringVar(&s.tier, "tier", tierShort, "tier of models to check: short, long or all")
+	flag.StringVar(&s.tier, "tier", tierShort, "tier of models to check: short, nightly, long or all")
 	flag.StringVar(&s.only, "only", "", "check only these comma-separated `models`")
 	flag.StringVar(&s.output, "output", "text", "output format: text or json")
 	flag.IntVar(&s.jobs, "jobs", 2, "number of models to check in parallel")
@@ -118,7 +121,7 @@ func run(ctx context.Context, s settings) (bool, error) {
 	}
 	c.checkAll(ctx, models, s.jobs, p.add)
 	p.sum(time.Since(start))
-	if p.failed == 0 && ctx.Err() == nil && s.only == "" && s.tier != tierLong {
+	if p.failed == 0 && ctx.Err() == nil && s.only == "" && (s.tier == tierShort || s.tier == "all") {
 		return false, writeFingerprint(s.dir)
 	}
 	return p.failed > 0, nil
@@ -145,11 +148,11 @@ func names(list string) []string {
 }
 
 func newChecker(ctx context.Context, s settings) (*checker, error) {
-	java, err := findJava()
+	java, err := tlc.FindJava()
 	if err != nil {
 		return nil, err
 	}
-	jar, err := findJar(ctx)
+	jar, err := tlc.FindJar(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -28,11 +28,13 @@ const (
 	expectSampled expectation = "sampled"
 )
 
-// Models in the short tier are checked on every change to the specifications. Models in the long
-// tier are checked only on request.
+// Models in the short tier are checked on every change to the specifications. The nightly tier
+// holds the quick models whose properties the proof covers, and the ties to the proved module. Models
+// in the long tier are checked only on request.
 const (
-	tierShort = "short"
-	tierLong  = "long"
+	tierShort   = "short"
+	tierNightly = "nightly"
+	tierLong    = "long"
 )
 
 // model describes a bounded model and its expected result. It corresponds to one line of
@@ -83,7 +85,7 @@ func parseModel(fields []string) (model, error) {
 	}
 	m := model{Name: fields[0], Module: fields[1], Tier: fields[2], Expect: expectation(fields[3]),
 		Property: fields[4], Fault: fields[8]}
-	if m.Tier != tierShort && m.Tier != tierLong {
+	if m.Tier != tierShort && m.Tier != tierNightly && m.Tier != tierLong {
 		return model{}, fmt.Errorf("%s: unknown tier %q", m.Name, m.Tier)
 	}
 	fails := m.Expect == expectRefuted || m.Expect == expectReached
@@ -111,7 +113,7 @@ func parseModel(fields []string) (model, error) {
 
 // line formats m as a line of models.txt.
 func (m model) line() string {
-	return fmt.Sprintf("%-26s %-13s %-5s %-8s %-20s %9d %5d %5d %s",
+	return fmt.Sprintf("%-26s %-15s %-7s %-8s %-20s %9d %5d %5d %s",
 		m.Name, m.Module, m.Tier, m.Expect, m.Property, m.States, m.Depth, m.Seconds, m.Fault)
 }
 
@@ -156,7 +158,7 @@ func matchFiles(dir string, all []model, files []string) error {
 func (m model) config(dir string) string { return filepath.Join(dir, "models", m.Name+".cfg") }
 
 // choose returns the models named in only or, if only is empty, the models of the given tier ("all"
-// selects both tiers). The slowest models come first, so that the parallel workers finish at about
+// selects every tier). The slowest models come first, so that the parallel workers finish at about
 // the same time.
 func choose(all []model, tier string, only []string) ([]model, error) {
 	var chosen []model

@@ -17,6 +17,7 @@ type outcome struct {
 	Depth    int    // depth of the state graph, or number of states in the counterexample
 	Trace    []string
 	Error    string // TLC's error message if it could not check the model
+	Refused  string // the action of the proved module that a tie found disabled, if any
 }
 
 // ending classifies the way in which a run of TLC ended.
@@ -53,6 +54,7 @@ var (
 	actionName     = regexp.MustCompile(`Action property (\w+) is violated`)
 	distinctStates = regexp.MustCompile(`(\d+) distinct states found`)
 	graphDepth     = regexp.MustCompile(`state graph search is (\d+)`)
+	refusedAction  = regexp.MustCompile(`^"Refused: (.*)"`)
 	actionOfState  = regexp.MustCompile(`^(\d+): <(\w+)`)
 )
 
@@ -70,6 +72,9 @@ func parseOutput(r io.Reader) (outcome, error) {
 			severity, _ = strconv.Atoi(m[2])
 			body = body[:0]
 			continue
+		}
+		if action := submatch(refusedAction, line); action != "" {
+			o.Refused = strings.ReplaceAll(action, `\"`, `"`)
 		}
 		if strings.HasPrefix(line, "@!@!@ENDMSG") {
 			o.message(number, severity, strings.Join(body, "\n"))

@@ -63,6 +63,9 @@ func text(r result) string {
 	}
 	line := fmt.Sprintf("%s %-26s %-34s states=%d depth=%d seconds=%.1f cpu=%.1f", verdict, r.Name, what,
 		r.Outcome.States, r.Outcome.Depth, r.Took.Seconds(), r.CPU.Seconds())
+	if r.Outcome.Refused != "" {
+		line += " refused=" + r.Outcome.Refused
+	}
 	if r.Failure == "" {
 		return line
 	}

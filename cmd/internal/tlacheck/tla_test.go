@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/internal/tlc"
 )
 
 // recorded is what TLC printed once, cut to no more than was needed.
@@ -130,40 +132,16 @@ func TestReport_LastLineCounts(t *testing.T) {
 	require.True(t, strings.HasSuffix(out.String(), "models=2 passed=1 failed=1 seconds=3\n"))
 }
 
-func TestJar_OtherBytesAreRefused(t *testing.T) {
-	jar := filepath.Join(t.TempDir(), "x.jar")
-	require.NoError(t, os.WriteFile(jar, []byte("not it"), 0o600))
-	require.ErrorContains(t, checkJar(jar), "sha256")
-}
-
-func TestMissing_SaysTheNextStep(t *testing.T) {
-	t.Setenv("PATH", t.TempDir())
-	t.Setenv("HOME", t.TempDir())
-	t.Setenv("TLA2TOOLS_JAR", "")
-	_, err := findJava()
-	require.ErrorContains(t, err, "apt-get install")
-	_, err = findJar(context.Background())
-	require.ErrorContains(t, err, "install Maven")
-	t.Setenv("TLA2TOOLS_JAR", "/nowhere.jar")
-	_, err = findJar(context.Background())
-	require.ErrorContains(t, err, "TLA2TOOLS_JAR")
-}
-
 // One small model with TLC itself, where Java and the jar are at hand.
 func TestTLC_ASmallModelAndItsFault(t *testing.T) {
-	java, err := findJava()
+	java, err := tlc.FindJava()
 	if err != nil {
 		t.Logf("left out: %v", err)
 		return
 	}
-	jar := os.Getenv("TLA2TOOLS_JAR")
-	if jar == "" {
-		repository, err := localRepository()
-		require.NoError(t, err)
-		jar = filepath.Join(repository, filepath.FromSlash(jarInRepo))
-	}
-	if checkJar(jar) != nil {
-		t.Logf("left out: no %s yet, make tla fetches it", artifact)
+	jar, err := tlc.InstalledJar()
+	if err != nil {
+		t.Logf("left out until make tla has downloaded TLC: %v", err)
 		return
 	}
 	dir := filepath.Join("..", "..", "..", "tla")
@@ -192,4 +170,32 @@ func TestChecked_AnyChangeCounts(t *testing.T) {
 		require.False(t, same, name)
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
 	}
+}
+
+// The short tier does not read the proved module, so a change to that module needs no new check.
+func TestChecked_TheProofDoesNotCount(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("..", "..", "..", "tla"))))
+	require.NoError(t, writeFingerprint(dir))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "TLogProof.tla"), nil, 0o600))
+	same, err := isChecked(dir)
+	require.NoError(t, err)
+	require.True(t, same)
+
+	all, err := loadModels(dir)
+	require.NoError(t, err)
+	short, err := choose(all, tierShort, nil)
+	require.NoError(t, err)
+	for _, m := range short {
+		spec, err := os.ReadFile(filepath.Join(dir, m.Module+".tla"))
+		require.NoError(t, err)
+		require.NotContains(t, string(spec), proofPrefix, "%s is in the short tier", m.Name)
+	}
+}
+
+func TestOutput_NamesTheRefusedAction(t *testing.T) {
+	o, err := parseOutput(strings.NewReader(`"Refused: <<\"Drop\", 1>>"  FALSE` + "\n"))
+	require.NoError(t, err)
+	require.Equal(t, `<<"Drop", 1>>`, o.Refused)
+	require.Contains(t, text(result{Failure: "violated", Outcome: o}), o.Refused)
 }

@@ -1,0 +1,2558 @@
+// Code generated from TLogProof.tla by "go run ./cmd/internal/prove --generate". DO NOT EDIT.
+
+package proved
+
+// These are the sorts of the module.
+type (
+	Ballot  = int64
+	Inst    = int64
+	Value   = int64
+	Time    = int64
+	Process = int64
+	Request = int64
+	Node    = int64
+)
+
+// Focus restricts the leading universally quantified variables of a property to the given values.
+// A nil slice does not restrict its sort, and inner quantifiers are never restricted.
+type Focus struct {
+	Ballot  []Ballot
+	Inst    []Inst
+	Process []Process
+	Request []Request
+	Node    []Node
+}
+
+// Constants supplies the constants of the module. Each method must accept any arguments, including
+// 0 and values that no step has used. This package does not modify the returned slices.
+type Constants interface {
+	// The only node that may start the ballot.
+	Owner(Ballot) Node
+	// The lease period of the ballot's master.
+	Period(Ballot) Time
+	// The number of instances beyond its commit index in which a master may propose.
+	Delta() Inst
+	// If the value changes the voters when it is chosen at the instance, the first instance that the
+	// new voters decide. Otherwise 0.
+	Boundary(Inst, Value) Inst
+	// The quorums of the voters that a value names. Value 0 names the initial voters.
+	Quorums(Value) []NodeSet
+}
+
+// State holds the variables of the module. It must be copied with Clone or CopyTo, and it is not
+// safe for concurrent modification.
+type State struct {
+	// Constants may be replaced, for example in a clone.
+	Constants Constants
+	// Ignored is a guard that Check skips, or nil.
+	Ignored *Rule
+
+	// The highest ballot that the node has promised. A candidate or master uses this ballot.
+	Promised Map[Ballot] // [Node -> Ballot]
+	// The ballot of each log entry. For a lost entry, an upper bound on its ballot.
+	Accepted Map[Map[Ballot]] // [Node -> [Inst -> Ballot]]
+	// The value of each log entry, or 0 if it is lost. Up to the commit index, the values that make up
+	// the node's state machine.
+	Value Map[Map[Value]] // [Node -> [Inst -> Value]]
+	// The commit index.
+	Commit Map[Inst] // [Node -> Inst]
+	// The node's epoch. An epoch consists of the instances that one set of voters decides, and is
+	// identified by the first of them. The initial epoch is 0.
+	Epoch Map[Inst] // [Node -> Inst]
+	// Whether the node is collecting promises.
+	Candidate Map[bool] // [Node -> BOOLEAN]
+	// Whether the node has been elected and has not left its ballot.
+	Master Map[bool] // [Node -> BOOLEAN]
+	// The instance that a master must commit before it serves reads.
+	Barrier Map[Inst] // [Node -> Inst]
+	// The lowest promise that a restart can recover.
+	DiskPromise Map[Ballot] // [Node -> Ballot]
+	// The earliest epoch that a restart can recover.
+	DiskEpoch Map[Inst] // [Node -> Inst]
+	// The shortest lease period that a restart can recover.
+	DiskPeriod Map[Time] // [Node -> Time]
+	// The lowest ballot that a restart can recover for each log entry.
+	DiskBallot Map[Map[Ballot]] // [Node -> [Inst -> Ballot]]
+	// The last instance of the node's durable checkpoint.
+	Snapshot Map[Inst] // [Node -> Inst]
+	// Whether the node has made a promise for the ballot. It is sent once it is on disk.
+	PromiseMade Map[Map[bool]] // [Node -> [Ballot -> BOOLEAN]]
+	// The commit index in the promise.
+	ReportedCommit Map[Map[Inst]] // [Node -> [Ballot -> Inst]]
+	// The ballots of the entries in the promise.
+	ReportedBallot Map[Map[Map[Ballot]]] // [Node -> [Ballot -> [Inst -> Ballot]]]
+	// The values of the entries in the promise.
+	ReportedValue Map[Map[Map[Value]]] // [Node -> [Ballot -> [Inst -> Value]]]
+	// The epoch in which the ballot was started.
+	BallotEpoch Map[Inst] // [Ballot -> Inst]
+	// Whether the ballot has had a master.
+	Elected Map[bool] // [Ballot -> BOOLEAN]
+	// Whether the node's promise was counted in the election.
+	Electors Map[Map[bool]] // [Ballot -> [Node -> BOOLEAN]]
+	// The value that the master has proposed for the instance.
+	Proposal Map[Map[Value]] // [Ballot -> [Inst -> Value]]
+	// Whether the node has written the proposal since its last restart.
+	UnsyncedVote Map[Map[Map[bool]]] // [Node -> [Ballot -> [Inst -> BOOLEAN]]]
+	// Whether the node has synced the proposal, and so may have sent its vote.
+	Vote Map[Map[Map[bool]]] // [Node -> [Ballot -> [Inst -> BOOLEAN]]]
+	// The highest commit index that the master has reached.
+	Announced Map[Inst] // [Ballot -> Inst]
+	// The node's monotonic clock.
+	Clock Map[Time] // [Node -> Time]
+	// The ballot to which the node has last granted a lease.
+	Grant Map[Ballot] // [Node -> Ballot]
+	// The end of that grant, on the node's clock.
+	GrantEnd Map[Time] // [Node -> Time]
+	// The end of the master's lease, on its clock.
+	LeaseEnd Map[Time] // [Node -> Time]
+	// The master's latest lease request. A request is identified by the time on the master's clock at
+	// which the requested lease ends.
+	Requested Map[Time] // [Ballot -> Time]
+	// The latest request that the node has granted since its last restart.
+	UnsentGrant Map[Map[Time]] // [Node -> [Ballot -> Time]]
+	// The latest request for which the node has sent its grant.
+	SentGrant Map[Map[Time]] // [Node -> [Ballot -> Time]]
+	// Whether the master has announced that it has left the ballot.
+	Released Map[bool] // [Ballot -> BOOLEAN]
+	// The highest instance that any master has committed. Every acknowledged update is at or below it.
+	Decided Inst
+	// The value of the first commit of each instance.
+	Chosen Map[Value] // [Inst -> Value]
+	// The lowest ballot in which a master has committed the instance.
+	Lowest Map[Ballot] // [Inst -> Ballot]
+	// The latest epoch that the chosen values define.
+	LastEpoch Inst
+	// The first instance of the next epoch, or 0 if there is none.
+	EpochEnd Map[Inst] // [Inst -> Inst]
+	// The value that names the voters of the epoch.
+	Voters Map[Value] // [Inst -> Value]
+	// The highest ballot that was elected in the epoch before the epoch was over. Only the invariants
+	// use this variable.
+	Fence Map[Ballot] // [Inst -> Ballot]
+	// The number of the latest read index request of a server process.
+	Asked Map[Request] // [Process -> Request]
+	// Whether a master has responded to the request with that commit index.
+	ReadIndex Map[Map[Map[bool]]] // [Process -> [Request -> [Inst -> BOOLEAN]]]
+	// The value of decided when the last read arrived that waits for the request.
+	ReadFloor Map[Map[Inst]] // [Process -> [Request -> Inst]]
+	// Whether a read has missed an instance that was committed before it arrived.
+	StaleRead bool
+
+	nodes            NodeSet
+	mentionedBallot  Map[bool]
+	mentionedInst    Map[bool]
+	mentionedProcess Map[bool]
+	mentionedRequest Map[bool]
+}
+
+func (s *State) share() {
+	s.Promised.share()
+	s.Accepted.share()
+	s.Value.share()
+	s.Commit.share()
+	s.Epoch.share()
+	s.Candidate.share()
+	s.Master.share()
+	s.Barrier.share()
+	s.DiskPromise.share()
+	s.DiskEpoch.share()
+	s.DiskPeriod.share()
+	s.DiskBallot.share()
+	s.Snapshot.share()
+	s.PromiseMade.share()
+	s.ReportedCommit.share()
+	s.ReportedBallot.share()
+	s.ReportedValue.share()
+	s.BallotEpoch.share()
+	s.Elected.share()
+	s.Electors.share()
+	s.Proposal.share()
+	s.UnsyncedVote.share()
+	s.Vote.share()
+	s.Announced.share()
+	s.Clock.share()
+	s.Grant.share()
+	s.GrantEnd.share()
+	s.LeaseEnd.share()
+	s.Requested.share()
+	s.UnsentGrant.share()
+	s.SentGrant.share()
+	s.Released.share()
+	s.Chosen.share()
+	s.Lowest.share()
+	s.EpochEnd.share()
+	s.Voters.share()
+	s.Fence.share()
+	s.Asked.share()
+	s.ReadIndex.share()
+	s.ReadFloor.share()
+	s.mentionedBallot.share()
+	s.mentionedInst.share()
+	s.mentionedProcess.share()
+	s.mentionedRequest.share()
+}
+
+// MentionBallot adds a value to those that quantifiers over Ballot visit.
+func (s *State) MentionBallot(value Ballot) { s.mentionedBallot.Set(value, true) }
+
+// MentionInst adds a value to those that quantifiers over Inst visit.
+func (s *State) MentionInst(value Inst) { s.mentionedInst.Set(value, true) }
+
+// MentionProcess adds a value to those that quantifiers over Process visit.
+func (s *State) MentionProcess(value Process) { s.mentionedProcess.Set(value, true) }
+
+// MentionRequest adds a value to those that quantifiers over Request visit.
+func (s *State) MentionRequest(value Request) { s.mentionedRequest.Set(value, true) }
+
+// Rules lists the guards of all actions. It must not be modified.
+var Rules = []*Rule{
+	0:  {Action: "StartElection", Names: []string{"ballots-not-unique"}, Text: "The ballot belongs to the node."},
+	1:  {Action: "StartElection", Names: []string{"ballot-reused"}, Text: "The ballot is higher than the node's promise."},
+	2:  {Action: "StartElection", Names: []string{"grants-ignored-own"}, Text: "The node has no unexpired grant to another node."},
+	3:  {Action: "Promise", Names: []string{"prepare-before-sync", "promise-not-persisted"}, Text: "The ballot's owner has synced its own promise."},
+	4:  {Action: "Promise", Names: []string{"promise-lowered"}, Text: "The ballot is at least as high as the node's promise."},
+	5:  {Action: "Promise", Names: []string{"grants-ignored"}, Text: "The node has no unexpired grant to another node, and is not in quarantine after a restart."},
+	6:  {Action: "Promise", Names: []string{"promise-replaced"}, Text: "The master keeps the promises that elected it, so a later repetition has no effect."},
+	7:  {Action: "BecomeMaster", Names: []string{"elected-twice"}, Text: "The node is a candidate."},
+	8:  {Action: "BecomeMaster", Names: []string{"election-one-short"}, Text: "The nodes are a quorum of the candidate's epoch."},
+	9:  {Action: "BecomeMaster", Names: []string{"stale-promise"}, Text: "Each of them has made a promise for the candidate's ballot."},
+	10: {Action: "BecomeMaster", Names: []string{"promise-before-sync", "promise-not-persisted"}, Text: "Each of these promises is on disk."},
+	11: {Action: "BecomeMaster", Names: []string{"stale-leads"}, Text: "No promise reports a higher commit index than the candidate's."},
+	12: {Action: "BecomeMaster", Names: []string{"barrier-too-low"}, Text: "The promises show that no earlier ballot can choose an instance after the barrier."},
+	13: {Action: "Follow", Names: []string{"follows-candidate"}, Text: "The ballot has had a master."},
+	14: {Action: "Follow", Names: []string{"follows-old-epoch"}, Text: "The ballot does not belong to an earlier epoch than the node."},
+	15: {Action: "Follow", Names: []string{"promise-lowered"}, Text: "The ballot is higher than the node's promise."},
+	16: {Action: "Propose", Names: []string{"follower-proposes"}, Text: "The node is master."},
+	17: {Action: "Propose", Names: []string{"proposes-committed"}, Text: "The instance is above the master's commit index."},
+	18: {Action: "Propose", Names: []string{"proposes-twice"}, Text: "The master has not proposed for the instance before."},
+	19: {Action: "Propose", Names: []string{"no-window"}, Text: "The instance is at most Delta above the commit index, so the master knows its voters."},
+	20: {Action: "Propose", Names: []string{"boundary-ignored"}, Text: "The instance belongs to the master's epoch."},
+	21: {Action: "Propose", Names: []string{"value-not-reported"}, Text: "The value is not empty. Unless it is new, a promise has reported it intact."},
+	22: {Action: "Propose", Names: []string{"gap-filled-blindly"}, Text: "If no promise has reported the value, they show that no earlier ballot can choose one."},
+	23: {Action: "Propose", Names: []string{"not-highest-ballot", "any-report"}, Text: "The promises show that no ballot above that of the reported value can choose one."},
+	24: {Action: "Accept", Names: []string{"parked-survives"}, Text: "The master of the ballot has proposed this value for the instance."},
+	25: {Action: "Accept", Names: []string{"accept-ignores-promise"}, Text: "The ballot is the one that the node has promised."},
+	26: {Action: "Accept", Names: []string{"accepts-committed"}, Text: "The instance is above the node's commit index."},
+	27: {Action: "Accept", Names: []string{"entry-lowered"}, Text: "The node has no entry of a higher ballot for the instance."},
+	28: {Action: "Commit", Names: []string{"follower-commits"}, Text: "The node is master."},
+	29: {Action: "Commit", Names: []string{"commit-skips"}, Text: "The instance directly follows the commit index."},
+	30: {Action: "Commit", Names: []string{"quorum-one-short", "old-voters-choose"}, Text: "The nodes are a quorum of the master's epoch."},
+	31: {Action: "Commit", Names: []string{"vote-before-sync", "old-ballot-counted"}, Text: "Each of them has synced the master's proposal."},
+	32: {Action: "Commit", Names: []string{"change-at-once", "rules-too-soon"}, Text: "A change of voters takes effect at least Delta instances later, and after all earlier changes."},
+	33: {Action: "LearnCommit", Names: []string{"master-catches-up"}, Text: "The node is not master."},
+	34: {Action: "LearnCommit", Names: []string{"accept-proves-previous"}, Text: "The master of the ballot has committed the instance."},
+	35: {Action: "LearnCommit", Names: []string{"commit-older-ballot"}, Text: "Up to that instance, the node has intact entries of the same ballot."},
+	36: {Action: "Take", Names: []string{"master-catches-up"}, Text: "The node is not master."},
+	37: {Action: "Take", Names: []string{"take-skips"}, Text: "The instance directly follows the commit index."},
+	38: {Action: "Take", Names: []string{"takes-unchosen"}, Text: "The entry was proposed in a ballot that has committed the instance, or in a later one."},
+	39: {Action: "Collapse", Names: []string{"collapse-too-far"}, Text: "The node has committed the instance."},
+	40: {Action: "Install", Names: []string{"master-catches-up"}, Text: "The node is not master."},
+	41: {Action: "Install", Names: []string{"snapshot-mislabelled"}, Text: "A master has committed the instance."},
+	42: {Action: "Switch", Names: []string{"ballot-goes-on"}, Text: "A node leaves its ballot before it enters another epoch."},
+	43: {Action: "Switch", Names: []string{"switch-too-early"}, Text: "The node has committed all instances before the epoch."},
+	44: {Action: "Switch", Names: []string{"switch-back"}, Text: "The epoch is not earlier than the node's."},
+	45: {Action: "SyncEntry", Names: []string{"vote-unwritten"}, Text: "The node has written the entry since its last restart."},
+	46: {Action: "SyncHardState", Names: []string{"syncs-unwritten"}, Text: "The node has reached that promise and that epoch."},
+	47: {Action: "Restart", Names: []string{"install-forgets-promise"}, Text: "The recovered promise is at least the synced one, and the node has made it."},
+	48: {Action: "Restart", Names: []string{"roll-not-written"}, Text: "The recovered epoch is at least the synced one, and the node has been in it."},
+	49: {Action: "Restart", Names: []string{"period-lowered-early"}, Text: "The recovered lease period is not shorter than the node's grants require."},
+	50: {Action: "Restart", Names: []string{"restart-commits"}, Text: "The node has committed the recovered commit index."},
+	51: {Action: "Restart", Names: []string{"checkpoint-forgotten"}, Text: "The recovered commit index is at least that of the node's checkpoint."},
+	52: {Action: "Restart", Names: []string{"held-cut-behind", "rewrite-drops-votes"}, Text: "Each synced entry is recovered, or is known to be lost."},
+	53: {Action: "Restart", Names: []string{"corruption-unnoticed"}, Text: "Each intact entry was proposed in its ballot."},
+	54: {Action: "Restart", Names: []string{"quarantine-skipped"}, Text: "The quarantine outlasts the recovered lease period."},
+	55: {Action: "Tick", Names: []string{"clock-runs-backwards"}, Text: "No clock runs backwards."},
+	56: {Action: "Tick", Names: []string{"clock-stops"}, Text: "No clock advances more than 4 % further than any other."},
+	57: {Action: "LeaseRequest", Names: []string{"candidate-requests"}, Text: "The node is master."},
+	58: {Action: "LeaseRequest", Names: []string{"lease-too-long"}, Text: "The lease ends at most one period after the request is sent."},
+	59: {Action: "LeaseGrant", Names: []string{"grant-unrequested"}, Text: "The master of the ballot has sent the request."},
+	60: {Action: "LeaseGrant", Names: []string{"grant-ignores-promise"}, Text: "The ballot is the one that the node has promised."},
+	61: {Action: "LeaseGrant", Names: []string{"grant-before-switch"}, Text: "The node has entered the epoch of the ballot."},
+	62: {Action: "LeaseGrant", Names: []string{"lease-ignores-drift", "grant-own-period"}, Text: "The grant outlasts the master's period in spite of clock drift."},
+	63: {Action: "SendGrant", Names: []string{"grant-not-made"}, Text: "The node has granted the request since its last restart."},
+	64: {Action: "SendGrant", Names: []string{"grant-not-durable"}, Text: "The promise of the ballot is on disk."},
+	65: {Action: "SendGrant", Names: []string{"epoch-not-durable"}, Text: "The epoch of the ballot is on disk."},
+	66: {Action: "SendGrant", Names: []string{"period-not-durable"}, Text: "The lease period is on disk, unless a later grant has replaced this one."},
+	67: {Action: "LeaseHold", Names: []string{"lease-minority"}, Text: "The nodes are a quorum of the master's epoch."},
+	68: {Action: "LeaseHold", Names: []string{"lease-rounds-mixed", "lease-from-ack"}, Text: "Each of them has sent a grant for a lease that lasts this long."},
+	69: {Action: "HandOver", Names: []string{"releases-foreign-ballot"}, Text: "The node has been the master of the ballot."},
+	70: {Action: "HandOver", Names: []string{"handover-keeps-lease"}, Text: "The node is no longer master."},
+	71: {Action: "Release", Names: []string{"release-unannounced"}, Text: "The master has released the ballot."},
+	72: {Action: "Release", Names: []string{"release-drops-any-grant"}, Text: "The grant is for that ballot, or for an earlier one of the same owner."},
+	73: {Action: "Drop", Names: []string{"master-drops-grant"}, Text: "The node is not master."},
+	74: {Action: "Drop", Names: []string{"drops-foreign-grant"}, Text: "The grant is for one of its own ballots."},
+	75: {Action: "Read", Names: []string{"follower-reads"}, Text: "The node is master."},
+	76: {Action: "Read", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
+	77: {Action: "Read", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
+	78: {Action: "Read", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
+	79: {Action: "BeginRead", Names: []string{"read-joins-request"}, Text: "The process has not sent the request yet."},
+	80: {Action: "AskReadIndex", Names: []string{"request-number-reused"}, Text: "The request has a higher number than all earlier ones of the process."},
+	81: {Action: "AnswerReadIndex", Names: []string{"index-before-request"}, Text: "The process has sent the request."},
+	82: {Action: "AnswerReadIndex", Names: []string{"follower-reads"}, Text: "The node is master."},
+	83: {Action: "AnswerReadIndex", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
+	84: {Action: "AnswerReadIndex", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
+	85: {Action: "AnswerReadIndex", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
+	86: {Action: "AnswerReadIndex", Names: []string{"index-too-low"}, Text: "The index is at least the master's commit index."},
+	87: {Action: "FinishRead", Names: []string{"index-of-older-request"}, Text: "A master has responded with the index to the read's request, or to a later one."},
+	88: {Action: "FinishRead", Names: []string{"read-before-index"}, Text: "The node has committed the index."},
+}
+
+// StartElection: the node promises its own ballot b and becomes a candidate.
+type StartElection struct {
+	N Node
+	B Ballot
+}
+
+// Name implements [Action].
+func (StartElection) Name() string { return "StartElection" }
+
+// Check implements [Action].
+func (a StartElection) Check(s *State) *Rule {
+	// The ballot belongs to the node.
+	if !(s.Constants.Owner(a.B) == a.N) && s.Ignored != Rules[0] {
+		return Rules[0]
+	}
+	// The ballot is higher than the node's promise.
+	if !(a.B > s.Promised.At(a.N)) && s.Ignored != Rules[1] {
+		return Rules[1]
+	}
+	// The node has no unexpired grant to another node.
+	if !((s.GrantEnd.At(a.N) <= s.Clock.At(a.N)) || (s.Constants.Owner(s.Grant.At(a.N)) == s.Constants.Owner(a.B))) && s.Ignored != Rules[2] {
+		return Rules[2]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a StartElection) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionNode(a.N)
+	x1 := s.Commit.At(a.N)
+	x2 := tabulate(func(from1 int64) int64 {
+		return s.Accepted.At(a.N).next(max(s.Commit.At(a.N)+1, from1))
+	}, func(i1 Inst) Ballot {
+		return choose[Ballot](i1 > s.Commit.At(a.N), s.Accepted.At(a.N).At(i1), 0)
+	})
+	x3 := tabulate(func(from2 int64) int64 {
+		return s.Value.At(a.N).next(max(s.Commit.At(a.N)+1, from2))
+	}, func(i2 Inst) Value {
+		return choose[Value](i2 > s.Commit.At(a.N), s.Value.At(a.N).At(i2), 0)
+	})
+	x4 := s.Epoch.At(a.N)
+	s.Promised.Set(a.N, a.B)
+	s.PromiseMade.Edit(a.N).Set(a.B, true)
+	s.ReportedCommit.Edit(a.N).Set(a.B, x1)
+	*s.ReportedBallot.Edit(a.N).Edit(a.B) = x2
+	*s.ReportedValue.Edit(a.N).Edit(a.B) = x3
+	s.Candidate.Set(a.N, true)
+	s.Master.Set(a.N, false)
+	s.BallotEpoch.Set(a.B, x4)
+}
+
+// Promise: the node responds to a Prepare for ballot b, possibly not for the first time.
+type Promise struct {
+	N Node
+	B Ballot
+}
+
+// Name implements [Action].
+func (Promise) Name() string { return "Promise" }
+
+// Check implements [Action].
+func (a Promise) Check(s *State) *Rule {
+	// The ballot's owner has synced its own promise.
+	if !((a.B > 0) && (s.DiskPromise.At(s.Constants.Owner(a.B)) >= a.B)) && s.Ignored != Rules[3] {
+		return Rules[3]
+	}
+	// The ballot is at least as high as the node's promise.
+	if !(a.B >= s.Promised.At(a.N)) && s.Ignored != Rules[4] {
+		return Rules[4]
+	}
+	// The node has no unexpired grant to another node, and is not in quarantine after a restart.
+	if !((s.GrantEnd.At(a.N) <= s.Clock.At(a.N)) || (s.Constants.Owner(s.Grant.At(a.N)) == s.Constants.Owner(a.B))) && s.Ignored != Rules[5] {
+		return Rules[5]
+	}
+	// The master keeps the promises that elected it, so a later repetition has no effect.
+	if s.Electors.At(a.B).At(a.N) && s.Ignored != Rules[6] {
+		return Rules[6]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Promise) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionNode(a.N)
+	x1 := s.Commit.At(a.N)
+	x2 := tabulate(func(from1 int64) int64 {
+		return s.Accepted.At(a.N).next(max(s.Commit.At(a.N)+1, from1))
+	}, func(i1 Inst) Ballot {
+		return choose[Ballot](i1 > s.Commit.At(a.N), s.Accepted.At(a.N).At(i1), 0)
+	})
+	x3 := tabulate(func(from2 int64) int64 {
+		return s.Value.At(a.N).next(max(s.Commit.At(a.N)+1, from2))
+	}, func(i2 Inst) Value {
+		return choose[Value](i2 > s.Commit.At(a.N), s.Value.At(a.N).At(i2), 0)
+	})
+	s.Promised.Set(a.N, a.B)
+	s.PromiseMade.Edit(a.N).Set(a.B, true)
+	s.ReportedCommit.Edit(a.N).Set(a.B, x1)
+	*s.ReportedBallot.Edit(a.N).Edit(a.B) = x2
+	*s.ReportedValue.Edit(a.N).Edit(a.B) = x3
+	s.Candidate.Set(a.N, false)
+	s.Master.Set(a.N, false)
+}
+
+// BecomeMaster: the promises of the nodes in q elect the candidate. It must commit the instance
+// last before it serves reads.
+type BecomeMaster struct {
+	N    Node
+	Q    NodeSet
+	Last Inst
+}
+
+// Name implements [Action].
+func (BecomeMaster) Name() string { return "BecomeMaster" }
+
+// Check implements [Action].
+func (a BecomeMaster) Check(s *State) *Rule {
+	// The node is a candidate.
+	if !s.Candidate.At(a.N) && s.Ignored != Rules[7] {
+		return Rules[7]
+	}
+	// The nodes are a quorum of the candidate's epoch.
+	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[8] {
+		return Rules[8]
+	}
+	// Each of them has made a promise for the candidate's ballot.
+	if !a.Q.all(nil, func(a1 Node) bool {
+		return s.PromiseMade.At(a1).At(s.Promised.At(a.N))
+	}) && s.Ignored != Rules[9] {
+		return Rules[9]
+	}
+	// Each of these promises is on disk.
+	if !a.Q.all(nil, func(a2 Node) bool {
+		return s.DiskPromise.At(a2) >= s.Promised.At(a.N)
+	}) && s.Ignored != Rules[10] {
+		return Rules[10]
+	}
+	// No promise reports a higher commit index than the candidate's.
+	if !a.Q.all(nil, func(a3 Node) bool {
+		return s.ReportedCommit.At(a3).At(s.Promised.At(a.N)) <= s.Commit.At(a.N)
+	}) && s.Ignored != Rules[11] {
+		return Rules[11]
+	}
+	// The promises show that no earlier ballot can choose an instance after the barrier.
+	if !allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), func(q1 NodeSet) bool {
+		return !q1.all(nil, func(a4 Node) bool {
+			return !(a.Q.Has(a4) && a.allInst(s, a.Last+1, noHigh, func(i1 Inst) bool {
+				return !(i1 > a.Last) ||
+					(s.ReportedBallot.At(a4).At(s.Promised.At(a.N)).At(i1) == 0)
+			}))
+		})
+	}) && s.Ignored != Rules[12] {
+		return Rules[12]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a BecomeMaster) Apply(s *State) {
+	s.MentionInst(a.Last)
+	s.MentionNode(a.N)
+	for element1 := range a.Q.All() {
+		s.MentionNode(element1)
+	}
+	x1 := s.Promised.At(a.N)
+	x2 := tabulate(func(from1 int64) int64 {
+		return a.Q.next(from1)
+	}, func(a5 Node) bool {
+		return a.Q.Has(a5)
+	})
+	x3 := s.Epoch.At(a.N)
+	x4 := choose[Ballot]((s.EpochEnd.At(s.Epoch.At(a.N)) != 0) && ((s.Decided+1) >= s.EpochEnd.At(s.Epoch.At(a.N))), s.Fence.At(s.Epoch.At(a.N)), max(s.Fence.At(s.Epoch.At(a.N)), s.Promised.At(a.N)))
+	x5 := s.Commit.At(a.N)
+	s.Candidate.Set(a.N, false)
+	s.Master.Set(a.N, true)
+	s.Barrier.Set(a.N, a.Last)
+	s.Elected.Set(x1, true)
+	*s.Electors.Edit(x1) = x2
+	s.Fence.Set(x3, x4)
+	s.Announced.Set(x1, x5)
+	s.LeaseEnd.Set(a.N, 0)
+}
+
+func (a BecomeMaster) allInst(s *State, low, high int64, holds func(int64) bool) bool {
+	if !holdsAround(a.Last, low, high, holds) {
+		return false
+	}
+	return allMentioned(s.mentionedInst, nil, low, high, holds)
+}
+
+// Follow: the node raises its promise to ballot b without a Prepare, because it has received a
+// message or an entry of that ballot. It does so in spite of any grant.
+type Follow struct {
+	N Node
+	B Ballot
+}
+
+// Name implements [Action].
+func (Follow) Name() string { return "Follow" }
+
+// Check implements [Action].
+func (a Follow) Check(s *State) *Rule {
+	// The ballot has had a master.
+	if !s.Elected.At(a.B) && s.Ignored != Rules[13] {
+		return Rules[13]
+	}
+	// The ballot does not belong to an earlier epoch than the node.
+	if !(s.BallotEpoch.At(a.B) >= s.Epoch.At(a.N)) && s.Ignored != Rules[14] {
+		return Rules[14]
+	}
+	// The ballot is higher than the node's promise.
+	if !(a.B > s.Promised.At(a.N)) && s.Ignored != Rules[15] {
+		return Rules[15]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Follow) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionNode(a.N)
+	s.Promised.Set(a.N, a.B)
+	s.Candidate.Set(a.N, false)
+	s.Master.Set(a.N, false)
+}
+
+// StepDown: a candidate or master leaves its ballot, which is always allowed.
+type StepDown struct {
+	N Node
+}
+
+// Name implements [Action].
+func (StepDown) Name() string { return "StepDown" }
+
+// Check implements [Action].
+func (a StepDown) Check(s *State) *Rule {
+	return nil
+}
+
+// Apply implements [Action].
+func (a StepDown) Apply(s *State) {
+	s.MentionNode(a.N)
+	s.Candidate.Set(a.N, false)
+	s.Master.Set(a.N, false)
+}
+
+// Propose: the master proposes v for instance i and writes it to its own log. A promise has
+// reported v with the ballot top, or else top is 0 and v is new. Without lost entries, the rules
+// select the value with the highest ballot.
+type Propose struct {
+	N   Node
+	I   Inst
+	V   Value
+	Top Ballot
+}
+
+// Name implements [Action].
+func (Propose) Name() string { return "Propose" }
+
+// Check implements [Action].
+func (a Propose) Check(s *State) *Rule {
+	// The node is master.
+	if !s.Master.At(a.N) && s.Ignored != Rules[16] {
+		return Rules[16]
+	}
+	// The instance is above the master's commit index.
+	if !(a.I > s.Commit.At(a.N)) && s.Ignored != Rules[17] {
+		return Rules[17]
+	}
+	// The master has not proposed for the instance before.
+	if !(s.Accepted.At(a.N).At(a.I) < s.Promised.At(a.N)) && s.Ignored != Rules[18] {
+		return Rules[18]
+	}
+	// The instance is at most Delta above the commit index, so the master knows its voters.
+	if !(a.I <= (s.Commit.At(a.N) + s.Constants.Delta())) && s.Ignored != Rules[19] {
+		return Rules[19]
+	}
+	// The instance belongs to the master's epoch.
+	if !((s.Epoch.At(a.N) <= a.I) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || (a.I < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[20] {
+		return Rules[20]
+	}
+	// The value is not empty. Unless it is new, a promise has reported it intact.
+	if !((a.V != 0) && ((a.Top == 0) || !a.nodes(s).all(nil, func(a1 Node) bool {
+		return !(s.Electors.At(s.Promised.At(a.N)).At(a1) && (s.ReportedBallot.At(a1).At(s.Promised.At(a.N)).At(a.I) == a.Top) && (s.ReportedValue.At(a1).At(s.Promised.At(a.N)).At(a.I) == a.V))
+	}))) && s.Ignored != Rules[21] {
+		return Rules[21]
+	}
+	// If no promise has reported the value, they show that no earlier ballot can choose one.
+	if !(!(a.Top == 0) || allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), func(q1 NodeSet) bool {
+		return !q1.all(nil, func(a2 Node) bool {
+			return !(s.Electors.At(s.Promised.At(a.N)).At(a2) && (s.ReportedBallot.At(a2).At(s.Promised.At(a.N)).At(a.I) <= 0))
+		})
+	})) && s.Ignored != Rules[22] {
+		return Rules[22]
+	}
+	// The promises show that no ballot above that of the reported value can choose one.
+	if !(!(a.Top != 0) || allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), func(q2 NodeSet) bool {
+		return !q2.all(nil, func(a3 Node) bool {
+			return !(s.Electors.At(s.Promised.At(a.N)).At(a3) && (s.ReportedBallot.At(a3).At(s.Promised.At(a.N)).At(a.I) <= a.Top))
+		})
+	})) && s.Ignored != Rules[23] {
+		return Rules[23]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Propose) Apply(s *State) {
+	s.MentionBallot(a.Top)
+	s.MentionInst(a.I)
+	s.MentionNode(a.N)
+	x1 := s.Promised.At(a.N)
+	s.Proposal.Edit(x1).Set(a.I, a.V)
+	s.Accepted.Edit(a.N).Set(a.I, x1)
+	s.Value.Edit(a.N).Set(a.I, a.V)
+	s.UnsyncedVote.Edit(a.N).Edit(x1).Set(a.I, true)
+}
+
+func (a Propose) nodes(s *State) NodeSet {
+	nodes := s.nodes
+	nodes = nodes.With(a.N)
+	return nodes
+}
+
+// Accept: the node writes the proposal v of ballot b for instance i to its log.
+type Accept struct {
+	N Node
+	B Ballot
+	I Inst
+	V Value
+}
+
+// Name implements [Action].
+func (Accept) Name() string { return "Accept" }
+
+// Check implements [Action].
+func (a Accept) Check(s *State) *Rule {
+	// The master of the ballot has proposed this value for the instance.
+	if !((a.V != 0) && (s.Proposal.At(a.B).At(a.I) == a.V)) && s.Ignored != Rules[24] {
+		return Rules[24]
+	}
+	// The ballot is the one that the node has promised.
+	if !(a.B == s.Promised.At(a.N)) && s.Ignored != Rules[25] {
+		return Rules[25]
+	}
+	// The instance is above the node's commit index.
+	if !(a.I > s.Commit.At(a.N)) && s.Ignored != Rules[26] {
+		return Rules[26]
+	}
+	// The node has no entry of a higher ballot for the instance.
+	if !(s.Accepted.At(a.N).At(a.I) <= a.B) && s.Ignored != Rules[27] {
+		return Rules[27]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Accept) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionInst(a.I)
+	s.MentionNode(a.N)
+	s.Accepted.Edit(a.N).Set(a.I, a.B)
+	s.Value.Edit(a.N).Set(a.I, a.V)
+	s.UnsyncedVote.Edit(a.N).Edit(a.B).Set(a.I, true)
+}
+
+// Commit: the master commits instance i with the votes of the nodes in q.
+type Commit struct {
+	N Node
+	I Inst
+	Q NodeSet
+}
+
+// Name implements [Action].
+func (Commit) Name() string { return "Commit" }
+
+// Check implements [Action].
+func (a Commit) Check(s *State) *Rule {
+	// The node is master.
+	if !s.Master.At(a.N) && s.Ignored != Rules[28] {
+		return Rules[28]
+	}
+	// The instance directly follows the commit index.
+	if !(a.I == (s.Commit.At(a.N) + 1)) && s.Ignored != Rules[29] {
+		return Rules[29]
+	}
+	// The nodes are a quorum of the master's epoch.
+	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[30] {
+		return Rules[30]
+	}
+	// Each of them has synced the master's proposal.
+	if !a.Q.all(nil, func(a1 Node) bool {
+		return s.Vote.At(a1).At(s.Promised.At(a.N)).At(a.I)
+	}) && s.Ignored != Rules[31] {
+		return Rules[31]
+	}
+	// A change of voters takes effect at least Delta instances later, and after all earlier changes.
+	if !(!((a.I > s.Decided) && (s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) != 0)) || ((s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) >= (a.I + s.Constants.Delta())) && (s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) > s.LastEpoch))) && s.Ignored != Rules[32] {
+		return Rules[32]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Commit) Apply(s *State) {
+	s.MentionInst(a.I)
+	s.MentionNode(a.N)
+	for element1 := range a.Q.All() {
+		s.MentionNode(element1)
+	}
+	x1 := s.Promised.At(a.N)
+	x2 := max(s.Decided, a.I)
+	x3 := choose[Value](a.I > s.Decided, s.Value.At(a.N).At(a.I), s.Chosen.At(a.I))
+	x4 := choose[Ballot](a.I > s.Decided, s.Promised.At(a.N), min(s.Lowest.At(a.I), s.Promised.At(a.N)))
+	x5 := choose[Inst]((a.I > s.Decided) && (s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) != 0), s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)), s.LastEpoch)
+	s.MentionInst(x5)
+	x6 := (a.I > s.Decided) && (s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) != 0)
+	x7 := s.LastEpoch
+	x8 := s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I))
+	s.MentionInst(x8)
+	x9 := s.Value.At(a.N).At(a.I)
+	s.Commit.Set(a.N, a.I)
+	s.Announced.Set(x1, a.I)
+	s.Decided = x2
+	s.Chosen.Set(a.I, x3)
+	s.Lowest.Set(a.I, x4)
+	s.LastEpoch = x5
+	if x6 {
+		s.EpochEnd.Set(x7, x8)
+	}
+	if x6 {
+		s.Voters.Set(x8, x9)
+	}
+}
+
+// LearnCommit: the node advances its commit index to k on the word of the master of ballot b.
+type LearnCommit struct {
+	N Node
+	B Ballot
+	K Inst
+}
+
+// Name implements [Action].
+func (LearnCommit) Name() string { return "LearnCommit" }
+
+// Check implements [Action].
+func (a LearnCommit) Check(s *State) *Rule {
+	// The node is not master.
+	if s.Master.At(a.N) && s.Ignored != Rules[33] {
+		return Rules[33]
+	}
+	// The master of the ballot has committed the instance.
+	if !(a.K <= s.Announced.At(a.B)) && s.Ignored != Rules[34] {
+		return Rules[34]
+	}
+	// Up to that instance, the node has intact entries of the same ballot.
+	if !allBetween(nil, s.Commit.At(a.N)+1, a.K, func(i1 Inst) bool {
+		return !((i1 > s.Commit.At(a.N)) && (i1 <= a.K)) ||
+			((s.Accepted.At(a.N).At(i1) == a.B) && (s.Value.At(a.N).At(i1) != 0))
+	}) && s.Ignored != Rules[35] {
+		return Rules[35]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a LearnCommit) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionInst(a.K)
+	s.MentionNode(a.N)
+	x1 := max(s.Commit.At(a.N), a.K)
+	s.Commit.Set(a.N, x1)
+}
+
+// Take: the node commits a peer's entry of ballot b for instance i. If its own entry is intact and
+// has a higher ballot, it keeps that ballot.
+type Take struct {
+	N Node
+	B Ballot
+	I Inst
+	V Value
+}
+
+// Name implements [Action].
+func (Take) Name() string { return "Take" }
+
+// Check implements [Action].
+func (a Take) Check(s *State) *Rule {
+	// The node is not master.
+	if s.Master.At(a.N) && s.Ignored != Rules[36] {
+		return Rules[36]
+	}
+	// The instance directly follows the commit index.
+	if !(a.I == (s.Commit.At(a.N) + 1)) && s.Ignored != Rules[37] {
+		return Rules[37]
+	}
+	// The entry was proposed in a ballot that has committed the instance, or in a later one.
+	if !((s.Lowest.At(a.I) != 0) && (s.Lowest.At(a.I) <= a.B) && (a.V != 0) && (s.Proposal.At(a.B).At(a.I) == a.V)) && s.Ignored != Rules[38] {
+		return Rules[38]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Take) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionInst(a.I)
+	s.MentionNode(a.N)
+	x1 := choose[Ballot](s.Value.At(a.N).At(a.I) == 0, a.B, max(s.Accepted.At(a.N).At(a.I), a.B))
+	x2 := s.Value.At(a.N).At(a.I) == 0
+	x3 := min(s.DiskBallot.At(a.N).At(a.I), a.B)
+	s.Accepted.Edit(a.N).Set(a.I, x1)
+	s.Value.Edit(a.N).Set(a.I, a.V)
+	if x2 {
+		s.DiskBallot.Edit(a.N).Set(a.I, x3)
+	}
+	s.Commit.Set(a.N, a.I)
+}
+
+// Collapse: the node has a durable checkpoint of instance k, and deletes its log up to there.
+type Collapse struct {
+	N Node
+	K Inst
+}
+
+// Name implements [Action].
+func (Collapse) Name() string { return "Collapse" }
+
+// Check implements [Action].
+func (a Collapse) Check(s *State) *Rule {
+	// The node has committed the instance.
+	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[39] {
+		return Rules[39]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Collapse) Apply(s *State) {
+	s.MentionInst(a.K)
+	s.MentionNode(a.N)
+	x1 := max(s.Snapshot.At(a.N), a.K)
+	x2 := tabulate(func(from1 int64) int64 {
+		return s.Accepted.At(a.N).next(max(a.K+1, from1))
+	}, func(i1 Inst) Ballot {
+		return choose[Ballot](i1 > a.K, s.Accepted.At(a.N).At(i1), 0)
+	})
+	x3 := tabulate(func(from2 int64) int64 {
+		return s.DiskBallot.At(a.N).next(max(a.K+1, from2))
+	}, func(i2 Inst) Ballot {
+		return choose[Ballot](i2 > a.K, s.DiskBallot.At(a.N).At(i2), 0)
+	})
+	s.Snapshot.Set(a.N, x1)
+	*s.Accepted.Edit(a.N) = x2
+	*s.DiskBallot.Edit(a.N) = x3
+}
+
+// Install: the node replaces its state machine with a peer's durable snapshot of instance k.
+type Install struct {
+	N Node
+	K Inst
+}
+
+// Name implements [Action].
+func (Install) Name() string { return "Install" }
+
+// Check implements [Action].
+func (a Install) Check(s *State) *Rule {
+	// The node is not master.
+	if s.Master.At(a.N) && s.Ignored != Rules[40] {
+		return Rules[40]
+	}
+	// A master has committed the instance.
+	if !(a.K <= s.Decided) && s.Ignored != Rules[41] {
+		return Rules[41]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Install) Apply(s *State) {
+	s.MentionInst(a.K)
+	s.MentionNode(a.N)
+	x1 := max(s.Snapshot.At(a.N), a.K)
+	x2 := tabulate(func(from1 int64) int64 {
+		return s.Accepted.At(a.N).next(max(a.K+1, from1))
+	}, func(i1 Inst) Ballot {
+		return choose[Ballot](i1 > a.K, s.Accepted.At(a.N).At(i1), 0)
+	})
+	x3 := tabulate(func(from2 int64) int64 {
+		return s.DiskBallot.At(a.N).next(max(a.K+1, from2))
+	}, func(i2 Inst) Ballot {
+		return choose[Ballot](i2 > a.K, s.DiskBallot.At(a.N).At(i2), 0)
+	})
+	x4 := tabulate(func(from3 int64) int64 {
+		return min(s.Value.At(a.N).next(max(a.K+1, from3)), s.Chosen.next(from3))
+	}, func(i3 Inst) Value {
+		return choose[Value](i3 > a.K, s.Value.At(a.N).At(i3), s.Chosen.At(i3))
+	})
+	x5 := max(s.Commit.At(a.N), a.K)
+	s.Snapshot.Set(a.N, x1)
+	*s.Accepted.Edit(a.N) = x2
+	*s.DiskBallot.Edit(a.N) = x3
+	*s.Value.Edit(a.N) = x4
+	s.Commit.Set(a.N, x5)
+}
+
+// Switch: the node enters the epoch e.
+type Switch struct {
+	N Node
+	E Inst
+}
+
+// Name implements [Action].
+func (Switch) Name() string { return "Switch" }
+
+// Check implements [Action].
+func (a Switch) Check(s *State) *Rule {
+	// A node leaves its ballot before it enters another epoch.
+	if !(!s.Candidate.At(a.N) && !s.Master.At(a.N)) && s.Ignored != Rules[42] {
+		return Rules[42]
+	}
+	// The node has committed all instances before the epoch.
+	if !(((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0)) && (a.E <= (s.Commit.At(a.N) + 1))) && s.Ignored != Rules[43] {
+		return Rules[43]
+	}
+	// The epoch is not earlier than the node's.
+	if !(a.E >= s.Epoch.At(a.N)) && s.Ignored != Rules[44] {
+		return Rules[44]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Switch) Apply(s *State) {
+	s.MentionInst(a.E)
+	s.MentionNode(a.N)
+	s.Epoch.Set(a.N, a.E)
+}
+
+// SyncEntry: the node's entry of ballot b for instance i becomes durable.
+type SyncEntry struct {
+	N Node
+	B Ballot
+	I Inst
+}
+
+// Name implements [Action].
+func (SyncEntry) Name() string { return "SyncEntry" }
+
+// Check implements [Action].
+func (a SyncEntry) Check(s *State) *Rule {
+	// The node has written the entry since its last restart.
+	if !s.UnsyncedVote.At(a.N).At(a.B).At(a.I) && s.Ignored != Rules[45] {
+		return Rules[45]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a SyncEntry) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionInst(a.I)
+	s.MentionNode(a.N)
+	x1 := max(s.DiskBallot.At(a.N).At(a.I), a.B)
+	s.Vote.Edit(a.N).Edit(a.B).Set(a.I, true)
+	s.DiskBallot.Edit(a.N).Set(a.I, x1)
+}
+
+// SyncHardState: from now on, a restart recovers at least the promise b, the epoch e and the lease
+// period t. Only a later grant can lower that period.
+type SyncHardState struct {
+	N Node
+	B Ballot
+	E Inst
+	T Time
+}
+
+// Name implements [Action].
+func (SyncHardState) Name() string { return "SyncHardState" }
+
+// Check implements [Action].
+func (a SyncHardState) Check(s *State) *Rule {
+	// The node has reached that promise and that epoch.
+	if !((a.B <= s.Promised.At(a.N)) && (a.E <= s.Epoch.At(a.N))) && s.Ignored != Rules[46] {
+		return Rules[46]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a SyncHardState) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionInst(a.E)
+	s.MentionNode(a.N)
+	x1 := max(s.DiskPromise.At(a.N), a.B)
+	x2 := max(s.DiskEpoch.At(a.N), a.E)
+	x3 := max(s.DiskPeriod.At(a.N), a.T)
+	s.DiskPromise.Set(a.N, x1)
+	s.DiskEpoch.Set(a.N, x2)
+	s.DiskPeriod.Set(a.N, x3)
+}
+
+// Restart: the node crashes and loses its memory. From its disk, it recovers the promise b, the
+// epoch e, the lease period t, the commit index k, and the ballots and values of the entries after
+// k. It may recover any of its unsynced writes, and any entry may be lost to corruption. Until the
+// time end, it is in quarantine: it behaves as if it had granted a lease to b. These rules are
+// also the assumption that a disk keeps what it has synced.
+type Restart struct {
+	N       Node
+	B       Ballot
+	E       Inst
+	T       Time
+	K       Inst
+	Ballots Map[Ballot] // [Inst -> Ballot]
+	Values  Map[Value]  // [Inst -> Value]
+	End     Time
+}
+
+// Name implements [Action].
+func (Restart) Name() string { return "Restart" }
+
+// Check implements [Action].
+func (a Restart) Check(s *State) *Rule {
+	// The recovered promise is at least the synced one, and the node has made it.
+	if !((s.DiskPromise.At(a.N) <= a.B) && (a.B <= s.Promised.At(a.N))) && s.Ignored != Rules[47] {
+		return Rules[47]
+	}
+	// The recovered epoch is at least the synced one, and the node has been in it.
+	if !((s.DiskEpoch.At(a.N) <= a.E) && (a.E <= s.Epoch.At(a.N)) && ((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0))) && s.Ignored != Rules[48] {
+		return Rules[48]
+	}
+	// The recovered lease period is not shorter than the node's grants require.
+	if !(a.T >= s.DiskPeriod.At(a.N)) && s.Ignored != Rules[49] {
+		return Rules[49]
+	}
+	// The node has committed the recovered commit index.
+	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[50] {
+		return Rules[50]
+	}
+	// The recovered commit index is at least that of the node's checkpoint.
+	if !(a.K >= s.Snapshot.At(a.N)) && s.Ignored != Rules[51] {
+		return Rules[51]
+	}
+	// Each synced entry is recovered, or is known to be lost.
+	if !a.allInst(s, a.K+1, noHigh, func(i1 Inst) bool {
+		return !(i1 > a.K) ||
+			(a.Ballots.At(i1) >= s.DiskBallot.At(a.N).At(i1))
+	}) && s.Ignored != Rules[52] {
+		return Rules[52]
+	}
+	// Each intact entry was proposed in its ballot.
+	if !a.allInst(s, a.K+1, noHigh, func(i2 Inst) bool {
+		return !((i2 > a.K) && (a.Values.At(i2) != 0)) ||
+			(s.Proposal.At(a.Ballots.At(i2)).At(i2) == a.Values.At(i2))
+	}) && s.Ignored != Rules[53] {
+		return Rules[53]
+	}
+	// The quarantine outlasts the recovered lease period.
+	if !((25 * (a.End - s.Clock.At(a.N))) >= (26 * a.T)) && s.Ignored != Rules[54] {
+		return Rules[54]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Restart) Apply(s *State) {
+	s.MentionBallot(a.B)
+	for _, element1 := range a.Ballots.All() {
+		s.MentionBallot(element1)
+	}
+	s.MentionInst(a.E)
+	s.MentionInst(a.K)
+	for key1 := range a.Ballots.All() {
+		s.MentionInst(key1)
+	}
+	for key2 := range a.Values.All() {
+		s.MentionInst(key2)
+	}
+	s.MentionNode(a.N)
+	x1 := tabulate(func(from1 int64) int64 {
+		return min(a.Ballots.next(max(a.K+1, from1)), s.Accepted.At(a.N).next(from1))
+	}, func(i3 Inst) Ballot {
+		return choose[Ballot](i3 > a.K, a.Ballots.At(i3), s.Accepted.At(a.N).At(i3))
+	})
+	x2 := tabulate(func(from2 int64) int64 {
+		return min(a.Values.next(max(a.K+1, from2)), s.Value.At(a.N).next(from2))
+	}, func(i4 Inst) Value {
+		return choose[Value](i4 > a.K, a.Values.At(i4), s.Value.At(a.N).At(i4))
+	})
+	x3 := tabulate(func(from3 int64) int64 {
+		return s.PromiseMade.At(a.N).next(from3)
+	}, func(c1 Ballot) bool {
+		return (c1 <= a.B) && s.PromiseMade.At(a.N).At(c1)
+	})
+	x4 := Map[Map[bool]]{}
+	x5 := Map[int64]{}
+	s.Promised.Set(a.N, a.B)
+	s.Epoch.Set(a.N, a.E)
+	s.Commit.Set(a.N, a.K)
+	*s.Accepted.Edit(a.N) = x1
+	*s.Value.Edit(a.N) = x2
+	s.Candidate.Set(a.N, false)
+	s.Master.Set(a.N, false)
+	*s.PromiseMade.Edit(a.N) = x3
+	*s.UnsyncedVote.Edit(a.N) = x4
+	s.Grant.Set(a.N, a.B)
+	s.GrantEnd.Set(a.N, a.End)
+	*s.UnsentGrant.Edit(a.N) = x5
+}
+
+func (a Restart) allInst(s *State, low, high int64, holds func(int64) bool) bool {
+	if !holdsAround(a.E, low, high, holds) {
+		return false
+	}
+	if !holdsAround(a.K, low, high, holds) {
+		return false
+	}
+	for key3 := range a.Ballots.All() {
+		if !holdsAround(key3, low, high, holds) {
+			return false
+		}
+	}
+	for key4 := range a.Values.All() {
+		if !holdsAround(key4, low, high, holds) {
+			return false
+		}
+	}
+	return allMentioned(s.mentionedInst, nil, low, high, holds)
+}
+
+// Tick: time passes, and the clocks now have the given readings. This action is the assumption
+// about clocks. Only the theorems about leases and reads depend on it.
+type Tick struct {
+	Now Map[Time] // [Node -> Time]
+}
+
+// Name implements [Action].
+func (Tick) Name() string { return "Tick" }
+
+// Check implements [Action].
+func (a Tick) Check(s *State) *Rule {
+	// No clock runs backwards.
+	if !a.nodes(s).all(nil, func(a1 Node) bool {
+		return a.Now.At(a1) >= s.Clock.At(a1)
+	}) && s.Ignored != Rules[55] {
+		return Rules[55]
+	}
+	// No clock advances more than 4 % further than any other.
+	if !a.nodes(s).all(nil, func(a2 Node) bool {
+		return !(a.Now.At(a2) > s.Clock.At(a2)) ||
+			a.nodes(s).all(nil, func(m1 Node) bool {
+				return (25 * (a.Now.At(a2) - s.Clock.At(a2))) <= (26 * (a.Now.At(m1) - s.Clock.At(m1)))
+			})
+	}) && s.Ignored != Rules[56] {
+		return Rules[56]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Tick) Apply(s *State) {
+	for key1 := range a.Now.All() {
+		s.MentionNode(key1)
+	}
+	x1 := tabulate(func(from1 int64) int64 {
+		return a.Now.next(from1)
+	}, func(a3 Node) Time {
+		return a.Now.At(a3)
+	})
+	s.Clock = x1
+}
+
+func (a Tick) nodes(s *State) NodeSet {
+	nodes := s.nodes
+	for key2 := range a.Now.All() {
+		nodes = nodes.With(key2)
+	}
+	return nodes
+}
+
+// LeaseRequest: the master requests a lease that ends at the time t on its clock.
+type LeaseRequest struct {
+	N Node
+	T Time
+}
+
+// Name implements [Action].
+func (LeaseRequest) Name() string { return "LeaseRequest" }
+
+// Check implements [Action].
+func (a LeaseRequest) Check(s *State) *Rule {
+	// The node is master.
+	if !s.Master.At(a.N) && s.Ignored != Rules[57] {
+		return Rules[57]
+	}
+	// The lease ends at most one period after the request is sent.
+	if !(a.T <= (s.Clock.At(a.N) + s.Constants.Period(s.Promised.At(a.N)))) && s.Ignored != Rules[58] {
+		return Rules[58]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a LeaseRequest) Apply(s *State) {
+	s.MentionNode(a.N)
+	x1 := s.Promised.At(a.N)
+	x2 := max(s.Requested.At(s.Promised.At(a.N)), a.T)
+	s.Requested.Set(x1, x2)
+}
+
+// LeaseGrant: the node grants the request t of ballot b until the time end on its own clock. The
+// grant replaces any earlier grant, quarantine and stored lease period.
+type LeaseGrant struct {
+	N   Node
+	B   Ballot
+	T   Time
+	End Time
+}
+
+// Name implements [Action].
+func (LeaseGrant) Name() string { return "LeaseGrant" }
+
+// Check implements [Action].
+func (a LeaseGrant) Check(s *State) *Rule {
+	// The master of the ballot has sent the request.
+	if !(a.T <= s.Requested.At(a.B)) && s.Ignored != Rules[59] {
+		return Rules[59]
+	}
+	// The ballot is the one that the node has promised.
+	if !(a.B == s.Promised.At(a.N)) && s.Ignored != Rules[60] {
+		return Rules[60]
+	}
+	// The node has entered the epoch of the ballot.
+	if !(s.Epoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[61] {
+		return Rules[61]
+	}
+	// The grant outlasts the master's period in spite of clock drift.
+	if !((25 * (a.End - s.Clock.At(a.N))) >= (26 * s.Constants.Period(a.B))) && s.Ignored != Rules[62] {
+		return Rules[62]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a LeaseGrant) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionNode(a.N)
+	x1 := max(s.UnsentGrant.At(a.N).At(a.B), a.T)
+	x2 := min(s.DiskPeriod.At(a.N), s.Constants.Period(a.B))
+	s.Grant.Set(a.N, a.B)
+	s.GrantEnd.Set(a.N, a.End)
+	s.UnsentGrant.Edit(a.N).Set(a.B, x1)
+	s.DiskPeriod.Set(a.N, x2)
+}
+
+// SendGrant: the node sends its grants for ballot b, up to the request t.
+type SendGrant struct {
+	N Node
+	B Ballot
+	T Time
+}
+
+// Name implements [Action].
+func (SendGrant) Name() string { return "SendGrant" }
+
+// Check implements [Action].
+func (a SendGrant) Check(s *State) *Rule {
+	// The node has granted the request since its last restart.
+	if !(a.T <= s.UnsentGrant.At(a.N).At(a.B)) && s.Ignored != Rules[63] {
+		return Rules[63]
+	}
+	// The promise of the ballot is on disk.
+	if !(s.DiskPromise.At(a.N) >= a.B) && s.Ignored != Rules[64] {
+		return Rules[64]
+	}
+	// The epoch of the ballot is on disk.
+	if !(s.DiskEpoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[65] {
+		return Rules[65]
+	}
+	// The lease period is on disk, unless a later grant has replaced this one.
+	if !(!(s.Grant.At(a.N) == a.B) || (s.DiskPeriod.At(a.N) >= s.Constants.Period(a.B))) && s.Ignored != Rules[66] {
+		return Rules[66]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a SendGrant) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionNode(a.N)
+	x1 := max(s.SentGrant.At(a.N).At(a.B), a.T)
+	s.SentGrant.Edit(a.N).Set(a.B, x1)
+}
+
+// LeaseHold: the master extends its lease to the time t with the grants of the nodes in q.
+type LeaseHold struct {
+	N Node
+	T Time
+	Q NodeSet
+}
+
+// Name implements [Action].
+func (LeaseHold) Name() string { return "LeaseHold" }
+
+// Check implements [Action].
+func (a LeaseHold) Check(s *State) *Rule {
+	// The nodes are a quorum of the master's epoch.
+	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[67] {
+		return Rules[67]
+	}
+	// Each of them has sent a grant for a lease that lasts this long.
+	if !a.Q.all(nil, func(a1 Node) bool {
+		return s.SentGrant.At(a1).At(s.Promised.At(a.N)) >= a.T
+	}) && s.Ignored != Rules[68] {
+		return Rules[68]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a LeaseHold) Apply(s *State) {
+	s.MentionNode(a.N)
+	for element1 := range a.Q.All() {
+		s.MentionNode(element1)
+	}
+	x1 := max(s.LeaseEnd.At(a.N), a.T)
+	s.LeaseEnd.Set(a.N, x1)
+}
+
+// HandOver: the node announces that it has left ballot b, so that the grants can end early.
+type HandOver struct {
+	N Node
+	B Ballot
+}
+
+// Name implements [Action].
+func (HandOver) Name() string { return "HandOver" }
+
+// Check implements [Action].
+func (a HandOver) Check(s *State) *Rule {
+	// The node has been the master of the ballot.
+	if !((s.Constants.Owner(a.B) == a.N) && s.Elected.At(a.B)) && s.Ignored != Rules[69] {
+		return Rules[69]
+	}
+	// The node is no longer master.
+	if s.Master.At(a.N) && s.Ignored != Rules[70] {
+		return Rules[70]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a HandOver) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionNode(a.N)
+	s.Released.Set(a.B, true)
+}
+
+// Release: the node ends its grant or its quarantine, because ballot b was released.
+type Release struct {
+	N Node
+	B Ballot
+}
+
+// Name implements [Action].
+func (Release) Name() string { return "Release" }
+
+// Check implements [Action].
+func (a Release) Check(s *State) *Rule {
+	// The master has released the ballot.
+	if !s.Released.At(a.B) && s.Ignored != Rules[71] {
+		return Rules[71]
+	}
+	// The grant is for that ballot, or for an earlier one of the same owner.
+	if !((s.Grant.At(a.N) <= a.B) && (s.Constants.Owner(s.Grant.At(a.N)) == s.Constants.Owner(a.B))) && s.Ignored != Rules[72] {
+		return Rules[72]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Release) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionNode(a.N)
+	s.GrantEnd.Set(a.N, 0)
+}
+
+// Drop: a node that has left its ballot ends its grant to itself.
+type Drop struct {
+	N Node
+}
+
+// Name implements [Action].
+func (Drop) Name() string { return "Drop" }
+
+// Check implements [Action].
+func (a Drop) Check(s *State) *Rule {
+	// The node is not master.
+	if s.Master.At(a.N) && s.Ignored != Rules[73] {
+		return Rules[73]
+	}
+	// The grant is for one of its own ballots.
+	if !(s.Constants.Owner(s.Grant.At(a.N)) == a.N) && s.Ignored != Rules[74] {
+		return Rules[74]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Drop) Apply(s *State) {
+	s.MentionNode(a.N)
+	s.GrantEnd.Set(a.N, 0)
+}
+
+// Read: the master serves a read without sending a message.
+type Read struct {
+	N Node
+}
+
+// Name implements [Action].
+func (Read) Name() string { return "Read" }
+
+// Check implements [Action].
+func (a Read) Check(s *State) *Rule {
+	// The node is master.
+	if !s.Master.At(a.N) && s.Ignored != Rules[75] {
+		return Rules[75]
+	}
+	// Its lease has not expired.
+	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[76] {
+		return Rules[76]
+	}
+	// It has committed its barrier.
+	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[77] {
+		return Rules[77]
+	}
+	// The instance after its commit index belongs to its epoch.
+	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[78] {
+		return Rules[78]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Read) Apply(s *State) {
+	s.MentionNode(a.N)
+	x1 := s.StaleRead || (s.Commit.At(a.N) < s.Decided)
+	s.StaleRead = x1
+}
+
+// BeginRead: a read arrives at the server process p, and waits for its request r.
+type BeginRead struct {
+	P Process
+	R Request
+}
+
+// Name implements [Action].
+func (BeginRead) Name() string { return "BeginRead" }
+
+// Check implements [Action].
+func (a BeginRead) Check(s *State) *Rule {
+	// The process has not sent the request yet.
+	if !(a.R > s.Asked.At(a.P)) && s.Ignored != Rules[79] {
+		return Rules[79]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a BeginRead) Apply(s *State) {
+	s.MentionProcess(a.P)
+	s.MentionRequest(a.R)
+	x1 := s.Decided
+	s.ReadFloor.Edit(a.P).Set(a.R, x1)
+}
+
+// AskReadIndex: the process sends the read index request r.
+type AskReadIndex struct {
+	P Process
+	R Request
+}
+
+// Name implements [Action].
+func (AskReadIndex) Name() string { return "AskReadIndex" }
+
+// Check implements [Action].
+func (a AskReadIndex) Check(s *State) *Rule {
+	// The request has a higher number than all earlier ones of the process.
+	if !(a.R > s.Asked.At(a.P)) && s.Ignored != Rules[80] {
+		return Rules[80]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a AskReadIndex) Apply(s *State) {
+	s.MentionProcess(a.P)
+	s.MentionRequest(a.R)
+	s.Asked.Set(a.P, a.R)
+}
+
+// AnswerReadIndex: the master responds to the request r of process p with the index i.
+type AnswerReadIndex struct {
+	N Node
+	P Process
+	R Request
+	I Inst
+}
+
+// Name implements [Action].
+func (AnswerReadIndex) Name() string { return "AnswerReadIndex" }
+
+// Check implements [Action].
+func (a AnswerReadIndex) Check(s *State) *Rule {
+	// The process has sent the request.
+	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[81] {
+		return Rules[81]
+	}
+	// The node is master.
+	if !s.Master.At(a.N) && s.Ignored != Rules[82] {
+		return Rules[82]
+	}
+	// Its lease has not expired.
+	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[83] {
+		return Rules[83]
+	}
+	// It has committed its barrier.
+	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[84] {
+		return Rules[84]
+	}
+	// The instance after its commit index belongs to its epoch.
+	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[85] {
+		return Rules[85]
+	}
+	// The index is at least the master's commit index.
+	if !(a.I >= s.Commit.At(a.N)) && s.Ignored != Rules[86] {
+		return Rules[86]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a AnswerReadIndex) Apply(s *State) {
+	s.MentionInst(a.I)
+	s.MentionProcess(a.P)
+	s.MentionRequest(a.R)
+	s.MentionNode(a.N)
+	s.ReadIndex.Edit(a.P).Edit(a.R).Set(a.I, true)
+}
+
+// FinishRead: the node serves a read that waits for the request r of process p. It uses the index
+// i from the response to the request s.
+type FinishRead struct {
+	N Node
+	P Process
+	R Request
+	S Request
+	I Inst
+}
+
+// Name implements [Action].
+func (FinishRead) Name() string { return "FinishRead" }
+
+// Check implements [Action].
+func (a FinishRead) Check(s *State) *Rule {
+	// A master has responded with the index to the read's request, or to a later one.
+	if !((a.S >= a.R) && s.ReadIndex.At(a.P).At(a.S).At(a.I)) && s.Ignored != Rules[87] {
+		return Rules[87]
+	}
+	// The node has committed the index.
+	if !(s.Commit.At(a.N) >= a.I) && s.Ignored != Rules[88] {
+		return Rules[88]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a FinishRead) Apply(s *State) {
+	s.MentionInst(a.I)
+	s.MentionProcess(a.P)
+	s.MentionRequest(a.R)
+	s.MentionRequest(a.S)
+	s.MentionNode(a.N)
+	x1 := s.StaleRead || (s.Commit.At(a.N) < s.ReadFloor.At(a.P).At(a.R))
+	s.StaleRead = x1
+}
+
+// Invariants lists the conjuncts of the inductive invariant.
+var Invariants = []Property{
+	{
+		Name:      "I_EpochEnd",
+		Doc:       "Epochs are not empty, and the last one has no end.",
+		Variables: []string{"lastEpoch", "epochEnd"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e1 Inst) bool {
+				return !(s.EpochEnd.At(e1) != 0) ||
+					(((e1 < s.EpochEnd.At(e1)) && (s.EpochEnd.At(e1) <= s.LastEpoch)) ||
+						fail(&failure, "e=%d", e1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_EpochOrder",
+		Doc:       "Epochs do not overlap.",
+		Variables: []string{"lastEpoch", "epochEnd"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e1 Inst) bool {
+				return !((e1 == s.LastEpoch) || (s.EpochEnd.At(e1) != 0)) ||
+					allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(f1 Inst) bool {
+						return !((f1 == s.LastEpoch) || (s.EpochEnd.At(f1) != 0)) ||
+							((((e1 == f1) || ((s.EpochEnd.At(e1) != 0) && (s.EpochEnd.At(e1) <= f1))) || ((s.EpochEnd.At(f1) != 0) && (s.EpochEnd.At(f1) <= e1))) ||
+								fail(&failure, "e=%d f=%d", e1, f1))
+					})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_NodeEpoch",
+		Doc:       "A node is in an epoch that has begun.",
+		Variables: []string{"epoch", "diskEpoch", "decided", "lastEpoch", "epochEnd"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return (((s.Epoch.At(n1) == s.LastEpoch) || (s.EpochEnd.At(s.Epoch.At(n1)) != 0)) && (s.Epoch.At(n1) <= (s.Decided + 1)) && (s.DiskEpoch.At(n1) <= s.Epoch.At(n1))) ||
+					fail(&failure, "n=%d", n1)
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Behind",
+		Doc:       "A node's disk is not ahead of its memory, and it has committed only decided instances.",
+		Variables: []string{"promised", "commit", "diskPromise", "snapshot", "decided"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return ((s.DiskPromise.At(n1) <= s.Promised.At(n1)) && (s.Snapshot.At(n1) <= s.Commit.At(n1)) && (s.Commit.At(n1) <= s.Decided)) ||
+					fail(&failure, "n=%d", n1)
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Roles",
+		Doc:       "A candidate or master uses its own ballot of its own epoch. A ballot is elected once.",
+		Variables: []string{"promised", "epoch", "candidate", "master", "ballotEpoch", "elected"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return ((!(s.Candidate.At(n1) || s.Master.At(n1)) || ((s.Promised.At(n1) > 0) && (s.Constants.Owner(s.Promised.At(n1)) == n1) && (s.BallotEpoch.At(s.Promised.At(n1)) == s.Epoch.At(n1)))) && (!s.Candidate.At(n1) || !s.Elected.At(s.Promised.At(n1))) && (!s.Master.At(n1) || s.Elected.At(s.Promised.At(n1)))) ||
+					fail(&failure, "n=%d", n1)
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Elected",
+		Doc:       "An elected ballot cannot be started again.",
+		Variables: []string{"diskPromise", "ballotEpoch", "elected", "decided", "lastEpoch", "epochEnd"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return !s.Elected.At(b1) ||
+					(((b1 > 0) && (s.DiskPromise.At(s.Constants.Owner(b1)) >= b1) && ((s.BallotEpoch.At(b1) == s.LastEpoch) || (s.EpochEnd.At(s.BallotEpoch.At(b1)) != 0)) && (s.BallotEpoch.At(b1) <= (s.Decided + 1))) ||
+						fail(&failure, "b=%d", b1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_ElectedByQuorum",
+		Doc:       "The electors of a ballot include a quorum.",
+		Variables: []string{"ballotEpoch", "elected", "electors", "voters"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return !s.Elected.At(b1) ||
+					(!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b1))), func(q1 NodeSet) bool {
+						return !q1.all(nil, func(a1 Node) bool {
+							return s.Electors.At(b1).At(a1)
+						})
+					}) ||
+						fail(&failure, "b=%d", b1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Electors",
+		Doc:       "The promises that have elected a ballot are on disk.",
+		Variables: []string{"diskPromise", "promiseMade", "elected", "electors"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+					return !s.Electors.At(b1).At(a1) ||
+						((s.Elected.At(b1) && s.PromiseMade.At(a1).At(b1) && (s.DiskPromise.At(a1) >= b1)) ||
+							fail(&failure, "a=%d b=%d", a1, b1))
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Promises",
+		Doc:       "A node keeps its promises. Only the owner promises a ballot before its Prepare is sent.",
+		Variables: []string{"promised", "diskPromise", "promiseMade"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+					return !s.PromiseMade.At(a1).At(b1) ||
+						(((s.Promised.At(a1) >= b1) && ((a1 == s.Constants.Owner(b1)) || (s.DiskPromise.At(s.Constants.Owner(b1)) >= b1))) ||
+							fail(&failure, "a=%d b=%d", a1, b1))
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_CaughtUp",
+		Doc:       "A master has committed everything that its electors had.",
+		Variables: []string{"promised", "commit", "master", "reportedCommit", "electors"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return !s.Master.At(n1) ||
+					s.nodes.all(f.Node, func(a1 Node) bool {
+						return !s.Electors.At(s.Promised.At(n1)).At(a1) ||
+							((s.ReportedCommit.At(a1).At(s.Promised.At(n1)) <= s.Commit.At(n1)) ||
+								fail(&failure, "n=%d a=%d", n1, a1))
+					})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Proposals",
+		Doc:       "Only elected ballots propose, and only in instances whose epoch is settled.",
+		Variables: []string{"ballotEpoch", "elected", "proposal", "decided", "epochEnd"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+					return !(s.Proposal.At(b1).At(i1) != 0) ||
+						(((b1 > 0) && (i1 > 0) && s.Elected.At(b1) && (s.BallotEpoch.At(b1) <= i1) && ((s.EpochEnd.At(s.BallotEpoch.At(b1)) == 0) || (i1 < s.EpochEnd.At(s.BallotEpoch.At(b1)))) && (i1 <= (s.Decided + s.Constants.Delta()))) ||
+							fail(&failure, "b=%d i=%d", b1, i1))
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_ProposalEpoch",
+		Doc:       "A ballot that proposes in an instance belongs to the only epoch that contains it.",
+		Variables: []string{"ballotEpoch", "proposal", "lastEpoch", "epochEnd"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+					return !(s.Proposal.At(b1).At(i1) != 0) ||
+						allMentioned(s.mentionedInst, f.Inst, noLow, i1, func(e1 Inst) bool {
+							return !(((e1 == s.LastEpoch) || (s.EpochEnd.At(e1) != 0)) && (e1 <= i1) && ((s.EpochEnd.At(e1) == 0) || (i1 < s.EpochEnd.At(e1)))) ||
+								((s.BallotEpoch.At(b1) == e1) ||
+									fail(&failure, "b=%d i=%d e=%d", b1, i1, e1))
+						})
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Log",
+		Doc:       "Each intact entry above the commit index was proposed in its ballot.",
+		Variables: []string{"accepted", "value", "commit", "proposal"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return allMentioned(s.mentionedInst, f.Inst, s.Commit.At(n1)+1, noHigh, func(i1 Inst) bool {
+					return !((i1 > s.Commit.At(n1)) && (s.Value.At(n1).At(i1) != 0)) ||
+						((s.Proposal.At(s.Accepted.At(n1).At(i1)).At(i1) == s.Value.At(n1).At(i1)) ||
+							fail(&failure, "n=%d i=%d", n1, i1))
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Master",
+		Doc:       "A master's log contains its uncommitted proposals, and it announces its commit index.",
+		Variables: []string{"promised", "accepted", "value", "commit", "master", "proposal", "announced"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return !s.Master.At(n1) ||
+					allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+						return ((s.Announced.At(s.Promised.At(n1)) == s.Commit.At(n1)) && (!((i1 > s.Commit.At(n1)) && (s.Proposal.At(s.Promised.At(n1)).At(i1) != 0)) || ((s.Accepted.At(n1).At(i1) == s.Promised.At(n1)) && (s.Value.At(n1).At(i1) != 0)))) ||
+							fail(&failure, "n=%d i=%d", n1, i1)
+					})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Votes",
+		Doc:       "A node's log accounts for all its votes.",
+		Variables: []string{"accepted", "snapshot", "proposal", "unsyncedVote", "vote", "lowest"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+						return !(s.Vote.At(a1).At(b1).At(i1) || s.UnsyncedVote.At(a1).At(b1).At(i1)) ||
+							(((s.Proposal.At(b1).At(i1) != 0) && ((i1 <= s.Snapshot.At(a1)) || ((s.Accepted.At(a1).At(i1) >= b1) || ((s.Lowest.At(i1) != 0) && (s.Accepted.At(a1).At(i1) >= s.Lowest.At(i1)))))) ||
+								fail(&failure, "a=%d b=%d i=%d", a1, b1, i1))
+					})
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_DurableVotes",
+		Doc:       "A node's disk accounts for the votes that it may have sent.",
+		Variables: []string{"diskBallot", "snapshot", "vote", "lowest"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+						return !s.Vote.At(a1).At(b1).At(i1) ||
+							(((i1 <= s.Snapshot.At(a1)) || ((s.DiskBallot.At(a1).At(i1) >= b1) || ((s.Lowest.At(i1) != 0) && (s.DiskBallot.At(a1).At(i1) >= s.Lowest.At(i1))))) ||
+								fail(&failure, "a=%d b=%d i=%d", a1, b1, i1))
+					})
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Reports",
+		Doc:       "A promise accounts for the node's votes in all lower ballots.",
+		Variables: []string{"promiseMade", "reportedCommit", "reportedBallot", "vote", "lowest"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+					return !s.PromiseMade.At(a1).At(b1) ||
+						allMentioned(s.mentionedBallot, f.Ballot, noLow, b1-1, func(c1 Ballot) bool {
+							return !(c1 < b1) ||
+								allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+									return !s.Vote.At(a1).At(c1).At(i1) ||
+										(((i1 <= s.ReportedCommit.At(a1).At(b1)) || ((s.ReportedBallot.At(a1).At(b1).At(i1) >= c1) || ((s.Lowest.At(i1) != 0) && (s.ReportedBallot.At(a1).At(b1).At(i1) >= s.Lowest.At(i1))))) ||
+											fail(&failure, "a=%d b=%d c=%d i=%d", a1, b1, c1, i1))
+								})
+						})
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_UnsyncedReports",
+		Doc:       "The same holds for the votes that the node has not synced.",
+		Variables: []string{"promiseMade", "reportedCommit", "reportedBallot", "unsyncedVote", "lowest"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+					return !s.PromiseMade.At(a1).At(b1) ||
+						allMentioned(s.mentionedBallot, f.Ballot, noLow, b1-1, func(c1 Ballot) bool {
+							return !(c1 < b1) ||
+								allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+									return !s.UnsyncedVote.At(a1).At(c1).At(i1) ||
+										(((i1 <= s.ReportedCommit.At(a1).At(b1)) || ((s.ReportedBallot.At(a1).At(b1).At(i1) >= c1) || ((s.Lowest.At(i1) != 0) && (s.ReportedBallot.At(a1).At(b1).At(i1) >= s.Lowest.At(i1))))) ||
+											fail(&failure, "a=%d b=%d c=%d i=%d", a1, b1, c1, i1))
+								})
+						})
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_ReportedValues",
+		Doc:       "Each intact entry in a promise was proposed in its ballot.",
+		Variables: []string{"reportedBallot", "reportedValue", "proposal"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+						return !(s.ReportedValue.At(a1).At(b1).At(i1) != 0) ||
+							((s.Proposal.At(s.ReportedBallot.At(a1).At(b1).At(i1)).At(i1) == s.ReportedValue.At(a1).At(b1).At(i1)) ||
+								fail(&failure, "a=%d b=%d i=%d", a1, b1, i1))
+					})
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Safe",
+		Doc:       "The invariant of Paxos: no lower ballot can choose a value that differs from a proposal.",
+		Variables: []string{"diskPromise", "ballotEpoch", "proposal", "unsyncedVote", "vote", "voters"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, b1-1, func(c1 Ballot) bool {
+					return !(c1 < b1) ||
+						allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+							return !((s.Proposal.At(b1).At(i1) != 0) && (s.Proposal.At(c1).At(i1) != s.Proposal.At(b1).At(i1))) ||
+								(allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b1))), func(q1 NodeSet) bool {
+									return !q1.all(nil, func(a1 Node) bool {
+										return !((s.DiskPromise.At(a1) > c1) && !(s.Vote.At(a1).At(c1).At(i1) || s.UnsyncedVote.At(a1).At(c1).At(i1)))
+									})
+								}) ||
+									fail(&failure, "b=%d c=%d i=%d", b1, c1, i1))
+						})
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Decided",
+		Doc:       "Exactly the decided instances have been committed, with a proposed value.",
+		Variables: []string{"proposal", "decided", "chosen", "lowest"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+				return (((i1 > 0) && (i1 <= s.Decided)) && ((s.Chosen.At(i1) != 0) && (s.Proposal.At(s.Lowest.At(i1)).At(i1) == s.Chosen.At(i1))) || !((i1 > 0) && (i1 <= s.Decided)) && (s.Lowest.At(i1) == 0)) ||
+					fail(&failure, "i=%d", i1)
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Chosen",
+		Doc:       "A quorum has voted for each decided instance.",
+		Variables: []string{"ballotEpoch", "vote", "decided", "lowest", "voters"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
+				return !((i1 > 0) && (i1 <= s.Decided)) ||
+					(!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i1)))), func(q1 NodeSet) bool {
+						return !q1.all(nil, func(a1 Node) bool {
+							return s.Vote.At(a1).At(s.Lowest.At(i1)).At(i1)
+						})
+					}) ||
+						fail(&failure, "i=%d", i1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_LaterProposals",
+		Doc:       "Every proposal from the committing ballot on has the chosen value.",
+		Variables: []string{"proposal", "decided", "chosen", "lowest"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
+					return !((i1 > 0) && (i1 <= s.Decided) && (b1 >= s.Lowest.At(i1)) && (s.Proposal.At(b1).At(i1) != 0)) ||
+						((s.Proposal.At(b1).At(i1) == s.Chosen.At(i1)) ||
+							fail(&failure, "b=%d i=%d", b1, i1))
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Announced",
+		Doc:       "A master has committed its own proposals up to the commit index that it has announced.",
+		Variables: []string{"proposal", "announced", "decided", "lowest"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return allMentioned(s.mentionedInst, f.Inst, noLow, s.Announced.At(b1), func(i1 Inst) bool {
+					return !((s.Proposal.At(b1).At(i1) != 0) && (i1 <= s.Announced.At(b1))) ||
+						(((i1 > 0) && (i1 <= s.Decided) && (s.Lowest.At(i1) <= b1)) ||
+							fail(&failure, "b=%d i=%d", b1, i1))
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_AnnouncedDecided",
+		Doc:       "Only decided instances are announced.",
+		Variables: []string{"announced", "decided"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return (s.Announced.At(b1) <= s.Decided) ||
+					fail(&failure, "b=%d", b1)
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Committed",
+		Doc:       "A node has committed the chosen values, and can send those in its log to a peer.",
+		Variables: []string{"accepted", "value", "commit", "snapshot", "proposal", "chosen", "lowest"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return allBetween(f.Inst, 0+1, s.Commit.At(n1), func(i1 Inst) bool {
+					return !((i1 > 0) && (i1 <= s.Commit.At(n1))) ||
+						(((s.Value.At(n1).At(i1) == s.Chosen.At(i1)) && (!(i1 > s.Snapshot.At(n1)) || ((s.Lowest.At(i1) != 0) && (s.Lowest.At(i1) <= s.Accepted.At(n1).At(i1)) && (s.Chosen.At(i1) != 0) && (s.Proposal.At(s.Accepted.At(n1).At(i1)).At(i1) == s.Chosen.At(i1))))) ||
+							fail(&failure, "n=%d i=%d", n1, i1))
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Fence",
+		Doc:       "The fence of an epoch is a ballot that a quorum has promised.",
+		Variables: []string{"ballotEpoch", "elected", "fence"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e1 Inst) bool {
+				return !(s.Fence.At(e1) != 0) ||
+					((s.Elected.At(s.Fence.At(e1)) && (s.BallotEpoch.At(s.Fence.At(e1)) == e1)) ||
+						fail(&failure, "e=%d", e1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_BelowFence",
+		Doc:       "The fence is at least every ballot that can commit a new instance of the epoch.",
+		Variables: []string{"ballotEpoch", "elected", "decided", "epochEnd", "fence"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return !(s.Elected.At(b1) && !((s.EpochEnd.At(s.BallotEpoch.At(b1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.BallotEpoch.At(b1))))) ||
+					((b1 <= s.Fence.At(s.BallotEpoch.At(b1))) ||
+						fail(&failure, "b=%d", b1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_DecidedBelowFence",
+		Doc:       "The fence is at least every ballot that has decided an instance of the epoch.",
+		Variables: []string{"ballotEpoch", "decided", "lowest", "fence"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
+				return !((i1 > 0) && (i1 <= s.Decided)) ||
+					((s.Lowest.At(i1) <= s.Fence.At(s.BallotEpoch.At(s.Lowest.At(i1)))) ||
+						fail(&failure, "i=%d", i1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Barrier",
+		Doc:       "The promises that elected a master show that no lower ballot can choose an instance after its barrier.",
+		Variables: []string{"promised", "epoch", "master", "barrier", "reportedBallot", "electors", "voters"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return !s.Master.At(n1) ||
+					(allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n1))), func(q1 NodeSet) bool {
+						return !q1.all(nil, func(a1 Node) bool {
+							return !(s.Electors.At(s.Promised.At(n1)).At(a1) && allMentioned(s.mentionedInst, nil, s.Barrier.At(n1)+1, noHigh, func(i1 Inst) bool {
+								return !(i1 > s.Barrier.At(n1)) ||
+									(s.ReportedBallot.At(a1).At(s.Promised.At(n1)).At(i1) == 0)
+							}))
+						})
+					}) ||
+						fail(&failure, "n=%d", n1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Informed",
+		Doc:       "After its barrier, a master that is not deposed knows every decided instance of its epoch.",
+		Variables: []string{"promised", "commit", "epoch", "master", "barrier", "lowest", "epochEnd", "fence"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return !(s.Master.At(n1) && !(s.Promised.At(n1) < s.Fence.At(s.Epoch.At(n1)))) ||
+					allMentioned(s.mentionedInst, f.Inst, max(s.Commit.At(n1)+1, s.Barrier.At(n1)+1, s.Epoch.At(n1)), noHigh, func(i1 Inst) bool {
+						return !((i1 > s.Commit.At(n1)) && (i1 > s.Barrier.At(n1)) && (s.Epoch.At(n1) <= i1) && ((s.EpochEnd.At(s.Epoch.At(n1)) == 0) || (i1 < s.EpochEnd.At(s.Epoch.At(n1))))) ||
+							((s.Lowest.At(i1) == 0) ||
+								fail(&failure, "n=%d i=%d", n1, i1))
+					})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_NextDecided",
+		Doc:       "If a node is behind, the instance after its commit index has been committed.",
+		Variables: []string{"commit", "decided", "lowest"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return !(s.Commit.At(n1) < s.Decided) ||
+					allBetween(f.Inst, s.Commit.At(n1)+1, s.Commit.At(n1)+1, func(i1 Inst) bool {
+						return !(i1 == (s.Commit.At(n1) + 1)) ||
+							((s.Lowest.At(i1) != 0) ||
+								fail(&failure, "n=%d i=%d", n1, i1))
+					})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Requests",
+		Doc:       "Only elected ballots request leases.",
+		Variables: []string{"elected", "requested"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return !(s.Requested.At(b1) > 0) ||
+					(s.Elected.At(b1) ||
+						fail(&failure, "b=%d", b1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Grants",
+		Doc:       "Only requests that were sent are granted.",
+		Variables: []string{"requested", "unsentGrant", "sentGrant"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+					return (max(s.UnsentGrant.At(a1).At(b1), s.SentGrant.At(a1).At(b1)) <= s.Requested.At(b1)) ||
+						fail(&failure, "a=%d b=%d", a1, b1)
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Released",
+		Doc:       "A ballot is released only after its owner has left it.",
+		Variables: []string{"promised", "master", "elected", "released"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return !s.Released.At(b1) ||
+					((s.Elected.At(b1) && (!s.Master.At(s.Constants.Owner(b1)) || (s.Promised.At(s.Constants.Owner(b1)) > b1))) ||
+						fail(&failure, "b=%d", b1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_RequestedPeriod",
+		Doc:       "A master has requested no lease that ends more than a period from now.",
+		Variables: []string{"promised", "master", "clock", "requested"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return !s.Master.At(n1) ||
+					((s.Requested.At(s.Promised.At(n1)) <= (s.Clock.At(n1) + s.Constants.Period(s.Promised.At(n1)))) ||
+						fail(&failure, "n=%d", n1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Honoured",
+		Doc:       "Until a request that it has granted ends, a node follows the master and honours the grant.",
+		Variables: []string{"promised", "epoch", "master", "clock", "grant", "grantEnd", "unsentGrant", "sentGrant", "decided", "epochEnd", "fence"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return !(s.Master.At(n1) && !(s.Promised.At(n1) < s.Fence.At(s.Epoch.At(n1))) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
+					s.nodes.all(f.Node, func(a1 Node) bool {
+						return !(max(s.UnsentGrant.At(a1).At(s.Promised.At(n1)), s.SentGrant.At(a1).At(s.Promised.At(n1))) > s.Clock.At(n1)) ||
+							(((s.Promised.At(a1) == s.Promised.At(n1)) && (s.Grant.At(a1) == s.Promised.At(n1)) && (s.Epoch.At(a1) >= s.Epoch.At(n1)) && ((25 * (s.GrantEnd.At(a1) - s.Clock.At(a1))) >= (26 * (max(s.UnsentGrant.At(a1).At(s.Promised.At(n1)), s.SentGrant.At(a1).At(s.Promised.At(n1))) - s.Clock.At(n1))))) ||
+								fail(&failure, "n=%d a=%d", n1, a1))
+					})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_DurablyHonoured",
+		Doc:       "A node also honours a grant that it has sent after a restart.",
+		Variables: []string{"promised", "epoch", "master", "diskPromise", "diskEpoch", "diskPeriod", "clock", "sentGrant", "decided", "epochEnd", "fence"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return !(s.Master.At(n1) && !(s.Promised.At(n1) < s.Fence.At(s.Epoch.At(n1))) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
+					s.nodes.all(f.Node, func(a1 Node) bool {
+						return !(s.SentGrant.At(a1).At(s.Promised.At(n1)) > s.Clock.At(n1)) ||
+							(((s.DiskPromise.At(a1) == s.Promised.At(n1)) && (s.DiskEpoch.At(a1) >= s.Epoch.At(n1)) && (s.DiskPeriod.At(a1) >= s.Constants.Period(s.Promised.At(n1)))) ||
+								fail(&failure, "n=%d a=%d", n1, a1))
+					})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_NoRenewal",
+		Doc:       "A deposed master can neither have nor obtain a lease.",
+		Variables: []string{"promised", "epoch", "master", "diskPromise", "clock", "unsentGrant", "sentGrant", "voters", "fence"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return !(s.Master.At(n1) && (s.Promised.At(n1) < s.Fence.At(s.Epoch.At(n1)))) ||
+					(allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n1))), func(q1 NodeSet) bool {
+						return !q1.all(nil, func(a1 Node) bool {
+							return !((s.DiskPromise.At(a1) > s.Promised.At(n1)) && (max(s.UnsentGrant.At(a1).At(s.Promised.At(n1)), s.SentGrant.At(a1).At(s.Promised.At(n1))) <= s.Clock.At(n1)))
+						})
+					}) ||
+						fail(&failure, "n=%d", n1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Lease",
+		Doc:       "A quorum has granted the lease of each master.",
+		Variables: []string{"promised", "epoch", "master", "leaseEnd", "sentGrant", "voters"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return !(s.Master.At(n1) && (s.LeaseEnd.At(n1) > 0)) ||
+					(!allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n1))), func(q1 NodeSet) bool {
+						return !q1.all(nil, func(a1 Node) bool {
+							return s.SentGrant.At(a1).At(s.Promised.At(n1)) >= s.LeaseEnd.At(n1)
+						})
+					}) ||
+						fail(&failure, "n=%d", n1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_ReadFloor",
+		Doc:       "A read must include only decided instances.",
+		Variables: []string{"decided", "readFloor"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
+				return allMentioned(s.mentionedRequest, f.Request, noLow, noHigh, func(r1 Request) bool {
+					return (s.ReadFloor.At(p1).At(r1) <= s.Decided) ||
+						fail(&failure, "p=%d r=%d", p1, r1)
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Asked",
+		Doc:       "Only requests that were sent have responses.",
+		Variables: []string{"asked", "readIndex"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
+				return allMentioned(s.mentionedRequest, f.Request, noLow, noHigh, func(r1 Request) bool {
+					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+						return !s.ReadIndex.At(p1).At(r1).At(i1) ||
+							((r1 <= s.Asked.At(p1)) ||
+								fail(&failure, "p=%d r=%d i=%d", p1, r1, i1))
+					})
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_ReadIndex",
+		Doc:       "A read index covers the reads that wait for its request or for an earlier one.",
+		Variables: []string{"readIndex", "readFloor"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
+				return allMentioned(s.mentionedRequest, f.Request, noLow, noHigh, func(r1 Request) bool {
+					return allMentioned(s.mentionedRequest, f.Request, r1, noHigh, func(s1 Request) bool {
+						return !(r1 <= s1) ||
+							allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+								return !s.ReadIndex.At(p1).At(s1).At(i1) ||
+									((s.ReadFloor.At(p1).At(r1) <= i1) ||
+										fail(&failure, "p=%d r=%d s=%d i=%d", p1, r1, s1, i1))
+							})
+					})
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_NoStaleRead",
+		Doc:       "No read has been stale.",
+		Variables: []string{"staleRead"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if s.StaleRead {
+				failure = "the formula is false"
+			}
+			return failure
+		},
+	},
+}
+
+// Theorems lists the theorems.
+var Theorems = []Property{
+	{
+		Name:      "T_Agreement",
+		Doc:       "Two ballots in which a quorum has voted for an instance have proposed the same value.",
+		Variables: []string{"ballotEpoch", "proposal", "vote", "voters"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(c1 Ballot) bool {
+					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+						return !(!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b1))), func(q1 NodeSet) bool {
+							return !q1.all(nil, func(a1 Node) bool {
+								return s.Vote.At(a1).At(b1).At(i1)
+							})
+						}) && !allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(c1))), func(q2 NodeSet) bool {
+							return !q2.all(nil, func(a2 Node) bool {
+								return s.Vote.At(a2).At(c1).At(i1)
+							})
+						})) ||
+							((s.Proposal.At(b1).At(i1) == s.Proposal.At(c1).At(i1)) ||
+								fail(&failure, "b=%d c=%d i=%d", b1, c1, i1))
+					})
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "T_CommittedIsChosen",
+		Doc:       "Every value that a node has committed is the one for which a quorum has voted.",
+		Variables: []string{"value", "commit", "ballotEpoch", "proposal", "vote", "lowest", "voters"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return allBetween(f.Inst, 0+1, s.Commit.At(n1), func(i1 Inst) bool {
+					return !((i1 > 0) && (i1 <= s.Commit.At(n1))) ||
+						((!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i1)))), func(q1 NodeSet) bool {
+							return !q1.all(nil, func(a1 Node) bool {
+								return s.Vote.At(a1).At(s.Lowest.At(i1)).At(i1)
+							})
+						}) && (s.Value.At(n1).At(i1) == s.Proposal.At(s.Lowest.At(i1)).At(i1))) ||
+							fail(&failure, "n=%d i=%d", n1, i1))
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "T_AcknowledgedKept",
+		Doc:       "An acknowledged update is never lost. Its instance remains chosen with the value of its first commit, and no later master proposes another value.",
+		Variables: []string{"ballotEpoch", "proposal", "vote", "decided", "chosen", "lowest", "voters"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
+				return !((i1 > 0) && (i1 <= s.Decided)) ||
+					allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+						return (!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i1)))), func(q1 NodeSet) bool {
+							return !q1.all(nil, func(a1 Node) bool {
+								return s.Vote.At(a1).At(s.Lowest.At(i1)).At(i1)
+							})
+						}) && (s.Proposal.At(s.Lowest.At(i1)).At(i1) == s.Chosen.At(i1)) && (!((b1 >= s.Lowest.At(i1)) && (s.Proposal.At(b1).At(i1) != 0)) || (s.Proposal.At(b1).At(i1) == s.Chosen.At(i1)))) ||
+							fail(&failure, "i=%d b=%d", i1, b1)
+					})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "T_AcknowledgedDurable",
+		Doc:       "Every quorum of the voters that decided an instance contains a disk that has the instance in its checkpoint or its log, where the entry may be marked as lost.",
+		Variables: []string{"diskBallot", "snapshot", "ballotEpoch", "decided", "lowest", "voters"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
+				return !((i1 > 0) && (i1 <= s.Decided)) ||
+					(allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i1)))), func(q1 NodeSet) bool {
+						return !q1.all(nil, func(a1 Node) bool {
+							return !((i1 <= s.Snapshot.At(a1)) || (s.DiskBallot.At(a1).At(i1) >= s.Lowest.At(i1)))
+						})
+					}) ||
+						fail(&failure, "i=%d", i1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "T_CatchUp",
+		Doc:       "Any committed entry in a node's log may be sent to a peer that is catching up.",
+		Variables: []string{"accepted", "value", "commit", "snapshot", "proposal", "lowest"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return allBetween(f.Inst, max(0+1, s.Snapshot.At(n1)+1), s.Commit.At(n1), func(i1 Inst) bool {
+					return !((i1 > 0) && (i1 <= s.Commit.At(n1)) && (i1 > s.Snapshot.At(n1))) ||
+						(((s.Lowest.At(i1) != 0) && (s.Lowest.At(i1) <= s.Accepted.At(n1).At(i1)) && (s.Value.At(n1).At(i1) != 0) && (s.Proposal.At(s.Accepted.At(n1).At(i1)).At(i1) == s.Value.At(n1).At(i1))) ||
+							fail(&failure, "n=%d i=%d", n1, i1))
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "T_OneLease",
+		Doc:       "At most one master holds a lease. A lease ends with its epoch. Former voters that lag behind can still grant one, but T_OneReader shows that it allows no reads.",
+		Variables: []string{"epoch", "master", "clock", "leaseEnd", "decided", "epochEnd"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return !(s.Master.At(n1) && (s.LeaseEnd.At(n1) > s.Clock.At(n1)) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
+					s.nodes.all(f.Node, func(m1 Node) bool {
+						return !(s.Master.At(m1) && (s.LeaseEnd.At(m1) > s.Clock.At(m1)) && !((s.EpochEnd.At(s.Epoch.At(m1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(m1))))) ||
+							((n1 == m1) ||
+								fail(&failure, "n=%d m=%d", n1, m1))
+					})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "T_OneReader",
+		Doc:       "At most one node may serve reads locally, and it holds the lease.",
+		Variables: []string{"commit", "epoch", "master", "barrier", "clock", "leaseEnd", "decided", "epochEnd"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+				return !(s.Master.At(n1) && (s.LeaseEnd.At(n1) > s.Clock.At(n1)) && (s.Commit.At(n1) >= s.Barrier.At(n1)) && (s.Epoch.At(n1) <= (s.Commit.At(n1) + 1)) && ((s.EpochEnd.At(s.Epoch.At(n1)) == 0) || ((s.Commit.At(n1) + 1) < s.EpochEnd.At(s.Epoch.At(n1))))) ||
+					((s.Master.At(n1) && (s.LeaseEnd.At(n1) > s.Clock.At(n1)) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
+						fail(&failure, "n=%d", n1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "T_LinearizableReads",
+		Doc:       "Every read, on the master or on a follower, includes all instances that any master had committed when the read arrived. With T_CommittedIsChosen, reads are linearizable.",
+		Variables: []string{"staleRead"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if s.StaleRead {
+				failure = "the formula is false"
+			}
+			return failure
+		},
+	},
+}
