@@ -29,7 +29,7 @@ const (
 )
 
 // Drift returns the maximum clock error that the protocol tolerates on each node over the given
-// period, which is 2% of the period.
+// period, which is 2% of the period. Precisely, no clock may run more than 4% faster than another.
 func Drift(period time.Duration) time.Duration { return period / 50 }
 
 // Config holds the settings of a Node. The voters that it lists bootstrap the cluster. After that,

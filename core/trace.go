@@ -3,15 +3,15 @@ package core
 import "time"
 
 // Event records one action of the TLA+ specification that a node has performed, and the node's
-// abstract state afterwards. It contains no timestamps or value contents. tla/README.md lists the
-// actions.
+// abstract state afterwards. It contains no value contents. tla/README.md lists the actions.
 type Event struct {
 	Action    Action
 	Ballot    Ballot
 	Instance  Instance // instance that the action applies to, if any
 	ValueHash uint64   // hash of the value, if the action involves one
 	From      Seat     // peer involved in the action, if any
-	Round     uint64   // heartbeat round, for lease actions
+	Round     uint64   // heartbeat round for lease actions, and number of the request for reads
+	Process   uint64   // ID of the process that serves the read, for reads
 	Quorum    SeatSet  // voters whose promises elected the master, for ActMaster
 	// Period is the lease period. For ActRestart, it is the recovered
 	// HardState.LongestLease.
@@ -20,6 +20,9 @@ type Event struct {
 	Promised Ballot
 	Commit   Instance
 	Role     Role
+	// GrantEnd and LeaseEnd are the ends of the node's grant or quarantine and of its lease as master
+	// after the action, on its own clock. They are 0 if there is none.
+	GrantEnd, LeaseEnd Time
 	// Position is the last requested log append and Durable the last synced one, both as of the end
 	// of the Step. The Step's promises and votes are sent once Position is durable.
 	Position, Durable Position
@@ -55,11 +58,21 @@ const (
 	ActHeld   // one entry above the commit index was recovered at restart
 	ActDrop   // a master that stepped down dropped its own lease grant
 	ActSwitch // the node entered the epoch that starts at Event.Instance
+
+	// Package replica reports these steps of a read that uses a read index, without the node's state.
+	ActAwaitIndex  // a read has arrived and waits for the response to the request Event.Round
+	ActAskIndex    // the process has sent the request
+	ActAnswerIndex // the master has responded with the index Event.Instance
+	ActUseIndex    // the read was served, because the node has applied the index
 )
+
+// IsRead reports whether the action is a step of a read that uses a read index.
+func (a Action) IsRead() bool { return a >= ActAwaitIndex }
 
 var actionNames = [...]string{"", "Start", "Promise", "Master", "Propose", "Accept", "Sync", "Commit",
 	"Learn", "CatchUp", "LeaseReq", "Grant", "Hold", "StepDown", "Genesis", "Adopt", "Restart",
-	"Install", "Release", "HandOver", "Setting", "Follow", "Take", "Held", "Drop", "Switch"}
+	"Install", "Release", "HandOver", "Setting", "Follow", "Take", "Held", "Drop", "Switch",
+	"AwaitIndex", "AskIndex", "AnswerIndex", "UseIndex"}
 
 // String returns the name of the action as it appears in traces. tla/README.md maps these names to
 // the actions of the specification.
@@ -93,6 +106,7 @@ func (n *Node) Restarted() []Event {
 	e.Action = ActRestart
 	e.Round = uint64(n.lease.longestPeriod)
 	events := []Event{e}
+	events[0].GrantEnd = n.lease.quarantineEnd
 	// Take the epoch from the setting, which is available even if the node has a state machine but
 	// has lost its log.
 	events[0].Instance = n.locality.setting.Members.Epoch
@@ -132,6 +146,8 @@ func (n *Node) trace(e Event) {
 	e.Promised = n.acceptor.promised
 	e.Commit = n.learner.commit
 	e.Role = n.proposer.role
+	e.GrantEnd = max(n.lease.grantEnd, n.lease.quarantineEnd)
+	e.LeaseEnd = n.lease.end
 	n.effects.Trace = append(n.effects.Trace, e)
 }
 

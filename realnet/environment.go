@@ -95,11 +95,11 @@ func (s observedStore) Apply(i core.Instance, v core.Value, wanted bool) ([]any,
 }
 
 // trace returns the value for replica.Config.Trace.
-func (e *Environment) trace() func(core.Time, core.Event) {
+func (e *Environment) trace() func(core.Event) {
 	if e.Observer == nil {
 		return nil
 	}
-	return func(_ core.Time, event core.Event) { e.Observer.Traced(event) }
+	return e.Observer.Traced
 }
 
 // send passes messages from the event loop to the transport.

@@ -2,7 +2,9 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -39,10 +41,9 @@ func (c *checks) Restarted(n *cluster.Node) {
 	n.Storeless = false
 	n.Truth.Commits.Restarted(n.Seat)
 	found := n.Replica.Restarted()
-	// If this is the first start on a replacement disk that already holds a log, the spec checker
-	// has not seen the writes to that disk and cannot verify them.
-	returned := n.Unopened && n.Ledger.Genesis != nil
-	c.w.Report(n.Truth.Steps.Restarted(n.Seat, n.Ledger.VotesAt(found[0].Commit+1), n.Damaged || returned, n.Clk.At(c.w.Now), found))
+	disk := oracle.StartedFrom{Member: cmp.Or(n.Ledger.MemberAt(n.Truth.Ghost.Newest().From), n.Ledger.MemberAt(found[0].Commit+1)), Damaged: n.Damaged}
+	disk.Checkpoint, _ = n.Machine.Checkpoints()
+	c.w.Report(n.Truth.Steps.Restarted(n.Seat, disk, n.Clk.At(c.w.Now), found))
 	n.RecoveredCommit = found[0].Commit
 	c.checkRecovered(n, "its disk")
 	c.Synced(n)
@@ -221,6 +222,10 @@ func (c *checks) Overdue() {
 // action.
 func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 	w := c.w
+	if e.Action.IsRead() {
+		c.checkStep(n, e)
+		return
+	}
 	w.HashWord(uint64(e.Action)<<56 ^ uint64(e.Instance)<<8 ^ uint64(n.Seat) ^ e.ValueHash ^ uint64(e.Commit)<<32)
 	if n.Fenced() {
 		c.w.Report(oracle.CheckFenced(n.Seat, e.Action))
@@ -229,7 +234,7 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 		c.w.Report(n.CheckOneHistory(e.Instance, func(v core.Value) bool { return v.Hash() == e.ValueHash }))
 	}
 	c.w.Report(n.Truth.Commits.Observed(n.Seat, e.Commit))
-	c.w.Report(n.Truth.Steps.CheckStep(n.Seat, n.Ledger.VotesAt(n.Truth.Steps.Epoch(n.Seat)), n.Clk.At(w.Now), e))
+	c.checkStep(n, e)
 	c.w.Report(n.Truth.HandOvers.Traced(n.Seat, n.Life, e))
 	c.w.Report(n.Truth.Abstains.Traced(n.Seat, n.Life, n.Clk.At(w.Now), n.Period(), w.Opts.Eligible(n.Voters()).Len() == 1, e))
 	n.Truth.Wishes.Traced(n.Seat, n.Life, n.Clk.At(w.Now), e)
@@ -286,6 +291,24 @@ func (c *checks) Traced(n *cluster.Node, e *core.Event) {
 	if w.Tracing() {
 		w.Line(trace.Action, n.Id(), "%v b=%v i=%d promised=%v commit=%d %v", e.Action, e.Ballot, e.Instance, e.Promised, e.Commit, e.Role)
 	}
+}
+
+// checkStep executes the event in the proved specification. It then evaluates the invariants of the
+// proof, after every step of a replay and after a sample of the steps otherwise.
+func (c *checks) checkStep(n *cluster.Node, e *core.Event) {
+	w := c.w
+	steps := n.Truth.Steps
+	if e.Action == core.ActMaster && n.Ledger.Genesis != nil {
+		steps.Founded(n.Ledger.Genesis)
+	}
+	w.Report(steps.CheckStep(n.Seat, n.Ledger.VotesAt(steps.Epoch(n.Seat)), n.Clk.At(w.Now), e))
+	if !w.Replay && !steps.InvariantsDue() {
+		return
+	}
+	for _, m := range w.Nodes {
+		steps.Observe(m.Seat, m.Truth == n.Truth && m.Up && m.Replica != nil, m.Clk.At(w.Now))
+	}
+	w.Report(steps.CheckInvariants(n.Seat, e))
 }
 
 // reportClockDependent reports a violation of a property that relies on the declared bound on clock
@@ -348,13 +371,16 @@ func (c *checks) checkLeases(t *cluster.Truth) {
 	c.reportClockDependent(t.Leases.Check(serving))
 	for _, n := range c.w.Nodes {
 		if serving.Has(n.Seat) {
-			c.reportClockDependent(t.Steps.CheckServing(n.Seat, n.Clk.At(c.w.Now)))
+			c.w.Report(t.Steps.CheckServing(n.Seat, n.Clk.At(c.w.Now)))
 		}
 	}
 }
 
 // Ended reports the violation that the watchers have found, if any.
 func (c *checks) Ended() {
+	if slices.ContainsFunc(c.w.Truths, func(t *cluster.Truth) bool { return !t.Steps.WithinFaultModel() }) {
+		c.w.Stats.BeyondProof = 1
+	}
 	for _, group := range c.watchers {
 		c.w.Report(group.Violation)
 	}

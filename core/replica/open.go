@@ -62,8 +62,8 @@ type Config struct {
 	RecentReopens int
 	Rand          func([]byte)
 	// Trace, if not nil, is called for each action of the TLA+ specification that the Node
-	// performs.
-	Trace func(now core.Time, e core.Event)
+	// performs, and for each step of a read that uses a read index.
+	Trace func(core.Event)
 }
 
 // These are the default values of the Config fields. Open does not apply DefaultRetentionBytes, so

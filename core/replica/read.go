@@ -85,6 +85,9 @@ func (r *Replica) serveReads(now core.Time) {
 func (r *Replica) respondWithView(reads *waitingReads, view View) {
 	served := 0
 	for ; served < len(*reads) && (*reads)[served].index <= r.applier.applied; served++ {
+		if read := &(*reads)[served]; read.number != 0 {
+			r.traceRead(core.ActUseIndex, r.cfg.Core.ProcessID, read.number, read.index)
+		}
 		view.Retain() // cannot fail because the applier holds a reference
 		r.respond(Response{Tag: (*reads)[served].tag, View: view, Instance: r.applier.applied})
 	}

@@ -47,6 +47,14 @@ func (r *Replica) ReadAnywhere(tag any) {
 	// already in flight, because the master may have determined that index before it acknowledged
 	// an update that precedes the read.
 	x.asking = append(x.asking, waitingRead{tag: tag, number: x.asked + 1})
+	r.traceRead(core.ActAwaitIndex, r.cfg.Core.ProcessID, x.asking[len(x.asking)-1].number, 0)
+}
+
+// traceRead reports a step of a read to Config.Trace. process and number identify the request.
+func (r *Replica) traceRead(action core.Action, process, number uint64, index core.Instance) {
+	if r.cfg.Trace != nil {
+		r.cfg.Trace(core.Event{Action: action, Process: process, Round: number, Instance: index})
+	}
 }
 
 // tickReadIndex requests a read index for the waiting reads and, on the master, responds to such
@@ -58,6 +66,7 @@ func (r *Replica) tickReadIndex(now core.Time) {
 		x.asked++
 		x.master = r.destination()
 		x.retryAt = now.Add(r.retryInterval())
+		r.traceRead(core.ActAskIndex, r.cfg.Core.ProcessID, x.asked, 0)
 		r.sendRequest(now, x.master, &core.ReadIndex{Origin: r.cfg.Core.ProcessID, Number: x.asked})
 	}
 	r.serveReadIndexes(now)
@@ -96,7 +105,9 @@ func (r *Replica) serveReadIndexes(now core.Time) {
 	x := &r.indexReads
 	if now < r.node.LeaseEnd() {
 		for _, q := range x.requests {
-			r.sendResponse(now, q.from, &core.ReadIndexReply{Origin: q.from.process, Number: q.number, Commit: r.node.Commit()})
+			index := r.node.Commit()
+			r.traceRead(core.ActAnswerIndex, q.from.process, q.number, index)
+			r.sendResponse(now, q.from, &core.ReadIndexReply{Origin: q.from.process, Number: q.number, Commit: index})
 		}
 	}
 	if now < r.node.LeaseEnd() || !r.Leads() {

@@ -291,7 +291,7 @@ func (r *Replica) step(now core.Time, in core.Input) {
 	}
 	r.applier.commit = eff.Commit
 	r.nodeWake = eff.Wake
-	r.noteTrace(now, eff.Trace)
+	r.noteTrace(eff.Trace)
 	install := eff.Install
 	relay := eff.Relay
 	outcomes := eff.Outcomes
@@ -351,13 +351,13 @@ func (r *Replica) onRelayed(now core.Time, env core.Envelope) {
 	}
 }
 
-func (r *Replica) noteTrace(now core.Time, events []core.Event) {
+func (r *Replica) noteTrace(events []core.Event) {
 	for _, e := range events {
 		if e.Action == core.ActMaster {
 			r.counts.elections++
 		}
 		if r.cfg.Trace != nil {
-			r.cfg.Trace(now, e)
+			r.cfg.Trace(e)
 		}
 	}
 }

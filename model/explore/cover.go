@@ -52,14 +52,14 @@ func NewCover(b Bounds, m *spec.Model) (*Explorer, error) {
 	s := spec.Init(&m.Config)
 	c.reached[hashOf(s.AppendKey(nil))] = true
 	e.cover = c
-	e.oracle = &oracle{from: s, to: s, scratch: &spec.State{}, now: []*spec.State{s}}
+	e.modelled = &shadow[*spec.State]{from: s, to: s, scratch: &spec.State{}, now: []*spec.State{s}}
 	return e, nil
 }
 
 // follow applies the explorer's last step to the model. It returns false if the step exceeds the
 // model's bounds, or false and a violation if the model rejects the step.
 func (c *cover) follow(e *Explorer) (bool, *violation) {
-	o := e.oracle
+	o := e.modelled
 	if !e.ballotsFitModel(e.to.tried) {
 		c.outside++
 		return false, nil

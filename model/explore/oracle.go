@@ -3,40 +3,50 @@ package explore
 import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/model/refine"
-	"github.com/openvstorage/arakoon-go/model/spec"
 )
 
-// oracle checks every step against the next-state relation of the specification (model/spec), like
+// oracle checks every step against the next-state relation of the proved specification, like
 // the simulator's spec-step check. For each queued global state, it stores the specification state
 // produced by the first path that reached it. That state is not part of the fingerprint, so the
 // check does not enlarge the state space, and each transition is checked exactly once.
-type oracle struct {
-	// now and then hold the specification state of each queued global state, at the current and the
-	// next search depth respectively.
-	now, then []*spec.State
-	from      *spec.State // specification state before the step being checked
-	to        *spec.State // specification state after the last step (aliases from or scratch)
-	scratch   *spec.State // reusable buffer
+type oracle = shadow[*refine.Run]
+
+// copyable is a pointer to a state of a specification.
+type copyable[S any] interface {
+	comparable
+	Clone() S
+	CopyTo(S)
 }
 
-// anyClock is a time later than the expiry of every lease. The explorer does not model clocks, so
-// it assumes that any timeout may already have elapsed.
-const anyClock = int64(core.Never)
+// shadow keeps a state of a specification for each queued global state. A nil shadow does nothing.
+type shadow[S copyable[S]] struct {
+	// now and then hold the states at the current and the next search depth respectively.
+	now, then []S
+	from      S // state before the step being checked
+	to        S // state after the last step (aliases from or scratch)
+	scratch   S // reusable buffer
+}
 
 // newOracle returns an oracle whose state reflects the initial start of each node.
 func newOracle(b *Bounds, starts []transition) *oracle {
-	alpha, _ := b.window()
-	s := spec.Init(&spec.Config{Nodes: b.seats(), Voters: 1<<b.Nodes - 1, Window: spec.Inst(alpha), HoleFree: true, Runs: true})
+	alpha, delta := b.window()
+	genesis := core.Genesis{Alpha: alpha, Delta: delta}
+	members := make([]core.MemberID, b.seats())
+	for k := range b.Nodes {
+		members[k] = core.MemberID(k + 1)
+	}
+	// The explorer does not model clocks, so it assumes that any timeout may already have elapsed.
+	s := refine.NewRun(refine.Config{Members: members, Delta: genesis.ChangeDelay(), Timeless: true})
 	for k := range starts {
 		if reason := applyToSpec(s, &starts[k]); reason != "" {
 			panic("explore: the specification rejects the initial state: " + reason)
 		}
 	}
-	return &oracle{from: s, to: s, scratch: &spec.State{}}
+	return &oracle{from: s, to: s, scratch: &refine.Run{}}
 }
 
 // nextDepth advances to the next level of the breadth-first search.
-func (o *oracle) nextDepth() {
+func (o *shadow[S]) nextDepth() {
 	if o != nil {
 		drained := o.now[:0:0]
 		o.now = o.then
@@ -45,17 +55,17 @@ func (o *oracle) nextDepth() {
 }
 
 // next dequeues the specification state of the next global state to expand.
-func (o *oracle) next() {
+func (o *shadow[S]) next() {
 	if o != nil {
 		o.from = o.now[0]
-		o.now[0] = nil
+		clear(o.now[:1])
 		o.now = o.now[1:]
 	}
 }
 
 // keep enqueues the specification state produced by the last step, for a newly discovered global
 // state.
-func (o *oracle) keep() {
+func (o *shadow[S]) keep() {
 	switch {
 	case o == nil:
 	case o.to == o.scratch:
@@ -67,7 +77,7 @@ func (o *oracle) keep() {
 
 // follow makes the result of the last step the starting point of the next one. It is used when
 // replaying a path.
-func (o *oracle) follow() {
+func (o *shadow[S]) follow() {
 	if o != nil && o.to == o.scratch {
 		o.from = o.scratch.Clone()
 	}
@@ -90,7 +100,7 @@ func (e *Explorer) checkSpec() *violation {
 			o.from.CopyTo(o.scratch)
 			o.to = o.scratch
 			if e.change.at != 0 {
-				refine.AddConfiguration(o.to, e.change.at, e.boundary(), e.bounds.newIDs())
+				o.to.AddConfiguration(e.change.at, e.boundary(), e.bounds.newIDs())
 			}
 		}
 		if reason := applyToSpec(o.to, t); reason != "" {
@@ -102,7 +112,7 @@ func (e *Explorer) checkSpec() *violation {
 
 // applyToSpec executes the specification actions for the events of transition t. It returns "" on
 // success, or the reason why an event was rejected.
-func applyToSpec(s *spec.State, t *transition) string {
+func applyToSpec(s *refine.Run, t *transition) string {
 	seat := core.Seat(t.seat)
 	rest := t.events
 	if len(rest) > 0 && rest[0].Action == core.ActRestart {
@@ -110,18 +120,16 @@ func applyToSpec(s *spec.State, t *transition) string {
 		for found < len(rest) && rest[found].Action == core.ActHeld {
 			found++
 		}
-		if reason := refine.Restart(s, seat, false, frozenNow, rest[:found]); reason != "" {
+		if reason := s.Restart(seat, refine.Disk{}, frozenNow, rest[:found]); reason != "" {
 			return reason
 		}
 		rest = rest[found:]
 	}
 	for k := range rest {
-		s.ExpireTimers(int(seat), anyClock)
-		if reason := refine.Step(s, seat, frozenNow, &rest[k]); reason != "" {
+		if reason := s.Step(seat, true, frozenNow, &rest[k]); reason != "" {
 			return reason
 		}
 	}
-	s.ExpireTimers(int(seat), anyClock)
-	s.Shift(int(seat), spec.Pos(t.shift))
+	s.Shift(seat, t.shift)
 	return ""
 }

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/model/spec"
 )
 
 // Explorer performs a breadth-first search of the global states of a cluster. It is not safe for
@@ -29,8 +30,9 @@ type Explorer struct {
 	transitions []transition
 	bytes       uint64
 
-	oracle    *oracle // checks steps against the specification, or nil if disabled
-	cover     *cover  // measures coverage of the specification, or nil if disabled
+	oracle    *oracle              // checks steps against the specification, or nil if disabled
+	modelled  *shadow[*spec.State] // states of the model whose coverage is measured, or nil
+	cover     *cover               // measures coverage of the specification, or nil if disabled
 	seen      *seen
 	now, then queue // global states at the current and the next depth
 	depth     int
@@ -115,6 +117,7 @@ func (e *Explorer) nextDepth() bool {
 	e.now = e.then
 	e.then = queue{}
 	e.oracle.nextDepth()
+	e.modelled.nextDepth()
 	e.depth++
 	return true
 }
@@ -125,6 +128,7 @@ func (e *Explorer) expand() {
 	e.number = binary.LittleEndian.Uint32(b)
 	e.now.done(e.unpack(b[4:], &e.from))
 	e.oracle.next()
+	e.modelled.next()
 	e.from.fingerprint = e.seen.fingerprint(e.number)
 	e.each(&e.from, e.visitStep)
 }
@@ -182,6 +186,7 @@ func (e *Explorer) recordState(from uint32) {
 	if fresh {
 		e.then.push(e.packed)
 		e.oracle.keep()
+		e.modelled.keep()
 		e.countAfterBoundary(&e.to)
 	}
 }

@@ -1,10 +1,12 @@
 package refine
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/model/proved"
 )
 
 // actionDescriptions contains the message template that describes each type of event in failure
@@ -22,10 +24,33 @@ var actionDescriptions = [...]string{
 	core.ActHandOver: "transferred leadership from ballot {ballot}", core.ActSetting: "applied a cluster setting", core.ActFollow: "followed the master of ballot {ballot}",
 	core.ActTake: "copied chosen instance {instance} (ballot {ballot}) from another node",
 	core.ActHeld: "recovered an entry from its disk", core.ActDrop: "dropped its grant to itself",
-	core.ActSwitch: "entered the configuration that starts at instance {instance}",
+	core.ActSwitch:     "entered the configuration that starts at instance {instance}",
+	core.ActAwaitIndex: "made a read wait for read index request {round}", core.ActAskIndex: "sent read index request {round}",
+	core.ActAnswerIndex: "responded to read index request {round} with instance {instance}",
+	core.ActUseIndex:    "served a read that waited for request {round} with the read index {instance}",
 }
 
 func describeEvent(e *core.Event) string {
 	return strings.NewReplacer("{ballot}", e.Ballot.String(), "{instance}", strconv.FormatUint(uint64(e.Instance), 10),
 		"{round}", strconv.FormatUint(e.Round, 10)).Replace(actionDescriptions[e.Action])
+}
+
+// explain returns the message for a step that violates a rule. did describes the step.
+func (r *Run) explain(at core.Seat, did string, rule *proved.Rule) string {
+	n := r.seats[at].node
+	return fmt.Sprintf("n%d %s. Spec action %s is not enabled, because this guard is false: %q (rule %s). In the spec, n%d is %s. "+
+		"Its synced promise is %v, and its last grant is to ballot %v",
+		at, did, rule.Action, rule.Text, strings.Join(rule.Names, ", "), at, r.describeNode(n),
+		coreBallot(r.spec.DiskPromise.At(n)), coreBallot(r.spec.Grant.At(n)))
+}
+
+func (r *Run) describeNode(n proved.Node) string {
+	role := core.RoleFollower
+	switch {
+	case r.spec.Master.At(n):
+		role = core.RoleMaster
+	case r.spec.Candidate.At(n):
+		role = core.RoleCandidate
+	}
+	return fmt.Sprintf("a %v with promised ballot %v and commit index %d", role, coreBallot(r.spec.Promised.At(n)), r.spec.Commit.At(n))
 }

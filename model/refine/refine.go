@@ -1,119 +1,146 @@
-// Package refine checks that core.Node refines the specification in model/spec. It translates each
-// core.Event into an action of the specification, executes that action, and compares the resulting
-// state with the state that the node reports. The simulator does this for every step of every run
-// (the spec-step check), and the explorer does it for every transition.
+// Package refine checks that the implementation refines the specification of the protocol.
+//
+// A [Run] translates each core.Event into actions of package proved, which is generated from the
+// TLA+ module that "make prove" proves. Each action must be enabled, and the resulting state must
+// match the state that the node reports. The simulator does this for every step of every run (the
+// spec-step check), and the explorer does it for every transition. This package only chooses the
+// arguments of the actions. The guards and the effects come from the proved text.
+//
+// A [Tracker] maps events onto a bounded model of package spec instead, in order to measure coverage.
+//
+// Reading order: refine.go, step.go, disk.go, lease.go, members.go, invariants.go and disaster.go.
 package refine
 
 import (
-	"fmt"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/model/spec"
+	"github.com/openvstorage/arakoon-go/model/proved"
 )
 
-// actions maps each type of event to the corresponding action of the specification, or to nil if
-// there is none.
-var actions = [...]*spec.Action{
-	core.ActStart: spec.StartElection, core.ActPromise: spec.Promise, core.ActMaster: spec.BecomeMaster,
-	core.ActPropose: spec.Propose, core.ActAccept: spec.Accept, core.ActSync: spec.Sync, core.ActCommit: spec.Commit,
-	core.ActLearn: spec.LearnCommit, core.ActCatchUp: nil, // catch-up is checked per entry, through ActTake
-	core.ActLeaseReq: spec.LeaseRequest, core.ActGrant: spec.LeaseGrant, core.ActHold: spec.LeaseHold,
-	// no action, as disks identify the voters
-	core.ActStepDown: spec.StepDown, core.ActGenesis: nil, core.ActAdopt: nil,
-	core.ActRestart: spec.Restart, core.ActInstall: spec.Install, core.ActRelease: spec.Release,
-	core.ActHandOver: spec.HandOver, core.ActSetting: nil, // a setting is covered by its log entry
-	core.ActFollow: spec.Follow, core.ActTake: spec.Take, core.ActHeld: nil, // ActHeld is part of Restart
-	core.ActDrop: spec.Drop, core.ActSwitch: spec.Switch,
+// Config describes the cluster of a [Run].
+type Config struct {
+	// Members holds the initial member ID of each seat, or 0 for a seat that does not vote.
+	Members []core.MemberID
+	// Delta is the number of instances after which a change of voters takes effect.
+	Delta core.Instance
+	// Timeless is set for a host without clocks, where any grant may expire at any step.
+	Timeless bool
 }
 
-// Step executes the specification action that corresponds to event e, at time now on the node's
-// clock. It returns "" on success. Otherwise it returns a message explaining why the action is not
-// enabled or how the resulting states differ.
-func Step(s *spec.State, seat core.Seat, now core.Time, e *core.Event) string {
-	if act := actions[e.Action]; act != nil {
-		a := args(seat, now, e)
-		if reason := s.Step(act, &a); reason != "" {
-			return fmt.Sprintf("n%d %s. Spec action %s is not enabled: %s", seat, describeEvent(e), act.Name, s.Explain(act, reason, &a))
-		}
-	}
-	if e.Action == core.ActSetting { // skip the comparison, because the commit index is still advancing
-		return ""
-	}
-	return compareState(s, seat, e)
+// Run is the state of the specification after the steps of one run. It is not safe for concurrent use.
+//
+// The methods that check a step return "" if the specification allows it. Otherwise they return a
+// message that names the violated rule, and the Run must not be used further.
+type Run struct {
+	spec     proved.State
+	timeless bool
+	seats    []seat
+
+	delta proved.Inst
+	// configurations lists the initial voters and the chosen changes. Copies of a Run share the slice.
+	configurations []configuration
+	members        proved.Map[proved.Node] // by member ID
+	lastNode       proved.Node
+	periods        proved.Map[proved.Time] // by ballot
+	// requests holds the end of the requested lease, by ballot and heartbeat round.
+	requests proved.Map[proved.Map[proved.Time]]
+
+	// inherited is the commit index with which a recovered cluster has started.
+	inherited proved.Inst
+	// outside is set once the run has left the fault model of the specification.
+	outside bool
 }
 
-// Restart executes the Restart action for a node that has just started. The events in found are the
-// result of core.Node.Restarted and describe the state recovered from disk. The damaged flag
-// indicates that the disk has lost durable data, which the protocol's fault model does not allow.
-// The return value is as for [Step].
-func Restart(s *spec.State, seat core.Seat, damaged bool, now core.Time, found []core.Event) string {
-	e := &found[0]
-	a := args(seat, now, e)
-	a.Epoch = spec.Inst(e.Instance)
-	a.I = spec.Inst(e.Commit)
-	a.Pro = Ballot(e.Promised)
-	a.Damaged = damaged
-	for k := range found[1:] {
-		h := &found[1+k]
-		for a.I+spec.Inst(len(a.Restored))+1 < spec.Inst(h.Instance) {
-			a.Restored = append(a.Restored, spec.Entry{}) // a chosen entry that the node has yet to recover
-		}
-		a.Restored = append(a.Restored, spec.Entry{B: Ballot(h.Ballot), V: spec.Value(h.ValueHash)})
-	}
-	if reason := s.Step(spec.Restart, &a); reason != "" {
-		return fmt.Sprintf("n%d restarted with promised ballot %v, commit index %d and %d entries above it. Spec action Restart is not enabled: %s",
-			seat, e.Promised, e.Commit, len(found)-1, s.Explain(spec.Restart, reason, &a))
-	}
-	return compareState(s, seat, e)
+// seat is the state of one machine that the specification does not record.
+type seat struct {
+	// node is the node of the specification that stands for the machine's current disk.
+	node proved.Node
+	// spare is a node that the seat has used and may use again, or nobody.
+	spare proved.Node
+	// replaced is set from the replacement of the disk until the next start.
+	replaced bool
+	// offset converts the clock of the current process to the node's clock, which never runs backwards.
+	offset proved.Time
+	// proposed is the instance of the latest proposal of the process.
+	proposed proved.Inst
+	// period is the lease period that the node must store.
+	period  proved.Time
+	synced  core.Position
+	pending []write
+	// unsent lists the ballots with grants that must wait for a sync.
+	unsent []proved.Ballot
 }
 
-func args(seat core.Seat, now core.Time, e *core.Event) spec.Args {
-	a := spec.Args{N: int(seat), S: int(e.From), B: Ballot(e.Ballot), I: spec.Inst(e.Instance), V: value(e.ValueHash),
-		Q: spec.Set(e.Quorum), R: e.Round, Pos: spec.Pos(e.Position), Now: int64(now), Period: int64(e.Period)}
-	if e.Action == core.ActSync {
-		a.Pos = spec.Pos(e.Durable)
+// NewRun returns a Run in the initial state.
+func NewRun(c Config) *Run {
+	r := &Run{timeless: c.Timeless, delta: proved.Inst(c.Delta), seats: make([]seat, len(c.Members))}
+	r.spec = *proved.Init((*constants)(r))
+	for k := range r.seats {
+		r.seats[k].node = r.newNode()
 	}
-	return a
+	r.addConfiguration(0, 0, c.Members)
+	return r
 }
 
-// Ballot converts a ballot of package core to a ballot of the specification. It relies on the
-// initial voters having member IDs equal to their node index plus one.
-func Ballot(b core.Ballot) spec.Ballot {
-	if b.IsZero() {
-		return 0
-	}
-	return spec.MakeBallot(b.Round, int(b.Member)-1)
+// SetDelta replaces Config.Delta. It must be called before the first proposal.
+func (r *Run) SetDelta(delta core.Instance) { r.delta = proved.Inst(delta) }
+
+// Clone returns an independent copy of r.
+func (r *Run) Clone() *Run {
+	to := &Run{}
+	r.CopyTo(to)
+	return to
 }
 
-// AddConfiguration records a membership change that was chosen at instance at and takes effect at
-// instance from. The slice ids contains the member ID of each node, or 0 for a node that does not
-// vote.
-func AddConfiguration(s *spec.State, at, from core.Instance, ids []core.MemberID) {
-	c := spec.Configuration{At: spec.Inst(at), From: spec.Inst(from), Members: make([]int, len(ids))}
-	for seat, id := range ids {
-		c.Members[seat] = int(id)
+// CopyTo overwrites its argument with an independent copy of r, and reuses the argument's memory.
+func (r *Run) CopyTo(to *Run) {
+	seats := slices.Grow(to.seats[:0], len(r.seats))[:len(r.seats)]
+	for k := range seats {
+		old := seats[k]
+		seats[k] = r.seats[k]
+		seats[k].pending = append(old.pending[:0], r.seats[k].pending...)
+		seats[k].unsent = append(old.unsent[:0], r.seats[k].unsent...)
 	}
-	s.AddConfiguration(c)
+	*to = *r
+	to.seats = seats
+	to.members = r.members.Clone()
+	to.periods = r.periods.Clone()
+	to.requests = r.requests.Clone()
+	r.spec.CopyTo(&to.spec)
+	to.spec.Constants = (*constants)(to)
 }
 
-// value converts a digest to a spec.Value, avoiding 0, which means "no value".
-func value(digest uint64) spec.Value { return spec.Value(max(digest, 1)) }
-
-// compareState compares the role, promise and commit index that a node reports after a step with
-// the state of the specification. It returns "" if they match, and a description of the difference
-// otherwise.
-func compareState(s *spec.State, seat core.Seat, e *core.Event) string {
-	n := int(seat)
-	phase := spec.Follower
-	switch {
-	case e.Role == core.RoleMaster:
-		phase = spec.Master
-	case e.Role == core.RoleCandidate:
-		phase = spec.Candidate
-	}
-	if s.Promised(n) == Ballot(e.Promised) && s.Commit(n) == spec.Inst(e.Commit) && s.Phase(n) == phase {
-		return ""
-	}
-	return fmt.Sprintf("n%d %s and is now a %v with promised ballot %v and commit index %d, but the spec expects a %v with promised ballot %v and commit index %d",
-		seat, describeEvent(e), phase, e.Promised, e.Commit, s.Phase(n), s.Promised(n), s.Commit(n))
+// Epoch returns the first instance of the seat's current epoch, or 0 for the initial epoch.
+func (r *Run) Epoch(at core.Seat) core.Instance {
+	return core.Instance(r.spec.Epoch.At(r.seats[at].node))
 }
+
+// Holds reports whether the seat has committed instance i, or has accepted it in at least ballot b.
+func (r *Run) Holds(at core.Seat, i core.Instance, b core.Ballot) bool {
+	n := r.seats[at].node
+	return proved.Inst(i) <= r.spec.Commit.At(n) || r.spec.Accepted.At(n).At(proved.Inst(i)) >= ballot(b)
+}
+
+// take executes the action, or returns the first of its guards that is false.
+func take[A proved.Action](r *Run, a A) *proved.Rule {
+	rule := a.Check(&r.spec)
+	if rule == nil {
+		a.Apply(&r.spec)
+	}
+	return rule
+}
+
+// A ballot of the specification consists of the round and, in this many low bits, the member ID.
+const memberBits = 16
+
+func ballot(b core.Ballot) proved.Ballot {
+	return proved.Ballot(b.Round<<memberBits | uint64(b.Member))
+}
+
+func coreBallot(b proved.Ballot) core.Ballot {
+	return core.Ballot{Round: uint64(b >> memberBits), Member: core.MemberID(b & (1<<memberBits - 1))}
+}
+
+// value converts the hash of a value to a number other than 0, which means that there is no value.
+func value(hash uint64) proved.Value { return proved.Value(max(hash, 1)) }

@@ -26,11 +26,9 @@ func detectedBy(act *Action, g *guard) string {
 	if hasGuardCase(act, g) {
 		return "a step that only this guard rejects"
 	}
-	if g.only.counts(false) && act.all != nil {
-		for k := range Models {
-			if m := &Models[k]; m.Quick && m.differs(g.id) {
-				return m.Name
-			}
+	for k := range Models {
+		if m := &Models[k]; m.Quick && m.differs(g.id) {
+			return m.Name
 		}
 	}
 	return ""

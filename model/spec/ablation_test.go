@@ -1,44 +1,18 @@
 package spec
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// Each guard of trace mode must reject a step that no other guard rejects. The guards of bounded
-// models are covered by their state graphs: see arakoon-sim checks --guards.
-func TestEveryTraceModeGuardHasACase(t *testing.T) {
-	for _, act := range actions {
-		for k := range act.guards {
-			if g := &act.guards[k]; g.only == inRuns || act.all == nil {
-				require.True(t, hasGuardCase(act, g), "%s.%s", act.Name, g.name)
-			}
-		}
-	}
-}
-
-// Every guard of trace mode has an explanation, and all of its placeholders are filled in.
-func TestEveryTraceModeGuardHasAnExplanation(t *testing.T) {
-	for _, r := range guardCases {
-		x := newScript()
-		a := x.args(r.setup(x))
-		explanation := x.s.Explain(r.act, r.guard, a)
-		require.Regexp(t, `^[^{}]+ [^{}]+$`, explanation, "%s.%s", r.act.Name, r.guard)
-	}
-	for _, act := range actions {
-		for _, g := range act.guards {
-			if g.only != inModels && act != Tick && act != CatchUp && act != Collapse {
-				require.NotEqual(t, g.name, Init(&Config{Nodes: 1, Runs: true}).Explain(act, g.name, &Args{}), act.Name)
-			}
-		}
-	}
-}
-
-func TestEveryCaseNamesAGuard(t *testing.T) {
-	names := Guards()
-	for _, r := range guardCases {
-		require.Contains(t, names, r.act.Name+"."+r.guard)
+// Guards without a case are covered by the state graphs: see arakoon-sim checks --guards.
+func TestEveryCaseIsRejectedOnlyByItsGuard(t *testing.T) {
+	for _, c := range guardCases {
+		k := slices.IndexFunc(c.act.guards, func(g guard) bool { return g.name == c.guard })
+		require.NotEqual(t, -1, k, "%s.%s does not exist", c.act.Name, c.guard)
+		require.True(t, c.isSoleObstacle(c.act.guards[k].id), "%s.%s", c.act.Name, c.guard)
 	}
 }
 

@@ -23,7 +23,7 @@ type Visitor func(from int, act *Action, to int, after *State)
 func Enumerate(c *Config, without Guard, limit int, visit Visitor) Graph {
 	e := &walk{graph: Graph{Depth: 1}, known: map[string]int{}, visit: visit, limit: limit}
 	first := Init(c)
-	first.DisableGuard(without)
+	first.disabled = without
 	e.find(first)
 	for level := 0; len(e.next) > 0 && !e.stop(); level++ {
 		now := e.next
@@ -79,15 +79,12 @@ func (e *walk) expand(number int, s *State) {
 	}
 	seen := map[edge]bool{} // edges already counted (never iterated over)
 	for _, act := range actions {
-		if act.all == nil {
-			continue
-		}
 		act.all(s, func(a Args) {
 			if e.stop() || s.Enabled(act, &a) != "" {
 				return
 			}
 			e.graph.Steps++
-			after := s.clone()
+			after := s.Clone()
 			act.effect(after, &a)
 			to, _ := e.find(after)
 			if to == number || seen[edge{act, to}] {

@@ -18,8 +18,7 @@ var invariants = []struct {
 	{"MajorityAgreement", func(s *State) bool { return s.agreement(s.cfg.Voters.majority) }},
 }
 
-// ViolatedInvariant returns the name of the first invariant that s violates, or "" if all hold. It
-// applies only to states of bounded models.
+// ViolatedInvariant returns the name of the first invariant that s violates, or "" if all hold.
 func (s *State) ViolatedInvariant() string {
 	for _, inv := range invariants {
 		if !inv.holds(s) {

@@ -6,17 +6,15 @@ import (
 	"slices"
 )
 
-// clone returns a deep copy of s.
-func (s *State) clone() *State {
+// Clone returns a deep copy of s.
+func (s *State) Clone() *State {
 	c := *s
 	c.nodes = slices.Clone(s.nodes)
 	for k := range c.nodes {
 		n := &c.nodes[k]
 		n.log = n.log.clone()
 		n.dlog = n.dlog.clone()
-		n.pend = slices.Clone(n.pend)
 		n.out = slices.Clone(n.out)
-		n.reproposals = slices.Clone(n.reproposals)
 	}
 	c.slots = slices.Clone(s.slots)
 	for k := range c.slots {
@@ -34,8 +32,8 @@ func (s *State) clone() *State {
 }
 
 // key appends a canonical encoding of s to b, such that equal states of the specification have
-// equal encodings. It omits fields that have no TLA+ variable, because in a bounded model they are
-// determined by the other fields.
+// equal encodings. It omits fields that have no TLA+ variable, because they are determined by the
+// other fields.
 func (s *State) key(b []byte) []byte {
 	for k := range s.nodes {
 		b = s.nodes[k].key(b)
@@ -69,7 +67,7 @@ func (n *node) key(b []byte) []byte {
 	b = num(b, uint64(n.lease), uint64(n.lrem), n.lrnd, uint64(n.grant), uint64(n.rem))
 	b = n.dlog.key(n.log.key(b))
 	return sorted(b, n.out, func(b []byte, r *reply) []byte {
-		return r.log.key(num(b, uint64(r.kind), uint64(r.b), uint64(r.i), r.r))
+		return r.log.key(num(b, uint64(r.kind), uint64(r.b), uint64(r.i)))
 	})
 }
 

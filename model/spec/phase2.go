@@ -7,29 +7,13 @@ func (s *State) next(n int) Inst { return 1 + max(s.nodes[n].com, s.nodes[n].top
 
 var proposeGuards = []guard{
 	{name: "master", holds: leads},
-	{name: "ballot", holds: leadsIn, only: inRuns},
-	{name: "bound", holds: func(s *State, a *Args) bool { return s.next(a.N) <= s.cfg.MaxInst }, only: inModels},
-	{name: "window", holds: func(s *State, a *Args) bool { return s.next(a.N) <= s.nodes[a.N].com+s.cfg.Window || fills(s, a) }},
-	{name: "next", holds: func(s *State, a *Args) bool { return s.next(a.N) == a.I }, only: inRuns},
-	{name: "again", holds: func(s *State, a *Args) bool {
-		n := &s.nodes[a.N]
-		return len(n.reproposals) == 0 || n.reproposals[0] == a.V
-	}, only: inRuns},
-	{name: "written", holds: written, only: inRuns},
-	{name: "boundary", holds: func(s *State, a *Args) bool { return s.epochOf(a.I) == s.nodes[a.N].epoch }, only: inRuns},
+	{name: "bound", holds: func(s *State, a *Args) bool { return s.next(a.N) <= s.cfg.MaxInst }},
+	{name: "window", holds: func(s *State, a *Args) bool { return s.next(a.N) <= s.nodes[a.N].com+s.cfg.Window }},
 }
 
 func proposeEffect(s *State, a *Args) {
 	n := &s.nodes[a.N]
-	if !s.cfg.Runs {
-		s.propose(a, s.next(a.N), Noop+Value(s.cfg.number(n.mb)))
-		return
-	}
-	if len(n.reproposals) > 0 {
-		n.reproposals = n.reproposals[1:]
-	}
-	s.messagesOf(n.mb).top = a.I
-	s.propose(a, a.I, a.V)
+	s.propose(a, s.next(a.N), Noop+Value(s.cfg.number(n.mb)))
 }
 
 // number converts a Ballot to its ballot number in the TLA+ specification.
@@ -45,7 +29,7 @@ func (c *Config) number(b Ballot) int {
 func (s *State) propose(a *Args, i Inst, v Value) {
 	n := &s.nodes[a.N]
 	n.top = i
-	s.writeEntry(a, i, Entry{n.mb, v})
+	n.log.set(i, Entry{n.mb, v})
 	if !s.proposed(n.mb, i, v) {
 		slot := s.slot(i)
 		slot.p2a = append(slot.p2a, Entry{n.mb, v})
@@ -54,11 +38,10 @@ func (s *State) propose(a *Args, i Inst, v Value) {
 }
 
 var acceptGuards = []guard{
-	{name: "proposed", holds: func(s *State, a *Args) bool { return s.proposed(a.B, a.I, a.V) }, only: inRuns},
 	{name: "other", holds: notOwner},
 	{name: "ballot", holds: func(s *State, a *Args) bool { return a.B >= s.nodes[a.N].pro }},
 	{name: "above", holds: func(s *State, a *Args) bool { return a.I > s.nodes[a.N].com }},
-	{name: "once", holds: func(s *State, a *Args) bool { return !s.nodes[a.N].log.at(a.I).in(a.B) }},
+	{name: "once", holds: func(s *State, a *Args) bool { return s.nodes[a.N].log.at(a.I).B != a.B }},
 	{name: "gap", holds: func(s *State, a *Args) bool {
 		n := &s.nodes[a.N]
 		for i := n.com + 1; s.cfg.HoleFree && i < a.I; i++ {
@@ -68,9 +51,6 @@ var acceptGuards = []guard{
 		}
 		return true
 	}},
-	{name: "voter", holds: mayVote, only: inRuns},
-	{name: "written", holds: written, only: inRuns},
-	{name: "epoch", holds: sameEpoch, only: inRuns},
 }
 
 func acceptEffect(s *State, a *Args) {
@@ -79,7 +59,7 @@ func acceptEffect(s *State, a *Args) {
 		n.pro = a.B
 		n.leave()
 	}
-	s.writeEntry(a, a.I, Entry{a.B, a.V})
+	n.log.set(a.I, Entry{a.B, a.V})
 	s.reply(a, reply{kind: replyVote, b: a.B, i: a.I})
 }
 
@@ -98,50 +78,23 @@ func allAccepts(s *State, try func(Args)) {
 // implies it.
 var commitGuards = []guard{
 	{name: "master", holds: leads},
-	{name: "ballot", holds: leadsIn, only: inRuns},
 	{name: "own", holds: func(s *State, a *Args) bool {
 		n := &s.nodes[a.N]
 		return n.log.at(n.com+1).B == n.mb
 	}},
 	{name: "quorum", holds: func(s *State, a *Args) bool {
 		n := &s.nodes[a.N]
-		return s.chooses(s.voters(a.N), s.voted(n.mb, n.com+1))
+		return s.accepts(s.voted(n.mb, n.com+1))
 	}},
-	{name: "agrees", holds: func(s *State, a *Args) bool {
-		n := &s.nodes[a.N]
-		chosen := s.slot(n.com + 1).chosen
-		return chosen == 0 || chosen == n.log.at(n.com+1).V
-	}, only: inRuns},
 }
 
 func commitEffect(s *State, a *Args) {
 	n := &s.nodes[a.N]
 	i := n.com + 1
-	if s.cfg.Runs {
-		s.slot(i).chosen = n.log.at(i).V
-	}
-	s.moveTo(n, i)
+	n.com = i
 	s.messagesOf(n.mb).cmt.add(uint64(i))
 	s.seen = max(s.seen, i)
 }
-
-// moveTo sets the commit index of n to i. In trace mode, it also discards old log entries to limit
-// memory use.
-func (s *State) moveTo(n *node, i Inst) {
-	n.com = i
-	n.maxCommit = max(n.maxCommit, i)
-	if !s.cfg.Runs {
-		return
-	}
-	n.log.drop(i)
-	if len(n.dlog.e) > 2*keptBelow && n.com > keptBelow {
-		n.dlog.drop(n.com - keptBelow)
-	}
-}
-
-// keptBelow is the number of durable entries below the commit index that are retained in trace
-// mode.
-const keptBelow = 512
 
 // learnt returns a follower's new commit index after the master of ballot a.B announces commit
 // index a.I. The index advances only over entries accepted in that same ballot, because an entry
@@ -149,22 +102,18 @@ const keptBelow = 512
 func (s *State) learnt(a *Args) Inst {
 	n := &s.nodes[a.N]
 	i := n.com
-	for i < a.I && n.log.at(i+1).in(a.B) {
+	for i < a.I && n.log.at(i+1).B == a.B {
 		i++
 	}
 	return i
 }
 
 var learnGuards = []guard{
-	{name: "told", holds: func(s *State, a *Args) bool {
-		t := s.find(a.B)
-		return t != nil && t.cmt.has(uint64(a.I))
-	}, only: inRuns},
 	{name: "promise", holds: func(s *State, a *Args) bool { return s.nodes[a.N].pro == a.B }},
 	{name: "more", holds: func(s *State, a *Args) bool { return s.learnt(a) > s.nodes[a.N].com }},
 }
 
-func learnEffect(s *State, a *Args) { s.moveTo(&s.nodes[a.N], s.learnt(a)) }
+func learnEffect(s *State, a *Args) { s.nodes[a.N].com = s.learnt(a) }
 
 func allLearns(s *State, try func(Args)) {
 	for n := range s.nodes {

@@ -18,10 +18,10 @@ func catchUpEffect(s *State, a *Args) {
 	}
 	for i := max(n.com, n.snap) + 1; i <= peer.com; i++ {
 		if own, e := n.log.at(i), peer.log.at(i); own.B <= e.B && own != e {
-			s.writeEntry(a, i, e)
+			n.log.set(i, e)
 		}
 	}
-	s.moveTo(n, peer.com)
+	n.com = peer.com
 }
 
 // snapshot installs the snapshot of peer on node a.N. The snapshot is durable before it takes
@@ -48,15 +48,10 @@ func (s *State) covered(k int) {
 	for i := Inst(1); i <= n.snap; i++ {
 		n.dlog.set(i, n.log.at(i))
 	}
-	for w := range n.pend {
-		if n.pend[w].i <= n.snap {
-			n.pend[w].i = 0
-		}
-	}
 }
 
 var collapseGuards = []guard{
-	{name: "budget", holds: func(s *State, a *Args) bool { return s.nsn < s.cfg.MaxSnap }, only: inModels},
+	{name: "budget", holds: func(s *State, a *Args) bool { return s.nsn < s.cfg.MaxSnap }},
 	{name: "more", holds: func(s *State, a *Args) bool { return s.nodes[a.N].com > s.nodes[a.N].snap }},
 }
 
@@ -71,13 +66,13 @@ func collapseEffect(s *State, a *Args) {
 }
 
 var syncGuards = []guard{
-	{name: "split", holds: func(s *State, a *Args) bool { return s.split(a.N) }, only: inModels},
-	{name: "news", holds: func(s *State, a *Args) bool { return s.unsynced(a.N) }, only: inModels},
+	{name: "split", holds: func(s *State, a *Args) bool { return s.split(a.N) }},
+	{name: "news", holds: func(s *State, a *Args) bool { return s.unsynced(a.N) }},
 }
 
 var crashGuards = []guard{
-	{name: "crasher", holds: func(s *State, a *Args) bool { return s.cfg.Crashers.Has(a.N) }, only: inModels},
-	{name: "budget", holds: func(s *State, a *Args) bool { return s.ncr < s.cfg.MaxCrash }, only: inModels},
+	{name: "crasher", holds: func(s *State, a *Args) bool { return s.cfg.Crashers.Has(a.N) }},
+	{name: "budget", holds: func(s *State, a *Args) bool { return s.ncr < s.cfg.MaxCrash }},
 }
 
 // crashEffect discards the node's in-memory state, including its lease grant. Because the lost
@@ -89,7 +84,6 @@ func crashEffect(s *State, a *Args) {
 	n.pro = s.diskPro(a.N)
 	n.log = s.diskLog(a.N).clone()
 	n.com = n.snap
-	n.pend = nil
 	n.out = nil
 	n.leave()
 	n.grant = 0

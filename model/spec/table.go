@@ -9,21 +9,9 @@ type Args struct {
 	V Value
 	Q Set    // nodes whose promises elect the master
 	R uint64 // lease round
-
-	// Pos is the log position of the action's writes. Now is the time on the node's clock and
-	// Period is the lease period, both in nanoseconds. These fields are used only in trace mode.
-	Pos    Pos
-	Now    int64
-	Period int64
-
-	// The remaining fields describe the state recovered by a Restart. Pro is the recovered promise.
-	Pro      Ballot
-	Epoch    Inst    // epoch of the recovered membership
-	Restored []Entry // entries recovered above the commit index
-	Damaged  bool    // whether the disk lost durable data, which is outside the fault model
 }
 
-// Guard identifies a guard by its index in the result of [Guards]. Valid values start at 1.
+// Guard identifies a guard. The guards of all actions are numbered consecutively, starting at 1.
 type Guard int
 
 // guard is one conjunct of the enabling condition of an action.
@@ -31,20 +19,6 @@ type guard struct {
 	name  string
 	holds func(*State, *Args) bool
 	id    Guard
-	only  scope
-}
-
-// scope specifies whether a guard applies to bounded models, to trace mode, or to both.
-type scope uint8
-
-const (
-	always scope = iota
-	inModels
-	inRuns
-)
-
-func (k scope) counts(runs bool) bool {
-	return k == always || runs == (k == inRuns)
 }
 
 // Action is an action of the specification, consisting of guards and an effect.
@@ -53,12 +27,11 @@ type Action struct {
 	guards []guard
 	effect func(*State, *Args)
 	// all calls try with every combination of parameters that the specification's Next quantifies
-	// over. It is nil for actions that exist only in trace mode.
+	// over.
 	all func(s *State, try func(Args))
 }
 
-// The actions of the specification, in the order in which they appear in Next. The second group
-// exists only in trace mode.
+// The actions of the specification, in the order in which they appear in Next.
 var (
 	StartElection = &Action{Name: "StartElection", guards: startGuards, effect: startEffect, all: allStarts}
 	Promise       = &Action{Name: "Promise", guards: promiseGuards, effect: promiseEffect, all: allPromises}
@@ -76,21 +49,10 @@ var (
 	LeaseHold     = &Action{Name: "LeaseHold", guards: holdGuards, effect: holdEffect, all: eachNode}
 	Read          = &Action{Name: "Read", guards: readGuards, effect: readEffect, all: eachNode}
 	Tick          = &Action{Name: "Tick", guards: tickGuards, effect: tickEffect, all: once}
-
-	Follow   = &Action{Name: "Follow", guards: followGuards, effect: followEffect}
-	StepDown = &Action{Name: "StepDown", guards: stepDownGuards, effect: stepDownEffect}
-	Install  = &Action{Name: "Install", guards: installGuards, effect: installEffect}
-	Restart  = &Action{Name: "Restart", guards: restartGuards, effect: restartEffect}
-	HandOver = &Action{Name: "HandOver", guards: handOverGuards, effect: handOverEffect}
-	Take     = &Action{Name: "Take", guards: takeGuards, effect: takeEffect}
-	Release  = &Action{Name: "Release", guards: releaseGuards, effect: releaseEffect}
-	Drop     = &Action{Name: "Drop", guards: dropGuards, effect: dropEffect}
-	Switch   = &Action{Name: "Switch", guards: switchGuards, effect: switchEffect}
 )
 
 var actions = number([]*Action{StartElection, Promise, BecomeMaster, Propose, Accept, Commit, LearnCommit, CatchUp,
-	Collapse, Sync, Crash, LeaseRequest, LeaseGrant, LeaseHold, Read, Tick,
-	Follow, StepDown, Install, Restart, Take, HandOver, Release, Drop, Switch})
+	Collapse, Sync, Crash, LeaseRequest, LeaseGrant, LeaseHold, Read, Tick})
 
 // number assigns consecutive IDs to the guards of all actions.
 func number(list []*Action) []*Action {
@@ -104,27 +66,12 @@ func number(list []*Action) []*Action {
 	return list
 }
 
-// Guards returns the names of all guards in the form "Action.guard", indexed by [Guard]. Element 0
-// is unused.
-func Guards() []string {
-	names := []string{""}
-	for _, a := range actions {
-		for _, g := range a.guards {
-			names = append(names, a.Name+"."+g.name)
-		}
-	}
-	return names
-}
-
-// DisableGuard causes all later steps to ignore guard g. Only one guard can be disabled at a time.
-func (s *State) DisableGuard(g Guard) { s.disabled = g }
-
 // Enabled returns "" if the action is enabled, and otherwise the name of the first guard that
 // fails.
 func (s *State) Enabled(act *Action, a *Args) string {
 	for k := range act.guards {
 		g := &act.guards[k]
-		if g.only.counts(s.cfg.Runs) && g.id != s.disabled && !g.holds(s, a) {
+		if g.id != s.disabled && !g.holds(s, a) {
 			return g.name
 		}
 	}

@@ -11,7 +11,7 @@ import (
 var Variables = []string{"pro", "log", "com", "snap", "dpro", "dlog", "out", "ph", "mb", "bar", "lease", "lrem", "lrnd",
 	"grant", "p1a", "p1b", "p2a", "p2b", "cmt", "lreq", "lack", "seen", "ncr", "nsn"}
 
-// TLA returns the value of each variable of a bounded model in TLA+ syntax. The values contain no
+// TLA returns the value of each variable in TLA+ syntax. The values contain no
 // whitespace, and the elements of sets are sorted by their text.
 func (s *State) TLA() map[string]string {
 	v := map[string]string{"seen": fmt.Sprint(s.seen), "ncr": fmt.Sprint(s.ncr), "nsn": fmt.Sprint(s.nsn)}
@@ -86,8 +86,6 @@ func (s *State) outText(k int, n *node) string {
 			b1 = append(b1, s.promiseText(k, r.b, r.i, &r.log))
 		case replyVote:
 			b2 = append(b2, s.voteText(k, r.b, r.i))
-		case replyAck:
-			panic("spec: a lease grant cannot be waiting for a sync in a bounded model")
 		}
 	}
 	return fmt.Sprintf("[a1|->%s,b1|->%s,b2|->%s]", setOf(a1), setOf(b1), setOf(b2))

@@ -13,9 +13,9 @@ func checksCommand() *cobra.Command {
 	var guards bool
 	cmd := &cobra.Command{
 		Use:   "checks",
-		Short: "List the checks, or verify that they detect missing guards",
+		Short: "List the checks, or verify that the guards of the bounded models are tested",
 		Example: `  arakoon-sim checks
-  arakoon-sim checks --guards     disable each guard of the spec (spec-step) and show what detects it`,
+  arakoon-sim checks --guards     disable each guard of the bounded models and show what detects it`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if guards {
@@ -24,7 +24,8 @@ func checksCommand() *cobra.Command {
 			return listChecks(cmd)
 		},
 	}
-	cmd.Flags().BoolVar(&guards, "guards", false, "disable the guards of the spec one at a time (takes about 30 seconds)")
+	cmd.Flags().BoolVar(&guards, "guards", false,
+		"disable each guard of the bounded models (model/spec) in turn; 'make prove' tests the guards of spec-step")
 	return cmd
 }
 
@@ -42,8 +43,8 @@ func listChecks(cmd *cobra.Command) error {
 	return nil
 }
 
-// ablateGuards disables each guard of the spec in turn and prints which check detects its absence.
-// It exits with status 10 if any guard can be disabled undetected.
+// ablateGuards disables each guard of package spec in turn and prints which model or scripted case
+// detects its absence. It exits with status 10 if any guard can be disabled undetected.
 func ablateGuards(cmd *cobra.Command) error {
 	out := cmd.OutOrStdout()
 	caught := 0

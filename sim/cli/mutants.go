@@ -168,6 +168,10 @@ func (b *bug) detectedBy(fired []string) bool {
 	return len(fired) > 0
 }
 
+// ownRule counts as a failed check if the run violates the rule of tla/TLogProof.tla that has the name of
+// the injected bug.
+const ownRule = "own-rule"
+
 // mutantTimeout limits each run, because an injected bug can cause an infinite loop.
 const mutantTimeout = 3 * time.Minute
 
@@ -176,6 +180,8 @@ var (
 	firedCheck = regexp.MustCompile(`(?m)^(?:FAILED|FAIL|check) +([\w-]+)`)
 	// firedInScenario matches the name of the check that made a scenario fail.
 	firedInScenario = regexp.MustCompile(`(?m)^FAIL .*?: ([\w-]+) at \d+\.\d+: `)
+	// violatedRule matches the names of a violated rule of the proved specification.
+	violatedRule = regexp.MustCompile(`\(rule ([a-z, -]+)\)`)
 )
 
 // run executes the simulation or test that should detect b in a subprocess, with the bugs named by
@@ -203,6 +209,9 @@ func (b *bug) run(ctx context.Context, inject string) (fired []string, err error
 		if check := string(f[1]); !slices.Contains(fired, check) {
 			fired = append(fired, check)
 		}
+	}
+	if rule := violatedRule.FindSubmatch(out); rule != nil && slices.Contains(strings.Split(string(rule[1]), ", "), b.Name) {
+		fired = append(fired, ownRule)
 	}
 	return fired, nil
 }

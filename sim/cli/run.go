@@ -83,6 +83,7 @@ func goOnFlag(cmd *cobra.Command) {
 }
 
 func runOne(cmd *cobra.Command, w *cluster.World, trace bool) cluster.Result {
+	w.Replay = true
 	if on, _ := cmd.Flags().GetBool("go-on"); on {
 		w.ContinueAfterFailure()
 	}

@@ -68,7 +68,9 @@ func (r recorder) LeaseRead(n *cluster.Node, i core.Instance) {
 
 // Traced records a protocol action.
 func (r recorder) Traced(n *cluster.Node, e *core.Event) {
-	r.trace.note(n, Action, *e)
+	if !e.Action.IsRead() {
+		r.trace.note(n, Action, *e)
+	}
 	r.Observer.Traced(n, e)
 }
 

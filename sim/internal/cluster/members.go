@@ -170,7 +170,7 @@ func MidChangeWords(*config.Options, choice.Identity) []string {
 }
 
 // traced is called for each action of the TLA+ specification that the node's process performs.
-func (n *Node) traced(_ core.Time, e core.Event) {
+func (n *Node) traced(e core.Event) {
 	n.W.Checks.Traced(n, &e)
 	if g := n.Truth.Ghost; g.Changing() && (e.Action == core.ActSwitch || e.Action == core.ActSetting) && e.Commit+1 >= g.Newest().At {
 		n.maybeFaultMidChange()

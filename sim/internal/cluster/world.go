@@ -56,6 +56,7 @@ type World struct {
 	Muted             bool   // ignore the violations passed to Report
 	Limit             uint64 // maximum number of events, or 0 for no limit
 	SkipHistoryCheck  bool   // skip the linearizability check
+	Replay            bool   // evaluate the invariants of the proof after every step
 
 	Hash     uint64
 	out      io.Writer // receives the text trace, may be nil
@@ -77,6 +78,9 @@ type Stats struct {
 	// reads, or one node could serve stale state. It is nonzero only if Options.Drift lets clocks
 	// exceed the drift bound.
 	Overlaps uint64
+	// BeyondProof counts the runs with a fault that the proof does not cover. The invariants of the proof
+	// are not evaluated after such a fault.
+	BeyondProof uint64
 }
 
 // Add adds the counters of another run to s.
@@ -93,6 +97,7 @@ func (s *Stats) Add(o Stats) {
 	s.Elections += o.Elections
 	s.Snapshots += o.Snapshots
 	s.Overlaps += o.Overlaps
+	s.BeyondProof += o.BeyondProof
 	s.Discards += o.Discards
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/model/refine"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
@@ -17,6 +18,8 @@ type enacted struct {
 	pos   [3]core.Position
 	state [3]core.Event // as last reported
 	found *Violation
+
+	requestedAt core.Time // time of the latest lease request
 }
 
 func enact() *enacted {
@@ -31,6 +34,7 @@ func (p *enacted) takes(seat core.Seat, e core.Event, change func(*core.Event)) 
 		change(state)
 	}
 	e.Promised, e.Commit, e.Role = state.Promised, state.Commit, state.Role
+	e.GrantEnd, e.LeaseEnd = state.GrantEnd, state.LeaseEnd
 	e.Position, e.Durable = p.pos[seat]+1, p.pos[seat]
 	if e.Action == core.ActSync {
 		p.pos[seat]++
@@ -56,7 +60,7 @@ func (p *enacted) campaigns(seat, voter core.Seat, b core.Ballot, synced ...core
 }
 
 func (p *enacted) leads(seat core.Seat, b core.Ballot, q core.SeatSet) *enacted {
-	return p.takes(seat, core.Event{Action: core.ActMaster, Ballot: b, Quorum: q}, func(e *core.Event) { e.Role = core.RoleMaster })
+	return p.takes(seat, core.Event{Action: core.ActMaster, Ballot: b, Instance: p.state[seat].Commit + 1, Quorum: q}, func(e *core.Event) { e.Role = core.RoleMaster })
 }
 
 func (p *enacted) proposes(seat core.Seat, b core.Ballot, i core.Instance, v uint64) *enacted {
@@ -64,7 +68,10 @@ func (p *enacted) proposes(seat core.Seat, b core.Ballot, i core.Instance, v uin
 }
 
 func (p *enacted) accepts(seat core.Seat, b core.Ballot, i core.Instance, v uint64) *enacted {
-	return p.takes(seat, core.Event{Action: core.ActAccept, Ballot: b, Instance: i, ValueHash: v}, func(e *core.Event) { e.Promised = b })
+	if p.state[seat].Promised.Less(b) {
+		p.takes(seat, core.Event{Action: core.ActFollow, Ballot: b}, func(e *core.Event) { e.Promised = b })
+	}
+	return p.takes(seat, core.Event{Action: core.ActAccept, Ballot: b, Instance: i, ValueHash: v}, nil)
 }
 
 func (p *enacted) commits(seat core.Seat, b core.Ballot, i core.Instance) *enacted {
@@ -72,13 +79,22 @@ func (p *enacted) commits(seat core.Seat, b core.Ballot, i core.Instance) *enact
 }
 
 func (p *enacted) leased(seat core.Seat, b core.Ballot, asks core.Action, round uint64) *enacted {
-	return p.takes(seat, core.Event{Action: asks, Ballot: b, Round: round, Period: time.Second}, nil)
+	return p.takes(seat, core.Event{Action: asks, Ballot: b, Round: round, Period: time.Second}, func(e *core.Event) {
+		if asks == core.ActLeaseReq {
+			p.requestedAt = p.now
+		}
+		if asks == core.ActHold {
+			e.LeaseEnd = p.requestedAt.Add(time.Second)
+		} else {
+			e.GrantEnd = p.now.Add(time.Second + 2*core.Drift(time.Second))
+		}
+	})
 }
 
 func (p *enacted) restarts(seat core.Seat, promised core.Ballot, held ...core.Event) *enacted {
 	p.pos[seat], p.state[seat] = 0, core.Event{Promised: promised, Role: core.RoleFollower}
 	found := append([]core.Event{{Action: core.ActRestart, Promised: promised, Role: core.RoleFollower}}, held...)
-	p.found = Earlier(p.found, p.s.Restarted(seat, true, false, p.now, found))
+	p.found = Earlier(p.found, p.s.Restarted(seat, refine.Disk{}, p.now, found))
 	return p
 }
 
@@ -92,6 +108,7 @@ func elected() (*enacted, core.Ballot) {
 // no vote and node 2 is member 4. Node 2 has caught up.
 func atBoundary() (*enacted, core.Ballot) {
 	p, b := elected()
+	p.s.Founded(&core.Genesis{Delta: 2})
 	p.s.Changed(1, 3, []core.MemberID{1, 0, 4})
 	for i := core.Instance(1); i < 3; i++ {
 		p.proposes(0, b, i, 7).syncs(0).accepts(1, b, i, 7).syncs(1).commits(0, b, i)
@@ -171,6 +188,28 @@ var stepCases = []Case{
 		p.now += core.Time(Pick(flawed, time.Second, 2*time.Second))
 		return p.campaigns(2, 1, Ballot(2, 3), 1).found
 	}},
+	{Flaw: "the master's clock stops, which breaks an invariant but no guard", Run: func(flawed bool) *Violation {
+		p, b := elected()
+		p.leased(0, b, core.ActLeaseReq, 1).leased(1, b, core.ActGrant, 1)
+		later := p.now.Add(time.Second / 2)
+		p.s.Observe(0, true, Pick(flawed, p.now, later))
+		p.s.Observe(1, true, later)
+		return FirstOf(p.found, p.s.CheckInvariants(1, &core.Event{Action: core.ActSync}))
+	}},
+	{Flaw: "a read uses the index of an earlier request", Run: func(flawed bool) *Violation {
+		p, b := elected()
+		p.leased(0, b, core.ActLeaseReq, 1).leased(1, b, core.ActGrant, 1).syncs(0, 1).leased(0, b, core.ActHold, 1)
+		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1).commits(0, b, 1)
+		read := func(action core.Action, request uint64) {
+			p.takes(0, core.Event{Action: action, Process: 8, Round: request, Instance: 1}, nil)
+		}
+		read(core.ActAwaitIndex, 1)
+		read(core.ActAskIndex, 1)
+		read(core.ActAnswerIndex, 1)
+		read(core.ActAwaitIndex, 2)
+		read(core.ActUseIndex, Pick[uint64](flawed, 2, 1))
+		return p.found
+	}},
 	{Flaw: "a lease that a minority granted", Run: func(flawed bool) *Violation {
 		p, b := elected()
 		p.leased(0, b, core.ActLeaseReq, 1).syncs(0)
@@ -200,6 +239,12 @@ var stepCases = []Case{
 		p.proposes(0, b, 1, 7).accepts(1, b, 1, 7).syncs(1)
 		held := []core.Event{{Action: core.ActHeld, Ballot: b, Instance: 1, ValueHash: 7}}
 		return p.restarts(1, b, Pick(flawed, nil, held)...).found
+	}},
+	{Flaw: "a restart commits an entry that its checkpoint does not cover", Run: func(flawed bool) *Violation {
+		p, b := elected()
+		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1).commits(0, b, 1)
+		found := []core.Event{{Action: core.ActRestart, Promised: b, Commit: 1, Role: core.RoleFollower}}
+		return FirstOf(p.found, p.s.Restarted(1, refine.Disk{Checkpoint: Pick[core.Instance](flawed, 0, 1)}, p.now, found))
 	}},
 	{Flaw: "a grant is dropped without a Release", Run: func(flawed bool) *Violation {
 		p, b := elected()

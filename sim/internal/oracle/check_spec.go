@@ -3,48 +3,50 @@ package oracle
 import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/model/refine"
-	"github.com/openvstorage/arakoon-go/model/spec"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Steps implements the spec-step check, which verifies that the run refines the protocol
-// specification. Each trace event names an action of the specification. The action must be enabled,
-// and the resulting state must match the state that the node reports (see package refine). A node
-// may only serve consistent reads while the Read action is enabled.
-//
-// The recovered state of a non-voter, or of a node whose disk lost more data than the protocol
-// tolerates, is adopted without verification.
-//
-// Each epoch is checked as a separate cluster, whose voters are supplied through [Steps.Changed].
+// Steps implements the spec-step check, which verifies that the run refines the proved specification
+// (see package refine). Each trace event names an action of the specification. The action must be enabled,
+// and the resulting state must match the state that the node reports. A node may only serve consistent
+// reads while the Read action is enabled.
 type Steps struct {
-	spec   *spec.State
+	run    *refine.Run
 	Failed bool // whether a step was rejected, after which checking stops
 	taken  uint64
-	read   spec.Args // reused across calls of CheckServing, which runs after every event
+	// drifting is set if the run deliberately exceeds the bound on clock drift.
+	drifting bool
 }
+
+// invariantInterval is the number of steps between two evaluations of the invariants, except in a replay.
+const invariantInterval = 256
 
 // NewSteps returns a check that starts in the initial state of the specification.
 func NewSteps(o *config.Options) *Steps {
-	window := spec.Inst(core.DefaultAlpha)
-	// Widen the proposal window, because entries that exempt a datacentre from quorums may be
-	// proposed beyond the normal window.
-	if o.Rule == core.RuleLocality.String() {
-		window = 3*core.DefaultAlpha + core.MaxSeats
+	members := make([]core.MemberID, o.Nodes)
+	for seat := range core.Seat(o.Nodes) {
+		if o.Voters().Has(seat) {
+			members[seat] = core.MemberID(seat) + 1
+		}
 	}
-	return &Steps{spec: spec.Init(&spec.Config{Nodes: o.Nodes, Voters: spec.Set(o.Voters()), Window: window, HoleFree: true, Runs: true})}
+	return &Steps{run: refine.NewRun(refine.Config{Members: members, Delta: config.DefaultDelta}), drifting: o.Drift}
 }
+
+// Founded records the bootstrap record of the cluster.
+func (s *Steps) Founded(g *core.Genesis) { s.run.SetDelta(g.ChangeDelay()) }
 
 // Changed records a chosen membership change. at is the instance of its log entry, and from is the
 // first instance that the new voters decide. ids holds the member ID of each node, or 0 for a
 // non-voter.
 func (s *Steps) Changed(at, from core.Instance, ids []core.MemberID) {
-	refine.AddConfiguration(s.spec, at, from, ids)
+	s.run.AddConfiguration(at, from, ids)
 }
 
 // Epoch returns the first instance of the node's current configuration in the specification.
-func (s *Steps) Epoch(seat core.Seat) core.Instance {
-	return core.Instance(max(1, s.spec.Epoch(int(seat))))
-}
+func (s *Steps) Epoch(seat core.Seat) core.Instance { return max(1, s.run.Epoch(seat)) }
+
+// WithinFaultModel reports whether the faults of the run so far are among those that the proof covers.
+func (s *Steps) WithinFaultModel() bool { return s.run.WithinFaultModel() }
 
 // CheckStep verifies one trace event of a node. voter is true if the node's disk belongs to a voter
 // of the node's current configuration. now is the time on the node's clock.
@@ -53,19 +55,40 @@ func (s *Steps) CheckStep(seat core.Seat, voter bool, now core.Time, e *core.Eve
 		return nil
 	}
 	s.taken++
-	s.spec.SetVoter(int(seat), voter)
-	s.spec.ExpireTimers(int(seat), int64(now))
-	return s.report(refine.Step(s.spec, seat, now, e))
+	return s.report(s.run.Step(seat, voter, now, e))
 }
 
-// Restarted verifies the state that a node recovered from its disk. That state is given as a list
-// of trace events in found.
-func (s *Steps) Restarted(seat core.Seat, voter, damaged bool, now core.Time, found []core.Event) *Violation {
+// InvariantsDue reports whether the latest step is one of those after which the invariants are sampled.
+func (s *Steps) InvariantsDue() bool { return s.taken%invariantInterval == 0 }
+
+// Observe records whether a node has a running process, and the time on the clock of that process. It
+// must be called for each node before CheckInvariants.
+func (s *Steps) Observe(seat core.Seat, running bool, now core.Time) {
+	if running {
+		s.run.Observe(seat, now)
+	} else {
+		s.run.Stopped(seat)
+	}
+}
+
+// CheckInvariants evaluates the inductive invariant of the proof after the given step.
+func (s *Steps) CheckInvariants(seat core.Seat, e *core.Event) *Violation {
 	if s.Failed {
 		return nil
 	}
-	s.spec.SetVoter(int(seat), voter)
-	return s.report(refine.Restart(s.spec, seat, damaged, now, found))
+	return s.report(s.run.CheckInvariants(refine.Sample{Seat: seat, Event: e, Number: s.taken, Drifting: s.drifting}))
+}
+
+// StartedFrom describes the disk from which a process has started.
+type StartedFrom = refine.Disk
+
+// Restarted verifies the state that a node recovered from its disk. That state is given as a list
+// of trace events in found.
+func (s *Steps) Restarted(seat core.Seat, disk StartedFrom, now core.Time, found []core.Event) *Violation {
+	if s.Failed {
+		return nil
+	}
+	return s.report(s.run.Restart(seat, disk, now, found))
 }
 
 func (s *Steps) report(reason string) *Violation {
@@ -76,16 +99,15 @@ func (s *Steps) report(reason string) *Violation {
 	return Violated("spec-step", "%s", reason)
 }
 
-// Wiped records that a node's disk was replaced by an empty disk.
-func (s *Steps) Wiped(seat core.Seat) { s.spec.WipeDisk(int(seat)) }
+// Wiped records that a node's disk was replaced.
+func (s *Steps) Wiped(seat core.Seat) { s.run.Wipe(seat) }
 
 // CheckReply verifies that a node has accepted every instance that its heartbeat reply claims, in
 // the master's ballot or a higher one. first is the first instance of that ballot. A false claim
 // would stop the master from retransmitting the missing entries.
 func (s *Steps) CheckReply(seat core.Seat, m *core.HeartbeatReply, first core.Instance) *Violation {
-	n := int(seat)
 	for i := max(first, m.Commit+1); i <= m.Last && !s.Failed; i++ {
-		if spec.Inst(i) > s.spec.Commit(n) && s.spec.Accepted(n, spec.Inst(i)) < refine.Ballot(m.B) {
+		if !s.run.Holds(seat, i, m.B) {
 			return Violated("spec-step", "n%d sent %s, but has not accepted instance %d in that ballot", seat, Describe(m), i)
 		}
 	}
@@ -98,10 +120,5 @@ func (s *Steps) CheckServing(seat core.Seat, now core.Time) *Violation {
 	if s.Failed {
 		return nil
 	}
-	s.spec.ExpireTimers(int(seat), int64(now))
-	s.read.N = int(seat)
-	if reason := s.spec.Enabled(spec.Read, &s.read); reason != "" {
-		return Violated("spec-step", "n%d would serve consistent reads, but spec action Read is not enabled: %s", seat, s.spec.Explain(spec.Read, reason, &s.read))
-	}
-	return nil
+	return s.report(s.run.Read(seat, now))
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/model/spec"
 )
 
 // This file splits the state of the checks when a rollback of a majority leads to a second history.
@@ -135,12 +134,12 @@ func (a *Applies) Fork(g *Ghost, shared core.Instance) *Applies {
 // Fork returns a copy of the check for a history that shares the given number of instances with
 // that of s.
 func (s *Steps) Fork(shared core.Instance) *Steps {
-	return &Steps{spec: s.spec.Fork(spec.Inst(shared)), Failed: s.Failed}
+	return &Steps{run: s.run.Fork(shared), Failed: s.Failed, drifting: s.drifting}
 }
 
 // RolledBack records that a majority of the disks was rolled back while no node was candidate or
 // master.
-func (s *Steps) RolledBack() { s.spec.ForgetBallots() }
+func (s *Steps) RolledBack() { s.run.RolledBack() }
 
 // Fork returns a copy of the check for another history. A rejection may rest on entries that the
 // other history lacks, so it does not count there.

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/model/spec"
 )
 
 // This file computes the history of a recovered cluster. Its values up to the recovery point are
@@ -97,11 +96,7 @@ func (g *Ghost) SharedWith(other *Ghost) (i core.Instance) {
 // StartAfter turns the initial state of the check into that of a recovered cluster, which starts
 // with the given commit index. ids is as for Changed.
 func (s *Steps) StartAfter(commit core.Instance, ids []core.MemberID) {
-	members := make([]int, len(ids))
-	for seat, id := range ids {
-		members[seat] = int(id)
-	}
-	s.spec.StartAfter(spec.Inst(commit), members)
+	s.run.StartAfter(commit, ids)
 }
 
 // StartAfter exempts the instances through i, which a recovered cluster has inherited.

@@ -1,12 +1,6 @@
 package spec
 
-// SetVoter records whether node n is a voter with an undamaged disk. Only such a node may promise,
-// accept, grant or campaign.
-func (s *State) SetVoter(n int, may bool) { s.nodes[n].nonVoting = !may }
-
-// WipeDisk records that the disk of node n has been replaced by an empty one. The node loses its
-// state and its vote.
-func (s *State) WipeDisk(n int) { s.nodes[n] = node{maxCommit: s.nodes[n].maxCommit, nonVoting: true} }
+// This file contains the methods with which other packages inspect and copy a State.
 
 // Promised returns the ballot that node n has promised.
 func (s *State) Promised(n int) Ballot { return s.nodes[n].pro }
@@ -14,28 +8,8 @@ func (s *State) Promised(n int) Ballot { return s.nodes[n].pro }
 // Commit returns the commit index of node n.
 func (s *State) Commit(n int) Inst { return s.nodes[n].com }
 
-// Accepted returns the ballot of the entry that node n has accepted at instance i, whether or not
-// it is durable, or 0 if there is none. The instance must be above the node's commit index.
-func (s *State) Accepted(n int, i Inst) Ballot { return s.nodes[n].log.at(i).B }
-
 // Phase returns the role of node n.
 func (s *State) Phase(n int) Phase { return s.nodes[n].ph }
-
-// Shift lowers all log positions of node n by the given amount. The explorer uses it when
-// core.Node.Forget renumbers the positions.
-func (s *State) Shift(n int, by Pos) {
-	m := &s.nodes[n]
-	m.synced -= by
-	for k := range m.pend {
-		m.pend[k].pos -= by
-	}
-	for k := range m.out {
-		m.out[k].pos -= by
-	}
-}
-
-// Clone returns a deep copy of s.
-func (s *State) Clone() *State { return s.clone() }
 
 // CopyTo overwrites its argument with a deep copy of s, reusing the argument's memory.
 func (s *State) CopyTo(to *State) {
@@ -44,7 +18,6 @@ func (s *State) CopyTo(to *State) {
 	to.ncr = s.ncr
 	to.nsn = s.nsn
 	to.disabled = s.disabled
-	to.later = s.later
 	to.nodes = resize(to.nodes, len(s.nodes))
 	for k := range s.nodes {
 		n, m := &s.nodes[k], &to.nodes[k]
@@ -52,16 +25,13 @@ func (s *State) CopyTo(to *State) {
 		*m = *n
 		m.log.e = append(old.log.e[:0], n.log.e...)
 		m.dlog.e = append(old.dlog.e[:0], n.dlog.e...)
-		m.pend = append(old.pend[:0], n.pend...)
 		m.out = append(old.out[:0], n.out...)
-		m.reproposals = append(old.reproposals[:0], n.reproposals...)
 	}
 	to.slots = resize(to.slots, len(s.slots))
 	for k := range s.slots {
 		x, y := &s.slots[k], &to.slots[k]
 		y.p2a = append(y.p2a[:0], x.p2a...)
 		y.p2b = append(y.p2b[:0], x.p2b...)
-		y.chosen = x.chosen
 	}
 	to.ballots = resize(to.ballots, len(s.ballots))
 	for k := range s.ballots {
@@ -86,8 +56,8 @@ func resize[T any](s []T, n int) []T {
 // Nodes returns the number of nodes.
 func (s *State) Nodes() int { return len(s.nodes) }
 
-// Barrier returns the read barrier of master n. In a bounded model, this is the last instance that
-// it re-proposed at its election.
+// Barrier returns the read barrier of master n, which is the last instance that it re-proposed at
+// its election.
 func (s *State) Barrier(n int) Inst { return s.nodes[n].bar }
 
 // ProposedIn returns the value proposed for instance i in ballot b, or 0 if there is none.
@@ -111,6 +81,5 @@ func (s *State) PrepareCommit(b Ballot) Inst {
 	return 0
 }
 
-// AppendKey appends a canonical encoding of the state of a bounded model to b. Equal states have
-// equal encodings.
+// AppendKey appends a canonical encoding of s to b. Equal states have equal encodings.
 func (s *State) AppendKey(b []byte) []byte { return s.key(b) }

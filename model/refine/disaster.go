@@ -1,0 +1,88 @@
+package refine
+
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/model/proved"
+)
+
+// This file handles the faults that the proof does not cover. It changes the state of the specification
+// without an action. The guards are still checked afterwards, but the invariants need not hold.
+
+// WithinFaultModel reports whether every step so far was an action of the specification. It is false once
+// a voter has restarted with less data than the action Restart allows, and has voted again.
+func (r *Run) WithinFaultModel() bool { return !r.outside }
+
+// resume lets the seat's disk continue as the given member, although it lacks data that the member had.
+func (r *Run) resume(s *seat, member proved.Node) {
+	r.outside = true
+	// The member's clock must not run backwards, because its ballots identify their requests by it.
+	ahead := max(0, r.spec.Clock.At(member)-r.spec.Clock.At(s.node))
+	r.copyNode(member, s.node)
+	r.spec.Clock.Set(member, r.spec.Clock.At(member)+ahead)
+	r.spec.GrantEnd.Set(member, r.spec.GrantEnd.At(member)+ahead)
+	s.offset += ahead
+	if !r.isMember(s.node) {
+		s.spare = s.node
+	}
+	s.node = member
+	r.repeatVotes(member)
+}
+
+// RolledBack records that a majority of the disks was rolled back while no node was candidate or master.
+func (r *Run) RolledBack() { r.outside = true }
+
+// reuseBallot forgets the election of a ballot that its owner starts again after a rollback.
+func (r *Run) reuseBallot(b proved.Ballot) {
+	if !r.outside {
+		return
+	}
+	r.spec.Electors.Set(b, proved.Map[bool]{})
+	r.spec.Released.Set(b, false)
+	for k := range r.seats {
+		n := r.seats[k].node
+		if r.spec.Promised.At(n) == b {
+			// This node repeats its promise without an event.
+			proved.Promise{N: n, B: b}.Apply(&r.spec)
+		} else if r.spec.PromiseMade.At(n).At(b) {
+			r.spec.PromiseMade.Edit(n).Set(b, false)
+		}
+	}
+}
+
+// Fork returns a copy of r in which nothing is chosen after the instance shared. The caller must wipe the
+// seats whose commit index is higher.
+func (r *Run) Fork(shared core.Instance) *Run {
+	f := r.Clone()
+	f.outside = true
+	s := &f.spec
+	for ; s.Decided > proved.Inst(shared); s.Decided-- {
+		s.Chosen.Set(s.Decided, 0)
+		s.Lowest.Set(s.Decided, 0)
+	}
+	f.configurations = slices.DeleteFunc(slices.Clone(f.configurations), func(c configuration) bool { return c.at > proved.Inst(shared) })
+	s.LastEpoch = 0
+	s.EpochEnd = proved.Map[proved.Inst]{}
+	f.members = proved.Map[proved.Node]{} // the new history may give the later IDs to other disks
+	for _, c := range f.configurations {
+		if c.value != 0 {
+			s.EpochEnd.Set(s.LastEpoch, c.from)
+			s.LastEpoch = c.from
+		}
+		for _, id := range c.ids {
+			f.members.Set(int64(id), r.members.At(int64(id)))
+		}
+	}
+	return f
+}
+
+// StartAfter turns an initial Run into that of a recovered cluster, which starts with the given commit
+// index. ids is as for [Run.AddConfiguration].
+func (r *Run) StartAfter(commit core.Instance, ids []core.MemberID) {
+	r.inherited = proved.Inst(commit)
+	r.spec.Decided = r.inherited
+	r.configurations = nil
+	r.members = proved.Map[proved.Node]{}
+	r.addConfiguration(0, 0, ids)
+}

@@ -1,0 +1,182 @@
+package refine
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/model/proved"
+)
+
+// write is a log entry or a hard state that becomes durable when the log is synced up to position.
+type write struct {
+	position core.Position
+	ballot   proved.Ballot // ballot of the entry, or the promise
+	instance proved.Inst   // instance of the entry, or 0 for a hard state
+	epoch    proved.Inst
+	period   proved.Time
+}
+
+// enqueue records a write. If the step has appended nothing to the log, the write never becomes durable.
+func (s *seat) enqueue(w write) {
+	if w.position > s.synced {
+		s.pending = append(s.pending, w)
+	}
+}
+
+// writeEntry records that the event has written its entry. It returns rejected, the result of the action.
+func (r *Run) writeEntry(s *seat, e *core.Event, rejected *proved.Rule) *proved.Rule {
+	s.enqueue(write{position: e.Position, ballot: ballot(e.Ballot), instance: proved.Inst(e.Instance)})
+	return rejected
+}
+
+// writeHardState is like writeEntry for the node's promise, epoch and lease period.
+func (r *Run) writeHardState(s *seat, e *core.Event, rejected *proved.Rule) *proved.Rule {
+	s.enqueue(write{position: e.Position, ballot: r.spec.Promised.At(s.node), epoch: r.spec.Epoch.At(s.node), period: s.period})
+	return rejected
+}
+
+// sync makes the writes up to the position durable, and sends the grants that were waiting for them.
+func (r *Run) sync(s *seat, position core.Position) *proved.Rule {
+	s.synced = max(s.synced, position)
+	done := 0
+	for ; done < len(s.pending) && s.pending[done].position <= position; done++ {
+		var rule *proved.Rule
+		if w := s.pending[done]; w.instance != 0 {
+			rule = take(r, proved.SyncEntry{N: s.node, B: w.ballot, I: w.instance})
+		} else {
+			rule = take(r, proved.SyncHardState{N: s.node, B: w.ballot, E: w.epoch, T: s.shortestPeriod(done)})
+		}
+		if rule != nil {
+			return rule
+		}
+	}
+	s.pending = slices.Delete(s.pending, 0, done)
+	r.sendGrants(s)
+	return nil
+}
+
+// shortestPeriod returns the shortest lease period that a restart may recover if the pending write with
+// the given index is durable.
+func (s *seat) shortestPeriod(index int) proved.Time {
+	shortest := s.period
+	for _, w := range s.pending[index:] {
+		if w.instance == 0 {
+			shortest = min(shortest, w.period)
+		}
+	}
+	return shortest
+}
+
+// Shift lowers all log positions of the seat by the given amount, as core.Node.Forget does.
+func (r *Run) Shift(at core.Seat, by core.Position) {
+	s := &r.seats[at]
+	s.synced -= by
+	for k := range s.pending {
+		s.pending[k].position -= by
+	}
+}
+
+// Disk describes the disk from which a process has started.
+type Disk struct {
+	// Member is the ID of the voter to which the disk belongs, or 0.
+	Member core.MemberID
+	// Checkpoint is the last instance in the checkpoint from which the process has started.
+	Checkpoint core.Instance
+	// Damaged is set if the disk may have lost data that it had synced.
+	Damaged bool
+}
+
+// Restart checks the state that a process has recovered. found is the result of core.Node.Restarted.
+//
+// If a damaged or replaced disk violates a guard of the action, it is treated as a new node. The run then
+// stays within the fault model unless that node votes in place of the old one.
+func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event) string {
+	s := &r.seats[at]
+	tolerated := disk.Damaged || s.replaced
+	previous := s.node
+	if member := r.members.At(int64(disk.Member)); member != nobody && s.replaced {
+		s.node = member
+	}
+	step := r.prepareRestart(s, now, found, disk.Checkpoint)
+	rule := r.takeRestart(step)
+	switch {
+	case rule == nil:
+		if s.node != previous {
+			s.spare = previous
+		}
+	case tolerated:
+		s.node = previous
+		r.replaceNode(s)
+		step = r.prepareRestart(s, now, found, found[0].Commit)
+		step.Apply(&r.spec)
+	default:
+		e := &found[0]
+		return r.explain(at, fmt.Sprintf("restarted with promised ballot %v, commit index %d and %d entries above it", e.Promised, e.Commit, len(found)-1), rule)
+	}
+	*s = seat{node: s.node, spare: s.spare, offset: s.offset, period: step.T, pending: s.pending[:0], unsent: s.unsent[:0]}
+	proved.SyncHardState{N: s.node, B: step.B, E: step.E, T: step.T}.Apply(&r.spec)
+	r.repeatVotes(s.node)
+	return r.compareState(at, &found[0])
+}
+
+// takeRestart takes the step. A starting node raises its promise to the ballots of its entries, which can be
+// higher if it copied them as a learner. That is a separate action of the specification.
+func (r *Run) takeRestart(step proved.Restart) *proved.Rule {
+	recovered := step.B
+	for _, b := range step.Ballots.All() {
+		if b == recovered {
+			step.B = min(recovered, r.spec.Promised.At(step.N))
+		}
+	}
+	if rule := take(r, step); rule != nil || step.B == recovered {
+		return rule
+	}
+	return take(r, proved.Follow{N: step.N, B: recovered})
+}
+
+// prepareRestart returns the Restart action for the recovered state. It first takes the steps that the
+// previous process may have completed on disk without reporting them: the installation of the
+// checkpoint, and the switch to the epoch that follows from it.
+func (r *Run) prepareRestart(s *seat, now core.Time, found []core.Event, checkpoint core.Instance) proved.Restart {
+	e := &found[0]
+	n := s.node
+	s.offset = r.spec.Clock.At(n) - proved.Time(now)
+	step := proved.Restart{N: n, B: ballot(e.Promised), E: proved.Inst(e.Instance), T: proved.Time(e.Period), K: proved.Inst(e.Commit)}
+	step.End = r.grantEnd(s, e)
+	for k := range found[1:] {
+		held := &found[1+k]
+		step.Ballots.Set(proved.Inst(held.Instance), ballot(held.Ballot))
+		step.Values.Set(proved.Inst(held.Instance), proved.Value(held.ValueHash))
+	}
+	// If one of these steps is not enabled, Restart is not enabled either.
+	take(r, proved.StepDown{N: n})
+	if k := proved.Inst(checkpoint); k > r.spec.Commit.At(n) {
+		take(r, proved.Install{N: n, K: k})
+	}
+	if step.E > r.spec.Epoch.At(n) {
+		take(r, proved.Switch{N: n, E: step.E})
+	}
+	return step
+}
+
+// repeatVotes lets a restarted voter vote for its entries of the ballot that it has promised. It
+// acknowledges them without an event if the master sends them again.
+func (r *Run) repeatVotes(n proved.Node) {
+	if !r.isMember(n) {
+		return
+	}
+	b := r.spec.Promised.At(n)
+	commit := r.spec.Commit.At(n)
+	var repeated []proved.Inst
+	for i, accepted := range r.spec.Accepted.At(n).All() {
+		if i > commit && accepted == b {
+			repeated = append(repeated, i)
+		}
+	}
+	for _, i := range repeated {
+		if take(r, proved.Accept{N: n, B: b, I: i, V: r.spec.Value.At(n).At(i)}) == nil {
+			take(r, proved.SyncEntry{N: n, B: b, I: i})
+		}
+	}
+}

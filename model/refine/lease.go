@@ -1,0 +1,129 @@
+package refine
+
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/model/proved"
+)
+
+// setClock advances the node's clock. It does not use the action Tick, whose guards are an assumption
+// about the host and not a rule for the implementation.
+func (r *Run) setClock(s *seat, now core.Time) {
+	r.spec.Clock.Set(s.node, proved.Time(now)+s.offset)
+	if r.timeless {
+		r.spec.GrantEnd.Set(s.node, 0)
+	}
+}
+
+// grantEnd returns the time on the node's clock until which it honours a grant after the event.
+func (r *Run) grantEnd(s *seat, e *core.Event) proved.Time {
+	clock := r.spec.Clock.At(s.node)
+	switch {
+	case r.timeless:
+		return clock + 2*proved.Time(e.Period)
+	case e.GrantEnd == 0:
+		return clock
+	default:
+		return max(clock, proved.Time(e.GrantEnd)+s.offset)
+	}
+}
+
+func (r *Run) executeLease(s *seat, e *core.Event) *proved.Rule {
+	n := s.node
+	b := ballot(e.Ballot)
+	clock := r.spec.Clock.At(n)
+	grantEnded := r.spec.GrantEnd.At(n) > clock && r.grantEnd(s, e) == clock
+	switch {
+	case e.Action == core.ActLeaseReq:
+		end := clock + proved.Time(e.Period)
+		if r.timeless {
+			end = proved.Time(e.Round) // keeps the requests apart
+		}
+		r.periods.Set(b, proved.Time(e.Period))
+		r.requests.Edit(b).Set(int64(e.Round), end)
+		if rule := take(r, proved.LeaseRequest{N: n, T: end}); rule != nil {
+			return rule
+		}
+		return r.grant(s, e)
+	case e.Action == core.ActGrant:
+		return r.grant(s, e)
+	case e.Action == core.ActHold:
+		end := r.request(e)
+		granted := r.configurationOf(n).filter(func(a proved.Node) bool { return r.spec.SentGrant.At(a).At(b) >= end })
+		if !r.timeless {
+			end = proved.Time(e.LeaseEnd) + s.offset
+		}
+		return take(r, proved.LeaseHold{N: n, T: end, Q: granted})
+	case e.Action == core.ActRelease && (grantEnded || !r.spec.Released.At(b)):
+		return take(r, proved.Release{N: n, B: b})
+	case e.Action == core.ActDrop && grantEnded:
+		return take(r, proved.Drop{N: n})
+	default:
+		return nil
+	}
+}
+
+// request identifies the lease request of the event's round. For an unknown round, it returns a request
+// that the master has not sent.
+func (r *Run) request(e *core.Event) proved.Time {
+	b := ballot(e.Ballot)
+	if end := r.requests.At(b).At(int64(e.Round)); end != 0 {
+		return end
+	}
+	return r.spec.Requested.At(b) + 1
+}
+
+func (r *Run) grant(s *seat, e *core.Event) *proved.Rule {
+	b := ballot(e.Ballot)
+	if rule := take(r, proved.LeaseGrant{N: s.node, B: b, T: r.request(e), End: r.grantEnd(s, e)}); rule != nil {
+		return rule
+	}
+	if period := r.periods.At(b); period != s.period {
+		s.period = period
+		r.writeHardState(s, e, nil)
+	}
+	if !slices.Contains(s.unsent, b) {
+		s.unsent = append(s.unsent, b)
+	}
+	r.sendGrants(s)
+	return nil
+}
+
+// sendGrants sends each grant as soon as the specification allows it. If the node sends a grant earlier,
+// the master's LeaseHold is rejected.
+func (r *Run) sendGrants(s *seat) {
+	s.unsent = slices.DeleteFunc(s.unsent, func(b proved.Ballot) bool {
+		return take(r, proved.SendGrant{N: s.node, B: b, T: r.spec.UnsentGrant.At(s.node).At(b)}) == nil
+	})
+}
+
+// Read checks that the seat may serve a linearizable read locally, at the time now on its clock.
+func (r *Run) Read(at core.Seat, now core.Time) string {
+	s := &r.seats[at]
+	r.setClock(s, now)
+	if rule := take(r, proved.Read{N: s.node}); rule != nil {
+		return r.explain(at, "would serve consistent reads", rule)
+	}
+	return ""
+}
+
+func (r *Run) executeRead(n proved.Node, e *core.Event) *proved.Rule {
+	p := proved.Process(e.Process >> 1) // not negative
+	request := proved.Request(e.Round)
+	i := proved.Inst(e.Instance)
+	switch e.Action {
+	case core.ActAwaitIndex:
+		return take(r, proved.BeginRead{P: p, R: request})
+	case core.ActAskIndex:
+		return take(r, proved.AskReadIndex{P: p, R: request})
+	case core.ActAnswerIndex:
+		return take(r, proved.AnswerReadIndex{N: n, P: p, R: request, I: i})
+	default:
+		answered := request
+		for answered < r.spec.Asked.At(p) && !r.spec.ReadIndex.At(p).At(answered).At(i) {
+			answered++
+		}
+		return take(r, proved.FinishRead{N: n, P: p, R: request, S: answered, I: i})
+	}
+}

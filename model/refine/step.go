@@ -1,0 +1,141 @@
+package refine
+
+import (
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/model/proved"
+)
+
+// Step checks one event of the seat's process. now is the time on that process's clock. voter is false
+// if the seat's disk does not belong to the member that has this seat in its epoch.
+func (r *Run) Step(at core.Seat, voter bool, now core.Time, e *core.Event) string {
+	s := &r.seats[at]
+	r.setClock(s, now)
+	if reason := r.checkConventions(at, voter, e); reason != "" {
+		return fmt.Sprintf("n%d %s, but %s", at, describeEvent(e), reason)
+	}
+	if rule := r.execute(at, e); rule != nil {
+		return r.explain(at, describeEvent(e), rule)
+	}
+	// The commit index is still advancing during ActSetting, and reads report no state.
+	if e.Action == core.ActSetting || e.Action.IsRead() {
+		return ""
+	}
+	return r.compareState(at, e)
+}
+
+// checkConventions checks the rules that the implementation follows beyond those of the specification.
+func (r *Run) checkConventions(at core.Seat, voter bool, e *core.Event) string {
+	s := &r.seats[at]
+	b := ballot(e.Ballot)
+	switch e.Action {
+	case core.ActStart, core.ActPromise, core.ActAccept, core.ActGrant:
+		// The specification identifies a voter with its disk, so no other disk may act for it.
+		id := r.configurationOf(s.node).memberAt(at)
+		if !voter || id == 0 {
+			return "it is not a voter, or its disk is not the voter's"
+		}
+		if member := r.members.At(int64(id)); member != s.node {
+			r.resume(s, member)
+		}
+		if e.Action == core.ActStart && e.Ballot.Member != id {
+			return fmt.Sprintf("its member ID is %d", id)
+		}
+		if e.Action != core.ActStart && r.spec.BallotEpoch.At(b) != r.spec.Epoch.At(s.node) {
+			return "that ballot does not belong to its epoch"
+		}
+		if i := proved.Inst(e.Instance); e.Action == core.ActAccept && r.spec.Accepted.At(s.node).At(i) == b && r.spec.Value.At(s.node).At(i) != 0 {
+			return "it has already accepted that instance in that ballot"
+		}
+	case core.ActHandOver:
+		if s.proposed > r.spec.Commit.At(s.node) {
+			return fmt.Sprintf("it has not committed its proposal for instance %d", s.proposed)
+		}
+	default:
+	}
+	return ""
+}
+
+// execute takes the actions that correspond to the event.
+func (r *Run) execute(at core.Seat, e *core.Event) *proved.Rule {
+	s := &r.seats[at]
+	n := s.node
+	b := ballot(e.Ballot)
+	i := proved.Inst(e.Instance)
+	v := value(e.ValueHash)
+	switch e.Action {
+	case core.ActStart:
+		r.reuseBallot(b)
+		return r.writeHardState(s, e, take(r, proved.StartElection{N: n, B: b}))
+	case core.ActPromise:
+		return r.writeHardState(s, e, take(r, proved.Promise{N: n, B: b}))
+	case core.ActFollow:
+		return r.writeHardState(s, e, take(r, proved.Follow{N: n, B: b}))
+	case core.ActSwitch:
+		return r.writeHardState(s, e, take(r, proved.Switch{N: n, E: i}))
+	case core.ActMaster:
+		return take(r, proved.BecomeMaster{N: n, Q: r.nodesOf(r.configurationOf(n), e.Quorum), Last: i})
+	case core.ActStepDown:
+		return take(r, proved.StepDown{N: n})
+	case core.ActPropose:
+		s.proposed = i
+		return r.writeEntry(s, e, take(r, proved.Propose{N: n, I: i, V: v, Top: r.highestReport(n, i, v)}))
+	case core.ActAccept:
+		return r.writeEntry(s, e, take(r, proved.Accept{N: n, B: b, I: i, V: v}))
+	case core.ActSync:
+		return r.sync(s, e.Durable)
+	case core.ActCommit:
+		r.nameVoters(i, r.spec.Value.At(n).At(i))
+		return take(r, proved.Commit{N: n, I: i, Q: r.votersFor(n, i)})
+	case core.ActLearn:
+		return take(r, proved.LearnCommit{N: n, B: b, K: i})
+	case core.ActTake:
+		return take(r, proved.Take{N: n, B: b, I: i, V: v})
+	case core.ActInstall:
+		return take(r, proved.Install{N: n, K: i})
+	case core.ActHandOver:
+		return take(r, proved.HandOver{N: n, B: b})
+	case core.ActLeaseReq, core.ActGrant, core.ActHold, core.ActRelease, core.ActDrop:
+		return r.executeLease(s, e)
+	case core.ActAwaitIndex, core.ActAskIndex, core.ActAnswerIndex, core.ActUseIndex:
+		return r.executeRead(n, e)
+	default: // the other events change no variable of the specification
+		return nil
+	}
+}
+
+// highestReport returns the highest ballot with which an elector of the master has reported the value
+// for the instance, or 0.
+func (r *Run) highestReport(master proved.Node, i proved.Inst, v proved.Value) (top proved.Ballot) {
+	b := r.spec.Promised.At(master)
+	for a := range r.spec.Electors.At(b).All() {
+		if r.spec.ReportedValue.At(a).At(b).At(i) == v {
+			top = max(top, r.spec.ReportedBallot.At(a).At(b).At(i))
+		}
+	}
+	return top
+}
+
+// votersFor returns the voters that have synced the master's proposal for the instance. If they are too
+// few, it adds those that have only written it, so that the violated rule names the missing sync.
+func (r *Run) votersFor(master proved.Node, i proved.Inst) proved.NodeSet {
+	b := r.spec.Promised.At(master)
+	c := r.configurationOf(master)
+	synced := c.filter(func(a proved.Node) bool { return r.spec.Vote.At(a).At(b).At(i) })
+	if c.isMajority(synced) {
+		return synced
+	}
+	return c.filter(func(a proved.Node) bool { return synced.Has(a) || r.spec.UnsyncedVote.At(a).At(b).At(i) })
+}
+
+// compareState compares the role, promise and commit index that a node reports with the specification's.
+func (r *Run) compareState(at core.Seat, e *core.Event) string {
+	n := r.seats[at].node
+	sameRole := r.spec.Master.At(n) == (e.Role == core.RoleMaster) && r.spec.Candidate.At(n) == (e.Role == core.RoleCandidate)
+	if sameRole && r.spec.Promised.At(n) == ballot(e.Promised) && r.spec.Commit.At(n) == proved.Inst(e.Commit) {
+		return ""
+	}
+	return fmt.Sprintf("n%d %s and is now a %v with promised ballot %v and commit index %d, but the spec expects %s",
+		at, describeEvent(e), e.Role, e.Promised, e.Commit, r.describeNode(n))
+}
