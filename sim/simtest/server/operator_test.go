@@ -42,6 +42,8 @@ func (w *world) startOperator() {
 
 	g := &gatewayUser{actor: w.newActor("gateway user"), nodes: o.nodes}
 	transport := &http.Transport{DialContext: w.host.AddClient().Dial, TLSClientConfig: acceptingAnyNode(g.tls(app))}
+	// If the test ends early, a request in flight can leave a connection idle after the others were closed.
+	transport.IdleConnTimeout = 30 * time.Second
 	g.http = &http.Client{Transport: transport}
 	g.clients = append(g.clients, closerFunc(transport.CloseIdleConnections))
 	g.repeat(leasePeriod, func() { _ = g.try(pick(g.actor, g.putAndGet, g.putAndGet, g.watch, g.probe)) })

@@ -67,7 +67,7 @@ func appendToken(ctx context.Context, cli *clientv3.Client, begin beginFunc) err
 	if len(read.Kvs) > 0 {
 		journal = string(read.Kvs[0].Value)
 	}
-	time.Sleep(700 * time.Millisecond) // simulated work
+	time.Sleep(3 * time.Second) // simulated work, which outlasts the lease if its renewal fails
 	_, err = begin(held, ctx).Then(clientv3.OpPut("journal", fmt.Sprintf("%s%03d ", journal, held.Token))).Commit()
 	return err
 }
