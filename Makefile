@@ -4,8 +4,10 @@
 MAKEFLAGS += --no-print-directory
 
 # These variables can be set only on the command line. Their names are too common to inherit from the environment.
+AGAIN =
 ARGS =
 CHECK =
+PART =
 RUN =
 SHORT =
 STATUS =
@@ -77,7 +79,7 @@ bench: ## Compare performance with etcd and with an earlier version (RUN=regexp 
 
 # These variables are passed through the environment, so that a regular expression needs no extra quoting.
 override RUN := $(value RUN)
-export SUITE RUN SHORT STATUS
+export AGAIN PART RUN SHORT STATUS SUITE
 
 ##@ Releases and continuous integration
 
@@ -87,5 +89,5 @@ release: ## Build binaries, packages and images into bin/release (CHECK=1 also i
 ci: ## Run everything that a change must pass
 	@.ci/run
 
-nightly: ## Run the long tests, which take hours (STATUS=1 records the results in docs/internals/test-results.md)
+nightly: ## Run or resume the long tests, which take hours (PART=2/4 RUN=regexp AGAIN=1; STATUS=1 documents the results)
 	@.ci/nightly
