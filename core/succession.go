@@ -24,7 +24,7 @@ import (
 
 // Obsolete informs the recipient that the sender's cluster has been replaced by a recovered one.
 type Obsolete struct {
-	// Successor is the recovered cluster, or zero if the sender has not heard of it since it started.
+	// Successor is the recovered cluster, or zero if the sender has not learned of it since it started.
 	Successor Incarnation
 	// HoldsMore is set if the sender may hold updates that Successor lacks.
 	HoldsMore bool
@@ -56,7 +56,7 @@ const maxEncounters = 2 * MaxMembers
 
 // succession holds this node's information about related clusters. None of it is persisted.
 type succession struct {
-	// cluster is the successor that this node has most recently heard of, or zero.
+	// cluster is the successor that this node has most recently learned of, or zero.
 	cluster Incarnation
 	// genesis is the genesis of the successor whose member has most recently contacted this node, or
 	// nil. via and viaDisk identify that member.

@@ -106,7 +106,7 @@ func (m *merger) both(stores []*Store, between func() error) error {
 	return m.read(second, tree.Range{})
 }
 
-// read passes on the entries of copies[0] in the range, and fills its holes from the other copies.
+// read emits the entries of copies[0] in the range, and fills its holes from the other copies.
 func (m *merger) read(copies []layers, within tree.Range) error {
 	own := copies[0]
 	iter := own.memtable.entries.Iterator()
@@ -145,7 +145,7 @@ func (m *merger) read(copies []layers, within tree.Range) error {
 	return advance(within.Hi, true)
 }
 
-// addEntry passes on an entry of the memtable of copies[0]. If it is a link to a value that cannot be
+// addEntry emits an entry of the memtable of copies[0]. If it is a link to a value that cannot be
 // read, the key is treated like a hole.
 func (m *merger) addEntry(copies []layers, key string, e entry) error {
 	own := copies[0]

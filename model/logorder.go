@@ -77,7 +77,7 @@ func (f *logChecker) add(op *Op) {
 	if op.Refused || op.Query != nil && op.Unknown {
 		return
 	}
-	// A Nop with an unknown outcome explains no result. It also cannot be told from the Nops that others
+	// A Nop with an unknown outcome explains no result. It also cannot be distinguished from the Nops that others
 	// have put into the log, so matching it to one of them could place it before its call.
 	if _, isNop := op.Update.(command.Nop); isNop && op.Unknown {
 		return

@@ -424,7 +424,7 @@ func (r *Replica) requeueFenced() {
 }
 
 // failSent fails all updates that have been sent. It is called when a snapshot is installed,
-// because this node cannot tell whether the skipped instances have executed them.
+// because this node cannot determine whether the skipped instances have executed them.
 func (r *Replica) failSent() {
 	for f := &r.forwarder; len(f.sent) > 0; {
 		r.finishSent(f.floor, Response{Err: ErrOutcomeUnknown})

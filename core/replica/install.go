@@ -30,8 +30,8 @@ type installer struct {
 	// askedForNewest is true if the peer was asked for its newest snapshot rather than a specific
 	// one. If that request is refused, the peer has no usable snapshot.
 	askedForNewest bool
-	// announced is true if the Node has been told of the install, so that it neither leads nor fetches
-	// entries. A repair tells it only when the new file is complete.
+	// announced is true if the Node has been notified of the install, so that it neither leads nor fetches
+	// entries. A repair notifies it only when the new file is complete.
 	announced bool
 	// incoming holds the snapshot chunks imported so far. It is nil if the file is built from the
 	// node's own data.
@@ -114,7 +114,7 @@ func (r *Replica) onInstall(now core.Time, src core.SnapshotSource) {
 }
 
 // beginFetching requests the first chunk from src, or from a better source. announce specifies
-// whether the Node is told now.
+// whether the Node is notified now.
 func (r *Replica) beginFetching(now core.Time, src core.SnapshotSource, announce bool) {
 	in := &r.installer
 	selected := src.From

@@ -26,7 +26,7 @@ type query struct {
 	answered bool
 }
 
-// QueryLeader submits a query that only the master's state machine can answer (see
+// QueryLeader submits a query that only the master's state machine can serve (see
 // core.LeaderTasks). The node does not have to be the master, and the query survives a change of
 // master. The query must be at most core.MaxQueryBytes long, and may be evaluated more than once.
 //
@@ -49,7 +49,7 @@ func (r *Replica) QueryLeader(encoded []byte, tag any) {
 	}
 }
 
-// tickQueries fails the queries that cannot be answered and sends the others to the master.
+// tickQueries fails the queries that cannot be served and sends the others to the master.
 func (r *Replica) tickQueries(now core.Time) {
 	q := &r.queries
 	if len(q.pending) == 0 {

@@ -182,7 +182,7 @@ func (r *Replica) startStoreScrub(startedAt core.Time, limit int64) bool {
 	r.scrub.busy = true
 	r.startJob(JobScrub, step.Run, func(now core.Time) {
 		next, bytes, err := step.Finish()
-		if err != nil { // the file could not be opened, which says nothing about its contents
+		if err != nil { // the file could not be opened, so its contents may still be intact
 			r.scrub.busy = false
 			r.scrub.stepAt = now.Add(scrubSaveInterval)
 			return

@@ -57,7 +57,7 @@ type Checksum [sha256.Size]byte
 func (c Checksum) String() string { return hex.EncodeToString(c[:]) }
 
 // DamageError reports an object that is missing, truncated or corrupt. Other errors of this package
-// mean that the storage could not be read, and say nothing about the object.
+// mean that the storage could not be read, so the object may still be intact.
 type DamageError struct {
 	Object  string
 	Problem string // a phrase that follows the name, such as "is truncated"

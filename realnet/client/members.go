@@ -25,7 +25,7 @@ type Membership struct {
 	// first.
 	Ancestors []string `json:"ancestors,omitempty"`
 	// Fenced is true if the reporting node knows that its cluster was replaced by a recovered one.
-	// ReplacedBy is the incarnation of that cluster, if the node has heard of it since it started.
+	// ReplacedBy is the incarnation of that cluster, if the node has learned of it since it started.
 	Fenced     bool   `json:"fenced,omitempty"`
 	ReplacedBy string `json:"replaced_by,omitempty"`
 	Rule       string `json:"quorum_rule"`

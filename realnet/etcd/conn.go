@@ -36,7 +36,7 @@ type conn struct {
 
 	mu          sync.Mutex
 	streams     map[uint32]*stream // streams that are not closed
-	aborted     []uint32           // streams that gRPC has yet to be told to reset
+	aborted     []uint32           // streams that gRPC must still be asked to reset
 	interrupted atomic.Bool        // whether aborted is not empty
 	roleCheck   *time.Timer        // non-nil while a call of recheckRole is scheduled
 	lostRole    bool               // whether the client has had no role since the last recheckRole

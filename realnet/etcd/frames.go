@@ -128,7 +128,7 @@ type frameReader struct {
 	composed []byte // bytes that gRPC reads next, stored in scratch
 	scratch  [frameHeaderBytes + 4]byte
 
-	passing  int     // bytes that remain to be passed on to gRPC
+	passing  int     // bytes that remain to be forwarded to gRPC
 	taking   int     // bytes of the current frame that remain, if gRPC does not get it
 	padding  int     // how many of those are padding, or -1 if the next byte is the length of the padding
 	target   *stream // receives the payload of the current frame, or nil to discard it

@@ -37,7 +37,7 @@ func (s *session) useToken(token string) {
 	s.loop = nil // the fast path does not call checkToken
 }
 
-// errTokenChanged has the code with which an evicted client is told to connect again.
+// errTokenChanged has the same code as an eviction, which makes the client connect again.
 var errTokenChanged = &command.Error{Code: command.CodeMaxConnections, Message: "the user of this connection's token has changed: nothing was done, connect again"}
 
 // checkToken returns errTokenChanged if the session's token has been revoked or has become valid.

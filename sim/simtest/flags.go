@@ -31,7 +31,7 @@ const maxRandomSeed = 1e12
 
 // selectSeeds returns the seeds that the flags select. The argument count is Config.Seeds.
 func selectSeeds(count int) (iter.Seq[uint64], error) {
-	first, err := strconv.ParseUint(*fromFlag, 10, 63) // the last bit leaves room for the later seeds
+	first, err := strconv.ParseUint(*fromFlag, 10, 63) // 63 bits, so that later seeds do not overflow
 	if *fromFlag == "random" {
 		first = 1 + rand.Uint64N(maxRandomSeed)
 	} else if err != nil || first == 0 {

@@ -39,7 +39,7 @@ func (a *app) bootstrap(ctx context.Context, c *client.Client, cfg *config.Confi
 	if cfg.File == "" || a.configPath() == "" {
 		return &usageError{"cluster bootstrap must know all voters: pass the nodes' configuration file with --config"}
 	}
-	// The nodes' own file says which of them are learners.
+	// The nodes' configuration file specifies which of them are learners.
 	nodes, _, err := config.Load(a.configPath())
 	if err != nil {
 		return err

@@ -84,7 +84,7 @@ func (e *etcdSnapshot) Save(to mvcc.Saver, progress recovery.Progress) error {
 	return err
 }
 
-// countingSaver counts the bytes of the keys and values that it passes on.
+// countingSaver counts the bytes of the keys and values that it forwards.
 type countingSaver struct {
 	mvcc.Saver
 	bytes int64

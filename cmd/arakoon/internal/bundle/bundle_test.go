@@ -96,7 +96,7 @@ func TestRefusedInstallationChangesNothing(t *testing.T) {
 		"a user for a node": {prepare: installed, bundle: "alice", options: Options{Update: true}, want: "would be replaced by that of alice"},
 		"an unreadable file": {
 			prepare: func(m *machine, _ *Source) { m.write(m.configFile(), "nonsense") },
-			options: Options{Update: true}, want: "cannot tell which cluster"},
+			options: Options{Update: true}, want: "cannot determine which cluster"},
 		"an edited file": {
 			prepare: func(m *machine, s *Source) { m.write(m.configFile(), s.text.String()+"# edited\n") },
 			want:    "pass --update"},

@@ -160,7 +160,7 @@ func (in *Installation) checkSameCluster() error {
 	}
 	switch {
 	case err != nil:
-		return fmt.Errorf("cannot tell which cluster the existing configuration file belongs to: %v. Next: correct the file or move it elsewhere", err)
+		return fmt.Errorf("cannot determine which cluster the existing configuration file belongs to: %v. Next: correct the file or move it elsewhere", err)
 	case old.ClusterID != in.Config.ClusterID:
 		return fmt.Errorf("%s belongs to cluster %s, but the bundle belongs to cluster %s. %s", path, old.ClusterID, in.Config.ClusterID, next)
 	case !in.sameCluster(old):

@@ -21,7 +21,7 @@ type Violation struct {
 // Analyze sorts the calls by their start, numbers them, relates them to the log and marks them. It
 // returns the earliest violation of linearizability, or nil if there is none.
 //
-// The log is the only order that is tried, so the check takes no search. Each answered update must be
+// The log is the only order that is tried, so the check needs no search. Each answered update must be
 // in the log with the same result, first applied between the start and the end of its call. No update
 // may be in the log more often than clients sent it. Each read must match the state after some
 // instance that was applied before the read ended. Unless the read is local, that instance must not
