@@ -36,6 +36,5 @@
 //	model.go, update.go, query.go           the model
 //	store.go, users.go, permissions.go      users and access control
 //	history.go, partition.go, linear.go     the linearizability search
-//	contradiction.go                        explanation of a violation
 //	logorder.go, guided.go                  checks that use the order of the log
 package model
