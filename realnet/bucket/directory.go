@@ -18,6 +18,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/realnet/bucket/destination"
+	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
 const (
@@ -153,7 +154,7 @@ func (d *directory) delete(_ context.Context, name string) error {
 		return err
 	}
 	// Retention relies on the order of its deletions, so each one must be durable before the next.
-	err = syncDir(filepath.Dir(file))
+	err = osdisk.SyncDirectory(filepath.Dir(file))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // a concurrent call has removed the empty directory
 	}
@@ -178,15 +179,7 @@ func (d *directory) makeDirs(dir string) error {
 	if err != nil {
 		return err
 	}
-	return syncDir(d.path(path.Dir(dir)))
-}
-
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
+	return osdisk.SyncDirectory(d.path(path.Dir(dir)))
 }
 
 func freeSpace(dir string) (free, size uint64, err error) {
@@ -321,10 +314,10 @@ func (u *fileUpload) commit(ctx context.Context, part []byte) error {
 	err := os.Link(u.temporary, file)
 	switch {
 	case err == nil || sameFile(u.temporary, file):
-		return syncDir(filepath.Dir(file))
+		return osdisk.SyncDirectory(filepath.Dir(file))
 	case errors.Is(err, fs.ErrExist):
 		// The caller may rely on the existing object, whose writer may have crashed before its sync.
-		if err := syncDir(filepath.Dir(file)); err != nil {
+		if err := osdisk.SyncDirectory(filepath.Dir(file)); err != nil {
 			return err
 		}
 		return archive.ErrExists

@@ -200,7 +200,7 @@ func makeDirs(p string) error {
 	if err := os.Mkdir(p, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
 		return err
 	}
-	return syncDir(parent)
+	return SyncDirectory(parent)
 }
 
 // SyncDir implements disk.Disk.
@@ -209,7 +209,7 @@ func (d *Disk) SyncDir(dir string) error {
 	if err != nil {
 		return err
 	}
-	err = syncDir(p)
+	err = SyncDirectory(p)
 	if earlier := d.backgroundSyncErr.Swap(nil); earlier != nil {
 		err = errors.Join(err, *earlier)
 	}
@@ -224,8 +224,10 @@ func (d *Disk) noteBackgroundSyncError(err error) {
 	}
 }
 
-func syncDir(p string) error {
-	f, err := os.Open(p)
+// SyncDirectory makes the entries of a directory durable. Unlike [Disk.SyncDir], it takes a path of
+// the operating system and returns the operating system's error.
+func SyncDirectory(dir string) error {
+	f, err := os.Open(dir)
 	if err != nil {
 		return err
 	}

@@ -197,7 +197,7 @@ func (f *removedFile) shrink() bool {
 	// The removal must be durable first. Otherwise a power loss could restore the name of a truncated
 	// file, such as the only store file or a segment that the log still refers to.
 	if !f.durable {
-		if err := syncDir(f.dir); err != nil {
+		if err := SyncDirectory(f.dir); err != nil {
 			f.disk.noteBackgroundSyncError(err)
 			return false
 		}

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
+	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
 // outputFile is the destination of a backup or dump. A regular file is replaced atomically once the
@@ -176,14 +177,5 @@ func (t *outputFile) finish(err error) error {
 	if err := os.Rename(t.file.Name(), t.path); err != nil {
 		return fmt.Errorf("output written to %s, but renaming it to %s failed: %w", t.file.Name(), t.path, err)
 	}
-	return syncDirectory(filepath.Dir(t.path))
-}
-
-// syncDirectory fsyncs dir, which makes its entries durable.
-func syncDirectory(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return osdisk.SyncDirectory(filepath.Dir(t.path))
 }

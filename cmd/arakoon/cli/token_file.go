@@ -12,6 +12,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
 // applyCredentials applies the TLS flags and --token-file to cfg.
@@ -80,5 +81,5 @@ func createTokenFile(path, token string) error {
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(path))
 	}
-	return syncDirectory(filepath.Dir(path))
+	return osdisk.SyncDirectory(filepath.Dir(path))
 }

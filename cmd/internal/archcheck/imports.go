@@ -95,7 +95,7 @@ var importRules = []importRule{
 	{"realnet/internal/sys", []string{"core"}, "operating system wrappers must be independent of the code that uses them"},
 	{"realnet/wire", []string{"core", "kvstore/command"}, "the wire format only encodes messages and commands and must not execute them"},
 	{"realnet/client", []string{"kvstore/command", "realnet/address", "realnet/certs", "realnet/wire", "kvstore/watch"}, "importing the client must not link in the server or the store"},
-	{"realnet/bucket", []string{"kvstore/archive", "realnet/bucket/destination"}, "a bucket only stores objects and must be independent of their contents"},
+	{"realnet/bucket", []string{"kvstore/archive", "realnet/bucket/destination", "realnet/osdisk"}, "a bucket only stores objects and must be independent of their contents"},
 	{"realnet/bucket/destination", nil, "the configuration also parses destinations, so this package must have no dependencies"},
 	{"realnet/etcdsnapshot", []string{"kvstore/mvcc"}, "etcd's snapshot format only converts keys and leases, and must not depend on a store or a server"},
 	{"realnet/config", []string{"core", "realnet/address", "realnet/bucket/destination", "realnet/certs"}, "the configuration is loaded before any component starts and must not depend on one"},

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
+	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
 // Modes of the installed files and directories.
@@ -136,7 +137,7 @@ func (t *transaction) makeAll(path string) error {
 		return err
 	}
 	t.undo = append(t.undo, func() error { return os.Remove(path) })
-	return errors.Join(os.Chmod(path, parentMode), syncDirectory(parent))
+	return errors.Join(os.Chmod(path, parentMode), osdisk.SyncDirectory(parent))
 }
 
 func (t *transaction) makeDirectory(d directory, owner *Owner) error {
@@ -165,7 +166,7 @@ func (t *transaction) write(f file) error {
 		return fmt.Errorf("cannot write %s: %w", f.path, err)
 	}
 	t.undo = append(t.undo, undo)
-	return errors.Join(f.owner.own(f.path), syncDirectory(dir))
+	return errors.Join(f.owner.own(f.path), osdisk.SyncDirectory(dir))
 }
 
 // own gives a file to o. It does nothing if o is nil.
@@ -174,12 +175,4 @@ func (o *Owner) own(path string) error {
 		return nil
 	}
 	return os.Chown(path, o.UID, o.GID)
-}
-
-func syncDirectory(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }
