@@ -17,10 +17,6 @@ type Quorum struct {
 // Majority returns a Quorum that requires more than half of the voters.
 func Majority(voters SeatSet) Quorum { return Quorum{voters: voters} }
 
-// Locality returns a Quorum that requires a majority of the voters, including at least one voter
-// from every zone.
-func Locality(voters SeatSet, zones []SeatSet) Quorum { return Quorum{voters: voters, zones: zones} }
-
 // Met reports whether votes form a quorum. Votes from nodes that are not voters are ignored.
 func (q Quorum) Met(votes SeatSet) bool {
 	votes &= q.voters

@@ -99,3 +99,7 @@ func checkLayout(t *testing.T, zoneOf []int) {
 		}
 	}
 }
+
+// Locality returns a Quorum that requires a majority of the voters, including at least one voter
+// from every zone.
+func Locality(voters SeatSet, zones []SeatSet) Quorum { return Quorum{voters: voters, zones: zones} }

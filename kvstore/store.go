@@ -78,14 +78,6 @@ type Options struct {
 	Functions command.Functions
 }
 
-// RegisterFunction adds a user function. It panics if the name is already registered.
-func (o *Options) RegisterFunction(name string, fn command.Function) {
-	if o.Functions == nil {
-		o.Functions = command.Functions{}
-	}
-	o.Functions.Register(name, fn)
-}
-
 func (o *Options) setDefaults() {
 	if o.Limits == (command.Limits{}) {
 		o.Limits = command.DefaultLimits()

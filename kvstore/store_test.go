@@ -344,3 +344,11 @@ func testUserFunction_KeepsNothing(t *testing.T, create func(Options) *Store) {
 	require.Equal(t, "first", string(stored))
 	require.Panics(t, func() { kept.Set("a", value) })
 }
+
+// RegisterFunction adds a user function. It panics if the name is already registered.
+func (o *Options) RegisterFunction(name string, fn command.Function) {
+	if o.Functions == nil {
+		o.Functions = command.Functions{}
+	}
+	o.Functions.Register(name, fn)
+}

@@ -149,7 +149,7 @@ func TestSingleFlipsAreDamageAndNeverServed(t *testing.T) {
 			require.NoError(t, c.Flip("log/"+name, off, 1<<(off%8)))
 			no, served, err := h.checkCorruption(c)
 			require.NoError(t, err, "%s, byte %d, bit %d", name, off, off%8)
-			require.NoError(t, Dump(io.Discard, c, "log"))
+			require.NoError(t, Dump(io.Discard, c, "log", nil))
 			flips++
 			if no {
 				refused++

@@ -12,11 +12,10 @@ import (
 // Dump writes a human-readable listing of the log in dir to w, with one line per batch and per
 // record. It works on damaged logs and classifies damage in the same way as Open. It does not lock
 // or modify the log. If the log is in use, Dump shows the data written so far.
-func Dump(w io.Writer, d disk.Disk, dir string) error { return DumpWithUpdates(w, d, dir, nil) }
-
-// DumpWithUpdates is like Dump but also calls describe for each update and prints any non-empty
-// result on its own line.
-func DumpWithUpdates(w io.Writer, d disk.Disk, dir string, describe func(update []byte) string) error {
+//
+// If describe is not nil, Dump calls it for each update and prints any non-empty result on its own
+// line.
+func Dump(w io.Writer, d disk.Disk, dir string, describe func(update []byte) string) error {
 	p := &printer{w: w, describe: describe}
 	newest := uint64(0)
 	switch id, damage, err := readID(d, dir); {

@@ -87,7 +87,7 @@ func FuzzRecover(f *testing.F) {
 			resum(b, at/pageBytes*pageBytes)
 		}
 		write(t, d, path, b)
-		if err := Dump(io.Discard, d, "log"); err != nil {
+		if err := Dump(io.Discard, d, "log", nil); err != nil {
 			t.Fatal(err)
 		}
 		l, first, err := Open(d, historyOptions())

@@ -62,7 +62,7 @@ func TestGoldenDump(t *testing.T) {
 	d := goldenLog(t)
 	before := d.Counters().Mutations
 	var out strings.Builder
-	require.NoError(t, Dump(&out, d, "log"))
+	require.NoError(t, Dump(&out, d, "log", nil))
 	require.Equal(t, before, d.Counters().Mutations, "a dump changes nothing")
 	golden(t, "dump.golden", out.String())
 }
@@ -85,6 +85,6 @@ func TestGoldenDumpOfDamage(t *testing.T) {
 	require.NoError(t, d.Flip("log/001.tlog", 99, 1))                                         // header of the segment
 	require.NoError(t, d.Flip("log/ID", 99, 1))
 	var out strings.Builder
-	require.NoError(t, Dump(&out, d, "log"))
+	require.NoError(t, Dump(&out, d, "log", nil))
 	golden(t, "damage.golden", out.String())
 }

@@ -13,9 +13,6 @@ import (
 const (
 	DefaultTLogMaxSize = 64 << 20
 	DefaultCacheBytes  = 64 << 20
-	// DefaultReserve is the recommended size of the reserve file for the default segment size. It
-	// is not applied automatically.
-	DefaultReserve = 2 * DefaultTLogMaxSize
 )
 
 // Options configures a Log.

@@ -187,7 +187,7 @@ func TestDump_NamesMembersAndNoops(t *testing.T) {
 	m.Instance = 1
 	appendSync(t, l, 1, promised(1, 0), accepted(1, 1, string(core.MembersValue(0, m))), accepted(2, 1, string([]byte{core.KindNoop})))
 	var out strings.Builder
-	require.NoError(t, Dump(&out, d, "log"))
+	require.NoError(t, Dump(&out, d, "log", nil))
 	require.Regexp(t, `i=1 .* members: .*n1.*\n.*i=2 .* no-op\n`, out.String())
 }
 
@@ -198,7 +198,7 @@ func TestDump_ShowsTheBallotsOfFencesAndForwardedBatches(t *testing.T) {
 	batch := core.ForwardedValue(core.Ballot{Round: 7, Member: 1}, 0, nil, [][]byte{[]byte("update")})
 	appendSync(t, l, 1, promised(9, 0), accepted(1, 9, string(barrier)), accepted(2, 9, string(batch)))
 	var out strings.Builder
-	require.NoError(t, DumpWithUpdates(&out, d, "log", func(update []byte) string { return string(update) }))
+	require.NoError(t, Dump(&out, d, "log", func(update []byte) string { return string(update) }))
 	require.Regexp(t, `i=1 .* raises the fence to 8.2\n.*i=2 .* skipped if the fence is above 7.1\n +update\n`, out.String())
 }
 
@@ -207,7 +207,7 @@ func TestDump_ShowsStamps(t *testing.T) {
 	l, _ := mustOpen(t, d, options())
 	appendSync(t, l, 1, promised(1, 0), accepted(1, 1, string(core.StampedBatch(1_800_000_000e6, nil))))
 	var out strings.Builder
-	require.NoError(t, Dump(&out, d, "log"))
+	require.NoError(t, Dump(&out, d, "log", nil))
 	require.Regexp(t, `i=1 .* time=2027-01-15T08:00:00Z\n`, out.String())
 }
 
@@ -217,6 +217,6 @@ func TestDump_DescribesUpdates(t *testing.T) {
 	batch := core.EncodeBatch([][]byte{make([]byte, 2*core.MaxSettingBytes), []byte("told")})
 	appendSync(t, l, 1, promised(1, 0), accepted(1, 1, string(batch)))
 	var out strings.Builder
-	require.NoError(t, DumpWithUpdates(&out, d, "log", func(update []byte) string { return strings.Trim(string(update), "\x00") }))
+	require.NoError(t, Dump(&out, d, "log", func(update []byte) string { return strings.Trim(string(update), "\x00") }))
 	require.Regexp(t, `i=1 .*\n +told\n`, out.String())
 }

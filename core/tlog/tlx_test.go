@@ -114,7 +114,7 @@ func TestCompressedHeaderGone(t *testing.T) {
 	list, err := Ls(d, "log")
 	require.NoError(t, err)
 	require.NotEmpty(t, list[0].Damage)
-	require.NoError(t, Dump(io.Discard, d, "log"))
+	require.NoError(t, Dump(io.Discard, d, "log", nil))
 }
 
 // TestBothFilesOfASegment: a compression that was cut short right before its end
@@ -129,7 +129,7 @@ func TestBothFilesOfASegment(t *testing.T) {
 	_, err = tlx.ReadAt(raw, 0)
 	require.NoError(t, err)
 	write(t, d, "log/001.tlog", raw)
-	require.NoError(t, Dump(io.Discard, d, "log"))
+	require.NoError(t, Dump(io.Discard, d, "log", nil))
 	l, opened := mustOpen(t, d, o)
 	require.Empty(t, opened.Report)
 	require.Contains(t, names(d), "001.tlog")
@@ -161,7 +161,7 @@ func FuzzTlx(f *testing.F) {
 			resumCompressed(b)
 		}
 		write(t, d, "log/002.tlx", b)
-		if err := Dump(io.Discard, d, "log"); err != nil {
+		if err := Dump(io.Discard, d, "log", nil); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := Verify(io.Discard, d, "log"); err != nil {

@@ -115,11 +115,11 @@ func TestPrefixBounds(t *testing.T) {
 }
 
 func TestFootprint_Single(t *testing.T) {
+	isSingle := func(f Footprint) bool { return !f.All && len(f.Ranges) == 0 && len(f.Keys) == 1 }
 	single := func(key string, f Footprint) {
 		t.Helper()
-		got, ok := f.Single()
-		require.True(t, ok)
-		require.Equal(t, key, got)
+		require.True(t, isSingle(f), "%+v", f)
+		require.Equal(t, key, f.Keys[0])
 	}
 	single("k", Keys(Set{Key: "k"}))
 	single("", Keys(Delete{}))
@@ -130,8 +130,7 @@ func TestFootprint_Single(t *testing.T) {
 		Keys(Sequence{Updates: []Update{Set{Key: "k"}, Set{Key: "l"}}}),
 		QueryKeys(KeyCount{}), QueryKeys(PrefixKeys{}), QueryKeys(Range{}), QueryKeys(MultiGetOption{Keys: []string{"k", "l"}}),
 	} {
-		_, ok := f.Single()
-		require.False(t, ok, "%+v", f)
+		require.False(t, isSingle(f), "%+v", f)
 	}
 }
 

@@ -22,15 +22,6 @@ func (i Interval) Covers(key string) bool {
 	return i.First.AdmitsAsLower(key) && i.Last.AdmitsAsUpper(key)
 }
 
-// Single returns the key that the command accesses, and reports whether it accesses exactly one
-// key.
-func (f Footprint) Single() (string, bool) {
-	if f.All || len(f.Ranges) != 0 || len(f.Keys) != 1 {
-		return "", false
-	}
-	return f.Keys[0], true
-}
-
 // Keys returns the footprint of an update.
 func Keys(u Update) Footprint {
 	var f Footprint

@@ -98,7 +98,7 @@ func (a *app) configuredNode(name string) (*config.Node, error) {
 
 func (a *app) dumpLog(d *offline.Disk) error {
 	w := bufio.NewWriter(a.stdout)
-	return errors.Join(tlog.DumpWithUpdates(w, d, ".", describeUserChange), w.Flush())
+	return errors.Join(tlog.Dump(w, d, ".", describeUserChange), w.Flush())
 }
 
 // describeUserChange describes an encoded update that changes users, enables a feature or records a
