@@ -73,5 +73,5 @@ func TestInjectedDivergenceIsSeenByTheSpecAlone(t *testing.T) {
 	e := walk(t, bounds)
 	require.NotNil(t, e.Found())
 	require.Equal(t, "spec", e.Found().Check)
-	require.Contains(t, e.Found().Text, "is not enabled: ")
+	require.Contains(t, e.Found().Text, "it has already accepted that instance")
 }

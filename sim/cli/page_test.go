@@ -13,7 +13,7 @@ import (
 func TestPageShowsTwoLeases(t *testing.T) {
 	defer func() { require.NoError(t, injectBugs("")) }()
 	const file = "../../sim/internal/replay/testdata/mutant-lease-from-ack.schedule"
-	data, page := pageOf(t, exitSafety, "show", file) // the file names the bug
+	data, page := pageOf(t, exitSafety, "show", "--no-spec", file) // the file names the bug
 	require.Equal(t, "one-lease-holder", data.Failure.Check)
 	require.Contains(t, page, "would both serve consistent reads")
 	require.NotEmpty(t, data.Failure.Explanation)
@@ -37,6 +37,6 @@ func TestShrinkPrintsATest(t *testing.T) {
 	small := filepath.Join(t.TempDir(), "two.schedule")
 	code, out, errs := call(t, "shrink", "../../sim/internal/replay/testdata/mutant-lease-from-ack.schedule", "--runs", "5", "--out", small, "--test", "Two")
 	require.Zero(t, code, errs)
-	require.Regexp(t, `^shrink seed=\d+ check=one-lease-holder decisions_before=\d+ decisions=\d+ events_before=\d+ events=\d+ runs=5 minimal=false$`, lastLine(out))
+	require.Regexp(t, `^shrink seed=\d+ check=spec-step decisions_before=\d+ decisions=\d+ events_before=\d+ events=\d+ runs=5 minimal=false$`, lastLine(out))
 	require.Contains(t, out, `func TestTwo(t *testing.T) { replaysClean(t, "two.schedule") }`)
 }

@@ -80,10 +80,14 @@ func replayCommand() *cobra.Command {
 
 func goOnFlag(cmd *cobra.Command) {
 	cmd.Flags().Bool("go-on", false, "continue after a check fails, and report later failures too")
+	cmd.Flags().Bool("no-spec", false, "ignore the check spec-step, to show the damage that a wrong step causes later")
 }
 
 func runOne(cmd *cobra.Command, w *cluster.World, trace bool) cluster.Result {
 	w.Replay = true
+	if on, _ := cmd.Flags().GetBool("no-spec"); on {
+		w.Ignored = "spec-step"
+	}
 	if on, _ := cmd.Flags().GetBool("go-on"); on {
 		w.ContinueAfterFailure()
 	}
@@ -120,11 +124,12 @@ func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
 		for i := range r.Also {
 			printFailure(out, run, &r.Also[i])
 		}
-		// Add --go-on to the arguments if it was set, so that the suggested commands reproduce all
-		// failures and not only the first.
+		// Repeat these flags, so that the suggested commands reproduce the same failures.
 		whole := name
-		if on, _ := cmd.Flags().GetBool("go-on"); on {
-			whole += " --go-on"
+		for _, flag := range []string{"go-on", "no-spec"} {
+			if on, _ := cmd.Flags().GetBool(flag); on {
+				whole += " --" + flag
+			}
 		}
 		printHints(out, hint{program + " show " + whole + " --html page.html", "timeline of the run"},
 			hint{program + " shrink " + name + " --out min.schedule", "a smaller run that fails in the same way"},

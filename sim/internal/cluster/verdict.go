@@ -42,6 +42,9 @@ func (w *World) Fail(check, format string, args ...any) {
 }
 
 func (w *World) fail(v *oracle.Violation) {
+	if v.Check == w.Ignored {
+		return
+	}
 	f := Failure{Check: v.Check, At: w.Now, Text: v.Text, Instances: v.Instances}
 	switch {
 	case w.Failure == nil:

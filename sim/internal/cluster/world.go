@@ -56,6 +56,7 @@ type World struct {
 	Muted             bool   // ignore the violations passed to Report
 	Limit             uint64 // maximum number of events, or 0 for no limit
 	SkipHistoryCheck  bool   // skip the linearizability check
+	Ignored           string // name of a check whose violations do not count, or ""
 	Replay            bool   // evaluate the invariants of the proof after every step
 
 	Hash     uint64
