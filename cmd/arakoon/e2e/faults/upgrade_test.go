@@ -132,8 +132,8 @@ func (s *scenario) upgrade(t *testing.T, from, to build) {
 	want := fmt.Sprintf("version %d", to.version)
 	if from.version == firstReleaseVersion {
 		// Such a build opens the store before it reads the cluster's version, and rejects a checkpoint
-		// that records the time of the log.
-		want += "|malformed meta state: version 1, flags"
+		// that records the time of the log or that has packed pages.
+		want += "|malformed meta state: version 1, flags|the store file is of a newer format"
 	}
 	require.Regexp(t, want, message)
 	s.restartWith(t, names[0], to.binary)
