@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/consistency"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
@@ -42,7 +43,7 @@ func TestClusterStaysConsistentThroughCrashes(t *testing.T) {
 					var outages []time.Duration
 					for range fault.rounds {
 						s.round(t, fault.name, func() { outages = append(outages, fault.inject(s, t)) })
-						require.NoError(t, s.load.counters.check())
+						require.NoError(t, s.load.counters.Check())
 					}
 					logTimes(t, "time until the next acknowledged update", outages)
 				})
@@ -59,12 +60,12 @@ func TestControlReadsWithoutLeaseAreStale(t *testing.T) {
 	// That is a race, so it may take several rounds.
 	for range 20 {
 		s.round(t, "pause-master", func() { s.pauseMaster(t) })
-		if s.load.counters.check() != nil {
+		if s.load.counters.Check() != nil {
 			break
 		}
 	}
-	err := s.load.counters.check()
-	require.ErrorIs(t, err, errStaleRead)
+	err := s.load.counters.Check()
+	require.ErrorIs(t, err, consistency.ErrStaleRead)
 	t.Log(err)
 }
 

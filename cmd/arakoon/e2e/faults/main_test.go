@@ -4,15 +4,10 @@
 // killed, paused, upgraded, wiped, replaced and given new certificates under load.
 //
 // Every test is a scenario: a cluster, a workload, and a series of rounds that each inject one
-// fault or make one change. The workload collects two kinds of evidence, both from the point of
-// view of a client:
+// fault or make one change. The workload uses package consistency to detect stale reads, lost
+// updates and histories that are not linearizable.
 //
-//   - Each client increments a counter of its own. The counters reveal stale reads and lost
-//     updates exactly and cheaply.
-//   - All operations on the keys that the clients share are recorded in histories, which porcupine
-//     checks for linearizability against package model.
-//
-// Read scenario_test.go first, then workload_test.go, counters_test.go and history_test.go.
+// Read scenario_test.go first, then workload_test.go.
 // crash_test.go contains the simplest tests.
 //
 // The upgrade tests and one negative control build earlier commits, so they need git, tar and a

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/consistency"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -47,10 +48,10 @@ type pinnedReaders struct {
 type pendingRead struct {
 	key string
 
-	counter *counter
+	counter *consistency.Counter
 	floor   int64
 
-	history *history
+	history *consistency.History
 	call    int64
 }
 
@@ -109,11 +110,11 @@ func (p *pinnedReaders) runConnection(ctx context.Context, rng *rand.Rand, id in
 
 func (p *pinnedReaders) randomRead(rng *rand.Rand) pendingRead {
 	if rng.IntN(4) > 0 {
-		c := p.load.counters.random(rng)
-		return pendingRead{key: c.key, counter: c, floor: c.floor()}
+		c := p.load.counters.Random(rng)
+		return pendingRead{key: c.Key, counter: c, floor: c.Floor()}
 	}
 	h := p.load.current.Load()
-	return pendingRead{key: h.randomPair(rng)[0], history: h, call: h.now()}
+	return pendingRead{key: h.RandomPair(rng)[0], history: h, call: h.Now()}
 }
 
 // receive records the responses, which arrive in the order of the requests.
@@ -130,13 +131,13 @@ func (p *pinnedReaders) receive(conn net.Conn, pending <-chan pendingRead, id in
 		p.executed.Add(1)
 		if read.counter != nil {
 			value := command.Option{Bytes: reply.Bytes, Some: reply.Err == nil}
-			p.load.counters.recordRead(read.counter, read.floor, value, "a reader pinned to the paused master")
+			p.load.counters.RecordRead(read.counter, read.floor, value, "a reader pinned to the paused master")
 			continue
 		}
 		result := command.QueryResult{Value: reply.Bytes}
 		if reply.Err != nil {
 			result = command.Refused(reply.Err.Code, reply.Err.Message)
 		}
-		read.history.record(model.Op{Client: id, Call: read.call, Query: command.Get{Key: read.key}, Response: result})
+		read.history.Record(model.Op{Client: id, Call: read.call, Query: command.Get{Key: read.key}, Response: result})
 	}
 }

@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/consistency"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
-	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
@@ -102,7 +102,7 @@ func (s *scenario) round(t *testing.T, description string, inject func()) {
 // auditCounters reads all counters and records the acknowledged increments that are missing.
 func (s *scenario) auditCounters(t *testing.T) {
 	t.Helper()
-	require.NoError(t, s.load.counters.audit(waitContext(t), s.client))
+	require.NoError(t, s.load.counters.Audit(waitContext(t), consistency.Native{Client: s.client}))
 }
 
 // finish stops the workload. It requires that all nodes end up with the same data, that no update
@@ -113,22 +113,17 @@ func (s *scenario) finish(t *testing.T) {
 	_, err := s.cluster.WaitEqual(waitContext(t))
 	require.NoError(t, err)
 	s.auditCounters(t)
-	require.NoError(t, s.load.counters.check())
+	require.NoError(t, s.load.counters.Check())
 
 	operations := 0
 	ctx := waitContext(t)
 	for _, h := range s.load.histories {
-		// The final reads reveal lost updates that no client happened to notice.
-		for pair := range pairsPerRound {
-			keys := h.keys(pair)
-			call := h.now()
-			values, err := s.client.MultiGetOption(ctx, keys)
-			require.NoError(t, err)
-			h.recordQuery(-1, call, command.MultiGetOption{Keys: keys}, command.QueryResult{Options: values}, nil)
-		}
+		require.NoError(t, h.ReadAll(ctx, consistency.Native{Client: s.client}))
 	}
 	for _, h := range s.load.histories {
-		operations += h.requireLinearizable(t, s.cluster.Dir())
+		checked, err := h.Check(s.cluster.Dir())
+		require.NoError(t, err)
+		operations += checked
 	}
 	t.Logf("%d updates acknowledged, %d with unknown outcome, %d operations refused, %d checked for linearizability",
 		s.load.acks.total(), s.load.unknown.Load(), s.load.refused.Load(), operations)

@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/consistency"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
@@ -44,16 +44,14 @@ type workloadOptions struct {
 type workload struct {
 	workloadOptions
 	seed     uint64
-	counters *counters
+	counters *consistency.Counters
 	acks     ackTracker
 
 	// histories has one entry per round. Only the test's goroutine uses it.
-	histories []*history
+	histories []*consistency.History
 	// current is the last entry of histories, in which the clients record new operations.
-	current atomic.Pointer[history]
-	// values counts the values written to shared keys, so that each one is unique.
-	values atomic.Int64
-	paused atomic.Bool
+	current atomic.Pointer[consistency.History]
+	paused  atomic.Bool
 
 	// refused counts operations that certainly were not executed, although the client retried
 	// until its timeout.
@@ -73,7 +71,7 @@ type workload struct {
 }
 
 func newWorkload(opts workloadOptions, seed uint64) *workload {
-	w := &workload{workloadOptions: opts, seed: seed, counters: newCounters(opts.clients)}
+	w := &workload{workloadOptions: opts, seed: seed, counters: consistency.NewCounters("counter/", opts.clients)}
 	w.nextRound()
 	return w
 }
@@ -81,10 +79,11 @@ func newWorkload(opts workloadOptions, seed uint64) *workload {
 // nextRound moves the clients to a new set of shared keys, and returns the number of the round.
 // Round 0 is the time before the first fault.
 func (w *workload) nextRound() int {
-	h := &history{round: len(w.histories), start: time.Now()}
+	round := len(w.histories)
+	h := consistency.NewHistory(fmt.Sprintf("round%d/", round))
 	w.histories = append(w.histories, h)
 	w.current.Store(h)
-	return h.round
+	return round
 }
 
 // start starts the clients. It may be called again after stop.
@@ -110,8 +109,8 @@ func (w *workload) stop() {
 // countFailure counts err if it means that an operation got no response from the store.
 func (w *workload) countFailure(err error) {
 	switch {
-	case err == nil || storeError(err) != nil:
-	case notExecuted(err):
+	case err == nil || consistency.StoreError(err) != nil:
+	case consistency.NotExecuted(err):
 		w.refused.Add(1)
 		w.addFailure(err)
 	default:
@@ -230,93 +229,21 @@ func (w *worker) run(ctx context.Context) {
 func (w *worker) operate() error {
 	ctx, cancel := context.WithTimeout(context.Background(), w.load.timeout)
 	defer cancel()
-	switch percent := w.rng.IntN(100); {
-	case percent < 30:
-		return w.incrementCounter(ctx)
-	case percent < 50:
-		return w.readCounter(ctx)
-	case percent < 80:
-		return w.updateSharedKeys(ctx)
-	default:
-		return w.readSharedKeys(ctx)
-	}
-}
-
-func (w *worker) incrementCounter(ctx context.Context) error {
-	c := w.load.counters.all[w.id]
-	from := c.acknowledged()
+	store := consistency.Native{Client: w.client}
 	sent := time.Now()
-	found, err := w.client.TestAndSet(ctx, c.key, encodeCounter(from), encodeCounter(from+1))
-	if err != nil {
-		return err
-	}
-	w.load.counters.recordIncrement(c, found)
-	w.load.acks.record(sent)
-	return nil
-}
-
-func (w *worker) readCounter(ctx context.Context) error {
-	c := w.load.counters.random(w.rng)
-	floor := c.floor()
-	values, err := w.client.MultiGetOption(ctx, []string{c.key})
-	if err != nil {
-		return err
-	}
-	w.load.counters.recordRead(c, floor, values[0], "a client")
-	return nil
-}
-
-func (w *worker) updateSharedKeys(ctx context.Context) error {
-	h := w.load.current.Load()
-	keys := h.randomPair(w.rng)
-	a, b := keys[0], keys[1]
-	value := w.uniqueValue()
-	sent := time.Now()
-	call := h.now()
-
-	var update command.Update
 	var err error
-	result := command.None
-	switch w.rng.IntN(6) {
-	case 0:
-		update = command.Delete{Key: a}
-		err = w.client.Delete(ctx, a)
-	case 1:
-		update = command.TestAndSet{Key: a, Wanted: command.Some(value)}
-		result, err = w.client.TestAndSet(ctx, a, command.None, command.Some(value))
-	case 2:
-		second := w.uniqueValue()
-		update = command.Sequence{Updates: []command.Update{
-			command.AssertExists{Key: a},
-			command.Set{Key: a, Value: value},
-			command.Set{Key: b, Value: second},
-		}}
-		err = w.client.Apply(ctx, client.NewSequence().AssertExists(a).Set(a, value).Set(b, second))
+	switch percent := w.rng.IntN(100); {
+	case percent < 20:
+		return w.load.counters.Read(ctx, store, w.rng)
+	case percent < 40:
+		return w.load.current.Load().Read(ctx, store, w.id, w.rng)
+	case percent < 70:
+		err = w.load.counters.Increment(ctx, store, w.id)
 	default:
-		update = command.Set{Key: a, Value: value}
-		err = w.client.Set(ctx, a, value)
+		err = w.load.current.Load().Update(ctx, store, w.id, w.rng)
 	}
-	h.recordUpdate(w.id, call, update, result, err)
 	if err == nil {
 		w.load.acks.record(sent)
 	}
 	return err
-}
-
-func (w *worker) readSharedKeys(ctx context.Context) error {
-	h := w.load.current.Load()
-	keys := h.randomPair(w.rng)
-	call := h.now()
-	if w.rng.IntN(4) == 0 {
-		values, err := w.client.MultiGetOption(ctx, keys)
-		h.recordQuery(w.id, call, command.MultiGetOption{Keys: keys}, command.QueryResult{Options: values}, err)
-		return err
-	}
-	value, err := w.client.Get(ctx, keys[0])
-	h.recordQuery(w.id, call, command.Get{Key: keys[0]}, command.QueryResult{Value: value}, err)
-	return err
-}
-
-func (w *worker) uniqueValue() []byte {
-	return fmt.Appendf(nil, "c%d.%d", w.id, w.load.values.Add(1))
 }
