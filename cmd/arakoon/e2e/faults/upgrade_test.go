@@ -21,7 +21,7 @@ const (
 
 	// firstReleaseCommit is release 0.1.0. A rolling upgrade from that release to the working tree
 	// must keep working, so do not advance this commit.
-	firstReleaseCommit  = "bf408179"
+	firstReleaseCommit  = harness.FirstRelease
 	firstReleaseVersion = 5
 
 	// beforeFirstReleaseCommit is the last commit with the protocol version before that of release

@@ -5,18 +5,14 @@ package recovery
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
@@ -29,9 +25,6 @@ const (
 	// quietWindow is the time for which a test watches for something that must not happen. An
 	// election or a readmission takes two or three lease periods.
 	quietWindow = 5 * leasePeriod
-
-	// exitDamaged is the exit status of a command that has found corruption.
-	exitDamaged = 9
 )
 
 // cluster is a local cluster together with the data that it must contain.
@@ -114,24 +107,6 @@ func (c *cluster) recoverOn(survivor string, flags ...string) string {
 	out := c.MustRun(append([]string{"cluster", "recover", survivor, "--yes"}, flags...)...)
 	c.StartNodes(survivor)
 	return out
-}
-
-// metric returns the sum of all series of one of a node's metrics.
-func (c *cluster) metric(node, name string) (sum float64) {
-	c.t.Helper()
-	var page []byte
-	c.WaitFor("the metrics of "+node, func(ctx context.Context) (err error) {
-		page, err = adminclient.Request(ctx, c.Config(), http.MethodGet, c.Config().Node(node), "/metrics")
-		return err
-	})
-	series := regexp.MustCompile(`(?m)^`+name+`\b.* (\S+)$`).FindAllStringSubmatch(string(page), -1)
-	require.NotEmpty(c.t, series, "%s has no metric %s", node, name)
-	for _, match := range series {
-		value, err := strconv.ParseFloat(match[1], 64)
-		require.NoError(c.t, err)
-		sum += value
-	}
-	return sum
 }
 
 // requireNoMaster checks that no node accepts an update for the length of quietWindow. If nodes

@@ -114,6 +114,6 @@ func TestOldClusterStopsWhenItMeetsItsSuccessorAndNeitherIsErased(t *testing.T) 
 	require.True(t, c.hasValue(node1, oldKey) && c.hasValue(node2, oldKey), "the old nodes must keep their files")
 	for _, node := range c.Names() {
 		c.WaitForStatus(node, "to report an incident", func(p admin.StatusPage) bool { return len(p.Incidents) > 0 })
-		require.Positive(t, c.metric(node, "arakoon_incidents"))
+		require.Positive(t, c.Metric(node, "arakoon_incidents"))
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,14 +24,6 @@ var noRetention = setting("log_retention", 0)
 
 func (c *cluster) home(node string) string { return c.Config().Node(node).Home }
 
-func (c *cluster) storeFile(node string) string { return filepath.Join(c.home(node), node+".db") }
-
-func (c *cluster) logSegments(node string) []string {
-	paths, err := filepath.Glob(filepath.Join(c.home(node), "*.tlog"))
-	require.NoError(c.t, err)
-	return paths
-}
-
 func readFile(t *testing.T, path string) []byte {
 	t.Helper()
 	content, err := os.ReadFile(path)
@@ -40,68 +31,16 @@ func readFile(t *testing.T, path string) []byte {
 	return content
 }
 
-// corrupt overwrites two bytes of every occurrence of a key's marker in the files, in place. At
-// least one file must contain the marker.
-func corrupt(t *testing.T, key string, paths ...string) {
-	t.Helper()
-	hits := 0
-	for _, path := range paths {
-		content := readFile(t, path)
-		f, err := os.OpenFile(path, os.O_WRONLY, 0)
-		require.NoError(t, err)
-		for from := 0; ; from++ {
-			i := bytes.Index(content[from:], []byte(marker(key)))
-			if i < 0 {
-				break
-			}
-			from += i
-			_, err := f.WriteAt([]byte{0xa5, 0x5a}, int64(from))
-			require.NoError(t, err)
-			hits++
-		}
-		require.NoError(t, f.Sync())
-		require.NoError(t, f.Close())
-	}
-	require.Positive(t, hits, "%v do not contain the value of %s", paths, key)
-}
-
-// corruptLog damages the record of a key in a node's log, and confirms the damage.
+// corruptLog damages the record of a key in a node's log.
 func (c *cluster) corruptLog(node, key string) {
 	c.t.Helper()
-	defer c.freeze(node)()
-	corrupt(c.t, key, c.logSegments(node)...)
-	out, status := c.Run("log", "verify", c.copyOf(c.home(node)))
-	require.Equal(c.t, exitDamaged, status, "the log of %s should be damaged: %s", node, out)
+	c.CorruptLog(node, marker(key))
 }
 
-// corruptStore damages the page of a key in a node's store, and confirms the damage.
+// corruptStore damages the page of a key in a node's store.
 func (c *cluster) corruptStore(node, key string) {
 	c.t.Helper()
-	defer c.freeze(node)()
-	corrupt(c.t, key, c.storeFile(node))
-	out, status := c.Run("store", "check", filepath.Join(c.copyOf(c.home(node)), node+".db"))
-	require.Equal(c.t, exitDamaged, status, "the store of %s should be damaged: %s", node, out)
-}
-
-// freeze pauses a node if it is running, so that its files do not change until resume is called.
-func (c *cluster) freeze(node string) (resume func()) {
-	c.t.Helper()
-	if c.PID(node) == 0 {
-		return func() {}
-	}
-	c.pause(node)
-	return func() { c.SignalNodes(syscall.SIGCONT, node) }
-}
-
-// requireIntactFiles stops all nodes and verifies their logs and stores.
-func (c *cluster) requireIntactFiles() {
-	c.t.Helper()
-	require.NoError(c.t, c.Failed())
-	c.StopNodes(c.Names()...)
-	for _, node := range c.Names() {
-		c.MustRun("log", "verify", c.home(node))
-		c.MustRun("store", "check", c.storeFile(node))
-	}
+	c.CorruptStore(node, marker(key))
 }
 
 // collapse writes filler and checkpoints until the nodes' logs contain none of the updates so far.
@@ -136,30 +75,8 @@ func (c *cluster) waitStoreIdle(node string) {
 // snapshot of a virtual machine.
 func (c *cluster) copyDisk(node string) (disk string) {
 	c.t.Helper()
-	defer c.freeze(node)()
-	return c.copyOf(c.home(node))
-}
-
-func (c *cluster) copyOf(dir string) string {
-	c.t.Helper()
-	disk := filepath.Join(harness.Dir(c.t), "disk")
-	require.NoError(c.t, os.CopyFS(disk, os.DirFS(dir)))
-	return disk
-}
-
-// pause sends SIGSTOP to a node, and waits until all of its threads have stopped.
-func (c *cluster) pause(node string) {
-	c.t.Helper()
-	c.SignalNodes(syscall.SIGSTOP, node)
-	c.WaitFor(node+" to pause", func(context.Context) error {
-		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", c.PID(node)))
-		for _, path := range threads {
-			if status, err := os.ReadFile(path); err != nil || !bytes.Contains(status, []byte("(stopped)")) {
-				return fmt.Errorf("%s does not report a stopped thread", path)
-			}
-		}
-		return err
-	})
+	defer c.Freeze(node)()
+	return harness.CopyDir(c.t, c.home(node))
 }
 
 // removeDisk gives a stopped node an empty home directory, and returns the old one.

@@ -50,7 +50,7 @@ func TestRecoverUnderLoadKeepsEveryUpdateInTheSurvivorsLog(t *testing.T) {
 		loss.run(c, fmt.Sprint("round", i+1), c.Names()[i%3])
 		c.requireHealed()
 	}
-	c.requireIntactFiles()
+	c.RequireIntactFiles()
 }
 
 func TestRecoverUnderLoadKeepsEveryUpdateOfTwoVoters(t *testing.T) {
@@ -66,7 +66,7 @@ func TestRecoverUnderLoadKeepsEveryUpdateOfTwoVoters(t *testing.T) {
 		loss.run(c, fmt.Sprint("round", i+1), c.Names()[i%2])
 		c.requireHealed()
 	}
-	c.requireIntactFiles()
+	c.RequireIntactFiles()
 }
 
 // This test logs a duration, so it runs alone unless -short is set.
@@ -110,7 +110,7 @@ func TestRecoverUnderLoadKeepsALargeStore(t *testing.T) {
 	page, err := c.Status(t.Context(), node0)
 	require.NoError(t, err)
 	require.EqualValues(t, keys.Count+len(c.want.plain), page.KeyCount)
-	c.requireIntactFiles()
+	c.RequireIntactFiles()
 }
 
 // run takes away all disks but that of the survivor under load, recovers the cluster, and then
@@ -198,7 +198,7 @@ func (l diskLoss) run(c *cluster, name, survivor string) (outage time.Duration) 
 func (c *cluster) loggedKeys(node, prefix string) map[string]bool {
 	keys := map[string]bool{}
 	opening := bytes.TrimSuffix([]byte(marker(prefix)), []byte(">"))
-	for _, path := range c.logSegments(node) {
+	for _, path := range c.LogSegments(node) {
 		for _, rest := range bytes.Split(readFile(c.t, path), opening)[1:] {
 			suffix, _, _ := bytes.Cut(rest, []byte(">"))
 			keys[prefix+string(suffix)] = true

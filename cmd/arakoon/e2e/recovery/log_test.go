@@ -81,16 +81,16 @@ func TestNodesRewriteLogsThatAreDeletedEverywhere(t *testing.T) {
 		c.setEach("before", 10)
 		c.waitEqual()
 		for _, node := range c.Names() {
-			for _, path := range c.logSegments(node) {
+			for _, path := range c.LogSegments(node) {
 				require.NoError(t, os.Remove(path))
 			}
-			require.NotContains(t, string(readFile(t, c.storeFile(node))), marker(numbered("before", 0)), "the store must not have the updates")
+			require.NotContains(t, string(readFile(t, c.StoreFile(node))), marker(numbered("before", 0)), "the store must not have the updates")
 		}
 
 		c.setEach("during", 10)
 		for _, node := range c.Names() {
 			c.WaitFor(node+" to write a new log", func(context.Context) error {
-				if len(c.logSegments(node)) == 0 {
+				if len(c.LogSegments(node)) == 0 {
 					return errors.New("it has no log segment")
 				}
 				return nil
@@ -103,6 +103,6 @@ func TestNodesRewriteLogsThatAreDeletedEverywhere(t *testing.T) {
 		c.KillNodes(c.Names()...)
 		c.StartNodes(c.Names()...)
 		c.requireHealed()
-		c.requireIntactFiles()
+		c.RequireIntactFiles()
 	})
 }

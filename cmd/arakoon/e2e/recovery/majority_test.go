@@ -65,7 +65,7 @@ func TestRecoverIsADryRunThatKeepsTheOldFilesWhenConfirmed(t *testing.T) {
 		require.Contains(t, report, text)
 	}
 
-	data := append(c.logSegments(node0), c.storeFile(node0))
+	data := append(c.LogSegments(node0), c.StoreFile(node0))
 	c.MustRun("cluster", "recover", node0, "--yes")
 	kept := slices.Collect(maps.Values(c.checksums(node0)))
 	for _, path := range data {
@@ -112,7 +112,7 @@ func TestRecoverKeepsUsersAndNeverReusesRevisionsLeaseIDsOrTerms(t *testing.T) {
 	c.loseDisks(node1, node2)
 
 	for range 2 {
-		c.insertDisk(node0, c.copyOf(original))
+		c.insertDisk(node0, harness.CopyDir(c.t, original))
 		c.want = atLoss.clone()
 		c.recoverOn(node0)
 		c.StartNodes(node1, node2)

@@ -31,7 +31,7 @@ type rollback struct {
 
 func killThird(c *cluster)   { c.KillNodes(node2) }
 func startThird(c *cluster)  { c.StartNodes(node2) }
-func pauseThird(c *cluster)  { c.pause(node2) }
+func pauseThird(c *cluster)  { c.Pause(node2) }
 func resumeThird(c *cluster) { c.SignalNodes(syscall.SIGCONT, node2) }
 
 func TestAbandonedHistoryIsSetAsideAfterARollbackOfTheMajority(t *testing.T) {
@@ -112,10 +112,10 @@ func (r rollback) run(c *cluster) {
 	c.StartNodes(node2)
 	c.WaitHealthy()
 	c.WaitForAdvice(lossWarning)
-	require.Positive(t, c.metric(node2, "arakoon_incidents"))
+	require.Positive(t, c.Metric(node2, "arakoon_incidents"))
 	c.MustRun("node", "acknowledge", node2)
 	out, _ := c.Run("status")
 	require.False(t, strings.Contains(out, lossWarning), out)
-	require.Zero(t, c.metric(node2, "arakoon_incidents"))
+	require.Zero(t, c.Metric(node2, "arakoon_incidents"))
 	require.True(t, c.hasValue(node2, numbered("abandoned", 0)), "an acknowledgement must not delete files")
 }

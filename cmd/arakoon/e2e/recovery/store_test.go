@@ -78,7 +78,7 @@ func TestMasterRepairsABadPageThatAClientReads(t *testing.T) {
 		c.WaitHealthy()
 		c.MoveMaster(node0)
 		c.requireHealed()
-		c.requireIntactFiles()
+		c.RequireIntactFiles()
 	})
 }
 
@@ -97,7 +97,7 @@ func TestMasterRepairsABadPageThatAnUpdateNeeds(t *testing.T) {
 	c.want.plain[key] = "new"
 	c.waitForIntactStore(node0)
 	c.requireHealed()
-	c.requireIntactFiles()
+	c.RequireIntactFiles()
 }
 
 // The only node has no peer to repair from. It keeps serving its other keys, and gives up the
@@ -131,7 +131,7 @@ func TestRecoverDropsUnreadableKeysOfTheOnlyNodeOnRequest(t *testing.T) {
 	require.Less(t, dropped[len(dropped)-1]-dropped[0], 500, "only the keys of one page may be dropped")
 	require.Contains(t, report, storedKey(dropped[0]), "the report must list the dropped range")
 	c.requireHealed()
-	c.requireIntactFiles()
+	c.RequireIntactFiles()
 }
 
 // No node can send a snapshot, but every key is intact on two nodes.
@@ -155,7 +155,7 @@ func TestRecoverMergesStoresThatEachHaveABadPage(t *testing.T) {
 	c.waitForIntactStore(node1)
 	c.waitForIntactStore(node2)
 	c.requireHealed()
-	c.requireIntactFiles()
+	c.RequireIntactFiles()
 }
 
 // No client reads the damaged data, and no node restarts.
@@ -176,9 +176,9 @@ func TestScrubRepairsDamageThatNoClientReads(t *testing.T) {
 	harness.LogAtMost(t, "time from the damage to both repairs", time.Since(start), period+15*time.Second)
 
 	for _, node := range []string{node0, node1} {
-		require.Positive(t, c.metric(node, "arakoon_damage_findings_total"), "findings of the scrub on %s", node)
+		require.Positive(t, c.Metric(node, "arakoon_damage_findings_total"), "findings of the scrub on %s", node)
 	}
-	require.Zero(t, c.metric(node2, "arakoon_damage_findings_total"), "findings of the scrub on the intact node")
+	require.Zero(t, c.Metric(node2, "arakoon_damage_findings_total"), "findings of the scrub on the intact node")
 	c.requireHealed()
-	c.requireIntactFiles()
+	c.RequireIntactFiles()
 }

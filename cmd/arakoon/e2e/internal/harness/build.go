@@ -19,6 +19,9 @@ const (
 	serverPackage = "./cmd/arakoon"
 )
 
+// FirstRelease is the commit of release 0.1.0, for [BinaryAt].
+const FirstRelease = "bf408179"
+
 var findRoot = sync.OnceValues(func() (string, error) {
 	return Output("", "go", "list", "-m", "-f", "{{.Dir}}", modulePath)
 })

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
@@ -101,10 +102,15 @@ func Differences(want, got map[string]string) string {
 // DialEtcd returns a connection to the etcd port of a node, which the caller must close.
 func DialEtcd(c *localcluster.Cluster, name string) (*grpc.ClientConn, error) {
 	node := c.Config().Node(name)
+	return DialEtcdAddress(c.Dialer(), name, fmt.Sprintf("%s:%d", node.IPs[0], node.EtcdPort))
+}
+
+// DialEtcdAddress is like [DialEtcd], but uses the certificate of the given dialer.
+func DialEtcdAddress(dialer certs.Dialer, name, address string) (*grpc.ClientConn, error) {
 	// If the cluster uses TLS, the dialer adds it without the knowledge of gRPC.
 	dial := func(ctx context.Context, address string) (net.Conn, error) {
-		return c.Dialer().Dial(ctx, name, address)
+		return dialer.Dial(ctx, name, address)
 	}
-	return grpc.NewClient(fmt.Sprintf("passthrough:///%s:%d", node.IPs[0], node.EtcdPort),
+	return grpc.NewClient("passthrough:///"+address,
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithContextDialer(dial))
 }

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,6 +19,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -194,6 +197,30 @@ func (c *Operator) WaitForStatus(node, condition string, ok func(admin.StatusPag
 func (c *Operator) BriefStatus(node string) admin.StatusPage {
 	c.t.Helper()
 	return c.WaitForStatus(node, "to respond", func(admin.StatusPage) bool { return true })
+}
+
+// AdminPage returns the response of a node's admin port to a GET request.
+func (c *Operator) AdminPage(node, path string) (page []byte) {
+	c.t.Helper()
+	c.WaitFor(path+" of "+node, func(ctx context.Context) (err error) {
+		page, err = adminclient.Request(ctx, c.Config(), http.MethodGet, c.Config().Node(node), path)
+		return err
+	})
+	return page
+}
+
+// Metric returns the sum of all series of one of a node's metrics.
+func (c *Operator) Metric(node, name string) (sum float64) {
+	c.t.Helper()
+	page := c.AdminPage(node, "/metrics")
+	series := regexp.MustCompile(`(?m)^`+name+`\b.* (\S+)$`).FindAllStringSubmatch(string(page), -1)
+	require.NotEmpty(c.t, series, "%s has no metric %s", node, name)
+	for _, match := range series {
+		value, err := strconv.ParseFloat(match[1], 64)
+		require.NoError(c.t, err)
+		sum += value
+	}
+	return sum
 }
 
 // WaitHealthy waits until the nodes are ready, follow a master, and are its only voters. Without
