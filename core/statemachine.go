@@ -75,8 +75,8 @@ type StateMachine interface {
 	// progress. While it is full, applying pauses and a master admits no new updates. Full must not
 	// be called during Apply.
 	Full() bool
-	// Dirty reports whether anything has been applied since the memtable was last frozen for a
-	// checkpoint. It must not be called during Apply.
+	// Dirty reports whether anything has been applied since the last freeze point. A local checkpoint
+	// does not reset it. It must not be called during Apply.
 	Dirty() bool
 	// Immutable returns the last instance in the immutable memtable, which is waiting to be
 	// checkpointed or is being checkpointed. It returns 0 if there is no such memtable. It must not

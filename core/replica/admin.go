@@ -194,7 +194,11 @@ func (r *Replica) tickAdmin(now core.Time) {
 		return
 	}
 	if r.sm.Freeze() {
+		// A requested checkpoint must not postpone the periodic one. Otherwise frequent backups on
+		// the master would keep its followers from writing checkpoints and shortening their logs.
+		dirtySince := r.checkpointer.dirtySince
 		r.noteApplied(now)
+		r.checkpointer.dirtySince = min(r.checkpointer.dirtySince, dirtySince)
 		r.checkpointer.nextSliceAt = now
 		return
 	}

@@ -185,7 +185,9 @@ func (j *journal) Freeze() bool {
 	if j.frozen != nil || newest == j.At && older == j.At {
 		return false
 	}
+	dirty := j.dirty
 	j.freezeNow()
+	j.dirty = dirty // as in the store, only a freeze point resets it
 	return true
 }
 

@@ -561,6 +561,19 @@ func TestReplica_AFollowerRemembersHowLongChangesHaveWaited(t *testing.T) {
 	require.Equal(t, since, r.checkpointer.dirtySince)
 }
 
+// Each backup requests a checkpoint, which only its own node writes.
+func TestReplica_RequestedCheckpointsOfTheMasterDoNotPostponeThoseOfFollowers(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	for k := range 3 {
+		b.write(m, k, 1)
+		b.nodes[m].Checkpoint(k)
+		b.pass(DefaultCheckpointPeriod * 2 / 5)
+		require.NoError(t, b.await(k).Err)
+	}
+	require.Positive(t, b.status((m+1)%3).Checkpoint)
+}
+
 func TestReplica_DropMasterCompletesWhenTheNextMasterServes(t *testing.T) {
 	b := newBench(t, 3, func(b *bench) { b.configure = func(_ int, c *Config) { c.Core.Preferred = 0b001 } })
 	b.until("the preferred node leads", func() bool { return b.master() == 0 })
