@@ -65,7 +65,7 @@ func TestControlChecksOfTheClusterCanFail(t *testing.T) {
 
 	t.Log("connections that are never closed")
 	err := s.measureGrowth(0, func() {
-		for range 5 {
+		for range 10 {
 			conn, err := s.load.endpoints.Load().dialGRPC(0)
 			require.NoError(t, err)
 			t.Cleanup(func() { _ = conn.Close() })

@@ -20,10 +20,11 @@ import (
 const (
 	// maxGrowth is the fraction by which no resource of a node may grow under steady load.
 	maxGrowth = 0.2
-	// samples is the number of measurements of each node.
-	samples = 60
-	// window is the number of samples at each end whose medians are compared. Single values vary with
-	// checkpoints and reconnecting clients.
+	// steps is the number of equal parts into which the steady phase is divided.
+	steps = 60
+	// window is the number of steps at each end of the phase after which the nodes are sampled. The
+	// medians of both ends are compared, because single values vary with checkpoints and
+	// reconnecting clients.
 	window = 6
 )
 
@@ -76,15 +77,18 @@ func (s *soak) runSteadily(length time.Duration) {
 	}
 }
 
-// measureGrowth samples the resources of all nodes for the given time, and logs their growth. It calls
-// beforeSample before each sample. The error lists the resources that grew by maxGrowth or more.
-func (s *soak) measureGrowth(length time.Duration, beforeSample func()) error {
+// measureGrowth logs how the resources of all nodes grow within the given time. It calls eachStep at
+// the end of each step. The error lists the resources that grew by maxGrowth or more.
+func (s *soak) measureGrowth(length time.Duration, eachStep func()) error {
 	type series struct{ node, resource string }
 	values := map[series][]float64{}
 	start := time.Now()
-	for i := range time.Duration(samples) {
-		s.runFor(time.Until(start.Add(length * (i + 1) / samples)))
-		beforeSample()
+	for i := range time.Duration(steps) {
+		s.runFor(time.Until(start.Add(length * (i + 1) / steps)))
+		eachStep()
+		if i >= window && i < steps-window {
+			continue
+		}
 		for _, node := range s.Names() {
 			for _, r := range resources {
 				key := series{node, r.name}
@@ -97,7 +101,7 @@ func (s *soak) measureGrowth(length time.Duration, beforeSample func()) error {
 		for _, r := range resources {
 			all := values[series{node, r.name}]
 			first := harness.Median(all[:window])
-			last := harness.Median(all[samples-window:])
+			last := harness.Median(all[window:])
 			growth := last/first - 1
 			result := fmt.Sprintf("%s went from %.1f to %.1f %s (%+.1f %%)", node, first, last, r.name, 100*growth)
 			s.t.Log(result)
