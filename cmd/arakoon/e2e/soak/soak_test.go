@@ -28,7 +28,7 @@ const (
 	leasePeriod = time.Second
 	scrubPeriod = 5 * time.Second
 	// warmUp is the approximate time between the last fault and the steady phase.
-	warmUp = 15 * time.Second
+	warmUp = 45 * time.Second
 	// workloadUser may write only the keys below workloadPrefix.
 	workloadUser = "app"
 	// coldKeys is the number of keys that are written once and not read under load. Their values

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -199,11 +200,17 @@ func (c *Operator) BriefStatus(node string) admin.StatusPage {
 	return c.WaitForStatus(node, "to respond", func(admin.StatusPage) bool { return true })
 }
 
-// AdminPage returns the response of a node's admin port to a GET request.
+// AdminPage returns the response of a node's admin port to a GET request. Its size is not limited,
+// because the profiles of a node grow while it runs.
 func (c *Operator) AdminPage(node, path string) (page []byte) {
 	c.t.Helper()
-	c.WaitFor(path+" of "+node, func(ctx context.Context) (err error) {
-		page, err = adminclient.Request(ctx, c.Config(), http.MethodGet, c.Config().Node(node), path)
+	c.WaitFor(path+" of "+node, func(ctx context.Context) error {
+		body, err := adminclient.Stream(ctx, c.Config(), http.MethodGet, c.Config().Node(node), path)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = body.Close() }()
+		page, err = io.ReadAll(body)
 		return err
 	})
 	return page
