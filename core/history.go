@@ -20,7 +20,8 @@ import (
 //   - The checksum of the last chosen value. The node that is ahead compares it with its own value
 //     for that instance, as in Raft's consistency check. This covers older conflicts, and machines
 //     that were resumed with their memory and so needed no election. It works while the instance is
-//     in the log, and it misses a conflict if both histories have the same value there.
+//     in the log, and it misses a conflict if both histories have the same value there. Batches and
+//     freeze points differ between masters, but the entries of a membership change can be equal.
 //
 // The history of a master that holds a majority's lease wins, whatever its length. A node that
 // finds a conflict asks the peer whether it is such a master. Only then is the node superseded, and
@@ -165,7 +166,7 @@ func (n *Node) admitsHistory(env *Envelope) bool {
 		n.onCompareReply(env, m, from)
 	default:
 		if from == 0 {
-			return !n.reusesBallot(env)
+			return !n.contradictsLog(env)
 		}
 		n.countRefusal(RefusedConflict)
 		n.onConflict(env.From, env.FromInc, from)
@@ -223,17 +224,24 @@ func (n *Node) conflictInEntries(entries []Entry) Instance {
 	return 0
 }
 
-// reusesBallot reports whether the message proposes a value for an instance in which this node has
-// accepted a different value in the same ballot. The node must not acknowledge that proposal. The
-// message is no proof of a conflict, because neither value needs to be chosen.
-func (n *Node) reusesBallot(env *Envelope) bool {
+// contradictsLog reports whether the message proposes a value that no master of this node's history
+// can propose. Either this node has accepted a different value in the same ballot, or the ballot is
+// current and a different value is already chosen. The node must not acknowledge that proposal, or
+// it would accept the following entries on top of its own. The message is no proof of a conflict,
+// because the proposed value need not be chosen.
+func (n *Node) contradictsLog(env *Envelope) bool {
 	m, ok := env.Msg.(*Accept)
 	if !ok {
 		return false
 	}
 	for k, v := range m.Values {
-		if own := n.acceptor.entry(m.From + Instance(k)); own != nil && own.ballot == m.B && !bytes.Equal(own.value, v) {
+		i := m.From + Instance(k)
+		if own := n.acceptor.entry(i); own != nil && own.ballot == m.B && !bytes.Equal(own.value, v) {
 			n.countRefusal("second value in one ballot")
+			return true
+		}
+		if chosen := n.sumAt(i); chosen != 0 && !m.B.Less(n.acceptor.promised) && chosen != v.Sum() {
+			n.countRefusal("second value for a chosen instance")
 			return true
 		}
 	}

@@ -209,6 +209,25 @@ func TestHistory_EntriesOfAReusedBallotAreNeitherCommittedNorAcknowledged(t *tes
 	s.unmoved("second value in one ballot", s.from(1, &Accept{B: b2, First: 1, From: 1, Values: []Value{FencingBarrierValue(b2, 8)}}))
 }
 
+func TestHistory_AProposalThatDiffersFromAChosenValueIsNotAcknowledged(t *testing.T) {
+	s := newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 2}, Setting: EncodeSetting(nil, Setting{}.WithVersion(1, Version)), Committed: val("x")})
+	s.unmoved("second value for a chosen instance", s.from(1, &Accept{B: b2, First: 2, Commit: 1, From: 2, Values: []Value{val("y"), FencingBarrierValue(b2, 8)}}))
+}
+
+func TestHistory_MastersOfTwoHistoriesProposeDifferentFreezePoints(t *testing.T) {
+	var proposed []Value
+	for _, processID := range []uint64{1000, 2000} {
+		c := newCluster(t, 1)
+		c.hosts[0].cfg.ProcessID = processID
+		c.restart(0)
+		master := c.elect()
+		c.step(master, Freeze{})
+		proposed = append(proposed, master.node.acceptor.entry(master.node.acceptor.last()).value)
+	}
+	require.Equal(t, KindCheckpoint, proposed[0].Kind())
+	require.NotEqual(t, proposed[0], proposed[1])
+}
+
 func TestHistory_OnlyAFreshResponseOfAServingMasterSupersedes(t *testing.T) {
 	own := Restored{HardState: HardState{Promised: b1, Commit: 1}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7))}
 	theirs := historyOf([]uint32{8})

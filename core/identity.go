@@ -165,6 +165,9 @@ func (n *Node) tickIdentity() {
 	n.identity.probeAt = n.now.Add(n.cfg.LeasePeriod / 20)
 	switch {
 	case n.identity.genesis == nil:
+		if n.WasRemoved() {
+			n.identity.probeAt = n.now.Add(n.cfg.LeasePeriod / 5) // it may wait for an operator indefinitely
+		}
 		n.tryGenesis()
 		n.probeAll()
 	case n.identity.member == 0:

@@ -131,8 +131,13 @@ func (n *Node) onFreeze() {
 	}
 }
 
+// proposeFreeze proposes a freeze point whose serial number combines the instance with this process's tag.
+//
+// The tag keeps two masters from proposing equal values for one instance. After the rollback of a
+// majority, each value may be chosen in another history, and a node whose log ends there would find
+// no conflict between them (see history.go).
 func (n *Node) proposeFreeze() {
-	n.proposeControl(CheckpointValue(uint64(n.learner.commit) + uint64(len(n.proposer.inFlight)) + 1))
+	n.proposeControl(CheckpointValue(uint64(n.barrierTag())<<32 ^ uint64(n.nextInstance())))
 }
 
 // proposeControl proposes a control entry in the next instance.

@@ -44,6 +44,23 @@ func TestRemoval_EndsReplicationUntilTheNodeIsAddedAgain(t *testing.T) {
 	}
 }
 
+func TestRemoval_SlowsTheProbesOfAnEmptyNode(t *testing.T) {
+	c := bootstrapped(t, "a b c")
+	h := c.followers()[0]
+	c.must(MemberOpRemove, h.name(), "")
+	c.newDisk(h)
+	c.requireCutOff(h)
+	probes := 0
+	c.lose(func(m Message) bool {
+		if m.Kind() == KindProbe {
+			probes++
+		}
+		return false
+	})
+	c.run(testLease)
+	require.InDelta(t, 2*5, probes, 2, "five probes per lease period to each of two voters")
+}
+
 func TestRemoval_AppliesToLearners(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	h := c.boot("d", "a b c d")

@@ -147,7 +147,8 @@ func (r *Replica) whyObsolete() string {
 		return fmt.Sprintf("this node is fenced, because its cluster was recovered as %v: it joins that cluster automatically unless it holds updates beyond the recovery point", s.successor)
 	case s.successor.IsZero():
 		return "this node is fenced, because its cluster was replaced by arakoon cluster recover or arakoon restore: it serves nothing, keeps its files, and has not reached the recovered cluster since it started. " +
-			"Next: start it with a configuration file that lists a node of that cluster, or shut it down"
+			"Next: start it with a configuration file that lists a node of that cluster, or shut it down. " +
+			"It ignores nodes that it knows as removed: if the cluster was recovered on such a node, move this node's directories to a safe place and start it with empty ones"
 	default:
 		how := fmt.Sprintf("recovered as %v at instance %d", s.successor, s.ancestor.Through)
 		if s.ancestor.Through == 0 {

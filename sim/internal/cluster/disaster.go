@@ -406,7 +406,7 @@ func (w *World) viable(t *Truth) bool {
 	}
 	c := t.Ghost.Configuration(top + 1)
 	for _, n := range w.Nodes {
-		if c.Voter(n.Seat).Incarnation != n.Ledger.Incarnation || n.Ledger.RolledBack && n.vote() == core.VoteForgotten || n.disputes(t) {
+		if c.Voter(n.Seat).Incarnation != n.Ledger.Incarnation || n.Ledger.RolledBack && n.vote() == core.VoteForgotten || n.disputes(t) || n.reportsOldCopy() {
 			able &^= n.Self()
 		}
 	}
@@ -464,9 +464,9 @@ func (d *Disaster) assist() {
 		}
 	}
 	// A node that was not a member when the cluster converged may have been added since, with the
-	// history that the disaster had cut off.
-	inOtherHistory := func(n *Node) bool { return n.Truth != w.Truth && n.Truth.sameCluster(w.Truth) }
-	if !d.Active() && slices.ContainsFunc(w.Live.present(), inOtherHistory) {
+	// history that the disaster had cut off. Such a node may also reveal the rollback to a sole voter.
+	unsettled := func(n *Node) bool { return n.Truth.sameCluster(w.Truth) && (n.Truth != w.Truth || n.reportsOldCopy()) }
+	if !d.Active() && slices.ContainsFunc(w.Live.present(), unsettled) {
 		d.phase = disasterAftermath
 		d.settledAt = 0
 	}

@@ -186,6 +186,8 @@ func (n *Node) discardInputs(discard func(*core.Envelope) bool) {
 //
 // An Accept names only the latest barriers of its history. If they all lie beyond the recipient's log,
 // it proves no conflict, and the recipient would follow a master that its own history does not know.
+// The same holds for every message of a master if the recipient's log ends before the first barrier at
+// which the histories differ. Only the master finds that conflict, in the recipient's own messages.
 func (w *World) delivers(env *core.Envelope) bool {
 	from, to := w.Nodes[env.From], w.Nodes[env.To]
 	if from.Truth == to.Truth || !from.Truth.sameCluster(to.Truth) {
@@ -193,6 +195,10 @@ func (w *World) delivers(env *core.Envelope) bool {
 	}
 	shared := from.Truth.sharedWith(to.Truth)
 	if env.Msg.Kind() == core.KindAccept && from.Truth.barriersBetween(to.position(), env.History.Commit) >= env.History.Lineage.Len() {
+		return false
+	}
+	fromMaster := slices.Contains([]core.MessageKind{core.KindAccept, core.KindHeartbeat, core.KindRenew}, env.Msg.Kind())
+	if end := to.position(); fromMaster && end < env.History.Commit && from.Truth.barriersBetween(shared, end)+to.Truth.barriersBetween(shared, end) == 0 {
 		return false
 	}
 	return env.History.Commit > shared && to.position() > shared

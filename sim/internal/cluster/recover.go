@@ -393,17 +393,29 @@ func (n *Node) reportsUnmerged() bool {
 	return n.needsWipe() && slices.ContainsFunc(n.Replica.Status(n.ClockFn()).Incidents, func(i replica.Incident) bool { return i.Kind == replica.IncidentUnmerged })
 }
 
-// reportsOldCopy reports whether the node belongs to a replaced cluster and ignores the successor,
-// because it was rolled back to a time when it was the only voter (see core.Node.Forked).
+// reportsOldCopy reports whether the node neither votes nor believes a successor, because it was
+// rolled back to a time when it was the only voter (see core.Node.Forked).
 func (n *Node) reportsOldCopy() bool {
-	return n.isRunning() && !n.Truth.sameCluster(n.W.Truth) && strings.HasPrefix(n.Replica.Status(n.ClockFn()).Waiting, "this disk is a copy")
+	return n.isRunning() && strings.HasPrefix(n.Replica.Status(n.ClockFn()).Waiting, "this disk is a copy")
+}
+
+// distrustsSuccessor reports whether the node is fenced, and knows every member that could invite it
+// to the recovered cluster as removed.
+func (n *Node) distrustsSuccessor() bool {
+	if !n.isRunning() || !n.Ledger.Obsolete {
+		return false
+	}
+	members := n.Replica.Status(n.ClockFn()).Members
+	return !slices.ContainsFunc(n.W.Live.present(), func(other *Node) bool {
+		return other.Truth == n.W.Truth && other.Ledger.Genesis != nil && !members.WasRemoved(config.NodeName(other.Seat))
+	})
 }
 
 // wipeFenced lets the operator empty the directories of the old members that must not do so
 // themselves, once they have reported that they keep their files.
 func (w *World) wipeFenced() {
 	for _, n := range w.Nodes {
-		if n.reportsUnmerged() || n.reportsOldCopy() {
+		if n.reportsUnmerged() || !n.Truth.sameCluster(w.Truth) && (n.reportsOldCopy() || n.distrustsSuccessor()) {
 			n.keepDown("an operator moves its files away")
 			n.ReplaceDisk()
 			w.release(n.Self())
