@@ -316,7 +316,7 @@ func (h *History) Ranges() []Range {
 
 // reach returns the last point that can be restored from the intact backup b.
 func (h *History) reach(b *Backup) Point {
-	if len(h.Segments) == 0 || h.Segments[0] > b.Instance+1 || h.End.Instance <= b.Instance {
+	if len(h.Segments) == 0 || h.Segments[0] > b.Instance+1 || h.End.Instance <= b.Instance || h.arrivedLate(b) {
 		return b.Info.Point()
 	}
 	end := h.End.Point
@@ -330,6 +330,17 @@ func (h *History) reach(b *Backup) Point {
 		return b.Info.Point()
 	}
 	return end
+}
+
+// arrivedLate reports whether the upload of b took effect after retention had passed it. Retention
+// deletes segments only up to a backup that has been verified, together with all older backups.
+//
+// A segment can arrive just as late. The log would then seem to continue from b, although the segments
+// in between are gone.
+func (h *History) arrivedLate(b *Backup) bool {
+	trimmed := h.Start != nil && h.Segments[0] > h.Start.After.Instance+1
+	oldestVerified := slices.IndexFunc(h.Backups, func(b *Backup) bool { return b.Verification != nil })
+	return trimmed && oldestVerified >= 0 && b.Instance < h.Backups[oldestVerified].Instance
 }
 
 // withRange appends r, or merges it with the last range if they overlap. r must not begin before the

@@ -81,6 +81,16 @@ func TestRetention_KeepsTheSegmentThatContainsTheOldestBackup(t *testing.T) {
 	require.Equal(t, []string{"v1", SegmentName(1, 1), SegmentName(1, 10)}, names)
 }
 
+func TestRanges_DoNotBridgeTheGapAfterObjectsThatArrivedLate(t *testing.T) {
+	h := describedCatalog(t, "0 u10 v40 v50 60").Histories[0]
+	h.Segments = []core.Instance{1, 9, 20, 38, 51}
+	require.EqualValues(t, 60, h.reach(h.Backups[0]).Instance, "nothing has expired yet")
+
+	h.Segments = []core.Instance{9, 38, 51}
+	require.Equal(t, h.Backups[0].Info.Point(), h.reach(h.Backups[0]))
+	require.EqualValues(t, 60, h.reach(h.Backups[1]).Instance)
+}
+
 func shortRetention(c *cluster) {
 	c.options.Interval = 10 * time.Second
 	c.options.Retention = 25 * time.Second
