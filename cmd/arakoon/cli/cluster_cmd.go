@@ -57,11 +57,12 @@ func (a *app) dropMasterCommand() *cobra.Command {
 		Short: "Transfer leadership to another node",
 		Long: `Make the master transfer leadership to another up-to-date node. Updates in flight
 complete first, and the cluster is unavailable for only a few milliseconds. If no
-node takes over within half a lease period, the master steps down anyway and does
-not campaign for two lease periods.
+node takes over in time, the master steps down anyway and does not campaign for two
+lease periods. The time limit is a quarter of disk_timeout or half a lease period,
+whichever is longer.
 
 If NODE is given, the request goes to that node and has no effect unless it is the
-master. The command returns when the next master is serving, or one lease period
+master. The command returns when the next master is serving, or one disk_timeout
 after the old master stepped down.`,
 		Example: `  arakoon drop-master
   arakoon drop-master arakoon_0`,

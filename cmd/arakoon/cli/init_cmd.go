@@ -34,8 +34,8 @@ unless you pass --config. The certificates and bundles are written next to it.
 
 Each argument specifies a node by IP address or host name. PORT is the client port
 (default 4000). The messaging port is PORT+10 and the admin port is PORT+20. etcd clients
-use port 2379. Nodes that share a host use the following ports. Without arguments, the
-command prompts for the nodes.
+use port 2379. Nodes that share a host get the next unused ports. Without arguments,
+the command prompts for the nodes.
 
 The cluster uses TLS, and starts with the user admin, so that other certificates have no
 access until they get a role. Its nodes bootstrap it only if they are installed with

@@ -107,9 +107,10 @@ func (a *app) localityCommand(waive bool) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "restore DATACENTRE",
 		Short: "Require a waived datacentre in quorums again",
-		Long: `Require a datacentre in the quorum again after "arakoon cluster locality waive" has exempted it. From then on, an update is committed only when a
-voter in that datacentre has stored it and all earlier updates. The change is
-recorded in the replicated log.`,
+		Long: `Require a datacentre in the quorum again after "arakoon cluster locality waive" has
+exempted it. From then on, an update is committed only when a voter in that
+datacentre has stored it and all earlier updates. The change is recorded in the
+replicated log.`,
 		Example: "  arakoon cluster locality restore west --yes",
 		Args:    cobra.ExactArgs(1),
 	}

@@ -33,8 +33,8 @@ func (a *app) restoreCommand() *cobra.Command {
 	var f restoreFlags
 	c := &cobra.Command{
 		Use:   "restore [SOURCE]",
-		Short: "Found a new cluster from a backup",
-		Long: `Found a new cluster from a backup. SOURCE is a backup file, including one of release
+		Short: "Create a new cluster from a backup",
+		Long: `Create a new cluster from a backup. SOURCE is a backup file, including one of release
 0.1.0 or of --backup-db, a file from "etcdctl snapshot save", or the directory or
 s3:// URL of an archive. The default is the backup_destination in the configuration
 file. An archive can be restored to any point that "arakoon backup list" shows, and
@@ -44,7 +44,7 @@ Run the command on one machine, for a stopped voter whose directories are empty.
 checks the whole input before it creates the node's files. If it is interrupted,
 repeat it. Then start all nodes in any order, the others with empty directories.
 They copy the data and become voters by themselves. Do not run the command on the
-other machines, because each run founds a separate cluster. Members and addresses
+other machines, because each run creates a separate cluster. Members and addresses
 come from the configuration file.
 
 Both key spaces, leases, users, roles, tokens and features are restored. etcd
