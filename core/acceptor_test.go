@@ -6,8 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// newSoloLearner makes n0 a node that the genesis gives no member number: its disk is not
-// the one that bootstrapped the cluster.
+// newSoloLearner returns n0 without a member ID, because the genesis lists a different disk for it.
 func newSoloLearner(t *testing.T) *solo {
 	cfg, g := soloConfig(), soloGenesis()
 	g.Voters[0].Incarnation = Incarnation{9}
@@ -17,7 +16,7 @@ func newSoloLearner(t *testing.T) *solo {
 	return &solo{t: t, n: n, now: 1000, g: g}
 }
 
-// A peer that takes this very disk for a voter is told that it is none.
+// A peer that treats this disk as a voter receives a response that it has no vote.
 func TestAcceptor_ANonVoterPromisesAcceptsAndGrantsNothing(t *testing.T) {
 	for _, m := range []Message{
 		&PreVote{B: b1, From: 1}, &Prepare{B: b1, From: 1}, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 1},
@@ -40,8 +39,8 @@ func messages(envs []Envelope) (list []Message) {
 	return list
 }
 
-// Below the promise nothing is promised; to ask for the promised ballot again is too
-// late, to prepare it again is a repetition.
+// A ballot below the promise is rejected. For the promised ballot, a pre-vote is too late, and a
+// Prepare is treated as a repetition.
 func TestAcceptor_ResponsesToBallotsAroundItsPromise(t *testing.T) {
 	low, high := Ballot{b2.Round - 1, 3}, Ballot{b2.Round + 1, 3}
 	nack := func(b Ballot) Message { return &Nack{B: b, Reason: RefusedPromised, Promised: b2} }
@@ -76,7 +75,7 @@ func TestAccept_AnyOrderOfArrivalEndsTheSame(t *testing.T) {
 	}
 }
 
-// What came in its turn while it waited behind a gap is not accepted twice.
+// An entry that arrives again while it is buffered after a gap is accepted only once.
 func TestAccept_WhatIsParkedAndArrivesAgainIsAcceptedOnce(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.hear(1, &Accept{B: b1, First: 1, From: 2, Values: []Value{val("2")}})
@@ -85,8 +84,8 @@ func TestAccept_WhatIsParkedAndArrivesAgainIsAcceptedOnce(t *testing.T) {
 	require.Equal(t, &Accepted{B: b1, Through: 3}, sent[*Accepted](s.eff.SendAfterSync))
 }
 
-// A master that knows more chosen than its voter begins above what that one holds in
-// another ballot: the vote is about what the master proposed.
+// If the master's first proposal is above entries that the voter holds in another ballot, the vote
+// covers only the master's proposals.
 func TestAccept_VotesFromTheBallotsFirstInstanceOn(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}, Entries: []Entry{{1, b1, val("1")}, {2, b1, val("2")}}})
 	s.wait(2 * testLease)
@@ -110,7 +109,7 @@ func TestAccept_ReachesTwiceTheWindowOfTheGenesis(t *testing.T) {
 	require.Equal(t, Instance(6), s.n.Last())
 }
 
-// Nothing is proposed before every first voter has adopted the genesis.
+// Nothing is proposed before every initial voter has adopted the genesis.
 func TestAccept_ProvesThatEverybodyAdoptedTheGenesis(t *testing.T) {
 	g := soloGenesis()
 	n, err := New(soloConfig(), Restored{Genesis: g, Adopted: 0b001}, 1000)
@@ -122,15 +121,15 @@ func TestAccept_ProvesThatEverybodyAdoptedTheGenesis(t *testing.T) {
 	require.Empty(t, n.Missing())
 }
 
-// A node that starts with a genesis that names it has adopted it: the record that says so
-// may have been lost with the power, or later.
+// A node that starts with a genesis that lists it has adopted that genesis, even if the record of
+// the adoption was lost in a power loss or later.
 func TestRestart_WithTheGenesisHasAdoptedIt(t *testing.T) {
 	n, err := New(soloConfig(), Restored{Genesis: soloGenesis(), Adopted: 0b110}, 1000)
 	require.NoError(t, err)
 	require.Empty(t, n.Missing())
 }
 
-// What is chosen already is not accepted again, and the master hears that it is.
+// A chosen instance is not accepted again, and the master is notified that it is chosen.
 func TestAccept_AroundTheCommitIndex(t *testing.T) {
 	for _, c := range []struct {
 		from   Instance

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// seatsOf reads "a b@west": names, each perhaps with a datacentre.
+// seatsOf parses a list of names with optional datacentres, such as "a b@west".
 func seatsOf(list string) (seats []SeatConfig) {
 	for _, word := range strings.Fields(list) {
 		name, dc, _ := strings.Cut(word, "@")
@@ -29,7 +29,7 @@ func bootstrapped(t *testing.T, list string) *cluster {
 	return c
 }
 
-// boot starts a machine with an empty disk, and with a file of its own.
+// boot starts a machine with an empty disk and its own configuration file.
 func (c *cluster) boot(name, file string) *host {
 	k, seats := byte(len(c.hosts)), seatsOf(file)
 	h := &host{cfg: Config{ClusterID: "test", Seats: seats, LeasePeriod: testLease, Seed: uint64(k) + 7, ProcessID: 1,
@@ -43,7 +43,8 @@ func (c *cluster) boot(name, file string) *host {
 	return h
 }
 
-// contentDigests is a state machine whose contents have one sum at every freeze point.
+// contentDigests returns the digests of a state machine that has the same checksum at every freeze
+// point.
 func contentDigests(h *host, sum byte) func(Instance) []Digest {
 	return func(i Instance) []Digest {
 		if h.values[i].Kind() != KindCheckpoint {
@@ -53,7 +54,7 @@ func contentDigests(h *host, sum byte) func(Instance) []Digest {
 	}
 }
 
-// followers are the voters that are up and don't lead.
+// followers returns the running voters other than the master.
 func (c *cluster) followers() []*host {
 	m := c.elect()
 	return slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool { return h == m || h.down || !h.node.Voter() })
@@ -64,7 +65,7 @@ func (c *cluster) newDisk(h *host) {
 	c.start(h)
 }
 
-// image returns what starts a host with the disk that it has now.
+// image returns a function that restarts the host with the current contents of its disk.
 func (c *cluster) image(h *host) (restore func()) {
 	durable, entries, disk := h.durable, maps.Clone(h.entries), h.cfg.Incarnation
 	return func() {
@@ -74,7 +75,7 @@ func (c *cluster) image(h *host) (restore func()) {
 	}
 }
 
-// update gets a value chosen.
+// update proposes a value and waits until it is chosen.
 func (c *cluster) update() {
 	c.t.Helper()
 	c.until("a free slot for an update", 10*testLease, func() bool { return c.master() != nil && c.master().node.FreeSlots() > 0 })
@@ -149,7 +150,7 @@ func TestReadmission_ALivingVoterKeepsItsVote(t *testing.T) {
 	c.votesAs(old, 5)
 }
 
-// The second time the image is older than the id that it has used since.
+// In the second rollback, the image predates the member ID that the node has used since the first.
 func TestReadmission_ARolledBackDiskGetsANewID(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]
@@ -218,7 +219,7 @@ func TestAddress_IsWhatANodeSaysOfItself(t *testing.T) {
 	require.Zero(t, m.members.Epoch, "the voters are the same")
 }
 
-// Its file may be that of the time when it was the only node.
+// The node's configuration file may date from the time when it was the only node.
 func TestFirstBoot_NotWithAStoreOrAFileThatKnowsOfACluster(t *testing.T) {
 	h := bootstrapped(t, "a").hosts[0]
 	told := h.cfg
@@ -255,7 +256,7 @@ func TestReadmission_NotForAnImageOfTheOnlyVoter(t *testing.T) {
 }
 
 func TestReadmission_NotForANodeThatCouldNotVoteAtOnce(t *testing.T) {
-	for cause, spoil := range map[string]func(*Report){ // every case stands alone
+	for cause, spoil := range map[string]func(*Report){ // the cases are independent
 		"catching up": func(r *Report) { r.Applied = 3 },
 		"damaged":     func(r *Report) { r.Damaged = true },
 	} {
@@ -311,7 +312,7 @@ func TestAddress_IsWrittenOnceHoweverLongThatTakes(t *testing.T) {
 	require.Equal(t, 1, m.node.InFlight())
 }
 
-// restartWith restarts a host with another file.
+// restartWith restarts a host with another configuration file.
 func (c *cluster) restartWith(h *host, file string) {
 	name := h.name()
 	h.cfg.Seats = seatsOf(file)
@@ -329,12 +330,12 @@ func TestListed_ANodeVotesOnceAllFilesListIt(t *testing.T) {
 			c.restartWith(h, "a b c d")
 		}
 	}
-	last.node.cfg.CatchUpOnly = true // so that it isn't the master, which would know no d
+	last.node.cfg.CatchUpOnly = true // keeps it from becoming master, because it does not know d
 	c.run(8 * testLease)
 	require.Nil(t, c.elect().node.Membership().Find("d"), "one file doesn't list it")
 	c.restartWith(last, "a b c d")
 	c.votesAs(d, 4)
-	c.must(MemberOpAdd, "d", "") // of an operator that doesn't know
+	c.must(MemberOpAdd, "d", "") // from an operator who is unaware of the change
 }
 
 func TestListed_NotAfterAnOperatorRemovedIt(t *testing.T) {

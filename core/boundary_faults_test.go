@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// lose drops the messages that a function picks, from now on.
+// lose drops all further messages for which pick returns true.
 func (c *cluster) lose(pick func(Message) bool) {
 	c.cut = func(_, _ Seat, m Message) bool { return pick(m) }
 }
@@ -22,8 +22,8 @@ func TestBoundary_ASettingFromAfterItCanBeRead(t *testing.T) {
 	require.True(t, m.node.Setting().Has("y"))
 }
 
-// The master alone knows that the first no-ops are chosen. It sends the last ones in a new ballot,
-// from which the others can't learn that, and is lost with its datacentre.
+// Only the master knows that the first no-ops are chosen. It sends the last ones in a new ballot,
+// from which the others cannot learn this, and is then lost with its datacentre.
 func TestBoundary_TheLastNoopsLeaveSpaceForAWaiverThatIsStillNeeded(t *testing.T) {
 	c := bootstrapped(t, "a@x b@y c@z")
 	c.boot("d", "a d")
@@ -55,7 +55,7 @@ func TestBoundary_TheLastNoopsLeaveSpaceForAWaiverThatIsStillNeeded(t *testing.T
 	c.update()
 }
 
-// Only the new voter, of which the image knows nothing, has heard the vote that is forgotten.
+// The forgotten vote was received only by the new voter, which the disk image does not list.
 func TestRollback_VotersOfANewEpochAreProbedToo(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]
@@ -90,7 +90,7 @@ func TestAddress_ANewMasterBringsNoOldOneBack(t *testing.T) {
 	require.Equal(t, "third", next.node.members.Voter(moves.name()).Address)
 }
 
-// Each new id would be void at once, and the cluster would change its voters for ever.
+// Each new ID would be void at once, and the cluster would change its voters forever.
 func TestReadmission_NotUnderAnIDThatIsVoidAlready(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]

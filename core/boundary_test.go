@@ -134,7 +134,8 @@ func FuzzMembership(f *testing.F) {
 	})
 }
 
-// What the simulator leaves out: every node has another file, and so other seats.
+// Every node has a different configuration file, and therefore different seats. The simulator does
+// not cover this case.
 func TestMembers_RandomChangesWithDifferentFiles(t *testing.T) {
 	for seed := range uint64(25) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { randomChanges(t, rand.New(rand.NewPCG(seed, 0))) })
@@ -181,7 +182,7 @@ func TestBoundary_NoPromiseToACandidateOfAnotherEpoch(t *testing.T) {
 	require.NotNil(t, sent[*Fetch](s.eff.Send))
 }
 
-// It would propose at instances of the old voters, and count the new ones.
+// Such a node would propose in instances of the old voters, but count the votes of the new voters.
 func TestBoundary_NoCampaignWithACommitIndexBeforeTheEpoch(t *testing.T) {
 	m := soloGenesis().Membership()
 	m.Instance, m.Epoch = 101, 100
@@ -190,7 +191,7 @@ func TestBoundary_NoCampaignWithACommitIndexBeforeTheEpoch(t *testing.T) {
 	require.Equal(t, RoleFollower, s.n.Role())
 }
 
-// Updates may have been proposed there before the change was chosen.
+// Updates may have been proposed in that window before the change was chosen.
 func TestBoundary_TheWindowAfterAChangeNeedsEveryDatacentre(t *testing.T) {
 	c := bootstrapped(t, "a@x b@y c@z")
 	f := c.followers()[0]

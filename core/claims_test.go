@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Tests of single rules on a single node, each named after the claim it
-// defends. The node is n0 of three; n1 and n2 are the test.
+// This file tests single rules on a single node. Each test is named after the claim that it checks.
+// The node is n0 in a cluster of three, and the test simulates n1 and n2.
 
 const testLease = 2 * time.Second
 
@@ -40,7 +40,7 @@ func newSolo(t *testing.T, r Restored) *solo {
 	r.Genesis, r.Adopted = g, 0b111
 	n, err := New(soloConfig(), r, 1000)
 	require.NoError(t, err)
-	n.identity.probeReplies = 0b111 // its start is long ago
+	n.identity.probeReplies = 0b111 // all peers have responded to the startup probe
 	return &solo{t: t, n: n, now: 1000, g: g}
 }
 
@@ -62,7 +62,7 @@ func (s *solo) wait(d time.Duration) *Effects {
 	return s.step(Tick{})
 }
 
-// sent returns the message of type M among envelopes, nil if there is none.
+// sent returns the message of type M in envs, or nil if there is none.
 func sent[M Message](envs []Envelope) (found M) {
 	for _, e := range envs {
 		if m, ok := e.Msg.(M); ok {
@@ -72,7 +72,7 @@ func sent[M Message](envs []Envelope) (found M) {
 	return found
 }
 
-// lead makes n0 master with n1's promise, reporting entries.
+// lead makes n0 master with a promise from n1 that reports the given entries.
 func (s *solo) lead(entries ...Entry) *solo {
 	s.wait(time.Minute)
 	ask := sent[*PreVote](s.eff.Send)
@@ -156,7 +156,7 @@ func TestAccept_ReplacesOneEntryAndLeavesLaterOnesAlone(t *testing.T) {
 		Entries: []Entry{{1, b1, val("x")}, {2, b1, val("y")}, {3, b1, val("z")}}})
 	s.hear(2, &Accept{B: b2, First: 1, From: 2, Values: []Value{val("new")}})
 	require.Equal(t, []Entry{{1, b1, val("x")}, {2, b2, val("new")}, {3, b1, val("z")}}, s.n.acceptor.suffix(1))
-	// The vote covers nothing: instance 1 isn't held in this ballot.
+	// The vote covers nothing, because instance 1 is not held in this ballot.
 	require.Nil(t, sent[*Accepted](s.eff.SendAfterSync))
 	s.hear(2, &Accept{B: b2, First: 1, From: 1, Values: []Value{val("one")}})
 	require.Equal(t, &Accepted{B: b2, Through: 2}, sent[*Accepted](s.eff.SendAfterSync))
@@ -281,7 +281,7 @@ func TestBallotBump_WaitsWhileTheHigherBallotsOwnerProposes(t *testing.T) {
 		renew()
 		require.Equal(t, RoleMaster, s.n.Role())
 	}
-	for range 4 { // a voter that repeats its promise doesn't count
+	for range 4 { // a repeated promise does not count
 		s.hear(1, &Nack{B: b, Reason: RefusedPromised, Promised: high})
 		renew()
 	}
@@ -396,8 +396,7 @@ func TestHeartbeat_ResendsWhatThePeerLacks(t *testing.T) {
 	require.Nil(t, sent[*Accept](s.eff.Send))
 }
 
-// A vote that was lost with its connection must not keep anything from being chosen until
-// the master gives up.
+// A vote that was lost with its connection must not block commits until the master steps down.
 func TestAccept_WithoutValuesHasTheVoteRepeated(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}})
 	s.hear(1, &Accept{B: b1, First: 1, From: 1, Values: []Value{val("x")}})

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// cluster is a tiny deterministic host for whole-protocol tests inside package
-// core: nodes with a log that is a slice, a network that is a sorted list, and
-// one clock. The real host for randomized work is package sim.
+// cluster is a small deterministic host for tests of the whole protocol. Each log is a slice, the
+// network is a sorted list, and all nodes share one clock. Package sim is the host for randomized
+// tests.
 type cluster struct {
 	t       *testing.T
 	now     Time
@@ -23,12 +23,12 @@ type cluster struct {
 	latency time.Duration
 	sync    time.Duration
 	cut     func(from, to Seat, m Message) bool
-	delays  func(*Envelope) []time.Duration // one per copy that arrives; nil: one, after latency
+	delays  func(*Envelope) []time.Duration // one delay per delivered copy; nil delivers one copy after latency
 	chosen  map[Instance]string
 	// recovered replaces chosen for each cluster that was recovered or cloned.
 	recovered  map[Incarnation]map[Instance]string
-	transcript io.Writer // the conversation is noted here; nil: nowhere
-	// commits looks at what a master takes for chosen, before anybody applies it.
+	transcript io.Writer // receives the messages, or is nil
+	// commits is called for each value that a master commits, before any node applies it.
 	commits func(*host, Instance, Value)
 }
 
@@ -38,21 +38,21 @@ type wire struct {
 	env Envelope // From and To are indexes into hosts
 }
 
-// host is one node with its disk: everything durable, and what waits.
+// host is one node with its durable state and its unsynced writes.
 type host struct {
 	node    *Node
 	cfg     Config
 	durable Restored
 	entries map[Instance]Entry // durable accepted entries
 	volat   []batch            // appended, not yet durable
-	held    []batch            // messages waiting: position and envelopes
+	held    []batch            // messages that wait for a log position to be synced
 	syncAt  Time
 	wake    Time
 	applied Instance
 	values  map[Instance]Value
 	failed  []Failure
 	ended   []Outcome
-	digests func(Instance) []Digest // of its state machine, after an instance
+	digests func(Instance) []Digest // digests of the state machine after an instance
 	stall   bool
 	down    bool
 }
@@ -103,18 +103,18 @@ func (c *cluster) start(h *host) {
 	require.NoError(c.t, err)
 	h.node, h.down, h.volat, h.held, h.syncAt = node, false, nil, nil, Never
 	h.wake, h.applied, h.values = c.now, 0, map[Instance]Value{}
-	for i, e := range h.entries { // order doesn't matter: a map from a map
+	for i, e := range h.entries { // the order does not matter, because this fills a map
 		h.values[i] = e.Value
 	}
 	c.apply(h)
 }
 
-// crash is a power loss: what isn't durable is gone.
+// crash simulates a power loss, which discards all unsynced writes.
 func (c *cluster) crash(k int) { c.hosts[k].down = true }
 
 func (c *cluster) restart(k int) { c.start(c.hosts[k]) }
 
-// wipe is a new disk under the same name.
+// wipe gives a host an empty disk under the same name.
 func (c *cluster) wipe(k int) {
 	h := c.hosts[k]
 	h.durable, h.entries = Restored{}, nil
@@ -158,7 +158,7 @@ func (c *cluster) step(h *host, in Input) {
 	}
 }
 
-// apply checks agreement: what any node applies for an instance is one value.
+// apply checks agreement, which requires that all nodes apply the same value for an instance.
 func (c *cluster) apply(h *host) {
 	commit := h.node.Commit()
 	chosen := c.chosen
@@ -241,7 +241,8 @@ func (c *cluster) send(from *host, env Envelope) {
 
 func (h *host) name() string { return h.cfg.Seats[h.cfg.Self].Name }
 
-// route finds the host of a name: of several the one with that disk, else the first.
+// route returns the host with the given name. If there are several, it prefers the host with the
+// given disk, and otherwise returns the first.
 func (c *cluster) route(name string, disk Incarnation) Seat {
 	to := NoSeat
 	for k, h := range c.hosts {
@@ -252,7 +253,8 @@ func (c *cluster) route(name string, disk Incarnation) Seat {
 	return to
 }
 
-// deliver gives an envelope the seats that its two ends have in the addressee's table.
+// deliver translates the sender and the recipient of an envelope into the recipient's seats, and
+// delivers it.
 func (c *cluster) deliver(h *host, env Envelope) {
 	sender := c.hosts[env.From].name()
 	if h.node.SeatOf(sender) == NoSeat {
@@ -303,14 +305,14 @@ func (c *cluster) sync1(h *host) {
 	c.step(h, Durable{Through: last})
 }
 
-// run lets d pass.
+// run advances the cluster by d.
 func (c *cluster) run(d time.Duration) {
 	end := c.now.Add(d)
 	c.runUntil(end, func() bool { return false })
 	c.now = end
 }
 
-// until runs at most d and stops as soon as done.
+// until runs the cluster until done returns true, for at most d.
 func (c *cluster) until(what string, d time.Duration, done func() bool) {
 	c.t.Helper()
 	c.runUntil(c.now.Add(d), done)
@@ -369,7 +371,8 @@ func (c *cluster) iterate() {
 	}
 }
 
-// master is the one host that serves; nil if none, and never two.
+// master returns the host that serves, or nil if there is none. It fails the test if two hosts
+// serve.
 func (c *cluster) master() *host {
 	var m *host
 	for _, h := range c.hosts {
@@ -394,7 +397,8 @@ func (c *cluster) propose(h *host, text string) {
 	c.step(h, Propose{RequestID: 1, Value: EncodeBatch([][]byte{[]byte(text)})})
 }
 
-// settled reports whether every live node has applied what one of them has.
+// settled returns a function that reports whether every running node has applied the given
+// instance.
 func (c *cluster) settled(at Instance) func() bool {
 	return func() bool {
 		for _, h := range c.hosts {

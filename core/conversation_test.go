@@ -65,7 +65,7 @@ func TestConversations(t *testing.T) {
 				c.change(func(cfg *Config) { cfg.Seats[1].Witness = true })
 				c.elect()
 				c.run(50 * time.Millisecond)
-				c.crash(int(2 - c.master().cfg.Self)) // the other one that may lead
+				c.crash(int(2 - c.master().cfg.Self)) // the other node that may lead
 				c.run(1200 * time.Millisecond)
 			})
 			c.step(c.master(), HandOver{To: NoSeat, RequestID: 9})
@@ -88,7 +88,7 @@ func TestConversations(t *testing.T) {
 				c.elect()
 				c.run(50 * time.Millisecond)
 				c.crash(1)
-				c.run(20 * time.Second) // nobody else campaigns
+				c.run(20 * time.Second) // no other node campaigns
 			})
 			c.restart(1)
 			c.elect()

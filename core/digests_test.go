@@ -12,12 +12,12 @@ func digestOf(kind DigestKind, i Instance, sum byte) Digest {
 	return Digest{Kind: kind, Instance: i, Sum: [16]byte{sum}}
 }
 
-// soloAt is n0 of three with everything through instance 99 applied.
+// soloAt returns n0 in a cluster of three, with all instances through 99 applied.
 func soloAt(t *testing.T) *solo {
 	return newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 99, LongestLease: testLease}, Applied: 99})
 }
 
-// leads makes it master, with a lease and its barrier applied.
+// leads makes n0 a master that holds a lease and has applied its barrier.
 func (s *solo) leads() *solo {
 	s.lead()
 	b := s.n.Ballot()
@@ -30,13 +30,13 @@ func (s *solo) leads() *solo {
 	return s
 }
 
-// replies lets a follower of this master report digests.
+// replies delivers the digests of a follower to this master.
 func (s *solo) replies(from Seat, digests ...Digest) *Effects {
 	b := s.n.Ballot()
 	return s.hear(from, &HeartbeatReply{B: b, Round: s.n.lease.round, Granted: true, Promised: b, Last: 100, Commit: 100, Digests: digests})
 }
 
-// beats lets n1, master of b1, report digests of its own.
+// beats delivers a heartbeat with digests from n1, the master of b1.
 func (s *solo) beats(reports ...DigestReport) *Effects {
 	return s.hear(1, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 90, Commit: 99, Last: 99, Digests: reports})
 }
@@ -54,7 +54,7 @@ func TestDigests_AMajorityThatAgreesIsHealthy(t *testing.T) {
 }
 
 func TestDigests_ADivergedFollowerHearsItAndIsTold(t *testing.T) {
-	// As the master sees it: one differs, the other settles who is right.
+	// On the master, one follower differs and the other decides which digest is right.
 	s := soloAt(t).leads()
 	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 1)}})
 	s.replies(1, digestOf(DigestChain, 64, 1))
@@ -65,13 +65,13 @@ func TestDigests_ADivergedFollowerHearsItAndIsTold(t *testing.T) {
 	require.Equal(t, []DigestReport{{digestOf(DigestChain, 64, 1), 0b011}}, told.Digests)
 	s.replies(2, digestOf(DigestChain, 64, 9))
 	require.Nil(t, sent[*Heartbeat](s.eff.Send), "and once")
-	for k := range 3 { // and still when newer digests have come
+	for k := range 3 { // the verdict remains after newer digests have arrived
 		s.step(Digests{[]Digest{digestOf(DigestChain, Instance(70+k), 3)}})
 	}
 	s.wait(testLease / 5)
 	require.Contains(t, sent[*Heartbeat](s.eff.Send).Digests, DigestReport{digestOf(DigestChain, 64, 1), 0b011})
 
-	// As the odd one sees it.
+	// The same situation on the diverged node.
 	s = soloAt(t)
 	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 9)}})
 	s.beats(DigestReport{digestOf(DigestChain, 64, 1), 0b110})
@@ -145,7 +145,7 @@ func TestDigests_WithoutAMajorityNobodyServes(t *testing.T) {
 	s.step(Propose{RequestID: 3, Value: val("x")})
 	require.Equal(t, []Failure{{3, NotMaster}}, s.eff.Failed)
 
-	// The next digest on which a majority agrees ends it; an older one doesn't.
+	// The state ends with the next digest on which a majority agrees, but not with an older digest.
 	s.replies(1, digestOf(DigestChain, 60, 7))
 	require.Equal(t, VerdictUnverified, s.n.Verdict())
 	s.step(Digests{[]Digest{digestOf(DigestContent, 65, 1), digestOf(DigestChain, 70, 4)}})
@@ -199,8 +199,8 @@ func TestDigests_AnUnverifiedMasterAsksForTheNextDigest(t *testing.T) {
 }
 
 func TestDigests_ANewMismatchIsCheckedAgainstAllKnownDigests(t *testing.T) {
-	// n1 leads, n2 agrees with it as far as n1 knows; then n1's word on n2 is what
-	// convicts n0, though n2 never spoke to it.
+	// n1 is master and reports that n2 agrees with it. This proves that n0 has diverged, although
+	// n2 never sent a message to n0.
 	s := soloAt(t)
 	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 9), digestOf(DigestChain, 70, 9)}})
 	s.beats(DigestReport{digestOf(DigestChain, 64, 1), 0b010})
@@ -234,8 +234,8 @@ func TestDigests_StateIsCopiedAndCoded(t *testing.T) {
 	require.Equal(t, s.n.Fingerprint(), copied.Fingerprint())
 }
 
-// astray gives every host digests at every fourth instance and at freeze points;
-// the odd ones have another sum of theirs from an instance on.
+// astray gives every host digests at every fourth instance and at freeze points. From the given
+// instance on, the hosts in odd have different checksums.
 func (c *cluster) astray(from Instance, odd map[int]byte) {
 	for k, h := range c.hosts {
 		h.digests = func(i Instance) []Digest {
@@ -277,7 +277,7 @@ func TestDivergence_EachOfThreeInTurnIsFoundAndOnlyIt(t *testing.T) {
 		m := c.elect()
 		require.Equal(t, want, c.verdicts())
 		require.NotEqual(t, c.hosts[odd], m)
-		// Rebuilt from a peer it is a node like any other.
+		// After it is rebuilt from a peer, the node behaves like any other.
 		c.astray(0, nil)
 		h := c.hosts[odd]
 		c.step(h, Rebuild{})
@@ -292,8 +292,8 @@ func TestDivergence_EachOfThreeInTurnIsFoundAndOnlyIt(t *testing.T) {
 	}
 }
 
-// Followers compare with the master only. One that doesn't hear the third node would keep all
-// others from knowing who is right.
+// Followers compare digests only with the master. A master that cannot reach the third node would
+// prevent all nodes from determining which state is right.
 func TestDivergence_AMasterThatDoesntHearAllLetsOthersCompare(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()
@@ -321,7 +321,7 @@ func TestDivergence_TwoNodesStopAndAnOperatorChooses(t *testing.T) {
 	})
 	c.run(20 * time.Second)
 	require.Nil(t, c.master(), "also after a change of masters")
-	// The operator trusts n0: n1 gets a copy of its state.
+	// The operator trusts n0, so n1 gets a copy of its state.
 	c.astray(4, nil)
 	c.step(c.hosts[1], Rebuild{})
 	c.hosts[1].applied = c.hosts[1].node.Commit()
@@ -330,7 +330,7 @@ func TestDivergence_TwoNodesStopAndAnOperatorChooses(t *testing.T) {
 	require.Equal(t, make([]Verdict, 2), c.verdicts())
 }
 
-// What is said when a follower's state machine has gone astray.
+// The transcript shows the messages after a follower's state machine has diverged.
 func TestConversation_ADivergedNode(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Of five voters three must say yes, and then promise.
+// Three of five voters must grant the pre-vote, and then promise.
 func TestCandidate_FiveVotersNeedTwoOthers(t *testing.T) {
 	cfg, g := soloConfig(), soloGenesis()
 	for k := 3; k < 5; k++ {
@@ -33,8 +33,8 @@ func TestCandidate_FiveVotersNeedTwoOthers(t *testing.T) {
 	require.Equal(t, RoleMaster, n.Role())
 }
 
-// A yes is to one question: an earlier one may have been to a ballot that is lower
-// than what this node has heard of since.
+// A grant applies to one pre-vote only, because an earlier pre-vote may have been for a ballot
+// below one that this node has seen since.
 func TestPreVote_AGrantOfAnEarlierOneDoesNotCount(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.wait(testLease)
@@ -52,7 +52,7 @@ func TestPreVote_AGrantOfAnEarlierOneDoesNotCount(t *testing.T) {
 	require.Equal(t, Ballot{b2.Round + 1, 1}, s.n.Promised(), "above all that it heard of")
 }
 
-// Questions are repeated, and then given up.
+// Requests are repeated, and eventually abandoned.
 func TestElection_AsksAndPreparesAgainAndGivesUp(t *testing.T) {
 	for _, role := range []Role{RolePreCandidate, RoleCandidate} {
 		s := newSolo(t, Restored{})
@@ -76,7 +76,7 @@ func TestElection_AsksAndPreparesAgainAndGivesUp(t *testing.T) {
 	}
 }
 
-// A host that ticks when it is told to, and only then, gets to every timer.
+// A host that ticks only at the requested wake-up times triggers every timer.
 func TestWake_IsNeverLaterThanWhatIsDue(t *testing.T) {
 	s := newSolo(t, Restored{})
 	asked := 0
@@ -109,8 +109,8 @@ func TestMaster_StaysWhereNobodyKnowsMore(t *testing.T) {
 	}
 }
 
-// What a refusal does: it ends a try that can't succeed, hastens one that soon
-// may, and says what to catch up with.
+// A rejection ends a campaign that cannot succeed, hastens a campaign that may soon succeed, and
+// reports the commit index to catch up to.
 func TestNack_EndsOnlyACampaignInItsOwnBallot(t *testing.T) {
 	for _, c := range []struct {
 		what  string
@@ -132,7 +132,7 @@ func TestNack_EndsOnlyACampaignInItsOwnBallot(t *testing.T) {
 		}
 		s.hear(2, &m)
 		require.Equal(t, c.stays, s.n.Role() == RoleCandidate, c.what)
-		s.wait(testLease / 100) // a Release may be on its way
+		s.wait(testLease / 100) // a Release may be in flight
 		require.Equal(t, c.what == "granted", sent[*Prepare](s.eff.SendAfterSync) != nil, c.what)
 	}
 	s := newSolo(t, Restored{})
@@ -164,7 +164,8 @@ func TestNack_BumpsAMastersBallotOnlyOverAPromise(t *testing.T) {
 	}
 }
 
-// A peer that is ahead ends a try; one that tells what is known by now doesn't.
+// A peer that is ahead ends a campaign, unless this node has reached the reported commit index in
+// the meantime.
 func TestBehind_EndsACampaignThatLacksSomething(t *testing.T) {
 	for _, c := range []struct {
 		m     Behind
@@ -180,9 +181,9 @@ func TestBehind_EndsACampaignThatLacksSomething(t *testing.T) {
 	}
 }
 
-// While there is nothing that it could do, a node isn't woken to find out.
+// A node is not woken while it has nothing to do.
 func TestWake_NoneWhileNothingIsDue(t *testing.T) {
-	for what, begin := range map[string]func() *solo{ // every case stands alone
+	for what, begin := range map[string]func() *solo{ // the cases are independent
 		"in quarantine": func() *solo {
 			return newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: 2 * testLease}})
 		},
@@ -210,14 +211,14 @@ func TestWake_NoneWhileNothingIsDue(t *testing.T) {
 	}
 }
 
-// A master that gave up stays away for two periods, if there are others that may lead.
+// A master that has stepped down waits for two lease periods only if other nodes may lead.
 func TestStepDown_TheOnlyElectableNodeCampaignsAgainAtOnce(t *testing.T) {
 	for _, masters := range []SeatSet{0b001, 0b011} {
 		cfg := soloConfig()
 		cfg.Masters = masters
 		n, err := New(cfg, Restored{Genesis: soloGenesis(), Adopted: 0b111}, 1000)
 		require.NoError(t, err)
-		n.identity.probeReplies = 0b111 // its start is long ago
+		n.identity.probeReplies = 0b111 // all peers have responded to the startup probe
 		s := (&solo{t: t, n: n, now: 1000, g: soloGenesis()}).reign()
 		s.step(DropMaster{})
 		require.Equal(t, masters == 0b001, s.eff.Wake < s.now.Add(testLease/2))

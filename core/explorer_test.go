@@ -32,8 +32,8 @@ func TestState_RoundTripsAndCopiesAreIndependent(t *testing.T) {
 	require.Error(t, m.node.Clone().LoadState([]byte{1, 2, 3}, nil))
 }
 
-// A node that was written and read back goes on exactly as before, also in the
-// middle of a leadership transfer: no field that matters is left out.
+// A node that was encoded and decoded behaves exactly as before, even during a leadership transfer.
+// The encoding therefore omits no relevant field.
 func TestState_WhatIsReadBackBehavesTheSame(t *testing.T) {
 	c := newCluster(t, 3)
 	old := c.elect()
@@ -60,7 +60,7 @@ func TestState_WhatIsReadBackBehavesTheSame(t *testing.T) {
 	}
 }
 
-// A clone and its original make the same steps: Step is a function.
+// A clone and its original take the same steps, because Step is deterministic.
 func TestStep_IsDeterministic(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()
@@ -74,8 +74,8 @@ func TestStep_IsDeterministic(t *testing.T) {
 	}
 }
 
-// What Forget drops, no later step looks at: a node that forgot and one that didn't do
-// the same, whether timers go off, syncs return or messages come.
+// No later step reads the state that Forget discards. A node behaves the same with and without
+// Forget for all timers, syncs and messages.
 func TestForget_IsNeverMissed(t *testing.T) {
 	c := newCluster(t, 3)
 	old := c.elect()

@@ -7,18 +7,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// long is a value of so many bytes.
+// long returns a value of the given size in bytes.
 func long(bytes int) Value { return val(strings.Repeat("x", bytes-len(val("")))) }
 
-// narrow is n0 with a thousand bytes for several undecided values.
+// narrow returns n0 with a limit of a thousand bytes on its undecided values.
 func narrow(t *testing.T, r Restored) *solo {
 	s := newSolo(t, r)
 	s.n.cfg.FlightBytes = 1000
 	return s
 }
 
-// Eight large updates that nobody had decided were too long for any promise to tell:
-// nobody was elected any more.
+// Eight large undecided updates once made every promise too large to send, so that no master could
+// be elected.
 func TestMaster_ProposesNoMoreWithAnUndecidedValueThanAPromiseCanTell(t *testing.T) {
 	s := narrow(t, Restored{}).reign()
 	require.True(t, s.n.Fits(40_000), "beside nothing")
@@ -36,11 +36,11 @@ func TestMaster_ProposesNoMoreWithAnUndecidedValueThanAPromiseCanTell(t *testing
 	require.False(t, s.n.Fits(301))
 }
 
-// What two voters told may be more together than one message takes.
+// The values in the promises of two voters may together exceed the size of one message.
 func TestMaster_ProposesAgainInPieces(t *testing.T) {
 	s := narrow(t, Restored{})
 	s.lead(Entry{1, b1, long(40_000)}, Entry{2, b1, long(900)}, Entry{3, b1, long(800)})
-	for i, left := range []int{1, 1, 2} { // the barrier beside the last
+	for i, left := range []int{1, 1, 2} { // the barrier is proposed together with the last value
 		require.Len(t, sent[*Accept](s.eff.Send).Values, left)
 		s.synced()
 		s.hear(1, &Accepted{B: s.n.Ballot(), Through: Instance(i) + 1})
@@ -62,8 +62,8 @@ func TestAcceptor_HoldsNoMoreUndecidedBytesThanAPromiseCanTell(t *testing.T) {
 	require.Equal(t, Instance(5), s.n.Last(), "nothing is chosen before a waiver is")
 }
 
-// What waits behind a gap takes no more memory than what doesn't, and none when the ballot
-// is over.
+// Entries that are buffered after a gap have the same memory limit as accepted entries, and are
+// discarded when the ballot ends.
 func TestAcceptor_ParksNoMoreBytesThanItTakes(t *testing.T) {
 	s := narrow(t, Restored{HardState: HardState{Promised: b1}})
 	for i := Instance(9); i > 1; i-- {

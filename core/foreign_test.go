@@ -7,13 +7,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// durable is what a node must not give away for a message that it refuses.
+// durable returns the state that a rejected message must not change.
 func (s *solo) durable() []any {
 	n := s.n
 	return []any{n.identity.genesis.Cluster, n.Role(), n.Promised(), n.Commit(), n.Last(), n.lease.grant, n.lease.grantEnd, len(n.acceptor.parked)}
 }
 
-// unmoved checks that a message is refused with a reason, and that nothing comes of it.
+// unmoved checks that a message is rejected for the given reason and has no effect.
 func (s *solo) unmoved(reason string, env Envelope) {
 	before, drops := s.durable(), s.n.refusals[reason]
 	s.step(Deliver{env})
@@ -76,8 +76,8 @@ func TestPromise_WithHolesDoesNotElect(t *testing.T) {
 	}
 }
 
-// A peer that calls something else chosen, in a lower ballot than the own entry's,
-// is wrong: P2c. The own entry stays, and nothing is taken as chosen.
+// By P2c, a different value cannot be chosen in a ballot below that of this node's entry. The node
+// keeps its entry and commits nothing.
 func TestEntries_AChosenValueThatCannotBeIsRefused(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b2}, Entries: []Entry{{1, b2, val("mine")}}})
 	s.unmoved(RefusedConflict, s.from(1,
@@ -85,7 +85,7 @@ func TestEntries_AChosenValueThatCannotBeIsRefused(t *testing.T) {
 	require.Zero(t, s.n.Commit())
 }
 
-// A refusal tells of a commit index above the master's: it leaves its ballot.
+// A master leaves its ballot if a Nack reports a higher commit index than its own.
 func TestNack_OfAHigherCommitEndsTheMastership(t *testing.T) {
 	s := newSolo(t, Restored{}).lead()
 	s.synced()
@@ -110,7 +110,7 @@ func TestNode_PrintsWhatItIs(t *testing.T) {
 	require.Contains(t, text, " lease ")
 }
 
-// What is cut off anywhere is no state, and damage and waivers come back as well.
+// Damage and waivers survive encoding and decoding, and every truncated encoding is rejected.
 func TestState_DamageAndWaiversRoundTrip(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{Setting: EncodeSetting(nil, waivedB(1)), Unknown: []Unknown{{4, b2}}, Chosen: 2, Tail: []Entry{{3, b2, val("tail")}}})
 	s.n.locality.waiting = []waiverRequest{{instance: 3, requestID: 7}}

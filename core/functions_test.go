@@ -14,7 +14,7 @@ func (c *cluster) build(h *host, functions ...string) {
 	c.start(h)
 }
 
-// withFunction is a cluster in which all nodes have function f, and its master.
+// withFunction returns a cluster in which all nodes have function f, and its master.
 func withFunction(t *testing.T, list string) (*cluster, *host) {
 	seats := seatsOf(list)
 	for k := range seats {

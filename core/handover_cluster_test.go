@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Leadership transfer and the roles among several nodes.
+// This file tests leadership transfer and node roles in a cluster of several nodes.
 
 // change replaces every node's configuration and restarts them.
 func (c *cluster) change(f func(*Config)) {
@@ -19,7 +19,7 @@ func (c *cluster) change(f func(*Config)) {
 	}
 }
 
-// handOver asks the master to let go, and waits until another one serves.
+// handOver asks the master to transfer leadership, and waits until another node serves.
 func (c *cluster) handOver(to Seat) *host {
 	c.t.Helper()
 	old := c.master()
@@ -30,8 +30,8 @@ func (c *cluster) handOver(to Seat) *host {
 	return c.master()
 }
 
-// The gap is the successor's promise, the voters' promises and the barrier, each
-// synced, and the way of five messages: no timer.
+// The gap consists of five message delays and three syncs, for the successor's promise, the voters'
+// promises and the barrier. It involves no timer.
 func TestHandOver_TheGapIsThreeSyncsAndNoTimer(t *testing.T) {
 	for _, size := range []int{2, 3, 5} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
@@ -94,8 +94,8 @@ func TestHandOver_ALostTimeoutNowIsSaidAgain(t *testing.T) {
 	require.Less(t, c.now.Sub(from), old.cfg.LeasePeriod/10)
 }
 
-// The Prepare overtakes the Release on its way to the only voter that is left:
-// what it refuses is asked for again soon.
+// The Prepare reaches the only remaining voter before the Release. The voter rejects it, and the
+// successor repeats it soon.
 func TestHandOver_APrepareThatOvertakesTheReleaseIsSentAgainSoon(t *testing.T) {
 	c := newCluster(t, 3)
 	old := c.elect()
@@ -127,9 +127,9 @@ func TestHandOver_ClientsUnderLoadHearOfNoFailure(t *testing.T) {
 	}
 }
 
-// LSMUT_dropany: the third node learns of the transfer only after it granted the
-// successor, which is cut off then. The old master hears nothing of the successor,
-// and campaigns as soon as it may: the third must refuse it as long as that lease runs.
+// This is the scenario of LSMUT_dropany. The third node receives the Release only after its grant
+// to the successor, which is then partitioned. The old master receives nothing from the successor
+// and campaigns as soon as it may. The third node must reject it until that lease has expired.
 func TestHandOver_ALateReleaseDropsNothingOfTheSuccessors(t *testing.T) {
 	c := newCluster(t, 3)
 	old := c.elect().cfg.Self
@@ -220,7 +220,7 @@ func TestForced_OnlyThatNodeCampaigns(t *testing.T) {
 	c.step(c.master(), HandOver{To: NoSeat, RequestID: 9})
 	require.Contains(t, c.hosts[2].ended[0].Text, "does not let n0 be master")
 	c.step(c.hosts[2], DropMaster{})
-	c.elect() // nobody else will: it needn't keep away
+	c.elect() // no other node can lead, so it does not back off
 	c.crash(2)
 	c.run(30 * time.Second)
 	require.Nil(t, c.master(), "the cluster waits for it")
@@ -253,8 +253,8 @@ func TestWitness_NeverLeads(t *testing.T) {
 	require.Less(t, c.hosts[0].node.Role(), RolePreCandidate)
 }
 
-// Lease exclusion across hand-overs, elections and restarts, with messages that
-// come late, twice, or not at all. master checks it after every event.
+// Leases exclude each other across transfers, elections and restarts, while messages are delayed,
+// duplicated or lost. The method master checks this after every event.
 func TestHandOver_NeverTwoWhoServe(t *testing.T) {
 	seeds := 40
 	over := 0
@@ -296,7 +296,7 @@ func runHandOvers(t *testing.T, seed uint64) (over int) {
 		case 1:
 			x, only := Seat(k), Seat(dice.IntN(2*len(c.hosts)))
 			c.cut = func(from, to Seat, _ Message) bool { return (from == x || to == x) && from != only && to != only }
-		case 4: // nothing safe depends on when a node campaigns
+		case 4: // safety does not depend on when a node campaigns
 			e := &c.hosts[k].node.election
 			e.campaignAt, e.abstainUntil, c.hosts[k].wake = c.now, c.now, c.now
 		case 2, 3:

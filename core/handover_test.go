@@ -7,9 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The rules of a leadership transfer on a single node; see claims_test.go for the frame.
+// This file tests the rules of a leadership transfer on a single node. The helpers are in
+// claims_test.go.
 
-// serve makes n0 a master with a lease and n1, n2 as peers that hold everything.
+// serve makes n0 a master with a lease, whose peers n1 and n2 hold all entries.
 func (s *solo) serve() *solo {
 	s.lead()
 	b := s.n.Ballot()
@@ -179,7 +180,7 @@ func (s *solo) refused(reason Refusal, why string) {
 	require.Equal(s.t, reason, no.Reason, why)
 }
 
-// granted is n0 as an acceptor that granted b1 and could tell so.
+// granted returns n0 as an acceptor whose grant for b1 is durable.
 func granted(t *testing.T) *solo {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}})
 	s.wait(2 * testLease)
@@ -237,7 +238,7 @@ func TestRelease_EndsTheQuarantineForItsOwner(t *testing.T) {
 func TestTimeoutNow_TheSuccessorCampaignsAtOnceAndWithoutAPreVote(t *testing.T) {
 	s := granted(t)
 	s.hear(1, &Accept{B: b1, First: 1, From: 1, Values: []Value{val("x")}})
-	s.hear(1, &TimeoutNow{B: b1, Commit: 1}) // its Release is late: it is implied
+	s.hear(1, &TimeoutNow{B: b1, Commit: 1}) // implies the Release, which is delayed
 	require.Equal(t, Instance(1), s.n.Commit())
 	require.Equal(t, RoleCandidate, s.n.Role())
 	require.True(t, s.eff.Save)
@@ -254,7 +255,7 @@ func TestTimeoutNow_OfAnOlderBallotIsNoReasonToCampaign(t *testing.T) {
 	require.Equal(t, b2, s.n.Promised())
 }
 
-// LearnCommit of the spec takes the word of the ballot that is promised, no other's.
+// The spec action LearnCommit accepts a commit index only from the promised ballot.
 func TestTimeoutNow_OfAnOlderBallotTellsNoCommit(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.hear(1, &Accept{B: b1, First: 1, From: 1, Values: []Value{val("x")}})

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// inBallot are all messages that could make a node take up ballot b of n1.
+// inBallot returns all messages that could make a node adopt ballot b of n1.
 func inBallot(b Ballot) []Message {
 	return []Message{
 		&PreVote{B: b, From: 1},
@@ -22,7 +22,8 @@ func inBallot(b Ballot) []Message {
 	}
 }
 
-// One message in a ballot near the end of all would take every later one away.
+// A single message with a ballot near the maximum would otherwise leave no ballots for later
+// elections.
 //
 // Limit: Ballot increase over a node's promised ballot
 func TestLeap_ABallotFarAboveTheOwnIsRefused(t *testing.T) {
@@ -44,14 +45,16 @@ func TestLeap_ABallotFarAboveTheOwnIsRefused(t *testing.T) {
 	}
 }
 
-// What a peer remembers may take this node's vote away: not in a ballot that can't be.
+// An acknowledgement that a peer has recorded can void this node's vote, but not if its ballot is
+// implausible.
 func TestLeap_AnImplausibleAcknowledgedBallotTakesNoVote(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b2}})
 	s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, Acked: Acknowledged{B: Ballot{math.MaxUint64, 1}}})
 	require.True(t, s.n.votes())
 }
 
-// Others may have come that far while this node was away: it follows them in the end.
+// The other nodes may have reached that ballot while this node was down, so it eventually follows
+// them.
 func TestLeap_AClusterThatIsFarAheadIsFollowedAfterAWhile(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b2}})
 	ahead := &Heartbeat{B: Ballot{1 << 40, 2}, Round: 1, Period: testLease}
@@ -71,7 +74,8 @@ func TestLeap_AClusterThatIsFarAheadIsFollowedAfterAWhile(t *testing.T) {
 	require.Less(t, s.n.Promised().Round, uint64(1<<63), "however long somebody insists")
 }
 
-// At the end of all ballots nobody campaigns in one that was used, and the node says so.
+// When the ballots are exhausted, the node reports this and does not campaign in a ballot that was
+// already used.
 func TestLeap_AfterTheLastRoundNobodyCampaigns(t *testing.T) {
 	for member := MemberID(1); member <= 2; member++ {
 		s := newSolo(t, Restored{HardState: HardState{Promised: Ballot{math.MaxUint64, member}}})
@@ -82,8 +86,8 @@ func TestLeap_AfterTheLastRoundNobodyCampaigns(t *testing.T) {
 	require.False(t, newSolo(t, Restored{HardState: HardState{Promised: Ballot{math.MaxUint64 - 1, 3}}}).n.Exhausted())
 }
 
-// A grant can't be taken back: one for an hour would leave the cluster without a master for
-// an hour.
+// A grant cannot be revoked, so a grant for an hour could leave the cluster without a master for an
+// hour.
 //
 // Limit: Lease period requested by a master
 func TestHeartbeat_APeriodFarAboveTheOwnIsNotGranted(t *testing.T) {
@@ -93,7 +97,8 @@ func TestHeartbeat_APeriodFarAboveTheOwnIsNotGranted(t *testing.T) {
 	require.Equal(t, b1, s.n.lease.grant)
 }
 
-// The entry of the highest ballot wins an election: not one in a ballot that can't be.
+// An election selects the entry with the highest ballot, so an entry with an impossible ballot must
+// not count.
 func TestLeap_APromiseOfAnEntryInAnImpossibleBallotDoesNotElect(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.wait(time.Minute)

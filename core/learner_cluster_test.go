@@ -7,8 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A master that gets no message of a follower tells it for ever what is chosen and never
-// learns that it lacks it; the others hold it, and have not said so.
+// The master receives no messages from a follower, so it keeps sending its commit index without
+// noticing that the follower lacks the entries. The other nodes hold the entries, but have not
+// reported this.
 func TestFetch_AnUnreachablePeerIsNotAskedForever(t *testing.T) {
 	c := newCluster(t, 5)
 	m := c.elect()
@@ -27,8 +28,8 @@ func TestFetch_AnUnreachablePeerIsNotAskedForever(t *testing.T) {
 	require.Equal(t, RoleMaster, m.node.Role())
 }
 
-// A node that may campaign asks, and is told what is chosen; a witness that no master contacts
-// asks for it all the same.
+// A node that may campaign discovers chosen entries through its pre-votes. A witness that no master
+// contacts must request them instead.
 func TestFetch_AWitnessThatNoMasterContactsAsksEachPeer(t *testing.T) {
 	c := newClusterOf(t, RuleMajority, []SeatConfig{{Name: "n0"}, {Name: "n1"}, {Name: "n2", Witness: true}})
 	m, witness := c.elect(), c.hosts[2]
@@ -43,16 +44,16 @@ func TestFetch_AWitnessThatNoMasterContactsAsksEachPeer(t *testing.T) {
 	require.Equal(t, RoleMaster, m.node.Role())
 }
 
-// A node that holds more than the others, says so, and can give none of it (its
-// small messages pass and its large ones don't) must not keep them from leading:
-// between them they have accepted all that is chosen.
+// A node reports a higher commit index than the others but cannot deliver the entries, because its
+// large messages are dropped. It must not prevent the others from leading, because together they
+// have accepted every chosen value.
 func TestBehind_APeerThatWithholdsEntriesHoldsNobodyUp(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()
 	c.run(100 * time.Millisecond)
 	c.cut = func(from, _ Seat, msg Message) bool {
 		accept, ok := msg.(*Accept)
-		return from == m.cfg.Self && ok && len(accept.Values) == 0 // nobody hears what is chosen
+		return from == m.cfg.Self && ok && len(accept.Values) == 0 // no follower learns the commit index
 	}
 	for range 3 {
 		c.propose(m, "x")

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Catch-up goes on from the commit index: what is below it is known, and what leaves
-// a gap proves nothing about the gap.
+// Catch-up continues at the commit index. Earlier entries are already known, and entries after a
+// gap prove nothing about that gap.
 func TestCatchUp_TakesWhatFollowsTheCommitIndex(t *testing.T) {
 	e := func(i Instance) Entry { return Entry{i, b1, val("v")} }
 	for _, c := range []struct {
@@ -31,8 +31,8 @@ func TestCatchUp_TakesWhatFollowsTheCommitIndex(t *testing.T) {
 	}
 }
 
-// A peer that does not respond is not asked again before the others; that its heartbeats go
-// on arriving changes nothing.
+// A peer that does not respond is not asked again before the others, even if its heartbeats keep
+// arriving.
 func TestFetch_AsksTheNextOneEvenIfTheMasterIsHeard(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}})
 	s.wait(2 * testLease)
@@ -57,10 +57,9 @@ func TestFetch_AsksTheNextOneEvenIfTheMasterIsHeard(t *testing.T) {
 	}
 }
 
-// Who is asked, by whom, and for what: entries are given to any disk of this cluster
-// that asks this very disk.
+// Entries are served to any disk of this cluster, if the request is addressed to this node's disk.
 func TestFetch_IsServedToThisClusterOnly(t *testing.T) {
-	for what, c := range map[string]struct { // every case stands alone
+	for what, c := range map[string]struct { // the cases are independent
 		spoil func(*Envelope)
 		fed   bool
 	}{
@@ -84,8 +83,8 @@ func TestFetch_IsServedToThisClusterOnly(t *testing.T) {
 	}
 }
 
-// Votes are taken from voters' disks alone: not while the node itself is blank, not
-// from a seat that is vacant, and not from a learner's.
+// Votes count only if they come from a voter's disk. They are ignored while this node is blank, and
+// if they come from a vacant seat or from a learner.
 func TestDeliver_OnlyAMembersDiskIsHeard(t *testing.T) {
 	blank, err := New(soloConfig(), Restored{}, 1000)
 	require.NoError(t, err)
@@ -93,10 +92,10 @@ func TestDeliver_OnlyAMembersDiskIsHeard(t *testing.T) {
 	vacant.n.voter(2).Incarnation = Incarnation{}
 	cfg := soloConfig()
 	cfg.Seats = append(cfg.Seats, SeatConfig{Name: "n3", Learner: true})
-	unknown := newSolo(t, Restored{}) // said to whoever is there
+	unknown := newSolo(t, Restored{}) // addressed to any disk
 	learner, err := New(cfg, Restored{Genesis: soloGenesis(), Adopted: 0b111}, 1000)
 	require.NoError(t, err)
-	for what, c := range map[string]struct { // every case stands alone
+	for what, c := range map[string]struct { // the cases are independent
 		n       *Node
 		from    Seat
 		inc, to Incarnation
@@ -115,8 +114,8 @@ func TestDeliver_OnlyAMembersDiskIsHeard(t *testing.T) {
 	}
 }
 
-// A peer owes what it says it holds until it gives some of it, or others have given
-// it all; after half a lease period what it says keeps nobody from leading.
+// A peer owes the entries that it has reported until it delivers some of them, or other peers have
+// delivered them all. After half a lease period, its report no longer prevents an election.
 func TestFetch_APeerThatWithholdsEntriesIsNotBelieved(t *testing.T) {
 	give := func(s *solo, from Seat, through Instance) {
 		m := &Entries{Commit: through}
@@ -125,7 +124,7 @@ func TestFetch_APeerThatWithholdsEntriesIsNotBelieved(t *testing.T) {
 		}
 		s.hear(from, m)
 	}
-	for what, c := range map[string]struct { // every case stands alone
+	for what, c := range map[string]struct { // the cases are independent
 		meanwhile func(*solo)
 		vain      bool
 	}{
@@ -149,7 +148,7 @@ func TestFetch_APeerThatWithholdsEntriesIsNotBelieved(t *testing.T) {
 	}
 }
 
-// The highest number heard of is what to fetch; nothing is fetched beyond it.
+// A node fetches entries up to the highest commit index that was reported, and no further.
 func TestFetch_EndsWithTheHighestNumberHeardOf(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}})
 	s.wait(2 * testLease)
@@ -164,8 +163,8 @@ func TestFetch_EndsWithTheHighestNumberHeardOf(t *testing.T) {
 	}
 }
 
-// What is chosen in a ballot was promised by a quorum: a node that takes it over
-// honours that ballot. A node without a member number promises nothing.
+// A quorum has promised the ballot in which an entry was chosen, so a voter that fetches the entry
+// promises that ballot too. A node without a member ID promises nothing.
 func TestCatchUp_RaisesAVotersPromise(t *testing.T) {
 	m := &Entries{Commit: 1, Entries: []Entry{{1, b2, val("v")}}}
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1}})
@@ -180,8 +179,8 @@ func TestCatchUp_RaisesAVotersPromise(t *testing.T) {
 	require.Equal(t, HardState{Commit: 1}, l.eff.State)
 }
 
-// What waited behind the gap that catch-up filled is accepted, and voted for when the
-// master sends it again.
+// Entries that were buffered after a gap are accepted once catch-up fills it. The node votes for
+// them when the master sends them again.
 func TestCatchUp_EntriesParkedAfterItAreAccepted(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1}})
 	s.hear(1, &Accept{B: b1, First: 1, From: 3, Values: []Value{val("3"), val("4")}})
@@ -224,8 +223,8 @@ func TestFetch_OnlyVotersAreAsked(t *testing.T) {
 	require.NotContains(t, asked, Seat(3))
 }
 
-// What was asked for may come by itself, in an Accept that is sent again; the next response
-// is measured by its own round trip, not by the hours in between.
+// The requested entries may arrive in a retransmitted Accept instead. The latency of the next
+// response must then not include the hours since the earlier request.
 func TestFetch_TheTimeoutLearnsFromResponsesOnly(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}})
 	s.wait(2 * testLease)

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// mayAsk reports whether n0 would promise n2 a ballot now, and why not.
+// mayAsk returns the reason why n0 would now refuse a promise to n2, if there is one.
 func (s *solo) mayAsk() Refusal {
 	s.hear(2, &PreVote{B: Ballot{Round: 1000, Member: 3}, From: s.n.Commit() + 1})
 	if sent[*PreVoteGranted](s.eff.Send) != nil {
@@ -16,7 +16,7 @@ func (s *solo) mayAsk() Refusal {
 	return sent[*Nack](s.eff.SendAfterSync).Reason
 }
 
-// Both ends to the microsecond: a step of these tests takes one.
+// Both ends are checked to the microsecond, which is the duration of a step in these tests.
 func TestGrantAndQuarantine_LastForThePeriodAndTwiceTheDrift(t *testing.T) {
 	whole := testLease + 2*Drift(testLease)
 	for _, c := range []struct {
@@ -94,8 +94,8 @@ func TestStoredPeriod_IsLoweredByANewMaster(t *testing.T) {
 	require.Equal(t, testLease, s.eff.State.LongestLease)
 }
 
-// A grant rests on the promise that the disk would tell a restarted node of, not
-// on one that a later batch carries.
+// A grant relies on the promise that is durable, and not on a promise in a batch that is not synced
+// yet.
 func TestGrant_IsToldAtOnceOnlyInADurableBallot(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{LongestLease: time.Minute}})
 	s.wait(2 * time.Minute)

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// sites is a cluster under random faults that counts by locality, and what must
-// hold of it at the moment when a master takes something for chosen.
+// sites is a cluster with the locality rule under random faults. It checks the rule whenever a
+// master commits a value.
 type sites struct {
 	*cluster
 	seed    uint64
@@ -18,11 +18,11 @@ type sites struct {
 	chosen1 map[Instance]Value
 	names   []string
 	proven  int // datacentres that held a chosen value
-	excused int // that a waiver on the record let go
+	excused int // datacentres that a recorded waiver exempted
 }
 
-// The claim of the rule: when an update is chosen, a voter of every datacentre
-// holds it durably; unless a setting on the record lets that datacentre go.
+// check verifies the locality rule. When an update is chosen, a voter in every datacentre holds it
+// durably, unless a recorded waiver exempts that datacentre.
 func (s *sites) check(h *host, i Instance, v Value) {
 	if _, old := s.chosen1[i]; old {
 		return // a later master proposed it again
@@ -51,8 +51,8 @@ func (s *sites) held(dc string, i Instance, v Value) int {
 	return count
 }
 
-// onRecord says whether waivers let a datacentre go at instance i: what the chosen ones
-// so far come to, or a later one that a majority of disks holds.
+// onRecord reports whether a datacentre is waived at instance i, either by the chosen waivers or by
+// a later waiver that a majority of the disks holds.
 func (s *sites) onRecord(i Instance, dc string) bool {
 	var setting Setting
 	for k := Instance(1); k <= i; k++ {
@@ -95,7 +95,7 @@ func newSites(t *testing.T, seed uint64, layout string) *sites {
 	return s
 }
 
-// randomStep does one random thing.
+// randomStep performs one random action.
 func (s *sites) randomStep() {
 	k := int(s.rng.below(uint64(len(s.hosts))))
 	dc := s.names[s.rng.below(uint64(len(s.names)))]
@@ -135,7 +135,7 @@ func (s *sites) randomStep() {
 	s.run(time.Duration(s.rng.below(uint64(3 * time.Second / time.Duration(1<<s.rng.below(9))))))
 }
 
-// heal ends every fault; with every site back nothing may stand in the way.
+// heal ends every fault. Once all sites are back, the cluster must make progress.
 func (s *sites) heal() {
 	s.cut = func(Seat, Seat, Message) bool { return false }
 	for k, h := range s.hosts {
@@ -172,7 +172,7 @@ func TestLocality_WhatIsChosenIsOnADiskInEveryDatacentre(t *testing.T) {
 		}
 		s.heal()
 		proven, excused = proven+s.proven, excused+s.excused
-		for _, v := range s.chosen1 { // in any order: counted
+		for _, v := range s.chosen1 { // the order does not matter for a count
 			if v.Kind() == KindLocality {
 				waivers++
 			}

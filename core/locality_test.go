@@ -9,12 +9,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// twoSites are n0 and n1 in datacentre a, n2 in b.
+// twoSites places n0 and n1 in datacentre a, and n2 in b.
 func twoSites() []SeatConfig {
 	return []SeatConfig{{Name: "n0", Datacentre: "a"}, {Name: "n1", Datacentre: "a"}, {Name: "n2", Datacentre: "b"}}
 }
 
-// newSoloOf restores n0 of a cluster that counts by locality.
+// newSoloOf restores n0 in a cluster with the locality rule.
 func newSoloOf(t *testing.T, seats []SeatConfig, r Restored) *solo {
 	g := soloGenesis()
 	g.Rule = RuleLocality
@@ -29,7 +29,8 @@ func newSoloOf(t *testing.T, seats []SeatConfig, r Restored) *solo {
 	return &solo{t: t, n: n, now: 1000, g: g}
 }
 
-// waiveB is an entry that lets datacentre b go, waivedB what it leads to in instance i.
+// waiveB is an entry that waives datacentre b. waivedB returns the setting after that entry is
+// chosen in instance i.
 var waiveB = WaiverValue(Waiver{Datacentre: "b", Waived: true})
 
 func waivedB(i Instance) Setting { return Setting{Instance: i, Waived: []string{"b"}} }
@@ -52,7 +53,8 @@ func TestLocality_LeasesAndElectionsNeedAMajorityOnly(t *testing.T) {
 	require.Zero(t, s.n.LeaseEnd(), "the barrier obeys the rule of updates: no reads before")
 }
 
-// leadAlone makes n0 master with n1 only: b is lost, and the barrier waits.
+// leadAlone makes n0 master with only the promise of n1. Datacentre b is lost, so the barrier
+// cannot be chosen.
 func leadAlone(t *testing.T, r Restored, entries ...Entry) *solo {
 	s := newSoloOf(t, twoSites(), r).lead(entries...)
 	s.synced()
@@ -81,7 +83,7 @@ func TestWaive_CountsForWhatWaitsBeforeIt(t *testing.T) {
 func TestWaive_DoesNotCountBeforeAMajorityHoldsIt(t *testing.T) {
 	s := leadAlone(t, Restored{})
 	s.step(Waive{Datacentre: "b", Waived: true, RequestID: 7})
-	s.synced() // on this disk only: lost with it
+	s.synced() // only this disk has the waiver
 	require.Zero(t, s.n.Commit())
 }
 
@@ -179,8 +181,8 @@ func TestRestore_OfASiteThatIsStillLostCanBeTakenBack(t *testing.T) {
 	require.Empty(t, s.n.Awaited())
 }
 
-// However much waits to be proposed again, a waiver finds a slot: without it
-// nothing before it could be chosen.
+// A waiver gets a slot however many values wait to be proposed again, because none of them could be
+// chosen without it.
 func TestWaive_FitsAfterAFullWindow(t *testing.T) {
 	var entries []Entry
 	for i := Instance(1); i <= 2*DefaultAlpha; i++ {
@@ -197,7 +199,7 @@ func TestWaive_FitsAfterAFullWindow(t *testing.T) {
 	require.Equal(t, Instance(2*DefaultAlpha+2), s.n.proposer.barrier)
 	require.Equal(t, BarrierValue(s.n.Ballot()), s.n.acceptor.entry(s.n.proposer.barrier).value)
 
-	// And an acceptor takes it, though it takes no update up there.
+	// An acceptor accepts the waiver, although it accepts no update that far ahead.
 	a := newSoloOf(t, twoSites(), Restored{})
 	values := make([]Value, 0, 2*DefaultAlpha+2)
 	for range 2 * DefaultAlpha {
@@ -207,7 +209,7 @@ func TestWaive_FitsAfterAFullWindow(t *testing.T) {
 	require.Equal(t, Instance(2*DefaultAlpha+1), a.n.Last())
 }
 
-// Without the waiver nothing of what waits before it is ever chosen, however large that is.
+// The values before the waiver cannot be chosen without it, so it must fit however large they are.
 func TestWaive_FitsAfterAllBytesThatMayBeUndecided(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{})
 	s.n.cfg.FlightBytes = 1000
@@ -258,7 +260,7 @@ func TestSetting_ForeignBytesGiveAReason(t *testing.T) {
 	require.Equal(t, good, NewestSetting(good, EncodeSetting(nil, waivedB(1))))
 	require.Equal(t, good, NewestSetting(nil, good))
 	require.Equal(t, good, NewestSetting(good, nil))
-	// One in the log that nobody can read changes nothing, and stops nobody.
+	// A malformed waiver in the log changes nothing and stops no node.
 	n := newSoloOf(t, twoSites(), Restored{})
 	n.hear(1, &Entries{Commit: 1, Entries: []Entry{{1, b1, Value{KindLocality, 9, 9}}}})
 	require.Equal(t, Instance(1), n.n.Commit())
@@ -318,8 +320,8 @@ func TestSetting_AWaiverChangesOneDatacentreAndLeavesTheOthers(t *testing.T) {
 	}
 }
 
-// TestWaive_WaiversOfSeveralBallotsAllCount: what a new master proposes again may come from
-// masters that didn't know of each other's words. Each says what it says.
+// A new master may propose again the waivers of several masters that were unaware of each other.
+// Each of these waivers takes effect.
 func TestWaive_WaiversOfSeveralBallotsAllCount(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{}).lead(Entry{1, b2, waiveB}, Entry{2, b1, WaiverValue(Waiver{Datacentre: "a", Waived: true})}, Entry{3, b1, WaiverValue(Waiver{Datacentre: "a", Waived: false})})
 	s.synced()
@@ -407,8 +409,8 @@ func TestFirstBoot_VotersThatDisagreeAboutTheRuleDoNotBootstrap(t *testing.T) {
 	}
 }
 
-// The site b is lost. Masters come and go, because nothing is chosen; an operator
-// who asks whoever leads succeeds within a few lease periods all the same.
+// Site b is lost. The master keeps changing, because nothing is chosen. An operator who sends the
+// request to the current master still succeeds within a few lease periods.
 func TestWaive_SucceedsThoughMastersComeAndGo(t *testing.T) {
 	for seed := range uint64(20) {
 		c := newClusterOf(t, RuleLocality, twoSites())
@@ -419,7 +421,7 @@ func TestWaive_SucceedsThoughMastersComeAndGo(t *testing.T) {
 		c.propose(c.elect(), "x")
 		c.run(100 * time.Millisecond)
 		c.crash(2)
-		c.run(time.Duration(seed) * time.Second) // however long nobody noticed
+		c.run(time.Duration(seed) * time.Second) // the operator notices after a varying delay
 		if m := c.master(); m != nil && m.node.FreeSlots() > 0 {
 			c.propose(m, "stuck")
 		}
@@ -447,8 +449,8 @@ func TestWaive_SucceedsThoughMastersComeAndGo(t *testing.T) {
 	}
 }
 
-// What is said when datacentre b is lost: an update waits, its waiver passes, with
-// it the update; and when b is back and an operator asks for it again.
+// The transcript shows the messages after datacentre b is lost. An update waits until a waiver is
+// chosen. Later b returns, and an operator restores it.
 func TestConversation_ALostSite(t *testing.T) {
 	c := newClusterOf(t, RuleLocality, twoSites())
 	for c.elect() == c.hosts[2] { // the master is in a
@@ -483,8 +485,8 @@ func TestConversation_ALostSite(t *testing.T) {
 	golden(t, "a-lost-site", out.String())
 }
 
-// A node that holds an instance as chosen has no vote left for it. A master that can't get the
-// entries from such a peer does without it, but not without a datacentre.
+// A node does not vote for an instance that it has committed. A master that cannot get the entries
+// from such a peer continues without it, unless the peer is the only voter in its datacentre.
 func TestLocality_AMasterStaysOnlyWhereItsProposalsCanBeChosen(t *testing.T) {
 	one := twoSites()
 	one[2].Datacentre = "a"

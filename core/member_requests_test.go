@@ -44,7 +44,7 @@ func (c *cluster) refuses(o MemberRequest, cause string) {
 	require.Contains(c.t, out.Text, "arakoon ", "the next command")
 }
 
-// No two files list the same nodes, so no two tables of seats are alike.
+// All configuration files list different nodes, so all nodes have different seats.
 func TestMembers_OneThreeFiveThree(t *testing.T) {
 	c := bootstrapped(t, "e")
 	for _, name := range []string{"d", "c", "b", "a"} {
@@ -63,7 +63,7 @@ func TestMembers_OneThreeFiveThree(t *testing.T) {
 	c.update()
 }
 
-// Of two voters both are needed up to the boundary.
+// With two voters, both are needed up to the boundary.
 func TestMembers_DoneMeansThatTheOldMachineMayGo(t *testing.T) {
 	for k := range 2 {
 		c := bootstrapped(t, "a b")
@@ -134,7 +134,7 @@ func TestMemberRequest_RefusedIfInvalid(t *testing.T) {
 	atVersion2(t, "a b c").refuses(memberRequestOf(MemberOpAdd, "d", ""), "uses protocol version 2")
 }
 
-// The voter fails in the very moment before the request.
+// The voter fails immediately before the request.
 func TestMemberRequest_RefusedWithoutALiveQuorum(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	f := c.followers()
@@ -171,7 +171,7 @@ func TestMemberRequest_RefusedBeyondTheLimitOfMembers(t *testing.T) {
 	c.refuses(memberRequestOf(MemberOpAddLearner, "z", ""), "limited to 24 members")
 }
 
-// While the request was in progress the new voter ran without its mount, and now has it back.
+// The new voter ran without its mount while the request was in progress, and now has it again.
 func TestMembers_ARequestGivesTheVoteToADiskThatWasReplacedMeanwhile(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	d := c.boot("d", "a b c d")

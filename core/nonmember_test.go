@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A non-member may know the names of the cluster and of its nodes. It doesn't know the
-// incarnation of this disk, so nothing that it says of itself gets onto it.
+// A non-member may know the names of the cluster and of its nodes. It does not know the incarnation
+// of this disk, so none of its messages is recorded there.
 func TestNonMember_CannotBootstrapAnEmptyDisk(t *testing.T) {
 	forged := soloGenesis()
 	forged.Voters[0].Incarnation = Incarnation{66}
@@ -19,7 +19,7 @@ func TestNonMember_CannotBootstrapAnEmptyDisk(t *testing.T) {
 	}
 }
 
-// A chunk is a response: a node that this very disk didn't ask can't have one.
+// A chunk is a response, so it is accepted only from a node that this disk has asked.
 func TestNonMember_CannotSupplyASnapshot(t *testing.T) {
 	s := newSolo(t, Restored{})
 	env := s.from(1, &SnapshotChunk{Instance: 9, Begin: true, Done: true})
@@ -28,7 +28,7 @@ func TestNonMember_CannotSupplyASnapshot(t *testing.T) {
 	require.Empty(t, s.step(Deliver{env}).Relay)
 }
 
-// Only a voter was ever told what this node holds, so only one can say that it forgot it.
+// This node acknowledges entries only to voters, so only a voter can report that it has lost them.
 func TestNonMember_CannotTakeAVoteAway(t *testing.T) {
 	s := newSolo(t, Restored{})
 	env := s.from(1, &Identity{Genesis: s.g, Adopted: 0b111, Acked: Acknowledged{B: b2, Through: 9}})
@@ -40,8 +40,8 @@ func TestNonMember_CannotTakeAVoteAway(t *testing.T) {
 	require.Equal(t, VoteForgotten, s.n.Vote())
 }
 
-// The cluster goes on to a version once all nodes support it, and never back: a node that isn't the
-// node says nothing about that.
+// The cluster version rises irreversibly once all nodes support it, so messages that only use a
+// member's name must not count.
 func TestNonMember_CannotRaiseTheVersion(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.hear(1, &Nack{Promised: b1})

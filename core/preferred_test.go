@@ -7,16 +7,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Which nodes may lead, and which are preferred, on a single node; see claims_test.go.
+// This file tests on a single node which nodes may lead and which are preferred. The helpers are in
+// claims_test.go.
 
-// preferred is n0 as a preferred follower of n1, whose heartbeats it responds to.
+// preferred returns n0 as a preferred master that currently follows n1.
 func preferred(t *testing.T) *solo {
 	s := granted(t)
 	s.n.cfg.Preferred = 0b001
 	return s
 }
 
-// beat lets n1's next heartbeat come after d; it reports whether the response asks to lead.
+// beat delivers n1's next heartbeat after d, and reports whether the response asks for leadership.
 func (s *solo) beat(d time.Duration, commit Instance) bool {
 	s.t.Helper()
 	s.now = s.now.Add(d)
@@ -82,7 +83,7 @@ func TestWantsToLead_OnlyIfPreferred(t *testing.T) {
 	}
 }
 
-// wish is n1's response to the newest heartbeat of n0, the master.
+// wish delivers a response from n1 to the newest heartbeat of n0, which asks for leadership.
 func (s *solo) wish() {
 	b := s.n.Ballot()
 	s.hear(1, &HeartbeatReply{B: b, Round: s.n.lease.round, Granted: true, Promised: b, Last: s.n.Last(),
@@ -112,7 +113,7 @@ func TestWantsToLead_IsGrantedByAMasterThatIsNotPreferredItself(t *testing.T) {
 func TestWantsToLead_ThatCameToNothingIsNotGrantedAgainAtOnce(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	s.n.cfg.Preferred = 0b010
-	s.step(Propose{RequestID: 1, Value: val("x")}) // never accepted by n1 nor n2
+	s.step(Propose{RequestID: 1, Value: val("x")}) // never accepted by n1 or n2
 	s.wish()
 	require.True(t, s.n.proposer.handOver.active)
 	for range 10 {
@@ -151,7 +152,8 @@ func TestCampaign_ANodeThatIsNotPreferredLetsOthersGoFirst(t *testing.T) {
 	require.Zero(t, s.n.delayForPreferred(), "it is preferred itself")
 }
 
-// A preferred node whose accepts get lost was handed mastership every few lease periods, for ever.
+// A preferred node whose Accepts are lost once received leadership every few lease periods,
+// indefinitely.
 func TestWantsToLead_WaitsLongerAfterFailedTerms(t *testing.T) {
 	s := preferred(t)
 	s.n.cfg.StableFor = testLease
@@ -177,12 +179,13 @@ func TestWantsToLead_WaitsLongerAfterFailedTerms(t *testing.T) {
 func TestWantsToLead_LeadingRestartsTheWait(t *testing.T) {
 	s := preferred(t)
 	s.beat(testLease/5, 0)
-	s.n.decline(false) // moved away by hand
+	s.n.decline(false) // an operator moves leadership away
 	s.lead()
 	require.Equal(t, readiness{readySince: Never, failedBallots: 1}, s.n.election.readiness)
 }
 
-// dropped is a preferred node that an operator took mastership from. It is stable after half a period.
+// dropped returns a preferred node from which an operator has taken leadership. It becomes stable
+// after half a lease period.
 func dropped(t *testing.T, temporary bool) *solo {
 	s := preferred(t)
 	s.n.cfg.StableFor = testLease / 2
@@ -190,7 +193,8 @@ func dropped(t *testing.T, temporary bool) *solo {
 	return s
 }
 
-// beatsUntilItAsks counts heartbeats, five to a period; 100: it doesn't ask.
+// beatsUntilItAsks counts heartbeats, at five per lease period, until the node asks for leadership.
+// It returns 100 if the node does not ask.
 func (s *solo) beatsUntilItAsks() int {
 	beats := 1
 	for beats < 100 && !s.beat(testLease/5, 0) {

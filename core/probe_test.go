@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// "Who are you?" is asked of whoever is there: a disk that was known may be lost.
+// A probe is addressed to any disk, because the disk that was known may have been replaced.
 func TestProbe_IsAddressedToNoDiskInParticular(t *testing.T) {
 	n, err := New(soloConfig(), Restored{}, 1000)
 	require.NoError(t, err)

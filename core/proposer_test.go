@@ -16,7 +16,7 @@ func (s *solo) reign() *solo {
 	return s
 }
 
-// More is chosen than the master knows, whichever node and message says so.
+// A master leaves its ballot when any message from any node reports a higher commit index.
 func TestMaster_LeavesItsBallotWhoeverTellsThatMoreIsChosen(t *testing.T) {
 	for _, tell := range []func(b Ballot) Message{
 		func(b Ballot) Message { return &Chosen{B: b, Commit: 9} },
@@ -32,7 +32,7 @@ func TestMaster_LeavesItsBallotWhoeverTellsThatMoreIsChosen(t *testing.T) {
 	}
 }
 
-// Its clients wait for the next ballot's barrier, or for one lease period.
+// Its clients wait until the barrier of the next ballot, or for at most one lease period.
 func TestMaster_ThatLeavesForAHigherBallotRespondsToItsClientsInTime(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
 	s.step(Propose{RequestID: 7, Value: val("x")})
@@ -52,7 +52,7 @@ func TestMaster_ThatLeavesForAHigherBallotRespondsToItsClientsInTime(t *testing.
 	require.Equal(t, []Failure{{7, OutcomeUnknown}}, s.eff.Failed)
 }
 
-// Another client may have asked another master for the same, in the same bytes.
+// Another client may have sent an identical update to another master.
 func TestMaster_ThatCampaignsInAHigherBallotKnowsItsClientsValueByTheBallot(t *testing.T) {
 	for _, others := range []bool{false, true} {
 		s := newSolo(t, Restored{}).reign()
@@ -78,7 +78,7 @@ func TestMaster_ThatCampaignsInAHigherBallotKnowsItsClientsValueByTheBallot(t *t
 	}
 }
 
-// What a snapshot covers is applied by nobody here.
+// This node never applies the instances that a snapshot covers.
 func TestMaster_WhoseStateBecomesASnapshotRespondsToPendingClients(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
 	s.step(Propose{RequestID: 7, Value: val("x")})
@@ -111,7 +111,8 @@ func TestFreeSlots_OnlyAMasterHasThemAndAtMostAWindow(t *testing.T) {
 	require.Equal(t, 1, (&solo{t: t, n: n, now: 1000, g: g}).reign().n.FreeSlots(), "no more than the cluster's window")
 }
 
-// A commit index rides on the next message, or goes alone after a while, once.
+// The commit index is piggybacked on the next message. If there is none, it is sent separately,
+// once.
 func TestCommitNotice_GoesAloneOnceIfNothingCarriesIt(t *testing.T) {
 	for _, carried := range []bool{false, true} {
 		s := newSolo(t, Restored{}).reign()
@@ -131,7 +132,7 @@ func TestCommitNotice_GoesAloneOnceIfNothingCarriesIt(t *testing.T) {
 	}
 }
 
-// What left after the heartbeat is still on its way when the response comes.
+// Entries that were sent after the heartbeat are still in flight when its response arrives.
 func TestHeartbeat_ResendsNothingThatLeftAfterIt(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
 	b := s.n.Ballot()
@@ -143,8 +144,8 @@ func TestHeartbeat_ResendsNothingThatLeftAfterIt(t *testing.T) {
 	require.Equal(t, &Accept{B: b, First: 1, Commit: 1, From: 2, Values: []Value{val("before")}}, sent[*Accept](s.eff.Send))
 }
 
-// A candidate that learnt something while it waited for promises proposes that no
-// more, and the rest in its place.
+// A candidate that learns chosen entries while it waits for promises does not propose them again.
+// It proposes the remaining values in their original instances.
 func TestP2c_WhatWasLearntMeanwhileIsNotProposedAgain(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1}})
 	b := s.campaign()
@@ -156,7 +157,7 @@ func TestP2c_WhatWasLearntMeanwhileIsNotProposedAgain(t *testing.T) {
 	require.Equal(t, testLease, sent[*Heartbeat](s.eff.Send).Period, "its first round leaves at once")
 }
 
-// A waiver that nobody can read changes no rule, in flight or chosen.
+// A malformed waiver has no effect, whether it is in flight or chosen.
 func TestLocality_AMalformedWaiverCountsForNothing(t *testing.T) {
 	bad := Value{KindLocality, 1}
 	s := newSolo(t, Restored{}).lead(Entry{1, b1, bad})
@@ -178,11 +179,11 @@ func TestRebuild_ACandidateGivesUp(t *testing.T) {
 	require.Equal(t, RoleFollower, s.n.Role())
 }
 
-// A master that steps down responds to every client at once: the outcome is unknown.
+// A master that steps down immediately responds to every client that the outcome is unknown.
 func TestMaster_ThatStepsDownFailsItsClientsOnce(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
 	s.step(Propose{RequestID: 7, Value: val("x")})
-	s.step(Freeze{}) // nobody waits for it
+	s.step(Freeze{}) // no client waits for it
 	s.step(DropMaster{})
 	require.Equal(t, []Failure{{7, OutcomeUnknown}}, s.eff.Failed)
 	require.Equal(t, NoSeat, s.n.Master())
@@ -192,7 +193,8 @@ func TestMaster_ThatStepsDownFailsItsClientsOnce(t *testing.T) {
 	require.Empty(t, s.eff.Failed)
 }
 
-// A voter can't have more of this ballot than was proposed; what it says beyond is void.
+// A voter cannot hold more entries of this ballot than were proposed, so the excess of its vote is
+// ignored.
 func TestMaster_AVoteBeyondWhatIsProposedIsForTheRest(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
 	s.step(Propose{RequestID: 7, Value: val("x")})

@@ -119,7 +119,7 @@ func TestSyncStallOnFollower_NeitherElectionsNorHoldUps(t *testing.T) {
 func TestMasterWhoseDiskHangs_GivesUpAndAHealthyNodeLeads(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()
-	// Its followers get no Accepts through, its own disk hangs: heartbeats go on.
+	// The master's Accepts are dropped and its disk hangs, but its heartbeats continue.
 	m.stall = true
 	c.cut = func(from, _ Seat, msg Message) bool {
 		return from == m.cfg.Self && msg.Kind() == KindAccept && len(msg.(*Accept).Values) > 0
@@ -133,7 +133,7 @@ func TestBallotBump_APromiseAboveTheMastersHeals(t *testing.T) {
 	m := c.elect()
 	voter := c.hosts[(m.cfg.Self+1)%3]
 	dead := c.hosts[(m.cfg.Self+2)%3]
-	// A promise to a candidate that died right after it asked.
+	// The node has promised a candidate that crashed right after its Prepare.
 	b := Ballot{Round: m.node.Ballot().Round + 5, Member: MemberID(dead.cfg.Self) + 1}
 	c.crash(int(dead.cfg.Self))
 	c.crash(int(voter.cfg.Self))
@@ -171,7 +171,7 @@ func TestWipedVoter_ComesBackBlankLearnsAndDoesNotVote(t *testing.T) {
 	c.restart(k)
 	c.until("it learns", 10*time.Second, func() bool { return c.hosts[k].applied >= m.applied })
 	require.Equal(t, RoleLearner, c.hosts[k].node.Role())
-	// With it the only company, the master gets nothing chosen.
+	// With only that node as a peer, the master cannot get a value chosen.
 	c.crash(int(m.cfg.Self+2) % 3)
 	c.run(20 * time.Second)
 	require.Nil(t, c.master())
@@ -215,9 +215,9 @@ func TestBootstrapWithout_CreatesAClusterWithAnAbsentVoter(t *testing.T) {
 	require.Equal(t, RoleLearner, c.hosts[1].node.Role(), "the new disk has no seat")
 }
 
-// The first voter bootstrapped the cluster and synced the genesis; a disk that
-// adopted it is lost before that was known. Nothing may be proposed until an
-// operator waives its word.
+// The first voter has bootstrapped the cluster and synced the genesis. A disk that adopted the
+// genesis is lost before the others learn of the adoption. Nothing may be proposed until an
+// operator excludes that voter.
 func TestFirstBoot_DiskLostBetweenBlankAndAdopting(t *testing.T) {
 	c := newCluster(t, 3)
 	c.cut = func(from, to Seat, m Message) bool { return to == 2 && m.Kind() == KindIdentity }
@@ -239,7 +239,7 @@ func TestFirstBoot_DiskLostBetweenBlankAndAdopting(t *testing.T) {
 func TestLateBlankResponses_DoNotMakeASecondHistory(t *testing.T) {
 	c := newCluster(t, 3)
 	c.elect()
-	// The first voter is wiped; responses to its earlier process arrive again.
+	// The first voter is wiped, and the responses to its earlier process arrive again.
 	c.crash(0)
 	c.wipe(0)
 	c.restart(0)
@@ -254,8 +254,8 @@ func TestLateBlankResponses_DoNotMakeASecondHistory(t *testing.T) {
 	require.Equal(t, RoleLearner, c.hosts[0].node.Role())
 }
 
-// A peer that is about to adopt a genesis has none yet, and is not blank either:
-// taken for blank, it would help the wiped first voter to bootstrap a second history.
+// A peer that is about to adopt a genesis must not report that it is blank. Otherwise it would help
+// the wiped first voter to bootstrap a second history.
 func TestFirstBoot_AnAdoptingNodeIsNotBlank(t *testing.T) {
 	c := newCluster(t, 3)
 	first := c.hosts[0]

@@ -28,15 +28,15 @@ func TestCheckIntersect(t *testing.T) {
 	require.NoError(t, CheckIntersect(three, three))
 	require.NoError(t, CheckIntersect(three, Locality(0b111, []SeatSet{0b011, 0b100})))
 	require.NoError(t, CheckIntersect(Majority(0b11), Majority(0b11)))
-	// One voter of five elects, a majority accepts: they may miss each other.
+	// An election quorum of one voter in five need not intersect a majority.
 	require.ErrorContains(t, CheckIntersect(Majority(0b1), Majority(0b11110)), "do not intersect")
 	require.ErrorContains(t, CheckIntersect(Locality(0b111, []SeatSet{0}), three), "no set of voters")
 	require.Error(t, CheckIntersect(Majority(1<<20-1), three))
 }
 
-// Every layout of up to five voters over datacentres, and every waiver: a
-// locality quorum meets every majority, it is what its definition says, and a
-// waiver only ever adds quorums.
+// This test covers every layout of up to five voters over datacentres, with every waiver. A
+// locality quorum must intersect every majority and match its definition, and a waiver may only add
+// quorums.
 func TestQuorum_EveryLayoutOfDatacentresIntersectsElections(t *testing.T) {
 	layouts := 0
 	for size := 1; size <= 5; size++ {

@@ -43,9 +43,9 @@ func TestConfig_WhatCannotRunIsRefusedByName(t *testing.T) {
 	require.Equal(t, "locality", RuleLocality.String())
 }
 
-// A genesis that could not have been made is not acted on, whoever sends it.
+// A genesis that no cluster could have created is ignored, regardless of its sender.
 func TestGenesis_WhatNoClusterCouldHaveMadeIsRefused(t *testing.T) {
-	for want, spoil := range map[string]func(*Genesis){ // every case stands alone
+	for want, spoil := range map[string]func(*Genesis){ // the cases are independent
 		"no voters":               func(g *Genesis) { g.Voters = nil },
 		"no cluster":              func(g *Genesis) { g.Cluster = Incarnation{} },
 		"invalid alpha":           func(g *Genesis) { g.Alpha = 0 },
@@ -68,7 +68,7 @@ func TestGenesis_WhatNoClusterCouldHaveMadeIsRefused(t *testing.T) {
 }
 
 func TestIdentity_ALogOfAnotherClusterDoesNotStart(t *testing.T) {
-	for want, spoil := range map[string]func(*Genesis, *Config){ // every case stands alone
+	for want, spoil := range map[string]func(*Genesis, *Config){ // the cases are independent
 		`belongs to cluster "other"`:               func(g *Genesis, _ *Config) { g.ClusterID = "other" },
 		"duplicate voter names":                    func(g *Genesis, _ *Config) { g.Voters[1].Name = "n0" },
 		`the configuration has no node named "n7"`: func(_ *Genesis, c *Config) { c.BootstrapWithout = []string{"n7"} },
@@ -82,7 +82,7 @@ func TestIdentity_ALogOfAnotherClusterDoesNotStart(t *testing.T) {
 }
 
 func TestValue_ForeignBytesAreNoValue(t *testing.T) {
-	for want, v := range map[string]Value{ // every case stands alone
+	for want, v := range map[string]Value{ // the cases are independent
 		"empty":   {},
 		"kind 99": {99},
 		"barrier entry has an invalid length of 2":    {KindBarrier, 0},
@@ -103,7 +103,7 @@ func TestValue_ForeignBytesAreNoValue(t *testing.T) {
 
 // A count or a length of a message is validated before memory is allocated for it.
 func TestEnvelope_CountsBeyondTheLimitAreRefused(t *testing.T) {
-	for name, msg := range map[string]Message{ // every case stands alone
+	for name, msg := range map[string]Message{ // the cases are independent
 		"digests": &HeartbeatReply{Digests: make([]Digest, maxDigests+1)},
 		"reports": &Heartbeat{Period: time.Second, Digests: make([]DigestReport, maxDigests+1)},
 		"value":   &Accept{First: 1, Values: []Value{make(Value, MaxValueBytes+1)}},
@@ -118,7 +118,8 @@ func TestEnvelope_CountsBeyondTheLimitAreRefused(t *testing.T) {
 	require.ErrorIs(t, err, ErrEnvelope)
 }
 
-// A key may be as long as an update: a node that fetches a snapshot names the last one it has.
+// A key may be as long as an update, and a request for a snapshot chunk contains the last imported
+// key.
 func TestEnvelope_ASnapshotResumesAfterAKeyOfAnyLength(t *testing.T) {
 	env := Envelope{Msg: &SnapshotFetch{Instance: 7, After: make([]byte, MaxValueBytes-100)}}
 	got, err := DecodeEnvelope(AppendEnvelope(nil, &env))
@@ -131,8 +132,8 @@ func TestVerdict_HasTheNamesOfTheStatus(t *testing.T) {
 		VerdictNone.String()+" "+VerdictDiverged.String()+" "+VerdictUnverified.String())
 }
 
-// An admin request that leaves no majority bootstraps nothing: the others could
-// have done the same without this node.
+// An admin request that leaves no majority does not bootstrap a cluster, because the excluded
+// voters could have done the same without this node.
 func TestGenesis_NoneWithoutAMajorityWhateverTheOperatorWaives(t *testing.T) {
 	for _, c := range []struct {
 		without      []string
@@ -148,8 +149,8 @@ func TestGenesis_NoneWithoutAMajorityWhateverTheOperatorWaives(t *testing.T) {
 	}
 }
 
-// With cluster_incarnation in its configuration a blank node bootstraps nothing and lets nobody
-// found a cluster with it; it joins the one that is meant, and no other.
+// A blank node with cluster_incarnation in its configuration neither bootstraps a cluster nor helps
+// another node to do so. It joins only the specified cluster.
 func TestGenesis_ANodeOfAnExistingClusterCreatesNone(t *testing.T) {
 	cfg := soloConfig()
 	cfg.NewCluster, cfg.Alpha, cfg.ClusterIncarnation = Incarnation{7}, DefaultAlpha, soloGenesis().Cluster.String()

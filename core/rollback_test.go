@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A node that starts asks what it acknowledged, until everybody has responded.
+// A starting node repeats its request for recorded acknowledgements until all peers have responded.
 func TestRollback_StartupProbesUntilPeersRespond(t *testing.T) {
 	n, err := New(soloConfig(), Restored{Genesis: soloGenesis(), Adopted: 0b111}, 1000)
 	require.NoError(t, err)
@@ -33,8 +33,8 @@ func TestRollback_StartupProbesUntilPeersRespond(t *testing.T) {
 	require.Equal(t, Never, n.identity.probeAt)
 }
 
-// A node that holds less than it acknowledged votes for nothing any more, also after the
-// next start; one that holds as much goes on.
+// A node that holds less than it has acknowledged no longer votes, even after a restart. A node
+// that holds at least as much continues.
 func TestRollback_ARolledBackNodeVotesForNothing(t *testing.T) {
 	held := Restored{HardState: HardState{Promised: b2, Commit: 1}, Entries: []Entry{{2, b2, val("x")}}}
 	for _, c := range []struct {
@@ -61,7 +61,7 @@ func TestRollback_ARolledBackNodeVotesForNothing(t *testing.T) {
 	}
 }
 
-// A master or candidate that hears of its loss steps down.
+// A master or candidate steps down when it learns that it was rolled back.
 func TestRollback_AMasterStepsDown(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
 	s.hear(1, &Identity{Genesis: s.g, Adopted: 0b111, Acked: Acknowledged{Through: 9}})
@@ -70,7 +70,8 @@ func TestRollback_AMasterStepsDown(t *testing.T) {
 	require.Equal(t, RoleFollower, s.n.Role())
 }
 
-// A candidate remembers promises, a master votes, whatever becomes of either.
+// A candidate records promises and a master records votes. Both keep these records after their role
+// changes.
 func TestRollback_PeersRecordAcknowledgements(t *testing.T) {
 	s := newSolo(t, Restored{}).lead(Entry{1, b1, val("x")})
 	b := s.n.Ballot()
@@ -86,8 +87,8 @@ func TestRollback_PeersRecordAcknowledgements(t *testing.T) {
 	require.Equal(t, Acknowledged{b, 2}, told())
 }
 
-// A follower is rolled back to before its votes: it hears of it at its start, and knows
-// it for good, though later nobody else does.
+// A follower is rolled back to a time before its votes. It learns this at startup and records it
+// permanently, even if the peers later forget it.
 func TestRollback_ADiskThatIsRolledBack(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()

@@ -9,8 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// link makes every way between two nodes one TCP connection of so many bytes a second, as
-// package realnet/peer has it: first in, first out, and what comes when 64 MiB wait is dropped.
+// link models each link between two nodes as one TCP connection with the given rate in bytes per
+// second. As in package realnet/peer, messages are delivered in order, and are dropped once 64 MiB
+// are queued.
 func (c *cluster) link(rate int) {
 	free := map[[2]Seat]Time{}
 	takes := func(bytes int) time.Duration { return time.Duration(bytes) * time.Second / time.Duration(rate) }
@@ -27,8 +28,8 @@ func (c *cluster) link(rate int) {
 
 const mbit = 1_000_000 / 8
 
-// A cluster that does well with values which take three quarters of a lease period must
-// also survive its master when its followers hold one and don't know that it is chosen.
+// A cluster that can commit values whose transfer takes three quarters of a lease period must also
+// survive the failure of its master while the followers hold such a value uncommitted.
 func TestSlowLink_AMasterDiesAfterALargeValue(t *testing.T) {
 	for _, back := range []bool{false, true} { // whether the old master comes back
 		c := newCluster(t, 3)
@@ -55,8 +56,8 @@ func TestSlowLink_AMasterDiesAfterALargeValue(t *testing.T) {
 	}
 }
 
-// A node that asks again before the response can be there gets it several times, and the next one
-// after all of these: 200 updates of 100 kB took minutes, and most of the line.
+// A node that repeats a request before the response can arrive receives several copies, which delay
+// the next response. This once made 200 updates of 100 kB take minutes and most of the bandwidth.
 func TestSlowLink_CatchUpTakesAsLongAsTheBytes(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()
@@ -68,11 +69,11 @@ func TestSlowLink_CatchUpTakesAsLongAsTheBytes(t *testing.T) {
 	}
 	c.link(20 * mbit)
 	c.restart(int(away.cfg.Self))
-	c.until("caught up", 12*time.Second, func() bool { return away.applied >= m.applied }) // the bytes take 8
+	c.until("caught up", 12*time.Second, func() bool { return away.applied >= m.applied }) // the transfer takes 8 s
 }
 
-// An update that takes a little longer than a lease period to the others can't be stored,
-// but they hold it when its master gives up, and the next one must propose it again.
+// An update whose transfer takes slightly longer than a lease period is not committed in time. The
+// followers still hold it when the master steps down, so the next master must propose it again.
 func TestSlowLink_AnUpdateThatIsTooLongEndsNoCluster(t *testing.T) {
 	for _, percent := range []int{99, 101, 103, 106, 130} { // of a lease period
 		c := newCluster(t, 3)
@@ -87,8 +88,8 @@ func TestSlowLink_AnUpdateThatIsTooLongEndsNoCluster(t *testing.T) {
 	}
 }
 
-// Two nodes are left, with a slow line between them, and only one holds what the master had
-// proposed. Nothing is chosen before the other has it, however long that takes.
+// Two nodes remain, connected by a slow link, and only one holds the old master's proposal. Nothing
+// can be chosen until the other node has it, however long that takes.
 func TestSlowLink_ANewMasterWaitsForTheOnlyOneWhoIsLeft(t *testing.T) {
 	for _, percent := range []int{80, 110, 200} { // of a lease period
 		c := newCluster(t, 3)

@@ -64,8 +64,8 @@ func TestSnapshot_WhileOneIsInstalledNothingIsFetchedAndNobodyCampaigns(t *testi
 	require.Equal(t, Instance(6), sent[*Fetch](s.eff.Send).From, "it goes on where it was")
 }
 
-// A node that was stopped for long takes the offer that waited and campaigns, all in
-// one Step; its host begins to install before anybody has responded.
+// A node that was paused for a long time accepts a pending offer and campaigns in the same Step.
+// Its host starts the installation before any peer has responded.
 func TestSnapshot_EndsACampaignBegunInTheStepOfTheOffer(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.now = s.now.Add(time.Minute)
@@ -82,7 +82,7 @@ func TestSnapshot_EndsACampaignBegunInTheStepOfTheOffer(t *testing.T) {
 
 func TestSnapshot_ALearnerFetchesTheEntriesAfterIt(t *testing.T) {
 	cfg, g := soloConfig(), soloGenesis()
-	cfg.Incarnation = Incarnation{9} // no first voter's
+	cfg.Incarnation = Incarnation{9} // not the disk of an initial voter
 	n, err := New(cfg, Restored{Genesis: g, Adopted: 0b111}, 1000)
 	require.NoError(t, err)
 	s := &solo{t: t, n: n, now: 1000, g: g}
@@ -142,7 +142,7 @@ func TestRebuild_VotesAndGrantsButNeitherCampaignsNorLeads(t *testing.T) {
 	require.Equal(t, RolePreCandidate, s.n.Role(), "it may campaign at once")
 }
 
-// What another peer still sends of the log doesn't end the search for a snapshot.
+// Log entries that still arrive from another peer do not end the search for a snapshot.
 func TestRebuild_EntriesDontEndTheSearch(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 9}, Applied: 9})
 	s.step(Rebuild{})
@@ -200,8 +200,8 @@ func TestFreeze_IsProposedLikeAnyValue(t *testing.T) {
 	require.Empty(t, updates)
 }
 
-// A source may say what it has and still send nothing of it. The master that is heard before
-// or meanwhile must not have it asked first again.
+// A source may offer a snapshot and then send none of it. Messages from the master, before or in
+// the meantime, must not cause that source to be asked first again.
 func TestSnapshot_ASilentSourceIsNotAskedAgainAtOnce(t *testing.T) {
 	for _, before := range []bool{true, false} {
 		s := newSolo(t, Restored{HardState: HardState{Commit: 5}})

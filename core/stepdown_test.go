@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// lagging responds to the next round as a voter that learns nothing of what is chosen.
+// lagging responds to the next heartbeat as a voter that cannot obtain the chosen entries.
 func (s *solo) lagging(from ...Seat) {
 	s.wait(testLease / 5)
 	for _, seat := range from {
@@ -54,8 +54,8 @@ func TestLag_AMasterStepsDownLaterEachTime(t *testing.T) {
 	require.Equal(t, 2*first.wait, s.n.election.lagBackoff.wait)
 }
 
-// lag tells of so much that is chosen after a fifth of a period, and returns the content of the
-// response.
+// lag delivers a heartbeat with the given commit index after a fifth of a lease period, and returns
+// whether the response reports a lag.
 func (s *solo) lag(commit Instance) bool {
 	s.beat(testLease/5, commit)
 	return sent[*HeartbeatReply](s.eff.Send).Lags

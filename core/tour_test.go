@@ -11,7 +11,7 @@ import (
 )
 
 // This file is a tour of the protocol, meant to be read from top to bottom. It shows how one node,
-// n0 in a cluster of three, responds to each input. The test plays the roles of n1 and n2. Ballot
+// n0 in a cluster of three, responds to each input. The test acts as n1 and n2. Ballot
 // 5.2 is round 5 of member 2, which is n1 (member IDs start at 1, peer indexes at 0). The expected
 // effects use this notation:
 //
@@ -281,7 +281,7 @@ func (n *tourist) later(d time.Duration, in Input, want string) {
 	require.Equal(n.t, strings.Join(lines, "\n"), strings.Join(n.told(before), "\n"))
 }
 
-// seen is what shows of a node between two steps.
+// seen is the observable state of a node between two steps.
 type seen struct {
 	role     Role
 	promised Ballot
@@ -293,7 +293,7 @@ func (n *tourist) look() seen {
 	return seen{n.n.Role(), n.n.Promised(), n.n.Commit(), n.n.LeaseEnd() > n.now}
 }
 
-// told puts the last step into words.
+// told describes the last step.
 func (n *tourist) told(before seen) []string {
 	var lines []string
 	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
@@ -333,7 +333,7 @@ func (n *tourist) told(before seen) []string {
 	return lines
 }
 
-// addressed names the addressees of the same message together.
+// addressed describes the envelopes, and groups the recipients of identical messages.
 func addressed(how string, envs []Envelope) []string {
 	var to, said []string
 	for _, env := range envs {

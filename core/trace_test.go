@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What a restart tells must be what the disk gave back: a trace check compares it
-// with what a power loss may have left.
+// The restart event must report exactly the state that was read from disk, because trace validation
+// compares it with the states that a power loss may leave.
 func TestRestartTellsWhatItFound(t *testing.T) {
 	two, three := Ballot{Round: 2, Member: 1}, Ballot{Round: 3, Member: 1}
 	n, err := New(soloConfig(), Restored{HardState: HardState{Promised: three, Commit: 4}, Entries: []Entry{
@@ -24,8 +24,8 @@ func TestRestartTellsWhatItFound(t *testing.T) {
 	require.Equal(t, Instance(6), events[2].Instance)
 }
 
-// Parked entries are accepted because of a snapshot, and so after it: a trace that
-// told them first would show a vote beyond a gap.
+// Parked entries are accepted because of a snapshot, and therefore after it. A trace that listed
+// them first would show a vote beyond a gap.
 func TestTraceTellsTheSnapshotBeforeWhatItLetsIn(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.hear(1, &Accept{B: b1, First: 1, Commit: 5, From: 6, Values: []Value{val("f")}})

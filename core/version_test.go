@@ -22,7 +22,7 @@ func atOldestVersion(t *testing.T) *cluster {
 	return c
 }
 
-// atVersion2 is a cluster whose log is of the version in which members can't change.
+// atVersion2 returns a cluster at protocol version 2, which has no membership changes.
 func atVersion2(t *testing.T, list string) *cluster {
 	c := newClusterOf(t, RuleMajority, seatsOf(list))
 	for _, h := range c.hosts {
@@ -66,7 +66,7 @@ func TestVersion_RisesOnceEveryNodeSupportsTheHigherOne(t *testing.T) {
 	require.Equal(t, &NewerError{Cluster: Version, Since: since, MaxVersion: OldestVersion}, newer)
 }
 
-// Two nodes go forward and back again, as long as one has stayed.
+// Two nodes can be upgraded and downgraded again while the third still runs the old binary.
 func TestVersion_TheWayBackIsOpenUntilTheLastNodeGoesForward(t *testing.T) {
 	c := atOldestVersion(t)
 	for _, v := range []byte{Version, OldestVersion} {
@@ -98,8 +98,8 @@ func TestVersion_AClusterStartsWithTheVersionThatAllVotersSupport(t *testing.T) 
 	}
 }
 
-// The seat of a wiped disk counts, though that has no vote any more; one that is silent
-// may come back with the older binary.
+// A wiped node counts although it has lost its vote. A silent voter is awaited, because it may
+// return with the older binary.
 func TestVersion_WaitsForASilentVoterAndNotForAWipedOne(t *testing.T) {
 	c := atOldestVersion(t)
 	c.elect()
@@ -122,7 +122,7 @@ func TestNewerError_SaysWhatToDo(t *testing.T) {
 	require.EqualError(t, err, "this cluster has used protocol version 7 since instance 7, but this binary supports at most version 6: start the newer binary again")
 }
 
-// What a version has no words for is not said in it.
+// A message is not sent in a version that cannot represent it.
 func TestEnvelope_EncodableIn(t *testing.T) {
 	entries := func(v Value) []Entry { return []Entry{{1, Ballot{1, 1}, val("a")}, {2, Ballot{1, 1}, v}} }
 	for _, v := range []Value{VersionValue(Version), VersionValue(OldestVersion), noop, {KindMembers}, WaiverValue(Waiver{Datacentre: "a", Provisional: true}), {KindBatch2, 0, 0, 0, 0}} {

@@ -6,10 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What counts as a promise or a vote, and what looks like one and doesn't.
+// This file tests which messages count as a promise or a vote.
 
-// campaign makes n0 a candidate whose own promise isn't durable yet, and returns its
-// ballot.
+// campaign makes n0 a candidate whose own promise is not yet durable, and returns its ballot.
 func (s *solo) campaign() Ballot {
 	s.wait(testLease)
 	ask := sent[*PreVote](s.eff.Send)
@@ -32,7 +31,8 @@ func TestCandidate_OneVoterPromisesOnce(t *testing.T) {
 	require.Equal(t, RoleMaster, s.n.Role())
 }
 
-// A Release may be on its way, so it asks again soon; but less and less so.
+// A Release may be in flight, so the candidate soon repeats its request, but at increasing
+// intervals.
 func TestCandidate_RefusedForAGrantDoesNotAskWithoutEnd(t *testing.T) {
 	s := newSolo(t, Restored{})
 	b := s.campaign()
@@ -53,7 +53,7 @@ func TestCandidate_RefusedForAGrantDoesNotAskWithoutEnd(t *testing.T) {
 }
 
 func TestCandidate_APromiseThatIsNotAboutThisCampaignDoesNotCount(t *testing.T) {
-	for what, spoil := range map[string]func(*Promise){ // every case stands alone
+	for what, spoil := range map[string]func(*Promise){ // the cases are independent
 		"an earlier ballot":  func(m *Promise) { m.B.Round-- },
 		"an earlier start":   func(m *Promise) { m.From-- },
 		"a later start":      func(m *Promise) { m.From++ },
@@ -105,7 +105,7 @@ func TestMaster_ItsOwnVoteCountsForWhatIsDurableOnly(t *testing.T) {
 	require.Equal(t, Instance(3), s.n.Commit())
 }
 
-// What waited behind a gap in one ballot is nothing in the next.
+// Entries that were buffered after a gap are discarded when the ballot changes.
 func TestAccept_WhatIsParkedIsForgottenWithItsBallot(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.hear(1, &Accept{B: b1, First: 1, From: 2, Values: []Value{val("2 in b1")}})

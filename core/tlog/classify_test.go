@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestClassifyOverAllInputs spells the table out, with its empty cells.
+// The table lists every combination of inputs, including the impossible ones.
 func TestClassifyOverAllInputs(t *testing.T) {
 	const y, n = true, false
 	want := []struct {
@@ -14,10 +14,10 @@ func TestClassifyOverAllInputs(t *testing.T) {
 		batchClass
 	}{
 		{n, n, n, n, batchTorn},
-		{n, n, n, y, batchImpossible}, // what names it shows that it was synced
+		{n, n, n, y, batchImpossible}, // the header that names it proves that it was synced
 		{n, n, y, n, batchLost},
 		{n, n, y, y, batchDamaged},
-		{n, y, n, n, batchImpossible}, // bodies without a header are never asked about
+		{n, y, n, n, batchImpossible}, // bodies are never checked without a header
 		{n, y, n, y, batchImpossible},
 		{n, y, y, n, batchImpossible},
 		{n, y, y, y, batchImpossible},

@@ -143,7 +143,7 @@ func TestIDRoundTrip(t *testing.T) {
 	})
 }
 
-// TestCacheAgainstAModel holds the cache against the plainest thing.
+// TestCacheAgainstAModel compares the cache with a trivial model.
 func TestCacheAgainstAModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var c cache
@@ -187,8 +187,8 @@ func TestCacheAgainstAModel(t *testing.T) {
 	})
 }
 
-// TestLogAgainstAModel appends, syncs and reopens at random, and compares what
-// is held with the highest ballots of a plain map.
+// TestLogAgainstAModel appends, syncs and reopens at random, and compares the entries with the
+// highest ballots in a plain map.
 func TestLogAgainstAModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d := simdisk.NewMem(0)
@@ -243,7 +243,7 @@ func TestLogAgainstAModel(t *testing.T) {
 	})
 }
 
-// TestCacheGivesNoMoreThanAMessageHolds, however small the entries are.
+// The limit applies however small the entries are.
 func TestCacheGivesNoMoreThanAMessageHolds(t *testing.T) {
 	var c cache
 	for i := core.Instance(1); i <= core.MaxEntries+9; i++ {

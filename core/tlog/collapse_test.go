@@ -9,9 +9,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// TestEveryHeaderRepeatsWhatWasRemoved: BASE is for the time since the newest
-// segment began. One that is unreadable, or absent, costs nothing after a restart;
-// before it, it is the only one that knows.
+// The manifest (BASE) is needed only for removals since the newest segment was created. After a
+// restart, an unreadable or missing manifest is harmless. Before it, only the manifest records
+// those removals.
 func TestEveryHeaderRepeatsWhatWasRemoved(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, plain(), 14)
@@ -34,7 +34,7 @@ func TestEveryHeaderRepeatsWhatWasRemoved(t *testing.T) {
 	require.Equal(t, core.Instance(10), opened.First)
 }
 
-// TestCorruptManifestLosesNothing, one page at a time, after two removals.
+// The test corrupts one page at a time, after two removals.
 func TestCorruptManifestLosesNothing(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, plain(), 14)
@@ -48,8 +48,7 @@ func TestCorruptManifestLosesNothing(t *testing.T) {
 	}
 }
 
-// TestRemovedSegmentsThatComeBackDontCount: the removal of a file may be undone by
-// a power loss.
+// A power loss may undo the removal of a file.
 func TestRemovedSegmentsThatComeBackDontCount(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, plain(), 14)
@@ -62,9 +61,8 @@ func TestRemovedSegmentsThatComeBackDontCount(t *testing.T) {
 	require.Equal(t, []string{"003.tlog", "004.tlog", "006.tlog", "BASE"}, names(d))
 }
 
-// TestNoticesOfDamageAreNotSkipped: a segment that tells of damage is read at every
-// start, also below the checkpoint, or an older entry would be served for the one
-// that is gone.
+// A segment with a damage notice is read at every start, even below the checkpoint. Otherwise an
+// older entry would be served in place of the lost entry.
 func TestNoticesOfDamageAreNotSkipped(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
@@ -92,7 +90,7 @@ func TestNoticesOfDamageAreNotSkipped(t *testing.T) {
 	}
 }
 
-// TestDamageAboveTheCheckpointIsReported, in a segment that is below it in part.
+// The damaged segment is partly below the checkpoint.
 func TestDamageAboveTheCheckpointIsReported(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := plain()
@@ -110,8 +108,7 @@ func TestDamageAboveTheCheckpointIsReported(t *testing.T) {
 	require.Equal(t, core.Instance(7), opened.Restored.Commit, "the commit index from before the damage")
 }
 
-// TestALostBatchKeepsItsSegment, and with it those before: what nobody knows must
-// not be forgotten.
+// The earlier segments are kept too, because the notice of the loss must be preserved.
 func TestALostBatchKeepsItsSegment(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, plain())
@@ -129,7 +126,6 @@ func TestALostBatchKeepsItsSegment(t *testing.T) {
 	require.Zero(t, l.Collapsible(99, 1))
 }
 
-// TestMaintenanceStopsAfterAFailedSync: maintenance ends with a failed sync.
 func TestMaintenanceStopsAfterAFailedSync(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, plain(), 9)
@@ -142,8 +138,8 @@ func TestMaintenanceStopsAfterAFailedSync(t *testing.T) {
 	got, err := read(t, l, 1, 3, 99)
 	require.NoError(t, err)
 	require.Len(t, got, 3, "nothing was removed")
-	// The mark can be read back but nothing says that it is durable: a start removes
-	// what it names only when that is.
+	// The manifest slot can be read back but may not be durable. Open removes the segments only
+	// once their removal is durable.
 	require.NoError(t, l.Close())
 	_, opened := mustOpen(t, d, plain())
 	require.Equal(t, core.Instance(4), opened.First)

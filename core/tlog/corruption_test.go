@@ -15,8 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// idleLog returns the disk of a synced, idle log of three segments, what
-// it holds, and its state.
+// idleLog returns the disk of a synced, idle log with three segments, and its history.
 func idleLog(t testing.TB) (*simdisk.Mem, *history) {
 	t.Helper()
 	d := simdisk.NewMem(0)
@@ -28,9 +27,8 @@ func idleLog(t testing.TB) (*simdisk.Mem, *history) {
 	return d, h
 }
 
-// serves checks that a log which was damaged gives nothing that isn't true: no
-// wrong or older entry, no forgotten promise, no commit index beyond what it
-// holds. It returns how many instances it still reads.
+// serves checks that a damaged log returns no wrong or replaced entry, has forgotten no promise,
+// and has no commit index beyond its entries. It returns the number of readable instances.
 func (h *history) serves(l *Log, opened *Opened) (int, error) {
 	state, best, _, _ := h.after(len(h.appends))
 	r := opened.Restored
@@ -69,7 +67,7 @@ func (h *history) serves(l *Log, opened *Opened) (int, error) {
 	return served, nil
 }
 
-// checkCorruption opens a log after fault, twice, and says what is wrong with what it gives.
+// checkCorruption opens a damaged log twice, and returns an error if the log serves incorrect data.
 func (h *history) checkCorruption(d *simdisk.Mem) (refused bool, served int, err error) {
 	l, opened, err := Open(d, historyOptions())
 	if err != nil {
@@ -117,8 +115,8 @@ func files(t testing.TB, d disk.Disk) map[string]int64 {
 	return sizes
 }
 
-// TestADamagedLogIsNotTakenForAnotherLog: a checkpoint of what one damaged byte took from the log was
-// made from this log all the same.
+// A checkpoint may include entries that the log has lost to one damaged byte. It was still made
+// from this log.
 func TestADamagedLogIsNotTakenForAnotherLog(t *testing.T) {
 	d, h := idleLog(t)
 	_, best, _, _ := h.after(len(h.appends))
@@ -163,8 +161,8 @@ func TestSingleFlipsAreDamageAndNeverServed(t *testing.T) {
 	t.Logf("flips=%d refused=%d all_served=%d of %d instances", flips, refused, harmless, len(best))
 }
 
-// TestFlipsUnderARunningLogAreNeverServed: likewise when the log is open, and nobody has
-// verified it since. A read gives what was written last, or an error.
+// This test flips bits while the log is open and before any verification. A read returns either the
+// latest entry or an error.
 func TestFlipsUnderARunningLogAreNeverServed(t *testing.T) {
 	d, h := idleLog(t)
 	_, best, _, _ := h.after(len(h.appends))
@@ -192,7 +190,8 @@ func TestFlipsUnderARunningLogAreNeverServed(t *testing.T) {
 	require.NotZero(t, refused)
 }
 
-// step is 1 where headers and tables are, more in padding.
+// step returns the distance to the next byte to corrupt, which is 1 in headers and tables and
+// larger in padding.
 func step(off int64) int64 {
 	if off%pageBytes < 600 {
 		return 7
@@ -200,7 +199,7 @@ func step(off int64) int64 {
 	return 331
 }
 
-// TestTwoNeighbouringHeadersGone takes both headers: the node must not vote.
+// After the loss of both headers, the node must not vote.
 func TestTwoNeighbouringHeadersGone(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
@@ -229,14 +228,14 @@ func TestTwoNeighbouringHeadersGone(t *testing.T) {
 	}
 }
 
-// appendSync appends and makes durable.
+// appendSync appends records and syncs them.
 func appendSync(t testing.TB, l *Log, pos core.Position, state core.HardState, recs ...core.Record) {
 	t.Helper()
 	l.Append(recs, state, pos)
 	require.Equal(t, pos, syncAll(t, l))
 }
 
-// TestDamageHealsByANewerEntry: what a peer gives again makes damage unimportant.
+// An entry that a peer supplies again repairs the damage.
 func TestDamageHealsByANewerEntry(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
@@ -264,8 +263,7 @@ func TestDamageHealsByANewerEntry(t *testing.T) {
 	require.Equal(t, []core.Entry{entry(3, 1, "c")}, opened.Restored.Entries)
 }
 
-// TestAnOlderBallotIsNotServedForADamagedNewerOne guards against the worst
-// reading of damage: believing what was replaced.
+// Serving a replaced entry would be the most harmful response to damage.
 func TestAnOlderBallotIsNotServedForADamagedNewerOne(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
@@ -285,9 +283,9 @@ func TestAnOlderBallotIsNotServedForADamagedNewerOne(t *testing.T) {
 	require.Equal(t, []core.Entry{entry(2, 2, "x")}, got)
 }
 
-// TestAnOpenRepeatsWhatTheBatchBeforeHeld: the header of a segment names the records of
-// the last batch before it, also when an open wrote that segment again in many batches.
-// With others named, corruption in that batch would go unnoticed, and a vote be forgotten.
+// A segment header lists the records of the last batch before it, even if Open rewrote that segment
+// in many batches. If it listed other records, corruption in that batch would go unnoticed and a
+// vote would be forgotten.
 func TestAnOpenRepeatsWhatTheBatchBeforeHeld(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
@@ -312,7 +310,7 @@ func TestAnOpenRepeatsWhatTheBatchBeforeHeld(t *testing.T) {
 	require.Empty(t, opened.Restored.Entries)
 }
 
-// TestCorruptionUnderARunningNodeIsAnError: reads check again what recovery checked.
+// Reads repeat the checks of recovery.
 func TestCorruptionUnderARunningNodeIsAnError(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
@@ -325,8 +323,7 @@ func TestCorruptionUnderARunningNodeIsAnError(t *testing.T) {
 	require.ErrorIs(t, err, ErrDamaged)
 }
 
-// TestWhatAnOpenWroteWasSynced: corruption in all that an open wrote again is damage even
-// though nothing was written since.
+// Corruption in the batches that Open rewrote is damage, even if nothing was written after them.
 func TestWhatAnOpenWroteWasSynced(t *testing.T) {
 	d := simdisk.NewMem(0)
 	genesis := core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, testGenesis())}
@@ -343,8 +340,8 @@ func TestWhatAnOpenWroteWasSynced(t *testing.T) {
 	require.Equal(t, promised(4, 0), opened.Restored.HardState)
 }
 
-// TestCommitIndexesOfCarriedBatchesRestOnWhatIsBefore: corruption in what an open wrote
-// again must not leave a commit index above what is still there.
+// Corruption in the batches that Open rewrote must not leave a commit index above the remaining
+// entries.
 func TestCommitIndexesOfCarriedBatchesRestOnWhatIsBefore(t *testing.T) {
 	d := simdisk.NewMem(0)
 	genesis := core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, testGenesis())}
@@ -366,8 +363,8 @@ func TestCommitIndexesOfCarriedBatchesRestOnWhatIsBefore(t *testing.T) {
 	require.Contains(t, opened.Restored.Unknown, core.Unknown{Instance: 2, Ballot: core.MaxBallot})
 }
 
-// TestChainFindsAWellFormedBatchThatIsNotTheOneWritten: an older image of one
-// page passes all checksums, but not that of the next header.
+// An older image of one page passes its own checksums, but does not match the checksum in the next
+// header.
 func TestChainFindsAWellFormedBatchThatIsNotTheOneWritten(t *testing.T) {
 	build := func(value string) *simdisk.Mem {
 		d := simdisk.NewMem(0)
@@ -387,10 +384,10 @@ func TestChainFindsAWellFormedBatchThatIsNotTheOneWritten(t *testing.T) {
 	require.Equal(t, []core.Entry{entry(1, 1, "a")}, opened.Restored.Entries)
 }
 
-// TestADriveThatCantReadIsRefusedLoudly: the sentence names file, offset and the next
-// step, whichever file it is; nothing is taken for a torn tail.
+// For every file, the error names the file, the offset and the next step. A read error is never
+// treated as a torn tail.
 func TestADriveThatCantReadIsRefusedLoudly(t *testing.T) {
-	for path, off := range map[string]int64{"log/ID": 0, "log/001.tlog": 3 * pageBytes} { // each on its own: order can't matter
+	for path, off := range map[string]int64{"log/ID": 0, "log/001.tlog": 3 * pageBytes} { // the cases are independent
 		d := simdisk.NewMem(0)
 		l, _ := mustOpen(t, d, options())
 		appendSync(t, l, 1, promised(1, 0), accepted(1, 1, "a"))
@@ -408,8 +405,8 @@ func TestADriveThatCantReadIsRefusedLoudly(t *testing.T) {
 	}
 }
 
-// TestAnUnreadableCopyIsNoReasonToRefuse: what stands twice is as good as whole, and BASE
-// has nothing to add to the header of a segment that began later.
+// Data that is stored twice survives the loss of one copy, and BASE adds nothing to the header of a
+// later segment.
 func TestAnUnreadableCopyIsNoReasonToRefuse(t *testing.T) {
 	whole := simdisk.NewMem(0)
 	o := plain()
@@ -445,10 +442,10 @@ func TestAnUnreadableCopyIsNoReasonToRefuse(t *testing.T) {
 	}
 }
 
-// TestHeaderCorruptionUnderARunningNode: a batch whose header can't be read any more is not
-// passed over. It may have replaced what stands before it, and that was not chosen.
+// A batch whose header has become unreadable is not skipped, because it may have replaced earlier
+// entries that were not chosen.
 func TestHeaderCorruptionUnderARunningNode(t *testing.T) {
-	for _, followed := range []bool{true, false} { // the header of the batch after it names what is gone
+	for _, followed := range []bool{true, false} { // whether the next batch header lists the lost records
 		d := simdisk.NewMem(0)
 		l, _ := mustOpen(t, d, options())
 		appendSync(t, l, 1, promised(1, 1), accepted(1, 1, "chosen"), accepted(2, 1, "old"))
@@ -475,9 +472,9 @@ func TestHeaderCorruptionUnderARunningNode(t *testing.T) {
 	}
 }
 
-// TestDamageInAnOlderSegmentIsKnownToEveryStart: a batch above the checkpoint is gone,
-// and nobody knows what it held. What the headers say of its segment is what it held
-// once: else the second start takes it for one that holds nothing, and forgets a vote.
+// A batch above the checkpoint is lost, and its contents are unknown. Later headers must keep the
+// original summary of its segment. Otherwise the second start would treat the segment as empty and
+// forget a vote.
 func TestDamageInAnOlderSegmentIsKnownToEveryStart(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
@@ -498,8 +495,8 @@ func TestDamageInAnOlderSegmentIsKnownToEveryStart(t *testing.T) {
 	}
 }
 
-// TestAHealedLogIsWhole: when the node says that it holds again what was gone, no later start
-// finds the damage, wherever the notices of it stand; until then each does, and says so.
+// Every start reports the damage until the node records that it has the lost entries again. After
+// that, no start reports it, whichever segment holds the notices.
 func TestAHealedLogIsWhole(t *testing.T) {
 	for _, roll := range []bool{false, true} {
 		d, o := simdisk.NewMem(0), options()
@@ -547,8 +544,7 @@ func TestAHealedLogIsWhole(t *testing.T) {
 	}
 }
 
-// TestCorruptionAfterHealingIsDamageAgain: a log that has healed says only of the damage it knew then
-// that it is over.
+// A healed record applies only to the damage that was known when it was written.
 func TestCorruptionAfterHealingIsDamageAgain(t *testing.T) {
 	d, o := simdisk.NewMem(0), options()
 	l, _ := mustOpen(t, d, o)
@@ -592,8 +588,8 @@ func TestCorruptionAfterHealingIsDamageAgain(t *testing.T) {
 	}
 }
 
-// TestDataAfterABatchShowsThatItWasSynced: a drive lost a byte of a batch that it had
-// called durable, and power failed while the next one was written. Only that one is torn.
+// A drive has corrupted a byte of a synced batch, and power fails while the next batch is written.
+// Only the second batch is torn.
 func TestDataAfterABatchShowsThatItWasSynced(t *testing.T) {
 	for _, size := range []int64{2, batchFixed, pageBytes} { // of the last batch, from its beginning
 		d, o := simdisk.NewMem(0), options()
@@ -620,8 +616,8 @@ func TestDataAfterABatchShowsThatItWasSynced(t *testing.T) {
 	}
 }
 
-// TestAWriteOnAFullDiskLeavesNoGarbage: what a write left that found no free space isn't taken for a sign
-// that the batch before was synced, when power fails during a shorter try.
+// A write fails on a full disk, and power fails during a shorter retry. The remains of the first
+// write must not count as proof that the batch was synced.
 func TestAWriteOnAFullDiskLeavesNoGarbage(t *testing.T) {
 	d, o := simdisk.NewMem(0), options()
 	l, _ := mustOpen(t, d, o)
@@ -644,7 +640,8 @@ func TestAWriteOnAFullDiskLeavesNoGarbage(t *testing.T) {
 	require.True(t, allZero(rest), "%d bytes after the last batch", len(rest))
 }
 
-// A node whose damage is all below its checkpoint votes, so it must know all that it accepted.
+// A node whose damage is all below its checkpoint votes, so it must know every entry that it has
+// accepted.
 func TestDamageBelowTheCheckpointHidesNoEntry(t *testing.T) {
 	const last = 3 * maxDamagedEntries
 	d, o := simdisk.NewMem(0), options()

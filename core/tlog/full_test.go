@@ -12,12 +12,12 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// narrow is a disk that is full from its n-th growing operation on, until it is
-// relieved: the capacity is set to what is used then, and some bytes.
+// narrow is a disk that is full from its n-th allocating operation until space is freed. Its
+// capacity is then set to the current usage plus a few bytes.
 type narrow struct {
 	*simdisk.Mem
 	n, slack int
-	ops      int // that may grow something, so far
+	ops      int // number of allocating operations so far
 	full     bool
 }
 
@@ -70,9 +70,8 @@ func (f narrowFile) WriteAt(p []byte, off int64) (int, error) {
 	return f.File.WriteAt(p, off)
 }
 
-// TestDiskFullAtEveryWrite: a disk that is full from any write on takes nothing
-// away. What was acknowledged is read, also after a crash on the full disk, what
-// waits is written when there is free space, and the log goes on.
+// A disk that becomes full at any write loses no data. Acknowledged entries stay readable, even
+// after a crash on the full disk. Queued entries are written once there is free space.
 func TestDiskFullAtEveryWrite(t *testing.T) {
 	count := &narrow{Mem: simdisk.NewMem(0)}
 	w := newWorld(count.Mem, maintenanceOptions())
@@ -110,8 +109,8 @@ func TestDiskFullAtEveryWrite(t *testing.T) {
 	require.NotZero(t, reserves)
 }
 
-// fullDiskWorkload runs a workload on a disk that may be full at times. Whenever something is
-// refused it calls atFull, frees space, and goes on.
+// fullDiskWorkload runs a workload on a disk that may be full at times. Whenever an operation
+// fails, it calls atFull, frees space, and continues.
 func (w *world) fullDiskWorkload(d *narrow, atFull func()) error {
 	workload := func() error {
 		l, opened, err := Open(d, w.options())
@@ -158,7 +157,7 @@ func (w *world) fullDiskWorkload(d *narrow, atFull func()) error {
 	return w.reads(w.l, len(w.appends))
 }
 
-// again runs a step until there is free space for it.
+// again repeats a step until there is enough free space for it.
 func again(d *narrow, step func() error, atFull func()) error {
 	err := step()
 	if !errors.Is(err, disk.ErrFull) {
@@ -172,8 +171,8 @@ func again(d *narrow, step func() error, atFull func()) error {
 	return step()
 }
 
-// TestReserveIsForPromises: on a disk that is full to the last byte a promise still
-// becomes durable, a start works, and the reserve comes back with the free space.
+// On a completely full disk, a promise still becomes durable and Open succeeds. The reserve is
+// recreated once there is free space.
 func TestReserveIsForPromises(t *testing.T) {
 	d := &narrow{Mem: simdisk.NewMem(0)}
 	o := maintenanceOptions()
@@ -208,7 +207,7 @@ func TestReserveIsForPromises(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// TestAStartOnAFullDiskGivesUpTheReserve, and says so.
+// Open also reports that it has deleted the reserve.
 func TestAStartOnAFullDiskGivesUpTheReserve(t *testing.T) {
 	d := &narrow{Mem: simdisk.NewMem(0)}
 	o := maintenanceOptions()
@@ -230,9 +229,9 @@ func TestAStartOnAFullDiskGivesUpTheReserve(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// TestAStartOnAFullDiskTrustsNoPageCache: BASE says in memory only that the oldest
-// segment doesn't count. A start that needs its space must not take it before a header
-// says so too, or a power loss inside it leaves a log that lacks a file.
+// BASE records the removal of the oldest segment only in the page cache. Open must not delete that
+// segment for space before a header records the removal too. Otherwise a power loss would leave a
+// log with a missing file.
 func TestAStartOnAFullDiskTrustsNoPageCache(t *testing.T) {
 	d := &narrow{Mem: simdisk.NewMem(0)}
 	o := maintenanceOptions()
@@ -264,8 +263,7 @@ func TestAStartOnAFullDiskTrustsNoPageCache(t *testing.T) {
 	}
 }
 
-// TestAFailedSyncIsFinalAlsoOnAFullDisk: only what a write found to be full is tried
-// again.
+// Only a write is retried after it fails for lack of space.
 func TestAFailedSyncIsFinalAlsoOnAFullDisk(t *testing.T) {
 	l, _ := mustOpen(t, &fullSync{Mem: simdisk.NewMem(0)}, options())
 	l.d.(*fullSync).on = true
@@ -278,7 +276,7 @@ func TestAFailedSyncIsFinalAlsoOnAFullDisk(t *testing.T) {
 	require.Nil(t, l.NextSync())
 }
 
-// fullSync is a disk whose syncs say that it is full.
+// fullSync is a disk whose syncs fail for lack of space.
 type fullSync struct {
 	*simdisk.Mem
 	on bool

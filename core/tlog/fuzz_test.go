@@ -8,8 +8,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// A fuzzer doesn't guess checksums: the targets put the right one in, so that
-// the code after the checksum check is reached as well.
+// A fuzzer cannot guess checksums. The targets therefore insert the correct checksum, so that the
+// code after the verification is reached as well.
 
 func FuzzBatch(f *testing.F) {
 	h := batchHeader{segment: 3, offset: 8192, number: 7, state: promised(2, 5),
@@ -61,8 +61,8 @@ func FuzzSegmentHeader(f *testing.F) {
 	})
 }
 
-// FuzzRecover puts patches over the files of a real log, with and without a right
-// checksum on what they hit, and opens what comes out, twice.
+// FuzzRecover patches the files of a real log, with and without correcting the checksums, and opens
+// the result twice.
 func FuzzRecover(f *testing.F) {
 	d := simdisk.NewMem(0)
 	if err := new(history).run(d); err != nil {
@@ -110,7 +110,7 @@ func FuzzRecover(f *testing.F) {
 	})
 }
 
-// resum puts the right checksum on a header that begins at a page, if one does.
+// resum corrects the checksum of the header that starts at the given page, if there is one.
 func resum(b []byte, at int) {
 	page := b[at:min(at+3*pageBytes, len(b))]
 	switch {

@@ -37,7 +37,7 @@ func goldenLog(t *testing.T) *simdisk.Mem {
 	return d
 }
 
-// TestGoldenBytes pins the format: these bytes must stay readable for ever.
+// TestGoldenBytes pins the format, because these bytes must always stay readable.
 func TestGoldenBytes(t *testing.T) {
 	d := goldenLog(t)
 	var out strings.Builder
@@ -67,7 +67,7 @@ func TestGoldenDump(t *testing.T) {
 	golden(t, "dump.golden", out.String())
 }
 
-// TestGoldenDumpOfDamage shows each verdict but keep.
+// TestGoldenDumpOfDamage shows every verdict other than keep.
 func TestGoldenDumpOfDamage(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
@@ -76,12 +76,12 @@ func TestGoldenDumpOfDamage(t *testing.T) {
 	}
 	require.NoError(t, l.Close())
 	batch := func(i int) int64 { return int64((1 + i) * pageBytes) }
-	require.NoError(t, d.Flip("log/001.tlog", batch(2)+9, 1))                                 // header: named by the next
+	require.NoError(t, d.Flip("log/001.tlog", batch(2)+9, 1))                                 // a header whose records the next header lists
 	require.NoError(t, d.Flip("log/001.tlog", batch(3)+int64(batchFixed+4*tableEntryLen), 1)) // a body
 	require.NoError(t, d.Flip("log/001.tlog", batch(4)+9, 1))                                 // two headers
 	require.NoError(t, d.Flip("log/001.tlog", batch(5)+9, 1))
 	require.NoError(t, d.Flip("log/001.tlog", batch(6)+4000, 1))                              // padding
-	require.NoError(t, d.Flip("log/001.tlog", batch(7)+int64(batchFixed+4*tableEntryLen), 1)) // the last: in doubt
+	require.NoError(t, d.Flip("log/001.tlog", batch(7)+int64(batchFixed+4*tableEntryLen), 1)) // the last batch, which may be torn
 	require.NoError(t, d.Flip("log/001.tlog", 99, 1))                                         // header of the segment
 	require.NoError(t, d.Flip("log/ID", 99, 1))
 	var out strings.Builder

@@ -12,7 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// install tells the log of a snapshot, and opens it again.
+// installAndOpen installs a snapshot in the log, and opens the log again.
 func installAndOpen(t *testing.T, d disk.Disk, l *Log, s core.Instance) (*Log, *Opened) {
 	t.Helper()
 	j := l.NextInstall(s, nil)
@@ -22,8 +22,8 @@ func installAndOpen(t *testing.T, d disk.Disk, l *Log, s core.Instance) (*Log, *
 	return mustOpen(t, d, options())
 }
 
-// TestInstallRecordsEntriesCorruptedSinceOpen: an own entry above the snapshot that can't
-// be read any more was a vote; it is unknown from then on, and not absent.
+// An entry above the snapshot that has become unreadable was a vote. It must be recorded as unknown
+// instead of absent.
 func TestInstallRecordsEntriesCorruptedSinceOpen(t *testing.T) {
 	for _, corrupt := range [][]int{{3}, {4}, {3, 4}} {
 		d := simdisk.NewMem(0)
@@ -67,8 +67,8 @@ func TestInstall_AnUnreadableSectorLeavesTheLogReadyForARewrite(t *testing.T) {
 	require.Equal(t, held, got)
 }
 
-// TestTwoCorruptRecordsInABatch: both are unknown, whether an install or a start writes
-// the batch again, and what is intact between them is carried over.
+// Both records become unknown, whether an installation or Open rewrites the batch. The intact
+// records between them are copied.
 func TestTwoCorruptRecordsInABatch(t *testing.T) {
 	for _, install := range []bool{false, true} {
 		d := simdisk.NewMem(0)
@@ -93,11 +93,10 @@ func TestTwoCorruptRecordsInABatch(t *testing.T) {
 	}
 }
 
-// TestInstallRecordsHeadersCorruptedSinceOpen: likewise with a whole batch, which the
-// next header names, or nobody.
+// This test loses a whole batch, with and without a following header that lists its records.
 func TestInstallRecordsHeadersCorruptedSinceOpen(t *testing.T) {
 	anything := core.Unknown{Instance: 3, Ballot: core.MaxBallot}
-	for batch, unknown := range map[int]core.Unknown{3: {Instance: 3, Ballot: core.Ballot{Round: 1, Member: 1}}, 4: anything} { // each on its own
+	for batch, unknown := range map[int]core.Unknown{3: {Instance: 3, Ballot: core.Ballot{Round: 1, Member: 1}}, 4: anything} { // the cases are independent
 		d := simdisk.NewMem(0)
 		l, _ := mustOpen(t, d, options())
 		appendSync(t, l, 1, promised(1, 0), core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, testGenesis())}, accepted(1, 1, "a"))
@@ -110,8 +109,8 @@ func TestInstallRecordsHeadersCorruptedSinceOpen(t *testing.T) {
 	}
 }
 
-// TestInstallEndsWithASyncMarker: what it carried over is known by name when it is damaged, though
-// nothing was written since.
+// The sync marker identifies the copied records if they are damaged, even if nothing else is
+// written after them.
 func TestInstallEndsWithASyncMarker(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, options(), 4)
@@ -126,9 +125,9 @@ func TestInstallEndsWithASyncMarker(t *testing.T) {
 	require.Equal(t, []core.Unknown{{Instance: 3, Ballot: b}, {Instance: 4, Ballot: b}}, opened.Restored.Unknown)
 }
 
-// TestInstallWritesNoStateOfQueuedAppends: the state of an append that goes after the
-// snapshot's segment does so too, for power may fail before it is durable. Else an entry
-// would be chosen that nobody holds.
+// The state of an append that is written after the snapshot's segment must also be written later,
+// because power may fail before the append is durable. Otherwise the commit index would cover a
+// missing entry.
 func TestInstallWritesNoStateOfQueuedAppends(t *testing.T) {
 	l := filled(t, simdisk.NewMem(0), options(), 4)
 	before, after := l.state, promised(2, 5)
@@ -139,8 +138,7 @@ func TestInstallWritesNoStateOfQueuedAppends(t *testing.T) {
 	require.Equal(t, before, opened.Restored.HardState)
 }
 
-// TestInstallCarriesAnyNumberOfEntries: one batch holds only so many of them, and so
-// many bytes.
+// One batch has limits on the number of entries and on their size.
 func TestInstallCarriesAnyNumberOfEntries(t *testing.T) {
 	for _, c := range []struct{ n, bytes int }{{2*maxRecords + 1, 1}, {5, carryBytes * 2 / 5}} {
 		d := simdisk.NewMem(0)
@@ -156,8 +154,8 @@ func TestInstallCarriesAnyNumberOfEntries(t *testing.T) {
 	}
 }
 
-// TestInstallWritesNoticesForDamageThatItFinds: a start doesn't look into segments below its
-// checkpoint. If a snapshot of less takes the place of that, damage there counts.
+// Open does not read the segments below its checkpoint. If an older snapshot replaces that
+// checkpoint, damage in those segments becomes relevant.
 func TestInstallWritesNoticesForDamageThatItFinds(t *testing.T) {
 	d, o := simdisk.NewMem(0), plain()
 	l := filled(t, d, o, 14) // segments of 1-3, 4-6, 7-9, 10-12, 13-14

@@ -13,7 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// counting is a deterministic Options.Rand.
+// counting returns a deterministic Options.Rand.
 func counting() func([]byte) {
 	n := uint64(0)
 	return func(b []byte) {
@@ -52,7 +52,7 @@ func mustOpen(t testing.TB, d disk.Disk, o Options) (*Log, *Opened) {
 	return l, opened
 }
 
-// syncAll runs sync jobs until nothing waits.
+// syncAll runs sync jobs until the queue is empty.
 func syncAll(t testing.TB, l *Log) core.Position {
 	t.Helper()
 	p := l.durable
@@ -112,7 +112,7 @@ func TestBatchesHoldAtMost128Records(t *testing.T) {
 	}
 	l.Append(recs[:10], promised(1, 0), 1)
 	l.Append(recs[10:], promised(1, 290), 2)
-	clear(recs) // the slice is the caller's
+	clear(recs) // the caller owns the slice
 
 	var durables, commits []int
 	for j := l.NextSync(); j != nil; j = l.NextSync() {
@@ -135,7 +135,7 @@ func TestCommitIndexNeverCoversQueuedEntries(t *testing.T) {
 		recs = append(recs, accepted(i, 1, ""))
 	}
 	q.add(recs, promised(1, 0), 1)
-	// An append that catches up: it replaces 50 in a higher ballot after 30 others.
+	// This append catches up. After 30 other entries, it replaces instance 50 in a higher ballot.
 	recs = recs[:0]
 	for i := 101; i <= 130; i++ {
 		recs = append(recs, accepted(i, 2, ""))
@@ -264,7 +264,7 @@ func TestRollsBySizeAndByEntries(t *testing.T) {
 	}
 }
 
-// TestRestartLoopsDontGrowTheLog, also when each does a little.
+// This also holds if each process appends a little.
 func TestRestartLoopsDontGrowTheLog(t *testing.T) {
 	d := simdisk.NewMem(0)
 	total := func() (sum int64) {
@@ -303,8 +303,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	require.Nil(t, l.NextSync())
 	require.Nil(t, l.NextSyncMarker())
 	require.NoError(t, l.Close())
-	// The bytes can be read back, but nothing says that they are durable: the next
-	// open must not rest on them.
+	// The bytes can be read back but may not be durable, so the next Open must not rely on them.
 	_, opened := mustOpen(t, d, options())
 	require.Len(t, opened.Restored.Entries, 1)
 	d.PowerLoss(simdisk.LoseAll)
@@ -391,8 +390,8 @@ func TestOneProcessAtATime(t *testing.T) {
 	mustOpen(t, d, options())
 }
 
-// TestReadsDontServeWhatWasReplacedMeanwhile: an entry that left the cache, and
-// whose replacement isn't durable yet, must not be read from disk.
+// An entry that was evicted from the cache must not be read from disk while its replacement waits
+// to be synced.
 func TestReadsDontServeWhatWasReplacedMeanwhile(t *testing.T) {
 	o := options()
 	o.CacheBytes = 3 * slotBytes
@@ -415,8 +414,8 @@ func TestReadsDontServeWhatWasReplacedMeanwhile(t *testing.T) {
 	}
 }
 
-// A run that begins on disk goes on into an instance that was replaced in memory
-// and waits for its sync: it must not serve what is on disk there.
+// A read that starts on disk reaches an instance whose replacement waits to be synced. It must not
+// return the older entry from disk.
 func TestReadContinuesIntoQueuedEntries(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())

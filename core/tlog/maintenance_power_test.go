@@ -11,7 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// TestWorkloadWithMaintenance: what the other tests interrupt does what it should.
+// The workload that the other tests interrupt must be correct when it runs to completion.
 func TestWorkloadWithMaintenance(t *testing.T) {
 	w := newWorld(simdisk.NewMem(0), maintenanceOptions())
 	require.NoError(t, w.runWorkload())
@@ -21,10 +21,9 @@ func TestWorkloadWithMaintenance(t *testing.T) {
 	require.NoError(t, w.l.Close())
 }
 
-// TestPowerLossDuringMaintenance cuts the power, and kills the process, at every
-// operation of a workload with compression, collapse, snapshots, a reserve and
-// segments made ahead, and at every operation of the recovery from a sample of what
-// that left.
+// TestPowerLossDuringMaintenance cuts the power, and kills the process, at every operation of a
+// workload with compression, collapse, snapshots, a reserve and preallocated segments. For a sample
+// of the resulting disks, it does the same during recovery.
 func TestPowerLossDuringMaintenance(t *testing.T) {
 	run := func(d *simdisk.Mem) error { return newWorld(d, maintenanceOptions()).runWorkload() }
 	total, err := boundaries(simdisk.NewMem(0), run)
@@ -73,7 +72,7 @@ func (w *world) checkRecovery(t *testing.T, d *simdisk.Mem, where string) int {
 	return images
 }
 
-// TestPowerLossTearsMaintenanceWrites draws a fate for every pending operation.
+// TestPowerLossTearsMaintenanceWrites draws a random outcome for every pending operation.
 func TestPowerLossTearsMaintenanceWrites(t *testing.T) {
 	run := func(d *simdisk.Mem) error { return newWorld(d, maintenanceOptions()).runWorkload() }
 	total, err := boundaries(simdisk.NewMem(0), run)

@@ -27,7 +27,7 @@ func filled(t testing.TB, d disk.Disk, o Options, n int) *Log {
 	return l
 }
 
-// runMaintenance runs maintenance until there is none left, and returns what it did.
+// runMaintenance runs all due maintenance jobs, and returns their descriptions.
 func runMaintenance(t testing.TB, l *Log, keep core.Instance, retain Retention) (did []string) {
 	t.Helper()
 	for j := l.NextMaintenance(keep, retain); j != nil; j = l.NextMaintenance(keep, retain) {
@@ -79,7 +79,7 @@ func TestMaintenanceRemovesUnneededSegments(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// TestAMissingSegmentThatNobodyRemovedIsRefused, also after a collapse.
+// This also holds after a collapse.
 func TestAMissingSegmentThatNobodyRemovedIsRefused(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, plain(), 14)
@@ -90,8 +90,7 @@ func TestAMissingSegmentThatNobodyRemovedIsRefused(t *testing.T) {
 	require.ErrorIs(t, err, ErrMissing)
 }
 
-// TestASegmentIsRemovedDuringItsCompression: that is no failure of maintenance, and what was made of
-// it goes as well.
+// This is not a maintenance failure, and the partly compressed file is removed as well.
 func TestASegmentIsRemovedDuringItsCompression(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
@@ -110,7 +109,7 @@ func TestASegmentIsRemovedDuringItsCompression(t *testing.T) {
 	require.Equal(t, []string{"002.tlx", "003.tlog", "BASE"}, names(d))
 }
 
-// TestTemporaryFilesAreRemovedTogether: what stands beside a compression that is given up is begun again too.
+// When a compression is abandoned, the other temporary files are created again too.
 func TestTemporaryFilesAreRemovedTogether(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
@@ -140,7 +139,7 @@ func TestTemporaryFilesAreRemovedTogether(t *testing.T) {
 	require.Contains(t, names(d), aheadName)
 }
 
-// TestAReadThatMeetsARemoval fails, and one that meets a compression goes on.
+// A read fails if its segment is removed, but continues if the segment is compressed.
 func TestAReadThatMeetsARemoval(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := plain()
@@ -166,7 +165,7 @@ func TestAReadThatMeetsARemoval(t *testing.T) {
 	require.ErrorIs(t, err, ErrMissing, "nobody of ours removed it")
 }
 
-// TestAReadThatMeetsARemovalInFlight: the log still counts the segment, but it is gone.
+// The log still lists the segment, but its file is already removed.
 func TestAReadThatMeetsARemovalInFlight(t *testing.T) {
 	l := filled(t, simdisk.NewMem(0), plain(), 14)
 	low := l.NextRead(1, 3, 100)
@@ -177,8 +176,7 @@ func TestAReadThatMeetsARemovalInFlight(t *testing.T) {
 	require.ErrorContains(t, err, "the log starts at 4")
 }
 
-// TestCompressedSegmentsAreReadLikeOthers, small and large ones, before and after
-// a restart that looks into them and one that doesn't.
+// The test reads small and large segments, before and after restarts that do and do not scan them.
 func TestCompressedSegmentsAreReadLikeOthers(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
@@ -221,8 +219,8 @@ func TestCompressedSegmentsAreReadLikeOthers(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// TestCompressingAWrongByteReplacesNothing: one that is only read wrongly would be packed with
-// good checksums, and then be the only copy.
+// A byte that was misread once would be compressed with valid checksums, and would then replace the
+// only correct copy.
 func TestCompressingAWrongByteReplacesNothing(t *testing.T) {
 	o := plain()
 	o.Compress = true
@@ -254,7 +252,7 @@ func TestCompressingAWrongByteReplacesNothing(t *testing.T) {
 	}
 }
 
-// TestACompressedBlockIsReadTwice: one that was read wrongly, once, is not called damaged.
+// A block that was misread once is not reported as damaged.
 func TestACompressedBlockIsReadTwice(t *testing.T) {
 	d, o := simdisk.NewMem(0), plain()
 	o.Compress = true
@@ -293,8 +291,7 @@ func (f meteredFile) ReadAt(p []byte, off int64) (int, error) {
 	return n, err
 }
 
-// TestAStartReadsWhatIsAboveTheCheckpoint, and not the rest. A read of the rest
-// looks through a segment once.
+// Open skips the segments below the checkpoint. The first read of such a segment scans it once.
 func TestAStartReadsWhatIsAboveTheCheckpoint(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
@@ -328,8 +325,7 @@ func TestAStartReadsWhatIsAboveTheCheckpoint(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// TestDamageBelowTheCheckpointIsFoundWhenRead, and never served: not the entry
-// that is gone, and not an older one that it replaced.
+// A read returns neither the lost entry nor an older entry that it replaced.
 func TestDamageBelowTheCheckpointIsFoundWhenRead(t *testing.T) {
 	for name, where := range map[string]struct {
 		batch, off int64
@@ -375,8 +371,8 @@ func TestDamageBelowTheCheckpointIsFoundWhenRead(t *testing.T) {
 	}
 }
 
-// A promise that is younger than what waits goes with it, not before: else an entry
-// would stand on the disk below a promise that was durable when it was accepted.
+// A promise that is newer than the queued entries is written with them, and not earlier. Otherwise
+// the disk would hold an entry below a promise that was durable when the entry was accepted.
 func TestInstallKeepsTheOrderOfPromises(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, plain(), 9)
@@ -392,8 +388,8 @@ func TestInstallKeepsTheOrderOfPromises(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// TestInstall: what is at or below a snapshot is void, what is above stays, and
-// everything older goes.
+// Entries at or below a snapshot become obsolete, later entries are kept, and all older segments
+// are removed.
 func TestInstall(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, plain(), 9)
@@ -427,7 +423,7 @@ func TestInstall(t *testing.T) {
 	for range 2 {
 		require.NoError(t, l.Close())
 		var opened *Opened
-		l, opened = mustOpen(t, d, plain()) // without the checkpoint: the log knows
+		l, opened = mustOpen(t, d, plain()) // the log records the snapshot even without the checkpoint
 		require.Equal(t, promised(3, 10), opened.Restored.HardState)
 		require.Equal(t, setting("s").Bytes, opened.Settings)
 		require.Equal(t, core.Instance(11), opened.Base)
@@ -436,8 +432,7 @@ func TestInstall(t *testing.T) {
 	}
 }
 
-// TestAStoreThatIsAheadOfItsLog: without a snapshot that explains it, the log is
-// not the one that the store was made from.
+// Unless a snapshot explains the difference, the store was made from another log.
 func TestAStoreThatIsAheadOfItsLog(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := plain()
@@ -469,8 +464,7 @@ func TestAStoreThatIsAheadOfItsLog(t *testing.T) {
 	require.Equal(t, []core.Entry{entry(9, 1, "value 9")}, got)
 }
 
-// TestInstallKeepsWhatIsKnownOfDamage: a snapshot makes damage below it
-// unimportant, not that above.
+// A snapshot makes damage below it irrelevant, but not damage above it.
 func TestInstallKeepsWhatIsKnownOfDamage(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
@@ -480,7 +474,7 @@ func TestInstallKeepsWhatIsKnownOfDamage(t *testing.T) {
 	appendSync(t, l, 4, promised(1, 0), accepted(4, 1, "d"))
 	require.NoError(t, l.Close())
 	for _, batch := range []int64{1, 2} {
-		require.NoError(t, d.Flip("log/001.tlog", (2+batch)*pageBytes+9, 1)) // one is lost, one is named
+		require.NoError(t, d.Flip("log/001.tlog", (2+batch)*pageBytes+9, 1)) // one batch is lost, and the next header identifies the other
 	}
 	l, opened := mustOpen(t, d, options())
 	require.Equal(t, []core.Unknown{{Instance: 1, Ballot: core.MaxBallot}, {Instance: 3, Ballot: core.Ballot{Round: 1, Member: 1}}},
@@ -637,7 +631,7 @@ func (f guardedFile) Truncate(size int64) error {
 func (f guardedFile) Sync() error  { return f.g.do(f.File.Sync) }
 func (f guardedFile) Close() error { return f.g.do(f.File.Close) }
 
-// TestJobsBesideEachOther runs syncs, reads and maintenance on goroutines of their own.
+// TestJobsBesideEachOther runs syncs, reads and maintenance on separate goroutines.
 func TestJobsBesideEachOther(t *testing.T) {
 	o := maintenanceOptions()
 	o.CacheBytes = slotBytes
@@ -698,8 +692,8 @@ func TestJobsBesideEachOther(t *testing.T) {
 	require.NotZero(t, pieces)
 }
 
-// TestANodeWritesDownThatItHasForgotten: what it appends after the notice counts, and
-// the notice outlives starts and the removal of old segments.
+// Entries that are appended after the notice are valid, and the notice survives restarts and the
+// removal of old segments.
 func TestANodeWritesDownThatItHasForgotten(t *testing.T) {
 	d, o := simdisk.NewMem(0), plain()
 	l := filled(t, d, o, 4)
@@ -723,8 +717,8 @@ func TestANodeWritesDownThatItHasForgotten(t *testing.T) {
 	}
 }
 
-// TestATransientMisreadIsHarmless: whatever a start or a maintenance job reads wrongly, once, nothing
-// is cut, called damaged, or written so.
+// A single misread during Open or a maintenance job must not cause data to be truncated, reported
+// as damaged or written incorrectly.
 func TestATransientMisreadIsHarmless(t *testing.T) {
 	o := plain()
 	o.Compress = true
@@ -742,7 +736,7 @@ func TestATransientMisreadIsHarmless(t *testing.T) {
 			l, got, err := Open(d, o)
 			if err != nil {
 				require.ErrorIs(t, err, ErrDamaged, "read %d, %d bytes beside", n, shift)
-				continue // it says so, and the next start reads all
+				continue // Open has reported the error, and the next start reads correctly
 			}
 			require.Equal(t, want.Restored, got.Restored, "read %d, %d bytes beside", n, shift)
 			require.NotRegexp(t, "damaged: batch|discarded batch|left", strings.Join(got.Report, ";"), "read %d, %d bytes beside", n, shift)
@@ -753,7 +747,7 @@ func TestATransientMisreadIsHarmless(t *testing.T) {
 			d.Misread(n%8+1, shift)
 			for j := l.NextMaintenance(15, Retention{Bytes: 1 << 30}); j != nil; j = l.NextMaintenance(15, Retention{Bytes: 1 << 30}) {
 				j.Run()
-				_, _ = l.FinishMaintenance(j) // it may leave a segment as it is
+				_, _ = l.FinishMaintenance(j) // it may leave a segment unchanged
 			}
 			report, err := Verify(io.Discard, d, "log")
 			require.NoError(t, err)
@@ -763,11 +757,11 @@ func TestATransientMisreadIsHarmless(t *testing.T) {
 	}
 }
 
-// TestAManifestThatIsReadWrongly: what is removed after such a start is missed by none.
+// After Open has misread the manifest, the log removes no segment that a later start needs.
 func TestAManifestThatIsReadWrongly(t *testing.T) {
 	origin := simdisk.NewMem(0)
 	l := filled(t, origin, plain(), 14)
-	runMaintenance(t, l, 8, Retention{}) // two marks: after this there is an older one
+	runMaintenance(t, l, 8, Retention{}) // writes a second slot, so that an older one exists
 	require.NoError(t, l.Close())
 	for _, shift := range []int64{disk.SectorSize, pageBytes, -pageBytes} {
 		for n := 1; n <= 40; n++ {
@@ -776,7 +770,7 @@ func TestAManifestThatIsReadWrongly(t *testing.T) {
 			l, _, err := Open(d, plain())
 			d.Misread(0, 1)
 			if err != nil {
-				continue // it says so, and the next start reads all
+				continue // Open has reported the error, and the next start reads correctly
 			}
 			runMaintenance(t, l, 11, Retention{})
 			require.NoError(t, l.Close())
@@ -786,8 +780,8 @@ func TestAManifestThatIsReadWrongly(t *testing.T) {
 	}
 }
 
-// TestDamageThatIsReadWronglyOnce: a damaged batch is not taken for a torn one, whose
-// loss would be forgotten, because the data after it wasn't seen.
+// A misread of the data after a damaged batch must not make that batch appear torn, because its
+// loss would then be forgotten.
 func TestDamageThatIsReadWronglyOnce(t *testing.T) {
 	for batch := 1; batch <= 4; batch++ {
 		origin := simdisk.NewMem(0)
@@ -801,7 +795,7 @@ func TestDamageThatIsReadWronglyOnce(t *testing.T) {
 			for n := 1; n <= 40; n++ {
 				d := origin.Clone()
 				d.Misread(n, shift)
-				if l, got, err := Open(d, options()); err == nil { // else the next start reads all
+				if l, got, err := Open(d, options()); err == nil { // otherwise the next start reads correctly
 					require.Equal(t, want.Restored, got.Restored, "batch %d, read %d, %d bytes beside", batch, n, shift)
 					require.NoError(t, l.Close())
 				}
@@ -810,8 +804,8 @@ func TestDamageThatIsReadWronglyOnce(t *testing.T) {
 	}
 }
 
-// TestCorruptPaddingDoesNotConsumeTheReread: of a batch whose padding is bad for good, and whose
-// second reading is wrong, the records are kept.
+// The records of a batch are kept if its padding is permanently corrupt and its second read returns
+// wrong data.
 func TestCorruptPaddingDoesNotConsumeTheReread(t *testing.T) {
 	origin := simdisk.NewMem(0)
 	l := filled(t, origin, options(), 5)
@@ -823,7 +817,7 @@ func TestCorruptPaddingDoesNotConsumeTheReread(t *testing.T) {
 			d.Misread(n, shift)
 			l, _, err := Open(d, options())
 			if err != nil {
-				continue // it says so, and the next start reads all
+				continue // Open has reported the error, and the next start reads correctly
 			}
 			d.Misread(0, 1)
 			entries, err := read(t, l, 1, 5, 1<<20)
@@ -837,7 +831,7 @@ func TestCorruptPaddingDoesNotConsumeTheReread(t *testing.T) {
 // corruptingDisk is a disk on which a bit flips right before a read of a segment.
 type corruptingDisk struct {
 	*simdisk.Mem
-	reads int // until then
+	reads int // reads before the bit flips
 	off   int64
 }
 
@@ -859,13 +853,12 @@ func (f *corruptingFile) ReadAt(p []byte, off int64) (int, error) {
 	return f.File.ReadAt(p, off)
 }
 
-// TestCorruptionDuringOpen is either there afterwards, or known to be gone: nothing is
-// forgotten.
+// After Open, each entry is either present or known to be lost.
 func TestCorruptionDuringOpen(t *testing.T) {
 	origin, o := simdisk.NewMem(0), options()
 	o.TLogMaxSize = 8 * windowBytes
 	l := filled(t, origin, o, 5)
-	for i := 6; i < 10; i++ { // so much that the beginning is read again
+	for i := 6; i < 10; i++ { // enough data that the beginning is read again
 		appendSync(t, l, core.Position(i), promised(1, i-1), accepted(i, 1, strings.Repeat("x", windowBytes/2)))
 	}
 	require.NoError(t, l.Close())

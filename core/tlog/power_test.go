@@ -14,11 +14,11 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// history is a fixed run of a log that a test interrupts anywhere. It is its own
-// model: what the log holds after each of its appends.
+// history is a fixed run of a log that a test can interrupt at any point. It also serves as the
+// model of the log's contents after each append.
 type history struct {
 	appends []historyAppend
-	acked   int // appends that FinishSync said are durable
+	acked   int // appends that FinishSync has reported as durable
 	doubt   int // appends through the batch that is being synced
 	ahead   int64
 	version byte // protocol version of the genesis
@@ -29,7 +29,7 @@ type historyAppend struct {
 	state core.HardState
 }
 
-// historyOptions roll twice within the history.
+// historyOptions returns options with which the log rolls twice during the history.
 func historyOptions() Options {
 	o := options()
 	o.TLogMaxEntries = 6
@@ -116,7 +116,7 @@ func testGenesis() *core.Genesis {
 		Voters: []core.Voter{{Name: "n1", Member: 1, Incarnation: core.Incarnation{2}}}}
 }
 
-// after returns what a log holds after the first n appends.
+// after returns the contents of the log after the first n appends.
 func (h *history) after(n int) (state core.HardState, best map[core.Instance]core.Entry, genesis bool, adopted core.SeatSet) {
 	best = map[core.Instance]core.Entry{}
 	for _, a := range h.appends[:n] {
@@ -137,8 +137,8 @@ func (h *history) after(n int) (state core.HardState, best map[core.Instance]cor
 	return state, best, genesis, adopted
 }
 
-// check opens what a crash left and says how it differs from the model, if it
-// does: exactly what was acknowledged, or that and the batch in doubt.
+// check opens the disk after a crash, and returns an error if it differs from the model. The log
+// must contain exactly the acknowledged appends, with or without the batch that was being synced.
 func (h *history) check(d *simdisk.Mem) error {
 	l, opened, err := Open(d, h.options())
 	if err != nil {
@@ -200,9 +200,9 @@ func boundaries(d *simdisk.Mem, f func(*simdisk.Mem) error) (int, error) {
 	return c.Counters().Mutations - before, err
 }
 
-// TestPowerLossAtEveryOperation cuts the power at every operation of the
-// history, and again at every operation of the recovery from a sample of what
-// that left. It enumerates the images where few operations are pending.
+// TestPowerLossAtEveryOperation cuts the power at every operation of the history. For a sample of
+// the resulting disks, it does so again at every operation of the recovery. It enumerates all disk
+// images if few operations are pending.
 func TestPowerLossAtEveryOperation(t *testing.T) {
 	t.Run("plain", func(t *testing.T) { losePowerAtEveryOperation(t, history{}, 1) })
 	t.Run("margin", func(t *testing.T) { losePowerAtEveryOperation(t, history{ahead: pageBytes, version: marginSince}, 10) })
@@ -230,7 +230,7 @@ func losePowerAtEveryOperation(t *testing.T, start history, stride int) {
 		images += here
 		d.Crash()
 		if renamePending(d) {
-			// What the next open finds may be gone after all when that is cut short.
+			// Data that the next Open finds may still be lost if that Open is interrupted.
 			again += h.checkRecovery(t, d, fmt.Sprintf("operation %d, process crash", n))
 		}
 		require.NoError(t, h.check(d), "operation %d, process crash", n)
@@ -263,9 +263,9 @@ func (h *history) checkRecovery(t *testing.T, d *simdisk.Mem, where string) int 
 	return images
 }
 
-// TestPowerLossTearsAnything draws a fate for every pending operation: sectors
-// torn at either side, or garbled, also around what was being written. It does
-// so with and without zeros written ahead, and with a margin.
+// TestPowerLossTearsAnything draws a random outcome for every pending operation. Sectors are torn
+// at either end or garbled, including the bytes around a write. The test runs with and without
+// preallocated zeros, and with a margin.
 func TestPowerLossTearsAnything(t *testing.T) {
 	for _, start := range []history{{}, {ahead: 2 * pageBytes}, {ahead: 2 * pageBytes, version: marginSince}} {
 		whole := start

@@ -8,8 +8,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// A million small records may wait for a slow disk, and a sync takes 128 of them: the
-// owner must not move the others each time.
+// A million small records may wait for a slow disk, and a sync takes only 128 of them. The
+// remaining records must not be moved each time.
 func TestQueue_ASyncLeavesAloneWhatStillWaits(t *testing.T) {
 	var q queue
 	for i := 1; i <= 1000; i++ {
@@ -23,7 +23,7 @@ func TestQueue_ASyncLeavesAloneWhatStillWaits(t *testing.T) {
 	require.Equal(t, make([]core.Record, taken.records), recs[:taken.records], "their bytes are let go of")
 }
 
-// A bound on the bytes that wait must hold for many small records, too.
+// The limit on queued bytes must also hold for many small records.
 func TestUnwritten_CountsOverheadPerRecord(t *testing.T) {
 	var l Log
 	l.queue.add([]core.Record{accepted(1, 1, ""), accepted(2, 1, "v")}, promised(1, 0), 1)

@@ -37,7 +37,7 @@ func bytesOf(t testing.TB, d disk.Disk, path string) []byte {
 	return b
 }
 
-// newer makes the copies of a header say that they are of a newer format.
+// newer marks the given copies of a header as having a newer format.
 func newer(b []byte, copies ...int) []byte {
 	for _, at := range copies {
 		b[at+8] = 9
@@ -132,7 +132,7 @@ var refusals = []struct {
 	}, ErrDamaged, []string{"T104", "genesis"}},
 }
 
-// TestRefusals: each says its number, what was found, and what to do.
+// Each error must state its number, the problem and the next step.
 func TestRefusals(t *testing.T) {
 	for _, c := range refusals {
 		t.Run(c.name, func(t *testing.T) {
@@ -156,7 +156,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// TestInterruptedFirstStartIsNotTakenForALostID: an ID comes before the first segment.
+// The ID file is created before the first segment.
 func TestInterruptedFirstStartIsNotTakenForALostID(t *testing.T) {
 	total, err := boundaries(simdisk.NewMem(0), func(d *simdisk.Mem) error {
 		_, _, err := Open(d, options())

@@ -11,7 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// waiver is the value of instance i in these tests: each one changes the setting.
+// waiver returns the value of instance i in these tests. Each value changes the setting.
 func waiver(i int) core.Value {
 	return core.WaiverValue(core.Waiver{Datacentre: string(rune('a' + i)), Waived: true})
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// What damage may have taken is determined by the worst that is known of it.
+// The most severe notice determines which data may have been lost.
 func TestDamage_TheWorstOfSeveralCounts(t *testing.T) {
 	low, high := core.Ballot{Round: 1, Member: 1}, core.Ballot{Round: 2, Member: 1}
 	d := newDamage()
@@ -30,7 +30,7 @@ func TestDamage_TheWorstOfSeveralCounts(t *testing.T) {
 func TestDamage_ALostBatchShowsAboveWhatIsHeld(t *testing.T) {
 	d := newDamage()
 	d.addLostBatch(span{above: 4, through: maxInstance}, address{segment: 1})
-	for _, i := range []core.Instance{3, 6, 5, 8, 9} { // 3 is below; 5 closes the gap to 6
+	for _, i := range []core.Instance{3, 6, 5, 8, 9} { // 3 is below the range, and 5 closes the gap to 6
 		d.addIntact(i, core.Ballot{})
 	}
 	require.Equal(t, []core.Unknown{{Instance: 7, Ballot: core.MaxBallot}}, d.unknownAbove(0))
@@ -41,7 +41,7 @@ func TestDamage_ALostBatchShowsAboveWhatIsHeld(t *testing.T) {
 func TestSegmentHeader_StatesThatCannotBeAreRefused(t *testing.T) {
 	good := segmentHeader{number: 3, firstBatch: 1, base: 1, oldest: 1}
 	require.NoError(t, good.check())
-	for name, spoil := range map[string]func(*segmentHeader){ // every case stands alone
+	for name, spoil := range map[string]func(*segmentHeader){ // the cases are independent
 		"begins beyond all instances": func(h *segmentHeader) { h.base = maxInstance + 2 },
 		"a setting that is too large": func(h *segmentHeader) { h.setting = make([]byte, core.MaxSettingBytes+1) },
 		"too many records before":     func(h *segmentHeader) { h.prevTable = make([]tableEntry, maxRecords+1) },
@@ -68,7 +68,7 @@ func TestOptions_NamesHaveALimit(t *testing.T) {
 
 func TestNames_OfWhatPeopleRead(t *testing.T) {
 	b := core.Ballot{Round: 4, Member: 2}
-	for want, e := range map[string]tableEntry{ // every case stands alone
+	for want, e := range map[string]tableEntry{ // the cases are independent
 		"accepted i=7 ballot=4.2 bytes=3 crc=0000000a":    {kind: core.RecordAccepted, instance: 7, ballot: b, length: 3, crc: 10},
 		"setting bytes=3 crc=0000000a":                    {kind: core.RecordSetting, length: 3, crc: 10},
 		"unknown i=7 ballot=4.2: the entry is unreadable": {kind: recordUnknown, instance: 7, ballot: b},
@@ -80,7 +80,7 @@ func TestNames_OfWhatPeopleRead(t *testing.T) {
 	require.Equal(t, "compress 004: 5 of 9 bytes, freed 0", MaintenanceReport{Kind: MaintenanceCompress, Segment: 4, Done: 5, Total: 9}.String())
 	require.Equal(t, "reserve: 5 of 9 bytes, freed 0", MaintenanceReport{Kind: MaintenanceReserve, Done: 5, Total: 9}.String())
 	require.Equal(t, "004.tlog was removed", removedError(4).Error())
-	for name, want := range map[string]bool{"004.tlx": true, compressedTemp: true, "004.tlog": false, "a/004.tlx.aside-1": true, "cp1.tlx.example.org.db": false, "ID": false} { // each alone
+	for name, want := range map[string]bool{"004.tlx": true, compressedTemp: true, "004.tlog": false, "a/004.tlx.aside-1": true, "cp1.tlx.example.org.db": false, "ID": false} { // the cases are independent
 		require.Equal(t, want, Archived(name), name)
 	}
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// compressedLog returns the disk of a log whose first two segments are compressed,
-// the first of them in several blocks, and what it holds.
+// compressedLog returns the disk, the options and the entries of a log whose first two segments are
+// compressed. The first segment has several blocks.
 func compressedLog(t testing.TB) (*simdisk.Mem, Options, []core.Entry) {
 	t.Helper()
 	d := simdisk.NewMem(0)
@@ -31,7 +31,7 @@ func compressedLog(t testing.TB) (*simdisk.Mem, Options, []core.Entry) {
 	for i := 1; i <= 16; i++ {
 		n := 60
 		if i == 5 {
-			n = 60_000 // goes on into a second block
+			n = 60_000 // extends into a second block
 		}
 		value := []byte{}
 		for k := range n {
@@ -53,8 +53,8 @@ func compressedLog(t testing.TB) (*simdisk.Mem, Options, []core.Entry) {
 	return d, o, want
 }
 
-// TestFlipsInCompressedSegmentsAreFound by Verify and by every reader, and are
-// never served, whether a start reads the segments or not.
+// Verify and every reader detect the flips and never return corrupt data, whether or not Open reads
+// the segments.
 func TestFlipsInCompressedSegmentsAreFound(t *testing.T) {
 	d, o, want := compressedLog(t)
 	report, err := Verify(io.Discard, d, "log")
@@ -95,7 +95,7 @@ func TestFlipsInCompressedSegmentsAreFound(t *testing.T) {
 	require.NotZero(t, gone)
 }
 
-// TestCompressedHeaderGone takes both copies.
+// The test destroys both copies of the header.
 func TestCompressedHeaderGone(t *testing.T) {
 	d, o, _ := compressedLog(t)
 	require.NoError(t, d.Flip("log/001.tlx", 30, 1))
@@ -117,8 +117,8 @@ func TestCompressedHeaderGone(t *testing.T) {
 	require.NoError(t, Dump(io.Discard, d, "log", nil))
 }
 
-// TestBothFilesOfASegment: a compression that was cut short right before its end
-// leaves both. One of them goes at the next start.
+// A compression that is interrupted just before its end leaves both files. The next start removes
+// one of them.
 func TestBothFilesOfASegment(t *testing.T) {
 	d, o, want := compressedLog(t)
 	c, err := d.Open("log/001.tlx")
@@ -139,8 +139,8 @@ func TestBothFilesOfASegment(t *testing.T) {
 	require.Equal(t, want[:3], got)
 }
 
-// FuzzTlx puts patches over a compressed segment, with and without right checksums,
-// and reads it from end to end.
+// FuzzTlx patches a compressed segment, with and without correcting the checksums, and reads all of
+// it.
 func FuzzTlx(f *testing.F) {
 	d, o, _ := compressedLog(f)
 	whole := bytesOf(f, d, "log/002.tlx")
@@ -183,7 +183,7 @@ func FuzzTlx(f *testing.F) {
 	})
 }
 
-// resumCompressed puts right checksums on blocks and headers.
+// resumCompressed corrects the checksums of blocks and headers.
 func resumCompressed(b []byte) {
 	for _, at := range []int{0, pageBytes} {
 		if len(b) < at+pageBytes {
@@ -208,7 +208,7 @@ func resumCompressed(b []byte) {
 	}
 }
 
-// TestBlocksThatClaimAHugeLength take no memory.
+// Such blocks must not cause a large allocation.
 func TestBlocksThatClaimAHugeLength(t *testing.T) {
 	h := compressedHead{number: 1, rawBytes: 3 * pageBytes, rawHeader: make([]byte, 2*pageBytes)}
 	packed := s2.Encode(nil, make([]byte, 64<<20))
@@ -230,7 +230,7 @@ func TestBlocksThatClaimAHugeLength(t *testing.T) {
 	require.LessOrEqual(t, cap(c.buf), blockBytes)
 }
 
-// unhex makes the files of a golden hex dump on a disk.
+// unhex creates the files of a golden hex dump on a disk.
 func unhex(t *testing.T, d *simdisk.Mem, golden string) {
 	t.Helper()
 	text, err := os.ReadFile("testdata/" + golden)
@@ -258,7 +258,7 @@ func unhex(t *testing.T, d *simdisk.Mem, golden string) {
 	}
 }
 
-// TestGoldenCompressedSegment: these bytes must stay readable for ever.
+// These bytes must always stay readable.
 func TestGoldenCompressedSegment(t *testing.T) {
 	d := simdisk.NewMem(0)
 	require.NoError(t, d.MkdirAll("log"))
@@ -286,8 +286,8 @@ func TestGoldenCompressedSegment(t *testing.T) {
 	require.Contains(t, names(d), "001.tlx")
 }
 
-// TestOlderFormatOpens: a log of version 1 is read, goes on as version 2, and its
-// segments are read whole.
+// A log of version 1 can be opened and continues in version 2. Its old segments are read
+// completely.
 func TestOlderFormatOpens(t *testing.T) {
 	d := simdisk.NewMem(0)
 	require.NoError(t, d.MkdirAll("log"))
@@ -296,7 +296,7 @@ func TestOlderFormatOpens(t *testing.T) {
 	require.NoError(t, h.run(simdisk.NewMem(0)))
 	require.NoError(t, h.check(d.Clone()))
 
-	// The header of a version that says less makes nobody skip what stands before it.
+	// An older header has no summary, so the segment before it must not be skipped.
 	o := historyOptions()
 	o.Checkpoint = 10
 	l, opened := mustOpen(t, d, o)
@@ -306,8 +306,7 @@ func TestOlderFormatOpens(t *testing.T) {
 	require.NoError(t, h.check(d))
 }
 
-// TestLsAndVerify describe a log with all that there may be in it, beside a log in
-// use, and change nothing.
+// Both functions describe a log with every kind of content while it is in use, and modify nothing.
 func TestLsAndVerify(t *testing.T) {
 	d, o, _ := compressedLog(t)
 	l, _ := mustOpen(t, d, o)
@@ -334,15 +333,15 @@ func TestLsAndVerify(t *testing.T) {
 	require.Equal(t, []string{"002.tlog is missing"}, report.Damage)
 }
 
-// A start looks at all segments: none of them may keep a block in memory.
+// Open inspects all segments, so none of them may keep a block in memory.
 func TestStart_CompressedSegmentsKeepNoBlocks(t *testing.T) {
-	for _, checkpoint := range []core.Instance{0, 1 << 30} { // all are read; none is
+	for _, checkpoint := range []core.Instance{0, 1 << 30} { // all segments are read, or none
 		d := simdisk.NewMem(0)
 		o := options()
 		o.Compress, o.TLogMaxSize, o.TLogMaxEntries = true, 16<<20, 128
 		l, _ := mustOpen(t, d, o)
 		i := 0
-		for pos := range 12 { // full batches, as under load: the next header has a table of 128 records
+		for pos := range 12 { // full batches, as under load, so the next header has a table of 128 records
 			var recs []core.Record
 			for range 128 {
 				i++

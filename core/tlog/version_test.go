@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// From the first record on that a version 1 binary would misunderstand, it can't open the
-// directory at all: not even to bootstrap over a genesis that it takes for damaged.
+// From the first record that a version 1 binary would misinterpret, that binary cannot open the
+// directory. In particular, it cannot bootstrap over a genesis that it considers damaged.
 func TestID_RejectsOldVersionsThatWouldMisreadTheLog(t *testing.T) {
 	old := idFormat
 	old.version = 1

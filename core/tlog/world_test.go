@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// world is a log with its state machine's checkpoint, and a model of what they
-// must hold. A test drives it, crashes it anywhere, and lets it compare.
+// world is a log with its state machine's checkpoint, and a model of their contents. A test drives
+// it, crashes it at any point, and compares it with the model.
 type world struct {
 	d *simdisk.Mem
 	o Options
@@ -23,12 +23,12 @@ type world struct {
 	acked, doubt int
 	state        core.HardState // of the newest append
 
-	// The state machine's side. It is durable at once.
+	// The state machine's checkpoint is durable immediately.
 	checkpoint core.Instance
 	installed  bool
-	void       core.Instance // snapshots took the place of everything through here
-	allowed    core.Instance // the log may begin as late as here
-	told       core.Ballot   // promised in what told the log of a snapshot
+	void       core.Instance // snapshots have replaced all instances up to this one
+	allowed    core.Instance // highest instance at which the log may begin
+	told       core.Ballot   // promise that was passed with the latest snapshot
 
 	did map[MaintenanceKind]int // maintenance jobs
 }
@@ -61,8 +61,8 @@ func (w *world) open() error {
 	return nil
 }
 
-// sameFound holds what Inspect said against what Open then found. A new log is
-// another one each time, and only Open tells what it tidied up.
+// sameFound compares the result of Inspect with that of the following Open. It allows for a new log
+// having a different identity each time, and for the cleanup that only Open reports.
 func sameFound(foreseen *Opened, err error, opened *Opened) error {
 	if err != nil {
 		return fmt.Errorf("Inspect refuses what Open takes: %w", err)
@@ -90,7 +90,7 @@ func (w *world) add(state core.HardState, recs ...core.Record) {
 	w.l.Append(recs, state, core.Position(len(w.appends)-w.base))
 }
 
-// sync makes what waits durable.
+// sync makes all queued records durable.
 func (w *world) sync() error {
 	for j := w.l.NextSync(); j != nil; j = w.l.NextSync() {
 		if err := w.finish(j); err != nil {
@@ -117,7 +117,7 @@ func (w *world) finish(j *SyncJob) error {
 	return err
 }
 
-// maintenance runs up to n pieces of background work.
+// maintenance runs up to n maintenance jobs.
 func (w *world) maintenance(n int, retain Retention) error {
 	for range n {
 		j := w.l.NextMaintenance(w.checkpoint+1, retain)
@@ -134,7 +134,7 @@ func (w *world) maintenance(n int, retain Retention) error {
 	return nil
 }
 
-// install puts a snapshot of instance s in place and tells the log.
+// install installs a snapshot of instance s and notifies the log.
 func (w *world) install(s core.Instance) error {
 	w.checkpoint, w.installed = s, true
 	w.void = max(w.void, s)
@@ -146,7 +146,7 @@ func (w *world) install(s core.Instance) error {
 	return w.l.FinishInstall(j)
 }
 
-// held returns what the log holds after the first n appends.
+// held returns the contents of the log after the first n appends.
 func (w *world) held(n int) (state core.HardState, best map[core.Instance]core.Entry, last core.Instance, repeated [3]string) {
 	best = map[core.Instance]core.Entry{}
 	adopted := core.SeatSet(0)
@@ -173,11 +173,11 @@ func (w *world) held(n int) (state core.HardState, best map[core.Instance]core.E
 	return state, best, last, repeated
 }
 
-// reads says how what the log serves differs from the model after n appends.
+// reads returns an error if reads from the log differ from the model after n appends.
 func (w *world) reads(l *Log, n int) error {
 	_, best, last, _ := w.held(n)
 	if l == w.l {
-		_, best, _, _ = w.held(len(w.appends)) // reads see what waits
+		_, best, _, _ = w.held(len(w.appends)) // reads include queued entries
 	}
 	for i := core.Instance(1); i <= last; i++ {
 		j := l.NextRead(i, i, 0)
@@ -199,7 +199,7 @@ func (w *world) reads(l *Log, n int) error {
 	return nil
 }
 
-// compare says how an opened log differs from the model after n appends.
+// compare returns an error if an opened log differs from the model after n appends.
 func (w *world) compare(l *Log, opened *Opened, n int) error {
 	state, best, last, repeated := w.held(n)
 	r := opened.Restored
@@ -226,8 +226,9 @@ func (w *world) compare(l *Log, opened *Opened, n int) error {
 	return w.reads(l, n)
 }
 
-// check opens what a crash left on a disk: exactly what was acknowledged, or that
-// and the batch in doubt. Then it looks after the log, and reads all again.
+// check opens the disk after a crash. The log must contain exactly the acknowledged appends, with
+// or without the batch that was being synced. check then runs maintenance and reads all entries
+// again.
 func (w *world) check(d *simdisk.Mem) error {
 	v := *w
 	v.d = d
@@ -263,7 +264,8 @@ func (w *world) check(d *simdisk.Mem) error {
 	return l.Close()
 }
 
-// setting is the record of a setting that waives one datacentre. Headers repeat it, and the genesis.
+// setting returns the record of a setting that waives one datacentre. Segment headers repeat the
+// setting and the genesis.
 func setting(datacentre string) core.Record {
 	return core.Record{Kind: core.RecordSetting, Bytes: core.EncodeSetting(nil, core.Setting{Instance: 1, Waived: []string{datacentre}})}
 }
@@ -272,7 +274,7 @@ func genesisRecord() core.Record {
 	return core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, testGenesis())}
 }
 
-// maintenanceOptions roll often and have everything on.
+// maintenanceOptions returns options that roll often and enable all kinds of maintenance.
 func maintenanceOptions() Options {
 	o := options()
 	o.TLogMaxEntries, o.TLogMaxSize = 3, 16*pageBytes
