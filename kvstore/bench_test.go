@@ -12,8 +12,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// BenchmarkApplyOverTree sets random ones of 1,000,000 keys, all in the tree and few
-// in the memtable: each costs a lookup below. Checkpoints are not measured.
+// BenchmarkApplyOverTree sets random keys out of 1,000,000. All are in the tree and few are in the
+// memtable. Checkpoints are not measured.
 func BenchmarkApplyOverTree(b *testing.B) {
 	const keys, batch = 1_000_000, 100
 	cache := tree.NewCache(256 << 20)

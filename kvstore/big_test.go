@@ -25,8 +25,8 @@ var (
 
 func bigKey(i int) string { return fmt.Sprintf("low/%010d", i) }
 
-// big makes a store of many keys on a real disk, with the production's freeze points
-// and a cache for a third of it.
+// big creates a store with many keys on a real disk, with the production freeze points and a cache
+// for a third of the data.
 func big(b *testing.B) *Store {
 	dir := *bigDir
 	if dir == "" {
@@ -43,7 +43,7 @@ func big(b *testing.B) *Store {
 	return s
 }
 
-// fill makes the store's file.
+// fill creates the store file.
 func fill(b *testing.B, d disk.Disk) {
 	bld, err := tree.Build(d, "node.db")
 	require.NoError(b, err)
@@ -58,9 +58,8 @@ func fill(b *testing.B, d disk.Disk) {
 	require.NoError(b, bld.Finish(tree.Meta{Applied: 1, State: m.encode()}, uint64(*bigKeys), sum))
 }
 
-// BenchmarkUniform sets random keys of a large store, each as likely as any other,
-// and writes checkpoints as they come due: so many nanoseconds of an update go to
-// applying, so many to checkpoints.
+// BenchmarkUniform sets uniformly random keys of a large store, and writes checkpoints when they
+// are due. It reports the time per update separately for applying and for checkpoints.
 func BenchmarkUniform(b *testing.B) {
 	const batch = 100
 	s := big(b)

@@ -30,8 +30,8 @@ func applyKind(t *testing.T, s *Store, kind byte, updates ...command.Update) com
 	return ResultOf(results[len(results)-1])
 }
 
-// spenders are functions that each use the bound in one way. A call first spends as many bytes
-// as its argument says, by a key that it looks for.
+// spenders returns functions that each exhaust the limit in one way. A call first spends the number
+// of bytes in its argument, by looking up a key of that length.
 func spenders() command.Functions {
 	filler := strings.Repeat("-", command.MaxCallBytes)
 	spender := func(then func(command.Tx) (command.Option, error)) command.Function {

@@ -24,8 +24,8 @@ func numbered(prefix string, n int) (keys []string) {
 	return keys
 }
 
-// TestFreezePoints_AreTheSameOnAllNodes applies one history on two nodes, of which
-// one is too slow to freeze at each point. Where both did, the digests are the same.
+// The test applies one history on two nodes, one of which is too slow to freeze at every point.
+// Their digests agree wherever both froze.
 func TestFreezePoints_AreTheSameOnAllNodes(t *testing.T) {
 	quick, slow := onDisk(simdisk.NewMem(0), Options{}), onDisk(simdisk.NewMem(0), Options{})
 	marks := func(s *Store, into map[core.Digest]bool) {
@@ -75,7 +75,7 @@ func TestFreezePoints_AreTheSameOnAllNodes(t *testing.T) {
 	require.Equal(t, 30, count(one, core.DigestContent), "nothing new")
 }
 
-// TestDigests_EveryThousandInstances gives chain digests between freeze points.
+// Chain digests are also produced between freeze points.
 func TestDigests_EveryThousandInstances(t *testing.T) {
 	s := New(Options{})
 	for range 2*chainDigestEvery + 5 {
@@ -88,8 +88,8 @@ func TestDigests_EveryThousandInstances(t *testing.T) {
 	require.Empty(t, s.Digests())
 }
 
-// A node with little memory writes its memtables sooner. Its freeze points are the others', and
-// what it holds in memory is never more than two of its own memtables.
+// A node with little memory writes its memtables sooner. It has the same freeze points as the other
+// nodes, and never holds more than two of its own memtables.
 func TestMemtablesPerPoint_TakeLessMemoryAndChangeNoDigest(t *testing.T) {
 	const bytes = 1 << 20
 	content := func(s *Store) (marks []core.Digest) {
@@ -123,7 +123,7 @@ func TestMemtablesPerPoint_TakeLessMemoryAndChangeNoDigest(t *testing.T) {
 	require.Equal(t, large.Chain(), little.Chain())
 }
 
-// The store is saturated: it writes a checkpoint only when updates have to wait for it.
+// The store is saturated, so it writes a checkpoint only when updates have to wait for it.
 func TestMemtablesPerPoint_ABusyStoreMissesOnlyProposedFreezePoints(t *testing.T) {
 	const interval = 1 << 20
 	const memtables = 4
@@ -211,8 +211,8 @@ func TestFull_ThrottlesUpdatesDuringACheckpoint(t *testing.T) {
 	require.Equal(t, 200, keyCount(view(s)))
 }
 
-// TestDiskFull_TriesAgain fills the disk under a checkpoint. Nothing is lost, and it
-// is written when there is free space.
+// TestDiskFull_TriesAgain fills the disk during a checkpoint. Nothing is lost, and the checkpoint
+// is written once there is free space.
 func TestDiskFull_TriesAgain(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30})
@@ -242,8 +242,7 @@ func TestDiskFull_TriesAgain(t *testing.T) {
 	inspectStore(t, s)
 }
 
-// TestFailedSync_EndsTheFile fails a sync under a checkpoint: the file is not
-// touched again.
+// After a sync fails during a checkpoint, the file is not modified again.
 func TestFailedSync_EndsTheFile(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{CheckpointEntries: 10, CheckpointBytes: 1 << 30})
@@ -261,7 +260,7 @@ func TestFailedSync_EndsTheFile(t *testing.T) {
 	require.Nil(t, s.Export())
 }
 
-// TestSlices_OneAtATime shows what the owner may not do.
+// The owner must not run two slices at once.
 func TestSlices_OneAtATime(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{})
 	applySets(s, numbered("a", 20)...)
@@ -273,8 +272,8 @@ func TestSlices_OneAtATime(t *testing.T) {
 	require.Panics(t, func() { _ = s.FinishSlice(slice) })
 }
 
-// TestViews_KeepTheirPages takes a view before each checkpoint, and gives them back
-// in another order.
+// TestViews_KeepTheirPages takes a view before each checkpoint, and releases the views in a
+// different order.
 func TestViews_KeepTheirPages(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{})
 	var views []*View
@@ -294,8 +293,8 @@ func TestViews_KeepTheirPages(t *testing.T) {
 	require.Zero(t, s.owner.file.views.Load())
 }
 
-// TestView_BesideCheckpoints reads views on several goroutines, and applies on
-// another, while the owner finishes checkpoints. The race detector watches.
+// TestView_BesideCheckpoints reads views on several goroutines, and applies on another, while the
+// owner finishes checkpoints. It relies on the race detector.
 func TestView_BesideCheckpoints(t *testing.T) {
 	s := onDisk(osDisk(t), Options{CheckpointEntries: 50, CheckpointBytes: 1 << 30})
 	for round := range 40 {
@@ -323,7 +322,7 @@ func TestView_BesideCheckpoints(t *testing.T) {
 	inspectStore(t, s)
 }
 
-// TestSetting_IsWhatTheWaiversComeTo applies some, and one that can't be read.
+// The test applies several waivers, one of which is malformed.
 func TestSetting_IsWhatTheWaiversComeTo(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{})
@@ -339,8 +338,7 @@ func TestSetting_IsWhatTheWaiversComeTo(t *testing.T) {
 	require.Equal(t, want, onDisk(d, Options{}).Setting())
 }
 
-// TestCheckpoints_UsePagesAgain overwrites the same keys again and again: the file
-// stays small, unless somebody keeps a view.
+// The test overwrites the same keys repeatedly. The file stays small unless a view is retained.
 func TestCheckpoints_UsePagesAgain(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 500, CheckpointBytes: 1 << 30})
 	size := func(rounds int) int64 {
@@ -355,10 +353,10 @@ func TestCheckpoints_UsePagesAgain(t *testing.T) {
 	require.Zero(t, s.owner.file.views.Load())
 }
 
-// TestVacuum_BeginsAtItsThreshold deletes most of a small store: only where few free
-// pages are worth the trouble is its file made smaller, also after a restart.
+// The test deletes most of a small store. The file shrinks only if the threshold for free pages is
+// low, also after a restart.
 func TestVacuum_BeginsAtItsThreshold(t *testing.T) {
-	for pages, shrinks := range map[int]bool{0: false, 8: true} { // each on its own: the order can't matter
+	for pages, shrinks := range map[int]bool{0: false, 8: true} { // the cases are independent
 		d := simdisk.NewMem(0)
 		opts := Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30, VacuumPages: pages}
 		s := onDisk(d, opts)
@@ -370,7 +368,7 @@ func TestVacuum_BeginsAtItsThreshold(t *testing.T) {
 
 		s = onDisk(d, opts)
 		applyValue(s, core.EncodeBatch([][]byte{command.Encode(command.DeletePrefix{Prefix: "a"})}))
-		for range 3 { // what a checkpoint frees may be cut off two later
+		for range 3 { // freed pages can be truncated two checkpoints later
 			applySets(s, "b")
 			require.True(t, s.Freeze())
 			settle(s)
@@ -379,9 +377,9 @@ func TestVacuum_BeginsAtItsThreshold(t *testing.T) {
 	}
 }
 
-// TestVacuum_EndsByItself overwrites a few keys in files that are made smaller for the
-// sake of a page: what a checkpoint without changes cuts off the next may need for its
-// own lists, and that must not go on for ever.
+// The test overwrites a few keys in files that are shrunk as soon as one page is free. A
+// maintenance checkpoint may truncate pages that the next one needs for its free list, and this
+// must not repeat forever.
 func TestVacuum_EndsByItself(t *testing.T) {
 	for pages := 1; pages <= 8; pages++ {
 		s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30, VacuumPages: pages})
@@ -397,8 +395,8 @@ func TestVacuum_EndsByItself(t *testing.T) {
 	}
 }
 
-// TestVacuum_ResumesWhenOldViewsAreReleased deletes most of a small store under a view, and
-// then changes nothing more: the file shrinks all the same when the view is gone.
+// The test deletes most of a small store while a view is retained, and makes no further changes.
+// The file still shrinks once the view is released.
 func TestVacuum_ResumesWhenOldViewsAreReleased(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30, VacuumPages: 8})
 	applySets(s, numbered("a", 2000)...)
@@ -415,8 +413,8 @@ func TestVacuum_ResumesWhenOldViewsAreReleased(t *testing.T) {
 	require.Less(t, s.Stats().Tree.FileBytes, full/2)
 }
 
-// TestVacuum_WaitsForViews deletes most of a large store under a view: the file
-// can't shrink then, and doesn't grow either. It shrinks when the view is gone.
+// The test deletes most of a large store while a view is retained. The file neither shrinks nor
+// grows until the view is released, and then shrinks.
 func TestVacuum_WaitsForViews(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30})
 	var updates [][]byte
@@ -442,8 +440,8 @@ func TestVacuum_WaitsForViews(t *testing.T) {
 	require.Equal(t, 25_000, keyCount(view(s)))
 }
 
-// TestDamage_IsReportedNotServed flips a bit in each page of the file in turn. What is
-// read then is what was written, or an error.
+// The test flips a bit in each page of the file in turn. Every read returns either the written
+// value or an error.
 func TestDamage_IsReportedNotServed(t *testing.T) {
 	d := simdisk.NewMem(0)
 	opts := Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30}
@@ -464,7 +462,7 @@ func TestDamage_IsReportedNotServed(t *testing.T) {
 	require.Greater(t, refused, 20)
 }
 
-// largeValue fills pages of its own.
+// largeValue is too large to share a page.
 var largeValue = strings.Repeat("v", 20_000)
 
 // readDamaged opens a store with one flipped bit and returns how many reads and
@@ -476,7 +474,7 @@ func readDamaged(t *testing.T, d *simdisk.Mem, opts Options, keys []string) (ref
 		return 1
 	}
 	if s.Applied() == 0 {
-		return 0 // the checkpoint before: its meta page is whole
+		return 0 // the previous checkpoint, whose meta page is intact
 	}
 	v := view(s)
 	var unread string
@@ -529,8 +527,8 @@ func readDamaged(t *testing.T, d *simdisk.Mem, opts Options, keys []string) (ref
 	return refused
 }
 
-// setDamaged sets a key whose page is damaged. That reads nothing, so it works; what
-// needs the page says so: counting, deleting what is counted, and the checkpoint.
+// setDamaged sets a key whose page is damaged. The set succeeds, because it reads nothing.
+// Counting, deleting a prefix and the checkpoint need the page, and report the damage.
 func setDamaged(t *testing.T, opts Options, key string) {
 	s, err := Open(opts)
 	require.NoError(t, err)

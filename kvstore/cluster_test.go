@@ -14,8 +14,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// testCluster is a host for stores with their replicas. Messages take one iteration, jobs run at
-// once.
+// testCluster is a host for stores with their replicas. Messages take one iteration, and jobs run
+// at once.
 type testCluster struct {
 	t         *testing.T
 	now       core.Time

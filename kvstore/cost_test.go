@@ -14,7 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// large is more than a page holds, and than a result copies.
+// large is a value size that exceeds both a page and the size that a result copies.
 const large = 1 << 20
 
 // withLarge returns a store whose checkpoint has a large value.
@@ -36,8 +36,8 @@ func allocated(fn func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// What a step costs depends on what it says, not on the value that is stored under its key:
-// that is neither copied nor read, unless the step names one of the same length.
+// The cost of a step depends on its arguments, and not on the value that is stored under its key.
+// That value is never copied, and is read only if the step contains a value of the same length.
 func TestSequence_StepsDontReadLargeValues(t *testing.T) {
 	s := withLarge(t)
 	var u command.Sequence
@@ -51,7 +51,7 @@ func TestSequence_StepsDontReadLargeValues(t *testing.T) {
 	require.Less(t, took, uint64(10*large), "bytes allocated by %d steps on a value of %d", len(u.Updates), large)
 }
 
-// Nor does it depend on how long the keys are that begin like its own.
+// The cost of a step does not depend on the length of other keys that share its prefix.
 func TestSequence_StepsDontReadLongKeys(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40})
 	same := strings.Repeat("k", 1000)
@@ -70,7 +70,8 @@ func TestSequence_StepsDontReadLongKeys(t *testing.T) {
 	require.Less(t, took, uint64(100*large), "bytes allocated by %d steps beside keys of %d", len(u.Updates), large)
 }
 
-// A sequence that fails costs what it says, not what it would have removed.
+// The cost of a failed sequence depends on its arguments, and not on the keys that it would have
+// removed.
 func TestSequence_ThatFailsRemovesNothing(t *testing.T) {
 	s := New(Options{})
 	var u command.Sequence
@@ -105,9 +106,8 @@ func setOne(string) command.Update        { return command.Set{Key: "k1"} }
 func clearAll(string) command.Update      { return command.DeletePrefix{Prefix: "k"} }
 func lacksAll(string) command.Update      { return command.AssertRange{Prefix: "k"} }
 
-// What steps on many keys cost grows with their number, not with the square of it, whatever
-// was written, deleted and asserted before. Else these would not end before the tests' time
-// does.
+// The cost of steps on many keys is linear in their number, regardless of earlier writes, deletions
+// and assertions. With a quadratic cost, this test would time out.
 func TestCost_OfStepsOnManyKeys(t *testing.T) {
 	const n = 100_000
 	for name, updates := range map[string][]command.Update{ // any order
@@ -126,7 +126,7 @@ func TestCost_OfStepsOnManyKeys(t *testing.T) {
 	}
 }
 
-// The same for updates of their own.
+// The same holds for separate updates.
 func TestCost_OfPrefixesThatAreDeletedAgainAndAgain(t *testing.T) {
 	const n = 100_000
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40})
@@ -141,8 +141,8 @@ func TestCost_OfPrefixesThatAreDeletedAgainAndAgain(t *testing.T) {
 	}
 }
 
-// Nobody reads a large value that an update gives until its client's turn comes. Meanwhile
-// it stays as it was, and unpins its pages when it is released.
+// A large value in the result of an update is not read until its client is served. The value stays
+// unchanged until then, and unpins its pages when it is released.
 func TestPending_KeepsTheValueBefore(t *testing.T) {
 	s := withLarge(t)
 	replace := func(wanted string) any {
@@ -152,7 +152,7 @@ func TestPending_KeepsTheValueBefore(t *testing.T) {
 	inMemory := replace("small").(*Pending)
 	require.Nil(t, inFile.Memory())
 	require.Len(t, inMemory.Memory(), 2*large)
-	for i := range 5 { // the pages would be used again
+	for i := range 5 { // the pages would otherwise be reused
 		apply(s, [][]byte{command.Encode(command.Set{Key: fmt.Sprint(i), Value: make([]byte, large)})})
 		s.Freeze()
 		settle(s)
@@ -163,9 +163,9 @@ func TestPending_KeepsTheValueBefore(t *testing.T) {
 	require.Equal(t, command.Result{Option: command.Some([]byte("small"))}, replace(""))
 }
 
-// From version 2 on the chain has the lengths of large values, and nobody reads them. Before,
-// it has their bytes, and each is let go before the next is read. The chain of either tells
-// apart what was before.
+// From version 2 on, the chain hashes only the lengths of large values, which are not read. In
+// version 1 it hashes their bytes, and each value is released before the next is read. In both
+// versions, the chain distinguishes different previous values.
 func TestChain_OfLargeValues(t *testing.T) {
 	const n = 100
 	chains := map[Chain]string{}
@@ -196,7 +196,7 @@ func TestChain_OfLargeValues(t *testing.T) {
 	require.Len(t, chains, 4)
 }
 
-// Results that nobody waits for are not made.
+// A result is not built if no client waits for it.
 func TestApply_BuildsNoUnwantedResults(t *testing.T) {
 	s := withLarge(t)
 	results, err := s.Apply(s.Applied()+1, core.EncodeBatch([][]byte{command.Encode(command.TestAndSet{Key: "big"})}), false)
@@ -205,7 +205,8 @@ func TestApply_BuildsNoUnwantedResults(t *testing.T) {
 	require.Zero(t, s.owner.file.views.Load())
 }
 
-// A value is not read unless memory is reserved for it: a short query may name a large value many times.
+// A value is not read unless memory is reserved for it, because a short query may name a large
+// value many times.
 func TestQueryWithin_ReadsOnlyWhatIsReserved(t *testing.T) {
 	s := withLarge(t)
 	v := view(s)
@@ -272,7 +273,7 @@ func TestQueryWithin_ReportsAllWorkAndStopsOnRequest(t *testing.T) {
 	}
 }
 
-// A query that passes many entries says so, also if none of them is in its result.
+// A query that scans many entries reports this, even if it returns none of them.
 func TestQueryWithin_ReportsLongWalks(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40})
 	apply(s, [][]byte{command.Encode(keysOf(10*LongScanEntries, setKey))})

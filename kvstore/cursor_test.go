@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// What a memtable has cleared is passed at once in every source below it, up and down:
-// the tree and the immutable memtable, with and without a key after the prefix.
+// A cursor skips a cleared prefix in one step, in both directions and in every lower layer. The
+// test covers the tree and the immutable memtable, with and without a key after the prefix.
 func TestCursor_LeavesClearedPrefixesInAllThatLiesBelow(t *testing.T) {
 	for _, prefix := range []string{"p", "\xff"} {
 		s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1000, CheckpointBytes: 1 << 20})

@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/model"
 )
 
-// Where much was deleted walks skip what others have passed, and see each key that was
-// written there since.
+// After large deletions, a scan skips the ranges that earlier scans found empty, but sees every key
+// that was written there since.
 func TestEmptyRanges_HideNoVisibleKey(t *testing.T) {
 	const n = 400
 	key := rapid.Custom(func(t *rapid.T) string { return fmt.Sprintf("%03d", rapid.IntRange(0, n-1).Draw(t, "key")) })
@@ -38,7 +38,7 @@ func TestEmptyRanges_HideNoVisibleKey(t *testing.T) {
 		store, twin := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40}), model.New(nil)
 		applyBoth(t, store, twin, []command.Update{all})
 		store.Freeze()
-		settle(store) // so that what is deleted leaves something behind
+		settle(store) // so that the deletions leave tombstones
 		applyBoth(t, store, twin, []command.Update{gone})
 		for _, steps := range rapid.SliceOfN(rapid.SliceOfN(step, 1, 6), 1, 20).Draw(t, "sequences") {
 			applyBoth(t, store, twin, append([]command.Update{command.Sequence{Updates: steps}}, steps...))

@@ -12,7 +12,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Chunks and manifests whose checksums hold, as from a peer with a bug, are refused.
+// Malformed chunks and manifests are rejected even if their checksums are valid, as they would be
+// from a peer with a bug.
 func TestChunk_MalformedEntriesAreRefused(t *testing.T) {
 	seal := func(count uint32, entries ...byte) []byte {
 		b := append(make([]byte, chunkHeader), entries...)
@@ -21,7 +22,7 @@ func TestChunk_MalformedEntriesAreRefused(t *testing.T) {
 	}
 	all := func(string, []byte) error { return nil }
 	require.NoError(t, eachEntry(seal(1, 1, 0, 0, 0, 1, 0, 0, 0, 'k', 'v'), all))
-	for want, b := range map[string][]byte{ // every case stands alone
+	for want, b := range map[string][]byte{ // the cases are independent
 		"truncated entry":                    seal(1, 1, 0, 0, 0),
 		"2 trailing bytes after the entries": seal(0, 'x', 'y'),
 	} {
@@ -41,7 +42,7 @@ func TestManifest_MalformedMetaIsRefused(t *testing.T) {
 		binary.LittleEndian.PutUint32(b[body:], crc32.Checksum(b[:body], castagnoli))
 		return b
 	}
-	for want, b := range map[string][]byte{ // every case stands alone
+	for want, b := range map[string][]byte{ // the cases are independent
 		"truncated metadata": spoiled(manifestHeader-2, good[manifestHeader-2]+1),
 		"version 0":          spoiled(manifestHeader, 0),
 		"flags 0x8":          spoiled(manifestHeader+1, 0x80),
@@ -52,7 +53,7 @@ func TestManifest_MalformedMetaIsRefused(t *testing.T) {
 	}
 }
 
-// With a full disk only what stores nothing passes: it must be told apart exactly.
+// On a full disk, only updates that store nothing are admitted, so they must be identified exactly.
 func TestGrows_IsWhatMayStoreSomething(t *testing.T) {
 	none := command.Option{}
 	for _, c := range []struct {
@@ -75,7 +76,7 @@ func TestGrows_IsWhatMayStoreSomething(t *testing.T) {
 	require.False(t, New(Options{}).Grows([]byte{255}), "Admit refuses it")
 }
 
-// applyLarge sets n keys to values of which no slice writes more than a few.
+// applyLarge sets n keys to values so large that a slice writes only a few of them.
 func applyLarge(s *Store, n int) {
 	for _, key := range numbered("k", n) {
 		applyValue(s, core.EncodeBatch([][]byte{command.Encode(command.Set{Key: key, Value: make([]byte, 1<<20)})}))
@@ -115,7 +116,7 @@ func TestMemoryStore_CanBeSetAside(t *testing.T) {
 	require.NoError(t, s.Close())
 }
 
-// A running checkpoint ends with the file that it writes.
+// A running checkpoint is abandoned together with the file that it writes.
 func TestReset_AbandonsARunningCheckpoint(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{CheckpointEntries: 4, CheckpointBytes: 1 << 30})
@@ -131,7 +132,7 @@ func TestReset_AbandonsARunningCheckpoint(t *testing.T) {
 	require.Equal(t, 5, keyCount(view(s)))
 }
 
-// Marks that nobody asks for don't pile up: the newest stay.
+// Digests that are never collected do not accumulate, because only the newest are kept.
 func TestDigests_TheNewestAreKept(t *testing.T) {
 	s := New(Options{})
 	for range maxChainDigests + 5 {

@@ -13,8 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// A store on a disk that has as much free space as the replica wants before it even refuses
-// growth (Need and a segment of 64 MiB), from which keys are deleted.
+// The test deletes keys from a store whose disk has just enough free space for the replica to admit
+// growth (Need and a segment of 64 MiB).
 func TestFull_DeletesFreeADisk(t *testing.T) {
 	t.Run("keys", func(t *testing.T) {
 		deletesFreeADisk(t, func(k string) command.Update { return command.Delete{Key: k} })
@@ -24,8 +24,8 @@ func TestFull_DeletesFreeADisk(t *testing.T) {
 	})
 }
 
-// nearlyFull returns a store on a disk that has as much free space as the replica wants before
-// it refuses growth (Need and a segment).
+// nearlyFull returns a store whose disk has just enough free space for the replica to admit growth
+// (Need and a segment).
 func nearlyFull(t *testing.T, segment int64) (*simdisk.Mem, *Store) {
 	const n = fullKeys
 	d := simdisk.NewMem(300 << 20)
@@ -73,7 +73,7 @@ func deletesFreeADisk(t *testing.T, remove func(key string) command.Update) {
 		}
 	}
 	var updates [][]byte
-	for i := 0; i < fullKeys; i += 5 { // one key in each page or so
+	for i := 0; i < fullKeys; i += 5 { // about one key in each page
 		updates = append(updates, command.Encode(remove(bigKey(i))))
 	}
 	for len(updates) > 0 {
@@ -93,7 +93,8 @@ func deletesFreeADisk(t *testing.T, remove func(key string) command.Update) {
 	require.Zero(t, full, "the checkpoint never finds enough free space: %+v", s.Stats().Tree)
 }
 
-// What is deleted comes back to a disk that needs it, also if it is less than a quarter.
+// The space of deleted keys is returned to a disk that needs it, even if it is less than a quarter
+// of the file.
 func TestFull_AFifthIsGivenBack(t *testing.T) {
 	d, s := nearlyFull(t, 8<<20)
 	before, _ := d.Free()

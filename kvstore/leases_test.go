@@ -44,7 +44,7 @@ func (c *testCluster) consult(question lessor.Query) lessor.LeaseStatus {
 	return lessor.DecodeStatus(a.Result.([]byte))
 }
 
-// counters are those of the node that has applied most.
+// counters returns the counters of the node that has applied the most instances.
 func (c *testCluster) counters() mvcc.Counters {
 	newest := c.nodes[0].store
 	for _, n := range c.nodes {
@@ -59,7 +59,7 @@ func (c *testCluster) counters() mvcc.Counters {
 	return counters
 }
 
-// changeMaster cuts the master off until there is another, and returns how long that took.
+// changeMaster partitions the master until another one is elected, and returns how long that took.
 func (c *testCluster) changeMaster() time.Duration {
 	old, began := c.master(), c.now
 	old.cutOff = true
@@ -68,7 +68,7 @@ func (c *testCluster) changeMaster() time.Duration {
 	return c.now.Sub(began)
 }
 
-// lastsFor returns after how long no lease is left.
+// lastsFor returns the time until no lease is left.
 func (c *testCluster) lastsFor(since core.Time) time.Duration {
 	c.until("the end of all leases", func() bool { return c.counters().Leases == 0 })
 	return c.now.Sub(since)
@@ -107,7 +107,7 @@ func TestLease_IsWholeAgainAtANewMasterOnlyIfItWasRenewed(t *testing.T) {
 	c.changeMaster()
 	require.InDelta(t, 10.3, c.lastsFor(c.now).Seconds(), 0.2)
 
-	c.pass(time.Minute) // the state's clock stands still meanwhile
+	c.pass(time.Minute) // the clock of the state machine does not advance meanwhile
 	granted, allowed := c.now, 42*time.Second
 	c.revise(mvcc.Grant{ID: 2, TTL: 40})
 	for range 4 {
@@ -144,7 +144,8 @@ func TestLease_AKeepAliveWaitsForTheExpireThatIsInFlight(t *testing.T) {
 	require.True(t, c.consult(lessor.Query{ID: 1, KeepAlive: true}).Found, "the same ID is another lease")
 }
 
-// The others have accepted an Expire when its master is cut off. The next one knows so only at its barrier.
+// The followers have accepted an Expire when its master is partitioned. The next master learns this
+// only at its barrier.
 func TestLease_IsNotRenewedWithoutTheReadLease(t *testing.T) {
 	c := newMVCCCluster(t, lessor.Retention{})
 	c.revise(mvcc.Grant{ID: 1, TTL: 2})
@@ -166,7 +167,8 @@ func TestLease_IsNotRenewedWithoutTheReadLease(t *testing.T) {
 	}
 }
 
-// V5 and V6. Clients ask any node, at intervals near the length of their leases, while nodes are cut off and paused.
+// This test checks the invariants V5 and V6. Clients send keep-alives to any node, at intervals
+// close to their TTL, while nodes are partitioned and paused.
 func TestLease_NeverEndsWithinItsLengthAfterAKeepAlive(t *testing.T) {
 	renewals, ended := 0, 0
 	for seed := range uint64(6) {
@@ -210,10 +212,10 @@ const holderTTL = 4 * time.Second
 
 // holder is a client with one lease at a time.
 type holder struct {
-	tag            any // of its request; nil: none is open
+	tag            any // tag of the request in flight, or nil
 	sentAt, nextAt core.Time
-	serial         int64     // of the lease that it was promised
-	promised       core.Time // until when
+	serial         int64     // serial number of the granted lease
+	promised       core.Time // time until which the lease is guaranteed
 	renewals       int
 }
 
@@ -264,7 +266,7 @@ func (h *holder) hear(a replica.Response) {
 	}
 }
 
-// V9.
+// This test checks the invariant V9.
 //
 // Limit: etcd leases expired by one update
 func TestLease_ManyEndInBoundedStepsAndOtherUpdatesPass(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// keyShapes are keys as programs make them. Those of "ties" are the worst for package memtree: neighbours
-// differ at many places, with long equal stretches between these.
+// keyShapes are realistic key patterns. The pattern "ties" is the worst case for package memtree,
+// because neighbours differ at many positions with long equal stretches in between.
 var keyShapes = []struct {
 	name string
 	key  func(i int) string
@@ -41,8 +41,8 @@ func withKeys(b *testing.B, name string, run func(b *testing.B, keys []string)) 
 	}
 }
 
-// measure begins the measurement. It adds cpu-ns/op, which has the garbage collector's work, and depends less on
-// what else the machine does.
+// measure starts the measurement. It adds the metric cpu-ns/op, which includes the garbage
+// collector's work and depends less on the load of the machine.
 func measure(b *testing.B) (end func()) {
 	used := func() int64 {
 		var u syscall.Rusage
@@ -56,7 +56,8 @@ func measure(b *testing.B) (end func()) {
 	return func() { b.ReportMetric(float64(used()-before)/float64(b.N), "cpu-ns/op") }
 }
 
-// setsOf returns values that set the keys to 100 bytes, so many in each.
+// setsOf returns values that set the keys to 100 bytes, with the given number of sets in each
+// value.
 func setsOf(keys []string, each int, asSequence bool) (values []core.Value) {
 	for ; len(keys) > 0; keys = keys[each:] {
 		var steps []command.Update

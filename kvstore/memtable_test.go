@@ -16,10 +16,10 @@ import (
 	"github.com/openvstorage/arakoon-go/model"
 )
 
-// content is what is visible somewhere, in the plainest form.
+// content is the simplest model of the visible entries.
 type content map[string]string
 
-// over returns what is visible through a memtable, key by key.
+// over returns the entries that are visible through a memtable, computed key by key.
 func (below content) over(l *memtable) content {
 	above := content{}
 	for k, v := range below {
@@ -36,7 +36,7 @@ func (below content) over(l *memtable) content {
 	return above
 }
 
-// inspect holds all that a memtable counts and remembers against what is below it.
+// inspect checks all counters and flags of a memtable against the content below it.
 func inspect(t rapid.TB, what string, l *memtable, below content) content {
 	over, deleted, open, clearedKeys := 0, 0, 0, 0
 	l.entries.Ascend("", func(k string, c entry) bool {
@@ -80,7 +80,7 @@ func inspect(t rapid.TB, what string, l *memtable, below content) content {
 	return above
 }
 
-// inspectStore inspects all memtables of a store and returns what is visible.
+// inspectStore inspects all memtables of a store and returns the visible entries.
 func inspectStore(t rapid.TB, s *Store) content {
 	b := s.base.p.Load()
 	below := content{}
@@ -134,8 +134,8 @@ func TestMemtables_TrackShadowedKeys(t *testing.T) {
 	})
 }
 
-// TestDeletePrefix_IsOneTombstone deletes most of what tree and memtables hold, in one
-// update: the memtables then remember the prefix, and no key. It may be undone.
+// The test deletes most of the tree and the memtables in one update. The memtables then store the
+// prefix and no keys. The deletion can be rolled back.
 func TestDeletePrefix_IsOneTombstone(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 40, CheckpointBytes: 1 << 40})
 	load := func(kind string) {
@@ -175,8 +175,7 @@ func TestDeletePrefix_IsOneTombstone(t *testing.T) {
 	require.Equal(t, Digest{}, s.Stats().Content)
 }
 
-// TestCursor_SkipsWhatIsCleared reads past a cleared prefix of many keys, up and
-// down, and looks at few pages.
+// The test reads past a cleared prefix of many keys in both directions, which must touch few pages.
 func TestCursor_SkipsWhatIsCleared(t *testing.T) {
 	cache := tree.NewCache(16 << 20)
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30, Cache: cache})

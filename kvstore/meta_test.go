@@ -89,7 +89,7 @@ func FuzzDecodeMeta(f *testing.F) {
 	})
 }
 
-// TestChunk_KeysAscend builds chunks whose keys don't.
+// TestChunk_KeysAscend builds chunks whose keys are out of order.
 func TestChunk_KeysAscend(t *testing.T) {
 	for _, c := range []struct {
 		keys []string
@@ -128,7 +128,7 @@ func FuzzChunk(f *testing.F) {
 	f.Add(chunk)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if len(b) >= chunkHeader {
-			finishChunk(b, uint32(b[0])) // else no input gets past the checksum
+			finishChunk(b, uint32(b[0])) // otherwise no input passes the checksum
 		}
 		size := chunkHeader
 		err := eachEntry(b, func(key string, value []byte) error {

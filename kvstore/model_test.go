@@ -16,7 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/model"
 )
 
-// pastView is a view with what the model held when it was taken.
+// pastView is a view with the contents of the model at the time when it was taken.
 type pastView struct {
 	view    *View
 	content []command.Entry
@@ -122,9 +122,9 @@ func testRanges_AgreeWithModel(t *testing.T, create func(Options) *Store) {
 	})
 }
 
-// TestManyKeys_AgreesWithModel uses enough keys for a tree of several levels, so
-// that nodes split, merge and are copied under old views. Half of the time keys and what
-// divides them are about as long as what a page holds of a key.
+// TestManyKeys_AgreesWithModel uses enough keys for a tree of several levels, so that nodes split,
+// merge and are copied under old views. In half of the runs, keys and separators are about as long
+// as the part of a key that a page stores.
 func TestManyKeys_AgreesWithModel(t *testing.T) { eachKind(t, testManyKeys_AgreesWithModel) }
 
 func testManyKeys_AgreesWithModel(t *testing.T, create func(Options) *Store) {
@@ -236,8 +236,8 @@ func TestChain_CoversEverything(t *testing.T) {
 	}
 	require.Equal(t, chainOf(batch{set("a", big), tas}), chainOf(batch{set("a", big), tas}))
 
-	// The same update with another result: a state that differs where no entry of
-	// the log says so, as after a fault in memory.
+	// The same update has a different result, because the state differs in a way that the log does
+	// not explain, as after a memory fault.
 	one, two := New(Options{}), New(Options{})
 	one.txn.mutable.replace(one.txn.mutable.slot("a"), one.txn.mutable.copyValue([]byte("1")))
 	update := [][]byte{command.Encode(command.Replace{Key: "a", Wanted: some("2")})}
@@ -247,7 +247,7 @@ func TestChain_CoversEverything(t *testing.T) {
 	require.Equal(t, view(one).Content(), view(two).Content())
 }
 
-// plainChain is the documented formula, in one piece.
+// plainChain computes the documented formula directly.
 func plainChain(previous Chain, i uint64, updates [][]byte, results []any) Chain {
 	le := binary.LittleEndian
 	b := le.AppendUint32(le.AppendUint64(previous[:], i), uint32(len(updates)))
@@ -266,8 +266,8 @@ func plainChain(previous Chain, i uint64, updates [][]byte, results []any) Chain
 	return sha256.Sum256(b)
 }
 
-// TestChain_IsTheFormula covers small and large updates and results, in every mix. Texts of
-// failures are short, so that clients get them whole.
+// TestChain_IsTheFormula covers all combinations of small and large updates and results. The error
+// messages are short, so that clients receive them in full.
 func TestChain_IsTheFormula(t *testing.T) {
 	short := anyUpdate(1).Filter(func(u command.Update) bool { return len(command.Encode(u)) < 300 })
 	sizes := rapid.SampledFrom([]int{0, 1, 100, chainBuffer - 100, chainBuffer, maxScratch - 100, maxScratch, 3 * maxScratch})
@@ -289,7 +289,7 @@ func TestChain_IsTheFormula(t *testing.T) {
 	})
 }
 
-// The chain has more of a failure's text than the client gets: so it was before version 2.
+// Before version 2, the chain includes more of an error message than the client receives.
 func TestChain_HasLongTexts(t *testing.T) {
 	s := New(Options{})
 	u := command.AssertRange{Keys: []string{strings.Repeat("k", 2*command.MaxTextBytes)}}

@@ -12,12 +12,12 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// An entry that just doesn't stand in a leaf takes a page of its own.
+// An entry that is slightly too large for a leaf takes a whole page.
 func TestNeed_BoundsWhatACheckpointAdds(t *testing.T) {
 	for _, size := range []struct{ key, value int }{{20, 100}, {20, 1260}, {20, 1261}, {20, 4053}, {512, 768}, {512, 769}, {513, 0}, {4700, 0}} {
 		d := simdisk.NewMem(0)
 		s := onDisk(d, Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30})
-		for round := range 2 { // the second one between the keys of the first
+		for round := range 2 { // the keys of the second round lie between those of the first
 			var updates [][]byte
 			for i := range 1000 {
 				key := strings.Repeat("k", size.key-5) + fmt.Sprintf("%04d%d", i, round)

@@ -13,8 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/model"
 )
 
-// TestQueries_AsRecorded follows the recorded traffic of one node, rows 12 to 113.
-// Lists on the wire are back to front; here they are in reading order.
+// TestQueries_AsRecorded follows the recorded traffic of one node, rows 12 to 113. Lists are
+// reversed on the wire, but are in reading order here.
 func TestQueries_AsRecorded(t *testing.T) { eachKind(t, testQueries_AsRecorded) }
 
 func testQueries_AsRecorded(t *testing.T, create func(Options) *Store) {
@@ -102,8 +102,8 @@ func requireEntries(t *testing.T, b *machine, q command.Query, want ...string) {
 	}
 }
 
-// TestView_ReadersBesideUpdates reads views on several goroutines while the store goes on.
-// The race detector watches.
+// TestView_ReadersBesideUpdates reads views on several goroutines while updates continue. It relies
+// on the race detector.
 func TestView_ReadersBesideUpdates(t *testing.T) {
 	t.Run("memory", func(t *testing.T) { readByMany(t, New(Options{})) })
 	t.Run("disk", func(t *testing.T) {
@@ -131,8 +131,7 @@ func readByMany(t *testing.T, s *Store) {
 	readers.Wait()
 }
 
-// TestView_SharesWhatDidNotChange takes two views: nothing is copied for the
-// second, nor later because of it.
+// The test takes two views. The second one causes no copies, neither at once nor later.
 func TestView_SharesWhatDidNotChange(t *testing.T) {
 	s := New(Options{})
 	apply(s, encodeSets([]string{"a"}))
@@ -147,7 +146,7 @@ func TestView_SharesWhatDidNotChange(t *testing.T) {
 	require.Equal(t, 1, keyCount(two))
 }
 
-// TestView_IsCounted gives a view back, after which it can't be taken again.
+// A released view cannot be retained again.
 func TestView_IsCounted(t *testing.T) {
 	v := New(Options{}).View()
 	require.True(t, v.Retain())
@@ -157,7 +156,7 @@ func TestView_IsCounted(t *testing.T) {
 	require.Panics(t, v.Release)
 }
 
-// TestView_LimitIsPushedDown counts what a walk visits.
+// TestView_LimitIsPushedDown counts the entries that a scan visits.
 func TestView_LimitIsPushedDown(t *testing.T) { eachKind(t, testView_LimitIsPushedDown) }
 
 func testView_LimitIsPushedDown(t *testing.T, create func(Options) *Store) {
@@ -179,7 +178,7 @@ func testView_LimitIsPushedDown(t *testing.T, create func(Options) *Store) {
 	require.LessOrEqual(t, allocs, 8.0)
 }
 
-// One request may name a large value again and again.
+// One request may name a large value many times.
 func TestView_ValuesReserveMemory(t *testing.T) {
 	s := New(Options{})
 	applySets(s, "a")
@@ -194,8 +193,8 @@ func TestView_ValuesReserveMemory(t *testing.T) {
 	}
 }
 
-// TestFootprint_NamesEnough runs a command on two contents that differ only in
-// keys outside its footprint: it must not see the difference, nor touch them.
+// The test runs a command on two contents that differ only in keys outside its footprint. The
+// command must neither observe nor modify those keys.
 func TestFootprint_NamesEnough(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var print command.Footprint

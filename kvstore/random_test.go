@@ -13,14 +13,14 @@ import (
 var (
 	genKey  = rapid.StringOfN(rapid.RuneFrom([]rune{'a', 'b'}), 0, 3, -1)
 	genEdge = rapid.SampledFrom([]string{"", "\x00", "\xff", "a\xff", "a\xff\xff", "a\x00", "\xff\xff", "b\xffa"})
-	// Keys about as long as something that holds keys, and those that begin like them.
+	// genLong draws keys with lengths near the internal size limits, and keys with the same prefix.
 	genLong = rapid.Map(rapid.SampledFrom([]int{255, 256, 511, 512, 513, 514, 1280, 4096, 4097}), func(n int) string {
 		return strings.Repeat("k", n)
 	})
 	anyKey   = rapid.OneOf(genKey, genKey, genEdge, genLong)
 	anyKeys  = rapid.SliceOfN(anyKey, 0, 4)
 	genValue = rapid.SampledFrom([]string{"", "x", "y", "long enough to be a value"})
-	// Values that just stand in a leaf beside such a key, or in a run of pages, and that just don't.
+	// genLarge draws values that just fit, or just fail to fit, in a leaf or in a run of pages.
 	genLarge = rapid.Map(rapid.SampledFrom([]int{767, 768, 769, 1277, 1280, 1281, 4052, 4053, 4096, 4097, 33_000}), func(n int) string {
 		return strings.Repeat("v", n)
 	})

@@ -10,10 +10,9 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// TestReplay_IsDeterministic applies one history on three nodes: two that do the
-// same, of which one takes views as it goes, and one that gets the updates in
-// other batches. Results and content are the same on all, the chain on the first
-// two.
+// The test applies one history on three nodes. The second also takes views, and the third receives
+// the updates in different batches. Results and contents are the same on all nodes, and the chain
+// is the same on the first two.
 func TestReplay_IsDeterministic(t *testing.T) { eachKind(t, testReplay_IsDeterministic) }
 
 func testReplay_IsDeterministic(t *testing.T, create func(Options) *Store) {
@@ -64,8 +63,7 @@ func replay(t *rapid.T, s *Store, updates []command.Update, batch int, views boo
 	return r
 }
 
-// TestApply_FailuresStayAlone has failures of every kind between updates that
-// must not notice.
+// Failures of every kind must not affect the updates around them.
 func TestApply_FailuresStayAlone(t *testing.T) { eachKind(t, testApply_FailuresStayAlone) }
 
 func testApply_FailuresStayAlone(t *testing.T, create func(Options) *Store) {
@@ -93,8 +91,8 @@ func testApply_FailuresStayAlone(t *testing.T, create func(Options) *Store) {
 	require.Equal(t, 1, keyCount(v))
 }
 
-// TestSequence_Large rolls back, and carries out, more writes than any buffer is
-// kept for.
+// TestSequence_Large rolls back and commits sequences whose writes exceed the size of the retained
+// buffers.
 func TestSequence_Large(t *testing.T) { eachKind(t, testSequence_Large) }
 
 func testSequence_Large(t *testing.T, create func(Options) *Store) {

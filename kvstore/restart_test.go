@@ -16,8 +16,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// randomLog is a log of batches, now and then a freeze point that the master requested, a barrier,
-// a waiver, and rubbish.
+// randomLog returns a log of batches, with occasional requested freeze points, barriers, waivers
+// and malformed entries.
 func randomLog(rng *rand.Rand, length int) []core.Value {
 	var log []core.Value
 	key := func() string { return fmt.Sprintf("%c%c%d", "ab"[rng.IntN(2)], "xyz"[rng.IntN(3)], rng.IntN(9)) }
@@ -57,7 +57,7 @@ func randomBatch(rng *rand.Rand, key func() string) core.Value {
 	return core.EncodeBatch(updates)
 }
 
-// milestone is what a store is after an instance, whatever happened to it.
+// milestone is the expected state of a store after an instance.
 type milestone struct {
 	chain    Chain
 	counters [2]uint64
@@ -78,7 +78,7 @@ func milestoneOf(t *testing.T, s *Store, results []any) milestone {
 		content: content, keys: keys, mvcc: mvccMilestoneOf(t, s, v), results: fmt.Sprint(results)}
 }
 
-// undisturbed are the milestones of a store in memory, and its digests.
+// undisturbed returns the milestones and the digests of a store in memory.
 func undisturbed(t *testing.T, log []core.Value) (miles []milestone, marks map[core.Digest]bool) {
 	s := New(Options{CheckpointEntries: 12, CheckpointBytes: 300})
 	marks = map[core.Digest]bool{}
@@ -93,8 +93,8 @@ func undisturbed(t *testing.T, log []core.Value) (miles []milestone, marks map[c
 	return miles, marks
 }
 
-// disturbed applies a log while the node crashes and loses power at any operation
-// on the disk, and comes back from its newest checkpoint.
+// disturbed applies a log while the node crashes and loses power at any disk operation, and
+// restarts from its newest checkpoint.
 type disturbed struct {
 	t        *testing.T
 	rng      *rand.Rand
@@ -142,7 +142,7 @@ func (d *disturbed) crash() {
 	}
 }
 
-// slice runs a slice; false if the node is down after it.
+// slice runs a slice, and returns false if the node is down afterwards.
 func (d *disturbed) slice() bool {
 	slice := d.store.NextSlice(true)
 	if slice == nil {
@@ -185,10 +185,10 @@ func (d *disturbed) step() bool {
 	return true
 }
 
-// TestRestart_GoesOnAsIfNothingHappened applies random logs on a node that is
-// killed and loses power at any operation on its disk, also while it starts again,
-// and replays the log from where it finds itself. After each instance it has the
-// chain, results, counters, setting, contents and digests of a node that always ran.
+// The test applies random logs on a node that is killed or loses power at any disk operation,
+// including during a restart. The node replays the log from its checkpoint. After each instance, it
+// must have the same chain, results, counters, setting, contents and digests as a node that never
+// failed.
 func TestRestart_GoesOnAsIfNothingHappened(t *testing.T) {
 	restarts := 0
 	for seed := range uint64(40) {
@@ -219,8 +219,7 @@ func TestRestart_GoesOnAsIfNothingHappened(t *testing.T) {
 	require.Greater(t, restarts, 300, "crashes")
 }
 
-// TestCleanStop_LeavesNothingToReplay freezes at the host's request. That is no
-// freeze point: it changes no counter, and no digest.
+// A freeze at the host's request is not a freeze point, so it changes no counter and no digest.
 func TestCleanStop_LeavesNothingToReplay(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{CheckpointEntries: 100, CheckpointBytes: 1000})
@@ -260,7 +259,7 @@ func TestBind_RefusesTheStoreOfAnotherLog(t *testing.T) {
 	require.NoError(t, s.Bind(ownIncarnation))
 }
 
-// TestReset_KeepsTheEvidence throws a state away.
+// TestReset_KeepsTheEvidence discards a state.
 func TestReset_KeepsTheEvidence(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{})
@@ -292,7 +291,7 @@ func TestReset_KeepsTheEvidence(t *testing.T) {
 	require.Zero(t, again.Applied())
 }
 
-// TestReset_OnAFullDiskChangesNothing, so that it can be tried again.
+// The reset can therefore be retried.
 func TestReset_OnAFullDiskChangesNothing(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{})

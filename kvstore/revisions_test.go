@@ -34,7 +34,8 @@ func codeAfter(s *Store, u command.Update) command.Code {
 	return ResultOf(applyValue(s, updatesValue(u))[0]).Code
 }
 
-// rarelyFrozen is a store on a disk, with the feature on, that freezes when a test says so.
+// rarelyFrozen returns a store on a disk that has the MVCC store enabled and freezes only on
+// request.
 func rarelyFrozen(d *simdisk.Mem) *Store {
 	s := onDisk(d, Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40})
 	applyValue(s, updatesValue(enableRevisions))
@@ -79,7 +80,8 @@ func randomMVCCUpdate(rng *rand.Rand, age int) command.Update {
 	}
 }
 
-// mvccMilestone is the second map and the lessor's view of it; zero while the feature is off.
+// mvccMilestone is the second map and the lessor's view of it. It is zero while the feature is
+// disabled.
 type mvccMilestone struct {
 	enabled bool
 	totals  tree.Totals
@@ -110,7 +112,7 @@ func mvccMilestoneOf(t *testing.T, s *Store, v *View) (m mvccMilestone) {
 	return m
 }
 
-// inDigest is what the second map adds to the content digest.
+// inDigest returns the contribution of the second map to the content digest.
 func (m mvccMilestone) inDigest() []byte {
 	if !m.enabled {
 		return nil
@@ -274,7 +276,7 @@ func TestNeed_BoundsWhatTheSecondMapAdds(t *testing.T) {
 	s := rarelyFrozen(d)
 	for round := range 3 {
 		before := d.Used()
-		putMany(s, round%2, 1290) // each takes a page of its own
+		putMany(s, round%2, 1290) // each takes a whole page
 		need := s.Need()
 		require.True(t, s.Freeze())
 		require.GreaterOrEqual(t, s.Need(), need)
@@ -284,7 +286,8 @@ func TestNeed_BoundsWhatTheSecondMapAdds(t *testing.T) {
 	}
 }
 
-// With any page damaged a store refuses to open, or each read and update is right or fails.
+// With any page damaged, either the store refuses to open, or each read and update is correct or
+// fails.
 func TestMVCC_DamageIsNeverServedOrBuiltOn(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := rarelyFrozen(d)

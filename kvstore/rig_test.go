@@ -12,9 +12,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
-// kinds are the two kinds of stores that must not be told apart from outside: one
-// in memory, and one on a disk that freezes every few entries, whose slices run
-// between, and now and then during, what is applied.
+// kinds lists two kinds of stores that must behave identically. One is in memory. The other is on a
+// disk and freezes every few entries, and its slices run between updates and occasionally during
+// them.
 var kinds = []struct {
 	name   string
 	create func(Options) *Store
@@ -48,16 +48,15 @@ func onDisk(d disk.Disk, o Options) *Store {
 	return s
 }
 
-// osDisk is a real disk, for tests that read on several goroutines: the simulated one
-// is for one.
+// osDisk returns a real disk for tests that read on several goroutines, because the simulated disk
+// is not safe for concurrent use.
 func osDisk(t *testing.T) disk.Disk {
 	d, err := osdisk.New(t.TempDir())
 	require.NoError(t, err)
 	return d
 }
 
-// apply applies a batch as the next instance, then runs up to three slices of
-// what is to be done in the background.
+// apply applies a batch as the next instance, and then runs up to three slices of background work.
 func apply(s *Store, updates [][]byte) []any {
 	results := applyValue(s, core.EncodeBatch(updates))
 	for range s.Applied() * 7 % 4 {
@@ -68,7 +67,8 @@ func apply(s *Store, updates [][]byte) []any {
 	return results
 }
 
-// applyValue applies a value, and has it wiped: the store must not have kept it.
+// applyValue applies a value and then overwrites it, because the store must not keep a reference to
+// it.
 func applyValue(s *Store, v core.Value) []any {
 	results, err := s.Apply(s.Applied()+1, v, true)
 	if err != nil {
@@ -78,7 +78,7 @@ func applyValue(s *Store, v core.Value) []any {
 	return results
 }
 
-// runSlice runs a slice, and says whether there was one.
+// runSlice runs a slice, and reports whether there was one.
 func runSlice(s *Store) bool {
 	slice := s.NextSlice(true)
 	if slice == nil {

@@ -13,8 +13,9 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// TestFeatureOff_WritesTheBytesOfBefore is V12: the hashes are those of a version that had no features. One
-// that changes means that older versions may no longer read what a cluster without features writes.
+// This test checks the invariant V12. The hashes come from a version without optional features. If
+// one of them changes, older versions may be unable to read the files of a cluster that has enabled
+// no feature.
 func TestFeatureOff_WritesTheBytesOfBefore(t *testing.T) {
 	require.Equal(t, []string{
 		"log 6b00906426ddc7cb5a12be4fdf89ec8b91f7fc88a70ad561809eb39fdb99de7a",

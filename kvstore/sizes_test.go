@@ -13,8 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// A key of exactly as many bytes as a page holds of a key is not a longer one that
-// begins like it.
+// A key that exactly fills the part of a key that a page stores must be distinguished from a longer
+// key with that prefix.
 func TestStore_KeyThatIsTheBeginningOfALongOne(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{})
 	short := strings.Repeat("k", 512)
@@ -32,8 +32,7 @@ func TestStore_KeyThatIsTheBeginningOfALongOne(t *testing.T) {
 	require.Equal(t, "of the long one", string(got))
 }
 
-// What a sequence costs grows with its length, not with the square of it: then these would
-// not end before the tests' time does.
+// The cost of a sequence is linear in its length. With a quadratic cost, this test would time out.
 func TestSequence_ManyDeletePrefixes(t *testing.T) {
 	const n = 150_000
 	var replace, again command.Sequence
@@ -51,7 +50,7 @@ func TestSequence_ManyDeletePrefixes(t *testing.T) {
 	}
 }
 
-// A range assertion that fails reads no more than its text shows.
+// A range assertion that fails reads no more keys than its error message shows.
 func TestAssertRange_OverManyKeys(t *testing.T) {
 	s := New(Options{})
 	const n = 1_000_000

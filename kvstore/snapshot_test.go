@@ -12,8 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// source is a store that has applied a random history, with a checkpoint somewhere
-// in it.
+// source returns a store that has applied a random history, with a checkpoint at a random instance.
 func source(t *testing.T, rng *rand.Rand) (s *Store, log []core.Value) {
 	s = onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 12, CheckpointBytes: 300})
 	if log = randomLog(rng, 60); rng.IntN(2) == 0 {
@@ -29,7 +28,7 @@ func source(t *testing.T, rng *rand.Rand) (s *Store, log []core.Value) {
 	return s, log
 }
 
-// transfer carries a snapshot over in small chunks.
+// transfer copies a snapshot in small chunks.
 func transfer(t *testing.T, from core.Export, to core.Import, chunkBytes int) {
 	last, begin := to.After()
 	for done := false; !done; {
@@ -46,8 +45,8 @@ func transfer(t *testing.T, from core.Export, to core.Import, chunkBytes int) {
 	}
 }
 
-// TestSnapshot_GoesOnLikeItsSource installs a snapshot on a node that lags and holds
-// other things, and applies the rest of the log there.
+// The test installs a snapshot on a lagging node with different contents, and applies the rest of
+// the log there.
 func TestSnapshot_GoesOnLikeItsSource(t *testing.T) {
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
@@ -61,7 +60,7 @@ func TestSnapshot_GoesOnLikeItsSource(t *testing.T) {
 			}
 			old := view(to)
 			export := from.Export()
-			for from.Applied() < core.Instance(len(log)+20) { // the export must not care
+			for from.Applied() < core.Instance(len(log)+20) { // the export must be unaffected
 				applySets(from, numbered("later", 9)...)
 				settle(from)
 			}
@@ -71,7 +70,7 @@ func TestSnapshot_GoesOnLikeItsSource(t *testing.T) {
 			transfer(t, export, in, 1+rng.IntN(200))
 			export.Close()
 			require.NoError(t, in.Finish())
-			if rng.IntN(2) == 0 { // it is what a restart finds
+			if rng.IntN(2) == 0 { // a restart finds the snapshot
 				d.PowerLoss(simdisk.LoseAll)
 				to = onDisk(d, Options{CheckpointEntries: 12, CheckpointBytes: 300})
 			} else {
@@ -120,11 +119,11 @@ func adopt(t *testing.T, from, to *Store) {
 	require.NoError(t, err)
 	transfer(t, from.Export(), in, 1000)
 	require.NoError(t, in.Finish())
-	in.Abort() // changes nothing any more
+	in.Abort() // has no effect at this point
 	require.NoError(t, to.Adopt(in))
 }
 
-// TestImport_RefusesWhatIsWrong changes bytes, and leaves out chunks.
+// TestImport_RefusesWhatIsWrong corrupts bytes and omits chunks.
 func TestImport_RefusesWhatIsWrong(t *testing.T) {
 	from, _ := source(t, rand.New(rand.NewPCG(2, 4)))
 	export := from.Export()
@@ -169,7 +168,7 @@ func TestImport_RefusesWhatIsWrong(t *testing.T) {
 	require.Zero(t, again.Applied())
 }
 
-// TestExport_OfNothing carries an empty checkpoint over.
+// TestExport_OfNothing transfers an empty checkpoint.
 func TestExport_OfNothing(t *testing.T) {
 	from, to := onDisk(simdisk.NewMem(0), Options{}), onDisk(simdisk.NewMem(0), Options{})
 	require.Nil(t, New(Options{}).Export())
@@ -186,7 +185,7 @@ func TestExport_OfNothing(t *testing.T) {
 	require.Zero(t, keyCount(view(to)))
 }
 
-// TestExport_ChunksHaveAboutTheSize takes small and large values.
+// TestExport_ChunksHaveAboutTheSize uses small and large values.
 func TestExport_ChunksHaveAboutTheSize(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30})
 	applySets(s, numbered("small", 300)...)

@@ -15,15 +15,15 @@ import (
 	"github.com/openvstorage/arakoon-go/model"
 )
 
-// stages are the nodes that follow one log, each with a checkpoint in another stage.
+// stages holds nodes that apply the same log, with their checkpoints at different stages.
 type stages struct {
 	t     *testing.T
 	nodes []*Store
 	log   []core.Value
-	want  [][]command.Result // what the model gave
+	want  [][]command.Result // results of the model
 }
 
-// stageOptions differ in all that nobody may see from outside.
+// stageOptions differ in all settings that must have no visible effect.
 var stageOptions = []Options{
 	{SlicePages: 1, VacuumPages: 1},
 	{CheckpointEntries: 40, CheckpointBytes: 1 << 30, SlicePages: 2},
@@ -36,7 +36,7 @@ func (s *stages) open(k int, d disk.Disk, cache *tree.Cache) {
 	s.nodes[k] = onDisk(d, o)
 }
 
-// follow applies what a node has not seen so far.
+// follow applies the entries that a node has not applied yet.
 func (s *stages) follow(t *rapid.T, k int) {
 	for i := int(s.nodes[k].Applied()); i < len(s.log); i++ {
 		for n, got := range applyValue(s.nodes[k], slices.Clone(s.log[i])) {
@@ -47,7 +47,7 @@ func (s *stages) follow(t *rapid.T, k int) {
 	}
 }
 
-// disturb brings the checkpoints of a node further, or the node back to one.
+// disturb advances the checkpoints of a node, or returns the node to a checkpoint.
 func (s *stages) disturb(t *rapid.T, k int) {
 	node := s.nodes[k]
 	switch rapid.IntRange(0, 5).Draw(t, "what happens") {
@@ -73,9 +73,8 @@ func (s *stages) disturb(t *rapid.T, k int) {
 	}
 }
 
-// TestStages_AgreeWithModel applies one log on nodes whose checkpoints come at other
-// points and in other slices, which start again and install each other's snapshots.
-// None can be told from the model.
+// The test applies one log on nodes that checkpoint at different points and in different slices,
+// restart, and install each other's snapshots. All of them must agree with the model.
 func TestStages_AgreeWithModel(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		s := &stages{t: t, nodes: make([]*Store, len(stageOptions))}

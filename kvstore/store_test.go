@@ -12,7 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/model"
 )
 
-// machine is a store with one update per instance, and the model beside it.
+// machine is a store that applies one update per instance, together with the model.
 type machine struct {
 	t     *testing.T
 	store *Store
@@ -158,8 +158,7 @@ func testSequence_AsRecorded(t *testing.T, create func(Options) *Store) {
 	}
 }
 
-// TestSequence_WhatStepsSee spells out the base that DeletePrefix and AssertRange
-// look at.
+// TestSequence_WhatStepsSee specifies the state that DeletePrefix and AssertRange observe.
 func TestSequence_WhatStepsSee(t *testing.T) {
 	prefix := command.DeletePrefix{Prefix: "d"}
 	keys := func(keys ...string) command.Update { return command.AssertRange{Prefix: "d", Keys: keys} }
@@ -252,7 +251,7 @@ func TestAdmit(t *testing.T) {
 	require.Panics(t, func() { opts.RegisterFunction("known", nil) })
 }
 
-// functions are user functions that try what can go wrong.
+// functions returns options with user functions that fail in various ways.
 func functions() Options {
 	var opts Options
 	opts.RegisterFunction("max", func(tx command.Tx, arg command.Option) (command.Option, error) {
@@ -273,7 +272,7 @@ func functions() Options {
 		panic("boom!")
 	})
 	opts.RegisterFunction("panics twice", func(command.Tx, command.Option) (command.Option, error) {
-		panic((*command.Error)(nil)) // whose text can't be had
+		panic((*command.Error)(nil)) // its Error method panics
 	})
 	opts.RegisterFunction("slips", func(tx command.Tx, _ command.Option) (command.Option, error) {
 		tx.Delete("a")
@@ -322,8 +321,8 @@ func testUserFunction(t *testing.T, create func(Options) *Store) {
 	}
 }
 
-// TestUserFunction_KeepsNothing shows that a function can neither keep writing
-// after its return nor change what it handed over.
+// A function can neither write after it has returned, nor modify the data that it has passed to the
+// store.
 func TestUserFunction_KeepsNothing(t *testing.T) { eachKind(t, testUserFunction_KeepsNothing) }
 
 func testUserFunction_KeepsNothing(t *testing.T, create func(Options) *Store) {

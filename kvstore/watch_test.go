@@ -78,7 +78,8 @@ func TestHistory_HasEffectsInTheirOrder(t *testing.T) {
 	}
 }
 
-// Messages of a few bytes, a short history and checkpoints, while the log goes on.
+// The test uses messages of a few bytes, a short change feed and checkpoints, while updates
+// continue.
 func TestHistory_AWatchersCopyIsExact(t *testing.T) {
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 1))

@@ -9,8 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// What the simulator's speed is told by: five nodes, about a hundred commits per
-// virtual second, all checks on, and nothing going wrong.
+// BenchmarkFiveNodes measures the speed of the simulator with five nodes, about a hundred commits
+// per virtual second, all checks enabled and no faults.
 //
 //	go test ./sim -run '^$' -bench FiveNodes -cpu 1
 func BenchmarkFiveNodes(b *testing.B) {

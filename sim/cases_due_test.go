@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/rules"
 )
 
-// Cases of no-work-left: what a second look at the same instant brings.
+// Cases of no-work-left, which flushes a second time at the same instant.
 var dueCases = []oracle.Case{
 	{Flaw: "a turn leaves work undone", Run: secondLook(func(o *replica.Output) { o.Jobs = []*replica.Job{{Kind: replica.JobCheckpoint}} })},
 	{Flaw: "a turn keeps an answer back", Run: secondLook(func(o *replica.Output) { o.Responses = []replica.Response{{}} })},
@@ -18,7 +18,7 @@ var dueCases = []oracle.Case{
 	{Flaw: "a process would sleep through what is due", Run: secondLook(func(o *replica.Output) { o.Wake = 5 })},
 }
 
-// secondLook is a case in which there is news only if flawed.
+// secondLook returns a case in which the second flush has output only if flawed.
 func secondLook(news func(*replica.Output)) func(bool) *oracle.Violation {
 	return func(flawed bool) *oracle.Violation {
 		again := &replica.Output{Wake: 9}
@@ -29,13 +29,14 @@ func secondLook(news func(*replica.Output)) func(bool) *oracle.Violation {
 	}
 }
 
-// Cases of bounded-backlog: what an event loop iteration sends after one input.
+// Cases of bounded-backlog, which limits the messages that an event loop iteration sends after one
+// input.
 var sameCases = []oracle.Case{
 	{Flaw: "a refusal goes out again and again", Run: said(&core.Nack{}, &core.Nack{Promised: core.Ballot{Round: 1}})},
 	{Flaw: "so does a question", Run: said(&core.PreVote{From: 7}, &core.PreVote{From: 8})},
 }
 
-// said is a case in which six messages are alike if flawed, and else only five of them.
+// said returns a case with six identical messages if flawed, and otherwise five.
 func said(m, other core.Message) func(bool) *oracle.Violation {
 	return func(flawed bool) *oracle.Violation {
 		var all []core.Envelope

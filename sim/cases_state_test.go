@@ -8,10 +8,11 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// What nodes execute and hold: commit-is-chosen, applied-in-order, same-state, no-log-gap, locality.
+// This file has the cases for the state of nodes: commit-is-chosen, applied-in-order, same-state,
+// no-log-gap and locality.
 
-// applyAll lets n0 execute values from instance 1 on and returns the violations of one
-// of the three checks that look.
+// applyAll lets n0 execute values from instance 1 on, and returns the violations of the checks that
+// observe this.
 func applyAll(g *oracle.Ghost, instances []core.Instance, values ...core.Value) (order, chosen, same *oracle.Violation) {
 	a := oracle.NewApplies(3, g)
 	for k, i := range instances {
@@ -52,7 +53,7 @@ var applyCases = []oracle.Case{
 	}},
 }
 
-// stateOf is what a store makes of these values.
+// stateOf returns the state of a store after it has applied the values.
 func stateOf(values ...core.Value) *kvstore.View {
 	s := kvstore.New(kvstore.Options{})
 	for k, v := range values {
@@ -97,8 +98,8 @@ var digestCases = []oracle.Case{
 	}},
 }
 
-// coverCases run a cluster that collapses its log as far as it can, and take away
-// what a power loss may not take.
+// coverCases run a cluster that collapses its log as far as possible, and then remove data that a
+// power loss must preserve.
 var coverCases = []oracle.Case{
 	{Flaw: "the store is gone, and the log begins behind it", Run: func(flawed bool) *oracle.Violation {
 		n := collapsed()
@@ -113,7 +114,7 @@ var coverCases = []oracle.Case{
 	}},
 }
 
-// collapsed is a node whose log no longer begins at the first instance.
+// collapsed returns a node whose log no longer begins at the first instance.
 func collapsed() *cluster.Node {
 	o := StageOptions(1)
 	o.MaxEntries, o.FreezeEntries, o.Retain, o.Hold = 4, 5, 0, 1
@@ -127,7 +128,7 @@ func collapsed() *cluster.Node {
 	return m
 }
 
-// hoarder is a node at rest that was told to keep all of its log.
+// hoarder returns an idle node that is configured to keep its whole log.
 func hoarder() (*Stage, *cluster.Node) {
 	o := StageOptions(1)
 	o.MaxEntries, o.FreezeEntries, o.Retain, o.Hold = 4, 5, 1<<30, 1
@@ -138,7 +139,7 @@ func hoarder() (*Stage, *cluster.Node) {
 	return s, m
 }
 
-// unfrozen is a node with changes that wait for a freeze point, for half a lease period.
+// unfrozen returns a node with changes that have waited for a freeze point for half a lease period.
 func unfrozen() (*Stage, *cluster.Node) {
 	o := StageOptions(1)
 	o.Period = 5
@@ -149,7 +150,7 @@ func unfrozen() (*Stage, *cluster.Node) {
 	return s, m
 }
 
-// whatIfCases are starts that would make something else of damage.
+// whatIfCases simulate restarts that would misinterpret damage.
 var whatIfCases = []oracle.Case{
 	{Flaw: "one copy of ID is damaged, and a start recovers another promise", Run: func(flawed bool) *oracle.Violation {
 		_, m := hoarder()
@@ -190,14 +191,15 @@ var localityCases = []oracle.Case{
 	}},
 }
 
-// sites is an audit of three voters in two datacentres: n0 and n2 in dc0, n1 in dc1.
+// sites returns the locality check for three voters in two datacentres: n0 and n2 in dc0, and n1 in
+// dc1.
 func sites() (*oracle.Locality, *oracle.Ghost) {
 	o := &config.Options{Nodes: 3, Datacentres: 2, Rule: core.RuleLocality.String()}
 	g := oracle.NewGhost(o.Voters())
 	return &oracle.Locality{Ghost: g, Opts: o}, g
 }
 
-// keptCases take a store away whose log no longer begins at the first instance.
+// keptCases remove the store of a node whose log no longer begins at the first instance.
 var keptCases = []oracle.Case{
 	{Flaw: "the log was cut, and no checkpoint has what was there", Run: func(flawed bool) *oracle.Violation {
 		n := collapsed()

@@ -10,7 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/rules"
 )
 
-// Cases of liveness: what becomes of snapshots, and of masters that gave up.
+// Cases of liveness that concern snapshots, and masters that have stepped down.
 var transferCases = []oracle.Case{
 	{Flaw: "a follower that needs a snapshot leaves an offer", Run: func(flawed bool) *oracle.Violation {
 		before := replica.Status{Role: core.RoleFollower, Applied: 3}
@@ -114,7 +114,7 @@ var transferCases = []oracle.Case{
 	}},
 }
 
-// asksLongSilent checks a question to n1 for a piece that has been awaited for ten lease periods.
+// asksLongSilent checks a request to n1 for a chunk that has been awaited for ten lease periods.
 func asksLongSilent(before core.Seat, jobs []*replica.Job) *oracle.Violation {
 	s := NewStage(StageOptions(3))
 	m := s.Boot()
@@ -124,8 +124,9 @@ func asksLongSilent(before core.Seat, jobs []*replica.Job) *oracle.Violation {
 	return m.CheckSnapshotRequests(now.Add(10*m.Period()), out)
 }
 
-// asksFailedSource is a process of which a snapshot came to nothing. It has a turn so long
-// after that, each time, and in the last of them asks the same peer for entries.
+// asksFailedSource simulates a process whose snapshot transfer has failed. The process runs an
+// iteration at each of the given times after the failure, and in the last one asks the same peer
+// for entries.
 func asksFailedSource(turns ...time.Duration) (found *oracle.Violation) {
 	s := NewStage(StageOptions(3))
 	m := s.Boot()

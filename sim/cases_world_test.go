@@ -17,8 +17,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// What the whole cluster does, and what its clients see: one-lease-holder, linearizable, liveness, answer-in-time, deterministic,
-// bounded-resources, eligible-master, no-panic.
+// This file has the cases for the whole cluster and its clients: one-lease-holder, linearizable,
+// liveness, answer-in-time, deterministic, bounded-resources, eligible-master and no-panic.
 
 var errUnforeseen = errors.New("something that nobody thought of")
 
@@ -30,7 +30,7 @@ var leaseCases = []oracle.Case{
 	{Flaw: "a node would serve an older state than clients were told of", Run: func(flawed bool) *oracle.Violation {
 		var s oracle.Serving
 		s.Responded(7)
-		s.Responded(5) // an answer that took longer
+		s.Responded(5) // a response that took longer
 		return s.Check(1, oracle.Pick(flawed, core.Instance(6), 7))
 	}},
 	{Flaw: "a read is served from a view that was taken without a lease", Run: func(flawed bool) *oracle.Violation {
@@ -67,7 +67,7 @@ var roleCases = []oracle.Case{
 	}},
 }
 
-// put and look are operations of histories made by hand.
+// put and look return operations for handwritten histories.
 func put(call, end int64, i core.Instance, key string) model.Op {
 	return model.Op{Call: call, Return: end, Update: command.Set{Key: key, Value: []byte(key)}, Instance: i}
 }
@@ -76,7 +76,7 @@ func look(call, end int64, i core.Instance, key string, found bool) model.Op {
 	return model.Op{Call: call, Return: end, Query: command.Exists{Key: key}, Response: command.QueryResult{Found: found}, Instance: i}
 }
 
-// judged runs both checkers, with a set of "a" chosen at 1 and one of "b" at 2.
+// checked runs both checkers, with a set of "a" chosen at instance 1 and a set of "b" at 2.
 func checked(ops ...model.Op) *oracle.Violation {
 	return cluster.CheckHistory(model.Checker{}, ops, oracle.ChosenValues(oracle.Set("a"), oracle.Set("b")).Order(), true)
 }
@@ -143,7 +143,7 @@ var checkersAgreeCases = []oracle.Case{
 		return checked(put(0, 4, oracle.Pick(flawed, core.Instance(1), 2), "b"))
 	}},
 	{Flaw: "the instances explain what no search does", Run: func(flawed bool) *oracle.Violation {
-		return cluster.CheckVerdictsAgree(nil, oracle.Pick(flawed, errUnforeseen, nil)) // no history does that to correct checkers
+		return cluster.CheckVerdictsAgree(nil, oracle.Pick(flawed, errUnforeseen, nil)) // correct checkers never disagree on a history
 	}},
 }
 
@@ -244,7 +244,7 @@ var refusalCases = []oracle.Case{
 		s := NewStage(StageOptions(3))
 		m := s.Boot()
 		if r := s.SendAdmin(m, cluster.CheckpointNow, nil); flawed {
-			r.Admin = func(*replica.Replica, core.Time, any) {} // it is lost
+			r.Admin = func(*replica.Replica, core.Time, any) {} // the request is lost
 		}
 		s.Wait(50)
 		return m.CheckAdminAnswered()
@@ -312,7 +312,7 @@ var refusalCases = []oracle.Case{
 		s := NewStage(StageOptions(3))
 		m := s.Boot()
 		m.Waiting = []*cluster.Request{{Op: workload.Operation{Update: command.Nop{}}}}
-		if m.IsMaster, s.Now = false, s.Now+s.Lease(20); flawed { // it came after the last iteration, and the next one hasn't looked
+		if m.IsMaster, s.Now = false, s.Now+s.Lease(20); flawed { // it arrived after the last iteration, and the next one has not run
 			m.Replica.Submit(replica.Request{Update: command.Encode(command.Nop{})})
 		}
 		return m.CheckRejectsPromptly(m.Clk.At(s.Now))
@@ -409,7 +409,7 @@ var boundsCases = []oracle.Case{
 	{Flaw: "a node at rest keeps a segment that nobody needs", Run: func(flawed bool) *oracle.Violation {
 		s, m := hoarder()
 		if flawed {
-			s.Opts.Retain = 8 // it keeps more than it was told to
+			s.Opts.Retain = 8 // the node keeps more than its configuration specifies
 		}
 		return oracle.FirstOf(s.Found(), m.CheckRetention())
 	}},

@@ -24,8 +24,8 @@ func TestClockErrsByItsRateAndNoMore(t *testing.T) {
 	}
 }
 
-// when is the first true time at which the clock has reached an instant: a timer
-// that fires then is never early, and a nanosecond before it would be.
+// The method when returns the first true time at which the clock has reached an instant. A timer
+// that fires then is never early, but it would be one nanosecond before.
 func TestWhenInvertsAt(t *testing.T) {
 	s := choice.NamedStream(1, "test")
 	for range 5000 {

@@ -13,8 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// Runs in which disks lose durable bytes all the time, within the budget and beyond:
-// the cluster comes through, or refuses, and every class is met.
+// Disks lose durable bytes continuously, within the budget and beyond it. The cluster either
+// recovers or refuses to serve, and every class of fault occurs.
 func TestDiskCorruption(t *testing.T) {
 	t.Parallel()
 	var met config.FaultCounts
@@ -52,7 +52,7 @@ func TestDamageInSeveralLogs(t *testing.T) {
 	}
 }
 
-// settled is a stage whose nodes have written something and are at rest.
+// settled returns a stage whose nodes have written some data and are idle.
 func settled(t *testing.T) *Stage {
 	t.Helper()
 	s := NewStage(StageOptions(3))
@@ -73,13 +73,13 @@ func batches(n *cluster.Node) (path string, list []oracle.Extent) {
 	return cluster.SegmentPath(segment), n.Ledger.Extents[segment].List
 }
 
-// The budget knows what damage does to its node.
+// The budget accounts for the effect of damage on a node.
 func TestImpactOfCorruption(t *testing.T) {
 	s := settled(t)
 	n := s.Nodes[0]
 	path, list := batches(n)
 	mid, last := list[len(list)/2], list[len(list)-1]
-	for name, c := range map[string]struct { // each on its own: order can't matter
+	for name, c := range map[string]struct { // the cases are independent
 		w    cluster.Corruption
 		want cluster.Impact
 	}{
@@ -98,7 +98,8 @@ func TestImpactOfCorruption(t *testing.T) {
 	}
 }
 
-// One of three nodes may be lost, and not two; nor one whose entries nobody else has.
+// One of three nodes may be lost, unless it has the only copy of an entry. Two nodes may not be
+// lost.
 func TestBudgetOfThree(t *testing.T) {
 	s := settled(t)
 	none := func(core.Instance) bool { return false }
@@ -112,7 +113,7 @@ func TestBudgetOfThree(t *testing.T) {
 	require.False(t, s.Budget.Recoverable(0, s.Nodes[0], func(i core.Instance) bool { return i == 2 }))
 }
 
-// Damage that isn't reported is found: exact-recovery looks at what a start would make of it.
+// The check exact-recovery detects unreported damage by simulating a restart.
 func TestExactRecoveryDetectsUnreportedDamage(t *testing.T) {
 	s := settled(t)
 	n := s.Nodes[0]
@@ -120,15 +121,16 @@ func TestExactRecoveryDetectsUnreportedDamage(t *testing.T) {
 	mid, last := list[len(list)/2], list[len(list)-1]
 	require.NoError(t, n.Disk.Damage(path, mid.Off+9, 1, func(b []byte) { b[0] ^= 1 }))
 	n.Damaged, n.Ledger.Damaged = true, true
-	fires(t, CheckRecovery(n), "exact-recovery", "would never vote again") // for no damage is known that would excuse it
+	fires(t, CheckRecovery(n), "exact-recovery", "would never vote again") // no known damage excuses this
 	n.Exemption = cluster.ExemptNeedsRepair
 	require.Nil(t, CheckRecovery(n))
-	require.NoError(t, n.Disk.CutShort(path, mid.Off)) // as if the rest had been taken for a torn tail
+	require.NoError(t, n.Disk.CutShort(path, mid.Off)) // as if the rest had been treated as a torn tail
 	require.Less(t, mid.Off, last.Off)
 	fires(t, CheckRecovery(n), "exact-recovery", "")
 }
 
-// What exact-recovery asks about damage leaves the node as it was: whole, and excused if it was.
+// The trial recovery of exact-recovery changes neither the node nor the damage that is excused on
+// it.
 func TestWhatIfLeavesNoTrace(t *testing.T) {
 	n := settled(t).Nodes[0]
 	n.Exemption = cluster.ExemptRolledBack
@@ -138,7 +140,7 @@ func TestWhatIfLeavesNoTrace(t *testing.T) {
 	require.Nil(t, CheckRecovery(n))
 }
 
-// A node that refuses its disk names file and next step.
+// A node that refuses its disk must name the file and the next step.
 func TestSilentRefusals(t *testing.T) {
 	require.Equal(t, "the affected file", cluster.MissingDiagnosis(disk.ErrIO))
 	n := NewStage(StageOptions(1)).Nodes[0]
@@ -148,7 +150,7 @@ func TestSilentRefusals(t *testing.T) {
 	fires(t, n.CheckFatalError(disk.ErrIO), "liveness", "exited unexpectedly")
 }
 
-// fires wants a violation of a check that says something.
+// fires requires a violation of the given check whose message contains text.
 func fires(t *testing.T, v *oracle.Violation, check, text string) {
 	t.Helper()
 	require.NotNil(t, v)

@@ -8,8 +8,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Runs in which disks lie about syncs all the time: the cluster comes through, and
-// every way of lying is met.
+// Syncs fail or falsely report success throughout these runs. The cluster recovers, and every
+// failure mode occurs.
 func TestDisksThatFailToSync(t *testing.T) {
 	t.Parallel()
 	var met config.FaultCounts

@@ -11,7 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/fault"
 )
 
-// The source of a snapshot dies once, inside it.
+// The source of a snapshot crashes once during the transfer.
 func TestSourceOfASnapshotDiesWithMoreToCome(t *testing.T) {
 	w := NewWorld(1, StageOptions(3), choice.Schedule(nil))
 	w.StartAll()

@@ -12,7 +12,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
 )
 
-// leaving chooses who is left out, in which way, and whom it then reaches.
+// leaving returns a decider that selects the node to leave out, the kind of its failure, and the
+// member that it can still reach.
 func leaving(who, way, member int) choice.Decider {
 	return ruled(func(id choice.Identity, odds choice.Odds) int {
 		switch {
@@ -27,15 +28,15 @@ func leaving(who, way, member int) choice.Decider {
 	})
 }
 
-// n4 of five is left out, and n1 is the member of the core that it knows.
+// In a cluster of five, n4 is left out, and n1 is the member of the core that it can reach.
 func TestWaysToStayBroken(t *testing.T) {
 	graphs := []string{
 		"0<123 1<023 2<013 3<012 4<",     // cut off
 		"0<1234 1<0234 2<0134 3<0124 4<", // receives nothing
 		"0<123 1<023 2<013 3<012 4<0123", // sends nothing
 		"0<123 1<0234 2<013 3<012 4<1",   // at the end of a bridge
-		"0<123 1<023 2<013 3<012 4<1",    // hearing one
-		"0<123 1<0234 2<013 3<012 4<",    // heard by one
+		"0<123 1<023 2<013 3<012 4<1",    // receives from one node
+		"0<123 1<0234 2<013 3<012 4<",    // reaches one node
 		"0<1234 1<0234 2<0134 3<0124 4<023",
 		"0<1234 1<023 2<0134 3<0124 4<0123",
 		"0<123 1<023 2<013 3<012 4<",         // flapping
@@ -80,7 +81,7 @@ func TestWhoFlapsForGoodComesBackAgainAndAgain(t *testing.T) {
 	}
 }
 
-// A link that stays lossy loses, and what it carries stays as late as it was.
+// A permanently lossy link keeps dropping messages, and keeps delaying the others.
 func TestALinkMayStayLossyForGood(t *testing.T) {
 	w := newWires(choice.NewRandom(1), func(o *config.Options) { o.Delay = "late" })
 	w.Healed = true
@@ -101,7 +102,7 @@ func TestALinkMayStayLossyForGood(t *testing.T) {
 	require.LessOrEqual(t, e.At, int64(w.Opts.Lease)/simnet.HealedDelay)
 }
 
-// Nobody who is left out, in whatever way, keeps the core from its progress.
+// A node that is left out in any way does not prevent the core from making progress.
 func TestTheCoreRecoversWhateverTheRestDoes(t *testing.T) {
 	for way := range cluster.PermanentFaults {
 		left := uint64(0)

@@ -35,7 +35,7 @@ func TestLocalityExcusesWhatAMajorityWaives(t *testing.T) {
 	require.Nil(t, l.Acknowledged(0, 5))
 }
 
-// Whatever the swarm draws, core accepts, and no seed can lose what it needs.
+// Package core accepts all roles that the swarm draws, and no seed can lose a node that it needs.
 func TestSwarmedRolesAreValid(t *testing.T) {
 	for seed := range uint64(3000) {
 		o := config.Swarm(seed)

@@ -9,8 +9,9 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// The control of one-lease-holder: with clocks beyond the declared bound leases overlap, and that
-// is seen in a good share of the runs; everything that doesn't rest on clocks holds.
+// This is the negative control of one-lease-holder. With clocks beyond the declared bound, leases
+// overlap in a substantial share of the runs. All properties that do not depend on clocks still
+// hold.
 func TestClocksBeyondTheBoundMakeLeasesOverlap(t *testing.T) {
 	const runs = 30
 	overlaps, within := 0, 0
@@ -33,7 +34,7 @@ func TestClocksBeyondTheBoundMakeLeasesOverlap(t *testing.T) {
 	require.Zero(t, within)
 }
 
-// A suspended machine's clock stands still, and goes on at the rate that it has then.
+// The clock of a suspended machine stops, and later continues at its current rate.
 func TestSuspendStopsTheClockOfAFollower(t *testing.T) {
 	s := NewStage(StageOptions(3))
 	m := s.Boot()
@@ -53,8 +54,8 @@ func TestSuspendStopsTheClockOfAFollower(t *testing.T) {
 	require.Empty(t, s.Problem)
 }
 
-// A node that restarts faster than it recovers, and one whose event loop is slow, come
-// back when that is over.
+// A node that restarts faster than it can recover, and a node whose event loop is slow, both
+// recover once the fault ends.
 func TestSlowAndRestartingNodesComeBack(t *testing.T) {
 	s := NewStage(StageOptions(3))
 	m := s.Boot()

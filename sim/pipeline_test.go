@@ -9,8 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Clients with several requests in flight on a connection get theirs into one instance;
-// and where little may wait, processes refuse, and whatever came behind that.
+// Requests that a client pipelines on one connection share an instance. With small queues, a
+// process rejects a request together with all later requests on its connection.
 func TestPipelines_ComeTogetherAndAreRefusedTogether(t *testing.T) {
 	var marks cluster.MarkCounts
 	for seed := range uint64(8) {

@@ -11,8 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Every preset makes options that can be printed and read back, and a run of its faults
-// that passes.
+// The options of every preset can be printed and parsed again, and a run with its faults passes.
 func TestPresets_AreRunsLikeAnyOther(t *testing.T) {
 	for k, th := range slices.Concat(config.Presets, config.ExtraPresets, config.SingleNodePresets, config.FocusedPresets) {
 		t.Run(th.Name, func(t *testing.T) {
@@ -29,7 +28,7 @@ func TestPresets_AreRunsLikeAnyOther(t *testing.T) {
 	}
 }
 
-// Every preset is drawn, and not by every seed.
+// Every preset is drawn by some seeds, but not by all.
 func TestPresets_AreDrawn(t *testing.T) {
 	drawn, without := map[string]bool{}, 0
 	for seed := range uint64(400) {
@@ -43,7 +42,7 @@ func TestPresets_AreDrawn(t *testing.T) {
 	require.Greater(t, without, 160)
 }
 
-// A seed's run has a focused run of each kind beside it, and they have none.
+// Each regular seed has one focused run of each kind, and focused runs have none.
 func TestFocusedRunsComeWithEachSeed(t *testing.T) {
 	all := config.WithFocused(7)
 	require.EqualValues(t, 7, all[0])

@@ -9,8 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
-// Events come out by time, and in the order in which they were pushed where the
-// times are equal.
+// Events are ordered by time, and by insertion order if their times are equal.
 func TestQueueOrderIsTotal(t *testing.T) {
 	s := choice.NamedStream(4, "test")
 	var q cluster.Queue

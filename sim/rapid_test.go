@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// drawn lets rapid make the decisions of a run. Smaller draws are nearer to the default, so that
-// its shrinking goes towards a run in which nothing happens.
+// drawn lets rapid make the decisions of a run. Smaller draws are closer to the default, so that
+// rapid shrinks towards a run without faults.
 type drawn struct {
 	t    *rapid.T
 	made map[choice.Identity]int
@@ -35,7 +35,7 @@ func (d drawn) Choose(id choice.Identity, odds choice.Odds) int {
 	return c
 }
 
-// rapidOptions are small runs with everything in them.
+// rapidOptions returns options for small runs with all features.
 func rapidOptions() config.Options {
 	o := config.FaultFree()
 	o.Lease, o.Leases, o.Ops = 200*time.Millisecond, 2, 6
@@ -46,8 +46,8 @@ func rapidOptions() config.Options {
 	return o
 }
 
-// The decider of a run can be anything: here a property test draws what goes wrong.
-// What it drew is a schedule like any other: replayed, it gives the same run.
+// A run can use any decider, and here a property test draws the faults. Its draws form an ordinary
+// schedule, which replays the same run.
 func TestRapidDecides(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := New(1, rapidOptions(), drawn{t, map[choice.Identity]int{}}).Run()

@@ -14,8 +14,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// cases has those of each check that needs a node or a cluster; package oracle has the others.
-var cases = map[string][]oracle.Case{ // each on its own: order can't matter
+// cases holds the cases of the checks that need a node or a cluster. Package oracle has the others.
+var cases = map[string][]oracle.Case{ // the cases are independent
 	"chosen-entry-kept": keptCases,
 	"chosen-before-applied": {{Flaw: "a state beyond the commit index", Run: func(flawed bool) *oracle.Violation {
 		return checkAppliedIndex(0, 7, oracle.Pick(flawed, core.Instance(6), 7))
@@ -46,7 +46,7 @@ var cases = map[string][]oracle.Case{ // each on its own: order can't matter
 	"no-panic":          panicCases,
 }
 
-// Each check fires on its flaws, and on nothing where there is none.
+// Each check fails on its flawed cases, and passes without the flaw.
 func TestCases(t *testing.T) {
 	for check, all := range cases {
 		for _, c := range all {
@@ -55,7 +55,7 @@ func TestCases(t *testing.T) {
 	}
 }
 
-// Every check stands in its file, and has cases here or in package oracle.
+// Every check is defined in its registered file, and has cases here or in package oracle.
 func TestChecks_HaveCases(t *testing.T) {
 	elsewhere, err := os.ReadFile("internal/oracle/cases_test.go")
 	require.NoError(t, err)
@@ -72,7 +72,8 @@ func TestChecks_HaveCases(t *testing.T) {
 	}
 }
 
-// reported returns the names of checks that the sources here and below report.
+// reported returns the names of the checks that the sources in this directory and its
+// subdirectories report.
 func reported(t *testing.T) []string {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)

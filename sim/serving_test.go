@@ -9,10 +9,10 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
-// A thread that reads stops between the pair and the clock, and its process goes on: it
-// hands mastership over, and the next master answers updates. The read shows the older
-// state all the same, before the end of the lease that the pair was published with: it
-// was in flight when that state was the newest one.
+// A reader pauses between loading the view with its lease and reading the clock, while its process
+// continues. The master transfers leadership, and its successor acknowledges updates. The read
+// still returns the older state before the end of that lease, which is correct because the read was
+// in flight while that state was the newest.
 func TestAReaderStopsAloneWhileItsMasterHandsOver(t *testing.T) {
 	const half = 5 // index in the distribution of fault durations: about half a lease period
 	s := NewStage(StageOptions(3))

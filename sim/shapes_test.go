@@ -15,7 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
 )
 
-// graph prints who still hears whom, "0<14" for "n0 hears n1 and n4".
+// graph describes the working links. For example, "0<14" means that n0 receives from n1 and n4.
 func (w *wires) graph() string {
 	var lines []string
 	for to := range w.Nodes {
@@ -34,7 +34,7 @@ func TestShapesOfPartitions(t *testing.T) {
 	for _, c := range []struct {
 		fault config.Fault
 		nodes int
-		want  string // n0 is struck
+		want  string // the fault hits n0
 	}{
 		{config.FaultIsolate, 3, "0< 1<2 2<1"},
 		{config.FaultIsolateInbound, 3, "0< 1<02 2<01"},
@@ -66,8 +66,8 @@ func TestShapesOfPartitions(t *testing.T) {
 	}
 }
 
-// Constrained election: behind the first half only the one that has missed
-// everything is in everybody's reach.
+// In the second half of a constrained election, the only node that all others can reach has missed
+// every entry.
 func TestAConstrainedElectionHasTwoParts(t *testing.T) {
 	w := newWires(choice.Schedule(nil), func(o *config.Options) { o.Nodes = 5 })
 	span := 2 * int64(w.Opts.Lease)
@@ -76,7 +76,7 @@ func TestAConstrainedElectionHasTwoParts(t *testing.T) {
 	require.Equal(t, "0< 1<2 2<134 3<2 4<2", w.graph())
 }
 
-// Flapping takes longer at a time than a grant lasts, and ends with all faults.
+// Each phase of flapping lasts longer than a grant, and flapping ends with the other faults.
 func TestFlappingComesAgainUntilFaultsEnd(t *testing.T) {
 	w := newWires(choice.Schedule(nil), nil)
 	lease := int64(w.Opts.Lease)
@@ -121,7 +121,7 @@ func TestGroupsOfKindsAreStopped(t *testing.T) {
 	}
 }
 
-// What is withheld is withheld by one node alone, and comes through again later.
+// Only the messages of one node are dropped, and they are delivered again later.
 func TestAGrayMasterGoesOnWithHeartbeats(t *testing.T) {
 	accept := &core.Accept{Values: []core.Value{core.Value("x")}}
 	for _, c := range []struct {
@@ -159,7 +159,7 @@ func TestOnlyShortFramesPass(t *testing.T) {
 	require.Len(t, w.Nodes[1].Inbox, 3)
 }
 
-// Every node is struck, the first as well.
+// Faults hit every node, including the first.
 func TestSlotFaultsStrikeEveryNode(t *testing.T) {
 	w := newWires(choice.NewRandom(1), nil)
 	struck := map[int]int{}
@@ -177,8 +177,8 @@ func TestSlotFaultsStrikeEveryNode(t *testing.T) {
 	}
 }
 
-// A client that doesn't reach a node hears so, and goes on to another; an answer
-// that is in flight then gets lost.
+// A client that cannot reach a node gets an error and tries another node. A response that is in
+// flight at that moment is lost.
 func TestClientsSeeOnlySomeNodes(t *testing.T) {
 	w := newWires(choice.Schedule(nil), nil)
 	fault.CutClients(w.World, w.Nodes[0], int64(w.Opts.Lease))

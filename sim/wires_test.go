@@ -9,15 +9,14 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// ruled decides by a function.
+// ruled is a decider that calls a function.
 type ruled func(id choice.Identity, odds choice.Odds) int
 
 func (f ruled) Choose(id choice.Identity, odds choice.Odds) int {
 	return min(f(id, odds), max(odds.Outcomes, 0))
 }
 
-// wires is a world in which nothing happens but what goes over its links: its nodes
-// are up, and never run their event loop.
+// wires is a world with only network activity. Its nodes are up, but never run their event loops.
 type wires struct{ *cluster.World }
 
 func newWires(d choice.Decider, change func(*config.Options)) *wires {
@@ -43,7 +42,7 @@ func (w *wires) sayMessage(msg core.Message) {
 	w.Net.Flush(0)
 }
 
-// until lets what is in flight arrive, and time pass.
+// until advances time, and delivers the messages in flight.
 func (w *wires) until(t int64) {
 	for at, any := w.Next(); any && at <= t; at, any = w.Next() {
 		e, _ := w.Pop()

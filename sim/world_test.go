@@ -11,7 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Check deterministic: the same seed gives the same run, event by event.
+// This is the check deterministic, which requires the same events from the same seed.
 func TestSameSeedSameHash(t *testing.T) {
 	t.Parallel()
 	for seed := uint64(1); seed <= 20; seed++ {
@@ -22,7 +22,7 @@ func TestSameSeedSameHash(t *testing.T) {
 	}
 }
 
-// A trace only looks.
+// Tracing does not affect a run.
 func TestTraceChangesNothing(t *testing.T) {
 	for seed := uint64(1); seed <= 5; seed++ {
 		var out bytes.Buffer
@@ -42,7 +42,7 @@ func TestScheduleReplaysARun(t *testing.T) {
 	}
 }
 
-// Some seeds in every test run; each failure says how to see it again.
+// Every test run includes some seeds. Each failure reports how to replay it.
 func TestSeeds(t *testing.T) {
 	t.Parallel()
 	var total cluster.Stats
@@ -56,7 +56,7 @@ func TestSeeds(t *testing.T) {
 	require.NotZero(t, total.Unknown)
 }
 
-// Without faults every operation of every client succeeds, and nobody waits.
+// Without faults, every operation of every client succeeds without waiting.
 func TestFaultFreeRunServesAllClients(t *testing.T) {
 	o := config.FaultFree()
 	o.Clients, o.Leases, o.Think = 3, 20, "busy"

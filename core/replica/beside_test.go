@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// runBeside runs the apply jobs that are held back, and lets the owner go on for a
-// millisecond before it has them back: in production both happen at once.
+// runBeside runs the held apply jobs, and advances the replica by a millisecond before it returns
+// their results. In production, the jobs and the replica run concurrently.
 func (b *bench) runBeside(k int) {
 	var applied, rest []*Job
 	for _, j := range b.jobs[k] {
@@ -29,16 +29,16 @@ func (b *bench) runBeside(k int) {
 	}
 }
 
-// Maintenance of the store's file asks for slices all the time, also when a job has just
-// frozen a state and is not back. Were it written before the log has it, a node that
-// crashes then would find a log that ends below its store, and never start again.
+// Store maintenance requests slices continuously, even when a running job has just frozen a state.
+// If that state were written before the log is synced, a crash would leave a log that ends below
+// the store, and the node could never start again.
 func TestReplica_AStateFrozenByARunningApplyJobWaitsForTheLogSync(t *testing.T) {
 	b := newBench(t, 3, func(b *bench) { b.freeze = 10 })
 	m := b.elect()
 	f := (m + 1) % 3
 	b.hold[f], b.sms[f].chores = true, 1<<30
 	b.iterateWithout(jobKinds, f, int((maxCooldown+time.Second)/time.Millisecond))
-	for k := range 11 { // the last one tells that the one before is chosen
+	for k := range 11 { // the last one carries the commit index of its predecessor
 		b.nodes[m].Submit(Request{Update: fmt.Appendf(nil, "u%d", k), Tag: k})
 		for range 5 {
 			b.runBeside(f)
@@ -50,8 +50,8 @@ func TestReplica_AStateFrozenByARunningApplyJobWaitsForTheLogSync(t *testing.T) 
 	b.open(f)
 }
 
-// The view of an apply job shows what is applied to readers, also if this node has learnt
-// meanwhile that its state is not to be trusted.
+// The view of an apply job must not reach readers if the node has learned in the meantime that its
+// state cannot be trusted.
 func TestReplica_AViewThatWasTakenBeforeTheVerdictIsShownToNobody(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()

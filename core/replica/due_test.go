@@ -9,7 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// What a flush leaves undone waits for whatever comes next (check no-work-left of the simulator).
+// Work that a flush leaves undone has to wait for the next input (see the simulator's check
+// no-work-left).
 
 func TestExports_RequestsForAMissingSnapshotGetAnImmediateResponse(t *testing.T) {
 	b := newBench(t, 3)
@@ -23,7 +24,7 @@ func TestExports_RequestsForAMissingSnapshotGetAnImmediateResponse(t *testing.T)
 }
 
 func TestReplica_AStopContinuesAfterAFailedHandOver(t *testing.T) {
-	b := newBench(t, 1) // nobody can take over
+	b := newBench(t, 1) // no other node can take over
 	r := b.nodes[b.elect()]
 	r.stopping = stopping{begun: true, tag: "stop", successorDeadline: core.Never}
 	h := &handOver{to: core.NoSeat, retryAt: b.now, onDone: func(now core.Time, _ error) { r.stopping.successorDeadline = now.Add(r.cfg.Core.LeasePeriod) }}
@@ -33,7 +34,7 @@ func TestReplica_AStopContinuesAfterAFailedHandOver(t *testing.T) {
 	b.until("stopped", func() bool { _, ok := b.responses["stop"]; return ok })
 }
 
-// A snapshot that takes the place of a wrong store may be older than what readers saw of that.
+// A snapshot that replaces a diverged store may be older than the state that readers have seen.
 func TestReplica_WhatReadersSeeNeverGoesBack(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[b.elect()]
@@ -60,8 +61,8 @@ func TestReplica_AResetContinuesAfterAnAbandonedInstall(t *testing.T) {
 	require.True(t, r.rebuilding)
 }
 
-// A master that can't execute what is chosen goes on until another one leads. Its state
-// machine may have got further than it knows.
+// A master that cannot execute a chosen entry keeps running until another node leads. Its state
+// machine may have advanced further than the replica knows.
 func TestReplica_AStateThatFailedIsShownToNobody(t *testing.T) {
 	b := newBench(t, 3)
 	r := b.nodes[b.elect()]

@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// A snapshot is in place and the log is to begin above it, when the log's sync in flight fails: the
-// process ends with that error, and begins nothing more.
+// A snapshot has been installed and the log is about to restart after it, when a sync in flight
+// fails. The process stops with that error and starts no further jobs.
 func TestReplica_AFailedSyncStartsNoInstallOfTheLog(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
@@ -30,7 +30,7 @@ func TestReplica_AFailedSyncStartsNoInstallOfTheLog(t *testing.T) {
 	require.Empty(t, out.Jobs)
 }
 
-// Started again at once it would win the election, and fail again, for ever.
+// If it restarted at once, it would win the election and fail again, indefinitely.
 func TestReplica_AMasterWhoseStoreFailsLetsAnotherLeadBeforeItStops(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
@@ -54,7 +54,7 @@ func TestReplica_ANodeAloneStopsAtOnceWhenItsStoreFails(t *testing.T) {
 	require.Empty(t, out.Jobs)
 }
 
-// Of a job that failed, the instances before the damaged one were applied.
+// A failed job has applied the instances before the damaged one.
 func TestReplica_AFailedApplyNamesItsInstance(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[b.elect()]

@@ -9,8 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// A start may find damaged entries in the log that its checkpoint has: to the log they were
-// never there, and a peer that lacks them has nobody else to ask.
+// Open may find damaged entries that the checkpoint covers. The log treats them as absent, and a
+// peer that lacks them may have no other source.
 func TestReplica_OffersItsCheckpointForEntriesThatItsLogLacks(t *testing.T) {
 	b := newBench(t, 2, small(10))
 	m := b.elect()
@@ -36,7 +36,8 @@ func TestReplica_OffersItsCheckpointForEntriesThatItsLogLacks(t *testing.T) {
 	}
 }
 
-// A peer without a response asks again: while the log is read slowly, the same question waits once.
+// A peer repeats a request that gets no response. While the log is read slowly, the request is
+// queued only once.
 func TestReplica_ARepeatedFetchIsQueuedOnce(t *testing.T) {
 	var f feeder
 	for _, c := range []struct {

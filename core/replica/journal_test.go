@@ -12,39 +12,39 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// journal is a state machine that remembers what was applied; its checkpoints are
-// two files that take turns.
+// journal is a state machine that records the applied updates. Its checkpoints alternate between
+// two files.
 type journal struct {
 	unused int64 // free space in the store file
 	chores int   // slices that change nothing
-	parts  int   // slices of the next checkpoint before the one that writes; each frees memory
+	parts  int   // slices of the next checkpoint before the one that writes, each of which frees memory
 	d      disk.Disk
-	freeze int // updates between freeze points; 0: none
+	freeze int // updates between freeze points, or 0 for none
 	needs  int64
-	size   int64 // that its checkpoint is said to have
+	size   int64 // reported size of its checkpoint
 
 	kept
 	owner    core.Incarnation
 	since    int // updates since the last freeze point
-	active   int // updates since something was frozen last
+	active   int // updates since the last freeze
 	dirty    bool
 	frozen   *kept
 	slots    [2]kept
 	imported bool
-	spoil    bool // results and marks go wrong from now on
+	spoil    bool // makes all further results and digests wrong
 	marks    []core.Digest
 	aside    []string
 	work     []core.UpdateWork
 	live     int // views not released
-	viewed   int // of them when a snapshot was adopted
+	viewed   int // live views at the time when a snapshot was adopted
 }
 
-// kept is what a checkpoint holds.
+// kept is the content of a checkpoint.
 type kept struct {
 	Fenced  core.Ballot
 	At      core.Instance
 	Updates []string
-	From    bool // by a snapshot
+	From    bool // whether it came from a snapshot
 	Owner   core.Incarnation
 	Serial  int
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 )
 
-// stores is a bench of three nodes with real stores, each on a disk of its own.
+// stores is a bench of three nodes with real stores, each on its own disk.
 type stores struct {
 	*bench
 	homes []*simdisk.Mem
@@ -39,7 +39,7 @@ func (s *stores) start(k int, log, home *simdisk.Mem) (*Replica, error) {
 		log, store, s.now)
 }
 
-// mount restarts a node with another disk for its log, and returns the one that it had.
+// mount restarts a node with another disk for its log, and returns the previous disk.
 func (s *stores) mount(k int, log *simdisk.Mem) (old *simdisk.Mem) {
 	s.kill(k)
 	s.homes[k].Crash()
@@ -75,7 +75,7 @@ func (s *stores) id(k int) core.MemberID {
 	return m.Voters[k].ID
 }
 
-// Nobody writes, so the mark that is compared is of a freeze point without changes.
+// There are no writes, so the compared digest belongs to a freeze point without changes.
 func TestKeep_ALostOrOlderLogIsReadmittedWithItsStore(t *testing.T) {
 	s := newStores(t, 1)
 	for k, log := range []*simdisk.Mem{simdisk.NewMem(0), s.disks[1].Clone()} {
@@ -108,7 +108,7 @@ func TestKeep_MountsThatWereMissingComeBack(t *testing.T) {
 		s.pass(2000)
 		for k := range logs {
 			require.NotEqual(t, core.VoteCounts, s.nodes[k].node.Vote(), "%+v: another cluster was bootstrapped", c)
-			s.nodes[k].sm.Freeze() // as a clean stop does: now the store names the new log
+			s.nodes[k].sm.Freeze() // as in a clean stop, the store now names the new log
 			s.nodes[k].noteApplied(s.now)
 		}
 		s.pass(100)

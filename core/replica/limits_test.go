@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// fill makes a queue as long as it may be.
+// fill extends a queue to its limit.
 func fill[T any](t *testing.T, limit int, queue *[]T) {
 	*queue = make([]T, limit)
 	t.Cleanup(func() { *queue = nil })
@@ -25,8 +25,7 @@ func (b *bench) responseTo(k int, tag any) error {
 	return nil
 }
 
-// What is full says busy, at once and to the one that came last; nothing is queued
-// unseen.
+// A full queue immediately rejects the newest request as busy, and queues nothing beyond its limit.
 func TestReplica_FullQueuesSayBusy(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
@@ -49,8 +48,8 @@ func TestReplica_FullQueuesSayBusy(t *testing.T) {
 	r.queue.bytes = 0
 }
 
-// What is smaller than a refused update, and comes after it, does not overtake it:
-// a client that hears of the refusal sends both elsewhere.
+// A smaller update does not overtake an earlier update that was rejected, because the client
+// resends both to another node.
 func TestReplica_NothingOvertakesARefusal(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
@@ -78,7 +77,7 @@ func TestReplica_AnUpdateWaitsForItsVersion(t *testing.T) {
 	require.Len(t, r.queue.requests, 1)
 }
 
-// There may be no capacity because the memory is full, the disk behind, or the lines are slow.
+// Capacity may be lacking because the memory is full, the disk lags, or the links are slow.
 func TestReplica_NoUpdateWaitsLongerThanALeaseForThePipeline(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
@@ -98,8 +97,8 @@ func TestReplica_NoUpdateWaitsLongerThanALeaseForThePipeline(t *testing.T) {
 	r.memoryFull = false
 }
 
-// A new master serves no reads before it has applied its backlog, and that may stop
-// and go on for long while its memory is full.
+// A new master serves no reads before it has applied its backlog, which may stall repeatedly while
+// its memory is full.
 func TestReplica_NoReadWaitsLongerThanTwoLeases(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
@@ -119,8 +118,7 @@ func TestReplica_NoReadWaitsLongerThanTwoLeases(t *testing.T) {
 	require.Equal(t, core.Never, r.readsDue())
 }
 
-// A state that nobody can vouch for is shown to nobody, and what waited for it is
-// told so.
+// An unverified state is not served, and the waiting reads receive an error.
 func TestReplica_AnUnverifiedStateIsNotRead(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
@@ -143,7 +141,7 @@ func TestReplica_AnUnverifiedStateIsNotRead(t *testing.T) {
 	require.Contains(t, r.waitingFor(), "no other node that could send a snapshot")
 }
 
-// A stop gets one response, and a second request needn't wait for it.
+// A stop request gets one response, and a second request does not wait for it.
 func TestReplica_ASecondStopCompletesAtOnce(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
@@ -155,7 +153,7 @@ func TestReplica_ASecondStopCompletesAtOnce(t *testing.T) {
 	require.NoError(t, b.responseTo(k, "second"))
 }
 
-// A stop that waits for its checkpoint completes when the state to be written is thrown away.
+// A stop that waits for its checkpoint completes when the state to be written is discarded.
 func TestReplica_AStopDoesntWaitForAStateThatIsGone(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
@@ -194,7 +192,8 @@ func TestExports_TheLeastRecentlyUsedIsClosedForANewOne(t *testing.T) {
 	require.Len(t, x.open, 1)
 }
 
-// Each key may be as long as an update: with its neighbour's an entry wouldn't fit a frame.
+// Each key may be as long as an update, so an entry would not fit in a frame together with the
+// preceding key.
 func TestExports_AChunkHoldsNoKeyButItsEntries(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[0]
@@ -207,7 +206,7 @@ func TestExports_AChunkHoldsNoKeyButItsEntries(t *testing.T) {
 	require.Less(t, len(core.AppendEnvelope(nil, &r.output.Send[len(r.output.Send)-1])), 1000)
 }
 
-// A value is as large as a batch may be, or one update.
+// A value either respects the size limit of a batch or consists of one update.
 func TestReplica_QueuedUpdatesAreProposedInBoundedBatches(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
 	for _, c := range []struct{ sizes, want []int }{
@@ -232,7 +231,7 @@ func TestReplica_QueuedUpdatesAreProposedInBoundedBatches(t *testing.T) {
 	}
 }
 
-// A new master may have a long backlog before what its clients ask for.
+// A new master may have to apply a long backlog before the updates of its own clients.
 func TestReplica_AProposedUpdateGetsAResponseInTime(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
 	require.Equal(t, core.Never, r.proposalsDue())
@@ -246,8 +245,8 @@ func TestReplica_AProposedUpdateGetsAResponseInTime(t *testing.T) {
 	require.Equal(t, core.Never, r.proposalsDue())
 }
 
-// An entry of another ballot may hold what a client of another node asked for, in the
-// same bytes: both would hear that they have the lock.
+// An entry of another ballot may contain an identical update from a client of another node. Both
+// clients would otherwise believe that they hold the lock.
 func TestReplica_AnEntryOfAnotherBallotLeavesTheOutcomeUnknown(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
 	proposed := core.Proposed{RequestID: 1, Ballot: core.Ballot{Round: 4, Member: 1}, Instance: 9}
@@ -261,8 +260,8 @@ func TestReplica_AnEntryOfAnotherBallotLeavesTheOutcomeUnknown(t *testing.T) {
 	}
 }
 
-// A peer whose snapshot breaks off at a damaged page would else be asked for ever, and
-// others have a whole one.
+// A peer whose snapshot fails at a damaged page would otherwise be asked forever, although other
+// peers have an intact snapshot.
 func TestReplica_ASourceThatBreaksOffTwiceIsLeft(t *testing.T) {
 	b := newBench(t, 3)
 	b.elect()
@@ -271,17 +270,17 @@ func TestReplica_ASourceThatBreaksOffTwiceIsLeft(t *testing.T) {
 	r.onInstall(b.now, core.SnapshotSource{From: 1, Instance: 5})
 	r.onSnapshotChunk(b.now, gone)
 	require.Equal(t, installFetching, r.installer.phase, "it may have a newer one")
-	r.installer.instance = 6 // which it began to give
+	r.installer.instance = 6 // the snapshot that it has started to send
 	r.onSnapshotChunk(b.now, gone)
 	require.Equal(t, installIdle, r.installer.phase)
 }
 
-// Nobody else may have the rest of it: the next source starts from the beginning.
+// No other peer may have the rest of that snapshot, so the next source starts from the beginning.
 func TestReplica_APartialImportIsDiscardedWhenItsSnapshotIsGone(t *testing.T) {
 	b := newBench(t, 3)
 	b.elect()
 	r := b.nodes[0]
-	for _, instance := range []core.Instance{0, 5} { // whatever the source has, or what it offered
+	for _, instance := range []core.Instance{0, 5} { // any snapshot of the source, or the one that it offered
 		r.onInstall(b.now, core.SnapshotSource{From: 1, Instance: instance})
 		r.installer.incoming = &journalImport{want: kept{At: 5}}
 		r.onSnapshotChunk(b.now, core.Envelope{From: 1, Msg: &core.SnapshotChunk{Instance: 5, Gone: true}})

@@ -14,7 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// small makes logs that roll, checkpoints that come, and nothing that is retained.
+// small configures logs that roll, frequent checkpoints, and no retention.
 func small(freeze int) func(*bench) {
 	return func(b *bench) {
 		b.freeze = freeze
@@ -90,7 +90,7 @@ func TestReplica_ANodeThatWasAwayTooLongGetsASnapshot(t *testing.T) {
 	b.until("caught up", func() bool { return len(b.sms[away].Updates) == 140 })
 	require.True(t, b.sms[away].imported)
 	require.Equal(t, uint64(1), b.status(away).Install.Done)
-	for range 3 { // and it votes, restarts and leads like any other
+	for range 3 { // the node votes, restarts and leads like any other
 		b.kill(away)
 		b.open(away)
 		b.until("caught up again", func() bool { return len(b.sms[away].Updates) >= 140 })
@@ -116,7 +116,7 @@ func TestReplica_APeerThatAsksForRemovedEntriesPinsNoLog(t *testing.T) {
 	require.Greater(t, b.status(m).Log.First, core.Instance(60))
 }
 
-// What it asked for may have been removed while that was being read.
+// The requested entries may have been removed while they were being read.
 func TestReplica_APeerThatIsOfferedASnapshotPinsNoLog(t *testing.T) {
 	b := newBench(t, 3, small(10))
 	m := b.elect()
@@ -150,7 +150,7 @@ func TestReplica_ASnapshotGoesOnFromAnotherSource(t *testing.T) {
 	require.LessOrEqual(t, b.status(away).Install.Chunks, uint64(120), "one chunk is one update here: none is fetched twice")
 }
 
-// What was taken in of a snapshot is as large as a store may be.
+// A partly imported snapshot can be as large as a store.
 func TestReplica_HalfASnapshotGoesWhenTheLogIsFaster(t *testing.T) {
 	b := newBench(t, 1)
 	b.elect()
@@ -179,8 +179,8 @@ func TestReplica_CollapseByHandTellsItsSteps(t *testing.T) {
 	b.until("refused", func() bool { return b.responses["none"].Err != nil })
 }
 
-// However often it is requested meanwhile, the log is collapsed once, to what leaves least; each
-// request receives all of its steps, whenever it came.
+// Concurrent requests collapse the log once, to the smallest requested size. Each request receives
+// all progress steps, regardless of when it arrived.
 func TestReplica_ConcurrentCollapseRequestsRunOnce(t *testing.T) {
 	b := newBench(t, 1, func(b *bench) {
 		b.configure = func(_ int, c *Config) { c.TLogMaxEntries, c.Retention.Bytes = 5, 1<<30 }
@@ -236,7 +236,7 @@ func TestReplica_ALateCheckpointHoldsApplyBack(t *testing.T) {
 	require.True(t, st.Full)
 	require.Len(t, b.sms[0].Updates, 30, "one table is frozen, the other is full")
 	b.iterateWithout(JobCheckpoint, 0, 3000)
-	for k := range 60 { // nobody waits for a checkpoint for longer than a lease period
+	for k := range 60 { // no update waits for a checkpoint for longer than a lease period
 		require.Contains(t, b.responses, k)
 		require.Equal(t, k >= 30, b.responses[k].Err != nil, "%d: %v", k, b.responses[k].Err)
 	}
@@ -245,8 +245,8 @@ func TestReplica_ALateCheckpointHoldsApplyBack(t *testing.T) {
 	require.NoError(t, b.submit(0, "more").Err)
 }
 
-// What was proposed before it was known that there is no space gets a response in time as
-// well, though nobody can say how it ends: it is chosen, and applied later.
+// An update that was proposed before the node noticed the lack of space also gets a response in
+// time. Its outcome is unknown to the client, because it is chosen and applied later.
 func TestReplica_ALateCheckpointLeavesTheOutcomeOfAProposalUnknown(t *testing.T) {
 	b := newBench(t, 1, small(10))
 	b.elect()
@@ -285,8 +285,8 @@ func TestReplica_ASnapshotThatNobodyReadsIsLetGo(t *testing.T) {
 	require.Zero(t, exports(), "it would keep pages and log for ever")
 }
 
-// After a restart both checkpoints may be of the present state, and neither be this
-// process's: nothing can go, and that is said.
+// After a restart, both checkpoints may hold the current state although this process wrote neither.
+// Nothing can be removed then, and the request reports this.
 func TestReplica_CollapseEndsAlsoWhenNothingCanGo(t *testing.T) {
 	b := newBench(t, 2)
 	m := b.elect()
@@ -307,7 +307,7 @@ func TestReplica_CollapseEndsAlsoWhenNothingCanGo(t *testing.T) {
 	require.NoError(t, b.responses["again"].Err)
 }
 
-// Under load the disk is looked at while something is applied.
+// Under load, the free space is checked while entries are being applied.
 func TestReplica_ADiskThatFillsUnderLoadIsNoticedInTime(t *testing.T) {
 	b := newBench(t, 1)
 	b.elect()
@@ -315,7 +315,7 @@ func TestReplica_ADiskThatFillsUnderLoadIsNoticedInTime(t *testing.T) {
 	b.disks[0].SetCapacity(b.disks[0].Used() + 1<<20) // less than a segment
 	b.nodes[0].Submit(Request{Update: []byte("x"), Tag: "x"})
 	b.hold[0] = true
-	for k := 0; !b.nodes[0].applier.busy && k < 100; k++ { // let the sync go, and hold the apply
+	for k := 0; !b.nodes[0].applier.busy && k < 100; k++ { // finish the sync, and hold the apply job
 		b.iterate()
 		b.runHeld(0, JobSync)
 	}
@@ -333,14 +333,15 @@ func TestReplica_ADiskThatFillsUnderLoadIsNoticedInTime(t *testing.T) {
 	require.NoError(t, b.responses["shrinks"].Err)
 }
 
-// Log and store may have disks of their own: each is held against what comes to it.
+// The log and the store may be on separate disks. The free space of each is compared with its own
+// expected growth.
 func TestReplica_GrowthNeedsSpaceOnBothDisks(t *testing.T) {
 	b := newBench(t, 1)
 	b.elect()
 	store := simdisk.NewMem(0)
 	b.sms[0].d, b.sms[0].needs = store, 10*DefaultTLogMaxSize
 	for _, c := range []struct {
-		log, store int64 // segments' worth that is free
+		log, store int64 // free space, in segments
 		low        bool
 	}{{2, 20, false}, {2, 5, true}, {2, 20, false}, {0, 20, true}} {
 		b.disks[0].SetCapacity(b.disks[0].Used() + c.log*DefaultTLogMaxSize + 1)
@@ -350,7 +351,7 @@ func TestReplica_GrowthNeedsSpaceOnBothDisks(t *testing.T) {
 	}
 }
 
-// What a checkpoint wrote isn't needed any more, and not free either.
+// After a checkpoint, the space that it has used is neither needed nor free.
 func TestReplica_TheDiskIsLookedAtAfterACheckpoint(t *testing.T) {
 	b := newBench(t, 1, small(10))
 	b.elect()
@@ -364,7 +365,7 @@ func TestReplica_TheDiskIsLookedAtAfterACheckpoint(t *testing.T) {
 	require.True(t, b.status(0).DiskLow)
 }
 
-// The others may have space for what a master has to refuse.
+// The other nodes may have space for the updates that the master has to reject.
 func TestReplica_AMasterShortOfSpaceHandsOver(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
@@ -374,7 +375,7 @@ func TestReplica_AMasterShortOfSpaceHandsOver(t *testing.T) {
 	require.True(t, b.nodes[m].space.low)
 }
 
-// What fails when a snapshot is put in place may have put it there.
+// An installation that fails may nevertheless have replaced the store file.
 func TestReplica_ASnapshotThatCantBePutInPlaceStopsTheNode(t *testing.T) {
 	for _, c := range []struct {
 		err   error
@@ -384,7 +385,7 @@ func TestReplica_ASnapshotThatCantBePutInPlaceStopsTheNode(t *testing.T) {
 		b.elect()
 		r := b.nodes[0]
 		r.installer = installer{phase: installFinishing, busy: true, incoming: &journalImport{j: b.sms[0]}, retryAt: core.Never}
-		if r.node.Role() == core.RoleMaster { // never on a master: let it be none
+		if r.node.Role() == core.RoleMaster { // a master never installs a snapshot, so it must step down
 			r.step(b.now, core.DropMaster{})
 		}
 		r.finishInstall(b.now, c.err)
@@ -393,7 +394,8 @@ func TestReplica_ASnapshotThatCantBePutInPlaceStopsTheNode(t *testing.T) {
 	}
 }
 
-// The file below a view takes space until the view goes, and an idle node takes no other.
+// The file under a view occupies space until the view is released, and an idle node takes no new
+// view.
 func TestReplica_NoViewIsKeptOnWhatASnapshotReplaces(t *testing.T) {
 	b := newBench(t, 1)
 	r, j := b.nodes[0], b.sms[0]
@@ -478,8 +480,8 @@ func TestReplica_AFollowersLateCheckpointHoldsItsApplyBackOnly(t *testing.T) {
 	b.until("caught up", func() bool { return len(b.sms[late].Updates) == 60 })
 }
 
-// Moving pages about in the store's file waits after a checkpoint, for under load the
-// next one comes soon and uses them. That next one doesn't wait.
+// Moving pages in the store file pauses after a checkpoint, because under load the next checkpoint
+// soon reuses them. That next checkpoint does not wait.
 func TestReplica_StoreMaintenancePausesAfterACheckpoint(t *testing.T) {
 	b := newBench(t, 1, small(10))
 	b.elect()
@@ -490,7 +492,7 @@ func TestReplica_StoreMaintenancePausesAfterACheckpoint(t *testing.T) {
 			b.iterateWithout(JobCheckpoint, 0, 10)
 		}
 	}
-	for _, name := range []string{"a", "b"} { // the second in the rest after the first
+	for _, name := range []string{"a", "b"} { // the second falls into the pause after the first
 		fill(name)
 		require.True(t, b.holds(JobCheckpoint, 0), name)
 		b.iterateWithout(JobCheckpoint, 0, 300)
@@ -503,10 +505,10 @@ func TestReplica_StoreMaintenancePausesAfterACheckpoint(t *testing.T) {
 	require.True(t, b.holds(JobCheckpoint, 0), "and goes on")
 }
 
-// Beside traffic the slices of a checkpoint make pauses as long as they are; not when
-// there is no space in memory, even if each slice makes a little.
+// Under load, each slice of a checkpoint is followed by a pause of the same length. There are no
+// pauses if the memory is full, even if each slice frees a little.
 func TestReplica_ACheckpointThatUpdatesWaitForMakesNoPauses(t *testing.T) {
-	for updates, pauses := range map[int]bool{10: true, 60: false} { // each case for itself: the order can't matter
+	for updates, pauses := range map[int]bool{10: true, 60: false} { // the cases are independent
 		b := newBench(t, 1, small(10))
 		b.elect()
 		b.hold[0], b.sms[0].parts = true, 3
@@ -514,7 +516,7 @@ func TestReplica_ACheckpointThatUpdatesWaitForMakesNoPauses(t *testing.T) {
 			b.nodes[0].Submit(Request{Update: fmt.Appendf(nil, "u%d", k), Tag: k})
 			b.iterateWithout(JobCheckpoint, 0, 2)
 		}
-		b.iterateWithout(JobCheckpoint, 0, 40) // so long does the slice take
+		b.iterateWithout(JobCheckpoint, 0, 40) // the duration of the slice
 		require.Equal(t, !pauses, b.status(0).Full, "%d updates", updates)
 		b.runHeld(0, JobCheckpoint)
 		b.flush(0)
@@ -524,7 +526,7 @@ func TestReplica_ACheckpointThatUpdatesWaitForMakesNoPauses(t *testing.T) {
 	}
 }
 
-// A snapshot for a few entries would cost the peer its whole state.
+// Offering a snapshot for a few entries would make the peer replace its whole state.
 func TestReplica_AFeedIsRetriedWhenItsEntriesMovedDuringTheRead(t *testing.T) {
 	b := newBench(t, 3, small(1000))
 	m := b.elect()
@@ -549,7 +551,8 @@ func TestReplica_AFeedIsRetriedWhenItsEntriesMovedDuringTheRead(t *testing.T) {
 	require.Equal(t, feed.From, r.output.Send[0].Msg.(*core.Entries).Entries[0].Instance)
 }
 
-// Changes wait for a checkpoint since they were made, whoever leads when their time has come.
+// The age of changes counts from when they were made, regardless of which node is master when their
+// checkpoint is due.
 func TestReplica_AFollowerRemembersHowLongChangesHaveWaited(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()

@@ -10,7 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// wholeLog makes nodes that keep their log, and offer a snapshot in place of some 40 small entries.
+// wholeLog configures nodes that keep their log, and offer a snapshot in place of about 40 small
+// entries.
 func wholeLog(b *bench) {
 	b.freeze = 10
 	b.configure = func(_ int, c *Config) {
@@ -18,7 +19,7 @@ func wholeLog(b *bench) {
 	}
 }
 
-// missing returns a cluster with a dead node that has missed so many updates.
+// missing returns a cluster with a stopped node that has missed the given number of updates.
 func missing(t *testing.T, updates int) (b *bench, master, away int) {
 	b = newBench(t, 3, wholeLog)
 	master = b.elect()

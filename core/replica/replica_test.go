@@ -13,8 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// bench is a host without faults: messages take a millisecond, jobs
-// run at once. The faults are package sim's business.
+// bench is a host without faults, in which messages take a millisecond and jobs run at once.
+// Package sim covers faults.
 type bench struct {
 	t         *testing.T
 	now       core.Time
@@ -88,14 +88,14 @@ func journalFiles(d *simdisk.Mem) Files {
 	return Files{Log: d, LogDir: "tlog", Stores: []File{{d, slotName(0)}, {d, slotName(1)}}}
 }
 
-// kill ends a process; what it wrote stays on its disk.
+// kill ends a process. Its writes stay on its disk.
 func (b *bench) kill(k int) {
 	b.nodes[k] = nil
 	b.jobs[k] = nil
 	b.disks[k].Crash()
 }
 
-// iterate lets a millisecond pass.
+// iterate advances the cluster by a millisecond.
 func (b *bench) iterate() {
 	b.now = b.now.Add(time.Millisecond)
 	mail := b.mail
@@ -160,8 +160,8 @@ func (b *bench) runHeld(k int, kind JobKind) {
 	}
 }
 
-// iterateWithout lets n milliseconds pass in which a node that holds its jobs runs all
-// but those of one kind.
+// iterateWithout advances the cluster by n milliseconds, during which node k runs all held jobs
+// except those of one kind.
 func (b *bench) iterateWithout(not JobKind, k, n int) {
 	for range n {
 		b.iterate()
@@ -173,7 +173,7 @@ func (b *bench) iterateWithout(not JobKind, k, n int) {
 	}
 }
 
-// holds reports whether a job of that kind is out.
+// holds reports whether a job of that kind is outstanding.
 func (b *bench) holds(kind JobKind, k int) bool {
 	return slices.ContainsFunc(b.jobs[k], func(j *Job) bool { return j.Kind == kind })
 }
@@ -345,7 +345,7 @@ func TestReplica_NoViewIsTakenWhileNobodyReads(t *testing.T) {
 	b.nodes[m].Read("r1")
 	b.until("a view", func() bool { _, ok := b.responses["r1"]; return ok })
 	require.Equal(t, []string{"a"}, b.responses["r1"].View.(*page).updates)
-	for k := range 20 { // readers come: every apply brings a view
+	for k := range 20 { // with readers present, every apply job creates a view
 		b.submit(m, fmt.Sprint(k))
 		view, _, ok := b.nodes[m].Reads().Serve(clock)
 		require.True(t, ok)

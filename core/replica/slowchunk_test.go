@@ -10,7 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// slowChunks lets each chunk of a snapshot take so long on its way, one after the other.
+// slowChunks delivers the chunks of a snapshot one after the other, each with the given delay.
 func (b *bench) slowChunks(takes, most time.Duration, done func() bool) {
 	type late struct {
 		at  core.Time
@@ -38,8 +38,8 @@ func (b *bench) slowChunks(takes, most time.Duration, done func() bool) {
 	}
 }
 
-// A value of 32 MiB is one chunk, and takes three seconds at 100 Mbit/s: longer than it was
-// ever waited for with a lease of two seconds, and each question brought another copy.
+// A value of 32 MiB is one chunk, and takes three seconds at 100 Mbit/s. With a lease period of two
+// seconds, this once exceeded the longest timeout, and each repeated request caused another copy.
 func TestReplica_ASnapshotArrivesOverASlowLink(t *testing.T) {
 	const takes = 3 * time.Second
 	b := newBench(t, 3, small(10))
@@ -53,7 +53,7 @@ func TestReplica_ASnapshotArrivesOverASlowLink(t *testing.T) {
 	b.open(away)
 	iterations := 0
 	b.slowChunks(takes, 60*takes, func() bool {
-		if iterations++; iterations%2000 == 0 && b.master() >= 0 { // traffic goes on, and so do checkpoints
+		if iterations++; iterations%2000 == 0 && b.master() >= 0 { // updates and checkpoints continue
 			b.nodes[b.master()].Submit(Request{Update: []byte("more"), Tag: iterations})
 		}
 		return b.sms[away].imported
@@ -65,8 +65,8 @@ func onlyMaster(s core.Seat) func(*bench) {
 	return func(b *bench) { b.configure = func(_ int, c *Config) { c.Core.Masters = core.SeatSet(0).With(s) } }
 }
 
-// Small messages of the old master pass and large ones don't: it can't lead, and a
-// node that waits for a snapshot of it doesn't.
+// The old master's large messages are dropped, so it cannot lead. A node that waits for its
+// snapshot would not campaign either.
 func TestReplica_ANodeWithASilentSourceCampaignsWhenThereIsNoMaster(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
@@ -81,8 +81,8 @@ func TestReplica_ANodeWithASilentSourceCampaignsWhenThereIsNoMaster(t *testing.T
 	require.Less(t, b.now.Sub(died), 3*time.Second, "a lease of two, and a little")
 }
 
-// What came slowly so far is asked for less often; a source that has fallen silent is
-// given up as soon as any other, though.
+// Requests to a slow source are repeated less often. A source that stops responding is still
+// abandoned as quickly as any other.
 func TestReplica_ASlowSourceThatFallsSilentIsGivenUpInTime(t *testing.T) {
 	b := newBench(t, 3, onlyMaster(0))
 	r := b.nodes[(b.elect()+1)%3]
@@ -102,8 +102,8 @@ func TestReplica_ASlowSourceThatFallsSilentIsGivenUpInTime(t *testing.T) {
 	}
 }
 
-// A link that loses much for good lets each chunk through in the end, while another peer's
-// may be sound; one that loses something now and then is no reason to turn away.
+// A link with permanently high loss eventually delivers each chunk, but the link to another peer
+// may be better. Occasional loss is no reason to change the source.
 func TestReplica_ASourceThatRarelyRespondsIsAbandoned(t *testing.T) {
 	b := newBench(t, 3, onlyMaster(0))
 	r := b.nodes[(b.elect()+1)%3]
@@ -115,7 +115,7 @@ func TestReplica_ASourceThatRarelyRespondsIsAbandoned(t *testing.T) {
 			for k := 0; k < missed+came; k++ {
 				r.installer.tries = 0
 				r.requestChunk(now)
-				if k >= missed { // it comes at once
+				if k >= missed { // it arrives at once
 					now = now.Add(first / 2)
 					continue
 				}

@@ -8,8 +8,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// A disk that hangs, or is slower than the traffic, or full: the others don't need it to
-// go on, and whatever they decide came into the memory of its node until that was gone.
+// The other nodes continue without a disk that hangs, is slow or is full. The entries that they
+// choose once accumulated in the memory of that node until it was exhausted.
 func TestReplica_WhatWaitsForASlowDiskIsBounded(t *testing.T) {
 	for _, master := range []bool{false, true} {
 		b := newBench(t, 3, func(b *bench) {
@@ -44,8 +44,8 @@ func TestReplica_WhatWaitsForASlowDiskIsBounded(t *testing.T) {
 	}
 }
 
-// Of small updates a node that catches up would take in millions before their bytes are
-// many.
+// A node that catches up could receive millions of small updates before it reaches a limit on their
+// bytes.
 func TestReplica_SmallUpdatesThatWaitForASlowDiskAreBounded(t *testing.T) {
 	b := newBench(t, 3, func(b *bench) {
 		b.configure = func(_ int, c *Config) { c.Limits.Log = 10_000 }
@@ -60,7 +60,7 @@ func TestReplica_SmallUpdatesThatWaitForASlowDiskAreBounded(t *testing.T) {
 	require.Less(t, b.nodes[slow].log.Stats().Queued, 50)
 }
 
-// The votes for them wait as well, and leave a few at a time.
+// The votes for these entries wait as well, and are sent a few at a time.
 func TestReplica_ASyncLeavesAloneTheMessagesThatStillWait(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
 	r.afterSync = []deferredSend{{position: r.durable}, {position: r.durable + 1}, {position: r.durable + 2}}
@@ -70,7 +70,7 @@ func TestReplica_ASyncLeavesAloneTheMessagesThatStillWait(t *testing.T) {
 	require.Same(t, &held[1], &r.afterSync[0])
 }
 
-// Clients don't hear for ever that a master is busy whose disk hangs.
+// A master whose disk hangs must not report forever to its clients that it is busy.
 func TestReplica_AMasterWhoseDiskHangsLetsAnotherLead(t *testing.T) {
 	b := newBench(t, 3, func(b *bench) {
 		b.configure = func(_ int, c *Config) { c.Limits.Log = 100_000 }
@@ -84,7 +84,7 @@ func TestReplica_AMasterWhoseDiskHangsLetsAnotherLead(t *testing.T) {
 	b.until("another master", func() bool { return b.master() >= 0 && b.master() != m })
 }
 
-// A peer without a response asks again: per peer, the same response waits once.
+// A peer repeats a request that gets no response. The same response is deferred only once per peer.
 func TestReplica_ARepeatedResponseIsDeferredOnce(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
 	say := func(to core.Seat, m core.Message) int {

@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// narrow gives every node a log of small segments that its configuration wants to keep whole.
+// narrow gives every node a log of small segments, and a configuration that retains all of them.
 func narrow(b *bench) {
 	b.configure = func(_ int, c *Config) {
 		c.TLogMaxSize, c.LogCacheBytes, c.Reserve = 1<<20, 1, 2<<20
@@ -30,8 +30,8 @@ func (b *bench) fillLog(m, megabytes int) error {
 	return nil
 }
 
-// A disk of 30 MB that holds next to no data takes 100 MB of updates, though all of the log
-// should stay. No checkpoint would be due for as long.
+// A disk of 30 MB with almost no data accepts 100 MB of updates, although the configuration retains
+// the whole log. No regular checkpoint would be due in that time.
 func TestReplica_TheLogThatNobodyNeedsGoesBeforeUpdatesAreRefused(t *testing.T) {
 	b := newBench(t, 1, narrow)
 	m := b.elect()
@@ -40,8 +40,8 @@ func TestReplica_TheLogThatNobodyNeedsGoesBeforeUpdatesAreRefused(t *testing.T) 
 	require.False(t, b.status(m).DiskLow)
 }
 
-// The node that starts on a full disk finds checkpoints of another process, which let no log
-// go. It makes its own.
+// A node that starts on a full disk finds the checkpoints of an earlier process, which do not allow
+// it to remove any log. It writes its own.
 func TestReplica_ADiskFullOfLogIsFreedAfterARestart(t *testing.T) {
 	b := newBench(t, 1, narrow)
 	m := b.elect()
@@ -56,7 +56,7 @@ func TestReplica_ADiskFullOfLogIsFreedAfterARestart(t *testing.T) {
 	require.NoError(t, b.fillLog(m, 5))
 }
 
-// Freeing space for the log is no reason to keep an operator's stop waiting for checkpoints.
+// An operator's stop request does not wait for checkpoints that only free space in the log.
 func TestReplica_AStopDoesNotWaitForCheckpointsThatFreeSpace(t *testing.T) {
 	b := newBench(t, 1, narrow)
 	m := b.elect()

@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// announceRecovery tells node k that its cluster was recovered on another node as r describes.
+// announceRecovery notifies node k that its cluster was recovered on another node as r describes.
 func (b *bench) announceRecovery(k int, r core.Recovery) {
 	node := b.nodes[k]
 	survivor := core.Seat((k + 1) % len(b.nodes))
