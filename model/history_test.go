@@ -21,7 +21,7 @@ func lost(op Op) Op {
 	return op
 }
 
-// get is a read that gave value, or found nothing if it is empty.
+// get returns a read whose result is value, or "not found" if value is empty.
 func get(client int, call, end int64, key, value string) Op {
 	op := Op{Client: client, Call: call, Return: end, Query: command.Get{Key: key}}
 	if value == "" {
@@ -181,8 +181,8 @@ func TestReport_ShowsTheFailedPartOnly(t *testing.T) {
 	require.Empty(t, page.String())
 }
 
-// TestCheck_UndecidedIsNoPass gives a search that is too large few steps. Its unknown
-// updates are all visible, so none can be set aside.
+// The test gives a large search too few steps. All of its updates with unknown outcomes are
+// visible, so none can be set aside.
 func TestCheck_UndecidedIsNoPass(t *testing.T) {
 	var history []Op
 	for i := range 40 {
@@ -196,8 +196,8 @@ func TestCheck_UndecidedIsNoPass(t *testing.T) {
 	require.Len(t, r.Failed, len(history))
 }
 
-// TestCheck_ManyUnknownUpdates is what crashes leave behind: without setting the
-// unseen ones aside the search would try their subsets.
+// Crashes leave many updates with unknown outcomes. Unless the unobserved ones are set aside, the
+// search would try all their subsets.
 func TestCheck_ManyUnknownUpdates(t *testing.T) {
 	var history []Op
 	now := int64(0)

@@ -56,7 +56,7 @@ func testFunctions() command.Functions {
 	return f
 }
 
-// TestModel_Updates spells the semantics out, without the store.
+// TestModel_Updates specifies the semantics of updates without the store.
 func TestModel_Updates(t *testing.T) {
 	notFound := func(key string) command.Result { return command.Failed(command.CodeNotFound, key) }
 	refused := func(key string) command.Result { return command.Failed(command.CodeAssertionFailed, key) }
@@ -157,8 +157,7 @@ func TestModel_Queries(t *testing.T) {
 	}
 }
 
-// TestModel_StatesAreNeverChanged is what the search relies on: it goes back to
-// earlier states.
+// The search relies on this, because it returns to earlier states.
 func TestModel_StatesAreNeverChanged(t *testing.T) {
 	m := New(nil)
 	m.Apply(seq(put("a", "1"), put("c", "3")))

@@ -64,9 +64,9 @@ func TestPartition(t *testing.T) {
 	}
 }
 
-// randomHistory lets clients run against a model whose steps happen at instants
-// between call and return. Sometimes an answer is lost. If broken, some client
-// sees a state that is a few steps old.
+// randomHistory runs clients against a model whose steps happen at instants between call and
+// return. Some responses are lost. If broken is set, one client sees a state that is a few steps
+// old.
 func randomHistory(t *rapid.T, broken bool) []Op {
 	key := rapid.SampledFrom([]string{"a", "b", "ba"})
 	m := New(nil)
@@ -111,8 +111,8 @@ func TestCheck_CorrectHistoriesPass(t *testing.T) {
 	})
 }
 
-// TestCheck_CutDecidesTheSame holds the verdict of the parts, found in stages,
-// against that of the whole history in one search.
+// The verdict from checking the parts in stages must equal the verdict from one search of the whole
+// history.
 func TestCheck_CutDecidesTheSame(t *testing.T) {
 	violations := 0
 	rapid.Check(t, func(t *rapid.T) {

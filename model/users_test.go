@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// A client without identity reads while the first user is added, or before, or after that.
+// An anonymous client reads before, while or after the first user is added.
 func TestCheck_ADenialHasItsPlaceInTheOrder(t *testing.T) {
 	first := Op{Call: 10, Return: 20, Update: command.UpdateAs{User: "root", Update: command.AddUser{Name: "root"}}}
 	denied, absent := command.Refused(command.CodeDenied, "in any words"), command.Refused(command.CodeNotFound, command.NotFoundText)

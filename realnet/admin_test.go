@@ -14,7 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// post sends a request to the admin port. The body comes back after the code of the reason.
+// post sends a request to the admin port, and returns the reason code followed by the body.
 func post(t *testing.T, s *Server, cluster, path string) (code int, body string) {
 	t.Helper()
 	req, err := http.NewRequest(http.MethodPost, "http://"+s.AdminAddr().String()+path, http.NoBody)
@@ -79,7 +79,7 @@ func TestControl_AdminRequestsMustNameTheCluster(t *testing.T) {
 	tr.logged(`msg=audit order="locality north waived=true" user=anonymous from=127.0.0.1:`, "outcome=failed", "outcome=done")
 }
 
-// DROP_MASTER over the wire: another node leads, and the client follows it.
+// After a DROP_MASTER request, another node leads, and the client follows it.
 func TestNative_DropMasterThroughTheClient(t *testing.T) {
 	tr := newTrio(t, 3, nil)
 	tr.write(0, 1)

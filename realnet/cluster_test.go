@@ -47,7 +47,7 @@ func (tr *trio) write(from, to int) {
 	}
 }
 
-// attempt sends an update and learns nothing of what becomes of it.
+// attempt sends an update and ignores its outcome.
 func (tr *trio) attempt() {
 	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
 	defer cancel()

@@ -11,7 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
-// sized is a disk that tells its size.
+// sized is a disk that reports its size.
 type sized struct {
 	disk.Disk
 	size uint64
@@ -26,7 +26,7 @@ func TestSegment_FitsTheDisk(t *testing.T) {
 		disk disk.Disk
 		want int64
 	}{
-		{simdisk.NewMem(0), 64 << 20}, // it doesn't tell
+		{simdisk.NewMem(0), 64 << 20}, // it reports no size
 		{sized{size: 1 << 40}, 64 << 20},
 		{sized{size: 900 << 20}, 900 << 20 / 16},
 		{&splitDisk{log: sized{size: 512 << 20}}, 32 << 20},

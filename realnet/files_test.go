@@ -50,7 +50,7 @@ func TestStop_LeavesNothingToReplay(t *testing.T) {
 	tr.converged(300)
 }
 
-// A stop that is cut short is as good as a kill.
+// An interrupted shutdown is equivalent to a kill.
 func TestStop_EndsWhenItMust(t *testing.T) {
 	tr := newTrio(t, 1, nil)
 	tr.write(0, 10)
@@ -94,7 +94,7 @@ func TestBackup_IsAStoreOfItsOwn(t *testing.T) {
 	m := tr.master()
 	slave := tr.servers[(m+1)%3]
 	p := nettest.Connect(t, slave.ClientAddrs()[0])
-	p.Send(wire.AppendCommand(nil, wire.OpGetDB)) // with what isn't in pages yet
+	p.Send(wire.AppendCommand(nil, wire.OpGetDB)) // includes updates that are not checkpointed yet
 	reply := p.Receive(wire.OpGetDB)
 	require.Nil(t, reply.Err)
 	file := make([]byte, reply.Count)
@@ -153,7 +153,7 @@ func TestServer_KeepsLogArchiveAndStoreApart(t *testing.T) {
 	p := nettest.Connect(t, tr.servers[0].ClientAddrs()[0])
 	for i := range 100 {
 		tr.write(i, i+1)
-		if i >= 98 { // what both checkpoints have may be compressed
+		if i >= 98 { // segments that both checkpoints cover may be compressed
 			p.Send(wire.AppendCommand(nil, wire.OpFlushStore))
 			require.Nil(t, p.Receive(wire.OpFlushStore).Err)
 		}
@@ -181,8 +181,8 @@ func TestServer_KeepsLogArchiveAndStoreApart(t *testing.T) {
 	require.NoFileExists(t, leftover)
 }
 
-// A second start of a running node, with other ports, is refused before it removes what
-// looks like leftovers: a snapshot on its way in, a backup on its way out.
+// A second start of a running node, with other ports, is refused before it removes temporary files,
+// such as an incoming snapshot or an outgoing backup.
 func TestStart_ASecondProcessChangesNothing(t *testing.T) {
 	tr := newTrio(t, 1, nil)
 	part, backup := filepath.Join(tr.configs[0].Home, "n0.db.part"), filepath.Join(tr.configs[0].Home, "n0.db"+backupInfix+"1")
@@ -199,7 +199,7 @@ func TestStart_ASecondProcessChangesNothing(t *testing.T) {
 	}
 }
 
-// A directory has one lock, whatever path leads there.
+// A directory has one lock, regardless of the path that leads to it.
 func TestStart_TheLogsDirectoryMayBeALinkToHome(t *testing.T) {
 	link := filepath.Join(t.TempDir(), "link")
 	tr := newTrio(t, 1, func(_ int, c *Config) {
@@ -209,7 +209,7 @@ func TestStart_TheLogsDirectoryMayBeALinkToHome(t *testing.T) {
 	tr.write(0, 10)
 }
 
-// A witness votes, and neither leads nor shows data.
+// A witness votes, but neither leads nor serves data.
 func TestWitness_VotesAndServesNothing(t *testing.T) {
 	tr := newTrio(t, 3, func(_ int, c *Config) {
 		c.Nodes = append([]peer.Node(nil), c.Nodes...)
@@ -217,7 +217,7 @@ func TestWitness_VotesAndServesNothing(t *testing.T) {
 	})
 	m := tr.master()
 	require.NotZero(t, m, "the first in name order doesn't lead")
-	tr.stop(3 - m) // of n1 and n2, the one that isn't master
+	tr.stop(3 - m) // the follower among n1 and n2
 	tr.write(0, 50)
 	w := tr.servers[0]
 	nettest.Eventually(t, "the witness folds its log", func() bool { return w.admin.BriefPage().Applied > 0 })

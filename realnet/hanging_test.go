@@ -18,8 +18,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
-// A job counts while it is running, whatever kind it is, and the log says once that it
-// hangs and once that this is over.
+// A job of any kind counts while it is running. The log reports once that it hangs, and once that
+// it has finished.
 func TestHanging_AJobCountsWithItsAge(t *testing.T) {
 	var text bytes.Buffer
 	teller := &hangLogger{log: slog.New(slog.NewTextHandler(&text, nil)), node: "n0"}
@@ -90,8 +90,8 @@ func (f stallingFile) Sync() error {
 	return f.File.Sync()
 }
 
-// The master's disk hangs: the others carry on, and every place where one looks says why that
-// is dangerous, while it lasts.
+// The master's disk hangs, and the other nodes continue. Every status interface reports the danger
+// for as long as it lasts.
 func TestHanging_AnUnresponsiveDiskIsReported(t *testing.T) {
 	var gates [3]sync.RWMutex
 	tr := newTrio(t, 3, func(i int, c *Config) {

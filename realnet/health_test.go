@@ -107,7 +107,7 @@ func TestHealth_ADamagedStoreIsNotReady(t *testing.T) {
 	require.FileExists(t, path+".damaged-1")
 }
 
-// A learner hears of no master, ever: a rolling restart must not wait for it.
+// A learner never learns of a master, so a rolling restart must not wait for that.
 func TestHealth_ALearnerIsReadyWithoutAMaster(t *testing.T) {
 	edit := withAdmin(t)
 	tr := newTrio(t, 2, func(i int, c *Config) {
@@ -145,8 +145,8 @@ func TestMetrics_CountWhatHappened(t *testing.T) {
 	require.Equal(t, strings.Count(body, "# TYPE"), strings.Count(body, "# HELP"))
 }
 
-// A read-only node refuses updates with Arakoon's code, and serves every read
-// from what it has, also where it is no master.
+// A read-only node refuses updates with the OCaml Arakoon's error code, and serves every read from
+// its own state, even if it is not the master.
 func TestReadOnly_RefusesUpdatesAndServesEveryRead(t *testing.T) {
 	tr := newTrio(t, 3, nil)
 	tr.write(0, 1)
@@ -173,12 +173,12 @@ func TestReadOnly_RefusesUpdatesAndServesEveryRead(t *testing.T) {
 	}
 }
 
-// What alerts rest on that people have already: descriptors, memory, full disks, slow links.
+// Existing alerts depend on these metrics for file descriptors, memory, full disks and slow links.
 func TestMetrics_HaveWhatEveryExporterHas(t *testing.T) {
 	tr := newTrio(t, 2, withAdmin(t))
 	tr.write(0, 1)
 	var missing []string
-	nettest.Eventually(t, "all of them", func() bool { // a link needs a moment, and so does the first look at the disk
+	nettest.Eventually(t, "all of them", func() bool { // the metrics of links and of the disk appear after a delay
 		_, body := nettest.HTTPGet(t, tr.servers[0].AdminAddr(), "/metrics")
 		missing = nil
 		for _, name := range []string{"process_open_fds", "process_max_fds", "process_resident_memory_bytes", "process_cpu_seconds_total",

@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 )
 
-// A node that was away lacks 700 instances of a megabyte each. It is behind from the moment in
-// which it hears of them until the rest takes it no time, and a node that keeps up never is.
+// A returning node lacks 700 instances of a megabyte each. It counts as behind from when it learns
+// of them until it can apply the rest quickly. A node that keeps up never counts as behind.
 func TestLagTracker_BehindUntilItAppliesQuickly(t *testing.T) {
 	var p lagTracker
 	now := core.Time(0)

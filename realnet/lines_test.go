@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// stopped is a terminal that somebody has stopped, with ctrl-S, when a node becomes
-// master.
+// stopped is a terminal that a user has paused with Ctrl-S when a node becomes master.
 type stopped struct {
 	slog.Handler
 	goOn chan struct{}

@@ -38,9 +38,9 @@ func loneLoop(t *testing.T, now func() core.Time) *loop {
 	return l
 }
 
-// No clock sample may serve an input that arrived after it was taken:
-// a lease request that waits in the mailbox while the process is stopped would be
-// granted from the time before the stop.
+// A clock reading must not be used for an input that arrived after it was taken. Otherwise a lease
+// request that waits in the mailbox while the process is paused would be granted from the time
+// before the pause.
 func TestLoop_ReadsTheClockAfterTheDrain(t *testing.T) {
 	var l *loop
 	iterations, waiting := 0, 0

@@ -21,8 +21,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// oldCertificates are as Arakoon's installations have them: RSA, and neither a name nor a purpose. Node and
-// client share one.
+// oldCertificates returns certificates like those of existing OCaml installations, with RSA keys
+// and neither a name nor a purpose. The node and the client share one certificate.
 func oldCertificates(t *testing.T) certs.Paths {
 	key, err := rsa.GenerateKey(rand.Reader, 1024)
 	require.NoError(t, err)
@@ -41,8 +41,8 @@ func oldCertificates(t *testing.T) certs.Paths {
 		Cert: sign("cert.pem", &x509.Certificate{Subject: pkix.Name{Organization: []string{"Arakoon"}}, NotAfter: ca.NotAfter})}
 }
 
-// oldClient sets a key and reads it, as Arakoon's Python client does: TLS 1.0 only, one old suite, and the
-// chain verified without a name.
+// oldClient sets and reads a key like the OCaml Arakoon's Python client, which uses TLS 1.0 with
+// one old cipher suite and verifies the chain without a name.
 func oldClient(t *testing.T, address string, paths certs.Paths, suite uint16) error {
 	files, err := certs.Open(paths, "")
 	require.NoError(t, err)

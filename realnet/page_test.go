@@ -18,7 +18,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// The nodes ask each other with their own certificates, which are no user's. The end-to-end suite "monitoring" covers more states.
+// The nodes query each other with their own certificates, which belong to no user. The end-to-end
+// suite "monitoring" covers more states.
 func TestPage_ShowsTheOtherNodesUnderTLS(t *testing.T) {
 	l := newSecuredCluster(t, 2, mutual)
 	l.withAdminUser()
@@ -36,7 +37,7 @@ func TestPage_ShowsTheOtherNodesUnderTLS(t *testing.T) {
 }
 
 func TestKeys_WithUsersTheRolesDecide(t *testing.T) {
-	l := newSecuredCluster(t, 1, func(c *Config) { c.TLS.Admin = false }) // no page needs an identity for its own sake
+	l := newSecuredCluster(t, 1, func(c *Config) { c.TLS.Admin = false }) // the admin port itself requires no identity
 	root, ctx := l.withAdminUser(), testContext(t)
 	require.NoError(t, root.Apply(ctx, client.NewSequence().Set("p/k", []byte("shared")).Set("q/k", []byte("secret"))))
 	require.NoError(t, root.AddUser(ctx, "alice"))

@@ -25,7 +25,7 @@ import (
 // briefLease keeps readmission short. Its tests hold however often a busy machine changes the master.
 const briefLease = 500 * time.Millisecond
 
-// bootstrappedTrio is a cluster of n whose log has the addresses.
+// bootstrappedTrio returns a cluster of n nodes whose log contains their addresses.
 func bootstrappedTrio(t *testing.T, n int, edit func(int, *Config)) *trio {
 	tr := newTrio(t, n, func(i int, c *Config) {
 		if c.LeasePeriod = briefLease; edit != nil {
@@ -81,7 +81,8 @@ func (tr *trio) insist(op core.MemberOp, i int, old string) {
 	require.NoError(tr.t, err, tr.logs)
 }
 
-// voteSays waits until the health check of server i's vote fails with a text; "": until it passes.
+// voteSays waits until the health check of server i's vote fails with the given text, or until it
+// passes if the text is empty.
 func (tr *trio) voteSays(i int, text string) {
 	tr.t.Helper()
 	require.Eventually(tr.t, func() bool {
@@ -98,7 +99,7 @@ func (tr *trio) logged(texts ...string) {
 	}
 }
 
-// linked waits until server i talks to a name at a port.
+// linked waits until server i is connected to the named peer at the given port.
 func (tr *trio) linked(i int, name string, port int) {
 	tr.t.Helper()
 	nettest.Eventually(tr.t, "the link to "+name, func() bool {
@@ -108,7 +109,7 @@ func (tr *trio) linked(i int, name string, port int) {
 
 func TestPeers_ANodeIsRefusedUntilItIsAddedAndForgottenWhenItIsRemoved(t *testing.T) {
 	tr := bootstrappedTrio(t, 2, nil)
-	added := tr.machine("a", nil, 1) // its seats are nobody else's
+	added := tr.machine("a", nil, 1) // its seats differ from those of all other nodes
 	tr.voteSays(added, "n1 does not recognize a as a member. Next, if this node is new to the cluster: arakoon member add a")
 	require.Contains(t, tr.servers[added].admin.StatusPage(false).Waiting, "arakoon member add a")
 	require.Nil(t, tr.servers[1].peers.Peer("a"))
@@ -179,7 +180,7 @@ func TestPeers_ANewMachineWaitsForTheOldOneToGoAndThenKeepsItsName(t *testing.T)
 	tr.start(twin)
 	tr.linked(0, "n2", tr.nodes[twin].MessagingPort)
 	tr.linked(1, "n2", tr.nodes[twin].MessagingPort)
-	tr.voteSays(2, "this disk was replaced") // it is no longer listened to
+	tr.voteSays(2, "this disk was replaced") // its messages are now ignored
 }
 
 func TestPeers_ADiskMovesToAnotherAddress(t *testing.T) {
@@ -239,7 +240,7 @@ func TestPeers_ACopyAtOtherAddressesKeepsAwayFromTheOriginal(t *testing.T) {
 	}
 }
 
-// forward passes the connections to l on to a port, until the returned function is called.
+// forward forwards the connections of l to a port, until the returned function is called.
 func forward(l net.Listener, port int) (stop func()) {
 	var wg sync.WaitGroup
 	pass := func(to, from net.Conn) { _, _ = io.Copy(to, from); _ = to.Close() }
@@ -287,7 +288,7 @@ func TestPeers_SeatsOfNodesThatAreNoMembersAreUsedAgain(t *testing.T) {
 	tr.linked(0, "n1", tr.nodes[1].MessagingPort)
 }
 
-// A client that tries nothing again is served by a master that the new voters have yet to elect.
+// A client that never retries is served by a master that the new voters have yet to elect.
 func TestPeers_ClientsWaitWhileTheirMasterIsElectedAgain(t *testing.T) {
 	tr := bootstrappedTrio(t, 3, func(_ int, c *Config) { c.LeasePeriod, c.Master = testLease, "n0" })
 	s := tr.servers[tr.master()]

@@ -14,7 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// The process before may need a moment to end.
+// The previous process may need a moment to exit.
 func TestPorts_OneThatIsTakenIsTriedAgain(t *testing.T) {
 	taken := nettest.Listen(t, "127.0.0.1:0")
 	var text nettest.LogBuffer

@@ -70,8 +70,8 @@ func TestMemory_TooLittleIsSaidAtTheStart(t *testing.T) {
 	require.EqualError(t, err, "realnet: a node needs 192 MiB of memory, but /sys/fs/cgroup/memory.max leaves it only 191 MiB: raise the limit to at least 220 MiB")
 }
 
-// Clients that take all file descriptors would end the node: its log needs one for each
-// new file.
+// If clients took all file descriptors, the node would stop, because its log needs a descriptor for
+// each new file.
 func TestLimits_LeaveFileDescriptorsToTheNode(t *testing.T) {
 	var was unix.Rlimit
 	require.NoError(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &was))

@@ -26,7 +26,8 @@ const (
 	rule  = command.RoleAdmin
 )
 
-// A request touches the keys under two prefixes, which may be the same: p/ is the one that roles are on.
+// A request touches the keys under two prefixes, which may be the same. Roles are granted on the
+// prefix p/.
 var keyRanges = []struct{ name, first, last string }{{"inside", "p/", "p/"}, {"outside", "q/", "q/"}, {"both", "p/", "q/"}}
 
 // operation is a row of the table of roles.
@@ -47,7 +48,7 @@ func ordering(op wire.Op) func(string, string) (wire.Op, []byte) {
 	return func(string, string) (wire.Op, []byte) { return op, wire.AppendCommand(nil, op) }
 }
 
-// covering is the longest prefix of both.
+// covering returns the longest common prefix of both.
 func covering(first, last string) string {
 	if first == last {
 		return first
@@ -123,7 +124,7 @@ var operations = []operation{
 	{"copy-db-to-head", rule, 0, func(_, _ string) (wire.Op, []byte) { return wire.OpCopyDBToHead, wire.AppendCopyDBToHead(nil, 0) }},
 }
 
-// callers are the columns of the table. The first has no certificate, the second is no user.
+// callers are the columns of the table. The first has no certificate, and the second is not a user.
 var callers = []struct {
 	name  string
 	grant command.Grant

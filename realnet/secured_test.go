@@ -14,8 +14,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// securedCluster is a cluster whose ports use TLS. Clients need no certificate unless a test says
-// so.
+// securedCluster is a cluster whose ports use TLS. Clients need no certificate unless a test
+// requires one.
 type securedCluster struct {
 	*trio
 	ca *authority.Authority
@@ -43,7 +43,8 @@ func newSecuredCluster(t *testing.T, n int, edit func(c *Config)) *securedCluste
 	return &securedCluster{trio: tr, ca: ca}
 }
 
-// tlsOf gives a user a new certificate; "" gets none.
+// tlsOf returns a TLS configuration with a new certificate for a user, or without a certificate for
+// "".
 func (l *securedCluster) tlsOf(user string) *tls.Config {
 	cert, key := "", ""
 	if user != "" {
@@ -55,7 +56,8 @@ func (l *securedCluster) tlsOf(user string) *tls.Config {
 	return cfg
 }
 
-// clientWith returns a client that the test's end closes; nil selects plaintext.
+// clientWith returns a client that is closed when the test ends. A nil configuration selects
+// plaintext.
 func (l *securedCluster) clientWith(encryption *tls.Config) *client.Client {
 	cfg := client.Config{Cluster: "ricky", TLS: encryption, DialTimeout: nettest.Timeout}
 	for _, n := range l.nodes {

@@ -32,14 +32,13 @@ type trio struct {
 	client  *client.Client
 	nodes   []peer.Node
 	configs []Config
-	servers []*Server // nil: not running
+	servers []*Server // nil if the server is not running
 	logs    *nettest.LogBuffer
 }
 
 const testLease = 3 * time.Second // longer than a sync may take on a busy machine
 
-// newTrio lays out a cluster of n servers and starts them; edit may change the
-// Config of one.
+// newTrio configures and starts a cluster of n servers. The function edit may change each Config.
 func newTrio(t *testing.T, n int, edit func(i int, c *Config)) *trio {
 	t.Helper()
 	t.TempDir() // so that the directories are removed after the servers have stopped
@@ -81,7 +80,7 @@ func (tr *trio) start(i int) {
 	tr.configs[i].PeerListener, tr.configs[i].ClientListener = nil, nil // closed with the server
 }
 
-// stop stops server i as a kill would: nothing is said to anybody before.
+// stop stops server i as a kill would, without notifying any peer or client.
 func (tr *trio) stop(i int) {
 	tr.t.Helper()
 	require.NoError(tr.t, tr.servers[i].Close())
@@ -197,7 +196,7 @@ func TestServer_DropMasterHandsMastershipOn(t *testing.T) {
 	require.ErrorIs(t, <-done, native.ErrStopped)
 }
 
-// brokenDisk fails every sync once it is told to.
+// brokenDisk fails every sync once it is broken.
 type brokenDisk struct {
 	disk.Disk
 	broken *atomic.Bool
@@ -244,7 +243,7 @@ func TestServer_AFailedSyncStopsItForGood(t *testing.T) {
 	m := tr.master()
 	s := tr.servers[m]
 	broken[m].Store(true)
-	tr.attempt() // a write that can't get durable here
+	tr.attempt() // a write that cannot become durable on this node
 	select {
 	case <-s.Done():
 	case <-time.After(nettest.Timeout):

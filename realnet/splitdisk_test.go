@@ -83,7 +83,7 @@ func TestSplit_AFullArchiveStopsCompressionOnly(t *testing.T) {
 	require.NoError(t, f.Close())
 }
 
-// A log on a split disk keeps its compressed segments apart, and finds them.
+// A log on a split disk stores its compressed segments separately, and finds them there.
 func TestSplit_HoldsALog(t *testing.T) {
 	s, log, archive := newSplit(t)
 	o := tlog.Options{Dir: ".", ClusterID: "ricky", Node: "n0", Rand: random, Compress: true, TLogMaxEntries: 4, TLogMaxSize: 1 << 20}

@@ -12,7 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// Masters stop cleanly under load, one after the other: every update has a known outcome.
+// Masters stop cleanly under load, one after the other. Every update must have a known outcome.
 func TestStop_LosesNoResponse(t *testing.T) {
 	tr := newTrio(t, 3, nil)
 	tr.master()

@@ -24,7 +24,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// foreignTLS trusts the cluster, and shows a certificate of another CA.
+// foreignTLS trusts the cluster, and presents a certificate of another CA.
 func foreignTLS(t *testing.T, l *securedCluster, name string) *tls.Config {
 	other, err := authority.Create(t.TempDir(), time.Now().Add(time.Hour))
 	require.NoError(t, err)
@@ -67,7 +67,7 @@ func TestTLS_AMistakeEndsACallAtOnce(t *testing.T) {
 	require.NoError(t, l.as("alice").Set(testContext(t), "k", nil))
 }
 
-// hello connects to n0's messaging port as n1, and returns the version that it is welcomed with.
+// hello connects to n0's messaging port as n1, and returns the negotiated version.
 func (l *securedCluster) hello(cfg *tls.Config) (version byte) {
 	conn, err := certs.Dialer{TLS: cfg}.Dial(testContext(l.t), "n0", l.servers[0].PeerAddrs()[0].String())
 	require.NoError(l.t, err)
@@ -110,10 +110,10 @@ func TestTLS_TheEndOfACertificateIsToldAndANewOneTaken(t *testing.T) {
 	require.Contains(t, metrics, `arakoon_alarms{name="certificate"} 1`)
 }
 
-// request is one to the admin port; its path determines whether it is an admin request.
+// request sends a request to the admin port. Its path determines whether it is an admin request.
 type request struct{ path, token, host, origin string }
 
-// https asks n0's admin port, as curl with --cacert does: by its address.
+// https sends a request to the address of n0's admin port, as curl with --cacert does.
 func (l *securedCluster) https(t *testing.T, certificate *tls.Config, r request) (code int, body string) {
 	method := http.MethodGet
 	if strings.HasPrefix(r.path, "/handover") {

@@ -37,7 +37,8 @@ func follow(t *testing.T, c *client.Client, prefix string, from client.ResumeTok
 	return f
 }
 
-// next describes the next batch that is more than a resume token, or the error in its stead.
+// next describes the next batch that contains more than a resume token, or the error that occurs
+// instead.
 func (f *follower) next() string {
 	for {
 		b, err, _ := f.pull()

@@ -177,7 +177,7 @@ func (w *world) checkCapacities() {
 	}
 }
 
-// checkAccounts compares the controller's totals with what the requests really hold.
+// checkAccounts compares the controller's totals with the resources that the requests really hold.
 func (w *world) checkAccounts() {
 	var held [poolCount + 1]int64
 	allowances := map[*Conn]int64{}

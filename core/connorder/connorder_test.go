@@ -50,7 +50,8 @@ func TestPipeline_ReadsAndUpdatesWaitForEachOther(t *testing.T) {
 	require.False(t, p.MayBegin(true))
 }
 
-// What was handed on before the refused one goes on, whichever is refused first.
+// Requests that were submitted before a rejected request continue, regardless of the order of the
+// rejections.
 func TestPipeline_NothingIsExecutedAfterARefusal(t *testing.T) {
 	var p Pipeline[string]
 	a, b, c, d := p.Begin("a", false), p.Begin("b", false), p.Begin("c", false), p.Begin("d", false)

@@ -82,8 +82,8 @@ func TestAFileMayBeCutShortOrGone(t *testing.T) {
 	require.Equal(t, "absent", content(t, m, "f"))
 }
 
-// Durable files are those that a power loss leaves: a name without its directory's
-// sync isn't among them, nor is a size without its file's.
+// Durable files are those that survive a power loss. A name is durable only after a sync of its
+// directory, and a size only after a sync of its file.
 func TestDurableFilesAreWhatAPowerLossLeaves(t *testing.T) {
 	m, f := threeDurable(t, "f")
 	write(t, f, 3*disk.SectorSize, "more")
@@ -95,8 +95,8 @@ func TestDurableFilesAreWhatAPowerLossLeaves(t *testing.T) {
 	require.Equal(t, []simdisk.DurableFile{{Path: "f", Size: 3 * disk.SectorSize}, {Path: "g", Size: 1}}, m.DurableFiles("."))
 }
 
-// A sync that lies: one write stays where it was meant, one never lands, one lands
-// over another file.
+// The sync falsely reports success. One write is stored correctly, one is lost, and one overwrites
+// another file.
 func TestASyncThatLies(t *testing.T) {
 	m, f := threeDurable(t, "f")
 	g := create(t, m, "g", true)
@@ -129,7 +129,7 @@ func tops(s string) string {
 	return b.String()
 }
 
-// The outcomes of a power loss are all legal ones, once each, the least harmful first.
+// The outcomes of a power loss include each legal image once, the least harmful first.
 func TestOutcomesAreAllLegalImages(t *testing.T) {
 	m, f := threeDurable(t, "f")
 	for range 2 { // the second needs the first
@@ -153,8 +153,7 @@ func TestOutcomesAreAllLegalImages(t *testing.T) {
 	}
 }
 
-// A disk knows which of its durable bytes are not what was written, until they are
-// written again.
+// A disk tracks which durable bytes differ from the written bytes, until they are written again.
 func TestIntactIsWhatWasWrittenLast(t *testing.T) {
 	const sector = disk.SectorSize
 	m, f := threeDurable(t, "f")

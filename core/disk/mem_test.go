@@ -17,7 +17,7 @@ func TestConformance(t *testing.T) {
 	disktest.Run(t, func(*testing.T) disk.Disk { return simdisk.NewMem(0) })
 }
 
-// create makes a file, durably if told so.
+// create creates a file, and optionally makes it durable.
 func create(t *testing.T, m *simdisk.Mem, path string, durable bool) disk.File {
 	t.Helper()
 	f, err := m.Create(path)
@@ -35,7 +35,7 @@ func write(t *testing.T, f disk.File, off int64, s string) {
 	require.NoError(t, err)
 }
 
-// content returns a file's bytes, "absent" if there is none.
+// content returns a file's bytes, or "absent" if the file does not exist.
 func content(t *testing.T, m *simdisk.Mem, path string) string {
 	t.Helper()
 	f, err := m.Open(path)
@@ -48,7 +48,7 @@ func content(t *testing.T, m *simdisk.Mem, path string) string {
 	return string(b)
 }
 
-// images returns what a power loss may make of a file, sorted, once each.
+// images returns the distinct contents that a file may have after a power loss, in sorted order.
 func images(t *testing.T, m *simdisk.Mem, path string, torn bool) []string {
 	t.Helper()
 	seen := map[string]bool{}
@@ -260,7 +260,7 @@ func TestMisreadAffectsOneRead(t *testing.T) {
 	require.Equal(t, []string{"abc", "xyz"}, []string{read(), read()})
 }
 
-// A file whose new size is durable and whose bytes are not has what a removed one had.
+// A file whose new size is durable, but whose data is not, contains the bytes of a removed file.
 func TestAPowerLossShowsBytesOfRemovedFiles(t *testing.T) {
 	for _, show := range []bool{false, true} {
 		m := simdisk.NewMem(0)

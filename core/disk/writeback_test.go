@@ -31,7 +31,7 @@ func marks(t *testing.T, m *simdisk.Mem) string {
 	return got
 }
 
-// afterLoss returns marks of what a power loss now leaves, with what is pending kept.
+// afterLoss returns the marks after a power loss that keeps all pending operations.
 func afterLoss(t *testing.T, m *simdisk.Mem) string {
 	t.Helper()
 	c := m.Clone()
@@ -41,8 +41,8 @@ func afterLoss(t *testing.T, m *simdisk.Mem) string {
 
 func middle(op simdisk.Op) bool { return op.Off == disk.SectorSize }
 
-// The modes of syncs that go wrong, by the columns of the fault model: what the
-// sync and the next one return, what reads see, what is durable.
+// For each failure mode of a sync, the table lists the results of that sync and the next one, the
+// data that reads return, and the durable data.
 func TestSyncFaults(t *testing.T) {
 	for _, c := range []struct {
 		fault             simdisk.SyncFault
@@ -127,8 +127,8 @@ func TestEvictionBeyondTheDurableEndShowsZeros(t *testing.T) {
 	require.Equal(t, "\x00\x00\x00", content(t, m, "a"))
 }
 
-// A writeback that failed is told to those who have the file open, and to nobody
-// who opens it later: a process that crashed before can't learn of it (FS5).
+// A failed writeback is reported only to handles that were open at the time. A process that starts
+// after a crash therefore cannot learn of it.
 func TestFailedWritebackIsToldToOpenHandlesOnly(t *testing.T) {
 	m, f := old(t)
 	g, err := m.Open("a")

@@ -25,7 +25,7 @@ func frameOf(version byte, msgs ...[]byte) []byte {
 	return b
 }
 
-// messagesOf takes a frame's messages apart.
+// messagesOf splits a frame into its messages.
 func messagesOf(t *testing.T, b []byte) [][]byte {
 	t.Helper()
 	var msgs [][]byte
@@ -42,14 +42,14 @@ func TestFrame_GoldenBytes(t *testing.T) {
 	require.Equal(t, []byte{
 		8, 0, 0, 0, // version and messages
 		0x21, 0x28, 0x23, 0xbe, // its CRC32C
-		0x38, 0x26, 0x3e, 0x2b, // that of what follows
+		0x38, 0x26, 0x3e, 0x2b, // CRC32C of the rest
 		1,                         // version
 		3, 0, 0, 0, 'a', 'b', 'c', // message
 	}, frameOf(1, []byte("abc")))
 }
 
-// Nobody is elected any more where a promise is too long to be sent: the longest value,
-// and all that an acceptor takes after it.
+// No master can be elected if a promise is too large to send. The largest promise holds the largest
+// value and all values that an acceptor accepts after it.
 func TestFrame_TakesTheLongestPromise(t *testing.T) {
 	entries := []core.Entry{{Value: make(core.Value, core.MaxValueBytes)}, {Value: make(core.Value, core.MaxFlightBytes*3/2)}}
 	entries = append(entries, make([]core.Entry, 4*core.DefaultAlpha)...)
@@ -57,7 +57,8 @@ func TestFrame_TakesTheLongestPromise(t *testing.T) {
 	require.LessOrEqual(t, len(b)-HeaderSize, MaxBody)
 }
 
-// Nor does a node catch up where a chunk is too long: one entry as large as an update.
+// A node cannot catch up if a chunk is too large to send. The largest chunk holds one entry of the
+// size of an update.
 func TestFrame_TakesTheLongestChunk(t *testing.T) {
 	chunk := &core.SnapshotChunk{Manifest: make([]byte, 64<<10), Bytes: make([]byte, core.MaxSnapshotChunk)}
 	b := AppendEnvelope(Begin(nil, 1), &core.Envelope{Msg: chunk})
@@ -167,7 +168,7 @@ func FuzzFrame(f *testing.F) {
 			if err != nil {
 				break
 			}
-			// What was accepted encodes to the very bytes that came in.
+			// An accepted frame encodes to exactly the input bytes.
 			var msgs [][]byte
 			for whole := b; len(whole) > 0; {
 				m, rest, err := NextMessage(whole)
@@ -185,7 +186,7 @@ func FuzzFrame(f *testing.F) {
 	})
 }
 
-// Whose a frame is can be told before all of it has come, and what isn't wanted is passed over.
+// The recipient of a frame is known before all of it has arrived, and unwanted frames are skipped.
 func TestReader_TellsTheAddresseeAndSkips(t *testing.T) {
 	frameTo := func(to core.Incarnation, bytes int) []byte {
 		b := AppendEnvelope(Begin(nil, 1), &core.Envelope{ToInc: to, Msg: &core.Accept{Values: []core.Value{make(core.Value, bytes)}}})

@@ -104,9 +104,9 @@ func (j *journal) Bind(i core.Incarnation) error {
 	return nil
 }
 
-// Work reports that every update whose text begins with "costly" has read 100 MiB.
 func (j *journal) ReadAhead([]core.Entry) int { return 1 }
 
+// Work reports that every update whose text begins with "costly" has read 100 MiB.
 func (j *journal) Work() []core.UpdateWork { return j.work }
 
 func (j *journal) Admit(u []byte) error {
@@ -280,9 +280,9 @@ func (j *journal) View() View {
 	return &page{j, slices.Clone(j.Updates), 1}
 }
 
-// export reads one update per chunk.
 func (j *journal) CheckpointBytes() int64 { return j.size }
 
+// journalExport reads one update per chunk.
 type journalExport struct{ k kept }
 
 func (j *journal) Export() core.Export {

@@ -98,9 +98,8 @@ func randomUpdate(depth int) *rapid.Generator[Update] {
 	})
 }
 
-// TestCodec_Random: what was encoded comes back, the size limit covers it, and no
-// two updates share an encoding with one byte changed by accident: a change is
-// refused or gives another update.
+// An encoded update decodes to itself, and the size limit covers it. An encoding with one changed
+// byte is either rejected or decodes to a different update.
 func TestCodec_Random(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		u := randomUpdate(3).Draw(t, "update")
@@ -120,7 +119,7 @@ func TestCodec_Random(t *testing.T) {
 	})
 }
 
-// TestCodec_Layout pins the bytes: logs are read by later versions.
+// TestCodec_Layout pins the bytes, because later versions must read existing logs.
 func TestCodec_Layout(t *testing.T) {
 	u := Sequence{Updates: []Update{
 		Set{Key: "k", Value: []byte("v1")},
@@ -146,8 +145,7 @@ func spaced(b []byte, lengths ...int) string {
 	return strings.Join(parts, " ")
 }
 
-// TestDecode_EveryCut refuses every true prefix of every sample, and every sample
-// with a trailing byte.
+// Every proper prefix of a sample is rejected, and so is every sample with a trailing byte.
 func TestDecode_EveryCut(t *testing.T) {
 	for _, u := range samples() {
 		encoded := Encode(u)
@@ -187,7 +185,7 @@ func TestDecode_Refuses(t *testing.T) {
 	}
 }
 
-// TestDecode_StepsAddUp has many sequences whose steps are too many only together.
+// The test uses many sequences whose steps exceed the limit only in total.
 func TestDecode_StepsAddUp(t *testing.T) {
 	half := Sequence{Updates: make([]Update, loggedSteps/2)}
 	for i := range half.Updates {
@@ -199,8 +197,7 @@ func TestDecode_StepsAddUp(t *testing.T) {
 	require.ErrorIs(t, err, ErrMalformed)
 }
 
-// TestDecode_Aliasing pins what the documentation says: keys are copies, values
-// are not.
+// TestDecode_Aliasing checks the documented rule that keys are copied and values are not.
 func TestDecode_Aliasing(t *testing.T) {
 	encoded := Encode(Set{Key: "key", Value: []byte("value")})
 	u, err := Decode(encoded)
@@ -218,8 +215,8 @@ func TestAppend_UnknownUpdatePanics(t *testing.T) {
 	require.Panics(t, func() { QueryKeys(nil) })
 }
 
-// FuzzDecode: whatever is accepted is written again as the same bytes, and every
-// function over updates can take it.
+// FuzzDecode checks that an accepted update encodes to the same bytes, and that every function on
+// updates can handle it.
 func FuzzDecode(f *testing.F) {
 	for _, u := range samples() {
 		f.Add(Encode(u))

@@ -10,7 +10,7 @@ import (
 )
 
 func TestQuote_AsOCaml(t *testing.T) {
-	for in, want := range map[string]string{ // each on its own
+	for in, want := range map[string]string{ // the cases are independent
 		"":              `""`,
 		"plain ~":       `"plain ~"`,
 		"a\"b\\c":       `"a\"b\\c"`,

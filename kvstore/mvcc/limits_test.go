@@ -9,7 +9,7 @@ import (
 	. "github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-var mebibyte = make([]byte, 1<<20-16) // with its key a little less
+var mebibyte = make([]byte, 1<<20-16) // slightly less than a mebibyte, including its key
 
 // Limit: Work done by one etcd update
 func TestLargeValues_MeetTheLimits(t *testing.T) {

@@ -16,7 +16,7 @@ func drawer(seed uint64) *mvcctest.Generator {
 	return &mvcctest.Generator{Below: rand.New(rand.NewPCG(seed, 0)).IntN, Master: true}
 }
 
-// Every result and every batch of a random history is the model's.
+// Every result and every batch of a random history equals that of the model.
 func TestRandomHistories_AgreeWithTheModel(t *testing.T) {
 	for seed := range uint64(15) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -110,7 +110,8 @@ func (h *history) checkNoMissedWakeups() {
 	}
 }
 
-// Wherever the disk fails, an update says so and writes nothing, and a watcher misses nothing.
+// If any disk read fails, an update reports the error and writes nothing, and a watcher misses no
+// event.
 func TestFailingReads_ChangeNothing(t *testing.T) {
 	d, m := drawer(1), &memory{}
 	for range 200 {
@@ -132,7 +133,7 @@ func TestFailingReads_ChangeNothing(t *testing.T) {
 	}
 }
 
-// No bytes make Execute panic, and what decodes is encoded to the same request.
+// No input makes Execute panic, and a decoded request survives another encoding.
 func FuzzExecute(f *testing.F) {
 	d, filled := drawer(2), &memory{}
 	for range 40 {

@@ -90,7 +90,8 @@ func TestFootprint_HasBothBranches(t *testing.T) {
 	require.False(t, Grows(txn.Else[0]))
 }
 
-// Logs hold these requests and stores these entries: other bytes need another version of the cluster.
+// These requests are stored in logs, and these entries in stores. Changing their bytes requires a
+// new cluster version.
 func TestFormats_StayAsTheyAre(t *testing.T) {
 	require.Equal(t, "ff68e510d91ef7bb", hashOfFormats(t, &memory{legacy: true}), "release 0.1.0")
 	m := &memory{}

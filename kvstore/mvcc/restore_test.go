@@ -9,7 +9,7 @@ import (
 	. "github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// parts collects what is saved, as one part per lease and key.
+// parts collects the saved data, as one part per lease and key.
 type parts []Part
 
 const restoredAt = 1_000_000

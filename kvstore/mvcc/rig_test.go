@@ -12,13 +12,14 @@ import (
 	. "github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// memory is a Space that is as unkind as the interface allows: what it gave out is overwritten by the next read.
+// memory is a Space that gives only the guarantees of the interface. Each read overwrites the data
+// that the previous read returned.
 type memory struct {
 	entries        btree.Map[string, []byte]
 	given          []byte
 	reads, writes  int
 	loads, batches int // values that Load has returned, and calls to it
-	failsAt        int // the read from which on it finds nothing; 0: never
+	failsAt        int // number of the first read that fails, or 0 for none
 	visiting       bool
 	legacy         bool
 }
@@ -149,7 +150,7 @@ func (m *memory) must(t testing.TB, r Request) Result {
 	return result
 }
 
-// refuses wants a refusal that writes nothing.
+// refuses requires that a request is refused and writes nothing.
 func (m *memory) refuses(t *testing.T, r Request, want Error) {
 	t.Helper()
 	writes := m.writes
@@ -163,7 +164,7 @@ func (m *memory) counters(t *testing.T) Counters {
 	return n
 }
 
-// fill puts so many keys that begin with a prefix.
+// fill puts the given number of keys with a prefix.
 func (m *memory) fill(t *testing.T, prefix string, keys int, p Put) {
 	var txn Txn
 	for i := range keys {

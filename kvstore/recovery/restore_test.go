@@ -463,7 +463,7 @@ func TestRestore_RefusesAStoreFileWithAnyDamagedPage(t *testing.T) {
 }
 
 // interruptRestore runs a restore with a crash after every number of operations on either disk, and
-// passes on the states that a kill or a power loss can leave.
+// reports the states that a kill or a power loss can leave.
 func interruptRestore(t *testing.T, original *node, backup func() *Backup, check func(*node)) {
 	for _, failing := range []func(*node) *simdisk.Mem{func(n *node) *simdisk.Mem { return n.log }, func(n *node) *simdisk.Mem { return n.store }} {
 		for operations, done := 0, false; !done; operations++ {

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Holes that are too small for a run hide a larger hole after them for only a few requests,
-// wherever that is. Else each large value that is overwritten makes the file longer.
+// Holes that are too small for a run can hide a larger hole after them for only a few requests.
+// Otherwise each overwrite of a large value would extend the file.
 func TestAllocator_FindsARunAfterManySmallHoles(t *testing.T) {
 	const part = maxRunSearch * 64 // pages that one search looks at
 	for _, at := range []uint32{1000, part - maxRun/2, part + 7, 2*part - 3*maxRun/2, 4*part - maxRun} {

@@ -21,7 +21,7 @@ func benchKey(i int) string { return fmt.Sprintf("key%013d", i) }
 
 var benchValue = make([]byte, 100)
 
-// built makes a tree.
+// built creates a tree.
 func built(b *testing.B) *Tree {
 	d, err := osdisk.New(b.TempDir())
 	require.NoError(b, err)
@@ -42,7 +42,7 @@ func built(b *testing.B) *Tree {
 
 var bucket = []byte("b")
 
-// boltBuilt makes the same with bbolt.
+// boltBuilt creates the same contents with bbolt.
 func boltBuilt(b *testing.B) *bbolt.DB {
 	db, err := bbolt.Open(filepath.Join(b.TempDir(), "bolt"), 0o600, &bbolt.Options{NoSync: true})
 	require.NoError(b, err)
@@ -127,7 +127,7 @@ func BenchmarkRangeBolt(b *testing.B) {
 	}))
 }
 
-// randomEdits sets so many random keys.
+// randomEdits sets the given number of random keys.
 func randomEdits(rng *rand.Rand, n int) *changes {
 	keys := randomKeys(rng, n)
 	slices.Sort(keys)

@@ -12,8 +12,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// Every page of a small store in turn has a bit flipped, at many places: check
-// finds it, and what is read then is what was written, or an error.
+// The test flips bits at many positions in every page of a small store. The check finds each flip,
+// and every read returns either the written value or an error.
 func TestDamage_IsFoundAndNeverServed(t *testing.T) { eachTree(t, damageEachPage) }
 
 func damageEachPage(t *testing.T, in inTree) {
@@ -66,8 +66,8 @@ func freePages(t *testing.T, d disk.Disk) func(p uint64) bool {
 	}
 }
 
-// readsRight reads everything that can be read, and returns how much that was. A
-// meta page that is gone takes the tree back by a checkpoint, which is right too.
+// readsRight reads all readable entries, and returns their number. Falling back to the previous
+// checkpoint after the loss of a meta page is also correct.
 func readsRight(t *testing.T, d disk.Disk, in inTree, m model, p uint64) int {
 	tr, err := Open(d, file, Options{})
 	if err != nil {
@@ -134,7 +134,7 @@ func TestRescue_ContinuesAfterDamage(t *testing.T) {
 	}
 }
 
-// A value that can't be read costs itself, and is named; a long key that can't, the same.
+// An unreadable value or long key loses only its own entry, and is reported.
 func TestRescue_ContinuesAfterDamagedValues(t *testing.T) {
 	d := simdisk.NewMem(0)
 	tr, err := Create(d, file, metaAt(0), Options{})

@@ -11,7 +11,7 @@ import (
 func TestFreeList_InvalidWordsAreRefused(t *testing.T) {
 	const end = 100
 	ext := func(tag uint64, page, n uint32) uint64 { return extentWord(tag, extent{page, n}) }
-	for name, c := range map[string]struct { // every case stands alone
+	for name, c := range map[string]struct { // the cases are independent
 		want  string
 		words []uint64
 	}{
@@ -64,7 +64,7 @@ func TestCells_MalformedOnesAreRefused(t *testing.T) {
 	}
 	require.Equal(t, largeHead+3, leafCellLen(leaf(formValue, 3, 3, 9000, blob)))
 	require.Equal(t, largeHead+maxInlineKey, leafCellLen(leaf(formLong, maxInlineKey, maxInlineKey+1, 0, blob)))
-	for name, b := range map[string][]byte{ // every case stands alone
+	for name, b := range map[string][]byte{ // the cases are independent
 		"no head":                     make([]byte, inlineHead-1),
 		"no large head":               leaf(formValue, 3, 3, 9000, blob)[:largeHead-1],
 		"no form":                     leaf(99, 3, 3, 9000, blob),
@@ -89,7 +89,7 @@ func TestCells_MalformedOnesAreRefused(t *testing.T) {
 	}
 	require.Equal(t, branchHead+3, branchCellLen(branch(formInline, 4, 3, 0, blobRef{})))
 	require.Equal(t, branchLongHead+maxInlineKey, branchCellLen(branch(formLong, 4, maxInlineKey, maxInlineKey+1, blob)))
-	for name, b := range map[string][]byte{ // every case stands alone
+	for name, b := range map[string][]byte{ // the cases are independent
 		"no head":                     make([]byte, branchHead-1),
 		"no child":                    branch(formInline, 0, 3, 0, blobRef{}),
 		"no form":                     branch(99, 4, 3, 0, blobRef{}),
@@ -119,7 +119,7 @@ func TestPages_MalformedOnesAreRefused(t *testing.T) {
 
 func TestMeta_InvalidPagesAreDamaged(t *testing.T) {
 	good := metaPage{ckpt: 3, pages: 10}
-	for name, spoil := range map[string]func(*metaPage){ // every case stands alone
+	for name, spoil := range map[string]func(*metaPage){ // the cases are independent
 		"no checkpoint":        func(m *metaPage) { m.ckpt = 0 },
 		"fewer than the metas": func(m *metaPage) { m.pages = firstPage - 1 },
 		"too high":             func(m *metaPage) { m.height, m.root.page = maxHeight+1, 5 },

@@ -34,7 +34,7 @@ func small(t require.TestingT) []byte {
 	return b
 }
 
-// opens makes a file of bytes.
+// opens creates a file with the given bytes.
 func opens(t *testing.T, b []byte) disk.Disk {
 	d := simdisk.NewMem(0)
 	f, err := d.Create(file)
@@ -58,7 +58,7 @@ func FuzzMeta(f *testing.F) {
 		if err == nil {
 			require.Equal(t, b[:metaState+len(m.State)], m.encode()[:metaState+len(m.State)])
 		}
-		// With the right checksum more of it is looked at.
+		// A correct checksum lets the input reach more of the code.
 		b = bytes.Clone(b[:PageSize])
 		le.PutUint32(b[metaCRC:], checksum(b[:metaCRC]))
 		if m, err = decodeMeta(b); err == nil {
@@ -80,7 +80,7 @@ func FuzzPage(f *testing.F) {
 		if k := kind(b[0]); checkLayout(b, k) != "" {
 			return
 		}
-		// What has passed can be read to its last cell without further checks.
+		// A page that has passed verification can be read to its last cell without further checks.
 		for i := range pageCount(b) {
 			switch kind(b[0]) {
 			case kindLeaf:
@@ -95,8 +95,8 @@ func FuzzPage(f *testing.F) {
 	})
 }
 
-// FuzzFile changes a byte of a whole file, and corrects the checksums, so that what is
-// inside gets read: a page's new checksum goes into the pointers to it.
+// FuzzFile changes one byte of a file and corrects the checksums, so that the contents of the page
+// are read. The page's new checksum is also written to the pointers to it.
 func FuzzFile(f *testing.F) {
 	whole := small(f)
 	pages := len(whole) / PageSize
@@ -114,7 +114,7 @@ func FuzzFile(f *testing.F) {
 	})
 }
 
-// readAll reads a file in all ways there are.
+// readAll reads a file in every possible way.
 func readAll(d disk.Disk) {
 	_, _ = Check(d, file, nil)
 	_, _ = Stat(d, file)
@@ -136,7 +136,8 @@ func readAll(d disk.Disk) {
 	_ = finish(tr, tr.Begin(metaAt(9), &changes{edits: ascending(60, 20), cleared: []Range{{Lo: "key0000001", Hi: Below("key0000009")}}}))
 }
 
-// repairChecksums puts the new checksum of a page wherever the old one stands, and so on up.
+// repairChecksums replaces the old checksum of a page with the new one, and repeats this up to the
+// root.
 func repairChecksums(b []byte, page int, old []uint32, depth int) {
 	if page < 2 {
 		le.PutUint32(b[page*PageSize+metaCRC:], checksum(b[page*PageSize:page*PageSize+metaCRC]))
@@ -151,7 +152,7 @@ func repairChecksums(b []byte, page int, old []uint32, depth int) {
 	}
 }
 
-// TestFile_SpoiltBytes is FuzzFile over many places.
+// TestFile_SpoiltBytes runs the check of FuzzFile at many positions.
 func TestFile_SpoiltBytes(t *testing.T) {
 	whole := small(t)
 	pages := len(whole) / PageSize

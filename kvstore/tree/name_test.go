@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// A process may die at any operation of making the file; what the next one finds
-// and goes on from must still be there after a power loss.
+// A process may crash at any operation while it creates the file. The state from which the next
+// process continues must survive a power loss.
 func TestOpen_MakesTheNameDurable(t *testing.T) {
 	found := 0
 	for op := 0; ; op++ {

@@ -9,12 +9,12 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// counted counts what is read of a file.
+// counted counts the reads of a file.
 type counted struct {
 	disk.File
 	reads, bytes int
 	waits        int   // calls that wait for the disk: single reads and batches
-	fail         error // of every read of more than a page
+	fail         error // returned by every read of more than a page
 }
 
 func (f *counted) ReadAt(p []byte, off int64) (int, error) {
@@ -33,7 +33,7 @@ func (f *counted) ReadBatch(reads []disk.Read) {
 	f.waits = waits + 1
 }
 
-// wide makes a tree of some 800 leaves on a file that counts.
+// wide creates a tree of about 800 leaves in a file that counts reads.
 func wide(t *testing.T) (*Tree, *counted) {
 	d := simdisk.NewMem(0)
 	tr, err := Create(d, file, metaAt(0), Options{})
@@ -49,8 +49,8 @@ func wide(t *testing.T) (*Tree, *counted) {
 	return tr, c
 }
 
-// A checkpoint that goes through all leaves reads many at once, one of a single change
-// reads its path, and neither rests on a read that fails.
+// A checkpoint that visits all leaves reads many at once, and a checkpoint of a single change reads
+// only its path. Neither depends on a read that fails.
 func TestCheckpoint_ReadsNeighboursAtOnce(t *testing.T) {
 	tr, f := wide(t)
 	require.NoError(t, finish(tr, tr.Begin(metaAt(2), &changes{edits: ascending(24_000, 90)})))

@@ -114,7 +114,8 @@ func TestFinish_FullDiskInSync(t *testing.T) {
 	require.Panics(t, func() { tr.Begin(metaAt(1), nil) })
 }
 
-// The hand of a set counts on and on. On 32 bits it was a negative index after 2^31 steps.
+// The clock hand of a set is never reset. On 32-bit platforms, it once became a negative index
+// after 2^31 steps.
 func TestCache_ClockHandWrapsAround(t *testing.T) {
 	c := NewCache(1)
 	c.hands[0].Store(1<<31 - 2)

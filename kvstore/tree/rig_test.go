@@ -14,7 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// changes are edits and cleared ranges, as a store would hand them over.
+// changes holds edits and cleared ranges, as a store passes them to a checkpoint.
 type changes struct {
 	cleared []Range
 	edits   []Edit
@@ -35,7 +35,7 @@ func (l *editList) Next() (Edit, bool) {
 	return e, true
 }
 
-// model is what a tree must hold.
+// model holds the expected contents of a tree.
 type model map[string]string
 
 func (m model) apply(c *changes) model {
@@ -63,7 +63,7 @@ func (m model) sum() (d Digest) {
 	return d
 }
 
-// shape says what random changes look like.
+// shape configures the distribution of random changes.
 type shape struct {
 	keys, edits   int
 	long, large   int // per mille
@@ -73,7 +73,7 @@ type shape struct {
 func randomKey(rng *rand.Rand, s shape) string {
 	k := fmt.Sprintf("key%06d", rng.IntN(s.keys))
 	switch n := rng.IntN(1000); {
-	case n < s.long/4: // about as much as a page holds of the long ones, which begin like it
+	case n < s.long/4: // about as long as the part of a long key that a page stores, with the same prefix
 		return strings.Repeat("p", maxInlineKey-1+rng.IntN(3))
 	case n < s.long:
 		return strings.Repeat("p", 300*(1+rng.IntN(5))) + k

@@ -12,7 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// inTree says which tree of a file a test is about.
+// inTree selects the tree of a file that a test uses.
 type inTree string
 
 const (
@@ -32,7 +32,8 @@ func twoTreesAt(i int) Meta {
 	return m
 }
 
-// begin begins a checkpoint with changes. Beside a second tree the first gets one key with each.
+// begin starts a checkpoint with changes. If the changes are for the second tree, it also adds one
+// key to the first.
 func (in inTree) begin(tr *Tree, i int, c *changes) *Checkpoint {
 	if in == inFirst {
 		return tr.Begin(metaAt(i), c)

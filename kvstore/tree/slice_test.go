@@ -32,7 +32,7 @@ func ascending(n, size int) []Edit {
 	return edits
 }
 
-// A slice is small, whatever the changes are: the log's sync waits for it.
+// A slice must be small for any changes, because the log's sync waits for it.
 func TestCheckpoint_SlicesAreSmall(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for name, c := range map[string]*changes{
@@ -62,8 +62,7 @@ func TestCheckpoint_AppendedKeysFillPages(t *testing.T) {
 	require.Greater(t, st.LeafFill, 85)
 }
 
-// What changes nothing writes no leaf: deletes of absent keys, cleared ranges
-// without keys.
+// Edits without an effect write no leaf. Examples are deletions of absent keys and of empty ranges.
 func TestCheckpoint_NothingChangedStays(t *testing.T) {
 	tr, err := Create(simdisk.NewMem(0), file, metaAt(0), Options{})
 	require.NoError(t, err)
@@ -74,8 +73,8 @@ func TestCheckpoint_NothingChangedStays(t *testing.T) {
 	require.Equal(t, root, tr.newest().root)
 }
 
-// The rightmost branch shrinks to one child while higher levels hold more: the top
-// is where all comes together, not where a single child is.
+// The rightmost branch shrinks to one child while higher levels hold more. The root must be the
+// page that covers all entries, and not the first page with a single child.
 func TestCheckpoint_TheTopHoldsEverything(t *testing.T) {
 	d := simdisk.NewMem(0)
 	tr, err := Create(d, file, metaAt(0), Options{})
@@ -99,7 +98,7 @@ func TestCheckpoint_TheTopHoldsEverything(t *testing.T) {
 	clean(t, d, file)
 }
 
-// A full disk ends a checkpoint, not the tree, and gets back what was written.
+// A full disk aborts a checkpoint and frees the pages that it wrote, but the tree stays usable.
 func TestFinish_FullDisk(t *testing.T) {
 	d := simdisk.NewMem(0)
 	tr, err := Create(d, file, metaAt(0), Options{})

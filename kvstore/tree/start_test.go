@@ -15,11 +15,11 @@ import (
 func TestOpen_ChoosesTheMetaSlot(t *testing.T) {
 	for _, c := range []struct {
 		name          string
-		newest, other bool   // good
-		word          uint64 // what it names
+		newest, other bool   // whether the slot is valid
+		word          uint64 // checkpoint that the sync marker names
 		counts        core.Instance
 		older         core.Instance
-		reuse         uint64 // what was freed through this checkpoint may be used at once
+		reuse         uint64 // pages freed up to this checkpoint may be reused at once
 	}{
 		{"the word names the newest", true, true, 3, 3, 2, 2},
 		{"the word names the other", true, true, 2, 2, 0, 0},
@@ -56,7 +56,7 @@ func TestOpen_ChoosesTheMetaSlot(t *testing.T) {
 			require.Equal(t, c.older, tr.OlderApplied())
 			require.Equal(t, c.reuse, tr.reusableThrough())
 			require.EqualValues(t, 100*c.counts, clean(t, d, file).Keys)
-			// The next checkpoint goes where nothing that counts is lost.
+			// The next checkpoint overwrites a slot that is no longer needed.
 			next := tr.Begin(metaAt(9), &changes{edits: ascending(50, 1)})
 			require.NotEqual(t, c.counts, tr.slots[next.slot].Applied)
 			require.NoError(t, finish(tr, next))
@@ -65,8 +65,8 @@ func TestOpen_ChoosesTheMetaSlot(t *testing.T) {
 	}
 }
 
-// A sector of the first pages that the drive can't read costs what a flipped bit there does.
-// Should it be readable again later, nothing must come back that was passed over.
+// An unreadable sector in the header pages has the same effect as a flipped bit. If it becomes
+// readable later, a rejected checkpoint must not return.
 func TestOpen_AnUnreadablePageIsABadOne(t *testing.T) {
 	d := simdisk.NewMem(0)
 	tr, err := Create(d, file, metaAt(1), Options{})
@@ -90,7 +90,7 @@ func TestOpen_AnUnreadablePageIsABadOne(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, make([]byte, PageSize), left)
 		require.NoError(t, want.Close())
-		require.NoError(t, flipped.Flip(file, page*PageSize+16, 1)) // it was memory that had the wrong bit
+		require.NoError(t, flipped.Flip(file, page*PageSize+16, 1)) // the bit was wrong only in memory
 		again, err := Open(flipped, file, Options{})
 		require.NoError(t, err)
 		require.Equal(t, want.Meta().Applied, again.Meta().Applied)
@@ -102,7 +102,8 @@ func TestOpen_AnUnreadablePageIsABadOne(t *testing.T) {
 	require.ErrorIs(t, err, disk.ErrIO)
 }
 
-// Whatever a start reads wrongly, once, the newest checkpoint counts, and goes on to.
+// After any single misread during startup, the newest checkpoint is still used, also at later
+// starts.
 func TestOpen_SurvivesOneMisdirectedRead(t *testing.T) {
 	for last := 1; last <= 3; last++ {
 		d := simdisk.NewMem(0)
@@ -163,8 +164,8 @@ func TestOpen_Refuses(t *testing.T) {
 	}
 }
 
-// A sync may hide that it lost something, and leave it to the next one to tell. A checkpoint
-// that calls itself durable is.
+// A sync may lose data and leave it to the next sync to report the error. A checkpoint that is
+// reported as durable must really be durable.
 func TestFinish_SyncFailureReportedLate(t *testing.T) {
 	origin := simdisk.NewMem(0)
 	tr, err := Create(origin, file, metaAt(0), Options{})

@@ -130,8 +130,8 @@ func TestTree_TheFileShrinksByItself(t *testing.T) {
 	clean(t, d, file)
 }
 
-// A key of exactly as many bytes as a page holds of a key is not a longer one that begins
-// like it.
+// A key that exactly fills the part of a key that a page stores must be distinguished from a longer
+// key with that prefix.
 func TestTree_KeyThatIsTheBeginningOfALongOne(t *testing.T) {
 	d := simdisk.NewMem(0)
 	b, err := Build(d, "x")

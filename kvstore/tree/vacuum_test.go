@@ -10,9 +10,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// TestVacuum_LeavesFewFreePages has random histories of values that take several pages
-// each, or several runs of pages, and leaves the file alone then: little of it stays free.
-// What lies at its end may need a hole that is large enough, and then another one.
+// The test runs random histories with values of several pages or several runs, and then leaves the
+// file idle. Few pages may remain free. A value at the end of the file may have to be moved twice
+// to find a large enough hole.
 func TestVacuum_LeavesFewFreePages(t *testing.T) { eachTree(t, vacuumLeavesFewFreePages) }
 
 func vacuumLeavesFewFreePages(t *testing.T, in inTree) {
@@ -55,8 +55,8 @@ func busyTree(t *testing.T, in inTree, rng *rand.Rand, vacuum, longest int) *Tre
 	return tr
 }
 
-// TestVacuum_OfASmallFileEnds has changes after which each walk over the tree finds another
-// page to move, for ever, though the file gets no shorter by it.
+// After these changes, each traversal of the tree could find another page to move, forever, without
+// shrinking the file.
 func TestVacuum_OfASmallFileEnds(t *testing.T) {
 	tr, err := Create(simdisk.NewMem(0), "store", metaAt(0), Options{Cache: NewCache(1 << 20), VacuumPages: 4})
 	require.NoError(t, err)

@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/model/spec"
 )
 
-// Whatever the core does in a small cluster is a step of the model, and the share that
+// Every step of the core in a small cluster is a step of the model, and the share of the model that
 // it reaches is exact.
 func TestCover_TheCoreStaysWithinTheModel(t *testing.T) {
 	m := spec.Model{Config: spec.Config{Nodes: 3, Voters: 0b111, Standing: 2, MaxBallot: 2, MaxInst: 1, Window: 1, HoleFree: true}}

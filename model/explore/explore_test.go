@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// walk explores to the end, or to the first broken rule.
+// walk explores all states, or stops at the first violation.
 func walk(t *testing.T, bounds string) *Explorer {
 	t.Helper()
 	b, err := ParseBounds(DefaultBounds(), bounds)
@@ -19,8 +19,8 @@ func walk(t *testing.T, bounds string) *Explorer {
 	return e
 }
 
-// The counts are exact: a change of the protocol, of what is atomic or of what is
-// left out changes them, and the commit that makes it says why.
+// The counts are exact. They change with the protocol, the atomicity of steps and the reductions,
+// and a commit that changes them must explain why.
 func TestSmallSpacesHaveExactStateCounts(t *testing.T) {
 	for _, c := range []struct {
 		bounds      string

@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// Weakened rules are found within small bounds, by the check that is about them, on
-// the shortest path; and the path, written and read, shows them again.
+// Each weakened rule is detected within small bounds, by its own check and on the shortest path.
+// Saving and replaying that path reproduces the failure.
 func TestInjectedBugsHaveShortestPaths(t *testing.T) {
 	defer core.ClearInjectedBugs()
 	for _, c := range []struct {
@@ -28,7 +28,7 @@ func TestInjectedBugsHaveShortestPaths(t *testing.T) {
 	} {
 		core.ClearInjectedBugs()
 		require.NoError(t, core.Inject(c.bug))
-		e := walk(t, c.bounds+",spec=0") // the spec sees some of them sooner
+		e := walk(t, c.bounds+",spec=0") // the specification detects some of them sooner
 		require.NotNil(t, e.Found(), c.bug)
 		require.Equal(t, c.check, e.Found().Check, "%s: %s", c.bug, e.Found().Text)
 		require.Len(t, e.Path(), c.steps, "%s: %v", c.bug, e.Path())
@@ -46,7 +46,7 @@ func TestInjectedBugsHaveShortestPaths(t *testing.T) {
 		core.ClearInjectedBugs()
 		again, err = New(f.Bounds)
 		require.NoError(t, err)
-		shown, _ = again.Replay(f.Steps) // without the bug most paths can't be taken to their end
+		shown, _ = again.Replay(f.Steps) // without the bug, most paths cannot be completed
 		require.Nil(t, shown, c.bug)
 	}
 }
@@ -62,8 +62,8 @@ func TestInjectedBugsAtABoundaryAreSeenByTheSpec(t *testing.T) {
 	}
 }
 
-// A core that leaves the spec by one line is caught where no rule of this package is
-// broken: with two ballots nothing is lost yet by cutting the log behind a replaced entry.
+// The specification detects a one-line deviation of the core that breaks no rule of this package.
+// With two ballots, truncating the log after a replaced entry does not yet lose data.
 func TestInjectedDivergenceIsSeenByTheSpecAlone(t *testing.T) {
 	defer core.ClearInjectedBugs()
 	core.ClearInjectedBugs()

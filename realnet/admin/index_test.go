@@ -82,7 +82,7 @@ func TestCards_ShowWhatIsKnown(t *testing.T) {
 	}
 }
 
-// replaying is a node that doesn't know its users yet.
+// replaying is a node that does not know its users yet.
 type replaying struct{ follower }
 
 func (replaying) PolicyPending() bool { return true }

@@ -140,7 +140,7 @@ func TestAdmin_ConcurrentRequestsShareOneScan(t *testing.T) {
 	})
 }
 
-// TestAdmin_RefusesRequestsForAnotherNode: on machines of their own all nodes listen on 127.0.0.1.
+// On separate machines, all nodes may listen on 127.0.0.1.
 func TestAdmin_RefusesRequestsForAnotherNode(t *testing.T) {
 	a := &Server{cfg: Config{Name: "n0"}}
 	for name, want := range map[string]int{"": http.StatusOK, "n0": http.StatusOK, "n1": http.StatusMisdirectedRequest} {
@@ -151,7 +151,7 @@ func TestAdmin_RefusesRequestsForAnotherNode(t *testing.T) {
 	}
 }
 
-// unchanged is as much of a node as the statistics of its client port need.
+// unchanged implements the part of a node that the statistics of its client port need.
 type unchanged struct{ native.Backend }
 
 func (unchanged) History() *changefeed.History { return &changefeed.History{} }

@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// Few keys may have long values: a look at the status must not cost seconds.
+// A store with few keys may have large values, and a status request must not take seconds.
 func TestStatusPage_ReadsOnlyASmallStoreForItsDigest(t *testing.T) {
 	require.True(t, cheapToScan(maxScan, &kvstore.Stats{MutableBytes: maxScanBytes}))
 	require.False(t, cheapToScan(maxScan+1, &kvstore.Stats{}))

@@ -43,7 +43,7 @@ func TestVotes_NameAnUndecidedInstance(t *testing.T) {
 	require.Contains(t, countVotes(st, allConnected).String(), "Next: bring back n2")
 }
 
-// The page that a lost majority is sent to has that section.
+// The section to which the advice for a lost majority refers must exist.
 func TestVotes_NameASectionThatExists(t *testing.T) {
 	page, err := os.ReadFile("../../docs/operations/recovery.md")
 	require.NoError(t, err)

@@ -75,8 +75,8 @@ func countDials(dials *atomic.Int32) func(*Config) {
 const severalRounds = 4
 
 func TestNewOnlyValidates(t *testing.T) {
-	node := Node{Name: "n0", Addresses: []string{"192.0.2.1:1"}} // leads nowhere
-	for name, cfg := range map[string]Config{                    // any order: each is on its own
+	node := Node{Name: "n0", Addresses: []string{"192.0.2.1:1"}} // an unreachable address
+	for name, cfg := range map[string]Config{                    // the cases are independent
 		"a bare host":  {Endpoints: []string{"localhost"}},
 		"a URL":        {Endpoints: []string{"http://localhost"}},
 		"no nodes":     {Cluster: "c"},
@@ -269,7 +269,7 @@ func TestGoesOnAfterARestart(t *testing.T) {
 	require.NoError(t, c.Set(ctx, "k", []byte("w")))
 }
 
-// once reacts so to the first update only.
+// once applies the reaction to the first update only.
 func once(re reaction) func(wire.Request) reaction {
 	var mu sync.Mutex
 	done := false
@@ -284,12 +284,12 @@ func once(re reaction) func(wire.Request) reaction {
 	}
 }
 
-// The outcome of an update whose response doesn't come is unknown, whether it was
-// executed or not, and it is not sent again.
+// An update that gets no response has an unknown outcome, whether or not it was executed, and is
+// not sent again.
 func TestUnknownOutcomesAreNeverRepeated(t *testing.T) {
 	garbage := []byte{0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff}
 	lost := wire.AppendError(nil, command.CodeNoLongerMaster, wire.MsgNoLongerMaster)
-	for name, re := range map[string]reaction{ // any order: each is on its own
+	for name, re := range map[string]reaction{ // the cases are independent
 		"closed before executing":      {close: true},
 		"closed after executing":       {close: true, execute: true},
 		"closed in mid-response":       {say: []byte{0, 0}, close: true, execute: true},
@@ -328,9 +328,9 @@ func TestUnknownOutcomesAreNeverRepeated(t *testing.T) {
 	}
 }
 
-// What certainly was not executed is sent again.
+// An update that certainly was not executed is sent again.
 func TestRefusedUpdatesAreRepeated(t *testing.T) {
-	for name, re := range map[string]reaction{ // any order: each is on its own
+	for name, re := range map[string]reaction{ // the cases are independent
 		"not master":           {say: wire.AppendError(nil, command.CodeNotMaster, wire.MsgNotMaster), close: true},
 		"not master, a name":   {say: wire.AppendError(nil, command.CodeNotMaster, "n0"), close: true},
 		"not master, a ghost":  {say: wire.AppendError(nil, command.CodeNotMaster, "ghost"), close: true},
@@ -349,8 +349,8 @@ func TestRefusedUpdatesAreRepeated(t *testing.T) {
 	}
 }
 
-// Requests pipelined after a refused one were not executed either: all of them
-// are sent again, and each is executed once.
+// Requests that were pipelined after a refused request were not executed either. All of them are
+// sent again, and each is executed once.
 func TestPipelinedAfterARefusal(t *testing.T) {
 	cl := newCluster(t, "n0", "n1")
 	c := cl.client(func(cfg *Config) { cfg.Connections = 1 })
@@ -369,7 +369,7 @@ func TestPipelinedAfterARefusal(t *testing.T) {
 }
 
 func TestReadsAreRepeatedElsewhere(t *testing.T) {
-	for name, re := range map[string]reaction{ // any order: each is on its own
+	for name, re := range map[string]reaction{ // the cases are independent
 		"closed":         {close: true},
 		"closed midway":  {say: []byte{0, 0, 0, 0, 9, 0, 0, 0, 'x'}, close: true},
 		"garbage":        {say: []byte{0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff}},
@@ -416,8 +416,8 @@ func updatesRetired(c *Client, name string) bool {
 	return len(n.updates.conns) > 0 && !n.updates.conns[0].usable()
 }
 
-// A silent node keeps the update it has, gets no new ones, and its response still
-// counts when it comes.
+// A silent node keeps its pending update and gets no new ones. Its response is still accepted when
+// it arrives.
 func TestUpdateAtASilentMasterStillGetsItsResponse(t *testing.T) {
 	cl := newCluster(t, "n0", "n1")
 	c := cl.client(shortStall)

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// membership has these nodes as its voters, since an instance.
+// membership returns a membership that has the given voters from an instance on.
 func membership(at uint64, voters ...*fake) *Membership {
 	m := &Membership{Cluster: "5a0c91e7", Instance: at}
 	for _, f := range voters {
@@ -19,7 +19,7 @@ func membership(at uint64, voters ...*fake) *Membership {
 	return m
 }
 
-// elect lets all nodes tell of these voters, of which the first is master.
+// elect makes all nodes report the given voters, of which the first is master.
 func (c *cluster) elect(at uint64, voters ...*fake) {
 	c.set(func() {
 		c.master = voters[0].name
@@ -54,7 +54,7 @@ func TestMembers_AMasterOfAnotherNameIsFoundInOneRound(t *testing.T) {
 }
 
 func TestMembers_AMasterAtAnotherAddress(t *testing.T) {
-	for _, taken := range []bool{false, true} { // its old address, by another node
+	for _, taken := range []bool{false, true} { // whether another node has taken its old address
 		c := newCluster(t, "a", "b", "c")
 		c.elect(1, c.nodes[1], c.nodes[0])
 		if !taken {

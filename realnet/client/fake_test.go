@@ -21,15 +21,15 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// cluster is a set of fake nodes around one map: as much of Arakoon as the
-// client needs to be tested, with a place for every bad habit of a server.
+// cluster is a set of fake nodes that share one map. It implements enough of Arakoon to test the
+// client, and has hooks for every misbehaviour of a server.
 type cluster struct {
 	t     *testing.T
 	mu    sync.Mutex
 	data  map[string][]byte
 	nodes []*fake
 	piped bool // made by newPipedCluster
-	// master is who the nodes say is the master; "" nobody.
+	// master is the master that the nodes report, or "" for none.
 	master string
 	sets   int // updates executed
 }
@@ -39,13 +39,14 @@ type fake struct {
 	*cluster
 	name string
 	ln   net.Listener
-	hook func(r wire.Request) reaction // nil reaction: the normal one
+	hook func(r wire.Request) reaction // a nil reaction selects the normal response
 	gone chan struct{}
 	wg   sync.WaitGroup
 	seen int // connections
-	// members is what it tells of them; nil: it is an old server.
+	// members is the membership that the node reports. If it is nil, the node acts as an old
+	// server.
 	members *Membership
-	asked   int    // for them
+	asked   int    // number of membership requests
 	id      string // the cluster ID, if it is not "ricky"
 	old     bool   // the node does not serve identification requests
 	// frozen makes the node stop responding without closing its connections. unreachable also
@@ -53,12 +54,12 @@ type fake struct {
 	frozen, unreachable bool
 }
 
-// reaction is what a node does with a request. Zero: what a good one does.
+// reaction describes how a node handles a request. The zero value is the correct behaviour.
 type reaction struct {
 	say     []byte // instead of the response
-	close   bool   // hang up, after what is said
-	stall   bool   // say nothing, keep the connection
-	execute bool   // execute it all the same
+	close   bool   // close the connection after sending say
+	stall   bool   // send nothing, and keep the connection
+	execute bool   // execute the request nevertheless
 }
 
 func (r reaction) bad() bool { return r.say != nil || r.close || r.stall }
@@ -166,7 +167,7 @@ func (f *fake) serve(nc net.Conn) {
 	defer nc.Close()
 	over := make(chan struct{})
 	defer close(over)
-	f.wg.Go(func() { // a node that stops hangs up
+	f.wg.Go(func() { // a node that stops closes its connections
 		select {
 		case <-f.gone:
 			_ = nc.Close()
@@ -347,7 +348,7 @@ func (c *cluster) apply(u command.Update) command.Result {
 		delete(c.data, u.Key)
 	case command.DeletePrefix:
 		n := 0
-		for k := range c.data { // any order: all of them go
+		for k := range c.data { // the order does not matter, because all of them are deleted
 			if strings.HasPrefix(k, u.Prefix) {
 				delete(c.data, k)
 				n++

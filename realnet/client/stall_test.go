@@ -16,8 +16,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// A read that takes the node longer than the stall time-out completes in the end, and
-// the node doesn't have to do it again and again: each time would go on beside the others.
+// A read that takes longer than the stall timeout eventually completes. The client must not keep
+// repeating it, because the node would run all copies concurrently.
 func TestSlowReadCompletes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := newPipedCluster(t, "n0", "n1")
@@ -39,7 +39,7 @@ func TestSlowReadCompletes(t *testing.T) {
 	})
 }
 
-// Looking for the master doesn't break a read that the master is busy with.
+// Searching for the master does not interrupt a read that the master is executing.
 func TestWhoMasterBreaksNoRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := newPipedCluster(t, "n0", "n1")
@@ -68,7 +68,7 @@ func TestWhoMasterBreaksNoRead(t *testing.T) {
 	})
 }
 
-// A call whose context ends as its response arrives is counted out once.
+// A call whose context ends as its response arrives is removed from the count only once.
 func TestAbandonAfterTheResponse(t *testing.T) {
 	a, b := net.Pipe()
 	defer b.Close()
@@ -83,7 +83,7 @@ func TestAbandonAfterTheResponse(t *testing.T) {
 	c.end(errRetired)
 }
 
-// A node that takes what is sent, if slowly, is not lost.
+// A node that receives data slowly is not considered lost.
 func TestSlowNodeTakesLargeUpdates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := net.Pipe()
@@ -110,7 +110,7 @@ func TestSlowNodeTakesLargeUpdates(t *testing.T) {
 	})
 }
 
-// Entries that are much larger than those before them come in smaller pages.
+// Entries that are much larger than their predecessors are fetched in smaller pages.
 func TestScanShrinksAPageThatIsRefused(t *testing.T) {
 	nodes := newCluster(t, "n0")
 	c := nodes.client()
@@ -132,8 +132,8 @@ func TestScanShrinksAPageThatIsRefused(t *testing.T) {
 	require.Equal(t, 5, n)
 }
 
-// A walk may take as long as it likes, and each page of it PageTimeout. When that is over
-// the error blames the time, not the cluster.
+// A scan has no time limit, but each page is limited to PageTimeout. When that expires, the error
+// reports the timeout and not a failure of the cluster.
 func TestScanWaitsForEachPage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &fake{cluster: &cluster{t: t, data: map[string][]byte{}, master: "n0"}, name: "n0", gone: make(chan struct{})}
@@ -180,8 +180,8 @@ func TestScanWaitsForEachPage(t *testing.T) {
 	})
 }
 
-// A node that is frozen, or whose machine is unplugged, says nothing at all, and no deadline
-// ends the call: the update's outcome is unknown, and the next one goes to the new master.
+// A frozen or unplugged node sends nothing, and the call has no deadline. The update must still end
+// with an unknown outcome, and the next update must go to the new master.
 func TestUpdateWithoutDeadlineEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := newPipedCluster(t, "n0", "n1")
@@ -190,7 +190,7 @@ func TestUpdateWithoutDeadlineEnds(t *testing.T) {
 		frozen := make(chan struct{})
 		nodes.nodes[0].setHook(func(r wire.Request) reaction {
 			if r.Update != nil {
-				close(frozen) // once: only one update is lost with the node
+				close(frozen) // only one update is lost with the node
 			}
 			return reaction{stall: true}
 		})

@@ -67,7 +67,7 @@ func isolate(f *fake) {
 
 func TestCallsLeaveASilentMasterOnceAnotherServes(t *testing.T) {
 	faults := map[string]func(*fake){"frozen": freeze, "partitioned": partition, "isolated": isolate}
-	for name, fault := range faults { // any order: each is on its own
+	for name, fault := range faults { // the cases are independent
 		for _, after := range []time.Duration{failoverTime, 10 * time.Second} {
 			t.Run(fmt.Sprint(name, "/", after), func(t *testing.T) {
 				failoverTest(t, func(t *testing.T, nodes *cluster, c *Client) {
@@ -132,7 +132,7 @@ func TestDialDoesNotWaitForAReplacedMaster(t *testing.T) {
 func TestDiscoveryFindsANewMasterPromptly(t *testing.T) {
 	refuse := func(f *fake) { f.hook = func(wire.Request) reaction { return reaction{close: true} } }
 	faults := map[string]func(*fake){"frozen": freeze, "partitioned": partition, "killed": refuse}
-	for name, fault := range faults { // any order: each is on its own
+	for name, fault := range faults { // the cases are independent
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				nodes := newPipedCluster(t, "n0", "n1", "n2")

@@ -16,7 +16,7 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite docs/reference/configuration.md from the table of options")
 
-// node is a complete node section; more is appended.
+// node returns a complete node section, followed by more.
 func node(name string, port int, more ...string) string {
 	return fmt.Sprintf("[%s]\nip = 127.0.0.1\nclient_port = %d\nmessaging_port = %d\nhome = /d/%s\nlog_level = info\n%s\n",
 		name, port, port+10, name, strings.Join(more, "\n"))
@@ -209,7 +209,7 @@ func TestOptionsWithoutEffectGetAWarning(t *testing.T) {
 	}
 }
 
-// TestTheFirstConfigurationIsComplete: the documented example can be copied unchanged.
+// The documented example must work unchanged.
 func TestTheFirstConfigurationIsComplete(t *testing.T) {
 	cfg, warnings, err := load(t, example())
 	require.NoError(t, err)
@@ -217,7 +217,7 @@ func TestTheFirstConfigurationIsComplete(t *testing.T) {
 	require.Len(t, cfg.Nodes, 3)
 }
 
-// TestNodesAreOnMachinesOfTheirOwn: on each of them 127.0.0.1 is another address.
+// The address 127.0.0.1 refers to a different host on each machine.
 func TestNodesAreOnMachinesOfTheirOwn(t *testing.T) {
 	at := func(a, b string) string {
 		return global + strings.Replace(node("a", 4000, "admin_port = 4020"), "127.0.0.1", a, 1) +
@@ -284,7 +284,8 @@ func TestConfigurationPageIsCurrent(t *testing.T) {
 	require.Equal(t, page(), string(text), "run: go test ./realnet/config -rewrite")
 }
 
-// TestTableOfOptions: one line per option, all of Arakoon's 68, ours marked.
+// The table has one row per option. It includes all 68 options of the OCaml Arakoon, and marks the
+// extensions.
 func TestTableOfOptions(t *testing.T) {
 	seen := map[string]bool{}
 	arakoon := 0
@@ -297,7 +298,7 @@ func TestTableOfOptions(t *testing.T) {
 			arakoon++
 		}
 	}
-	// lease_period in a node section is known so that the warning can say why it
-	// has no effect; Arakoon has no such option.
+	// The table lists lease_period for node sections only so that the warning can explain why it
+	// has no effect. The OCaml Arakoon has no such option.
 	require.Equal(t, 68+1, arakoon)
 }

@@ -147,8 +147,8 @@ func TestNearest(t *testing.T) {
 	require.Equal(t, 3, distance("kitten", "sitting"))
 }
 
-// FuzzINI: no input makes the parser panic, what it accepts holds only what the
-// grammar allows, and says the same when written out and read again.
+// FuzzINI checks that the parser never panics, and that an accepted file conforms to the grammar
+// and is unchanged by writing and parsing it again.
 func FuzzINI(f *testing.F) {
 	f.Add("[global]\ncluster = a, b\ncluster_id = x\n# c\n[a]\nip = 127.0.0.1\n")
 	f.Add("[a]\nx = y\\\n# z\n w\n[a]\nx =\t1 \n")
@@ -171,7 +171,7 @@ func FuzzINI(f *testing.F) {
 	})
 }
 
-// render writes a file in the plainest form, and checks that it may.
+// render writes a file in the simplest form, and checks that its contents allow this.
 func render(t *testing.T, f *File) string {
 	var b strings.Builder
 	for _, s := range f.Sections {
@@ -183,7 +183,7 @@ func render(t *testing.T, f *File) string {
 			require.NotContains(t, e.Value, "\n")
 			b.WriteString(e.Key + " = " + e.Value)
 			if strings.HasSuffix(e.Value, `\`) {
-				b.WriteString("\\\n") // it would continue the line below: let it continue an empty one
+				b.WriteString("\\\n") // the continuation applies to an empty line instead of the next one
 			}
 			b.WriteString("\n")
 		}
@@ -191,7 +191,7 @@ func render(t *testing.T, f *File) string {
 	return b.String()
 }
 
-// strip removes what rendering may change: line numbers.
+// strip removes the line numbers, which rendering may change.
 func strip(f *File) *File {
 	out := &File{Name: f.Name}
 	for _, s := range f.Sections {

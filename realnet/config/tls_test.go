@@ -14,8 +14,7 @@ const (
 	withCert = "tls_cert = /c\ntls_key = /k\n"
 )
 
-// TestNoServerStartsInPlaintextByMistake: a file with incomplete TLS options for node a is
-// rejected, unless it sets clear_text = true.
+// A file with incomplete TLS options for node a is rejected, unless it sets clear_text = true.
 func TestNoServerStartsInPlaintextByMistake(t *testing.T) {
 	a, b := node("a", 4000), node("b", 4020)
 	for text, cause := range map[string]string{

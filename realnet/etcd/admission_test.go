@@ -34,7 +34,7 @@ import (
 // ones.
 var leastMemory = guard.Limits{ClientMemory: admission.MinMemory}
 
-// rawConn is an HTTP/2 client that does only what a test tells it to do.
+// rawConn is an HTTP/2 client that a test controls frame by frame.
 type rawConn struct {
 	t *testing.T
 	net.Conn

@@ -30,7 +30,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// webConn is an HTTP/1.1 client that does only what a test tells it to do.
+// webConn is an HTTP/1.1 client that a test controls step by step.
 type webConn struct {
 	t *testing.T
 	net.Conn

@@ -20,7 +20,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// V10. Once its events are compacted, all that a watcher still gets is what the node had kept for it.
+// This test checks the invariant V10. Once its events are compacted, a watcher receives only the
+// events that the node had already buffered for it.
 func TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp(t *testing.T) {
 	c := newCluster(t, 1, guard.Limits{})
 	slowConsumer, conn := c.watch(c.dial(0, "root")), c.dial(0, "root")

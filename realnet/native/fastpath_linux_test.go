@@ -139,7 +139,7 @@ func TestFastPath_TheReaderDoesNotOvertakeTheLoop(t *testing.T) {
 	c.Send(nettest.Set("k", "first"), second[:5])
 	<-held.entered
 	c.Send(second[5:], nettest.Get("k"))
-	time.Sleep(50 * time.Millisecond) // the reader's chance
+	time.Sleep(50 * time.Millisecond) // gives the reader time to overtake
 	close(held.release)
 	require.Nil(t, c.Receive(wire.OpSet).Err)
 	require.Nil(t, c.Receive(wire.OpSet).Err)
@@ -150,8 +150,8 @@ func replace(key, value string) []byte {
 	return wire.AppendUpdate(nil, command.Replace{Key: key, Wanted: command.Some([]byte(value))})
 }
 
-// A response that the socket has taken only in part on the fast path goes before those that reader
-// and writer have next.
+// If the socket accepts only part of a response on the fast path, the rest is sent before any later
+// response of the reader or the writer.
 func TestFastPath_AFullSocketKeepsTheOrderAndHoldsUpNobody(t *testing.T) {
 	withAndWithoutTLS(t, func(t *testing.T, p *port) {
 		c, s := p.connect()
@@ -199,8 +199,8 @@ func (s *session) responseCount(op wire.Op) int {
 	return int(s.counters.ok[op])
 }
 
-// Requests that the loop takes and requests that it doesn't, in one piece or several, with and without
-// waiting for responses: each response shows the value of the request just before it.
+// The test mixes requests for the fast and the slow path, whole and split, with and without waiting
+// for responses. Each response must show the value of the preceding request.
 func TestFastPath_ResponsesKeepTheirOrderWhoeverWritesThem(t *testing.T) {
 	withAndWithoutTLS(t, func(t *testing.T, p *port) {
 		var clients sync.WaitGroup
@@ -265,8 +265,8 @@ func TestFastPath_AnUpdateWaitsForTheReadBeforeIt(t *testing.T) {
 	require.False(t, s.isParked())
 }
 
-// One record of TLS has more requests than the reader takes at once. When it is about to park, the kernel has
-// nothing left to report.
+// One TLS record holds more requests than the reader takes at once. When the reader is about to
+// park, the kernel has no more data to report.
 func TestFastPath_WhatTLSHasBufferedIsServed(t *testing.T) {
 	p := newPort(newFakeBackend(t), true)
 	nc, err := tls.Dial("tcp", p.address.String(), &tls.Config{InsecureSkipVerify: true, DynamicRecordSizingDisabled: true})

@@ -128,7 +128,7 @@ func TestGate_ConcurrentLargeRequestsAllComplete(t *testing.T) {
 		value := command.Some(make([]byte, size))
 		p := g.connect()
 		clients.Go(func() {
-			for op, request := range map[wire.Op][]byte{ // any order
+			for op, request := range map[wire.Op][]byte{ // the cases are independent
 				wire.OpSet:        wire.AppendUpdate(nil, command.Set{Key: "k", Value: value.Bytes}),
 				wire.OpTestAndSet: wire.AppendUpdate(nil, command.TestAndSet{Key: "absent", Expected: value, Wanted: value}),
 			} {

@@ -20,15 +20,15 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// maintenanceBackend is a fakeBackend whose files the test looks after.
+// maintenanceBackend is a fakeBackend whose maintenance the test controls.
 type maintenanceBackend struct {
 	*fakeBackend
 	step         func(replica.Progress) // of the collapse
 	started      chan string
-	begun, ended atomic.Int32 // pieces of maintenance
+	begun, ended atomic.Int32 // numbers of maintenance operations
 	ends         chan error   // result of the next admin command
 	dump         string       // the backup
-	copying      chan bool    // if set, a backup tells when it begins (true), and goes on until it is given up (false)
+	copying      chan bool    // if set, receives true when a backup begins, and false when it is abandoned
 }
 
 func newMaintenanceBackend(t *testing.T) *maintenanceBackend {
@@ -58,7 +58,7 @@ func (c *maintenanceBackend) Collapse(keep int, step func(replica.Progress), don
 	c.start("collapse to "+strings.Repeat("i", keep), done)
 }
 
-// tell gives a step of the collapse.
+// report reports a step of the collapse.
 func (c *maintenanceBackend) report(step, steps int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -86,8 +86,7 @@ func (c *maintenanceBackend) connect(edit func(v *Server)) *nettest.RawClient {
 	}))
 }
 
-// refusedWith sends a request on a connection of its own and wants a refusal that
-// closes it.
+// refusedWith sends a request on a new connection, and requires a refusal that closes it.
 func (c *maintenanceBackend) refusedWith(edit func(v *Server), request []byte, code command.Code, message string) {
 	c.t.Helper()
 	p := c.connect(edit)
@@ -106,7 +105,7 @@ func TestMaintenance_Refuses(t *testing.T) {
 	require.Empty(t, c.started, "nothing was done")
 }
 
-// TestMaintenance_WaitsForTheNode: on the master too, for it may be the only node.
+// This also applies to the master, because it may be the only node.
 func TestMaintenance_WaitsForTheNode(t *testing.T) {
 	c := newMaintenanceBackend(t)
 	c.slave.Role = core.RoleMaster
@@ -126,7 +125,7 @@ func TestMaintenance_WaitsForTheNode(t *testing.T) {
 	c.refusedWith(nil, wire.AppendCommand(nil, wire.OpFlushStore), command.CodeUnknownFailure, "the disk is full")
 }
 
-// The count comes first; then a frame per step.
+// The response has the count first, and then one frame per step.
 func TestCollapse_ReportsItsProgress(t *testing.T) {
 	c := newMaintenanceBackend(t)
 	p := c.connect(nil)
@@ -189,7 +188,7 @@ func TestBackup_Streams(t *testing.T) {
 	require.Equal(t, "n1", string(p.Receive(wire.OpWhoMaster).Option.Bytes), "the connection stays usable")
 }
 
-// Also while the copy is being made, and after requests that wait for it.
+// This also holds while the copy is being made, and if further requests are queued after it.
 func TestBackup_EndsWhenItsClientHasGone(t *testing.T) {
 	c := newMaintenanceBackend(t)
 	c.copying = make(chan bool)
@@ -206,7 +205,7 @@ func TestBackup_EndsWhenItsClientHasGone(t *testing.T) {
 	}
 }
 
-// A client that is gone waits for nothing: its connection is the first to make way.
+// The client of a waiting connection may be gone, so that connection is evicted first.
 func TestMaintenance_AWaitingConnectionCanBeEvicted(t *testing.T) {
 	c := newMaintenanceBackend(t)
 	var v *Server
@@ -228,7 +227,7 @@ func TestMaintenance_AWaitingConnectionCanBeEvicted(t *testing.T) {
 	c.ends <- nil
 }
 
-// A half-closed client gets its response all the same.
+// A half-closed client still gets its response.
 func TestMaintenance_ResponsesHalfClosedClients(t *testing.T) {
 	c := newMaintenanceBackend(t)
 	p := c.connect(nil)

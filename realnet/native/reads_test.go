@@ -18,8 +18,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// A client that takes its time holds no view: it is given back before the first
-// byte of a response is written.
+// A slow client holds no view, because the view is released before the first byte of a response is
+// written.
 func TestServer_GivesViewsBackBeforeItWrites(t *testing.T) {
 	near, far := net.Pipe()
 	v := &Server{}
@@ -45,8 +45,8 @@ func TestServer_GivesViewsBackBeforeItWrites(t *testing.T) {
 	require.True(t, <-done)
 }
 
-// The view that the loop responds with, after the connection has ended, is given
-// back: by whoever comes last.
+// If the loop responds with a view after the connection has ended, whichever side finishes last
+// releases it.
 func TestServer_GivesBackAViewThatNobodyWaitsFor(t *testing.T) {
 	store := kvstore.New(kvstore.Options{})
 	for _, first := range []string{"the response", "the end"} {
@@ -65,7 +65,7 @@ func TestServer_GivesBackAViewThatNobodyWaitsFor(t *testing.T) {
 	}
 }
 
-// A client may ask for many large values at once: each is written before the next is added.
+// A client may request many large values at once. Each is written before the next is added.
 func TestServer_GathersNoLargeValues(t *testing.T) {
 	near, far := net.Pipe()
 	v := &Server{}
@@ -102,7 +102,8 @@ func TestServer_ManySmallReadsTakeLittleMemory(t *testing.T) {
 	require.LessOrEqual(t, cap(open[0].reads), keptReads)
 }
 
-// What was received of a list must not be copied for each key that comes: this one would take minutes.
+// The received part of a list must not be copied for each new key. This list would then take
+// minutes.
 func TestServer_LongListsOfKeysComeAtOnce(t *testing.T) {
 	const keys = 500_000
 	p := nettest.Connect(t, newFakeBackend(t).serve(nil))

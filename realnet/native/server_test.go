@@ -22,8 +22,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// fakeBackend is the backend of a Server under test: a real one-node server, unless
-// the test holds what is submitted, refuses it, or simulates a node that is not the
+// fakeBackend is the backend of a Server under test. It forwards to a real single-node server,
+// unless the test holds or refuses the submitted requests, or simulates a node that is not the
 // master.
 type fakeBackend struct {
 	Backend
@@ -34,12 +34,12 @@ type fakeBackend struct {
 	held   []*Call
 	refuse error
 	slave  *replica.Status
-	serves []int // for each lease read: how many updates had completed before
+	serves []int // for each lease read, the number of updates that had completed before it
 	done   int   // updates completed
 }
 
 // StartNode starts a real node that is its own master. TestMain sets it from outside this package,
-// which can't import realnet.
+// which cannot import realnet.
 var StartNode func(t *testing.T) Backend
 
 var testConfig = Config{ClusterID: "ricky", Name: "n0", Singleton: onlyVoter, Log: slog.New(slog.DiscardHandler),
@@ -56,7 +56,7 @@ func newConfig() Config {
 
 func newFakeBackend(t *testing.T) *fakeBackend {
 	d := &fakeBackend{Backend: StartNode(t), t: t}
-	d.view() // from now on there is a published one
+	d.view() // from now on, a view is published
 	return d
 }
 
@@ -175,8 +175,8 @@ func TestServer_PipelinedRequestsActInOrder(t *testing.T) {
 	}
 }
 
-// One pair per run of reads, taken after the updates before them completed; never one for a whole
-// batch.
+// Each run of consecutive reads shares one view, which is taken after the earlier updates have
+// completed. A view is never shared by a whole batch.
 func TestServer_BatchedReadsShareAViewTakenAfterEarlierUpdates(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
@@ -250,7 +250,7 @@ func TestServer_NothingAfterARefusalIsExecuted(t *testing.T) {
 		err  error
 		want command.Code
 		void bool
-	}{ // any order: each is on its own
+	}{ // the cases are independent
 		"not master":      {replica.ErrNotMaster, command.CodeNotMaster, true},
 		"busy":            {replica.ErrBusy, command.CodeMaxConnections, true},
 		"outcome unknown": {replica.ErrOutcomeUnknown, command.CodeNoLongerMaster, false},
@@ -278,7 +278,7 @@ func TestServer_NothingAfterARefusalIsExecuted(t *testing.T) {
 	}
 }
 
-// A user function may fail with a response that closes, so nothing after it is
+// A user function may fail with a response that closes the connection, so no later request is
 // submitted before it completes.
 func TestServer_UserFunctionsHoldBackWhatFollows(t *testing.T) {
 	d := newFakeBackend(t)
@@ -298,7 +298,8 @@ func TestServer_UserFunctionsHoldBackWhatFollows(t *testing.T) {
 	}
 }
 
-// The master is told which functions an update calls. Its refusal says what to do, and keeps the connection.
+// The master receives the names of the functions that an update calls. Its refusal gives the next
+// step, and keeps the connection open.
 func TestServer_ARefusedCallNamesTheNode(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
@@ -319,7 +320,8 @@ func TestServer_ARefusedCallNamesTheNode(t *testing.T) {
 	}
 }
 
-// A wait for the last response to leave tells that it ends the connection.
+// When a wait for the last response returns, it is already known whether that response closes the
+// connection.
 func TestServer_TheEndIsKnownBeforeIdleness(t *testing.T) {
 	s := newSession(&Server{}, nil)
 	c := &Call{Update: []byte{1}, session: s, op: wire.OpSet}
@@ -337,8 +339,8 @@ func TestServer_BusyIsReported(t *testing.T) {
 	require.Equal(t, hex.EncodeToString(wire.AppendError(nil, command.CodeMaxConnections, MsgBusy)), p.ReadToEnd())
 }
 
-// An update that finds the mailbox full is refused after the responses to those before it.
-// Until that has ended the connection nothing else of it is taken, though there is capacity.
+// An update that finds the mailbox full is refused after the responses to earlier updates. No later
+// request of that connection is accepted, even if there is capacity again.
 func TestServer_NothingOvertakesAFullMailbox(t *testing.T) {
 	d := newFakeBackend(t)
 	d.hold = true
@@ -372,7 +374,7 @@ func (s *session) waits() bool {
 	return s.readerWaits
 }
 
-// Beyond 256 requests the server stops reading, and goes on when they complete.
+// Beyond 256 requests, the server stops reading until they complete.
 //
 // Limit: Updates in flight on one connection
 func TestServer_QueuePerConnectionIsBounded(t *testing.T) {
@@ -406,7 +408,7 @@ func TestServer_BytesPerConnectionAreBounded(t *testing.T) {
 	}
 }
 
-// A client that takes nothing of its response is disconnected.
+// A client that reads none of its response is disconnected.
 func TestServer_SlowReadersAreDisconnected(t *testing.T) {
 	d := newFakeBackend(t)
 	var v *Server
@@ -429,7 +431,7 @@ func TestServer_SlowReadersAreDisconnected(t *testing.T) {
 	})
 }
 
-// Large responses leave piece by piece.
+// Large responses are written in pieces.
 func TestServer_LargeResponsesStream(t *testing.T) {
 	d := newFakeBackend(t)
 	p := nettest.Connect(t, d.serve(nil))
@@ -446,7 +448,7 @@ func TestServer_LargeResponsesStream(t *testing.T) {
 	require.Equal(t, command.CodeNotFound, p.Receive(wire.OpGet).Err.Code)
 }
 
-// B01 to B06 of the protocol's reference: a node that is not the master.
+// These are the responses of a node that is not the master.
 func TestServer_NotTheMaster(t *testing.T) {
 	const elsewhere, nobody = "04000000090000006172616b6f6f6e5f31", "04000000040000004e6f6e65"
 	d := newFakeBackend(t)
@@ -462,7 +464,7 @@ func TestServer_NotTheMaster(t *testing.T) {
 		{"arakoon_1", wire.AppendUserHook(nil, wire.Consistency{}, "h"), elsewhere},
 		{"", nettest.Set("k", "v"), nobody},
 		{"", nettest.Get("k"), nobody},
-		// Looked at before the master is.
+		// This is checked before the node checks that it is the master.
 		{"arakoon_1", wire.AppendUpdate(nil, command.UserFunction{Name: "f"}), hex.EncodeToString(wire.AppendError(nil, command.CodeBadInput, command.FunctionNotFound("f"))) + elsewhere},
 		{"arakoon_1", nettest.Set("k", string(make([]byte, command.MaxValueBytes))), "ff0000000f000000756e6b6e6f776e206661696c757265"},
 	} {
@@ -516,13 +518,13 @@ func TestServer_Consistencies(t *testing.T) {
 	require.Equal(t, "v", string(p.Receive(wire.OpGet).Bytes))
 }
 
-// What a client has sent in full gets a response even if it has closed its side.
+// A complete request gets a response even if the client has closed its side.
 func TestServer_HalfClosedClientsGetTheirResponses(t *testing.T) {
 	d := newFakeBackend(t)
-	for in, want := range map[string]string{ // any order: each is on its own
+	for in, want := range map[string]string{ // the cases are independent
 		string(nettest.Get("nope")):   "05000000090000004e6f745f666f756e64",
 		string(nettest.Set("k", "v")): "00000000",
-		// D14: the beginning of a TEST_AND_SET, after a whole request
+		// The start of a TEST_AND_SET follows a complete request.
 		string(nettest.Set("k", "v")) + "\x0d\x00\xff\xb1\x05\x00\x00\x00ab": "00000000" +
 			"ff0000002b000000656e64206f662066696c6520626563617573652074686520636c69656e7420646973636f6e6e6563746564",
 		string(nettest.Get("nope")) + "\x09\x00\xff\xb1\x05": "05000000090000004e6f745f666f756e64",
@@ -537,7 +539,7 @@ func TestServer_HalfClosedClientsGetTheirResponses(t *testing.T) {
 func TestServer_OtherProtocolsGetAHint(t *testing.T) {
 	d := newFakeBackend(t)
 	addr := d.serve(nil)
-	for in, want := range map[string]string{ // any order: each is on its own
+	for in, want := range map[string]string{ // the cases are independent
 		"GET / HTTP/1.1\r\nHost: x\r\n\r\n": "HTTP/1.1 400 Bad Request",
 		"\x16\x03\x01\x00\xf0\x01\x00":      "this port uses plaintext",
 		"\x00\x00\xff\xb1\x02\x00\x00\x00":  "",

@@ -22,7 +22,7 @@ func TestServer_EndsConnectionsThatSendNothing(t *testing.T) {
 	addr := d.serve(func(v *Server) { v.cfg.Limits.HandshakeMS = 2000 })
 	idle := nettest.Connect(t, addr) // sends the prologue, and then nothing for longer than the limit
 	silent := map[string]net.Conn{}
-	for what, begin := range map[string]string{"nothing": "", "half a hello": "\x00\x00\xff\xb1\x01"} { // any order
+	for what, begin := range map[string]string{"nothing": "", "half a hello": "\x00\x00\xff\xb1\x01"} { // the cases are independent
 		conn, err := net.Dial("tcp", addr.String())
 		require.NoError(t, err)
 		defer conn.Close()
@@ -93,7 +93,7 @@ func TestServer_OperatorsGetInWhileAllSlotsAreBusy(t *testing.T) {
 	operator := nettest.Connect(t, addr)
 	operator.Send(wire.AppendCommand(nil, wire.OpCurrentState))
 	require.Equal(t, "Stable_master", string(operator.Receive(wire.OpCurrentState).Bytes))
-	nettest.Eventually(t, "the operator is idle", v.operatorsIdle) // else the next one may count as idle for longer
+	nettest.Eventually(t, "the operator is idle", v.operatorsIdle) // otherwise the next connection may count as idle for longer
 	for range operatorSlots {
 		next := nettest.Connect(t, addr)
 		next.Send(wire.AppendCommand(nil, wire.OpCurrentState))
@@ -118,7 +118,7 @@ func TestServer_SlotsAreReleased(t *testing.T) {
 		p.Send(nettest.Get("nope"))
 		require.NoError(t, p.Close())
 	}
-	last := nettest.Connect(t, addr) // connections are taken in their order: all others have had a slot when this one gets a response
+	last := nettest.Connect(t, addr) // connections are accepted in order, so all others have had a slot once this one gets a response
 	last.Send(nettest.Get("nope"))
 	last.Receive(wire.OpGet)
 	require.NoError(t, last.Close())
@@ -142,13 +142,13 @@ func TestServer_ASlotIsIdleAfterItsLastResponse(t *testing.T) {
 	require.False(t, s.slot.Busy())
 }
 
-// anyConn returns a connection that nobody uses.
+// anyConn returns an unused connection.
 func anyConn() net.Conn {
 	nc, _ := net.Pipe()
 	return nc
 }
 
-// flood is a connection whose client sends without end.
+// flood is a connection whose client never stops sending.
 type flood struct {
 	net.Conn
 	read int
@@ -161,8 +161,8 @@ func (f *flood) Read(b []byte) (int, error) {
 
 func (f *flood) CloseWrite() error { return nil }
 
-// A connection that is refused, and goes on sending, takes the processors from nobody: one at a time is
-// read out.
+// Refused connections that keep sending are drained one at a time, so that they cannot occupy the
+// processors.
 func TestServer_DrainsOneClientAtATime(t *testing.T) {
 	v := &Server{}
 	first := &flood{Conn: anyConn()}
@@ -184,7 +184,7 @@ func TestServer_TheSystemKeepsLittleOfResponses(t *testing.T) {
 	addr := newFakeBackend(t).serve(func(s *Server) { v = s })
 	nc, err := net.Dial("tcp", addr.String())
 	require.NoError(t, err)
-	defer func() { _ = nc.Close() }() // it says nothing
+	defer func() { _ = nc.Close() }() // the client sends nothing
 	require.NoError(t, nc.(*net.TCPConn).SetReadBuffer(4<<10))
 	var session *session
 	nettest.Eventually(t, "a session", func() bool {

@@ -67,7 +67,7 @@ func TestFullFileSystem(t *testing.T) {
 	require.NoError(t, f.Close())
 }
 
-// TestFailedSyncStaysFailed syncs a pipe's end, which can't be synced.
+// TestFailedSyncStaysFailed syncs the end of a pipe, which cannot be synced.
 func TestFailedSyncStaysFailed(t *testing.T) {
 	r, w, err := os.Pipe()
 	require.NoError(t, err)
@@ -83,7 +83,7 @@ func TestFailedSyncStaysFailed(t *testing.T) {
 	require.Equal(t, first, f.Sync())
 }
 
-// TestADriveThatFails: callers learn from the sentinel that it is the drive.
+// The sentinel error lets callers recognize a failure of the drive.
 func TestADriveThatFails(t *testing.T) {
 	err := translateError(&os.PathError{Op: "read", Path: "/data/log/003.tlog", Err: syscall.EIO})
 	require.ErrorIs(t, err, disk.ErrIO)

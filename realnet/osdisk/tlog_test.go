@@ -22,9 +22,8 @@ func record(i int, value []byte) core.Record {
 	return core.Record{Kind: core.RecordAccepted, Instance: core.Instance(i), Ballot: core.Ballot{Round: 1, Member: 1}, Bytes: value}
 }
 
-// TestReadsBesideSyncs runs the jobs of a log as a host does, reads and syncs on
-// goroutines of their own, over many rolls, and finishes them on the owner's. Run
-// it with -race.
+// TestReadsBesideSyncs runs the jobs of a log as a host does, over many rolls. Reads and syncs run
+// on separate goroutines, and are finished on the owner's goroutine. Run it with -race.
 func TestReadsBesideSyncs(t *testing.T) {
 	d := open(t)
 	o := logOptions()
@@ -35,7 +34,7 @@ func TestReadsBesideSyncs(t *testing.T) {
 	require.NoError(t, err)
 	const n = 400
 	durable := core.Instance(0)
-	var under []*running // reads that go on beside this sync and the next
+	var under []*running // reads that run concurrently with this sync and the next
 	for i := 1; i <= n; {
 		for k := 0; k < 4; k, i = k+1, i+1 {
 			l.Append([]core.Record{record(i, fmt.Appendf(nil, "value %d", i))}, core.HardState{}, core.Position(i))
@@ -65,7 +64,7 @@ func TestReadsBesideSyncs(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// running is a read on a goroutine of its own.
+// running is a read on a separate goroutine.
 type running struct {
 	from core.Instance
 	job  *tlog.ReadJob

@@ -6,8 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestNode_ListensBehindAName: a machine may know its own name by an address that nobody
-// else can reach.
+// A machine may resolve its own name to an address that no other machine can reach.
 func TestNode_ListensBehindAName(t *testing.T) {
 	for _, c := range []struct{ ips, want []string }{
 		{[]string{"10.0.0.1", "fe80::1"}, []string{"10.0.0.1:7", "[fe80::1]:7"}},

@@ -22,7 +22,7 @@ func oneEndpoint(t *testing.T) *endpoint {
 	})[0]
 }
 
-// connectAs shakes hands with an endpoint in the name of n1.
+// connectAs performs the handshake with an endpoint under the name n1.
 func connectAs(t *testing.T, e *endpoint) net.Conn {
 	t.Helper()
 	conn := dialRaw(t, e)
@@ -51,8 +51,8 @@ func say(t *testing.T, conn net.Conn, envs ...core.Envelope) {
 	require.NoError(t, err)
 }
 
-// An outsider that knows the names can shake hands as often as it likes: the peer's own connection
-// goes on, so the nodes don't lose each other.
+// An outsider that knows the names can perform any number of handshakes. The real peer's connection
+// must stay open.
 func TestIncoming_AHandshakeEndsNobodysConnection(t *testing.T) {
 	e := oneEndpoint(t)
 	peer := connectAs(t, e)
@@ -63,7 +63,7 @@ func TestIncoming_AHandshakeEndsNobodysConnection(t *testing.T) {
 	}
 }
 
-// A connection that names no present incarnation may introduce itself, and costs little.
+// A connection that names no current incarnation may introduce itself, but gets few resources.
 func TestIncoming_UnprovenConnectionsAreThrottled(t *testing.T) {
 	e := oneEndpoint(t)
 	conn := connectAs(t, e)
@@ -84,17 +84,18 @@ func TestIncoming_UnprovenConnectionsAreThrottled(t *testing.T) {
 	require.Len(t, e.received(), unprovenBurst*unprovenMessages+2)
 }
 
-// However many connections outsiders make, a node is busy with them now and then, and hears its peers.
+// However many connections outsiders open, they take only a bounded share of a node's time, and the
+// node still receives messages from its peers.
 //
 // Limit: Message rate of connections not yet verified as peers
 func TestIncoming_UnprovenConnectionsShareARateLimit(t *testing.T) {
 	e := oneEndpoint(t)
-	e.unprovenSem <- struct{}{} // another one's
+	e.unprovenSem <- struct{}{} // held for another connection
 	outsider, peer := connectAs(t, e), connectAs(t, e)
 	say(t, outsider, core.Envelope{From: 1, To: 0, Msg: &core.Probe{ProcessID: 1}})
 	say(t, peer, chosen(1, 0, 1))
 	nettest.Eventually(t, "delivery of the peer's message", func() bool { return len(e.received()) == 1 })
-	time.Sleep(20 * time.Millisecond) // none can come: not too short on a busy machine
+	time.Sleep(20 * time.Millisecond) // no message can arrive, so a busy machine cannot cause a failure
 	require.Len(t, e.received(), 1)
 	<-e.unprovenSem
 	nettest.Eventually(t, "delivery of the outsider's", func() bool { return len(e.received()) == 2 })
@@ -120,8 +121,8 @@ func TestIncoming_TwoProcessesInOneNameAreLogged(t *testing.T) {
 	nettest.Eventually(t, "one is left", func() bool { return e.Peer("n1").duplicates() == "" })
 }
 
-// A peer shows at once that it is one, also if it has nothing to say: outsiders don't take its
-// slot.
+// A peer proves its identity at once, even if it has no message to send, so that outsiders cannot
+// take its slot.
 func TestIncoming_APeerWithNothingToSayIsKnown(t *testing.T) {
 	es := endpoints(t, 2, nil)
 	nettest.Eventually(t, "connection", func() bool { return es[1].Peer("n0").Connected() })
@@ -143,8 +144,8 @@ func TestIncoming_APeerWithNothingToSayIsKnown(t *testing.T) {
 	nettest.Eventually(t, "the next connection is known, too", func() bool { return knownBesides(first) != nil })
 }
 
-// Whatever outsiders send, from however many ports and in whatever names, they can't fill the
-// log: each kind of refusal is one line.
+// Outsiders cannot fill the log, regardless of their messages, ports and names, because each kind
+// of refusal is logged in one line.
 //
 // Limit: Log lines about misbehaving clients and peers
 func TestTransport_OutsidersCannotFillTheLog(t *testing.T) {

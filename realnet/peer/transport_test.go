@@ -48,7 +48,7 @@ func (e *endpoint) deliver(_ string, envs []core.Envelope, _ int) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, env := range envs {
-		if p, ok := env.Msg.(*core.Probe); !ok || p.ProcessID != 0 { // else it only begins a connection
+		if p, ok := env.Msg.(*core.Probe); !ok || p.ProcessID != 0 { // otherwise it only opens a connection
 			e.got = append(e.got, env)
 		}
 	}
@@ -62,8 +62,8 @@ func (e *endpoint) received() []core.Envelope {
 	return append([]core.Envelope(nil), e.got...)
 }
 
-// endpoints starts n transports that know each other; edit changes the Config
-// of one before it starts.
+// endpoints starts n transports that know each other. The function edit changes each Config before
+// the start.
 func endpoints(t *testing.T, n int, edit func(i int, c *Config)) []*endpoint {
 	t.Helper()
 	goleak.VerifyNone(t)
@@ -105,7 +105,7 @@ func startEndpoint(cfg *Config, l net.Listener, logs *nettest.LogBuffer) *endpoi
 	return e
 }
 
-// ownIncarnation is that of every endpoint.
+// ownIncarnation is the incarnation of every endpoint.
 var ownIncarnation = core.Incarnation{7}
 
 func chosen(from, to core.Seat, i core.Instance) core.Envelope {
@@ -212,7 +212,7 @@ func TestTransport_AFullSocketLosesAndMixesNothing(t *testing.T) {
 	require.Zero(t, es[0].stats.dropped.Load())
 }
 
-// dialRaw connects to an endpoint as somebody else.
+// dialRaw connects to an endpoint without a transport.
 func dialRaw(t *testing.T, e *endpoint) net.Conn {
 	t.Helper()
 	c, err := net.Dial("tcp", e.listeners[0].Addr().String())
@@ -222,7 +222,7 @@ func dialRaw(t *testing.T, e *endpoint) net.Conn {
 	return c
 }
 
-// An outsider learns no name from refusals; the operator finds the reason in the log.
+// Refusals reveal no names to an outsider. The operator finds the reason in the log.
 func TestTransport_RefusalsNameNothing(t *testing.T) {
 	es := endpoints(t, 1, func(_ int, c *Config) {
 		c.Nodes = append(c.Nodes, Node{Name: "n1", IPs: []string{"127.0.0.1"}, MessagingPort: 1})

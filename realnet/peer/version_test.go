@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
 
-// greeted says hello and returns what it is told.
+// greeted sends a hello and returns the response.
 func greeted(t *testing.T, e *endpoint, h handshake.Hello) (version byte, reason string, read func([]byte) (int, error), write func([]byte) (int, error)) {
 	t.Helper()
 	conn := dialRaw(t, e)
@@ -22,8 +22,8 @@ func greeted(t *testing.T, e *endpoint, h handshake.Hello) (version byte, reason
 	return version, reason, conn.Read, conn.Write
 }
 
-// A peer of an older version is welcome until the cluster has gone on; then it hears what
-// to do, also one that was connected.
+// A peer of an older version is accepted until the cluster version rises. It then receives an error
+// with the next step, even if it was already connected.
 func TestTransport_AnOldVersionIsAcceptedUntilTheClusterUpgrades(t *testing.T) {
 	es := endpoints(t, 1, func(_ int, c *Config) {
 		c.Nodes = append(c.Nodes, Node{Name: "n1", IPs: []string{"127.0.0.1"}, MessagingPort: 1})

@@ -9,8 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// FuzzRequest feeds what a client may send: nothing panics, a command that is
-// accepted stays within its limits, and cutting the bytes in two changes nothing.
+// FuzzRequest decodes arbitrary client input. Nothing may panic, an accepted command must be within
+// its limits, and splitting the input in two must not change the result.
 func FuzzRequest(f *testing.F) {
 	for _, tc := range updates {
 		f.Add(AppendUpdate(nil, tc.u), uint16(3))
@@ -46,7 +46,7 @@ func FuzzRequest(f *testing.F) {
 	})
 }
 
-// reencode checks that what the wire accepts can be logged and sent again.
+// reencode checks that an accepted request can be logged and sent again.
 func reencode(t *testing.T, u command.Update) {
 	if _, err := command.Decode(command.Encode(u)); err != nil {
 		t.Fatalf("accepted, but can't be logged: %v", err)

@@ -12,7 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// The bytes are those of the reference: sections 3.3 and 6.5, E01 and E02.
+// The expected bytes are those of the OCaml Arakoon's protocol.
 func TestMaintenanceCommands(t *testing.T) {
 	for _, c := range []struct {
 		request []byte

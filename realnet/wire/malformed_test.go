@@ -17,8 +17,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// refused scans and decodes b, which must end the connection, and returns what
-// is said before.
+// refused scans and decodes b, which must end the connection, and returns the response that is sent
+// first.
 func refused(t *testing.T, b []byte) string {
 	t.Helper()
 	var s Scanner
@@ -36,7 +36,7 @@ func refused(t *testing.T, b []byte) string {
 const unknownFailure = "ff0000000f000000756e6b6e6f776e206661696c757265"
 
 func TestMalformedCommands(t *testing.T) {
-	for name, tc := range map[string][2]string{ // any order: each is on its own
+	for name, tc := range map[string][2]string{ // the cases are independent
 		"D01 unknown opcode 99":       {"9900ffb1", "050000001500000039393a20636f6d6d616e64206e6f7420666f756e64"},
 		"D02 unknown opcode 2a":       {"2a00ffb1", "050000001500000032613a20636f6d6d616e64206e6f7420666f756e64"},
 		"opcode beyond the table":     {"ffffffb1", hex.EncodeToString(AppendError(nil, 5, "ffff: command not found"))},
@@ -84,13 +84,13 @@ func TestNestingIsBounded(t *testing.T) {
 }
 
 func TestLooseMagicAndTrailingBytesPass(t *testing.T) {
-	r, err := DecodeRequest(unhex(t, "0200ffff")) // D05
+	r, err := DecodeRequest(unhex(t, "0200ffff"))
 	require.NoError(t, err)
 	require.Equal(t, OpWhoMaster, r.Op)
-	r, err = DecodeRequest(unhex(t, "1000ffb10c00000005000000000000004a554e4b")) // D13
+	r, err = DecodeRequest(unhex(t, "1000ffb10c00000005000000000000004a554e4b"))
 	require.NoError(t, err)
 	require.Equal(t, command.Sequence{Updates: []command.Update{}}, r.Update)
-	// An administrative write of the original is invisible to clients.
+	// An administrative write of the OCaml Arakoon is invisible to clients.
 	r, err = DecodeRequest(unhex(t, "1000ffb1190000000500000001000000090000000300000061646d010100000031"))
 	require.NoError(t, err)
 	require.Equal(t, command.Sequence{Updates: []command.Update{command.Nop{}}}, r.Update)
@@ -131,8 +131,8 @@ func TestScannerAtEveryCut(t *testing.T) {
 
 func TestEndOfFileWithinACommand(t *testing.T) {
 	told := hex.EncodeToString(AppendError(nil, command.CodeUnknownFailure, MsgEndOfFile))
-	for in, want := range map[string]string{ // any order: each is on its own
-		"0d00ffb1050000006162": told, // D14, TEST_AND_SET
+	for in, want := range map[string]string{ // the cases are independent
+		"0d00ffb1050000006162": told, // TEST_AND_SET
 		"1000ffb1ff000000":     told, // SEQUENCE
 		"0900ffb1050000006162": "",   // SET
 		"0800ffb1":             "",   // GET
@@ -158,7 +158,7 @@ func TestPrologue(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, len(good), n)
 
-	for name, tc := range map[string]struct{ in, response string }{ // any order: each is on its own
+	for name, tc := range map[string]struct{ in, response string }{ // the cases are independent
 		"D20 wrong cluster":   {string(unhex(t, "0000ffb101000000040000006e6f7065")), ""},
 		"D21 wrong version":   {string(unhex(t, "0000ffb102000000")), ""},
 		"wrong magic":         {string(unhex(t, "0100ffb1")), ""},
@@ -199,7 +199,7 @@ func TestMalformedReplies(t *testing.T) {
 	require.ErrorIs(t, err, broken)
 }
 
-// A length that promises a gigabyte costs no more than what comes.
+// A length field of a gigabyte allocates memory only for the bytes that arrive.
 func TestRepliesAllocateOnlyForBytesThatArrive(t *testing.T) {
 	in := unhex(t, "00000000ffffff0f")
 	in = append(in, make([]byte, 100)...)
@@ -211,8 +211,7 @@ func TestRepliesAllocateOnlyForBytesThatArrive(t *testing.T) {
 	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(1<<20))
 }
 
-// A sequence holds up everybody else while it is executed. What is refused says how long it
-// was.
+// A sequence blocks all other requests while it is executed. The refusal reports its length.
 //
 // Limit: Steps in a sequence
 func TestSequence_TooManySteps(t *testing.T) {

@@ -33,7 +33,7 @@ func TestFieldsAreBounded(t *testing.T) {
 	require.ErrorIs(t, err, ErrReply)
 }
 
-// The vector S1 of the protocol's reference begins so.
+// The expected bytes are the start of a statistics response of the OCaml Arakoon.
 func TestFieldBytes(t *testing.T) {
 	b := AppendField(nil, List("arakoon_stats", Float("start", 1.5)))
 	require.Equal(t, unhex(t, "05000000 0d000000 6172616b6f6f6e5f7374617473 01000000 03000000 05000000 7374617274 000000000000f83f"), b)

@@ -18,8 +18,8 @@ func unhex(t testing.TB, s string) []byte {
 	return b
 }
 
-// updates has at least one of each kind, with the bytes that the protocol's
-// reference gives where it does.
+// updates has at least one update of each kind, with its bytes in the OCaml Arakoon's protocol
+// where they are known.
 var updates = []struct {
 	u    command.Update
 	wire string

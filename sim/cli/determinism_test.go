@@ -16,9 +16,9 @@ import (
 	"github.com/openvstorage/arakoon-go/sim"
 )
 
-// Check deterministic across builds (nightly): a seed gives the same run in this process,
-// with the race detector, and where ints have 32 bits. Each process draws its own order
-// of maps, so a range that leaks into a run differs here as well.
+// This nightly test checks determinism across builds. A seed must give the same run in this
+// process, with the race detector, and with 32-bit ints. Each process has its own map order, so the
+// test also detects a map iteration that affects a run.
 func TestSameRunInEveryBuild(t *testing.T) {
 	builds := map[string][]string{"race": {"CGO_ENABLED=1", "GOFLAGS=-race"}}
 	if runtime.GOARCH == "amd64" {

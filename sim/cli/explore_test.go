@@ -31,7 +31,7 @@ func TestExplore_Usage(t *testing.T) {
 	}
 }
 
-// A path that was kept is taken again, step by step.
+// A saved path is replayed step by step.
 func TestExplore_ReplaysAFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "path.txt")
 	text := "bounds nodes=2,values=0,crashes=0\n  1. n0 stands for election\n  2. n0 takes PreVoteGranted(1.1) of n1\n"

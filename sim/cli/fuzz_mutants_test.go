@@ -14,8 +14,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// A range over a map in the simulator's own loop makes runs that look well, each
-// for itself. Only a second run of the same seed shows it.
+// A map iteration in the simulator's own loop produces runs that each appear correct. Only a second
+// run of the same seed reveals it.
 func TestFuzzFindsAMapRange(t *testing.T) {
 	code, out, _ := call(t, "fuzz", "--seeds", "20", "--from", "1", "--profile", "smoke", "--again", "1", "--inject", "map-range", "--out", "")
 	require.Equal(t, exitDeterminism, code, out)
@@ -70,7 +70,8 @@ func TestMutantsSkipTheBugsOfTheServerSimulation(t *testing.T) {
 	}
 }
 
-// The last line has all that made the run: bugs that the file itself names are not repeated.
+// The last line contains all flags that reproduce the run, but does not repeat the bugs that the
+// file itself names.
 func TestInjectedBugsOfTheUserAreInAFilesReplayLine(t *testing.T) {
 	const own = "../../sim/internal/replay/testdata/mutant-key-by-beginning.schedule"
 	code, out, _ := call(t, "replay", "--quiet", own)

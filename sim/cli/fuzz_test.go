@@ -18,8 +18,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// actEnv makes this test binary act: "main" as the command itself, "NAME:SEED" as a
-// worker that, at that seed, goes wrong in the way of that name.
+// actEnv selects the role of this test binary. With "main" it acts as the command itself. With
+// "NAME:SEED" it acts as a worker that fails at that seed in the named way.
 const actEnv = "ARAKOON_SIM_ACT"
 
 func TestMain(m *testing.M) {
@@ -74,7 +74,7 @@ func TestFuzzCountsFaultsAndRunsSeedsTwice(t *testing.T) {
 }
 
 func TestLostWorkersAreReportedWithTheirSeed(t *testing.T) {
-	for act, want := range map[string]struct { // each on its own: order can't matter
+	for act, want := range map[string]struct { // the cases are independent
 		code int
 		text string
 	}{
@@ -153,7 +153,7 @@ func TestInterruptedFuzzReportsPartialResults(t *testing.T) {
 		errs, err := cmd.StderrPipe()
 		require.NoError(t, err)
 		require.NoError(t, cmd.Start())
-		_, err = bufio.NewReader(errs).ReadString('\n') // it has begun
+		_, err = bufio.NewReader(errs).ReadString('\n') // the command has started
 		require.NoError(t, err)
 		require.NoError(t, cmd.Process.Signal(s))
 		var exit *exec.ExitError
@@ -193,7 +193,7 @@ func TestParseShard(t *testing.T) {
 	}
 }
 
-// A campaign in which something no longer happens fails and names it.
+// A seed sweep in which some situation no longer occurs fails and names that situation.
 func TestLowCoverageMissesTargets(t *testing.T) {
 	p := &profile{targetsFrom: 100, classes: 100, marks: true, events: 1000}
 	busy := seedResult{Stats: cluster.Stats{Events: 5000, Elections: 2}}

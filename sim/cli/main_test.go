@@ -38,7 +38,7 @@ func TestRunPrintsOneMachineReadableLine(t *testing.T) {
 	require.Contains(t, all, " crash=")
 }
 
-// A seed alone is another run than the one that a profile makes of it.
+// A plain seed selects a different run than the same seed with a profile.
 func TestRunIDNamesARun(t *testing.T) {
 	require.Equal(t, "smoke:9 --options clients=1", func() string {
 		tok, ok := parseRunID("smoke:9")

@@ -12,7 +12,7 @@ func TestWatchMemory(t *testing.T) {
 	watchMemory(1<<40, func() { large <- true })
 	watchMemory(1<<10, func() { small <- true })
 	select {
-	case <-small: // any program has taken as much
+	case <-small: // every program exceeds this limit
 	case <-time.After(time.Minute):
 		t.Fatal("nobody looks")
 	}

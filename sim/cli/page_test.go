@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// On the page of a run in which two nodes would serve reads one sees both leases.
+// The page of a run in which two nodes would serve reads shows both leases.
 func TestPageShowsTwoLeases(t *testing.T) {
 	defer func() { require.NoError(t, injectBugs("")) }()
 	const file = "../../sim/internal/replay/testdata/mutant-lease-from-ack.schedule"

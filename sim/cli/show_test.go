@@ -32,7 +32,7 @@ func TestShowPicksLines(t *testing.T) {
 	require.Contains(t, errs, "--node x9")
 }
 
-// A run's page needs nothing beside itself, and its data can be read.
+// A run's page is self-contained, and its data can be parsed.
 func TestPageOfAGoodRun(t *testing.T) {
 	data, page := pageOf(t, 0, "show", "7", "--options", "nodes=3,learners=none")
 	require.Nil(t, data.Failure)
@@ -56,7 +56,7 @@ func TestPageOfAGoodRun(t *testing.T) {
 	require.NotEmpty(t, data.Decisions)
 }
 
-// pageOf makes the page of a run and takes its data out again.
+// pageOf renders the page of a run and extracts its data.
 func pageOf(t *testing.T, exit int, args ...string) (simpage.Data, string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "run.html")

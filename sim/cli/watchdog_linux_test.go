@@ -8,11 +8,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What a seed may take is told by the same measure as what it took.
+// The time limit of a seed uses the same measure as the time that the seed has taken.
 func TestProcessorTimeIsWhatTheProcessUsed(t *testing.T) {
 	const spin = 200 * time.Millisecond
 	used, seen := cpuTime(), processorTime(os.Getpid())
-	for cpuTime()-used < spin { // works, however long that takes on the wall
+	for cpuTime()-used < spin { // uses CPU time, regardless of the elapsed time
 	}
 	require.InDelta(t, cpuTime()-used, processorTime(os.Getpid())-seen, float64(spin/2))
 	require.Zero(t, processorTime(-1))

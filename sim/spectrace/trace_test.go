@@ -12,8 +12,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/spectrace"
 )
 
-// A sample of traces must have what traces are there to check; TLC checks the rest
-// (tlacheck --traces).
+// A sample of traces must contain every action that trace validation is meant to check. TLC checks
+// the rest (tlacheck --traces).
 func TestSampledTracesContainEveryAction(t *testing.T) {
 	var all spectrace.Run
 	names := map[string]int{}

@@ -112,7 +112,8 @@ func TestManaged_ToolsOnTheFilesOfAStoppedNode(t *testing.T) {
 	m.expect(1, "--dev-set-store n0/db/n0.db @k other", "stop the node")
 	m.stop(0)
 
-	// No node starts from what was edited, and a cluster of one does not bootstrap again over its head.db.
+	// No node starts from an edited store, and a single-node cluster does not bootstrap again over
+	// its head.db.
 	m.wipe(0)
 	out, _ := exec.Command("arakoon", "--node", "n0").CombinedOutput()
 	require.Regexp(t, "arakoon cluster recover n0.*the store was restored from .*head.db", string(out))
@@ -176,7 +177,8 @@ func TestManaged_Maintenance(t *testing.T) {
 	m.awaitEqual()
 }
 
-// shortens wants so many files of a node's log to be left. What the learner has just fetched stays for a moment.
+// shortens waits until the given number of a node's log files is left. Entries that the learner has
+// just fetched are kept briefly.
 func (m *managed) shortens(line string, k, files int) {
 	m.t.Helper()
 	require.Eventually(m.t, func() bool {
@@ -209,7 +211,7 @@ func (m *managed) awaitEqual() {
 	}
 }
 
-// injectsAsHead works on n2, whose head.db is newer than the backup old.db.
+// injectsAsHead tests --inject-as-head on n2, whose head.db is newer than the backup old.db.
 func (m *managed) injectsAsHead() {
 	m.t.Helper()
 	require.NoError(m.t, os.WriteFile("garbage", []byte("no store"), 0o600))
@@ -253,7 +255,7 @@ func TestManaged_AFirstStartWithoutAVoter(t *testing.T) {
 	m.stop(0)
 	m.start(0, "--bootstrap-without", "n2")
 	m.await("--set k v", "")
-	m.expect(0, "--drop-master "+m.at(0), "^$") // a lease period after the election, and half a one for a successor
+	m.expect(0, "--drop-master "+m.at(0), "^$") // waits for a lease period after the election, and then for a successor
 	m.start(2)
 	m.awaitLog(0, "member=n2 member_id=4")
 }
@@ -261,7 +263,7 @@ func TestManaged_AFirstStartWithoutAVoter(t *testing.T) {
 func TestManaged_OverIPv6(t *testing.T) {
 	m := newManaged(t, "", "ip = ::1")
 	l, err := net.Listen("tcp", "[::1]:0")
-	if err != nil { // a machine without IPv6: the node must say so
+	if err != nil { // on a machine without IPv6, the node must report the error
 		out, _ := exec.Command("arakoon", "--node", "n0").CombinedOutput()
 		require.Contains(t, string(out), "[::1]")
 		return

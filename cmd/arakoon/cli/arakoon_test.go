@@ -12,8 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// TestArakoonOptionsAreComplete: each option has either a meaning or a reason why
-// it has none, and none of Arakoon's options is forgotten.
+// Every option of the OCaml Arakoon is either implemented or rejected with a reason.
 func TestArakoonOptionsAreComplete(t *testing.T) {
 	seen := map[string]bool{}
 	for _, o := range arakoonOptions {

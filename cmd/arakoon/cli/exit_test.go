@@ -19,7 +19,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// TestExitCodes: scripts branch on them, so the table is the contract.
+// Scripts depend on the exit codes, so this table is a contract.
 func TestExitCodes(t *testing.T) {
 	n := &config.Node{TLogDir: "d"}
 	cfg := &config.Config{Nodes: []config.Node{*n}}
@@ -70,8 +70,8 @@ func TestInterruptedCommandReportsTheSignal(t *testing.T) {
 	require.Empty(t, nextStep(err))
 }
 
-// TestStartError_NamesTheNodeThatOwnsMachineOrDirectory: one file on all machines, and the wrong node started, or
-// one directory for two.
+// All machines share one configuration file, and either the wrong node is started or two nodes use
+// one directory.
 func TestStartError_NamesTheNodeThatOwnsMachineOrDirectory(t *testing.T) {
 	cfg := &config.Config{Nodes: []config.Node{{Name: "far", IPs: []string{"192.0.2.7"}, Home: "h"},
 		{Name: "here", IPs: []string{"127.0.0.1"}, Home: "h"}, {Name: "beside", IPs: []string{"127.0.0.1"}, Home: "h"}}}

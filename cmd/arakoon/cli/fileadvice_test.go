@@ -11,8 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestFileAdvice: for each reason why a file can't be used there is a next step, which
-// names what is in the way.
+// Every reason why a file is unusable has a next step that names the obstacle.
 func TestFileAdvice(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "file")
@@ -33,14 +32,14 @@ func TestFileAdvice(t *testing.T) {
 		require.Contains(t, fileAdvice(err), c.want, "%v", err)
 	}
 	_, err := os.Stat("nowhere")
-	from, _ := os.Getwd() // it is there
+	from, _ := os.Getwd() // the directory exists
 	require.Contains(t, fileAdvice(err), "the path is relative to "+from)
 	_, err = os.Stat("~/ark")
 	require.Contains(t, fileAdvice(err), "~ is not expanded here")
 	require.Empty(t, fileAdvice(unix.EADDRINUSE), "not about a file")
 }
 
-// TestPermissionAdvice: somebody has started the node as another user before.
+// The node was previously started as another user.
 func TestPermissionAdvice(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "file")

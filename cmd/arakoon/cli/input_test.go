@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Somebody begins `arakoon set KEY -` on a terminal, and thinks better of it.
+// A user starts `arakoon set KEY -` on a terminal, and then interrupts it.
 func TestInput_EndsWithASignal(t *testing.T) {
 	r, w := io.Pipe()
 	defer func() { _ = w.Close() }() // a pipe in memory

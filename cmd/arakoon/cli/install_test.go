@@ -12,7 +12,7 @@ func TestInstall_SingleNodeGrowsToThreeAndUpgrades(t *testing.T) {
 	m.exports["m10"] = "export ARAKOON_CONFIG=/var/lib/arakoon/arakoon.ini; "
 	m.services["m10"] = "arakoon server --dir /var/lib/arakoon --listen 192.168.1.99"
 	m.replay("Install a package")
-	m.services["m10"] += " --node arakoon_0" // every machine has all addresses, so none can tell which node it is
+	m.services["m10"] += " --node arakoon_0" // every machine has all addresses, so none can determine its node
 	// The new nodes inherit this directory, and only a relative path differs between the machines.
 	m.ok("m10", "sed -i 's,^home.*,home = /var/lib/arakoon/data,' /var/lib/arakoon/arakoon.ini")
 	m.replay("Grow a single node into a cluster")

@@ -19,7 +19,7 @@ func TestLoad_KeepsNoEndlessLine(t *testing.T) {
 	require.ErrorContains(t, err, "f:2: the line exceeds the maximum length of 64.0 MiB; nothing was stored")
 }
 
-// TestInputsWithoutAnEnd: what is piped in may never end, and is refused all the same.
+// Endless input from a pipe must still be rejected.
 func TestInputsWithoutAnEnd(t *testing.T) {
 	a := &app{stdin: forever('x')}
 	value, err := a.value("-")

@@ -18,19 +18,19 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
-// machines are those of the operations page: each is a directory and a loopback address.
-// Commands, files and outputs are in the page's terms.
+// machines simulates the machines of the operations pages, each as a directory and a loopback
+// address. Commands, files and outputs use the names and paths of those pages.
 type machines struct {
 	t          *testing.T
 	dir        string
-	here, page *strings.Replacer // from the page's terms, and back
+	here, page *strings.Replacer // translate from the names in the pages, and back
 	servers    map[string]*exec.Cmd
-	services   map[string]string // what a machine's service runs; absent: its node of /etc/arakoon.ini
+	services   map[string]string // command of a machine's service, by default its node in /etc/arakoon.ini
 	nodes      map[string]string // the node of a machine m1N, if it is not arakoon_N
-	exports    map[string]string // what each machine's shell begins with
+	exports    map[string]string // commands that precede each command line of a machine
 }
 
-// commandTimeout ends a command that would wait for ever.
+// commandTimeout ends a command that would wait forever.
 const commandTimeout = time.Minute
 
 func newMachines(t *testing.T) *machines {
@@ -59,13 +59,13 @@ func newMachines(t *testing.T) *machines {
 	return m
 }
 
-// nodeSection is that of arakoon_N, on machine m1N.
+// nodeSection returns the section of arakoon_N on machine m1N.
 func nodeSection(n int) string {
 	return fmt.Sprintf("[arakoon_%d]\nip = 192.168.1.1%[1]d\nclient_port = 4000\nmessaging_port = 4010\nadmin_port = 4020\nadmin_ip = 192.168.1.1%[1]d\n"+
 		"home = /var/lib/arakoon\nlog_level = info\n", n)
 }
 
-// fileOf is a configuration with further lines of [global], and these voters.
+// fileOf returns a configuration with the given voters and additional lines in [global].
 func fileOf(global string, nodes ...int) string {
 	var names, sections []string
 	for _, n := range nodes {
@@ -76,7 +76,7 @@ func fileOf(global string, nodes ...int) string {
 
 func machineOf(n int) string { return fmt.Sprint("m1", n) }
 
-// give gives machines a file.
+// writeConfig writes a configuration file on the given machines.
 func (m *machines) writeConfig(file string, nodes ...int) {
 	for _, n := range nodes {
 		m.ok(machineOf(n), "cat > /etc/arakoon.ini <<EOF\n"+file+"EOF")
@@ -95,15 +95,15 @@ func (m *machines) boot(file string, nodes ...int) {
 	}
 }
 
-// found starts a cluster that has a key, and returns its line cluster_incarnation.
+// bootstrap starts a cluster that has a key, and returns its cluster_incarnation line.
 func (m *machines) bootstrap(file string, nodes ...int) string {
 	m.boot(file, nodes...)
 	m.ok(machineOf(nodes[0]), "until arakoon set colour green; do sleep 1; done")
 	return m.ok(machineOf(nodes[0]), "until arakoon status | grep ^cluster_incarnation; do sleep 1; done")
 }
 
-// remoteShell stands in for ssh, scp and a missing curl. All machines have the same paths, so one of this machine's
-// directory becomes one of the other's.
+// remoteShell replaces ssh, scp and a missing curl. All machines have the same paths, so it maps a
+// path in this machine's directory to the other machine's directory.
 const remoteShell = `chown() { :; }
 command -v curl > /dev/null || curl() { curl-stand-in "$@"; }
 ssh() { mkdir -p "../$1" && (cd "../$1" && shift && "$@"); }
@@ -129,12 +129,12 @@ func (m *machines) command(ctx context.Context, machine, line string) *exec.Cmd 
 	return cmd
 }
 
-// run returns all that a line of the shell prints, and its exit code.
+// run returns the output and the exit code of a shell command line.
 func (m *machines) run(machine, line string) (string, int) {
 	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
 	defer cancel()
 	cmd := m.command(ctx, machine, line)
-	out, _ := cmd.CombinedOutput() // the code tells
+	out, _ := cmd.CombinedOutput() // the exit code reports any failure
 	return m.page.Replace(strings.ReplaceAll(string(out), cmd.Dir, ".")), cmd.ProcessState.ExitCode()
 }
 
@@ -175,7 +175,8 @@ func (m *machines) stopService(machine string) {
 	require.NoError(m.t, cmd.Wait())
 }
 
-// startService returns when the node responds, as a service manager does that is notified.
+// startService starts a machine's node and returns when it responds, like a service manager that
+// waits for a notification.
 func (m *machines) startService(machine string) {
 	node := cmp.Or(m.nodes[machine], "arakoon_"+strings.TrimPrefix(machine, "m1"))
 	m.start(machine, cmp.Or(m.services[machine], "arakoon server --node "+node))

@@ -19,8 +19,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// managed is a cluster as Arakoon's management library lays it out and runs it, in the working directory:
-// nodes n0, n1, ..., each with folders for home, log, archives and head. n0 is the forced master.
+// managed is a cluster in the working directory, laid out and run as by the OCaml Arakoon's
+// management library. Its nodes n0, n1, ... each have directories for home, log, archives and head.
+// n0 is the forced master.
 type managed struct {
 	t        *testing.T
 	global   string   // more lines of [global], and further sections
@@ -46,7 +47,7 @@ func newManaged(t *testing.T, global string, sections ...string) *managed {
 	return m
 }
 
-// addNode makes a node's folders, and rewrites the configuration file.
+// addNode creates a node's directories, and rewrites the configuration file.
 func (m *managed) addNode(section string) {
 	for _, dir := range []string{"db", "log", "tlf", "head"} {
 		require.NoError(m.t, os.MkdirAll(fmt.Sprintf("n%d/%s", len(m.sections), dir), 0o700))
@@ -75,7 +76,7 @@ func (m *managed) start(k int, more ...string) {
 	m.await(fmt.Sprint("--node-state n", k), "")
 }
 
-// stop sends SIGTERM again and again, and wants a clean stop.
+// stop sends SIGTERM repeatedly, and requires a clean shutdown.
 func (m *managed) stop(k int) {
 	m.t.Helper()
 	node, ended := m.running[k], make(chan error, 1)
@@ -87,7 +88,7 @@ func (m *managed) stop(k int) {
 	require.NotContains(m.t, m.log(k), "graceful shutdown did not complete")
 }
 
-// wipe empties home and the archives; head.db stays.
+// wipe empties the home and archive directories, but keeps head.db.
 func (m *managed) wipe(k int) {
 	for _, dir := range []string{"db", "tlf"} {
 		path := fmt.Sprintf("n%d/%s", k, dir)
@@ -96,11 +97,11 @@ func (m *managed) wipe(k int) {
 	}
 }
 
-// at names a node as the remote actions want it.
+// at returns the arguments that identify a node in a remote action.
 func (m *managed) at(k int) string { return "ricky 127.0.0.1 " + strconv.Itoa(m.ports[2*k]) }
 
 func (m *managed) log(k int) string {
-	text, _ := os.ReadFile(fmt.Sprintf("n%d/log/n%[1]d.log", k)) // it may be about to be made
+	text, _ := os.ReadFile(fmt.Sprintf("n%d/log/n%[1]d.log", k)) // the file may not exist yet
 	return string(text)
 }
 
@@ -115,18 +116,18 @@ func (m *managed) glob(pattern string) []string {
 	return files
 }
 
-// logFiles are the files of a node's log, oldest first.
+// logFiles returns the files of a node's log, oldest first.
 func (m *managed) logFiles(k int) []string {
 	return slices.Concat(m.glob(fmt.Sprintf("n%d/tlf/*.tlx", k)), m.glob(fmt.Sprintf("n%d/db/*.tlog", k)))
 }
 
-// call runs a command line in this process, and returns its exit code and all that it printed.
+// call runs a command line in this process, and returns its exit code and its output.
 func (m *managed) call(line string) (int, string) {
 	var out nettest.LogBuffer
 	return run(nil, strings.Fields(line), &bytes.Buffer{}, &out, &out), out.String()
 }
 
-// says wants an exit code, and a pattern in what is printed, which it returns.
+// expect requires an exit code and a pattern in the output, and returns the output.
 func (m *managed) expect(code int, line, pattern string) string {
 	m.t.Helper()
 	got, out := m.call(line)
@@ -145,7 +146,7 @@ func (m *managed) await(line, pattern string) {
 	}, nettest.Timeout, 50*time.Millisecond, line)
 }
 
-// fill sets so many keys, each in an instance of its own.
+// fill sets the given number of keys, each in a separate instance.
 func (m *managed) fill(keys int) {
 	m.t.Helper()
 	m.expect(0, fmt.Sprint("--benchmark -scenario set -max_n ", keys), "")

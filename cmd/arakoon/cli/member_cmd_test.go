@@ -14,7 +14,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// write sends updates through a client that was told of arakoon_0 only, until stop is called.
+// write sends updates through a client that is configured with only arakoon_0, until stop is
+// called.
 func (m *machines) write() (stop func() error) {
 	c, err := client.New(client.Config{Cluster: "ricky", Nodes: []client.Node{{Name: "arakoon_0", Addresses: []string{m.here.Replace("192.168.1.10:4000")}}}})
 	require.NoError(m.t, err)
@@ -47,7 +48,7 @@ func TestMember_AClientOutlivesAllMachines(t *testing.T) {
 	m.boot(long.Replace(fileOf(incarnation, 0, 1, 2, 3, 4, 5)), 3, 4, 5)
 	stop := m.write()
 	for n := range 3 {
-		if n == 2 { // a file of which one node is left
+		if n == 2 { // a configuration file of which only one node remains
 			assert.Regexp(t, `(?s)NOTE\narakoon_2 .*\narakoon_3 .*\narakoon_4 .*arakoon_0 is not a member; .*arakoon_4 is missing`, m.ok("m10", "arakoon status"))
 		}
 		m.ok("m13", fmt.Sprintf("arakoon member replace arakoon_%d arakoon_%d", n, n+3))
@@ -56,7 +57,8 @@ func TestMember_AClientOutlivesAllMachines(t *testing.T) {
 	require.NoError(t, stop())
 }
 
-// From one voter to two and back to the other one, with all that can go wrong on the way.
+// The cluster grows from one voter to two and shrinks to the second, with every possible refusal on
+// the way.
 func TestMember_Refusals(t *testing.T) {
 	t.Parallel()
 	m := newMachines(t)

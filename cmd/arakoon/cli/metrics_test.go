@@ -15,13 +15,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// scrapeOthers prints the metrics of the second and the third node: only a node that has had requests counts them.
+// scrapeOthers prints the metrics of the second and the third node, because only a node that has
+// received requests counts them.
 const scrapeOthers = `for n in 1 2; do
 	until curl -sf --cacert /etc/arakoon-tls/ca.crt -H "Authorization: Bearer $(cat token)" https://192.168.1.1$n:4020/metrics; do sleep 1; done
 done`
 
-// requireShippedMetrics wants each metric that the alert rules and the dashboard name on the nodes' pages,
-// and no label there that Prometheus would rename.
+// requireShippedMetrics requires that the nodes export every metric that the alert rules and the
+// dashboard use, and no label that Prometheus would rename.
 func requireShippedMetrics(t *testing.T, page string) {
 	for _, file := range []string{"alerts.yml", "dashboard.json"} {
 		text, err := os.ReadFile("../../../docs/deploy/" + file)
@@ -39,7 +40,7 @@ func requireShippedMetrics(t *testing.T, page string) {
 	require.Empty(t, regexp.MustCompile(`.*[{,](job|instance|cluster|node)=.*`).FindString(page), "that label is the target's")
 }
 
-// curlStandIn is as much of curl as the transcripts use.
+// curlStandIn implements the subset of curl that the transcripts use.
 func curlStandIn() {
 	f := flag.NewFlagSet("curl", flag.ExitOnError)
 	f.Bool("sf", false, "")

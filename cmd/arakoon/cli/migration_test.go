@@ -31,7 +31,8 @@ func dayFile() string {
 	return file
 }
 
-// day is a cluster that is looked after with Arakoon's own command line, while a client writes day/0, day/1, ….
+// day is a cluster that is maintained with the legacy command line, while a client writes day/0,
+// day/1, ….
 type day struct {
 	*machines
 	client   *client.Client
@@ -39,7 +40,7 @@ type day struct {
 	written  atomic.Int64 // keys that were acknowledged
 }
 
-// content is what import and store check say of all keys.
+// content is the summary of all keys that import and store check print.
 type content struct {
 	Keys   int64
 	Digest string `json:"content_digest"`
@@ -52,7 +53,7 @@ func (d *day) contentBy(machine, line string) (c content) {
 	return c
 }
 
-// after is the content once so many keys are written.
+// after returns the content after the given number of keys is written.
 func (d *day) after(written int64) content {
 	var sum tree.Digest
 	_, err := fmt.Sscanf(d.imported.Digest, "%16x%16x", &sum.Hi, &sum.Lo)
@@ -88,7 +89,7 @@ func (d *day) write() (stop func() error) {
 	}
 }
 
-// goesOn waits until so many more keys are written, and every node has them.
+// goesOn waits until the given number of further keys is written, and every node has them.
 func (d *day) goesOn(keys int64) {
 	d.t.Helper()
 	want := d.written.Load() + keys
@@ -108,7 +109,7 @@ func (d *day) goesOn(keys int64) {
 func (d *day) awaitMaster(node string) {
 	d.t.Helper()
 	nettest.Eventually(d.t, node+" is master", func() bool {
-		master, _ := d.client.AskMaster(d.t.Context(), node) // it is asked again
+		master, _ := d.client.AskMaster(d.t.Context(), node) // a failed request is repeated
 		return master == node
 	})
 }
@@ -145,8 +146,8 @@ func newDay(t *testing.T) *day {
 	return d
 }
 
-// TestMigrationAndMaintenanceUnderLoad: the data of an OCaml cluster comes along, and its chores go on under load. No acknowledged
-// key is lost, in the cluster or in a backup that is restored elsewhere.
+// The test imports the data of an OCaml cluster, and runs its maintenance commands under load. No
+// acknowledged key is lost, either in the cluster or in a backup that is restored elsewhere.
 func TestMigrationAndMaintenanceUnderLoad(t *testing.T) {
 	t.Parallel()
 	d := newDay(t)

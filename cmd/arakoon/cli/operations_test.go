@@ -45,8 +45,9 @@ func transcript(t *testing.T, heading string) (all []transcriptCommand) {
 	return all
 }
 
-// steady leaves out of an output what differs from run to run: instances, disks, dates, progress, blanks;
-// and the majority between two added nodes, for the master may add the second one by itself meanwhile.
+// normalizeOutput removes the parts of an output that differ between runs: instances, disks, dates,
+// progress and blanks. It also removes the majority between two added nodes, because the master may
+// add the second node by itself in the meantime.
 func normalizeOutput(output string) string {
 	output = regexp.MustCompile(`(?m)instance \d+|^\d+  |until [-\d]{10}|\b[0-9a-f]{8}\b|^waiting: .*\n| +$`).ReplaceAllString(output, "")
 	output = regexp.MustCompile(`\d of \d(\n\S+ votes since)`).ReplaceAllString(output, "$1")
@@ -68,7 +69,7 @@ func (m *machines) replay(heading string) {
 		case strings.HasPrefix(line, "arakoon install "):
 			m.install(c)
 		case strings.HasPrefix(line, "etcdctl "): // the end-to-end tests have that program
-		case strings.Contains(line, "install "): // there is only one build here; .ci/package and the end-to-end upgrade tests use two
+		case strings.Contains(line, "install "): // only one build is available here, whereas .ci/package and the end-to-end upgrade tests use two
 		case strings.HasPrefix(line, "export "):
 			m.exports[c.machine] += "unset ARAKOON_CONFIG; " + line + "; "
 		case background:
@@ -93,7 +94,8 @@ func (m *machines) install(c transcriptCommand) {
 	m.startService(c.machine)
 }
 
-// expect runs a command. One that only looks may be repeated: people type more slowly.
+// expect runs a command. A read-only command may be repeated, because a person would type more
+// slowly than the test.
 func (m *machines) expect(c transcriptCommand) {
 	got := m.ok(c.machine, c.line)
 	looks := strings.HasPrefix(c.line, "arakoon member ls") || c.line == "cat seen"
@@ -103,7 +105,7 @@ func (m *machines) expect(c transcriptCommand) {
 	require.Equal(m.t, normalizeOutput(c.output), normalizeOutput(got), "%s$ %s", c.machine, c.line)
 }
 
-// threeMachines is where each case begins.
+// threeMachines returns the initial cluster of each case.
 func threeMachines(t *testing.T, file string) *machines {
 	t.Parallel()
 	m := newMachines(t)
@@ -112,7 +114,8 @@ func threeMachines(t *testing.T, file string) *machines {
 	return m
 }
 
-// survives shows that the new votes count: the cluster goes on without one of the original voters.
+// survives shows that the new votes count, because the cluster continues without one of the
+// original voters.
 func (m *machines) survives(machine string) {
 	m.powerOff(machine)
 	require.Equal(m.t, "green\n", m.ok("m10", "arakoon get colour"))
@@ -130,7 +133,7 @@ func TestOperations_ADeadDisk(t *testing.T) {
 func TestOperations_AnotherAddress(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
 	m.replay("Change the address of a node")
-	m.ok("m11", "arakoon node checkpoint arakoon_1") // by the old file
+	m.ok("m11", "arakoon node checkpoint arakoon_1") // with the old configuration file
 	m.survives("m12")
 }
 

@@ -11,13 +11,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestANodeOutlivesItsOutputs: the reader of a node's output may exit, stall or run out of space.
-// The node still starts, serves requests, and exits cleanly.
+// The reader of a node's output may exit, stall or run out of space. The node still starts, serves
+// requests, and exits cleanly.
 func TestANodeOutlivesItsOutputs(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		out  func(t *testing.T) *os.File
-		sh   string // started with
+		sh   string // shell command that starts the node
 	}{
 		{name: "the reader has gone", out: func(t *testing.T) *os.File {
 			r, w := pipe(t)
@@ -39,7 +39,7 @@ func TestANodeOutlivesItsOutputs(t *testing.T) {
 			config := filepath.Join(dir, "one.ini")
 			text, err := os.ReadFile(config)
 			require.NoError(t, err)
-			// A line that nobody knows is warned about before anything else.
+			// An unknown option causes a warning before any other output.
 			require.NoError(t, os.WriteFile(config, append(text, "log_sinks = console:\nfrobnicate = 1\n"...), 0o600))
 			if c.sh == "" {
 				c.sh = `exec "$@"`
@@ -50,7 +50,7 @@ func TestANodeOutlivesItsOutputs(t *testing.T) {
 				defer func() { require.NoError(t, out.Close()) }()
 			}
 			require.NoError(t, node.Start())
-			t.Cleanup(func() { _ = node.Process.Kill() }) // where it hasn't ended
+			t.Cleanup(func() { _ = node.Process.Kill() }) // in case it is still running
 			for _, s := range []os.Signal{syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGQUIT} {
 				out, err := exec.Command("arakoon", "--config", config, "set", "k", s.String()).CombinedOutput()
 				require.NoError(t, err, "the node serves no more: %s", out)
@@ -62,8 +62,7 @@ func TestANodeOutlivesItsOutputs(t *testing.T) {
 	}
 }
 
-// TestACrashIsLogged: a node that crashes ends, whoever reads what it says, and its log
-// tells why.
+// A node that crashes exits regardless of the reader of its output, and its log states the reason.
 func TestACrashIsLogged(t *testing.T) {
 	dir := t.TempDir()
 	_, err := oneNode(t, dir)
@@ -72,17 +71,17 @@ func TestACrashIsLogged(t *testing.T) {
 	node := exec.Command("arakoon", "server", "--config", config, "--node", "n0")
 	node.Stdout, node.Stderr = out, out
 	require.NoError(t, node.Start())
-	t.Cleanup(func() { _ = node.Process.Kill() }) // where it hasn't ended
+	t.Cleanup(func() { _ = node.Process.Kill() }) // in case it is still running
 	said, err := exec.Command("arakoon", "--config", config, "set", "k", "v").CombinedOutput()
 	require.NoError(t, err, "%s", said)
-	require.NoError(t, node.Process.Signal(syscall.SIGABRT)) // as an assertion that fails
+	require.NoError(t, node.Process.Signal(syscall.SIGABRT)) // like a failed assertion
 	require.Error(t, node.Wait())
 	log, err := os.ReadFile(filepath.Join(dir, "home", "n0.log"))
 	require.NoError(t, err)
 	require.Contains(t, string(log), "SIGABRT: abort")
 }
 
-// fullPipe is a pipe that takes nothing more.
+// fullPipe returns a pipe whose buffer is full.
 func fullPipe(t *testing.T) *os.File {
 	_, w := pipe(t)
 	size, err := unix.FcntlInt(w.Fd(), unix.F_GETPIPE_SZ, 0)
@@ -92,10 +91,10 @@ func fullPipe(t *testing.T) *os.File {
 	return w
 }
 
-// pipe is a pipe whose ends are closed with the test.
+// pipe returns a pipe whose ends are closed when the test ends.
 func pipe(t *testing.T) (r, w *os.File) {
 	r, w, err := os.Pipe()
 	require.NoError(t, err)
-	t.Cleanup(func() { _ = r.Close() }) // some have closed it before
+	t.Cleanup(func() { _ = r.Close() }) // some cases have already closed it
 	return r, w
 }

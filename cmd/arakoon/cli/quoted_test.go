@@ -11,7 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Whatever this program or Arakoon's prints comes back as it was.
+// Every string that this program or the OCaml Arakoon prints is parsed back unchanged.
 func TestQuoted_ReadsGoAndOCamlEscapes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := rapid.OneOf(rapid.SliceOf(rapid.Byte()), rapid.Map(rapid.String(), func(s string) []byte { return []byte(s) })).Draw(t, "bytes")

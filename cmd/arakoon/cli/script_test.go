@@ -20,9 +20,8 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"arakoon": func() { Main(nil) }, "curl-stand-in": curlStandIn})
 }
 
-// TestScripts runs the transcripts in testdata/script. Each has a folder of its
-// own with one.ini, a cluster of one node that isn't started, and
-// $ARAKOON_CONFIG set to it.
+// TestScripts runs the transcripts in testdata/script. Each has its own directory with one.ini,
+// which describes a single-node cluster that is not started. $ARAKOON_CONFIG names that file.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: filepath.Join("testdata", "script"),
@@ -67,7 +66,7 @@ func oneNode(t *testing.T, dir string) ([]int, error) {
 	return ports, os.WriteFile(filepath.Join(dir, "one.ini"), []byte(text), 0o644)
 }
 
-// exits CODE COMMAND...: runs the command and wants it to end with that code.
+// exits implements "exits CODE COMMAND...", which runs the command and requires that exit code.
 func exits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: exits CODE COMMAND...")
@@ -86,7 +85,7 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// flip FILE OFFSET: changes a byte of a file.
+// flip implements "flip FILE OFFSET", which changes one byte of a file.
 func flip(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: flip FILE OFFSET")
@@ -100,8 +99,8 @@ func flip(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(os.WriteFile(path, b, 0o600))
 }
 
-// garble FILE: changes a byte in every page of a store but the first two, which say
-// where the others are.
+// garble implements "garble FILE", which changes a byte in every page of a store except the two
+// meta pages.
 func garble(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: garble FILE")
@@ -116,7 +115,7 @@ func garble(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(os.WriteFile(path, b, 0o600))
 }
 
-// signalAll NAME: sends a signal to every process in the background.
+// signalAll implements "signalAll NAME", which sends a signal to every background process.
 func signalAll(ts *testscript.TestScript, neg bool, args []string) {
 	names := map[string]os.Signal{"TERM": syscall.SIGTERM, "INT": os.Interrupt, "USR1": syscall.SIGUSR1}
 	if neg || len(args) != 1 || names[args[0]] == nil {

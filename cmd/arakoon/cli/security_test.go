@@ -28,7 +28,7 @@ func TestSecurity_ANewClusterARollAndAReader(t *testing.T) {
 	for _, line := range []string{"master move arakoon_1", "member remove arakoon_2", "node backup arakoon_0 copy", "backup create copy", "drop-master", "user add eve"} {
 		require.Contains(t, m.exits(exitDenied, "m10", "arakoon --tls-cert /etc/arakoon-tls/alice.crt "+line), "alice lacks the role")
 	}
-	m.ok("m11", "arakoon status; arakoon node health arakoon_1") // with the node's certificate, which is no user's
+	m.ok("m11", "arakoon status; arakoon node health arakoon_1") // with the node's certificate, which belongs to no user
 	m.exits(exitDenied, "m11", "arakoon get colour")
 	m.replay("Authenticate Prometheus")
 	requireShippedMetrics(t, m.ok("m10", "cat metrics; "+scrapeOthers))

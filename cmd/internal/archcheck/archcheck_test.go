@@ -93,7 +93,7 @@ func TestEachRuleCanFail(t *testing.T) {
 	}
 }
 
-// TestRulesLetGoodCodePass feeds what comes close to breaking a rule.
+// The inputs come close to breaking a rule.
 func TestRulesLetGoodCodePass(t *testing.T) {
 	own := `import _ "` + modulePath + "/"
 	for _, c := range []struct{ name, file, body string }{

@@ -17,8 +17,8 @@ func f(a, b int) bool {
 }
 `
 
-// Every kind of change has its switch, around exactly what it is about, and no line
-// moves.
+// Every kind of change gets a switch around exactly the changed code, and line numbers are
+// preserved.
 func TestInstrument(t *testing.T) {
 	in := &instrumenter{name: "p.go", src: []byte(before), next: 1}
 	got, err := in.instrument()

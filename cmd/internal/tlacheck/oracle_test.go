@@ -9,9 +9,9 @@ import (
 	"github.com/openvstorage/arakoon-go/model/spec"
 )
 
-// TLC prints what spec.State.TLA prints, but for spaces and the order in sets.
+// TLC prints the same values as spec.State.TLA, except for spaces and the order within sets.
 func TestCanonicalValues(t *testing.T) {
-	for text, want := range map[string]string{ // each on its own: order can't matter
+	for text, want := range map[string]string{ // the cases are independent
 		"0":                                "0",
 		"-1":                               "-1",
 		`<<"f", "c">>`:                     `<<"f","c">>`,
@@ -29,12 +29,12 @@ func TestCanonicalValues(t *testing.T) {
 	}
 }
 
-// A dump with one state of another value, or a transition less, isn't the same graph.
+// A dump with one different state, or with one transition fewer, is a different graph.
 func TestDumpIsCompared(t *testing.T) {
 	m := spec.Model{Config: spec.Config{Nodes: 1, Voters: 1, Standing: 1, MaxBallot: 1, MaxInst: 1}}
 	ours, found, err := walk(&m)
 	require.NoError(t, err)
-	require.Equal(t, 3, found.States) // stands, leads
+	require.Equal(t, 3, found.States) // the node campaigns, and then leads
 	dump := `1 [label="INIT",style = filled]
 1 -> 2 [label="StartElection",color="black",fontcolor="black"];
 2 [label="SECOND"];

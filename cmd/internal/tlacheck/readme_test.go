@@ -17,8 +17,8 @@ var (
 	definition = regexp.MustCompile(`(?m)^(\w+)(?:\([^)]*\))? *==`)
 )
 
-// coreFunctions returns the functions of the core, each with the actions that it names:
-// those are the events that it can emit.
+// coreFunctions returns the functions of the core, each with the actions that it names and can
+// therefore emit as events.
 func coreFunctions(t *testing.T) map[string]map[string]bool {
 	found := map[string]map[string]bool{}
 	for _, pattern := range []string{"../../../core/*.go", "../../../core/replica/*.go"} {
@@ -82,7 +82,7 @@ func tableOf(t *testing.T, text, header string) [][][]string {
 		}
 		rows = append(rows, row)
 	}
-	return rows[1:] // the first only parts the header from the rest
+	return rows[1:] // the first row only separates the header from the body
 }
 
 // Every name in the tables of tla/README.md exists: the action in a spec, the function

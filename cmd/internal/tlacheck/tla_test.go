@@ -15,7 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/internal/tlc"
 )
 
-// recorded is what TLC printed once, cut to no more than was needed.
+// recorded holds excerpts of real output of TLC.
 func recorded(t *testing.T, name string) outcome {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join("testdata", name+".txt"))
@@ -100,8 +100,8 @@ func TestChoose_LongestFirstAndNothingUnknown(t *testing.T) {
 	require.Error(t, err)
 }
 
-// The table, the files and the specs agree: each file has its line, each fault
-// that a line names stands in the model's cfg and in the spec.
+// The table, the files and the specifications agree. Each file has a line, and each fault that a
+// line names appears in the model's cfg file and in the specification.
 func TestTable_MatchesTheFiles(t *testing.T) {
 	dir := filepath.Join("..", "..", "..", "tla")
 	all, err := loadModels(dir)
@@ -112,7 +112,7 @@ func TestTable_MatchesTheFiles(t *testing.T) {
 		require.NoError(t, err)
 		found := bug.FindSubmatch(cfg)
 		if found == nil {
-			continue // a fault of its constants, if any
+			continue // its fault, if any, is in its constants
 		}
 		require.Equal(t, m.Fault, string(found[1]), m.Name)
 		spec, err := os.ReadFile(filepath.Join(dir, m.Module+".tla"))
@@ -132,7 +132,7 @@ func TestReport_LastLineCounts(t *testing.T) {
 	require.True(t, strings.HasSuffix(out.String(), "models=2 passed=1 failed=1 seconds=3\n"))
 }
 
-// One small model with TLC itself, where Java and the jar are at hand.
+// This test runs TLC on one small model, if Java and the jar are available.
 func TestTLC_ASmallModelAndItsFault(t *testing.T) {
 	java, err := tlc.FindJava()
 	if err != nil {
@@ -153,7 +153,7 @@ func TestTLC_ASmallModelAndItsFault(t *testing.T) {
 	c.checkAll(context.Background(), chosen, 2, func(r result) { require.Empty(t, r.Failure, r.Name) })
 }
 
-// A run may be left out only as long as nothing that TLC reads has changed.
+// A run may be skipped only if none of the inputs of TLC has changed.
 func TestChecked_AnyChangeCounts(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("..", "..", "..", "tla"))))

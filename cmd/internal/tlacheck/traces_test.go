@@ -54,7 +54,7 @@ func TestTheConfigurationHasTheConstantsOfTheRuns(t *testing.T) {
 func TestARefusedLineIsFoundInItsRun(t *testing.T) {
 	runs, err := sample(1, 2)
 	require.NoError(t, err)
-	b := &batch{runs: runs} // whatever the sizes of their clusters
+	b := &batch{runs: runs} // regardless of the sizes of their clusters
 	require.Contains(t, b.describeLine(len(runs[0].Lines)+1+1+4), "seed 2, line 4 ")
 	require.Contains(t, b.describeLine(2), "seed 1, line 1 ")
 }

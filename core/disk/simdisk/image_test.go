@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// An image and its copies are byte slices that were copied whole, whoever writes.
+// An image and its copies behave like independent byte slices, whichever of them is written.
 func TestImagesThatShareChunksAreAlone(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type pair struct {

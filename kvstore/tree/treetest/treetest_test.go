@@ -14,8 +14,7 @@ var (
 	first     = flag.Uint64("first", 0, "seed of the first one")
 )
 
-// TestPowerLossAtEveryOperation runs a few histories; -histories runs as many as one
-// likes.
+// TestPowerLossAtEveryOperation runs a few histories. The flag -histories sets their number.
 func TestPowerLossAtEveryOperation(t *testing.T) {
 	var all treetest.Result
 	for seed := *first; seed < *first+uint64(*histories); seed++ {

@@ -21,7 +21,7 @@ func withNode(t *testing.T) *Authority {
 	return a
 }
 
-// bundleOf is what node n0 has once it is given the directory's files.
+// bundleOf returns the certificates of node n0 after it has received the files of the directory.
 func bundleOf(t *testing.T, a *Authority) *certs.Bundle {
 	files, err := certs.Open(certs.Paths{CA: a.CAPath(), Cert: a.CertPath("n0"), Key: a.KeyPath("n0")}, "n0")
 	require.NoError(t, err)

@@ -29,7 +29,7 @@ func TestPort_HandshakesWaitingForCPUAreEvicted(t *testing.T) {
 		require.NoError(t, err)
 	}
 	nettest.Eventually(t, "all slots are taken", func() bool { return p.slots.Stats().Open == 4 })
-	time.Sleep(20 * time.Millisecond) // until they wait; if they don't yet, the test only shows less
+	time.Sleep(20 * time.Millisecond) // lets them start waiting, and a shorter delay only makes the test weaker
 	d.Connect = func(_ context.Context, network, address string) (net.Conn, error) {
 		conn, err := net.Dial(network, address)
 		nettest.Eventually(t, "one has lost", func() bool { st := p.slots.Stats(); return st.Displaced+st.Refused > 0 })

@@ -70,7 +70,7 @@ func TestHandshake_ForeignProtocolsAreRecognised(t *testing.T) {
 	}
 }
 
-// What is accepted encodes to the very bytes that came in.
+// An accepted handshake encodes to exactly the input bytes.
 func FuzzHandshake(f *testing.F) {
 	f.Add(AppendHello(nil, Hello{1, 1, "c", "a", "b"}))
 	f.Add(AppendWelcome(nil, 0, "because"))

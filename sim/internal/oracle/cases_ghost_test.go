@@ -6,7 +6,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// What the disks say: agreement, promises-only-grow, one-value-per-ballot, exact-recovery.
+// This file has the cases for the contents of disks: agreement, promises-only-grow,
+// one-value-per-ballot and exact-recovery.
 
 var agreementCases = []Case{
 	{Flaw: "two values get quorums at one instance", Run: func(flawed bool) *Violation {
@@ -48,7 +49,7 @@ var ballotCases = []Case{
 	}},
 }
 
-// promisedTo are ledgers of which two have promised a ballot.
+// promisedTo returns ledgers of which two have promised a ballot.
 func promisedTo(g *Ghost, b core.Ballot) []*Ledger {
 	ledgers := TestLedgers(g)
 	for _, l := range ledgers[:2] {
@@ -116,8 +117,8 @@ var damagedCases = []Case{
 	damagedCase("an entry that was replaced, and isn't chosen", func(flawed bool) (int, string) { return 0, Pick(flawed, "x", "a") }),
 }
 
-// damagedCase is a corrupt log that gets an entry of an older ballot again, in a batch that an
-// open carried over or a new one.
+// damagedCase is a corrupt log that receives an entry of an older ballot again, either in a batch
+// that Open has copied or in a new batch.
 func damagedCase(flaw string, last func(flawed bool) (carried int, value string)) Case {
 	return Case{Flaw: "a damaged log gives back " + flaw, Run: func(flawed bool) *Violation {
 		carried, value := last(flawed)
@@ -156,7 +157,7 @@ var commitDurableCases = []Case{
 	}},
 }
 
-// restoredCase is a log that gives something else back than what is durable.
+// restoredCase is a log that restores a state other than the durable one.
 func restoredCase(flaw string, spoil func(*core.Restored)) Case {
 	return Case{Flaw: "the log gives back " + flaw, Run: func(flawed bool) *Violation {
 		g := ChosenValues(Set("k"))
@@ -175,7 +176,7 @@ func restoredCase(flaw string, spoil func(*core.Restored)) Case {
 	}}
 }
 
-// recordCases are batches whose records make no sense.
+// recordCases are batches with invalid records.
 var recordCases = []Case{
 	recordCase("a record of an unknown kind", core.Record{Kind: 99}),
 	recordCase("a genesis that doesn't decode", core.Record{Kind: core.RecordGenesis, Bytes: []byte("x")}),

@@ -39,7 +39,7 @@ func (c *changed) hold(i core.Instance, b core.Ballot, v core.Value, seats ...co
 	return c
 }
 
-// filled has all instances of the old voters chosen.
+// filled returns the cluster after all instances of the old voters are chosen.
 func filled() *changed {
 	c := change(nil)
 	for i := core.Instance(2); i < firstNew; i++ {
@@ -57,7 +57,8 @@ func entryCase(flaw string, spoil func(*core.Membership)) Case {
 	return Case{Flaw: flaw, Run: func(flawed bool) *Violation { return change(Pick(flawed, spoil, nil)).found }}
 }
 
-// voteCase is a word in the new voters' first ballot, of the node that left or of the one that came.
+// voteCase is a message in the new voters' first ballot, from the node that has left or from the
+// node that has joined.
 func voteCase(what string, vote core.Message) Case {
 	return Case{Flaw: what + " of a disk that has left", Run: func(flawed bool) *Violation {
 		return filled().sends(0, firstNew, &core.Prepare{B: Ballot(2, 1), From: firstNew}).sends(Pick[core.Seat](flawed, 1, 3), firstNew, vote).found
@@ -127,7 +128,8 @@ func TestGhostCountsANewVoterFromItsBoundaryOn(t *testing.T) {
 	require.Equal(t, firstNew, c.Ghost.Prefix, "no node of this majority was in the one before")
 }
 
-// disclosureCase sends data from after the change to the node that left or to the one that came.
+// disclosureCase sends data from after the change to the node that has left or to the node that has
+// joined.
 func disclosureCase(flaw string, msg core.Message) Case {
 	return Case{Flaw: flaw, Run: func(flawed bool) *Violation {
 		return filled().Ghost.CheckRecipient(&core.Envelope{To: Pick[core.Seat](flawed, 1, 3), Msg: msg})

@@ -8,10 +8,10 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Cases of spec-step. Each is a short run of three nodes, of which one event, or one of its
-// fields, is not what the spec allows.
+// Cases of spec-step. Each is a short run of three nodes, in which one event or one of its fields
+// violates the specification.
 
-// enacted is a run as the events tell it.
+// enacted is a run that consists of reported events.
 type enacted struct {
 	s     *Steps
 	now   core.Time
@@ -26,7 +26,8 @@ func enact() *enacted {
 	return &enacted{s: NewSteps(&config.Options{Nodes: 3}), now: 1000}
 }
 
-// takes lets a node take a step; what it reports after it is as change leaves it.
+// takes lets a node take a step. The function change modifies the state that the node reports
+// afterwards.
 func (p *enacted) takes(seat core.Seat, e core.Event, change func(*core.Event)) *enacted {
 	p.now++
 	state := &p.state[seat]
@@ -51,7 +52,7 @@ func (p *enacted) syncs(seats ...core.Seat) *enacted {
 	return p
 }
 
-// campaigns lets a node win a ballot with the promise of another; the nodes that are named sync.
+// campaigns lets a node win a ballot with the promise of another node. The named nodes sync.
 func (p *enacted) campaigns(seat, voter core.Seat, b core.Ballot, synced ...core.Seat) *enacted {
 	p.takes(seat, core.Event{Action: core.ActStart, Ballot: b}, func(e *core.Event) { e.Promised, e.Role = b, core.RoleCandidate })
 	p.syncs(seat)
@@ -104,8 +105,8 @@ func elected() (*enacted, core.Ballot) {
 	return enact().campaigns(0, 1, b, 1).leads(0, b, 0b011), b
 }
 
-// atBoundary is a run in which node 0 has got all chosen before a boundary, behind which node 1 has
-// no vote and node 2 is member 4. Node 2 has caught up.
+// atBoundary is a run in which node 0 has committed all instances before a boundary. After the
+// boundary, node 1 has no vote and node 2 is member 4. Node 2 has caught up.
 func atBoundary() (*enacted, core.Ballot) {
 	p, b := elected()
 	p.s.Founded(&core.Genesis{Delta: 2})

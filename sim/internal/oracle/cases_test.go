@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// cases has those of each check that needs no simulated node; package sim has the others.
-var cases = map[string][]Case{ // each on its own: order can't matter
+// cases holds the cases of the checks that need no simulated node. Package sim has the others.
+var cases = map[string][]Case{ // the cases are independent
 	"agreement":            slices.Concat(agreementCases, forkCases),
 	"one-history":          oneHistoryCases,
 	"true-conflict":        trueConflictCases,
@@ -37,7 +37,7 @@ var cases = map[string][]Case{ // each on its own: order can't matter
 	"clean-handover":       handOverCases,
 }
 
-// Each check fires on its flaws, and on nothing where there is none.
+// Each check fails on its flawed cases, and passes without the flaw.
 func TestCases(t *testing.T) {
 	for check, all := range cases {
 		for _, c := range all {

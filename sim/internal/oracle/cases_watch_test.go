@@ -6,7 +6,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
-// checkBatches checks a watcher of all keys. Instances 1 and 2 set a and b; 3 is refused; 4 deletes a and sets it again.
+// checkBatches checks a watcher of all keys. Instances 1 and 2 set a and b, instance 3 is refused,
+// and instance 4 deletes a and sets it again.
 func checkBatches(batches ...watch.Batch) *Violation {
 	refused := core.EncodeBatch([][]byte{command.Encode(command.Delete{Key: "c"})})
 	again := core.EncodeBatch([][]byte{command.Encode(command.Delete{Key: "a"}), command.Encode(command.Set{Key: "a", Value: []byte("a")})})

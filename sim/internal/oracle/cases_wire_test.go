@@ -6,13 +6,14 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// What messages claim: durable-before-send, proposal-from-quorum, commit-is-chosen.
+// This file has the cases for the contents of messages: durable-before-send, proposal-from-quorum
+// and commit-is-chosen.
 
 func Accept(seat core.Seat, b core.Ballot, i core.Instance, value string) *core.Envelope {
 	return From(seat, &core.Accept{B: b, First: i, From: i, Values: []core.Value{core.Value(value)}})
 }
 
-// An audit is check durable-before-send over three ledgers.
+// An audit runs the check durable-before-send on three ledgers.
 func audit() (*DurableBeforeSend, []*Ledger, *Ghost) {
 	g := ThreeVoters()
 	ledgers := TestLedgers(g)
@@ -27,9 +28,9 @@ func claimCase(what string, msg core.Message) Case {
 	}}
 }
 
-// forgotCase is a vote of a node on an older disk that held promise 2.1 and instance 5 when
-// it was told that it had acknowledged more. The good one had not, or its disk isn't older
-// but damaged.
+// forgotCase is a vote of a node on an older disk, which held promise 2.1 and instance 5 when a
+// peer reported that it had acknowledged more. In the correct variant, it had not acknowledged
+// more, or its disk is damaged instead of older.
 func forgotCase(what string, older bool, vote core.Message) Case {
 	return Case{Flaw: what + " of a node that knows that it has forgotten", Run: func(flawed bool) *Violation {
 		x, v := voted()
@@ -42,8 +43,8 @@ func forgotCase(what string, older bool, vote core.Message) Case {
 	}}
 }
 
-// acknowledgedCase is a node on a disk in order that holds the same, and is told what it
-// acknowledged.
+// acknowledgedCase is a node with the same state on an intact disk, to which a peer reports its
+// acknowledgements.
 func acknowledgedCase(what string, more core.Acknowledged) Case {
 	return Case{Flaw: what + " that its node no longer holds", Run: func(flawed bool) *Violation {
 		x, v := voted()
@@ -109,7 +110,7 @@ var durableBeforeSendCases = []Case{
 	}},
 	{Flaw: "a holder of the genesis says that it is blank", Run: func(flawed bool) *Violation {
 		x, ledgers, _ := audit()
-		ledgers[0].JustBootstrapped = !flawed // else the message has waited for the sync that made the genesis durable
+		ledgers[0].JustBootstrapped = !flawed // otherwise the message has waited for the sync that made the genesis durable
 		return x.Sent(From(0, &core.Identity{Blank: true}))
 	}},
 	{Flaw: "an adoption that was not logged", Run: func(flawed bool) *Violation {

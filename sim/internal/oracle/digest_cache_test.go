@@ -10,7 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// What was seen of a key is never taken for what is there now.
+// A cached digest of a key is never used for a newer value.
 func TestDigestCacheScansLikeTheStore(t *testing.T) {
 	chosen := func(u command.Update) core.Value { return core.EncodeBatch([][]byte{command.Encode(u)}) }
 	put := func(key, value string) core.Value { return chosen(command.Set{Key: key, Value: []byte(value)}) }

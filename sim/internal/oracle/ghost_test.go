@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// What the ghost counts, beside what its checks fire on (cases_ghost_test.go).
+// This file tests how the ghost counts votes. The cases of its checks are in cases_ghost_test.go.
 
 func TestGhostCountsVotesOfOneBallot(t *testing.T) {
 	g := ThreeVoters()
@@ -45,7 +45,7 @@ func TestGhostPrefixStopsAtTheFirstGap(t *testing.T) {
 	require.Equal(t, core.Instance(3), g.Prefix)
 }
 
-// A directory that no genesis names can't vote, whatever its node says.
+// A directory that no genesis lists cannot vote, regardless of the state that its node reports.
 func TestGhostCountsNoVotesOfAnotherIncarnation(t *testing.T) {
 	g := ThreeVoters()
 	ledgers := TestLedgers(g)
@@ -72,8 +72,8 @@ func TestPromiseCheckExemptsCarriedBatches(t *testing.T) {
 	require.Contains(t, v.String(), "promises-only-grow n0 accepted instance 2 in ballot 1.1 below its durable promise")
 }
 
-// What was stored as chosen below the promise is no vote, and a vote of a node
-// outside some quorum of promises need not be known.
+// An entry that was stored as chosen below the promise is not a vote. A proposer need not know the
+// vote of a node outside some quorum of promises.
 func TestProposalsLookForOneQuorumThatAllowsThem(t *testing.T) {
 	g := ThreeVoters()
 	ledgers := TestLedgers(g)

@@ -15,8 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
-// Every phrase says its decisions so that they read back, and no two phrases read
-// the same line.
+// Every phrase parses back to its decisions, and no two phrases match the same line.
 func TestWordsAreABijection(t *testing.T) {
 	dice := choice.NamedStream(1, "words")
 	o := config.Swarm(11)
@@ -50,7 +49,7 @@ func TestWordsAreABijection(t *testing.T) {
 	require.Greater(t, worded, 8_000, "most decisions have words")
 }
 
-// A new kind of decision gets a phrase in phrases.go, and a topic if it isn't a fault's.
+// A new kind of decision needs a phrase in phrases.go, and a topic unless it belongs to a fault.
 func TestEveryKindHasWords(t *testing.T) {
 	for k := choice.DecisionKind(1); k < choice.DecisionEnd; k++ {
 		require.True(t, slices.ContainsFunc(phrases, func(p phrase) bool { return p.kind == k }), "decision %s has no phrase", k)
@@ -65,7 +64,7 @@ func TestWordsReadWell(t *testing.T) {
 	o := config.FaultFree()
 	o.Delay, o.Sync, o.Nodes = "lan", "slow", 3
 	g := newWording(o)
-	for line, d := range map[string]choice.Decision{ // each on its own: order can't matter
+	for line, d := range map[string]choice.Decision{ // the cases are independent
 		"lose the 3rd Accept from n2 to n1":                        {Identity: choice.Identity{Kind: choice.DecideLose, A: 2, B: 1, Msg: 9, N: 3}, Choice: 1},
 		"the 11th Accept from n2 to n1 takes 5ms":                  {Identity: choice.Identity{Kind: choice.DecideDelay, A: 2, B: 1, Msg: 9, N: 11}, Choice: 59},
 		"the 5th sync of n0 takes 125ms":                           {Identity: choice.Identity{Kind: choice.DecideJobTime, A: 0, N: 5}, Choice: 31},
@@ -104,7 +103,7 @@ func TestRecordingReadsBackAndReplays(t *testing.T) {
 	require.Equal(t, rec, got)
 }
 
-// Whatever a run decides can be said in words.
+// Every decision of a run has a phrase.
 func TestRecordingsHaveWordsForAll(t *testing.T) {
 	for _, seed := range slices.Concat([]uint64{1, 2, 3, 4, 5, 6, 7, 8}, config.WithFocused(9), config.WithFocused(10), config.WithFocused(11)) {
 		r := sim.Run(seed)
@@ -125,7 +124,7 @@ func undated(all []choice.Decision) (out []choice.Decision) {
 }
 
 func TestRecordingErrorsNameTheLine(t *testing.T) {
-	for text, want := range map[string]string{ // each on its own: order can't matter
+	for text, want := range map[string]string{ // the cases are independent
 		"seed x":                        "f:1: ",
 		"\n# a\noptions nodes=99":       "f:3: sim: option nodes=99",
 		"seed 1\n\nlose the 1st Accept": "f:3: ",
@@ -139,8 +138,7 @@ func TestRecordingErrorsNameTheLine(t *testing.T) {
 //go:embed testdata
 var testdata embed.FS
 
-// What once failed, shrunk to a schedule, passes since its cause was removed; what an
-// injected bug brought about passes without it.
+// Each saved schedule once failed. It must now pass, because its bug was fixed or is not injected.
 func TestSchedules(t *testing.T) {
 	for _, file := range schedules(t) {
 		replaysClean(t, file)
@@ -169,7 +167,7 @@ func readSchedule(t *testing.T, file string) Recording {
 	return rec
 }
 
-// replaysClean replays a schedule of testdata, in which nothing may fail any more.
+// replaysClean replays a schedule in testdata, which must pass.
 func replaysClean(t *testing.T, file string) {
 	t.Helper()
 	rec := readSchedule(t, file)

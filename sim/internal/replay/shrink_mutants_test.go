@@ -27,8 +27,8 @@ func failingRun(t *testing.T, bug string) Recording {
 	return Recording{}
 }
 
-// What is left of a failing run fails of the same check, is far smaller, and, with
-// the same number of runs, is the same.
+// A shrunk run fails the same check and is far smaller. With the same budget of runs, shrinking
+// gives the same result.
 func TestShrinkKeepsTheFailure(t *testing.T) {
 	defer core.ClearInjectedBugs()
 	for _, bug := range []string{"vote-before-sync", "promise-not-persisted", "read-without-lease"} {
@@ -54,7 +54,7 @@ func TestShrinkKeepsTheFailure(t *testing.T) {
 	}
 }
 
-// Nothing can be taken away from what is called minimal.
+// No decision can be removed from a run that is reported as minimal.
 func TestShrunkIsMinimal(t *testing.T) {
 	defer core.ClearInjectedBugs()
 	s, err := Shrink(failingRun(t, "vote-before-sync"), Budget{})
@@ -68,8 +68,7 @@ func TestShrunkIsMinimal(t *testing.T) {
 	}
 }
 
-// Each schedule of an injected bug is what the table names for it: "make mutants" holds the bug
-// to it.
+// The table of injected bugs must name each of their schedules, so that "make mutants" runs it.
 func TestEachInjectedScheduleIsInTheTable(t *testing.T) {
 	named := []string{}
 	for _, b := range core.InjectableBugs() {

@@ -12,8 +12,8 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// failsIf is a runFunc in which check agreement fires if cond holds, and promises-only-grow if it doesn't but
-// there are still many decisions.
+// failsIf returns a runFunc that fails the check agreement if cond holds. Otherwise it fails
+// promises-only-grow if many decisions remain.
 func failsIf(cond func(*Recording) bool) runFunc {
 	return func(r *Recording, _ choice.Decider, _ uint64, _ bool) cluster.Result {
 		res := cluster.Result{Seed: r.Seed, Options: r.Options, Decisions: r.Decisions, Stats: cluster.Stats{Events: uint64(10 + len(r.Decisions))}}
@@ -42,8 +42,8 @@ func noise() Recording {
 	return rec
 }
 
-// What matters is found among what doesn't, as small as it may be, under options
-// without faults; nothing else is left.
+// Shrinking keeps only the relevant decisions, at their smallest values and under options without
+// faults.
 func TestShrinkFindsWhatMatters(t *testing.T) {
 	rec := noise()
 	rec.Options.Nodes, rec.Options.Clients, rec.Options.FIFO = 5, 4, false
@@ -72,7 +72,7 @@ func TestShrinkFindsWhatMatters(t *testing.T) {
 	require.ErrorContains(t, err, "fails check promises-only-grow instead of agreement")
 }
 
-// Losses one by one become a cut, where a cut does as well.
+// Individual losses are replaced with a partition if that fails in the same way.
 func TestShrinkSaysLossesAsCuts(t *testing.T) {
 	rec := Recording{Options: config.FaultFree(), Check: "agreement"}
 	for n := range uint32(20) {
@@ -97,7 +97,7 @@ func TestShrinkSaysLossesAsCuts(t *testing.T) {
 	require.NoError(t, err)
 	require.ElementsMatch(t, []choice.Decision{{Identity: cut, Choice: 1}, {Identity: long, Choice: 9}}, undated(s.Decisions))
 
-	// Where only the messages will do, they are said plainly.
+	// If only the individual losses cause the failure, the schedule lists them.
 	s, err = shrink(rec, Budget{}, failsIf(func(r *Recording) bool { return losses(r) == 20 }))
 	require.NoError(t, err)
 	require.Equal(t, 20, len(s.Decisions))
@@ -106,8 +106,8 @@ func TestShrinkSaysLossesAsCuts(t *testing.T) {
 	}
 }
 
-// Where nothing can be taken out, a fresh run of the same kind may do: it is drawn
-// without clients first, and goes on to be shrunk itself.
+// If no decision can be removed, a fresh run of the same kind may be smaller. It is first drawn
+// without clients, and is then shrunk too.
 func TestShrinkDrawsAFreshRun(t *testing.T) {
 	rec := noise()
 	rec.Options.Clients = 3

@@ -15,7 +15,7 @@ func stageWith(voters, machines int) *sim.Stage {
 	return sim.NewStage(o)
 }
 
-// n0 still takes itself for a voter, beside two nodes that are gone.
+// n0 still considers itself a voter, together with two nodes that no longer exist.
 func TestMembers_ANodeThatMissedItsRemovalIsAddedAgain(t *testing.T) {
 	s := stageWith(3, 1)
 	bootWithLoad(s)
@@ -27,7 +27,8 @@ func TestMembers_ANodeThatMissedItsRemovalIsAddedAgain(t *testing.T) {
 	require.True(t, s.OK(), s.Problem)
 }
 
-// The master has a fresh report of that disk, with the right digest: as the only voter it would end the cluster.
+// The master has a fresh report of that disk, with the right digest. Making the lost disk the only
+// voter would stop the cluster permanently.
 func TestMembers_ADiskThatWasLostBeforeTheRequestGetsNoVote(t *testing.T) {
 	s := stageWith(1, 1)
 	s.Opts.Period = 2

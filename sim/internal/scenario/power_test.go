@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A sample of the sweep; "arakoon-sim power" runs all of it.
+// This test runs a sample of the sweep that "arakoon-sim power" runs in full.
 func TestPowerLossLosesNothing(t *testing.T) {
 	t.Parallel()
 	all := Boundaries()

@@ -20,8 +20,8 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-// Negative control: with clocks that err by more than is declared, two nodes do
-// both serve, and check one-lease-holder sees it. Without that it would be blind.
+// This is a negative control. With clocks that drift more than declared, two nodes serve at once,
+// and the check one-lease-holder must detect this.
 func TestLeaseCheckFiresBeyondTheDeclaredDrift(t *testing.T) {
 	fired := false
 	for seed := uint64(1); seed <= 400 && !fired; seed++ {

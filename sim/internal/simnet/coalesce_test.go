@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// A frame waits for the next one, arrives with it and before it, and none is lost.
+// A frame waits for the next one and arrives together with it, in order. No frame is lost.
 func TestCoalescedFrames(t *testing.T) {
 	w := newWires(always(map[choice.DecisionKind]int{choice.DecideInject: 1}), func(o *config.Options) { o.Rates[config.FaultCoalesce] = 1 })
 	w.send(1)

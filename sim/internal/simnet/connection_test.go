@@ -14,14 +14,14 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// TestResetLosesASuffix sends four messages, breaks the connection behind the
-// fourth, and sends more: who sees it decides what still arrives.
+// The test sends four messages, resets the connection after the fourth, and sends more. The side
+// that notices the reset determines which messages still arrive.
 func TestResetLosesASuffix(t *testing.T) {
 	const everything = 8
 	for _, c := range []struct {
 		seen   detection
 		suffix int
-		heard  []int // of the four under way
+		heard  []int // those of the four messages in flight that arrive
 	}{
 		{seenByBoth, 0, []int{1, 2, 3, 4}},
 		{seenByBoth, 2, []int{1, 2}},
@@ -63,7 +63,7 @@ func TestResetLosesASuffix(t *testing.T) {
 	}
 }
 
-// What is still under way on an old connection is lost when the next is there.
+// Messages in flight on an old connection are lost once the next connection is established.
 func TestTheNextConnectionTakesTheOldOnesPlace(t *testing.T) {
 	w := newWires(always(map[choice.DecisionKind]int{}), func(o *config.Options) { o.FIFO = true })
 	l := &w.net.Links[0][1]
@@ -80,9 +80,8 @@ func TestTheNextConnectionTakesTheOldOnesPlace(t *testing.T) {
 	require.Empty(t, w.received(), "of the connection before the last nothing arrives")
 }
 
-// Whatever happens to a frame's bytes, none of it comes through as a message; the
-// connection ends, and the next is whole. In a stream of frames the rest of a frame
-// that was cut short is taken from the next.
+// A damaged frame never yields a message. The connection ends, and the next connection works. In a
+// stream, the missing part of a truncated frame is read from the next frame.
 func TestNoDamageComesThrough(t *testing.T) {
 	for _, fifo := range []bool{true, false} {
 		for c := 1; c <= len(damages)*damagePositions; c += 7 {
@@ -95,7 +94,7 @@ func TestNoDamageComesThrough(t *testing.T) {
 			w.send(1)
 			w.send(2)
 			w.until(hop)
-			w.send(3) // may be taken for the rest of the second
+			w.send(3) // may be read as the rest of the second frame
 			w.until(int64(w.opts.Lease))
 			w.send(4)
 			w.until(int64(w.opts.Lease) + hop)
@@ -144,7 +143,7 @@ func TestExactRecoveryComparesDeliveredMessages(t *testing.T) {
 	}
 }
 
-// Half a frame is gone with the process that was reading it.
+// A partial frame is lost with the process that was reading it.
 func TestHalfAFrameDiesWithItsReader(t *testing.T) {
 	w := newWires(ruled(func(id choice.Identity, _ choice.Odds) int {
 		if id.Kind == choice.DecideFrameDamage && id.N == 1 {
@@ -163,8 +162,8 @@ func TestHalfAFrameDiesWithItsReader(t *testing.T) {
 	require.Zero(t, w.counts[config.FaultReject])
 }
 
-// What is missing of a large frame holds up the small ones behind it until TCP gives
-// the connection up; in the liveness phase that is soon.
+// The missing part of a large frame delays the small frames after it until TCP abandons the
+// connection. In the liveness phase, that happens soon.
 func TestHalfAFrameDoesNotHoldUpTheRestForGood(t *testing.T) {
 	w := newWires(ruled(func(id choice.Identity, _ choice.Odds) int {
 		if id.Kind == choice.DecideFrameDamage && id.N == 1 && id.Msg == core.KindSnapshotChunk {
@@ -192,8 +191,8 @@ func TestHalfAFrameDoesNotHoldUpTheRestForGood(t *testing.T) {
 	require.EqualValues(t, 2, w.counts[config.FaultTruncate])
 }
 
-// A frame begins with its length: fewer than five missing bytes could be those that come next, and
-// what was damaged would be whole again.
+// A frame begins with its length. If fewer than five bytes were missing, the start of the next
+// frame could equal them and repair the damage.
 func TestDamages_LeaveOutMoreThanTheNextFrameCouldMakeGood(t *testing.T) {
 	f := bytes.Repeat([]byte{1, 2, 3}, 7)
 	for _, d := range damages {

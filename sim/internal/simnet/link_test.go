@@ -31,7 +31,7 @@ func TestABurstSwallowsMessagesInARow(t *testing.T) {
 	require.EqualValues(t, 4, w.counts[config.FaultBurst])
 }
 
-// In numbers: what gets lost by bursts is as much as their odds say, and comes in a row.
+// The share of messages lost in bursts matches the configured odds, and the losses are consecutive.
 func TestBurstsAreTwoStates(t *testing.T) {
 	w := newWires(choice.NewRandom(1), func(o *config.Options) { o.Burst, o.FIFO = 10_000, true })
 	const sent = 20_000
@@ -47,7 +47,7 @@ func TestBurstsAreTwoStates(t *testing.T) {
 			}
 		}
 	}
-	// A patch lasts 14.6 messages on average and takes 80 % of them.
+	// A burst lasts 14.6 messages on average and drops 80 % of them.
 	require.InDelta(t, 0.01*14.6*0.8*sent/(1+0.01*14.6), lost, 0.02*sent)
 	require.Zero(t, alone)
 }
@@ -112,8 +112,8 @@ func TestSitesHaveTheirOwnDelaysByDirection(t *testing.T) {
 	require.Equal(t, delays("local"), w.net.Links[2][0].delay)
 }
 
-// A message comes again although it was cut off the first time, and though both
-// ends have restarted meanwhile.
+// A message is replayed although its first copy was dropped, and although both ends have restarted
+// since.
 func TestTheArchiveGivesBackAnyMessage(t *testing.T) {
 	w := newWires(always(map[choice.DecisionKind]int{choice.DecideReplay: 20}), func(o *config.Options) { o.Replay = 1 })
 	c := Around("cut", 0b001, 0b111)

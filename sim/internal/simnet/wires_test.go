@@ -12,14 +12,14 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// ruled decides by a function.
+// ruled is a decider that calls a function.
 type ruled func(id choice.Identity, odds choice.Odds) int
 
 func (f ruled) Choose(id choice.Identity, odds choice.Odds) int {
 	return min(f(id, odds), max(odds.Outcomes, 0))
 }
 
-// always makes some decisions in one way for ever, and all others mildly.
+// always returns a decider that fixes some decisions, and chooses mild outcomes for all others.
 func always(choices map[choice.DecisionKind]int) ruled {
 	return func(id choice.Identity, odds choice.Odds) int {
 		if odds.PPM == 0 {
@@ -29,7 +29,7 @@ func always(choices map[choice.DecisionKind]int) ruled {
 	}
 }
 
-// wires are a network of three processes that are up and do nothing but note what they receive.
+// wires is a network of three running processes that only record the messages that they receive.
 type wires struct {
 	net     *Network
 	opts    config.Options
@@ -38,9 +38,9 @@ type wires struct {
 	now     int64
 	healed  bool
 	counts  config.FaultCounts
-	failure string // the first
+	failure string // the first failure
 	coming  []arrival
-	inbox   []int              // what n1 has received: numbers
+	inbox   []int              // numbers that n1 has received
 	kinds   []core.MessageKind // kinds of all received messages, in order
 }
 
@@ -73,7 +73,7 @@ func (w *wires) sendMessage(msg core.Message) {
 	w.net.Flush(0)
 }
 
-// until lets what is under way arrive, and time pass.
+// until advances time, and delivers the messages in flight.
 func (w *wires) until(t int64) {
 	for len(w.coming) > 0 && w.coming[0].at <= t {
 		next := w.coming[0]
@@ -91,7 +91,7 @@ func (w *wires) received() []int {
 	return numbers
 }
 
-// What follows implements Run.
+// The following methods implement Run.
 
 func (w *wires) Now() int64   { return w.now }
 func (w *wires) Healed() bool { return w.healed }

@@ -11,7 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// A timeline only looks: the run is the same with it.
+// Recording a timeline does not affect the run.
 func TestTimelineChangesNothing(t *testing.T) {
 	for seed := uint64(1); seed <= 15; seed++ {
 		plain := sim.Run(seed)
@@ -23,7 +23,7 @@ func TestTimelineChangesNothing(t *testing.T) {
 	}
 }
 
-// What a timeline tells agrees with what the run counts.
+// The events of a timeline agree with the counters of the run.
 func TestTimelineAgreesWithTheRun(t *testing.T) {
 	fates, ends := map[string]int{}, map[string]int{}
 	calls, stops, cuts := 0, 0, 0

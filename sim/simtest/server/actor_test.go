@@ -30,7 +30,7 @@ type actor struct {
 	values  int // number of values that it has made
 
 	mustRecover bool         // true if the actor makes calls until the end of the workload
-	successes   atomic.Int64 // consecutive calls that were answered
+	successes   atomic.Int64 // consecutive calls that got a response
 	failure     atomic.Pointer[error]
 }
 
@@ -143,7 +143,7 @@ func isAnswer(err error) bool {
 	return slices.ContainsFunc(answers, func(answer error) bool { return errors.Is(err, answer) || errors.Is(rpctypes.Error(err), answer) })
 }
 
-// call is like try, but requires an answer if the cluster has recovered from its faults.
+// call is like try, but requires a response if the cluster has recovered from its faults.
 func (a *actor) call(call func(context.Context) error) error {
 	calm := a.w.calm.Load()
 	err := a.try(call)

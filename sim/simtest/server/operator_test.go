@@ -21,8 +21,9 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/host"
 )
 
-// operator is an actor that inspects and maintains the cluster. Its requests may fail, because many are
-// refused on some nodes. They matter for what they do to the other actors, and for the check of leaks.
+// operator is an actor that inspects and maintains the cluster. Its requests may fail, because many
+// are refused on some nodes. They matter for their effects on the other actors, and for the check
+// of leaks.
 type operator struct {
 	*actor
 	nodes   peer.Nodes

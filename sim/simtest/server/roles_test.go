@@ -15,9 +15,9 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/simtest/etcdsim"
 )
 
-// startRoles starts an admin who grants and revokes the role of the guest, and guests who read. Package
-// history verifies that the guest had the role in the state that each read has returned. The guests also
-// try what no role of theirs ever allows.
+// startRoles starts an admin who grants and revokes the role of the guest, and guests who read.
+// Package history verifies that the guest had the role in the state that each read has returned.
+// The guests also send requests that none of their roles ever allows.
 func (w *world) startRoles() {
 	a := w.newActor("admin")
 	root := a.native(admin)
@@ -72,7 +72,8 @@ func (w *world) startLogin() {
 	})
 }
 
-// startIntruder starts an actor that connects to all ports and sends what their protocols do not allow.
+// startIntruder starts an actor that connects to all ports and sends data that violates their
+// protocols.
 func (w *world) startIntruder() {
 	a := w.newActor("intruder")
 	machine := w.host.AddClient()

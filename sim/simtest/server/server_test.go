@@ -97,7 +97,7 @@ type world struct {
 	workers, watchers sync.WaitGroup
 	actors            []*actor
 	watches           []*watcher
-	calm              atomic.Bool // true while every call must be answered
+	calm              atomic.Bool // true while every call must get a response
 	faulty            atomic.Bool // true while the actors may disturb the cluster
 	// checks compare the observations of the actors with the log, once all actors have stopped.
 	checks []func(*history.Log)
@@ -182,7 +182,8 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// checkEveryNodeServes requires that each node passes on an update, and then serves a linearizable read.
+// checkEveryNodeServes requires that each node forwards an update, and then serves a linearizable
+// read.
 func (w *world) checkEveryNodeServes() {
 	for _, n := range w.host.Peers() {
 		a := w.newActor("probe of " + n.Name)

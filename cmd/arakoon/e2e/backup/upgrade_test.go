@@ -18,7 +18,8 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
-// releaseWithoutReadIndex is release 0.1.0, whose followers cannot tell whether they are current.
+// releaseWithoutReadIndex is release 0.1.0, whose followers cannot determine whether they are
+// current.
 const releaseWithoutReadIndex = "bf408179"
 
 func TestBackupsAreCurrentDuringAnUpgrade(t *testing.T) {

@@ -111,9 +111,9 @@ func TestPatroniMovesFromEtcdToArakoonAndBack(t *testing.T) {
 	db.checkFailover(t)
 }
 
-// TestPatroniContinuesAfterRestoreOfArakoon replaces the cluster with a restored one of the same name.
-// Patroni rejects every node whose term is lower than one that it has seen under the same cluster ID, so
-// the terms of the restored cluster must not start again.
+// TestPatroniContinuesAfterRestoreOfArakoon replaces the cluster with a restored one of the same
+// name. Patroni rejects every node whose term is lower than an earlier term with the same cluster
+// ID, so the terms of the restored cluster must not start again.
 func TestPatroniContinuesAfterRestoreOfArakoon(t *testing.T) {
 	programs := installPatroni(t)
 	store, l := patroniSecurity.deployArakoon(t)

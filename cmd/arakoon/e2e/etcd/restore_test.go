@@ -91,8 +91,8 @@ func requireSameState(ctx context.Context, t *testing.T, want *clientv3.GetRespo
 	}
 }
 
-// The snapshot is restored twice under the same cluster name. Patroni ignores every node whose term is
-// lower than one that it has seen with the same cluster ID.
+// The snapshot is restored twice under the same cluster name. Patroni ignores every node whose term
+// is lower than an earlier term with the same cluster ID.
 func TestRestoreOfAnEtcdSnapshot(t *testing.T) {
 	etcdctl := etcdcluster.Etcdctl(t)
 	etcd := etcdcluster.Start(t, etcdcluster.Options{Members: 1})
@@ -132,7 +132,7 @@ func TestRestoreOfAnEtcdSnapshot(t *testing.T) {
 			seenRevision = put.Header.Revision
 			seenTerm = put.Header.RaftTerm
 		}
-		// These elections put the term ahead of one that would merely start again.
+		// These elections raise the term, so that a term that merely started again would be lower.
 		c.MoveMaster(c.Names()[0])
 		c.MoveMaster(c.Names()[1])
 		status, err := restored.Status(ctx, c.EtcdURLs()[1])

@@ -154,7 +154,7 @@ type ackTracker struct {
 	mu    sync.Mutex
 	count int64
 	// waiter receives the time of the first acknowledgement of an update sent after waitingSince.
-	// It is nil if nobody is waiting.
+	// It is nil if no caller is waiting.
 	waiter       chan time.Time
 	waitingSince time.Time
 	lastAck      time.Time

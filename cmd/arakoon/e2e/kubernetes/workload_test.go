@@ -242,7 +242,7 @@ func (w *workload) waitProgress() {
 }
 
 // finish stops the workload, and checks that no acknowledged write and no event was lost. If
-// mayExpire is set, a watch may instead have told its client to list the objects again.
+// mayExpire is set, a watch may instead have required its client to list the objects again.
 func (w *workload) finish(mayExpire bool) {
 	t := w.plane.t
 	t.Helper()

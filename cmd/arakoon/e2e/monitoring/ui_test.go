@@ -181,7 +181,8 @@ type uiProcess struct {
 // startUI runs "arakoon ui" with a stand-in for the browser, which records its arguments.
 func startUI(t *testing.T, c *harness.Operator, args ...string) *uiProcess {
 	cmd := exec.Command(c.Binary, append([]string{"ui", "--config", c.ConfigPath()}, args...)...)
-	// The directory must not be what keeps another user from reading the file.
+	// The permissions of the file itself, and not those of the directory, must keep other users
+	// from reading it.
 	temp, err := os.MkdirTemp("", "arakoon-e2e-ui-")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(temp) })
@@ -211,7 +212,8 @@ func (ui *uiProcess) awaitURL(t *testing.T, path string) (found *url.URL) {
 	return found
 }
 
-// signIn opens what "arakoon ui" has passed to the browser, and returns the text of the status page.
+// signIn opens the link that "arakoon ui" has passed to the browser, and returns the text of the
+// status page.
 func (ui *uiProcess) signIn(t *testing.T, b *browser) string {
 	b.call(t, "Page.navigate", object{"url": ui.file.String()}, nil)
 	b.await(t, fmt.Sprintf("location.host == %q", ui.link.Host), nil)

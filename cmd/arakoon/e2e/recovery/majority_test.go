@@ -134,7 +134,8 @@ func TestRecoverKeepsUsersAndNeverReusesRevisionsLeaseIDsOrTerms(t *testing.T) {
 	}
 }
 
-// issuedValues records what etcd clients have received from all incarnations of a cluster.
+// issuedValues records the values that etcd clients have received from all incarnations of a
+// cluster.
 type issuedValues struct {
 	revision int64
 	term     uint64

@@ -39,7 +39,7 @@ type growth struct {
 	Date           string  `json:"date"`
 	CPUs           int     `json:"cpus"`
 	MemoryLimitMiB int64   `json:"memory_limit_mib"`
-	Clients        int     `json:"clients"` // for gets and updates; one client reads the pages
+	Clients        int     `json:"clients"` // for gets and updates, whereas one client reads the pages
 	Stages         []stage `json:"stages"`
 }
 

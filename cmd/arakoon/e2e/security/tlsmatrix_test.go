@@ -92,7 +92,7 @@ func newTLSFixture(t *testing.T, c tlsCase) *tlsFixture {
 	return f
 }
 
-// reissue replaces the certificate of holder by one that has the mistake.
+// reissue replaces the certificate of holder with a certificate that has the mistake.
 func (f *tlsFixture) reissue(holder authority.Subject, m mistake) {
 	issuer := f.ca
 	subject := holder

@@ -69,7 +69,7 @@ type workload struct {
 	wg      sync.WaitGroup
 
 	mu         sync.Mutex
-	acked      []string // keys of acknowledged updates; each value equals its key
+	acked      []string // keys of acknowledged updates, each of which is also its value
 	wrongReads []string // descriptions of reads that missed an acknowledged update
 }
 
@@ -179,7 +179,7 @@ func (c etcdClient) cycleLock(key string) func(context.Context) error {
 	return func(ctx context.Context) (err error) {
 		switch {
 		case lease == 0:
-			// Nobody keeps this lease alive, so it must outlast the three requests.
+			// No client keeps this lease alive, so it must outlast the three requests.
 			var granted *pb.LeaseGrantResponse
 			granted, err = c.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64(3 * operationTimeout.Seconds())})
 			lease = granted.GetID()

@@ -231,7 +231,7 @@ func (s *soak) waitArchived() uint64 {
 
 // fillChangeFeeds writes as much as a node retains for watchers. That buffer is empty after a
 // restart, and no option limits it. The workload alone would still be filling it at the end of the
-// test, and this growth could not be told from a leak.
+// test, and this growth could not be distinguished from a leak.
 func (s *soak) fillChangeFeeds() {
 	value := make([]byte, 128<<10)
 	for range kvstore.DefaultHistoryBytes / len(value) {

@@ -39,7 +39,7 @@ func TestSpool_LosesWhatDoesNotFit(t *testing.T) {
 	write("one too many\n")
 	write("another\n")
 	close(to.goOn)
-	<-to.asked // all that waited is taken
+	<-to.asked // the writer has taken all queued lines
 	write("last\n")
 	CloseSpools(s)
 	want := "first\n" + strings.Repeat(line, SpoolBytes/len(line)) +

@@ -14,7 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// oneNode is a cluster of one that doesn't run.
+// oneNode is a single-node cluster that is not running.
 func oneNode(t *testing.T) *Nodes {
 	home := t.TempDir()
 	return &Nodes{Timeout: time.Minute, Configs: []realnet.Config{{ClusterID: "c", Name: "n", LeasePeriod: 3 * time.Second,
@@ -34,7 +34,7 @@ func run(t *testing.T, n *Nodes) (c *Cluster, stop func()) {
 	}
 }
 
-// manyKeys is a content of two updates' worth of keys.
+// manyKeys returns enough keys for two updates.
 func manyKeys(t *testing.T, prefix string) *Content {
 	var sets [][]byte
 	for n := range progressEvery + 1 {
@@ -45,7 +45,7 @@ func manyKeys(t *testing.T, prefix string) *Content {
 	return c
 }
 
-// interrupted is a context that ends when a part of the keys is stored.
+// interrupted is a context that is cancelled once some of the keys are stored.
 func interrupted(t *testing.T, progress *Progress) context.Context {
 	ctx, cancel := context.WithCancel(t.Context())
 	t.Cleanup(cancel)

@@ -47,7 +47,8 @@ var functions = command.Functions{
 
 type pairs map[string]string
 
-// replayed replays with the functions above, and to the end unless the options say otherwise.
+// replayed replays with the functions above, and to the end of the log unless the options specify
+// otherwise.
 func replayed(t *testing.T, options Options) (*Content, pairs, error) {
 	if options.Functions = functions; options.Last == 0 {
 		options.Last = ocaml.End
@@ -232,7 +233,7 @@ func (m *model) option() (*string, []byte) {
 	return nil, old.None
 }
 
-// update returns an update, which it executes if ok is set; it clears ok if that fails.
+// update returns an update, which it executes if ok is set. It clears ok if the update fails.
 func (m *model) update(ok *bool) []byte {
 	key := m.key()
 	value, encoded := m.option()
@@ -352,7 +353,7 @@ func TestReplay_EachByteFlipped(t *testing.T) {
 				switch {
 				case err != nil:
 					require.ErrorContains(t, err, name+", offset ")
-				case replaced > 0: // it is warned of
+				case replaced > 0: // this causes a warning
 					require.Equal(t, []any{"000.tlog", lastNumber}, []any{name, at}, "only the number of the last entry is unprotected")
 				default:
 					require.Equal(t, want, got, "%s, byte %d xor %#x", name, at, flip)
@@ -362,7 +363,8 @@ func TestReplay_EachByteFlipped(t *testing.T) {
 	}
 }
 
-// flips are all bits of a byte, and, where that is cheap, those that make a number one more or one less.
+// flips returns the masks that invert a whole byte and, where that is cheap, those that change a
+// number by one.
 func flips(name string, b byte) []byte {
 	if name == "000.tlog" {
 		return []byte{0xff, b ^ (b + 1), b ^ (b - 1)}

@@ -18,9 +18,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// Three nodes in two datacentres, with checkpoints, rolls and collapse all the
-// time, closed in the middle of writes: either datacentre's directories hold every
-// update that was acknowledged.
+// Three nodes in two datacentres checkpoint, roll and collapse continuously, and are closed during
+// writes. The directories of either datacentre must hold every acknowledged update.
 func TestExamine_HoldsWhatWasAcknowledged(t *testing.T) {
 	dir := t.TempDir()
 	nodes := []peer.Node{{Name: "a", Datacentre: "east"}, {Name: "b", Datacentre: "east"}, {Name: "c", Datacentre: "west"}}
@@ -79,8 +78,8 @@ func listener(t *testing.T) (net.Listener, int) {
 	return l, l.Addr().(*net.TCPAddr).Port
 }
 
-// load writes until enough is acknowledged, then calls stop in the middle of it,
-// and returns the keys that were.
+// load writes until enough updates are acknowledged, calls stop while writes are in flight, and
+// returns the acknowledged keys.
 func load(t *testing.T, c *client.Client, stop func()) []string {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -94,7 +93,7 @@ func load(t *testing.T, c *client.Client, stop func()) []string {
 			for i := 0; ctx.Err() == nil; i++ {
 				key := fmt.Sprintf("w%02d-%06d", w, i)
 				if c.Set(ctx, key, []byte("value")) != nil {
-					continue // not acknowledged: the master has changed, or the nodes have stopped
+					continue // not acknowledged, because the master has changed or the nodes have stopped
 				}
 				mu.Lock()
 				if acked = append(acked, key); len(acked) == enough {

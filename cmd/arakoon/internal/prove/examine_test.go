@@ -41,7 +41,7 @@ func newSite(t *testing.T, rule core.Rule) *site {
 
 func (s *site) home(name string) string { return filepath.Join(s.dir, name) }
 
-// open opens a node's log, lets write do so, and closes it.
+// open opens a node's log, passes it to write, and closes it.
 func (s *site) open(name string, write func(l *tlog.Log)) (*tlog.Log, *tlog.Opened) {
 	s.t.Helper()
 	d, err := osdisk.New(s.home(name))
@@ -66,7 +66,7 @@ type entry struct {
 	value string
 }
 
-// accept writes what a node accepted, and the commit index that it knew.
+// accept writes the entries that a node has accepted, and its commit index.
 func (s *site) accept(name string, commit core.Instance, setting *core.Setting, entries ...entry) {
 	s.t.Helper()
 	s.open(name, func(l *tlog.Log) {
@@ -153,8 +153,8 @@ func TestExamine_DoesNotCountTheUpdatesOfAFencedBatch(t *testing.T) {
 	require.Equal(t, map[string]string{"executed": "v"}, contents(t, &p.AtThrough))
 }
 
-// Per instance the highest ballot counts, whichever node holds it: a later ballot
-// never replaces a chosen value, an earlier one may be an attempt that failed.
+// The entry with the highest ballot counts for each instance, whichever node holds it. A later
+// ballot never replaces a chosen value, whereas an earlier ballot may be a failed attempt.
 func TestExamine_TakesTheHighestBallot(t *testing.T) {
 	s := newSite(t, core.RuleLocality)
 	s.accept("a", 2, nil, entry{1, 1, "one"}, entry{2, 1, "two"}, entry{3, 1, "failed"}, entry{4, 1, "only a"})
@@ -189,11 +189,11 @@ func TestExamine_ReportsWhyAProofIsIncomplete(t *testing.T) {
 		}, "the log of voter b is damaged"},
 		{"a new disk", core.RuleLocality, func(s *site) {
 			require.NoError(t, os.RemoveAll(s.home("b")))
-			s.genesis.Voters[1].Incarnation[5]++ // as another disk would have it
+			s.genesis.Voters[1].Incarnation[5]++ // as on another disk
 			s.accept("a", 2, nil, three...)
 			s.accept("b", 1, nil, three[:1]...)
 		}, "the log of b is not the voter's original log"},
-		{"majority", core.RuleMajority, func(*site) {}, ""}, // two of four: nothing passes without this site
+		{"majority", core.RuleMajority, func(*site) {}, ""}, // every majority of four includes this site
 		{"waived", core.RuleLocality, func(s *site) {
 			s.accept("b", 3, &core.Setting{Instance: 2, Waived: []string{"east"}}, three...)
 		}, "datacentre east is waived, as of instance 2:"},

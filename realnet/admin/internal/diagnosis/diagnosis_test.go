@@ -72,7 +72,7 @@ func TestDiagnosis(t *testing.T) {
 	for _, row := range []struct {
 		voters      int
 		events      []event
-		first, cost string // the beginning of the first line; a part of the cost
+		first, cost string // the start of the first line, and a part of the cost
 	}{
 		{3, nil, "The cluster is healthy: a is master, and 3 of 3 voters can vote.", spareOne},
 		{5, nil, "The cluster is healthy", "Any 2 voters can fail"},

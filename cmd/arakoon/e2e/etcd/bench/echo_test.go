@@ -31,7 +31,7 @@ var (
 )
 
 // startEcho starts a process that sends a fixed response to each request, with one goroutine per
-// connection. Its rate shows what the machine's network stack and scheduler allow.
+// connection. Its rate shows the limit of the machine's network stack and scheduler.
 func startEcho(b *testing.B, clients int) side {
 	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	require.NoError(b, err)

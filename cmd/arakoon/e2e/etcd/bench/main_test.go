@@ -87,7 +87,7 @@ const (
 
 // row is one sub-benchmark.
 type row struct {
-	title       string // the name of the load; empty means the kind
+	title       string // the name of the load, or empty to use the kind
 	kind        load.Kind
 	clients     int
 	batch       int // keys per sequence or range
@@ -214,7 +214,7 @@ func connectSides(b *testing.B, r row, clusters []*cluster) []side {
 		r := r
 		if c.role == etcd && r.connections != spread && r.connections != follower {
 			// In the native rows, etcd gets only the single-key loads, and always through one
-			// shared client, which is what its documentation recommends.
+			// shared client, as its documentation recommends.
 			if r.batch > 0 {
 				continue
 			}
