@@ -23,7 +23,7 @@ type cluster struct {
 	latency time.Duration
 	sync    time.Duration
 	cut     func(from, to Seat, m Message) bool
-	delays  func(*Envelope) []time.Duration // one delay per delivered copy; nil delivers one copy after latency
+	delays  func(*Envelope) []time.Duration // one delay per delivered copy, or nil for one copy after latency
 	chosen  map[Instance]string
 	// recovered replaces chosen for each cluster that was recovered or cloned.
 	recovered  map[Incarnation]map[Instance]string

@@ -261,7 +261,8 @@ func (c *Conn) allowanceLeft(r Resource) int64 {
 	}
 }
 
-// move gives a claim that is not waiting a new pool and size, and hands out what this frees.
+// move gives a claim that is not waiting a new pool and size, and hands out the resources that this
+// frees.
 func (c *Controller) move(claim *Claim, to poolID, size int64) {
 	from := claim.pool
 	shrinks := size < claim.size

@@ -210,7 +210,7 @@ func (q *Queue[T]) Charge(p Path, cost int64) {
 	for f := q.lane(p); f.parent != nil; f = f.parent {
 		parent := f.parent
 		if len(parent.active) == 0 {
-			// Nobody is waiting, so the earlier work of this flow has delayed nobody.
+			// No request is waiting, so the earlier work of this flow has caused no delay.
 			parent.clock = max(parent.clock, f.start)
 		}
 		if f.index < 0 {

@@ -12,8 +12,8 @@ type replay struct {
 	last core.Instance
 	// blank is true if the node started without a log, for example because its disk was replaced.
 	blank bool
-	// graceUntil is the time until which the node waits for a master to reveal what else is chosen.
-	// A node that reaches no master serves possibly stale reads after that time.
+	// graceUntil is the time until which the node waits for a master to report further chosen
+	// entries. A node that reaches no master serves possibly stale reads after that time.
 	graceUntil core.Time
 	done       bool
 }

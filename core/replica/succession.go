@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// This file decides what becomes of a node whose cluster has been replaced by a recovered one (see
+// This file handles a node whose cluster has been replaced by a recovered one (see
 // core/succession.go). The node compares its log with the part that the recovery kept. If it holds
 // nothing more, it sets its files aside and joins the new cluster as an empty node. Otherwise its
 // files may be the last copy of acknowledged updates, so it keeps them and waits for an operator.

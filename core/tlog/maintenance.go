@@ -9,9 +9,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
-// Retention specifies how much old log to keep beyond what the node itself needs, so that a lagging
-// peer can catch up without a snapshot. Each field is a minimum, and a segment is removed only if
-// all three remain satisfied. Retention does not apply to segments that a snapshot has replaced.
+// Retention specifies how much old log to keep beyond the node's own needs, so that a lagging peer
+// can catch up without a snapshot. Each field is a minimum, and a segment is removed only if all
+// three remain satisfied. Retention does not apply to segments that a snapshot has replaced.
 type Retention struct {
 	Bytes    int64  // on-disk size of the old segments
 	Entries  uint64 // number of accepted entries in the old segments

@@ -310,7 +310,7 @@ func (v *salvager) onLost(number uint64) error {
 // onTorn implements visitor.
 func (*salvager) onTorn(uint64, int64) error { return nil }
 
-// Ballots describes what the log holds for instance i. held is the highest ballot of an intact
+// Ballots describes the entries of the log for instance i. held is the highest ballot of an intact
 // record. lost is the highest ballot of a record that is unreadable, if that is higher than held.
 // Either is zero if there is no such record.
 func (s *Salvaged) Ballots(i core.Instance) (held, lost core.Ballot) {

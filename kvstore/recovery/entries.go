@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 )
 
-// report describes what one log holds for an instance.
+// report describes the entries of one log for an instance.
 type report struct {
 	held, lost core.Ballot // see tlog.Salvaged.Ballots
 	// committed is true if the log's record in the highest ballot, readable or not, is chosen.

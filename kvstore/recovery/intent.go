@@ -278,7 +278,7 @@ func (in *intent) result() *Result {
 }
 
 // Resume completes a recovery that was interrupted after its commit point, and returns nil if there
-// is none. It removes the remains of one that was interrupted earlier. A host must call Resume before
+// is none. It removes the remains of an attempt that was interrupted earlier. A host must call Resume before
 // it opens the log or the store, and must not hold the lock on the log directory.
 //
 // Resume completes a restore in the same way. If that was interrupted before its commit point, Resume

@@ -30,7 +30,7 @@ type Response struct {
 var ErrRefused = errors.New("refusing to recover")
 
 // Permit returns an error if the responses show that a recovery is unnecessary or would create a
-// second cluster beside one that works. Empty nodes and voters that cannot vote are no obstacle. The
+// second cluster beside a working cluster. Empty nodes and voters that cannot vote are no obstacle. The
 // caller must also check Ahead.
 //
 // For a clone, responses must come from the addresses that the clone will use. It is refused if a

@@ -255,7 +255,7 @@ func (r *Restore) Related(incarnation string) bool {
 // joinAdvice is for an operator who repeats a restore on each machine.
 const joinAdvice = "If this node is to join that cluster, do not restore here, but start the node with empty directories"
 
-// Permit returns an error if the responses show that the new cluster would disturb one that is running.
+// Permit returns an error if the responses show that the new cluster would disturb a running cluster.
 // Empty nodes are no obstacle.
 //
 // For a successor, the responses must come from the configured addresses and from those of Members. For

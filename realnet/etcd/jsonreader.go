@@ -203,7 +203,7 @@ func (j *jsonReader) receive(ctx context.Context, account *guard.Account, m prot
 	return r.claim, err
 }
 
-// endMalformed ends a stream of requests at one that is malformed. It reads the rest of the body,
+// endMalformed ends a stream of requests at a malformed request. It reads the rest of the body,
 // because net/http would otherwise not notice when the client disconnects.
 func (j *jsonReader) endMalformed(account *guard.Account, reason error) error {
 	j.conn.server.warnings.Warn("ignoring a malformed JSON request and the rest of its stream", "client", account.Client(), "reason", status.Convert(reason).Message())

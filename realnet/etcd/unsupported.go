@@ -12,8 +12,8 @@ import (
 // activateAlarm stands for the calls of Alarm that have the action ACTIVATE.
 const activateAlarm = pb.Maintenance_Alarm_FullMethodName + " with ACTIVATE"
 
-// alternatives lists the calls of etcd's API that this server does not implement, each with what an
-// operator should do instead.
+// alternatives lists the calls of etcd's API that this server does not implement, each with the
+// alternative for an operator.
 var alternatives = map[string]string{
 	pb.Cluster_MemberAdd_FullMethodName:     "arakoon config node NAME=HOST, then start the node and run arakoon member add NAME",
 	pb.Cluster_MemberRemove_FullMethodName:  "arakoon member remove NAME",

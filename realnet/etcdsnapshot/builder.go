@@ -87,7 +87,7 @@ func appendPageHeader(b []byte, number uint64, kind uint16, elements, pages int)
 // node collects the elements of a leaf or a branch.
 type node struct {
 	elements []nodeElement
-	data     []byte // keys and values; a builder that only counts omits the values
+	data     []byte // keys and values, or only the keys if the builder only counts
 	bytes    int    // length of the elements, keys and values in the page
 }
 

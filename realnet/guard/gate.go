@@ -55,7 +55,7 @@ func (g *Gate) unlock() {
 	for _, c := range granted {
 		select {
 		case c.Owner.(*Claim).granted <- struct{}{}:
-		default: // the claim was granted before anybody waited for it
+		default: // the claim was granted before any caller waited for it
 		}
 	}
 	clear(granted)

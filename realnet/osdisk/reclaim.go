@@ -39,7 +39,7 @@ type reclaimer struct {
 	after func(delay time.Duration, f func())
 
 	mu    sync.Mutex
-	files []*removedFile // oldest first; a step is scheduled unless this is empty
+	files []*removedFile // oldest first, with a step scheduled unless this is empty
 }
 
 // processReclaimer serves all Disks, because their directories usually share a file system.

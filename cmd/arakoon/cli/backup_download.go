@@ -269,8 +269,9 @@ func (d *backupDownload) checkOverwrite(path string) error {
 	return nil
 }
 
-// prepareReplacement returns an error if the new backup would replace one that may hold data which
-// the new one lacks. That happens if a cluster was bootstrapped again or a stale backup is taken.
+// prepareReplacement returns an error if the new backup would replace a backup that may hold data
+// which the new one lacks. That happens if a cluster was bootstrapped again or a stale backup is
+// taken.
 func (d *backupDownload) prepareReplacement(saved *savedBackup) error {
 	path := d.to.path
 	if path == "" {

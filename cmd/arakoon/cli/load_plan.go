@@ -144,7 +144,7 @@ func (l *loader) require(role command.Role, key string) error {
 
 func (l *loader) prunesEtcd() bool { return l.prune && l.dump.scopes[0].etcd }
 
-// inspectEtcd determines what must happen before etcd keys can be written.
+// inspectEtcd determines the steps that are required before etcd keys can be written.
 func (l *loader) inspectEtcd(ctx context.Context) error {
 	if l.etcd.keys == 0 && !l.prunesEtcd() {
 		return nil

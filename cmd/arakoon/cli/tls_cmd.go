@@ -359,7 +359,7 @@ func (a *app) revokeTokens(ctx context.Context, cfg *config.Config, passwords bo
 			return err
 		}
 		// The list shows the tokens of other users only to an admin on all keys, and shows such an
-		// admin to nobody else.
+		// admin to no other user.
 		isAdmin := func(u client.User) bool { return slices.Contains(u.Grants, client.Grant{Role: client.RoleAdmin}) }
 		if len(users) > 0 && !slices.ContainsFunc(users, isAdmin) {
 			return errors.New("the certificate in use lacks the role admin on all keys")

@@ -196,7 +196,7 @@ func (b *bucket) change(effect func() error) error {
 	if c := b.injects(config.FaultDestinationLate, len(w.Durations.Fault)-1); c > 0 {
 		at := w.Now + w.Durations.Fault[c]
 		w.Destination.lateUntil = max(w.Destination.lateUntil, at)
-		w.Push(Event{At: at, Kind: EvScript, Run: func() { _ = effect() }}) // nobody waits for the response
+		w.Push(Event{At: at, Kind: EvScript, Run: func() { _ = effect() }}) // no caller waits for the response
 		return errResponseLost
 	}
 	err := effect()

@@ -50,7 +50,7 @@ var (
 	errOldNode  = errors.New("the node runs a version that does not serve the etcd key space on its client port: upgrade the cluster, or use etcdctl")
 )
 
-// explain converts the error of a request into one that names the operation and the key as the
+// explain converts the error of a request into an error that names the operation and the key as the
 // errors of the native key space do. It returns nil if err is nil.
 func explain(op, key string, err error) error {
 	e, fromClient := errors.AsType[*client.Error](err)

@@ -54,7 +54,7 @@ func (f *fake) response() []byte {
 	return wire.AppendString(wire.AppendOK(nil), text)
 }
 
-// obeys starts an admin port for the fake node.
+// withAdminPort starts an admin port for the fake node.
 func (f *fake) withAdminPort(t *testing.T, h http.HandlerFunc) *fake {
 	s := httptest.NewServer(h)
 	t.Cleanup(s.Close)

@@ -16,8 +16,8 @@ import (
 )
 
 // pages lists the paths that the proxy forwards, without their leading slash. The value is true if
-// another node may stand in for one that does not respond. That is not allowed for the formats in
-// which the proxy cannot point out the substitution.
+// another node may stand in for a node that does not respond. That is not allowed for the formats
+// in which the proxy cannot point out the substitution.
 var pages = map[string]bool{
 	"": true, "internals": true, "keys": true, "key": true,
 	"statusz": false, "metrics": false, "readyz": false, "livez": false,

@@ -42,7 +42,7 @@ type Call struct {
 	instance core.Instance
 }
 
-// Outcome is what a client knows about a call.
+// Outcome is the result of a call as its client observes it.
 type Outcome uint8
 
 // The outcomes of a call.

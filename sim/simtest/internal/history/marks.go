@@ -31,7 +31,7 @@ func (c *Call) addMark(kind string, cause *Call, format string, args ...any) {
 	c.Marks = append(c.Marks, Mark{Kind: kind, Text: fmt.Sprintf(format, args...), Cause: cause})
 }
 
-// clientState is what mark remembers about the earlier calls of one client.
+// clientState holds the state that mark keeps about the earlier calls of one client.
 type clientState struct {
 	// unknown holds the updates that took effect although their outcome is unknown, and that the
 	// client has not followed with another update from the same place in the program.

@@ -81,7 +81,7 @@ type Cluster struct {
 	record     Record
 }
 
-// Record is what remains of a run.
+// Record holds the results of a run.
 type Record struct {
 	Calls  []*history.Call
 	Log    *history.Log

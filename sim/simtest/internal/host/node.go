@@ -151,7 +151,7 @@ func (n *node) startIfDue() {
 	})
 }
 
-// run does what the command "arakoon server" does. It must be called without the mutex.
+// run is the equivalent of the command "arakoon server". It must be called without the mutex.
 func (p *process) run(cfg realnet.Config) error {
 	for {
 		server, err := p.startServer(cfg)

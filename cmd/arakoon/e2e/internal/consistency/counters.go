@@ -122,7 +122,7 @@ func (cs *Counters) RecordRead(c *Counter, floor int64, result command.Option, r
 	c.seen = max(c.seen, value)
 }
 
-// Audit reads all counters, and records a violation for each one that lacks an acknowledged
+// Audit reads all counters, and records a violation for each counter that lacks an acknowledged
 // increment. It returns an error only if the read fails.
 func (cs *Counters) Audit(ctx context.Context, reader Store) error {
 	var keys []string
