@@ -73,6 +73,10 @@ func (c *Client) query(ctx context.Context, q command.Query, key string, opts []
 		defer func() { done(reply, err) }()
 	}
 	r := request{op: wire.QueryOp(q), key: key, frame: wire.AppendQuery(nil, k, q)}
+	if err := checkQuery(q, r.frame); err != nil {
+		s := attemptLog{op: r.op, key: key}
+		return wire.Reply{}, s.fail(ErrLimit, err)
+	}
 	if k.Strictness == wire.Consistent {
 		return c.onMaster(ctx, r)
 	}
@@ -86,10 +90,9 @@ func (c *Client) update(ctx context.Context, u command.Update, key string) (repl
 		defer func() { done(reply, err) }()
 	}
 	op := wire.UpdateOp(u)
-	if err := command.DefaultLimits().Check(u); err != nil {
+	if err := checkUpdate(u); err != nil {
 		s := attemptLog{op: op, key: key}
-		return wire.Reply{}, s.fail(ErrLimit, fmt.Errorf("update of %d bytes is too large: a value must be shorter than %d bytes, and an update must not exceed %d bytes",
-			command.Size(u), command.MaxValueBytes, command.MaxUpdateBytes))
+		return wire.Reply{}, s.fail(ErrLimit, err)
 	}
 	return c.onMaster(ctx, request{op: op, key: key, frame: wire.AppendUpdate(nil, u), update: true, exclusive: callsFunction(u)})
 }

@@ -68,8 +68,9 @@ type Config struct {
 	// updates are allowed one extra second per 128 KiB. DropMaster, FlushStore and Members wait up
 	// to 20 times AnswerTimeout.
 	//
-	// A running node responds to an update within 2.5 lease periods. If zero, DefaultAnswerTimeout
-	// is used, which is sufficient for the default lease period of 10 seconds.
+	// A master responds within three disk timeouts to an update that it has accepted. If zero,
+	// DefaultAnswerTimeout is used, which is sufficient unless the lease period or the option
+	// disk_timeout exceeds 10 seconds.
 	AnswerTimeout time.Duration
 	// PageTimeout limits how long Scan and ScanKeys wait for each page. If zero, only their context
 	// limits the wait.

@@ -212,6 +212,34 @@ func TestErrorsDescribeTheFailure(t *testing.T) {
 	require.False(t, Retryable(err))
 }
 
+func TestRequestsThatANodeCannotDecodeAreNotSent(t *testing.T) {
+	var dials atomic.Int32
+	c := newCluster(t, "n0").client(countDials(&dials))
+	ctx := testContext(t)
+	exceeds := func(err error, limit string) {
+		t.Helper()
+		require.ErrorIs(t, err, ErrLimit)
+		require.ErrorContains(t, err, limit)
+	}
+
+	deepest := NewSequence()
+	for range command.MaxDepth - 1 {
+		deepest = NewSequence().Then(deepest)
+	}
+	exceeds(c.Apply(ctx, NewSequence().Then(deepest)), "nested 65 levels deep")
+	exceeds(c.Apply(ctx, NewSequence().AssertRange("", make([]string, command.MaxSteps)...)), "has 65537 steps")
+	keys := make([]string, wire.MaxKeys+1)
+	_, err := c.MultiGet(ctx, keys)
+	exceeds(err, "has 1048577 keys")
+	_, err = c.MultiGetOption(ctx, keys, Local())
+	exceeds(err, "has 1048577 keys")
+	_, err = c.Get(ctx, strings.Repeat("k", wire.MaxFrame))
+	exceeds(err, "at most 67108864")
+	require.Zero(t, dials.Load())
+
+	require.NoError(t, c.Apply(ctx, deepest))
+}
+
 func TestFollowsTheMaster(t *testing.T) {
 	cl := newCluster(t, "n0", "n1", "n2")
 	c := cl.client()

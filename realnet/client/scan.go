@@ -63,9 +63,10 @@ func nextPage(entries, size int) int32 {
 // to keys that it has not fetched yet.
 func (c *Client) Scan(ctx context.Context, span Span, opts ...ReadOption) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
+		rest := span // a copy, so that each iteration starts from the beginning
 		limit := int32(firstPage)
 		for {
-			page, err := c.page(ctx, span, limit, opts)
+			page, err := c.page(ctx, rest, limit, opts)
 			if errors.Is(err, ErrLimit) && limit > 1 { // the page was too large, so retry with fewer entries
 				limit = max(limit/8, 1)
 				continue
@@ -84,7 +85,7 @@ func (c *Client) Scan(ctx context.Context, span Span, opts ...ReadOption) iter.S
 			if len(page) < int(limit) {
 				return
 			}
-			span = span.after(page[len(page)-1].Key)
+			rest = rest.after(page[len(page)-1].Key)
 			limit = nextPage(len(page), size)
 		}
 	}
@@ -121,11 +122,16 @@ func (c *Client) ScanKeys(ctx context.Context, span Span, opts ...ReadOption) it
 		}
 	}
 	return func(yield func(string, error) bool) {
+		rest := span // a copy, so that each iteration starts from the beginning
 		limit := int32(firstPage)
 		for {
 			ctx, cancel := c.pageContext(ctx)
-			keys, err := c.Range(ctx, span.First, span.Last, limit, opts...)
+			keys, err := c.Range(ctx, rest.First, rest.Last, limit, opts...)
 			cancel()
+			if errors.Is(err, ErrLimit) && limit > 1 {
+				limit = max(limit/8, 1)
+				continue
+			}
 			if err != nil {
 				yield("", err)
 				return
@@ -140,7 +146,7 @@ func (c *Client) ScanKeys(ctx context.Context, span Span, opts ...ReadOption) it
 			if len(keys) < int(limit) {
 				return
 			}
-			span = span.after(keys[len(keys)-1])
+			rest = rest.after(keys[len(keys)-1])
 			limit = nextPage(len(keys), size)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -119,7 +120,9 @@ func TestScanShrinksAPageThatIsRefused(t *testing.T) {
 		require.NoError(t, c.Set(ctx, key, []byte("large")))
 	}
 	nodes.nodes[0].setHook(func(r wire.Request) reaction {
-		if q, ok := r.Query.(command.RangeEntries); ok && q.Max > 2 {
+		entries, _ := r.Query.(command.RangeEntries)
+		keys, _ := r.Query.(command.Range)
+		if max(entries.Max, keys.Max) > 2 {
 			return reaction{say: wire.AppendError(nil, command.CodeBadInput, "request less data at a time")}
 		}
 		return reaction{}
@@ -130,6 +133,33 @@ func TestScanShrinksAPageThatIsRefused(t *testing.T) {
 		n++
 	}
 	require.Equal(t, 5, n)
+	require.Equal(t, 5, count(t, c.ScanKeys(ctx, All())))
+}
+
+// count returns the number of items in a scan, which must not fail.
+func count[T any](t *testing.T, scan iter.Seq2[T, error]) (n int) {
+	for _, err := range scan {
+		require.NoError(t, err)
+		n++
+	}
+	return n
+}
+
+func TestScanStartsFromTheBeginningInEachIteration(t *testing.T) {
+	nodes := newCluster(t, "n0")
+	const keys = 3 * firstPage
+	for i := range keys {
+		nodes.data[fmt.Sprint(i)] = nil
+	}
+	c := nodes.client()
+	for _, span := range []Span{All(), All().Reversed()} {
+		entries := c.Scan(testContext(t), span)
+		names := c.ScanKeys(testContext(t), span)
+		for range 2 {
+			require.Equal(t, keys, count(t, entries))
+			require.Equal(t, keys, count(t, names))
+		}
+	}
 }
 
 // A walk may take as long as it likes, and each page of it PageTimeout. When that is over
