@@ -22,6 +22,12 @@ type Copy struct {
 
 // Apply applies the next batch of the watch, and reports whether Entries was modified or replaced.
 func (c *Copy) Apply(b Batch) (changed bool) {
+	if !b.Content && !b.Place.Partial {
+		// Only a batch with contents completes a transfer. If a transfer is still in progress, its watch
+		// has ended, and b is from a new watch that has resumed from c.Place. Completing the transfer
+		// with b would drop the entries that had not arrived yet.
+		c.arriving = nil
+	}
 	if b.Reset || c.Entries == nil && c.arriving == nil {
 		c.arriving = map[string][]byte{}
 	}

@@ -53,8 +53,19 @@ func TestCopy_ShowsNoContentThatIsIncomplete(t *testing.T) {
 	require.False(t, c.Apply(Batch{Place: ResumeToken{Instance: 3, Partial: true}, Reset: true, Changes: set("a")}))
 	require.Equal(t, map[string][]byte{"old": {}}, c.Entries)
 	require.Equal(t, at(2), c.Place)
-	require.True(t, c.Apply(Batch{Place: at(4), Changes: set("b")}))
+	require.True(t, c.Apply(Batch{Place: at(4), Content: true, Changes: set("b")}))
 	require.Equal(t, map[string][]byte{"a": {}, "b": {}}, c.Entries)
+}
+
+func TestCopy_ResumesFromItsTokenAfterAnInterruptedTransfer(t *testing.T) {
+	c := Copy{Entries: map[string][]byte{"a": nil, "b": nil}, Place: at(2)}
+	firstPage := Batch{Place: ResumeToken{Instance: 9, Partial: true}, Reset: true, Content: true, Changes: []Change{{Set, "a", nil}}}
+	require.False(t, c.Apply(firstPage))
+
+	// Another node still has the changes after c.Place, and sends no reset.
+	require.True(t, c.Apply(Batch{Place: at(3), Changes: []Change{{Set, "c", nil}}}))
+	require.Equal(t, map[string][]byte{"a": nil, "b": nil, "c": nil}, c.Entries)
+	require.Equal(t, at(3), c.Place)
 }
 
 func FuzzReceive(f *testing.F) {
