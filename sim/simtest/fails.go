@@ -28,7 +28,8 @@ const failsVariable = "ARAKOON_SIMTEST_FAILS"
 //	}
 //
 // A goroutine leak, a violation of the other rules for virtual time, or a misuse of this package does
-// not count as detecting the bug, and fails the test.
+// not count as detecting the bug, and fails the test. Goroutines that leak or get stuck after the seed
+// has failed are a consequence of that failure, and are ignored.
 //
 // Package testing cannot undo a failure, so the seeds run in a child process that executes the
 // calling test again from its beginning. For that reason, each test or subtest may call Fails only

@@ -86,6 +86,17 @@ func TestMistakesAreExplained(t *testing.T) {
 	}
 }
 
+// t.Fatal skips the rest of the program, which would have stopped its goroutines.
+func TestFailsAcceptsALeakThatFollowsAFailure(t *testing.T) {
+	report := Fails(t, noRandomFaults, func(t *testing.T, _ *Cluster) {
+		stop := make(chan struct{})
+		go func() { <-stop }()
+		require.Equal(t, "expected", "actual")
+		close(stop)
+	})
+	assert.Regexp(t, `(?s)Not equal.*After this failure, the seed did not end cleanly: goroutine leak.*To replay this seed`, report)
+}
+
 // A failure report shows the events and the replay command. The replay reports divergence and writes a timeline.
 func TestAFailureIsReplayed(t *testing.T) {
 	if os.Getenv(failsVariable) == "" {

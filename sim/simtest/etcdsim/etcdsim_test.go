@@ -2,6 +2,7 @@ package etcdsim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -148,22 +149,26 @@ func TestReportPointsAtAStaleRead(t *testing.T) {
 	assert.NotContains(t, report, "UNKNOWN OUTCOME")
 }
 
-// A check that reads the wrong key space would pass forever.
+// A check that reads the wrong key space would pass forever, or fail without a bug in the program.
 func TestCheckOfNativeKeysIsAMistake(t *testing.T) {
 	const variable = "ETCDSIM_TEST_CHILD"
-	if os.Getenv(variable) != "" {
+	if outcome := os.Getenv(variable); outcome != "" {
 		simtest.Fails(t, noRandomFaults, func(_ *testing.T, c *simtest.Cluster) {
 			Client(c)
 			c.Invariant(func(s simtest.State) error {
-				s.Get("key")
+				if _, found := s.Get("key"); !found && outcome == "fails" {
+					return errors.New("the key is missing")
+				}
 				return nil
 			})
 		})
 		return
 	}
-	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
-	child.Env = append(os.Environ(), variable+"=1")
-	output, err := child.CombinedOutput()
-	require.Error(t, err)
-	assert.Regexp(t, `(?s)Next: read from State.Etcd.*misuses this package`, string(output))
+	for _, outcome := range []string{"passes", "fails"} {
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), variable+"="+outcome)
+		output, err := child.CombinedOutput()
+		require.Error(t, err, "the check %s", outcome)
+		assert.Regexp(t, `(?s)Next: read from State.Etcd.*misuses this package`, string(output))
+	}
 }

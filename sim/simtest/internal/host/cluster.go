@@ -97,7 +97,7 @@ type Record struct {
 	Cause string
 	// FailedAt is the virtual time of the first failure, or 0 if the test did not fail during the run.
 	FailedAt int64
-	// Abandoned is true if the run was stuck or leaked goroutines.
+	// Abandoned is true if the run was stuck or leaked goroutines, and had not failed before.
 	Abandoned bool
 	// Involved holds the keys that a failed invariant has read.
 	Involved history.Keys

@@ -114,12 +114,13 @@ func (c *Cluster) runChecks(checks []func(State) error, view *kvstore.View) <-ch
 		defer c.recoverPanic()
 		for _, check := range checks {
 			read = nil
-			if err := check(State{view, &read}); err != nil {
-				c.fail(c.t, fmt.Sprintf("invariant violated at %s: %v", history.Stamp(c.Now()), err))
-				return
-			}
+			err := check(State{view, &read})
 			if slices.ContainsFunc(read, func(s history.Span) bool { return !s.Etcd }) {
 				c.checksNativeKeys.Store(true)
+			}
+			if err != nil {
+				c.fail(c.t, fmt.Sprintf("invariant violated at %s: %v", history.Stamp(c.Now()), err))
+				return
 			}
 		}
 		held = true

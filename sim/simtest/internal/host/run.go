@@ -34,7 +34,14 @@ func Run(t *testing.T, opts Options, program func(*testing.T, *Cluster)) (*Clust
 	// cannot modify the record while the report is written.
 	c.loop.TryLock()
 	r := &c.record
-	if reason != "" {
+	switch {
+	case reason == "":
+	case c.t.Failed():
+		// A failure often skips the code that stops goroutines or releases a lock. The reason is printed
+		// without its prefix, so that neither simtest.Fails nor the minimizer takes it for the cause.
+		fmt.Fprintln(t.Output(), "After this failure, the seed did not end cleanly:", strings.TrimPrefix(reason, "simtest: "))
+		t.Fail()
+	default:
 		c.fail(t, reason)
 		r.Abandoned = true
 	}
