@@ -58,6 +58,10 @@ type flags struct {
 	hex       bool
 	base64    bool
 	etcd      bool // see addEtcdFlag
+
+	// clusterGiven is true if cluster is from --cluster. Unlike ARAKOON_CLUSTER, which applies only to
+	// endpoints, the flag must also match a configuration file.
+	clusterGiven bool
 }
 
 // interruptible returns a context that is cancelled by SIGINT, SIGTERM or SIGHUP, so that a command

@@ -142,7 +142,7 @@ func (a *app) findCluster() (*config.Config, error) {
 	}
 	cfg, warnings, err := config.LoadClient(path)
 	a.printConfigWarnings(warnings)
-	if id := a.flags.cluster; err == nil && id != "" && id != os.Getenv(envCluster) && id != cfg.ClusterID {
+	if id := a.flags.cluster; err == nil && id != "" && a.flags.clusterGiven && id != cfg.ClusterID {
 		return nil, &usageError{fmt.Sprintf("--cluster %s: %s configures cluster %s; pass the --endpoints or --config of %[1]s", id, path, cfg.ClusterID)}
 	}
 	return cfg, err

@@ -231,6 +231,9 @@ expected.`,
 			if len(args) != want {
 				return fmt.Errorf("test-and-set takes %d arguments with these flags, got %d", want, len(args))
 			}
+			if want == 3 && args[1] == "-" && args[2] == "-" {
+				return errors.New("only one of EXPECTED and WANTED can be read from standard input")
+			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -168,5 +168,14 @@ func (a *app) checkFlags(c *cobra.Command) error {
 	if a.flags.timeout <= 0 {
 		return fmt.Errorf("--timeout %v: must be positive", a.flags.timeout)
 	}
+	// An unset variable in a script must not send the command to the default cluster.
+	global := c.Root().PersistentFlags()
+	if global.Changed("config") && a.flags.config == "" && len(a.flags.endpoints) == 0 {
+		return fmt.Errorf("--config is empty: pass a file, or omit the flag to use the default cluster")
+	}
+	if global.Changed("endpoints") && len(a.flags.endpoints) == 0 && !global.Changed("config") {
+		return fmt.Errorf("--endpoints is empty: pass HOST:PORT, or omit the flag to use the default cluster")
+	}
+	a.flags.clusterGiven = global.Changed("cluster")
 	return nil
 }
