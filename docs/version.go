@@ -11,7 +11,7 @@ import (
 //go:embed CHANGELOG.md
 var changelog string
 
-// Version returns the program's version number, for example "0.1.0". The heading "Unreleased" is
+// Version returns the program's version number, for example "0.2.0". The heading "Unreleased" is
 // skipped.
 func Version() string {
 	released := strings.Replace(changelog, "\n## Unreleased\n", "\n", 1)

@@ -118,9 +118,9 @@ The following programs were run once by hand, and no test repeats those runs:
 
 | Program | Arakoon | What was checked |
 |---|---|---|
-| tooz 9.2.0 (OpenStack) | The release after 0.1.0 | Of its coordination and partitioner tests, 80 pass, 18 are skipped and none fails. |
-| etcd3 1.1.2 (npm) | The release after 0.1.0 | Keys, watches, leases, locks and transactions with a password give the same results and errors as with etcd. |
-| etcd's grpc-proxy 3.7.3 | The release after 0.1.0 | Keys, watches, leases, locks and elections work through the proxy with a password. |
+| tooz 9.2.0 (OpenStack) | During the development of 0.2.0 | Of its coordination and partitioner tests, 80 pass, 18 are skipped and none fails. |
+| etcd3 1.1.2 (npm) | During the development of 0.2.0 | Keys, watches, leases, locks and transactions with a password give the same results and errors as with etcd. |
+| etcd's grpc-proxy 3.7.3 | During the development of 0.2.0 | Keys, watches, leases, locks and elections work through the proxy with a password. |
 | Vault 2.0.1, Traefik 3.7.1, CoreDNS 1.8.4, SeaweedFS 4.18 | Release 0.1.0 only | They work without a password, also after kills of the master. |
 
 ## The OCaml Arakoon
