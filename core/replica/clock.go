@@ -25,6 +25,9 @@ const (
 	correctionInterval = 100 * time.Millisecond
 	// readingLeases is the number of lease periods for which a peer's clock reading is used.
 	readingLeases = 3
+	// maxTransit is the longest delay that a follower attributes to the network when it receives the
+	// master's estimate.
+	maxTransit = time.Second
 	// maxTieStep is the largest step that the estimate takes towards one of two clocks that disagree.
 	maxTieStep = time.Minute
 	// slewDivisor limits the correction by a clock that no other clock confirms to 500 ppm, as in NTP.
@@ -58,6 +61,9 @@ type timekeeper struct {
 	estimate reading
 	settled  bool
 	newest   reading // highest stamp that this process has seen or issued, and when it first did
+	// doubted is the first of the master's latest estimates that agree with each other but are behind
+	// this node's. It is zero if the last estimate was adopted.
+	doubted reading
 
 	startedAt   core.Time
 	correctedAt core.Time
@@ -103,6 +109,25 @@ func (k *timekeeper) time(now core.Time) core.WallTime {
 func (k *timekeeper) settle(now core.Time, t core.WallTime) {
 	k.estimate = reading{t, now}
 	k.settled = true
+}
+
+// follow adopts the master's estimate t.
+//
+// A follower cannot determine how long a message has waited, for example in a socket while the process
+// was paused, and an old estimate looks like a step backwards. Such a step is therefore adopted only
+// once the master's estimates have confirmed it for the given period. Queued messages never do, because
+// they arrive together.
+func (k *timekeeper) follow(now core.Time, t core.WallTime, period time.Duration) {
+	if k.settled && k.estimate.continued(now).Sub(t) > maxTransit {
+		if k.doubted.time == 0 || t.Sub(k.doubted.continued(now)).Abs() > maxTransit {
+			k.doubted = reading{t, now}
+		}
+		if now.Sub(k.doubted.at) < period {
+			return
+		}
+	}
+	k.doubted = reading{}
+	k.settle(now, t)
 }
 
 // correct adjusts the estimate to the present readings of the voters' clocks, of which there is at
@@ -197,7 +222,7 @@ func (r *Replica) receiveClock(now core.Time, env *core.Envelope) {
 	switch env.Msg.(type) {
 	case *core.Renew, *core.ReportReply:
 		if !r.Leads() {
-			r.clock.settle(now, env.Clock)
+			r.clock.follow(now, env.Clock, r.cfg.Core.LeasePeriod)
 		}
 	default:
 		if r.node.Timely(now, env.Msg) { // a delayed reading would look like a clock that is behind

@@ -206,6 +206,37 @@ func TestClock_LateRepliesAreNoReadings(t *testing.T) {
 	b.requireStampError(0)
 }
 
+func TestClock_RenewalsThatWaitedDuringAPauseCauseNoWarning(t *testing.T) {
+	b := newClockBench(t, 0, 0, 0)
+	m := b.master()
+	follower := (m + 1) % 3
+	var queued []core.Envelope
+	for range 3 {
+		b.until("renewals", func() bool { return len(b.inMail(core.KindRenew)) == 2 })
+		queued = append(queued, b.inMail(core.KindRenew)...)
+		b.pass(2 * MaxClockSkew)
+	}
+	for _, env := range queued {
+		b.nodes[follower].receiveClock(b.now, &env)
+		require.Empty(t, b.note(follower))
+	}
+}
+
+func TestClock_AFollowerAdoptsALastingStepBackwards(t *testing.T) {
+	const now core.WallTime = 1_800_000_000e6
+	const period = time.Second
+	var k timekeeper
+	k.follow(0, now.Add(time.Hour), period)
+	var at core.Time
+	for range 5 {
+		k.follow(at, now.Add(time.Duration(at)), period)
+		require.Equal(t, now.Add(time.Hour), k.estimate.continued(0))
+		at = at.Add(period / 5)
+	}
+	k.follow(at, now.Add(period), period)
+	require.Equal(t, now.Add(period), k.estimate.continued(at))
+}
+
 func TestClock_ForwardedBatchesAndTimestampsHaveStamps(t *testing.T) {
 	b := newClockBench(t, 0, 0, 0)
 	m := b.master()
