@@ -364,6 +364,9 @@ func (r *Replica) takeChunk(now core.Time) {
 // source's newest snapshot. If that has already been tried, it abandons the source.
 func (r *Replica) onSnapshotGone(now core.Time) {
 	in := &r.installer
+	if in.incoming != nil && !in.askedForNewest {
+		r.noteFailedAttempt("the peer gave up its snapshot during the transfer")
+	}
 	r.abortImport()
 	in.window.skip()       // the source responds in the same way to each request that is in flight
 	if in.askedForNewest { // the source's snapshot may be corrupt, so try another peer

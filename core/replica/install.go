@@ -65,6 +65,9 @@ type installer struct {
 	logBase   core.Instance
 	setting   []byte // cluster members and settings in the snapshot, encoded
 	lastError string // reason why the last attempt was abandoned
+	// failures is the number of consecutive attempts to fetch a snapshot that have failed. It is reset
+	// once the node needs no snapshot.
+	failures int
 }
 
 type installPhase uint8
@@ -206,10 +209,17 @@ func (r *Replica) abandonInstall(now core.Time, why string) {
 	in.phase = installIdle
 	in.awaitingChunk = false
 	in.retryAt = core.Never
-	in.lastError = why
+	r.noteFailedAttempt(why)
 	in.window.clear()
 	in.referral = min(in.referral, referralUsed)
 	r.announceInstall(now, false)
+}
+
+func (r *Replica) noteFailedAttempt(why string) {
+	r.installer.lastError = why
+	if !r.prefersOwnData() { // the status of the repair covers such attempts
+		r.installer.failures++
+	}
 }
 
 // abortImport discards the file that is being built to replace the store file.
@@ -230,6 +240,9 @@ func (r *Replica) abortImport() {
 func (r *Replica) tickInstall(now core.Time) {
 	in := &r.installer
 	r.trackCatchUp(now)
+	if in.failures > 0 && in.phase == installIdle && !r.node.CatchingUp() && !r.rebuilding && !r.needsSnapshot() {
+		in.failures = 0
+	}
 	switch {
 	case in.phase == installIdle && in.incoming != nil && r.obsolete(in.incoming.Instance()):
 		r.abortImport() // the node has already caught up past the snapshot
@@ -309,6 +322,7 @@ func (r *Replica) finishInstall(now core.Time, err error) {
 	in.phase = installIdle
 	in.retryAt = core.Never
 	in.lastError = ""
+	in.failures = 0
 	in.silentSources = 0
 	in.pause = spacePause{}
 	// The snapshot has replaced any diverged state.

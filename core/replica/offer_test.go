@@ -62,6 +62,30 @@ func TestReplica_APeerThatCannotTakeTheSnapshotGetsTheLog(t *testing.T) {
 		return len(b.sms[away].Updates) == 100
 	})
 	require.NotZero(t, lost)
+	require.Zero(t, b.status(away).Install.Failures, "the node needs no snapshot any more")
+}
+
+func TestReplica_ReportsASnapshotTransferThatKeepsFailing(t *testing.T) {
+	b := newBench(t, 3, small(10))
+	m := b.elect()
+	away := (m + 1) % 3
+	b.kill(away)
+	b.write(m, 0, 100)
+	b.pass(2 * feedHold)
+	b.write(m, 100, 30)
+	b.until("a short log", func() bool { return b.status(m).Log.First > 60 })
+	b.open(away)
+	b.until("a failing transfer", func() bool {
+		for _, env := range b.mail {
+			if chunk, ok := env.Msg.(*core.SnapshotChunk); ok {
+				chunk.Gone = true
+			}
+		}
+		install := b.status(away).Install
+		return install.Failing()
+	})
+	b.until("caught up", func() bool { return len(b.sms[away].Updates) == 130 })
+	require.Zero(t, b.status(away).Install.Failures)
 }
 
 func TestReplica_OffersOneSnapshotPerCatchUp(t *testing.T) {

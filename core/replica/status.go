@@ -160,10 +160,19 @@ type InstallStatus struct {
 	// last snapshot or because the last attempt filled the disk.
 	Declined uint64
 	Error    string // reason why the last attempt was abandoned
+	// Failures is the number of consecutive attempts that have failed, or 0 if the node needs no snapshot.
+	Failures int
 	// Entries is the number of imported entries of an unfinished snapshot, which has TotalEntries in
 	// all. Both are 0 if there is no such snapshot.
 	Entries, TotalEntries uint64
 }
+
+// persistentFailures is the number of failed attempts from which a snapshot transfer is reported as
+// failing. One or two failures are normal while a peer restarts.
+const persistentFailures = 3
+
+// Failing reports whether the attempts to fetch a snapshot keep failing.
+func (s *InstallStatus) Failing() bool { return s.Failures >= persistentFailures }
 
 // Status returns the current status of the Replica.
 func (r *Replica) Status(now core.Time) Status {
@@ -241,7 +250,7 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 	s.Rebuilding = r.rebuilding
 	in := &r.installer
 	s.Install = InstallStatus{Running: in.phase != installIdle && r.repair.store.own == nil, Instance: in.instance, Chunks: in.chunks, Done: in.completed,
-		Declined: in.declined, Error: in.lastError}
+		Declined: in.declined, Error: in.lastError, Failures: in.failures}
 	if in.incoming != nil {
 		s.Install.Entries = in.entries
 		s.Install.TotalEntries = in.totalEntries

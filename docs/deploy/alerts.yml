@@ -105,6 +105,15 @@ groups:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} is out of disk space or inodes'
           description: 'While it is master, it refuses updates that need space. Next: run df -h and df -i on its machine. See "Full disk" in docs/operations/recovery.md.'
 
+      # The alarm is raised after three failed attempts in a row, and ends when the node needs no snapshot.
+      - alert: ArakoonSnapshotFailing
+        expr: arakoon_alarms{name="snapshot"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.node }} of {{ $labels.cluster }} keeps failing to fetch a snapshot'
+          description: 'The node cannot catch up or repair its store without one. Next: run arakoon node status {{ $labels.node }}, which shows the cause. See "Catching up from a snapshot" in docs/operations/maintenance.md.'
+
       - alert: ArakoonFileLost
         expr: arakoon_alarms{name="lost_file"} == 1
         for: 1m

@@ -83,9 +83,14 @@ func logRepair(log *slog.Logger, node, file string, was, is *replica.FileStatus)
 	}
 }
 
-// logInstall logs the course of a snapshot transfer. It ignores attempts that receive no data, because
-// a node repeats those for as long as its peers are unreachable.
+const snapshotAdvice = "check the disks of this node and of its peers, and the network between them. The node keeps trying"
+
+// logInstall logs the course of a snapshot transfer. Attempts that receive no data are logged only once,
+// because a node repeats those for as long as its peers are unreachable.
 func logInstall(log *slog.Logger, node string, was, is *replica.InstallStatus) {
+	if is.Failing() && !was.Failing() {
+		log.Warn("fetching a snapshot keeps failing", "node", node, "reason", is.Error, "next", snapshotAdvice)
+	}
 	receiving := is.Running && is.Entries > 0
 	switch {
 	case is.Done > was.Done:

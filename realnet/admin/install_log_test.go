@@ -17,6 +17,8 @@ func TestLogInstall_LogsEachTransferThatReceivesData(t *testing.T) {
 	}{
 		{replica.InstallStatus{Running: true}, ""},
 		{replica.InstallStatus{Error: "no response"}, ""},
+		{replica.InstallStatus{Error: "no response", Failures: 3}, `keeps failing" node=a reason="no response"`},
+		{replica.InstallStatus{Error: "no response", Failures: 4}, ""},
 		{replica.InstallStatus{Running: true, Entries: 1, TotalEntries: 9}, "receiving a snapshot"},
 		{replica.InstallStatus{Running: true, Entries: 5, TotalEntries: 9}, ""},
 		{replica.InstallStatus{Error: "the disk is full"}, `entries=5 of=9 reason="the disk is full"`},

@@ -274,6 +274,7 @@ func (m *collector) files(c scrape, st *replica.Status, vitals *Vitals) {
 	c.value(mDiverged, float64(st.Diverged))
 	c.value(mSnapshots, float64(st.Install.Done))
 	c.value(mChunks, float64(st.ChunksSent))
+	c.flag(mAlarm, st.Install.Failing(), "snapshot")
 	c.flag(mAlarm, st.Vote.Lost(), "vote")
 	c.incidents(st)
 	c.value(mConflicts, float64(len(st.ConflictingPeers)))

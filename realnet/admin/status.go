@@ -97,6 +97,9 @@ func (s *Server) BriefPage() StatusPage {
 	if st.Repair.Lost() {
 		p.Disk.LostFile = st.Repair.Note
 	}
+	if st.Install.Failing() {
+		p.Snapshots.Problem = fmt.Sprintf("the last %d attempts to fetch a snapshot have failed (%s). Next: %s", st.Install.Failures, st.Install.Error, snapshotAdvice)
+	}
 	if st.Install.Running {
 		p.Snapshots.Installing = fmt.Sprintf("instance %d from %s", st.Install.Instance, st.Install.From)
 	}

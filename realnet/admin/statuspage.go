@@ -209,6 +209,8 @@ type SnapshotPage struct {
 	Error      string `json:"error,omitempty"` // error of the last attempt to install a snapshot
 	Serving    int    `json:"serving"`         // number of snapshots currently being sent to peers
 	ChunksSent uint64 `json:"chunks_sent"`
+	// Problem gives the cause and the next step while attempts to fetch a snapshot keep failing.
+	Problem string `json:"problem,omitempty"`
 }
 
 // JobPage describes the progress of a background job.

@@ -162,6 +162,7 @@ func notes(p *admin.StatusPage) string {
 	add(p.Disk.LostFile != "" && p.Repair == "", p.Disk.LostFile)
 	add(p.Backup != nil && p.Backup.WrongMarker, "backup marker missing or different")
 	add(p.Backup != nil && !p.Backup.WrongMarker && p.Backup.Problem != "", "backup problem")
+	add(p.Snapshots.Problem != "", p.Snapshots.Problem)
 	add(p.Disk.Full, "disk full")
 	add(p.Disk.Low && !p.Disk.Full, "disk nearly full: only deletes are accepted while this node is master")
 	for _, h := range p.Hanging {

@@ -33,6 +33,30 @@ func moveStore(t *testing.T, c *target) {
 	t.Cleanup(func() { assert.NoError(t, os.Remove(obstacle)) })
 }
 
+// blockSnapshot removes the log entries that the victim has missed, so that it needs a snapshot. A
+// directory in the place of the temporary file keeps it from receiving one.
+func blockSnapshot(t *testing.T, c *target) {
+	require.NoError(t, c.Stop(victim))
+	status, err := c.Brief(c.ctx, firstNode)
+	require.NoError(t, err)
+	writer := newClient(t, c.ClientConfig())
+	for _, peer := range []string{firstNode, secondNode} {
+		require.NoError(t, c.poll(func() error {
+			err := writer.Set(c.ctx, "filler", make([]byte, 1<<20))
+			err = errors.Join(err, c.arakoon("node", "collapse", peer, "--leave", "1"))
+			now, statusErr := c.Brief(c.ctx, peer)
+			if statusErr == nil && now.Log.First <= status.Commit+1 {
+				return errors.New("the log still has the entries that the victim lacks")
+			}
+			return errors.Join(err, statusErr)
+		}))
+	}
+	obstacle := c.victimStore() + ".part"
+	require.NoError(t, os.MkdirAll(filepath.Join(obstacle, "entry"), 0o700))
+	t.Cleanup(func() { assert.NoError(t, os.RemoveAll(obstacle)) })
+	require.NoError(t, c.Start(victim))
+}
+
 // corruptStore changes a value in the victim's store file, and waits until the victim has repaired it.
 func corruptStore(t *testing.T, c *target) {
 	const key = "on disk"
