@@ -152,6 +152,10 @@ func (n *Node) MayBootstrap() bool { return n.blank() && !n.identity.forbidden }
 // from taking part in bootstrapping a cluster.
 func (n *Node) NeedsBootstrapPermission() bool { return n.blank() && n.identity.forbidden }
 
+// StoringGenesis reports whether this node has found or created a cluster, and is waiting until the
+// genesis is durable.
+func (n *Node) StoringGenesis() bool { return n.identity.pending != nil }
+
 // LacksLog reports whether this node started with an existing state machine but no log, and has not
 // yet rejoined a cluster.
 func (n *Node) LacksLog() bool { return n.identity.joins && n.identity.genesis == nil }

@@ -160,6 +160,9 @@ func (n *Node) Differences() (out []string) {
 	if g.Rule != n.cfg.Rule {
 		out = append(out, fmt.Sprintf("quorum_rule: the configuration specifies %v, but the cluster was bootstrapped with %v", n.cfg.Rule, g.Rule))
 	}
+	if n.learner.commit == 0 && n.CatchingUp() {
+		return out // the node knows only the initial voters, for example while it fetches a snapshot
+	}
 	for _, s := range n.members.configured {
 		if !g.AwaitsReturn(n.members.Membership, s.Name) {
 			out = append(out, s.differences(n.members.Voter(s.Name))...)

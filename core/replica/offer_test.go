@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
@@ -86,6 +87,17 @@ func TestReplica_ReportsASnapshotTransferThatKeepsFailing(t *testing.T) {
 	})
 	b.until("caught up", func() bool { return len(b.sms[away].Updates) == 130 })
 	require.Zero(t, b.status(away).Install.Failures)
+}
+
+func TestReplica_ANodeThatHasFoundItsClusterDoesNotAdviseABootstrap(t *testing.T) {
+	b := newBench(t, 3)
+	wiped := (b.elect() + 1) % 3
+	b.kill(wiped)
+	b.disks[wiped] = simdisk.NewMem(0)
+	b.open(wiped)
+	b.hold[wiped] = true
+	b.until("the cluster is found", func() bool { return b.nodes[wiped].node.StoringGenesis() })
+	require.NotContains(t, b.status(wiped).Waiting, "bootstrap")
 }
 
 func TestReplica_OffersOneSnapshotPerCatchUp(t *testing.T) {

@@ -320,6 +320,8 @@ func (r *Replica) waitingFor() string {
 		return r.describeRepair()
 	case r.node.Exhausted():
 		return "this node cannot be elected because the ballot numbers are exhausted: move the data to a new cluster"
+	case r.node.StoringGenesis():
+		return "this node is writing the identity of its cluster to its disk"
 	case r.node.Role() == core.RoleBlank && r.cfg.Core.ClusterIncarnation != "":
 		return "this node's log directory is empty although cluster_incarnation refers to an existing cluster: check that its disk is mounted. The node joins as soon as a member listed in its configuration file is up (arakoon member ls -o ini prints the current configuration). A new member must first be added with arakoon member add"
 	case r.node.NeedsBootstrapPermission():

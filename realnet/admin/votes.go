@@ -84,6 +84,8 @@ func whyNoVoter(st *replica.Status) string {
 		return "this node was a voter before the cluster was recovered, and will become one again once it has caught up"
 	case m.Find(st.Name) != nil:
 		return "this node is a learner in the cluster. Next: arakoon member promote " + st.Name + ", or set learner = true in its section"
+	case st.Commit < st.HighestKnownCommit:
+		return "this node has not reached the log entry that makes it a member, if there is one. Next: wait until it has caught up, or check with arakoon member ls"
 	default:
 		return "this node is not a member according to its copy of the log. Next: arakoon member add " + st.Name + ", or shut it down if it was removed"
 	}

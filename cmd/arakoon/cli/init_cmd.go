@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -132,6 +133,9 @@ func (a *app) initCluster(c configfile.Cluster, args []string, etcdPorts []int) 
 	next := []string{
 		"copy each node's bundle to its machine, and run there: arakoon install NODE.bundle --new-cluster --start",
 		fmt.Sprintf("check the cluster with %s, or open its status page with %s", a.commandFor(path, "status"), a.commandFor(path, "ui")),
+	}
+	if strings.HasPrefix(c.Backup, "s3://") {
+		next = slices.Insert(next, 0, "give every node credentials for the bucket, because the bundles contain none. With the package, set AWS_SHARED_CREDENTIALS_FILE in /etc/default/arakoon")
 	}
 	if !c.Plaintext {
 		next = append(next, "keep a copy of admin.bundle in a safe place, because it contains the key of the CA")

@@ -45,6 +45,14 @@ func TestInstall_SetUpAClusterAndReplaceAMachine(t *testing.T) {
 	m.await("m9", "arakoon set colour blue")
 }
 
+func TestInit_WithS3AsksForCredentials(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	const destination = "s3://backups/ricky?endpoint=https://s3.example.org&region=north"
+	require.Contains(t, m.ok("m9", "arakoon init --config s3.ini --backup '"+destination+"' 127.0.0.1"), "next: give every node credentials")
+	require.Contains(t, m.ok("m9", "cat s3.ini"), "backup_destination = "+destination+"\n")
+}
+
 func TestInstall_UsersGetBundlesAndLostDisksFoundNoCluster(t *testing.T) {
 	m := setUpCluster(t)
 	m.replay("Step 4: Add a user")

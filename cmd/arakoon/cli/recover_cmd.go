@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"strconv"
@@ -114,7 +115,9 @@ func (a *app) recoverCluster(ctx context.Context, args []string, f *recoverFlags
 		Survivor: configuredMember(cfg, n), Skip: skip, DropUnreadable: f.dropUnreadable, Clone: f.clone}
 	for _, dir := range f.from {
 		files, err := dirs.Find(dir, cfg.Names())
-		if err != nil {
+		if errors.Is(err, fs.ErrNotExist) { // the usual advice, to create the directory, would be wrong
+			return fmt.Errorf("--from %s: %v. Next: check the path, and that its file system is mounted", dir, err)
+		} else if err != nil {
 			return fmt.Errorf("--from %s: %w", dir, err)
 		}
 		o.Sources = append(o.Sources, recovery.Source{Label: dir, Files: files})

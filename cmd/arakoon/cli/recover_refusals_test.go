@@ -34,6 +34,7 @@ func TestRecover_RefusesACloneAtTheAddressesOfTheOriginal(t *testing.T) {
 	}
 	files := m.ok("m10", listFiles)
 	require.Regexp(t, "gives arakoon_0, arakoon_1, arakoon_2 an address.*new IP address", m.exits(1, "m10", "arakoon cluster recover --clone --yes"))
+	require.NotContains(t, m.exits(1, "m10", "arakoon cluster recover --from missing --yes"), "create")
 	require.Equal(t, files, m.ok("m10", listFiles))
 }
 

@@ -67,8 +67,8 @@ func (r *restoreRun) etcdSnapshotWarnings() []string {
 	}
 	// The file records no time, and a copy of it has a later modification time.
 	if r.result.Contents.AheadOfClock {
-		warnings = append(warnings, "the snapshot's revision is ahead of the clock, so another restore of it could continue below this one. Running watches would then miss updates. "+
-			"Next: if you restore this snapshot again, restart all clients")
+		warnings = append(warnings, "the snapshot's revision is ahead of the clock, so this restore depends on the file's modification time. Another restore from a copy with a later time could continue below this one, "+
+			"and running watches would then miss updates. Next: copy the file only with cp -p or scp -p. Otherwise restart all clients if you restore it again")
 	}
 	return warnings
 }

@@ -55,7 +55,7 @@ func Parse(text string) (Destination, error) {
 		return Destination{}, errSyntax
 	}
 	if !bucketName.MatchString(u.Host) {
-		return Destination{}, errors.New("s3:// must be followed by a bucket name, and the server belongs in ?endpoint=URL")
+		return Destination{}, errors.New("s3:// must be followed by a bucket name of 3 to 63 characters, and the server belongs in ?endpoint=URL")
 	}
 	d := Destination{Bucket: u.Host}
 	if prefix := strings.Trim(u.Path, "/"); prefix != "" {

@@ -123,6 +123,17 @@ func TestRefusedInstallationChangesNothing(t *testing.T) {
 	}
 }
 
+func TestAMachineThatMissedTheReplacementOfTheCACanFollowTheAdvice(t *testing.T) {
+	for _, name := range []string{"here", "alice"} {
+		m := newMachine(t)
+		require.NoError(t, m.install(m.cluster("ricky", false, 4000), name, Options{}))
+		replaced := m.cluster("ricky", false, 4000)
+		require.ErrorContains(t, m.install(replaced, name, Options{Update: true}), "move that directory elsewhere and pass --update")
+		require.NoError(t, os.Rename(filepath.Join(m.root, "etc/arakoon-tls"), filepath.Join(m.root, "old")))
+		require.NoError(t, m.install(replaced, name, Options{Update: true}))
+	}
+}
+
 func TestModesDoNotDependOnTheUmask(t *testing.T) {
 	for _, mask := range []int{0, 0o077} {
 		m := newMachine(t)

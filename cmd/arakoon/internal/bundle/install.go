@@ -147,7 +147,8 @@ func (in *Installation) checkRecipient() error {
 func (in *Installation) checkSameCluster() error {
 	const next = "Next: check that this is the right bundle and the right machine, or choose another file with --config"
 	if trusted, err := certs.ReadFile(filepath.Join(in.tlsDir, caName)); err == nil && !in.sharesAuthority(trusted) {
-		return fmt.Errorf("%s holds the certificates of another cluster. %s", in.tlsDir, next)
+		return fmt.Errorf("%s holds the certificates of another cluster, or of this cluster before its CA was replaced. %s. "+
+			"If you know that the CA was replaced, move that directory elsewhere and pass --update", in.tlsDir, next)
 	}
 	path := in.options.ConfigFile
 	text, err := config.OpenText(path)
