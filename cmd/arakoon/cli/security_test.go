@@ -52,3 +52,19 @@ func TestSecurity_ARunningCluster(t *testing.T) {
 	}
 	m.survives("m12")
 }
+
+func TestSecurity_TheLastAdminWithATokenCannotLockItselfOut(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	m.bootstrap(fileOf("", 0), 0)
+	const arakoon = "arakoon --token-file token "
+	m.await("m10", arakoon+"user add admin")
+	m.ok("m10", arakoon+"user add second --role admin")
+	for _, line := range []string{"user token --remove admin", "user remove admin", "role revoke admin admin ''", "role grant admin read ''", "user add admin --role read"} {
+		require.Contains(t, m.exits(exitFailure, "m10", arakoon+line), "last admin with a token")
+	}
+	require.Contains(t, m.ok("m10", arakoon+"user token admin > new && mv new token"), "store the new token in token")
+	m.ok("m10", arakoon+"user token second > second")
+	m.ok("m10", arakoon+"user token --remove admin")
+	m.ok("m10", "arakoon --token-file second user remove admin")
+}

@@ -8,8 +8,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
@@ -70,6 +72,49 @@ func (a *app) addUser(ctx context.Context, c *client.Client, cfg *config.Config,
 	}
 	a.printWarnings([]string{fmt.Sprintf("the cluster now denies every command without a token. Keep a copy of %s, which holds the token of its only admin", a.flags.tokenFile), warnPlaintextSecrets})
 	return nil
+}
+
+// isLastTokenAdmin reports whether the cluster has no TLS, and name is the only admin on all keys who
+// can use this command. The cluster protects its last admin, but cannot know that the other admins have
+// no certificates.
+func isLastTokenAdmin(ctx context.Context, c *client.Client, cfg *config.Config, name string) (bool, error) {
+	if cfg.Token == "" || cfg.TLS.Service {
+		return false, nil
+	}
+	users, err := c.Users(ctx)
+	if err != nil {
+		return false, err
+	}
+	admins := slices.DeleteFunc(users, func(u client.User) bool {
+		canConnect := u.HasToken || u.Name == command.Anonymous
+		return !canConnect || !slices.Contains(u.Grants, clusterAdmin)
+	})
+	return len(admins) == 1 && admins[0].Name == name, nil
+}
+
+var clusterAdmin = client.Grant{Role: client.RoleAdmin}
+
+func checkNotLastTokenAdmin(ctx context.Context, c *client.Client, cfg *config.Config, name string) error {
+	last, err := isLastTokenAdmin(ctx, c, cfg, name)
+	if err != nil {
+		return err
+	}
+	if last {
+		return fmt.Errorf("nothing was changed, because the cluster has no TLS and %s is its last admin with a token. "+
+			"Next: first give another admin a token. To revoke only the present token, replace it with arakoon user token %s", name, operands(shellWord(name)))
+	}
+	return nil
+}
+
+// reduceAccess is like changeUsers, for a change after which the user name can no longer administer
+// the cluster with a token. It refuses the change if nobody else can.
+func (a *app) reduceAccess(ctx context.Context, name string, change func(context.Context, *client.Client) error) error {
+	return a.withClient(ctx, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
+		if err := checkNotLastTokenAdmin(ctx, c, cfg, name); err != nil {
+			return err
+		}
+		return a.printOutcome(change(ctx, c))
+	})
 }
 
 func createTokenFile(path, token string) error {

@@ -136,6 +136,11 @@ func (a *app) addUserWithRoles(ctx context.Context, name string, roles []string,
 		if source != nil && source.HasUserCertificate(name) {
 			a.warnAboutOldCertificate(ctx, c, name)
 		}
+		if slices.ContainsFunc(grants, replacesClusterAdmin) {
+			if err := checkNotLastTokenAdmin(ctx, c, cfg, name); err != nil {
+				return err
+			}
+		}
 		if err := a.addUser(ctx, c, cfg, name); err != nil {
 			return err
 		}
@@ -169,7 +174,7 @@ leases remain until they expire or "arakoon user leases NAME --revoke" revokes t
 		Example: "  arakoon user remove alice",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.changeUsers(cmd.Context(), func(ctx context.Context, c *client.Client) error { return c.RemoveUser(ctx, args[0]) })
+			return a.reduceAccess(cmd.Context(), args[0], func(ctx context.Context, c *client.Client) error { return c.RemoveUser(ctx, args[0]) })
 		},
 	}
 }
@@ -187,10 +192,18 @@ stores only a hash of the token.`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if remove {
-				return a.changeUsers(cmd.Context(), func(ctx context.Context, c *client.Client) error { return c.RemoveToken(ctx, args[0]) })
+				return a.reduceAccess(cmd.Context(), args[0], func(ctx context.Context, c *client.Client) error { return c.RemoveToken(ctx, args[0]) })
 			}
-			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, _ *config.Config) error {
-				return a.printToken(c.NewToken(ctx, args[0]))
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, cfg *config.Config) error {
+				last, err := isLastTokenAdmin(ctx, c, cfg, args[0])
+				if err != nil {
+					return err
+				}
+				token, err := c.NewToken(ctx, args[0])
+				if err == nil && last {
+					a.printWarnings([]string{fmt.Sprintf("the previous token of %s no longer works, and no other admin has one. Next: store the new token in %s", args[0], a.flags.tokenFile)})
+				}
+				return a.printToken(token, err)
 			})
 		},
 	}
@@ -230,12 +243,19 @@ func (a *app) roleChangeCommand(name, short, long string, change func(*client.Cl
 			if err != nil {
 				return err
 			}
-			return a.changeUsers(cmd.Context(), func(ctx context.Context, c *client.Client) error {
-				return change(c, ctx, args[0], client.Grant{Role: role, Prefix: prefix})
-			})
+			grant := client.Grant{Role: role, Prefix: prefix}
+			apply := func(ctx context.Context, c *client.Client) error { return change(c, ctx, args[0], grant) }
+			revokesAdmin := name == "revoke" && grant == clusterAdmin
+			if revokesAdmin || name == "grant" && replacesClusterAdmin(grant) {
+				return a.reduceAccess(cmd.Context(), args[0], apply)
+			}
+			return a.changeUsers(cmd.Context(), apply)
 		},
 	}
 }
+
+// replacesClusterAdmin reports whether granting g would take the admin role on all keys from a user.
+func replacesClusterAdmin(g client.Grant) bool { return g.Prefix == "" && g != clusterAdmin }
 
 // listCommand returns the "ls" subcommand of parent, which fetches the users and passes them to
 // print.
