@@ -228,6 +228,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	r.incidents = incidents
 	r.marker = marker{present: marked, retryAt: now}
 	r.reopening.openedAt = now
+	r.noteDamageAtStart(opened.Damage)
 	r.proposals.init()
 	r.queue.init(&r.cfg.Limits)
 	r.forwarder.waiting.Window = maxForwardedBytes

@@ -32,6 +32,8 @@ type repair struct {
 	// announced is true while the Node knows of a repair, so that it does not reclaim leadership as a
 	// preferred master.
 	announced bool
+	// mending is true until the node has recovered from the damage that it found when it opened its log.
+	mending bool
 }
 
 // fileRepair is the state that the repairs of the log and of the store have in common.
@@ -59,6 +61,17 @@ func (r *Replica) noteDamage(now core.Time, f *fileRepair, err error, lost bool)
 	}
 }
 
+// noteDamageAtStart counts the damage, if any, that was found while the log was opened. The log and the
+// Node repair such damage without the steps in this file, but it is just as much a sign of a failing disk.
+func (r *Replica) noteDamageAtStart(damage string) {
+	if damage == "" {
+		return
+	}
+	r.repair.mending = true
+	r.repair.log.findings++
+	r.repair.log.last = damage
+}
+
 // repaired returns the state of a file whose repair is complete.
 func (f *fileRepair) repaired() fileRepair {
 	return fileRepair{last: f.last, findings: f.findings, repairs: f.repairs + 1}
@@ -70,6 +83,10 @@ func (r *Replica) repairing() bool { return r.repair.log.found != nil || r.repai
 func (r *Replica) tickRepair(now core.Time) {
 	if r.stopping.failure != nil {
 		return
+	}
+	if r.repair.mending && len(r.log.Stats().Damage) == 0 {
+		r.repair.mending = false
+		r.repair.log.repairs++
 	}
 	if r.repair.log.found == nil {
 		r.noteLogError(now, r.log.ReadDamage())

@@ -142,6 +142,26 @@ func TestRepair_AnUnreadableSectorAboveASnapshotIsWrittenAgain(t *testing.T) {
 	require.Equal(t, []string{"above", "after"}, b.sms[f].Updates[3:])
 }
 
+func TestRepair_DamageThatIsFoundAtTheStartIsCounted(t *testing.T) {
+	b := newBench(t, 3, uncached)
+	m := b.elect()
+	k := (m + 1) % 3
+	b.submit(m, "damaged")
+	b.submit(m, "later")
+	b.pass(1500 * time.Millisecond)
+	b.kill(k)
+	b.open(k)
+	require.Zero(t, b.status(k).Repair.Log.Findings)
+
+	b.corruptRecord(k, "damaged")
+	b.kill(k)
+	b.open(k)
+	require.EqualValues(t, 1, b.status(k).Repair.Log.Findings)
+	require.Contains(t, b.status(k).Repair.Log.LastDamage, "corrupt records")
+	b.until("the repair", func() bool { return b.status(k).Repair.Log.Repairs > 0 })
+	require.Equal(t, core.VoteCounts, b.status(k).Vote)
+}
+
 // The node cannot rule out that the damaged entry is an update that the recovery lacks. A rewrite of
 // its log must not make it forget that, or the fencing.
 func TestSuccession_ANodeWithADamagedLogStaysFencedAndKeepsItsFiles(t *testing.T) {

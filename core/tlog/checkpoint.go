@@ -70,7 +70,7 @@ func (l *Log) obsoleteReason(r *recovery, ahead bool) string {
 func (l *Log) resetToNewLog(chain *segmentChain, r *recovery, why string) {
 	chain.close()
 	*chain = segmentChain{d: l.d, dir: l.opts.Dir, id: l.newID(), headerBuf: l.headerBuf, readOnly: chain.readOnly}
-	*r = recovery{damage: newDamage(), name: l.opts.Dir, report: r.report}
+	*r = recovery{damage: newDamage(), name: l.opts.Dir, report: r.report, firstDamage: r.firstDamage}
 	l.index = index{extentBytes: l.index.extentBytes}
 	r.reportf("%s: created a new log, incarnation %v", why, chain.id.incarnation)
 }

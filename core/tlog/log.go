@@ -115,6 +115,8 @@ type Opened struct {
 	StoreKept bool
 	// Report contains one log message for each finding or action of recovery.
 	Report []string
+	// Damage describes the first corruption that recovery found, or is empty if there was none.
+	Damage string
 }
 
 // Log is the transaction log of one node. Its methods are not safe for concurrent use, but the Run

@@ -139,7 +139,7 @@ func (l *Log) finishRecovery(chain *segmentChain, r *recovery, ahead, kept bool)
 		r.reportf("%s: this node will recover the lost values from other nodes, if any has them", strings.Join(l.startDamage, ", "))
 	}
 	return &Opened{Incarnation: chain.id.incarnation, Restored: restored, First: r.first, Last: r.last, Base: r.base,
-		Settings: restored.Setting, CheckpointAhead: ahead, StoreKept: kept, Report: r.report}, nil
+		Settings: restored.Setting, CheckpointAhead: ahead, StoreKept: kept, Report: r.report, Damage: r.firstDamage}, nil
 }
 
 // startWriting sets up the writer and replaces the newest segment. If the disk is full, it frees
@@ -208,7 +208,7 @@ func (l *Log) loadID(names []string) (*idFile, *recovery, error) {
 			join(l.opts.Dir, idName), id.node, l.opts.Node)
 	}
 	if damage != "" {
-		r.reportf("damaged: %s", damage)
+		r.reportDamagef("%s", damage)
 	}
 	return id, r, nil
 }

@@ -32,12 +32,21 @@ type recovery struct {
 	lastEnd        address       // end of the last batch with an intact header
 	name           string
 	report         []string
+	firstDamage    string // first entry of report that describes corruption
 	damageSum      uint64 // hash of the damage found so far (see addDamage)
 	olderDamageSum uint64 // hash of the damage found before the newest segment
 }
 
 func (r *recovery) reportf(format string, args ...any) {
 	r.report = append(r.report, r.name+": "+fmt.Sprintf(format, args...))
+}
+
+// reportDamagef reports corruption, as opposed to the remains of a write that a crash interrupted.
+func (r *recovery) reportDamagef(format string, args ...any) {
+	r.reportf("damaged: "+format, args...)
+	if r.firstDamage == "" {
+		r.firstDamage = r.name + ": " + fmt.Sprintf(format, args...)
+	}
 }
 
 // beginSegment adds a segment to the recovered list and applies the state in its header, as it
@@ -48,7 +57,7 @@ func (r *recovery) beginSegment(s *chainSegment) {
 	r.segments = append(r.segments, segment{number: h.number, salt: h.salt, batchesOffset: h.batchesOffset, end: s.size,
 		bytes: s.src.bytes, tlx: s.src.tlx})
 	for _, d := range h.damage {
-		r.reportf("damaged: %s", d)
+		r.reportDamagef("%s", d)
 	}
 	r.lastEnd = address{h.number, h.batchesOffset}
 	r.olderDamageSum = r.damageSum
@@ -120,9 +129,9 @@ func (r *recovery) onBatch(s *scanner, f region, bad []int, padding bool) error 
 	r.applyState(f.head.state)
 	if len(bad) > 0 {
 		r.state.Commit = prevCommit
-		r.reportf("damaged: batch %d at offset %d has %d corrupt records out of %d", f.head.number, f.off, len(bad), len(f.head.table))
+		r.reportDamagef("batch %d at offset %d has %d corrupt records out of %d", f.head.number, f.off, len(bad), len(f.head.table))
 	} else if padding {
-		r.reportf("damaged: the padding of batch %d at offset %d is corrupt, but its records are intact", f.head.number, f.off)
+		r.reportDamagef("the padding of batch %d at offset %d is corrupt, but its records are intact", f.head.number, f.off)
 	}
 	p := placement{segment: s.segment, salt: s.salt, number: f.head.number, off: f.off, end: f.end}
 	r.lastEnd = address{s.segment, f.end}
@@ -207,7 +216,7 @@ func (r *recovery) applyDamage(e tableEntry, commit core.Instance) {
 // onUnreadable implements visitor.
 func (r *recovery) onUnreadable(number uint64, table []tableEntry) error {
 	r.damageSum = addDamage(r.damageSum, number)
-	r.reportf("damaged: batch %d is unreadable, but the next header identifies its %d records", number, len(table))
+	r.reportDamagef("batch %d is unreadable, but the next header identifies its %d records", number, len(table))
 	r.narrowLoss(number, table)
 	for _, e := range table {
 		r.applyDamage(e, r.state.Commit)
@@ -218,7 +227,7 @@ func (r *recovery) onUnreadable(number uint64, table []tableEntry) error {
 // onLost implements visitor.
 func (r *recovery) onLost(number uint64) error {
 	r.damageSum = addDamage(r.damageSum, number)
-	r.reportf("damaged: batch %d is unreadable and its contents are unknown, so any entry above instance %d may be lost", number, r.state.Commit)
+	r.reportDamagef("batch %d is unreadable and its contents are unknown, so any entry above instance %d may be lost", number, r.state.Commit)
 	r.beginLoss(number)
 	r.damage.addLostBatch(span{above: r.state.Commit, through: maxInstance, batch: number}, r.lastEnd)
 	r.loseSetting(r.state.Commit)

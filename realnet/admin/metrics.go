@@ -110,7 +110,7 @@ var (
 	mScrubBytes = counter("scrub_bytes", "Number of bytes of the log and the store that the scrub has verified.")
 	mScrubDone  = gauge("scrub_progress_ratio", "Progress of the current pass of the scrub, from 0 to 1. Absent if the scrub is disabled.")
 	mScrubPass  = counter("scrub_passes", "Number of passes over the log and the store that the scrub has completed.")
-	mFindings   = counter("damage_findings", "Number of times that the scrub or another read found a file damaged or missing, by file (log or store).", "file")
+	mFindings   = counter("damage_findings", "Number of times that the scrub, the start of the node or another read found a file damaged or missing, by file (log or store).", "file")
 	mRepairs    = counter("damage_repairs", "Number of completed repairs, by file (log or store).", "file")
 	mDiskFree   = gauge("disk_free_bytes", "Free space on the disk of the log or the store, whichever has less.")
 	mDiskSize   = gauge("disk_size_bytes", "Size of the disk of the log or the store, whichever has less free space.")

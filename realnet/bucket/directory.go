@@ -133,7 +133,7 @@ func (d *directory) walk(ctx context.Context, dir, prefix string, objects []arch
 			case err != nil:
 			case info.IsDir():
 				objects, err = d.walk(ctx, name+"/", prefix, objects)
-			default:
+			case info.Mode().IsRegular(): // opening a named pipe would block
 				objects = append(objects, archive.Object{Name: name, Size: info.Size()})
 			}
 			if err != nil {

@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
@@ -79,6 +80,7 @@ func TestFilesOfTheFileSystemAreNotListed(t *testing.T) {
 		require.NoError(t, os.Mkdir(filepath.Join(root, dir), 0o700))
 		require.NoError(t, os.WriteFile(filepath.Join(root, dir, "file"), nil, 0o600))
 	}
+	require.NoError(t, syscall.Mkfifo(filepath.Join(root, "pipe"), 0o600))
 	b, _ := openDirectory(t, root)
 	objects, err := b.List("")
 	require.NoError(t, err)
