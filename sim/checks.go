@@ -42,6 +42,8 @@ func (c *checks) Restarted(n *cluster.Node) {
 	n.Truth.Commits.Restarted(n.Seat)
 	found := n.Replica.Restarted()
 	disk := oracle.StartedFrom{Member: cmp.Or(n.Ledger.MemberAt(n.Truth.Ghost.Newest().From), n.Ledger.MemberAt(found[0].Commit+1)), Damaged: n.Damaged}
+	// A node without a log has no vote, and its store may come from a cluster that has been replaced since.
+	disk.Damaged = disk.Damaged || n.Ledger.Genesis == nil && len(n.W.Truths) > 1
 	disk.Checkpoint, _ = n.Machine.Checkpoints()
 	c.w.Report(n.Truth.Steps.Restarted(n.Seat, disk, n.Clk.At(c.w.Now), found))
 	n.RecoveredCommit = found[0].Commit

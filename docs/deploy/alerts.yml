@@ -47,7 +47,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'Nodes of {{ $labels.cluster }} hold conflicting histories'
-          description: 'Some disks were probably restored from older copies. Keep all files. Next: start all voters and run arakoon status, which names arakoon cluster recover if no history can elect a master. See "Rollback of a majority" in docs/operations/recovery.md.'
+          description: 'Some disks were probably restored from older copies. Keep all files. Next: start all voters and run arakoon status, which names arakoon cluster recover if no history can elect a master. If it shows two masters, stop the nodes of one of them. See "Rollback of a majority" in docs/operations/recovery.md.'
 
       # A rolling restart changes the master at most once per node.
       - alert: ArakoonMasterChangesOften

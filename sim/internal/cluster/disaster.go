@@ -449,6 +449,27 @@ func (d *Disaster) observe() {
 	d.phase = noDisaster
 }
 
+// endSecondMajority lets the operator empty the nodes of another history that also has a master, once
+// that master has reported the conflict. A rollback across a change of voters can leave two majorities,
+// and neither yields to the other (see core/history.go).
+func (w *World) endSecondMajority() {
+	for _, master := range w.Nodes {
+		t := master.Truth
+		if t == w.Truth || !t.sameCluster(w.Truth) || !master.isRunning() || w.Truth.Leases.Holder == core.NoSeat {
+			continue
+		}
+		s := master.Replica.Status(master.ClockFn())
+		if s.Role != core.RoleMaster || len(s.ConflictingPeers) == 0 || !w.viable(t) || !w.viable(w.Truth) {
+			continue
+		}
+		for _, n := range w.Nodes {
+			if n.Truth == t && !n.fits(w.Truth) {
+				w.emptyDirectories(n)
+			}
+		}
+	}
+}
+
 // assist performs the steps of the liveness phase that follow from a disaster. It restarts the nodes
 // that the network keeps apart from World.Truth although they fit it. If no history has a majority
 // of voters left, the operator recovers the cluster. The operator also attends to fenced nodes.
@@ -471,6 +492,7 @@ func (d *Disaster) assist() {
 		d.settledAt = 0
 	}
 	w.wipeFenced()
+	w.endSecondMajority()
 	if d.Active() && !w.viable(w.Truth) {
 		w.recoverFromBest()
 	}

@@ -416,10 +416,14 @@ func (n *Node) distrustsSuccessor() bool {
 func (w *World) wipeFenced() {
 	for _, n := range w.Nodes {
 		if n.reportsUnmerged() || !n.Truth.sameCluster(w.Truth) && (n.reportsOldCopy() || n.distrustsSuccessor()) {
-			n.keepDown("an operator moves its files away")
-			n.ReplaceDisk()
-			w.release(n.Self())
-			w.Live.restart()
+			w.emptyDirectories(n)
 		}
 	}
+}
+
+func (w *World) emptyDirectories(n *Node) {
+	n.keepDown("an operator moves its files away")
+	n.ReplaceDisk()
+	w.release(n.Self())
+	w.Live.restart()
 }

@@ -15,6 +15,8 @@ import (
 
 // lane is the send queue of one core.Lane on a link.
 type lane struct {
+	lineageBytes int // size of the lineages in building
+
 	// building is the frame under construction. first is the identity of its first message, which
 	// is used for decisions about the whole frame.
 	building []byte

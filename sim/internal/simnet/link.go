@@ -142,13 +142,15 @@ func (l *Link) add(id choice.Identity, env *core.Envelope) {
 		q.first = id
 	}
 	q.building = frame.AppendEnvelope(q.building, env)
+	q.lineageBytes += len(env.History.Lineage)
 	if !l.net.opts.ShareFrames || len(q.building) > frame.SoftLimit {
 		l.flush(in)
 	}
 }
 
 // SmallMTU is the maximum frame size in bytes on a link with an MTU fault. It is large enough for
-// all messages except those that carry values, entries or snapshots.
+// all messages except those that carry values, entries or snapshots. The lineage is not counted,
+// because it makes every message grow with each election.
 const SmallMTU = 300
 
 // flush sends the frame under construction in a lane. It may corrupt or duplicate the frame, or
@@ -162,8 +164,10 @@ func (l *Link) flush(in core.Lane) {
 	id := q.first
 	f := q.building
 	frame.End(f, 0)
+	counted := len(f) - q.lineageBytes
 	q.building = nil
-	if len(f) > SmallMTU && net.run.Now() < l.SmallMTUUntil {
+	q.lineageBytes = 0
+	if counted > SmallMTU && net.run.Now() < l.SmallMTUUntil {
 		net.run.Count(config.FaultTooLong)
 		net.run.Line(trace.Network, l.from, "frame to n%d dropped: %d bytes exceed the MTU", l.to, len(f))
 		return
