@@ -48,7 +48,7 @@ func (s *Store) Bind(incarnation core.Incarnation) error {
 // with the node's log.
 func (s *Store) foreignError() error {
 	if s.owner.incarnation.IsZero() {
-		return fmt.Errorf("%s is a backup: move it away, and start the node without it. To found a new cluster from the backup, run arakoon restore FILE first; %w", s.opts.Path, ErrForeign)
+		return fmt.Errorf("%s is a backup: move it away, and start the node without it. To create a new cluster from the backup, run arakoon restore FILE first; %w", s.opts.Path, ErrForeign)
 	}
 	return fmt.Errorf("%w: %s was written with log directory %v and does not record its cluster; mount the disk with that log, or point tlog_dir at it. "+
 		"If the log is lost and the other nodes have a master, move the store to a safe place and start the node, which then rejoins. If they cannot elect one, run arakoon cluster recover. Never restore an older copy of a log", ErrForeign, s.opts.Path, s.owner.incarnation)

@@ -72,7 +72,7 @@ var (
 	ErrUsers = fmt.Errorf("%w", ErrRestoreRefused)
 )
 
-// Restore founds a cluster from a backup. The caller calls Permit, Prepare, Permit again and Commit,
+// Restore creates a cluster from a backup. The caller calls Permit, Prepare, Permit again and Commit,
 // and must call Close in any case. A Restore is not safe for concurrent use.
 type Restore struct {
 	opts     RestoreOptions

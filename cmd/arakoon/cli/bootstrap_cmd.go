@@ -56,7 +56,7 @@ func (a *app) bootstrap(ctx context.Context, c *client.Client, cfg *config.Confi
 			return err
 		}
 	}
-	if err := checkNeverBackedUp(ctx, nodes); err != nil {
+	if err := a.checkNeverBackedUp(ctx, nodes); err != nil {
 		return err
 	}
 	for _, n := range voters {
@@ -81,32 +81,38 @@ func (a *app) bootstrap(ctx context.Context, c *client.Client, cfg *config.Confi
 const archiveLookupTimeout = 5 * time.Second
 
 // checkNeverBackedUp returns an error if the backup destination of cfg holds an archive, which shows that
-// the cluster is not new. A destination that this machine cannot read is no evidence either way.
-func checkNeverBackedUp(ctx context.Context, cfg *config.Config) error {
+// the cluster is not new. A destination that this machine cannot read is no evidence either way, and
+// causes a warning.
+func (a *app) checkNeverBackedUp(ctx context.Context, cfg *config.Config) error {
 	if cfg.BackupDestination == "" {
 		return nil
 	}
-	found := make(chan *archive.Marker, 1)
+	var marker *archive.Marker
+	done := make(chan error, 1)
 	go func() {
-		var marker *archive.Marker
-		if b, err := bucket.Open(cfg.BackupDestination); err == nil {
-			marker, _ = archive.ReadMarker(b) // nil if there is no readable marker
+		b, err := bucket.Open(cfg.BackupDestination)
+		if err == nil {
+			marker, err = archive.ReadMarker(b)
 			b.Close()
 		}
-		found <- marker
+		done <- err
 	}()
+	var err error
 	select {
-	case marker := <-found:
-		if marker == nil {
-			return nil
+	case err = <-done:
+		if marker != nil {
+			return fmt.Errorf("%s holds backups of cluster %s, so this cluster may have run before. Next: if the other nodes have their data, start this node without a new cluster, "+
+				"and it joins them. If all nodes have lost their data, run arakoon restore. To start with an empty cluster, configure an empty backup_destination", cfg.BackupDestination, marker.ClusterID)
 		}
-		return fmt.Errorf("%s holds backups of cluster %s, so this cluster may have run before. Next: if the other nodes have their data, start this node without a new cluster, "+
-			"and it joins them. If all nodes have lost their data, run arakoon restore. To start with an empty cluster, configure an empty backup_destination", cfg.BackupDestination, marker.ClusterID)
 	case <-time.After(archiveLookupTimeout):
-		return nil
+		err = fmt.Errorf("no response within %v", archiveLookupTimeout)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	if !errors.Is(err, archive.ErrNotFound) {
+		fmt.Fprintf(a.stderr, "warning: could not check whether %s holds backups of an earlier cluster: %v\n", cfg.BackupDestination, err)
+	}
+	return nil
 }
 
 // awaitEmptyNode waits until n responds, and returns an error if it has data of a cluster.

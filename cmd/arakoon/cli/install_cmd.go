@@ -86,7 +86,7 @@ func (a *app) install(ctx context.Context, path string, f installFlags) error {
 		}
 	}
 	if f.newCluster {
-		if err := checkNeverBackedUp(ctx, cfg); err != nil {
+		if err := a.checkNeverBackedUp(ctx, cfg); err != nil {
 			return fmt.Errorf("--new-cluster: %w", err)
 		}
 	}

@@ -190,7 +190,7 @@ func (r *restoreRun) nextSteps() (steps []string) {
 	steps = append(steps, "Start "+r.node.Name+".")
 	if len(g.Returning) > 0 {
 		steps = append(steps, fmt.Sprintf("Start %s with empty directories. They copy the data and become voters by themselves. Until then %s holds the only copy.", strings.Join(g.Returning, ", "), r.node.Name))
-		steps = append(steps, fmt.Sprintf("Do NOT run arakoon restore for %s. Each run founds a separate cluster, and all of them would accept writes.", strings.Join(g.Returning, ", ")))
+		steps = append(steps, fmt.Sprintf("Do NOT run arakoon restore for %s. Each run creates a separate cluster, and all of them would accept writes.", strings.Join(g.Returning, ", ")))
 	}
 	if len(r.result.Revocations.Changes) > 0 {
 		steps = append(steps, "Run the commands above before clients can reach the cluster.")
