@@ -22,6 +22,7 @@ func (v *View) CheckMVCC(user string, request mvcc.Request) error {
 // LeaseQuery returns the query that asks the master for the state of a lease on behalf of user, and
 // that first renews the lease if keepAlive is true. It returns the same errors as CheckMVCC. The
 // master rejects the query if the users, or the lease with this ID, differ from those of the view.
+// See lessor.Query.Linearizable for the exception.
 func (v *View) LeaseQuery(user string, id int64, keepAlive bool) (lessor.Query, error) {
 	q := lessor.Query{ID: id, KeepAlive: keepAlive, Policy: v.PolicyFingerprint()}
 	err := v.checkAccess(user, func(a mvccAccess) error {

@@ -127,7 +127,9 @@ func (s *Server) authorizeLeaseQuery(ctx context.Context, id int64, keepAlive, s
 		return lessor.Query{}, err
 	}
 	defer view.Release()
-	return view.LeaseQuery(callerOf(ctx).user, id, keepAlive)
+	q, err := view.LeaseQuery(callerOf(ctx).user, id, keepAlive)
+	q.Linearizable = !serializable
+	return q, err
 }
 
 func (s *Server) queryLessor(ctx context.Context, q lessor.Query) (lessor.LeaseStatus, error) {

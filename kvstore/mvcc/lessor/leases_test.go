@@ -57,4 +57,9 @@ func TestQuery_HasNoEffectUnlessItIsWellFormedAndAuthorizedUnderTheMastersPolicy
 	require.Equal(t, 7*time.Second, ask(Query{ID: -1, Policy: policy}.Encode()).Remaining)
 	lease.Owner = ""
 	require.Equal(t, LeaseStatus{Found: true, Lease: lease, Remaining: 10 * time.Second}, ask(keepAlive))
+
+	confirmed := Query{ID: -1, KeepAlive: true, Policy: policy + 2, Serial: 2, Linearizable: true}
+	require.True(t, ask(confirmed.Encode()).Found, "a later change of the policy has rejected a keep-alive")
+	confirmed.Serial = 1
+	require.True(t, ask(confirmed.Encode()).Rejected)
 }

@@ -21,6 +21,11 @@ type Query struct {
 	// node did not find the lease. It is ignored if there are no users. Without it, any user could
 	// renew a lease through a node that has not applied its grant yet.
 	Serial int64
+	// Linearizable is true if the query was authorized with a linearizable read, which includes every
+	// change of the policy that was acknowledged before the client's request. The master then accepts
+	// any Policy. Otherwise a user that keeps changing the policy, for example by replacing its own
+	// token, could have all keep-alives rejected until their leases expire.
+	Linearizable bool
 }
 
 // LeaseStatus is the master's response to a Query.
@@ -38,12 +43,12 @@ type LeaseStatus struct {
 
 // Encode returns the wire form of q.
 func (q Query) Encode() []byte {
-	return appendNumbers(nil, q.ID, numberOf(q.KeepAlive), int64(q.Policy), q.Serial)
+	return appendNumbers(nil, q.ID, numberOf(q.KeepAlive), int64(q.Policy), q.Serial, numberOf(q.Linearizable))
 }
 
 func decodeQuery(b []byte) (q Query, ok bool) {
 	r := le.Reader{Rest: b}
-	q = Query{ID: int64(r.U64()), KeepAlive: r.U64() != 0, Policy: r.U64(), Serial: int64(r.U64())}
+	q = Query{ID: int64(r.U64()), KeepAlive: r.U64() != 0, Policy: r.U64(), Serial: int64(r.U64()), Linearizable: r.U64() != 0}
 	return q, r.Done()
 }
 
@@ -83,7 +88,7 @@ func numberOf(b bool) int64 {
 // Query implements core.LeaderTasks. It takes an encoded Query and returns an encoded LeaseStatus.
 func (le *Lessor) Query(now core.Time, encoded []byte) (result []byte, ready bool) {
 	q, ok := decodeQuery(encoded)
-	if !ok || q.Policy != le.policy() {
+	if !ok || !q.Linearizable && q.Policy != le.policy() {
 		return nil, true
 	}
 	status := LeaseStatus{Revision: le.counters.Revision}

@@ -50,6 +50,8 @@ type target struct {
 	usesTLS   bool
 	// hasUsers is the value of attack.users.
 	hasUsers bool
+	// linkDelay is the value of attack.linkDelay.
+	linkDelay time.Duration
 
 	// hits counts the connections and requests that reached a node. An attack without any would
 	// pass without testing anything.

@@ -47,6 +47,8 @@ type attack struct {
 	users bool
 	// settings are added to the configuration file of a cluster with users.
 	settings []localcluster.Setting
+	// linkDelay delays all messages between the nodes of a cluster with users.
+	linkDelay time.Duration
 	// needsTLS means that the attack is aimed at TLS, or that only TLS stops it.
 	needsTLS bool
 	// manyConnections means that the attack needs handshakeAllowance with TLS.

@@ -55,6 +55,7 @@ func runAttack(t *testing.T, at attack, opts localcluster.Options) (cluster *loc
 	opts.TLS = opts.TLS || at.users
 	opts.Settings = at.settings
 	a := newAttacker(t, opts, at.users)
+	a.linkDelay = at.linkDelay
 	duration := at.durationWith(opts.TLS)
 	ctx, cancel := context.WithTimeout(t.Context(), duration+2*harness.Timeout)
 	defer cancel()

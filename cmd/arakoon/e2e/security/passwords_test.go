@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
 // wrongPasswords guesses a user's password on many connections. Unlimited checks would occupy every
@@ -75,4 +77,26 @@ func (a *attacker) logIn(ctx context.Context, source net.IP, node, password stri
 		return 0, err
 	}
 	return response.StatusCode, nil
+}
+
+// changingTokens replaces the token of a user without a role as fast as possible. Each request
+// changes the policy, under which the nodes have authorized the keep-alives and the watchers of all
+// other users. Those keep-alives must still arrive before their leases expire.
+func changingTokens(ctx context.Context, a *attacker) {
+	roleless := a.withKeyOf(rolelessUser)
+	config := roleless.clientConfig()
+	config.Connections = 1
+	var clients []*client.Client
+	for range 64 {
+		clients = append(clients, roleless.newClient(ctx, config))
+	}
+	forEach(clients, func(cl *client.Client) {
+		// The pauses spread the requests evenly, so that the policy is never the same for a round trip.
+		for harness.Sleep(ctx, rand.N(4*a.linkDelay)) == nil {
+			if _, err := cl.NewToken(ctx, rolelessUser); err == nil {
+				a.hits.Add(1)
+			}
+		}
+	})
+	a.t.Logf("the token was replaced %d times", a.hits.Load())
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -58,7 +59,11 @@ func (r *recording) contains(location, text string) bool {
 // directions of all connections until ctx ends.
 func (a *attacker) relay(ctx context.Context, location, to string) string {
 	forward := func(dst, src net.Conn) {
-		_, _ = io.Copy(dst, io.TeeReader(src, a.recorded.newStream(location)))
+		if a.linkDelay > 0 {
+			copyDelayed(dst, src, a.linkDelay)
+		} else {
+			_, _ = io.Copy(dst, io.TeeReader(src, a.recorded.newStream(location)))
+		}
 		_ = dst.Close()
 	}
 	own := a.freeAddress()
@@ -69,6 +74,30 @@ func (a *attacker) relay(ctx context.Context, location, to string) string {
 		}
 	})
 	return own
+}
+
+// copyDelayed is like io.Copy, but writes each byte the given time after it has arrived.
+func copyDelayed(dst io.Writer, src io.Reader, delay time.Duration) {
+	type piece struct {
+		bytes []byte
+		due   time.Time
+	}
+	pieces := make(chan piece, 1024)
+	go func() {
+		defer close(pieces)
+		buffer := make([]byte, 64<<10)
+		for {
+			n, err := src.Read(buffer)
+			if err != nil {
+				return
+			}
+			pieces <- piece{bytes.Clone(buffer[:n]), time.Now().Add(delay)}
+		}
+	}()
+	for p := range pieces {
+		time.Sleep(time.Until(p.due))
+		_, _ = dst.Write(p.bytes) // the relay closes src when dst has failed
+	}
 }
 
 // startWithRelays starts the nodes so that they reach each other only through relays.

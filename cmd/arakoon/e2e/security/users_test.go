@@ -80,6 +80,7 @@ var attacksOnUsers = []attack{
 	{name: "undone-deletions", users: true, setup: withNativeData(100_000, 0), run: undoneDeletions},
 	{name: "filtered-events", users: true, setup: withFilteredWatchers, run: filteredEvents},
 	{name: "wrong-passwords", users: true, run: wrongPasswords, duration: defaultDuration},
+	{name: "changing-tokens", users: true, linkDelay: 30 * time.Millisecond, run: changingTokens},
 	{name: "endless-etcd-probes", users: true, run: endlessProbesOfEtcd, duration: defaultDuration},
 
 	// Legitimate transfers that exceed the memory budget.
@@ -138,7 +139,11 @@ func newClusterForUsers(t *testing.T, opts localcluster.Options) *localcluster.C
 
 // startWithUsers starts the nodes, enables the etcd key space, and adds the users.
 func startWithUsers(ctx context.Context, a *attacker) {
-	startNodes(ctx, a)
+	if a.linkDelay > 0 {
+		startWithRelays(ctx, a)
+	} else {
+		startNodes(ctx, a)
+	}
 	require.NoError(a.t, a.cluster.EnableEtcd(ctx))
 	admin := a.newClient(ctx, a.cluster.ClientConfig())
 	require.NoError(a.t, admin.AddUser(ctx, adminUser))
