@@ -12,6 +12,10 @@ import (
 // with the data.
 const auditLines = 30
 
+// deniedLines replaces auditLines for denied requests. It is lower because any client that reaches a
+// port can be denied every kind of request.
+const deniedLines = 3
+
 // Outcome is the result of an audited admin request.
 type Outcome string
 
@@ -86,7 +90,11 @@ func (a *Audit) count(k auditKey) (leftOut int, ok bool) {
 		clear(a.counts)
 	}
 	a.counts[k]++
-	if a.counts[k] > auditLines {
+	limit := auditLines
+	if k.outcome == Denied {
+		limit = deniedLines
+	}
+	if a.counts[k] > limit {
 		a.suppressed[k]++
 		return 0, false
 	}

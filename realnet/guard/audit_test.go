@@ -18,12 +18,16 @@ func TestAudit_AFloodHidesNoOtherRequest(t *testing.T) {
 	record := func(user string, outcome Outcome) {
 		a.Record(AuditEntry{Action: "backup", User: user, Remote: &net.TCPAddr{}, Outcome: outcome})
 	}
-	for range auditLines + 7 {
+	for range deniedLines + 7 {
 		record("eve", Denied)
+	}
+	require.Equal(t, deniedLines, strings.Count(log.String(), "\n"))
+	for range auditLines + 1 {
+		record("eve", Failed)
 	}
 	record("eve", Done)
 	record("alice", Denied)
-	require.Equal(t, auditLines+2, strings.Count(log.String(), "\n"))
+	require.Equal(t, deniedLines+auditLines+2, strings.Count(log.String(), "\n"))
 	now = now.Add(time.Minute)
 	record("eve", Denied)
 	require.Contains(t, log.String(), "user=eve from=:0 outcome=denied left_out_before=7\n")
