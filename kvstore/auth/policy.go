@@ -99,6 +99,16 @@ func (p *Policy) HasRole(user string) bool {
 	return u != nil && len(u.grants) > 0
 }
 
+// SameRoles reports whether p and other give the named user the same roles.
+func (p *Policy) SameRoles(other *Policy, name string) bool {
+	if p == other || p.Open() || other.Open() {
+		return p == other
+	}
+	u := p.find(name)
+	v := other.find(name)
+	return u == v || u != nil && v != nil && slices.Equal(u.grants, v.grants)
+}
+
 // all returns the users, sorted by name.
 func (p *Policy) all() []*user {
 	if p == nil {

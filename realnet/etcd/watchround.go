@@ -297,10 +297,12 @@ func (ws *watchStream) commit(r *round) (responses []*pb.WatchResponse) {
 		}
 	}
 	r.reads = nil
-	if r.policy != ws.policy {
-		ws.policy = r.policy
+	// Any user can change the policy by replacing its own token. That must not cost a read for every
+	// watcher of the other users.
+	if !r.policy.SameRoles(ws.policy, ws.caller.user) {
 		ws.scheduleAll()
 	}
+	ws.policy = r.policy
 	if r.everyone && len(*r.queue) == 0 && !r.more {
 		return ws.appendProgress(responses, revision)
 	}

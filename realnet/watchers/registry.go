@@ -199,6 +199,7 @@ func (r *Registry) wakeIfStale() {
 // wakeAll requires r.mu to be held.
 func (r *Registry) wakeAll() {
 	for c := range r.all {
+		r.woken++
 		c.Wake()
 	}
 }
