@@ -19,6 +19,8 @@ import (
 	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -220,6 +222,58 @@ func (c *cluster) aNewPasswordEndsTheStreams(node int, conn *grpc.ClientConn, to
 	require.NoError(t, c.root.RemoveUser(c.ctx, "alice"))
 	_, err = w.Recv()
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
+}
+
+func TestPasswords_ALaggingFollowerRefusesAnUpdateWithARevokedToken(t *testing.T) {
+	c := newCluster(t, 3, guard.Limits{})
+	c.addAlice()
+	_, follower := c.roles()
+	port := c.ports[follower]
+	conn := c.dialWithoutCertificate(follower)
+	token, err := logIn(c.ctx, conn, "alice", "secret")
+	require.NoError(t, err)
+
+	paused := make(chan struct{})
+	pause, resume := context.WithCancel(c.ctx)
+	defer resume()
+	require.NoError(t, port.node.CallReplica(func(*replica.Replica, core.Time, any) {
+		close(paused)
+		<-pause.Done()
+	}, nil))
+	<-paused
+	require.NoError(t, c.root.RemovePassword(c.ctx, "alice"))
+	result := make(chan error, 1)
+	go func() { result <- putAs(c.withToken(token), conn, "a/1") }()
+	nettest.Eventually(t, "the put arrives", func() bool { return port.meters[pb.KV_Put_FullMethodName].started.Load() > 0 })
+	resume()
+	require.ErrorIs(t, <-result, rpctypes.ErrGRPCInvalidAuthToken)
+}
+
+func TestWatch_OnlyAChangeOfItsUsersRolesSchedulesAllWatchers(t *testing.T) {
+	c := newCluster(t, 1, guard.Limits{})
+	c.addAlice()
+	port := c.ports[0]
+	view, err := port.currentView(c.ctx)
+	require.NoError(t, err)
+	defer view.Release()
+	account := port.cfg.Gate.Open("alice", &net.TCPAddr{}, func() bool { return true })
+	defer account.Close()
+	ws := &watchStream{server: port, caller: &caller{user: "alice"}, consumer: port.cfg.Watchers.Open(account), watchers: map[int64]*watcher{}}
+	defer ws.close()
+	require.Empty(t, ws.admit(newWatcher(watchAlicesKey), watchAlicesKey, view, view.MVCC()))
+	ws.consumer.PollSpans(1)
+
+	schedules := func(change command.UserChange) bool {
+		policy, err := ws.policy.Apply("root", change)
+		require.NoError(t, err)
+		ws.commit(&round{queue: &ws.ready, policy: policy})
+		polled, _ := ws.consumer.PollSpans(1)
+		return len(polled) > 0
+	}
+	require.False(t, schedules(command.AddUser{Name: "bob"}))
+	require.False(t, schedules(command.SetToken{User: "alice"}))
+	require.True(t, schedules(command.GrantRole{User: "alice", Grant: command.Grant{Role: command.RoleRead, Prefix: "a/"}}))
+	require.True(t, schedules(command.RemoveUser{Name: "alice"}))
 }
 
 func TestPortThatIdentifiesItsClients(t *testing.T) {

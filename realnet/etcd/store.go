@@ -125,9 +125,9 @@ func (s *Server) authorize(ctx context.Context, request mvcc.Request, current bo
 	if s.node.Policy().Open() && !s.node.PolicyPending() {
 		return nil
 	}
-	// Tokens are not checked when an update is applied, so a node that has fallen behind must not
-	// rely on its own copy of the passwords.
-	current = current || callerOf(ctx).session != nil && !s.followsMaster()
+	// Tokens are not checked when an update is applied. With its own copy of the passwords, a follower
+	// would accept a token whose revocation the master has already acknowledged.
+	current = current || callerOf(ctx).session != nil
 	err := s.authorizeInView(ctx, request, !current)
 	if err != nil && !current {
 		return s.authorizeInView(ctx, request, false)
