@@ -1,6 +1,7 @@
 package native
 
 import (
+	"encoding/hex"
 	"io"
 	"net"
 	"strings"
@@ -86,4 +87,29 @@ func TestAdminCommands_AreRejectedWhileThePolicyIsPending(t *testing.T) {
 	node.replays.Store(false)
 	require.Nil(t, admin(wire.OpFlushStore))
 	require.Equal(t, &command.Error{Code: command.CodeDenied, Message: "anonymous is not a known user and lacks the role read on all keys"}, admin(wire.OpGetDB))
+}
+
+// losingAccess is a node that learns of the first user after the first piece of a backup.
+type losingAccess struct{ catchingUp }
+
+func (l *losingAccess) Backup(BackupRequest, <-chan struct{}) (int64, io.ReadCloser, error) {
+	const size = 4 * writeChunk
+	return size, io.NopCloser(io.LimitReader(l, size)), nil
+}
+
+func (l *losingAccess) Read(b []byte) (int, error) {
+	l.policy.Store(l.users)
+	return len(b), nil
+}
+
+func TestBackup_EndsWhenItsCallerLosesAccess(t *testing.T) {
+	for _, request := range [][]byte{wire.AppendCommand(nil, wire.OpGetDB), wire.AppendCreateBackup(nil, wire.Consistency{}, 0)} {
+		node := &losingAccess{catchingUp{Backend: StartNode(t)}}
+		var err error
+		node.users, err = node.users.Apply("root", command.AddUser{Name: "root"})
+		require.NoError(t, err)
+		c := nettest.Connect(t, (&fakeBackend{Backend: node, t: t}).serve(nil))
+		c.Send(append(request, "no command"...)) // the node closes the connection after the backup
+		require.Less(t, hex.DecodedLen(len(c.ReadToEnd())), 2*writeChunk)
+	}
 }

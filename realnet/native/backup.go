@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -43,10 +44,31 @@ func (s *session) backup(r *wire.Request) bool {
 	if err := s.authorizeAdmin(r.Op); err != nil {
 		return s.failWith(err)
 	}
+	authorized := authorizedReader{from, s, r.Op}
 	if framed {
-		return s.sendBackupFrames(size, from)
+		return s.sendBackupFrames(size, authorized)
 	}
-	return s.sendBackupFile(size, from)
+	return s.sendBackupFile(size, authorized)
+}
+
+// authorizedReader reads a backup for as long as the session may run op. A transfer can take hours,
+// and must end when its user is removed or loses its role or token.
+type authorizedReader struct {
+	from    io.Reader
+	session *session
+	op      wire.Op
+}
+
+// Read implements io.Reader.
+func (a authorizedReader) Read(b []byte) (int, error) {
+	s := a.session
+	if err := s.server.backend.Policy().Require(s.user, command.Grant{Role: adminRoles[a.op]}); err != nil {
+		return 0, err
+	}
+	if err := s.checkToken(); err != nil {
+		return 0, &command.Error{Code: command.CodeDenied, Message: "the token of this connection was revoked during the backup"}
+	}
+	return a.from.Read(b)
 }
 
 // openBackup waits for the backend to prepare a backup. If keepAlive is set, it sends empty frames in
