@@ -37,6 +37,9 @@ func decode(ctx context.Context, account *guard.Account, body []byte, m any, cla
 	case *pb.WatchRequest:
 		size *= 4 // a filter of one byte is decoded to an int32
 	}
+	if hasGroup(body, m.(proto.Message).ProtoReflect().Descriptor()) {
+		return claim, errGroup
+	}
 	switch {
 	case size <= freeBytes || claim != nil && size == int64(len(body)):
 	case claim == nil:
@@ -61,6 +64,21 @@ func decode(ctx context.Context, account *guard.Account, body []byte, m any, cla
 	return claim, nil
 }
 
+var errGroup = status.Error(codes.InvalidArgument, "arakoon: the request contains a protobuf group, which etcd's API does not use")
+
+// hasGroup reports whether an encoded message of the given type, or a message in it, contains a
+// group. The protobuf library skips an unknown group recursively, so 20 KB of nested groups would
+// grow the stack of the call by a megabyte for which no claim pays.
+func hasGroup(b []byte, message protoreflect.MessageDescriptor) (found bool) {
+	fields := message.Fields()
+	endsAtGroup := eachMessageField(b, func(number protowire.Number, value []byte) bool {
+		field := fields.ByNumber(number)
+		found = field != nil && field.Message() != nil && hasGroup(value, field.Message())
+		return !found
+	})
+	return found || endsAtGroup
+}
+
 // Field numbers in etcd's messages.
 const (
 	txnCompareField = 1
@@ -69,7 +87,8 @@ const (
 )
 
 // countSteps returns the number of comparisons and operations in an encoded TxnRequest, including
-// nested ones. It stops counting above limit, and at malformed input, which also ends decoding.
+// nested ones. It stops counting above limit, and at malformed input or a group, which
+// also end decoding.
 func countSteps(txn []byte, limit int) (steps int) {
 	eachMessageField(txn, func(number protowire.Number, step []byte) bool {
 		if number > txnFailureField {
@@ -90,21 +109,24 @@ func countSteps(txn []byte, limit int) (steps int) {
 }
 
 // eachMessageField calls visit for each length-delimited field of an encoded message, until visit
-// returns false or the input is malformed.
-func eachMessageField(b []byte, visit func(protowire.Number, []byte) bool) {
+// returns false, the input is malformed, or a group begins.
+func eachMessageField(b []byte, visit func(protowire.Number, []byte) bool) (endsAtGroup bool) {
 	for {
 		number, kind, tag := protowire.ConsumeTag(b)
 		if tag < 0 {
-			return
+			return false
+		}
+		if kind == protowire.StartGroupType {
+			return true
 		}
 		b = b[tag:]
 		n := protowire.ConsumeFieldValue(number, kind, b)
 		if n < 0 {
-			return
+			return false
 		}
 		if kind == protowire.BytesType {
 			if value, _ := protowire.ConsumeBytes(b); !visit(number, value) {
-				return
+				return false
 			}
 		}
 		b = b[n:]

@@ -11,6 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
@@ -62,4 +63,21 @@ func TestDecode_ATransactionPaysForItsStepsBeforeTheyAreDecoded(t *testing.T) {
 	txn, _, err := decodeSteps(mvcc.MaxSteps + 1)
 	require.ErrorIs(t, err, mvcc.ErrTooManyOperations)
 	require.Empty(t, txn.Success)
+}
+
+func TestDecode_RejectsGroupsButNotValuesThatLookLikeThem(t *testing.T) {
+	const unknownField = 15
+	group := protowire.AppendTag(protowire.AppendTag(nil, unknownField, protowire.StartGroupType), unknownField, protowire.EndGroupType)
+	put := &pb.PutRequest{Key: group, Value: group}
+	decodePut := func() error {
+		body, err := proto.Marshal(&pb.TxnRequest{Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: put}}, {}}})
+		require.NoError(t, err)
+		_, err = decode(context.Background(), nil, body, &pb.TxnRequest{}, nil)
+		return err
+	}
+	require.NoError(t, decodePut())
+	put.ProtoReflect().SetUnknown(group)
+	require.ErrorIs(t, decodePut(), errGroup)
+	_, err := decode(context.Background(), nil, group, &pb.AuthenticateRequest{}, nil)
+	require.ErrorIs(t, err, errGroup)
 }
