@@ -51,7 +51,8 @@ func TestInstall_UsersGetBundlesAndLostDisksFoundNoCluster(t *testing.T) {
 	m.replay("Step 5: Write a key")
 	m.exports["m20"] = "unset ARAKOON_CONFIG; "
 	m.replay("Give a user access")
-	require.Contains(t, m.ok("m9", "arakoon user remove alice; arakoon user add alice --bundle"), "was issued earlier")
+	require.Contains(t, m.ok("m9", "arakoon user remove alice"), "certificates for alice are not revoked")
+	require.Contains(t, m.ok("m9", "arakoon user add alice --bundle"), "was issued earlier")
 	require.Contains(t, m.exits(exitDenied, "m11", "arakoon get colour"), "only the certificate of its node")
 	require.Contains(t, m.exits(exitFailure, "m9", "arakoon cluster bootstrap"), "already been bootstrapped")
 	m.await("m9", "arakoon backup create")

@@ -65,7 +65,8 @@ func (a *app) userAddCommand() *cobra.Command {
 		Short: "Add a user, optionally with roles and a bundle",
 		Long: `Add a user, and grant the roles that --role specifies. With --bundle, also issue a
 certificate and write a bundle, which the user installs with "arakoon install". If the
-user exists, its other roles and its certificate are kept.
+user exists, its other roles and its certificate are kept. Every valid certificate with
+this name gets the user's roles, including those of a user that was removed earlier.
 
 A cluster from "arakoon init" starts with the user admin. In a cluster without users,
 the name of the first user must match your own client certificate, and that user gets
@@ -165,11 +166,21 @@ func (a *app) userRemoveCommand() *cobra.Command {
 		Short: "Remove a user, including its roles, token and password",
 		Long: `Remove a user, including its roles, token and password. This takes effect immediately,
 even on open connections. The last admin on all keys cannot be removed. The user's etcd
-leases remain until they expire or "arakoon user leases NAME --revoke" revokes them.`,
+leases remain until they expire or "arakoon user leases NAME --revoke" revokes them.
+
+The user's certificates are not revoked. They still give access to the status pages,
+and regain all other access if a user with the same name is added. If a key was lost,
+do not use the name again until you have replaced the CA.`,
 		Example: "  arakoon user remove alice",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.changeUsers(cmd.Context(), func(ctx context.Context, c *client.Client) error { return c.RemoveUser(ctx, args[0]) })
+			return a.withClient(cmd.Context(), func(ctx context.Context, c *client.Client, cfg *config.Config) error {
+				err := c.RemoveUser(ctx, args[0])
+				if err == nil && cfg.TLS.Service && args[0] != command.Anonymous {
+					a.printWarnings([]string{fmt.Sprintf("certificates for %s are not revoked, and work again if a user with this name is added. If a key was lost, choose another name for the next user", args[0])})
+				}
+				return a.printOutcome(err)
+			})
 		},
 	}
 }
