@@ -37,6 +37,7 @@ var (
 	errNoMaster           = errors.New("the cluster has no master")
 	errMasterChanged      = errors.New("the master changed")
 	errClientHarmed       = errors.New("a well-behaved client was harmed")
+	errCostlyRuns         = errors.New("small updates waited behind many costly transactions")
 	errNodeExited         = errors.New("a node exited")
 	errTooMuchMemory      = errors.New("too much memory")
 	errLeaseStolen        = errors.New("a user used the lease of another")

@@ -92,14 +92,69 @@ func fruitlessScans(n int) []*pb.RequestOp {
 // deleteNothing turns a transaction into an update, which every node must apply.
 var deleteNothing = deleteOp(&pb.DeleteRangeRequest{Key: []byte(dataPrefix + "absent")})
 
-// costlyTransactions sends updates of 300 bytes that each visit 1.6 million keys. If the master
+// costlyCounter is the key whose version is the number of costly transactions that were executed.
+const costlyCounter = dataPrefix + "counter"
+
+// costlyTransactions sends updates of 500 bytes that each visit 1.6 million keys. If the master
 // proposed them all, they would stop all other updates, and do so again at the next restart.
 func costlyTransactions(ctx context.Context, a *attacker) {
-	txn := &pb.TxnRequest{Success: fruitlessScans(16), Failure: []*pb.RequestOp{deleteNothing}}
+	// With ranges instead of comparisons, the expected size of their results would fill the master's
+	// window, and the limit on expensive updates would not be reached.
+	span := rangeOf(dataPrefix)
+	allOld := &pb.Compare{Key: span.Key, RangeEnd: span.RangeEnd, Target: pb.Compare_MOD, Result: pb.Compare_LESS,
+		TargetUnion: &pb.Compare_ModRevision{ModRevision: 1 << 40}}
+	txn := &pb.TxnRequest{Compare: slices.Repeat([]*pb.Compare{allOld}, 16), Success: []*pb.RequestOp{putOp(&pb.PutRequest{Key: []byte(costlyCounter)})}}
 	writer := a.withKeyOf(writerUser)
-	forEach(a.masterAndFollower(ctx), func(node string) {
-		writer.bursts(ctx, node, 40, 3*time.Second, func(ctx context.Context, cl etcdClient) { _, _ = cl.Txn(ctx, txn) })
+	nodes := a.masterAndFollower(ctx)
+	// On a slow machine, the check needs more time than the attack normally lasts.
+	attacking, stop := context.WithCancel(context.WithoutCancel(ctx))
+	wait := inBackground(func() {
+		forEach(nodes, func(node string) {
+			writer.bursts(attacking, node, 40, 3*time.Second, func(ctx context.Context, cl etcdClient) { _, _ = cl.Txn(ctx, txn) })
+		})
 	})
+	defer wait()
+	defer stop()
+	a.checkCostlyRuns(ctx, nodes[0])
+}
+
+// checkCostlyRuns sends one small update after the other, and counts the costly transactions that
+// are executed between them. Unlike the resulting pause, this number does not depend on the speed of
+// the machine. It returns when ctx has ended and enough transactions have been executed.
+//
+// The master admits one or two costly transactions at a time. Its window alone would admit at least
+// 14. A single long run proves nothing, because this client may have been slow.
+func (a *attacker) checkCostlyRuns(ctx context.Context, master string) {
+	const longRun, enough = 6, 14
+	calls, cancel := context.WithTimeout(context.WithoutCancel(ctx), harness.Timeout+durationWithUsers)
+	defer cancel()
+	cl := a.newEtcdClient(calls, master)
+	update := &pb.TxnRequest{Success: []*pb.RequestOp{
+		rangeOp(&pb.RangeRequest{Key: []byte(costlyCounter)}),
+		putOp(&pb.PutRequest{Key: []byte(dataPrefix + "small")}),
+	}}
+	var executed, inLongRuns int64
+	for finished := false; !finished; {
+		response, err := cl.Txn(calls, update)
+		if err != nil && harness.Sleep(calls, retryPause) != nil {
+			a.reportf("%w: a small update failed after %d costly transactions: %w", errClientHarmed, executed, err)
+			return
+		}
+		if err != nil {
+			continue
+		}
+		for _, counter := range response.Responses[0].GetResponseRange().Kvs {
+			if run := counter.Version - executed; run >= longRun {
+				inLongRuns += run
+			}
+			executed = counter.Version
+		}
+		finished = ctx.Err() != nil && executed >= enough
+	}
+	a.t.Logf("%d costly transactions were executed, %d of them in runs of at least %d", executed, inLongRuns, longRun)
+	if inLongRuns > executed/2 {
+		a.reportf("%w: %d of %d ran in runs of at least %d", errCostlyRuns, inLongRuns, executed, longRun)
+	}
 }
 
 // abandonedScans sends a thousand reads that each take seconds, and leaves. They must not take all
