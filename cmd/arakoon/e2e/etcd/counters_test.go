@@ -230,16 +230,19 @@ type counterLoad struct {
 
 	mu      sync.Mutex
 	longest time.Duration // the duration of the longest call since the last call of take
+	// inFlight counts the calls that have begun since the last call of waitCallsInFlight.
+	inFlight *sync.WaitGroup
 }
 
 // start starts a load that uses the stores in turn.
 func (l *ledger) start(t *testing.T, stores ...counterStore) *counterLoad {
 	w := &counterLoad{
-		ledger:  l,
-		stores:  stores,
-		updates: load.NewRecorder(),
-		reads:   load.NewRecorder(),
-		acked:   make([]atomic.Int64, len(stores)),
+		ledger:   l,
+		stores:   stores,
+		updates:  load.NewRecorder(),
+		reads:    load.NewRecorder(),
+		acked:    make([]atomic.Int64, len(stores)),
+		inFlight: new(sync.WaitGroup),
 	}
 	running, cancel := context.WithCancel(t.Context())
 	var calls sync.WaitGroup
@@ -292,6 +295,11 @@ func (w *counterLoad) read(ctx context.Context, store int, c counter) {
 func (w *counterLoad) call(ctx context.Context, recorder *load.Recorder, f func(context.Context) (int64, error)) (value int64, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
+	w.mu.Lock()
+	inFlight := w.inFlight
+	inFlight.Add(1)
+	w.mu.Unlock()
+	defer inFlight.Done()
 	start := time.Now()
 	value, err := f(ctx)
 	took := time.Since(start)
@@ -304,6 +312,15 @@ func (w *counterLoad) call(ctx context.Context, recorder *load.Recorder, f func(
 	}
 	recorder.Ack(0, took)
 	return value, true
+}
+
+// waitCallsInFlight waits until the calls that have already begun have ended, while the load goes on.
+func (w *counterLoad) waitCallsInFlight() {
+	w.mu.Lock()
+	earlier := w.inFlight
+	w.inFlight = new(sync.WaitGroup)
+	w.mu.Unlock()
+	earlier.Wait()
 }
 
 // waitProgress waits until every store has acknowledged count more increments.

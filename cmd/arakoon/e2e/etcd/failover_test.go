@@ -86,6 +86,7 @@ func TestControlMasterFailureFailsRequestsInFirstRelease(t *testing.T) {
 	c := startArakoon(t, localcluster.Options{Binary: harness.BinaryAt(t, firstReleaseCommit), Lease: 750 * time.Millisecond})
 	results := newFailovers(t, c).repeat(t, "freeze", 1, freezeMaster)
 	require.Positive(t, results[0].updates.Failed)
+	require.ErrorContains(t, results[0].updates.Why, "may or may not have been executed")
 }
 
 func TestHandoverFailsNoRequest(t *testing.T) {
@@ -178,9 +179,10 @@ func (f *failovers) round(t *testing.T, fault masterFault) failover {
 
 	repair := fault(t, f.cluster, master)
 	w.waitProgress(t, steadyUpdates)
-	// A lease that the new master does not renew expires during this time. The old master stays
-	// away, so that its return cannot complete the calls that were in flight.
+	// A lease that the new master does not renew expires during this time.
 	time.Sleep(shortTTL + shortTTL/4)
+	// The old master stays away, so that its return cannot complete the calls that were sent to it.
+	w.waitCallsInFlight()
 	repair()
 	w.waitProgress(t, 2*steadyUpdates)
 
