@@ -103,13 +103,15 @@ func (l *losingAccess) Read(b []byte) (int, error) {
 }
 
 func TestBackup_EndsWhenItsCallerLosesAccess(t *testing.T) {
+	node := &losingAccess{catchingUp{Backend: StartNode(t)}}
+	var err error
+	node.users, err = node.users.Apply("root", command.AddUser{Name: "root"})
+	require.NoError(t, err)
+	addr := (&fakeBackend{Backend: node, t: t}).serve(nil)
 	for _, request := range [][]byte{wire.AppendCommand(nil, wire.OpGetDB), wire.AppendCreateBackup(nil, wire.Consistency{}, 0)} {
-		node := &losingAccess{catchingUp{Backend: StartNode(t)}}
-		var err error
-		node.users, err = node.users.Apply("root", command.AddUser{Name: "root"})
-		require.NoError(t, err)
-		c := nettest.Connect(t, (&fakeBackend{Backend: node, t: t}).serve(nil))
+		node.policy.Store(nil)
+		c := nettest.Connect(t, addr)
 		c.Send(append(request, "no command"...)) // the node closes the connection after the backup
-		require.Less(t, hex.DecodedLen(len(c.ReadToEnd())), 2*writeChunk)
+		require.InDelta(t, writeChunk, hex.DecodedLen(len(c.ReadToEnd())), writeChunk/2)
 	}
 }
