@@ -60,11 +60,7 @@ func TestControlFIFOQueueIsUnfair(t *testing.T) {
 }
 
 func TestControlCostlyTransactionsStopUpdatesWithoutLimit(t *testing.T) {
-	// The check counts transactions instead of measuring time. With all keys, a slow machine would
-	// need minutes to apply them.
-	at := attackNamed(t, "costly-transactions")
-	at.setup = withData(5000, 0)
-	_, violations := runAttack(t, at, withBug(t, "expensive-unbounded"))
+	_, violations := runAttack(t, attackNamed(t, "costly-comparisons"), withBug(t, "expensive-unbounded"))
 	require.ErrorIs(t, violations, errCostlyRuns)
 	t.Logf("expected violations:\n%v", violations)
 }

@@ -75,6 +75,7 @@ var attacksOnUsers = []attack{
 
 	// Small requests that cause much work.
 	{name: "costly-transactions", users: true, setup: withData(100_000, 0), run: costlyTransactions},
+	{name: "costly-comparisons", users: true, setup: withData(5000, 0), run: costlyComparisons},
 	{name: "denied-revocations", users: true, setup: withLargeLease, run: deniedRevocations},
 	{name: "abandoned-scans", users: true, setup: withData(60_000, 0), run: abandonedScans, finite: true},
 	{name: "undone-deletions", users: true, setup: withNativeData(100_000, 0), run: undoneDeletions},

@@ -92,14 +92,24 @@ func fruitlessScans(n int) []*pb.RequestOp {
 // deleteNothing turns a transaction into an update, which every node must apply.
 var deleteNothing = deleteOp(&pb.DeleteRangeRequest{Key: []byte(dataPrefix + "absent")})
 
-// costlyCounter is the key whose version is the number of costly transactions that were executed.
-const costlyCounter = dataPrefix + "counter"
-
-// costlyTransactions sends updates of 500 bytes that each visit 1.6 million keys. If the master
+// costlyTransactions sends updates of 300 bytes that each visit 1.6 million keys. If the master
 // proposed them all, they would stop all other updates, and do so again at the next restart.
 func costlyTransactions(ctx context.Context, a *attacker) {
-	// With ranges instead of comparisons, the expected size of their results would fill the master's
-	// window, and the limit on expensive updates would not be reached.
+	txn := &pb.TxnRequest{Success: fruitlessScans(16), Failure: []*pb.RequestOp{deleteNothing}}
+	writer := a.withKeyOf(writerUser)
+	forEach(a.masterAndFollower(ctx), func(node string) {
+		writer.bursts(ctx, node, 40, 3*time.Second, func(ctx context.Context, cl etcdClient) { _, _ = cl.Txn(ctx, txn) })
+	})
+}
+
+// costlyCounter is the key whose version is the number of transactions that costlyComparisons has
+// had executed.
+const costlyCounter = dataPrefix + "counter"
+
+// costlyComparisons is like costlyTransactions, but its updates return no keys. The expected size of
+// their results therefore does not fill the master's window, and only the limit on expensive updates
+// holds them back.
+func costlyComparisons(ctx context.Context, a *attacker) {
 	span := rangeOf(dataPrefix)
 	allOld := &pb.Compare{Key: span.Key, RangeEnd: span.RangeEnd, Target: pb.Compare_MOD, Result: pb.Compare_LESS,
 		TargetUnion: &pb.Compare_ModRevision{ModRevision: 1 << 40}}
