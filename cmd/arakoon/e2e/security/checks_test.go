@@ -37,6 +37,7 @@ var (
 	errNoMaster           = errors.New("the cluster has no master")
 	errMasterChanged      = errors.New("the master changed")
 	errClientHarmed       = errors.New("a well-behaved client was harmed")
+	errCostlyRuns         = errors.New("small updates waited behind many costly transactions")
 	errNodeExited         = errors.New("a node exited")
 	errTooMuchMemory      = errors.New("too much memory")
 	errLeaseStolen        = errors.New("a user used the lease of another")
@@ -55,6 +56,7 @@ func runAttack(t *testing.T, at attack, opts localcluster.Options) (cluster *loc
 	opts.TLS = opts.TLS || at.users
 	opts.Settings = at.settings
 	a := newAttacker(t, opts, at.users)
+	a.linkDelay = at.linkDelay
 	duration := at.durationWith(opts.TLS)
 	ctx, cancel := context.WithTimeout(t.Context(), duration+2*harness.Timeout)
 	defer cancel()

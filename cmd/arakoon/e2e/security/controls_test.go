@@ -60,8 +60,8 @@ func TestControlFIFOQueueIsUnfair(t *testing.T) {
 }
 
 func TestControlCostlyTransactionsStopUpdatesWithoutLimit(t *testing.T) {
-	_, violations := runAttack(t, attackNamed(t, "costly-transactions"), withBug(t, "expensive-unbounded"))
-	require.ErrorIs(t, violations, errClientHarmed)
+	_, violations := runAttack(t, attackNamed(t, "costly-comparisons"), withBug(t, "expensive-unbounded"))
+	require.ErrorIs(t, violations, errCostlyRuns)
 	t.Logf("expected violations:\n%v", violations)
 }
 

@@ -102,6 +102,71 @@ func costlyTransactions(ctx context.Context, a *attacker) {
 	})
 }
 
+// costlyCounter is the key whose version is the number of transactions that costlyComparisons has
+// had executed.
+const costlyCounter = dataPrefix + "counter"
+
+// costlyComparisons is like costlyTransactions, but its updates return no keys. The expected size of
+// their results therefore does not fill the master's window, and only the limit on expensive updates
+// holds them back.
+func costlyComparisons(ctx context.Context, a *attacker) {
+	span := rangeOf(dataPrefix)
+	allOld := &pb.Compare{Key: span.Key, RangeEnd: span.RangeEnd, Target: pb.Compare_MOD, Result: pb.Compare_LESS,
+		TargetUnion: &pb.Compare_ModRevision{ModRevision: 1 << 40}}
+	txn := &pb.TxnRequest{Compare: slices.Repeat([]*pb.Compare{allOld}, 16), Success: []*pb.RequestOp{putOp(&pb.PutRequest{Key: []byte(costlyCounter)})}}
+	writer := a.withKeyOf(writerUser)
+	nodes := a.masterAndFollower(ctx)
+	// On a slow machine, the check needs more time than the attack normally lasts.
+	attacking, stop := context.WithCancel(context.WithoutCancel(ctx))
+	wait := inBackground(func() {
+		forEach(nodes, func(node string) {
+			writer.bursts(attacking, node, 40, 3*time.Second, func(ctx context.Context, cl etcdClient) { _, _ = cl.Txn(ctx, txn) })
+		})
+	})
+	defer wait()
+	defer stop()
+	a.checkCostlyRuns(ctx, nodes[0])
+}
+
+// checkCostlyRuns sends one small update after the other, and counts the costly transactions that
+// are executed between them. Unlike the resulting pause, this number does not depend on the speed of
+// the machine. It returns when ctx has ended and enough transactions have been executed.
+//
+// The master admits one or two costly transactions at a time. Its window alone would admit at least
+// 14. A single long run proves nothing, because this client may have been slow.
+func (a *attacker) checkCostlyRuns(ctx context.Context, master string) {
+	const longRun, enough = 6, 14
+	calls, cancel := context.WithTimeout(context.WithoutCancel(ctx), harness.Timeout+durationWithUsers)
+	defer cancel()
+	cl := a.newEtcdClient(calls, master)
+	update := &pb.TxnRequest{Success: []*pb.RequestOp{
+		rangeOp(&pb.RangeRequest{Key: []byte(costlyCounter)}),
+		putOp(&pb.PutRequest{Key: []byte(dataPrefix + "small")}),
+	}}
+	var executed, inLongRuns int64
+	for finished := false; !finished; {
+		response, err := cl.Txn(calls, update)
+		if err != nil && harness.Sleep(calls, retryPause) != nil {
+			a.reportf("%w: a small update failed after %d costly transactions: %w", errClientHarmed, executed, err)
+			return
+		}
+		if err != nil {
+			continue
+		}
+		for _, counter := range response.Responses[0].GetResponseRange().Kvs {
+			if run := counter.Version - executed; run >= longRun {
+				inLongRuns += run
+			}
+			executed = counter.Version
+		}
+		finished = ctx.Err() != nil && executed >= enough
+	}
+	a.t.Logf("%d costly transactions were executed, %d of them in runs of at least %d", executed, inLongRuns, longRun)
+	if inLongRuns > executed/2 {
+		a.reportf("%w: %d of %d ran in runs of at least %d", errCostlyRuns, inLongRuns, executed, longRun)
+	}
+}
+
 // abandonedScans sends a thousand reads that each take seconds, and leaves. They must not take all
 // CPUs, and must stop when their callers have left.
 func abandonedScans(ctx context.Context, a *attacker) {
