@@ -351,7 +351,11 @@ func (n *Node) noteFencing(env *core.Envelope) {
 		n.fenced = m.Genesis != nil && m.Genesis.Ancestor(own.Cluster) != nil
 	default:
 	}
-	n.fenced = n.fenced && !n.Ledger.JustBootstrapped && !n.Replica.Status(n.ClockFn()).Members.WasRemoved(config.NodeName(env.From))
+	if n.fenced {
+		// The process enters its cluster only when it learns that the genesis is durable.
+		s := n.Replica.Status(n.ClockFn())
+		n.fenced = s.Cluster == own.Cluster && !s.Members.WasRemoved(config.NodeName(env.From))
+	}
 	n.W.Coverage.hitIf(n.fenced, MarkObsolete)
 }
 
