@@ -40,7 +40,7 @@ var (
 	BugReadsBeforeBarrier     = bug("reads-before-barrier", "seed 1", "spec-step,own-rule", "a new master serves reads before its barrier is chosen")
 	BugClockBeforeView        = bug("clock-before-view", "scenario stopped-reader", "", "a reader checks the lease against a clock reading taken before it was suspended")
 	BugHandOverKeepsLease     = bug("handover-keeps-lease", "scenario hand-over", "", "a master keeps serving reads after it has transferred leadership")
-	BugReleaseRegrants        = bug("release-regrants", "seed 160000000000028", "clean-handover", "a node grants a lease to a ballot that has already been released")
+	BugReleaseRegrants        = bug("release-regrants", "test TestRelease_IsNeverGrantedAgain", "", "a node grants a lease to a ballot that has already been released")
 	BugHandOverBeforeCaughtUp = bug("handover-before-caught-up", "seed 18", "spec-step", "a master transfers leadership before its successor has all entries")
 	BugPreferredThrashes      = bug("preferred-thrashes", "scenario preferred", "", "preferred masters keep taking leadership from each other without delay")
 	BugWitnessStands          = bug("witness-stands", "seed 111", "eligible-master", "a witness campaigns for election")
