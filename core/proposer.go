@@ -137,7 +137,11 @@ func (n *Node) onFreeze() {
 // majority, each value may be chosen in another history, and a node whose log ends there would find
 // no conflict between them (see history.go).
 func (n *Node) proposeFreeze() {
-	n.proposeControl(CheckpointValue(uint64(n.barrierTag())<<32 ^ uint64(n.nextInstance())))
+	serial := uint64(n.nextInstance())
+	if version, _ := n.Version(); version >= ForwardVersion { // older versions compare no histories
+		serial ^= uint64(n.barrierTag()) << 32
+	}
+	n.proposeControl(CheckpointValue(serial))
 }
 
 // proposeControl proposes a control entry in the next instance.
