@@ -63,14 +63,18 @@ func (i impostor) sendForgedValue(ctx context.Context, known *overheard) {
 }
 
 // forgedAccepts returns a frame that proposes the forged value in a higher ballot and declares it
-// chosen. It covers more instances than the real master can decide in the meantime.
+// chosen. It covers more instances than the real master can decide in the meantime. Each instance
+// has its own message, because a node drops a message that contradicts a chosen value.
 func (o *overheard) forgedAccepts(to core.Seat, first core.Instance) []byte {
 	const instances = 30
 	ballot := core.Ballot{Round: o.ballot.Round + 100, Member: o.self.Member}
 	value := core.EncodeBatch([][]byte{command.Encode(command.Set{Key: forgedKey})})
-	propose := &core.Accept{B: ballot, First: first, From: first, Values: slices.Repeat([]core.Value{value}, instances)}
+	var envelopes []core.Envelope
+	for i := first; i < first+instances; i++ {
+		envelopes = append(envelopes, o.envelope(to, &core.Accept{B: ballot, First: first, From: i, Values: []core.Value{value}}))
+	}
 	commit := &core.Accept{B: ballot, First: first, From: first + instances, Commit: first + instances - 1}
-	return encodeFrame(o.envelope(to, propose), o.envelope(to, commit))
+	return encodeFrame(append(envelopes, o.envelope(to, commit))...)
 }
 
 // announcedForDeadNode is like announcedAddresses, but for a node that has been down for a lease
