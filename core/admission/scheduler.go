@@ -31,6 +31,9 @@ type Scheduler[T any] struct {
 	// each client separately. Otherwise an update would first wait here for the whole round trip of
 	// another client's costly update, and then wait again on the master.
 	Forwards bool
+	// Resting makes the expensive updates of costly clients wait. The host sets it for a while after
+	// it has applied a costly update.
+	Resting bool
 
 	cost, maxWork int64            // totals of the tickets in flight
 	inFlight      map[string]int64 // cost in flight by client, without zeros
@@ -121,7 +124,7 @@ func (s *Scheduler[T]) TryAdmit(u Update) (Ticket, bool) {
 }
 
 func (s *Scheduler[T]) mustWait(u *Update) bool {
-	return u.MaxWork > 0 && s.competingWork(u.Client) >= MaxExpensiveWork
+	return u.MaxWork > 0 && (s.competingWork(u.Client) >= MaxExpensiveWork || s.Resting && s.costly[u.Client])
 }
 
 // competingWork returns the core.Demand.MaxWork in flight that counts against the limit of a client.

@@ -179,7 +179,7 @@ func (r *Replica) finishApply(now core.Time, j *applyJob) {
 	r.noteApplied(now)
 	for k := range j.done {
 		r.respondToForwarded(&j.done[k], j.runs[k])
-		r.respondToProposal(&j.done[k])
+		r.respondToProposal(now, &j.done[k])
 		j.done[k].releaseResults()
 	}
 	r.requeueFenced()
@@ -200,13 +200,13 @@ func applyFailure(i core.Instance, err error) error {
 // ErrOutcomeUnknown even if the values are identical. A client of another master may have sent the
 // same update, and reporting success to both clients would acknowledge two updates when only one
 // was executed.
-func (r *Replica) respondToProposal(e *appliedInstance) {
+func (r *Replica) respondToProposal(now core.Time, e *appliedInstance) {
 	prop := r.proposals.byInstance[e.instance]
 	if prop == nil {
 		return
 	}
 	if prop.Ballot == e.ballot {
-		r.queue.noteApplied(prop.tickets, e.work)
+		r.queue.noteApplied(now, r.node.DiskTimeout()/4, prop.tickets, e.work)
 	}
 	r.endProposal(prop.RequestID)
 	if e.results == nil || prop.Ballot != e.ballot {

@@ -253,7 +253,7 @@ func TestReplica_AnEntryOfAnotherBallotLeavesTheOutcomeUnknown(t *testing.T) {
 	for _, round := range []uint64{4, 5} {
 		r.proposals.byID[1] = &proposal{clients: []client{{tag: "a"}}}
 		r.proposals.assignInstance(proposed)
-		r.respondToProposal(&appliedInstance{instance: 9, ballot: core.Ballot{Round: round, Member: 1}, results: []Result{"locked"}})
+		r.respondToProposal(0, &appliedInstance{instance: 9, ballot: core.Ballot{Round: round, Member: 1}, results: []Result{"locked"}})
 		got := r.output.Responses[len(r.output.Responses)-1]
 		require.Equal(t, round == 4, got.Err == nil, "%v", got)
 		require.Empty(t, r.proposals.byInstance)

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"slices"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
@@ -16,7 +17,8 @@ type queue struct {
 	// waitingSince is the time since which updates have been waiting in the scheduler without any
 	// batch being applied. It is 0 until the next Flush sets it.
 	waitingSince core.Time
-	advances     uint64 // see Replica.QueueAdvances
+	advances     uint64    // see Replica.QueueAdvances
+	restUntil    core.Time // end of the pause after a costly update
 
 	requests []Request // admitted updates that wait for a free slot in the pipeline, oldest first
 	bytes    int       // total size of requests
@@ -25,6 +27,14 @@ type queue struct {
 	// executed after an earlier one on the same connection was refused.
 	refusing map[uint64]bool
 }
+
+// restPerByte is the pause after a costly update, per byte of its work. It is of the same order as the
+// time that the work took, and amounts to half a second for the largest update.
+//
+// Without the pause, one client could keep every node applying such updates without interruption.
+// Each request of another client would then wait for a whole update, and a slightly slower follower
+// would fall further and further behind.
+const restPerByte = 2 * time.Nanosecond
 
 func (q *queue) init(l *Limits) {
 	q.scheduler.Window = int64(l.Window)
@@ -69,6 +79,7 @@ func (q *queue) append(req Request) {
 // admitWaiting admits as many waiting updates as the scheduler allows.
 func (q *queue) admitWaiting(now core.Time) {
 	q.stamp(now)
+	q.scheduler.Resting = now < q.restUntil
 	for {
 		req, ticket, ok := q.scheduler.Next()
 		if !ok {
@@ -106,14 +117,28 @@ func (q *queue) stalledSince() core.Time {
 	return since
 }
 
-// noteApplied charges the measured work of an applied batch to its clients.
-func (q *queue) noteApplied(tickets []admission.Ticket, work []core.UpdateWork) {
+// restWake returns the time at which waiting updates may be admitted after a pause, or Never.
+func (q *queue) restWake() core.Time {
+	if !q.scheduler.Resting || q.scheduler.Waiting().Updates == 0 {
+		return core.Never
+	}
+	return q.restUntil
+}
+
+// noteApplied charges the measured work of an applied batch to its clients. A costly update starts a
+// pause of at most maxRest.
+func (q *queue) noteApplied(now core.Time, maxRest time.Duration, tickets []admission.Ticket, work []core.UpdateWork) {
 	if q.scheduler.Waiting().Updates > 0 {
 		q.advances++
 	}
 	q.waitingSince = 0
 	for k, ticket := range tickets {
-		q.scheduler.Measured(ticket, workOf(work, k))
+		bytes := workOf(work, k)
+		q.scheduler.Measured(ticket, bytes)
+		if bytes > admission.CostlyWork {
+			q.restUntil = max(q.restUntil, now.Add(min(time.Duration(bytes)*restPerByte, maxRest)))
+			q.scheduler.Resting = true
+		}
 	}
 }
 

@@ -155,3 +155,15 @@ func TestQueue_OneClientCannotFillIt(t *testing.T) {
 		require.NoError(t, b.await(cheap).Err)
 	})
 }
+
+func TestQueue_OtherClientsAreServedInThePauseAfterACostlyUpdate(t *testing.T) {
+	eachRoute(t, func(t *testing.T, b *bench, m int, attacker, other route) {
+		require.NoError(t, b.await(attacker.many("costly first", 1, scan("attacker"))).Err)
+		last := attacker.many("costly", 2, scan("attacker"))
+		for k := range 3 {
+			require.NoError(t, b.await(other.many(fmt.Sprint("light", k), 1, scan("other"))).Err)
+		}
+		require.Equal(t, 1, countPrefix(b.sms[m].Updates, "costly"))
+		require.NoError(t, b.await(last).Err)
+	})
+}

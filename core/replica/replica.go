@@ -246,7 +246,7 @@ func (r *Replica) forwardingDue(now core.Time) core.Time {
 	if r.queue.scheduler.Ready() {
 		return now
 	}
-	return max(now, min(r.forwarderDue(now), r.askDue(), r.queriesDue()))
+	return max(now, min(r.queue.restWake(), r.forwarderDue(now), r.askDue(), r.queriesDue()))
 }
 
 func (o *Output) reset() {
