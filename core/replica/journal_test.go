@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
@@ -106,7 +107,8 @@ func (j *journal) Bind(i core.Incarnation) error {
 
 func (j *journal) ReadAhead([]core.Entry) int { return 1 }
 
-// Work reports that every update whose text begins with "costly" has read 100 MiB.
+// Work reports that every update whose text begins with "costly" has read 100 MiB. The work of
+// an update that begins with "heavy" is the most that causes no pause.
 func (j *journal) Work() []core.UpdateWork { return j.work }
 
 func (j *journal) Admit(u []byte) error {
@@ -135,6 +137,9 @@ func (j *journal) Apply(i core.Instance, v core.Value, _ bool) ([]any, error) {
 	for k, u := range updates {
 		if strings.HasPrefix(string(u), "costly") {
 			j.work = append(j.work, core.UpdateWork{Index: k, Work: 100 << 20})
+		}
+		if strings.HasPrefix(string(u), "heavy") {
+			j.work = append(j.work, core.UpdateWork{Index: k, Work: admission.CostlyWork})
 		}
 		j.Updates = append(j.Updates, string(u))
 		results = append(results, len(j.Updates))

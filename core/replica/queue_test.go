@@ -167,3 +167,15 @@ func TestQueue_OtherClientsAreServedInThePauseAfterACostlyUpdate(t *testing.T) {
 		require.NoError(t, b.await(last).Err)
 	})
 }
+
+// These updates cause no pause, so only the order of the queue favours the other client.
+func TestQueue_WorkWithoutAPauseIsChargedToo(t *testing.T) {
+	b, m, _ := newForwardingBench(t, 3)
+	submit := route(b.nodes[m].Submit)
+	lastHeavy := submit.many("heavy", 40, scan("attacker"))
+	lastLight := submit.many("light", 40, scan("other"))
+	require.NoError(t, b.await(lastLight).Err)
+	require.NoError(t, b.await(lastHeavy).Err)
+	updates := b.sms[m].Updates
+	require.Less(t, countPrefix(updates[:slices.Index(updates, lastLight)], "heavy"), 25)
+}

@@ -223,7 +223,7 @@ var (
 	// Admission control.
 	BugFIFOQueue          = bug("fifo-queue", "test TestQueue_ClientsShareTheMasterEqually core/replica", "", "waiting requests are served in order of arrival, whichever client sent them")
 	BugExpensiveUnbounded = bug("expensive-unbounded", "test TestQueue_ExpensiveUpdatesDoNotHoldUpOthers core/replica", "", "the master proposes any number of potentially expensive updates at a time")
-	BugWorkNotCharged     = bug("work-not-charged", "test TestQueue_MeasuredWorkDelaysTheNextTurn core/replica", "", "the measured work of an update does not delay its client's next turn")
+	BugWorkNotCharged     = bug("work-not-charged", "test TestQueue_WorkWithoutAPauseIsChargedToo core/replica", "", "the measured work of an update does not delay its client's next turn")
 	BugLargeClaimPassed   = bug("large-claim-passed", "test TestController_SeededOverload core/admission", "", "claims that fit are granted while a larger claim waits for memory, so that claim starves")
 
 	// The client ports, the peer transport and the event loop, which only the whole-server simulation runs.
