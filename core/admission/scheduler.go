@@ -34,6 +34,9 @@ type Scheduler[T any] struct {
 	// Resting makes the expensive updates of costly clients wait. The host sets it for a while after
 	// it has applied a costly update.
 	Resting bool
+	// Discount divides the core.Demand.Cost that an update adds to the window, if it is greater than 1.
+	// The host raises it while updates spend their time in flight waiting for a quorum.
+	Discount int64
 
 	cost, maxWork int64            // totals of the tickets in flight
 	inFlight      map[string]int64 // cost in flight by client, without zeros
@@ -166,6 +169,9 @@ func (s *Scheduler[T]) noteAdmitted(client string, cost int64) {
 
 func (s *Scheduler[T]) admit(u *Update, class Class) Ticket {
 	t := Ticket{path: Path{Client: u.Client, Class: class, Conn: u.Conn}, cost: u.cost(), maxWork: int64(u.MaxWork)}
+	if s.Discount > 1 {
+		t.cost -= int64(u.Cost) - int64(u.Cost)/s.Discount
+	}
 	if t.maxWork > 0 && s.costly[u.Client] {
 		t.maxWork = MaxExpensiveWork
 	}

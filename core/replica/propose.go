@@ -144,6 +144,7 @@ func (r *Replica) checkCalls(functions []string) error {
 // propose batches the queued updates into values and proposes them as long as the master's pipeline
 // has free slots. It never waits for a batch to fill up.
 func (r *Replica) propose(now core.Time) {
+	r.queue.scheduler.Discount = r.discount(now)
 	r.queue.admitWaiting(now)
 	for len(r.queue.requests) > 0 && r.mayPropose() && !r.leaderTasks.HoldsUpdates() {
 		k, bytes := r.queue.batch(r.log.StepBytes(core.MaxBatchBytes))
@@ -237,13 +238,18 @@ func (r *Replica) failQueue(err error) {
 
 // batch returns the number and total size of the updates at the head of the queue that form the
 // next value. The first update is always included, even if it exceeds maxBytes.
+//
+// A batch also ends when its undiscounted cost reaches the window, because the state machine limits
+// the size of the results of one instance.
 func (q *queue) batch(maxBytes int) (k, bytes int) {
-	for ; k < min(len(q.requests), core.MaxBatchUpdates); k++ {
+	var cost int64
+	for ; k < min(len(q.requests), core.MaxBatchUpdates) && cost < q.scheduler.Window; k++ {
 		n := len(q.requests[k].Update)
 		if k > 0 && bytes+n > maxBytes {
 			break
 		}
 		bytes += n
+		cost += int64(q.requests[k].Demand.Cost)
 	}
 	return k, bytes
 }

@@ -36,6 +36,26 @@ type queue struct {
 // would fall further and further behind.
 const restPerByte = 2 * time.Nanosecond
 
+// These constants define the result of Replica.discount.
+const (
+	discountStep = 500 * time.Millisecond
+	maxDiscount  = 8
+)
+
+// discount returns the admission.Scheduler.Discount, which grows with the time for which the oldest
+// proposal has been waiting for a quorum.
+//
+// The master completes at most one window per round trip. If a sync takes seconds, a fixed window would
+// limit it to about a hundred transactions per second while its CPU is idle. The size of an update is
+// not discounted, because more bytes in flight would further delay a slow disk or network.
+func (r *Replica) discount(now core.Time) int64 {
+	oldest := r.proposals.oldest()
+	if oldest == nil || oldest.Instance <= r.node.Commit() {
+		return 1
+	}
+	return min(1+int64(now.Sub(oldest.proposedAt)/discountStep), maxDiscount)
+}
+
 func (q *queue) init(l *Limits) {
 	q.scheduler.Window = int64(l.Window)
 	q.refusing = map[uint64]bool{}

@@ -179,3 +179,41 @@ func TestQueue_WorkWithoutAPauseIsChargedToo(t *testing.T) {
 	updates := b.sms[m].Updates
 	require.Less(t, countPrefix(updates[:slices.Index(updates, lastLight)], "heavy"), 25)
 }
+
+func TestQueue_MoreUpdatesAreAdmittedOnlyWhileTheQuorumIsSlow(t *testing.T) {
+	for name, test := range map[string]struct {
+		slow     JobKind
+		update   Request
+		admitted int
+	}{
+		"slow syncs":               {JobSync, Request{Update: []byte("v"), Demand: put("client")}, 40},
+		"slow syncs of large data": {JobSync, Request{Update: []byte(strings.Repeat("v", UpdateWindow/10))}, 10},
+		"slow state machines":      {JobApply, Request{Update: []byte("v"), Demand: put("client")}, 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b, m, _ := newForwardingBench(t, 3)
+			for k := range b.nodes {
+				b.hold[k] = true
+			}
+			b.nodes[m].Submit(Request{Update: []byte("first"), Tag: "first"})
+			for range 1600 {
+				b.iterateWithout(test.slow, m, 1)
+				for k := range b.nodes {
+					if test.slow != JobSync {
+						b.runHeld(k, JobSync)
+					}
+				}
+			}
+			const count = 100
+			for k := range count {
+				test.update.Tag = k
+				b.nodes[m].Submit(test.update)
+			}
+			b.iterate()
+			require.Equal(t, test.admitted, count-b.nodes[m].queue.scheduler.Waiting().Updates)
+			for _, prop := range b.nodes[m].proposals.byID {
+				require.LessOrEqual(t, len(prop.tickets), 11, "a batch must not exceed the undiscounted window")
+			}
+		})
+	}
+}
