@@ -2,7 +2,6 @@ package kvstore
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -12,7 +11,7 @@ import (
 // ExportedMVCC returns a reader for the MVCC store in e, which must come from Store.Export. If the
 // MVCC store is disabled, the reader finds no entries. It is not safe for concurrent use.
 //
-// The reader suits long scans. They add no pages to the cache, and they fail soon after the owner
+// The reader suits long scans. They add no leaves to the cache, and they fail soon after the owner
 // of a core.RevocableExport has closed it.
 func ExportedMVCC(e core.Export) mvcc.BatchReader { return &exportReader{export: e} }
 
@@ -139,24 +138,13 @@ func (r *exportReader) Load(handles []any) [][]byte {
 	return r.GetAll(keys)
 }
 
-// prefetchKeys is the number of keys whose leaves GetAll prefetches at a time, so that the leaves are
-// still in a small cache when they are needed.
-const prefetchKeys = 256
-
 // GetAll implements mvcc.BatchReader.
 func (r *exportReader) GetAll(keys []string) [][]byte {
 	all := make([][]byte, len(keys))
-	r.use(func(root *tree.Root) (err error) {
-		values := make([]tree.Value, 0, len(keys))
-		for part := range slices.Chunk(keys, prefetchKeys) {
-			root.Prefetch(slices.Sorted(slices.Values(part)))
-			for _, key := range part {
-				value, _, err := root.Find(key) // the value of a missing key reads as nil
-				if err != nil {
-					return err
-				}
-				values = append(values, value)
-			}
+	r.use(func(root *tree.Root) error {
+		values, err := root.FindAll(keys)
+		if err != nil {
+			return err
 		}
 		err = tree.ReadValues(values)
 		for i := 0; i < len(values) && err == nil; i++ {

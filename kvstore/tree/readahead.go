@@ -134,15 +134,68 @@ func childRefs(branch []byte, from, limit int) []ref {
 	return refs
 }
 
+// keysPerBatch is the number of keys whose leaves are read together. Small batches keep the buffer
+// small, and do not evict their own pages from a small cache.
+const keysPerBatch = 256
+
 // Prefetch loads the leaves that hold the given keys into the cache, with parallel reads. The keys
 // must be sorted. Prefetch ignores errors, which the lookups themselves will report.
 func (r *Root) Prefetch(keys []string) {
 	var batch pageBatch
-	// Small batches keep the buffer small, and do not evict their own pages from a small cache.
-	for part := range slices.Chunk(keys, 256) {
+	for part := range slices.Chunk(keys, keysPerBatch) {
 		batch.load(r.f, r.leavesOf(part, &batch), 0)
 		batch.addToCache(r.f)
 	}
+}
+
+// FindAll is like Find for many keys in any order. The Value of a missing key reads as nil. FindAll
+// reads the leaves in parallel and does not add them to the cache, so it suits a caller that reads
+// many entries once.
+func (r *Root) FindAll(keys []string) ([]Value, error) {
+	values := make([]Value, len(keys))
+	if r.meta.height == 0 {
+		return values, nil
+	}
+	positions := make([]int, len(keys))
+	for k := range positions {
+		positions[k] = k
+	}
+	slices.SortFunc(positions, func(a, b int) int { return cmp.Compare(keys[a], keys[b]) })
+
+	var batch pageBatch
+	var sorted []string
+	page := make([]byte, PageSize)
+	for part := range slices.Chunk(positions, keysPerBatch) {
+		sorted = sorted[:0]
+		for _, k := range part {
+			sorted = append(sorted, keys[k])
+		}
+		batch.load(r.f, r.leavesOf(sorted, &batch), 0)
+		for _, k := range part {
+			var err error
+			if values[k], err = r.findUncached(keys[k], &batch, page); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return values, nil
+}
+
+// findUncached copies the leaf of key into page, preferably from batch, and returns the value of key.
+func (r *Root) findUncached(key string, batch *pageBatch, page []byte) (Value, error) {
+	leaf, err := r.leafRef(key)
+	if err != nil {
+		return Value{}, err
+	}
+	if _, err := batch.copyTo(r.f, page, leaf, 0); err != nil {
+		return Value{}, err
+	}
+	i, found, err := r.f.entryAt(page, key)
+	if err != nil || !found {
+		return Value{}, err
+	}
+	e := leafEntry(page, i)
+	return r.f.lazyValue(&e), nil
 }
 
 // leavesOf returns the leaves that would contain the sorted keys, in key order. It reads the branches

@@ -67,3 +67,28 @@ func TestCheckpoint_ReadsNeighboursAtOnce(t *testing.T) {
 	require.Greater(t, f.reads, 700)
 	require.EqualValues(t, 24_000, tr.Stats().Keys)
 }
+
+func TestRoot_FindAllReadsLeavesInBatchesAndDoesNotCacheThem(t *testing.T) {
+	tr, f := wide(t)
+	root := tr.Root()
+	defer root.Release()
+	root.f.cache = NewCache(16 << 20)
+	edits := ascending(24_000, 100)
+	keys := []string{"missing"}
+	for k := range 1000 {
+		keys = append(keys, edits[k*7919%len(edits)].Key)
+	}
+
+	values, err := root.FindAll(keys)
+	require.NoError(t, err)
+	require.Less(t, f.waits, 20)
+	_, _, err = root.FindCached(keys[1])
+	require.ErrorIs(t, err, ErrNotCached)
+	for k, key := range keys {
+		want, _, err := root.Get(key)
+		require.NoError(t, err)
+		got, err := values[k].Read()
+		require.NoError(t, err)
+		require.Equal(t, want, got, key)
+	}
+}

@@ -147,21 +147,31 @@ func (f *pageReader) entryFrom(page []byte, from int, key string) (i int, found 
 
 // leaf pins and returns the leaf that would contain key. The tree must not be empty.
 func (r *Root) leaf(key string) (pin, error) {
-	ref := r.meta.root.ref
-	for level := r.meta.height - 1; ; level-- {
-		p, err := r.f.load(ref, nodeKind(level), level)
-		if err != nil || level == 0 {
-			return p, err
+	leaf, err := r.leafRef(key)
+	if err != nil {
+		return pin{}, err
+	}
+	return r.f.load(leaf, kindLeaf, 0)
+}
+
+// leafRef is like leaf, but does not load the leaf.
+func (r *Root) leafRef(key string) (ref, error) {
+	next := r.meta.root.ref
+	for level := r.meta.height - 1; level > 0; level-- {
+		p, err := r.f.load(next, kindBranch, level)
+		if err != nil {
+			return ref{}, err
 		}
 		i, err := r.f.childAt(p.buf, key)
 		if err == nil {
-			ref = getRef(p.buf[int(le.Uint16(p.buf[headerSize+2*i:]))+3:])
+			next = getRef(p.buf[int(le.Uint16(p.buf[headerSize+2*i:]))+3:])
 		}
 		r.f.unpin(p)
 		if err != nil {
-			return pin{}, err
+			return ref{}, err
 		}
 	}
+	return next, nil
 }
 
 // Get returns a copy of the value of key. It returns ErrDamaged if it reads a corrupt page.
