@@ -273,11 +273,14 @@ func TestRestoreOfALargeSnapshotNeedsLittleMemory(t *testing.T) {
 				require.NoError(t, err)
 				require.NoError(t, f.Close())
 			}
+			home := c.Config().Node("alone").Home
+			before, err := os.ReadDir(home)
+			require.NoError(t, err)
 			flipByte()
 			require.Contains(t, c.MustFail("restore", file, "--node", "alone"), "checksum does not match")
-			written, err := os.ReadDir(c.Config().Node("alone").Home)
+			after, err := os.ReadDir(home)
 			require.NoError(t, err)
-			require.Empty(t, written)
+			require.Equal(t, before, after, "a failed restore must leave no files")
 
 			flipByte()
 			start := time.Now()
