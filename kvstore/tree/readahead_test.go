@@ -82,8 +82,11 @@ func TestRoot_FindAllReadsLeavesInBatchesAndDoesNotCacheThem(t *testing.T) {
 	values, err := root.FindAll(keys)
 	require.NoError(t, err)
 	require.Less(t, f.waits, 20)
-	_, _, err = root.FindCached(keys[1])
-	require.ErrorIs(t, err, ErrNotCached)
+	for _, key := range keys {
+		leaf, err := root.leafRef(key)
+		require.NoError(t, err)
+		require.False(t, root.f.cache.has(root.f.tree, leaf), "the leaf of %s is in the cache", key)
+	}
 	for k, key := range keys {
 		want, _, err := root.Get(key)
 		require.NoError(t, err)
