@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -44,6 +45,13 @@ func (i *Info) Point() Point { return Point{Instance: i.Instance, Clock: i.Clock
 // least the first eight bytes.
 func IsBackup(beginning []byte) bool {
 	return bytes.HasPrefix(beginning, append([]byte(magic), typeBackup))
+}
+
+// IsObject reports whether a file that begins with the given bytes is an object of an archive, which
+// may also be a full backup. It needs at least the first eight bytes.
+func IsObject(beginning []byte) bool {
+	rest, ok := bytes.CutPrefix(beginning, []byte(magic))
+	return ok && len(rest) > 0 && slices.Contains([]byte{typeMarker, typeHistory, typeBackup, typeVerification, typeSegment}, rest[0])
 }
 
 // Encoder produces a full backup piece by piece. It is not safe for concurrent use.

@@ -61,7 +61,8 @@ func (t *outputFile) restart() error {
 }
 
 // openOutputFile opens path for writing. If path is "-" or refers to standard output, the data goes
-// to standard output and the command's other output is redirected to standard error.
+// to standard output and the command's other output is redirected to standard error. It refuses to
+// replace a log segment or a record of an archive.
 func (a *app) openOutputFile(ctx context.Context, path string) (*outputFile, error) {
 	info, err := os.Stat(path)
 	switch {
@@ -69,10 +70,16 @@ func (a *app) openOutputFile(ctx context.Context, path string) (*outputFile, err
 		t := &outputFile{to: a.stdout}
 		a.stdout = a.stderr
 		return t, nil
-	case errors.Is(err, os.ErrNotExist) || err == nil && info.Mode().IsRegular():
-		return newAtomicFile(path, info)
+	case errors.Is(err, os.ErrNotExist):
+		return newAtomicFile(path, nil)
 	case err != nil:
 		return nil, err
+	case info.Mode().IsRegular():
+		// An unreadable file is not known to belong to an archive.
+		if format, _, _ := fileFormatOf(path); format == formatArchivePart {
+			return nil, &usageError{fmt.Sprintf("%s is part of a backup archive, and replacing it would damage the archive; choose another name for the output", path)}
+		}
+		return newAtomicFile(path, info)
 	case info.IsDir():
 		return nil, &usageError{fmt.Sprintf("%s is a directory; specify a file name", path)}
 	}
@@ -88,7 +95,7 @@ func (a *app) openDumpFile(ctx context.Context, path string) (*outputFile, error
 		if err != nil {
 			return nil, err
 		}
-		if format != formatOther {
+		if format != formatOther && format != formatArchivePart { // openOutputFile protects the latter
 			return nil, &usageError{fmt.Sprintf("%s is a backup or a store file, and a dump would destroy it; choose another name for the output", path)}
 		}
 	}

@@ -221,3 +221,20 @@ func TestBackupChangesAndExport_RemoveTheirStoreIfTheOutputIsClosed(t *testing.T
 		m.requireNoTemporaryFiles()
 	}
 }
+
+func TestBackupExport_NeverReplacesAFileOfTheArchive(t *testing.T) {
+	m := newMistakeArchive(t)
+	files := 0
+	require.NoError(t, filepath.WalkDir("archive", func(path string, entry os.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		before := readFile(t, path)
+		_, stderr := m.call(exitUsage, "backup export user/ --from archive --file "+path)
+		require.Contains(t, stderr, "choose another name for the output")
+		require.Equal(t, before, readFile(t, path))
+		files++
+		return nil
+	}))
+	require.Equal(t, 5, files, "the marker, a history, a full backup, its verification and a segment")
+}

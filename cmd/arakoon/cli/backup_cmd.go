@@ -160,10 +160,11 @@ func (s *openedSource) readFile() error {
 type fileFormat uint8
 
 const (
-	formatOther  fileFormat = iota
-	formatBackup            // written by "arakoon backup create"
-	formatStore             // a store file, which may be a backup by "arakoon node backup"
-	formatEtcd              // a bbolt database, which may be a snapshot by "etcdctl snapshot save"
+	formatOther       fileFormat = iota
+	formatBackup                 // written by "arakoon backup create"
+	formatStore                  // a store file, which may be a backup by "arakoon node backup"
+	formatEtcd                   // a bbolt database, which may be a snapshot by "etcdctl snapshot save"
+	formatArchivePart            // an object of an archive other than a full backup
 )
 
 // fileFormatOf returns the format and the size of a regular file.
@@ -184,6 +185,8 @@ func fileFormatOf(path string) (format fileFormat, size int64, err error) {
 		return formatOther, 0, err
 	case archive.IsBackup(begin[:n]):
 		return formatBackup, info.Size(), nil
+	case archive.IsObject(begin[:n]):
+		return formatArchivePart, info.Size(), nil
 	case tree.HasMagic(begin[:n]):
 		return formatStore, info.Size(), nil
 	case etcdsnapshot.HasMagic(begin[:n]):
