@@ -373,8 +373,10 @@ func (n *Node) needsWipe() bool {
 	}
 	kept := successor.Genesis.Ancestor(n.Ledger.Genesis.Cluster)
 	inLog := n.InLog()
+	// A segment file may still hold entries that precede the start of the log, but they cannot be read.
+	first := n.Replica.Status(n.ClockFn()).Log.Base
 	for i := kept.NextDoubtful(0); i <= n.position(); i = kept.NextDoubtful(i) {
-		if int(i) >= len(inLog) || !inLog[i] {
+		if i < first || int(i) >= len(inLog) || !inLog[i] {
 			return true
 		}
 	}
