@@ -314,3 +314,19 @@ func TestCatalog_DoesNotAdvertisePointsThatFailedVerification(t *testing.T) {
 	_, err = c.Locate(Target{})
 	require.ErrorContains(t, err, BackupName(2, 19))
 }
+
+func TestReadCatalog_ALateBackupOfAnExpiredHistoryIsNotDamage(t *testing.T) {
+	s := twoHistories(t)
+	damage := func() []*DamageError {
+		c, err := ReadCatalog(s.bucket)
+		require.NoError(t, err)
+		return c.Damage
+	}
+	require.NoError(t, s.bucket.Delete(HistoryName(1)))
+	require.Len(t, damage(), 1, "retention deletes verified backups before the start of their history")
+
+	for _, i := range []core.Instance{2, 7, 11} {
+		require.NoError(t, s.bucket.Delete(VerificationName(1, i)))
+	}
+	require.Empty(t, damage())
+}

@@ -247,10 +247,12 @@ func (c *Catalog) describe(h *History) (err error) {
 	return nil
 }
 
-// isRemnant reports whether h is a former history without full backups, which no restore needs. Its
-// start may be missing, because a deposed master can add a segment while retention deletes the history.
+// isRemnant reports whether h is a former history without a verified backup. Its start may be missing,
+// because the upload of a segment or a backup can take effect after retention has deleted the history.
+// Such a backup is never verified, because its uploader did not learn that the upload had succeeded.
 func (c *Catalog) isRemnant(h *History) bool {
-	return len(h.Backups) == 0 && h != c.Histories[len(c.Histories)-1]
+	verified := slices.ContainsFunc(h.Backups, func(b *Backup) bool { return b.Verification != nil })
+	return !verified && h != c.Histories[len(c.Histories)-1]
 }
 
 func failedVerification(b *Backup) *DamageError {
