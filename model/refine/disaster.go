@@ -38,6 +38,7 @@ func (r *Run) reuseBallot(b proved.Ballot) {
 	if !r.outside {
 		return
 	}
+	r.formerEpochs.Set(b, max(r.formerEpochs.At(b), r.spec.BallotEpoch.At(b)))
 	r.spec.Electors.Set(b, proved.Map[bool]{})
 	r.spec.Released.Set(b, false)
 	for k := range r.seats {
@@ -49,6 +50,16 @@ func (r *Run) reuseBallot(b proved.Ballot) {
 			r.spec.PromiseMade.Edit(n).Set(b, false)
 		}
 	}
+}
+
+// follow takes the action Follow. If the ballot has been reused, the node may have learned it from
+// entries of its former use, so the guard is checked against the later of the two epochs.
+func (r *Run) follow(n proved.Node, b proved.Ballot) *proved.Rule {
+	if current := r.spec.BallotEpoch.At(b); r.formerEpochs.At(b) > current {
+		r.spec.BallotEpoch.Set(b, r.formerEpochs.At(b))
+		defer r.spec.BallotEpoch.Set(b, current)
+	}
+	return take(r, proved.Follow{N: n, B: b})
 }
 
 // Fork returns a copy of r in which nothing is chosen after the instance shared. The caller must wipe the

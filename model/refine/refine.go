@@ -50,6 +50,8 @@ type Run struct {
 	inherited proved.Inst
 	// outside is set once the run has left the fault model of the specification.
 	outside bool
+	// formerEpochs holds the highest epoch in which a ballot was used before a rollback, by ballot.
+	formerEpochs proved.Map[proved.Inst]
 }
 
 // seat is the state of one machine that the specification does not record.
@@ -107,6 +109,7 @@ func (r *Run) CopyTo(to *Run) {
 	to.members = r.members.Clone()
 	to.periods = r.periods.Clone()
 	to.requests = r.requests.Clone()
+	to.formerEpochs = r.formerEpochs.Clone()
 	r.spec.CopyTo(&to.spec)
 	to.spec.Constants = (*constants)(to)
 }

@@ -71,7 +71,7 @@ func (r *Run) execute(at core.Seat, e *core.Event) *proved.Rule {
 	case core.ActPromise:
 		return r.writeHardState(s, e, take(r, proved.Promise{N: n, B: b}))
 	case core.ActFollow:
-		return r.writeHardState(s, e, take(r, proved.Follow{N: n, B: b}))
+		return r.writeHardState(s, e, r.follow(n, b))
 	case core.ActSwitch:
 		return r.writeHardState(s, e, take(r, proved.Switch{N: n, E: i}))
 	case core.ActMaster:

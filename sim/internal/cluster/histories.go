@@ -106,7 +106,7 @@ func (w *World) lead(t *Truth) {
 	w.traceCluster(trace.World, -1, "the cluster must converge to history %d", t.Number)
 	w.Truth = t
 	for _, n := range w.Nodes {
-		if n.Ledger.Genesis == nil {
+		if n.Ledger.Genesis == nil && n.fits(t) {
 			n.join(t)
 		}
 	}
@@ -127,7 +127,32 @@ func (n *Node) position() core.Instance {
 
 // fits reports whether the node belongs to history t or could move to it.
 func (n *Node) fits(t *Truth) bool {
-	return n.Truth == t || n.Ledger.Genesis == nil || n.Truth.sameCluster(t) && n.position() <= n.Truth.sharedWith(t)
+	if n.Truth != t && n.Ledger.Genesis == nil {
+		cluster := n.dataCluster()
+		return cluster.IsZero() || cluster == t.Ghost.Genesis.Cluster
+	}
+	return n.Truth == t || n.Truth.sameCluster(t) && n.position() <= n.Truth.sharedWith(t)
+}
+
+// dataCluster returns the cluster to which the node's files belong, or zero if that is unknown. A node
+// without a log finds the cluster in its store when it starts.
+func (n *Node) dataCluster() core.Incarnation {
+	switch {
+	case n.Ledger.Genesis != nil:
+		return n.Ledger.Genesis.Cluster
+	case n.isRunning():
+		return n.Replica.Status(n.ClockFn()).Protocol.Setting.Members.Cluster
+	default:
+		return core.Incarnation{}
+	}
+}
+
+// unmerged is like oracle.Ledger.Unmerged, but also handles a node that has only a store.
+func (n *Node) unmerged(successor *Truth, chosenOnly bool) core.Instance {
+	if n.Ledger.Genesis == nil {
+		return oracle.UnmergedInStore(n.Truth.Ghost, successor.Ghost, n.position())
+	}
+	return n.Ledger.Unmerged(successor.Ghost, n.position(), chosenOnly)
 }
 
 // join moves a node whose process is just starting, or whose disk is empty, to history t.
@@ -148,8 +173,17 @@ func (n *Node) join(t *Truth) {
 }
 
 // joinAtStart moves a node that has just opened its files to World.Truth, if they fit that history.
+// A node that has only a store belongs to the cluster of that store, which may have been replaced.
 func (n *Node) joinAtStart() {
-	if t := n.W.Truth; n.Truth != t && n.fits(t) {
+	t := n.W.Truth
+	if cluster := n.dataCluster(); n.Ledger.Genesis == nil && len(n.W.Truths) > 1 && cluster != t.Ghost.Genesis.Cluster {
+		for _, other := range n.W.Truths {
+			if other.Ghost.Genesis.Cluster == cluster {
+				t = other
+			}
+		}
+	}
+	if n.Truth != t && n.fits(t) {
 		n.join(t)
 		n.Unopened = true // the checks of t have not seen the writes to this disk
 	}
@@ -243,7 +277,7 @@ func (n *Node) checkSetAside(request *replica.Reopen) *oracle.Violation {
 		return nil
 	}
 	if successor := n.W.successorOf(n.Truth); successor != nil && n.Fenced() {
-		return oracle.CheckJoin(n.Seat, n.Ledger.Unmerged(successor.Ghost, n.position(), true))
+		return oracle.CheckJoin(n.Seat, n.unmerged(successor, true))
 	}
 	n.W.Coverage.Hit(MarkSuperseded)
 	conflict := slices.ContainsFunc(n.W.Truths, func(t *Truth) bool {

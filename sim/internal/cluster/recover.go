@@ -322,6 +322,14 @@ func (w *World) recoverFromBest() {
 	candidates := slices.DeleteFunc(w.nodesIn(w.Opts.Eligible(w.Seats())), func(n *Node) bool {
 		return n.Truth != w.Truth || !n.isRunning() || !n.DiskHealthy()
 	})
+	if len(candidates) == 0 {
+		// A process that has survived a disk fault counts as unhealthy until it is restarted.
+		for _, n := range w.Nodes {
+			if n.Truth == w.Truth && n.isRunning() && n.MayStop {
+				w.Restart(n)
+			}
+		}
+	}
 	if believed := slices.DeleteFunc(slices.Clone(candidates), (*Node).knownAsRemoved); len(believed) > 0 {
 		candidates = believed
 	}
@@ -340,21 +348,25 @@ func (n *Node) knownAsRemoved() bool {
 // noteFencing records that a message informs the node that its cluster has been replaced. A node
 // need not believe a sender that it knows to be removed.
 func (n *Node) noteFencing(env *core.Envelope) {
-	own := n.Ledger.Genesis
-	if own == nil || n.fenced || env.ToInc != n.Ledger.Incarnation {
+	if n.fenced || len(n.W.Truths) == 1 || env.ToInc != n.Ledger.Incarnation {
+		return
+	}
+	own := n.dataCluster()
+	if own.IsZero() {
 		return
 	}
 	switch m := env.Msg.(type) {
 	case *core.Obsolete:
-		n.fenced = env.Cluster == own.Cluster
+		n.fenced = env.Cluster == own
 	case *core.Identity:
-		n.fenced = m.Genesis != nil && m.Genesis.Ancestor(own.Cluster) != nil
+		n.fenced = m.Genesis != nil && m.Genesis.Ancestor(own) != nil
 	default:
 	}
 	if n.fenced {
 		// The process enters its cluster only when it learns that the genesis is durable.
 		s := n.Replica.Status(n.ClockFn())
-		n.fenced = s.Cluster == own.Cluster && !s.Members.WasRemoved(config.NodeName(env.From))
+		entered := s.Cluster == own || s.Protocol.Setting.Members.Cluster == own
+		n.fenced = entered && !s.Members.WasRemoved(config.NodeName(env.From))
 	}
 	n.W.Coverage.hitIf(n.fenced, MarkObsolete)
 }
@@ -363,15 +375,24 @@ func (n *Node) noteFencing(env *core.Envelope) {
 // its log records this.
 func (n *Node) Fenced() bool { return n.fenced || n.Ledger.Obsolete }
 
+// isObsolete reports whether the node is running and fenced, and has recorded that if it has a log.
+func (n *Node) isObsolete() bool {
+	return n.isRunning() && (n.Ledger.Obsolete || n.Ledger.Genesis == nil && n.fenced)
+}
+
 // needsWipe reports whether the node belongs to a replaced cluster and is not required to join the
 // successor by itself. That is the case if it holds updates that the recovery did not keep, if its
 // log no longer shows whether it does, or if its history had forked from the recovered one.
 func (n *Node) needsWipe() bool {
 	successor := n.W.Truth.Ghost
-	if !n.isRunning() || !n.Ledger.Obsolete || n.Truth.sameCluster(n.W.Truth) {
+	if !n.isObsolete() || n.Truth.sameCluster(n.W.Truth) {
 		return false
 	}
-	kept := successor.Genesis.Ancestor(n.Ledger.Genesis.Cluster)
+	kept := successor.Genesis.Ancestor(n.dataCluster())
+	beforeTail := kept.Through - core.Instance(len(kept.Tail))
+	if kept.Certain < min(beforeTail, max(n.position(), n.Ledger.Last)) {
+		return true // a genesis omits the hashes of an old ancestor's undecided values
+	}
 	inLog := n.InLog()
 	// A segment file may still hold entries that precede the start of the log, but they cannot be read.
 	first := n.Replica.Status(n.ClockFn()).Log.Base
@@ -380,9 +401,9 @@ func (n *Node) needsWipe() bool {
 			return true
 		}
 	}
-	next := n.W.successorOf(n.Truth).Ghost
-	forked := n.Truth.Ghost.SharedWith(next) < min(n.position(), next.Genesis.Start)
-	return forked || n.Ledger.Unmerged(next, n.position(), false) != 0
+	next := n.W.successorOf(n.Truth)
+	forked := n.Truth.Ghost.SharedWith(next.Ghost) < min(n.position(), next.Ghost.Genesis.Start)
+	return forked || n.unmerged(next, false) != 0
 }
 
 // successorOf returns the history that was recovered directly from the cluster of t.
@@ -408,7 +429,7 @@ func (n *Node) reportsOldCopy() bool {
 // distrustsSuccessor reports whether the node is fenced, and knows every member that could invite it
 // to the recovered cluster as removed.
 func (n *Node) distrustsSuccessor() bool {
-	if !n.isRunning() || !n.Ledger.Obsolete {
+	if !n.isObsolete() {
 		return false
 	}
 	members := n.Replica.Status(n.ClockFn()).Members

@@ -48,6 +48,13 @@ func (l *Ledger) Unmerged(successor *Ghost, commit core.Instance, chosenOnly boo
 	return 0
 }
 
+// UnmergedInStore is like Ledger.Unmerged for a node without a log, whose store has applied the history
+// own through the given instance.
+func UnmergedInStore(own, successor *Ghost, applied core.Instance) core.Instance {
+	empty := Ledger{ghost: own}
+	return empty.Unmerged(successor, applied, true)
+}
+
 // CheckJoin implements the true-conflict check for a member of a replaced cluster that sets its
 // files aside in order to join the successor. unmerged is the result of Ledger.Unmerged.
 func CheckJoin(seat core.Seat, unmerged core.Instance) *Violation {
