@@ -47,7 +47,7 @@ func (n *Node) CheckFatalError(err error) *oracle.Violation {
 	switch {
 	case errors.As(err, new(*core.BugError)):
 		return oracle.Violated("no-panic", "the process of n%d exited: %v", n.Seat, errors.Unwrap(err))
-	case n.stoppedForMissingFunction(err), n.MayStop, n.Replica == nil && n.FullUntil > w.Now && errors.Is(err, disk.ErrFull):
+	case n.stoppedForMissingFunction(err), n.MayStop, n.Replica == nil && n.FullUntil >= w.Now && errors.Is(err, disk.ErrFull):
 		return nil
 	case !refuses, n.Replica != nil: // a running process must repair its files
 		return oracle.Violated("liveness", "the process of n%d exited unexpectedly: %v", n.Seat, err)
