@@ -330,3 +330,15 @@ func TestReadCatalog_ALateBackupOfAnExpiredHistoryIsNotDamage(t *testing.T) {
 	}
 	require.Empty(t, damage())
 }
+
+func TestRanges_DoNotBridgeTheGapAfterALateFirstSegment(t *testing.T) {
+	s := twoHistories(t)
+	// Retention has trimmed the history to instance 11. Its first backup and segment have arrived again.
+	for _, name := range []string{VerificationName(1, 2), SegmentName(1, 6), BackupName(1, 7), VerificationName(1, 7)} {
+		require.NoError(t, s.bucket.Delete(name))
+	}
+	c, err := ReadCatalog(s.bucket)
+	require.NoError(t, err)
+	require.EqualValues(t, 2, c.Ranges()[0].To.Instance)
+	require.EqualValues(t, 11, c.Ranges()[1].From.Instance)
+}

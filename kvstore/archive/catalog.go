@@ -32,6 +32,8 @@ type History struct {
 	TailDamage *DamageError
 
 	records []core.Instance // instances that have a verification record, even if the backup is gone
+	// firstIsDetached is true if the first segment is known to end before the second begins.
+	firstIsDetached bool
 }
 
 // Genesis describes the cluster that wrote the history. It returns nil if no intact object records it.
@@ -244,15 +246,34 @@ func (c *Catalog) describe(h *History) (err error) {
 			return err
 		}
 	}
-	return nil
+	return c.checkFirstSegment(h)
+}
+
+// checkFirstSegment sets h.firstIsDetached. It reads the segment only if arrivedLate depends on it.
+func (c *Catalog) checkFirstSegment(h *History) error {
+	if len(h.Segments) < 2 || h.oldestVerified() < 1 {
+		return nil
+	}
+	s, err := ReadSegment(c.bucket, h.Number, h.Segments[0])
+	if asDamage(err) != nil {
+		return nil // Verify reports it, unless retention has just deleted the segment
+	}
+	if err == nil {
+		h.firstIsDetached = s.End.Instance+1 < h.Segments[1]
+	}
+	return err
+}
+
+// oldestVerified returns the index of the first backup that has a verification record, or -1.
+func (h *History) oldestVerified() int {
+	return slices.IndexFunc(h.Backups, func(b *Backup) bool { return b.Verification != nil })
 }
 
 // isRemnant reports whether h is a former history without a verified backup. Its start may be missing,
 // because the upload of a segment or a backup can take effect after retention has deleted the history.
 // Such a backup is never verified, because its uploader did not learn that the upload had succeeded.
 func (c *Catalog) isRemnant(h *History) bool {
-	verified := slices.ContainsFunc(h.Backups, func(b *Backup) bool { return b.Verification != nil })
-	return !verified && h != c.Histories[len(c.Histories)-1]
+	return h.oldestVerified() < 0 && h != c.Histories[len(c.Histories)-1]
 }
 
 func failedVerification(b *Backup) *DamageError {
@@ -338,10 +359,10 @@ func (h *History) reach(b *Backup) Point {
 // deletes segments only up to a backup that has been verified, together with all older backups.
 //
 // A segment can arrive just as late. The log would then seem to continue from b, although the segments
-// in between are gone.
+// in between are gone. If it is the first segment of the history, even the trimming is hidden.
 func (h *History) arrivedLate(b *Backup) bool {
-	trimmed := h.Start != nil && h.Segments[0] > h.Start.After.Instance+1
-	oldestVerified := slices.IndexFunc(h.Backups, func(b *Backup) bool { return b.Verification != nil })
+	trimmed := h.firstIsDetached || h.Start != nil && h.Segments[0] > h.Start.After.Instance+1
+	oldestVerified := h.oldestVerified()
 	return trimmed && oldestVerified >= 0 && b.Instance < h.Backups[oldestVerified].Instance
 }
 
