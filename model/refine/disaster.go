@@ -62,6 +62,16 @@ func (r *Run) follow(n proved.Node, b proved.Ballot) *proved.Rule {
 	return take(r, proved.Follow{N: n, B: b})
 }
 
+// takeChosen takes the action Take. A reused ballot may have replaced its earlier proposal of the chosen
+// value, which other nodes can still copy.
+func (r *Run) takeChosen(step proved.Take) *proved.Rule {
+	if current := r.spec.Proposal.At(step.B).At(step.I); r.outside && current != 0 && r.spec.Chosen.At(step.I) == step.V {
+		r.spec.Proposal.Edit(step.B).Set(step.I, step.V)
+		defer func() { r.spec.Proposal.Edit(step.B).Set(step.I, current) }()
+	}
+	return take(r, step)
+}
+
 // Fork returns a copy of r in which nothing is chosen after the instance shared. The caller must wipe the
 // seats whose commit index is higher.
 func (r *Run) Fork(shared core.Instance) *Run {

@@ -91,7 +91,7 @@ func (r *Run) execute(at core.Seat, e *core.Event) *proved.Rule {
 	case core.ActLearn:
 		return take(r, proved.LearnCommit{N: n, B: b, K: i})
 	case core.ActTake:
-		return take(r, proved.Take{N: n, B: b, I: i, V: v})
+		return r.takeChosen(proved.Take{N: n, B: b, I: i, V: v})
 	case core.ActInstall:
 		return take(r, proved.Install{N: n, K: i})
 	case core.ActHandOver:

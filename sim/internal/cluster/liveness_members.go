@@ -73,7 +73,11 @@ func (l *Liveness) assist() {
 		if w.Nemesis.PendingChange == nil && n.present() && n.Retired() {
 			w.ChangeMembers(n.NewMemberChange(core.MemberOpPromote, nil))
 		}
-		if voting != 0 && !n.Excluded && !n.Ledger.Votes() && (w.Opts.Voters()|n.listed|n.Voters())&voting == 0 {
+		known := w.Opts.Voters() | n.listed
+		if n.Ledger.Genesis != nil { // a node without a log probes only the voters in its file
+			known |= n.Voters()
+		}
+		if voting != 0 && !n.Excluded && !n.Ledger.Votes() && known&voting == 0 {
 			w.Restart(n)
 		}
 	}

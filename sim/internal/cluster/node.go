@@ -48,6 +48,7 @@ type Node struct {
 	StaysDown          bool   // stays down while the rest of the cluster must recover
 	Off                bool   // removed from the cluster and powered off
 	absent             bool   // kept down by a disaster
+	clockReadIn        uint32 // the last process that has read the wall clock
 	fenced             bool   // the process has been informed that its cluster was replaced
 	closing            bool   // graceful shutdown is waiting only for running jobs
 	injectedCrashes    uint32 // crashes injected into disk operations so far
@@ -169,7 +170,6 @@ func (n *Node) Start() {
 	}
 	n.drawVersion()
 	n.drawPeriod()
-	n.noteClockAtStart()
 	n.updateConfigFile()
 	w.Line(trace.Process, n.Id(), "starts: process %d, protocol version %d", n.Life, n.MaxVersion)
 	r, err := n.open()

@@ -51,6 +51,7 @@ func (n *Node) readWallClock() {
 	if !w.Opts.WallClocks {
 		return
 	}
+	n.noteClockReading()
 	skew := time.Duration(choice.Mix(w.Seed+uint64(n.Seat))%uint64(2*maxWallSkew)) - maxWallSkew
 	if n == w.wrongClock {
 		skew += w.clockError
@@ -103,10 +104,12 @@ func (n *Node) JumpClock(ahead time.Duration) {
 	w.Line(trace.Clock, n.Id(), "wall clock jumps to an error of %v", ahead)
 }
 
-func (n *Node) noteClockAtStart() {
-	if w := n.W; n == w.wrongClock && w.clockError != 0 {
+// noteClockReading records whether the first reading of a process comes from a wrong clock.
+func (n *Node) noteClockReading() {
+	if w := n.W; n.clockReadIn != n.Life && n == w.wrongClock && w.clockError != 0 {
 		w.startedWrong = true
 	}
+	n.clockReadIn = n.Life
 }
 
 // StampBounds returns the stamps that are acceptable for a value that the node proposes now.
