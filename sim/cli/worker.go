@@ -74,6 +74,8 @@ func workerCommand() *cobra.Command {
 			}
 			signal.Ignore(os.Interrupt) // the parent stops its workers on interrupt
 			useOneCore()
+			// With workerGC alone, garbage would exceed the limit after a run that keeps 500 MiB alive.
+			debug.SetMemoryLimit(memoryLimit / 2)
 			watchMemory(memoryLimit, func() {
 				fmt.Fprintln(os.Stderr, tooLarge)
 				os.Exit(exitSafety)
