@@ -27,6 +27,8 @@ type forwarding struct {
 	arrived core.Time     // the node's clock when the request arrived
 	visible core.Instance // highest instance that any node had published when the request arrived
 	sentTo  core.Ballot   // ballot for which the update was last forwarded
+	// mismatches is the number of digest mismatches that the process had seen when the request arrived.
+	mismatches uint64
 }
 
 // arrivedAt records the state of the cluster when r arrives at n.
@@ -36,6 +38,15 @@ func (r *Request) arrivedAt(n *Node) {
 	r.visible = n.Truth.Serving.Published
 	r.Truth = n.Truth
 	r.sentTo = core.Ballot{}
+	r.mismatches = n.mismatches()
+}
+
+// mismatches returns how often the node's process has found that its digest differs from a peer's.
+func (n *Node) mismatches() uint64 {
+	if !n.isRunning() {
+		return 0
+	}
+	return n.Replica.Reads().Freshness().Mismatches
 }
 
 // readAnywhere serves a linearizable read on any node. The master usually serves it directly from
@@ -103,7 +114,9 @@ func (n *Node) checkForwardError(r *Request, err error) {
 	}
 	n.W.Coverage.Hit(MarkForwardTimeout)
 	s := n.Replica.Status(n.ClockFn())
-	lostResult := n.InstalledAt >= r.Taken || s.Verdict != core.VerdictNone || s.Rebuilding || s.Reopening != "" || n.MayStop || n.Exemption != NotExempt
+	// A mismatch may have been resolved again before the response leaves the node.
+	doubted := s.Verdict != core.VerdictNone || n.mismatches() > r.mismatches
+	lostResult := n.InstalledAt >= r.Taken || doubted || s.Rebuilding || s.Reopening != "" || n.MayStop || n.Exemption != NotExempt
 	if !unknown || !lostResult {
 		n.W.Report(CheckForwardTimeout(n.Seat, n.ClockFn().Sub(r.arrived), n.DiskTimeout(), err))
 	}
