@@ -15,7 +15,7 @@ import (
 )
 
 // nextSteps lists the phrases that count as recovery advice in a fatal error message.
-var nextSteps = []string{"restore", "wipe", "replace", "move", "point tlog_dir", "run the newer version"}
+var nextSteps = []string{"Next: ", "restore", "wipe", "replace", "move", "point tlog_dir", "run the newer version"}
 
 // MissingDiagnosis checks that the fatal error of a node with a damaged disk names both the
 // affected file and the operator's next step. It returns a description of the missing part, or ""
