@@ -33,12 +33,23 @@ func (r *Run) resume(s *seat, member proved.Node) {
 // RolledBack records that a majority of the disks was rolled back while no node was candidate or master.
 func (r *Run) RolledBack() { r.outside = true }
 
+// ballotUse records a ballot that had a master before a rollback made its owner start it again. A node
+// that was not rolled back may still hold messages and entries from that use.
+type ballotUse struct {
+	ballot    proved.Ballot
+	epoch     proved.Inst
+	proposals proved.Map[proved.Value] // by instance
+}
+
 // reuseBallot forgets the election of a ballot that its owner starts again after a rollback.
 func (r *Run) reuseBallot(b proved.Ballot) {
 	if !r.outside {
 		return
 	}
-	r.formerEpochs.Set(b, max(r.formerEpochs.At(b), r.spec.BallotEpoch.At(b)))
+	if r.spec.Elected.At(b) {
+		use := ballotUse{ballot: b, epoch: r.spec.BallotEpoch.At(b), proposals: r.spec.Proposal.At(b).Clone()}
+		r.formerUses = append(slices.Clip(r.formerUses), use)
+	}
 	r.spec.Electors.Set(b, proved.Map[bool]{})
 	r.spec.Released.Set(b, false)
 	for k := range r.seats {
@@ -52,14 +63,37 @@ func (r *Run) reuseBallot(b proved.Ballot) {
 	}
 }
 
-// follow takes the action Follow. If the ballot has been reused, the node may have learned it from
-// entries of its former use, so the guard is checked against the later of the two epochs.
-func (r *Run) follow(n proved.Node, b proved.Ballot) *proved.Rule {
-	if current := r.spec.BallotEpoch.At(b); r.formerEpochs.At(b) > current {
-		r.spec.BallotEpoch.Set(b, r.formerEpochs.At(b))
-		defer r.spec.BallotEpoch.Set(b, current)
+// usedInEpoch reports whether the current or a former use of the ballot belongs to the epoch.
+func (r *Run) usedInEpoch(b proved.Ballot, epoch proved.Inst) bool {
+	return r.spec.BallotEpoch.At(b) == epoch ||
+		slices.ContainsFunc(r.formerUses, func(use ballotUse) bool { return use.ballot == b && use.epoch == epoch })
+}
+
+// takeInAnyUse takes an action of ballot b whose guards hold for the current or a former use of the
+// ballot. If there is no such use, it returns the rule that the current use violates. The action must
+// not change the epoch or the proposals of the ballot.
+func takeInAnyUse[A proved.Action](r *Run, b proved.Ballot, action A) *proved.Rule {
+	violated := take(r, action)
+	if violated == nil {
+		return nil
 	}
-	return take(r, proved.Follow{N: n, B: b})
+	epoch := r.spec.BallotEpoch.At(b)
+	proposals := r.spec.Proposal.At(b).Clone()
+	defer func() {
+		r.spec.BallotEpoch.Set(b, epoch)
+		r.spec.Proposal.Set(b, proposals)
+	}()
+	for _, use := range r.formerUses {
+		if use.ballot != b {
+			continue
+		}
+		r.spec.BallotEpoch.Set(b, use.epoch)
+		r.spec.Proposal.Set(b, use.proposals)
+		if take(r, action) == nil {
+			return nil
+		}
+	}
+	return violated
 }
 
 // takeChosen takes the action Take. A reused ballot may have replaced its earlier proposal of the chosen

@@ -50,8 +50,8 @@ type Run struct {
 	inherited proved.Inst
 	// outside is set once the run has left the fault model of the specification.
 	outside bool
-	// formerEpochs holds the highest epoch in which a ballot was used before a rollback, by ballot.
-	formerEpochs proved.Map[proved.Inst]
+	// formerUses lists the uses of ballots that a rollback has ended. Copies of a Run share the slice.
+	formerUses []ballotUse
 }
 
 // seat is the state of one machine that the specification does not record.
@@ -109,7 +109,6 @@ func (r *Run) CopyTo(to *Run) {
 	to.members = r.members.Clone()
 	to.periods = r.periods.Clone()
 	to.requests = r.requests.Clone()
-	to.formerEpochs = r.formerEpochs.Clone()
 	r.spec.CopyTo(&to.spec)
 	to.spec.Constants = (*constants)(to)
 }

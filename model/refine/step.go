@@ -42,7 +42,7 @@ func (r *Run) checkConventions(at core.Seat, voter bool, e *core.Event) string {
 		if e.Action == core.ActStart && e.Ballot.Member != id {
 			return fmt.Sprintf("its member ID is %d", id)
 		}
-		if e.Action != core.ActStart && r.spec.BallotEpoch.At(b) != r.spec.Epoch.At(s.node) {
+		if e.Action != core.ActStart && !r.usedInEpoch(b, r.spec.Epoch.At(s.node)) {
 			return "that ballot does not belong to its epoch"
 		}
 		if i := proved.Inst(e.Instance); e.Action == core.ActAccept && r.spec.Accepted.At(s.node).At(i) == b && r.spec.Value.At(s.node).At(i) != 0 {
@@ -71,7 +71,7 @@ func (r *Run) execute(at core.Seat, e *core.Event) *proved.Rule {
 	case core.ActPromise:
 		return r.writeHardState(s, e, take(r, proved.Promise{N: n, B: b}))
 	case core.ActFollow:
-		return r.writeHardState(s, e, r.follow(n, b))
+		return r.writeHardState(s, e, takeInAnyUse(r, b, proved.Follow{N: n, B: b}))
 	case core.ActSwitch:
 		return r.writeHardState(s, e, take(r, proved.Switch{N: n, E: i}))
 	case core.ActMaster:
@@ -82,7 +82,7 @@ func (r *Run) execute(at core.Seat, e *core.Event) *proved.Rule {
 		s.proposed = i
 		return r.writeEntry(s, e, take(r, proved.Propose{N: n, I: i, V: v, Top: r.highestReport(n, i, v)}))
 	case core.ActAccept:
-		return r.writeEntry(s, e, take(r, proved.Accept{N: n, B: b, I: i, V: v}))
+		return r.writeEntry(s, e, takeInAnyUse(r, b, proved.Accept{N: n, B: b, I: i, V: v}))
 	case core.ActSync:
 		return r.sync(s, e.Durable)
 	case core.ActCommit:
