@@ -63,10 +63,9 @@ func (r *Run) reuseBallot(b proved.Ballot) {
 	}
 }
 
-// usedInEpoch reports whether the current or a former use of the ballot belongs to the epoch.
-func (r *Run) usedInEpoch(b proved.Ballot, epoch proved.Inst) bool {
-	return r.spec.BallotEpoch.At(b) == epoch ||
-		slices.ContainsFunc(r.formerUses, func(use ballotUse) bool { return use.ballot == b && use.epoch == epoch })
+// formerlyUsedIn reports whether a former use of the ballot belongs to the epoch.
+func (r *Run) formerlyUsedIn(b proved.Ballot, epoch proved.Inst) bool {
+	return slices.ContainsFunc(r.formerUses, func(use ballotUse) bool { return use.ballot == b && use.epoch == epoch })
 }
 
 // takeInAnyUse takes an action of ballot b whose guards hold for the current or a former use of the

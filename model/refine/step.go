@@ -42,7 +42,9 @@ func (r *Run) checkConventions(at core.Seat, voter bool, e *core.Event) string {
 		if e.Action == core.ActStart && e.Ballot.Member != id {
 			return fmt.Sprintf("its member ID is %d", id)
 		}
-		if e.Action != core.ActStart && !r.usedInEpoch(b, r.spec.Epoch.At(s.node)) {
+		epoch := r.spec.Epoch.At(s.node)
+		lateAccept := e.Action == core.ActAccept && r.formerlyUsedIn(b, epoch)
+		if e.Action != core.ActStart && r.spec.BallotEpoch.At(b) != epoch && !lateAccept {
 			return "that ballot does not belong to its epoch"
 		}
 		if i := proved.Inst(e.Instance); e.Action == core.ActAccept && r.spec.Accepted.At(s.node).At(i) == b && r.spec.Value.At(s.node).At(i) != 0 {
