@@ -11,6 +11,16 @@ type decoder struct{ le.Reader }
 
 func newDecoder(b []byte) decoder { return decoder{le.Reader{Rest: b}} }
 
+// Bool reads a byte that appendBool has written. Unlike le.Reader.Bool, it fails on any value other
+// than 0 and 1, so that a decoded value encodes to the same bytes again.
+func (d *decoder) Bool() bool {
+	b := d.U8()
+	if b > 1 {
+		d.Failed = true
+	}
+	return b == 1
+}
+
 func (d *decoder) incarnation() (i Incarnation) {
 	copy(i[:], d.Take(len(i)))
 	return i
