@@ -165,6 +165,27 @@ func TestCommitIndexNeverCoversAQueuedSetting(t *testing.T) {
 	require.True(t, q.empty())
 }
 
+// An append that a batch completes is reported as durable. Its commit index must therefore be in the
+// header, whichever record of the following append is still queued.
+func TestCommitIndexCoversEveryCompletedAppend(t *testing.T) {
+	for name, queued := range map[string]core.Record{
+		"setting":        {Kind: core.RecordSetting, Bytes: []byte("s")},
+		"replaced entry": accepted(2, 2, "b"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			var q queue
+			q.add([]core.Record{accepted(2, 1, "b"), accepted(3, 1, "c")}, promised(1, 3), 1)
+			q.add([]core.Record{accepted(4, 2, "d"), queued}, promised(2, 4), 2)
+
+			const threeRecords = 3 // bytes
+			_, state, completes, prefix := q.peek(nil, 1, threeRecords)
+			require.Equal(t, queuePrefix{records: 3, appends: 1, partial: 1}, prefix)
+			require.Equal(t, core.Position(1), completes)
+			require.Equal(t, promised(2, 3), state)
+		})
+	}
+}
+
 func TestLargeRecordsGetTheirOwnBatch(t *testing.T) {
 	l, _ := mustOpen(t, simdisk.NewMem(0), options())
 	huge := string(make([]byte, DefaultBatchBytes))

@@ -52,8 +52,12 @@ func (q *queue) empty() bool { return len(q.appends) == 0 }
 // The hard state is that of the last append in the batch. If the batch contains only part of that
 // append, the append's commit index may cover an entry or a setting that is still queued. After a
 // crash, the node would then treat an older entry as chosen or miss the setting. To prevent this,
-// peek lowers the commit index to exclude those records, but not below prevCommit, the commit index
-// of the previous batch.
+// peek lowers the commit index to exclude those records.
+//
+// It never lowers the commit index below that of the last append that the batch completes, or below
+// prevCommit, the commit index of the previous batch, if it completes none. A completed append is
+// reported as durable, and its commit index determines the voters. If the header held less, a power
+// loss could undo a change of voters that the node has already acted on.
 func (q *queue) peek(recs []core.Record, prevCommit core.Instance, maxBytes int) ([]core.Record, core.HardState, core.Position, queuePrefix) {
 	n, bytes := 0, 0
 	for n < len(q.recs) && n < maxRecords && (n == 0 || bytes+len(q.recs[n].Bytes) <= maxBytes) {
@@ -64,12 +68,14 @@ func (q *queue) peek(recs []core.Record, prevCommit core.Instance, maxBytes int)
 
 	var state core.HardState
 	var completes core.Position
+	durableCommit := prevCommit
 	prefix := queuePrefix{records: n, partial: n}
 	for prefix.appends < len(q.appends) && q.appends[prefix.appends].count <= prefix.partial {
 		a := &q.appends[prefix.appends]
 		prefix.partial -= a.count
 		state = a.state
 		completes = a.pos
+		durableCommit = a.state.Commit
 		prefix.appends++
 	}
 	if prefix.partial > 0 {
@@ -84,7 +90,7 @@ func (q *queue) peek(recs []core.Record, prevCommit core.Instance, maxBytes int)
 			default: // other kinds do not constrain the commit index
 			}
 		}
-		state.Commit = max(state.Commit, min(prevCommit, a.state.Commit))
+		state.Commit = max(state.Commit, min(durableCommit, a.state.Commit))
 	}
 	return recs, state, completes, prefix
 }
