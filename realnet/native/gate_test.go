@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -123,10 +122,14 @@ func TestGate_ALargeResponseWaitsAndSmallOnesPassIt(t *testing.T) {
 // Limit: Memory for requests
 func TestGate_ConcurrentLargeRequestsAllComplete(t *testing.T) {
 	g := newGated(t)
+	sizes := slices.Repeat([]int{5 << 10, 100 << 10, 1 << 20, 3 << 20}, 8)
+	conns := make([]*nettest.RawClient, len(sizes))
+	for i := range conns {
+		conns[i] = g.connect()
+	}
 	var clients sync.WaitGroup
-	for _, size := range slices.Repeat([]int{5 << 10, 100 << 10, 1 << 20, 3 << 20}, 8) {
-		value := command.Some(make([]byte, size))
-		p := g.connect()
+	for i, p := range conns {
+		value := command.Some(make([]byte, sizes[i]))
 		clients.Go(func() {
 			for op, request := range map[wire.Op][]byte{ // the cases are independent
 				wire.OpSet:        wire.AppendUpdate(nil, command.Set{Key: "k", Value: value.Bytes}),
@@ -134,8 +137,14 @@ func TestGate_ConcurrentLargeRequestsAllComplete(t *testing.T) {
 			} {
 				sendInBackground(p, request)
 				reply, err := wire.ReadReply(p.Reader, op)
-				assert.NoError(t, err)
+				if !assert.NoError(t, err) {
+					return
+				}
 				assert.Nil(t, reply.Err)
+				// A request may wait for all others, so it times out only if none of them completes.
+				for _, waiting := range conns {
+					waiting.RenewDeadline()
+				}
 			}
 		})
 	}
@@ -215,7 +224,8 @@ func TestGate_StalledTransfersMakeWay(t *testing.T) {
 
 	writer, lister := g.connect(), g.connect()
 	for _, p := range []*nettest.RawClient{writer, lister} {
-		require.NoError(t, p.SetDeadline(time.Now().Add(admission.StallTime+nettest.Timeout)))
+		p.Timeout += admission.StallTime
+		p.RenewDeadline()
 	}
 	sendInBackground(writer, update)
 	lister.Send(repeatedGet("k", 30))

@@ -21,6 +21,10 @@ type RawClient struct {
 	net.Conn
 	t      *testing.T
 	Reader *bufio.Reader
+
+	// Timeout limits each call of Send, Receive and ReadToEnd. It does not limit the life of the
+	// connection, because the duration of a whole test depends on the speed of the machine.
+	Timeout time.Duration
 }
 
 // Connect dials the client port at addr and sends the prologue for the test cluster "ricky". The
@@ -34,21 +38,29 @@ func Connect(t *testing.T, addr net.Addr) *RawClient {
 // Begin is like Connect, but uses an existing connection.
 func Begin(t *testing.T, nc net.Conn) *RawClient {
 	t.Cleanup(func() { _ = nc.Close() })
-	require.NoError(t, nc.SetDeadline(time.Now().Add(Timeout)))
-	p := &RawClient{Conn: nc, t: t, Reader: bufio.NewReader(nc)}
+	p := &RawClient{Conn: nc, t: t, Reader: bufio.NewReader(nc), Timeout: Timeout}
 	p.Send(wire.AppendPrologue(nil, "ricky"))
 	return p
 }
 
+// RenewDeadline gives pending and future I/O on the connection p.Timeout from now. It is safe for
+// concurrent use.
+func (p *RawClient) RenewDeadline() {
+	_ = p.SetDeadline(time.Now().Add(p.Timeout)) // If this fails, so does the I/O.
+}
+
 // Send concatenates parts and sends them in a single write.
 func (p *RawClient) Send(parts ...[]byte) {
-	_, err := p.Write(bytes.Join(parts, nil))
+	data := bytes.Join(parts, nil)
+	p.RenewDeadline()
+	_, err := p.Write(data)
 	require.NoError(p.t, err)
 }
 
 // Receive reads and decodes the response to a command with opcode op.
 func (p *RawClient) Receive(op wire.Op) wire.Reply {
 	p.t.Helper()
+	p.RenewDeadline()
 	reply, err := wire.ReadReply(p.Reader, op)
 	require.NoError(p.t, err)
 	return reply
@@ -57,6 +69,7 @@ func (p *RawClient) Receive(op wire.Op) wire.Reply {
 // ReadToEnd reads until the server closes the connection, and returns the data in hexadecimal.
 func (p *RawClient) ReadToEnd() string {
 	p.t.Helper()
+	p.RenewDeadline()
 	rest, err := io.ReadAll(p.Reader)
 	require.NoError(p.t, err)
 	return hex.EncodeToString(rest)
