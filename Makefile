@@ -20,7 +20,7 @@ export JOBS ?= 2
 # to clones in other directories. Omitting the information for debuggers saves a tenth of the time.
 export GOFLAGS := $(shell go env GOFLAGS) -trimpath -gcflags=github.com/openvstorage/arakoon-go/...=-dwarf=false -ldflags=-w
 
-.PHONY: help build dev check test lint cover fuzz sim explore mutants tla prove e2e bench release ci nightly
+.PHONY: help build dev check test longtest lint cover fuzz sim explore mutants tla prove e2e bench release ci nightly
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^##@ / { print "\n" substr($$0, 5) } /^[a-z][a-z0-9]*:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' Makefile
@@ -37,8 +37,11 @@ dev: ## Build the server and start a cluster of three nodes (ARGS=--once kills t
 check: ## Check a change quickly: simulated clusters, scenarios, and the tests of the changed packages
 	@.ci/step check .ci/check
 
-test: ## Run the unit and integration tests, with the race detector where there are goroutines (ARGS=-count=1)
+test: ## Run the short form of every package's tests, which needs only Go (ARGS=-count=1)
 	@.ci/step test .ci/test $(ARGS)
+
+longtest: ## Run their long form, with the race detector where there are goroutines (FULL_RACE=1 uses it for more)
+	@.ci/step longtest .ci/longtest $(ARGS)
 
 lint: ## Run gofmt, vet, staticcheck, exhaustive and the architecture checks
 	@.ci/step lint .ci/lint

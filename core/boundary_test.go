@@ -137,7 +137,11 @@ func FuzzMembership(f *testing.F) {
 // Every node has a different configuration file, and therefore different seats. The simulator does
 // not cover this case.
 func TestMembers_RandomChangesWithDifferentFiles(t *testing.T) {
-	for seed := range uint64(25) {
+	seeds := uint64(25)
+	if testing.Short() {
+		seeds = 4
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { randomChanges(t, rand.New(rand.NewPCG(seed, 0))) })
 	}
 }

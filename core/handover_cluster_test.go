@@ -257,6 +257,9 @@ func TestWitness_NeverLeads(t *testing.T) {
 // duplicated or lost. The method master checks this after every event.
 func TestHandOver_NeverTwoWhoServe(t *testing.T) {
 	seeds := 40
+	if testing.Short() {
+		seeds = 8
+	}
 	over := 0
 	for seed := range seeds {
 		over += runHandOvers(t, uint64(seed))

@@ -165,7 +165,11 @@ func (s *sites) heal() {
 
 func TestLocality_WhatIsChosenIsOnADiskInEveryDatacentre(t *testing.T) {
 	var proven, excused, waivers int
-	for seed := range uint64(60) {
+	seeds := uint64(60)
+	if testing.Short() {
+		seeds = 12
+	}
+	for seed := range seeds {
 		s := newSites(t, seed, []string{"aab", "abc", "aabbc", "aabb"}[seed%4])
 		for range 120 {
 			s.randomStep()
@@ -179,7 +183,7 @@ func TestLocality_WhatIsChosenIsOnADiskInEveryDatacentre(t *testing.T) {
 		}
 	}
 	t.Logf("%d times a datacentre held what was chosen, %d times a waiver let it go; %d waivers", proven, excused, waivers)
-	require.Greater(t, proven, 1000)
-	require.Greater(t, excused, 100)
-	require.Greater(t, waivers, 100)
+	require.Greater(t, proven, 1000*int(seeds)/60)
+	require.Greater(t, excused, 100*int(seeds)/60)
+	require.Greater(t, waivers, 100*int(seeds)/60)
 }

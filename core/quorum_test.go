@@ -38,8 +38,12 @@ func TestCheckIntersect(t *testing.T) {
 // locality quorum must intersect every majority and match its definition, and a waiver may only add
 // quorums.
 func TestQuorum_EveryLayoutOfDatacentresIntersectsElections(t *testing.T) {
+	maxSize, want := 5, 1+4+27+256+3125
+	if testing.Short() {
+		maxSize, want = 4, 1+4+27+256
+	}
 	layouts := 0
-	for size := 1; size <= 5; size++ {
+	for size := 1; size <= maxSize; size++ {
 		zoneOf := make([]int, size)
 		for {
 			checkLayout(t, zoneOf)
@@ -55,7 +59,7 @@ func TestQuorum_EveryLayoutOfDatacentresIntersectsElections(t *testing.T) {
 			zoneOf[k]++
 		}
 	}
-	require.Equal(t, 1+4+27+256+3125, layouts)
+	require.Equal(t, want, layouts)
 }
 
 func checkLayout(t *testing.T, zoneOf []int) {

@@ -28,15 +28,25 @@ func (c *cluster) link(rate int) {
 
 const mbit = 1_000_000 / 8
 
+// largeValueRate returns the link rate of the tests whose values take about a lease period to
+// transfer. The short form uses a slower link, on which smaller values take the same time.
+func largeValueRate() int {
+	if testing.Short() {
+		return 10 * mbit
+	}
+	return 100 * mbit
+}
+
 // A cluster that can commit values whose transfer takes three quarters of a lease period must also
 // survive the failure of its master while the followers hold such a value uncommitted.
 func TestSlowLink_AMasterDiesAfterALargeValue(t *testing.T) {
 	for _, back := range []bool{false, true} { // whether the old master comes back
 		c := newCluster(t, 3)
-		c.link(100 * mbit)
+		c.link(largeValueRate())
 		m := c.elect()
 		c.run(2 * time.Second)
-		value, at := strings.Repeat("x", 18<<20), m.applied
+		value := strings.Repeat("x", (18<<20)/(100*mbit/largeValueRate()))
+		at := m.applied
 		for range 2 {
 			c.propose(m, value)
 			at++
@@ -79,8 +89,8 @@ func TestSlowLink_AnUpdateThatIsTooLongEndsNoCluster(t *testing.T) {
 		c := newCluster(t, 3)
 		m := c.elect()
 		c.run(2 * time.Second)
-		c.link(100 * mbit)
-		c.propose(m, strings.Repeat("x", int(testLease.Seconds()*100*mbit)*percent/100))
+		c.link(largeValueRate())
+		c.propose(m, strings.Repeat("x", int(testLease.Seconds())*largeValueRate()/100*percent))
 		c.run(2 * testLease)
 		c.until("a master serves", 40*testLease, func() bool { return c.master() != nil })
 		c.run(10 * testLease)
@@ -96,7 +106,7 @@ func TestSlowLink_ANewMasterWaitsForTheOnlyOneWhoIsLeft(t *testing.T) {
 		m := c.elect()
 		c.run(2 * time.Second)
 		near, far := c.hosts[(m.cfg.Self+1)%3], (m.cfg.Self+2)%3
-		c.link(100 * mbit)
+		c.link(largeValueRate())
 		slow := c.delays
 		c.delays = func(env *Envelope) []time.Duration {
 			if env.From != far && env.To != far {
@@ -106,7 +116,7 @@ func TestSlowLink_ANewMasterWaitsForTheOnlyOneWhoIsLeft(t *testing.T) {
 		}
 		c.cut = func(_, to Seat, msg Message) bool { return to == m.cfg.Self && msg.Kind() == KindAccepted }
 		at := m.node.Commit()
-		c.propose(m, strings.Repeat("x", int(testLease.Seconds()*100*mbit)*percent/100))
+		c.propose(m, strings.Repeat("x", int(testLease.Seconds())*largeValueRate()/100*percent))
 		c.until("the near one holds it", time.Second, func() bool { return near.node.Last() > at })
 		c.crash(int(m.cfg.Self))
 		c.cut = func(Seat, Seat, Message) bool { return false }

@@ -104,7 +104,11 @@ func TestMemtablesPerPoint_TakeLessMemoryAndChangeNoDigest(t *testing.T) {
 	little := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: bytes, CheckpointBytes: bytes, MemtablesPerPoint: 4})
 	var most uint64
 	var one, two []core.Digest
-	for i := range 1000 {
+	updates := 1000
+	if testing.Short() {
+		updates = 350
+	}
+	for i := range updates {
 		for _, s := range []*Store{large, little} {
 			applyValue(s, core.EncodeBatch([][]byte{command.Encode(command.Set{Key: fmt.Sprint(i), Value: make([]byte, 10_000)})}))
 		}
@@ -128,7 +132,11 @@ func TestMemtablesPerPoint_ABusyStoreMissesOnlyProposedFreezePoints(t *testing.T
 	const interval = 1 << 20
 	const memtables = 4
 	const valueBytes = 2000
-	for before := 1; before < 600; before += 37 {
+	stride := 37
+	if testing.Short() {
+		stride = 5 * 37
+	}
+	for before := 1; before < 600; before += stride {
 		s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: interval, CheckpointBytes: interval, MemtablesPerPoint: memtables})
 		var points, digests []core.Instance
 		for i := range before + 1200 {

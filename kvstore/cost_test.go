@@ -109,7 +109,10 @@ func lacksAll(string) command.Update      { return command.AssertRange{Prefix: "
 // The cost of steps on many keys is linear in their number, regardless of earlier writes, deletions
 // and assertions. With a quadratic cost, this test would time out.
 func TestCost_OfStepsOnManyKeys(t *testing.T) {
-	const n = 100_000
+	n := 100_000
+	if testing.Short() {
+		n = 5000
+	}
 	for name, updates := range map[string][]command.Update{ // any order
 		"assert what the sequence itself has written": {keysOf(n, setKey, lacksAll)},
 		"assert where all was deleted":                {keysOf(n, setKey), keysOf(n, deleteKey), keysOf(n, lacksAll)},
@@ -128,7 +131,10 @@ func TestCost_OfStepsOnManyKeys(t *testing.T) {
 
 // The same holds for separate updates.
 func TestCost_OfPrefixesThatAreDeletedAgainAndAgain(t *testing.T) {
-	const n = 100_000
+	n := 100_000
+	if testing.Short() {
+		n = 5000
+	}
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 40})
 	apply(s, [][]byte{command.Encode(keysOf(n, setKey))})
 	s.Freeze()
@@ -167,7 +173,10 @@ func TestPending_KeepsTheValueBefore(t *testing.T) {
 // version 1 it hashes their bytes, and each value is released before the next is read. In both
 // versions, the chain distinguishes different previous values.
 func TestChain_OfLargeValues(t *testing.T) {
-	const n = 100
+	n := 100
+	if testing.Short() {
+		n = 5
+	}
 	chains := map[Chain]string{}
 	for _, kind := range []byte{core.KindBatch, core.KindBatch2} {
 		for _, size := range []int{large, large + 1} {

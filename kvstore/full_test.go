@@ -16,18 +16,21 @@ import (
 // The test deletes keys from a store whose disk has just enough free space for the replica to admit
 // growth (Need and a segment of 64 MiB).
 func TestFull_DeletesFreeADisk(t *testing.T) {
+	keys := fullKeys
+	if testing.Short() {
+		keys = 60_000 // the file is still larger than the free space
+	}
+	built := diskWithStore(t, keys)
 	t.Run("keys", func(t *testing.T) {
-		deletesFreeADisk(t, func(k string) command.Update { return command.Delete{Key: k} })
+		deletesFreeADisk(t, built.Clone(), keys, func(k string) command.Update { return command.Delete{Key: k} })
 	})
 	t.Run("prefixes", func(t *testing.T) {
-		deletesFreeADisk(t, func(k string) command.Update { return command.DeletePrefix{Prefix: k} })
+		deletesFreeADisk(t, built.Clone(), keys, func(k string) command.Update { return command.DeletePrefix{Prefix: k} })
 	})
 }
 
-// nearlyFull returns a store whose disk has just enough free space for the replica to admit growth
-// (Need and a segment).
-func nearlyFull(t *testing.T, segment int64) (*simdisk.Mem, *Store) {
-	const n = fullKeys
+// diskWithStore returns a disk of 300 MiB with a store of n keys, whose values have 1000 bytes.
+func diskWithStore(t *testing.T, n int) *simdisk.Mem {
 	d := simdisk.NewMem(300 << 20)
 	b, err := tree.Build(d, "node.db")
 	require.NoError(t, err)
@@ -39,7 +42,13 @@ func nearlyFull(t *testing.T, segment int64) (*simdisk.Mem, *Store) {
 		sum = sum.Add(e)
 	}
 	m := meta{incarnation: ownIncarnation}
-	require.NoError(t, b.Finish(tree.Meta{State: m.encode()}, n, sum))
+	require.NoError(t, b.Finish(tree.Meta{State: m.encode()}, uint64(n), sum))
+	return d
+}
+
+// nearlyFull opens the store on d, and fills d until it has just enough free space for the replica
+// to admit growth (Need and a segment).
+func nearlyFull(t *testing.T, d *simdisk.Mem, segment int64) *Store {
 	s, err := Open(Options{Disk: d, Path: "node.db"})
 	require.NoError(t, err)
 
@@ -55,13 +64,13 @@ func nearlyFull(t *testing.T, segment int64) (*simdisk.Mem, *Store) {
 	free, _ = d.Free()
 	t.Logf("file %d MB, free %d MB, need %d MB", s.Stats().Tree.FileBytes>>20, free>>20, s.Need()>>20)
 
-	return d, s
+	return s
 }
 
 const fullKeys = 100_000
 
-func deletesFreeADisk(t *testing.T, remove func(key string) command.Update) {
-	d, s := nearlyFull(t, 64<<20)
+func deletesFreeADisk(t *testing.T, d *simdisk.Mem, keys int, remove func(key string) command.Update) {
+	s := nearlyFull(t, d, 64<<20)
 	full := 0
 	write := func() {
 		slice := s.NextSlice(true)
@@ -73,7 +82,7 @@ func deletesFreeADisk(t *testing.T, remove func(key string) command.Update) {
 		}
 	}
 	var updates [][]byte
-	for i := 0; i < fullKeys; i += 5 { // about one key in each page
+	for i := 0; i < keys; i += 5 { // about one key in each page
 		updates = append(updates, command.Encode(remove(bigKey(i))))
 	}
 	for len(updates) > 0 {
@@ -96,13 +105,20 @@ func deletesFreeADisk(t *testing.T, remove func(key string) command.Update) {
 // The space of deleted keys is returned to a disk that needs it, even if it is less than a quarter
 // of the file.
 func TestFull_AFifthIsGivenBack(t *testing.T) {
-	d, s := nearlyFull(t, 8<<20)
+	divisor := 1
+	prefixes := []string{"low/000000", "low/000001"} // 10,000 keys each
+	if testing.Short() {
+		divisor = 5
+		prefixes = []string{"low/0000000", "low/0000001", "low/0000002", "low/0000003"} // 1,000 keys each
+	}
+	d := diskWithStore(t, fullKeys/divisor)
+	s := nearlyFull(t, d, int64(8<<20/divisor))
 	before, _ := d.Free()
-	for _, p := range []string{"low/000000", "low/000001"} { // 10,000 keys each
+	for _, p := range prefixes {
 		applyValue(s, core.EncodeBatch([][]byte{command.Encode(command.DeletePrefix{Prefix: p})}))
 	}
 	applyValue(s, core.CheckpointValue(1))
 	settle(s)
 	after, _ := d.Free()
-	require.Greater(t, int64(after-before), int64(10<<20), "%+v", s.Stats().Tree)
+	require.Greater(t, int64(after-before), int64(10<<20/divisor), "%+v", s.Stats().Tree)
 }

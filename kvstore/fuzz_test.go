@@ -26,10 +26,14 @@ import (
 // key spaces. No sequence may stop a store, make the etcd key space inconsistent, or make a store
 // that checkpoints and restarts differ from one that does neither.
 //
-// Each byte of the input selects one step, and the seed selects the values in the steps. The seed
-// corpus is the short form that go test runs.
+// Each byte of the input selects one step, and the seed selects the values in the steps. Without
+// -fuzz, go test runs only the seed corpus.
 func FuzzStateMachine(f *testing.F) {
-	for seed := range uint64(60) {
+	seeds := uint64(60)
+	if testing.Short() {
+		seeds = 20
+	}
+	for seed := range seeds {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		steps := make([]byte, 60)
 		for i := range steps {

@@ -171,7 +171,11 @@ func TestLease_IsNotRenewedWithoutTheReadLease(t *testing.T) {
 // close to their TTL, while nodes are partitioned and paused.
 func TestLease_NeverEndsWithinItsLengthAfterAKeepAlive(t *testing.T) {
 	renewals, ended := 0, 0
-	for seed := range uint64(6) {
+	seeds := uint64(6)
+	if testing.Short() {
+		seeds = 2
+	}
+	for seed := range seeds {
 		rng, c := rand.New(rand.NewPCG(seed, 9)), newMVCCCluster(t, lessor.Retention{})
 		holders := make([]holder, 12)
 		for range 4000 {
@@ -193,8 +197,8 @@ func TestLease_NeverEndsWithinItsLengthAfterAKeepAlive(t *testing.T) {
 		}
 		ended += int(c.counters().Grants)
 	}
-	require.Greater(t, renewals, 200)
-	require.Greater(t, ended, 200)
+	require.Greater(t, renewals, 200*int(seeds)/6)
+	require.Greater(t, ended, 200*int(seeds)/6)
 }
 
 func (c *testCluster) disturb(rng *rand.Rand) {

@@ -128,7 +128,11 @@ func testRanges_AgreeWithModel(t *testing.T, create func(Options) *Store) {
 func TestManyKeys_AgreesWithModel(t *testing.T) { eachKind(t, testManyKeys_AgreesWithModel) }
 
 func testManyKeys_AgreesWithModel(t *testing.T, create func(Options) *Store) {
-	for seed := range uint64(15) {
+	seeds := uint64(15)
+	if testing.Short() {
+		seeds = 3
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { manyKeys(t, rand.New(rand.NewPCG(seed, 1)), create) })
 	}
 }

@@ -39,7 +39,11 @@ func reopened(t *testing.T, s *Store, d *simdisk.Mem) *Store {
 // One store keeps everything in its memtable. The other one finds old versions in its memtables, behind
 // links and in its tree. Results and write counters must not show the difference.
 func TestMVCC_AgreesWithTheModelWhereverValuesAreStored(t *testing.T) {
-	for seed := range uint64(8) {
+	seeds := uint64(8)
+	if testing.Short() {
+		seeds = 4
+	}
+	for seed := range seeds {
 		rng := rand.New(rand.NewPCG(seed, 66))
 		g := mvcctest.Generator{Below: rng.IntN, Master: true}
 		d := simdisk.NewMem(0)

@@ -191,7 +191,11 @@ func (d *disturbed) step() bool {
 // failed.
 func TestRestart_GoesOnAsIfNothingHappened(t *testing.T) {
 	restarts := 0
-	for seed := range uint64(40) {
+	seeds := uint64(40)
+	if testing.Short() {
+		seeds = 4
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 3))
 			d := &disturbed{t: t, rng: rng, disk: simdisk.NewMem(0), log: randomLog(rng, 150)}
@@ -216,7 +220,7 @@ func TestRestart_GoesOnAsIfNothingHappened(t *testing.T) {
 			require.True(t, report.Clean(), "%+v", report.Findings)
 		})
 	}
-	require.Greater(t, restarts, 300, "crashes")
+	require.Greater(t, restarts, 300*int(seeds)/40, "crashes")
 }
 
 // A freeze at the host's request is not a freeze point, so it changes no counter and no digest.

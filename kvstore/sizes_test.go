@@ -34,7 +34,10 @@ func TestStore_KeyThatIsTheBeginningOfALongOne(t *testing.T) {
 
 // The cost of a sequence is linear in its length. With a quadratic cost, this test would time out.
 func TestSequence_ManyDeletePrefixes(t *testing.T) {
-	const n = 150_000
+	n := 150_000
+	if testing.Short() {
+		n = 10_000
+	}
 	var replace, again command.Sequence
 	for i := range n {
 		p := fmt.Sprintf("obj/%07d/", i)
@@ -53,7 +56,10 @@ func TestSequence_ManyDeletePrefixes(t *testing.T) {
 // A range assertion that fails reads no more keys than its error message shows.
 func TestAssertRange_OverManyKeys(t *testing.T) {
 	s := New(Options{})
-	const n = 1_000_000
+	n := 1_000_000
+	if testing.Short() {
+		n = 20_000 // still more keys than the message shows
+	}
 	keys := make([]string, n)
 	var u command.Sequence
 	for i := range keys {

@@ -32,6 +32,7 @@ func post(t *testing.T, s *Server, cluster, path string) (code int, body string)
 }
 
 func TestControl_AdminRequestsMustNameTheCluster(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 3, func(i int, c *Config) {
 		withAdmin(t)(i, c)
 		c.Rule = core.RuleLocality
@@ -73,6 +74,7 @@ func TestControl_AdminRequestsMustNameTheCluster(t *testing.T) {
 	require.Equal(t, http.StatusMethodNotAllowed, code, body)
 
 	tr.converged(10)
+	tr.passLeasePeriod()
 	code, body = post(t, master, "ricky", "/handover?to="+tr.nodes[other].Name)
 	require.Equal(t, http.StatusOK, code, body)
 	nettest.Eventually(t, "the named master", func() bool { return tr.servers[other].Status().Serving })
@@ -81,8 +83,10 @@ func TestControl_AdminRequestsMustNameTheCluster(t *testing.T) {
 
 // After a DROP_MASTER request, another node leads, and the client follows it.
 func TestNative_DropMasterThroughTheClient(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 3, nil)
 	tr.write(0, 1)
+	tr.passLeasePeriod()
 	ctx, cancel := context.WithTimeout(context.Background(), nettest.Timeout)
 	defer cancel()
 	first, err := tr.client.WhoMaster(ctx)

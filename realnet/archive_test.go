@@ -49,6 +49,7 @@ func requireShippedBackupMetrics(t *testing.T, page string) {
 }
 
 func TestArchive_OnlyTheMasterTakesAndReportsBackups(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	tr := newArchivingTrio(t, dir, dir, dir)
 	tr.write(0, 10)
@@ -62,7 +63,7 @@ func TestArchive_OnlyTheMasterTakesAndReportsBackups(t *testing.T) {
 	require.Empty(t, report.Error)
 	require.FileExists(t, filepath.Join(dir, report.Backup.Object))
 	require.False(t, report.Backup.VerifiedAt.IsZero())
-	nettest.Eventually(t, "the status shows the backup", func() bool {
+	tr.await("the status shows the backup", func() bool {
 		b := tr.servers[master].admin.BriefPage().Backup
 		return b.LastVerified.Object == report.Backup.Object && len(b.Restorable) == 1
 	})
@@ -75,12 +76,13 @@ func TestArchive_OnlyTheMasterTakesAndReportsBackups(t *testing.T) {
 }
 
 func TestArchive_ASeparateDirectoryIsReportedWithoutItsPath(t *testing.T) {
+	t.Parallel()
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 	tr := newArchivingTrio(t, dirs...)
 	master := tr.master()
 	i := (master + 1) % 3
 	follower := tr.servers[i]
-	nettest.Eventually(t, "the follower misses the marker", func() bool { return follower.Status().Archive.WrongMarker })
+	tr.await("the follower misses the marker", func() bool { return follower.Status().Archive.WrongMarker })
 	require.FileExists(t, filepath.Join(dirs[master], archive.MarkerName))
 	files, err := os.ReadDir(dirs[i])
 	require.NoError(t, err)
@@ -106,12 +108,13 @@ func TestArchive_ADestinationThatHangsDelaysNeitherClientsNorShutdown(t *testing
 	}))
 	defer server.Close()
 	tr := newArchivingTrio(t, "s3://backups?region=here&endpoint="+server.URL)
-	nettest.Eventually(t, "a request hangs", func() bool { return requests.Load() > 0 })
+	tr.await("a request hangs", func() bool { return requests.Load() > 0 })
 	tr.write(0, 10)
 	tr.stop(0)
 }
 
 func TestArchive_RequestsNeedADestination(t *testing.T) {
+	t.Parallel()
 	tr := newArchivingTrio(t, "")
 	master := tr.master()
 	require.Contains(t, tr.backUp(master).Error, "set backup_destination")

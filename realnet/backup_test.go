@@ -4,6 +4,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -56,17 +57,20 @@ func TestBackups_LeaveFreeSpaceTogether(t *testing.T) {
 
 // Limit: Minimum download rate of a backup while another backup is waiting
 func TestBackups_ASlowClientHoldsUpNobody(t *testing.T) {
-	b := newBackups(simdisk.NewMem(1 << 40))
-	began := time.Now().Add(-2 * backupGrace)
-	enough := int64(3 * backupGrace.Seconds() * minBackupRate)
-	require.False(t, b.tooSlow(0, began), "nobody waits")
-	b.waiting.Store(1)
-	require.True(t, b.tooSlow(enough/3, began))
-	require.False(t, b.tooSlow(enough, began))
-	require.False(t, b.tooSlow(0, time.Now()), "it has just begun")
+	synctest.Test(t, func(t *testing.T) {
+		b := newBackups(simdisk.NewMem(1 << 40))
+		began := time.Now().Add(-2 * backupGrace)
+		enough := int64(3 * backupGrace.Seconds() * minBackupRate)
+		require.False(t, b.tooSlow(0, began), "nobody waits")
+		b.waiting.Store(1)
+		require.True(t, b.tooSlow(enough/3, began))
+		require.False(t, b.tooSlow(enough, began))
+		require.False(t, b.tooSlow(0, time.Now()), "it has just begun")
+	})
 }
 
 func TestBackup_LeavesNothingBehind(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 3, nil)
 	tr.write(0, 300)
 	tr.converged(300)
@@ -95,6 +99,7 @@ func TestBackup_LeavesNothingBehind(t *testing.T) {
 }
 
 func TestBackup_AStreamUsesNoCopyAndYieldsToAWaitingClient(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 1, nil)
 	tr.write(0, 10)
 	s := tr.servers[0]
@@ -132,6 +137,7 @@ func TestBackup_AStreamUsesNoCopyAndYieldsToAWaitingClient(t *testing.T) {
 }
 
 func TestBackup_ConcurrentClientsThatDisconnectReleaseTheirSlots(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 3, nil)
 	tr.write(0, 300)
 	tr.converged(300)
@@ -153,13 +159,20 @@ func TestBackup_ConcurrentClientsThatDisconnectReleaseTheirSlots(t *testing.T) {
 
 // Clients of the OCaml Arakoon send GET_DB, which has no way to accept a stale backup.
 func TestBackup_GetDBIsRefusedByANodeWithoutAMaster(t *testing.T) {
-	tr := newTrio(t, 2, func(_ int, c *Config) { c.DiskTimeout = testLease })
+	t.Parallel()
+	tr := newTrio(t, 2, nil)
 	tr.write(0, 3)
 	tr.converged(3)
 	master := tr.master()
 	tr.stop(master)
 	p := nettest.Connect(t, tr.servers[1-master].ClientAddrs()[0])
 	p.Send(wire.AppendCommand(nil, wire.OpGetDB))
+	responded := make(chan struct{})
+	go func() {
+		defer close(responded)
+		_, _ = p.Reader.Peek(1) // Receive reports any error
+	}()
+	tr.awaitClosed("the response", responded)
 	refusal := p.Receive(wire.OpGetDB).Err
 	require.NotNil(t, refusal)
 	require.Equal(t, command.CodeInconsistentRead, refusal.Code)

@@ -2,9 +2,9 @@ package realnet
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -16,7 +16,8 @@ import (
 
 func (tr *trio) newClient() *client.Client {
 	tr.t.Helper()
-	cfg := client.Config{Cluster: "ricky", StallTimeout: time.Second}
+	cfg := client.Config{Cluster: "ricky", DialTimeout: nettest.Timeout, StallTimeout: nettest.Timeout,
+		AnswerTimeout: nettest.Timeout}
 	for _, n := range tr.nodes {
 		cfg.Nodes = append(cfg.Nodes, client.Node{Name: n.Name, Addresses: n.Addresses(n.ClientPort)})
 	}
@@ -26,9 +27,11 @@ func (tr *trio) newClient() *client.Client {
 }
 
 // write sets the keys from..to-1, many at a time, and waits until every one is
-// acknowledged.
+// acknowledged. If the lease period is short, the master may change at any time, so an update with
+// an unknown outcome is repeated.
 func (tr *trio) write(from, to int) {
 	tr.t.Helper()
+	tr.master()
 	ctx, cancel := context.WithTimeout(context.Background(), nettest.Timeout)
 	defer cancel()
 	const writers = 64
@@ -37,7 +40,11 @@ func (tr *trio) write(from, to int) {
 	for w := range writers {
 		wg.Go(func() {
 			for i := from + w; i < to && errs[w] == nil; i += writers {
-				errs[w] = tr.client.Set(ctx, fmt.Sprintf("key%06d", i), []byte("value"))
+				key := fmt.Sprintf("key%06d", i)
+				errs[w] = tr.client.Set(ctx, key, []byte("value"))
+				for !tr.hasLongLease() && errors.Is(errs[w], client.ErrOutcomeUnknown) && ctx.Err() == nil {
+					errs[w] = tr.client.Set(ctx, key, []byte("value"))
+				}
 			}
 		})
 	}
@@ -45,13 +52,6 @@ func (tr *trio) write(from, to int) {
 	for _, err := range errs {
 		require.NoError(tr.t, err)
 	}
-}
-
-// attempt sends an update and ignores its outcome.
-func (tr *trio) attempt() {
-	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
-	defer cancel()
-	_ = tr.client.Set(ctx, "key", []byte("value")) // it must fail, or be executed elsewhere
 }
 
 // export opens the newest checkpoint of s without writing another one.

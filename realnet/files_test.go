@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -32,7 +33,8 @@ func (tr *trio) halt(i int) {
 }
 
 func TestStop_LeavesNothingToReplay(t *testing.T) {
-	tr := newTrio(t, 1, nil)
+	t.Parallel()
+	tr := newTrio(t, 1, func(_ int, c *Config) { c.CheckpointPeriod = time.Hour })
 	tr.write(0, 300)
 	tr.stop(0)
 	tr.start(0)
@@ -52,6 +54,7 @@ func TestStop_LeavesNothingToReplay(t *testing.T) {
 
 // An interrupted shutdown is equivalent to a kill.
 func TestStop_EndsWhenItMust(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 1, nil)
 	tr.write(0, 10)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -63,6 +66,7 @@ func TestStop_EndsWhenItMust(t *testing.T) {
 }
 
 func TestCollapse_RemovesFilesOfTheLog(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 1, func(_ int, c *Config) { c.TLogMaxEntries, c.RetentionBytes = 8, 1<<40 })
 	for i := range 100 {
 		tr.write(i, i+1) // an instance each
@@ -88,6 +92,7 @@ func TestCollapse_RemovesFilesOfTheLog(t *testing.T) {
 }
 
 func TestBackup_IsAStoreOfItsOwn(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 3, nil)
 	tr.write(0, 200)
 	tr.converged(200)
@@ -130,6 +135,7 @@ func (f firstEntry) Read(after []byte, begin bool, _ int) (chunk, last []byte, d
 }
 
 func TestBackup_LeavesNothingWhenItFails(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 1, nil)
 	tr.write(0, 10)
 	tr.halt(0)
@@ -144,6 +150,7 @@ func TestBackup_LeavesNothingWhenItFails(t *testing.T) {
 }
 
 func TestServer_KeepsLogArchiveAndStoreApart(t *testing.T) {
+	t.Parallel()
 	dirs := [3]string{t.TempDir(), t.TempDir(), t.TempDir()}
 	tr := newTrio(t, 1, func(_ int, c *Config) {
 		c.TLogDir, c.TLXDir, c.StoreDir = dirs[0], dirs[1], dirs[2]
@@ -184,6 +191,7 @@ func TestServer_KeepsLogArchiveAndStoreApart(t *testing.T) {
 // A second start of a running node, with other ports, is refused before it removes temporary files,
 // such as an incoming snapshot or an outgoing backup.
 func TestStart_ASecondProcessChangesNothing(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 1, nil)
 	part, backup := filepath.Join(tr.configs[0].Home, "n0.db.part"), filepath.Join(tr.configs[0].Home, "n0.db"+backupInfix+"1")
 	require.NoError(t, os.WriteFile(part, nil, 0o600))
@@ -201,6 +209,7 @@ func TestStart_ASecondProcessChangesNothing(t *testing.T) {
 
 // A directory has one lock, regardless of the path that leads to it.
 func TestStart_TheLogsDirectoryMayBeALinkToHome(t *testing.T) {
+	t.Parallel()
 	link := filepath.Join(t.TempDir(), "link")
 	tr := newTrio(t, 1, func(_ int, c *Config) {
 		require.NoError(t, os.Symlink(c.Home, link))
@@ -211,6 +220,7 @@ func TestStart_TheLogsDirectoryMayBeALinkToHome(t *testing.T) {
 
 // A witness votes, but neither leads nor serves data.
 func TestWitness_VotesAndServesNothing(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 3, func(_ int, c *Config) {
 		c.Nodes = append([]peer.Node(nil), c.Nodes...)
 		c.Nodes[0].Witness = true
@@ -220,7 +230,7 @@ func TestWitness_VotesAndServesNothing(t *testing.T) {
 	tr.stop(3 - m) // the follower among n1 and n2
 	tr.write(0, 50)
 	w := tr.servers[0]
-	nettest.Eventually(t, "the witness folds its log", func() bool { return w.admin.BriefPage().Applied > 0 })
+	tr.await("the witness folds its log", func() bool { return w.admin.BriefPage().Applied > 0 })
 	for _, c := range []struct {
 		request []byte
 		want    command.Code

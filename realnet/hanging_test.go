@@ -93,6 +93,7 @@ func (f stallingFile) Sync() error {
 // The master's disk hangs, and the other nodes continue. Every status interface reports the danger
 // for as long as it lasts.
 func TestHanging_AnUnresponsiveDiskIsReported(t *testing.T) {
+	t.Parallel()
 	var gates [3]sync.RWMutex
 	tr := newTrio(t, 3, func(i int, c *Config) {
 		d, err := osdisk.New(c.Home)

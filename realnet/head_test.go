@@ -14,6 +14,7 @@ import (
 
 // Limit: Disk space for `head.db`
 func TestHead_IsSkippedWhenTheDiskLacksSpace(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 1, func(_ int, c *Config) { c.HeadDir, c.TLogMaxSize = t.TempDir(), 1<<20 })
 	tr.write(0, 10)
 	s := tr.servers[0]
@@ -29,12 +30,10 @@ func TestHead_IsSkippedWhenTheDiskLacksSpace(t *testing.T) {
 }
 
 func TestHead_OfAnotherClusterIsRefused(t *testing.T) {
+	t.Parallel()
 	var heads []string
 	var tr *trio
 	for range 2 {
-		if tr != nil {
-			require.NoError(t, tr.client.Close())
-		}
 		tr = newTrio(t, 1, func(_ int, c *Config) { c.HeadDir = t.TempDir() })
 		tr.awaitAddresses() // that entry names the cluster
 		tr.write(0, 2)
@@ -53,6 +52,7 @@ func TestHead_OfAnotherClusterIsRefused(t *testing.T) {
 }
 
 func TestHead_OfTheOCamlArakoonStartsNoEmptyNode(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 1, nil)
 	tr.stop(0)
 	c := tr.configs[0]
@@ -63,6 +63,7 @@ func TestHead_OfTheOCamlArakoonStartsNoEmptyNode(t *testing.T) {
 }
 
 func TestHead_IsNotReplacedByANodeWithoutData(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 2, func(_ int, c *Config) { c.HeadDir = t.TempDir() })
 	tr.write(0, 2)
 	tr.converged(2)

@@ -2,6 +2,7 @@ package realnet
 
 import (
 	"bytes"
+	"fmt"
 	"net"
 	"net/http"
 	"os"
@@ -24,33 +25,39 @@ func withAdmin(t *testing.T) func(i int, c *Config) {
 	return func(_ int, c *Config) { c.AdminListener = nettest.Listen(t, "127.0.0.1:0") }
 }
 
+// awaitGet waits until a GET request to the admin port of s has the given status code, and the given
+// body unless that is empty. A single request is not enough, because a slow disk makes a node unready.
+func (tr *trio) awaitGet(s *Server, path string, wantCode int, wantBody string) {
+	tr.t.Helper()
+	tr.await(fmt.Sprintf("%s responds with %d %q", path, wantCode, wantBody), func() bool {
+		code, body := nettest.HTTPGet(tr.t, s.AdminAddr(), path)
+		return code == wantCode && (wantBody == "" || body == wantBody)
+	})
+}
+
 // A node without a master is alive, and ready for local reads only.
 func TestHealth_TellsWhatANodeCanDo(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 3, withAdmin(t))
-	tr.master()
 	s := tr.servers[0]
-	nettest.Eventually(t, "a master known to n0", func() bool { code, _ := nettest.HTTPGet(t, s.AdminAddr(), "/readyz"); return code == http.StatusOK })
-	code, body := nettest.HTTPGet(t, s.AdminAddr(), "/readyz?verbose")
-	require.Equal(t, http.StatusOK, code)
-	require.Equal(t, "[+]local_store ok\n[+]digest ok\n[+]version ok\n[+]lag ok\n[+]vote ok\n[+]linearizable_read ok\n[+]clients ok\n[+]disk ok\nok\n", body)
+	tr.awaitGet(s, "/readyz", http.StatusOK, "")
+	tr.awaitGet(s, "/readyz?verbose", http.StatusOK, "[+]local_store ok\n[+]digest ok\n[+]version ok\n[+]lag ok\n"+
+		"[+]vote ok\n[+]linearizable_read ok\n[+]clients ok\n[+]disk ok\nok\n")
 
 	tr.stop(1)
 	tr.stop(2)
-	nettest.Eventually(t, "no master", func() bool {
-		code, _ := nettest.HTTPGet(t, s.AdminAddr(), "/readyz")
-		return code == http.StatusServiceUnavailable
-	})
-	_, body = nettest.HTTPGet(t, s.AdminAddr(), "/readyz")
-	require.Equal(t, "[-]linearizable_read failed: there is no master\nnot ready\n", body)
+	tr.advance(2 * nettest.LeasePeriod)
+	tr.awaitGet(s, "/readyz", http.StatusServiceUnavailable,
+		"[-]linearizable_read failed: there is no master\nnot ready\n")
 	for path, want := range map[string]int{"/livez": 200, "/readyz?level=local": 200, "/readyz?exclude=linearizable_read": 200,
 		"/readyz?level=global": 400, "/readyz?exclude=luck": 400, "/readyz?exclude=lag": 503, "/nowhere": 404} {
-		code, body := nettest.HTTPGet(t, s.AdminAddr(), path)
-		require.Equal(t, want, code, "%s: %s", path, body)
+		tr.awaitGet(s, path, want, "")
 	}
 }
 
 // A node that has no connection slot for clients is unhealthy, even if its state is healthy.
 func TestHealth_ANodeThatRefusesClientsIsNotReady(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 1, func(_ int, c *Config) {
 		c.AdminListener = nettest.Listen(t, "127.0.0.1:0")
 		c.Limits.Connections = 2
@@ -60,24 +67,28 @@ func TestHealth_ANodeThatRefusesClientsIsNotReady(t *testing.T) {
 	// The client polls for the members, so its connections could be busy when the slots are needed.
 	require.NoError(t, tr.client.Close())
 	nettest.Eventually(t, "all slots are free", func() bool { return s.slots.Stats().Open == 0 })
-	var code int
-	nettest.Eventually(t, "it has caught up", func() bool { code, _ = nettest.HTTPGet(t, s.AdminAddr(), "/readyz"); return code == http.StatusOK })
+	tr.awaitGet(s, "/readyz", http.StatusOK, "")
 	for range 2 {
 		p := &guard.Slot{}
 		require.True(t, s.slots.Acquire(p, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}, func() {}))
 		p.SetBusy()
 	}
-	nettest.Connect(t, s.ClientAddrs()[0])
+	const want = "[-]clients failed: clients are refused: 2 connections have requests in flight, " +
+		"2 of them from 127.0.0.1\nnot ready\n"
 	nettest.Eventually(t, "the refusal shows", func() bool {
-		code, _ = nettest.HTTPGet(t, s.AdminAddr(), "/readyz?level=local")
-		return code == http.StatusServiceUnavailable
+		// A refusal is reported only for a limited time, so each attempt causes a new one.
+		conn, err := net.Dial("tcp", s.ClientAddrs()[0].String())
+		require.NoError(t, err)
+		defer conn.Close()
+		code, _ := nettest.HTTPGet(t, s.AdminAddr(), "/readyz?level=local")
+		_, body := nettest.HTTPGet(t, s.AdminAddr(), "/readyz")
+		return code == http.StatusServiceUnavailable && body == want
 	})
-	_, body := nettest.HTTPGet(t, s.AdminAddr(), "/readyz")
-	require.Equal(t, "[-]clients failed: clients are refused: 2 connections have requests in flight, 2 of them from 127.0.0.1\nnot ready\n", body)
 }
 
 // Damage counts whichever reader meets it, here a peer that wants a snapshot.
 func TestHealth_ADamagedStoreIsNotReady(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 1, withAdmin(t))
 	tr.write(0, 300)
 	tr.halt(0)
@@ -100,15 +111,13 @@ func TestHealth_ADamagedStoreIsNotReady(t *testing.T) {
 		return strings.Contains(body, "the store is damaged")
 	})
 	require.NoError(t, os.Remove(obstacle))
-	nettest.Eventually(t, "the repair", func() bool {
-		code, _ := nettest.HTTPGet(t, s.AdminAddr(), "/readyz")
-		return code == http.StatusOK
-	})
+	tr.awaitGet(s, "/readyz", http.StatusOK, "")
 	require.FileExists(t, path+".damaged-1")
 }
 
 // A learner never learns of a master, so a rolling restart must not wait for that.
 func TestHealth_ALearnerIsReadyWithoutAMaster(t *testing.T) {
+	t.Parallel()
 	edit := withAdmin(t)
 	tr := newTrio(t, 2, func(i int, c *Config) {
 		edit(i, c)
@@ -116,7 +125,7 @@ func TestHealth_ALearnerIsReadyWithoutAMaster(t *testing.T) {
 		c.Nodes[1].Learner = true
 	})
 	tr.master()
-	nettest.Eventually(t, "the learner to be ready", func() bool {
+	tr.await("the learner to be ready", func() bool {
 		code, body := nettest.HTTPGet(t, tr.servers[1].AdminAddr(), "/readyz?verbose")
 		return code == http.StatusOK && strings.Contains(body, "[+]linearizable_read ok")
 	})
@@ -126,6 +135,7 @@ func TestHealth_ALearnerIsReadyWithoutAMaster(t *testing.T) {
 }
 
 func TestMetrics_CountWhatHappened(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 1, withAdmin(t))
 	tr.master()
 	tr.write(0, 3)
@@ -148,6 +158,7 @@ func TestMetrics_CountWhatHappened(t *testing.T) {
 // A read-only node refuses updates with the OCaml Arakoon's error code, and serves every read from
 // its own state, even if it is not the master.
 func TestReadOnly_RefusesUpdatesAndServesEveryRead(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 3, nil)
 	tr.write(0, 1)
 	tr.converged(1)
@@ -175,10 +186,11 @@ func TestReadOnly_RefusesUpdatesAndServesEveryRead(t *testing.T) {
 
 // Existing alerts depend on these metrics for file descriptors, memory, full disks and slow links.
 func TestMetrics_HaveWhatEveryExporterHas(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 2, withAdmin(t))
 	tr.write(0, 1)
 	var missing []string
-	nettest.Eventually(t, "all of them", func() bool { // the metrics of links and of the disk appear after a delay
+	tr.await("all of them", func() bool { // the metrics of links and of the disk appear after a delay
 		_, body := nettest.HTTPGet(t, tr.servers[0].AdminAddr(), "/metrics")
 		missing = nil
 		for _, name := range []string{"process_open_fds", "process_max_fds", "process_resident_memory_bytes", "process_cpu_seconds_total",

@@ -11,11 +11,13 @@ import (
 )
 
 func TestIdentify_AnUnauthenticatedClientLearnsTheIDOnlyIfItHasAccess(t *testing.T) {
+	t.Parallel()
 	l := newSecuredCluster(t, 1, nil)
 	ctx := testContext(t)
 	discover := func(user, token string) (string, error) {
 		endpoints := l.nodes[0].Addresses(l.nodes[0].ClientPort)
-		c, err := client.New(client.Config{Endpoints: endpoints, TLS: l.tlsOf(user), Token: token, DialTimeout: nettest.Timeout})
+		c, err := client.New(client.Config{Endpoints: endpoints, TLS: l.tlsOf(user), Token: token,
+			DialTimeout: nettest.Timeout, StallTimeout: nettest.Timeout, AnswerTimeout: nettest.Timeout})
 		require.NoError(t, err)
 		defer c.Close()
 		id, _, err := c.Discover(ctx)

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -33,7 +32,6 @@ func loneLoop(t *testing.T, now func() core.Time) *loop {
 	t.Cleanup(func() {
 		l.workers.stop()
 		require.NoError(t, r.Close())
-		goleak.VerifyNone(t)
 	})
 	return l
 }

@@ -21,6 +21,7 @@ import (
 // The nodes query each other with their own certificates, which belong to no user. The end-to-end
 // suite "monitoring" covers more states.
 func TestPage_ShowsTheOtherNodesUnderTLS(t *testing.T) {
+	t.Parallel()
 	l := newSecuredCluster(t, 2, mutual)
 	l.withAdminUser()
 	certificate := l.tlsOf("root")
@@ -37,6 +38,7 @@ func TestPage_ShowsTheOtherNodesUnderTLS(t *testing.T) {
 }
 
 func TestKeys_WithUsersTheRolesDecide(t *testing.T) {
+	t.Parallel()
 	l := newSecuredCluster(t, 1, func(c *Config) { c.TLS.Admin = false }) // the admin port itself requires no identity
 	root, ctx := l.withAdminUser(), testContext(t)
 	require.NoError(t, root.Apply(ctx, client.NewSequence().Set("p/k", []byte("shared")).Set("q/k", []byte("secret"))))
@@ -72,6 +74,7 @@ func TestKeys_WithUsersTheRolesDecide(t *testing.T) {
 
 // The ports are those of arakoon dev.
 func TestKeys_NeedAnIdentityWhereTheClientPortDoes(t *testing.T) {
+	t.Parallel()
 	l := newSecuredCluster(t, 1, func(c *Config) { c.TLS.Admin, c.TLS.ValidateService = false, true })
 	ctx, port := testContext(t), l.servers[0].AdminAddr()
 	require.NoError(t, l.as("alice").Set(ctx, "k", []byte("secret")))
@@ -90,6 +93,7 @@ func TestKeys_NeedAnIdentityWhereTheClientPortDoes(t *testing.T) {
 }
 
 func TestKeys_ArePagedAndEscaped(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 1, withAdmin(t))
 	const prefix, count = "<i>&\xff #", 120
 	s := client.NewSequence().Set("other", nil)

@@ -22,9 +22,6 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// briefLease keeps readmission short. Its tests hold however often a busy machine changes the master.
-const briefLease = 500 * time.Millisecond
-
 // bootstrappedTrio returns a cluster of n nodes whose log contains their addresses.
 func bootstrappedTrio(t *testing.T, n int, edit func(int, *Config)) *trio {
 	tr := newTrio(t, n, func(i int, c *Config) {
@@ -46,7 +43,7 @@ func (tr *trio) awaitAddresses() {
 func (tr *trio) everywhere(what string, holds func(*Server) bool) {
 	tr.t.Helper()
 	for _, s := range tr.servers {
-		nettest.Eventually(tr.t, what, func() bool { return s == nil || holds(s) })
+		tr.await(what, func() bool { return s == nil || holds(s) })
 	}
 }
 
@@ -108,6 +105,7 @@ func (tr *trio) linked(i int, name string, port int) {
 }
 
 func TestPeers_ANodeIsRefusedUntilItIsAddedAndForgottenWhenItIsRemoved(t *testing.T) {
+	t.Parallel()
 	tr := bootstrappedTrio(t, 2, nil)
 	added := tr.machine("a", nil, 1) // its seats differ from those of all other nodes
 	tr.voteSays(added, "n1 does not recognize a as a member. Next, if this node is new to the cluster: arakoon member add a")
@@ -128,6 +126,7 @@ func TestPeers_ANodeIsRefusedUntilItIsAddedAndForgottenWhenItIsRemoved(t *testin
 }
 
 func TestPeers_ANodeThatWasRemovedWhileItWasDownHearsOfIt(t *testing.T) {
+	t.Parallel()
 	tr := bootstrappedTrio(t, 2, nil)
 	added := tr.machine("a", nil, 0)
 	tr.insist(core.MemberOpAdd, added, "")
@@ -143,6 +142,7 @@ func TestPeers_ANodeThatWasRemovedWhileItWasDownHearsOfIt(t *testing.T) {
 }
 
 func TestPeers_ANodeThatWasDownLearnsFromUnknownNodes(t *testing.T) {
+	t.Parallel()
 	tr := bootstrappedTrio(t, 3, nil)
 	tr.stop(0)
 	a := tr.machine("a", nil, 2)
@@ -158,7 +158,11 @@ func TestPeers_ANodeThatWasDownLearnsFromUnknownNodes(t *testing.T) {
 }
 
 func TestPeers_ANewMachineWaitsForTheOldOneToGoAndThenKeepsItsName(t *testing.T) {
+	t.Parallel()
 	tr := bootstrappedTrio(t, 3, nil)
+	for i := range 2 {
+		tr.linked(2, tr.nodes[i].Name, tr.nodes[i].MessagingPort) // or the twin could be the first to connect
+	}
 	twin := tr.machine("n2", nil, 0, 1)
 	tr.voteSays(twin, "is connected to another process called n2")
 	tr.logged("a peer refused this node's connection", "two processes claim to be n2")
@@ -184,6 +188,7 @@ func TestPeers_ANewMachineWaitsForTheOldOneToGoAndThenKeepsItsName(t *testing.T)
 }
 
 func TestPeers_ADiskMovesToAnotherAddress(t *testing.T) {
+	t.Parallel()
 	tr := bootstrappedTrio(t, 2, nil) // there is no master until it is found
 	tr.stop(1)
 	moved := tr.machine("n1", func(c *Config) { c.Home = tr.configs[1].Home }, 0)
@@ -202,7 +207,8 @@ func TestPeers_ADiskMovesToAnotherAddress(t *testing.T) {
 }
 
 func TestPeers_ACopyAtOtherAddressesKeepsAwayFromTheOriginal(t *testing.T) {
-	clone := newTrio(t, 3, func(_ int, c *Config) { c.LeasePeriod = briefLease })
+	t.Parallel()
+	clone := newTrio(t, 3, withBriefLease)
 	for i := range 3 {
 		clone.stop(i)
 	}
@@ -211,7 +217,7 @@ func TestPeers_ACopyAtOtherAddressesKeepsAwayFromTheOriginal(t *testing.T) {
 	original.everywhere("the write", func(s *Server) bool { return s.Status().Applied > s.Status().Members.Instance })
 	original.stop(0)
 	original.stop(1)
-	// The check for leaked goroutines covers both clusters.
+	// The clone uses the directories of the original, so it must stop before they are removed.
 	t.Cleanup(func() {
 		for i, s := range clone.servers {
 			if s != nil {
@@ -257,6 +263,7 @@ func forward(l net.Listener, port int) (stop func()) {
 }
 
 func TestPeers_AProxyOfTheFileIsUsedWheneverItWorks(t *testing.T) {
+	t.Parallel()
 	proxy := nettest.Listen(t, "127.0.0.1:0")
 	var stop func()
 	tr := bootstrappedTrio(t, 2, func(i int, c *Config) {
@@ -275,6 +282,7 @@ func TestPeers_AProxyOfTheFileIsUsedWheneverItWorks(t *testing.T) {
 
 // Limit: Node names in a node's peer table
 func TestPeers_SeatsOfNodesThatAreNoMembersAreUsedAgain(t *testing.T) {
+	t.Parallel()
 	tr := bootstrappedTrio(t, 2, nil)
 	s := tr.servers[0]
 	var met []*peer.Peer
@@ -290,7 +298,8 @@ func TestPeers_SeatsOfNodesThatAreNoMembersAreUsedAgain(t *testing.T) {
 
 // A client that never retries is served by a master that the new voters have yet to elect.
 func TestPeers_ClientsWaitWhileTheirMasterIsElectedAgain(t *testing.T) {
-	tr := bootstrappedTrio(t, 3, func(_ int, c *Config) { c.LeasePeriod, c.Master = testLease, "n0" })
+	t.Parallel()
+	tr := bootstrappedTrio(t, 3, func(_ int, c *Config) { c.LeasePeriod, c.Master = nettest.LeasePeriod, "n0" })
 	s := tr.servers[tr.master()]
 	var held []core.Envelope
 	onLoop := func(f func()) { require.NoError(t, s.mail.putTask(func(*replica.Replica, core.Time) { f() })) }
@@ -305,7 +314,7 @@ func TestPeers_ClientsWaitWhileTheirMasterIsElectedAgain(t *testing.T) {
 			}
 		}
 	})
-	nettest.Eventually(t, "the master campaigns again", func() bool {
+	tr.await("the master campaigns again", func() bool {
 		_ = s.mail.putTask(func(r *replica.Replica, now core.Time) {
 			r.ChangeMembers(now, core.MemberRequest{Op: core.MemberOpRemove, Node: core.Member{Name: "n2"}, Repeated: true}, func(replica.Response) {})
 		})

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -45,6 +44,7 @@ func (tr *trio) adminRequest(i int, method, path string) string {
 }
 
 func TestServer_ASupersededNodeKeepsItsFilesRejoinsAndReportsTheIncident(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 3, func(_ int, c *Config) {
 		c.TLogDir = "log"
 		c.TLXDir = "archive"
@@ -73,11 +73,7 @@ func TestServer_ASupersededNodeKeepsItsFilesRejoinsAndReportsTheIncident(t *test
 	tr.write(200, 205)
 
 	tr.start(2)
-	select {
-	case <-tr.servers[2].Done():
-	case <-time.After(nettest.Timeout):
-		t.Fatal("the node did not stop in order to be reopened")
-	}
+	tr.awaitClosed("the node stops in order to be reopened", tr.servers[2].Done())
 	home := tr.configs[2].Home
 	require.Empty(t, openFilesUnder(t, home))
 	require.NoError(t, tr.servers[2].Close())
@@ -91,7 +87,7 @@ func TestServer_ASupersededNodeKeepsItsFilesRejoinsAndReportsTheIncident(t *test
 	require.Same(t, cache, tr.servers[2].cfg.pageCache, "a reopen must not allocate a second page cache")
 	require.Same(t, events, tr.servers[2].cfg.events, "a reopen must keep the events of the status page")
 	tr.converged(15)
-	nettest.Eventually(t, "the node votes again", func() bool { return tr.servers[2].Status().Vote == core.VoteCounts })
+	tr.await("the node votes again", func() bool { return tr.servers[2].Status().Vote == core.VoteCounts })
 	for _, name := range []string{"log/ID", "n2.db", "head/" + HeadFile} {
 		require.FileExists(t, filepath.Join(home, name+suffix))
 	}

@@ -138,6 +138,7 @@ func withCallers(t *testing.T) *securedCluster {
 	l := newSecuredCluster(t, 1, func(c *Config) {
 		c.Functions = command.Functions{"nothing": func(command.Tx, command.Option) (command.Option, error) { return command.None, nil }}
 	})
+	l.passLeasePeriod()
 	root, ctx := l.withAdminUser(), testContext(t)
 	require.NoError(t, root.AddUser(ctx, "guest"))
 	for _, c := range callers[2:] {
@@ -206,6 +207,7 @@ func (s *rawSession) ask(t *testing.T, op wire.Op, request []byte) wire.Reply {
 
 // TestRoles_Table tries every operation, as every kind of caller, on keys inside its prefix, outside, and both.
 func TestRoles_Table(t *testing.T) {
+	t.Parallel()
 	l := withCallers(t)
 	for _, c := range callers {
 		session, name := l.rawAs(c.name), cmp.Or(c.name, command.Anonymous)
@@ -234,6 +236,7 @@ func TestRoles_Table(t *testing.T) {
 }
 
 func TestRoles_CountAtOnceOnOpenConnections(t *testing.T) {
+	t.Parallel()
 	l := newSecuredCluster(t, 1, nil)
 	alice, ctx := l.as("alice"), testContext(t)
 	require.NoError(t, alice.Set(ctx, "p/k", nil), "a cluster without users is open")
@@ -263,6 +266,7 @@ func TestRoles_CountAtOnceOnOpenConnections(t *testing.T) {
 
 // Arakoon's clients raise ArakoonBadInput for 0x26, with the message, and keep the connection.
 func TestRoles_OldClientsGetACodeThatTheyKnow(t *testing.T) {
+	t.Parallel()
 	l := newSecuredCluster(t, 1, nil)
 	l.withAdminUser()
 	s := l.rawAs("alice")
@@ -276,6 +280,7 @@ func TestRoles_OldClientsGetACodeThatTheyKnow(t *testing.T) {
 }
 
 func TestRoles_AClientCantNameItsOwnUser(t *testing.T) {
+	t.Parallel()
 	l := newSecuredCluster(t, 1, nil)
 	l.withAdminUser()
 	for _, u := range []command.Update{command.UpdateAs{User: "root", Update: command.AddUser{Name: "eve"}}, command.Set{Key: "k"}} {
@@ -286,6 +291,7 @@ func TestRoles_AClientCantNameItsOwnUser(t *testing.T) {
 
 // A ballot exempts an update from authorization, and a lease could belong to another user.
 func TestRoles_ALoadCantBypassAuthorization(t *testing.T) {
+	t.Parallel()
 	l := newSecuredCluster(t, 1, nil)
 	l.withAdminUser()
 	put := mvcc.Encode(mvcc.Txn{Then: []mvcc.Request{mvcc.Put{Key: "k"}}})
@@ -306,6 +312,7 @@ func TestRoles_ALoadCantBypassAuthorization(t *testing.T) {
 
 // A certificate of another CA may have any name. On a port that accepts unauthenticated clients, it counts as anonymous.
 func TestRoles_AForeignCertificateIsAnonymous(t *testing.T) {
+	t.Parallel()
 	l := newSecuredCluster(t, 1, nil)
 	l.withAdminUser()
 	err := l.clientWith(foreignTLS(t, l, "root")).Set(testContext(t), "k", nil)

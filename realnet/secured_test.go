@@ -59,7 +59,8 @@ func (l *securedCluster) tlsOf(user string) *tls.Config {
 // clientWith returns a client that is closed when the test ends. A nil configuration selects
 // plaintext.
 func (l *securedCluster) clientWith(encryption *tls.Config) *client.Client {
-	cfg := client.Config{Cluster: "ricky", TLS: encryption, DialTimeout: nettest.Timeout}
+	cfg := client.Config{Cluster: "ricky", TLS: encryption, DialTimeout: nettest.Timeout,
+		StallTimeout: nettest.Timeout, AnswerTimeout: nettest.Timeout}
 	for _, n := range l.nodes {
 		cfg.Nodes = append(cfg.Nodes, client.Node{Name: n.Name, Addresses: n.Addresses(n.ClientPort)})
 	}

@@ -8,23 +8,29 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/testclock"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // trio is a cluster of servers in this process, on loopback.
 type trio struct {
@@ -34,11 +40,17 @@ type trio struct {
 	configs []Config
 	servers []*Server // nil if the server is not running
 	logs    *nettest.LogBuffer
+	clock   testclock.Clock
 }
 
-const testLease = 3 * time.Second // longer than a sync may take on a busy machine
+// briefLease is the lease period for tests that wait for it to expire in real time. These tests must
+// hold however often a busy machine changes the master.
+const briefLease = 500 * time.Millisecond
+
+func withBriefLease(_ int, c *Config) { c.LeasePeriod = briefLease }
 
 // newTrio configures and starts a cluster of n servers. The function edit may change each Config.
+// Unless edit shortens the lease period, newTrio also waits for a master.
 func newTrio(t *testing.T, n int, edit func(i int, c *Config)) *trio {
 	t.Helper()
 	t.TempDir() // so that the directories are removed after the servers have stopped
@@ -56,17 +68,23 @@ func newTrio(t *testing.T, n int, edit func(i int, c *Config)) *trio {
 			}
 		}
 		require.NoError(t, tr.client.Close())
-		goleak.VerifyNone(t)
 	})
 	tr.client = tr.newClient()
 	for i := range n {
 		c := Config{ClusterID: "ricky", Nodes: tr.nodes, Name: tr.nodes[i].Name, Home: t.TempDir(),
-			LeasePeriod: testLease, StoreCache: 8 << 20, PeerListener: ls[i], ClientListener: clients[i], Log: slog.New(slog.NewTextHandler(tr.logs, nil))}
+			LeasePeriod: nettest.LeasePeriod, Environment: Environment{Clock: tr.clock.Now}, StoreCache: 8 << 20,
+			PeerListener: ls[i], ClientListener: clients[i], Log: slog.New(slog.NewTextHandler(tr.logs, nil))}
+		c.TLogMaxSize = 1 << 20 // a server preallocates and reserves space in proportion to this size
+		c.Limits.HandshakeMS = int(nettest.Timeout.Milliseconds())
+		c.Limits.ClientStallMS = int(nettest.Timeout.Milliseconds())
 		if edit != nil {
 			edit(i, &c)
 		}
 		tr.configs = append(tr.configs, c)
 		tr.start(i)
+	}
+	if tr.hasLongLease() {
+		tr.master()
 	}
 	return tr
 }
@@ -87,26 +105,32 @@ func (tr *trio) stop(i int) {
 	tr.servers[i] = nil
 }
 
-// master waits for a serving master among the running servers.
+// master waits for a serving master among the running servers. If the lease period is long, it also
+// waits until every running voter follows that master, because a rival could still depose it.
 func (tr *trio) master() int {
 	tr.t.Helper()
 	m := -1
-	nettest.Eventually(tr.t, "a master", func() bool {
-		for i, s := range tr.servers {
-			if s != nil && s.Status().Serving {
-				m = i
-				return true
-			}
-		}
-		return false
+	tr.await("a master", func() bool {
+		m = slices.IndexFunc(tr.servers, func(s *Server) bool { return s != nil && s.Status().Serving })
+		return m >= 0 && (!tr.hasLongLease() || tr.allFollow(tr.servers[m].Status()))
 	})
 	return m
+}
+
+func (tr *trio) allFollow(master replica.Status) bool {
+	return !slices.ContainsFunc(tr.servers, func(s *Server) bool {
+		if s == nil || s.cfg.Nodes.Find(s.cfg.Name).Learner {
+			return false
+		}
+		st := s.Status()
+		return st.Master != master.Name || st.Promised != master.Ballot
+	})
 }
 
 // converged waits until all running servers have the same state, of n keys.
 func (tr *trio) converged(n int) {
 	tr.t.Helper()
-	nettest.Eventually(tr.t, "equal states", func() bool {
+	tr.await("equal states", func() bool {
 		var first *admin.StatusPage
 		for _, s := range tr.servers {
 			if s == nil {
@@ -124,18 +148,27 @@ func (tr *trio) converged(n int) {
 	})
 }
 
+// The test does not advance the clock, so the nodes detect the failure with their own timers.
 func TestServer_ElectsWritesLosesItsMasterAndCatchesUp(t *testing.T) {
-	tr := newTrio(t, 3, nil)
-	first := tr.master()
+	t.Parallel()
+	keys := 5000
+	if testing.Short() {
+		keys = 500
+	}
+	tr := newTrio(t, 3, func(_ int, c *Config) {
+		c.LeasePeriod = briefLease
+		c.TLogMaxSize = 0 // the default
+	})
 	tr.write(0, 100)
 	tr.converged(100)
 
+	first := tr.master()
 	tr.stop(first)
 	second := tr.master()
 	require.NotEqual(t, first, second)
-	tr.write(100, 5000)
+	tr.write(100, keys)
 	tr.start(first)
-	tr.converged(5000)
+	tr.converged(keys)
 
 	for i := range tr.servers {
 		tr.stop(i)
@@ -143,12 +176,13 @@ func TestServer_ElectsWritesLosesItsMasterAndCatchesUp(t *testing.T) {
 	for i := range tr.servers {
 		tr.start(i)
 	}
-	tr.write(5000, 5001)
-	tr.converged(5001)
+	tr.write(keys, keys+1)
+	tr.converged(keys + 1)
 	tr.logged("log opened", "this node is master and serves", "master changed", "connected to a peer")
 }
 
 func TestServer_OneNodeAloneServes(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 1, nil)
 	tr.write(0, 10)
 	tr.stop(0)
@@ -158,6 +192,7 @@ func TestServer_OneNodeAloneServes(t *testing.T) {
 }
 
 func TestServer_NoQuorumNoService(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 3, nil)
 	m := tr.master()
 	for i := range tr.servers {
@@ -165,6 +200,7 @@ func TestServer_NoQuorumNoService(t *testing.T) {
 			tr.stop(i)
 		}
 	}
+	tr.advance(nettest.LeasePeriod)
 	nettest.Eventually(t, "the master steps down", func() bool { return !tr.servers[m].Status().Serving })
 	_, _, ok := tr.servers[m].Reads().Serve(tr.servers[m].Clock)
 	require.False(t, ok, "a read was served without a lease")
@@ -172,23 +208,23 @@ func TestServer_NoQuorumNoService(t *testing.T) {
 
 // Limit: Leadership transfer requests
 func TestServer_DropMasterHandsMastershipOn(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 3, nil)
 	m := tr.master()
-	// A master postpones the request until it has led for a lease period. Let that period pass for
-	// the first master, so that only the second one can account for the time measured below.
-	time.Sleep(testLease)
-	began := time.Now()
+	tr.passLeasePeriod() // so that only the second master can account for the time measured below
+	began := tr.clock.Now()
 	done := make(chan error, 1)
 	tr.servers[m].DropMaster(func(err error) { done <- err })
 	require.NoError(t, <-done)
-	next := m
-	nettest.Eventually(t, "another master", func() bool {
-		next = tr.master()
-		return next != m
-	})
+	nettest.Eventually(t, "the master steps down", func() bool { return !tr.servers[m].Status().Serving })
+	next := tr.master()
+	require.NotEqual(t, m, next)
+	tr.awaitReadyFollowers()
 	tr.servers[next].DropMaster(func(err error) { done <- err })
+	tr.await("the second transfer", func() bool { return len(done) > 0 })
 	require.NoError(t, <-done)
-	require.GreaterOrEqual(t, time.Since(began), testLease, "repeated requests must leave each master time to serve")
+	require.GreaterOrEqual(t, tr.clock.Now().Sub(began), nettest.LeasePeriod,
+		"repeated requests must leave each master time to serve")
 	tr.stop(m)
 	s := &Server{mail: newMailbox(guard.Limits{})}
 	s.mail.stop()
@@ -233,6 +269,7 @@ func (f brokenFile) Sync() error {
 }
 
 func TestServer_AFailedSyncStopsItForGood(t *testing.T) {
+	t.Parallel()
 	broken := make([]*atomic.Bool, 3)
 	tr := newTrio(t, 3, func(i int, c *Config) {
 		broken[i] = &atomic.Bool{}
@@ -242,8 +279,9 @@ func TestServer_AFailedSyncStopsItForGood(t *testing.T) {
 	})
 	m := tr.master()
 	s := tr.servers[m]
+	p := nettest.Connect(t, s.ClientAddrs()[0])
 	broken[m].Store(true)
-	tr.attempt() // a write that cannot become durable on this node
+	_, _ = p.Write(nettest.Set("key", "value")) // fails if another sync has already stopped the server
 	select {
 	case <-s.Done():
 	case <-time.After(nettest.Timeout):
@@ -256,9 +294,8 @@ func TestServer_AFailedSyncStopsItForGood(t *testing.T) {
 }
 
 func TestStart_RefusesWhatCannotWork(t *testing.T) {
-	goleak.VerifyNone(t)
 	good := func() Config {
-		return Config{ClusterID: "c", Name: "n0", Home: t.TempDir(),
+		return Config{ClusterID: "c", Name: "n0", Home: t.TempDir(), StoreCache: 8 << 20,
 			Nodes: []peer.Node{{Name: "n0", IPs: []string{"127.0.0.1"}}}}
 	}
 	taken := nettest.Listen(t, "127.0.0.1:0")
@@ -276,8 +313,10 @@ func TestStart_RefusesWhatCannotWork(t *testing.T) {
 	} {
 		c := good()
 		edit(&c)
-		_, err := Start(c)
-		require.ErrorContains(t, err, what)
+		synctest.Test(t, func(t *testing.T) { // so that the wait for a port that is in use takes no real time
+			_, err := Start(c)
+			require.ErrorContains(t, err, what)
+		})
 	}
 	c := good()
 	s, err := Start(c)
@@ -286,10 +325,10 @@ func TestStart_RefusesWhatCannotWork(t *testing.T) {
 	_, err = Start(c)
 	require.ErrorIs(t, err, disk.ErrLocked, "two servers on one log")
 	require.NoError(t, s.Close())
-	goleak.VerifyNone(t)
 }
 
 func TestAdmin_StatusAndLiveness(t *testing.T) {
+	t.Parallel()
 	l := nettest.Listen(t, "127.0.0.1:0")
 	tr := newTrio(t, 1, func(_ int, c *Config) { c.AdminListener = l })
 	tr.write(0, 3)

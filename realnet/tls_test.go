@@ -43,6 +43,7 @@ func (l *securedCluster) logged(text string) {
 
 // The end-to-end suite "security" tests the whole matrix on real processes.
 func TestTLS_AMistakeEndsACallAtOnce(t *testing.T) {
+	t.Parallel()
 	l := newSecuredCluster(t, 1, mutual)
 	require.NoError(t, l.ca.IssueUntil(authority.Subject{Name: "late"}, time.Now().Add(-time.Hour)))
 	expired, err := client.LoadTLS(l.ca.CAPath(), l.ca.CertPath("late"), l.ca.KeyPath("late"))
@@ -80,6 +81,7 @@ func (l *securedCluster) hello(cfg *tls.Config) (version byte) {
 }
 
 func TestTLS_OnlyItsOwnCertificateAuthenticatesANode(t *testing.T) {
+	t.Parallel()
 	l := newSecuredCluster(t, 3, nil)
 	require.NoError(t, l.as("alice").Set(testContext(t), "k", nil))
 	node := func(name string) *tls.Config {
@@ -97,6 +99,7 @@ func TestTLS_OnlyItsOwnCertificateAuthenticatesANode(t *testing.T) {
 }
 
 func TestTLS_TheEndOfACertificateIsToldAndANewOneTaken(t *testing.T) {
+	t.Parallel()
 	l := newSecuredCluster(t, 1, nil)
 	daysLeft := func() int { return l.servers[0].Protection().Certificate.DaysLeft }
 	require.Equal(t, 99, daysLeft())
@@ -146,6 +149,7 @@ func (l *securedCluster) https(t *testing.T, certificate *tls.Config, r request)
 const adminRequestPath = "/handover?to=n9"
 
 func TestAdminPort_WithoutUsers(t *testing.T) {
+	t.Parallel()
 	l := newSecuredCluster(t, 1, mutual)
 	alice := l.tlsOf("alice")
 	for _, path := range []string{"/", "/internals", "/keys", "/key?key=k", "/statusz", "/metrics", "/debug/pprof/heap", adminRequestPath, "/readyz?verbose"} {
@@ -172,6 +176,7 @@ func TestAdminPort_WithoutUsers(t *testing.T) {
 }
 
 func TestAdminPort_WithUsers(t *testing.T) {
+	t.Parallel()
 	l := newSecuredCluster(t, 1, nil)
 	code, _ := l.https(t, nil, request{path: "/statusz"})
 	require.Equal(t, http.StatusOK, code, "the client port is open to unauthenticated clients too")

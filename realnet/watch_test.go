@@ -3,6 +3,7 @@ package realnet
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"iter"
 	"net"
@@ -61,6 +62,7 @@ func (f *follower) next() string {
 
 // Limit: Length of a watched prefix
 func TestWatch_TellsContentThenEffects(t *testing.T) {
+	t.Parallel()
 	tr, ctx := newTrio(t, 1, nil), testContext(t)
 	c := tr.client
 	require.NoError(t, c.Set(ctx, "p/a", []byte("1")))
@@ -75,9 +77,6 @@ func TestWatch_TellsContentThenEffects(t *testing.T) {
 	require.NoError(t, c.Apply(ctx, new(client.Sequence).Set("p/b", large).DeletePrefix("p")))
 	require.Equal(t, "delete-prefix p/, set p/b xxxxxxxx", f.next())
 	require.Equal(t, map[string][]byte{"p/b": large}, f.Entries)
-	idle, err, _ := f.pull()
-	require.NoError(t, err)
-	require.Empty(t, idle.Changes, "a resume token comes though nothing changes")
 
 	require.Equal(t, "delete-prefix p/, set p/b xxxxxxxx", follow(t, c, "p/", start).next())
 	require.Equal(t, "reset, set p/b xxxxxxxx", follow(t, c, "p/", client.ResumeToken{Cluster: [16]byte{1}, Instance: 1 << 40}).next())
@@ -85,12 +84,26 @@ func TestWatch_TellsContentThenEffects(t *testing.T) {
 	require.Contains(t, follow(t, c, strings.Repeat("p", 5000), client.ResumeToken{}).next(), "must not exceed 4096 bytes")
 }
 
+func TestWatch_SendsAResumeTokenThoughNothingChanges(t *testing.T) {
+	t.Parallel()
+	tr := newTrio(t, 1, withBriefLease) // the node sends a token twice per lease period
+	f := follow(t, tr.client, "", client.ResumeToken{})
+	require.Equal(t, "reset", f.next())
+	for range 2 {
+		idle, err, _ := f.pull()
+		require.NoError(t, err)
+		require.Empty(t, idle.Changes)
+	}
+}
+
 func TestWatch_GoesOnElsewhereAndEndsWithoutAMaster(t *testing.T) {
-	tr, ctx := newTrio(t, 3, nil), testContext(t)
+	t.Parallel()
+	tr, ctx := newTrio(t, 3, withBriefLease), testContext(t) // a watcher's timer runs in real time
 	f := follow(t, tr.client, "key", client.ResumeToken{})
 	require.Equal(t, "reset", f.next())
 	watchers := func(i int) int { return tr.servers[i].native.WatchStats().Watchers }
-	serving := watchers(1) + 2*watchers(2)
+	// On a busy machine, a node may lose contact with the master and end the watch early.
+	serving := max(slices.IndexFunc([]int{0, 1, 2}, func(i int) bool { return watchers(i) > 0 }), 0)
 	tr.stop(serving)
 	nettest.Eventually(t, "an update", func() bool { return tr.client.Confirm(ctx, "key1", []byte("v")) == nil })
 	require.Equal(t, "set key1 v", f.next())
@@ -100,13 +113,17 @@ func TestWatch_GoesOnElsewhereAndEndsWithoutAMaster(t *testing.T) {
 		last = (serving + 2) % 3
 	}
 	tr.stop(3 - serving - last)
-	nettest.Eventually(t, "the end of the watch", func() bool { return watchers(last) == 0 })
-	raw := nettest.Connect(t, tr.servers[last].ClientAddrs()[0])
+	s := tr.servers[last]
+	nettest.Eventually(t, "the end of the watch", func() bool {
+		return watchers(last) == 0 && s.Clock() >= s.Reads().Freshness().Until
+	})
+	raw := nettest.Connect(t, s.ClientAddrs()[0])
 	raw.Send(wire.AppendWatch(nil, "", ""))
 	require.ErrorContains(t, raw.Receive(wire.OpWatch).Err, "has lost contact with the master")
 }
 
 func TestWatch_NeedsTheRoleReadForAsLongAsItLasts(t *testing.T) {
+	t.Parallel()
 	l := newSecuredCluster(t, 1, nil)
 	root, alice, ctx := l.withAdminUser(), l.as("alice"), testContext(t)
 	grant := client.Grant{Role: read, Prefix: "p/"}
@@ -122,6 +139,7 @@ func TestWatch_NeedsTheRoleReadForAsLongAsItLasts(t *testing.T) {
 }
 
 func TestWatch_OneThatDoesNotReadIsEndedAndHoldsUpNobody(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 1, func(_ int, c *Config) {
 		c.Limits.ClientStallMS = int(time.Second.Milliseconds())
 	})
@@ -131,7 +149,13 @@ func TestWatch_OneThatDoesNotReadIsEndedAndHoldsUpNobody(t *testing.T) {
 	require.Equal(t, "reset", prompt.next())
 	const keys = 6
 	for i := range keys {
-		require.NoError(t, tr.client.Set(ctx, fmt.Sprint(i), bytes.Repeat([]byte("x"), 512<<10)))
+		// On a busy machine, the short limit may also close the writer's connection. Confirm can be
+		// repeated, because it does not change a key that already has the value.
+		err := client.ErrOutcomeUnknown
+		for errors.Is(err, client.ErrOutcomeUnknown) && ctx.Err() == nil {
+			err = tr.client.Confirm(ctx, fmt.Sprint(i), bytes.Repeat([]byte("x"), 512<<10))
+		}
+		require.NoError(t, err)
 		require.Equal(t, fmt.Sprintf("set %d xxxxxxxx", i), prompt.next())
 	}
 	nettest.Eventually(t, "the end of the watcher", func() bool { return stats().Stalled > 0 })
@@ -141,6 +165,7 @@ func TestWatch_OneThatDoesNotReadIsEndedAndHoldsUpNobody(t *testing.T) {
 }
 
 func TestWatch_TheStatusSaysHowFarTheSlowestIsBehind(t *testing.T) {
+	t.Parallel()
 	tr, ctx := newTrio(t, 1, nil), testContext(t)
 	require.Equal(t, "reset", follow(t, tr.client, "", client.ResumeToken{}).next())
 	nettest.Eventually(t, "a watcher that is behind", func() bool {
@@ -151,12 +176,14 @@ func TestWatch_TheStatusSaysHowFarTheSlowestIsBehind(t *testing.T) {
 }
 
 func TestWatch_AReadOnlyNodeServesIt(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 1, func(_ int, c *Config) { c.ReadOnly = true })
 	require.Equal(t, "reset", follow(t, tr.client, "", client.ResumeToken{}).next())
 }
 
 // Limit: Watchers per node
 func TestWatch_OneClientHasALimitedNumberOfWatchers(t *testing.T) {
+	t.Parallel()
 	tr := newTrio(t, 1, func(_ int, c *Config) {
 		c.Limits.Watchers = 3
 	})
@@ -179,6 +206,7 @@ func TestWatch_OneClientHasALimitedNumberOfWatchers(t *testing.T) {
 
 // Limit: Memory for watch messages
 func TestWatch_ChangesPassWithoutMemoryAndLargeContentWaits(t *testing.T) {
+	t.Parallel()
 	tr, ctx := newTrio(t, 1, nil), testContext(t)
 	gate := tr.servers[0].gate
 	large := bytes.Repeat([]byte("x"), 100<<10)
@@ -212,6 +240,7 @@ func TestWatch_ChangesPassWithoutMemoryAndLargeContentWaits(t *testing.T) {
 
 // Limit: Watchers on the admin port
 func TestWatch_AsJSONLinesOnTheAdminPort(t *testing.T) {
+	t.Parallel()
 	tr, ctx := newTrio(t, 1, withAdmin(t)), testContext(t)
 	long := strings.Repeat("€\n", 30_000)
 	require.NoError(t, tr.client.Set(ctx, "p/\xff", []byte(long)))

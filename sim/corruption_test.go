@@ -18,7 +18,10 @@ import (
 func TestDiskCorruption(t *testing.T) {
 	t.Parallel()
 	var met config.FaultCounts
-	for seed := uint64(1); seed <= 40; seed++ {
+	wanted := []config.Fault{config.FaultFlip, config.FaultZeroed, config.FaultUnreadable, config.FaultTruncateFile,
+		config.FaultFileLost, config.FaultLostWrite, config.FaultMisdirected, config.FaultSwap, config.FaultRollback,
+		config.FaultOverBudget, config.FaultRefused, config.FaultImage}
+	for seed := range seedsUntil(40, func() bool { return len(notInjected(&met, wanted)) == 0 }) {
 		o, err := config.ParseOptions(config.FaultFree(), "nodes=5,fault=1000000,rot=1000000,images=true,lease=200ms,leases=12,max-entries=16,freeze-entries=5,period=2,torn=300000,ops=40,"+
 			"faults=power+flip+zeroed+unreadable+cut-short+file-lost+phantom+misdirected+swap+rollback,campaign="+config.Campaigns[seed%2])
 		require.NoError(t, err)
@@ -26,10 +29,7 @@ func TestDiskCorruption(t *testing.T) {
 		require.Nil(t, r.Failure, "seed %d with %s", seed, o)
 		met.Add(r.Faults)
 	}
-	for _, f := range []config.Fault{config.FaultFlip, config.FaultZeroed, config.FaultUnreadable, config.FaultTruncateFile, config.FaultFileLost, config.FaultLostWrite, config.FaultMisdirected,
-		config.FaultSwap, config.FaultRollback, config.FaultOverBudget, config.FaultRefused, config.FaultImage} {
-		require.NotZero(t, met[f], "%v", f)
-	}
+	require.Empty(t, notInjected(&met, wanted))
 }
 
 // Random runs damage the logs of so many voters that the others are no majority, and the cluster
@@ -38,7 +38,7 @@ func TestDamageInSeveralLogs(t *testing.T) {
 	t.Parallel()
 	for _, nodes := range []string{"2", "3", "4"} {
 		beyondSpare := 0
-		for seed := uint64(1); seed <= 20; seed++ {
+		for seed := range seedsUntil(20, func() bool { return beyondSpare > 0 }) {
 			o, err := config.ParseOptions(config.FaultFree(), "nodes="+nodes+",fault=1000000,rot=1000000,images=true,lease=200ms,leases=8,max-entries=64,"+
 				"freeze-entries=40,ops=20,torn=300000,faults=power+flip+zeroed+restart+kill-master+accepts+votes,campaign=recoverable")
 			require.NoError(t, err)

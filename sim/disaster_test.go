@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,18 +12,21 @@ import (
 
 // The first focused runs with disasters reach every outcome of a rollback and of a recovery.
 func TestDisasters_FocusedRunsReachEveryOutcome(t *testing.T) {
-	var marks cluster.MarkCounts
-	for seed := uint64(1); seed <= 25; seed++ {
+	t.Parallel()
+	missing := []cluster.Mark{cluster.MarkForked, cluster.MarkRelearned, cluster.MarkSuperseded, cluster.MarkRecovered,
+		cluster.MarkRecoveryCut, cluster.MarkObsolete}
+	if testing.Short() {
+		missing = []cluster.Mark{cluster.MarkForked, cluster.MarkRecovered} // the others are rare
+	}
+	for seed := range seedsUntil(25, func() bool { return len(missing) == 0 }) {
 		for _, focused := range config.WithFocused(seed) {
 			if config.PresetOf(focused) != "bare disasters" {
 				continue
 			}
 			r := Run(focused)
 			require.Nil(t, r.Failure, "seed %d", focused)
-			marks.AddSeed(r.Marks)
+			missing = slices.DeleteFunc(missing, func(m cluster.Mark) bool { return r.Marks[m] > 0 })
 		}
 	}
-	for _, m := range []cluster.Mark{cluster.MarkForked, cluster.MarkRelearned, cluster.MarkSuperseded, cluster.MarkRecovered, cluster.MarkRecoveryCut, cluster.MarkObsolete} {
-		require.NotZero(t, marks[m], "mark %v", m)
-	}
+	require.Empty(t, missing)
 }

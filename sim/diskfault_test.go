@@ -13,16 +13,19 @@ import (
 func TestDisksThatFailToSync(t *testing.T) {
 	t.Parallel()
 	var met config.FaultCounts
-	for seed := uint64(1); seed <= 80; seed++ {
+	wanted := []config.Fault{config.FaultSyncFails, config.FaultSyncKeeps, config.FaultSyncReverts, config.FaultSyncLate,
+		config.FaultSyncFalseAlarm, config.FaultWritebackError, config.FaultEvict}
+	for seed := range seedsUntil(80, func() bool { return len(notInjected(&met, wanted)) == 0 }) {
 		o, err := config.ParseOptions(config.Swarm(seed), "fault=700000,faults=sync-error+crash+power,eaten=1000000,evict=1000000,power=500000,lost=500000")
 		require.NoError(t, err)
+		if testing.Short() {
+			o.Ops = min(o.Ops, 20)
+		}
 		r := RunWith(seed, o)
 		require.Nil(t, r.Failure, "seed %d with %s", seed, o)
 		met.Add(r.Faults)
 	}
-	for _, f := range []config.Fault{config.FaultSyncFails, config.FaultSyncKeeps, config.FaultSyncReverts, config.FaultSyncLate, config.FaultSyncFalseAlarm, config.FaultWritebackError, config.FaultEvict} {
-		require.NotZero(t, met[f], "%v", f)
-	}
+	require.Empty(t, notInjected(&met, wanted))
 }
 
 func TestRolesPrintAndParse(t *testing.T) {

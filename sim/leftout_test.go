@@ -104,11 +104,19 @@ func TestALinkMayStayLossyForGood(t *testing.T) {
 
 // A node that is left out in any way does not prevent the core from making progress.
 func TestTheCoreRecoversWhateverTheRestDoes(t *testing.T) {
+	t.Parallel()
+	times := uint64(3)
+	if testing.Short() {
+		times = 1
+	}
 	for way := range cluster.PermanentFaults {
 		left := uint64(0)
-		for seed := uint64(1); left < 3; seed++ {
+		for seed := uint64(1); left < times; seed++ {
 			o := config.Swarm(seed)
 			o.LeaveOut, o.Leases = true, 4
+			if testing.Short() {
+				o.Ops = min(o.Ops, 20)
+			}
 			how := choice.Schedule{choice.Identity{Kind: choice.DecideLeftOutMode, N: 1}: uint32(way), choice.Identity{Kind: choice.DecideLeftOutMode, N: 2}: uint32(way)}
 			r := New(seed, o, choice.Override{Table: how, Next: choice.NewRandom(seed)}).Run()
 			require.Nil(t, r.Failure, "seed %d, %s", seed, cluster.PermanentFaults[way].Name)

@@ -13,9 +13,9 @@ import (
 // overlap in a substantial share of the runs. All properties that do not depend on clocks still
 // hold.
 func TestClocksBeyondTheBoundMakeLeasesOverlap(t *testing.T) {
-	const runs = 30
-	overlaps, within := 0, 0
-	for seed := uint64(1); seed <= runs; seed++ {
+	runs, overlaps, within := 0, 0, 0
+	for seed := range seeds(6, 30) {
+		runs++
 		o := config.FaultFree()
 		o.Nodes, o.Lease, o.Leases, o.Clients = 3, 200*time.Millisecond, 30, 1
 		o.Fault, o.Faults = 600_000, config.FaultSet(0).With(config.FaultIsolateMaster).With(config.FaultMasterLink).With(config.FaultSuspend)

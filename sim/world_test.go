@@ -14,7 +14,7 @@ import (
 // This is the check deterministic, which requires the same events from the same seed.
 func TestSameSeedSameHash(t *testing.T) {
 	t.Parallel()
-	for seed := uint64(1); seed <= 20; seed++ {
+	for seed := range seeds(2, 20) {
 		a, b := Run(seed), Run(seed)
 		require.Equal(t, a.Hash, b.Hash, "seed %d", seed)
 		require.Equal(t, a.Stats, b.Stats, "seed %d", seed)
@@ -24,7 +24,7 @@ func TestSameSeedSameHash(t *testing.T) {
 
 // Tracing does not affect a run.
 func TestTraceChangesNothing(t *testing.T) {
-	for seed := uint64(1); seed <= 5; seed++ {
+	for seed := range seeds(1, 5) {
 		var out bytes.Buffer
 		w := New(seed, config.Swarm(seed), choice.NewRandom(seed))
 		w.Trace(&out)
@@ -35,7 +35,7 @@ func TestTraceChangesNothing(t *testing.T) {
 
 // A run's record of decisions replays it.
 func TestScheduleReplaysARun(t *testing.T) {
-	for seed := uint64(1); seed <= 10; seed++ {
+	for seed := range seeds(2, 10) {
 		r := Run(seed)
 		again := New(seed, r.Options, choice.NewSchedule(r.Decisions)).Run()
 		require.Equal(t, r.Hash, again.Hash, "seed %d", seed)
@@ -46,7 +46,7 @@ func TestScheduleReplaysARun(t *testing.T) {
 func TestSeeds(t *testing.T) {
 	t.Parallel()
 	var total cluster.Stats
-	for seed := uint64(1); seed <= 40; seed++ { // CI runs more seeds, and longer runs
+	for seed := range seeds(20, 40) { // CI runs more seeds, and longer runs
 		r := Run(seed)
 		total.Add(r.Stats)
 		require.Nil(t, r.Failure, "seed %d: arakoon-sim replay --seed %d", seed, seed)

@@ -209,7 +209,11 @@ func (w *world) checkAccounts() {
 // nothing is left afterwards. Run one seed with -run 'Seeded/SEED$'.
 func TestController_SeededOverload(t *testing.T) {
 	const warmUp, horizon = 5 * time.Minute, 2 * time.Hour
-	for seed := range uint64(60) {
+	seeds := uint64(60)
+	if testing.Short() {
+		seeds = 4
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 0))
 			limits := Limits{Memory: MinMemory << rng.IntN(3), Processors: 8 + rng.Int64N(8)}

@@ -359,9 +359,13 @@ func (b *bench) requireNoErrors() {
 func TestSlowDisks_DelayRequestsWithoutAnElection(t *testing.T) {
 	b, master, _ := newForwardingBench(t, 3)
 	ballot := b.nodes[master].node.Ballot()
-	b.passWithSlowSyncs(time.Minute, func(int) time.Duration { return 2 * time.Second })
+	duration, responses := time.Minute, 1500
+	if testing.Short() {
+		duration, responses = 20*time.Second, 400
+	}
+	b.passWithSlowSyncs(duration, func(int) time.Duration { return 2 * time.Second })
 	require.Equal(t, ballot, b.nodes[b.elect()].node.Ballot())
-	require.Greater(t, len(b.responses), 1500)
+	require.Greater(t, len(b.responses), responses)
 	b.requireNoErrors()
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
 // stores is a bench of three nodes with real stores, each on its own disk.
@@ -31,7 +32,8 @@ func newStores(t *testing.T, seed byte) *stores {
 }
 
 func (s *stores) start(k int, log, home *simdisk.Mem) (*Replica, error) {
-	store, err := kvstore.Open(kvstore.Options{Disk: home, Path: "node.db"})
+	// Allocating a cache of the default size would take longer than the start.
+	store, err := kvstore.Open(kvstore.Options{Disk: home, Path: "node.db", Cache: tree.NewCache(64 << 10)})
 	require.NoError(s.t, err)
 	seats := []core.SeatConfig{{Name: "n0", Address: "a"}, {Name: "n1", Address: "b"}, {Name: "n2", Address: "c"}}
 	return Open(Config{Dir: "tlog", Rand: func(b []byte) { _, _ = s.rng.Read(b) },

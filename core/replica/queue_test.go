@@ -31,6 +31,9 @@ func eachRoute(t *testing.T, test func(t *testing.T, b *bench, master int, first
 	names := []string{"Submit", "Forward at the master", "Forward at a follower"}
 	for i, firstName := range names {
 		for j, secondName := range names {
+			if testing.Short() && j != (i+1)%len(names) {
+				continue // in the short form, each client still takes each route once
+			}
 			t.Run(firstName+" and "+secondName, func(t *testing.T) {
 				b, m, followers := newForwardingBench(t, 3)
 				routes := []route{b.nodes[m].Submit,

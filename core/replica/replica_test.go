@@ -118,15 +118,22 @@ func (b *bench) flush(k int) {
 	}
 	for {
 		out := r.Flush(b.now)
-		require.NoError(b.t, out.Fatal)
-		require.True(b.t, r.node.AcceptsRequests() || r.queue.len()+len(r.leaseReads) == 0, "a node that is not master must respond at once, because the next iteration may be much later")
+		// These checks run in every simulated millisecond, where package require would dominate the cost.
+		if out.Fatal != nil {
+			b.t.Fatalf("node %d failed: %v", k, out.Fatal)
+		}
+		if !r.node.AcceptsRequests() && r.queue.len()+len(r.leaseReads) > 0 {
+			b.t.Fatal("a node that is not master must respond at once, because the next iteration may be much later")
+		}
 		b.mail = append(b.mail, out.Send...)
 		for _, a := range out.Responses {
 			if a.Progress != nil {
 				b.progress[a.Tag]++
 				continue
 			}
-			require.NotContains(b.t, b.responses, a.Tag, "two responses")
+			if b.responded(a.Tag) {
+				b.t.Fatalf("two responses to request %v", a.Tag)
+			}
 			b.responses[a.Tag] = a
 		}
 		b.jobs[k] = append(b.jobs[k], out.Jobs...)

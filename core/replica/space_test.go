@@ -36,7 +36,11 @@ func TestReplica_TheLogThatNobodyNeedsGoesBeforeUpdatesAreRefused(t *testing.T) 
 	b := newBench(t, 1, narrow)
 	m := b.elect()
 	b.disks[m].SetCapacity(30 << 20)
-	require.NoError(t, b.fillLog(m, 100))
+	megabytes := 100
+	if testing.Short() {
+		megabytes = 40
+	}
+	require.NoError(t, b.fillLog(m, megabytes))
 	require.False(t, b.status(m).DiskLow)
 }
 

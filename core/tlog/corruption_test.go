@@ -190,13 +190,17 @@ func TestFlipsUnderARunningLogAreNeverServed(t *testing.T) {
 	require.NotZero(t, refused)
 }
 
-// step returns the distance to the next byte to corrupt, which is 1 in headers and tables and
-// larger in padding.
+// step returns the distance to the next byte to corrupt, which is small in headers and tables and
+// larger in padding. It is odd, so that the offsets select every bit of a byte in turn.
 func step(off int64) int64 {
-	if off%pageBytes < 600 {
-		return 7
+	inHeaders, inPadding := int64(7), int64(331)
+	if testing.Short() {
+		inHeaders, inPadding = 47, 1201
 	}
-	return 331
+	if off%pageBytes < 600 {
+		return inHeaders
+	}
+	return inPadding
 }
 
 // After the loss of both headers, the node must not vote.

@@ -29,7 +29,11 @@ func TestPowerLossDuringMaintenance(t *testing.T) {
 	total, err := boundaries(simdisk.NewMem(0), run)
 	require.NoError(t, err)
 	images, again := 0, 0
-	for n := range total {
+	stride := 1
+	if testing.Short() {
+		stride = 5
+	}
+	for n := 0; n < total; n += stride {
 		d := simdisk.NewMem(0)
 		d.FailAfter(n)
 		w := newWorld(d, maintenanceOptions())
@@ -77,12 +81,16 @@ func TestPowerLossTearsMaintenanceWrites(t *testing.T) {
 	run := func(d *simdisk.Mem) error { return newWorld(d, maintenanceOptions()).runWorkload() }
 	total, err := boundaries(simdisk.NewMem(0), run)
 	require.NoError(t, err)
-	for n := range total {
+	stride, seeds := 1, uint64(4)
+	if testing.Short() {
+		stride, seeds = 3, 2
+	}
+	for n := 0; n < total; n += stride {
 		d := simdisk.NewMem(0)
 		d.FailAfter(n)
 		w := newWorld(d, maintenanceOptions())
 		require.ErrorIs(t, w.runWorkload(), disk.ErrCrashed)
-		for seed := range uint64(4) {
+		for seed := range seeds {
 			rng := rand.New(rand.NewPCG(seed, uint64(n)))
 			image := d.Clone()
 			image.PowerLoss(func(simdisk.Op) simdisk.Fate {

@@ -180,11 +180,16 @@ func TestAReadThatMeetsARemovalInFlight(t *testing.T) {
 func TestCompressedSegmentsAreReadLikeOthers(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
-	o.TLogMaxSize, o.Compress = 5<<20, true
+	scale := 100
+	if testing.Short() {
+		scale = 25
+	}
+	o.TLogMaxSize = int64(scale) * (5 << 20) / 100
+	o.Compress = true
 	l, _ := mustOpen(t, d, o)
 	want := []core.Entry{}
 	for i := 1; i <= 60; i++ {
-		value := strings.Repeat(fmt.Sprint(i, " "), i*i*100)
+		value := strings.Repeat(fmt.Sprint(i, " "), i*i*scale)
 		appendSync(t, l, core.Position(i), promised(1, i-1), accepted(i, 1, value))
 		want = append(want, entry(i, 1, value))
 	}
@@ -729,8 +734,12 @@ func TestATransientMisreadIsHarmless(t *testing.T) {
 	syncAll(t, l)
 	require.NoError(t, l.Close())
 	_, want := mustOpen(t, origin.Clone(), o)
-	for _, shift := range []int64{disk.SectorSize, -disk.SectorSize, pageBytes, -pageBytes, 16 * pageBytes} {
-		for n := 1; n <= 40; n++ {
+	stride := 1
+	if testing.Short() {
+		stride = 5 // each read is still misread, but with only one of the shifts
+	}
+	for k, shift := range []int64{disk.SectorSize, -disk.SectorSize, pageBytes, -pageBytes, 16 * pageBytes} {
+		for n := 1 + k%stride; n <= 40; n += stride {
 			d := origin.Clone()
 			d.Misread(n, shift)
 			l, got, err := Open(d, o)

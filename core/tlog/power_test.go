@@ -209,18 +209,24 @@ func TestPowerLossAtEveryOperation(t *testing.T) {
 }
 
 // losePowerAtEveryOperation also interrupts the recovery after one in stride of the operations.
+// The short form interrupts every third operation.
 func losePowerAtEveryOperation(t *testing.T, start history, stride int) {
+	maxEnumerated, every := 8, 1
+	if testing.Short() {
+		maxEnumerated, every = 3, 3
+		stride *= 7
+	}
 	whole := start
 	total, err := boundaries(simdisk.NewMem(0), whole.run)
 	require.NoError(t, err)
 	images, again := 0, 0
-	for n := range total {
+	for n := 0; n < total; n += every {
 		d := simdisk.NewMem(0)
 		d.FailAfter(n)
 		h := start
 		require.ErrorIs(t, h.run(d), disk.ErrCrashed)
 		here := 0
-		for label, image := range d.Images(8, true) {
+		for label, image := range d.Images(maxEnumerated, true) {
 			if here%300 == 0 && n%stride == 0 {
 				again += h.checkRecovery(t, image, fmt.Sprintf("operation %d, image %s", n, label))
 			}
@@ -267,6 +273,10 @@ func (h *history) checkRecovery(t *testing.T, d *simdisk.Mem, where string) int 
 // at either end or garbled, including the bytes around a write. The test runs with and without
 // preallocated zeros, and with a margin.
 func TestPowerLossTearsAnything(t *testing.T) {
+	seeds := uint64(6)
+	if testing.Short() {
+		seeds = 1
+	}
 	for _, start := range []history{{}, {ahead: 2 * pageBytes}, {ahead: 2 * pageBytes, version: marginSince}} {
 		whole := start
 		total, err := boundaries(simdisk.NewMem(0), whole.run)
@@ -276,7 +286,7 @@ func TestPowerLossTearsAnything(t *testing.T) {
 			d.FailAfter(n)
 			h := start
 			require.ErrorIs(t, h.run(d), disk.ErrCrashed)
-			for seed := range uint64(6) {
+			for seed := range seeds {
 				rng := rand.New(rand.NewPCG(seed, uint64(n)))
 				image := d.Clone()
 				image.PowerLoss(func(simdisk.Op) simdisk.Fate {

@@ -61,10 +61,14 @@ func TestFlipsInCompressedSegmentsAreFound(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, report.Damage)
 	require.Equal(t, len(want), report.Entries)
+	flipsPerFile := int64(60)
+	if testing.Short() {
+		flipsPerFile = 8
+	}
 	flips, served, gone := 0, 0, 0
 	for _, name := range []string{"001.tlx", "002.tlx"} {
 		size := files(t, d)[name]
-		for off := int64(0); off < size; off += 1 + size/60 {
+		for off := int64(0); off < size; off += 1 + size/flipsPerFile {
 			where := fmt.Sprintf("%s, byte %d of %d", name, off, size)
 			c := d.Clone()
 			require.NoError(t, c.Flip("log/"+name, off, 1<<(off%8)))

@@ -18,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
 var (
@@ -130,7 +131,9 @@ func (s *sample) restore(b Bucket, target Target) (core.Instance, error) {
 	if err != nil {
 		return 0, err
 	}
-	store, err := route.Open(Replay{Store: kvstore.Options{Disk: simdisk.NewMem(1 << 30), Path: "store"}, Owner: sampleOwner})
+	// Allocating a cache of the default size would take longer than the restore.
+	options := kvstore.Options{Disk: simdisk.NewMem(1 << 30), Path: "store", Cache: tree.NewCache(64 << 10)}
+	store, err := route.Open(Replay{Store: options, Owner: sampleOwner})
 	if err != nil {
 		return 0, err
 	}
@@ -234,6 +237,9 @@ func (s *sample) checkDamage(broken Memory, name string) {
 	for i := core.Instance(2); i <= 25; i++ {
 		if 14 < i && i < 19 {
 			continue
+		}
+		if testing.Short() && i%6 != 1 && covers(report.Ranges, i-1) == covers(report.Ranges, i+1) {
+			continue // the short form tries the ends of each range and a sample of the other points
 		}
 		targets := []Target{{Instance: i}, {Time: timeOf(i)}}
 		if i == 25 {

@@ -18,7 +18,11 @@ func drawer(seed uint64) *mvcctest.Generator {
 
 // Every result and every batch of a random history equals that of the model.
 func TestRandomHistories_AgreeWithTheModel(t *testing.T) {
-	for seed := range uint64(15) {
+	seeds := uint64(15)
+	if testing.Short() {
+		seeds = 5
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			h := history{t: t, d: drawer(seed), space: &memory{}, model: revisions.New(), compacts: seed%3 != 0}
 			for step := range 400 {

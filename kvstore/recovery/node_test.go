@@ -80,7 +80,7 @@ func (n *node) clone() *node {
 // open opens the files as a starting node does.
 func (n *node) open(use func(*tlog.Log, *tlog.Opened, *kvstore.Store)) {
 	n.t.Helper()
-	store, err := kvstore.Open(kvstore.Options{Disk: n.store, Path: storePath})
+	store, err := kvstore.Open(kvstore.Options{Disk: n.store, Path: storePath, Cache: smallCache()})
 	require.NoError(n.t, err)
 	o := tlog.Options{ClusterID: clusterID, Node: n.name, Rand: n.random, TLogMaxEntries: 4}
 	o.SetStateMachine(store)
@@ -265,3 +265,7 @@ func (n *node) keys() map[string]string {
 	})
 	return keys
 }
+
+// smallCache returns a page cache for one store. The crash tests open thousands of stores, and
+// would spend most of their time allocating caches of the default size.
+func smallCache() *tree.Cache { return tree.NewCache(64 << 10) }

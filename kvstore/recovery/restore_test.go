@@ -129,7 +129,8 @@ func emptyNode(t *testing.T) *node {
 }
 
 func (n *node) restoreOptions(b *Backup) RestoreOptions {
-	return RestoreOptions{Backup: b, Files: n.files(), ClusterID: clusterID, Founder: "b", Store: kvstore.Options{Functions: testFunctions},
+	return RestoreOptions{Backup: b, Files: n.files(), ClusterID: clusterID, Founder: "b",
+		Store:  kvstore.Options{Functions: testFunctions, Cache: smallCache()},
 		Voters: []core.Member{{Name: "c", Address: "at c", Witness: true}, {Name: "b", Address: "at b"}, {Name: "a", Address: "at a"}}}
 }
 

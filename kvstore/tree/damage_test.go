@@ -34,6 +34,9 @@ func damageEachPage(t *testing.T, in inTree) {
 	served := 0
 	for p := range pages {
 		for k := range uint64(4) {
+			if testing.Short() && k != p%4 {
+				continue // the short form damages one quarter of each page
+			}
 			off := int64(p*PageSize + k*PageSize/4 + uint64(rng.IntN(PageSize/4)))
 			mask := byte(1) << rng.IntN(8)
 			c := d.Clone()

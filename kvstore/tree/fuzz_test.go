@@ -161,7 +161,11 @@ func TestFile_SpoiltBytes(t *testing.T) {
 		old[i] = checksum(whole[i*PageSize : (i+1)*PageSize])
 	}
 	rng := rand.New(rand.NewPCG(5, 5))
-	for range 500 {
+	positions := 500
+	if testing.Short() {
+		positions = 100
+	}
+	for range positions {
 		b := bytes.Clone(whole)
 		off := rng.IntN(pages)*PageSize + rng.IntN(1+rng.IntN(PageSize))
 		b[off] ^= byte(1 + rng.IntN(255))

@@ -126,7 +126,11 @@ func TestPacks_StayWellFilledUnderRandomUpdates(t *testing.T) {
 	require.Less(t, s.usedBytes()/s.liveBytes(), 1.08, "after loading")
 	updated := 0
 	s.written = 0
-	for range 60 {
+	rounds := 60
+	if testing.Short() {
+		rounds = 20
+	}
+	for range rounds {
 		edits := map[string]Edit{}
 		for range keys / 25 {
 			edits[podKey(s.rng.IntN(keys))] = Edit{Value: s.newValue()}
@@ -142,7 +146,11 @@ func TestPacks_StayWellFilledUnderRandomUpdates(t *testing.T) {
 }
 
 func TestPacks_AreVacuumedAfterRandomDeletions(t *testing.T) {
-	for _, percent := range []int{50, 90} {
+	percents := []int{50, 90}
+	if testing.Short() {
+		percents = percents[:1]
+	}
+	for _, percent := range percents {
 		const keys = 10_000
 		s := newPackedStore(t, keys)
 		edits := map[string]Edit{}

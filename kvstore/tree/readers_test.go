@@ -41,7 +41,11 @@ func TestRoot_ReadersBesideCheckpoints(t *testing.T) {
 			}
 		})
 	}
-	for i := 2; i < 40; i++ {
+	end := 40
+	if testing.Short() {
+		end = 10
+	}
+	for i := 2; i < end; i++ {
 		require.NoError(t, finish(tr, tr.Begin(metaAt(i), all(i))))
 		for tr.Stats().NeedsMaintenance && i%4 == 0 {
 			require.NoError(t, finish(tr, tr.BeginMaintenance()))

@@ -138,16 +138,22 @@ func agrees(t *testing.T, r *Root, m model, rng *rand.Rand) {
 	c := r.Cursor()
 	k := 0
 	for ok := c.First(); ok; ok = c.Next() {
-		require.Equal(t, keys[k], string(c.Key()))
-		require.Equal(t, len(m[keys[k]]), c.ValueLen())
-		require.True(t, m[keys[k]] == string(c.Value()), "value of %q", keys[k])
+		// Package require would dominate the cost of these loops.
+		if keys[k] != string(c.Key()) {
+			t.Fatalf("key %d is %q, want %q", k, c.Key(), keys[k])
+		}
+		if want := m[keys[k]]; len(want) != c.ValueLen() || want != string(c.Value()) {
+			t.Fatalf("key %q has a wrong value of %d bytes, want %d bytes", keys[k], c.ValueLen(), len(want))
+		}
 		k++
 	}
 	require.NoError(t, c.Err())
 	require.Equal(t, len(keys), k)
 	for ok := c.Last(); ok; ok = c.Prev() {
 		k--
-		require.Equal(t, keys[k], string(c.Key()))
+		if keys[k] != string(c.Key()) {
+			t.Fatalf("in reverse order, key %d is %q, want %q", k, c.Key(), keys[k])
+		}
 	}
 	require.Zero(t, k)
 	for range 10 {

@@ -35,15 +35,19 @@ func ascending(n, size int) []Edit {
 // A slice must be small for any changes, because the log's sync waits for it.
 func TestCheckpoint_SlicesAreSmall(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
+	scale := 4
+	if testing.Short() {
+		scale = 1
+	}
 	for name, c := range map[string]*changes{
-		"the first entries of all": {edits: ascending(60_000, 100)},
-		"large values":             {edits: ascending(6, 3<<20)},
-		"all over":                 randomChanges(rng, shape{keys: 100_000, edits: 100_000}),
+		"the first entries of all": {edits: ascending(15_000*scale, 100)},
+		"large values":             {edits: ascending(2+scale, 3<<20)},
+		"all over":                 randomChanges(rng, shape{keys: 100_000, edits: 25_000 * scale}),
 	} {
 		tr, err := Create(simdisk.NewMem(0), file, metaAt(0), Options{})
 		require.NoError(t, err)
 		require.LessOrEqual(t, sliced(t, tr, tr.Begin(metaAt(1), c)), slicePages+maxRun+8, name)
-		again := &changes{cleared: []Range{{Lo: "key5"}}, edits: ascending(60_000, 90)}
+		again := &changes{cleared: []Range{{Lo: "key5"}}, edits: ascending(15_000*scale, 90)}
 		require.LessOrEqual(t, sliced(t, tr, tr.Begin(metaAt(2), again)), slicePages+maxRun+8, name)
 		require.LessOrEqual(t, sliced(t, tr, tr.Begin(metaAt(3), &changes{cleared: []Range{{}}})), slicePages+maxRun+8, name)
 	}

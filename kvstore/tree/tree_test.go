@@ -20,10 +20,14 @@ var shapes = map[string]shape{
 }
 
 func TestTree_AgreesWithAModel(t *testing.T) {
+	seeds, steps := uint64(4), 16
+	if testing.Short() {
+		seeds, steps = 1, 10
+	}
 	for name, s := range shapes {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(4) {
-				history(t, s, seed, 16)
+			for seed := range seeds {
+				history(t, s, seed, steps)
 			}
 		})
 	}
@@ -98,7 +102,11 @@ func TestTree_OneChangeWritesFewPages(t *testing.T) {
 	tr, err := Create(d, file, metaAt(0), Options{})
 	require.NoError(t, err)
 	rng := rand.New(rand.NewPCG(1, 1))
-	for i := range 8 {
+	loads := 8
+	if testing.Short() {
+		loads = 1
+	}
+	for i := range loads {
 		require.NoError(t, finish(tr, tr.Begin(metaAt(i+1), randomChanges(rng, shape{keys: 200_000, edits: 60_000}))))
 	}
 	for i := range 40 {

@@ -20,6 +20,9 @@ func vacuumLeavesFewFreePages(t *testing.T, in inTree) {
 		{vacuum: 16, longest: 20_000, histories: 100},
 		{vacuum: 64, longest: 400_000, histories: 24},
 	} {
+		if testing.Short() {
+			c.histories /= 12
+		}
 		for seed := range uint64(c.histories) {
 			if in == inSecond && seed%3 != 0 {
 				continue

@@ -12,6 +12,9 @@ func TestGraphsAreAsLargeAsTLCs(t *testing.T) {
 		if !m.Quick {
 			continue // "make tla ARGS=--oracle" checks them
 		}
+		if testing.Short() && m.States > 10_000 {
+			continue
+		}
 		t.Run(m.Name, func(t *testing.T) {
 			g := Enumerate(&m.Config, 0, 0, nil)
 			t.Log(g)

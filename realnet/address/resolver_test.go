@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 // stubLookup makes the lookups of r take a while, and end with err or the addresses.
@@ -69,7 +71,7 @@ func TestResolver_DialsEachAddressOfAName(t *testing.T) {
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	r := NewResolver(t.Context())
 	stubLookup(r, 0, nil, "127.0.0.2", "127.0.0.1")
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), nettest.Timeout)
 	defer cancel()
 	conn, err := r.Dial(net.Dialer{})(ctx, "tcp", "db:"+port)
 	require.NoError(t, err)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
 // Limit: Events on the status page
@@ -33,7 +32,7 @@ func TestIndex_ShowsTheDetailsOfEventsOnlyToCallersWithARole(t *testing.T) {
 	log := events.Tee(slog.New(slog.DiscardHandler))
 	logBackup(log, "n0", &core.ArchiveStatus{}, &core.ArchiveStatus{State: core.ArchiveFailing, Problem: "s3://<secret> is unreachable"})
 	logMember(log.With("member", "n7"), nil, core.Member{Name: "n7"})
-	s := adminOf(t, guard.DefaultHandshake)
+	s := adminOf(t)
 	s.cfg.Events = &events
 
 	public := string(s.renderIndex(false))

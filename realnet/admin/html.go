@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
@@ -17,9 +18,15 @@ import (
 //go:embed pages
 var pageFiles embed.FS
 
-// templates holds the HTML pages. Each page is self-contained and uses no external resources or
+// templates returns the HTML pages. Each page is self-contained and uses no external resources or
 // scripts. Links are relative, because "arakoon ui" serves the pages below a path of its own.
-var templates = template.Must(template.New("").Funcs(template.FuncMap{
+//
+// The pages are parsed on first use, because otherwise every command would start 4 ms later.
+var templates = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("").Funcs(templateFuncs).ParseFS(pageFiles, "pages/*"))
+})
+
+var templateFuncs = template.FuncMap{
 	"words":     func(s string) string { return strings.ReplaceAll(s, "_", " ") },
 	"duration":  diagnosis.Duration,
 	"seconds":   func(n int64) string { return diagnosis.Duration(time.Duration(n) * time.Second) },
@@ -28,7 +35,7 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"size":      func(n int64) string { return diagnosis.Bytes(uint64(n)) },
 	"printable": keylist.Printable,
 	"escape":    keylist.Escape,
-}).ParseFS(pageFiles, "pages/*"))
+}
 
 // ContentSecurityPolicy is sent with every HTML page. It forbids scripts and external resources.
 const ContentSecurityPolicy = "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'"
@@ -38,7 +45,7 @@ const htmlType = "text/html; charset=utf-8"
 // execute writes the output of the named template. An error indicates a bug in the template or a
 // client that has disconnected, and is appended to the partial output.
 func execute(w io.Writer, name string, data any) {
-	if err := templates.ExecuteTemplate(w, name, data); err != nil {
+	if err := templates().ExecuteTemplate(w, name, data); err != nil {
 		fmt.Fprintf(w, "<p>%s", template.HTMLEscapeString(err.Error()))
 	}
 }

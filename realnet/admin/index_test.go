@@ -49,7 +49,7 @@ func TestIndex_RequestsShareOnePageASecond(t *testing.T) {
 
 // Limit: Time that the status page waits for another node
 func TestSurvey_ASilentNodeIsGivenUp(t *testing.T) {
-	s := adminOf(t, guard.DefaultHandshake)
+	s := adminOf(t)
 	s.cfg.ClusterID = "ricky"
 	silent, closed := nettest.Listen(t, "127.0.0.1:0"), nettest.Listen(t, "127.0.0.1:0")
 	defer func() { require.NoError(t, silent.Close()) }()
@@ -64,7 +64,7 @@ func TestSurvey_ASilentNodeIsGivenUp(t *testing.T) {
 
 func TestIndex_LoadsNothingAndHasNoScript(t *testing.T) {
 	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(
-		httptest.NewRequest(http.MethodGet, "http://"+adminOf(t, guard.DefaultHandshake).Addr().String()+"/", nil))
+		httptest.NewRequest(http.MethodGet, "http://"+adminOf(t).Addr().String()+"/", nil))
 	require.NoError(t, err)
 	require.NoError(t, resp.Body.Close())
 	require.Equal(t, "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'", resp.Header.Get("Content-Security-Policy"))
@@ -118,7 +118,7 @@ func TestKeys_PointToTheOtherKeySpace(t *testing.T) {
 		command.Encode(command.MVCCUpdate{Request: mvcc.Encode(mvcc.Put{Key: "app/flag", Value: []byte("on")})}),
 	}), false)
 	require.NoError(t, err)
-	s := adminFor(t, withKeys{store: store}, "", guard.DefaultHandshake)
+	s := adminFor(t, withKeys{store: store}, "", nettest.Timeout)
 	for path, want := range map[string]string{
 		"/keys":                          `href="keys?space=etcd&amp;prefix=app%2f"`,
 		"/keys?space=native&prefix=app/": "The etcd key space has some.",

@@ -11,7 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 // loading is a follower with users, an unfinished load and a failing backup destination.
@@ -44,7 +44,7 @@ func TestAdmin_ShowsDetailsOfLoadsAndBackupsOnlyToCallersWithARole(t *testing.T)
 			require.NoError(t, err)
 		}
 	}
-	s := adminFor(t, backend, "/mnt/vault", guard.DefaultHandshake)
+	s := adminFor(t, backend, "/mnt/vault", nettest.Timeout)
 	get := func(path, token string) string {
 		page, err := io.ReadAll(begin(t, s, "GET "+path+" HTTP/1.0\r\nHost: localhost\r\nAuthorization: Bearer "+token+"\r\n\r\n"))
 		require.NoError(t, err)

@@ -56,7 +56,7 @@ func TestStatusHTML_ShowsAChangeOfMembers(t *testing.T) {
 }
 
 func TestMembers_RefusesADottedNameUntilAllNodesCanReadIt(t *testing.T) {
-	s := adminOf(t, 0) // its cluster has an old version
+	s := adminOf(t) // its cluster has an old version
 	request := core.MemberRequest{Op: core.MemberOpAdd, Node: core.Member{Name: "b.example.org", Address: "::1 client=1"}}
 	w := httptest.NewRecorder()
 	s.members(w, httptest.NewRequest(http.MethodPost, MemberRequestPath(&request), http.NoBody), guard.AuditEntry{Remote: &net.TCPAddr{}})

@@ -49,11 +49,14 @@ func (follower) Protection() client.Protection { return client.Protection{} }
 func (follower) LocalView() (*kvstore.View, core.Instance) { return nil, 0 }
 
 // adminOf starts the admin port of a follower that has neither peers nor clients.
-func adminOf(t *testing.T, handshakeMS int) *Server { return adminFor(t, follower{}, "", handshakeMS) }
+func adminOf(t *testing.T) *Server { return adminFor(t, follower{}, "", nettest.Timeout) }
 
-// adminFor is like adminOf for any backend and backup destination.
-func adminFor(t *testing.T, backend Backend, destination string, handshakeMS int) *Server {
-	cfg := Config{Name: "n0", BackupDestination: destination, Nodes: peer.Nodes{{Name: "n0"}}, Limits: guard.Limits{HandshakeMS: handshakeMS}, Log: slog.New(slog.DiscardHandler)}
+// adminFor is like adminOf for any backend, backup destination and handshake timeout.
+func adminFor(t *testing.T, backend Backend, destination string, handshake time.Duration) *Server {
+	cfg := Config{Name: "n0", BackupDestination: destination, Nodes: peer.Nodes{{Name: "n0"}},
+		Log: slog.New(slog.DiscardHandler)}
+	cfg.Limits.HandshakeMS = int(handshake.Milliseconds())
+	cfg.Limits.ClientStallMS = int(nettest.Timeout.Milliseconds())
 	cfg.Limits.SetDefaults()
 	cfg.Gate = guard.NewGate(cfg.Limits.Gate(), cfg.Log)
 	cfg.ClientSlots = guard.NewSlots("client", cfg.Limits.Connections, cfg.Log)
@@ -86,7 +89,7 @@ func begin(t *testing.T, s *Server, text string) net.Conn {
 
 // Limit: Connections to the admin port
 func TestAdmin_ReadyzRespondsOnAFullPort(t *testing.T) {
-	s := adminOf(t, int(time.Hour.Milliseconds())) // so that no timeout closes a connection
+	s := adminFor(t, follower{}, "", time.Hour) // so that no timeout closes a connection
 	var silent []net.Conn
 	for range maxConnections + 5 {
 		silent = append(silent, begin(t, s, "GET /metrics HTTP/1.1\r\nHost: x\r\n"))
@@ -97,7 +100,7 @@ func TestAdmin_ReadyzRespondsOnAFullPort(t *testing.T) {
 }
 
 func TestAdmin_AnUnfinishedRequestTimesOut(t *testing.T) {
-	s := adminOf(t, 50)
+	s := adminFor(t, follower{}, "", 50*time.Millisecond)
 	for _, text := range []string{"", "GET /", "GET / HTTP/1.1\r\nHost: x\r\n",
 		"POST /handover HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\nslow"} {
 		nettest.RequireClosed(t, begin(t, s, text), "a client that sent only %q keeps its connection", text)
@@ -106,7 +109,7 @@ func TestAdmin_AnUnfinishedRequestTimesOut(t *testing.T) {
 
 // Limit: HTTP request header size
 func TestAdmin_EndlessHeadersAreRefused(t *testing.T) {
-	s := adminOf(t, guard.DefaultHandshake)
+	s := adminOf(t)
 	conn := begin(t, s, "GET / HTTP/1.1\r\nHost: x\r\n"+strings.Repeat("A: "+strings.Repeat("a", 1000)+"\r\n", 2*maxHeaderBytes/1000))
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	require.NoError(t, err)
@@ -116,7 +119,7 @@ func TestAdmin_EndlessHeadersAreRefused(t *testing.T) {
 
 // Limit: Concurrent profiling requests
 func TestAdmin_OneProfileIsTakenAtATime(t *testing.T) {
-	s := adminOf(t, guard.DefaultHandshake)
+	s := adminOf(t)
 	s.profiling.Lock()
 	code, body := nettest.HTTPGet(t, s.Addr(), "/debug/pprof/profile?seconds=1")
 	require.Equal(t, http.StatusServiceUnavailable, code)
@@ -128,7 +131,7 @@ func TestAdmin_OneProfileIsTakenAtATime(t *testing.T) {
 
 // Limit: Concurrent scans of the store for status requests
 func TestAdmin_ConcurrentRequestsShareOneScan(t *testing.T) {
-	s := adminOf(t, guard.DefaultHandshake)
+	s := adminOf(t)
 	nettest.Eventually(t, "a page that shows what was being read already", func() bool {
 		release, asked := make(chan struct{}), make(chan StatusPage, 1)
 		reading := s.scans.DoChan("true", func() (any, error) { <-release; return StatusPage{KeyCount: 77}, nil })

@@ -12,6 +12,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/realnet/bucket/buckettest"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 // openDirectory returns a bucket whose file system appears to be empty.
@@ -27,6 +28,13 @@ func uploadsIn(t *testing.T, root string) []string {
 	files, err := filepath.Glob(filepath.Join(root, uploadsDir, "*"))
 	require.NoError(t, err)
 	return files
+}
+
+// awaitCleanup waits until no upload is left. Abort waits only for abortWait, and then continues in
+// the background.
+func awaitCleanup(t *testing.T, root string) {
+	t.Helper()
+	nettest.Eventually(t, "aborted uploads are removed", func() bool { return len(uploadsIn(t, root)) == 0 })
 }
 
 func TestMemoryConforms(t *testing.T) {
@@ -121,7 +129,7 @@ func TestBackupsLeaveFreeSpace(t *testing.T) {
 		d.space = func(string) (uint64, uint64, error) { return row.reserve + 10, row.size, nil }
 		require.NoError(t, archive.Put(b, "fits", make([]byte, 10)))
 		require.ErrorContains(t, archive.Put(b, "large", make([]byte, 11)), "is full")
-		require.Empty(t, uploadsIn(t, root))
+		awaitCleanup(t, root)
 		require.NoError(t, b.Delete("fits"), "retention can still free space")
 	}
 }
@@ -170,7 +178,7 @@ func TestInterruptEndsAWriteToAHungFileSystem(t *testing.T) {
 	release()
 	awaitOperations(b)
 	require.NoFileExists(t, filepath.Join(root, "marker"))
-	require.Empty(t, uploadsIn(t, root))
+	awaitCleanup(t, root)
 	require.NoError(t, archive.Put(b, "marker", nil))
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -290,6 +291,7 @@ func TestGoesOnAfterARestart(t *testing.T) {
 	_, err := c.Get(expiresWhen(t, func() bool { return dials.Load() >= severalRounds }), "k")
 	require.ErrorIs(t, err, ErrNoMaster)
 	require.Contains(t, err.Error(), "refused", "the reason of the endpoint is named")
+	nettest.Eventually(t, "the client notices the closed connection", func() bool { return updatesRetired(c, "n0") })
 	cl.nodes[0].restart()
 	v, err := c.Get(ctx, "k")
 	require.NoError(t, err)
@@ -329,7 +331,12 @@ func TestUnknownOutcomesAreNeverRepeated(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			cl := newCluster(t, "n0")
-			c := cl.client(shortStall)
+			c := cl.client(func(cfg *Config) {
+				// In the other cases, a slow response to the first update must not retire the connection.
+				if re.stall {
+					shortStall(cfg)
+				}
+			})
 			_, err := c.TestAndSet(testContext(t), "warm", None, None) // the connection is up
 			require.NoError(t, err)
 			cl.set(func() { cl.nodes[0].hook = once(re); cl.sets = 0 })
@@ -405,6 +412,7 @@ func TestReadsAreRepeatedElsewhere(t *testing.T) {
 		"a pause midway": {say: []byte{0, 0, 0}, stall: true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			cl := newCluster(t, "n0", "n1")
 			c := cl.client(shortStall)
 			ctx := testContext(t)
@@ -447,30 +455,32 @@ func updatesRetired(c *Client, name string) bool {
 // A silent node keeps its pending update and gets no new ones. Its response is still accepted when
 // it arrives.
 func TestUpdateAtASilentMasterStillGetsItsResponse(t *testing.T) {
-	cl := newCluster(t, "n0", "n1")
-	c := cl.client(shortStall)
-	ctx := testContext(t)
-	require.NoError(t, c.Set(ctx, "warm", nil))
-	release := make(chan struct{})
-	cl.set(func() {
-		cl.nodes[0].hook = func(r wire.Request) reaction {
-			if s, ok := r.Update.(command.Set); ok && s.Key == "slow" {
-				<-release
+	synctest.Test(t, func(t *testing.T) {
+		cl := newPipedCluster(t, "n0", "n1")
+		c := cl.client(shortStall)
+		ctx := testContext(t)
+		require.NoError(t, c.Set(ctx, "warm", nil))
+		release := make(chan struct{})
+		cl.set(func() {
+			cl.nodes[0].hook = func(r wire.Request) reaction {
+				if s, ok := r.Update.(command.Set); ok && s.Key == "slow" {
+					<-release
+				}
+				return reaction{}
 			}
-			return reaction{}
-		}
+		})
+		slow := make(chan error, 1)
+		go func() { slow <- c.Set(ctx, "slow", nil) }()
+		nettest.Eventually(t, "the connection is retired", func() bool { return updatesRetired(c, "n0") })
+		require.NoError(t, c.Set(ctx, "other", nil), "goes over a new connection")
+		close(release)
+		require.NoError(t, <-slow)
 	})
-	slow := make(chan error, 1)
-	go func() { slow <- c.Set(ctx, "slow", nil) }()
-	require.Eventually(t, func() bool { return updatesRetired(c, "n0") }, nettest.Timeout, 10*time.Millisecond)
-	require.NoError(t, c.Set(ctx, "other", nil), "goes over a new connection")
-	close(release)
-	require.NoError(t, <-slow)
 }
 
 func TestManyGoroutinesShareFewConnections(t *testing.T) {
 	cl := newCluster(t, "n0")
-	c := cl.client()
+	c := cl.client(noPolls)
 	ctx := testContext(t)
 	const goroutines, each = 64, 20
 	var wg sync.WaitGroup

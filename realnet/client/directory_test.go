@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 // membership returns a membership that has the given voters from an instance on.
@@ -34,11 +36,11 @@ func noPolls(cfg *Config)   { cfg.MembersPeriod = time.Hour }
 func fastPolls(cfg *Config) { cfg.MembersPeriod = time.Millisecond }
 
 func (c *Client) awaitMembers(t *testing.T, at uint64) {
-	require.Eventually(t, func() bool {
+	nettest.Eventually(t, "the membership", func() bool {
 		c.directory.mu.Lock()
 		defer c.directory.mu.Unlock()
 		return c.directory.members != nil && c.directory.members.Instance == at
-	}, 20*time.Second, time.Millisecond)
+	})
 }
 
 func TestMembers_AMasterOfAnotherNameIsFoundInOneRound(t *testing.T) {

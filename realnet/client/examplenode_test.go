@@ -11,6 +11,9 @@ import (
 
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/nodetest"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
@@ -22,12 +25,13 @@ func startNode() (address string, stop func()) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	server, err := realnet.Start(realnet.Config{
+	server, err := nodetest.Start(realnet.Config{
 		ClusterID:  "ricky",
 		Name:       "arakoon_0",
 		Nodes:      peer.Nodes{{Name: "arakoon_0", IPs: []string{"127.0.0.1"}}},
 		Home:       home,
 		StoreCache: 8 << 20,
+		Limits:     guard.Limits{HandshakeMS: int(nettest.Timeout.Milliseconds())},
 	})
 	if err != nil {
 		log.Fatal(err)
@@ -45,7 +49,12 @@ func startNode() (address string, stop func()) {
 // newExampleClient starts a node and returns a client for it, and a function that stops both.
 func newExampleClient(options ...func(*client.Config)) (c *client.Client, cleanup func()) {
 	address, stop := startNode()
-	cfg := client.Config{Endpoints: []string{address}}
+	cfg := client.Config{
+		Endpoints:     []string{address},
+		DialTimeout:   nettest.Timeout,
+		StallTimeout:  nettest.Timeout,
+		AnswerTimeout: nettest.Timeout,
+	}
 	for _, option := range options {
 		option(&cfg)
 	}

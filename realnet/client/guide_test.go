@@ -21,7 +21,8 @@ var guideImports = []string{
 }
 
 // TestGuideExamplesCompileAndPass builds the Go blocks of docs/guides/go-client.md as one package,
-// together with the example in the README, and runs the tests among them.
+// together with the example in the README, and runs the tests among them. The short form only compiles
+// the package, because linking it takes several times as long.
 func TestGuideExamplesCompileAndPass(t *testing.T) {
 	page, err := os.ReadFile("../../docs/guides/go-client.md")
 	require.NoError(t, err)
@@ -30,6 +31,12 @@ func TestGuideExamplesCompileAndPass(t *testing.T) {
 
 	dir := t.TempDir()
 	args := []string{"test", "-v"}
+	want := "--- PASS: TestIncrement"
+	if testing.Short() {
+		// To report the export file of a package, go list compiles it. It neither links nor runs vet.
+		args = []string{"list", "-test", "-export", "-f", "{{if .Export}}compiled {{.ImportPath}}{{end}}"}
+		want = "compiled command-line-arguments [command-line-arguments.test]"
+	}
 	for i, block := range blocks {
 		file := filepath.Join(dir, fmt.Sprintf("block%d_test.go", i+1))
 		require.NoError(t, os.WriteFile(file, []byte(completeFile(block[1])), 0o644))
@@ -41,7 +48,7 @@ func TestGuideExamplesCompileAndPass(t *testing.T) {
 
 	out, err := exec.Command("go", args...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	require.Contains(t, string(out), "--- PASS: TestIncrement")
+	require.Contains(t, string(out), want)
 }
 
 // readmeExample returns the Go block of the README, wrapped in a function.

@@ -29,6 +29,7 @@ func defaultTimeouts(cfg *Config) {
 	cfg.DialTimeout = 0
 	cfg.ProbeDelay = 0
 	cfg.StallTimeout = 0
+	cfg.AnswerTimeout = 0
 }
 
 // failoverTest runs test with three nodes and a Client that has written to and read from the master

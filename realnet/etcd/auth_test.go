@@ -31,7 +31,8 @@ import (
 func (c *cluster) dialWithoutCertificate(node int) *grpc.ClientConn {
 	config := c.tlsOf("root")
 	config.Certificates = nil
-	conn, err := grpc.NewClient(c.address(node), grpc.WithNoProxy(), grpc.WithTransportCredentials(credentials.NewTLS(config)))
+	conn, err := grpc.NewClient(c.address(node), grpc.WithNoProxy(), patientConnect,
+		grpc.WithTransportCredentials(credentials.NewTLS(config)))
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { _ = conn.Close() })
 	return conn
@@ -68,6 +69,7 @@ func (c *cluster) watchAs(ctx context.Context, conn *grpc.ClientConn) watching {
 var watchAlicesKey = &pb.WatchCreateRequest{Key: []byte("a/1")}
 
 func TestPasswords(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, guard.Limits{})
 	master, follower := c.roles()
 	conn := c.dialWithoutCertificate(follower)
@@ -225,6 +227,7 @@ func (c *cluster) aNewPasswordEndsTheStreams(node int, conn *grpc.ClientConn, to
 }
 
 func TestPasswords_ALaggingFollowerRefusesAnUpdateWithARevokedToken(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, guard.Limits{})
 	c.addAlice()
 	_, follower := c.roles()
@@ -250,6 +253,7 @@ func TestPasswords_ALaggingFollowerRefusesAnUpdateWithARevokedToken(t *testing.T
 }
 
 func TestWatch_OnlyAChangeOfItsUsersRolesSchedulesAllWatchers(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	c.addAlice()
 	port := c.ports[0]
@@ -277,6 +281,7 @@ func TestWatch_OnlyAChangeOfItsUsersRolesSchedulesAllWatchers(t *testing.T) {
 }
 
 func TestPortThatIdentifiesItsClients(t *testing.T) {
+	t.Parallel()
 	const slots = 16
 	c := newCluster(t, 1, guard.Limits{Connections: slots}, func(cfg *realnet.Config) { cfg.TLS.ValidateService = true })
 	conn := c.dialWithoutCertificate(0)

@@ -15,6 +15,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
 
 	"github.com/openvstorage/arakoon-go/realnet"
@@ -23,14 +24,12 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
+	"github.com/openvstorage/arakoon-go/realnet/internal/testclock"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// leasePeriod must be longer than a sync on a busy machine, or the master would step down.
-const leasePeriod = 3 * time.Second
 
 // cluster is a set of in-process nodes that use TLS, with revisions enabled.
 type cluster struct {
@@ -41,6 +40,7 @@ type cluster struct {
 	servers []*realnet.Server
 	ports   []*Server
 	root    *client.Client // of Arakoon's protocol
+	clock   *testclock.Clock
 }
 
 // newCluster starts n nodes, and returns when each of them serves every kind of request.
@@ -49,11 +49,18 @@ func newCluster(t *testing.T, n int, limits guard.Limits, adjust ...func(*realne
 	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(context.Background(), 6*nettest.Timeout)
 	t.Cleanup(cancel)
-	c, configs, own := &cluster{t: t, ctx: ctx, ca: ca}, []realnet.Config{}, client.Config{Cluster: "ricky", DialTimeout: nettest.Timeout}
+	c := &cluster{t: t, ctx: ctx, ca: ca, clock: new(testclock.Clock)}
+	own := client.Config{Cluster: "ricky", DialTimeout: nettest.Timeout, StallTimeout: nettest.Timeout,
+		AnswerTimeout: nettest.Timeout}
+	limits.HandshakeMS = int(nettest.Timeout.Milliseconds())
+	limits.ClientStallMS = int(nettest.Timeout.Milliseconds())
+	var configs []realnet.Config
 	for i := range n {
 		name := fmt.Sprint("n", i)
 		require.NoError(t, ca.Issue(authority.Subject{Name: name, Node: true}))
-		cfg := realnet.Config{ClusterID: "ricky", Name: name, Home: t.TempDir(), LeasePeriod: leasePeriod, StoreCache: 8 << 20, Limits: limits,
+		cfg := realnet.Config{ClusterID: "ricky", Name: name, Home: t.TempDir(), StoreCache: 8 << 20, Limits: limits,
+			LeasePeriod: nettest.LeasePeriod, Environment: realnet.Environment{Clock: c.clock.Now},
+			TLogMaxSize: 1 << 20, NoCompression: true, // small segments need less preallocated and reserved space
 			PeerListener: nettest.Listen(t, "127.0.0.1:0"), ClientListener: nettest.Listen(t, "127.0.0.1:0"), EtcdListener: nettest.Listen(t, "127.0.0.1:0"),
 			AdminListener: nettest.Listen(t, "127.0.0.1:0"),
 			TLS:           realnet.TLS{Paths: certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath(name), Key: ca.KeyPath(name)}, Service: true},
@@ -73,6 +80,8 @@ func newCluster(t *testing.T, n int, limits guard.Limits, adjust ...func(*realne
 		t.Cleanup(func() { require.NoError(t, s.Close()) })
 		c.servers = append(c.servers, s)
 	}
+	c.wakeLoops()
+	c.awaitMaster()
 	own.TLS = c.tlsOf("root")
 	c.root, err = client.New(own)
 	require.NoError(t, err)
@@ -93,7 +102,7 @@ func newCluster(t *testing.T, n int, limits guard.Limits, adjust ...func(*realne
 // read does not prove that, because PolicyPending changes only when the node publishes its status.
 // PolicyPending is also false before the node first learns of a master, so that is checked first.
 func (c *cluster) awaitPolicy(s *realnet.Server) {
-	nettest.Eventually(c.t, "the node has caught up after its start", func() bool {
+	c.await("the node has caught up after its start", func() bool {
 		return s.Status().Master != "" && !s.PolicyPending()
 	})
 }
@@ -118,9 +127,15 @@ func (c *cluster) tlsOf(user string) *tls.Config {
 
 func (c *cluster) address(node int) string { return c.nodes[node].Addresses(c.nodes[node].EtcdPort)[0] }
 
+// patientConnect replaces the 20 seconds that gRPC allows for a connection attempt.
+var patientConnect = grpc.WithConnectParams(grpc.ConnectParams{
+	Backoff:           backoff.DefaultConfig,
+	MinConnectTimeout: nettest.Timeout,
+})
+
 func (c *cluster) dial(node int, user string) *grpc.ClientConn {
 	conn, err := grpc.NewClient(c.address(node), grpc.WithNoProxy(), grpc.WithTransportCredentials(credentials.NewTLS(c.tlsOf(user))),
-		grpc.WithStaticStreamWindowSize(64<<10))
+		grpc.WithStaticStreamWindowSize(64<<10), patientConnect)
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { _ = conn.Close() })
 	return conn

@@ -133,6 +133,7 @@ const watchJSON = `{"create_request":{"key":"aw=="}}`
 // Limit: JSON request to the etcd port
 // Limit: Header of an HTTP request to the etcd port
 func TestHTTP(t *testing.T) {
+	t.Parallel()
 	shared := newCluster(t, 1, leastMemory)
 	for _, test := range []struct {
 		name string
@@ -346,6 +347,7 @@ func testHTTPRoles(t *testing.T, c *cluster) {
 
 // Limit: Silent HTTP clients of the etcd port
 func TestHTTP_SilentClientsAreDisconnected(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	// The short limits apply to a second port, so that they cannot disturb the start of the cluster.
 	cfg := c.ports[0].cfg
@@ -369,6 +371,7 @@ func TestHTTP_SilentClientsAreDisconnected(t *testing.T) {
 }
 
 func TestHTTP_DrainLetsCallsInFlightContinue(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	idle, busy := c.dialWeb(0, "root"), c.dialWeb(0, "root")
 	idle.get("/version")

@@ -3,8 +3,10 @@ package etcd
 import (
 	"context"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -16,7 +18,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -91,7 +95,9 @@ func requireUnknown(t *testing.T, err error, message string) {
 }
 
 func TestLock(t *testing.T) {
-	c := newCluster(t, 1, guard.Limits{})
+	t.Parallel()
+	// The shortest TTL is two lease periods, and must be below the default TTL of a lock.
+	c := newCluster(t, 1, guard.Limits{}, func(cfg *realnet.Config) { cfg.LeasePeriod = 29 * time.Second })
 	l := locking{c, c.dial(0, "root")}
 	l.responsesMatchEtcd()
 	l.waitersWinInOrderOrLeave()
@@ -254,17 +260,43 @@ func (l locking) waiterWithoutRoleDoesNotWin() {
 	requireUnknown(t, call.wait(), "etcdserver: permission denied")
 }
 
+// drainObserver is a Port that calls drained at the end of Drain.
+type drainObserver struct {
+	*Server
+	drained func(port *Server, took time.Duration)
+}
+
+func (d drainObserver) Drain() {
+	began := time.Now()
+	d.Server.Drain()
+	d.drained(d.Server, time.Since(began))
+}
+
 func TestLock_StoppingNodeWithdrawsItsWaiters(t *testing.T) {
-	c := newCluster(t, 3, guard.Limits{})
+	t.Parallel()
+	var ended *lockCall
+	// A stopping node waits only for a limited time, which a busy machine can exceed. The test therefore
+	// holds up the rest of the shutdown until the call has ended.
+	drained := func(port *Server, took time.Duration) {
+		require.True(t, port.waiters.active.Load() == 0 || took >= drainTime, "Drain must wait for the withdrawals")
+		<-ended.done
+	}
+	c := newCluster(t, 3, guard.Limits{}, func(cfg *realnet.Config) {
+		start := cfg.Etcd
+		cfg.Etcd = func(cfg backend.Config, node backend.Node, listeners []net.Listener) backend.Port {
+			return drainObserver{start(cfg, node, listeners).(*Server), drained}
+		}
+	})
 	master, follower := c.roles()
 	stopping := locking{c, c.dial(master, "root")}
 	l := locking{c, c.dial(follower, "root")}
 	held := l.lock("a", l.grant())
-	ended := stopping.start("a", l.grant())
+	ended = stopping.start("a", l.grant())
 	c.awaitWaiters(1)
 	surviving := l.start("a", l.grant())
 	c.awaitWaiters(2)
 	require.NoError(t, c.servers[master].Stop(c.ctx))
+	c.awaitMaster()
 	require.ErrorIs(t, ended.wait(), rpctypes.ErrGRPCStopped)
 	require.EqualValues(t, 2, l.queueLength("a"))
 	l.unlock(held)

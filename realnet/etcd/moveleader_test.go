@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/stretchr/testify/require"
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
@@ -20,7 +22,18 @@ func (c *cluster) leadershipMoves(conns []*grpc.ClientConn) {
 		_, err := pb.NewMaintenanceClient(conn).MoveLeader(c.ctx, &pb.MoveLeaderRequest{TargetID: backend.IDOf(to)})
 		return err
 	}
+	// A master postpones a transfer until it has led for a lease period.
+	end := c.clock.Now().Add(nettest.LeasePeriod)
+	c.await("a lease period has passed", func() bool { return c.clock.Now() >= end })
 	master, follower := c.roles()
+	// The successor must have responded to a recent heartbeat. It has if it acknowledges a later update.
+	c.put(conns[master], "k", "v")
+	applied := c.servers[master].Reads().Applied()
+	nettest.Eventually(c.t, "the followers have responded", func() bool {
+		return !slices.ContainsFunc(c.servers[master].Status().Protocol.LastKnown, func(n replica.NodeInstance) bool {
+			return n.Instance < applied
+		})
+	})
 	successor := c.nodes[follower].Name
 	require.ErrorIs(c.t, move(c.dial(master, "alice"), successor), rpctypes.ErrGRPCPermissionDenied)
 	require.ErrorIs(c.t, move(conns[follower], successor), rpctypes.ErrGRPCNotLeader)
@@ -40,6 +53,7 @@ func (c *cluster) leadershipMoves(conns []*grpc.ClientConn) {
 	for _, err := range errs {
 		require.Contains(c.t, []codes.Code{codes.OK, codes.FailedPrecondition}, status.Code(err), "%v", err)
 	}
+	c.awaitMaster()
 	master, _ = c.roles()
 	require.Equal(c.t, follower, master)
 	nettest.Eventually(c.t, "the change is counted", func() bool { return c.servers[(master+2)%3].Status().MastersSeen > seen })

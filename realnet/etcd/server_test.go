@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -15,12 +16,14 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 // "make e2e SUITE=etcd" checks the response to each call. These tests cover the interaction between nodes.
 func TestThreeNodes(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, guard.Limits{})
 	conns := []*grpc.ClientConn{c.dial(0, "root"), c.dial(1, "root"), c.dial(2, "root")}
 	c.readsSeeEveryAcknowledgedPut(conns)
@@ -34,7 +37,11 @@ func TestThreeNodes(t *testing.T) {
 }
 
 func (c *cluster) readsSeeEveryAcknowledgedPut(conns []*grpc.ClientConn) {
-	for i := range 90 {
+	rounds := 90
+	if testing.Short() {
+		rounds = 9 // each pair of a writer and a reader once
+	}
+	for i := range rounds {
 		writer, reader := i%3, i/3%3
 		revision := c.put(conns[writer], "k", fmt.Sprint(i))
 		got, err := pb.NewKVClient(conns[reader]).Range(c.ctx, &pb.RangeRequest{Key: []byte("k")})
@@ -73,8 +80,8 @@ func (c *cluster) leasesLiveAndEnd(conns []*grpc.ClientConn) {
 	}
 	brief, err := leases.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: 1})
 	require.NoError(c.t, err)
-	require.EqualValues(c.t, 6, brief.TTL, "it wouldn't outlast an election")
-	nettest.Eventually(c.t, "the lease ends", func() bool {
+	require.EqualValues(c.t, 2*nettest.LeasePeriod.Seconds(), brief.TTL, "it wouldn't outlast an election")
+	c.await("the lease ends", func() bool {
 		left, err := leases.LeaseTimeToLive(c.ctx, &pb.LeaseTimeToLiveRequest{ID: brief.ID})
 		return err == nil && left.TTL == -1
 	})
@@ -145,6 +152,7 @@ func (c *cluster) leasesBelongToTheirOwners(alice, root *grpc.ClientConn) {
 
 // A wrong port in one configuration file leads to a node of the same name in another cluster.
 func TestForwarding_RejectsAnotherCluster(t *testing.T) {
+	t.Parallel()
 	c, other := newCluster(t, 1, guard.Limits{}), newCluster(t, 1, guard.Limits{})
 	for conn, want := range map[*grpc.ClientConn]error{c.dial(0, "root"): nil, other.dial(0, "root"): errOtherCluster} {
 		stream, err := conn.NewStream(c.ctx, &forwardService.Streams[0], forwardMethod)
@@ -170,25 +178,44 @@ func (c *cluster) forwardPut(conn *grpc.ClientConn, user string) codes.Code {
 func (c *cluster) aLostMajorityIsToldApart(conns []*grpc.ClientConn) {
 	master, follower := c.roles()
 	requiring := metadata.AppendToOutgoingContext(c.ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
-	stream, err := pb.NewWatchClient(conns[master]).Watch(requiring)
-	require.NoError(c.t, err)
 	require.NoError(c.t, c.servers[follower].Close())
 	require.NoError(c.t, c.servers[3-master-follower].Close())
 	kv, before := pb.NewKVClient(conns[master]), c.servers[master].Status().Updates
-	_, err = kv.Put(requiring, &pb.PutRequest{Key: []byte("k")})
-	if c.servers[master].Status().Updates > before { // else the machine was so slow that the lease had ended
-		require.ErrorIs(c.t, err, errOutcomeUnknown)
-		require.Equal(c.t, codes.Unknown, status.Code(err), "a code that clients don't repeat")
-	}
-	_, err = stream.Recv()
-	require.ErrorIs(c.t, err, rpctypes.ErrGRPCNoLeader)
+	outcome := make(chan error, 1)
+	go func() {
+		_, err := kv.Put(requiring, &pb.PutRequest{Key: []byte("k")})
+		outcome <- err
+	}()
+	nettest.Eventually(c.t, "the update is proposed", func() bool { return c.servers[master].Status().Updates > before })
+	nettest.Eventually(c.t, "the master gives up", func() bool {
+		c.clock.Advance(nettest.LeasePeriod / 10)
+		return len(outcome) > 0 && !c.ports[master].followsMaster()
+	})
+	err := <-outcome
+	require.ErrorIs(c.t, err, errOutcomeUnknown)
+	require.Equal(c.t, codes.Unknown, status.Code(err), "a code that clients don't repeat")
 	_, err = kv.Put(requiring, &pb.PutRequest{Key: []byte("k")})
 	require.ErrorIs(c.t, err, rpctypes.ErrGRPCNoLeader)
 	_, err = kv.Range(c.ctx, &pb.RangeRequest{Key: []byte("k"), Serializable: true})
 	require.NoError(c.t, err)
 }
 
+func TestWatch_AnIdleStreamThatRequiresAMasterEndsWithoutOne(t *testing.T) {
+	t.Parallel()
+	// The node checks idle streams once per lease period, in real time.
+	c := newCluster(t, 3, guard.Limits{}, func(cfg *realnet.Config) { cfg.LeasePeriod = time.Second })
+	master, follower := c.roles()
+	requiring := metadata.AppendToOutgoingContext(c.ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
+	stream, err := pb.NewWatchClient(c.dial(master, "root")).Watch(requiring)
+	require.NoError(t, err)
+	require.NoError(t, c.servers[follower].Close())
+	require.NoError(t, c.servers[3-master-follower].Close())
+	_, err = stream.Recv()
+	require.ErrorIs(t, err, rpctypes.ErrGRPCNoLeader)
+}
+
 func TestWatch_ProgressComesAfterEveryEventBelowIt(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	conn, newest := c.dial(0, "root"), int64(0)
 	for range 48 { // so many rounds that the request is taken up between two

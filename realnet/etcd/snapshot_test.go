@@ -65,7 +65,11 @@ func (c *cluster) beginSnapshot(ctx context.Context, conn *grpc.ClientConn) pb.M
 }
 
 func (c *cluster) snapshotsHaveEveryAcknowledgedPut(conns []*grpc.ClientConn) {
-	for i := range 9 {
+	stride := 1
+	if testing.Short() {
+		stride = 3
+	}
+	for i := 0; i < 9; i += stride {
 		revision := c.put(conns[i%3], "k", fmt.Sprint(i))
 		saved, err := c.saveSnapshot(conns[i/3])
 		require.NoError(c.t, err)
@@ -74,6 +78,7 @@ func (c *cluster) snapshotsHaveEveryAcknowledgedPut(conns []*grpc.ClientConn) {
 }
 
 func TestSnapshot(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	conn := c.dial(0, "root")
 	const keys = 5

@@ -15,6 +15,7 @@ import (
 )
 
 func TestMetrics_ReportCallsWatchersAndKeys(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	c.awaitMetrics("revision 1", "keys 0")
 	conn := c.dial(0, "root")

@@ -54,6 +54,7 @@ func (c *cluster) callAny(conn *grpc.ClientConn, method string) *status.Status {
 }
 
 func TestEveryCallIsImplementedOrNamesItsAlternative(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	conn := c.dial(0, "root")
 	for _, method := range etcdMethods() {

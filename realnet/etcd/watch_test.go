@@ -23,6 +23,7 @@ import (
 // This test checks the invariant V10. Once its events are compacted, a watcher receives only the
 // events that the node had already buffered for it.
 func TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	slowConsumer, conn := c.watch(c.dial(0, "root")), c.dial(0, "root")
 	slowConsumer.create(&pb.WatchCreateRequest{Key: []byte("k")})
@@ -45,6 +46,7 @@ func TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp(t *testing.T) {
 
 // Limit: Memory for watch messages
 func TestWatch_SmallEventsPassWhileLargeOnesOnTheSameStreamWaitForMemory(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	conn := c.dial(0, "root")
 	const small, medium, large = 1, 2, 3
@@ -87,11 +89,15 @@ func (c *cluster) deleteLargeKeys(conn *grpc.ClientConn, megabytes int) (revisio
 }
 
 func TestWatch_WatchersTakeTurnsWithARevisionThatFitsInMemoryOnce(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{ClientMemory: admission.MinMemory})
 	gate := c.ports[0].cfg.Gate
 	keys := int(gate.MaxClaim(admission.Responses)>>20)/2 + 1
 	revision := c.deleteLargeKeys(c.dial(0, "root"), keys)
-	const watchers = 8
+	watchers := 8
+	if testing.Short() {
+		watchers = 2
+	}
 	results := make(chan error, watchers)
 	for i := range watchers {
 		stream, err := pb.NewWatchClient(c.dial(0, "root")).Watch(c.ctx, grpc.MaxCallRecvMsgSize(1<<30))
@@ -119,6 +125,7 @@ func TestWatch_WatchersTakeTurnsWithARevisionThatFitsInMemoryOnce(t *testing.T) 
 }
 
 func TestWatch_ARevisionThatCannotFitInMemoryCancelsOnlyItsWatcher(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{ClientMemory: admission.MinMemory})
 	conn := c.dial(0, "root")
 	keys := int(c.ports[0].cfg.Gate.MaxClaim(admission.Responses)>>20) + 1
@@ -133,6 +140,7 @@ func TestWatch_ARevisionThatCannotFitInMemoryCancelsOnlyItsWatcher(t *testing.T)
 
 // The rounds of this stream exceed admission.FreeWork, and the first is repeated when it gets its turn.
 func TestWatch_ManyWatchersWaitForTheirTurnAndMissNothing(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	conn := c.dial(0, "root")
 	stream := c.watch(conn)
@@ -159,6 +167,7 @@ func TestWatch_ManyWatchersWaitForTheirTurnAndMissNothing(t *testing.T) {
 
 // Limit: Watchers per node
 func TestWatch_AllPortsShareOneLimitThatLeavesAShareForOtherClients(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{Watchers: 2})
 	key := &pb.WatchCreateRequest{Key: []byte("k")}
 	next, stop := iter.Pull2(c.root.Watch(c.ctx, "", client.ResumeToken{}))
@@ -180,6 +189,7 @@ func TestWatch_AllPortsShareOneLimitThatLeavesAShareForOtherClients(t *testing.T
 }
 
 func TestWatch_AnIdleWatcherEndsWithItsRole(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	grant := command.Grant{Role: command.RoleRead, Prefix: "a/"}
 	require.NoError(t, c.root.AddUser(c.ctx, "root"))
@@ -195,6 +205,7 @@ func TestWatch_AnIdleWatcherEndsWithItsRole(t *testing.T) {
 }
 
 func TestWatch_AStreamThatIsNotReadCannotKeepRequestMemory(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	conn, gate := c.dial(0, "root"), c.ports[0].cfg.Gate
 	start := c.put(conn, "k", "")

@@ -262,7 +262,7 @@ func TestRead_RefusesDataThatExceedsALimit(t *testing.T) {
 			d.put(0, e)
 		}
 	}
-	for name, edit := range map[string]func(draft){
+	edits := map[string]func(draft){
 		"key":     large(mvcc.MaxKeyBytes+1, 0),
 		"value":   large(1, mvcc.MaxValueBytes+1),
 		"message": large(1, maxMessageSize),
@@ -272,7 +272,11 @@ func TestRead_RefusesDataThatExceedsALimit(t *testing.T) {
 				d.put(i, mvcc.Entry{Key: fmt.Sprint(i), CreateRevision: 2, ModRevision: 2, Version: 1, Lease: 1})
 			}
 		},
-	} {
+	}
+	if testing.Short() {
+		delete(edits, "lease") // needs tens of thousands of keys
+	}
+	for name, edit := range edits {
 		d := newDraft()
 		edit(d)
 		_, err := readBytes(withChecksum(d.database(t)))
@@ -297,7 +301,15 @@ func smallDatabase(t testing.TB) []byte {
 func TestRead_RefusesAnyFlippedByteAndAnyTruncation(t *testing.T) {
 	database := smallDatabase(t)
 	file := withChecksum(database)
+	stride := 1
+	if testing.Short() {
+		stride = 7
+	}
 	for i := range file {
+		// The checksum at the end is always tested in full.
+		if i%stride != 0 && i < len(database) {
+			continue
+		}
 		file[i] ^= 1
 		_, err := readBytes(file)
 		require.ErrorIs(t, err, ErrDamaged, "byte %d is flipped", i)

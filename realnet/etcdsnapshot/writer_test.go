@@ -256,7 +256,10 @@ func TestWriter_KeepsNoValuesOnDiskAndLoadsThemAsItWrites(t *testing.T) {
 // The sizes are those at which a branch or a level is added.
 func TestBuilder_BoltCanReadAndEmptyTreesOfAnyHeight(t *testing.T) {
 	const twoLevels = (branchChildren + minBranchChildren) * branchChildren
-	sizes := []int{0, 1, 2, branchChildren + 1, branchChildren + 2, 2*branchChildren + 1, twoLevels + 2}
+	sizes := []int{0, 1, 2, branchChildren + 1, branchChildren + 2, 2*branchChildren + 1}
+	if !testing.Short() {
+		sizes = append(sizes, twoLevels+2)
+	}
 	value := make([]byte, 950)
 	keyOf := func(i int) []byte { return position{revision: int64(i)}.encode() }
 	for _, leaves := range sizes {

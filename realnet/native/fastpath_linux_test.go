@@ -207,17 +207,22 @@ func TestFastPath_ResponsesKeepTheirOrderWhoeverWritesThem(t *testing.T) {
 		for seed := range uint64(8) {
 			c, _ := p.connect()
 			clients.Go(func() {
-				assert.NoError(t, chatter(c.Conn, c.Reader, fmt.Sprint(t.Name(), seed), seed), "seed %d", seed)
+				assert.NoError(t, chatter(c, fmt.Sprint(t.Name(), seed), seed), "seed %d", seed)
 			})
 		}
 		clients.Wait()
 	})
 }
 
-func chatter(nc net.Conn, responses *bufio.Reader, key string, seed uint64) error {
+func chatter(c *nettest.RawClient, key string, seed uint64) error {
 	random := rand.New(rand.NewPCG(seed, 0))
 	var value string
-	for round := range 150 {
+	rounds := 150
+	if testing.Short() {
+		rounds = 40
+	}
+	for round := range rounds {
+		c.RenewDeadline()
 		var ops []wire.Op
 		var want []string
 		for i := range 1 + random.IntN(3) {
@@ -228,11 +233,11 @@ func chatter(nc net.Conn, responses *bufio.Reader, key string, seed uint64) erro
 			}
 			cut := len(request) - random.IntN(8)/7
 			ops = append(ops, op)
-			_, _ = nc.Write(request[:cut]) // an error shows at the read
-			_, _ = nc.Write(request[cut:])
+			_, _ = c.Write(request[:cut]) // an error shows at the read
+			_, _ = c.Write(request[cut:])
 		}
 		for i, op := range ops {
-			r, err := wire.ReadReply(responses, op)
+			r, err := wire.ReadReply(c.Reader, op)
 			if got := string(r.Bytes) + string(r.Option.Bytes); err != nil || got != want[i] {
 				return fmt.Errorf("response %d of round %d is %.20q (%v, %v), not %.20q", i, round, got, r.Err, err, want[i])
 			}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -26,22 +27,35 @@ import (
 // gated is a Server whose Gate has the smallest budget and one processor.
 type gated struct {
 	*fakeBackend
-	server *Server
-	gate   *guard.Gate
-	addr   net.Addr
+	server  *Server
+	gate    *guard.Gate
+	addr    net.Addr
+	connect func() *nettest.RawClient
+}
+
+func smallestGate() *guard.Gate {
+	return guard.NewGate(admission.Limits{Memory: admission.MinMemory, Processors: 1}, testConfig.Log)
 }
 
 func newGated(t *testing.T) *gated {
-	g := &gated{fakeBackend: newFakeBackend(t)}
-	g.gate = guard.NewGate(admission.Limits{Memory: admission.MinMemory, Processors: 1}, testConfig.Log)
+	g := &gated{fakeBackend: newFakeBackend(t), gate: smallestGate()}
 	g.addr = g.serve(func(v *Server) {
 		v.cfg.Gate = g.gate
 		g.server = v
 	})
+	g.connect = func() *nettest.RawClient { return nettest.Connect(t, g.addr) }
 	return g
 }
 
-func (g *gated) connect() *nettest.RawClient { return nettest.Connect(g.t, g.addr) }
+// newPipedGated is like newGated for tests in virtual time. See servePiped.
+func newPipedGated(t *testing.T, node *fakeBackend) *gated {
+	g := &gated{gate: smallestGate(), addr: &net.TCPAddr{}}
+	cfg := testConfig
+	cfg.Gate = g.gate
+	g.server, g.fakeBackend = servePiped(t, node, cfg)
+	g.connect = func() *nettest.RawClient { return nettest.Begin(t, g.server.connectPipe()) }
+	return g
+}
 
 func (g *gated) set(key string, size int) {
 	p := g.connect()
@@ -122,7 +136,11 @@ func TestGate_ALargeResponseWaitsAndSmallOnesPassIt(t *testing.T) {
 // Limit: Memory for requests
 func TestGate_ConcurrentLargeRequestsAllComplete(t *testing.T) {
 	g := newGated(t)
-	sizes := slices.Repeat([]int{5 << 10, 100 << 10, 1 << 20, 3 << 20}, 8)
+	clientsPerSize := 8
+	if testing.Short() {
+		clientsPerSize = 4
+	}
+	sizes := slices.Repeat([]int{5 << 10, 100 << 10, 1 << 20, 3 << 20}, clientsPerSize)
 	conns := make([]*nettest.RawClient, len(sizes))
 	for i := range conns {
 		conns[i] = g.connect()
@@ -210,30 +228,30 @@ func TestGate_SkippedUpdatesReleaseTheirMemory(t *testing.T) {
 
 // Limit: Stalled transfers
 func TestGate_StalledTransfersMakeWay(t *testing.T) {
-	g := newGated(t)
-	g.set("k", 1<<20)
-	value := make([]byte, 7<<20)
-	update := wire.AppendUpdate(nil, command.Sequence{Updates: slices.Repeat([]command.Update{command.Set{Key: "s", Value: value}}, 3)})
-	g.awaitAllReleased()
-	sender, reader := g.connect(), g.connect()
-	sender.Send(update[:2*minBuffer])
-	reader.Send(repeatedGet("k", 30))
-	g.awaitHeld("large_requests")
-	_, err := reader.Reader.Peek(1)
-	require.NoError(t, err)
+	node := newGated(t)
+	node.set("k", 1<<20)
+	node.awaitPublishedView()
+	synctest.Test(t, func(t *testing.T) {
+		g := newPipedGated(t, node.fakeBackend)
+		set := command.Set{Key: "s", Value: make([]byte, 7<<20)}
+		update := wire.AppendUpdate(nil, command.Sequence{Updates: slices.Repeat([]command.Update{set}, 3)})
+		sender, reader := g.connect(), g.connect()
+		sender.Send(update[:2*minBuffer])
+		reader.Send(repeatedGet("k", 30))
+		g.awaitHeld("large_requests")
+		_, err := reader.Reader.Peek(1)
+		require.NoError(t, err)
 
-	writer, lister := g.connect(), g.connect()
-	for _, p := range []*nettest.RawClient{writer, lister} {
-		p.Timeout += admission.StallTime
-		p.RenewDeadline()
-	}
-	sendInBackground(writer, update)
-	lister.Send(repeatedGet("k", 30))
-	require.Len(t, lister.Receive(wire.OpMultiGet).Values, 30)
-	require.Nil(t, writer.Receive(wire.OpSequence).Err)
-	require.EqualValues(t, 1, g.pool("large_requests").Stalls)
-	require.EqualValues(t, 1, g.pool("large_responses").Stalls)
-	g.awaitAllReleased()
+		writer, lister := g.connect(), g.connect()
+		sendInBackground(writer, update)
+		lister.Send(repeatedGet("k", 30))
+		require.Len(t, lister.Receive(wire.OpMultiGet).Values, 30)
+		g.respond(g.waitHeld(1), nil)
+		require.Nil(t, writer.Receive(wire.OpSequence).Err)
+		require.EqualValues(t, 1, g.pool("large_requests").Stalls)
+		require.EqualValues(t, 1, g.pool("large_responses").Stalls)
+		g.awaitAllReleased()
+	})
 }
 
 // Limit: Concurrent scans
@@ -268,16 +286,25 @@ func TestGate_AReadStopsWhenItsClientLeaves(t *testing.T) {
 	g := newGated(t)
 	g.set("k", 4<<20)
 	other := g.occupy(admission.Responses, g.gate.MaxClaim(admission.Responses))
-	reset, closed, halfClosed := g.connect(), g.connect(), g.connect()
-	reset.Send(nettest.Get("k"))
-	closed.Send(nettest.Get("k"))
-	g.awaitWaiting("large_responses", 2)
-	require.NoError(t, reset.Conn.(*net.TCPConn).SetLinger(0))
-	require.NoError(t, reset.Close())
-	g.awaitWaiting("large_responses", 1)
-	require.NoError(t, closed.Close())
-	g.awaitWaiting("large_responses", 0)
+	// A linger time of 0 resets the connection. The node needs five seconds to act on an ordinary close.
+	lingerTimes := []int{0, -1}
+	if testing.Short() {
+		lingerTimes = []int{0}
+	}
+	var leaving []*nettest.RawClient
+	for _, seconds := range lingerTimes {
+		p := g.connect()
+		require.NoError(t, p.Conn.(*net.TCPConn).SetLinger(seconds))
+		p.Send(nettest.Get("k"))
+		leaving = append(leaving, p)
+	}
+	g.awaitWaiting("large_responses", len(leaving))
+	for i, p := range leaving {
+		require.NoError(t, p.Close())
+		g.awaitWaiting("large_responses", len(leaving)-i-1)
+	}
 
+	halfClosed := g.connect()
 	halfClosed.Send(nettest.Get("k"))
 	require.NoError(t, halfClosed.Conn.(*net.TCPConn).CloseWrite())
 	g.awaitWaiting("large_responses", 1)
@@ -303,23 +330,29 @@ func (g *gated) unreadResponses(updates int) (*nettest.RawClient, *session) {
 
 // Limit: Memory for the responses to updates
 func TestGate_AClientThatDoesNotReadWaits(t *testing.T) {
-	g := newGated(t)
-	g.occupy(admission.Responses, g.gate.MaxClaim(admission.Responses))
-	p, s := g.unreadResponses(1)
-	require.Greater(t, g.pool("update_responses").Held, int64(4<<20))
-	p.Send(nettest.Set("k", ""))
-	nettest.Eventually(t, "the next update waits", s.waits)
-	g.waitHeld(1)
-	require.Len(t, p.Receive(wire.OpReplace).Option.Bytes, 4<<20)
-	g.waitHeld(2)
-	require.Zero(t, g.pool("update_responses").Held)
+	node := newFakeBackend(t)
+	synctest.Test(t, func(t *testing.T) {
+		g := newPipedGated(t, node)
+		g.occupy(admission.Responses, g.gate.MaxClaim(admission.Responses))
+		p, s := g.unreadResponses(1)
+		require.Greater(t, g.pool("update_responses").Held, int64(4<<20))
+		p.Send(nettest.Set("k", ""))
+		nettest.Eventually(t, "the next update waits", s.waits)
+		g.waitHeld(1)
+		require.Len(t, p.Receive(wire.OpReplace).Option.Bytes, 4<<20)
+		g.waitHeld(2)
+		require.Zero(t, g.pool("update_responses").Held)
+	})
 }
 
 func TestGate_UnreadResponsesWithoutMemoryCloseTheConnection(t *testing.T) {
-	g := newGated(t)
-	_, s := g.unreadResponses(20)
-	nettest.Eventually(t, "the connection is closed", func() bool { return s.ctx.Err() != nil })
-	g.awaitAllReleased()
+	node := newFakeBackend(t)
+	synctest.Test(t, func(t *testing.T) {
+		g := newPipedGated(t, node)
+		_, s := g.unreadResponses(20)
+		nettest.Eventually(t, "the connection is closed", func() bool { return s.ctx.Err() != nil })
+		g.awaitAllReleased()
+	})
 }
 
 func TestGate_ResponsesThatShareAValueAreChargedOnce(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/internal/nodetest"
 	"github.com/openvstorage/arakoon-go/realnet/native"
-	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
@@ -19,13 +19,18 @@ func TestMain(m *testing.M) {
 }
 
 func startNode(t *testing.T) native.Backend {
-	s, err := realnet.Start(realnet.Config{ClusterID: "ricky", Name: "n0", Home: t.TempDir(), LeasePeriod: 3 * time.Second,
-		StoreCache: 8 << 20, Nodes: peer.Nodes{{Name: "n0", IPs: []string{"127.0.0.1"}}}})
+	s, err := nodetest.Start(realnet.Config{
+		ClusterID:        "ricky",
+		Name:             "n0",
+		Nodes:            peer.Nodes{{Name: "n0", IPs: []string{"127.0.0.1"}}},
+		Home:             t.TempDir(),
+		StoreCache:       8 << 20,
+		CheckpointPeriod: time.Hour, // some tests need a recent value to be still in memory
+	})
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		require.NoError(t, s.Close())
 		goleak.VerifyNone(t)
 	})
-	nettest.Eventually(t, "a master", func() bool { return s.Status().Serving })
 	return s
 }

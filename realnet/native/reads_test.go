@@ -22,7 +22,7 @@ import (
 // written.
 func TestServer_GivesViewsBackBeforeItWrites(t *testing.T) {
 	near, far := net.Pipe()
-	v := &Server{}
+	v := &Server{cfg: testConfig}
 	v.cfg.Limits.SetDefaults()
 	s := newSession(v, near)
 	var released atomic.Bool
@@ -68,7 +68,7 @@ func TestServer_GivesBackAViewThatNobodyWaitsFor(t *testing.T) {
 // A client may request many large values at once. Each is written before the next is added.
 func TestServer_GathersNoLargeValues(t *testing.T) {
 	near, far := net.Pipe()
-	v := &Server{}
+	v := &Server{cfg: testConfig}
 	v.cfg.Limits.SetDefaults()
 	s := newSession(v, near)
 	go func() { _, _ = io.Copy(io.Discard, far) }()

@@ -43,7 +43,10 @@ type fakeBackend struct {
 var StartNode func(t *testing.T) Backend
 
 var testConfig = Config{ClusterID: "ricky", Name: "n0", Singleton: onlyVoter, Log: slog.New(slog.DiscardHandler),
-	Audit: guard.NewAudit(slog.New(slog.DiscardHandler))}
+	Audit:  guard.NewAudit(slog.New(slog.DiscardHandler)),
+	Limits: guard.Limits{HandshakeMS: timeoutMS, ClientStallMS: timeoutMS}}
+
+const timeoutMS = int(nettest.Timeout / time.Millisecond)
 
 // newConfig returns testConfig with a Gate of its own.
 func newConfig() Config {
@@ -68,6 +71,19 @@ func (d *fakeBackend) view() replica.View {
 	require.True(d.t, s.wait(func() bool { return c.done }))
 	require.NoError(d.t, c.response.Err)
 	return c.response.View
+}
+
+// awaitPublishedView waits until a local read needs no call to the real server's loop.
+func (d *fakeBackend) awaitPublishedView() {
+	nettest.Eventually(d.t, "a published view", func() bool {
+		view, _, ok := d.Backend.Reads().Local()
+		if ok {
+			view.Release()
+		} else {
+			d.view() // wakes the loop
+		}
+		return ok
+	})
 }
 
 func (d *fakeBackend) Submit(calls []*Call) error {
@@ -116,6 +132,15 @@ func (d *fakeBackend) Status() replica.Status {
 	return d.Backend.Status()
 }
 
+// DropMaster leaves the real server alone while the test simulates a node that is not the master.
+func (d *fakeBackend) DropMaster(done func(error)) {
+	if d.Status().Role != core.RoleMaster {
+		done(nil)
+		return
+	}
+	d.Backend.DropMaster(done)
+}
+
 // waitHeld waits until n calls are held and returns them.
 func (d *fakeBackend) waitHeld(n int) []*Call {
 	d.t.Helper()
@@ -153,6 +178,25 @@ func (d *fakeBackend) serve(edit func(v *Server)) net.Addr {
 	v.Start()
 	d.t.Cleanup(v.Close)
 	return l.Addr()
+}
+
+// servePiped runs a Server without a listener, for use inside synctest.Test. Its clients connect with
+// connectPipe. The real node runs outside the bubble and must not wake a session, so the returned
+// backend holds all submitted calls. Local reads need a view that the node has already published.
+func servePiped(t *testing.T, node *fakeBackend, cfg Config) (*Server, *fakeBackend) {
+	d := &fakeBackend{Backend: node.Backend, t: t, hold: true}
+	cfg.Limits.SetDefaults()
+	v := New(cfg, d, nil)
+	v.Start()
+	t.Cleanup(v.Close)
+	return v, d
+}
+
+// connectPipe starts a session on a net.Pipe and returns the client's end.
+func (v *Server) connectPipe() net.Conn {
+	near, far := net.Pipe()
+	v.startSession(far)
+	return near
 }
 
 // A pipelined read sees the updates before it and not those after it.
@@ -411,24 +455,18 @@ func TestServer_BytesPerConnectionAreBounded(t *testing.T) {
 // A client that reads none of its response is disconnected.
 func TestServer_SlowReadersAreDisconnected(t *testing.T) {
 	d := newFakeBackend(t)
+	writer := nettest.Connect(t, d.serve(nil)) // the short limit below would also apply to this request
+	writer.Send(nettest.Set("k", string(make([]byte, 4<<20))))
+	require.Nil(t, writer.Receive(wire.OpSet).Err)
+
 	var v *Server
-	addr := d.serve(func(s *Server) {
+	p := nettest.Connect(t, d.serve(func(s *Server) {
 		v = s
-		s.cfg.Limits.ClientStallMS = 1000 // also bounds the write of the response to the SET
-	})
-	p := nettest.Connect(t, addr)
-	p.Send(nettest.Set("k", string(make([]byte, 4<<20))))
-	p.Receive(wire.OpSet)
-	many := command.MultiGet{}
-	for range 25 {
-		many.Keys = append(many.Keys, "k")
-	}
-	p.Send(nettest.Dirty(many))
-	nettest.Eventually(t, "the disconnection", func() bool {
-		v.mu.Lock()
-		defer v.mu.Unlock()
-		return len(v.sessions) == 0
-	})
+		s.cfg.Limits.ClientStallMS = 100
+	}))
+	nettest.Eventually(t, "a session", func() bool { return len(v.openSessions(&counters{})) == 1 })
+	p.Send(repeatedGet("k", 25))
+	nettest.Eventually(t, "the disconnection", func() bool { return len(v.openSessions(&counters{})) == 0 })
 }
 
 // Large responses are written in pieces.

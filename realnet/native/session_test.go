@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -17,27 +18,28 @@ import (
 
 // Limit: Time for a new connection to identify itself
 func TestServer_EndsConnectionsThatSendNothing(t *testing.T) {
-	d := newFakeBackend(t)
-	// The limit must be long enough for the idle client's prologue to be read on a busy machine.
-	addr := d.serve(func(v *Server) { v.cfg.Limits.HandshakeMS = 2000 })
-	idle := nettest.Connect(t, addr) // sends the prologue, and then nothing for longer than the limit
-	silent := map[string]net.Conn{}
-	for what, begin := range map[string]string{"nothing": "", "half a hello": "\x00\x00\xff\xb1\x01"} { // the cases are independent
-		conn, err := net.Dial("tcp", addr.String())
-		require.NoError(t, err)
-		defer conn.Close()
-		require.NoError(t, conn.SetDeadline(time.Now().Add(nettest.Timeout)))
-		_, err = conn.Write([]byte(begin))
-		require.NoError(t, err)
-		silent[what] = conn
-	}
-	for what, conn := range silent {
-		_, err := conn.Read(make([]byte, 1))
-		require.ErrorIs(t, err, io.EOF, "a connection that said %s goes on", what)
-	}
-	time.Sleep(100 * time.Millisecond) // the idle client is now well past the limit
-	idle.Send(nettest.Get("nope"))
-	require.Equal(t, command.CodeNotFound, idle.Receive(wire.OpGet).Err.Code, "a client that has said who it is may be idle")
+	node := newFakeBackend(t)
+	node.awaitPublishedView()
+	synctest.Test(t, func(t *testing.T) {
+		cfg := newConfig()
+		cfg.Limits.HandshakeMS = 2000
+		v, _ := servePiped(t, node, cfg)
+		idle := nettest.Begin(t, v.connectPipe()) // sends the prologue, and then nothing for longer than the limit
+		for _, start := range []string{"", "\x00\x00\xff\xb1\x01"} {
+			began := time.Now()
+			conn := v.connectPipe()
+			require.NoError(t, conn.SetDeadline(began.Add(nettest.Timeout)))
+			if start != "" {
+				_, err := io.WriteString(conn, start)
+				require.NoError(t, err)
+			}
+			_, err := conn.Read(make([]byte, 1))
+			require.ErrorIs(t, err, io.EOF, "a connection that sent %q stays open", start)
+			require.Equal(t, cfg.Limits.HandshakeTimeout(), time.Since(began))
+		}
+		idle.Send(nettest.Dirty(command.Get{Key: "nope"}))
+		require.Equal(t, command.CodeNotFound, idle.Receive(wire.OpGet).Err.Code, "an identified client may be idle")
+	})
 }
 
 const tooMany = "fe00000010000000746f6f206d616e7920636c69656e7473"
@@ -164,16 +166,18 @@ func (f *flood) CloseWrite() error { return nil }
 // Refused connections that keep sending are drained one at a time, so that they cannot occupy the
 // processors.
 func TestServer_DrainsOneClientAtATime(t *testing.T) {
-	v := &Server{}
-	first := &flood{Conn: anyConn()}
-	v.linger(first)
-	require.Greater(t, first.read, 32<<20, "its last request may be as large as that")
-	v.drainMu.Lock()
-	began := time.Now()
-	second := &flood{Conn: anyConn()}
-	v.linger(second)
-	require.LessOrEqual(t, second.read, 2*lingerBytes)
-	require.GreaterOrEqual(t, time.Since(began), lingerTime*9/10, "it has a moment to take its response")
+	synctest.Test(t, func(t *testing.T) {
+		v := &Server{}
+		first := &flood{Conn: anyConn()}
+		v.linger(first)
+		require.Greater(t, first.read, 32<<20, "its last request may be as large as that")
+		v.drainMu.Lock()
+		began := time.Now()
+		second := &flood{Conn: anyConn()}
+		v.linger(second)
+		require.LessOrEqual(t, second.read, 2*lingerBytes)
+		require.GreaterOrEqual(t, time.Since(began), lingerTime*9/10, "it has a moment to take its response")
+	})
 }
 
 // The kernel must buffer little for a client that does not read, because all connections share its memory.

@@ -16,7 +16,11 @@ import (
 
 // Timeout is the time limit for operations that a test expects to succeed. It is generous so that
 // tests pass on a busy machine.
-const Timeout = 20 * time.Second
+const Timeout = 2 * time.Minute
+
+// LeasePeriod is the master lease period for nodes in tests that need no failover. It is long enough
+// that a master keeps its lease on a busy machine.
+const LeasePeriod = time.Minute
 
 // Eventually polls cond until it returns true. If that takes longer than Timeout, it fails the test
 // with the message what.

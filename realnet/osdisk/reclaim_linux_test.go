@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 const largeBytes = 3*reclaimStepBytes + 1<<20
@@ -78,7 +79,7 @@ func TestReclaim_WaitsForReaders(t *testing.T) {
 
 	require.NoError(t, reader.Close())
 	// A process that another test starts may hold a copy of the descriptor for a moment.
-	require.Eventually(t, func() bool { return d.reclaimer.pending(d.root) > 0 }, time.Minute, time.Millisecond)
+	nettest.Eventually(t, "the file is unused", func() bool { return d.reclaimer.pending(d.root) > 0 })
 	require.Equal(t, allSteps, d.steps())
 }
 
@@ -140,10 +141,10 @@ func TestReclaim_FinishesInTheBackground(t *testing.T) {
 	d := newSteppedDisk(t)
 	d.reclaimer.after = processReclaimer.after
 	require.NoError(t, d.Remove("large"))
-	require.Eventually(t, func() bool {
+	nettest.Eventually(t, "the file is freed", func() bool {
 		_, _ = d.Free() // for the race detector
 		d.reclaimer.mu.Lock()
 		defer d.reclaimer.mu.Unlock()
 		return len(d.reclaimer.files) == 0
-	}, time.Minute, 10*time.Millisecond)
+	})
 }

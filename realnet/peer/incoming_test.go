@@ -154,6 +154,7 @@ func TestTransport_OutsidersCannotFillTheLog(t *testing.T) {
 	})
 	e := es[0]
 	const rounds = 30
+	began := time.Now()
 	for i := range rounds {
 		name := fmt.Sprint("x", i)
 		for _, bytes := range [][]byte{
@@ -176,5 +177,7 @@ func TestTransport_OutsidersCannotFillTheLog(t *testing.T) {
 		st := &e.stats
 		return st.badHandshake.Load()+st.foreign.Load()+st.refused.Load()+st.badMessage.Load() == 8*rounds
 	})
-	require.LessOrEqual(t, strings.Count(e.logs.String(), "level=WARN"), 12, "%s", e.logs)
+	lines := strings.Count(e.logs.String(), "level=WARN")
+	minutes := 1 + int(time.Since(began)/time.Minute) // each line may be repeated once per minute
+	require.LessOrEqual(t, lines, 12*minutes, "%s", e.logs)
 }

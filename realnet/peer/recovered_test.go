@@ -1,7 +1,10 @@
 package peer
 
 import (
+	"context"
+	"net"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -10,10 +13,24 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
 
+// untimedConn is a connection that ignores SetDeadline.
+type untimedConn struct{ net.Conn }
+
+func (untimedConn) SetDeadline(time.Time) error { return nil }
+
+// dialWithoutTimeouts disables dialTimeout and handshakeTimeout, for a test whose first dial must succeed.
+func dialWithoutTimeouts(_ context.Context, network, address string) (net.Conn, error) {
+	conn, err := net.Dial(network, address)
+	if err != nil {
+		return nil, err
+	}
+	return untimedConn{conn}, nil
+}
+
 // No node sends a message, so everything that is delivered comes from a handshake. n1 belongs to an
 // ancestor of the cluster of n0, and n2 to an unrelated cluster.
 func TestHandshake_TellsOnlyOldMembersOfARecovery(t *testing.T) {
-	es := endpoints(t, 3, nil)
+	es := endpoints(t, 3, func(_ int, c *Config) { c.Dialer.Connect = dialWithoutTimeouts })
 	old := core.Incarnation{1}
 	g := &core.Genesis{ClusterID: "ricky", Cluster: core.Incarnation{2}, Alpha: 16, Version: core.Version, Start: 5,
 		Voters: []core.Voter{{Name: "n0", Member: 4, Incarnation: ownIncarnation}}, Ancestors: []core.Ancestor{{Cluster: old, Through: 5}}}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/frame"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
@@ -76,8 +77,9 @@ func endpoints(t *testing.T, n int, edit func(i int, c *Config)) []*endpoint {
 	var es []*endpoint
 	for i := range n {
 		logs := &nettest.LogBuffer{}
-		cfg := &Config{ClusterID: "ricky", Name: nodes[i].Name, Nodes: nodes, LeasePeriod: core.DefaultLease,
-			Log: slog.New(slog.NewTextHandler(logs, nil))}
+		cfg := &Config{ClusterID: "ricky", Name: nodes[i].Name, Nodes: nodes, LeasePeriod: nettest.LeasePeriod,
+			Limits: guard.Limits{HandshakeMS: int(nettest.Timeout.Milliseconds())},
+			Log:    slog.New(slog.NewTextHandler(logs, nil))}
 		if edit != nil {
 			edit(i, cfg)
 		}
@@ -163,13 +165,25 @@ func TestTransport_ReconnectsWhenThePeerComesBack(t *testing.T) {
 	require.Equal(t, chosen(0, 1, 2), es[1].received()[0], "an old message came through")
 }
 
-func TestTransport_FullQueueDropsAndCounts(t *testing.T) {
+// holdDeliveries makes the receiver stop reading until the returned channel is closed, and waits until
+// the sender is connected to it.
+func holdDeliveries(t *testing.T, sender, receiver *endpoint) chan struct{} {
 	gate := make(chan struct{})
+	receiver.mu.Lock()
+	receiver.gate = gate
+	receiver.mu.Unlock()
+	p := sender.Peer(receiver.cfg.Name)
+	nettest.Eventually(t, "connection", p.Connected)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	// Otherwise the kernel closes the connection if its socket stays full for ten seconds.
+	guard.SetUserTimeout(p.link.conn, nettest.Timeout)
+	return gate
+}
+
+func TestTransport_FullQueueDropsAndCounts(t *testing.T) {
 	es := endpoints(t, 2, func(_ int, c *Config) { c.Limits.PeerQueue = 1 << 20 })
-	es[1].mu.Lock()
-	es[1].gate = gate
-	es[1].mu.Unlock()
-	nettest.Eventually(t, "connection", func() bool { return es[0].Peer("n1").Connected() })
+	gate := holdDeliveries(t, es[0], es[1])
 	big := core.Envelope{From: 0, To: 1, ToInc: ownIncarnation, Msg: &core.Accept{Values: []core.Value{make(core.Value, 256<<10)}}}
 	sent := 0
 	for es[0].stats.dropped.Load() == 0 && sent < 1000 { // sockets buffer some megabytes
@@ -188,12 +202,8 @@ func TestTransport_FullQueueDropsAndCounts(t *testing.T) {
 }
 
 func TestTransport_AFullSocketLosesAndMixesNothing(t *testing.T) {
-	gate := make(chan struct{})
 	es := endpoints(t, 2, nil)
-	es[1].mu.Lock()
-	es[1].gate = gate
-	es[1].mu.Unlock()
-	nettest.Eventually(t, "connection", func() bool { return es[0].Peer("n1").Connected() })
+	gate := holdDeliveries(t, es[0], es[1])
 	// Small enough to be written by send itself, and more of them than sockets hold.
 	const n, size = 800, 16 << 10
 	for i := range core.Instance(n) {

@@ -27,7 +27,7 @@ type exploration struct {
 }
 
 // batch is the number of states that are expanded between two checks of the time and memory limits.
-const batch = 20_000
+const batch = 2_000
 
 func exploreCommand() *cobra.Command {
 	var x exploration
@@ -143,7 +143,7 @@ func (x *exploration) exhaust(e *explore.Explorer) *exploreResult {
 	start := time.Now()
 	cpu := cpuTime()
 	w := &exploreResult{e: e}
-	next := 5 * time.Second
+	next := progressEvery
 	for e.Explore(batch) {
 		f := e.Stats()
 		w.took = time.Since(start)
@@ -154,7 +154,7 @@ func (x *exploration) exhaust(e *explore.Explorer) *exploreResult {
 			break
 		}
 		if w.took > next && !x.quiet {
-			next += 5 * time.Second
+			next += progressEvery
 			fmt.Fprintf(x.errs, "%5.0fs depth=%d distinct=%d waiting=%d transitions=%d worlds/s=%.0f machines=%d messages=%d memory=%dMiB\n",
 				w.took.Seconds(), f.Depth, f.Distinct, f.Waiting, f.Transitions, perSecond(f.Distinct, w.took), f.Machines, f.Messages, f.Memory>>20)
 		}

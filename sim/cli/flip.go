@@ -19,8 +19,9 @@ type flips struct {
 	failures []string
 }
 
-// flippedBits is the number of bit flips that are tested on each page, one at a time.
-const flippedBits = 16
+// flippedBits is the number of bit flips that are tested on each page, one at a time. It is a variable
+// so that the short form of the tests can lower it.
+var flippedBits = 16
 
 const flippedStore = "flipped.db"
 

@@ -5,12 +5,15 @@ import (
 	"encoding/json"
 	"encoding/xml"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -24,6 +27,7 @@ const actEnv = "ARAKOON_SIM_ACT"
 
 func TestMain(m *testing.M) {
 	program = "arakoon-sim"
+	progressEvery = 5 * time.Millisecond
 	act := os.Getenv(actEnv)
 	switch {
 	case act == "main" || len(os.Args) > 1 && (act == "" && os.Args[1] == "worker" || os.Args[1] == "shrink" || os.Args[1] == "show"):
@@ -51,7 +55,7 @@ func actWorker(act string) {
 				fmt.Fprintln(os.Stderr, "fatal error: out of luck")
 				os.Exit(3)
 			case "hang":
-				select {}
+				time.Sleep(time.Hour)
 			case "fail":
 				a.Failure = &cluster.Failure{Check: "agreement", Text: "two values\nand more"}
 			case "differ":
@@ -65,9 +69,13 @@ func actWorker(act string) {
 }
 
 func TestFuzzCountsFaultsAndRunsSeedsTwice(t *testing.T) {
-	code, out, errs := call(t, "fuzz", "--seeds", "3", "--from", "1", "--profile", "smoke", "--jobs", "2", "--again", "2")
+	seeds, counts := "3", "seeds=3 focused=51 twice=2"
+	if testing.Short() {
+		seeds, counts = "1", "seeds=1 focused=17 twice=1"
+	}
+	code, out, errs := call(t, "fuzz", "--seeds", seeds, "--from", "1", "--profile", "smoke", "--jobs", "2", "--again", "2")
 	require.Zero(t, code, out)
-	require.Regexp(t, `^fuzz profile=smoke seeds=3 focused=51 twice=2 events=\d+ virtual=\d+\.\d+s failures=0 uncovered=0 `, lastLine(out))
+	require.Regexp(t, `^fuzz profile=smoke `+counts+` events=\d+ virtual=\d+\.\d+s failures=0 uncovered=0 `, lastLine(out))
 	require.Equal(t, 3, strings.Count(out, "\n"), "a passing run prints three lines")
 	require.Regexp(t, `\ndisks and members: wipe=[1-9].* readmitted=[1-9].* replace=[1-9]`, out)
 	require.Contains(t, errs, "--from 1,")
@@ -90,13 +98,52 @@ func TestLostWorkersAreReportedWithTheirSeed(t *testing.T) {
 	}
 }
 
-func TestHangingWorkerPrintsItsStacks(t *testing.T) {
+// The first seed hangs, so that no seed has to finish within the limit.
+func TestHangingWorkerIsReportedWithItsSeed(t *testing.T) {
 	t.Setenv(actEnv, "hang:3")
-	code, out, _ := call(t, "fuzz", "--seeds", "20", "--from", "1", "--profile", "smoke", "--limit", "500ms", "--out", "")
+	code, out, _ := call(t, "fuzz", "--seeds", "20", "--from", "3", "--profile", "smoke", "--limit", "20ms", "--out", "")
 	require.Equal(t, exitLiveness, code, out)
 	require.Contains(t, out, "FAILED  worker-hung  smoke:3 ")
-	require.Contains(t, out, "actWorker", "the stacks are printed")
 	require.Equal(t, "  arakoon-sim replay smoke:3  the full trace", lastLine(out))
+}
+
+func TestHangingWorkerPrintsItsStacks(t *testing.T) {
+	t.Setenv(actEnv, "hang:2")
+	w, err := startWorker()
+	require.NoError(t, err)
+	_, usable, err := w.run(t.Context(), 1, time.Hour)
+	require.NoError(t, err)
+	require.True(t, usable)
+
+	result, usable, err := w.run(t.Context(), 2, 20*time.Millisecond)
+	require.NoError(t, err)
+	require.False(t, usable)
+	var out strings.Builder
+	printFailure(&out, "smoke:2", result.Failure)
+	require.Contains(t, out.String(), "FAILED  worker-hung ")
+	require.Contains(t, out.String(), "actWorker", "the stacks are printed")
+}
+
+// slowWriter counts the writes that begin while another write is in progress.
+type slowWriter struct {
+	writing, overlaps atomic.Int32
+}
+
+func (w *slowWriter) Write(p []byte) (int, error) {
+	if w.writing.Add(1) > 1 {
+		w.overlaps.Add(1)
+	}
+	time.Sleep(4 * progressEvery)
+	w.writing.Add(-1)
+	return len(p), nil
+}
+
+func TestWorkersAndProgressLinesDoNotWriteAtOnce(t *testing.T) {
+	t.Setenv(actEnv, "die:1")
+	var errs slowWriter
+	args := []string{"fuzz", "--seeds", "1", "--from", "1", "--profile", "smoke", "--out", ""}
+	require.Equal(t, exitSafety, run(args, io.Discard, &errs))
+	require.Zero(t, errs.overlaps.Load())
 }
 
 func TestWorkersBesideEachOtherRunAllSeeds(t *testing.T) {
@@ -156,6 +203,8 @@ func TestInterruptedFuzzReportsPartialResults(t *testing.T) {
 		_, err = bufio.NewReader(errs).ReadString('\n') // the command has started
 		require.NoError(t, err)
 		require.NoError(t, cmd.Process.Signal(s))
+		_, err = io.Copy(io.Discard, errs)
+		require.NoError(t, err)
 		var exit *exec.ExitError
 		require.ErrorAs(t, cmd.Wait(), &exit)
 		require.Equal(t, 128+int(s), exit.ExitCode())

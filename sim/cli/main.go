@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -22,6 +23,7 @@ func Main() int {
 func run(args []string, out, errs io.Writer) int {
 	var profile cpuProfile
 	began := false
+	errs = &lockedWriter{w: errs}
 	root := newRoot(out, errs, &profile, &began)
 	root.SetArgs(args)
 	err := root.Execute()
@@ -42,6 +44,20 @@ func run(args []string, out, errs io.Writer) int {
 		fmt.Fprintf(errs, "arakoon-sim: %v\n", err)
 		return exitCodeUnwrapped
 	}
+}
+
+// lockedWriter serializes writes. Commands log from several goroutines, because progress lines come
+// from a timer and failures come from the workers.
+type lockedWriter struct {
+	mu sync.Mutex
+	w  io.Writer
+}
+
+// Write implements io.Writer.
+func (l *lockedWriter) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.w.Write(p)
 }
 
 // newRoot builds the command tree. It sets *began once the arguments have been parsed, so that the

@@ -120,12 +120,19 @@ func TestScenarioByName(t *testing.T) {
 }
 
 func TestTreeIsBrokenAndNothingIsLost(t *testing.T) {
+	flips := `\d{3,}`
+	if testing.Short() {
+		defer func(bits int) { flippedBits = bits }(flippedBits)
+		flippedBits = 1
+		flips = `\d{2,}`
+	}
 	code, out, _ := call(t, "tree", "--histories", "2")
 	require.Zero(t, code)
-	require.Regexp(t, `^tree histories=2 boundaries=\d+ images=\d+ lost=0 damaged=0 flips=\d{3,} served_wrong=0 seconds=\d+$`, lastLine(out))
+	require.Regexp(t, `^tree histories=2 boundaries=\d+ images=\d+ lost=0 damaged=0 flips=`+flips+` served_wrong=0 seconds=\d+$`, lastLine(out))
 }
 
 func TestFormerNamesAreHiddenAliases(t *testing.T) {
+	t.Setenv(actEnv, "pass:1")
 	code, out, _ := call(t, "hunt", "--seeds", "1", "--from", "1", "--profile", "smoke", "--plant", "")
 	require.Zero(t, code, out)
 	require.Regexp(t, `^fuzz profile=smoke seeds=1 `, lastLine(out))

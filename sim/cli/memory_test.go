@@ -2,7 +2,6 @@ package cli
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -11,10 +10,6 @@ func TestWatchMemory(t *testing.T) {
 	small, large := make(chan bool, 1), make(chan bool, 1)
 	watchMemory(1<<40, func() { large <- true })
 	watchMemory(1<<10, func() { small <- true })
-	select {
-	case <-small: // every program exceeds this limit
-	case <-time.After(time.Minute):
-		t.Fatal("nobody looks")
-	}
+	<-small // every program exceeds this limit
 	require.Empty(t, large)
 }

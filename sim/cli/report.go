@@ -8,6 +8,7 @@ import (
 	"os"
 	"runtime/debug"
 	"strings"
+	"sync"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -36,7 +37,7 @@ func commit() string {
 
 // binaryHash returns a hash of this executable if commit does not identify its source code, because
 // the revision is unknown or the checkout had uncommitted changes. Otherwise it returns "".
-func binaryHash() (string, error) {
+var binaryHash = sync.OnceValues(func() (string, error) {
 	if c := commit(); c != "unknown" && !strings.HasSuffix(c, "+") {
 		return "", nil
 	}
@@ -54,7 +55,7 @@ func binaryHash() (string, error) {
 		return "", err
 	}
 	return fmt.Sprintf("%x", hash.Sum(nil)[:6]), nil
-}
+})
 
 // printFailure prints a failure report: the name of the check, its message, and an explanation of
 // why the failure matters.

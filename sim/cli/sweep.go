@@ -23,8 +23,9 @@ func sweep(cmd *cobra.Command, jobs int, one func() bool, progress func() string
 	})
 }
 
-// progressEvery is the interval between progress lines of long-running commands.
-const progressEvery = 10 * time.Second
+// progressEvery is the interval between progress lines of long-running commands. It is a variable so
+// that tests print progress lines even on a fast machine.
+var progressEvery = 10 * time.Second
 
 // runParallel calls work in the given number of goroutines, and calls report periodically until all
 // of them have returned.

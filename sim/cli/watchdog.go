@@ -24,8 +24,9 @@ const (
 	wallClockFactor = 10
 )
 
-// quitGrace is the time that a hung process gets to print its stack traces before it is killed.
-const quitGrace = 3 * time.Second
+// quitGrace is the time that a hung process gets to print its stack traces before it is killed. It
+// is generous because a Go program exits as soon as it has printed them.
+const quitGrace = time.Minute
 
 func startWatchdog(p *os.Process, limit time.Duration) *watchdog {
 	w := &watchdog{done: make(chan struct{})}

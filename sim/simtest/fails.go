@@ -34,6 +34,8 @@ const failsVariable = "ARAKOON_SIMTEST_FAILS"
 // Package testing cannot undo a failure, so the seeds run in a child process that executes the
 // calling test again from its beginning. For that reason, each test or subtest may call Fails only
 // once.
+//
+// With "go test -short", Fails still tries all seeds, but by default does not minimize the failure.
 func Fails(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) (report string) {
 	t.Helper()
 	if _, again := failsCalled.LoadOrStore(t, true); again {
@@ -60,7 +62,11 @@ func failure(t *testing.T, cfg Config, program func(*testing.T, *Cluster)) strin
 		Run(t, cfg, program)
 		t.SkipNow()
 	}
-	report, err := runAgain(t.Context(), t.Name(), failsVariable+"="+t.Name())
+	var args []string
+	if minimize := flag.Lookup("simtest.minimize"); testing.Short() && minimize.Value.String() == minimize.DefValue {
+		args = append(args, "-simtest.minimize=0")
+	}
+	report, err := runAgain(t.Context(), t.Name(), failsVariable+"="+t.Name(), args...)
 	fmt.Fprint(t.Output(), report)
 	switch {
 	case err == nil:
@@ -71,8 +77,8 @@ func failure(t *testing.T, cfg Config, program func(*testing.T, *Cluster)) strin
 	return report
 }
 
-// runAgain runs the named test in a child process with one more environment variable. It forwards the
-// -simtest flags, which args may override. It returns the child's output with the FAIL lines removed,
+// runAgain runs the named test in a child process with one more environment variable. It forwards -short
+// and the -simtest flags, which args may override. It returns the child's output with the FAIL lines removed,
 // because they would make the parent test look as if it had failed.
 func runAgain(ctx context.Context, test, variable string, args ...string) (string, error) {
 	self, err := os.Executable()
@@ -81,7 +87,7 @@ func runAgain(ctx context.Context, test, variable string, args ...string) (strin
 	}
 	cmd := exec.CommandContext(ctx, self, "-test.run="+pattern(test))
 	flag.Visit(func(f *flag.Flag) {
-		if strings.HasPrefix(f.Name, "simtest.") {
+		if strings.HasPrefix(f.Name, "simtest.") || f.Name == "test.short" {
 			cmd.Args = append(cmd.Args, "-"+f.Name+"="+f.Value.String())
 		}
 	})

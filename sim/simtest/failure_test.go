@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -110,6 +111,7 @@ func TestAFailureIsReplayed(t *testing.T) {
 	}
 	report := failure(t, noRandomFaults, program)
 	assert.Regexp(t, `call 1, client 1, failure_test.go:\d+: Set\("key", ""\)\n.*\n\s+\^ UNKNOWN OUTCOME: The update took effect`, report)
+	assert.Equal(t, testing.Short(), strings.Contains(report, " -short "))
 	assert.Contains(t, report, " -v -run '^TestAFailureIsReplayed$' github.com/openvstorage/arakoon-go/sim/simtest -simtest.seed=1\n")
 
 	for name, value := range map[string]string{"simtest.seed": "1", "simtest.page": "true"} {

@@ -3,11 +3,13 @@ package simtest
 import (
 	"flag"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -67,4 +69,23 @@ func TestInvalidFlagsAreRejected(t *testing.T) {
 			require.ErrorContains(t, err, "-simtest.")
 		})
 	}
+}
+
+func TestShortRunsATenthOfTheSeedsExceptInFails(t *testing.T) {
+	defer flag.Set("test.short", strconv.FormatBool(testing.Short()))
+	require.NoError(t, flag.Set("test.short", "true"))
+	cfg := Config{Seeds: 11, Nodes: 1, Without: AllFaults}
+
+	runs := 0
+	t.Run("Run", func(t *testing.T) {
+		Run(t, cfg, func(*testing.T, *Cluster) { runs++ })
+		assert.Equal(t, 2, runs)
+	})
+	t.Run("Fails", func(t *testing.T) {
+		Fails(t, cfg, func(t *testing.T, c *Cluster) {
+			if c.Seed() == 3 && testing.Short() {
+				t.Fail()
+			}
+		})
+	})
 }

@@ -199,6 +199,9 @@ func (s *suite) replayCommand(args string) string {
 			}
 		}
 	}
+	if testing.Short() {
+		flags += " -short"
+	}
 	return fmt.Sprintf("go test%s -v -run '%s' %s %s", flags, strings.ReplaceAll(pattern(s.name), "'", `'\''`), pkg, args)
 }
 

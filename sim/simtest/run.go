@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -18,8 +19,9 @@ import (
 // Config configures [Run] and [Fails]. The zero value runs 20 seeds on three nodes with all kinds
 // of faults enabled.
 type Config struct {
-	// Seeds is the number of runs, which use the seeds 1 to Seeds. The default is 20. The flags in
-	// the package documentation select other seeds.
+	// Seeds is the number of runs, which use the seeds 1 to Seeds. The default is 20. With
+	// "go test -short", [Run] uses only the first tenth of them, rounded up. The flags in the package
+	// documentation select other seeds.
 	Seeds int
 	// Nodes is the size of the cluster, from 1 to 7. The nodes are named n0, n1, and so on. The
 	// default is 3.
@@ -80,6 +82,10 @@ func Run(t *testing.T, cfg Config, program func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	if err := cfg.prepare(); err != nil {
 		t.Fatal("simtest:", err)
+	}
+	// Fails needs all its seeds, because only one of them may find the bug.
+	if testing.Short() && os.Getenv(failsVariable) != t.Name() {
+		cfg.Seeds = (cfg.Seeds + 9) / 10
 	}
 	seeds, err := selectSeeds(cfg.Seeds)
 	if err != nil {

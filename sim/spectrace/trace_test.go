@@ -18,7 +18,11 @@ func TestSampledTracesContainEveryAction(t *testing.T) {
 	var all spectrace.Run
 	names := map[string]int{}
 	sizes := map[[2]int]bool{}
-	for seed := range uint64(60) {
+	seeds := 60
+	if testing.Short() {
+		seeds = 15
+	}
+	for seed := range uint64(seeds) {
 		w := sim.New(seed, config.SpecOptions(seed), choice.NewRandom(seed))
 		trace := spectrace.Record(w)
 		r := w.Run()
@@ -35,10 +39,10 @@ func TestSampledTracesContainEveryAction(t *testing.T) {
 			names[run.Lines[i].Action]++
 		}
 	}
-	require.Greater(t, all.Crashes, 40)
-	require.Greater(t, all.Elections, 40)
-	require.Greater(t, all.HandOvers, 20)
-	require.Greater(t, all.Installs, 5)
+	require.Greater(t, all.Crashes, 2*seeds/3)
+	require.Greater(t, all.Elections, 2*seeds/3)
+	require.Greater(t, all.HandOvers, seeds/3)
+	require.Greater(t, all.Installs, seeds/12)
 	require.Len(t, sizes, 4, "one, three and five voters, and three with a learner")
 	for _, a := range strings.Fields("Hand Sync Start Promise Master Propose Accept Commit Learn Follow GiveUp HandOver Release Take Install Collapse Crash LeaseReq Grant Hold Read Tick") {
 		require.Positive(t, names[a], a)

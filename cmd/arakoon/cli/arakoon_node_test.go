@@ -21,6 +21,9 @@ import (
 )
 
 func TestManaged_SignalsAndLogs(t *testing.T) {
+	if delegateToOwnProcess(t) {
+		return
+	}
 	statistics := arakoonNames(t)["statistic"]
 	m := newManaged(t, "[levels]\ntlog_map = error", "log_config = levels\nreporting = 1\ncrash_log_sinks = n0/crash")
 	m.start(0, "-autofix")
@@ -56,6 +59,9 @@ func readFile(t *testing.T, name string) string {
 }
 
 func TestManaged_ADetachedNodeWithALowerLimitAndNoNursery(t *testing.T) {
+	if delegateToOwnProcess(t) {
+		return
+	}
 	m := newManaged(t, "__tainted_max_value_size = 1024", "")
 	m.expect(exitConfig, "--node nosuchnode -daemonize", "not known in config")
 	require.NoError(t, exec.Command("arakoon", "--node", "n0", "-daemonize").Run())
@@ -81,6 +87,9 @@ func TestManaged_ADetachedNodeWithALowerLimitAndNoNursery(t *testing.T) {
 }
 
 func TestManaged_ToolsOnTheFilesOfAStoppedNode(t *testing.T) {
+	if delegateToOwnProcess(t) {
+		return
+	}
 	m := newManaged(t, "", "")
 	m.start(0)
 	m.expect(0, "--benchmark -max_n 12 -tx_size 5 -n_clients 2", "^master\nset\nset_tx\nget\nmulti_get\nrange\nrange_entries\n$")
@@ -128,6 +137,9 @@ func TestManaged_ToolsOnTheFilesOfAStoppedNode(t *testing.T) {
 
 // n1 is a witness, and n3 a learner that is listed in the cluster option.
 func TestManaged_Maintenance(t *testing.T) {
+	if delegateToOwnProcess(t) {
+		return
+	}
 	m := newManaged(t, "", "", "witness = true", "head_copy_throttling = 0.5", "learner = true")
 	for k := range 4 {
 		m.start(k)
@@ -229,7 +241,10 @@ func (m *managed) injectsAsHead() {
 }
 
 func TestManaged_GrowsByItsFiles(t *testing.T) {
-	m := newManaged(t, "", "")
+	if delegateToOwnProcess(t) {
+		return
+	}
+	m := newManaged(t, "lease_period_ms = 3000", "") // a new voter is admitted only after lease periods have passed
 	m.start(0)
 	m.fill(25)
 	m.addNode("witness = true")
@@ -237,7 +252,7 @@ func TestManaged_GrowsByItsFiles(t *testing.T) {
 	out, err := exec.Command("arakoon", "--node", "n1", "-catchup-only", "-source-node", "n0").CombinedOutput()
 	require.NoError(t, err, string(out))
 	m.expect(0, "--verify-db n1/db/n1.db", "^25 keys")
-	m.expect(0, "member ls", "1 of 1 vote")
+	m.await("member ls", "1 of 1 vote")
 	m.stop(0)
 	m.start(0)
 	m.start(1)
@@ -247,7 +262,10 @@ func TestManaged_GrowsByItsFiles(t *testing.T) {
 }
 
 func TestManaged_AFirstStartWithoutAVoter(t *testing.T) {
-	m := newManaged(t, "", "", "", "")
+	if delegateToOwnProcess(t) {
+		return
+	}
+	m := newManaged(t, "lease_period_ms = 2000", "", "", "") // the test waits for several lease periods
 	m.start(1)
 	m.start(0)
 	m.awaitLog(0, "waiting for n2. To bootstrap without waiting, start the other nodes with --bootstrap-without n2")
@@ -255,12 +273,15 @@ func TestManaged_AFirstStartWithoutAVoter(t *testing.T) {
 	m.stop(0)
 	m.start(0, "--bootstrap-without", "n2")
 	m.await("--set k v", "")
-	m.expect(0, "--drop-master "+m.at(0), "^$") // waits for a lease period after the election, and then for a successor
+	m.await("--drop-master "+m.at(0), "^$") // waits for a lease period after the election, and then for a successor
 	m.start(2)
 	m.awaitLog(0, "member=n2 member_id=4")
 }
 
 func TestManaged_OverIPv6(t *testing.T) {
+	if delegateToOwnProcess(t) {
+		return
+	}
 	m := newManaged(t, "", "ip = ::1")
 	l, err := net.Listen("tcp", "[::1]:0")
 	if err != nil { // on a machine without IPv6, the node must report the error

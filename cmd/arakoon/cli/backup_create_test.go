@@ -24,7 +24,7 @@ func TestBackup_AnEmptyNodeNeverReplacesAGoodBackup(t *testing.T) {
 	m.ok("m12", "rm -r data; mkdir data")
 	m.startService("m12")
 	for _, line := range []string{"node backup arakoon_2 nightly.db", "backup create nightly.backup", "--backup-db ricky 192.168.1.12 " + m.clientPort() + " nightly.db"} {
-		for _, flags := range []string{"", " --allow-stale --force"} {
+		for _, flags := range shortCases(1, " --allow-stale --force", "") {
 			out, code := m.run("m10", "arakoon "+line+flags)
 			require.NotEqual(t, exitOK, code, line)
 			require.Contains(t, out, "has not joined a cluster", line)
@@ -47,17 +47,16 @@ func TestBackup_ANodeThatIsCutOffYieldsOnlyABackupMarkedAsStale(t *testing.T) {
 
 	for file, command := range map[string]string{"stale.db": "node backup arakoon_2 ", "stale.backup": "backup create "} {
 		line := command + file
-		out := m.exits(exitUnavailable, "m10", "arakoon --timeout 2s "+line)
-		require.Contains(t, out, "cannot confirm that it has every acknowledged write")
+		out := m.expires(exitUnavailable, "m10", "arakoon "+line, "cannot confirm that it has every acknowledged write")
 		require.Contains(t, out, "--allow-stale")
 		m.ok("m10", "test ! -e "+file)
 
-		out = m.ok("m10", "arakoon --timeout 2s "+line+" --allow-stale")
-		require.Contains(t, out, "warning: the backup from arakoon_2 may lack acknowledged writes")
+		out = m.expires(exitOK, "m10", "arakoon "+line+" --allow-stale",
+			"warning: the backup from arakoon_2 may lack acknowledged writes")
 		require.Regexp(t, `: 1 keys.* at instance \d+, possibly stale`, out)
 	}
 	require.Contains(t, m.ok("m10", "arakoon backup list stale.backup"), "possibly stale")
-	require.Contains(t, m.exits(exitUsage, "m10", "arakoon backup create good.backup --timeout 2s --allow-stale"), "is more recent than the new backup")
+	m.expires(exitUsage, "m10", "arakoon backup create good.backup --allow-stale", "is more recent than the new backup")
 	m.ok("m10", "cmp good.backup kept")
 }
 
@@ -110,7 +109,7 @@ func (l *faultyLink) forward(conn net.Conn, address string) {
 }
 
 func TestBackup_SurvivesBrokenConnectionsOrKeepsTheOldFile(t *testing.T) {
-	m := threeMachines(t, fileOf("", 0, 1, 2))
+	m := threeMachines(t, fileWithLease(steadyLease, "", 0, 1, 2))
 	m.ok("m10", "head -c 300000 /dev/urandom | arakoon set large -")
 	var link faultyLink
 	var endpoints []string

@@ -12,14 +12,19 @@ func TestBackupGuide_TranscriptsAreTrue(t *testing.T) {
 	m := newMachines(t)
 	m.ok("m10", "mkdir /mnt/backups")
 	m.bootstrap(fileOf("backup_destination = /mnt/backups\n", 0, 1, 2), 0, 1, 2)
-	m.await("m10", "arakoon status | grep 'last verification: 2'")
+	m.awaitOutput("m10", "arakoon status", "last verification: 2")
 	m.await("m10", "arakoon set user/1 alice")
 	m.await("m10", "arakoon set user/2 bob")
 	// The archive lags behind the log, and the guide shows a range that includes a segment.
 	m.await("m10", "arakoon backup changes user/2 | grep created")
 	m.replayExcerpts("Check the archive")
 	m.replayExcerpts("Create a backup")
+	if !testing.Short() {
+		testRestoresOfTheBackupGuide(t, m)
+	}
+}
 
+func testRestoresOfTheBackupGuide(t *testing.T, m *machines) {
 	m.ok("m10", "arakoon delete-prefix user/")
 	m.await("m10", "arakoon backup changes user/2 | grep deleted")
 	created := m.ok("m10", "arakoon backup changes user/2 | grep created")

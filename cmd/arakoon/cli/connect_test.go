@@ -19,7 +19,7 @@ func TestConnect_AnAddressIsEnough(t *testing.T) {
 	m.replay("Check the cluster ID")
 
 	m.await("m10", "arakoon who-master | grep -v arakoon_1 || arakoon master move arakoon_0") // the endpoint is now a follower
-	for _, c := range []struct{ line, output string }{
+	for _, c := range shortCases(2, []struct{ line, output string }{
 		{"who-master", "arakoon_"},
 		{"get colour --endpoints arakoon_1=192.168.1.11:4000", "green"},
 		{"get colour --endpoints 192.168.1.13:4000,192.168.1.12:4000", "green"},
@@ -29,15 +29,17 @@ func TestConnect_AnAddressIsEnough(t *testing.T) {
 		{"member ls -o ini", "cluster_id = ricky"},
 		{"user ls", "admin on all keys"},
 		{"backup create full.backup", "full.backup"},
-	} {
-		require.Contains(t, m.ok("m20", "until arakoon "+c.line+"; do sleep 1; done"), c.output, c.line)
+	}...) {
+		require.Contains(t, m.awaitOutput("m20", "arakoon "+c.line, ""), c.output, c.line)
 	}
 	require.Contains(t, m.exits(exitUsage, "m20", "arakoon status --cluster lucy"), `belongs to cluster "ricky", not to "lucy"`)
-	require.Contains(t, m.exits(exitUnavailable, "m20", "arakoon status --endpoints 192.168.1.13:4000 --timeout 100ms"), "no node responded")
+	m.expires(exitUnavailable, "m20", "arakoon status --endpoints 192.168.1.13:4000", "no node responded")
 
-	m.start("m20", "arakoon watch colour > seen")
-	m.await("m20", "grep green seen")
-	m.powerOff("m11")
-	m.await("m10", "arakoon set colour blue")
-	m.await("m20", "grep blue seen")
+	if !testing.Short() {
+		m.start("m20", "arakoon watch colour > seen")
+		m.await("m20", "grep green seen")
+		m.powerOff("m11")
+		m.await("m10", "arakoon set colour blue")
+		m.await("m20", "grep blue seen")
+	}
 }

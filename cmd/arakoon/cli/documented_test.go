@@ -59,6 +59,7 @@ var shellPrompt = regexp.MustCompile(`^\w*\$ `)
 // TestDocumentedCommandsAreValid checks that every arakoon command line in a console or sh block
 // of the documents uses an existing command, existing flags and a valid number of arguments.
 func TestDocumentedCommandsAreValid(t *testing.T) {
+	t.Parallel()
 	commands := 0
 	for _, page := range append(markdownPages(t), "../../../README.md") {
 		for _, s := range readSections(t, page) {

@@ -43,7 +43,7 @@ func TestEtcdSnapshot_RefusalsWriteNothingAndNameTheNextStep(t *testing.T) {
 	t.Parallel()
 	m := withEtcdSnapshot(t)
 	m.ok("m10", "head -c -32 etcd.db > bare.db; head -c 9000 etcd.db > cut.db; tr v w < etcd.db > changed.db")
-	for _, c := range []struct {
+	for _, c := range shortCases(4, []struct {
 		status     int
 		line, want string
 	}{
@@ -60,7 +60,7 @@ func TestEtcdSnapshot_RefusalsWriteNothingAndNameTheNextStep(t *testing.T) {
 		{exitUsage, "backup list etcd.db", "arakoon restore"},
 		{exitUsage, "backup export k --etcd --from etcd.db", "arakoon restore"},
 		{exitUsage, "store check etcd.db", "arakoon restore"},
-	} {
+	}...) {
 		require.Contains(t, m.exits(c.status, "m10", "arakoon "+c.line), c.want, c.line)
 	}
 	require.Empty(t, m.ok("m10", "ls -A data"))

@@ -16,8 +16,10 @@ func TestInstall_SingleNodeGrowsToThreeAndUpgrades(t *testing.T) {
 	// The new nodes inherit this directory, and only a relative path differs between the machines.
 	m.ok("m10", "sed -i 's,^home.*,home = /var/lib/arakoon/data,' /var/lib/arakoon/arakoon.ini")
 	m.replay("Grow a single node into a cluster")
-	m.replay("Upgrade the binary")
-	m.survives("m11")
+	if !testing.Short() {
+		m.replay("Upgrade the binary")
+		m.survives("m11")
+	}
 }
 
 // setUpCluster replays the getting-started page.
@@ -39,10 +41,12 @@ func TestInstall_SetUpAClusterAndReplaceAMachine(t *testing.T) {
 	m := setUpCluster(t)
 	m.powerOff("m11")
 	m.replay("Replace a machine")
-	m.replay("Add machines")
-	m.powerOff("m10")
-	m.powerOff("m12")
-	m.await("m9", "arakoon set colour blue")
+	if !testing.Short() {
+		m.replay("Add machines")
+		m.powerOff("m10")
+		m.powerOff("m12")
+		m.await("m9", "arakoon set colour blue")
+	}
 }
 
 func TestInit_WithS3AsksForCredentials(t *testing.T) {
@@ -59,6 +63,13 @@ func TestInstall_UsersGetBundlesAndLostDisksFoundNoCluster(t *testing.T) {
 	m.replay("Step 5: Write a key")
 	m.exports["m20"] = "unset ARAKOON_CONFIG; "
 	m.replay("Give a user access")
+	if !testing.Short() {
+		testBundlesAndLostDisks(t, m)
+	}
+}
+
+// testBundlesAndLostDisks checks the limits of bundles, and then loses and restores the data of all nodes.
+func testBundlesAndLostDisks(t *testing.T, m *machines) {
 	require.Contains(t, m.ok("m9", "arakoon user remove alice"), "certificates for alice are not revoked")
 	require.Contains(t, m.ok("m9", "arakoon user add alice --bundle"), "was issued earlier")
 	require.Contains(t, m.exits(exitDenied, "m11", "arakoon get colour"), "only the certificate of its node")
@@ -84,5 +95,5 @@ func TestInstall_UsersGetBundlesAndLostDisksFoundNoCluster(t *testing.T) {
 	m.ok("m10", "arakoon restore --replace --node arakoon_0")
 	m.startService("m10")
 	m.await("m20", "arakoon get app/colour")
-	m.await("m9", "arakoon member ls | grep '^3 of 3 vote'")
+	m.awaitOutput("m9", "arakoon member ls", "(?m)^3 of 3 vote")
 }

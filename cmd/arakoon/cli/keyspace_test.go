@@ -10,14 +10,19 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/keyspace"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-func TestEtcdKeys_TranscriptsAreTrueAndAWatchSurvivesAFailover(t *testing.T) {
-	r := newLoadRig(t, 0, 1, 2)
+// The transcripts show revisions, so they need a cluster in which no update is ever repeated.
+func TestEtcdKeys_TranscriptsAreTrue(t *testing.T) {
+	r := newLoadRig(t, 0)
 	r.replay("Use the arakoon command")
 	r.replay("Keys in the other key space")
 	r.replay("Errors in JSON")
+}
 
+func TestEtcdKeys_AWatchSurvivesAFailover(t *testing.T) {
+	r := newLoadRig(t, 0, 1, 2)
 	r.start("m13", "arakoon watch n/ --etcd -o plain --config ../m10/arakoon.ini > seen")
 	r.await("m13", "grep reset seen")
 	want := "reset\tn/\t\n"
@@ -42,7 +47,7 @@ func TestEtcdKeys_ALeaseIsShownAsByEtcdctl(t *testing.T) {
 
 func TestEtcdKeys_AScanReadsLargeValuesInBothDirections(t *testing.T) {
 	r := newLoadRig(t, 0)
-	space := keyspace.New(r.client, true, defaultTimeout)
+	space := keyspace.New(r.client, true, nettest.Timeout)
 	const keys = 3 // too large for one response
 	for i := range keys {
 		_, err := space.Set(t.Context(), fmt.Sprint(i), make([]byte, mvcc.MaxResultBytes/keys))

@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 // loadRig is a cluster with the etcd key space, and an app that runs in the test's process.
@@ -30,8 +31,8 @@ func newLoadRig(t *testing.T, nodes ...int) *loadRig {
 	t.Parallel()
 	m := newMachines(t)
 	m.bootstrap(fileOf("", nodes...), nodes...)
-	m.ok("m10", "arakoon feature enable revisions")
-	a := &app{stdout: io.Discard, stderr: io.Discard, flags: flags{config: filepath.Join(m.dir, "m10", "arakoon.ini"), timeout: defaultTimeout}}
+	m.await("m10", "arakoon feature enable revisions")
+	a := &app{stdout: io.Discard, stderr: io.Discard, flags: flags{config: m.configPath("m10"), timeout: nettest.Timeout}}
 	cfg, err := a.clientConfig()
 	require.NoError(t, err)
 	c, err := a.newClient(cfg)
@@ -88,7 +89,7 @@ func (p pauseReader) Read([]byte) (int, error) {
 
 func (r *loadRig) etcdRange(prefix string) mvcc.Result {
 	request := mvcc.Range{Span: mvcc.Span{Key: prefix, End: prefix + "\xff"}}
-	result, err := bulk.Reader{Client: r.client, Timeout: defaultTimeout}.Query(r.t.Context(), request)
+	result, err := bulk.Reader{Client: r.client, Timeout: nettest.Timeout}.Query(r.t.Context(), request)
 	require.NoError(r.t, err)
 	return result
 }
@@ -117,7 +118,7 @@ func TestLoad_ChangesNothingInAClusterInUseWithoutConsent(t *testing.T) {
 		require.Contains(t, r.ok("m10", line), "the etcd key space and", line)
 	}
 	r.ok("m10", "arakoon backup create full.backup && arakoon load --yes new.tsv")
-	for _, backup := range []string{"store.db", "full.backup"} {
+	for _, backup := range shortCases(1, "store.db", "full.backup") {
 		out := r.exits(exitUsage, "m10", "arakoon load "+backup)
 		require.Contains(t, out, "1 keys of cluster ricky have a different value")
 		require.Contains(t, out, "1 etcd keys of cluster ricky have a different value")
@@ -172,12 +173,12 @@ func TestLoad_ContinuesAfterAChangeOfMaster(t *testing.T) {
 		master := strings.TrimSpace(r.ok("m10", "arakoon who-master"))
 		r.powerOff("m1" + strings.TrimPrefix(master, "arakoon_"))
 		r.await("m10", "arakoon set colour blue")
-		require.Contains(t, r.ok("m10", "arakoon status"), " of k.tsv ", "the new master has the record")
+		r.awaitOutput("m10", "arakoon status", " of k.tsv ") // the new master has the record
 		return nil
 	}))
 	require.Len(t, r.etcdRange("k").Entries, 2500)
 	require.Equal(t, "2500\n", r.ok("m10", "arakoon prefix k --keys-only --limit 0 -o plain | wc -l"))
-	require.NotContains(t, r.ok("m10", "arakoon status"), "k.tsv")
+	r.awaitStatusWithout("m10", "k.tsv")
 }
 
 func TestLoad_PrunesEtcdKeysButLeavesLeasesAlone(t *testing.T) {
@@ -223,7 +224,7 @@ func TestLoad_UnlocksAClusterThatRelease010LeftLocked(t *testing.T) {
 	r.exits(exitFailure, "m10", "arakoon load --unlock-etcd --yes")
 	for id, line := range []string{"arakoon load --unlock-etcd", "arakoon load k.tsv"} {
 		r.restoreAsRelease010(int64(id+1), mvcc.Part{Entries: []mvcc.Entry{oldEntry("partial", 0)}})
-		r.await("m10", "arakoon status | grep -e --unlock-etcd")
+		r.awaitOutput("m10", "arakoon status", "--unlock-etcd")
 		r.ok("m10", "arakoon node backup arakoon_0 half.db")
 		out := r.ok("m10", "arakoon --dump-store half.db -dump-values")
 		require.Contains(t, out, "had not finished")
@@ -239,7 +240,7 @@ func TestLoad_UnlocksAClusterThatRelease010LeftLocked(t *testing.T) {
 // The keys and new values of this load fit in one batch, but the values that they replace do not.
 func TestLoad_ReplacesLargeEtcdValuesAndRepeatedKeys(t *testing.T) {
 	r := newLoadRig(t, 0)
-	large := bulk.Writer{Client: r.client, Timeout: defaultTimeout, Etcd: true}
+	large := bulk.Writer{Client: r.client, Timeout: nettest.Timeout, Etcd: true}
 	lines := []string{etcdLine("k0", "first")}
 	for i := range 3 {
 		key := fmt.Sprint("k", i)

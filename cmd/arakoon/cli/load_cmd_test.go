@@ -4,16 +4,18 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 // Limit: Line length for `arakoon load`
 func TestLoad_KeepsNoEndlessLine(t *testing.T) {
-	a := &app{stdout: io.Discard, stderr: io.Discard, flags: flags{cluster: "c", endpoints: []string{"n0=127.0.0.1:1"}, timeout: time.Second}}
+	t.Parallel()
+	a := &app{stdout: io.Discard, stderr: io.Discard,
+		flags: flags{cluster: "c", endpoints: []string{"n0=127.0.0.1:1"}, timeout: nettest.Timeout}}
 	endless := io.MultiReader(strings.NewReader("a\t1\n"), forever('x'))
 	err := a.load(t.Context(), a.streamInput("f", endless), loadFlags{})
 	require.ErrorContains(t, err, "f:2: the line exceeds the maximum length of 64.0 MiB; nothing was stored")
@@ -21,6 +23,7 @@ func TestLoad_KeepsNoEndlessLine(t *testing.T) {
 
 // Endless input from a pipe must still be rejected.
 func TestInputsWithoutAnEnd(t *testing.T) {
+	t.Parallel()
 	a := &app{stdin: forever('x')}
 	value, err := a.value("-")
 	require.NoError(t, err)

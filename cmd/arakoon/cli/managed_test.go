@@ -61,8 +61,9 @@ func (m *managed) addNode(section string) {
 		text += fmt.Sprintf("[n%d]\nip = 127.0.0.1\nclient_port = %d\nmessaging_port = %d\nhome = n%[1]d/db\nlog_dir = n%[1]d/log\ntlf_dir = n%[1]d/tlf\n"+
 			"head_dir = n%[1]d/head\nlog_level = debug\n%[4]s\n", k, m.ports[2*k], m.ports[2*k+1], more)
 	}
-	text += fmt.Sprintf("[global]\ncluster = %s\ncluster_id = ricky\nlease_period = 3\nmaster = n0\ntlog_max_entries = 10\ntlog_max_size = 1000000\nstore_cache = 4 MiB\n%s\n",
-		strings.Join(names, ","), m.global)
+	text += fmt.Sprintf("[global]\ncluster = %s\ncluster_id = ricky\nlease_period = %d\nmaster = n0\n"+
+		"tlog_max_entries = 10\ntlog_max_size = 1000000\nstore_cache = 4 MiB\n%s\n",
+		strings.Join(names, ","), steadyLease, m.global)
 	require.NoError(m.t, os.WriteFile(managedFile, []byte(text), 0o600))
 }
 
@@ -70,7 +71,7 @@ func (m *managed) addNode(section string) {
 func (m *managed) start(k int, more ...string) {
 	m.t.Helper()
 	node := exec.Command("arakoon", append([]string{"--node", fmt.Sprint("n", k), "-config", managedFile, "-start"}, more...)...)
-	node.Env, node.Stderr = append(os.Environ(), "GORACE=atexit_sleep_ms=0"), os.Stderr
+	node.Stderr = os.Stderr
 	require.NoError(m.t, node.Start())
 	m.running[k] = node
 	m.await(fmt.Sprint("--node-state n", k), "")
@@ -124,7 +125,8 @@ func (m *managed) logFiles(k int) []string {
 // call runs a command line in this process, and returns its exit code and its output.
 func (m *managed) call(line string) (int, string) {
 	var out nettest.LogBuffer
-	return run(nil, strings.Fields(line), &bytes.Buffer{}, &out, &out), out.String()
+	code := run(nil, withLongTimeout(strings.Fields(line)), &bytes.Buffer{}, &out, &out)
+	return code, out.String()
 }
 
 // expect requires an exit code and a pattern in the output, and returns the output.
@@ -149,5 +151,5 @@ func (m *managed) await(line, pattern string) {
 // fill sets the given number of keys, each in a separate instance.
 func (m *managed) fill(keys int) {
 	m.t.Helper()
-	m.expect(0, fmt.Sprint("--benchmark -scenario set -max_n ", keys), "")
+	m.await(fmt.Sprint("--benchmark -scenario set -max_n ", keys), "") // a change of master interrupts it
 }

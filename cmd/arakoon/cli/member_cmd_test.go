@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 // write sends updates through a client that is configured with only arakoon_0, until stop is
@@ -21,7 +23,7 @@ func (m *machines) write() (stop func() error) {
 	require.NoError(m.t, err)
 	m.t.Cleanup(func() { _ = c.Close() })
 	set := func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), nettest.Timeout)
 		defer cancel()
 		return c.Set(ctx, "k", nil)
 	}
@@ -43,11 +45,12 @@ func (m *machines) write() (stop func() error) {
 func TestMember_AClientOutlivesAllMachines(t *testing.T) {
 	t.Parallel()
 	m := newMachines(t)
-	long := strings.NewReplacer("lease_period = 1", "lease_period = 5") // no master is lost on a busy machine
-	incarnation := m.bootstrap(long.Replace(fileOf("", 0, 1, 2)), 0, 1, 2)
-	m.boot(long.Replace(fileOf(incarnation, 0, 1, 2, 3, 4, 5)), 3, 4, 5)
+	original := shortCases(1, 0, 1, 2)
+	replacements := shortCases(1, 3, 4, 5)
+	incarnation := m.bootstrap(fileWithLease(steadyLease, "", original...), original...)
+	m.boot(fileWithLease(steadyLease, incarnation, slices.Concat(original, replacements)...), replacements...)
 	stop := m.write()
-	for n := range 3 {
+	for _, n := range original {
 		if n == 2 { // a configuration file of which only one node remains
 			assert.Regexp(t, `(?s)NOTE\narakoon_2 .*\narakoon_3 .*\narakoon_4 .*arakoon_0 is not a member; .*arakoon_4 is missing`, m.ok("m10", "arakoon status"))
 		}
@@ -57,24 +60,28 @@ func TestMember_AClientOutlivesAllMachines(t *testing.T) {
 	require.NoError(t, stop())
 }
 
+// expectOnFirst runs an arakoon command on m10, and checks its exit code and a pattern in its output.
+func (m *machines) expectOnFirst(code int, args, pattern string) {
+	m.t.Helper()
+	assert.Regexp(m.t, pattern, m.exits(code, "m10", "arakoon "+args), args)
+}
+
 // The cluster grows from one voter to two and shrinks to the second, with every possible refusal on
 // the way.
 func TestMember_Refusals(t *testing.T) {
 	t.Parallel()
 	m := newMachines(t)
-	incarnation := m.bootstrap(fileOf("", 0), 0)
+	incarnation := m.bootstrap(fileWithLease(1, "", 0), 0)
 	m.writeConfig(fileOf("", 0, 1, 2, 3, 4), 0)
 	m.boot(fileOf(incarnation, 0, 1), 1)
 	m.boot(fileOf("", 3, 4), 3)
-	m.bootstrap(fileOf("", 2), 2)
-	expect := func(code int, line, want string) {
-		t.Helper()
-		assert.Regexp(t, want, m.exits(code, "m10", "arakoon "+line), line)
-	}
+	m.bootstrap(fileWithLease(1, "", 2), 2)
+	expect := m.expectOnFirst
 	expect(exitFailure, "member add arakoon_2", "arakoon_2 belongs to another cluster, .* Next: stop it, .*"+strings.TrimSpace(incarnation))
 	m.powerOff("m12")
 	expect(exitFailure, "member add arakoon_3", "could bootstrap a second cluster. Next: set "+strings.TrimSpace(incarnation))
-	expect(exitFailure, "member add arakoon_1 arakoon_4 --timeout 2s", "arakoon_4 does not respond at 192.168.1.14:4000 .*refused.* Next: .*arakoon server --node arakoon_4")
+	m.expires(exitFailure, "m10", "arakoon member add arakoon_1 arakoon_4",
+		"arakoon_4 does not respond at 192.168.1.14:4000 .*refused.* Next: .*arakoon server --node arakoon_4")
 	expect(exitUsage, "member add arakoon_9", "has no node arakoon_9: add a section for it")
 	expect(exitUsage, "member add arakoon_1 arakoon_1", "listed twice")
 	expect(exitUsage, "member add arakoon_1 --cluster ricky --endpoints arakoon_0=192.168.1.10:4000", "pass --config")
@@ -85,16 +92,26 @@ func TestMember_Refusals(t *testing.T) {
 	expect(exitFailure, "member promote arakoon_1", "Next: arakoon member add arakoon_1")
 	expect(exitFailure, "member remove arakoon_0", "the last voter: arakoon member replace")
 	expect(exitFailure, "member add --learner arakoon_1 arakoon_0", "(?s)arakoon_1 is a learner.*arakoon_0 is already a voter.*omit them when retrying.: arakoon_1")
+	if !testing.Short() {
+		testRefusalsWithoutASecondVoter(m, incarnation)
+	}
+}
 
+// testRefusalsWithoutASecondVoter promotes the learner arakoon_1 and removes arakoon_0. Both changes
+// are first requested while arakoon_1 is down.
+func testRefusalsWithoutASecondVoter(m *machines, incarnation string) {
+	expect := m.expectOnFirst
 	m.powerOff("m11")
-	expect(exitUnknown, "member promote arakoon_1 --timeout 1500ms", "the change is not complete .*do not shut down any machine")
+	m.expires(exitUnknown, "m10", "arakoon member promote arakoon_1",
+		`the change is not complete \(arakoon_1: .*do not shut down any machine`)
 	m.boot(fileOf(incarnation, 0, 1), 1)
-	m.ok("m10", "until arakoon member ls | grep '2 of 2 vote'; do sleep 1; done")
-	m.ok("m10", "until arakoon status 2>&1 | grep 'arakoon_0 was started .* would let it bootstrap a second cluster'; do sleep 1; done")
+	m.awaitOutput("m10", "arakoon member ls", "2 of 2 vote")
+	m.awaitOutput("m10", "arakoon status", "arakoon_0 was started .* would let it bootstrap a second cluster")
 
 	m.powerOff("m11")
-	m.ok("m10", "while arakoon who-master --timeout 200ms; do sleep 1; done")
-	expect(exitUnavailable, "member remove arakoon_1 --timeout 1s", `1 of 2 voters are available \(arakoon_1: unreachable\), but a membership change requires 2`)
+	m.awaitOutput("m10", "arakoon node status arakoon_0 -o json", `"serving":false`)
+	m.expires(exitUnavailable, "m10", "arakoon member remove arakoon_1",
+		`1 of 2 voters are available \(arakoon_1: unreachable\), but a membership change requires 2`)
 	m.boot(fileOf(incarnation, 0, 1), 1)
 	expect(exitOK, "member remove arakoon_0 -o json", `"changing":false.*"members":\[\{"name":"arakoon_1".*"voters":1`)
 	m.powerOff("m10")

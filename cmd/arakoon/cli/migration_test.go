@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -126,9 +125,7 @@ func (d *day) stopNode(n int) {
 }
 
 func (d *day) logFiles(n int) []string {
-	files, err := filepath.Glob(filepath.Join(d.dir, machineOf(n), "data", "[0-9]*.tl*"))
-	require.NoError(d.t, err)
-	return files
+	return d.glob(machineOf(n), "data/[0-9]*.tl*")
 }
 
 func newDay(t *testing.T) *day {
@@ -153,23 +150,28 @@ func TestMigrationAndMaintenanceUnderLoad(t *testing.T) {
 	d := newDay(t)
 	remote := func(action string, n int, more string) {
 		port := strings.TrimPrefix(d.here.Replace(":4000"), ":")
-		d.ok("m10", fmt.Sprintf("arakoon %s datac 192.168.1.1%d %s %s", action, n, port, more))
+		// A master refuses some actions, and any node can be the master for a while on a busy machine.
+		d.await("m10", fmt.Sprintf("arakoon %s datac 192.168.1.1%d %s %s", action, n, port, more))
 	}
 	d.imported = d.contentBy("m10", fmt.Sprintf("arakoon import --store %s/arakoon_0.db %[1]s --into /etc/arakoon.ini", ocamlFiles(t)+"/arakoon_0"))
 	for n := range 3 {
 		d.startNode(n)
 	}
-	require.Contains(t, d.ok("m10", "until arakoon --get max -config /etc/arakoon.ini; do sleep 1; done"), `"9861"`)
+	require.Contains(t, d.awaitOutput("m10", "arakoon --get max -config /etc/arakoon.ini", ""), `"9861"`)
 	stop := d.write()
-	d.goesOn(110)
-
-	before := d.logFiles(1)
-	// The other follower may have caught up from this one. A collapse keeps the entries that a peer has
-	// fetched in the last few seconds.
-	nettest.Eventually(t, "a collapse removes the oldest log file", func() bool {
-		remote("--collapse-remote", 1, "1")
-		return !slices.Contains(d.logFiles(1), before[0])
-	})
+	if !testing.Short() {
+		d.goesOn(110)
+		before := d.logFiles(1)
+		// The other follower may have caught up from this one. A collapse keeps the entries that a peer has
+		// fetched in the last few seconds.
+		end := time.Now().Add(nettest.Timeout)
+		for slices.Contains(d.logFiles(1), before[0]) {
+			require.False(t, time.Now().After(end), "no collapse removes the oldest log file")
+			remote("--collapse-remote", 1, "1")
+			d.goesOn(5)
+		}
+	}
+	d.goesOn(5)
 	acknowledged := d.written.Load()
 	d.goesOn(1)
 	remote("--backup-db", 2, "../backup.db")
@@ -177,7 +179,7 @@ func TestMigrationAndMaintenanceUnderLoad(t *testing.T) {
 	d.awaitMaster("arakoon_0")
 	remote("--drop-master", 0, "")
 	d.goesOn(1)
-	for n := range 3 {
+	for _, n := range shortCases(1, 0, 1, 2) {
 		d.stopNode(n)
 		d.startNode(n)
 		d.goesOn(5)

@@ -1,12 +1,15 @@
 package cli
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 // transcriptCommand is a command of a transcript, with the output that the document shows for it.
@@ -20,6 +23,9 @@ var prompt = regexp.MustCompile(`^(m\d+)\$ (.*)`)
 func transcript(t *testing.T, heading string) (all []transcriptCommand) {
 	var pages, lines []string
 	for _, page := range markdownPages(t) {
+		if !strings.Contains(readFile(t, page), "## "+heading) {
+			continue
+		}
 		for _, s := range readSections(t, page) {
 			if s.heading == "## "+heading || s.heading == "### "+heading {
 				pages = append(pages, page)
@@ -54,8 +60,13 @@ func normalizeOutput(output string) string {
 	return regexp.MustCompile(` +`).ReplaceAllString(output, " ")
 }
 
-func (m *machines) replay(heading string) {
-	for _, c := range transcript(m.t, heading) {
+// quietWait matches a loop without output, which the test replaces with the cheaper machines.await.
+var quietWait = regexp.MustCompile(`^until (.*) > /dev/null 2>&1; do sleep 1; done$`)
+
+func (m *machines) replay(heading string) { m.replayCommands(transcript(m.t, heading)) }
+
+func (m *machines) replayCommands(commands []transcriptCommand) {
+	for _, c := range commands {
 		switch line, background := strings.CutSuffix(c.line, " &"); {
 		case strings.Contains(line, "poweroff"):
 			m.powerOff(c.machine)
@@ -72,6 +83,8 @@ func (m *machines) replay(heading string) {
 		case strings.Contains(line, "install "): // only one build is available here, whereas .ci/package and the end-to-end upgrade tests use two
 		case strings.HasPrefix(line, "export "):
 			m.exports[c.machine] += "unset ARAKOON_CONFIG; " + line + "; "
+		case quietWait.MatchString(line):
+			m.await(c.machine, quietWait.FindStringSubmatch(line)[1])
 		case background:
 			m.start(c.machine, line)
 		default:
@@ -94,15 +107,26 @@ func (m *machines) install(c transcriptCommand) {
 	m.startService(c.machine)
 }
 
-// expect runs a command. A read-only command may be repeated, because a person would type more
-// slowly than the test.
-func (m *machines) expect(c transcriptCommand) {
-	got := m.ok(c.machine, c.line)
-	looks := strings.HasPrefix(c.line, "arakoon member ls") || c.line == "cat seen"
-	for end := time.Now().Add(commandTimeout); looks && normalizeOutput(got) != normalizeOutput(c.output) && time.Now().Before(end); {
-		got = m.ok(c.machine, "sleep 1; "+c.line)
+// inspection matches the commands that report a state without changing it.
+var inspection = regexp.MustCompile(`^arakoon (member ls|status|user ls|node (status|spare))\b|^cat seen$`)
+
+// execute runs a command of a transcript and returns its output. An inspection is repeated until its
+// output is accepted, because a person would type more slowly than the test.
+func (m *machines) execute(machine, line string, accept func(out string) bool) string {
+	m.t.Helper()
+	if !inspection.MatchString(line) {
+		return m.ok(machine, line)
 	}
-	require.Equal(m.t, normalizeOutput(c.output), normalizeOutput(got), "%s$ %s", c.machine, c.line)
+	out, code := m.poll(machine, line, accept)
+	require.Equal(m.t, exitOK, code, "%s$ %s\n%s", machine, line, out)
+	return out
+}
+
+// expect runs a command, and requires the output that the transcript shows.
+func (m *machines) expect(c transcriptCommand) {
+	want := normalizeOutput(c.output)
+	got := m.execute(c.machine, c.line, func(out string) bool { return normalizeOutput(out) == want })
+	require.Equal(m.t, want, normalizeOutput(got), "%s$ %s", c.machine, c.line)
 }
 
 // threeMachines returns the initial cluster of each case.
@@ -119,7 +143,7 @@ func threeMachines(t *testing.T, file string) *machines {
 func (m *machines) survives(machine string) {
 	m.powerOff(machine)
 	require.Equal(m.t, "green\n", m.ok("m10", "arakoon get colour"))
-	m.ok("m10", "until arakoon set colour blue; do sleep 1; done")
+	m.await("m10", "arakoon set colour blue")
 }
 
 func TestOperations_ADeadDisk(t *testing.T) {
@@ -139,8 +163,9 @@ func TestOperations_AnotherAddress(t *testing.T) {
 
 func TestOperations_MoreMembers(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
-	m.replay("Add members")
-	m.replay("Remove a member")
+	for _, heading := range shortCases(1, "Add members", "Remove a member") {
+		m.replay(heading)
+	}
 	m.survives("m12")
 }
 
@@ -148,10 +173,18 @@ func TestOperations_MoreMembers(t *testing.T) {
 func TestOperations_ADatacentreMoved(t *testing.T) {
 	m := threeMachines(t, strings.NewReplacer("0]\n", "0]\ndatacentre = east\n", "1]\n", "1]\ndatacentre = east\n", "2]\n", "2]\ndatacentre = west\n").
 		Replace(fileOf("quorum_rule = locality\ntlog_max_entries = 4\nlog_retention = 0\n", 0, 1, 2)))
-	m.ok("m10", `for n in 0 1 2; do until ! ls ../m1$n/data | grep -q '^001\.'; do
-		for i in 1 2 3 4; do arakoon set shape round || true; done; arakoon node collapse arakoon_$n --leave 1; done; done`)
+	end := time.Now().Add(nettest.Timeout)
+	for n := range 3 {
+		for len(m.glob(machineOf(n), "data/001.*")) > 0 {
+			for range 4 {
+				m.await("m10", "arakoon set shape round")
+			}
+			m.await("m10", fmt.Sprintf("arakoon node collapse arakoon_%d --leave 1", n))
+			require.False(t, time.Now().After(end), "arakoon_%d keeps its first log file", n)
+		}
+	}
 	m.replay("Move a datacentre")
-	m.ok("m10", `arakoon node status arakoon_5 -o json | grep '"installed":[1-9]'`)
+	m.awaitOutput("m10", "arakoon node status arakoon_5 -o json", `"installed":[1-9]`)
 	m.survives("m11")
 	m.powerOff("m15")
 	proof := m.ok("m15", "arakoon cluster prove north --dump -")

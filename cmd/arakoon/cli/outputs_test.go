@@ -14,7 +14,8 @@ import (
 // The reader of a node's output may exit, stall or run out of space. The node still starts, serves
 // requests, and exits cleanly.
 func TestANodeOutlivesItsOutputs(t *testing.T) {
-	for _, c := range []struct {
+	t.Parallel()
+	for _, c := range shortCases(2, []struct {
 		name string
 		out  func(t *testing.T) *os.File
 		sh   string // shell command that starts the node
@@ -31,8 +32,9 @@ func TestANodeOutlivesItsOutputs(t *testing.T) {
 			return f
 		}},
 		{name: "closed descriptors", out: func(*testing.T) *os.File { return nil }, sh: `exec "$@" <&- >&- 2>&-`},
-	} {
+	}...) {
 		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
 			dir := t.TempDir()
 			_, err := oneNode(t, dir)
 			require.NoError(t, err)
@@ -64,6 +66,7 @@ func TestANodeOutlivesItsOutputs(t *testing.T) {
 
 // A node that crashes exits regardless of the reader of its output, and its log states the reason.
 func TestACrashIsLogged(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	_, err := oneNode(t, dir)
 	require.NoError(t, err)

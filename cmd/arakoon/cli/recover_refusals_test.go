@@ -66,7 +66,7 @@ func TestUnusableLog_IsSetAsideBesideASuccessor(t *testing.T) {
 	m.ok("m10", "arakoon cluster recover --yes")
 	m.start("m11", "arakoon server --node arakoon_1")
 	m.startService("m10")
-	m.await("m11", "arakoon node status arakoon_1 | grep 'joined the recovered cluster'")
+	m.awaitOutput("m11", "arakoon node status arakoon_1", "joined the recovered cluster")
 	m.await("m11", "arakoon node health arakoon_1")
 	m.ok("m11", "ls data/arakoon_1.db.aside-unusable-*")
 }
@@ -81,7 +81,7 @@ func TestLostStore_OfASingleNodeNamesAWayThatWorks(t *testing.T) {
 	m.ok("m10", "rm data/arakoon_0.db")
 	require.Regexp(t, `the log holds only instances \d+ to \d+.*aside`, m.exits(1, "m10", "arakoon cluster recover"))
 	m.startService("m10")
-	m.await("m10", "arakoon node status arakoon_0 | grep 'no other node that could send a snapshot.*aside'")
+	m.awaitOutput("m10", "arakoon node status arakoon_0", "no other node that could send a snapshot.*aside")
 	m.stopService("m10")
 	m.ok("m10", `mv data kept; mkdir data; for f in kept/*.aside-recovered-*; do name=${f##*/}; cp $f data/${name%.aside-*}; done`)
 	m.ok("m10", "arakoon cluster recover --yes")

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"maps"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -23,6 +25,10 @@ func (m *machines) replayExcerpts(heading string, examples ...string) {
 	var got string
 	for _, c := range transcript(m.t, heading) {
 		line, refused := strings.CutSuffix(strings.NewReplacer(examples...).Replace(c.line), "  # exits with status 9")
+		want := number.ReplaceAllString(regexp.QuoteMeta(c.output), `\d+`)
+		want = padding.ReplaceAllString(want, " +")
+		want = strings.NewReplacer(`\.\.\.`+"\n", ".*", `\.\.\.`, ".*").Replace(want)
+		pattern := regexp.MustCompile("(?s)^" + want + "$")
 		switch {
 		case line == "systemctl stop arakoon":
 			m.stopService(c.machine)
@@ -33,19 +39,11 @@ func (m *machines) replayExcerpts(heading string, examples ...string) {
 		case refused:
 			got = m.exits(exitIntegrity, c.machine, line)
 		default:
-			got = m.ok(c.machine, documentedInstance.ReplaceAllString(line, documentedInstance.FindString(got)))
+			line = documentedInstance.ReplaceAllString(line, documentedInstance.FindString(got))
+			got = m.execute(c.machine, line, pattern.MatchString)
 		}
-		want := number.ReplaceAllString(regexp.QuoteMeta(c.output), `\d+`)
-		want = padding.ReplaceAllString(want, " +")
-		want = strings.NewReplacer(`\.\.\.`+"\n", ".*", `\.\.\.`, ".*").Replace(want)
-		require.Regexp(m.t, "(?s)^"+want+"$", got, "%s$ %s", c.machine, line)
+		require.Regexp(m.t, pattern, got, "%s$ %s", c.machine, line)
 	}
-}
-
-// await repeats a command until it succeeds.
-func (m *machines) await(machine, line string) {
-	m.t.Helper()
-	m.ok(machine, "until "+line+"; do sleep 1; done")
 }
 
 // awaitVotes waits until all three nodes vote.
@@ -54,6 +52,14 @@ func (m *machines) awaitVotes() {
 	for _, node := range []string{"arakoon_0", "arakoon_1", "arakoon_2"} {
 		m.await("m10", "arakoon node spare "+node)
 	}
+}
+
+// awaitStatusWithout waits until the status of the cluster no longer contains the text.
+func (m *machines) awaitStatusWithout(machine, text string) {
+	m.t.Helper()
+	out, code := m.poll(machine, "arakoon status", func(out string) bool { return !strings.Contains(out, text) })
+	require.Equal(m.t, exitOK, code, out)
+	require.NotContains(m.t, out, text)
 }
 
 // setEverywhere sets a key and waits until the logs on the given machines record it as chosen, which
@@ -111,16 +117,19 @@ func TestRecovery_ARollbackOfAMajority(t *testing.T) {
 	}
 	m.await("m10", "arakoon set size large")
 	m.startService("m12")
-	m.await("m12", "ls data/*.aside-* && arakoon node health arakoon_2")
+	m.await("m12", "ls data/*.aside-*")
+	m.await("m12", "arakoon node health arakoon_2")
 	m.replayExcerpts("Acknowledge an incident")
-	require.NotContains(t, m.ok("m12", "arakoon status"), "may have been lost")
+	m.awaitStatusWithout("m12", "may have been lost")
 	m.exits(exitNotFound, "m10", "arakoon get shape")
 
-	// The abandoned update can be read from a clone of the files that were kept.
-	m.exports["m12"] += "suffix=" + asideSuffix.FindString(m.ok("m12", "ls data")) + "; "
-	m.writeConfig(strings.ReplaceAll(fileOf("", 2), "192.168.1.12", "192.168.1.13"), 3)
-	m.nodes["m13"] = "arakoon_2"
-	m.replayExcerpts("Read files that were set aside")
+	if !testing.Short() {
+		// The abandoned update can be read from a clone of the files that were kept.
+		m.exports["m12"] += "suffix=" + asideSuffix.FindString(m.ok("m12", "ls data")) + "; "
+		m.writeConfig(strings.ReplaceAll(fileOf("", 2), "192.168.1.12", "192.168.1.13"), 3)
+		m.nodes["m13"] = "arakoon_2"
+		m.replayExcerpts("Read files that were set aside")
+	}
 }
 
 func TestRecovery_DamageInDifferentPlaces(t *testing.T) {
@@ -178,15 +187,17 @@ var unusableLogs = map[string]string{
 	"unreadable header": "for f in data/*.tlog; do dd if=/dev/zero of=$f bs=4096 count=4 conv=notrunc; done",
 }
 
+func unusableLogCases() []string { return shortCases(1, slices.Sorted(maps.Keys(unusableLogs))...) }
+
 func TestUnusableLog_IsSetAsideBesideAnIntactMajority(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
-	for name, damage := range unusableLogs {
+	for _, name := range unusableLogCases() {
 		t.Log(name)
 		m.awaitVotes()
 		m.stopService("m12")
-		m.ok("m12", damage)
+		m.ok("m12", unusableLogs[name])
 		m.startService("m12")
-		m.await("m12", "arakoon node status arakoon_2 | grep 'could not open its files'")
+		m.awaitOutput("m12", "arakoon node status arakoon_2", "could not open its files")
 		m.ok("m12", "arakoon node acknowledge arakoon_2; rm data/arakoon_2.db.aside-unusable-*")
 	}
 	m.awaitVotes()
@@ -196,9 +207,9 @@ func TestUnusableLog_IsSetAsideBesideAnIntactMajority(t *testing.T) {
 // Without a healthy peer, a node keeps its files in place, and the command that it names works.
 func TestUnusableLog_OfASingleNodeNamesACommandThatWorks(t *testing.T) {
 	m := oneMachine(t, "")
-	for name, damage := range unusableLogs {
+	for _, name := range unusableLogCases() {
 		m.stopService("m10")
-		m.ok("m10", damage)
+		m.ok("m10", unusableLogs[name])
 		message, _ := m.run("m10", "arakoon server --node arakoon_0")
 		command := regexp.MustCompile(`no other node.* run (arakoon cluster recover [^,]*),`).FindStringSubmatch(message)
 		require.NotNil(t, command, "%s: %s", name, message)

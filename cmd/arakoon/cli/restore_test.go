@@ -50,12 +50,14 @@ func TestRestore_ADeniedClientIsStillDenied(t *testing.T) {
 	require.Contains(t, m.ok("m10", "arakoon restore full.backup"), "Unknown, because a single backup file")
 	requireDenied()
 
-	// A store file has no users.
-	m.loseDisks("m10")
-	require.Regexp(t, "--admin NAME.*--no-users", m.exits(exitUsage, "m10", "arakoon restore store.db"))
-	require.Empty(t, m.ok("m10", "ls data"))
-	m.ok("m10", "arakoon restore store.db --admin admin")
-	requireDenied()
+	if !testing.Short() {
+		// A store file has no users.
+		m.loseDisks("m10")
+		require.Regexp(t, "--admin NAME.*--no-users", m.exits(exitUsage, "m10", "arakoon restore store.db"))
+		require.Empty(t, m.ok("m10", "ls data"))
+		m.ok("m10", "arakoon restore store.db --admin admin")
+		requireDenied()
+	}
 }
 
 // The empty nodes start first, and include the one that would bootstrap a new cluster.
@@ -65,7 +67,7 @@ func TestRestore_NothingIsServedBeforeTheData(t *testing.T) {
 	m.loseDisks("m10", "m11", "m12")
 	m.boot(fileOf("", 0, 1, 2), 0, 1)
 	m.writeConfig(fileOf("", 0, 1, 2), 2)
-	requireNoMaster := func() { m.exits(exitUnavailable, "m10", "arakoon --timeout 1s get lock") }
+	requireNoMaster := func() { m.exits(exitUnavailable, "m10", "arakoon get lock --timeout 1s") }
 
 	m.ok("m12", "touch data/RESTORE.tmp") // a restore was killed
 	require.Contains(t, m.exits(exitLogMissing, "m12", "arakoon server --node arakoon_2"), "repeat arakoon restore")
@@ -82,7 +84,7 @@ func TestRestore_NothingIsServedBeforeTheData(t *testing.T) {
 
 func TestRestore_ACopyRunsBesideTheOriginalAndOnlyASuccessorFencesIt(t *testing.T) {
 	m := oneMachine(t, "")
-	pin := m.ok("m10", "arakoon status | grep ^cluster_incarnation")
+	pin := m.incarnation("m10")
 	m.ok("m10", "arakoon backup create ../full.backup; arakoon set colour later")
 	m.writeConfig(fileOf(pin, 3), 3)
 	m.ok("m13", "mkdir data")
@@ -103,7 +105,7 @@ func TestRestore_ACopyRunsBesideTheOriginalAndOnlyASuccessorFencesIt(t *testing.
 	m.startService("m13")
 	m.writeConfig(fileOf(pin, 0, 3), 0)
 	m.startService("m10")
-	m.await("m10", "arakoon node status arakoon_0 | grep 'is fenced.*keeps its files'")
+	m.awaitOutput("m10", "arakoon node status arakoon_0", "is fenced.*keeps its files")
 	require.Equal(t, "green\n", m.ok("m13", "arakoon get colour"))
 }
 

@@ -6,32 +6,45 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"syscall"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// TestMain lets scripts run this binary as arakoon.
-func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"arakoon": func() { Main(nil) }, "curl-stand-in": curlStandIn})
-}
+// shortScripts lists the transcripts that run under -short. The demo in dev.txt starts a cluster of
+// three processes and kills its master.
+var shortScripts = []string{"dev", "data", "sequence", "log", "recover"}
 
 // TestScripts runs the transcripts in testdata/script. Each has its own directory with one.ini,
 // which describes a single-node cluster that is not started. $ARAKOON_CONFIG names that file.
 func TestScripts(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join("testdata", "script")
+	files, err := filepath.Glob(filepath.Join(dir, "*.txt"))
+	require.NoError(t, err)
+	if testing.Short() {
+		files = nil
+		for _, name := range shortScripts {
+			files = append(files, filepath.Join(dir, name+".txt"))
+		}
+	}
 	testscript.Run(t, testscript.Params{
-		Dir: filepath.Join("testdata", "script"),
+		Files: files,
 		Setup: func(env *testscript.Env) error {
 			ports, err := oneNode(t, env.WorkDir)
 			if err != nil {
 				return err
 			}
-			// The race detector would let every process sleep for a second at its end.
-			env.Setenv("GORACE", "atexit_sleep_ms=0")
+			for name, value := range processEnv {
+				env.Setenv(name, value)
+			}
 			env.Setenv("ARAKOON_CONFIG", filepath.Join(env.WorkDir, "one.ini"))
 			env.Setenv("OCAML", ocamlFiles(t))
 			env.Setenv("PORT", strconv.Itoa(ports[0]))
@@ -39,7 +52,9 @@ func TestScripts(t *testing.T) {
 			env.Setenv("FREEPORT2", strconv.Itoa(nettest.ReservePort(t)))
 			return nil
 		},
-		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){"exits": exits, "signal": signalAll, "flip": flip, "garble": garble},
+		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
+			"exits": exits, "expires": expires, "quiet": quiet, "signal": signalAll, "flip": flip, "garble": garble,
+		},
 	})
 }
 
@@ -60,9 +75,11 @@ func oneNode(t *testing.T, dir string) ([]int, error) {
 	if err := os.Mkdir(home, 0o755); err != nil {
 		return nil, err
 	}
-	text := fmt.Sprintf("[global]\ncluster = n0\ncluster_id = one\nlease_period_ms = 3000\nquorum_rule = locality\n"+
-		"[n0]\ndatacentre = west\nip = 127.0.0.1\nclient_port = %d\nmessaging_port = %d\nadmin_port = %d\nhome = %s\nlog_level = debug\n",
-		ports[0], ports[1], ports[2], home)
+	text := fmt.Sprintf("[global]\ncluster = n0\ncluster_id = one\nlease_period = %d\nquorum_rule = locality\n"+
+		"tlog_max_size = 1048576\n"+ // a node reserves several log segments when it starts
+		"[n0]\ndatacentre = west\nip = 127.0.0.1\nclient_port = %d\nmessaging_port = %d\nadmin_port = %d\n"+
+		"home = %s\nlog_level = debug\n",
+		steadyLease, ports[0], ports[1], ports[2], home)
 	return ports, os.WriteFile(filepath.Join(dir, "one.ini"), []byte(text), 0o644)
 }
 
@@ -71,18 +88,50 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: exits CODE COMMAND...")
 	}
-	err := ts.Exec(args[1], args[2:]...)
-	code := 0
-	var exit *exec.ExitError
-	switch {
-	case errors.As(err, &exit):
-		code = exit.ExitCode()
-	case err != nil:
-		ts.Fatalf("%v: %v", args[1:], err)
-	}
-	if strconv.Itoa(code) != args[0] {
+	if code := exitCodeOf(ts, args[1:]); strconv.Itoa(code) != args[0] {
 		ts.Fatalf("%v: exit code %d, want %s", args[1:], code, args[0])
 	}
+}
+
+// expires implements "expires PATTERN COMMAND...". It adds a --timeout to the command (see growTimeout),
+// and requires that the command reports an unavailable cluster with a message that matches the pattern.
+func expires(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) < 2 {
+		ts.Fatalf("usage: expires PATTERN COMMAND...")
+	}
+	pattern, err := regexp.Compile(args[0])
+	ts.Check(err)
+	matches := false
+	growTimeout(func(timeoutFlag string) bool {
+		if code := exitCodeOf(ts, slices.Concat(args[1:], []string{timeoutFlag})); code != exitUnavailable {
+			ts.Fatalf("%v: exit code %d, want %d", args[1:], code, exitUnavailable)
+		}
+		matches = pattern.MatchString(ts.ReadFile("stderr"))
+		return matches
+	})
+	if !matches {
+		ts.Fatalf("%v: no match for %#q in stderr", args[1:], pattern)
+	}
+}
+
+// quiet implements "quiet", which requires that the last command printed nothing but progress reports
+// to standard error.
+func quiet(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 0 {
+		ts.Fatalf("usage: quiet")
+	}
+	if rest := progressLine.ReplaceAllString(ts.ReadFile("stderr"), ""); rest != "" {
+		ts.Fatalf("unexpected output on standard error: %q", rest)
+	}
+}
+
+func exitCodeOf(ts *testscript.TestScript, command []string) int {
+	err := ts.Exec(command[0], command[1:]...)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		return exit.ExitCode()
+	}
+	ts.Check(err)
+	return exitOK
 }
 
 // flip implements "flip FILE OFFSET", which changes one byte of a file.

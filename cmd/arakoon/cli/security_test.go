@@ -14,26 +14,29 @@ func TestSecurity_ANewClusterARollAndAReader(t *testing.T) {
 		m.ok(machineOf(n), "mkdir /var/lib/arakoon")
 	}
 	m.replay("Enable TLS on a new cluster")
-	m.ok("m10", "mkdir old; cp /etc/arakoon-tls/* old")
-
-	m.replay("Renew certificates")
-	m.replay("Replace the CA")
-	require.Contains(t, m.exits(exitDenied, "m10", "until arakoon get colour --tls-cert old/admin.crt --timeout 1s 2>&1 | grep -q 'no connection'; do sleep 1; done; arakoon get colour --tls-cert old/admin.crt"),
-		"does not trust the CA of the local certificate")
-
-	m.ok("m10", "cp -r /etc/arakoon-tls kept; sed 's,/arakoon-tls,/kept,' /etc/arakoon.ini > kept.ini; arakoon tls ca add --config kept.ini")
-	require.Contains(t, m.exits(exitFailure, "m10", "arakoon tls issue admin --force --config kept.ini"), "arakoon_1 does not trust the new CA yet")
+	if !testing.Short() {
+		testRollOfCertificates(t, m)
+	}
 
 	m.replay("Grant read access")
-	for _, line := range []string{"master move arakoon_1", "member remove arakoon_2", "node backup arakoon_0 copy", "backup create copy", "drop-master", "user add eve"} {
+	for _, line := range shortCases(2, "master move arakoon_1", "member remove arakoon_2", "node backup arakoon_0 copy",
+		"backup create copy", "drop-master", "user add eve") {
 		require.Contains(t, m.exits(exitDenied, "m10", "arakoon --tls-cert /etc/arakoon-tls/alice.crt "+line), "alice lacks the role")
 	}
-	m.ok("m11", "arakoon status; arakoon node health arakoon_1") // with the node's certificate, which belongs to no user
+	// This machine has the node's certificate, which belongs to no user.
+	m.await("m11", "arakoon status")
+	m.await("m11", "arakoon node health arakoon_1")
 	m.exits(exitDenied, "m11", "arakoon get colour")
+	if !testing.Short() {
+		testMetricsAndRestartsWithTLS(t, m)
+	}
+}
+
+func testMetricsAndRestartsWithTLS(t *testing.T, m *machines) {
 	m.replay("Authenticate Prometheus")
 	requireShippedMetrics(t, m.ok("m10", "cat metrics; "+scrapeOthers))
 	m.restart("m12")
-	m.ok("m12", "until arakoon node health arakoon_2; do sleep 1; done")
+	m.await("m12", "arakoon node health arakoon_2")
 	// A node that cannot open its log queries its peers with its own certificate.
 	m.stopService("m12")
 	m.ok("m12", unusableLogs["unreadable ID"])
@@ -42,12 +45,27 @@ func TestSecurity_ANewClusterARollAndAReader(t *testing.T) {
 	m.survives("m11")
 }
 
+func testRollOfCertificates(t *testing.T, m *machines) {
+	m.ok("m10", "mkdir old; cp /etc/arakoon-tls/* old")
+	m.replay("Renew certificates")
+	m.replay("Replace the CA")
+	m.await("m10", "arakoon get colour --tls-cert old/admin.crt 2>&1 | grep -q 'no connection'")
+	require.Contains(t, m.exits(exitDenied, "m10", "arakoon get colour --tls-cert old/admin.crt"),
+		"does not trust the CA of the local certificate")
+
+	m.ok("m10", "cp -r /etc/arakoon-tls kept; sed 's,/arakoon-tls,/kept,' /etc/arakoon.ini > kept.ini")
+	m.ok("m10", "arakoon tls ca add --config kept.ini")
+	require.Contains(t, m.exits(exitFailure, "m10", "arakoon tls issue admin --force --config kept.ini"),
+		"arakoon_1 does not trust the new CA yet")
+}
+
 func TestSecurity_ARunningCluster(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
-	require.Contains(t, m.ok("m10", "cp /etc/arakoon.ini clear.ini; arakoon status"), "\nTLS is disabled: anyone with network access")
-	m.ok("m10", `grep -q '"TLS is disabled: anyone with network access' /var/lib/arakoon/arakoon_0.log`)
+	m.ok("m10", "cp /etc/arakoon.ini clear.ini")
+	m.awaitOutput("m10", "arakoon status", "\nTLS is disabled: anyone with network access")
+	m.await("m10", `grep -q '"TLS is disabled: anyone with network access' /var/lib/arakoon/arakoon_0.log`)
 	m.replay("Enable TLS on a running cluster")
-	for _, line := range []string{"get colour", "status", "node health arakoon_0", "node checkpoint arakoon_0"} {
+	for _, line := range shortCases(1, "get colour", "status", "node health arakoon_0", "node checkpoint arakoon_0") {
 		require.Contains(t, m.exits(exitDenied, "m10", "arakoon --config clear.ini "+line), "the remote side uses TLS")
 	}
 	m.survives("m12")
@@ -60,7 +78,8 @@ func TestSecurity_TheLastAdminWithATokenCannotLockItselfOut(t *testing.T) {
 	const arakoon = "arakoon --token-file token "
 	m.await("m10", arakoon+"user add admin")
 	m.ok("m10", arakoon+"user add second --role admin")
-	for _, line := range []string{"user token --remove admin", "user remove admin", "role revoke admin admin ''", "role grant admin read ''", "user add admin --role read"} {
+	for _, line := range shortCases(2, "user token --remove admin", "user remove admin", "role revoke admin admin ''",
+		"role grant admin read ''", "user add admin --role read") {
 		require.Contains(t, m.exits(exitFailure, "m10", arakoon+line), "last admin with a token")
 	}
 	require.Contains(t, m.ok("m10", arakoon+"user token admin > new && mv new token"), "store the new token in token")

@@ -199,13 +199,16 @@ func (s *source) hasComment(line int) bool {
 	return false
 }
 
+const noSkipReason = "tests must not be skipped, because that hides failures. " +
+	"To shorten a slow test, run fewer rounds if testing.Short is true"
+
 // checkTestFile reports skipped tests, and concurrent tests in deterministic packages that "make
-// test" would not run with the race detector.
+// longtest" would not run with the race detector.
 func checkTestFile(s *source) []finding {
 	if !s.isTest() {
 		return nil
 	}
-	all := s.checkConcurrentTestName()
+	all := append(s.checkConcurrentTestName(), s.checkShortReturn()...)
 	ast.Inspect(s.AST, func(n ast.Node) bool {
 		sel, ok := n.(*ast.SelectorExpr)
 		if !ok {
@@ -215,21 +218,41 @@ func checkTestFile(s *source) []finding {
 		if !ok {
 			return true
 		}
-		skips := slices.Contains([]string{"Skip", "Skipf", "SkipNow"}, sel.Sel.Name) && len(x.Name) <= 2
-		// End-to-end tests may use testing.Short. They may skip only through their harness, which
-		// turns a skip into a failure in the nightly run.
-		shortens := x.Name == "testing" && sel.Sel.Name == "Short" && !below(s.Dir(), e2eTests)
-		if skips || shortens {
-			all = append(all, s.at(n.Pos(), "noskip", "%s.%s: tests must not be skipped or shortened, because that hides failures", x.Name, sel.Sel.Name)...)
+		// End-to-end tests may skip only through their harness, which turns a skip into a failure in CI.
+		if slices.Contains([]string{"Skip", "Skipf", "SkipNow"}, sel.Sel.Name) && len(x.Name) <= 2 {
+			all = append(all, s.at(n.Pos(), "noskip", "%s.%s: %s", x.Name, sel.Sel.Name, noSkipReason)...)
 		}
 		return true
 	})
 	return all
 }
 
+// checkShortReturn reports a test that returns if testing.Short is true. That is a skip which the
+// output of go test does not even show.
+func (s *source) checkShortReturn() (all []finding) {
+	for _, decl := range s.AST.Decls {
+		test, ok := decl.(*ast.FuncDecl)
+		if !ok || !strings.HasPrefix(test.Name.Name, "Test") {
+			continue
+		}
+		for _, statement := range test.Body.List {
+			branch, ok := statement.(*ast.IfStmt)
+			if !ok || types.ExprString(branch.Cond) != "testing.Short()" {
+				continue
+			}
+			for _, inner := range branch.Body.List {
+				if _, returns := inner.(*ast.ReturnStmt); returns {
+					all = append(all, s.at(inner.Pos(), "noskip", "return: %s", noSkipReason)...)
+				}
+			}
+		}
+	}
+	return all
+}
+
 // checkConcurrentTestName reports a test file in a deterministic package that starts goroutines but
 // has no test with "Beside" in its name. The race detector slows these packages down tenfold, so
-// "make test" enables it only for tests with that name.
+// "make longtest" enables it only for tests with that name.
 func (s *source) checkConcurrentTestName() []finding {
 	started := token.NoPos
 	named := false

@@ -1,3 +1,7 @@
+// These tests run git, which "make test" must not need.
+
+//go:build git
+
 package main
 
 import (

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,8 +10,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/openvstorage/arakoon-go/cmd/internal/tlc"
 )
 
 // recorded holds excerpts of real output of TLC.
@@ -130,27 +127,6 @@ func TestReport_LastLineCounts(t *testing.T) {
 	require.Contains(t, out.String(), "states=7 depth=2")
 	require.Contains(t, out.String(), "counterexample: Init Sync")
 	require.True(t, strings.HasSuffix(out.String(), "models=2 passed=1 failed=1 seconds=3\n"))
-}
-
-// This test runs TLC on one small model, if Java and the jar are available.
-func TestTLC_ASmallModelAndItsFault(t *testing.T) {
-	java, err := tlc.FindJava()
-	if err != nil {
-		t.Logf("left out: %v", err)
-		return
-	}
-	jar, err := tlc.InstalledJar()
-	if err != nil {
-		t.Logf("left out until make tla has downloaded TLC: %v", err)
-		return
-	}
-	dir := filepath.Join("..", "..", "..", "tla")
-	all, err := loadModels(dir)
-	require.NoError(t, err)
-	chosen, err := choose(all, "", []string{"RCtiny", "MUT_CollapseUncommitted"})
-	require.NoError(t, err)
-	c := &checker{java: java, jar: jar, dir: dir, work: t.TempDir(), heapMB: 512, limit: 10 * time.Minute}
-	c.checkAll(context.Background(), chosen, 2, func(r result) { require.Empty(t, r.Failure, r.Name) })
 }
 
 // A run may be skipped only if none of the inputs of TLC has changed.

@@ -14,10 +14,15 @@ var (
 	first     = flag.Uint64("first", 0, "seed of the first one")
 )
 
-// TestPowerLossAtEveryOperation runs a few histories. The flag -histories sets their number.
+// TestPowerLossAtEveryOperation runs a few histories. The flag -histories sets their number,
+// of which the short form runs an eighth.
 func TestPowerLossAtEveryOperation(t *testing.T) {
+	count := uint64(*histories)
+	if testing.Short() {
+		count = max(1, count/8)
+	}
 	var all treetest.Result
-	for seed := *first; seed < *first+uint64(*histories); seed++ {
+	for seed := *first; seed < *first+count; seed++ {
 		r, err := treetest.Run(seed, treetest.Options{})
 		require.NoError(t, err)
 		all.Add(r)

@@ -25,7 +25,8 @@ func smallPort(t *testing.T) (*Port, net.Listener, certs.Dialer) {
 	files, err := certs.Open(certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath("n0"), Key: ca.KeyPath("n0")}, "n0")
 	require.NoError(t, err)
 	p := New(Config{Node: "n0", Files: files, Mutual: true, CPU: make(Semaphore, 1),
-		Limits: guard.Limits{Handshakes: 4, HandshakeMS: 60_000}, Log: slog.New(slog.DiscardHandler)})
+		Limits: guard.Limits{Handshakes: 4, HandshakeMS: int(nettest.Timeout.Milliseconds())},
+		Log:    slog.New(slog.DiscardHandler)})
 	l := p.Listen(nettest.Listen(t, "127.0.0.1:0"))
 	t.Cleanup(func() {
 		require.NoError(t, l.Close())
@@ -78,6 +79,10 @@ func TestPort_StalledHandshakesHoldNoCPUAndEvictNoAdmittedConnection(t *testing.
 func TestPort_AHandshakeWaitsForTheCPUSemaphore(t *testing.T) {
 	p, l, d := smallPort(t)
 	p.cfg.CPU <- struct{}{}
+	// The timeout is meant for the handshake, and must not interrupt the TCP connect.
+	d.Connect = func(_ context.Context, network, address string) (net.Conn, error) {
+		return net.Dial(network, address)
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	_, err := d.Dial(ctx, "n0", l.Addr().String())

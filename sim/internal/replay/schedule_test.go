@@ -23,8 +23,12 @@ func TestWordsAreABijection(t *testing.T) {
 	g := newWording(o)
 	said := map[string]choice.Decision{}
 	worded := 0
+	rounds := 800
+	if testing.Short() {
+		rounds = 100
+	}
 	for k := choice.DecisionKind(1); k < choice.DecisionEnd; k++ {
-		for range 800 {
+		for range rounds {
 			d := choice.Decision{Identity: choice.Identity{Kind: k, A: uint8(dice.Below(7)), N: uint32(dice.Below(130)), M: uint32(dice.Below(3))},
 				Choice: uint32(1 + dice.Below(choice.Pick(dice, 1, 8, 70)))}
 			if dice.Below(2) == 0 {
@@ -46,7 +50,7 @@ func TestWordsAreABijection(t *testing.T) {
 			}
 		}
 	}
-	require.Greater(t, worded, 8_000, "most decisions have words")
+	require.Greater(t, worded, 10*rounds, "most decisions have words")
 }
 
 // A new kind of decision needs a phrase in phrases.go, and a topic unless it belongs to a fault.
@@ -105,7 +109,11 @@ func TestRecordingReadsBackAndReplays(t *testing.T) {
 
 // Every decision of a run has a phrase.
 func TestRecordingsHaveWordsForAll(t *testing.T) {
-	for _, seed := range slices.Concat([]uint64{1, 2, 3, 4, 5, 6, 7, 8}, config.WithFocused(9), config.WithFocused(10), config.WithFocused(11)) {
+	seeds := slices.Concat([]uint64{1, 2, 3, 4, 5, 6, 7, 8}, config.WithFocused(9), config.WithFocused(10), config.WithFocused(11))
+	if testing.Short() {
+		seeds = seeds[:4]
+	}
+	for _, seed := range seeds {
 		r := sim.Run(seed)
 		rec := Recorded(&r)
 		g := newWording(rec.Options)

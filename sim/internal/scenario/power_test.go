@@ -12,11 +12,15 @@ func TestPowerLossLosesNothing(t *testing.T) {
 	all := Boundaries()
 	require.Greater(t, len(all), 150)
 	var total PowerReport
-	for i := 7; i < len(all); i += 173 {
+	stride := 173
+	if testing.Short() {
+		stride = len(all) / 2
+	}
+	for i := 7; i < len(all); i += stride {
 		total.Add(Power(all[i], false))
 	}
 	require.Empty(t, total.Failures)
 	require.Zero(t, total.Lost)
 	require.Zero(t, total.Stuck)
-	require.Greater(t, total.Images, 50)
+	require.Greater(t, total.Images, 50*173/stride)
 }

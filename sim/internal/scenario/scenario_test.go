@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,8 +11,18 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
+// slowScenarios together take three quarters of the time of all scenarios, mostly because they fill
+// disks. Only the long form runs them.
+var slowScenarios = []string{
+	"collapse", "every-log", "hand-over", "history-fills-disk", "long-absence", "new-disk-too-small", "small-disk",
+}
+
 func TestScenarios(t *testing.T) {
-	for _, sc := range Scenarios() {
+	scenarios := slices.Clone(Scenarios())
+	if testing.Short() {
+		scenarios = slices.DeleteFunc(scenarios, func(sc Scenario) bool { return slices.Contains(slowScenarios, sc.Name) })
+	}
+	for _, sc := range scenarios {
 		t.Run(sc.Name, func(t *testing.T) {
 			p := sc.Run(nil)
 			require.Empty(t, p.Problem)

@@ -13,7 +13,11 @@ import (
 
 // Recording a timeline does not affect the run.
 func TestTimelineChangesNothing(t *testing.T) {
-	for seed := uint64(1); seed <= 15; seed++ {
+	seeds := uint64(15)
+	if testing.Short() {
+		seeds = 2
+	}
+	for seed := uint64(1); seed <= seeds; seed++ {
 		plain := sim.Run(seed)
 		w := sim.New(seed, config.Swarm(seed), choice.NewRandom(seed))
 		tl := Watch(w)
@@ -27,7 +31,11 @@ func TestTimelineChangesNothing(t *testing.T) {
 func TestTimelineAgreesWithTheRun(t *testing.T) {
 	fates, ends := map[string]int{}, map[string]int{}
 	calls, stops, cuts := 0, 0, 0
-	for seed := uint64(1); seed <= 25; seed++ {
+	seeds := uint64(25)
+	if testing.Short() {
+		seeds = 6
+	}
+	for seed := uint64(1); seed <= seeds; seed++ {
 		w := sim.New(seed, config.Swarm(seed), choice.NewRandom(seed))
 		tl := Watch(w)
 		r := w.Run()
@@ -65,7 +73,7 @@ func TestTimelineAgreesWithTheRun(t *testing.T) {
 	for _, how := range []string{"power", "crash", "stop"} {
 		require.Positive(t, ends[how], how)
 	}
-	require.Greater(t, calls, 500)
+	require.Greater(t, calls, 20*int(seeds))
 	require.Positive(t, stops)
 	require.Positive(t, cuts)
 }

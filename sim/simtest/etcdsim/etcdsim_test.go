@@ -3,6 +3,7 @@ package etcdsim
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -96,6 +97,11 @@ func increment(ctx context.Context, cli *clientv3.Client) (done bool) {
 
 // The report of a blind retry shows the one fault that it needs, and marks both executions.
 func TestReportPointsAtABlindRetry(t *testing.T) {
+	// The minimization must finish, however slow the machine is.
+	const limit = "simtest.minimize"
+	defer flag.Set(limit, flag.Lookup(limit).Value.String())
+	require.NoError(t, flag.Set(limit, "1h"))
+
 	report := simtest.Fails(t, simtest.Config{Seeds: 50, Configure: EnablePort}, func(t *testing.T, c *simtest.Cluster) {
 		var clients sync.WaitGroup
 		for range 2 {

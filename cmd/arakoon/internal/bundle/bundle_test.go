@@ -174,7 +174,11 @@ func TestDamageIsRefusedOrHarmless(t *testing.T) {
 	require.NoError(t, err)
 	whole, err := os.ReadFile(path)
 	require.NoError(t, err)
-	for i := range whole {
+	stride := 1
+	if testing.Short() {
+		stride = 11
+	}
+	for i := 0; i < len(whole); i += stride {
 		flipped := slices.Clone(whole)
 		flipped[i] ^= 1 << (i % 8)
 		for _, damaged := range [][]byte{flipped, whole[:i]} {

@@ -18,13 +18,18 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestKeysAreInOrderAndEachPrefixHasHalf(t *testing.T) {
-	for _, count := range []int{2, 10, 2000, 300_000} {
+	largest := 300_000
+	if testing.Short() {
+		largest = 20_000
+	}
+	for _, count := range []int{2, 10, 2000, largest} {
 		k := Keys{Count: count}
 		low, high, last := 0, 0, ""
 		for i := range count {
@@ -166,7 +171,7 @@ func TestClosedClientsFollowTheMaster(t *testing.T) {
 	w := Closed{Router: router, Cluster: "c", Clients: 4, Source: Keys{Count: 10}.Updates(), Recorder: rec}
 	ended := make(chan error, 1)
 	go func() { ended <- w.Run(ctx) }()
-	require.Eventually(t, func() bool { return rec.Total() > 1000 }, 20*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return rec.Total() > 1000 }, nettest.Timeout, time.Millisecond)
 	cancel()
 	require.NoError(t, <-ended)
 	require.EqualValues(t, 2, finds.Load(), "one client looks for the master, the others follow")
@@ -237,13 +242,21 @@ func TestOpenContinuesAfterALostConnection(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	w := Open{Router: f.router(), Cluster: "c", Conns: 2, Rate: 2000, Source: Keys{Count: 10}.Updates(), Recorder: rec}
 	ended := make(chan error, 1)
+	start := time.Now()
 	go func() { ended <- w.Run(ctx) }()
-	require.Eventually(t, func() bool { return rec.Total() >= 300 }, 20*time.Second, time.Millisecond)
+	var failed int64
+	nettest.Eventually(t, "the loss of the connection", func() bool {
+		failed += rec.Take().Failed
+		return failed > 0
+	})
+	before := rec.Total()
+	nettest.Eventually(t, "further responses", func() bool { return rec.Total() >= before+300 })
 	cancel()
 	require.NoError(t, <-ended)
-	win := rec.Take()
-	require.Positive(t, win.Failed)
-	require.Less(t, win.Failed, int64(300))
+	failed += rec.Take().Failed
+	require.LessOrEqual(t, failed, int64(openWindow+1), "more than one connection can have in flight")
+	due := int64(w.Rate*time.Since(start).Seconds()) + int64(w.Conns)
+	require.LessOrEqual(t, failed+rec.Total(), due, "a request counts either as failed or as acknowledged")
 }
 
 func TestCollapseReadsAllProgressFrames(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 // TestMain acts as the parent process of TestNoChildOutlivesAKilledParent if requested.
@@ -53,7 +54,7 @@ func TestNoChildOutlivesAKilledParent(t *testing.T) {
 
 	require.NoError(t, parent.Process.Kill())
 	_ = parent.Wait() // it was killed
-	require.Eventually(t, func() bool { return gone(child) }, 20*time.Second, 5*time.Millisecond,
+	require.Eventually(t, func() bool { return gone(child) }, nettest.Timeout, 5*time.Millisecond,
 		"the child of a killed parent still runs")
 }
 
@@ -120,7 +121,7 @@ func TestKillAndStop(t *testing.T) {
 	t.Chdir(t.TempDir())
 	script := filepath.Join(t.TempDir(), "node")
 	require.NoError(t, os.WriteFile(script, []byte("#!/bin/sh\ntrap 'exit 0' TERM\necho ready > $5.ready\nwhile :; do sleep 0.05; done\n"), 0o700))
-	c, err := Open(Options{Dir: filepath.Join(t.TempDir(), "c"), Binary: script})
+	c, err := Open(Options{Dir: filepath.Join(t.TempDir(), "c"), Binary: script, StopGrace: nettest.Timeout})
 	require.NoError(t, err)
 	for _, name := range c.Names() {
 		require.NoError(t, c.Start(name))
@@ -133,7 +134,7 @@ func TestKillAndStop(t *testing.T) {
 	require.Eventually(t, func() bool {
 		_, err := os.Stat("arakoon_1.ready")
 		return err == nil
-	}, 20*time.Second, 5*time.Millisecond, "the node has set its trap")
+	}, nettest.Timeout, 5*time.Millisecond, "the node has set its trap")
 	require.NoError(t, c.Signal("arakoon_1", syscall.SIGSTOP))
 	require.NoError(t, c.Stop("arakoon_1"), "also one that is stopped")
 	pid = c.PID("arakoon_2")

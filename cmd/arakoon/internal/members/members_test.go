@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 var (
@@ -27,7 +28,7 @@ var (
 )
 
 func changer(nodes ...*fake) *Changer {
-	return &Changer{File: fileOf(nodes...), MasterTimeout: time.Minute, Progress: func(string) {}}
+	return &Changer{File: fileOf(nodes...), MasterTimeout: nettest.Timeout, Progress: func(string) {}}
 }
 
 func prepared(t *testing.T, f *fake) *Changer {
@@ -111,7 +112,7 @@ func TestDo_ReportsStateAfterInterruption(t *testing.T) {
 }
 
 func TestDo_DoesNotRepeatCancelledChange(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), nettest.Timeout)
 	defer cancel()
 	require.ErrorContains(t, prepared(t, newFake(t, "a", alone, joining, alone).withAdminPort(t, copying)).Do(ctx, addB), "has cancelled the change")
 }

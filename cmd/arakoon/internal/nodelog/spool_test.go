@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -23,6 +24,10 @@ func (s *stuck) Write(p []byte) (int, error) {
 
 // Limit: Buffered output per log destination
 func TestSpool_LosesWhatDoesNotFit(t *testing.T) {
+	synctest.Test(t, testSpoolLosesWhatDoesNotFit) // the simulated clock keeps CloseSpools from timing out
+}
+
+func testSpoolLosesWhatDoesNotFit(t *testing.T) {
 	to := &stuck{asked: make(chan struct{}, 10), goOn: make(chan struct{})}
 	s := NewSpool(to)
 	write := func(text string) {

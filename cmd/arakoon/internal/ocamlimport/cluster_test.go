@@ -17,7 +17,9 @@ import (
 // oneNode is a single-node cluster that is not running.
 func oneNode(t *testing.T) *Nodes {
 	home := t.TempDir()
-	return &Nodes{Timeout: time.Minute, Configs: []realnet.Config{{ClusterID: "c", Name: "n", LeasePeriod: 3 * time.Second,
+	// Every start takes up to an eighth of the lease period, which makes nettest.LeasePeriod too slow.
+	const lease = 20 * time.Second
+	return &Nodes{Timeout: nettest.Timeout, Configs: []realnet.Config{{ClusterID: "c", Name: "n", LeasePeriod: lease,
 		Nodes: peer.Nodes{{Name: "n", IPs: []string{"127.0.0.1"}, MessagingPort: nettest.ReservePort(t)}},
 		Home:  home, TLogDir: home, TLXDir: home, StoreDir: home, TLogMaxSize: 1 << 20}}}
 }
@@ -26,9 +28,9 @@ func oneNode(t *testing.T) *Nodes {
 func run(t *testing.T, n *Nodes) (c *Cluster, stop func()) {
 	r := running{ports: map[string]*pipeListener{}}
 	require.NoError(t, r.start(n.Configs))
-	client, err := r.client("c", time.Minute)
+	client, err := r.client("c", nettest.Timeout)
 	require.NoError(t, err)
-	return &Cluster{Client: client, Timeout: time.Minute}, func() {
+	return &Cluster{Client: client, Timeout: nettest.Timeout}, func() {
 		require.NoError(t, client.Close())
 		require.NoError(t, r.close())
 	}

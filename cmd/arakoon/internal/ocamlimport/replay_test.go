@@ -304,7 +304,11 @@ func (m *model) value(instance int64) []byte {
 }
 
 func TestReplay_GeneratedLogsOfEveryContainerAndTag(t *testing.T) {
-	for seed := range uint64(4) {
+	seeds := uint64(4)
+	if testing.Short() {
+		seeds = 1
+	}
+	for seed := range seeds {
 		m, dir, instance := model{Rand: rand.New(rand.NewPCG(seed, 0)), table: pairs{}}, t.TempDir(), int64(0)
 		for _, name := range []string{"000.tlc", "001.tlf", "002.tlx", "003.tlog"} {
 			var entries [][]byte
@@ -329,6 +333,10 @@ func TestReplay_EachByteFlipped(t *testing.T) {
 	entries := [][]byte{old.Entry(0, old.Master("m", 1)), old.Entry(1, old.Set("a", "1")), old.Entry(2, second),
 		old.Entry(2, old.Marked(second, "closed:m")), old.Entry(3, old.Set("c", "3")), old.Entry(4, old.Set("a", "4"))}
 	lastNumber := len(slices.Concat(entries[:5]...))
+	stride := 1
+	if testing.Short() {
+		stride = 7
+	}
 	for _, name := range []string{"000.tlog", "000.tlx", "000.tlf"} {
 		dir, file := t.TempDir(), old.File(name, 4, entries...)
 		steps := func() (all []ocaml.Step, replaced int64, err error) {
@@ -345,7 +353,7 @@ func TestReplay_EachByteFlipped(t *testing.T) {
 		}
 		want, _, err := steps()
 		require.NoError(t, err)
-		for at := range file {
+		for at := 0; at < len(file); at += stride {
 			for _, flip := range flips(name, file[at]) {
 				file[at] ^= flip
 				got, replaced, err := steps()

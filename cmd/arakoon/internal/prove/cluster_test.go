@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
@@ -81,9 +82,14 @@ func listener(t *testing.T) (net.Listener, int) {
 // load writes until enough updates are acknowledged, calls stop while writes are in flight, and
 // returns the acknowledged keys.
 func load(t *testing.T, c *client.Client, stop func()) []string {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), nettest.Timeout)
 	defer cancel()
-	const writers, enough = 16, 1500
+	writers := 16
+	enough := 1500
+	if testing.Short() {
+		writers = 4 // fewer updates share an instance, so the nodes still write checkpoints
+		enough = 300
+	}
 	var mu sync.Mutex
 	var acked []string
 	full := make(chan struct{})
@@ -106,7 +112,7 @@ func load(t *testing.T, c *client.Client, stop func()) []string {
 	select {
 	case <-full:
 	case <-ctx.Done():
-		t.Error("too little was acknowledged in a minute")
+		t.Errorf("fewer than %d updates were acknowledged", enough)
 	}
 	stop()
 	cancel()

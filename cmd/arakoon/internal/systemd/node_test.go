@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 func TestReadyWithoutAMasterThenStopping(t *testing.T) {
@@ -20,7 +21,7 @@ func TestReadyWithoutAMasterThenStopping(t *testing.T) {
 	t.Setenv("NOTIFY_SOCKET", path)
 	next := func() string {
 		b := make([]byte, 256)
-		require.NoError(t, manager.SetReadDeadline(time.Now().Add(time.Minute)))
+		require.NoError(t, manager.SetReadDeadline(time.Now().Add(nettest.Timeout)))
 		n, _, err := manager.ReadFrom(b)
 		require.NoError(t, err)
 		return string(b[:n])
