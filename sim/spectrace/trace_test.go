@@ -20,7 +20,7 @@ func TestSampledTracesContainEveryAction(t *testing.T) {
 	sizes := map[[2]int]bool{}
 	seeds := 60
 	if testing.Short() {
-		seeds = 15
+		seeds = 24
 	}
 	for seed := range uint64(seeds) {
 		w := sim.New(seed, config.SpecOptions(seed), choice.NewRandom(seed))

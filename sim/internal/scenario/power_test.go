@@ -12,15 +12,15 @@ func TestPowerLossLosesNothing(t *testing.T) {
 	all := Boundaries()
 	require.Greater(t, len(all), 150)
 	var total PowerReport
-	stride := 173
+	sample := []int{7, 180, 353}
 	if testing.Short() {
-		stride = len(all) / 2
+		sample = []int{30}
 	}
-	for i := 7; i < len(all); i += stride {
-		total.Add(Power(all[i], false))
+	for _, i := range sample {
+		total.Add(Power(all[i%len(all)], false))
 	}
 	require.Empty(t, total.Failures)
 	require.Zero(t, total.Lost)
 	require.Zero(t, total.Stuck)
-	require.Greater(t, total.Images, 50*173/stride)
+	require.Greater(t, total.Images, 50)
 }

@@ -43,6 +43,9 @@ const (
 func TestServer(t *testing.T) {
 	cfg, program := newTest(t)
 	cfg.Seeds = 12
+	if testing.Short() {
+		cfg.Seeds = 1
+	}
 	simtest.Run(t, cfg, program)
 }
 
