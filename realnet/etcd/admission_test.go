@@ -357,7 +357,11 @@ func (c *cluster) transferring(conn *conn, id uint32) (st *stream) {
 }
 
 func TestStalledTransfers_EndWithoutTheirConnection(t *testing.T) {
-	t.Parallel()
+	// The test does not run in parallel, because another one waits for resetTime to expire.
+	usual := resetTime
+	t.Cleanup(func() { resetTime = usual })
+	resetTime = nettest.Timeout
+
 	c := newCluster(t, 1, leastMemory)
 	c.put(c.dial(0, "root"), "k", strings.Repeat("v", 1<<20))
 	raw, conn := c.dialObserved()

@@ -29,7 +29,10 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	probeTimeout = nettest.Timeout
+	goleak.VerifyTestMain(m)
+}
 
 // cluster is a set of in-process nodes that use TLS, with revisions enabled.
 type cluster struct {

@@ -22,8 +22,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
-// probeTimeout is how long a probe waits for a read.
-const probeTimeout = 5 * time.Second
+// probeTimeout is how long a probe waits for a read. Tests raise it.
+var probeTimeout = 5 * time.Second
 
 // A check is one of the conditions of /livez or /readyz. It has the name that etcd gives it.
 type check struct {

@@ -23,10 +23,11 @@ const (
 	freeBytes = 2 << 10
 	// queuedBytes is the memory that gRPC needs for a queued response in addition to its bytes.
 	queuedBytes = 192
-	// resetTime is how long gRPC may take to reset a stream before its connection is closed. It takes
-	// that long only if the client does not read from the socket.
-	resetTime = 2 * time.Second
 )
+
+// resetTime is how long gRPC may take to reset a stream before its connection is closed. It takes
+// that long only if the client does not read from the socket. A test raises it.
+var resetTime = 2 * time.Second
 
 var (
 	errStreamClosed   = status.Error(codes.Canceled, "arakoon: the stream is closed")

@@ -99,7 +99,7 @@ type pingResult struct {
 
 // pingTimeout limits the wait for a node's response, so that a node that is down does not delay the
 // report on the others.
-const pingTimeout = 3 * time.Second
+var pingTimeout = 3 * time.Second
 
 func pingAll(ctx context.Context, c *client.Client, nodes []string) []pingResult {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)

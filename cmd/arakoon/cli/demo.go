@@ -17,6 +17,9 @@ import (
 const (
 	demoKeys  = 500
 	demoNodes = 3 // the smallest cluster that tolerates a failure
+)
+
+var (
 	// demoTimeout limits the duration of the whole demo.
 	demoTimeout = 90 * time.Second
 	// demoAttemptTimeout limits one attempt to write a key, which may have to wait for a failover.

@@ -119,7 +119,7 @@ func (s keySpaces) explainEmpty(ctx context.Context, span client.Span) {
 }
 
 // hintTimeout limits the time that a hint adds to a command if the cluster stops responding.
-const hintTimeout = 2 * time.Second
+var hintTimeout = 2 * time.Second
 
 // otherHas reports whether the other key space has a key in span. It returns false after any error.
 // The read has the caller's credentials, so it reveals no key that the caller may not read.

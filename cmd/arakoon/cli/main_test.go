@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -40,7 +41,20 @@ func TestMain(m *testing.M) {
 			log.Fatal(err)
 		}
 	}
+	raiseTimeLimits()
 	testscript.Main(m, map[string]func(){"arakoon": mainWithLongTimeout, "curl-stand-in": curlStandIn})
+}
+
+// raiseTimeLimits raises the time limits that no flag controls and that no test expects to expire. The
+// processes that the tests start call it too, because they run TestMain.
+func raiseTimeLimits() {
+	for _, limit := range []*time.Duration{
+		&pingTimeout, &hintTimeout, &dialTimeout, &crashLogTimeout, &demoAttemptTimeout,
+		&members.SurveyTimeout, &members.GraceAfterMaster,
+	} {
+		*limit = nettest.Timeout
+	}
+	demoTimeout = 5 * nettest.Timeout
 }
 
 func mainWithLongTimeout() {

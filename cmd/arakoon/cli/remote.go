@@ -32,7 +32,7 @@ type remote struct {
 }
 
 // dialTimeout limits each attempt to connect to one of a node's addresses.
-const dialTimeout = 5 * time.Second
+var dialTimeout = 5 * time.Second
 
 // dialRemote tries the addresses of n in order and returns a connection to the first that responds.
 // The timeout applies separately to each dial and each handshake.

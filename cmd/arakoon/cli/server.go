@@ -405,7 +405,7 @@ func handleSignal(s os.Signal, log *nodelog.Log, o *nodeOptions) {
 
 // crashLogTimeout limits the wait for the crash log to be written, because a hung disk may be the
 // reason why the node is exiting.
-const crashLogTimeout = time.Second
+var crashLogTimeout = time.Second
 
 func writeCrashLog(log *nodelog.Log) {
 	written := make(chan error, 1)

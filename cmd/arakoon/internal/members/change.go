@@ -280,7 +280,7 @@ func (c *Changer) reportWaiting(a *attempt, what string) {
 }
 
 func (c *Changer) post(ctx context.Context, o *core.MemberRequest) (state admin.RequestState, err error) {
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout) // a hung master will be replaced, so retry soon
+	ctx, cancel := context.WithTimeout(ctx, SurveyTimeout) // a hung master will be replaced, so retry soon
 	defer cancel()
 	body, err := adminclient.Request(ctx, c.File, http.MethodPost, c.master, admin.MemberRequestPath(o))
 	if err == nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// recoveryTimeout is longer than surveyTimeout, because a slow node that is mistaken for a lost one
+// recoveryTimeout is longer than SurveyTimeout, because a slow node that is mistaken for a lost one
 // can lead to two clusters.
 const recoveryTimeout = 5 * time.Second
 

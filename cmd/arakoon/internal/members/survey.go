@@ -18,11 +18,12 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// Time limits for querying the membership from all nodes. The overall limit is surveyTimeout. Once
-// the master has responded, the remaining nodes get at most graceAfterMaster.
-const (
-	surveyTimeout    = 2 * time.Second
-	graceAfterMaster = 200 * time.Millisecond
+// Time limits for querying the membership from all nodes. The overall limit is SurveyTimeout. Once
+// the master has responded, the remaining nodes get at most GraceAfterMaster. They are variables
+// only so that tests can raise them.
+var (
+	SurveyTimeout    = 2 * time.Second
+	GraceAfterMaster = 200 * time.Millisecond
 )
 
 // ErrOldVersion is returned for a node whose version does not support membership queries.
@@ -48,7 +49,7 @@ type response struct {
 // queryNode fetches the membership from one node. It uses the client port, which unlike the admin
 // port is always reachable from other machines.
 func queryNode(ctx context.Context, file *config.Config, n *config.Node) response {
-	return queryNodeWithin(ctx, file, n, surveyTimeout)
+	return queryNodeWithin(ctx, file, n, SurveyTimeout)
 }
 
 func queryNodeWithin(ctx context.Context, file *config.Config, n *config.Node, limit time.Duration) response {
@@ -110,7 +111,7 @@ const maxQueries = 256
 // RunSurvey concurrently queries the membership from all configured nodes, and from every
 // additional member that their responses list.
 func RunSurvey(ctx context.Context, file *config.Config) *Survey {
-	return surveyWithin(ctx, file, surveyTimeout)
+	return surveyWithin(ctx, file, SurveyTimeout)
 }
 
 func surveyWithin(ctx context.Context, file *config.Config, limit time.Duration) *Survey {
@@ -139,7 +140,7 @@ func surveyWithin(ctx context.Context, file *config.Config, limit time.Duration)
 			start(nodeOf(&a.membership.Members[i]))
 		}
 		if a.membership.Serving {
-			time.AfterFunc(graceAfterMaster, cancel)
+			time.AfterFunc(GraceAfterMaster, cancel)
 		}
 	}
 	return s

@@ -1,0 +1,13 @@
+package members
+
+import (
+	"testing"
+
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
+)
+
+func TestMain(m *testing.M) {
+	SurveyTimeout = nettest.Timeout
+	GraceAfterMaster = nettest.Timeout
+	m.Run()
+}
