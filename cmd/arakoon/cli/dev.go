@@ -101,7 +101,8 @@ func openCluster(o devOptions) (*localcluster.Cluster, error) {
 	if err := claimDir(o.dir); err != nil {
 		return nil, err
 	}
-	c, err := localcluster.Open(localcluster.Options{Dir: o.dir, Lease: o.lease, TLS: !o.plaintext, PlainAdmin: true, Binary: self, Env: []string{selfEnv}})
+	c, err := localcluster.Open(localcluster.Options{Dir: o.dir, Lease: o.lease, TLS: !o.plaintext, PlainAdmin: true,
+		Binary: self, Env: []string{selfEnv}, StopGrace: stopTimeout + processAllowance})
 	if err != nil {
 		return nil, err
 	}
@@ -207,10 +208,12 @@ func (a *app) dev(ctx context.Context, o devOptions) (err error) {
 	return nil
 }
 
-// firstMasterTimeout returns how long to wait for the first election. It allows for several lease
-// periods, plus the time to start processes on a busy machine.
+// processAllowance is the time that a node's process may need to start or to exit on a busy machine.
+var processAllowance = 15 * time.Second
+
+// firstMasterTimeout returns how long to wait for the first election.
 func firstMasterTimeout(c *localcluster.Cluster) time.Duration {
-	return 6*c.Config().LeasePeriod + 15*time.Second
+	return 6*c.Config().LeasePeriod + processAllowance
 }
 
 func (a *app) printUsage(c *localcluster.Cluster, master string, took time.Duration) {

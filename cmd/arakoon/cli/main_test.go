@@ -49,8 +49,8 @@ func TestMain(m *testing.M) {
 // processes that the tests start call it too, because they run TestMain.
 func raiseTimeLimits() {
 	for _, limit := range []*time.Duration{
-		&pingTimeout, &hintTimeout, &dialTimeout, &crashLogTimeout, &demoAttemptTimeout,
-		&members.SurveyTimeout, &members.GraceAfterMaster,
+		&pingTimeout, &hintTimeout, &dialTimeout, &crashLogTimeout, &demoAttemptTimeout, &processAllowance,
+		&members.SurveyTimeout, &members.GraceAfterMaster, &localcluster.StatusTimeout,
 	} {
 		*limit = nettest.Timeout
 	}

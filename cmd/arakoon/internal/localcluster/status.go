@@ -10,8 +10,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 )
 
-// statusTimeout is the timeout for a request to a node's admin port.
-const statusTimeout = 2 * time.Second
+// StatusTimeout is the timeout for a request to a node's admin port. It is a variable only so that tests
+// can raise it.
+var StatusTimeout = 2 * time.Second
 
 // Status fetches the status page of a node.
 func (c *Cluster) Status(ctx context.Context, name string) (admin.StatusPage, error) {
@@ -29,7 +30,7 @@ func (c *Cluster) fetchStatus(ctx context.Context, name string, brief bool) (adm
 	if n == nil {
 		return admin.StatusPage{}, fmt.Errorf("no node %s in configuration file %s", name, c.Config().File)
 	}
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
 	defer cancel()
 	return adminclient.Status(ctx, c.Config(), n, brief)
 }
@@ -114,7 +115,7 @@ func (c *Cluster) pause(ctx context.Context, what string, why error) error {
 
 // Ready queries the /readyz endpoint of a node, and returns nil if the node is ready to serve.
 func (c *Cluster) Ready(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
 	defer cancel()
 	_, err := adminclient.Request(ctx, c.Config(), http.MethodGet, c.Config().Node(name), "/readyz")
 	return err
