@@ -153,7 +153,7 @@ func TestLoad_ThatWasInterruptedIsShownUntilItIsRepeatedOrDismissed(t *testing.T
 
 	unfinished := regexp.MustCompile(`load (\w{16}) of (\w.tsv) by anonymous is running or was interrupted: started at 2\d+-`)
 	require.Len(t, unfinished.FindAllString(r.ok("m10", "arakoon status"), -1), 2)
-	require.Regexp(t, unfinished, r.ok("m10", "curl -s http://192.168.1.10:4020/"))
+	require.Regexp(t, unfinished, r.ok("m10", "curl -sf http://192.168.1.10:4020/"))
 
 	r.ok("m10", "arakoon load a.tsv")
 	require.Len(t, r.etcdRange("a").Entries, 2500)

@@ -47,10 +47,13 @@ func curlStandIn() {
 	ca, header := f.String("cacert", "", ""), f.String("H", "", "")
 	_ = f.Parse(os.Args[1:]) // it exits
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(orExit(os.ReadFile(*ca)))
+	if *ca != "" {
+		roots.AppendCertsFromPEM(orExit(os.ReadFile(*ca)))
+	}
 	req := orExit(http.NewRequest(http.MethodGet, f.Arg(0), http.NoBody))
-	name, value, _ := strings.Cut(*header, ": ")
-	req.Header.Set(name, value)
+	if name, value, found := strings.Cut(*header, ": "); found {
+		req.Header.Set(name, value)
+	}
 	resp := orExit((&http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}).RoundTrip(req))
 	if resp.StatusCode != http.StatusOK {
 		os.Exit(22)
