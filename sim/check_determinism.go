@@ -28,6 +28,8 @@ func sameRun(a, b *cluster.Result) *oracle.Violation {
 		panic("sim: cannot compare runs with different seeds or options")
 	case a.Hash != b.Hash:
 		return oracle.Violated("deterministic", "the first run had hash %016x after %d events, but the second had hash %016x after %d events", a.Hash, a.Stats.Events, b.Hash, b.Stats.Events)
+	case a.Disks != b.Disks:
+		return oracle.Violated("deterministic", "both runs had the same events, but they left different files")
 	case a.Stats != b.Stats || a.Faults != b.Faults || a.Virtual != b.Virtual:
 		return oracle.Violated("deterministic", "both runs had the same events, but their counters differ")
 	case (a.Failure == nil) != (b.Failure == nil):

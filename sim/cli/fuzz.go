@@ -3,6 +3,8 @@ package cli
 import (
 	"context"
 	"fmt"
+	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -29,6 +31,7 @@ type fuzzer struct {
 	shard      string
 	files      reportFiles
 	out        string // directory for failure artifacts, or "" to write none
+	hashFile   string // path of the list of hashes, or "" to write none
 	binary     string // result of binaryHash, if a JSON report is requested
 	// extent holds the flags that select the seeds and limit their number, such as "--for 1h0m0s".
 	// It is the same for all shards of a sweep.
@@ -41,9 +44,10 @@ type fuzzer struct {
 	// pending holds the seeds to hand to workers next: a seed from the queue, and the seeds derived
 	// from it for short runs with a single kind of fault.
 	pending []uint64
-	rerun   bool  // whether the runs in pending are executed twice
-	closed  bool  // true once no more seeds may be handed out
-	err     error // first error in the fuzzer itself, as opposed to a failed seed
+	rerun   bool     // whether the runs in pending are executed twice
+	closed  bool     // true once no more seeds may be handed out
+	err     error    // first error in the fuzzer itself, as opposed to a failed seed
+	hashes  []string // one line per run, if hashFile is set
 	tally
 	onFailure func(*failedSeed) // if not nil, called as soon as a seed fails
 }
@@ -97,6 +101,8 @@ deterministic, 13 no failure but coverage too low, 130 interrupted, 143 terminat
 	f.DurationVar(&h.limit, "limit", 0, "CPU time limit per seed (default by profile: 1m, 5m, 20m)")
 	f.BoolVar(&h.keepGoing, "keep-going", false, "continue after a failure")
 	f.StringVar(&h.out, "out", "sim-out", "directory for the timelines and schedules of failures (empty to write none)")
+	f.StringVar(&h.hashFile, "hashes", "",
+		"write the hash and a digest of the final disks of each run to this file, to compare two builds")
 	h.files.flags(f)
 	return cmd
 }
@@ -160,6 +166,9 @@ func (h *fuzzer) fuzz(cmd *cobra.Command) error {
 	if err := h.files.open(); err != nil { // fail now instead of after a long run
 		return err
 	}
+	if err := h.writeHashes(); err != nil {
+		return err
+	}
 	if h.files.json != "" || asJSON(cmd) {
 		var err error
 		if h.binary, err = binaryHash(); err != nil {
@@ -176,8 +185,19 @@ func (h *fuzzer) fuzz(cmd *cobra.Command) error {
 	}
 	logLine := func(line string) { fmt.Fprintln(cmd.ErrOrStderr(), line) }
 	h.run(ctx, logLine)
+	h.stop(h.writeHashes())
 	h.explain(ctx, logLine)
 	return h.report(cmd, signalled(ctx))
+}
+
+// writeHashes replaces the file that --hashes names with the lines of all finished runs, in the order
+// of their seeds. Two builds that behave in the same way write identical files.
+func (h *fuzzer) writeHashes() error {
+	if h.hashFile == "" {
+		return nil
+	}
+	slices.Sort(h.hashes)
+	return os.WriteFile(h.hashFile, []byte(strings.Join(h.hashes, "")), 0o644)
 }
 
 // run executes seeds in parallel until the queue is empty, the time limit is reached, a seed fails
@@ -235,6 +255,9 @@ func (h *fuzzer) addResult(a *seedResult, twice bool) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tally.add(a, twice)
+	if h.hashFile != "" {
+		h.hashes = append(h.hashes, fmt.Sprintf("%20d hash=%016x disks=%016x\n", a.Seed, a.Hash, a.Disks))
+	}
 	if a.Failure == nil {
 		return nil
 	}

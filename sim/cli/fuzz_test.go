@@ -73,8 +73,13 @@ func TestFuzzCountsFaultsAndRunsSeedsTwice(t *testing.T) {
 	if testing.Short() {
 		seeds, counts = "1", "seeds=1 focused=17 twice=1"
 	}
-	code, out, errs := call(t, "fuzz", "--seeds", seeds, "--from", "1", "--profile", "smoke", "--jobs", "2", "--again", "2")
+	hashFile := filepath.Join(t.TempDir(), "hashes")
+	code, out, errs := call(t, "fuzz", "--seeds", seeds, "--from", "1", "--profile", "smoke", "--jobs", "2", "--again", "2",
+		"--hashes", hashFile)
 	require.Zero(t, code, out)
+	hashes, err := os.ReadFile(hashFile)
+	require.NoError(t, err)
+	require.Regexp(t, `^ +1 hash=\w{16} disks=\w{16}\n( +\d+ hash=\w{16} disks=\w{16}\n){17,}$`, string(hashes))
 	require.Regexp(t, `^fuzz profile=smoke `+counts+` events=\d+ virtual=\d+\.\d+s failures=0 uncovered=0 `, lastLine(out))
 	require.Equal(t, 3, strings.Count(out, "\n"), "a passing run prints three lines")
 	require.Regexp(t, `\ndisks and members: wipe=[1-9].* readmitted=[1-9].* replace=[1-9]`, out)

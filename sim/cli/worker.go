@@ -34,6 +34,7 @@ type seedResult struct {
 	Options   string             `json:"options,omitempty"` // set only if the run failed
 	Failure   *cluster.Failure   `json:"failure,omitempty"`
 	Hash      uint64             `json:"hash"`
+	Disks     uint64             `json:"disks"`
 	Decisions int                `json:"decisions"`
 	Stats     cluster.Stats      `json:"stats"`
 	Faults    config.FaultCounts `json:"faults"`
@@ -45,7 +46,8 @@ type seedResult struct {
 // result converts a to a cluster.Result for the determinism check. The options are omitted, because
 // both runs of a seed use the same options.
 func (a *seedResult) result() *cluster.Result {
-	return &cluster.Result{Seed: a.Seed, Failure: a.Failure, Hash: a.Hash, Stats: a.Stats, Faults: a.Faults, Virtual: a.Virtual}
+	return &cluster.Result{Seed: a.Seed, Failure: a.Failure, Hash: a.Hash, Disks: a.Disks, Stats: a.Stats,
+		Faults: a.Faults, Virtual: a.Virtual}
 }
 
 // workerGC is the garbage collection target percentage (GOGC) for processes that run simulations.
@@ -118,8 +120,8 @@ func runTask(t seedTask, p *profile, options string) (*seedResult, error) {
 	}
 	start := cpuTime()
 	r := sim.RunWith(t.Seed, opts)
-	a := &seedResult{Seed: t.Seed, Failure: r.Failure, Hash: r.Hash, Decisions: len(r.Decisions), Stats: r.Stats,
-		Faults: r.Faults, Marks: r.Marks, Virtual: r.Virtual, Busy: cpuTime() - start}
+	a := &seedResult{Seed: t.Seed, Failure: r.Failure, Hash: r.Hash, Disks: r.Disks, Decisions: len(r.Decisions),
+		Stats: r.Stats, Faults: r.Faults, Marks: r.Marks, Virtual: r.Virtual, Busy: cpuTime() - start}
 	if r.Failure != nil {
 		a.Options = opts.String()
 	}

@@ -219,11 +219,14 @@ func (w *World) Choose(id choice.Identity, kindOf choice.DecisionKind, odds choi
 
 // Result is the outcome of a run.
 type Result struct {
-	Seed      uint64
-	Options   config.Options
-	Failure   *Failure // nil if all checks passed
-	Also      []Failure
-	Hash      uint64 // hash of all events, in order
+	Seed    uint64
+	Options config.Options
+	Failure *Failure // nil if all checks passed
+	Also    []Failure
+	Hash    uint64 // hash of all events, in order
+	// Disks is a digest of the files on all nodes at the end of the run. It is not part of Hash,
+	// because compressed bytes differ between architectures.
+	Disks     uint64
 	Stats     Stats
 	Faults    config.FaultCounts
 	Marks     MarkCounts
@@ -232,13 +235,15 @@ type Result struct {
 }
 
 func (w *World) result() Result {
+	var disks uint64
 	for _, n := range w.Nodes {
+		disks = choice.Mix(disks ^ uint64(n.Disk.Digest()))
 		w.Stats.Lives += uint64(n.Life)
 		w.Counts[config.FaultFilled] += uint64(n.Disk.Counters().Full)
 	}
 	w.Coverage.finish()
-	return Result{Seed: w.Seed, Options: w.Opts, Failure: w.Failure, Also: w.also, Hash: w.Hash, Stats: w.Stats, Faults: w.Counts, Marks: w.Coverage.counts,
-		Virtual: w.Now, Decisions: w.Rec.Log}
+	return Result{Seed: w.Seed, Options: w.Opts, Failure: w.Failure, Also: w.also, Hash: w.Hash, Disks: disks,
+		Stats: w.Stats, Faults: w.Counts, Marks: w.Coverage.counts, Virtual: w.Now, Decisions: w.Rec.Log}
 }
 
 // Fired reports whether the named check failed during the run.
