@@ -65,7 +65,7 @@ explore: ## Check every reachable state of small clusters (SUITE=members: while 
 mutants: ## Verify that the checks detect every injected bug (ARGS="--seek 1000" finds new seeds)
 	@.ci/step mutants .ci/mutants $(ARGS)
 
-tla: ## Check the TLA+ models, which requires Java and Maven (ARGS="--tier all", "--traces 100", "--oracle")
+tla: ## Check the TLA+ models, which requires Java and Maven (ARGS="--tier all", "--traces 100")
 	@go build -buildvcs=false -o bin/tlacheck ./cmd/internal/tlacheck
 	@bin/tlacheck $(ARGS)
 

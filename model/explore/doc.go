@@ -69,8 +69,7 @@
 // # Checking against the specification
 //
 // Every step is also checked against the next-state relation of the specification (see oracle.go),
-// as in the simulator. The explorer can also measure which states and transitions of a bounded
-// model the core reaches (see cover.go and arakoon-sim explore --cover MCcore).
+// as in the simulator.
 //
 // # Reading order
 //
@@ -91,5 +90,4 @@
 //	seen            the set of visited states
 //	stats           progress and results
 //	path, describe  printing and replaying counterexamples
-//	cover           coverage of a bounded model
 package explore

@@ -9,22 +9,14 @@ import (
 // the simulator's spec-step check. For each queued global state, it stores the specification state
 // produced by the first path that reached it. That state is not part of the fingerprint, so the
 // check does not enlarge the state space, and each transition is checked exactly once.
-type oracle = shadow[*refine.Run]
-
-// copyable is a pointer to a state of a specification.
-type copyable[S any] interface {
-	comparable
-	Clone() S
-	CopyTo(S)
-}
-
-// shadow keeps a state of a specification for each queued global state. A nil shadow does nothing.
-type shadow[S copyable[S]] struct {
+//
+// The methods of a nil oracle do nothing.
+type oracle struct {
 	// now and then hold the states at the current and the next search depth respectively.
-	now, then []S
-	from      S // state before the step being checked
-	to        S // state after the last step (aliases from or scratch)
-	scratch   S // reusable buffer
+	now, then []*refine.Run
+	from      *refine.Run // state before the step being checked
+	to        *refine.Run // state after the last step (aliases from or scratch)
+	scratch   *refine.Run // reusable buffer
 }
 
 // newOracle returns an oracle whose state reflects the initial start of each node.
@@ -46,7 +38,7 @@ func newOracle(b *Bounds, starts []transition) *oracle {
 }
 
 // nextDepth advances to the next level of the breadth-first search.
-func (o *shadow[S]) nextDepth() {
+func (o *oracle) nextDepth() {
 	if o != nil {
 		drained := o.now[:0:0]
 		o.now = o.then
@@ -55,7 +47,7 @@ func (o *shadow[S]) nextDepth() {
 }
 
 // next dequeues the specification state of the next global state to expand.
-func (o *shadow[S]) next() {
+func (o *oracle) next() {
 	if o != nil {
 		o.from = o.now[0]
 		clear(o.now[:1])
@@ -65,7 +57,7 @@ func (o *shadow[S]) next() {
 
 // keep enqueues the specification state produced by the last step, for a newly discovered global
 // state.
-func (o *shadow[S]) keep() {
+func (o *oracle) keep() {
 	switch {
 	case o == nil:
 	case o.to == o.scratch:
@@ -77,7 +69,7 @@ func (o *shadow[S]) keep() {
 
 // follow makes the result of the last step the starting point of the next one. It is used when
 // replaying a path.
-func (o *shadow[S]) follow() {
+func (o *oracle) follow() {
 	if o != nil && o.to == o.scratch {
 		o.from = o.scratch.Clone()
 	}

@@ -71,7 +71,6 @@ func (e *Explorer) Replay(lines []string) (*Counterexample, error) {
 			return &Counterexample{Check: bad.check, Text: bad.text}, nil
 		}
 		e.oracle.follow()
-		e.modelled.follow()
 		w, to = to, w
 	}
 	return nil, nil

@@ -5,7 +5,6 @@ import (
 	"math/bits"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/model/spec"
 )
 
 // Explorer performs a breadth-first search of the global states of a cluster. It is not safe for
@@ -30,9 +29,7 @@ type Explorer struct {
 	transitions []transition
 	bytes       uint64
 
-	oracle    *oracle              // checks steps against the specification, or nil if disabled
-	modelled  *shadow[*spec.State] // states of the model whose coverage is measured, or nil
-	cover     *cover               // measures coverage of the specification, or nil if disabled
+	oracle    *oracle // checks steps against the specification, or nil if disabled
 	seen      *seen
 	now, then queue // global states at the current and the next depth
 	depth     int
@@ -117,7 +114,6 @@ func (e *Explorer) nextDepth() bool {
 	e.now = e.then
 	e.then = queue{}
 	e.oracle.nextDepth()
-	e.modelled.nextDepth()
 	e.depth++
 	return true
 }
@@ -128,7 +124,6 @@ func (e *Explorer) expand() {
 	e.number = binary.LittleEndian.Uint32(b)
 	e.now.done(e.unpack(b[4:], &e.from))
 	e.oracle.next()
-	e.modelled.next()
 	e.from.fingerprint = e.seen.fingerprint(e.number)
 	e.each(&e.from, e.visitStep)
 }
@@ -140,15 +135,7 @@ func (e *Explorer) visitStep(s *step) bool {
 		return true
 	}
 	e.made++
-	within := true
-	bad := e.check(s, &e.to)
-	if e.cover != nil && bad == nil {
-		within, bad = e.cover.follow(e)
-	}
-	if !within && bad == nil {
-		return true
-	}
-	if bad != nil {
+	if bad := e.check(s, &e.to); bad != nil {
 		e.found = &Counterexample{Check: bad.check, Text: bad.text, last: e.number, step: *s}
 		return false
 	}
@@ -186,7 +173,6 @@ func (e *Explorer) recordState(from uint32) {
 	if fresh {
 		e.then.push(e.packed)
 		e.oracle.keep()
-		e.modelled.keep()
 		e.countAfterBoundary(&e.to)
 	}
 }

@@ -201,9 +201,9 @@ func (r *host) step(in core.Input) {
 }
 
 // recordEvents adds the node's trace events to the transition if they are needed for the
-// specification check or for coverage.
+// specification check.
 func (r *host) recordEvents(events []core.Event) {
-	if r.e.bounds.Spec > 0 || r.e.cover != nil {
+	if r.e.bounds.Spec > 0 {
 		r.t.events = append(r.t.events, events...)
 	}
 }

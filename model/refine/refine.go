@@ -6,8 +6,6 @@
 // spec-step check), and the explorer does it for every transition. This package only chooses the
 // arguments of the actions. The guards and the effects come from the proved text.
 //
-// A [Tracker] maps events onto a bounded model of package spec instead, in order to measure coverage.
-//
 // Reading order: refine.go, step.go, disk.go, lease.go, members.go, invariants.go and disaster.go.
 package refine
 

@@ -20,7 +20,6 @@ type exploration struct {
 	memory uint64 // in GiB
 	save   string
 	replay string
-	cover  string
 	quiet  bool
 
 	out, errs io.Writer
@@ -45,19 +44,14 @@ Bounds, as name=number pairs separated by commas:
   arakoon-sim explore --bounds ballots=2,values=1,crashes=0,slow=0
   arakoon-sim explore --bounds nodes=2,replace=1,values=0,crashes=0,slow=0
   arakoon-sim explore --replay path.txt
-  arakoon-sim explore --cover MCcore
   arakoon-sim-mutants explore --inject commit-older-ballot --save path.txt`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			x.out, x.errs = cmd.OutOrStdout(), cmd.ErrOrStderr()
-			switch {
-			case x.cover != "":
-				return x.runCover()
-			case x.replay != "":
+			if x.replay != "" {
 				return x.replayPath(cmd)
-			default:
-				return x.run(cmd)
 			}
+			return x.run(cmd)
 		},
 	}
 	f := cmd.Flags()
@@ -67,7 +61,6 @@ Bounds, as name=number pairs separated by commas:
 	f.Uint64Var(&x.memory, "memory", 8, "maximum memory use in GiB")
 	f.StringVar(&x.save, "save", "", "write the path to a failure to this file")
 	f.StringVar(&x.replay, "replay", "", "replay a path that was written by --save")
-	f.StringVar(&x.cover, "cover", "", "report how much of this `model` of the spec the implementation reaches")
 	f.BoolVar(&x.quiet, "quiet", false, "do not print progress")
 	return cmd
 }
@@ -120,15 +113,6 @@ type exploreResult struct {
 	cpu  time.Duration
 }
 
-// explore searches until the state space is exhausted, a check fails or a limit is reached.
-func (x *exploration) explore(b explore.Bounds) (*exploreResult, error) {
-	e, err := explore.New(b)
-	if err != nil {
-		return nil, err
-	}
-	return x.exhaust(e), nil
-}
-
 // While a search uses less than smallSearchBytes of memory, the garbage collection target is raised
 // to smallSearchGC percent, because the search allocates mostly short-lived objects. Larger
 // searches cannot afford the extra memory.
@@ -137,7 +121,12 @@ const (
 	smallSearchGC    = 400
 )
 
-func (x *exploration) exhaust(e *explore.Explorer) *exploreResult {
+// explore searches until the state space is exhausted, a check fails or a limit is reached.
+func (x *exploration) explore(b explore.Bounds) (*exploreResult, error) {
+	e, err := explore.New(b)
+	if err != nil {
+		return nil, err
+	}
 	usual := debug.SetGCPercent(smallSearchGC)
 	defer debug.SetGCPercent(usual)
 	start := time.Now()
@@ -161,7 +150,7 @@ func (x *exploration) exhaust(e *explore.Explorer) *exploreResult {
 	}
 	w.took = time.Since(start)
 	w.cpu = cpuTime() - cpu
-	return w
+	return w, nil
 }
 
 func perSecond(n uint64, d time.Duration) float64 { return float64(n) / max(d.Seconds(), 1e-6) }

@@ -14,7 +14,6 @@
 //	go run ./cmd/internal/tlacheck --only MCtiny --output json
 //	go run ./cmd/internal/tlacheck --only MCtiny --measure    print the line for models.txt
 //	go run ./cmd/internal/tlacheck --traces 100               validate simulator runs against the specification
-//	go run ./cmd/internal/tlacheck --oracle                   compare the state graphs of model/spec and TLC
 //
 // The last line of output is "models=N passed=N failed=N seconds=S". The exit status is 1 if a
 // model failed and 2 if the check could not be run.
@@ -51,8 +50,6 @@ type settings struct {
 	measure, changed        bool
 	traces                  int
 	seed                    uint64
-	oracle                  bool
-	models                  string
 }
 
 func main() {
@@ -68,8 +65,6 @@ func main() {
 	flag.BoolVar(&s.changed, "changed", false, "skip the check if the specifications and models are unchanged since the short tier last passed")
 	flag.IntVar(&s.traces, "traces", 0, "instead of checking models, validate this many simulator `runs` and corrupted copies of them")
 	flag.Uint64Var(&s.seed, "seed", 1, "first simulator `seed` for --traces")
-	flag.BoolVar(&s.oracle, "oracle", false, "instead of checking models, compare the state graphs of model/spec and TLC")
-	flag.StringVar(&s.models, "models", "quick", "models for --oracle: quick, all, or comma-separated `names`")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	failed, err := run(ctx, s)
@@ -91,9 +86,6 @@ func run(ctx context.Context, s settings) (bool, error) {
 	}
 	if s.traces > 0 {
 		return validateTraces(ctx, s)
-	}
-	if s.oracle {
-		return compareGraphs(ctx, s)
 	}
 	all, err := loadModels(s.dir)
 	if err != nil {
