@@ -107,7 +107,6 @@ func (e *Explorer) PathText(injectedBug string) string {
 type PathFile struct {
 	Bounds      Bounds
 	InjectedBug string
-	Check       string
 	Steps       []string
 }
 
@@ -119,13 +118,11 @@ func ReadPath(text string) (PathFile, error) {
 		word, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
 		var err error
 		switch {
-		case word == "" || word[0] == '#' || word == "said":
+		case word == "" || word[0] == '#' || word == "check" || word == "said":
 		case word == "bounds":
 			f.Bounds, err = ParseBounds(f.Bounds, rest)
 		case word == "plant":
 			f.InjectedBug = rest
-		case word == "check":
-			f.Check = rest
 		case strings.HasSuffix(word, "."):
 			f.Steps = append(f.Steps, rest)
 		default:

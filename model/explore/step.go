@@ -56,8 +56,6 @@ func (t *transition) idle(from uint32) bool {
 // violation holds the name of a violated rule and a description of the failure.
 type violation struct{ check, text string }
 
-func (w *violation) String() string { return w.check + ": " + w.text }
-
 // host computes one transition. It drives a single core.Node and executes its effects on the
 // modelled disk.
 type host struct {

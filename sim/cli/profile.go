@@ -10,9 +10,8 @@ import (
 // A profile is a named set of defaults for the fuzz command. It determines the duration, the seeds,
 // the length of each run, how many seeds are run twice, and the coverage targets.
 type profile struct {
-	name        string
-	description string
-	duration    time.Duration
+	name     string
+	duration time.Duration
 	// fixed is the number of seeds, starting at 1, that run before the randomly chosen seeds. They
 	// are the same for every commit, so a new failure among them was caused by the commit.
 	fixed      uint64
@@ -34,11 +33,14 @@ type profile struct {
 }
 
 var profiles = []profile{
-	{name: "smoke", description: "before a push: seconds, short runs", duration: 20 * time.Second, rerunEvery: 25, stretch: 1,
+	// smoke is for a quick check before a push.
+	{name: "smoke", duration: 20 * time.Second, rerunEvery: 25, stretch: 1,
 		limit: time.Minute, targetsFrom: 4000, classes: 4000},
-	{name: "ci", description: "every change: fixed seeds, then random seeds", duration: time.Minute, fixed: 100, rerunEvery: 50, stretch: 10,
+	// ci runs on every change.
+	{name: "ci", duration: time.Minute, fixed: 100, rerunEvery: 50, stretch: 10,
 		limit: 5 * time.Minute, targetsFrom: 400, classes: 1500, marks: true, events: 20_000},
-	{name: "soak", description: "for hours: long runs", duration: time.Hour, rerunEvery: 100, stretch: 40,
+	// soak runs for hours.
+	{name: "soak", duration: time.Hour, rerunEvery: 100, stretch: 40,
 		limit: 20 * time.Minute, targetsFrom: 400, classes: 600, marks: true, events: 20_000},
 }
 

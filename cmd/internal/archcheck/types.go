@@ -21,7 +21,6 @@ type listedPackage struct {
 	Dir        string
 	GoFiles    []string
 	Export     string
-	Standard   bool
 }
 
 // addTypes type-checks all non-test files in tree and sets their Info fields, using the compiler's
@@ -64,7 +63,7 @@ func addTypes(root string, tree []*source) error {
 
 // listPackages runs "go list" to get the packages of this module and their dependencies.
 func listPackages(root string) ([]listedPackage, error) {
-	args := []string{"list", "-e", "-export", "-deps", "-json=ImportPath,Dir,GoFiles,Export,Standard", "./..."}
+	args := []string{"list", "-e", "-export", "-deps", "-json=ImportPath,Dir,GoFiles,Export", "./..."}
 	cmd := exec.Command("go", args...)
 	cmd.Dir = root
 	var stderr bytes.Buffer

@@ -53,19 +53,6 @@ func FindJar(ctx context.Context) (string, error) {
 	return jar, checkJar(jar)
 }
 
-// InstalledJar is like FindJar, but never downloads the jar and always verifies its hash.
-func InstalledJar() (string, error) {
-	jar := os.Getenv("TLA2TOOLS_JAR")
-	if jar == "" {
-		repository, err := localRepository()
-		if err != nil {
-			return "", err
-		}
-		jar = filepath.Join(repository, filepath.FromSlash(jarInRepo))
-	}
-	return jar, checkJar(jar)
-}
-
 func localRepository() (string, error) {
 	home, err := os.UserHomeDir()
 	if err != nil {
