@@ -20,7 +20,7 @@ func traceCommand() *cobra.Command {
 		Short: "Write a run as steps of the TLA+ spec",
 		Long: `Runs a seed with options that keep the run short, and writes the spec actions that the
 nodes took in execution order, one JSON object per line. tla/README.md describes the
-fields, and tla/TLogTrace.tla validates the trace.`,
+fields, and tla/TLogCoreTrace.tla validates the trace.`,
 		Example: `  arakoon-sim trace --seed 42 --out run.ndjson`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
