@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -37,59 +36,34 @@ and the cluster must recover without intervention.`,
 	return cmd
 }
 
-// powerRun holds the shared state of the power command: the disk operations that remain to be
-// tested and the results so far.
-type powerRun struct {
-	mu    sync.Mutex
-	left  []scenario.Boundary
-	total scenario.PowerReport
-}
-
-// one tests a power loss at the next disk operation and skips the following stride-1 operations. It
-// returns false if no operation is left.
-func (r *powerRun) one(stride int, outcomeOnly bool) bool {
-	r.mu.Lock()
-	if len(r.left) == 0 {
-		r.mu.Unlock()
-		return false
-	}
-	b := r.left[0]
-	r.left = r.left[min(stride, len(r.left)):]
-	r.mu.Unlock()
-	rep := scenario.Power(b, outcomeOnly)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.total.Add(rep)
-	return true
-}
-
 func runPower(cmd *cobra.Command, stride, jobs int, outcomeOnly bool) error {
 	start := time.Now()
-	r := &powerRun{left: scenario.Boundaries()}
-	all := (len(r.left) + stride - 1) / stride
-	sweep(cmd, jobs, func() bool { return r.one(stride, outcomeOnly) }, func() string {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		return fmt.Sprintf("%d of %d operations, %d images, %d failures", r.total.Boundaries, all, r.total.Images, len(r.total.Failures))
+	boundaries := scenario.Boundaries()
+	count := (len(boundaries) + stride - 1) / stride
+	test := func(k uint64) scenario.PowerReport { return scenario.Power(boundaries[int(k)*stride], outcomeOnly) }
+	var total scenario.PowerReport
+	sweep(cmd, jobs, uint64(count), test, total.Add, func() string {
+		return fmt.Sprintf("%d of %d operations, %d images, %d failures",
+			total.Boundaries, count, total.Images, len(total.Failures))
 	})
-	return r.report(cmd, start)
+	return reportPower(cmd, &total, start)
 }
 
-func (r *powerRun) report(cmd *cobra.Command, start time.Time) error {
+func reportPower(cmd *cobra.Command, total *scenario.PowerReport, start time.Time) error {
 	out := cmd.OutOrStdout()
-	for i, f := range r.total.Failures {
+	for i, f := range total.Failures {
 		if i == 20 {
-			fmt.Fprintf(out, "… and %d more\n", len(r.total.Failures)-i)
+			fmt.Fprintf(out, "… and %d more\n", len(total.Failures)-i)
 			break
 		}
 		fmt.Fprintf(out, "FAIL power commit=%s %s\n", commit(), f)
 	}
 	fmt.Fprintf(out, "power boundaries=%d images=%d lost=%d stuck=%d seconds=%.0f\n",
-		r.total.Boundaries, r.total.Images, r.total.Lost, r.total.Stuck, time.Since(start).Seconds())
+		total.Boundaries, total.Images, total.Lost, total.Stuck, time.Since(start).Seconds())
 	switch {
-	case r.total.Lost > 0:
+	case total.Lost > 0:
 		return exitError(exitSafety)
-	case r.total.Stuck > 0:
+	case total.Stuck > 0:
 		return exitError(exitLiveness)
 	default:
 		return nil

@@ -4,21 +4,31 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
 )
 
-// sweep starts the given number of goroutines and waits for them to finish. Each goroutine calls
-// the function one repeatedly until it returns false. Meanwhile, sweep periodically prints the
-// result of progress to standard error.
-func sweep(cmd *cobra.Command, jobs int, one func() bool, progress func() string) {
+// sweep calls test for the indexes 0 to count-1 in the given number of goroutines, and passes each result
+// to add. Meanwhile, it periodically prints the result of progress to standard error. The calls of add
+// and progress are serialized.
+func sweep[R any](cmd *cobra.Command, jobs int, count uint64,
+	test func(index uint64) R, add func(R), progress func() string) {
 	defer debug.SetGCPercent(debug.SetGCPercent(workerGC))
 	start := time.Now()
+	var mu sync.Mutex
+	var taken atomic.Uint64
 	runParallel(jobs, func() {
-		for one() {
+		for n := taken.Add(1); n <= count; n = taken.Add(1) {
+			result := test(n - 1)
+			mu.Lock()
+			add(result)
+			mu.Unlock()
 		}
 	}, func() {
+		mu.Lock()
+		defer mu.Unlock()
 		fmt.Fprintf(cmd.ErrOrStderr(), "%v: %s\n", time.Since(start).Round(time.Second), progress())
 	})
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -36,43 +35,32 @@ store. The integrity check must detect every flip, and no read may return wrong 
 	return cmd
 }
 
-// treeRun holds the shared state of the tree command: the next seed and the results so far.
+// treeRun holds the results of one or more histories.
 type treeRun struct {
-	mu       sync.Mutex
-	next     uint64
 	done     uint64
 	total    treetest.Result
 	failures []error
 }
 
-// one tests the history of the next seed. It returns false once all seeds below end have been
-// taken.
-func (r *treeRun) one(end uint64) bool {
-	r.mu.Lock()
-	seed := r.next
-	if seed >= end {
-		r.mu.Unlock()
-		return false
-	}
-	r.next++
-	r.mu.Unlock()
-	res, err := treetest.Run(seed, treetest.Options{})
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.done++
-	r.total.Add(res)
+func runHistory(seed uint64) treeRun {
+	result, err := treetest.Run(seed, treetest.Options{})
+	r := treeRun{done: 1, total: result}
 	if err != nil {
-		r.failures = append(r.failures, err)
+		r.failures = []error{err}
 	}
-	return true
+	return r
+}
+
+func (r *treeRun) add(other treeRun) {
+	r.done += other.done
+	r.total.Add(other.total)
+	r.failures = append(r.failures, other.failures...)
 }
 
 func runTrees(cmd *cobra.Command, from, histories uint64, jobs int) error {
 	start := time.Now()
-	r := &treeRun{next: from}
-	sweep(cmd, jobs, func() bool { return r.one(from + histories) }, func() string {
-		r.mu.Lock()
-		defer r.mu.Unlock()
+	var r treeRun
+	sweep(cmd, jobs, histories, func(k uint64) treeRun { return runHistory(from + k) }, r.add, func() string {
 		return fmt.Sprintf("%d of %d histories, %d images, %d failures", r.done, histories, r.total.Images, len(r.failures))
 	})
 	return r.report(cmd, start)

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/openvstorage/arakoon-go/sim/mutants/mutant"
 )
 
@@ -46,35 +48,30 @@ func (c *campaign) draw(all []change) (drawn []*change) {
 // run tests the mutations in drawn, c.jobs at a time, and calls onVerdict as each result becomes
 // available. The calls of onVerdict are serialized.
 func (c *campaign) run(ctx context.Context, drawn []*change, onVerdict func(verdict)) error {
-	todo := make(chan *change)
-	var jobs sync.WaitGroup
 	var mu sync.Mutex
 	var failed error
-	for range c.jobs {
-		jobs.Go(func() {
-			for s := range todo {
-				v, err := c.evaluate(ctx, s)
-				mu.Lock()
-				switch {
-				case ctx.Err() != nil:
-					// The run was interrupted, so its result is meaningless.
-				case err != nil:
-					failed = errors.Join(failed, err)
-				default:
-					onVerdict(v)
-				}
-				mu.Unlock()
-			}
-		})
-	}
+	var jobs errgroup.Group
+	jobs.SetLimit(c.jobs)
 	for _, s := range drawn {
 		if ctx.Err() != nil {
 			break
 		}
-		todo <- s
+		jobs.Go(func() error {
+			v, err := c.evaluate(ctx, s)
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case ctx.Err() != nil:
+				// The run was interrupted, so its result is meaningless.
+			case err != nil:
+				failed = errors.Join(failed, err)
+			default:
+				onVerdict(v)
+			}
+			return nil
+		})
 	}
-	close(todo)
-	jobs.Wait()
+	_ = jobs.Wait() // all errors are collected in failed
 	return errors.Join(failed, ctx.Err())
 }
 

@@ -29,6 +29,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/openvstorage/arakoon-go/cmd/internal/prove/smt"
 	"github.com/openvstorage/arakoon-go/cmd/internal/prove/subset"
 )
@@ -120,33 +122,31 @@ type outcome struct {
 // each runs check for the items that --only selects. It returns their number and the number of failures.
 func each[T fmt.Stringer](p *prover, items []T, check func(T) (outcome, error)) (count, failed int, err error) {
 	var mu sync.Mutex
-	var workers sync.WaitGroup
-	slots := make(chan struct{}, p.jobs)
+	var workers errgroup.Group
+	workers.SetLimit(p.jobs)
 	for _, item := range items {
 		if !p.only.MatchString(item.String()) {
 			continue
 		}
 		count++
-		slots <- struct{}{}
-		workers.Go(func() {
-			defer func() { <-slots }()
-			o, checkErr := check(item)
+		workers.Go(func() error {
+			o, err := check(item)
+			if err != nil {
+				return fmt.Errorf("%s: %w", item, err)
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
-			case checkErr != nil:
-				if err == nil {
-					err = fmt.Errorf("%s: %w", item, checkErr)
-				}
 			case o.failed:
 				failed++
 				fmt.Fprintf(p.out, "FAILED %s: %s\n", item, o.report)
 			case p.verbose:
 				fmt.Fprintf(p.out, "ok %s: %s\n", item, o.report)
 			}
+			return nil
 		})
 	}
-	workers.Wait()
+	err = workers.Wait()
 	return count, failed, err
 }
 

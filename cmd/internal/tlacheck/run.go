@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // checker runs TLC on bounded models.
@@ -32,32 +34,24 @@ type result struct {
 }
 
 // checkAll checks the models using the given number of parallel jobs. It calls done with each
-// result in order of completion, on the calling goroutine.
+// result in order of completion. The calls of done are serialized.
 func (c *checker) checkAll(ctx context.Context, models []model, jobs int, done func(result)) {
-	next := make(chan model)
-	results := make(chan result)
-	var workers sync.WaitGroup
-	for range jobs {
-		workers.Go(func() {
-			for m := range next {
-				results <- c.check(ctx, m)
-			}
+	var mu sync.Mutex
+	var workers errgroup.Group
+	workers.SetLimit(jobs)
+	for _, m := range models {
+		if ctx.Err() != nil {
+			break // start no further models after cancellation
+		}
+		workers.Go(func() error {
+			r := c.check(ctx, m)
+			mu.Lock()
+			defer mu.Unlock()
+			done(r)
+			return nil
 		})
 	}
-	go func() {
-		defer close(results)
-		for _, m := range models {
-			if ctx.Err() != nil {
-				break // start no further models after cancellation
-			}
-			next <- m
-		}
-		close(next)
-		workers.Wait()
-	}()
-	for r := range results {
-		done(r)
-	}
+	_ = workers.Wait() // failures are part of the results
 }
 
 // check runs TLC on one model and compares the outcome with the expectation.
