@@ -61,7 +61,7 @@ See [Membership changes](../operations/membership.md).
 * A line with ~#~ in column 1 is a comment. An indented comment is an error, and a ~#~ after a value
   does not start a comment.
 * Section names and keys consist of letters, digits, ~-~, ~_~ and ~:~. They are case-sensitive. A section name, and so a node name,
-  may also have single dots between these characters, as in ~cp1.example.org~. Release 0.1.0 cannot read a file with such a name.
+  may also have single dots between these characters, as in ~cp1.example.org~.
 * A value consists of printable ASCII characters and extends to the end of the line. A trailing
   backslash continues it on the next line.
 * If a key or a section is repeated, the last occurrence is used.
