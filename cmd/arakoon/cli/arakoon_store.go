@@ -259,7 +259,7 @@ func dumpAsArakoon(w, problems io.Writer, f storeFile, values bool) error {
 	}
 	err := tree.Rescue(f, f.name, begin, entry, damaged)
 	if err == nil && values {
-		err = d.writeMVCC(problems, walkMVCC(f, damaged))
+		err = d.writeMVCC(walkMVCC(f, damaged))
 	}
 	missing := ""
 	if lost > 0 {

@@ -77,7 +77,7 @@ func (a *app) resolveSource(location string) (backupSource, error) {
 type openedSource struct {
 	backupSource
 	// Catalog describes an archive, or a single backup as if it were an archive. It is nil if the
-	// source is a store file, as written by "arakoon node backup" and by release 0.1.0, or an etcd snapshot.
+	// source is a store file, as written by "arakoon node backup", or an etcd snapshot.
 	Catalog *archive.Catalog
 	Bucket  archive.Bucket // nil for a file
 	etcd    *etcdSnapshot  // nil unless the source is an etcd snapshot

@@ -145,10 +145,7 @@ func (a *app) atArchivingMaster(ctx context.Context, request func(*config.Config
 			}
 			err = request(cfg, n)
 			refused, _ := errors.AsType[*adminclient.StatusError](err)
-			switch {
-			case refused != nil && refused.Status == http.StatusNotFound:
-				return fmt.Errorf("the master %s runs a version without continuous backup. Next: upgrade all nodes", name)
-			case refused == nil || refused.Reason != core.ReasonNotMaster.String():
+			if refused == nil || refused.Reason != core.ReasonNotMaster.String() {
 				return err
 			}
 			select {

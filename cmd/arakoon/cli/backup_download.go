@@ -155,7 +155,7 @@ func (d *backupDownload) fromNode(ctx context.Context, n *config.Node, stale boo
 	call.stale = stale
 	call.headerLast = d.to.path != "" // a pipe cannot be rewound
 	call.wait = max(d.timeout/time.Duration(len(d.nodes)), time.Millisecond)
-	from, err := r.openBackup(ctx, d.cfg, call)
+	from, err := r.openBackup(ctx, call)
 	if err != nil {
 		return nil, err
 	}
@@ -224,9 +224,8 @@ func (d *backupDownload) receiveHeaderLast(from *backupReader, saved *savedBacku
 	return checkStoreHeader(header, from, saved)
 }
 
-// checkStoreHeader verifies that the store file is recent enough, and describes it in saved.
+// checkStoreHeader verifies that the store file is valid and not empty, and describes it in saved.
 func checkStoreHeader(header []byte, from *backupReader, saved *savedBackup) error {
-	// A node of release 0.1.0 sends its store whatever it holds.
 	h, err := tree.PeekHeader(header)
 	saved.instance = h.Applied
 	saved.keys = h.Keys
@@ -237,8 +236,6 @@ func checkStoreHeader(header []byte, from *backupReader, saved *savedBackup) err
 		return fmt.Errorf("%s sent an invalid store file: %w", from.remote.label, err)
 	case saved.instance == 0:
 		return fmt.Errorf("%s has an empty store, so it has no data to back up", from.remote.label)
-	case saved.instance < from.atLeast:
-		return fmt.Errorf("%s: %w: its store ends at instance %d of %d", from.remote.label, errMayBeStale, saved.instance, from.atLeast)
 	}
 	return nil
 }

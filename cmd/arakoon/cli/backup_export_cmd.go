@@ -154,9 +154,6 @@ func (e *prefixExport) write(ctx context.Context, store *kvstore.Store, out io.W
 		failed = cmp.Or(e.writeEntry(d, entry), ctx.Err())
 		return failed == nil
 	})
-	if errors.Is(err, mvcc.ErrRestoring) {
-		return fmt.Errorf("the etcd key space was incomplete at %v, because it was being loaded. Next: choose another point", e.at)
-	}
 	if err := cmp.Or(failed, err); err != nil {
 		return err
 	}

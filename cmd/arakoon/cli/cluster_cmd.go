@@ -296,7 +296,7 @@ func statusPageLines(all []nodeStatus) []string {
 // leasePeriodLines describes the lease periods of the nodes, given their names grouped by period. It
 // returns no lines if no node has reported a period.
 func leasePeriodLines(nodes map[time.Duration][]string) []string {
-	periods := slices.DeleteFunc(slices.Sorted(maps.Keys(nodes)), func(period time.Duration) bool { return period == 0 })
+	periods := slices.Sorted(maps.Keys(nodes))
 	if len(periods) == 0 {
 		return nil
 	}
@@ -306,9 +306,6 @@ func leasePeriodLines(nodes map[time.Duration][]string) []string {
 	var groups []string
 	for _, period := range periods {
 		groups = append(groups, fmt.Sprintf("%v on %s", period, strings.Join(nodes[period], ", ")))
-	}
-	if older := nodes[0]; len(older) > 0 {
-		groups = append(groups, "not reported by "+strings.Join(older, ", "))
 	}
 	return []string{"lease period: " + strings.Join(groups, "; ") + " (the master's period applies)"}
 }
@@ -439,14 +436,10 @@ func statusCells(s *nodeStatus) []string {
 // versions formats the VERSION column: the cluster's protocol version as seen by the node, followed
 // by the highest version that the node supports if the two differ.
 func versions(p *admin.StatusPage) string {
-	switch p.MaxVersion {
-	case 0: // older binaries do not report a version
-		return "-"
-	case p.Version:
+	if p.MaxVersion == p.Version {
 		return strconv.Itoa(int(p.Version))
-	default:
-		return fmt.Sprintf("%d (supports %d)", p.Version, p.MaxVersion)
 	}
+	return fmt.Sprintf("%d (supports %d)", p.Version, p.MaxVersion)
 }
 
 // shortDigest truncates a digest to 16 characters for display.

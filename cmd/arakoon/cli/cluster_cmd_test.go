@@ -11,8 +11,8 @@ import (
 
 func TestStatus_NamesTheNodesOfEachLeasePeriodOnlyIfTheyDiffer(t *testing.T) {
 	type nodes = map[time.Duration][]string
-	require.Empty(t, leasePeriodLines(nodes{0: {"a"}}))
+	require.Empty(t, leasePeriodLines(nodes{}))
 	require.Equal(t, []string{"lease period: 750ms"}, leasePeriodLines(nodes{core.FastLease: {"a", "b"}}))
-	require.Equal(t, []string{"lease period: 750ms on b, c; 10s on a; not reported by d (the master's period applies)"},
-		leasePeriodLines(nodes{core.DefaultLease: {"a"}, core.FastLease: {"b", "c"}, 0: {"d"}}))
+	require.Equal(t, []string{"lease period: 750ms on b, c; 10s on a (the master's period applies)"},
+		leasePeriodLines(nodes{core.DefaultLease: {"a"}, core.FastLease: {"b", "c"}}))
 }

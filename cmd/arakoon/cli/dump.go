@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -94,19 +93,13 @@ func (d *dumpWriter) entry(key, value []byte) error {
 	return err
 }
 
-// writeMVCC writes the contents of the MVCC store to the dump. If the store holds an unfinished
-// restore, writeMVCC omits the MVCC store and prints a warning, so that partial data is not
-// mistaken for a complete copy.
-func (d *dumpWriter) writeMVCC(warnings io.Writer, walk mvcc.Walk) error {
-	err := mvccdump.Write(walk, func(line string) error {
+// writeMVCC writes the contents of the MVCC store to the dump.
+func (d *dumpWriter) writeMVCC(walk mvcc.Walk) error {
+	return mvccdump.Write(walk, func(line string) error {
 		d.entries++
 		_, err := fmt.Fprintln(d.w, line)
 		return err
 	})
-	if errors.Is(err, mvcc.ErrRestoring) {
-		_, err = fmt.Fprintln(warnings, "warning: the etcd key space was omitted because its restore into this store had not finished")
-	}
-	return err
 }
 
 // end writes the trailer, which marks the dump as complete, so it must not be called after an

@@ -23,9 +23,8 @@ func (a *app) featureCommand() *cobra.Command {
 	c.AddCommand(&cobra.Command{
 		Use:   "enable NAME",
 		Short: "Enable a feature permanently",
-		Long: `Enable a feature for the whole cluster. All nodes must run a version that supports
-the feature, and the user needs the admin role on all keys. This cannot be undone:
-afterwards, older versions cannot read the nodes' files or backups.`,
+		Long: `Enable a feature for the whole cluster. The user needs the admin role on all keys.
+This cannot be undone.`,
 		Example: "  arakoon feature enable revisions",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -94,12 +94,14 @@ func (r *loadRig) etcdRange(prefix string) mvcc.Result {
 	return result
 }
 
-// restoreAsRelease010 sends the parts of a restore, as the load command of release 0.1.0 did.
-func (r *loadRig) restoreAsRelease010(id int64, part mvcc.Part) {
-	part.ID = id
+// seedEtcd fills the empty etcd key space. Unlike ordinary requests, it can give a lease an owner in a
+// cluster without users.
+func (r *loadRig) seedEtcd(part mvcc.Part) {
+	part.ID = 1
 	part.Number = 1
+	part.Last = true
 	part.Revision = 100
-	for _, p := range []mvcc.Part{{ID: id, Revision: part.Revision}, part} {
+	for _, p := range []mvcc.Part{{ID: part.ID, Revision: part.Revision}, part} {
 		_, err := r.client.UserFunction(r.t.Context(), kvstore.RestoreFunction, client.Some(mvcc.EncodePart(p)))
 		require.NoError(r.t, err)
 	}
@@ -183,7 +185,7 @@ func TestLoad_ContinuesAfterAChangeOfMaster(t *testing.T) {
 
 func TestLoad_PrunesEtcdKeysButLeavesLeasesAlone(t *testing.T) {
 	r := newLoadRig(t, 0)
-	r.restoreAsRelease010(1, mvcc.Part{Last: true, Leases: []mvcc.Lease{{ID: 7, TTL: 600, Owner: "bob"}}, Entries: []mvcc.Entry{
+	r.seedEtcd(mvcc.Part{Leases: []mvcc.Lease{{ID: 7, TTL: 600, Owner: "bob"}}, Entries: []mvcc.Entry{
 		oldEntry("p/attached", 7), oldEntry("p/lock", 7), oldEntry("p/same", 0), oldEntry("p/surplus", 0), oldEntry("p0", 0)}})
 	r.writeDump("p.tsv", `etcd keys with prefix "p/"`,
 		etcdLine("p/attached", "old"), etcdLine("p/deleted", "old"), `etcd key "p/expired" "" 2 2 1 8`, etcdLine("p/same", "old"))
@@ -216,25 +218,6 @@ func TestLoad_OfAnExportUndoesAMistake(t *testing.T) {
 		got = append(got, e.Key, string(e.Value))
 	}
 	require.Equal(t, []string{"p/a", "1", "p/b", "2"}, got)
-}
-
-func TestLoad_UnlocksAClusterThatRelease010LeftLocked(t *testing.T) {
-	r := newLoadRig(t, 0)
-	r.writeDump("k.tsv", "", etcdLine("k", "v"))
-	r.exits(exitFailure, "m10", "arakoon load --unlock-etcd --yes")
-	for id, line := range []string{"arakoon load --unlock-etcd", "arakoon load k.tsv"} {
-		r.restoreAsRelease010(int64(id+1), mvcc.Part{Entries: []mvcc.Entry{oldEntry("partial", 0)}})
-		r.awaitOutput("m10", "arakoon status", "--unlock-etcd")
-		r.ok("m10", "arakoon node backup arakoon_0 half.db")
-		out := r.ok("m10", "arakoon --dump-store half.db -dump-values")
-		require.Contains(t, out, "had not finished")
-		require.NotContains(t, out, "partial")
-
-		require.Contains(t, r.exits(exitUsage, "m10", line), "will be discarded")
-		r.ok("m10", line+" --yes")
-		require.Empty(t, r.etcdRange("partial").Entries)
-	}
-	require.Len(t, r.etcdRange("k").Entries, 1)
 }
 
 // The keys and new values of this load fit in one batch, but the values that they replace do not.

@@ -4,16 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/bulk"
-	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
@@ -22,7 +18,6 @@ import (
 type loadFlags struct {
 	yes, prune bool
 	dismiss    string
-	unlockEtcd bool
 }
 
 func (a *app) loadCommand() *cobra.Command {
@@ -65,19 +60,16 @@ loaded again, or until the load is dismissed.`,
 	c.Flags().BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
 	c.Flags().BoolVar(&f.prune, "prune", false, "delete the keys under the dump's prefix that the dump lacks")
 	c.Flags().StringVar(&f.dismiss, "dismiss", "", "load nothing, and remove the interrupted load with this `ID` from the status")
-	c.Flags().BoolVar(&f.unlockEtcd, "unlock-etcd", false, "load nothing, and discard the etcd keys of an interrupted load of release 0.1.0")
-	c.MarkFlagsMutuallyExclusive("prune", "dismiss", "unlock-etcd")
+	c.MarkFlagsMutuallyExclusive("prune", "dismiss")
 	return c
 }
 
 func (a *app) runLoad(ctx context.Context, args []string, f loadFlags) error {
 	switch {
-	case len(args) > 0 && (f.dismiss != "" || f.unlockEtcd):
-		return &usageError{"--dismiss and --unlock-etcd load nothing: omit the file"}
+	case len(args) > 0 && f.dismiss != "":
+		return &usageError{"--dismiss loads nothing: omit the file"}
 	case f.dismiss != "":
 		return a.dismissLoad(ctx, f.dismiss)
-	case f.unlockEtcd:
-		return a.unlockEtcd(ctx, f.yes)
 	}
 	path := "-"
 	if len(args) > 0 {
@@ -151,7 +143,7 @@ func (a *app) dismissLoad(ctx context.Context, text string) error {
 }
 
 // masterMembership returns the membership and health according to the master. Health is not nil.
-// Both are empty if the server is too old to report them.
+// Both are empty for the OCaml Arakoon.
 func masterMembership(ctx context.Context, c *client.Client) (*client.Membership, error) {
 	// Any node responds to Members, so a linearizable read must locate the master first.
 	_, err := c.Features(ctx)
@@ -160,57 +152,11 @@ func masterMembership(ctx context.Context, c *client.Client) (*client.Membership
 	}
 	m, err := c.Members(ctx, "")
 	if errors.Is(err, client.ErrRefused) {
-		m = &client.Membership{}
-	} else if err != nil {
-		return nil, err
+		return &client.Membership{Health: &client.Health{}}, nil
 	}
-	if m.Health == nil {
-		m.Health = &client.Health{}
-	}
-	return m, nil
+	return m, err
 }
 
 func isUnfinished(h *client.Health, id uint64) bool {
 	return slices.ContainsFunc(h.Loads, func(l client.Load) bool { return l.ID == fmt.Sprintf("%016x", id) })
-}
-
-// discardWarning describes the effect of discardRestore.
-const discardWarning = "The etcd keys that an unfinished load of release 0.1.0 has written will be discarded, and etcd clients will be admitted again."
-
-func (a *app) unlockEtcd(ctx context.Context, yes bool) error {
-	return a.withKnownCluster(func(c *client.Client, cfg *config.Config) error {
-		locked, err := a.isEtcdLocked(ctx, c)
-		if errors.Is(err, client.ErrNotFound) { // the master does not know the command
-			return errors.New("a master of release 0.1.0 or older cannot be unlocked by this command; nothing was changed. Next: upgrade the nodes, or repeat the interrupted load with that release")
-		}
-		if err != nil {
-			return err
-		}
-		if !locked {
-			return errors.New("the etcd key space is not locked; nothing was changed")
-		}
-		if err := a.confirm(yes, cfg.ClusterID, discardWarning); err != nil {
-			return err
-		}
-		return a.printOutcome(a.discardRestore(ctx, c))
-	})
-}
-
-// isEtcdLocked reports whether etcd clients are refused because of an unfinished load of release
-// 0.1.0. The revisions feature must be enabled.
-func (a *app) isEtcdLocked(ctx context.Context, c *client.Client) (bool, error) {
-	_, err := bulk.Reader{Client: c, Timeout: a.flags.timeout}.Query(ctx, mvcc.Txn{})
-	if errors.Is(err, mvcc.ErrRestoring) {
-		return true, nil
-	}
-	return false, err
-}
-
-func (a *app) discardRestore(ctx context.Context, c *client.Client) error {
-	part := client.Some(mvcc.DiscardRestore(rand.Int64()))
-	w := bulk.Writer{Client: c, Timeout: a.flags.timeout}
-	return w.Retry(ctx, func(ctx context.Context) error {
-		_, err := c.UserFunction(ctx, kvstore.RestoreFunction, part)
-		return err
-	})
 }

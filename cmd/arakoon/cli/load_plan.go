@@ -32,8 +32,7 @@ type loader struct {
 	// These fields describe the cluster.
 	members     *client.Membership
 	users       []client.User // the users that the caller can see
-	enablesEtcd bool          // the load must enable the revisions feature
-	unlocksEtcd bool          // the load must discard an unfinished load of release 0.1.0
+	enablesEtcd bool          // the load must enable the etcd key space, which is then empty
 
 	// These fields are the result of the comparison.
 	unchanged     []bool    // for each key to load, whether it need not be written
@@ -121,16 +120,17 @@ func (l *loader) inspectCluster(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if !l.canRecord() {
-		l.warn("arakoon status cannot show this load if it is interrupted, because the cluster version is below %d", command.LoadsVersion)
+	if l.isOCaml() {
+		l.warn("arakoon status cannot show this load if it is interrupted, because the cluster runs the OCaml Arakoon")
+		return nil
 	}
-	if l.members.Health.Version >= command.UsersVersion {
-		l.users, err = l.client.Users(ctx)
-	}
+	l.users, err = l.client.Users(ctx)
 	return err
 }
 
-func (l *loader) canRecord() bool { return l.members.Health.Version >= command.LoadsVersion }
+// isOCaml reports whether the cluster runs the OCaml Arakoon, which has only the native key space,
+// no users and no records of loads.
+func (l *loader) isOCaml() bool { return l.members.Source == "" }
 
 // require returns an error unless the caller has the role on key. The caller need not know its own
 // name, because it can see another user's grant only if it is an admin on that grant's prefix.
@@ -149,8 +149,8 @@ func (l *loader) inspectEtcd(ctx context.Context) error {
 	if l.etcd.keys == 0 && !l.prunesEtcd() {
 		return nil
 	}
-	if l.members.Health.Speaks < command.LoadsVersion {
-		return errors.New("the input has etcd keys, which a master of release 0.1.0 or older cannot load: upgrade the nodes first")
+	if l.isOCaml() {
+		return errors.New("the input has etcd keys, which the OCaml Arakoon cannot store")
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.app.flags.timeout)
 	defer cancel()
@@ -160,19 +160,13 @@ func (l *loader) inspectEtcd(ctx context.Context) error {
 	}
 	l.enablesEtcd = !slices.Contains(features, command.FeatureRevisions)
 	if !l.enablesEtcd {
-		l.unlocksEtcd, err = l.app.isEtcdLocked(ctx, l.client)
-	}
-	if err != nil || !l.startsEtcd() {
-		return err
+		return nil
 	}
 	if err := l.require(command.RoleAdmin, ""); err != nil {
-		return fmt.Errorf("the etcd key space is disabled or locked, which only an admin can change: %w", err)
+		return fmt.Errorf("the etcd key space is disabled, which only an admin can change: %w", err)
 	}
 	return nil
 }
-
-// startsEtcd reports whether the etcd key space is unavailable now, and empty once the load begins.
-func (l *loader) startsEtcd() bool { return l.enablesEtcd || l.unlocksEtcd }
 
 func (l *loader) reader(etcd bool) bulk.Reader {
 	return bulk.Reader{Client: l.client, Timeout: l.app.flags.timeout, Etcd: etcd}
@@ -200,7 +194,7 @@ func (l *loader) compare(ctx context.Context) error {
 		switch {
 		case !e.etcd:
 			return native.Add(ctx, index, e.key, e.value)
-		case l.startsEtcd():
+		case l.enablesEtcd:
 			etcd.Report(index, e.key, e.value, bulk.Absent)
 			return nil
 		default:
@@ -272,7 +266,7 @@ func (l *loader) findSurplus(ctx context.Context) (f *surplusFinder, err error) 
 	}
 	f = &surplusFinder{loader: l, scope: l.dump.scopes[0], saved: bufio.NewWriter(l.surplusKeys)}
 	keys := l.reader(f.scope.etcd).Keys(ctx, f.scope.prefix, f.scope.single)
-	if f.scope.etcd && l.startsEtcd() {
+	if f.scope.etcd && l.enablesEtcd {
 		keys = func(func(bulk.Key, error) bool) {}
 	}
 	f.next, f.stop = iter.Pull2(keys)
@@ -394,9 +388,6 @@ func (l *loader) question(cluster string) string {
 	}
 	if l.enablesEtcd {
 		lines = append(lines, fmt.Sprintf("The input has etcd keys, so the revisions feature of cluster %s will be enabled permanently.", cluster))
-	}
-	if l.unlocksEtcd {
-		lines = append(lines, discardWarning)
 	}
 	return strings.Join(lines, "\n")
 }

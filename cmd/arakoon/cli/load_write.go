@@ -31,10 +31,10 @@ type loadWriter struct {
 // write applies the planned changes. The load is recorded before the first change and until after
 // the last, so that no interruption leaves partial data without a trace.
 func (l *loader) write(ctx context.Context) error {
-	w := &loadWriter{loader: l, record: l.newRecord(), recording: l.canRecord()}
+	w := &loadWriter{loader: l, record: l.newRecord(), recording: !l.isOCaml()}
 	w.toNative = bulk.Writer{Client: l.client, Timeout: l.app.flags.timeout}
 	w.toEtcd = bulk.Writer{Client: l.client, Timeout: l.app.flags.timeout, Etcd: true}
-	if w.record.Entries == 0 && !l.startsEtcd() && !isUnfinished(l.members.Health, w.record.ID) {
+	if w.record.Entries == 0 && !l.enablesEtcd && !isUnfinished(l.members.Health, w.record.ID) {
 		return nil
 	}
 	if err := w.sendRecord(ctx); err != nil {
@@ -79,14 +79,12 @@ func (w *loadWriter) sendRecord(ctx context.Context) error {
 }
 
 func (w *loadWriter) startEtcd(ctx context.Context) error {
-	switch {
-	case w.enablesEtcd:
-		return w.toEtcd.Retry(ctx, func(ctx context.Context) error { return w.client.EnableFeature(ctx, command.FeatureRevisions) })
-	case w.unlocksEtcd:
-		return w.app.discardRestore(ctx, w.client)
-	default:
+	if !w.enablesEtcd {
 		return nil
 	}
+	return w.toEtcd.Retry(ctx, func(ctx context.Context) error {
+		return w.client.EnableFeature(ctx, command.FeatureRevisions)
+	})
 }
 
 func (w *loadWriter) writer(etcd bool) *bulk.Writer {

@@ -168,7 +168,6 @@ func notes(p *admin.StatusPage) string {
 	for _, h := range p.Hanging {
 		add(true, h.String())
 	}
-	add(p.Store.FailedReads > 0 && p.Scrub.Findings == 0, "the store is corrupt") // a node of release 0.1.0
 	add(len(p.Log.Damage) > 0, "the log is corrupt")
 	if h := p.Membership.Health; h != nil {
 		add(h.TooLarge != "", h.TooLarge)

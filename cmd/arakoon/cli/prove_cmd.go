@@ -111,7 +111,7 @@ func (a *app) dumpState(ctx context.Context, path string, st *prove.State) error
 		err = st.Entries(func(key string, value []byte) error { return d.entry([]byte(key), value) })
 	}
 	if err == nil {
-		err = d.writeMVCC(a.stderr, st.WalkMVCC)
+		err = d.writeMVCC(st.WalkMVCC)
 	}
 	if err == nil {
 		err = errors.Join(d.end(""), w.Flush())

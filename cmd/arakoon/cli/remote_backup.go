@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,18 +8,13 @@ import (
 	"io"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// This file requests a backup from one node.
-//
-// A node normally confirms by itself that it has every acknowledged write. Until the cluster's version
-// is core.ForwardVersion, followers cannot do so, and nodes of release 0.1.0 never do. In these cases,
-// the client obtains the required instance from the master.
+// This file requests a backup from one node. The node itself confirms that it has every acknowledged
+// write. A node of the OCaml Arakoon cannot do so, and provides only possibly stale store files.
 
 // errMayBeStale is returned if only a possibly stale backup can be taken from a node.
 var errMayBeStale = errors.New("the backup may lack acknowledged writes")
@@ -35,35 +29,31 @@ type backupCall struct {
 	wait         time.Duration // time in which the node must obtain all acknowledged writes
 }
 
-// openBackup returns a reader for the node's backup. cfg is used to connect to the master.
-func (r *remote) openBackup(ctx context.Context, cfg *config.Config, call backupCall) (*backupReader, error) {
+// openBackup returns a reader for the node's backup.
+func (r *remote) openBackup(ctx context.Context, call backupCall) (*backupReader, error) {
 	m, err := r.membership(ctx)
 	if err != nil {
 		return nil, err
 	}
-	health := cmp.Or(m.Health, &client.Health{})
-	isOld := health.Speaks < core.ForwardVersion
+	isOCaml := m.Source == ""
 	switch {
-	case m.Cluster == "" && m.Source != "":
+	case m.Cluster == "" && !isOCaml:
 		return nil, fmt.Errorf("%s has not joined a cluster, so it has no data to back up", r.label)
 	case call.cluster != "" && m.Cluster != call.cluster:
 		return nil, fmt.Errorf("%s has cluster_incarnation %s instead of %s", r.label, m.Cluster, call.cluster)
-	case isOld && !call.storeFile:
-		return nil, fmt.Errorf("%s runs a release without this backup format: upgrade it, or use arakoon node backup", r.label)
+	case isOCaml && !call.storeFile:
+		return nil, fmt.Errorf("%s runs the OCaml Arakoon, which lacks this backup format: use arakoon node backup", r.label)
+	case isOCaml && !call.stale:
+		return nil, fmt.Errorf("%s runs the OCaml Arakoon, so %w", r.label, errMayBeStale)
 	}
 	var consistency wire.Consistency
 	if call.stale {
 		consistency.Strictness = wire.NoGuarantees
-	} else if isOld || health.Version < core.ForwardVersion {
-		consistency.Strictness = wire.AtLeast
-		if consistency.Stamp, err = r.awaitMastersInstance(ctx, cfg, call.wait); err != nil {
-			return nil, err
-		}
 	}
-	b := &backupReader{ctx: ctx, remote: r, atLeast: core.Instance(consistency.Stamp)}
+	b := &backupReader{ctx: ctx, remote: r}
 	switch {
-	case isOld:
-		return b, b.requestFromOldNode(call.followerOnly)
+	case isOCaml:
+		return b, b.requestFromOCaml()
 	case call.storeFile:
 		b.op = wire.OpCopyStore
 		b.headerLast = call.headerLast
@@ -96,75 +86,11 @@ func (r *remote) applied(ctx context.Context) (int64, error) {
 	return reply.Count, err
 }
 
-// awaitMastersInstance returns an instance that includes every acknowledged write, once the node has
-// applied it.
-func (r *remote) awaitMastersInstance(ctx context.Context, cfg *config.Config, wait time.Duration) (int64, error) {
-	const pollInterval = 100 * time.Millisecond
-	limited, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	var required int64
-	var obstacle error
-	for limited.Err() == nil {
-		m, err := r.membership(ctx)
-		if err != nil {
-			return 0, err
-		}
-		if m.Source == "" {
-			return 0, fmt.Errorf("%s: %w: the node is too old to report the address of its master", r.label, errMayBeStale)
-		}
-		if required == 0 {
-			required, obstacle = mastersInstance(limited, cfg, m, r.timeout)
-		}
-		if errors.Is(obstacle, client.ErrDenied) {
-			return 0, obstacle
-		}
-		if required > 0 {
-			applied, err := r.applied(ctx)
-			if err != nil || applied >= required {
-				return required, err
-			}
-			obstacle = fmt.Errorf("the node has applied instance %d of %d", applied, required)
-		}
-		select {
-		case <-time.After(pollInterval):
-		case <-limited.Done():
-		}
-	}
-	return 0, cmp.Or(ctx.Err(), fmt.Errorf("%s: %w: %v", r.label, errMayBeStale, obstacle))
-}
-
-// mastersInstance returns the instance that the master named in m has applied after a linearizable
-// read. The read proves that the node still held the lease, so a deposed master cannot respond.
-func mastersInstance(ctx context.Context, cfg *config.Config, m *client.Membership, timeout time.Duration) (int64, error) {
-	member := m.Find(m.Master)
-	if member == nil {
-		return 0, errors.New("the node reaches no master")
-	}
-	n := cmp.Or(cfg.Node(member.Name), &config.Node{Name: member.Name, IPs: member.IPs, ClientPort: member.ClientPort})
-	master, err := dialRemote(ctx, cfg, n, timeout)
-	if err != nil {
-		return 0, err
-	}
-	defer master.close()
-	own, err := master.membership(ctx)
-	if err != nil {
-		return 0, err
-	}
-	if own.Cluster != m.Cluster {
-		return 0, fmt.Errorf("%s belongs to another cluster", master.label)
-	}
-	if _, err := master.ask(ctx, wire.OpExists, wire.AppendQuery(nil, wire.Consistency{}, command.Exists{})); err != nil {
-		return 0, err
-	}
-	return master.applied(ctx)
-}
-
 // backupReader is an io.Reader for the response to a backup command.
 type backupReader struct {
-	ctx     context.Context
-	remote  *remote
-	op      wire.Op
-	atLeast core.Instance // instance that the client has required, or 0
+	ctx    context.Context
+	remote *remote
+	op     wire.Op
 	// headerLast is true if the response is a store file whose header comes last.
 	headerLast bool
 	// onWait, if not nil, is called for each frame that the node sends while it prepares the backup.
@@ -175,17 +101,10 @@ type backupReader struct {
 	done, total int64 // bytes read, and the size of the backup or 0 if it is unknown
 }
 
-// requestFromOldNode requests a store file with the commands that release 0.1.0 knows. Their response
-// is treated as a single frame.
-func (b *backupReader) requestFromOldNode(followerOnly bool) error {
-	r := b.remote
-	reply, err := r.call(b.ctx, wire.OpGetDB, wire.AppendCommand(nil, wire.OpGetDB))
-	if !followerOnly && reply.Err != nil && reply.Err.Message == wire.MsgOnMaster {
-		if err := r.reconnect(); err != nil {
-			return err
-		}
-		reply, err = r.call(b.ctx, wire.OpBackup, wire.AppendCommand(nil, wire.OpBackup))
-	}
+// requestFromOCaml requests a store file from the OCaml Arakoon. The response is treated as a single
+// frame.
+func (b *backupReader) requestFromOCaml() error {
+	reply, err := b.remote.call(b.ctx, wire.OpGetDB, wire.AppendCommand(nil, wire.OpGetDB))
 	b.left = reply.Count
 	b.total = reply.Count
 	b.last = true

@@ -34,8 +34,8 @@ func (a *app) restoreCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "restore [SOURCE]",
 		Short: "Create a new cluster from a backup",
-		Long: `Create a new cluster from a backup. SOURCE is a backup file, including one of release
-0.1.0 or of --backup-db, a file from "etcdctl snapshot save", or the directory or
+		Long: `Create a new cluster from a backup. SOURCE is a backup file, including one of "node
+backup" or --backup-db, a file from "etcdctl snapshot save", or the directory or
 s3:// URL of an archive. The default is the backup_destination in the configuration
 file. An archive can be restored to any point that "arakoon backup list" shows, and
 the default is the latest.
@@ -66,7 +66,7 @@ If the backup has no users and the configuration uses TLS, either --admin or
 status 9 if the backup is damaged.`,
 		Example: `  arakoon restore /backup/ricky.backup --config copy.ini --node arakoon_0
   arakoon restore --to-time 2026-03-01T14:05:00Z --replace
-  arakoon restore /backup/old-release.db --admin admin
+  arakoon restore /backup/ricky.db --admin admin
   arakoon restore etcd-snapshot.db --admin admin`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -117,10 +117,10 @@ func TestRestore_ACopyIsRefusedBesideTheStoppedOriginalsFiles(t *testing.T) {
 	require.Contains(t, m.exits(exitFailure, "m13", "mkdir data; arakoon restore ../full.backup --node arakoon_3"), "the directories of arakoon_0 hold data")
 }
 
-// The file was written by "arakoon node backup" of release 0.1.0, after "arakoon load".
-func TestRestore_AcceptsABackupOfTheFirstRelease(t *testing.T) {
+// The file was written by "arakoon node backup" of release 0.2.0.
+func TestRestore_AcceptsAStoreFileOfThePreviousRelease(t *testing.T) {
 	t.Parallel()
-	file, err := filepath.Abs("testdata/backup-0.1.0.db")
+	file, err := filepath.Abs("testdata/backup-0.2.0.db")
 	require.NoError(t, err)
 	m := newMachines(t)
 	m.writeConfig(fileOf("", 0), 0)
@@ -128,11 +128,11 @@ func TestRestore_AcceptsABackupOfTheFirstRelease(t *testing.T) {
 	first := revision.FindString(m.ok("m10", "mkdir data; arakoon restore -o json "+file))
 	out := m.ok("m10", "rm data/*; arakoon restore -o json --replace "+file)
 	require.Greater(t, revision.FindString(out), first)
-	require.Contains(t, out, `"replaces":["313cfcb4"]`)
+	require.Contains(t, out, `"replaces":["d024b8e8"]`)
 
 	m.startService("m10")
 	require.Equal(t, "green\n", m.ok("m10", "arakoon get colour; arakoon set colour blue"))
-	require.Regexp(t, `etcd lease 7 600.*\netcd key "config" "blue" 2 40 3 0\netcd key "lock" "" 41 41 1 7\n`,
+	require.Regexp(t, `etcd lease 7 600.*\netcd key "config" "blue" 2 3 2 0\netcd key "lock" "" 4 4 1 7\n`,
 		m.ok("m10", "arakoon node backup arakoon_0 new.db; arakoon --dump-store new.db -dump-values"))
 }
 

@@ -47,7 +47,7 @@ func decodeResult(encoded []byte, err error) (mvcc.Result, error) {
 
 var (
 	errDisabled = errors.New("the etcd key space is not enabled on this cluster. To enable it permanently, run: arakoon feature enable revisions")
-	errOldNode  = errors.New("the node runs a version that does not serve the etcd key space on its client port: upgrade the cluster, or use etcdctl")
+	errOCaml    = errors.New("the node runs the OCaml Arakoon, which has no etcd key space")
 )
 
 // explain converts the error of a request into an error that names the operation and the key as the
@@ -68,7 +68,7 @@ func explain(op, key string, err error) error {
 		return &client.Error{Op: op, Key: key, Err: client.ErrRefused, Cause: err}
 	case e.Code == command.CodeNotFound:
 		// The node does not know the command. This must not be reported as a missing key.
-		return errOldNode
+		return errOCaml
 	case e.Code == command.CodeNotSupported && isDisabled(e):
 		return errDisabled
 	case e.Message == mvcc.ErrTooMuchWork.Error():

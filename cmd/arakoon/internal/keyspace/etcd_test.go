@@ -122,7 +122,7 @@ func TestWatch_DeliversEveryChangeOnceAndResetsAfterACompaction(t *testing.T) {
 	require.Equal(t, 2, outages)
 }
 
-func TestExplain_AnOldNodeDoesNotMeanAMissingKey(t *testing.T) {
+func TestExplain_AnOCamlNodeDoesNotMeanAMissingKey(t *testing.T) {
 	unknownCommand := &client.Error{Code: command.CodeNotFound, Message: "67: command not found", Err: client.ErrNotFound}
-	require.Equal(t, errOldNode, explain("GET", "k", unknownCommand))
+	require.Equal(t, errOCaml, explain("GET", "k", unknownCommand))
 }

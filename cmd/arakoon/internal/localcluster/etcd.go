@@ -14,8 +14,7 @@ import (
 )
 
 // EnableEtcd enables the etcd key space (the "revisions" feature) of a cluster that does not have the
-// option enable_etcd. It retries until ctx is done, because the nodes must first agree on a protocol
-// version.
+// option enable_etcd. It retries until ctx is done, because the cluster may still be starting.
 func (c *Cluster) EnableEtcd(ctx context.Context) (err error) {
 	own, err := client.New(c.ClientConfig())
 	if err != nil {

@@ -112,11 +112,6 @@ func (c *Changer) survey(ctx context.Context) error {
 	c.last = best
 	c.known = s.Config()
 	c.known.ClusterIncarnation = best.Cluster
-	for i := range best.Members {
-		if m := &best.Members[i]; m.Voter && errors.Is(s.responses[m.Name].err, ErrOldVersion) {
-			return fmt.Errorf("%s: %w", m.Name, ErrOldVersion)
-		}
-	}
 	if !isMaster(best) {
 		return noMaster(best)
 	}

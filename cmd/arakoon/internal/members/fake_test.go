@@ -18,7 +18,7 @@ import (
 )
 
 // fake is a node that reports the given memberships in order, and then repeats the last one.
-// With no memberships, it acts as an old version that does not support the query.
+// With no memberships, it acts as the OCaml Arakoon, which does not support the query.
 type fake struct {
 	config.Node
 	mu          sync.Mutex

@@ -41,12 +41,9 @@ func copying(w http.ResponseWriter, _ *http.Request) {
 	_, _ = io.WriteString(w, `{"waiting":"b: it copies"}`)
 }
 
-func TestPrepare_RefusesOldVersions(t *testing.T) {
-	old := newFake(t, "b")
-	require.ErrorIs(t, changer(old).Prepare(t.Context(), nil), ErrOldVersion, "all")
-	require.ErrorIs(t, changer(newFake(t, "a", known(voter("a"), voter("b"))), old).Prepare(t.Context(), nil), ErrOldVersion, "a voter")
-	c := changer(newFake(t, "a", alone), old)
-	require.ErrorIs(t, c.Prepare(t.Context(), []*config.Node{c.File.Node("b")}), ErrOldVersion, "the new one")
+func TestAskBeforeRecovery_DoesNotTakeAnOCamlNodeForALostOne(t *testing.T) {
+	_, err := AskBeforeRecovery(t.Context(), fileOf(newFake(t, "a")), nil)
+	require.ErrorIs(t, err, ErrUndetermined)
 }
 
 func TestCheckJoinable_RefusesANodeWithAnotherFile(t *testing.T) {

@@ -3,7 +3,6 @@ package members
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -17,7 +16,7 @@ import (
 func (c *Changer) checkNewcomer(ctx context.Context, n *config.Node) error {
 	for end := time.Now().Add(c.MasterTimeout / 2); ; {
 		a := queryNode(ctx, c.File, n)
-		if a.err == nil || errors.Is(a.err, ErrOldVersion) || time.Now().After(end) || pause(ctx) != nil {
+		if a.err == nil || time.Now().After(end) || pause(ctx) != nil {
 			return checkJoinable(a, c.last)
 		}
 		c.Progress(n.Name + ": no response yet from " + addressText(n))
@@ -31,8 +30,6 @@ func checkJoinable(a response, ms *client.Membership) error {
 	n := a.node
 	m := a.membership
 	switch {
-	case errors.Is(a.err, ErrOldVersion):
-		return fmt.Errorf("%s: %w", n.Name, a.err)
 	case a.err != nil:
 		return fmt.Errorf("%s does not respond at %s (%s). Next: on the new node's machine, run arakoon install %[1]s.bundle --start. "+
 			"Without a bundle, set cluster_incarnation = %[4]s in the configuration file and run: arakoon server --node %[1]s", n.Name, addressText(n), a.err.Error(), cluster)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
@@ -45,7 +46,7 @@ func AskBeforeRecovery(ctx context.Context, file *config.Config, logged []core.M
 		switch {
 		case a.membership != nil:
 			responses = append(responses, responseOf(a.membership))
-		case errors.As(a.err, new(*certs.Error)), errors.Is(a.err, client.ErrDenied), errors.Is(a.err, ErrOldVersion):
+		case errors.As(a.err, new(*certs.Error)), errors.Is(a.err, client.ErrDenied), isOCaml(a.err):
 			failure = fmt.Errorf("%s is running at %s and %w: %w", a.node.Name, addressText(a.node), ErrUndetermined, a.err)
 		}
 	}
@@ -54,10 +55,15 @@ func AskBeforeRecovery(ctx context.Context, file *config.Config, logged []core.M
 	return responses, errors.Join(failure, ctx.Err())
 }
 
+// isOCaml reports whether a membership query failed because the node runs the OCaml Arakoon.
+func isOCaml(err error) bool {
+	call, ok := errors.AsType[*client.Error](err)
+	return ok && call.Code == command.CodeUserHookNotFound
+}
+
 func responseOf(m *client.Membership) recovery.Response {
 	r := recovery.Response{Node: m.Source, Cluster: m.Cluster, Ancestors: m.Ancestors, Serving: m.Serving, Majority: m.Needed}
 	if self := m.Find(m.Source); self != nil {
-		r.Votes = self.Votes
 		r.Witness = self.Witness
 	}
 	if h := m.Health; h != nil {

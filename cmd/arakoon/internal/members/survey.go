@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -25,9 +24,6 @@ var (
 	SurveyTimeout    = 2 * time.Second
 	GraceAfterMaster = 200 * time.Millisecond
 )
-
-// ErrOldVersion is returned for a node whose version does not support membership queries.
-var ErrOldVersion = errors.New(`the node runs an older version that does not support membership changes. Next: upgrade the node (see "Rolling upgrades" in docs/operations/maintenance.md)`)
 
 // Survey holds the memberships reported by the configured nodes and by any further members
 // discovered through them.
@@ -73,16 +69,9 @@ func queryNodeWithin(ctx context.Context, file *config.Config, n *config.Node, l
 	return response{n, m, cause(err)}
 }
 
-// cause extracts the underlying cause from the error of a membership query. A missing membership
-// hook is reported as ErrOldVersion.
+// cause extracts the underlying cause from the error of a membership query.
 func cause(err error) error {
-	var call *client.Error
-	switch {
-	case !errors.As(err, &call):
-		return err
-	case call.Code == command.CodeUserHookNotFound:
-		return ErrOldVersion
-	case len(call.Failures) > 0:
+	if call, ok := errors.AsType[*client.Error](err); ok && len(call.Failures) > 0 {
 		return call.Failures[0].Err
 	}
 	return err
@@ -211,8 +200,6 @@ func (s *Survey) noMembershipError() error {
 	var why []string
 	for _, name := range s.names() {
 		switch a := s.responses[name]; {
-		case errors.Is(a.err, ErrOldVersion):
-			return fmt.Errorf("%s: %w", name, a.err)
 		case errors.As(a.err, new(*certs.Error)):
 			return fmt.Errorf("%w to node %s: %w", client.ErrTLS, name, a.err)
 		case a.err != nil:
@@ -272,7 +259,7 @@ func (s *Survey) locate(m *client.Member) config.Node {
 // different one.
 func (s *Survey) moved(n *config.Node, m *client.Member) bool {
 	a := s.responses[n.Name]
-	works := a.node == n && (a.err == nil || errors.Is(a.err, ErrOldVersion))
+	works := a.node == n && a.err == nil
 	return !works && len(m.Addresses()) > 0 && addressText(n) != addressText(nodeOf(m))
 }
 
@@ -332,8 +319,7 @@ func (s *Survey) Protections() (all []Protection) {
 	return all
 }
 
-// LeasePeriods groups the names of the nodes that responded by their lease period. Nodes that do not
-// report a period are listed under 0.
+// LeasePeriods groups the names of the nodes that responded by their lease period.
 func (s *Survey) LeasePeriods() map[time.Duration][]string {
 	nodes := map[time.Duration][]string{}
 	for _, name := range s.names() {
