@@ -147,7 +147,8 @@ func (l *changeListing) Change(c changelist.Change) error {
 	case l.table == nil:
 		l.table = l.a.table(l.header()...)
 	}
-	return l.table.row(l.cells(c)...)
+	l.table.row(l.cells(c)...)
+	return l.table.err
 }
 
 // jsonChangesBegin starts the JSON output. The changes are printed as they are found, and the other

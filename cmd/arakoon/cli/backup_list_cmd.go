@@ -116,9 +116,7 @@ func (a *app) listBackups(s *openedSource) error {
 	}
 	t := a.table("BACKUP", "TIME", "INSTANCE", "KEYS", "ETCD KEYS", "USERS", "SIZE", "CLUSTER", "NOTE")
 	for _, b := range s.backups() {
-		if err := t.row(backupRow(b, s.isFile)...); err != nil {
-			return err
-		}
+		t.row(backupRow(b, s.isFile)...)
 	}
 	if err := t.end(); err != nil {
 		return err

@@ -112,9 +112,7 @@ func (a *app) printBench(p *load.Plan, results []load.Result) error {
 			cells = append(cells, fmt.Sprintf("%.2f", times[i].Seconds()*1000))
 		}
 		list = append(list, o)
-		if err := t.row(append(cells, fmt.Sprint(r.Failed))...); err != nil {
-			return err
-		}
+		t.row(append(cells, fmt.Sprint(r.Failed))...)
 	}
 	err := a.endList(t, "loads", list)
 	for i := 0; i < len(results) && err == nil && a.flags.output == outputTable; i++ {

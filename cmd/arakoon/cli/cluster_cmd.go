@@ -132,16 +132,11 @@ func (a *app) printPings(nodes []string, pongs []pingResult) error {
 		} else {
 			o["took_seconds"] = p.took.Seconds()
 			o["version"] = p.version
-			if err := t.row(nodes[i], p.took.Round(time.Microsecond).String(), p.version); err != nil {
-				return err
-			}
+			t.row(nodes[i], p.took.Round(time.Microsecond).String(), p.version)
 		}
 		list = append(list, o)
 	}
-	if a.isJSON() {
-		return errors.Join(a.jsonList("nodes", list), failed)
-	}
-	return errors.Join(t.end(), failed)
+	return errors.Join(a.endList(t, "nodes", list), failed)
 }
 
 func (a *app) statusCommand() *cobra.Command {
@@ -261,9 +256,7 @@ func (a *app) printStatus(all []nodeStatus, survey *members.Survey) error {
 		}
 		if s.err != nil {
 			list = append(list, object{"name": p.Name, "error": errorText(s.err)})
-			if err := t.row(p.Name, "-", "-", "-", "-", "-", "-", "-", "-", errorText(s.err)); err != nil {
-				return err
-			}
+			t.row(p.Name, "-", "-", "-", "-", "-", "-", "-", "-", errorText(s.err))
 			continue
 		}
 		if !s.fromAdminPort {
@@ -271,9 +264,7 @@ func (a *app) printStatus(all []nodeStatus, survey *members.Survey) error {
 			s.page.Witness = survey.IsWitness(p.Name)
 		}
 		list = append(list, statusObject(s))
-		if err := t.row(statusCells(s)...); err != nil {
-			return err
-		}
+		t.row(statusCells(s)...)
 	}
 	if err == nil {
 		err = checkOneCluster(all)

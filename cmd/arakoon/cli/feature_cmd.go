@@ -53,9 +53,7 @@ func (a *app) listFeatures(ctx context.Context, c *client.Client, _ *config.Conf
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(append(command.Features(), enabled...)))) {
 		on := slices.Contains(enabled, name)
 		list = append(list, object{"name": name, "enabled": on})
-		if err := t.row(name, yesNo(on)); err != nil {
-			return err
-		}
+		t.row(name, yesNo(on))
 	}
 	return a.endList(t, "features", list)
 }

@@ -174,8 +174,9 @@ func (a *app) listRows(entries iter.Seq2[keyspace.Entry, error], scan *keyspace.
 		if !scan.KeysOnly {
 			cells = append(cells, a.show(e.Value))
 		}
-		if err := t.row(cells...); err != nil {
-			return err
+		t.row(cells...)
+		if t.err != nil {
+			break
 		}
 	}
 	return t.end()

@@ -93,9 +93,7 @@ func (a *app) printLocality(answers []nodeStatus) error {
 		return strings.Join(names, " ")
 	}
 	t := a.table("RULE", "DATACENTRES", "WAIVED", "SOURCE")
-	if err := t.row(best.QuorumRule, list(best.Datacentres), list(best.Waived), best.Name); err != nil {
-		return err
-	}
+	t.row(best.QuorumRule, list(best.Datacentres), list(best.Waived), best.Name)
 	return t.end()
 }
 

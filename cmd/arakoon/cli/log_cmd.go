@@ -127,15 +127,10 @@ func (a *app) listLog(d *offline.Disk) error {
 		s := &segments[i]
 		damaged = damaged || len(s.Damage) > 0
 		list = append(list, segmentObject(s))
-		if err := t.row(s.Name, instance(s.First), instance(s.Last), strconv.Itoa(s.Entries), strconv.Itoa(s.Batches),
-			size(s.Bytes), size(s.Length), segmentNote(s)); err != nil {
-			return err
-		}
+		t.row(s.Name, instance(s.First), instance(s.Last), strconv.Itoa(s.Entries), strconv.Itoa(s.Batches),
+			size(s.Bytes), size(s.Length), segmentNote(s))
 	}
-	err = t.end()
-	if a.isJSON() {
-		err = a.jsonList("segments", list)
-	}
+	err = a.endList(t, "segments", list)
 	if err == nil && damaged {
 		err = &silentError{errIntegrity}
 	}

@@ -76,9 +76,7 @@ func (a *app) printMembers(ms *client.Membership) error {
 	}
 	t := a.table("NODE", "VOTES", "MEMBER", "DISK", "ADDRESS", "DATACENTRE", "NOTE")
 	for i := range ms.Members {
-		if err := t.row(memberCells(&ms.Members[i])...); err != nil {
-			return err
-		}
+		t.row(memberCells(&ms.Members[i])...)
 	}
 	if err := t.end(); err != nil || a.flags.output != outputTable {
 		return err

@@ -110,15 +110,11 @@ func (a *app) printNodes(answers []nodeStatus) error {
 				failed = &silentError{n.err}
 			}
 			list = append(list, object{"name": n.page.Name, "error": errorText(n.err)})
-			if err := t.row(n.page.Name, "-", "-", "-", "-", "-", "-", errorText(n.err)); err != nil {
-				return err
-			}
+			t.row(n.page.Name, "-", "-", "-", "-", "-", "-", errorText(n.err))
 			continue
 		}
 		list = append(list, statusObject(n))
-		if err := t.row(nodeCells(n)...); err != nil {
-			return err
-		}
+		t.row(nodeCells(n)...)
 	}
 	if a.isJSON() {
 		return errors.Join(a.jsonList("nodes", list), failed)
@@ -252,10 +248,8 @@ func (a *app) printJobs(answers []nodeStatus) error {
 			if j.ETA > 0 {
 				left = time.Duration(j.ETA * float64(time.Second)).Round(time.Second).String()
 			}
-			if err := t.row(answers[i].page.Name, j.Job, strconv.FormatUint(j.Done, 10), strconv.FormatUint(j.Total, 10),
-				fmt.Sprintf("%.0f", j.Percent), fmt.Sprintf("%.0f", j.Rate), left); err != nil {
-				return err
-			}
+			t.row(answers[i].page.Name, j.Job, strconv.FormatUint(j.Done, 10), strconv.FormatUint(j.Total, 10),
+				fmt.Sprintf("%.0f", j.Percent), fmt.Sprintf("%.0f", j.Rate), left)
 		}
 	}
 	return t.end()

@@ -145,11 +145,12 @@ func (a *app) put(o object, name string, b []byte) {
 }
 
 // rows writes a table. Table output has a header and aligned columns. Plain output is tab-separated
-// and has no header.
+// and has no header. After a write error, all further rows are dropped and end returns that error.
 type rows struct {
 	tabs    *tabwriter.Writer
 	w       io.Writer
 	pending int
+	err     error
 }
 
 // flushRows is the maximum number of rows that are buffered for column alignment.
@@ -168,20 +169,20 @@ func (a *app) table(header ...string) *rows {
 	return r
 }
 
-func (r *rows) row(cells ...string) error {
-	if _, err := fmt.Fprintln(r.w, strings.Join(cells, "\t")); err != nil {
-		return err
+func (r *rows) row(cells ...string) {
+	if r.err != nil {
+		return
 	}
+	_, r.err = fmt.Fprintln(r.w, strings.Join(cells, "\t"))
 	r.pending++
 	if r.pending%flushRows == 0 {
-		return r.end()
+		r.err = r.end()
 	}
-	return nil
 }
 
 func (r *rows) end() error {
-	if r.tabs == nil {
-		return nil
+	if r.err != nil || r.tabs == nil {
+		return r.err
 	}
 	return r.tabs.Flush()
 }

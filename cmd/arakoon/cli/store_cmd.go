@@ -186,9 +186,7 @@ func (a *app) statStore(f storeFile) error {
 	}
 	t := a.table("FIELD", "VALUE")
 	row := func(what, format string, args ...any) {
-		if err == nil {
-			err = t.row(what, fmt.Sprintf(format, args...))
-		}
+		t.row(what, fmt.Sprintf(format, args...))
 	}
 	row("keys", "%d", s.Keys)
 	row("content digest", "%v", s.Sum)
@@ -214,7 +212,7 @@ func (a *app) statStore(f storeFile) error {
 			row(fmt.Sprintf("slot %d", i), "checkpoint %d of instance %d%s", m.Checkpoint, m.Meta.Applied, note)
 		}
 	}
-	return errors.Join(err, t.end())
+	return t.end()
 }
 
 func statObject(s *tree.FileStat) object {

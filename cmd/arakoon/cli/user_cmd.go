@@ -307,9 +307,7 @@ func (a *app) userListCommand() *cobra.Command {
 				texts = append(texts, g.String())
 			}
 			list = append(list, object{"name": u.Name, "has_token": u.HasToken, "has_password": u.HasPassword, "roles": grants})
-			if err := t.row(u.Name, yesNo(u.HasToken), yesNo(u.HasPassword), strings.Join(texts, ", ")); err != nil {
-				return err
-			}
+			t.row(u.Name, yesNo(u.HasToken), yesNo(u.HasPassword), strings.Join(texts, ", "))
 		}
 		return a.endList(t, "users", list)
 	})
@@ -324,9 +322,7 @@ func (a *app) roleListCommand() *cobra.Command {
 				o := a.grantObject(g)
 				o["user"] = u.Name
 				list = append(list, o)
-				if err := t.row(u.Name, g.Role.String(), a.show([]byte(g.Prefix))); err != nil {
-					return err
-				}
+				t.row(u.Name, g.Role.String(), a.show([]byte(g.Prefix)))
 			}
 		}
 		return a.endList(t, "roles", list)

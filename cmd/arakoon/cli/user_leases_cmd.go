@@ -56,9 +56,7 @@ func (a *app) printLeaseOwners(ctx context.Context, c *client.Client, names []st
 			continue
 		}
 		list = append(list, object{"name": o.User, "leases": o.Leases})
-		if err := t.row(o.User, strconv.Itoa(o.Leases)); err != nil {
-			return err
-		}
+		t.row(o.User, strconv.Itoa(o.Leases))
 	}
 	return a.endList(t, "owners", list)
 }
