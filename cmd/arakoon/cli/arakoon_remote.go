@@ -17,9 +17,7 @@ const exitCollapse = 255
 // These actions print nothing to standard output. They have no timeout because they can be slow: even
 // --drop-master takes up to 2.5 lease periods.
 func (a *app) runArakoonRemote(call *arakoonInvocation) int {
-	ctx, stop := interruptible()
-	defer stop()
-	err := a.remoteAction(ctx, call)
+	err := a.interruptibly(func() error { return a.remoteAction(a.ctx, call) })
 	if err != nil && call.action == "--collapse-remote" {
 		fmt.Fprintf(a.stderr, "collapse failed: %v\n", err)
 		return exitCollapse

@@ -83,10 +83,8 @@ func (a *app) toolExitCode(err error) int {
 // runArakoonClient runs a legacy client action and returns the exit code. The result is printed
 // only if the action succeeds.
 func (a *app) runArakoonClient(call *arakoonInvocation) int {
-	ctx, stop := interruptible()
-	defer stop()
 	out := bufio.NewWriter(a.stdout)
-	err := a.arakoonAction(ctx, call, out)
+	err := a.interruptibly(func() error { return a.arakoonAction(a.ctx, call, out) })
 	if err == nil {
 		err = out.Flush()
 	}

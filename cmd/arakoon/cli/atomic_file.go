@@ -83,7 +83,8 @@ func (a *app) openOutputFile(ctx context.Context, path string) (*outputFile, err
 	case info.IsDir():
 		return nil, &usageError{fmt.Sprintf("%s is a directory; specify a file name", path)}
 	}
-	f, err := openInterruptibly(ctx, path)
+	// Opening a named pipe blocks until the pipe has a reader.
+	f, err := callUntilDone(ctx, func() (*os.File, error) { return os.OpenFile(path, os.O_WRONLY, 0) })
 	return &outputFile{to: f, file: f}, err
 }
 
@@ -111,26 +112,6 @@ func (a *app) isStdout(info os.FileInfo) bool {
 	}
 	out, err := f.Stat()
 	return err == nil && os.SameFile(info, out)
-}
-
-// openInterruptibly opens an existing file for writing. For a named pipe, it blocks until the pipe
-// has a reader or ctx is done.
-func openInterruptibly(ctx context.Context, path string) (*os.File, error) {
-	type opened struct {
-		f   *os.File
-		err error
-	}
-	done := make(chan opened, 1)
-	go func() {
-		f, err := os.OpenFile(path, os.O_WRONLY, 0)
-		done <- opened{f, err}
-	}()
-	select {
-	case o := <-done:
-		return o.f, o.err
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
 }
 
 // newAtomicFile creates a temporary file in the directory of path, which finish later renames to

@@ -87,27 +87,24 @@ func (a *app) checkNeverBackedUp(ctx context.Context, cfg *config.Config) error 
 	if cfg.BackupDestination == "" {
 		return nil
 	}
-	var marker *archive.Marker
-	done := make(chan error, 1)
-	go func() {
+	limited, cancel := context.WithTimeout(ctx, archiveLookupTimeout)
+	defer cancel()
+	marker, err := callUntilDone(limited, func() (*archive.Marker, error) {
 		b, err := bucket.Open(cfg.BackupDestination)
-		if err == nil {
-			marker, err = archive.ReadMarker(b)
-			b.Close()
+		if err != nil {
+			return nil, err
 		}
-		done <- err
-	}()
-	var err error
-	select {
-	case err = <-done:
-		if marker != nil {
-			return fmt.Errorf("%s holds backups of cluster %s, so this cluster may have run before. Next: if the other nodes have their data, start this node without a new cluster, "+
-				"and it joins them. If all nodes have lost their data, run arakoon restore. To start with an empty cluster, configure an empty backup_destination", cfg.BackupDestination, marker.ClusterID)
-		}
-	case <-time.After(archiveLookupTimeout):
-		err = fmt.Errorf("no response within %v", archiveLookupTimeout)
-	case <-ctx.Done():
+		defer b.Close()
+		return archive.ReadMarker(b)
+	})
+	switch {
+	case marker != nil:
+		return fmt.Errorf("%s holds backups of cluster %s, so this cluster may have run before. Next: if the other nodes have their data, start this node without a new cluster, "+
+			"and it joins them. If all nodes have lost their data, run arakoon restore. To start with an empty cluster, configure an empty backup_destination", cfg.BackupDestination, marker.ClusterID)
+	case ctx.Err() != nil:
 		return ctx.Err()
+	case errors.Is(err, context.DeadlineExceeded):
+		err = fmt.Errorf("no response within %v", archiveLookupTimeout)
 	}
 	if !errors.Is(err, archive.ErrNotFound) {
 		fmt.Fprintf(a.stderr, "warning: could not check whether %s holds backups of an earlier cluster: %v\n", cfg.BackupDestination, err)

@@ -26,23 +26,30 @@ type interruptibleReader struct {
 
 // Read implements io.Reader.
 func (i *interruptibleReader) Read(p []byte) (int, error) {
-	type result struct {
-		n   int
-		err error
-	}
 	// Read into a private buffer, because the goroutine may outlive this call and must not write to
 	// p after Read has returned.
 	buf := make([]byte, len(p))
+	n, err := callUntilDone(i.ctx, func() (int, error) { return i.r.Read(buf) })
+	return copy(p, buf[:n]), err
+}
+
+// callUntilDone returns the result of a call that cannot be cancelled. If ctx is done first, it
+// returns ctx.Err() and leaves the call running in its own goroutine.
+func callUntilDone[T any](ctx context.Context, call func() (T, error)) (value T, err error) {
+	type result struct {
+		value T
+		err   error
+	}
 	done := make(chan result, 1)
 	go func() {
-		n, err := i.r.Read(buf)
-		done <- result{n, err}
+		value, err := call()
+		done <- result{value, err}
 	}()
 	select {
 	case r := <-done:
-		return copy(p, buf[:r.n]), r.err
-	case <-i.ctx.Done():
-		return 0, i.ctx.Err()
+		return r.value, r.err
+	case <-ctx.Done():
+		return value, ctx.Err()
 	}
 }
 

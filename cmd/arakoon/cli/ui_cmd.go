@@ -48,16 +48,14 @@ link works only once, and the command then prints the next one. Keep it secret.`
   arakoon ui arakoon_1
   ssh -t -L 8400:127.0.0.1:8400 m10 arakoon ui --port 8400    # on another machine`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error { return a.ui(args, o) },
+		RunE: func(cmd *cobra.Command, args []string) error { return a.ui(cmd.Context(), args, o) },
 	}
 	cmd.Flags().Uint16Var(&o.port, "port", 0, "local port of the proxy (default: any free port)")
 	cmd.Flags().BoolVar(&o.noBrowser, "no-browser", false, "only print the link")
 	return cmd
 }
 
-func (a *app) ui(named []string, o uiOptions) error {
-	ctx, stop := interruptible()
-	defer stop()
+func (a *app) ui(ctx context.Context, named []string, o uiOptions) error {
 	_, survey, err := a.survey(ctx)
 	if err != nil {
 		return err

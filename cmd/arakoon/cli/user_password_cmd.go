@@ -87,22 +87,11 @@ func (a *app) promptSecret(ctx context.Context, terminal int, prompt string) (st
 	}
 	fmt.Fprint(a.stderr, prompt)
 	defer fmt.Fprintln(a.stderr)
-	type result struct {
-		line []byte
-		err  error
-	}
-	done := make(chan result, 1)
-	go func() {
-		line, err := term.ReadPassword(terminal)
-		done <- result{line, err}
-	}()
-	select {
-	case r := <-done:
-		return string(r.line), r.err
-	case <-ctx.Done():
+	line, err := callUntilDone(ctx, func() ([]byte, error) { return term.ReadPassword(terminal) })
+	if err != nil {
 		_ = term.Restore(terminal, state) // the command fails in any case
-		return "", ctx.Err()
 	}
+	return string(line), err
 }
 
 func checkNewPassword(password string) error {
