@@ -53,9 +53,9 @@ type Cluster struct {
 	opts   Options
 	cfg    atomic.Pointer[config.Config]
 	dialer atomic.Pointer[certs.Dialer]
-	spawn  *spawner
 
 	mu       sync.Mutex
+	closed   bool
 	binaries map[string]string   // per-node overrides of Options.Binary
 	configs  map[string]string   // per-node overrides of the configuration file path
 	procs    map[string]*process // processes that are running or have exited unexpectedly
@@ -85,7 +85,6 @@ func Open(opts Options) (*Cluster, error) {
 	if err := c.load(path); err != nil {
 		return nil, err
 	}
-	c.spawn = newSpawner()
 	return c, nil
 }
 
@@ -145,6 +144,9 @@ func (c *Cluster) ClientConfig() client.Config {
 
 // Close stops all processes and waits for them to exit.
 func (c *Cluster) Close() error {
+	c.mu.Lock()
+	c.closed = true
+	c.mu.Unlock()
 	var wg sync.WaitGroup
 	names := c.Names()
 	errs := make([]error, len(names))
@@ -152,6 +154,5 @@ func (c *Cluster) Close() error {
 		wg.Go(func() { errs[i] = c.Stop(name) })
 	}
 	wg.Wait()
-	c.spawn.close()
 	return errors.Join(errs...)
 }

@@ -18,7 +18,7 @@
 //	cluster.go             Options, Open, Close
 //	layout.go, edit.go     generating cluster.ini, and adding and removing nodes
 //	process.go             starting, signalling and stopping a node
-//	spawner.go, proc_*.go  killing the children when the parent exits
+//	proc_*.go              killing the children when the parent exits
 //	status.go              querying the nodes, and waiting for a state
 //	etcd.go                enabling the etcd API
 //	usage.go               memory and disk usage

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"syscall"
 	"time"
 )
@@ -60,6 +61,9 @@ func (c *Cluster) UseConfig(name, path string) {
 func (c *Cluster) Start(name string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.closed {
+		return errors.New("the cluster is closed")
+	}
 	if p := c.procs[name]; p != nil && p.running() {
 		return fmt.Errorf("node %s is already running", name)
 	}
@@ -76,22 +80,41 @@ func (c *Cluster) Start(name string) error {
 	cmd.Stdout = out
 	cmd.Stderr = out
 	cmd.SysProcAttr = ChildAttributes()
-	if err := c.spawn.start(cmd); err != nil {
+	p := &process{cmd: cmd, done: make(chan struct{})}
+	started := make(chan error)
+	go p.run(c.opts.Memory, started)
+	if err := <-started; err != nil {
 		return fmt.Errorf("node %s: %w", name, err)
+	}
+	c.procs[name] = p
+	return nil
+}
+
+// run starts the process, sends the result on started, and waits for the process to exit.
+//
+// It keeps its OS thread until then. Linux sends the parent-death signal when the thread that started
+// the child exits, and another goroutine could lock and terminate a thread that is free.
+func (p *process) run(memory uint64, started chan<- error) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	err := p.start(memory)
+	started <- err
+	if err == nil {
+		p.err = p.cmd.Wait()
+		close(p.done)
+	}
+}
+
+// start starts the process with a memory limit in bytes, or with no limit if memory is 0.
+func (p *process) start(memory uint64) error {
+	if err := p.cmd.Start(); err != nil || memory == 0 {
+		return err
 	}
 	// Set the limit before calling Wait, so that the process ID is still valid even if the process
 	// has already exited.
-	if c.opts.Memory > 0 {
-		if err := limitMemory(cmd.Process.Pid, c.opts.Memory); err != nil {
-			return errors.Join(fmt.Errorf("node %s: cannot set the memory limit: %w", name, err), cmd.Process.Kill(), cmd.Wait())
-		}
+	if err := limitMemory(p.cmd.Process.Pid, memory); err != nil {
+		return errors.Join(fmt.Errorf("cannot set the memory limit: %w", err), p.cmd.Process.Kill(), p.cmd.Wait())
 	}
-	p := &process{cmd: cmd, done: make(chan struct{})}
-	c.procs[name] = p
-	go func() {
-		p.err = cmd.Wait()
-		close(p.done)
-	}()
 	return nil
 }
 
