@@ -14,7 +14,6 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
-	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
 // envDetached is set in the environment of the child process that -daemonize starts. An extra
@@ -123,11 +122,8 @@ func (a *app) appliedOn(call *arakoonInvocation, name string) (core.Instance, er
 		return 0, err
 	}
 	defer r.close()
-	if err := r.nc.SetDeadline(time.Now().Add(whoMasterTimeout)); err != nil {
-		return 0, err
-	}
-	reply, err := r.call(a.ctx, wire.OpGetTxID, wire.AppendCommand(nil, wire.OpGetTxID))
-	return core.Instance(reply.Count), err
+	applied, err := r.applied(a.ctx)
+	return core.Instance(applied), err
 }
 
 // awaitApplied waits until s has applied instance target. It returns an error if the node makes no

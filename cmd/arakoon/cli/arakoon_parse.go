@@ -10,6 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/legacybench"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -18,13 +19,9 @@ type arakoonInvocation struct {
 	action                          string // name of the action option, or "" if there is none
 	args                            []string
 	config                          string
-	left                            string
-	right                           string
-	hasLeft                         bool
-	hasRight                        bool
+	left, right                     client.Bound
 	maxResults                      int
-	value                           string
-	hasValue                        bool
+	value                           client.Option
 	dumpValues                      bool
 	daemonize, catchUpOnly, autofix bool
 	sourceNode                      string
@@ -38,7 +35,7 @@ type arakoonInvocation struct {
 // parseArakoon parses a legacy command line from left to right. Each option is directly followed by
 // its arguments. If there are several actions, the last one is used.
 func parseArakoon(args []string) (*arakoonInvocation, error) {
-	call := &arakoonInvocation{config: configfile.LegacyPath, maxResults: 100}
+	call := &arakoonInvocation{config: configfile.LegacyPath, left: client.Open(), right: client.Open(), maxResults: 100}
 	for len(args) > 0 {
 		name := args[0]
 		args = args[1:]
@@ -86,16 +83,13 @@ func (c *arakoonInvocation) applyOption(o *arakoonOption, args []string) error {
 	case "-config":
 		c.config = args[0]
 	case "-left":
-		c.left = args[0]
-		c.hasLeft = true
+		c.left = client.Including(args[0])
 	case "-right":
-		c.right = args[0]
-		c.hasRight = true
+		c.right = client.Excluding(args[0])
 	case "-max_results":
 		c.maxResults, _ = strconv.Atoi(args[0]) // validated above
 	case "-value":
-		c.value = args[0]
-		c.hasValue = true
+		c.value = client.Some([]byte(args[0]))
 	case "-dump-values":
 		c.dumpValues = true
 	case "-tls-ca-cert":

@@ -27,15 +27,11 @@ func (a *app) runArakoonRemote(call *arakoonInvocation) int {
 
 func (a *app) remoteAction(ctx context.Context, call *arakoonInvocation) error {
 	args := call.args
-	port, err := strconv.Atoi(args[2])
-	if err != nil {
-		return err
-	}
 	cfg := &config.Config{ClusterID: args[0], TLS: config.TLS{AnyNode: true}}
 	if err := call.overrideTLS(cfg); err != nil {
 		return err
 	}
-	n := &config.Node{Name: args[1] + ":" + args[2], IPs: []string{args[1]}, ClientPort: port}
+	n := &config.Node{Name: args[1] + ":" + args[2], IPs: []string{args[1]}, ClientPort: call.number(2)}
 	if call.action == "--backup-db" {
 		return a.backupDB(ctx, call, cfg, n)
 	}

@@ -243,18 +243,11 @@ func quotedLines(keys []string) string {
 // rangeEntries implements --range-entries and --rev-range-entries. The bound -left is inclusive and
 // -right is exclusive. In a reverse range, -left is the upper bound.
 func (r *arakoonRun) rangeEntries(ctx context.Context) error {
-	left, right := client.Open(), client.Open()
-	if r.invocation.hasLeft {
-		left = client.Including(r.invocation.left)
-	}
-	if r.invocation.hasRight {
-		right = client.Excluding(r.invocation.right)
-	}
 	get := r.c.RangeEntries
 	if r.invocation.action == "--rev-range-entries" {
 		get = r.c.RevRangeEntries
 	}
-	entries, err := get(ctx, left, right, int32(r.invocation.maxResults))
+	entries, err := get(ctx, r.invocation.left, r.invocation.right, int32(r.invocation.maxResults))
 	var b strings.Builder
 	for _, e := range entries {
 		fmt.Fprintf(&b, "%s %s\n", command.Quote(e.Key), command.Quote(string(e.Value)))
@@ -264,11 +257,7 @@ func (r *arakoonRun) rangeEntries(ctx context.Context) error {
 }
 
 func (r *arakoonRun) userFunction(ctx context.Context) error {
-	arg := client.None
-	if r.invocation.hasValue {
-		arg = client.Some([]byte(r.invocation.value))
-	}
-	result, err := r.c.UserFunction(ctx, r.invocation.args[0], arg)
+	result, err := r.c.UserFunction(ctx, r.invocation.args[0], r.invocation.value)
 	text := "res = None\n"
 	if result.Some {
 		text = fmt.Sprintf("res = Some (%s)\n", command.Quote(string(result.Bytes)))

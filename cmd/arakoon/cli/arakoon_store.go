@@ -32,7 +32,7 @@ func (a *app) runArakoonStore(call *arakoonInvocation) error {
 	case "--verify-db":
 		err = verifyStore(a.stderr, f)
 	case "--inspect-store":
-		err = inspectStore(w, f, call.left, call.maxResults)
+		err = inspectStore(w, f, call.left.Key, call.maxResults)
 	default:
 		err = dumpAsArakoon(w, a.stderr, f, call.dumpValues)
 	}

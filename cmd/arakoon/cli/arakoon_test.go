@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -35,12 +36,13 @@ func TestArakoonOptionsAreComplete(t *testing.T) {
 func TestParseArakoonGoesFromLeftToRight(t *testing.T) {
 	call, err := parseArakoon(strings.Fields("-config a --set k v -config b --get x -max_results 7 -left l -right r -value v -start"))
 	require.NoError(t, err)
-	require.Equal(t, &arakoonInvocation{action: "--get", args: []string{"x"}, config: "b", left: "l", right: "r",
-		hasLeft: true, hasRight: true, maxResults: 7, value: "v", hasValue: true}, call)
+	require.Equal(t, &arakoonInvocation{action: "--get", args: []string{"x"}, config: "b",
+		left: client.Including("l"), right: client.Excluding("r"), maxResults: 7, value: client.Some([]byte("v"))}, call)
 
 	call, err = parseArakoon(nil)
 	require.NoError(t, err)
-	require.Equal(t, &arakoonInvocation{config: "cfg/arakoon.ini", maxResults: 100}, call)
+	require.Equal(t, &arakoonInvocation{config: "cfg/arakoon.ini", left: client.Open(), right: client.Open(),
+		maxResults: 100}, call)
 
 	// An argument may look like an option.
 	call, err = parseArakoon([]string{"--set", "--get", "-config"})

@@ -289,7 +289,7 @@ func (a *app) checkStoreBackup(path string) error {
 		return err
 	}
 	defer f.Close()
-	report := a.progress("page", 1)
+	report := a.progress("page")
 	r, err := tree.Check(f, f.name, func(done, total uint64) { report(int(done), int(total)) })
 	if err != nil || r.Clean() {
 		return err

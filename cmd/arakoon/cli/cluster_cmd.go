@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -408,10 +409,7 @@ func statusObject(s *nodeStatus) object {
 
 func statusCells(s *nodeStatus) []string {
 	p := &s.page
-	master := p.Master
-	if master == "" {
-		master = "-"
-	}
+	master := cmp.Or(p.Master, "-")
 	if !s.fromAdminPort {
 		return []string{p.Name, p.Role, master, "-", strconv.FormatUint(p.Applied, 10), "-", "-", "-", "-", notes(p)}
 	}
@@ -435,11 +433,5 @@ func versions(p *admin.StatusPage) string {
 
 // shortDigest truncates a digest to 16 characters for display.
 func shortDigest(d string) string {
-	if d == "" {
-		return "-"
-	}
-	if len(d) > 16 {
-		return d[:16]
-	}
-	return d
+	return cmp.Or(d[:min(len(d), 16)], "-")
 }

@@ -139,11 +139,8 @@ func placeholders(use string) (names []string, repeats bool) {
 	return names, repeats
 }
 
-// addCompletion derives the completion of c and its descendants from their usage lines and flags.
+// addCompletion derives the completion of c from its usage line and flags.
 func (a *app) addCompletion(c *cobra.Command) {
-	for _, sub := range c.Commands() {
-		a.addCompletion(sub)
-	}
 	c.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	register := func(f *pflag.Flag) {
 		if _, found := completionFor(c, "--"+f.Name); !found {
@@ -227,9 +224,7 @@ func (a *app) namesInCluster(ctx context.Context, rule completion) (names []stri
 
 // nodeNames returns the members of the cluster, and the configured nodes, which may be about to join.
 func nodeNames(ctx context.Context, c *client.Client, cfg *config.Config) (names []string) {
-	for _, n := range cfg.Nodes {
-		names = append(names, n.Name)
-	}
+	names = cfg.Names()
 	if membership, err := c.Members(ctx, ""); err == nil {
 		for _, m := range membership.Members {
 			names = append(names, m.Name)

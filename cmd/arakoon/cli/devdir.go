@@ -79,7 +79,7 @@ func resolveTrusted(path string, create bool) (string, error) {
 // checkPathElement accepts the files of root, and shared directories such as /tmp whose sticky bit
 // prevents users from renaming each other's files.
 func checkPathElement(path string, info fs.FileInfo) error {
-	if owner := uidOf(info); owner != 0 && owner != os.Geteuid() {
+	if owner := ownerOf(info); owner != 0 && owner != os.Geteuid() {
 		return errOtherOwner(path, owner)
 	}
 	if writableByOthers(info) && info.Mode()&fs.ModeSticky == 0 {
@@ -99,8 +99,8 @@ func checkDevFile(path string, entry fs.DirEntry, err error) error {
 		return nil
 	case err != nil:
 		return err
-	case uidOf(info) != os.Geteuid():
-		return errOtherOwner(path, uidOf(info))
+	case ownerOf(info) != os.Geteuid():
+		return errOtherOwner(path, ownerOf(info))
 	case writableByOthers(info):
 		return errWritable(path, info)
 	case info.Mode()&fs.ModeSymlink != 0:
@@ -108,8 +108,6 @@ func checkDevFile(path string, entry fs.DirEntry, err error) error {
 	}
 	return err
 }
-
-func uidOf(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }
 
 // writableByOthers ignores the user's primary group, because many systems give each user a private
 // group and make new files writable by it.

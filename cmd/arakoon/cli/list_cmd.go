@@ -94,10 +94,7 @@ The output is the same as that of "arakoon range".`,
   arakoon list --etcd`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return a.list(cmd.Context(), client.Prefix(""), &l)
-			}
-			prefix, err := a.key(args[0])
+			prefix, err := a.key(optionalArgument(args))
 			if err != nil {
 				return err
 			}

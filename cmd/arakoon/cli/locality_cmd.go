@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -86,12 +87,7 @@ func (a *app) printLocality(answers []nodeStatus) error {
 	if a.isJSON() {
 		return a.json(object{"quorum_rule": best.QuorumRule, "datacentres": best.Datacentres, "waived": best.Waived, "source": best.Name})
 	}
-	list := func(names []string) string {
-		if len(names) == 0 {
-			return "-"
-		}
-		return strings.Join(names, " ")
-	}
+	list := func(names []string) string { return cmp.Or(strings.Join(names, " "), "-") }
 	t := a.table("RULE", "DATACENTRES", "WAIVED", "SOURCE")
 	t.row(best.QuorumRule, list(best.Datacentres), list(best.Waived), best.Name)
 	return t.end()

@@ -33,11 +33,7 @@ func (a *app) masterCommand() *cobra.Command {
 
 func (a *app) dropMaster(ctx context.Context, args []string) error {
 	return a.withMembers(ctx, args, func(ctx context.Context, c *client.Client, _ *config.Config) error {
-		node := ""
-		if len(args) > 0 {
-			node = args[0]
-		}
-		return a.printOutcome(c.DropMaster(ctx, node))
+		return a.printOutcome(c.DropMaster(ctx, optionalArgument(args)))
 	})
 }
 

@@ -36,11 +36,8 @@ func (a *app) lookupNode(ctx context.Context, name string) (*config.Config, *con
 	if err != nil {
 		return nil, nil, err
 	}
-	n := cfg.Node(name)
-	if n == nil {
-		return nil, nil, &usageError{fmt.Sprintf("no node %s in the configuration, which has %v", name, cfg.Names())}
-	}
-	return cfg, n, nil
+	_, err = selectNodes(cfg, []string{name})
+	return cfg, cfg.Node(name), err
 }
 
 // withNode calls f with a connection to the client port of the named node. --timeout applies only
@@ -217,7 +214,7 @@ head.db. Only a witness (a voter that serves no data) depends on that file.`,
 				return &usageError{fmt.Sprintf("--leave %d: must be at least 1, because the active log file cannot be removed", leave)}
 			}
 			return a.withNode(cmd.Context(), args[0], func(r *remote) error {
-				return a.printOutcome(r.collapse(cmd.Context(), leave, a.progress("step", 1)))
+				return a.printOutcome(r.collapse(cmd.Context(), leave, a.progress("step")))
 			})
 		},
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -105,10 +106,6 @@ func (a *app) printNodes(answers []nodeStatus) error {
 		n := &answers[i]
 		if n.err != nil {
 			failed = &silentError{fmt.Errorf("a node did not respond: %w", client.ErrUnavailable)}
-			var usage *usageError
-			if errors.As(n.err, &usage) {
-				failed = &silentError{n.err}
-			}
 			list = append(list, object{"name": n.page.Name, "error": errorText(n.err)})
 			t.row(n.page.Name, "-", "-", "-", "-", "-", "-", errorText(n.err))
 			continue
@@ -128,10 +125,7 @@ func nodeCells(s *nodeStatus) []string {
 	if p.Serving {
 		role += ", serving"
 	}
-	master := p.Master
-	if master == "" {
-		master = "-"
-	}
+	master := cmp.Or(p.Master, "-")
 	number := func(n uint64) string { return strconv.FormatUint(n, 10) }
 	if !s.fromAdminPort {
 		return []string{p.Name, role, master, "-", "-", number(p.Applied), "-", ""}

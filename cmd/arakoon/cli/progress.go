@@ -64,15 +64,15 @@ func (p *progressMeter) clear() {
 	}
 }
 
-// progress returns a function that reports done and total, both divided by unit. The report is
-// cleared when done reaches total.
-func (a *app) progress(what string, unit int) func(done, total int) {
+// progress returns a function that reports done and total. The report is cleared when done reaches
+// total.
+func (a *app) progress(what string) func(done, total int) {
 	p := a.newProgress()
 	return func(done, total int) {
 		if done >= total {
 			p.clear()
 			return
 		}
-		p.printf("%s %d of %d", what, done/unit, total/unit)
+		p.printf("%s %d of %d", what, done, total)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -79,22 +80,17 @@ To continue the cluster from these files, use "arakoon cluster recover".`,
 // configured nodes in datacentre dc.
 func proveOptions(cfg *config.Config, dc string) (prove.Options, error) {
 	o := prove.Options{ClusterID: cfg.ClusterID, Datacentre: dc}
-	known := map[string]bool{}
+	var names []string
 	for i := range cfg.Nodes {
 		n := &cfg.Nodes[i]
 		if n.Datacentre == dc {
 			o.Nodes = append(o.Nodes, n)
 		}
-		known[n.Datacentre] = true
+		if n.Datacentre != "" && !slices.Contains(names, n.Datacentre) {
+			names = append(names, n.Datacentre)
+		}
 	}
 	if len(o.Nodes) == 0 {
-		var names []string
-		for i := range cfg.Nodes {
-			if name := cfg.Nodes[i].Datacentre; name != "" && known[name] {
-				names = append(names, name)
-				known[name] = false
-			}
-		}
 		return o, &usageError{fmt.Sprintf("no node of %s is in datacentre %s; the datacentres are: %s", cfg.File, dc, strings.Join(names, " "))}
 	}
 	return o, nil

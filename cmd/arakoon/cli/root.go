@@ -74,19 +74,24 @@ Run "arakoon -help" to list its options.`,
 	root.AddCommand(a.tlsCommand(), a.userCommand(), a.roleCommand(), a.featureCommand(), a.benchCommand())
 	root.AddCommand(a.backupCommand())
 	root.AddCommand(a.completionCommand())
-	addListAliases(root)
-	a.addCompletion(root)
-	requireSubcommands(root)
-	addUsageToArgumentErrors(root)
-	a.trackCommandStart(root)
+	a.prepareCommands(root)
 	return root
 }
 
-// addListAliases makes "list" and "ls" interchangeable in all subcommands of c.
-func addListAliases(c *cobra.Command) {
+// prepareCommands applies the conventions that all commands share to c and its descendants.
+func (a *app) prepareCommands(c *cobra.Command) {
 	for _, sub := range c.Commands() {
-		addListAliases(sub)
+		a.prepareCommands(sub)
 	}
+	addListAliases(c)
+	a.addCompletion(c)
+	requireSubcommands(c)
+	addUsageToArgumentErrors(c)
+	a.trackCommandStart(c)
+}
+
+// addListAliases makes "list" and "ls" interchangeable as the name of c.
+func addListAliases(c *cobra.Command) {
 	switch c.Name() {
 	case "ls":
 		c.Aliases = append(c.Aliases, "list")
@@ -95,12 +100,9 @@ func addListAliases(c *cobra.Command) {
 	}
 }
 
-// addUsageToArgumentErrors makes c and its descendants report the correct usage when they receive
-// the wrong number of arguments. Cobra's own message gives only the expected count.
+// addUsageToArgumentErrors makes c report the correct usage when it receives the wrong number of
+// arguments. Cobra's own message gives only the expected count.
 func addUsageToArgumentErrors(c *cobra.Command) {
-	for _, sub := range c.Commands() {
-		addUsageToArgumentErrors(sub)
-	}
 	validate := c.Args
 	if validate == nil {
 		return
@@ -114,12 +116,9 @@ func addUsageToArgumentErrors(c *cobra.Command) {
 	}
 }
 
-// requireSubcommands makes every command group below c return a usage error if its subcommand is
+// requireSubcommands makes c, if it is a command group, return a usage error if its subcommand is
 // missing or unknown. By default, cobra would print the help text and exit with status 0.
 func requireSubcommands(c *cobra.Command) {
-	for _, sub := range c.Commands() {
-		requireSubcommands(sub)
-	}
 	if !c.HasParent() || !c.HasSubCommands() || c.RunE != nil {
 		return
 	}
@@ -142,12 +141,9 @@ func requireSubcommands(c *cobra.Command) {
 	}
 }
 
-// trackCommandStart wraps the RunE function of c and its descendants to set a.commandStarted. Cobra
-// calls RunE only after it has validated the arguments and flags.
+// trackCommandStart wraps the RunE function of c to set a.commandStarted. Cobra calls RunE only after
+// it has validated the arguments and flags.
 func (a *app) trackCommandStart(c *cobra.Command) {
-	for _, sub := range c.Commands() {
-		a.trackCommandStart(sub)
-	}
 	if do := c.RunE; do != nil {
 		c.RunE = func(cmd *cobra.Command, args []string) error {
 			a.commandStarted = true

@@ -123,7 +123,7 @@ func storeError(err error) error {
 }
 
 func (a *app) checkStore(f storeFile) error {
-	report := a.progress("page", 1)
+	report := a.progress("page")
 	r, err := tree.Check(f, f.name, func(done, total uint64) { report(int(done), int(total)) })
 	if err != nil {
 		return err

@@ -19,7 +19,6 @@ const defaultGrace = 10 * time.Second
 type process struct {
 	cmd  *exec.Cmd
 	done chan struct{} // closed when cmd.Wait has returned
-	err  error         // result of cmd.Wait, valid once done is closed
 }
 
 func (p *process) running() bool {
@@ -100,7 +99,7 @@ func (p *process) run(memory uint64, started chan<- error) {
 	err := p.start(memory)
 	started <- err
 	if err == nil {
-		p.err = p.cmd.Wait()
+		_ = p.cmd.Wait() // cmd.ProcessState describes the exit
 		close(p.done)
 	}
 }

@@ -21,7 +21,7 @@ func Parse(line string) (e mvcc.Entry, isKey bool, err error) {
 	if rest, found := strings.CutPrefix(line, revisionPrefix); found && parseNumbers(rest, new(int64)) {
 		return e, false, nil
 	}
-	if _, isLease := parseLease(line); isLease {
+	if isLease(line) {
 		return e, false, nil
 	}
 	rest, found := strings.CutPrefix(line, keyPrefix)
@@ -34,18 +34,16 @@ func Parse(line string) (e mvcc.Entry, isKey bool, err error) {
 	return e, true, nil
 }
 
-func parseLease(line string) (l mvcc.Lease, ok bool) {
+// isLease reports whether line is a valid description of a lease.
+func isLease(line string) bool {
 	numbers, found := strings.CutPrefix(line, leasePrefix)
 	if quote := strings.IndexByte(numbers, '"'); found && quote >= 0 {
-		var rest string
-		l.Owner, rest = cutQuoted(numbers[quote:])
-		if rest != "" || command.CheckUserName(l.Owner) != nil {
-			return l, false
+		if owner, rest := cutQuoted(numbers[quote:]); rest != "" || command.CheckUserName(owner) != nil {
+			return false
 		}
 		numbers = numbers[:quote]
 	}
-	ok = found && parseNumbers(numbers, &l.ID, &l.TTL)
-	return l, ok
+	return found && parseNumbers(numbers, new(int64), new(int64))
 }
 
 // cutQuoted removes a leading quoted string and the following space from text. It returns the

@@ -134,9 +134,6 @@ type Replayed struct {
 	// returns a CorruptionError. If the log contains none of the requested instances, Last is the
 	// instance just before the requested range.
 	Last int64
-	// Chosen is true if the log continues after Last, which proves that Last was chosen. The final
-	// entry of a log may have been accepted without being chosen.
-	Chosen bool
 	// Replaced counts the instances that were overwritten with a different value, and FirstReplaced
 	// is the position of the first such entry. This happens after a change of master, but can also
 	// indicate a corrupt instance number.
@@ -159,9 +156,7 @@ func (l *Log) Replay(ctx context.Context, first, last int64, apply func(*Entry) 
 	err := r.readFiles(ctx, l.files)
 	damaged := errors.As(err, new(*CorruptionError))
 	switch {
-	case errors.Is(err, errStop):
-		r.Chosen = true
-	case damaged && r.Last == last:
+	case errors.Is(err, errStop), damaged && r.Last == last:
 	case damaged && r.replaces:
 		// The pending entry overwrote another value just before the corruption, so its instance
 		// number may itself be corrupt.
