@@ -2,9 +2,12 @@ package cli
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // pageHead is the hand-written start of the page. To build the manual page, .ci/release drops
@@ -103,9 +106,8 @@ func page() string {
 	root := (&app{}).root()
 	b.WriteString(pageHead)
 	b.WriteString("\n## Commands\n")
-	for _, c := range root.Commands() {
-		writeCommand(&b, c)
-	}
+	commands := commandWriter{b: &b, firstUse: map[string]string{}}
+	commands.write(root)
 	b.WriteString(legacyHead)
 	var unsupported []string
 	for _, o := range arakoonOptions {
@@ -121,33 +123,103 @@ func page() string {
 	return b.String()
 }
 
-// writeCommand writes the section for c, or the sections for its subcommands if it has any.
-func writeCommand(b *strings.Builder, c *cobra.Command) {
+// commandWriter writes the sections of the commands. If several commands share a paragraph or flags,
+// only the first section contains them, and the others refer to that section.
+type commandWriter struct {
+	b        *strings.Builder
+	firstUse map[string]string // name of the first command that has a paragraph or a flag
+}
+
+// earlierUse returns the command whose section contains text. If there is none, it returns "" and
+// records that the section of c does.
+func (w commandWriter) earlierUse(c *cobra.Command, text string) string {
+	earlier := w.firstUse[text]
+	if earlier == "" {
+		w.firstUse[text] = strings.TrimPrefix(c.CommandPath(), "arakoon ")
+	}
+	return earlier
+}
+
+// write writes the section for c, or the sections for its subcommands if it has any.
+func (w commandWriter) write(c *cobra.Command) {
 	if c.IsAdditionalHelpTopicCommand() || c.Name() == "help" {
 		return
 	}
 	if c.HasSubCommands() {
 		for _, sub := range c.Commands() {
-			writeCommand(b, sub)
+			w.write(sub)
 		}
 		return
 	}
 	parent := strings.TrimPrefix(c.Parent().CommandPath()+" ", "arakoon ")
-	fmt.Fprintf(b, "\n### %s%s\n", parent, c.Use)
-	for paragraph := range strings.SplitSeq(c.Long, "\n\n") {
-		if strings.HasPrefix(paragraph, "  ") {
-			writeCodeBlock(b, "text", paragraph)
-		} else {
-			fmt.Fprintf(b, "\n%s\n", paragraph)
+	fmt.Fprintf(w.b, "\n### %s%s\n", parent, c.Use)
+	// A second name for a command has the summary of the first.
+	if earlier := w.earlierUse(c, c.Short); earlier != "" {
+		fmt.Fprintf(w.b, "\nSame as `%s`.\n", earlier)
+		return
+	}
+	w.writeDescription(c)
+	if len(c.Aliases) > 0 {
+		fmt.Fprintf(w.b, "\nAlso available as `%s`.\n", parent+strings.Join(c.Aliases, "` and `"+parent))
+	}
+	w.writeExamples(c)
+	w.writeFlags(c)
+}
+
+func (w commandWriter) writeDescription(c *cobra.Command) {
+	paragraphs := strings.Split(c.Long, "\n\n")
+	for i, paragraph := range paragraphs {
+		var earlier string
+		if i == len(paragraphs)-1 {
+			earlier = w.earlierUse(c, paragraph)
+		}
+		switch {
+		case earlier != "":
+			fmt.Fprintf(w.b, "\nThe last paragraph of `%s` also applies.\n", earlier)
+		case strings.HasPrefix(paragraph, "  "):
+			writeCodeBlock(w.b, "text", paragraph)
+		default:
+			fmt.Fprintf(w.b, "\n%s\n", paragraph)
 		}
 	}
-	if len(c.Aliases) > 0 {
-		fmt.Fprintf(b, "\nAlso available as `%s`.\n", parent+strings.Join(c.Aliases, "` and `"+parent))
+}
+
+// writeExamples omits the examples if they show only the name of the command and JSON output.
+func (w commandWriter) writeExamples(c *cobra.Command) {
+	obvious := strings.NewReplacer(c.CommandPath(), "", "-o json", "", "--output json", "")
+	if strings.TrimSpace(obvious.Replace(c.Example)) != "" {
+		writeCodeBlock(w.b, "sh", c.Example)
 	}
-	writeCodeBlock(b, "sh", c.Example)
-	if flags := c.LocalNonPersistentFlags().FlagUsages(); flags != "" {
-		b.WriteString("\nFlags:\n")
-		writeCodeBlock(b, "text", flags)
+}
+
+// writeFlags refers to an earlier section for a group of flags. It repeats a single flag, because a
+// reference would be hardly shorter.
+func (w commandWriter) writeFlags(c *cobra.Command) {
+	groups := map[string][]*pflag.Flag{} // by the earlier command that has the flags, or "" for none
+	c.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
+		earlier := w.earlierUse(c, f.Name+" "+f.Usage+" "+f.DefValue)
+		groups[earlier] = append(groups[earlier], f)
+	})
+	described := pflag.NewFlagSet("", pflag.ContinueOnError)
+	var references []string
+	for _, earlier := range slices.Sorted(maps.Keys(groups)) {
+		var names []string
+		for _, f := range groups[earlier] {
+			if earlier == "" || len(groups[earlier]) == 1 {
+				described.AddFlag(f)
+			} else {
+				names = append(names, "`--"+f.Name+"`")
+			}
+		}
+		if len(names) > 0 {
+			references = append(references, fmt.Sprintf("%s (see `%s`)", strings.Join(names, ", "), earlier))
+		}
+	}
+	if described.HasAvailableFlags() {
+		writeCodeBlock(w.b, "text", described.FlagUsages())
+	}
+	if len(references) > 0 {
+		fmt.Fprintf(w.b, "\nAlso accepts %s.\n", strings.Join(references, " and "))
 	}
 }
 
