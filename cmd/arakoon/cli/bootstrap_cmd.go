@@ -99,8 +99,11 @@ func (a *app) checkNeverBackedUp(ctx context.Context, cfg *config.Config) error 
 	})
 	switch {
 	case marker != nil:
-		return fmt.Errorf("%s holds backups of cluster %s, so this cluster may have run before. Next: if the other nodes have their data, start this node without a new cluster, "+
-			"and it joins them. If all nodes have lost their data, run arakoon restore. To start with an empty cluster, configure an empty backup_destination", cfg.BackupDestination, marker.ClusterID)
+		return fmt.Errorf("%s holds backups of cluster %s, so this cluster may have run before. "+
+			"Next: if the other nodes have their data, start this node without a new cluster, and it joins them. "+
+			"If all nodes have lost their data, run arakoon restore. "+
+			"To start with an empty cluster, configure an empty backup_destination",
+			cfg.BackupDestination, marker.ClusterID)
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, context.DeadlineExceeded):

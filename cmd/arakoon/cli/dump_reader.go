@@ -90,7 +90,8 @@ func (d *dumpReader) readLine(line string) error {
 	d.sawEntry = true
 	d.entries++
 	if !d.inside {
-		d.warning = "the input has no dump header and trailer, so it may be incomplete (written by the OCaml Arakoon, an excerpt, or truncated)"
+		d.warning = "the input has no dump header and trailer, so it may be incomplete " +
+			"(written by the OCaml Arakoon, an excerpt, or truncated)"
 	}
 	if mvccdump.IsLine(line) {
 		e, isKey, err := mvccdump.Parse(line)

@@ -112,7 +112,8 @@ func (a *app) printCertificates(all []shownCertificate) error {
 	for _, c := range all {
 		days := certs.DaysLeft(c.expires)
 		list = append(list, object{"where": c.where, "name": c.name, "kind": c.kind, "issuer": c.issuer, "expires": c.expires, "days_left": days})
-		t.row(c.where, a.show([]byte(cmp.Or(c.name, "-"))), c.kind, a.show([]byte(c.issuer)), c.expires.Format(time.DateOnly), strconv.Itoa(days))
+		t.row(c.where, a.show([]byte(cmp.Or(c.name, "-"))), c.kind, a.show([]byte(c.issuer)),
+			c.expires.Format(time.DateOnly), strconv.Itoa(days))
 	}
 	return a.endList(t, "certificates", list)
 }

@@ -30,10 +30,11 @@ func TestMain(m *testing.M) {
 
 // runParent starts a child that sleeps, prints its pid, and waits to be killed.
 func runParent() {
-	s := newSpawner()
 	cmd := exec.Command("sleep", "300")
 	cmd.SysProcAttr = ChildAttributes()
-	if err := s.start(cmd); err != nil {
+	started := make(chan error)
+	go (&process{cmd: cmd, done: make(chan struct{})}).run(0, started)
+	if err := <-started; err != nil {
 		panic(err)
 	}
 	_, _ = os.Stdout.WriteString(strconv.Itoa(cmd.Process.Pid) + "\n")
