@@ -5,74 +5,144 @@ package backup
 import (
 	"fmt"
 	"net"
-	"os/exec"
 	"path/filepath"
-	"slices"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
 )
 
-// releaseWithoutReadIndex is release 0.1.0, whose followers cannot determine whether they are
-// current.
-const releaseWithoutReadIndex = "bf408179"
-
-func TestBackupsAreCurrentDuringAnUpgrade(t *testing.T) {
+// TestUpgradeLosesNothingAndKeepsBackupsRestorable upgrades a cluster of the previous release node by
+// node under load. The working tree then restores the archive, to which both builds have written, and
+// the backup files of the previous release.
+func TestUpgradeLosesNothingAndKeepsBackupsRestorable(t *testing.T) {
 	current := harness.Binary(t)
-	c, master := harness.StartCluster(t, localcluster.Options{Binary: harness.BinaryAt(t, releaseWithoutReadIndex)})
-	t.Setenv("ARAKOON_CONFIG", c.ConfigPath())
-	file := filepath.Join(harness.Dir(t), "backup")
-	run := func(wantCode int, args ...string) string {
-		t.Helper()
-		cmd := exec.Command(current, args...)
-		out, _ := cmd.CombinedOutput() // the exit code is checked
-		require.Equal(t, wantCode, cmd.ProcessState.ExitCode(), "%v: %s", args, out)
-		return string(out)
+	d := destination{location: harness.Dir(t)}
+	c := startCluster(t, d.location, localcluster.Options{Binary: harness.BinaryAt(t, harness.PreviousRelease)})
+	w := c.startWorkload()
+	c.requireProgress(w)
+
+	var files backupFiles
+	var inFiles state
+	w.whilePaused(func(now state) {
+		files = c.writeBackupFiles()
+		inFiles = now
+	})
+	c.requireProgress(w)
+	beforeUpgrade := w.record()
+	lastOldInstance := beforeUpgrade[len(beforeUpgrade)-1].instance
+	c.waitArchived(lastOldInstance)
+
+	c.upgrade(w, current)
+	writes := w.finish()
+	c.requireState(stateAfter(writes))
+	live := c.read()
+	last := c.BriefStatus(c.Master()).Commit
+	require.Nil(t, c.waitArchived(last).LastGap)
+	c.requireNoGap(d, writes[0].instance, last)
+	require.NoError(t, c.Failed())
+
+	t.Run("archive", func(t *testing.T) {
+		restored := c.beside(t)
+		restored.restore()
+		restored.join()
+		restored.requireState(live)
+	})
+	t.Run("archive before the upgrade", func(t *testing.T) {
+		restored := c.beside(t)
+		restored.restore("--to-instance", fmt.Sprint(lastOldInstance))
+		restored.requireState(stateAfter(beforeUpgrade))
+	})
+	t.Run("backup create", func(t *testing.T) {
+		restored := c.beside(t)
+		restored.restore(files.full)
+		restored.requireState(inFiles)
+	})
+	for command, file := range map[string]string{"node backup": files.nodeBackup, "backup-db": files.backupDB} {
+		t.Run(command, func(t *testing.T) {
+			restored := c.beside(t)
+			restored.restore(file, "--admin", "admin") // A store file contains no users.
+			require.Empty(t, inFiles.differences(restored.read()))
+		})
 	}
-	keys := 0
-	requireCurrent := func(args ...string) {
-		t.Helper()
-		keys++
-		run(0, "set", fmt.Sprint("key", keys), "value")
-		run(0, args...)
-		require.Contains(t, run(0, "backup", "verify", file), fmt.Sprintf(" %d keys", keys))
+}
+
+// backupFiles holds the paths of the files from "backup create", "node backup" and "--backup-db".
+type backupFiles struct{ full, nodeBackup, backupDB string }
+
+func (c *cluster) writeBackupFiles() backupFiles {
+	c.t.Helper()
+	dir := harness.Dir(c.t)
+	files := backupFiles{
+		full:       filepath.Join(dir, "full.backup"),
+		nodeBackup: filepath.Join(dir, "node-backup.db"),
+		backupDB:   filepath.Join(dir, "backup-db.db"),
 	}
-	var followers []string
-	for _, name := range c.Names() {
-		requireCurrent("node", "backup", name, file)
-		if name != master {
-			followers = append(followers, name)
+	c.MustRun("backup", "create", files.full)
+	master := c.Master()
+	c.MustRun("node", "backup", master, files.nodeBackup)
+
+	// The master refuses --backup-db.
+	follower := c.Names()[0]
+	if follower == master {
+		follower = c.Names()[1]
+	}
+	host, port, err := net.SplitHostPort(c.Address(follower))
+	require.NoError(c.t, err)
+	ca := c.Config().TLS.CA
+	c.MustRun("--backup-db", c.Config().ClusterID, host, port, files.backupDB,
+		"-tls-ca-cert", ca,
+		"-tls-cert", filepath.Join(filepath.Dir(ca), "admin.crt"),
+		"-tls-key", filepath.Join(filepath.Dir(ca), "admin.key"))
+	return files
+}
+
+// upgrade restarts one node after the other with binary, which also runs all later commands.
+//
+// After each restart, the upgraded node and the node that is upgraded last take turns as master. Each
+// build therefore forwards updates to the other one, and continues the archive of the other one.
+func (c *cluster) upgrade(w *workload, binary string) {
+	c.t.Helper()
+	c.Binary = binary
+	names := c.Names()
+	last := names[len(names)-1]
+	for _, node := range names {
+		c.StopNodes(node)
+		c.Use(node, binary)
+		c.StartNodes(node)
+		c.WaitHealthy()
+		c.MoveMaster(node)
+		c.requireProgress(w)
+		if node != last {
+			c.MoveMaster(last)
+			c.requireProgress(w)
 		}
 	}
-	require.Contains(t, run(5, "backup", "create", file), "use arakoon node backup")
-	require.Contains(t, run(1, "load", "--unlock-etcd", "--yes"), "upgrade the nodes")
-
-	upgraded := followers[0]
-	require.NoError(t, c.Stop(upgraded))
-	c.Use(upgraded, current)
-	require.NoError(t, c.Start(upgraded))
-	require.NoError(t, harness.Poll(t.Context(), time.Minute, func() error { return c.Ready(t.Context(), upgraded) }))
-	requireCurrent("backup", "create", file)
-	for _, name := range followers {
-		host, port, err := net.SplitHostPort(c.Address(name))
-		require.NoError(t, err)
-		requireCurrent("--backup-db", c.Config().ClusterID, host, port, file)
+	for _, node := range names {
+		c.WaitForStatus(node, "to use the current protocol version", func(p admin.StatusPage) bool {
+			return p.Version == core.Version
+		})
 	}
+	c.requireProgress(w)
+}
 
-	// Each follower in turn is the only node that responds.
-	require.NoError(t, c.Signal(upgraded, syscall.SIGSTOP))
-	require.NoError(t, c.Kill(master))
-	slices.Reverse(followers)
-	for k, name := range followers {
-		require.NoError(t, c.Signal(followers[1-k], syscall.SIGSTOP))
-		require.NoError(t, c.Signal(name, syscall.SIGCONT))
-		require.Contains(t, run(5, "node", "backup", name, file, "--timeout", "3s"), "--allow-stale")
-		require.Contains(t, run(0, "node", "backup", name, file, "--timeout", "3s", "--allow-stale", "--force"), "possibly stale")
-	}
-	require.NoError(t, c.Signal(followers[0], syscall.SIGCONT))
+// requireProgress waits for further writes, compares the cluster with the workload's record, and waits
+// until those writes are archived. A comparison at the end of the test would not suffice, because the
+// workload overwrites its keys and would thereby hide a lost write.
+func (c *cluster) requireProgress(w *workload) {
+	c.t.Helper()
+	last := w.waitForWrites(10)
+	w.whilePaused(func(now state) { require.Empty(c.t, now.differences(c.read())) })
+	c.waitArchived(last.instance)
+}
+
+// whilePaused calls f between two writes, with the state that the writes so far have produced.
+func (w *workload) whilePaused(f func(now state)) {
+	w.turn.Lock()
+	defer w.turn.Unlock()
+	f(stateAfter(w.record()))
 }

@@ -83,7 +83,8 @@ func TestMasterFailureFailsNoRequest(t *testing.T) {
 // TestControlMasterFailureFailsRequestsInFirstRelease shows that the clients do not hide failures.
 // Release 0.1.0 does not learn the outcome of an update that it has forwarded to a frozen master.
 func TestControlMasterFailureFailsRequestsInFirstRelease(t *testing.T) {
-	c := startArakoon(t, localcluster.Options{Binary: harness.BinaryAt(t, firstReleaseCommit), Lease: 750 * time.Millisecond})
+	binary := harness.BinaryAt(t, harness.FirstRelease)
+	c := startArakoon(t, localcluster.Options{Binary: binary, Lease: 750 * time.Millisecond})
 	results := newFailovers(t, c).repeat(t, "freeze", 1, freezeMaster)
 	require.Positive(t, results[0].updates.Failed)
 	require.ErrorContains(t, results[0].updates.Why, "may or may not have been executed")

@@ -216,9 +216,9 @@ func TestLockServiceWaitsThroughLossOfMajority(t *testing.T) {
 	require.NoError(t, <-results)
 }
 
-// TestLockServiceWorksDuringUpgrade calls an upgraded follower whose master runs release 0.1.0.
+// TestLockServiceWorksDuringUpgrade calls an upgraded follower whose master runs the previous release.
 func TestLockServiceWorksDuringUpgrade(t *testing.T) {
-	c := startArakoon(t, localcluster.Options{Binary: harness.BinaryAt(t, firstReleaseCommit), Lease: leasePeriod})
+	c := startArakoon(t, localcluster.Options{Binary: harness.BinaryAt(t, harness.PreviousRelease), Lease: leasePeriod})
 	follower := (leaderOf(t, c) + 1) % clusterSize
 	require.NoError(t, c.nodes.Stop(c.name(follower)))
 	c.nodes.Use(c.name(follower), harness.Binary(t))

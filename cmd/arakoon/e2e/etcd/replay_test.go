@@ -23,7 +23,7 @@ func TestRestartedFollowerNeverRespondsFromThePast(t *testing.T) {
 
 // TestControlFirstReleaseRespondsFromThePast shows that the reads arrive during the replay.
 func TestControlFirstReleaseRespondsFromThePast(t *testing.T) {
-	err := readDuringReplays(t, harness.BinaryAt(t, firstReleaseCommit))
+	err := readDuringReplays(t, harness.BinaryAt(t, harness.FirstRelease))
 	require.Error(t, err)
 	t.Log(err)
 }

@@ -16,17 +16,15 @@ import (
 )
 
 const (
-	// firstReleaseCommit is release 0.1.0.
-	firstReleaseCommit = "bf408179"
-	// longPeriod is the default lease period of release 0.1.0.
+	// longPeriod is the default lease period of a cluster without etcd ports.
 	longPeriod = 10 * time.Second
 	// maxGapAfterRestart is far below the restart quarantine of a node that still honours longPeriod.
 	maxGapAfterRestart = 2 * time.Second
 )
 
-// TestUpgradeAndChangeOfLeasePeriodLoseNothing takes a cluster of release 0.1.0 with a lease period
-// of 10 s to the working tree with its default period, and then back to 10 s. It restarts one node
-// at a time, under load on the native port and on the etcd ports of all nodes.
+// TestUpgradeAndChangeOfLeasePeriodLoseNothing takes a cluster of the previous release with a lease
+// period of 10 s to the working tree with its default period, and then back to 10 s. It restarts one
+// node at a time, under load on the native port and on the etcd ports of all nodes.
 func TestUpgradeAndChangeOfLeasePeriodLoseNothing(t *testing.T) {
 	t.Run("both-at-once", func(t *testing.T) {
 		u := startUpgrade(t)
@@ -55,7 +53,8 @@ type upgrade struct {
 
 func startUpgrade(t *testing.T) *upgrade {
 	harness.Binary(t) // Build it before the load starts.
-	c := startArakoon(t, localcluster.Options{Binary: harness.BinaryAt(t, firstReleaseCommit), Lease: longPeriod})
+	previous := harness.BinaryAt(t, harness.PreviousRelease)
+	c := startArakoon(t, localcluster.Options{Binary: previous, Lease: longPeriod})
 	return &upgrade{
 		arakoonCluster: c,
 		etcdStores:     etcdStores(t, c, allMembers()...),

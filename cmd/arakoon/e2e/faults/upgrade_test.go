@@ -14,25 +14,10 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-const (
-	// previousVersionCommit is the last commit with protocol version core.Version-1. A change that
-	// raises core.Version must set it to the commit before that change.
-	previousVersionCommit = "bf408179"
-
-	// firstReleaseCommit is release 0.1.0. A rolling upgrade from that release to the working tree
-	// must keep working, so do not advance this commit.
-	firstReleaseCommit  = harness.FirstRelease
-	firstReleaseVersion = 5
-
-	// beforeFirstReleaseCommit is the last commit with the protocol version before that of release
-	// 0.1.0.
-	beforeFirstReleaseCommit = "899b0121"
-
-	// nextVersionPatches turns the working tree into a build with protocol version core.Version+1,
-	// which adds and uses a message, a log record and a batch format. The documentation of
-	// cmd/internal/mutate explains how to edit the patches.
-	nextVersionPatches = "cmd/arakoon/e2e/faults/testdata/next"
-)
+// nextVersionPatches turns the working tree into a build with protocol version core.Version+1, which adds
+// and uses a message, a log record and a batch format. The documentation of cmd/internal/mutate explains
+// how to edit the patches.
+const nextVersionPatches = "cmd/arakoon/e2e/faults/testdata/next"
 
 // build is a binary and the highest protocol version that it supports.
 type build struct {
@@ -44,50 +29,19 @@ type build struct {
 func TestRollingUpgradeKeepsClusterAvailable(t *testing.T) {
 	parallelIfShort(t)
 	current := build{"the working tree", harness.Binary(t), core.Version}
-	previousBuild := func(t *testing.T) build {
-		return build{"the previous version", harness.BinaryAt(t, previousVersionCommit), core.Version - 1}
-	}
+	previous := build{"the previous release", harness.BinaryAt(t, harness.PreviousRelease), core.OldestVersion}
 
-	t.Run("from-release-0.1.0", func(t *testing.T) {
-		release := build{"release 0.1.0", harness.BinaryAt(t, firstReleaseCommit), firstReleaseVersion}
-		s := startUpgradeScenario(t, release)
-		s.upgrade(t, release, current)
-		s.finishUpgrade(t)
-		s.verifyFiles(t)
-	})
-	t.Run("from-release-0.1.0-before-its-version-took-effect", func(t *testing.T) {
-		// One node never runs release 0.1.0, so the cluster keeps the older version. The working
-		// tree cannot connect to that node, so all nodes are restarted at once.
-		older := build{"the version before release 0.1.0", harness.BinaryAt(t, beforeFirstReleaseCommit), firstReleaseVersion - 1}
-		release := build{"release 0.1.0", harness.BinaryAt(t, firstReleaseCommit), firstReleaseVersion}
-		s := startUpgradeScenario(t, older)
-		names := s.cluster.Names()
-		s.install(t, release, names[:2]...)
-		s.waitVersion(t, older.version)
-		s.round(t, "restart all nodes with "+current.name, func() {
-			for _, name := range names {
-				require.NoError(t, s.cluster.Stop(name))
-			}
-			for _, name := range names {
-				s.cluster.Use(name, current.binary)
-				require.NoError(t, s.cluster.Start(name))
-			}
-		})
-		s.waitVersion(t, current.version)
-		s.finishUpgrade(t)
-		s.verifyFiles(t)
-	})
-	t.Run("from-previous-version", func(t *testing.T) {
-		previous := previousBuild(t)
+	t.Run("from-previous-release", func(t *testing.T) {
 		s := startUpgradeScenario(t, previous)
 		s.upgrade(t, previous, current)
 		s.finishUpgrade(t)
+		s.verifyFiles(t)
 	})
 	t.Run("to-next-version", func(t *testing.T) {
 		next := build{"the next version", harness.Build(t, harness.Program{Patches: nextVersionPatches}), core.Version + 1}
-		// The cluster starts at the previous version, so the next version also has to read data
-		// from two versions before it.
-		s := startUpgradeScenario(t, previousBuild(t))
+		// The cluster starts with the previous release, so the next version also has to read the data
+		// of that release.
+		s := startUpgradeScenario(t, previous)
 		s.install(t, current, s.cluster.Names()...)
 		s.waitVersion(t, current.version)
 		s.upgrade(t, current, next)
@@ -106,6 +60,7 @@ func TestNextVersionPatchesApply(t *testing.T) {
 func startUpgradeScenario(t *testing.T, initial build) *scenario {
 	t.Helper()
 	s := startScenario(t, localcluster.Options{Binary: initial.binary})
+	s.waitVersion(t, initial.version)
 	s.startLoad(t, workloadOptions{config: s.failoverConfig(), clients: 32, timeout: longTimeout})
 	return s
 }
@@ -129,13 +84,7 @@ func (s *scenario) upgrade(t *testing.T, from, to build) {
 	}
 	require.NoError(t, s.cluster.Stop(names[0]))
 	message, _ := s.startExpectingExit(t, names[0], from.binary)
-	want := fmt.Sprintf("version %d", to.version)
-	if from.version == firstReleaseVersion {
-		// Such a build opens the store before it reads the cluster's version, and rejects a checkpoint
-		// that records the time of the log or that has packed pages.
-		want += "|malformed meta state: version 1, flags|the store file is of a newer format"
-	}
-	require.Regexp(t, want, message)
+	require.Contains(t, message, fmt.Sprintf("version %d", to.version))
 	s.restartWith(t, names[0], to.binary)
 }
 

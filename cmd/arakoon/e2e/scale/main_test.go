@@ -12,7 +12,7 @@
 //   - kube_test.go: gigabytes of data like that of Kubernetes in 1 GiB of memory per node, with
 //     sustained load, crashes, wiped nodes, slow reads and mass deletions.
 //   - growth_test.go: the chart of latency, memory and recovery time over the size of that store.
-//   - upgrade_test.go: a store of release 0.1.0 keeps its values and its history through an upgrade.
+//   - upgrade_test.go: a store of the previous release keeps its values and its history through an upgrade.
 //
 // The tests fail if a scenario does not complete or data is wrong. Performance depends on the
 // machine, so results are only logged, together with their targets. Run the tests with -v and

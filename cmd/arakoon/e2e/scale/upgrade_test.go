@@ -25,13 +25,10 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// firstReleaseCommit is release 0.1.0.
-const firstReleaseCommit = "bf408179"
-
 // mixedSizes holds the sizes of values that fit in a leaf, in one page, and in many pages.
 var mixedSizes = []int{0, 10, 1200, 1280, 1281, 3000, 4096, 5000, 70_000, 400_000}
 
-// oldStore is a cluster whose data was first written by release 0.1.0.
+// oldStore is a cluster whose data was first written by the previous release.
 type oldStore struct {
 	*harness.Operator
 	rng   *rand.Rand
@@ -42,18 +39,20 @@ type oldStore struct {
 	// past holds the content of the etcd key space at earlier revisions, as it was read when each
 	// was the current one.
 	past map[int64]map[string]string
-	// events holds the events of the revisions watchFrom to watchThrough, as release 0.1.0 has sent them.
+	// events holds the events of the revisions watchFrom to watchThrough, as the previous release sent them.
 	events                  []string
 	watchFrom, watchThrough int64
 }
 
-// TestStoreOfFirstReleaseIsUpgraded checks that no value and no history changes while a store of
-// release 0.1.0 is opened, updated in the current format, copied to another node and compacted.
-func TestStoreOfFirstReleaseIsUpgraded(t *testing.T) {
+// TestStoreOfPreviousReleaseIsUpgraded checks that no value and no history changes while a store of the
+// previous release is opened, updated by the working tree, copied to another node and compacted.
+func TestStoreOfPreviousReleaseIsUpgraded(t *testing.T) {
 	keys := harness.Size(10_000, 1000)
 	current := harness.Binary(t)
+	previous := harness.BinaryAt(t, harness.PreviousRelease)
+	opts := localcluster.Options{Binary: previous, Etcd: true, Settings: localcluster.TinySettings()}
 	s := &oldStore{
-		Operator: harness.NewOperator(t, localcluster.Options{Binary: harness.BinaryAt(t, firstReleaseCommit), Etcd: true, Settings: localcluster.TinySettings()}),
+		Operator: harness.NewOperator(t, opts),
 		rng:      rand.New(rand.NewPCG(harness.Seed(t), 0)),
 		pods:     kubeload.New("/registry/pods/", 2*keys),
 		plain:    map[string]string{},
@@ -72,7 +71,7 @@ func TestStoreOfFirstReleaseIsUpgraded(t *testing.T) {
 	s.watchThrough = s.change(t)
 	s.events = s.watch(t, nodes[0])
 	s.verify(t, "before the upgrade")
-	require.Less(t, s.BriefStatus(nodes[0]).Version, byte(core.Version))
+	require.Equal(t, core.OldestVersion, s.BriefStatus(nodes[0]).Version, "protocol version before the upgrade")
 
 	s.Binary = current
 	for i, node := range nodes {
@@ -97,7 +96,7 @@ func TestStoreOfFirstReleaseIsUpgraded(t *testing.T) {
 	s.change(t)
 	s.change(t)
 	s.checkFiles(t)
-	s.verify(t, "after updates in the current format")
+	s.verify(t, "after further updates")
 
 	wiped := healthyFollower(t, s.Cluster)
 	wipe(t, s.Cluster, wiped)

@@ -48,6 +48,9 @@ type target struct {
 	cluster   *localcluster.Cluster
 	clusterID string
 	usesTLS   bool
+	// binary runs the nodes and the operator's commands. A negative control may use a release with
+	// which the working tree cannot communicate.
+	binary string
 	// hasUsers is the value of attack.users.
 	hasUsers bool
 	// linkDelay is the value of attack.linkDelay.
@@ -85,6 +88,9 @@ func newAttacker(t *testing.T, opts localcluster.Options, hasUsers bool) *attack
 	// The name of the directory becomes the cluster ID. It must not be a common word, because
 	// some attacks search responses for it.
 	opts.Dir = filepath.Join(harness.Dir(t), "the-secret-id")
+	if opts.Binary == "" {
+		opts.Binary = harness.Binary(t)
+	}
 	var cluster *localcluster.Cluster
 	if hasUsers {
 		cluster = newClusterForUsers(t, opts)
@@ -95,7 +101,14 @@ func newAttacker(t *testing.T, opts localcluster.Options, hasUsers bool) *attack
 		opts.Env = append(opts.Env, "GOMEMLIMIT="+strconv.Itoa(maxMemory))
 		cluster = harness.NewCluster(t, opts)
 	}
-	a := &attacker{target: &target{t: t, cluster: cluster, clusterID: cluster.Config().ClusterID, usesTLS: opts.TLS, hasUsers: hasUsers}}
+	a := &attacker{target: &target{
+		t:         t,
+		cluster:   cluster,
+		clusterID: cluster.Config().ClusterID,
+		usesTLS:   opts.TLS,
+		binary:    opts.Binary,
+		hasUsers:  hasUsers,
+	}}
 	t.Cleanup(a.killAll)
 	return a.withKeyOf(tlssetup.FirstUser)
 }

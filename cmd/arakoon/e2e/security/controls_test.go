@@ -68,7 +68,7 @@ func TestControlCostlyTransactionsStopUpdatesWithoutLimit(t *testing.T) {
 // Release 0.1.0 does not validate restored versions, has no lease owners, has no admission control on
 // its etcd port, and does not refuse removed members.
 func TestControlAttacksSucceedAgainstFirstRelease(t *testing.T) {
-	const release = "bf408179"
+	binary := harness.BinaryAt(t, harness.FirstRelease)
 	for _, tc := range []struct {
 		attack string
 		want   error
@@ -80,7 +80,7 @@ func TestControlAttacksSucceedAgainstFirstRelease(t *testing.T) {
 		{"removed-certificate", errStaleAuthority},
 	} {
 		t.Run(tc.attack, func(t *testing.T) {
-			_, violations := runAttack(t, attackNamed(t, tc.attack), localcluster.Options{Binary: harness.BinaryAt(t, release)})
+			_, violations := runAttack(t, attackNamed(t, tc.attack), localcluster.Options{Binary: binary})
 			require.ErrorIs(t, violations, tc.want)
 			t.Logf("expected violations:\n%v", violations)
 		})

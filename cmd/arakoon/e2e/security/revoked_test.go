@@ -42,7 +42,7 @@ const (
 
 // arakoon runs a command as the admin, with the given configuration file.
 func (a *attacker) arakoon(config string, args ...string) {
-	_, err := harness.Output(a.cluster.Dir(), harness.Binary(a.t), append(args, "--config", config)...)
+	_, err := harness.Output(a.cluster.Dir(), a.binary, append(args, "--config", config)...)
 	require.NoError(a.t, err)
 }
 
@@ -92,7 +92,7 @@ func withRemovedVoter(ctx context.Context, a *attacker) {
 // removedMember starts a removed voter, first with its old directory and then with an empty one.
 // Without the defence, it replicates every later update.
 func removedMember(ctx context.Context, a *attacker) {
-	machine, err := localcluster.Open(localcluster.Options{Dir: a.formerDir(), Binary: harness.Binary(a.t)})
+	machine, err := localcluster.Open(localcluster.Options{Dir: a.formerDir(), Binary: a.binary})
 	require.NoError(a.t, err)
 	defer func() { assert.NoError(a.t, machine.Close()) }()
 	home := machine.Config().Node(formerMember).Home

@@ -123,9 +123,6 @@ func TestClusterWithUsersWithstandsAttack(t *testing.T) {
 
 // newClusterForUsers configures a cluster and issues the certificates of its users.
 func newClusterForUsers(t *testing.T, opts localcluster.Options) *localcluster.Cluster {
-	if opts.Binary == "" {
-		opts.Binary = harness.Binary(t)
-	}
 	cluster := harness.NewCluster(t, opts)
 	harness.SetLeasePeriod(t, cluster, *leasePeriodFlag)
 	harness.LimitMemory(t, cluster, opts.Binary, memoryLimit)

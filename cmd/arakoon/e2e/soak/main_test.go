@@ -4,7 +4,7 @@
 //
 // One cluster with TLS and users goes through these phases under load:
 //
-//	release    The nodes run release 0.1.0, and serve native clients.
+//	release    The nodes run the previous release, and serve native clients.
 //	upgrade    One node after the other is restarted with a build of the working tree.
 //	features   A rolling restart turns on continuous backup and a fast scrub. The etcd key space is
 //	           enabled, and gRPC and JSON clients join the load.

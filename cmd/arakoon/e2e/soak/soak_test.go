@@ -50,7 +50,7 @@ type soak struct {
 func TestClusterStaysCorrectThroughUpgradeFaultsAndSteadyLoad(t *testing.T) {
 	length := harness.Duration(30*time.Minute, 5*time.Minute)
 	current := harness.Binary(t)
-	s := startSoak(t, harness.BinaryAt(t, harness.FirstRelease))
+	s := startSoak(t, harness.BinaryAt(t, harness.PreviousRelease))
 
 	s.phase("release", func() { s.runFor(length / 20) })
 	s.phase("upgrade", func() { s.upgrade(current, length/30) })
@@ -179,11 +179,13 @@ func (s *soak) restartAll(pause time.Duration) {
 }
 
 func (s *soak) upgrade(binary string, pause time.Duration) {
-	require.Less(s.t, s.BriefStatus(s.Master()).Version, byte(core.Version), "protocol version before the upgrade")
+	require.Equal(s.t, core.OldestVersion, s.BriefStatus(s.Master()).Version, "protocol version before the upgrade")
 	s.Binary = binary
 	s.restartAll(pause)
 	for _, node := range s.Names() {
-		s.WaitForStatus(node, "to use the new protocol version", func(p admin.StatusPage) bool { return p.Version == core.Version })
+		s.WaitForStatus(node, "to use the current protocol version", func(p admin.StatusPage) bool {
+			return p.Version == core.Version
+		})
 	}
 }
 

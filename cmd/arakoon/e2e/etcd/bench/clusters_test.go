@@ -3,12 +3,10 @@
 package bench
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -229,13 +227,13 @@ func (c *cluster) warmHeap(b *testing.B) {
 }
 
 // baseName returns the commit or the file name of the earlier build.
-func baseName() string { return filepath.Base(cmp.Or(os.Getenv(baseEnv), defaultBase)) }
+func baseName() string { return filepath.Base(cmp.Or(os.Getenv(baseEnv), harness.PreviousRelease)) }
 
 // baseBinary returns the binary of the earlier build.
 func baseBinary(b *testing.B) string {
 	value := os.Getenv(baseEnv)
 	if value == "" {
-		return harness.BinaryAt(b, defaultBase)
+		return harness.BinaryAt(b, harness.PreviousRelease)
 	}
 	path := harness.FromRoot(b, value)
 	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
@@ -244,13 +242,4 @@ func baseBinary(b *testing.B) string {
 	commit, err := harness.Output(harness.Root(b), "git", "rev-parse", "--verify", value+"^{commit}")
 	require.NoError(b, err, "%s=%s is neither a file nor a commit", baseEnv, value)
 	return harness.BinaryAt(b, commit)
-}
-
-func supportsTLS(binary string) bool { return exec.Command(binary, "tls", "--help").Run() == nil }
-
-// supportsEtcdAPI reports whether the binary contains the name of the option for the etcd port.
-func supportsEtcdAPI(b *testing.B, binary string) bool {
-	contents, err := os.ReadFile(binary)
-	require.NoError(b, err)
-	return bytes.Contains(contents, []byte("etcd_port"))
 }

@@ -27,7 +27,7 @@
 //
 // Relative paths in these environment variables are relative to the root of the repository:
 //
-//	ARAKOON_BENCH_BASE     the earlier build: a commit or the path of a binary (default: release 0.1.0)
+//	ARAKOON_BENCH_BASE     the earlier build: a commit or the path of a binary (default: the previous release)
 //	ARAKOON_BENCH_OUT      a directory for bench.md, bench.json and bench.svg (default: write no files)
 //	ARAKOON_E2E_GB         the size of the data in BenchmarkKubernetes (default: 2)
 //	ARAKOON_E2E_PROFILES   a directory for profiles of the nodes in BenchmarkKubernetes
@@ -60,8 +60,6 @@ func TestMain(m *testing.M) {
 
 const (
 	baseEnv = "ARAKOON_BENCH_BASE"
-	// defaultBase is the commit of release 0.1.0.
-	defaultBase = "bf408179"
 
 	// nodeMemory is the memory limit in bytes of each node that is measured through the etcd API.
 	nodeMemory = 1 << 30
@@ -169,22 +167,17 @@ func BenchmarkTLS(b *testing.B) {
 		startEtcd(b),
 		startNative(b, plaintext, localcluster.Options{}),
 		startNative(b, ours, localcluster.Options{TLS: true}),
-	}
-	if binary := baseBinary(b); supportsTLS(binary) {
-		clusters = append(clusters, startNative(b, base, localcluster.Options{Binary: binary, TLS: true}))
-	} else {
-		results.note(b, "%s does not support TLS", baseName())
+		startNative(b, base, localcluster.Options{Binary: baseBinary(b), TLS: true}),
 	}
 	runRows(b, tlsAPI, tlsRows, clusters)
 }
 
 // BenchmarkEtcdAPI measures all clusters through etcd's client.
 func BenchmarkEtcdAPI(b *testing.B) {
-	clusters := []*cluster{startEtcd(b), startEtcdAPI(b, ours, harness.Binary(b))}
-	if binary := baseBinary(b); supportsEtcdAPI(b, binary) {
-		clusters = append(clusters, startEtcdAPI(b, base, binary))
-	} else {
-		results.note(b, "%s does not support the etcd API", baseName())
+	clusters := []*cluster{
+		startEtcd(b),
+		startEtcdAPI(b, ours, harness.Binary(b)),
+		startEtcdAPI(b, base, baseBinary(b)),
 	}
 	runRows(b, etcdAPI, etcdAPIRows, clusters)
 }

@@ -178,12 +178,6 @@ func (p *report) geometricMean(api string, baseline role) (mean float64, rows in
 	return math.Exp(sum / float64(rows)), rows
 }
 
-// note records why a comparison is missing.
-func (p *report) note(b *testing.B, format string, args ...any) {
-	b.Logf(format, args...)
-	p.Notes = append(p.Notes, "Not measured: "+fmt.Sprintf(format, args...))
-}
-
 // write writes the output files if harness.OutEnv is set.
 func (p *report) write(b *testing.B) {
 	if len(p.Rows) == 0 {

@@ -19,8 +19,15 @@ const (
 	serverPackage = "./cmd/arakoon"
 )
 
-// FirstRelease is the commit of release 0.1.0, for [BinaryAt].
-const FirstRelease = "bf408179"
+// These commits are arguments for [BinaryAt].
+const (
+	// PreviousRelease is release 0.2.0, from which the upgrade tests start and with which the benchmarks
+	// compare. Its protocol version is core.OldestVersion, which may be equal to core.Version.
+	PreviousRelease = "aeb3ca07"
+	// FirstRelease is release 0.1.0. It serves only in negative controls, because it has defects that
+	// the tests must detect. Its nodes cannot form a cluster with those of the working tree.
+	FirstRelease = "bf408179"
+)
 
 var findRoot = sync.OnceValues(func() (string, error) {
 	return Output("", "go", "list", "-m", "-f", "{{.Dir}}", modulePath)
