@@ -4,6 +4,7 @@ package security
 
 import (
 	"context"
+	"encoding/binary"
 	"math"
 	"math/rand/v2"
 	"time"
@@ -12,7 +13,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
@@ -21,34 +21,50 @@ import (
 
 const restoredKey = dataPrefix + "restored"
 
-// restore restores the etcd key space through the client port. It leaves out the parts that the
-// cluster refuses, and always completes the restore.
-func (a *attacker) restore(ctx context.Context, revision int64, parts ...mvcc.Part) {
+// withHighestVersion tries to create restoredKey with the highest version. It calls the built-in function
+// with which release 0.1.0 restored the etcd key space in parts. The cluster may refuse any of the calls.
+func withHighestVersion(ctx context.Context, a *attacker) {
 	admin := a.newClient(ctx, a.clientConfig())
 	var accepted int64
-	send := func(p mvcc.Part) error {
-		p.ID = 1
-		p.Number = accepted
-		p.Revision = revision
-		_, err := admin.UserFunction(ctx, kvstore.RestoreFunction, command.Some(mvcc.EncodePart(p)))
-		if err == nil {
+	send := func(last bool, entries ...mvcc.Entry) {
+		part := encodeRestorePart(accepted, last, entries)
+		if _, err := admin.UserFunction(ctx, "arakoon.restore", command.Some(part)); err == nil {
 			accepted++
 		}
-		return err
 	}
-	require.NoError(a.t, send(mvcc.Part{}))
-	for _, part := range parts {
-		_ = send(part)
-	}
-	a.t.Logf("the cluster accepted %d of %d parts of the restore", accepted-1, len(parts))
-	require.NoError(a.t, send(mvcc.Part{Last: true}))
+	send(false)
+	send(false, mvcc.Entry{Key: restoredKey, CreateRevision: 2, ModRevision: 2, Version: math.MaxInt64})
+	send(true)
+	a.t.Logf("the cluster accepted %d of 3 parts of the restore", accepted)
 	_, err := a.cluster.WaitEqual(ctx)
 	require.NoError(a.t, err)
 }
 
-func withHighestVersion(ctx context.Context, a *attacker) {
-	entry := mvcc.Entry{Key: restoredKey, CreateRevision: 2, ModRevision: 2, Version: math.MaxInt64}
-	a.restore(ctx, 100, mvcc.Part{Entries: []mvcc.Entry{entry}})
+// encodeRestorePart encodes an argument of arakoon.restore. The entries must have no value and no lease.
+func encodeRestorePart(number int64, last bool, entries []mvcc.Entry) []byte {
+	const restoreID, revision = 1, 100
+	part := appendVarints(nil, restoreID, number, revision)
+	var flags byte
+	if last {
+		flags = 1
+	}
+	part = append(part, flags)
+	part = appendVarints(part, 0) // the number of leases
+	part = appendVarints(part, int64(len(entries)))
+	for _, e := range entries {
+		part = appendVarints(part, int64(len(e.Key)))
+		part = append(part, e.Key...)
+		part = appendVarints(part, e.CreateRevision, e.ModRevision, e.Version)
+		part = appendVarints(part, 0, 0) // the lease, and the length of the value
+	}
+	return part
+}
+
+func appendVarints(dst []byte, numbers ...int64) []byte {
+	for _, n := range numbers {
+		dst = binary.AppendVarint(dst, n)
+	}
+	return dst
 }
 
 // overflowVersion attaches the restored key to a lease, and revokes the lease. If the version
@@ -74,26 +90,8 @@ var (
 	extremeKeys    = []string{restoredKey, dataPrefix, dataPrefix + "\x00", dataPrefix + "\xff", dataPrefix + string(make([]byte, mvcc.MaxKeyBytes-len(dataPrefix)))}
 )
 
-// withExtremeRestore restores keys and leases whose numbers are at the ends of their ranges, or
-// just before. Some of the leases expire during the attack.
-func withExtremeRestore(ctx context.Context, a *attacker) {
-	const revision = 1 << 62
-	var parts []mvcc.Part
-	for _, n := range extremeNumbers {
-		parts = append(parts, mvcc.Part{Leases: []mvcc.Lease{{ID: n, TTL: n}}})
-	}
-	for i, key := range extremeKeys {
-		// The last version is the highest that these revisions can explain.
-		for _, version := range []int64{math.MaxInt64 - int64(i), revision - 1} {
-			entry := mvcc.Entry{Key: key, CreateRevision: 1, ModRevision: revision - 1, Version: version, Lease: extremeNumbers[i]}
-			parts = append(parts, mvcc.Part{Entries: []mvcc.Entry{entry}})
-		}
-	}
-	a.restore(ctx, revision, parts...)
-}
-
-// extremeRequests sends random requests for the restored keys and leases to all nodes, with extreme
-// values in every number. The nodes may refuse any of them.
+// extremeRequests sends random requests for a few keys and leases to all nodes, with extreme values in
+// every number. The nodes may refuse any of them.
 func extremeRequests(ctx context.Context, a *attacker) {
 	seed := harness.Seed(a.t)
 	nodes := a.cluster.Names()

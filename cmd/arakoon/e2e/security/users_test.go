@@ -71,7 +71,7 @@ var attacksOnUsers = []attack{
 
 	// Entries that no node can apply.
 	{name: "overflowing-version", users: true, setup: withHighestVersion, run: overflowVersion, duration: defaultDuration},
-	{name: "extreme-numbers", users: true, setup: withExtremeRestore, run: extremeRequests},
+	{name: "extreme-numbers", users: true, run: extremeRequests},
 
 	// Small requests that cause much work.
 	{name: "costly-transactions", users: true, setup: withData(100_000, 0), run: costlyTransactions},
