@@ -43,7 +43,7 @@ func TestClusterStaysConsistentThroughCrashes(t *testing.T) {
 					var outages []time.Duration
 					for range fault.rounds {
 						s.round(t, fault.name, func() { outages = append(outages, fault.inject(s, t)) })
-						require.NoError(t, s.load.counters.Check())
+						require.NoError(t, s.load.Counters.Check())
 					}
 					logTimes(t, "time until the next acknowledged update", outages)
 				})
@@ -60,11 +60,11 @@ func TestControlReadsWithoutLeaseAreStale(t *testing.T) {
 	// That is a race, so it may take several rounds.
 	for range 20 {
 		s.round(t, "pause-master", func() { s.pauseMaster(t) })
-		if s.load.counters.Check() != nil {
+		if s.load.Counters.Check() != nil {
 			break
 		}
 	}
-	err := s.load.counters.Check()
+	err := s.load.Counters.Check()
 	require.ErrorIs(t, err, consistency.ErrStaleRead)
 	t.Log(err)
 }
@@ -81,7 +81,7 @@ func (s *scenario) killMaster(t *testing.T) time.Duration {
 	master := s.master(t)
 	killed := time.Now()
 	require.NoError(t, s.cluster.Kill(master))
-	outage := waitAck(t, s.load.acks.next()).Sub(killed)
+	outage := waitAck(t, s.load.Acks.Next()).Sub(killed)
 	require.NoError(t, s.cluster.Start(master))
 	return outage
 }
@@ -91,7 +91,7 @@ func (s *scenario) killAll(t *testing.T) time.Duration {
 	for _, name := range s.cluster.Names() {
 		require.NoError(t, s.cluster.Kill(name))
 	}
-	ack := s.load.acks.next()
+	ack := s.load.Acks.Next()
 	killed := time.Now()
 	require.NoError(t, harness.StartAll(s.cluster))
 	return waitAck(t, ack).Sub(killed)
@@ -114,7 +114,7 @@ func (s *scenario) pauseMaster(t *testing.T) time.Duration {
 	time.Sleep(3 * pinnedInterval)
 	s.load.paused.Store(false)
 
-	ack := s.load.acks.next()
+	ack := s.load.Acks.Next()
 	time.Sleep(time.Until(suspended.Add(leasePeriod * 3 / 2)))
 	require.NoError(t, s.cluster.Signal(master, syscall.SIGCONT))
 	outage := waitAck(t, ack).Sub(suspended)

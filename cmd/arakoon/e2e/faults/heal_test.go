@@ -84,11 +84,11 @@ func TestControlClusterWithoutReadmissionLosesQuorum(t *testing.T) {
 		time.Sleep(readmissionWindow)
 	})
 	// The cluster survives the first loss, so the second loss is the cause of the outage below.
-	waitAck(t, s.load.acks.next())
+	waitAck(t, s.load.Acks.Next())
 
 	s.loseFiles(t, s.master(t), wholeDisk)
 	select {
-	case <-s.load.acks.next():
+	case <-s.load.Acks.Next():
 		t.Fatal("an update was acknowledged after two of three disks were lost")
 	case <-time.After(readmissionWindow):
 	}

@@ -107,7 +107,7 @@ func (s *scenario) changeMembers(t *testing.T, change memberChange, datacentre s
 	if change.remove == currentMaster {
 		change.remove = s.master(t)
 	}
-	s.load.acks.takeLongestGap()
+	s.load.Acks.MeasureFrom(time.Now())
 	if change.add != "" {
 		require.NoError(t, s.cluster.Add(change.add, datacentre))
 		require.NoError(t, s.cluster.Start(change.add))
@@ -122,8 +122,8 @@ func (s *scenario) changeMembers(t *testing.T, change memberChange, datacentre s
 		require.NoError(t, s.cluster.Kill(change.remove))
 		require.NoError(t, s.cluster.Drop(change.remove))
 	}
-	waitAck(t, s.load.acks.next())
-	gap := s.load.acks.takeLongestGap()
+	waitAck(t, s.load.Acks.Next())
+	gap := s.load.Acks.LongestGap(time.Now())
 
 	voters := slices.Collect(maps.Keys(s.voters(t)))
 	require.ElementsMatch(t, s.cluster.Names(), voters, "the running nodes must be the voters when the command returns")

@@ -110,10 +110,10 @@ func (p *pinnedReaders) runConnection(ctx context.Context, rng *rand.Rand, id in
 
 func (p *pinnedReaders) randomRead(rng *rand.Rand) pendingRead {
 	if rng.IntN(4) > 0 {
-		c := p.load.counters.Random(rng)
+		c := p.load.Counters.Random(rng)
 		return pendingRead{key: c.Key, counter: c, floor: c.Floor()}
 	}
-	h := p.load.current.Load()
+	h := p.load.Current()
 	return pendingRead{key: h.RandomPair(rng)[0], history: h, call: h.Now()}
 }
 
@@ -131,7 +131,7 @@ func (p *pinnedReaders) receive(conn net.Conn, pending <-chan pendingRead, id in
 		p.executed.Add(1)
 		if read.counter != nil {
 			value := command.Option{Bytes: reply.Bytes, Some: reply.Err == nil}
-			p.load.counters.RecordRead(read.counter, read.floor, value, "a reader pinned to the paused master")
+			p.load.Counters.RecordRead(read.counter, read.floor, value, "a reader pinned to the paused master")
 			continue
 		}
 		result := command.QueryResult{Value: reply.Bytes}

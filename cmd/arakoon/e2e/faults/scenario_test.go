@@ -82,7 +82,7 @@ func (s *scenario) connect(t *testing.T, cfg client.Config) {
 // startLoad starts the workload. It runs until finish is called or the test ends.
 func (s *scenario) startLoad(t *testing.T, opts workloadOptions) {
 	t.Helper()
-	s.load = newWorkload(opts, s.rng.Uint64())
+	s.load = &workload{Workload: consistency.NewWorkload("", opts.clients), workloadOptions: opts, seed: s.rng.Uint64()}
 	s.load.start(t)
 }
 
@@ -90,7 +90,7 @@ func (s *scenario) startLoad(t *testing.T, opts workloadOptions) {
 func (s *scenario) round(t *testing.T, description string, inject func()) {
 	t.Helper()
 	start := time.Now()
-	t.Logf("round %d: %s", s.load.nextRound(), description)
+	t.Logf("round %d: %s", s.load.NextRound(), description)
 	// Let the clients write to the keys of this round before the fault.
 	time.Sleep(100*time.Millisecond + time.Duration(s.rng.Int64N(int64(300*time.Millisecond))))
 	inject()
@@ -102,7 +102,7 @@ func (s *scenario) round(t *testing.T, description string, inject func()) {
 // auditCounters reads all counters and records the acknowledged increments that are missing.
 func (s *scenario) auditCounters(t *testing.T) {
 	t.Helper()
-	require.NoError(t, s.load.counters.Audit(waitContext(t), consistency.Native{Client: s.client}))
+	require.NoError(t, s.load.Counters.Audit(waitContext(t), consistency.Native{Client: s.client}))
 }
 
 // finish stops the workload. It requires that all nodes end up with the same data, that no update
@@ -113,20 +113,21 @@ func (s *scenario) finish(t *testing.T) {
 	_, err := s.cluster.WaitEqual(waitContext(t))
 	require.NoError(t, err)
 	s.auditCounters(t)
-	require.NoError(t, s.load.counters.Check())
+	require.NoError(t, s.load.Counters.Check())
 
 	operations := 0
 	ctx := waitContext(t)
-	for _, h := range s.load.histories {
-		require.NoError(t, h.ReadAll(ctx, consistency.Native{Client: s.client}))
+	rounds := s.load.Retire(0)
+	for _, r := range rounds {
+		require.NoError(t, r.ReadAll(ctx, consistency.Native{Client: s.client}))
 	}
-	for _, h := range s.load.histories {
-		checked, err := h.Check(s.cluster.Dir())
+	for _, r := range rounds {
+		checked, err := r.Check(s.cluster.Dir())
 		require.NoError(t, err)
 		operations += checked
 	}
 	t.Logf("%d updates acknowledged, %d with unknown outcome, %d operations refused, %d checked for linearizability",
-		s.load.acks.total(), s.load.unknown.Load(), s.load.refused.Load(), operations)
+		s.load.Acks.Total(), s.load.unknown.Load(), s.load.refused.Load(), operations)
 }
 
 // master waits for a master and returns its name.
@@ -152,7 +153,7 @@ func (s *scenario) waitFor(t *testing.T, what string, check func() error) {
 	require.NoError(t, err, "waiting for %s", what)
 }
 
-// waitAck returns the time that arrives on a channel from ackTracker.next.
+// waitAck returns the time that arrives on a channel from consistency.Acks.Next.
 func waitAck(t *testing.T, ack <-chan time.Time) time.Time {
 	t.Helper()
 	select {

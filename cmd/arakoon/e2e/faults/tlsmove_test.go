@@ -64,7 +64,7 @@ func TestControlMigrationWithoutOptionalTLSRejectsClients(t *testing.T) {
 	s := startPlaintextScenario(t)
 	s.initTLS(t)
 	s.makeTLSMandatory(t)
-	waitAck(t, s.load.acks.next())
+	waitAck(t, s.load.Acks.Next())
 	require.NoError(t, s.load.checkAvailable(), "no node has been restarted yet")
 
 	// The first restarted node cannot reach its plaintext peers and does not become healthy, so a

@@ -42,16 +42,10 @@ type workloadOptions struct {
 
 // workload is a set of clients that read and write continuously and record the results.
 type workload struct {
+	*consistency.Workload
 	workloadOptions
-	seed     uint64
-	counters *consistency.Counters
-	acks     ackTracker
-
-	// histories has one entry per round. Only the test's goroutine uses it.
-	histories []*consistency.History
-	// current is the last entry of histories, in which the clients record new operations.
-	current atomic.Pointer[consistency.History]
-	paused  atomic.Bool
+	seed   uint64
+	paused atomic.Bool
 
 	// refused counts operations that certainly were not executed, although the client retried
 	// until its timeout.
@@ -70,22 +64,6 @@ type workload struct {
 	wg     sync.WaitGroup
 }
 
-func newWorkload(opts workloadOptions, seed uint64) *workload {
-	w := &workload{workloadOptions: opts, seed: seed, counters: consistency.NewCounters("counter/", opts.clients)}
-	w.nextRound()
-	return w
-}
-
-// nextRound moves the clients to a new set of shared keys, and returns the number of the round.
-// Round 0 is the time before the first fault.
-func (w *workload) nextRound() int {
-	round := len(w.histories)
-	h := consistency.NewHistory(fmt.Sprintf("round%d/", round))
-	w.histories = append(w.histories, h)
-	w.current.Store(h)
-	return round
-}
-
 // start starts the clients. It may be called again after stop.
 func (w *workload) start(t *testing.T) {
 	t.Helper()
@@ -95,9 +73,27 @@ func (w *workload) start(t *testing.T) {
 	for id := range w.clients {
 		c, err := client.New(w.config)
 		require.NoError(t, err)
-		worker := &worker{load: w, id: id, client: c, rng: rand.New(rand.NewPCG(w.seed, uint64(id)))}
-		w.wg.Go(func() { worker.run(ctx) })
+		w.wg.Go(func() { w.runClient(ctx, id, c) })
 	}
+}
+
+// runClient performs operations until ctx ends, and then closes its client.
+func (w *workload) runClient(ctx context.Context, id int, c *client.Client) {
+	rng := rand.New(rand.NewPCG(w.seed, uint64(id)))
+	for ctx.Err() == nil {
+		if !w.paused.Load() {
+			if _, err := w.Operate(consistency.Native{Client: c}, id, rng, w.timeout); err != nil {
+				w.countFailure(err)
+			}
+		}
+		if id < w.reconnecting {
+			_ = c.Close()
+			c, _ = client.New(w.config) // start has validated the configuration.
+			time.Sleep(reconnectInterval)
+		}
+		time.Sleep(operationInterval/2 + time.Duration(rng.Int64N(int64(operationInterval))))
+	}
+	_ = c.Close()
 }
 
 // stop stops the clients and waits for their operations in flight.
@@ -106,22 +102,16 @@ func (w *workload) stop() {
 	w.wg.Wait()
 }
 
-// countFailure counts err if it means that an operation got no response from the store.
+// countFailure counts an operation that got no response from the store.
 func (w *workload) countFailure(err error) {
-	switch {
-	case err == nil || consistency.StoreError(err) != nil:
-	case consistency.NotExecuted(err):
+	if consistency.NotExecuted(err) {
 		w.refused.Add(1)
-		w.addFailure(err)
-	default:
+	} else {
 		w.unknown.Add(1)
-		if !w.causedByStoppedNode(err) {
-			w.addFailure(err)
+		if w.causedByStoppedNode(err) {
+			return
 		}
 	}
-}
-
-func (w *workload) addFailure(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.failures = append(w.failures, err)
@@ -147,103 +137,4 @@ func (w *workload) checkAvailable() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return errors.Join(w.failures...)
-}
-
-// ackTracker records when updates are acknowledged. It is safe for concurrent use.
-type ackTracker struct {
-	mu    sync.Mutex
-	count int64
-	// waiter receives the time of the first acknowledgement of an update sent after waitingSince.
-	// It is nil if no caller is waiting.
-	waiter       chan time.Time
-	waitingSince time.Time
-	lastAck      time.Time
-	longestGap   time.Duration
-}
-
-// record notes the acknowledgement of an update that was sent at the given time.
-func (a *ackTracker) record(sent time.Time) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	now := time.Now()
-	a.count++
-	a.longestGap = max(a.longestGap, now.Sub(a.lastAck))
-	a.lastAck = now
-	if a.waiter != nil && sent.After(a.waitingSince) {
-		a.waiter <- now
-		a.waiter = nil
-	}
-}
-
-// next returns a channel that receives the time of the first acknowledgement of an update that is
-// sent after this call. It supersedes the channels of earlier calls.
-func (a *ackTracker) next() <-chan time.Time {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.waitingSince = time.Now()
-	a.waiter = make(chan time.Time, 1)
-	return a.waiter
-}
-
-// takeLongestGap returns the longest time without an acknowledgement since its previous call.
-func (a *ackTracker) takeLongestGap() time.Duration {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	gap := a.longestGap
-	a.longestGap = 0
-	a.lastAck = time.Now()
-	return gap
-}
-
-func (a *ackTracker) total() int64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.count
-}
-
-// worker is one client of a workload.
-type worker struct {
-	load   *workload
-	id     int
-	client *client.Client
-	rng    *rand.Rand
-}
-
-func (w *worker) run(ctx context.Context) {
-	for ctx.Err() == nil {
-		if !w.load.paused.Load() {
-			w.load.countFailure(w.operate())
-		}
-		if w.id < w.load.reconnecting {
-			_ = w.client.Close()
-			w.client, _ = client.New(w.load.config) // start has validated the configuration.
-			time.Sleep(reconnectInterval)
-		}
-		time.Sleep(operationInterval/2 + time.Duration(w.rng.Int64N(int64(operationInterval))))
-	}
-	_ = w.client.Close()
-}
-
-// operate performs one random operation. Stopping the workload does not cancel the operation,
-// because that would count as a failure.
-func (w *worker) operate() error {
-	ctx, cancel := context.WithTimeout(context.Background(), w.load.timeout)
-	defer cancel()
-	store := consistency.Native{Client: w.client}
-	sent := time.Now()
-	var err error
-	switch percent := w.rng.IntN(100); {
-	case percent < 20:
-		return w.load.counters.Read(ctx, store, w.rng)
-	case percent < 40:
-		return w.load.current.Load().Read(ctx, store, w.id, w.rng)
-	case percent < 70:
-		err = w.load.counters.Increment(ctx, store, w.id)
-	default:
-		err = w.load.current.Load().Update(ctx, store, w.id, w.rng)
-	}
-	if err == nil {
-		w.load.acks.record(sent)
-	}
-	return err
 }

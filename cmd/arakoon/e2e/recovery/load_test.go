@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/consistency"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -127,16 +128,18 @@ func (l diskLoss) run(c *cluster, name, survivor string) (outage time.Duration) 
 	}
 	revision := c.put("/registry/"+name, "before").Revision
 	c.waitEqual()
-	w := c.startWriters(name + "/")
-	defer w.stop()
-	w.waitForAcks()
+	prefix := name + "/"
+	writes, stopWriters := c.startWriters(prefix)
+	defer stopWriters()
+	c.waitForAcks(writes)
 
 	if l.survivor == wasBehind {
 		c.KillNodes(survivor)
-		w.waitForAcks()
+		c.waitForAcks(writes)
 	}
 	disks := c.loseDisks(lost...)
-	w.noteLoss()
+	// From now on, the old cluster can no longer acknowledge a new update.
+	lossTime := time.Now()
 	if l.replacedFirst {
 		c.StartNodes(lost...)
 		for _, node := range lost {
@@ -144,7 +147,7 @@ func (l diskLoss) run(c *cluster, name, survivor string) (outage time.Duration) 
 		}
 	}
 	c.StopNodes(survivor)
-	logged := c.loggedKeys(survivor, w.prefix)
+	logged := c.loggedKeys(survivor, prefix)
 
 	start := time.Now()
 	c.recoverOn(survivor)
@@ -163,33 +166,30 @@ func (l diskLoss) run(c *cluster, name, survivor string) (outage time.Duration) 
 	old.StartNodes(lost...)
 	old.requireNoMaster(lost...)
 	old.StopNodes(lost...)
-	w.waitForAcks()
-	w.stop()
+	c.waitForAcks(writes)
+	stopWriters()
 
-	present := c.ReadPlain(w.prefix)
-	var reached, missed int
-	for key, beforeLoss := range w.acked {
-		_, ok := present[key]
-		if beforeLoss && logged[key] {
+	present := c.ReadPlain(prefix)
+	result := writes.Compare(present)
+	for _, w := range result.Lost {
+		require.False(t, w.Sent.After(lossTime), "%s was acknowledged by the recovered cluster, but is missing", w.Key)
+		require.False(t, logged[w.Key], "%s was acknowledged and is in the survivor's log, but is missing", w.Key)
+		require.Greater(t, len(c.Names()), 2, "%s was acknowledged by both voters, but is missing", w.Key)
+	}
+	reached := 0
+	for _, w := range result.Found {
+		if w.Sent.Before(lossTime) && logged[w.Key] {
 			reached++
-		}
-		if !ok {
-			require.True(t, beforeLoss, "%s was acknowledged by the recovered cluster, but is missing", key)
-			require.False(t, logged[key], "%s was acknowledged and is in the survivor's log, but is missing", key)
-			require.Greater(t, len(c.Names()), 2, "%s was acknowledged by both voters, but is missing", key)
-			missed++
 		}
 	}
 	require.Positive(t, reached, "the survivor's log must contain updates of this round")
 	if l.survivor == wasBehind {
-		require.Positive(t, missed, "the survivor must have missed updates")
+		require.NotEmpty(t, result.Lost, "the survivor must have missed updates")
 	}
-	for key, value := range present {
-		require.Equal(t, marker(key), value)
-	}
+	require.Empty(t, result.Unexpected, "the cluster has entries that were never written")
 	maps.Copy(c.want.plain, present)
 	t.Logf("%s, survivor is a %s: %d updates acknowledged, %d of them in the survivor's log, %d never reached it, serving after %s",
-		name, l.survivor, len(w.acked), reached, missed, harness.Format(outage))
+		name, l.survivor, writes.Acks.Total(), reached, len(result.Lost), harness.Format(outage))
 	return outage
 }
 
@@ -207,77 +207,38 @@ func (c *cluster) loggedKeys(node, prefix string) map[string]bool {
 	return keys
 }
 
-// writers set new keys to their markers, and record which updates were acknowledged.
-type writers struct {
-	cluster *cluster
-	prefix  string
-	stop    func() // waits for the writers to end, and may be called repeatedly
-
-	mu   sync.Mutex
-	lost bool
-	// acked maps each acknowledged key to whether its update began before the loss of the disks.
-	acked map[string]bool
-}
-
-func (c *cluster) startWriters(prefix string) *writers {
+// startWriters starts clients that set new keys below prefix to their markers. The function stop
+// waits for them to end, and may be called repeatedly.
+func (c *cluster) startWriters(prefix string) (writes *consistency.Writes, stop func()) {
 	const (
 		count = 8
 		pause = 20 * time.Millisecond
 	)
-	w := &writers{cluster: c, prefix: prefix, acked: map[string]bool{}}
-	cl := c.NewClient()
-	ctx, cancel := context.WithCancel(c.t.Context())
+	writes = &consistency.Writes{}
+	store := consistency.Native{Client: c.NewClient()}
+	running, stopRunning := context.WithCancel(c.t.Context())
 	var wg sync.WaitGroup
 	for id := range count {
 		wg.Go(func() {
-			for i := 0; harness.Sleep(ctx, pause) == nil; i++ {
-				w.write(ctx, cl, fmt.Sprintf("%s%d/%d", prefix, id, i))
+			for i := 0; harness.Sleep(running, pause) == nil; i++ {
+				key := fmt.Sprintf("%s%d/%d", prefix, id, i)
+				// A write that stop interrupted could be applied after the test has read the keys.
+				ctx, cancel := context.WithTimeout(context.Background(), harness.RequestTimeout)
+				_ = writes.Set(ctx, store, key, marker(key)) // Writes fail during the outage.
+				cancel()
 			}
 		})
 	}
-	w.stop = sync.OnceFunc(func() {
-		cancel()
+	return writes, sync.OnceFunc(func() {
+		stopRunning()
 		wg.Wait()
-		_ = cl.Close()
+		_ = store.Close()
 	})
-	return w
-}
-
-func (w *writers) write(ctx context.Context, cl *client.Client, key string) {
-	w.mu.Lock()
-	beforeLoss := !w.lost
-	w.mu.Unlock()
-	// A write that stop interrupted could be applied after the test has read the keys.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), harness.RequestTimeout)
-	defer cancel()
-	if cl.Set(ctx, key, []byte(marker(key))) != nil {
-		return
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.acked[key] = beforeLoss
-}
-
-// noteLoss records that the old cluster can no longer acknowledge a new update.
-func (w *writers) noteLoss() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.lost = true
 }
 
 // waitForAcks waits until 100 more updates have been acknowledged.
-func (w *writers) waitForAcks() {
-	w.cluster.t.Helper()
-	count := func() int {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		return len(w.acked)
-	}
-	target := count() + 100
-	w.cluster.WaitFor("updates to be acknowledged", func(context.Context) error {
-		if missing := target - count(); missing > 0 {
-			return fmt.Errorf("%d are missing", missing)
-		}
-		return nil
-	})
+func (c *cluster) waitForAcks(writes *consistency.Writes) {
+	c.t.Helper()
+	target := writes.Acks.Total() + 100
+	c.WaitFor("updates to be acknowledged", func(context.Context) error { return writes.Acks.CheckTotal(target) })
 }

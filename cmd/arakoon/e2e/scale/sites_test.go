@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -19,9 +20,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/consistency"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
 // disaster describes the loss of a datacentre.
@@ -51,18 +53,18 @@ func TestSurvivingDatacentreHasAllAcknowledgedUpdates(t *testing.T) {
 			tc.quorumRule = "locality"
 			for round := range harness.Size(5, 1) {
 				t.Run(fmt.Sprintf("%d nodes/%s/round %d", len(datacentres), tc.name, round+1), func(t *testing.T) {
-					c, writers := tc.run(t, rng)
+					c, writes := tc.run(t, rng)
 					p := prove(t, c, tc.survivor)
 					require.True(t, p.Complete, "the proof is incomplete: %q", p.Doubts)
 					require.NoError(t, p.exitErr)
 
 					entries, err := parseDump(p.dump)
 					require.NoError(t, err)
-					result := audit(writers, entries)
-					require.Empty(t, result.missing, "acknowledged updates are missing")
-					require.Empty(t, result.unexpected, "the dump has entries that were never written")
-					require.Positive(t, result.found)
-					t.Logf("the state at instance %d has all %d acknowledged updates", p.Through.Instance, result.found)
+					result := writes.Compare(entries)
+					require.Empty(t, result.Lost, "acknowledged updates are missing")
+					require.Empty(t, result.Unexpected, "the dump has entries that were never written")
+					require.NotEmpty(t, result.Found)
+					t.Logf("the state at instance %d has all %d acknowledged updates", p.Through.Instance, len(result.Found))
 				})
 			}
 		}
@@ -79,8 +81,8 @@ func TestControlMajorityQuorumLeavesProofIncomplete(t *testing.T) {
 }
 
 // run starts a cluster, and destroys a datacentre at a random time under load. It returns the
-// stopped cluster and the writers, which have recorded their acknowledged updates.
-func (d disaster) run(t *testing.T, rng *rand.Rand) (*localcluster.Cluster, []*writer) {
+// stopped cluster and the record of the updates.
+func (d disaster) run(t *testing.T, rng *rand.Rand) (*localcluster.Cluster, *consistency.Writes) {
 	t.Helper()
 	c := newCluster(t, localcluster.Options{
 		Nodes:       len(d.datacentres),
@@ -90,21 +92,20 @@ func (d disaster) run(t *testing.T, rng *rand.Rand) (*localcluster.Cluster, []*w
 	})
 	startNodes(t, c)
 
-	writers := make([]*writer, 32)
-	for id := range writers {
-		writers[id] = &writer{id: id}
+	clients := make([]*client.Client, 32)
+	for id := range clients {
+		clients[id] = newClient(t, c)
 	}
-	router := masterRouter(c)
-	recorder := load.NewRecorder()
+	writes := &consistency.Writes{}
 	stopWriters := background(t, func(ctx context.Context) error {
 		var wg sync.WaitGroup
-		for _, w := range writers {
-			wg.Go(func() { w.run(ctx, router, c.Config().ClusterID, recorder) })
+		for id, cl := range clients {
+			wg.Go(func() { writeNumbered(ctx, writes, cl, id) })
 		}
 		wg.Wait()
 		return nil
 	})
-	waitAcks(t, recorder, 100, harness.Timeout)
+	require.NoError(t, harness.Poll(t.Context(), harness.Timeout, func() error { return writes.Acks.CheckTotal(100) }))
 	sleep(t, time.Duration(200+rng.IntN(800))*time.Millisecond)
 
 	destroyDatacentre(t, c, d.lost)
@@ -117,7 +118,28 @@ func (d disaster) run(t *testing.T, rng *rand.Rand) (*localcluster.Cluster, []*w
 		}
 	}
 	stopNodes(t, c)
-	return c, writers
+	return c, writes
+}
+
+// writeNumbered sends numbered updates one after the other until ctx ends, and then closes the client.
+// Most updates create a new key. The others overwrite the writer's counter with their own number.
+func writeNumbered(ctx context.Context, writes *consistency.Writes, cl *client.Client, id int) {
+	const (
+		counterEvery = 4
+		failurePause = 5 * time.Millisecond
+	)
+	defer cl.Close()
+	for n := 0; ctx.Err() == nil; n++ {
+		key := fmt.Sprintf("key/%d/%d", id, n)
+		value := fmt.Sprintf("%d of %d", n, id)
+		if n%counterEvery == 0 {
+			key = fmt.Sprintf("counter/%d", id)
+			value = strconv.Itoa(n)
+		}
+		if writes.Set(ctx, consistency.Native{Client: cl}, key, value) != nil {
+			time.Sleep(failurePause)
+		}
+	}
 }
 
 // destroyDatacentre kills all nodes of a datacentre at once, and moves their directories away.

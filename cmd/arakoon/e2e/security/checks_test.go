@@ -118,7 +118,7 @@ func (a *attacker) checkStartup(ctx context.Context, started time.Time, when str
 func (a *attacker) checkAvailability(w *workload) {
 	slowest := w.slowest()
 	gap := slowest.longestGap.Round(time.Millisecond)
-	a.t.Logf("%d updates acknowledged, longest gap %v", len(w.acked), gap)
+	a.t.Logf("%d updates acknowledged, longest gap %v", w.writes.Acks.Total(), gap)
 	limit := maxGap
 	if a.hasUsers {
 		harness.LogAtMost(a.t, "longest pause, seen by "+slowest.name, gap, targetGap)
@@ -157,12 +157,12 @@ func (a *attacker) checkRecovery(ctx context.Context, w *workload) {
 	if _, err := a.cluster.WaitEqual(ctx); err != nil {
 		a.reportf("after restarting all nodes: %w", err)
 	}
-	lost, err := w.lostKeys(ctx)
+	lost, err := w.lostWrites(ctx)
 	if err != nil {
 		a.reportf("reading the acknowledged updates failed: %w", err)
 	}
 	if len(lost) > 0 {
-		a.reportf("%d acknowledged updates were lost, starting with %s", len(lost), lost[0])
+		a.reportf("%d acknowledged updates were lost, starting with %s", len(lost), lost[0].Key)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/consistency"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
@@ -35,29 +35,24 @@ const (
 
 // worker is a well-behaved client that repeats one operation.
 type worker struct {
-	name string
-
-	mu         sync.Mutex
-	lastServed time.Time // time of the last success, or of the start
+	name     string
+	acks     consistency.Acks
+	failures int
+	firstErr error
+	lastErr  error
+	// longestGap is set when the workload stops.
 	longestGap time.Duration
-	failures   int
-	firstErr   error
-	lastErr    error
 }
 
-// record records the result of an operation.
+// record records the result of an operation. Only the worker's goroutine may call it.
 func (w *worker) record(err error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
 	if err != nil {
 		w.failures++
 		w.firstErr = cmp.Or(w.firstErr, err)
 		w.lastErr = err
 		return
 	}
-	now := time.Now()
-	w.longestGap = max(w.longestGap, now.Sub(w.lastServed))
-	w.lastServed = now
+	w.acks.Record(time.Now())
 }
 
 // workload is the set of well-behaved clients that run during an attack. Its results may be read
@@ -67,9 +62,9 @@ type workload struct {
 	workers []*worker
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
+	writes  consistency.Writes
 
 	mu         sync.Mutex
-	acked      []string // keys of acknowledged updates, each of which is also its value
 	wrongReads []string // descriptions of reads that missed an acknowledged update
 }
 
@@ -116,10 +111,17 @@ func startWorkload(a *attacker) *workload {
 	return w
 }
 
+// newWorker adds a worker that has been waiting to be served since start.
+func (w *workload) newWorker(name string, start time.Time) *worker {
+	added := &worker{name: name}
+	added.acks.MeasureFrom(start)
+	w.workers = append(w.workers, added)
+	return added
+}
+
 // add starts a worker that repeats an operation until ctx ends.
 func (w *workload) add(ctx context.Context, name string, pace time.Duration, operation func(context.Context) error) {
-	added := &worker{name: name, lastServed: time.Now()}
-	w.workers = append(w.workers, added)
+	added := w.newWorker(name, time.Now())
 	w.wg.Go(func() {
 		for ctx.Err() == nil {
 			opCtx, cancel := context.WithTimeout(ctx, operationTimeout)
@@ -148,8 +150,7 @@ func (w *workload) addEtcdWorkers(ctx context.Context, a *attacker, node string)
 // addNativeWatcher starts a watcher of the keys of the first writer.
 func (w *workload) addNativeWatcher(ctx context.Context, a *attacker) {
 	cl := a.newClient(ctx, w.config)
-	watcher := &worker{name: "the native watcher", lastServed: time.Now()}
-	w.workers = append(w.workers, watcher)
+	watcher := w.newWorker("the native watcher", time.Now())
 	w.wg.Go(func() {
 		for batch, err := range cl.Watch(ctx, workloadKey+"/0/", client.ResumeToken{}) {
 			if ctx.Err() == nil && (err != nil || len(batch.Changes) > 0) {
@@ -207,11 +208,12 @@ func (c etcdClient) lock(ctx context.Context, key string) (lease int64, err erro
 
 // stop stops the workers. The time since a worker was last served counts as a gap.
 func (w *workload) stop() {
-	for _, each := range w.workers {
-		each.record(nil)
-	}
+	end := time.Now()
 	w.cancel()
 	w.wg.Wait()
+	for _, each := range w.workers {
+		each.longestGap = each.acks.LongestGap(end)
+	}
 }
 
 // slowest returns the worker with the longest gap.
@@ -226,13 +228,12 @@ func (w *workload) slowest() *worker {
 }
 
 func (w *workload) writeAndRead(ctx context.Context, cl *client.Client, key string) error {
-	if err := cl.Set(ctx, key, []byte(key)); err != nil {
+	if err := w.writes.Set(ctx, consistency.Native{Client: cl}, key, key); err != nil {
 		return err
 	}
 	got, err := cl.Get(ctx, key)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.acked = append(w.acked, key)
 	if errors.Is(err, client.ErrNotFound) || err == nil && string(got) != key {
 		w.wrongReads = append(w.wrongReads, fmt.Sprintf("reading %s returned %q", key, got))
 	}
@@ -262,36 +263,24 @@ func (a *attacker) pollStatus(ctx context.Context, name string) error {
 	return err
 }
 
-// lostKeys returns the keys whose acknowledged update is missing.
-func (w *workload) lostKeys(ctx context.Context) ([]string, error) {
+// lostWrites returns the acknowledged updates that are missing.
+func (w *workload) lostWrites(ctx context.Context) ([]consistency.Write, error) {
 	cl, err := client.New(w.config)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = cl.Close() }()
-	var lost []string
-	for keys := range slices.Chunk(w.acked, 1000) {
-		values, err := cl.MultiGetOption(ctx, keys)
-		if err != nil {
-			return nil, err
-		}
-		for i, value := range values {
-			if string(value.Bytes) != keys[i] {
-				lost = append(lost, keys[i])
-			}
-		}
-	}
-	return lost, nil
+	return w.writes.Lost(ctx, consistency.Native{Client: cl})
 }
 
 func TestWorkloadCountsGapThatLastsUntilTheEnd(t *testing.T) {
 	start := time.Now().Add(-time.Minute)
-	lockedOut := &worker{lastServed: start}
-	lockedOut.record(errors.New("refused"))
-	served := &worker{lastServed: start.Add(59 * time.Second)}
+	w := &workload{cancel: func() {}}
+	served := w.newWorker("served", start.Add(59*time.Second))
 	served.record(nil)
+	lockedOut := w.newWorker("locked out", start)
+	lockedOut.record(errors.New("refused"))
 
-	w := &workload{workers: []*worker{served, lockedOut}, cancel: func() {}}
 	w.stop()
 
 	require.Same(t, lockedOut, w.slowest())

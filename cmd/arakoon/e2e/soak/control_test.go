@@ -46,17 +46,15 @@ func TestControlChecksOfTheClusterCanFail(t *testing.T) {
 		conn, err := p.dial(s.load.endpoints.Load(), 0)
 		require.NoError(t, err)
 		defer conn.Close()
-		prefix := workloadPrefix + p.name
-		space := &keySpace{counters: consistency.NewCounters(prefix+"/counter/", 1)}
-		space.rounds = []*round{{History: consistency.NewHistory(prefix + "/shared/")}}
-		stale := &protocol{space: space}
+		stale := consistency.NewWorkload(workloadPrefix+p.name+"/", 1)
 		store := cachingStore{conn, map[string][]command.Option{}}
 		rng := rand.New(rand.NewPCG(1, 1))
 		for range 500 {
-			require.NoError(t, stale.operate(store, 0, rng))
+			_, err := stale.Operate(store, 0, rng, operationTimeout)
+			require.NoError(t, err)
 		}
-		require.ErrorIs(t, space.counters.Check(), consistency.ErrStaleRead)
-		_, err = space.rounds[0].Check(s.Dir())
+		require.ErrorIs(t, stale.Counters.Check(), consistency.ErrStaleRead)
+		_, err = stale.Current().Check(s.Dir())
 		require.ErrorIs(t, err, consistency.ErrNotLinearizable)
 	}
 

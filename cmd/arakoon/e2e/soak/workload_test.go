@@ -27,7 +27,7 @@ import (
 const (
 	// workloadPrefix is the prefix of the workload's keys in both key spaces.
 	workloadPrefix = "soak/"
-	counterPrefix  = workloadPrefix + "counter/"
+	counterPrefix  = workloadPrefix + consistency.CounterPrefix
 
 	// clientsPerProtocol is a multiple of the number of nodes, so that each node has the same load.
 	clientsPerProtocol = 6
@@ -80,23 +80,12 @@ func (g *group) stop() {
 
 // keySpace holds the evidence about one key space, which the clients of all its protocols share.
 type keySpace struct {
-	name     string
-	counters *consistency.Counters
+	*consistency.Workload
+	name string
 	// dial connects the client that makes the final reads of each round.
 	dial dialFunc
-	// checked counts the operations that have been found linearizable.
-	checked atomic.Int64
-
-	mu      sync.Mutex
-	rounds  []*round // the rounds that have not been checked, oldest first
-	started int      // the number of rounds so far
-}
-
-// round is the history of the keys that the clients share for one roundLength.
-type round struct {
-	*consistency.History
-	number   int
-	inFlight sync.WaitGroup
+	// histories counts the checked rounds, and operations counts their operations.
+	histories, operations atomic.Int64
 }
 
 type dialFunc func(e *endpoints, node int) (connection, error)
@@ -185,17 +174,16 @@ func (w *workload) startEtcd(c *harness.Operator) {
 }
 
 func (w *workload) startKeySpace(name string, clients int, dial dialFunc) *keySpace {
-	space := &keySpace{name: name, counters: consistency.NewCounters(counterPrefix, clients), dial: dial}
-	space.startRound()
+	space := &keySpace{Workload: consistency.NewWorkload(workloadPrefix, clients), name: name, dial: dial}
 	w.spaces = append(w.spaces, space)
 	w.spawn(&w.writing, name+" key space", func(ctx context.Context) error {
 		for harness.Sleep(ctx, roundLength) == nil {
-			if space.startRound() <= keptRounds {
-				continue
-			}
-			// Stopping the writers must not interrupt a check.
-			if err := w.retireRound(w.t.Context(), space, true); err != nil {
-				return err
+			space.NextRound()
+			for _, r := range space.Retire(keptRounds) {
+				// Stopping the writers must not interrupt a check.
+				if err := w.checkRound(w.t.Context(), space, r, true); err != nil {
+					return err
+				}
 			}
 		}
 		return nil
@@ -203,35 +191,9 @@ func (w *workload) startKeySpace(name string, clients int, dial dialFunc) *keySp
 	return space
 }
 
-// startRound moves the clients to new keys, and returns the number of unchecked rounds.
-func (k *keySpace) startRound() int {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.started++
-	history := consistency.NewHistory(fmt.Sprintf("%sround%d/", workloadPrefix, k.started))
-	k.rounds = append(k.rounds, &round{History: history, number: k.started})
-	return len(k.rounds)
-}
-
-// enter returns the current round. The caller must call inFlight.Done after its operation.
-func (k *keySpace) enter() *round {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	r := k.rounds[len(k.rounds)-1]
-	r.inFlight.Add(1)
-	return r
-}
-
-// retireRound reads the keys of the oldest round and all counters, checks the history of that round,
-// and discards it.
-func (w *workload) retireRound(ctx context.Context, k *keySpace, deleteKeys bool) error {
-	k.mu.Lock()
-	r := k.rounds[0]
-	k.rounds = slices.Delete(k.rounds, 0, 1)
-	k.mu.Unlock()
-	r.inFlight.Wait()
-
-	node := r.number
+// checkRound reads the keys of a retired round and all counters, and checks the history of that round.
+func (w *workload) checkRound(ctx context.Context, k *keySpace, r *consistency.Round, deleteKeys bool) error {
+	node := r.Number
 	retry := func(request func(context.Context, connection) error) error {
 		return harness.Poll(ctx, harness.Timeout, func() error {
 			node++
@@ -246,13 +208,14 @@ func (w *workload) retireRound(ctx context.Context, k *keySpace, deleteKeys bool
 		})
 	}
 	err := retry(func(ctx context.Context, conn connection) error {
-		return errors.Join(r.ReadAll(ctx, conn), k.counters.Audit(ctx, conn))
+		return errors.Join(r.ReadAll(ctx, conn), k.Counters.Audit(ctx, conn))
 	})
 	if err != nil {
 		return fmt.Errorf("the final reads of %s failed: %w", r.Prefix(), err)
 	}
 	operations, err := r.Check(w.dir)
-	k.checked.Add(int64(operations))
+	k.histories.Add(1)
+	k.operations.Add(int64(operations))
 	if err != nil || !deleteKeys {
 		return err
 	}
@@ -300,31 +263,17 @@ func (w *workload) runClient(ctx context.Context, p *protocol, id int, rng *rand
 	return nil
 }
 
-// operate performs one random operation, and returns an error if it had no result. Stopping the
-// workload does not cancel the operation, because its outcome would be unknown.
+// operate performs and counts one random operation. It returns an error if the operation had no result.
 func (p *protocol) operate(store consistency.Store, id int, rng *rand.Rand) error {
-	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
-	defer cancel()
-	r := p.space.enter()
-	defer r.inFlight.Done()
-	var err error
-	total := &p.reads
-	switch percent := rng.IntN(100); {
-	case percent < 20:
-		err = p.space.counters.Read(ctx, store, rng)
-	case percent < 45:
-		err = r.Read(ctx, store, id, rng)
-	case percent < 70:
-		total = &p.updates
-		err = p.space.counters.Increment(ctx, store, id)
-	default:
-		total = &p.updates
-		err = r.Update(ctx, store, id, rng)
-	}
-	if err != nil && consistency.StoreError(err) == nil {
+	update, err := p.space.Operate(store, id, rng, operationTimeout)
+	if err != nil {
 		return err
 	}
-	total.Add(1)
+	if update {
+		p.updates.Add(1)
+	} else {
+		p.reads.Add(1)
+	}
 	return nil
 }
 
@@ -334,7 +283,7 @@ func (w *workload) violation() error {
 		return *err
 	}
 	for _, space := range w.spaces {
-		if err := space.counters.Check(); err != nil {
+		if err := space.Counters.Check(); err != nil {
 			return fmt.Errorf("%s key space: %w", space.name, err)
 		}
 	}
@@ -391,10 +340,11 @@ func (w *workload) finish(c *harness.Operator) {
 	w.writing.stop()
 	require.NoError(w.t, w.violation())
 	for _, space := range w.spaces {
-		for len(space.rounds) > 0 {
-			require.NoError(w.t, w.retireRound(w.t.Context(), space, false), "%s key space", space.name)
+		for _, r := range space.Retire(0) {
+			require.NoError(w.t, w.checkRound(w.t.Context(), space, r, false), "%s key space", space.name)
 		}
-		w.t.Logf("%s key space: %d operations in %d histories are linearizable", space.name, space.checked.Load(), space.started)
+		w.t.Logf("%s key space: %d operations in %d histories are linearizable",
+			space.name, space.operations.Load(), space.histories.Load())
 	}
 	ctx, cancel := context.WithTimeout(w.t.Context(), harness.Timeout)
 	defer cancel()

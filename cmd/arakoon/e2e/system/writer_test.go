@@ -9,13 +9,13 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/consistency"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -32,7 +32,7 @@ const (
 
 // writerReport is the result of runWriter.
 type writerReport struct {
-	Acknowledged int
+	Acknowledged int64
 	Lost         int           // acknowledged writes that could not be read back
 	LongestGap   time.Duration // the longest time without an acknowledgement
 }
@@ -65,27 +65,44 @@ func (n *network) underLoad(maxGap time.Duration, f func()) {
 	assert.LessOrEqual(t, report.LongestGap, maxGap, "longest time without an acknowledgement")
 }
 
-// runWriter writes new keys until standard input is closed. It then reads the acknowledged keys
-// back, and prints a writerReport as JSON.
+// runWriter starts a write of a new key every writeInterval, without waiting for earlier writes. When
+// standard input is closed, it reads the acknowledged keys back, and prints a writerReport as JSON.
 func runWriter(configPath string) error {
 	c, err := newClient(configPath)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	ctx, stop := context.WithCancel(context.Background())
+	running, stop := context.WithCancel(context.Background())
 	go func() {
 		defer stop()
 		_, _ = io.Copy(io.Discard, os.Stdin)
 	}()
 
-	w := &writer{client: c}
-	w.run(ctx)
-	lost, err := w.countLost()
+	store := consistency.Native{Client: c}
+	var writes consistency.Writes
+	var inFlight sync.WaitGroup
+	writes.Acks.MeasureFrom(time.Now())
+	for i := 0; running.Err() == nil; i++ {
+		inFlight.Go(func() {
+			ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
+			defer cancel()
+			key := fmt.Sprint("load/", i)
+			_ = writes.Set(ctx, store, key, key) // Failures matter only if they cause a gap.
+		})
+		time.Sleep(writeInterval)
+	}
+	end := time.Now()
+	inFlight.Wait()
+
+	ctx, cancel := context.WithTimeout(context.Background(), harness.Timeout)
+	defer cancel()
+	lost, err := writes.Lost(ctx, store)
 	if err != nil {
 		return fmt.Errorf("reading the acknowledged keys: %w", err)
 	}
-	return json.NewEncoder(os.Stdout).Encode(writerReport{Acknowledged: len(w.keys), Lost: lost, LongestGap: w.longestGap})
+	report := writerReport{Acknowledged: writes.Acks.Total(), Lost: len(lost), LongestGap: writes.Acks.LongestGap(end)}
+	return json.NewEncoder(os.Stdout).Encode(report)
 }
 
 // newClient returns a client that knows the nodes only by the host names in a configuration file.
@@ -102,58 +119,4 @@ func newClient(configPath string) (*client.Client, error) {
 		cfg.Nodes = append(cfg.Nodes, client.Node{Name: n.Name, Addresses: []string{fmt.Sprint(n.IPs[0], ":", n.ClientPort)}})
 	}
 	return client.New(cfg)
-}
-
-// writer stores keys whose value is the key itself.
-type writer struct {
-	client *client.Client
-
-	mu         sync.Mutex
-	keys       []string // the acknowledged keys
-	lastAck    time.Time
-	longestGap time.Duration
-}
-
-// run starts a write every writeInterval until ctx ends, without waiting for earlier writes.
-func (w *writer) run(ctx context.Context) {
-	var writes sync.WaitGroup
-	w.lastAck = time.Now()
-	for i := 0; ctx.Err() == nil; i++ {
-		writes.Go(func() { w.write(fmt.Sprint("load/", i)) })
-		time.Sleep(writeInterval)
-	}
-	end := time.Now()
-	writes.Wait()
-	w.longestGap = max(w.longestGap, end.Sub(w.lastAck)) // A gap that is still open also counts.
-}
-
-func (w *writer) write(key string) {
-	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
-	defer cancel()
-	if w.client.Set(ctx, key, []byte(key)) != nil {
-		return
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.keys = append(w.keys, key)
-	w.longestGap = max(w.longestGap, time.Since(w.lastAck))
-	w.lastAck = time.Now()
-}
-
-func (w *writer) countLost() (int, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), harness.Timeout)
-	defer cancel()
-	lost := 0
-	for keys := range slices.Chunk(w.keys, 500) {
-		values, err := w.client.MultiGetOption(ctx, keys)
-		if err != nil {
-			return 0, err
-		}
-		for i, key := range keys {
-			if string(values[i].Bytes) != key {
-				lost++
-			}
-		}
-	}
-	return lost, nil
 }

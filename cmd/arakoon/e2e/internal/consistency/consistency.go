@@ -1,12 +1,16 @@
 // Package consistency performs operations on a cluster and checks their results from the point of
-// view of its clients. It collects two kinds of evidence:
+// view of its clients. It works with any protocol that implements [Store]. A suite provides the
+// connections, and decides when each client sends its next operation.
+//
+// A [Workload] chooses random operations, and collects two kinds of evidence:
 //
 //   - Each client increments one of the [Counters]. They reveal stale reads and lost updates exactly
 //     and cheaply.
 //   - A [History] records all operations on keys that the clients share. Porcupine checks it for
 //     linearizability against package model.
 //
-// Both work with any protocol that implements [Store].
+// [Writes] is for tests that must know the fate of each single update, or that compare the updates
+// with a dump. Both record their acknowledgements in [Acks], which measures availability.
 package consistency
 
 import (

@@ -43,9 +43,9 @@ type Counters struct {
 	violations []error
 }
 
-// NewCounters returns n counters, whose keys are prefix followed by a number. The keys must not
+// newCounters returns n counters, whose keys are prefix followed by a number. The keys must not
 // exist yet.
-func NewCounters(prefix string, n int) *Counters {
+func newCounters(prefix string, n int) *Counters {
 	cs := &Counters{}
 	for i := range n {
 		cs.all = append(cs.all, &Counter{Key: prefix + strconv.Itoa(i)})
@@ -75,9 +75,9 @@ func (cs *Counters) report(violation error) {
 	cs.violations = append(cs.violations, violation)
 }
 
-// Increment increments counter number i, and returns the error of the store. Only one client may
+// increment increments counter number i, and returns the error of the store. Only one client may
 // increment each counter.
-func (cs *Counters) Increment(ctx context.Context, store Store, i int) error {
+func (cs *Counters) increment(ctx context.Context, store Store, i int) error {
 	c := cs.all[i]
 	from := c.acknowledged()
 	found, err := store.TestAndSet(ctx, c.Key, encodeCounter(from), encodeCounter(from+1))
@@ -87,8 +87,8 @@ func (cs *Counters) Increment(ctx context.Context, store Store, i int) error {
 	return err
 }
 
-// Read reads a random counter and records the result. It returns the error of the store.
-func (cs *Counters) Read(ctx context.Context, store Store, rng *rand.Rand) error {
+// read reads a random counter and records the result. It returns the error of the store.
+func (cs *Counters) read(ctx context.Context, store Store, rng *rand.Rand) error {
 	c := cs.Random(rng)
 	floor := c.Floor()
 	values, err := store.MultiGetOption(ctx, []string{c.Key})

@@ -38,8 +38,8 @@ type History struct {
 	ops []model.Op
 }
 
-// NewHistory returns an empty history. No key below prefix may exist yet.
-func NewHistory(prefix string) *History { return &History{prefix: prefix, start: time.Now()} }
+// newHistory returns an empty history. No key below prefix may exist yet.
+func newHistory(prefix string) *History { return &History{prefix: prefix, start: time.Now()} }
 
 // Prefix returns the common prefix of the history's keys.
 func (h *History) Prefix() string { return h.prefix }
@@ -73,7 +73,7 @@ func (h *History) Record(op model.Op) {
 // recordUpdate records an update, unless err shows that it was not executed.
 func (h *History) recordUpdate(clientID int, call int64, update command.Update, result command.Option, err error) {
 	op := model.Op{Client: clientID, Call: call, Update: update, Result: command.Result{Option: result}}
-	switch failure := StoreError(err); {
+	switch failure := storeError(err); {
 	case err == nil:
 	case failure != nil:
 		op.Result = command.Failed(failure.Code, failure.Message)
@@ -87,7 +87,7 @@ func (h *History) recordUpdate(clientID int, call int64, update command.Update, 
 
 // recordQuery records a read, unless err shows that the store did not respond to it.
 func (h *History) recordQuery(clientID int, call int64, query command.Query, result command.QueryResult, err error) {
-	if failure := StoreError(err); failure != nil {
+	if failure := storeError(err); failure != nil {
 		result = command.Refused(failure.Code, failure.Message)
 	} else if err != nil {
 		return
@@ -95,8 +95,8 @@ func (h *History) recordQuery(clientID int, call int64, query command.Query, res
 	h.Record(model.Op{Client: clientID, Call: call, Query: query, Response: result})
 }
 
-// Update sends a random update to the store and records it. It returns the error of the store.
-func (h *History) Update(ctx context.Context, store Store, clientID int, rng *rand.Rand) error {
+// update sends a random update to the store and records it. It returns the error of the store.
+func (h *History) update(ctx context.Context, store Store, clientID int, rng *rand.Rand) error {
 	keys := h.RandomPair(rng)
 	a, b := keys[0], keys[1]
 	value := h.uniqueValue(clientID)
@@ -132,8 +132,8 @@ func (h *History) uniqueValue(clientID int) []byte {
 	return fmt.Appendf(nil, "c%d.%d", clientID, h.values.Add(1))
 }
 
-// Read sends a random read to the store and records it. It returns the error of the store.
-func (h *History) Read(ctx context.Context, store Store, clientID int, rng *rand.Rand) error {
+// read sends a random read to the store and records it. It returns the error of the store.
+func (h *History) read(ctx context.Context, store Store, clientID int, rng *rand.Rand) error {
 	keys := h.RandomPair(rng)
 	if rng.IntN(4) == 0 {
 		return h.readPair(ctx, store, clientID, keys)
@@ -181,9 +181,9 @@ func (h *History) Check(dir string) (operations int, err error) {
 	return 0, errors.Join(violation, os.WriteFile(path, page.Bytes(), 0o644))
 }
 
-// StoreError returns the client error in err if it is the regular result of an executed operation,
+// storeError returns the client error in err if it is the regular result of an executed operation,
 // such as a missing key. Otherwise it returns nil.
-func StoreError(err error) *client.Error {
+func storeError(err error) *client.Error {
 	e, ok := errors.AsType[*client.Error](err)
 	if ok && (errors.Is(e.Err, client.ErrNotFound) || errors.Is(e.Err, client.ErrAssertionFailed)) {
 		return e
