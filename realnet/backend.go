@@ -39,9 +39,6 @@ func (s *Server) Clock() core.Time { return s.cfg.Environment.Clock() }
 // old.
 func (s *Server) Status() replica.Status { return *s.loop.published.Load() }
 
-// Version returns the cluster's protocol version according to the most recently published status.
-func (s *Server) Version() byte { return s.loop.published.Load().Protocol.Version }
-
 // Policy returns the users and roles as of the last instance that this node has applied.
 func (s *Server) Policy() *auth.Policy { return s.store.Policy() }
 

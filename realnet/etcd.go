@@ -22,7 +22,8 @@ func (s *Server) startEtcd(listeners []net.Listener, audit *guard.Audit) {
 	c := &s.cfg
 	s.etcd = c.Etcd(backend.Config{ClusterID: c.ClusterID, Name: c.Name, LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, ProgressPeriod: c.EtcdProgressPeriod,
 		MasterEnables: c.EnableEtcd, Encrypted: c.TLS.Service, NeedsIdentity: c.TLS.Service && c.TLS.ValidateService && !c.TLS.Optional,
-		Dialer: s.protection.clientDialer(), Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, Log: c.Log, Admin: s.admin, Audit: audit}, s, listeners)
+		Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, Log: c.Log,
+		Admin: s.admin, Audit: audit}, s, listeners)
 	s.loop.flushed = func() {
 		s.watchers.Published()
 		s.etcd.Published()

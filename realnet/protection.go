@@ -138,7 +138,7 @@ func (p *protection) peerDialer() certs.Dialer {
 	return d
 }
 
-// clientDialer returns the dialer for connections to the client and etcd ports of other nodes.
+// clientDialer returns the dialer for connections to the client ports of other nodes.
 func (p *protection) clientDialer() certs.Dialer {
 	if !p.cfg.TLS.Service {
 		return certs.Dialer{Connect: p.cfg.Environment.Dial}

@@ -90,7 +90,6 @@ var operations = []operation{
 	}},
 	{"count", read, 0, func(_, _ string) (wire.Op, []byte) { return querying(command.KeyCount{}) }},
 	{"backup", read, 0, ordering(wire.OpGetDB)},
-	{"backup of a master", read, 0, ordering(wire.OpBackup)},
 	{"copy of the store", read, 0, func(_, _ string) (wire.Op, []byte) {
 		return wire.OpCopyStore, wire.AppendCopyStore(nil, wire.Consistency{}, 0, false, true)
 	}},
@@ -194,7 +193,7 @@ func (s *rawSession) ask(t *testing.T, op wire.Op, request []byte) wire.Reply {
 		reply, err = wire.ReadReply(s.reader, op)
 		require.NoError(t, err)
 	}
-	if reply.Err == nil && (op == wire.OpGetDB || op == wire.OpBackup) {
+	if reply.Err == nil && op == wire.OpGetDB {
 		reply.Bytes = make([]byte, reply.Count)
 		_, err = io.ReadFull(s.reader, reply.Bytes)
 		require.NoError(t, err)

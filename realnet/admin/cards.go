@@ -10,7 +10,7 @@ import (
 // A card is the panel that describes one node on the status page.
 type card struct {
 	diagnosis.Report
-	Health   *client.Health // nil if the node did not respond or is too old to report its health
+	Health   *client.Health // nil if the node did not respond
 	Local    bool           // true for the node that serves the page
 	Severity diagnosis.Severity
 }
@@ -32,17 +32,10 @@ func cardsOf(c *diagnosis.Cluster, findings []diagnosis.Finding) (cards []card) 
 
 // Role returns the node's role, which is displayed in the corner of the card.
 func (k card) Role() string {
-	switch {
-	case k.Response == nil:
+	if k.Health == nil {
 		return "no response"
-	case k.Health != nil:
-		return k.Health.Role
-	case k.Response.Serving:
-		return "master"
-	case k.Voter:
-		return "follower"
 	}
-	return "learner"
+	return k.Health.Role
 }
 
 // DiskPercent returns the percentage of the node's disk that is in use. k.Health must be non-nil

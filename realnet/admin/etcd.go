@@ -39,7 +39,7 @@ func (p *EtcdPage) String() string {
 	case p.Revision == 0:
 		return "etcd clients are refused. Next: arakoon feature enable revisions"
 	case p.Restoring:
-		return "etcd clients are refused until arakoon load has finished (if it was interrupted, run it again, or run arakoon load --unlock-etcd)"
+		return "etcd clients are refused because the etcd key space is incomplete. Next: restore another backup"
 	case p.Port == nil:
 		return keys + ", no etcd_port"
 	default:

@@ -75,7 +75,6 @@ func TestCards_ShowWhatIsKnown(t *testing.T) {
 	for want, r := range map[string]diagnosis.Report{
 		`no response.*3 min ago.*connection refused`:          {Failure: "connection refused", Disconnected: 3 * time.Minute},
 		`no response.*still connected`:                        {Connected: true},
-		`master.*yes.*too old to report`:                      {Member: client.Member{Votes: true}, Response: &client.Membership{Serving: true}},
 		`learner.*no: new disk.*95%.*50 MiB free.*supports 4`: {Response: &client.Membership{Health: health}},
 	} {
 		require.Regexp(t, "(?s)"+want+".*</section>$", string(render("card", &card{Report: r, Health: r.Health()})))

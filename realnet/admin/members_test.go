@@ -1,9 +1,6 @@
 package admin
 
 import (
-	"net"
-	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
@@ -12,7 +9,6 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
@@ -53,13 +49,4 @@ func TestStatusHTML_ShowsAChangeOfMembers(t *testing.T) {
 	require.True(t, d.Membership.Changing && d.Membership.Find("b").Leaving && d.Membership.Find("c").Joining)
 	require.Equal(t, []string{"far:7"}, d.Membership.Find("c").Addresses())
 	require.Regexp(t, `(?s)unreachable; leaves when c votes.*it copies.*second cluster`, string(render("details.html", &d)))
-}
-
-func TestMembers_RefusesADottedNameUntilAllNodesCanReadIt(t *testing.T) {
-	s := adminOf(t) // its cluster has an old version
-	request := core.MemberRequest{Op: core.MemberOpAdd, Node: core.Member{Name: "b.example.org", Address: "::1 client=1"}}
-	w := httptest.NewRecorder()
-	s.members(w, httptest.NewRequest(http.MethodPost, MemberRequestPath(&request), http.NoBody), guard.AuditEntry{Remote: &net.TCPAddr{}})
-	require.Equal(t, http.StatusConflict, w.Code)
-	require.Contains(t, w.Body.String(), "needs protocol version 6")
 }

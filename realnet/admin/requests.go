@@ -141,20 +141,12 @@ func parseMemberRequest(q url.Values) (core.MemberRequest, error) {
 	return o, errors.New("verb must be add, add-learner, promote, replace or remove")
 }
 
-// dottedNamesVersion is the first protocol version in which all nodes can read a configuration file
-// that has a dot in a node name.
-const dottedNamesVersion = 6
-
 // members handles POST /members. It responds immediately with the progress of the membership change
 // instead of waiting for the change to complete.
 func (s *Server) members(w http.ResponseWriter, r *http.Request, o guard.AuditEntry) {
 	change, err := parseMemberRequest(r.URL.Query())
 	if err != nil {
 		s.refuse(w, o, http.StatusBadRequest, err.Error())
-		return
-	}
-	if version := s.backend.Status().Protocol.Version; version < dottedNamesVersion && strings.Contains(change.Node.Name, ".") {
-		s.refuse(w, o, http.StatusConflict, fmt.Sprintf("a node name with a dot needs protocol version %d, but the cluster uses version %d. Next: upgrade all nodes, or choose another name", dottedNamesVersion, version))
 		return
 	}
 	o.Object = strings.Join(strings.Fields(memberOpNames[change.Op]+" "+change.Old+" "+change.Node.Name), " ")

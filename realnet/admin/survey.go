@@ -82,6 +82,8 @@ func (s *Server) askMember(ctx context.Context, m *client.Member, incarnation st
 		return nil, err
 	case resp.Source != m.Name:
 		return nil, fmt.Errorf("a different node, %s, is listening at this address", resp.Source)
+	case resp.Health == nil:
+		return nil, errors.New("the response contains no health report")
 	case resp.Fenced && resp.Cluster != incarnation:
 		return nil, fmt.Errorf("a fenced node of the former cluster %s is listening at this address", resp.Cluster)
 	case resp.Cluster != incarnation && resp.Cluster != "" && incarnation != "":

@@ -25,7 +25,7 @@ type Config struct {
 	Endpoints []string
 	// Cluster is the cluster ID, which is cluster_id in the configuration file of the nodes. The
 	// Client never uses a node with another ID. If empty, the Client keeps the first ID that it
-	// learns from a node. Nodes of release 0.1.0 and of the OCaml Arakoon do not report their ID.
+	// learns from a node. Nodes of the OCaml Arakoon do not report their ID.
 	Cluster string
 	// Nodes is like Endpoints, but also specifies the name of each node, which is then verified
 	// from the first TLS connection on. The OCaml Arakoon requires Nodes instead of Endpoints.
@@ -49,7 +49,7 @@ type Config struct {
 	// intended for migrating a running cluster to TLS, and provides no security.
 	TLSOptional bool
 	// Token identifies the Client as a user if it has no certificate (see [Client.NewToken]). Without
-	// TLS, the token is sent in plaintext. Nodes of release 0.1.0 refuse a connection with a token.
+	// TLS, the token is sent in plaintext.
 	Token string
 	// DialTimeout limits each attempt to connect to an address, and each WHO_MASTER request during
 	// master discovery. If zero, DefaultDialTimeout is used.

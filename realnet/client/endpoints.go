@@ -60,7 +60,8 @@ type identity struct {
 }
 
 var (
-	errUnidentified   = errors.New("the node closed the connection without reporting its cluster ID: it runs release 0.1.0 or older, it has just stopped, or this is not its client_port")
+	errUnidentified = errors.New("the node closed the connection without reporting its cluster ID: " +
+		"it runs the OCaml Arakoon, it has just stopped, or this is not its client_port")
 	errSilentEndpoint = errors.New("timed out waiting for a response: the node hangs, or this is another port than its client_port, such as the etcd port")
 	errNoName         = errors.New("the node does not report its name, so it must be configured with its name")
 )
@@ -316,8 +317,8 @@ func (e *endpoints) recordForeign(s *attemptLog) {
 // identify requests the cluster ID and the membership from p. cluster is the expected ID, or "" if it
 // is unknown.
 //
-// With an ID, it first sends an ordinary membership request, which nodes of release 0.1.0 also serve.
-// The identification request then only explains why a node has closed that connection.
+// With an ID, it first sends an ordinary membership request, which needs no role. The identification
+// request then only explains why a node has closed that connection.
 func (c *Client) identify(p endpoint, cluster string) identity {
 	if cluster == "" {
 		id := c.exchange(p, wire.AppendIdentify(nil, c.cfg.Token), wire.ReadIdentity)

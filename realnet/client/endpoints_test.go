@@ -121,14 +121,14 @@ func TestEndpoints_AnEndpointThatWasDownIsUsedLater(t *testing.T) {
 	}
 }
 
-func TestEndpoints_AnOldNodeNeedsOnlyTheID(t *testing.T) {
+func TestEndpoints_ANodeThatDoesNotReportItsIDIsUsedOnceTheIDIsKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newDiscoverable(t, "a", "b")
-		c.nodes[1].old = true
+		c.nodes[1].hidesID = true
 		require.ErrorIs(t, c.client(byAddress("b:1")).Set(testContext(t), "k", nil), ErrNoClusterID)
 		require.NoError(t, c.client(byAddress("b:1"), withID("ricky")).Set(testContext(t), "k", nil))
 
 		c.set(func() { c.master = "b" })
-		require.NoError(t, c.client(byAddress("b:1", "a:1")).Set(testContext(t), "k", nil), "during a rolling upgrade")
+		require.NoError(t, c.client(byAddress("b:1", "a:1")).Set(testContext(t), "k", nil), "a reports the ID")
 	})
 }

@@ -48,8 +48,8 @@ var (
 	// changed.
 	ErrWrongCluster = errors.New("wrong cluster")
 	// ErrNoClusterID indicates that Config.Cluster is empty and that the nodes have kept closing the
-	// connection for Config.StallTimeout instead of reporting their ID, as nodes of release 0.1.0 do.
-	// Set Config.Cluster to use such nodes. Nothing was changed.
+	// connection for Config.StallTimeout instead of reporting their ID, as the OCaml Arakoon does.
+	// Set Config.Cluster and Config.Nodes to use such nodes. Nothing was changed.
 	ErrNoClusterID = errors.New("the cluster ID is required")
 	// ErrRefused indicates that a node rejected the request for a reason not covered by the other
 	// errors. Error.Code and Error.Message contain the reason.

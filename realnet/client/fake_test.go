@@ -48,7 +48,7 @@ type fake struct {
 	members *Membership
 	asked   int    // number of membership requests
 	id      string // the cluster ID, if it is not "ricky"
-	old     bool   // the node does not serve identification requests
+	hidesID bool   // the node does not serve identification requests
 	// frozen makes the node stop responding without closing its connections. unreachable also
 	// makes attempts to connect to it hang.
 	frozen, unreachable bool
@@ -221,7 +221,7 @@ func (f *fake) serve(nc net.Conn) {
 func (f *fake) clusterID() string { return cmp.Or(f.id, "ricky") }
 
 func (f *fake) identify(nc net.Conn) {
-	if f.old {
+	if f.hidesID {
 		return
 	}
 	var members []byte

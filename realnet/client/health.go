@@ -13,8 +13,7 @@ type Health struct {
 	Version   byte   `json:"cluster_version"`
 	Speaks    byte   `json:"speaks"` // highest protocol version that the node supports
 	UpSeconds int64  `json:"up_seconds"`
-	// LeasePeriodMS is the lease period that the node uses as master, in milliseconds. It is 0 for a
-	// node of release 0.1.0, which does not report it.
+	// LeasePeriodMS is the lease period that the node uses as master, in milliseconds.
 	LeasePeriodMS int64 `json:"lease_period_ms"`
 
 	// DiskFree and DiskSize describe the disk that holds the log or the disk that holds the store,

@@ -53,7 +53,7 @@ func (l Load) Advice() string {
 }
 
 // RecordLoad records the progress of a bulk load, which "arakoon status" shows until the load is
-// recorded as finished. It returns [ErrRefused] below cluster version 6.
+// recorded as finished.
 func (c *Client) RecordLoad(ctx context.Context, r command.RecordLoad) error {
 	_, err := c.update(ctx, r, "")
 	return err

@@ -43,7 +43,7 @@ type Membership struct {
 
 	File       NodeFile   `json:"file"`
 	Protection Protection `json:"protection"` // security settings of the reporting node
-	// Health is the health of the reporting node, or nil if its version is too old to report it.
+	// Health is the health of the reporting node.
 	Health *Health `json:"health"`
 }
 
@@ -115,8 +115,8 @@ func (m *Member) Addresses() []string {
 }
 
 // Members returns the cluster membership as reported by the named node, or by the master if node is
-// empty. The OCaml Arakoon and older versions of this server do not support the request. With them,
-// Members returns [ErrRefused] with the code [command.CodeUserHookNotFound].
+// empty. The OCaml Arakoon does not support the request, so Members returns [ErrRefused] with
+// the code [command.CodeUserHookNotFound].
 func (c *Client) Members(ctx context.Context, node string) (*Membership, error) {
 	r := request{op: wire.OpUserHook, frame: membersRequest(), exclusive: true}
 	var reply wire.Reply

@@ -41,7 +41,7 @@ type node struct {
 	// any connection. New requests avoid a suspected node.
 	suspected atomic.Bool
 	// skipMembersUntil is the time before which no membership requests are sent to the node. It is
-	// set when the node rejects such a request, typically because it runs an old version.
+	// set when the node rejects such a request, typically because it runs the OCaml Arakoon.
 	skipMembersUntil atomic.Pointer[time.Time]
 
 	mu sync.Mutex

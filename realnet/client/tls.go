@@ -25,8 +25,7 @@ func LoadTLS(caFile, certFile, keyFile string) (*tls.Config, error) {
 	return files.ClientConfig(certs.Protocol{}, false), nil
 }
 
-// Protection describes the TLS and access control settings of a node. It is the zero value if the
-// node runs a version without TLS support.
+// Protection describes the TLS and access control settings of a node.
 type Protection struct {
 	Certificate *Certificate `json:"certificate"` // nil if the node has no certificate
 	HasUsers    bool         `json:"has_users"`   // whether role-based access control is enabled

@@ -46,16 +46,6 @@ const (
 // empty string yields the zero token.
 func ParseResumeToken(text string) (ResumeToken, error) { return watch.ParseResumeToken(text) }
 
-// Place is the former name of [ResumeToken].
-//
-// Deprecated: Use [ResumeToken] instead.
-type Place = ResumeToken
-
-// ParsePlace is the former name of [ParseResumeToken].
-//
-// Deprecated: Use [ParseResumeToken] instead.
-func ParsePlace(text string) (ResumeToken, error) { return ParseResumeToken(text) }
-
 // WatchOption configures a call to [Client.Watch].
 type WatchOption func(*watchState)
 

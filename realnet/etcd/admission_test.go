@@ -419,7 +419,7 @@ func TestCallerWithoutARole_IsDeniedBeforeItsRequestIsReceived(t *testing.T) {
 	c := newCluster(t, 1, guard.Limits{})
 	require.NoError(t, c.root.AddUser(c.ctx, "root"))
 	conn := c.dial(0, "mallory")
-	for _, method := range []string{pb.KV_Put_FullMethodName, pb.Watch_Watch_FullMethodName, pb.Lease_LeaseKeepAlive_FullMethodName, forwardMethod} {
+	for _, method := range []string{pb.KV_Put_FullMethodName, pb.Watch_Watch_FullMethodName, pb.Lease_LeaseKeepAlive_FullMethodName} {
 		stream, err := conn.NewStream(c.ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
 		require.NoError(t, err)
 		require.Equal(t, codes.PermissionDenied, status.Code(stream.RecvMsg(&pb.PutResponse{})), method)

@@ -257,7 +257,7 @@ func TestWatch_OnlyAChangeOfItsUsersRolesSchedulesAllWatchers(t *testing.T) {
 	c := newCluster(t, 1, guard.Limits{})
 	c.addAlice()
 	port := c.ports[0]
-	view, err := port.currentView(c.ctx)
+	view, err := port.linearizableView(c.ctx)
 	require.NoError(t, err)
 	defer view.Release()
 	account := port.cfg.Gate.Open("alice", &net.TCPAddr{}, func() bool { return true })

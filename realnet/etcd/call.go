@@ -22,8 +22,7 @@ import (
 )
 
 // maxRequestBytes is etcd's default request size limit. The gRPC message limit is slightly higher, so
-// that a request just over the limit gets etcd's error. The margin also leaves space for the header
-// of a forwarded request.
+// that a request just over the limit gets etcd's error.
 const (
 	maxRequestBytes = 3 << 19
 	maxMessageBytes = 2 << 20
@@ -32,14 +31,13 @@ const (
 // caller identifies the client that made a call. Service handlers use its user, its account and its
 // methods. They do not use conn and stream, so that they work for gRPC and for the JSON gateway.
 type caller struct {
-	conn      *conn
-	stream    *stream
-	http      *httpCall // nil for a gRPC call
-	user      string
-	account   *guard.Account // pays for the call
-	login     *auth.Login    // the call's token, or nil if it has none
-	session   *session       // nil unless the token has been verified
-	forwarded bool           // set if the call arrived over the link, so it must not use the link again
+	conn    *conn
+	stream  *stream
+	http    *httpCall // nil for a gRPC call
+	user    string
+	account *guard.Account // pays for the call
+	login   *auth.Login    // the call's token, or nil if it has none
+	session *session       // nil unless the token has been verified
 	// response pays for the result of the call's latest read or update, until it is sent. It is nil
 	// if that result needs no more than freeBytes.
 	response *guard.Claim
@@ -127,7 +125,6 @@ func requiresMaster(ctx context.Context) bool {
 func (s *Server) register(service grpc.ServiceDesc) {
 	streams := append([]grpc.StreamDesc{}, service.Streams...)
 	for _, m := range service.Methods {
-		s.methods["/"+service.ServiceName+"/"+m.MethodName] = m.Handler
 		streams = append(streams, grpc.StreamDesc{StreamName: m.MethodName, Handler: func(_ any, stream grpc.ServerStream) error {
 			ctx := stream.Context()
 			response, err := m.Handler(s, ctx, stream.RecvMsg, nil)
@@ -165,7 +162,7 @@ func (s *Server) admit(ctx context.Context, info *tap.Info) (context.Context, er
 	counted := slot.Resize(1)
 	if !counted && (info.FullMethodName != health.Health_Check_FullMethodName || c.usesSpareStream()) {
 		err := rpctypes.ErrGRPCRequestTooManyRequests
-		if !hasRole && s.needsRole(info.FullMethodName) && s.followsMaster() {
+		if !hasRole && needsRole(info.FullMethodName) && s.followsMaster() {
 			err = s.denial(call, info.FullMethodName)
 		}
 		m, began := s.meters.begin(info.FullMethodName)
@@ -181,15 +178,13 @@ func (s *Server) admit(ctx context.Context, info *tap.Info) (context.Context, er
 }
 
 // needsRole reports whether a method is denied to every caller without a role.
-func (s *Server) needsRole(method string) bool {
+func needsRole(method string) bool {
 	service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/")
 	switch service {
 	case pb.KV_ServiceDesc.ServiceName, pb.Watch_ServiceDesc.ServiceName, pb.Lease_ServiceDesc.ServiceName:
 		return true
 	case lockpb.Lock_ServiceDesc.ServiceName, electionpb.Election_ServiceDesc.ServiceName:
 		return true
-	case forwardService.ServiceName:
-		return !s.usesLink()
 	default:
 		return false
 	}
@@ -198,7 +193,7 @@ func (s *Server) needsRole(method string) bool {
 // checkRole denies a call of a caller without a role before its request is received. The local
 // policy may be stale, so a linearizable read confirms the denial.
 func (s *Server) checkRole(ctx context.Context, c *caller, method string) error {
-	if c.hasRole() || !s.needsRole(method) || c.conn.isNode && method == forwardMethod {
+	if c.hasRole() || !needsRole(method) {
 		return nil
 	}
 	view, err := s.view(ctx, false)

@@ -5,10 +5,10 @@ import (
 	"context"
 	"encoding/binary"
 	"hash/crc32"
-	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
 	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
@@ -34,15 +34,6 @@ func (s *Server) localHeader(ctx context.Context) *pb.ResponseHeader {
 	return s.header(counters.Revision)
 }
 
-// member returns the cluster member with the given name, or the zero Member if there is none.
-func (s *Server) member(name string) backend.Member {
-	all := s.node.EtcdMembers()
-	if i := slices.IndexFunc(all, func(m backend.Member) bool { return m.Name == name }); i >= 0 {
-		return all[i]
-	}
-	return backend.Member{}
-}
-
 // Status returns the status of this node.
 func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
 	counters, err := s.counters(ctx)
@@ -64,9 +55,13 @@ func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRes
 	return response, nil
 }
 
-// Check implements the gRPC health check. It reports SERVING if this node is the master or an
-// up-to-date follower.
-func (s *Server) Check(context.Context, *health.HealthCheckRequest) (*health.HealthCheckResponse, error) {
+// checkHealth is the grpc.MethodHandler of the gRPC health check. It reports SERVING if this node is the master or
+// an up-to-date follower.
+func (s *Server) checkHealth(_ any, _ context.Context, decode func(any) error,
+	_ grpc.UnaryServerInterceptor) (any, error) {
+	if err := decode(&health.HealthCheckRequest{}); err != nil {
+		return nil, err
+	}
 	if s.followsMaster() {
 		return &health.HealthCheckResponse{Status: health.HealthCheckResponse_SERVING}, nil
 	}

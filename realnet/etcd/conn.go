@@ -20,7 +20,6 @@ type conn struct {
 	net.Conn
 	server *Server
 	user   string // user named by the client certificate, or command.Anonymous
-	isNode bool   // whether the peer presented a verified node certificate
 	// unidentified is true if the port needs an identity and the client presented no certificate. Only
 	// a token then gives access, whatever the policy grants to command.Anonymous.
 	unidentified bool
@@ -46,7 +45,7 @@ func (s *Server) newConn(nc net.Conn) *conn {
 	guard.SetUserTimeout(nc, s.stallTime())
 	guard.BoundUnsent(nc)
 	identity := tlslistener.Describe(nc).Identity
-	c := &conn{Conn: nc, server: s, user: command.UserNamed(identity.Name), isNode: identity.Verified && identity.Node, streams: map[uint32]*stream{}}
+	c := &conn{Conn: nc, server: s, user: command.UserNamed(identity.Name), streams: map[uint32]*stream{}}
 	c.unidentified = s.cfg.NeedsIdentity && !identity.Verified
 	c.reader.passing = prefaceBytes
 	c.account = s.cfg.Gate.Open(c.user, nc.RemoteAddr(), c.hasRole)
@@ -62,10 +61,9 @@ func (s *Server) stallTime() time.Duration {
 	return time.Duration(s.cfg.Limits.ClientStallMS) * time.Millisecond
 }
 
-// hasRole reports whether the client may use more than a minimum of the node's resources. A node
-// that forwards over the link acts for many users.
+// hasRole reports whether the client may use more than a minimum of the node's resources.
 func (c *conn) hasRole() bool {
-	return !c.unidentified && c.server.node.Policy().HasRole(c.user) || c.isNode && c.server.usesLink()
+	return !c.unidentified && c.server.node.Policy().HasRole(c.user)
 }
 
 // slotCaller returns the identity under which the connection holds its slot. A policy that is still
@@ -75,7 +73,7 @@ func (c *conn) slotCaller() guard.Caller {
 		return guard.Caller{MayLogIn: true, HasRole: func() bool { return false }}
 	}
 	hasRole := func() bool { return c.server.node.PolicyPending() || c.hasRole() }
-	return guard.Caller{Name: c.user, Node: c.isNode, MayLogIn: c.user == command.Anonymous && !hasRole(), HasRole: hasRole}
+	return guard.Caller{Name: c.user, MayLogIn: c.user == command.Anonymous && !hasRole(), HasRole: hasRole}
 }
 
 // Close implements net.Conn.

@@ -27,6 +27,5 @@
 //	listener, http, probes          detection of the protocol, the HTTP server, and health endpoints
 //	gateway, httpcall               the JSON gateway, whose calls pass through the same interceptor
 //	jsonreader, jsonwriter          JSON requests and responses in bounded memory
-//	link, link_client, link_server  forwarding during a rolling upgrade from release 0.1.0
 //	stats                           metrics for the admin port
 package etcd

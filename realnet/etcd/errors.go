@@ -21,9 +21,6 @@ var (
 	// should be one that clients do not retry automatically, because a retry could execute the
 	// update twice. Some clients retry UNAVAILABLE, which etcd returns in this case, and etcd's Go
 	// client retries DEADLINE_EXCEEDED and CANCELLED. The npm package etcd3 retries UNKNOWN too.
-	//
-	// The message must not change. A node recognizes this error in a forwarded response by its code
-	// and message, and the two nodes may run different versions.
 	errOutcomeUnknown = status.Error(codes.Unknown, "arakoon: no answer came in time: an update may or may not have been executed")
 	errFeatureOff     = status.Error(codes.FailedPrecondition, "arakoon: the etcd key space is not enabled on this cluster. Next: arakoon feature enable revisions")
 	errEnabling       = status.Error(codes.Unavailable, "arakoon: the master is about to enable the etcd key space: try again. If this persists, set enable_etcd in the configuration file of every node")
@@ -52,7 +49,6 @@ var etcdErrors = []struct{ own, etcd error }{
 	{mvcc.ErrInconsistent, status.Error(codes.Internal, "arakoon: "+mvcc.ErrInconsistent.Error()+". This is a bug in Arakoon: please report it")},
 	{mvcc.ErrRestoring, errRestoring},
 	{replica.ErrNoView, errNoState},
-	{replica.ErrNotMaster, rpctypes.ErrGRPCNotLeader}, // atMaster retries, so clients rarely see this
 	{replica.ErrNoMaster, rpctypes.ErrGRPCNoLeader},
 	{replica.ErrRemoved, status.Error(codes.Unavailable, "arakoon: "+replica.ErrRemoved.Error())},
 	{replica.ErrRejected, status.Error(codes.InvalidArgument, "arakoon: "+replica.ErrRejected.Error())},

@@ -67,7 +67,7 @@ func (s *Server) identify(ctx context.Context, method string) error {
 		return nil
 	}
 	if c.login == nil {
-		refusal := s.checkCredentials(c, s.node.Policy(), method)
+		refusal := c.checkCredentials(s.node.Policy(), method)
 		if refusal == nil || c.conn.unidentified {
 			return refusal
 		}
@@ -80,18 +80,18 @@ func (s *Server) identify(ctx context.Context, method string) error {
 		c.joinSession()
 		return nil
 	}
-	return s.checkCredentials(c, policy, method)
+	return c.checkCredentials(policy, method)
 }
 
 // checkCredentials returns the error for a caller that has no valid token, or nil if the caller may
 // continue as the user of its connection. Like etcd, a cluster without users ignores tokens.
-func (s *Server) checkCredentials(c *caller, policy *auth.Policy, method string) error {
+func (c *caller) checkCredentials(policy *auth.Policy, method string) error {
 	switch {
 	case c.login != nil && !policy.Open():
 		return rpctypes.ErrGRPCInvalidAuthToken
 	case c.conn.unidentified:
 		return rpctypes.ErrGRPCUserEmpty
-	case c.user != command.Anonymous || policy.Open() || policy.HasUser(command.Anonymous) || s.needsNoUser(method):
+	case c.user != command.Anonymous || policy.Open() || policy.HasUser(command.Anonymous) || needsNoUser(method):
 		return nil
 	default:
 		return rpctypes.ErrGRPCUserEmpty
@@ -103,18 +103,18 @@ func (s *Server) denial(c *caller, method string) error {
 	if c.session != nil {
 		return rpctypes.ErrGRPCPermissionDenied
 	}
-	return cmp.Or(s.checkCredentials(c, s.node.Policy(), method), rpctypes.ErrGRPCPermissionDenied)
+	return cmp.Or(c.checkCredentials(s.node.Policy(), method), rpctypes.ErrGRPCPermissionDenied)
 }
 
 // needsNoUser reports whether a port that admits anonymous clients serves a method to them even if
 // there is no user command.Anonymous.
-func (s *Server) needsNoUser(method string) bool {
-	return method == pb.Auth_AuthStatus_FullMethodName || method == metricsMethod || method == forwardMethod && s.usesLink()
+func needsNoUser(method string) bool {
+	return method == pb.Auth_AuthStatus_FullMethodName || method == metricsMethod
 }
 
 // currentPolicy returns the users and roles with a linearizable read.
 func (s *Server) currentPolicy(ctx context.Context) (*auth.Policy, error) {
-	view, err := s.currentView(ctx)
+	view, err := s.linearizableView(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
@@ -19,26 +21,26 @@ func (s *Server) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespon
 
 // Put sets the value of a key.
 func (s *Server) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
-	return atMaster(ctx, s, pb.KV_Put_FullMethodName, r, func(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
-		result, err := s.update(ctx, putOf(r))
-		return putResponse(s.header(result.Revision), result), err
-	})
+	if proto.Size(r) > maxRequestBytes {
+		return nil, rpctypes.ErrGRPCRequestTooLarge
+	}
+	result, err := s.update(ctx, putOf(r))
+	return putResponse(s.header(result.Revision), result), err
 }
 
 // DeleteRange deletes the keys in a range.
 func (s *Server) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
-	return atMaster(ctx, s, pb.KV_DeleteRange_FullMethodName, r, func(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
-		result, err := s.update(ctx, deleteOf(r))
-		return deleteResponse(s.header(result.Revision), result), err
-	})
+	if proto.Size(r) > maxRequestBytes {
+		return nil, rpctypes.ErrGRPCRequestTooLarge
+	}
+	result, err := s.update(ctx, deleteOf(r))
+	return deleteResponse(s.header(result.Revision), result), err
 }
 
 // Compact discards the history before a revision.
 func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
-	return atMaster(ctx, s, pb.KV_Compact_FullMethodName, r, func(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
-		result, err := s.update(ctx, mvcc.Compact{Revision: r.Revision})
-		return &pb.CompactionResponse{Header: s.header(result.Revision)}, err
-	})
+	result, err := s.update(ctx, mvcc.Compact{Revision: r.Revision})
+	return &pb.CompactionResponse{Header: s.header(result.Revision)}, err
 }
 
 // Txn executes a transaction. A read-only transaction is served like a Range and is not written to
@@ -52,10 +54,11 @@ func (s *Server) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, er
 		result, err := s.query(ctx, txn, isSerializable(r))
 		return txnResponse(s.header(result.Revision), txn, result), err
 	}
-	return atMaster(ctx, s, pb.KV_Txn_FullMethodName, r, func(ctx context.Context, _ *pb.TxnRequest) (*pb.TxnResponse, error) {
-		result, err := s.update(ctx, txn)
-		return txnResponse(s.header(result.Revision), txn, result), err
-	})
+	if proto.Size(r) > maxRequestBytes {
+		return nil, rpctypes.ErrGRPCRequestTooLarge
+	}
+	result, err := s.update(ctx, txn)
+	return txnResponse(s.header(result.Revision), txn, result), err
 }
 
 // isSerializable reports whether a transaction has at least one operation and consists only of

@@ -17,13 +17,12 @@ import (
 
 // LeaseGrant creates a lease.
 func (s *Server) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
-	return atMaster(ctx, s, pb.Lease_LeaseGrant_FullMethodName, r, func(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
-		result, err := s.update(ctx, mvcc.Grant{ID: r.ID, TTL: max(r.TTL, s.minTTL())})
-		if err != nil {
-			return nil, err
-		}
-		return &pb.LeaseGrantResponse{Header: s.header(result.Revision), ID: result.Leases[0].ID, TTL: result.Leases[0].TTL}, nil
-	})
+	result, err := s.update(ctx, mvcc.Grant{ID: r.ID, TTL: max(r.TTL, s.minTTL())})
+	if err != nil {
+		return nil, err
+	}
+	lease := result.Leases[0]
+	return &pb.LeaseGrantResponse{Header: s.header(result.Revision), ID: lease.ID, TTL: lease.TTL}, nil
 }
 
 // minTTL returns the minimum lease TTL in seconds. Clients renew a lease after a third of its TTL
@@ -33,10 +32,8 @@ func (s *Server) minTTL() int64 { return int64(math.Ceil(2 * s.cfg.LeasePeriod.S
 
 // LeaseRevoke revokes a lease and deletes its keys.
 func (s *Server) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
-	return atMaster(ctx, s, pb.Lease_LeaseRevoke_FullMethodName, r, func(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
-		result, err := s.update(ctx, mvcc.Revoke{ID: r.ID})
-		return &pb.LeaseRevokeResponse{Header: s.header(result.Revision)}, err
-	})
+	result, err := s.update(ctx, mvcc.Revoke{ID: r.ID})
+	return &pb.LeaseRevokeResponse{Header: s.header(result.Revision)}, err
 }
 
 // LeaseLeases lists all leases.
@@ -59,7 +56,7 @@ func (s *Server) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 		}
 		// The decoded request is small. Its claim must not be held while a response waits for the client.
 		callerOf(stream.Context()).takeRequest().Release()
-		response, err := atMaster(stream.Context(), s, keepAliveMethod, r, s.keepAlive)
+		response, err := s.keepAlive(stream.Context(), r)
 		if err != nil {
 			return readError(err)
 		}
@@ -79,11 +76,6 @@ func (s *Server) keepAlive(ctx context.Context, r *pb.LeaseKeepAliveRequest) (*p
 // LeaseTimeToLive returns the remaining lifetime of a lease in whole seconds, or -1 if the lease
 // does not exist.
 func (s *Server) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	response, err := atMaster(ctx, s, pb.Lease_LeaseTimeToLive_FullMethodName, r, s.timeToLive)
-	return response, readError(err)
-}
-
-func (s *Server) timeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
 	st, err := s.consult(ctx, r.ID, false)
 	var keys mvcc.Result
 	if st.Found && r.Keys {
@@ -93,7 +85,7 @@ func (s *Server) timeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (
 		return &pb.LeaseTimeToLiveResponse{Header: s.header(st.Revision), ID: r.ID, TTL: -1}, nil
 	}
 	return &pb.LeaseTimeToLiveResponse{Header: s.header(st.Revision), ID: r.ID, TTL: int64(st.Remaining / time.Second), GrantedTTL: st.Lease.TTL,
-		Keys: each(keys.Entries, func(e mvcc.Entry) []byte { return []byte(e.Key) })}, err
+		Keys: each(keys.Entries, func(e mvcc.Entry) []byte { return []byte(e.Key) })}, readError(err)
 }
 
 // consult asks the master's lessor for the state of a lease, and renews the lease if keepAlive is

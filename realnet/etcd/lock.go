@@ -159,32 +159,13 @@ func (s *Server) readQueue(ctx context.Context, serializable bool, access mvcc.R
 	})
 }
 
-// updateQueue executes an update of package locks. It calls the handlers of the KV and Lease
-// services, whose messages a master that runs release 0.1.0 understands.
+// updateQueue executes an update of package locks, with the limits of the KV and Lease services.
 func (s *Server) updateQueue(ctx context.Context, request mvcc.Request) (mvcc.Result, error) {
 	if grant, ok := request.(mvcc.Grant); ok {
-		granted, err := s.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: grant.TTL})
-		return mvcc.Result{Leases: []mvcc.Lease{{ID: granted.GetID()}}}, err
+		return s.update(ctx, mvcc.Grant{TTL: max(grant.TTL, s.minTTL())})
 	}
-	txn := request.(mvcc.Txn)
-	response, err := s.Txn(ctx, &pb.TxnRequest{Compare: each(txn.If, revisionCompare), Success: each(txn.Then, keyUpdate)})
-	return mvcc.Result{Succeeded: response.GetSucceeded(), Revision: response.GetHeader().GetRevision()}, err
-}
-
-// revisionCompare converts a test for the equality of a key's create or modification revision.
-func revisionCompare(c mvcc.Compare) *pb.Compare {
-	if c.Field == mvcc.FieldCreateRevision {
-		return &pb.Compare{Key: []byte(c.Span.Key), Target: pb.Compare_CREATE, TargetUnion: &pb.Compare_CreateRevision{CreateRevision: c.Number}}
+	if len(mvcc.Encode(request)) > maxRequestBytes {
+		return mvcc.Result{}, mvcc.ErrRequestTooLarge
 	}
-	return &pb.Compare{Key: []byte(c.Span.Key), Target: pb.Compare_MOD, TargetUnion: &pb.Compare_ModRevision{ModRevision: c.Number}}
-}
-
-// keyUpdate converts the put or the deletion of one key.
-func keyUpdate(operation mvcc.Request) *pb.RequestOp {
-	if p, ok := operation.(mvcc.Put); ok {
-		put := &pb.PutRequest{Key: []byte(p.Key), Value: p.Value, Lease: p.Lease, IgnoreValue: p.IgnoreValue}
-		return &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}}
-	}
-	deletion := &pb.DeleteRangeRequest{Key: []byte(operation.(mvcc.DeleteRange).Span.Key)}
-	return &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: deletion}}
+	return s.update(ctx, request)
 }

@@ -31,6 +31,9 @@ func (ws *waiters) settledSlot(revision int64) *atomic.Int64 {
 
 func (ws *waiters) isSettled(revision int64) bool { return ws.settledSlot(revision).Load() == revision }
 
+// retryPause is the first delay before a failed step is repeated, and the interval at which drain polls.
+const retryPause = 20 * time.Millisecond
+
 // drainTime limits how long a stopping node waits for the keys of its waiters to be deleted.
 const drainTime = 2 * time.Second
 
@@ -113,6 +116,15 @@ func (s *Server) backOff(ctx context.Context, pause time.Duration) time.Duration
 	return min(2*pause, s.cfg.LeasePeriod)
 }
 
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // execute performs the request of a step, and passes the outcome to the Waiter.
 func (s *Server) execute(ctx context.Context, w *locks.Waiter, step locks.Step) (err error) {
 	var result mvcc.Result
@@ -149,12 +161,9 @@ func (s *Server) detach(ctx context.Context) (context.Context, func()) {
 
 // isTransient reports whether a step failed because of an election or of overload.
 func isTransient(err error) bool {
-	switch st := statusOf(err); {
-	case errors.Is(st, errOutcomeUnknown), errors.Is(st, rpctypes.ErrGRPCTimeout), errors.Is(st, rpctypes.ErrGRPCNoLeader):
-		return true
-	default:
-		return errors.Is(st, rpctypes.ErrGRPCNotLeader) || errors.Is(st, rpctypes.ErrGRPCRequestTooManyRequests)
-	}
+	st := statusOf(err)
+	return errors.Is(st, errOutcomeUnknown) || errors.Is(st, rpctypes.ErrGRPCTimeout) ||
+		errors.Is(st, rpctypes.ErrGRPCNoLeader) || errors.Is(st, rpctypes.ErrGRPCRequestTooManyRequests)
 }
 
 // withdraw removes the key of a call that will not win. If the cluster is unavailable, the

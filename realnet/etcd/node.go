@@ -95,20 +95,3 @@ func (a *applied) changed() <-chan struct{} {
 		a.next.CompareAndSwap(nil, new(make(chan struct{})))
 	}
 }
-
-// awaitApplied blocks until this node has applied instance and made it visible to readers, or until
-// ctx is done.
-func (s *Server) awaitApplied(ctx context.Context, instance core.Instance) error {
-	for reads := s.node.Reads(); reads.Applied() < instance; {
-		changed := s.applied.changed()
-		if reads.Applied() >= instance {
-			break
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
-}

@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"context"
-	"errors"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
@@ -20,21 +19,12 @@ func (s *Server) view(ctx context.Context, serializable bool) (*kvstore.View, er
 	if err := s.awaitKeySpace(ctx); err != nil {
 		return nil, err
 	}
-	view, err := s.currentView(ctx)
+	view, err := s.linearizableView(ctx)
 	if c, isCall := ctx.Value(callerKey{}).(*caller); err == nil && isCall && !c.session.validIn(view.Policy()) {
 		view.Release()
 		return nil, rpctypes.ErrGRPCInvalidAuthToken
 	}
 	return view, err
-}
-
-// currentView returns the view for a linearizable read, at any cluster version.
-func (s *Server) currentView(ctx context.Context) (*kvstore.View, error) {
-	view, _, err := s.linearizableView(ctx)
-	if errors.Is(err, replica.ErrNotMaster) {
-		view, err = s.viewThroughLink(ctx)
-	}
-	return view, readError(err)
 }
 
 // awaitKeySpace waits until this node has applied the update with which the master enables the etcd
@@ -70,17 +60,16 @@ func (s *Server) awaitKeySpace(ctx context.Context) error {
 	}
 }
 
-// linearizableView returns a view that includes every update that any client has seen, and the last
-// instance in that view.
-func (s *Server) linearizableView(ctx context.Context) (*kvstore.View, core.Instance, error) {
-	if view, applied, ok := s.node.Reads().ServeCommitted(s.node.Clock); ok {
-		return view.(*kvstore.View), applied, nil
+// linearizableView returns a view that includes every update that any client has seen.
+func (s *Server) linearizableView(ctx context.Context) (*kvstore.View, error) {
+	if view, _, ok := s.node.Reads().ServeCommitted(s.node.Clock); ok {
+		return view.(*kvstore.View), nil
 	}
 	a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) { r.ReadAnywhere(tag) })
 	if err != nil {
-		return nil, 0, err
+		return nil, readError(err)
 	}
-	return a.View.(*kvstore.View), a.Instance, nil
+	return a.View.(*kvstore.View), nil
 }
 
 // serializableView returns this node's latest view, which includes all updates that were

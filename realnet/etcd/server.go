@@ -36,8 +36,7 @@ type Server struct {
 	clusterID, memberID uint64
 	warnings            *guard.Warnings
 
-	grpc    *grpc.Server
-	methods map[string]grpc.MethodHandler // handlers that can be invoked by forwarded requests
+	grpc *grpc.Server
 
 	http        *http.Server
 	streamDescs map[string]grpc.StreamDesc // all registered methods, for the JSON gateway
@@ -63,9 +62,6 @@ type Server struct {
 
 	snapshotIdleTime atomic.Int64 // the constant of that name, except in tests
 
-	forwardersMu sync.Mutex
-	forwarders   map[string]*forwarder // keyed by node name
-
 	ctx context.Context // cancelled by Close
 	end func()
 	wg  sync.WaitGroup
@@ -85,7 +81,7 @@ const (
 // Start implements backend.Start.
 func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) backend.Port {
 	s := &Server{cfg: cfg, node: node, clusterID: backend.IDOf(cfg.ClusterID), memberID: backend.IDOf(cfg.Name),
-		warnings: guard.NewWarnings(cfg.Log.With("port", "etcd")), forwarders: map[string]*forwarder{}}
+		warnings: guard.NewWarnings(cfg.Log.With("port", "etcd"))}
 	s.snapshotIdleTime.Store(int64(snapshotIdleTime))
 	s.ctx, s.end = context.WithCancel(context.Background())
 	s.passwords = newPasswordCache()
@@ -93,7 +89,6 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 	s.sessions.byConn = map[*conn][]*session{}
 	s.wg.Go(s.endStaleSessions)
 	s.waiters.ctx, s.waiters.end = context.WithCancel(s.ctx)
-	s.methods = map[string]grpc.MethodHandler{readIndexMethod: methodOf(s.ownReadIndex), keepAliveMethod: methodOf(s.keepAlive)}
 	s.streamDescs = map[string]grpc.StreamDesc{}
 	s.grpc = grpc.NewServer(s.options()...)
 	// Register only the Check method of the health service, because etcd clients do not use the
@@ -101,9 +96,10 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 	check := health.Health_ServiceDesc
 	check.HandlerType = (*any)(nil)
 	check.Streams = nil
-	check.Methods = []grpc.MethodDesc{{MethodName: "Check", Handler: methodOf(s.Check)}}
-	for _, service := range []grpc.ServiceDesc{pb.KV_ServiceDesc, pb.Watch_ServiceDesc, pb.Lease_ServiceDesc, pb.Cluster_ServiceDesc,
-		pb.Maintenance_ServiceDesc, pb.Auth_ServiceDesc, lockpb.Lock_ServiceDesc, electionpb.Election_ServiceDesc, check, forwardService} {
+	check.Methods = []grpc.MethodDesc{{MethodName: "Check", Handler: s.checkHealth}}
+	for _, service := range []grpc.ServiceDesc{pb.KV_ServiceDesc, pb.Watch_ServiceDesc, pb.Lease_ServiceDesc,
+		pb.Cluster_ServiceDesc, pb.Maintenance_ServiceDesc, pb.Auth_ServiceDesc, lockpb.Lock_ServiceDesc,
+		electionpb.Election_ServiceDesc, check} {
 		s.register(service)
 	}
 	s.meters = newMethodMeters(s.grpc.GetServiceInfo())

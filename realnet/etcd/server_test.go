@@ -9,11 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	electionpb "go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet"
@@ -58,8 +58,15 @@ func (c *cluster) errorsAreForwarded(conns []*grpc.ClientConn) {
 		kv := pb.NewKVClient(conn)
 		_, err := kv.Put(c.ctx, &pb.PutRequest{Key: []byte("k"), Lease: 7})
 		require.ErrorIs(c.t, err, rpctypes.ErrGRPCLeaseNotFound)
-		_, err = kv.Put(c.ctx, &pb.PutRequest{Key: []byte("k"), Value: make([]byte, maxRequestBytes)})
+		large := &pb.PutRequest{Key: []byte("k"), Value: make([]byte, maxRequestBytes)}
+		_, err = kv.Put(c.ctx, large)
 		require.ErrorIs(c.t, err, rpctypes.ErrGRPCRequestTooLarge)
+		put := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: large}}
+		_, err = kv.Txn(c.ctx, &pb.TxnRequest{Success: []*pb.RequestOp{put}})
+		require.ErrorIs(c.t, err, rpctypes.ErrGRPCRequestTooLarge)
+		proclaim := &electionpb.ProclaimRequest{Leader: &electionpb.LeaderKey{Key: large.Key, Lease: 7}, Value: large.Value}
+		_, err = electionpb.NewElectionClient(conn).Proclaim(c.ctx, proclaim)
+		require.ErrorContains(c.t, err, rpctypes.ErrRequestTooLarge.Error())
 		_, err = kv.Txn(c.ctx, &pb.TxnRequest{Success: []*pb.RequestOp{{}}})
 		require.ErrorContains(c.t, err, "malformed")
 	}
@@ -101,8 +108,6 @@ func (c *cluster) rolesHoldThroughAFollower() {
 	require.ErrorIs(t, err, rpctypes.ErrGRPCPermissionDenied)
 	_, err = pb.NewLeaseClient(c.dial(follower, "mallory")).LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: 60})
 	require.ErrorIs(t, err, rpctypes.ErrGRPCPermissionDenied)
-	require.Equal(t, codes.PermissionDenied, c.forwardPut(c.dial(master, "alice"), "root"), "a user's forwarding stream acts for another")
-	require.Equal(t, codes.FailedPrecondition, c.forwardPut(c.dial(master, "root"), "root"), "the link still works after the upgrade")
 
 	c.leasesBelongToTheirOwners(alice, c.dial(master, "root"))
 
@@ -148,30 +153,6 @@ func (c *cluster) leasesBelongToTheirOwners(alice, root *grpc.ClientConn) {
 	require.NoError(c.t, attach(alice, "a/2"))
 	require.NoError(c.t, attach(root, "a lock"))
 	require.NoError(c.t, keepAlive(), "an admin's key on her lease locks her out")
-}
-
-// A wrong port in one configuration file leads to a node of the same name in another cluster.
-func TestForwarding_RejectsAnotherCluster(t *testing.T) {
-	t.Parallel()
-	c, other := newCluster(t, 1, guard.Limits{}), newCluster(t, 1, guard.Limits{})
-	for conn, want := range map[*grpc.ClientConn]error{c.dial(0, "root"): nil, other.dial(0, "root"): errOtherCluster} {
-		stream, err := conn.NewStream(c.ctx, &forwardService.Streams[0], forwardMethod)
-		require.NoError(t, err)
-		require.Equal(t, want, c.ports[0].checkGreeting(stream))
-	}
-}
-
-// forwardPut opens a forwarding stream as a node would, and returns the outcome of a put in a user's name.
-func (c *cluster) forwardPut(conn *grpc.ClientConn, user string) codes.Code {
-	stream, err := conn.NewStream(c.ctx, &forwardService.Streams[0], forwardMethod)
-	require.NoError(c.t, err)
-	require.NoError(c.t, stream.RecvMsg(&wrapperspb.BytesValue{}))
-	message, err := forwardMessage{method: pb.KV_Put_FullMethodName, text: user}.encode(&pb.PutRequest{Key: []byte("k")})
-	require.NoError(c.t, err)
-	require.NoError(c.t, stream.SendMsg(message))
-	response, err := receiveForwardMessage(stream)
-	require.NoError(c.t, err)
-	return response.code
 }
 
 // aLostMajorityIsToldApart: an update that a master has proposed may be chosen yet, a later one was never sent.

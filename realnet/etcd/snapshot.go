@@ -164,7 +164,7 @@ func snapshotError(err error) error {
 		next = "use another node. If the cluster has no master, arakoon backup create --allow-stale saves the state that a node has"
 	case errors.Is(err, mvcc.ErrRestoring):
 		code = codes.FailedPrecondition
-		next = "try again when the restore has finished"
+		next = "restore a backup whose etcd key space is complete"
 	}
 	return status.Errorf(code, "arakoon: the snapshot failed: %v. Next: %s", err, next)
 }

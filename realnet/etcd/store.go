@@ -119,15 +119,14 @@ func resultOverhead(request mvcc.Request) int64 {
 
 // authorize checks the caller's permissions before a request is proposed, so that unauthorized
 // clients cannot fill the disks with log entries. It first checks the local view, which may be
-// stale, and confirms a denial with a linearizable read. If current is true, it uses only the
-// linearizable read.
-func (s *Server) authorize(ctx context.Context, request mvcc.Request, current bool) error {
+// stale, and confirms a denial with a linearizable read.
+func (s *Server) authorize(ctx context.Context, request mvcc.Request) error {
 	if s.node.Policy().Open() && !s.node.PolicyPending() {
 		return nil
 	}
 	// Tokens are not checked when an update is applied. With its own copy of the passwords, a follower
 	// would accept a token whose revocation the master has already acknowledged.
-	current = current || callerOf(ctx).session != nil
+	current := callerOf(ctx).session != nil
 	err := s.authorizeInView(ctx, request, !current)
 	if err != nil && !current {
 		return s.authorizeInView(ctx, request, false)
@@ -153,10 +152,7 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	if err := s.awaitKeySpace(ctx); err != nil {
 		return mvcc.Result{}, err
 	}
-	// Before cluster version 6, the right to use a lease is not checked again when the update is
-	// applied, so this check must see all keys that have been attached to the lease.
-	usesLeases := len(mvcc.LeasesUsed(request)) > 0
-	if err := s.authorize(ctx, request, usesLeases); err != nil {
+	if err := s.authorize(ctx, request); err != nil {
 		return mvcc.Result{}, err
 	}
 	if err := s.reserveResult(ctx, request); err != nil {
@@ -185,9 +181,7 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 		_ = s.node.CallReplica(func(r *replica.Replica, _ core.Time, _ any) { r.Cancel(forwarded) }, nil)
 	}
 	if err != nil {
-		if !errors.Is(err, replica.ErrNotMaster) { // atMaster sends such an update over the link
-			s.counts.failedUpdates.Add(1)
-		}
+		s.counts.failedUpdates.Add(1)
 		return mvcc.Result{}, err
 	}
 	result, err := kvstore.MVCCResultOf(a.Result)

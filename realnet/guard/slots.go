@@ -51,8 +51,6 @@ type Slots struct {
 // A Caller identifies the user of a connection.
 type Caller struct {
 	Name string
-	// Node is true for a node of the cluster, which is counted apart from a user of the same name.
-	Node bool
 	// MayLogIn is true for a connection without a role that may get one through Slot.Reassign.
 	MayLogIn bool
 	// HasRole reports whether the caller currently has a role, or may have one. It is called when
@@ -63,7 +61,6 @@ type Caller struct {
 
 type userKey struct {
 	name     string
-	node     bool
 	mayLogIn bool
 }
 
@@ -206,7 +203,7 @@ func (a *Slots) AcquireAs(p *Slot, caller Caller, from net.Addr, evict func()) b
 
 // joinUser adds p to the connections of caller. a.mu must be held.
 func (a *Slots) joinUser(p *Slot, caller Caller) {
-	key := userKey{name: caller.Name, node: caller.Node, mayLogIn: caller.MayLogIn}
+	key := userKey{name: caller.Name, mayLogIn: caller.MayLogIn}
 	p.user = a.users[key]
 	if p.user == nil {
 		p.user = &user{userKey: key, hasRole: caller.HasRole, open: map[*Slot]struct{}{}}

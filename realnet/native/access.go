@@ -14,12 +14,9 @@ import (
 // of each request (see package kvstore/auth). This file attaches the user's identity to requests,
 // keeps denied updates out of the log, and authorizes admin commands for the local node.
 
-// signUpdate wraps u with the name of the session's user. The name is omitted while the cluster
-// runs a protocol version without access control, because no users can exist yet. An update that
-// itself requires the newer version always includes the name, and is rejected until the cluster has
-// upgraded.
+// signUpdate wraps u with the name of the session's user, unless the user is anonymous.
 func (s *session) signUpdate(u command.Update) command.Update {
-	if s.user == command.Anonymous || max(s.server.backend.Version(), command.NeedsVersion(u)) < command.UsersVersion {
+	if s.user == command.Anonymous {
 		return u
 	}
 	return command.UpdateAs{User: s.user, Update: u}
@@ -72,7 +69,7 @@ func (s *session) logDenial(message string) string {
 
 // adminRoles maps each admin command to the role that its caller must have on all keys.
 var adminRoles = map[wire.Op]command.Role{
-	wire.OpGetDB: command.RoleRead, wire.OpBackup: command.RoleRead, wire.OpCopyStore: command.RoleRead,
+	wire.OpGetDB: command.RoleRead, wire.OpCopyStore: command.RoleRead,
 	wire.OpCreateBackup: command.RoleAdmin, // a full backup contains the users and their token hashes
 	wire.OpFlushStore:   command.RoleAdmin, wire.OpCollapseTLogs: command.RoleAdmin, wire.OpCopyDBToHead: command.RoleAdmin,
 	wire.OpOptDB: command.RoleAdmin, wire.OpDefragDB: command.RoleAdmin, wire.OpDropMaster: command.RoleAdmin,

@@ -29,8 +29,6 @@ type Backend interface {
 	// Status returns the most recently published status of the replica, which may be a few
 	// milliseconds old.
 	Status() replica.Status
-	// Version returns the cluster's protocol version from the most recently published status.
-	Version() byte
 	// Policy returns the users and roles in the most recently applied state.
 	Policy() *auth.Policy
 	// PolicyPending reports whether the result of Policy may be too stale to authorize an admin

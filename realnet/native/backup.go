@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// backupRequestOf translates a backup command. GET_DB and BACKUP have no consistency argument, and
-// so always require every acknowledged write.
+// backupRequestOf translates a backup command. GET_DB has no consistency argument, and so always
+// requires every acknowledged write.
 func backupRequestOf(r *wire.Request) BackupRequest {
 	req := BackupRequest{Format: StoreFile}
 	switch {
@@ -119,7 +119,7 @@ func (s *session) sendBackupFrames(size int64, from io.Reader) bool {
 	}
 }
 
-// sendBackupFile sends the response to GET_DB or BACKUP. Once the size has been sent, a failure can
+// sendBackupFile sends the response to GET_DB. Once the size has been sent, a failure can
 // only be reported by closing the connection.
 func (s *session) sendBackupFile(size int64, from io.Reader) bool {
 	s.replies = wire.AppendBackupSize(s.replies, size)

@@ -128,8 +128,6 @@ func (c *Call) failure(err error) command.Result {
 		return command.Failed(command.CodeMaxConnections, MsgBusy)
 	case errors.As(err, &refused):
 		return command.Failed(command.CodeBadInput, command.CallRefused(refused.Function, "node "+refused.Node+" does not have this function: restart that node with a binary that includes it"))
-	case errors.Is(err, replica.ErrOldVersion) && len(c.functions) > 0:
-		return command.Failed(command.CodeBadInput, command.CallRefused(c.functions[0], err.Error()))
 	case errors.Is(err, replica.ErrDiskFull), errors.Is(err, replica.ErrOldVersion):
 		// CodeBadInput keeps the connection open, because other updates may still succeed.
 		return command.Failed(command.CodeBadInput, err.Error())

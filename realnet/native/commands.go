@@ -40,7 +40,7 @@ func (s *session) handleCommand(r *wire.Request) bool {
 	case wire.OpGetTxID:
 		s.replies = wire.AppendStamp(s.replies, int64(v.backend.Reads().Applied()))
 	case wire.OpFlushStore, wire.OpCollapseTLogs, wire.OpCopyDBToHead, wire.OpOptDB, wire.OpDefragDB,
-		wire.OpGetDB, wire.OpBackup, wire.OpCopyStore, wire.OpCreateBackup:
+		wire.OpGetDB, wire.OpCopyStore, wire.OpCreateBackup:
 		return s.serveAdmin(r, s.maintain)
 	case wire.OpDropMaster:
 		return s.serveAdmin(r, s.dropMaster)

@@ -18,8 +18,8 @@ import (
 //	COLLAPSE_TLOGS     checkpoints, removes unneeded log files, and writes head.db
 //	COPY_DB_TO_HEAD    like COLLAPSE_TLOGS, but without progress frames
 //	OPT_DB, DEFRAG_DB  checkpoints and shrinks the store file
-//	GET_DB, BACKUP     checkpoints and streams a compacted copy of the store
-//	COPY_STORE         like BACKUP, but the client specifies how recent the copy must be
+//	GET_DB             checkpoints and streams a compacted copy of the store
+//	COPY_STORE         like GET_DB, but the client specifies how recent the copy must be
 //	CREATE_BACKUP      checkpoints and streams a full backup, including the users
 //
 // The OCaml Arakoon rejects COPY_DB_TO_HEAD, OPT_DB, DEFRAG_DB and GET_DB on the master, and
@@ -40,7 +40,7 @@ func (s *session) maintain(r *wire.Request) bool {
 	switch r.Op {
 	case wire.OpFlushStore:
 		return s.runAdmin(backend.Checkpoint)
-	case wire.OpGetDB, wire.OpBackup, wire.OpCopyStore, wire.OpCreateBackup:
+	case wire.OpGetDB, wire.OpCopyStore, wire.OpCreateBackup:
 		return s.backup(r)
 	case wire.OpCollapseTLogs:
 		return s.collapse(int(r.Keep))
@@ -73,7 +73,7 @@ func (v *Server) maintenanceRefusal(r *wire.Request) error {
 }
 
 func allowedOnMaster(r *wire.Request) bool {
-	return r.Op == wire.OpBackup || r.Op == wire.OpCreateBackup || r.Op == wire.OpCopyStore && !r.FollowerOnly
+	return r.Op == wire.OpCreateBackup || r.Op == wire.OpCopyStore && !r.FollowerOnly
 }
 
 // leadsOthersWithData reports whether this node is the master and at least one other voter is not a

@@ -349,19 +349,21 @@ func TestServer_ARefusedCallNamesTheNode(t *testing.T) {
 	d.hold = true
 	nothing := func(command.Tx, command.Option) (command.Option, error) { return command.None, nil }
 	p := nettest.Connect(t, d.serve(func(v *Server) { v.cfg.Functions = command.Functions{"f": nothing} }))
-	for k, c := range []struct {
-		err  error
-		says string
-	}{
-		{&core.CallRefusedError{Function: "f", Node: "n2"}, "node n2 does not have this function: restart that node with a binary that includes it"},
-		{replica.ErrOldVersion, replica.ErrOldVersion.Error()},
-	} {
-		p.Send(wire.AppendUpdate(nil, command.Sequence{Updates: []command.Update{command.UserFunction{Name: "f"}}}))
-		calls := d.waitHeld(k + 1)[k:]
-		require.Equal(t, []string{"f"}, calls[0].functions)
-		require.Equal(t, command.Failed(command.CodeBadInput, `User function "f" was not called: `+c.says), calls[0].failure(c.err))
-		d.respond(calls, c.err)
-	}
+	p.Send(wire.AppendUpdate(nil, command.Sequence{Updates: []command.Update{command.UserFunction{Name: "f"}}}))
+	calls := d.waitHeld(1)
+	require.Equal(t, []string{"f"}, calls[0].functions)
+	refused := &core.CallRefusedError{Function: "f", Node: "n2"}
+	const says = `User function "f" was not called: node n2 does not have this function: ` +
+		"restart that node with a binary that includes it"
+	require.Equal(t, command.Failed(command.CodeBadInput, says), calls[0].failure(refused))
+	d.respond(calls, refused)
+
+	// The connection also stays open if the cluster has to be upgraded first.
+	p.Send(wire.AppendUpdate(nil, command.Nop{}))
+	calls = d.waitHeld(2)[1:]
+	want := command.Failed(command.CodeBadInput, replica.ErrOldVersion.Error())
+	require.Equal(t, want, calls[0].failure(replica.ErrOldVersion))
+	d.respond(calls, replica.ErrOldVersion)
 }
 
 // When a wait for the last response returns, it is already known whether that response closes the

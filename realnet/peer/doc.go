@@ -11,8 +11,7 @@
 //
 // All lanes (see core.Lane) share the connection. A frame.Queue interleaves them in fragments of
 // 64 KiB, and the kernel may buffer only 128 KiB of unsent data, so an urgent message waits for
-// little more than the bytes that are already in the network. A connection of protocol version 5
-// has a single lane.
+// little more than the bytes that are already in the network.
 //
 // An accepted connection is "unproven" until it delivers a message addressed to this node's
 // incarnation, which outsiders do not know. Unproven connections are throttled and are the first to

@@ -111,7 +111,7 @@ type rejection struct {
 const refusedText = "this node expects a different peer on this port: see its log for details"
 
 // These refusal reasons are part of the wire format and must not change. The dialling node compares
-// them to produce its own error messages, and older versions print them verbatim.
+// them to produce its own error messages.
 const (
 	reasonTLS         = "this port speaks TLS only"
 	reasonCertificate = "the certificate is not that of the node in the hello"

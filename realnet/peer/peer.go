@@ -245,11 +245,9 @@ func (p *Peer) attach(conn net.Conn, version byte) {
 	p.conn = conn
 	p.version = version
 	p.queue = frame.NewQueue(version, p.t.cfg.Limits.PeerQueue)
-	if frame.HasLanes(version) {
-		// An urgent message cannot overtake the bytes in the kernel's buffer, which would otherwise
-		// grow to several MiB.
-		guard.BoundUnsent(conn)
-	}
+	// An urgent message cannot overtake the bytes in the kernel's buffer, which would otherwise
+	// grow to several MiB.
+	guard.BoundUnsent(conn)
 	if tc, ok := conn.(*net.TCPConn); ok { // avoid guard.Socket, which would bypass TLS encryption
 		p.raw, _ = tc.SyscallConn() // on error, all writes go through the writer goroutine
 	}

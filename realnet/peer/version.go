@@ -13,13 +13,13 @@ import (
 // only older versions are refused, because they could not decode the log.
 type clusterVersion struct {
 	// current holds the cluster's protocol version and the instance at which it took effect. It is
-	// nil while the cluster is at version 1.
+	// nil until the first call of advance.
 	current atomic.Pointer[core.NewerError]
 }
 
 // advance records the cluster's protocol version. The recorded version never decreases.
 func (c *clusterVersion) advance(version byte, since core.Instance) {
-	if now := c.current.Load(); version > 1 && (now == nil || now.Cluster < version) {
+	if now := c.current.Load(); now == nil || now.Cluster < version {
 		c.current.Store(&core.NewerError{Cluster: version, Since: since})
 	}
 }
@@ -47,7 +47,7 @@ func (c *clusterVersion) agree(h handshake.Hello) (version byte, reason string) 
 	if err := c.allows(h.Newest); err != nil {
 		return 0, outdatedPrefix + err.Error()
 	}
-	version = handshake.Agree(h, c.oldest())
+	version = handshake.Agree(h, c.oldest(), core.Version)
 	if version == 0 {
 		return 0, fmt.Sprintf("this node supports protocol versions %d to %d, but the other node supports %d to %d: upgrade one version at a time",
 			c.oldest(), core.Version, h.Oldest, h.Newest)

@@ -32,7 +32,7 @@ func TestTransport_AnOldVersionIsAcceptedUntilTheClusterUpgrades(t *testing.T) {
 	version, _, read, write := greeted(t, es[0], old)
 	require.Equal(t, core.OldestVersion, version)
 
-	es[0].version.advance(core.Version, 17)
+	es[0].version.advance(core.Version+1, 17)
 	e := core.Envelope{From: 1, To: 0, Msg: &core.Chosen{Commit: 1}}
 	_, err := write(frameOf(core.OldestVersion, core.AppendEnvelope(nil, &e)))
 	require.NoError(t, err)
@@ -42,7 +42,8 @@ func TestTransport_AnOldVersionIsAcceptedUntilTheClusterUpgrades(t *testing.T) {
 
 	version, reason, _, _ := greeted(t, es[0], old)
 	require.Zero(t, version)
-	require.Equal(t, outdatedPrefix+(&core.NewerError{Cluster: core.Version, Since: 17, MaxVersion: core.OldestVersion}).Error(), reason)
-	_, reason, _, _ = greeted(t, es[0], hello(core.Version+1, core.Version+2, "ricky", "n1", "n0"))
+	newer := &core.NewerError{Cluster: core.Version + 1, Since: 17, MaxVersion: core.OldestVersion}
+	require.Equal(t, outdatedPrefix+newer.Error(), reason)
+	_, reason, _, _ = greeted(t, es[0], hello(core.Version+2, core.Version+3, "ricky", "n1", "n0"))
 	require.Contains(t, reason, "upgrade one version at a time")
 }

@@ -14,7 +14,7 @@ const Version int32 = 1
 // Op is the opcode of a command.
 type Op uint16
 
-// Opcodes of all known commands. Those from OpBackup onwards are extensions that the OCaml Arakoon
+// Opcodes of all known commands. Those from OpChangeUser onwards are extensions that the OCaml Arakoon
 // does not support.
 const (
 	OpPing                   Op = 0x01
@@ -66,7 +66,7 @@ const (
 	OpUserHook               Op = 0x45
 	OpLastEntries3           Op = 0x46
 
-	OpBackup          Op = 0x5f // like GET_DB, but also allowed on the master
+	OpBackup          Op = 0x5f // no longer served
 	OpChangeUser      Op = 0x60 // changes a user or its roles
 	OpListUsers       Op = 0x61
 	OpEnableFeature   Op = 0x62 // enables an optional cluster feature
@@ -76,7 +76,7 @@ const (
 	OpMVCCQuery       Op = 0x67
 	OpWatch           Op = 0x68 // streams the changes under a prefix
 	OpCreateBackup    Op = 0x69 // streams a full backup
-	OpCopyStore       Op = 0x6a // like BACKUP, but with a choice of consistency
+	OpCopyStore       Op = 0x6a // like GET_DB, but with a choice of consistency
 
 	// OpEnd is one more than the highest opcode.
 	OpEnd = OpCopyStore + 1
@@ -169,7 +169,6 @@ var layouts = map[Op]*layout{
 	OpGetRouting:             {"GET_ROUTING", true, true, nil},
 	OpGetInterval:            {"GET_INTERVAL", true, true, nil},
 	OpGetNurseryCfg:          {"GET_NURSERY_CFG", true, true, nil},
-	OpBackup:                 {"BACKUP", true, true, nil},
 	OpChangeUser:             {"CHANGE_USER", true, true, []field{fieldString}},
 	OpListUsers:              {"LIST_USERS", true, true, []field{fieldConsistency}},
 	OpEnableFeature:          {"ENABLE_FEATURE", true, true, []field{fieldString}},

@@ -23,7 +23,7 @@ var ErrReply = errors.New("wire: malformed response")
 //	LOAD                                                Option
 //	EXISTS, EXPECT_PROGRESS_POSSIBLE                    Found
 //	GET_KEY_COUNT, DELETE_PREFIX, GET_TXID              Count
-//	COLLAPSE_TLOGS, GET_DB, BACKUP                      Count (frames or bytes that follow)
+//	COLLAPSE_TLOGS, GET_DB                              Count (frames or bytes that follow)
 //	CREATE_BACKUP, COPY_STORE                           Count (bytes that follow), Total, Last
 //	RANGE, PREFIX_KEYS, LIST_FEATURES                   Keys
 //	RANGE_ENTRIES, REV_RANGE_ENTRIES                    Entries
@@ -87,7 +87,7 @@ func (d *replyReader) result(a *Reply, op Op) {
 		a.Option = d.option()
 	case OpExists, OpExpectProgressPossible:
 		a.Found = d.bool()
-	case OpGetKeyCount, OpGetDB, OpBackup:
+	case OpGetKeyCount, OpGetDB:
 		a.Count = d.int64()
 	case OpDeletePrefix, OpCollapseTLogs:
 		a.Count = int64(d.int32())

@@ -161,6 +161,6 @@ func AppendCollapseCount(b []byte, count int) []byte { return AppendInt32(Append
 // elapsed time in microseconds. To end the response with an error, use AppendError instead.
 func AppendCollapseStep(b []byte, micros int64) []byte { return AppendInt64(AppendOK(b), micros) }
 
-// AppendBackupSize appends the header of the response to GET_DB or BACKUP. The caller must send
+// AppendBackupSize appends the header of the response to GET_DB. The caller must send
 // size bytes of data after it.
 func AppendBackupSize(b []byte, size int64) []byte { return AppendInt64(AppendOK(b), size) }

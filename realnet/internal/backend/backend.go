@@ -17,7 +17,6 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
-	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 	"github.com/openvstorage/arakoon-go/realnet/watchers"
@@ -44,7 +43,7 @@ type Port interface {
 
 // Stats holds the statistics of a Port. Counters are cumulative since the process started.
 type Stats struct {
-	Connections   int64         `json:"connections"` // open connections, including those from other nodes
+	Connections   int64         `json:"connections"` // open connections
 	Watchers      int           `json:"watchers"`
 	RequestBytes  int64         `json:"request_bytes"` // request memory in use beyond the per-connection allowance
 	ResponseBytes int64         `json:"answer_bytes"`  // response memory in use beyond the per-connection allowance
@@ -83,9 +82,8 @@ type Config struct {
 	ProgressPeriod time.Duration
 	// MasterEnables is true if the master enables the etcd key space without a command.
 	MasterEnables bool
-	Encrypted     bool         // true if the port uses TLS
-	NeedsIdentity bool         // true if a client needs a certificate or a token, even in a cluster without users
-	Dialer        certs.Dialer // connects to the etcd ports of other nodes
+	Encrypted     bool // true if the port uses TLS
+	NeedsIdentity bool // true if a client needs a certificate or a token, even in a cluster without users
 	// Slots limits the number of connections. It is shared with the client port because both ports
 	// draw on the same file descriptor limit.
 	Slots    *guard.Slots
@@ -126,8 +124,6 @@ type Node interface {
 	Clock() core.Time
 	// Status returns the most recently published status, which may be a few milliseconds old.
 	Status() replica.Status
-	// Version returns the cluster's protocol version according to Status.
-	Version() byte
 	// StoreStats returns the most recently published statistics of the store.
 	StoreStats() *kvstore.Stats
 	// Policy returns the users and roles as of the last applied instance.

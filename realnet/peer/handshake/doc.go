@@ -10,8 +10,7 @@
 //	dialler   introduction  0 u8, disk, proof, address
 //	listener  introduction  refusal u8 (0 if accepted), disk, zeros, address, 1 u8 only if recovered
 //
-// A listener that belongs to a recovered cluster, which requires version 6, continues even after a
-// refusal:
+// A listener that belongs to a recovered cluster continues even after a refusal:
 //
 //	dialler   origin        proof of its cluster, fingerprint of a cluster whose history it exceeds
 //	listener  successor     0 u8, or 1 u8 and its genesis if the dialler belongs to an ancestor

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/frame"
 )
 
@@ -135,11 +134,11 @@ func readAtMost(src io.Reader, limit int) (msg []byte, first [4]byte, err error)
 	return msg, first, err
 }
 
-// Agree returns the newest protocol version that both sides support. It returns 0 if there is no
-// such version or if that version is older than the cluster's.
-func Agree(h Hello, cluster byte) byte {
-	v := min(h.Newest, core.Version)
-	if v < max(h.Oldest, core.OldestVersion, cluster) {
+// Agree returns the newest protocol version that both the sender of h and a listener for the versions from oldest to
+// newest support. It returns 0 if there is no such version.
+func Agree(h Hello, oldest, newest byte) byte {
+	v := min(h.Newest, newest)
+	if v < max(h.Oldest, oldest) {
 		return 0
 	}
 	return v

@@ -51,13 +51,12 @@ func TestHandshake_WrongBytes(t *testing.T) {
 }
 
 func TestHandshake_VersionsAgree(t *testing.T) {
-	const now, before = core.Version, core.OldestVersion
-	for _, c := range []struct{ oldest, newest, cluster, want byte }{
-		{before, before, 1, before}, {before, 99, 1, now}, {0, before, 1, before}, {now, now, 1, now}, {now + 1, 99, 1, 0},
-		{0, before - 1, 1, 0}, {before, before, now, 0}, {before, now, now, now},
+	const newest = 7 // of the listener
+	for _, c := range []struct{ from, to, oldest, want byte }{
+		{6, 6, 6, 6}, {6, 99, 6, 7}, {0, 6, 6, 6}, {7, 7, 6, 7}, {8, 99, 6, 0}, {0, 5, 6, 0}, {6, 6, 7, 0}, {6, 7, 7, 7},
 	} {
-		require.Equal(t, c.want, Agree(Hello{Oldest: c.oldest, Newest: c.newest}, c.cluster),
-			"%d to %d in a cluster of version %d", c.oldest, c.newest, c.cluster)
+		require.Equal(t, c.want, Agree(Hello{Oldest: c.from, Newest: c.to}, c.oldest, newest),
+			"%d to %d at a listener for %d to %d", c.from, c.to, c.oldest, newest)
 	}
 }
 

@@ -31,7 +31,7 @@ type Cluster struct {
 // A Report holds the information collected about one node.
 type Report struct {
 	client.Member                    // the member as known to the local node
-	Response      *client.Membership // nil if the node did not respond
+	Response      *client.Membership // nil if the node did not respond, and otherwise includes its Health
 	Failure       string             // reason why the node did not respond
 	Connected     bool               // whether the local node has a peer connection to the node
 	// Disconnected is the time since the peer connection was lost. It is 0 if the node is connected
@@ -39,8 +39,7 @@ type Report struct {
 	Disconnected time.Duration
 }
 
-// Health returns the health that the node reported. It returns nil if the node did not respond or
-// runs a version that does not report its health.
+// Health returns the health that the node reported, or nil if the node did not respond.
 func (r Report) Health() *client.Health {
 	if r.Response == nil {
 		return nil
@@ -48,7 +47,7 @@ func (r Report) Health() *client.Health {
 	return r.Response.Health
 }
 
-// leasePeriod returns the lease period that the node reported, or 0 if it reported none.
+// leasePeriod returns the lease period that the node reported, or 0 if it did not respond.
 func (r *Report) leasePeriod() time.Duration {
 	if h := r.Health(); h != nil {
 		return time.Duration(h.LeasePeriodMS) * time.Millisecond
@@ -105,7 +104,7 @@ func (c *Cluster) membership() *client.Membership {
 func (c *Cluster) votes(r *Report) bool {
 	m := c.membership().Find(r.Name)
 	h := r.Health()
-	return m != nil && m.Votes && r.Response != nil && r.Response.Cluster != "" && (h == nil || !h.VoteLost && !h.Diverged && h.Hanging == "")
+	return m != nil && m.Votes && h != nil && r.Response.Cluster != "" && !h.VoteLost && !h.Diverged && h.Hanging == ""
 }
 
 // lacksVote reports whether the node is a voter that reported that it currently cannot vote.

@@ -42,7 +42,8 @@ type check func(c *Cluster) []Finding
 // checks lists all checks. Findings of equal severity are shown in this order, which puts causes
 // before their effects.
 var checks = []check{
-	eachHealth(diverged), eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(lostFile), eachHealth(diskLow), eachHealth(incidents), eachHealth(conflicts),
+	eachHealth(diverged), eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(diskLow),
+	eachHealth(incidents), eachHealth(conflicts),
 	refusedByTLS, eachHealth(hanging), unresponsiveNodes, withoutVotes, unreachableNodes, eachHealth(damaged),
 	eachHealth(diskNearlyFull), eachHealth(backupTrouble), partialBackup, eachHealth(tooLarge), eachHealth(wrongClock), certificates, eachHealth(waiting),
 	unfinishedLoads, membershipChange, eachHealth(behind), waivedDatacentres, mixedVersions, mixedLeasePeriods,

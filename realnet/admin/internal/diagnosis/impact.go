@@ -13,7 +13,7 @@ func (c *Cluster) NextFailure() string {
 	voting := c.names(c.votes)
 	m := c.membership()
 	spare := len(voting) - m.Needed
-	damaged := c.names(func(r *Report) bool { return c.votes(r) && r.Health() != nil && r.Health().Repair != "" })
+	damaged := c.names(func(r *Report) bool { return c.votes(r) && r.Health().Repair != "" })
 	switch {
 	case c.master() == nil:
 		return "Updates and consistent reads have already stopped. Running nodes still serve local reads."

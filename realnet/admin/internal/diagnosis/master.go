@@ -29,21 +29,13 @@ func noMaster(c *Cluster) []Finding {
 		f.Next = "keep all files and start all voters. If there is still no master, stop the nodes and run arakoon cluster recover on the one whose history you want to keep"
 	case m.Voters == 0:
 		f.Summary = "There is no master: the cluster has not been bootstrapped, or this node has not joined it yet"
-		f.Next = cmp.Or(c.localAdvice(), "start all nodes in the configuration file")
+		_, advice := splitNext(c.Local.Health.Waiting)
+		f.Next = cmp.Or(advice, "start all nodes in the configuration file")
 	case voting < m.Needed:
 		f.Summary = fmt.Sprintf("There is no master: %d of %d voters can vote, and a majority is %d", voting, m.Voters, m.Needed)
 		f.Next = c.majorityAdvice()
 	}
 	return []Finding{f}
-}
-
-// localAdvice returns the next step that this node itself reports, or "" if there is none.
-func (c *Cluster) localAdvice() string {
-	if c.Local.Health == nil {
-		return ""
-	}
-	_, next := splitNext(c.Local.Health.Waiting)
-	return next
 }
 
 // undecided returns the health of the node that reports the latest instance which log damage keeps
@@ -89,11 +81,8 @@ func waivedDatacentres(c *Cluster) (all []Finding) {
 	return all
 }
 
-// masterHealth returns the health reported by the master, falling back to that of the local node
-// and then to the zero value. It never returns nil.
-func (c *Cluster) masterHealth() *client.Health {
-	return cmp.Or(c.membership().Health, c.Local.Health, &client.Health{})
-}
+// masterHealth returns the health reported by the master, falling back to that of the local node.
+func (c *Cluster) masterHealth() *client.Health { return c.membership().Health }
 
 func membershipChange(c *Cluster) []Finding {
 	m := c.membership()
@@ -118,15 +107,16 @@ func membershipChange(c *Cluster) []Finding {
 func mixedVersions(c *Cluster) []Finding {
 	var builds []string
 	for _, r := range c.Nodes {
-		if r.Response != nil && !slices.Contains(builds, buildOf(&r)) {
-			builds = append(builds, buildOf(&r))
+		if h := r.Health(); h != nil && !slices.Contains(builds, h.Build) {
+			builds = append(builds, h.Build)
 		}
 	}
 	if len(builds) < 2 {
 		return nil
 	}
 	for i, build := range builds {
-		builds[i] = build + " on " + list(c.names(func(r *Report) bool { return r.Response != nil && buildOf(r) == build }))
+		names := c.names(func(r *Report) bool { return r.Health() != nil && r.Health().Build == build })
+		builds[i] = build + " on " + list(names)
 	}
 	return []Finding{{Severity: Notice, Summary: "The nodes run different versions: " + strings.Join(builds, "; "),
 		Next: "finish the upgrade, one node at a time"}}
@@ -146,11 +136,4 @@ func mixedLeasePeriods(c *Cluster) []Finding {
 	}
 	return []Finding{{Severity: Notice, Summary: "The nodes use different lease periods: " + strings.Join(groups, "; "),
 		Next: "finish the change, by restarting one node at a time with the same configuration file"}}
-}
-
-func buildOf(r *Report) string {
-	if h := r.Health(); h != nil {
-		return h.Build
-	}
-	return "an older version"
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // eachHealth returns a check that calls about with the health report of each node, skipping nodes
-// that sent none. about returns nil if it finds no problem.
+// that did not respond. about returns nil if it finds no problem.
 func eachHealth(about func(name string, h *client.Health) *Finding) check {
 	return func(c *Cluster) (all []Finding) {
 		for _, r := range c.Nodes {
@@ -51,12 +51,6 @@ func repairing(name string, h *client.Health) *Finding {
 	}
 	what, next := splitNext(h.Repair)
 	return when(what != "", severity, name+" reports: "+what, cmp.Or(next, "wait, and do not stop other nodes"))
-}
-
-// lostFile applies to nodes of release 0.1.0, which do not repair their files.
-func lostFile(name string, h *client.Health) *Finding {
-	return when(h.LostFile && h.Repair == "", Critical, "A file of "+name+" was removed or moved: data written to that file will be lost when the node stops",
-		"make sure that the other nodes are healthy before you stop it. Its log names the file")
 }
 
 func incidents(name string, h *client.Health) *Finding {
