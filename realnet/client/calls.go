@@ -287,9 +287,6 @@ func (c *Client) WhoMaster(ctx context.Context) (string, error) {
 // empty.
 func (c *Client) sendCommand(ctx context.Context, node string, op wire.Op) (wire.Reply, error) {
 	r := request{op: op, frame: wire.AppendCommand(nil, op), exclusive: op == wire.OpDropMaster || op == wire.OpFlushStore}
-	if node == "" {
-		return c.onMaster(ctx, r)
-	}
 	return c.onNode(ctx, node, r)
 }
 
@@ -307,10 +304,6 @@ func (c *Client) Ping(ctx context.Context, node string) (string, error) {
 		return "", err
 	}
 	r := request{op: wire.OpPing, frame: wire.AppendPing(nil, "arakoon-go", c.endpoints.clusterID())}
-	if node == "" {
-		reply, err := c.onMaster(ctx, r)
-		return string(reply.Bytes), err
-	}
 	reply, err := c.onNode(ctx, node, r)
 	return string(reply.Bytes), err
 }

@@ -118,14 +118,7 @@ func (m *Member) Addresses() []string {
 // empty. The OCaml Arakoon does not support the request, so Members returns [ErrRefused] with
 // the code [command.CodeUserHookNotFound].
 func (c *Client) Members(ctx context.Context, node string) (*Membership, error) {
-	r := request{op: wire.OpUserHook, frame: membersRequest(), exclusive: true}
-	var reply wire.Reply
-	var err error
-	if node == "" {
-		reply, err = c.onMaster(ctx, r)
-	} else {
-		reply, err = c.onNode(ctx, node, r)
-	}
+	reply, err := c.onNode(ctx, node, request{op: wire.OpUserHook, frame: membersRequest(), exclusive: true})
 	if err != nil {
 		return nil, err
 	}

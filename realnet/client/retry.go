@@ -342,8 +342,12 @@ func (c *Client) localNodes(yield func(*node) bool) {
 	}
 }
 
-// onNode sends r to the named node, without failing over to any other node.
+// onNode sends r to the named node, without failing over to any other node. If name is empty, onNode is the same as
+// onMaster.
 func (c *Client) onNode(ctx context.Context, name string, r request) (wire.Reply, error) {
+	if name == "" {
+		return c.onMaster(ctx, r)
+	}
 	s := attemptLog{op: r.op}
 	if err := c.awaitEndpoints(ctx, &s, ErrUnavailable); err != nil {
 		return wire.Reply{}, err

@@ -62,30 +62,47 @@ func nextPage(entries, size int) int32 {
 // A scan is not a snapshot. Each page is a separate read, so the scan observes concurrent updates
 // to keys that it has not fetched yet.
 func (c *Client) Scan(ctx context.Context, span Span, opts ...ReadOption) iter.Seq2[Entry, error] {
-	return func(yield func(Entry, error) bool) {
+	fetch := func(ctx context.Context, rest Span, limit int32) ([]Entry, error) {
+		if rest.Reverse {
+			return c.RevRangeEntries(ctx, rest.Last, rest.First, limit, opts...)
+		}
+		return c.RangeEntries(ctx, rest.First, rest.Last, limit, opts...)
+	}
+	return paginate(ctx, c, span, fetch, func(e Entry) Entry { return e })
+}
+
+// paginate returns an iterator over the items in span, which fetch reads in pages. entryOf returns the key of an item
+// and its value, if it has one.
+func paginate[T any](ctx context.Context, c *Client, span Span, fetch func(context.Context, Span, int32) ([]T, error),
+	entryOf func(T) Entry) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
 		rest := span // a copy, so that each iteration starts from the beginning
 		limit := int32(firstPage)
 		for {
-			page, err := c.page(ctx, rest, limit, opts)
+			ctx, cancel := c.pageContext(ctx)
+			page, err := fetch(ctx, rest, limit)
+			cancel()
 			if errors.Is(err, ErrLimit) && limit > 1 { // the page was too large, so retry with fewer entries
 				limit = max(limit/8, 1)
 				continue
 			}
 			if err != nil {
-				yield(Entry{}, err)
+				var none T
+				yield(none, err)
 				return
 			}
 			size := 0
-			for _, e := range page {
-				if !yield(e, nil) {
+			for _, item := range page {
+				if !yield(item, nil) {
 					return
 				}
+				e := entryOf(item)
 				size += len(e.Key) + len(e.Value)
 			}
 			if len(page) < int(limit) {
 				return
 			}
-			rest = rest.after(page[len(page)-1].Key)
+			rest = rest.after(entryOf(page[len(page)-1]).Key)
 			limit = nextPage(len(page), size)
 		}
 	}
@@ -100,15 +117,6 @@ func (c *Client) pageContext(ctx context.Context) (context.Context, context.Canc
 	return context.WithTimeout(ctx, c.cfg.PageTimeout)
 }
 
-func (c *Client) page(ctx context.Context, span Span, limit int32, opts []ReadOption) ([]Entry, error) {
-	ctx, cancel := c.pageContext(ctx)
-	defer cancel()
-	if span.Reverse {
-		return c.RevRangeEntries(ctx, span.Last, span.First, limit, opts...)
-	}
-	return c.RangeEntries(ctx, span.First, span.Last, limit, opts...)
-}
-
 // ScanKeys is like [Client.Scan], but yields only the keys. A reverse scan still transfers the
 // values, because the protocol has no command that lists only keys in descending order.
 func (c *Client) ScanKeys(ctx context.Context, span Span, opts ...ReadOption) iter.Seq2[string, error] {
@@ -121,33 +129,8 @@ func (c *Client) ScanKeys(ctx context.Context, span Span, opts ...ReadOption) it
 			}
 		}
 	}
-	return func(yield func(string, error) bool) {
-		rest := span // a copy, so that each iteration starts from the beginning
-		limit := int32(firstPage)
-		for {
-			ctx, cancel := c.pageContext(ctx)
-			keys, err := c.Range(ctx, rest.First, rest.Last, limit, opts...)
-			cancel()
-			if errors.Is(err, ErrLimit) && limit > 1 {
-				limit = max(limit/8, 1)
-				continue
-			}
-			if err != nil {
-				yield("", err)
-				return
-			}
-			size := 0
-			for _, k := range keys {
-				if !yield(k, nil) {
-					return
-				}
-				size += len(k)
-			}
-			if len(keys) < int(limit) {
-				return
-			}
-			rest = rest.after(keys[len(keys)-1])
-			limit = nextPage(len(keys), size)
-		}
+	fetch := func(ctx context.Context, rest Span, limit int32) ([]string, error) {
+		return c.Range(ctx, rest.First, rest.Last, limit, opts...)
 	}
+	return paginate(ctx, c, span, fetch, func(key string) Entry { return Entry{Key: key} })
 }
