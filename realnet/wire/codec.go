@@ -2,6 +2,7 @@ package wire
 
 import (
 	"encoding/binary"
+	"fmt"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
@@ -121,3 +122,44 @@ func (c *requestReader) consistency() Consistency {
 	}
 	return k
 }
+
+// payloadReader decodes the contents of a string, which a Scanner does not validate. It records the first error,
+// after which all reads return zero values.
+type payloadReader struct {
+	b       []byte
+	problem string // description of the first error, or empty
+}
+
+func (d *payloadReader) fail(format string, args ...any) {
+	if d.problem == "" {
+		d.problem = fmt.Sprintf(format, args...)
+	}
+	d.b = nil
+}
+
+func (d *payloadReader) take(n int) []byte {
+	if n < 0 || n > len(d.b) {
+		d.fail("invalid length %d with %d bytes remaining", n, len(d.b))
+		return nil
+	}
+	v := d.b[:n:n]
+	d.b = d.b[n:]
+	return v
+}
+
+func (d *payloadReader) int32() int {
+	if b := d.take(4); b != nil {
+		return int(int32(binary.LittleEndian.Uint32(b)))
+	}
+	return 0
+}
+
+func (d *payloadReader) int64() int64 {
+	if b := d.take(8); b != nil {
+		return int64(binary.LittleEndian.Uint64(b))
+	}
+	return 0
+}
+
+func (d *payloadReader) bytes() []byte { return d.take(d.int32()) }
+func (d *payloadReader) text() string  { return string(d.bytes()) }

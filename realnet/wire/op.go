@@ -91,10 +91,6 @@ func (o Op) String() string {
 	return fmt.Sprintf("OP_%x", uint16(o))
 }
 
-// Known reports whether o is the opcode of an Arakoon command or of one of this package's
-// extensions.
-func (o Op) Known() bool { return layoutOf(o) != nil }
-
 // Supported reports whether this implementation serves the command. A command that is known but
 // unsupported is rejected with CodeNotSupported as soon as its opcode is read.
 func (o Op) Supported() bool {

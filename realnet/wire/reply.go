@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -98,15 +99,15 @@ func (d *replyReader) result(a *Reply, op Op) {
 		a.Count = d.int64()
 	case OpRange, OpPrefixKeys, OpListFeatures:
 		a.Keys = list(d, d.text)
-		reverse(a.Keys)
+		slices.Reverse(a.Keys)
 	case OpMultiGet:
 		a.Values = list(d, d.string)
-		reverse(a.Values)
+		slices.Reverse(a.Values)
 	case OpMultiGetOption:
 		a.Options = list(d, d.option)
 	case OpRangeEntries, OpRevRangeEntries:
 		a.Entries = list(d, d.entry)
-		reverse(a.Entries)
+		slices.Reverse(a.Entries)
 	case OpCreateBackup, OpCopyStore:
 		a.Last = d.bool()
 		a.Total = d.int64()
@@ -134,12 +135,6 @@ func ReadCollapseStep(r *bufio.Reader) (micros int64, failure *command.Error, er
 		return 0, &command.Error{Code: code, Message: d.text()}, d.err
 	}
 	return d.int64(), nil, d.err
-}
-
-func reverse[T any](s []T) {
-	for i, j := 0, len(s)-1; i < j; i, j = i+1, j-1 {
-		s[i], s[j] = s[j], s[i]
-	}
 }
 
 // list reads a count followed by that many elements, and returns them in wire order.

@@ -3,6 +3,7 @@ package wire
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
@@ -45,7 +46,7 @@ const (
 // decodeSequence decodes the payload of a SEQUENCE command. On failure it returns a *ProtocolError
 // that contains the error response for the client.
 func decodeSequence(payload []byte) (command.Sequence, error) {
-	d := stepReader{b: payload, stepsLeft: command.MaxSteps}
+	d := stepReader{payloadReader: payloadReader{b: payload}, stepsLeft: command.MaxSteps}
 	tag := d.int32()
 	d.b = payload
 	u := d.step(command.MaxDepth)
@@ -67,41 +68,12 @@ func decodeSequence(payload []byte) (command.Sequence, error) {
 	return u.(command.Sequence), nil
 }
 
-// stepReader decodes the payload of a sequence, which the Scanner has not validated. It records the
-// first error, after which all reads return zero values.
+// stepReader decodes the payload of a sequence.
 type stepReader struct {
-	b            []byte
-	stepsLeft    int    // number of further steps that the limit allows
-	refusedSteps int    // total number of steps if the limit was exceeded, otherwise 0
-	problem      string // description of the first error, or empty
+	payloadReader
+	stepsLeft    int // number of further steps that the limit allows
+	refusedSteps int // total number of steps if the limit was exceeded, otherwise 0
 }
-
-func (d *stepReader) fail(format string, args ...any) {
-	if d.problem == "" {
-		d.problem = fmt.Sprintf(format, args...)
-	}
-	d.b = nil
-}
-
-func (d *stepReader) take(n int) []byte {
-	if n < 0 || n > len(d.b) {
-		d.fail("invalid length %d with %d bytes remaining", n, len(d.b))
-		return nil
-	}
-	v := d.b[:n:n]
-	d.b = d.b[n:]
-	return v
-}
-
-func (d *stepReader) int32() int {
-	if b := d.take(4); b != nil {
-		return int(int32(binary.LittleEndian.Uint32(b)))
-	}
-	return 0
-}
-
-func (d *stepReader) bytes() []byte { return d.take(d.int32()) }
-func (d *stepReader) text() string  { return string(d.bytes()) }
 
 func (d *stepReader) option() command.Option {
 	b := d.take(1)
@@ -190,7 +162,7 @@ func (d *stepReader) assertRange() command.Update {
 	for i := 0; i < n && d.problem == ""; i++ {
 		a.Keys = append(a.Keys, d.text())
 	}
-	reverse(a.Keys)
+	slices.Reverse(a.Keys)
 	return a
 }
 

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -77,18 +76,20 @@ const (
 // DecodeFields decodes the payload of a STATISTICS response, which is a single Field. If the
 // payload is malformed, the error wraps ErrReply.
 func DecodeFields(b []byte) (Field, error) {
-	d := fieldReader{r: bytes.NewReader(b)}
+	d := fieldReader{payloadReader: payloadReader{b: b}}
 	f := d.field(0)
-	if d.err == nil && d.r.Len() > 0 {
-		d.err = fmt.Errorf("%w: %d trailing bytes after the statistics", ErrReply, d.r.Len())
+	if len(d.b) > 0 {
+		d.fail("%d trailing bytes", len(d.b))
 	}
-	return f, d.err
+	if d.problem != "" {
+		return f, fmt.Errorf("%w: statistics: %s", ErrReply, d.problem)
+	}
+	return f, nil
 }
 
 type fieldReader struct {
-	r     *bytes.Reader
+	payloadReader
 	count int
-	err   error
 }
 
 func (d *fieldReader) field(depth int) Field {
@@ -97,7 +98,7 @@ func (d *fieldReader) field(depth int) Field {
 		d.fail("too many fields, or fields nested too deeply")
 		return Field{}
 	}
-	f := Field{Type: FieldType(d.int32()), Name: d.string()}
+	f := Field{Type: FieldType(d.int32()), Name: d.text()}
 	switch f.Type {
 	case FieldInt32:
 		f.Int = int64(d.int32())
@@ -106,51 +107,17 @@ func (d *fieldReader) field(depth int) Field {
 	case FieldFloat:
 		f.Float = math.Float64frombits(uint64(d.int64()))
 	case FieldString:
-		f.String = d.string()
+		f.String = d.text()
 	case FieldList:
 		n := d.int32()
 		if n < 0 {
 			d.fail("negative list length")
 		}
-		for i := int32(0); i < n && d.err == nil; i++ {
+		for i := 0; i < n && d.problem == ""; i++ {
 			f.List = append(f.List, d.field(depth+1))
 		}
 	default:
-		d.fail(fmt.Sprintf("unknown field type %d", f.Type))
+		d.fail("unknown field type %d", f.Type)
 	}
 	return f
-}
-
-func (d *fieldReader) fail(what string) {
-	if d.err == nil {
-		d.err = fmt.Errorf("%w: statistics: %s", ErrReply, what)
-	}
-}
-
-func (d *fieldReader) int32() int32 { return int32(d.fixed(4)) }
-func (d *fieldReader) int64() int64 { return int64(d.fixed(8)) }
-
-func (d *fieldReader) fixed(n int) uint64 {
-	var b [8]byte
-	if d.err == nil && d.r.Len() < n {
-		d.fail("unexpected end of data")
-	}
-	if d.err != nil {
-		return 0
-	}
-	_, _ = d.r.Read(b[:n]) // cannot fail, because the length was checked above
-	return binary.LittleEndian.Uint64(b[:])
-}
-
-func (d *fieldReader) string() string {
-	n := int(d.int32())
-	if d.err == nil && (n < 0 || n > d.r.Len()) {
-		d.fail(fmt.Sprintf("invalid string length %d", n))
-	}
-	if d.err != nil {
-		return ""
-	}
-	b := make([]byte, n)
-	_, _ = d.r.Read(b) // cannot fail, because the length was checked above
-	return string(b)
 }
