@@ -128,7 +128,7 @@ func (s *Server) key(w http.ResponseWriter, r *http.Request, d *keysData) {
 	})
 	defer done.release()
 	done.claim.BeginTransfer(func() { _ = conn.Close() })
-	body := transfer{w, done.claim}
+	body := done.claim.Writer(w)
 	if err != nil || !r.URL.Query().Has("download") {
 		writeHeader(w, d.explain(err), htmlType)
 		streamPage(body, "key.html", d)
@@ -206,24 +206,4 @@ func streamPage(w io.Writer, name string, d *keysData) {
 	buffered := bufio.NewWriterSize(w, transferBytes)
 	execute(buffered, name, d)
 	_ = buffered.Flush() // fails only if the client has disconnected
-}
-
-// A transfer writes a response and reports its progress to the Gate, which disconnects a client that
-// holds memory without reading.
-type transfer struct {
-	w     io.Writer
-	claim *guard.Claim
-}
-
-// Write implements io.Writer.
-func (t transfer) Write(b []byte) (written int, err error) {
-	for piece := range slices.Chunk(b, transferBytes) {
-		n, err := t.w.Write(piece)
-		written += n
-		t.claim.Moved(n)
-		if err != nil {
-			return written, err
-		}
-	}
-	return written, nil
 }

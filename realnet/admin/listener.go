@@ -73,12 +73,7 @@ func (c *connection) Write(b []byte) (int, error) {
 
 // CloseWrite half-closes the connection. The HTTP server calls it before Close so that the client
 // receives the final response.
-func (c *connection) CloseWrite() error {
-	if h, ok := c.Conn.(interface{ CloseWrite() error }); ok {
-		return h.CloseWrite()
-	}
-	return nil
-}
+func (c *connection) CloseWrite() error { return guard.CloseWrite(c.Conn) }
 
 // Close implements net.Conn.
 func (c *connection) Close() error {

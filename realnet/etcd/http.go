@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/site"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 )
@@ -206,9 +207,4 @@ func (c *httpConn) Close() error {
 
 // CloseWrite half-closes the connection. The HTTP server calls it before Close so that the client
 // receives the final response.
-func (c *httpConn) CloseWrite() error {
-	if h, ok := c.Conn.(interface{ CloseWrite() error }); ok {
-		return h.CloseWrite()
-	}
-	return nil
-}
+func (c *httpConn) CloseWrite() error { return guard.CloseWrite(c.Conn) }

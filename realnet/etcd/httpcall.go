@@ -3,7 +3,6 @@ package etcd
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"strings"
 
@@ -172,20 +171,3 @@ func (httpMethod) SendHeader(metadata.MD) error { return nil }
 
 // SetTrailer implements grpc.ServerTransportStream.
 func (httpMethod) SetTrailer(metadata.MD) error { return nil }
-
-// transferWriter reports the progress of a response to the claim that pays for it.
-type transferWriter struct {
-	w     io.Writer
-	claim *guard.Claim
-}
-
-// Write implements io.Writer.
-func (t transferWriter) Write(b []byte) (written int, err error) {
-	for written < len(b) && err == nil {
-		var n int
-		n, err = t.w.Write(b[written:min(len(b), written+chunkBytes)])
-		t.claim.Moved(n)
-		written += n
-	}
-	return written, err
-}

@@ -102,7 +102,7 @@ func (j *jsonWriter) writeChunk(r httpResponse) {
 // that the client cannot take a part of the response for the whole.
 func (j *jsonWriter) encode(w io.Writer, r httpResponse, prefix, suffix string) {
 	size := proto.Size(r.message)
-	e := jsonEncoder{out: bufio.NewWriterSize(transferWriter{w, r.claim}, min(2*size+jsonPieceBytes, chunkBytes))}
+	e := jsonEncoder{out: bufio.NewWriterSize(r.claim.Writer(w), min(2*size+jsonPieceBytes, chunkBytes))}
 	e.text(prefix)
 	e.message(r.message.ProtoReflect())
 	e.text(suffix)

@@ -163,7 +163,7 @@ func (s *Server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(page.status)
 		claim := callerOf(stream.Context()).response
 		claim.BeginTransfer(call.conn.evict)
-		_, _ = transferWriter{w, claim}.Write(page.Bytes()) // a failed write closes the connection
+		_, _ = claim.Writer(w).Write(page.Bytes()) // a failed write closes the connection
 		return nil
 	}})
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -20,7 +19,6 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/etcdsnapshot"
-	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 
@@ -40,22 +38,15 @@ var (
 // update that was acknowledged before the call. It counts as one of the node's backups.
 func (s *Server) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
 	ctx := stream.Context()
-	c := callerOf(ctx)
 	err := s.snapshot(ctx, stream)
 	if err != nil && ctx.Err() != nil {
 		err = errSnapshotLeft
 	}
-	entry := guard.AuditEntry{Action: "etcd snapshot", User: c.user, Remote: c.conn.RemoteAddr(), Outcome: guard.Done}
+	s.audit(ctx, "etcd snapshot", "", err)
 	if err != nil {
-		entry.Outcome = guard.Failed
-		entry.Reason = err.Error()
-		err = snapshotError(err)
+		return snapshotError(err)
 	}
-	if errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
-		entry.Outcome = guard.Denied
-	}
-	s.cfg.Audit.Record(entry)
-	return err
+	return nil
 }
 
 func (s *Server) snapshot(ctx context.Context, stream pb.Maintenance_SnapshotServer) error {

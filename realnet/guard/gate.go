@@ -2,8 +2,10 @@ package guard
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -314,4 +316,28 @@ func (c *Claim) Moved(n int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.controller.Moved(g.now(), &c.state, int64(n))
+}
+
+// Writer returns a writer that writes to w and reports its progress to Moved. c may be nil.
+func (c *Claim) Writer(w io.Writer) io.Writer { return transferWriter{w: w, claim: c} }
+
+// progressBytes is the number of bytes after which a transferWriter reports its progress.
+const progressBytes = 32 << 10
+
+type transferWriter struct {
+	w     io.Writer
+	claim *Claim
+}
+
+// Write implements io.Writer.
+func (t transferWriter) Write(b []byte) (written int, err error) {
+	for piece := range slices.Chunk(b, progressBytes) {
+		n, err := t.w.Write(piece)
+		written += n
+		t.claim.Moved(n)
+		if err != nil {
+			return written, err
+		}
+	}
+	return written, nil
 }

@@ -97,6 +97,14 @@ func WriteLast(c net.Conn, b []byte) {
 	}
 }
 
+// CloseWrite shuts down the sending side of c. It does nothing if c does not support that.
+func CloseWrite(c net.Conn) error {
+	if h, ok := c.(interface{ CloseWrite() error }); ok {
+		return h.CloseWrite()
+	}
+	return nil
+}
+
 // control calls f with the file descriptor of c. It does nothing if c is closed.
 func control(c syscall.Conn, f func(fd int)) {
 	if raw, err := c.SyscallConn(); err == nil {

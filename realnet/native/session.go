@@ -147,9 +147,7 @@ func (s *session) closeGracefully() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ending = true
-	if h, ok := s.nc.(interface{ CloseWrite() error }); ok {
-		_ = h.CloseWrite() // fails only if the client has already disconnected
-	}
+	_ = guard.CloseWrite(s.nc)                           // fails only if the client has already disconnected
 	_ = s.nc.SetReadDeadline(time.Now().Add(lingerTime)) // any error is reported by the next read
 	s.cond.Broadcast()
 }

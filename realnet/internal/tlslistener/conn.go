@@ -158,12 +158,7 @@ func (s *socket) Write(b []byte) (int, error) {
 }
 
 // CloseWrite shuts down the sending side of the connection, if the connection supports that.
-func (s *socket) CloseWrite() error {
-	if h, ok := s.Conn.(interface{ CloseWrite() error }); ok {
-		return h.CloseWrite()
-	}
-	return nil
-}
+func (s *socket) CloseWrite() error { return guard.CloseWrite(s.Conn) }
 
 // settle records that the socket has been returned by Accept. From then on, abort has no effect.
 func (s *socket) settle() { s.settleOnce.Do(func() { close(s.settled) }) }
