@@ -57,7 +57,6 @@ type Server struct {
 
 	clientAddrs, peerAddrs []net.Addr
 
-	stopOnce sync.Once
 	done     chan struct{} // closed when shutdown is complete
 	err      error         // cause of the shutdown, set before done is closed
 	reopen   *reopenError  // set before done is closed if the node has stopped in order to be reopened
@@ -320,7 +319,7 @@ func (s *Server) finish(cause error) {
 // Running disk jobs are allowed to finish. Clients that are waiting for a response are
 // disconnected. Close returns the same error as Err, except that a reopen is not an error.
 func (s *Server) Close() error {
-	s.stopOnce.Do(s.mail.stop)
+	s.mail.stop()
 	<-s.done
 	return s.closeErr
 }

@@ -114,19 +114,14 @@ func checkHost(host string) error {
 	return nil
 }
 
-// Client returns the host:port address of the client port for each host, or nil if the port is 0.
-func (a Address) Client() []string { return a.withPort(a.ClientPort) }
-
 // Messaging returns the host:port address of the messaging port for each host, or nil if the port
 // is 0.
-func (a Address) Messaging() []string { return a.withPort(a.MessagingPort) }
-
-func (a Address) withPort(port int) (all []string) {
-	if port == 0 {
+func (a Address) Messaging() (all []string) {
+	if a.MessagingPort == 0 {
 		return nil
 	}
 	for _, ip := range a.IPs {
-		all = append(all, net.JoinHostPort(ip, strconv.Itoa(port)))
+		all = append(all, net.JoinHostPort(ip, strconv.Itoa(a.MessagingPort)))
 	}
 	return all
 }

@@ -20,7 +20,7 @@ func TestAnAddressReadsAsItWasWritten(t *testing.T) {
 
 func TestAFieldOfALaterVersionIsSkipped(t *testing.T) {
 	a, err := Parse("::1 tls=7 messaging=2")
-	if err != nil || !reflect.DeepEqual(a.Messaging(), []string{"[::1]:2"}) || a.Client() != nil {
+	if err != nil || !reflect.DeepEqual(a.Messaging(), []string{"[::1]:2"}) || a.ClientPort != 0 {
 		t.Fatal(a, err)
 	}
 }

@@ -49,9 +49,6 @@ func NewUncached(root string) (*Disk, error) {
 	return d, nil
 }
 
-// Root returns the absolute path of the root directory.
-func (d *Disk) Root() string { return d.root }
-
 // resolve validates the disk-relative path p and returns the absolute file system path.
 func (d *Disk) resolve(p string) (string, error) {
 	if err := disk.CheckPath(p); err != nil {

@@ -32,7 +32,7 @@ func TestModesKeepOthersOut(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
 	for p, want := range map[string]os.FileMode{"a": 0o700, "a/b": 0o700, "a/b/c": 0o600} {
-		info, err := os.Stat(filepath.Join(d.Root(), p))
+		info, err := os.Stat(filepath.Join(d.root, p))
 		require.NoError(t, err)
 		require.Equal(t, want, info.Mode().Perm(), p)
 	}
@@ -94,7 +94,7 @@ func TestADriveThatFails(t *testing.T) {
 // disk itself has renamed it.
 func TestLostFiles(t *testing.T) {
 	d := open(t)
-	at := func(name string) string { return filepath.Join(d.Root(), name) }
+	at := func(name string) string { return filepath.Join(d.root, name) }
 	f, err := d.Create("a")
 	require.NoError(t, err)
 	defer f.Close()
@@ -115,7 +115,7 @@ func TestDirectReadsNeedNoAlignment(t *testing.T) {
 	for k := range data {
 		data[k] = byte(k % 251)
 	}
-	require.NoError(t, os.WriteFile(filepath.Join(d.Root(), "a"), data, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(d.root, "a"), data, 0o600))
 	f, err := d.OpenDirect("a")
 	require.NoError(t, err)
 	defer f.Close()
