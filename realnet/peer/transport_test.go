@@ -49,6 +49,7 @@ func (e *endpoint) deliver(_ string, envs []core.Envelope, _ int) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, env := range envs {
+		env.Version = max(env.Version, core.OldestVersion)           // the oldest version is decoded as 0
 		if p, ok := env.Msg.(*core.Probe); !ok || p.ProcessID != 0 { // otherwise it only opens a connection
 			e.got = append(e.got, env)
 		}
