@@ -173,7 +173,7 @@ type StorePage struct {
 	Waits         bool   `json:"waits"`         // true if applying updates is blocked on a checkpoint
 	// Maintenance is true if background work is pending to free pages or shrink the store file.
 	Maintenance bool `json:"upkeep"`
-	// Functions lists the user functions in this binary, including the built-in arakoon.restore.
+	// Functions lists the user functions in this binary.
 	Functions []string `json:"functions"`
 }
 
