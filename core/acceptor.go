@@ -159,7 +159,7 @@ func (n *Node) refusal(b Ballot) Refusal {
 		return RefusedNotVoter
 	case n.forgotten():
 		return RefusedForgotten
-	case n.withholdsPromise(b):
+	case n.acceptor.damage.any() && !n.acceptor.damage.voting:
 		return RefusedDamaged
 	case b.Less(n.acceptor.promised):
 		return RefusedPromised

@@ -127,7 +127,7 @@ func (n *Node) onReport(env *Envelope, m *Report) {
 const maxApplyLag = 8
 
 // targetLifetime returns the time that an applicant has to reach its target. logged is the
-// applicant's commit index, which is 0 below protocol version 6.
+// applicant's commit index.
 //
 // While updates continue, an applicant never reaches the current commit index. Its log is several
 // round trips behind, and must reach the target within half a lease period, because a quorum may
@@ -210,12 +210,6 @@ func (n *Node) lostFor(seat Seat, d time.Duration) bool {
 	return n.hasApplicant(seat) && n.now >= last.Add(d)
 }
 
-// membersMayChange reports whether the cluster's protocol version supports membership changes.
-func (n *Node) membersMayChange() bool {
-	version, _ := n.Version()
-	return version >= membersVersion
-}
-
 // mayProposeMembers reports whether the master may propose a new membership now. Only one
 // membership entry may be in flight at a time.
 func (n *Node) mayProposeMembers() bool {
@@ -226,7 +220,7 @@ func (n *Node) mayProposeMembers() bool {
 // addresses, and gives a vote to waiting nodes that are ready. If necessary, it first proposes a
 // checkpoint, so that the digest of a waiting node's data can be verified.
 func (n *Node) tickAdmissions() {
-	if !n.proposer.admissions.due || !n.membersMayChange() || !n.mayProposeMembers() {
+	if !n.proposer.admissions.due || !n.mayProposeMembers() {
 		return
 	}
 	n.proposer.admissions.due = false
@@ -347,8 +341,6 @@ func (n *Node) whyNotCaughtUp(name string) string {
 	a := &n.learner.peers[seat].applicant
 	voter := n.voter(seat)
 	switch {
-	case !n.membersMayChange():
-		return n.reasonOldVersion()
 	case !n.hasApplicant(seat):
 		return "the node is not responding: start it, or cancel with arakoon member remove " + name
 	case voter != nil && slices.Contains(n.members.Retired, a.disk):
@@ -416,7 +408,7 @@ func (n *Node) withAdmitted(name string) Membership {
 // change that gives it a voter again. The exemption is revoked if one of the original disks
 // returns.
 func (n *Node) waiveLostDisks() {
-	if n.identity.genesis.Rule != RuleLocality || !n.membersMayChange() {
+	if n.identity.genesis.Rule != RuleLocality {
 		return
 	}
 	for _, dc := range n.members.Datacentres() {

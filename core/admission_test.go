@@ -295,13 +295,6 @@ func TestReadmission_AVoterThatRespondsWithoutGrantingIsNotLost(t *testing.T) {
 	require.Zero(t, c.elect().node.members.Epoch)
 }
 
-func TestAddress_IsNotWrittenWhileANodeCouldNotReadIt(t *testing.T) {
-	c := atVersion2(t, "a b c")
-	m := c.elect()
-	c.run(testLease / 2)
-	require.Equal(t, Instance(1), m.node.Last(), "the barrier only")
-}
-
 func TestAddress_IsWrittenOnceHoweverLongThatTakes(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	h, m := c.followers()[0], c.elect()

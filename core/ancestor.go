@@ -12,9 +12,6 @@ import (
 // every chosen value is kept, so the result is a new cluster with its own incarnation. Its genesis
 // lists the clusters that it replaces, called its ancestors. The new cluster is their successor.
 
-// recoveryVersion is the first protocol version that supports recovered clusters.
-const recoveryVersion = 6
-
 // Limits on the ancestors in a Genesis, which keep its encoding below MaxGenesisBytes.
 const (
 	// maxAncestors is the number of ancestors that a Genesis lists. The original cluster is always
@@ -295,7 +292,7 @@ func (d *decoder) origin(g *Genesis) {
 	for left := d.U8(); left > 0 && !d.Failed; left-- {
 		g.Ancestors = append(g.Ancestors, d.ancestor())
 	}
-	d.Failed = d.Failed || g.Start == 0 || g.Version < recoveryVersion
+	d.Failed = d.Failed || g.Start == 0 || g.Version < OldestVersion
 }
 
 func (d *decoder) ancestor() Ancestor {

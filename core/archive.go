@@ -8,9 +8,6 @@ import "encoding/binary"
 // far enough reads them from a peer. The Node only authenticates the messages and relays them to its
 // host. Package replica implements the protocol in loghold.go and logread.go.
 
-// ArchiveVersion is the first protocol version that supports continuous backup.
-const ArchiveVersion = 6
-
 type (
 	// LogHold asks the recipient to keep the entries from instance From onward in its log, because
 	// they are not archived yet.
@@ -40,15 +37,14 @@ func (*LogRead) Kind() MessageKind { return KindLogRead }
 func (*LogReadReply) Kind() MessageKind { return KindLogReadReply }
 
 // UseArchive is the input that asks the master to record the ID of an archive in Setting.Archive.
-// The request is dropped if no value can be proposed at present, if such an entry is already in
-// flight, or if the cluster's version is below ArchiveVersion.
+// The request is dropped if no value can be proposed at present, or if such an entry is already in
+// flight.
 type UseArchive struct{ ID Incarnation }
 
 func (UseArchive) isInput() {}
 
 func (n *Node) onUseArchive(in UseArchive) {
-	version, _ := n.Version()
-	if version < ArchiveVersion || in.ID.IsZero() || in.ID == n.locality.setting.Archive {
+	if in.ID.IsZero() || in.ID == n.locality.setting.Archive {
 		return
 	}
 	if n.FreeSlots() > 0 && !n.kindInFlight(KindArchive) {
@@ -79,11 +75,8 @@ func (s Setting) withArchive(i Instance, id Incarnation) Setting {
 }
 
 // AddressLogKeepers returns an envelope with msg for each other node that keeps a log: the voters,
-// and the nodes without a vote that have reported recently. It returns none below ArchiveVersion.
+// and the nodes without a vote that have reported recently.
 func (n *Node) AddressLogKeepers(msg Message) (envelopes []Envelope) {
-	if version, _ := n.Version(); version < ArchiveVersion {
-		return nil
-	}
 	for seat := range Seat(len(n.cfg.Seats)) {
 		disk := n.logKeeperAt(seat)
 		if seat == n.cfg.Self || disk.IsZero() || n.Excludes(seat) {

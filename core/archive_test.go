@@ -21,12 +21,8 @@ func TestArchiveID_IsKeptByASuccessorAndNotByAClone(t *testing.T) {
 	}
 }
 
-func TestArchiveID_NeedsItsVersionAndAWellFormedEntry(t *testing.T) {
+func TestArchiveID_NeedsAWellFormedEntry(t *testing.T) {
 	v := ArchiveValue(Incarnation{9})
-	require.EqualValues(t, ArchiveVersion, v.MinVersion())
-	record := Record{Kind: RecordSetting, Bytes: SettingAfter(nil, 3, v)}
-	version, _ := record.MinVersion()
-	require.EqualValues(t, ArchiveVersion, version)
 	for _, malformed := range []Value{v[:len(v)-1], append(v, 0), ArchiveValue(Incarnation{})} {
 		_, err := malformed.Updates()
 		require.Error(t, err)

@@ -56,7 +56,6 @@ type ArchiveView struct {
 	// LeaseEnd is the time until which no other master can choose entries (see Node.LeaseEnd).
 	LeaseEnd Time
 	Genesis  *Genesis // nil until the node has joined a cluster
-	Version  byte     // the cluster's protocol version
 	// Marker is the ID of the marker that the cluster has recorded, or zero.
 	Marker  Incarnation
 	History History  // the chosen entries, up to the commit index

@@ -26,7 +26,7 @@ func soloConfig() Config {
 }
 
 func soloGenesis() *Genesis {
-	g := &Genesis{ClusterID: "test", Cluster: Incarnation{77}, Alpha: DefaultAlpha}
+	g := &Genesis{ClusterID: "test", Cluster: Incarnation{77}, Alpha: DefaultAlpha, Version: Version}
 	for k := range 3 {
 		g.Voters = append(g.Voters, Voter{Name: []string{"n0", "n1", "n2"}[k], Seat: Seat(k),
 			Member: MemberID(k + 1), Incarnation: Incarnation{byte(k + 1)}})
@@ -36,7 +36,6 @@ func soloGenesis() *Genesis {
 
 func newSolo(t *testing.T, r Restored) *solo {
 	g := soloGenesis()
-	g.Version = OldestVersion // the version that its peers support, so there is no upgrade
 	r.Genesis, r.Adopted = g, 0b111
 	n, err := New(soloConfig(), r, 1000)
 	require.NoError(t, err)
@@ -222,7 +221,7 @@ func TestCatchUp_AnEntryOfAHigherBallotStays(t *testing.T) {
 func TestP2c_TheHighestReportedBallotIsProposedAgain(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1}, Entries: []Entry{{1, b1, val("low")}, {2, b2, val("own")}}})
 	s.lead(Entry{1, b2, val("high")}, Entry{2, b1, val("low")})
-	values := []Value{val("high"), val("own"), BarrierValue(s.n.Ballot())}
+	values := []Value{val("high"), val("own"), BarrierValue(s.n.Ballot(), s.n.barrierTag())}
 	require.Equal(t, values, sent[*Accept](s.eff.Send).Values)
 	require.Zero(t, s.n.FreeSlots(), "not before the barrier is chosen")
 }

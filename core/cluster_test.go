@@ -219,11 +219,14 @@ func (c *cluster) send(from *host, env Envelope) {
 			return
 		}
 	}
-	if !env.EncodableIn(max(env.Version, OldestVersion)) {
+	if !env.EncodableIn(env.Version) {
 		return
 	}
-	decoded, err := DecodeEnvelope(AppendEnvelope(nil, &env))
+	encodable := env
+	encodable.Version = min(env.Version, Version) // the codec does not know nextVersion
+	decoded, err := DecodeEnvelope(AppendEnvelope(nil, &encodable))
 	require.NoError(c.t, err)
+	decoded.Version = env.Version
 	require.Equal(c.t, env.Msg.Kind(), decoded.Msg.Kind())
 	c.recordMessage(&env)
 	if c.cut(env.From, env.To, env.Msg) {

@@ -32,8 +32,8 @@ var ErrEnvelope = errors.New("core: malformed envelope")
 //	|   u8    |  u8  |  u8  | u8 |   16    |   16    |  16   |  u64  | by kind |
 //	+---------+------+------+----+---------+---------+-------+-------+---------+
 //
-// The first byte is the protocol version plus 3. From version 6 on, the sender's History follows the
-// epoch: commit index u64, checksum u32, and the Lineage with a u16 length. The Clock (u64)
+// The first byte is the protocol version plus 3. The sender's History follows the epoch: commit
+// index u64, checksum u32, and the Lineage with a u16 length. The Clock (u64)
 // comes next in the message kinds that have one. The message kinds that carry the sender's user
 // functions have them before the body, as a u16 length followed by the hashes.
 // Package core/frame adds framing and checksums, and can put many envelopes in one frame.
@@ -43,23 +43,14 @@ func AppendEnvelope(dst []byte, e *Envelope) []byte {
 	dst = append(dst, e.FromInc[:]...)
 	dst = append(dst, e.ToInc[:]...)
 	dst = appendUint64(dst, uint64(e.Epoch))
-	if e.Version >= ForwardVersion {
-		dst = appendHistory(dst, e.History)
-	}
-	if e.Version >= StampVersion && e.Msg.Kind().carriesClock() {
+	dst = appendHistory(dst, e.History)
+	if e.Msg.Kind().carriesClock() {
 		dst = appendUint64(dst, uint64(e.Clock))
 	}
 	if e.Msg.Kind().carriesFunctions() {
 		dst = appendString(dst, string(e.Functions))
 	}
-	dst = appendMessage(dst, e.Msg)
-	if m, ok := e.Msg.(*Identity); ok {
-		dst = appendMemberID(dst, m.AckedBy)
-	}
-	if e.Version >= pipelinedSnapshotVersion {
-		dst = appendSnapshotTrailer(dst, e.Msg)
-	}
-	return dst
+	return appendMessage(dst, e.Msg)
 }
 
 // DecodeEnvelope decodes a single envelope that occupies all of b. The values in the result alias
@@ -69,7 +60,8 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 	d := newDecoder(b)
 	version := d.U8() - envelopeVersion
 	if version < OldestVersion || version > Version {
-		return Envelope{}, fmt.Errorf("%w: protocol version %d, but this binary supports only %d and %d", ErrEnvelope, version, OldestVersion, Version)
+		return Envelope{}, fmt.Errorf("%w: protocol version %d, but this binary supports only %d to %d",
+			ErrEnvelope, version, OldestVersion, Version)
 	}
 	kind := MessageKind(d.U8())
 	e := Envelope{From: Seat(d.U8()), To: Seat(d.U8()),
@@ -78,23 +70,15 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 		e.Version = version
 	}
 	e.Epoch = d.instance()
-	if version >= ForwardVersion {
-		e.History = d.history()
-	}
-	if version >= StampVersion && kind.carriesClock() {
+	e.History = d.history()
+	if kind.carriesClock() {
 		e.Clock = WallTime(d.U64())
 	}
 	if kind.carriesFunctions() {
 		e.Functions = FunctionSet(d.Text())
 	}
 	e.Msg = decodeMessage(&d, kind)
-	if m, ok := e.Msg.(*Identity); ok {
-		m.AckedBy = MemberID(d.U32())
-	}
-	if version >= pipelinedSnapshotVersion {
-		d.snapshotTrailer(e.Msg)
-	}
-	if e.Msg == nil || version < kind.MinVersion() || !d.Done() || !e.Functions.wellFormed() {
+	if e.Msg == nil || !d.Done() || !e.Functions.wellFormed() {
 		return Envelope{}, fmt.Errorf("%w: kind %d, %d bytes", ErrEnvelope, kind, len(b))
 	}
 	return e, nil
@@ -258,13 +242,13 @@ func appendIdentity(dst []byte, m *Identity) []byte {
 	dst = appendUint64(appendBool(dst, m.Blank), m.Voters)
 	dst = appendUint64(appendUint64(dst, uint64(m.Adopted)), m.ProcessID)
 	dst = appendUint64(appendBallot(dst, m.Acked.B), uint64(m.Acked.Through))
-	if m.Genesis == nil {
-		return binary.LittleEndian.AppendUint32(dst, 0)
-	}
 	offset := len(dst)
-	dst = EncodeGenesis(append(dst, 0, 0, 0, 0), m.Genesis)
-	binary.LittleEndian.PutUint32(dst[offset:], uint32(len(dst)-offset-4))
-	return dst
+	dst = append(dst, 0, 0, 0, 0)
+	if m.Genesis != nil {
+		dst = EncodeGenesis(dst, m.Genesis)
+		binary.LittleEndian.PutUint32(dst[offset:], uint32(len(dst)-offset-4))
+	}
+	return appendMemberID(dst, m.AckedBy)
 }
 
 func decodeIdentity(d *decoder) Message {
@@ -281,6 +265,7 @@ func decodeIdentity(d *decoder) Message {
 		}
 		m.Genesis = g
 	}
+	m.AckedBy = MemberID(d.U32())
 	return m
 }
 

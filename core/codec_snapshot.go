@@ -15,12 +15,15 @@ const (
 func appendSnapshot(dst []byte, msg Message) []byte {
 	switch m := msg.(type) {
 	case *SnapshotOffer:
-		return appendUint64(appendUint64(dst, uint64(m.Instance)), uint64(m.Commit))
+		dst = appendUint64(appendUint64(dst, uint64(m.Instance)), uint64(m.Commit))
+		return appendString(dst, m.Follower)
 	case *SnapshotFetch:
-		return appendValue(appendBool(appendUint64(dst, uint64(m.Instance)), m.Begin), m.After)
+		dst = appendValue(appendBool(appendUint64(dst, uint64(m.Instance)), m.Begin), m.After)
+		return appendBool(append(appendUint64(dst, m.Number), m.Ahead), m.Continues)
 	case *SnapshotChunk:
 		dst = appendBool(appendBool(appendBool(appendUint64(dst, uint64(m.Instance)), m.Gone), m.Begin), m.Done)
-		return appendValue(appendValue(binary.LittleEndian.AppendUint32(dst, m.After), m.Manifest), m.Bytes)
+		dst = appendValue(appendValue(binary.LittleEndian.AppendUint32(dst, m.After), m.Manifest), m.Bytes)
+		return appendUint64(dst, m.Number)
 	default:
 		panic("core: not a snapshot message")
 	}
@@ -29,44 +32,13 @@ func appendSnapshot(dst []byte, msg Message) []byte {
 func decodeSnapshot(d *decoder, kind MessageKind) Message {
 	switch kind {
 	case KindSnapshotOffer:
-		return &SnapshotOffer{Instance: d.instance(), Commit: d.instance()}
+		return &SnapshotOffer{Instance: d.instance(), Commit: d.instance(), Follower: d.Text()}
 	case KindSnapshotFetch:
-		return &SnapshotFetch{Instance: d.instance(), Begin: d.Bool(), After: d.bounded(maxSnapshotKey)}
+		return &SnapshotFetch{Instance: d.instance(), Begin: d.Bool(), After: d.bounded(maxSnapshotKey),
+			Number: d.U64(), Ahead: d.U8(), Continues: d.Bool()}
 	default:
 		return &SnapshotChunk{Instance: d.instance(), Gone: d.Bool(), Begin: d.Bool(), Done: d.Bool(),
-			After: d.U32(), Manifest: d.bounded(maxManifest), Bytes: d.bounded(MaxSnapshotChunk)}
-	}
-}
-
-// pipelinedSnapshotVersion is the first protocol version in which snapshot messages have a trailer.
-const pipelinedSnapshotVersion = 6
-
-// appendSnapshotTrailer appends the fields that follow the body of a snapshot message. It appends
-// nothing for other messages.
-func appendSnapshotTrailer(dst []byte, msg Message) []byte {
-	switch m := msg.(type) {
-	case *SnapshotOffer:
-		return appendString(dst, m.Follower)
-	case *SnapshotFetch:
-		return appendBool(append(appendUint64(dst, m.Number), m.Ahead), m.Continues)
-	case *SnapshotChunk:
-		return appendUint64(dst, m.Number)
-	default:
-		return dst
-	}
-}
-
-func (d *decoder) snapshotTrailer(msg Message) {
-	switch m := msg.(type) {
-	case *SnapshotOffer:
-		m.Follower = d.Text()
-	case *SnapshotFetch:
-		m.Number = d.U64()
-		m.Ahead = d.U8()
-		m.Continues = d.Bool()
-	case *SnapshotChunk:
-		m.Number = d.U64()
-	default:
+			After: d.U32(), Manifest: d.bounded(maxManifest), Bytes: d.bounded(MaxSnapshotChunk), Number: d.U64()}
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 func sampleGenesis() *Genesis {
-	return &Genesis{ClusterID: "ricky", Cluster: Incarnation{9}, Alpha: 16, Voters: []Voter{
+	return &Genesis{ClusterID: "ricky", Cluster: Incarnation{9}, Alpha: 16, Version: Version, Voters: []Voter{
 		{Name: "a", Seat: 0, Member: 1, Incarnation: Incarnation{1}, Datacentre: "x"},
 		{Name: "b", Seat: 1, Member: 2},
 	}}
@@ -21,16 +21,17 @@ func sampleGenesis() *Genesis {
 // is noticed.
 func samples() []Message {
 	b := Ballot{7, 2}
-	entries := []Entry{{4, Ballot{6, 1}, BarrierValue(b)}, {5, b, EncodeBatch([][]byte{{}, []byte("xy")})}}
+	entries := []Entry{{4, Ballot{6, 1}, BarrierValue(b, 0)}, {5, b, EncodeBatch([][]byte{{}, []byte("xy")})}}
 	return []Message{&Probe{}, &Identity{Blank: true, Voters: 5}, &Identity{Genesis: sampleGenesis(), Adopted: 3},
 		&PreVote{b, 4}, &PreVoteGranted{b}, &Prepare{b, 4}, &Promise{B: b, From: 4, Commit: 3, Entries: entries,
 			Unknown: []Unknown{{9, b}}}, &Behind{b, 8}, &Nack{b, RefusedGrant, b, 3},
 		&Accept{B: b, First: 2, Commit: 3, From: 4, Values: []Value{{1}, {2, 3}}}, &Accepted{b, 5, 4}, &Chosen{b, 4},
 		&Heartbeat{b, 3, time.Second, 2, 3, 5, []DigestReport{{Digest{3, DigestChain, [16]byte{1}}, 5}}},
 		&HeartbeatReply{b, 3, true, b, 5, 4, true, false, true, []Digest{{3, DigestContent, [16]byte{2}}}}, &Fetch{3, 9},
-		&Entries{Commit: 9, Entries: entries}, &Release{b}, &TimeoutNow{b, 7}, &SnapshotOffer{Instance: 8, Commit: 9},
-		&SnapshotFetch{Instance: 8, After: []byte("key")}, &SnapshotChunk{Instance: 8, Done: true, After: 10,
-			Manifest: []byte("m"), Bytes: []byte("entries")},
+		&Entries{Commit: 9, Entries: entries}, &Release{b}, &TimeoutNow{b, 7},
+		&SnapshotOffer{Instance: 8, Commit: 9, Follower: "n1"},
+		&SnapshotFetch{Instance: 8, After: []byte("key"), Number: 3, Ahead: 2, Continues: true},
+		&SnapshotChunk{Instance: 8, Done: true, After: 10, Manifest: []byte("m"), Bytes: []byte("entries"), Number: 3},
 		&Report{7, 2, true, true, "address", []Digest{{3, DigestContent, [16]byte{2}}}}, &ReportReply{9, []Digest{{3, DigestChain, [16]byte{1}}}},
 		&Renew{b, 3, time.Second, 4}, &Renewed{b, 3}, &Removal{9}, &Compare{1, 2, true}, &CompareReply{1, 2, true, 3},
 		&Obsolete{Incarnation{7}, true}, &Loss{7, b},
@@ -44,37 +45,20 @@ func samples() []Message {
 		&Query{1, []QueryItem{{2, []byte("query")}, {3, []byte("q")}}}, &QueryReply{1, []QueryItem{{2, []byte("result")}}}}
 }
 
-// inFirstVersion wraps msg in an envelope of the lowest protocol version that can carry it.
-func inFirstVersion(msg Message) Envelope {
-	env := Envelope{From: 1, To: 2, Cluster: Incarnation{1}, FromInc: Incarnation{2}, ToInc: Incarnation{3}, Msg: msg}
-	if version := msg.Kind().MinVersion(); version > OldestVersion {
-		env.Version = version
-		env.History = History{Commit: 9, Sum: 8, Lineage: Lineage("").with(2, 3).with(4, 5).newest(1)}
-		if msg.Kind().carriesClock() {
-			env.Clock = 7
-		}
+// enveloped wraps msg in an envelope in which all fields that its kind can carry are set.
+func enveloped(msg Message) Envelope {
+	env := Envelope{From: 1, To: 2, Cluster: Incarnation{1}, FromInc: Incarnation{2}, ToInc: Incarnation{3}, Msg: msg,
+		History: History{Commit: 9, Sum: 8, Lineage: Lineage("").with(2, 3).with(4, 5).newest(1)}}
+	if msg.Kind().carriesClock() {
+		env.Clock = 7
 	}
 	return env
-}
-
-func TestEnvelope_SnapshotTrailersAreEncodedFromVersion6(t *testing.T) {
-	for _, c := range []struct{ full, bare Message }{
-		{&SnapshotOffer{Instance: 8, Follower: "n1"}, &SnapshotOffer{Instance: 8}},
-		{&SnapshotFetch{Instance: 8, Number: 3, Ahead: 2, Continues: true}, &SnapshotFetch{Instance: 8}},
-		{&SnapshotChunk{Instance: 8, Number: 3}, &SnapshotChunk{Instance: 8}},
-	} {
-		for version, want := range map[byte]Message{5: c.bare, 6: c.full} {
-			got, err := DecodeEnvelope(AppendEnvelope(nil, &Envelope{Version: version, Msg: c.full}))
-			require.NoError(t, err)
-			require.Equal(t, want, got.Msg)
-		}
-	}
 }
 
 func TestEnvelope_EveryKindRoundTrips(t *testing.T) {
 	seen := map[MessageKind]bool{}
 	for _, msg := range samples() {
-		env := inFirstVersion(msg)
+		env := enveloped(msg)
 		enc := AppendEnvelope(nil, &env)
 		got, err := DecodeEnvelope(enc)
 		require.NoError(t, err)
@@ -92,16 +76,6 @@ func TestEnvelope_EveryKindRoundTrips(t *testing.T) {
 	}
 }
 
-func TestEnvelope_ThePreviousVersionHasNoRenewalsOrForwarding(t *testing.T) {
-	for _, msg := range samples() {
-		env := Envelope{Version: ForwardVersion - 1, Msg: msg}
-		known := msg.Kind() <= KindReportReply
-		require.Equal(t, known, env.EncodableIn(env.Version), "%T", msg)
-		_, err := DecodeEnvelope(AppendEnvelope(nil, &env))
-		require.Equal(t, known, err == nil, "%T: %v", msg, err)
-	}
-}
-
 func TestEnvelope_ForwardingMessagesAreBounded(t *testing.T) {
 	for _, excess := range []int{0, 1} {
 		for k, msg := range []Message{
@@ -110,7 +84,7 @@ func TestEnvelope_ForwardingMessagesAreBounded(t *testing.T) {
 			&Query{Items: make([]QueryItem, MaxQueries+excess)},
 			&QueryReply{Items: []QueryItem{{Bytes: make([]byte, MaxQueryBytes+excess)}}},
 		} {
-			env := inFirstVersion(msg)
+			env := enveloped(msg)
 			_, err := DecodeEnvelope(AppendEnvelope(nil, &env))
 			require.Equal(t, excess == 0, err == nil, "message %d with an excess of %d: %v", k, excess, err)
 		}
@@ -131,7 +105,7 @@ func TestValue_BatchesRoundTrip(t *testing.T) {
 
 func FuzzEnvelope(f *testing.F) {
 	for _, msg := range samples() {
-		env := inFirstVersion(msg)
+		env := enveloped(msg)
 		f.Add(AppendEnvelope(nil, &env))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -147,8 +121,8 @@ func FuzzEnvelope(f *testing.F) {
 
 func FuzzValue(f *testing.F) {
 	f.Add([]byte(EncodeBatch([][]byte{[]byte("a")})))
-	f.Add([]byte(BarrierValue(Ballot{1, 2})))
-	f.Add([]byte(FencingBarrierValue(Ballot{1, 2}, 7)))
+	f.Add([]byte(BarrierValue(Ballot{1, 2}, 0)))
+	f.Add([]byte(BarrierValue(Ballot{1, 2}, 7)))
 	f.Add([]byte(ForwardedValue(Ballot{1, 2}, 0, []ForwardedRun{{Origin: 3, First: 4, Index: 1, Count: 1}}, [][]byte{[]byte("a"), {}})))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		updates, err := Value(b).Updates()

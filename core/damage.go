@@ -134,22 +134,6 @@ func (n *Node) lostEntries(from Instance) (lost []Unknown) {
 	return lost
 }
 
-// repairVersion is the protocol version from which candidates use promises that report lost
-// entries, and nodes understand the Loss message.
-const repairVersion = 6
-
-// withholdsPromise reports whether damage prevents this node from promising ballot b. A candidate
-// that runs an older version would ignore the promise.
-func (n *Node) withholdsPromise(b Ballot) bool {
-	d := &n.acceptor.damage
-	if !d.any() || !d.voting {
-		return d.any()
-	}
-	return slices.ContainsFunc(n.identity.otherVoters, func(seat Seat) bool {
-		return n.voter(seat).ID == b.Member && n.learner.peers[seat].protocol.version < repairVersion
-	})
-}
-
 // onBarrier records that the barrier of the given ballot has been chosen.
 func (d *damage) onBarrier(barrier Ballot) {
 	if d.promisedAtStart.Less(barrier) {
@@ -268,7 +252,7 @@ func (n *Node) askForLostEntry() {
 	if next == d.unreadable && next <= d.chosen {
 		n.noteUndecided(next, 0)
 		for _, seat := range n.identity.otherVoters {
-			if n.learner.peers[seat].protocol.version >= repairVersion && !d.bound(next).IsZero() {
+			if !d.bound(next).IsZero() {
 				n.send(seat, &Loss{Instance: next, Ballot: d.bound(next)})
 			}
 		}

@@ -197,14 +197,12 @@ func (n *Node) codeState(c *coder) {
 // codeMembers encodes or decodes the membership state that is not part of the Setting. When
 // decoding, it also rebuilds the voters and quorums from the Setting.
 func (n *Node) codeMembers(c *coder) {
-	if n.cfg.maxVersion() >= membersVersion {
-		met := slices.Clone(n.cfg.Seats[len(n.members.configured):])
-		list(c, &met, func(s *SeatConfig) { c.string(&s.Name); c.bool(&s.Learner) })
-		if !c.encode {
-			n.cfg.Seats = slices.Concat(n.members.configured, met)
-		}
-		n.codeAdmissions(c)
+	met := slices.Clone(n.cfg.Seats[len(n.members.configured):])
+	list(c, &met, func(s *SeatConfig) { c.string(&s.Name); c.bool(&s.Learner) })
+	if !c.encode {
+		n.cfg.Seats = slices.Concat(n.members.configured, met)
 	}
+	n.codeAdmissions(c)
 	c.Failed = c.Failed || len(n.learner.peers) != len(n.cfg.Seats)
 	if c.encode || c.Failed {
 		return

@@ -10,10 +10,6 @@ import (
 // of the master. The Node only authenticates these messages and relays them to its host. Package
 // replica implements the protocol, and describes it in forward.go.
 
-// ForwardVersion is the first protocol version in which nodes forward requests to the master, renew
-// leases on the urgent lane, and fence the batches of earlier ballots.
-const ForwardVersion = 6
-
 // Limits on forwarding messages. The decoder rejects messages that exceed them.
 const (
 	// MaxForwarded is the number of consecutive sequence numbers that one process may have in
@@ -233,7 +229,7 @@ func (v Value) forwardedUpdates() ([][]byte, error) {
 // proof: every node skips a batch for which Fenced reports true. The fence is replicated state. If
 // a checkpoint or a snapshot omitted it, one node would execute an update that the others skip.
 func FenceAfter(fence Ballot, v Value) Ballot {
-	if b, ok := v.Barrier(); ok && len(v) == fencingBarrierBytes && fence.Less(b) {
+	if b, ok := v.Barrier(); ok && fence.Less(b) {
 		return b
 	}
 	return fence
@@ -244,29 +240,6 @@ func FenceAfter(fence Ballot, v Value) Ballot {
 func (v Value) Fenced(fence Ballot) bool {
 	b, ok := v.ProposedIn()
 	return ok && b.Less(fence)
-}
-
-// barrierValue returns the barrier of a new master that has recovered the given entries.
-//
-// The barrier raises the fence whenever an earlier master may have proposed a KindForwarded batch.
-// That master had committed the entry that raises the cluster's version, so this node has either
-// committed or recovered that entry too.
-func (n *Node) barrierValue(recovered []Entry) Value {
-	version, _ := n.Version()
-	for _, e := range recovered {
-		version = max(version, e.Value.MinVersion())
-	}
-	if version < ForwardVersion {
-		return BarrierValue(n.proposer.ballot)
-	}
-	return FencingBarrierValue(n.proposer.ballot, n.barrierTag())
-}
-
-// FencingBarrierValue returns the barrier for ballot b in a cluster of version ForwardVersion or
-// higher. Unlike BarrierValue, it raises the fence (see FenceAfter), and it has a tag that
-// distinguishes it from the barriers of other histories (see Lineage).
-func FencingBarrierValue(b Ballot, tag uint32) Value {
-	return binary.LittleEndian.AppendUint32(append(BarrierValue(b), ForwardVersion), tag)
 }
 
 func appendForwarding(dst []byte, msg Message) []byte {

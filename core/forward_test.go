@@ -13,7 +13,7 @@ var (
 )
 
 func TestForwarding_IsRelayedOnlyForThisClusterAndDisk(t *testing.T) {
-	s := newSoloAt(t, ForwardVersion, Restored{})
+	s := newSolo(t, Restored{})
 	for _, m := range slices.Concat(forwardedRequests, forwardedResponses) {
 		env := s.from(1, m)
 		require.Equal(t, []Envelope{env}, s.step(Deliver{env}).Relay, "%T", m)
@@ -68,7 +68,7 @@ func TestForwarding_AReplacedDiskIsRefused(t *testing.T) {
 func TestReadIndexReply_MakesOnlyANodeWithoutAVoteFetch(t *testing.T) {
 	learner := newSoloLearner(t)
 	require.Equal(t, &Fetch{From: 1, Through: 9}, sent[*Fetch](learner.hear(1, &ReadIndexReply{Commit: 9}).Send))
-	voter := newSoloAt(t, ForwardVersion, Restored{})
+	voter := newSolo(t, Restored{})
 	require.Nil(t, sent[*Fetch](voter.hear(1, &ReadIndexReply{Commit: 9}).Send))
 }
 
@@ -83,7 +83,7 @@ func TestCommit_IsAnnouncedAtOnceIfAFollowersClientWaitsForIt(t *testing.T) {
 		{"a forwarded batch", ForwardedValue(b1, 0, nil, [][]byte{[]byte("x")}), false, true},
 		{"an ordinary batch and a read", val("x"), true, true},
 	} {
-		s := newSoloAt(t, ForwardVersion, Restored{}).lead()
+		s := newSolo(t, Restored{}).lead()
 		s.synced()
 		s.hear(1, &Accepted{B: s.n.Ballot(), Through: 1})
 		s.step(Applied{Through: 1})
@@ -102,40 +102,10 @@ func TestCommit_IsAnnouncedAtOnceIfAFollowersClientWaitsForIt(t *testing.T) {
 	}
 }
 
-func TestBarrier_FencesOnceTheVersionIsCommittedOrRecovered(t *testing.T) {
-	raise := VersionValue(ForwardVersion)
-	for _, c := range []struct {
-		name      string
-		version   byte
-		committed Value
-		recovered []Entry
-		fences    bool
-	}{
-		{name: "the previous version", version: ForwardVersion - 1, committed: val("x"), recovered: []Entry{{2, b1, val("y")}}},
-		{name: "bootstrapped with the version", version: ForwardVersion, committed: val("x"), fences: true},
-		{name: "committed", version: ForwardVersion - 1, committed: raise, fences: true},
-		{name: "recovered", version: ForwardVersion - 1, committed: val("x"), recovered: []Entry{{2, b1, raise}, {3, b1, val("y")}}, fences: true},
-	} {
-		s := newSoloAt(t, c.version, Restored{})
-		s.hear(1, &Accept{B: b1, First: 1, From: 1, Values: []Value{c.committed}})
-		s.hear(1, &Accept{B: b1, First: 1, Commit: 1, From: 2})
-		s.synced()
-		s.step(Applied{Through: 1})
-		s.lead(c.recovered...)
-		want := BarrierValue(s.n.Ballot())
-		if c.fences {
-			want = FencingBarrierValue(s.n.Ballot(), s.n.barrierTag())
-		}
-		proposed := s.n.acceptor.suffix(2)
-		require.Len(t, proposed, len(c.recovered)+1, c.name)
-		require.Equal(t, want, proposed[len(c.recovered)].Value, c.name)
-	}
-}
-
-func TestFence_RisesOnlyWithAHigherFencingBarrier(t *testing.T) {
-	require.Equal(t, b3, FenceAfter(b2, FencingBarrierValue(b3, 7)))
+func TestFence_RisesOnlyWithAHigherBarrier(t *testing.T) {
+	require.Equal(t, b3, FenceAfter(b2, BarrierValue(b3, 7)))
 	for _, v := range []Value{
-		FencingBarrierValue(b1, 7), BarrierValue(b3), append(BarrierValue(b3), 0), append(FencingBarrierValue(b3, 7), 0),
+		BarrierValue(b1, 7), BarrierValue(b3, 7)[:barrierTagOffset-1], append(BarrierValue(b3, 7), 0),
 		ForwardedValue(b3, 0, nil, nil), nil,
 	} {
 		require.Equal(t, b2, FenceAfter(b2, v), "value %x", []byte(v))
@@ -144,7 +114,7 @@ func TestFence_RisesOnlyWithAHigherFencingBarrier(t *testing.T) {
 
 func TestFence_StopsOnlyForwardedBatchesOfLowerBallots(t *testing.T) {
 	require.True(t, ForwardedValue(b1, 0, nil, nil).Fenced(b2))
-	for _, v := range []Value{ForwardedValue(b2, 0, nil, nil), ForwardedValue(b3, 0, nil, nil), val("x"), FencingBarrierValue(b1, 7), nil} {
+	for _, v := range []Value{ForwardedValue(b2, 0, nil, nil), ForwardedValue(b3, 0, nil, nil), val("x"), BarrierValue(b1, 7), nil} {
 		require.False(t, v.Fenced(b2), "value %x", []byte(v))
 	}
 }

@@ -17,8 +17,6 @@ import (
 const MaxFunctions = 1024
 
 const (
-	// functionsVersion is the first protocol version in which nodes advertise their user functions.
-	functionsVersion  = 5
 	functionHashBytes = 8
 	// contactLeases is the number of lease periods for which a peer's advertised functions remain
 	// valid. It is longer than an election, so that a new master does not have to wait for a

@@ -29,7 +29,7 @@ type Genesis struct {
 	// greater than Alpha, or 0 for the default (see ChangeDelay).
 	Delta   uint32
 	Rule    Rule    // quorum rule for updates
-	Version byte    // protocol version at bootstrap, where 0 stands for version 1
+	Version byte    // protocol version at bootstrap, or 0 if it is unknown
 	Voters  []Voter // initial voters, sorted by name
 
 	// The remaining fields are set only if the cluster was recovered or cloned (see Recovery).
@@ -72,8 +72,8 @@ const MaxGenesisBytes = 64 << 10
 var errGenesis = errors.New("core: malformed genesis")
 
 // genesisVersion is the newest version of the Genesis encoding. A Genesis is written in the lowest
-// version that can represent it, so that older binaries can read it unless the cluster uses newer
-// features.
+// version that can represent it. Versions 1 and 2 occur only in backups and in the logs that
+// ErrOldCluster refuses.
 //
 // Version 1 implies the majority rule and no witnesses. Version 2 adds the quorum rule and the
 // witness flags. Version 3 adds the protocol version as the second byte, where all later versions

@@ -282,9 +282,9 @@ func TestTimeoutNow_EndsTheAbstentionAfterAnOwnHandOver(t *testing.T) {
 	b := s.n.Ballot()
 	next := Ballot{b.Round + 1, 2}
 	s.step(HandOver{To: 1, RequestID: 7})
-	s.hear(1, &Accept{B: next, First: 2, From: 2, Values: []Value{BarrierValue(next)}})
+	s.hear(1, &Accept{B: next, First: 2, From: 2, Values: []Value{BarrierValue(next, 0)}})
 	s.hear(1, &TimeoutNow{B: next, Commit: 3}) // it lacks instance 3
-	s.hear(1, &Entries{Commit: 3, Entries: []Entry{{2, next, BarrierValue(next)}, {3, next, val("x")}}})
+	s.hear(1, &Entries{Commit: 3, Entries: []Entry{{2, next, BarrierValue(next, 0)}, {3, next, val("x")}}})
 	s.wait(testLease / 64)
 	require.Equal(t, RolePreCandidate, s.n.Role())
 }

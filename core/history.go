@@ -129,12 +129,8 @@ func (n *Node) recentConflict(seat Seat) bool {
 // master whose disk was rolled back does not repeat a barrier even if it repeats a ballot.
 func (n *Node) barrierTag() uint32 { return uint32(n.cfg.ProcessID>>32) ^ uint32(n.cfg.ProcessID) }
 
-// keepSum records the checksum of the value chosen at instance i. Nodes exchange no checksums below
-// cluster version 6.
+// keepSum records the checksum of the value chosen at instance i.
 func (n *Node) keepSum(i Instance, v Value) {
-	if version, _ := n.Version(); version < ForwardVersion {
-		return
-	}
 	if len(n.history.sums) == 0 {
 		n.history.sums = make([]instanceSum, keptSums)
 	}

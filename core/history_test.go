@@ -203,15 +203,15 @@ func TestHistory_AConflictingMessageHasNoEffect(t *testing.T) {
 }
 
 func TestHistory_EntriesOfAReusedBallotAreNeitherCommittedNorAcknowledged(t *testing.T) {
-	held := Restored{HardState: HardState{Promised: b2}, Entries: []Entry{{1, b2, FencingBarrierValue(b2, 7)}, {2, b2, val("old")}}}
+	held := Restored{HardState: HardState{Promised: b2}, Entries: []Entry{{1, b2, BarrierValue(b2, 7)}, {2, b2, val("old")}}}
 	s := newSolo(t, held)
 	s.unmoved(RefusedConflict, s.withHistory(1, historyOf([]uint32{8, 0, 0}), &Heartbeat{B: b2, Round: 1, Period: testLease, Commit: 3}))
-	s.unmoved("second value in one ballot", s.from(1, &Accept{B: b2, First: 1, From: 1, Values: []Value{FencingBarrierValue(b2, 8)}}))
+	s.unmoved("second value in one ballot", s.from(1, &Accept{B: b2, First: 1, From: 1, Values: []Value{BarrierValue(b2, 8)}}))
 }
 
 func TestHistory_AProposalThatDiffersFromAChosenValueIsNotAcknowledged(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 2}, Setting: EncodeSetting(nil, Setting{}.WithVersion(1, Version)), Committed: val("x")})
-	s.unmoved("second value for a chosen instance", s.from(1, &Accept{B: b2, First: 2, Commit: 1, From: 2, Values: []Value{val("y"), FencingBarrierValue(b2, 8)}}))
+	s.unmoved("second value for a chosen instance", s.from(1, &Accept{B: b2, First: 2, Commit: 1, From: 2, Values: []Value{val("y"), BarrierValue(b2, 8)}}))
 }
 
 func TestHistory_MastersOfTwoHistoriesProposeDifferentFreezePoints(t *testing.T) {

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"errors"
 	"fmt"
 	"hash/fnv"
 	"slices"
@@ -90,6 +91,9 @@ func (c *Config) seatOf(name string) (Seat, error) {
 // configuration file and the state machine. It does not compare the lists of nodes, because the
 // membership may have changed since the bootstrap.
 func (n *Node) checkGenesis(g *Genesis) error {
+	if g.Version < OldestVersion {
+		return ErrOldCluster
+	}
 	if g.Version > n.cfg.maxVersion() {
 		return &NewerError{Cluster: g.Version, MaxVersion: n.cfg.maxVersion()}
 	}
@@ -297,10 +301,8 @@ func (n *Node) tryGenesis() {
 	if !have.Covers(want) {
 		return
 	}
-	g := &Genesis{ClusterID: n.cfg.ClusterID, Cluster: n.cfg.NewCluster, Alpha: n.cfg.Alpha, Rule: n.cfg.Rule, Version: n.bootstrapVersion(want)}
-	if g.Version >= membersVersion {
-		g.Delta = n.cfg.Delta
-	}
+	g := &Genesis{ClusterID: n.cfg.ClusterID, Cluster: n.cfg.NewCluster, Alpha: n.cfg.Alpha, Delta: n.cfg.Delta,
+		Rule: n.cfg.Rule, Version: n.bootstrapVersion(want)}
 	for seat := range Seat(len(n.cfg.Seats)) {
 		if !n.cfg.voters().Has(seat) {
 			continue
@@ -322,7 +324,10 @@ func (n *Node) tryGenesis() {
 // adopt stores the cluster's bootstrap record g, which was received from a peer. This node becomes
 // a voter only if g lists its current disk. Otherwise it becomes a learner.
 func (n *Node) adopt(g *Genesis, adopted SeatSet) {
-	if err := n.checkGenesis(g); err != nil {
+	if err := n.checkGenesis(g); errors.Is(err, ErrOldCluster) {
+		n.countRefusal("cluster was created before release 0.2.0")
+		return
+	} else if err != nil {
 		n.countRefusal("genesis does not fit the configuration")
 		return
 	}

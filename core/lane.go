@@ -17,8 +17,7 @@ const (
 	Lanes
 )
 
-// Lane returns the lane in which messages of this kind travel. All kinds that are older than
-// ForwardVersion use LaneConsensus.
+// Lane returns the lane in which messages of this kind travel.
 //
 // A Heartbeat is not urgent. It must stay behind the Accept messages that were sent before it,
 // because its response makes the master resend whatever the follower lacks. The urgent Renew keeps
@@ -32,12 +31,4 @@ func (k MessageKind) Lane() Lane {
 	default:
 		return LaneConsensus
 	}
-}
-
-// MinVersion returns the lowest supported protocol version that has messages of this kind.
-func (k MessageKind) MinVersion() byte {
-	if k >= KindRenew {
-		return ForwardVersion
-	}
-	return OldestVersion
 }

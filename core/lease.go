@@ -137,9 +137,7 @@ func (n *Node) heartbeat() {
 	n.broadcast(&Heartbeat{B: n.proposer.ballot, Round: n.lease.round, Period: n.cfg.LeasePeriod,
 		First: n.proposer.first, Commit: n.learner.commit, Last: n.learner.commit + Instance(len(n.proposer.inFlight)),
 		Digests: n.digestReports()})
-	if version, _ := n.Version(); version >= ForwardVersion {
-		n.broadcast(&Renew{B: n.proposer.ballot, Round: n.lease.round, Period: n.cfg.LeasePeriod, Commit: n.learner.commit})
-	}
+	n.broadcast(&Renew{B: n.proposer.ballot, Round: n.lease.round, Period: n.cfg.LeasePeriod, Commit: n.learner.commit})
 	// Move the heartbeats to the front of the send queue. Otherwise they could wait behind a new
 	// master's re-proposed values, which can take most of a lease period to transmit.
 	if others > 0 {

@@ -5,8 +5,8 @@ import (
 	"hash/crc32"
 )
 
-// Lineage lists the most recent tagged barriers that were chosen, oldest first. A barrier is the
-// first new entry of a master. From protocol version 6 on, it contains a random tag that identifies
+// Lineage lists the most recent barriers that were chosen, oldest first. A barrier is the
+// first new entry of a master. It contains a random tag that identifies
 // the master's process. The Lineage is part of the Setting, so the log, the store and snapshots keep
 // it after the barriers themselves have been removed.
 //
@@ -178,12 +178,12 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // Sum returns a checksum of the whole value. The result is never 0.
 func (v Value) Sum() uint32 { return max(1, crc32.Checksum(v, castagnoli)) }
 
-// barrierTag returns the tag of a barrier. ok is false if v is not a tagged barrier.
+// barrierTag returns the tag of a barrier. ok is false if v is not a barrier.
 func (v Value) barrierTag() (tag uint32, ok bool) {
-	if _, ok := v.Barrier(); !ok || len(v) != fencingBarrierBytes {
+	if _, ok := v.Barrier(); !ok {
 		return 0, false
 	}
-	return binary.LittleEndian.Uint32(v[barrierBytes+1:]), true
+	return binary.LittleEndian.Uint32(v[barrierTagOffset:]), true
 }
 
 func appendHistory(dst []byte, h History) []byte {

@@ -35,6 +35,12 @@ var waiveB = WaiverValue(Waiver{Datacentre: "b", Waived: true})
 
 func waivedB(i Instance) Setting { return Setting{Instance: i, Waived: []string{"b"}} }
 
+// withoutLineage returns s without the barriers, which the tests of waivers do not compare.
+func withoutLineage(s Setting) Setting {
+	s.Lineage = ""
+	return s
+}
+
 func TestLocality_AMajorityInOneDatacentreChoosesNothing(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{}).lead()
 	b := s.n.Ballot()
@@ -76,8 +82,8 @@ func TestWaive_CountsForWhatWaitsBeforeIt(t *testing.T) {
 	s.synced()
 	require.Equal(t, Instance(2), s.n.Commit())
 	require.Equal(t, []Outcome{{RequestID: 7}}, s.eff.Outcomes)
-	require.Contains(t, s.eff.Append, Record{Kind: RecordSetting, Bytes: EncodeSetting(nil, waivedB(2))})
-	require.Equal(t, waivedB(2), s.n.Setting())
+	require.Contains(t, s.eff.Append, Record{Kind: RecordSetting, Bytes: EncodeSetting(nil, s.n.Setting())})
+	require.Equal(t, waivedB(2), withoutLineage(s.n.Setting()))
 }
 
 func TestWaive_DoesNotCountBeforeAMajorityHoldsIt(t *testing.T) {
@@ -101,7 +107,7 @@ func TestWaive_IsSaidOnce(t *testing.T) {
 }
 
 func TestWaive_ANewMasterTakesOverWhatIsReported(t *testing.T) {
-	s := newSoloOf(t, twoSites(), Restored{}).lead(Entry{1, b1, BarrierValue(b1)}, Entry{2, b1, waiveB})
+	s := newSoloOf(t, twoSites(), Restored{}).lead(Entry{1, b1, BarrierValue(b1, 0)}, Entry{2, b1, waiveB})
 	s.synced()
 	require.Zero(t, s.n.Commit())
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 3})
@@ -158,7 +164,7 @@ func TestRestore_TheSiteIsAskedForFromItsOwnEntryOn(t *testing.T) {
 	require.Empty(t, s.eff.Outcomes)
 	s.hear(2, &Accepted{B: b, Through: 12, Commit: 9})
 	require.Equal(t, []Outcome{{RequestID: 7}}, s.eff.Outcomes, "done says: b holds everything up to here")
-	require.Equal(t, Setting{Instance: 12}, s.n.Setting())
+	require.Equal(t, Setting{Instance: 12}, withoutLineage(s.n.Setting()))
 	s.step(Propose{RequestID: 2, Value: val("after")})
 	s.hear(1, &Accepted{B: b, Through: 13, Commit: 12})
 	s.synced()
@@ -177,7 +183,7 @@ func TestRestore_OfASiteThatIsStillLostCanBeTakenBack(t *testing.T) {
 	s.synced()
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 12, Commit: 9})
 	require.Equal(t, Instance(12), s.n.Commit())
-	require.Equal(t, waivedB(12), s.n.Setting())
+	require.Equal(t, waivedB(12), withoutLineage(s.n.Setting()))
 	require.Empty(t, s.n.Awaited())
 }
 
@@ -197,7 +203,7 @@ func TestWaive_FitsAfterAFullWindow(t *testing.T) {
 	require.Equal(t, Instance(2*DefaultAlpha+1), s.n.Commit())
 	require.Equal(t, []Outcome{{RequestID: 7}}, s.eff.Outcomes)
 	require.Equal(t, Instance(2*DefaultAlpha+2), s.n.proposer.barrier)
-	require.Equal(t, BarrierValue(s.n.Ballot()), s.n.acceptor.entry(s.n.proposer.barrier).value)
+	require.Equal(t, BarrierValue(s.n.Ballot(), s.n.barrierTag()), s.n.acceptor.entry(s.n.proposer.barrier).value)
 
 	// An acceptor accepts the waiver, although it accepts no update that far ahead.
 	a := newSoloOf(t, twoSites(), Restored{})
@@ -327,7 +333,7 @@ func TestWaive_WaiversOfSeveralBallotsAllCount(t *testing.T) {
 	s.synced()
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 4})
 	require.Equal(t, Instance(4), s.n.Commit())
-	require.Equal(t, waivedB(3), s.n.Setting())
+	require.Equal(t, waivedB(4), withoutLineage(s.n.Setting()))
 }
 
 func TestConfig_RefusesWhatCouldNotProveAnything(t *testing.T) {
@@ -358,19 +364,23 @@ func manySeats(n int) []SeatConfig {
 
 func TestGenesis_CarriesTheRuleAndOldOnesAreRead(t *testing.T) {
 	g := soloGenesis()
-	old := EncodeGenesis(nil, g)
-	require.Equal(t, byte(1), old[0], "nothing new in it: an older node reads it")
-	g.Rule, g.Voters[2].Witness = RuleLocality, true
+	g.Version = 0 // as in the backup of a store file
+	for encoding := byte(1); encoding <= 3; encoding++ {
+		if encoding == 2 {
+			g.Rule = RuleLocality
+			g.Voters[2].Witness = true
+		} else if encoding == 3 {
+			g.Version = Version
+		}
+		encoded := EncodeGenesis(nil, g)
+		require.Equal(t, encoding, encoded[0])
+		read, err := DecodeGenesis(encoded)
+		require.NoError(t, err)
+		require.Equal(t, g, read)
+	}
 	b := EncodeGenesis(nil, g)
-	require.Equal(t, byte(2), b[0])
-	read, err := DecodeGenesis(b)
-	require.NoError(t, err)
-	require.Equal(t, g, read)
-	read, err = DecodeGenesis(old)
-	require.NoError(t, err)
-	require.Equal(t, soloGenesis(), read)
 	newer := append([]byte{genesisVersion + 1, Version + 1}, b[1:]...)
-	_, err = DecodeGenesis(newer)
+	_, err := DecodeGenesis(newer)
 	require.ErrorContains(t, err, "start the newer binary again")
 	for k := range b {
 		_, err = DecodeGenesis(b[:k])

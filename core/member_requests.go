@@ -81,8 +81,6 @@ func (n *Node) advanceMemberRequest(o MemberRequest) Outcome {
 	switch awaited := n.Awaited(); {
 	case n.proposer.role != RoleMaster:
 		return notMaster
-	case !n.membersMayChange():
-		return refusedFor(n.reasonOldVersion())
 	case !o.Node.wellFormed() || o.Op < MemberOpAdd || o.Op > MemberOpRemove || len(o.Old) > MaxNameBytes:
 		return refused("a membership request needs an operation and a node name (limits: name %d bytes, address %d bytes, datacentre %d bytes): see arakoon member --help",
 			MaxNameBytes, MaxAddressBytes, MaxDatacentreBytes)
@@ -101,12 +99,6 @@ func (n *Node) advanceMemberRequest(o MemberRequest) Outcome {
 	default:
 		return n.addLearner(o)
 	}
-}
-
-func (n *Node) reasonOldVersion() string {
-	version, _ := n.Version()
-	return fmt.Sprintf("the cluster uses protocol version %d, but membership changes require version %d: upgrade all nodes (arakoon status shows their versions)",
-		version, membersVersion)
 }
 
 func reasonAwaited(datacentre string) string {
@@ -350,7 +342,7 @@ type peerConfig struct {
 // admitListed starts adding a node that has caught up and is listed as a voter in all configuration
 // files. As a side effect, it probes the peers for their current configuration.
 func (n *Node) admitListed() {
-	if !n.membersMayChange() || n.members.Joining != "" || n.changingVoters() {
+	if n.members.Joining != "" || n.changingVoters() {
 		return
 	}
 	for _, s := range n.members.configured {

@@ -131,7 +131,6 @@ func TestMemberRequest_RefusedIfInvalid(t *testing.T) {
 	c.refuses(memberRequestOf(MemberOpAddLearner, strings.Repeat("n", 250), ""), "remove a member")
 
 	bootstrapped(t, "a b c d e f g h i").refuses(memberRequestOf(MemberOpAdd, "j", ""), "limited to 9 voters")
-	atVersion2(t, "a b c").refuses(memberRequestOf(MemberOpAdd, "d", ""), "uses protocol version 2")
 }
 
 // The voter fails immediately before the request.

@@ -66,8 +66,6 @@ const (
 	MaxMembershipBytes = 2800
 
 	maxRetired = 8
-	// membersVersion is the first protocol version that supports membership changes.
-	membersVersion = 3
 )
 
 // Membership returns the initial membership of the cluster.

@@ -76,11 +76,11 @@ type Envelope struct {
 	// Functions is the set of the sender's user functions. It is sent only with Heartbeat,
 	// HeartbeatReply, Nack and Report messages.
 	Functions FunctionSet
-	// History summarizes the sender's chosen entries. It is not encoded below protocol version 6.
+	// History summarizes the sender's chosen entries.
 	History History
 	// Clock is the sender's wall clock in a Promise or HeartbeatReply, and the master's estimate of
 	// the time in a Renew or ReportReply. Only package replica sets and reads it. It is not encoded
-	// for other messages or below protocol version 6.
+	// for other messages.
 	Clock WallTime
 	Msg   Message
 }
@@ -138,8 +138,7 @@ type (
 	// acceptor holds, starting at instance From.
 	//
 	// Unknown lists the instances in which the acceptor may have lost an entry to log corruption.
-	// Together, the two lists cover consecutive instances. Before protocol version 6, a candidate
-	// ignores a Promise in which Unknown is not empty.
+	// Together, the two lists cover consecutive instances.
 	Promise struct {
 		B       Ballot
 		From    Instance
@@ -286,7 +285,7 @@ type (
 		Instance Instance
 		Commit   Instance
 		// Follower names a node that the recipient should try first, in order to spare the master. It
-		// may be empty, and is not encoded below protocol version 6.
+		// may be empty.
 		Follower string
 	}
 	// SnapshotFetch requests a chunk of the snapshot taken at Instance, or of the newest snapshot
@@ -297,8 +296,7 @@ type (
 		Begin    bool
 		After    []byte
 
-		// The remaining fields let several chunks be in flight. They are not encoded below protocol
-		// version 6, where each request yields one chunk.
+		// The remaining fields let several chunks be in flight.
 
 		// Number is the number that the source gives to the requested chunk. The chunks after it get
 		// consecutive numbers.
@@ -324,7 +322,7 @@ type (
 		After    uint32
 		Manifest []byte
 		Bytes    []byte
-		// Number is the chunk's number (see SnapshotFetch). It is 0 below protocol version 6.
+		// Number is the chunk's number (see SnapshotFetch).
 		Number uint64
 	}
 )

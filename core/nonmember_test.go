@@ -46,7 +46,7 @@ func TestNonMember_CannotRaiseTheVersion(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.hear(1, &Nack{Promised: b1})
 	env := s.from(1, &Probe{})
-	env.ToInc, env.Version = Incarnation{}, Version
+	env.ToInc, env.Version = Incarnation{}, nextVersion
 	s.step(Deliver{env})
 	require.Equal(t, OldestVersion, s.n.learner.peers[1].protocol.version)
 }

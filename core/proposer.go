@@ -137,10 +137,7 @@ func (n *Node) onFreeze() {
 // majority, each value may be chosen in another history, and a node whose log ends there would find
 // no conflict between them (see history.go).
 func (n *Node) proposeFreeze() {
-	serial := uint64(n.nextInstance())
-	if version, _ := n.Version(); version >= ForwardVersion { // older versions compare no histories
-		serial ^= uint64(n.barrierTag()) << 32
-	}
+	serial := uint64(n.nextInstance()) ^ uint64(n.barrierTag())<<32
 	n.proposeControl(CheckpointValue(serial))
 }
 
@@ -160,7 +157,7 @@ func (n *Node) becomeMaster() {
 	n.proposer.master = n.cfg.Self
 	n.proposer.first = n.learner.commit + 1
 	n.proposer.barrier = n.learner.commit + Instance(len(reported)) + 1
-	n.proposer.backlog = append(reported, Entry{Value: n.barrierValue(reported)})
+	n.proposer.backlog = append(reported, Entry{Value: BarrierValue(n.proposer.ballot, n.barrierTag())})
 	n.proposer.pace = pace{}
 	n.proposer.admissions = admissions{since: n.now, freezeAt: n.now, due: true}
 	n.proposer.progress = make([]progress, len(n.cfg.Seats))

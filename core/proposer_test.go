@@ -153,7 +153,7 @@ func TestP2c_WhatWasLearntMeanwhileIsNotProposedAgain(t *testing.T) {
 	s.hear(2, &Entries{Commit: 1, Entries: []Entry{{1, b1, val("1")}}})
 	require.Equal(t, RoleCandidate, s.n.Role())
 	s.hear(1, &Promise{B: b, From: 1, Entries: []Entry{{1, b1, val("1")}, {2, b1, val("2")}}})
-	require.Equal(t, &Accept{B: b, First: 2, Commit: 1, From: 2, Values: []Value{val("2"), BarrierValue(b)}}, sent[*Accept](s.eff.Send))
+	require.Equal(t, &Accept{B: b, First: 2, Commit: 1, From: 2, Values: []Value{val("2"), BarrierValue(b, s.n.barrierTag())}}, sent[*Accept](s.eff.Send))
 	require.Equal(t, testLease, sent[*Heartbeat](s.eff.Send).Period, "its first round leaves at once")
 }
 
@@ -165,7 +165,7 @@ func TestLocality_AMalformedWaiverCountsForNothing(t *testing.T) {
 	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 2})
 	require.Equal(t, Instance(2), s.n.Commit())
 	require.Equal(t, uint64(1), s.n.Refused()["malformed control entry"])
-	require.Zero(t, s.n.Setting())
+	require.Empty(t, s.n.Setting().Waived)
 }
 
 func TestRebuild_ACandidateGivesUp(t *testing.T) {

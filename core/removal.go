@@ -90,11 +90,9 @@ func (n *Node) refuseRemoved(env *Envelope) {
 		return
 	}
 	p.removalDueAt = n.now.Add(n.cfg.LeasePeriod)
-	if env.Version >= KindRemoval.MinVersion() {
-		reply := n.envelope(env.From, &Removal{Commit: n.learner.commit})
-		reply.ToInc = env.FromInc
-		n.effects.Send = append(n.effects.Send, reply)
-	}
+	reply := n.envelope(env.From, &Removal{Commit: n.learner.commit})
+	reply.ToInc = env.FromInc
+	n.effects.Send = append(n.effects.Send, reply)
 }
 
 // RefusedNodes returns the names of the removed nodes that have recently contacted this node.

@@ -125,14 +125,3 @@ func TestRemoval_OutlastsTheListOfRemovedNames(t *testing.T) {
 	require.True(t, n.Excludes(n.SeatOf("learner0")))
 	require.False(t, n.Excludes(n.SeatOf("configured")))
 }
-
-func TestRemoval_IsNotSentToAnOlderBinary(t *testing.T) {
-	c := bootstrapped(t, "a b")
-	c.must(MemberOpRemove, "b", "")
-	n := c.elect().node
-	seat := n.SeatOf("b")
-	n.learner.peers[seat].removalDueAt = 0
-	eff := n.Step(n.now, Deliver{Envelope{From: seat, To: n.cfg.Self, Cluster: n.Cluster(), Msg: &Fetch{From: 1, Through: 1}}})
-	require.Empty(t, eff.Feed)
-	require.Nil(t, sent[*Removal](eff.Send))
-}

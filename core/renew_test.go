@@ -7,16 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// newSoloAt returns a node of a cluster with the given protocol version.
-func newSoloAt(t *testing.T, version byte, r Restored) *solo {
-	s := newSolo(t, r)
-	s.g.Version = version
-	return s
-}
-
 // granting returns a follower whose grant to n1 in ballot b1 is durable.
 func granting(t *testing.T) *solo {
-	s := newSoloAt(t, ForwardVersion, Restored{})
+	s := newSolo(t, Restored{})
 	s.hear(1, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 1})
 	s.synced()
 	return s
@@ -41,7 +34,7 @@ func TestRenew_IsIgnoredWithoutAMatchingDurableGrant(t *testing.T) {
 		event(s)
 		return s
 	}
-	unsynced := newSoloAt(t, ForwardVersion, Restored{})
+	unsynced := newSolo(t, Restored{})
 	unsynced.hear(1, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 1})
 	for _, c := range []struct {
 		name  string
@@ -50,7 +43,7 @@ func TestRenew_IsIgnoredWithoutAMatchingDurableGrant(t *testing.T) {
 		renew Renew
 	}{
 		{"the grant is not durable", unsynced, 1, renew},
-		{"the node has restarted", newSoloAt(t, ForwardVersion, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}}), 1, renew},
+		{"the node has restarted", newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}}), 1, renew},
 		{"the grant has expired", after(func(s *solo) { s.now = s.now.Add(testLease + 2*Drift(testLease)) }), 1, renew},
 		{"the master has released the ballot", after(func(s *solo) { s.hear(1, &Release{B: b1}) }), 1, renew},
 		{"a higher promise is being written", after(func(s *solo) { s.hear(1, &Prepare{B: b3, From: 1}) }), 1, renew},
@@ -68,16 +61,8 @@ func TestRenew_IsIgnoredWithoutAMatchingDurableGrant(t *testing.T) {
 	}
 }
 
-func TestRenew_IsSentOnlyOnceTheClusterVersionHasIt(t *testing.T) {
-	for _, version := range []byte{ForwardVersion - 1, ForwardVersion} {
-		s := newSoloAt(t, version, Restored{}).lead()
-		require.NotNil(t, sent[*Heartbeat](s.eff.Send))
-		require.Equal(t, version == ForwardVersion, sent[*Renew](s.eff.Send) != nil, "version %d", version)
-	}
-}
-
 func TestRenewed_CountsOnlyForItsBallotAndRound(t *testing.T) {
-	s := newSoloAt(t, ForwardVersion, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}}).lead()
+	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}}).lead()
 	renew := sent[*Renew](s.eff.Send)
 	end := s.now.Add(testLease)
 	s.hear(1, &Accepted{B: renew.B, Through: 1})

@@ -20,7 +20,7 @@ type Setting struct {
 	// a new voter or one of the lost disks returns.
 	Provisional []string
 	Members     Membership // current membership, or zero if unchanged since bootstrap
-	Lineage     Lineage    // most recent tagged barriers
+	Lineage     Lineage    // most recent barriers
 	// Archive is the ID in the marker of the destination to which the cluster archives its log, or
 	// zero if it has never had one.
 	Archive Incarnation
@@ -49,9 +49,7 @@ const MaxDatacentreBytes = 60
 // version 2, so that an older binary can report which protocol version is required.
 const (
 	settingVersion = 5
-	// waiverVersion is 2 because the obsolete version 1 encoded a complete Setting instead of a
-	// single change.
-	waiverVersion = 2
+	waiverVersion  = 2
 )
 
 // Has reports whether the given datacentre is exempt from the quorum.
@@ -158,7 +156,7 @@ func (s Setting) withBarrier(i Instance, tag uint32) Setting {
 
 // with returns the cluster-wide settings after the control entry v, chosen at instance i, has been
 // applied. Such an entry changes the membership, raises the protocol version, exempts a failed
-// datacentre from quorums (a waiver), names the archive, or is a tagged barrier. It returns an error
+// datacentre from quorums (a waiver), names the archive, or is a barrier. It returns an error
 // if v is not a valid control entry.
 func (s Setting) with(i Instance, v Value) (Setting, error) {
 	if tag, ok := v.barrierTag(); ok {

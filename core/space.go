@@ -25,9 +25,6 @@ import "time"
 // others had asked before it, so none of them can be in the majority that confirmed its request.
 // With one or two voters there is no majority without a voter, so no voter ever gets a permit.
 
-// spaceVersion is the first protocol version that has the messages in this file.
-const spaceVersion = 6
-
 // spaceReportLasts is how long a SpaceReport is valid. The host repeats its Space input about once
 // per second.
 const spaceReportLasts = 3 * time.Second
@@ -113,7 +110,7 @@ type peerSpace struct {
 func (n *Node) onSpace(in Space) {
 	s := &n.space
 	s.Space = in
-	if version, _ := n.Version(); version < spaceVersion {
+	if n.identity.genesis == nil {
 		return
 	}
 	// The disk of a node that has not received the data yet may be too small for any amount of history.

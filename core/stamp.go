@@ -9,9 +9,6 @@ import (
 // This file defines the time in the log. Stamps only label entries, for backups and for operators.
 // Neither consensus nor any lease depends on them. Package replica chooses them (see its clock.go).
 
-// StampVersion is the first protocol version in which entries have stamps.
-const StampVersion = 6
-
 // WallTime is a calendar time in microseconds since the Unix epoch. Zero means that the time is
 // unknown.
 type WallTime int64
@@ -50,10 +47,10 @@ func (w WallTime) Sub(u WallTime) time.Duration {
 // StampBytes is the size of a stamp in a Value. The stamp directly follows the kind.
 const StampBytes = 8
 
-// StampedBatch encodes updates as a Value of kind KindBatch6.
+// StampedBatch encodes updates as a Value of kind KindStampedBatch.
 func StampedBatch(stamp WallTime, updates [][]byte) Value {
 	v := make([]byte, 0, StampBytes+BatchBytes(len(updates), totalBytes(updates)))
-	return appendUpdates(appendUint64(append(v, KindBatch6), uint64(stamp)), updates)
+	return appendUpdates(appendUint64(append(v, KindStampedBatch), uint64(stamp)), updates)
 }
 
 // TimestampValue returns the control entry that only advances the time of the log.
@@ -64,7 +61,7 @@ func TimestampValue(stamp WallTime) Value { return appendUint64([]byte{KindTimes
 // A value from an earlier ballot can be chosen after values with later stamps. The time of an entry
 // is therefore not its stamp, but the LogClock.Time after that entry.
 func (v Value) Stamp() (stamp WallTime, ok bool) {
-	stamped := v.Kind() == KindBatch6 || v.Kind() == KindForwarded || v.Kind() == KindTimestamp
+	stamped := v.Kind() == KindStampedBatch || v.Kind() == KindForwarded || v.Kind() == KindTimestamp
 	if !stamped || len(v) < 1+StampBytes {
 		return 0, false
 	}
@@ -75,10 +72,10 @@ func (v Value) Stamp() (stamp WallTime, ok bool) {
 	return stamp, true
 }
 
-// stampedUpdates implements Updates for KindBatch6 and KindTimestamp.
+// stampedUpdates implements Updates for KindStampedBatch and KindTimestamp.
 func (v Value) stampedUpdates() ([][]byte, error) {
 	switch {
-	case v.Kind() == KindBatch6 && len(v) > 1+StampBytes:
+	case v.Kind() == KindStampedBatch && len(v) > 1+StampBytes:
 		return batchUpdates(v[1+StampBytes:])
 	case v.Kind() == KindTimestamp && len(v) == 1+StampBytes:
 		return nil, nil

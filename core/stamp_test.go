@@ -23,7 +23,6 @@ func TestStamp_IsReadFromEveryStampedKind(t *testing.T) {
 		stamp, ok := v.Stamp()
 		require.True(t, ok)
 		require.EqualValues(t, 7, stamp)
-		require.EqualValues(t, StampVersion, v.MinVersion())
 		got, err := v.Updates()
 		require.NoError(t, err)
 		require.Equal(t, v.IsBatch(), len(got) == len(updates))
@@ -47,10 +46,4 @@ func TestLogClock_NeverRunsBackwardsAndDoesNotAgeInAJump(t *testing.T) {
 	c = c.After(TimestampValue(start.Add(time.Second)))
 	require.Equal(t, LogClock{start.Add(time.Second), time.Second}, c)
 	require.Equal(t, LogClock{MaxWallTime, time.Second + MaxElapsedStep}, c.After(TimestampValue(MaxWallTime)))
-}
-
-func TestEnvelope_ThePreviousVersionOmitsTheClock(t *testing.T) {
-	for _, msg := range []Message{&Promise{}, &HeartbeatReply{}, &ReportReply{}} {
-		require.Equal(t, AppendEnvelope(nil, &Envelope{Msg: msg}), AppendEnvelope(nil, &Envelope{Msg: msg, Clock: 7}))
-	}
 }

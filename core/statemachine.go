@@ -200,9 +200,8 @@ type LeaderTasks interface {
 	// to Observe. A query may be repeated and its result may be discarded, so it must be idempotent.
 	Query(now Time, query []byte) (result []byte, ready bool)
 	// LimitHistory makes Updates compact the history of old versions to about the given number of
-	// bytes, unless the operator has turned compaction off. Zero removes the limit. version is the
-	// cluster's protocol version, which determines the updates that may be used.
-	LimitHistory(bytes uint64, version byte)
+	// bytes, unless the operator has turned compaction off. Zero removes the limit.
+	LimitHistory(bytes uint64)
 }
 
 // ErrInUse indicates that an open view prevents the state machine from freeing its disk space.

@@ -128,7 +128,7 @@ func (n *Node) handleSuccession(env *Envelope) bool {
 		n.inviteFormerMember(env)
 	}
 	_, isNotice := env.Msg.(*Obsolete)
-	if n.Obsolete() && !isNotice && !env.Cluster.IsZero() && env.Version >= KindObsolete.MinVersion() {
+	if n.Obsolete() && !isNotice && !env.Cluster.IsZero() {
 		n.sendToDisk(env.From, env.FromInc, n.Notice())
 	}
 	return n.Obsolete() || isNotice

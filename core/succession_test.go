@@ -70,7 +70,7 @@ func TestAncestor_LacksExactlyTheUpdatesThatWereNotKept(t *testing.T) {
 	require.False(t, a.Lacks(5, val("five")))
 	require.True(t, a.Lacks(6, val("five")), "another value than the survivor's")
 	require.True(t, a.Lacks(7, val("x")))
-	require.False(t, a.Lacks(7, BarrierValue(b1)))
+	require.False(t, a.Lacks(7, BarrierValue(b1, 0)))
 	require.Equal(t, []Instance{2, 5, 6, 8}, []Instance{a.NextDoubtful(0), a.NextDoubtful(2), a.NextDoubtful(5), a.NextDoubtful(7)})
 }
 

@@ -40,17 +40,22 @@ func TestTour_Election(t *testing.T) {
 	// After the fsync, n0's own promise counts.
 	n.synced(``)
 	// n1's promise completes the majority. In each instance, only the value with the highest ballot
-	// can have been chosen, so n0 proposes that value again. It then proposes a barrier.
+	// can have been chosen, so n0 proposes that value again. It then proposes a barrier. Each lease
+	// request is sent twice: a Renew can overtake large entries, while a Heartbeat stays behind them.
 	n.hears(1, &Promise{B: Ballot{5, 1}, From: 1, Entries: []Entry{{1, Ballot{4, 3}, val("A")}, {2, Ballot{2, 2}, val("B")}}}, `
 		is master
 		writes 1="A" in 5.1
 		writes 2="b" in 5.1
 		writes 3=barrier in 5.1
 		-> n1 n2  heartbeat 5.1 round 1 for 2s, commit 0, last 3
+		-> n1 n2  renew 5.1 round 1 for 2s, commit 0
 		-> n1 n2  accept 5.1 first 1 commit 0: 1="A" 2="b" 3=barrier`)
-	// n1's vote counts when it arrives, and n0's own vote counts once its log is durable.
+	// n1's vote counts when it arrives, and n0's own vote counts once its log is durable. The
+	// setting records the barrier, so that it outlives the log.
 	n.hears(1, &Accepted{B: Ballot{5, 1}, Through: 3}, ``)
-	n.synced(`applies through 3`)
+	n.synced(`
+		writes the setting
+		applies through 3`)
 }
 
 func TestTour_WhoIsAskedToPromise(t *testing.T) {
@@ -149,11 +154,17 @@ func TestTour_Lease(t *testing.T) {
 	// n1 grants the first lease request. Reads must still wait until the barrier is applied,
 	// because only then does the state include all earlier updates.
 	n.hears(1, &HeartbeatReply{B: Ballot{1, 1}, Round: 1, Granted: true, Promised: Ballot{1, 1}, Last: 1}, ``)
-	n.hears(1, &Accepted{B: Ballot{1, 1}, Through: 1}, `applies through 1`)
+	n.hears(1, &Accepted{B: Ballot{1, 1}, Through: 1}, `
+		writes the setting
+		applies through 1`)
 	n.does(Applied{Through: 1}, `may read`)
 	// The next lease request is sent, and its response arrives a quarter of a period later.
-	n.after(testLease/2, `-> n1 n2  heartbeat 1.1 round 2 for 2s, commit 1, last 1`)
-	n.after(testLease/4, `-> n1 n2  heartbeat 1.1 round 3 for 2s, commit 1, last 1`)
+	n.after(testLease/2, `
+		-> n1 n2  heartbeat 1.1 round 2 for 2s, commit 1, last 1
+		-> n1 n2  renew 1.1 round 2 for 2s, commit 1`)
+	n.after(testLease/4, `
+		-> n1 n2  heartbeat 1.1 round 3 for 2s, commit 1, last 1
+		-> n1 n2  renew 1.1 round 3 for 2s, commit 1`)
 	n.hears(1, &HeartbeatReply{B: Ballot{1, 1}, Round: 2, Granted: true, Promised: Ballot{1, 1}, Last: 1, Commit: 1}, ``)
 	n.does(Propose{RequestID: 7, Value: val("a")}, `
 		writes 2="a" in 1.1
@@ -196,7 +207,9 @@ func TestTour_HandOver(t *testing.T) {
 	n.does(Propose{RequestID: 7, Value: val("a")}, `
 		writes 2="a" in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 1: 2="a"`)
-	n.does(HandOver{To: 1, RequestID: 9}, `-> n1 n2  heartbeat 1.1 round 2 for 2s, commit 1, last 2`)
+	n.does(HandOver{To: 1, RequestID: 9}, `
+		-> n1 n2  heartbeat 1.1 round 2 for 2s, commit 1, last 2
+		-> n1 n2  renew 1.1 round 2 for 2s, commit 1`)
 	n.synced(``)
 	// In a single step, the master then stops serving reads, leaves its ballot and releases the
 	// grants. n1 campaigns without waiting for the lease to expire.
@@ -220,13 +233,14 @@ func TestTour_TwoDatacentres(t *testing.T) {
 	n.synced(``)
 	n.hears(1, &Accepted{B: Ballot{1, 1}, Through: 1}, ``)
 	// Datacentre b is down, so an operator waives it. The waiver needs only a majority, and
-	// unblocks the entries before it.
+	// unblocks the entries before it. The barrier and the waiver each change the setting.
 	n.does(Waive{Datacentre: "b", Waived: true, RequestID: 9}, `
 		writes 2=waive b in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 0: 2=waive b`)
 	n.synced(``)
 	n.hears(1, &Accepted{B: Ballot{1, 1}, Through: 2}, `
-		writes what is waived
+		writes the setting
+		writes the setting
 		applies through 2
 		ends ticket 9: ""`)
 }
@@ -309,7 +323,7 @@ func (n *tourist) told(before seen) []string {
 		case RecordAccepted:
 			say("writes %d=%s in %v", r.Instance, describeValue(r.Bytes), r.Ballot)
 		case RecordSetting:
-			say("writes what is waived")
+			say("writes the setting")
 		default:
 			say("writes record of kind %d", r.Kind)
 		}

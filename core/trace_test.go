@@ -11,15 +11,15 @@ import (
 func TestRestartTellsWhatItFound(t *testing.T) {
 	two, three := Ballot{Round: 2, Member: 1}, Ballot{Round: 3, Member: 1}
 	n, err := New(soloConfig(), Restored{HardState: HardState{Promised: three, Commit: 4}, Entries: []Entry{
-		{Instance: 5, Ballot: two, Value: BarrierValue(two)},
-		{Instance: 6, Ballot: three, Value: BarrierValue(three)}}}, 0)
+		{Instance: 5, Ballot: two, Value: BarrierValue(two, 0)},
+		{Instance: 6, Ballot: three, Value: BarrierValue(three, 0)}}}, 0)
 	require.NoError(t, err)
 	events := n.Restarted()
 	require.Len(t, events, 3)
 	require.Equal(t, ActRestart, events[0].Action)
 	require.Equal(t, three, events[0].Promised)
 	require.Equal(t, Instance(4), events[0].Commit)
-	require.Equal(t, Event{Action: ActHeld, Ballot: two, Instance: 5, ValueHash: BarrierValue(two).Hash(),
+	require.Equal(t, Event{Action: ActHeld, Ballot: two, Instance: 5, ValueHash: BarrierValue(two, 0).Hash(),
 		Promised: three, Commit: 4, Role: RoleBlank}, events[1])
 	require.Equal(t, Instance(6), events[2].Instance)
 }

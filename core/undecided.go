@@ -146,9 +146,7 @@ func (n *Node) Undecided() *Undecided {
 	for _, seat := range n.identity.otherVoters {
 		seenAt := n.learner.peers[seat].voterSeenAt
 		absent := seenAt == 0 || n.now >= seenAt.Add(grace)
-		// A node with an older version does not reveal an entry that it holds without having committed it.
-		outdated := n.learner.peers[seat].protocol.version < repairVersion
-		if !u.promised.Has(seat) && (absent || outdated) {
+		if !u.promised.Has(seat) && absent {
 			result.MayHold = append(result.MayHold, n.NameOf(seat))
 		}
 	}

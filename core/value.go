@@ -17,13 +17,12 @@ import (
 //	+------+-----------------------------------------------+
 type Value []byte
 
-// The kinds of values. The kind is the first byte of a Value.
+// The kinds of values. The kind is the first byte of a Value. Kinds 1 and 6 were batches before
+// OldestVersion, and must not be used again.
 const (
-	// KindBatch is a batch of client updates that was proposed at cluster version 1.
-	KindBatch byte = 1
 	// KindBarrier is the entry that a new master proposes before any new update. The payload is the
-	// master's ballot: round u64, member u32. From cluster version 6 on, the version (u8) and a
-	// tag (u32) follow. Such a barrier raises the fence (see FenceAfter) and enters the Lineage.
+	// master's ballot (round u64, member u32), barrierFormat (u8) and a tag (u32). A barrier raises the
+	// fence (see FenceAfter) and enters the Lineage.
 	KindBarrier byte = 2
 	// KindCheckpoint makes every node start a checkpoint at the same instance, which is called a
 	// freeze point. The payload is a u64 serial number that only serves to distinguish these
@@ -35,32 +34,29 @@ const (
 	// KindVersion raises the cluster's protocol version. The payload is the new version as a u8
 	// (see version.go).
 	KindVersion byte = 5
-	// KindBatch2 is a batch that was proposed at cluster version 2, 3 or 4. Recording the version
-	// in the kind ensures that the batch has the same effect on every node and in every replay,
-	// even after the cluster has been upgraded.
-	KindBatch2 byte = 6
 	// KindMembers contains the next Membership (see membership.go).
 	KindMembers byte = 7
 	// KindNoop fills an unused instance before a change of voters takes effect (see boundary.go).
 	// It has no payload.
 	KindNoop byte = 8
-	// KindBatch5 is a batch that was proposed at cluster version 5, or later without a wall clock.
-	KindBatch5 byte = 9
+	// KindBatch is a batch of client updates from a master that does not know the time.
+	KindBatch byte = 9
 	// KindForwarded is a batch that contains forwarded updates. It records the ballot in which it
 	// was first proposed and the origin of each such update (see forward.go).
 	KindForwarded byte = 10
-	// KindBatch6 is a batch that is preceded by a stamp (see stamp.go).
-	KindBatch6 byte = 11
+	// KindStampedBatch is a batch that is preceded by a stamp (see stamp.go).
+	KindStampedBatch byte = 11
 	// KindTimestamp contains only a stamp. It advances the time of an idle log.
 	KindTimestamp byte = 12
 	// KindArchive contains the 16-byte ID of the cluster's archive (see archive.go).
 	KindArchive byte = 13
 )
 
-// The sizes of a barrier before and from cluster version 6.
+// The layout of a barrier.
 const (
-	barrierBytes        = 13
-	fencingBarrierBytes = 18
+	barrierFormat    = 6 // constant byte that precedes the tag
+	barrierTagOffset = 14
+	barrierBytes     = 18
 )
 
 var noop = Value{KindNoop}
@@ -105,18 +101,19 @@ func appendUpdates(v []byte, updates [][]byte) []byte {
 }
 
 // BarrierValue returns the barrier for ballot b. A new master must commit this control entry before
-// it serves reads or proposes new updates.
-func BarrierValue(b Ballot) Value {
+// it serves reads or proposes new updates. The tag distinguishes it from the barriers of other
+// histories (see Lineage).
+func BarrierValue(b Ballot, tag uint32) Value {
 	v := make([]byte, 0, barrierBytes)
 	v = append(v, KindBarrier)
 	v = binary.LittleEndian.AppendUint64(v, b.Round)
-	return binary.LittleEndian.AppendUint32(v, uint32(b.Member))
+	v = binary.LittleEndian.AppendUint32(v, uint32(b.Member))
+	return binary.LittleEndian.AppendUint32(append(v, barrierFormat), tag)
 }
 
 // Barrier returns the ballot contained in a barrier entry. ok is false if v is not a valid barrier.
 func (v Value) Barrier() (b Ballot, ok bool) {
-	fences := len(v) == fencingBarrierBytes && v[barrierBytes] == ForwardVersion
-	if v.Kind() != KindBarrier || len(v) != barrierBytes && !fences {
+	if v.Kind() != KindBarrier || len(v) != barrierBytes || v[barrierTagOffset-1] != barrierFormat {
 		return b, false
 	}
 	return Ballot{Round: binary.LittleEndian.Uint64(v[1:]), Member: MemberID(binary.LittleEndian.Uint32(v[9:]))}, true
@@ -143,7 +140,7 @@ func (v Value) Kind() byte {
 // IsBatch reports whether v is a batch of client updates.
 func (v Value) IsBatch() bool {
 	switch v.Kind() {
-	case KindBatch, KindBatch2, KindBatch5, KindBatch6, KindForwarded:
+	case KindBatch, KindStampedBatch, KindForwarded:
 		return true
 	default:
 		return false
@@ -151,7 +148,7 @@ func (v Value) IsBatch() bool {
 }
 
 // ChangesSetting reports whether v is a control entry whose effect is recorded in the Setting: a
-// waiver, a version upgrade, a membership, an archive ID or a tagged barrier.
+// waiver, a version upgrade, a membership, an archive ID or a barrier.
 func (v Value) ChangesSetting() bool {
 	_, tagged := v.barrierTag()
 	return tagged || v.Kind() == KindLocality || v.Kind() == KindVersion || v.Kind() == KindMembers || v.Kind() == KindArchive
@@ -182,7 +179,7 @@ func (v Value) Updates() ([][]byte, error) {
 		}
 		return nil, nil
 	case KindVersion:
-		if len(v) != 2 || v[1] < 2 {
+		if len(v) != 2 || v[1] < OldestVersion {
 			return nil, fmt.Errorf("%w: invalid version entry of %d bytes", errValue, len(v))
 		}
 		return nil, nil
@@ -199,11 +196,11 @@ func (v Value) Updates() ([][]byte, error) {
 			return nil, fmt.Errorf("%w: no-op entry has an invalid length of %d bytes", errValue, len(v))
 		}
 		return nil, nil
-	case KindBatch, KindBatch2, KindBatch5:
+	case KindBatch:
 		return batchUpdates(v[1:])
 	case KindForwarded:
 		return v.forwardedUpdates()
-	case KindBatch6, KindTimestamp:
+	case KindStampedBatch, KindTimestamp:
 		return v.stampedUpdates()
 	default:
 		return nil, fmt.Errorf("%w: unknown kind %d", errValue, v[0])

@@ -1,47 +1,38 @@
 package core
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 // A single protocol version covers everything on which nodes must agree: the messages, the meaning
 // of log entries, and the formats of logs, store files and snapshots. A binary supports its own
-// version and the previous one, which allows rolling upgrades.
+// version and that of the previous release, which allows rolling upgrades.
 //
 // A connection uses the lower of the versions that its two ends support. The log uses the cluster
 // version, which rises only after the master has seen that every node supports a higher version and
 // a KindVersion entry has been chosen. The features of a version enter the log only after that
 // entry, so every node can read every entry. The cluster version can never be lowered.
 //
-// To raise Version, add a line to this history, and record the last commit of the previous version
-// in cmd/arakoon/e2e/faults/upgrade_test.go:
+// To introduce a version, add it to this history, and extend the functions that return the lowest
+// version for a value, a record, a message or an update: Value.MinVersion, Record.MinVersion,
+// Envelope.EncodableIn and command.NeedsVersion. The patches in cmd/arakoon/e2e/faults/testdata/next
+// are a complete example.
 //
-//	1  Initial version.
-//	2  KindVersion and KindBatch2. The genesis can record the initial version. For a
-//	   KindBatch2, the apply chain hashes the lengths of results instead of their contents.
-//	3  Membership changes: KindMembers, KindNoop, provisional waivers, Report, and the
-//	   epoch in envelopes.
-//	4  Users and roles: updates that carry the caller's name, and updates that change users.
-//	   Store files and snapshots contain the users.
-//	5  User functions: nodes advertise their functions, calls in a KindBatch5 are bounded,
-//	   and a node that lacks a called function stops. Optional features: the update that
-//	   enables one, MVCC updates, and a second tree in store files and snapshots.
-//	6  Forwarding: its messages, KindForwarded, barriers that raise the fence, and the fence in
-//	   store files and snapshots. Lanes, with Renew and Renewed. Owners of MVCC leases.
-//	   The Removal message. Tags in barriers, the Lineage in the Setting, and the History in
-//	   envelopes, with Compare and CompareReply.
-//	   Recovered clusters: their genesis, and the Obsolete message.
-//	   Promises that report lost entries, and the Loss message.
-//	   Snapshots with several chunks in flight, and offers that name a follower.
-//	   The messages about disk space, and the MVCC requests Purge and Trim.
-//	   Store files with packs (meta page version 4).
-//	   Split MVCC records, and the index of creations and deletions in the MVCC history.
-//	   Stamps: KindBatch6, KindTimestamp, the Clock in envelopes, and the LogClock in store
-//	   files and snapshots.
-//	   Continuous backup: KindArchive, the archive in the Setting, LogHold and LogRead.
+//	6  Release 0.2.0. Lower versions were never published.
 const (
-	OldestVersion = Version - 1
+	// OldestVersion is the lowest protocol version that this binary supports.
+	OldestVersion byte = 6
 	// Version is the highest protocol version that this binary supports.
 	Version byte = 6
 )
+
+// ErrOldCluster is returned for the log of a cluster that was created before OldestVersion, even if
+// the cluster was upgraded later. Such a log may contain entries whose rules this binary does not
+// know, so applying them could silently produce a different state.
+var ErrOldCluster = errors.New("this cluster was created before release 0.2.0, and this binary cannot use its log. " +
+	"Next: run the cluster with release 0.2.0, back it up with arakoon backup create, " +
+	"and restore the backup into empty directories with arakoon restore")
 
 // NewerError is returned when the cluster uses a protocol version that this binary does not
 // support.
@@ -75,7 +66,7 @@ func (n *Node) MaxVersion() byte { return n.cfg.maxVersion() }
 // Version returns the cluster's protocol version as of this node's commit index, and the instance
 // at which that version took effect. since is 0 if the cluster was bootstrapped with that version.
 func (n *Node) Version() (version byte, since Instance) {
-	version = 1
+	version = OldestVersion
 	if n.identity.genesis != nil {
 		version = max(version, n.identity.genesis.Version)
 	}
@@ -102,21 +93,13 @@ func (n *Node) checkVersion(accepted []Entry) error {
 	return nil
 }
 
-// Batch encodes updates as a Value, using the batch kind that corresponds to the cluster's current
-// protocol version. The batch has the given stamp, unless that is zero or the version has no stamps.
+// Batch encodes updates as a Value in the format of the cluster's protocol version. The batch has the
+// given stamp, unless that is zero.
 func (n *Node) Batch(stamp WallTime, updates [][]byte) Value {
-	version, _ := n.Version()
-	if version >= StampVersion && stamp != 0 {
-		return StampedBatch(stamp, updates)
+	if stamp == 0 {
+		return EncodeBatch(updates)
 	}
-	v := EncodeBatch(updates)
-	switch {
-	case version >= functionsVersion:
-		v[0] = KindBatch5
-	case version > 1:
-		v[0] = KindBatch2
-	}
-	return v
+	return StampedBatch(stamp, updates)
 }
 
 // peerVersion records the protocol version of the most recent message from a peer.
@@ -165,7 +148,7 @@ func (n *Node) raiseVersion() {
 }
 
 // bootstrapVersion returns the value of Genesis.Version for a new cluster, which is the highest
-// protocol version that all the given voters support. Version 1 is represented as 0.
+// protocol version that all the given voters support.
 func (n *Node) bootstrapVersion(voters SeatSet) byte {
 	all := n.cfg.maxVersion()
 	for seat, p := range n.learner.peers {
@@ -173,36 +156,19 @@ func (n *Node) bootstrapVersion(voters SeatSet) byte {
 			all = min(all, p.protocol.version)
 		}
 	}
-	if all <= 1 {
-		return 0
-	}
-	return all
+	return max(all, OldestVersion)
 }
 
 // MinVersion returns the lowest protocol version that can read v.
 func (v Value) MinVersion() byte {
-	switch {
-	case v.Kind() == KindForwarded, v.Kind() == KindBarrier && len(v) == fencingBarrierBytes:
-		return ForwardVersion
-	case v.Kind() == KindBatch6, v.Kind() == KindTimestamp:
-		return StampVersion
-	case v.Kind() == KindArchive:
-		return ArchiveVersion
-	case v.Kind() == KindBatch5:
-		return functionsVersion
-	case v.Kind() == KindBatch2:
-		return 2
-	case v.Kind() == KindMembers, v.Kind() == KindNoop, v.Kind() == KindLocality && len(v) > 2 && v[2] > 1:
-		return membersVersion
-	case v.Kind() == KindVersion && len(v) > 1:
-		return max(2, v[1])
-	default:
-		return 1
+	if v.Kind() == KindVersion && len(v) > 1 {
+		return max(OldestVersion, v[1])
 	}
+	return OldestVersion
 }
 
 // MinVersion returns the lowest protocol version that can read r, and the instance that introduced
-// this requirement, or 0 if there is no such instance.
+// this requirement, or 0 if there is no such instance. The version is 0 if any version can read r.
 func (r *Record) MinVersion() (version byte, since Instance) {
 	d := newDecoder(r.Bytes)
 	switch {
@@ -210,25 +176,16 @@ func (r *Record) MinVersion() (version byte, since Instance) {
 		return Value(r.Bytes).MinVersion(), r.Instance
 	case r.Kind == RecordGenesis && d.U8() > 2:
 		return d.U8(), 0
-	case r.Kind == RecordSetting && len(r.Bytes) > 0 && r.Bytes[0] > 3:
-		d.U8()
-		return max(d.U8(), ForwardVersion), d.instance()
 	case r.Kind == RecordSetting && d.U8() > 1:
-		return max(d.U8(), min(r.Bytes[0], membersVersion)), d.instance()
+		return max(d.U8(), OldestVersion), d.instance()
 	default:
-		return 1, 0
+		return 0, 0
 	}
 }
 
 // EncodableIn reports whether the message can be represented in the given protocol version. If it
 // cannot, the host must not send it to a node of that version, which would treat it as corrupt.
 func (e *Envelope) EncodableIn(version byte) bool {
-	if version >= Version {
-		return true
-	}
-	if version < e.Msg.Kind().MinVersion() {
-		return false
-	}
 	switch m := e.Msg.(type) {
 	case *Identity:
 		return m.Genesis == nil || m.Genesis.Version <= version

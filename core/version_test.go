@@ -8,6 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// nextVersion is the protocol version of a future binary. It lets these tests upgrade a cluster whether or
+// not this binary supports two versions.
+const nextVersion = Version + 1
+
 // restartWithVersion restarts a node as a binary that supports the given protocol version.
 func (c *cluster) restartWithVersion(k int, version byte) {
 	c.hosts[k].cfg.MaxVersion = version
@@ -15,20 +19,10 @@ func (c *cluster) restartWithVersion(k int, version byte) {
 	c.restart(k)
 }
 
-// atOldestVersion returns a cluster of three nodes that run the binary of the previous version.
-func atOldestVersion(t *testing.T) *cluster {
+// atCurrentVersion returns a cluster of three nodes that run the current binary.
+func atCurrentVersion(t *testing.T) *cluster {
 	c := newCluster(t, 3)
-	c.change(func(cfg *Config) { cfg.MaxVersion = OldestVersion })
-	return c
-}
-
-// atVersion2 returns a cluster at protocol version 2, which has no membership changes.
-func atVersion2(t *testing.T, list string) *cluster {
-	c := newClusterOf(t, RuleMajority, seatsOf(list))
-	for _, h := range c.hosts {
-		h.cfg.MaxVersion = 2
-		c.start(h)
-	}
+	c.change(func(cfg *Config) { cfg.MaxVersion = Version })
 	return c
 }
 
@@ -41,40 +35,40 @@ func (c *cluster) versions() (all []byte) {
 }
 
 func TestVersion_RisesOnceEveryNodeSupportsTheHigherOne(t *testing.T) {
-	c := atOldestVersion(t)
+	c := atCurrentVersion(t)
 	c.propose(c.elect(), "a")
 	for k := range c.hosts {
 		c.run(10 * time.Second)
-		require.Equal(t, []byte{OldestVersion, OldestVersion, OldestVersion}, c.versions(), "%d nodes are upgraded", k)
-		c.restartWithVersion(k, Version)
+		require.Equal(t, []byte{Version, Version, Version}, c.versions(), "%d nodes are upgraded", k)
+		c.restartWithVersion(k, nextVersion)
 	}
-	c.until("the new version", 10*time.Second, func() bool { return string(c.versions()) == string([]byte{Version, Version, Version}) })
+	c.until("the new version", 10*time.Second, func() bool { return string(c.versions()) == string([]byte{nextVersion, nextVersion, nextVersion}) })
 	_, since := c.hosts[0].node.Version()
-	require.Equal(t, string(VersionValue(Version)), c.chosen[since])
+	require.Equal(t, string(VersionValue(nextVersion)), c.chosen[since])
 	c.run(10 * time.Second)
 	for i, v := range c.chosen {
 		require.True(t, i == since || Value(v).Kind() != KindVersion, "once is enough")
 	}
 
-	c.restartWithVersion(1, Version)
-	require.Equal(t, []byte{Version, Version, Version}, c.versions(), "a restart forgets nothing")
+	c.restartWithVersion(1, nextVersion)
+	require.Equal(t, []byte{nextVersion, nextVersion, nextVersion}, c.versions(), "a restart forgets nothing")
 	h := c.hosts[1]
-	h.cfg.MaxVersion = OldestVersion
+	h.cfg.MaxVersion = Version
 	_, err := New(h.cfg, h.durable, c.now)
 	newer := new(NewerError)
 	require.True(t, errors.As(err, &newer), "an old binary starts: %v", err)
-	require.Equal(t, &NewerError{Cluster: Version, Since: since, MaxVersion: OldestVersion}, newer)
+	require.Equal(t, &NewerError{Cluster: nextVersion, Since: since, MaxVersion: Version}, newer)
 }
 
 // Two nodes can be upgraded and downgraded again while the third still runs the old binary.
 func TestVersion_TheWayBackIsOpenUntilTheLastNodeGoesForward(t *testing.T) {
-	c := atOldestVersion(t)
-	for _, v := range []byte{Version, OldestVersion} {
+	c := atCurrentVersion(t)
+	for _, v := range []byte{nextVersion, Version} {
 		for k := range 2 {
 			c.restartWithVersion(k, v)
 			c.elect()
 			c.run(5 * time.Second)
-			require.Equal(t, []byte{OldestVersion, OldestVersion, OldestVersion}, c.versions())
+			require.Equal(t, []byte{Version, Version, Version}, c.versions())
 		}
 	}
 }
@@ -83,36 +77,35 @@ func TestVersion_AClusterStartsWithTheVersionThatAllVotersSupport(t *testing.T) 
 	for _, old := range []bool{false, true} {
 		c := newCluster(t, 3)
 		for k, h := range c.hosts {
-			h.cfg.MaxVersion = Version
+			h.cfg.MaxVersion = nextVersion
 			if old && k == 2 {
-				h.cfg.MaxVersion = OldestVersion
+				h.cfg.MaxVersion = Version
 			}
 			c.start(h)
 		}
 		m := c.elect()
 		v, since := m.node.Version()
-		require.Equal(t, old, v == OldestVersion)
+		require.Equal(t, old, v == Version)
 		require.Zero(t, since, "no entry brought it")
-		require.Equal(t, v, max(OldestVersion, Value(c.chosen[1]).MinVersion()), "the version that the first barrier needs")
-		require.Equal(t, KindBatch5, m.node.Batch(0, [][]byte{nil}).Kind())
+		require.Equal(t, KindBatch, m.node.Batch(0, [][]byte{nil}).Kind())
 	}
 }
 
 // A wiped node counts although it has lost its vote. A silent voter is awaited, because it may
 // return with the older binary.
 func TestVersion_WaitsForASilentVoterAndNotForAWipedOne(t *testing.T) {
-	c := atOldestVersion(t)
+	c := atCurrentVersion(t)
 	c.elect()
 	for k := range 2 {
-		c.restartWithVersion(k, Version)
+		c.restartWithVersion(k, nextVersion)
 		c.elect()
 	}
 	c.crash(2)
 	c.run(time.Minute)
-	require.Equal(t, OldestVersion, c.versions()[0])
+	require.Equal(t, Version, c.versions()[0])
 	c.wipe(2)
-	c.restartWithVersion(2, Version)
-	c.until("the new version", 20*time.Second, func() bool { return c.versions()[0] == Version })
+	c.restartWithVersion(2, nextVersion)
+	c.until("the new version", 20*time.Second, func() bool { return c.versions()[0] == nextVersion })
 	require.False(t, c.hosts[2].node.Voter())
 }
 
@@ -125,21 +118,29 @@ func TestNewerError_SaysWhatToDo(t *testing.T) {
 // A message is not sent in a version that cannot represent it.
 func TestEnvelope_EncodableIn(t *testing.T) {
 	entries := func(v Value) []Entry { return []Entry{{1, Ballot{1, 1}, val("a")}, {2, Ballot{1, 1}, v}} }
-	for _, v := range []Value{VersionValue(Version), VersionValue(OldestVersion), noop, {KindMembers}, WaiverValue(Waiver{Datacentre: "a", Provisional: true}), {KindBatch2, 0, 0, 0, 0}} {
+	for _, v := range []Value{VersionValue(nextVersion), VersionValue(Version), noop, BarrierValue(b1, 7)} {
 		for _, m := range []Message{&Accept{Values: []Value{val("a"), v}}, &Promise{Entries: entries(v)}, &Entries{Entries: entries(v)}} {
 			e := Envelope{Msg: m}
-			require.True(t, e.EncodableIn(Version))
-			require.Equal(t, string(v) != string(VersionValue(Version)), e.EncodableIn(OldestVersion), "%T with a value of kind %d", m, v.Kind())
+			require.True(t, e.EncodableIn(nextVersion))
+			require.Equal(t, string(v) != string(VersionValue(nextVersion)), e.EncodableIn(Version), "%T with a value of kind %d", m, v.Kind())
 		}
 	}
-	require.False(t, (&Envelope{Msg: &Accept{Values: []Value{{KindBatch5, 0, 0, 0, 0}}}}).EncodableIn(functionsVersion-1))
-	require.False(t, (&Envelope{Msg: &Identity{Genesis: &Genesis{Version: Version}}}).EncodableIn(OldestVersion))
+	require.False(t, (&Envelope{Msg: &Identity{Genesis: &Genesis{Version: nextVersion}}}).EncodableIn(Version))
 }
 
-func TestEnvelope_ThePreviousVersionCannotCarryForwardedBatchesOrFences(t *testing.T) {
-	for _, v := range []Value{FencingBarrierValue(b1, 7), ForwardedValue(b1, 0, nil, nil), BarrierValue(b1)} {
-		e := Envelope{Msg: &Accept{Values: []Value{v}}}
-		require.True(t, e.EncodableIn(ForwardVersion))
-		require.Equal(t, len(v) == barrierBytes, e.EncodableIn(ForwardVersion-1), "value %x", []byte(v))
+func TestVersion_AClusterFromBeforeTheOldestVersionIsNeitherStartedNorJoined(t *testing.T) {
+	old := soloGenesis()
+	old.Version = OldestVersion - 1
+	upgraded := EncodeSetting(nil, Setting{Instance: 2, Version: Version, Since: 2})
+	_, err := New(soloConfig(), Restored{Genesis: old, Setting: upgraded}, 1000)
+	require.ErrorIs(t, err, ErrOldCluster)
+
+	for _, g := range []*Genesis{old, soloGenesis()} {
+		blank, err := New(soloConfig(), Restored{}, 1000)
+		require.NoError(t, err)
+		s := &solo{t: t, n: blank, now: 1000, g: g}
+		s.hear(1, &Identity{Genesis: g, Adopted: 0b110})
+		s.synced()
+		require.Equal(t, g == old, blank.Genesis() == nil)
 	}
 }

@@ -56,9 +56,6 @@ type mvccAccess struct {
 	policy *auth.Policy
 	user   string
 	reader mvcc.Reader
-	// legacy is true while an update from before cluster version 6 is applied. Such an update
-	// must keep its result: its user needs no role, and may attach keys to any lease.
-	legacy bool
 }
 
 // check authorizes a request. All checks that do not read the store come first.
@@ -82,9 +79,6 @@ func (a mvccAccess) check(request mvcc.Request) error {
 		}
 	default:
 	}
-	if a.legacy {
-		return nil
-	}
 	for _, id := range mvcc.LeasesUsed(request) {
 		if err := a.checkUse(a.lease(id)); err != nil {
 			return err
@@ -97,7 +91,7 @@ func (a mvccAccess) checkHasRole() error {
 	if err := a.policy.CheckUpdate(a.user, command.Nop{}); err != nil { // the user does not exist
 		return err
 	}
-	if !a.legacy && !a.policy.HasRole(a.user) {
+	if !a.policy.HasRole(a.user) {
 		return command.Errorf(command.CodeDenied, "%s has no role", a.user)
 	}
 	return nil

@@ -10,7 +10,7 @@ import (
 
 // Admit implements core.StateMachine. It checks that the update can be decoded, is within the
 // limits, and calls only registered user functions. It also rejects unknown features, invalid
-// MVCC requests and restores, and MVCC requests that only the master may propose. The error is a
+// MVCC requests, and MVCC requests that only the master may propose. The error is a
 // *command.Error that can be sent to the client.
 func (s *Store) Admit(update []byte) error {
 	u, err := command.Decode(update)
@@ -24,7 +24,7 @@ func (s *Store) Admit(update []byte) error {
 	if f, ok := bare.(command.FeatureUpdate); ok {
 		return cmp.Or(s.opts.Limits.Check(u), admitFeatureUpdate(f))
 	}
-	return cmp.Or(s.opts.Limits.Check(u), admitRestore(bare))
+	return s.opts.Limits.Check(u)
 }
 
 // Functions implements core.StateMachine. The names are in ascending order.

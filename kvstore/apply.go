@@ -99,7 +99,7 @@ func (s *Store) freezeIfMemtableFull() {
 // execute executes the value of instance i and adds it to the running hash of applied instances. It
 // returns the number of updates and, if wanted is true, their results.
 func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []any, count int) {
-	s.txn.calls.beginInstance(v)
+	s.txn.calls.missing = nil
 	s.work = s.work[:0]
 	updates, err := v.Updates()
 	if !v.IsBatch() || err != nil || v.Fenced(s.fence) {
@@ -114,28 +114,18 @@ func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []a
 		return nil, 0
 	}
 	s.applyingAt = s.clock.After(v).Time
-	whole := chainsValues(v)
-	s.txn.maxFailureText = command.MaxTextBytes
-	if whole {
-		s.txn.maxFailureText = maxChainedText
-	}
 	s.chain.begin(i, len(updates))
 	if wanted {
 		results = make([]any, len(updates))
 	}
 	for n, encoded := range updates {
-		s.txn.longFailureText = ""
 		if s.observation != nil {
 			s.observeUpdate(n, encoded)
 		}
 		workBefore := s.totalWork()
 		o := s.executeUpdate(encoded)
-		var value []byte
-		if whole && o.some {
-			value = s.txn.mutable.read(&o.value)
-		}
 		s.noteWork(n, s.totalWork()-workBefore, len(encoded))
-		s.chain.hashUpdate(encoded, &o, s.txn.chainedText(&o), value, whole)
+		s.chain.hashUpdate(encoded, &o)
 		if wanted {
 			results[n] = s.result(&o)
 		}

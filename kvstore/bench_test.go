@@ -53,7 +53,6 @@ func BenchmarkApplyOverTree(b *testing.B) {
 // the batches that have put them.
 func mvccPuts(keys, batch int) (*Store, []core.Value) {
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 40, CheckpointBytes: 1 << 40, Cache: tree.NewCache(64 << 20)})
-	upgrade(s)
 	applyValue(s, updatesValue(command.EnableFeature{Name: command.FeatureRevisions}))
 	var values []core.Value
 	for from := 0; from < keys; from += batch {

@@ -3,7 +3,6 @@ package kvstore
 import (
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -24,11 +23,6 @@ type keySpace interface {
 // calls executes the user function calls of a transaction.
 type calls struct {
 	functions command.Functions
-	// checked is true if the current batch has a format that guarantees two things: the master has
-	// verified that the called functions exist, and calls are limited to command.MaxCallBytes.
-	// Batches in older formats must be replayed without these rules, as they were originally
-	// executed.
-	checked bool
 	// bytesLeft is the number of bytes that the user functions of the current update may still read
 	// or write (see command.MaxCallBytes).
 	bytesLeft int64
@@ -37,18 +31,8 @@ type calls struct {
 	missing *core.MissingFunctionError
 }
 
-func (c *calls) beginInstance(v core.Value) {
-	c.checked = v.Kind() != core.KindBatch && v.Kind() != core.KindBatch2
-	c.missing = nil
-}
-
 // beginUpdate resets the byte budget. All calls within one sequence share the budget.
-func (c *calls) beginUpdate() {
-	c.bytesLeft = math.MaxInt64
-	if c.checked {
-		c.bytesLeft = command.MaxCallBytes
-	}
-}
+func (c *calls) beginUpdate() { c.bytesLeft = command.MaxCallBytes }
 
 // charge subtracts bytes from the budget and reports whether the update is still within it.
 func (c *calls) charge(bytes int) bool {
@@ -62,7 +46,7 @@ func (c *calls) charge(bytes int) bool {
 func (c *calls) execute(keys keySpace, u command.UserFunction) command.Result {
 	fn := c.functions[u.Name]
 	if fn == nil {
-		if c.checked && c.missing == nil {
+		if c.missing == nil {
 			c.missing = &core.MissingFunctionError{Function: u.Name}
 		}
 		return command.Failed(command.CodeBadInput, command.FunctionNotFound(u.Name))

@@ -13,20 +13,9 @@ import (
 	"github.com/openvstorage/arakoon-go/model"
 )
 
-// batchOf encodes updates as a batch of a kind.
-func batchOf(kind byte, updates ...command.Update) core.Value {
-	var encoded [][]byte
-	for _, u := range updates {
-		encoded = append(encoded, command.Encode(u))
-	}
-	v := core.EncodeBatch(encoded)
-	v[0] = kind
-	return v
-}
-
-func applyKind(t *testing.T, s *Store, kind byte, updates ...command.Update) command.Result {
-	results, err := s.Apply(s.Applied()+1, batchOf(kind, updates...), true)
-	require.NoError(t, err)
+// lastResult applies updates as one batch, and returns the result of the last one.
+func lastResult(s *Store, updates ...command.Update) command.Result {
+	results := applyValue(s, updatesValue(updates...))
 	return ResultOf(results[len(results)-1])
 }
 
@@ -75,7 +64,7 @@ func testCall_TheBoundIsExact(t *testing.T, create func(Options) *Store) {
 	s := create(Options{Functions: spenders()})
 	twin := model.New(s.opts.Functions)
 	do := func(u command.Update) command.Result {
-		got := applyKind(t, s, core.KindBatch5, u)
+		got := lastResult(s, u)
 		require.Equal(t, twin.Apply(u).String(), got.String(), "model")
 		return got
 	}
@@ -89,16 +78,15 @@ func testCall_TheBoundIsExact(t *testing.T, create func(Options) *Store) {
 	require.Equal(t, tooLarge("endless"), do(spend("endless", bound-10*access)))
 	require.Equal(t, tooLarge("get"), do(seq(del("a"), spend("result", bound/2), seq(spend("get", bound/2)))), "the calls of a sequence share it")
 	require.Equal(t, "one", string(view(s).Query(command.Get{Key: "a"}).Value), "a call that failed has changed something")
-	require.Equal(t, done, applyKind(t, s, core.KindBatch5, spend("get", bound-1000), spend("get", bound-1000)), "those of a batch don't")
-	require.Equal(t, done, applyKind(t, s, core.KindBatch2, spend("get", bound)), "a batch from before the bound replays as it was executed")
+	require.Equal(t, done, lastResult(s, spend("get", bound-1000), spend("get", bound-1000)), "those of a batch don't")
 }
 
 func TestCall_AMissingFunctionStopsTheStore(t *testing.T) {
 	s, u := New(Options{}), seq(set("a", "1"), seq(command.UserFunction{Name: "f"}))
 	notFound := failed(command.CodeBadInput, `User function "f" could not be found`)
 	require.Equal(t, &command.Error{Code: notFound.Code, Message: notFound.Message}, s.Admit(command.Encode(u)))
-	require.Equal(t, notFound, applyKind(t, s, core.KindBatch2, u), "an older batch replays as it was executed")
-	_, err := s.Apply(2, batchOf(core.KindBatch5, u), false)
+	applySets(s, "b")
+	_, err := s.Apply(2, updatesValue(u), false)
 	require.EqualError(t, err, `instance 2 of the log calls user function "f", which this binary lacks: start a binary that has it`)
 	require.Equal(t, core.Instance(1), s.Applied())
 }
@@ -111,9 +99,9 @@ func TestCall_CantChangeWhatItReads(t *testing.T) {
 		return tx.Get("a"), nil
 	}}})
 	u := command.UserFunction{Name: "scribbles", Arg: some("argument")}
-	v := batchOf(core.KindBatch5, set("a", "1"), u)
+	v := updatesValue(set("a", "1"), u)
 	results, err := s.Apply(1, v, true)
 	require.NoError(t, err)
 	require.Equal(t, some("1"), ResultOf(results[1]).Option)
-	require.Equal(t, batchOf(core.KindBatch5, set("a", "1"), u), v, "the entry of the log has changed")
+	require.Equal(t, updatesValue(set("a", "1"), u), v, "the entry of the log has changed")
 }

@@ -79,7 +79,7 @@ func TestFreezePoints_AreTheSameOnAllNodes(t *testing.T) {
 func TestDigests_EveryThousandInstances(t *testing.T) {
 	s := New(Options{})
 	for range 2*chainDigestEvery + 5 {
-		applyValue(s, core.BarrierValue(core.Ballot{Round: 1}))
+		applyValue(s, core.BarrierValue(core.Ballot{Round: 1}, 0))
 	}
 	marks := s.Digests()
 	require.Len(t, marks, 2)
@@ -368,7 +368,7 @@ func TestVacuum_BeginsAtItsThreshold(t *testing.T) {
 		d := simdisk.NewMem(0)
 		opts := Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30, VacuumPages: pages}
 		s := onDisk(d, opts)
-		applySets(s, numbered("a", 2000)...)
+		applySets(s, numbered("a", 4000)...)
 		require.True(t, s.Freeze())
 		settle(s)
 		full := s.Stats().Tree.FileBytes
@@ -522,7 +522,7 @@ func readDamaged(t *testing.T, d *simdisk.Mem, opts Options, keys []string) (ref
 	}
 	require.Positive(t, s.Stats().FailedReads)
 	setDamaged(t, opts, unread)
-	for _, u := range []command.Update{del(unread), command.Replace{Key: unread}, command.AssertRange{}} {
+	for _, u := range []command.Update{del(unread), command.Replace{Key: unread}, command.AssertRange{Prefix: unread}} {
 		broken, err := Open(opts)
 		require.NoError(t, err)
 		_, err = broken.Apply(2, core.EncodeBatch([][]byte{command.Encode(u)}), true)

@@ -41,7 +41,7 @@ func TestClock_ABackupFileHasNone(t *testing.T) {
 	backup, err := Open(Options{Disk: d, Path: "backup.db"})
 	require.NoError(t, err)
 	require.Zero(t, backup.Clock())
-	require.Zero(t, backup.owner.file.tree.Meta().State[1]&^(metaFreezePoint|metaSetting), "release 0.1.0 knows no other flags")
+	require.Zero(t, backup.owner.file.tree.Meta().State[1]&^(metaFreezePoint|metaSetting), "a backup has no other flags")
 }
 
 func TestClock_ARebirthLowersATimeInTheFuture(t *testing.T) {

@@ -38,13 +38,13 @@ func (c Copy) Build(e core.Export) error {
 		m.policy = nil
 		m.meta.fence = core.Ballot{} // ballots mean nothing in another cluster
 		m.meta.revisionFloor = 0
-		m.meta.clock = core.LogClock{} // release 0.1.0 cannot read a file that has a clock
+		m.meta.clock = core.LogClock{}
 	}
 	b, err := tree.Build(c.Disk, c.Path)
 	if err != nil {
 		return err
 	}
-	if !c.Owner.IsZero() && m.meta.allowsPacking() {
+	if !c.Owner.IsZero() {
 		b.Pack()
 	}
 	in := &snapshotImport{manifest: m, builder: b}

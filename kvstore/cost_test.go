@@ -169,40 +169,34 @@ func TestPending_KeepsTheValueBefore(t *testing.T) {
 	require.Equal(t, command.Result{Option: command.Some([]byte("small"))}, replace(""))
 }
 
-// From version 2 on, the chain hashes only the lengths of large values, which are not read. In
-// version 1 it hashes their bytes, and each value is released before the next is read. In both
-// versions, the chain distinguishes different previous values.
+// The chain hashes only the lengths of large values, which are not read. It still distinguishes previous
+// values of different lengths.
 func TestChain_OfLargeValues(t *testing.T) {
 	n := 100
 	if testing.Short() {
 		n = 5
 	}
-	chains := map[Chain]string{}
-	for _, kind := range []byte{core.KindBatch, core.KindBatch2} {
-		for _, size := range []int{large, large + 1} {
-			s := withLarge(t)
-			apply(s, [][]byte{command.Encode(command.Set{Key: "big", Value: make([]byte, size)})})
-			s.Freeze()
-			settle(s)
-			updates := make([][]byte, n)
-			for i := range updates {
-				updates[i] = command.Encode(command.TestAndSet{Key: "big"})
-			}
-			v := core.EncodeBatch(updates)
-			v[0] = kind
-			took := allocated(func() {
-				for _, r := range applyValue(s, v) {
-					require.Equal(t, size, r.(*Pending).Len())
-					core.ReleaseResult(r)
-				}
-			})
-			if kind == core.KindBatch2 {
-				require.Less(t, took, uint64(2*large), "bytes allocated by %d results that nobody has read", n)
-			}
-			chains[s.Chain()] = fmt.Sprint(kind, size)
+	chains := map[Chain]bool{}
+	for _, size := range []int{large, large + 1} {
+		s := withLarge(t)
+		apply(s, [][]byte{command.Encode(command.Set{Key: "big", Value: make([]byte, size)})})
+		s.Freeze()
+		settle(s)
+		updates := make([][]byte, n)
+		for i := range updates {
+			updates[i] = command.Encode(command.TestAndSet{Key: "big"})
 		}
+		v := core.EncodeBatch(updates)
+		took := allocated(func() {
+			for _, r := range applyValue(s, v) {
+				require.Equal(t, size, r.(*Pending).Len())
+				core.ReleaseResult(r)
+			}
+		})
+		require.Less(t, took, uint64(2*large), "bytes allocated by %d results that nobody has read", n)
+		chains[s.Chain()] = true
 	}
-	require.Len(t, chains, 4)
+	require.Len(t, chains, 2)
 }
 
 // A result is not built if no client waits for it.

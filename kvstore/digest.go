@@ -69,16 +69,16 @@ func (c Chain) digest(i core.Instance) core.Digest {
 //
 //	previous chain, instance u64, count u32, then per update
 //	length u32, encoded update, code u32, length u32, message,
-//	0 u8 | 1 u8 length u32 value, count u64
+//	0 u8 | 1 u8 and the length of the value u32, count u64
 //
 // with little-endian numbers. A control entry or a malformed batch has count 0, followed by its
 // length as u32 and its value.
 //
-// From cluster version 2 on, only the length of a result's value is hashed, because a short update
-// can return a large value. The content digests cover the bytes of such values.
+// Only the length of a result's value is hashed, because a short update can return a large value.
+// The content digests cover the bytes of such values.
 //
 // The message is hashed as the empty string for an authorization failure, and for a failed user
-// change, feature change, restore or MVCC update. For an executed MVCC update, the result of
+// change, feature change or MVCC update. For an executed MVCC update, the result of
 // summaryOf is hashed.
 type chainHasher struct {
 	value Chain
@@ -98,32 +98,22 @@ func (c *chainHasher) begin(i core.Instance, updates int) {
 	c.buf = binary.LittleEndian.AppendUint32(c.buf, uint32(updates))
 }
 
-// hashUpdate hashes an update and its outcome. The value argument is the value that the update
-// returned. Its bytes are hashed if whole is true, and only its length otherwise.
-func (c *chainHasher) hashUpdate(update []byte, o *outcome, message string, value []byte, whole bool) {
+// hashUpdate hashes an update and its outcome.
+func (c *chainHasher) hashUpdate(update []byte, o *outcome) {
 	c.hashBytes(update)
 	c.buf = binary.LittleEndian.AppendUint32(c.buf, uint32(o.Code))
-	c.hashBytes([]byte(message))
-	switch {
-	case !o.some:
-		c.buf = append(c.buf, 0)
-	case whole:
-		c.buf = append(c.buf, 1)
-		c.hashBytes(value)
-	default:
+	if o.textUnchained {
+		c.hashBytes(nil)
+	} else {
+		c.hashBytes([]byte(o.Message))
+	}
+	if o.some {
 		c.buf = binary.LittleEndian.AppendUint32(append(c.buf, 1), uint32(o.value.Len()))
+	} else {
+		c.buf = append(c.buf, 0)
 	}
 	c.buf = binary.LittleEndian.AppendUint64(c.buf, uint64(o.Count))
 }
-
-// maxChainedText is the maximum number of bytes of a failure message that are hashed for a batch
-// written before cluster version 2.
-const maxChainedText = 1 << 20
-
-// chainsValues reports whether the result values and long failure messages of a batch are hashed in
-// full, as they were before cluster version 2. The answer depends on the batch's format rather than
-// the current cluster version, so that a replay produces the same hash on every node.
-func chainsValues(batch core.Value) bool { return batch.Kind() == core.KindBatch }
 
 // hashBytes hashes b, preceded by its length. A large b bypasses the buffer. The buffer always
 // keeps enough free space for the fixed-size fields that are appended between two calls.

@@ -83,8 +83,7 @@
 // is stored in the second tree of the file. Package mvcc keeps the etcd key space in this map.
 // Freezes, checkpoints, snapshots and content digests cover both maps. A command.MVCCUpdate writes
 // to the MVCC store, [View.MVCC] reads it, and package lessor expires its leases and compacts it.
-// While the feature is disabled, the store writes exactly the same bytes as a version without the
-// feature.
+// While the feature is disabled, files, snapshots and digests contain no trace of the second map.
 //
 // # Digests
 //
@@ -106,7 +105,7 @@
 //   - Authorization of reads and writes: users.go.
 //   - Bulk loads: loads.go.
 //   - The MVCC store: revisions.go (feature gate, updates), access.go (authorization), owners.go
-//     (owners of leases), mvccmap.go (the second map), restore.go.
+//     (owners of leases), mvccmap.go (the second map).
 //   - Durability: checkpoint.go, meta.go, digest.go.
 //   - Snapshots: export.go, import.go, chunk.go, copy.go and stream.go (backups and head.db).
 //   - Offline recovery: salvage.go (merging damaged stores, continuing in a new cluster),

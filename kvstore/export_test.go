@@ -52,12 +52,12 @@ func scatteredValue(key string) []byte {
 	return bytes.Repeat([]byte(key), scatteredValueBytes/len(key))
 }
 
-// scatteredExport returns the export of a store at cluster version 6, whose values are in random order in
-// its file. It also returns the keys in that order.
+// scatteredExport returns the export of a store whose values are in random order in its file. It also
+// returns the keys in that order.
 func scatteredExport(t *testing.T) (core.Export, *roundTripDisk, []string) {
 	d := &roundTripDisk{Mem: simdisk.NewMem(0)}
 	s := rarelyFrozen(d.Mem)
-	applyValue(s, core.FencingBarrierValue(atFence, 7))
+	applyValue(s, core.BarrierValue(atFence, 7))
 	var keys []string
 	var puts []command.Update
 	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(scatteredKeys) {
@@ -157,7 +157,7 @@ func TestChunks_NeedNoAllocationPerEntry(t *testing.T) {
 func exportWithManyPacks(t *testing.T) (core.Export, *simdisk.Mem) {
 	d := simdisk.NewMem(0)
 	s := rarelyFrozen(d)
-	applyValue(s, core.FencingBarrierValue(atFence, 7))
+	applyValue(s, core.BarrierValue(atFence, 7))
 	for i := range 5000 {
 		applyValue(s, updatesValue(envelope(mvcc.Put{Key: fmt.Sprint(i), Value: make([]byte, 2000+i*37%2000)})))
 	}

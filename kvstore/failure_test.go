@@ -13,82 +13,14 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-func TestAdmit_ValidatesRestoresAndEtcdRequests(t *testing.T) {
-	s := New(Options{Functions: WithRestore(nil)})
-	entry := func(create, mod, version int64) command.Update {
-		e := mvcc.Entry{Key: "k", CreateRevision: create, ModRevision: mod, Version: version}
-		return restoreCall(mvcc.Part{Number: 1, Revision: 100, Entries: []mvcc.Entry{e}})
-	}
-	lease := func(id, ttl int64) command.Update {
-		return restoreCall(mvcc.Part{Number: 1, Revision: 100, Leases: []mvcc.Lease{{ID: id, TTL: ttl}}})
-	}
-	for _, u := range []command.Update{entry(1, 99, 99), lease(math.MinInt64, mvcc.MaxTTL)} {
-		require.NoError(t, s.Admit(command.Encode(u)))
-	}
-	for name, u := range map[string]command.Update{
-		"highest version":        entry(2, 2, math.MaxInt64),
-		"version of a user":      command.UpdateAs{User: "root", Update: entry(2, 2, 100)},
-		"no version":             entry(2, 2, 0),
-		"future revision":        entry(2, 100, 1),
-		"modified before":        entry(3, 2, 1),
-		"negative revision":      entry(-1, 2, 1),
-		"empty key":              restoreCall(mvcc.Part{Number: 1, Revision: 9, Entries: []mvcc.Entry{{CreateRevision: 1, ModRevision: 1, Version: 1}}}),
-		"no lease ID":            lease(0, 5),
-		"long restored lease":    lease(1, mvcc.MaxTTL+1),
-		"highest revision":       restoreCall(mvcc.Part{Revision: math.MaxInt64}),
-		"no part":                command.UserFunction{Name: RestoreFunction},
-		"long granted lease":     envelope(mvcc.Grant{TTL: math.MaxInt64}),
-		"put without a key":      envelope(mvcc.Put{}),
-		"grant in a transaction": envelope(mvcc.Txn{Then: []mvcc.Request{mvcc.Grant{}}}),
+func TestAdmit_ValidatesEtcdRequests(t *testing.T) {
+	s := New(Options{})
+	for name, request := range map[string]mvcc.Request{
+		"long lease":             mvcc.Grant{TTL: math.MaxInt64},
+		"put without a key":      mvcc.Put{},
+		"grant in a transaction": mvcc.Txn{Then: []mvcc.Request{mvcc.Grant{}}},
 	} {
-		require.Error(t, s.Admit(command.Encode(u)), name)
-	}
-}
-
-// restoreHighestVersion applies a restore that release 0.1.0 admitted, and grants lease 1.
-func restoreHighestVersion(s *Store) {
-	e := mvcc.Entry{Key: "k", CreateRevision: 2, ModRevision: 2, Version: math.MaxInt64}
-	applyValue(s, updatesValue(restoreCall(mvcc.Part{ID: 1, Revision: 9}),
-		restoreCall(mvcc.Part{ID: 1, Number: 1, Revision: 9, Entries: []mvcc.Entry{e}, Last: true}), envelope(mvcc.Grant{ID: 1})))
-}
-
-func resultAfter(t *testing.T, s *Store, request mvcc.Request) mvcc.Result {
-	r, err := MVCCResultOf(applyValue(s, updatesValue(envelope(request)))[0])
-	require.NoError(t, err)
-	return r
-}
-
-// Release 0.1.0 applied the put, and then stopped on every node when the lease ended.
-func TestOverflowedVersion_InAnOldLogKeepsItsResultAndStopsNoNode(t *testing.T) {
-	for _, end := range []mvcc.Request{mvcc.Revoke{ID: 1}, mvcc.Expire{Leases: []mvcc.LeaseRef{{ID: 1, Serial: 10}}}} {
-		s := New(Options{})
-		restoreHighestVersion(s)
-		require.NoError(t, resultAfter(t, s, mvcc.Put{Key: "k", Lease: 1}).Err())
-		const chainOfRelease010 = "bb5d52db3719bf8ab4619768f748fa9ae6460b478525b6671d595d9305454e15"
-		require.Equal(t, chainOfRelease010, s.Chain().String())
-
-		require.NoError(t, resultAfter(t, s, mvcc.Put{Key: "k", Value: []byte("not on the lease")}).Err())
-		require.Len(t, resultAfter(t, s, end).Leases, 1)
-		require.Len(t, resultAfter(t, s, mvcc.Range{Span: allKeys}).Entries, 1)
-
-		applyValue(s, core.VersionValue(core.Version))
-		require.NoError(t, resultAfter(t, s, mvcc.Grant{ID: 1}).Err())
-		require.Empty(t, resultAfter(t, s, mvcc.GetLease{ID: 1, Keys: true}).Entries)
-		counters, err := mvcc.ReadCounters(view(s).MVCC())
-		require.NoError(t, err)
-		require.EqualValues(t, 1, counters.Keys)
-	}
-}
-
-// Limit: Version of an etcd key
-func TestHighestVersion_IsRefusedFromClusterVersion6On(t *testing.T) {
-	for _, upgrade := range []core.Value{core.VersionValue(6), core.FencingBarrierValue(core.Ballot{Round: 1}, 7)} {
-		s := New(Options{})
-		restoreHighestVersion(s)
-		applyValue(s, upgrade)
-		require.Equal(t, mvcc.ErrVersionLimit, resultAfter(t, s, mvcc.Put{Key: "k", Lease: 1}).Refusal)
-		require.EqualValues(t, 1, resultAfter(t, s, mvcc.DeleteRange{Span: allKeys}).Count)
-		require.NoError(t, resultAfter(t, s, mvcc.Put{Key: "k", Lease: 1}).Err())
+		require.Error(t, s.Admit(command.Encode(envelope(request))), name)
 	}
 }
 

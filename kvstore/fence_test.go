@@ -35,7 +35,7 @@ func requireFenced(t *testing.T, s *Store) {
 func checkpointedWithFence(d *simdisk.Mem) *Store {
 	s := onDisk(d, Options{})
 	applySets(s, "a")
-	applyValue(s, core.FencingBarrierValue(atFence, 7))
+	applyValue(s, core.BarrierValue(atFence, 7))
 	applyValue(s, core.CheckpointValue(1))
 	settle(s)
 	return s
@@ -44,10 +44,9 @@ func checkpointedWithFence(d *simdisk.Mem) *Store {
 func TestFence_ABatchOfALowerBallotIsSkipped(t *testing.T) {
 	eachKind(t, func(t *testing.T, create func(Options) *Store) {
 		s := create(Options{})
-		applyValue(s, core.BarrierValue(atFence))
-		require.Len(t, applyValue(s, forwardedSet(belowFence, "early")), 1, "a barrier of version 5 does not fence")
-		applyValue(s, core.FencingBarrierValue(atFence, 7))
-		applyValue(s, core.FencingBarrierValue(belowFence, 7))
+		require.Len(t, applyValue(s, forwardedSet(belowFence, "early")), 1, "there is no fence yet")
+		applyValue(s, core.BarrierValue(atFence, 7))
+		applyValue(s, core.BarrierValue(belowFence, 7))
 		requireFenced(t, s)
 		require.NoError(t, s.Reset("old"))
 		require.Zero(t, s.Fence())
@@ -57,7 +56,7 @@ func TestFence_ABatchOfALowerBallotIsSkipped(t *testing.T) {
 func TestFence_ASkippedBatchIsPartOfTheChain(t *testing.T) {
 	chainAfter := func(key string) Chain {
 		s := New(Options{})
-		applyValue(s, core.FencingBarrierValue(atFence, 7))
+		applyValue(s, core.BarrierValue(atFence, 7))
 		applyValue(s, forwardedSet(belowFence, key))
 		return s.Chain()
 	}
@@ -71,7 +70,7 @@ func TestFence_ARestartRestoresTheFenceOfTheCheckpoint(t *testing.T) {
 	s := checkpointedWithFence(d)
 	applySets(s, "b")
 	applyValue(s, core.CheckpointValue(2))
-	applyValue(s, core.FencingBarrierValue(core.Ballot{Round: 9, Member: 1}, 7))
+	applyValue(s, core.BarrierValue(core.Ballot{Round: 9, Member: 1}, 7))
 	settle(s)
 	require.NoError(t, s.Close())
 	requireFenced(t, onDisk(d, Options{}))
@@ -80,7 +79,7 @@ func TestFence_ARestartRestoresTheFenceOfTheCheckpoint(t *testing.T) {
 func TestFence_ASnapshotReplacesIt(t *testing.T) {
 	d := simdisk.NewMem(0)
 	to := onDisk(d, Options{})
-	applyValue(to, core.FencingBarrierValue(belowFence, 7))
+	applyValue(to, core.BarrierValue(belowFence, 7))
 	adopt(t, checkpointedWithFence(simdisk.NewMem(0)), to)
 	requireFenced(t, to)
 	require.NoError(t, to.Close())
@@ -115,6 +114,6 @@ func TestForwardedBatch_HasTheResultsAndChainOfAnOrdinaryBatch(t *testing.T) {
 	forwarded := New(Options{})
 	results := applyValue(forwarded, core.ForwardedValue(atFence, 0, runs, updates))
 	ordinary := New(Options{})
-	require.Equal(t, applyValue(ordinary, batchOf(core.KindBatch5, set("a", "1"), del("missing"))), results)
+	require.Equal(t, applyValue(ordinary, updatesValue(set("a", "1"), del("missing"))), results)
 	require.Equal(t, ordinary.Chain(), forwarded.Chain())
 }

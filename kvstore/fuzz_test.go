@@ -66,17 +66,12 @@ type fuzzedMachine struct {
 
 	now      core.Time
 	ballot   core.Ballot
-	upgraded bool // false while the cluster has the protocol version of release 0.1.0
-	// mayOverflow is true if the log contains a restore that only release 0.1.0 admits. The counts
-	// of keys can then be wrong, but the stores must still agree and keep running.
-	mayOverflow bool
-	revision    int64
+	revision int64
 }
 
 func newFuzzedMachine(t *testing.T, seed uint64) *fuzzedMachine {
 	m := &fuzzedMachine{t: t, rng: rand.New(rand.NewPCG(seed, 0)), opts: functions(), disk: simdisk.NewMem(0), now: 1}
 	m.generator = mvcctest.Generator{Below: m.rng.IntN, Master: true}
-	m.opts.Functions = WithRestore(m.opts.Functions)
 	m.opts.CheckpointEntries = oneOf[uint64](m.rng, 5, 50, 1000)
 	m.opts.CheckpointBytes = 1 << 20
 	m.opts.Cache = tree.NewCache(1 << 20)
@@ -84,7 +79,6 @@ func newFuzzedMachine(t *testing.T, seed uint64) *fuzzedMachine {
 	m.opts.Revisions = lessor.Retention{Age: oneOf(m.rng, time.Second, time.Hour), Bytes: oneOf[int64](m.rng, 1, 1<<20)}
 	m.memory = New(m.opts)
 	m.durable = onDisk(m.disk, m.opts)
-	m.upgraded = m.oneIn(2)
 	m.elect()
 	if m.oneIn(2) {
 		m.restore()
@@ -103,7 +97,7 @@ func example[T any](m *fuzzedMachine, g *rapid.Generator[T]) T { return g.Exampl
 func (m *fuzzedMachine) step(step byte) {
 	switch step % 24 {
 	case 0:
-		m.restore()
+		m.submit(envelope(mvcc.Put{Key: oneOf(m.rng, "a", "b", "c", "k"), Lease: m.rng.Int64N(3)}))
 	case 1, 2:
 		m.submit(example(m, anyUpdate(2)), example(m, anyUpdate(2)))
 	case 3:
@@ -115,10 +109,8 @@ func (m *fuzzedMachine) step(step byte) {
 		m.elect()
 	case 8:
 		m.apply(core.VersionValue(core.Version))
-		m.upgraded = true
 	case 9:
-		m.apply(core.CheckpointValue(uint64(len(m.log))))
-		settle(m.durable)
+		m.checkpoint()
 	case 10:
 		m.reopen()
 	case 11:
@@ -191,47 +183,47 @@ func (m *fuzzedMachine) setExtreme(v reflect.Value) {
 	}
 }
 
-// restore loads a small key space, usually after emptying the current one, and writes to its keys.
+// restore starts both stores with a small key space, as if they had been restored from a backup.
 func (m *fuzzedMachine) restore() {
-	if !m.oneIn(4) {
-		m.endAllLeases()
-		m.submit(envelope(mvcc.DeleteRange{Span: allKeys}))
+	m.applyBatch([][]byte{command.Encode(enableRevisions)})
+	if m.oneIn(5) {
+		setRecords(m.t, m.memory, highestVersion)
+		setRecords(m.t, m.durable, highestVersion)
+	} else {
+		m.restoreParts()
 	}
-	first := mvcc.Part{ID: m.rng.Int64N(1000), Revision: oneOf[int64](m.rng, 9, 1000, mvcc.MaxRestoredRevision)}
-	content := mvcc.Part{ID: first.ID, Number: 1, Revision: first.Revision, Leases: []mvcc.Lease{{ID: 1, TTL: 2}, {ID: 2, TTL: 5}}}
-	if m.upgraded || m.oneIn(10) {
-		content.Leases[0].Owner = oneOf(m.rng, "", "root", "alice")
-	}
+	// These records are not in the log, so no restart may begin before them.
+	m.submit(command.Nop{})
+	settle(m.durable)
+	m.checkpoint()
+}
+
+func (m *fuzzedMachine) restoreParts() {
+	revision := oneOf[int64](m.rng, 9, 1000, mvcc.MaxRestoredRevision)
+	owner := oneOf(m.rng, "", "root", "alice")
+	content := mvcc.Part{Revision: revision, Leases: []mvcc.Lease{{ID: 1, TTL: 2, Owner: owner}, {ID: 2, TTL: 5}}}
 	for _, key := range []string{"a", "b", "c"} {
 		e := mvcc.Entry{Key: key, CreateRevision: 2, ModRevision: 3, Version: 2, Lease: m.rng.Int64N(3)}
-		if m.oneIn(8) || !m.upgraded && m.oneIn(3) {
-			e.Version = math.MaxInt64 - m.rng.Int64N(2)
+		if m.oneIn(8) {
+			e.Version = oneOf(m.rng, revision-1, math.MaxInt64)
 		}
 		content.Entries = append(content.Entries, e)
 	}
-	last := mvcc.Part{ID: first.ID, Number: 2, Revision: first.Revision, Last: true}
-	m.submit(restoreCall(first), restoreCall(distorted(m, content)))
-	if m.oneIn(4) {
-		m.step(byte(1 + m.rng.IntN(23)))
+	// If the content is refused, the last part finishes the restore without it.
+	for _, p := range []mvcc.Part{distorted(m, content), {Revision: revision, Last: !m.oneIn(10)}} {
+		restore := func(space mvcc.Space) error { return mvcc.Restore(space, p) }
+		require.Equal(m.t, m.memory.editMVCC(restore), m.durable.editMVCC(restore))
 	}
-	m.submit(restoreCall(distorted(m, last)))
-	// If the content was refused, one of these parts finishes the restore without it.
-	m.submit(restoreCall(last))
-	last.Number = 1
-	m.submit(restoreCall(last))
-	for range m.rng.IntN(4) {
-		m.submit(envelope(mvcc.Put{Key: oneOf(m.rng, "a", "b", "c"), Lease: m.rng.Int64N(3)}))
-	}
+}
+
+func (m *fuzzedMachine) checkpoint() {
+	m.apply(core.CheckpointValue(uint64(len(m.log))))
+	settle(m.durable)
 }
 
 var allKeys = mvcc.Span{Key: "\x00", End: mvcc.NoEnd}
 
-func restoreCall(p mvcc.Part) command.Update {
-	return command.UserFunction{Name: RestoreFunction, Arg: command.Some(mvcc.EncodePart(p))}
-}
-
-// submit applies the updates that a node admits as one batch. Until the cluster is upgraded, it
-// also applies the restores that only release 0.1.0 admits.
+// submit applies the updates that a node admits as one batch.
 func (m *fuzzedMachine) submit(updates ...command.Update) {
 	var batch [][]byte
 	for _, u := range updates {
@@ -243,27 +235,16 @@ func (m *fuzzedMachine) submit(updates ...command.Update) {
 		if m.memory.Admit(encoded) == nil {
 			m.memory.Grows(encoded)
 			batch = append(batch, encoded)
-		} else if admitRestore(u) != nil && !m.upgraded {
-			m.mayOverflow = true
-			batch = append(batch, encoded)
 		}
 	}
 	m.applyBatch(batch)
 }
 
-func (m *fuzzedMachine) applyBatch(batch [][]byte) {
-	v := core.EncodeBatch(batch)
-	v[0] = core.KindBatch5
-	m.apply(v)
-}
+func (m *fuzzedMachine) applyBatch(batch [][]byte) { m.apply(core.EncodeBatch(batch)) }
 
 func (m *fuzzedMachine) elect() {
 	m.ballot.Round++
-	if m.upgraded {
-		m.apply(core.FencingBarrierValue(m.ballot, 7))
-	} else {
-		m.apply(core.BarrierValue(m.ballot))
-	}
+	m.apply(core.BarrierValue(m.ballot, 7))
 	m.durable.lessor.Lead(m.now, m.ballot)
 }
 
@@ -373,7 +354,7 @@ func (m *fuzzedMachine) checkEtcdKeySpace() {
 		require.NoError(m.t, err)
 	}
 	m.query(distorted(m, m.generator.Query()))
-	if counters.Restoring || m.mayOverflow {
+	if counters.Restoring {
 		return
 	}
 	entries := m.query(mvcc.Range{Span: allKeys}).Entries

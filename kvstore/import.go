@@ -42,9 +42,7 @@ func (s *Store) Import(manifest []byte) (core.Import, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m.meta.allowsPacking() {
-		b.Pack()
-	}
+	b.Pack()
 	return &snapshotImport{manifest: m, builder: b, target: to}, nil
 }
 

@@ -1,7 +1,6 @@
 package kvstore
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -356,16 +355,16 @@ func TestCompaction_ClearsAFullDiskUnlessItIsOff(t *testing.T) {
 	}
 }
 
-func TestLease_OfARestoreIsWholeWhenThatHasFinished(t *testing.T) {
-	c := newTestCluster(t, 3, 0, Options{Functions: WithRestore(nil)})
-	for i, p := range []mvcc.Part{{}, {Leases: []mvcc.Lease{{ID: 1, TTL: 5}}}, {Last: true}} {
-		c.pass(8 * time.Second)
-		p.ID, p.Number, p.Revision = 1, int64(i), 100
-		a := c.submit(command.UserFunction{Name: RestoreFunction, Arg: command.Some(mvcc.EncodePart(p))})
-		require.NoError(t, cmp.Or(a.Err, ResultOf(a.Result).Err()))
-	}
-	require.Less(t, c.master().store.Applied(), core.Instance(10), "the master has proposed what is refused")
-	require.InDelta(t, 5.2, c.lastsFor(c.now).Seconds(), 0.2)
+func TestLease_OfAnIncompleteKeySpaceCausesNoProposals(t *testing.T) {
+	c := newTestCluster(t, 1, 0, Options{})
+	require.NoError(t, c.submit(enableRevisions).Err)
+	s := c.master().store
+	setRecords(t, s, unfinishedRestore)
+	require.NoError(t, c.submit(command.Nop{}).Err)
+	require.EqualValues(t, 1, c.counters().Leases)
+	applied := s.Applied()
+	c.pass(20 * time.Second)
+	require.LessOrEqual(t, s.Applied(), applied+1, "the master has proposed updates that are refused")
 }
 
 // Followers do not see keep-alives, so by their own clocks a renewed lease is long overdue.
@@ -398,8 +397,8 @@ func TestEnableRevisions_NeedsNoClient(t *testing.T) {
 	}
 }
 
-func TestEnableRevisions_WorksWithUsersAndInVersion5(t *testing.T) {
-	c := newTestCluster(t, 3, command.FeaturesVersion, Options{})
+func TestEnableRevisions_WorksWithUsers(t *testing.T) {
+	c := newTestCluster(t, 3, 0, Options{})
 	for _, name := range []string{"root", "alice"} {
 		require.NoError(t, c.submit(command.UpdateAs{User: "root", Update: command.AddUser{Name: name}}).Err)
 	}

@@ -70,7 +70,7 @@ func isPrintable(text string) bool {
 }
 
 // extraWithLoads is the first byte of a tree.Meta.Extra that contains loads. No encoded policy
-// begins with this byte. Without loads, Extra is only the policy, as in release 0.1.0.
+// begins with this byte. Without loads, Extra is only the policy.
 //
 //	extra := [0x80 u8, count u16, loads,] policy
 //	load  := ID u64, done u64, entries u64, started u64, updated u64, user, source

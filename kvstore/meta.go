@@ -21,11 +21,9 @@ import (
 //	+---------+------+-------------+-------+---------+-------+----------------+--------------------------+
 //
 // Flag 1 marks a checkpoint at a freeze point, and flag 2 indicates that a setting is present.
-// Flag 4 indicates that the fence (round u64, member u32) follows the setting. It is set only from
-// cluster version 6 on, because older versions reject it. Flag 8 indicates that the revision floor
-// (u64) follows. Only a recovered cluster has one, and such a cluster is at version 6 or later.
-// Flag 16 indicates that the clock (time u64, elapsed nanoseconds u64) follows. It is set once the
-// log has a stamp, which also requires version 6.
+// Flag 4 indicates that the fence (round u64, member u32) follows the setting. Flag 8 indicates that
+// the revision floor (u64) follows, which only a recovered cluster has. Flag 16 indicates that the
+// clock (time u64, elapsed nanoseconds u64) follows. It is set once the log has a stamp.
 //
 // The digests do not include the content digest of the checkpoint itself, which is computed from
 // the sums in the tree. If the setting is long, the oldest digests are omitted so that the encoding
@@ -45,21 +43,6 @@ type meta struct {
 	revisionFloor  int64       // see Store.RevisionFloor
 	clock          core.LogClock
 	contentDigests []core.Digest
-}
-
-// allowsPacking reports whether the store file may use the layout of tree.Meta.Packed. Below cluster
-// version 6 it may not, because the node could still be rolled back to release 0.1.0.
-func (m *meta) allowsPacking() bool { return atVersion6(m.fence, m.setting) }
-
-// atVersion6 reports whether a state with the given fence and encoded setting is at cluster version 6
-// or later. A cluster that was upgraded has its version in the setting. A cluster that was
-// bootstrapped with version 6 does not, but its first barrier has raised the fence.
-func atVersion6(fence core.Ballot, encodedSetting []byte) bool {
-	if fence != (core.Ballot{}) {
-		return true
-	}
-	setting, err := core.DecodeSetting(encodedSetting)
-	return err == nil && setting.Version >= core.ForwardVersion
 }
 
 // keptContentDigests is the number of recent content digests that are kept for comparison with

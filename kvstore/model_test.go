@@ -261,7 +261,7 @@ func plainChain(previous Chain, i uint64, updates [][]byte, results []any) Chain
 		b = le.AppendUint32(b, uint32(r.Code))
 		b = append(le.AppendUint32(b, uint32(len(r.Message))), r.Message...)
 		if r.Option.Some {
-			b = append(le.AppendUint32(append(b, 1), uint32(len(r.Option.Bytes))), r.Option.Bytes...)
+			b = le.AppendUint32(append(b, 1), uint32(len(r.Option.Bytes)))
 		} else {
 			b = append(b, 0)
 		}
@@ -270,8 +270,7 @@ func plainChain(previous Chain, i uint64, updates [][]byte, results []any) Chain
 	return sha256.Sum256(b)
 }
 
-// TestChain_IsTheFormula covers all combinations of small and large updates and results. The error
-// messages are short, so that clients receive them in full.
+// TestChain_IsTheFormula covers all combinations of small and large updates and results.
 func TestChain_IsTheFormula(t *testing.T) {
 	short := anyUpdate(1).Filter(func(u command.Update) bool { return len(command.Encode(u)) < 300 })
 	sizes := rapid.SampledFrom([]int{0, 1, 100, chainBuffer - 100, chainBuffer, maxScratch - 100, maxScratch, 3 * maxScratch})
@@ -293,12 +292,10 @@ func TestChain_IsTheFormula(t *testing.T) {
 	})
 }
 
-// Before version 2, the chain includes more of an error message than the client receives.
-func TestChain_HasLongTexts(t *testing.T) {
+func TestChain_HasALongMessageAsTheClientReceivesIt(t *testing.T) {
 	s := New(Options{})
 	u := command.AssertRange{Keys: []string{strings.Repeat("k", 2*command.MaxTextBytes)}}
 	results := apply(s, [][]byte{command.Encode(u)})
 	require.Len(t, ResultOf(results[0]).Message, command.MaxTextBytes)
-	whole := command.Failed(command.CodeAssertionFailed, command.RangeText(u.Keys, nil, maxChainedText))
-	require.Equal(t, plainChain(Chain{}, 1, [][]byte{command.Encode(u)}, []any{whole}), view(s).Chain())
+	require.Equal(t, plainChain(Chain{}, 1, [][]byte{command.Encode(u)}, results), view(s).Chain())
 }

@@ -89,7 +89,7 @@ func (r *mapReader) read(v tree.Value) []byte {
 }
 
 // maxLoadedWithHead is the size up to which a value is loaded completely if its head has to be read
-// from the file. This applies to the records of release 0.1.0, and saves a second read.
+// from the file. This applies to large plain records, and saves a second read.
 const maxLoadedWithHead = 16 << 10
 
 func loadsWithHead(v *tree.Value) bool { return !v.HasHead() && v.Len() <= maxLoadedWithHead }
@@ -346,11 +346,6 @@ func (s *mvccSpace) Delete(key string) {
 
 // DeletePrefix implements mvcc.Space.
 func (s *mvccSpace) DeletePrefix(prefix string) { s.mutable.clearPrefix(prefix) }
-
-// Legacy implements mvcc.Space. It depends only on replicated state.
-func (s *mvccSpace) Legacy() bool {
-	return !s.store.populated && !atVersion6(s.store.fence, s.store.Setting())
-}
 
 // stopIfFatal makes the current instance fail if r reports a read error or an inconsistency.
 func (s *mvccSpace) stopIfFatal(r *mvcc.Result) {

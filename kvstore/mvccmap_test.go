@@ -19,8 +19,6 @@ import (
 	"github.com/openvstorage/arakoon-go/model/revisions"
 )
 
-func upgrade(s *Store) { applyValue(s, core.VersionValue(core.Version)) }
-
 func revise(t *testing.T, s *Store, request mvcc.Request) mvcc.Result {
 	r, err := MVCCResultOf(applyValue(s, updatesValue(envelope(request)))[0])
 	require.NoError(t, err)
@@ -53,18 +51,20 @@ func TestMVCC_AgreesWithTheModelWhereverValuesAreStored(t *testing.T) {
 		model := revisions.New()
 		watch := revisions.WatchChecker{Watcher: mvcc.Watcher{Span: mvcc.Span{Key: "\x00", End: mvcc.NoEnd}, Previous: true, Cursor: 1}}
 		watcher := watch.Watcher
+		oldSteps := int(seed%4) * 60 // the later updates build on records in the old layout
 		for step := range 300 {
-			if step == int(seed%4)*60 {
-				upgrade(s)
-				upgrade(inMemory)
-			}
 			u := g.Update()
 			// The second entry is never applied, as if the job had been cut short.
 			s.ReadAhead([]core.Entry{{Value: updatesValue(envelope(u))}, {Value: updatesValue(envelope(g.Update()))}})
 			got := revise(t, s, u)
 			require.Equal(t, revise(t, inMemory, u), got)
-			if got.Refusal != mvcc.ErrDuplicateKey { // only the legacy rules reject a generated update like this
-				require.True(t, revisions.Agree(model.Apply(u), got), "seed %d, step %d: %+v", seed, step, u)
+			require.True(t, revisions.Agree(model.Apply(u), got), "seed %d, step %d: %+v", seed, step, u)
+			if step < oldSteps {
+				rewriteInOldLayout(t, s)
+				rewriteInOldLayout(t, inMemory)
+			}
+			if step == oldSteps-1 {
+				s, d = withoutPacks(t, s)
 			}
 			require.Equal(t, inMemory.counters.bytes, s.counters.bytes)
 			require.Equal(t, inMemory.counters.entries, s.counters.entries)
@@ -108,18 +108,18 @@ func podKey(i int) string { return fmt.Sprintf("pod%04d", i) }
 
 func podValue(i int) []byte { return bytes.Repeat([]byte{byte(i)}, podBytes) }
 
-// coldPods returns a store at the current cluster version whose file holds podCount keys. If legacy is
-// true, they were written before the upgrade.
-func coldPods(t *testing.T, d *simdisk.Mem, legacy bool) *Store {
+// coldPods returns a store whose file holds podCount keys, and its disk.
+func coldPods(t *testing.T, oldLayout bool) (*Store, *simdisk.Mem) {
+	d := simdisk.NewMem(0)
 	s := rarelyFrozen(d)
-	if !legacy {
-		upgrade(s)
-	}
 	for i := range podCount {
 		revise(t, s, mvcc.Put{Key: podKey(i), Value: podValue(i)})
 	}
-	upgrade(s)
-	return reopened(t, s, d)
+	if oldLayout {
+		rewriteInOldLayout(t, s)
+		s, d = withoutPacks(t, s)
+	}
+	return reopened(t, s, d), d
 }
 
 func bytesRead(d *simdisk.Mem, fn func()) int64 {
@@ -130,8 +130,7 @@ func bytesRead(d *simdisk.Mem, fn func()) int64 {
 
 func TestMVCC_ReadsNoValueThatItDoesNotReturn(t *testing.T) {
 	const leaves = podCount * podBytes / 8 // allowance for reading the pages of the tree
-	d := simdisk.NewMem(0)
-	s := coldPods(t, d, false)
+	s, d := coldPods(t, false)
 	past := int64(1 + podCount)
 	written := s.counters.bytes
 	require.Less(t, bytesRead(d, func() {
@@ -163,19 +162,17 @@ func TestMVCC_DeletesMoreThanItCanHoldInMemory(t *testing.T) {
 	for i := range keys {
 		revise(t, s, mvcc.Put{Key: podKey(i), Value: make([]byte, mvcc.MaxValueBytes)})
 	}
-	require.Equal(t, mvcc.ErrTooMuchWork, revise(t, s, mvcc.DeleteRange{Span: allPods}).Refusal, "release 0.1.0")
-	upgrade(s)
+	rewriteInOldLayout(t, s)
 	s = reopened(t, s, d)
 	require.Less(t, allocated(func() {
 		require.EqualValues(t, keys, revise(t, s, mvcc.DeleteRange{Span: allPods}).Count)
 	}), uint64(mvcc.MaxValueBytes))
-	require.Greater(t, s.Need(), int64(keys*mvcc.MaxValueBytes), "the checkpoint copies the records of release 0.1.0")
+	require.Greater(t, s.Need(), int64(keys*mvcc.MaxValueBytes), "the checkpoint copies large plain records")
 }
 
 func TestReadAhead_LeavesNoReadsToApply(t *testing.T) {
-	for _, legacy := range []bool{false, true} {
-		d := simdisk.NewMem(0)
-		s := coldPods(t, d, legacy)
+	for _, oldLayout := range []bool{false, true} {
+		s, d := coldPods(t, oldLayout)
 		for i := range podCount {
 			applyValue(s, updatesValue(command.Set{Key: podKey(i), Value: podValue(i)}))
 		}
@@ -200,8 +197,7 @@ func TestReadAhead_LeavesNoReadsToApply(t *testing.T) {
 }
 
 func TestReadAhead_ValuesDoNotOutliveTheirTree(t *testing.T) {
-	d := simdisk.NewMem(0)
-	s := coldPods(t, d, false)
+	s, _ := coldPods(t, false)
 	put := func(i int) mvcc.Put { return mvcc.Put{Key: podKey(i), Value: podValue(99), Previous: true} }
 	s.ReadAhead([]core.Entry{{Value: updatesValue(envelope(put(0)), envelope(put(1)))}})
 	require.Equal(t, podValue(0), revise(t, s, put(0)).Entries[0].Value)
@@ -211,8 +207,8 @@ func TestReadAhead_ValuesDoNotOutliveTheirTree(t *testing.T) {
 }
 
 func TestMerge_ResolvesLinksInAnyCopy(t *testing.T) {
-	d := simdisk.NewMem(0)
-	require.NoError(t, coldPods(t, d, false).Close())
+	cold, d := coldPods(t, false)
+	require.NoError(t, cold.Close())
 	damaged := d.Clone()
 	size, _ := d.DurableSize("node.db")
 	file, err := d.DurableBytes("node.db", 0, int(size))

@@ -160,7 +160,7 @@ func TestObserve_EffectsAgreeWithTheModels(t *testing.T) {
 
 func TestObserve_DeniedAndFencedUpdatesHaveNoEffects(t *testing.T) {
 	s := addTenants(t, New(Options{}))
-	applyValue(s, core.FencingBarrierValue(atFence, 7))
+	applyValue(s, core.BarrierValue(atFence, 7))
 	effects := observe(s, everyKey)
 	require.Equal(t, command.CodeDenied, applyAs(s, "bob", set("a", "1")))
 	require.Error(t, executeAs(s, "bob", mvcc.Put{Key: "a"}))
@@ -190,17 +190,10 @@ func TestObserve_LosesNothingOfAnUpdateThatExceedsTheChangeFeed(t *testing.T) {
 }
 
 func TestObserve_ReportsChangesOfTheMVCCStoreThatNoRequestNames(t *testing.T) {
-	s := New(Options{Functions: WithRestore(nil)})
-	effects := observe(s, everyKey)
-	part := mvcc.Part{ID: 1, Number: 1, Revision: 9, Entries: []mvcc.Entry{{Key: "k", Value: []byte("v"), CreateRevision: 2, ModRevision: 2, Version: 1}}}
-	applyValue(s, updatesValue(restoreCall(mvcc.Part{ID: 1, Revision: 9}), restoreCall(part), restoreCall(mvcc.Part{ID: 2, Revision: 9})))
-	require.Equal(t, []observed{{1, command.Anonymous, true, Created, "k", "", "v"}, {2, command.Anonymous, true, Deleted, "k", "v", ""}}, *effects)
-	require.ErrorIs(t, view(s).EachSelected(everyKey, true, nil), mvcc.ErrRestoring)
-
-	s = storeWithOwners(t)
+	s := storeWithOwners(t)
 	require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 1, TTL: 5}))
 	require.NoError(t, executeAs(s, "bob", mvcc.Put{Key: "b", Lease: 1}))
-	effects = observe(s, everyKey)
+	effects := observe(s, everyKey)
 	require.Zero(t, applyAs(s, "root", command.RevokeLeases{User: "bob"}))
 	require.Equal(t, []observed{{user: "root", mvcc: true, kind: Deleted, key: "b"}}, *effects)
 }

@@ -1,6 +1,7 @@
 package kvstore
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
@@ -27,10 +28,13 @@ func addTenants(t *testing.T, s *Store) *Store {
 	return s
 }
 
-func storeWithOwners(t *testing.T) *Store {
-	s := addTenants(t, New(Options{}))
-	applyValue(s, core.VersionValue(command.OwnersVersion))
-	return s
+func storeWithOwners(t *testing.T) *Store { return addTenants(t, New(Options{})) }
+
+// storeWithUnownedLease is like storeWithOwners, but lease 1 was granted before there were users.
+func storeWithUnownedLease(t *testing.T) *Store {
+	s := New(Options{})
+	applyValue(s, updatesValue(enableRevisions, envelope(mvcc.Grant{ID: 1})))
+	return addTenants(t, s)
 }
 
 func executeAs(s *Store, user string, request mvcc.Request) error {
@@ -69,7 +73,7 @@ func requireOwnersCounted(t *testing.T, r mvcc.Reader) {
 func TestOwners_DecideWhoMayUseALease(t *testing.T) {
 	ownKey := map[string]string{"root": "r", "alice": "a-new", "bob": "b-new", "both": "a-new", "idle": "a-new", "unknown": "a-new"}
 	for _, c := range []struct {
-		owned       bool // whether bob grants the lease after the upgrade
+		owned       bool // whether bob owns the lease
 		keys        []string
 		use, revoke []string
 	}{
@@ -83,12 +87,13 @@ func TestOwners_DecideWhoMayUseALease(t *testing.T) {
 		{false, []string{"a1", "b1"}, []string{"root", "alice", "bob", "both"}, []string{"root", "both"}},
 	} {
 		prepare := func() *Store {
-			s := addTenants(t, New(Options{}))
+			var s *Store
 			if c.owned {
-				applyValue(s, core.VersionValue(command.OwnersVersion))
+				s = storeWithOwners(t)
+				require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 1}))
+			} else {
+				s = storeWithUnownedLease(t)
 			}
-			require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 1}))
-			applyValue(s, core.VersionValue(command.OwnersVersion))
 			for _, key := range c.keys {
 				require.NoError(t, executeAs(s, "root", mvcc.Put{Key: key, Lease: 1}))
 			}
@@ -144,55 +149,33 @@ func TestOwners_AKeepAliveThatWasCheckedBeforeTheGrantIsRejected(t *testing.T) {
 	require.False(t, ready, "the first keep-alive is accepted and waits for the log")
 }
 
-func TestOwners_EntriesOfVersion5KeepTheirResults(t *testing.T) {
-	for name, upgrade := range map[string]core.Value{
-		"upgraded":     core.VersionValue(command.OwnersVersion),
-		"bootstrapped": core.FencingBarrierValue(core.Ballot{Round: 1}, 7),
-	} {
-		s := addTenants(t, New(Options{}))
-		applyValue(s, core.VersionValue(command.OwnersVersion-1))
-		applyValue(s, core.BarrierValue(core.Ballot{Round: 1}))
-		require.NoError(t, executeAs(s, "idle", mvcc.Grant{ID: 1}))
-		require.NoError(t, executeAs(s, "bob", mvcc.Put{Key: "b", Lease: 1}))
-		require.NoError(t, executeAs(s, "alice", mvcc.Put{Key: "a", Lease: 1}))
-		require.True(t, isDenial(executeAs(s, "alice", mvcc.Revoke{ID: 1})))
-		require.True(t, isDenial(executeAs(s, "unknown", mvcc.Grant{ID: 2})))
-		require.Empty(t, ownersOf(t, s))
-
-		applyValue(s, upgrade)
-		require.True(t, isDenial(executeAs(s, "idle", mvcc.Grant{ID: 2})), name)
-		require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 2}))
-		require.Equal(t, []command.LeaseOwner{{User: "bob", Leases: 1}}, ownersOf(t, s), name)
-	}
+func TestOwners_OnlyAUserWithARoleIsGrantedALease(t *testing.T) {
+	s := storeWithUnownedLease(t)
+	require.True(t, isDenial(executeAs(s, "unknown", mvcc.Grant{ID: 2})))
+	require.True(t, isDenial(executeAs(s, "idle", mvcc.Grant{ID: 2})))
+	require.Empty(t, ownersOf(t, s))
+	require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 2}))
+	require.Equal(t, []command.LeaseOwner{{User: "bob", Leases: 1}}, ownersOf(t, s))
 }
 
 func TestOwners_AClusterWithoutUsersRecordsNone(t *testing.T) {
 	s := New(Options{})
-	applyValue(s, core.VersionValue(command.OwnersVersion))
 	require.Zero(t, applyAs(s, "alice", enableRevisions))
 	require.NoError(t, executeAs(s, "alice", mvcc.Grant{ID: 1}))
 	require.Empty(t, ownersOf(t, s))
 }
 
-func TestOwners_AreRestoredOnlyFromVersion6(t *testing.T) {
-	s := addTenants(t, New(Options{}))
-	restore := func(p mvcc.Part) command.Code {
-		p.Revision = 100
-		return applyAs(s, "root", command.UserFunction{Name: RestoreFunction, Arg: command.Some(mvcc.EncodePart(p))})
-	}
-	part := mvcc.Part{ID: 1, Number: 1, Leases: []mvcc.Lease{{ID: 1, TTL: 5, Owner: "bob"}}}
-	require.Zero(t, restore(mvcc.Part{ID: 1}))
-	require.Equal(t, command.CodeBadInput, restore(part))
-	applyValue(s, core.VersionValue(command.OwnersVersion))
-	require.Zero(t, restore(part))
-	require.Equal(t, []command.LeaseOwner{{User: "bob", Leases: 1}}, ownersOf(t, s))
-	require.Zero(t, restore(mvcc.Part{ID: 2}))
-	require.Empty(t, ownersOf(t, s), "a new restore discards the leases of an unfinished one")
+func TestOwners_AreKeptByPopulate(t *testing.T) {
+	d := simdisk.NewMem(0)
+	s := onDisk(d, Options{})
+	require.NoError(t, s.Populate(0, func(to mvcc.Saver) error {
+		return errors.Join(to.Revision(5), to.Lease(mvcc.Lease{ID: 1, TTL: 5, Owner: "bob"}))
+	}))
+	require.Equal(t, []command.LeaseOwner{{User: "bob", Leases: 1}}, ownersOf(t, reopened(t, s, d)))
 }
 
 func TestOwners_SurviveACheckpointAndASnapshot(t *testing.T) {
 	from := addTenants(t, onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30}))
-	applyValue(from, core.VersionValue(command.OwnersVersion))
 	require.NoError(t, executeAs(from, "bob", mvcc.Grant{ID: 1}))
 	applyValue(from, core.CheckpointValue(1))
 	settle(from)
@@ -219,7 +202,6 @@ func TestRevokeLeases_EndsTheLeasesOfARemovedUserInBatches(t *testing.T) {
 	require.Zero(t, applyAs(s, "root", revoke))
 	require.Equal(t, []command.LeaseOwner{{User: "alice", Leases: 1}}, ownersOf(t, s))
 	require.Empty(t, mvcc.Query(view(s).MVCC(), mvcc.Range{Span: mvcc.Span{Key: "b"}}, 1000).Entries)
-	require.EqualValues(t, command.OwnersVersion, command.NeedsVersion(command.UpdateAs{User: "root", Update: revoke}))
 }
 
 func TestOwners_TheReserveSufficesForAllUsers(t *testing.T) {
@@ -251,9 +233,7 @@ func (r *countingReader) Ascend(from, to string, visit func(string, []byte) bool
 }
 
 func TestAccess_ReadsFewRecordsHoweverManyKeysALeaseHas(t *testing.T) {
-	s := addTenants(t, New(Options{}))
-	require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 1}))
-	applyValue(s, core.VersionValue(command.OwnersVersion))
+	s := storeWithUnownedLease(t)
 	require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 2}))
 	for id := int64(1); id <= 2; id++ {
 		for i := range 300 {

@@ -21,17 +21,16 @@ const (
 // which may be zero. Its revision is slightly above that of the key space, and has no history.
 //
 // The store must be new and bound, and must be opened again before a node uses it. Keys and leases pass
-// the checks of mvcc.CheckPart and mvcc.Restore, so save need not be trusted. After an error, the caller
-// must discard the store.
+// the checks of mvcc.Restore, so save need not be trusted. After an error, the caller must discard the
+// store.
 func (s *Store) Populate(at core.WallTime, save func(mvcc.Saver) error) error {
 	if s.applied != 0 {
 		panic("kvstore: Populate called on a store that is not new")
 	}
-	s.populated = true
 	s.applied = 1
 	s.clock.Time = at
 	s.mvcc = newMVCCSpace(s)
-	p := &populator{store: s, part: mvcc.Part{ID: 1}}
+	p := &populator{store: s}
 	if err := save(p); err != nil {
 		return err
 	}
@@ -47,7 +46,7 @@ type populator struct {
 	memtableBytes int
 }
 
-// Revision implements mvcc.Saver. It applies the first part, which must be empty.
+// Revision implements mvcc.Saver.
 func (p *populator) Revision(revision int64) error {
 	p.part.Revision = revision + 1
 	return p.applyPart()
@@ -75,15 +74,10 @@ func (p *populator) added(size int) error {
 }
 
 func (p *populator) applyPart() error {
-	encoded := mvcc.EncodePart(p.part)
-	err := mvcc.CheckPart(encoded)
-	if err == nil {
-		err = p.store.editMVCC(func(space mvcc.Space) error { return mvcc.Restore(space, encoded).Err() })
-	}
+	err := p.store.editMVCC(func(space mvcc.Space) error { return mvcc.Restore(space, p.part) })
 	if err != nil {
 		return fmt.Errorf("the key space cannot be stored: %w", err)
 	}
-	p.part.Number++
 	p.part.Leases = nil
 	p.part.Entries = nil
 	p.memtableBytes += p.partBytes

@@ -77,7 +77,7 @@ func anyUpdate(depth int) *rapid.Generator[command.Update] {
 	})
 }
 
-var anyFunction = rapid.SampledFrom([]string{"max", "fails", "panics", "absent", "count", "unknown"})
+var anyFunction = rapid.SampledFrom([]string{"max", "fails", "panics", "absent", "count"})
 
 var anyQuery = rapid.Custom(func(t *rapid.T) command.Query {
 	switch rapid.IntRange(0, 10).Draw(t, "kind") {

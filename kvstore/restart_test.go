@@ -26,7 +26,7 @@ func randomLog(rng *rand.Rand, length int) []core.Value {
 		case 0:
 			log = append(log, core.CheckpointValue(uint64(i)))
 		case 1:
-			log = append(log, core.BarrierValue(core.Ballot{Round: uint64(i)}))
+			log = append(log, core.BarrierValue(core.Ballot{Round: uint64(i)}, 0))
 		case 2:
 			log = append(log, core.WaiverValue(core.Waiver{Datacentre: key(), Waived: rng.IntN(3) > 0}))
 		case 3:
@@ -313,7 +313,7 @@ func TestKeep_RefusesABackupAndAStateThatNamesNoCluster(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{})
 	applyValue(s, core.Value{core.KindNoop})
 	require.ErrorIs(t, s.Keep(core.Incarnation{}), ErrForeign)
-	g := core.Genesis{Cluster: core.Incarnation{7}, Voters: []core.Voter{{Name: "n", Member: 1}}}
+	g := core.Genesis{Cluster: core.Incarnation{7}, Version: core.Version, Voters: []core.Voter{{Name: "n", Member: 1}}}
 	m := g.Membership()
 	m.Instance = 2
 	applyValue(s, core.MembersValue(0, m))

@@ -183,7 +183,7 @@ func (s *Store) mayExecuteMVCC(caller string, u command.MVCCUpdate) error {
 	}
 	// If decoding fails, request is nil and touches no keys. mvcc.Execute rejects the update later.
 	request, _ := mvcc.Decode(u.Request)
-	return mvccAccess{policy: policy, user: caller, reader: space, legacy: space.Legacy()}.check(request)
+	return mvccAccess{policy: policy, user: caller, reader: space}.check(request)
 }
 
 // mvccApplyResult returns the value that Apply reports for an executed MVCC update. A large result

@@ -46,11 +46,7 @@ func rarelyFrozen(d *simdisk.Mem) *Store {
 // before the feature is enabled.
 func withMVCC(rng *rand.Rand, plain []core.Value) (log []core.Value) {
 	enableAt := rng.IntN(len(plain) / 3)
-	upgradeAt := rng.IntN(len(plain))
 	for i, v := range plain {
-		if i == upgradeAt {
-			log = append(log, core.VersionValue(core.Version))
-		}
 		if log = append(log, v); i == enableAt {
 			log = append(log, updatesValue(enableRevisions))
 		}
@@ -181,7 +177,6 @@ func TestFeature_IsOffUntilEnabledAndKeepsTheKeySpacesApart(t *testing.T) {
 		require.NoError(t, s.Reset("odd"))
 		require.Nil(t, view(s).MVCC())
 	})
-	require.EqualValues(t, 5, command.NeedsVersion(command.UpdateAs{User: "u", Update: enableRevisions}))
 }
 
 func TestAdmit_RejectsMasterOnlyUpdatesFromClients(t *testing.T) {
@@ -240,8 +235,8 @@ func TestMVCC_AnEarlierMastersUpdateIsVoid(t *testing.T) {
 	expire := func(b core.Ballot) command.Update {
 		return command.MVCCUpdate{Request: mvcc.Encode(mvcc.Expire{Leases: []mvcc.LeaseRef{{ID: 1, Serial: 1}}}), Ballot: lessor.BallotBytes(b)}
 	}
-	applyValue(s, core.BarrierValue(later))
-	applyValue(s, core.BarrierValue(earlier)) // it may be late as well
+	applyValue(s, core.BarrierValue(later, 0))
+	applyValue(s, core.BarrierValue(earlier, 0)) // it may be late as well
 	require.Equal(t, command.CodeNotMaster, codeAfter(s, expire(earlier)))
 	_, err := mvcc.ReadLease(view(s).MVCC(), 1)
 	require.NoError(t, err)
@@ -259,7 +254,7 @@ func TestMVCC_OneInstanceHasBoundedWritesAndResults(t *testing.T) {
 	for _, result := range applyValue(s, updatesValue(slices.Repeat([]command.Update{again}, 100)...)) {
 		counts[ResultOf(result).Code]++
 	}
-	require.Equal(t, map[command.Code]int{command.CodeOK: 7, command.CodeUnknownFailure: 9, command.CodeMaxConnections: 84}, counts)
+	require.Equal(t, map[command.Code]int{command.CodeOK: 7, command.CodeUnknownFailure: 25, command.CodeMaxConnections: 68}, counts)
 	require.Equal(t, command.CodeOK, codeAfter(s, again))
 }
 
@@ -276,7 +271,7 @@ func TestNeed_BoundsWhatTheSecondMapAdds(t *testing.T) {
 	s := rarelyFrozen(d)
 	for round := range 3 {
 		before := d.Used()
-		putMany(s, round%2, 1290) // each takes a whole page
+		putMany(s, round%2, 1290) // each is slightly too large for a leaf
 		need := s.Need()
 		require.True(t, s.Freeze())
 		require.GreaterOrEqual(t, s.Need(), need)

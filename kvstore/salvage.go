@@ -52,9 +52,7 @@ func Merge(stores []*Store, d disk.Disk, path string, owner core.Incarnation) ([
 	if err != nil {
 		return nil, err
 	}
-	if atVersion6(stores[0].fence, stores[0].Setting()) {
-		b.Pack()
-	}
+	b.Pack()
 	m := merger{add: b.Add}
 	err = m.both(stores, b.BeginSecondTree)
 	if err == nil {

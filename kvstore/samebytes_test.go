@@ -13,35 +13,19 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// This test checks the invariant V12. The hashes come from a version without optional features. If
-// one of them changes, older versions may be unable to read the files of a cluster that has enabled
-// no feature.
+// This test checks the invariant V12. The hashes are those of release 0.2.0. If one of them changes, that
+// release may be unable to read the files of a cluster that has enabled no feature.
 func TestFeatureOff_WritesTheBytesOfBefore(t *testing.T) {
 	require.Equal(t, []string{
-		"log 6b00906426ddc7cb5a12be4fdf89ec8b91f7fc88a70ad561809eb39fdb99de7a",
-		"store 0817b24f6b430a72c2d2be893bd64df73694f27aa0e7550b4ad75557c498949a",
-		"snapshot 98b90f201ab2c3c922c8ecf6a6f3b746e13a995fe66cbac23e86de09bb8979f8",
-		"digests 31e606559d26bed66cfc89f4299c8e84963609b6e426ee1ebcabc4f2205abae1",
-		"log 7022eb29ef98a9a2ba750c149a4dddc3e09390ddcdedff0a12fdc0ad514a2423",
-		"store 4417fda529f557bb6b24c231bee847d2c6a4d90d8f3aec7f78e292eaf7383a53",
-		"snapshot 67381f4a9b30be8e828edc071c6c8f0d2b9b7913327a15bd9847bc31049dbd0c",
-		"digests 0031c99cdd4c1b6b5d552b6c5f57e6e7c423fff9ee86af661332bde28b26ae6c",
-	}, hashesAtVersion(t, command.UsersVersion))
-}
-
-// The hashes are those of release 0.1.0. Until the cluster's version rises, a node must be able to
-// return to that release.
-func TestVersion5_WritesTheBytesOfTheFirstRelease(t *testing.T) {
-	require.Equal(t, []string{
-		"log b1ff22dedd0834e7e01feaf35c7000941a4d0895975e5813b71cb20fb9ac2554",
-		"store 0817b24f6b430a72c2d2be893bd64df73694f27aa0e7550b4ad75557c498949a",
-		"snapshot 98b90f201ab2c3c922c8ecf6a6f3b746e13a995fe66cbac23e86de09bb8979f8",
-		"digests 31e606559d26bed66cfc89f4299c8e84963609b6e426ee1ebcabc4f2205abae1",
-		"log 19e55f167e58789958621d0709f642a0af4faf5c7c2a88153970b3eabb9c1516",
-		"store 4417fda529f557bb6b24c231bee847d2c6a4d90d8f3aec7f78e292eaf7383a53",
-		"snapshot 67381f4a9b30be8e828edc071c6c8f0d2b9b7913327a15bd9847bc31049dbd0c",
-		"digests 0031c99cdd4c1b6b5d552b6c5f57e6e7c423fff9ee86af661332bde28b26ae6c",
-	}, hashesAtVersion(t, 5))
+		"log 63f384e6f0eb2c16214dce8c51092d82f9ea0a617f570d5e4b9bf396a90b73a7",
+		"store 09288495da87880420280e7d386808b8ff2a974f3d3f9640686c757a7b28af7b",
+		"snapshot 010a5ee0a42ee13a44040f4bf54f3320eb322a7c7fd58e85e08e46696d6d3e41",
+		"digests 8c0b9e2ef2e75115d47e95a99acefb41e29b09df2326e1754738231186867df3",
+		"log bd4652fd006308a84224fde8cbd3c32e1a2b968faa0e9ea58e704237c1f48d23",
+		"store e43e55b7db71de161266034c4cb1357e3a833f5e47c16eb3bc112114ba89d4fa",
+		"snapshot fd6af0e11fe62fcdff6ff5f49ff87635f0adc1b2f14cc3bcfa88840e147e0b76",
+		"digests f2a878c28b63478fb03e0994279e9a972012162134e31033bc04a0c57a136dc9",
+	}, hashesAtVersion(t, 6))
 }
 
 // hashesAtVersion runs a fixed workload on a cluster of the given protocol version, and returns the

@@ -104,9 +104,6 @@ type Store struct {
 	functionNames []string
 	fingerprints  fingerprintCache
 	readOnly      bool // see OpenReadOnly
-	// populated is set by Populate. Such a store has no setting yet, but it can only start a new cluster,
-	// which has the current version.
-	populated bool
 
 	// While a job that applies chosen values is running, only that job may access the following
 	// fields. The exceptions are the atomic fields, which any goroutine may read.

@@ -2,7 +2,6 @@ package kvstore
 
 import (
 	"bytes"
-	"cmp"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -22,12 +21,6 @@ type txn struct {
 	atomic     bool        // true while a sequence or user function is running
 	writeSet   memtable    // uncommitted writes, empty unless atomic is true
 	knownEmpty emptyRanges // cached ranges deleted by the prefix tombstones in writeSet
-	// maxFailureText is the maximum number of bytes of a failure message that are hashed for
-	// comparison with other nodes.
-	maxFailureText int
-	// longFailureText is a longer version of the failure message that is sent to the client. If it
-	// is not empty, it is hashed for comparison with other nodes in place of that message.
-	longFailureText string
 }
 
 // outcome is the result of a top-level update. The returned value is kept outside Result.Option,
@@ -42,14 +35,6 @@ type outcome struct {
 	// textUnchained is true if Message is left out of the hash that nodes compare, so that its
 	// wording may differ between versions.
 	textUnchained bool
-}
-
-// chainedText returns the failure message of o as it is hashed for comparison with other nodes.
-func (t *txn) chainedText(o *outcome) string {
-	if o.textUnchained {
-		return ""
-	}
-	return cmp.Or(t.longFailureText, o.Message)
 }
 
 // run executes a top-level update.
@@ -220,17 +205,14 @@ func (t *txn) assertRange(u command.AssertRange) command.Result {
 	t.keysBefore(u.Prefix, func(key string) bool {
 		same = same && n < len(u.Keys) && key == u.Keys[n]
 		n++
-		if text <= t.maxFailureText {
+		if text <= command.MaxTextBytes {
 			shown = append(shown, key)
 			text += len(key) + 1
 		}
-		return same || text <= t.maxFailureText
+		return same || text <= command.MaxTextBytes
 	})
 	if same && n == len(u.Keys) {
 		return command.Result{}
-	}
-	if t.maxFailureText > command.MaxTextBytes {
-		t.longFailureText = command.RangeText(u.Keys, shown, t.maxFailureText)
 	}
 	return command.Failed(command.CodeAssertionFailed, command.RangeMismatch(u.Keys, shown))
 }

@@ -94,10 +94,6 @@ func (s *Store) executeAs(caller string, u command.Update) outcome {
 		return policyOutcome(s.recordLoad(caller, u))
 	case command.FeatureUpdate:
 		return s.executeFeatureUpdate(caller, u)
-	case command.UserFunction:
-		if u.Name == RestoreFunction {
-			return s.restore(caller, u.Arg.Bytes)
-		}
 	default:
 	}
 	if err := policy.CheckUpdate(caller, u); err != nil {

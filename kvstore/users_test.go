@@ -122,7 +122,7 @@ func TestUsers_OnlyTheCodeOfADenialIsChained(t *testing.T) {
 	want := newChainHasher()
 	want.value = s.Chain()
 	want.begin(s.Applied()+1, 1)
-	want.hashUpdate(command.Encode(command.UpdateAs{User: "alice", Update: set("b", "1")}), &outcome{Result: command.Result{Code: command.CodeDenied}}, "", nil, true)
+	want.hashUpdate(command.Encode(command.UpdateAs{User: "alice", Update: set("b", "1")}), &outcome{Result: command.Result{Code: command.CodeDenied}})
 	want.end()
 	applyAs(s, "alice", set("b", "1"))
 	require.Equal(t, want.value, s.Chain())

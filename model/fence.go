@@ -7,7 +7,7 @@ import (
 )
 
 // Fence determines which chosen batches must not be executed. A batch with forwarded updates is
-// skipped if it follows the version 6 barrier of a higher ballot, because the origin of those
+// skipped if it follows the barrier of a higher ballot, because the origin of those
 // updates may have sent them again. Fence parses the values itself, so that it does not share the
 // bugs of [core.FenceAfter]. The zero Fence is positioned before instance 1.
 type Fence struct {
@@ -16,7 +16,7 @@ type Fence struct {
 }
 
 // A barrier has a ballot after its kind, and a forwarded batch has one after its kind and stamp. More
-// bytes follow in a forwarded batch and in a version 6 barrier.
+// bytes follow in a forwarded batch and in a barrier.
 const ballotBytes = 8 + 4
 
 // Skips advances the fence past v and reports whether v must be skipped. It must be called once for

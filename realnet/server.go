@@ -71,7 +71,6 @@ func Start(cfg Config) (*Server, error) {
 	if err := cfg.prepare(); err != nil {
 		return nil, err
 	}
-	cfg.Functions = kvstore.WithRestore(cfg.Functions)
 	s := &Server{original: original, cfg: cfg, done: make(chan struct{}), mail: newMailbox(cfg.Limits), headLock: make(chan struct{}, 1)}
 	var err error
 	if s.protection, err = openProtection(&s.cfg); err != nil {

@@ -384,6 +384,17 @@ var determinismCases = []oracle.Case{
 		second := w.Run()
 		return sameRun(&first, &second)
 	}},
+	{Flaw: "a file differs at the end", Run: func(flawed bool) *oracle.Violation {
+		o := config.FaultFree()
+		o.Leases = 2
+		first := New(1, o, choice.NewRandom(1)).Run()
+		w := New(1, o, choice.NewRandom(1))
+		if flawed {
+			_, _ = w.Nodes[0].Disk.Create("stray") // the case fails if the file is missing
+		}
+		second := w.Run()
+		return sameRun(&first, &second)
+	}},
 }
 
 var boundsCases = []oracle.Case{

@@ -7,7 +7,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// From core.ForwardVersion on, the messages of a frame that is larger than FragmentSize are sent
+// The messages of a frame that is larger than FragmentSize are sent
 // in fragments, between which the sender can put the frames and fragments of other lanes. A
 // fragment has the header of an ordinary frame, and this body:
 //
@@ -26,10 +26,6 @@ const (
 	fragmentFields = 1 + 1 + 4 + 4 // bytes of the body that precede the data
 	fragmentData   = FragmentSize - HeaderSize - fragmentFields
 )
-
-// HasLanes reports whether a connection with the given protocol version has fragments and separate
-// lanes. Otherwise all messages travel in the order in which they were sent.
-func HasLanes(version byte) bool { return version >= core.ForwardVersion }
 
 type fragment struct {
 	lane          core.Lane

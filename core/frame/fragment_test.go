@@ -72,9 +72,6 @@ func TestFragment_InvalidOnesAreRejected(t *testing.T) {
 		_, err := readAll(NewReader(bytes.NewReader(c.stream), MaxBody), core.Version)
 		require.ErrorIs(t, err, c.err, name)
 	}
-	b, _ := appendFragment(nil, 5, core.LaneConsensus, []byte("abc"), 0)
-	_, err := readAll(NewReader(bytes.NewReader(b), MaxBody), 5)
-	require.ErrorIs(t, err, ErrVersion, "version 5 has no fragments")
 }
 
 func TestFragment_AllLanesTogetherHoldAtMostOneFrame(t *testing.T) {

@@ -56,10 +56,7 @@ func NewQueue(version byte, limit int) *Queue {
 // Add encodes a message into the unfinished frame of its lane. The message may not be available to
 // Next until Flush is called. Add returns ErrQueueFull or ErrTooLarge if it drops the message.
 func (q *Queue) Add(e *core.Envelope) error {
-	l := &q.lanes[core.LaneConsensus]
-	if HasLanes(q.version) {
-		l = &q.lanes[e.Msg.Kind().Lane()]
-	}
+	l := &q.lanes[e.Msg.Kind().Lane()]
 	at := len(l.filling)
 	if at > l.limit {
 		return ErrQueueFull
@@ -89,7 +86,7 @@ func (q *Queue) Add(e *core.Envelope) error {
 // will be fragmented only needs its length, because each fragment has its own checksums.
 func (q *Queue) endFrame(l *laneQueue, end int) {
 	f := l.filling[end-l.open : end]
-	if HasLanes(q.version) && len(f) > FragmentSize {
+	if len(f) > FragmentSize {
 		binary.LittleEndian.PutUint32(f, uint32(len(f)-HeaderSize))
 	} else {
 		End(f, 0)
@@ -162,11 +159,7 @@ func (q *Queue) take(dst []byte, lane core.Lane) []byte {
 		l.sending, l.filling = l.filling, l.sending
 	}
 	rest := l.sending[l.sent:]
-	// Without lanes nothing can come between the parts of a frame, so it may be cut anywhere.
-	size := min(len(rest), FragmentSize)
-	if HasLanes(q.version) {
-		size = HeaderSize + int(binary.LittleEndian.Uint32(rest))
-	}
+	size := HeaderSize + int(binary.LittleEndian.Uint32(rest))
 	if size <= FragmentSize {
 		dst = append(dst, rest[:size]...)
 	} else {

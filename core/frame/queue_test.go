@@ -132,19 +132,6 @@ func TestQueue_AnOversizedMessageIsDroppedAlone(t *testing.T) {
 	require.Equal(t, []core.Message{&core.Chosen{Commit: 1}, &core.Chosen{Commit: 2}}, p.step())
 }
 
-func TestQueue_Version5HasNoFragments(t *testing.T) {
-	p := newPipe(t, 5, MaxBody)
-	var want, got []byte
-	for _, msg := range []core.Message{&core.Chosen{}, accept(1 << 20), &core.Heartbeat{}} {
-		p.send(msg)
-		want = append(want, frameOf(5, core.AppendEnvelope(nil, &core.Envelope{Version: 5, Msg: msg}))...)
-	}
-	for p.Len() > 0 {
-		got = append(got, p.Next(nil)...)
-	}
-	require.True(t, bytes.Equal(want, got))
-}
-
 func TestQueue_EachLaneDeliversEverythingInOrder(t *testing.T) {
 	sizes := rapid.OneOf(rapid.IntRange(0, 100), rapid.IntRange(FragmentSize-200, FragmentSize), rapid.IntRange(0, 3*FragmentSize))
 	rapid.Check(t, func(t *rapid.T) {

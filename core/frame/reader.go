@@ -145,7 +145,7 @@ func (f *Reader) Next(version byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if HasLanes(version) && f.buf[f.r+HeaderSize] == version|fragmentFlag {
+	if f.buf[f.r+HeaderSize] == version|fragmentFlag {
 		return f.nextFragment(n, version)
 	}
 	if n > FragmentSize {

@@ -102,9 +102,9 @@ func (r *Replica) tickArchiver(now core.Time) {
 	if r.cfg.Archiver == nil {
 		return
 	}
-	version, _ := r.node.Version()
-	a.view = core.ArchiveView{Node: r.cfg.nodeName(), Role: r.archiveRole(), Ballot: r.node.Ballot(), LeaseEnd: r.node.LeaseEnd(), Genesis: r.node.Genesis(), Version: version,
-		Marker: r.archiveID(), History: r.node.History(), Last: r.node.Last(), Applied: r.applier.applied, Clock: a.clock}
+	a.view = core.ArchiveView{Node: r.cfg.nodeName(), Role: r.archiveRole(), Ballot: r.node.Ballot(),
+		LeaseEnd: r.node.LeaseEnd(), Genesis: r.node.Genesis(), Marker: r.archiveID(), History: r.node.History(),
+		Last: r.node.Last(), Applied: r.applier.applied, Clock: a.clock}
 	a.wake = r.cfg.Archiver.Tick(now, (*archiveHost)(r), &a.view)
 	if a.draining && !r.cfg.Archiver.Draining() && !r.Reopening() {
 		a.draining = false

@@ -21,8 +21,7 @@ import (
 var (
 	// ErrNoBackupState is returned by a node that must not be backed up at all.
 	ErrNoBackupState = errors.New("this node has no valid state to back up")
-	// ErrUnconfirmed is returned if the node's state may lack acknowledged updates. It wraps
-	// ErrNotMaster if the cluster's version provides no read index to followers.
+	// ErrUnconfirmed is returned if the node's state may lack acknowledged updates.
 	ErrUnconfirmed = errors.New("this node cannot confirm that it has every acknowledged write")
 )
 
@@ -98,8 +97,6 @@ func (w *backupWait) onResponse(a Response) {
 	case a.Err == nil:
 		w.phase = backupApplying
 		w.instance = max(w.instance, a.Instance)
-	case errors.Is(a.Err, ErrNotMaster):
-		w.err = fmt.Errorf("%w until all nodes are upgraded, because it is %w", ErrUnconfirmed, a.Err)
 	case errors.Is(a.Err, ErrNoView), errors.Is(a.Err, ErrNoMaster):
 		w.err = errNoConfirmation
 	default:

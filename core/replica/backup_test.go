@@ -98,20 +98,6 @@ func TestBackup_IsNeverTakenFromANodeThatHasNotJoined(t *testing.T) {
 	}
 }
 
-func TestBackup_IsConfirmedOnlyByTheMasterBeforeTheUpgrade(t *testing.T) {
-	b := newBench(t, 3, func(b *bench) {
-		b.configure = func(_ int, c *Config) { c.Core.MaxVersion = core.OldestVersion }
-	})
-	master := b.elect()
-	follower := (master + 1) % 3
-	written := b.submit(master, "u")
-	require.GreaterOrEqual(t, b.awaitBackup(b.openBackup(master, confirmed)).Instance(), written.Instance)
-	err := b.await(b.openBackup(follower, confirmed)).Err
-	require.ErrorIs(t, err, ErrUnconfirmed)
-	require.ErrorIs(t, err, ErrNotMaster)
-	require.GreaterOrEqual(t, b.awaitBackup(b.openBackup(follower, BackupRequest{AtLeast: written.Instance})).Instance(), written.Instance)
-}
-
 // Limit: Growth of the store file while a backup is read
 func TestBackup_IsAbortedWhenItCostsSpaceThatIsShort(t *testing.T) {
 	b, master, followers := newForwardingBench(t, 3)

@@ -253,10 +253,10 @@ func (r *Replica) onlyVoter() bool {
 	return len(voters) == 1 && voters[0] == r.cfg.Core.Self
 }
 
-// logTime returns the stamp for an entry that is proposed now. It returns zero if entries have no
-// stamps, because the cluster's version is too low or the time is unknown.
+// logTime returns the stamp for an entry that is proposed now. It returns zero if the time is
+// unknown.
 func (r *Replica) logTime(now core.Time) core.WallTime {
-	if version, _ := r.node.Version(); version < core.StampVersion || r.clock.own.time == 0 {
+	if r.clock.own.time == 0 {
 		return 0
 	}
 	return r.clock.time(now)

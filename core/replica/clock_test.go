@@ -253,13 +253,3 @@ func TestClock_ForwardedBatchesAndTimestampsHaveStamps(t *testing.T) {
 	b.pass(10 * time.Millisecond)
 	requireLast(core.KindTimestamp)
 }
-
-func TestClock_AClusterOfVersion5HasNoStamps(t *testing.T) {
-	b := &clockBench{bench: newBench(t, 1, func(b *bench) {
-		b.configure = func(_ int, c *Config) { c.Core.MaxVersion = core.StampVersion - 1 }
-	})}
-	b.setClock(0, 0)
-	require.NoError(t, b.submit(b.elect(), "update").Err)
-	require.False(t, b.nodes[0].proposeTimestamp(b.now))
-	require.Equal(t, core.KindBatch5, b.lastValue(0).Kind())
-}

@@ -205,12 +205,13 @@ func (r *Replica) discardStore(now core.Time, permit *core.DiscardPermit) {
 func (r *Replica) whyStuck() string {
 	const problem = "this node cannot keep up because its disk is full. "
 	const next = ". Next: free space on its disk or enlarge it"
-	switch version, _ := r.node.Version(); {
+	switch {
 	case len(r.node.Voters()) < 3 && r.node.Voter():
 		return problem + "It keeps its data, because the cluster has no majority without it" + next
 	case r.discarder.lacking > 0:
 		return problem + fmt.Sprintf("Even without its store, it lacks %d MiB for a snapshot", r.discarder.lacking>>20+1) + next
-	case r.rebuilding && r.sm.Damage() == nil, r.repair.store.lost, r.repair.log.lost, r.verdict != core.VerdictNone, version < core.ForwardVersion:
+	case r.rebuilding && r.sm.Damage() == nil, r.repair.store.lost, r.repair.log.lost, r.verdict != core.VerdictNone,
+		r.node.Genesis() == nil:
 		return problem + "It has nothing that it may delete" + next
 	default:
 		return problem + "It will delete its store and start again from a snapshot if a master confirms that a majority without it is intact. " +

@@ -14,7 +14,6 @@ import (
 // Each request names the last imported key, so any request can begin or resume a transfer. It also
 // permits the source to send some chunks ahead, so that the source reads, the network transmits and
 // this node writes at the same time. After a timeout, the source starts again at the named key.
-// A source with protocol version 5 ignores the permission and sends one chunk per request.
 
 // These constants control the retries of snapshot chunk requests.
 //
@@ -307,15 +306,11 @@ func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
 	in := &r.installer
 	w := &in.window
 	m := env.Msg.(*core.SnapshotChunk)
-	number := m.Number
-	if number == 0 && in.awaitingChunk { // the source uses protocol version 5
-		number = w.next()
-	}
-	if in.phase != installFetching || env.From != in.source || number < w.next() || number >= w.next()+maxChunkWindow {
+	if in.phase != installFetching || env.From != in.source || m.Number < w.next() || m.Number >= w.next()+maxChunkWindow {
 		return
 	}
-	s := w.slot(number)
-	if m.Gone && s.chunk != nil || number > w.next() && w.bytes() >= maxChunkWindow*r.cfg.ChunkBytes {
+	s := w.slot(m.Number)
+	if m.Gone && s.chunk != nil || m.Number > w.next() && w.bytes() >= maxChunkWindow*r.cfg.ChunkBytes {
 		return
 	}
 	if s.chunk == nil && s.requestedAt != 0 {

@@ -85,10 +85,10 @@ type Forwarded struct {
 // passed, this node installed a snapshot, or its state was found to differ from that of its peers.
 // Every other error means that the update was not executed.
 //
-// Forward is the same as Submit if the update calls user functions, or if the cluster's version is
-// below core.ForwardVersion. It returns nil in those cases, and if it refuses the update.
+// Forward is the same as Submit if the update calls user functions. It returns nil in that case, and
+// if it refuses the update.
 func (r *Replica) Forward(req Request) *Forwarded {
-	if !r.forwards() || len(req.Functions) > 0 {
+	if len(req.Functions) > 0 {
 		r.Submit(req)
 		return nil
 	}
@@ -142,12 +142,6 @@ func (r *Replica) checkForwarded(req *Request) error {
 	}
 }
 
-// forwards reports whether all nodes understand forwarded requests.
-func (r *Replica) forwards() bool {
-	version, _ := r.node.Version()
-	return version >= core.ForwardVersion
-}
-
 // RequestTimeout returns how long a request may wait in a Replica that has the given disk timeout.
 // This covers an election even if the disks are slow.
 func RequestTimeout(diskTimeout time.Duration) time.Duration { return 2 * diskTimeout }
@@ -161,14 +155,10 @@ func (r *Replica) retryInterval() time.Duration { return r.cfg.Core.LeasePeriod 
 // destination returns the node to which requests should be forwarded, or core.NoSeat if there is
 // none. A new master queues requests even before it holds the lease.
 func (r *Replica) destination() core.Seat {
-	switch {
-	case r.Leads():
+	if r.Leads() {
 		return r.cfg.Core.Self
-	case r.forwards():
-		return r.node.Master()
-	default:
-		return core.NoSeat
 	}
+	return r.node.Master()
 }
 
 // sendRequest sends a forwarded request to the master, which may be this node.

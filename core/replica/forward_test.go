@@ -26,7 +26,6 @@ func newForwardingBench(t *testing.T, size int) (b *bench, master int, followers
 	for k := range size {
 		if k != master {
 			followers = append(followers, k)
-			b.until("the version", b.nodes[k].forwards)
 			require.NoError(t, b.await(b.forward(k, fmt.Sprint("warm", k))).Err)
 		}
 	}
@@ -119,7 +118,6 @@ func TestForward_ALostOrDuplicatedMessageRunsOnce(t *testing.T) {
 	b.requireRanOnce("next")
 	b.kill(followers[0])
 	b.open(followers[0])
-	b.until("the version", b.nodes[followers[0]].forwards)
 	b.forward(followers[0], "after the restart")
 	b.requireRanOnce("after the restart")
 	b.mail = append(b.mail, copies...)

@@ -390,7 +390,7 @@ type noLeaderTasks struct{}
 
 func (noLeaderTasks) History() (uint64, bool)                        { return 0, true }
 func (noLeaderTasks) HoldsUpdates() bool                             { return false }
-func (noLeaderTasks) LimitHistory(uint64, byte)                      {}
+func (noLeaderTasks) LimitHistory(uint64)                            {}
 func (noLeaderTasks) Observe(core.Time)                              {}
 func (noLeaderTasks) Lead(core.Time, core.Ballot)                    {}
 func (noLeaderTasks) Due() core.Time                                 { return core.Never }

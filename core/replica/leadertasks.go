@@ -84,8 +84,7 @@ func (r *Replica) proposeAlternately(now core.Time) {
 func (r *Replica) tickLeaderTasks(now core.Time) {
 	r.checkLeadership(now)
 	if r.leaderTasks.leading {
-		version, _ := r.node.Version()
-		r.leaderTasks.LimitHistory(r.node.HistoryLimit(), version)
+		r.leaderTasks.LimitHistory(r.node.HistoryLimit())
 	}
 	if len(r.leaderTasks.queries) > 0 {
 		r.serveQueries(now)

@@ -260,18 +260,23 @@ func TestReplica_AnEntryOfAnotherBallotLeavesTheOutcomeUnknown(t *testing.T) {
 	}
 }
 
+// snapshotGone returns the response of n1 to r's outstanding chunk request if the snapshot at instance 5
+// no longer exists.
+func snapshotGone(r *Replica) core.Envelope {
+	return core.Envelope{From: 1, Msg: &core.SnapshotChunk{Instance: 5, Gone: true, Number: r.installer.window.next()}}
+}
+
 // A peer whose snapshot fails at a damaged page would otherwise be asked forever, although other
 // peers have an intact snapshot.
 func TestReplica_ASourceThatBreaksOffTwiceIsLeft(t *testing.T) {
 	b := newBench(t, 3)
 	b.elect()
 	r := b.nodes[0]
-	gone := core.Envelope{From: 1, Msg: &core.SnapshotChunk{Instance: 5, Gone: true}}
 	r.onInstall(b.now, core.SnapshotSource{From: 1, Instance: 5})
-	r.onSnapshotChunk(b.now, gone)
+	r.onSnapshotChunk(b.now, snapshotGone(r))
 	require.Equal(t, installFetching, r.installer.phase, "it may have a newer one")
 	r.installer.instance = 6 // the snapshot that it has started to send
-	r.onSnapshotChunk(b.now, gone)
+	r.onSnapshotChunk(b.now, snapshotGone(r))
 	require.Equal(t, installIdle, r.installer.phase)
 }
 
@@ -283,7 +288,7 @@ func TestReplica_APartialImportIsDiscardedWhenItsSnapshotIsGone(t *testing.T) {
 	for _, instance := range []core.Instance{0, 5} { // any snapshot of the source, or the one that it offered
 		r.onInstall(b.now, core.SnapshotSource{From: 1, Instance: instance})
 		r.installer.incoming = &journalImport{want: kept{At: 5}}
-		r.onSnapshotChunk(b.now, core.Envelope{From: 1, Msg: &core.SnapshotChunk{Instance: 5, Gone: true}})
+		r.onSnapshotChunk(b.now, snapshotGone(r))
 		require.Nil(t, r.installer.incoming)
 	}
 }

@@ -32,8 +32,7 @@ type query struct {
 //
 // The master evaluates the query while it holds the lease, in a state that includes every
 // acknowledged update. Response.Result is the resulting []byte. The errors are ErrNoMaster,
-// ErrNoView, ErrRemoved, ErrBusy and ErrReadOnly. While the cluster's version is below
-// core.ForwardVersion, a node other than the master responds with ErrNotMaster.
+// ErrNoView, ErrRemoved, ErrBusy and ErrReadOnly.
 func (r *Replica) QueryLeader(encoded []byte, tag any) {
 	q := &r.queries
 	switch {
@@ -80,8 +79,6 @@ func (r *Replica) tickQueries(now core.Time) {
 // whyNoQueries returns an error if queries should fail instead of waiting.
 func (r *Replica) whyNoQueries() error {
 	switch {
-	case !r.forwards() && !r.node.AcceptsRequests():
-		return ErrNotMaster
 	case r.node.Removed():
 		return ErrRemoved
 	case r.Leads() && !r.readable():

@@ -31,8 +31,7 @@ type indexRequest struct {
 
 // ReadAnywhere queues a linearizable read that ReadView.ServeCommitted could not serve. The node
 // does not have to be the master, and the read survives a change of master. The Response contains a
-// view, or else ErrNoMaster, ErrNoView, ErrRemoved or ErrBusy. While the cluster's version is below
-// core.ForwardVersion, a node other than the master responds with ErrNotMaster.
+// view, or else ErrNoMaster, ErrNoView, ErrRemoved or ErrBusy.
 //
 // The view may include an update from Submit that the master has not applied yet, and that a later
 // Read on the master would miss. Keys that are written with Submit must therefore be read either
@@ -70,9 +69,6 @@ func (r *Replica) tickReadIndex(now core.Time) {
 		r.sendRequest(now, x.master, &core.ReadIndex{Origin: r.cfg.Core.ProcessID, Number: x.asked})
 	}
 	r.serveReadIndexes(now)
-	if !r.forwards() && !r.node.AcceptsRequests() {
-		r.failAllReads(&x.asking, ErrNotMaster)
-	}
 	if len(x.asking) > 0 && r.node.Removed() {
 		r.failAllReads(&x.asking, ErrRemoved)
 	}

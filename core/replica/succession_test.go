@@ -47,7 +47,7 @@ func TestSuccession_ANodeJoinsOnlyIfItHoldsNothingMore(t *testing.T) {
 			return core.Recovery{Through: e[1].Instance, Tail: []core.Value{e[0].Value, e[0].Value}}
 		}},
 		"other history": {recovery: func(e []core.Entry) core.Recovery {
-			return core.Recovery{Through: e[1].Instance, Setting: core.SettingAfter(nil, 1, core.FencingBarrierValue(e[0].Ballot, 12345))}
+			return core.Recovery{Through: e[1].Instance, Setting: core.SettingAfter(nil, 1, core.BarrierValue(e[0].Ballot, 12345))}
 		}},
 		"abandoned": {recovery: func([]core.Entry) core.Recovery {
 			return core.Recovery{Through: 1000, Abandoned: []core.Incarnation{{}}}

@@ -44,9 +44,7 @@ func (r *Replica) startSync(now core.Time) {
 	j := r.log.NextSync()
 	if j == nil && now >= r.syncMarkerAt {
 		r.syncMarkerAt = core.Never
-		if version, _ := r.node.Version(); version >= core.ForwardVersion { // older versions write the bytes of 0.1.0
-			r.log.NoteCommit(r.node.Commit())
-		}
+		r.log.NoteCommit(r.node.Commit())
 		j = r.log.NextSyncMarker()
 	}
 	if j == nil {

@@ -20,7 +20,6 @@ type transferBench struct {
 
 	latency  time.Duration // delay of every chunk
 	transmit time.Duration // time for which a chunk occupies the link
-	version  byte          // protocol version of the snapshot messages
 
 	wire        []delayedChunk
 	freeAt      core.Time
@@ -34,7 +33,7 @@ type delayedChunk struct {
 }
 
 func newTransferBench(t *testing.T) *transferBench {
-	b := &transferBench{bench: newBench(t, 3, small(10)), version: core.Version}
+	b := &transferBench{bench: newBench(t, 3, small(10))}
 	b.leader = b.elect()
 	b.follower = (b.leader + 1) % 3
 	b.receiver = (b.leader + 2) % 3
@@ -77,7 +76,7 @@ func (b *transferBench) run(what string, done func() bool) {
 }
 
 func (b *transferBench) transcode(env core.Envelope) core.Message {
-	env.Version = b.version
+	env.Version = core.Version
 	decoded, err := core.DecodeEnvelope(core.AppendEnvelope(nil, &env))
 	require.NoError(b.t, err)
 	return decoded.Msg
@@ -103,16 +102,6 @@ func TestTransfer_ChunksDoNotQueueUpOnASlowLink(t *testing.T) {
 	b.transmit = b.nodes[0].firstChunkWait() / 3
 	b.run("a snapshot", b.installed)
 	require.Equal(t, 1, b.maxInFlight)
-}
-
-// The same messages result whichever of the two nodes has the older version.
-func TestTransfer_Version5SendsOneChunkPerRequest(t *testing.T) {
-	b := newTransferBench(t)
-	b.version = core.OldestVersion
-	b.latency = 2 * time.Millisecond
-	b.run("a snapshot", b.installed)
-	require.Equal(t, 1, b.maxInFlight)
-	require.Equal(t, transferChunks, b.sent[b.leader]+b.sent[b.follower])
 }
 
 func TestTransfer_ALostChunkIsSentAgain(t *testing.T) {

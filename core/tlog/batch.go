@@ -45,7 +45,7 @@ import (
 //
 //	128  The entry with this instance and ballot is unreadable.
 //	129  Any entry above the instance may be lost, and promises may be forgotten.
-//	     Only older versions write this kind. They read kinds 130 to 132 as 129.
+//	     This kind is no longer written on its own, but kinds 130 to 132 are stored as 129.
 //	130  Promises were forgotten (core.RecordForgotten). The ballot's round is the
 //	     highest member ID that the node may no longer use.
 //	131  All entries above the instance were restored (core.RecordHealed). The
@@ -83,7 +83,7 @@ func hasDamageNotice(table []tableEntry) bool {
 }
 
 // storedForm returns the on-disk encoding of the record's kind and ballot. All kinds from 129 up
-// are stored as 129, so that older versions can read them.
+// are stored as 129, and the member of the ballot holds the difference.
 func (e *tableEntry) storedForm() (core.RecordKind, core.Ballot) {
 	if e.kind <= recordLegacyLost {
 		return e.kind, e.ballot

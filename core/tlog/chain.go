@@ -152,7 +152,7 @@ func (c *segmentChain) visit(r *recovery, x *index, checkpoint core.Instance) er
 			r.index = nil
 		}
 		r.beginSegment(s)
-		if i+1 < len(c.segments) && next.hasSummary && !next.prevSummary.notices && next.prevSummary.max <= checkpoint {
+		if i+1 < len(c.segments) && !next.prevSummary.notices && next.prevSummary.max <= checkpoint {
 			r.skipSegment(next)
 			continue
 		}
@@ -166,7 +166,7 @@ func (c *segmentChain) visit(r *recovery, x *index, checkpoint core.Instance) er
 		}
 		c.fingerprint = fingerprint.sum
 		s.src.suspend()
-		if i+1 < len(c.segments) && next.hasSummary {
+		if i+1 < len(c.segments) {
 			r.restoreSummary(next.prevSummary)
 		}
 	}

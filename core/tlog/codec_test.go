@@ -91,7 +91,7 @@ func TestSegmentHeaderRoundTrip(t *testing.T) {
 			adopted: core.SeatSet(rapid.Uint64().Draw(t, "adopted")), prevCRC: rapid.Uint32().Draw(t, "chain"),
 			genesis: rapid.SliceOfN(rapid.Byte(), 1, 9000).Draw(t, "genesis"), cluster: anyNames.Draw(t, "cluster"),
 			node: anyNames.Draw(t, "node"), prevTable: tables.Draw(t, "before"),
-			hasSummary: true, setting: rapid.SliceOfN(rapid.Byte(), 1, core.MaxSettingBytes).Draw(t, "setting")}
+			setting: rapid.SliceOfN(rapid.Byte(), 1, core.MaxSettingBytes).Draw(t, "setting")}
 		if rapid.Bool().Draw(t, "forgotten") {
 			h.forgotten = forgotten{true, core.MemberID(u64("id", 1<<32-1)), core.Instance(u64("above", 1<<40))}
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
@@ -84,4 +85,17 @@ func assertf(format string, args ...any) {
 func newerFile(path string, err error) error {
 	return wrap(ErrNewer, "T102", "%s: %v. Next: run the newer version. If no newer version has used this directory, the file is corrupt: "+
 		`keep it, and see "A node does not start" in docs/operations/recovery.md`, []any{path, err})
+}
+
+// refuseOldGenesis returns an error that wraps core.ErrOldCluster if the encoded genesis, which was found
+// at path, is from before core.OldestVersion. It accepts a missing or damaged genesis.
+func refuseOldGenesis(path string, encoded []byte) error {
+	if g, err := core.DecodeGenesis(encoded); err == nil && g.Version < core.OldestVersion {
+		return oldCluster(path)
+	}
+	return nil
+}
+
+func oldCluster(path string) error {
+	return fmt.Errorf("tlog: %s (T106): %w", path, core.ErrOldCluster)
 }

@@ -17,10 +17,10 @@ import (
 // Future versions must keep this preamble, so that a corrupt version field can be distinguished
 // from a newer format.
 type headerFormat struct {
-	magic          string
-	version        uint32
-	minLen, maxLen uint32 // bounds on the header length, in bytes
-	errInvalid     error  // wrapped by the errors returned for an invalid header
+	magic           string
+	oldest, version uint32 // lowest and highest format version
+	minLen, maxLen  uint32 // bounds on the header length, in bytes
+	errInvalid      error  // wrapped by the errors returned for an invalid header
 }
 
 // preambleLen is the combined size of the magic, version, checksum and length fields.
@@ -71,7 +71,7 @@ func (h headerFormat) open(b []byte) (f decoder, length, version uint32, err err
 		return f, 0, 0, fmt.Errorf("%w: version %d", errNewerSegment, version)
 	case length < h.minLen || length > h.maxLen || int(length) > len(b):
 		return f, 0, 0, fmt.Errorf("%w: invalid length %d", h.errInvalid, length)
-	case version == 0 || version > h.version || crcOf(0, b[16:length]) != crc:
+	case version < h.oldest || version > h.version || crcOf(0, b[16:length]) != crc:
 		return f, 0, 0, fmt.Errorf("%w: checksum mismatch", h.errInvalid)
 	}
 	return newDecoder(b[preambleLen:length]), length, version, nil

@@ -30,8 +30,9 @@ import (
 //	              Only if the newest segment has a margin (see margin.go):
 //	     …     1  the value 1
 //
-// Format version 1 is used as long as core.Version 1 can read everything in the log. A binary that
-// is too old for the log therefore rejects the directory before it reads any segment.
+// Format version 1 is used until the log holds a record that requires a protocol version, which is
+// normally the genesis. A binary that is too old for the log rejects the directory before it reads
+// any segment.
 const (
 	idName    = "ID"
 	idTemp    = "ID.tmp"
@@ -44,7 +45,7 @@ const (
 type idFile struct {
 	incarnation     core.Incarnation
 	newest          uint64
-	minVersion      byte // lowest protocol version that can read the log (0 means 1)
+	minVersion      byte // lowest protocol version that can read the log, or 0 for any
 	minVersionSince core.Instance
 	cluster         string
 	node            string
@@ -53,7 +54,7 @@ type idFile struct {
 
 // requireVersion raises minVersion, if necessary, to the lowest version that can read r.
 func (id *idFile) requireVersion(r *core.Record) {
-	if version, since := r.MinVersion(); version > max(id.minVersion, 1) {
+	if version, since := r.MinVersion(); version > id.minVersion {
 		id.minVersion = version
 		id.minVersionSince = since
 	}
@@ -80,7 +81,8 @@ func (id *idFile) encode() []byte {
 
 var errID = errors.New("invalid ID file")
 
-var idFormat = headerFormat{magic: idMagic, version: idVersion, minLen: idFixed, maxLen: maxIDLen, errInvalid: errID}
+var idFormat = headerFormat{magic: idMagic, oldest: 1, version: idVersion,
+	minLen: idFixed, maxLen: maxIDLen, errInvalid: errID}
 
 func decodeID(b []byte) (*idFile, error) {
 	f, length, version, err := idFormat.open(b)

@@ -88,7 +88,10 @@ func ReadFile(d disk.Disk, dir, name string, visit func(core.Entry) error) error
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	v := &entryVisitor{visit: visit}
+	if err := refuseOldGenesis(name, head.genesis); err != nil {
+		return err
+	}
+	v := &entryVisitor{name: name, visit: visit}
 	if err := walk(pg, head, successorOf(d, dir, head.number), v); err != nil || !v.damaged {
 		return err
 	}
@@ -97,6 +100,7 @@ func ReadFile(d disk.Disk, dir, name string, visit func(core.Entry) error) error
 
 // entryVisitor is a visitor that calls a function for each intact accepted entry.
 type entryVisitor struct {
+	name    string
 	visit   func(core.Entry) error
 	damaged bool
 }
@@ -105,11 +109,13 @@ type entryVisitor struct {
 func (v *entryVisitor) onBatch(s *scanner, f region, bad []int, _ bool) error {
 	v.damaged = v.damaged || len(bad) > 0
 	for i, e := range f.head.table {
-		if e.kind != core.RecordAccepted || slices.Contains(bad, i) {
+		if e.kind != core.RecordAccepted && e.kind != core.RecordGenesis || slices.Contains(bad, i) {
 			continue
 		}
 		value, err := s.body(f, i)
-		if err == nil {
+		if err == nil && e.kind == core.RecordGenesis { // the first segment's header has none
+			err = refuseOldGenesis(v.name, value)
+		} else if err == nil {
 			err = v.visit(core.Entry{Instance: e.instance, Ballot: e.ballot, Value: value})
 		}
 		if err != nil {

@@ -312,7 +312,7 @@ func TestRestartLoopsDontGrowTheLog(t *testing.T) {
 func TestFailedSyncIsFinal(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
-	appendSync(t, l, 1, promised(1, 0))
+	appendSync(t, l, 1, promised(1, 0), genesisRecord())
 	l.Append([]core.Record{accepted(1, 1, "a")}, promised(1, 0), 2)
 	j := l.NextSync()
 	d.FailSync(1)
@@ -335,15 +335,19 @@ func TestFailedSyncIsFinal(t *testing.T) {
 func TestFullDisk(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
-	o.Preallocate = 16 * pageBytes
 	l, _ := mustOpen(t, d, o)
+	appendSync(t, l, 1, promised(1, 0), genesisRecord(), accepted(1, 1, "a"))
+	require.NoError(t, l.Close())
+	o.Preallocate = 16 * pageBytes
+	l, _ = mustOpen(t, d, o)
 	used := int64(0)
 	for _, size := range files(t, d) {
 		used += size
 	}
-	d.SetCapacity(used + 2*pageBytes)
-	appendSync(t, l, 1, promised(1, 0), accepted(1, 1, "fits, though zeros ahead don't"))
-	l.Append([]core.Record{accepted(2, 1, string(make([]byte, 3*pageBytes)))}, promised(1, 0), 2)
+	d.SetCapacity(used + marginBytes + 3*pageBytes)
+	fits := string(make([]byte, pageBytes)) // together with its margin, but without further zeros
+	appendSync(t, l, 2, promised(1, 0), accepted(2, 1, fits))
+	l.Append([]core.Record{accepted(3, 1, string(make([]byte, 6*pageBytes)))}, promised(1, 0), 3)
 	j := l.NextSync()
 	j.Run()
 	_, err := l.FinishSync(j)
@@ -351,7 +355,7 @@ func TestFullDisk(t *testing.T) {
 	require.NoError(t, l.Close())
 	d.SetCapacity(0)
 	_, opened := mustOpen(t, d, o)
-	require.Equal(t, core.Instance(1), opened.Last)
+	require.Equal(t, core.Instance(2), opened.Last)
 }
 
 func TestReadsBeyondWhatIsHeld(t *testing.T) {

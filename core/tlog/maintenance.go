@@ -216,7 +216,8 @@ func (l *Log) chooseCompression(keep core.Instance) *compression {
 		}
 		small := s.end <= maxBlocks*blockBytes && s.batchesOffset <= maxRawHeader
 		if small && l.unneeded(i, keep) && l.hasSpace(s.end) {
-			return &compression{compressedHead: newCompressedHead(compressedVersion, s.number, s.end), batchesOffset: s.batchesOffset, sampleFirst: postpone}
+			return &compression{compressedHead: newCompressedHead(s.number, s.end),
+				batchesOffset: s.batchesOffset, sampleFirst: postpone}
 		}
 	}
 	return nil

@@ -708,10 +708,10 @@ func TestANodeWritesDownThatItHasForgotten(t *testing.T) {
 	for i := 6; i < 20; i++ {
 		appendSync(t, l, core.Position(6+i), promised(2, i-1), accepted(i, 2, "v"))
 	}
+	got, err := read(t, l, 5, 5, 1<<20)
+	require.NoError(t, err)
+	require.Equal(t, []core.Entry{entry(5, 2, "v")}, got)
 	for start := range 3 {
-		got, err := read(t, l, 5, 5, 1<<20)
-		require.NoError(t, err, "start %d", start)
-		require.Equal(t, []core.Entry{entry(5, 2, "v")}, got)
 		runMaintenance(t, l, 20, Retention{})
 		require.NoError(t, l.Close())
 		o.Checkpoint = 19

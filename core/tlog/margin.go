@@ -16,7 +16,7 @@ const (
 	// marginBytes is large enough for any batch header. A cut inside a header therefore falls within
 	// the margin of the previous batch.
 	marginBytes = (maxBatchHeader + pageBytes - 1) / pageBytes * pageBytes
-	// marginSince is the first protocol version that can read the margin flag in the ID file.
+	// marginSince is the lowest idFile.minVersion with which the margin flag may be stored.
 	marginSince = 6
 )
 

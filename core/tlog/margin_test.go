@@ -86,23 +86,19 @@ func TestMargin_SalvageKeepsTheEntriesBeforeTheCut(t *testing.T) {
 	require.EqualValues(t, "a", value)
 }
 
-func TestMargin_ChangesOfVersionAndPreallocationRaiseNoAlarm(t *testing.T) {
+func TestMargin_ChangesOfPreallocationRaiseNoAlarm(t *testing.T) {
 	d := simdisk.NewMem(0)
 	next := 1
-	for _, step := range []struct {
-		preallocate int64
-		version     byte
-		margin      bool
-	}{{0, 5, false}, {pageBytes, 5, false}, {pageBytes, 6, true}, {0, 6, false}, {pageBytes, 6, true}, {0, 6, false}} {
+	for _, preallocate := range []int64{0, pageBytes, 0, pageBytes, pageBytes, 0} {
 		o := options()
-		o.Preallocate = step.preallocate
+		o.Preallocate = preallocate
 		l, _ := mustOpen(t, d, o)
-		appendSync(t, l, 1, promised(1, 0), genesisAtVersion(step.version), accepted(next, 1, "a"))
+		appendSync(t, l, 1, promised(1, 0), genesisAtVersion(marginSince), accepted(next, 1, "a"))
 		next++
 		require.NoError(t, l.Close())
 		id, _, err := readID(d, "log")
 		require.NoError(t, err)
-		require.Equal(t, step.margin, id.margin, "%+v", step)
+		require.Equal(t, preallocate > 0, id.margin, "start %d", next)
 	}
 }
 

@@ -1,6 +1,7 @@
 package tlog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -95,7 +96,9 @@ func (l *Log) recover(chain *segmentChain, r *recovery, names []string) (*Opened
 		return nil, err
 	}
 	r.base = chain.base()
-	if err := chain.visit(r, &l.index, l.opts.Checkpoint); err != nil {
+	err = chain.visit(r, &l.index, l.opts.Checkpoint)
+	// An old cluster takes precedence over damage, which would make the node set its files aside.
+	if err := cmp.Or(refuseOldGenesis(l.opts.Dir, r.genesis), err); err != nil {
 		return nil, err
 	}
 	kept, err := l.keepsForeignStore(chain.id, r)
@@ -283,7 +286,7 @@ func (l *Log) replaceNewest(chain *segmentChain, state core.HardState) error {
 		h.firstBatch = newest.head.firstBatch
 		h.prevTable = newest.head.prevTable
 		h.prevSummary = newest.head.prevSummary
-		// take the previous segment's summary from recovery, because version 1 headers have none
+		// Recovery may have found more in the previous segment than the old header records.
 		if n := len(l.segments); n > 1 {
 			h.prevSummary = l.segments[n-2].summary
 		}

@@ -21,7 +21,6 @@ type history struct {
 	acked   int // appends that FinishSync has reported as durable
 	doubt   int // appends through the batch that is being synced
 	ahead   int64
-	version byte // protocol version of the genesis
 }
 
 type historyAppend struct {
@@ -71,7 +70,7 @@ func (h *history) run(d *simdisk.Mem) error {
 		h.acked = base + int(p)
 		return nil
 	}
-	g := genesisAtVersion(h.version)
+	g := genesisAtVersion(core.OldestVersion)
 	adopted := core.Record{Kind: core.RecordAdopted, Bytes: []byte{3, 0, 0, 0, 0, 0, 0, 0}}
 	big := string(make([]byte, 5000))
 	steps := []func() error{
@@ -112,7 +111,7 @@ func genesisAtVersion(version byte) core.Record {
 }
 
 func testGenesis() *core.Genesis {
-	return &core.Genesis{ClusterID: "c", Cluster: core.Incarnation{1}, Alpha: 16,
+	return &core.Genesis{ClusterID: "c", Cluster: core.Incarnation{1}, Alpha: 16, Version: core.OldestVersion,
 		Voters: []core.Voter{{Name: "n1", Member: 1, Incarnation: core.Incarnation{2}}}}
 }
 
@@ -205,7 +204,7 @@ func boundaries(d *simdisk.Mem, f func(*simdisk.Mem) error) (int, error) {
 // images if few operations are pending.
 func TestPowerLossAtEveryOperation(t *testing.T) {
 	t.Run("plain", func(t *testing.T) { losePowerAtEveryOperation(t, history{}, 1) })
-	t.Run("margin", func(t *testing.T) { losePowerAtEveryOperation(t, history{ahead: pageBytes, version: marginSince}, 10) })
+	t.Run("margin", func(t *testing.T) { losePowerAtEveryOperation(t, history{ahead: pageBytes}, 10) })
 }
 
 // losePowerAtEveryOperation also interrupts the recovery after one in stride of the operations.
@@ -277,7 +276,7 @@ func TestPowerLossTearsAnything(t *testing.T) {
 	if testing.Short() {
 		seeds = 1
 	}
-	for _, start := range []history{{}, {ahead: 2 * pageBytes}, {ahead: 2 * pageBytes, version: marginSince}} {
+	for _, start := range []history{{}, {ahead: 2 * pageBytes}} {
 		whole := start
 		total, err := boundaries(simdisk.NewMem(0), whole.run)
 		require.NoError(t, err)
@@ -293,7 +292,7 @@ func TestPowerLossTearsAnything(t *testing.T) {
 					kind := simdisk.FateKind(rng.IntN(int(simdisk.GarbledSector) + 1))
 					return simdisk.Fate{Kind: kind, Cut: rng.IntN(disk.SectorSize), Seed: rng.Uint64()}
 				})
-				require.NoError(t, h.check(image), "%d bytes ahead, version %d, operation %d, seed %d", h.ahead, h.version, n, seed)
+				require.NoError(t, h.check(image), "%d bytes ahead, operation %d, seed %d", h.ahead, n, seed)
 			}
 		}
 	}

@@ -51,8 +51,8 @@ type salvagedEntry struct {
 }
 
 // Salvage indexes the entries above the given instance in dir. It returns disk.ErrNotExist if the
-// directory contains no readable part of a log, and ErrNewer if the log requires a newer version.
-// The caller must close the result.
+// directory contains no readable part of a log, ErrNewer if the log requires a newer version, and
+// core.ErrOldCluster if it is too old. The caller must close the result.
 func Salvage(d disk.Disk, dir string, above core.Instance) (*Salvaged, error) {
 	s := &Salvaged{Base: 1, above: above, entries: map[core.Instance]salvagedEntry{}, files: openFiles{d: d, dir: dir}}
 	heads, newest, err := s.readHeaders()
@@ -70,6 +70,9 @@ func Salvage(d disk.Disk, dir string, above core.Instance) (*Salvaged, error) {
 		if err := s.scan(h, next); err != nil {
 			return nil, err
 		}
+	}
+	if s.Genesis != nil && s.Genesis.Version < core.OldestVersion {
+		return nil, oldCluster(dir)
 	}
 	if len(heads) == 0 && newest != 0 || len(heads) > 0 && newest > heads[len(heads)-1].number {
 		s.addGap(segmentName(newest) + " is missing or unreadable")
@@ -164,10 +167,8 @@ func (s *Salvaged) scan(h *parsedHeader, next *segmentHeader) error {
 	s.Setting = laterSetting(s.Setting, h.setting)
 	s.RolledBack = s.RolledBack || h.forgotten.present
 	s.Forgotten = max(s.Forgotten, h.forgotten.maxVoidID)
-	if h.hasSummary {
-		s.Last = max(s.Last, h.prevSummary.max)
-	}
-	if next != nil && next.hasSummary && !next.prevSummary.notices && next.prevSummary.max <= s.above {
+	s.Last = max(s.Last, h.prevSummary.max)
+	if next != nil && !next.prevSummary.notices && next.prevSummary.max <= s.above {
 		return nil
 	}
 	defer s.Close()

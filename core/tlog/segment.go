@@ -17,7 +17,7 @@ import (
 //
 //	offset  size  field
 //	     0     8  magic "ARKTLOG\n"
-//	     8     4  format version, 1 to 3
+//	     8     4  format version, 2 or 3
 //	    12     4  CRC32C of bytes 16..H-1
 //	    16     4  H, the length of this copy
 //	    20     1  copy number, 1 or 2
@@ -44,7 +44,6 @@ import (
 //	     …     …  cluster ID and node name, each a u16 length and bytes
 //	     …     1  m, the number of records in batch a-1
 //	     …  29·m  record table of batch a-1
-//	              Version 1 ends here. Version 2 adds:
 //	     …     8  oldest live segment when this segment was created. Older
 //	              segments have been or may be removed.
 //	     …    25  summary of the previous segment: lowest instance, highest instance
@@ -60,7 +59,6 @@ const (
 	segmentMagic   = "ARKTLOG\n"
 	segmentVersion = 3
 	forgottenLen   = 12
-	forgottenSince = 3       // first protocol version that can read version 3 headers
 	maxNumber      = 1 << 62 // highest segment or batch number, low enough to rule out overflow
 	segmentFixed   = 145
 	maxName        = 1024 // maximum length of a cluster ID or node name, in bytes
@@ -88,10 +86,6 @@ type segmentHeader struct {
 	cluster     string
 	node        string
 	prevTable   []tableEntry
-
-	// hasSummary is true if the header has format version 2 or later, which added oldest,
-	// prevSummary and setting.
-	hasSummary  bool
 	oldest      uint64
 	prevSummary summary // summary of the previous segment
 	setting     []byte
@@ -100,8 +94,7 @@ type segmentHeader struct {
 }
 
 // forgotten records that the node has lost promises because its disk was rolled back. It combines
-// all core.RecordForgotten records in the log. Later segment headers store a copy if the log's
-// minimum protocol version supports that (see forgottenSince).
+// all core.RecordForgotten records in the log. Later segment headers store a copy.
 type forgotten struct {
 	present   bool
 	maxVoidID core.MemberID // highest member ID under which the node may no longer vote
@@ -203,7 +196,8 @@ var errSegment = errors.New("invalid segment header")
 // errNewerSegment indicates that a header has a newer format version than this binary supports.
 var errNewerSegment = errors.New("the header has a newer format")
 
-var segmentFormat = headerFormat{magic: segmentMagic, version: segmentVersion, minLen: segmentFixed, maxLen: maxSegmentHead, errInvalid: errSegment}
+var segmentFormat = headerFormat{magic: segmentMagic, oldest: 2, version: segmentVersion,
+	minLen: segmentFixed, maxLen: maxSegmentHead, errInvalid: errSegment}
 
 // decodeSegmentHeader decodes the header at the start of b and returns it with its padded size. The
 // parameter which selects the expected copy of the header, 1 or 2.
@@ -222,12 +216,9 @@ func decodeSegmentHeader(b []byte, which byte) (h *segmentHeader, size int64, er
 	h.cluster = f.Text()
 	h.node = f.Text()
 	h.prevTable = f.table(int(f.U8()))
-	if version > 1 {
-		h.hasSummary = true
-		h.oldest = f.U64()
-		h.prevSummary = f.summary()
-		h.setting = append([]byte(nil), f.Take(int(f.U16()))...)
-	}
+	h.oldest = f.U64()
+	h.prevSummary = f.summary()
+	h.setting = append([]byte(nil), f.Take(int(f.U16()))...)
 	if version > 2 {
 		h.forgotten = forgotten{true, core.MemberID(f.U32()), core.Instance(f.U64())}
 	}

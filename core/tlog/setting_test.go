@@ -194,7 +194,7 @@ func TestDump_NamesMembersAndNoops(t *testing.T) {
 func TestDump_ShowsTheBallotsOfFencesAndForwardedBatches(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
-	barrier := core.FencingBarrierValue(core.Ballot{Round: 8, Member: 2}, 7)
+	barrier := core.BarrierValue(core.Ballot{Round: 8, Member: 2}, 7)
 	batch := core.ForwardedValue(core.Ballot{Round: 7, Member: 1}, 0, nil, [][]byte{[]byte("update")})
 	appendSync(t, l, 1, promised(9, 0), accepted(1, 9, string(barrier)), accepted(2, 9, string(batch)))
 	var out strings.Builder

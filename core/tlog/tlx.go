@@ -18,7 +18,7 @@ import (
 //
 //	offset  size  field
 //	     0     8  magic "ARKTLX2\n"
-//	     8     4  format version, 1 or 2
+//	     8     4  format version, 2
 //	    12     4  CRC32C of bytes 16..H-1
 //	    16     4  H, the length of this copy
 //	    20     1  copy number, 1 or 2
@@ -34,7 +34,7 @@ import (
 //
 // Block k, counting from 0, holds F bytes of the segment starting at offset B+k·F. The last block
 // holds the remainder. Each block is compressed independently in the S2 block format, so a read
-// decompresses only the blocks that it overlaps. F is 2^20. Since version 2, F is halved until it
+// decompresses only the blocks that it overlaps. F starts at 2^20, and is halved until it
 // is at most an eighth of the segment's length or reaches 2^12, so that the small segments used in
 // tests also have several blocks.
 //
@@ -69,10 +69,9 @@ type compressedHead struct {
 }
 
 // newCompressedHead returns a header without blocks for a segment whose uncompressed length is raw.
-// It chooses the block size according to the format version.
-func newCompressedHead(version uint32, number uint64, raw int64) compressedHead {
+func newCompressedHead(number uint64, raw int64) compressedHead {
 	h := compressedHead{number: number, rawBytes: raw, blockBytes: blockBytes}
-	for version > 1 && h.blockBytes > max(raw/8, minBlockBytes) {
+	for h.blockBytes > max(raw/8, minBlockBytes) {
 		h.blockBytes /= 2
 	}
 	return h
@@ -104,8 +103,8 @@ func (h *compressedHead) encode() []byte {
 	return compressedFormat.withSecondCopy(compressedFormat.end(b))
 }
 
-var compressedFormat = headerFormat{magic: compressedMagic, version: compressedVersion, minLen: compressedFixed,
-	maxLen: maxCompressedHead, errInvalid: errSegment}
+var compressedFormat = headerFormat{magic: compressedMagic, oldest: compressedVersion, version: compressedVersion,
+	minLen: compressedFixed, maxLen: maxCompressedHead, errInvalid: errSegment}
 
 // decodeCompressedHead decodes one copy of a compressed segment's header and returns its padded
 // size. It returns the same errors as decodeSegmentHeader.
@@ -123,14 +122,14 @@ func decodeCompressedHead(b []byte, which byte) (h *compressedHead, size int64, 
 // checkCompressedHead is like decodeCompressedHead but does not decompress the embedded segment
 // header, because the checksum is enough to verify it.
 func checkCompressedHead(b []byte, which byte) (h *compressedHead, packed []byte, size int64, err error) {
-	f, length, version, err := compressedFormat.open(b)
+	f, length, _, err := compressedFormat.open(b)
 	if err == nil {
 		err = f.copyNumber(which)
 	}
 	if err != nil {
 		return nil, nil, 0, err
 	}
-	head := newCompressedHead(version, f.U64(), int64(f.U64()))
+	head := newCompressedHead(f.U64(), int64(f.U64()))
 	h = &head
 	headerLen := int64(f.U32())
 	inFile := int(f.U32())

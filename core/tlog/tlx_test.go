@@ -262,51 +262,14 @@ func unhex(t *testing.T, d *simdisk.Mem, golden string) {
 	}
 }
 
-// These bytes must always stay readable.
-func TestGoldenCompressedSegment(t *testing.T) {
+// These bytes were written by release 0.2.0, and must always stay readable.
+func TestGoldenCompressedLog(t *testing.T) {
 	d := simdisk.NewMem(0)
 	require.NoError(t, d.MkdirAll("log"))
-	unhex(t, d, "v1.golden")
-	if *rewrite {
-		c, o := d.Clone(), historyOptions()
-		o.Compress = true
-		l, _ := mustOpen(t, c, o)
-		require.Equal(t, []string{"compress 1", "compress 3"}, runMaintenance(t, l, 99, Retention{Segments: 9}))
-		b := bytesOf(t, c, "log/001.tlx")
-		var out strings.Builder
-		fmt.Fprintf(&out, "== 001.tlx %d\n", len(b))
-		for line := range strings.Lines(hex.Dump(append(b, make([]byte, 16-len(b)%16)...))) {
-			if len(line) > 60 && !strings.Contains(line, "00 00 00 00 00 00 00 00  00 00 00 00 00 00 00 00") {
-				out.WriteString(line)
-			}
-		}
-		require.NoError(t, os.WriteFile("testdata/tlx.golden", []byte(out.String()), 0o644))
-	}
-	require.NoError(t, d.Remove("log/001.tlog"))
 	unhex(t, d, "tlx.golden")
-	h := new(history)
-	require.NoError(t, h.run(simdisk.NewMem(0)))
-	require.NoError(t, h.check(d))
 	require.Contains(t, names(d), "001.tlx")
-}
-
-// A log of version 1 can be opened and continues in version 2. Its old segments are read
-// completely.
-func TestOlderFormatOpens(t *testing.T) {
-	d := simdisk.NewMem(0)
-	require.NoError(t, d.MkdirAll("log"))
-	unhex(t, d, "v1.golden")
 	h := new(history)
 	require.NoError(t, h.run(simdisk.NewMem(0)))
-	require.NoError(t, h.check(d.Clone()))
-
-	// An older header has no summary, so the segment before it must not be skipped.
-	o := historyOptions()
-	o.Checkpoint = 10
-	l, opened := mustOpen(t, d, o)
-	require.NoError(t, h.compare(l, opened, len(h.appends)))
-	require.False(t, l.index.isUnscanned(1))
-	require.NoError(t, l.Close())
 	require.NoError(t, h.check(d))
 }
 

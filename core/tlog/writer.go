@@ -339,10 +339,7 @@ func (w *writer) beginSegment(h segmentHeader) error {
 	h.adopted = w.adopted
 	h.setting = w.setting
 	h.prevCRC = w.prevCRC
-	h.hasSummary = true
-	if w.id.minVersion >= forgottenSince {
-		h.forgotten = w.forgotten
-	}
+	h.forgotten = w.forgotten
 	f, allocated, err := w.create(segmentName(h.number))
 	if err != nil {
 		return err

@@ -2,7 +2,6 @@ package archive
 
 import (
 	"cmp"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -146,11 +145,6 @@ func (a *Archiver) reached(t core.Time) bool {
 // leased reports whether no other master can have chosen an entry that this node does not know.
 func (a *Archiver) leased() bool { return a.term.mode == modeLeading && a.now < a.view.LeaseEnd }
 
-// versionTooOld reports whether the cluster may still have nodes that know nothing of archives.
-func (a *Archiver) versionTooOld() bool {
-	return a.view.Genesis != nil && a.view.Version < core.ArchiveVersion
-}
-
 func (a *Archiver) updateTerm() {
 	v := a.view
 	master := v.Role == core.ArchiveAsMaster
@@ -158,10 +152,6 @@ func (a *Archiver) updateTerm() {
 		a.failRequests(core.ErrArchiverDeposed)
 	}
 	switch {
-	case a.versionTooOld():
-		a.host.HoldLogFrom(a.now, 0)
-		a.failRequests(a.versionError())
-		a.enter(term{})
 	case master && (a.now < v.LeaseEnd || a.term.mode == modeLeading && v.Ballot == a.term.ballot):
 		a.enter(term{mode: modeLeading, ballot: v.Ballot, marker: v.Marker})
 	case v.Role == core.ArchiveAsFollower && a.term.mode == modeLeading && a.appender.healthy():
@@ -173,11 +163,6 @@ func (a *Archiver) updateTerm() {
 	if !master {
 		a.failRequests(core.ErrArchiverDeposed)
 	}
-}
-
-func (a *Archiver) versionError() error {
-	return fmt.Errorf("no backups are taken until the cluster uses protocol version %d, and it uses version %d. "+
-		"Next: upgrade all nodes (arakoon status shows which ones are outdated)", core.ArchiveVersion, a.view.Version)
 }
 
 func (a *Archiver) followerTerm() term {

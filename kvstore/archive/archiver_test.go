@@ -755,26 +755,6 @@ func TestCheckSuccession_OnlyADescendantOfTheWriterTakesOverAndOnlyOnce(t *testi
 	}
 }
 
-func TestArchiver_WaitsForTheUpgradeOfAllNodes(t *testing.T) {
-	old := true
-	c := newCluster(t, 3, func(c *cluster) {
-		c.configure = func(n *node, cfg *replica.Config) {
-			if old && n.seat == 2 {
-				cfg.Core.MaxVersion = core.ArchiveVersion - 1
-			}
-		}
-	})
-	c.write(3)
-	c.awaitProblem(c.master(), core.ArchiveBlocked, "upgrade all nodes")
-	require.ErrorContains(t, c.request(c.master(), (*replica.Replica).BackUp).Err, "upgrade all nodes")
-	require.Empty(t, c.shared)
-	old = false
-	c.nodes[2].kill()
-	c.nodes[2].start()
-	c.pass(30 * time.Second)
-	c.requireIntact(1)
-}
-
 func TestArchiver_AWitnessNeverAccessesTheDestination(t *testing.T) {
 	c := runningCluster(t, 3, func(c *cluster) {
 		c.configure = func(_ *node, cfg *replica.Config) { cfg.Core.Seats[2].Witness = true }

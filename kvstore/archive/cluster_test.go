@@ -46,16 +46,15 @@ type cluster struct {
 }
 
 type node struct {
-	c       *cluster
-	seat    core.Seat
-	disk    *simdisk.Mem
-	store   *kvstore.Store
-	r       *replica.Replica // nil while the node is down
-	wake    core.Time
-	version byte // newest protocol version that the node supports
-	bucket  Memory
-	reopen  *replica.Reopen // request in the last Output
-	cut     bool            // true if the node exchanges no messages
+	c      *cluster
+	seat   core.Seat
+	disk   *simdisk.Mem
+	store  *kvstore.Store
+	r      *replica.Replica // nil while the node is down
+	wake   core.Time
+	bucket Memory
+	reopen *replica.Reopen // request in the last Output
+	cut    bool            // true if the node exchanges no messages
 	// leaseEnd, if not zero, makes the Archiver see the lease end at that time although the node stays
 	// the master.
 	leaseEnd core.Time
@@ -122,7 +121,6 @@ func (n *node) start() {
 	n.r, err = replica.Open(cfg, n.disk, n.store, c.now)
 	require.NoError(c.t, err)
 	n.wake = c.now
-	n.version = cmp.Or(cfg.Core.MaxVersion, core.Version)
 }
 
 func (n *node) kill() {
@@ -206,7 +204,7 @@ func (c *cluster) step(limit time.Duration) {
 	c.mail = nil
 	for _, env := range mail {
 		if n := c.nodes[env.To]; n.r != nil && !n.cut {
-			env.Version = min(n.version, c.nodes[env.From].version)
+			env.Version = core.Version
 			n.do(func(r *replica.Replica) { r.Deliver(c.now, env) })
 		}
 	}

@@ -116,9 +116,6 @@ func (a *Archiver) Status(now core.Time) core.ArchiveStatus {
 	problem := p.retry.problem
 	blocked := asBlocked(problem)
 	switch {
-	case a.versionTooOld():
-		s.State = core.ArchiveBlocked
-		problem = a.versionError()
 	case a.term.mode == modeDraining:
 		problem = nil
 	case blocked != nil:

@@ -12,7 +12,7 @@ import (
 
 // A policy is encoded as follows, with little-endian numbers. A policy without users has an empty
 // encoding. The encoding is canonical: for any input that Decode accepts, Encode reproduces the
-// same bytes. Version 2 is used only if a user has a password, which release 0.1.0 cannot read.
+// same bytes. Version 2 is used only if a user has a password.
 //
 //	policy := version u8 (1 or 2), users to the end
 //	user   := name, token hash, password hash (in version 2), count u16, grants

@@ -40,35 +40,7 @@ func QueryCaller(q Query) (user string, bare Query) {
 	return Anonymous, q
 }
 
-// UsersVersion is the first cluster version (core.Version) in which the log may contain UpdateAs
-// and UserChange updates.
-const UsersVersion = 4
-
-// FunctionsVersion is the first cluster version in which nodes report their user functions to the
-// master.
-const FunctionsVersion = 5
-
-// NeedsVersion returns the cluster version that is required before u may be added to the log, or 0
-// if any version will do. A node with an older version would execute u differently, and its state
-// would diverge.
-func NeedsVersion(u Update) byte {
-	if len(Calls(u)) > 0 {
-		return FunctionsVersion
-	}
-	switch u := u.(type) {
-	case FeatureUpdate:
-		return FeaturesVersion
-	case UpdateAs:
-		return max(UsersVersion, NeedsVersion(u.Update))
-	case RecordLoad:
-		return LoadsVersion
-	case RevokeLeases:
-		return OwnersVersion
-	case SetPassword, AddFirstUser:
-		return PasswordsVersion
-	case UserChange:
-		return UsersVersion
-	default:
-		return 0
-	}
-}
+// NeedsVersion returns the cluster version (see core.Version) that is required before u may be added
+// to the log, or 0 if any supported version will do. A node with an older version would execute u
+// differently, and its state would diverge. At present, all supported versions have the same updates.
+func NeedsVersion(u Update) byte { return 0 }

@@ -61,7 +61,7 @@ const (
 )
 
 // loggedSteps is the maximum number of sequence steps that Decode accepts in one update. It exceeds
-// MaxSteps so that logs written by versions with a higher limit can still be replayed.
+// MaxSteps, which is checked only on admission and can therefore change without a new cluster version.
 const loggedSteps = 1 << 20
 
 // ErrMalformed is wrapped by every error that Decode returns.

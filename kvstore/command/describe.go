@@ -124,24 +124,19 @@ const MaxTextBytes = 4 << 10
 
 // RangeMismatch returns the message for a failed AssertRange, truncated to MaxTextBytes.
 func RangeMismatch(expected, actual []string) string {
-	return RangeText(expected, actual, MaxTextBytes)
+	text := "ContainsExactly [ " + Quote(joinKeys(expected, "; ")) + " ] actual: " + joinKeys(actual, ",")
+	return text[:min(len(text), MaxTextBytes)]
 }
 
-// RangeText is like RangeMismatch, but truncates the message to maxBytes.
-func RangeText(expected, actual []string, maxBytes int) string {
-	text := "ContainsExactly [ " + Quote(joinKeys(expected, "; ", maxBytes)) + " ] actual: " + joinKeys(actual, ",", maxBytes)
-	return text[:min(len(text), maxBytes)]
-}
-
-// joinKeys joins keys with separator, and stops as soon as the result exceeds maxBytes.
-func joinKeys(keys []string, separator string, maxBytes int) string {
+// joinKeys joins keys with separator, and stops as soon as the result exceeds MaxTextBytes.
+func joinKeys(keys []string, separator string) string {
 	var text strings.Builder
 	for i, k := range keys {
 		if i > 0 {
 			text.WriteString(separator)
 		}
-		text.WriteString(k[:min(len(k), maxBytes+1)])
-		if text.Len() > maxBytes {
+		text.WriteString(k[:min(len(k), MaxTextBytes+1)])
+		if text.Len() > MaxTextBytes {
 			break
 		}
 	}

@@ -10,9 +10,6 @@ import (
 // space.
 const FeatureRevisions = "revisions"
 
-// FeaturesVersion is the first cluster version in which the log may contain a FeatureUpdate.
-const FeaturesVersion = 5
-
 // Features returns the names of all features that this binary supports, in ascending order.
 func Features() []string { return []string{FeatureRevisions} }
 

@@ -14,8 +14,8 @@ const (
 	// sequence has depth 1.
 	MaxDepth = 64
 	// MaxSteps is the maximum number of steps in one update, counting nested sequences and the keys
-	// of range assertions. It bounds how long one update can delay all others. Existing logs may
-	// contain larger updates (see loggedSteps).
+	// of range assertions. It bounds how long one update can delay all others. Decode accepts
+	// larger updates (see loggedSteps).
 	MaxSteps = 1 << 16
 )
 

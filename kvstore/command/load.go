@@ -5,9 +5,6 @@ import (
 	"fmt"
 )
 
-// LoadsVersion is the first cluster version in which the log may contain RecordLoad.
-const LoadsVersion = 6
-
 // MaxLoadSourceBytes is the maximum length of RecordLoad.Source.
 const MaxLoadSourceBytes = 100
 

@@ -2,10 +2,6 @@ package command
 
 import "fmt"
 
-// OwnersVersion is the first cluster version in which the leases of the MVCC store have owners, and
-// in which the log may contain RevokeLeases.
-const OwnersVersion = 6
-
 // ListLeaseOwners returns the users that own leases of the MVCC store, including users that have
 // been removed. The result is in QueryResult.Value (see DecodeLeaseOwners). It requires the admin
 // role on all keys.

@@ -7,10 +7,6 @@ import (
 	"encoding/binary"
 )
 
-// PasswordsVersion is the first cluster version in which the log may contain SetPassword and
-// AddFirstUser.
-const PasswordsVersion = 6
-
 // These are the limits for passwords and their hashes.
 const (
 	MaxPasswordBytes  = 1024

@@ -30,7 +30,7 @@ func TestHashPassword_AgreesWithSCRAM(t *testing.T) {
 	require.Equal(t, "dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=", base64.StdEncoding.EncodeToString(proof))
 }
 
-func TestCredentialChanges_NeedVersion6AndHideTheirHashes(t *testing.T) {
+func TestCredentialChanges_HaveAFixedFormatAndHideTheirHashes(t *testing.T) {
 	const operands = "\x01\x00\x00\x00u\x03\x00\x00\x00SSS"
 	for encoded, change := range map[string]UserChange{
 		"\x01\x2b" + operands: SetPassword{User: "u", Hash: []byte("SSS")},
@@ -40,7 +40,6 @@ func TestCredentialChanges_NeedVersion6AndHideTheirHashes(t *testing.T) {
 		decoded, err := Decode([]byte(encoded))
 		require.NoError(t, err)
 		require.Equal(t, change, decoded)
-		require.EqualValues(t, 6, NeedsVersion(UpdateAs{"a", change}))
 		require.NotContains(t, fmt.Sprintf("%s %s", change, Describe(change)), "SSS")
 	}
 }

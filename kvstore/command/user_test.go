@@ -29,7 +29,7 @@ func TestUserChanges_FormatIsFixed(t *testing.T) {
 			decoded, err := Decode([]byte(encoded))
 			require.NoError(t, err)
 			require.Equal(t, u, decoded)
-			require.EqualValues(t, UsersVersion, NeedsVersion(u))
+			require.Zero(t, NeedsVersion(u))
 			require.True(t, Keys(u).Users)
 		}
 	}
@@ -58,7 +58,7 @@ func TestUpdateAs_IsSeenThrough(t *testing.T) {
 		require.Equal(t, []any{Size(u), Steps(u), limits.Check(u), Functions(nil).Check(u), MayClose(u), Keys(u), Describe(u) + ` as "alice"`},
 			[]any{Size(as), Steps(as), limits.Check(as), Functions(nil).Check(as), MayClose(as), Keys(as), Describe(as)})
 		require.Equal(t, Calls(u), Calls(as))
-		require.Equal(t, map[bool]byte{true: FunctionsVersion}[MayClose(u)], NeedsVersion(u), "only calls need a version")
+		require.Equal(t, NeedsVersion(u), NeedsVersion(as))
 	}
 	require.Equal(t, QueryKeys(Get{"k"}), QueryKeys(QueryAs{"alice", Get{"k"}}))
 }

@@ -8,24 +8,21 @@ import (
 // Check validates a request without reading any state. It returns an Error if the request is
 // invalid. Execute and Query repeat the validation, but calling Check first keeps invalid requests
 // out of the log. Only requests that pass Check may be passed to Encode.
-func Check(request Request) error { return Result{Refusal: check(request, false)}.Err() }
+func Check(request Request) error { return Result{Refusal: check(request)}.Err() }
 
-// check implements Check. If legacy is true, it applies the rules of release 0.1.0.
-func check(request Request, legacy bool) Error {
+func check(request Request) Error {
 	switch r := request.(type) {
 	case Put, DeleteRange, Range:
 		return checkOperation(request, 0)
 	case Txn:
-		return checkWholeTxn(r, legacy)
+		return checkWholeTxn(r)
 	case Grant:
 		return refuseIf(r.TTL > MaxTTL, ErrTTLTooLarge)
 	case Expire:
 		return refuseIf(len(r.Leases) > MaxSteps, ErrTooManyOperations)
-	case Purge, Trim:
-		return refuseIf(legacy, ErrMalformed)
 	case Events:
-		return cmp.Or(refuseIf(legacy || r.After < 0, ErrMalformed), checkSpan(r.Span))
-	case Compact, Revoke, Renewed, Tick, GetLease, ListLeases:
+		return cmp.Or(refuseIf(r.After < 0, ErrMalformed), checkSpan(r.Span))
+	case Compact, Purge, Trim, Revoke, Renewed, Tick, GetLease, ListLeases:
 		return 0
 	default:
 		return ErrMalformed
@@ -81,7 +78,7 @@ func checkTxn(t Txn, remaining int) (refusal Error) {
 
 func (t Txn) branches() [2][]Request { return [2][]Request{t.Then, t.Else} }
 
-func checkWholeTxn(t Txn, legacy bool) Error {
+func checkWholeTxn(t Txn) Error {
 	if refusal := checkTxn(t, MaxOperations); refusal != 0 {
 		return refusal
 	}
@@ -93,7 +90,7 @@ func checkWholeTxn(t Txn, legacy bool) Error {
 	if steps > MaxSteps {
 		return ErrTooManyOperations
 	}
-	return refuseIf(writesTwice(t, legacy), ErrDuplicateKey)
+	return refuseIf(writesTwice(t), ErrDuplicateKey)
 }
 
 // walk calls visit for request and, recursively, for the operations in both branches of a Txn.
@@ -117,21 +114,21 @@ type write struct {
 // conflicts reports whether w and an earlier write must not be in one request, because they could
 // modify the same key. Two deletions never conflict, because the second one finds the key already
 // deleted. As in etcd, a put may follow the deletion of a range without an upper bound.
-func (w write) conflicts(earlier write, legacy bool) bool {
+func (w write) conflicts(earlier write) bool {
 	if w.put && earlier.span.End == NoEnd && earlier.span.Covers(w.span.Key) {
-		return legacy
+		return false
 	}
 	return w.put && earlier.span.Covers(w.span.Key) || earlier.put && w.span.Covers(earlier.span.Key)
 }
 
 // writesTwice reports whether two writes of a single execution of t could conflict. Such requests
 // must be rejected, because the history stores at most one superseded version per key and revision.
-func writesTwice(t Txn, legacy bool) bool {
+func writesTwice(t Txn) bool {
 	for _, branch := range t.branches() {
 		if hasOnlyDistinctPuts(branch) {
 			continue
 		}
-		if _, twice := writesOfList(branch, legacy); twice {
+		if _, twice := writesOfList(branch); twice {
 			return true
 		}
 	}
@@ -157,27 +154,27 @@ func hasOnlyDistinctPuts(operations []Request) bool {
 
 // writesOf returns the writes that an operation may perform, and reports whether two writes of a
 // single execution could conflict.
-func writesOf(operation Request, legacy bool) (writes []write, twice bool) {
+func writesOf(operation Request) (writes []write, twice bool) {
 	switch o := operation.(type) {
 	case Put:
 		return []write{{Span{Key: o.Key}, true}}, false
 	case DeleteRange:
 		return []write{{o.Span, false}}, false
 	case Txn:
-		then, twiceInThen := writesOfList(o.Then, legacy)
-		otherwise, twiceInElse := writesOfList(o.Else, legacy)
+		then, twiceInThen := writesOfList(o.Then)
+		otherwise, twiceInElse := writesOfList(o.Else)
 		return append(then, otherwise...), twiceInThen || twiceInElse
 	default:
 		return nil, false
 	}
 }
 
-func writesOfList(operations []Request, legacy bool) (all []write, twice bool) {
+func writesOfList(operations []Request) (all []write, twice bool) {
 	conflicts := func(w write) bool {
-		return slices.ContainsFunc(all, func(earlier write) bool { return w.conflicts(earlier, legacy) })
+		return slices.ContainsFunc(all, w.conflicts)
 	}
 	for _, operation := range operations {
-		writes, twice := writesOf(operation, legacy)
+		writes, twice := writesOf(operation)
 		if twice || slices.ContainsFunc(writes, conflicts) {
 			return nil, true
 		}

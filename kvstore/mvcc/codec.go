@@ -93,24 +93,6 @@ func DecodeResult(encoded []byte) (r Result, err error) {
 	return r, nil
 }
 
-// EncodePart returns the encoding of p, which must contain at most MaxSteps leases and entries in
-// total.
-func EncodePart(p Part) []byte {
-	var c codec
-	c.part(&p)
-	return c.data
-}
-
-// decodePart decodes a Part. For invalid input it returns the zero Part, which fails validation.
-func decodePart(encoded []byte) (p Part) {
-	c := codec{data: encoded, reading: true, elements: MaxSteps}
-	c.part(&p)
-	if !c.done() {
-		return Part{}
-	}
-	return p
-}
-
 // codec encodes values by appending to data or, if reading is set, decodes them from data. After a
 // decoding error, all further reads return zero values.
 type codec struct {
@@ -394,11 +376,4 @@ func (c *codec) run(r *run) {
 	if r.versionBytes != 0 || c.reading && len(c.data) > 0 {
 		c.numbers(&r.versionBytes)
 	}
-}
-
-func (c *codec) part(p *Part) {
-	c.numbers(&p.ID, &p.Number, &p.Revision)
-	c.flags(&p.Last)
-	list(c, &p.Leases, (*codec).lease)
-	list(c, &p.Entries, (*codec).entry)
 }

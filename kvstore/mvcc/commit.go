@@ -52,9 +52,7 @@ func (s *state) writeCurrent(space Space, c *change) {
 func (s *state) writeHistory(space Space, c *change, index int) {
 	n := &s.counters
 	key := c.new.Key
-	if s.legacy {
-		n.indexedFrom = 0
-	} else if n.indexedFrom == 0 {
+	if n.indexedFrom == 0 {
 		n.indexedFrom = n.Revision
 	}
 	kind := byte(eventPut)
@@ -62,10 +60,8 @@ func (s *state) writeHistory(space Space, c *change, index int) {
 	switch {
 	case !c.new.exists():
 		kind = eventDelete
-		if !s.legacy {
-			versionBytes += insert(space, deletedPrefix(n.runFirst)+escape(key)+number(n.Revision), []byte{})
-		}
-	case !c.old.exists() && !s.legacy:
+		versionBytes += insert(space, deletedPrefix(n.runFirst)+escape(key)+number(n.Revision), []byte{})
+	case !c.old.exists():
 		kind = eventCreate
 		versionBytes += insert(space, createdPrefix(n.runFirst)+escape(key)+number(n.Revision), []byte{})
 	}
@@ -73,9 +69,7 @@ func (s *state) writeHistory(space Space, c *change, index int) {
 	eventBytes := insert(space, eventKey(n.runFirst, n.Revision, index), event)
 	n.runBytes += versionBytes + eventBytes
 	n.HistoryBytes += versionBytes + eventBytes
-	if !s.legacy {
-		n.runVersionBytes += versionBytes
-	}
+	n.runVersionBytes += versionBytes
 }
 
 // writeOldVersion stores the version that c supersedes, if there is one, and returns its size.

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	. "github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/mvcctest"
 )
 
 var (
@@ -90,13 +91,14 @@ func TestPastPage_CostsWhatItReturns(t *testing.T) {
 	}
 }
 
-func TestPastPage_DoesNotWalkTheSpanForTheHistoryOfTheFirstRelease(t *testing.T) {
-	m := &memory{legacy: true}
+func TestPastPage_DoesNotWalkTheSpanForAHistoryInTheOldLayout(t *testing.T) {
+	m := &memory{}
 	m.fill(t, "pod", 3000, Put{})
 	past := m.counters(t).Revision
 	m.fill(t, "pod", 3, Put{})
 	m.fill(t, "pod9", 4, Put{})
 	m.must(t, DeleteRange{Span: Span{Key: "pod002000", End: "pod002020"}})
+	mvcctest.RewriteInOldLayout(m)
 	m.reads = 0
 	require.EqualValues(t, 3000, Query(m, Range{Span: pods, Revision: past, Limit: 5}, plenty).Count)
 	require.Less(t, m.reads, 150)

@@ -13,11 +13,7 @@ func (s *state) countRecords(from, to string) int64 {
 		return 0
 	}
 	n := s.reader.Count(from, to)
-	if s.legacy {
-		s.charge(n * countedKeyBytes)
-	} else {
-		s.charge(min(n, maxChargedKeys) * countedKeyBytes)
-	}
+	s.charge(min(n, maxChargedKeys) * countedKeyBytes)
 	return int64(n)
 }
 
@@ -46,7 +42,7 @@ const eventsPerWalkedKey = 8
 
 // countsFromHistory reports whether to use countPast instead of visiting every key of the span.
 func (s *state) countsFromHistory(span Span, revision int64) bool {
-	if s.legacy || span.End == "" {
+	if span.End == "" {
 		return false
 	}
 	if s.counters.indexed(revision + 1) {
@@ -116,7 +112,7 @@ func (s *state) addedByEvents(span Span, r run, after int64) (added int64) {
 		case e.created:
 			added++
 		case !s.counters.indexed(e.revision):
-			// Under the legacy rules, a creation is a put that has superseded no version.
+			// In the old layout, a creation is a put that has superseded no version.
 			ended := endedKey(r.first, e.key, e.revision)
 			added += 1 - s.countRecords(ended, ended+"\x00")
 		}

@@ -6,7 +6,7 @@ import "strings"
 // preserves prefixes and order, so it can also be applied to a prefix.
 //
 // Together with ParseCurrent, it lets a Space implementation follow the changes to keys by inspecting
-// its own writes. Unlike the events, these writes include restores and do not depend on compaction.
+// its own writes. Unlike the events, these writes do not depend on compaction.
 func CurrentKey(key string) string { return currentPrefix + key }
 
 // ParseCurrent decodes an entry of the underlying map whose key was returned by CurrentKey. If stored
@@ -25,7 +25,7 @@ func ParseCurrent(mapKey string, stored []byte) (Entry, error) {
 // EachWithPrefix calls visit for the current version of each key with the given prefix, in ascending
 // order, until visit returns false. The entry's value is valid only during the call, and visit must
 // not use r. EachWithPrefix returns ErrUnreadable if a read fails, and ErrRestoring if the key space
-// is incomplete because a restore is in progress.
+// is incomplete.
 func EachWithPrefix(r Reader, prefix string, visit func(Entry) bool) error {
 	s := open(r, unbounded, 0)
 	s.refuse(refuseIf(s.counters.Restoring, ErrRestoring))

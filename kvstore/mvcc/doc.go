@@ -21,5 +21,5 @@
 //   - Writes: execute.go, txn.go, commit.go, lease.go, owner.go (shares of leases), runs.go (history
 //     and compaction).
 //   - Watches: watcher.go, spanscan.go, index.go, spantree.go, eventorder.go.
-//   - Restoring into another cluster: restore.go. Continuing after a disaster: recover.go.
+//   - Saving a key space and filling a new one: restore.go. Continuing after a disaster: recover.go.
 package mvcc

@@ -7,7 +7,7 @@ import "cmp"
 func Execute(space Space, encoded []byte) Result { return ExecuteAs(space, "", encoded) }
 
 // ExecuteAs is like Execute, but a lease that the request grants belongs to owner and counts
-// against that user's share, unless space.Legacy is true. It does not check permissions.
+// against that user's share. It does not check permissions.
 func ExecuteAs(space Space, owner string, encoded []byte) Result {
 	return new(Executor).ExecuteAs(space, owner, encoded)
 }
@@ -40,12 +40,10 @@ func (x *Executor) ExecuteAs(space Space, owner string, encoded []byte) Result {
 	defer x.reset()
 	s := x.state.openForUpdate(space, MaxResultBytes)
 	s.spareChange = &x.firstChange
-	if !s.legacy {
-		s.owner = owner
-	}
+	s.owner = owner
 	before := s.counters
 	request, refusal := decode(encoded)
-	s.refuse(cmp.Or(refusal, check(request, s.legacy)))
+	s.refuse(cmp.Or(refusal, check(request)))
 	result := s.evaluate(request)
 	if result.Refusal == 0 {
 		s.commit(space, before)

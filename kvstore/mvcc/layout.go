@@ -26,11 +26,12 @@ const (
 	// eventTag marks a history record that holds the type and key of an event. It is followed by
 	// the revision and the event's index within that revision.
 	eventTag = "\x02"
-	// createdTag and deletedTag mark the empty history records that index creations and deletions,
-	// from cluster version 6 on. They are followed by the escaped key and the revision.
+	// createdTag and deletedTag mark the empty history records that index creations and deletions.
+	// They are followed by the escaped key and the revision.
 	createdTag = "\x03"
 	deletedTag = "\x04"
-	restoreKey = "\x07" // stores the ID of the latest restore and its next part number
+	// The key "\x07" is reserved. Release 0.2.0 stores the progress of a restore there.
+
 	// ownerPrefix is the key prefix of the records that map a user to the number of leases that it
 	// owns. A user without leases has no record.
 	ownerPrefix = "\x08"
@@ -40,7 +41,7 @@ const (
 const (
 	eventPut    = 1
 	eventDelete = 2
-	eventCreate = 3 // a put of a key that did not exist, from cluster version 6 on
+	eventCreate = 3 // a put of a key that did not exist
 )
 
 const numberBytes = 8

@@ -95,8 +95,7 @@ func (s *state) endLease(l Lease) Lease {
 	for _, key := range s.keysOfLease(l.ID) {
 		old := s.load(key, currentPrefix+key)
 		if old.Lease != l.ID {
-			// Under the legacy rules, a put that overflows the version deletes the key but still
-			// attaches it to the lease. Release 0.1.0 stopped here, so there is no result to keep.
+			// A restored backup can list a key that no longer exists (see "Old layout" in DESIGN.md).
 			s.staleAttachments = append(s.staleAttachments, attachedTo(l.ID)+key)
 			continue
 		}

@@ -60,8 +60,8 @@ const (
 	entryOverhead = 128
 	// countedKeyBytes is charged against the read limit for each key counted by Reader.Count.
 	countedKeyBytes = 32
-	// maxChargedKeys limits that charge for one call, except under the legacy rules. A count reads only
-	// the keys near the ends of its range.
+	// maxChargedKeys limits that charge for one call. A count reads only the keys near the ends of
+	// its range.
 	maxChargedKeys = 256
 	// maxRewrittenBytes is the total size of the small old versions that one update writes into the
 	// history. It uses Space.Copy for all further versions, so that it does not hold them in memory.

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	. "github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/mvcctest"
 )
 
 var mebibyte = make([]byte, 1<<20-16) // slightly less than a mebibyte, including its key
@@ -26,10 +27,10 @@ func TestLargeValues_MeetTheLimits(t *testing.T) {
 	scans := Txn{If: []Compare{scan, scan, scan, scan, scan}, Then: []Request{Put{Key: "a"}}}
 	m.copy().must(t, scans)
 	m.copy().must(t, DeleteRange{Span: everything})
-	legacy := m.copy()
-	legacy.legacy = true
-	legacy.refuses(t, scans, ErrTooMuchWork)
-	legacy.refuses(t, DeleteRange{Span: everything}, ErrTooMuchWork)
+	old := m.copy()
+	mvcctest.RewriteInOldLayout(old)
+	old.must(t, scans)
+	old.must(t, DeleteRange{Span: everything})
 
 	scan = Compare{Span: everything, Field: FieldValue, Relation: Greater}
 	m.refuses(t, Txn{If: []Compare{scan, scan, scan, scan, scan}, Then: []Request{Put{Key: "a"}}}, ErrTooMuchWork)

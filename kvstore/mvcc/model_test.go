@@ -26,7 +26,7 @@ func TestRandomHistories_AgreeWithTheModel(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			h := history{t: t, d: drawer(seed), space: &memory{}, model: revisions.New(), compacts: seed%3 != 0}
 			for step := range 400 {
-				h.space.legacy = step < int(seed%5)*70 // the cluster is upgraded along the way
+				h.oldLayout = step < int(seed%5)*70 // the later updates build on records in the old layout
 				h.step()
 			}
 		})
@@ -39,8 +39,10 @@ type history struct {
 	space    *memory
 	model    *revisions.Model
 	compacts bool
-	index    Index
-	watchers [6]*watch
+	// oldLayout is true if the records are converted to the old layout after each update.
+	oldLayout bool
+	index     Index
+	watchers  [6]*watch
 }
 
 type watch struct {
@@ -59,11 +61,11 @@ func (h *history) step() {
 		u = Trim{Revision: n.Compacted}
 	}
 	writes, got := h.space.writes, h.space.do(u)
-	if h.space.legacy && got.Refusal == ErrDuplicateKey {
-		return // the model lets a transaction put a key that it has deleted
-	}
 	h.agree(u, got)
 	require.True(h.t, got.Refusal == 0 || writes == h.space.writes, "a refused update has written: %+v", u)
+	if h.oldLayout {
+		mvcctest.RewriteInOldLayout(h.space)
+	}
 	h.d.Revision = h.model.Revision()
 	q := h.d.Query()
 	h.agree(q, Query(h.space, q, plenty))

@@ -60,9 +60,6 @@ func (p *page) readPast() {
 		s.scanPast(p.query.Span, p.query.Revision, func(c candidate) bool {
 			p.count++
 			if !p.complete() && p.admits(c.entry.Entry) {
-				if s.legacy && p.needsValues() {
-					s.charge(len(c.mapKey) + c.entry.recordLen) // release 0.1.0 reads the record again
-				}
 				p.collect(c.entry)
 			}
 			return !final()

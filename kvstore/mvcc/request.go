@@ -133,14 +133,14 @@ type Tick struct{ Clock int64 }
 // Purge is proposed by the master to delete the history that no Compact can delete, because it is
 // stored with the events of the current revision. It advances the key space to a new revision
 // without events and compacts at that revision. It has no effect unless Revision is both the current
-// and the compacted revision. Release 0.1.0 does not have this request.
+// and the compacted revision.
 type Purge struct{ Revision int64 }
 
 // Trim is proposed by the master shortly after a compaction. If a history segment ends at the compacted
 // revision, the compaction has kept it for the events of that revision. Trim deletes the segment's old
 // versions, which may be large after a mass deletion. Those events then have no Previous, and running
 // watchers can no longer read earlier events. Trim has no effect unless Revision is the compacted
-// revision. Release 0.1.0 does not have this request.
+// revision.
 type Trim struct{ Revision int64 }
 
 // GetLease returns one lease in Result.Leases. If Keys is set, it also returns the attached keys in
@@ -155,7 +155,7 @@ type ListLeases struct{}
 
 // Events reads the next events in a span, for a client that polls instead of holding a Watcher. It
 // fails with ErrCompacted if a new watch could not start at the revision that follows After, and with
-// ErrFutureRevision if After does not exist yet. Release 0.1.0 does not have this request.
+// ErrFutureRevision if After does not exist yet.
 //
 // Result.Entries holds the Event.Entry of each event, so a deletion has Version 0. A revision is
 // never split. Result.Revision is the revision up to which all events have been returned, and

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	. "github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/mvcctest"
 )
 
 func then(operations ...Request) Txn { return Txn{Then: operations} }
@@ -56,12 +57,10 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-func TestPutAfterOpenDelete_RecreatesTheKeyUnlessTheRulesAreLegacy(t *testing.T) {
-	m := &memory{legacy: true}
+func TestPutAfterOpenDelete_RecreatesTheKey(t *testing.T) {
+	m := &memory{}
 	m.must(t, Put{Key: "b"})
 	replace := then(DeleteRange{Span: everything}, Put{Key: "b", Previous: true}, Range{Span: everything, CountOnly: true})
-	m.refuses(t, replace, ErrDuplicateKey)
-	m.legacy = false
 	results := m.must(t, replace).Results
 	require.Empty(t, results[1].Entries)
 	require.EqualValues(t, 1, results[2].Count)
@@ -93,13 +92,19 @@ func TestFootprint_HasBothBranches(t *testing.T) {
 // These requests are stored in logs, and these entries in stores. Changing their bytes requires a
 // new cluster version.
 func TestFormats_StayAsTheyAre(t *testing.T) {
-	require.Equal(t, "ff68e510d91ef7bb", hashOfFormats(t, &memory{legacy: true}), "release 0.1.0")
 	m := &memory{}
 	m.must(t, Put{Key: "large", Value: make([]byte, MaxPlainBytes)})
-	require.Equal(t, "4ca45750f56f1d7a", hashOfFormats(t, m), "cluster version 6")
+	require.Equal(t, "4ca45750f56f1d7a", hashOfFormats(t, m, func(Space) {}), "cluster version 6")
 }
 
-func hashOfFormats(t *testing.T, m *memory) string {
+// The hash was recorded from the code that wrote the old layout.
+func TestRewriteInOldLayout_ReproducesTheRecordedBytes(t *testing.T) {
+	require.Equal(t, "ff68e510d91ef7bb", hashOfFormats(t, &memory{}, mvcctest.RewriteInOldLayout))
+}
+
+// hashOfFormats hashes fixed requests, their results, and the records that remain after each request
+// and a call of rewrite.
+func hashOfFormats(t *testing.T, m *memory, rewrite func(Space)) string {
 	sum, ref := sha256.New(), LeaseRef{ID: 7, Serial: 1}
 	get := Range{Span: everything, Revision: 2, Limit: 3, SortBy: FieldValue, Descending: true, MinModRevision: 1, MaxModRevision: 4, MaxCreateRevision: 5}
 	for _, r := range []Request{
@@ -109,6 +114,7 @@ func hashOfFormats(t *testing.T, m *memory) string {
 		DeleteRange{Span: Span{Key: "b"}, Previous: true}, Expire{Leases: []LeaseRef{{ID: 7}}}, Revoke{ID: 7},
 	} {
 		result := m.must(t, r)
+		rewrite(m)
 		keys, values := m.entries.KeyValues()
 		fmt.Fprintf(sum, "%x %x %x %x\n", Encode(r), EncodeResult(result), keys, values)
 	}

@@ -3,19 +3,13 @@ package mvcc
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 )
 
-// Part is one chunk of a saved key space that is being restored. The target must have no keys or
-// leases. Entries keep their revisions and versions, but history is not restored. Between the first
-// and the last part, all requests fail with ErrRestoring, so that clients never see a partially
-// restored key space.
+// Part is one chunk of a saved key space that is being restored into a new store. Entries keep their
+// revisions and versions, but history is not restored. Until the last part, all requests fail with
+// ErrRestoring, so that a partially restored key space is never served.
 type Part struct {
-	// ID identifies the restore, and Number is the zero-based index of this part. Applying a part
-	// again has no effect. Part 0 must be empty, and discards any data left by an unfinished
-	// restore.
-	ID, Number int64
 	// Revision is the minimum revision of the key space after the restore. Earlier revisions are
 	// marked as compacted. Revision must be greater than any revision that clients of the saved key
 	// space have seen. Otherwise their caches would remain stale and fencing tokens could decrease.
@@ -27,31 +21,24 @@ type Part struct {
 	Last    bool
 }
 
-// DiscardRestore returns an encoded Part that deletes the data of an unfinished restore and makes the
-// key space available again. It fails with ErrNotEmpty in a key space that is in use. id must differ
-// from the ID of the unfinished restore.
-func DiscardRestore(id int64) []byte { return EncodePart(Part{ID: id, Revision: 1, Last: true}) }
-
 // MaxRestoredRevision is the highest allowed Part.Revision. It leaves ample headroom before
 // revisions, versions and the serial numbers of leases overflow.
 const MaxRestoredRevision = 1 << 62
 
-// CheckPart validates an encoded Part without reading any state, so that an invalid part stays out
-// of the log. The error wraps an Error.
+// check validates p without reading any state. The error wraps an Error.
 //
-// CheckPart is stricter than Restore, which must accept what release 0.1.0 has logged. It requires
-// every version to be lower than the revision. A version then cannot overflow, because it grows by
+// Every version must be lower than the revision. A version then cannot overflow, because it grows by
 // at most one in each revision.
-func CheckPart(encoded []byte) error {
-	p := decodePart(encoded)
-	if !p.wellFormed() {
+func (p Part) check() error {
+	if p.Revision <= 0 || p.Revision > MaxRestoredRevision {
 		return ErrMalformed
 	}
 	for _, l := range p.Leases {
-		if refusal := checkRestoredLease(l); refusal != 0 {
-			return fmt.Errorf("%w: lease %d has TTL %d, but the ID must not be 0 and the TTL must be at most %d", refusal, l.ID, l.TTL, int64(MaxTTL))
+		if l.ID == 0 || l.TTL > MaxTTL {
+			return fmt.Errorf("%w: lease %d has TTL %d, but the ID must not be 0 and the TTL must be at most %d",
+				ErrMalformed, l.ID, l.TTL, int64(MaxTTL))
 		}
-		if strings.ContainsFunc(l.Owner, func(r rune) bool { return r < ' ' || r > '~' }) {
+		if len(l.Owner) > MaxOwnerBytes || strings.ContainsFunc(l.Owner, func(r rune) bool { return r < ' ' || r > '~' }) {
 			return fmt.Errorf("%w: the owner %.40q of lease %d is not a valid user name", ErrMalformed, l.Owner, l.ID)
 		}
 	}
@@ -67,85 +54,35 @@ func CheckPart(encoded []byte) error {
 	return nil
 }
 
-func checkRestoredLease(l Lease) Error { return refuseIf(l.ID == 0 || l.TTL > MaxTTL, ErrMalformed) }
-
 // precedes reports whether e can have been written before the given revision.
 func (e Entry) precedes(revision int64) bool {
 	return e.exists() && e.CreateRevision >= 1 && e.ModRevision >= e.CreateRevision && e.ModRevision < revision
 }
 
-// Restore applies an encoded Part. If it fails, nothing is written. Like Execute, it is
-// deterministic.
-func Restore(space Space, encoded []byte) Result {
+// Restore adds a part to a key space that contains only earlier parts. It validates p, so p need not be
+// trusted. The error wraps an Error. If Restore fails, nothing is written.
+func Restore(space Space, p Part) error {
+	if err := p.check(); err != nil {
+		return err
+	}
 	s := openForUpdate(space, 0)
-	p := decodePart(encoded)
-	s.refuse(refuseIf(!p.wellFormed(), ErrMalformed))
-	// A node of release 0.1.0 cannot decode an owner, and refuses such a part.
-	s.refuse(refuseIf(s.legacy && slices.ContainsFunc(p.Leases, func(l Lease) bool { return l.Owner != "" }), ErrOwnersUnsupported))
-	id, next := s.lastRestore()
-	repeated := p.ID == id && p.Number < next
-	if !repeated {
-		s.applyPart(p, p.ID == id && p.Number == next)
-	}
-	if s.outcome() == 0 && !repeated {
-		s.commitPart(space, p)
-	}
-	return Result{Refusal: s.outcome(), Revision: s.counters.Revision}
-}
-
-func (p Part) wellFormed() bool {
-	empty := len(p.Leases)+len(p.Entries) == 0
-	return p.Revision > 0 && p.Revision <= MaxRestoredRevision && (p.Number > 0 || p.Number == 0 && empty)
-}
-
-// lastRestore returns the ID of the most recent restore and the number of the part that it expects
-// next.
-func (s *state) lastRestore() (id, next int64) {
-	if stored, found := s.get(restoreKey); found {
-		c := codec{data: stored, reading: true}
-		c.numbers(&id, &next)
-		s.expect(c.done())
-	}
-	return id, next
-}
-
-func (s *state) applyPart(p Part, isNext bool) {
-	if p.Number == 0 {
-		s.beginRestore(p)
-	} else {
-		s.refuse(refuseIf(!isNext || !s.counters.Restoring, ErrPartOutOfOrder))
-	}
+	// Skip the serial numbers that the saved key space may have used, so that a new lease cannot
+	// get an ID that a client still holds.
+	s.counters.Grants = max(s.counters.Grants, p.Revision)
 	for _, l := range p.Leases {
-		s.refuse(checkRestoredLease(l))
 		s.grant(Grant{ID: l.ID, TTL: l.TTL}, l.Owner)
 	}
 	for _, e := range p.Entries {
-		s.restoreEntry(e, p.Revision)
+		s.restoreEntry(e)
 	}
+	if refusal := s.outcome(); refusal != 0 {
+		return refusal
+	}
+	s.commitPart(space, p)
+	return nil
 }
 
-// beginRestore handles the first part of a restore. It rejects a key space that is in use, because
-// a restored key with an old revision could take a lock away from its current holder.
-func (s *state) beginRestore(p Part) {
-	n := &s.counters
-	s.refuse(refuseIf(!n.Restoring && n.Keys+n.Leases > 0, ErrNotEmpty))
-	s.eachLease(func(l Lease) bool {
-		s.leases.Set(l.ID, nil)
-		if l.Owner != "" {
-			s.owned.Set(l.Owner, 0)
-		}
-		return true
-	})
-	n.Keys = 0
-	n.Leases = 0
-	// Skip the serial numbers that the saved key space may have used, so that a new lease cannot
-	// get an ID that a client still holds.
-	n.Grants = max(n.Grants, p.Revision)
-}
-
-func (s *state) restoreEntry(e Entry, revision int64) {
-	s.refuse(checkOperation(Put{Key: e.Key, Value: e.Value}, 0))
-	s.refuse(refuseIf(!e.precedes(revision), ErrMalformed))
+func (s *state) restoreEntry(e Entry) {
 	_, twice := s.netChanges().Get(e.Key)
 	s.refuse(refuseIf(twice || s.load(e.Key, currentPrefix+e.Key).exists(), ErrDuplicateKey))
 	if e.Lease != 0 {
@@ -156,26 +93,17 @@ func (s *state) restoreEntry(e Entry, revision int64) {
 }
 
 // commitPart writes the contents of p without generating events. It skips at least one revision and
-// compacts the key space, which cancels all existing watchers.
+// compacts the key space.
 func (s *state) commitPart(space Space, p Part) {
-	if p.Number == 0 {
-		for _, prefix := range []string{currentPrefix, attachedPrefix, closedPrefix, runsPrefix} {
-			space.DeletePrefix(prefix)
-		}
-	}
 	for _, c := range s.changes {
 		s.writeCurrent(space, c)
 	}
 	s.writeLeases(space)
 	n := &s.counters
-	revision := max(p.Revision, s.counters.Revision+2)
-	n.Revision = revision
+	n.Revision = max(p.Revision, n.Revision+2)
 	n.forgetHistory()
 	n.Restoring = !p.Last
 	s.writeCounters(space)
-	var c codec
-	c.numbers(&p.ID, new(p.Number+1))
-	space.Set(restoreKey, c.data)
 }
 
 // Saver receives the contents of a key space from Save.
@@ -191,7 +119,7 @@ type Walk func(visit func(key string, value []byte) bool) error
 
 // Save exports a key space by passing its revision, then all leases, and then all keys to a Saver.
 // It returns the first error from walk or the Saver, ErrInconsistent if a record is malformed, or
-// ErrRestoring if a restore is in progress. If walk skips a lease, Save omits the keys attached to
+// ErrRestoring if the key space is incomplete. If walk skips a lease, Save omits the keys attached to
 // it, because they would never expire.
 func Save(walk Walk, to Saver) error {
 	s := &state{}

@@ -66,13 +66,13 @@ type Counters struct {
 	HistoryBytes int64 // total size of the stored old versions and events
 	// ObsoleteBytes is the part of HistoryBytes that a Trim would delete.
 	ObsoleteBytes int64
-	Restoring     bool // true while a restore is in progress
+	Restoring     bool // true if the last Part of a restore is missing
 
 	oldest   int64 // first revision whose events can be read
 	runFirst int64 // first revision of the history segment that receives new events
 	runBytes int64 // size of the history segment that receives new events
 
-	// These fields and ObsoleteBytes are zero before cluster version 6.
+	// These fields and ObsoleteBytes are zero in the old layout.
 	runVersionBytes int64 // see run.versionBytes
 	indexedFrom     int64 // first revision whose creations and deletions are indexed, or 0 for none
 	trimmed         int64 // revision of the latest effective Trim
@@ -106,14 +106,13 @@ const (
 	// because other nodes may have applied the update successfully.
 	ErrUnreadable
 	ErrRestoring
-	ErrNotEmpty       // returned only by Restore
-	ErrPartOutOfOrder // returned only by Restore
+	_ // no longer used
+	_ // no longer used
 	// ErrInconsistent means that all reads succeeded, but the records are malformed or contradict
 	// each other. Only a bug can cause this. If Execute returns this error, the node must stop.
 	ErrInconsistent
 	ErrVersionLimit
 	ErrLeaseShareUsed
-	ErrOwnersUnsupported // returned only by Restore
 )
 
 var errorTexts = [...]string{
@@ -136,18 +135,15 @@ var errorTexts = [...]string{
 	ErrLeaseFull:         "too many keys or bytes are attached to the lease: use another lease",
 	ErrTooManyLeases:     "the cluster has too many leases: revoke unused leases, or attach several keys to one lease",
 	ErrUnreadable:        "cannot read the MVCC store",
-	ErrRestoring:         "a restore of the etcd key space has not finished: wait for arakoon load to complete, or run it again",
-	ErrNotEmpty:          "the etcd key space already contains keys or leases: load into a new cluster, or first delete all keys and revoke all leases",
-	ErrPartOutOfOrder:    "another restore has started in the meantime",
+	ErrRestoring:         "the etcd key space is incomplete, because it was saved during a restore: restore another backup",
 	ErrInconsistent:      "the records of the etcd key space are inconsistent",
 	ErrVersionLimit:      "the key has reached the highest possible version: delete the key and put it again",
-	ErrOwnersUnsupported: "the leases have owners, which need protocol version 6: upgrade all nodes, then load again",
 	ErrLeaseShareUsed:    "this user has too many leases: revoke unused leases, or attach several keys to one lease",
 }
 
 // Error implements error.
 func (e Error) Error() string {
-	if e == 0 || int(e) >= len(errorTexts) {
+	if int(e) >= len(errorTexts) || errorTexts[e] == "" {
 		return "unknown MVCC error " + strconv.Itoa(int(e))
 	}
 	return errorTexts[e]

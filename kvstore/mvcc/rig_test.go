@@ -21,7 +21,6 @@ type memory struct {
 	loads, batches int // values that Load has returned, and calls to it
 	failsAt        int // number of the first read that fails, or 0 for none
 	visiting       bool
-	legacy         bool
 }
 
 func (m *memory) give(value []byte) []byte {
@@ -98,7 +97,7 @@ func (m *memory) SetKnown(key string, value []byte, exists bool) {
 
 func (m *memory) Copy(key string, from Source) {
 	value, _ := m.entries.Get(from.Key)
-	if m.legacy || len(value) != from.Len || (value[0] == 0) != from.Split {
+	if len(value) != from.Len || (value[0] == 0) != from.Split {
 		panic(fmt.Sprintf("wrong source %+v", from))
 	}
 	m.SetKnown(key, value, false)
@@ -137,9 +136,7 @@ func (m *memory) DeletePrefix(prefix string) {
 	}
 }
 
-func (m *memory) Legacy() bool { return m.legacy }
-
-func (m *memory) copy() *memory { return &memory{entries: *m.entries.Copy(), legacy: m.legacy} }
+func (m *memory) copy() *memory { return &memory{entries: *m.entries.Copy()} }
 
 func (m *memory) do(r Request) Result { return Execute(m, Encode(r)) }
 

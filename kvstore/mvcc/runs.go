@@ -4,8 +4,7 @@ package mvcc
 // versions that those events superseded.
 type run struct {
 	first, last, bytes int64
-	// versionBytes is the part of bytes that is not events. It omits the records that were written
-	// under the legacy rules.
+	// versionBytes is the part of bytes that is not events. It omits the records in the old layout.
 	versionBytes int64
 }
 
@@ -45,10 +44,7 @@ func (s *state) compact(revision int64) {
 	default:
 		n.Compacted = revision
 		s.eachClosedRun(0, revision, func(r run) { s.dropped = append(s.dropped, r) })
-		n.ObsoleteBytes = 0
-		if !s.legacy {
-			n.ObsoleteBytes = s.runEndingAt(revision).versionBytes
-		}
+		n.ObsoleteBytes = s.runEndingAt(revision).versionBytes
 	}
 }
 

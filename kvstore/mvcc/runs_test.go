@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	. "github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/mvcctest"
 )
 
 func TestCompactionWithin_KeepsTheNewestHistory(t *testing.T) {
@@ -30,9 +31,6 @@ func TestPurge_DeletesAllHistoryAndKeepsCurrentWatchers(t *testing.T) {
 	require.Equal(t, revision, m.must(t, Purge{Revision: revision}).Revision, "not compacted yet")
 	m.must(t, Compact{Revision: revision})
 	require.Equal(t, revision, m.must(t, Purge{Revision: revision - 1}).Revision, "outdated")
-	m.legacy = true
-	m.refuses(t, Purge{Revision: revision}, ErrMalformed)
-	m.legacy = false
 
 	require.Equal(t, revision+1, m.must(t, Purge{Revision: revision}).Revision)
 	require.Zero(t, m.counters(t).HistoryBytes)
@@ -44,4 +42,24 @@ func TestPurge_DeletesAllHistoryAndKeepsCurrentWatchers(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, batch.Events, 1)
 	require.Equal(t, "new", string(batch.Events[0].Previous.Value))
+}
+
+func TestOldLayout_HistoryIsDeletedByCompactionsAndPurges(t *testing.T) {
+	m := &memory{}
+	m.fill(t, "pod", 10, Put{Value: largeValue})
+	m.fill(t, "pod", 10, Put{Value: largeValue})
+	mvcctest.RewriteInOldLayout(m)
+	old := m.counters(t)
+	m.must(t, Compact{Revision: old.Revision})
+	require.Zero(t, m.counters(t).ObsoleteBytes, "the size of the old versions is unknown, so nothing can be trimmed")
+	m.must(t, Trim{Revision: old.Revision})
+	require.Equal(t, old.HistoryBytes, m.counters(t).HistoryBytes)
+
+	purged := m.copy()
+	purged.must(t, Purge{Revision: old.Revision})
+	require.Zero(t, purged.counters(t).HistoryBytes)
+	require.Zero(t, purged.Count("\x06", "\x07"), "records of the history")
+
+	m.must(t, Compact{Revision: m.must(t, Put{Key: "k"}).Revision})
+	require.Less(t, m.counters(t).HistoryBytes, int64(len(largeValue)))
 }

@@ -80,7 +80,4 @@ type Space interface {
 	Copy(key string, from Source)
 	Delete(key string)
 	DeletePrefix(prefix string)
-	// Legacy reports whether the cluster was still below protocol version 6 at the update that is
-	// being applied. Such an update must have the same result as in release 0.1.0.
-	Legacy() bool
 }

@@ -9,8 +9,7 @@ import (
 
 const unbounded = math.MaxInt64
 
-// maxVersion is the highest version of a key. Only a restore that release 0.1.0 admitted can bring
-// a key close to it.
+// maxVersion is the highest version of a key. Only a key in the old layout can be close to it.
 const maxVersion = math.MaxInt64
 
 // state is the view of the key space for a single request. It buffers the request's changes, so
@@ -25,7 +24,6 @@ type state struct {
 	// commit.
 	counters     Counters
 	refusal      Error
-	legacy       bool  // see Space.Legacy
 	readBudget   int64 // remaining bytes that the request may read
 	resultBudget int64 // remaining bytes that the request may return
 
@@ -91,11 +89,7 @@ func openForUpdate(space Space, resultBudget int64) *state {
 
 func (s *state) openForUpdate(space Space, resultBudget int64) *state {
 	s.open(space, MaxReadBytes, resultBudget)
-	s.legacy = space.Legacy()
-	if !s.legacy {
-		// A version that overflowed under the legacy rules has flipped the sign bit of the count.
-		s.counters.Keys &= math.MaxInt64
-	}
+	s.counters.Keys &= math.MaxInt64 // in the old layout, an overflowed version has flipped the sign bit
 	return s
 }
 

@@ -64,7 +64,7 @@ func (s *state) put(p Put) (result Result) {
 			old = versionOf(Entry{Key: p.Key})
 		}
 	}
-	s.refuse(refuseIf(old.Version == maxVersion && !s.legacy, ErrVersionLimit))
+	s.refuse(refuseIf(old.Version == maxVersion, ErrVersionLimit))
 	revision := s.counters.Revision + 1
 	e := Entry{Key: p.Key, Value: p.Value, CreateRevision: old.CreateRevision, ModRevision: revision, Version: old.Version + 1, Lease: p.Lease}
 	if !old.exists() {
@@ -109,12 +109,10 @@ func (s *state) deleteRange(d DeleteRange) (result Result) {
 }
 
 // record buffers a change and reports whether the request may continue. It retains the new value
-// without copying it. The old value counts against MaxChangeBytes only under the legacy rules.
+// without copying it. The old value does not count against MaxChangeBytes.
 func (s *state) record(old version, new Entry) bool {
 	s.changeBytes += old.bytes() + int64(len(new.Value))
-	if !s.legacy {
-		s.oldBytes += int64(old.valueLen)
-	}
+	s.oldBytes += int64(old.valueLen)
 	s.refuse(refuseIf(len(s.changes) >= MaxChanges || s.changeBytes-s.oldBytes > MaxChangeBytes, ErrTooMuchWork))
 	if s.refusal != 0 {
 		return false
@@ -126,7 +124,7 @@ func (s *state) record(old version, new Entry) bool {
 	}
 	c.old = old
 	c.new = new
-	c.rewrite = s.legacy || old.recordLen <= MaxPlainBytes && s.rewrittenBytes < maxRewrittenBytes
+	c.rewrite = old.recordLen <= MaxPlainBytes && s.rewrittenBytes < maxRewrittenBytes
 	if c.rewrite {
 		s.rewrittenBytes += old.recordLen
 	} else {

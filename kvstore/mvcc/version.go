@@ -12,10 +12,10 @@ import (
 //	head:   create revision, mod revision, version, lease, length of the value
 //
 // The store keeps the head of a split record next to its key, so reading the head costs no further
-// I/O. A plain record never starts with a zero byte, because a create revision is at least 1. Release
-// 0.1.0 knows only plain records.
+// I/O. A plain record never starts with a zero byte, because a create revision is at least 1.
 
-// MaxPlainBytes is the size of the largest plain record that is written from cluster version 6 on.
+// MaxPlainBytes is the size of the largest plain record that is written. The old layout has larger
+// ones (see DESIGN.md).
 const MaxPlainBytes = 1280
 
 // splitMark is the first byte of a split record.
@@ -32,7 +32,7 @@ func (s *state) encodeVersion(e Entry) []byte {
 	c := codec{data: s.buffer(maxHeadBytes + len(e.Value))[:2]}
 	c.version(&e)
 	plain := c.data[2:]
-	if s.legacy || len(plain) <= MaxPlainBytes {
+	if len(plain) <= MaxPlainBytes {
 		return plain
 	}
 	c.data[0] = splitMark
@@ -109,14 +109,10 @@ func (s *state) parse(key string, stored []byte) Entry {
 // depend on r.Handle, because nodes keep the same record in different places and would otherwise
 // reject different updates.
 func (s *state) headCost(r Record) int {
-	switch {
-	case s.legacy:
-		return r.Len
-	case isSplit(r.Bytes):
+	if isSplit(r.Bytes) {
 		return maxHeadBytes
-	default:
-		return min(r.Len, MaxPlainBytes)
 	}
+	return min(r.Len, MaxPlainBytes)
 }
 
 // load reads the head of the version of key that is stored under mapKey. If there is none, the result
@@ -149,7 +145,7 @@ func (s *state) fetch(n int, at func(i int) *version) {
 			continue
 		}
 		v.fetched = true
-		if !s.legacy && v.recordLen > MaxPlainBytes { // headCost has covered all other values
+		if v.recordLen > MaxPlainBytes { // headCost has covered all other values
 			s.charge(v.valueLen)
 		}
 		if v.handle != nil {

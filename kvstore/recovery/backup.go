@@ -38,9 +38,9 @@ func FromCatalog(c *archive.Catalog, t archive.Target) (*Backup, error) {
 	return &Backup{Info: route.Base.Info, catalog: c, route: route}, nil
 }
 
-// FromStoreFile returns the backup in a store file, which is the format of release 0.1.0 and of
-// --backup-db. name identifies the file in errors. It reports damage as an *archive.DamageError, and
-// returns tree.ErrForeign for any other kind of file.
+// FromStoreFile returns the backup in a store file, which is the format of --backup-db. name
+// identifies the file in errors. It reports damage as an *archive.DamageError, and returns
+// tree.ErrForeign for any other kind of file.
 func FromStoreFile(name string, file replica.File, t archive.Target) (*Backup, error) {
 	b := &Backup{file: file, name: name}
 	err := b.withExport(nil, func(store *kvstore.Store, e core.Export) error {

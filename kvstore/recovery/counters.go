@@ -38,8 +38,8 @@ func revisionAt(t time.Time) int64 {
 	return 0
 }
 
-// clockRevision is like revisionAt, but uses the scale of a key space that is at revision old. In release
-// 0.1.0, "arakoon load" continued at the Unix time in microseconds.
+// clockRevision is like revisionAt, but uses the scale of a key space that is at revision old. A key
+// space in the old layout (see kvstore/mvcc/DESIGN.md) may have continued at the Unix time in microseconds.
 func clockRevision(old int64, t time.Time) int64 {
 	if old >= maxExactRevision && revisionAt(t) != 0 {
 		return t.UnixMicro()

@@ -47,7 +47,7 @@ type node struct {
 
 // newCluster returns the voters of a bootstrapped cluster, one for each letter of names.
 func newCluster(t *testing.T, names string) (nodes []*node) {
-	g := &core.Genesis{ClusterID: clusterID, Cluster: oldCluster, Alpha: core.DefaultAlpha}
+	g := &core.Genesis{ClusterID: clusterID, Cluster: oldCluster, Alpha: core.DefaultAlpha, Version: core.Version}
 	for k, name := range strings.Split(names, "") {
 		n := &node{t: t, name: name, log: simdisk.NewMem(0), store: simdisk.NewMem(0), random: seeded(name[0])}
 		n.state.Promised = ballot(1)
@@ -180,9 +180,7 @@ func batch(updates ...command.Update) core.Value {
 	for _, u := range updates {
 		encoded = append(encoded, command.Encode(u))
 	}
-	v := core.EncodeBatch(encoded)
-	v[0] = core.KindBatch5
-	return v
+	return core.EncodeBatch(encoded)
 }
 
 func set(key, value string) core.Value { return batch(command.Set{Key: key, Value: []byte(value)}) }

@@ -59,7 +59,7 @@ func TestComplete_HoldsIfNoMajorityLacksTheSources(t *testing.T) {
 
 func TestExecute_MovesRevisionsLeaseIDsAndTermsPastThoseOfAnEarlierRecovery(t *testing.T) {
 	original := newCluster(t, "abc")[0]
-	original.commit(core.FencingBarrierValue(ballot(1), 7), batch(enableMVCC),
+	original.commit(core.BarrierValue(ballot(1), 7), batch(enableMVCC),
 		batch(command.UpdateAs{User: "root", Update: command.AddUser{Name: "root"}}),
 		batch(command.UpdateAs{User: "root", Update: etcd(mvcc.Grant{ID: 7, TTL: 60})}),
 		batch(command.UpdateAs{User: "root", Update: etcd(mvcc.Put{Key: "lock", Lease: 7})}))
@@ -133,7 +133,7 @@ func TestNextRevision_FollowsTheClockAndStaysExactInLua(t *testing.T) {
 		"clock a century ahead":      {5, 0, origin.AddDate(100, 0, 0), 1_000_000_005, true},
 		"clock behind the log":       {revisionAt(testTime) - 2*hour, hourAgo, testTime.Add(-61 * time.Minute), revisionAt(testTime) - 2*hour + 1_000_000_000, true},
 		"ahead, and time is unknown": {1 << 52, 0, testTime, 1<<52 + 1_000_000_000 + revisionAt(testTime), false},
-		"loaded by release 0.1.0":    {origin.UnixMicro(), 0, testTime, testTime.UnixMicro(), false},
+		"in microseconds":            {origin.UnixMicro(), 0, testTime, testTime.UnixMicro(), false},
 		"ahead, and time is known":   {1 << 52, hourAgo, testTime, 1<<52 + 1_000_000_000 + hour, false},
 	} {
 		revision, repeatable := nextRevision(c.old, c.reached, c.now)
@@ -204,7 +204,7 @@ func TestExamine_RefusesConflictingHistories(t *testing.T) {
 		"in the logs":   func(n *node) { n.commit(set("k", n.name)) },
 		"in the stores": func(n *node) { n.commit(set("k", n.name)); n.collapse() },
 		"in the lineage": func(n *node) {
-			n.commit(core.FencingBarrierValue(ballot(1), uint32(n.name[0])))
+			n.commit(core.BarrierValue(ballot(1), uint32(n.name[0])))
 			if n.name == "b" {
 				n.commit(voided)
 			}
@@ -372,7 +372,7 @@ func TestExecute_LeavesAConsistentMVCCStoreAfterTheLossOfAnyPage(t *testing.T) {
 	for k := range leases {
 		updates = append(updates, etcd(mvcc.Grant{ID: int64(k + 1), TTL: 60}), etcd(mvcc.Put{Key: keyOf(k), Value: []byte(valueOf(k)), Lease: int64(k + 1)}))
 	}
-	original.commit(core.FencingBarrierValue(ballot(1), 7), batch(updates...))
+	original.commit(core.BarrierValue(ballot(1), 7), batch(updates...))
 	original.collapse()
 	original.commit(batch(etcd(mvcc.Revoke{ID: 50})))
 	damaged, orphans := 0, 0

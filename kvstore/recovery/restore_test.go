@@ -38,7 +38,8 @@ var testFunctions = command.Functions{"audit": func(command.Tx, command.Option) 
 // newArchive returns an archive of the cluster oldCluster, whose first full backup follows the values.
 func newArchive(t *testing.T, values ...core.Value) *archiveWriter {
 	w := &archiveWriter{t: t, bucket: archive.Memory{}}
-	w.genesis = &core.Genesis{ClusterID: clusterID, Cluster: oldCluster, Alpha: core.DefaultAlpha, Voters: []core.Voter{{Name: "old", Member: 1}}}
+	w.genesis = &core.Genesis{ClusterID: clusterID, Cluster: oldCluster, Alpha: core.DefaultAlpha, Version: core.Version,
+		Voters: []core.Voter{{Name: "old", Member: 1}}}
 	w.openStore(simdisk.NewMem(0))
 	require.NoError(t, w.store.Bind(core.Incarnation{2}))
 	for _, v := range values {
@@ -105,7 +106,7 @@ func (w *archiveWriter) commit(values ...core.Value) core.Instance {
 	return w.end.Instance
 }
 
-// storeFile returns a disk with a backup in the format of release 0.1.0.
+// storeFile returns a disk with a backup in the form of a store file.
 func (w *archiveWriter) storeFile() *simdisk.Mem {
 	snapshot := w.export()
 	defer snapshot.Close()
@@ -183,7 +184,7 @@ var (
 
 func TestRestore_KeepsTheStateAndTakesTheMembersFromTheConfiguration(t *testing.T) {
 	fence := ballot(1 << 40) // far ahead of the clock
-	w := newArchive(t, core.FencingBarrierValue(fence, 7), batch(enableMVCC), byRoot(addRoot, addAlice, tokenOf))
+	w := newArchive(t, core.BarrierValue(fence, 7), batch(enableMVCC), byRoot(addRoot, addAlice, tokenOf))
 	point := w.commit(byRoot(etcd(mvcc.Grant{ID: 7, TTL: 60}), etcd(mvcc.Put{Key: "lock", Lease: 7}), command.Set{Key: "k", Value: []byte("v")}))
 	policy := w.store.Policy().Encode()
 	w.commit(byRoot(command.Delete{Key: "k"}))
@@ -214,7 +215,7 @@ func TestRestore_KeepsTheStateAndTakesTheMembersFromTheConfiguration(t *testing.
 
 func TestRestore_PassesTheBallotThatExpiresLeases(t *testing.T) {
 	last := ballot(1 << 40)
-	file := replica.File{Disk: newArchive(t, batch(enableMVCC), core.FencingBarrierValue(last, 7)).storeFile(), Path: "backup"}
+	file := replica.File{Disk: newArchive(t, batch(enableMVCC), core.BarrierValue(last, 7)).storeFile(), Path: "backup"}
 	b, err := FromStoreFile("old.db", file, archive.Target{})
 	require.NoError(t, err)
 	n, _ := restored(t, b, testTime, false)
@@ -290,7 +291,7 @@ func TestRestore_ListsWhatWasRevokedAfterThePoint(t *testing.T) {
 	w.backUp()
 	removeDave := command.Encode(command.UpdateAs{User: "root", Update: command.RemoveUser{Name: "dave"}})
 	w.commit(batch(command.UpdateAs{User: "alice", Update: command.RemoveUser{Name: "dave"}}), // denied
-		core.FencingBarrierValue(ballot(5), 7),
+		core.BarrierValue(ballot(5), 7),
 		core.ForwardedValue(ballot(4), 0, []core.ForwardedRun{{Origin: 1, First: 1, Count: 1}}, [][]byte{removeDave})) // fenced
 	removedBob := w.commit(byRoot(command.RemoveUser{Name: "bob"}))
 	// The successor has brought bob back, and revokes more.

@@ -16,7 +16,6 @@ func withExtra(i, size int) Meta {
 	return m
 }
 
-// Binaries that support only version 1 read a file without an Extra, and refuse one that has it.
 func TestExtra_OnlyItChangesTheVersion(t *testing.T) {
 	for size, version := range []uint32{1, 2} {
 		tr, err := Create(simdisk.NewMem(0), file, withExtra(1, size), Options{})

@@ -88,8 +88,8 @@ type Meta struct {
 	// checkpoint.
 	TwoTrees bool
 	// Packed selects the layout in which values share pages, and split values have their heads in
-	// the leaves. Release 0.1.0 refuses to open such a file. Existing entries keep their layout until
-	// they are overwritten. Once a checkpoint has set Packed, all later checkpoints have it too.
+	// the leaves. Existing entries keep their layout until they are overwritten. Once a checkpoint has
+	// set Packed, all later checkpoints have it too.
 	Packed bool
 }
 

@@ -57,12 +57,8 @@ func (e *Explorer) describeValue(k int32) string {
 	if v.Kind() == core.KindNoop {
 		return "a no-op"
 	}
-	for round := uint64(0); round < 64; round++ {
-		for member := core.MemberID(0); member <= maxNodes; member++ {
-			if b := (core.Ballot{Round: round, Member: member}); string(core.BarrierValue(b)) == string(v) {
-				return fmt.Sprintf("the barrier of %v", b)
-			}
-		}
+	if b, ok := v.Barrier(); ok {
+		return fmt.Sprintf("the barrier of %v", b)
 	}
 	return fmt.Sprintf("value %x", []byte(v))
 }

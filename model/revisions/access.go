@@ -10,17 +10,16 @@ import (
 
 // Caller describes the user that makes a request, at the time when the request is executed.
 type Caller struct {
-	Name     string
-	Open     bool     // the cluster has no users
-	Version5 bool     // the cluster runs a protocol version without lease owners
-	Exists   bool     // the user has been added
-	HasRole  bool     // the user has at least one role
-	Admin    bool     // the user is an admin on all keys
-	Writes   []string // prefixes on which the user may write
+	Name    string
+	Open    bool     // the cluster has no users
+	Exists  bool     // the user has been added
+	HasRole bool     // the user has at least one role
+	Admin   bool     // the user is an admin on all keys
+	Writes  []string // prefixes on which the user may write
 }
 
 func (c Caller) owner() string {
-	if c.Open || c.Version5 {
+	if c.Open {
 		return ""
 	}
 	return c.Name
@@ -36,7 +35,7 @@ func (m *Model) Allows(c Caller, update mvcc.Request) bool {
 	if c.Open {
 		return true
 	}
-	if !c.Exists || !c.HasRole && !c.Version5 {
+	if !c.Exists || !c.HasRole {
 		return false
 	}
 	switch u := update.(type) {
@@ -45,7 +44,7 @@ func (m *Model) Allows(c Caller, update mvcc.Request) bool {
 	case mvcc.DeleteRange:
 		return c.mayWrite(u.Span.Key)
 	case mvcc.Put:
-		return c.mayWrite(u.Key) && (u.Lease == 0 || c.Version5 || m.mayUse(c, u.Lease))
+		return c.mayWrite(u.Key) && (u.Lease == 0 || m.mayUse(c, u.Lease))
 	case mvcc.Revoke:
 		if m.leases[u.ID].Owner != "" {
 			return m.mayUse(c, u.ID)

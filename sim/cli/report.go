@@ -155,7 +155,7 @@ func printJSON(w io.Writer, v any) error {
 func faultList(c *config.FaultCounts) (text string, missing []string) {
 	for _, f := range config.Faults() {
 		text += fmt.Sprintf(" %s=%d", f, c[f])
-		if c[f] == 0 {
+		if c[f] == 0 && !f.Idle() {
 			missing = append(missing, f.String())
 		}
 	}

@@ -24,10 +24,10 @@ func TestDumpTLog_ShowsAFencedBatchAsANoop(t *testing.T) {
 	}
 	batch := core.ForwardedValue(ballot(1), 0, nil, [][]byte{command.Encode(command.Set{Key: "k", Value: []byte("v")})})
 	l.Append([]core.Record{
-		accepted(1, 2, core.FencingBarrierValue(ballot(2), 7)), // replaced by the next record, so it fences nothing
+		accepted(1, 2, core.BarrierValue(ballot(2), 7)), // replaced by the next record, so it fences nothing
 		accepted(1, 3, batch),
 		accepted(2, 3, batch),
-		accepted(3, 3, core.FencingBarrierValue(ballot(3), 7)),
+		accepted(3, 3, core.BarrierValue(ballot(3), 7)),
 		accepted(4, 4, batch),
 	}, core.HardState{Promised: ballot(4)}, 1)
 	j := l.NextSync()

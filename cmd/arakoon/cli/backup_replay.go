@@ -60,7 +60,7 @@ func (a *app) newScratch(ctx context.Context, parent string) (*scratch, error) {
 		return nil, errors.Join(err, os.Remove(dir))
 	}
 	s := &scratch{ctx: ctx, dir: dir, progress: a.newProgress(), sigpipe: make(chan os.Signal, 1)}
-	s.store = kvstore.Options{Disk: d, Path: scratchFile, Functions: kvstore.WithRestore(a.functions),
+	s.store = kvstore.Options{Disk: d, Path: scratchFile, Functions: a.functions,
 		Cache: tree.NewCache(recoveryCacheBytes), MemtablesPerPoint: scratchMemtables, HistoryBytes: 1}
 	// By default, a closed pipe would kill the process and leave a copy of all data behind.
 	signal.Notify(s.sigpipe, syscall.SIGPIPE)

@@ -273,7 +273,7 @@ const recoveryCacheBytes = 32 << 20
 
 // recoveryStore returns the options of the state machine that replays the log of a stopped node.
 func (a *app) recoveryStore(cfg *config.Config) kvstore.Options {
-	return kvstore.Options{Functions: kvstore.WithRestore(a.functions), Cache: tree.NewCache(recoveryCacheBytes),
+	return kvstore.Options{Functions: a.functions, Cache: tree.NewCache(recoveryCacheBytes),
 		CheckpointEntries: uint64(cfg.CheckpointEntries), CheckpointBytes: uint64(cfg.CheckpointBytes)}
 }
 

@@ -226,7 +226,8 @@ func startError(cfg *config.Config, n *config.Node, err error) error {
 		return &exitError{exitLogCorrupt, err}
 	case errors.Is(err, tree.ErrDamaged):
 		return &exitError{exitStoreCorrupt, err}
-	case errors.As(err, new(*core.NewerError)), errors.Is(err, tlog.ErrNewer), errors.Is(err, tree.ErrNewer):
+	case errors.As(err, new(*core.NewerError)), errors.Is(err, tlog.ErrNewer), errors.Is(err, tree.ErrNewer),
+		errors.Is(err, core.ErrOldCluster):
 		return &exitError{exitNewerVersion, err}
 	case errors.Is(err, tlog.ErrMissing), errors.Is(err, tlog.ErrForeign), errors.Is(err, recovery.ErrRestoreInterrupted),
 		errors.Is(err, kvstore.ErrForeign), errors.Is(err, tree.ErrForeign):

@@ -23,7 +23,6 @@ func execute(functions command.Functions, content map[string]string, call comman
 		updates = append(updates, command.Encode(command.Set{Key: key, Value: []byte(value)}))
 	}
 	batch := core.EncodeBatch(append(updates, command.Encode(call)))
-	batch[0] = core.KindBatch5 // this batch format enforces command.MaxCallBytes
 	store := kvstore.New(kvstore.Options{Functions: functions})
 	results, err := store.Apply(1, batch, true)
 	if err != nil {

@@ -41,7 +41,6 @@ type compaction struct {
 	ages        []revisionAge // creation times of the uncompacted revisions, oldest first
 	sizeTarget  int64         // revision at which to compact to meet Retention.Bytes, or 0
 	spaceLimit  int64         // bytes of history for which every voter has space, or 0 for no limit
-	mayPurge    bool          // whether every node can execute mvcc.Purge
 	revision    int64         // newest revision observed
 	revisionAt  core.Time     // time at which revision was observed
 	compacted   int64         // newest compacted revision observed
@@ -95,7 +94,7 @@ const purgeAfter = time.Second
 // compacted at the newest revision. The next update would allow a further compaction, but a full
 // disk may prevent that update.
 func (c *compaction) purgeDue(n *mvcc.Counters) core.Time {
-	if c.spaceLimit == 0 || !c.enabled() || !c.mayPurge || n.Compacted < n.Revision || n.HistoryBytes <= c.spaceLimit {
+	if c.spaceLimit == 0 || !c.enabled() || n.Compacted < n.Revision || n.HistoryBytes <= c.spaceLimit {
 		return core.Never
 	}
 	return later(c.revisionAt, purgeAfter)

@@ -5,8 +5,8 @@ import "github.com/openvstorage/arakoon-go/kvstore/command"
 // AddInitialAdmin makes the master add the named user if there are no users. As the first user, it
 // gets the admin role on all keys.
 //
-// The master proposes the same update as that user would, so every release that has users can apply
-// it. The update has no effect if it is applied after another user has been added.
+// The master proposes the same update as that user would. The update has no effect if it is applied
+// after another user has been added.
 func (le *Lessor) AddInitialAdmin(name string) { le.initialAdmin = name }
 
 // HoldsUpdates implements core.LeaderTasks. It reports whether the initial admin has yet to be added.

@@ -41,7 +41,7 @@ type lease struct {
 }
 
 // restartState describes the most recent reset of all lease deadlines, which happens when this node
-// acquires or regains the master lease, and when a restore completes.
+// acquires or regains the master lease.
 type restartState struct {
 	number   uint64
 	began    core.Time
@@ -147,10 +147,9 @@ func (ls *leases) setDeadline(now core.Time, l *lease, left time.Duration) {
 	ls.byDeadline.Set(l)
 }
 
-// restart resets all lease deadlines. It is called when a restore completes, and when this node
-// acquires the master's read lease. Holding the read lease guarantees that no other node can
-// acknowledge keep-alives. To avoid blocking the event loop, the deadlines are recomputed lazily by
-// the sweep and find methods.
+// restart resets all lease deadlines. It is called when this node acquires the master's read lease.
+// Holding the read lease guarantees that no other node can acknowledge keep-alives. To avoid blocking
+// the event loop, the deadlines are recomputed lazily by the sweep and find methods.
 func (ls *leases) restart(now core.Time, clock int64) {
 	ls.tickAt = now.Add(tickPeriod)
 	ls.toRenew.Clear() // pending keep-alives will be retried

@@ -82,11 +82,6 @@ func (le *Lessor) Observe(now core.Time) {
 	if le.notes.counters.Revision == 0 {
 		return
 	}
-	// Reset all deadlines when a restore completes, because clients could not send keep-alives
-	// during the restore.
-	if le.counters.Restoring && !le.notes.counters.Restoring {
-		le.leases.restart(now, le.counters.Clock)
-	}
 	le.counters = le.notes.counters
 	le.notes.leases.Scan(func(_ int64, l mvcc.Lease) bool {
 		le.leases.observe(now, l)
@@ -106,9 +101,7 @@ func (le *Lessor) History() (bytes uint64, compacts bool) {
 }
 
 // LimitHistory implements core.LeaderTasks.
-func (le *Lessor) LimitHistory(bytes uint64, version byte) {
-	le.enabling.version = version
-	le.compaction.mayPurge = version >= command.OwnersVersion
+func (le *Lessor) LimitHistory(bytes uint64) {
 	le.compaction.spaceLimit = int64(min(bytes, math.MaxInt64))
 }
 
@@ -128,8 +121,8 @@ func (le *Lessor) Due() core.Time {
 	if le.HoldsUpdates() {
 		return 0
 	}
-	// Propose nothing during a restore, because every update would be rejected and immediately
-	// become due again.
+	// Propose nothing for an incomplete key space, because every update would be rejected and
+	// immediately become due again.
 	if le.counters.Restoring {
 		return core.Never
 	}

@@ -9,8 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// Space implements mvcc.Space in memory, for a cluster that has the current protocol version. The zero
-// value is an empty key space.
+// Space implements mvcc.Space in memory. The zero value is an empty key space.
 type Space struct {
 	btree.Map[string, []byte]
 	Failure error // result of Err
@@ -56,6 +55,3 @@ func (s *Space) DeletePrefix(prefix string) {
 		}
 	}
 }
-
-// Legacy implements mvcc.Space.
-func (s *Space) Legacy() bool { return false }

@@ -71,12 +71,11 @@ func archiveOptions(o *config.Options) archive.Options {
 		SegmentBytes: o.ArchiveBytes, ChunkBytes: o.ArchiveBytes}
 }
 
-// newArchiver returns the archiver for a new process, or nil if the run has no destination. The
-// previous binary has no archiver.
+// newArchiver returns the archiver for a new process, or nil if the run has no destination.
 func (n *Node) newArchiver() core.Archiver {
 	n.archiver = nil
 	n.logReads = [config.MaxNodes]logRead{}
-	if n.W.Opts.Archive > 0 && n.MaxVersion >= core.ArchiveVersion {
+	if n.W.Opts.Archive > 0 {
 		deleted := map[string]bool{}
 		opts := archiveOptions(&n.W.Opts)
 		opts.Bucket = &bucket{n: n, kind: replica.JobArchive, deleted: deleted}
@@ -300,7 +299,7 @@ const adminBound = int64(20 * time.Second)
 func (n *Node) hasAdminRequest() bool { return n.CheckAdminAnswered() != nil }
 
 // archiveLacks describes why the archive has not caught up, or returns "". It does not have to if the
-// cluster's version is too old, or if the master is permanently faulty.
+// master is permanently faulty.
 func (l *Liveness) archiveLacks() (lacks string, required bool) {
 	w := l.W
 	d := w.Destination
@@ -309,7 +308,7 @@ func (l *Liveness) archiveLacks() (lacks string, required bool) {
 	}
 	master := w.Nodes[w.Truth.Leases.Holder]
 	s := master.Replica.Status(master.ClockFn())
-	if !master.present() || s.Protocol.Version < core.ArchiveVersion {
+	if !master.present() {
 		return "", false
 	}
 	h := d.Newest()

@@ -252,6 +252,6 @@ func (b *LossBudget) replacedDisks() (set core.SeatSet) {
 func (b *LossBudget) MayLoseDisk(n *Node) bool {
 	w := b.W
 	out := b.Unavailable().With(n.Seat)
-	waived := w.Truth.Ghost.MayChange() && b.Steady() && w.Opts.CanElect(w.Voters(), out)
+	waived := w.Truth.Ghost.Genesis != nil && b.Steady() && w.Opts.CanElect(w.Voters(), out)
 	return !w.Nemesis.Swapped().Has(n.Seat) && (waived || b.Viable(out)) && b.allChosenHeld(out, n, LosesNothing)
 }

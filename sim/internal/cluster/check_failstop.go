@@ -84,9 +84,6 @@ func (l *Liveness) silentlyStalled() string {
 		if n.Exemption == NotExempt || n.Excluded || !n.Up || n.Replica == nil || n.Machine.Applied() >= top || n.abandoned() {
 			continue
 		}
-		if n.wasRemoved() && n.MaxVersion < core.KindRemoval.MinVersion() {
-			continue // an older binary cannot be informed of its removal
-		}
 		if s := n.Replica.Status(n.Clk.At(l.W.Now)); s.Waiting == "" {
 			return fmt.Sprintf("n%d (exempt because of %v) has not applied instance %d and reports no reason: %s", n.Seat, n.Exemption, top, summary(s))
 		}

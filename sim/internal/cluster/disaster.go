@@ -178,12 +178,11 @@ func (d *Disaster) draw(slot uint32) {
 }
 
 // intact reports whether a disaster may hit the cluster. It must have no other damage, because the
-// checks could not attribute a failure then. Older protocol versions do not compare histories, and
-// overlapping leases defeat the comparison.
+// checks could not attribute a failure then. Overlapping leases defeat the comparison of histories.
 func (d *Disaster) intact() bool {
 	w := d.w
 	g := w.Truth.Ghost
-	if g.Prefix == 0 || g.Genesis.Version < core.Version || w.Opts.Drift || w.Budget.Exceeded || w.Budget.damaged() != 0 {
+	if g.Prefix == 0 || w.Opts.Drift || w.Budget.Exceeded || w.Budget.damaged() != 0 {
 		return false
 	}
 	return !slices.ContainsFunc(w.Nodes, func(n *Node) bool {

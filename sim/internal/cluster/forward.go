@@ -72,14 +72,9 @@ func (n *Node) readAnywhere(r *Request) {
 // forward passes an update to Replica.Forward. If the replica treats the update as submitted, the
 // checks must do so too.
 func (n *Node) forward(r *Request, req replica.Request) {
-	r.AnyNode = len(req.Functions) == 0 && n.forwards()
+	r.AnyNode = len(req.Functions) == 0
 	n.forwardedAt = n.W.Now
 	n.Replica.Forward(req)
-}
-
-// forwards reports whether the node's process knows that the cluster supports forwarding.
-func (n *Node) forwards() bool {
-	return n.ClusterVersion >= core.ForwardVersion || n.Replica.Status(n.ClockFn()).Protocol.Version >= core.ForwardVersion
 }
 
 // checkAcknowledged checks the acknowledgement of an update that was executed at instance i. Only a
@@ -105,7 +100,7 @@ func (n *Node) checkFresh(r *Request, at core.Instance) {
 // checkForwardError checks that the node had a valid reason to fail a request that any node may
 // serve. In particular, a change of master must not fail such a request.
 func (n *Node) checkForwardError(r *Request, err error) {
-	if errors.Is(err, replica.ErrNotMaster) && n.forwards() {
+	if errors.Is(err, replica.ErrNotMaster) {
 		n.W.Fail("answer-in-time", "n%d rejected a request that it should have forwarded: %s", n.Seat, r)
 	}
 	unknown := errors.Is(err, replica.ErrOutcomeUnknown)

@@ -19,14 +19,13 @@ const maxChanges = 2 * config.MaxNodes
 
 // unsettled lists the membership conditions that the cluster does not meet yet. Most conditions are
 // skipped if the master is permanently faulty, because it may be unable to reach the affected node.
-// They are also skipped if the cluster's protocol version does not support membership changes.
 func (l *Liveness) unsettled() (lacks []string) {
 	w := l.W
 	g := l.W.Truth.Ghost
 	if g.Changing() {
 		return []string{fmt.Sprintf("the voters that take over at instance %d have not chosen any value", g.Newest().From)}
 	}
-	if !g.MayChange() || slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.Excluded && n.IsMaster }) {
+	if g.Genesis == nil || slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.Excluded && n.IsMaster }) {
 		return nil
 	}
 	for _, n := range l.present() {

@@ -76,10 +76,8 @@ func (b *LossBudget) allDecidable(lost []core.Instance, out core.SeatSet, losses
 			}
 		}
 	}
-	// A node with the previous protocol version does not help to decide a lost instance.
-	mayHaveOldNodes := g.Genesis.Version < core.Version
 	return !slices.ContainsFunc(lost, func(i core.Instance) bool {
-		return !knownChosen[i] && (mayHaveOldNodes || g.Configuration(i) != current || current.Majority(current.Seats&^informed[i]))
+		return !knownChosen[i] && (g.Configuration(i) != current || current.Majority(current.Seats&^informed[i]))
 	})
 }
 

@@ -16,15 +16,19 @@ import (
 // This file simulates rolling upgrades and downgrades. In some runs, a process may start with the
 // previous binary, which lacks the newest protocol version. Once the cluster has moved to that
 // version, such a process is rejected by its peers or refuses to open its data directory. The node
-// is then upgraded permanently.
+// is then upgraded permanently. The fault is idle while there is only one protocol version (see
+// config.Fault.Idle).
 
 // drawVersion randomly selects the protocol version that the node's next process supports.
 func (n *Node) drawVersion() {
 	w := n.W
 	n.MaxVersion = core.Version
 	n.ClusterVersion = 0
-	// A cluster of the old version cannot forward updates.
-	if n.upgraded || w.Healed || !w.Opts.MaySubmit() || w.Choose(choice.Identity{A: n.Id(), N: n.Life}, choice.DecideOldVersion, choice.Odds{PPM: w.Opts.OldVersion, Outcomes: 1}) == 0 {
+	if config.FaultOldVersion.Idle() || n.upgraded || w.Healed {
+		return
+	}
+	odds := choice.Odds{PPM: w.Opts.OldVersion, Outcomes: 1}
+	if w.Choose(choice.Identity{A: n.Id(), N: n.Life}, choice.DecideOldVersion, odds) == 0 {
 		return
 	}
 	n.MaxVersion = core.OldestVersion

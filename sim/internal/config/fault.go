@@ -1,6 +1,10 @@
 package config
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+)
 
 // Fault is a class of faults. The options of a run determine which classes are enabled, and its
 // result includes the number of injections of each class.
@@ -364,3 +368,7 @@ func (c *FaultCounts) Add(o FaultCounts) {
 		c[i] += o[i]
 	}
 }
+
+// Idle reports whether the fault cannot occur in this build, so that no coverage target applies to it.
+// Mixing versions needs two protocol versions.
+func (f Fault) Idle() bool { return f == FaultOldVersion && core.OldestVersion == core.Version }

@@ -80,7 +80,7 @@ func Set(key string) core.Value {
 // TestGenesis returns the bootstrap record of a cluster of three voters, whose disks have the
 // incarnation IDs {1}, {2} and {3}.
 func TestGenesis() *core.Genesis {
-	g := &core.Genesis{ClusterID: ClusterID, Cluster: core.Incarnation{9}, Alpha: 16}
+	g := &core.Genesis{ClusterID: ClusterID, Cluster: core.Incarnation{9}, Alpha: 16, Version: core.Version}
 	for i := range 3 {
 		g.Voters = append(g.Voters, core.Voter{Name: config.NodeName(core.Seat(i)), Seat: core.Seat(i),
 			Member: core.MemberID(i + 1), Incarnation: core.Incarnation{byte(i + 1)}})

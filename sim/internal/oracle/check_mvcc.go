@@ -100,7 +100,6 @@ func (r *MVCC) caller(i core.Instance, users *model.Model, name string) revision
 	listed := users.Query(command.QueryAs{User: name, Query: command.ListUsers{}})
 	visible, _ := command.DecodeUsers(listed.Value) // an unknown user sees nothing
 	c := revisions.Caller{Name: name, Open: listed.Code == command.CodeOK && len(visible) == 0}
-	c.Version5 = r.ghost.VersionAt(i) < command.OwnersVersion
 	for _, u := range visible {
 		if u.Name != name {
 			continue

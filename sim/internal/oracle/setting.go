@@ -43,9 +43,9 @@ func (g *Ghost) fold(i core.Instance, v core.Value) (found *Violation) {
 	return found
 }
 
-// barrierTag returns the encoded tag of a barrier from protocol version 6.
+// barrierTag returns the encoded tag of a barrier.
 func barrierTag(v core.Value) (tag []byte, ok bool) {
-	if _, isBarrier := v.Barrier(); !isBarrier || v.MinVersion() < core.ForwardVersion {
+	if _, isBarrier := v.Barrier(); !isBarrier {
 		return nil, false
 	}
 	return v[len(v)-4:], true
@@ -138,14 +138,6 @@ func (g *Ghost) Address(name string) string {
 		return m.Address
 	}
 	return ""
-}
-
-// membersVersion is the lowest cluster version that supports membership changes.
-const membersVersion = 3
-
-// MayChange reports whether the current cluster version supports membership changes.
-func (g *Ghost) MayChange() bool {
-	return g.VersionAt(g.Prefix) >= membersVersion
 }
 
 // VersionAt returns the cluster version after instance i, which must be chosen. It returns 0 before

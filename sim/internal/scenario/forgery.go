@@ -58,7 +58,8 @@ func runForgedGenesis(s *sim.Stage) string {
 	}
 	var cfg core.Config
 	s.Opts.ApplyRoles(&cfg)
-	forged := &core.Genesis{ClusterID: oracle.ClusterID, Cluster: core.Incarnation{66}, Alpha: core.DefaultAlpha}
+	forged := &core.Genesis{ClusterID: oracle.ClusterID, Cluster: core.Incarnation{66}, Alpha: core.DefaultAlpha,
+		Version: core.Version}
 	for seat, c := range cfg.Seats {
 		forged.Voters = append(forged.Voters, core.Voter{Name: c.Name, Seat: core.Seat(seat), Member: core.MemberID(seat) + 1, Incarnation: core.Incarnation{66, byte(seat)}})
 	}

@@ -37,7 +37,7 @@ type lane struct {
 // laneOf returns the lane of a message. Without a bandwidth limit no message waits in a queue, so
 // one lane is sufficient.
 func (l *Link) laneOf(env *core.Envelope) core.Lane {
-	if l.net.opts.Bandwidth == 0 || !frame.HasLanes(env.Version) {
+	if l.net.opts.Bandwidth == 0 {
 		return core.LaneConsensus
 	}
 	return env.Msg.Kind().Lane()

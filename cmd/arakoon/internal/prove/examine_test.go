@@ -137,7 +137,7 @@ func TestExamine_DoesNotCountTheUpdatesOfAFencedBatch(t *testing.T) {
 	s.accept("a", 0, nil)
 	s.open("a", func(l *tlog.Log) {
 		var records []core.Record
-		for k, v := range []core.Value{core.FencingBarrierValue(current, 7), forwarded(old, "fenced"), forwarded(current, "executed")} {
+		for k, v := range []core.Value{core.BarrierValue(current, 7), forwarded(old, "fenced"), forwarded(current, "executed")} {
 			records = append(records, core.Record{Kind: core.RecordAccepted, Instance: core.Instance(k + 1), Ballot: current, Bytes: v})
 		}
 		l.Append(records, core.HardState{Promised: current}, 1)
