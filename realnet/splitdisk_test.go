@@ -100,7 +100,7 @@ func TestSplit_HoldsALog(t *testing.T) {
 	}
 	for j := l.NextMaintenance(30, tlog.DefaultRetention); j != nil; j = l.NextMaintenance(30, tlog.DefaultRetention) {
 		j.Run()
-		_, err := l.FinishMaintenance(j)
+		err := l.FinishMaintenance(j)
 		require.NoError(t, err)
 	}
 	count := func(d disk.Disk, what string) (n int) {

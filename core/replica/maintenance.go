@@ -181,7 +181,7 @@ func (r *Replica) finishMaintenance(now core.Time, j *tlog.MaintenanceJob) {
 	u := &r.maintenance
 	u.busy = false
 	u.done++
-	_, err := r.log.FinishMaintenance(j)
+	err := r.log.FinishMaintenance(j)
 	if err != nil {
 		u.lastError = err.Error()
 		u.dueAt = now.Add(maintenanceInterval)

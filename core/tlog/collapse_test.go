@@ -132,7 +132,7 @@ func TestMaintenanceStopsAfterAFailedSync(t *testing.T) {
 	j := l.NextMaintenance(4, Retention{})
 	d.FailSync(1)
 	j.Run()
-	_, err := l.FinishMaintenance(j)
+	err := l.FinishMaintenance(j)
 	require.ErrorIs(t, err, simdisk.ErrSync)
 	require.Nil(t, l.NextMaintenance(9, Retention{}))
 	got, err := read(t, l, 1, 3, 99)

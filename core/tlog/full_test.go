@@ -241,7 +241,7 @@ func TestAStartOnAFullDiskTrustsNoPageCache(t *testing.T) {
 	j := l.NextMaintenance(5, Retention{})
 	d.FailSyncAs(1, simdisk.SyncKeeps, func(simdisk.Op) bool { return true })
 	j.Run()
-	_, err := l.FinishMaintenance(j)
+	err := l.FinishMaintenance(j)
 	require.Error(t, err)
 	require.NoError(t, l.Close())
 	d.Crash()

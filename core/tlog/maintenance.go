@@ -38,25 +38,6 @@ var maintenanceNames = [...]string{"", "clear", "remove", "reserve", "ahead", "c
 // String returns a one-word name for the kind.
 func (k MaintenanceKind) String() string { return maintenanceNames[k] }
 
-// MaintenanceReport describes the result of a MaintenanceJob.
-type MaintenanceReport struct {
-	Kind    MaintenanceKind
-	Segment uint64 // segment number, set for MaintenanceRemove and MaintenanceCompress
-	// Done and Total give the progress, in uncompressed bytes, of the file being created or
-	// compressed. The file is complete when they are equal and non-zero. Both are zero if the job
-	// failed, and for MaintenanceClear and MaintenanceRemove.
-	Done, Total int64
-	Freed       int64 // disk space reclaimed, in bytes
-}
-
-// String formats the report as a one-line log message.
-func (r MaintenanceReport) String() string {
-	if r.Segment != 0 {
-		return fmt.Sprintf("%v %03d: %d of %d bytes, freed %d", r.Kind, r.Segment, r.Done, r.Total, r.Freed)
-	}
-	return fmt.Sprintf("%v: %d of %d bytes, freed %d", r.Kind, r.Done, r.Total, r.Freed)
-}
-
 // MaintenanceJob is a bounded unit of background work. It may run on any goroutine, concurrently
 // with appends, syncs, installs and reads.
 type MaintenanceJob struct {
@@ -263,34 +244,29 @@ func removeAll(d disk.Disk, dir string, names ...string) error {
 	return nil
 }
 
-// FinishMaintenance completes a job that has run and reports its result. An error is not fatal to
+// FinishMaintenance completes a job that has run and returns its error. An error is not fatal to
 // the log, but the partial work is abandoned. After ErrNoSpace, the work is retried later. If
 // compression fails for another reason, except for a failed sync, that segment stays uncompressed
 // until the log is reopened. Any other error disables all maintenance until then.
-func (l *Log) FinishMaintenance(j *MaintenanceJob) (done MaintenanceReport, err error) {
+func (l *Log) FinishMaintenance(j *MaintenanceJob) error {
 	u := &l.maintenance
 	if u.job != j || !j.ran {
 		assertf("FinishMaintenance called with a job that is not in flight or has not run")
 	}
 	u.job = nil
-	done = MaintenanceReport{Kind: j.kind, Segment: j.number}
 	switch {
 	case j.err != nil:
-		return done, l.maintenanceFailed(j)
+		return l.maintenanceFailed(j)
 	case j.kind == MaintenanceRemove:
-		l.finishRemove(&done, j)
+		l.finishRemove(j)
 	case j.kind == MaintenanceCompress:
-		l.finishCompress(&done, j)
+		l.finishCompress(j)
 	case j.kind == MaintenanceClear:
 		u.removeTemps = false
-	default:
-		done.Done = j.zeros.written
-		done.Total = j.zeros.size
-		if j.done {
-			l.finishZeros(j.kind)
-		}
+	case j.done:
+		l.finishZeros(j.kind)
 	}
-	return done, nil
+	return nil
 }
 
 // removing reports whether a job that removes the given segment is in flight.
@@ -300,12 +276,11 @@ func (l *Log) removing(number uint64) bool {
 }
 
 // finishRemove updates the in-memory state after a job has removed the oldest segment.
-func (l *Log) finishRemove(done *MaintenanceReport, j *MaintenanceJob) {
+func (l *Log) finishRemove(j *MaintenanceJob) {
 	s := l.segments[0]
 	if s.number != j.number {
 		assertf("segment %d was removed, but the oldest segment is %d", j.number, s.number)
 	}
-	done.Freed = s.bytes
 	u := &l.maintenance
 	u.serial = j.manifest.serial
 	if u.compress != nil && u.compress.number == s.number {
@@ -322,13 +297,9 @@ func (l *Log) finishRemove(done *MaintenanceReport, j *MaintenanceJob) {
 	l.raiseBase(j.manifest.base)
 }
 
-// finishCompress records the progress of a compression job, and marks the segment as compressed
-// after the last chunk.
-func (l *Log) finishCompress(done *MaintenanceReport, j *MaintenanceJob) {
+// finishCompress marks the segment as compressed if the job has written its last chunk.
+func (l *Log) finishCompress(j *MaintenanceJob) {
 	c := j.compress
-	done.Segment = c.number
-	done.Total = c.rawBytes
-	done.Done = min(c.rawBytes, int64(len(c.rawHeader))+int64(len(c.blocks))*c.blockBytes)
 	if !j.done {
 		return
 	}
@@ -342,7 +313,6 @@ func (l *Log) finishCompress(done *MaintenanceReport, j *MaintenanceJob) {
 		s.shrinksLittle = true
 		return
 	}
-	done.Freed = s.bytes - c.writeOffset
 	s.tlx = true
 	s.bytes = c.writeOffset
 }

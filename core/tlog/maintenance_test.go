@@ -33,10 +33,14 @@ func runMaintenance(t testing.TB, l *Log, keep core.Instance, retain Retention) 
 	for j := l.NextMaintenance(keep, retain); j != nil; j = l.NextMaintenance(keep, retain) {
 		require.Nil(t, l.NextMaintenance(keep, retain), "one at a time")
 		j.Run()
-		report, err := l.FinishMaintenance(j)
-		require.NoError(t, err)
-		if report.Done == report.Total {
-			did = append(did, strings.TrimSpace(fmt.Sprintf("%v %d", report.Kind, report.Segment)))
+		require.NoError(t, l.FinishMaintenance(j))
+		segment := j.number
+		if j.kind == MaintenanceCompress {
+			segment = j.compress.number
+		}
+		// A segment whose compression is postponed after a sample has not been compressed.
+		if j.done && (j.kind != MaintenanceCompress || !j.compress.shrinksLittle) {
+			did = append(did, fmt.Sprintf("%v %d", j.kind, segment))
 		}
 	}
 	return did
@@ -101,10 +105,9 @@ func TestASegmentIsRemovedDuringItsCompression(t *testing.T) {
 	}
 	j := l.NextMaintenance(9, Retention{Bytes: 1 << 30})
 	j.Run()
-	report, err := l.FinishMaintenance(j)
-	require.NoError(t, err)
-	require.Equal(t, MaintenanceCompress, report.Kind)
-	require.Less(t, report.Done, report.Total)
+	require.NoError(t, l.FinishMaintenance(j))
+	require.Equal(t, MaintenanceCompress, j.kind)
+	require.False(t, j.done)
 	require.Equal(t, []string{"remove 1", "clear 0", "compress 2"}, runMaintenance(t, l, 9, Retention{Segments: 2}))
 	require.Equal(t, []string{"002.tlx", "003.tlog", "BASE"}, names(d))
 }
@@ -125,10 +128,9 @@ func TestTemporaryFilesAreRemovedTogether(t *testing.T) {
 	slice := func(kind MaintenanceKind) {
 		j := l.NextMaintenance(core.Instance(next), Retention{Bytes: 1 << 30})
 		j.Run()
-		report, err := l.FinishMaintenance(j)
-		require.NoError(t, err)
-		require.Equal(t, kind, report.Kind)
-		require.Less(t, report.Done, report.Total)
+		require.NoError(t, l.FinishMaintenance(j))
+		require.Equal(t, kind, j.kind)
+		require.False(t, j.done)
 	}
 	add(3)
 	runMaintenance(t, l, 0, Retention{Bytes: 1 << 30})
@@ -244,7 +246,7 @@ func TestCompressingAWrongByteReplacesNothing(t *testing.T) {
 			require.Equal(t, MaintenanceCompress, j.kind)
 			j.Run()
 			done = j.done
-			_, err = l.FinishMaintenance(j)
+			err = l.FinishMaintenance(j)
 		}
 		if err != nil {
 			require.ErrorIs(t, err, ErrDamaged)
@@ -666,7 +668,7 @@ func TestJobsBesideEachOther(t *testing.T) {
 		if j := l.NextMaintenance(max(durable, 20)-19, Retention{Segments: 4}); j != nil && !keeping {
 			keeping = true
 			run(j.Run, func() {
-				_, err := l.FinishMaintenance(j)
+				err := l.FinishMaintenance(j)
 				require.NoError(t, err)
 				keeping = false
 				pieces++
@@ -756,7 +758,7 @@ func TestATransientMisreadIsHarmless(t *testing.T) {
 			d.Misread(n%8+1, shift)
 			for j := l.NextMaintenance(15, Retention{Bytes: 1 << 30}); j != nil; j = l.NextMaintenance(15, Retention{Bytes: 1 << 30}) {
 				j.Run()
-				_, _ = l.FinishMaintenance(j) // it may leave a segment unchanged
+				_ = l.FinishMaintenance(j) // it may leave a segment unchanged
 			}
 			report, err := Verify(io.Discard, d, "log")
 			require.NoError(t, err)

@@ -77,8 +77,6 @@ func TestNames_OfWhatPeopleRead(t *testing.T) {
 	} {
 		require.Equal(t, want, e.String())
 	}
-	require.Equal(t, "compress 004: 5 of 9 bytes, freed 0", MaintenanceReport{Kind: MaintenanceCompress, Segment: 4, Done: 5, Total: 9}.String())
-	require.Equal(t, "reserve: 5 of 9 bytes, freed 0", MaintenanceReport{Kind: MaintenanceReserve, Done: 5, Total: 9}.String())
 	require.Equal(t, "004.tlog was removed", removedError(4).Error())
 	for name, want := range map[string]bool{"004.tlx": true, compressedTemp: true, "004.tlog": false, "a/004.tlx.aside-1": true, "cp1.tlx.example.org.db": false, "ID": false} { // the cases are independent
 		require.Equal(t, want, Archived(name), name)

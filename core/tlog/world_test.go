@@ -126,7 +126,7 @@ func (w *world) maintenance(n int, retain Retention) error {
 		}
 		w.allowed = max(w.allowed, j.manifest.base)
 		j.Run()
-		if _, err := w.l.FinishMaintenance(j); err != nil {
+		if err := w.l.FinishMaintenance(j); err != nil {
 			return err
 		}
 		w.did[j.kind]++
