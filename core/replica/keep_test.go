@@ -153,7 +153,7 @@ func TestKeep_AStoreOfAnotherClusterIsRefusedAndTheLogStays(t *testing.T) {
 	_, err := s.start(0, s.disks[0], other.homes[0].Clone())
 	require.ErrorIs(t, err, kvstore.ErrForeign)
 	s.mount(0, s.disks[0])
-	require.EqualValues(t, 1, s.nodes[0].log.First())
+	require.EqualValues(t, 1, s.nodes[0].log.Stats().First)
 }
 
 func TestKeep_ALogThatNeverJoinedIsBlankWithoutItsStore(t *testing.T) {

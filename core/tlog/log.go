@@ -102,9 +102,6 @@ type Opened struct {
 	// Base is the lowest instance that the log may contain. Lower instances were removed or
 	// replaced by a snapshot. Base is 1 if the log is complete.
 	Base core.Instance
-	// Settings is the newest encoded core.Setting, recovered from the log or taken from
-	// Options.Setting. It is nil if there is none.
-	Settings []byte
 	// CheckpointAhead is true if the checkpoint includes instances that this log never contained
 	// and that did not come from a snapshot. The checkpoint was then made from a different log,
 	// whose promises may be lost, so the node must not vote. If Options.Keep accepts the
@@ -165,13 +162,6 @@ type Log struct {
 	readBuf     []byte   // buffer reused by the next ReadJob
 	headerBuf   []byte   // scratch buffer for headers and small files during Open
 }
-
-// First returns the lowest instance with an accepted entry in the log, or 0 if there is none.
-func (l *Log) First() core.Instance { return l.first }
-
-// Last returns the highest instance with an accepted entry in the log, including entries that are
-// not yet durable. It returns 0 if there is none.
-func (l *Log) Last() core.Instance { return l.last }
 
 // Append queues recs for writing, together with the hard state to store in their batch header. pos
 // identifies the append and must be greater than that of the previous call. Append performs no I/O

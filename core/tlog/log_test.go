@@ -231,7 +231,7 @@ func TestHighestBallotPerInstanceCounts(t *testing.T) {
 	l, opened := mustOpen(t, d, options())
 	require.Equal(t, want, opened.Restored.Entries)
 	require.Equal(t, want, l.Cached(1, 9, 1<<20), "what isn't chosen yet is in memory after a start")
-	require.Equal(t, []core.Instance{1, 3, 1, 3}, []core.Instance{opened.First, opened.Last, l.First(), l.Last()})
+	require.Equal(t, []core.Instance{1, 3, 1, 3}, []core.Instance{opened.First, opened.Last, l.first, l.last})
 }
 
 func TestSyncMarkerIsWrittenOnceWhenIdle(t *testing.T) {

@@ -16,7 +16,6 @@ import (
 type segmentScan struct {
 	segment uint64
 	salt    uint64
-	head    *parsedHeader
 	through core.Instance // highest instance in the segment
 	index   index
 	commit  core.Instance
@@ -38,7 +37,7 @@ func (j *ReadJob) scanSegment(files *openFiles, ext extent) ([]extent, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrDamaged, segmentName(ext.segment), err)
 	}
-	s := segmentScan{segment: ext.segment, salt: ext.salt, head: head, through: ext.max, commit: head.state.Commit,
+	s := segmentScan{segment: ext.segment, salt: ext.salt, through: ext.max, commit: head.state.Commit,
 		lastEnd: address{ext.segment, head.batchesOffset}}
 	if err := walkSegment(pg, head, ext.successor, &s, false); err != nil {
 		return nil, err

@@ -19,10 +19,9 @@ type SegmentInfo struct {
 	First, Last core.Instance // range of accepted instances, or 0 if there are none
 	Entries     int
 	Batches     int
-	Base        core.Instance // lowest instance that is not obsolete
-	Follows     uint64        // number of the previous segment, or 0 if none
-	Replaces    uint64        // number of the segment that this one replaced, or 0 if none
-	KnownSynced bool          // true if later data proves that the last entries were synced
+	Follows     uint64 // number of the previous segment, or 0 if none
+	Replaces    uint64 // number of the segment that this one replaced, or 0 if none
+	KnownSynced bool   // true if later data proves that the last entries were synced
 	// Live is true if the segment is known to be part of the log. It is false for all segments if
 	// the ID file is unreadable. Open removes the segments that are not part of the log.
 	Live bool
@@ -158,7 +157,6 @@ func (s *SegmentInfo) describe(f *segmentFile, next *segmentHeader, id *idFile, 
 	}
 	s.Follows = head.prev
 	s.Replaces = head.replaced
-	s.Base = max(head.base, 1)
 	s.Damage = append(s.Damage, head.damage...)
 	l := &lister{info: s}
 	// A running node may have compressed the segment since the ID file was read.

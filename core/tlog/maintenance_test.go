@@ -66,7 +66,7 @@ func TestMaintenanceRemovesUnneededSegments(t *testing.T) {
 	require.Empty(t, runMaintenance(t, l, 13, Retention{Bytes: 1 << 30}))
 	require.Equal(t, []string{"remove 4"}, runMaintenance(t, l, 99, Retention{}), "the newest stays")
 	require.Equal(t, []string{"005.tlog", "BASE"}, names(d))
-	require.Equal(t, core.Instance(13), l.First())
+	require.Equal(t, core.Instance(13), l.first)
 	_, err := read(t, l, 12, 14, 100)
 	require.ErrorIs(t, err, ErrCollapsed)
 	require.Nil(t, l.Cached(12, 14, 100))
@@ -412,8 +412,8 @@ func TestInstall(t *testing.T) {
 	require.ErrorIs(t, err, ErrCollapsed)
 	require.Equal(t, core.Position(11), syncAll(t, l))
 	compare := func() {
-		require.Equal(t, core.Instance(11), l.First())
-		require.Equal(t, core.Instance(12), l.Last())
+		require.Equal(t, core.Instance(11), l.first)
+		require.Equal(t, core.Instance(12), l.last)
 		require.Nil(t, l.Cached(10, 12, 100))
 		_, err := read(t, l, 10, 12, 100)
 		require.ErrorIs(t, err, ErrCollapsed)
@@ -432,7 +432,7 @@ func TestInstall(t *testing.T) {
 		var opened *Opened
 		l, opened = mustOpen(t, d, plain()) // the log records the snapshot even without the checkpoint
 		require.Equal(t, promised(3, 10), opened.Restored.HardState)
-		require.Equal(t, setting("s").Bytes, opened.Settings)
+		require.Equal(t, setting("s").Bytes, opened.Restored.Setting)
 		require.Equal(t, core.Instance(11), opened.Base)
 		require.Len(t, opened.Restored.Entries, 2)
 		compare()
@@ -453,7 +453,7 @@ func TestAStoreThatIsAheadOfItsLog(t *testing.T) {
 	_, err := read(t, l, 9, 9, 10)
 	require.ErrorIs(t, err, ErrCollapsed, "what it holds there may not be what was chosen")
 	appendSync(t, l, 1, promised(1, 20), accepted(21, 1, "x"))
-	require.Equal(t, core.Instance(21), l.First())
+	require.Equal(t, core.Instance(21), l.first)
 
 	o.Installed = false
 	for range 2 {
@@ -674,7 +674,7 @@ func TestJobsBesideEachOther(t *testing.T) {
 				pieces++
 			})
 		}
-		if i := l.First(); out < 6 && i != 0 && i <= durable {
+		if i := l.first; out < 6 && i != 0 && i <= durable {
 			j := l.NextRead(i, i+5, 2000)
 			run(j.Run, func() {
 				got, err := l.FinishRead(j)

@@ -142,7 +142,7 @@ func (l *Log) finishRecovery(chain *segmentChain, r *recovery, ahead, kept bool)
 		r.reportf("%s: this node will recover the lost values from other nodes, if any has them", strings.Join(l.startDamage, ", "))
 	}
 	return &Opened{Incarnation: chain.id.incarnation, Restored: restored, First: r.first, Last: r.last, Base: r.base,
-		Settings: restored.Setting, CheckpointAhead: ahead, StoreKept: kept, Report: r.report, Damage: r.firstDamage}, nil
+		CheckpointAhead: ahead, StoreKept: kept, Report: r.report, Damage: r.firstDamage}, nil
 }
 
 // startWriting sets up the writer and replaces the newest segment. If the disk is full, it frees

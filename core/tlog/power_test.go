@@ -166,8 +166,8 @@ func (h *history) compare(l *Log, opened *Opened, n int) error {
 		return fmt.Errorf("after %d appends: state %+v, genesis %v, adopted %x; want %+v, %v, %x",
 			n, r.HardState, r.Genesis != nil, r.Adopted, state, genesis, adopted)
 	}
-	if int(l.Last()) != len(best) {
-		return fmt.Errorf("after %d appends: last %d, want %d", n, l.Last(), len(best))
+	if int(l.last) != len(best) {
+		return fmt.Errorf("after %d appends: last %d, want %d", n, l.last, len(best))
 	}
 	if len(r.Entries) != len(best)-int(state.Commit) {
 		return fmt.Errorf("after %d appends: %d entries above %d of %d", n, len(r.Entries), state.Commit, len(best))

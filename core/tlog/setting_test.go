@@ -159,7 +159,7 @@ func TestVoidMemberIDsAndALongSettingOutliveEverything(t *testing.T) {
 		appendSync(t, l, core.Position(1+i), promised(1, i), accepted(i, 1, "v"))
 	}
 	runMaintenance(t, l, 7, Retention{Segments: 3})
-	require.Greater(t, l.First(), core.Instance(2))
+	require.Greater(t, l.first, core.Instance(2))
 	restart(9)
 	appendSync(t, l, 1, promised(1, 6), forgot(11))
 	l, _ = installAndOpen(t, d, l, 20)

@@ -39,20 +39,6 @@ func (s *space) writeSucceeded(releasedReserve bool, reserve int64) {
 	}
 }
 
-// unknownFree is the free space that Space reports if the disk cannot be queried.
-const unknownFree = 1 << 62
-
-// Space returns the free space on the disk in bytes, whether the reserve file exists, and whether
-// the disk is considered full. The disk is considered full from the time a write runs out of space
-// until the reserve file is recreated or, if no reserve is configured, until a write succeeds.
-func (l *Log) Space() (free uint64, reserve, full bool) {
-	free, err := l.d.Free()
-	if err != nil {
-		free = unknownFree
-	}
-	return free, l.space.hasReserve, l.space.full
-}
-
 // findZeroFiles records whether the reserve file and the preallocated next segment exist.
 func (l *Log) findZeroFiles(names []string) error {
 	var err error

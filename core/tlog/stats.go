@@ -11,13 +11,12 @@ type Stats struct {
 	Segments   int   // number of segment files, including those awaiting removal
 	Compressed int   // number of compressed segment files
 	Bytes      int64 // total size of the segment files on disk
-	Entries    uint64
-	// First and Last are the lowest and highest accepted instance in the log, or 0 if it is empty.
+	// First is the lowest accepted instance in the log, or 0 if it is empty.
 	// Base is the lowest instance that the log may contain.
-	First, Last, Base core.Instance
-	DurableBatches    uint64 // number of batches synced since Open
-	Queued            int    // number of records appended but not yet durable
-	Reserve, Full     bool   // whether the reserve file exists and whether the disk is full
+	First, Base    core.Instance
+	DurableBatches uint64 // number of batches synced since Open
+	Queued         int    // number of records appended but not yet durable
+	Reserve        bool   // whether the reserve file exists
 	// Damage describes the lost entries that the node must learn again before it can vote, and any
 	// damage that reads have found since Open.
 	Damage []string
@@ -25,12 +24,11 @@ type Stats struct {
 
 // Stats returns the current statistics of the log.
 func (l *Log) Stats() Stats {
-	s := Stats{Segments: len(l.segments), First: l.first, Last: l.last, Base: l.base, DurableBatches: l.batches,
-		Queued: len(l.queue.recs), Reserve: l.space.hasReserve, Full: l.space.full, Damage: slices.Concat(l.startDamage, l.readDamage)}
+	s := Stats{Segments: len(l.segments), First: l.first, Base: l.base, DurableBatches: l.batches,
+		Queued: len(l.queue.recs), Reserve: l.space.hasReserve, Damage: slices.Concat(l.startDamage, l.readDamage)}
 	for i := range l.segments {
 		k := &l.segments[i]
 		s.Bytes += k.bytes
-		s.Entries += k.entries
 		if k.tlx {
 			s.Compressed++
 		}

@@ -193,7 +193,7 @@ func (w *world) reads(l *Log, n int) error {
 			return fmt.Errorf("instance %d is %.40v, want %.40v", i, got[0], best[i])
 		}
 	}
-	if first := l.First(); first != 0 && (first <= w.void || first > w.allowed && w.allowed <= last) {
+	if first := l.first; first != 0 && (first <= w.void || first > w.allowed && w.allowed <= last) {
 		return fmt.Errorf("the log says that it begins at %d, it may at %d", first, w.allowed)
 	}
 	return nil
@@ -207,7 +207,7 @@ func (w *world) compare(l *Log, opened *Opened, n int) error {
 	if r.Genesis != nil {
 		genesis = "genesis"
 	}
-	got := [3]string{genesis, fmt.Sprint(r.Adopted), string(opened.Settings)}
+	got := [3]string{genesis, fmt.Sprint(r.Adopted), string(opened.Restored.Setting)}
 	if state.Promised.Less(w.told) && r.Promised == w.told {
 		state.Promised = w.told
 	}
