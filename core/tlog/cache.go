@@ -120,10 +120,7 @@ func (c *cache) push(s slot) {
 // entry or an entry that is not yet durable.
 func (c *cache) trim(limit int64, durable core.Position) {
 	for c.len() > 1 && (c.bytes > limit || c.slots[c.head].Instance == 0) && c.slots[c.head].pos <= durable {
-		c.evict(c.slots[c.head])
-		c.slots[c.head] = slot{}
-		c.head++
-		c.base++
+		c.evictOldest()
 	}
 }
 
@@ -149,9 +146,13 @@ func (c *cache) entries(from, through core.Instance, maxBytes int) []core.Entry 
 // dropBelow evicts all entries with an instance below base.
 func (c *cache) dropBelow(base core.Instance) {
 	for c.len() > 0 && c.base < base {
-		c.evict(c.slots[c.head])
-		c.slots[c.head] = slot{}
-		c.head++
-		c.base++
+		c.evictOldest()
 	}
+}
+
+func (c *cache) evictOldest() {
+	c.evict(c.slots[c.head])
+	c.slots[c.head] = slot{}
+	c.head++
+	c.base++
 }

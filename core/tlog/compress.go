@@ -1,6 +1,7 @@
 package tlog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -54,7 +55,6 @@ func (c *compression) run(d disk.Disk, dir string) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	done = false
 	if err = c.compressSlice(src, f); err == nil && int64(len(c.blocks)) == c.blockCount(int64(len(c.rawHeader))) {
 		_, err = f.WriteAt(c.encode(), 0)
 		done = true
@@ -62,9 +62,7 @@ func (c *compression) run(d disk.Disk, dir string) (done bool, err error) {
 	if err == nil {
 		err = failedSync(f.Sync())
 	}
-	if err2 := f.Close(); err == nil {
-		err = err2
-	}
+	err = cmp.Or(err, f.Close())
 	if err != nil || !done {
 		return false, err
 	}

@@ -112,14 +112,8 @@ func successorOf(d disk.Disk, dir string, number uint64) *segmentHeader {
 		if !ok || n <= number {
 			continue
 		}
-		f, err := openSegmentFile(d, dir, n)
-		if err != nil {
-			continue
-		}
-		head, err := readSegmentHeader(f)
-		closeQuietly(f)
-		if err == nil && head.prev == number {
-			return &head.segmentHeader
+		if head := headerOf(d, dir, n); head != nil && head.prev == number {
+			return head
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package tlog
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -138,9 +139,7 @@ func writeID(d disk.Disk, dir string, id *idFile) error {
 	if _, err = f.WriteAt(id.encode(), 0); err == nil {
 		err = failedSync(f.Sync())
 	}
-	if err2 := f.Close(); err == nil {
-		err = err2
-	}
+	err = cmp.Or(err, f.Close())
 	if err == nil {
 		err = d.Rename(join(dir, idTemp), join(dir, idName))
 	}

@@ -59,10 +59,8 @@ func HoldsState(name string) bool {
 // RemoveReserve removes the files with which the log in dir reserves space. An open log must not be
 // written afterwards.
 func RemoveReserve(d disk.Disk, dir string) error {
-	for _, name := range []string{reserveName, reserveTemp, aheadName, aheadTemp} {
-		if err := d.Remove(join(dir, name)); err != nil && !errors.Is(err, disk.ErrNotExist) {
-			return err
-		}
+	if err := removeAll(d, dir, reserveName, reserveTemp, aheadName, aheadTemp); err != nil {
+		return err
 	}
 	return d.SyncDir(dir)
 }

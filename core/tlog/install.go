@@ -3,6 +3,7 @@ package tlog
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -156,7 +157,7 @@ func (j *InstallJob) carryHoles(all []hole) error {
 }
 
 // noByteLimit disables the size limit of a ReadJob.
-const noByteLimit = int(^uint(0) >> 1)
+const noByteLimit = math.MaxInt
 
 // carryEntries reads the entries selected by r from the old segments and copies them to the new
 // segment. In place of an unreadable entry, it writes a record that marks the entry as lost.

@@ -227,11 +227,7 @@ func (l *Log) Cached(from, through core.Instance, maxBytes int) []core.Entry {
 // Close closes the log's files and releases the directory lock. Records that were appended but not
 // synced are discarded.
 func (l *Log) Close() error {
-	err := l.w.file.Close()
-	if err2 := l.unlock.Unlock(); err == nil {
-		err = err2
-	}
-	return err
+	return cmp.Or(l.w.file.Close(), l.unlock.Unlock())
 }
 
 // Archived reports whether name is a compressed segment or the temporary file used to create one. A

@@ -1,6 +1,7 @@
 package tlog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -129,9 +130,7 @@ func (l *Log) prepareManifest(names []string) error {
 	f, err := l.d.Create(join(l.opts.Dir, baseName))
 	if err == nil {
 		_, err = f.WriteAt(zeros[:baseFileBytes], 0)
-		if err2 := f.Close(); err == nil {
-			err = err2
-		}
+		err = cmp.Or(err, f.Close())
 	}
 	if isNoSpace(err) {
 		return nil
@@ -153,9 +152,7 @@ func writeManifest(d disk.Disk, dir string, m *manifest) error {
 	if _, err = f.WriteAt(m.encode(), m.offset()); err == nil {
 		err = failedSync(f.Sync())
 	}
-	if err2 := f.Close(); err == nil {
-		err = err2
-	}
+	err = cmp.Or(err, f.Close())
 	if err == nil {
 		err = failedSync(d.SyncDir(dir))
 	}

@@ -1,7 +1,7 @@
 package tlog
 
 import (
-	"errors"
+	"cmp"
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -80,13 +80,7 @@ func (l *Log) freeSpace(chain *segmentChain, names []string) error {
 	l.space.hasReserve = false
 	l.space.hasAhead = false
 	l.space.full = true
-	for _, name := range []string{segmentName(chain.id.newest + 1), aheadName, reserveName} {
-		err := l.d.Remove(join(l.opts.Dir, name))
-		if err != nil && !errors.Is(err, disk.ErrNotExist) {
-			return err
-		}
-	}
-	return nil
+	return removeAll(l.d, l.opts.Dir, segmentName(chain.id.newest+1), aheadName, reserveName)
 }
 
 // zeroFile tracks the incremental creation of a zero-filled file.
@@ -113,9 +107,7 @@ func (z *zeroFile) run(d disk.Disk, dir string) (done bool, err error) {
 	if err == nil {
 		err = failedSync(f.Sync())
 	}
-	if err2 := f.Close(); err == nil {
-		err = err2
-	}
+	err = cmp.Or(err, f.Close())
 	if err != nil || z.written < z.size {
 		return false, err
 	}
