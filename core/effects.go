@@ -22,9 +22,6 @@ type (
 	// DropMaster makes a master step down. The node then refrains from campaigning for two lease
 	// periods, unless no other node is allowed to become master.
 	DropMaster struct{}
-	// BootstrapWithout is an admin request to bootstrap the cluster without waiting for the named
-	// voters.
-	BootstrapWithout struct{ Names []string }
 	// AllowBootstrap lets a node with Config.ExplicitBootstrap take part in bootstrapping a cluster.
 	AllowBootstrap struct{}
 	// HandOver asks the master to transfer leadership to the node To, or to the most suitable node
@@ -87,27 +84,26 @@ type (
 	Mismatch struct{ Feed Feed }
 )
 
-func (Deliver) isInput()          {}
-func (Propose) isInput()          {}
-func (Tick) isInput()             {}
-func (Durable) isInput()          {}
-func (Applied) isInput()          {}
-func (DropMaster) isInput()       {}
-func (BootstrapWithout) isInput() {}
-func (AllowBootstrap) isInput()   {}
-func (HandOver) isInput()         {}
-func (Maintenance) isInput()      {}
-func (Waive) isInput()            {}
-func (Digests) isInput()          {}
-func (Installing) isInput()       {}
-func (Redirected) isInput()       {}
-func (Installed) isInput()        {}
-func (Salvaged) isInput()         {}
-func (Rebuild) isInput()          {}
-func (ChangeMembers) isInput()    {}
-func (AddPeer) isInput()          {}
-func (Mismatch) isInput()         {}
-func (Freeze) isInput()           {}
+func (Deliver) isInput()        {}
+func (Propose) isInput()        {}
+func (Tick) isInput()           {}
+func (Durable) isInput()        {}
+func (Applied) isInput()        {}
+func (DropMaster) isInput()     {}
+func (AllowBootstrap) isInput() {}
+func (HandOver) isInput()       {}
+func (Maintenance) isInput()    {}
+func (Waive) isInput()          {}
+func (Digests) isInput()        {}
+func (Installing) isInput()     {}
+func (Redirected) isInput()     {}
+func (Installed) isInput()      {}
+func (Salvaged) isInput()       {}
+func (Rebuild) isInput()        {}
+func (ChangeMembers) isInput()  {}
+func (AddPeer) isInput()        {}
+func (Mismatch) isInput()       {}
+func (Freeze) isInput()         {}
 
 // Effects lists the actions that the host must perform after a Step, in the order of the fields. It
 // is valid until the next Step. The values and messages that it references must not be modified.

@@ -54,9 +54,9 @@ func (n *Node) restoreIdentity(r Restored) error {
 	n.identity = identity{adopted: r.Adopted, joins: r.Genesis == nil && (r.Joins || r.Commit > 0), blankIncarnations: make([]Incarnation, len(n.cfg.Seats)), probeAt: n.now}
 	n.identity.forbidden = n.cfg.ExplicitBootstrap
 	for _, name := range n.cfg.BootstrapWithout {
-		seat, err := n.cfg.seatOf(name)
-		if err != nil {
-			return err
+		seat := n.SeatOf(name)
+		if seat == NoSeat {
+			return fmt.Errorf("core: the configuration has no node named %q", name)
 		}
 		n.identity.bootstrapWithout = n.identity.bootstrapWithout.With(seat)
 	}
@@ -76,15 +76,6 @@ func (n *Node) restoreIdentity(r Restored) error {
 		n.identity.adopted = n.identity.adopted.With(v.Seat)
 	}
 	return n.checkVersion(slices.Concat(r.Entries, r.Tail))
-}
-
-func (c *Config) seatOf(name string) (Seat, error) {
-	for k, s := range c.Seats {
-		if s.Name == name {
-			return Seat(k), nil
-		}
-	}
-	return 0, fmt.Errorf("core: the configuration has no node named %q", name)
 }
 
 // checkGenesis verifies that a genesis is valid and belongs to the same cluster as the
@@ -390,17 +381,6 @@ func (n *Node) onIdentityDurable() {
 	if !before && n.identity.allAdopted() {
 		n.campaignAfter(n.now, n.jitter())
 	}
-}
-
-// onBootstrapWithout handles an admin request to bootstrap without the named voters. Unknown names
-// are ignored.
-func (n *Node) onBootstrapWithout(names []string) {
-	for _, name := range names {
-		if seat, err := n.cfg.seatOf(name); err == nil {
-			n.identity.bootstrapWithout = n.identity.bootstrapWithout.With(seat)
-		}
-	}
-	n.identity.probeAt = n.now
 }
 
 // Missing returns the names of the voters that the bootstrap is still waiting for.

@@ -113,8 +113,6 @@ func (n *Node) Step(now Time, in Input) *Effects {
 		n.onApplied(in.Through)
 	case DropMaster:
 		n.onDropMaster()
-	case BootstrapWithout:
-		n.onBootstrapWithout(in.Names)
 	default:
 		n.onRareInput(in)
 	}

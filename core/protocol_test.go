@@ -208,7 +208,9 @@ func TestBootstrapWithout_CreatesAClusterWithAnAbsentVoter(t *testing.T) {
 	c.crash(1)
 	c.run(5 * time.Second)
 	require.Nil(t, c.master())
-	c.step(c.hosts[0], BootstrapWithout{Names: []string{"n1"}})
+	c.hosts[0].cfg.BootstrapWithout = []string{"n1"}
+	c.crash(0)
+	c.restart(0)
 	c.elect()
 	c.restart(1)
 	c.run(5 * time.Second)
@@ -230,7 +232,9 @@ func TestFirstBoot_DiskLostBetweenBlankAndAdopting(t *testing.T) {
 	require.Nil(t, c.master())
 	require.Equal(t, []string{"n2"}, c.hosts[0].node.Missing())
 	require.Equal(t, RoleLearner, c.hosts[2].node.Role())
-	c.step(c.hosts[0], BootstrapWithout{Names: []string{"n2"}})
+	c.hosts[0].cfg.BootstrapWithout = []string{"n2"}
+	c.crash(0)
+	c.restart(0)
 	c.elect()
 	require.True(t, c.hosts[0].durable.Adopted.Has(2), "the waiver is on the record")
 	require.False(t, c.hosts[2].node.Voter())

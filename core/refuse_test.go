@@ -132,7 +132,7 @@ func TestVerdict_HasTheNamesOfTheStatus(t *testing.T) {
 		VerdictNone.String()+" "+VerdictDiverged.String()+" "+VerdictUnverified.String())
 }
 
-// An admin request that leaves no majority does not bootstrap a cluster, because the excluded
+// Excluding so many voters that no majority is left bootstraps no cluster, because the excluded
 // voters could have done the same without this node.
 func TestGenesis_NoneWithoutAMajorityWhateverTheOperatorWaives(t *testing.T) {
 	for _, c := range []struct {
@@ -141,9 +141,10 @@ func TestGenesis_NoneWithoutAMajorityWhateverTheOperatorWaives(t *testing.T) {
 	}{{[]string{"n1", "n2"}, false}, {[]string{"n2"}, true}} {
 		cfg := soloConfig()
 		cfg.NewCluster, cfg.Alpha = Incarnation{7}, DefaultAlpha
+		cfg.BootstrapWithout = c.without
 		n, err := New(cfg, Restored{}, 1000)
 		require.NoError(t, err)
-		n.Step(2000, BootstrapWithout{Names: c.without})
+		n.Step(2000, Tick{})
 		n.Step(3000, Deliver{Envelope{From: 1, To: 0, FromInc: Incarnation{2}, ToInc: Incarnation{1}, Msg: &Identity{Blank: true, Voters: n.voterHash()}}})
 		require.Equal(t, c.bootstrapped, n.identity.genesis != nil || n.identity.pending != nil, "%v", c.without)
 	}

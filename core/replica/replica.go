@@ -132,11 +132,6 @@ func carriesEntries(m core.Message) bool {
 	return ok && len(a.Values) > 0 || m != nil && m.Kind() == core.KindEntries
 }
 
-// BootstrapWithout allows the cluster to bootstrap without waiting for the named voters.
-func (r *Replica) BootstrapWithout(now core.Time, names []string) {
-	r.step(now, core.BootstrapWithout{Names: names})
-}
-
 // Finish processes the result of a job whose Run method has returned.
 func (r *Replica) Finish(now core.Time, j *Job) {
 	r.diskHealth.noteFinished(j.Kind)
