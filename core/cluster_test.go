@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 	"sort"
+	"strings"
 	"testing"
 	"time"
 
@@ -411,4 +412,21 @@ func (c *cluster) settled(at Instance) func() bool {
 		}
 		return true
 	}
+}
+
+// String returns a one-line summary of the node's role, ballots, log indexes and lease, for failure messages.
+func (n *Node) String() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s %v promised %v commit %d applied %d last %d", n.cfg.Seats[n.cfg.Self].Name,
+		n.proposer.role, n.acceptor.promised, n.learner.commit, n.learner.applied, n.acceptor.last())
+	if n.proposer.role >= RoleCandidate {
+		fmt.Fprintf(&b, " ballot %v in flight %d", n.proposer.ballot, len(n.proposer.inFlight))
+	}
+	if n.lease.grantEnd > n.now {
+		fmt.Fprintf(&b, " grants %v for %v", n.lease.grant, n.lease.grantEnd.Sub(n.now).Round(time.Millisecond))
+	}
+	if left := n.LeaseEnd().Sub(n.now); left > 0 {
+		fmt.Fprintf(&b, " lease %v", left.Round(time.Millisecond))
+	}
+	return b.String()
 }

@@ -231,7 +231,7 @@ func TestDigests_StateIsCopiedAndCoded(t *testing.T) {
 	copied := before.Clone()
 	require.NoError(t, copied.LoadState(s.n.AppendState(nil), s.n.AppendTimers(nil)))
 	require.Equal(t, VerdictUnverified, copied.Verdict())
-	require.Equal(t, s.n.Fingerprint(), copied.Fingerprint())
+	require.Equal(t, s.n.AppendState(nil), copied.AppendState(nil))
 }
 
 // astray gives every host digests at every fourth instance and at freeze points. From the given

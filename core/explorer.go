@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"slices"
 )
 
@@ -125,13 +124,6 @@ func (n *Node) AppendTimers(dst []byte) []byte {
 	c := coder{written: dst, encode: true}
 	n.codeTimers(&c)
 	return c.written
-}
-
-// Fingerprint returns a hash of the protocol state as encoded by AppendState.
-func (n *Node) Fingerprint() uint64 {
-	h := fnv.New64a()
-	h.Write(n.AppendState(nil))
-	return h.Sum64()
 }
 
 var errState = errors.New("core: malformed node state")

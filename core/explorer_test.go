@@ -21,7 +21,6 @@ func TestState_RoundTripsAndCopiesAreIndependent(t *testing.T) {
 			require.NoError(t, fresh.LoadState(state, timers))
 			require.Equal(t, state, fresh.AppendState(nil))
 			require.Equal(t, timers, fresh.AppendTimers(nil))
-			require.Equal(t, h.node.Fingerprint(), fresh.Fingerprint())
 
 			clone := h.node.Clone()
 			clone.Step(c.now.Add(time.Hour), Tick{})

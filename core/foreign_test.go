@@ -95,21 +95,6 @@ func TestNack_OfAHigherCommitEndsTheMastership(t *testing.T) {
 	require.NotEqual(t, RoleMaster, s.n.Role())
 }
 
-func TestNode_PrintsWhatItIs(t *testing.T) {
-	s := newSolo(t, Restored{})
-	require.Equal(t, "n0 follower promised 0.0 commit 0 applied 0 last 0", s.n.String())
-	s.lead()
-	s.synced()
-	b := s.n.Ballot()
-	s.hear(1, &Accepted{B: b, Through: 1})
-	s.hear(1, &HeartbeatReply{B: b, Round: 1, Granted: true, Promised: b})
-	s.step(Applied{Through: 1})
-	text := s.n.String()
-	require.Contains(t, text, "n0 master promised "+b.String()+" commit 1")
-	require.Contains(t, text, " ballot "+b.String()+" in flight 0")
-	require.Contains(t, text, " lease ")
-}
-
 // Damage and waivers survive encoding and decoding, and every truncated encoding is rejected.
 func TestState_DamageAndWaiversRoundTrip(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{Setting: EncodeSetting(nil, waivedB(1)), Unknown: []Unknown{{4, b2}}, Chosen: 2, Tail: []Entry{{3, b2, val("tail")}}})

@@ -104,15 +104,6 @@ func (m Membership) Datacentres() []string {
 // dueAt reports whether the change is in force at instance i.
 func (c *Change) dueAt(i Instance) bool { return c.From != 0 && i >= c.From }
 
-// InForce returns the membership that applies to instance i, which must be greater than m.Instance.
-// The result includes the pending change of voters if that change is in force at i.
-func (m Membership) InForce(i Instance) Membership {
-	if !m.Change.dueAt(i) {
-		return m
-	}
-	return m.withChange(m.Change)
-}
-
 // withChange returns a copy of m with the change of voters c applied.
 func (m Membership) withChange(c Change) Membership {
 	m.Epoch = c.From

@@ -1,8 +1,6 @@
 package core
 
 import (
-	"fmt"
-	"strings"
 	"time"
 )
 
@@ -158,20 +156,3 @@ const RefusedHistory = "another history of this cluster"
 // Refused returns the number of rejected inputs from peers, by reason. The caller must not modify
 // the map or use it concurrently with Step.
 func (n *Node) Refused() map[string]uint64 { return n.refusals }
-
-// String returns a one-line summary of the node's role, ballots, log indexes and lease.
-func (n *Node) String() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s %v promised %v commit %d applied %d last %d", n.cfg.Seats[n.cfg.Self].Name,
-		n.proposer.role, n.acceptor.promised, n.learner.commit, n.learner.applied, n.acceptor.last())
-	if n.proposer.role >= RoleCandidate {
-		fmt.Fprintf(&b, " ballot %v in flight %d", n.proposer.ballot, len(n.proposer.inFlight))
-	}
-	if n.lease.grantEnd > n.now {
-		fmt.Fprintf(&b, " grants %v for %v", n.lease.grant, n.lease.grantEnd.Sub(n.now).Round(time.Millisecond))
-	}
-	if left := n.LeaseEnd().Sub(n.now); left > 0 {
-		fmt.Fprintf(&b, " lease %v", left.Round(time.Millisecond))
-	}
-	return b.String()
-}

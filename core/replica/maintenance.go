@@ -23,7 +23,6 @@ type logMaintenance struct {
 	dueAt core.Time
 	// fed records, for each peer index, the most recent catch-up request that was served.
 	fed       []feedProgress
-	done      uint64
 	lastError string // error of the last job, or empty if it succeeded
 }
 
@@ -180,7 +179,6 @@ func (r *Replica) retention() tlog.Retention {
 func (r *Replica) finishMaintenance(now core.Time, j *tlog.MaintenanceJob) {
 	u := &r.maintenance
 	u.busy = false
-	u.done++
 	err := r.log.FinishMaintenance(j)
 	if err != nil {
 		u.lastError = err.Error()

@@ -101,7 +101,6 @@ type Status struct {
 	Install    InstallStatus
 	Exports    int    // number of snapshots open for peers
 	ChunksSent uint64 // number of snapshot chunks sent
-	Collapsing bool
 	Protocol   ProtocolStatus
 	Scrub      ScrubStatus
 	Repair     RepairStatus
@@ -266,7 +265,6 @@ func (r *Replica) stateStatus(now core.Time, s *Status) {
 	s.Protocol = r.protocolStatus()
 	s.Exports = len(r.exporter.open)
 	s.ChunksSent = r.counts.chunks
-	s.Collapsing = r.admin.collapse != nil
 }
 
 // regainsVote covers both outcomes for a voter that has lost its promises, because the node may be
