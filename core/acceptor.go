@@ -75,9 +75,7 @@ func (a *acceptor) contiguous(b Ballot, from Instance) Instance {
 // advance moves the commit index to i and removes the committed entries from memory.
 func (a *acceptor) advance(i Instance) {
 	k := min(int(i-a.commit), len(a.accepted))
-	left := copy(a.accepted, a.accepted[k:])
-	clear(a.accepted[left:])
-	a.accepted = a.accepted[:left]
+	a.accepted = slices.Delete(a.accepted, 0, k)
 	a.commit = i
 }
 
@@ -323,9 +321,7 @@ func (n *Node) park(e Entry) {
 	if len(n.acceptor.parked) >= int(2*n.alpha()) || len(n.acceptor.parked) > 0 && bytes > n.maxUndecidedBytes() {
 		return
 	}
-	n.acceptor.parked = append(n.acceptor.parked, Entry{})
-	copy(n.acceptor.parked[index+1:], n.acceptor.parked[index:])
-	n.acceptor.parked[index] = e
+	n.acceptor.parked = slices.Insert(n.acceptor.parked, index, e)
 }
 
 // unpark removes the buffered out-of-order entries whose predecessors have now arrived. It accepts
@@ -342,9 +338,7 @@ func (n *Node) unpark(b Ballot) {
 			n.trace(Event{Action: ActAccept, Ballot: b, Instance: p.Instance, ValueHash: p.Value.Hash()})
 		}
 	}
-	left := copy(n.acceptor.parked, n.acceptor.parked[k:])
-	clear(n.acceptor.parked[left:])
-	n.acceptor.parked = n.acceptor.parked[:left]
+	n.acceptor.parked = slices.Delete(n.acceptor.parked, 0, k)
 }
 
 // replyToAccept acknowledges the contiguous run of entries that this node holds in ballot m.B.

@@ -281,12 +281,7 @@ func appendPromise(dst []byte, m *Promise) []byte {
 
 func decodePromise(d *decoder) Message {
 	m := &Promise{B: d.ballot(), From: d.instance(), Commit: d.instance(), Entries: d.entries(maxPromiseEntries)}
-	n := d.U32()
-	if n > maxPromiseEntries || int(n)*20 > len(d.Rest) {
-		d.Failed = true
-		return m
-	}
-	for range n {
+	for range d.count(maxPromiseEntries, 20) {
 		m.Unknown = append(m.Unknown, Unknown{Instance: d.instance(), Ballot: d.ballot()})
 	}
 	return m
@@ -303,12 +298,7 @@ func appendAccept(dst []byte, m *Accept) []byte {
 
 func decodeAccept(d *decoder) Message {
 	m := &Accept{B: d.ballot(), First: d.instance(), Commit: d.instance(), From: d.instance()}
-	n := d.U32()
-	if n > maxAcceptValues || int(n)*4 > len(d.Rest) {
-		d.Failed = true
-		return m
-	}
-	for range n {
+	for range d.count(maxAcceptValues, 4) {
 		m.Values = append(m.Values, d.value())
 	}
 	return m
@@ -324,13 +314,8 @@ func appendEntries(dst []byte, entries []Entry) []byte {
 }
 
 func (d *decoder) entries(limit uint32) []Entry {
-	n := d.U32()
-	if n > limit || int(n)*24 > len(d.Rest) {
-		d.Failed = true
-		return nil
-	}
 	var entries []Entry
-	for range n {
+	for range d.count(limit, 24) {
 		entries = append(entries, Entry{Instance: d.instance(), Ballot: d.ballot(), Value: d.value()})
 	}
 	return entries

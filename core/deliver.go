@@ -177,30 +177,24 @@ func (n *Node) fromVoter(env *Envelope) bool {
 	return v != nil && v.Incarnation == env.FromInc && !env.FromInc.IsZero()
 }
 
-// expects lists the kinds of responses that a node processes only in certain roles. In any other
+// expects lists the kinds of responses that a node processes only in one role. In any other
 // role the response is stale, and is dropped without being counted as a refusal. Message kinds that
 // are not listed reach their handlers in every role.
-var expects = map[MessageKind][]Role{
-	KindPreVoteGranted: {RolePreCandidate},
-	KindPromise:        {RoleCandidate},
-	KindAccepted:       {RoleMaster},
-	KindChosen:         {RoleMaster},
-	KindHeartbeatReply: {RoleMaster},
-	KindRenewed:        {RoleMaster},
+var expects = map[MessageKind]Role{
+	KindPreVoteGranted: RolePreCandidate,
+	KindPromise:        RoleCandidate,
+	KindAccepted:       RoleMaster,
+	KindChosen:         RoleMaster,
+	KindHeartbeatReply: RoleMaster,
+	KindRenewed:        RoleMaster,
 }
 
 // fitsRoleAndBallot reports whether the message is relevant in this node's current role and has a
 // ballot with the correct owner. The ballot of a request must belong to the sender, and that of a
 // response to this node.
 func (n *Node) fitsRoleAndBallot(env *Envelope) bool {
-	if roles, limited := expects[env.Msg.Kind()]; limited {
-		ok := false
-		for _, r := range roles {
-			ok = ok || r == n.proposer.role
-		}
-		if !ok {
-			return false // delayed responses are normal after a change of role
-		}
+	if role, limited := expects[env.Msg.Kind()]; limited && role != n.proposer.role {
+		return false // delayed responses are normal after a change of role
 	}
 	b, mine := ballotOf(env.Msg)
 	switch {

@@ -192,9 +192,7 @@ func (r *Replica) onLogRead(env core.Envelope, m *core.LogRead) {
 		if err != nil && !lacksEntry(err) || r.node.Excludes(env.From) {
 			return
 		}
-		reply := r.node.Address(env.From, &core.LogReadReply{Ticket: request.Ticket, Entries: entries})
-		reply.ToInc = env.FromInc
-		r.output.Send = append(r.output.Send, reply)
+		r.reply(env, &core.LogReadReply{Ticket: request.Ticket, Entries: entries})
 	})
 }
 

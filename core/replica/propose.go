@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
@@ -271,9 +272,7 @@ func (r *Replica) nextProposal(k, bytes int, stamp core.WallTime, runs []core.Fo
 		}
 	}
 	r.queue.bytes -= bytes
-	left := copy(r.queue.requests, r.queue.requests[k:])
-	clear(r.queue.requests[left:])
-	r.queue.requests = r.queue.requests[:left]
+	r.queue.requests = slices.Delete(r.queue.requests, 0, k)
 	r.proposals.lastID++
 	prop := &proposal{Proposed: core.Proposed{RequestID: r.proposals.lastID}, clients: clients, tickets: tickets}
 	if len(runs) > 0 {
