@@ -48,8 +48,10 @@ func TestFence_ABatchOfALowerBallotIsSkipped(t *testing.T) {
 		applyValue(s, core.BarrierValue(atFence, 7))
 		applyValue(s, core.BarrierValue(belowFence, 7))
 		requireFenced(t, s)
-		require.NoError(t, s.Reset("old"))
-		require.Zero(t, s.Fence())
+		if s.opts.Disk != nil {
+			require.NoError(t, s.Reset("old"))
+			require.Zero(t, s.Fence())
+		}
 	})
 }
 

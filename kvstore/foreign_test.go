@@ -102,17 +102,15 @@ func TestProgress_NamesWhatRuns(t *testing.T) {
 	require.Equal(t, uint64(4), s.Stats().Keys)
 }
 
-// A store in memory has no file that needs free space, and can be set aside as well.
-func TestMemoryStore_CanBeSetAside(t *testing.T) {
+// A store in memory has no file that needs free space or that could be replaced.
+func TestMemoryStore_HasNoFile(t *testing.T) {
 	s := New(Options{})
 	require.NoError(t, s.Bind(core.Incarnation{5}))
 	applySets(s, "a", "b")
 	require.Zero(t, s.Need())
-	require.NoError(t, s.Reset("diverged"))
-	require.Zero(t, s.Applied())
-	require.Zero(t, keyCount(view(s)))
-	applySets(s, "c")
-	require.Equal(t, core.Instance(1), s.Applied())
+	require.ErrorIs(t, s.Reset("diverged"), errMemory)
+	require.ErrorIs(t, s.Discard(), errMemory)
+	require.Equal(t, 2, keyCount(view(s)))
 	require.NoError(t, s.Close())
 }
 

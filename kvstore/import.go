@@ -21,8 +21,8 @@ type snapshotImport struct {
 	local bool
 }
 
-// errMemory is returned by Import for an in-memory store.
-var errMemory = errors.New("kvstore: cannot install a snapshot into an in-memory store")
+// errMemory is returned for an in-memory store by the methods that replace the store file.
+var errMemory = errors.New("kvstore: an in-memory store has no file to replace")
 
 // Import implements core.StateMachine.
 func (s *Store) Import(manifest []byte) (core.Import, error) {

@@ -174,8 +174,10 @@ func TestFeature_IsOffUntilEnabledAndKeepsTheKeySpacesApart(t *testing.T) {
 		applyValue(s, updatesValue(command.DeletePrefix{}))
 		require.Len(t, mvcc.Query(view(s).MVCC(), mvcc.Range{Span: mvcc.Span{Key: "k"}}, 1000).Entries, 1)
 		settle(s)
-		require.NoError(t, s.Reset("odd"))
-		require.Nil(t, view(s).MVCC())
+		if s.opts.Disk != nil {
+			require.NoError(t, s.Reset("odd"))
+			require.Nil(t, view(s).MVCC())
+		}
 	})
 }
 

@@ -314,20 +314,7 @@ const emptyBytes = 16 * tree.PageSize
 // views continue to read the old file.
 func (s *Store) Reset(label string) error {
 	if s.opts.Disk == nil {
-		s.txn.mutable = newMutableMemtable(s.changes)
-		s.applied = 0
-		s.fence = core.Ballot{}
-		s.revisionFloor = 0
-		s.clock = core.LogClock{}
-		s.chain.value = Chain{}
-		s.counters = counters{}
-		s.applyErr = nil
-		s.chainDigests = nil
-		s.setting.Store(nil)
-		s.policy.Store(nil)
-		s.loads.Store(nil)
-		s.changes.Restart(0)
-		return s.loadMVCC(&base{})
+		return errMemory
 	}
 	if free, err := s.opts.Disk.Free(); err == nil && free < emptyBytes {
 		return fmt.Errorf("%w: not enough free space to create a new store file next to %s", disk.ErrFull, s.opts.Path)
@@ -346,7 +333,7 @@ func (s *Store) Reset(label string) error {
 // views continue to read the old file, whose space is freed once they are released.
 func (s *Store) Discard() error {
 	if s.opts.Disk == nil {
-		return s.Reset("")
+		return errMemory
 	}
 	if free, err := s.opts.Disk.Free(); err == nil && free < emptyBytes && s.owner.file != nil && s.owner.file.views.Load() > 0 {
 		return core.ErrInUse // there would be no space for the empty file

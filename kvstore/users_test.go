@@ -60,8 +60,10 @@ func TestUsers_AViewKeepsItsPolicy(t *testing.T) {
 		require.Equal(t, command.QueryResult{Value: []byte("1")}, before.Query(get))
 		require.Equal(t, command.Refused(command.CodeDenied, `alice is not a known user and lacks the role read on "a"`), view(s).Query(get))
 		require.Equal(t, command.CodeDenied, before.Query(get.Query).Code)
-		require.NoError(t, s.Reset("old"))
-		require.True(t, s.Policy().Open())
+		if s.opts.Disk != nil {
+			require.NoError(t, s.Reset("old"))
+			require.True(t, s.Policy().Open())
+		}
 	})
 }
 
