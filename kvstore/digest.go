@@ -45,10 +45,6 @@ func contentDigest(root *tree.Root) core.Digest {
 	return core.Digest{Instance: m.Applied, Kind: core.DigestContent, Sum: contentSum(root.Keys(), root.Sum(), rest)}
 }
 
-// maxScratch is the size, in bytes, that tests use to build values larger than the hash buffer
-// (chainBuffer).
-const maxScratch = 64 << 10
-
 // chainBuffer is the number of bytes that are buffered before they are hashed. A larger buffer does
 // not improve performance.
 const chainBuffer = 8 << 10

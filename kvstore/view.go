@@ -3,7 +3,6 @@ package kvstore
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -81,16 +80,6 @@ func (v *View) keyCount(reserve func(int) bool) (int, error) {
 	return below + net, v.countFailure(err)
 }
 
-// Get returns the value of key.
-func (v *View) Get(key string) (value []byte, found bool, err error) {
-	stored, found, err := v.find(key)
-	if !found || err != nil {
-		return nil, false, v.countFailure(err)
-	}
-	value, err = stored.Read()
-	return value, err == nil, v.countFailure(err)
-}
-
 // find looks up key without reading a large value from disk.
 func (v *View) find(key string) (stored tree.Value, found bool, err error) {
 	return v.memtable.findOver(v.base, key)
@@ -147,15 +136,6 @@ func (v *View) AscendWhile(first, last command.Bound, reserve func(bytes int) bo
 // for the next entry.
 var ErrNotReserved = errors.New("kvstore: cannot reserve memory for the next entry")
 
-// Descend calls fn for the last limit entries between low and high, in descending order. A negative
-// limit means no limit. If Descend returns an error, fn may already have been called for earlier
-// entries.
-func (v *View) Descend(high, low command.Bound, limit int, fn func(key string, value []byte)) error {
-	var failed error
-	err := descend(v.memtable, v.base, high, low, limit, readingVisitor(fn, &failed))
-	return v.countFailure(cmp.Or(err, failed))
-}
-
 // Scan reads all entries of the native key space and returns their count and content digest. For
 // the newest checkpoint, Store.Stats provides both without a scan.
 func (v *View) Scan() (keys uint64, content Digest, err error) {
@@ -177,32 +157,4 @@ func (v *View) Content() Digest {
 		return Digest{}
 	}
 	return content
-}
-
-// Check reads all entries and verifies that they are in order and that their number matches
-// KeyCount.
-func (v *View) Check() error {
-	count := 0
-	last := ""
-	wrong := ""
-	err := v.Ascend(command.Open(), command.Open(), -1, func(key string, _ []byte) {
-		if count > 0 && key <= last && wrong == "" {
-			wrong = fmt.Sprintf("key %q is out of order after %q", key, last)
-		}
-		count++
-		last = key
-	})
-	if err != nil {
-		return err
-	}
-	expected, err := v.KeyCount()
-	switch {
-	case err != nil:
-		return err
-	case wrong != "":
-		return fmt.Errorf("kvstore: %s", wrong)
-	case count != expected:
-		return fmt.Errorf("kvstore: scan found %d entries, but the key count is %d", count, expected)
-	}
-	return nil
 }
