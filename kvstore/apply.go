@@ -209,7 +209,8 @@ func (s *Store) freeze(point bool) {
 	if s.readOnly {
 		return
 	}
-	imm := &immutableMemtable{memtable: s.txn.mutable.memtable, applied: s.applied, policy: s.Policy(), loads: s.Loads(), writtenEntries: s.counters.memtableEntries, writtenBytes: s.counters.memtableBytes,
+	imm := &immutableMemtable{memtable: s.txn.mutable.memtable, applied: s.applied, policy: s.Policy(), loads: s.Loads(),
+		writtenBytes: s.counters.memtableBytes,
 		meta: meta{atFreezePoint: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes, setting: s.Setting(), fence: s.fence,
 			revisionFloor: s.revisionFloor, clock: s.clock}}
 	s.txn.mutable.reset()

@@ -33,7 +33,7 @@ type immutableMemtable struct {
 	// embedded memtable is set, not the metadata or the write counters.
 	mvcc *immutableMemtable
 
-	writtenEntries, writtenBytes uint64 // total entries and bytes written to this memtable
+	writtenBytes uint64 // total bytes written to this memtable
 
 	// netKeySums caches the net number of keys that each range of entries adds, to speed up
 	// counting keys by prefix. Only the goroutine that runs Apply uses it.

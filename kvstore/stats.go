@@ -18,14 +18,11 @@ type Stats struct {
 	// MutableBytes and ImmutableBytes are the bytes of keys and values written to each memtable,
 	// including values that have since been overwritten.
 	MutableBytes, ImmutableBytes uint64
-	// SinceFreezePoint is the number of entries written since the last cluster-wide checkpoint.
-	SinceFreezePoint uint64
 	// FailedReads is the number of reads that failed on a corrupt or unreadable page.
 	FailedReads uint64
 
 	Checkpoints    int           // checkpoints completed by this process, excluding maintenance checkpoints
 	PagesWritten   int           // pages written by the checkpoints of this process
-	Checkpoint     core.Instance // instance of the newest checkpoint
 	Keys           uint64        // number of native keys in the newest checkpoint
 	Content        Digest        // content digest of the native keys in the newest checkpoint
 	ContentDigests []core.Digest // content digests of recent checkpoints, oldest first
@@ -47,8 +44,9 @@ func (s *Store) Stats() Stats {
 	b := s.base.p.Load()
 	c := &s.counters
 	o := &s.owner
-	st := Stats{MutableEntries: s.txn.mutable.entries.Len() + entriesIn(s.mvccMemtable()), MutableBytes: c.memtableBytes, SinceFreezePoint: c.entries,
-		FailedReads: s.failedReads.Load(), Checkpoints: o.checkpointsDone, PagesWritten: o.pagesWritten, ContentDigests: o.contentDigests}
+	st := Stats{MutableEntries: s.txn.mutable.entries.Len() + entriesIn(s.mvccMemtable()),
+		MutableBytes: c.memtableBytes,
+		FailedReads:  s.failedReads.Load(), Checkpoints: o.checkpointsDone, PagesWritten: o.pagesWritten, ContentDigests: o.contentDigests}
 	st.MVCC = s.lessor.Counters()
 	if b.immutable != nil {
 		st.ImmutableEntries = b.immutable.entries.Len()
@@ -57,7 +55,6 @@ func (s *Store) Stats() Stats {
 	}
 	if o.file != nil {
 		st.Tree = o.file.tree.Stats()
-		st.Checkpoint = b.root.Meta().Applied
 		st.TwoTrees = b.root.Meta().TwoTrees
 		st.Keys = b.root.Keys()
 		st.Content = b.root.Sum()

@@ -259,8 +259,6 @@ type Replay struct {
 	// Loading, if not nil, is called for each chunk of the full backup with the number of bytes that
 	// have been read, out of Route.Base.Size. An error aborts Open.
 	Loading func(bytes int64) error
-	// Loaded, if not nil, is called before the first entry is applied.
-	Loaded func(*kvstore.Store) error
 	// Applying, if not nil, is called before each entry with the point to which the entry leads.
 	Applying func(Point)
 	// Applied, if not nil, is called after each entry. An error aborts Open.
@@ -282,9 +280,6 @@ func (r *Route) Open(o Replay) (*kvstore.Store, error) {
 		return nil, err
 	}
 	err = store.Bind(o.Owner)
-	if err == nil && o.Loaded != nil {
-		err = o.Loaded(store)
-	}
 	if err == nil {
 		err = r.Continue(store, o)
 	}

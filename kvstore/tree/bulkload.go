@@ -142,9 +142,6 @@ func (b *Builder) endTree() error {
 	return err
 }
 
-// Position returns the last key added to the current tree, or false if no key has been added.
-func (b *Builder) Position() (key string, ok bool) { return b.lastKey, b.hasLast }
-
 // Finish verifies that the added entries have the expected key count and content digest, and then
 // durably renames the file to its final path, where it can be opened with Open. It returns
 // core.ErrSnapshot if the verification fails.

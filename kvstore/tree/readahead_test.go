@@ -65,7 +65,7 @@ func TestCheckpoint_ReadsNeighboursAtOnce(t *testing.T) {
 	f.fail = disk.ErrIO
 	require.NoError(t, finish(tr, tr.Begin(metaAt(2), &changes{edits: ascending(24_000, 90)})))
 	require.Greater(t, f.reads, 700)
-	require.EqualValues(t, 24_000, tr.Stats().Keys)
+	require.EqualValues(t, 24_000, tr.newest().root.keys)
 }
 
 func TestRoot_FindAllReadsLeavesInBatchesAndDoesNotCacheThem(t *testing.T) {

@@ -411,9 +411,7 @@ type Stats struct {
 	// VacuumPages is the number of pages that vacuum is trying to reclaim, or 0 if no vacuum is
 	// needed.
 	VacuumPages uint64
-	Height      int    // levels in the first tree, or 0 if it is empty
-	Keys        uint64 // number of keys in the first tree
-	Checkpoint  uint64 // number of the newest checkpoint
+	Height      int // levels in the first tree, or 0 if it is empty
 	// NeedsMaintenance reports whether a maintenance checkpoint should be run, because it is
 	// expected to free or move pages, or to truncate the file.
 	NeedsMaintenance bool
@@ -431,7 +429,7 @@ func (t *Tree) Stats() Stats {
 	m := t.newest()
 	s := &t.freeList.allocator
 	st := Stats{FileBytes: t.size, Pages: uint64(m.pages), FreePages: s.availPages + s.pendingPages,
-		ToFree: uint64(len(t.freeList.toFree)), Height: m.height, Keys: m.root.keys, Checkpoint: m.ckpt}
+		ToFree: uint64(len(t.freeList.toFree)), Height: m.height}
 	st.SparsePages = t.reclaimablePages() - st.FreePages
 	if t.needsVacuum() {
 		st.VacuumPages = t.reclaimablePages()
