@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -15,12 +14,10 @@ type damageError struct{ error }
 // Unwrap returns the cause and core.ErrStoreDamaged.
 func (e damageError) Unwrap() []error { return []error{e.error, core.ErrStoreDamaged} }
 
-func isDamage(err error) bool { return errors.Is(err, tree.ErrDamaged) || errors.Is(err, disk.ErrIO) }
-
 // noteDamage records err and marks it as core.ErrStoreDamaged if it reports a corrupt or unreadable
 // page. Other errors are returned unchanged. noteDamage is safe for concurrent use.
 func (f *file) noteDamage(err error) error {
-	if !isDamage(err) {
+	if !tree.IsUnreadable(err) {
 		return err
 	}
 	f.damage.CompareAndSwap(nil, new(err))
@@ -31,7 +28,7 @@ func (f *file) noteDamage(err error) error {
 // unknown format counts as damaged, because that is how a file without its meta pages appears.
 func openDamaged(opts Options, err error) (*Store, error) {
 	unknown := errors.Is(err, tree.ErrForeign) && !errors.Is(err, tree.ErrOCaml)
-	if !opts.OpenDamaged || !isDamage(err) && !unknown {
+	if !opts.OpenDamaged || !tree.IsUnreadable(err) && !unknown {
 		return nil, err
 	}
 	s := newStore(opts)
@@ -93,7 +90,7 @@ func (s *scrubStep) Run() { s.step.Run(s.opts.Disk, s.opts.Path) }
 // Finish implements core.ScrubStep.
 func (s *scrubStep) Finish() (next []byte, bytes int64, err error) {
 	next, bytes, err = s.file.tree.FinishScrub(s.step)
-	if isDamage(err) {
+	if tree.IsUnreadable(err) {
 		_ = s.file.noteDamage(fmt.Errorf("%s: %w", s.opts.Path, err)) // reported by Damage
 		return nil, bytes, nil
 	}

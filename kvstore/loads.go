@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/le"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -115,25 +116,12 @@ func decodeExtra(b []byte) (*auth.Policy, []Load, error) {
 
 // cutLoads decodes the count and the loads at the beginning of b.
 func cutLoads(b []byte) (loads []Load, rest []byte, ok bool) {
-	order := binary.LittleEndian
-	ok = true
-	// take consumes n bytes. If b is too short, it clears ok and returns zeros.
-	take := func(n int) []byte {
-		if len(b) < n {
-			ok = false
-			return make([]byte, n)
-		}
-		taken := b[:n]
-		b = b[n:]
-		return taken
+	r := le.Reader{Rest: b}
+	for count := int(r.U16()); !r.Failed && len(loads) < count; {
+		loads = append(loads, Load{ID: r.U64(), Done: r.U64(), Entries: r.U64(),
+			Started: core.WallTime(r.U64()), Updated: core.WallTime(r.U64()), User: r.Text(), Source: r.Text()})
 	}
-	number := func() uint64 { return order.Uint64(take(8)) }
-	text := func() string { return string(take(int(order.Uint16(take(2))))) }
-	for count := int(order.Uint16(take(2))); ok && len(loads) < count; {
-		loads = append(loads, Load{ID: number(), Done: number(), Entries: number(),
-			Started: core.WallTime(number()), Updated: core.WallTime(number()), User: text(), Source: text()})
-	}
-	return loads, b, ok && len(loads) > 0
+	return loads, r.Rest, !r.Failed && len(loads) > 0
 }
 
 // CheckNativeUpdate is like auth.Policy.CheckUpdate for an update that has arrived through the

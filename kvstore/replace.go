@@ -215,30 +215,18 @@ func (r *logReplay) Extend(entries []core.Entry) (complete bool, err error) {
 	}
 	for k := 0; k < len(entries) && err == nil; k++ {
 		if _, err = r.store.Apply(entries[k].Instance, entries[k].Value, false); err == nil {
-			err = r.checkpoint()
+			err = r.store.FinishCheckpoint()
 		}
 	}
 	r.store.lessor.Observe(0) // consume the changes of leases, which would otherwise accumulate
 	return err == nil, err
 }
 
-// checkpoint writes the immutable memtable, if there is one.
-func (r *logReplay) checkpoint() error {
-	for r.store.Immutable() != 0 {
-		s := r.store.NextSlice(true)
-		s.Run()
-		if err := r.store.FinishSlice(s); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // Finish implements core.Incoming. It writes the final state to both checkpoints, so that a restart
 // never needs more log than it would after a snapshot.
 func (r *logReplay) Finish() error {
 	for r.store.Freeze() {
-		if err := r.checkpoint(); err != nil {
+		if err := r.store.FinishCheckpoint(); err != nil {
 			return fmt.Errorf("%w: %w", core.ErrSnapshot, err)
 		}
 	}

@@ -303,7 +303,7 @@ func (p *Plan) firstDifference(a, b *source) (core.Instance, error) {
 	for i := max(p.indexedAbove+1, a.log.Base, b.log.Base); i <= min(a.log.Last, b.log.Last); i++ {
 		x := a.report(i)
 		y := b.report(i)
-		if !x.mustEqual(y) && !y.mustEqual(x) {
+		if !x.mustEqual(y) {
 			continue
 		}
 		v, errA := a.log.Value(i)

@@ -194,7 +194,7 @@ func (b *Builder) commit(meta *metaPage) error {
 	copy(buf, meta.encode())
 	copy(buf[PageSize:], meta.encode())
 	copy(buf[2*PageSize:], encodeSyncMarker(meta.ckpt))
-	if err := b.end(); err != nil {
+	if err := b.w.sync(); err != nil {
 		return err
 	}
 	b.closed = true
@@ -220,11 +220,6 @@ func (b *Builder) writeFreeList(meta *metaPage) error {
 	}
 	meta.freeList = list.next
 	return nil
-}
-
-// end flushes the buffered pages and syncs the file.
-func (b *Builder) end() error {
-	return b.w.sync()
 }
 
 // Abort closes and removes the partial file.

@@ -67,27 +67,24 @@ func (c *checker) addFinding(page uint32, format string, args ...any) {
 // problems are reported as findings. If progress is non-nil, it is called periodically with the
 // number of pages checked and the total number of pages.
 func Check(d disk.Disk, path string, progress func(done, total uint64)) (Report, error) {
-	file, err := d.Open(path)
+	o, err := inspect(d, path)
 	if err != nil {
-		return Report{}, fmt.Errorf("tree: %s: %w", path, err)
+		return Report{}, err
 	}
-	defer file.Close()
-	ms, err := readMetas(file)
-	if err != nil {
-		return Report{}, fmt.Errorf("%s: %w", path, err)
-	}
-	newest := newestOf(&ms.slots)
-	c := &checker{f: &pageReader{file: file}, m: &ms.slots[newest], progress: progress}
+	defer o.file.Close()
+	newest := newestOf(&o.slots)
+	c := &checker{f: o.f, m: o.m, progress: progress}
 	c.seen = make([]uint64, c.m.pages/64+1)
 	c.claim(extent{0, firstPage}, "a meta page")
 	c.state()
 	c.report.Meta = c.m.Meta
 	c.report.Pages = uint64(c.m.pages)
-	if other := ms.bad[1-newest]; other != nil {
+	if other := o.bad[1-newest]; other != nil {
 		c.report.Notes = append(c.report.Notes, fmt.Sprintf("meta slot %d is invalid: %v", 1-newest, other))
 	}
-	if ms.newestUnsynced {
-		c.report.Notes = append(c.report.Notes, fmt.Sprintf("checkpoint %d is ignored because its fsync is not known to have completed", ms.highest))
+	if o.newestUnsynced {
+		c.report.Notes = append(c.report.Notes,
+			fmt.Sprintf("checkpoint %d is ignored because its fsync is not known to have completed", o.highest))
 	}
 	list, err := c.f.readFreeList(c.m)
 	if err == nil {
@@ -198,7 +195,7 @@ func (c *checker) branch(buf []byte, level int, got *pointer, lo []byte, hi Boun
 }
 
 func (c *checker) leaf(buf []byte, got *pointer, lo []byte, hi Bound) {
-	values := c.f.leafValues(buf, 0, pageCount(buf))
+	values := c.f.leafValues(buf)
 	for i := range values {
 		e := leafEntry(buf, i)
 		key, err := c.f.fullKey(e.key, e.keyLen, e.blob)

@@ -2,6 +2,7 @@ package tree
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -222,10 +223,7 @@ func Dump(w io.Writer, d disk.Disk, path string, values bool) error {
 		fmt.Fprintf(out, "second tree keys=%d digest=%v height=%d\n", t.root.keys, t.root.sum, t.height)
 		err = o.walk(t.root.ref, t.height-1, dump)
 	}
-	if flushed := out.Flush(); err == nil {
-		err = flushed
-	}
-	return err
+	return cmp.Or(err, out.Flush())
 }
 
 func (o *inspection) dumpPage(out io.Writer, page []byte, level int, values bool) error {

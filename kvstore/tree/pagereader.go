@@ -109,7 +109,7 @@ func (f *pageReader) readVerifiedAt(buf []byte, offset int64, verify func() erro
 			break
 		}
 	}
-	if errors.Is(err, ErrDamaged) || errors.Is(err, disk.ErrIO) {
+	if IsUnreadable(err) {
 		f.damage.CompareAndSwap(nil, new(err))
 	}
 	return err

@@ -103,7 +103,7 @@ func open(d disk.Disk, file disk.File, o Options) (*Tree, error) {
 	t := &Tree{d: d, file: file, slots: m.slots, size: m.size, highest: m.highest, vacuumPages: uint64(o.VacuumPages), slicePages: o.SlicePages,
 		f: newCachingReader(file, o.Cache)}
 	t.freeList, err = t.f.readFreeList(t.newest())
-	if o.WithoutFreeList && (errors.Is(err, ErrDamaged) || errors.Is(err, disk.ErrIO)) {
+	if o.WithoutFreeList && IsUnreadable(err) {
 		t.freeList = &freeList{allocator: allocator{end: t.newest().pages}}
 		t.fatalErr = err
 	} else if err != nil {

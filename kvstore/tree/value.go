@@ -149,12 +149,12 @@ func (f *pageReader) value(e *entry) ([]byte, error) {
 	return v.Read()
 }
 
-// leafValues returns handles to the values of the entries [from, to) of a leaf. It loads as many of
+// leafValues returns handles to the values of the entries of a leaf. It loads as many of
 // them as it can with one batch of reads.
-func (f *pageReader) leafValues(page []byte, from, to int) []Value {
-	values := make([]Value, to-from)
+func (f *pageReader) leafValues(page []byte) []Value {
+	values := make([]Value, pageCount(page))
 	for i := range values {
-		e := leafEntry(page, from+i)
+		e := leafEntry(page, i)
 		values[i] = ValueOf(e.value)
 		if e.form != formInline {
 			values[i] = f.lazyValue(&e)

@@ -61,7 +61,7 @@ var importRules = []importRule{
 	{"kvstore/archive", []string{"core", "core/disk", "core/le", "core/replica", "kvstore"}, "the simulator, the server and the commands share this code, which accesses storage only through an interface"},
 	{"kvstore/changelist", []string{"core", "kvstore", "kvstore/archive", "kvstore/command", "kvstore/mvcc"}, "changes are found by replaying an archive, without access to a node"},
 	{"kvstore/recovery", []string{"core", "core/disk", "core/le", "core/replica", "core/tlog", "kvstore", "kvstore/archive", "kvstore/auth", "kvstore/command", "kvstore/mvcc", "kvstore/tree"}, "the simulator and the command share these steps, which access files only through the disk interface"},
-	{"kvstore", []string{"core", "core/admission", "core/disk", "kvstore/auth", "kvstore/command", "kvstore/tree", "kvstore/changefeed", "kvstore/watch", "kvstore/mvcc", "kvstore/mvcc/lessor", "kvstore/internal/memtree"}, "the state machine depends only on the basic protocol types, the disk and its own subpackages"},
+	{"kvstore", []string{"core", "core/admission", "core/disk", "core/le", "kvstore/auth", "kvstore/command", "kvstore/tree", "kvstore/changefeed", "kvstore/watch", "kvstore/mvcc", "kvstore/mvcc/lessor", "kvstore/internal/memtree"}, "the state machine depends only on the basic protocol types, the disk and its own subpackages"},
 	{"model", []string{"core", "kvstore/command"}, "the reference model must not share code with the implementation that it checks"},
 	{"model/revisions", []string{"kvstore/mvcc"}, "the reference model may use the MVCC types, but must not share any logic with the implementation"},
 	{"sim/internal/trace", nil, "trace events are plain data without dependencies"},
