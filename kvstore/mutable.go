@@ -42,7 +42,8 @@ func (m *mutableMemtable) reset() {
 	m.arena = arena{}
 }
 
-// fail records an error from reading the store file. Apply returns the first such error.
+// fail records an error from reading the store file, and does nothing if err is nil. Apply returns
+// the first such error.
 func (m *mutableMemtable) fail(err error) {
 	if m.err == nil {
 		m.err = err
@@ -71,9 +72,7 @@ func (m *mutableMemtable) recordChange(kind watch.Kind, key string, value []byte
 func (m *mutableMemtable) find(key string) (v tree.Value, found bool) {
 	m.work += entryWork
 	v, found, err := m.findOver(m.base, key)
-	if err != nil {
-		m.fail(err)
-	}
+	m.fail(err)
 	m.preloaded.substitute(m.base, key, &v)
 	return v, found && err == nil
 }
@@ -83,9 +82,7 @@ func (m *mutableMemtable) read(v *tree.Value) []byte {
 	m.preloaded.needed = m.preloaded.needed || v.InFile()
 	b, err := v.Read()
 	m.work += int64(len(b))
-	if err != nil {
-		m.fail(err)
-	}
+	m.fail(err)
 	return b
 }
 
@@ -104,9 +101,7 @@ func (m *mutableMemtable) hasBelow(key string) bool {
 		return false
 	}
 	found, err := m.base.has(key)
-	if err != nil {
-		m.fail(err)
-	}
+	m.fail(err)
 	return found
 }
 
@@ -213,16 +208,13 @@ func (m *mutableMemtable) clearPrefix(prefix string) int {
 	below := 0
 	if !m.covers(prefix) {
 		var err error
-		if below, err = m.base.count(prefix); err != nil {
-			m.fail(err)
-		}
+		below, err = m.base.count(prefix)
+		m.fail(err)
 	}
 	m.published = nil
 	m.countWrite(len(prefix))
 	count, err := m.clear(prefix, below, m.base.ascendingLookup())
-	if err != nil {
-		m.fail(err)
-	}
+	m.fail(err)
 	m.work += entryWork * int64(count)
 	if count > 0 {
 		m.recordChange(watch.DeletePrefix, prefix, nil)

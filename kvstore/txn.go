@@ -124,9 +124,7 @@ func (t *txn) ascend(first, last command.Bound, limit int, fn func(key string, v
 		t.mutable.work += entryWork + int64(len(key))
 		return fn(key, v)
 	}
-	if err := walkKeys(&c, last.AdmitsAsUpper, limit, visitor{fn: counted}.boundTo(&c)); err != nil {
-		t.mutable.fail(err)
-	}
+	t.mutable.fail(walkKeys(&c, last.AdmitsAsUpper, limit, visitor{fn: counted}.boundTo(&c)))
 }
 
 // has reports whether key exists, taking the write set into account.
@@ -246,9 +244,7 @@ func (t *txn) keysBefore(prefix string, fn func(key string) bool) {
 		}
 		c.next()
 	}
-	if err := c.err(); err != nil {
-		t.mutable.fail(err)
-	}
+	t.mutable.fail(c.err())
 }
 
 // removed reports whether a DeletePrefix step of the current sequence has removed key, and returns
