@@ -85,7 +85,7 @@ func TestDiskFullAtEveryWrite(t *testing.T) {
 			w := newWorld(d.Mem, maintenanceOptions())
 			require.NoError(t, w.fullDiskWorkload(d, func() {
 				refused++
-				if reserve, full := w.l.space.hasReserve, w.l.space.full; w.l != nil && !reserve && full {
+				if w.l != nil && !w.l.space.hasReserve {
 					reserves++
 				}
 				require.NoError(t, w.reads(w.l, w.acked), where)
@@ -151,8 +151,8 @@ func (w *world) fullDiskWorkload(d *narrow, atFull func()) error {
 	if err := w.maintenance(99, Retention{}); err != nil {
 		return err
 	}
-	if reserve, full := w.l.space.hasReserve, w.l.space.full; !reserve || full {
-		return fmt.Errorf("the disk was relieved: reserve %v, full %v", reserve, full)
+	if !w.l.space.hasReserve {
+		return errors.New("the disk was relieved, but the reserve file was not created again")
 	}
 	return w.reads(w.l, len(w.appends))
 }
@@ -181,9 +181,7 @@ func TestReserveIsForPromises(t *testing.T) {
 	require.Equal(t, []string{"reserve 0"}, runMaintenance(t, l, 1, DefaultRetention))
 	d.SetCapacity(d.used())
 	appendSync(t, l, 10, promised(2, 9))
-	reserve, full := l.space.hasReserve, l.space.full
-	require.False(t, reserve)
-	require.True(t, full)
+	require.False(t, l.space.hasReserve)
 	require.Empty(t, runMaintenance(t, l, 1, DefaultRetention), "there is no space for the reserve")
 	require.NoError(t, l.Close())
 
@@ -201,9 +199,7 @@ func TestReserveIsForPromises(t *testing.T) {
 	d.SetCapacity(0)
 	syncAll(t, l)
 	require.Equal(t, []string{"reserve 0"}, runMaintenance(t, l, 1, DefaultRetention))
-	reserve, full = l.space.hasReserve, l.space.full
-	require.True(t, reserve)
-	require.False(t, full)
+	require.True(t, l.space.hasReserve)
 	require.NoError(t, l.Close())
 }
 
@@ -218,9 +214,7 @@ func TestAStartOnAFullDiskGivesUpTheReserve(t *testing.T) {
 	d.SetCapacity(d.used())
 	l, opened := mustOpen(t, d, o)
 	require.Contains(t, fmt.Sprint(opened.Report), "released the reserve file")
-	reserve, full := l.space.hasReserve, l.space.full
-	require.False(t, reserve)
-	require.True(t, full)
+	require.False(t, l.space.hasReserve)
 	for i := core.Instance(1); i <= 9; i++ {
 		got, err := read(t, l, i, i, 9)
 		require.NoError(t, err)

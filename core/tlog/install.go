@@ -272,7 +272,6 @@ func (l *Log) FinishInstall(j *InstallJob) error {
 		l.space.hasReserve = false
 	}
 	if isNoSpace(j.err) {
-		l.space.writeFailed()
 		return fmt.Errorf("%w: %w", ErrNoSpace, j.err)
 	}
 	if errors.Is(j.err, disk.ErrNotExist) {
@@ -291,7 +290,6 @@ func (l *Log) FinishInstall(j *InstallJob) error {
 
 // supersedeSegments makes the segment that j has written the only live segment.
 func (l *Log) supersedeSegments(j *InstallJob) {
-	l.space.writeSucceeded(j.releasedReserve, l.opts.Reserve)
 	if replaced := l.w.head.replaced; replaced != l.newest().number {
 		// A sync created this segment and then found the disk full. It must be removed like the others.
 		l.segments = append(l.segments, segment{number: replaced})

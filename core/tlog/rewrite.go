@@ -242,7 +242,6 @@ func (l *Log) FinishRewrite(j *RewriteJob) (durable core.Position, err error) {
 	case j.refusal != nil:
 		return l.durable, j.refusal
 	case isNoSpace(in.err):
-		l.space.writeFailed()
 		return l.durable, fmt.Errorf("%w: %w", ErrNoSpace, in.err)
 	case in.err != nil:
 		l.failed = !errors.Is(in.err, disk.ErrNotExist) && !errors.As(in.err, new(*UnavailableError))

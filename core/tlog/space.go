@@ -17,26 +17,10 @@ const (
 	aheadTemp = "ahead.tmp"
 )
 
-// space tracks the zero-filled files and whether the disk is full.
+// space tracks the zero-filled files.
 type space struct {
 	hasReserve bool // true if the reserve file exists
 	hasAhead   bool // true if the preallocated next segment exists
-	full       bool
-}
-
-// writeFailed marks the disk as full after a write ran out of space with no reserve left to
-// release.
-func (s *space) writeFailed() { s.full = true }
-
-// writeSucceeded updates the disk-full state after a successful write. Once the reserve file has
-// been released, the disk is considered full until the file is recreated.
-func (s *space) writeSucceeded(releasedReserve bool, reserve int64) {
-	switch {
-	case releasedReserve:
-		s.full = true
-	case reserve <= 0 || s.hasReserve:
-		s.full = false
-	}
 }
 
 // findZeroFiles records whether the reserve file and the preallocated next segment exist.
@@ -79,7 +63,6 @@ func (l *Log) freeSpace(chain *segmentChain, names []string) error {
 	}
 	l.space.hasReserve = false
 	l.space.hasAhead = false
-	l.space.full = true
 	return removeAll(l.d, l.opts.Dir, segmentName(chain.id.newest+1), aheadName, reserveName)
 }
 
@@ -174,7 +157,6 @@ func (l *Log) finishZeros(kind MaintenanceKind) {
 	l.maintenance.zeros = nil
 	if kind == MaintenanceReserve {
 		l.space.hasReserve = true
-		l.space.full = false
 	} else {
 		l.space.hasAhead = true
 	}

@@ -125,7 +125,6 @@ func (l *Log) FinishSync(j *SyncJob) (durable core.Position, err error) {
 	// retried.
 	clear(j.recs)
 	if isNoSpace(j.err) {
-		l.space.writeFailed()
 		return l.durable, fmt.Errorf("%w: %w", ErrNoSpace, j.err)
 	}
 	if errors.Is(j.err, disk.ErrNotExist) {
@@ -135,7 +134,6 @@ func (l *Log) FinishSync(j *SyncJob) (durable core.Position, err error) {
 		l.failed = true
 		return l.durable, j.err
 	}
-	l.space.writeSucceeded(j.releasedReserve, l.opts.Reserve)
 	if j.completes != 0 {
 		l.durable = j.completes
 	}
