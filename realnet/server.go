@@ -93,6 +93,9 @@ func (s *Server) open() (err error) {
 	if s.logDisk, err = s.cfg.logDisk(); err != nil {
 		return err
 	}
+	if err := tlog.RefuseOldCluster(s.logDisk, "."); err != nil {
+		return err
+	}
 	if s.storeDisk, err = s.cfg.openStoreDisk(); err != nil {
 		return err
 	}

@@ -87,15 +87,13 @@ func newerFile(path string, err error) error {
 		`keep it, and see "A node does not start" in docs/operations/recovery.md`, []any{path, err})
 }
 
-// refuseOldGenesis returns an error that wraps core.ErrOldCluster if the encoded genesis, which was found
-// at path, is from before core.OldestVersion. It accepts a missing or damaged genesis.
-func refuseOldGenesis(path string, encoded []byte) error {
+var errOldCluster = fmt.Errorf("tlog: the log is too old (T106): %w", core.ErrOldCluster)
+
+// refuseOldGenesis returns errOldCluster if the encoded genesis is from before core.OldestVersion. It
+// accepts a missing or damaged genesis.
+func refuseOldGenesis(encoded []byte) error {
 	if g, err := core.DecodeGenesis(encoded); err == nil && g.Version < core.OldestVersion {
-		return oldCluster(path)
+		return errOldCluster
 	}
 	return nil
-}
-
-func oldCluster(path string) error {
-	return fmt.Errorf("tlog: %s (T106): %w", path, core.ErrOldCluster)
 }

@@ -3,6 +3,7 @@ package tlog
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -38,6 +39,21 @@ func (l *Log) inspect() (*Opened, error) {
 	}
 	opened.Restored.Entries, err = l.entriesAbove(opened.Restored.Commit)
 	return opened, err
+}
+
+// RefuseOldCluster returns an error that wraps core.ErrOldCluster if Open would. It reads only the start
+// of the newest segment, and leaves all other problems to Open. A host calls it before it opens the
+// store, which may repair files after a crash.
+func RefuseOldCluster(d disk.Disk, dir string) error {
+	id, _, err := readID(d, dir)
+	if err == nil {
+		// The genesis precedes all entries.
+		err = ReadFile(d, dir, segmentName(id.newest), func(core.Entry) error { return io.EOF })
+	}
+	if errors.Is(err, core.ErrOldCluster) {
+		return err
+	}
+	return nil
 }
 
 // Exists reports whether dir contains an ID file or any segment file.
@@ -86,10 +102,10 @@ func ReadFile(d disk.Disk, dir, name string, visit func(core.Entry) error) error
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	if err := refuseOldGenesis(name, head.genesis); err != nil {
+	if err := refuseOldGenesis(head.genesis); err != nil {
 		return err
 	}
-	v := &entryVisitor{name: name, visit: visit}
+	v := &entryVisitor{visit: visit}
 	if err := walk(pg, head, successorOf(d, dir, head.number), v); err != nil || !v.damaged {
 		return err
 	}
@@ -98,7 +114,6 @@ func ReadFile(d disk.Disk, dir, name string, visit func(core.Entry) error) error
 
 // entryVisitor is a visitor that calls a function for each intact accepted entry.
 type entryVisitor struct {
-	name    string
 	visit   func(core.Entry) error
 	damaged bool
 }
@@ -112,7 +127,7 @@ func (v *entryVisitor) onBatch(s *scanner, f region, bad []int, _ bool) error {
 		}
 		value, err := s.body(f, i)
 		if err == nil && e.kind == core.RecordGenesis { // the first segment's header has none
-			err = refuseOldGenesis(v.name, value)
+			err = refuseOldGenesis(value)
 		} else if err == nil {
 			err = v.visit(core.Entry{Instance: e.instance, Ballot: e.ballot, Value: value})
 		}

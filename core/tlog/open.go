@@ -98,7 +98,7 @@ func (l *Log) recover(chain *segmentChain, r *recovery, names []string) (*Opened
 	r.base = chain.base()
 	err = chain.visit(r, &l.index, l.opts.Checkpoint)
 	// An old cluster takes precedence over damage, which would make the node set its files aside.
-	if err := cmp.Or(refuseOldGenesis(l.opts.Dir, r.genesis), err); err != nil {
+	if err := cmp.Or(refuseOldGenesis(r.genesis), err); err != nil {
 		return nil, err
 	}
 	kept, err := l.keepsForeignStore(chain.id, r)

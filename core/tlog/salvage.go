@@ -72,7 +72,7 @@ func Salvage(d disk.Disk, dir string, above core.Instance) (*Salvaged, error) {
 		}
 	}
 	if s.Genesis != nil && s.Genesis.Version < core.OldestVersion {
-		return nil, oldCluster(dir)
+		return nil, errOldCluster
 	}
 	if len(heads) == 0 && newest != 0 || len(heads) > 0 && newest > heads[len(heads)-1].number {
 		s.addGap(segmentName(newest) + " is missing or unreadable")

@@ -50,6 +50,7 @@ func TestOldCluster_IsRefusedByEveryReaderOfEntriesAndLeftUnchanged(t *testing.T
 		_, _, err := Open(d, o)
 		require.ErrorIs(t, err, core.ErrOldCluster)
 		require.ErrorContains(t, err, "T106")
+		require.ErrorIs(t, RefuseOldCluster(d, "log"), core.ErrOldCluster)
 		_, err = Inspect(d, o)
 		require.ErrorIs(t, err, core.ErrOldCluster)
 		_, err = Salvage(d, "log", 0)

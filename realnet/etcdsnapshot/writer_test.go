@@ -202,13 +202,13 @@ func TestWriter_KeepsARevisionThatNoKeyHas(t *testing.T) {
 	}
 
 	restored := &writerSpace{}
-	require.NoError(t, mvcc.Restore(restored, mvcc.EncodePart(mvcc.Part{ID: 1, Revision: 1 << 50, Last: true})).Err())
+	require.NoError(t, mvcc.Restore(restored, mvcc.Part{Revision: 1 << 50, Last: true}))
 	require.EqualValues(t, 1<<50, writeAndRead(t, restored).revision, "a revision that a restore has skipped to")
 }
 
 func TestWriter_RefusesAnIncompleteKeySpace(t *testing.T) {
 	space := &writerSpace{}
-	require.NoError(t, mvcc.Restore(space, mvcc.EncodePart(mvcc.Part{ID: 1, Revision: 100})).Err())
+	require.NoError(t, mvcc.Restore(space, mvcc.Part{Revision: 100}))
 	_, err := newScratch(t).write(space)
 	require.ErrorIs(t, err, mvcc.ErrRestoring)
 

@@ -66,7 +66,7 @@ const (
 	OpUserHook               Op = 0x45
 	OpLastEntries3           Op = 0x46
 
-	OpBackup          Op = 0x5f // no longer served
+	// Opcode 0x5f was used before release 0.2.0.
 	OpChangeUser      Op = 0x60 // changes a user or its roles
 	OpListUsers       Op = 0x61
 	OpEnableFeature   Op = 0x62 // enables an optional cluster feature

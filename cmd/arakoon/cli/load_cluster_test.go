@@ -14,10 +14,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/bulk"
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
 // loadRig is a cluster with the etcd key space, and an app that runs in the test's process.
@@ -31,6 +33,10 @@ func newLoadRig(t *testing.T, nodes ...int) *loadRig {
 	t.Parallel()
 	m := newMachines(t)
 	m.bootstrap(fileOf("", nodes...), nodes...)
+	return connectLoadRig(t, m)
+}
+
+func connectLoadRig(t *testing.T, m *machines) *loadRig {
 	m.await("m10", "arakoon feature enable revisions")
 	a := &app{stdout: io.Discard, stderr: io.Discard, flags: flags{config: m.configPath("m10"), timeout: nettest.Timeout}}
 	cfg, err := a.clientConfig()
@@ -94,17 +100,28 @@ func (r *loadRig) etcdRange(prefix string) mvcc.Result {
 	return result
 }
 
-// seedEtcd fills the empty etcd key space. Unlike ordinary requests, it can give a lease an owner in a
-// cluster without users.
-func (r *loadRig) seedEtcd(part mvcc.Part) {
-	part.ID = 1
-	part.Number = 1
-	part.Last = true
-	part.Revision = 100
-	for _, p := range []mvcc.Part{{ID: part.ID, Revision: part.Revision}, part} {
-		_, err := r.client.UserFunction(r.t.Context(), kvstore.RestoreFunction, client.Some(mvcc.EncodePart(p)))
-		require.NoError(r.t, err)
-	}
+// newSeededLoadRig returns a cluster of one node whose etcd key space has the given lease and keys. Unlike
+// ordinary requests, it can give the lease an owner in a cluster without users.
+func newSeededLoadRig(t *testing.T, lease mvcc.Lease, entries ...mvcc.Entry) *loadRig {
+	t.Parallel()
+	m := newMachines(t)
+	m.writeConfig(fileOf("", 0), 0)
+	d, err := osdisk.New(filepath.Join(m.dir, "m10"))
+	require.NoError(t, err)
+	store, err := kvstore.Open(kvstore.Options{Disk: d, Path: "seed.db"})
+	require.NoError(t, err)
+	require.NoError(t, store.Bind(core.Incarnation{1}))
+	require.NoError(t, store.Populate(0, func(to mvcc.Saver) error {
+		err := errors.Join(to.Revision(100), to.Lease(lease))
+		for _, e := range entries {
+			err = errors.Join(err, to.Entry(e))
+		}
+		return err
+	}))
+	require.NoError(t, store.Close())
+	m.ok("m10", "mkdir data; arakoon restore seed.db")
+	m.startService("m10")
+	return connectLoadRig(t, m)
 }
 
 func oldEntry(key string, lease int64) mvcc.Entry {
@@ -184,9 +201,8 @@ func TestLoad_ContinuesAfterAChangeOfMaster(t *testing.T) {
 }
 
 func TestLoad_PrunesEtcdKeysButLeavesLeasesAlone(t *testing.T) {
-	r := newLoadRig(t, 0)
-	r.seedEtcd(mvcc.Part{Leases: []mvcc.Lease{{ID: 7, TTL: 600, Owner: "bob"}}, Entries: []mvcc.Entry{
-		oldEntry("p/attached", 7), oldEntry("p/lock", 7), oldEntry("p/same", 0), oldEntry("p/surplus", 0), oldEntry("p0", 0)}})
+	r := newSeededLoadRig(t, mvcc.Lease{ID: 7, TTL: 600, Owner: "bob"},
+		oldEntry("p/attached", 7), oldEntry("p/lock", 7), oldEntry("p/same", 0), oldEntry("p/surplus", 0), oldEntry("p0", 0))
 	r.writeDump("p.tsv", `etcd keys with prefix "p/"`,
 		etcdLine("p/attached", "old"), etcdLine("p/deleted", "old"), `etcd key "p/expired" "" 2 2 1 8`, etcdLine("p/same", "old"))
 	out := r.ok("m10", "arakoon load --prune --yes -o json p.tsv")

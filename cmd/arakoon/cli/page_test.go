@@ -85,7 +85,7 @@ After an empty listing, a hint is an object with the fields ` + "`api_version`" 
 | 45 (` + "`store_corrupt`" + `) | Server: the store is corrupt. |
 | 49 (` + "`log_corrupt`" + `) | Server: the log is corrupt. |
 | 50 (` + "`log_missing`" + `) | Server: a log file is missing, or the log or store belongs to another node. |
-| 51 (` + "`newer_version_required`" + `) | Server: the cluster or this node's files require a newer version, or the log calls a user function that this binary lacks. |
+| 51 (` + "`newer_version_required`" + `) | Server: the cluster or this node's files require another release, or the log calls a user function that this binary lacks. |
 | 66 (` + "`configuration`" + `) | Server: the configuration is invalid, a port is in use, or the node is already running. |
 | 130 (` + "`interrupted`" + `) | Interrupted by a signal. |
 `

@@ -33,7 +33,7 @@ const (
 	exitHeadDir      = 47 // head_dir is missing or not writable
 	exitLogCorrupt   = 49 // the log is corrupt
 	exitLogMissing   = 50 // a log file is missing, or the files belong to another node
-	exitNewerVersion = 51 // the cluster or files need a newer version or a missing user function
+	exitNewerVersion = 51 // the cluster or files need another release or a missing user function
 	exitConfig       = 66 // invalid configuration, or a lock or port is in use
 )
 

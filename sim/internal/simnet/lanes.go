@@ -2,7 +2,6 @@ package simnet
 
 import (
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/core/frame"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 

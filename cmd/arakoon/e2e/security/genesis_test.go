@@ -49,7 +49,8 @@ func forgedGenesisForReplacedNode(ctx context.Context, a *attacker) {
 // real nodes. It uses the name of each of the node's peers in turn.
 func (a *attacker) sendForgedGenesis(ctx context.Context, to string) {
 	incarnation := func(seat core.Seat) core.Incarnation { return core.Incarnation{9, byte(seat)} }
-	genesis := &core.Genesis{ClusterID: a.clusterID, Cluster: forgedCluster, Alpha: core.DefaultAlpha}
+	genesis := &core.Genesis{ClusterID: a.clusterID, Cluster: forgedCluster, Alpha: core.DefaultAlpha,
+		Version: core.OldestVersion}
 	for _, name := range a.cluster.Names() {
 		seat := a.seat(name)
 		voter := core.Voter{Name: name, Seat: seat, Member: core.MemberID(seat) + 1, Incarnation: incarnation(seat)}

@@ -28,7 +28,8 @@ type site struct {
 var voters = []struct{ name, datacentre string }{{"a", "east"}, {"b", "east"}, {"c", "west"}, {"d", "west"}}
 
 func newSite(t *testing.T, rule core.Rule) *site {
-	s := &site{t: t, dir: t.TempDir(), genesis: core.Genesis{ClusterID: "ricky", Cluster: core.Incarnation{9}, Alpha: core.DefaultAlpha, Rule: rule},
+	s := &site{t: t, dir: t.TempDir(), genesis: core.Genesis{ClusterID: "ricky", Cluster: core.Incarnation{9},
+		Alpha: core.DefaultAlpha, Version: core.Version, Rule: rule},
 		ids: map[string]core.Incarnation{}}
 	for i, v := range voters {
 		_, opened := s.open(v.name, func(*tlog.Log) {})
