@@ -71,12 +71,18 @@ func (tr *trio) awaitClosed(what string, done <-chan struct{}) {
 	})
 }
 
+// pass advances the clock by at least d, in steps that cause no timeout.
+func (tr *trio) pass(d time.Duration) {
+	tr.t.Helper()
+	end := tr.clock.Now().Add(d)
+	tr.await("the time has passed", func() bool { return tr.clock.Now() >= end })
+}
+
 // passLeasePeriod advances the clock by a lease period, while the master keeps its lease. A master
 // postpones a leadership transfer until it has led for that long.
 func (tr *trio) passLeasePeriod() {
 	tr.t.Helper()
-	end := tr.clock.Now().Add(nettest.LeasePeriod)
-	tr.await("a lease period has passed", func() bool { return tr.clock.Now() >= end })
+	tr.pass(nettest.LeasePeriod)
 	if len(tr.servers) > 1 {
 		tr.awaitReadyFollowers()
 	}
@@ -97,6 +103,6 @@ func (tr *trio) awaitReadyFollowers() {
 		}
 	}
 	tr.await("the followers have caught up", proposeNop())
-	tr.advance(nettest.LeasePeriod / 5) // the next heartbeat is due, and precedes the next update
+	tr.pass(nettest.LeasePeriod / 5) // the next heartbeat is due, and precedes the next update
 	nettest.Eventually(tr.t, "the followers have responded", proposeNop())
 }

@@ -29,7 +29,7 @@ func newMachineWithOldFiles(t *testing.T) *machines {
 
 func TestOldCluster_IsRefusedAndLeftUnchangedButItsBackupIsRestored(t *testing.T) {
 	m := newMachineWithOldFiles(t)
-	const contents = "cksum data/*"
+	const contents = "cksum data/* | grep -v arakoon_0.log" // the node reports the refusal in its log file
 	for _, dir := range []string{"created-by-0.1.0", "upgraded"} {
 		// A node that starts removes the unfinished copy.
 		before := m.ok("m10", "rm -rf data; cp -r old/"+dir+" data; echo unfinished > data/arakoon_0.db.backup-1; "+contents)

@@ -27,8 +27,8 @@ func (c *Clock) Now() core.Time { return sys.BootClock().Add(time.Duration(c.ski
 // must also wake the loop.
 func (c *Clock) Advance(d time.Duration) { c.skipped.Add(int64(d)) }
 
-// SafeStep returns how far the clock can advance without causing an election, a proposal or a lease to
-// time out. The argument nodes holds the current status of each running node.
+// SafeStep returns how far the clock can advance without causing an election, a proposal, a lease or
+// the master's disk to time out. The argument nodes holds the current status of each running node.
 func (c *Clock) SafeStep(leasePeriod time.Duration, nodes []replica.Status) time.Duration {
 	master := slices.IndexFunc(nodes, func(st replica.Status) bool { return st.Role == core.RoleMaster })
 	if master < 0 {
@@ -36,6 +36,10 @@ func (c *Clock) SafeStep(leasePeriod time.Duration, nodes []replica.Status) time
 			return 0
 		}
 		return leasePeriod / 100 // so that the nodes rarely campaign at the same time
+	}
+	// A master whose disk seems slow transfers leadership.
+	if st := nodes[master]; st.Log.Queued > 0 || st.Applied < st.Commit || st.Immutable != 0 {
+		return 0
 	}
 	for _, st := range nodes {
 		if st.Master == nodes[master].Name && (st.InFlight > 0 || st.Protocol.ProgressUntil <= c.Now()) {

@@ -26,7 +26,7 @@ var forwardCases = []Case{
 			return core.ForwardedValue(b, 0, []core.ForwardedRun{{Origin: 1, First: 1, Count: 1}}, [][]byte{update})
 		}
 		first, second := Ballot(1, 1), Ballot(1, 2)
-		barrier := Pick(flawed, core.BarrierValue(second, 0), core.BarrierValue(second, 7))
+		barrier := Pick(flawed, core.BarrierValue(first, 7), core.BarrierValue(second, 7))
 		s := NewSubmissions()
 		s.Taken(update)
 		return s.Check(ChosenValues(barrier, batch(second), batch(first)).Order())
