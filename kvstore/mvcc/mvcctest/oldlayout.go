@@ -93,7 +93,7 @@ func oldCounters(stored []byte, runBytes map[int64]int64) (old []byte) {
 	}
 	fields[runBytesField] = runBytes[fields[runFirstField]]
 	fields[historyBytesField] = 0
-	for _, size := range runBytes {
+	for _, size := range runBytes { // the order does not matter, because only the sum is used
 		fields[historyBytesField] += size
 	}
 	for _, n := range fields {

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
@@ -109,7 +109,7 @@ func (s *scenario) randomFollower(t *testing.T) string {
 // snapshot to catch up.
 func (s *scenario) fillAndCollapse(t *testing.T, megabytes int) {
 	const keysPerMegabyte = 1000
-	keys := load.Keys{Count: keysPerMegabyte * megabytes, Value: 1000}
+	keys := rawload.Keys{Count: keysPerMegabyte * megabytes, Value: 1000}
 	for first := 0; first < keys.Count; first += keysPerMegabyte {
 		batch := client.NewSequence()
 		for i := first; i < first+keysPerMegabyte; i++ {

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -138,12 +138,12 @@ func (s *scenario) verifyFiles(t *testing.T) {
 // probe sends one request to a node on a new connection. Unlike a client it never retries, because
 // a retry would hide a failed handshake.
 func (s *scenario) probe(t *testing.T, dialer certs.Dialer, name string) error {
-	conn, err := load.Dial(t.Context(), dialer, s.cluster.Address(name), s.cluster.Config().ClusterID)
+	conn, err := rawload.Dial(t.Context(), dialer, s.cluster.Address(name), s.cluster.Config().ClusterID)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	// Receive even if sending fails, because the node's TLS alert explains the failure.
 	sendErr := conn.Send(wire.AppendCommand(nil, wire.OpWhoMaster))
-	return certs.Explain(errors.Join(sendErr, conn.Receive(load.Unit)))
+	return certs.Explain(errors.Join(sendErr, conn.Receive(rawload.Unit)))
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -44,7 +45,7 @@ func repeat(t *testing.T, pause time.Duration, f func()) {
 // startLoad sends rate requests per second, of which updatePercent are updates and the others
 // reads. Failed requests are ignored, because the tests inject faults.
 func startLoad(t *testing.T, c *localcluster.Cluster, rate float64, updatePercent int) (stop func()) {
-	router := load.NewRouter(func(ctx context.Context) (string, error) {
+	router := rawload.NewRouter(func(ctx context.Context) (string, error) {
 		master, err := c.WaitMaster(ctx)
 		if err != nil {
 			return "", err
@@ -52,14 +53,14 @@ func startLoad(t *testing.T, c *localcluster.Cluster, rate float64, updatePercen
 		return c.Address(master), nil
 	})
 	router.Dialer = c.Dialer()
-	requests := func(b []byte, rng *rand.Rand) ([]byte, load.Shape) {
+	requests := func(b []byte, rng *rand.Rand) ([]byte, rawload.Shape) {
 		key := fmt.Sprintf("orders/%04d", rng.IntN(200))
 		if rng.IntN(100) < updatePercent {
-			return wire.AppendUpdate(b, command.Set{Key: key, Value: []byte(`{"state": "open"}`)}), load.Unit
+			return wire.AppendUpdate(b, command.Set{Key: key, Value: []byte(`{"state": "open"}`)}), rawload.Unit
 		}
-		return wire.AppendQuery(b, wire.Consistency{}, command.Get{Key: key}), load.Bytes
+		return wire.AppendQuery(b, wire.Consistency{}, command.Get{Key: key}), rawload.Bytes
 	}
-	workload := &load.Open{
+	workload := &rawload.Open{
 		Router:   router,
 		Cluster:  c.Config().ClusterID,
 		Conns:    2,

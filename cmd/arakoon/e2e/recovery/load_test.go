@@ -15,7 +15,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/consistency"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
@@ -79,7 +79,7 @@ func TestRecoverUnderLoadKeepsALargeStore(t *testing.T) {
 	megabytes := harness.Size(1000, 5)
 	c := startCluster(t, 3, setting("tlog_max_size", harness.Size(64<<20, 4<<20)), setting("log_retention", 128<<20))
 	c.Timeout = harness.Size(10*time.Minute, harness.Timeout)
-	keys := load.Keys{Count: keysPerMegabyte * megabytes, Value: 1000}
+	keys := rawload.Keys{Count: keysPerMegabyte * megabytes, Value: 1000}
 	for first := 0; first < keys.Count; first += keysPerMegabyte {
 		batch := client.NewSequence()
 		for i := first; i < first+keysPerMegabyte; i++ {

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
@@ -44,12 +44,12 @@ func TestBackupAndRestoreOfALargeStore(t *testing.T) {
 	for _, valueSize := range []int{100, 1000} {
 		t.Run(fmt.Sprintf("values of %d bytes", valueSize), func(t *testing.T) {
 			count := harness.Size(2_000_000_000, 20_000_000) / (valueSize + entryOverheadBytes) / 2 * 2
-			testBackupAndRestore(t, load.Keys{Count: count, Value: valueSize})
+			testBackupAndRestore(t, rawload.Keys{Count: count, Value: valueSize})
 		})
 	}
 }
 
-func testBackupAndRestore(t *testing.T, keys load.Keys) {
+func testBackupAndRestore(t *testing.T, keys rawload.Keys) {
 	requireSpaceFor(t, harness.Size(6_000_000, 60_000))
 	c := newCluster(t, localcluster.Options{Nodes: 1, Settings: bigSettings()})
 	node := startNodes(t, c)
@@ -87,7 +87,7 @@ func testBackupAndRestore(t *testing.T, keys load.Keys) {
 
 // The two clusters take turns, so that a change in the speed of the machine affects both.
 func TestWritesContinueDuringContinuousBackup(t *testing.T) {
-	keys := load.Keys{Count: 10_000, Value: valueBytes}
+	keys := rawload.Keys{Count: 10_000, Value: valueBytes}
 	requireSpaceFor(t, harness.Size(4_000_000, 400_000))
 	plain := newCluster(t, localcluster.Options{})
 	archiving := newCluster(t, localcluster.Options{Settings: []localcluster.Setting{{Key: "backup_destination", Value: harness.Dir(t)}}})

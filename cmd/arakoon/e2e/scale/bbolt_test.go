@@ -20,7 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/bbolt"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -39,7 +39,7 @@ const (
 var bboltBucket = []byte("b")
 
 // startBBolt starts a bbolt server with the given keys in a child process, and returns its address.
-func startBBolt(t *testing.T, keys load.Keys) string {
+func startBBolt(t *testing.T, keys rawload.Keys) string {
 	t.Helper()
 	self, err := os.Executable()
 	require.NoError(t, err)
@@ -61,7 +61,7 @@ func startBBolt(t *testing.T, keys load.Keys) string {
 }
 
 // writeBBolt creates a bbolt file with the given keys, and returns its path.
-func writeBBolt(t *testing.T, keys load.Keys) string {
+func writeBBolt(t *testing.T, keys rawload.Keys) string {
 	t.Helper()
 	const keysPerTransaction = 100_000
 	path := filepath.Join(t.TempDir(), "bbolt.db")
@@ -181,7 +181,7 @@ func appendRange(response []byte, db *bbolt.DB, query command.RangeEntries) ([]b
 }
 
 func TestBBoltServerEncodesRangesLikeANode(t *testing.T) {
-	keys := load.Keys{Count: 100, Value: 3}
+	keys := rawload.Keys{Count: 100, Value: 3}
 	db, err := bbolt.Open(writeBBolt(t, keys), 0o600, &bbolt.Options{ReadOnly: true})
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, db.Close()) })

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -32,8 +32,8 @@ const (
 	targetThroughput = 0.5
 )
 
-func bigKeys() load.Keys {
-	return load.Keys{Count: harness.Size(10_000_000, 100_000), Value: valueBytes}
+func bigKeys() rawload.Keys {
+	return rawload.Keys{Count: harness.Size(10_000_000, 100_000), Value: valueBytes}
 }
 
 // bigSettings returns a page cache that holds less than half of bigKeys.
@@ -45,7 +45,7 @@ func bigSettings() []localcluster.Setting {
 type bigStore struct {
 	cluster *localcluster.Cluster
 	node    string
-	keys    load.Keys
+	keys    rawload.Keys
 }
 
 // The subtests share one node, because filling it takes minutes. Each of them leaves the node
@@ -120,7 +120,7 @@ func (s *bigStore) restart(t *testing.T, cache cacheState) time.Duration {
 	require.NoError(t, s.cluster.Start(s.node))
 	require.NoError(t, harness.Poll(t.Context(), 10*time.Minute, func() error {
 		require.NoError(t, s.cluster.Failed())
-		conn, err := load.Dial(t.Context(), s.cluster.Dialer(), s.cluster.Address(s.node), s.cluster.Config().ClusterID)
+		conn, err := rawload.Dial(t.Context(), s.cluster.Dialer(), s.cluster.Address(s.node), s.cluster.Config().ClusterID)
 		if err != nil {
 			return err
 		}
@@ -223,7 +223,7 @@ func (s *bigStore) testRanges(t *testing.T) {
 	harness.LogWindow(t, "arakoon", ours)
 
 	address := startBBolt(t, s.keys)
-	workload.Router = load.NewRouter(func(context.Context) (string, error) { return address, nil })
+	workload.Router = rawload.NewRouter(func(context.Context) (string, error) { return address, nil })
 	workload.Cluster = bboltCluster
 	baseline := measure(t, workload, time.Second, length)
 	harness.LogWindow(t, "bbolt", baseline)
@@ -236,7 +236,7 @@ func (s *bigStore) testDeletePrefix(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	start := time.Now()
-	deleted, err := cl.DeletePrefix(ctx, load.LowHalf)
+	deleted, err := cl.DeletePrefix(ctx, rawload.LowHalf)
 	elapsed := time.Since(start)
 	require.NoError(t, err)
 	require.Equal(t, s.keys.Count/2, deleted, "number of deleted keys")
@@ -268,16 +268,16 @@ func (s *bigStore) fileSize(t *testing.T) int64 {
 // machine is visible and cancels out.
 func TestBigStoreIsUpdatedByThreeNodes(t *testing.T) {
 	big := bigKeys()
-	small := load.Keys{Count: 10_000, Value: valueBytes}
+	small := rawload.Keys{Count: 10_000, Value: valueBytes}
 	requireSpaceFor(t, big.Count)
-	prepare := func(keys load.Keys) *localcluster.Cluster {
+	prepare := func(keys rawload.Keys) *localcluster.Cluster {
 		c := newCluster(t, localcluster.Options{Settings: bigSettings()})
 		startNodes(t, c)
 		t.Logf("wrote %.0f keys/s", fill(t, c, keys))
 		stopNodes(t, c)
 		return c
 	}
-	throughput := func(c *localcluster.Cluster, keys load.Keys, length time.Duration) float64 {
+	throughput := func(c *localcluster.Cluster, keys rawload.Keys, length time.Duration) float64 {
 		startNodes(t, c)
 		workload := closedLoad(t, c, peakClients, keys.Updates())
 		window := measure(t, workload, harness.Size(5*time.Second, time.Second/2), length)

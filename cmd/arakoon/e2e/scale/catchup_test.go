@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
@@ -32,7 +33,7 @@ type loadedCluster struct {
 }
 
 func TestFollowerCatchesUpUnderLoad(t *testing.T) {
-	keys := load.Keys{Count: harness.Size(1_000_000, 20_000), Value: valueBytes}
+	keys := rawload.Keys{Count: harness.Size(1_000_000, 20_000), Value: valueBytes}
 	missedUpdates := harness.Size[int64](300_000, 4000)
 	entryBytes := int64(len(keys.Name(0)) + keys.Value)
 	requireSpaceFor(t, keys.Count)
@@ -63,7 +64,7 @@ func TestFollowerCatchesUpUnderLoad(t *testing.T) {
 
 // startLoadedCluster fills a cluster, measures its peak throughput, and offers it a fraction of
 // that throughput until the test ends.
-func startLoadedCluster(t *testing.T, keys load.Keys) *loadedCluster {
+func startLoadedCluster(t *testing.T, keys rawload.Keys) *loadedCluster {
 	t.Helper()
 	segmentBytes := harness.Size(16<<20, 256<<10)
 	warmUp := harness.Size(5*time.Second, time.Second/2)
@@ -81,7 +82,7 @@ func startLoadedCluster(t *testing.T, keys load.Keys) *loadedCluster {
 	require.Positive(t, peak.Acked, "updates acknowledged at peak load")
 
 	l := &loadedCluster{cluster: c, recorder: load.NewRecorder(), rate: peak.Rate() * fraction}
-	workload := load.Open{
+	workload := rawload.Open{
 		Router:   masterRouter(c),
 		Cluster:  c.Config().ClusterID,
 		Conns:    64,
@@ -126,7 +127,7 @@ func collapsePast(t *testing.T, c *localcluster.Cluster, name string, instance u
 		if err != nil || page.Log.First > instance {
 			return err
 		}
-		conn, err := load.Dial(t.Context(), c.Dialer(), c.Address(name), c.Config().ClusterID)
+		conn, err := rawload.Dial(t.Context(), c.Dialer(), c.Address(name), c.Config().ClusterID)
 		if err != nil {
 			return err
 		}
@@ -190,7 +191,7 @@ func (l *loadedCluster) logPhase(t *testing.T, phase string) {
 // The other nodes keep their whole log here, so they can choose between sending the log and
 // offering a snapshot.
 func TestFollowerCatchesUpFromEmptyDisk(t *testing.T) {
-	keys := load.Keys{Count: harness.Size(2_000_000, 20_000), Value: valueBytes}
+	keys := rawload.Keys{Count: harness.Size(2_000_000, 20_000), Value: valueBytes}
 	requireSpaceFor(t, keys.Count)
 	c := newCluster(t, localcluster.Options{})
 	startNodes(t, c)

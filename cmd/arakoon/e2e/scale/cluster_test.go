@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
@@ -22,7 +23,7 @@ import (
 )
 
 const (
-	// valueBytes is the size of the values in all tests that use load.Keys.
+	// valueBytes is the size of the values in all tests that use rawload.Keys.
 	valueBytes = 100
 	// peakClients is the number of clients that saturates a cluster.
 	peakClients = 256
@@ -90,8 +91,8 @@ func newClient(t *testing.T, c *localcluster.Cluster) *client.Client {
 }
 
 // masterRouter returns a router that directs load to the current master.
-func masterRouter(c *localcluster.Cluster) *load.Router {
-	router := load.NewRouter(func(ctx context.Context) (string, error) {
+func masterRouter(c *localcluster.Cluster) *rawload.Router {
+	router := rawload.NewRouter(func(ctx context.Context) (string, error) {
 		master, err := harness.WaitMaster(ctx, c)
 		if err != nil {
 			return "", err
@@ -103,9 +104,9 @@ func masterRouter(c *localcluster.Cluster) *load.Router {
 }
 
 // closedLoad returns a load of clients that each wait for a response before the next request.
-func closedLoad(t *testing.T, c *localcluster.Cluster, clients int, source load.Source) *load.Closed {
+func closedLoad(t *testing.T, c *localcluster.Cluster, clients int, source rawload.Source) *rawload.Closed {
 	t.Helper()
-	return &load.Closed{
+	return &rawload.Closed{
 		Router:   masterRouter(c),
 		Cluster:  c.Config().ClusterID,
 		Clients:  clients,
@@ -116,7 +117,7 @@ func closedLoad(t *testing.T, c *localcluster.Cluster, clients int, source load.
 }
 
 // measure runs a load for the warm-up time and then for d, and returns the results of the latter.
-func measure(t *testing.T, workload *load.Closed, warmUp, d time.Duration) *load.Window {
+func measure(t *testing.T, workload *rawload.Closed, warmUp, d time.Duration) *load.Window {
 	t.Helper()
 	window, err := workload.Measure(t.Context(), warmUp, d, nil)
 	require.NoError(t, err)
@@ -150,10 +151,10 @@ func waitAcks(t *testing.T, recorder *load.Recorder, n int64, timeout time.Durat
 }
 
 // fill writes every key once, and returns the number of keys written per second.
-func fill(t *testing.T, c *localcluster.Cluster, keys load.Keys) float64 {
+func fill(t *testing.T, c *localcluster.Cluster, keys rawload.Keys) float64 {
 	t.Helper()
 	t.Logf("writing %v", keys)
-	batches := load.Batches{Router: masterRouter(c), Cluster: c.Config().ClusterID, Keys: keys, Conns: 4, Steps: 200, Window: 4}
+	batches := rawload.Batches{Router: masterRouter(c), Cluster: c.Config().ClusterID, Keys: keys, Conns: 4, Steps: 200, Window: 4}
 	start := time.Now()
 	require.NoError(t, batches.Run(t.Context()))
 	return float64(keys.Count) / time.Since(start).Seconds()

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
@@ -31,7 +31,7 @@ const (
 // maintenance.
 func TestUpdatesContinueDuringMaintenance(t *testing.T) {
 	// Under load, a node compresses only segments that shrink well.
-	keys := load.Keys{Count: 100_000, Value: valueBytes, Zeros: true}
+	keys := rawload.Keys{Count: 100_000, Value: valueBytes, Zeros: true}
 	length := harness.Duration(10*time.Minute, 5*time.Second)
 	segmentBytes := harness.Size(4<<20, 512<<10)
 	requireSpaceFor(t, keys.Count)

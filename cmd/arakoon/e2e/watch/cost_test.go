@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -110,7 +110,7 @@ func (c *costCluster) startIdleWatchers(t *testing.T) (stop func()) {
 
 // startSlowConsumer starts a watcher of all keys that never reads from its connection.
 func (c *costCluster) startSlowConsumer(t *testing.T) (stop func()) {
-	conn, err := load.Dial(t.Context(), c.cluster.Dialer(), c.cluster.Address(c.master), c.cluster.Config().ClusterID)
+	conn, err := rawload.Dial(t.Context(), c.cluster.Dialer(), c.cluster.Address(c.master), c.cluster.Config().ClusterID)
 	require.NoError(t, err)
 	t.Cleanup(conn.Close)
 	require.NoError(t, conn.Send(wire.AppendWatch(nil, "", "")))
@@ -144,13 +144,13 @@ func (c *costCluster) compareThroughput(t *testing.T, startWatchers func(*testin
 
 // throughput returns the updates per second of 64 clients. No update may fail.
 func (c *costCluster) throughput(t *testing.T) float64 {
-	router := load.NewRouter(func(context.Context) (string, error) { return c.cluster.Address(c.master), nil })
+	router := rawload.NewRouter(func(context.Context) (string, error) { return c.cluster.Address(c.master), nil })
 	router.Dialer = c.cluster.Dialer()
-	workload := load.Closed{
+	workload := rawload.Closed{
 		Router:  router,
 		Cluster: c.cluster.Config().ClusterID,
 		Clients: 64,
-		Source:  load.Keys{Count: 100_000, Value: 100}.Updates(),
+		Source:  rawload.Keys{Count: 100_000, Value: 100}.Updates(),
 	}
 	window, err := workload.Measure(t.Context(), time.Second/2, harness.Size(2*time.Second, time.Second), nil)
 	require.NoError(t, err)

@@ -103,11 +103,11 @@ func (d *Data) CheckValue(name string, value []byte) error {
 // An update whose outcome is unknown, for example because the master changed, is counted as
 // failed. Any other error ends the load.
 func (d *Data) Start(ctx context.Context, l Load, stores ...Store) *Run {
-	clients := make([]requester, l.Clients)
+	clients := make([]Requester, l.Clients)
 	for i := range clients {
 		clients[i] = d.newWorker(l, stores[i%len(stores)], i)
 	}
-	run := startRun(context.WithoutCancel(ctx), NewRecorder(), clients)
+	run := Start(context.WithoutCancel(ctx), NewRecorder(), clients)
 	go run.abortOnStall(l.Timeout)
 	run.waitStarted(ctx)
 	run.Take()

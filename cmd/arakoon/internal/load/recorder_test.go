@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
 )
 
 func TestARecorderFindsTheLongestStall(t *testing.T) {
@@ -29,3 +30,5 @@ func TestARecorderFindsTheLongestStall(t *testing.T) {
 	w.Add(&next)
 	require.EqualValues(t, 2, w.Acked)
 }
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

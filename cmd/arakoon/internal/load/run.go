@@ -10,23 +10,23 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// A requester is one client of a closed-loop workload. Its methods are called from a single
+// A Requester is one client of a closed-loop workload. Its methods are called from a single
 // goroutine.
-type requester interface {
-	// prepare does any setup for the next request that must be excluded from its latency, such as
+type Requester interface {
+	// Prepare does any setup for the next request that must be excluded from its latency, such as
 	// connecting. An error stops the workload.
-	prepare(ctx context.Context) error
-	// request sends one request and waits for the response.
-	request(ctx context.Context) error
-	// tolerates reports whether the workload can continue after a request failed with err.
+	Prepare(ctx context.Context) error
+	// Request sends one request and waits for the response.
+	Request(ctx context.Context) error
+	// Tolerates reports whether the workload can continue after a request failed with err.
 	// Tolerated errors are counted as failures.
-	tolerates(err error) bool
-	// close releases the requester's resources.
-	close()
+	Tolerates(err error) bool
+	// Close releases the client's resources.
+	Close()
 }
 
-// Run is a running closed-loop load. [Data.Start], [Closed.Start] and [Calls.Start] create one. The caller
-// must end it with [Run.Stop]. Its methods are safe for concurrent use.
+// Run is a running closed-loop load. [Start] and [Data.Start] create one. The caller must
+// end it with [Run.Stop]. Its methods are safe for concurrent use.
 type Run struct {
 	*Recorder
 
@@ -38,8 +38,8 @@ type Run struct {
 	clients  sync.WaitGroup
 }
 
-// startRun starts a goroutine for each client. Requests in flight are cancelled when ctx ends.
-func startRun(ctx context.Context, recorder *Recorder, clients []requester) *Run {
+// Start starts a goroutine for each client. Requests in flight are cancelled when ctx ends.
+func Start(ctx context.Context, recorder *Recorder, clients []Requester) *Run {
 	r := &Run{Recorder: recorder, started: make(chan struct{}, len(clients))}
 	r.ctx, r.cancel = context.WithCancel(ctx)
 	for id, c := range clients {
@@ -48,11 +48,11 @@ func startRun(ctx context.Context, recorder *Recorder, clients []requester) *Run
 	return r
 }
 
-func (r *Run) loop(id int, c requester) {
+func (r *Run) loop(id int, c Requester) {
 	// Each client has its own context, because otherwise all would contend for one Done channel.
 	ctx, cancel := context.WithCancel(r.ctx)
 	defer cancel()
-	defer c.close()
+	defer c.Close()
 	r.step(ctx, id, c)
 	r.started <- struct{}{}
 	for !r.stopping.Load() && ctx.Err() == nil {
@@ -61,19 +61,19 @@ func (r *Run) loop(id int, c requester) {
 }
 
 // step sends one request and records its outcome.
-func (r *Run) step(ctx context.Context, id int, c requester) {
-	if err := c.prepare(ctx); err != nil {
+func (r *Run) step(ctx context.Context, id int, c Requester) {
+	if err := c.Prepare(ctx); err != nil {
 		r.abort(err)
 		return
 	}
 	sent := time.Now()
-	err := c.request(ctx)
+	err := c.Request(ctx)
 	switch {
 	case err == nil:
 		r.Ack(id, time.Since(sent))
 	case ctx.Err() != nil:
 		// The request was cancelled, which is not a failure of the cluster.
-	case c.tolerates(err):
+	case c.Tolerates(err):
 		r.Fail(id, 1, err)
 	default:
 		r.abort(err)

@@ -53,14 +53,17 @@ func (d *Data) newWorker(l Load, s Store, number int) *worker {
 	return &worker{Load: l, data: d, store: s, number: number, values: make([]byte, 0, d.valueBytes+8)}
 }
 
-func (w *worker) prepare(context.Context) error { return nil }
+// Prepare implements Requester.
+func (w *worker) Prepare(context.Context) error { return nil }
 
-func (w *worker) tolerates(err error) bool { return errors.Is(err, client.ErrOutcomeUnknown) }
+// Tolerates implements Requester.
+func (w *worker) Tolerates(err error) bool { return errors.Is(err, client.ErrOutcomeUnknown) }
 
-func (w *worker) close() {}
+// Close implements Requester.
+func (w *worker) Close() {}
 
-// request sends one request and verifies the response.
-func (w *worker) request(ctx context.Context) error {
+// Request sends one request and verifies the response.
+func (w *worker) Request(ctx context.Context) error {
 	switch keys := len(w.data.keys); {
 	case w.Kind == Ranges:
 		return w.between(ctx, rand.IntN(keys-w.Batch+1), w.Batch)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -149,8 +150,8 @@ func dialBare(ctx context.Context, nodes *localcluster.Cluster) (load.Store, err
 	if err != nil {
 		return nil, err
 	}
-	conn, err := load.Dial(ctx, nodes.Dialer(), nodes.Address(master), nodes.Config().ClusterID)
-	return &load.ConnStore{Conn: conn}, err
+	conn, err := rawload.Dial(ctx, nodes.Dialer(), nodes.Address(master), nodes.Config().ClusterID)
+	return &rawload.ConnStore{Conn: conn}, err
 }
 
 // startEtcdPorts starts an empty Arakoon cluster with default settings and nodeMemory per node. The

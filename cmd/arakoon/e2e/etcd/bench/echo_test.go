@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -55,11 +56,11 @@ func startEcho(b *testing.B, clients int) side {
 	})
 
 	address := listener.Addr().String()
-	closed := load.Closed{
-		Router:  load.NewRouter(func(context.Context) (string, error) { return address, nil }),
+	closed := rawload.Closed{
+		Router:  rawload.NewRouter(func(context.Context) (string, error) { return address, nil }),
 		Clients: clients,
-		Source: func(frame []byte, _ *rand.Rand) ([]byte, load.Shape) {
-			return append(frame, echoRequest...), load.Bytes
+		Source: func(frame []byte, _ *rand.Rand) ([]byte, rawload.Shape) {
+			return append(frame, echoRequest...), rawload.Bytes
 		},
 		Recorder: load.NewRecorder(),
 	}

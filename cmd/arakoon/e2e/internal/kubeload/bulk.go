@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 )
 
@@ -131,7 +132,7 @@ func inBatches(ctx context.Context, conns Conns, first, end int, send func(ctx c
 				return nil
 			}
 			recorder.Fail(client, 1, err)
-			if errors.Is(err, load.ErrWrong) || load.Wait(ctx, retryPause, nil) != nil {
+			if errors.Is(err, load.ErrWrong) || rawload.Wait(ctx, retryPause, nil) != nil {
 				return fmt.Errorf("the transaction that starts at key %d of %d failed: %w", from, end, err)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 )
 
@@ -62,7 +63,7 @@ func (d *Data) StartLists(ctx context.Context, conns Conns, rate float64) *load.
 			l = nil
 		}
 	}
-	return load.Calls{Clients: 1, Rate: rate, Request: page}.Start(ctx)
+	return rawload.Calls{Clients: 1, Rate: rate, Request: page}.Start(ctx)
 }
 
 // list is a paged list in progress.

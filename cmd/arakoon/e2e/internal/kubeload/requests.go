@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 )
 
@@ -56,13 +57,13 @@ func (c Conns) of(client int) pb.KVClient { return c[client%len(c)] }
 // unless it is zero.
 func (d *Data) StartUpdates(ctx context.Context, conns Conns, clients int, rate float64) *load.Run {
 	update := func(ctx context.Context, client int) error { return d.Update(ctx, conns.of(client)) }
-	return load.Calls{Clients: clients, Rate: rate, Request: update}.Start(ctx)
+	return rawload.Calls{Clients: clients, Rate: rate, Request: update}.Start(ctx)
 }
 
 // StartGets starts clients that call Get.
 func (d *Data) StartGets(ctx context.Context, conns Conns, clients int) *load.Run {
 	get := func(ctx context.Context, client int) error { return d.Get(ctx, conns.of(client)) }
-	return load.Calls{Clients: clients, Request: get}.Start(ctx)
+	return rawload.Calls{Clients: clients, Request: get}.Start(ctx)
 }
 
 // Update changes a random key with the transaction that Kubernetes uses. The transaction writes the
@@ -150,7 +151,7 @@ func (d *Data) Compact(ctx context.Context, kv pb.KVClient) error { return d.com
 // earlier. It returns nil when ctx ends, or the error of the first compaction that fails.
 func (d *Data) CompactEvery(ctx context.Context, kv pb.KVClient, period time.Duration) error {
 	earlier := d.now()
-	for load.Wait(ctx, period, nil) == nil {
+	for rawload.Wait(ctx, period, nil) == nil {
 		current := d.now()
 		if err := d.compact(ctx, kv, earlier); err != nil && ctx.Err() == nil {
 			return err

@@ -1,4 +1,4 @@
-package load
+package rawload
 
 import (
 	"bytes"
@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -166,7 +167,7 @@ func TestClosedClientsFollowTheMaster(t *testing.T) {
 		}
 		return second.l.Addr().String(), nil
 	})
-	rec := NewRecorder()
+	rec := load.NewRecorder()
 	ctx, cancel := context.WithCancel(t.Context())
 	w := Closed{Router: router, Cluster: "c", Clients: 4, Source: Keys{Count: 10}.Updates(), Recorder: rec}
 	ended := make(chan error, 1)
@@ -209,7 +210,7 @@ func TestOpenCountsFromWhenARequestWasDue(t *testing.T) {
 			}
 		}()
 		ctx, cancel := context.WithCancel(t.Context())
-		rec := NewRecorder()
+		rec := load.NewRecorder()
 		w := Open{Conns: 1, Rate: 1000, Source: Keys{Count: 10}.Updates(), Recorder: rec, start: time.Now()}
 		l := lane{w: &w, rng: rand.New(rand.NewPCG(1, 1))}
 		go func() {
@@ -238,7 +239,7 @@ func TestOpenContinuesAfterALostConnection(t *testing.T) {
 		}
 		return wire.AppendOK(nil)
 	})
-	rec := NewRecorder()
+	rec := load.NewRecorder()
 	ctx, cancel := context.WithCancel(t.Context())
 	w := Open{Router: f.router(), Cluster: "c", Conns: 2, Rate: 2000, Source: Keys{Count: 10}.Updates(), Recorder: rec}
 	ended := make(chan error, 1)
@@ -282,7 +283,7 @@ func TestCollapseReadsAllProgressFrames(t *testing.T) {
 func TestClosedEndsWhenNoMasterIsFound(t *testing.T) {
 	notFound := errors.New("not found")
 	router := NewRouter(func(context.Context) (string, error) { return "", notFound })
-	w := Closed{Router: router, Clients: 4, Recorder: NewRecorder()}
+	w := Closed{Router: router, Clients: 4, Recorder: load.NewRecorder()}
 	require.ErrorIs(t, w.Run(t.Context()), notFound)
 	_, err := w.Measure(t.Context(), time.Hour, time.Hour, nil)
 	require.ErrorIs(t, err, notFound)

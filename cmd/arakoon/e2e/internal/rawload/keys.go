@@ -1,4 +1,4 @@
-package load
+package rawload
 
 import (
 	"encoding/binary"

@@ -1,12 +1,15 @@
-package load
+package rawload
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 )
 
 // Closed describes a closed-loop workload, in which each client waits for a response before it
@@ -18,13 +21,13 @@ type Closed struct {
 	Clients  int
 	Source   Source
 	Seed     uint64 // seed of the random number generators passed to Source
-	Recorder *Recorder
+	Recorder *load.Recorder
 }
 
-// Start starts the clients and returns immediately. They run until [Run.Stop] is called, ctx ends,
+// Start starts the clients and returns immediately. They run until [load.Run.Stop] is called, ctx ends,
 // or the Router fails to find a master.
-func (w *Closed) Start(ctx context.Context) *Run {
-	clients := make([]requester, w.Clients)
+func (w *Closed) Start(ctx context.Context) *load.Run {
+	clients := make([]load.Requester, w.Clients)
 	for i := range clients {
 		clients[i] = &rawClient{
 			session: session{router: w.Router, cluster: w.Cluster},
@@ -32,24 +35,25 @@ func (w *Closed) Start(ctx context.Context) *Run {
 			rng:     rand.New(rand.NewPCG(w.Seed, uint64(i))),
 		}
 	}
-	return startRun(ctx, w.Recorder, clients)
+	return load.Start(ctx, w.Recorder, clients)
 }
 
 // Run runs the clients until ctx ends, and then returns nil. It returns an error earlier if the
 // Router fails to find a master.
 func (w *Closed) Run(ctx context.Context) error {
 	run := w.Start(ctx)
-	<-run.ctx.Done()
+	run.Wait(ctx, math.MaxInt64)
 	return run.Stop()
 }
 
 // Measure runs the clients for a warm-up period, and then returns the measurements of a further
 // period of length d. It replaces w.Recorder. If the function during is not nil, Measure starts it
 // in another goroutine after the warm-up, and waits for it to return.
-func (w *Closed) Measure(ctx context.Context, warmUp, d time.Duration, during func()) (Window, error) {
-	w.Recorder = NewRecorder()
-	run := w.Start(ctx)
-	var window Window
+func (w *Closed) Measure(ctx context.Context, warmUp, d time.Duration, during func()) (load.Window, error) {
+	w.Recorder = load.NewRecorder()
+	running, cancel := context.WithCancel(ctx)
+	run := w.Start(running)
+	var window load.Window
 	var background sync.WaitGroup
 	complete := run.Wait(ctx, warmUp)
 	if complete {
@@ -60,11 +64,11 @@ func (w *Closed) Measure(ctx context.Context, warmUp, d time.Duration, during fu
 		complete = run.Wait(ctx, d)
 		window = run.Take()
 	}
-	run.cancel()
+	cancel()
 	background.Wait()
 	err := run.Stop()
 	if !complete {
-		return Window{}, cmp.Or(err, ctx.Err())
+		return load.Window{}, cmp.Or(err, ctx.Err())
 	}
 	return window, err
 }
@@ -94,7 +98,8 @@ type rawClient struct {
 	shape Shape  // layout of the expected response
 }
 
-func (c *rawClient) prepare(ctx context.Context) error {
+// Prepare implements load.Requester.
+func (c *rawClient) Prepare(ctx context.Context) error {
 	if err := c.connect(ctx); err != nil {
 		return err
 	}
@@ -102,7 +107,8 @@ func (c *rawClient) prepare(ctx context.Context) error {
 	return nil
 }
 
-func (c *rawClient) request(ctx context.Context) error {
+// Request implements load.Requester.
+func (c *rawClient) Request(ctx context.Context) error {
 	err := c.conn.Send(c.frame)
 	if err == nil {
 		err = c.conn.Receive(c.shape)
@@ -113,4 +119,8 @@ func (c *rawClient) request(ctx context.Context) error {
 	return err
 }
 
-func (c *rawClient) tolerates(error) bool { return true }
+// Tolerates implements load.Requester.
+func (c *rawClient) Tolerates(error) bool { return true }
+
+// Close implements load.Requester.
+func (c *rawClient) Close() { c.close() }

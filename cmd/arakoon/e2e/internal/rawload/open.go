@@ -1,4 +1,4 @@
-package load
+package rawload
 
 import (
 	"context"
@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 )
 
 // Open describes an open-loop workload, which sends requests at a fixed rate without waiting for
@@ -18,7 +20,7 @@ type Open struct {
 	Rate     float64 // requests per second
 	Source   Source
 	Seed     uint64
-	Recorder *Recorder
+	Recorder *load.Recorder
 
 	start time.Time
 }

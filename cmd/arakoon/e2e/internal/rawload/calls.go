@@ -1,10 +1,12 @@
-package load
+package rawload
 
 import (
 	"context"
 	"errors"
 	"sync/atomic"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 )
 
 // failurePause is how long a client of Calls waits after a failed request.
@@ -21,15 +23,15 @@ type Calls struct {
 	Request func(ctx context.Context, client int) error
 }
 
-// Start starts the clients and returns immediately. They run until [Run.Stop] is called or ctx ends.
-func (c Calls) Start(ctx context.Context) *Run {
+// Start starts the clients and returns immediately. They run until [load.Run.Stop] is called or ctx ends.
+func (c Calls) Start(ctx context.Context) *load.Run {
 	start := time.Now()
 	var sent atomic.Int64
-	clients := make([]requester, c.Clients)
+	clients := make([]load.Requester, c.Clients)
 	for i := range clients {
 		clients[i] = &caller{calls: c, id: i, start: start, sent: &sent}
 	}
-	return startRun(ctx, NewRecorder(), clients)
+	return load.Start(ctx, load.NewRecorder(), clients)
 }
 
 // caller is one client of Calls.
@@ -41,7 +43,8 @@ type caller struct {
 	failed bool          // whether the last request failed
 }
 
-func (c *caller) prepare(ctx context.Context) error {
+// Prepare implements load.Requester.
+func (c *caller) Prepare(ctx context.Context) error {
 	var pause time.Duration
 	if c.calls.Rate > 0 {
 		due := float64(c.sent.Add(1)-1) / c.calls.Rate * float64(time.Second)
@@ -56,12 +59,15 @@ func (c *caller) prepare(ctx context.Context) error {
 	return Wait(ctx, pause, nil)
 }
 
-func (c *caller) request(ctx context.Context) error {
+// Request implements load.Requester.
+func (c *caller) Request(ctx context.Context) error {
 	err := c.calls.Request(ctx, c.id)
 	c.failed = err != nil
 	return err
 }
 
-func (c *caller) tolerates(err error) bool { return !errors.Is(err, ErrWrong) }
+// Tolerates implements load.Requester.
+func (c *caller) Tolerates(err error) bool { return !errors.Is(err, load.ErrWrong) }
 
-func (c *caller) close() {}
+// Close implements load.Requester.
+func (c *caller) Close() {}
