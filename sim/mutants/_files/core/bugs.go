@@ -10,7 +10,7 @@ var (
 	BugPromiseNotPersisted  = bug("promise-not-persisted", "seed 1", "spec-step,durable-before-send,own-rule", "an acceptor does not write its promise to the log")
 	BugVoteBeforeSync       = bug("vote-before-sync", "seed 1", "durable-before-send", "messages that must wait for the log's fsync are sent immediately")
 	BugAcceptIgnoresPromise = bug("accept-ignores-promise", "schedule", "spec-step,promises-only-grow", "an acceptor accepts a ballot lower than the one it promised")
-	BugBallotsNotUnique     = bug("ballots-not-unique", "seed 460", "agreement,one-value-per-ballot,checkers-agree", "ballots are compared by round only, ignoring the proposer's ID")
+	BugBallotsNotUnique     = bug("ballots-not-unique", rivalMasters, "agreement,one-value-per-ballot", "ballots are compared by round only, ignoring the proposer's ID")
 	BugParkedSurvives       = bug("parked-survives", "explorer ballots=2,values=1,crashes=0,slow=0,standers=2", "own-rule", "out-of-order entries buffered in one ballot are accepted in the next ballot")
 	BugHeldCutBehind        = bug("held-cut-behind", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "replacing an entry truncates the entries after it, as in Raft")
 	BugNotHighestBallot     = bug("not-highest-ballot", "seed 133", "spec-step,proposal-from-quorum,own-rule", "a new master proposes the first reported value instead of the one with the highest ballot")
@@ -24,7 +24,7 @@ var (
 	BugOldBallotCounted     = bug("old-ballot-counted", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "an acceptor acknowledges entries that it accepted in a different ballot")
 	BugQuorumOneShort       = bug("quorum-one-short", "explorer ballots=1,values=1,crashes=1", "", "an instance is chosen with one vote fewer than a majority")
 	BugAcceptProvesPrevious = bug("accept-proves-previous", "explorer ballots=1,values=2,crashes=0,catchup=0,standers=1", "", "a follower treats an Accept as proof that the preceding instance is chosen")
-	BugApplyLocal           = bug("apply-local", "seed 30", "same-state", "the result of an update depends on whether the node is writing a checkpoint")
+	BugApplyLocal           = bug("apply-local", "seed 70", "same-state", "the result of an update depends on whether the node is writing a checkpoint")
 	BugReplayOffByOne       = bug("replay-off-by-one", "seed 1", "no-panic", "a restarted node skips the first instance that it must apply")
 	BugRestartCommits       = bug("restart-commits", "seed 2", "commit-is-chosen,own-rule", "a restarted node treats all accepted entries as chosen")
 	BugTrustsCommit         = bug("trusts-commit", "explorer ballots=2,values=1,crashes=0,slow=0,standers=2", "", "a follower adopts the commit index in a catch-up response without checking its own entries")
@@ -33,11 +33,11 @@ var (
 	BugLeaseFromAck           = bug("lease-from-ack", "schedule", "spec-step,one-lease-holder,own-rule", "the master's lease starts when the grant arrives instead of when it was requested")
 	BugQuarantineSkipped      = bug("quarantine-skipped", "seed 1368", "spec-step,one-lease-holder,own-rule", "a restarted node does not wait for the leases that it granted to expire")
 	BugLeaseMinority          = bug("lease-minority", "explorer ballots=1,values=0,crashes=0,catchup=0,rounds=1,beats=1,standers=1", "own-rule", "the master obtains a lease with a single grant instead of a quorum")
-	BugGrantsIgnored          = bug("grants-ignored", "seed 2", "spec-step,own-rule", "an acceptor makes a promise while its lease grant to another node is still valid")
+	BugGrantsIgnored          = bug("grants-ignored", "seed 7", "spec-step,own-rule", "an acceptor makes a promise while its lease grant to another node is still valid")
 	BugGrantOwnPeriod         = bug("grant-own-period", "scenario uneven-leases", "own-rule", "an acceptor grants a lease for its own configured period instead of the master's")
 	BugPeriodLoweredEarly     = bug("period-lowered-early", "seed 2", "promises-only-grow", "a node lowers its stored lease period to its configured one while the master still uses a longer period")
 	BugReadWithoutLease       = bug("read-without-lease", "schedule", "spec-step,one-lease-holder,own-rule", "the master keeps serving consistent reads after its lease has expired")
-	BugReadsBeforeBarrier     = bug("reads-before-barrier", "seed 1", "spec-step,own-rule", "a new master serves reads before its barrier is chosen")
+	BugReadsBeforeBarrier     = bug("reads-before-barrier", "seed 1", "spec-step,own-rule,checkers-agree", "a new master serves reads before its barrier is chosen")
 	BugClockBeforeView        = bug("clock-before-view", "scenario stopped-reader", "", "a reader checks the lease against a clock reading taken before it was suspended")
 	BugHandOverKeepsLease     = bug("handover-keeps-lease", "scenario hand-over", "", "a master keeps serving reads after it has transferred leadership")
 	BugReleaseRegrants        = bug("release-regrants", "test TestRelease_IsNeverGrantedAgain", "", "a node grants a lease to a ballot that has already been released")
@@ -131,7 +131,7 @@ var (
 
 	// Client requests.
 	BugAnswersOtherValue = bug("answers-other-value", "scenario same-lock", "", "a client receives the result of another client's update that was chosen at the same instance")
-	BugTimeoutIsFailure  = bug("timeout-is-failure", "seed 7", "exactly-once", "an unknown outcome is reported to the client as a definite failure")
+	BugTimeoutIsFailure  = bug("timeout-is-failure", "seed 5", "exactly-once", "an unknown outcome is reported to the client as a definite failure")
 	BugTicketsForgotten  = bug("tickets-forgotten", "seed 28", "answer-in-time", "a master that steps down never responds to its pending requests")
 	BugReadOvertakes     = bug("read-overtakes", "seed 2", "connection-order", "a read does not wait for earlier updates on the same connection")
 	BugReadOnlyIgnored   = bug("read-only-ignored", "scenario read-only", "", "a read-only node accepts updates")
@@ -147,7 +147,7 @@ var (
 	BugKeepAliveBeforeGrant = bug("keep-alive-before-grant", "seed 110000000000014", "client-leases", "the master evaluates a keep-alive before it has applied the grant that a follower has acknowledged")
 
 	// The Lock service.
-	BugLockNotAdopted  = bug("lock-not-adopted", "seed 170000000000001", "lock-service", "a repeated call wins without adopting the key, which an earlier call then deletes")
+	BugLockNotAdopted  = bug("lock-not-adopted", "seed 170000000000003", "lock-service", "a repeated call wins without adopting the key, which an earlier call then deletes")
 	BugLockOfOtherCall = bug("lock-of-other-call", "seed 170000000000001", "lock-service", "a call that leaves deletes the key although a later call has adopted it")
 	BugLockUnconfirmed = bug("lock-unconfirmed", "seed 170000000000001", "lock-service", "a call wins as soon as its wait ends, without a linearizable read")
 	BugLockKeyStays    = bug("lock-key-stays", "seed 170000000000001", "lock-service", "a call that leaves before it has begun to wait does not delete its key")
@@ -189,21 +189,21 @@ var (
 	// MVCC revisions, historical reads, watches and locks.
 	BugNoopCounts          = bug("noop-counts", "seed 110000000000001", "revised-answers", "a delete that matches no key increments the revision")
 	BugBatchSharesRevision = bug("batch-shares-revision", "seed 110000000000001", "revised-answers", "every update in a batch starts from the revision that preceded the batch")
-	BugRunSkipped          = bug("run-skipped", "seed 110000000000003", "revised-answers", "a historical read skips the block of history that contains its revision")
+	BugRunSkipped          = bug("run-skipped", "seed 110000000000001", "revised-answers", "a historical read skips the block of history that contains its revision")
 	BugOldReadSeesNew      = bug("old-read-sees-new", "seed 110000000000001", "revised-answers", "a historical read returns keys that were written at later revisions")
 	BugCountFromNow        = bug("count-from-now", "seed 110000000000001", "revised-answers", "a page at a past revision reports the present number of keys")
 	BugLinkToOwnWrite      = bug("link-to-own-write", "seed 110000000000003", "revised-answers", "the history takes an old value from the last checkpoint although the memtable has a newer one")
 	BugMovedValueFreed     = bug("moved-value-freed", "seed 110000000000001", "exact-recovery", "a checkpoint frees a value that it has moved to the history")
 	BugRelocationUnlinked  = bug("relocation-unlinked", "seed 110000000000002", "exact-recovery", "a leaf still refers to the old pack after its value has been relocated")
-	BugBoundaryDropped     = bug("boundary-dropped", "seed 110000000000004", "revised-events", "a compaction drops the events of the compaction revision itself")
+	BugBoundaryDropped     = bug("boundary-dropped", "seed 110000000000003", "revised-events", "a compaction drops the events of the compaction revision itself")
 	BugResumeSkipsOne      = bug("resume-skips-one", "seed 110000000000004", "revised-events", "a watch starts one revision too late")
-	BugRevisionSplit       = bug("revision-split", "seed 110000000000004", "revised-events", "a batch of watch events ends in the middle of a revision")
+	BugRevisionSplit       = bug("revision-split", "seed 110000000000003", "revised-events", "a batch of watch events ends in the middle of a revision")
 	BugPreviousFromNow     = bug("previous-from-now", "seed 110000000000002", "revised-events", "a watch event reports the key's current value as its previous value")
 	BugProgressFromStore   = bug("progress-from-store", "seed 110000000000001", "revised-events", "a progress notification reports the store's revision while earlier events are still undelivered")
 	BugFutureWatchEarly    = bug("future-watch-early", "seed 110000000000001", "revised-events", "a watch on a future revision starts immediately")
 	BugOpenWatchSleeps     = bug("open-watch-sleeps", "seed 110000000000010", "revised-events", "the watcher index treats an unbounded key range as bounded")
 	BugFenceReadsOldView   = bug("fence-reads-old-view", "seed 110000000000003", "fence-holds", "a comparison of create revisions also succeeds if it was true at an earlier revision")
-	BugTokenFromVersion    = bug("token-from-version", "seed 110000000000001", "fence-holds", "a key's create revision is set to its version")
+	BugTokenFromVersion    = bug("token-from-version", "seed 110000000000002", "fence-holds", "a key's create revision is set to its version")
 	BugReadIndexApplied    = bug("read-index-applied", "seed 110000000000003", "fresh-reads", "a read index covers only the master's applied index, although a follower may have applied more")
 	BugEmptyLeaseShared    = bug("empty-lease-shared", "seed 140000000000002", "revised-answers", "any user may use another user's lease while it has no keys")
 	BugOneKeySuffices      = bug("one-key-suffices", "test TestOwners_DecideWhoMayUseALease kvstore", "", "write access to one key of another user's lease suffices to use the lease")
@@ -218,7 +218,7 @@ var (
 	BugAppendUnchecked      = bug("append-unchecked", "seed 160000000000001", "archive-restores", "a master appends to the archive without checking that its end is part of the master's history")
 	BugNeededSegmentExpires = bug("needed-segment-expires", "seed 160000000000004", "archive-retains", "the retention deletes a segment that the oldest remaining backup needs")
 	BugExpiryByWallTime     = bug("expiry-by-wall-time", "seed 160000000000014", "archive-retains", "the retention measures the age of a backup by its stamp, so a jump of the clocks expires it")
-	BugOnlyMasterHoldsLog   = bug("only-master-holds-log", "seed 555", "archive-continues", "followers remove entries that are not archived yet")
+	BugOnlyMasterHoldsLog   = bug("only-master-holds-log", "seed 221", "archive-continues", "followers remove entries that are not archived yet")
 
 	// Admission control.
 	BugFIFOQueue          = bug("fifo-queue", "test TestQueue_ClientsShareTheMasterEqually core/replica", "", "waiting requests are served in order of arrival, whichever client sent them")
@@ -261,3 +261,9 @@ var (
 	BugNeverGivesWay         = bug("never-gives-way", "schedule", "liveness", "a master that cannot send chosen entries to its followers does not step down, although their logs contain those entries")
 	BugReadersGoBack         = bug("readers-go-back", "schedule", "linearizable", "local reads return an older state after a snapshot replaces a diverged store")
 )
+
+// rivalMasters is a run in which two candidates often campaign in the same round. With random options,
+// they too rarely propose different values for one instance.
+const rivalMasters = "run --go-on 26 --options nodes=3,lease=200ms,leases=40,delay=local,lose=100000,fault=1000000," +
+	"faults=master-link+drop-master,sync=fast,think=busy,datacentres=0,rule=majority,witnesses=none,learners=none," +
+	"preferred=none,masters=none,archive=0,bulk=0,bandwidth=0,sites=0"
