@@ -16,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/rawload"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 // The performance targets for backups.
@@ -94,6 +95,9 @@ func TestWritesContinueDuringContinuousBackup(t *testing.T) {
 	throughput := func(c *localcluster.Cluster) float64 {
 		master := startNodes(t, c)
 		defer stopNodes(t, c)
+		if c == archiving { // under load, the first backup can take longer than a short measurement
+			nettest.Eventually(t, "the first backup", func() bool { return len(status(t, c, master).Backup.Restorable) > 0 })
+		}
 		window := measure(t, closedLoad(t, c, peakClients, keys.Updates()), time.Second, harness.Duration(6*time.Second, time.Second))
 		if c == archiving {
 			backup := status(t, c, master).Backup
