@@ -317,25 +317,38 @@ func (c *Controller) Release(claim *Claim) {
 	c.dispatch(p)
 }
 
-// dispatch grants waiting claims in fair order until one does not fit.
+// dispatch grants the claims that wait for p.
+//
+// A pool for large claims then serves the queue of its reserve. Otherwise a backlog in that queue would
+// get only half of the reserve, even after the whole pool had become free.
 func (c *Controller) dispatch(p *pool) {
-	p.blocked = false
-	for p.waiting.Len() > 0 {
-		e := p.waiting.Next(func(claim *Claim) Skip { return p.overShare(claim.conn, claim.size) })
+	p.blocked = !c.serve(p, p)
+	if reserve, ok := c.reserveOf(p.id, 0); ok && !p.blocked {
+		c.serve(reserve, p)
+		c.dispatch(reserve) // the claim that has blocked the reserve may have left its queue
+	}
+}
+
+// serve grants the claims in the queue of one pool from the capacity of p, in fair order. It returns
+// false if it has stopped at a claim that does not fit.
+func (c *Controller) serve(queue, p *pool) bool {
+	for queue.waiting.Len() > 0 {
+		e := queue.waiting.Next(func(claim *Claim) Skip { return p.overShare(claim.conn, claim.size) })
 		if e == nil {
-			return
+			break
 		}
 		claim := e.Value
 		if p.held+claim.size > p.capacity {
-			p.blocked = true
-			return
+			return false
 		}
-		p.waiting.Take(e)
-		claim.conn.client.waiting[p.id]--
+		queue.waiting.Take(e)
+		claim.conn.client.waiting[queue.id]--
 		claim.entry = nil
+		claim.pool = p.id
 		c.account(claim, claim.size)
 		c.granted = append(c.granted, claim)
 	}
+	return true
 }
 
 // Granted returns the claims that have stopped waiting since the last call. The host should call it

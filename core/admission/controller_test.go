@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -93,6 +94,28 @@ func TestController_AClientThatHoldsAllItCanLeavesMemoryForLargeValues(t *testin
 		}
 		require.False(t, acquire(t, c, 0, c.Open("other"), resource, size).Waiting())
 		require.True(t, c.SetAside(new(c.Open("other").NewClaim(Responses, Small)), 4<<20))
+	}
+}
+
+func TestController_ABacklogOfLargeClaimsUsesAllMemoryThatBecomesFree(t *testing.T) {
+	const size = 7 << 20
+	for _, resource := range []Resource{Requests, Responses} {
+		c := New(testLimits)
+		var claims []*Claim
+		for range 200 {
+			claims = append(claims, acquire(t, c, 0, c.Open("a"), resource, size))
+		}
+		atOnce := slices.IndexFunc(claims, (*Claim).Waiting)
+		for _, claim := range claims[:atOnce] {
+			c.Release(claim)
+		}
+		require.Len(t, c.Granted(), atOnce)
+
+		largest := acquire(t, c, 0, c.Open("b"), resource, c.MaxClaim(resource))
+		for _, claim := range claims[atOnce : 2*atOnce] {
+			c.Release(claim)
+		}
+		require.False(t, largest.Waiting(), "the backlog must not starve a claim that does not fit in the reserve")
 	}
 }
 
