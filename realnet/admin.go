@@ -6,7 +6,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/native"
+	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
@@ -32,7 +32,7 @@ func (s *Server) submitAdminWithProgress(step func(replica.Progress), done func(
 			step(*a.Progress)
 		}
 	}
-	if err := s.mail.putTask(func(r *replica.Replica, now core.Time) { give(r, now, tag) }); err != nil {
+	if err := s.host.Do(func(r *replica.Replica, now core.Time) { give(r, now, tag) }); err != nil {
 		done(err)
 	}
 }
@@ -63,13 +63,43 @@ func (s *Server) DropMaster(done func(error)) {
 // postpone schedules the callback again for that time, or returns false if no delay is needed. It
 // must be called on the event loop goroutine.
 func (s *Server) postpone(now core.Time, again func()) bool {
-	since := s.loop.leadsSince(now)
-	if since == core.Never || now >= since.Add(s.cfg.LeasePeriod) {
+	t := &s.tenure
+	t.observe(now, s.replica.Leads())
+	if t.since == core.Never || now >= t.since.Add(s.cfg.LeasePeriod) {
 		return false
 	}
-	s.loop.postponed = append(s.loop.postponed, again)
-	s.loop.postponedUntil = since.Add(s.cfg.LeasePeriod)
+	t.postponed = append(t.postponed, again)
+	t.postponedUntil = t.since.Add(s.cfg.LeasePeriod)
 	return true
+}
+
+// tenure records how long this node has been master, and the requests that wait for that time to
+// pass. It belongs to the event loop.
+type tenure struct {
+	since core.Time // time at which this node became master, or core.Never if it is not the master
+	// postponed holds the functions that submit requests again at the time postponedUntil.
+	postponed      []func()
+	postponedUntil core.Time
+}
+
+func (t *tenure) observe(now core.Time, leads bool) {
+	t.since = min(t.since, now)
+	if !leads {
+		t.since = core.Never
+	}
+}
+
+// resubmitIfDue submits the postponed requests if they are due. It returns the time at which it must be
+// called again, or core.Never.
+func (t *tenure) resubmitIfDue(now core.Time) core.Time {
+	if len(t.postponed) > 0 && now < t.postponedUntil {
+		return t.postponedUntil
+	}
+	for _, again := range t.postponed {
+		again()
+	}
+	t.postponed = nil
+	return core.Never
 }
 
 // Waive exempts a datacentre from the locality rule, so that updates commit without its
@@ -89,12 +119,12 @@ func (s *Server) ChangeMembers(o core.MemberRequest, done func(error)) {
 // the Config already lists are ignored, and each call replaces the list from the previous call.
 func (s *Server) AdmitNodes(nodes peer.Nodes) error {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n peer.Node) bool { return s.cfg.Nodes.Find(n.Name) != nil })
-	return s.mail.putTask(func(r *replica.Replica, now core.Time) {
+	return s.host.Do(func(r *replica.Replica, now core.Time) {
 		for _, n := range nodes {
 			r.AddPeer(now, n.Name)
 		}
 		s.peers.SetNewcomers(nodes)
-		s.loop.setPeers(r.Peers())
+		s.host.SyncPeers()
 	})
 }
 
@@ -102,7 +132,7 @@ func (s *Server) AdmitNodes(nodes peer.Nodes) error {
 func (s *Server) Acknowledge(done func(error)) {
 	s.submitAdmin(func(err error) {
 		if err == nil {
-			s.loop.publish(s.Clock())
+			s.publish(s.Clock())
 		}
 		done(err)
 	}, func(r *replica.Replica, now core.Time, tag any) { r.Acknowledge(now, tag) })
@@ -127,10 +157,10 @@ func (s *Server) Shrink(done func(error)) {
 // BeginMaintenance prevents this node from automatically taking over leadership, even if it is
 // configured as a preferred master. The restriction lasts until end is called.
 func (s *Server) BeginMaintenance() (end func()) {
-	if s.mail.putTask(func(r *replica.Replica, now core.Time) { r.Maintenance(now, true) }) != nil {
+	if s.host.Do(func(r *replica.Replica, now core.Time) { r.Maintenance(now, true) }) != nil {
 		return func() {}
 	}
-	return func() { s.mail.putFollowUpTask(func(r *replica.Replica, now core.Time) { r.Maintenance(now, false) }) }
+	return func() { s.host.FollowUp(func(r *replica.Replica, now core.Time) { r.Maintenance(now, false) }) }
 }
 
 // Collapse writes two checkpoints and then removes all but the newest keep log files, except for
@@ -155,6 +185,6 @@ func (s *Server) Await(ctx context.Context, give func(done func(error))) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-s.done:
-		return native.ErrStopped
+		return host.ErrStopped
 	}
 }

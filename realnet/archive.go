@@ -51,7 +51,7 @@ func (s *Server) BackUp(progress func(core.BackupProgress), done func(core.FullB
 			done(core.FullBackup{}, archiveRefusal(a.Err))
 		}
 	}
-	if err := s.mail.putTask(func(r *replica.Replica, _ core.Time) { r.BackUp(tag) }); err != nil {
+	if err := s.host.Do(func(r *replica.Replica, _ core.Time) { r.BackUp(tag) }); err != nil {
 		done(core.FullBackup{}, err)
 	}
 }

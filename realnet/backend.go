@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
@@ -19,8 +20,8 @@ import (
 // admin.Backend. They are safe for concurrent use.
 
 // Submit queues either all of the calls for the event loop or none of them. It returns
-// replica.ErrBusy if the mailbox is full and native.ErrStopped if the server has stopped.
-func (s *Server) Submit(calls []*native.Call) error { return s.mail.putCalls(calls) }
+// replica.ErrBusy if the mailbox is full and host.ErrStopped if the server has stopped.
+func (s *Server) Submit(calls []*native.Call) error { return host.Submit(s.host, calls) }
 
 // Admit validates an update on the calling goroutine. It returns an error if the update can never
 // be executed.
@@ -37,7 +38,7 @@ func (s *Server) Clock() core.Time { return s.cfg.Environment.Clock() }
 
 // Status returns the most recently published status. On a busy node it is at most statusInterval
 // old.
-func (s *Server) Status() replica.Status { return *s.loop.published.Load() }
+func (s *Server) Status() replica.Status { return *s.monitor.status.Load() }
 
 // Policy returns the users and roles as of the last instance that this node has applied.
 func (s *Server) Policy() *auth.Policy { return s.store.Policy() }
@@ -46,7 +47,7 @@ func (s *Server) Policy() *auth.Policy { return s.store.Policy() }
 // During that time, Policy may be stale and may even predate the creation of the first user. It also
 // reports true until Config.InitialAdmin has been added, so that a new cluster is never open.
 func (s *Server) PolicyPending() bool {
-	return s.protection.files != nil && s.loop.starting.Load() || s.cfg.InitialAdmin != "" && s.Policy().Open()
+	return s.protection.files != nil && s.monitor.starting.Load() || s.cfg.InitialAdmin != "" && s.Policy().Open()
 }
 
 // Protection describes the node's TLS configuration and any ways in which the node is unprotected.
@@ -55,7 +56,7 @@ func (s *Server) Protection() client.Protection { return s.protection.describe(s
 // singleton reports whether this node is the only voter. Before the cluster is bootstrapped, the
 // result is based on the configuration file.
 func (s *Server) singleton() bool {
-	if voters := s.loop.published.Load().Members.Voters; len(voters) > 0 {
+	if voters := s.monitor.status.Load().Members.Voters; len(voters) > 0 {
 		return len(voters) == 1 && voters[0].Name == s.cfg.Name
 	}
 	return !slices.ContainsFunc(s.cfg.Nodes, func(n peer.Node) bool { return !n.Learner && n.Name != s.cfg.Name })
@@ -78,7 +79,7 @@ func (s *Server) LocalView() (*kvstore.View, core.Instance) {
 		}
 		r.ReadLocal(tag)
 	}
-	if s.mail.putTask(read) != nil {
+	if s.host.Do(read) != nil {
 		return nil, 0
 	}
 	select {
@@ -97,8 +98,8 @@ func (s *Server) Leased() bool { return s.Reads().Leased(s.Clock) }
 
 // Vitals returns the latest health measurements of the event loop, the workers and the disks.
 func (s *Server) Vitals() admin.Vitals {
-	sample := s.loop.sample.Load()
-	return admin.Vitals{SinceLastIteration: s.Clock().Sub(core.Time(s.loop.lastIteration.Load())), Behind: s.loop.behind.Load(),
-		Store: &sample.Store, Jobs: sample.Jobs, JobTimes: &s.workers.watches, Hanging: s.workers.hanging(time.Now()),
+	sample := s.monitor.sample.Load()
+	return admin.Vitals{SinceLastIteration: s.Clock().Sub(s.host.LastIteration()), Behind: s.monitor.behind.Load(),
+		Store: &sample.Store, Jobs: sample.Jobs, JobTimes: s.host.JobTimes(), Hanging: hangingJobs(s.host.JobTimes(), time.Now()),
 		Loads: s.store.Loads(), DiskSize: s.diskSize()}
 }

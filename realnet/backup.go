@@ -18,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
@@ -69,7 +70,7 @@ func (s *Server) openCheckpoint(req replica.BackupRequest, cancel <-chan struct{
 			a.Result.(*replica.Backup).Close()
 		}
 	}
-	if err := s.mail.putTask(func(r *replica.Replica, now core.Time) { r.OpenBackup(now, req, tag) }); err != nil {
+	if err := s.host.Do(func(r *replica.Replica, now core.Time) { r.OpenBackup(now, req, tag) }); err != nil {
 		return nil, err
 	}
 	var a replica.Response
@@ -77,7 +78,7 @@ func (s *Server) openCheckpoint(req replica.BackupRequest, cancel <-chan struct{
 	case a = <-responses:
 	case <-cancel:
 		if claimed.CompareAndSwap(false, true) {
-			return nil, native.ErrStopped
+			return nil, host.ErrStopped
 		}
 		a = <-responses
 	}
@@ -306,7 +307,7 @@ func (b *backups) begin(cancel <-chan struct{}, wait time.Duration) error {
 	case <-late.C:
 		return errManyBackups
 	case <-cancel:
-		return native.ErrStopped
+		return host.ErrStopped
 	}
 }
 

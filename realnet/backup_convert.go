@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
-	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
 var errManyConversions = &command.Error{Code: command.CodeMaxConnections,
@@ -49,7 +49,7 @@ func (b *backups) beginConversion(cancel <-chan struct{}, wait time.Duration) er
 	case <-time.After(wait):
 		return errManyConversions
 	case <-cancel:
-		return native.ErrStopped
+		return host.ErrStopped
 	}
 }
 

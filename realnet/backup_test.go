@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
@@ -28,7 +29,7 @@ func TestBackups_TakeTurns(t *testing.T) {
 	require.ErrorIs(t, b.begin(nil, time.Millisecond), errManyBackups)
 	gone := make(chan struct{})
 	close(gone)
-	require.ErrorIs(t, b.begin(gone, nettest.Timeout), native.ErrStopped, "a client that has gone doesn't wait")
+	require.ErrorIs(t, b.begin(gone, nettest.Timeout), host.ErrStopped, "a client that has gone doesn't wait")
 	next := make(chan error)
 	go func() { next <- b.begin(nil, nettest.Timeout) }()
 	b.end()

@@ -22,7 +22,7 @@ func (tr *trio) onLoops(f func(s *Server, now core.Time)) {
 			f(s, now)
 			close(done)
 		}
-		if s == nil || s.mail.putTask(task) != nil {
+		if s == nil || s.host.Do(task) != nil {
 			continue
 		}
 		select {
@@ -35,7 +35,7 @@ func (tr *trio) onLoops(f func(s *Server, now core.Time)) {
 // advance moves the clock forward by d, and makes the event loops set their timers again.
 func (tr *trio) advance(d time.Duration) {
 	tr.clock.Advance(d)
-	tr.onLoops(func(s *Server, _ core.Time) { s.loop.timerAt = core.Never })
+	tr.onLoops(func(s *Server, _ core.Time) { s.host.ResetTimer() })
 }
 
 func (tr *trio) safeStep() time.Duration {

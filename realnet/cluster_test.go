@@ -57,6 +57,6 @@ func (tr *trio) write(from, to int) {
 // export opens the newest checkpoint of s without writing another one.
 func (tr *trio) export(s *Server) core.Export {
 	opened := make(chan core.Export)
-	require.NoError(tr.t, s.mail.putTask(func(*replica.Replica, core.Time) { opened <- s.store.Export() }))
+	require.NoError(tr.t, s.host.Do(func(*replica.Replica, core.Time) { opened <- s.store.Export() }))
 	return <-opened
 }

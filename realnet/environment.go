@@ -101,23 +101,3 @@ func (e *Environment) trace() func(core.Event) {
 	}
 	return e.Observer.Traced
 }
-
-// send passes messages from the event loop to the transport.
-func (s *Server) send(envs []core.Envelope) {
-	if o := s.cfg.Environment.Observer; o != nil {
-		for i := range envs {
-			o.Sent(s.loop.directory.Seats[envs[i].To].Name, envs[i].Msg)
-		}
-	}
-	s.peers.Send(envs)
-}
-
-// receive passes messages from the transport to the mailbox. See mailbox.putMessages.
-func (s *Server) receive(from string, envs []core.Envelope, size int) bool {
-	if o := s.cfg.Environment.Observer; o != nil {
-		for i := range envs {
-			o.Received(from, envs[i].Msg)
-		}
-	}
-	return s.mail.putMessages(from, envs, size)
-}

@@ -24,10 +24,6 @@ func (s *Server) startEtcd(listeners []net.Listener, audit *guard.Audit) {
 		MasterEnables: c.EnableEtcd, Encrypted: c.TLS.Service, NeedsIdentity: c.TLS.Service && c.TLS.ValidateService && !c.TLS.Optional,
 		Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, Log: c.Log,
 		Admin: s.admin, Audit: audit}, s, listeners)
-	s.loop.flushed = func() {
-		s.watchers.Published()
-		s.etcd.Published()
-	}
 }
 
 // etcdStats returns a function that reports the statistics of the etcd port, or nil if the node has
@@ -44,11 +40,11 @@ func (s *Server) etcdStats(listeners []net.Listener) func() backend.Stats {
 
 // CallReplica implements backend.Node.
 func (s *Server) CallReplica(call func(r *replica.Replica, now core.Time, tag any), done func(replica.Response)) error {
-	return s.mail.putTask(func(r *replica.Replica, now core.Time) { call(r, now, done) })
+	return s.host.Do(func(r *replica.Replica, now core.Time) { call(r, now, done) })
 }
 
 // StoreStats implements backend.Node.
-func (s *Server) StoreStats() *kvstore.Stats { return &s.loop.sample.Load().Store }
+func (s *Server) StoreStats() *kvstore.Stats { return &s.monitor.sample.Load().Store }
 
 // EtcdMembers implements backend.Node. The replicated membership does not include etcd ports, so a
 // member that is missing from this node's configuration file is assumed to use the same port number

@@ -6,6 +6,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 )
 
 const (
@@ -17,9 +18,9 @@ const (
 // verifies the entire store file.
 const importHangsAfter = time.Minute
 
-// hanging returns the jobs that have been running long enough to be considered hung.
-func (w *workers) hanging(now time.Time) (all []admin.HangPage) {
-	for k := range w.watches {
+// hangingJobs returns the jobs that have been running long enough to be considered hung.
+func hangingJobs(watches *[replica.JobKinds]metrics.Stopwatch, now time.Time) (all []admin.HangPage) {
+	for k := range watches {
 		if replica.JobKind(k).UsesDestination() {
 			continue // the archiver has its own timeouts, and reports them in the status
 		}
@@ -27,7 +28,7 @@ func (w *workers) hanging(now time.Time) (all []admin.HangPage) {
 		if replica.JobKind(k) == replica.JobImport {
 			after = importHangsAfter
 		}
-		if age := w.watches[k].Age(now); age >= after {
+		if age := watches[k].Age(now); age >= after {
 			all = append(all, admin.HangPage{Job: replica.JobKind(k).String(), Seconds: age.Seconds()})
 		}
 	}
@@ -61,15 +62,15 @@ func (t *hangLogger) observe(hanging []admin.HangPage) {
 	t.known = now
 }
 
-// watchHangs periodically checks for hung jobs and logs them, until the workers stop.
-func (w *workers) watchHangs(t *hangLogger) {
+// watchHangs periodically checks for hung jobs and logs them, until the node has stopped.
+func (s *Server) watchHangs(t *hangLogger) {
 	tick := time.NewTicker(hangCheckInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case now := <-tick.C:
-			t.observe(w.hanging(now))
-		case <-w.ended:
+			t.observe(hangingJobs(s.host.JobTimes(), now))
+		case <-s.done:
 			return
 		}
 	}

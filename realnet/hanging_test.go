@@ -14,6 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
+	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
@@ -22,32 +23,32 @@ import (
 // it has finished.
 func TestHanging_AJobCountsWithItsAge(t *testing.T) {
 	var text bytes.Buffer
-	teller := &hangLogger{log: slog.New(slog.NewTextHandler(&text, nil)), node: "n0"}
-	w := &workers{}
+	logger := &hangLogger{log: slog.New(slog.NewTextHandler(&text, nil)), node: "n0"}
+	watches := new([replica.JobKinds]metrics.Stopwatch)
 	at := time.Unix(1000, 0)
-	for k := range w.watches {
-		kind, s, after := replica.JobKind(k), &w.watches[k], hangsAfter
+	for k := range watches {
+		kind, s, after := replica.JobKind(k), &watches[k], hangsAfter
 		if kind == replica.JobImport {
 			after = importHangsAfter
 		}
 		text.Reset()
 		s.Begin(at)
 		if kind.UsesDestination() {
-			require.Empty(t, w.hanging(at.Add(time.Hour)), "a backup destination that hangs must not make the node unready")
+			require.Empty(t, hangingJobs(watches, at.Add(time.Hour)), "a backup destination that hangs must not make the node unready")
 			s.End(at.Add(time.Hour))
 			continue
 		}
-		require.Empty(t, w.hanging(at.Add(after-1)), "%v", kind)
+		require.Empty(t, hangingJobs(watches, at.Add(after-1)), "%v", kind)
 		_, longest := s.Read(at.Add(after))
 		require.Equal(t, after, longest, "%v: the longest of late is still running", kind)
 		for i := range 3 {
-			hanging := w.hanging(at.Add(after + time.Duration(i)*time.Second))
+			hanging := hangingJobs(watches, at.Add(after+time.Duration(i)*time.Second))
 			require.Len(t, hanging, 1, "%v", kind)
 			require.Regexp(t, `^\w.* for `, hanging[0].String(), "%v has no words", kind)
-			teller.observe(hanging)
+			logger.observe(hanging)
 		}
 		s.End(at.Add(after + 3*time.Second))
-		teller.observe(w.hanging(at.Add(after + 3*time.Second)))
+		logger.observe(hangingJobs(watches, at.Add(after+3*time.Second)))
 		require.Equal(t, 2, strings.Count(text.String(), "\n"), "%s", &text)
 	}
 }
@@ -55,10 +56,10 @@ func TestHanging_AJobCountsWithItsAge(t *testing.T) {
 // A job that hangs for the second time has its own line.
 func TestHanging_TheNextJobIsAnotherOne(t *testing.T) {
 	var text bytes.Buffer
-	teller := &hangLogger{log: slog.New(slog.NewTextHandler(&text, nil))}
-	teller.observe([]admin.HangPage{{Job: "sync", Seconds: 9}})
-	teller.observe([]admin.HangPage{{Job: "sync", Seconds: 1}})
-	teller.observe(nil)
+	logger := &hangLogger{log: slog.New(slog.NewTextHandler(&text, nil))}
+	logger.observe([]admin.HangPage{{Job: "sync", Seconds: 9}})
+	logger.observe([]admin.HangPage{{Job: "sync", Seconds: 1}})
+	logger.observe(nil)
 	require.Equal(t, 2, strings.Count(text.String(), "a job is hanging"), "%s", &text)
 	require.Equal(t, 2, strings.Count(text.String(), "has finished"), "%s", &text)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
-	"github.com/openvstorage/arakoon-go/realnet/native"
+	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
@@ -49,7 +49,7 @@ func (s *Server) WriteHead(cancel <-chan struct{}, progress func(part float64)) 
 	case s.headLock <- struct{}{}:
 		defer func() { <-s.headLock }()
 	case <-cancel:
-		return native.ErrStopped
+		return host.ErrStopped
 	}
 	err := s.writeHead(cancel, progress)
 	if errors.Is(err, errNoSpace) || errors.Is(err, disk.ErrFull) {

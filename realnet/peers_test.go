@@ -70,7 +70,7 @@ func (tr *trio) insist(op core.MemberOp, i int, old string) {
 	req := core.MemberRequest{Op: op, Node: core.Member{Name: tr.nodes[i].Name, Address: tr.nodes[i].LogAddress()}, Old: old, Repeated: true}
 	err, done := errors.New("not asked"), make(chan error, 1)
 	for end := time.Now().Add(nettest.Timeout); err != nil && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-		require.NoError(tr.t, tr.servers[tr.master()].mail.putTask(func(r *replica.Replica, now core.Time) {
+		require.NoError(tr.t, tr.servers[tr.master()].host.Do(func(r *replica.Replica, now core.Time) {
 			r.ChangeMembers(now, req, func(a replica.Response) { done <- a.Err })
 		}))
 		err = <-done
@@ -287,7 +287,7 @@ func TestPeers_SeatsOfNodesThatAreNoMembersAreUsedAgain(t *testing.T) {
 	s := tr.servers[0]
 	var met []*peer.Peer
 	for i := range 2 * core.MaxSeats {
-		<-s.loop.meet(fmt.Sprint("x", i))
+		<-s.host.AddPeer(fmt.Sprint("x", i))
 		met = append(met, s.peers.Peer(fmt.Sprint("x", i)))
 	}
 	require.Len(t, s.peers.Peers(), core.MaxSeats-1)
@@ -302,9 +302,9 @@ func TestPeers_ClientsWaitWhileTheirMasterIsElectedAgain(t *testing.T) {
 	tr := bootstrappedTrio(t, 3, func(_ int, c *Config) { c.LeasePeriod, c.Master = nettest.LeasePeriod, "n0" })
 	s := tr.servers[tr.master()]
 	var held []core.Envelope
-	onLoop := func(f func()) { require.NoError(t, s.mail.putTask(func(*replica.Replica, core.Time) { f() })) }
+	onLoop := func(f func()) { require.NoError(t, s.host.Do(func(*replica.Replica, core.Time) { f() })) }
 	onLoop(func() {
-		s.loop.send = func(envs []core.Envelope) {
+		s.network.send = func(envs []core.Envelope) {
 			for _, e := range envs {
 				if e.Msg.Kind() == core.KindPrepare {
 					held = append(held, e)
@@ -315,7 +315,7 @@ func TestPeers_ClientsWaitWhileTheirMasterIsElectedAgain(t *testing.T) {
 		}
 	})
 	tr.await("the master campaigns again", func() bool {
-		_ = s.mail.putTask(func(r *replica.Replica, now core.Time) {
+		_ = s.host.Do(func(r *replica.Replica, now core.Time) {
 			r.ChangeMembers(now, core.MemberRequest{Op: core.MemberOpRemove, Node: core.Member{Name: "n2"}, Repeated: true}, func(replica.Response) {})
 		})
 		return s.Status().Role == core.RoleCandidate
@@ -326,7 +326,7 @@ func TestPeers_ClientsWaitWhileTheirMasterIsElectedAgain(t *testing.T) {
 	require.True(t, c.Receive(wire.OpExpectProgressPossible).Found)
 	c.Send(nettest.Set("k", "1"))
 	nettest.Eventually(t, "the update waits", func() bool { return s.Status().Queued == 1 })
-	onLoop(func() { s.loop.send = s.peers.Send; s.peers.Send(held) })
+	onLoop(func() { s.network.send = s.peers.Send; s.peers.Send(held) })
 	require.Nil(t, c.Receive(wire.OpSet).Err)
 	require.NotContains(t, tr.logs.String(), "no longer serves")
 }

@@ -9,13 +9,6 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
-// reopenError is the error with which the event loop exits if the Replica asks to be reopened.
-type reopenError struct{ request replica.Reopen }
-
-func (e *reopenError) Error() string {
-	return "the node must be started again to reopen its log and store: " + e.request.Reason
-}
-
 // Successor reports whether the Server has stopped in order to be reopened (see replica.Reopen).
 // The caller should then pass the returned Config to Start at once. It equals the original Config,
 // except that it has no listeners, which the Server has closed. Successor must not be called before
@@ -29,7 +22,7 @@ func (s *Server) Successor() (cfg Config, ok bool) {
 	cfg.PeerListener = nil
 	cfg.AdminListener = nil
 	cfg.EtcdListener = nil
-	cfg.recentReopens = s.reopen.request.Recent
+	cfg.recentReopens = s.reopen.Request.Recent
 	cfg.pageCache = s.cfg.pageCache
 	cfg.events = s.cfg.events
 	return cfg, true

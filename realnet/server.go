@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 	"github.com/openvstorage/arakoon-go/realnet/native"
@@ -28,13 +28,15 @@ import (
 
 // Server is a running Arakoon node. Its methods are safe for concurrent use.
 type Server struct {
-	original     Config // as passed to Start
-	cfg          Config
-	replica      *replica.Replica
-	store        *kvstore.Store
-	loop         *loop
-	mail         *mailbox
-	workers      *workers
+	original Config // as passed to Start
+	cfg      Config
+	store    *kvstore.Store
+	replica  *replica.Replica // owned by the event loop of host
+	host     *host.Host
+	network  *network
+	monitor  monitor
+	tenure   tenure
+
 	peers        *peer.Transport
 	gate         *guard.Gate  // shared by all client ports
 	slots        *guard.Slots // shared by all client ports
@@ -57,10 +59,10 @@ type Server struct {
 
 	clientAddrs, peerAddrs []net.Addr
 
-	done     chan struct{} // closed when shutdown is complete
-	err      error         // cause of the shutdown, set before done is closed
-	reopen   *reopenError  // set before done is closed if the node has stopped in order to be reopened
-	closeErr error         // result of Close
+	done     chan struct{}     // closed when shutdown is complete
+	err      error             // cause of the shutdown, set before done is closed
+	reopen   *host.ReopenError // set before done is closed if the node has stopped in order to be reopened
+	closeErr error             // result of Close
 }
 
 // Start opens the node's ports, recovers its log and store, and returns a running Server. It
@@ -71,7 +73,7 @@ func Start(cfg Config) (*Server, error) {
 	if err := cfg.prepare(); err != nil {
 		return nil, err
 	}
-	s := &Server{original: original, cfg: cfg, done: make(chan struct{}), mail: newMailbox(cfg.Limits), headLock: make(chan struct{}, 1)}
+	s := &Server{original: original, cfg: cfg, done: make(chan struct{}), headLock: make(chan struct{}, 1)}
 	var err error
 	if s.protection, err = openProtection(&s.cfg); err != nil {
 		return nil, err
@@ -198,7 +200,7 @@ const preallocate = 4 << 20
 // the disk is full.
 const reserveSegments = 2
 
-// start starts the workers, the servers for all ports, and the event loop.
+// start starts the host and the servers for all ports.
 func (s *Server) start(ls *listeners) {
 	s.cfg.Log, s.endLog = sys.StartAsyncLog(s.cfg.Log)
 	s.backups = newBackups(s.storeDisk)
@@ -207,16 +209,18 @@ func (s *Server) start(ls *listeners) {
 	s.protection.setMembers(s.replica.Members())
 	s.slots = guard.NewSlots("client", s.cfg.Limits.Connections, s.cfg.logOf(LogClients))
 	s.protection.wrap(ls, s.slots)
-	s.workers = startWorkers(s.mail.putFinished)
 	if s.cfg.events == nil {
 		s.cfg.events = new(admin.Events)
 	}
-	s.loop = newLoop(s.replica, s.mail, s.workers, s.cfg.Environment.Clock, s.cfg.events.Tee(s.cfg.logOf(LogPaxos)))
-	s.loop.store = s.store
-	s.loop.yield = s.cfg.Environment.Yield
-	s.loop.setMembers = s.protection.setMembers
-	s.loop.respond = deliverResponses
+	s.host = host.New(s.replica, host.Config{
+		Clock: s.cfg.Environment.Clock, Yield: s.cfg.Environment.Yield,
+		MaxCalls: s.cfg.Limits.MailboxCalls, MaxMessageBytes: s.cfg.Limits.MailboxBytes,
+	})
+	s.monitor.log = s.cfg.events.Tee(s.cfg.logOf(LogPaxos))
+	s.monitor.sample.Store(&storeSample{})
+	s.tenure.since = core.Never
 	s.startPeers(ls.peer)
+	s.publish(s.Clock())
 	s.startServices(ls)
 	about := []any{"node", s.cfg.Name, "cluster", s.cfg.ClusterID, "clients", fmt.Sprint(s.clientAddrs), "peers", fmt.Sprint(s.peerAddrs)}
 	if len(ls.etcd) > 0 {
@@ -228,32 +232,10 @@ func (s *Server) start(ls *listeners) {
 	}
 	s.cfg.Log.Info("node started", append(about, "lease", s.cfg.LeasePeriod, "disk_timeout", s.cfg.DiskTimeout)...)
 	go s.watchProtection()
-	go s.workers.watchHangs(&hangLogger{log: s.cfg.Log, node: s.cfg.Name})
+	go s.watchHangs(&hangLogger{log: s.cfg.Log, node: s.cfg.Name})
 	go func() {
-		s.finish(s.loop.run())
+		s.finish(s.host.Run(s.network, handler{s}))
 	}()
-}
-
-// startPeers starts the peer transport and connects it to the event loop.
-func (s *Server) startPeers(listeners []net.Listener) {
-	c := &s.cfg
-	cfg := &peer.Config{ClusterID: c.ClusterID, Name: c.Name, Nodes: c.Nodes, LeasePeriod: c.LeasePeriod,
-		Dialer: s.protection.peerDialer(), Seed: c.Environment.newSeed(), Limits: c.Limits, Log: c.logOf(LogPeers)}
-	s.peers = peer.NewTransport(cfg, s.Status().Incarnation, listeners, s.receive, s.loop.meet)
-	s.peers.SetDirectory(s.loop.directory)
-	s.peers.Start()
-	s.loop.setVersion = s.peers.SetVersion
-	s.loop.setDirectory = s.peers.SetDirectory
-	s.loop.send = s.send
-	if c.OnlyPeer != "" {
-		s.loop.send = s.sendToOnlyPeer
-	}
-}
-
-// sendToOnlyPeer sends the messages addressed to Config.OnlyPeer and drops all others. It runs on
-// the event loop goroutine.
-func (s *Server) sendToOnlyPeer(all []core.Envelope) {
-	s.send(slices.DeleteFunc(slices.Clone(all), func(e core.Envelope) bool { return s.loop.directory.Seats[e.To].Name != s.cfg.OnlyPeer }))
 }
 
 // startServices starts the servers for the client, etcd and admin ports. The admin server is
@@ -270,11 +252,10 @@ func (s *Server) startServices(ls *listeners) {
 		Singleton: s.singleton, Members: func() client.Membership { return s.admin.Membership() }}, s, ls.client)
 	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, ExplicitBootstrap: c.ExplicitBootstrap, InitialAdmin: c.InitialAdmin,
 		Name: c.Name, Release: c.Release,
-		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * idleInterval, Limits: c.Limits, Log: c.logOf(LogServer),
+		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * host.IdleInterval, Limits: c.Limits, Log: c.logOf(LogServer),
 		LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, Dialer: s.protection.clientDialer(), Gate: s.gate, ClientSlots: s.slots,
 		BackupDestination: c.BackupDestination, BackupInterval: c.BackupInterval,
 		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd), Events: c.events, Audit: audit}, s, s.peers, s.native)
-	s.loop.flushed = s.watchers.Published
 	s.native.Start()
 	s.startEtcd(ls.etcd, audit)
 	s.watchers.Start()
@@ -286,9 +267,9 @@ func (s *Server) startServices(ls *listeners) {
 // finish shuts down all components after the event loop has exited. cause is the error returned by
 // the loop, or nil.
 func (s *Server) finish(cause error) {
-	s.mail.stop()
 	if errors.As(cause, &s.reopen) {
-		s.cfg.Log.Warn("node is closing its log and store to reopen them", "node", s.cfg.Name, "reason", s.reopen.request.Reason)
+		s.publish(s.host.LastIteration())
+		s.cfg.Log.Warn("node is closing its log and store to reopen them", "node", s.cfg.Name, "reason", s.reopen.Request.Reason)
 	} else if cause != nil {
 		s.cfg.Log.Error("node is stopping because of a fatal error", "node", s.cfg.Name, "reason", cause)
 	}
@@ -299,10 +280,7 @@ func (s *Server) finish(cause error) {
 	}
 	s.admin.Close()
 	s.watchers.Close()
-	go s.workers.interruptArchiver(s.replica)
-	s.workers.stop()
-	s.loop.finishLastJobs()
-	closeErr := s.replica.Close()
+	closeErr := s.host.Close()
 	s.err = errors.Join(cause, closeErr)
 	s.closeErr = s.err
 	if s.reopen != nil {
@@ -321,7 +299,7 @@ func (s *Server) finish(cause error) {
 // Running disk jobs are allowed to finish. Clients that are waiting for a response are
 // disconnected. Close returns the same error as Err, except that a reopen is not an error.
 func (s *Server) Close() error {
-	s.mail.stop()
+	s.host.Stop()
 	<-s.done
 	return s.closeErr
 }

@@ -22,9 +22,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/internal/testclock"
-	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
@@ -225,11 +224,10 @@ func TestServer_DropMasterHandsMastershipOn(t *testing.T) {
 	require.NoError(t, <-done)
 	require.GreaterOrEqual(t, tr.clock.Now().Sub(began), nettest.LeasePeriod,
 		"repeated requests must leave each master time to serve")
+	s := tr.servers[m]
 	tr.stop(m)
-	s := &Server{mail: newMailbox(guard.Limits{})}
-	s.mail.stop()
 	s.HandOver("", func(err error) { done <- err })
-	require.ErrorIs(t, <-done, native.ErrStopped)
+	require.ErrorIs(t, <-done, host.ErrStopped)
 }
 
 // brokenDisk fails every sync once it is broken.

@@ -16,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
@@ -175,7 +176,7 @@ func (s *Server) execute(w http.ResponseWriter, r *http.Request, o guard.AuditEn
 			s.cfg.Audit.Record(o)
 		}
 		writeRequestState(w, RequestState{Waiting: err.Error()})
-	case errors.Is(err, native.ErrStopped):
+	case errors.Is(err, host.ErrStopped):
 		s.refuse(w, o, http.StatusServiceUnavailable, err.Error())
 	case errors.Is(err, replica.ErrBusy):
 		s.refuse(w, o, http.StatusServiceUnavailable, native.MsgBusy)

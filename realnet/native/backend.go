@@ -1,7 +1,6 @@
 package native
 
 import (
-	"errors"
 	"io"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -14,7 +13,7 @@ import (
 // concurrent use.
 type Backend interface {
 	// Submit queues calls for the node loop. It queues either all of them or none, and in the
-	// latter case returns replica.ErrBusy or ErrStopped. The node loop must call HandTo on each
+	// latter case returns replica.ErrBusy or host.ErrStopped. The node loop must call HandTo on each
 	// call and pass the responses to DeliverResponses.
 	Submit(calls []*Call) error
 	// Admit validates an encoded update. It returns an error if the update can never be executed.
@@ -61,9 +60,6 @@ type Maintainer interface {
 	// The size is 0 unless the format is StoreFile. Backup aborts if cancel is closed.
 	Backup(req BackupRequest, cancel <-chan struct{}) (size int64, from io.ReadCloser, err error)
 }
-
-// ErrStopped is returned for requests that are submitted after the node has stopped.
-var ErrStopped = errors.New("the server has stopped")
 
 // AwaitsReelection reports whether the node is a master that is being re-elected after a change of
 // voters. During that time, client requests wait on this node instead of being redirected.

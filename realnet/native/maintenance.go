@@ -9,6 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -127,7 +128,7 @@ func (s *session) await(start func(done func(error))) (error, bool) {
 // specific code are returned unchanged.
 func adminError(err error) error {
 	switch {
-	case errors.Is(err, ErrStopped):
+	case errors.Is(err, host.ErrStopped):
 		return &command.Error{Code: command.CodeGoingDown, Message: wire.MsgClosing}
 	case errors.Is(err, replica.ErrUnconfirmed):
 		return &command.Error{Code: command.CodeInconsistentRead, Message: err.Error()}

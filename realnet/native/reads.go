@@ -12,6 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -288,7 +289,7 @@ func (s *session) localView() (*kvstore.View, core.Instance, *command.Error) {
 // both nil if the connection is closed or the node has stopped.
 func (s *session) requestView(c *Call) (*kvstore.View, core.Instance, *command.Error) {
 	if err := s.server.backend.Submit([]*Call{c}); err != nil {
-		if errors.Is(err, ErrStopped) {
+		if errors.Is(err, host.ErrStopped) {
 			return nil, 0, nil
 		}
 		return nil, 0, &command.Error{Code: command.CodeMaxConnections, Message: MsgBusy}

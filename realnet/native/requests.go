@@ -9,6 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -194,7 +195,7 @@ func (s *session) beginLocked(c *Call) {
 // reject fails a batch of calls that could not be submitted. If the node has stopped, it closes the
 // connection instead.
 func (s *session) reject(batch []*Call, err error) {
-	if errors.Is(err, ErrStopped) {
+	if errors.Is(err, host.ErrStopped) {
 		s.kill()
 		return
 	}

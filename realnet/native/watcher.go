@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/watchers"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -214,7 +215,7 @@ func (r *watchRead) View() (changefeed.View, error) {
 	case refusal != nil:
 		return nil, refusal
 	default:
-		return nil, &command.Error{Code: command.CodeGoingDown, Message: ErrStopped.Error()}
+		return nil, &command.Error{Code: command.CodeGoingDown, Message: host.ErrStopped.Error()}
 	}
 }
 

@@ -1,4 +1,4 @@
-package realnet
+package host
 
 import (
 	"sync"

@@ -1,21 +1,19 @@
-package realnet
+package host
 
 import (
 	"sync"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
 // inputs holds the inputs for one iteration of the event loop.
 type inputs struct {
 	finished []*replica.Job
 	messages []core.Envelope
-	senders  []string                            // senders[i] is the name of the node that sent messages[i]
-	tasks    []func(*replica.Replica, core.Time) // functions to run on the event loop goroutine
-	calls    []*native.Call
+	senders  []string // senders[i] is the name of the node that sent messages[i]
+	tasks    []Task
+	calls    []Call
 	stop     bool
 }
 
@@ -26,7 +24,10 @@ func (in *inputs) reset() {
 	clear(in.messages)
 	clear(in.tasks)
 	clear(in.calls)
-	*in = inputs{finished: in.finished[:0], messages: in.messages[:0], senders: in.senders[:0], tasks: in.tasks[:0], calls: in.calls[:0]}
+	*in = inputs{
+		finished: in.finished[:0], messages: in.messages[:0], senders: in.senders[:0],
+		tasks: in.tasks[:0], calls: in.calls[:0],
+	}
 }
 
 // mailbox queues inputs for the event loop. It is double-buffered and wakes the loop only once for
@@ -45,8 +46,8 @@ type mailbox struct {
 	wake chan struct{} // signals that inputs are waiting (capacity 1)
 }
 
-func newMailbox(l guard.Limits) *mailbox {
-	m := &mailbox{maxCalls: l.MailboxCalls, maxBytes: l.MailboxBytes, wake: make(chan struct{}, 1)}
+func newMailbox(maxCalls, maxBytes int) *mailbox {
+	m := &mailbox{maxCalls: maxCalls, maxBytes: maxBytes, wake: make(chan struct{}, 1)}
 	m.drained = sync.NewCond(&m.mu)
 	return m
 }
@@ -60,24 +61,24 @@ func (m *mailbox) signal() {
 	}
 }
 
-// putCalls queues either all of the calls or none of them. It returns replica.ErrBusy if they do
-// not fit and native.ErrStopped if the mailbox is closed.
-func (m *mailbox) putCalls(calls []*native.Call) error {
+// putCalls implements Submit.
+func putCalls[C Call](m *mailbox, calls []C) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
-		return native.ErrStopped
+		return ErrStopped
 	}
 	if len(m.in.calls)+len(calls) > m.maxCalls {
 		return replica.ErrBusy
 	}
-	m.in.calls = append(m.in.calls, calls...)
+	for _, call := range calls {
+		m.in.calls = append(m.in.calls, call)
+	}
 	m.signal()
 	return nil
 }
 
-// putMessages queues messages from a peer, whose total encoded size is size bytes. It blocks while
-// the mailbox is full and returns false if the mailbox is closed.
+// putMessages implements Host.Receive.
 func (m *mailbox) putMessages(from string, envs []core.Envelope, size int) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -105,13 +106,12 @@ func (m *mailbox) putFinished(j *replica.Job) {
 	m.signal()
 }
 
-// putTask queues a function to run on the event loop goroutine. It returns replica.ErrBusy if the
-// mailbox is full and native.ErrStopped if it is closed.
-func (m *mailbox) putTask(f func(*replica.Replica, core.Time)) error {
+// putTask implements Host.Do.
+func (m *mailbox) putTask(f Task) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
-		return native.ErrStopped
+		return ErrStopped
 	}
 	if len(m.in.tasks) >= m.maxCalls {
 		return replica.ErrBusy
@@ -121,9 +121,8 @@ func (m *mailbox) putTask(f func(*replica.Replica, core.Time)) error {
 	return nil
 }
 
-// putFollowUpTask queues a task that completes an operation started by an earlier task. It ignores
-// the mailbox limit, which is safe because each accepted task has at most one follow-up.
-func (m *mailbox) putFollowUpTask(f func(*replica.Replica, core.Time)) {
+// putFollowUpTask implements Host.FollowUp.
+func (m *mailbox) putFollowUpTask(f Task) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.closed {
