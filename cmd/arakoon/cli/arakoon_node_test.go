@@ -14,7 +14,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/legacy"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -63,7 +65,7 @@ func TestManaged_ADetachedNodeWithALowerLimitAndNoNursery(t *testing.T) {
 		return
 	}
 	m := newManaged(t, "__tainted_max_value_size = 1024", "")
-	m.expect(exitConfig, "--node nosuchnode -daemonize", "not known in config")
+	m.expect(term.ExitConfig, "--node nosuchnode -daemonize", "not known in config")
 	require.NoError(t, exec.Command("arakoon", "--node", "n0", "-daemonize").Run())
 	m.awaitLog(0, "node started")
 	pid, err := strconv.Atoi(regexp.MustCompile(`(\d+)/0000`).FindStringSubmatch(m.log(0))[1])
@@ -172,7 +174,7 @@ func TestManaged_Maintenance(t *testing.T) {
 	m.expect(0, "--collapse-remote "+m.at(0)+" 1", "^$")
 	m.expect(0, "--verify-db n0/head/head.db", "^4 keys")
 	require.Equal(t, "of the OCaml Arakoon", readFile(t, "n0/head/head.db.old-1"))
-	m.expect(exitCollapse, "--collapse-remote "+m.at(0)+" 0", "0 is not acceptable")
+	m.expect(legacy.ExitCollapse, "--collapse-remote "+m.at(0)+" 0", "0 is not acceptable")
 
 	m.stop(1)
 	m.wipe(1)
@@ -227,14 +229,14 @@ func (m *managed) awaitEqual() {
 func (m *managed) injectsAsHead() {
 	m.t.Helper()
 	require.NoError(m.t, os.WriteFile("garbage", []byte("no store"), 0o600))
-	m.expect(exitNewHead, "--inject-as-head garbage n2", "cannot read the new head")
+	m.expect(legacy.ExitNewHead, "--inject-as-head garbage n2", "cannot read the new head")
 	m.expect(2, "--inject-as-head old.db n2", "new head is not an improvement")
 	m.expect(0, "--backup-db "+m.at(3)+" new.db", `keys at instance \d+\n$`)
 	m.expect(0, "--inject-as-head new.db n2", "cp new.db n2/head/head.db\n")
 	require.True(m.t, readFile(m.t, "new.db") == readFile(m.t, "n2/head/head.db"))
 	m.expect(0, "--inject-as-head new.db n1 --inplace", "was not replaced")
 	require.NoError(m.t, os.Rename("garbage", "n2/head/head.db"))
-	m.expect(exitOldHead, "--inject-as-head new.db n2", "cannot read the existing head")
+	m.expect(legacy.ExitOldHead, "--inject-as-head new.db n2", "cannot read the existing head")
 	m.expect(0, "--inject-as-head new.db n2 --force --inplace", "mv new.db n2/head/head.db\n")
 	require.NoFileExists(m.t, "new.db")
 	m.expect(0, "--set after injection", "")
@@ -248,7 +250,7 @@ func TestManaged_GrowsByItsFiles(t *testing.T) {
 	m.start(0)
 	m.fill(25)
 	m.addNode("witness = true")
-	m.expect(exitConfig, "--node n1 -catchup-only -source-node n7", "no other nodes cooperated")
+	m.expect(term.ExitConfig, "--node n1 -catchup-only -source-node n7", "no other nodes cooperated")
 	out, err := exec.Command("arakoon", "--node", "n1", "-catchup-only", "-source-node", "n0").CombinedOutput()
 	require.NoError(t, err, string(out))
 	m.expect(0, "--verify-db n1/db/n1.db", "^25 keys")

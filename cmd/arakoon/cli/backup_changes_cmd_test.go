@@ -2,10 +2,8 @@ package cli
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,8 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
-	"github.com/openvstorage/arakoon-go/kvstore/archive"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/archive/archivetest"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -80,7 +77,7 @@ func lastCommand(t *testing.T, output string) string {
 
 func TestBackupChanges_EndsWithTheExportOfTheMomentBeforeAPrefixDelete(t *testing.T) {
 	m := newMistakeArchive(t)
-	out, _ := m.call(exitOK, "backup changes user/ --prefix --from archive")
+	out, _ := m.call(term.ExitOK, "backup changes user/ --prefix --from archive")
 	require.Equal(t, `TIME                         INSTANCE  USER   OPERATION        CHANGE   KEY
 2026-03-01T14:00:02.000000Z  2         alice  set              created  user/new
 2026-03-01T14:00:03.000000Z  3         bob    delete-prefix u  deleted  21 keys from user/00 to user/new
@@ -91,41 +88,41 @@ Matching keys were changed in the etcd key space. To list these changes, repeat 
 To undo a change, export the instance before it and run "arakoon load --prune". For the last change:
   arakoon backup export user/ --from archive --to-instance 2 --file undo.dump
 `, out)
-	out, _ = m.call(exitOK, lastCommand(t, out))
+	out, _ = m.call(term.ExitOK, lastCommand(t, out))
 	require.Contains(t, out, "exported 21 native keys")
 	require.Contains(t, readFile(t, "undo.dump"), "user/19\told\nuser/new\tprecious\n# end of dump, 21 entries\n")
 
-	out, _ = m.call(exitOK, "backup changes user/ --prefix --every-key --values -o plain --from archive")
+	out, _ = m.call(term.ExitOK, "backup changes user/ --prefix --every-key --values -o plain --from archive")
 	require.Equal(t, 22, strings.Count(out, "\n"))
 	require.True(t, strings.HasSuffix(out, "\t1\t3\tbob\tdelete-prefix u\tdeleted\tuser/new\tprecious\t\n"), out)
 
-	out, _ = m.call(exitOK, "backup changes --hex --from archive 757365722f3035")
-	m.call(exitOK, lastCommand(t, out))
+	out, _ = m.call(term.ExitOK, "backup changes --hex --from archive 757365722f3035")
+	m.call(term.ExitOK, lastCommand(t, out))
 	require.Contains(t, readFile(t, "undo.dump"), "\n757365722f3035\t6f6c64\n# end of dump, 1 entries\n")
 }
 
 func TestBackupChanges_PrintsJSON(t *testing.T) {
 	m := newMistakeArchive(t)
-	out, _ := m.call(exitOK, "backup changes user/new --etcd --values -o json --from archive")
+	out, _ := m.call(term.ExitOK, "backup changes user/new --etcd --values -o json --from archive")
 	require.JSONEq(t, `{"api_version":1, "changes":[{"time":"2026-03-01T14:00:02Z", "history":1, "instance":2, "update":1, "user":"alice",
 		"operation":"put", "change":"created", "count":1, "key":"user/new", "value":"versioned"}], "changes_in_other_key_space":2, "gaps":[],
 		"searched":[{"history":1, "after":{"instance":1, "time":"2026-03-01T14:00:01Z"}, "through":{"instance":3, "time":"2026-03-01T14:00:03Z"}}],
 		"export_command":"arakoon backup export user/new --key --etcd --from archive --to-instance 1 --file undo.dump"}`, out)
 	for key, count := range map[string]int{"absent": 0, "user/": 2} {
-		var parsed struct{ Changes []object }
-		out, _ = m.call(exitOK, "backup changes --prefix -o json --from archive "+key)
+		var parsed struct{ Changes []term.Object }
+		out, _ = m.call(term.ExitOK, "backup changes --prefix -o json --from archive "+key)
 		require.NoError(t, json.Unmarshal([]byte(out), &parsed), out)
 		require.Len(t, parsed.Changes, count)
-		out, _ = m.call(exitOK, "backup changes --prefix -o jsonl --from archive "+key)
+		out, _ = m.call(term.ExitOK, "backup changes --prefix -o jsonl --from archive "+key)
 		require.Equal(t, count, strings.Count(out, "\n"))
 	}
 }
 
 func TestBackupChanges_FailsIfTheArchiveDoesNotCoverTheInterval(t *testing.T) {
 	m := newMistakeArchive(t)
-	out, _ := m.call(exitOK, "backup changes user/ --from archive")
+	out, _ := m.call(term.ExitOK, "backup changes user/ --from archive")
 	require.Contains(t, out, "Found no changes")
-	_, errw := m.call(exitFailure, "backup changes user/new --from archive --since 2026-03-01T13:00:00Z --until 2026-03-01T15:00:00Z")
+	_, errw := m.call(term.ExitFailure, "backup changes user/new --from archive --since 2026-03-01T13:00:00Z --until 2026-03-01T15:00:00Z")
 	require.Contains(t, errw, "the changes up to instance 1 at 2026-03-01T14:00:01Z are unknown")
 	require.Contains(t, errw, "the changes after instance 3 at 2026-03-01T14:00:03Z are unknown")
 
@@ -134,36 +131,36 @@ func TestBackupChanges_FailsIfTheArchiveDoesNotCoverTheInterval(t *testing.T) {
 	m.Backup()
 	m.Apply(command.Delete{Key: "user/new"})
 	segment := m.Segment()
-	out, errw = m.call(exitFailure, "backup changes user/new --from archive")
+	out, errw = m.call(term.ExitFailure, "backup changes user/new --from archive")
 	require.Regexp(t, `Z +1 +3 +bob .*\n.*Z +2 +5 +anonymous +delete `, out)
 	require.Contains(t, lastCommand(t, out), "--history 2 --to-instance 4")
 	require.Contains(t, errw, "(the logs were too short). The selected keys differ")
-	m.call(exitOK, "backup changes user/new --from archive --since 2026-03-01T14:00:05Z")
+	m.call(term.ExitOK, "backup changes user/new --from archive --since 2026-03-01T14:00:05Z")
 
 	require.NoError(t, os.Remove(filepath.Join("archive", segment)))
 	require.NoError(t, os.WriteFile(filepath.Join("archive", segment), nil, 0o600))
-	_, errw = m.call(exitIntegrity, "backup changes user/new --from archive")
+	_, errw = m.call(term.ExitIntegrity, "backup changes user/new --from archive")
 	require.Contains(t, errw, segment+" is truncated")
 
-	m.call(exitUsage, "backup changes k --from "+m.backup)
-	m.call(exitUsage, "backup changes k --from archive --since 2026-03-01T15:00:00Z --until 2026-03-01T14:00:00Z")
-	m.call(exitUsage, "backup changes k --from archive --since=")
+	m.call(term.ExitUsage, "backup changes k --from "+m.backup)
+	m.call(term.ExitUsage, "backup changes k --from archive --since 2026-03-01T15:00:00Z --until 2026-03-01T14:00:00Z")
+	m.call(term.ExitUsage, "backup changes k --from archive --since=")
 }
 
 func TestBackupExport_WritesEitherKeySpaceAtAPoint(t *testing.T) {
 	m := newMistakeArchive(t)
-	out, errw := m.call(exitOK, "backup export user/ --from archive")
+	out, errw := m.call(term.ExitOK, "backup export user/ --from archive")
 	require.True(t, strings.HasSuffix(out, "\n# end of dump, 0 entries\n"), out)
 	require.Contains(t, errw, "the dump is empty")
 	require.Contains(t, errw, "repeat the command with --etcd")
 
-	out, _ = m.call(exitOK, "backup export user/ --etcd --from archive")
+	out, _ = m.call(term.ExitOK, "backup export user/ --etcd --from archive")
 	require.Contains(t, out, `etcd key "user/new" "versioned"`)
-	out, _ = m.call(exitOK, "backup export user/1 --from archive --to-time 2026-03-01T14:00:02.9Z")
+	out, _ = m.call(term.ExitOK, "backup export user/1 --from archive --to-time 2026-03-01T14:00:02.9Z")
 	require.Equal(t, 10, strings.Count(out, "\told\n"))
-	out, _ = m.call(exitOK, "backup export user/1 --key --from archive --to-instance 2")
+	out, _ = m.call(term.ExitOK, "backup export user/1 --key --from archive --to-instance 2")
 	require.NotContains(t, out, "old")
-	out, _ = m.call(exitOK, "backup export user/ -o json --file all.dump --from "+m.backup)
+	out, _ = m.call(term.ExitOK, "backup export user/ -o json --file all.dump --from "+m.backup)
 	require.JSONEq(t, `{"api_version":1, "history":1, "instance":1, "time":"2026-03-01T14:00:01Z", "keys":20, "leased_keys":0, "matches_in_other_key_space":false}`, out)
 }
 
@@ -175,37 +172,12 @@ func TestBackupExport_WritesNothingIfItFails(t *testing.T) {
 	m.Apply(command.Set{Key: "user/later"})
 	m.Segment()
 	require.NoError(t, os.Remove(filepath.Join("archive", missing)))
-	for options, code := range map[string]int{"--to-instance 9": exitFailure, "--to-instance 5": exitIntegrity, "--temp-dir absent": exitFailure} {
+	for options, code := range map[string]int{"--to-instance 9": term.ExitFailure, "--to-instance 5": term.ExitIntegrity, "--temp-dir absent": term.ExitFailure} {
 		out, _ := m.call(code, "backup export user/ --from archive "+options)
 		require.Empty(t, out)
 		m.call(code, "backup export user/ --from archive --file undo.dump "+options)
 		require.Equal(t, "earlier", readFile(t, "undo.dump"))
 	}
-}
-
-func TestScratch_IsPrivateAndChecksTheFreeSpace(t *testing.T) {
-	m := newMistakeArchive(t)
-	a := &app{stderr: io.Discard}
-	source, err := a.openSource(t.Context(), "archive")
-	require.NoError(t, err)
-	defer source.close()
-	route, err := source.Catalog.Locate(archive.Target{})
-	require.NoError(t, err)
-	ctx, interrupt := context.WithCancel(t.Context())
-	s, err := a.newScratch(ctx, "")
-	require.NoError(t, err)
-	info, err := os.Stat(s.dir)
-	require.NoError(t, err)
-	require.Equal(t, os.FileMode(0o700), info.Mode().Perm())
-
-	interrupt()
-	_, err = s.Open(route)
-	require.ErrorIs(t, err, context.Canceled)
-	s.store.Disk = simdisk.NewMem(route.Base.Info.Bytes)
-	_, err = s.Open(route)
-	require.ErrorContains(t, err, "the temporary store needs about")
-	require.NoError(t, s.remove())
-	m.requireNoTemporaryFiles()
 }
 
 func TestBackupChangesAndExport_RemoveTheirStoreIfTheOutputIsClosed(t *testing.T) {
@@ -217,7 +189,7 @@ func TestBackupChangesAndExport_RemoveTheirStoreIfTheOutputIsClosed(t *testing.T
 		cmd.Stdout = w
 		require.Error(t, cmd.Run())
 		require.NoError(t, w.Close())
-		require.Equal(t, exitFailure, cmd.ProcessState.ExitCode())
+		require.Equal(t, term.ExitFailure, cmd.ProcessState.ExitCode())
 		m.requireNoTemporaryFiles()
 	}
 }
@@ -230,7 +202,7 @@ func TestBackupExport_NeverReplacesAFileOfTheArchive(t *testing.T) {
 			return err
 		}
 		before := readFile(t, path)
-		_, stderr := m.call(exitUsage, "backup export user/ --from archive --file "+path)
+		_, stderr := m.call(term.ExitUsage, "backup export user/ --from archive --file "+path)
 		require.Contains(t, stderr, "choose another name for the output")
 		require.Equal(t, before, readFile(t, path))
 		files++

@@ -10,8 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -26,7 +25,7 @@ func TestBackup_AnEmptyNodeNeverReplacesAGoodBackup(t *testing.T) {
 	for _, line := range []string{"node backup arakoon_2 nightly.db", "backup create nightly.backup", "--backup-db ricky 192.168.1.12 " + m.clientPort() + " nightly.db"} {
 		for _, flags := range shortCases(1, " --allow-stale --force", "") {
 			out, code := m.run("m10", "arakoon "+line+flags)
-			require.NotEqual(t, exitOK, code, line)
+			require.NotEqual(t, term.ExitOK, code, line)
 			require.Contains(t, out, "has not joined a cluster", line)
 		}
 	}
@@ -47,16 +46,16 @@ func TestBackup_ANodeThatIsCutOffYieldsOnlyABackupMarkedAsStale(t *testing.T) {
 
 	for file, command := range map[string]string{"stale.db": "node backup arakoon_2 ", "stale.backup": "backup create "} {
 		line := command + file
-		out := m.expires(exitUnavailable, "m10", "arakoon "+line, "cannot confirm that it has every acknowledged write")
+		out := m.expires(term.ExitUnavailable, "m10", "arakoon "+line, "cannot confirm that it has every acknowledged write")
 		require.Contains(t, out, "--allow-stale")
 		m.ok("m10", "test ! -e "+file)
 
-		out = m.expires(exitOK, "m10", "arakoon "+line+" --allow-stale",
+		out = m.expires(term.ExitOK, "m10", "arakoon "+line+" --allow-stale",
 			"warning: the backup from arakoon_2 may lack acknowledged writes")
 		require.Regexp(t, `: 1 keys.* at instance \d+, possibly stale`, out)
 	}
 	require.Contains(t, m.ok("m10", "arakoon backup list stale.backup"), "possibly stale")
-	m.expires(exitUsage, "m10", "arakoon backup create good.backup --allow-stale", "is more recent than the new backup")
+	m.expires(term.ExitUsage, "m10", "arakoon backup create good.backup --allow-stale", "is more recent than the new backup")
 	m.ok("m10", "cmp good.backup kept")
 }
 
@@ -126,32 +125,12 @@ func TestBackup_SurvivesBrokenConnectionsOrKeepsTheOldFile(t *testing.T) {
 	require.Contains(t, out, "has a wrong checksum")
 
 	link.cuts.Store(3)
-	require.Contains(t, m.exits(exitUnavailable, "m10", arakoon+" backup create b.backup"), "no backup was written")
+	require.Contains(t, m.exits(term.ExitUnavailable, "m10", arakoon+" backup create b.backup"), "no backup was written")
 	link.cuts.Store(1)
-	require.Contains(t, m.exits(exitFailure, "m10", arakoon+" node backup arakoon_1 b.backup"), "closed the connection")
+	require.Contains(t, m.exits(term.ExitFailure, "m10", arakoon+" node backup arakoon_1 b.backup"), "closed the connection")
 	m.ok("m10", "cmp b.backup kept; ! ls *.part")
 
 	link.cuts.Store(1)
-	require.Contains(t, m.exits(exitFailure, "m10", arakoon+" backup create - > piped"), "the output is incomplete")
-	m.exits(exitIntegrity, "m10", "arakoon backup verify piped")
-}
-
-func TestBackup_PrefersAFollowerThatHasCaughtUpAndSkipsWitnesses(t *testing.T) {
-	health := map[string]*client.Health{
-		"behind":         {Role: "follower", Applied: 9, Behind: true},
-		"cut off":        {Role: "asking", Applied: 9},
-		"master":         {Role: "master", Applied: 9},
-		"slower":         {Role: "follower", Applied: 7},
-		"faster":         {Role: "follower", Applied: 8},
-		"witness":        {Role: "follower", Applied: 9},
-		"listed witness": {Role: "follower", Applied: 9},
-	}
-	nodes := []config.Node{{Name: "down"}, {Name: "behind"}, {Name: "cut off"}, {Name: "master"}, {Name: "slower"}, {Name: "faster"},
-		{Name: "witness", Witness: true}, {Name: "listed witness"}}
-	membership := &client.Membership{Members: []client.Member{{Name: "listed witness", Witness: true}}}
-	var order []string
-	for _, n := range rankForBackup(nodes, membership, func(name string) *client.Health { return health[name] }) {
-		order = append(order, n.Name)
-	}
-	require.Equal(t, []string{"faster", "slower", "master", "cut off", "behind", "down"}, order)
+	require.Contains(t, m.exits(term.ExitFailure, "m10", arakoon+" backup create - > piped"), "the output is incomplete")
+	m.exits(term.ExitIntegrity, "m10", "arakoon backup verify piped")
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 )
 
 func TestBackupGuide_TranscriptsAreTrue(t *testing.T) {
@@ -32,11 +34,11 @@ func testRestoresOfTheBackupGuide(t *testing.T, m *machines) {
 	m.writeConfig(fileOf("", 3), 3)
 	m.ok("m13", "mkdir data")
 	m.replayExcerpts("Restore a copy", "2026-03-01T14:05:00Z", beforeMistake)
-	m.exits(exitNotFound, "m10", "arakoon get user/2")
+	m.exits(term.ExitNotFound, "m10", "arakoon get user/2")
 	m.replayExcerpts("Undo a mistake")
 
 	m.ok("m10", "arakoon set colour red")
-	require.Contains(t, m.exits(exitUsage, "m10", "arakoon backup export colour --file ricky.backup"), "a dump would destroy it")
+	require.Contains(t, m.exits(term.ExitUsage, "m10", "arakoon backup export colour --file ricky.backup"), "a dump would destroy it")
 	m.replayExcerpts("Restore a single key")
 	m.ok("m10", "arakoon backup create")
 	for _, machine := range []string{"m10", "m11", "m12"} {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/kvstore/archive/archivetest"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -62,14 +63,14 @@ func (a archiveWithGap) inspect(t *testing.T, wantCode int, args ...string) (std
 func TestBackupList_ShowsBackupsRangesAndGaps(t *testing.T) {
 	a := newArchiveWithGap(t)
 	for _, name := range []string{"list", "verify"} {
-		out, _ := a.inspect(t, exitOK, name)
+		out, _ := a.inspect(t, term.ExitOK, name)
 		require.Contains(t, out, "full/000002/00000000000000000004")
 		require.Regexp(t, `restorable: instance 1 at \S+ to instance 2 at \S+ \(history 1\)
 gap: after instance 2 at \S+ and before instance 4 at \S+ the logs no longer reached back
 restorable: instance 4 at \S+ to instance 7 at \S+ \(history 2\)
 `, out)
 
-		out, _ = a.inspect(t, exitOK, name, "-o", "json")
+		out, _ = a.inspect(t, term.ExitOK, name, "-o", "json")
 		var report struct {
 			Clean                 bool
 			Backups, Ranges, Gaps []any
@@ -84,16 +85,16 @@ restorable: instance 4 at \S+ to instance 7 at \S+ \(history 2\)
 func TestBackupVerify_NamesTheDamagedObjectAndTheLatestRestorablePoint(t *testing.T) {
 	a := newArchiveWithGap(t)
 	require.NoError(t, os.Remove(a.sixth))
-	_, message := a.inspect(t, exitIntegrity, "verify")
+	_, message := a.inspect(t, term.ExitIntegrity, "verify")
 	require.Regexp(t, `log/000002/0+6 .*The latest point that can be restored is instance 5 `, message)
 
 	data, err := os.ReadFile(a.backup)
 	require.NoError(t, err)
 	require.NoError(t, os.Remove(a.backup))
 	require.NoError(t, os.WriteFile(a.backup, data[:len(data)-1], 0o600))
-	_, message = a.inspect(t, exitIntegrity, "verify")
+	_, message = a.inspect(t, term.ExitIntegrity, "verify")
 	require.Regexp(t, `full/000002/0+4 is truncated.*The latest point that can be restored is instance 2 `, message)
-	out, _ := a.inspect(t, exitIntegrity, "verify", "-o", "json")
+	out, _ := a.inspect(t, term.ExitIntegrity, "verify", "-o", "json")
 	require.Contains(t, out, `"clean":false`)
 }
 
@@ -112,18 +113,18 @@ func TestBackupListAndVerify_DescribeAHoleBeforeAnIntactBackup(t *testing.T) {
 		segments = append(segments, b.Segment())
 	}
 	require.NoError(t, to.Delete(segments[1]))
-	_, message := a.inspect(t, exitOK, "list")
+	_, message := a.inspect(t, term.ExitOK, "list")
 	require.Contains(t, message, "not checked for holes")
-	_, message = a.inspect(t, exitIntegrity, "verify")
+	_, message = a.inspect(t, term.ExitIntegrity, "verify")
 	require.Contains(t, message, "take a new backup")
 
 	b.Backup()
-	_, message = a.inspect(t, exitIntegrity, "verify")
+	_, message = a.inspect(t, term.ExitIntegrity, "verify")
 	require.Regexp(t, `Only points before the intact full backup at instance 4 .* expires with backup_retention`, message)
 
 	record := archive.Verification{LogProblem: segments[1] + " is missing", Intact: archive.Point{Instance: 2}}
 	require.NoError(t, to.Delete(archive.VerificationName(1, 4)))
 	require.NoError(t, archive.Put(to, archive.VerificationName(1, 4), record.Encode()))
-	out, _ := a.inspect(t, exitIntegrity, "list", "-o", "json")
+	out, _ := a.inspect(t, term.ExitIntegrity, "list", "-o", "json")
 	require.Contains(t, out, segments[1])
 }

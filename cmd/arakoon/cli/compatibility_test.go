@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/legacy"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -57,8 +58,8 @@ func refusedByCode(kind, name string) (why string, known bool) {
 		}
 		return why, k >= 0
 	case "flag":
-		if o := findArakoonOption(strings.Replace(name, "--help", "-help", 1)); o != nil {
-			return o.hint, true
+		if o := legacy.FindOption(strings.Replace(name, "--help", "-help", 1)); o != nil {
+			return o.Hint, true
 		}
 	case "command":
 		for op := range wire.OpEnd {

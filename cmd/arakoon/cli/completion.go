@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -11,13 +10,15 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/connect"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-func (a *app) completionCommand() *cobra.Command {
+func completionCommand(a *term.App) *cobra.Command {
 	var terse bool
 	c := &cobra.Command{
 		Use:   "completion bash|zsh|fish|powershell",
@@ -38,19 +39,19 @@ configuration file are offered.`,
 			root := cmd.Root()
 			switch shell := args[0]; {
 			case shell == "bash":
-				return root.GenBashCompletionV2(a.stdout, !terse)
+				return root.GenBashCompletionV2(a.Stdout, !terse)
 			case shell == "fish":
-				return root.GenFishCompletion(a.stdout, !terse)
+				return root.GenFishCompletion(a.Stdout, !terse)
 			case shell == "zsh" && terse:
-				return root.GenZshCompletionNoDesc(a.stdout)
+				return root.GenZshCompletionNoDesc(a.Stdout)
 			case shell == "zsh":
-				return root.GenZshCompletion(a.stdout)
+				return root.GenZshCompletion(a.Stdout)
 			case shell == "powershell" && terse:
-				return root.GenPowerShellCompletion(a.stdout)
+				return root.GenPowerShellCompletion(a.Stdout)
 			case shell == "powershell":
-				return root.GenPowerShellCompletionWithDesc(a.stdout)
+				return root.GenPowerShellCompletionWithDesc(a.Stdout)
 			}
-			return &usageError{fmt.Sprintf("unknown shell %s: choose bash, zsh, fish or powershell", args[0])}
+			return term.UsageErrorf("unknown shell %s: choose bash, zsh, fish or powershell", args[0])
 		},
 	}
 	c.Flags().BoolVar(&terse, "no-descriptions", false, "complete commands and flags without their descriptions")
@@ -95,8 +96,8 @@ var completions = map[string]completion{
 	"user leases NAME":    completeUsers,
 	"feature enable NAME": completeWords(client.FeatureRevisions),
 
-	"--output":           completeWords(outputTable, outputPlain, outputJSON, outputJSONL),
-	"member ls --output": completeWords(outputTable, outputPlain, outputJSON, outputJSONL, outputINI),
+	"--output":           completeWords(term.OutputTable, term.OutputPlain, term.OutputJSON, term.OutputJSONL),
+	"member ls --output": completeWords(term.OutputTable, term.OutputPlain, term.OutputJSON, term.OutputJSONL, term.OutputINI),
 	"--role":             completeWords("read", "write", "admin"),
 	"--level":            completeWords("local"),
 	"--exclude":          completeWords(admin.CheckNames()...),
@@ -140,7 +141,7 @@ func placeholders(use string) (names []string, repeats bool) {
 }
 
 // addCompletion derives the completion of c from its usage line and flags.
-func (a *app) addCompletion(c *cobra.Command) {
+func addCompletion(a *term.App, c *cobra.Command) {
 	c.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	register := func(f *pflag.Flag) {
 		if _, found := completionFor(c, "--"+f.Name); !found {
@@ -150,10 +151,10 @@ func (a *app) addCompletion(c *cobra.Command) {
 		_ = c.RegisterFlagCompletionFunc(f.Name, func(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
 			rule, _ := completionFor(cmd, "--"+f.Name)
 			if f.Value.Type() != "stringSlice" {
-				return a.complete(cmd.Context(), rule, "", typed)
+				return complete(cmd.Context(), a, rule, "", typed)
 			}
 			next := strings.LastIndex(typed, ",") + 1
-			return a.complete(cmd.Context(), rule, typed[:next], typed[next:])
+			return complete(cmd.Context(), a, rule, typed[:next], typed[next:])
 		})
 	}
 	c.Flags().VisitAll(register)
@@ -166,13 +167,13 @@ func (a *app) addCompletion(c *cobra.Command) {
 		if names, repeats := placeholders(c.Use); len(args) < len(names) || repeats {
 			rule, _ = completionFor(c, names[min(len(args), len(names)-1)])
 		}
-		return a.complete(cmd.Context(), rule, "", typed)
+		return complete(cmd.Context(), a, rule, "", typed)
 	}
 }
 
 // complete returns the values of a completion that start with typed. It puts before, the earlier
 // elements of a comma-separated list, in front of each.
-func (a *app) complete(ctx context.Context, rule completion, before, typed string) (matches []string, _ cobra.ShellCompDirective) {
+func complete(ctx context.Context, a *term.App, rule completion, before, typed string) (matches []string, _ cobra.ShellCompDirective) {
 	switch {
 	case rule.files:
 		return nil, cobra.ShellCompDirectiveDefault
@@ -181,7 +182,7 @@ func (a *app) complete(ctx context.Context, rule completion, before, typed strin
 	}
 	words := rule.words
 	if rule.nodes || rule.users {
-		words = a.namesInCluster(ctx, rule)
+		words = namesInCluster(ctx, a, rule)
 	}
 	for _, word := range words {
 		if word != "" && strings.HasPrefix(word, typed) {
@@ -197,15 +198,15 @@ const completionTimeout = 2 * time.Second
 
 // namesInCluster returns the sorted names of the nodes, the users or both, as far as they can be
 // found in time. It prints nothing, because any output would garble the user's command line.
-func (a *app) namesInCluster(ctx context.Context, rule completion) (names []string) {
+func namesInCluster(ctx context.Context, a *term.App, rule completion) (names []string) {
 	quiet := *a
-	quiet.stderr = io.Discard
+	quiet.Stderr = io.Discard
 	// Cobra parses the flags of a completion twice, which repeats the elements of a list.
-	quiet.flags.endpoints = slices.Compact(slices.Sorted(slices.Values(a.flags.endpoints)))
-	if quiet.flags.timeout == defaultTimeout {
-		quiet.flags.timeout = completionTimeout
+	quiet.Flags.Endpoints = slices.Compact(slices.Sorted(slices.Values(a.Flags.Endpoints)))
+	if quiet.Flags.Timeout == term.DefaultTimeout {
+		quiet.Flags.Timeout = completionTimeout
 	}
-	_ = quiet.withClient(ctx, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
+	_ = connect.WithClient(ctx, &quiet, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
 		if rule.nodes {
 			names = nodeNames(ctx, c, cfg)
 		}

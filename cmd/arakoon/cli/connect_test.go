@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 )
 
 func TestConnect_AnAddressIsEnough(t *testing.T) {
@@ -32,8 +34,8 @@ func TestConnect_AnAddressIsEnough(t *testing.T) {
 	}...) {
 		require.Contains(t, m.awaitOutput("m20", "arakoon "+c.line, ""), c.output, c.line)
 	}
-	require.Contains(t, m.exits(exitUsage, "m20", "arakoon status --cluster lucy"), `belongs to cluster "ricky", not to "lucy"`)
-	m.expires(exitUnavailable, "m20", "arakoon status --endpoints 192.168.1.13:4000", "no node responded")
+	require.Contains(t, m.exits(term.ExitUsage, "m20", "arakoon status --cluster lucy"), `belongs to cluster "ricky", not to "lucy"`)
+	m.expires(term.ExitUnavailable, "m20", "arakoon status --endpoints 192.168.1.13:4000", "no node responded")
 
 	if !testing.Short() {
 		m.start("m20", "arakoon watch colour > seen")

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -12,6 +14,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
 // runLine runs a command line in the test's process. A trailing space adds an empty argument.
@@ -36,11 +41,11 @@ func TestErrors_AreJSONWhereverTheMistakeIs(t *testing.T) {
 		"sequence --etcd --output json x.seq": "etcdctl",
 	} {
 		stdout, stderr, code := runLine(line)
-		var got struct{ Error errorReport }
+		var got struct{ Error term.ErrorReport }
 		require.NoError(t, json.Unmarshal([]byte(stderr), &got), "%s: %s", line, stderr)
 		assert.Empty(t, stdout, line)
-		assert.Equal(t, exitUsage, code, line)
-		assert.Equal(t, exitUsage, got.Error.ExitCode, line)
+		assert.Equal(t, term.ExitUsage, code, line)
+		assert.Equal(t, term.ExitUsage, got.Error.ExitCode, line)
 		assert.Equal(t, "usage", got.Error.Code, line)
 		assert.Contains(t, got.Error.Message, message, line)
 	}
@@ -49,7 +54,7 @@ func TestErrors_AreJSONWhereverTheMistakeIs(t *testing.T) {
 }
 
 func TestErrors_TheReferenceNamesEveryExitCode(t *testing.T) {
-	for code, name := range exitNames {
+	for code, name := range term.ExitNames {
 		assert.Regexp(t, fmt.Sprintf("\n\\| (\\d+, )*%d(, \\d+)* \\(`%s`\\)", code, name), pageHead)
 	}
 }
@@ -59,7 +64,7 @@ func TestAliases(t *testing.T) {
 		"put": "set", "del": "delete", "list": "prefix", "ls": "prefix",
 		"member list": "member ls", "user list": "user ls", "role list": "role ls", "feature list": "feature ls", "backup ls": "backup list",
 	} {
-		c, _, err := (&app{}).root().Find(strings.Fields(alias))
+		c, _, err := rootCommand(&term.App{}).Find(strings.Fields(alias))
 		require.NoError(t, err)
 		assert.Equal(t, "arakoon "+want, c.CommandPath())
 	}
@@ -80,7 +85,7 @@ func TestCompletion_EveryPlaceholderHasARule(t *testing.T) {
 			assert.True(t, found, "%s: add %q to the completions in completion.go", c.CommandPath(), name)
 		}
 	}
-	check((&app{}).root())
+	check(rootCommand(&term.App{}))
 }
 
 func TestCompletion_WorksWhileTheClusterDoesNotRespond(t *testing.T) {
@@ -119,4 +124,28 @@ func TestCompletion_WorksWhileTheClusterDoesNotRespond(t *testing.T) {
 	}
 	stdout, _, _ := runLine("help")
 	require.Contains(t, stdout, "\n  completion ")
+}
+
+func TestEveryCommandHasHelp(t *testing.T) {
+	a := &term.App{Stdin: strings.NewReader(""), Stdout: &bytes.Buffer{}, Stderr: &bytes.Buffer{}}
+	for _, c := range rootCommand(a).Commands() {
+		require.NotEmpty(t, c.Short, c.Name())
+		require.NotEmpty(t, c.Long, c.Name())
+		require.Contains(t, c.Example, "arakoon "+c.Name(), c.Name())
+		for _, line := range strings.Split(c.Long, "\n") {
+			require.LessOrEqual(t, len(line), 90, "%s: %s", c.Name(), line)
+		}
+	}
+}
+
+func TestInterruptedCommandReportsTheSignal(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	require.Equal(t, term.ExitUnavailable, interrupted(ctx, term.ExitUnavailable))
+	cancel()
+	require.Equal(t, term.ExitInterrupted, interrupted(ctx, term.ExitUnavailable))
+	require.Equal(t, term.ExitOK, interrupted(ctx, term.ExitOK))
+	require.Equal(t, term.ExitUnknown, interrupted(ctx, term.ExitUnknown), "it may have happened")
+	err := &client.Error{Op: "SEQUENCE", Err: client.ErrNoMaster, Cause: context.Canceled}
+	require.Equal(t, "arakoon: SEQUENCE: not sent: interrupted", term.ErrorText(err), "nothing is known against the master")
+	require.Empty(t, term.NextStep(err))
 }

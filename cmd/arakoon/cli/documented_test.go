@@ -11,6 +11,10 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/datacmd"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/legacy"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 )
 
 // markdownPages returns the paths of all Markdown files below docs/.
@@ -78,7 +82,7 @@ func TestDocumentedCommandsAreValid(t *testing.T) {
 func documented(line string) (all [][]string) {
 	line, _, _ = strings.Cut(shellPrompt.ReplaceAllString(strings.TrimSpace(line), ""), " #")
 	for _, part := range regexp.MustCompile(`\|\|?|&&?|;|\d?[<>]|^(until|while) `).Split(line, -1) {
-		words, err := splitWords(strings.ReplaceAll(part, "'", `"`))
+		words, err := datacmd.SplitWords(strings.ReplaceAll(part, "'", `"`))
 		if err == nil && len(words) > 1 && (words[0] == "arakoon" || words[0] == "bin/arakoon") && words[1] != "COMMAND" {
 			all = append(all, words[1:])
 		}
@@ -88,11 +92,11 @@ func documented(line string) (all [][]string) {
 
 // validateCommandLine parses args without running the command.
 func validateCommandLine(args []string) error {
-	if isArakoonForm(args) {
-		_, err := parseArakoon(args)
+	if legacy.IsCommandLine(args) {
+		_, err := legacy.Parse(args)
 		return err
 	}
-	c, rest, err := (&app{}).root().Find(args)
+	c, rest, err := rootCommand(&term.App{}).Find(args)
 	if err == nil {
 		err = c.ParseFlags(rest)
 	}

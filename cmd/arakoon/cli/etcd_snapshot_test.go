@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 )
 
 // withEtcdSnapshot returns machines on which m10 has empty directories and the file etcd.db. The
@@ -29,7 +31,7 @@ func TestEtcdSnapshot_RestoreReportsWhatIsLeftOut(t *testing.T) {
 	}
 
 	m.ok("m10", "rm -r data; mkdir data; arakoon tls init")
-	require.Regexp(t, "never restored.*--admin NAME.*--no-users", m.exits(exitUsage, "m10", "arakoon restore etcd.db"))
+	require.Regexp(t, "never restored.*--admin NAME.*--no-users", m.exits(term.ExitUsage, "m10", "arakoon restore etcd.db"))
 	out = m.ok("m10", "arakoon restore etcd.db --admin admin -o jsonl")
 	require.NotContains(t, out, "NO USERS")
 	require.NotContains(t, out, "will be denied")
@@ -47,19 +49,19 @@ func TestEtcdSnapshot_RefusalsWriteNothingAndNameTheNextStep(t *testing.T) {
 		status     int
 		line, want string
 	}{
-		{exitIntegrity, "restore bare.db", "run etcdctl snapshot save"},
-		{exitIntegrity, "restore cut.db", "truncated"},
-		{exitIntegrity, "restore changed.db", "damaged etcd snapshot"},
-		{exitIntegrity, "backup verify changed.db", "damaged etcd snapshot"},
-		{exitUsage, "restore etcd.db --replace", "--replace cannot be used"},
-		{exitUsage, "restore etcd.db --to-instance 1", "--to-instance cannot be used"},
-		{exitUsage, "load etcd.db", "arakoon restore"},
-		{exitUsage, "load - < etcd.db", "arakoon restore"},
-		{exitUsage, "import etcd.db", "arakoon restore"},
-		{exitUsage, "import --store etcd.db", "arakoon restore"},
-		{exitUsage, "backup list etcd.db", "arakoon restore"},
-		{exitUsage, "backup export k --etcd --from etcd.db", "arakoon restore"},
-		{exitUsage, "store check etcd.db", "arakoon restore"},
+		{term.ExitIntegrity, "restore bare.db", "run etcdctl snapshot save"},
+		{term.ExitIntegrity, "restore cut.db", "truncated"},
+		{term.ExitIntegrity, "restore changed.db", "damaged etcd snapshot"},
+		{term.ExitIntegrity, "backup verify changed.db", "damaged etcd snapshot"},
+		{term.ExitUsage, "restore etcd.db --replace", "--replace cannot be used"},
+		{term.ExitUsage, "restore etcd.db --to-instance 1", "--to-instance cannot be used"},
+		{term.ExitUsage, "load etcd.db", "arakoon restore"},
+		{term.ExitUsage, "load - < etcd.db", "arakoon restore"},
+		{term.ExitUsage, "import etcd.db", "arakoon restore"},
+		{term.ExitUsage, "import --store etcd.db", "arakoon restore"},
+		{term.ExitUsage, "backup list etcd.db", "arakoon restore"},
+		{term.ExitUsage, "backup export k --etcd --from etcd.db", "arakoon restore"},
+		{term.ExitUsage, "store check etcd.db", "arakoon restore"},
 	}...) {
 		require.Contains(t, m.exits(c.status, "m10", "arakoon "+c.line), c.want, c.line)
 	}

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 )
 
 func TestInstall_SingleNodeGrowsToThreeAndUpgrades(t *testing.T) {
@@ -72,8 +74,8 @@ func TestInstall_UsersGetBundlesAndLostDisksFoundNoCluster(t *testing.T) {
 func testBundlesAndLostDisks(t *testing.T, m *machines) {
 	require.Contains(t, m.ok("m9", "arakoon user remove alice"), "certificates for alice are not revoked")
 	require.Contains(t, m.ok("m9", "arakoon user add alice --bundle"), "was issued earlier")
-	require.Contains(t, m.exits(exitDenied, "m11", "arakoon get colour"), "only the certificate of its node")
-	require.Contains(t, m.exits(exitFailure, "m9", "arakoon cluster bootstrap"), "already been bootstrapped")
+	require.Contains(t, m.exits(term.ExitDenied, "m11", "arakoon get colour"), "only the certificate of its node")
+	require.Contains(t, m.exits(term.ExitFailure, "m9", "arakoon cluster bootstrap"), "already been bootstrapped")
 	m.await("m9", "arakoon backup create")
 
 	nodes := []string{"m10", "m11", "m12"}
@@ -86,10 +88,10 @@ func testBundlesAndLostDisks(t *testing.T, m *machines) {
 		m.startService(machine)
 	}
 	m.await("m9", "test $(arakoon status | grep -c 'blank.*arakoon restore') = 3")
-	m.exits(exitUnavailable, "m9", "arakoon who-master --timeout 1s")
-	require.Contains(t, m.exits(exitFailure, "m9", "arakoon cluster bootstrap"), "holds backups of cluster ricky")
-	require.Contains(t, m.exits(exitFailure, "m21", "arakoon install ../m11/arakoon_1.bundle --new-cluster"), "holds backups of cluster ricky")
-	m.exits(exitDenied, "m9", "grep -v ^backup /etc/arakoon.ini > other.ini; arakoon cluster bootstrap --config other.ini --tls-cert /etc/arakoon-tls/bob.crt")
+	m.exits(term.ExitUnavailable, "m9", "arakoon who-master --timeout 1s")
+	require.Contains(t, m.exits(term.ExitFailure, "m9", "arakoon cluster bootstrap"), "holds backups of cluster ricky")
+	require.Contains(t, m.exits(term.ExitFailure, "m21", "arakoon install ../m11/arakoon_1.bundle --new-cluster"), "holds backups of cluster ricky")
+	m.exits(term.ExitDenied, "m9", "grep -v ^backup /etc/arakoon.ini > other.ini; arakoon cluster bootstrap --config other.ini --tls-cert /etc/arakoon-tls/bob.crt")
 
 	m.stopService("m10")
 	m.ok("m10", "arakoon restore --replace --node arakoon_0")

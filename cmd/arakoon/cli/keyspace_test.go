@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/keyspace"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
@@ -40,11 +41,6 @@ func TestEtcdKeys_AWatchSurvivesAFailover(t *testing.T) {
 	require.Equal(t, want, r.ok("m13", "cut -f 2- seen"))
 }
 
-func TestEtcdKeys_ALeaseIsShownAsByEtcdctl(t *testing.T) {
-	o := (&app{}).entry(keyspace.Entry{Key: "k", Version: 1, Lease: 0x094d77aa9e38260f}, false)
-	require.Equal(t, "094d77aa9e38260f", o["lease"])
-}
-
 func TestEtcdKeys_AScanReadsLargeValuesInBothDirections(t *testing.T) {
 	r := newLoadRig(t, 0)
 	space := keyspace.New(r.client, true, nettest.Timeout)
@@ -62,5 +58,5 @@ func TestEtcdKeys_AScanReadsLargeValuesInBothDirections(t *testing.T) {
 		require.Equal(t, want, got)
 	}
 	_, err := space.Set(t.Context(), "k", make([]byte, mvcc.MaxValueBytes+1))
-	require.Equal(t, exitLimit, exitCode(err))
+	require.Equal(t, term.ExitLimit, term.ExitCode(err))
 }

@@ -14,6 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/bulk"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/connect"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/dump"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/transfercmd"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -22,10 +26,10 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
-// loadRig is a cluster with the etcd key space, and an app that runs in the test's process.
+// loadRig is a cluster with the etcd key space, and an App that runs in the test's process.
 type loadRig struct {
 	*machines
-	app    *app
+	app    *term.App
 	client *client.Client
 }
 
@@ -38,10 +42,10 @@ func newLoadRig(t *testing.T, nodes ...int) *loadRig {
 
 func connectLoadRig(t *testing.T, m *machines) *loadRig {
 	m.await("m10", "arakoon feature enable revisions")
-	a := &app{stdout: io.Discard, stderr: io.Discard, flags: flags{config: m.configPath("m10"), timeout: nettest.Timeout}}
-	cfg, err := a.clientConfig()
+	a := &term.App{Stdout: io.Discard, Stderr: io.Discard, Flags: term.Flags{Config: m.configPath("m10"), Timeout: nettest.Timeout}}
+	cfg, err := connect.ClientConfig(a)
 	require.NoError(t, err)
-	c, err := a.newClient(cfg)
+	c, err := connect.NewClient(a, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, c.Close()) })
 	return &loadRig{m, a, c}
@@ -49,9 +53,9 @@ func connectLoadRig(t *testing.T, m *machines) *loadRig {
 
 // writeDump writes a file with the given lines between a header and a trailer, and returns its text.
 func (r *loadRig) writeDump(name, scope string, lines ...string) string {
-	text := dumpBegin + "\n"
+	text := dump.Begin + "\n"
 	if scope != "" {
-		text += dumpScopeBegin + scope + "\n"
+		text += dump.ScopeBegin + scope + "\n"
 	}
 	text += strings.Join(append(lines, fmt.Sprintf("# end of dump, %d entries\n", len(lines))), "\n")
 	require.NoError(r.t, os.WriteFile(filepath.Join(r.dir, "m10", name), []byte(text), 0o600))
@@ -73,7 +77,7 @@ func manyLines(prefix string) (lines []string) {
 // returns an error, the load is interrupted.
 func (r *loadRig) loadWithPause(name, text string, pause func() error) error {
 	passes := 0
-	in := &loadInput{name: name, open: func() (io.ReadCloser, error) {
+	in := &transfercmd.LoadInput{Name: name, Open: func() (io.ReadCloser, error) {
 		passes++
 		if passes < 3 {
 			return io.NopCloser(strings.NewReader(text)), nil
@@ -81,7 +85,7 @@ func (r *loadRig) loadWithPause(name, text string, pause func() error) error {
 		half := len(text) / 2
 		return io.NopCloser(io.MultiReader(strings.NewReader(text[:half]), pauseReader(pause), strings.NewReader(text[half:]))), nil
 	}}
-	return r.app.load(r.t.Context(), in, loadFlags{})
+	return transfercmd.Load(r.t.Context(), r.app, in, transfercmd.LoadFlags{})
 }
 
 type pauseReader func() error
@@ -138,7 +142,7 @@ func TestLoad_ChangesNothingInAClusterInUseWithoutConsent(t *testing.T) {
 	}
 	r.ok("m10", "arakoon backup create full.backup && arakoon load --yes new.tsv")
 	for _, backup := range shortCases(1, "store.db", "full.backup") {
-		out := r.exits(exitUsage, "m10", "arakoon load "+backup)
+		out := r.exits(term.ExitUsage, "m10", "arakoon load "+backup)
 		require.Contains(t, out, "1 keys of cluster ricky have a different value")
 		require.Contains(t, out, "1 etcd keys of cluster ricky have a different value")
 		require.Contains(t, out, "need arakoon restore")
@@ -153,8 +157,8 @@ func TestLoad_ChangesNothingInAClusterInUseWithoutConsent(t *testing.T) {
 
 	// A key beyond the limits is found before the first batch is written.
 	r.writeDump("long.tsv", "", append(manyLines("k"), etcdLine(strings.Repeat("k", mvcc.MaxKeyBytes+1), ""))...)
-	require.Contains(t, r.exits(exitLimit, "m10", "cat long.tsv | arakoon load --yes"), "standard input:5002: key")
-	r.exits(exitNotFound, "m10", "arakoon get k0000")
+	require.Contains(t, r.exits(term.ExitLimit, "m10", "cat long.tsv | arakoon load --yes"), "standard input:5002: key")
+	r.exits(term.ExitNotFound, "m10", "arakoon get k0000")
 }
 
 func TestLoad_ThatWasInterruptedIsShownUntilItIsRepeatedOrDismissed(t *testing.T) {
@@ -181,7 +185,7 @@ func TestLoad_ThatWasInterruptedIsShownUntilItIsRepeatedOrDismissed(t *testing.T
 	require.Equal(t, "b.tsv", left[0][2])
 	r.ok("m10", "arakoon load --dismiss "+left[0][1])
 	require.NotRegexp(t, unfinished, r.ok("m10", "arakoon status"))
-	r.exits(exitNotFound, "m10", "arakoon load --dismiss "+left[0][1])
+	r.exits(term.ExitNotFound, "m10", "arakoon load --dismiss "+left[0][1])
 }
 
 func TestLoad_ContinuesAfterAChangeOfMaster(t *testing.T) {
@@ -217,7 +221,7 @@ func TestLoad_PrunesEtcdKeysButLeavesLeasesAlone(t *testing.T) {
 	// An operator can still revoke the lease.
 	require.Regexp(t, `bob\s+1`, r.ok("m10", "arakoon user leases"))
 	require.NotContains(t, r.ok("m10", "arakoon user leases bob --revoke > /dev/null && arakoon user leases"), "bob")
-	r.exits(exitNotFound, "m10", "arakoon user leases bob --revoke")
+	r.exits(term.ExitNotFound, "m10", "arakoon user leases bob --revoke")
 }
 
 func TestLoad_OfAnExportUndoesAMistake(t *testing.T) {
@@ -252,11 +256,4 @@ func TestLoad_ReplacesLargeEtcdValuesAndRepeatedKeys(t *testing.T) {
 	for _, e := range r.etcdRange("k").Entries {
 		require.Equal(t, "small", string(e.Value), e.Key)
 	}
-}
-
-func TestLoad_NeedsSpaceForTheLogAndTheStore(t *testing.T) {
-	require.NoError(t, checkLoadFits("n", &client.Health{DiskFree: 200}, 100))
-	require.NoError(t, checkLoadFits("n", &client.Health{}, 100), "the free space is unknown")
-	require.Equal(t, exitLimit, exitCode(checkLoadFits("n", &client.Health{DiskFree: 199}, 100)))
-	require.Equal(t, exitLimit, exitCode(checkLoadFits("n", &client.Health{DiskFree: 200, DiskLow: true}, 1)))
 }

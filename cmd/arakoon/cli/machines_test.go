@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -200,7 +201,7 @@ func (m *machines) runInProcess(machine, line string) (out string, code int, ok 
 // run returns the output of a shell command line, without progress reports, and its exit code.
 func (m *machines) run(machine, line string) (string, int) {
 	out, code, ok := m.runInProcess(machine, line)
-	if !ok || code == exitUnknown && isPlainSet(line) { // see repeatUnknown
+	if !ok || code == term.ExitUnknown && isPlainSet(line) { // see repeatUnknown
 		out, code = m.runInShell(machine, line)
 	}
 	out = progressLine.ReplaceAllString(out, "")
@@ -225,7 +226,7 @@ func (m *machines) poll(machine, line string, accept func(out string) bool) (str
 	end := time.Now().Add(nettest.Timeout)
 	for pause := 25 * time.Millisecond; ; pause = min(2*pause, 400*time.Millisecond) {
 		out, code := m.run(machine, line)
-		if code == exitOK && accept(out) || time.Now().After(end) {
+		if code == term.ExitOK && accept(out) || time.Now().After(end) {
 			return out, code
 		}
 		time.Sleep(pause)
@@ -244,7 +245,7 @@ func (m *machines) awaitOutput(machine, line, pattern string) string {
 	m.t.Helper()
 	matches := regexp.MustCompile(pattern).MatchString
 	out, code := m.poll(machine, line, matches)
-	if code != exitOK || !matches(out) {
+	if code != term.ExitOK || !matches(out) {
 		m.t.Fatalf("%s$ %s: exit code %d, want 0 and %#q\n%s\n%s", machine, line, code, pattern, out, m.state(machine))
 	}
 	return out
@@ -252,7 +253,7 @@ func (m *machines) awaitOutput(machine, line, pattern string) string {
 
 func (m *machines) ok(machine, line string) string {
 	m.t.Helper()
-	return m.exits(exitOK, machine, line)
+	return m.exits(term.ExitOK, machine, line)
 }
 
 func (m *machines) exits(code int, machine, line string) string {
@@ -272,7 +273,7 @@ func (m *machines) expires(code int, machine, line, pattern string) string {
 	var got int
 	growTimeout(func(timeoutFlag string) bool {
 		out, got = m.run(machine, line+" "+timeoutFlag)
-		unexpectedSuccess := got == exitOK && code != exitOK
+		unexpectedSuccess := got == term.ExitOK && code != term.ExitOK
 		return unexpectedSuccess || got == code && regexp.MustCompile(pattern).MatchString(out)
 	})
 	require.Equal(m.t, code, got, "%s$ %s\n%s", machine, line, out)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/legacy"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
@@ -22,23 +24,26 @@ func Main(functions command.Functions) {
 
 // run executes one command line with the given standard streams and returns the exit code.
 func run(functions command.Functions, args []string, in io.Reader, out, errw io.Writer) int {
-	a := &app{functions: functions, stdin: in, stdout: out, stderr: errw, flush: func() {}}
-	defer func() { a.flush() }()
-	if isArakoonForm(args) {
-		return a.runArakoon(args)
+	a := &term.App{Functions: functions, Stdin: in, Stdout: out, Stderr: errw, Flush: func() {}}
+	defer func() { a.Flush() }()
+	if legacy.IsCommandLine(args) {
+		return legacy.Run(a, args)
 	}
-	ctx, stop := interruptible()
+	ctx, stop := term.Interruptible()
 	defer stop()
-	a.ctx = ctx
-	root := a.root()
+	a.Ctx = ctx
+	root := rootCommand(a)
 	root.SetArgs(args)
+	// An error before the start of a command is a mistake in the command line.
+	started := false
+	trackCommandStart(root, &started)
 	err := root.ExecuteContext(ctx)
-	if err != nil && !a.commandStarted {
-		err = &usageError{err.Error() + flagAdvice(err)}
-		a.flags.output = requestedOutput(args)
+	if err != nil && !started {
+		err = term.UsageErrorf("%v%s", err, flagAdvice(err))
+		a.Flags.Output = requestedOutput(args)
 	}
-	code := interrupted(ctx, exitCode(err))
-	a.printError(err, code)
+	code := interrupted(ctx, term.ExitCode(err))
+	a.PrintError(err, code)
 	return code
 }
 
@@ -62,17 +67,17 @@ func requestedOutput(args []string) string {
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.SetOutput(io.Discard)
 	f.ParseErrorsAllowlist.UnknownFlags = true
-	output := f.StringP("output", "o", outputTable, "")
+	output := f.StringP("output", "o", term.OutputTable, "")
 	_ = f.Parse(args) // the caller reports cobra's error
 	return *output
 }
 
-// interrupted returns exitInterrupted if the command failed after a signal cancelled ctx, and code
-// otherwise. It preserves exitUnknown, because the caller needs to know that an update may have
+// interrupted returns term.ExitInterrupted if the command failed after a signal cancelled ctx, and code
+// otherwise. It preserves term.ExitUnknown, because the caller needs to know that an update may have
 // been applied.
 func interrupted(ctx context.Context, code int) int {
-	if ctx.Err() == nil || code == exitOK || code == exitUnknown {
+	if ctx.Err() == nil || code == term.ExitOK || code == term.ExitUnknown {
 		return code
 	}
-	return exitInterrupted
+	return term.ExitInterrupted
 }

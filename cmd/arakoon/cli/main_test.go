@@ -15,8 +15,14 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/connect"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/datacmd"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/devcmd"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/legacy"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/remote"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/serve"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -49,12 +55,12 @@ func TestMain(m *testing.M) {
 // processes that the tests start call it too, because they run TestMain.
 func raiseTimeLimits() {
 	for _, limit := range []*time.Duration{
-		&pingTimeout, &hintTimeout, &dialTimeout, &crashLogTimeout, &demoAttemptTimeout, &processAllowance,
+		&connect.PingTimeout, &datacmd.HintTimeout, &remote.DialTimeout, &serve.CrashLogTimeout, &devcmd.DemoAttemptTimeout, &devcmd.ProcessAllowance,
 		&members.SurveyTimeout, &members.GraceAfterMaster, &localcluster.StatusTimeout,
 	} {
 		*limit = nettest.Timeout
 	}
-	demoTimeout = 5 * nettest.Timeout
+	devcmd.DemoTimeout = 5 * nettest.Timeout
 }
 
 func mainWithLongTimeout() {
@@ -66,7 +72,7 @@ func mainWithLongTimeout() {
 // takes precedence. The legacy command line has no such flag, and the flag changes the behaviour of
 // completions and of membership changes.
 func withLongTimeout(args []string) []string {
-	if len(args) == 0 || isArakoonForm(args) || args[0] == "__complete" || args[0] == "member" {
+	if len(args) == 0 || legacy.IsCommandLine(args) || args[0] == "__complete" || args[0] == "member" {
 		return args
 	}
 	return slices.Concat([]string{fmt.Sprint("--timeout=", nettest.Timeout)}, args)

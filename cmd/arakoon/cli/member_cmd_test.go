@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
@@ -77,21 +78,21 @@ func TestMember_Refusals(t *testing.T) {
 	m.boot(fileOf("", 3, 4), 3)
 	m.bootstrap(fileWithLease(1, "", 2), 2)
 	expect := m.expectOnFirst
-	expect(exitFailure, "member add arakoon_2", "arakoon_2 belongs to another cluster, .* Next: stop it, .*"+strings.TrimSpace(incarnation))
+	expect(term.ExitFailure, "member add arakoon_2", "arakoon_2 belongs to another cluster, .* Next: stop it, .*"+strings.TrimSpace(incarnation))
 	m.powerOff("m12")
-	expect(exitFailure, "member add arakoon_3", "could bootstrap a second cluster. Next: set "+strings.TrimSpace(incarnation))
-	m.expires(exitFailure, "m10", "arakoon member add arakoon_1 arakoon_4",
+	expect(term.ExitFailure, "member add arakoon_3", "could bootstrap a second cluster. Next: set "+strings.TrimSpace(incarnation))
+	m.expires(term.ExitFailure, "m10", "arakoon member add arakoon_1 arakoon_4",
 		"arakoon_4 does not respond at 192.168.1.14:4000 .*refused.* Next: .*arakoon server --node arakoon_4")
-	expect(exitUsage, "member add arakoon_9", "has no node arakoon_9: add a section for it")
-	expect(exitUsage, "member add arakoon_1 arakoon_1", "listed twice")
-	expect(exitUsage, "member add arakoon_1 --cluster ricky --endpoints arakoon_0=192.168.1.10:4000", "pass --config")
-	expect(exitUsage, "member replace arakoon_0 arakoon_0", "needs no command")
-	expect(exitUsage, "status -o ini", "choose table")
-	expect(exitFailure, "member remove arakoon_1", "arakoon_1 is not a member. Next: arakoon member ls")
-	expect(exitFailure, "member replace arakoon_9 arakoon_1", "arakoon_9 is not a member. Next: arakoon member ls")
-	expect(exitFailure, "member promote arakoon_1", "Next: arakoon member add arakoon_1")
-	expect(exitFailure, "member remove arakoon_0", "the last voter: arakoon member replace")
-	expect(exitFailure, "member add --learner arakoon_1 arakoon_0", "(?s)arakoon_1 is a learner.*arakoon_0 is already a voter.*omit them when retrying.: arakoon_1")
+	expect(term.ExitUsage, "member add arakoon_9", "has no node arakoon_9: add a section for it")
+	expect(term.ExitUsage, "member add arakoon_1 arakoon_1", "listed twice")
+	expect(term.ExitUsage, "member add arakoon_1 --cluster ricky --endpoints arakoon_0=192.168.1.10:4000", "pass --config")
+	expect(term.ExitUsage, "member replace arakoon_0 arakoon_0", "needs no command")
+	expect(term.ExitUsage, "status -o ini", "choose table")
+	expect(term.ExitFailure, "member remove arakoon_1", "arakoon_1 is not a member. Next: arakoon member ls")
+	expect(term.ExitFailure, "member replace arakoon_9 arakoon_1", "arakoon_9 is not a member. Next: arakoon member ls")
+	expect(term.ExitFailure, "member promote arakoon_1", "Next: arakoon member add arakoon_1")
+	expect(term.ExitFailure, "member remove arakoon_0", "the last voter: arakoon member replace")
+	expect(term.ExitFailure, "member add --learner arakoon_1 arakoon_0", "(?s)arakoon_1 is a learner.*arakoon_0 is already a voter.*omit them when retrying.: arakoon_1")
 	if !testing.Short() {
 		testRefusalsWithoutASecondVoter(m, incarnation)
 	}
@@ -102,7 +103,7 @@ func TestMember_Refusals(t *testing.T) {
 func testRefusalsWithoutASecondVoter(m *machines, incarnation string) {
 	expect := m.expectOnFirst
 	m.powerOff("m11")
-	m.expires(exitUnknown, "m10", "arakoon member promote arakoon_1",
+	m.expires(term.ExitUnknown, "m10", "arakoon member promote arakoon_1",
 		`the change is not complete \(arakoon_1: .*do not shut down any machine`)
 	m.boot(fileOf(incarnation, 0, 1), 1)
 	m.awaitOutput("m10", "arakoon member ls", "2 of 2 vote")
@@ -110,11 +111,11 @@ func testRefusalsWithoutASecondVoter(m *machines, incarnation string) {
 
 	m.powerOff("m11")
 	m.awaitOutput("m10", "arakoon node status arakoon_0 -o json", `"serving":false`)
-	m.expires(exitUnavailable, "m10", "arakoon member remove arakoon_1",
+	m.expires(term.ExitUnavailable, "m10", "arakoon member remove arakoon_1",
 		`1 of 2 voters are available \(arakoon_1: unreachable\), but a membership change requires 2`)
 	m.boot(fileOf(incarnation, 0, 1), 1)
-	expect(exitOK, "member remove arakoon_0 -o json", `"changing":false.*"members":\[\{"name":"arakoon_1".*"voters":1`)
+	expect(term.ExitOK, "member remove arakoon_0 -o json", `"changing":false.*"members":\[\{"name":"arakoon_1".*"voters":1`)
 	m.powerOff("m10")
-	expect(exitOK, "get colour", "green")
-	expect(exitFailure, "drop-master", "not supported for singletons")
+	expect(term.ExitOK, "get colour", "green")
+	expect(term.ExitFailure, "drop-master", "not supported for singletons")
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -56,12 +57,12 @@ func TestBackupDB_CopiesTheStoreOfAnOCamlNodeOnlyAsPossiblyStale(t *testing.T) {
 	line := "--backup-db ricky " + strings.Replace(l.Addr().String(), ":", " ", 1) + " " + file
 
 	_, stderr, code := runLine(line)
-	require.Equal(t, exitUsage, code)
+	require.Equal(t, term.ExitUsage, code)
 	require.Contains(t, stderr, "add --allow-stale")
 	require.NoFileExists(t, file)
 
 	_, stderr, code = runLine(line + " --allow-stale")
-	require.Equal(t, exitOK, code, stderr)
+	require.Equal(t, term.ExitOK, code, stderr)
 	require.Contains(t, stderr, "possibly stale")
 	copied, err := os.ReadFile(file)
 	require.NoError(t, err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -118,7 +119,7 @@ func (m *machines) execute(machine, line string, accept func(out string) bool) s
 		return m.ok(machine, line)
 	}
 	out, code := m.poll(machine, line, accept)
-	require.Equal(m.t, exitOK, code, "%s$ %s\n%s", machine, line, out)
+	require.Equal(m.t, term.ExitOK, code, "%s$ %s\n%s", machine, line, out)
 	return out
 }
 
@@ -189,5 +190,5 @@ func TestOperations_ADatacentreMoved(t *testing.T) {
 	m.powerOff("m15")
 	proof := m.ok("m15", "arakoon cluster prove north --dump -")
 	require.Contains(t, proof, "colour\tblue\nshape\tround\n")
-	require.Contains(t, m.exits(exitIntegrity, "m12", "arakoon cluster prove west"), "no voter of the cluster is in datacentre west")
+	require.Contains(t, m.exits(term.ExitIntegrity, "m12", "arakoon cluster prove west"), "no voter of the cluster is in datacentre west")
 }

@@ -1,13 +1,20 @@
 package cli
 
 import (
+	"flag"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
+	"testing"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/legacy"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 )
 
 // pageHead is the hand-written start of the page. To build the manual page, .ci/release drops
@@ -103,20 +110,20 @@ processed from left to right. If several actions are given, the last one is used
 // page returns the contents of docs/reference/command-line.md.
 func page() string {
 	var b strings.Builder
-	root := (&app{}).root()
+	root := rootCommand(&term.App{})
 	b.WriteString(pageHead)
 	b.WriteString("\n## Commands\n")
 	commands := commandWriter{b: &b, firstUse: map[string]string{}}
 	commands.write(root)
 	b.WriteString(legacyHead)
 	var unsupported []string
-	for _, o := range arakoonOptions {
-		if o.unsupported {
-			unsupported = append(unsupported, "`"+o.name+"`")
+	for _, o := range legacy.Options {
+		if o.Unsupported {
+			unsupported = append(unsupported, "`"+o.Name+"`")
 			continue
 		}
-		args, description, _ := strings.Cut(o.help, "  ")
-		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.TrimSpace(o.name+" "+args), description)
+		args, description, _ := strings.Cut(o.Help, "  ")
+		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.TrimSpace(o.Name+" "+args), description)
 	}
 	fmt.Fprintf(&b, "\nThe following options are recognised but rejected with an error that suggests\n"+
 		"[an alternative](compatibility.md#command-line): %s.\n", strings.Join(unsupported, ", "))
@@ -231,4 +238,17 @@ func writeCodeBlock(b *strings.Builder, language, text string) {
 		b.WriteString(strings.TrimRight(strings.TrimPrefix(line, indent), " \n") + "\n")
 	}
 	b.WriteString("```\n")
+}
+
+var rewrite = flag.Bool("rewrite", false, "rewrite docs/reference/command-line.md from the code")
+
+// TestPageIsCurrent compares docs/reference/command-line.md with the code.
+func TestPageIsCurrent(t *testing.T) {
+	const name = "../../../docs/reference/command-line.md"
+	if *rewrite {
+		require.NoError(t, os.WriteFile(name, []byte(page()), 0o644))
+	}
+	text, err := os.ReadFile(name)
+	require.NoError(t, err)
+	require.Equal(t, page(), string(text), "run: go test ./cmd/arakoon/cli -run Page -rewrite")
 }

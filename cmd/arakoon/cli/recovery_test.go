@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 )
 
 var (
@@ -37,7 +39,7 @@ func (m *machines) replayExcerpts(heading string, examples ...string) {
 			m.startService(c.machine)
 			continue
 		case refused:
-			got = m.exits(exitIntegrity, c.machine, line)
+			got = m.exits(term.ExitIntegrity, c.machine, line)
 		default:
 			line = documentedInstance.ReplaceAllString(line, documentedInstance.FindString(got))
 			got = m.execute(c.machine, line, pattern.MatchString)
@@ -58,7 +60,7 @@ func (m *machines) awaitVotes() {
 func (m *machines) awaitStatusWithout(machine, text string) {
 	m.t.Helper()
 	out, code := m.poll(machine, "arakoon status", func(out string) bool { return !strings.Contains(out, text) })
-	require.Equal(m.t, exitOK, code, out)
+	require.Equal(m.t, term.ExitOK, code, out)
 	require.NotContains(m.t, out, text)
 }
 
@@ -121,7 +123,7 @@ func TestRecovery_ARollbackOfAMajority(t *testing.T) {
 	m.await("m12", "arakoon node health arakoon_2")
 	m.replayExcerpts("Acknowledge an incident")
 	m.awaitStatusWithout("m12", "may have been lost")
-	m.exits(exitNotFound, "m10", "arakoon get shape")
+	m.exits(term.ExitNotFound, "m10", "arakoon get shape")
 
 	if !testing.Short() {
 		// The abandoned update can be read from a clone of the files that were kept.
@@ -151,7 +153,7 @@ func TestRecovery_ADestroyedEntry(t *testing.T) {
 	m.ok("m10", "arakoon set shape shape-value; arakoon set size large")
 	m.powerOff("m10")
 	m.corrupt("m10", "*.tlog", "shape-value")
-	require.Contains(t, m.exits(exitIntegrity, "m10", "arakoon log verify data"), "arakoon cluster recover")
+	require.Contains(t, m.exits(term.ExitIntegrity, "m10", "arakoon log verify data"), "arakoon cluster recover")
 	m.replayExcerpts("Skip a log entry")
 	require.Equal(t, "large\n", m.ok("m10", "arakoon get size"))
 }
@@ -162,7 +164,7 @@ func TestRecovery_ADestroyedPage(t *testing.T) {
 	m.stopService("m10")
 	m.ok("m10", "rm data/*.tlog")
 	m.corrupt("m10", "*.db", "shape-value")
-	require.Contains(t, m.exits(exitIntegrity, "m10", "arakoon store check data/arakoon_0.db"), "arakoon cluster recover")
+	require.Contains(t, m.exits(term.ExitIntegrity, "m10", "arakoon store check data/arakoon_0.db"), "arakoon cluster recover")
 	m.replayExcerpts("Drop unreadable keys")
 	m.ok("m10", "arakoon set shape round")
 }
@@ -225,7 +227,7 @@ func TestUnusableLog_StaysInPlaceWithoutAMajority(t *testing.T) {
 	m.powerOff("m11")
 	m.powerOff("m12")
 	m.ok("m12", unusableLogs["unreadable ID"])
-	message := m.exits(exitLogCorrupt, "m12", "arakoon server --node arakoon_2")
+	message := m.exits(term.ExitLogCorrupt, "m12", "arakoon server --node arakoon_2")
 	require.Regexp(t, "no intact majority.*start the other nodes.*arakoon cluster recover", message)
 	require.NotContains(t, m.ok("m12", "ls data"), "aside")
 	m.stopService("m10")

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 )
 
 // newMachineWithOldFiles returns a machine that has the files of testdata/releases.zip in its directory old.
@@ -34,8 +36,8 @@ func TestOldCluster_IsRefusedAndLeftUnchangedButItsBackupIsRestored(t *testing.T
 		// A node that starts removes the unfinished copy.
 		before := m.ok("m10", "rm -rf data; cp -r old/"+dir+" data; echo unfinished > data/arakoon_0.db.backup-1; "+contents)
 		const advice = `T106.*with release 0\.2\.0, back it up .* and restore`
-		require.Regexp(t, advice, m.exits(exitNewerVersion, "m10", "arakoon server --node arakoon_0"))
-		require.Regexp(t, advice, m.exits(exitFailure, "m10", "arakoon cluster recover arakoon_0 --yes"))
+		require.Regexp(t, advice, m.exits(term.ExitNewerVersion, "m10", "arakoon server --node arakoon_0"))
+		require.Regexp(t, advice, m.exits(term.ExitFailure, "m10", "arakoon cluster recover arakoon_0 --yes"))
 		require.Equal(t, before, m.ok("m10", contents), dir)
 	}
 	m.ok("m10", "rm data/*; arakoon restore old/upgraded.backup")
@@ -56,5 +58,5 @@ func requireOldKeys(m *machines, newest string) {
 	got := m.ok("m10", "arakoon get colour; arakoon get "+newest+"; "+
 		"for key in overwritten leased "+newest+"; do arakoon get --etcd /$key; done")
 	require.Equal(m.t, "green\nyes\nsecond\nagain\ntwice\n", got)
-	m.exits(exitNotFound, "m10", "arakoon get --etcd /deleted")
+	m.exits(term.ExitNotFound, "m10", "arakoon get --etcd /deleted")
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/archive/archivetest"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/function"
@@ -43,8 +44,8 @@ func TestRestore_ADeniedClientIsStillDenied(t *testing.T) {
 	requireDenied := func() {
 		m.startService("m10")
 		m.await("m10", "arakoon get secret")
-		m.exits(exitDenied, "m10", asGuest+"get secret")
-		m.exits(exitDenied, "m10", asGuest+"delete-prefix '' --yes")
+		m.exits(term.ExitDenied, "m10", asGuest+"get secret")
+		m.exits(term.ExitDenied, "m10", asGuest+"delete-prefix '' --yes")
 	}
 	m.loseDisks("m10")
 	require.Contains(t, m.ok("m10", "arakoon restore full.backup"), "Unknown, because a single backup file")
@@ -53,7 +54,7 @@ func TestRestore_ADeniedClientIsStillDenied(t *testing.T) {
 	if !testing.Short() {
 		// A store file has no users.
 		m.loseDisks("m10")
-		require.Regexp(t, "--admin NAME.*--no-users", m.exits(exitUsage, "m10", "arakoon restore store.db"))
+		require.Regexp(t, "--admin NAME.*--no-users", m.exits(term.ExitUsage, "m10", "arakoon restore store.db"))
 		require.Empty(t, m.ok("m10", "ls data"))
 		m.ok("m10", "arakoon restore store.db --admin admin")
 		requireDenied()
@@ -67,13 +68,13 @@ func TestRestore_NothingIsServedBeforeTheData(t *testing.T) {
 	m.loseDisks("m10", "m11", "m12")
 	m.boot(fileOf("", 0, 1, 2), 0, 1)
 	m.writeConfig(fileOf("", 0, 1, 2), 2)
-	requireNoMaster := func() { m.exits(exitUnavailable, "m10", "arakoon get lock --timeout 1s") }
+	requireNoMaster := func() { m.exits(term.ExitUnavailable, "m10", "arakoon get lock --timeout 1s") }
 
 	m.ok("m12", "touch data/RESTORE.tmp") // a restore was killed
-	require.Contains(t, m.exits(exitLogMissing, "m12", "arakoon server --node arakoon_2"), "repeat arakoon restore")
+	require.Contains(t, m.exits(term.ExitLogMissing, "m12", "arakoon server --node arakoon_2"), "repeat arakoon restore")
 	requireNoMaster()
 	require.Contains(t, m.ok("m12", "arakoon restore full.backup --node arakoon_2"), "It uses addresses of the original")
-	require.Contains(t, m.exits(exitFailure, "m12", "arakoon restore full.backup --node arakoon_2"), "hold data")
+	require.Contains(t, m.exits(term.ExitFailure, "m12", "arakoon restore full.backup --node arakoon_2"), "hold data")
 	requireNoMaster()
 
 	m.startService("m12")
@@ -88,7 +89,7 @@ func TestRestore_ACopyRunsBesideTheOriginalAndOnlyASuccessorFencesIt(t *testing.
 	m.ok("m10", "arakoon backup create ../full.backup; arakoon set colour later")
 	m.writeConfig(fileOf(pin, 3), 3)
 	m.ok("m13", "mkdir data")
-	require.Contains(t, m.exits(exitFailure, "m13", "arakoon restore ../full.backup --replace"), "the original has a master")
+	require.Contains(t, m.exits(term.ExitFailure, "m13", "arakoon restore ../full.backup --replace"), "the original has a master")
 
 	out := m.ok("m13", "arakoon restore ../full.backup")
 	require.Contains(t, out, "does not write to the original's backup destination")
@@ -99,7 +100,7 @@ func TestRestore_ACopyRunsBesideTheOriginalAndOnlyASuccessorFencesIt(t *testing.
 
 	m.loseDisks("m13")
 	m.writeConfig(fileOf(pin, 0, 3), 3)
-	require.Contains(t, m.exits(exitFailure, "m13", "arakoon restore ../full.backup --node arakoon_3"), "uses an address of that cluster")
+	require.Contains(t, m.exits(term.ExitFailure, "m13", "arakoon restore ../full.backup --node arakoon_3"), "uses an address of that cluster")
 	m.powerOff("m10")
 	require.NotContains(t, m.ok("m13", "arakoon restore ../full.backup --node arakoon_3 --replace"), "Set cluster_incarnation")
 	m.startService("m13")
@@ -114,7 +115,7 @@ func TestRestore_ACopyIsRefusedBesideTheStoppedOriginalsFiles(t *testing.T) {
 	m.ok("m10", "arakoon backup create ../full.backup")
 	m.stopService("m10")
 	m.writeConfig(strings.Replace(fileOf("", 0, 3), "/var/lib/arakoon", "../m10/data", 1), 3)
-	require.Contains(t, m.exits(exitFailure, "m13", "mkdir data; arakoon restore ../full.backup --node arakoon_3"), "the directories of arakoon_0 hold data")
+	require.Contains(t, m.exits(term.ExitFailure, "m13", "mkdir data; arakoon restore ../full.backup --node arakoon_3"), "the directories of arakoon_0 hold data")
 }
 
 // The file was written by "arakoon node backup" of release 0.2.0.
@@ -166,9 +167,9 @@ func TestRestore_ReachesAPointOfAnArchiveAndPrintsCommandsThatRevokeAgain(t *tes
 	apply(command.UserFunction{Name: "audit"}, command.Delete{Key: "secret"})
 	apply(append(revocations, command.RemoveUser{Name: "eve"})...)
 
-	require.Regexp(t, `user function "audit".*--to-instance 2`, m.exits(exitFailure, "m10", "arakoon restore ../archive"))
-	require.Contains(t, m.exits(exitFailure, "m10", "arakoon restore ../archive --to-instance 5"), "after the end of the archive")
-	out := m.exits(exitIntegrity, "m10", "cp -r ../archive broken; rm broken/"+second+"; arakoon restore broken")
+	require.Regexp(t, `user function "audit".*--to-instance 2`, m.exits(term.ExitFailure, "m10", "arakoon restore ../archive"))
+	require.Contains(t, m.exits(term.ExitFailure, "m10", "arakoon restore ../archive --to-instance 5"), "after the end of the archive")
+	out := m.exits(term.ExitIntegrity, "m10", "cp -r ../archive broken; rm broken/"+second+"; arakoon restore broken")
 	require.Regexp(t, second+" is missing.*latest point that can be restored is instance 1 ", out)
 	require.Empty(t, m.ok("m10", "ls data"))
 
@@ -197,9 +198,9 @@ func TestRestore_OfAFileIsRefusedBesideTheOwnerOfTheArchive(t *testing.T) {
 
 	const refusal = "arakoon_1 is already running .* restored or recovered .* start the node with empty directories"
 	m.writeConfig(fileOf("", 1, 2), 2)
-	require.Regexp(t, refusal, m.exits(exitFailure, "m12", "mkdir data; arakoon restore ../full.backup --replace --node arakoon_2"))
+	require.Regexp(t, refusal, m.exits(term.ExitFailure, "m12", "mkdir data; arakoon restore ../full.backup --replace --node arakoon_2"))
 	m.writeConfig(fileOf(destination, 3), 3)
-	require.Regexp(t, refusal, m.exits(exitFailure, "m13", "mkdir data; arakoon restore ../full.backup --replace"))
+	require.Regexp(t, refusal, m.exits(term.ExitFailure, "m13", "mkdir data; arakoon restore ../full.backup --replace"))
 
 	m.powerOff("m11")
 	require.Contains(t, m.ok("m13", "arakoon restore ../full.backup --replace 2>&1"), "holds a later point")
@@ -219,7 +220,7 @@ func TestRestore_AndVerifyReportADestinationOfAnotherCluster(t *testing.T) {
 		"cluster_incarnation": strings.Replace(own, "cluster_id", "cluster_incarnation = 11111111\ncluster_id", 1),
 	} {
 		m.writeConfig(file, 0)
-		require.Contains(t, m.exits(exitFailure, "m10", "arakoon backup verify"), "belongs to "+option)
+		require.Contains(t, m.exits(term.ExitFailure, "m10", "arakoon backup verify"), "belongs to "+option)
 		m.ok("m10", "arakoon backup verify "+dir)
 		out := m.ok("m10", "rm -rf data; mkdir data; arakoon restore 2>&1")
 		require.Contains(t, out, dir+" belongs to "+option)

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 )
 
 // helpTemplate is the cobra help template. Unlike the default, it shows the examples before the
@@ -32,8 +34,8 @@ Global flags:
 {{.InheritedFlags.FlagUsages | trimTrailingWhitespaces}}{{end}}
 `
 
-// root returns the root of the command tree.
-func (a *app) root() *cobra.Command {
+// rootCommand returns the root of the command tree.
+func rootCommand(a *term.App) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "arakoon COMMAND",
 		Short: "A distributed, strongly consistent key-value store",
@@ -49,45 +51,38 @@ Run "arakoon -help" to list its options.`,
   arakoon --config cluster.ini get colour`,
 		SilenceErrors:     true,
 		SilenceUsage:      true,
-		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return a.checkFlags(c) },
+		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return checkFlags(a, c) },
 	}
-	root.SetIn(a.stdin)
-	root.SetOut(a.stdout)
-	root.SetErr(a.stderr)
+	root.SetIn(a.Stdin)
+	root.SetOut(a.Stdout)
+	root.SetErr(a.Stderr)
 	root.SetHelpTemplate(helpTemplate)
 	f := root.PersistentFlags()
-	f.StringVar(&a.flags.config, "config", os.Getenv(envConfig), "configuration file (or "+envConfig+")")
-	f.StringVar(&a.flags.cluster, "cluster", os.Getenv(envCluster), "cluster ID that the --endpoints must have (or "+envCluster+")")
-	f.StringSliceVar(&a.flags.endpoints, "endpoints", nil, "addresses of one or more nodes as HOST:PORT,..., instead of --config (or "+envEndpoints+")")
-	f.StringVar(&a.flags.tls.CA, "tls-ca-cert", os.Getenv(envCA), "CA certificate file; enables TLS (or "+envCA+")")
-	f.StringVar(&a.flags.tls.Cert, "tls-cert", os.Getenv(envCert), "client certificate file; overrides the configuration (or "+envCert+")")
-	f.StringVar(&a.flags.tls.Key, "tls-key", os.Getenv(envKey), "private key file; defaults to NAME.key for NAME.crt (or "+envKey+")")
-	f.StringVar(&a.flags.tokenFile, "token-file", os.Getenv(envTokenFile), "file with a user's token, for a cluster without TLS (or "+envTokenFile+")")
-	f.DurationVar(&a.flags.timeout, "timeout", defaultTimeout, "maximum time to wait for a response")
-	f.StringVarP(&a.flags.output, "output", "o", outputTable, "output format: table, plain (tab-separated), json or jsonl (one object per line)")
-	f.BoolVar(&a.flags.hex, "hex", false, "read and print keys and values in hexadecimal")
-	f.BoolVar(&a.flags.base64, "base64", false, "read and print keys and values in base64")
-	root.AddCommand(a.devCommand(), a.serverCommand(), a.initCommand(), a.installCommand(), a.bundleCommand(), a.envCommand(), a.configCommand(), a.importCommand(), a.restoreCommand())
-	root.AddCommand(a.dataCommands()...)
-	root.AddCommand(a.clusterCommands()...)
-	root.AddCommand(a.clusterCommand(), a.masterCommand(), a.memberCommand(), a.nodeCommand(), a.storeCommand(), a.logCommand(), a.versionCommand())
-	root.AddCommand(a.tlsCommand(), a.userCommand(), a.roleCommand(), a.featureCommand(), a.benchCommand())
-	root.AddCommand(a.backupCommand())
-	root.AddCommand(a.completionCommand())
-	a.prepareCommands(root)
+	f.StringVar(&a.Flags.Config, "config", os.Getenv(term.EnvConfig), "configuration file (or "+term.EnvConfig+")")
+	f.StringVar(&a.Flags.Cluster, "cluster", os.Getenv(term.EnvCluster), "cluster ID that the --endpoints must have (or "+term.EnvCluster+")")
+	f.StringSliceVar(&a.Flags.Endpoints, "endpoints", nil, "addresses of one or more nodes as HOST:PORT,..., instead of --config (or "+term.EnvEndpoints+")")
+	f.StringVar(&a.Flags.TLS.CA, "tls-ca-cert", os.Getenv(term.EnvCA), "CA certificate file; enables TLS (or "+term.EnvCA+")")
+	f.StringVar(&a.Flags.TLS.Cert, "tls-cert", os.Getenv(term.EnvCert), "client certificate file; overrides the configuration (or "+term.EnvCert+")")
+	f.StringVar(&a.Flags.TLS.Key, "tls-key", os.Getenv(term.EnvKey), "private key file; defaults to NAME.key for NAME.crt (or "+term.EnvKey+")")
+	f.StringVar(&a.Flags.TokenFile, "token-file", os.Getenv(term.EnvTokenFile), "file with a user's token, for a cluster without TLS (or "+term.EnvTokenFile+")")
+	f.DurationVar(&a.Flags.Timeout, "timeout", term.DefaultTimeout, "maximum time to wait for a response")
+	f.StringVarP(&a.Flags.Output, "output", "o", term.OutputTable, "output format: table, plain (tab-separated), json or jsonl (one object per line)")
+	f.BoolVar(&a.Flags.Hex, "hex", false, "read and print keys and values in hexadecimal")
+	f.BoolVar(&a.Flags.Base64, "base64", false, "read and print keys and values in base64")
+	root.AddCommand(commands(a)...)
+	prepareCommands(a, root)
 	return root
 }
 
 // prepareCommands applies the conventions that all commands share to c and its descendants.
-func (a *app) prepareCommands(c *cobra.Command) {
+func prepareCommands(a *term.App, c *cobra.Command) {
 	for _, sub := range c.Commands() {
-		a.prepareCommands(sub)
+		prepareCommands(a, sub)
 	}
 	addListAliases(c)
-	a.addCompletion(c)
+	addCompletion(a, c)
 	requireSubcommands(c)
 	addUsageToArgumentErrors(c)
-	a.trackCommandStart(c)
 }
 
 // addListAliases makes "list" and "ls" interchangeable as the name of c.
@@ -131,47 +126,50 @@ func requireSubcommands(c *cobra.Command) {
 		}
 		which := strings.TrimPrefix(c.CommandPath(), "arakoon ")
 		if len(args) == 0 {
-			return &usageError{fmt.Sprintf("%s requires a subcommand: %s", which, strings.Join(names, ", "))}
+			return term.UsageErrorf("%s requires a subcommand: %s", which, strings.Join(names, ", "))
 		}
 		hint := ""
 		if near := c.SuggestionsFor(args[0]); len(near) > 0 {
 			hint = fmt.Sprintf(" (did you mean %s?)", near[0])
 		}
-		return &usageError{fmt.Sprintf("%s has no subcommand %s%s; available subcommands: %s", which, args[0], hint, strings.Join(names, ", "))}
+		return term.UsageErrorf("%s has no subcommand %s%s; available subcommands: %s", which, args[0], hint, strings.Join(names, ", "))
 	}
 }
 
-// trackCommandStart wraps the RunE function of c to set a.commandStarted. Cobra calls RunE only after
-// it has validated the arguments and flags.
-func (a *app) trackCommandStart(c *cobra.Command) {
+// trackCommandStart wraps the RunE functions of c and its descendants to set *started. Cobra calls RunE
+// only after it has validated the arguments and flags.
+func trackCommandStart(c *cobra.Command, started *bool) {
+	for _, sub := range c.Commands() {
+		trackCommandStart(sub, started)
+	}
 	if do := c.RunE; do != nil {
 		c.RunE = func(cmd *cobra.Command, args []string) error {
-			a.commandStarted = true
+			*started = true
 			return do(cmd, args)
 		}
 	}
 }
 
-func (a *app) checkFlags(c *cobra.Command) error {
-	switch a.flags.output {
-	case outputTable, outputPlain, outputJSON, outputJSONL, cmp.Or(c.Annotations["output"], outputTable):
+func checkFlags(a *term.App, c *cobra.Command) error {
+	switch a.Flags.Output {
+	case term.OutputTable, term.OutputPlain, term.OutputJSON, term.OutputJSONL, cmp.Or(c.Annotations["output"], term.OutputTable):
 	default:
-		return fmt.Errorf("invalid --output format %q: choose table, plain, json or jsonl (to write to a file, use > FILE)", a.flags.output)
+		return fmt.Errorf("invalid --output format %q: choose table, plain, json or jsonl (to write to a file, use > FILE)", a.Flags.Output)
 	}
-	if a.flags.hex && a.flags.base64 {
+	if a.Flags.Hex && a.Flags.Base64 {
 		return fmt.Errorf("--hex and --base64 cannot be used together")
 	}
-	if a.flags.timeout <= 0 {
-		return fmt.Errorf("--timeout %v: must be positive", a.flags.timeout)
+	if a.Flags.Timeout <= 0 {
+		return fmt.Errorf("--timeout %v: must be positive", a.Flags.Timeout)
 	}
 	// An unset variable in a script must not send the command to the default cluster.
 	global := c.Root().PersistentFlags()
-	if global.Changed("config") && a.flags.config == "" && len(a.flags.endpoints) == 0 {
+	if global.Changed("config") && a.Flags.Config == "" && len(a.Flags.Endpoints) == 0 {
 		return fmt.Errorf("--config is empty: pass a file, or omit the flag to use the default cluster")
 	}
-	if global.Changed("endpoints") && len(a.flags.endpoints) == 0 && !global.Changed("config") {
+	if global.Changed("endpoints") && len(a.Flags.Endpoints) == 0 && !global.Changed("config") {
 		return fmt.Errorf("--endpoints is empty: pass HOST:PORT, or omit the flag to use the default cluster")
 	}
-	a.flags.clusterGiven = global.Changed("cluster")
+	a.Flags.ClusterGiven = global.Changed("cluster")
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -103,8 +104,8 @@ func expires(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	matches := false
 	growTimeout(func(timeoutFlag string) bool {
-		if code := exitCodeOf(ts, slices.Concat(args[1:], []string{timeoutFlag})); code != exitUnavailable {
-			ts.Fatalf("%v: exit code %d, want %d", args[1:], code, exitUnavailable)
+		if code := exitCodeOf(ts, slices.Concat(args[1:], []string{timeoutFlag})); code != term.ExitUnavailable {
+			ts.Fatalf("%v: exit code %d, want %d", args[1:], code, term.ExitUnavailable)
 		}
 		matches = pattern.MatchString(ts.ReadFile("stderr"))
 		return matches
@@ -131,7 +132,7 @@ func exitCodeOf(ts *testscript.TestScript, command []string) int {
 		return exit.ExitCode()
 	}
 	ts.Check(err)
-	return exitOK
+	return term.ExitOK
 }
 
 // flip implements "flip FILE OFFSET", which changes one byte of a file.

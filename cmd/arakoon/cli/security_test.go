@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 )
 
 func TestSecurity_ANewClusterARollAndAReader(t *testing.T) {
@@ -21,12 +23,12 @@ func TestSecurity_ANewClusterARollAndAReader(t *testing.T) {
 	m.replay("Grant read access")
 	for _, line := range shortCases(2, "master move arakoon_1", "member remove arakoon_2", "node backup arakoon_0 copy",
 		"backup create copy", "drop-master", "user add eve") {
-		require.Contains(t, m.exits(exitDenied, "m10", "arakoon --tls-cert /etc/arakoon-tls/alice.crt "+line), "alice lacks the role")
+		require.Contains(t, m.exits(term.ExitDenied, "m10", "arakoon --tls-cert /etc/arakoon-tls/alice.crt "+line), "alice lacks the role")
 	}
 	// This machine has the node's certificate, which belongs to no user.
 	m.await("m11", "arakoon status")
 	m.await("m11", "arakoon node health arakoon_1")
-	m.exits(exitDenied, "m11", "arakoon get colour")
+	m.exits(term.ExitDenied, "m11", "arakoon get colour")
 	if !testing.Short() {
 		testMetricsAndRestartsWithTLS(t, m)
 	}
@@ -50,12 +52,12 @@ func testRollOfCertificates(t *testing.T, m *machines) {
 	m.replay("Renew certificates")
 	m.replay("Replace the CA")
 	m.await("m10", "arakoon get colour --tls-cert old/admin.crt 2>&1 | grep -q 'no connection'")
-	require.Contains(t, m.exits(exitDenied, "m10", "arakoon get colour --tls-cert old/admin.crt"),
+	require.Contains(t, m.exits(term.ExitDenied, "m10", "arakoon get colour --tls-cert old/admin.crt"),
 		"does not trust the CA of the local certificate")
 
 	m.ok("m10", "cp -r /etc/arakoon-tls kept; sed 's,/arakoon-tls,/kept,' /etc/arakoon.ini > kept.ini")
 	m.ok("m10", "arakoon tls ca add --config kept.ini")
-	require.Contains(t, m.exits(exitFailure, "m10", "arakoon tls issue admin --force --config kept.ini"),
+	require.Contains(t, m.exits(term.ExitFailure, "m10", "arakoon tls issue admin --force --config kept.ini"),
 		"arakoon_1 does not trust the new CA yet")
 }
 
@@ -66,7 +68,7 @@ func TestSecurity_ARunningCluster(t *testing.T) {
 	m.await("m10", `grep -q '"TLS is disabled: anyone with network access' /var/lib/arakoon/arakoon_0.log`)
 	m.replay("Enable TLS on a running cluster")
 	for _, line := range shortCases(1, "get colour", "status", "node health arakoon_0", "node checkpoint arakoon_0") {
-		require.Contains(t, m.exits(exitDenied, "m10", "arakoon --config clear.ini "+line), "the remote side uses TLS")
+		require.Contains(t, m.exits(term.ExitDenied, "m10", "arakoon --config clear.ini "+line), "the remote side uses TLS")
 	}
 	m.survives("m12")
 }
@@ -80,7 +82,7 @@ func TestSecurity_TheLastAdminWithATokenCannotLockItselfOut(t *testing.T) {
 	m.ok("m10", arakoon+"user add second --role admin")
 	for _, line := range shortCases(2, "user token --remove admin", "user remove admin", "role revoke admin admin ''",
 		"role grant admin read ''", "user add admin --role read") {
-		require.Contains(t, m.exits(exitFailure, "m10", arakoon+line), "last admin with a token")
+		require.Contains(t, m.exits(term.ExitFailure, "m10", arakoon+line), "last admin with a token")
 	}
 	require.Contains(t, m.ok("m10", arakoon+"user token admin > new && mv new token"), "store the new token in token")
 	m.ok("m10", arakoon+"user token second > second")

@@ -3,15 +3,15 @@ package cli
 import (
 	"fmt"
 	"runtime"
-	"runtime/debug"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/docs"
 )
 
-func (a *app) versionCommand() *cobra.Command {
+func versionCommand(a *term.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print version information",
@@ -20,12 +20,12 @@ functions of this binary.`,
 		Example: "  arakoon version",
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			if a.isJSON() {
-				commit, built := revision()
-				return a.json(object{"version": docs.Version(), "commit": commit, "built": built, "machine": runtime.GOOS + "/" + runtime.GOARCH, "go": runtime.Version(),
-					"functions": append([]string{}, a.functions.Names()...)})
+			if a.IsJSON() {
+				commit, built := term.Revision()
+				return a.PrintJSON(term.Object{"version": docs.Version(), "commit": commit, "built": built, "machine": runtime.GOOS + "/" + runtime.GOARCH, "go": runtime.Version(),
+					"functions": append([]string{}, a.Functions.Names()...)})
 			}
-			_, err := fmt.Fprintf(a.stdout, "version: %s\n%s%s", docs.Version(), versionText(), functionsText(a.functions.Names()))
+			_, err := fmt.Fprintf(a.Stdout, "version: %s\n%s%s", docs.Version(), term.VersionText(), functionsText(a.Functions.Names()))
 			return err
 		},
 	}
@@ -38,36 +38,4 @@ func functionsText(names []string) string {
 		return ""
 	}
 	return "user functions:\n  " + strings.Join(names, "\n  ") + "\n"
-}
-
-// revision returns the hash and time of the commit from which this binary was built. Each is
-// "unknown" if the build did not record it.
-func revision() (commit, built string) {
-	commit = "unknown"
-	built = "unknown"
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, s := range info.Settings {
-			switch s.Key {
-			case "vcs.revision":
-				commit = s.Value
-			case "vcs.time":
-				built = s.Value
-			}
-		}
-	}
-	return commit, built
-}
-
-// versionText returns the output of --version. The revision must remain the first quoted word,
-// because scripts parse it.
-func versionText() string {
-	commit, built := revision()
-	var deps strings.Builder
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, d := range info.Deps {
-			fmt.Fprintf(&deps, "  %s %s\n", d.Path, d.Version)
-		}
-	}
-	return fmt.Sprintf("git_revision: %q\ncompiled: %q\nmachine: %q\ncompiler_version: %q\ndependencies:\n%s",
-		commit, built, runtime.GOOS+"/"+runtime.GOARCH, runtime.Version(), deps.String())
 }

@@ -165,7 +165,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{simCLI, "github.com/spf13/pflag", "the flags of arakoon-sim"},
 	{simCLI, "golang.org/x/sync/errgroup", "limiting the number of concurrent runs"},
 	{simCLI, "golang.org/x/sys", "system calls that the standard library lacks"},
-	{"cmd/arakoon/cli", "golang.org/x/term", "reading a password without echo"},
+	{"cmd/arakoon/internal/accesscmd", "golang.org/x/term", "reading a password without echo"},
 	{"cmd", "golang.org/x/sys", "system calls that the standard library lacks"},
 	{"cmd", "github.com/spf13/cobra", "command-line subcommands"},
 	{"cmd", "github.com/spf13/pflag", "command-line flags"},
@@ -216,8 +216,8 @@ func (s *source) checkOwnImport(p token.Pos, used string) []finding {
 	if below(used, "cmd") && !below(dir, "cmd") {
 		return s.at(p, "imports", "%s imports %s: packages outside cmd must not import cmd", dir, used)
 	}
-	if used == etcdPort && dir != etcdPort && dir != "cmd/arakoon/cli" && dir != etcdSim {
-		return s.at(p, "imports", "%s imports %s: only cmd/arakoon/cli and etcdsim may import it, so that no other package links gRPC", dir, used)
+	if used == etcdPort && dir != etcdPort && dir != "cmd/arakoon/internal/serve" && dir != etcdSim {
+		return s.at(p, "imports", "%s imports %s: only cmd/arakoon/internal/serve and etcdsim may import it, so that no other package links gRPC", dir, used)
 	}
 	if below(used, simtest) && !below(dir, simtest) {
 		return s.at(p, "imports", "%s imports %s: only its examples may import it", dir, used)

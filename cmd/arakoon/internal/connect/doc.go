@@ -1,0 +1,13 @@
+// Package connect finds the cluster that the global flags, the environment or the default configuration
+// files select, and connects a command to it.
+//
+// A command that reads or writes through the master calls [WithClient]. A command that addresses
+// particular nodes calls [WithMembers] or [LookupNode], which first ask the cluster for its members.
+//
+// # Reading order
+//
+//	connect.go        finding the configuration, and creating a client
+//	credentials.go    certificates and tokens
+//	nodes.go          the current members, and nodes by name
+//	admin_request.go  requests to the admin port of the master
+package connect

@@ -1,0 +1,88 @@
+package term
+
+import (
+	"context"
+	"io"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
+)
+
+// App holds the state of one invocation of the arakoon command.
+type App struct {
+	Functions      command.Functions
+	Stdin          io.Reader
+	Stdout, Stderr io.Writer
+	Flags          Flags
+	Flush          func() // flushes buffered stdout and stderr (see serve.SpoolOutputs)
+	// Ctx is cancelled when a termination signal arrives. It is nil if no signal handler is
+	// installed.
+	Ctx context.Context
+}
+
+// Environment variables that provide defaults for the global flags.
+const (
+	EnvConfig    = "ARAKOON_CONFIG"
+	EnvCluster   = "ARAKOON_CLUSTER"
+	EnvEndpoints = "ARAKOON_ENDPOINTS"
+	EnvCA        = "ARAKOON_TLS_CA_CERT"
+	EnvTokenFile = "ARAKOON_TOKEN_FILE"
+	EnvCert      = "ARAKOON_TLS_CERT"
+	EnvKey       = "ARAKOON_TLS_KEY"
+)
+
+// DefaultTimeout is the default of --timeout. It is long enough for an election with Arakoon's
+// lease period of 10 s.
+const DefaultTimeout = 30 * time.Second
+
+// Flags holds the global flags, which all commands accept, and --etcd.
+type Flags struct {
+	Config    string
+	Cluster   string
+	Endpoints []string
+	TLS       certs.Paths
+	TokenFile string
+	Timeout   time.Duration
+	Output    string
+	Encoding
+	Etcd bool // only the commands that work on either key space have this flag
+
+	// ClusterGiven is true if Cluster is from --cluster. Unlike ARAKOON_CLUSTER, which applies only to
+	// endpoints, the flag must also match a configuration file.
+	ClusterGiven bool
+}
+
+// Interruptible returns a context that is cancelled by SIGINT, SIGTERM or SIGHUP, so that a command
+// can clean up before it exits. SIGHUP is not handled if the process already ignores it, for
+// example under nohup.
+func Interruptible() (context.Context, context.CancelFunc) {
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) {
+		signals = append(signals, syscall.SIGHUP)
+	}
+	return signal.NotifyContext(context.Background(), signals...)
+}
+
+// EtcdFlagUsage is the help text of --etcd.
+const EtcdFlagUsage = "use the etcd key space instead of the native one"
+
+// OtherKeySpace names the key space that the value of --etcd does not select, and the way to select
+// it.
+func OtherKeySpace(etcd bool) (name, advice string) {
+	if etcd {
+		return "native", "repeat the command without --etcd"
+	}
+	return "etcd", "repeat the command with --etcd"
+}
+
+// OptionalArgument returns the only argument of a command, or "" if there is none.
+func OptionalArgument(args []string) string {
+	if len(args) == 0 {
+		return ""
+	}
+	return args[0]
+}
