@@ -122,7 +122,8 @@ func TestBackupChanges_FailsIfTheArchiveDoesNotCoverTheInterval(t *testing.T) {
 	m := newMistakeArchive(t)
 	out, _ := m.call(term.ExitOK, "backup changes user/ --from archive")
 	require.Contains(t, out, "Found no changes")
-	_, errw := m.call(term.ExitFailure, "backup changes user/new --from archive --since 2026-03-01T13:00:00Z --until 2026-03-01T15:00:00Z")
+	_, errw := m.call(term.ExitFailure,
+		"backup changes user/new --from archive --since 2026-03-01T13:00:00Z --until 2026-03-01T15:00:00Z")
 	require.Contains(t, errw, "the changes up to instance 1 at 2026-03-01T14:00:01Z are unknown")
 	require.Contains(t, errw, "the changes after instance 3 at 2026-03-01T14:00:03Z are unknown")
 
@@ -172,7 +173,8 @@ func TestBackupExport_WritesNothingIfItFails(t *testing.T) {
 	m.Apply(command.Set{Key: "user/later"})
 	m.Segment()
 	require.NoError(t, os.Remove(filepath.Join("archive", missing)))
-	for options, code := range map[string]int{"--to-instance 9": term.ExitFailure, "--to-instance 5": term.ExitIntegrity, "--temp-dir absent": term.ExitFailure} {
+	for options, code := range map[string]int{"--to-instance 9": term.ExitFailure, "--to-instance 5": term.ExitIntegrity,
+		"--temp-dir absent": term.ExitFailure} {
 		out, _ := m.call(code, "backup export user/ --from archive "+options)
 		require.Empty(t, out)
 		m.call(code, "backup export user/ --from archive --file undo.dump "+options)

@@ -46,7 +46,8 @@ func TestBackup_ANodeThatIsCutOffYieldsOnlyABackupMarkedAsStale(t *testing.T) {
 
 	for file, command := range map[string]string{"stale.db": "node backup arakoon_2 ", "stale.backup": "backup create "} {
 		line := command + file
-		out := m.expires(term.ExitUnavailable, "m10", "arakoon "+line, "cannot confirm that it has every acknowledged write")
+		out := m.expires(term.ExitUnavailable, "m10", "arakoon "+line,
+			"cannot confirm that it has every acknowledged write")
 		require.Contains(t, out, "--allow-stale")
 		m.ok("m10", "test ! -e "+file)
 
@@ -55,7 +56,8 @@ func TestBackup_ANodeThatIsCutOffYieldsOnlyABackupMarkedAsStale(t *testing.T) {
 		require.Regexp(t, `: 1 keys.* at instance \d+, possibly stale`, out)
 	}
 	require.Contains(t, m.ok("m10", "arakoon backup list stale.backup"), "possibly stale")
-	m.expires(term.ExitUsage, "m10", "arakoon backup create good.backup --allow-stale", "is more recent than the new backup")
+	m.expires(term.ExitUsage, "m10", "arakoon backup create good.backup --allow-stale",
+		"is more recent than the new backup")
 	m.ok("m10", "cmp good.backup kept")
 }
 
@@ -127,7 +129,8 @@ func TestBackup_SurvivesBrokenConnectionsOrKeepsTheOldFile(t *testing.T) {
 	link.cuts.Store(3)
 	require.Contains(t, m.exits(term.ExitUnavailable, "m10", arakoon+" backup create b.backup"), "no backup was written")
 	link.cuts.Store(1)
-	require.Contains(t, m.exits(term.ExitFailure, "m10", arakoon+" node backup arakoon_1 b.backup"), "closed the connection")
+	require.Contains(t, m.exits(term.ExitFailure, "m10", arakoon+" node backup arakoon_1 b.backup"),
+		"closed the connection")
 	m.ok("m10", "cmp b.backup kept; ! ls *.part")
 
 	link.cuts.Store(1)

@@ -38,7 +38,8 @@ func testRestoresOfTheBackupGuide(t *testing.T, m *machines) {
 	m.replayExcerpts("Undo a mistake")
 
 	m.ok("m10", "arakoon set colour red")
-	require.Contains(t, m.exits(term.ExitUsage, "m10", "arakoon backup export colour --file ricky.backup"), "a dump would destroy it")
+	require.Contains(t, m.exits(term.ExitUsage, "m10", "arakoon backup export colour --file ricky.backup"),
+		"a dump would destroy it")
 	m.replayExcerpts("Restore a single key")
 	m.ok("m10", "arakoon backup create")
 	for _, machine := range []string{"m10", "m11", "m12"} {

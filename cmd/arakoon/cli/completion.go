@@ -96,11 +96,12 @@ var completions = map[string]completion{
 	"user leases NAME":    completeUsers,
 	"feature enable NAME": completeWords(client.FeatureRevisions),
 
-	"--output":           completeWords(term.OutputTable, term.OutputPlain, term.OutputJSON, term.OutputJSONL),
-	"member ls --output": completeWords(term.OutputTable, term.OutputPlain, term.OutputJSON, term.OutputJSONL, term.OutputINI),
-	"--role":             completeWords("read", "write", "admin"),
-	"--level":            completeWords("local"),
-	"--exclude":          completeWords(admin.CheckNames()...),
+	"--output": completeWords(term.OutputTable, term.OutputPlain, term.OutputJSON, term.OutputJSONL),
+	"member ls --output": completeWords(term.OutputTable, term.OutputPlain, term.OutputJSON, term.OutputJSONL,
+		term.OutputINI),
+	"--role":    completeWords("read", "write", "admin"),
+	"--level":   completeWords("local"),
+	"--exclude": completeWords(admin.CheckNames()...),
 
 	"--node": completeNodes, "--bootstrap-without": completeNodes,
 	"--config": completeFiles, "--tls-ca-cert": completeFiles, "--tls-cert": completeFiles, "--tls-key": completeFiles,
@@ -173,7 +174,9 @@ func addCompletion(a *term.App, c *cobra.Command) {
 
 // complete returns the values of a completion that start with typed. It puts before, the earlier
 // elements of a comma-separated list, in front of each.
-func complete(ctx context.Context, a *term.App, rule completion, before, typed string) (matches []string, _ cobra.ShellCompDirective) {
+func complete(
+	ctx context.Context, a *term.App, rule completion, before, typed string,
+) (matches []string, _ cobra.ShellCompDirective) {
 	switch {
 	case rule.files:
 		return nil, cobra.ShellCompDirectiveDefault

@@ -90,8 +90,10 @@ func testBundlesAndLostDisks(t *testing.T, m *machines) {
 	m.await("m9", "test $(arakoon status | grep -c 'blank.*arakoon restore') = 3")
 	m.exits(term.ExitUnavailable, "m9", "arakoon who-master --timeout 1s")
 	require.Contains(t, m.exits(term.ExitFailure, "m9", "arakoon cluster bootstrap"), "holds backups of cluster ricky")
-	require.Contains(t, m.exits(term.ExitFailure, "m21", "arakoon install ../m11/arakoon_1.bundle --new-cluster"), "holds backups of cluster ricky")
-	m.exits(term.ExitDenied, "m9", "grep -v ^backup /etc/arakoon.ini > other.ini; arakoon cluster bootstrap --config other.ini --tls-cert /etc/arakoon-tls/bob.crt")
+	require.Contains(t, m.exits(term.ExitFailure, "m21", "arakoon install ../m11/arakoon_1.bundle --new-cluster"),
+		"holds backups of cluster ricky")
+	m.exits(term.ExitDenied, "m9", "grep -v ^backup /etc/arakoon.ini > other.ini; "+
+		"arakoon cluster bootstrap --config other.ini --tls-cert /etc/arakoon-tls/bob.crt")
 
 	m.stopService("m10")
 	m.ok("m10", "arakoon restore --replace --node arakoon_0")

@@ -42,7 +42,8 @@ func newLoadRig(t *testing.T, nodes ...int) *loadRig {
 
 func connectLoadRig(t *testing.T, m *machines) *loadRig {
 	m.await("m10", "arakoon feature enable revisions")
-	a := &term.App{Stdout: io.Discard, Stderr: io.Discard, Flags: term.Flags{Config: m.configPath("m10"), Timeout: nettest.Timeout}}
+	a := &term.App{Stdout: io.Discard, Stderr: io.Discard,
+		Flags: term.Flags{Config: m.configPath("m10"), Timeout: nettest.Timeout}}
 	cfg, err := connect.ClientConfig(a)
 	require.NoError(t, err)
 	c, err := connect.NewClient(a, cfg)

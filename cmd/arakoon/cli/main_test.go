@@ -55,7 +55,8 @@ func TestMain(m *testing.M) {
 // processes that the tests start call it too, because they run TestMain.
 func raiseTimeLimits() {
 	for _, limit := range []*time.Duration{
-		&connect.PingTimeout, &datacmd.HintTimeout, &remote.DialTimeout, &serve.CrashLogTimeout, &devcmd.DemoAttemptTimeout, &devcmd.ProcessAllowance,
+		&connect.PingTimeout, &datacmd.HintTimeout, &remote.DialTimeout, &serve.CrashLogTimeout,
+		&devcmd.DemoAttemptTimeout, &devcmd.ProcessAllowance,
 		&members.SurveyTimeout, &members.GraceAfterMaster, &localcluster.StatusTimeout,
 	} {
 		*limit = nettest.Timeout

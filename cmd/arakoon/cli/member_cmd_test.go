@@ -78,9 +78,11 @@ func TestMember_Refusals(t *testing.T) {
 	m.boot(fileOf("", 3, 4), 3)
 	m.bootstrap(fileWithLease(1, "", 2), 2)
 	expect := m.expectOnFirst
-	expect(term.ExitFailure, "member add arakoon_2", "arakoon_2 belongs to another cluster, .* Next: stop it, .*"+strings.TrimSpace(incarnation))
+	expect(term.ExitFailure, "member add arakoon_2",
+		"arakoon_2 belongs to another cluster, .* Next: stop it, .*"+strings.TrimSpace(incarnation))
 	m.powerOff("m12")
-	expect(term.ExitFailure, "member add arakoon_3", "could bootstrap a second cluster. Next: set "+strings.TrimSpace(incarnation))
+	expect(term.ExitFailure, "member add arakoon_3",
+		"could bootstrap a second cluster. Next: set "+strings.TrimSpace(incarnation))
 	m.expires(term.ExitFailure, "m10", "arakoon member add arakoon_1 arakoon_4",
 		"arakoon_4 does not respond at 192.168.1.14:4000 .*refused.* Next: .*arakoon server --node arakoon_4")
 	expect(term.ExitUsage, "member add arakoon_9", "has no node arakoon_9: add a section for it")
@@ -92,7 +94,8 @@ func TestMember_Refusals(t *testing.T) {
 	expect(term.ExitFailure, "member replace arakoon_9 arakoon_1", "arakoon_9 is not a member. Next: arakoon member ls")
 	expect(term.ExitFailure, "member promote arakoon_1", "Next: arakoon member add arakoon_1")
 	expect(term.ExitFailure, "member remove arakoon_0", "the last voter: arakoon member replace")
-	expect(term.ExitFailure, "member add --learner arakoon_1 arakoon_0", "(?s)arakoon_1 is a learner.*arakoon_0 is already a voter.*omit them when retrying.: arakoon_1")
+	expect(term.ExitFailure, "member add --learner arakoon_1 arakoon_0",
+		"(?s)arakoon_1 is a learner.*arakoon_0 is already a voter.*omit them when retrying.: arakoon_1")
 	if !testing.Short() {
 		testRefusalsWithoutASecondVoter(m, incarnation)
 	}

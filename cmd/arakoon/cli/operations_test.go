@@ -190,5 +190,6 @@ func TestOperations_ADatacentreMoved(t *testing.T) {
 	m.powerOff("m15")
 	proof := m.ok("m15", "arakoon cluster prove north --dump -")
 	require.Contains(t, proof, "colour\tblue\nshape\tround\n")
-	require.Contains(t, m.exits(term.ExitIntegrity, "m12", "arakoon cluster prove west"), "no voter of the cluster is in datacentre west")
+	require.Contains(t, m.exits(term.ExitIntegrity, "m12", "arakoon cluster prove west"),
+		"no voter of the cluster is in datacentre west")
 }

@@ -164,7 +164,8 @@ func TestRecovery_ADestroyedPage(t *testing.T) {
 	m.stopService("m10")
 	m.ok("m10", "rm data/*.tlog")
 	m.corrupt("m10", "*.db", "shape-value")
-	require.Contains(t, m.exits(term.ExitIntegrity, "m10", "arakoon store check data/arakoon_0.db"), "arakoon cluster recover")
+	require.Contains(t, m.exits(term.ExitIntegrity, "m10", "arakoon store check data/arakoon_0.db"),
+		"arakoon cluster recover")
 	m.replayExcerpts("Drop unreadable keys")
 	m.ok("m10", "arakoon set shape round")
 }

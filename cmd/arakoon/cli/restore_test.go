@@ -89,7 +89,8 @@ func TestRestore_ACopyRunsBesideTheOriginalAndOnlyASuccessorFencesIt(t *testing.
 	m.ok("m10", "arakoon backup create ../full.backup; arakoon set colour later")
 	m.writeConfig(fileOf(pin, 3), 3)
 	m.ok("m13", "mkdir data")
-	require.Contains(t, m.exits(term.ExitFailure, "m13", "arakoon restore ../full.backup --replace"), "the original has a master")
+	require.Contains(t, m.exits(term.ExitFailure, "m13", "arakoon restore ../full.backup --replace"),
+		"the original has a master")
 
 	out := m.ok("m13", "arakoon restore ../full.backup")
 	require.Contains(t, out, "does not write to the original's backup destination")
@@ -100,7 +101,8 @@ func TestRestore_ACopyRunsBesideTheOriginalAndOnlyASuccessorFencesIt(t *testing.
 
 	m.loseDisks("m13")
 	m.writeConfig(fileOf(pin, 0, 3), 3)
-	require.Contains(t, m.exits(term.ExitFailure, "m13", "arakoon restore ../full.backup --node arakoon_3"), "uses an address of that cluster")
+	require.Contains(t, m.exits(term.ExitFailure, "m13", "arakoon restore ../full.backup --node arakoon_3"),
+		"uses an address of that cluster")
 	m.powerOff("m10")
 	require.NotContains(t, m.ok("m13", "arakoon restore ../full.backup --node arakoon_3 --replace"), "Set cluster_incarnation")
 	m.startService("m13")
@@ -115,7 +117,8 @@ func TestRestore_ACopyIsRefusedBesideTheStoppedOriginalsFiles(t *testing.T) {
 	m.ok("m10", "arakoon backup create ../full.backup")
 	m.stopService("m10")
 	m.writeConfig(strings.Replace(fileOf("", 0, 3), "/var/lib/arakoon", "../m10/data", 1), 3)
-	require.Contains(t, m.exits(term.ExitFailure, "m13", "mkdir data; arakoon restore ../full.backup --node arakoon_3"), "the directories of arakoon_0 hold data")
+	require.Contains(t, m.exits(term.ExitFailure, "m13", "mkdir data; arakoon restore ../full.backup --node arakoon_3"),
+		"the directories of arakoon_0 hold data")
 }
 
 // The file was written by "arakoon node backup" of release 0.2.0.
@@ -168,7 +171,8 @@ func TestRestore_ReachesAPointOfAnArchiveAndPrintsCommandsThatRevokeAgain(t *tes
 	apply(append(revocations, command.RemoveUser{Name: "eve"})...)
 
 	require.Regexp(t, `user function "audit".*--to-instance 2`, m.exits(term.ExitFailure, "m10", "arakoon restore ../archive"))
-	require.Contains(t, m.exits(term.ExitFailure, "m10", "arakoon restore ../archive --to-instance 5"), "after the end of the archive")
+	require.Contains(t, m.exits(term.ExitFailure, "m10", "arakoon restore ../archive --to-instance 5"),
+		"after the end of the archive")
 	out := m.exits(term.ExitIntegrity, "m10", "cp -r ../archive broken; rm broken/"+second+"; arakoon restore broken")
 	require.Regexp(t, second+" is missing.*latest point that can be restored is instance 1 ", out)
 	require.Empty(t, m.ok("m10", "ls data"))
@@ -198,7 +202,8 @@ func TestRestore_OfAFileIsRefusedBesideTheOwnerOfTheArchive(t *testing.T) {
 
 	const refusal = "arakoon_1 is already running .* restored or recovered .* start the node with empty directories"
 	m.writeConfig(fileOf("", 1, 2), 2)
-	require.Regexp(t, refusal, m.exits(term.ExitFailure, "m12", "mkdir data; arakoon restore ../full.backup --replace --node arakoon_2"))
+	require.Regexp(t, refusal, m.exits(term.ExitFailure, "m12",
+		"mkdir data; arakoon restore ../full.backup --replace --node arakoon_2"))
 	m.writeConfig(fileOf(destination, 3), 3)
 	require.Regexp(t, refusal, m.exits(term.ExitFailure, "m13", "mkdir data; arakoon restore ../full.backup --replace"))
 

@@ -59,14 +59,21 @@ Run "arakoon -help" to list its options.`,
 	root.SetHelpTemplate(helpTemplate)
 	f := root.PersistentFlags()
 	f.StringVar(&a.Flags.Config, "config", os.Getenv(term.EnvConfig), "configuration file (or "+term.EnvConfig+")")
-	f.StringVar(&a.Flags.Cluster, "cluster", os.Getenv(term.EnvCluster), "cluster ID that the --endpoints must have (or "+term.EnvCluster+")")
-	f.StringSliceVar(&a.Flags.Endpoints, "endpoints", nil, "addresses of one or more nodes as HOST:PORT,..., instead of --config (or "+term.EnvEndpoints+")")
-	f.StringVar(&a.Flags.TLS.CA, "tls-ca-cert", os.Getenv(term.EnvCA), "CA certificate file; enables TLS (or "+term.EnvCA+")")
-	f.StringVar(&a.Flags.TLS.Cert, "tls-cert", os.Getenv(term.EnvCert), "client certificate file; overrides the configuration (or "+term.EnvCert+")")
-	f.StringVar(&a.Flags.TLS.Key, "tls-key", os.Getenv(term.EnvKey), "private key file; defaults to NAME.key for NAME.crt (or "+term.EnvKey+")")
-	f.StringVar(&a.Flags.TokenFile, "token-file", os.Getenv(term.EnvTokenFile), "file with a user's token, for a cluster without TLS (or "+term.EnvTokenFile+")")
+	f.StringVar(&a.Flags.Cluster, "cluster", os.Getenv(term.EnvCluster),
+		"cluster ID that the --endpoints must have (or "+term.EnvCluster+")")
+	f.StringSliceVar(&a.Flags.Endpoints, "endpoints", nil,
+		"addresses of one or more nodes as HOST:PORT,..., instead of --config (or "+term.EnvEndpoints+")")
+	f.StringVar(&a.Flags.TLS.CA, "tls-ca-cert", os.Getenv(term.EnvCA),
+		"CA certificate file; enables TLS (or "+term.EnvCA+")")
+	f.StringVar(&a.Flags.TLS.Cert, "tls-cert", os.Getenv(term.EnvCert),
+		"client certificate file; overrides the configuration (or "+term.EnvCert+")")
+	f.StringVar(&a.Flags.TLS.Key, "tls-key", os.Getenv(term.EnvKey),
+		"private key file; defaults to NAME.key for NAME.crt (or "+term.EnvKey+")")
+	f.StringVar(&a.Flags.TokenFile, "token-file", os.Getenv(term.EnvTokenFile),
+		"file with a user's token, for a cluster without TLS (or "+term.EnvTokenFile+")")
 	f.DurationVar(&a.Flags.Timeout, "timeout", term.DefaultTimeout, "maximum time to wait for a response")
-	f.StringVarP(&a.Flags.Output, "output", "o", term.OutputTable, "output format: table, plain (tab-separated), json or jsonl (one object per line)")
+	f.StringVarP(&a.Flags.Output, "output", "o", term.OutputTable,
+		"output format: table, plain (tab-separated), json or jsonl (one object per line)")
 	f.BoolVar(&a.Flags.Hex, "hex", false, "read and print keys and values in hexadecimal")
 	f.BoolVar(&a.Flags.Base64, "base64", false, "read and print keys and values in base64")
 	root.AddCommand(commands(a)...)
@@ -132,7 +139,8 @@ func requireSubcommands(c *cobra.Command) {
 		if near := c.SuggestionsFor(args[0]); len(near) > 0 {
 			hint = fmt.Sprintf(" (did you mean %s?)", near[0])
 		}
-		return term.UsageErrorf("%s has no subcommand %s%s; available subcommands: %s", which, args[0], hint, strings.Join(names, ", "))
+		return term.UsageErrorf("%s has no subcommand %s%s; available subcommands: %s",
+			which, args[0], hint, strings.Join(names, ", "))
 	}
 }
 
@@ -152,9 +160,11 @@ func trackCommandStart(c *cobra.Command, started *bool) {
 
 func checkFlags(a *term.App, c *cobra.Command) error {
 	switch a.Flags.Output {
-	case term.OutputTable, term.OutputPlain, term.OutputJSON, term.OutputJSONL, cmp.Or(c.Annotations["output"], term.OutputTable):
+	case term.OutputTable, term.OutputPlain, term.OutputJSON, term.OutputJSONL,
+		cmp.Or(c.Annotations["output"], term.OutputTable):
 	default:
-		return fmt.Errorf("invalid --output format %q: choose table, plain, json or jsonl (to write to a file, use > FILE)", a.Flags.Output)
+		return fmt.Errorf("invalid --output format %q: "+
+			"choose table, plain, json or jsonl (to write to a file, use > FILE)", a.Flags.Output)
 	}
 	if a.Flags.Hex && a.Flags.Base64 {
 		return fmt.Errorf("--hex and --base64 cannot be used together")

@@ -23,7 +23,8 @@ func TestSecurity_ANewClusterARollAndAReader(t *testing.T) {
 	m.replay("Grant read access")
 	for _, line := range shortCases(2, "master move arakoon_1", "member remove arakoon_2", "node backup arakoon_0 copy",
 		"backup create copy", "drop-master", "user add eve") {
-		require.Contains(t, m.exits(term.ExitDenied, "m10", "arakoon --tls-cert /etc/arakoon-tls/alice.crt "+line), "alice lacks the role")
+		require.Contains(t, m.exits(term.ExitDenied, "m10", "arakoon --tls-cert /etc/arakoon-tls/alice.crt "+line),
+			"alice lacks the role")
 	}
 	// This machine has the node's certificate, which belongs to no user.
 	m.await("m11", "arakoon status")

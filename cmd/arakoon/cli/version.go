@@ -22,10 +22,12 @@ functions of this binary.`,
 		RunE: func(*cobra.Command, []string) error {
 			if a.IsJSON() {
 				commit, built := term.Revision()
-				return a.PrintJSON(term.Object{"version": docs.Version(), "commit": commit, "built": built, "machine": runtime.GOOS + "/" + runtime.GOARCH, "go": runtime.Version(),
+				return a.PrintJSON(term.Object{"version": docs.Version(), "commit": commit, "built": built,
+					"machine": runtime.GOOS + "/" + runtime.GOARCH, "go": runtime.Version(),
 					"functions": append([]string{}, a.Functions.Names()...)})
 			}
-			_, err := fmt.Fprintf(a.Stdout, "version: %s\n%s%s", docs.Version(), term.VersionText(), functionsText(a.Functions.Names()))
+			_, err := fmt.Fprintf(a.Stdout, "version: %s\n%s%s",
+				docs.Version(), term.VersionText(), functionsText(a.Functions.Names()))
 			return err
 		},
 	}

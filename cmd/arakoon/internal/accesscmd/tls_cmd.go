@@ -140,7 +140,9 @@ func authorityDir(a *term.App) (cfg *config.Config, dir string, err error) {
 // openAuthority opens the cluster's CA. During a CA rotation, it also checks every running node
 // with the function ready, so that the next rotation step cannot lock a node out. Setting force
 // skips this check.
-func openAuthority(ctx context.Context, a *term.App, ready readiness, force bool) (*config.Config, *authority.Authority, error) {
+func openAuthority(
+	ctx context.Context, a *term.App, ready readiness, force bool,
+) (*config.Config, *authority.Authority, error) {
 	cfg, dir, err := authorityDir(a)
 	if err != nil {
 		return nil, nil, err
@@ -192,7 +194,9 @@ certificate, which cannot authenticate as a node.`,
 	return c
 }
 
-func tlsIssue(a *term.App, cfg *config.Config, ca *authority.Authority, name string, hosts []string, force bool) (err error) {
+func tlsIssue(
+	a *term.App, cfg *config.Config, ca *authority.Authority, name string, hosts []string, force bool,
+) (err error) {
 	if len(hosts) > 0 && (cfg.Node(name) == nil || cfg.File == "") {
 		return term.UsageErrorf("--host applies only to the nodes of a configuration file, and %s is not one", name)
 	}
@@ -373,7 +377,8 @@ func revokeTokens(ctx context.Context, a *term.App, cfg *config.Config, password
 				if err := c.RemovePassword(ctx, u.Name); err != nil {
 					return err
 				}
-				a.PrintWarnings([]string{fmt.Sprintf("removed the password of %s. Next: arakoon user passwd %[1]s", u.Name)})
+				a.PrintWarnings([]string{fmt.Sprintf("removed the password of %s. Next: arakoon user passwd %[1]s",
+					u.Name)})
 			}
 			if !u.HasToken {
 				continue
@@ -381,7 +386,8 @@ func revokeTokens(ctx context.Context, a *term.App, cfg *config.Config, password
 			if err := c.RemoveToken(ctx, u.Name); err != nil {
 				return err
 			}
-			a.PrintWarnings([]string{fmt.Sprintf("revoked the token of %s. Next, once the CA is replaced: arakoon user token %[1]s", u.Name)})
+			a.PrintWarnings([]string{fmt.Sprintf(
+				"revoked the token of %s. Next, once the CA is replaced: arakoon user token %[1]s", u.Name)})
 		}
 		return nil
 	})
@@ -465,6 +471,7 @@ func printFiles(a *term.App, ca *authority.Authority, names []string, next strin
 	if a.IsJSON() {
 		return a.PrintJSON(term.Object{"dir": dir, "names": names, "expires": ca.End(), "next": next})
 	}
-	_, err := fmt.Fprintf(a.Stdout, "wrote certificates to %s, valid until %s: %s\nnext: %s\n", dir, end, strings.Join(names, ", "), next)
+	_, err := fmt.Fprintf(a.Stdout, "wrote certificates to %s, valid until %s: %s\nnext: %s\n",
+		dir, end, strings.Join(names, ", "), next)
 	return err
 }

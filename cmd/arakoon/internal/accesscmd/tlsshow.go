@@ -111,7 +111,8 @@ func printCertificates(a *term.App, all []shownCertificate) error {
 	t := a.NewTable("WHERE", "NAME", "KIND", "ISSUER", "EXPIRES", "DAYS")
 	for _, c := range all {
 		days := certs.DaysLeft(c.expires)
-		list = append(list, term.Object{"where": c.where, "name": c.name, "kind": c.kind, "issuer": c.issuer, "expires": c.expires, "days_left": days})
+		list = append(list, term.Object{"where": c.where, "name": c.name, "kind": c.kind, "issuer": c.issuer,
+			"expires": c.expires, "days_left": days})
 		t.Row(c.where, a.Show([]byte(cmp.Or(c.name, "-"))), c.kind, a.Show([]byte(c.issuer)),
 			c.expires.Format(time.DateOnly), strconv.Itoa(days))
 	}

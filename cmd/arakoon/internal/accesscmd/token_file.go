@@ -42,7 +42,8 @@ func addUser(ctx context.Context, a *term.App, c *client.Client, cfg *config.Con
 	if err := c.AddFirstUser(ctx, name, token); err != nil {
 		return err
 	}
-	a.PrintWarnings([]string{fmt.Sprintf("the cluster now denies every command without a token. Keep a copy of %s, which holds the token of its only admin", a.Flags.TokenFile), warnPlaintextSecrets})
+	a.PrintWarnings([]string{fmt.Sprintf("the cluster now denies every command without a token. "+
+		"Keep a copy of %s, which holds the token of its only admin", a.Flags.TokenFile), warnPlaintextSecrets})
 	return nil
 }
 
@@ -73,7 +74,8 @@ func checkNotLastTokenAdmin(ctx context.Context, c *client.Client, cfg *config.C
 	}
 	if last {
 		return fmt.Errorf("nothing was changed, because the cluster has no TLS and %s is its last admin with a token. "+
-			"Next: first give another admin a token. To revoke only the present token, replace it with arakoon user token %s", name, term.Operands(term.ShellWord(name)))
+			"Next: first give another admin a token. To revoke only the present token, "+
+			"replace it with arakoon user token %s", name, term.Operands(term.ShellWord(name)))
 	}
 	return nil
 }

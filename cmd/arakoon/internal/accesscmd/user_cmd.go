@@ -29,7 +29,8 @@ access to every client that can connect.`,
   arakoon user add alice
   arakoon user ls`,
 	}
-	c.AddCommand(userListCommand(a), userAddCommand(a), userRemoveCommand(a), userPasswordCommand(a), userTokenCommand(a), userLeasesCommand(a))
+	c.AddCommand(userListCommand(a), userAddCommand(a), userRemoveCommand(a), userPasswordCommand(a), userTokenCommand(a),
+		userLeasesCommand(a))
 	return c
 }
 
@@ -50,8 +51,11 @@ all keys if the prefix is "". Each role includes the ones before it.
   arakoon role ls`,
 	}
 	c.AddCommand(roleListCommand(a),
-		roleChangeCommand(a, "grant", "Grant a user a role on a prefix", "Grant a user a role on a prefix, replacing any previous role on that prefix.", (*client.Client).GrantRole),
-		roleChangeCommand(a, "revoke", "Revoke a role", "Revoke a role. The role and prefix must match the grant. The last admin on all keys\ncannot lose that role.", (*client.Client).RevokeRole))
+		roleChangeCommand(a, "grant", "Grant a user a role on a prefix",
+			"Grant a user a role on a prefix, replacing any previous role on that prefix.", (*client.Client).GrantRole),
+		roleChangeCommand(a, "revoke", "Revoke a role",
+			"Revoke a role. The role and prefix must match the grant. The last admin on all keys\ncannot lose that role.",
+			(*client.Client).RevokeRole))
 	return c
 }
 
@@ -117,7 +121,9 @@ func parseGrants(a *term.App, values []string) (grants []client.Grant, err error
 func warnAboutOldCertificate(ctx context.Context, a *term.App, c *client.Client, name string) {
 	users, err := c.Users(ctx)
 	if err == nil && !slices.ContainsFunc(users, func(u client.User) bool { return u.Name == name }) {
-		a.PrintWarnings([]string{fmt.Sprintf("a certificate for %s was issued earlier, and every copy of it now has this user's roles. If its key was lost, remove the user again and choose another name", name)})
+		a.PrintWarnings([]string{fmt.Sprintf("a certificate for %s was issued earlier, "+
+			"and every copy of it now has this user's roles. If its key was lost, "+
+			"remove the user again and choose another name", name)})
 	}
 }
 
@@ -137,7 +143,8 @@ func addUserWithRoles(ctx context.Context, a *term.App, name string, roles []str
 	}
 	err = connect.WithClient(ctx, a, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
 		if source != nil && cfg.File == "" {
-			return term.UsageErrorf("--bundle uses the configuration file, which may belong to another cluster than --endpoints: pass --config FILE instead")
+			return term.UsageErrorf("--bundle uses the configuration file, " +
+				"which may belong to another cluster than --endpoints: pass --config FILE instead")
 		}
 		if source != nil && source.HasUserCertificate(name) {
 			warnAboutOldCertificate(ctx, a, c, name)
@@ -190,7 +197,9 @@ do not use the name again until you have replaced the CA.`,
 				}
 				err := c.RemoveUser(ctx, args[0])
 				if err == nil && cfg.TLS.Service && args[0] != command.Anonymous {
-					a.PrintWarnings([]string{fmt.Sprintf("certificates for %s are not revoked, and work again if a user with this name is added. If a key was lost, choose another name for the next user", args[0])})
+					a.PrintWarnings([]string{fmt.Sprintf("certificates for %s are not revoked, "+
+						"and work again if a user with this name is added. If a key was lost, "+
+						"choose another name for the next user", args[0])})
 				}
 				return a.PrintOutcome(err)
 			})
@@ -211,7 +220,9 @@ stores only a hash of the token.`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if remove {
-				return reduceAccess(cmd.Context(), a, args[0], func(ctx context.Context, c *client.Client) error { return c.RemoveToken(ctx, args[0]) })
+				return reduceAccess(cmd.Context(), a, args[0], func(ctx context.Context, c *client.Client) error {
+					return c.RemoveToken(ctx, args[0])
+				})
 			}
 			return connect.WithClient(cmd.Context(), a, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
 				last, err := isLastTokenAdmin(ctx, c, cfg, args[0])
@@ -220,7 +231,8 @@ stores only a hash of the token.`,
 				}
 				token, err := c.NewToken(ctx, args[0])
 				if err == nil && last {
-					a.PrintWarnings([]string{fmt.Sprintf("the previous token of %s no longer works, and no other admin has one. Next: store the new token in %s", args[0], a.Flags.TokenFile)})
+					a.PrintWarnings([]string{fmt.Sprintf("the previous token of %s no longer works, "+
+						"and no other admin has one. Next: store the new token in %s", args[0], a.Flags.TokenFile)})
 				}
 				return printToken(a, token, err)
 			})
@@ -241,7 +253,9 @@ func printToken(a *term.App, token string, err error) error {
 	return err
 }
 
-func roleChangeCommand(a *term.App, name, short, long string, change func(*client.Client, context.Context, string, client.Grant) error) *cobra.Command {
+func roleChangeCommand(
+	a *term.App, name, short, long string, change func(*client.Client, context.Context, string, client.Grant) error,
+) *cobra.Command {
 	return &cobra.Command{
 		Use:     name + " USER read|write|admin PREFIX",
 		Short:   short,
@@ -292,7 +306,9 @@ func listCommand(a *term.App, parent, short string, print func([]client.User) er
 					return err
 				}
 				if len(users) == 0 {
-					a.PrintWarnings([]string{"the cluster has no users, so every client that can connect has full access. Next: arakoon user add NAME, with the name in your own certificate"})
+					a.PrintWarnings([]string{"the cluster has no users, " +
+						"so every client that can connect has full access. Next: arakoon user add NAME, " +
+						"with the name in your own certificate"})
 				}
 				return print(users)
 			})
@@ -311,7 +327,8 @@ func userListCommand(a *term.App) *cobra.Command {
 				grants = append(grants, a.GrantObject(g))
 				texts = append(texts, g.String())
 			}
-			list = append(list, term.Object{"name": u.Name, "has_token": u.HasToken, "has_password": u.HasPassword, "roles": grants})
+			list = append(list, term.Object{"name": u.Name, "has_token": u.HasToken, "has_password": u.HasPassword,
+				"roles": grants})
 			t.Row(u.Name, term.YesNo(u.HasToken), term.YesNo(u.HasPassword), strings.Join(texts, ", "))
 		}
 		return a.EndList(t, "users", list)

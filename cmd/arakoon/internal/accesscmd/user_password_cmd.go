@@ -32,7 +32,9 @@ user's logins, including their watches. A user needs no role to set its own pass
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if remove {
-				return changeUsers(cmd.Context(), a, func(ctx context.Context, c *client.Client) error { return c.RemovePassword(ctx, args[0]) })
+				return changeUsers(cmd.Context(), a, func(ctx context.Context, c *client.Client) error {
+					return c.RemovePassword(ctx, args[0])
+				})
 			}
 			return connect.WithConnection(a, func(c *client.Client, cfg *config.Config) error {
 				if !cfg.TLS.Service || cfg.TLS.Optional {
@@ -57,7 +59,8 @@ func readPassword(ctx context.Context, a *term.App, user string) (string, error)
 	if f, ok := a.Stdin.(*os.File); ok && xterm.IsTerminal(int(f.Fd())) {
 		return promptPassword(ctx, a, int(f.Fd()), user)
 	}
-	input, err := io.ReadAll(io.LimitReader(a.Input(), command.MaxPasswordBytes+3)) // one more than a password with CR and LF
+	input, err := io.ReadAll(io.LimitReader(a.Input(),
+		command.MaxPasswordBytes+3)) // one more than a password with CR and LF
 	if err != nil {
 		return "", err
 	}

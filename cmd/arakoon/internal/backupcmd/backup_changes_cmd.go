@@ -111,7 +111,8 @@ func (l *changeListing) run(ctx context.Context) (err error) {
 		return datafile.EtcdSnapshotRefusal(source.Location)
 	}
 	if source.IsFile {
-		return term.UsageErrorf("%s is a single backup, which holds no log of changes: pass the directory or URL of an archive, or read the keys with backup export", source.Location)
+		return term.UsageErrorf("%s is a single backup, which holds no log of changes: "+
+			"pass the directory or URL of an archive, or read the keys with backup export", source.Location)
 	}
 	l.histories = len(source.Catalog.Histories) > 1
 	if l.scratch, err = newScratch(ctx, l.a, l.flags.tempDir); err != nil {
@@ -281,7 +282,8 @@ func (l *changeListing) finish(r *changelist.Result, restorable []archive.Range)
 func (l *changeListing) finishJSON(r *changelist.Result) error {
 	searched := []term.Object{}
 	for _, s := range r.Searched {
-		searched = append(searched, term.Object{"history": s.History, "after": pointFields(s.From), "through": pointFields(s.To)})
+		searched = append(searched, term.Object{"history": s.History, "after": pointFields(s.From),
+			"through": pointFields(s.To)})
 	}
 	gaps := []term.Object{}
 	for _, g := range r.Gaps {
@@ -294,7 +296,8 @@ func (l *changeListing) finishJSON(r *changelist.Result) error {
 		}
 		gaps = append(gaps, o)
 	}
-	rest := term.Object{"api_version": term.ApiVersion, "searched": searched, "gaps": gaps, "changes_in_other_key_space": r.InOtherSpace}
+	rest := term.Object{"api_version": term.ApiVersion, "searched": searched, "gaps": gaps,
+		"changes_in_other_key_space": r.InOtherSpace}
 	if r.Updates > 0 {
 		rest["export_command"] = l.exportCommand(r.Last)
 	}

@@ -66,9 +66,11 @@ func resolveSource(a *term.App, location string) (SourceLocation, error) {
 	info, err := os.Stat(location)
 	switch {
 	case location == "-" || err == nil && !info.IsDir() && !info.Mode().IsRegular():
-		return SourceLocation{}, term.UsageErrorf("a backup cannot be read from a pipe or a device: write it to a file first")
+		return SourceLocation{}, term.UsageErrorf(
+			"a backup cannot be read from a pipe or a device: write it to a file first")
 	case errors.Is(err, os.ErrNotExist):
-		return SourceLocation{}, fmt.Errorf("%s does not exist. Next: check the path, and that its file system is mounted", location)
+		return SourceLocation{},
+			fmt.Errorf("%s does not exist. Next: check the path, and that its file system is mounted", location)
 	case err != nil:
 		return SourceLocation{}, err
 	}
@@ -154,7 +156,9 @@ func (s *Source) readFile() error {
 		}
 		return err
 	}
-	s.Catalog, err = archive.SingleBackup(archive.Object{Name: s.Location, Size: size}, func() (io.ReadCloser, error) { return os.Open(s.Location) })
+	s.Catalog, err = archive.SingleBackup(archive.Object{Name: s.Location, Size: size}, func() (io.ReadCloser, error) {
+		return os.Open(s.Location)
+	})
 	return err
 }
 
@@ -169,7 +173,8 @@ func configWithDestination(a *term.App) (*config.Config, error) {
 			return cfg, nil
 		}
 	}
-	return nil, term.UsageErrorf("no backup specified: pass a backup file, a directory or an s3:// URL, or set backup_destination in the configuration file")
+	return nil, term.UsageErrorf("no backup specified: pass a backup file, a directory or an s3:// URL, " +
+		"or set backup_destination in the configuration file")
 }
 
 // PointFlags holds the flags that choose a point in a cluster's history.
@@ -213,7 +218,8 @@ func (p *PointFlags) Target() (archive.Target, error) {
 func parseTimeFlag(flag, value string) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339Nano, value)
 	if err != nil {
-		return time.Time{}, term.UsageErrorf("%s %q: expected a time with a zone in RFC 3339 format, such as 2026-03-01T14:05:00Z or 2026-03-01T15:05:00+01:00", flag, value)
+		return time.Time{}, term.UsageErrorf("%s %q: expected a time with a zone in RFC 3339 format, "+
+			"such as 2026-03-01T14:05:00Z or 2026-03-01T15:05:00+01:00", flag, value)
 	}
 	if t.UnixMicro() <= 0 {
 		return time.Time{}, term.UsageErrorf("%s %s: the time must be after 1970-01-01T00:00:00Z", flag, value)

@@ -48,7 +48,8 @@ master's admin port.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case len(args) == 0 && (node != "" || d.AllowStale || d.Force):
-				return term.UsageErrorf("--node, --allow-stale and --force require FILE, because only the master writes to the backup_destination")
+				return term.UsageErrorf("--node, --allow-stale and --force require FILE, " +
+					"because only the master writes to the backup_destination")
 			case len(args) == 0:
 				return backUpToDestination(cmd.Context(), a)
 			case args[0] == "" || strings.Contains(args[0], "://"):
@@ -65,7 +66,8 @@ master's admin port.`,
 }
 
 func (d *Download) addFlags(c *cobra.Command) {
-	c.Flags().BoolVar(&d.AllowStale, "allow-stale", false, "accept a backup that may lack acknowledged writes if no other can be taken")
+	c.Flags().BoolVar(&d.AllowStale, "allow-stale", false,
+		"accept a backup that may lack acknowledged writes if no other can be taken")
 	c.Flags().BoolVar(&d.Force, "force", false, "replace FILE whatever it contains")
 }
 

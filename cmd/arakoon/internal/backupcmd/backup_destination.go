@@ -60,7 +60,9 @@ func initDestination(ctx context.Context, a *term.App) error {
 	if err != nil || a.IsJSON() {
 		return a.PrintOutcome(err)
 	}
-	_, err = fmt.Fprintf(a.Stdout, "%s has prepared the backup destination\nnext: check in arakoon status that no node reports a problem with it\n", master)
+	_, err = fmt.Fprintf(a.Stdout,
+		"%s has prepared the backup destination\nnext: check in arakoon status that no node reports a problem with it\n",
+		master)
 	return err
 }
 
@@ -90,7 +92,9 @@ func backUpToDestination(ctx context.Context, a *term.App) error {
 }
 
 // requestBackup sends POST /backup to n. The timeout applies to each line of the response.
-func requestBackup(ctx context.Context, a *term.App, cfg *config.Config, n *config.Node, meter *term.ProgressMeter) (admin.BackupReport, error) {
+func requestBackup(
+	ctx context.Context, a *term.App, cfg *config.Config, n *config.Node, meter *term.ProgressMeter,
+) (admin.BackupReport, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	limit := a.Flags.Timeout + admin.BackupReportInterval
@@ -115,7 +119,8 @@ func readBackupReports(body io.Reader, node string, progress func(client.BackupP
 		err := lines.Decode(&report)
 		switch {
 		case err != nil:
-			return report, term.WithExitCode(term.ExitUnknown, fmt.Errorf("lost contact with %s before the backup was verified (%v). Next: check arakoon backup list, or repeat the command", node, err))
+			return report, term.WithExitCode(term.ExitUnknown, fmt.Errorf("lost contact with %s before the backup was "+
+				"verified (%v). Next: check arakoon backup list, or repeat the command", node, err))
 		case report.Error != "":
 			return report, &adminclient.StatusError{Node: node, Text: report.Error, Status: http.StatusConflict, Reason: report.Reason}
 		case report.Backup.Object != "":

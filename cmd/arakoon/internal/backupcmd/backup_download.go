@@ -75,7 +75,8 @@ func DownloadBackup(ctx context.Context, a *term.App, d *Download, path string) 
 		a.PrintWarnings([]string{term.ErrorText(failure)})
 	}
 	if saved.stale && !d.Stale {
-		a.PrintWarnings([]string{fmt.Sprintf("the backup from %s may lack acknowledged writes after instance %d", saved.node, saved.Instance)})
+		a.PrintWarnings([]string{fmt.Sprintf("the backup from %s may lack acknowledged writes after instance %d",
+			saved.node, saved.Instance)})
 	}
 	return saved, nil
 }
@@ -135,10 +136,13 @@ func (d *Download) summarize(failures []error) error {
 		texts = append(texts, term.ErrorText(err))
 	}
 	reasons := strings.Join(texts, "; ")
-	offersStale := !d.AllowStale && slices.ContainsFunc(failures, func(err error) bool { return errors.Is(err, remote.ErrMayBeStale) })
+	offersStale := !d.AllowStale && slices.ContainsFunc(failures, func(err error) bool {
+		return errors.Is(err, remote.ErrMayBeStale)
+	})
 	switch {
 	case offersStale:
-		return term.ExitErrorf(term.ExitUnavailable, "no backup was written: %s. Next: run arakoon status, or add --allow-stale to accept a backup that may lack recent writes", reasons)
+		return term.ExitErrorf(term.ExitUnavailable, "no backup was written: %s. Next: run arakoon status, "+
+			"or add --allow-stale to accept a backup that may lack recent writes", reasons)
 	case len(failures) == 1:
 		return failures[0]
 	case !slices.ContainsFunc(failures, func(err error) bool { return term.ExitCode(err) != term.ExitDenied }):
@@ -177,7 +181,8 @@ func (d *Download) fromNode(ctx context.Context, n *config.Node, stale bool) (*S
 func (d *Download) receiveFullBackup(from *remote.BackupReader, saved *SavedBackup) error {
 	decoder, err := archive.NewDecoder("the backup from "+saved.node, io.TeeReader(from, d.to))
 	for err == nil {
-		d.progress.Printf("backing up %s: %d of %d entries, %s written", saved.node, decoder.Entries, decoder.Info.Entries, term.FormatSize(from.Done))
+		d.progress.Printf("backing up %s: %d of %d entries, %s written",
+			saved.node, decoder.Entries, decoder.Info.Entries, term.FormatSize(from.Done))
 		err = decoder.CheckNext()
 	}
 	if err != io.EOF {
@@ -291,9 +296,11 @@ func (d *Download) prepareReplacement(saved *SavedBackup) error {
 	fresh, _ := describeBackupFile(d.to.File.Name())
 	switch {
 	case !old.Cluster.IsZero() && old.Cluster != fresh.Cluster:
-		return term.UsageErrorf("%s is a backup of another cluster (cluster_incarnation %v, not %v); %s", path, old.Cluster, fresh.Cluster, next)
+		return term.UsageErrorf("%s is a backup of another cluster (cluster_incarnation %v, not %v); %s",
+			path, old.Cluster, fresh.Cluster, next)
 	case old.Instance > saved.Instance:
-		return term.UsageErrorf("%s is more recent than the new backup (instance %d, not %d); %s", path, old.Instance, saved.Instance, next)
+		return term.UsageErrorf("%s is more recent than the new backup (instance %d, not %d); %s",
+			path, old.Instance, saved.Instance, next)
 	}
 	return nil
 }

@@ -114,7 +114,8 @@ func (e *prefixExport) fromCatalog(ctx context.Context, catalog *archive.Catalog
 	e.history = route.History.Number
 	e.a.PrintWarnings(route.Warnings)
 	if route.Base.Info.Stale {
-		fmt.Fprintln(e.a.Stderr, "warning: the backup was taken with --allow-stale, so it may lack updates that were acknowledged before it was taken")
+		fmt.Fprintln(e.a.Stderr, "warning: the backup was taken with --allow-stale, "+
+			"so it may lack updates that were acknowledged before it was taken")
 	}
 	return errors.Join(e.write(ctx, store, out), store.Close())
 }

@@ -72,7 +72,8 @@ one. It changes nothing and does not contact the cluster.`,
 					return reportStoreBackup(a, s.Location, true)
 				}
 				if s.ownerMismatch() != "" {
-					return fmt.Errorf("nothing was verified, because %s holds the backups of another cluster. Next: to verify those, pass the location as SOURCE", s.Location)
+					return fmt.Errorf("nothing was verified, because %s holds the backups of another cluster. Next: "+
+						"to verify those, pass the location as SOURCE", s.Location)
 				}
 				return verifyBackups(cmd.Context(), a, s)
 			})
@@ -131,7 +132,8 @@ func listBackups(a *term.App, s *Source) error {
 	_, err := fmt.Fprint(w, describeRanges(c, c.Ranges()), describeDamage(damage))
 	switch {
 	case len(damage) > 0:
-		fmt.Fprintln(a.Stderr, "These ranges were not checked for further holes. Next: run arakoon backup verify to find the latest point that can still be restored")
+		fmt.Fprintln(a.Stderr, "These ranges were not checked for further holes. Next: "+
+			"run arakoon backup verify to find the latest point that can still be restored")
 	case !s.IsFile:
 		fmt.Fprintln(a.Stderr, "These ranges were not checked for holes. To check them, run arakoon backup verify")
 	}
@@ -155,7 +157,8 @@ func backupRow(b *archive.Backup, isFile bool) []string {
 	if i.Stale {
 		notes = append(notes, "possibly stale")
 	}
-	return []string{b.Name, timeText(i.Taken), fmt.Sprint(i.Instance), fmt.Sprint(i.Keys), fmt.Sprint(i.MVCCKeys), fmt.Sprint(i.Users), term.FormatSize(b.Size),
+	return []string{b.Name, timeText(i.Taken), fmt.Sprint(i.Instance), fmt.Sprint(i.Keys), fmt.Sprint(i.MVCCKeys),
+		fmt.Sprint(i.Users), term.FormatSize(b.Size),
 		i.Genesis.ClusterID, strings.Join(notes, ", ")}
 }
 
@@ -241,7 +244,8 @@ func verifyBackups(ctx context.Context, a *term.App, s *Source) error {
 		return err
 	}
 	if b := report.Unaffected; b != nil {
-		return term.ExitErrorf(term.ExitIntegrity, "%v. The latest point that can be restored is %v. Only points before the intact full backup at instance %d can be affected, "+
+		return term.ExitErrorf(term.ExitIntegrity, "%v. The latest point that can be restored is %v. "+
+			"Only points before the intact full backup at instance %d can be affected, "+
 			"so no new backup is needed. The damage is reported until it expires with backup_retention. Next: check the storage", report.Damage[0], report.Latest(), b.Instance)
 	}
 	return damagedSourceError(report.Damage[0], report.Latest())
@@ -273,15 +277,18 @@ func reportStoreBackup(a *term.App, path string, check bool) error {
 	}
 	point := archive.Point{Instance: s.Instance}
 	if a.IsJSON() {
-		backup := term.Object{"name": path, "format": "store", "cluster_incarnation": s.Cluster.String(), "instance": s.Instance, "keys": s.Keys}
-		return a.PrintJSON(term.Object{"source": path, "clean": true, "backups": []term.Object{backup}, "ranges": rangeObjects([]archive.Range{{History: 1, From: point, To: point}}),
-			"gaps": []term.Object{}, "damage": []term.Object{}, "latest": pointObject(point)})
+		backup := term.Object{"name": path, "format": "store", "cluster_incarnation": s.Cluster.String(),
+			"instance": s.Instance, "keys": s.Keys}
+		return a.PrintJSON(term.Object{"source": path, "clean": true, "backups": []term.Object{backup},
+			"ranges": rangeObjects([]archive.Range{{History: 1, From: point, To: point}}),
+			"gaps":   []term.Object{}, "damage": []term.Object{}, "latest": pointObject(point)})
 	}
 	prefix := ""
 	if check {
 		prefix = "intact: "
 	}
-	_, err = fmt.Fprintf(a.Stdout, "%s%s: a store file with %s at instance %d\nrestorable: %v\n", prefix, path, datafile.DescribeStoreKeys(s.Keys, s.Etcd), s.Instance, point)
+	_, err = fmt.Fprintf(a.Stdout, "%s%s: a store file with %s at instance %d\nrestorable: %v\n",
+		prefix, path, datafile.DescribeStoreKeys(s.Keys, s.Etcd), s.Instance, point)
 	return err
 }
 
@@ -313,7 +320,8 @@ func describeBackupInfo(i *archive.Info) string {
 }
 
 func backupInfoObject(i *archive.Info) term.Object {
-	return term.Object{"cluster_id": i.Genesis.ClusterID, "cluster_incarnation": i.Genesis.Cluster.String(), "node": i.Node, "time": timeValue(i.Taken),
+	return term.Object{"cluster_id": i.Genesis.ClusterID, "cluster_incarnation": i.Genesis.Cluster.String(),
+		"node": i.Node, "time": timeValue(i.Taken),
 		"instance": i.Instance, "keys": i.Keys, "etcd_keys": i.MVCCKeys, "leases": i.Leases, "revision": i.Revision, "users": i.Users, "stale": i.Stale}
 }
 
@@ -338,7 +346,9 @@ func rangeObjects(ranges []archive.Range) []term.Object {
 }
 
 // catalogObject returns the JSON output of "backup list" and "backup verify". checksums may be nil.
-func catalogObject(s *Source, ranges []archive.Range, found []*archive.DamageError, checksums map[string]archive.Checksum) term.Object {
+func catalogObject(
+	s *Source, ranges []archive.Range, found []*archive.DamageError, checksums map[string]archive.Checksum,
+) term.Object {
 	backups := []term.Object{}
 	for _, h := range s.Catalog.Histories {
 		for _, b := range h.Backups {
@@ -347,13 +357,15 @@ func catalogObject(s *Source, ranges []archive.Range, found []*archive.DamageErr
 	}
 	gaps := []term.Object{}
 	for k := 1; k < len(ranges); k++ {
-		gaps = append(gaps, term.Object{"after": pointObject(ranges[k-1].To), "before": pointObject(ranges[k].From), "reason": gapReason(s.Catalog, ranges[k-1], ranges[k])})
+		gaps = append(gaps, term.Object{"after": pointObject(ranges[k-1].To), "before": pointObject(ranges[k].From),
+			"reason": gapReason(s.Catalog, ranges[k-1], ranges[k])})
 	}
 	damage := []term.Object{}
 	for _, d := range found {
 		damage = append(damage, term.Object{"object": d.Object, "problem": d.Problem})
 	}
-	o := term.Object{"source": s.Location, "clean": len(damage) == 0, "backups": backups, "ranges": rangeObjects(ranges), "gaps": gaps, "damage": damage, "latest": nil}
+	o := term.Object{"source": s.Location, "clean": len(damage) == 0, "backups": backups, "ranges": rangeObjects(ranges),
+		"gaps": gaps, "damage": damage, "latest": nil}
 	if len(ranges) > 0 {
 		o["latest"] = pointObject(ranges[len(ranges)-1].To)
 	}

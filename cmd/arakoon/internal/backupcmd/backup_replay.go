@@ -87,7 +87,8 @@ func (s *scratch) Open(route *archive.Route) (*kvstore.Store, error) {
 	}
 	// The growth of the store during the replay is not known in advance.
 	if need := route.Base.Info.Bytes + route.Base.Info.Bytes/8; uint64(need) > free {
-		return nil, fmt.Errorf("the temporary store needs about %s, but only %s are free in %s. %s", term.FormatSize(need), term.FormatSize(int64(free)), s.dir, tempDirAdvice)
+		return nil, fmt.Errorf("the temporary store needs about %s, but only %s are free in %s. %s",
+			term.FormatSize(need), term.FormatSize(int64(free)), s.dir, tempDirAdvice)
 	}
 	loading := func(bytes int64) error {
 		s.progress.Bytes("reading "+route.Base.Name, bytes, route.Base.Size)

@@ -102,9 +102,12 @@ func (e *EtcdSnapshot) explain(err error) error {
 	name := e.file.Name()
 	switch {
 	case errors.Is(err, etcdsnapshot.ErrDamaged):
-		return term.ExitErrorf(term.ExitIntegrity, "%s %w. Nothing was changed. Next: copy the file again, or take a new one with etcdctl snapshot save", name, err)
+		return term.ExitErrorf(term.ExitIntegrity,
+			"%s %w. Nothing was changed. Next: copy the file again, or take a new one with etcdctl snapshot save",
+			name, err)
 	case errors.Is(err, etcdsnapshot.ErrNoChecksum):
-		return term.ExitErrorf(term.ExitIntegrity, "%s %w. A copy of member/snap/db can be inconsistent, and can lack updates that are only in etcd's log. Nothing was changed. "+
+		return term.ExitErrorf(term.ExitIntegrity, "%s %w. A copy of member/snap/db can be inconsistent, "+
+			"and can lack updates that are only in etcd's log. Nothing was changed. "+
 			"Next: run etcdctl snapshot save. If etcd cannot start any more, first start one member from this file with etcdutl snapshot restore --skip-hash-check", name, err)
 	case errors.Is(err, etcdsnapshot.ErrOverLimit):
 		return fmt.Errorf("%s %w. Nothing was changed. Next: remove or reduce that data in etcd if it still exists, run etcdctl compact --physical with the current revision, and take a new snapshot", name, err)
@@ -127,11 +130,14 @@ func reportEtcdSnapshot(ctx context.Context, a *term.App, e *EtcdSnapshot) error
 	name := e.file.Name()
 	a.PrintWarnings(e.Warnings())
 	if a.IsJSON() {
-		backup := term.Object{"name": name, "format": "etcd", "etcd_keys": s.Keys, "leases": s.Leases, "revision": s.Revision, "etcd_snapshot": e.Object()}
-		return a.PrintJSON(term.Object{"source": name, "clean": true, "backups": []term.Object{backup}, "ranges": []term.Object{}, "gaps": []term.Object{}, "damage": []term.Object{},
+		backup := term.Object{"name": name, "format": "etcd", "etcd_keys": s.Keys, "leases": s.Leases,
+			"revision": s.Revision, "etcd_snapshot": e.Object()}
+		return a.PrintJSON(term.Object{"source": name, "clean": true, "backups": []term.Object{backup},
+			"ranges": []term.Object{}, "gaps": []term.Object{}, "damage": []term.Object{},
 			"latest": nil, "warnings": term.OrEmpty(e.Warnings())})
 	}
-	_, err = fmt.Fprintf(a.Stdout, "intact: %s: an etcd snapshot with %d keys and %d leases at revision %d\nA restore leaves out:\n  %s\n",
+	_, err = fmt.Fprintf(a.Stdout,
+		"intact: %s: an etcd snapshot with %d keys and %d leases at revision %d\nA restore leaves out:\n  %s\n",
 		name, s.Keys, s.Leases, s.Revision, strings.Join(e.LeftOutLines(), "\n  "))
 	return err
 }
@@ -195,5 +201,6 @@ func (e *EtcdSnapshot) Object() term.Object {
 		return term.Object{"count": n.Count, "names": term.OrEmpty(n.First)}
 	}
 	return term.Object{"auth_enabled": s.AuthEnabled, "keys_without_lease": names(s.Orphans),
-		"left_out": term.Object{"history": s.History, "users": names(s.Users), "roles": names(s.Roles), "members": s.Members, "alarms": names(s.Alarms)}}
+		"left_out": term.Object{"history": s.History, "users": names(s.Users), "roles": names(s.Roles),
+			"members": s.Members, "alarms": names(s.Alarms)}}
 }

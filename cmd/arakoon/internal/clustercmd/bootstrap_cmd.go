@@ -116,7 +116,8 @@ func CheckNeverBackedUp(ctx context.Context, a *term.App, cfg *config.Config) er
 		err = fmt.Errorf("no response within %v", archiveLookupTimeout)
 	}
 	if !errors.Is(err, archive.ErrNotFound) {
-		fmt.Fprintf(a.Stderr, "warning: could not check whether %s holds backups of an earlier cluster: %v\n", cfg.BackupDestination, err)
+		fmt.Fprintf(a.Stderr, "warning: could not check whether %s holds backups of an earlier cluster: %v\n",
+			cfg.BackupDestination, err)
 	}
 	return nil
 }
@@ -138,7 +139,8 @@ func awaitEmptyNode(ctx context.Context, cfg *config.Config, n *config.Node) err
 		}
 		select {
 		case <-ctx.Done():
-			return term.ExitErrorf(term.ExitUnavailable, "the cluster was not bootstrapped, because %s does not respond: %v. Next: start all voters, and repeat this command", n.Name, last)
+			return term.ExitErrorf(term.ExitUnavailable, "the cluster was not bootstrapped, "+
+				"because %s does not respond: %v. Next: start all voters, and repeat this command", n.Name, last)
 		case <-time.After(bootstrapPoll):
 		}
 	}

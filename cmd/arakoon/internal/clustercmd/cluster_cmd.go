@@ -156,13 +156,14 @@ lease period. Exit with status 5 if no master is serving.`,
   arakoon status --output json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return connect.WithSurvey(cmd.Context(), a, nil, func(ctx context.Context, c *client.Client, cfg *config.Config, s *members.Survey) error {
-				nodes, err := connect.SelectNodes(cfg, nil)
-				if err != nil {
-					return err
-				}
-				return printStatus(a, nodeStatuses(ctx, c, cfg, nodes, false), s)
-			})
+			return connect.WithSurvey(cmd.Context(), a, nil,
+				func(ctx context.Context, c *client.Client, cfg *config.Config, s *members.Survey) error {
+					nodes, err := connect.SelectNodes(cfg, nil)
+					if err != nil {
+						return err
+					}
+					return printStatus(a, nodeStatuses(ctx, c, cfg, nodes, false), s)
+				})
 		},
 	}
 }
@@ -271,7 +272,8 @@ func printStatus(a *term.App, all []nodeStatus, survey *members.Survey) error {
 		return errors.Join(a.PrintJSONList("nodes", list), err)
 	}
 	settings := slices.Concat(securityLines(survey.Protections()), leasePeriodLines(survey.LeasePeriods()), ancestryLines(all), statusPageLines(all))
-	return errors.Join(t.End(), printSettings(a, incidentLines(all)), printSettings(a, loadLines(all)), printSettings(a, backupLines(all)), printSettings(a, settings), printIncarnation(a, all), err)
+	return errors.Join(t.End(), printSettings(a, incidentLines(all)), printSettings(a, loadLines(all)),
+		printSettings(a, backupLines(all)), printSettings(a, settings), printIncarnation(a, all), err)
 }
 
 // statusPageLines mentions "arakoon ui" if that command can reach a node from this machine.

@@ -88,7 +88,8 @@ func printLocality(a *term.App, answers []nodeStatus) error {
 		return errors.Join(append(errs, client.ErrUnavailable)...)
 	}
 	if a.IsJSON() {
-		return a.PrintJSON(term.Object{"quorum_rule": best.QuorumRule, "datacentres": best.Datacentres, "waived": best.Waived, "source": best.Name})
+		return a.PrintJSON(term.Object{"quorum_rule": best.QuorumRule, "datacentres": best.Datacentres,
+			"waived": best.Waived, "source": best.Name})
 	}
 	list := func(names []string) string { return cmp.Or(strings.Join(names, " "), "-") }
 	t := a.NewTable("RULE", "DATACENTRES", "WAIVED", "SOURCE")

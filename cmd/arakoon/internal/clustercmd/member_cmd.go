@@ -32,7 +32,8 @@ a membership change.`,
   arakoon member add arakoon_3 arakoon_4
   arakoon member replace arakoon_2 arakoon_5`,
 	}
-	c.AddCommand(memberLsCommand(a), memberAddCommand(a), memberRemoveCommand(a), memberReplaceCommand(a), memberPromoteCommand(a))
+	c.AddCommand(memberLsCommand(a), memberAddCommand(a), memberRemoveCommand(a), memberReplaceCommand(a),
+		memberPromoteCommand(a))
 	return c
 }
 
@@ -74,7 +75,8 @@ members. Comments are not copied.`,
 
 func printMembers(a *term.App, ms *client.Membership) error {
 	if a.IsJSON() {
-		return a.PrintJSON(term.Object{"source": ms.Source, "master": ms.Master, "cluster_incarnation": ms.Cluster, "at": ms.Instance, "epoch": ms.Epoch,
+		return a.PrintJSON(term.Object{"source": ms.Source, "master": ms.Master, "cluster_incarnation": ms.Cluster,
+			"at": ms.Instance, "epoch": ms.Epoch,
 			"voters": ms.Voters, "needed": ms.Needed, "changing": ms.Changing, "members": ms.Members})
 	}
 	t := a.NewTable("NODE", "VOTES", "MEMBER", "DISK", "ADDRESS", "DATACENTRE", "NOTE")
@@ -97,7 +99,8 @@ func memberCells(m *client.Member) []string {
 	if m.Voter {
 		id = strconv.FormatUint(m.ID, 10)
 	}
-	return []string{m.Name, term.YesNo(m.Votes), id, cmp.Or(m.Disk, "-"), cmp.Or(strings.Join(m.Addresses(), ","), "-"), cmp.Or(m.Datacentre, "-"), m.Note}
+	return []string{m.Name, term.YesNo(m.Votes), id, cmp.Or(m.Disk, "-"), cmp.Or(strings.Join(m.Addresses(), ","), "-"),
+		cmp.Or(m.Datacentre, "-"), m.Note}
 }
 
 // membershipChangeHelp is appended to the help text of every command that changes the membership.
@@ -158,7 +161,8 @@ does not change. After the command succeeds, the machine of OLD can be shut down
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == args[1] {
-				return term.UsageErrorf("replacing a machine under the same node name needs no command: stop the old machine, and start the new one with empty directories")
+				return term.UsageErrorf("replacing a machine under the same node name needs no command: " +
+					"stop the old machine, and start the new one with empty directories")
 			}
 			return changeMembers(a, cmd, core.MemberRequest{Op: core.MemberOpReplace, Old: args[0]}, args[1:])
 		},
@@ -239,12 +243,15 @@ func withBatchProgress(err error, done, untouched []string) error {
 
 // membershipConfig returns the configuration for a membership change. If op adds nodes, it also
 // returns their sections of the configuration file.
-func membershipConfig(a *term.App, op core.MemberOp, names []string) (file *config.Config, newcomers []*config.Node, err error) {
+func membershipConfig(
+	a *term.App, op core.MemberOp, names []string,
+) (file *config.Config, newcomers []*config.Node, err error) {
 	if file, err = connect.ClientConfig(a); err != nil || op == core.MemberOpRemove || op == core.MemberOpPromote {
 		return file, nil, err
 	}
 	if file.File == "" {
-		return nil, nil, term.UsageErrorf("a new node must have a section in the configuration file: pass --config FILE instead of --endpoints")
+		return nil, nil, term.UsageErrorf(
+			"a new node must have a section in the configuration file: pass --config FILE instead of --endpoints")
 	}
 	if file, _, err = config.Load(file.File); err != nil {
 		return nil, nil, err
@@ -252,7 +259,8 @@ func membershipConfig(a *term.App, op core.MemberOp, names []string) (file *conf
 	for _, name := range names {
 		n := file.Node(name)
 		if n == nil {
-			return nil, nil, term.UsageErrorf("%s has no node %s: add a section for it, and add its name to cluster in [global]", file.File, name)
+			return nil, nil, term.UsageErrorf(
+				"%s has no node %s: add a section for it, and add its name to cluster in [global]", file.File, name)
 		}
 		if slices.Contains(newcomers, n) {
 			return nil, nil, term.UsageErrorf("%s is listed twice: remove the duplicate", name)

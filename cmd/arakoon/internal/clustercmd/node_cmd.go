@@ -29,7 +29,8 @@ func NodeCommand(a *term.App) *cobra.Command {
 		Example: `  arakoon node status
   arakoon node collapse arakoon_1 --leave 2`,
 	}
-	c.AddCommand(nodeStatusCommand(a), nodeHealthCommand(a), nodeSpareCommand(a), nodeCheckpointCommand(a), nodeCollapseCommand(a), nodeAcknowledgeCommand(a))
+	c.AddCommand(nodeStatusCommand(a), nodeHealthCommand(a), nodeSpareCommand(a), nodeCheckpointCommand(a),
+		nodeCollapseCommand(a), nodeAcknowledgeCommand(a))
 	return c
 }
 
@@ -205,7 +206,8 @@ head.db. Only a witness (a voter that serves no data) depends on that file.`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if leave < 1 {
-				return term.UsageErrorf("--leave %d: must be at least 1, because the active log file cannot be removed", leave)
+				return term.UsageErrorf("--leave %d: must be at least 1, because the active log file cannot be removed",
+					leave)
 			}
 			return withNode(cmd.Context(), a, args[0], func(r *remote.Conn) error {
 				return a.PrintOutcome(r.Collapse(cmd.Context(), leave, a.CountProgress("step")))

@@ -89,7 +89,8 @@ func ui(ctx context.Context, a *term.App, named []string, o uiOptions) error {
 	defer func() { _ = server.Close() }() // the command ends anyway
 	go cluster.follow(ctx, named)
 
-	if err := printLink(a, "Serving the status page of "+home+" until you press Ctrl-C. This link works once:", link); err != nil {
+	if err := printLink(a, "Serving the status page of "+home+" until you press Ctrl-C. This link works once:",
+		link); err != nil {
 		return err
 	}
 	if !o.noBrowser {

@@ -34,10 +34,12 @@ func ClientConfigPath(a *term.App) (string, error) {
 	}
 	own, _, ownErr := config.LoadClient(path)
 	machine, _, machineErr := config.LoadClient(other)
-	if ownErr != nil || machineErr != nil || configfile.SameCluster(own, machine) || a.Flags.Cluster == own.ClusterID && a.Flags.Cluster != machine.ClusterID {
+	if ownErr != nil || machineErr != nil || configfile.SameCluster(own, machine) ||
+		a.Flags.Cluster == own.ClusterID && a.Flags.Cluster != machine.ClusterID {
 		return path, nil
 	}
-	return "", term.UsageErrorf("%s (cluster %s) and %s (cluster %s) belong to different clusters: choose one with --config FILE or %s",
+	return "", term.UsageErrorf(
+		"%s (cluster %s) and %s (cluster %s) belong to different clusters: choose one with --config FILE or %s",
 		path, own.ClusterID, other, machine.ClusterID, term.EnvConfig)
 }
 
@@ -112,12 +114,14 @@ func FindCluster(a *term.App) (*config.Config, error) {
 		return nil, err
 	}
 	if path == "" {
-		return nil, term.UsageErrorf("no cluster specified: pass --config FILE or set ARAKOON_CONFIG, or pass --endpoints HOST:PORT (if you have no cluster yet, run arakoon server)")
+		return nil, term.UsageErrorf("no cluster specified: pass --config FILE or set ARAKOON_CONFIG, " +
+			"or pass --endpoints HOST:PORT (if you have no cluster yet, run arakoon server)")
 	}
 	cfg, warnings, err := config.LoadClient(path)
 	a.PrintConfigWarnings(warnings)
 	if id := a.Flags.Cluster; err == nil && id != "" && a.Flags.ClusterGiven && id != cfg.ClusterID {
-		return nil, term.UsageErrorf("--cluster %s: %s configures cluster %s; pass the --endpoints or --config of %[1]s", id, path, cfg.ClusterID)
+		return nil, term.UsageErrorf("--cluster %s: %s configures cluster %s; pass the --endpoints or --config of %[1]s",
+			id, path, cfg.ClusterID)
 	}
 	return cfg, err
 }
@@ -135,7 +139,8 @@ func FromEndpoints(cluster string, endpoints []string) (*config.Config, error) {
 		host, port, ok := splitEndpoint(address)
 		switch {
 		case !ok || name == "":
-			return nil, term.UsageErrorf("--endpoints %q: expected HOST:PORT or NODE=HOST:PORT, where PORT is the node's client_port (%d by default)", e, configfile.DefaultPort)
+			return nil, term.UsageErrorf("--endpoints %q: expected HOST:PORT or NODE=HOST:PORT, "+
+				"where PORT is the node's client_port (%d by default)", e, configfile.DefaultPort)
 		case named:
 			cfg.Nodes = append(cfg.Nodes, config.Node{Name: name, IPs: []string{host}, ClientPort: port})
 		default:
@@ -157,7 +162,8 @@ func NewClient(a *term.App, cfg *config.Config) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := client.Config{Endpoints: cfg.Endpoints, Cluster: cfg.ClusterID, TLS: d.TLS, TLSOptional: d.Optional, Token: cfg.Token, PageTimeout: a.Flags.Timeout}
+	c := client.Config{Endpoints: cfg.Endpoints, Cluster: cfg.ClusterID, TLS: d.TLS, TLSOptional: d.Optional,
+		Token: cfg.Token, PageTimeout: a.Flags.Timeout}
 	for _, n := range cfg.Nodes {
 		node := client.Node{Name: n.Name}
 		for _, ip := range n.IPs {
@@ -169,7 +175,9 @@ func NewClient(a *term.App, cfg *config.Config) (*client.Client, error) {
 }
 
 // WithClient calls f with a client for the cluster and a context that expires after --timeout.
-func WithClient(ctx context.Context, a *term.App, f func(ctx context.Context, c *client.Client, cfg *config.Config) error) error {
+func WithClient(
+	ctx context.Context, a *term.App, f func(ctx context.Context, c *client.Client, cfg *config.Config) error,
+) error {
 	return WithConnection(a, func(c *client.Client, cfg *config.Config) error {
 		ctx, cancel := context.WithTimeout(ctx, a.Flags.Timeout)
 		defer cancel()
@@ -206,7 +214,8 @@ func WithClientFor(a *term.App, cfg *config.Config, f func(c *client.Client, cfg
 	defer func() { _ = c.Close() }() // a close error does not affect the result
 	err = f(c, cfg)
 	if errors.Is(err, client.ErrDenied) && usesNodeCertificate(cfg) {
-		a.PrintWarnings([]string{"this machine has only the certificate of its node, which has no role. Run the command on the administrator's machine, or install the bundle of a user here"})
+		a.PrintWarnings([]string{"this machine has only the certificate of its node, which has no role. " +
+			"Run the command on the administrator's machine, or install the bundle of a user here"})
 	}
 	return err
 }

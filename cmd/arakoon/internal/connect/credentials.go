@@ -37,7 +37,8 @@ func readToken(path string) (string, error) {
 	}
 	token := strings.TrimSpace(string(content))
 	if token == "" || len(token) > client.MaxTokenBytes || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", term.UsageErrorf("--token-file: %s does not contain a token: pass a file with the output of arakoon user token", path)
+		return "", term.UsageErrorf(
+			"--token-file: %s does not contain a token: pass a file with the output of arakoon user token", path)
 	}
 	return token, nil
 }
@@ -61,7 +62,8 @@ func OverrideTLS(cfg *config.Config, files certs.Paths) error {
 	case t.Cert == "" || t.Key == "":
 		return term.UsageErrorf("a certificate requires its private key: pass both --tls-cert and --tls-key")
 	case t.CA == "":
-		return term.UsageErrorf("a client certificate requires TLS: also pass --tls-ca-cert, or use a configuration with tls_ca_cert")
+		return term.UsageErrorf(
+			"a client certificate requires TLS: also pass --tls-ca-cert, or use a configuration with tls_ca_cert")
 	}
 	return nil
 }

@@ -44,14 +44,20 @@ func MemberConfig(ctx context.Context, a *term.App, named ...string) (*config.Co
 
 // WithMembers is like WithClient, but uses the current membership, as MemberConfig does. After f
 // returns, it warns about differences between the membership and the configuration file.
-func WithMembers(ctx context.Context, a *term.App, named []string, f func(ctx context.Context, c *client.Client, cfg *config.Config) error) error {
+func WithMembers(
+	ctx context.Context, a *term.App, named []string,
+	f func(ctx context.Context, c *client.Client, cfg *config.Config) error,
+) error {
 	return WithSurvey(ctx, a, named, func(ctx context.Context, c *client.Client, cfg *config.Config, _ *members.Survey) error {
 		return f(ctx, c, cfg)
 	})
 }
 
 // WithSurvey is like WithMembers, but also passes to f the membership that each node reported.
-func WithSurvey(ctx context.Context, a *term.App, named []string, f func(ctx context.Context, c *client.Client, cfg *config.Config, s *members.Survey) error) error {
+func WithSurvey(
+	ctx context.Context, a *term.App, named []string,
+	f func(ctx context.Context, c *client.Client, cfg *config.Config, s *members.Survey) error,
+) error {
 	_, s, err := Survey(ctx, a)
 	if err != nil {
 		return err
@@ -59,7 +65,9 @@ func WithSurvey(ctx context.Context, a *term.App, named []string, f func(ctx con
 	defer a.PrintWarnings(s.Warnings())
 	ctx, cancel := context.WithTimeout(ctx, a.Flags.Timeout)
 	defer cancel()
-	return WithClientFor(a, s.Config(named...), func(c *client.Client, cfg *config.Config) error { return f(ctx, c, cfg, s) })
+	return WithClientFor(a, s.Config(named...), func(c *client.Client, cfg *config.Config) error {
+		return f(ctx, c, cfg, s)
+	})
 }
 
 // LookupNode returns the cluster's current configuration and the named node in it.

@@ -84,10 +84,12 @@ func bench(ctx context.Context, a *term.App, p *load.Plan) error {
 	results, leftover, err := p.Execute(ctx, func() (*client.Client, error) { return connect.NewClient(a, cfg) })
 	progressInPlace(a, "")
 	if leftover != "" {
-		a.PrintWarnings([]string{"benchmark keys may remain; remove them with: arakoon delete-prefix " + a.Show([]byte(leftover))})
+		a.PrintWarnings([]string{"benchmark keys may remain; remove them with: arakoon delete-prefix " +
+			a.Show([]byte(leftover))})
 	}
 	if errors.Is(err, load.ErrWrong) {
-		err = fmt.Errorf("%w: %w. Next: if no other client wrote to the benchmark keys, run arakoon status to compare the nodes' digests", term.ErrIntegrity, err)
+		err = fmt.Errorf("%w: %w. Next: if no other client wrote to the benchmark keys, "+
+			"run arakoon status to compare the nodes' digests", term.ErrIntegrity, err)
 	}
 	if len(results) == 0 {
 		return err
@@ -103,7 +105,8 @@ func progressInPlace(a *term.App, line string) {
 }
 
 func printBench(a *term.App, p *load.Plan, results []load.Result) error {
-	t := a.NewTable("LOAD", "CLIENTS", "RESPONSES", "PER SECOND", "P50 MS", "P90 MS", "P99 MS", "P99.9 MS", "MAX MS", "STALL MS", "UNKNOWN")
+	t := a.NewTable("LOAD", "CLIENTS", "RESPONSES", "PER SECOND", "P50 MS", "P90 MS", "P99 MS", "P99.9 MS", "MAX MS",
+		"STALL MS", "UNKNOWN")
 	var list []term.Object
 	for _, r := range results {
 		o := term.Object{"load": r.Kind, "clients": p.Clients, "seconds": r.Took.Seconds(), "answers": r.Acked,

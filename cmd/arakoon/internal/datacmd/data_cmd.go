@@ -244,7 +244,8 @@ expected.`,
 				if err != nil {
 					return err
 				}
-				return printSwap(a, key, before, before.Some == expected.Some && string(before.Bytes) == string(expected.Bytes))
+				return printSwap(a, key, before, before.Some == expected.Some &&
+					string(before.Bytes) == string(expected.Bytes))
 			})
 		},
 	}

@@ -96,7 +96,8 @@ func parseSequence(a *term.App, name string, r io.Reader) (*client.Sequence, err
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if text.N == 0 {
-		return nil, term.UsageErrorf("%s is larger than %s; a sequence is a single update and is limited to %s", name, term.FormatSize(maxScript), term.FormatSize(command.MaxUpdateBytes))
+		return nil, term.UsageErrorf("%s is larger than %s; a sequence is a single update and is limited to %s",
+			name, term.FormatSize(maxScript), term.FormatSize(command.MaxUpdateBytes))
 	}
 	if s.Len() == 0 {
 		return nil, term.UsageErrorf("%s: the sequence has no steps", name)

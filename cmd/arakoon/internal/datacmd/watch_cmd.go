@@ -222,7 +222,8 @@ func (w *prefixWatch) print(b keyspace.Batch, header bool) error {
 		case r.value == nil:
 			_, err = fmt.Fprintf(out, watchColumns+"%s\n", r.position, r.change, term.QuotePadded(r.key))
 		default:
-			_, err = fmt.Fprintf(out, watchColumns+"%-24s  %s\n", r.position, r.change, term.QuotePadded(r.key), term.QuotePadded(value))
+			_, err = fmt.Fprintf(out, watchColumns+"%-24s  %s\n",
+				r.position, r.change, term.QuotePadded(r.key), term.QuotePadded(value))
 		}
 		return err
 	}), out.Flush())
@@ -247,7 +248,8 @@ func (w *prefixWatch) object(b keyspace.Batch) term.Object {
 		changes[i] = entry(w.app, c.Entry, c.Kind == client.ChangeSet)
 		changes[i]["kind"] = c.Kind.String()
 	}
-	return withRevision(w.app, term.Object{"place": b.Token, "reset": b.Reset, "content": b.Content, "changes": changes}, b.Position)
+	return withRevision(w.app, term.Object{"place": b.Token, "reset": b.Reset, "content": b.Content, "changes": changes},
+		b.Position)
 }
 
 // execute runs the --exec command for one row. The key and value are passed in the environment and

@@ -78,7 +78,8 @@ func OpenOutput(ctx context.Context, a *term.App, path string) (*Output, error) 
 	case info.Mode().IsRegular():
 		// An unreadable file is not known to belong to an archive.
 		if format, _, _ := FormatOf(path); format == formatArchivePart {
-			return nil, term.UsageErrorf("%s is part of a backup archive, and replacing it would damage the archive; choose another name for the output", path)
+			return nil, term.UsageErrorf("%s is part of a backup archive, and replacing it would damage the archive; "+
+				"choose another name for the output", path)
 		}
 		return newAtomicFile(path, info)
 	case info.IsDir():
@@ -98,7 +99,8 @@ func OpenDumpOutput(ctx context.Context, a *term.App, path string) (*Output, err
 			return nil, err
 		}
 		if format != formatOther && format != formatArchivePart { // OpenOutput protects the latter
-			return nil, term.UsageErrorf("%s is a backup or a store file, and a dump would destroy it; choose another name for the output", path)
+			return nil, term.UsageErrorf(
+				"%s is a backup or a store file, and a dump would destroy it; choose another name for the output", path)
 		}
 	}
 	return OpenOutput(ctx, a, path)

@@ -52,8 +52,9 @@ func FormatOf(path string) (format Format, size int64, err error) {
 
 // EtcdSnapshotRefusal is the error of the commands that cannot use an etcd snapshot.
 func EtcdSnapshotRefusal(name string) error {
-	return term.UsageErrorf("%s is an etcd snapshot, which this command cannot read. Next: check the file with arakoon backup verify, "+
-		"or found a cluster from it with arakoon restore. Both take the path of the file", name)
+	return term.UsageErrorf(
+		"%s is an etcd snapshot, which this command cannot read. Next: check the file with arakoon backup verify, "+
+			"or found a cluster from it with arakoon restore. Both take the path of the file", name)
 }
 
 // RefuseEtcdSnapshot returns an error if path is an etcd snapshot. The caller reports any other problem

@@ -59,7 +59,8 @@ func OpenStore(a *term.App, args []string, node string) (Store, error) {
 	}
 	if running && !isHeadCopy(dir, name) {
 		d.Close()
-		return Store{}, fmt.Errorf("a running node is using %s and may modify the store: stop the node, or inspect a backup", dir)
+		return Store{}, fmt.Errorf(
+			"a running node is using %s and may modify the store: stop the node, or inspect a backup", dir)
 	}
 	return Store{d, name}, nil
 }

@@ -258,9 +258,11 @@ func printEtcdUsage(a *term.App, cfg *config.Config, wanted int) {
 		return
 	}
 	if cfg.Nodes[0].EtcdPort != wanted {
-		fmt.Fprintf(a.Stderr, "Port %d is in use, so etcd clients with default settings do not reach this cluster.\n", wanted)
+		fmt.Fprintf(a.Stderr, "Port %d is in use, so etcd clients with default settings do not reach this cluster.\n",
+			wanted)
 	}
-	fmt.Fprintf(a.Stderr, "etcd clients use a separate key space:\n\n  export ETCDCTL_ENDPOINTS=%s\n", strings.Join(endpoints, ","))
+	fmt.Fprintf(a.Stderr, "etcd clients use a separate key space:\n\n  export ETCDCTL_ENDPOINTS=%s\n",
+		strings.Join(endpoints, ","))
 	if t := &cfg.TLS; t.CA != "" {
 		fmt.Fprintf(a.Stderr, "  export ETCDCTL_CACERT=%s ETCDCTL_CERT=%s ETCDCTL_KEY=%s\n", t.CA, t.Cert, t.Key)
 	}

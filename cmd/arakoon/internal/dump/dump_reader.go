@@ -24,7 +24,8 @@ import (
 const maxEntryLine = 64 << 20
 
 // errTruncatedDump is returned for a dump that has a header but no trailer.
-var errTruncatedDump = errors.New("the dump is truncated: its last line is missing. Next: create the dump again, or load the partial data by removing the line that begins with " + Begin)
+var errTruncatedDump = errors.New("the dump is truncated: its last line is missing. Next: create the dump again, " +
+	"or load the partial data by removing the line that begins with " + Begin)
 
 // dumpHead matches the metadata lines that --dump-store prints before the entries.
 var dumpHead = regexp.MustCompile(`^(i|master|routing|interval|cluster_id) ?:[^\t]*$`)

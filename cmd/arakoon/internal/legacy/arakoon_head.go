@@ -150,7 +150,8 @@ func inspectCluster(a *term.App, call *Invocation) error {
 		}
 	}
 	if slices.Min(instances) != slices.Max(instances) {
-		fmt.Fprintf(a.Stderr, "warning: the stores may differ because they are at instances %v (clients are writing or a node lags); use arakoon status to compare digests under load\n", instances)
+		fmt.Fprintf(a.Stderr, "warning: the stores may differ because they are at instances %v (clients are writing "+
+			"or a node lags); use arakoon status to compare digests under load\n", instances)
 	}
 	for _, dump := range dumps[1:] {
 		fmt.Fprintf(a.Stdout, "diff %s %s\n", dumps[0], dump)
@@ -170,7 +171,8 @@ func saveAndDump(a *term.App, call *Invocation, n *config.Node, dump string) (co
 		return 0, err
 	}
 	// The copies serve to compare the nodes, so each shows the node's state as it is.
-	d := &backupcmd.Download{BackupCall: remote.BackupCall{StoreFile: true, Stale: true}, Cfg: cfg, Nodes: []*config.Node{n}, Timeout: arakoonTimeout, Force: true}
+	d := &backupcmd.Download{BackupCall: remote.BackupCall{StoreFile: true, Stale: true}, Cfg: cfg,
+		Nodes: []*config.Node{n}, Timeout: arakoonTimeout, Force: true}
 	saved, err := backupcmd.DownloadBackup(a.Ctx, a, d, store)
 	if err != nil {
 		return 0, err

@@ -26,7 +26,8 @@ const envDetached = "ARAKOON_DETACHED"
 // runArakoonNode implements the legacy --node action and returns the exit code. args is the
 // complete command line, which -daemonize passes to the child process.
 func runArakoonNode(a *term.App, call *Invocation, args []string) int {
-	o := &serve.NodeOptions{Config: call.config, Name: call.args[0], Without: call.without, Arakoon: true, Autofix: call.autofix}
+	o := &serve.NodeOptions{Config: call.config, Name: call.args[0], Without: call.without, Arakoon: true,
+		Autofix: call.autofix}
 	err := interruptibly(a, func() error {
 		switch {
 		case call.daemonize && os.Getenv(envDetached) == "":

@@ -66,7 +66,8 @@ func remoteAction(ctx context.Context, a *term.App, call *Invocation) error {
 // Arakoon prints nothing to standard output.
 func backupDB(ctx context.Context, a *term.App, call *Invocation, cfg *config.Config, n *config.Node) error {
 	path := call.args[3]
-	d := &backupcmd.Download{BackupCall: remote.BackupCall{StoreFile: true, FollowerOnly: true}, Cfg: cfg, Nodes: []*config.Node{n},
+	d := &backupcmd.Download{BackupCall: remote.BackupCall{StoreFile: true, FollowerOnly: true}, Cfg: cfg,
+		Nodes:   []*config.Node{n},
 		Timeout: arakoonTimeout, AllowStale: call.allowStale, Force: call.force}
 	saved, err := backupcmd.DownloadBackup(ctx, a, d, path)
 	if err == nil {

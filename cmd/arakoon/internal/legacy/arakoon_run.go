@@ -47,7 +47,9 @@ func Run(a *term.App, args []string) int {
 	case "--node":
 		return runArakoonNode(a, call, args)
 	case "--collapse-local":
-		return toolExitCode(a, interruptibly(a, func() error { return collapseLocal(a, call, call.args[0], call.number(1)) }))
+		return toolExitCode(a, interruptibly(a, func() error {
+			return collapseLocal(a, call, call.args[0], call.number(1))
+		}))
 	case "--inject-as-head":
 		return injectExitCode(a, interruptibly(a, func() error { return injectAsHead(a, call) }))
 	case "--inspect-cluster":

@@ -31,7 +31,8 @@ func TestArakoonOptionsAreComplete(t *testing.T) {
 }
 
 func TestParseArakoonGoesFromLeftToRight(t *testing.T) {
-	call, err := Parse(strings.Fields("-config a --set k v -config b --get x -max_results 7 -left l -right r -value v -start"))
+	call, err := Parse(strings.Fields(
+		"-config a --set k v -config b --get x -max_results 7 -left l -right r -value v -start"))
 	require.NoError(t, err)
 	require.Equal(t, &Invocation{action: "--get", args: []string{"x"}, config: "b",
 		left: client.Including("l"), right: client.Excluding("r"), maxResults: 7, value: client.Some([]byte("v"))}, call)

@@ -150,7 +150,8 @@ func segmentNote(s *tlog.SegmentInfo) string {
 }
 
 func segmentObject(s *tlog.SegmentInfo) term.Object {
-	return term.Object{"file": s.Name, "number": s.Number, "kind": s.Kind, "first": s.First, "last": s.Last, "entries": s.Entries,
+	return term.Object{"file": s.Name, "number": s.Number, "kind": s.Kind, "first": s.First, "last": s.Last,
+		"entries": s.Entries,
 		"batches": s.Batches, "size_bytes": s.Bytes, "uncompressed_bytes": s.Length, "follows": s.Follows, "replaces": s.Replaces,
 		"sealed": s.KnownSynced, "counts": s.Live, "damage": term.OrEmpty(s.Damage)}
 }
@@ -177,7 +178,8 @@ func verifyLog(a *term.App, d *offline.Disk) error {
 		failed = term.Silent(term.ErrIntegrity)
 	}
 	if a.IsJSON() {
-		return errors.Join(a.PrintJSON(term.Object{"intact": failed == nil, "segments": r.Segments, "batches": r.Batches, "entries": r.Entries,
+		return errors.Join(a.PrintJSON(term.Object{"intact": failed == nil, "segments": r.Segments, "batches": r.Batches,
+			"entries":    r.Entries,
 			"read_bytes": r.Bytes, "damage": term.OrEmpty(r.Damage), "notes": term.OrEmpty(r.Notes)}), failed)
 	}
 	w := bufio.NewWriter(a.Stdout)
@@ -191,7 +193,8 @@ func verifyLog(a *term.App, d *offline.Disk) error {
 	if failed != nil {
 		word = "damaged"
 	}
-	fmt.Fprintf(w, "%s: %d files, %d batches, %d entries, %s\n", word, r.Segments, r.Batches, r.Entries, term.FormatSize(r.Bytes))
+	fmt.Fprintf(w, "%s: %d files, %d batches, %d entries, %s\n",
+		word, r.Segments, r.Batches, r.Entries, term.FormatSize(r.Bytes))
 	if failed != nil {
 		fmt.Fprintln(w, offlineDamageAdvice)
 	}

@@ -44,7 +44,8 @@ To continue the cluster from these files, use "arakoon cluster recover".`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if connect.ConfigPath(a) == "" {
-				return term.UsageErrorf("no configuration file specified: pass --config FILE, which lists the nodes' directories")
+				return term.UsageErrorf(
+					"no configuration file specified: pass --config FILE, which lists the nodes' directories")
 			}
 			cfg, _, err := config.Load(connect.ConfigPath(a))
 			if err != nil {
@@ -61,7 +62,8 @@ To continue the cluster from these files, use "arakoon cluster recover".`,
 			}
 			defer p.Close()
 			if dump != "" {
-				a.PrintWarnings([]string{"a dump omits users and roles. To continue the cluster in place, use arakoon cluster recover"})
+				a.PrintWarnings([]string{"a dump omits users and roles. To continue the cluster in place, " +
+					"use arakoon cluster recover"})
 				st := &p.AtThrough
 				if atBase {
 					st = &p.AtBase
@@ -96,7 +98,8 @@ func proveOptions(cfg *config.Config, dc string) (prove.Options, error) {
 		}
 	}
 	if len(o.Nodes) == 0 {
-		return o, term.UsageErrorf("no node of %s is in datacentre %s; the datacentres are: %s", cfg.File, dc, strings.Join(names, " "))
+		return o, term.UsageErrorf("no node of %s is in datacentre %s; the datacentres are: %s",
+			cfg.File, dc, strings.Join(names, " "))
 	}
 	return o, nil
 }
@@ -183,19 +186,23 @@ func printState(w io.Writer, what string, s *prove.State) {
 
 func proofObject(dc string, p *prove.Proof) term.Object {
 	state := func(s *prove.State) term.Object {
-		return term.Object{"instance": s.Instance, "keys": s.Keys, "content_digest": s.Content.String(), "chain": s.Chain.String()}
+		return term.Object{"instance": s.Instance, "keys": s.Keys, "content_digest": s.Content.String(),
+			"chain": s.Chain.String()}
 	}
 	sources, more := []term.Object{}, []term.Object{}
 	for _, s := range p.Sources {
-		o := term.Object{"node": s.Label, "commit": s.Commit, "accepted": s.Last, "promised": s.Promised.String(), "checkpoint": s.Checkpoint, "store_problem": s.StoreProblem}
+		o := term.Object{"node": s.Label, "commit": s.Commit, "accepted": s.Last, "promised": s.Promised.String(),
+			"checkpoint": s.Checkpoint, "store_problem": s.StoreProblem}
 		if s.LogProblem != "" {
 			o = term.Object{"node": s.Label, "problem": s.LogProblem}
 		}
 		sources = append(sources, o)
 	}
 	for _, m := range p.Undecided {
-		more = append(more, term.Object{"instance": m.Instance, "ballot": m.Ballot.String(), "updates": m.Updates, "nodes": m.Nodes})
+		more = append(more, term.Object{"instance": m.Instance, "ballot": m.Ballot.String(), "updates": m.Updates,
+			"nodes": m.Nodes})
 	}
-	return term.Object{"datacentre": dc, "quorum_rule": p.Rule.String(), "complete": p.Complete(), "doubts": term.OrEmpty(p.Doubts), "sources": sources,
+	return term.Object{"datacentre": dc, "quorum_rule": p.Rule.String(), "complete": p.Complete(),
+		"doubts": term.OrEmpty(p.Doubts), "sources": sources,
 		"chosen": state(&p.AtBase), "accepted_above": more, "through": state(&p.AtThrough)}
 }

@@ -70,8 +70,10 @@ func checkStore(a *term.App, f datafile.Store) error {
 		for _, x := range r.Findings {
 			findings = append(findings, term.Object{"page": x.Page, "text": x.Text})
 		}
-		return errors.Join(a.PrintJSON(term.Object{"clean": r.Clean(), "instance": r.Meta.Applied, "keys": r.Keys, "content_digest": r.Sum.String(), "revised_entries": r.Second.Keys,
-			"pages": r.Pages, "free_pages": r.FreePages, "findings": findings, "more_findings": r.More, "notes": term.OrEmpty(r.Notes)}), failed)
+		return errors.Join(a.PrintJSON(term.Object{"clean": r.Clean(), "instance": r.Meta.Applied, "keys": r.Keys,
+			"content_digest": r.Sum.String(), "revised_entries": r.Second.Keys,
+			"pages": r.Pages, "free_pages": r.FreePages, "findings": findings, "more_findings": r.More,
+			"notes": term.OrEmpty(r.Notes)}), failed)
 	}
 	w := bufio.NewWriter(a.Stdout)
 	for _, x := range r.Findings {
@@ -100,7 +102,8 @@ func checkStore(a *term.App, f datafile.Store) error {
 
 func dumpStoreCommand(a *term.App) *cobra.Command {
 	var values bool
-	c := storeTool(a, "dump", "Print the contents of a store", `Print the checkpoints, pages and keys of a store. With --values, also print values.`,
+	c := storeTool(a, "dump", "Print the contents of a store",
+		`Print the checkpoints, pages and keys of a store. With --values, also print values.`,
 		func(a *term.App, f datafile.Store) error {
 			w := bufio.NewWriter(a.Stdout)
 			return errors.Join(tree.Dump(w, f, f.Name, values), w.Flush())
@@ -151,9 +154,11 @@ func statStore(a *term.App, f datafile.Store) error {
 func statObject(s *tree.FileStat) term.Object {
 	slots := []term.Object{}
 	for _, m := range s.Slots {
-		slots = append(slots, term.Object{"checkpoint": m.Checkpoint, "instance": m.Meta.Applied, "installed": m.Meta.Installed, "newest": m.Newest, "bad": m.Bad})
+		slots = append(slots, term.Object{"checkpoint": m.Checkpoint, "instance": m.Meta.Applied,
+			"installed": m.Meta.Installed, "newest": m.Newest, "bad": m.Bad})
 	}
-	return term.Object{"keys": s.Keys, "content_digest": s.Sum.String(), "revised_entries": s.Second.Keys, "file_bytes": s.FileBytes, "pages": s.Pages, "height": s.Height,
+	return term.Object{"keys": s.Keys, "content_digest": s.Sum.String(), "revised_entries": s.Second.Keys,
+		"file_bytes": s.FileBytes, "pages": s.Pages, "height": s.Height,
 		"leaf_pages": s.LeafPages, "leaf_fill_percent": s.LeafFill, "branch_pages": s.BranchPages, "overflow_pages": s.OverflowPages,
 		"free_pages": s.FreePages, "free_list_pages": s.FreeListPages, "subtrees_to_free": s.ToFree, "slots": slots}
 }

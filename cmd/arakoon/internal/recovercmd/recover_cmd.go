@@ -114,7 +114,8 @@ func recoverCluster(ctx context.Context, a *term.App, args []string, f *recoverF
 		return err
 	}
 	defer func() { _ = lock.Unlock() }() // a failure to unlock cannot lose data
-	o := recovery.Options{ClusterID: cfg.ClusterID, Sources: []recovery.Source{own}, Rule: cfg.Rule, Store: datafile.RecoveryOptions(a, cfg),
+	o := recovery.Options{ClusterID: cfg.ClusterID, Sources: []recovery.Source{own}, Rule: cfg.Rule,
+		Store:    datafile.RecoveryOptions(a, cfg),
 		Survivor: configuredMember(cfg, n), Skip: skip, DropUnreadable: f.dropUnreadable, Clone: f.clone}
 	for _, dir := range f.from {
 		files, err := dirs.Find(dir, cfg.Names())
@@ -135,7 +136,8 @@ func recoverCluster(ctx context.Context, a *term.App, args []string, f *recoverF
 // loadNodeConfig loads the configuration file for a command that writes the files of a stopped node.
 func loadNodeConfig(a *term.App) (*config.Config, error) {
 	if connect.ConfigPath(a) == "" {
-		return nil, term.UsageErrorf("no configuration file specified: pass --config FILE, which lists the node's directories")
+		return nil, term.UsageErrorf(
+			"no configuration file specified: pass --config FILE, which lists the node's directories")
 	}
 	cfg, warnings, err := config.Load(connect.ConfigPath(a))
 	a.PrintConfigWarnings(warnings)
@@ -144,7 +146,8 @@ func loadNodeConfig(a *term.App) (*config.Config, error) {
 
 // configuredMember describes n as the log records it.
 func configuredMember(cfg *config.Config, n *config.Node) core.Member {
-	return core.Member{Name: n.Name, Datacentre: n.Datacentre, Witness: n.Witness, Address: serve.PeerNodes(cfg).Find(n.Name).LogAddress()}
+	return core.Member{Name: n.Name, Datacentre: n.Datacentre, Witness: n.Witness,
+		Address: serve.PeerNodes(cfg).Find(n.Name).LogAddress()}
 }
 
 // resume continues a recovery that was interrupted after it had renamed some of the old files.
@@ -210,7 +213,8 @@ func (r *recoverReport) run(ctx context.Context) error {
 		return r.printRepeated()
 	}
 	if pinned := r.cfg.ClusterIncarnation; pinned != "" && !r.flags.clone && !p.Matches(pinned) {
-		return term.ExitErrorf(term.ExitConfig, "the files belong to cluster_incarnation %v, but %s specifies %s. Next: check that the correct disk is mounted, or correct the option", p.Cluster, r.cfg.File, pinned)
+		return term.ExitErrorf(term.ExitConfig, "the files belong to cluster_incarnation %v, but %s specifies %s. "+
+			"Next: check that the correct disk is mounted, or correct the option", p.Cluster, r.cfg.File, pinned)
 	}
 	if err := r.permit(ctx); err != nil {
 		return err
@@ -230,7 +234,8 @@ func (r *recoverReport) run(ctx context.Context) error {
 		err = r.rehearse(now)
 	}
 	if errors.As(err, &r.inapplicable) || errors.Is(err, recovery.ErrConsent) {
-		return errors.Join(r.print(), term.ExitErrorf(term.ExitIntegrity, "%w. Nothing was changed. Next: %s", err, r.consentAdvice()))
+		return errors.Join(r.print(), term.ExitErrorf(term.ExitIntegrity, "%w. Nothing was changed. Next: %s",
+			err, r.consentAdvice()))
 	}
 	if err != nil {
 		return term.WithFileAdvice(err)
@@ -256,7 +261,9 @@ func (r *recoverReport) askMembers(ctx context.Context, logged []core.Member) (e
 
 // askMembers queries the given members and every node in the configuration file. The error wraps refusal
 // if the state of a running node cannot be determined.
-func askMembers(ctx context.Context, a *term.App, file *config.Config, logged []core.Member, refusal error) ([]recovery.Response, error) {
+func askMembers(
+	ctx context.Context, a *term.App, file *config.Config, logged []core.Member, refusal error,
+) ([]recovery.Response, error) {
 	cfg, _, err := config.LoadClient(file.File)
 	if err == nil {
 		err = connect.ApplyCredentials(a, cfg)
@@ -305,13 +312,19 @@ func survivorOf(cfg *config.Config, args []string) (*config.Node, error) {
 		nodes = slices.DeleteFunc(nodes, func(n *config.Node) bool { return !offline.HasStore(n) })
 	}
 	if len(nodes) != 1 {
-		return nil, term.UsageErrorf("%d nodes of %s have files on this machine: name the survivor, as in arakoon cluster recover NODE", len(nodes), cfg.File)
+		return nil, term.UsageErrorf(
+			"%d nodes of %s have files on this machine: name the survivor, as in arakoon cluster recover NODE",
+			len(nodes), cfg.File)
 	}
 	if n := nodes[0]; n.Witness {
-		return nil, term.UsageErrorf("%s is a witness and cannot serve data. Next: copy its directories to the machine of another node, whose own directories may be empty, and run there: arakoon cluster recover NODE --from DIR", n.Name)
+		return nil, term.UsageErrorf("%s is a witness and cannot serve data. Next: "+
+			"copy its directories to the machine of another node, whose own directories may be empty, and run there: "+
+			"arakoon cluster recover NODE --from DIR", n.Name)
 	}
 	if name := nodes[0].Name; cfg.Master != "" && cfg.Master != name {
-		return nil, term.UsageErrorf("%s allows only %s to be master, so %s could not serve. Next: remove the option master, or recover %[2]s with --from and a copy of this node's directory", cfg.File, cfg.Master, name)
+		return nil, term.UsageErrorf("%s allows only %s to be master, so %s could not serve. Next: "+
+			"remove the option master, or recover %[2]s with --from and a copy of this node's directory",
+			cfg.File, cfg.Master, name)
 	}
 	return nodes[0], nil
 }
@@ -324,7 +337,9 @@ func survivorFiles(dirs *offline.Directories, n *config.Node, writable bool) (re
 		return recovery.Source{Label: n.Home, Files: files}, err
 	}
 	if info, err := os.Stat(n.Home); err == nil && os.Geteuid() == 0 && term.OwnerOf(info) != 0 {
-		return recovery.Source{}, term.ExitErrorf(term.ExitHomeDir, "home of node %s: %s: the node could not use files that root creates. Next: run the command as the owner", n.Name, term.DescribeOwner(n.Home))
+		return recovery.Source{}, term.ExitErrorf(term.ExitHomeDir,
+			"home of node %s: %s: the node could not use files that root creates. Next: run the command as the owner",
+			n.Name, term.DescribeOwner(n.Home))
 	}
 	if err := serve.CheckDirs(n); err != nil {
 		return recovery.Source{}, err

@@ -120,7 +120,8 @@ func (r *recoverReport) printRepeated() error {
 }
 
 func (r *recoverReport) earlierObject(state string) term.Object {
-	return r.resultObject(term.Object{"node": r.node.Name, state: true, "through": r.result.Genesis.Start, "stay_off": term.OrEmpty(r.earlierStayOff())})
+	return r.resultObject(term.Object{"node": r.node.Name, state: true, "through": r.result.Genesis.Start,
+		"stay_off": term.OrEmpty(r.earlierStayOff())})
 }
 
 // printEarlierWarnings repeats the warnings of an earlier run, as far as its genesis records them. The
@@ -234,7 +235,8 @@ func (r *recoverReport) keptLines() []string {
 }
 
 func contentsObject(c *recovery.Contents) term.Object {
-	return term.Object{"keys": c.Keys, "users": c.Users, "etcd_keys": c.MVCC.Keys, "leases": c.MVCC.Leases, "old_revision": c.MVCC.Revision, "revision": c.Revision}
+	return term.Object{"keys": c.Keys, "users": c.Users, "etcd_keys": c.MVCC.Keys, "leases": c.MVCC.Leases,
+		"old_revision": c.MVCC.Revision, "revision": c.Revision}
 }
 
 func contentsLines(c *recovery.Contents) []string {
@@ -390,17 +392,22 @@ func (r *recoverReport) object() term.Object {
 	p := r.plan
 	sources := []term.Object{}
 	for _, f := range p.Findings {
-		sources = append(sources, term.Object{"directory": f.Label, "node": f.Node, "commit": f.Commit, "accepted": f.Last, "checkpoint": f.Checkpoint,
-			"log_problem": f.LogProblem, "store_problem": f.StoreProblem, "log_gaps": term.OrEmpty(f.Gaps), "fenced": f.Fenced})
+		sources = append(sources, term.Object{"directory": f.Label, "node": f.Node, "commit": f.Commit,
+			"accepted": f.Last, "checkpoint": f.Checkpoint,
+			"log_problem": f.LogProblem, "store_problem": f.StoreProblem, "log_gaps": term.OrEmpty(f.Gaps),
+			"fenced": f.Fenced})
 	}
 	responses := []term.Object{}
 	for _, a := range r.responses {
-		responses = append(responses, term.Object{"node": a.Node, "cluster_incarnation": a.Cluster, "votes": a.Votes, "applied": a.Applied})
+		responses = append(responses, term.Object{"node": a.Node, "cluster_incarnation": a.Cluster, "votes": a.Votes,
+			"applied": a.Applied})
 	}
-	o := term.Object{"node": r.node.Name, "clone": r.flags.clone, "old_cluster_incarnation": p.Cluster.String(), "sources": sources, "responses": responses,
+	o := term.Object{"node": r.node.Name, "clone": r.flags.clone, "old_cluster_incarnation": p.Cluster.String(),
+		"sources": sources, "responses": responses,
 		"chosen": p.Chosen, "through": p.Through, "undecided_updates": r.undecidedUpdates(), "complete": p.Complete(), "complete_datacentre": p.CompleteDatacentre(),
 		"unreadable_instances": spanObjects(p.Unreadable), "skipped_instances": spanObjects(p.Skipped), "unreadable_ranges": r.lossObjects(),
-		"stay_off": term.OrEmpty(r.stayOff()), "members_ahead": term.OrEmpty(r.aheadNames()), "space_needed_bytes": p.SpaceNeeded()}
+		"stay_off": term.OrEmpty(r.stayOff()), "members_ahead": term.OrEmpty(r.aheadNames()),
+		"space_needed_bytes": p.SpaceNeeded()}
 	if r.contents != nil {
 		o["contents"] = contentsObject(r.contents)
 	}

@@ -161,7 +161,9 @@ func founderOf(cfg *config.Config, name string) (n *config.Node, err error) {
 		return nil, err
 	}
 	if cfg.Master != "" && cfg.Master != name {
-		return nil, term.UsageErrorf("%s allows only %s to be master, so %s could not serve. Next: restore on %[2]s, or remove the option master", cfg.File, cfg.Master, name)
+		return nil, term.UsageErrorf(
+			"%s allows only %s to be master, so %s could not serve. Next: restore on %[2]s, or remove the option master",
+			cfg.File, cfg.Master, name)
 	}
 	return nodes[0], nil
 }
@@ -174,7 +176,8 @@ func (r *restoreRun) checkUserFlags() error {
 	case r.flags.admin != "" && r.flags.noUsers:
 		return term.UsageErrorf("--admin and --no-users cannot be used together")
 	case r.flags.admin != "" && !r.identifiesClients():
-		return term.UsageErrorf("--admin would lock every client out, because %s does not use TLS on the client port. Next: enable TLS first (arakoon tls init), or restore without users", r.cfg.File)
+		return term.UsageErrorf("--admin would lock every client out, because %s does not use TLS on the client port. "+
+			"Next: enable TLS first (arakoon tls init), or restore without users", r.cfg.File)
 	}
 	return nil
 }
@@ -195,7 +198,8 @@ func (r *restoreRun) locate(dirs *offline.Directories, target archive.Target) (*
 		return recovery.FromCatalog(r.source.Catalog, target)
 	}
 	if e := r.source.Etcd; e != nil {
-		return recovery.FromKeySpace(e, core.WallTimeOf(e.Info.ModTime())), r.flags.checkEtcdSnapshotFlags(r.source.Location)
+		return recovery.FromKeySpace(e, core.WallTimeOf(e.Info.ModTime())),
+			r.flags.checkEtcdSnapshotFlags(r.source.Location)
 	}
 	file, err := dirs.File(r.source.Location)
 	if err != nil {
@@ -232,7 +236,8 @@ func (r *restoreRun) run(ctx context.Context, files replica.Files) (err error) {
 	meter := r.app.NewProgress()
 	defer meter.Clear()
 	o := recovery.RestoreOptions{Backup: r.backup, Files: files, ClusterID: r.cfg.ClusterID, Rule: r.cfg.Rule, Founder: r.node.Name,
-		Store: datafile.RecoveryOptions(r.app, r.cfg), Replace: r.flags.replace, Admin: r.flags.admin, NoUsers: r.flags.noUsers, TLS: r.node.TLSCert != "",
+		Store: datafile.RecoveryOptions(r.app, r.cfg), Replace: r.flags.replace, Admin: r.flags.admin,
+		NoUsers: r.flags.noUsers, TLS: r.node.TLSCert != "",
 		InitialAdmin: r.cfg.InitialAdmin,
 		Progress: func(step recovery.Step, done, total int64) error {
 			reportRestoreStep(meter, step, done, total)
@@ -284,7 +289,8 @@ func (r *restoreRun) permit(ctx context.Context) (err error) {
 	// A store file does not list the ancestors of its cluster, which the option may name.
 	listsAncestors := len(r.backup.Info.Genesis.Voters) > 0
 	if pinned := r.cfg.ClusterIncarnation; r.flags.replace && pinned != "" && listsAncestors && !r.restore.Related(pinned) {
-		return term.ExitErrorf(term.ExitConfig, "%w with --replace: the backup belongs to cluster_incarnation %v, but %s specifies %s. Next: check that this is the right backup, or remove the option",
+		return term.ExitErrorf(term.ExitConfig, "%w with --replace: the backup belongs to cluster_incarnation %v, "+
+			"but %s specifies %s. Next: check that this is the right backup, or remove the option",
 			recovery.ErrRestoreRefused, r.backup.Info.Genesis.Cluster, r.cfg.File, pinned)
 	}
 	var recorded []core.Member
@@ -343,11 +349,13 @@ func explainRestore(err error) error {
 func (f *restoreFlags) checkEtcdSnapshotFlags(path string) error {
 	for _, flag := range []string{"to-time", "to-instance", "history"} {
 		if f.point.Command.Flags().Changed(flag) {
-			return term.UsageErrorf("--%s cannot be used with %s, because only the latest state of an etcd snapshot can be restored. Next: omit the flag", flag, path)
+			return term.UsageErrorf("--%s cannot be used with %s, "+
+				"because only the latest state of an etcd snapshot can be restored. Next: omit the flag", flag, path)
 		}
 	}
 	if f.replace {
-		return term.UsageErrorf("--replace cannot be used with %s, because an etcd snapshot does not identify an Arakoon cluster whose nodes could be fenced. "+
+		return term.UsageErrorf("--replace cannot be used with %s, "+
+			"because an etcd snapshot does not identify an Arakoon cluster whose nodes could be fenced. "+
 			"Next: stop the old cluster, keep it off, and omit the flag", path)
 	}
 	return nil

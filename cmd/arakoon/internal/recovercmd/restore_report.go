@@ -87,10 +87,12 @@ func (r *restoreRun) pointLine(now time.Time) string {
 	p := r.result.Point
 	if e := r.source.Etcd; e != nil {
 		age := max(0, now.Sub(e.Info.ModTime())).Round(time.Second)
-		return fmt.Sprintf("The state at revision %d, from the etcd snapshot %s. The file was last modified %v ago.", e.Snapshot.Revision, r.source.Location, age)
+		return fmt.Sprintf("The state at revision %d, from the etcd snapshot %s. The file was last modified %v ago.",
+			e.Snapshot.Revision, r.source.Location, age)
 	}
 	if p.Clock.Time == 0 {
-		return fmt.Sprintf("The state after instance %d, from %s. The backup does not record the time of that instance.", p.Instance, r.source.Location)
+		return fmt.Sprintf("The state after instance %d, from %s. The backup does not record the time of that instance.",
+			p.Instance, r.source.Location)
 	}
 	age := max(0, now.Sub(p.Clock.Time.Time())).Round(time.Second)
 	return fmt.Sprintf("The state after %v (%v ago), from %s.", p, age, r.source.Location)
@@ -162,7 +164,8 @@ func revocationCommand(change command.UserChange) string {
 
 func roleCommandLine(verb, user string, g command.Grant) string {
 	if strings.ContainsFunc(g.Prefix, func(c rune) bool { return c > unicode.MaxASCII || !unicode.IsPrint(c) }) {
-		return fmt.Sprintf("arakoon role %s --hex %s", verb, term.Operands(user, g.Role.String(), hex.EncodeToString([]byte(g.Prefix))))
+		return fmt.Sprintf("arakoon role %s --hex %s",
+			verb, term.Operands(user, g.Role.String(), hex.EncodeToString([]byte(g.Prefix))))
 	}
 	return fmt.Sprintf("arakoon role %s %s", verb, term.Operands(user, g.Role.String(), term.ShellWord(g.Prefix)))
 }
@@ -206,9 +209,12 @@ func (r *restoreRun) object() term.Object {
 	for _, a := range g.Ancestors {
 		replaced = append(replaced, a.Cluster.String())
 	}
-	o := term.Object{"node": r.node.Name, "source": r.source.Location, "instance": r.result.Point.Instance, "time": nil, "contents": contentsObject(&r.result.Contents),
-		"cluster_incarnation": g.Cluster.String(), "replaces": replaced, "must_set_cluster_incarnation": r.mustRepin(), "joining": term.OrEmpty(g.Returning),
-		"revoked": revoked, "revoked_unknown": term.OrEmpty(r.result.Revocations.Unknown), "warnings": term.OrEmpty(r.warnings()), "next_steps": r.nextSteps()}
+	o := term.Object{"node": r.node.Name, "source": r.source.Location, "instance": r.result.Point.Instance, "time": nil,
+		"contents":            contentsObject(&r.result.Contents),
+		"cluster_incarnation": g.Cluster.String(), "replaces": replaced, "must_set_cluster_incarnation": r.mustRepin(),
+		"joining": term.OrEmpty(g.Returning),
+		"revoked": revoked, "revoked_unknown": term.OrEmpty(r.result.Revocations.Unknown),
+		"warnings": term.OrEmpty(r.warnings()), "next_steps": r.nextSteps()}
 	if origin := r.backup.Info.Genesis.Cluster; !origin.IsZero() {
 		o["source_cluster_incarnation"] = origin.String()
 	}

@@ -49,7 +49,8 @@ func (r *runningNode) setAsideIfDispensable(rc realnet.Config, damage error) err
 	}
 	defer func() { _ = lock.Unlock() }() // a failure to unlock cannot lose data
 	remains, err := recovery.ExamineRemains(recovery.Options{ClusterID: rc.ClusterID, Survivor: core.Member{Name: rc.Name},
-		Sources: []recovery.Source{{Label: r.section.Home, Files: files}}, Store: kvstore.Options{Cache: tree.NewCache(datafile.RecoveryCacheBytes)}})
+		Sources: []recovery.Source{{Label: r.section.Home, Files: files}},
+		Store:   kvstore.Options{Cache: tree.NewCache(datafile.RecoveryCacheBytes)}})
 	if err != nil {
 		return err
 	}

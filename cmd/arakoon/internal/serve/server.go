@@ -234,7 +234,8 @@ func openNodeLog(a *term.App, n *config.Node, o *NodeOptions) (*nodelog.Log, err
 	}
 	log, err := nodelog.Open(n, nodelog.Options{Stdout: a.Stdout, Terminal: terminal, Arakoon: o.Arakoon})
 	if err != nil {
-		return nil, term.WithExitCode(term.ExitConfig, term.WithFileAdvice(fmt.Errorf("problem: cannot open the log file of node %s: %w", n.Name, err)))
+		return nil, term.WithExitCode(term.ExitConfig,
+			term.WithFileAdvice(fmt.Errorf("problem: cannot open the log file of node %s: %w", n.Name, err)))
 	}
 	return log, nil
 }

@@ -33,7 +33,8 @@ func NodeToRun(cfg *config.Config, name string) (n *config.Node, err error) {
 			return nil, term.WithExitCode(term.ExitConfig, err)
 		}
 	} else if n = cfg.Node(name); n == nil {
-		return nil, term.ExitErrorf(term.ExitConfig, "problem: %s is not known in config %s, which has %s", name, cfg.File, strings.Join(cfg.Names(), ", "))
+		return nil, term.ExitErrorf(term.ExitConfig, "problem: %s is not known in config %s, which has %s",
+			name, cfg.File, strings.Join(cfg.Names(), ", "))
 	}
 	if err := cfg.CheckCertificate(n); err != nil {
 		return nil, WithProblemPrefix(err)
@@ -60,7 +61,8 @@ func CheckDirs(n *config.Node) error {
 		{"head_dir", n.HeadDir, term.ExitHeadDir},
 	} {
 		if err := probeDir(d.path); err != nil {
-			return term.WithExitCode(d.code, term.WithFileAdvice(fmt.Errorf("cannot write to the %s of node %s: %w", d.key, n.Name, err)))
+			return term.WithExitCode(d.code, term.WithFileAdvice(fmt.Errorf("cannot write to the %s of node %s: %w",
+				d.key, n.Name, err)))
 		}
 	}
 	return nil
@@ -125,7 +127,9 @@ func RootWarning(n *config.Node) string {
 	if err != nil || os.Geteuid() != 0 || term.OwnerOf(info) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("home of node %s: %s: the owner will be unable to use the files created now; start the node as the owner", n.Name, term.DescribeOwner(n.Home))
+	return fmt.Sprintf(
+		"home of node %s: %s: the owner will be unable to use the files created now; start the node as the owner",
+		n.Name, term.DescribeOwner(n.Home))
 }
 
 func isFull(err error) bool {
@@ -171,9 +175,11 @@ func localNodeName(cfg *config.Config) string {
 func startError(cfg *config.Config, n *config.Node, err error) error {
 	switch {
 	case errors.Is(err, disk.ErrLocked) && nodeSharingDir(cfg, n) != "":
-		return term.ExitErrorf(term.ExitConfig, "%w; node %s uses the same directory: give each node its own", err, nodeSharingDir(cfg, n))
+		return term.ExitErrorf(term.ExitConfig, "%w; node %s uses the same directory: give each node its own",
+			err, nodeSharingDir(cfg, n))
 	case errors.Is(err, disk.ErrLocked):
-		return term.ExitErrorf(term.ExitConfig, "Could not get the required lock at %s, this node must already be running in another process: %w; stop that process first", n.TLogDir, err)
+		return term.ExitErrorf(term.ExitConfig, "Could not get the required lock at %s, "+
+			"this node must already be running in another process: %w; stop that process first", n.TLogDir, err)
 	case errors.Is(err, realnet.ErrCertificate) && errors.Is(err, os.ErrNotExist):
 		return term.ExitErrorf(term.ExitConfig, "%w; copy the file from the machine on which arakoon tls created it", err)
 	case errors.Is(err, realnet.ErrCertificate):
@@ -181,9 +187,11 @@ func startError(cfg *config.Config, n *config.Node, err error) error {
 	case errors.Is(err, replica.ErrConfiguration):
 		return term.WithExitCode(term.ExitConfig, err)
 	case errors.Is(err, syscall.EADDRINUSE):
-		return term.ExitErrorf(term.ExitConfig, "%w; the node is already running, or another process is using the port", err)
+		return term.ExitErrorf(term.ExitConfig, "%w; the node is already running, or another process is using the port",
+			err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL) && localNodeName(cfg) != "":
-		return term.ExitErrorf(term.ExitConfig, "%w; this machine has the ip of node %s: start that node, or correct the ip", err, localNodeName(cfg))
+		return term.ExitErrorf(term.ExitConfig,
+			"%w; this machine has the ip of node %s: start that node, or correct the ip", err, localNodeName(cfg))
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return term.ExitErrorf(term.ExitConfig, "%w; set the ip of node %s to an address of this machine", err, n.Name)
 	case errors.As(err, new(*net.OpError)) && errors.Is(err, syscall.EACCES):

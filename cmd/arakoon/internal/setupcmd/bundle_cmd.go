@@ -35,7 +35,8 @@ the key of the CA. Bundles are written to NAME-bundles next to the configuration
 			}
 			for _, name := range names {
 				if source.KindOf(name) == bundle.User && !source.HasUserCertificate(name) {
-					return term.UsageErrorf("%s is neither a node (%s) nor a user with a certificate on this machine. Next: arakoon user add %[1]s --bundle", name, strings.Join(source.Config.Names(), ", "))
+					return term.UsageErrorf("%s is neither a node (%s) nor a user with a certificate on this machine. "+
+						"Next: arakoon user add %[1]s --bundle", name, strings.Join(source.Config.Names(), ", "))
 				}
 			}
 			if len(names) == 0 {
@@ -67,7 +68,8 @@ func BundleSource(a *term.App) (*bundle.Source, error) {
 func requireAdminConfig(a *term.App) (string, error) {
 	path, err := connect.AdminConfigPath(a)
 	if err == nil && path == "" {
-		err = term.UsageErrorf("this command needs the administrator's configuration file: run it where arakoon init was run, install admin.bundle, or pass --config FILE")
+		err = term.UsageErrorf("this command needs the administrator's configuration file: " +
+			"run it where arakoon init was run, install admin.bundle, or pass --config FILE")
 	}
 	return path, err
 }
@@ -111,7 +113,8 @@ func RefreshBundles(a *term.App, ca *authority.Authority) error {
 	if err != nil {
 		return fmt.Errorf("wrote the certificates in %s, but could not update the bundles: %v. Afterwards run: arakoon bundle", filepath.Dir(ca.CAPath()), err)
 	}
-	_, err = fmt.Fprintf(a.Stderr, "updated the bundles in %s; instead of copying single files, you can run arakoon install NAME.bundle --update on each machine\n", bundle.Dir(path))
+	_, err = fmt.Fprintf(a.Stderr, "updated the bundles in %s; instead of copying single files, "+
+		"you can run arakoon install NAME.bundle --update on each machine\n", bundle.Dir(path))
 	return err
 }
 

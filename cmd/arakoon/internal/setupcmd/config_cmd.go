@@ -99,7 +99,8 @@ func incarnationToPin(ctx context.Context, a *term.App, cfg *config.Config) stri
 	defer cancel()
 	m, err := members.RunSurvey(ctx, cfg).Best()
 	if err != nil {
-		a.PrintWarnings([]string{"cluster_incarnation was not added because no node responds. If the cluster has run before, add it before starting a new node: arakoon status prints it"})
+		a.PrintWarnings([]string{"cluster_incarnation was not added because no node responds. " +
+			"If the cluster has run before, add it before starting a new node: arakoon status prints it"})
 		return ""
 	}
 	return m.Cluster
@@ -155,7 +156,8 @@ func configCheck(a *term.App, path, node string) error {
 		result["lease_period_ms"] = cfg.LeasePeriod.Milliseconds()
 		if cfg.BackupDestination != "" {
 			settings = append(settings, fmt.Sprintf("backup: to %s, in full every %v, restorable for %v", cfg.BackupDestination, cfg.BackupInterval, cfg.BackupRetention))
-			result["backup"] = term.Object{"destination": cfg.BackupDestination, "interval_seconds": cfg.BackupInterval.Seconds(), "retention_seconds": cfg.BackupRetention.Seconds()}
+			result["backup"] = term.Object{"destination": cfg.BackupDestination,
+				"interval_seconds": cfg.BackupInterval.Seconds(), "retention_seconds": cfg.BackupRetention.Seconds()}
 			findings = append(findings, checkBackupDirectory(cfg, cfg.Node(node))...)
 		}
 		var more []string
@@ -222,7 +224,8 @@ func holdsOtherNode(cfg *config.Config, n *config.Node) bool {
 func checkCertificate(findings []string, cfg *config.Config, n *config.Node) ([]string, error) {
 	files, err := certs.Open(certs.Paths{CA: cfg.TLS.CA, Cert: n.TLSCert, Key: n.TLSKey}, n.Name)
 	if err != nil {
-		return findings, term.WithExitCode(term.ExitConfig, term.WithFileAdvice(fmt.Errorf("cannot load the certificate of node %s: %w", n.Name, err)))
+		return findings, term.WithExitCode(term.ExitConfig,
+			term.WithFileAdvice(fmt.Errorf("cannot load the certificate of node %s: %w", n.Name, err)))
 	}
 	if err := files.Current().Check(n.Name); err != nil {
 		findings = append(findings, fmt.Sprintf("%s: %v", n.TLSCert, err))

@@ -33,7 +33,8 @@ that this command would use. The command does not contact the cluster.`,
 				return err
 			}
 			if cfg.File == "" {
-				return term.UsageErrorf("env needs a configuration file, because it does not contact the cluster: pass --config FILE")
+				return term.UsageErrorf(
+					"env needs a configuration file, because it does not contact the cluster: pass --config FILE")
 			}
 			if _, err := cfg.ClientDialer(); err != nil {
 				return err
@@ -43,7 +44,8 @@ that this command would use. The command does not contact the cluster.`,
 				return err
 			}
 			if len(etcdEndpoints(cfg)) == 0 {
-				a.PrintWarnings([]string{fmt.Sprintf("no node in %s has an etcd_port, so etcdctl cannot connect", cfg.File)})
+				a.PrintWarnings([]string{fmt.Sprintf("no node in %s has an etcd_port, so etcdctl cannot connect",
+					cfg.File)})
 			}
 			return printEnvironment(a, variables)
 		},

@@ -134,7 +134,8 @@ func initCluster(a *term.App, c configfile.Cluster, args []string, etcdPorts []i
 	}
 	next := []string{
 		"copy each node's bundle to its machine, and run there: arakoon install NODE.bundle --new-cluster --start",
-		fmt.Sprintf("check the cluster with %s, or open its status page with %s", commandFor(a, path, "status"), commandFor(a, path, "ui")),
+		fmt.Sprintf("check the cluster with %s, or open its status page with %s",
+			commandFor(a, path, "status"), commandFor(a, path, "ui")),
 	}
 	if strings.HasPrefix(c.Backup, "s3://") {
 		next = slices.Insert(next, 0, "give every node credentials for the bucket, because the bundles contain none. With the package, set AWS_SHARED_CREDENTIALS_FILE in /etc/default/arakoon")
@@ -150,10 +151,12 @@ func initCluster(a *term.App, c configfile.Cluster, args []string, etcdPorts []i
 func writeBundlesAndReport(a *term.App, source *bundle.Source, names, next []string) error {
 	cfg := source.Config
 	if err := writeBundles(source, names); err != nil {
-		return fmt.Errorf("wrote %s, but not all bundles: %v. Afterwards run: %s", cfg.File, err, commandFor(a, cfg.File, "bundle"))
+		return fmt.Errorf("wrote %s, but not all bundles: %v. Afterwards run: %s",
+			cfg.File, err, commandFor(a, cfg.File, "bundle"))
 	}
 	if a.IsJSON() {
-		return a.PrintJSON(term.Object{"file": cfg.File, "nodes": cfg.Names(), "bundles": bundlePaths(source, names), "next": next})
+		return a.PrintJSON(term.Object{"file": cfg.File, "nodes": cfg.Names(), "bundles": bundlePaths(source, names),
+			"next": next})
 	}
 	written := fmt.Sprintf("wrote %s with nodes %s", cfg.File, strings.Join(cfg.Names(), ", "))
 	return a.PrintSteps([]string{written, DescribeBundles(source, names)}, next)
@@ -169,7 +172,8 @@ func warnAboutFile(a *term.App, path string, requested []configfile.Node) error 
 	a.PrintConfigWarnings(warnings)
 	for i, n := range cfg.Nodes {
 		if port := requested[i].EtcdPort; port != 0 && port != n.EtcdPort {
-			a.PrintWarnings([]string{fmt.Sprintf("%s has etcd port %d, because the file already uses port %d on its host", n.Name, n.EtcdPort, port)})
+			a.PrintWarnings([]string{fmt.Sprintf("%s has etcd port %d, because the file already uses port %d on its host",
+				n.Name, n.EtcdPort, port)})
 		}
 	}
 	return nil
@@ -192,7 +196,8 @@ func promptForCluster(a *term.App, c *configfile.Cluster) (nodes []string, err e
 	ask("Addresses or host names of the nodes (usually three): ", &hosts)
 	nodes = strings.Fields(strings.ReplaceAll(hosts, ",", " "))
 	if len(nodes) == 0 && err == nil {
-		return nil, term.UsageErrorf("a cluster needs at least one node: enter the nodes at the prompt or pass them as arguments")
+		return nil, term.UsageErrorf(
+			"a cluster needs at least one node: enter the nodes at the prompt or pass them as arguments")
 	}
 	ask("Name of the cluster [arakoon]: ", &c.ID)
 	ask("Data directory on each node ["+configfile.DefaultHome+"]: ", &c.Home)
@@ -202,7 +207,8 @@ func promptForCluster(a *term.App, c *configfile.Cluster) (nodes []string, err e
 // parseNodes parses the nodes of a command line. etcdPorts is the value of --etcd-port.
 func parseNodes(args []string, etcdPorts []int) (nodes []configfile.Node, err error) {
 	if len(etcdPorts) > 1 && len(etcdPorts) != len(args) {
-		return nil, term.UsageErrorf("--etcd-port lists %d ports for %d nodes: pass one port, or one for each node", len(etcdPorts), len(args))
+		return nil, term.UsageErrorf("--etcd-port lists %d ports for %d nodes: pass one port, or one for each node",
+			len(etcdPorts), len(args))
 	}
 	for _, port := range etcdPorts {
 		if port < 1 || port > 65535 {

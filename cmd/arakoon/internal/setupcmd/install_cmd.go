@@ -125,7 +125,8 @@ func installOptions(a *term.App, b *bundle.Bundle, f installFlags) (o bundle.Opt
 	o = bundle.Options{ConfigFile: a.Flags.Config, NewCluster: f.newCluster, Update: f.update}
 	if b.Kind != bundle.Node {
 		if f.newCluster || f.start || f.owner != "" {
-			return o, term.UsageErrorf("--new-cluster, --start and --owner apply only to the bundle of a node, but this is the bundle of the user %s", b.Name)
+			return o, term.UsageErrorf("--new-cluster, --start and --owner apply only to the bundle of a node, "+
+				"but this is the bundle of the user %s", b.Name)
 		}
 		if o.ConfigFile = cmp.Or(o.ConfigFile, configfile.UserPath()); o.ConfigFile == "" {
 			return o, term.UsageErrorf("this user has no home directory: pass --config FILE")
@@ -171,7 +172,9 @@ func checkServiceRuns(cfg *config.Config, n *config.Node, owner *bundle.Owner) e
 		return fmt.Errorf("--start: the service runs one node, and would not select %s, because several nodes have an address of this machine. Next: choose another file with --config", n.Name)
 	}
 	if owner != nil && owner.Name != systemd.Service {
-		return term.UsageErrorf("--start: the service runs as the user %s, so it could not use files of %s: omit --start or --owner", systemd.Service, owner.Name)
+		return term.UsageErrorf(
+			"--start: the service runs as the user %s, so it could not use files of %s: omit --start or --owner",
+			systemd.Service, owner.Name)
 	}
 	return nil
 }
@@ -187,7 +190,9 @@ func checkBackupOwner(cfg *config.Config, owner *bundle.Owner) []string {
 }
 
 // startInstalled starts a node whose bundle has been installed, and describes how it runs.
-func startInstalled(ctx context.Context, a *term.App, cfg *config.Config, n *config.Node, owner *bundle.Owner, asService bool) (string, error) {
+func startInstalled(
+	ctx context.Context, a *term.App, cfg *config.Config, n *config.Node, owner *bundle.Owner, asService bool,
+) (string, error) {
 	const failed = "the bundle is installed, but the node did not start: %v. Next: "
 	const retry = "correct the problem, and repeat this command with --update instead of --new-cluster"
 	if asService {
@@ -208,7 +213,8 @@ func startInstalled(ctx context.Context, a *term.App, cfg *config.Config, n *con
 	if err := systemd.StartDetached(ctx, node, credential); err != nil {
 		return "", fmt.Errorf(failed+retry, err)
 	}
-	a.PrintWarnings([]string{"no service manager runs this node, so it will not be restarted after a crash or a reboot. The deb and rpm packages contain a systemd service"})
+	a.PrintWarnings([]string{"no service manager runs this node, so it will not be restarted after a crash or a " +
+		"reboot. The deb and rpm packages contain a systemd service"})
 	return fmt.Sprintf("in the background with pid %d", node.Process.Pid), nil
 }
 

@@ -59,7 +59,8 @@ func (a *App) PrintError(err error, code int) {
 	if err == nil || errors.As(err, new(*SilentError)) {
 		return
 	}
-	report := ErrorReport{Code: exitName(code), ExitCode: code, Message: strings.TrimPrefix(ErrorText(err), "arakoon: "), Next: NextStep(err)}
+	report := ErrorReport{Code: exitName(code), ExitCode: code, Message: strings.TrimPrefix(ErrorText(err), "arakoon: "),
+		Next: NextStep(err)}
 	if errors.As(err, new(*usageError)) {
 		report.Next = "arakoon help, or arakoon help COMMAND"
 	}

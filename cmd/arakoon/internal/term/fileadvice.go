@@ -95,7 +95,8 @@ func permissionAdvice(path string) string {
 	case OwnerOf(info) == me:
 		return fmt.Sprintf("its mode is %v: chmod u+rw %s", info.Mode().Perm(), at)
 	case info.IsDir():
-		return fmt.Sprintf("%s: if only Arakoon uses it, run chown -R %s %s; otherwise choose another directory", DescribeOwner(at), userName(me), at)
+		return fmt.Sprintf("%s: if only Arakoon uses it, run chown -R %s %s; otherwise choose another directory",
+			DescribeOwner(at), userName(me), at)
 	}
 	if up, err := os.Stat(dir); err == nil && OwnerOf(up) == me { // another user created files in our directory
 		return fmt.Sprintf("%s: chown -R %s %s", DescribeOwner(at), userName(me), dir)

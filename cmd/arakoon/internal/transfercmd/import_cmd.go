@@ -53,7 +53,8 @@ import needs free space in $TMPDIR for twice the size of the data.`,
 			case len(dirs) == 0 && options.Store == "":
 				return term.UsageErrorf("no input specified: pass the directories that contain the old node's log")
 			case options.First < 0 || options.First > options.Last || options.First > 0 && options.Store != "":
-				return term.UsageErrorf("--from and --until must be instance numbers, --from must not exceed --until, and --from cannot be combined with --store")
+				return term.UsageErrorf("--from and --until must be instance numbers, --from must not exceed --until, " +
+					"and --from cannot be combined with --store")
 			}
 			for _, path := range append([]string{options.Store}, dirs...) {
 				if err := datafile.RefuseEtcdSnapshot(path); err != nil {
@@ -107,7 +108,8 @@ func runImport(ctx context.Context, a *term.App, options ocamlimport.Options, in
 			return err
 		}
 		return connect.WithClientFor(a, cfg, func(c *client.Client, cfg *config.Config) error {
-			return importInto(ctx, a, options, cfg, &ocamlimport.Cluster{Client: c, Timeout: a.Flags.Timeout, Progress: options.Progress})
+			return importInto(ctx, a, options, cfg,
+				&ocamlimport.Cluster{Client: c, Timeout: a.Flags.Timeout, Progress: options.Progress})
 		})
 	}
 	nodes := &ocamlimport.Nodes{Timeout: a.Flags.Timeout, Progress: options.Progress}
@@ -167,7 +169,9 @@ func addVoters(a *term.App, nodes *ocamlimport.Nodes, file string) error {
 // importInto replays the old node's files and imports the result into target. It first checks that
 // target is empty, because the replay may take hours. If target and cfg are nil, the files are only
 // checked.
-func importInto(ctx context.Context, a *term.App, options ocamlimport.Options, cfg *config.Config, target importTarget) error {
+func importInto(
+	ctx context.Context, a *term.App, options ocamlimport.Options, cfg *config.Config, target importTarget,
+) error {
 	if target != nil {
 		if err := target.CheckEmpty(ctx); err != nil {
 			return fmt.Errorf("--into %s: %w", cfg.File, err)
@@ -199,16 +203,20 @@ func importInto(ctx context.Context, a *term.App, options ocamlimport.Options, c
 // cluster, or "" if the files were only checked.
 func printImport(a *term.App, c *ocamlimport.Content, warnings []string, cluster string) error {
 	if a.IsJSON() {
-		return a.PrintJSON(term.Object{"imported": cluster != "", "store_keys": c.StoreKeys, "log_files": c.Log.Files, "log_entries": c.Log.Entries,
+		return a.PrintJSON(term.Object{"imported": cluster != "", "store_keys": c.StoreKeys, "log_files": c.Log.Files,
+			"log_entries":    c.Log.Entries,
 			"first_instance": c.Store.Next, "last_instance": c.Log.Last, "updates": c.Updates, "failed_updates": c.Failed,
-			"keys": c.Keys, "bytes": c.Bytes, "content_digest": c.Digest.String(), "sha256": c.SHA256, "warnings": term.OrEmpty(warnings)})
+			"keys": c.Keys, "bytes": c.Bytes, "content_digest": c.Digest.String(), "sha256": c.SHA256,
+			"warnings": term.OrEmpty(warnings)})
 	}
 	outcome := "checked, not imported"
 	if cluster != "" {
 		outcome = "imported into " + cluster
 	}
-	_, err := fmt.Fprintf(a.Stdout, "store: %d keys before instance %d\nlog: %d entries in %d files; %d updates, of which %d had failed originally\n"+
-		"sha256 of all keys and values: %s\n%s: %d keys (%s) through instance %d, content digest %v\n",
-		c.StoreKeys, c.Store.Next, c.Log.Entries, c.Log.Files, c.Updates, c.Failed, c.SHA256, outcome, c.Keys, term.FormatSize(c.Bytes), c.Log.Last, c.Digest)
+	_, err := fmt.Fprintf(a.Stdout,
+		"store: %d keys before instance %d\nlog: %d entries in %d files; %d updates, of which %d had failed originally\n"+
+			"sha256 of all keys and values: %s\n%s: %d keys (%s) through instance %d, content digest %v\n",
+		c.StoreKeys, c.Store.Next, c.Log.Entries, c.Log.Files, c.Updates, c.Failed, c.SHA256, outcome, c.Keys,
+		term.FormatSize(c.Bytes), c.Log.Last, c.Digest)
 	return err
 }

@@ -114,8 +114,9 @@ func (l *loader) printResult() (err error) {
 	a := l.app
 	stored := l.native.keys + l.etcd.keys
 	if a.IsJSON() {
-		err = a.PrintJSON(term.Object{"stored": stored, "etcd_keys": l.etcd.keys, "overwritten": l.native.different + l.etcd.different,
-			"deleted": l.surplus, "skipped_leased": l.leased, "kept_leased": l.surplusLeased})
+		err = a.PrintJSON(term.Object{"stored": stored, "etcd_keys": l.etcd.keys,
+			"overwritten": l.native.different + l.etcd.different,
+			"deleted":     l.surplus, "skipped_leased": l.leased, "kept_leased": l.surplusLeased})
 	} else {
 		if l.prune {
 			fmt.Fprintf(a.Stderr, "deleted %d keys that the dump lacks\n", l.surplus)

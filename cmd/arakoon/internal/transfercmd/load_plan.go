@@ -83,7 +83,8 @@ func (l *loader) checkInput(ctx context.Context) (err error) {
 			return nil
 		}
 		if err := bulk.Check(e.Key, e.Value, e.Etcd); err != nil {
-			return fmt.Errorf("key %s with a value of %d bytes is outside the limits (%w): %w", command.QuoteShort(e.Key), len(e.Value), client.ErrLimit, err)
+			return fmt.Errorf("key %s with a value of %d bytes is outside the limits (%w): %w",
+				command.QuoteShort(e.Key), len(e.Value), client.ErrLimit, err)
 		}
 		s := l.space(e)
 		s.unordered = s.unordered || s.keys > 0 && e.Key <= s.last
@@ -96,13 +97,16 @@ func (l *loader) checkInput(ctx context.Context) (err error) {
 		return err
 	}
 	if l.prune && (l.dump.Dumps != 1 || len(l.dump.Scopes) != 1 || l.dump.Warning != "") {
-		return term.UsageErrorf("%s: --prune needs one complete dump that records its prefix, as written by arakoon backup export", l.input.Name)
+		return term.UsageErrorf(
+			"%s: --prune needs one complete dump that records its prefix, as written by arakoon backup export",
+			l.input.Name)
 	}
 	if l.dump.Warning != "" {
 		l.warn("%s: %s", l.input.Name, l.dump.Warning)
 	}
 	if l.input.isBackup {
-		l.warn("%s is a backup, but load copies only keys and values. Users, leases and revisions need arakoon restore", l.input.Name)
+		l.warn("%s is a backup, but load copies only keys and values. Users, leases and revisions need arakoon restore",
+			l.input.Name)
 	}
 	if l.leased > 0 {
 		l.warn("%d etcd keys are skipped because they were attached to leases, and would never expire without them", l.leased)
@@ -282,7 +286,9 @@ func (f *surplusFinder) keep(e dump.Entry) error {
 		return nil
 	}
 	if !f.scope.Contains(e) || f.last != nil && e.Key <= *f.last {
-		return term.UsageErrorf("key %s is out of order or outside the dump's scope, but --prune needs the %v in ascending order", command.QuoteShort(e.Key), f.scope)
+		return term.UsageErrorf(
+			"key %s is out of order or outside the dump's scope, but --prune needs the %v in ascending order",
+			command.QuoteShort(e.Key), f.scope)
 	}
 	f.last = &e.Key
 	if err := f.saveWhile(func(key string) bool { return key < e.Key }); err != nil {
@@ -373,7 +379,8 @@ func checkLoadFits(node string, h *client.Health, bytes uint64) error {
 	if !h.DiskLow && (h.DiskFree == 0 || needed <= h.DiskFree) {
 		return nil
 	}
-	return term.ExitErrorf(term.ExitLimit, "node %s is too low on disk space: the load needs about %s, and %s are free. Next: free up disk space, or enlarge the disk",
+	return term.ExitErrorf(term.ExitLimit, "node %s is too low on disk space: the load needs about %s, "+
+		"and %s are free. Next: free up disk space, or enlarge the disk",
 		node, term.FormatSize(int64(needed)), term.FormatSize(int64(h.DiskFree)))
 }
 
@@ -387,7 +394,8 @@ func (l *loader) question(cluster string) string {
 		lines = append(lines, fmt.Sprintf("%d etcd keys of cluster %s have a different value or a lease and will be overwritten, for example %s.", s.different, cluster, command.QuoteShort(s.example)))
 	}
 	if l.surplus > 0 {
-		lines = append(lines, fmt.Sprintf("%d %v will be deleted from cluster %s, because the dump lacks them.", l.surplus, l.dump.Scopes[0], cluster))
+		lines = append(lines, fmt.Sprintf("%d %v will be deleted from cluster %s, because the dump lacks them.",
+			l.surplus, l.dump.Scopes[0], cluster))
 	}
 	if l.enablesEtcd {
 		lines = append(lines, fmt.Sprintf("The input has etcd keys, so the revisions feature of cluster %s will be enabled permanently.", cluster))
