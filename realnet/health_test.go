@@ -172,7 +172,7 @@ func TestReadOnly_RefusesUpdatesAndServesEveryRead(t *testing.T) {
 	tr.converged(1)
 	for i, s := range tr.servers {
 		p := nettest.Connect(t, s.ClientAddrs()[0])
-		p.Send(nettest.Get("key000000"), wire.AppendQuery(nil, wire.Consistency{Strictness: wire.AtLeast, Stamp: 1 << 40}, command.Get{Key: "key000000"}),
+		p.Send(nettest.Get("key000000"), wire.AppendQuery(nil, wire.Consistency{Strictness: wire.AtLeast, LogIndex: 1 << 40}, command.Get{Key: "key000000"}),
 			wire.AppendCommand(nil, wire.OpWhoMaster), nettest.Set("k", "v"))
 		require.Nil(t, p.Receive(wire.OpGet).Err)
 		require.Nil(t, p.Receive(wire.OpGet).Err)

@@ -35,9 +35,10 @@ func Including(key string) Bound { return command.Including(key) }
 // Excluding returns a [Bound] that excludes key from the range.
 func Excluding(key string) Bound { return command.Excluding(key) }
 
-// Stamp is an instance number (a log index). [Client.GetTxID] returns the Stamp that a node has
-// applied, and [AtLeast] restricts a read to nodes that have reached a given Stamp.
-type Stamp int64
+// LogIndex is a position in the replicated log, which Paxos calls an instance. [Client.GetTxID] returns
+// the index that a node has applied, and [AtLeast] restricts a read to nodes that have reached an index.
+// The OCaml client calls it a stamp.
+type LogIndex int64
 
 // ReadOption selects the consistency level of a read. By default a read is consistent
 // (linearizable): it observes every update that was acknowledged before the read was sent. If
@@ -54,11 +55,11 @@ func (o readOption) consistency() wire.Consistency { return wire.Consistency(o) 
 func Local() ReadOption { return readOption{Strictness: wire.NoGuarantees} }
 
 // AtLeast returns a [ReadOption] that is like [Local], but requires the node to have applied the
-// log up to s. The read fails with [ErrStale] if no reachable node has done so.
+// log up to index. The read fails with [ErrStale] if no reachable node has done so.
 //
 //archcheck:allow words because Arakoon's protocol calls it so
-func AtLeast(s Stamp) ReadOption {
-	return readOption{Strictness: wire.AtLeast, Stamp: int64(s)}
+func AtLeast(index LogIndex) ReadOption {
+	return readOption{Strictness: wire.AtLeast, LogIndex: int64(index)}
 }
 
 // query sends a consistent read to the master, and any other read to the first node that can serve
@@ -339,11 +340,11 @@ func (c *Client) ExpectProgressPossible(ctx context.Context, node string) (bool,
 	return r.Found, err
 }
 
-// GetTxID returns the last log position that the named node has applied, for use with [AtLeast]. If
+// GetTxID returns the last log index that the named node has applied, for use with [AtLeast]. If
 // node is empty, the request is sent to the master.
-func (c *Client) GetTxID(ctx context.Context, node string) (Stamp, error) {
+func (c *Client) GetTxID(ctx context.Context, node string) (LogIndex, error) {
 	r, err := c.sendCommand(ctx, node, wire.OpGetTxID)
-	return Stamp(r.Count), err
+	return LogIndex(r.Count), err
 }
 
 // FlushStore makes the named node write its applied state to its store file. If node is empty, the

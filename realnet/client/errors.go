@@ -31,7 +31,7 @@ var (
 	// update was rejected because the disk is full. Nothing was changed.
 	ErrLimit = errors.New("a limit is exceeded")
 	// ErrStale indicates that no reachable node was recent enough to serve a local read. Either the
-	// nodes have not applied the log up to the Stamp passed to AtLeast, or their state is not
+	// nodes have not applied the log up to the index passed to AtLeast, or their state is not
 	// readable yet, for example just after a restart.
 	ErrStale = errors.New("no node is fresh enough")
 	// ErrUserFunction indicates that a user function failed, exceeded its resource limit, or is

@@ -287,7 +287,7 @@ func (f *fake) respond(r wire.Request) (b []byte, closes bool) {
 		}
 		return wire.AppendString(wire.AppendOK(nil), f.encodeMembers()), false
 	case r.Op == wire.OpGetTxID:
-		return wire.AppendStamp(nil, int64(f.sets)), false
+		return wire.AppendLogIndex(nil, int64(f.sets)), false
 	case r.Op == wire.OpVersion:
 		return wire.AppendVersion(nil, [3]int32{1, 9, 25}, "info"), false
 	case r.Op == wire.OpCurrentState:
@@ -303,7 +303,7 @@ func (f *fake) respond(r wire.Request) (b []byte, closes bool) {
 		return wire.AppendBool(wire.AppendOK(nil), true), false
 	case r.Update == nil && r.Query == nil:
 		return wire.AppendOK(nil), false
-	case r.Consistency.Strictness == wire.AtLeast && r.Consistency.Stamp > int64(f.sets):
+	case r.Consistency.Strictness == wire.AtLeast && r.Consistency.LogIndex > int64(f.sets):
 		return fail(command.CodeInconsistentRead, wire.MsgNotFresh)
 	case r.Consistency.Strictness == wire.Consistent && f.master != f.name:
 		if f.master == "" {

@@ -24,7 +24,7 @@ func backupRequestOf(r *wire.Request) BackupRequest {
 	req.Wait = r.Wait
 	req.Confirm = r.Consistency.Strictness == wire.Consistent
 	if r.Consistency.Strictness == wire.AtLeast {
-		req.AtLeast = core.Instance(max(r.Consistency.Stamp, 0))
+		req.AtLeast = core.Instance(max(r.Consistency.LogIndex, 0))
 	}
 	return req
 }

@@ -38,7 +38,7 @@ func (s *session) handleCommand(r *wire.Request) bool {
 	case wire.OpCurrentState:
 		s.replies = wire.AppendString(ok, v.currentState())
 	case wire.OpGetTxID:
-		s.replies = wire.AppendStamp(s.replies, int64(v.backend.Reads().Applied()))
+		s.replies = wire.AppendLogIndex(s.replies, int64(v.backend.Reads().Applied()))
 	case wire.OpFlushStore, wire.OpCollapseTLogs, wire.OpCopyDBToHead, wire.OpOptDB, wire.OpDefragDB,
 		wire.OpGetDB, wire.OpCopyStore, wire.OpCreateBackup:
 		return s.serveAdmin(r, s.maintain)
@@ -138,7 +138,7 @@ func (s *session) userHook(r *wire.Request) bool {
 			return s.fail(command.CodeNotMaster, name)
 		}
 	case wire.AtLeast:
-		if r.Consistency.Stamp > int64(s.server.backend.Reads().Applied()) {
+		if r.Consistency.LogIndex > int64(s.server.backend.Reads().Applied()) {
 			return s.fail(command.CodeInconsistentRead, wire.MsgNotFresh)
 		}
 	default:

@@ -247,7 +247,7 @@ func (v *Server) viewFor(r *wire.Request, views *readViews) (*kvstore.View, *com
 		return nil, views.refusal
 	case needsLease:
 		return views.consistent, nil
-	case !v.cfg.ReadOnly && r.Consistency.Strictness == wire.AtLeast && r.Consistency.Stamp > int64(views.applied):
+	case !v.cfg.ReadOnly && r.Consistency.Strictness == wire.AtLeast && r.Consistency.LogIndex > int64(views.applied):
 		return nil, &command.Error{Code: command.CodeInconsistentRead, Message: wire.MsgNotFresh}
 	case views.local.Policy().Open() && v.backend.PolicyPending():
 		// The local state has no users yet, but access control may have been enabled in entries

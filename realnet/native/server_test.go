@@ -546,12 +546,12 @@ func TestServer_Consistencies(t *testing.T) {
 	p := nettest.Connect(t, d.serve(nil))
 	p.Send(nettest.Set("k", "v"), wire.AppendCommand(nil, wire.OpGetTxID))
 	p.Receive(wire.OpSet)
-	stamp := p.Receive(wire.OpGetTxID).Count
-	require.Positive(t, stamp)
-	read := func(stamp int64) []byte {
-		return wire.AppendQuery(nil, wire.Consistency{Strictness: wire.AtLeast, Stamp: stamp}, command.Get{Key: "k"})
+	index := p.Receive(wire.OpGetTxID).Count
+	require.Positive(t, index)
+	read := func(index int64) []byte {
+		return wire.AppendQuery(nil, wire.Consistency{Strictness: wire.AtLeast, LogIndex: index}, command.Get{Key: "k"})
 	}
-	p.Send(read(stamp), read(stamp+1000), read(-1), nettest.Dirty(command.Get{Key: "k"}))
+	p.Send(read(index), read(index+1000), read(-1), nettest.Dirty(command.Get{Key: "k"}))
 	require.Equal(t, "v", string(p.Receive(wire.OpGet).Bytes))
 	require.Equal(t, &command.Error{Code: command.CodeInconsistentRead, Message: wire.MsgNotFresh}, p.Receive(wire.OpGet).Err)
 	require.Equal(t, "v", string(p.Receive(wire.OpGet).Bytes))

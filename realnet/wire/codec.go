@@ -44,20 +44,20 @@ const (
 	Consistent   Strictness = iota // linearizable, served only by the master
 	NoGuarantees                   // served by any node, possibly stale
 	//archcheck:allow words because Arakoon's protocol calls it so
-	AtLeast // served by any node that has applied Consistency.Stamp
+	AtLeast // served by any node that has applied Consistency.LogIndex
 )
 
-// Consistency is the first field of most read commands. Stamp is an instance (log index) as
+// Consistency is the first field of most read commands. LogIndex is a position in the log as
 // returned by GET_TXID, and is used only if Strictness is AtLeast.
 type Consistency struct {
 	Strictness Strictness
-	Stamp      int64
+	LogIndex   int64
 }
 
 func appendConsistency(b []byte, c Consistency) []byte {
 	b = append(b, byte(c.Strictness))
 	if c.Strictness == AtLeast {
-		b = AppendInt64(b, c.Stamp)
+		b = AppendInt64(b, c.LogIndex)
 	}
 	return b
 }
@@ -117,7 +117,7 @@ func (c *requestReader) texts() []string {
 func (c *requestReader) consistency() Consistency {
 	k := Consistency{Strictness: Strictness(c.byte())}
 	if k.Strictness == AtLeast {
-		k.Stamp = int64(binary.LittleEndian.Uint64(c.b))
+		k.LogIndex = int64(binary.LittleEndian.Uint64(c.b))
 		c.b = c.b[8:]
 	}
 	return k

@@ -12,7 +12,7 @@
 //	bool        := 00 | 01
 //	option T    := 00 | 01 T
 //	list T      := count i32, T ...   (see "List order" below)
-//	consistency := 00 (consistent) | 01 (no guarantees) | 02 stamp i64 (at least)
+//	consistency := 00 (consistent) | 01 (no guarantees) | 02 index i64 (at least)
 //
 // An update passes through the following functions. Queries use AppendQuery and AppendQueryResult
 // instead.

@@ -138,10 +138,10 @@ func streamReversed[T any](b []byte, list []T, element func([]byte, T, func([]by
 	return b
 }
 
-// AppendStamp appends the response to GET_TXID, which is encoded as an AtLeast consistency with the
-// given stamp.
-func AppendStamp(b []byte, stamp int64) []byte {
-	return AppendInt64(append(AppendOK(b), byte(AtLeast)), stamp)
+// AppendLogIndex appends the response to GET_TXID, which is encoded as an AtLeast consistency with the
+// given index.
+func AppendLogIndex(b []byte, index int64) []byte {
+	return AppendInt64(append(AppendOK(b), byte(AtLeast)), index)
 }
 
 // AppendVersion appends the response to VERSION.

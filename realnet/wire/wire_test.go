@@ -74,7 +74,7 @@ var queries = []struct {
 	wire string
 }{
 	{Consistency{}, command.Get{Key: "k"}, "0800ffb100010000006b"},
-	{Consistency{Strictness: AtLeast, Stamp: 1}, command.Get{Key: "k"}, "0800ffb1020100000000000000010000006b"},
+	{Consistency{Strictness: AtLeast, LogIndex: 1}, command.Get{Key: "k"}, "0800ffb1020100000000000000010000006b"},
 	{Consistency{Strictness: NoGuarantees}, command.Exists{Key: "k"}, "0700ffb101010000006b"},
 	{Consistency{}, command.Assert{Key: "b", Value: command.Some([]byte("2"))}, "1600ffb1000100000062010100000032"},
 	{Consistency{}, command.Assert{Key: "bb"}, "1600ffb10002000000626200"},
@@ -171,8 +171,8 @@ func TestResultsTravelByteForByte(t *testing.T) {
 }
 
 func TestAdministrativeResponses(t *testing.T) {
-	require.Equal(t, "00000000020100000000000000", hex.EncodeToString(AppendStamp(nil, 1)))
-	require.Equal(t, int64(1), readReply(t, OpGetTxID, AppendStamp(nil, 1)).Count)
+	require.Equal(t, "00000000020100000000000000", hex.EncodeToString(AppendLogIndex(nil, 1)))
+	require.Equal(t, int64(1), readReply(t, OpGetTxID, AppendLogIndex(nil, 1)).Count)
 	v := readReply(t, OpVersion, AppendVersion(nil, [3]int32{1, 9, 25}, "info"))
 	require.Equal(t, Reply{Version: [3]int32{1, 9, 25}, Bytes: []byte("info")}, v)
 	require.Equal(t, "01000000", hex.EncodeToString(AppendError(nil, command.CodeNoMagic, "dropped")))

@@ -37,7 +37,7 @@ func TestEveryCallWorks(t *testing.T) {
 		require.NoError(t, k.Apply(ctx, client.NewSequence().Set("a", []byte("1")).Set("b", large).UserFunction("increment", client.Some([]byte("a")))))
 		require.Equal(t, client.Some([]byte("3")), ok(k.UserFunction(ctx, "increment", client.Some([]byte("a")))))
 		require.Equal(t, [][]byte{[]byte("3"), large}, ok(k.MultiGet(ctx, []string{"a", "b"})))
-		require.Equal(t, []byte("3"), ok(k.Get(ctx, "a", client.AtLeast(ok(k.GetTxID(ctx, "")).(client.Stamp)))))
+		require.Equal(t, []byte("3"), ok(k.Get(ctx, "a", client.AtLeast(ok(k.GetTxID(ctx, "")).(client.LogIndex)))))
 		require.Equal(t, true, ok(k.Exists(ctx, "a")))
 		require.Equal(t, []string{"a", "b"}, ok(k.PrefixKeys(ctx, "", -1)))
 		require.Len(t, ok(k.RevRangeEntries(ctx, client.Open(), client.Open(), -1)), 2)

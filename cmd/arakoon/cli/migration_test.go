@@ -93,14 +93,14 @@ func (d *day) goesOn(keys int64) {
 	d.t.Helper()
 	want := d.written.Load() + keys
 	nettest.Eventually(d.t, "writes are acknowledged", func() bool { return d.written.Load() >= want })
-	var stamp client.Stamp
+	var index client.LogIndex
 	for _, node := range []string{"", "arakoon_0", "arakoon_1", "arakoon_2"} { // first the master
 		nettest.Eventually(d.t, "node "+node+" has caught up", func() bool {
 			has, err := d.client.GetTxID(d.t.Context(), node)
 			if node == "" {
-				stamp = has
+				index = has
 			}
-			return err == nil && has >= stamp
+			return err == nil && has >= index
 		})
 	}
 }

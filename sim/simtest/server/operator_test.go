@@ -77,9 +77,9 @@ func (o *operator) inspectNative(ctx context.Context) (err error) {
 	case 7:
 		return o.root.FlushStore(ctx, node)
 	default:
-		var stamp client.Stamp
-		if stamp, err = o.root.GetTxID(ctx, ""); err == nil {
-			_, err = o.root.Get(ctx, o.key(), client.AtLeast(stamp))
+		var index client.LogIndex
+		if index, err = o.root.GetTxID(ctx, ""); err == nil {
+			_, err = o.root.Get(ctx, o.key(), client.AtLeast(index))
 		}
 	}
 	return err

@@ -88,9 +88,9 @@ func decodeRequest(b []byte) *wire.Request {
 	return &r
 }
 
-// futureStamp separates the two stamps in the recording's AtLeast reads, 1 and 1,000,000. The
+// futureIndex separates the two stamps in the recording's AtLeast reads, 1 and 1,000,000. The
 // model has no stamps, so the checker assumes that the node has reached only the first.
-const futureStamp = 1000
+const futureIndex = 1000
 
 // predict executes a request in the model and returns the model's response.
 func (c *checker) predict(r *wire.Request) response {
@@ -99,7 +99,7 @@ func (c *checker) predict(r *wire.Request) response {
 		return response{data: string(wire.AppendResult(nil, r.Op, result)), closed: result.Code.Closes()}
 	}
 	result := command.Refused(command.CodeInconsistentRead, wire.MsgNotFresh)
-	if r.Consistency.Strictness != wire.AtLeast || r.Consistency.Stamp < futureStamp {
+	if r.Consistency.Strictness != wire.AtLeast || r.Consistency.LogIndex < futureIndex {
 		result = c.model.Query(r.Query)
 	}
 	return response{data: string(wire.AppendQueryResult(nil, r.Op, result)), closed: result.Code.Closes()}

@@ -16,12 +16,12 @@ import (
 // readFlags holds the flags that select the consistency of a read.
 type readFlags struct {
 	local    bool
-	minStamp int64
+	minIndex int64
 }
 
 func (f *readFlags) register(c *cobra.Command) {
 	c.Flags().BoolVar(&f.local, "local", false, "allow any node to respond, even with stale data")
-	c.Flags().Int64Var(&f.minStamp, "at-least", 0, "allow any node to respond that has applied the log up to this stamp")
+	c.Flags().Int64Var(&f.minIndex, "at-least", 0, "allow any node to respond that has applied the log up to this stamp")
 	c.MarkFlagsMutuallyExclusive("local", "at-least")
 }
 
@@ -29,8 +29,8 @@ func (f *readFlags) options() []client.ReadOption {
 	switch {
 	case f.local:
 		return []client.ReadOption{client.Local()}
-	case f.minStamp > 0:
-		return []client.ReadOption{client.AtLeast(client.Stamp(f.minStamp))}
+	case f.minIndex > 0:
+		return []client.ReadOption{client.AtLeast(client.LogIndex(f.minIndex))}
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ type stopCheck struct {
 	name, onlyMaster string
 	// applied is the master's applied instance at the time of its first response. The remaining
 	// voters must catch up to this instance.
-	applied client.Stamp
+	applied client.LogIndex
 }
 
 func (q *stopCheck) check(ctx context.Context) error {
