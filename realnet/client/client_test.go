@@ -75,7 +75,7 @@ func countDials(dials *atomic.Int32) func(*Config) {
 // least one search for the master, and so knows why it failed.
 const severalRounds = 4
 
-func TestNewOnlyValidates(t *testing.T) {
+func TestNewValidatesTheConfigWithoutConnecting(t *testing.T) {
 	node := Node{Name: "n0", Addresses: []string{"192.0.2.1:1"}} // an unreachable address
 	for name, cfg := range map[string]Config{                    // the cases are independent
 		"a bare host":  {Endpoints: []string{"localhost"}},
@@ -96,7 +96,7 @@ func TestNewOnlyValidates(t *testing.T) {
 	require.NoError(t, c.Close())
 }
 
-func TestEveryCall(t *testing.T) {
+func TestEveryDataCallReturnsItsResult(t *testing.T) {
 	c := newCluster(t, "n0", "n1").client()
 	ctx := testContext(t)
 
@@ -154,7 +154,7 @@ func TestEveryCall(t *testing.T) {
 	require.NoError(t, c.Nop(ctx))
 }
 
-func TestEveryAdministrativeCall(t *testing.T) {
+func TestCommandsForANodeReturnItsResponse(t *testing.T) {
 	c := newCluster(t, "n0", "n1").client()
 	ctx := testContext(t)
 	name, err := c.WhoMaster(ctx)
@@ -241,7 +241,7 @@ func TestRequestsThatANodeCannotDecodeAreNotSent(t *testing.T) {
 	require.NoError(t, c.Apply(ctx, deepest))
 }
 
-func TestFollowsTheMaster(t *testing.T) {
+func TestCallsFollowAChangeOfMaster(t *testing.T) {
 	cl := newCluster(t, "n0", "n1", "n2")
 	c := cl.client()
 	ctx := testContext(t)
@@ -255,7 +255,7 @@ func TestFollowsTheMaster(t *testing.T) {
 	}
 }
 
-func TestWaitsForAMasterWithinTheDeadline(t *testing.T) {
+func TestUpdateWaitsForAMasterUntilItsDeadline(t *testing.T) {
 	cl := newCluster(t, "n0", "n1")
 	c := cl.client()
 	var asked atomic.Int32
@@ -280,7 +280,7 @@ func TestWaitsForAMasterWithinTheDeadline(t *testing.T) {
 	require.NoError(t, <-done)
 }
 
-func TestGoesOnAfterARestart(t *testing.T) {
+func TestClientReconnectsAfterANodeRestarts(t *testing.T) {
 	cl := newCluster(t, "n0")
 	var dials atomic.Int32
 	c := cl.client(countDials(&dials), noPolls)
@@ -316,7 +316,7 @@ func once(re reaction) func(wire.Request) reaction {
 
 // An update that gets no response has an unknown outcome, whether or not it was executed, and is
 // not sent again.
-func TestUnknownOutcomesAreNeverRepeated(t *testing.T) {
+func TestUpdateWithUnknownOutcomeIsNeverRetried(t *testing.T) {
 	garbage := []byte{0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff}
 	lost := wire.AppendError(nil, command.CodeNoLongerMaster, wire.MsgNoLongerMaster)
 	for name, re := range map[string]reaction{ // the cases are independent
@@ -364,7 +364,7 @@ func TestUnknownOutcomesAreNeverRepeated(t *testing.T) {
 }
 
 // An update that certainly was not executed is sent again.
-func TestRefusedUpdatesAreRepeated(t *testing.T) {
+func TestRefusedUpdatesAreRetried(t *testing.T) {
 	for name, re := range map[string]reaction{ // the cases are independent
 		"not master":           {say: wire.AppendError(nil, command.CodeNotMaster, wire.MsgNotMaster), close: true},
 		"not master, a name":   {say: wire.AppendError(nil, command.CodeNotMaster, "n0"), close: true},
@@ -386,7 +386,7 @@ func TestRefusedUpdatesAreRepeated(t *testing.T) {
 
 // Requests that were pipelined after a refused request were not executed either. All of them are
 // sent again, and each is executed once.
-func TestPipelinedAfterARefusal(t *testing.T) {
+func TestUpdatesPipelinedAfterARefusalAreExecutedOnce(t *testing.T) {
 	cl := newCluster(t, "n0", "n1")
 	c := cl.client(func(cfg *Config) { cfg.Connections = 1 })
 	ctx := testContext(t)
@@ -403,7 +403,7 @@ func TestPipelinedAfterARefusal(t *testing.T) {
 	require.Equal(t, n, cl.executed())
 }
 
-func TestReadsAreRepeatedElsewhere(t *testing.T) {
+func TestReadsAreRetriedAfterAConnectionFails(t *testing.T) {
 	for name, re := range map[string]reaction{ // the cases are independent
 		"closed":         {close: true},
 		"closed midway":  {say: []byte{0, 0, 0, 0, 9, 0, 0, 0, 'x'}, close: true},
@@ -438,7 +438,7 @@ func TestReadsAreRepeatedElsewhere(t *testing.T) {
 	}
 }
 
-func TestAtLeastGivesUpWhenNobodyIsFreshEnough(t *testing.T) {
+func TestAtLeastReturnsErrStaleIfNoNodeHasAppliedTheIndex(t *testing.T) {
 	c := newCluster(t, "n0", "n1").client()
 	_, err := c.Get(testContext(t), "k", AtLeast(1000))
 	require.ErrorIs(t, err, ErrStale)
@@ -535,7 +535,7 @@ func TestCallsEndWithTheirContext(t *testing.T) {
 	require.True(t, Retryable(errs[1]), "a read: %v", errs[1])
 }
 
-func TestCloseEndsCalls(t *testing.T) {
+func TestCloseFailsCallsInFlight(t *testing.T) {
 	cl := newCluster(t, "n0")
 	c := cl.client()
 	arrived := make(chan struct{})
@@ -557,7 +557,7 @@ func TestCloseEndsCalls(t *testing.T) {
 	require.ErrorIs(t, err, ErrClosed)
 }
 
-func TestWrongClusterIsNamedInTheError(t *testing.T) {
+func TestWrongClusterIDIsReportedAsAClosedConnection(t *testing.T) {
 	cl := newCluster(t, "n0")
 	var dials atomic.Int32
 	c := cl.client(countDials(&dials), func(cfg *Config) { cfg.Cluster = "other" })
@@ -566,7 +566,7 @@ func TestWrongClusterIsNamedInTheError(t *testing.T) {
 	require.Contains(t, err.Error(), "closed the connection")
 }
 
-func TestScan(t *testing.T) {
+func TestScanReturnsTheEntriesOfASpanInOrder(t *testing.T) {
 	cl := newCluster(t, "n0")
 	c := cl.client()
 	ctx := testContext(t)

@@ -43,7 +43,7 @@ func (c *Client) awaitMembers(t *testing.T, at uint64) {
 	})
 }
 
-func TestMembers_AMasterOfAnotherNameIsFoundInOneRound(t *testing.T) {
+func TestMembers_AnUnconfiguredMasterIsFoundInOneRound(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	c.elect(1, c.nodes[1], c.nodes[0])
 	r, err := c.client(firstOnly, noPolls).finder.ask(testContext(t))
@@ -55,7 +55,7 @@ func TestMembers_AMasterOfAnotherNameIsFoundInOneRound(t *testing.T) {
 	require.Nil(t, r.master)
 }
 
-func TestMembers_AMasterAtAnotherAddress(t *testing.T) {
+func TestMembers_AMasterIsFoundAtItsNewAddress(t *testing.T) {
 	for _, taken := range []bool{false, true} { // whether another node has taken its old address
 		c := newCluster(t, "a", "b", "c")
 		c.elect(1, c.nodes[1], c.nodes[0])
@@ -67,7 +67,7 @@ func TestMembers_AMasterAtAnotherAddress(t *testing.T) {
 	}
 }
 
-func TestMembers_AnIdleClientOutlivesAllNodes(t *testing.T) {
+func TestMembers_AnIdleClientWorksAfterAllNodesAreReplaced(t *testing.T) {
 	c := newCluster(t, "a", "b", "c")
 	c.elect(1, c.nodes[0])
 	cl := c.client(firstOnly, fastPolls)
@@ -83,7 +83,7 @@ func TestMembers_AnIdleClientOutlivesAllNodes(t *testing.T) {
 	require.Equal(t, "c", cl.directory.readers()[0].name, "a node that has left is read from last")
 }
 
-func TestMembers_NoRoundWaitsForAMachineThatWasReplaced(t *testing.T) {
+func TestMembers_DiscoveryDoesNotWaitForARemovedMember(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	c.elect(1, c.nodes[1])
 	c.set(func() { c.master = "" })
@@ -100,7 +100,7 @@ func TestMembers_NoRoundWaitsForAMachineThatWasReplaced(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestMembers_WhatIsOlderOrForeignIsNotBelieved(t *testing.T) {
+func TestMembers_AnOlderOrForeignMembershipIsIgnored(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	d := &c.client(firstOnly).directory
 	d.apply(membership(5, c.nodes[1]))
@@ -115,7 +115,7 @@ func TestMembers_WhatIsOlderOrForeignIsNotBelieved(t *testing.T) {
 	require.Nil(t, d.named("b"))
 }
 
-func TestMembers_AnOldServerIsAskedOnce(t *testing.T) {
+func TestMembers_AServerWithoutMembershipSupportIsAskedOnce(t *testing.T) {
 	c := newCluster(t, "a")
 	cl := c.client()
 	for range 3 {

@@ -51,7 +51,7 @@ func TestEndpoints_OneFollowerIsEnoughForEveryKindOfCall(t *testing.T) {
 	}
 }
 
-func TestEndpoints_AnUnreachableEndpointCostsNoTimeout(t *testing.T) {
+func TestEndpoints_CallsDoNotWaitForAnUnreachableEndpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newDiscoverable(t, "a", "b")
 		c.nodes[1].unreachable = true

@@ -41,7 +41,7 @@ func TestSlowReadCompletes(t *testing.T) {
 }
 
 // Searching for the master does not interrupt a read that the master is executing.
-func TestWhoMasterBreaksNoRead(t *testing.T) {
+func TestWhoMasterDoesNotInterruptARead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := newPipedCluster(t, "n0", "n1")
 		c := nodes.client(func(cfg *Config) { cfg.DialTimeout, cfg.StallTimeout = 200*time.Millisecond, 5*time.Second })
@@ -70,7 +70,7 @@ func TestWhoMasterBreaksNoRead(t *testing.T) {
 }
 
 // A call whose context ends as its response arrives is removed from the count only once.
-func TestAbandonAfterTheResponse(t *testing.T) {
+func TestCallAbandonedAfterItsResponseIsCountedOnce(t *testing.T) {
 	a, b := net.Pipe()
 	defer b.Close()
 	c := newConn(newPipedCluster(t, "n0").client().directory.named("n0"), a, "n0", stallRetires, time.Hour)
@@ -85,7 +85,7 @@ func TestAbandonAfterTheResponse(t *testing.T) {
 }
 
 // A node that receives data slowly is not considered lost.
-func TestSlowNodeTakesLargeUpdates(t *testing.T) {
+func TestSlowlyReceivedUpdateDoesNotStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := net.Pipe()
 		c := newConn(newPipedCluster(t, "n0").client().directory.named("n0"), a, "n0", stallRetires, time.Hour)
@@ -212,7 +212,7 @@ func TestScanWaitsForEachPage(t *testing.T) {
 
 // A frozen or unplugged node sends nothing, and the call has no deadline. The update must still end
 // with an unknown outcome, and the next update must go to the new master.
-func TestUpdateWithoutDeadlineEnds(t *testing.T) {
+func TestUpdateWithoutDeadlineFailsAfterAnswerTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := newPipedCluster(t, "n0", "n1")
 		c := nodes.client(func(cfg *Config) { cfg.StallTimeout, cfg.AnswerTimeout = 50*time.Millisecond, 500*time.Millisecond })
@@ -240,7 +240,7 @@ func TestUpdateWithoutDeadlineEnds(t *testing.T) {
 }
 
 // Other updates look for the new master as soon as the old one is silent.
-func TestSilentMasterIsForgotten(t *testing.T) {
+func TestNewUpdatesAvoidASilentMaster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := newPipedCluster(t, "n0", "n1")
 		c := nodes.client(func(cfg *Config) { cfg.ProbeDelay, cfg.AnswerTimeout = 50*time.Millisecond, time.Hour })

@@ -44,7 +44,7 @@ func scriptedWatches(t *testing.T, responses ...[]byte) (*Client, chan string) {
 	return c, asked
 }
 
-func TestWatch_LeavesASilentNodeAndDistrustsOneInDoubt(t *testing.T) {
+func TestWatch_ResumesAfterSilenceAndAfterAnInconsistentRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		at := func(i uint64) ResumeToken { return ResumeToken{Cluster: [16]byte{1}, Instance: i} }
 		token := func(i uint64) []byte {
