@@ -10,7 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
@@ -51,7 +51,7 @@ func (s *Server) PolicyPending() bool {
 }
 
 // Protection describes the node's TLS configuration and any ways in which the node is unprotected.
-func (s *Server) Protection() client.Protection { return s.protection.describe(s.Policy()) }
+func (s *Server) Protection() clusterinfo.Protection { return s.protection.describe(s.Policy()) }
 
 // singleton reports whether this node is the only voter. Before the cluster is bootstrapped, the
 // result is based on the configuration file.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -20,7 +21,7 @@ func TestIdentify_AnUnauthenticatedClientLearnsTheIDOnlyIfItHasAccess(t *testing
 			DialTimeout: nettest.Timeout, StallTimeout: nettest.Timeout, AnswerTimeout: nettest.Timeout})
 		require.NoError(t, err)
 		defer c.Close()
-		id, _, err := c.Discover(ctx)
+		id, _, err := c.Admin().Discover(ctx)
 		return id, err
 	}
 	learns := func(user, token string) {
@@ -32,7 +33,7 @@ func TestIdentify_AnUnauthenticatedClientLearnsTheIDOnlyIfItHasAccess(t *testing
 	learns("", "")
 
 	root := l.withAdminUser()
-	token, err := root.NewToken(ctx, "root")
+	token, err := root.Admin().NewToken(ctx, "root")
 	require.NoError(t, err)
 	l.everywhere("the token is in effect", func(s *Server) bool { _, err := discover("", token); return err == nil && !s.Policy().Open() })
 	learns("root", "")
@@ -42,8 +43,8 @@ func TestIdentify_AnUnauthenticatedClientLearnsTheIDOnlyIfItHasAccess(t *testing
 		require.NotContains(t, err.Error(), "ricky")
 	}
 
-	require.NoError(t, root.AddUser(ctx, command.Anonymous))
-	require.NoError(t, root.GrantRole(ctx, command.Anonymous, client.Grant{Role: command.RoleRead, Prefix: "public/"}))
+	require.NoError(t, root.Admin().AddUser(ctx, command.Anonymous))
+	require.NoError(t, root.Admin().GrantRole(ctx, command.Anonymous, clusterinfo.Grant{Role: command.RoleRead, Prefix: "public/"}))
 	l.everywhere("the role is in effect", func(s *Server) bool { return s.Policy().HasRole(command.Anonymous) })
 	learns("", "")
 }

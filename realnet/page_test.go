@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -42,9 +43,9 @@ func TestKeys_WithUsersTheRolesDecide(t *testing.T) {
 	l := newSecuredCluster(t, 1, func(c *Config) { c.TLS.Admin = false }) // the admin port itself requires no identity
 	root, ctx := l.withAdminUser(), testContext(t)
 	require.NoError(t, root.Apply(ctx, client.NewSequence().Set("p/k", []byte("shared")).Set("q/k", []byte("secret"))))
-	require.NoError(t, root.AddUser(ctx, "alice"))
-	require.NoError(t, root.GrantRole(ctx, "alice", client.Grant{Role: read, Prefix: "p/"}))
-	token, err := root.NewToken(ctx, "alice")
+	require.NoError(t, root.Admin().AddUser(ctx, "alice"))
+	require.NoError(t, root.Admin().GrantRole(ctx, "alice", clusterinfo.Grant{Role: read, Prefix: "p/"}))
+	token, err := root.Admin().NewToken(ctx, "alice")
 	require.NoError(t, err)
 	check := func(certificate *tls.Config, r request, wantCode int, want string) {
 		t.Helper()
@@ -66,8 +67,8 @@ func TestKeys_WithUsersTheRolesDecide(t *testing.T) {
 	check(nil, request{path: "/keys"}, http.StatusUnauthorized, "arakoon user token NAME")
 	check(l.tlsOf("root"), request{path: "/keys", host: "evil.example"}, http.StatusForbidden, "cross-site request")
 
-	require.NoError(t, root.AddUser(ctx, command.Anonymous))
-	require.NoError(t, root.GrantRole(ctx, command.Anonymous, client.Grant{Role: read, Prefix: "p/"}))
+	require.NoError(t, root.Admin().AddUser(ctx, command.Anonymous))
+	require.NoError(t, root.Admin().GrantRole(ctx, command.Anonymous, clusterinfo.Grant{Role: read, Prefix: "p/"}))
 	check(nil, request{path: "/keys?prefix=p/"}, http.StatusOK, "shared")
 	check(nil, request{path: "/keys", token: "wrong"}, http.StatusUnauthorized, "the token does not belong to any user")
 }
@@ -86,8 +87,8 @@ func TestKeys_NeedAnIdentityWhereTheClientPortDoes(t *testing.T) {
 	require.Contains(t, page, "secret")
 
 	root := l.withAdminUser()
-	require.NoError(t, root.AddUser(ctx, command.Anonymous))
-	require.NoError(t, root.GrantRole(ctx, command.Anonymous, client.Grant{Role: read}))
+	require.NoError(t, root.Admin().AddUser(ctx, command.Anonymous))
+	require.NoError(t, root.Admin().GrantRole(ctx, command.Anonymous, clusterinfo.Grant{Role: read}))
 	code, _ = nettest.HTTPGet(t, port, "/keys")
 	require.Equal(t, http.StatusUnauthorized, code, "the client port lets no anonymous client in")
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -229,7 +229,7 @@ func TestPeers_ACopyAtOtherAddressesKeepsAwayFromTheOriginal(t *testing.T) {
 		clone.configs[i].Home = original.configs[i].Home
 	}
 	advertisesItsFile := func(s *Server) bool {
-		return slices.EqualFunc(s.admin.Membership().Members, clone.nodes, func(m client.Member, n peer.Node) bool { return m.ClientPort == n.ClientPort })
+		return slices.EqualFunc(s.admin.Membership().Members, clone.nodes, func(m clusterinfo.Member, n peer.Node) bool { return m.ClientPort == n.ClientPort })
 	}
 
 	clone.start(0)

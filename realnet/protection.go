@@ -11,7 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 	"github.com/openvstorage/arakoon-go/realnet/native"
@@ -61,7 +61,7 @@ type protection struct {
 // certificateState is the result of the most recent inspection of the certificate files. It is
 // cached because computing it involves verifying signatures.
 type certificateState struct {
-	client.Certificate
+	clusterinfo.Certificate
 	problems []string
 }
 
@@ -160,7 +160,7 @@ func (p *protection) adminRules() admin.Rules {
 func (p *protection) inspectFiles() {
 	p.files.Current()
 	b, ignored := p.files.Last()
-	st := &certificateState{Certificate: client.Certificate{Expires: b.Expires(), Issuer: b.Certificate.Leaf.Issuer.CommonName}}
+	st := &certificateState{Certificate: clusterinfo.Certificate{Expires: b.Expires(), Issuer: b.Certificate.Leaf.Issuer.CommonName}}
 	for _, ca := range b.Authorities {
 		st.Trusts = append(st.Trusts, ca.Subject.CommonName)
 	}
@@ -217,9 +217,9 @@ func (p *protection) withoutUsers() string {
 }
 
 // describe returns the security status reported to clients and operators.
-func (p *protection) describe(policy *auth.Policy) client.Protection {
+func (p *protection) describe(policy *auth.Policy) clusterinfo.Protection {
 	open := policy.Open()
-	d := client.Protection{HasUsers: !open, Open: []string{}, Warnings: []string{}, ClearText: []string{}}
+	d := clusterinfo.Protection{HasUsers: !open, Open: []string{}, Warnings: []string{}, ClearText: []string{}}
 	if text := p.unencrypted(); text != "" {
 		d.Open = append(d.Open, text)
 	}

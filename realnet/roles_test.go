@@ -16,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -139,11 +140,11 @@ func withCallers(t *testing.T) *securedCluster {
 	})
 	l.passLeasePeriod()
 	root, ctx := l.withAdminUser(), testContext(t)
-	require.NoError(t, root.AddUser(ctx, "guest"))
+	require.NoError(t, root.Admin().AddUser(ctx, "guest"))
 	for _, c := range callers[2:] {
-		require.NoError(t, root.AddUser(ctx, c.name))
+		require.NoError(t, root.Admin().AddUser(ctx, c.name))
 		if c.grant.Role != 0 {
-			require.NoError(t, root.GrantRole(ctx, c.name, c.grant))
+			require.NoError(t, root.Admin().GrantRole(ctx, c.name, c.grant))
 		}
 	}
 	return l
@@ -239,24 +240,24 @@ func TestRoles_CountAtOnceOnOpenConnections(t *testing.T) {
 	l := newSecuredCluster(t, 1, nil)
 	alice, ctx := l.as("alice"), testContext(t)
 	require.NoError(t, alice.Set(ctx, "p/k", nil), "a cluster without users is open")
-	require.ErrorContains(t, alice.AddUser(ctx, "bob"), "first user")
+	require.ErrorContains(t, alice.Admin().AddUser(ctx, "bob"), "first user")
 	asNode, err := client.LoadTLS(l.ca.CAPath(), l.ca.CertPath("n0"), l.ca.KeyPath("n0"))
 	require.NoError(t, err)
-	require.ErrorContains(t, l.clientWith(asNode).AddUser(ctx, "n0"), "the certificate of node n0")
+	require.ErrorContains(t, l.clientWith(asNode).Admin().AddUser(ctx, "n0"), "the certificate of node n0")
 	root := l.withAdminUser()
 	_, err = alice.Get(ctx, "p/k")
 	require.ErrorIs(t, err, client.ErrDenied)
 
-	grant := client.Grant{Role: write, Prefix: "p/"}
-	require.NoError(t, root.AddUser(ctx, "alice"))
-	require.NoError(t, root.GrantRole(ctx, "alice", grant))
+	grant := clusterinfo.Grant{Role: write, Prefix: "p/"}
+	require.NoError(t, root.Admin().AddUser(ctx, "alice"))
+	require.NoError(t, root.Admin().GrantRole(ctx, "alice", grant))
 	require.NoError(t, alice.Set(ctx, "p/k", nil))
-	require.NoError(t, root.RevokeRole(ctx, "alice", grant))
+	require.NoError(t, root.Admin().RevokeRole(ctx, "alice", grant))
 	require.EqualError(t, alice.Set(ctx, "p/k", nil), `arakoon: SET "p/k": denied: alice lacks the role write on "p/k"`)
 
-	require.ErrorIs(t, root.RemoveUser(ctx, "root"), client.ErrRefused)
-	require.ErrorIs(t, root.RevokeRole(ctx, "root", client.Grant{Role: rule}), client.ErrRefused)
-	require.ErrorIs(t, alice.RemoveUser(ctx, "root"), client.ErrDenied)
+	require.ErrorIs(t, root.Admin().RemoveUser(ctx, "root"), client.ErrRefused)
+	require.ErrorIs(t, root.Admin().RevokeRole(ctx, "root", clusterinfo.Grant{Role: rule}), client.ErrRefused)
+	require.ErrorIs(t, alice.Admin().RemoveUser(ctx, "root"), client.ErrDenied)
 	for _, line := range []string{`order="user add root" user=root`, `order="role grant alice write \"p/\"" user=root`,
 		`order="user remove root" user=alice`, "outcome=denied", "outcome=failed"} {
 		nettest.Eventually(t, line, func() bool { return strings.Contains(l.logs.String(), line) })

@@ -75,7 +75,7 @@ func (l *securedCluster) as(user string) *client.Client { return l.clientWith(l.
 // withAdminUser makes root the first user, and returns its client.
 func (l *securedCluster) withAdminUser() *client.Client {
 	root := l.as("root")
-	require.NoError(l.t, root.AddUser(testContext(l.t), "root"))
+	require.NoError(l.t, root.Admin().AddUser(testContext(l.t), "root"))
 	return root
 }
 

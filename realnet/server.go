@@ -16,7 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/host"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
@@ -249,7 +249,7 @@ func (s *Server) startServices(ls *listeners) {
 	s.native = native.New(native.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly, Encrypted: c.TLS.Service,
 		Witness: c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.logOf(LogClients), Audit: audit,
 		Gate: s.gate, Watchers: s.watchers, Slots: s.slots, MaxValueBytes: c.MaxValueBytes, Reporting: c.Reporting,
-		Singleton: s.singleton, Members: func() client.Membership { return s.admin.Membership() }}, s, ls.client)
+		Singleton: s.singleton, Members: func() clusterinfo.Membership { return s.admin.Membership() }}, s, ls.client)
 	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, ExplicitBootstrap: c.ExplicitBootstrap, InitialAdmin: c.InitialAdmin,
 		Name: c.Name, Release: c.Release,
 		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * host.IdleInterval, Limits: c.Limits, Log: c.logOf(LogServer),

@@ -181,12 +181,12 @@ func TestAdminPort_WithUsers(t *testing.T) {
 	code, _ := l.https(t, nil, request{path: "/statusz"})
 	require.Equal(t, http.StatusOK, code, "the client port is open to unauthenticated clients too")
 	root, ctx := l.withAdminUser(), testContext(t)
-	require.NoError(t, root.AddUser(ctx, "monitor"))
-	old, err := root.NewToken(ctx, "monitor")
+	require.NoError(t, root.Admin().AddUser(ctx, "monitor"))
+	old, err := root.Admin().NewToken(ctx, "monitor")
 	require.NoError(t, err)
-	monitor, err := root.NewToken(ctx, "monitor")
+	monitor, err := root.Admin().NewToken(ctx, "monitor")
 	require.NoError(t, err)
-	rootToken, err := root.NewToken(ctx, "root")
+	rootToken, err := root.Admin().NewToken(ctx, "root")
 	require.NoError(t, err)
 	for _, c := range []struct {
 		certificate *tls.Config

@@ -18,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -126,14 +127,14 @@ func TestWatch_NeedsTheRoleReadForAsLongAsItLasts(t *testing.T) {
 	t.Parallel()
 	l := newSecuredCluster(t, 1, nil)
 	root, alice, ctx := l.withAdminUser(), l.as("alice"), testContext(t)
-	grant := client.Grant{Role: read, Prefix: "p/"}
-	require.NoError(t, root.AddUser(ctx, "alice"))
-	require.NoError(t, root.GrantRole(ctx, "alice", grant))
+	grant := clusterinfo.Grant{Role: read, Prefix: "p/"}
+	require.NoError(t, root.Admin().AddUser(ctx, "alice"))
+	require.NoError(t, root.Admin().GrantRole(ctx, "alice", grant))
 	require.Contains(t, follow(t, alice, "p", client.ResumeToken{}).next(), "denied: alice lacks the role read")
 
 	f := follow(t, alice, "p/", client.ResumeToken{})
 	require.Equal(t, "reset", f.next())
-	require.NoError(t, root.RevokeRole(ctx, "alice", grant))
+	require.NoError(t, root.Admin().RevokeRole(ctx, "alice", grant))
 	require.NoError(t, root.Set(ctx, "p/secret", nil))
 	require.Contains(t, f.next(), "denied: alice lacks the role read")
 }

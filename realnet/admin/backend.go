@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 )
 
@@ -25,7 +25,7 @@ type Backend interface {
 	// while a node that uses TLS is catching up after startup.
 	PolicyPending() bool
 	// Protection describes the node's TLS and access control settings, including any gaps in them.
-	Protection() client.Protection
+	Protection() clusterinfo.Protection
 	// Leased reports whether the node is master and currently holds a lease.
 	Leased() bool
 	// LocalView returns the latest view of the local state machine and the instance that it

@@ -12,7 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
@@ -25,12 +25,12 @@ func (s *Server) initArchive(w http.ResponseWriter, r *http.Request, o guard.Aud
 // BackupReport is one line of the response to POST /backup. The last line has either Backup or
 // Error. A response that ends without such a line was cut off.
 type BackupReport struct {
-	APIVersion  int                   `json:"api_version"`
-	Destination string                `json:"destination,omitempty"`
-	Progress    client.BackupProgress `json:"progress,omitzero"`
-	Backup      client.FullBackup     `json:"backup,omitzero"` // the backup, which has been verified
-	Error       string                `json:"error,omitempty"`
-	Reason      string                `json:"reason,omitempty"` // see ReasonHeader
+	APIVersion  int                        `json:"api_version"`
+	Destination string                     `json:"destination,omitempty"`
+	Progress    clusterinfo.BackupProgress `json:"progress,omitzero"`
+	Backup      clusterinfo.FullBackup     `json:"backup,omitzero"` // the backup, which has been verified
+	Error       string                     `json:"error,omitempty"`
+	Reason      string                     `json:"reason,omitempty"` // see ReasonHeader
 }
 
 // BackupReportInterval is the time between two lines of the response to POST /backup.
@@ -91,18 +91,18 @@ func failedBackup(err error) BackupReport {
 }
 
 // backupStatus converts the status of the archiver. It returns nil if the node has no destination.
-func backupStatus(a *core.ArchiveStatus, destination string) *client.BackupStatus {
+func backupStatus(a *core.ArchiveStatus, destination string) *clusterinfo.BackupStatus {
 	if destination == "" {
 		return nil
 	}
-	b := &client.BackupStatus{Destination: destination, State: string(a.State), Problem: a.Problem, WrongMarker: a.WrongMarker,
+	b := &clusterinfo.BackupStatus{Destination: destination, State: string(a.State), Problem: a.Problem, WrongMarker: a.WrongMarker,
 		Active: a.Active, Archived: backupPoint(a.Archived), LagSeconds: a.Lag.Seconds(), Listed: a.Surveyed,
 		LastBackup: fullBackup(a.LastBackup), LastVerified: fullBackup(a.LastVerified), Progress: backupProgress(a.Progress)}
 	for _, r := range a.Ranges {
-		b.Restorable = append(b.Restorable, client.BackupRange{History: r.History, From: backupPoint(r.From), To: backupPoint(r.To)})
+		b.Restorable = append(b.Restorable, clusterinfo.BackupRange{History: r.History, From: backupPoint(r.From), To: backupPoint(r.To)})
 	}
 	if g := a.LastGap; g != nil {
-		b.LastGap = &client.BackupGap{After: backupPoint(g.After), Before: backupPoint(g.Before), Reason: g.Reason, Open: g.Open}
+		b.LastGap = &clusterinfo.BackupGap{After: backupPoint(g.After), Before: backupPoint(g.Before), Reason: g.Reason, Open: g.Open}
 	}
 	return b
 }
@@ -112,7 +112,7 @@ const maxHealthRanges = 4
 
 // backupHealth is like backupStatus, but omits everything that names the destination or its objects,
 // because any client may request a health report.
-func (s *Server) backupHealth(a *core.ArchiveStatus) *client.BackupStatus {
+func (s *Server) backupHealth(a *core.ArchiveStatus) *clusterinfo.BackupStatus {
 	b := backupStatus(a, s.cfg.BackupDestination)
 	if b == nil {
 		return nil
@@ -147,21 +147,21 @@ func timeOf(t core.WallTime) time.Time {
 	return t.Time().UTC()
 }
 
-func backupPoint(p core.ArchivePoint) client.BackupPoint {
-	return client.BackupPoint{Instance: uint64(p.Instance), Time: timeOf(p.Time)}
+func backupPoint(p core.ArchivePoint) clusterinfo.BackupPoint {
+	return clusterinfo.BackupPoint{Instance: uint64(p.Instance), Time: timeOf(p.Time)}
 }
 
-func fullBackup(b core.FullBackup) client.FullBackup {
-	return client.FullBackup{Object: b.Object, BackupPoint: backupPoint(b.ArchivePoint), Bytes: b.Bytes, VerifiedAt: timeOf(b.VerifiedAt)}
+func fullBackup(b core.FullBackup) clusterinfo.FullBackup {
+	return clusterinfo.FullBackup{Object: b.Object, BackupPoint: backupPoint(b.ArchivePoint), Bytes: b.Bytes, VerifiedAt: timeOf(b.VerifiedAt)}
 }
 
-func backupProgress(p core.BackupProgress) client.BackupProgress {
-	return client.BackupProgress{Phase: string(p.Phase), Bytes: p.Bytes, Percent: p.Percent}
+func backupProgress(p core.BackupProgress) clusterinfo.BackupProgress {
+	return clusterinfo.BackupProgress{Phase: string(p.Phase), Bytes: p.Bytes, Percent: p.Percent}
 }
 
 // BackupLines describes the archive in the form "label: text", given the status that the master
 // reported. The status page and the command line show the same lines.
-func BackupLines(b *client.BackupStatus) []string {
+func BackupLines(b *clusterinfo.BackupStatus) []string {
 	var lines []string
 	for _, fact := range diagnosis.BackupFacts(b) {
 		lines = append(lines, fmt.Sprintf("%s: %s", fact.Label, fact.Text))

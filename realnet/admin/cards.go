@@ -4,14 +4,14 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // A card is the panel that describes one node on the status page.
 type card struct {
 	diagnosis.Report
-	Health   *client.Health // nil if the node did not respond
-	Local    bool           // true for the node that serves the page
+	Health   *clusterinfo.Health // nil if the node did not respond
+	Local    bool                // true for the node that serves the page
 	Severity diagnosis.Severity
 }
 

@@ -22,7 +22,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/chart"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/keylist"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
@@ -54,7 +54,7 @@ func TestSurvey_ASilentNodeIsGivenUp(t *testing.T) {
 	silent, closed := nettest.Listen(t, "127.0.0.1:0"), nettest.Listen(t, "127.0.0.1:0")
 	defer func() { require.NoError(t, silent.Close()) }()
 	require.NoError(t, closed.Close())
-	c := s.survey(&client.Membership{Members: []client.Member{
+	c := s.survey(&clusterinfo.Membership{Members: []clusterinfo.Member{
 		{Name: "n1", IPs: []string{"127.0.0.1"}, ClientPort: nettest.PortOf(silent)},
 		{Name: "n2", IPs: []string{"127.0.0.1"}, ClientPort: nettest.PortOf(closed)}}})
 	require.Equal(t, "no response within 500ms", c.Nodes[0].Failure)
@@ -71,11 +71,11 @@ func TestIndex_LoadsNothingAndHasNoScript(t *testing.T) {
 }
 
 func TestCards_ShowWhatIsKnown(t *testing.T) {
-	health := &client.Health{Role: "learner", Vote: "new disk", VoteLost: true, DiskFree: 50 << 20, DiskSize: 1000 << 20, Version: 3, Speaks: 4}
+	health := &clusterinfo.Health{Role: "learner", Vote: "new disk", VoteLost: true, DiskFree: 50 << 20, DiskSize: 1000 << 20, Version: 3, Speaks: 4}
 	for want, r := range map[string]diagnosis.Report{
 		`no response.*3 min ago.*connection refused`:          {Failure: "connection refused", Disconnected: 3 * time.Minute},
 		`no response.*still connected`:                        {Connected: true},
-		`learner.*no: new disk.*95%.*50 MiB free.*supports 4`: {Response: &client.Membership{Health: health}},
+		`learner.*no: new disk.*95%.*50 MiB free.*supports 4`: {Response: &clusterinfo.Membership{Health: health}},
 	} {
 		require.Regexp(t, "(?s)"+want+".*</section>$", string(render("card", &card{Report: r, Health: r.Health()})))
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // loadStallsAfter is the time without a record after which a load is reported as interrupted. A
@@ -13,10 +13,10 @@ import (
 const loadStallsAfter = time.Minute
 
 // describeLoads converts the unfinished loads for the status of a node.
-func describeLoads(loads []kvstore.Load, now time.Time) []client.Load {
-	described := []client.Load{}
+func describeLoads(loads []kvstore.Load, now time.Time) []clusterinfo.Load {
+	described := []clusterinfo.Load{}
 	for _, l := range loads {
-		described = append(described, client.Load{ID: fmt.Sprintf("%016x", l.ID), User: l.User, Source: l.Source, Done: l.Done, Entries: l.Entries,
+		described = append(described, clusterinfo.Load{ID: fmt.Sprintf("%016x", l.ID), User: l.User, Source: l.Source, Done: l.Done, Entries: l.Entries,
 			Started: l.Started.Time().UTC(), Updated: l.Updated.Time().UTC(), Stalled: now.Sub(l.Updated.Time()) > loadStallsAfter})
 	}
 	return described
@@ -24,7 +24,7 @@ func describeLoads(loads []kvstore.Load, now time.Time) []client.Load {
 
 // publicLoads is like describeLoads, but omits the numbers of entries and the names of users and
 // files.
-func publicLoads(loads []kvstore.Load, now time.Time) []client.Load {
+func publicLoads(loads []kvstore.Load, now time.Time) []clusterinfo.Load {
 	described := describeLoads(loads, now)
 	for i := range described {
 		described[i].User = ""

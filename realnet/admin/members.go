@@ -8,17 +8,17 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/address"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // Membership returns this node's current view of the cluster membership, together with its own
 // health and security settings.
-func (s *Server) Membership() client.Membership {
+func (s *Server) Membership() clusterinfo.Membership {
 	st := s.backend.Status()
 	return s.membership(&st)
 }
 
-func (s *Server) membership(st *replica.Status) client.Membership {
+func (s *Server) membership(st *replica.Status) clusterinfo.Membership {
 	m := describeMembers(&s.cfg, st, s.peers.Connected)
 	m.Protection = s.backend.Protection()
 	m.Health = s.health(st)
@@ -32,9 +32,9 @@ func (s *Server) membership(st *replica.Status) client.Membership {
 
 // describeMembers converts the membership in a replica status to the form that is returned to
 // clients.
-func describeMembers(cfg *Config, st *replica.Status, connected func(name string) bool) client.Membership {
+func describeMembers(cfg *Config, st *replica.Status, connected func(name string) bool) clusterinfo.Membership {
 	ms := &st.Members
-	d := client.Membership{Source: st.Name, Master: st.Master, Serving: st.Serving, Members: []client.Member{}, File: describeFile(cfg, ms)}
+	d := clusterinfo.Membership{Source: st.Name, Master: st.Master, Serving: st.Serving, Members: []clusterinfo.Member{}, File: describeFile(cfg, ms)}
 	d.Fenced = st.Ancestry.Obsolete
 	if successor := st.Ancestry.Notice.Successor; !successor.IsZero() {
 		d.ReplacedBy = successor.String()
@@ -77,7 +77,7 @@ func ancestorsOf(st *replica.Status) (all []string) {
 // describeFile summarizes the node's configuration file. It sets MayFound if the file could
 // accidentally create a second cluster. This happens if the voters in the file all start with empty
 // disks and bootstrap, while the remaining voters keep the existing cluster running.
-func describeFile(cfg *Config, ms *core.Membership) client.NodeFile {
+func describeFile(cfg *Config, ms *core.Membership) clusterinfo.NodeFile {
 	self := cfg.Nodes.Find(cfg.Name)
 	others := len(ms.Voters)
 	for _, n := range cfg.Nodes {
@@ -85,15 +85,15 @@ func describeFile(cfg *Config, ms *core.Membership) client.NodeFile {
 			others--
 		}
 	}
-	return client.NodeFile{Cluster: cfg.ClusterIncarnation, Datacentre: self.Datacentre, Witness: self.Witness, MessagingPort: self.MessagingPort,
+	return clusterinfo.NodeFile{Cluster: cfg.ClusterIncarnation, Datacentre: self.Datacentre, Witness: self.Witness, MessagingPort: self.MessagingPort,
 		ExplicitBootstrap: cfg.ExplicitBootstrap,
 		MayFound:          cfg.ClusterIncarnation == "" && !cfg.ExplicitBootstrap && !self.Learner && others > 0 && 2*others >= len(ms.Voters)}
 }
 
-func describeMember(cfg *Config, st *replica.Status, m *core.Member) client.Member {
+func describeMember(cfg *Config, st *replica.Status, m *core.Member) clusterinfo.Member {
 	ms := &st.Members
 	a := addressOfMember(cfg, m, st.Relocated)
-	d := client.Member{Name: m.Name, Voter: ms.Voter(m.Name) != nil, Datacentre: m.Datacentre, Witness: m.Witness,
+	d := clusterinfo.Member{Name: m.Name, Voter: ms.Voter(m.Name) != nil, Datacentre: m.Datacentre, Witness: m.Witness,
 		IPs: a.IPs, ClientPort: a.ClientPort, MessagingPort: a.MessagingPort, AdminPort: a.AdminPort, AdminIP: a.AdminIP}
 	d.Joining = m.Name == ms.Joining || m.Name == ms.Change.Added.Name
 	d.Leaving = !d.Joining && (m.Name == ms.Replaces || m.Name == ms.Change.Removed)
@@ -120,7 +120,7 @@ func addressOfMember(cfg *Config, m *core.Member, relocated bool) address.Addres
 }
 
 // withoutVote returns the reason why a member cannot vote, or "" if it can.
-func withoutVote(st *replica.Status, m *client.Member, connected func(name string) bool) string {
+func withoutVote(st *replica.Status, m *clusterinfo.Member, connected func(name string) bool) string {
 	i := slices.IndexFunc(st.Votes, func(v replica.VoterStatus) bool { return v.Name == m.Name })
 	switch {
 	case !m.Voter && st.Ancestry.AwaitsReturn(st.Members, m.Name):
@@ -139,7 +139,7 @@ func withoutVote(st *replica.Status, m *client.Member, connected func(name strin
 
 // memberNote returns the remarks shown next to a member in listings, such as a missing vote or a
 // pending membership change.
-func memberNote(st *replica.Status, m *client.Member, without string) string {
+func memberNote(st *replica.Status, m *clusterinfo.Member, without string) string {
 	notes := []string{without}
 	switch ms := &st.Members; m.Name {
 	case ms.Change.Added.Name:

@@ -7,14 +7,14 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // health returns the health summary that this node includes in membership responses. It reads only
 // published state, because by default every Go client requests the membership once per second.
-func (s *Server) health(st *replica.Status) *client.Health {
+func (s *Server) health(st *replica.Status) *clusterinfo.Health {
 	vitals := s.backend.Vitals()
-	return &client.Health{Role: st.Role.String(), Vote: st.Vote.String(), VoteLost: st.Vote.Lost(),
+	return &clusterinfo.Health{Role: st.Role.String(), Vote: st.Vote.String(), VoteLost: st.Vote.Lost(),
 		Applied: uint64(st.Applied), Lag: uint64(lag(st)), UpSeconds: int64(time.Since(s.started).Seconds()),
 		Build: cmp.Or(s.cfg.Release, "unknown"), Version: st.Protocol.Version, Speaks: st.Protocol.MaxVersion,
 		LeasePeriodMS: s.cfg.LeasePeriod.Milliseconds(),

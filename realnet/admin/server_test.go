@@ -19,7 +19,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 	"github.com/openvstorage/arakoon-go/realnet/native"
@@ -44,7 +44,7 @@ func (follower) Policy() *auth.Policy { return nil }
 
 func (follower) PolicyPending() bool { return false }
 
-func (follower) Protection() client.Protection { return client.Protection{} }
+func (follower) Protection() clusterinfo.Protection { return clusterinfo.Protection{} }
 
 func (follower) LocalView() (*kvstore.View, core.Instance) { return nil, 0 }
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/watchers"
 )
@@ -84,7 +84,7 @@ type StatusPage struct {
 	// Repair describes the damage that the node is repairing. It is empty if there is none.
 	Repair string `json:"repair,omitempty"`
 	// Backup describes continuous backup. It is nil if the node has no backup destination.
-	Backup *client.BackupStatus `json:"backup,omitempty"`
+	Backup *clusterinfo.BackupStatus `json:"backup,omitempty"`
 	// Hanging lists the jobs that are taking too long, usually because they are blocked on a disk.
 	Hanging []HangPage `json:"hanging"`
 	// ConflictingPeers lists the peers whose history has recently conflicted with this node's.
@@ -92,7 +92,7 @@ type StatusPage struct {
 	// Incidents lists the events that are reported until an operator acknowledges them, oldest first.
 	Incidents []IncidentPage `json:"incidents"`
 	// Loads lists the bulk loads that are running or were interrupted, oldest first.
-	Loads []client.Load `json:"loads"`
+	Loads []clusterinfo.Load `json:"loads"`
 
 	Log       LogPage      `json:"log"`
 	Store     StorePage    `json:"store"`
@@ -128,7 +128,7 @@ type StatusPage struct {
 
 // MembersPage is the section of a StatusPage that describes the cluster membership.
 type MembersPage struct {
-	Membership client.Membership `json:"membership"`
+	Membership clusterinfo.Membership `json:"membership"`
 	// Differences lists the settings in which the configuration file disagrees with the
 	// configuration that the cluster is using.
 	Differences []string `json:"differences"`

@@ -11,6 +11,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // surveyWait is how long the status page waits for responses from the other nodes, which are
@@ -19,7 +20,7 @@ const surveyWait = 500 * time.Millisecond
 
 // survey queries all other nodes and returns a report for each node. The argument local serves as
 // this node's own response.
-func (s *Server) survey(local *client.Membership) *diagnosis.Cluster {
+func (s *Server) survey(local *clusterinfo.Membership) *diagnosis.Cluster {
 	ctx, cancel := context.WithTimeout(context.Background(), surveyWait)
 	defer cancel()
 	members := s.expectedMembers(local)
@@ -34,12 +35,12 @@ func (s *Server) survey(local *client.Membership) *diagnosis.Cluster {
 
 // expectedMembers returns the cluster's members, or the nodes in the configuration file if this
 // node has not joined a cluster yet. The result always includes this node.
-func (s *Server) expectedMembers(local *client.Membership) []client.Member {
+func (s *Server) expectedMembers(local *clusterinfo.Membership) []clusterinfo.Member {
 	members := slices.Clone(local.Members)
 	for _, n := range s.cfg.Nodes {
 		founding := len(local.Members) == 0
 		if founding || n.Name == s.cfg.Name && local.Find(n.Name) == nil {
-			members = append(members, client.Member{Name: n.Name, Voter: founding && !n.Learner, Datacentre: n.Datacentre,
+			members = append(members, clusterinfo.Member{Name: n.Name, Voter: founding && !n.Learner, Datacentre: n.Datacentre,
 				Witness: n.Witness, IPs: n.IPs, ClientPort: n.ClientPort})
 		}
 	}
@@ -48,7 +49,7 @@ func (s *Server) expectedMembers(local *client.Membership) []client.Member {
 
 // reportOf queries one member and combines the response with the state of this node's peer
 // connection to that member.
-func (s *Server) reportOf(ctx context.Context, m *client.Member, local *client.Membership) diagnosis.Report {
+func (s *Server) reportOf(ctx context.Context, m *clusterinfo.Member, local *clusterinfo.Membership) diagnosis.Report {
 	if m.Name == s.cfg.Name {
 		return diagnosis.Report{Member: *m, Response: local, Connected: true}
 	}
@@ -69,14 +70,14 @@ func (s *Server) reportOf(ctx context.Context, m *client.Member, local *client.M
 
 // askMember requests the membership from a member's client port, using a short-lived connection. It
 // returns an error if the response comes from a different node or cluster.
-func (s *Server) askMember(ctx context.Context, m *client.Member, incarnation string) (*client.Membership, error) {
+func (s *Server) askMember(ctx context.Context, m *clusterinfo.Member, incarnation string) (*clusterinfo.Membership, error) {
 	c, err := client.New(client.Config{Cluster: s.cfg.ClusterID, FixedNodes: true, TLS: s.cfg.Dialer.TLS, TLSOptional: s.cfg.Dialer.Optional,
 		Nodes: []client.Node{{Name: m.Name, Addresses: s.clientAddresses(m)}}})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = c.Close() }() // Close never fails
-	resp, err := c.Members(ctx, m.Name)
+	resp, err := c.Admin().Members(ctx, m.Name)
 	switch {
 	case err != nil:
 		return nil, err
@@ -94,7 +95,7 @@ func (s *Server) askMember(ctx context.Context, m *client.Member, incarnation st
 
 // clientAddresses returns a member's client addresses as recorded in the log, followed by those in
 // the configuration file.
-func (s *Server) clientAddresses(m *client.Member) []string {
+func (s *Server) clientAddresses(m *clusterinfo.Member) []string {
 	all := m.Addresses()
 	for _, n := range s.cfg.Nodes {
 		if n.Name == m.Name {

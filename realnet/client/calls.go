@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -255,91 +254,6 @@ func (c *Client) Apply(ctx context.Context, s *Sequence) error {
 	return err
 }
 
-// WhoMaster returns the name of the current master. It blocks until a master is found or ctx is
-// done.
-func (c *Client) WhoMaster(ctx context.Context) (string, error) {
-	s := attemptLog{op: wire.OpWhoMaster}
-	if err := ctx.Err(); err != nil {
-		return "", c.failCall(&s, ErrNoMaster, err)
-	}
-	if err := c.awaitEndpoints(ctx, &s, ErrNoMaster); err != nil {
-		return "", err
-	}
-	var election electionWait
-	for {
-		s.attempts++
-		round, err := c.finder.ask(ctx)
-		if err != nil {
-			return "", c.failCall(&s, ErrNoMaster, err)
-		}
-		if round.master != nil {
-			return round.master.name, nil
-		}
-		for _, f := range round.failures {
-			s.recordFailure(f.Endpoint, f.Err)
-		}
-		if err := election.pause(ctx, c); err != nil {
-			return "", c.failCall(&s, ErrNoMaster, err)
-		}
-	}
-}
-
-// sendCommand sends a command that has no arguments to the named node, or to the master if node is
-// empty.
-func (c *Client) sendCommand(ctx context.Context, node string, op wire.Op) (wire.Reply, error) {
-	r := request{op: op, frame: wire.AppendCommand(nil, op), exclusive: op == wire.OpDropMaster || op == wire.OpFlushStore}
-	return c.onNode(ctx, node, r)
-}
-
-// AskMaster asks the named node which node it considers to be the master. The result is empty if
-// the node is not aware of a master. If node is empty, the request is sent to the master.
-func (c *Client) AskMaster(ctx context.Context, node string) (string, error) {
-	r, err := c.sendCommand(ctx, node, wire.OpWhoMaster)
-	return string(r.Option.Bytes), err
-}
-
-// Ping returns the server identification of the named node, for example "Arakoon 1.9.25". If node
-// is empty, the request is sent to the master.
-func (c *Client) Ping(ctx context.Context, node string) (string, error) {
-	if err := c.awaitEndpoints(ctx, &attemptLog{op: wire.OpPing}, ErrUnavailable); err != nil {
-		return "", err
-	}
-	r := request{op: wire.OpPing, frame: wire.AppendPing(nil, "arakoon-go", c.endpoints.clusterID())}
-	reply, err := c.onNode(ctx, node, r)
-	return string(reply.Bytes), err
-}
-
-// Version holds the Arakoon version and the build information that a node reports.
-type Version struct {
-	Major, Minor, Patch int
-	// Info contains build information, with one line of the form `name: "value"` per item.
-	Info string
-}
-
-// String returns the version in the form "major.minor.patch".
-func (v Version) String() string { return fmt.Sprintf("%d.%d.%d", v.Major, v.Minor, v.Patch) }
-
-// Version returns the version of the named node, or of the master if node is empty.
-func (c *Client) Version(ctx context.Context, node string) (Version, error) {
-	r, err := c.sendCommand(ctx, node, wire.OpVersion)
-	return Version{int(r.Version[0]), int(r.Version[1]), int(r.Version[2]), string(r.Bytes)}, err
-}
-
-// CurrentState returns the state of the named node, or of the master if node is empty. The result
-// is one of the state names of the OCaml Arakoon, such as "Stable_master", and is intended for
-// display.
-func (c *Client) CurrentState(ctx context.Context, node string) (string, error) {
-	r, err := c.sendCommand(ctx, node, wire.OpCurrentState)
-	return string(r.Bytes), err
-}
-
-// ExpectProgressPossible reports whether the named node expects that the cluster can currently
-// commit updates. If node is empty, the request is sent to the master.
-func (c *Client) ExpectProgressPossible(ctx context.Context, node string) (bool, error) {
-	r, err := c.sendCommand(ctx, node, wire.OpExpectProgressPossible)
-	return r.Found, err
-}
-
 // GetTxID returns the last log index that the named node has applied, for use with [AtLeast]. If
 // node is empty, the request is sent to the master.
 func (c *Client) GetTxID(ctx context.Context, node string) (LogIndex, error) {
@@ -347,59 +261,9 @@ func (c *Client) GetTxID(ctx context.Context, node string) (LogIndex, error) {
 	return LogIndex(r.Count), err
 }
 
-// FlushStore makes the named node write its applied state to its store file. If node is empty, the
-// request is sent to the master.
-func (c *Client) FlushStore(ctx context.Context, node string) error {
-	_, err := c.sendCommand(ctx, node, wire.OpFlushStore)
-	return err
-}
-
-// DropMaster makes the named node give up the master role and refrain from campaigning for a while.
-// It has no effect on a node that is not the master. If node is empty, the request is sent to the
-// current master.
-func (c *Client) DropMaster(ctx context.Context, node string) error {
-	// Resolve the master's name once. Otherwise a retry could make the next master step down as
-	// well.
-	if node == "" {
-		m, err := c.WhoMaster(ctx)
-		if err != nil {
-			return err
-		}
-		node = m
-	}
-	_, err := c.sendCommand(ctx, node, wire.OpDropMaster)
-	return err
-}
-
-// Statistics returns the statistics of the named node as a tree of named values. If node is empty,
-// the request is sent to the master.
-func (c *Client) Statistics(ctx context.Context, node string) (Statistic, error) {
-	r, err := c.sendCommand(ctx, node, wire.OpStatistics)
-	if err != nil {
-		return Statistic{}, err
-	}
-	f, err := wire.DecodeFields(r.Bytes)
-	return statistic(f), err
-}
-
-// Statistic is an element of the tree returned by [Client.Statistics]. It is either a number or a
-// group of nested statistics. List is nil for a number and non-nil for a group.
-type Statistic struct {
-	Name  string
-	Value float64
-	List  []Statistic
-}
-
-func statistic(f wire.Field) Statistic {
-	s := Statistic{Name: f.Name, Value: f.Float}
-	if f.Type == wire.FieldInt32 || f.Type == wire.FieldInt64 {
-		s.Value = float64(f.Int)
-	}
-	if f.Type == wire.FieldList {
-		s.List = []Statistic{} // non-nil, to distinguish an empty group from a number
-	}
-	for _, e := range f.List {
-		s.List = append(s.List, statistic(e))
-	}
-	return s
+// sendCommand sends a command that has no arguments to the named node, or to the master if node is
+// empty.
+func (c *Client) sendCommand(ctx context.Context, node string, op wire.Op) (wire.Reply, error) {
+	r := request{op: op, frame: wire.AppendCommand(nil, op), exclusive: op == wire.OpDropMaster || op == wire.OpFlushStore}
+	return c.onNode(ctx, node, r)
 }

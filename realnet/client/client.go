@@ -48,7 +48,7 @@ type Config struct {
 	// TLSOptional makes the Client fall back to plaintext when a TLS handshake fails. It is
 	// intended for migrating a running cluster to TLS, and provides no security.
 	TLSOptional bool
-	// Token identifies the Client as a user if it has no certificate (see [Client.NewToken]). Without
+	// Token identifies the Client as a user if it has no certificate (see [Admin.NewToken]). Without
 	// TLS, the token is sent in plaintext.
 	Token string
 	// DialTimeout limits each attempt to connect to an address, and each WHO_MASTER request during
@@ -65,8 +65,8 @@ type Config struct {
 	StallTimeout time.Duration
 	// AnswerTimeout limits the wait for the response to an update, even if the context has a later
 	// deadline. An update that was sent and then times out fails with ErrOutcomeUnknown. Large
-	// updates are allowed one extra second per 128 KiB. DropMaster, FlushStore and Members wait up
-	// to 20 times AnswerTimeout.
+	// updates are allowed one extra second per 128 KiB. The Admin calls DropMaster, FlushStore and Members
+	// wait up to 20 times AnswerTimeout.
 	//
 	// A master responds within three disk timeouts to an update that it has accepted. If zero,
 	// DefaultAnswerTimeout is used, which is sufficient unless the lease period or the option
@@ -119,7 +119,8 @@ const (
 )
 
 // Client is a client for an Arakoon cluster. It manages connections to the nodes and routes each
-// request to a node that can serve it.
+// request to a node that can serve it. Its methods read and update data. For the calls that manage
+// the cluster, see [Admin].
 //
 // A Client is safe for concurrent use by multiple goroutines. Create one with [New], and call
 // [Client.Close] to release its resources.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -157,32 +158,32 @@ func TestEveryDataCallReturnsItsResult(t *testing.T) {
 func TestCommandsForANodeReturnItsResponse(t *testing.T) {
 	c := newCluster(t, "n0", "n1").client()
 	ctx := testContext(t)
-	name, err := c.WhoMaster(ctx)
+	name, err := c.Admin().WhoMaster(ctx)
 	require.NoError(t, err)
 	require.Equal(t, "n0", name)
-	name, err = c.AskMaster(ctx, "n1")
+	name, err = c.Admin().AskMaster(ctx, "n1")
 	require.NoError(t, err)
 	require.Equal(t, "n0", name)
-	state, err := c.CurrentState(ctx, "n1")
+	state, err := c.Admin().CurrentState(ctx, "n1")
 	require.NoError(t, err)
 	require.Equal(t, "n1", state, "the node that was named")
-	state, err = c.CurrentState(ctx, "")
+	state, err = c.Admin().CurrentState(ctx, "")
 	require.NoError(t, err)
 	require.Equal(t, "n0", state, "the master")
-	v, err := c.Version(ctx, "n1")
+	v, err := c.Admin().Version(ctx, "n1")
 	require.NoError(t, err)
 	require.Equal(t, "1.9.25", v.String())
-	pong, err := c.Ping(ctx, "n1")
+	pong, err := c.Admin().Ping(ctx, "n1")
 	require.NoError(t, err)
 	require.Equal(t, "Arakoon 1.9.25", pong)
-	ok, err := c.ExpectProgressPossible(ctx, "")
+	ok, err := c.Admin().ExpectProgressPossible(ctx, "")
 	require.NoError(t, err)
 	require.True(t, ok)
-	stats, err := c.Statistics(ctx, "n0")
+	stats, err := c.Admin().Statistics(ctx, "n0")
 	require.NoError(t, err)
-	require.Equal(t, Statistic{Name: "arakoon_stats", List: []Statistic{{Name: "n", Value: 3}}}, stats)
-	require.NoError(t, c.FlushStore(ctx, "n1"))
-	require.NoError(t, c.DropMaster(ctx, ""))
+	require.Equal(t, clusterinfo.Statistic{Name: "arakoon_stats", List: []clusterinfo.Statistic{{Name: "n", Value: 3}}}, stats)
+	require.NoError(t, c.Admin().FlushStore(ctx, "n1"))
+	require.NoError(t, c.Admin().DropMaster(ctx, ""))
 	_, err = c.GetTxID(ctx, "nobody")
 	require.ErrorIs(t, err, ErrUnknownNode)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -18,8 +19,8 @@ type directory struct {
 
 	mu      sync.Mutex
 	nodes   []*node
-	members *Membership // the latest membership received, or nil
-	former  []*node     // removed members whose connections are still draining
+	members *clusterinfo.Membership // the latest membership received, or nil
+	former  []*node                 // removed members whose connections are still draining
 }
 
 // membersRetryInterval is how long to wait before requesting the membership again from a node that
@@ -90,7 +91,7 @@ func (d *directory) shuffled(nodes []*node) []*node {
 // node is rejected, because it would restore removed nodes. If m belongs to a cluster that was
 // bootstrapped separately, it is accepted only from a serving master. A recovered cluster
 // replaces its ancestors, and is never replaced by one of them. d.mu must be held.
-func (d *directory) accepts(m *Membership) bool {
+func (d *directory) accepts(m *clusterinfo.Membership) bool {
 	switch {
 	case len(m.Members) == 0, m.Fenced:
 		return false
@@ -104,7 +105,7 @@ func (d *directory) accepts(m *Membership) bool {
 }
 
 // apply adds and removes nodes to match m, unless m is stale.
-func (d *directory) apply(m *Membership) {
+func (d *directory) apply(m *clusterinfo.Membership) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !d.accepts(m) {
@@ -119,7 +120,7 @@ func (d *directory) apply(m *Membership) {
 
 // addMember adds m to the directory, or updates its addresses if it is already present. d.mu must
 // be held.
-func (d *directory) addMember(m *Member) {
+func (d *directory) addMember(m *clusterinfo.Member) {
 	n := d.find(m.Name)
 	addresses := m.Addresses()
 	if n == nil {
@@ -150,7 +151,7 @@ func (d *directory) addEndpoint(name, address string) *node {
 // directory unless they have a configured address. The connections of deleted nodes are drained
 // rather than closed, because closing them would leave the outcome of in-flight updates unknown.
 // d.mu must be held.
-func (d *directory) dropFormerMembers(m *Membership) {
+func (d *directory) dropFormerMembers(m *clusterinfo.Membership) {
 	d.former = slices.DeleteFunc(d.former, func(n *node) bool { return n.drain() == 0 })
 	d.nodes = slices.DeleteFunc(d.nodes, func(n *node) bool {
 		if m.Find(n.name) != nil || d.members == nil || d.members.Find(n.name) == nil {
@@ -167,7 +168,7 @@ func (d *directory) dropFormerMembers(m *Membership) {
 
 // fetchMembers requests the membership from n and applies it to the directory. m is nil if no
 // membership was obtained. reached is false only if a request was attempted and got no response.
-func (d *directory) fetchMembers(ctx context.Context, n *node) (m *Membership, reached bool) {
+func (d *directory) fetchMembers(ctx context.Context, n *node) (m *clusterinfo.Membership, reached bool) {
 	if until := n.skipMembersUntil.Load(); d.client.cfg.FixedNodes || until != nil && time.Now().Before(*until) {
 		return nil, true
 	}

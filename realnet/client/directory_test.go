@@ -9,14 +9,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 // membership returns a membership that has the given voters from an instance on.
-func membership(at uint64, voters ...*fake) *Membership {
-	m := &Membership{Cluster: "5a0c91e7", Instance: at}
+func membership(at uint64, voters ...*fake) *clusterinfo.Membership {
+	m := &clusterinfo.Membership{Cluster: "5a0c91e7", Instance: at}
 	for _, f := range voters {
-		m.Members = append(m.Members, Member{Name: f.name, Voter: true, IPs: []string{"127.0.0.1"}, ClientPort: f.ln.Addr().(*net.TCPAddr).Port})
+		m.Members = append(m.Members, clusterinfo.Member{Name: f.name, Voter: true, IPs: []string{"127.0.0.1"}, ClientPort: f.ln.Addr().(*net.TCPAddr).Port})
 	}
 	return m
 }
@@ -106,7 +107,7 @@ func TestMembers_AnOlderOrForeignMembershipIsIgnored(t *testing.T) {
 	d.apply(membership(5, c.nodes[1]))
 	foreign := membership(9, c.nodes[0])
 	foreign.Cluster = "00000001"
-	for _, m := range []*Membership{membership(4, c.nodes[0]), membership(6), foreign} {
+	for _, m := range []*clusterinfo.Membership{membership(4, c.nodes[0]), membership(6), foreign} {
 		d.apply(m)
 		require.NotNil(t, d.named("b"))
 	}
@@ -123,7 +124,7 @@ func TestMembers_AServerWithoutMembershipSupportIsAskedOnce(t *testing.T) {
 	}
 	c.set(func() { require.Equal(t, 1, c.nodes[0].asked) })
 	require.NoError(t, cl.Set(testContext(t), "k", nil))
-	_, err := cl.Members(testContext(t), "a")
+	_, err := cl.Admin().Members(testContext(t), "a")
 	require.ErrorIs(t, err, ErrRefused)
 }
 

@@ -83,6 +83,12 @@
 // does not have the required role. If no node responds and a majority of them are unreachable
 // because TLS is misconfigured, calls fail immediately with [ErrTLS] instead of retrying.
 //
+// # Administration
+//
+// [Client.Admin] returns an [Admin], whose methods inspect nodes and manage users, roles and features.
+// Package [clusterinfo] defines the types of their arguments and results. An application that only
+// reads and updates data needs neither.
+//
 // # Implementation
 //
 // An update takes the following path:
@@ -95,16 +101,17 @@
 // The source files, in reading order:
 //
 //	client.go             Config, New and Close
-//	calls.go              one method per command
+//	calls.go              one method per read and update
 //	sequence.go, scan.go  atomic sequences and paginated iteration
 //	watch.go              watches
-//	tls.go, users.go      certificates, users and roles
-//	features.go           optional cluster features
+//	tls.go                certificates
+//	admin.go              Admin, and its commands for nodes
+//	admin_*.go            users and roles, optional features, and bulk loads
 //	retry.go              request routing and retries
 //	endpoints.go          learning the cluster ID and node names from addresses
 //	master.go             master discovery
 //	watchdog.go           leaving a silent node once another one is the master
-//	members.go, health.go membership and health reports
+//	members.go            requesting and decoding the membership
 //	directory.go          the set of known nodes, updated from the membership
 //	pool.go               the connection pools of a node
 //	conn.go               a pipelined connection

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -55,7 +56,7 @@ type inquiry struct {
 type identity struct {
 	endpoint
 	cluster string
-	members *Membership
+	members *clusterinfo.Membership
 	err     error
 }
 
@@ -87,25 +88,6 @@ func (e *endpoints) init(c *Client) {
 		}
 	}
 	e.ready.Store(len(e.list) == 0)
-}
-
-// Discover returns the cluster ID and the nodes that the Client knows. If the Config has Endpoints or
-// no Cluster, it first waits until a node has responded, as every other call does. The first address
-// of a node is its configured one, if it has one.
-func (c *Client) Discover(ctx context.Context) (cluster string, nodes []Node, err error) {
-	if err := c.awaitEndpoints(ctx, &attemptLog{}, ErrUnavailable); err != nil {
-		if e, ok := errors.AsType[*Error](err); ok {
-			e.Op = "IDENTIFY" // the request has no opcode
-		}
-		return "", nil, err
-	}
-	known, _ := c.directory.candidates()
-	for _, n := range known {
-		n.mu.Lock()
-		nodes = append(nodes, Node{Name: n.name, Addresses: slices.Clone(n.addresses)})
-		n.mu.Unlock()
-	}
-	return c.endpoints.clusterID(), nodes, nil
 }
 
 // awaitEndpoints waits until the Client knows the cluster ID and a node. If ctx is done first, the

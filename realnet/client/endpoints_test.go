@@ -8,14 +8,16 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // newDiscoverable returns a piped cluster whose nodes report their membership.
 func newDiscoverable(t *testing.T, names ...string) *cluster {
 	c := newPipedCluster(t, names...)
-	m := &Membership{Cluster: "5a0c91e7", Instance: 1}
+	m := &clusterinfo.Membership{Cluster: "5a0c91e7", Instance: 1}
 	for _, f := range c.nodes {
-		m.Members = append(m.Members, Member{Name: f.name, Voter: true, IPs: []string{f.name}, ClientPort: 1})
+		m.Members = append(m.Members, clusterinfo.Member{Name: f.name, Voter: true, IPs: []string{f.name}, ClientPort: 1})
 		f.members = m
 	}
 	return c
@@ -32,9 +34,9 @@ func TestEndpoints_OneFollowerIsEnoughForEveryKindOfCall(t *testing.T) {
 	for name, call := range map[string]func(context.Context, *Client) error{
 		"update":     func(ctx context.Context, c *Client) error { return c.Set(ctx, "k", nil) },
 		"local read": func(ctx context.Context, c *Client) error { _, err := c.Exists(ctx, "k", Local()); return err },
-		"named node": func(ctx context.Context, c *Client) error { _, err := c.Version(ctx, "c"); return err },
-		"ping":       func(ctx context.Context, c *Client) error { _, err := c.Ping(ctx, ""); return err },
-		"who-master": func(ctx context.Context, c *Client) error { _, err := c.WhoMaster(ctx); return err },
+		"named node": func(ctx context.Context, c *Client) error { _, err := c.Admin().Version(ctx, "c"); return err },
+		"ping":       func(ctx context.Context, c *Client) error { _, err := c.Admin().Ping(ctx, ""); return err },
+		"who-master": func(ctx context.Context, c *Client) error { _, err := c.Admin().WhoMaster(ctx); return err },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newDiscoverable(t, "a", "b", "c")
@@ -97,9 +99,9 @@ func TestEndpoints_TheFirstIDIsKept(t *testing.T) {
 }
 
 // membershipOf returns the membership of f without the other nodes.
-func membershipOf(f *fake) *Membership {
+func membershipOf(f *fake) *clusterinfo.Membership {
 	m := *f.members
-	m.Members = slices.DeleteFunc(slices.Clone(m.Members), func(m Member) bool { return m.Name != f.name })
+	m.Members = slices.DeleteFunc(slices.Clone(m.Members), func(m clusterinfo.Member) bool { return m.Name != f.name })
 	return &m
 }
 

@@ -11,8 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// Errors returned by the methods of [Client]. They are wrapped in an [*Error], so test for them
-// with [errors.Is].
+// Errors returned by the methods of [Client] and [Admin]. They are wrapped in an [*Error], so test for
+// them with [errors.Is].
 var (
 	// ErrNotFound indicates that a key does not exist.
 	ErrNotFound = errors.New("not found")

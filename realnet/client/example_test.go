@@ -10,7 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// This example connects to a cluster and asks for the name of its master.
+// This example connects to a cluster and counts its keys.
 func Example() {
 	address, stop := startNode() // runs a single-node cluster in this process
 	defer stop()
@@ -25,12 +25,12 @@ func Example() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 
-	master, err := c.WhoMaster(ctx)
+	count, err := c.KeyCount(ctx)
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println("master:", master)
-	// Output: master: arakoon_0
+	fmt.Println("keys:", count)
+	// Output: keys: 0
 }
 
 // New validates the configuration without contacting the cluster.
@@ -197,6 +197,23 @@ func ExampleClient_Watch() {
 	// set config/mode "test"
 	// delete config/mode ""
 	// set config/replicas "3"
+}
+
+// This example lists the members of a cluster.
+func ExampleAdmin() {
+	c, cleanup := newExampleClient()
+	defer cleanup()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+
+	membership, err := c.Admin().Members(ctx, "") // the empty node name selects the master
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, member := range membership.Members {
+		fmt.Println(member.Name, "is a voter:", member.Voter)
+	}
+	// Output: arakoon_0 is a voter: true
 }
 
 // An update that fails with ErrOutcomeUnknown may or may not have been executed. This example makes

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -45,7 +46,7 @@ type fake struct {
 	seen int // connections
 	// members is the membership that the node reports. If it is nil, the node acts as an old
 	// server.
-	members *Membership
+	members *clusterinfo.Membership
 	asked   int    // number of membership requests
 	id      string // the cluster ID, if it is not "ricky"
 	hidesID bool   // the node does not serve identification requests

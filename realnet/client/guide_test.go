@@ -17,6 +17,7 @@ import (
 var guideImports = []string{
 	"context", "errors", "fmt", "strconv", "testing", "time",
 	"github.com/openvstorage/arakoon-go/realnet/client",
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo",
 	"github.com/openvstorage/arakoon-go/sim/simtest",
 }
 

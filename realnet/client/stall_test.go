@@ -61,7 +61,7 @@ func TestWhoMasterDoesNotInterruptARead(t *testing.T) {
 			counted <- err
 		}()
 		<-asked
-		name, err := c.WhoMaster(ctx)
+		name, err := c.Admin().WhoMaster(ctx)
 		require.NoError(t, err)
 		require.Equal(t, "n0", name)
 		require.NoError(t, <-counted)

@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
@@ -23,28 +22,6 @@ func LoadTLS(caFile, certFile, keyFile string) (*tls.Config, error) {
 		return nil, err
 	}
 	return files.ClientConfig(certs.Protocol{}, false), nil
-}
-
-// Protection describes the TLS and access control settings of a node.
-type Protection struct {
-	Certificate *Certificate `json:"certificate"` // nil if the node has no certificate
-	HasUsers    bool         `json:"has_users"`   // whether role-based access control is enabled
-	// Open, ClearText and Warnings contain messages for operators. Open describes the
-	// unauthenticated access that the configuration permits. ClearText lists the ports that are
-	// being used without encryption while tls_optional is set. Warnings describes problems with
-	// certificates.
-	Open      []string `json:"open"`
-	ClearText []string `json:"clear_text"`
-	Warnings  []string `json:"warnings"`
-}
-
-// Certificate describes the TLS certificate of a node.
-type Certificate struct {
-	// Expires is the expiry time of the certificate or of its CA, whichever is earlier.
-	Expires  time.Time `json:"expires"`
-	DaysLeft int       `json:"days_left"` // whole days until expiry, negative after it
-	Issuer   string    `json:"issuer"`
-	Trusts   []string  `json:"trusts"` // names of the CAs that the node trusts
 }
 
 // TLSMistake checks whether the first exchange on a connection failed because TLS is misconfigured.

@@ -227,7 +227,7 @@ func TestDropMasterKeepsWaitingForItsNode(t *testing.T) {
 			})
 		}
 		time.AfterFunc(failoverTime, func() { nodes.set(func() { nodes.master = "n1" }) })
-		require.NoError(t, c.DropMaster(t.Context(), ""))
+		require.NoError(t, c.Admin().DropMaster(t.Context(), ""))
 		require.EqualValues(t, 1, drops.Load())
 	})
 }

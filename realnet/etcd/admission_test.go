@@ -417,7 +417,7 @@ func TestStreams_AreLimitedExceptForHealthChecks(t *testing.T) {
 func TestCallerWithoutARole_IsDeniedBeforeItsRequestIsReceived(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
-	require.NoError(t, c.root.AddUser(c.ctx, "root"))
+	require.NoError(t, c.root.Admin().AddUser(c.ctx, "root"))
 	conn := c.dial(0, "mallory")
 	for _, method := range []string{pb.KV_Put_FullMethodName, pb.Watch_Watch_FullMethodName, pb.Lease_LeaseKeepAlive_FullMethodName} {
 		stream, err := conn.NewStream(c.ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
@@ -453,7 +453,7 @@ func TestConnection_IsClosedIfItKeepsStreamsAfterLosingItsRole(t *testing.T) {
 	conn.recheckRole()
 	require.NoError(t, conn.ctx.Err())
 
-	require.NoError(t, c.root.AddUser(c.ctx, "root"))
+	require.NoError(t, c.root.Admin().AddUser(c.ctx, "root"))
 	nettest.Eventually(t, "the anonymous client has no role", func() bool { return !conn.hasRole() })
 	conn.recheckRole()
 	conn.recheckRole()
@@ -465,7 +465,7 @@ func TestConnection_IsEvictedFirstAfterLosingItsRole(t *testing.T) {
 	const slots = 8
 	c := newCluster(t, 1, guard.Limits{Connections: slots})
 	_, anonymous := c.dialObserved()
-	require.NoError(t, c.root.AddUser(c.ctx, "root"))
+	require.NoError(t, c.root.Admin().AddUser(c.ctx, "root"))
 	nettest.Eventually(t, "the anonymous client has no role", func() bool { return !anonymous.hasRole() })
 	pending := &conn{server: &Server{node: pendingNode{c.ports[0].node}}, user: anonymous.user}
 	require.True(t, pending.slotCaller().HasRole(), "a pending policy does not count against a user")

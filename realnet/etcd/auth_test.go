@@ -40,10 +40,10 @@ func (c *cluster) dialWithoutCertificate(node int) *grpc.ClientConn {
 
 // addAlice enables access control, and adds a user with a password that may write under "a/".
 func (c *cluster) addAlice() {
-	require.NoError(c.t, c.root.AddUser(c.ctx, "root"))
-	require.NoError(c.t, c.root.AddUser(c.ctx, "alice"))
-	require.NoError(c.t, c.root.GrantRole(c.ctx, "alice", command.Grant{Role: command.RoleWrite, Prefix: "a/"}))
-	require.NoError(c.t, c.root.SetPassword(c.ctx, "alice", "secret"))
+	require.NoError(c.t, c.root.Admin().AddUser(c.ctx, "root"))
+	require.NoError(c.t, c.root.Admin().AddUser(c.ctx, "alice"))
+	require.NoError(c.t, c.root.Admin().GrantRole(c.ctx, "alice", command.Grant{Role: command.RoleWrite, Prefix: "a/"}))
+	require.NoError(c.t, c.root.Admin().SetPassword(c.ctx, "alice", "secret"))
 }
 
 func logIn(ctx context.Context, conn *grpc.ClientConn, name, password string) (token string, err error) {
@@ -114,8 +114,8 @@ func (c *cluster) aReturningHostNeedsNoTurn(node int, conn *grpc.ClientConn) {
 }
 
 func (c *cluster) theLongestPasswordWorksInJSON(node int) {
-	require.NoError(c.t, c.root.AddUser(c.ctx, "bob"))
-	require.NoError(c.t, c.root.SetPassword(c.ctx, "bob", strings.Repeat("\x01", command.MaxPasswordBytes)))
+	require.NoError(c.t, c.root.Admin().AddUser(c.ctx, "bob"))
+	require.NoError(c.t, c.root.Admin().SetPassword(c.ctx, "bob", strings.Repeat("\x01", command.MaxPasswordBytes)))
 	config := c.tlsOf("root")
 	config.Certificates = nil
 	conn, err := tls.Dial("tcp", c.address(node), config)
@@ -138,7 +138,7 @@ func (c *cluster) badCredentialsGetTheErrorsOfEtcd(node int, conn *grpc.ClientCo
 		require.ErrorIs(t, err, rpctypes.ErrGRPCAuthFailed)
 	}
 	require.EqualValues(t, 3, c.ports[node].Stats().FailedLogins)
-	require.Error(t, c.root.SetPassword(c.ctx, "alice", strings.Repeat("x", command.MaxPasswordBytes+1)))
+	require.Error(t, c.root.Admin().SetPassword(c.ctx, "alice", strings.Repeat("x", command.MaxPasswordBytes+1)))
 
 	for ctx, want := range map[context.Context]error{c.ctx: rpctypes.ErrGRPCUserEmpty, c.withToken("abc.1"): rpctypes.ErrGRPCInvalidAuthToken} {
 		require.ErrorIs(t, putAs(ctx, conn, "a/1"), want)
@@ -205,7 +205,7 @@ func (c *cluster) aNewPasswordEndsTheStreams(node int, conn *grpc.ClientConn, to
 	_, err = keepAlives.Recv()
 	require.NoError(t, err)
 
-	require.NoError(t, c.root.SetPassword(c.ctx, "alice", "new"))
+	require.NoError(t, c.root.Admin().SetPassword(c.ctx, "alice", "new"))
 	_, err = pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("a/1")})
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
 	c.put(c.dial(0, "root"), "a/1", "not for the old password")
@@ -221,7 +221,7 @@ func (c *cluster) aNewPasswordEndsTheStreams(node int, conn *grpc.ClientConn, to
 	require.NoError(t, err)
 	w = c.watchAs(c.withToken(token), conn)
 	require.False(t, w.create(watchAlicesKey).Canceled)
-	require.NoError(t, c.root.RemoveUser(c.ctx, "alice"))
+	require.NoError(t, c.root.Admin().RemoveUser(c.ctx, "alice"))
 	_, err = w.Recv()
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
 }
@@ -244,7 +244,7 @@ func TestPasswords_ALaggingFollowerRefusesAnUpdateWithARevokedToken(t *testing.T
 		<-pause.Done()
 	}, nil))
 	<-paused
-	require.NoError(t, c.root.RemovePassword(c.ctx, "alice"))
+	require.NoError(t, c.root.Admin().RemovePassword(c.ctx, "alice"))
 	result := make(chan error, 1)
 	go func() { result <- putAs(c.withToken(token), conn, "a/1") }()
 	nettest.Eventually(t, "the put arrives", func() bool { return port.meters[pb.KV_Put_FullMethodName].started.Load() > 0 })
@@ -296,8 +296,8 @@ func TestPortThatIdentifiesItsClients(t *testing.T) {
 	getsOnlyHealthChecks()
 	require.ErrorIs(t, putAs(c.withToken("abc.1"), conn, "k"), rpctypes.ErrGRPCUserEmpty)
 	c.addAlice()
-	require.NoError(t, c.root.AddUser(c.ctx, command.Anonymous))
-	require.NoError(t, c.root.GrantRole(c.ctx, command.Anonymous, command.Grant{Role: command.RoleWrite}))
+	require.NoError(t, c.root.Admin().AddUser(c.ctx, command.Anonymous))
+	require.NoError(t, c.root.Admin().GrantRole(c.ctx, command.Anonymous, command.Grant{Role: command.RoleWrite}))
 	getsOnlyHealthChecks()
 
 	// The oldest idle connection would be the first to be displaced, if it had not logged in.

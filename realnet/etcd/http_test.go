@@ -329,7 +329,7 @@ func testHTTPRoles(t *testing.T, c *cluster) {
 	watcher, anonymous := c.dialWebObserved()
 	watcher.send(chunkedHeader("/v3/lease/keepalive") + chunk(`{"ID":1}`))
 	watcher.header()
-	require.NoError(t, c.root.AddUser(c.ctx, "root"))
+	require.NoError(t, c.root.Admin().AddUser(c.ctx, "root"))
 	nettest.Eventually(t, "the anonymous client has no role", func() bool { return !anonymous.hasRole() })
 	anonymous.recheckRole()
 	anonymous.recheckRole()

@@ -246,17 +246,17 @@ func (l locking) heldMemory() (bytes int64) {
 func (l locking) waiterWithoutRoleDoesNotWin() {
 	t := l.t
 	write := command.Grant{Role: command.RoleWrite, Prefix: "hers/"}
-	require.NoError(t, l.root.AddUser(l.ctx, "root"))
-	require.NoError(t, l.root.AddUser(l.ctx, "alice"))
-	require.NoError(t, l.root.GrantRole(l.ctx, "alice", write))
-	require.NoError(t, l.root.GrantRole(l.ctx, "alice", command.Grant{Role: command.RoleRead, Prefix: "hers"}))
+	require.NoError(t, l.root.Admin().AddUser(l.ctx, "root"))
+	require.NoError(t, l.root.Admin().AddUser(l.ctx, "alice"))
+	require.NoError(t, l.root.Admin().GrantRole(l.ctx, "alice", write))
+	require.NoError(t, l.root.Admin().GrantRole(l.ctx, "alice", command.Grant{Role: command.RoleRead, Prefix: "hers"}))
 	alice := locking{l.cluster, l.dial(0, "alice")}
 	requireUnknown(t, alice.start("his", alice.grant()).wait(), "etcdserver: permission denied")
 
 	l.lock("hers", l.grant())
 	call := alice.start("hers", alice.grant())
 	l.awaitWaiters(1)
-	require.NoError(t, l.root.RevokeRole(l.ctx, "alice", write))
+	require.NoError(t, l.root.Admin().RevokeRole(l.ctx, "alice", write))
 	requireUnknown(t, call.wait(), "etcdserver: permission denied")
 }
 

@@ -96,9 +96,9 @@ func (c *cluster) leasesLiveAndEnd(conns []*grpc.ClientConn) {
 
 func (c *cluster) rolesHoldThroughAFollower() {
 	t, grant := c.t, command.Grant{Role: command.RoleWrite, Prefix: "a/"}
-	require.NoError(t, c.root.AddUser(c.ctx, "root"))
-	require.NoError(t, c.root.AddUser(c.ctx, "alice"))
-	require.NoError(t, c.root.GrantRole(c.ctx, "alice", grant))
+	require.NoError(t, c.root.Admin().AddUser(c.ctx, "root"))
+	require.NoError(t, c.root.Admin().AddUser(c.ctx, "alice"))
+	require.NoError(t, c.root.Admin().GrantRole(c.ctx, "alice", grant))
 	master, follower := c.roles()
 	alice := c.dial(follower, "alice")
 	c.put(alice, "a/1", "hers")
@@ -114,7 +114,7 @@ func (c *cluster) rolesHoldThroughAFollower() {
 	w := c.watch(alice)
 	require.Equal(t, reasonDenied, w.create(&pb.WatchCreateRequest{Key: []byte("k")}).CancelReason)
 	require.False(t, w.create(&pb.WatchCreateRequest{Key: []byte("a/1")}).Canceled)
-	require.NoError(t, c.root.RevokeRole(c.ctx, "alice", grant))
+	require.NoError(t, c.root.Admin().RevokeRole(c.ctx, "alice", grant))
 	c.put(c.dial(master, "root"), "a/1", "secret")
 	last := w.next()
 	require.Empty(t, last.Events, "an event after the role was revoked")
@@ -143,10 +143,10 @@ func (c *cluster) leasesBelongToTheirOwners(alice, root *grpc.ClientConn) {
 	require.NoError(c.t, attach(root, "a/2"))
 	require.ErrorIs(c.t, keepAlive(), rpctypes.ErrGRPCPermissionDenied, "she may write only one of the keys")
 
-	owners, err := c.root.LeaseOwners(c.ctx)
+	owners, err := c.root.Admin().LeaseOwners(c.ctx)
 	require.NoError(c.t, err)
 	require.Equal(c.t, []command.LeaseOwner{{User: "root", Leases: 1}}, owners)
-	require.NoError(c.t, c.root.RevokeLeases(c.ctx, "root"))
+	require.NoError(c.t, c.root.Admin().RevokeLeases(c.ctx, "root"))
 	_, err = pb.NewLeaseClient(alice).LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: 9, TTL: 600})
 	require.NoError(c.t, err)
 	require.NoError(c.t, keepAlive())

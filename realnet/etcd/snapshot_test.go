@@ -154,17 +154,17 @@ func (c *cluster) scansStopWhenTheCheckpointIsWithdrawn(checkpoint core.Export) 
 
 func (c *cluster) snapshotsNeedTheAdminRoleUntilTheEnd() {
 	t, admin := c.t, command.Grant{Role: command.RoleAdmin}
-	require.NoError(t, c.root.AddUser(c.ctx, "root"))
-	require.NoError(t, c.root.AddUser(c.ctx, "alice"))
-	require.NoError(t, c.root.GrantRole(c.ctx, "alice", command.Grant{Role: command.RoleWrite}))
-	require.NoError(t, c.root.GrantRole(c.ctx, "alice", command.Grant{Role: command.RoleAdmin, Prefix: "a/"}))
+	require.NoError(t, c.root.Admin().AddUser(c.ctx, "root"))
+	require.NoError(t, c.root.Admin().AddUser(c.ctx, "alice"))
+	require.NoError(t, c.root.Admin().GrantRole(c.ctx, "alice", command.Grant{Role: command.RoleWrite}))
+	require.NoError(t, c.root.Admin().GrantRole(c.ctx, "alice", command.Grant{Role: command.RoleAdmin, Prefix: "a/"}))
 	alice := c.dial(0, "alice")
 	_, err := c.saveSnapshot(alice)
 	require.ErrorIs(t, err, rpctypes.ErrGRPCPermissionDenied)
 
-	require.NoError(t, c.root.GrantRole(c.ctx, "alice", admin))
+	require.NoError(t, c.root.Admin().GrantRole(c.ctx, "alice", admin))
 	stream := c.beginSnapshot(c.ctx, alice)
-	require.NoError(t, c.root.RevokeRole(c.ctx, "alice", admin))
+	require.NoError(t, c.root.Admin().RevokeRole(c.ctx, "alice", admin))
 	_, err = receiveSnapshot(stream)
 	require.ErrorIs(t, err, rpctypes.ErrGRPCPermissionDenied)
 }

@@ -192,14 +192,14 @@ func TestWatch_AnIdleWatcherEndsWithItsRole(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	grant := command.Grant{Role: command.RoleRead, Prefix: "a/"}
-	require.NoError(t, c.root.AddUser(c.ctx, "root"))
-	require.NoError(t, c.root.AddUser(c.ctx, "alice"))
-	require.NoError(t, c.root.GrantRole(c.ctx, "alice", grant))
+	require.NoError(t, c.root.Admin().AddUser(c.ctx, "root"))
+	require.NoError(t, c.root.Admin().AddUser(c.ctx, "alice"))
+	require.NoError(t, c.root.Admin().GrantRole(c.ctx, "alice", grant))
 	stream := c.watch(c.dial(0, "alice"))
 	require.False(t, stream.create(&pb.WatchCreateRequest{Key: []byte("a/1")}).Canceled)
 	c.put(c.dial(0, "root"), "a/1", "v")
 	require.Len(t, stream.next().Events, 1)
-	require.NoError(t, c.root.RevokeRole(c.ctx, "alice", grant))
+	require.NoError(t, c.root.Admin().RevokeRole(c.ctx, "alice", grant))
 	require.Equal(t, reasonDenied, stream.next().CancelReason)
 	require.Zero(t, c.pool(0, "watchers").Held)
 }

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/epoll"
 	"github.com/openvstorage/arakoon-go/realnet/watchers"
@@ -45,8 +45,8 @@ type Config struct {
 	Reporting time.Duration
 
 	// The following fields are functions because the cluster membership can change at run time.
-	Singleton func() bool              // reports whether this node is the only voter
-	Members   func() client.Membership // returns the cluster membership that is reported to clients
+	Singleton func() bool                   // reports whether this node is the only voter
+	Members   func() clusterinfo.Membership // returns the cluster membership that is reported to clients
 }
 
 // Server serves the Arakoon client protocol on a set of listeners. Each connection has a session

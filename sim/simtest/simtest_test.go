@@ -15,6 +15,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 var noRandomFaults = Config{Seeds: 1, Without: AllFaults}
@@ -51,11 +52,11 @@ func TestEveryCallWorks(t *testing.T) {
 		require.Equal(t, 1, ok(k.DeletePrefix(ctx, "b")))
 
 		master := c.Master()
-		require.Equal(t, master, ok(k.WhoMaster(ctx)))
-		require.NotEmpty(t, ok(k.Statistics(ctx, "n1")).(client.Statistic).List)
-		require.Len(t, ok(k.Members(ctx, "")).(*client.Membership).Members, 3)
-		require.NoError(t, k.FlushStore(ctx, "n2"))
-		require.NoError(t, k.DropMaster(ctx, ""))
+		require.Equal(t, master, ok(k.Admin().WhoMaster(ctx)))
+		require.NotEmpty(t, ok(k.Admin().Statistics(ctx, "n1")).(clusterinfo.Statistic).List)
+		require.Len(t, ok(k.Admin().Members(ctx, "")).(*clusterinfo.Membership).Members, 3)
+		require.NoError(t, k.Admin().FlushStore(ctx, "n2"))
+		require.NoError(t, k.Admin().DropMaster(ctx, ""))
 		require.NotEqual(t, master, c.Master())
 		require.Equal(t, []byte("3"), ok(k.Get(ctx, "a", client.Local())))
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -94,7 +95,7 @@ var completions = map[string]completion{
 	"user token NAME":     completeUsers,
 	"user passwd NAME":    completeUsers,
 	"user leases NAME":    completeUsers,
-	"feature enable NAME": completeWords(client.FeatureRevisions),
+	"feature enable NAME": completeWords(clusterinfo.FeatureRevisions),
 
 	"--output": completeWords(term.OutputTable, term.OutputPlain, term.OutputJSON, term.OutputJSONL),
 	"member ls --output": completeWords(term.OutputTable, term.OutputPlain, term.OutputJSON, term.OutputJSONL,
@@ -216,7 +217,7 @@ func namesInCluster(ctx context.Context, a *term.App, rule completion) (names []
 		if !rule.users {
 			return nil
 		}
-		users, err := c.Users(ctx, client.Local())
+		users, err := c.Admin().Users(ctx, client.Local())
 		for _, u := range users {
 			names = append(names, u.Name)
 		}
@@ -229,7 +230,7 @@ func namesInCluster(ctx context.Context, a *term.App, rule completion) (names []
 // nodeNames returns the members of the cluster, and the configured nodes, which may be about to join.
 func nodeNames(ctx context.Context, c *client.Client, cfg *config.Config) (names []string) {
 	names = cfg.Names()
-	if membership, err := c.Members(ctx, ""); err == nil {
+	if membership, err := c.Admin().Members(ctx, ""); err == nil {
 		for _, m := range membership.Members {
 			names = append(names, m.Name)
 		}

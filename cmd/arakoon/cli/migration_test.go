@@ -108,7 +108,7 @@ func (d *day) goesOn(keys int64) {
 func (d *day) awaitMaster(node string) {
 	d.t.Helper()
 	nettest.Eventually(d.t, node+" is master", func() bool {
-		master, _ := d.client.AskMaster(d.t.Context(), node) // a failed request is repeated
+		master, _ := d.client.Admin().AskMaster(d.t.Context(), node) // a failed request is repeated
 		return master == node
 	})
 }

@@ -94,7 +94,8 @@ var importRules = []importRule{
 	{"realnet/internal/site", nil, "the checks for cross-site requests are shared by two ports and must be independent of them"},
 	{"realnet/internal/sys", []string{"core"}, "operating system wrappers must be independent of the code that uses them"},
 	{"realnet/wire", []string{"core", "kvstore/command"}, "the wire format only encodes messages and commands and must not execute them"},
-	{"realnet/client", []string{"kvstore/command", "realnet/address", "realnet/certs", "realnet/wire", "kvstore/watch"}, "importing the client must not link in the server or the store"},
+	{"realnet/clusterinfo", []string{"kvstore/command"}, "servers and clients share these types, which must not depend on either"},
+	{"realnet/client", []string{"kvstore/command", "realnet/address", "realnet/certs", "realnet/clusterinfo", "realnet/wire", "kvstore/watch"}, "importing the client must not link in the server or the store"},
 	{"realnet/bucket", []string{"kvstore/archive", "realnet/bucket/destination", "realnet/osdisk"}, "a bucket only stores objects and must be independent of their contents"},
 	{"realnet/bucket/destination", nil, "the configuration also parses destinations, so this package must have no dependencies"},
 	{"realnet/etcdsnapshot", []string{"kvstore/mvcc"}, "etcd's snapshot format only converts keys and leases, and must not depend on a store or a server"},
@@ -105,8 +106,8 @@ var importRules = []importRule{
 	{"realnet/internal/metrics", nil, "metric types must be independent of the code that they measure"},
 	{"realnet/host", []string{"core", "core/replica", "realnet/internal/metrics"}, "the thin adapter must know neither the state machine nor a client port"},
 	{"realnet/peer", []string{"core", "core/frame", "realnet/address", "realnet/certs", "realnet/guard", "realnet/peer/handshake", "realnet/peer/internal/route", "realnet/internal/metrics", "realnet/internal/tlslistener"}, "the peer transport only carries messages and must not depend on the replica or the store"},
-	{"realnet/native", []string{"core", "core/admission", "core/connorder", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "realnet/certs", "realnet/client", "realnet/guard", "realnet/host", "realnet/watchers", "realnet/internal/metrics", "realnet/internal/epoll", "realnet/internal/tlslistener", "realnet/wire", "kvstore/changefeed", "kvstore/watch"}, "the native protocol server uses its node through an interface and must not depend on other servers"},
-	{"realnet/admin", []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/mvcc", "kvstore/tree", "realnet/address", "realnet/certs", "realnet/client", "realnet/internal/backend", "realnet/guard", "realnet/watchers", "realnet/internal/metrics", "realnet/host", "realnet/peer", "realnet/native", "realnet/internal/site", "realnet/internal/tlslistener", "realnet/wire", "kvstore/watch"}, "the admin server may query the other servers, but uses its node only through an interface"},
+	{"realnet/native", []string{"core", "core/admission", "core/connorder", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "realnet/certs", "realnet/clusterinfo", "realnet/guard", "realnet/host", "realnet/watchers", "realnet/internal/metrics", "realnet/internal/epoll", "realnet/internal/tlslistener", "realnet/wire", "kvstore/changefeed", "kvstore/watch"}, "the native protocol server uses its node through an interface and must not depend on other servers"},
+	{"realnet/admin", []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/mvcc", "kvstore/tree", "realnet/address", "realnet/certs", "realnet/client", "realnet/clusterinfo", "realnet/internal/backend", "realnet/guard", "realnet/watchers", "realnet/internal/metrics", "realnet/host", "realnet/peer", "realnet/native", "realnet/internal/site", "realnet/internal/tlslistener", "realnet/wire", "kvstore/watch"}, "the admin server may query the other servers, but uses its node only through an interface"},
 	{"realnet/internal/backend", []string{"core", "core/replica", "kvstore", "kvstore/auth", "realnet/guard", "realnet/watchers", "realnet/internal/metrics"}, "the backend interface must not depend on its implementation or on the servers that use it"},
 	{etcdPort, []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/mvcc/lessor", "kvstore/mvcc/locks", "kvstore/mvcc", "realnet/etcdsnapshot", "realnet/internal/backend", "realnet/guard", "realnet/watchers", "realnet/internal/metrics", "realnet/certs", "realnet/internal/site", "realnet/internal/tlslistener"}, "the etcd server uses its node through an interface and must not depend on other servers"},
 	{"realnet", []string{"core", "core/admission", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/auth", "kvstore/tree", "kvstore/command", "kvstore/changefeed", "kvstore/archive", "kvstore/recovery"}, "the server assembles the production components, including the page cache, and must not depend on simulation code"},
@@ -186,7 +187,7 @@ var testModules = []string{
 
 // stdOnly lists the directories whose non-test code must not import any third-party module, even if
 // thirdParty allows it for a parent directory.
-var stdOnly = []string{"realnet/address", "realnet/bucket/destination", "realnet/certs", "realnet/client", "realnet/wire", "realnet/config", "kvstore/command", "kvstore/function", "kvstore/watch"}
+var stdOnly = []string{"realnet/address", "realnet/bucket/destination", "realnet/certs", "realnet/client", "realnet/clusterinfo", "realnet/wire", "realnet/config", "kvstore/command", "kvstore/function", "kvstore/watch"}
 
 // below reports whether dir is root or one of its subdirectories.
 func below(dir, root string) bool { return dir == root || strings.HasPrefix(dir, root+"/") }

@@ -61,21 +61,21 @@ func (f closerFunc) Close() error {
 func (o *operator) inspectNative(ctx context.Context) (err error) {
 	switch node := pick(o.actor, o.nodes...).Name; o.IntN(9) {
 	case 0:
-		_, err = o.root.Members(ctx, node)
+		_, err = o.root.Admin().Members(ctx, node)
 	case 1:
-		_, err = o.root.Statistics(ctx, node)
+		_, err = o.root.Admin().Statistics(ctx, node)
 	case 2:
-		_, err = o.root.Version(ctx, node)
+		_, err = o.root.Admin().Version(ctx, node)
 	case 3:
-		_, err = o.root.Ping(ctx, node)
+		_, err = o.root.Admin().Ping(ctx, node)
 	case 4:
-		_, err = o.root.CurrentState(ctx, node)
+		_, err = o.root.Admin().CurrentState(ctx, node)
 	case 5:
-		_, err = o.root.Users(ctx)
+		_, err = o.root.Admin().Users(ctx)
 	case 6:
 		_, err = o.root.KeyCount(ctx)
 	case 7:
-		return o.root.FlushStore(ctx, node)
+		return o.root.Admin().FlushStore(ctx, node)
 	default:
 		var index client.LogIndex
 		if index, err = o.root.GetTxID(ctx, ""); err == nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 	"github.com/openvstorage/arakoon-go/sim/simtest/etcdsim"
 )
@@ -21,9 +22,9 @@ import (
 func (w *world) startRoles() {
 	a := w.newActor("admin")
 	root := a.native(admin)
-	role := client.Grant{Role: client.RoleRead, Prefix: dataPrefix}
+	role := clusterinfo.Grant{Role: clusterinfo.RoleRead, Prefix: dataPrefix}
 	a.repeat(leasePeriod, func() {
-		change := pick(a, root.GrantRole, root.RevokeRole)
+		change := pick(a, root.Admin().GrantRole, root.Admin().RevokeRole)
 		_ = a.try(func(ctx context.Context) error { return change(ctx, guest, role) })
 	})
 	a.mustRecover = false // revoking a role that the guest lacks is an error
@@ -54,7 +55,7 @@ func (w *world) startLogin() {
 	anonymous, err := client.LoadTLS(w.ca.CAPath(), "", "")
 	require.NoError(w.t, err)
 	w.c.Setup(func() {
-		require.NoError(w.t, root.SetPassword(w.t.Context(), app, password))
+		require.NoError(w.t, root.Admin().SetPassword(w.t.Context(), app, password))
 		k.cli = etcdsim.Client(w.c, func(cfg *clientv3.Config) {
 			cfg.TLS = acceptingAnyNode(anonymous)
 			cfg.Username = app
@@ -66,7 +67,7 @@ func (w *world) startLogin() {
 	k.repeat(leasePeriod, func() {
 		if time.Now().After(changeAt) && w.faulty.Load() {
 			changeAt = changeAt.Add(faultTime)
-			_ = k.try(func(ctx context.Context) error { return root.SetPassword(ctx, app, password) })
+			_ = k.try(func(ctx context.Context) error { return root.Admin().SetPassword(ctx, app, password) })
 		}
 		_ = k.call(k.step)
 	})

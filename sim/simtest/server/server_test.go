@@ -16,7 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/sim/simtest"
 	"github.com/openvstorage/arakoon-go/sim/simtest/etcdsim"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
@@ -171,9 +171,9 @@ func (w *world) addUsers() {
 	defer a.close()
 	ctx := w.t.Context()
 	root := a.native(admin)
-	w.eventually("the first user was not added", func() string { return errorText(root.AddUser(ctx, app)) })
-	require.NoError(w.t, root.AddUser(ctx, guest))
-	require.NoError(w.t, root.GrantRole(ctx, app, client.Grant{Role: client.RoleWrite, Prefix: appPrefix}))
+	w.eventually("the first user was not added", func() string { return errorText(root.Admin().AddUser(ctx, app)) })
+	require.NoError(w.t, root.Admin().AddUser(ctx, guest))
+	require.NoError(w.t, root.Admin().GrantRole(ctx, app, clusterinfo.Grant{Role: clusterinfo.RoleWrite, Prefix: appPrefix}))
 	// A node starts some of its goroutines only when it is first used.
 	w.checkEveryNodeServes()
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // founder is the node on which the tests restore.
@@ -78,13 +78,13 @@ func startCluster(t *testing.T, location string, opts localcluster.Options) *clu
 	c.MustRun("role", "grant", "guest", "read", "public/")
 	c.MustRun("tls", "issue", "guest")
 	if location != "" {
-		c.waitForBackup("a verified backup", func(b *client.BackupStatus) bool { return !b.LastVerified.VerifiedAt.IsZero() })
+		c.waitForBackup("a verified backup", func(b *clusterinfo.BackupStatus) bool { return !b.LastVerified.VerifiedAt.IsZero() })
 	}
 	return c
 }
 
 // waitForBackup waits until the master's backup status satisfies ok, and returns that status.
-func (c *cluster) waitForBackup(condition string, ok func(*client.BackupStatus) bool) *client.BackupStatus {
+func (c *cluster) waitForBackup(condition string, ok func(*clusterinfo.BackupStatus) bool) *clusterinfo.BackupStatus {
 	c.t.Helper()
 	var page admin.StatusPage
 	c.WaitFor(condition, func(ctx context.Context) (err error) {
@@ -97,9 +97,9 @@ func (c *cluster) waitForBackup(condition string, ok func(*client.BackupStatus) 
 	return page.Backup
 }
 
-func (c *cluster) waitArchived(instance uint64) *client.BackupStatus {
+func (c *cluster) waitArchived(instance uint64) *clusterinfo.BackupStatus {
 	c.t.Helper()
-	return c.waitForBackup(fmt.Sprint("instance ", instance, " to be restorable"), func(b *client.BackupStatus) bool {
+	return c.waitForBackup(fmt.Sprint("instance ", instance, " to be restorable"), func(b *clusterinfo.BackupStatus) bool {
 		return b.Problem == "" && len(b.Restorable) > 0 && b.Restorable[len(b.Restorable)-1].To.Instance >= instance
 	})
 }

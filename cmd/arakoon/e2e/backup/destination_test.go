@@ -14,7 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 func TestEmptiedDestinationIsUsedOnlyAfterInit(t *testing.T) {
@@ -32,7 +32,7 @@ func testEmptiedDestination(t *testing.T, destination string) {
 		require.NoError(t, err)
 		return out
 	}
-	everyNode := func(holds func(*client.BackupStatus) bool) {
+	everyNode := func(holds func(*clusterinfo.BackupStatus) bool) {
 		require.NoError(t, harness.Poll(t.Context(), harness.Timeout, func() error {
 			for _, name := range cluster.Names() {
 				page, err := cluster.Brief(t.Context(), name)
@@ -43,7 +43,7 @@ func testEmptiedDestination(t *testing.T, destination string) {
 			return nil
 		}))
 	}
-	restorable := func(b *client.BackupStatus) bool {
+	restorable := func(b *clusterinfo.BackupStatus) bool {
 		return b.Problem == "" && (!b.Active || len(b.Restorable) == 1 && !b.LastVerified.VerifiedAt.IsZero())
 	}
 
@@ -69,7 +69,7 @@ func testEmptiedDestination(t *testing.T, destination string) {
 	}
 	_, err = harness.Up(t.Context(), cluster)
 	require.NoError(t, err)
-	everyNode(func(b *client.BackupStatus) bool { return b.WrongMarker })
+	everyNode(func(b *clusterinfo.BackupStatus) bool { return b.WrongMarker })
 	require.Contains(t, succeed("status"), "run arakoon backup init")
 	_, err = arakoon("backup", "create")
 	require.ErrorContains(t, err, "has no marker file")

@@ -15,7 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 func TestEveryPointIsRestorableAfterKillsAndAnOutage(t *testing.T) {
@@ -88,7 +88,7 @@ func (c *cluster) injectFaults(w *workload, d destination, length time.Duration)
 	disconnected := time.Now()
 	time.Sleep(outage / 3)
 	killMaster()
-	c.waitForBackup("the outage to be reported", func(b *client.BackupStatus) bool { return b.Problem != "" })
+	c.waitForBackup("the outage to be reported", func(b *clusterinfo.BackupStatus) bool { return b.Problem != "" })
 	time.Sleep(time.Until(disconnected.Add(outage)))
 	last := w.waitForWrites(1)
 	require.NoError(c.t, d.reconnect())

@@ -219,14 +219,14 @@ func (w *workload) sendEtcd(ctx context.Context, next write) (revision int64, er
 // appliedInstance returns the last instance that the master has applied. The read in the middle
 // proves that this node has applied every acknowledged write.
 func (w *workload) appliedInstance(ctx context.Context) (uint64, error) {
-	master, err := w.native.WhoMaster(ctx)
+	master, err := w.native.Admin().WhoMaster(ctx)
 	if err != nil {
 		return 0, err
 	}
 	if _, err := w.native.Exists(ctx, massPrefix); err != nil {
 		return 0, err
 	}
-	if again, err := w.native.WhoMaster(ctx); err != nil || again != master {
+	if again, err := w.native.Admin().WhoMaster(ctx); err != nil || again != master {
 		return 0, fmt.Errorf("the master has changed from %s to %q (error: %v)", master, again, err)
 	}
 	stamp, err := w.native.GetTxID(ctx, master)

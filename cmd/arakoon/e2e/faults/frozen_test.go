@@ -34,7 +34,7 @@ func TestClientLeavesAFrozenMaster(t *testing.T) {
 		ctx := waitContext(t)
 		key := strconv.Itoa(round)
 		require.NoError(t, harness.WaitHealthy(ctx, cluster))
-		master, err := c.WhoMaster(ctx)
+		master, err := c.Admin().WhoMaster(ctx)
 		require.NoError(t, err)
 		require.NoError(t, c.Set(ctx, key, []byte("before")))
 

@@ -96,7 +96,7 @@ func (s *scenario) requireRefusedBecauseOf(t *testing.T, node string, payers []*
 	for _, p := range payers {
 		s.waitFor(t, "a refusal that names "+node, func() error {
 			// A master that lacks the function itself refuses calls with a different message.
-			if master, _ := s.client.WhoMaster(waitContext(t)); master == node {
+			if master, _ := s.client.Admin().WhoMaster(waitContext(t)); master == node {
 				if _, err := s.tryCommand(t, "master", "move", s.namesExcept(node)[0]); err != nil {
 					return err
 				}

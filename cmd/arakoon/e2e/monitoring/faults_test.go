@@ -168,7 +168,7 @@ func restartPeerWithoutTLS(t *testing.T, c *target) {
 func exhaustDescriptors(t *testing.T, c *target) {
 	t.Cleanup(func() { c.restart(t, victim) })
 	for range 200 {
-		_, err := newClient(t, c.ClientConfig()).Ping(c.ctx, victim)
+		_, err := newClient(t, c.ClientConfig()).Admin().Ping(c.ctx, victim)
 		require.NoError(t, err)
 	}
 	require.NoError(t, unix.Prlimit(c.PID(victim), unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 256, Max: 256}, nil))

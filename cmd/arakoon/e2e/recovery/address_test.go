@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/realnet/admin"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // The clone's configuration file contains no address of production, but its log contains them all.
@@ -49,7 +49,7 @@ func TestCloneAtOtherAddressesStaysApartFromProduction(t *testing.T) {
 	require.NotEqual(t, production.BriefStatus(node0).Cluster, clone.BriefStatus(node0).Cluster)
 }
 
-func withoutNotes(members []client.Member) []client.Member {
+func withoutNotes(members []clusterinfo.Member) []clusterinfo.Member {
 	for i := range members {
 		members[i].Note = ""
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // loseDisks kills the nodes and gives them empty disks. It returns the old disks by node.
@@ -180,7 +181,7 @@ func (c *cluster) runningFollower() string {
 
 // addUsers enables access control. It gives "alice" a role, and a certificate without any role to
 // "guest". It returns the users.
-func (c *cluster) addUsers() []client.User {
+func (c *cluster) addUsers() []clusterinfo.User {
 	c.t.Helper()
 	ca, err := c.Authority()
 	require.NoError(c.t, err)
@@ -197,10 +198,10 @@ func (c *cluster) addUsers() []client.User {
 	return users
 }
 
-func (c *cluster) users() (users []client.User) {
+func (c *cluster) users() (users []clusterinfo.User) {
 	c.t.Helper()
 	c.Call("the list of users", func(ctx context.Context, cl *client.Client) (err error) {
-		users, err = cl.Users(ctx)
+		users, err = cl.Admin().Users(ctx)
 		return err
 	})
 	return users

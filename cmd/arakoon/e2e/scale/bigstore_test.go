@@ -182,7 +182,7 @@ func (s *bigStore) checkpoint(t *testing.T, cl *client.Client, minPages int) adm
 	defer cancel()
 	var store admin.StorePage
 	require.NoError(t, harness.Poll(ctx, 10*time.Minute, func() error {
-		if err := cl.FlushStore(ctx, s.node); err != nil {
+		if err := cl.Admin().FlushStore(ctx, s.node); err != nil {
 			return err
 		}
 		page, err := s.cluster.Brief(ctx, s.node)
@@ -250,7 +250,7 @@ func (s *bigStore) testDeletePrefix(t *testing.T) {
 	changedAt := start
 	for time.Since(changedAt) < stableFor && time.Since(start) < 5*time.Minute {
 		sleep(t, time.Second)
-		require.NoError(t, cl.FlushStore(t.Context(), s.node))
+		require.NoError(t, cl.Admin().FlushStore(t.Context(), s.node))
 		if current := s.fileSize(t); current != size {
 			size = current
 			changedAt = time.Now()

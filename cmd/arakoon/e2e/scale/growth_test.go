@@ -73,7 +73,7 @@ func (k *kubeCluster) measure(t *testing.T, size int64) stage {
 		return latency{PerSecond: math.Round(w.Rate()), P50Millis: float64(w.At(50).Microseconds()) / 1e3, P99Millis: float64(w.At(99).Microseconds()) / 1e3}
 	}
 	// Otherwise the first measurement would compete with the end of the bulk load.
-	require.NoError(t, newClient(t, k.Cluster).FlushStore(ctx, k.Names()[0]))
+	require.NoError(t, newClient(t, k.Cluster).Admin().FlushStore(ctx, k.Names()[0]))
 	s := stage{GB: float64(size) / 1e9, Keys: k.pods.Keys(), FileGB: float64(k.fileBytes()) / 1e9}
 	s.Gets = latencyOf("gets", k.pods.StartGets(ctx, k.conns, growthClients))
 	s.Updates = latencyOf("updates", k.pods.StartUpdates(ctx, k.conns, growthClients, 0))

@@ -28,7 +28,7 @@ func TestWritesResumeAfterHandover(t *testing.T) {
 	t.Run("drop-master", func(t *testing.T) {
 		c := newCluster(t, localcluster.Options{})
 		operator := newClient(t, c)
-		testHandovers(t, c, func(master string) error { return operator.DropMaster(t.Context(), master) })
+		testHandovers(t, c, func(master string) error { return operator.Admin().DropMaster(t.Context(), master) })
 	})
 	t.Run("SIGTERM", func(t *testing.T) {
 		c := newCluster(t, localcluster.Options{})

@@ -26,7 +26,7 @@ func wrongPasswords(ctx context.Context, a *attacker) {
 		guessesPerSecond = 10
 		password         = "correct horse"
 	)
-	require.NoError(a.t, a.newClient(ctx, a.clientConfig()).SetPassword(ctx, writerUser, password))
+	require.NoError(a.t, a.newClient(ctx, a.clientConfig()).Admin().SetPassword(ctx, writerUser, password))
 	master := a.master(ctx)
 	caller := a.withCertificate(noCertificate)
 	caller.handshakes = make(chan struct{}, 4)
@@ -93,7 +93,7 @@ func changingTokens(ctx context.Context, a *attacker) {
 	forEach(clients, func(cl *client.Client) {
 		// The pauses spread the requests evenly, so that the policy is never the same for a round trip.
 		for harness.Sleep(ctx, rand.N(4*a.linkDelay)) == nil {
-			if _, err := cl.NewToken(ctx, rolelessUser); err == nil {
+			if _, err := cl.Admin().NewToken(ctx, rolelessUser); err == nil {
 				a.hits.Add(1)
 			}
 		}

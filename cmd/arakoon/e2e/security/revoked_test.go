@@ -24,7 +24,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -153,8 +153,8 @@ func withTrustedLearner(ctx context.Context, a *attacker) {
 	require.NoError(a.t, a.cluster.Stop(formerMember))
 	a.forgetFormerMember()
 	admin := a.newClient(ctx, a.clientConfig())
-	require.NoError(a.t, admin.AddUser(ctx, formerMember))
-	require.NoError(a.t, admin.GrantRole(ctx, formerMember, client.Grant{Role: client.RoleRead, Prefix: dataPrefix}))
+	require.NoError(a.t, admin.Admin().AddUser(ctx, formerMember))
+	require.NoError(a.t, admin.Admin().GrantRole(ctx, formerMember, clusterinfo.Grant{Role: clusterinfo.RoleRead, Prefix: dataPrefix}))
 	_, err := a.cluster.WaitEqual(ctx)
 	require.NoError(a.t, err)
 }
@@ -211,7 +211,7 @@ func stolenToken(ctx context.Context, a *attacker) {
 	bearer := a.withCertificate(noCertificate)
 	// The thief creates the second token on a connection that has outlasted the old CA.
 	for _, step := range []string{"drop", "finish"} {
-		token, err := thief.NewToken(ctx, readerUser)
+		token, err := thief.Admin().NewToken(ctx, readerUser)
 		require.NoError(a.t, err)
 		watch, err := bearer.watchOverHTTP(ctx, master, token)
 		require.NoError(a.t, err)

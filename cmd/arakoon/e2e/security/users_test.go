@@ -16,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/tlssetup"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // The attacks in this file's list run against three nodes with TLS, users, etcd ports, the default
@@ -58,11 +59,11 @@ const (
 	lockPrefix = "lock/"
 )
 
-var grants = map[string][]client.Grant{
-	workloadUser: {{Role: client.RoleWrite, Prefix: workloadKey}},
-	writerUser:   {{Role: client.RoleWrite, Prefix: dataPrefix}},
-	readerUser:   {{Role: client.RoleRead, Prefix: dataPrefix}},
-	lockUser:     {{Role: client.RoleWrite, Prefix: lockPrefix}},
+var grants = map[string][]clusterinfo.Grant{
+	workloadUser: {{Role: clusterinfo.RoleWrite, Prefix: workloadKey}},
+	writerUser:   {{Role: clusterinfo.RoleWrite, Prefix: dataPrefix}},
+	readerUser:   {{Role: clusterinfo.RoleRead, Prefix: dataPrefix}},
+	lockUser:     {{Role: clusterinfo.RoleWrite, Prefix: lockPrefix}},
 	rolelessUser: nil,
 }
 
@@ -144,11 +145,11 @@ func startWithUsers(ctx context.Context, a *attacker) {
 	}
 	require.NoError(a.t, a.cluster.EnableEtcd(ctx))
 	admin := a.newClient(ctx, a.cluster.ClientConfig())
-	require.NoError(a.t, admin.AddUser(ctx, adminUser))
+	require.NoError(a.t, admin.Admin().AddUser(ctx, adminUser))
 	for name, roles := range grants {
-		require.NoError(a.t, admin.AddUser(ctx, name))
+		require.NoError(a.t, admin.Admin().AddUser(ctx, name))
 		for _, grant := range roles {
-			require.NoError(a.t, admin.GrantRole(ctx, name, grant))
+			require.NoError(a.t, admin.Admin().GrantRole(ctx, name, grant))
 		}
 	}
 	require.NoError(a.t, harness.WaitHealthy(ctx, a.cluster))

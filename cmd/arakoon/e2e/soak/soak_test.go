@@ -22,6 +22,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 const (
@@ -197,14 +198,14 @@ func (s *soak) enableFeatures(backupInterval time.Duration) {
 	s.MustRun("feature", "enable", "revisions")
 	s.load.startEtcd(s.Operator)
 	s.waitProgress()
-	s.waitBackup("a verified backup", func(b *client.BackupStatus) bool { return !b.LastVerified.VerifiedAt.IsZero() })
+	s.waitBackup("a verified backup", func(b *clusterinfo.BackupStatus) bool { return !b.LastVerified.VerifiedAt.IsZero() })
 	for _, node := range s.Names() {
 		s.WaitForStatus(node, "to complete a scrub", func(p admin.StatusPage) bool { return p.Scrub.Passes > 0 })
 	}
 }
 
 // waitBackup waits until the master's backup status satisfies ok, and returns that status.
-func (s *soak) waitBackup(condition string, ok func(*client.BackupStatus) bool) *client.BackupStatus {
+func (s *soak) waitBackup(condition string, ok func(*clusterinfo.BackupStatus) bool) *clusterinfo.BackupStatus {
 	s.t.Helper()
 	var page admin.StatusPage
 	s.WaitFor(condition, func(ctx context.Context) (err error) {
@@ -222,7 +223,7 @@ func (s *soak) waitBackup(condition string, ok func(*client.BackupStatus) bool) 
 func (s *soak) waitArchived() uint64 {
 	s.t.Helper()
 	instance := s.BriefStatus(s.Master()).Commit
-	backup := s.waitBackup(fmt.Sprint("instance ", instance, " to be restorable"), func(b *client.BackupStatus) bool {
+	backup := s.waitBackup(fmt.Sprint("instance ", instance, " to be restorable"), func(b *clusterinfo.BackupStatus) bool {
 		return b.Problem == "" && len(b.Restorable) > 0 && b.Restorable[len(b.Restorable)-1].To.Instance >= instance
 	})
 	require.Nil(s.t, backup.LastGap, "the archive has a gap")

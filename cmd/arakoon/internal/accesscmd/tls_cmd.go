@@ -21,6 +21,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -362,19 +363,21 @@ func revokeTokens(ctx context.Context, a *term.App, cfg *config.Config, password
 	err := connect.WithClientFor(a, cfg, func(c *client.Client, _ *config.Config) error {
 		ctx, cancel := context.WithTimeout(ctx, a.Flags.Timeout)
 		defer cancel()
-		users, err := c.Users(ctx)
+		users, err := c.Admin().Users(ctx)
 		if err != nil {
 			return err
 		}
 		// The list shows the tokens of other users only to an admin on all keys, and shows such an
 		// admin to no other user.
-		isAdmin := func(u client.User) bool { return slices.Contains(u.Grants, client.Grant{Role: client.RoleAdmin}) }
+		isAdmin := func(u clusterinfo.User) bool {
+			return slices.Contains(u.Grants, clusterinfo.Grant{Role: clusterinfo.RoleAdmin})
+		}
 		if len(users) > 0 && !slices.ContainsFunc(users, isAdmin) {
 			return errors.New("the certificate in use lacks the role admin on all keys")
 		}
 		for _, u := range users {
 			if passwords && u.HasPassword {
-				if err := c.RemovePassword(ctx, u.Name); err != nil {
+				if err := c.Admin().RemovePassword(ctx, u.Name); err != nil {
 					return err
 				}
 				a.PrintWarnings([]string{fmt.Sprintf("removed the password of %s. Next: arakoon user passwd %[1]s",
@@ -383,7 +386,7 @@ func revokeTokens(ctx context.Context, a *term.App, cfg *config.Config, password
 			if !u.HasToken {
 				continue
 			}
-			if err := c.RemoveToken(ctx, u.Name); err != nil {
+			if err := c.Admin().RemoveToken(ctx, u.Name); err != nil {
 				return err
 			}
 			a.PrintWarnings([]string{fmt.Sprintf(
@@ -400,23 +403,23 @@ func revokeTokens(ctx context.Context, a *term.App, cfg *config.Config, password
 // readiness is a function that checks whether a running node is ready for the next step of a CA
 // rotation. c is the node's certificate status, and signer identifies the new CA. It returns "" if
 // the node is ready, and otherwise describes the problem and its fix.
-type readiness func(c *client.Certificate, signer string) string
+type readiness func(c *clusterinfo.Certificate, signer string) string
 
-func trustsSigner(c *client.Certificate, signer string) string {
+func trustsSigner(c *clusterinfo.Certificate, signer string) string {
 	if slices.Contains(c.Trusts, signer) {
 		return ""
 	}
 	return "does not trust the new CA yet. Next: copy ca.crt to it"
 }
 
-func trustsOnlySigner(c *client.Certificate, signer string) string {
+func trustsOnlySigner(c *clusterinfo.Certificate, signer string) string {
 	if slices.ContainsFunc(c.Trusts, func(name string) bool { return name != signer }) {
 		return "still trusts the old CA. Next: copy ca.crt to it"
 	}
 	return ""
 }
 
-func usesSigner(c *client.Certificate, signer string) string {
+func usesSigner(c *clusterinfo.Certificate, signer string) string {
 	if c.Issuer == signer {
 		return ""
 	}

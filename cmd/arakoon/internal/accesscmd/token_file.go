@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
@@ -21,14 +22,14 @@ import (
 // --token-file.
 func addUser(ctx context.Context, a *term.App, c *client.Client, cfg *config.Config, name string) error {
 	if a.Flags.TokenFile == "" || cfg.TLS.Service {
-		return c.AddUser(ctx, name)
+		return c.Admin().AddUser(ctx, name)
 	}
-	users, err := c.Users(ctx)
+	users, err := c.Admin().Users(ctx)
 	if err != nil {
 		return err
 	}
 	if len(users) > 0 {
-		return c.AddUser(ctx, name)
+		return c.Admin().AddUser(ctx, name)
 	}
 	// The token must be on disk before the cluster requires it. The file stays after a failure,
 	// whose outcome may be unknown, and another attempt uses the same token.
@@ -39,7 +40,7 @@ func addUser(ctx context.Context, a *term.App, c *client.Client, cfg *config.Con
 			return fmt.Errorf("no user was added, because its token could not be saved: %w", err)
 		}
 	}
-	if err := c.AddFirstUser(ctx, name, token); err != nil {
+	if err := c.Admin().AddFirstUser(ctx, name, token); err != nil {
 		return err
 	}
 	a.PrintWarnings([]string{fmt.Sprintf("the cluster now denies every command without a token. "+
@@ -54,18 +55,18 @@ func isLastTokenAdmin(ctx context.Context, c *client.Client, cfg *config.Config,
 	if cfg.Token == "" || cfg.TLS.Service {
 		return false, nil
 	}
-	users, err := c.Users(ctx)
+	users, err := c.Admin().Users(ctx)
 	if err != nil {
 		return false, err
 	}
-	admins := slices.DeleteFunc(users, func(u client.User) bool {
+	admins := slices.DeleteFunc(users, func(u clusterinfo.User) bool {
 		canConnect := u.HasToken || u.Name == command.Anonymous
 		return !canConnect || !slices.Contains(u.Grants, clusterAdmin)
 	})
 	return len(admins) == 1 && admins[0].Name == name, nil
 }
 
-var clusterAdmin = client.Grant{Role: client.RoleAdmin}
+var clusterAdmin = clusterinfo.Grant{Role: clusterinfo.RoleAdmin}
 
 func checkNotLastTokenAdmin(ctx context.Context, c *client.Client, cfg *config.Config, name string) error {
 	last, err := isLastTokenAdmin(ctx, c, cfg, name)

@@ -14,6 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -52,10 +53,10 @@ all keys if the prefix is "". Each role includes the ones before it.
 	}
 	c.AddCommand(roleListCommand(a),
 		roleChangeCommand(a, "grant", "Grant a user a role on a prefix",
-			"Grant a user a role on a prefix, replacing any previous role on that prefix.", (*client.Client).GrantRole),
+			"Grant a user a role on a prefix, replacing any previous role on that prefix.", client.Admin.GrantRole),
 		roleChangeCommand(a, "revoke", "Revoke a role",
 			"Revoke a role. The role and prefix must match the grant. The last admin on all keys\ncannot lose that role.",
-			(*client.Client).RevokeRole))
+			client.Admin.RevokeRole))
 	return c
 }
 
@@ -98,7 +99,7 @@ The command writes a new token to that file, and later commands need the same fl
 }
 
 // parseGrants parses the values of --role.
-func parseGrants(a *term.App, values []string) (grants []client.Grant, err error) {
+func parseGrants(a *term.App, values []string) (grants []clusterinfo.Grant, err error) {
 	for _, value := range values {
 		name, prefix, _ := strings.Cut(value, ":")
 		role, ok := command.ParseRole(name)
@@ -112,15 +113,15 @@ func parseGrants(a *term.App, values []string) (grants []client.Grant, err error
 		if prefix, err = a.DecodeKey(prefix); err != nil {
 			return nil, err
 		}
-		grants = append(grants, client.Grant{Role: role, Prefix: prefix})
+		grants = append(grants, clusterinfo.Grant{Role: role, Prefix: prefix})
 	}
 	return grants, nil
 }
 
 // warnAboutOldCertificate warns if name, which already has a certificate, is not a user at present.
 func warnAboutOldCertificate(ctx context.Context, a *term.App, c *client.Client, name string) {
-	users, err := c.Users(ctx)
-	if err == nil && !slices.ContainsFunc(users, func(u client.User) bool { return u.Name == name }) {
+	users, err := c.Admin().Users(ctx)
+	if err == nil && !slices.ContainsFunc(users, func(u clusterinfo.User) bool { return u.Name == name }) {
 		a.PrintWarnings([]string{fmt.Sprintf("a certificate for %s was issued earlier, "+
 			"and every copy of it now has this user's roles. If its key was lost, "+
 			"remove the user again and choose another name", name)})
@@ -158,7 +159,7 @@ func addUserWithRoles(ctx context.Context, a *term.App, name string, roles []str
 			return err
 		}
 		for _, g := range grants {
-			if err := c.GrantRole(ctx, name, g); err != nil {
+			if err := c.Admin().GrantRole(ctx, name, g); err != nil {
 				return fmt.Errorf("added the user %s, but could not grant %v: %w", name, g, err)
 			}
 		}
@@ -195,7 +196,7 @@ do not use the name again until you have replaced the CA.`,
 				if err := checkNotLastTokenAdmin(ctx, c, cfg, args[0]); err != nil {
 					return err
 				}
-				err := c.RemoveUser(ctx, args[0])
+				err := c.Admin().RemoveUser(ctx, args[0])
 				if err == nil && cfg.TLS.Service && args[0] != command.Anonymous {
 					a.PrintWarnings([]string{fmt.Sprintf("certificates for %s are not revoked, "+
 						"and work again if a user with this name is added. If a key was lost, "+
@@ -221,7 +222,7 @@ stores only a hash of the token.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if remove {
 				return reduceAccess(cmd.Context(), a, args[0], func(ctx context.Context, c *client.Client) error {
-					return c.RemoveToken(ctx, args[0])
+					return c.Admin().RemoveToken(ctx, args[0])
 				})
 			}
 			return connect.WithClient(cmd.Context(), a, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
@@ -229,7 +230,7 @@ stores only a hash of the token.`,
 				if err != nil {
 					return err
 				}
-				token, err := c.NewToken(ctx, args[0])
+				token, err := c.Admin().NewToken(ctx, args[0])
 				if err == nil && last {
 					a.PrintWarnings([]string{fmt.Sprintf("the previous token of %s no longer works, "+
 						"and no other admin has one. Next: store the new token in %s", args[0], a.Flags.TokenFile)})
@@ -254,7 +255,7 @@ func printToken(a *term.App, token string, err error) error {
 }
 
 func roleChangeCommand(
-	a *term.App, name, short, long string, change func(*client.Client, context.Context, string, client.Grant) error,
+	a *term.App, name, short, long string, change func(client.Admin, context.Context, string, clusterinfo.Grant) error,
 ) *cobra.Command {
 	return &cobra.Command{
 		Use:     name + " USER read|write|admin PREFIX",
@@ -276,8 +277,8 @@ func roleChangeCommand(
 			if err != nil {
 				return err
 			}
-			grant := client.Grant{Role: role, Prefix: prefix}
-			apply := func(ctx context.Context, c *client.Client) error { return change(c, ctx, args[0], grant) }
+			grant := clusterinfo.Grant{Role: role, Prefix: prefix}
+			apply := func(ctx context.Context, c *client.Client) error { return change(c.Admin(), ctx, args[0], grant) }
 			revokesAdmin := name == "revoke" && grant == clusterAdmin
 			if revokesAdmin || name == "grant" && replacesClusterAdmin(grant) {
 				return reduceAccess(cmd.Context(), a, args[0], apply)
@@ -288,11 +289,11 @@ func roleChangeCommand(
 }
 
 // replacesClusterAdmin reports whether granting g would take the admin role on all keys from a user.
-func replacesClusterAdmin(g client.Grant) bool { return g.Prefix == "" && g != clusterAdmin }
+func replacesClusterAdmin(g clusterinfo.Grant) bool { return g.Prefix == "" && g != clusterAdmin }
 
 // listCommand returns the "ls" subcommand of parent, which fetches the users and passes them to
 // print.
-func listCommand(a *term.App, parent, short string, print func([]client.User) error) *cobra.Command {
+func listCommand(a *term.App, parent, short string, print func([]clusterinfo.User) error) *cobra.Command {
 	return &cobra.Command{
 		Use:     "ls",
 		Short:   short,
@@ -301,7 +302,7 @@ func listCommand(a *term.App, parent, short string, print func([]client.User) er
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return connect.WithClient(cmd.Context(), a, func(ctx context.Context, c *client.Client, _ *config.Config) error {
-				users, err := c.Users(ctx)
+				users, err := c.Admin().Users(ctx)
 				if err != nil {
 					return err
 				}
@@ -317,7 +318,7 @@ func listCommand(a *term.App, parent, short string, print func([]client.User) er
 }
 
 func userListCommand(a *term.App) *cobra.Command {
-	return listCommand(a, "user", "List users and their roles", func(users []client.User) error {
+	return listCommand(a, "user", "List users and their roles", func(users []clusterinfo.User) error {
 		var list []term.Object
 		t := a.NewTable("USER", "TOKEN", "PASSWORD", "ROLES")
 		for _, u := range users {
@@ -336,7 +337,7 @@ func userListCommand(a *term.App) *cobra.Command {
 }
 
 func roleListCommand(a *term.App) *cobra.Command {
-	return listCommand(a, "role", "List roles, one per line", func(users []client.User) error {
+	return listCommand(a, "role", "List roles, one per line", func(users []clusterinfo.User) error {
 		var list []term.Object
 		t := a.NewTable("USER", "ROLE", "PREFIX")
 		for _, u := range users {

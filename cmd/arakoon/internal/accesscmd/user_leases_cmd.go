@@ -47,7 +47,7 @@ them. Both require the admin role on all keys.`,
 
 // printLeaseOwners prints the owners with the given names, or all owners if there are no names.
 func printLeaseOwners(ctx context.Context, a *term.App, c *client.Client, names []string) error {
-	owners, err := c.LeaseOwners(ctx)
+	owners, err := c.Admin().LeaseOwners(ctx)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func revokeLeases(ctx context.Context, a *term.App, c *client.Client, user strin
 	}
 	for err == nil && left > 0 {
 		batchCtx, cancel := context.WithTimeout(ctx, a.Flags.Timeout)
-		err = c.RevokeLeases(batchCtx, user)
+		err = c.Admin().RevokeLeases(batchCtx, user)
 		cancel()
 		if err != nil {
 			return err
@@ -89,7 +89,7 @@ func revokeLeases(ctx context.Context, a *term.App, c *client.Client, user strin
 func countLeases(ctx context.Context, a *term.App, c *client.Client, user string) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.Flags.Timeout)
 	defer cancel()
-	owners, err := c.LeaseOwners(ctx)
+	owners, err := c.Admin().LeaseOwners(ctx)
 	for _, o := range owners {
 		if o.User == user {
 			return o.Leases, nil

@@ -33,7 +33,7 @@ user's logins, including their watches. A user needs no role to set its own pass
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if remove {
 				return changeUsers(cmd.Context(), a, func(ctx context.Context, c *client.Client) error {
-					return c.RemovePassword(ctx, args[0])
+					return c.Admin().RemovePassword(ctx, args[0])
 				})
 			}
 			return connect.WithConnection(a, func(c *client.Client, cfg *config.Config) error {
@@ -46,7 +46,7 @@ user's logins, including their watches. A user needs no role to set its own pass
 				}
 				ctx, cancel := context.WithTimeout(cmd.Context(), a.Flags.Timeout)
 				defer cancel()
-				return a.PrintOutcome(c.SetPassword(ctx, args[0], password))
+				return a.PrintOutcome(c.Admin().SetPassword(ctx, args[0], password))
 			})
 		},
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -113,7 +114,7 @@ func chooseBackupNodes(ctx context.Context, a *term.App, d *Download) error {
 
 // rankForBackup returns the nodes that have data, most suitable first. m and the results of health
 // may be nil. A follower is preferred, because a backup takes processor time from the master's clients.
-func rankForBackup(all []config.Node, m *client.Membership, health func(node string) *client.Health) []*config.Node {
+func rankForBackup(all []config.Node, m *clusterinfo.Membership, health func(node string) *clusterinfo.Health) []*config.Node {
 	var nodes []*config.Node
 	for k := range all {
 		n := &all[k]
@@ -134,7 +135,7 @@ func rankForBackup(all []config.Node, m *client.Membership, health func(node str
 }
 
 // backupRank returns 0 for the most suitable nodes and higher numbers for the others.
-func backupRank(h *client.Health) int {
+func backupRank(h *clusterinfo.Health) int {
 	switch {
 	case h == nil:
 		return 4

@@ -5,12 +5,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 func TestBackup_PrefersAFollowerThatHasCaughtUpAndSkipsWitnesses(t *testing.T) {
-	health := map[string]*client.Health{
+	health := map[string]*clusterinfo.Health{
 		"behind":         {Role: "follower", Applied: 9, Behind: true},
 		"cut off":        {Role: "asking", Applied: 9},
 		"master":         {Role: "master", Applied: 9},
@@ -21,9 +21,9 @@ func TestBackup_PrefersAFollowerThatHasCaughtUpAndSkipsWitnesses(t *testing.T) {
 	}
 	nodes := []config.Node{{Name: "down"}, {Name: "behind"}, {Name: "cut off"}, {Name: "master"}, {Name: "slower"}, {Name: "faster"},
 		{Name: "witness", Witness: true}, {Name: "listed witness"}}
-	membership := &client.Membership{Members: []client.Member{{Name: "listed witness", Witness: true}}}
+	membership := &clusterinfo.Membership{Members: []clusterinfo.Member{{Name: "listed witness", Witness: true}}}
 	var order []string
-	for _, n := range rankForBackup(nodes, membership, func(name string) *client.Health { return health[name] }) {
+	for _, n := range rankForBackup(nodes, membership, func(name string) *clusterinfo.Health { return health[name] }) {
 		order = append(order, n.Name)
 	}
 	require.Equal(t, []string{"faster", "slower", "master", "cut off", "behind", "down"}, order)

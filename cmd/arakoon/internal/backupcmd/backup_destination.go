@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -105,14 +106,14 @@ func requestBackup(
 		return admin.BackupReport{}, err
 	}
 	defer func() { _ = body.Close() }()
-	return readBackupReports(body, n.Name, func(p client.BackupProgress) {
+	return readBackupReports(body, n.Name, func(p clusterinfo.BackupProgress) {
 		silence.Reset(limit)
 		meter.Printf("full backup on %s: %s, %d %%", n.Name, p.Phase, p.Percent)
 	})
 }
 
 // readBackupReports returns the line of a response that describes the verified backup.
-func readBackupReports(body io.Reader, node string, progress func(client.BackupProgress)) (admin.BackupReport, error) {
+func readBackupReports(body io.Reader, node string, progress func(clusterinfo.BackupProgress)) (admin.BackupReport, error) {
 	lines := json.NewDecoder(body)
 	for {
 		var report admin.BackupReport
@@ -138,7 +139,7 @@ const masterRetryDelay = 100 * time.Millisecond
 func atArchivingMaster(ctx context.Context, a *term.App, request func(*config.Config, *config.Node) error) error {
 	return connect.WithMembers(ctx, a, nil, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
 		for {
-			name, err := c.WhoMaster(ctx)
+			name, err := c.Admin().WhoMaster(ctx)
 			if err != nil {
 				return err
 			}

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 func TestBackupThatIsNotConfirmedIsNotASuccess(t *testing.T) {
@@ -19,7 +19,7 @@ func TestBackupThatIsNotConfirmedIsNotASuccess(t *testing.T) {
 		progress + `{"error": "it is full"}`:    term.ExitFailure,
 		progress + `{"backup": {"object":"a"}}`: term.ExitOK,
 	} {
-		_, err := readBackupReports(strings.NewReader(response), "n0", func(client.BackupProgress) {})
+		_, err := readBackupReports(strings.NewReader(response), "n0", func(clusterinfo.BackupProgress) {})
 		require.Equal(t, want, term.ExitCode(err), response)
 	}
 }

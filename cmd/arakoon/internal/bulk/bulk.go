@@ -161,7 +161,7 @@ func (w *Writer) writeEtcd(ctx context.Context, items []item) error {
 	}
 	request := mvcc.Encode(txn)
 	return w.Retry(ctx, func(ctx context.Context) error {
-		_, err := w.Client.UpdateMVCC(ctx, request)
+		_, err := w.Client.Admin().UpdateMVCC(ctx, request)
 		return err
 	})
 }

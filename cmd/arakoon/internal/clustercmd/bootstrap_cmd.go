@@ -72,7 +72,7 @@ func bootstrap(ctx context.Context, a *term.App, c *client.Client, cfg *config.C
 			return fmt.Errorf("the cluster was not bootstrapped: %w", err)
 		}
 	}
-	master, err := c.WhoMaster(ctx)
+	master, err := c.Admin().WhoMaster(ctx)
 	if err != nil {
 		return fmt.Errorf("the nodes may now bootstrap the cluster, but have no master yet: %w", err)
 	}

@@ -5,12 +5,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 func TestStatus_NotesAWrongClock(t *testing.T) {
 	const note = "the clock is wrong. Next: correct it"
 	var s nodeStatus
-	s.setHealth(&client.Health{Clock: note})
+	s.setHealth(&clusterinfo.Health{Clock: note})
 	require.Equal(t, note, notes(&s.page))
 }

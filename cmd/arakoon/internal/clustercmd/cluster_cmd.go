@@ -36,7 +36,7 @@ func WhoMasterCommand(a *term.App) *cobra.Command {
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return connect.WithClient(cmd.Context(), a, func(ctx context.Context, c *client.Client, _ *config.Config) error {
-				name, err := c.WhoMaster(ctx)
+				name, err := c.Admin().WhoMaster(ctx)
 				if err != nil {
 					return err
 				}
@@ -106,7 +106,7 @@ func pingAll(ctx context.Context, c *client.Client, nodes []string) []pingResult
 	for i, name := range nodes {
 		wg.Go(func() {
 			start := time.Now()
-			version, err := c.Ping(ctx, name)
+			version, err := c.Admin().Ping(ctx, name)
 			pongs[i] = pingResult{version, time.Since(start), err}
 		})
 	}
@@ -222,13 +222,13 @@ var roleOf = map[string]string{
 // clientPortStatus fetches the part of a node's status that is available on the client port.
 func clientPortStatus(ctx context.Context, c *client.Client, name string) nodeStatus {
 	var s nodeStatus
-	role, err := c.CurrentState(ctx, name)
+	role, err := c.Admin().CurrentState(ctx, name)
 	if err != nil {
 		s.err = err
 		return s
 	}
 	s.page.Role = roleOf[role]
-	master, err := c.AskMaster(ctx, name)
+	master, err := c.Admin().AskMaster(ctx, name)
 	s.page.Master = master
 	s.page.Serving = master == name
 	s.err = err

@@ -32,7 +32,7 @@ This cannot be undone.`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return connect.WithClient(cmd.Context(), a, func(ctx context.Context, c *client.Client, _ *config.Config) error {
-				return a.PrintOutcome(c.EnableFeature(ctx, args[0]))
+				return a.PrintOutcome(c.Admin().EnableFeature(ctx, args[0]))
 			})
 		},
 	}, &cobra.Command{
@@ -51,7 +51,7 @@ This cannot be undone.`,
 }
 
 func listFeatures(ctx context.Context, a *term.App, c *client.Client) error {
-	enabled, err := c.Features(ctx)
+	enabled, err := c.Admin().Features(ctx)
 	if err != nil {
 		return err
 	}

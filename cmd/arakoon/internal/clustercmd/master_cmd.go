@@ -36,7 +36,7 @@ func MasterCommand(a *term.App) *cobra.Command {
 
 func dropMaster(ctx context.Context, a *term.App, args []string) error {
 	return connect.WithMembers(ctx, a, args, func(ctx context.Context, c *client.Client, _ *config.Config) error {
-		return a.PrintOutcome(c.DropMaster(ctx, term.OptionalArgument(args)))
+		return a.PrintOutcome(c.Admin().DropMaster(ctx, term.OptionalArgument(args)))
 	})
 }
 

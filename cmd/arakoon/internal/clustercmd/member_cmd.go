@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -94,7 +95,7 @@ func printMembers(a *term.App, ms *client.Membership) error {
 	return err
 }
 
-func memberCells(m *client.Member) []string {
+func memberCells(m *clusterinfo.Member) []string {
 	id := "-"
 	if m.Voter {
 		id = strconv.FormatUint(m.ID, 10)

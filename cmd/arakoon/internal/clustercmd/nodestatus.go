@@ -19,6 +19,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -196,7 +197,7 @@ func loadLines(all []nodeStatus) (lines []string) {
 
 // setHealth fills in the parts of a status from the client port that the node's health report
 // provides. That report names only the kinds of the node's incidents. h may be nil.
-func (s *nodeStatus) setHealth(h *client.Health) {
+func (s *nodeStatus) setHealth(h *clusterinfo.Health) {
 	s.page.Membership.Health = h
 	if h == nil {
 		return

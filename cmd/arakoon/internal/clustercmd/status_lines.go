@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // securityLines returns the lines about TLS and users that the status command prints. Identical
@@ -43,15 +43,15 @@ func securityLines(all []members.Protection) (lines []string) {
 
 // masterBackup returns the status of continuous backup as the master reports it. The result is nil
 // if no node has a destination, and is not active if no master has one.
-func masterBackup(all []nodeStatus) *client.BackupStatus {
-	var found *client.BackupStatus
+func masterBackup(all []nodeStatus) *clusterinfo.BackupStatus {
+	var found *clusterinfo.BackupStatus
 	for i := range all {
 		switch p := &all[i].page; {
 		case p.Backup == nil:
 		case p.Backup.Active && p.Serving:
 			return p.Backup
 		default:
-			found = &client.BackupStatus{}
+			found = &clusterinfo.BackupStatus{}
 		}
 	}
 	return found

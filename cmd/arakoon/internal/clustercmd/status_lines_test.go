@@ -7,24 +7,24 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 func TestStatusDescribesTheArchiveAndEveryNodesProblem(t *testing.T) {
-	node := func(name string, b *client.BackupStatus) (s nodeStatus) {
+	node := func(name string, b *clusterinfo.BackupStatus) (s nodeStatus) {
 		s.page.Name = name
 		s.page.Serving = b != nil && b.Active
-		s.setHealth(&client.Health{Backup: b})
+		s.setHealth(&clusterinfo.Health{Backup: b})
 		return s
 	}
-	at := func(instance uint64) client.BackupPoint {
-		return client.BackupPoint{Instance: instance, Time: time.Date(2026, 3, 1, 14, 0, int(instance), 5e8, time.UTC)}
+	at := func(instance uint64) clusterinfo.BackupPoint {
+		return clusterinfo.BackupPoint{Instance: instance, Time: time.Date(2026, 3, 1, 14, 0, int(instance), 5e8, time.UTC)}
 	}
-	master := node("a", &client.BackupStatus{State: "running", Active: true, Listed: true, Archived: at(40), LagSeconds: 0.5,
-		Restorable:   []client.BackupRange{{From: at(10), To: at(20)}, {From: at(30), To: at(40)}},
-		LastGap:      &client.BackupGap{After: at(20), Before: at(30), Reason: "the logs were too short"},
-		LastVerified: client.FullBackup{BackupPoint: at(30), Bytes: 100, VerifiedAt: at(31).Time}})
-	unmounted := &client.BackupStatus{State: "blocked", Problem: "no marker"}
+	master := node("a", &clusterinfo.BackupStatus{State: "running", Active: true, Listed: true, Archived: at(40), LagSeconds: 0.5,
+		Restorable:   []clusterinfo.BackupRange{{From: at(10), To: at(20)}, {From: at(30), To: at(40)}},
+		LastGap:      &clusterinfo.BackupGap{After: at(20), Before: at(30), Reason: "the logs were too short"},
+		LastVerified: clusterinfo.FullBackup{BackupPoint: at(30), Bytes: 100, VerifiedAt: at(31).Time}})
+	unmounted := &clusterinfo.BackupStatus{State: "blocked", Problem: "no marker"}
 	witness := node("w", nil)
 	witness.page.Witness = true
 	down := node("x", nil)

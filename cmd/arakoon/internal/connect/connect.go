@@ -70,7 +70,7 @@ const discoverTimeout = 2 * client.DefaultStallTimeout
 func discover(a *term.App, c *client.Client, cfg *config.Config) error {
 	ctx, cancel := context.WithTimeout(cmp.Or(a.Ctx, context.Background()), min(a.Flags.Timeout, discoverTimeout))
 	defer cancel()
-	id, nodes, err := c.Discover(ctx)
+	id, nodes, err := c.Admin().Discover(ctx)
 	if call, ok := errors.AsType[*client.Error](err); ok && call.Cause == context.DeadlineExceeded {
 		call.Cause = nil // a longer --timeout would not help
 	}

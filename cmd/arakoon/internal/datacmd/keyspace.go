@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/keyspace"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -111,8 +112,8 @@ func (s keySpaces) otherHas(ctx context.Context, span client.Span) bool {
 	defer cancel()
 	if !s.app.Flags.Etcd {
 		// Ask first, because a node treats a read of a disabled key space as a client's mistake.
-		features, err := s.client.Features(ctx, s.options...)
-		if err != nil || !slices.Contains(features, client.FeatureRevisions) {
+		features, err := s.client.Admin().Features(ctx, s.options...)
+		if err != nil || !slices.Contains(features, clusterinfo.FeatureRevisions) {
 			return false
 		}
 	}

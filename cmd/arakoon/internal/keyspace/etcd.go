@@ -25,7 +25,7 @@ type Etcd struct {
 func (s Etcd) Query(ctx context.Context, request mvcc.Request) (mvcc.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	return decodeResult(s.Client.QueryMVCC(ctx, mvcc.Encode(request), s.Options...))
+	return decodeResult(s.Client.Admin().QueryMVCC(ctx, mvcc.Encode(request), s.Options...))
 }
 
 func (s Etcd) update(ctx context.Context, operation mvcc.Request) (mvcc.Result, error) {
@@ -34,7 +34,7 @@ func (s Etcd) update(ctx context.Context, operation mvcc.Request) (mvcc.Result, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	return decodeResult(s.Client.UpdateMVCC(ctx, mvcc.Encode(mvcc.Txn{Then: []mvcc.Request{operation}})))
+	return decodeResult(s.Client.Admin().UpdateMVCC(ctx, mvcc.Encode(mvcc.Txn{Then: []mvcc.Request{operation}})))
 }
 
 func decodeResult(encoded []byte, err error) (mvcc.Result, error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -202,26 +203,26 @@ func (r *arakoonRun) doClusterAction(ctx context.Context) error {
 		n, err := r.c.KeyCount(ctx)
 		return r.print(err, fmt.Sprintln(n))
 	case "--who-master":
-		name, err := r.c.WhoMaster(ctx)
+		name, err := r.c.Admin().WhoMaster(ctx)
 		if errors.Is(err, client.ErrNoMaster) {
 			err = fmt.Errorf("Failure(\"No Master\"): %w", err)
 		}
 		return r.print(err, name+"\n")
 	case "--expect-progress-possible":
-		possible, err := r.c.ExpectProgressPossible(ctx, "")
+		possible, err := r.c.Admin().ExpectProgressPossible(ctx, "")
 		return r.print(err, fmt.Sprintln(possible))
 	case "--statistics":
-		s, err := r.c.Statistics(ctx, "")
+		s, err := r.c.Admin().Statistics(ctx, "")
 		return r.print(err, statisticsText(s))
 	case "--node-state":
-		state, err := r.c.CurrentState(ctx, r.invocation.args[0])
+		state, err := r.c.Admin().CurrentState(ctx, r.invocation.args[0])
 		return r.print(err, state+"\n")
 	case "--node-version":
-		v, err := r.c.Version(ctx, r.invocation.args[0])
+		v, err := r.c.Admin().Version(ctx, r.invocation.args[0])
 		return r.print(err, v.String()+"\n"+strings.TrimSuffix(v.Info, "\n")+"\n")
 	case "--ping":
 		start := time.Now()
-		version, err := r.c.Ping(ctx, r.node)
+		version, err := r.c.Admin().Ping(ctx, r.node)
 		return r.print(err, fmt.Sprintf("%s\ntook %f\n", version, time.Since(start).Seconds()))
 	}
 	panic("arakoon: unhandled action " + r.invocation.action)
@@ -270,7 +271,7 @@ func (r *arakoonRun) userFunction(ctx context.Context) error {
 }
 
 // statisticsText formats a statistics tree with one field per line.
-func statisticsText(s client.Statistic) string {
+func statisticsText(s clusterinfo.Statistic) string {
 	if s.List == nil {
 		return fmt.Sprintf("%s: %v\n", s.Name, s.Value)
 	}

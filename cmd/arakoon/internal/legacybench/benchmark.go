@@ -145,7 +145,7 @@ func (w *worker) runPhase(ctx context.Context, p phase) (err error) {
 func (w *worker) key(k int) string { return fmt.Sprintf("%03d%0*d", w.number, w.KeyBytes-3, k) }
 
 func (w *worker) whoMaster(ctx context.Context, _, _ int) error {
-	_, err := w.c.WhoMaster(ctx)
+	_, err := w.c.Admin().WhoMaster(ctx)
 	return err
 }
 

@@ -22,7 +22,7 @@ func (c *Cluster) EnableEtcd(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, own.Close()) }()
 	for {
-		err := own.EnableFeature(ctx, command.FeatureRevisions)
+		err := own.Admin().EnableFeature(ctx, command.FeatureRevisions)
 		if err == nil || ctx.Err() != nil {
 			return err
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -31,8 +32,8 @@ type Changer struct {
 	// known is the configuration of the members that were most recently discovered. It is used
 	// instead of File, because every node in File may be removed from the cluster.
 	known  *config.Config
-	master *config.Node       // nil if the master is unknown
-	last   *client.Membership // most recently received membership
+	master *config.Node            // nil if the master is unknown
+	last   *clusterinfo.Membership // most recently received membership
 }
 
 // Prepare finds the master and verifies that the newcomers can join the cluster. It does not change
@@ -70,7 +71,7 @@ func (c *Changer) withoutNewcomers(ctx context.Context, newcomers []*config.Node
 }
 
 // Members returns the membership that the master most recently reported.
-func (c *Changer) Members() *client.Membership { return c.last }
+func (c *Changer) Members() *clusterinfo.Membership { return c.last }
 
 // Warnings surveys the cluster and returns a warning for each configuration file that needs
 // updating.
@@ -99,7 +100,7 @@ func (c *Changer) findMaster(ctx context.Context) error {
 }
 
 // isMaster reports whether the node that reported m is the master. It may not be serving yet.
-func isMaster(m *client.Membership) bool { return m.Serving || m.Master == m.Source }
+func isMaster(m *clusterinfo.Membership) bool { return m.Serving || m.Master == m.Source }
 
 // survey makes one attempt to find the master.
 func (c *Changer) survey(ctx context.Context) error {
@@ -127,7 +128,7 @@ func (c *Changer) survey(ctx context.Context) error {
 
 // noMaster returns an error that wraps client.ErrNoMaster. If there is no quorum, the error lists
 // the missing voters.
-func noMaster(m *client.Membership) error {
+func noMaster(m *clusterinfo.Membership) error {
 	var without []string
 	for i := range m.Members {
 		if v := &m.Members[i]; v.Voter && !v.Votes {
@@ -171,7 +172,7 @@ func (c *Changer) Do(ctx context.Context, o core.MemberRequest) error {
 // checkIsMember returns an error if the request names a node that is not a member. The master
 // cannot detect this, because it treats a retried removal of an unknown node as successful. Without
 // this check, a mistyped name could lead the operator to shut down a node that is still a voter.
-func checkIsMember(o *core.MemberRequest, ms *client.Membership) error {
+func checkIsMember(o *core.MemberRequest, ms *clusterinfo.Membership) error {
 	switch name := o.Node.Name; {
 	case o.Op == core.MemberOpReplace && ms.Find(o.Old) == nil:
 		return rejection(o.Old + " is not a member. Next: arakoon member ls")

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -22,10 +22,10 @@ import (
 type fake struct {
 	config.Node
 	mu          sync.Mutex
-	memberships []client.Membership
+	memberships []clusterinfo.Membership
 }
 
-func newFake(t *testing.T, name string, memberships ...client.Membership) *fake {
+func newFake(t *testing.T, name string, memberships ...clusterinfo.Membership) *fake {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
@@ -70,14 +70,16 @@ func fileOf(nodes ...*fake) *config.Config {
 	return cfg
 }
 
-func voter(name string) client.Member { return client.Member{Name: name, Voter: true, Votes: true} }
-
-// known returns a membership as reported by a follower, and led as reported by the master a.
-func known(members ...client.Member) client.Membership {
-	return client.Membership{Cluster: "5a0c91e7", Rule: "majority", Members: members}
+func voter(name string) clusterinfo.Member {
+	return clusterinfo.Member{Name: name, Voter: true, Votes: true}
 }
 
-func led(members ...client.Member) client.Membership {
+// known returns a membership as reported by a follower, and led as reported by the master a.
+func known(members ...clusterinfo.Member) clusterinfo.Membership {
+	return clusterinfo.Membership{Cluster: "5a0c91e7", Rule: "majority", Members: members}
+}
+
+func led(members ...clusterinfo.Member) clusterinfo.Membership {
 	m := known(members...)
 	m.Master, m.Serving = "a", true
 	return m

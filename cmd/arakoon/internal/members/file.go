@@ -9,13 +9,13 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
 // File returns the text of a configuration file for servers and clients. The members are taken from
 // ms. All other options are copied from the file that cfg was loaded from, if there is one.
-func File(cfg *config.Config, ms *client.Membership) (string, error) {
+func File(cfg *config.Config, ms *clusterinfo.Membership) (string, error) {
 	old := &config.File{}
 	if cfg.File != "" {
 		var err error
@@ -57,7 +57,7 @@ func File(cfg *config.Config, ms *client.Membership) (string, error) {
 
 // missingNode returns the addresses of a member that is missing from cfg and could serve etcd
 // clients. It returns nil for any other member.
-func missingNode(cfg *config.Config, m *client.Member) *config.Node {
+func missingNode(cfg *config.Config, m *clusterinfo.Member) *config.Node {
 	if cfg.Node(m.Name) != nil || m.Witness || len(m.IPs) == 0 {
 		return nil
 	}
@@ -67,9 +67,9 @@ func missingNode(cfg *config.Config, m *client.Member) *config.Node {
 // listed reports whether a member belongs in the "cluster" option. Joining nodes are included
 // because clients must know about future voters. Witnesses are included because a configuration
 // file cannot declare a witness as a learner.
-func listed(m *client.Member) bool { return m.Voter || m.Joining || m.Witness }
+func listed(m *clusterinfo.Member) bool { return m.Voter || m.Joining || m.Witness }
 
-func global(s *section, id string, ms *client.Membership) *section {
+func global(s *section, id string, ms *clusterinfo.Membership) *section {
 	var voters []string
 	for i := range ms.Members {
 		if listed(&ms.Members[i]) {
@@ -91,7 +91,7 @@ func global(s *section, id string, ms *client.Membership) *section {
 	return s
 }
 
-func member(s *section, m *client.Member) *section {
+func member(s *section, m *clusterinfo.Member) *section {
 	if len(m.IPs) > 0 {
 		s.set("ip", strings.Join(m.IPs, ", "))
 		s.set("client_port", strconv.Itoa(m.ClientPort))

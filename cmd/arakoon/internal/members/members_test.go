@@ -15,7 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
@@ -23,7 +23,7 @@ import (
 var (
 	addB    = core.MemberRequest{Op: core.MemberOpAdd, Node: core.Member{Name: "b"}}
 	alone   = led(voter("a"))
-	joining = led(voter("a"), client.Member{Name: "b", Joining: true})
+	joining = led(voter("a"), clusterinfo.Member{Name: "b", Joining: true})
 	joined  = led(voter("a"), voter("b"))
 )
 
@@ -47,13 +47,13 @@ func TestAskBeforeRecovery_DoesNotTakeAnOCamlNodeForALostOne(t *testing.T) {
 }
 
 func TestCheckJoinable_RefusesANodeWithAnotherFile(t *testing.T) {
-	for want, file := range map[string]client.NodeFile{
+	for want, file := range map[string]clusterinfo.NodeFile{
 		`runs with datacentre = "west", but this configuration file specifies ""`: {Cluster: "5a0c91e7", Datacentre: "west"},
 		"runs with witness = true":             {Cluster: "5a0c91e7", Witness: true},
 		"runs with messaging_port = 7":         {Cluster: "5a0c91e7", MessagingPort: 7},
 		"belongs to another cluster, 00000001": {Cluster: "00000001"},
 	} {
-		require.ErrorContains(t, checkJoinable(response{node: &config.Node{Name: "b"}, membership: &client.Membership{File: file}}, &client.Membership{Cluster: "5a0c91e7"}), want)
+		require.ErrorContains(t, checkJoinable(response{node: &config.Node{Name: "b"}, membership: &clusterinfo.Membership{File: file}}, &clusterinfo.Membership{Cluster: "5a0c91e7"}), want)
 	}
 }
 
@@ -73,7 +73,7 @@ func TestSurvey_TwoClustersAreToldApartByTheFileOnly(t *testing.T) {
 }
 
 func TestSurvey_KeepsAnAddressThatWorks(t *testing.T) {
-	file := fileOf(newFake(t, "a", known(client.Member{Name: "a", Voter: true, IPs: []string{"127.0.0.1"}, ClientPort: 1})))
+	file := fileOf(newFake(t, "a", known(clusterinfo.Member{Name: "a", Voter: true, IPs: []string{"127.0.0.1"}, ClientPort: 1})))
 	s := RunSurvey(t.Context(), file)
 	require.Equal(t, file, s.Config())
 	require.Empty(t, s.Warnings())
@@ -130,7 +130,7 @@ func TestFile_IsOneThatServersRead(t *testing.T) {
 		"[gone]\nip = h0\netcd_port = 2379\n"+rest+"[a]\nlearner = true\nip = h1\n"+rest+"[copy]\nlearner = true\nip = h2\n"+rest), 0o600))
 	old, _, err := config.LoadClient(path)
 	require.NoError(t, err)
-	ms := known(voter("a"), client.Member{Name: "w", Witness: true}, client.Member{Name: "l"})
+	ms := known(voter("a"), clusterinfo.Member{Name: "w", Witness: true}, clusterinfo.Member{Name: "l"})
 	for i := range ms.Members {
 		m := &ms.Members[i]
 		m.IPs, m.ClientPort, m.MessagingPort = []string{"at-" + m.Name}, 3, 4
@@ -151,7 +151,7 @@ func TestFile_IsOneThatServersRead(t *testing.T) {
 
 func TestFile_WithoutATemplateHasTheClustersLeasePeriod(t *testing.T) {
 	ms := known(voter("a"))
-	ms.Health = &client.Health{LeasePeriodMS: 750}
+	ms.Health = &clusterinfo.Health{LeasePeriodMS: 750}
 	text, err := File(&config.Config{ClusterID: "ricky"}, &ms)
 	require.NoError(t, err)
 	require.Contains(t, text, "lease_period_ms = 750\n")

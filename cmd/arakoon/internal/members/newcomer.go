@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -25,7 +25,7 @@ func (c *Changer) checkNewcomer(ctx context.Context, n *config.Node) error {
 
 // checkJoinable returns an error if the node's response shows that it cannot join the cluster that
 // ms describes.
-func checkJoinable(a response, ms *client.Membership) error {
+func checkJoinable(a response, ms *clusterinfo.Membership) error {
 	cluster := ms.Cluster
 	n := a.node
 	m := a.membership
@@ -47,7 +47,7 @@ func checkJoinable(a response, ms *client.Membership) error {
 // checkSameSection returns an error if the node is running with options that differ from those in
 // the membership request. For example, recording a witness as a full voter could leave its
 // datacentre without any copy of the data.
-func checkSameSection(n *config.Node, own *client.NodeFile) error {
+func checkSameSection(n *config.Node, own *clusterinfo.NodeFile) error {
 	for _, o := range []struct {
 		key         string
 		here, there any

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // inEffect reports whether the membership ms already reflects the request o.
-func inEffect(o *core.MemberRequest, ms *client.Membership) bool {
+func inEffect(o *core.MemberRequest, ms *clusterinfo.Membership) bool {
 	switch m := ms.Find(o.Node.Name); o.Op {
 	case core.MemberOpRemove:
 		return m == nil
@@ -22,7 +22,7 @@ func inEffect(o *core.MemberRequest, ms *client.Membership) bool {
 
 // inProgress reports whether the request o is in the log but not yet complete. The cluster finishes
 // such a request without further action by the client.
-func inProgress(o *core.MemberRequest, ms *client.Membership) bool {
+func inProgress(o *core.MemberRequest, ms *clusterinfo.Membership) bool {
 	m := ms.Find(o.Node.Name)
 	old := ms.Find(o.Old)
 	switch {
@@ -58,7 +58,7 @@ func (u *Unfinished) Error() string {
 }
 
 // Count returns a one-line summary of the number of active voters and the quorum size.
-func Count(ms *client.Membership) string {
+func Count(ms *clusterinfo.Membership) string {
 	votes := 0
 	for i := range ms.Members {
 		if ms.Members[i].Votes {
@@ -70,7 +70,7 @@ func Count(ms *client.Membership) string {
 
 // Outcome describes the effect of a completed request, one sentence per element. The arguments was
 // and is are the memberships before and after the change.
-func Outcome(o *core.MemberRequest, was, is *client.Membership) []string {
+func Outcome(o *core.MemberRequest, was, is *clusterinfo.Membership) []string {
 	name := o.Node.Name
 	since := fmt.Sprintf("since instance %d: a majority is %d of %d", is.Epoch, is.Needed, is.Voters)
 	lines := []string{name + " votes " + since}
@@ -100,9 +100,9 @@ func Outcome(o *core.MemberRequest, was, is *client.Membership) []string {
 
 // onlyIn returns a line of text for each voter in membership a whose datacentre has no voter in
 // membership b.
-func onlyIn(a, b *client.Membership, format string) (lines []string) {
+func onlyIn(a, b *clusterinfo.Membership, format string) (lines []string) {
 	for _, m := range a.Members {
-		if m.Voter && !slices.ContainsFunc(b.Members, func(o client.Member) bool { return o.Voter && o.Datacentre == m.Datacentre }) {
+		if m.Voter && !slices.ContainsFunc(b.Members, func(o clusterinfo.Member) bool { return o.Voter && o.Datacentre == m.Datacentre }) {
 			lines = append(lines, fmt.Sprintf(format, m.Datacentre))
 		}
 	}

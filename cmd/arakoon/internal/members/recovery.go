@@ -14,6 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -61,7 +62,7 @@ func isOCaml(err error) bool {
 	return ok && call.Code == command.CodeUserHookNotFound
 }
 
-func responseOf(m *client.Membership) recovery.Response {
+func responseOf(m *clusterinfo.Membership) recovery.Response {
 	r := recovery.Response{Node: m.Source, Cluster: m.Cluster, Ancestors: m.Ancestors, Serving: m.Serving, Majority: m.Needed}
 	if self := m.Find(m.Source); self != nil {
 		r.Witness = self.Witness

@@ -10,6 +10,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // safeToStopInterval is the polling interval of WaitSafeToStop.
@@ -75,8 +76,8 @@ func (q *stopCheck) check(ctx context.Context) error {
 	return nil
 }
 
-func (q *stopCheck) queryMaster(ctx context.Context) (*client.Membership, error) {
-	ms, err := q.client.Members(ctx, "")
+func (q *stopCheck) queryMaster(ctx context.Context) (*clusterinfo.Membership, error) {
+	ms, err := q.client.Admin().Members(ctx, "")
 	if err != nil {
 		return nil, err
 	}
@@ -90,8 +91,8 @@ func (q *stopCheck) queryMaster(ctx context.Context) (*client.Membership, error)
 
 // checkVoter verifies that the named voter can reach all other remaining voters, has intact files,
 // and has caught up with the master.
-func (q *stopCheck) checkVoter(ctx context.Context, name string, others []client.Member) error {
-	ms, err := q.client.Members(ctx, name)
+func (q *stopCheck) checkVoter(ctx context.Context, name string, others []clusterinfo.Member) error {
+	ms, err := q.client.Admin().Members(ctx, name)
 	if err != nil {
 		return fmt.Errorf("%s does not respond (%v)", name, cause(err))
 	}
@@ -113,7 +114,7 @@ func (q *stopCheck) checkVoter(ctx context.Context, name string, others []client
 
 // allVote returns an error unless all the given voters are active, according to the node that
 // reported ms.
-func allVote(ms *client.Membership, voters []client.Member) error {
+func allVote(ms *clusterinfo.Membership, voters []clusterinfo.Member) error {
 	for _, v := range voters {
 		switch m := ms.Find(v.Name); {
 		case m == nil:
@@ -125,13 +126,13 @@ func allVote(ms *client.Membership, voters []client.Member) error {
 	return nil
 }
 
-func otherVoters(ms *client.Membership, name string) []client.Member {
-	return slices.DeleteFunc(slices.Clone(ms.Members), func(m client.Member) bool { return !m.Voter || m.Name == name })
+func otherVoters(ms *clusterinfo.Membership, name string) []clusterinfo.Member {
+	return slices.DeleteFunc(slices.Clone(ms.Members), func(m clusterinfo.Member) bool { return !m.Voter || m.Name == name })
 }
 
 // whyRequired returns the reason why stopping the named node would block updates even if all other
 // nodes are healthy, or "" if it would not.
-func whyRequired(ms *client.Membership, name, onlyMaster string) string {
+func whyRequired(ms *clusterinfo.Membership, name, onlyMaster string) string {
 	self := ms.Find(name)
 	others := otherVoters(ms, name)
 	switch {
@@ -141,9 +142,9 @@ func whyRequired(ms *client.Membership, name, onlyMaster string) string {
 		return "it is the only voter"
 	case len(others) < ms.Needed:
 		return fmt.Sprintf("a majority is %d of the %d voters", ms.Needed, ms.Voters)
-	case name == onlyMaster || !slices.ContainsFunc(others, func(m client.Member) bool { return !m.Witness }):
+	case name == onlyMaster || !slices.ContainsFunc(others, func(m clusterinfo.Member) bool { return !m.Witness }):
 		return "no other node may become master"
-	case ms.Rule == core.RuleLocality.String() && !slices.ContainsFunc(others, func(m client.Member) bool { return m.Datacentre == self.Datacentre }):
+	case ms.Rule == core.RuleLocality.String() && !slices.ContainsFunc(others, func(m clusterinfo.Member) bool { return m.Datacentre == self.Datacentre }):
 		return "it is the only voter of datacentre " + self.Datacentre + ", which every update needs"
 	}
 	return ""

@@ -5,19 +5,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 func TestWhichNodesAreRequired(t *testing.T) {
-	a := client.Member{Name: "a", Voter: true, Datacentre: "west"}
-	b := client.Member{Name: "b", Voter: true, Datacentre: "east"}
-	c := client.Member{Name: "c", Voter: true, Datacentre: "east"}
-	witness, learner := client.Member{Name: "w", Voter: true, Witness: true}, client.Member{Name: "l"}
-	of := func(rule string, voters ...client.Member) *client.Membership {
-		return &client.Membership{Rule: rule, Voters: len(voters), Needed: len(voters)/2 + 1, Members: append(voters, learner)}
+	a := clusterinfo.Member{Name: "a", Voter: true, Datacentre: "west"}
+	b := clusterinfo.Member{Name: "b", Voter: true, Datacentre: "east"}
+	c := clusterinfo.Member{Name: "c", Voter: true, Datacentre: "east"}
+	witness, learner := clusterinfo.Member{Name: "w", Voter: true, Witness: true}, clusterinfo.Member{Name: "l"}
+	of := func(rule string, voters ...clusterinfo.Member) *clusterinfo.Membership {
+		return &clusterinfo.Membership{Rule: rule, Voters: len(voters), Needed: len(voters)/2 + 1, Members: append(voters, learner)}
 	}
 	for _, k := range []struct {
-		members                *client.Membership
+		members                *clusterinfo.Membership
 		name, onlyMaster, want string
 	}{
 		{of("majority", a, b, c), "a", "", ""},
@@ -36,7 +36,7 @@ func TestWhichNodesAreRequired(t *testing.T) {
 }
 
 func TestUnreachableVoterMakesStoppingUnsafe(t *testing.T) {
-	ms := &client.Membership{Source: "a", Members: []client.Member{
+	ms := &clusterinfo.Membership{Source: "a", Members: []clusterinfo.Member{
 		{Name: "a", Voter: true, Votes: true}, {Name: "b", Voter: true, Votes: true}, {Name: "c", Voter: true, Note: "unreachable"}}}
 	require.EqualError(t, allVote(ms, otherVoters(ms, "b")), "c is not voting, according to a (unreachable)")
 	require.NoError(t, allVote(ms, otherVoters(ms, "c")))

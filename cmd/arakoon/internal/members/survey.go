@@ -14,6 +14,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -38,7 +39,7 @@ type Survey struct {
 // response is the result of querying one node at one address.
 type response struct {
 	node       *config.Node
-	membership *client.Membership
+	membership *clusterinfo.Membership
 	err        error
 }
 
@@ -61,7 +62,7 @@ func queryNodeWithin(ctx context.Context, file *config.Config, n *config.Node, l
 	defer func() { _ = c.Close() }()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	m, err := c.Members(ctx, n.Name)
+	m, err := c.Admin().Members(ctx, n.Name)
 	if err == nil && m.Source != n.Name {
 		err = fmt.Errorf("expected node %s at this address, but node %s responded", n.Name, m.Source)
 		m = nil
@@ -88,7 +89,7 @@ func clientAddresses(n *config.Node) (all []string) {
 func addressText(n *config.Node) string { return strings.Join(clientAddresses(n), ", ") }
 
 // nodeOf converts a member to a node configuration.
-func nodeOf(m *client.Member) *config.Node {
+func nodeOf(m *clusterinfo.Member) *config.Node {
 	return &config.Node{Name: m.Name, IPs: m.IPs, ClientPort: m.ClientPort, MessagingPort: m.MessagingPort, AdminPort: m.AdminPort,
 		AdminIP: m.AdminIP, Datacentre: m.Datacentre, Witness: m.Witness, Learner: !m.Voter}
 }
@@ -146,12 +147,12 @@ func (s *Survey) record(a response) {
 
 // isOurCluster reports whether m has members and matches the configured cluster_incarnation, if one
 // is set.
-func (s *Survey) isOurCluster(m *client.Membership) bool {
+func (s *Survey) isOurCluster(m *clusterinfo.Membership) bool {
 	return m != nil && len(m.Members) > 0 && m.Matches(cmp.Or(s.file.ClusterIncarnation, m.Cluster))
 }
 
 // isReplaced reports whether a node that responded belongs to a cluster that was recovered from m's.
-func (s *Survey) isReplaced(m *client.Membership) bool {
+func (s *Survey) isReplaced(m *clusterinfo.Membership) bool {
 	for _, r := range s.responses {
 		if r.membership != nil && slices.Contains(r.membership.Ancestors, m.Cluster) {
 			return true
@@ -165,8 +166,8 @@ func (s *Survey) names() []string { return slices.Sorted(maps.Keys(s.responses))
 // Best returns the newest membership that any node reported, preferring the master's if several are
 // equally new. It returns an error if no node reported one, or if the nodes belong to different
 // clusters. Nodes of a cluster that was replaced by a recovered one are ignored if that one responded.
-func (s *Survey) Best() (*client.Membership, error) {
-	var best *client.Membership
+func (s *Survey) Best() (*clusterinfo.Membership, error) {
+	var best *clusterinfo.Membership
 	for _, name := range s.names() {
 		switch m := s.responses[name].membership; {
 		case !s.isOurCluster(m), s.isReplaced(m):
@@ -185,7 +186,7 @@ func (s *Survey) Best() (*client.Membership, error) {
 
 // sourceRank ranks the node that reported m by how reliably it can observe which voters are active.
 // The master ranks highest, followed by active voters.
-func sourceRank(m *client.Membership) int {
+func sourceRank(m *clusterinfo.Membership) int {
 	switch self := m.Find(m.Source); {
 	case isMaster(m):
 		return 2
@@ -240,7 +241,7 @@ func (s *Survey) Config(named ...string) *config.Config {
 
 // locate returns the node configuration of a member. It uses the section in the configuration file
 // unless that is missing or the member has moved.
-func (s *Survey) locate(m *client.Member) config.Node {
+func (s *Survey) locate(m *clusterinfo.Member) config.Node {
 	n := *nodeOf(m)
 	own := s.file.Node(m.Name)
 	if own != nil && !s.moved(own, m) {
@@ -257,7 +258,7 @@ func (s *Survey) locate(m *client.Member) config.Node {
 
 // moved reports whether the node's configured address did not work and the membership lists a
 // different one.
-func (s *Survey) moved(n *config.Node, m *client.Member) bool {
+func (s *Survey) moved(n *config.Node, m *clusterinfo.Member) bool {
 	a := s.responses[n.Name]
 	works := a.node == n && a.err == nil
 	return !works && len(m.Addresses()) > 0 && addressText(n) != addressText(nodeOf(m))
@@ -306,7 +307,7 @@ func (s *Survey) Warnings() (all []string) {
 // Protection holds the TLS and authentication settings that a node reported.
 type Protection struct {
 	Node string
-	client.Protection
+	clusterinfo.Protection
 }
 
 // Protections returns the security settings of all nodes that responded, sorted by node name.
@@ -332,7 +333,7 @@ func (s *Survey) LeasePeriods() map[time.Duration][]string {
 }
 
 // Health returns the health that a node reported, or nil if it reported none.
-func (s *Survey) Health(name string) *client.Health {
+func (s *Survey) Health(name string) *clusterinfo.Health {
 	if m := s.responses[name].membership; m != nil {
 		return m.Health
 	}
@@ -346,7 +347,7 @@ func (s *Survey) IsWitness(name string) bool {
 }
 
 // leasePeriod returns the lease period of the node that reported m, or 0 if it is unknown.
-func leasePeriod(m *client.Membership) time.Duration {
+func leasePeriod(m *clusterinfo.Membership) time.Duration {
 	if m.Health == nil {
 		return 0
 	}

@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -225,7 +225,7 @@ func (a *App) PrintSteps(lines, next []string) error {
 }
 
 // GrantObject returns the JSON form of a role on a prefix.
-func (a *App) GrantObject(g client.Grant) Object {
+func (a *App) GrantObject(g clusterinfo.Grant) Object {
 	o := Object{"role": g.Role.String()}
 	a.Put(o, "prefix", []byte(g.Prefix))
 	return o

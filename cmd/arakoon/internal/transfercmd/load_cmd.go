@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -142,25 +143,25 @@ func dismissLoad(ctx context.Context, a *term.App, text string) error {
 		if !isUnfinished(m.Health, id) {
 			return fmt.Errorf("unfinished load %s: %w (arakoon status lists the unfinished loads)", text, client.ErrNotFound)
 		}
-		return a.PrintOutcome(c.RecordLoad(ctx, command.RecordLoad{ID: id, Finished: true}))
+		return a.PrintOutcome(c.Admin().RecordLoad(ctx, command.RecordLoad{ID: id, Finished: true}))
 	})
 }
 
 // masterMembership returns the membership and health according to the master. Health is not nil.
 // Both are empty for the OCaml Arakoon.
-func masterMembership(ctx context.Context, c *client.Client) (*client.Membership, error) {
+func masterMembership(ctx context.Context, c *client.Client) (*clusterinfo.Membership, error) {
 	// Any node responds to Members, so a linearizable read must locate the master first.
-	_, err := c.Features(ctx)
+	_, err := c.Admin().Features(ctx)
 	if err != nil && !errors.Is(err, client.ErrNotFound) {
 		return nil, err
 	}
-	m, err := c.Members(ctx, "")
+	m, err := c.Admin().Members(ctx, "")
 	if errors.Is(err, client.ErrRefused) {
-		return &client.Membership{Health: &client.Health{}}, nil
+		return &clusterinfo.Membership{Health: &clusterinfo.Health{}}, nil
 	}
 	return m, err
 }
 
-func isUnfinished(h *client.Health, id uint64) bool {
-	return slices.ContainsFunc(h.Loads, func(l client.Load) bool { return l.ID == fmt.Sprintf("%016x", id) })
+func isUnfinished(h *clusterinfo.Health, id uint64) bool {
+	return slices.ContainsFunc(h.Loads, func(l clusterinfo.Load) bool { return l.ID == fmt.Sprintf("%016x", id) })
 }

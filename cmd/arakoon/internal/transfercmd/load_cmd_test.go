@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -33,8 +33,8 @@ func (f forever) Read(p []byte) (int, error) {
 }
 
 func TestLoad_NeedsSpaceForTheLogAndTheStore(t *testing.T) {
-	require.NoError(t, checkLoadFits("n", &client.Health{DiskFree: 200}, 100))
-	require.NoError(t, checkLoadFits("n", &client.Health{}, 100), "the free space is unknown")
-	require.Equal(t, term.ExitLimit, term.ExitCode(checkLoadFits("n", &client.Health{DiskFree: 199}, 100)))
-	require.Equal(t, term.ExitLimit, term.ExitCode(checkLoadFits("n", &client.Health{DiskFree: 200, DiskLow: true}, 1)))
+	require.NoError(t, checkLoadFits("n", &clusterinfo.Health{DiskFree: 200}, 100))
+	require.NoError(t, checkLoadFits("n", &clusterinfo.Health{}, 100), "the free space is unknown")
+	require.Equal(t, term.ExitLimit, term.ExitCode(checkLoadFits("n", &clusterinfo.Health{DiskFree: 199}, 100)))
+	require.Equal(t, term.ExitLimit, term.ExitCode(checkLoadFits("n", &clusterinfo.Health{DiskFree: 200, DiskLow: true}, 1)))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // loader performs one load. It reads the input three times: to check it, to compare it with the
@@ -33,9 +34,9 @@ type loader struct {
 	leased       int // number of keys that are skipped because they had a lease
 
 	// These fields describe the cluster.
-	members     *client.Membership
-	users       []client.User // the users that the caller can see
-	enablesEtcd bool          // the load must enable the etcd key space, which is then empty
+	members     *clusterinfo.Membership
+	users       []clusterinfo.User // the users that the caller can see
+	enablesEtcd bool               // the load must enable the etcd key space, which is then empty
 
 	// These fields are the result of the comparison.
 	unchanged     []bool    // for each key to load, whether it need not be written
@@ -131,7 +132,7 @@ func (l *loader) inspectCluster(ctx context.Context) (err error) {
 		l.warn("arakoon status cannot show this load if it is interrupted, because the cluster runs the OCaml Arakoon")
 		return nil
 	}
-	l.users, err = l.client.Users(ctx)
+	l.users, err = l.client.Admin().Users(ctx)
 	return err
 }
 
@@ -143,7 +144,7 @@ func (l *loader) isOCaml() bool { return l.members.Source == "" }
 // name, because it can see another user's grant only if it is an admin on that grant's prefix.
 func (l *loader) require(role command.Role, key string) error {
 	covers := func(g command.Grant) bool { return g.Role >= role && strings.HasPrefix(key, g.Prefix) }
-	if len(l.users) == 0 || slices.ContainsFunc(l.users, func(u client.User) bool { return slices.ContainsFunc(u.Grants, covers) }) {
+	if len(l.users) == 0 || slices.ContainsFunc(l.users, func(u clusterinfo.User) bool { return slices.ContainsFunc(u.Grants, covers) }) {
 		return nil
 	}
 	return fmt.Errorf("%w: you lack the role %v on %s", client.ErrDenied, role, command.QuoteShort(key))
@@ -161,7 +162,7 @@ func (l *loader) inspectEtcd(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.app.Flags.Timeout)
 	defer cancel()
-	features, err := l.client.Features(ctx)
+	features, err := l.client.Admin().Features(ctx)
 	if err != nil {
 		return err
 	}
@@ -361,7 +362,7 @@ func (l *loader) checkSpace(ctx context.Context) error {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, connect.PingTimeout)
-		other, err := l.client.Members(ctx, m.Name)
+		other, err := l.client.Admin().Members(ctx, m.Name)
 		cancel()
 		if err != nil || other.Health == nil {
 			continue // the load does not need this node
@@ -374,7 +375,7 @@ func (l *loader) checkSpace(ctx context.Context) error {
 }
 
 // checkLoadFits returns an error if a node has no space for keys and values of the given size.
-func checkLoadFits(node string, h *client.Health, bytes uint64) error {
+func checkLoadFits(node string, h *clusterinfo.Health, bytes uint64) error {
 	needed := 2 * bytes // once in the log and once in the store
 	if !h.DiskLow && (h.DiskFree == 0 || needed <= h.DiskFree) {
 		return nil

@@ -70,7 +70,7 @@ func (w *loadWriter) sendRecord(ctx context.Context) error {
 		return nil
 	}
 	w.record.Done = uint64(w.done())
-	err := w.toNative.Retry(ctx, func(ctx context.Context) error { return w.client.RecordLoad(ctx, w.record) })
+	err := w.toNative.Retry(ctx, func(ctx context.Context) error { return w.client.Admin().RecordLoad(ctx, w.record) })
 	if errors.Is(err, client.ErrDenied) && isUnfinished(w.members.Health, w.record.ID) {
 		w.app.PrintWarnings([]string{fmt.Sprintf("another user has an unfinished load of the same input. "+
 			"That user or an admin can clear it with arakoon load --dismiss %016x", w.record.ID)})
@@ -85,7 +85,7 @@ func (w *loadWriter) startEtcd(ctx context.Context) error {
 		return nil
 	}
 	return w.toEtcd.Retry(ctx, func(ctx context.Context) error {
-		return w.client.EnableFeature(ctx, command.FeatureRevisions)
+		return w.client.Admin().EnableFeature(ctx, command.FeatureRevisions)
 	})
 }
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // maxBackupLag is the lag of the archive above which the status warns. It is twice the lag of a
@@ -12,7 +12,7 @@ import (
 const maxBackupLag = 10 * time.Second
 
 // backupTrouble reports a node whose continuous backup fails, lags or cannot restore the present.
-func backupTrouble(name string, h *client.Health) *Finding {
+func backupTrouble(name string, h *clusterinfo.Health) *Finding {
 	b := h.Backup
 	if b == nil {
 		return nil
@@ -56,14 +56,14 @@ func (c *Cluster) Backup() []Fact {
 		case h.Backup.Active && r.Response.Serving:
 			return BackupFacts(h.Backup)
 		default:
-			facts = BackupFacts(&client.BackupStatus{})
+			facts = BackupFacts(&clusterinfo.BackupStatus{})
 		}
 	}
 	return facts
 }
 
 // BackupFacts describes the archive, given the status that the master reported.
-func BackupFacts(b *client.BackupStatus) []Fact {
+func BackupFacts(b *clusterinfo.BackupStatus) []Fact {
 	if !b.Active {
 		return []Fact{{"backup", "no master reports on the archive (arakoon backup list reads it directly)"}}
 	}
@@ -102,7 +102,7 @@ func BackupFacts(b *client.BackupStatus) []Fact {
 // backupTime keeps the fraction of a second, so that both ends of a range are valid for --to-time.
 func backupTime(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
 
-func backupPoint(p client.BackupPoint) string {
+func backupPoint(p clusterinfo.BackupPoint) string {
 	if p.Time.IsZero() {
 		return fmt.Sprint("instance ", p.Instance)
 	}

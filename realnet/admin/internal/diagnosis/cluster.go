@@ -17,30 +17,30 @@ import (
 	"slices"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // Cluster holds the reports that the local node has collected about all nodes.
 type Cluster struct {
-	Local       *client.Membership // the local node's own view of the membership
-	Nodes       []Report           // one report for each member and for the local node
-	LeasePeriod time.Duration      // the local node's lease period
-	Loads       []client.Load      // the unfinished loads, according to the local node
+	Local       *clusterinfo.Membership // the local node's own view of the membership
+	Nodes       []Report                // one report for each member and for the local node
+	LeasePeriod time.Duration           // the local node's lease period
+	Loads       []clusterinfo.Load      // the unfinished loads, according to the local node
 }
 
 // A Report holds the information collected about one node.
 type Report struct {
-	client.Member                    // the member as known to the local node
-	Response      *client.Membership // nil if the node did not respond, and otherwise includes its Health
-	Failure       string             // reason why the node did not respond
-	Connected     bool               // whether the local node has a peer connection to the node
+	clusterinfo.Member                         // the member as known to the local node
+	Response           *clusterinfo.Membership // nil if the node did not respond, and otherwise includes its Health
+	Failure            string                  // reason why the node did not respond
+	Connected          bool                    // whether the local node has a peer connection to the node
 	// Disconnected is the time since the peer connection was lost. It is 0 if the node is connected
 	// or has never been connected.
 	Disconnected time.Duration
 }
 
 // Health returns the health that the node reported, or nil if the node did not respond.
-func (r Report) Health() *client.Health {
+func (r Report) Health() *clusterinfo.Health {
 	if r.Response == nil {
 		return nil
 	}
@@ -93,7 +93,7 @@ func (c *Cluster) master() *Report {
 }
 
 // membership returns the master's view of the membership, falling back to the local node's view.
-func (c *Cluster) membership() *client.Membership {
+func (c *Cluster) membership() *clusterinfo.Membership {
 	if m := c.master(); m != nil && m.Response != nil {
 		return m.Response
 	}

@@ -8,20 +8,20 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/realnet/certs"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // healthy is a cluster of voters a, b, c and so on, as its master a sees it.
 func healthy(n int) *Cluster {
 	c := &Cluster{LeasePeriod: 10 * time.Second}
-	var members []client.Member
+	var members []clusterinfo.Member
 	for i := range n {
-		members = append(members, client.Member{Name: string(rune('a' + i)), Voter: true, Votes: true})
+		members = append(members, clusterinfo.Member{Name: string(rune('a' + i)), Voter: true, Votes: true})
 	}
 	for _, m := range members {
-		c.Nodes = append(c.Nodes, Report{Member: m, Connected: true, Response: &client.Membership{Source: m.Name, Master: "a", Serving: m.Name == "a",
+		c.Nodes = append(c.Nodes, Report{Member: m, Connected: true, Response: &clusterinfo.Membership{Source: m.Name, Master: "a", Serving: m.Name == "a",
 			Cluster: "5a0c91e7", Voters: n, Needed: n/2 + 1, Members: slices.Clone(members),
-			Health: &client.Health{Vote: "votes", Build: "v1", DiskFree: 50 << 30, DiskSize: 100 << 30}}})
+			Health: &clusterinfo.Health{Vote: "votes", Build: "v1", DiskFree: 50 << 30, DiskSize: 100 << 30}}})
 	}
 	c.Local = c.Nodes[0].Response
 	return c
@@ -31,10 +31,10 @@ func healthy(n int) *Cluster {
 type event func(c *Cluster)
 
 func period(i int, ms int64) event {
-	return health(i, func(h *client.Health) { h.LeasePeriodMS = ms })
+	return health(i, func(h *clusterinfo.Health) { h.LeasePeriodMS = ms })
 }
 
-func health(i int, edit func(h *client.Health)) event {
+func health(i int, edit func(h *clusterinfo.Health)) event {
 	return func(c *Cluster) { edit(c.Nodes[i].Health()) }
 }
 
@@ -45,7 +45,7 @@ func down(i int) event {
 }
 
 func loseVote(i int, why string) event {
-	return health(i, func(h *client.Health) { h.Vote, h.VoteLost = why, true })
+	return health(i, func(h *clusterinfo.Health) { h.Vote, h.VoteLost = why, true })
 }
 
 func warn(i int, text string) event {
@@ -64,7 +64,7 @@ const (
 )
 
 var (
-	nearlyFull = health(2, func(h *client.Health) { h.DiskFree = 9 << 30 })
+	nearlyFull = health(2, func(h *clusterinfo.Health) { h.DiskFree = 9 << 30 })
 	refusal    = "no connection to c: " + (&certs.Error{Reason: certs.Expired}).Error()
 )
 
@@ -85,35 +85,35 @@ func TestDiagnosis(t *testing.T) {
 		{3, []event{resign}, "There is no master, although a majority can vote. Next: wait 20 s", stopped},
 		{3, []event{func(c *Cluster) { c.Local = c.Nodes[1].Response }, down(0)}, "There is no master, although", stopped},
 		{3, []event{resign, loseVote(1, "damaged log"), loseVote(2, "damaged log")}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: wait while", stopped},
-		{3, []event{resign, health(2, func(h *client.Health) { h.Undecided, h.Waiting = 7, "instance 7 is lost. Next: recover" })}, "There is no master: instance 7 is lost. Next: recover", stopped},
+		{3, []event{resign, health(2, func(h *clusterinfo.Health) { h.Undecided, h.Waiting = 7, "instance 7 is lost. Next: recover" })}, "There is no master: instance 7 is lost. Next: recover", stopped},
 		{3, []event{resign, down(1), down(2)}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: bring back b and c, each", stopped},
 		{3, []event{resign, down(1), loseVote(2, "new disk")}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: bring back b, with", stopped},
 		{3, []event{resign, loseVote(1, "new disk"), loseVote(2, "new disk")}, "There is no master: 1 of 3 voters can vote, and a majority is 2. Next: find the disks", stopped},
-		{3, []event{resign, down(1), health(2, func(h *client.Health) { h.Conflicts = []string{"a"} })},
+		{3, []event{resign, down(1), health(2, func(h *clusterinfo.Health) { h.Conflicts = []string{"a"} })},
 			"There is no master, and c reports conflicting histories. Next: keep all files and start all voters. If there is still no master, stop the nodes and run arakoon cluster recover", stopped},
-		{3, []event{func(c *Cluster) { *c.Local = client.Membership{Source: "a", Health: &client.Health{}} }}, "There is no master: the cluster has not been bootstrapped", stopped},
+		{3, []event{func(c *Cluster) { *c.Local = clusterinfo.Membership{Source: "a", Health: &clusterinfo.Health{}} }}, "There is no master: the cluster has not been bootstrapped", stopped},
 		{3, []event{loseVote(2, "new disk"), nearlyFull}, "c has no vote (new disk). Next: wait", spareNone},
 		{3, []event{loseVote(2, "replaced disk")}, "c has no vote (replaced disk). Next: shut it down. If its replacement disk is lost, run arakoon member promote c", spareNone},
 		{3, []event{nearlyFull, warn(0, ending)}, "The disk of c is nearly full: 9216 MiB of 100 GiB are free. Next: free space", spareOne},
-		{3, []event{down(2), health(1, func(h *client.Health) { h.DiskLow = true })}, "The disk of b is full", spareNone},
-		{3, []event{health(2, func(h *client.Health) { h.Hanging = "a sync for 4 s" })}, "c is stalled: a sync for 4 s. Next: check its disk", spareNone},
-		{3, []event{health(2, func(h *client.Health) { h.TooLarge = "refused a response" })}, "c refused a response. Next: give the node more memory", spareOne},
-		{3, []event{health(2, func(h *client.Health) { h.Clock = "the clock is wrong. Next: correct it" })}, "c reports: the clock is wrong. Next: correct it", spareOne},
-		{3, []event{health(2, func(h *client.Health) { h.Diverged = true })}, "The state of c differs", spareNone},
-		{3, []event{health(2, func(h *client.Health) { h.Damaged = true })}, "c has detected corruption", spareOne},
-		{3, []event{health(2, func(h *client.Health) { h.Damaged, h.Repair = true, "the store is damaged" })}, "c reports: the store is damaged. Next: wait", "Until c is repaired"},
-		{3, []event{health(2, func(h *client.Health) { h.Behind, h.Lag = true, 20000 })}, "c is catching up and is 20000 instances behind", spareOne},
-		{3, []event{health(2, func(h *client.Health) { h.Waiting = "it is no member. Next: add it" })}, "c reports: it is no member. Next: add it", spareOne},
+		{3, []event{down(2), health(1, func(h *clusterinfo.Health) { h.DiskLow = true })}, "The disk of b is full", spareNone},
+		{3, []event{health(2, func(h *clusterinfo.Health) { h.Hanging = "a sync for 4 s" })}, "c is stalled: a sync for 4 s. Next: check its disk", spareNone},
+		{3, []event{health(2, func(h *clusterinfo.Health) { h.TooLarge = "refused a response" })}, "c refused a response. Next: give the node more memory", spareOne},
+		{3, []event{health(2, func(h *clusterinfo.Health) { h.Clock = "the clock is wrong. Next: correct it" })}, "c reports: the clock is wrong. Next: correct it", spareOne},
+		{3, []event{health(2, func(h *clusterinfo.Health) { h.Diverged = true })}, "The state of c differs", spareNone},
+		{3, []event{health(2, func(h *clusterinfo.Health) { h.Damaged = true })}, "c has detected corruption", spareOne},
+		{3, []event{health(2, func(h *clusterinfo.Health) { h.Damaged, h.Repair = true, "the store is damaged" })}, "c reports: the store is damaged. Next: wait", "Until c is repaired"},
+		{3, []event{health(2, func(h *clusterinfo.Health) { h.Behind, h.Lag = true, 20000 })}, "c is catching up and is 20000 instances behind", spareOne},
+		{3, []event{health(2, func(h *clusterinfo.Health) { h.Waiting = "it is no member. Next: add it" })}, "c reports: it is no member. Next: add it", spareOne},
 		{3, []event{warn(0, ending), warn(1, ending)}, "a and b report: " + ending, spareOne},
 		{3, []event{down(2), warn(0, ending), warn(1, refusal)}, "b reports: " + refusal, spareNone},
 		{3, []event{func(c *Cluster) { c.Local.Changing, c.Local.Members[2].Leaving = true, true }}, "A membership change is in progress: c is leaving. Next: wait", spareOne},
-		{3, []event{health(2, func(h *client.Health) { h.Build = "v2" })}, "The nodes run different versions: v1 on a and b; v2 on c. Next:", spareOne},
+		{3, []event{health(2, func(h *clusterinfo.Health) { h.Build = "v2" })}, "The nodes run different versions: v1 on a and b; v2 on c. Next:", spareOne},
 		{3, []event{period(0, 750), period(1, 10000), period(2, 750)}, "The nodes use different lease periods: 750ms on a and c; 10s on b. Next:", "clients wait about 1 s"},
 		{3, []event{period(0, 10000), period(1, 10000)}, "The cluster is healthy", spareOne},
 		{3, []event{func(c *Cluster) { c.Nodes[1].Witness, c.Nodes[2].Witness = true, true }}, "The cluster is healthy", "If a fails, updates and consistent reads stop: the other"},
 		{3, []event{twoDatacentres}, "The cluster is healthy", "If c fails, updates wait"},
-		{3, []event{twoDatacentres, health(0, func(h *client.Health) { h.Waived = []string{"west"} })}, "Datacentre west is waived", spareOne},
-		{3, []event{twoDatacentres, down(2), health(0, func(h *client.Health) { h.Awaited = []string{"west"} })}, "Updates are waiting for datacentre west. Next:", spareNone},
+		{3, []event{twoDatacentres, health(0, func(h *clusterinfo.Health) { h.Waived = []string{"west"} })}, "Datacentre west is waived", spareOne},
+		{3, []event{twoDatacentres, down(2), health(0, func(h *clusterinfo.Health) { h.Awaited = []string{"west"} })}, "Updates are waiting for datacentre west. Next:", spareNone},
 	} {
 		c := healthy(row.voters)
 		for _, happen := range row.events {

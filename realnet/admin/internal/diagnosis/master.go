@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 func noMaster(c *Cluster) []Finding {
@@ -40,7 +40,7 @@ func noMaster(c *Cluster) []Finding {
 
 // undecided returns the health of the node that reports the latest instance which log damage keeps
 // the cluster from deciding, or nil if no node reports one.
-func (c *Cluster) undecided() (found *client.Health) {
+func (c *Cluster) undecided() (found *clusterinfo.Health) {
 	for _, r := range c.Nodes {
 		if h := r.Health(); h != nil && h.Undecided != 0 && (found == nil || h.Undecided > found.Undecided) {
 			found = h
@@ -82,7 +82,7 @@ func waivedDatacentres(c *Cluster) (all []Finding) {
 }
 
 // masterHealth returns the health reported by the master, falling back to that of the local node.
-func (c *Cluster) masterHealth() *client.Health { return c.membership().Health }
+func (c *Cluster) masterHealth() *clusterinfo.Health { return c.membership().Health }
 
 func membershipChange(c *Cluster) []Finding {
 	m := c.membership()

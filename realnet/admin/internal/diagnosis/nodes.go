@@ -8,12 +8,12 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
 // eachHealth returns a check that calls about with the health report of each node, skipping nodes
 // that did not respond. about returns nil if it finds no problem.
-func eachHealth(about func(name string, h *client.Health) *Finding) check {
+func eachHealth(about func(name string, h *clusterinfo.Health) *Finding) check {
 	return func(c *Cluster) (all []Finding) {
 		for _, r := range c.Nodes {
 			if r.Health() == nil {
@@ -36,7 +36,7 @@ func when(holds bool, severity Severity, what, next string) *Finding {
 	return &Finding{Severity: severity, Summary: what, Next: next}
 }
 
-func diverged(name string, h *client.Health) *Finding {
+func diverged(name string, h *clusterinfo.Health) *Finding {
 	return when(h.Diverged, Critical, "The state of "+name+" differs from that of the other nodes, so it is not serving requests",
 		"read its log, and keep the store file that it moves aside. It rebuilds its state automatically if a majority agrees. "+
 			"If none does, stop the nodes and run arakoon cluster recover on one whose data is correct")
@@ -44,7 +44,7 @@ func diverged(name string, h *client.Health) *Finding {
 
 // repairing reports a node that is repairing its files. The damage is critical if no intact copy is
 // available, or if the node would lose data by stopping.
-func repairing(name string, h *client.Health) *Finding {
+func repairing(name string, h *clusterinfo.Health) *Finding {
 	severity := Warning
 	if h.RepairStuck || h.LostFile {
 		severity = Critical
@@ -53,7 +53,7 @@ func repairing(name string, h *client.Health) *Finding {
 	return when(what != "", severity, name+" reports: "+what, cmp.Or(next, "wait, and do not stop other nodes"))
 }
 
-func incidents(name string, h *client.Health) *Finding {
+func incidents(name string, h *clusterinfo.Health) *Finding {
 	severity := Warning
 	var summaries []string
 	for _, kind := range h.Incidents {
@@ -67,44 +67,44 @@ func incidents(name string, h *client.Health) *Finding {
 }
 
 // conflicts skips a node that is waiting, because that node's own report describes the conflict.
-func conflicts(name string, h *client.Health) *Finding {
+func conflicts(name string, h *clusterinfo.Health) *Finding {
 	return when(len(h.Conflicts) > 0 && h.Waiting == "", Warning, "The history of "+name+" conflicts with that of "+list(h.Conflicts),
 		"keep all files. A node whose history has no master rejoins automatically. If both histories have a master, stop the nodes of one")
 }
 
 // freeSpace returns the next step for a node whose disk is full or nearly full. Deleting etcd keys
 // frees nothing while their history is kept.
-func freeSpace(h *client.Health) string {
+func freeSpace(h *clusterinfo.Health) string {
 	if h.KeptHistory > 0 {
 		return fmt.Sprintf("the history of the etcd key space takes up %s and automatic compaction is off: %s, or enlarge the disk", Bytes(h.KeptHistory), replica.CompactAdvice)
 	}
 	return "free space on the disk, enlarge it, or delete keys"
 }
 
-func diskLow(name string, h *client.Health) *Finding {
+func diskLow(name string, h *clusterinfo.Health) *Finding {
 	return when(h.DiskLow, Critical, "The disk of "+name+" is full: while it is master, it refuses updates that need space", freeSpace(h))
 }
 
 // diskNearlyFull warns if less than 10% of a node's disk is free.
-func diskNearlyFull(name string, h *client.Health) *Finding {
+func diskNearlyFull(name string, h *clusterinfo.Health) *Finding {
 	return when(!h.DiskLow && h.DiskFree > 0 && h.DiskFree < h.DiskSize/10, Warning,
 		fmt.Sprintf("The disk of %s is nearly full: %s of %s are free", name, Bytes(h.DiskFree), Bytes(h.DiskSize)), freeSpace(h))
 }
 
-func hanging(name string, h *client.Health) *Finding {
+func hanging(name string, h *clusterinfo.Health) *Finding {
 	return when(h.Hanging != "", Warning, name+" is stalled: "+h.Hanging, "check its disk and the load on its machine")
 }
 
-func tooLarge(name string, h *client.Health) *Finding {
+func tooLarge(name string, h *clusterinfo.Health) *Finding {
 	return when(h.TooLarge != "", Warning, name+" "+h.TooLarge, "give the node more memory, or request less data at a time. Its log names the client")
 }
 
-func wrongClock(name string, h *client.Health) *Finding {
+func wrongClock(name string, h *clusterinfo.Health) *Finding {
 	what, next := splitNext(h.Clock)
 	return when(what != "", Warning, name+" reports: "+what, next)
 }
 
-func damaged(name string, h *client.Health) *Finding {
+func damaged(name string, h *clusterinfo.Health) *Finding {
 	return when(h.Damaged && !h.VoteLost && h.Repair == "", Warning, name+" has detected corruption in its files", `see "Damaged store or log" in docs/operations/recovery.md`)
 }
 
@@ -115,10 +115,10 @@ func withoutVotes(c *Cluster) []Finding {
 	if c.master() == nil {
 		next = "keep its files, and follow the advice about the missing master"
 	}
-	return eachHealth(func(name string, h *client.Health) *Finding { return withoutVote(name, h, next) })(c)
+	return eachHealth(func(name string, h *clusterinfo.Health) *Finding { return withoutVote(name, h, next) })(c)
 }
 
-func withoutVote(name string, h *client.Health, next string) *Finding {
+func withoutVote(name string, h *clusterinfo.Health, next string) *Finding {
 	if h.Vote == core.VoteObsolete.String() {
 		what, next := splitNext(h.Waiting)
 		return &Finding{Severity: Critical, Summary: name + " reports: " + what, Next: next}
@@ -132,12 +132,12 @@ func withoutVote(name string, h *client.Health, next string) *Finding {
 // waiting returns a warning if the node reports that it is waiting for something before it can
 // participate fully. It skips the causes that other checks report: a lost vote, a diverged state,
 // and datacentres that are blocking updates.
-func waiting(name string, h *client.Health) *Finding {
+func waiting(name string, h *clusterinfo.Health) *Finding {
 	what, next := splitNext(h.Waiting)
 	return when(what != "" && h.Waiting != h.Repair && !h.VoteLost && !h.Diverged && h.Undecided == 0 && len(h.Awaited) == 0, Warning, name+" reports: "+what, next)
 }
 
-func behind(name string, h *client.Health) *Finding {
+func behind(name string, h *clusterinfo.Health) *Finding {
 	return when(h.Behind && !h.VoteLost, Notice, fmt.Sprintf("%s is catching up and is %d instances behind", name, h.Lag),
 		"wait. Run arakoon node status to see the remaining time")
 }

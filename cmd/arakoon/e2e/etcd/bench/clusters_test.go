@@ -211,7 +211,7 @@ func checkpoint(b *testing.B, nodes *localcluster.Cluster) {
 	require.NoError(b, err)
 	defer library.Close()
 	for _, name := range nodes.Names() {
-		require.NoError(b, library.FlushStore(b.Context(), name))
+		require.NoError(b, library.Admin().FlushStore(b.Context(), name))
 	}
 }
 

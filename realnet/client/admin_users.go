@@ -7,24 +7,8 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
-)
-
-// Types used for access control.
-type (
-	// User holds the name of a user and the roles granted to that user.
-	User = command.User
-	// Grant is a role on all keys that start with a prefix. An empty prefix matches every key.
-	Grant = command.Grant
-	// LeaseOwner holds the name of a user and the number of etcd leases that the user owns.
-	LeaseOwner = command.LeaseOwner
-)
-
-// The roles that can be granted. Each role includes the permissions of the roles listed before it.
-const (
-	RoleRead  = command.RoleRead
-	RoleWrite = command.RoleWrite
-	RoleAdmin = command.RoleAdmin
 )
 
 // AddUser creates a user without any roles. It has no effect if the user already exists.
@@ -32,9 +16,9 @@ const (
 // Adding the first user enables access control. That user must be the one named in the client's
 // certificate, and receives the admin role on all keys. From then on, the cluster denies every
 // read, update and admin command that is not permitted by a role. Informational commands such as
-// [Client.Ping] remain available to all clients.
-func (c *Client) AddUser(ctx context.Context, name string) error {
-	return c.changeUser(ctx, command.AddUser{Name: name})
+// [Admin.Ping] remain available to all clients.
+func (a Admin) AddUser(ctx context.Context, name string) error {
+	return a.changeUser(ctx, command.AddUser{Name: name})
 }
 
 // MaxTokenBytes is the maximum length of a token.
@@ -44,79 +28,79 @@ const MaxTokenBytes = wire.MaxToken
 // receives the admin role on all keys, and must set [Config.Token] to token from then on. The caller
 // should generate the token with [rand.Text], and store it durably first. AddFirstUser returns
 // [ErrRefused] if the cluster has users or TLS.
-func (c *Client) AddFirstUser(ctx context.Context, name, token string) error {
+func (a Admin) AddFirstUser(ctx context.Context, name, token string) error {
 	if token == "" || len(token) > MaxTokenBytes {
 		return fmt.Errorf("%w: the token has %d bytes: use 1 to %d", ErrRefused, len(token), MaxTokenBytes)
 	}
 	hash := sha256.Sum256([]byte(token))
-	return c.changeUser(ctx, command.AddFirstUser{Name: name, TokenHash: hash[:]})
+	return a.changeUser(ctx, command.AddFirstUser{Name: name, TokenHash: hash[:]})
 }
 
 // RemoveUser deletes a user, including the user's roles, token and password. It returns [ErrRefused]
 // if the user is the last one with the admin role on all keys. The user's etcd leases remain until they
 // expire or are revoked.
-func (c *Client) RemoveUser(ctx context.Context, name string) error {
-	return c.changeUser(ctx, command.RemoveUser{Name: name})
+func (a Admin) RemoveUser(ctx context.Context, name string) error {
+	return a.changeUser(ctx, command.RemoveUser{Name: name})
 }
 
 // GrantRole grants a user a role on a prefix, replacing any role that the user had on the same
 // prefix. The grant applies to all later requests, including those on existing connections. It
 // returns [ErrNotFound] if the user does not exist.
-func (c *Client) GrantRole(ctx context.Context, user string, g Grant) error {
-	return c.changeUser(ctx, command.GrantRole{User: user, Grant: g})
+func (a Admin) GrantRole(ctx context.Context, user string, g clusterinfo.Grant) error {
+	return a.changeUser(ctx, command.GrantRole{User: user, Grant: g})
 }
 
 // RevokeRole removes a grant from a user. It returns [ErrNotFound] unless the user has a grant with
 // exactly this role and prefix.
-func (c *Client) RevokeRole(ctx context.Context, user string, g Grant) error {
-	return c.changeUser(ctx, command.RevokeRole{User: user, Grant: g})
+func (a Admin) RevokeRole(ctx context.Context, user string, g clusterinfo.Grant) error {
+	return a.changeUser(ctx, command.RevokeRole{User: user, Grant: g})
 }
 
 // NewToken generates a token with which the user can authenticate on the admin port, or on the client
 // port without a certificate. It replaces any previous token. Only a hash of the token is sent to the
 // cluster, so the token cannot be retrieved later.
-func (c *Client) NewToken(ctx context.Context, user string) (token string, err error) {
+func (a Admin) NewToken(ctx context.Context, user string) (token string, err error) {
 	token = rand.Text()
 	hash := sha256.Sum256([]byte(token))
-	if err := c.changeUser(ctx, command.SetToken{User: user, Hash: hash[:]}); err != nil {
+	if err := a.changeUser(ctx, command.SetToken{User: user, Hash: hash[:]}); err != nil {
 		return "", err
 	}
 	return token, nil
 }
 
 // RemoveToken revokes the user's token.
-func (c *Client) RemoveToken(ctx context.Context, user string) error {
-	return c.changeUser(ctx, command.SetToken{User: user})
+func (a Admin) RemoveToken(ctx context.Context, user string) error {
+	return a.changeUser(ctx, command.SetToken{User: user})
 }
 
 // SetPassword sets the password with which the user logs in on the etcd port, and ends the user's
 // earlier logins. The password must have 1 to 1,024 bytes. Only a salted hash of it is sent to the
 // cluster. A user needs no role to set its own password.
-func (c *Client) SetPassword(ctx context.Context, user, password string) error {
+func (a Admin) SetPassword(ctx context.Context, user, password string) error {
 	if password == "" || len(password) > command.MaxPasswordBytes {
 		return fmt.Errorf("%w: the password has %d bytes: use 1 to %d", ErrRefused, len(password), command.MaxPasswordBytes)
 	}
 	var salt [command.SaltBytes]byte
 	_, _ = rand.Read(salt[:]) // never fails
 	hash := command.HashPassword(password, salt, command.PasswordIterations)
-	return c.changeUser(ctx, command.SetPassword{User: user, Hash: hash[:]})
+	return a.changeUser(ctx, command.SetPassword{User: user, Hash: hash[:]})
 }
 
 // RemovePassword removes the user's password, and ends the user's logins.
-func (c *Client) RemovePassword(ctx context.Context, user string) error {
-	return c.changeUser(ctx, command.SetPassword{User: user})
+func (a Admin) RemovePassword(ctx context.Context, user string) error {
+	return a.changeUser(ctx, command.SetPassword{User: user})
 }
 
-func (c *Client) changeUser(ctx context.Context, change command.UserChange) error {
-	_, err := c.update(ctx, change, change.Subject())
+func (a Admin) changeUser(ctx context.Context, change command.UserChange) error {
+	_, err := a.client.update(ctx, change, change.Subject())
 	return err
 }
 
 // Users returns the users of the cluster, sorted by name. The list is empty if access control is
 // not enabled. A caller with the admin role on all keys sees all users and grants. Any other caller
 // sees its own user and the grants within the prefixes that it administers.
-func (c *Client) Users(ctx context.Context, opts ...ReadOption) ([]User, error) {
-	reply, err := c.query(ctx, command.ListUsers{}, "", opts)
+func (a Admin) Users(ctx context.Context, opts ...ReadOption) ([]clusterinfo.User, error) {
+	reply, err := a.client.query(ctx, command.ListUsers{}, "", opts)
 	if err != nil {
 		return nil, err
 	}
@@ -125,8 +109,8 @@ func (c *Client) Users(ctx context.Context, opts ...ReadOption) ([]User, error) 
 
 // LeaseOwners returns the users that own etcd leases, sorted by name. The list includes users that
 // have been removed. The caller must have the admin role on all keys.
-func (c *Client) LeaseOwners(ctx context.Context, opts ...ReadOption) ([]LeaseOwner, error) {
-	reply, err := c.query(ctx, command.ListLeaseOwners{}, "", opts)
+func (a Admin) LeaseOwners(ctx context.Context, opts ...ReadOption) ([]clusterinfo.LeaseOwner, error) {
+	reply, err := a.client.query(ctx, command.ListLeaseOwners{}, "", opts)
 	if err != nil {
 		return nil, err
 	}
@@ -134,8 +118,8 @@ func (c *Client) LeaseOwners(ctx context.Context, opts ...ReadOption) ([]LeaseOw
 }
 
 // RevokeLeases revokes up to 1,024 of the etcd leases that a user owns, and deletes their keys. To
-// revoke all of them, repeat the call until [Client.LeaseOwners] no longer lists the user. The
+// revoke all of them, repeat the call until [Admin.LeaseOwners] no longer lists the user. The
 // caller must have the admin role on all keys.
-func (c *Client) RevokeLeases(ctx context.Context, user string) error {
-	return c.changeUser(ctx, command.RevokeLeases{User: user})
+func (a Admin) RevokeLeases(ctx context.Context, user string) error {
+	return a.changeUser(ctx, command.RevokeLeases{User: user})
 }

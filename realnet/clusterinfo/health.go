@@ -1,4 +1,4 @@
-package client
+package clusterinfo
 
 // Health describes the state of a node, as included in its [Membership] report. It contains no file
 // paths, keys or user names, because any client may request it.

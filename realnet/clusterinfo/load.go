@@ -1,11 +1,8 @@
-package client
+package clusterinfo
 
 import (
-	"context"
 	"fmt"
 	"time"
-
-	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
 // Load describes a run of "arakoon load" that has not finished.
@@ -50,25 +47,4 @@ func (l Load) Advice() string {
 		return "if it is no longer running, " + advice
 	}
 	return advice
-}
-
-// RecordLoad records the progress of a bulk load, which "arakoon status" shows until the load is
-// recorded as finished.
-func (c *Client) RecordLoad(ctx context.Context, r command.RecordLoad) error {
-	_, err := c.update(ctx, r, "")
-	return err
-}
-
-// UpdateMVCC executes a transaction of puts and deletions in the etcd key space. Package kvstore/mvcc
-// encodes the request and the result, which holds the revision and the number of deleted keys. The
-// method serves the arakoon command. Applications should use an etcd client.
-func (c *Client) UpdateMVCC(ctx context.Context, request []byte) ([]byte, error) {
-	reply, err := c.update(ctx, command.MVCCUpdate{Request: request}, "")
-	return reply.Option.Bytes, err
-}
-
-// QueryMVCC is like [Client.UpdateMVCC] for a read-only request, and returns its full result.
-func (c *Client) QueryMVCC(ctx context.Context, request []byte, opts ...ReadOption) ([]byte, error) {
-	reply, err := c.query(ctx, command.MVCCQuery{Request: request}, "", opts)
-	return reply.Bytes, err
 }

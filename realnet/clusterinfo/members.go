@@ -1,0 +1,110 @@
+package clusterinfo
+
+import (
+	"net"
+	"slices"
+	"strconv"
+)
+
+// Membership describes the members of a cluster, as reported by one node.
+type Membership struct {
+	Source string `json:"source"` // name of the reporting node
+	Master string `json:"master"` // name of the master, according to the reporting node
+	// Serving is true if the reporting node is the master and is serving requests. This implies
+	// that the listed voters have committed at least one log entry.
+	Serving bool `json:"serving"`
+	// Cluster is the cluster incarnation, a random ID that is generated when the cluster is
+	// bootstrapped. It is empty if the reporting node has not joined a cluster yet.
+	Cluster string `json:"cluster_incarnation"`
+	// Ancestors lists the incarnations of the clusters from which this one was recovered, oldest
+	// first.
+	Ancestors []string `json:"ancestors,omitempty"`
+	// Fenced is true if the reporting node knows that its cluster was replaced by a recovered one.
+	// ReplacedBy is the incarnation of that cluster, if the node has learned of it since it started.
+	Fenced     bool   `json:"fenced,omitempty"`
+	ReplacedBy string `json:"replaced_by,omitempty"`
+	Rule       string `json:"quorum_rule"`
+
+	// Instance is the log index of the latest membership entry, or 0 if the membership has not
+	// changed since bootstrap.
+	Instance uint64 `json:"at"`
+	// Epoch is the first log index that the current set of voters decides, or 0 if the voters have
+	// not changed since bootstrap.
+	Epoch    uint64   `json:"epoch"`
+	Voters   int      `json:"voters"`   // number of voters
+	Needed   int      `json:"needed"`   // number of votes required for a majority
+	Changing bool     `json:"changing"` // a change of voters is in progress
+	Members  []Member `json:"members"`  // the voters, followed by the learners
+
+	File       NodeFile   `json:"file"`
+	Protection Protection `json:"protection"` // security settings of the reporting node
+	// Health is the health of the reporting node.
+	Health *Health `json:"health"`
+}
+
+// Member describes a member of a cluster, which is either a voter or a learner.
+type Member struct {
+	Name       string `json:"name"`
+	Voter      bool   `json:"voter"`
+	Votes      bool   `json:"votes"`     // the member is a reachable voter that is able to vote
+	Joining    bool   `json:"joining"`   // the member will become a voter automatically
+	Leaving    bool   `json:"leaving"`   // the change in progress removes this voter
+	ID         uint64 `json:"member_id"` // ID of a voter, reassigned when its disk is replaced
+	Disk       string `json:"disk"`      // unique ID of a voter's log directory
+	Datacentre string `json:"datacentre"`
+	Witness    bool   `json:"witness"`
+
+	IPs           []string `json:"ips"`
+	ClientPort    int      `json:"client_port"`
+	MessagingPort int      `json:"messaging_port"`
+	AdminPort     int      `json:"admin_port"`
+	AdminIP       string   `json:"admin_ip"`
+
+	Note string `json:"note"` // human-readable status
+}
+
+// NodeFile holds selected settings from the configuration file with which a node was started.
+type NodeFile struct {
+	// Cluster is the cluster incarnation (the random ID generated at bootstrap) that the file
+	// specifies, or empty if it specifies none.
+	Cluster       string `json:"cluster_incarnation"`
+	Datacentre    string `json:"datacentre"`
+	Witness       bool   `json:"witness"`
+	MessagingPort int    `json:"messaging_port"`
+	// MayFound is true if starting this configuration with empty directories could bootstrap a
+	// second cluster while the existing cluster keeps running.
+	MayFound bool `json:"may_found"`
+	// ExplicitBootstrap is true if the file alone never lets the node bootstrap a cluster.
+	ExplicitBootstrap bool `json:"explicit_bootstrap,omitempty"`
+}
+
+// Find returns the member with the given name, or nil if there is none.
+func (m *Membership) Find(name string) *Member {
+	if i := slices.IndexFunc(m.Members, func(o Member) bool { return o.Name == name }); i >= 0 {
+		return &m.Members[i]
+	}
+	return nil
+}
+
+// Matches reports whether the cluster has the given incarnation, or was recovered from a cluster
+// that had it.
+func (m *Membership) Matches(incarnation string) bool {
+	return m.Cluster == incarnation || slices.Contains(m.Ancestors, incarnation)
+}
+
+// Before reports whether m is older than o. Both must describe the same cluster.
+func (m *Membership) Before(o *Membership) bool {
+	return m.Instance < o.Instance || m.Instance == o.Instance && m.Epoch < o.Epoch
+}
+
+// Addresses returns the host:port addresses of the member's client port. Wildcard addresses such as
+// 0.0.0.0 are omitted.
+func (m *Member) Addresses() []string {
+	var all []string
+	for _, ip := range m.IPs {
+		if m.ClientPort > 0 && !net.ParseIP(ip).IsUnspecified() {
+			all = append(all, net.JoinHostPort(ip, strconv.Itoa(m.ClientPort)))
+		}
+	}
+	return all
+}
