@@ -192,8 +192,9 @@ func bySeat(a, b peer.Node) int {
 	}
 }
 
-// prepare fills in defaults, sorts the nodes by peer index, and validates the configuration.
-func (c *Config) prepare() error {
+// Prepare fills in defaults, sorts the nodes by peer index, and validates the configuration. Start
+// calls it for its own copy.
+func (c *Config) Prepare() error {
 	c.Environment.setDefaults()
 	c.Limits.SetDefaults()
 	c.Limits.ReserveDescriptors(c.tlsPorts())

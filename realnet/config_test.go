@@ -20,7 +20,7 @@ func TestDiskTimeoutHasADefaultAndIsAtLeastTheLeasePeriod(t *testing.T) {
 	} {
 		c := Config{ClusterID: "c", Name: "a", Home: "home", Nodes: peer.Nodes{{Name: "a", IPs: []string{"127.0.0.1"}}},
 			LeasePeriod: row.lease, DiskTimeout: row.configured}
-		require.NoError(t, c.prepare())
+		require.NoError(t, c.Prepare())
 		require.Equal(t, row.want, c.coreConfig(1).DiskTimeout, "%+v", row)
 	}
 }

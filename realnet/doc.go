@@ -44,6 +44,7 @@
 // # Reading order
 //
 //	config, server, listen        configuration, startup and shutdown
+//	configfile                    the conversion of a configuration file
 //	environment                   the clock, connections and randomness that a simulation replaces
 //	protection, protectionlog     TLS setup, and warnings about certificates and users
 //	network, handler              the connection of the host to the peer transport and the ports

@@ -12,9 +12,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 )
 
-// Environment provides a node with its clock, its outgoing connections and its randomness. The zero
-// value uses those of the operating system. Together with Config.Disk and the listeners in Config, it
-// lets package sim/simtest run an unmodified node on a simulated machine.
+// Environment provides a node with its clock, its network and its randomness. The zero value uses those
+// of the operating system. Together with Config.Disk, it lets package sim/simtest run an unmodified node
+// on a simulated machine.
 //
 // Timers and the wall clock are not a part of the Environment. They come from package time, which
 // package testing/synctest replaces with virtual time.
@@ -24,6 +24,8 @@ type Environment struct {
 	Clock func() core.Time
 	// Dial opens a connection to another node, like net.Dialer.DialContext.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Listen opens a port at a host:port address, unless Config provides a listener for that port.
+	Listen func(address string) (net.Listener, error)
 	// Rand fills b with random bytes, which become the IDs of disks and clusters and the seeds of
 	// timeouts. Outsiders must be unable to guess these IDs. The node does not call Rand concurrently.
 	Rand func(b []byte)
@@ -47,8 +49,8 @@ type Observer interface {
 	Received(from string, m core.Message)
 }
 
-// setDefaults selects the clock, the randomness and the scheduler of the system. A nil Dial is left to the
-// dialers, because each of them has its own default.
+// setDefaults selects the clock, the randomness and the scheduler of the system. A nil Dial or Listen is left
+// to its callers, because their defaults differ.
 func (e *Environment) setDefaults() {
 	if e.Clock == nil {
 		e.Clock = sys.BootClock

@@ -36,7 +36,7 @@ func (s *Server) listen() (*listeners, error) {
 			continue
 		}
 		for _, addr := range port.addrs {
-			l, err := sys.ListenOn(addr, port.what, s.cfg.Log, sys.PortWait)
+			l, err := s.listenOn(addr, port.what)
 			if err != nil {
 				ls.close()
 				return nil, fmt.Errorf("%s port of node %s: %w", port.what, n.Name, err)
@@ -48,6 +48,13 @@ func (s *Server) listen() (*listeners, error) {
 		ls.client[i] = epoll.Listen(l)
 	}
 	return ls, nil
+}
+
+func (s *Server) listenOn(address, what string) (net.Listener, error) {
+	if listen := s.cfg.Environment.Listen; listen != nil {
+		return listen(address)
+	}
+	return sys.ListenOn(address, what, s.cfg.Log, sys.PortWait)
 }
 
 func (ls *listeners) close() {

@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
@@ -144,6 +145,21 @@ func (p *protection) clientDialer() certs.Dialer {
 		return certs.Dialer{Connect: p.cfg.Environment.Dial}
 	}
 	return p.peerDialer()
+}
+
+// ClientConfig returns the configuration of a client that runs on this node. It knows all nodes of c,
+// dials through c.Environment, and presents the node's certificate.
+func (c *Config) ClientConfig() (client.Config, error) {
+	p, err := openProtection(c)
+	if err != nil {
+		return client.Config{}, err
+	}
+	d := p.clientDialer()
+	cfg := client.Config{Cluster: c.ClusterID, TLS: d.TLS, TLSOptional: d.Optional, Dial: d.Connect}
+	for _, n := range c.Nodes {
+		cfg.Nodes = append(cfg.Nodes, client.Node{Name: n.Name, Addresses: n.Addresses(n.ClientPort)})
+	}
+	return cfg, nil
 }
 
 // adminRules returns the rules that determine which admin port requests require a client

@@ -78,7 +78,7 @@ func TestLimits_LeaveFileDescriptorsToTheNode(t *testing.T) {
 	defer func() { require.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &was)) }()
 	require.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 1024, Max: was.Max}))
 	c := Config{ClusterID: "c", Name: "n0", Home: "unused", Nodes: []peer.Node{{Name: "n0", IPs: []string{"::1"}}}}
-	require.NoError(t, c.prepare())
+	require.NoError(t, c.Prepare())
 	require.LessOrEqual(t, c.Limits.Connections+c.Limits.PeerConnects+guard.ReservedDescriptors, 1024)
 	require.Greater(t, c.Limits.Connections, 512)
 	require.Contains(t, c.Limits.ConnectionsLoweredBy, "1024 open files")

@@ -70,7 +70,7 @@ type Server struct {
 // be opened, or the log or the store cannot be recovered or is locked by another process.
 func Start(cfg Config) (*Server, error) {
 	original := cfg
-	if err := cfg.prepare(); err != nil {
+	if err := cfg.Prepare(); err != nil {
 		return nil, err
 	}
 	s := &Server{original: original, cfg: cfg, done: make(chan struct{}), headLock: make(chan struct{}, 1)}
@@ -334,6 +334,23 @@ func (s *Server) Done() <-chan struct{} { return s.done }
 // Err returns the error that stopped the node, such as a failed fsync or corrupt state. It returns
 // nil after a clean shutdown. Err must not be called before the Done channel is closed.
 func (s *Server) Err() error { return s.err }
+
+// Ready returns nil if the node is running and passes all readiness checks. Otherwise it describes the
+// first check that fails.
+func (s *Server) Ready() error {
+	select {
+	case <-s.done:
+		return host.ErrStopped
+	default:
+	}
+	checks, _ := s.admin.Ready(false, nil)
+	for _, c := range checks {
+		if c.Failing != "" {
+			return errors.New(c.Failing)
+		}
+	}
+	return nil
+}
 
 // ClientAddrs returns the addresses on which the node listens for clients.
 func (s *Server) ClientAddrs() []net.Addr { return s.clientAddrs }

@@ -12,7 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
-	"github.com/openvstorage/arakoon-go/realnet/internal/nodetest"
+	"github.com/openvstorage/arakoon-go/realnet/internal/servertest"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
@@ -25,7 +25,7 @@ func startNode() (address string, stop func()) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	server, err := nodetest.Start(realnet.Config{
+	server, err := servertest.Start(realnet.Config{
 		ClusterID:  "ricky",
 		Name:       "arakoon_0",
 		Nodes:      peer.Nodes{{Name: "arakoon_0", IPs: []string{"127.0.0.1"}}},

@@ -8,7 +8,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/openvstorage/arakoon-go/realnet"
-	"github.com/openvstorage/arakoon-go/realnet/internal/nodetest"
+	"github.com/openvstorage/arakoon-go/realnet/internal/servertest"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
@@ -19,7 +19,7 @@ func TestMain(m *testing.M) {
 }
 
 func startNode(t *testing.T) native.Backend {
-	s, err := nodetest.Start(realnet.Config{
+	s, err := servertest.Start(realnet.Config{
 		ClusterID:        "ricky",
 		Name:             "n0",
 		Nodes:            peer.Nodes{{Name: "n0", IPs: []string{"127.0.0.1"}}},

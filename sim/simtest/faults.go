@@ -19,7 +19,7 @@ const (
 	Pauses        = Faults(host.Pauses)        // a node's process is suspended temporarily
 	SlowDisks     = Faults(host.SlowDisks)     // fsync calls on a node stall
 	FullDisks     = Faults(host.FullDisks)     // the disk of one node or of all nodes fills up
-	LostDisks     = Faults(host.LostDisks)     // a node restarts with an empty disk
+	LostDisks     = Faults(host.LostDisks)     // a node restarts with an empty disk or with unreadable files
 	HandOvers     = Faults(host.HandOvers)     // an operator requests a leadership transfer
 	Connections   = Faults(host.Connections)   // a connection stalls or breaks at any byte, or a client is cut off or stops reading
 	ClockDrift    = Faults(host.ClockDrift)    // a node's clock runs 1% fast or slow

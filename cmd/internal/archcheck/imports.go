@@ -30,6 +30,9 @@ const simCLI = "sim/cli"
 // mutantSwitches is imported only by the instrumented copies that "mutate random" builds.
 const mutantSwitches = "sim/mutants/mutant"
 
+// embeddingExamples holds the programs of the embedding guide.
+const embeddingExamples = "realnet/node/examples"
+
 // etcdPort is the etcd API server, the only package of the server that may import gRPC.
 const etcdPort = "realnet/etcd"
 
@@ -83,7 +86,7 @@ var importRules = []importRule{
 	{"sim/internal/scenario", []string{"core", "core/disk/simdisk", "core/replica", "core/tlog", "kvstore", "kvstore/command", "kvstore/mvcc", "sim", "sim/internal/choice", "sim/internal/cluster", "sim/internal/config", "sim/internal/oracle", "sim/internal/trace"}, "scenarios may use only the packages that are available to the simulator's tests"},
 	{simCLI, []string{"core", "kvstore", "model", "sim"}, "the simulator's command line drives all parts of the simulator"},
 	{mutantSwitches, nil, "any package may be instrumented, so the mutation switches must have no dependencies"},
-	{simtest, []string{"core", "core/disk", "core/disk/simdisk", "kvstore", "kvstore/command", "kvstore/mvcc", "model", "realnet", "realnet/client", "realnet/peer", "realnet/wire", "sim/internal/choice", "sim/internal/cluster", "sim/internal/config", "sim/internal/oracle", "sim/internal/page", "sim/internal/timeline", "sim/internal/trace"}, "simtest runs whole nodes through realnet.Config and must not reach into their ports"},
+	{simtest, []string{"core", "core/disk", "core/disk/simdisk", "kvstore", "kvstore/command", "kvstore/mvcc", "model", "realnet", "realnet/client", "realnet/node", "realnet/peer", "realnet/wire", "sim/internal/choice", "sim/internal/cluster", "sim/internal/config", "sim/internal/oracle", "sim/internal/page", "sim/internal/timeline", "sim/internal/trace"}, "simtest runs whole nodes through realnet.Config and must not reach into their ports"},
 	{simtest + "/examples", []string{"realnet/client"}, "examples may use only the public API, like an application"},
 	{etcdSim, []string{"kvstore/mvcc", "realnet", etcdPort, "sim/internal/choice", simtest, simtest + "/internal/history", simtest + "/internal/host"}, "etcdsim only connects etcd's client and the etcd port to simtest"},
 	{etcdSim + "/examples", nil, "these examples may use only etcd's client, like an application"},
@@ -105,6 +108,9 @@ var importRules = []importRule{
 	{"realnet/watchers", []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/auth", "kvstore/changefeed", "kvstore/mvcc", "realnet/guard"}, "the watcher registry is shared by all ports and must be independent of them"},
 	{"realnet/internal/metrics", nil, "metric types must be independent of the code that they measure"},
 	{"realnet/host", []string{"core", "core/replica", "realnet/internal/metrics"}, "the thin adapter must know neither the state machine nor a client port"},
+	{"realnet/survey", []string{"core", "kvstore/command", "kvstore/recovery", "realnet/certs", "realnet/client", "realnet/clusterinfo"}, "a survey reaches the nodes only as a client"},
+	{"realnet/node", []string{"core", "core/replica", "core/tlog", "docs", "kvstore", "kvstore/command", "kvstore/recovery", "kvstore/tree", "realnet", "realnet/certs", "realnet/client", "realnet/config", "realnet/internal/backend", "realnet/internal/sys", "realnet/peer", "realnet/survey"}, "an embedded node must not link the etcd port or the command line"},
+	{embeddingExamples, []string{"kvstore/function", "realnet/node"}, "examples may use only the supported packages, like an application"},
 	{"realnet/peer", []string{"core", "core/frame", "realnet/address", "realnet/certs", "realnet/guard", "realnet/peer/handshake", "realnet/peer/internal/route", "realnet/internal/metrics", "realnet/internal/tlslistener"}, "the peer transport only carries messages and must not depend on the replica or the store"},
 	{"realnet/native", []string{"core", "core/admission", "core/connorder", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "realnet/certs", "realnet/clusterinfo", "realnet/guard", "realnet/host", "realnet/watchers", "realnet/internal/metrics", "realnet/internal/epoll", "realnet/internal/tlslistener", "realnet/wire", "kvstore/changefeed", "kvstore/watch"}, "the native protocol server uses its node through an interface and must not depend on other servers"},
 	{"realnet/admin", []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/mvcc", "kvstore/tree", "realnet/address", "realnet/certs", "realnet/client", "realnet/clusterinfo", "realnet/internal/backend", "realnet/guard", "realnet/watchers", "realnet/internal/metrics", "realnet/host", "realnet/peer", "realnet/native", "realnet/internal/site", "realnet/internal/tlslistener", "realnet/wire", "kvstore/watch"}, "the admin server may query the other servers, but uses its node only through an interface"},
@@ -161,6 +167,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{etcdSim, "go.etcd.io/etcd/client/v3", "the client that programs under test use"},
 	{etcdSim, "go.uber.org/zap", "silencing the log of etcd's client"},
 	{etcdSim, "google.golang.org/grpc", "a deterministic balancer and dialer for etcd's client"},
+	{embeddingExamples, "go.etcd.io/etcd/client/v3", "the client of an embedded etcd port"},
 	{simtest + "/server", "go.etcd.io/etcd", "the workload of the etcd port"},
 	{simCLI, "github.com/spf13/cobra", "the commands of arakoon-sim"},
 	{simCLI, "github.com/spf13/pflag", "the flags of arakoon-sim"},
@@ -217,8 +224,8 @@ func (s *source) checkOwnImport(p token.Pos, used string) []finding {
 	if below(used, "cmd") && !below(dir, "cmd") {
 		return s.at(p, "imports", "%s imports %s: packages outside cmd must not import cmd", dir, used)
 	}
-	if used == etcdPort && dir != etcdPort && dir != "cmd/arakoon/internal/serve" && dir != etcdSim {
-		return s.at(p, "imports", "%s imports %s: only cmd/arakoon/internal/serve and etcdsim may import it, so that no other package links gRPC", dir, used)
+	if used == etcdPort && dir != etcdPort && dir != "cmd/arakoon/internal/serve" && dir != etcdSim && !below(dir, embeddingExamples) {
+		return s.at(p, "imports", "%s imports %s: only serve, etcdsim and the embedding examples may import it, so that no other package links gRPC", dir, used)
 	}
 	if below(used, simtest) && !below(dir, simtest) {
 		return s.at(p, "imports", "%s imports %s: only its examples may import it", dir, used)

@@ -49,6 +49,22 @@ func TestServer(t *testing.T) {
 	simtest.Run(t, cfg, program)
 }
 
+func TestServer_ANodeWithUnreadableFilesRejoinsOnceAMajorityRuns(t *testing.T) {
+	cfg, _ := newTest(t)
+	cfg.Seeds = 1
+	cfg.Without = simtest.AllFaults
+	simtest.Run(t, cfg, func(t *testing.T, c *simtest.Cluster) {
+		w := &world{t: t, c: c, host: (*host.Cluster)(c)}
+		cryptotest.SetGlobalRandom(t, c.Seed())
+		w.eventually("the cluster has not started", w.host.Unsettled)
+		followers := slices.DeleteFunc(c.Nodes(), func(name string) bool { return name == c.Master() })
+		require.True(t, w.host.DamageFiles(followers[0]))
+		c.Kill(10*leasePeriod, followers[1]) // for longer than the first node waits before it exits
+		w.eventually("the node has not rejoined", w.host.Unsettled)
+		require.Positive(t, w.host.AsideFiles(followers[0]))
+	})
+}
+
 // newTest returns the configuration and the program of the simulation.
 func newTest(t *testing.T) (simtest.Config, func(*testing.T, *simtest.Cluster)) {
 	ca := newAuthority(t)

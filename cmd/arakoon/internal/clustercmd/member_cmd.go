@@ -16,7 +16,6 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
@@ -74,7 +73,7 @@ members. Comments are not copied.`,
 	}
 }
 
-func printMembers(a *term.App, ms *client.Membership) error {
+func printMembers(a *term.App, ms *clusterinfo.Membership) error {
 	if a.IsJSON() {
 		return a.PrintJSON(term.Object{"source": ms.Source, "master": ms.Master, "cluster_incarnation": ms.Cluster,
 			"at": ms.Instance, "epoch": ms.Epoch,

@@ -23,6 +23,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/node"
 )
 
 // DevCommand returns the command "arakoon dev".
@@ -105,7 +106,7 @@ func openCluster(o devOptions) (*localcluster.Cluster, error) {
 		return nil, err
 	}
 	c, err := localcluster.Open(localcluster.Options{Dir: o.dir, Lease: o.lease, TLS: !o.plaintext, PlainAdmin: true,
-		Binary: self, Env: []string{selfEnv}, StopGrace: serve.StopTimeout + ProcessAllowance})
+		Binary: self, Env: []string{selfEnv}, StopGrace: node.CloseTimeout + ProcessAllowance})
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
+	"github.com/openvstorage/arakoon-go/realnet/survey"
 )
 
 var (
@@ -43,7 +44,7 @@ func copying(w http.ResponseWriter, _ *http.Request) {
 
 func TestAskBeforeRecovery_DoesNotTakeAnOCamlNodeForALostOne(t *testing.T) {
 	_, err := AskBeforeRecovery(t.Context(), fileOf(newFake(t, "a")), nil)
-	require.ErrorIs(t, err, ErrUndetermined)
+	require.ErrorIs(t, err, survey.ErrUndetermined)
 }
 
 func TestCheckJoinable_RefusesANodeWithAnotherFile(t *testing.T) {

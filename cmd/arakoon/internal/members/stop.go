@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
+	"github.com/openvstorage/arakoon-go/realnet/survey"
 )
 
 // safeToStopInterval is the polling interval of WaitSafeToStop.
@@ -56,7 +57,7 @@ type stopCheck struct {
 func (q *stopCheck) check(ctx context.Context) error {
 	ms, err := q.queryMaster(ctx)
 	if err != nil {
-		return fmt.Errorf("cannot reach the master: %v", cause(err))
+		return fmt.Errorf("cannot reach the master: %v", survey.Cause(err))
 	}
 	if ms.Changing {
 		return errors.New("a membership change is in progress")
@@ -94,7 +95,7 @@ func (q *stopCheck) queryMaster(ctx context.Context) (*clusterinfo.Membership, e
 func (q *stopCheck) checkVoter(ctx context.Context, name string, others []clusterinfo.Member) error {
 	ms, err := q.client.Admin().Members(ctx, name)
 	if err != nil {
-		return fmt.Errorf("%s does not respond (%v)", name, cause(err))
+		return fmt.Errorf("%s does not respond (%v)", name, survey.Cause(err))
 	}
 	if err := allVote(ms, others); err != nil {
 		return err
@@ -104,7 +105,7 @@ func (q *stopCheck) checkVoter(ctx context.Context, name string, others []cluste
 	}
 	applied, err := q.client.GetTxID(ctx, name)
 	if err != nil {
-		return fmt.Errorf("%s does not respond (%v)", name, cause(err))
+		return fmt.Errorf("%s does not respond (%v)", name, survey.Cause(err))
 	}
 	if applied < q.applied {
 		return fmt.Errorf("node %s is %d instances behind the master", name, q.applied-applied)

@@ -1,7 +1,6 @@
 package members
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/survey"
 )
 
 // Time limits for querying the membership from all nodes. The overall limit is SurveyTimeout. Once
@@ -23,7 +23,7 @@ import (
 // only so that tests can raise them.
 var (
 	SurveyTimeout    = 2 * time.Second
-	GraceAfterMaster = 200 * time.Millisecond
+	GraceAfterMaster = survey.DefaultGrace
 )
 
 // Survey holds the memberships reported by the configured nodes and by any further members
@@ -33,7 +33,6 @@ type Survey struct {
 	// responses is keyed by node name. If a node was queried at two addresses, a successful
 	// response takes precedence.
 	responses map[string]response
-	all       []response // one for each address that was queried
 }
 
 // response is the result of querying one node at one address.
@@ -43,39 +42,29 @@ type response struct {
 	err        error
 }
 
-// queryNode fetches the membership from one node. It uses the client port, which unlike the admin
-// port is always reachable from other machines.
-func queryNode(ctx context.Context, file *config.Config, n *config.Node) response {
-	return queryNodeWithin(ctx, file, n, SurveyTimeout)
-}
-
-func queryNodeWithin(ctx context.Context, file *config.Config, n *config.Node, limit time.Duration) response {
+func surveyOptions(file *config.Config) (survey.Options, error) {
 	d, err := file.ClientDialer()
-	if err != nil {
-		return response{node: n, err: err}
-	}
-	c, err := client.New(client.Config{Cluster: file.ClusterID, TLS: d.TLS, TLSOptional: d.Optional, FixedNodes: true,
-		Nodes: []client.Node{{Name: n.Name, Addresses: clientAddresses(n)}}})
-	if err != nil {
-		return response{node: n, err: err}
-	}
-	defer func() { _ = c.Close() }()
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	m, err := c.Admin().Members(ctx, n.Name)
-	if err == nil && m.Source != n.Name {
-		err = fmt.Errorf("expected node %s at this address, but node %s responded", n.Name, m.Source)
-		m = nil
-	}
-	return response{n, m, cause(err)}
+	return survey.Options{
+		ClusterID: file.ClusterID, Incarnation: file.ClusterIncarnation, Dialer: d,
+		Timeout: SurveyTimeout, Grace: GraceAfterMaster,
+	}, err
 }
 
-// cause extracts the underlying cause from the error of a membership query.
-func cause(err error) error {
-	if call, ok := errors.AsType[*client.Error](err); ok && len(call.Failures) > 0 {
-		return call.Failures[0].Err
+func targetsOf(nodes ...config.Node) (all []client.Node) {
+	for i := range nodes {
+		all = append(all, client.Node{Name: nodes[i].Name, Addresses: clientAddresses(&nodes[i])})
 	}
-	return err
+	return all
+}
+
+// queryNode fetches the membership from one node.
+func queryNode(ctx context.Context, file *config.Config, n *config.Node) response {
+	o, err := surveyOptions(file)
+	if err != nil {
+		return response{node: n, err: err}
+	}
+	r := survey.Query(ctx, o, targetsOf(*n)[0])
+	return response{n, r.Membership, r.Err}
 }
 
 func clientAddresses(n *config.Node) (all []string) {
@@ -94,44 +83,23 @@ func nodeOf(m *clusterinfo.Member) *config.Node {
 		AdminIP: m.AdminIP, Datacentre: m.Datacentre, Witness: m.Witness, Learner: !m.Voter}
 }
 
-// maxQueries limits how many nodes RunSurvey queries. The limit is needed because each response may
-// list further nodes.
-const maxQueries = 256
-
 // RunSurvey concurrently queries the membership from all configured nodes, and from every
 // additional member that their responses list.
 func RunSurvey(ctx context.Context, file *config.Config) *Survey {
-	return surveyWithin(ctx, file, SurveyTimeout)
-}
-
-func surveyWithin(ctx context.Context, file *config.Config, limit time.Duration) *Survey {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
 	s := &Survey{file: file, responses: map[string]response{}}
-	asked := map[string]bool{}
-	responses := make(chan response)
-	start := func(n *config.Node) {
-		if key := n.Name + " " + addressText(n); !asked[key] && len(asked) < maxQueries {
-			asked[key] = true
-			go func() { responses <- queryNodeWithin(ctx, file, n, limit) }()
+	o, err := surveyOptions(file)
+	if err != nil {
+		for i := range file.Nodes {
+			s.record(response{node: &file.Nodes[i], err: err})
 		}
+		return s
 	}
-	for i := range file.Nodes {
-		start(&file.Nodes[i])
-	}
-	for got := 0; got < len(asked); got++ {
-		a := <-responses
-		s.record(a)
-		s.all = append(s.all, a)
-		if !s.isOurCluster(a.membership) {
-			continue
+	for _, r := range survey.Run(ctx, o, targetsOf(file.Nodes...)) {
+		n := file.Node(r.Node.Name)
+		if r.Listed != nil {
+			n = nodeOf(r.Listed)
 		}
-		for i := range a.membership.Members {
-			start(nodeOf(&a.membership.Members[i]))
-		}
-		if a.membership.Serving {
-			time.AfterFunc(GraceAfterMaster, cancel)
-		}
+		s.record(response{n, r.Membership, r.Err})
 	}
 	return s
 }
@@ -148,7 +116,7 @@ func (s *Survey) record(a response) {
 // isOurCluster reports whether m has members and matches the configured cluster_incarnation, if one
 // is set.
 func (s *Survey) isOurCluster(m *clusterinfo.Membership) bool {
-	return m != nil && len(m.Members) > 0 && m.Matches(cmp.Or(s.file.ClusterIncarnation, m.Cluster))
+	return survey.Describes(m, s.file.ClusterIncarnation)
 }
 
 // isReplaced reports whether a node that responded belongs to a cluster that was recovered from m's.

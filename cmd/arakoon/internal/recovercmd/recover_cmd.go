@@ -25,6 +25,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/survey"
 )
 
 // recoverFlags holds the flags of "cluster recover".
@@ -147,7 +148,7 @@ func loadNodeConfig(a *term.App) (*config.Config, error) {
 // configuredMember describes n as the log records it.
 func configuredMember(cfg *config.Config, n *config.Node) core.Member {
 	return core.Member{Name: n.Name, Datacentre: n.Datacentre, Witness: n.Witness,
-		Address: serve.PeerNodes(cfg).Find(n.Name).LogAddress()}
+		Address: realnet.NodesOf(cfg).Find(n.Name).LogAddress()}
 }
 
 // resume continues a recovery that was interrupted after it had renamed some of the old files.
@@ -272,7 +273,7 @@ func askMembers(
 		return nil, err
 	}
 	responses, err := members.AskBeforeRecovery(ctx, cfg, logged)
-	if errors.Is(err, members.ErrUndetermined) {
+	if errors.Is(err, survey.ErrUndetermined) {
 		err = fmt.Errorf("%w while %w", refusal, err)
 	}
 	return responses, err
@@ -345,8 +346,8 @@ func survivorFiles(dirs *offline.Directories, n *config.Node, writable bool) (re
 		return recovery.Source{}, err
 	}
 	serve.UnlinkWitnessStore(n)
-	c := realnet.Config{StoreFile: n.StoreFile()}
-	if err := serve.SetDirectories(&c, n); err != nil {
+	c, err := realnet.ConfigOf(&config.Config{}, n)
+	if err != nil {
 		return recovery.Source{}, err
 	}
 	files, err = c.Files()

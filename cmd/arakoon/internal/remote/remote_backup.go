@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -66,8 +66,8 @@ func (r *Conn) OpenBackup(ctx context.Context, call BackupCall) (*BackupReader, 
 }
 
 // membership returns the membership that the node reports. It is empty for the OCaml Arakoon.
-func (r *Conn) membership(ctx context.Context) (*client.Membership, error) {
-	m := &client.Membership{}
+func (r *Conn) membership(ctx context.Context) (*clusterinfo.Membership, error) {
+	m := &clusterinfo.Membership{}
 	reply, err := r.ask(ctx, wire.OpUserHook, wire.AppendUserHook(nil, wire.Consistency{Strictness: wire.NoGuarantees}, wire.HookMembers))
 	if reply.Err != nil && reply.Err.Code == command.CodeUserHookNotFound {
 		return m, r.reconnect()

@@ -1,12 +1,12 @@
 // Package serve runs a node in this process, for "arakoon server" and for the legacy option --node. It
-// translates the configuration file for package realnet, handles signals, and explains why a node cannot
-// start. Commands that write the files of a stopped node share its checks of the node's directories.
+// adds logging and signals to package node, and explains why a node cannot start.
+// Commands that write the files of a stopped node share its checks of the node's directories.
 //
 // # Reading order
 //
 //	server.go         the command, and the life of a node from its start to its shutdown
 //	startup_error.go  the checks before a start, and the exit code of a failed start
-//	rejoin.go         rejoining the cluster if the node's files are unusable
+//	unreadable.go     the advice for a node that can neither read its files nor rejoin
 //	single.go         a single node without a configuration file
 //	crash.go          keeping blocked standard streams from blocking the node
 package serve

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"reflect"
 	"runtime"
 	"sync/atomic"
@@ -22,10 +21,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/docs"
 	"github.com/openvstorage/arakoon-go/realnet"
-	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/etcd"
-	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/realnet/node"
 )
 
 // ServerCommand returns the command "arakoon server".
@@ -136,63 +134,59 @@ func RunNode(a *term.App, o *NodeOptions) error {
 		return startError(cfg, n, err)
 	}
 	UnlinkWitnessStore(n)
-	node := &runningNode{ctx: cmp.Or(a.Ctx, context.Background()), file: cfg, section: n, options: o, log: log}
-	if err := node.start(rc); err != nil {
-		return err
+	r := &runningNode{file: cfg, section: n, options: o, log: log, started: make(chan struct{}, 1)}
+	if r.node, err = node.Start(cmp.Or(a.Ctx, context.Background()), rc, r.setServer); err != nil {
+		return r.startFailed(err)
 	}
 	if o.Arakoon && n.Witness {
 		linkWitnessStore(n)
 	}
 	if o.Task != nil {
-		return runTask(a, node, o.Task)
+		return runTask(a, r, o.Task)
 	}
 	if o.single && len(cfg.Nodes) == 1 {
 		printQuickStart(a, cfg, n)
 	}
 	replayEarlySignal(a, signals)
-	return serve(a, node, signals)
+	return serve(a, r, signals)
 }
 
 // runningNode is the node of this process. Its Server is replaced whenever the node reopens its
 // files.
 type runningNode struct {
-	ctx     context.Context // cancelled by a termination signal
+	node    *node.Node
 	file    *config.Config
 	section *config.Node
 	options *NodeOptions
 	log     *nodelog.Log
-	server  atomic.Pointer[realnet.Server] // nil during a reopen
+	server  atomic.Pointer[realnet.Server] // nil during a reopen, and after one that has failed
+	started chan struct{}                  // signals that server has been set
 }
 
-func (r *runningNode) start(rc realnet.Config) error {
-	server, err := realnet.Start(rc)
-	if isUnusable(err) {
-		if err = r.rejoin(rc, err); err == nil {
-			server, err = realnet.Start(rc)
-		}
-	}
-	if err != nil {
-		err = startError(r.file, r.section, err)
-		r.log.Fatal("node failed to start", "reason", err)
-		return err
-	}
+// setServer is called by package node with each new Server, and with nil before a reopen.
+func (r *runningNode) setServer(server *realnet.Server) {
 	r.server.Store(server)
+	if server == nil {
+		runtime.GC() // free the old caches before the new ones fill up
+		return
+	}
 	if r.options.Arakoon && r.options.Task == nil {
 		go admitNewNodes(server, r.file)
 	}
-	return nil
+	select {
+	case r.started <- struct{}{}:
+	default:
+	}
 }
 
-// reopen starts the successor of a Server that has stopped. It returns false if there is none.
-func (r *runningNode) reopen() (bool, error) {
-	rc, ok := r.server.Load().Successor()
-	if !ok {
-		return false, nil
+// startFailed logs an error of starting or reopening the node, and adds the next step and the exit code.
+func (r *runningNode) startFailed(err error) error {
+	if e, ok := errors.AsType[*node.UnreadableError](err); ok {
+		err = fmt.Errorf("%w. %s", e.Damage, r.unreadableAdvice(e.Damage, e.Reason))
 	}
-	// Free the old caches before the new ones fill up.
-	r.server.Store(nil)
-	runtime.GC()
-	return true, r.start(rc)
+	err = startError(r.file, r.section, err)
+	r.log.Fatal("node failed to start", "reason", err)
+	return err
 }
 
 // status is safe for concurrent use.
@@ -205,15 +199,22 @@ func (r *runningNode) status() replica.Status {
 
 // runTask runs task and then stops the node, even if the task fails or is interrupted. It
 // repeats a task that has failed because the node had to be reopened.
-func runTask(a *term.App, node *runningNode, task func(context.Context, *realnet.Server) error) error {
+func runTask(a *term.App, r *runningNode, task func(context.Context, *realnet.Server) error) (failure error) {
+	defer func() { _ = r.node.Close() }() // stop has already reported the result
 	for {
-		server := node.server.Load()
-		failure := errors.Join(task(a.Ctx, server), stop(server, nil))
-		if failure == nil || a.Ctx.Err() != nil {
-			return failure
+		select {
+		case <-r.started:
+		case <-r.node.Done():
+			if r.server.Load() == nil {
+				return errors.Join(failure, r.startFailed(r.node.Close()))
+			}
+			return cmp.Or(failure, r.node.Close())
 		}
-		if reopened, err := node.reopen(); !reopened || err != nil {
-			return errors.Join(failure, err)
+		if server := r.server.Load(); server != nil {
+			failure = errors.Join(task(a.Ctx, server), stop(server.Stop, nil))
+			if failure == nil || a.Ctx.Err() != nil {
+				return failure
+			}
 		}
 	}
 }
@@ -243,64 +244,22 @@ func openNodeLog(a *term.App, n *config.Node, o *NodeOptions) (*nodelog.Log, err
 // ServerConfig builds the realnet configuration for node n. Relative paths in the configuration
 // file are resolved against the working directory.
 func ServerConfig(cfg *config.Config, n *config.Node, o *NodeOptions, log *nodelog.Log) (realnet.Config, error) {
-	c := realnet.Config{
-		ClusterID: cfg.ClusterID, ClusterIncarnation: cfg.ClusterIncarnation, Name: n.Name, Release: docs.Version(),
-		ExplicitBootstrap: cfg.ExplicitBootstrap, InitialAdmin: cfg.InitialAdmin,
-		LeasePeriod: cfg.LeasePeriod, DiskTimeout: cfg.DiskTimeout, BootstrapWithout: o.Without, ReadOnly: cfg.ReadOnly,
-		Rule: cfg.Rule, Master: cfg.Master, Preferred: cfg.Preferred, StableFor: cfg.StableFor,
-		TLogMaxSize: cfg.TLogMaxSize, TLogMaxEntries: cfg.TLogMaxEntries, Log: log.Logger,
-		StoreCache: n.StoreCache, StoreFile: n.StoreFile(),
-		CheckpointEntries: cfg.CheckpointEntries, CheckpointBytes: cfg.CheckpointBytes, CheckpointPeriod: cfg.CheckpointPeriod,
-		HistoryAge: cfg.HistoryAge, HistoryBytes: cfg.HistoryBytes, ScrubPeriod: cfg.ScrubPeriod,
-		BackupDestination: cfg.BackupDestination, BackupInterval: cfg.BackupInterval, BackupRetention: cfg.BackupRetention,
-		RetentionBytes: cfg.RetentionBytes, RetentionEntries: cfg.RetentionEntries, NoCompression: n.NoCompression,
-		HeadThrottling: n.HeadThrottling, MaxValueBytes: cfg.MaxValueBytes, Reporting: n.Reporting, LogComponents: true,
-		CatchUpOnly: o.Task != nil, OnlyPeer: o.OnlyPeer,
-		Etcd: etcd.Start, EtcdProgressPeriod: n.EtcdProgress, EnableEtcd: cfg.EnableEtcd,
-	}
-	if t := &cfg.TLS; n.TLSCert != "" {
-		c.TLS = realnet.TLS{Paths: certs.Paths{CA: t.CA, Cert: n.TLSCert, Key: n.TLSKey}, Protocol: t.Protocol, Optional: t.Optional,
-			Service: t.Service, ValidateService: t.ValidateService, Admin: t.Admin, ValidateAdmin: t.ValidateAdmin}
-	}
-	c.Limits.Connections = n.MaxConnections
-	if c.StoreCache == 0 {
-		c.StoreCache = realnet.DefaultStoreCache
-	}
-	c.Nodes = PeerNodes(cfg)
-	err := SetDirectories(&c, n)
+	c, err := realnet.ConfigOf(cfg, n)
+	c.Release = docs.Version()
+	c.Etcd = etcd.Start
+	c.Log = log.Logger
+	c.LogComponents = true
+	c.BootstrapWithout = o.Without
+	c.CatchUpOnly = o.Task != nil
+	c.OnlyPeer = o.OnlyPeer
 	return c, err
-}
-
-// SetDirectories sets the directories in c to the absolute paths of those of n.
-func SetDirectories(c *realnet.Config, n *config.Node) error {
-	for _, d := range []struct {
-		path string
-		to   *string
-	}{{n.Home, &c.Home}, {n.TLogDir, &c.TLogDir}, {n.TLXDir, &c.TLXDir}, {n.StoreDir(), &c.StoreDir}, {n.HeadDir, &c.HeadDir}} {
-		abs, err := filepath.Abs(d.path)
-		if err != nil {
-			return err
-		}
-		*d.to = abs
-	}
-	return nil
-}
-
-// PeerNodes returns the nodes of cfg in the form that the peer transport uses.
-func PeerNodes(cfg *config.Config) (nodes peer.Nodes) {
-	for i := range cfg.Nodes {
-		m := &cfg.Nodes[i]
-		nodes = append(nodes, peer.Node{Name: m.Name, IPs: m.IPs, ClientPort: m.ClientPort, MessagingPort: m.MessagingPort,
-			AdminPort: m.AdminPort, AdminIP: m.AdminIP, EtcdPort: m.EtcdPort, Datacentre: m.Datacentre, Learner: m.Learner, Witness: m.Witness})
-	}
-	return nodes
 }
 
 // admitNewNodes reloads the configuration file every second until the server stops, and allows
 // newly listed nodes to connect. It ignores an invalid file, which may be in the middle of being
 // written.
 func admitNewNodes(server *realnet.Server, started *config.Config) {
-	admitted := PeerNodes(started)
+	admitted := realnet.NodesOf(started)
 	for tick := time.Tick(time.Second); ; {
 		select {
 		case <-tick:
@@ -311,30 +270,25 @@ func admitNewNodes(server *realnet.Server, started *config.Config) {
 		if err != nil || cfg.ClusterID != started.ClusterID {
 			continue
 		}
-		if nodes := PeerNodes(cfg); !reflect.DeepEqual(nodes, admitted) && server.AdmitNodes(nodes) == nil {
+		if nodes := realnet.NodesOf(cfg); !reflect.DeepEqual(nodes, admitted) && server.AdmitNodes(nodes) == nil {
 			admitted = nodes
 		}
 	}
 }
 
-// serve handles signals until the node is stopped or fails. A signal that arrives during a
-// reopen is handled as soon as the node is open again.
-func serve(a *term.App, node *runningNode, signals <-chan os.Signal) error {
-	log := node.log
-	o := node.options
-	stopping := systemd.Announce(node.status, log.Logger)
+// serve handles signals until the node is stopped or fails.
+func serve(a *term.App, r *runningNode, signals <-chan os.Signal) error {
+	log := r.log
+	o := r.options
+	stopping := systemd.Announce(r.status, log.Logger)
 	for {
 		select {
-		case <-node.server.Load().Done():
-			reopened, err := node.reopen()
-			if reopened && err == nil {
-				continue
-			}
+		case <-r.node.Done():
 			stopping()
-			if reopened {
-				return err
+			err := r.node.Close()
+			if r.server.Load() == nil {
+				return r.startFailed(err)
 			}
-			err = node.server.Load().Err()
 			log.Fatal("node stopped unexpectedly", "reason", err)
 			writeCrashLog(log)
 			return fatalNodeError(o.Name, err)
@@ -345,7 +299,7 @@ func serve(a *term.App, node *runningNode, signals <-chan os.Signal) error {
 			}
 			stopping()
 			fmt.Fprintln(a.Stdout, "got "+signalName(s))
-			if err := stop(node.server.Load(), signals); err != nil {
+			if err := stop(r.node.Stop, signals); err != nil {
 				log.Fatal("node did not stop cleanly", "reason", err)
 				return err
 			}
@@ -355,14 +309,10 @@ func serve(a *term.App, node *runningNode, signals <-chan os.Signal) error {
 	}
 }
 
-// StopTimeout limits a graceful shutdown. It is below the 10 seconds after which Arakoon's
-// management scripts kill the process.
-const StopTimeout = 7 * time.Second
-
 // stop shuts the node down gracefully. A SIGINT during the shutdown skips the remaining optional
 // work. A further SIGTERM has no such effect, because management scripts send it repeatedly.
-func stop(server *realnet.Server, signals <-chan os.Signal) error {
-	ctx, cancel := context.WithTimeout(context.Background(), StopTimeout)
+func stop(shutdown func(context.Context) error, signals <-chan os.Signal) error {
+	ctx, cancel := context.WithTimeout(context.Background(), node.CloseTimeout)
 	defer cancel()
 	ended := make(chan struct{})
 	defer close(ended)
@@ -378,7 +328,7 @@ func stop(server *realnet.Server, signals <-chan os.Signal) error {
 			}
 		}
 	}()
-	return server.Stop(ctx)
+	return shutdown(ctx)
 }
 
 func isStopSignal(s os.Signal) bool { return s == syscall.SIGTERM || s == os.Interrupt }

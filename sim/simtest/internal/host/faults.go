@@ -234,6 +234,7 @@ func (c *Cluster) loseDisk(n *node) bool {
 func (n *node) replaceDisk() {
 	n.crash(trace.Crash)
 	n.disk = simdisk.NewMem(0)
+	n.damage = nil
 	n.c.after(time.Millisecond, n.startIfDue)
 }
 

@@ -139,7 +139,7 @@ var randomFaults = []randomFault{
 	{FullDisks, func(c *Cluster, d time.Duration, n *node, r draw) {
 		c.fullDisk(d, choice.Pick(r.Stream, c.nodes, []*node{n})...)
 	}},
-	{LostDisks, func(c *Cluster, _ time.Duration, n *node, _ draw) { c.loseDisk(n) }},
+	{LostDisks, (*Cluster).loseOrDamageDisk},
 	{HandOvers, func(c *Cluster, _ time.Duration, _ *node, _ draw) { c.handOver() }},
 	{Connections, onClient((*Cluster).cutOff)},
 	{Connections, onClient((*Cluster).slowClient)},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"sync/atomic"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/realnet"
+	realnode "github.com/openvstorage/arakoon-go/realnet/node"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
@@ -46,6 +48,8 @@ type node struct {
 	diskFull  int // number of faults that fill the disk
 	slowUntil int64
 	isMaster  bool
+	exitedAt  int64   // time at which the last process ended
+	damage    *damage // set from a fault that makes the files unreadable until the node has rejoined
 }
 
 func newNode(c *Cluster, index int) *node {
@@ -117,7 +121,7 @@ type process struct {
 	node   *node
 	net    *vnet.Process
 	clock  *bootClock
-	server *realnet.Server // nil until realnet.Start has returned
+	server *realnet.Server // nil while the node opens or reopens its files
 	dead   bool
 
 	paused  atomic.Int32    // number of faults that suspend the process
@@ -146,48 +150,49 @@ func (n *node) startIfDue() {
 		o := newObserver(p)
 		cfg.Functions = recording(cfg.Functions, o.effects)
 		cfg.Disk = processDisk{p, n.disk}
-		cfg.Environment = realnet.Environment{Clock: p.now, Dial: p.net.Dial, Rand: random.Fill, Yield: p.yield, Observer: o}
+		cfg.Environment = realnet.Environment{
+			Clock: p.now, Dial: p.net.Dial, Listen: p.listen, Rand: random.Fill, Yield: p.yield, Observer: o,
+		}
 		p.exit(p.run(cfg))
 	})
 }
 
 // run is the equivalent of the command "arakoon server". It must be called without the mutex.
 func (p *process) run(cfg realnet.Config) error {
-	for {
-		server, err := p.startServer(cfg)
-		if err != nil {
-			return err
-		}
-		select {
-		case <-p.terminated.Done():
-			ctx, cancel := context.WithTimeout(p.killed, stopTimeout)
-			defer cancel()
-			return server.Stop(ctx)
-		case <-server.Done():
-		}
-		var reopen bool
-		if cfg, reopen = server.Successor(); !reopen {
-			return server.Err()
-		}
+	running, err := realnode.Start(p.terminated, cfg, p.setServer)
+	if err != nil {
+		return err
 	}
+	select {
+	case <-p.terminated.Done():
+	case <-running.Done():
+	}
+	ctx, cancel := context.WithTimeout(p.killed, stopTimeout)
+	defer cancel()
+	return running.Stop(ctx)
 }
 
-// startServer must be called without the mutex.
-func (p *process) startServer(cfg realnet.Config) (*realnet.Server, error) {
+// listen must be called without the mutex.
+func (p *process) listen(address string) (net.Listener, error) {
+	at, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return nil, err
+	}
 	loop := p.node.c.loop
 	loop.Lock()
-	p.server = nil
-	cfg.ClientListener = p.net.Listen(clientPort)
-	cfg.PeerListener = p.net.Listen(messagingPort)
-	if self := cfg.Nodes.Find(p.node.name); self != nil && self.EtcdPort != 0 {
-		cfg.EtcdListener = p.net.Listen(self.EtcdPort)
-	}
-	loop.Unlock()
-	server, err := realnet.Start(cfg)
+	defer loop.Unlock()
+	return p.net.Listen(int(at.Port())), nil
+}
+
+// setServer must be called without the mutex.
+func (p *process) setServer(server *realnet.Server) {
+	loop := p.node.c.loop
 	loop.Lock()
 	defer loop.Unlock()
 	p.server = server
-	return server, err
+	if server != nil && !p.dead {
+		p.node.checkRejoin()
+	}
 }
 
 // exit handles the end of run. It must be called without the mutex.
@@ -202,7 +207,7 @@ func (p *process) exit(err error) {
 		case err == nil:
 			n.crash(trace.Stopped)
 			n.startIfDue()
-		case errors.Is(err, disk.ErrFull):
+		case errors.Is(err, disk.ErrFull), n.damage != nil && errors.As(err, new(*realnode.UnreadableError)):
 			c.logEvent("%s: exited: %v", n.name, err)
 			n.crash(trace.FatalError)
 			c.after(restartDelay, n.startIfDue)
@@ -220,6 +225,7 @@ func (n *node) crash(how trace.ExitKind) {
 	}
 	if p := n.process; p != nil {
 		n.process = nil
+		n.exitedAt = n.c.Now()
 		n.isMaster = false
 		p.dead = true
 		p.net.Kill()

@@ -1,5 +1,5 @@
-// Package nodetest starts real single-node clusters for tests that must pass on a busy machine.
-package nodetest
+// Package servertest starts real single-node clusters for tests that must pass on a busy machine.
+package servertest
 
 import (
 	"errors"

@@ -1,0 +1,182 @@
+package node
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
+	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
+	"github.com/openvstorage/arakoon-go/realnet/peer"
+)
+
+// Config holds the settings of a node. Either Dir or File must be set. A Config with only Dir describes
+// a cluster of one node on free loopback ports.
+type Config struct {
+	// Name selects this node among the members. It may be empty if there is only one.
+	Name string
+
+	// Dir is the directory for the node's log and store. Open creates it if necessary.
+	Dir string
+	// Cluster is the ID of the cluster, which must be the same on all nodes. The default is "arakoon".
+	Cluster string
+	// Members lists all nodes of the cluster, including this one. It must be the same on all nodes. A
+	// new cluster starts once all of them are running, and afterwards needs a majority.
+	Members []Member
+	// LeasePeriod determines how long a failover takes, and how long a pause of the master may last
+	// without causing one. It must be the same on all nodes. The default is 750 ms.
+	LeasePeriod time.Duration
+	// CacheBytes is the size of the store's page cache. The default is 64 MiB.
+	CacheBytes int64
+
+	// File is the path of a configuration file like that of "arakoon server". It replaces the five
+	// fields above, and provides all other options, such as TLS and backups. Its directories must
+	// exist. Its options for logging are ignored.
+	File string
+
+	// Functions holds the user functions, typically from function.All. Every node must have the same
+	// ones.
+	Functions command.Functions
+	// Etcd must be etcd.Start, from package realnet/etcd, if the node has an etcd port.
+	Etcd backend.Start
+	// Log receives the node's log messages. If it is nil, they are discarded.
+	Log *slog.Logger
+	// FitProcess lets the node manage the whole process, as "arakoon server" does. The node then raises
+	// the resource limits, tunes the garbage collector, and fits its caches to the available memory.
+	FitProcess bool
+}
+
+// Member describes a node of the cluster. Its ports use plaintext and accept every caller, so Host
+// must be on a trusted network. TLS requires Config.File.
+type Member struct {
+	Name string
+	// Host is the IP address or host name on which the node listens. The default is 127.0.0.1.
+	Host string
+	// ClientPort serves the native protocol, and MessagingPort the other nodes. Both are required.
+	ClientPort, MessagingPort int
+	// EtcdPort serves the etcd API, and AdminPort the health checks, metrics and status page. A port of
+	// 0 is not opened.
+	EtcdPort, AdminPort int
+}
+
+// AnyPort is a port number that makes Open choose a free port, which [Node.Member] reports. It is valid
+// for ClientPort and MessagingPort only in a cluster of one node, because other nodes must know them.
+const AnyPort = -1
+
+const defaultCacheBytes = 64 << 20
+
+// serverConfig converts c. It appends the functions that release the chosen ports to releases, even if
+// it fails.
+func (c *Config) serverConfig(releases *[]func()) (realnet.Config, error) {
+	switch {
+	case c.File == "" && c.Dir == "":
+		return realnet.Config{}, errors.New("node: set Config.Dir or Config.File")
+	case c.File == "":
+		return c.fromFields(releases)
+	case c.Dir != "" || c.Cluster != "" || c.Members != nil || c.LeasePeriod != 0 || c.CacheBytes != 0:
+		return realnet.Config{}, errors.New("node: Config.File replaces Dir, Cluster, Members, LeasePeriod and " +
+			"CacheBytes, so these must not be set")
+	default:
+		return c.fromFile()
+	}
+}
+
+func (c *Config) fromFile() (realnet.Config, error) {
+	file, warnings, err := config.Load(c.File)
+	if err != nil {
+		return realnet.Config{}, err
+	}
+	for _, w := range warnings {
+		c.Log.Warn(w.Text, "file", w.File, "line", w.Line)
+	}
+	self, err := c.selectSelf(realnet.NodesOf(file))
+	if err != nil {
+		return realnet.Config{}, err
+	}
+	return realnet.ConfigOf(file, file.Node(self.Name))
+}
+
+func (c *Config) fromFields(releases *[]func()) (realnet.Config, error) {
+	rc := realnet.Config{
+		ClusterID: cmp.Or(c.Cluster, "arakoon"), Home: c.Dir, EnableEtcd: c.Etcd != nil,
+		LeasePeriod: cmp.Or(c.LeasePeriod, core.FastLease), StoreCache: cmp.Or(c.CacheBytes, defaultCacheBytes),
+		RetentionBytes: -1, // selects the default
+	}
+	var err error
+	if rc.Nodes, err = c.peers(); err != nil {
+		return rc, err
+	}
+	self, err := c.selectSelf(rc.Nodes)
+	if err != nil {
+		return rc, err
+	}
+	rc.Name = self.Name
+	for i := range rc.Nodes {
+		n := &rc.Nodes[i]
+		for _, port := range []*int{&n.ClientPort, &n.MessagingPort, &n.EtcdPort, &n.AdminPort} {
+			switch {
+			case *port != AnyPort:
+			case n != self:
+				*port = 0 // only that node knows its choice
+			default:
+				var release func()
+				if *port, release, err = sys.ReservePort(); err != nil {
+					return rc, fmt.Errorf("node: cannot choose a free port: %w", err)
+				}
+				*releases = append(*releases, release)
+			}
+		}
+	}
+	return rc, os.MkdirAll(c.Dir, 0o700)
+}
+
+// peers validates and converts the members, or returns the default for a single node.
+func (c *Config) peers() (nodes peer.Nodes, err error) {
+	members := c.Members
+	if len(members) == 0 {
+		single := Member{Name: cmp.Or(c.Name, "arakoon_0"), ClientPort: AnyPort, MessagingPort: AnyPort}
+		if c.Etcd != nil {
+			single.EtcdPort = AnyPort
+		}
+		members = []Member{single}
+	}
+	for _, m := range members {
+		switch {
+		case nodes.Find(m.Name) != nil:
+			return nil, fmt.Errorf("node: Config.Members lists %q twice", m.Name)
+		case m.ClientPort == 0 || m.MessagingPort == 0:
+			return nil, fmt.Errorf("node: member %q needs a ClientPort and a MessagingPort", m.Name)
+		case len(members) > 1 && (m.ClientPort == AnyPort || m.MessagingPort == AnyPort):
+			return nil, fmt.Errorf("node: the ClientPort and MessagingPort of member %q cannot be AnyPort, "+
+				"because the other nodes must know them. Tests can use package nodetest", m.Name)
+		}
+		host := cmp.Or(m.Host, "127.0.0.1")
+		nodes = append(nodes, peer.Node{
+			Name: m.Name, IPs: []string{host}, ClientPort: m.ClientPort, MessagingPort: m.MessagingPort,
+			EtcdPort: m.EtcdPort, AdminPort: m.AdminPort, AdminIP: host,
+		})
+	}
+	return nodes, nil
+}
+
+// selectSelf returns the element of nodes that describes this node.
+func (c *Config) selectSelf(nodes peer.Nodes) (*peer.Node, error) {
+	self := nodes.Find(c.Name)
+	if c.Name == "" && len(nodes) == 1 {
+		self = &nodes[0]
+	}
+	switch {
+	case self == nil:
+		return nil, fmt.Errorf("node: Config.Name is %q, which is none of the %d members", c.Name, len(nodes))
+	case self.EtcdPort != 0 && c.Etcd == nil:
+		return nil, fmt.Errorf("node: %s has an etcd port, so Config.Etcd must be set to etcd.Start", self.Name)
+	}
+	return self, nil
+}
