@@ -3,19 +3,20 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// adminRequests tracks the admin requests that are in progress.
+// adminRequests tracks the admin requests that are in progress, and the checkpoints that other
+// activities have requested.
 type adminRequests struct {
+	activityBase
 	// byID maps each admin request that the Node has not completed yet to the caller's tag. For a
 	// leadership transfer, the value is the *handOver.
 	byID        map[core.RequestID]any
-	handOvers   []*handOver // leadership transfers waiting to be retried
 	checkpoints []checkpointWait
 	collapse    *collapse
-	drops       []drop
 	shrinks     []shrink
 	maintenance int // number of operator maintenance operations in progress
 }
@@ -51,18 +52,20 @@ type collapseRequest struct {
 	step, steps int
 }
 
+func (a *adminRequests) init(core.Time) { a.byID = map[core.RequestID]any{} }
+
 // Waive exempts a datacentre from the locality quorum rule, so that updates can be chosen without
 // its votes. If waived is false, its votes are required again. The result is delivered as a
 // Response with the given tag.
 func (r *Replica) Waive(now core.Time, datacentre string, waived bool, tag any) {
-	r.step(now, core.Waive{Datacentre: datacentre, Waived: waived, RequestID: r.registerRequest(tag)})
+	r.step(now, core.Waive{Datacentre: datacentre, Waived: waived, RequestID: r.admin.register(tag)})
 }
 
 // ChangeMembers performs the next step of a membership request and responds immediately. The error
 // in the Response is nil if the change is complete, a *Pending if the request must be repeated, and
 // a *Refused if it was rejected.
 func (r *Replica) ChangeMembers(now core.Time, req core.MemberRequest, tag any) {
-	r.step(now, core.ChangeMembers{Request: req, RequestID: r.registerRequest(tag)})
+	r.step(now, core.ChangeMembers{Request: req, RequestID: r.admin.register(tag)})
 }
 
 // Pending is the error returned for a membership request that is still in progress.
@@ -86,19 +89,19 @@ func RefusedFor(err error, reason core.Reason) bool {
 	return errors.As(err, &r) && r.Reason == reason
 }
 
-// registerRequest allocates an ID for an admin request and records its tag for onOutcome.
-func (r *Replica) registerRequest(tag any) core.RequestID {
-	r.proposals.lastID++
-	r.admin.byID[r.proposals.lastID] = tag
-	return r.proposals.lastID
+// register allocates an ID for an admin request and records its tag for onOutcome.
+func (a *adminRequests) register(tag any) core.RequestID {
+	id := a.r.proposer.newID()
+	a.byID[id] = tag
+	return id
 }
 
-func (r *Replica) onOutcome(now core.Time, o core.Outcome) {
-	tag, ok := r.admin.byID[o.RequestID]
+func (a *adminRequests) onOutcome(now core.Time, o core.Outcome) {
+	tag, ok := a.byID[o.RequestID]
 	if !ok {
 		return
 	}
-	delete(r.admin.byID, o.RequestID)
+	delete(a.byID, o.RequestID)
 	var err error
 	if o.Reason == core.ReasonPending {
 		err = &Pending{o.Text}
@@ -106,16 +109,24 @@ func (r *Replica) onOutcome(now core.Time, o core.Outcome) {
 		err = &Refused{o.Reason, o.Text}
 	}
 	if h, is := tag.(*handOver); is {
-		r.onHandOverOutcome(now, h, err)
+		a.r.handOvers.onOutcome(now, h, err)
 		return
 	}
-	r.respond(Response{Tag: tag, Err: err})
+	a.r.respond(Response{Tag: tag, Err: err})
 }
 
 // Checkpoint requests a checkpoint of the currently applied state. The Response is delivered once
 // the checkpoint is durable.
-func (r *Replica) Checkpoint(tag any) {
-	r.admin.checkpoints = append(r.admin.checkpoints, checkpointWait{tag: tag, instance: r.applier.applied})
+func (r *Replica) Checkpoint(tag any) { r.admin.requestCheckpoint(checkpointWait{tag: tag}) }
+
+// requestCheckpoint requests a checkpoint of the currently applied state. It sets w.instance.
+func (a *adminRequests) requestCheckpoint(w checkpointWait) {
+	w.instance = a.r.applier.applied
+	a.checkpoints = append(a.checkpoints, w)
+}
+
+func (a *adminRequests) cancelCheckpointsForSpace() {
+	a.checkpoints = slices.DeleteFunc(a.checkpoints, func(w checkpointWait) bool { return w.forSpace })
 }
 
 // Maintenance records the start or end of an operator's maintenance operation on this node's files.
@@ -127,11 +138,11 @@ func (r *Replica) Maintenance(now core.Time, begins bool) {
 	} else {
 		r.admin.maintenance--
 	}
-	r.announceMaintenance(now)
+	r.admin.announceMaintenance(now)
 }
 
-func (r *Replica) announceMaintenance(now core.Time) {
-	r.step(now, core.Maintenance{Running: r.admin.maintenance > 0 || r.repairing()})
+func (a *adminRequests) announceMaintenance(now core.Time) {
+	a.r.step(now, core.Maintenance{Running: a.maintenance > 0 || a.r.repair.active()})
 }
 
 // Collapse removes the oldest log segments until at most leave segment files remain, but keeps any
@@ -148,58 +159,52 @@ func (r *Replica) Collapse(leave int, tag any) {
 	if c == nil {
 		c = &collapse{leave: leave, through: r.applier.applied}
 		r.admin.collapse = c
-		r.admin.checkpoints = append(r.admin.checkpoints, checkpointWait{instance: r.applier.applied, both: true})
+		r.admin.requestCheckpoint(checkpointWait{both: true})
 	}
 	c.leave = min(c.leave, leave)
 	o := collapseRequest{tag: tag, steps: 2 + max(0, r.log.Stats().Segments-leave)}
 	r.respond(Response{Tag: tag, Progress: &Progress{Steps: o.steps}})
 	c.requests = append(c.requests, o)
 	if c.removing {
-		r.reportCollapseSteps(c, func(*collapseRequest) int { return 2 })
+		r.admin.reportCollapseSteps(c, func(*collapseRequest) int { return 2 })
 	}
 }
 
-// tickAdmin triggers requested checkpoints and completes the requests whose checkpoints have been
+// tick triggers requested checkpoints and completes the requests whose checkpoints have been
 // written.
-func (r *Replica) tickAdmin(now core.Time) {
+func (a *adminRequests) tick(now core.Time) {
 	// A node without a valid state needs a snapshot, but none is fetched during shutdown. Complete
 	// the pending requests now, because no checkpoint will ever be written.
-	if r.rebuilding && r.stopping.begun {
-		r.completeCheckpointWaits()
+	if a.r.rebuilding && a.r.stopping.begun {
+		a.completeCheckpointWaits()
 	}
-	if r.repair.store.readOnly && len(r.admin.checkpoints) > 0 {
-		r.failAdminRequests(fmt.Errorf("no checkpoint can be written until the store is repaired: %w", r.repair.store.found))
+	if a.r.repair.store.readOnly && len(a.checkpoints) > 0 {
+		a.failAll(fmt.Errorf("no checkpoint can be written until the store is repaired: %w", a.r.repair.store.found))
 	}
-	if len(r.admin.checkpoints) == 0 || r.applier.busy || r.quiescing() || r.rebuilding {
+	if len(a.checkpoints) == 0 || a.r.applier.busy() || a.r.quiescing() || a.r.rebuilding {
 		return
 	}
-	newest, older := r.sm.Checkpoints()
-	left := r.admin.checkpoints[:0]
-	for _, w := range r.admin.checkpoints {
+	newest, older := a.r.sm.Checkpoints()
+	left := a.checkpoints[:0]
+	for _, w := range a.checkpoints {
 		switch {
-		case newest < w.instance || w.both && (older < w.instance || !r.checkpointer.written):
+		case newest < w.instance || w.both && (older < w.instance || !a.r.checkpointer.written):
 			left = append(left, w)
 		case w.forSpace, w.forRepair: // no caller is waiting, and log maintenance removes the old segments
 		case w.shrink:
-			r.beginShrinking(now, w.tag)
+			a.beginShrinking(now, w.tag)
 		case w.both:
-			r.beginRemoving(now)
+			a.beginRemoving(now)
 		default:
-			r.respond(Response{Tag: w.tag})
+			a.r.respond(Response{Tag: w.tag})
 		}
 	}
-	clear(r.admin.checkpoints[len(left):])
-	r.admin.checkpoints = left
-	if len(left) == 0 || r.sm.Immutable() != 0 || r.checkpointer.busy {
+	clear(a.checkpoints[len(left):])
+	a.checkpoints = left
+	if len(left) == 0 || a.r.sm.Immutable() != 0 || a.r.checkpointer.busy() {
 		return
 	}
-	if r.sm.Freeze() {
-		// A requested checkpoint must not postpone the periodic one. Otherwise frequent backups on
-		// the master would keep its followers from writing checkpoints and shortening their logs.
-		dirtySince := r.checkpointer.dirtySince
-		r.noteApplied(now)
-		r.checkpointer.dirtySince = min(r.checkpointer.dirtySince, dirtySince)
-		r.checkpointer.nextSliceAt = now
+	if a.r.freezer.freezeLocally(now) {
 		return
 	}
 	// No new checkpoint can be written, so complete the requests now. This happens in two cases:
@@ -208,39 +213,45 @@ func (r *Replica) tickAdmin(now core.Time) {
 	//     in this case.
 	//   - An older snapshot, which is already durable, has replaced the state since the request was
 	//     made.
-	r.completeCheckpointWaits()
-	r.beginRemoving(now)
+	a.completeCheckpointWaits()
+	a.beginRemoving(now)
 }
 
 // completeCheckpointWaits completes all pending checkpoint requests. It is called when there is
 // nothing more to write.
-func (r *Replica) completeCheckpointWaits() {
-	for _, w := range r.admin.checkpoints {
+func (a *adminRequests) completeCheckpointWaits() {
+	for _, w := range a.checkpoints {
 		if !w.both {
-			r.respond(Response{Tag: w.tag})
+			a.r.respond(Response{Tag: w.tag})
 		}
 	}
-	clear(r.admin.checkpoints)
-	r.admin.checkpoints = r.admin.checkpoints[:0]
+	clear(a.checkpoints)
+	a.checkpoints = a.checkpoints[:0]
 }
 
-func (r *Replica) beginRemoving(now core.Time) {
-	if c := r.admin.collapse; c != nil {
+func (a *adminRequests) beginRemoving(now core.Time) {
+	if c := a.collapse; c != nil {
 		c.removing = true
 		c.archiveDeadline = now.Add(collapseArchiveWait)
-		r.reportCollapseSteps(c, func(*collapseRequest) int { return 2 })
-		r.maintenance.dueAt = now
+		a.reportCollapseSteps(c, func(*collapseRequest) int { return 2 })
+		a.r.maintenance.scheduleNow(now)
 	}
+}
+
+// collapseIsRemoving reports whether a collapse has written its checkpoints and is now removing
+// segments.
+func (a *adminRequests) collapseIsRemoving() bool {
+	return a.collapse != nil && a.collapse.removing
 }
 
 // noteCollapseProgress reports the progress of a running collapse after a log maintenance job, and
 // completes the collapse if no removable segments remain.
-func (r *Replica) noteCollapseProgress(now core.Time) {
-	if c := r.admin.collapse; c != nil && c.removing {
-		if left := r.log.Collapsible(r.logNeededFrom(now), c.leave); left == 0 {
-			r.finishCollapse(now)
+func (a *adminRequests) noteCollapseProgress(now core.Time) {
+	if c := a.collapse; c != nil && c.removing {
+		if left := a.r.log.Collapsible(a.r.maintenance.logNeededFrom(now), c.leave); left == 0 {
+			a.finishCollapse(now)
 		} else {
-			r.reportCollapseSteps(c, func(o *collapseRequest) int { return o.steps - left })
+			a.reportCollapseSteps(c, func(o *collapseRequest) int { return o.steps - left })
 		}
 	}
 }
@@ -248,32 +259,98 @@ func (r *Replica) noteCollapseProgress(now core.Time) {
 // reportCollapseSteps reports progress to the callers that are waiting for the collapse. For each
 // request, reached returns the current step, and one response is sent for every step not yet
 // reported.
-func (r *Replica) reportCollapseSteps(c *collapse, reached func(o *collapseRequest) int) {
+func (a *adminRequests) reportCollapseSteps(c *collapse, reached func(o *collapseRequest) int) {
 	for i := range c.requests {
 		o := &c.requests[i]
 		for step := min(reached(o), o.steps); o.step < step; {
 			o.step++
-			r.respond(Response{Tag: o.tag, Progress: &Progress{Step: o.step, Steps: o.steps}})
+			a.r.respond(Response{Tag: o.tag, Progress: &Progress{Step: o.step, Steps: o.steps}})
 		}
 	}
 }
 
 // finishCollapse completes the current collapse and responds to its requests. It does nothing
 // unless the collapse has started removing files, or while it waits for entries to be archived.
-func (r *Replica) finishCollapse(now core.Time) {
-	c := r.admin.collapse
+func (a *adminRequests) finishCollapse(now core.Time) {
+	c := a.collapse
 	if c == nil || !c.removing {
 		return
 	}
-	err := r.collapseBlockedByArchive(now, c)
+	err := a.r.hold.blocksCollapse(now, c)
 	if err != nil && now < c.archiveDeadline {
 		return
 	}
 	if err == nil {
-		r.reportCollapseSteps(c, func(o *collapseRequest) int { return o.steps })
+		a.reportCollapseSteps(c, func(o *collapseRequest) int { return o.steps })
 	}
-	r.admin.collapse = nil
+	a.collapse = nil
 	for _, o := range c.requests {
-		r.respond(Response{Tag: o.tag, Err: err})
+		a.r.respond(Response{Tag: o.tag, Err: err})
+	}
+}
+
+// shrink is a pending request to shrink the store file.
+type shrink struct {
+	tag any
+	// checkpoints is the number of checkpoints completed since shrinking began.
+	checkpoints int
+}
+
+// maxShrinkCheckpoints is the number of checkpoints after which a shrink request is considered
+// complete. Without this limit, shrinking might never finish under load.
+const maxShrinkCheckpoints = 3
+
+// Shrink writes a checkpoint and then immediately compacts the store file to return its free pages
+// to the file system. The Response is delivered when compaction has finished, or after
+// maxShrinkCheckpoints further checkpoints.
+func (r *Replica) Shrink(tag any) { r.admin.requestCheckpoint(checkpointWait{tag: tag, shrink: true}) }
+
+func (a *adminRequests) beginShrinking(now core.Time, tag any) {
+	a.shrinks = append(a.shrinks, shrink{tag: tag})
+	a.r.sm.Shrink()
+	a.r.checkpointer.lookForWork()
+	a.r.checkpointer.endCooldown(now)
+}
+
+// noteCheckpoint counts a completed checkpoint towards the shrink requests.
+func (a *adminRequests) noteCheckpoint() {
+	for k := range a.shrinks {
+		a.shrinks[k].checkpoints++
+	}
+	a.endShrinks(maxShrinkCheckpoints)
+}
+
+// endShrinks completes the shrink requests that have been pending for at least the given number of
+// checkpoints.
+func (a *adminRequests) endShrinks(checkpoints int) {
+	a.shrinks = slices.DeleteFunc(a.shrinks, func(s shrink) bool {
+		if s.checkpoints >= checkpoints {
+			a.r.respond(Response{Tag: s.tag})
+		}
+		return s.checkpoints >= checkpoints
+	})
+}
+
+// failAll fails the pending checkpoint, shrink and collapse requests.
+func (a *adminRequests) failAll(err error) {
+	var tags []any
+	for _, w := range a.checkpoints {
+		if !w.both {
+			tags = append(tags, w.tag)
+		}
+	}
+	for _, s := range a.shrinks {
+		tags = append(tags, s.tag)
+	}
+	if a.collapse != nil {
+		for _, request := range a.collapse.requests {
+			tags = append(tags, request.tag)
+		}
+	}
+	a.checkpoints = nil
+	a.shrinks = nil
+	a.collapse = nil
+	for _, tag := range tags {
+		a.r.respond(Response{Tag: tag, Err: err})
 	}
 }

@@ -153,6 +153,8 @@ type Job struct {
 	run  func()
 	// finish processes the job's result on the goroutine that owns the Replica.
 	finish func(now core.Time)
+	owner  *activityBase // activity that counts the job as running
+	side   bool          // see startSideJob
 }
 
 // Run executes the job. A crash may interrupt it after any disk operation.

@@ -15,10 +15,10 @@ const applyBytes = 4 << 20
 
 // applier applies chosen entries in order, one job at a time.
 type applier struct {
+	activityBase
 	commit  core.Instance // last instance that may be applied
 	applied core.Instance
 	fence   core.Ballot // fence of the state machine after the applied instance
-	busy    bool        // true while entries are being read or applied
 
 	// view is the state machine snapshot that readers currently use, or nil if there is none. The
 	// applier holds a reference to it for as long as it is published.
@@ -27,6 +27,12 @@ type applier struct {
 	// viewJobsLeft counts down the apply jobs that will still create a view for readers. Each read
 	// resets it, so view creation stops only when reads do.
 	viewJobsLeft int
+}
+
+func (a *applier) init(core.Time) {
+	a.commit = a.r.node.Commit()
+	a.applied = a.r.sm.Applied()
+	a.fence = a.r.sm.Fence()
 }
 
 // currentView returns the view if it includes every applied instance, and nil otherwise.
@@ -75,55 +81,54 @@ type applyJob struct {
 	err      error
 }
 
-// startApply starts a job that applies the next chosen instances. If they are no longer in the log
+// start starts a job that applies the next chosen instances. If they are no longer in the log
 // cache, it first starts a job that reads them from disk.
-func (r *Replica) startApply() {
-	a := &r.applier
-	if a.busy || a.applied >= a.commit || r.quiescing() || r.rebuilding || r.memoryFull || r.repair.log.blocksApply {
+func (a *applier) start(now core.Time) {
+	if a.busy() || a.applied >= a.commit || a.r.storeSuspended() || a.r.rebuilding || a.r.memoryFull ||
+		a.r.repair.log.blocksApply {
 		return
 	}
-	a.busy = true
-	maxBytes := r.log.StepBytes(applyBytes)
-	if entries := r.log.Cached(a.applied+1, a.commit, maxBytes); len(entries) > 0 {
-		r.startApplyJob(entries)
+	maxBytes := a.r.log.StepBytes(applyBytes)
+	if entries := a.r.log.Cached(a.applied+1, a.commit, maxBytes); len(entries) > 0 {
+		a.startApplyJob(entries)
 		return
 	}
-	read := r.log.NextRead(a.applied+1, a.commit, maxBytes)
-	r.startJob(JobRead, read.Run, func(now core.Time) { r.finishApplyRead(now, read) })
+	read := a.r.log.NextRead(a.applied+1, a.commit, maxBytes)
+	a.startJob(JobRead, read.Run, func(now core.Time) { a.finishRead(now, read) })
 }
 
-func (r *Replica) finishApplyRead(now core.Time, read *tlog.ReadJob) {
-	entries, err := r.log.FinishRead(read)
+func (a *applier) finishRead(now core.Time, read *tlog.ReadJob) {
+	entries, err := a.r.log.FinishRead(read)
 	if err != nil {
-		r.applier.busy = false
 		switch {
 		case errors.Is(err, tlog.ErrMoved):
 			// The entries were moved by a concurrent snapshot install. The next Flush retries the
 			// read.
 		case errors.Is(err, tlog.ErrCollapsed):
-			r.rebuild(now)
-		case r.noteLogError(now, err):
-			r.repair.log.blocksApply = true
+			a.r.rebuild(now)
+		case a.r.repair.noteLogError(now, err):
+			a.r.repair.log.noteApplyBlocked()
 		default:
-			r.stopWithError(now, fmt.Errorf("cannot read chosen instance %d from the log: %w", r.applier.applied+1, err))
+			a.r.stopping.fail(now, fmt.Errorf("cannot read chosen instance %d from the log: %w", a.applied+1, err))
 		}
 		return
 	}
-	r.startApplyJob(entries)
+	a.startApplyJob(entries)
 }
 
-func (r *Replica) startApplyJob(entries []core.Entry) {
-	j := &applyJob{sm: r.sm, entries: entries, wanted: make([]bool, len(entries)), runs: make([][]core.ForwardedRun, len(entries)),
-		done: make([]appliedInstance, 0, len(entries)), makeView: r.applier.viewJobsLeft > 0 && r.readable() && !r.Replaying()}
+func (a *applier) startApplyJob(entries []core.Entry) {
+	j := &applyJob{sm: a.r.sm, entries: entries, wanted: make([]bool, len(entries)),
+		runs: make([][]core.ForwardedRun, len(entries)), done: make([]appliedInstance, 0, len(entries)),
+		makeView: a.viewJobsLeft > 0 && a.r.readable() && !a.r.Replaying()}
 	for k := range entries {
-		prop := r.proposals.byInstance[entries[k].Instance]
-		j.runs[k] = r.ownRuns(entries[k].Value)
+		prop := a.r.proposer.byInstance[entries[k].Instance]
+		j.runs[k] = a.r.forwarder.ownRuns(entries[k].Value)
 		j.wanted[k] = prop != nil && len(prop.clients) > 0 || len(j.runs[k]) > 0
 	}
 	if j.makeView {
-		r.applier.viewJobsLeft--
+		a.viewJobsLeft--
 	}
-	r.startJob(JobApply, j.run, func(now core.Time) { r.finishApply(now, j) })
+	a.startJob(JobApply, j.run, func(now core.Time) { a.finishApply(now, j) })
 }
 
 func (j *applyJob) run() {
@@ -150,39 +155,55 @@ func (j *applyJob) run() {
 
 // finishApply publishes the new state before responding to clients, so that a read issued after a
 // response observes the update.
-func (r *Replica) finishApply(now core.Time, j *applyJob) {
-	r.applier.busy = false
+func (a *applier) finishApply(now core.Time, j *applyJob) {
 	if j.err != nil {
-		failed := r.applier.applied + 1 + core.Instance(len(j.done))
+		failed := a.applied + 1 + core.Instance(len(j.done))
 		for k := range j.done {
 			j.done[k].releaseResults()
 		}
 		if errors.Is(j.err, core.ErrStoreDamaged) {
-			r.noteStoreHalted(now, j.err, true)
+			a.r.repair.store.noteHalted(now, j.err, true)
 			return
 		}
-		r.stopWithError(now, applyFailure(failed, j.err))
+		a.r.stopping.fail(now, applyFailure(failed, j.err))
 		return
 	}
-	r.applier.applied = j.done[len(j.done)-1].instance
-	if j.view != nil && !r.readable() { // a digest mismatch was detected while the job ran
+	a.applied = j.done[len(j.done)-1].instance
+	if j.view != nil && !a.r.readable() { // a digest mismatch was detected while the job ran
 		j.view.Release()
 		j.view = nil
 	}
 	// Release the old view even if the job did not create a new one, because a stale view would
 	// prevent the reuse of every page freed after it was created.
-	if old := r.applier.swapView(j.view, r.applier.applied); old != nil {
+	if old := a.swapView(j.view, a.applied); old != nil {
 		defer old.Release()
 	}
-	r.discarder.noteWrite(now, forSnapshot, nil) // the node is catching up without a snapshot
-	r.step(now, core.Applied{Through: r.applier.applied})
-	r.noteApplied(now)
+	a.r.discarder.noteWrite(now, forSnapshot, nil) // the node is catching up without a snapshot
+	a.r.step(now, core.Applied{Through: a.applied})
+	a.r.noteApplied(now)
 	for k := range j.done {
-		r.respondToForwarded(&j.done[k], j.runs[k])
-		r.respondToProposal(now, &j.done[k])
+		a.r.forwarder.respondToApplied(&j.done[k], j.runs[k])
+		a.r.proposer.respondToApplied(now, &j.done[k])
 		j.done[k].releaseResults()
 	}
-	r.requeueFenced()
+	a.r.forwarder.requeueFenced()
+}
+
+// noteApplied refreshes the Replica's copy of the state machine's status, such as whether its
+// memory is full and whether it needs a checkpoint. It also reports new digests to the Node, which
+// compares them with those of its peers. It must not be called while an apply job is running.
+func (r *Replica) noteApplied(now core.Time) {
+	r.memoryFull = r.sm.Full()
+	r.applier.fence = r.sm.Fence()
+	r.clock.noteApplied(now, r.sm.Clock().Time)
+	r.archiving.clock = r.sm.Clock()
+	r.leaderTasks.observeApplied(now)
+	r.space.evaluate(now)
+	r.checkpointer.noteApplied(now)
+	r.freezer.noteApplied(now)
+	if marks := r.sm.Digests(); len(marks) > 0 {
+		r.step(now, core.Digests{Digests: marks})
+	}
 }
 
 // applyFailure returns the error with which the node stops after failing to apply instance i.
@@ -191,30 +212,4 @@ func applyFailure(i core.Instance, err error) error {
 		return err
 	}
 	return fmt.Errorf("stopping because the store could not be read while applying instance %d: %w", i, err)
-}
-
-// respondToProposal responds to the clients whose updates were proposed in the given instance, and
-// removes their results from e.
-//
-// If the chosen entry has a different ballot than the proposal, the clients receive
-// ErrOutcomeUnknown even if the values are identical. A client of another master may have sent the
-// same update, and reporting success to both clients would acknowledge two updates when only one
-// was executed.
-func (r *Replica) respondToProposal(now core.Time, e *appliedInstance) {
-	prop := r.proposals.byInstance[e.instance]
-	if prop == nil {
-		return
-	}
-	if prop.Ballot == e.ballot {
-		r.queue.noteApplied(now, r.node.DiskTimeout()/4, prop.tickets, e.work)
-	}
-	r.endProposal(prop.RequestID)
-	if e.results == nil || prop.Ballot != e.ballot {
-		r.failProposal(prop, ErrOutcomeUnknown)
-		return
-	}
-	for _, c := range prop.clients {
-		r.respond(Response{Tag: c.tag, Result: e.results[c.index], Instance: e.instance})
-		e.results[c.index] = nil
-	}
 }

@@ -16,22 +16,29 @@ import (
 // ArchiveInterruptInterval is the interval at which to repeat InterruptArchiver.
 const ArchiveInterruptInterval = 20 * time.Millisecond
 
-// archiving holds the Replica's side of continuous backup.
+// archiving is the Replica's side of continuous backup. It implements core.ArchiveHost.
 type archiving struct {
+	activityBase
 	view  core.ArchiveView
 	clock core.LogClock // time of the log after applier.applied
 	wake  core.Time
-	jobs  int // number of running jobs that access the destination
 	// stopping is true once a graceful shutdown has finished its leadership transfer. draining is true
 	// from then until the Archiver has written its last entries or has given up.
 	stopping, draining bool
 }
 
+func (a *archiving) init(core.Time) {
+	a.clock = a.r.sm.Clock()
+	a.wake = core.Never
+}
+
+func (a *archiving) due(core.Time) core.Time { return a.wake }
+
 // InitArchive makes the master create a marker in a new or wiped destination, or adopt a marker of
 // its own cluster or an ancestor. The Response is delivered once the cluster has recorded that
 // marker. Its error is ErrNotMaster on any other node, and core.ErrNoDestination without an Archiver.
 func (r *Replica) InitArchive(tag any) {
-	if r.admitArchiveRequest(tag) {
+	if r.archiving.acceptRequest(tag) {
 		r.cfg.Archiver.Init(func(err error) { r.respond(Response{Tag: tag, Err: err}) })
 	}
 }
@@ -41,7 +48,7 @@ func (r *Replica) InitArchive(tag any) {
 // Result. The final Response is delivered after the verification, and its Result is a
 // core.FullBackup. The request is refused for the same reasons as InitArchive.
 func (r *Replica) BackUp(tag any) {
-	if !r.admitArchiveRequest(tag) {
+	if !r.archiving.acceptRequest(tag) {
 		return
 	}
 	progress := func(p core.BackupProgress) {
@@ -56,19 +63,19 @@ func (r *Replica) BackUp(tag any) {
 	})
 }
 
-func (r *Replica) admitArchiveRequest(tag any) bool {
+func (a *archiving) acceptRequest(tag any) bool {
 	var err error
 	switch {
-	case r.Reopening():
+	case a.r.Reopening():
 		err = ErrReopening
-	case !r.Leads() || r.archiveRole() != core.ArchiveAsMaster:
+	case !a.r.Leads() || a.role() != core.ArchiveAsMaster:
 		err = ErrNotMaster
-	case r.cfg.Archiver == nil:
+	case a.r.cfg.Archiver == nil:
 		err = core.ErrNoDestination
 	default:
 		return true
 	}
-	r.respond(Response{Tag: tag, Err: err})
+	a.r.respond(Response{Tag: tag, Err: err})
 	return false
 }
 
@@ -83,41 +90,39 @@ func (r *Replica) InterruptArchiver() {
 	}
 }
 
-func (r *Replica) archiveRole() core.ArchiveRole {
+func (a *archiving) role() core.ArchiveRole {
 	switch {
-	case r.stopping.failure != nil || r.node.Obsolete() || r.node.Superseded() != nil:
+	case a.r.stopping.failure != nil || a.r.node.Obsolete() || a.r.node.Superseded() != nil:
 		return core.ArchiveOutOfService
-	case r.node.Witness(r.cfg.Core.Self):
+	case a.r.node.Witness(a.r.cfg.Core.Self):
 		return core.ArchiveAsWitness
-	case r.Leads() && r.readable() && !r.archiving.stopping:
+	case a.r.Leads() && a.r.readable() && !a.stopping:
 		return core.ArchiveAsMaster
 	default:
 		return core.ArchiveAsFollower
 	}
 }
 
-// tickArchiver passes the node's state to the Archiver, which starts the work that is due.
-func (r *Replica) tickArchiver(now core.Time) {
-	a := &r.archiving
-	if r.cfg.Archiver == nil {
+// tick passes the node's state to the Archiver, which starts the work that is due.
+func (a *archiving) tick(now core.Time) {
+	if a.r.cfg.Archiver == nil {
 		return
 	}
-	a.view = core.ArchiveView{Node: r.cfg.nodeName(), Role: r.archiveRole(), Ballot: r.node.Ballot(),
-		LeaseEnd: r.node.LeaseEnd(), Genesis: r.node.Genesis(), Marker: r.archiveID(), History: r.node.History(),
-		Last: r.node.Last(), Applied: r.applier.applied, Clock: a.clock}
-	a.wake = r.cfg.Archiver.Tick(now, (*archiveHost)(r), &a.view)
-	if a.draining && !r.cfg.Archiver.Draining() && !r.Reopening() {
+	a.view = core.ArchiveView{Node: a.r.cfg.nodeName(), Role: a.role(), Ballot: a.r.node.Ballot(),
+		LeaseEnd: a.r.node.LeaseEnd(), Genesis: a.r.node.Genesis(), Marker: a.r.node.Setting().Archive,
+		History: a.r.node.History(), Last: a.r.node.Last(), Applied: a.r.applier.applied, Clock: a.clock}
+	a.wake = a.r.cfg.Archiver.Tick(now, a, &a.view)
+	if a.draining && !a.r.cfg.Archiver.Draining() && !a.r.Reopening() {
 		a.draining = false
 		a.wake = now
-		r.finishStop()
+		a.r.stopping.finish()
 	}
 }
 
-// drainArchiver reports whether a graceful shutdown must wait for the Archiver. tickArchiver then
-// calls finishStop again.
-func (r *Replica) drainArchiver() bool {
-	a := &r.archiving
-	if r.cfg.Archiver == nil || a.stopping {
+// drain reports whether a graceful shutdown must wait for the Archiver. tick then calls
+// stopping.finish again.
+func (a *archiving) drain() bool {
+	if a.r.cfg.Archiver == nil || a.stopping {
 		return false
 	}
 	a.stopping = true
@@ -125,45 +130,37 @@ func (r *Replica) drainArchiver() bool {
 	return true
 }
 
-func (r *Replica) archiveStatus(now core.Time) core.ArchiveStatus {
-	if r.cfg.Archiver == nil {
-		return core.ArchiveStatus{State: core.ArchiveOff}
+func (a *archiving) describe(now core.Time, s *Status) {
+	s.Archive = core.ArchiveStatus{State: core.ArchiveOff}
+	if a.r.cfg.Archiver != nil {
+		s.Archive = a.r.cfg.Archiver.Status(now)
 	}
-	return r.cfg.Archiver.Status(now)
 }
 
-// archiveHost implements core.ArchiveHost without adding methods to the API of Replica.
-type archiveHost Replica
-
-func (h *archiveHost) StartJob(lane core.ArchiveLane, run func(), finish func(core.Time)) {
-	r := (*Replica)(h)
+func (a *archiving) StartJob(lane core.ArchiveLane, run func(), finish func(core.Time)) {
 	kind := JobArchive
 	if lane == core.BulkLane {
 		kind = JobBackup
 	}
-	r.archiving.jobs++
-	r.startJob(kind, run, func(now core.Time) {
-		r.archiving.jobs--
-		finish(now)
-	})
+	a.startSideJob(kind, run, finish)
 }
 
-func (h *archiveHost) ReadChosen(now core.Time, from, through core.Instance, maxBytes int, done func([]core.Entry, bool, error)) {
-	r := (*Replica)(h)
-	r.readChosen(now, from, through, maxBytes, func(_ core.Time, entries []core.Entry, err error) {
+func (a *archiving) ReadChosen(now core.Time, from, through core.Instance, maxBytes int,
+	done func([]core.Entry, bool, error)) {
+	a.r.chosenReads.read(now, from, through, maxBytes, func(_ core.Time, entries []core.Entry, err error) {
 		done(entries, errors.Is(err, ErrLogsTooShort), err)
 	})
 }
 
-func (h *archiveHost) HoldLogFrom(now core.Time, i core.Instance) { (*Replica)(h).holdLogFrom(now, i) }
+func (a *archiving) HoldLogFrom(now core.Time, i core.Instance) { a.r.hold.keepFrom(now, i) }
 
-func (h *archiveHost) ProposeTimestamp(now core.Time) { (*Replica)(h).proposeTimestamp(now) }
+func (a *archiving) ProposeTimestamp(now core.Time) { a.r.clock.proposeTimestamp(now) }
 
-func (h *archiveHost) ProposeMarker(now core.Time, id core.Incarnation) {
-	(*Replica)(h).proposeArchiveID(now, id)
+func (a *archiving) ProposeMarker(now core.Time, id core.Incarnation) {
+	a.r.step(now, core.UseArchive{ID: id})
 }
 
-func (h *archiveHost) Rand(p []byte) { h.cfg.Rand(p) }
+func (a *archiving) Rand(p []byte) { a.r.cfg.Rand(p) }
 
 // checkpointCallback is the tag of an OpenBackup request that the Archiver has made.
 type checkpointCallback func(core.Export, int64, error)
@@ -177,6 +174,6 @@ func (done checkpointCallback) onResponse(a Response) {
 	done(checkpoint, checkpoint.Bytes, nil)
 }
 
-func (h *archiveHost) OpenCheckpoint(now core.Time, i core.Instance, done func(core.Export, int64, error)) {
-	(*Replica)(h).OpenBackup(now, BackupRequest{AtLeast: i}, checkpointCallback(done))
+func (a *archiving) OpenCheckpoint(now core.Time, i core.Instance, done func(core.Export, int64, error)) {
+	a.r.OpenBackup(now, BackupRequest{AtLeast: i}, checkpointCallback(done))
 }

@@ -65,6 +65,7 @@ type backupWait struct {
 
 // backups holds the pending requests and the checkpoints that are open for backups.
 type backups struct {
+	activityBase
 	waiting []*backupWait
 	open    []*Backup
 }
@@ -106,73 +107,75 @@ func (w *backupWait) onResponse(a Response) {
 
 var errNoConfirmation = fmt.Errorf("%w, because it reaches no master or lags behind", ErrUnconfirmed)
 
-// tickBackups advances the pending requests, and withdraws the open checkpoints if the state can no
+// tick advances the pending requests, and withdraws the open checkpoints if the state can no
 // longer be trusted.
-func (r *Replica) tickBackups(now core.Time) {
-	if len(r.backups.waiting)+len(r.backups.open) == 0 {
+func (k *backups) tick(now core.Time) {
+	if len(k.waiting)+len(k.open) == 0 {
 		return
 	}
-	if !r.readable() {
-		r.revokeBackups(errBackupRevoked)
+	if !k.r.readable() {
+		k.revoke(errBackupRevoked)
 	}
-	r.backups.open = slices.DeleteFunc(r.backups.open, func(b *Backup) bool { return b.ended.Load() != nil })
-	r.backups.waiting = slices.DeleteFunc(r.backups.waiting, func(w *backupWait) bool {
-		b, err := r.advanceBackup(now, w)
+	k.open = slices.DeleteFunc(k.open, func(b *Backup) bool { return b.ended.Load() != nil })
+	k.waiting = slices.DeleteFunc(k.waiting, func(w *backupWait) bool {
+		b, err := k.advance(now, w)
 		if err != nil {
-			r.respond(Response{Tag: w.tag, Err: err})
+			k.r.respond(Response{Tag: w.tag, Err: err})
 		} else if b != nil {
-			r.respond(Response{Tag: w.tag, Result: b, Instance: b.Instance()})
+			k.r.respond(Response{Tag: w.tag, Result: b, Instance: b.Instance()})
 		}
 		return b != nil || err != nil
 	})
 }
 
-// advanceBackup returns the outcome of w, or two nil values if w must continue to wait.
-func (r *Replica) advanceBackup(now core.Time, w *backupWait) (*Backup, error) {
-	if err := r.checkBackupState(); err != nil {
+// advance returns the outcome of w, or two nil values if w must continue to wait.
+func (k *backups) advance(now core.Time, w *backupWait) (*Backup, error) {
+	if err := k.checkState(); err != nil {
 		return nil, err
 	}
 	switch {
 	case w.err != nil:
 		return nil, w.err
 	case w.phase == backupCheckpointed:
-		return r.pinCheckpoint(w.instance)
+		return k.pinCheckpoint(w.instance)
 	case w.phase == backupCheckpointing:
 		return nil, nil
-	case w.phase == backupApplying && r.applier.applied >= w.instance:
+	case w.phase == backupApplying && k.r.applier.applied >= w.instance:
 		w.phase = backupCheckpointing
-		r.Checkpoint(w)
+		k.r.Checkpoint(w)
 		return nil, nil
 	case now < w.deadline:
 		return nil, nil
 	case w.phase == backupConfirming:
 		return nil, errNoConfirmation
 	default:
-		return nil, fmt.Errorf("%w, because it has applied instance %d of %d", ErrUnconfirmed, r.applier.applied, w.instance)
+		return nil, fmt.Errorf("%w, because it has applied instance %d of %d", ErrUnconfirmed, k.r.applier.applied,
+			w.instance)
 	}
 }
 
-// checkBackupState returns an error if not even a stale backup may be taken from this node.
-func (r *Replica) checkBackupState() error {
+// checkState returns an error if not even a stale backup may be taken from this node.
+func (k *backups) checkState() error {
 	switch {
-	case r.node.Cluster().IsZero():
+	case k.r.node.Cluster().IsZero():
 		return fmt.Errorf("%w: it has not joined a cluster", ErrNoBackupState)
-	case r.node.Witness(r.cfg.Core.Self):
+	case k.r.node.Witness(k.r.cfg.Core.Self):
 		return fmt.Errorf("%w: it is a witness", ErrNoBackupState)
-	case !r.readable():
+	case !k.r.readable():
 		return fmt.Errorf("%w: its store is being rebuilt or is not trusted", ErrNoBackupState)
 	}
 	return nil
 }
 
-// backupsDue returns the time at which tickBackups must run again, or core.Never.
-func (r *Replica) backupsDue(now core.Time) core.Time {
+// due returns the time at which tick must run again, or core.Never.
+func (k *backups) due(now core.Time) core.Time {
 	due := core.Never
-	for _, w := range r.backups.waiting {
+	for _, w := range k.waiting {
 		if w.phase == backupCheckpointing {
 			continue
 		}
-		if w.err != nil || w.phase == backupCheckpointed || w.phase == backupApplying && r.applier.applied >= w.instance {
+		if w.err != nil || w.phase == backupCheckpointed ||
+			w.phase == backupApplying && k.r.applier.applied >= w.instance {
 			return now
 		}
 		due = min(due, w.deadline)
@@ -180,17 +183,17 @@ func (r *Replica) backupsDue(now core.Time) core.Time {
 	return due
 }
 
-func (r *Replica) failBackups(err error) {
-	for _, w := range r.backups.waiting {
-		r.respond(Response{Tag: w.tag, Err: err})
+func (k *backups) failAll(err error) {
+	for _, w := range k.waiting {
+		k.r.respond(Response{Tag: w.tag, Err: err})
 	}
-	r.backups.waiting = nil
+	k.waiting = nil
 }
 
 // pinCheckpoint opens the newest checkpoint, which must include the given instance. A checkpoint
 // request does not ensure that, because it also completes if the store is replaced by an older one.
-func (r *Replica) pinCheckpoint(atLeast core.Instance) (*Backup, error) {
-	e := r.sm.Export()
+func (k *backups) pinCheckpoint(atLeast core.Instance) (*Backup, error) {
+	e := k.r.sm.Export()
 	if e == nil {
 		return nil, fmt.Errorf("%w: its store has no checkpoint", ErrNoBackupState)
 	}
@@ -198,35 +201,35 @@ func (r *Replica) pinCheckpoint(atLeast core.Instance) (*Backup, error) {
 		e.Close()
 		return nil, fmt.Errorf("%w: its store ends at instance %d", ErrNoBackupState, instance)
 	}
-	b := &Backup{Genesis: r.node.Genesis(), Bytes: r.sm.CheckpointBytes(), export: e, instance: e.Instance(), manifest: e.Manifest(),
-		fileBytes: r.sm.FileBytes(), generation: r.storeGeneration}
+	b := &Backup{Genesis: k.r.node.Genesis(), Bytes: k.r.sm.CheckpointBytes(), export: e, instance: e.Instance(),
+		manifest: e.Manifest(), fileBytes: k.r.sm.FileBytes(), generation: k.r.storeGeneration}
 	b.references.Store(1)
-	r.backups.open = append(r.backups.open, b)
+	k.open = append(k.open, b)
 	return b, nil
 }
 
-// revokeBackupsForSpace withdraws the open checkpoints that occupy space which the node needs. Later
+// revokeForSpace withdraws the open checkpoints that occupy space which the node needs. Later
 // checkpoints cannot reuse the pages of an open one, so a slow reader could otherwise fill the disk.
 // A backup that has cost no space continues, so that a nearly full node can still be backed up.
-func (r *Replica) revokeBackupsForSpace() {
-	if !r.space.short && !r.space.low {
+func (k *backups) revokeForSpace() {
+	if !k.r.space.short && !k.r.space.low {
 		return
 	}
-	newest, _ := r.sm.Checkpoints()
-	for _, b := range r.backups.open {
-		replaced := b.generation != r.storeGeneration
-		grown := r.sm.FileBytes() > b.fileBytes
-		if replaced || grown || r.space.low && newest > b.instance {
+	newest, _ := k.r.sm.Checkpoints()
+	for _, b := range k.open {
+		replaced := b.generation != k.r.storeGeneration
+		grown := k.r.sm.FileBytes() > b.fileBytes
+		if replaced || grown || k.r.space.low && newest > b.instance {
 			b.end(errBackupSpace)
 		}
 	}
 }
 
-func (r *Replica) revokeBackups(reason error) {
-	for _, b := range r.backups.open {
+func (k *backups) revoke(reason error) {
+	for _, b := range k.open {
 		b.end(reason)
 	}
-	r.backups.open = nil
+	k.open = nil
 }
 
 // Backup is a checkpoint that is open for a backup. It implements core.Export, and any goroutine may

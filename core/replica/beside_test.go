@@ -59,7 +59,7 @@ func TestReplica_AViewThatWasTakenBeforeTheVerdictIsShownToNobody(t *testing.T) 
 	b.write(m, 0, 3)
 	b.hold[f], b.sms[f].spoil = true, true
 	r := b.nodes[f]
-	for k := 0; r.verdict == core.VerdictNone; k++ {
+	for k := 0; r.divergence.verdict == core.VerdictNone; k++ {
 		require.Less(t, k, 1000)
 		b.nodes[m].Submit(Request{Update: fmt.Appendf(nil, "u%d", k), Tag: k})
 		for range 200 {
@@ -68,7 +68,7 @@ func TestReplica_AViewThatWasTakenBeforeTheVerdictIsShownToNobody(t *testing.T) 
 			}
 			b.iterateWithout(JobApply, f, 1)
 		}
-		if r.verdict == core.VerdictNone {
+		if r.divergence.verdict == core.VerdictNone {
 			b.runHeld(f, JobApply)
 		}
 	}
@@ -76,5 +76,5 @@ func TestReplica_AViewThatWasTakenBeforeTheVerdictIsShownToNobody(t *testing.T) 
 	b.runHeld(f, JobApply)
 	b.iterate()
 	_, _, ok := r.Reads().Local()
-	require.False(t, ok, "verdict %v", r.verdict)
+	require.False(t, ok, "verdict %v", r.divergence.verdict)
 }

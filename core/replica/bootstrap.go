@@ -24,8 +24,8 @@ const markerRetry = time.Second
 
 // marker tracks the removal of the NewClusterMarker file.
 type marker struct {
+	activityBase
 	present bool
-	busy    bool // true while a job is removing the file
 	retryAt core.Time
 }
 
@@ -49,30 +49,30 @@ func (r *Replica) AllowBootstrap(now core.Time, tag any) {
 	r.respond(response)
 }
 
-// markerRemovalDue returns the time at which to remove the marker, or core.Never. The marker must
+// due returns the time at which to remove the marker, or core.Never. The marker must
 // remain until the genesis is durable, so that a bootstrap can continue after a crash.
-func (r *Replica) markerRemovalDue() core.Time {
-	if !r.marker.present || r.marker.busy || r.node.Cluster().IsZero() {
+func (m *marker) due(core.Time) core.Time {
+	if !m.present || m.busy() || m.r.node.Cluster().IsZero() {
 		return core.Never
 	}
-	return r.marker.retryAt
+	return m.retryAt
 }
 
-// startMarkerRemoval starts a job that durably removes the marker, if one is due.
-func (r *Replica) startMarkerRemoval(now core.Time) {
-	if now < r.markerRemovalDue() {
+// start starts a job that durably removes the marker, if one is due.
+func (m *marker) start(now core.Time) {
+	if now < m.due(now) {
 		return
 	}
-	r.marker.busy = true
 	var err error
 	run := func() {
-		err = r.disk.Remove(path.Join(r.cfg.Dir, NewClusterMarker))
+		err = m.r.disk.Remove(path.Join(m.r.cfg.Dir, NewClusterMarker))
 		if err == nil || errors.Is(err, disk.ErrNotExist) {
-			err = r.disk.SyncDir(path.Clean(r.cfg.Dir))
+			err = m.r.disk.SyncDir(path.Clean(m.r.cfg.Dir))
 		}
 	}
-	r.startJob(JobMaintenance, run, func(now core.Time) {
-		r.marker = marker{present: err != nil, retryAt: now.Add(markerRetry)}
+	m.startSideJob(JobMaintenance, run, func(now core.Time) {
+		m.present = err != nil
+		m.retryAt = now.Add(markerRetry)
 	})
 }
 

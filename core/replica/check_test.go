@@ -10,11 +10,11 @@ import (
 
 func TestReplica_FlushPanicsOnABrokenInvariant(t *testing.T) {
 	for message, corrupt := range map[string]func(*Replica){
-		"beyond appended position":      func(r *Replica) { r.durable = r.appended + 1 },
-		"still deferred":                func(r *Replica) { r.afterSync = []deferredSend{{position: r.durable}} },
-		"published instance":            func(r *Replica) { r.applier.applied, r.applier.busy = r.applier.applied+1, true },
-		"inconsistent queue size":       func(r *Replica) { r.queue.bytes = 1 },
-		"reads for peers":               func(r *Replica) { r.feeder.runningReads = -1 },
+		"beyond appended position":      func(r *Replica) { r.syncer.durable = r.syncer.appended + 1 },
+		"still deferred":                func(r *Replica) { r.syncer.afterSync = []deferredSend{{position: r.syncer.durable}} },
+		"published instance":            func(r *Replica) { r.applier.applied, r.applier.jobs = r.applier.applied+1, 1 },
+		"inconsistent queue size":       func(r *Replica) { r.proposer.queue.bytes = 1 },
+		"reads for peers":               func(r *Replica) { r.feeder.jobs = -1 },
 		"outstanding chunk request":     func(r *Replica) { r.installer.awaitingChunk = true },
 		"no snapshot is being imported": func(r *Replica) { r.installer.phase = installFinishing },
 	} {

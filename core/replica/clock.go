@@ -54,6 +54,7 @@ func (r reading) continued(now core.Time) core.WallTime {
 
 // timekeeper estimates the present time.
 type timekeeper struct {
+	activityBase
 	own   reading // this node's wall clock
 	peers [core.MaxSeats]reading
 	// estimate is the present time if settled is true. Until then it continues from the newest stamp
@@ -177,13 +178,12 @@ func (k *timekeeper) plausible(now core.Time, t core.WallTime) bool {
 // calls it before the other inputs of each Flush. Without such calls, entries have no stamps.
 func (r *Replica) SetWallClock(now core.Time, wall core.WallTime) { r.clock.own = reading{wall, now} }
 
-// initClock starts the estimate from the newest stamp that recovery has found.
-func (r *Replica) initClock(now core.Time, restored *core.Restored) {
-	k := &r.clock
+// restore starts the estimate from the newest stamp that recovery has found.
+func (k *timekeeper) restore(now core.Time, restored *core.Restored) {
 	k.startedAt = now
 	k.correctedAt = now
 	k.correctAt = now
-	k.noteStamp(now, r.sm.Clock().Time)
+	k.noteStamp(now, k.r.sm.Clock().Time)
 	k.noteValue(now, restored.Committed)
 	for _, e := range restored.Entries {
 		k.noteValue(now, e.Value)
@@ -191,89 +191,89 @@ func (r *Replica) initClock(now core.Time, restored *core.Restored) {
 }
 
 // noteStamps records the stamps of the entries that are appended to the log.
-func (r *Replica) noteStamps(now core.Time, records []core.Record) {
+func (k *timekeeper) noteStamps(now core.Time, records []core.Record) {
 	for i := range records {
 		if records[i].Kind == core.RecordAccepted {
-			r.clock.noteValue(now, records[i].Bytes)
+			k.noteValue(now, records[i].Bytes)
 		}
 	}
 }
 
-// sendClock sets the Clock of the outgoing messages that carry one.
-func (r *Replica) sendClock(now core.Time) {
-	for i := range r.output.Send {
-		switch env := &r.output.Send[i]; env.Msg.(type) {
+// send sets the Clock of the outgoing messages that carry one.
+func (k *timekeeper) send(now core.Time) {
+	for i := range k.r.output.Send {
+		switch env := &k.r.output.Send[i]; env.Msg.(type) {
 		case *core.Promise, *core.HeartbeatReply:
-			env.Clock = r.clock.own.continued(now)
+			env.Clock = k.own.continued(now)
 		case *core.Renew, *core.ReportReply:
-			if r.clock.settled {
-				env.Clock = r.clock.estimate.continued(now)
+			if k.settled {
+				env.Clock = k.estimate.continued(now)
 			}
 		default:
 		}
 	}
 }
 
-// receiveClock records the Clock of a voter's message.
-func (r *Replica) receiveClock(now core.Time, env *core.Envelope) {
-	if env.Clock <= 0 || env.Clock > core.MaxWallTime || env.Cluster != r.node.Cluster() || !r.node.IsVoter(env.From, env.FromInc) {
+// receive records the Clock of a voter's message.
+func (k *timekeeper) receive(now core.Time, env *core.Envelope) {
+	if env.Clock <= 0 || env.Clock > core.MaxWallTime || env.Cluster != k.r.node.Cluster() ||
+		!k.r.node.IsVoter(env.From, env.FromInc) {
 		return
 	}
 	switch env.Msg.(type) {
 	case *core.Renew, *core.ReportReply:
-		if !r.Leads() {
-			r.clock.follow(now, env.Clock, r.cfg.Core.LeasePeriod)
+		if !k.r.Leads() {
+			k.follow(now, env.Clock, k.r.cfg.Core.LeasePeriod)
 		}
 	default:
-		if r.node.Timely(now, env.Msg) { // a delayed reading would look like a clock that is behind
-			r.clock.peers[env.From] = reading{env.Clock, now}
-			r.clock.correctAt = now
+		if k.r.node.Timely(now, env.Msg) { // a delayed reading would look like a clock that is behind
+			k.peers[env.From] = reading{env.Clock, now}
+			k.correctAt = now
 		}
 	}
 }
 
-// tickClock corrects the estimate. It needs no wake-up, because only a Flush issues stamps.
-func (r *Replica) tickClock(now core.Time) {
-	k := &r.clock
+// tick corrects the estimate. It needs no wake-up, because only a Flush issues stamps.
+func (k *timekeeper) tick(now core.Time) {
 	if k.own.time == 0 || k.settled && now < k.correctAt {
 		return
 	}
 	k.correctAt = now.Add(correctionInterval)
 	clocks := []core.WallTime{k.own.continued(now)}
-	for _, seat := range r.node.Voters() {
-		if p := k.peers[seat]; p.time != 0 && now.Sub(p.at) <= readingLeases*r.cfg.Core.LeasePeriod {
+	for _, seat := range k.r.node.Voters() {
+		if p := k.peers[seat]; p.time != 0 && now.Sub(p.at) <= readingLeases*k.r.cfg.Core.LeasePeriod {
 			clocks = append(clocks, p.continued(now))
 		}
 	}
-	k.correct(now, clocks, r.onlyVoter())
+	k.correct(now, clocks, k.onlyVoter())
 }
 
-func (r *Replica) onlyVoter() bool {
-	voters := r.node.Voters()
-	return len(voters) == 1 && voters[0] == r.cfg.Core.Self
+func (k *timekeeper) onlyVoter() bool {
+	voters := k.r.node.Voters()
+	return len(voters) == 1 && voters[0] == k.r.cfg.Core.Self
 }
 
 // logTime returns the stamp for an entry that is proposed now. It returns zero if the time is
 // unknown.
-func (r *Replica) logTime(now core.Time) core.WallTime {
-	if r.clock.own.time == 0 {
+func (k *timekeeper) logTime(now core.Time) core.WallTime {
+	if k.own.time == 0 {
 		return 0
 	}
-	return r.clock.time(now)
+	return k.time(now)
 }
 
 // mayProposeTimestamp reports whether proposeTimestamp would propose an entry.
-func (r *Replica) mayProposeTimestamp(now core.Time) bool {
-	return r.mayPropose() && r.node.Fits(1+core.StampBytes) && r.logTime(now) != 0
+func (k *timekeeper) mayProposeTimestamp(now core.Time) bool {
+	return k.r.proposer.mayPropose() && k.r.node.Fits(1+core.StampBytes) && k.logTime(now) != 0
 }
 
 // proposeTimestamp proposes an entry that only advances the time of the log, and reports whether it
 // has done so. The entry is lost if the master changes before it is chosen.
-func (r *Replica) proposeTimestamp(now core.Time) bool {
-	if !r.mayProposeTimestamp(now) {
+func (k *timekeeper) proposeTimestamp(now core.Time) bool {
+	if !k.mayProposeTimestamp(now) {
 		return false
 	}
-	r.step(now, core.Propose{Value: core.TimestampValue(r.logTime(now))})
+	k.r.step(now, core.Propose{Value: core.TimestampValue(k.logTime(now))})
 	return true
 }
 
@@ -287,12 +287,14 @@ type ClockStatus struct {
 	Note string
 }
 
-func (r *Replica) clockStatus(now core.Time) ClockStatus {
-	s := ClockStatus{LogTime: r.logTime(now)}
-	if s.LogTime == 0 || !r.clock.settled && !r.onlyVoter() {
+func (k *timekeeper) describe(now core.Time, s *Status) { s.Clock = k.status(now) }
+
+func (k *timekeeper) status(now core.Time) ClockStatus {
+	s := ClockStatus{LogTime: k.logTime(now)}
+	if s.LogTime == 0 || !k.settled && !k.onlyVoter() {
 		return ClockStatus{}
 	}
-	s.Skew = r.clock.own.continued(now).Sub(s.LogTime)
+	s.Skew = k.own.continued(now).Sub(s.LogTime)
 	if s.Skew.Abs() <= MaxClockSkew {
 		return s
 	}
@@ -301,21 +303,21 @@ func (r *Replica) clockStatus(now core.Time) ClockStatus {
 		direction = "behind"
 	}
 	s.Note = fmt.Sprintf("this node's clock is %v %s the time of the log, which backups use. Next: correct the clock, for example with NTP. If the clock is right, %s",
-		s.Skew.Abs().Round(time.Second), direction, r.clockAdvice(s.Skew))
+		s.Skew.Abs().Round(time.Second), direction, k.advice(s.Skew))
 	return s
 }
 
-// clockAdvice returns the next step for a node whose clock is right although it has the given skew.
-func (r *Replica) clockAdvice(skew time.Duration) string {
+// advice returns the next step for a node whose clock is right although it has the given skew.
+func (k *timekeeper) advice(skew time.Duration) string {
 	const lower = "wait until it has caught up with the log, or lower the time of the log with arakoon cluster recover"
 	switch {
-	case !r.onlyVoter() && skew > 0:
+	case !k.onlyVoter() && skew > 0:
 		return "check the clocks of the other nodes"
-	case !r.onlyVoter():
+	case !k.onlyVoter():
 		return "check the clocks of the other nodes. If they are right too, " + lower
 	case skew < 0:
 		return "restart the node, and then " + lower
-	case r.clock.settled:
+	case k.settled:
 		return "restart the node"
 	default:
 		return fmt.Sprintf("the log adopts it %d minutes after the start of the node", int(probation/time.Minute))

@@ -217,7 +217,7 @@ func TestClock_RenewalsThatWaitedDuringAPauseCauseNoWarning(t *testing.T) {
 		b.pass(2 * MaxClockSkew)
 	}
 	for _, env := range queued {
-		b.nodes[follower].receiveClock(b.now, &env)
+		b.nodes[follower].clock.receive(b.now, &env)
 		require.Empty(t, b.note(follower))
 	}
 }
@@ -248,8 +248,8 @@ func TestClock_ForwardedBatchesAndTimestampsHaveStamps(t *testing.T) {
 	}
 	require.NoError(t, b.await(b.forward(follower, "forwarded")).Err)
 	requireLast(core.KindForwarded)
-	require.False(t, b.nodes[follower].proposeTimestamp(b.now))
-	require.True(t, b.nodes[m].proposeTimestamp(b.now))
+	require.False(t, b.nodes[follower].clock.proposeTimestamp(b.now))
+	require.True(t, b.nodes[m].clock.proposeTimestamp(b.now))
 	b.pass(10 * time.Millisecond)
 	requireLast(core.KindTimestamp)
 }

@@ -29,6 +29,7 @@ const snapshotSlack = 8
 
 // discarder decides when to discard the store and the chosen entries.
 type discarder struct {
+	activityBase
 	// failingSince holds, for each kind of write, the time since which it has failed for lack of
 	// space, or 0 if it is not failing.
 	failingSince [spaceUses]core.Time
@@ -53,6 +54,13 @@ type discarder struct {
 	count   uint64 // number of stores discarded since startup
 }
 
+func (d *discarder) init(core.Time) { d.durableCommit = d.r.node.Commit() }
+
+func (d *discarder) describe(_ core.Time, s *Status) {
+	s.Discards = d.count
+	s.Stuck = d.reported.Stuck
+}
+
 // noteWrite records the result of a write. Errors other than a full disk are ignored.
 func (d *discarder) noteWrite(now core.Time, use spaceUse, err error) {
 	switch {
@@ -63,25 +71,30 @@ func (d *discarder) noteWrite(now core.Time, use spaceUse, err error) {
 	}
 }
 
+// noteInstalled records that the node has a complete store again.
+func (d *discarder) noteInstalled() {
+	d.failingSince[forCheckpoint] = 0
+	d.through = 0
+}
+
 func (d *discarder) failing() bool { return d.failingSince != [spaceUses]core.Time{} }
 
 // noteDurableCommit advances discarder.durableCommit after a log sync.
-func (r *Replica) noteDurableCommit() {
-	d := &r.discarder
-	if r.durable < d.nextPosition {
+func (d *discarder) noteDurableCommit() {
+	if d.r.syncer.durable < d.nextPosition {
 		return
 	}
 	d.durableCommit = max(d.durableCommit, d.nextCommit)
-	d.nextCommit = r.applier.commit
-	d.nextPosition = r.appended
+	d.nextCommit = d.r.applier.commit
+	d.nextPosition = d.r.syncer.appended
 }
 
 // stuck reports whether some kind of write has failed for lack of space for a whole disk timeout.
 // This delay gives the cheaper remedies a chance: early checkpoints, the removal of old log
 // segments, and the compaction of history.
-func (r *Replica) stuck(now core.Time) bool {
-	for _, since := range r.discarder.failingSince {
-		if since != 0 && now >= since.Add(r.node.DiskTimeout()) {
+func (d *discarder) stuck(now core.Time) bool {
+	for _, since := range d.failingSince {
+		if since != 0 && now >= since.Add(d.r.node.DiskTimeout()) {
 			return true
 		}
 	}
@@ -89,49 +102,48 @@ func (r *Replica) stuck(now core.Time) bool {
 }
 
 // reportSpace passes the result of a free space check to the Node.
-func (r *Replica) reportSpace(now core.Time) {
-	d := &r.discarder
+func (d *discarder) reportSpace(now core.Time) {
 	if !d.failing() {
 		d.mostFree = 0
 		d.lacking = 0
 	}
-	d.mostFree = max(d.mostFree, r.space.storeFree)
-	in := core.Space{HistoryLimit: r.space.historyLimit, Impaired: d.failing() || r.repairing() || r.stopping.failure != nil, Stuck: r.stuck(now)}
+	d.mostFree = max(d.mostFree, d.r.space.storeFree)
+	in := core.Space{HistoryLimit: d.r.space.historyLimit,
+		Impaired: d.failing() || d.r.repair.active() || d.r.stopping.failure != nil, Stuck: d.stuck(now)}
 	if in != (core.Space{}) || in != d.reported {
 		d.reported = in
-		r.step(now, in)
+		d.r.step(now, in)
 	}
 }
 
-// describeSnapshot completes the Node's permit for a peer with the snapshot that this node offers.
-func (r *Replica) describeSnapshot(msg core.Message) {
+// completePermit completes the Node's permit for a peer with the snapshot that this node offers.
+func (d *discarder) completePermit(msg core.Message) {
 	if permit, ok := msg.(*core.DiscardPermit); ok {
-		permit.Snapshot, _ = r.sm.Checkpoints()
-		permit.SnapshotBytes = uint64(r.sm.CheckpointBytes())
+		permit.Snapshot, _ = d.r.sm.Checkpoints()
+		permit.SnapshotBytes = uint64(d.r.sm.CheckpointBytes())
 	}
 }
 
-// tickDiscard evaluates a new permit, and deletes the store once all running jobs have finished.
-func (r *Replica) tickDiscard(now core.Time) {
-	d := &r.discarder
-	permit := r.node.DiscardPermit(now)
-	if permit == nil || !r.mayDiscard(permit) {
+// tick evaluates a new permit, and deletes the store once all running jobs have finished.
+func (d *discarder) tick(now core.Time) {
+	permit := d.r.node.DiscardPermit(now)
+	if permit == nil || !d.mayDiscard(permit) {
 		d.pending = nil
 		return
 	}
 	if permit.Ticket != d.handled {
 		d.handled = permit.Ticket
-		r.evaluatePermit(now, permit)
+		d.evaluatePermit(now, permit)
 	}
 	if d.pending == nil {
 		return
 	}
-	if r.installer.phase == installFetching && !r.installer.busy {
-		r.abandonInstall(now, "the snapshot does not fit beside the store, which is about to be deleted")
+	if d.r.installer.phase == installFetching && !d.r.installer.busy() {
+		d.r.installer.abandon(now, "the snapshot does not fit beside the store, which is about to be deleted")
 	}
-	if r.idle() && r.installer.phase == installIdle {
+	if d.r.idle() && d.r.installer.phase == installIdle {
 		d.pending = nil
-		r.discardStore(now, permit)
+		d.discardStore(now, permit)
 	}
 }
 
@@ -141,11 +153,12 @@ func (r *Replica) tickDiscard(now core.Time) {
 //
 // A damaged store may be deleted, because the permit shows that it is not the last copy of any key.
 // Its repair would otherwise never finish on a disk that cannot hold two stores.
-func (r *Replica) mayDiscard(permit *core.DiscardPermit) bool {
-	newest, _ := r.sm.Checkpoints()
-	settled := r.verdict == core.VerdictNone && r.resetLabel == "" && r.installer.logBase == 0 && !r.stopping.begun
-	settled = settled && !r.repair.store.lost && !r.repair.log.lost
-	return settled && newest <= permit.Commit && r.discarder.failing()
+func (d *discarder) mayDiscard(permit *core.DiscardPermit) bool {
+	newest, _ := d.r.sm.Checkpoints()
+	settled := d.r.divergence.verdict == core.VerdictNone && d.r.divergence.resetLabel == "" &&
+		d.r.installer.logBase == 0 && !d.r.stopping.begun
+	settled = settled && !d.r.repair.store.lost && !d.r.repair.log.lost
+	return settled && newest <= permit.Commit && d.failing()
 }
 
 // removableThrough returns the last instance that permit allows to be removed from the log. The log
@@ -153,65 +166,61 @@ func (r *Replica) mayDiscard(permit *core.DiscardPermit) bool {
 //
 // A restart treats removed instances as chosen. They must therefore be durably known as chosen.
 // Otherwise the node could skip a change of voters that only its unwritten records describe.
-func (r *Replica) removableThrough(permit *core.DiscardPermit) core.Instance {
-	return min(permit.Commit, permit.Snapshot, r.discarder.durableCommit)
+func (d *discarder) removableThrough(permit *core.DiscardPermit) core.Instance {
+	return min(permit.Commit, permit.Snapshot, d.durableCommit)
 }
 
 // evaluatePermit schedules the deletion of the store if the snapshot would fit afterwards.
-func (r *Replica) evaluatePermit(now core.Time, permit *core.DiscardPermit) {
-	d := &r.discarder
-	through := r.removableThrough(permit)
-	available := d.mostFree + uint64(r.sm.FileBytes())
-	if r.log.Collapsible(through+1, 1) > 0 {
-		available += uint64(r.log.BytesOf(1, through))
+func (d *discarder) evaluatePermit(now core.Time, permit *core.DiscardPermit) {
+	through := d.removableThrough(permit)
+	available := d.mostFree + uint64(d.r.sm.FileBytes())
+	if d.r.log.Collapsible(through+1, 1) > 0 {
+		available += uint64(d.r.log.BytesOf(1, through))
 	}
 	needed := permit.SnapshotBytes + permit.SnapshotBytes/snapshotSlack
 	d.lacking = needed - min(needed, available)
-	if newest, _ := r.sm.Checkpoints(); r.rebuilding && newest == 0 && r.sm.Damage() == nil {
+	if newest, _ := d.r.sm.Checkpoints(); d.r.rebuilding && newest == 0 && d.r.sm.Damage() == nil {
 		// There is no store left to delete, but the log has continued to grow.
 		d.through = through
-		r.maintenance.dueAt = now
-	} else if d.lacking == 0 && permit.Snapshot+1 >= r.log.Stats().Base {
+		d.r.maintenance.scheduleNow(now)
+	} else if d.lacking == 0 && permit.Snapshot+1 >= d.r.log.Stats().Base {
 		d.pending = permit
 	}
 }
 
-func (r *Replica) discardStore(now core.Time, permit *core.DiscardPermit) {
-	d := &r.discarder
-	r.closeExports()
-	r.abortImport()
-	r.publishView(nil, 0)
-	if err := r.sm.Discard(); errors.Is(err, core.ErrInUse) {
+func (d *discarder) discardStore(now core.Time, permit *core.DiscardPermit) {
+	d.r.closeExports()
+	d.r.installer.abortImport()
+	d.r.publishView(nil, 0)
+	if err := d.r.sm.Discard(); errors.Is(err, core.ErrInUse) {
 		return // the store is unchanged, and the next permit leads to another attempt
 	} else if err != nil {
-		r.output.Fatal = fmt.Errorf("cannot replace the store with an empty one to free disk space: %w", err)
+		d.r.output.Fatal = fmt.Errorf("cannot replace the store with an empty one to free disk space: %w", err)
 		return
 	}
 	d.count++
-	r.installer.pause = spacePause{}
-	r.storeGeneration++
-	d.through = r.removableThrough(permit)
+	d.r.installer.pause.end()
+	d.r.storeGeneration++
+	d.through = d.removableThrough(permit)
 	d.failingSince = [spaceUses]core.Time{}
-	if s := &r.repair.store; s.found != nil { // the repair ends when a snapshot is installed
-		s.source = fromPeers
-	}
-	r.rebuild(now)
-	r.checkpointer.endCooldown(now) // the next store job closes the deleted file if a reader still had it open
-	r.maintenance.dueAt = now
-	r.space.checkAt = now
+	d.r.repair.store.noteDiscarded()
+	d.r.rebuild(now)
+	d.r.checkpointer.endCooldown(now) // the next store job closes the deleted file if a reader still had it open
+	d.r.maintenance.scheduleNow(now)
+	d.r.space.scheduleNow(now)
 }
 
 // whyStuck explains to an operator why a stuck node has not freed space by itself.
-func (r *Replica) whyStuck() string {
+func (d *discarder) whyStuck() string {
 	const problem = "this node cannot keep up because its disk is full. "
 	const next = ". Next: free space on its disk or enlarge it"
 	switch {
-	case len(r.node.Voters()) < 3 && r.node.Voter():
+	case len(d.r.node.Voters()) < 3 && d.r.node.Voter():
 		return problem + "It keeps its data, because the cluster has no majority without it" + next
-	case r.discarder.lacking > 0:
-		return problem + fmt.Sprintf("Even without its store, it lacks %d MiB for a snapshot", r.discarder.lacking>>20+1) + next
-	case r.rebuilding && r.sm.Damage() == nil, r.repair.store.lost, r.repair.log.lost, r.verdict != core.VerdictNone,
-		r.node.Genesis() == nil:
+	case d.lacking > 0:
+		return problem + fmt.Sprintf("Even without its store, it lacks %d MiB for a snapshot", d.lacking>>20+1) + next
+	case d.r.rebuilding && d.r.sm.Damage() == nil, d.r.repair.store.lost, d.r.repair.log.lost,
+		d.r.divergence.verdict != core.VerdictNone, d.r.node.Genesis() == nil:
 		return problem + "It has nothing that it may delete" + next
 	default:
 		return problem + "It will delete its store and start again from a snapshot if a master confirms that a majority without it is intact. " +

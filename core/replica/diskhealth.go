@@ -5,6 +5,7 @@ import "github.com/openvstorage/arakoon-go/core"
 // diskHealth detects a master whose disk is slow or hung. Such a master keeps its lease, because
 // heartbeats need no disk. It transfers leadership instead, provided that another node is ready.
 type diskHealth struct {
+	activityBase
 	// startedAt holds, for each kind of job, the start time of the most recent job, or core.Never
 	// if that job has finished.
 	startedAt [jobKinds]core.Time
@@ -19,7 +20,7 @@ type diskHealth struct {
 	notBefore      core.Time // earliest time of the next attempt to transfer leadership
 }
 
-func (h *diskHealth) init() {
+func (h *diskHealth) init(core.Time) {
 	for kind := range jobKinds {
 		h.noteFinished(kind)
 	}
@@ -34,39 +35,36 @@ func (h *diskHealth) noteFinished(kind JobKind) {
 }
 
 // noteStarted records the start of the jobs in the next Output.
-func (r *Replica) noteStarted(now core.Time) {
-	h := &r.diskHealth
-	for _, j := range r.output.Jobs {
+func (h *diskHealth) noteStarted(now core.Time) {
+	for _, j := range h.r.output.Jobs {
 		h.startedAt[j.Kind] = now
 		if j.Kind == JobSync {
-			h.syncCovers = r.node.Last()
+			h.syncCovers = h.r.node.Last()
 		}
 	}
 }
 
-// handOverIfDiskFails attempts a leadership transfer if the master's disk is failing.
-func (r *Replica) handOverIfDiskFails(now core.Time) {
-	h := &r.diskHealth
-	if r.syncing && r.node.Commit() > h.syncCovers {
+// tick attempts a leadership transfer if the master's disk is failing.
+func (h *diskHealth) tick(now core.Time) {
+	if h.r.syncer.busy() && h.r.node.Commit() > h.syncCovers {
 		h.overtakenAt = min(h.overtakenAt, now)
 	}
 	h.congestedSince = min(h.congestedSince, now)
-	if !r.congested() || !r.Leads() {
+	if !h.r.congested() || !h.r.Leads() {
 		h.congestedSince = core.Never
 	}
-	if now >= r.diskHandOverDue() {
-		h.notBefore = now.Add(r.node.DiskTimeout())
-		r.tryHandOver(now, &handOver{to: core.NoSeat, onDone: func(core.Time, error) {}})
+	if now >= h.due(now) {
+		h.notBefore = now.Add(h.r.node.DiskTimeout())
+		h.r.handOvers.try(now, &handOver{to: core.NoSeat, onDone: func(core.Time, error) {}})
 	}
 }
 
-// diskHandOverDue returns the time at which the master's disk counts as failing, or core.Never.
-func (r *Replica) diskHandOverDue() core.Time {
-	if !r.Leads() {
+// due returns the time at which the master's disk counts as failing, or core.Never.
+func (h *diskHealth) due(core.Time) core.Time {
+	if !h.r.Leads() {
 		return core.Never
 	}
-	h := &r.diskHealth
-	timeout := r.node.DiskTimeout()
+	timeout := h.r.node.DiskTimeout()
 	due := core.Never
 	if h.overtakenAt != core.Never {
 		due = h.overtakenAt.Add(timeout / 4)

@@ -8,66 +8,69 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 )
 
+// divergence replaces a state machine whose digest differs from that of its peers.
+type divergence struct {
+	activityBase
+	// verdict is the last result of the digest comparison with peers. It is kept to detect changes.
+	verdict core.Verdict
+	// resetLabel is the label to add to the name of a diverged store file when it is moved aside.
+	// It is empty unless such a move is pending.
+	resetLabel string
+	doubts     uint64 // number of failed comparisons since startup
+	count      uint64 // number of those in which a majority agreed on another digest
+}
+
+func (d *divergence) describe(_ core.Time, s *Status) {
+	s.Verdict = d.verdict
+	s.Diverged = d.count
+}
+
+// noteInstalled cancels a pending move, because a snapshot has replaced any diverged state.
+func (d *divergence) noteInstalled() { d.resetLabel = "" }
+
 // checkVerdict acts on the result of comparing state digests with peers. The node stops serving
 // reads if the digests differ and no majority confirms its own. If a majority agrees on another
 // digest, the node also moves its store file aside for analysis and fetches a snapshot.
-func (r *Replica) checkVerdict() {
-	v := r.node.Verdict()
-	if v == r.verdict {
+func (d *divergence) checkVerdict() {
+	v := d.r.node.Verdict()
+	if v == d.verdict {
 		return
 	}
-	r.verdict = v
+	d.verdict = v
 	if v != core.VerdictNone {
-		r.counts.doubts++
+		d.doubts++
 	}
 	switch v {
 	case core.VerdictDiverged:
-		r.resetLabel = fmt.Sprintf("diverged-%d", r.applier.applied)
-		r.counts.diverged++
-		r.publishView(nil, 0)
+		d.resetLabel = fmt.Sprintf("diverged-%d", d.r.applier.applied)
+		d.count++
+		d.r.publishView(nil, 0)
 	case core.VerdictUnverified:
-		r.publishView(nil, 0)
+		d.r.publishView(nil, 0)
 	case core.VerdictNone:
 	}
 }
 
-// tickReset moves a diverged store file aside once all running jobs have finished.
-func (r *Replica) tickReset(now core.Time) {
-	if in := &r.installer; r.resetLabel != "" && (in.phase == installFetching || in.phase == installBuilding) && !in.busy {
-		r.abortImport()
-		r.abandonInstall(now, "the diverged store is about to be moved aside")
+// tick moves a diverged store file aside once all running jobs have finished.
+func (d *divergence) tick(now core.Time) {
+	if in := &d.r.installer; d.resetLabel != "" && (in.phase == installFetching || in.phase == installBuilding) &&
+		!in.busy() {
+		d.r.installer.abortImport()
+		d.r.installer.abandon(now, "the diverged store is about to be moved aside")
 	}
-	if r.resetLabel == "" || !r.idle() || r.installer.phase != installIdle || r.installer.logBase != 0 {
+	if d.resetLabel == "" || !d.r.idle() || d.r.installer.phase != installIdle || d.r.installer.logBase != 0 {
 		return
 	}
-	label := r.resetLabel
-	r.closeExports()
-	r.abortImport()
-	if err := r.sm.Reset(label); errors.Is(err, disk.ErrFull) {
+	label := d.resetLabel
+	d.r.closeExports()
+	d.r.installer.abortImport()
+	if err := d.r.sm.Reset(label); errors.Is(err, disk.ErrFull) {
 		return // the store is unchanged, and the next Flush retries
 	} else if err != nil {
-		r.output.Fatal = fmt.Errorf("cannot move the diverged store aside: %w", err)
+		d.r.output.Fatal = fmt.Errorf("cannot move the diverged store aside: %w", err)
 		return
 	}
-	r.resetLabel = ""
-	r.storeReplaced(now)
-	r.rebuild(now)
-}
-
-// rebuild makes the node wait for a snapshot. It is called when replaying the log cannot bring the
-// state machine up to date.
-func (r *Replica) rebuild(now core.Time) {
-	if r.rebuilding && r.applier.applied == r.sm.Applied() {
-		return
-	}
-	r.rebuilding = true
-	// The snapshot may be older than the current state. Refuse reads until the current instance has
-	// been applied again, so that they never go back in time.
-	r.readFloor = max(r.readFloor, r.applier.applied)
-	r.applier.applied = r.sm.Applied()
-	r.checkpointer = checkpointer{}
-	r.checkpointer.init(r.sm, now)
-	r.memoryFull = r.sm.Full()
-	r.publishView(nil, 0)
-	r.step(now, core.Rebuild{})
+	d.resetLabel = ""
+	d.r.storeReplaced(now)
+	d.r.rebuild(now)
 }

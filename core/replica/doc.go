@@ -24,6 +24,23 @@
 // running, and the next log batch contains all of them, up to a size limit. A log batch contains
 // records, and the value in each record is itself a batch of client updates.
 //
+// # Activities
+//
+// The Replica itself only steps the Node and runs a loop over its activities. An activity is a type
+// that owns one part of the work and its state, such as the checkpointer, the scrubber or the installer
+// of snapshots. Each Flush makes three passes over the list of activities:
+//
+//	tick   handle deadlines, and conditions that the activity has been waiting for
+//	start  start the jobs that are due
+//	due    report when the next Flush is needed
+//
+// To add an activity, write a file with a type that embeds activityBase and has those of the methods
+// init, tick, start, due and describe that it needs. activity.go specifies them, and scrub.go is a good
+// model. Then add one line to listActivities, after the activities that it waits for. It needs a field
+// in Replica only if other code refers to it. Its jobs are counted for it, so the store file is not
+// replaced while one is running. While a reopen is pending, only the activities that tickReopen calls
+// run, so an activity that holds requests of clients must also fail them in failAllRequests.
+//
 // # Write path
 //
 //	Submit -> queue -> propose -> Node.Step -> Send: Accept to the peers
@@ -81,6 +98,7 @@
 //
 //	api.go          types used by hosts: Output, Job, Response
 //	replica.go      the main loop: step, Flush, the next wake-up, invariants
+//	activity.go     the activity interface, and the ordered list of all activities
 //	queue.go        the fair order of updates, and the window of updates in flight
 //	propose.go      batching and proposing updates
 //	sync.go         log syncs and the messages that wait for them
@@ -97,7 +115,8 @@
 //	clock.go        choosing the stamps of entries from the voters' wall clocks
 //	open.go         Config, recovery and Close
 //	bootstrap.go    the one-time permission to bootstrap a cluster
-//	checkpoint.go   freeze points and checkpoints
+//	freeze.go       proposing freeze points, and freezing the state on request
+//	checkpoint.go   writing checkpoints and compacting the store file
 //	maintenance.go  compressing and removing old log segments
 //	space.go        handling low disk space
 //	discard.go      starting again from a snapshot when the disk is too full to catch up
@@ -109,11 +128,13 @@
 //	backup.go       opening a checkpoint that is recent enough for a backup
 //	download.go     requesting snapshots: the source, flow control, and resuming
 //	install.go      importing and installing snapshots
+//	rebuild.go      taking the state machine out of service until its store is replaced
 //	diverged.go     replacing a state machine whose digest differs from its peers'
 //	scrub.go        verifying the log and the store in the background
 //	repair.go       repairing damaged or lost files while the node runs
 //	repair_log.go   writing the log again from memory
 //	repair_store.go replacing the store from the node's own data or from a peer
+//	salvage.go      reading the intact entries of a log that was corrupt at startup
 //	archiver.go     continuous backup: the services that the Archiver uses
 //	handover.go     leadership transfer
 //	diskhealth.go   transferring leadership away from a slow or hung disk
@@ -123,6 +144,6 @@
 //	succession.go   joining a recovered cluster, or keeping the files that it lacks
 //	setaside.go     keeping the log and the store under other names
 //	incident.go     events that are reported until an operator acknowledges them
-//	admin.go        admin requests: membership, checkpoint, collapse
+//	admin.go        admin requests: membership, checkpoint, collapse, shrink
 //	status.go       status reporting
 package replica

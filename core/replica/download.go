@@ -113,12 +113,12 @@ type transferProgress struct {
 func (p *transferProgress) worthWaiting(now core.Time) bool { return now < p.advancedAt.Add(p.credit) }
 
 // noteTransferProgress records that a step of the transfer, which began at the given time, is done.
-func (r *Replica) noteTransferProgress(now, began core.Time) {
-	p := &r.installer.progress
+func (in *installer) noteTransferProgress(now, began core.Time) {
+	p := &in.progress
 	lost := max(began.Sub(p.advancedAt), 0)
-	p.credit = min(max(p.credit-lost, 0)+now.Sub(began), maxResumeHolds*r.cfg.FeedHold)
+	p.credit = min(max(p.credit-lost, 0)+now.Sub(began), maxResumeHolds*in.r.cfg.FeedHold)
 	p.advancedAt = now
-	p.holder = r.installer.source
+	p.holder = in.source
 }
 
 // These constants determine the pause after a transfer that has filled the disk.
@@ -142,10 +142,12 @@ func (p *spacePause) applies(now core.Time, free uint64) bool {
 	return now < p.until && free <= p.triedWith+p.triedWith/snapshotSlack
 }
 
+func (p *spacePause) end() { *p = spacePause{} }
+
 // noteImportResult records the result of a write to the new store file.
-func (r *Replica) noteImportResult(now core.Time, err error) {
-	r.discarder.noteWrite(now, forSnapshot, err)
-	if in := &r.installer; in.incoming != nil && errors.Is(err, disk.ErrFull) {
+func (in *installer) noteImportResult(now core.Time, err error) {
+	in.r.discarder.noteWrite(now, forSnapshot, err)
+	if in.incoming != nil && errors.Is(err, disk.ErrFull) {
 		in.pause.until = now.Add(min(spacePauseFactor*in.progress.credit, maxSpacePause))
 	}
 }
@@ -162,14 +164,13 @@ const (
 
 // chooseSource returns the source to use in place of src. It discards the imported chunks if they
 // are of no use with that source.
-func (r *Replica) chooseSource(now core.Time, src core.SnapshotSource) core.SnapshotSource {
-	in := &r.installer
+func (in *installer) chooseSource(now core.Time, src core.SnapshotSource) core.SnapshotSource {
 	if in.incoming != nil && in.incoming.Instance() != src.Instance {
 		if in.progress.worthWaiting(now) {
 			return core.SnapshotSource{From: in.progress.holder, Instance: in.incoming.Instance()}
 		}
 		if src.Instance != 0 {
-			r.abortImport()
+			in.abortImport()
 		}
 	}
 	if in.incoming == nil && src.Follower != nil && in.referral == referralNone {
@@ -182,36 +183,34 @@ func (r *Replica) chooseSource(now core.Time, src core.SnapshotSource) core.Snap
 // awaitsLogFromHolder reports whether the node should decline a snapshot from the given peer, because
 // the source of the last snapshot is keeping the entries after it. The Node asks its peers in turn,
 // so it soon reaches that source again.
-func (r *Replica) awaitsLogFromHolder(now core.Time, from core.Seat) bool {
-	p := &r.installer.progress
-	return p.installed && from != p.holder && !r.rebuilding && p.worthWaiting(now)
+func (in *installer) awaitsLogFromHolder(now core.Time, from core.Seat) bool {
+	p := &in.progress
+	return p.installed && from != p.holder && !in.r.rebuilding && p.worthWaiting(now)
 }
 
 // trackCatchUp follows the commit index after a snapshot, until the node has caught up.
-func (r *Replica) trackCatchUp(now core.Time) {
-	in := &r.installer
+func (in *installer) trackCatchUp(now core.Time) {
 	p := &in.progress
 	switch {
 	case in.phase != installIdle, !p.installed && in.referral == referralNone:
-	case !r.node.CatchingUp():
+	case !in.r.node.CatchingUp():
 		p.installed = false
 		in.referral = referralNone
-	case p.installed && r.node.Commit() > p.commit:
-		p.commit = r.node.Commit()
+	case p.installed && in.r.node.Commit() > p.commit:
+		p.commit = in.r.node.Commit()
 		p.advancedAt = now
 	}
 }
 
 // requestChunk asks the source to send the next chunk, even if it has sent that chunk before.
-func (r *Replica) requestChunk(now core.Time) {
-	r.installer.window.ahead = 0
-	r.sendChunkRequest(now, false)
+func (in *installer) requestChunk(now core.Time) {
+	in.window.ahead = 0
+	in.sendChunkRequest(now, false)
 }
 
 // sendChunkRequest requests the chunks in the window and sets the timeout of the next one. continues
 // is true if the request acknowledges a chunk.
-func (r *Replica) sendChunkRequest(now core.Time, continues bool) {
-	in := &r.installer
+func (in *installer) sendChunkRequest(now core.Time, continues bool) {
 	w := &in.window
 	w.noteRequest(now)
 	m := &core.SnapshotFetch{Instance: in.instance, Begin: true, Number: w.next(), Ahead: uint8(w.ahead), Continues: continues}
@@ -223,119 +222,114 @@ func (r *Replica) sendChunkRequest(now core.Time, continues bool) {
 	if in.tries == 0 {
 		in.firstRequestAt = now
 	}
-	first := r.firstChunkWait()
-	wait := max(first<<in.tries, min(in.expectedWait, first<<(r.chunkTries()-1)))
+	first := in.firstChunkWait()
+	wait := max(first<<in.tries, min(in.expectedWait, first<<(in.chunkTries()-1)))
 	in.awaitingChunk = true
-	in.retryAt = min(now.Add(wait), r.sourceDeadline())
-	r.output.Send = append(r.output.Send, r.node.Address(in.source, m))
+	in.retryAt = min(now.Add(wait), in.sourceDeadline())
+	in.r.output.Send = append(in.r.output.Send, in.r.node.Address(in.source, m))
 }
 
-func (r *Replica) firstChunkWait() time.Duration { return min(chunkWait, r.node.DiskTimeout()/5) }
+func (in *installer) firstChunkWait() time.Duration { return min(chunkWait, in.r.node.DiskTimeout()/5) }
 
 // chunkTries returns the maximum number of times that a chunk is requested from one source.
-func (r *Replica) chunkTries() int {
-	if r.installer.referral == referralUnanswered {
+func (in *installer) chunkTries() int {
+	if in.referral == referralUnanswered {
 		return referralTries
 	}
-	return minChunkTries + min(r.silentRounds(), 1)
+	return minChunkTries + min(in.silentRounds(), 1)
 }
 
 // silentRounds returns the number of complete rounds in which every peer has failed to send a
 // snapshot chunk in time, counted since the last install. Timeouts are extended only after a full
 // round, because until then a dead peer is as likely a cause as a slow link.
-func (r *Replica) silentRounds() int {
+func (in *installer) silentRounds() int {
 	peers := 0 // number of other voters, because learners are not used as sources
-	for _, seat := range r.node.Voters() {
-		if seat != r.cfg.Core.Self {
+	for _, seat := range in.r.node.Voters() {
+		if seat != in.r.cfg.Core.Self {
 			peers++
 		}
 	}
-	return r.installer.silentSources / max(peers, 1)
+	return in.silentSources / max(peers, 1)
 }
 
 // chunkTimeoutDue returns the time at which the outstanding chunk request times out, or core.Never.
-func (r *Replica) chunkTimeoutDue() core.Time {
-	if !r.installer.awaitingChunk {
+func (in *installer) chunkTimeoutDue() core.Time {
+	if !in.awaitingChunk {
 		return core.Never
 	}
-	return r.installer.retryAt
+	return in.retryAt
 }
 
 // sourceDeadline returns the time at which the current source is abandoned if the requested chunk
 // has not arrived.
-func (r *Replica) sourceDeadline() core.Time {
-	return r.installer.firstRequestAt.Add(r.firstChunkWait() * (1<<r.chunkTries() - 1))
+func (in *installer) sourceDeadline() core.Time {
+	return in.firstRequestAt.Add(in.firstChunkWait() * (1<<in.chunkTries() - 1))
 }
 
 // leaderlessDue returns the time at which to abandon a stalled snapshot transfer if the cluster has
 // no master. A node does not campaign while it is installing a snapshot. If the network lost only
 // large messages, every electable node could otherwise be stuck waiting for a chunk.
-func (r *Replica) leaderlessDue() core.Time {
-	in := &r.installer
+func (in *installer) leaderlessDue() core.Time {
 	if in.phase != installFetching || !in.awaitingChunk || !in.announced {
 		return core.Never
 	}
-	return max(r.node.CampaignsAt(), in.firstRequestAt.Add(r.cfg.Core.LeasePeriod/2))
+	return max(in.r.node.CampaignsAt(), in.firstRequestAt.Add(in.r.cfg.Core.LeasePeriod/2))
 }
 
 // sourceTooLossy reports whether the link to the snapshot's sender loses so many chunks that
 // another peer should be tried. This is the case once the time lost to timeouts reaches both a
 // threshold and half of the total time spent on this peer. The threshold doubles each time all
 // peers have been tried, because all links may be equally bad.
-func (r *Replica) sourceTooLossy(now core.Time) bool {
-	in := &r.installer
-	tolerated := r.firstChunkWait() * (1<<min(minChunkTries+r.silentRounds(), 20) - 1)
+func (in *installer) sourceTooLossy(now core.Time) bool {
+	tolerated := in.firstChunkWait() * (1<<min(minChunkTries+in.silentRounds(), 20) - 1)
 	return in.wastedWait >= tolerated && 2*in.wastedWait >= now.Sub(in.sourceSince)
 }
 
 // onChunkTimeout retries the chunk request or abandons the source.
-func (r *Replica) onChunkTimeout(now core.Time) {
-	in := &r.installer
+func (in *installer) onChunkTimeout(now core.Time) {
 	in.tries++
 	in.wastedWait += now.Sub(in.lastRequestAt)
-	if now >= r.sourceDeadline() || r.sourceTooLossy(now) {
+	if now >= in.sourceDeadline() || in.sourceTooLossy(now) {
 		in.silentSources++
-		r.abandonInstall(now, fmt.Sprintf("no response from %s", r.node.NameOf(in.source)))
+		in.abandon(now, fmt.Sprintf("no response from %s", in.r.node.NameOf(in.source)))
 		return
 	}
-	r.requestChunk(now)
+	in.requestChunk(now)
 }
 
 // onSnapshotChunk puts a chunk from the source into the window, and ignores stale chunks.
-func (r *Replica) onSnapshotChunk(now core.Time, env core.Envelope) {
-	in := &r.installer
+func (in *installer) onSnapshotChunk(now core.Time, env core.Envelope) {
 	w := &in.window
 	m := env.Msg.(*core.SnapshotChunk)
 	if in.phase != installFetching || env.From != in.source || m.Number < w.next() || m.Number >= w.next()+maxChunkWindow {
 		return
 	}
 	s := w.slot(m.Number)
-	if m.Gone && s.chunk != nil || m.Number > w.next() && w.bytes() >= maxChunkWindow*r.cfg.ChunkBytes {
+	if m.Gone && s.chunk != nil || m.Number > w.next() && w.bytes() >= maxChunkWindow*in.r.cfg.ChunkBytes {
 		return
 	}
 	if s.chunk == nil && s.requestedAt != 0 {
-		w.adapt(now.Sub(s.requestedAt) <= r.firstChunkWait()/4)
+		w.adapt(now.Sub(s.requestedAt) <= in.firstChunkWait()/4)
 	}
 	s.chunk = m
 	s.history = env.History
-	r.takeChunk(now)
+	in.takeChunk(now)
 }
 
 // takeChunk starts importing the next chunk if the node is waiting for it and it has arrived.
-func (r *Replica) takeChunk(now core.Time) {
-	in := &r.installer
+func (in *installer) takeChunk(now core.Time) {
 	s := in.window.slot(in.window.next())
 	m := s.chunk
-	if m == nil || !in.awaitingChunk || r.quiescing() || r.Reopening() { // the last two wait for the jobs to end
+	if m == nil || !in.awaitingChunk || in.r.quiescing() || in.r.Reopening() { // the last two wait for the jobs to end
 		return
 	}
 	s.chunk = nil
 	if m.Gone {
-		r.onSnapshotGone(now)
+		in.onSnapshotGone(now)
 		return
 	}
-	r.repair.store.refused &^= core.SeatSet(0).With(in.source)
-	if in.incoming == nil && !r.beginImport(now, m) {
+	in.r.repair.store.noteOffered(in.source)
+	if in.incoming == nil && !in.beginImport(now, m) {
 		return
 	}
 	after, begin := in.incoming.After()
@@ -347,29 +341,28 @@ func (r *Replica) takeChunk(now core.Time) {
 	in.window.taken++
 	in.referral = min(in.referral, referralUsed)
 	in.awaitingChunk = false
-	in.busy = true
 	in.tries = 0
 	in.retryAt = core.Never
 	in.expectedWait = 2 * now.Sub(in.firstRequestAt)
 	var err error
-	r.startJob(JobImport, func() { err = in.incoming.Add(m.Bytes) }, func(now core.Time) { r.finishChunk(now, m.Done, err) })
+	in.startJob(JobImport, func() { err = in.incoming.Add(m.Bytes) },
+		func(now core.Time) { in.finishChunk(now, m.Done, err) })
 }
 
 // onSnapshotGone discards the import of a snapshot that the source no longer has, and requests the
 // source's newest snapshot. If that has already been tried, it abandons the source.
-func (r *Replica) onSnapshotGone(now core.Time) {
-	in := &r.installer
+func (in *installer) onSnapshotGone(now core.Time) {
 	if in.incoming != nil && !in.askedForNewest {
-		r.noteFailedAttempt("the peer gave up its snapshot during the transfer")
+		in.noteFailedAttempt("the peer gave up its snapshot during the transfer")
 	}
-	r.abortImport()
+	in.abortImport()
 	in.window.skip()       // the source responds in the same way to each request that is in flight
 	if in.askedForNewest { // the source's snapshot may be corrupt, so try another peer
-		r.repair.store.refused = r.repair.store.refused.With(in.source)
-		r.abandonInstall(now, "the peer has no readable snapshot")
+		in.r.repair.store.noteRefused(in.source)
+		in.abandon(now, "the peer has no readable snapshot")
 		return
 	}
 	in.instance = 0
 	in.askedForNewest = true
-	r.requestChunk(now)
+	in.requestChunk(now)
 }

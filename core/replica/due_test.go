@@ -16,9 +16,9 @@ func TestExports_RequestsForAMissingSnapshotGetAnImmediateResponse(t *testing.T)
 	b := newBench(t, 3)
 	r := b.nodes[0]
 	for _, from := range []core.Seat{1, 2} {
-		r.onSnapshotFetch(core.Envelope{From: from, Msg: &core.SnapshotFetch{Instance: 99}})
+		r.exporter.onSnapshotFetch(core.Envelope{From: from, Msg: &core.SnapshotFetch{Instance: 99}})
 	}
-	r.startExport(b.now)
+	r.exporter.start(b.now)
 	require.Len(t, r.output.Send, 2)
 	require.Empty(t, r.exporter.requests)
 }
@@ -26,9 +26,9 @@ func TestExports_RequestsForAMissingSnapshotGetAnImmediateResponse(t *testing.T)
 func TestReplica_AStopContinuesAfterAFailedHandOver(t *testing.T) {
 	b := newBench(t, 1) // no other node can take over
 	r := b.nodes[b.elect()]
-	r.stopping = stopping{begun: true, tag: "stop", successorDeadline: core.Never}
+	r.stopping = stopping{activityBase: activityBase{r: r}, begun: true, tag: "stop", successorDeadline: core.Never}
 	h := &handOver{to: core.NoSeat, retryAt: b.now, onDone: func(now core.Time, _ error) { r.stopping.successorDeadline = now.Add(r.cfg.Core.LeasePeriod) }}
-	r.admin.handOvers = append(r.admin.handOvers, h)
+	r.handOvers.retries = append(r.handOvers.retries, h)
 	r.tick(b.now)
 	require.Equal(t, core.Never, r.stopping.successorDeadline)
 	b.until("stopped", func() bool { _, ok := b.responses["stop"]; return ok })
@@ -56,7 +56,7 @@ func TestReplica_AResetContinuesAfterAnAbandonedInstall(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[b.elect()]
 	b.until("idle", r.idle)
-	r.installer.phase, r.installer.incoming, r.resetLabel = installQuiescing, oldImport{}, "diverged-1"
+	r.installer.phase, r.installer.incoming, r.divergence.resetLabel = installQuiescing, oldImport{}, "diverged-1"
 	r.tick(b.now)
 	require.True(t, r.rebuilding)
 }
@@ -67,6 +67,6 @@ func TestReplica_AStateThatFailedIsShownToNobody(t *testing.T) {
 	b := newBench(t, 3)
 	r := b.nodes[b.elect()]
 	require.True(t, r.readable())
-	r.stopWithError(b.now, errors.New("the store can't be read"))
+	r.stopping.fail(b.now, errors.New("the store can't be read"))
 	require.False(t, r.readable())
 }

@@ -22,10 +22,16 @@ const (
 
 // exporter sends snapshots to peers. It reads one chunk at a time, for each peer in turn.
 type exporter struct {
+	activityBase
 	requests []core.Envelope // chunk requests that have not been examined yet
 	open     []*openExport
 	uploads  []*upload // at most one per peer, in the order of their next turns
-	busy     bool      // true while an export job is running
+	chunks   uint64    // number of chunks sent since startup
+}
+
+func (x *exporter) describe(_ core.Time, s *Status) {
+	s.Exports = len(x.open)
+	s.ChunksSent = x.chunks
 }
 
 // openExport is a checkpoint that is held open while peers fetch it as a snapshot. The log is
@@ -78,48 +84,47 @@ func (u *upload) maySend(chunkBytes int) bool {
 // onSnapshotFetch queues a peer's request for a snapshot chunk.
 // A damaged peer asks for the oldest snapshot that it can use. If the newest checkpoint is older, a
 // new one is written for the peer's next attempt.
-func (r *Replica) onSnapshotFetch(env core.Envelope) {
+func (x *exporter) onSnapshotFetch(env core.Envelope) {
 	m := env.Msg.(*core.SnapshotFetch)
-	if newest, _ := r.sm.Checkpoints(); m.Begin && newest < m.Instance && m.Instance <= r.applier.applied {
-		r.checkpointForRepair()
+	if newest, _ := x.r.sm.Checkpoints(); m.Begin && newest < m.Instance && m.Instance <= x.r.applier.applied {
+		x.r.repair.requestCheckpoint()
 	}
-	if x := &r.exporter; len(x.requests) < core.MaxSeats { // the peer retries if its request is dropped
+	if len(x.requests) < core.MaxSeats { // the peer retries if its request is dropped
 		x.requests = append(x.requests, env)
 	}
 }
 
-// startExport examines the queued requests, and starts to read a chunk for the next peer whose
+// start examines the queued requests, and starts to read a chunk for the next peer whose
 // window has space.
-func (r *Replica) startExport(now core.Time) {
-	x := &r.exporter
-	if x.busy || r.quiescing() {
+func (x *exporter) start(now core.Time) {
+	if x.busy() || x.r.storeSuspended() {
 		return
 	}
 	for _, env := range x.requests {
-		if !r.node.Excludes(env.From) { // the peer may have been removed while its request was queued
-			r.examineRequest(now, env)
+		if !x.r.node.Excludes(env.From) { // the peer may have been removed while its request was queued
+			x.examineRequest(now, env)
 		}
 	}
 	x.requests = nil
-	x.uploads = slices.DeleteFunc(x.uploads, func(u *upload) bool { return r.node.Excludes(u.peer.From) })
-	k := slices.IndexFunc(x.uploads, func(u *upload) bool { return u.maySend(r.cfg.ChunkBytes) })
+	x.uploads = slices.DeleteFunc(x.uploads, func(u *upload) bool { return x.r.node.Excludes(u.peer.From) })
+	k := slices.IndexFunc(x.uploads, func(u *upload) bool { return u.maySend(x.r.cfg.ChunkBytes) })
 	if k < 0 {
 		return
 	}
 	u := x.uploads[k]
 	x.uploads = append(slices.Delete(x.uploads, k, k+1), u)
-	r.readChunk(u)
+	x.readChunk(u)
 }
 
 // examineRequest moves the window of the peer's upload, or begins an upload at the requested key.
-func (r *Replica) examineRequest(now core.Time, env core.Envelope) {
+func (x *exporter) examineRequest(now core.Time, env core.Envelope) {
 	m := env.Msg.(*core.SnapshotFetch)
-	e := r.exportAt(now, m.Instance)
+	e := x.exportAt(now, m.Instance)
 	if e == nil {
-		r.reply(env, &core.SnapshotChunk{Instance: m.Instance, Gone: true, Number: m.Number})
+		x.r.reply(env, &core.SnapshotChunk{Instance: m.Instance, Gone: true, Number: m.Number})
 		return
 	}
-	u := r.exporter.uploadTo(env.From)
+	u := x.uploadTo(env.From)
 	known := u != nil && u.export == e && u.peer.FromInc == env.FromInc
 	if known && m.Continues && m.Number < u.acked {
 		return // a later acknowledgement has overtaken this one
@@ -130,7 +135,7 @@ func (r *Replica) examineRequest(now core.Time, env core.Envelope) {
 	}
 	if u == nil {
 		u = new(upload)
-		r.exporter.uploads = append(r.exporter.uploads, u)
+		x.uploads = append(x.uploads, u)
 	}
 	if known && m.Continues && m.Number <= u.next() {
 		u.unacked = u.unacked[m.Number-u.acked:]
@@ -141,7 +146,7 @@ func (r *Replica) examineRequest(now core.Time, env core.Envelope) {
 	u.acked = m.Number
 	u.window = min(int(m.Ahead)+1, maxChunkWindow)
 	// The offer may have come from the master. The peer must still get the log after this snapshot.
-	r.feeder.offers[env.From] = offer{to: env.FromInc, through: e.snapshot.Instance()}
+	x.r.feeder.noteOffer(env.From, env.FromInc, e.snapshot.Instance())
 }
 
 // uploadTo returns the upload to the given peer, or nil if there is none.
@@ -155,16 +160,14 @@ func (x *exporter) uploadTo(peer core.Seat) *upload {
 }
 
 // readChunk starts the job that reads and then sends the next chunk of u.
-func (r *Replica) readChunk(u *upload) {
+func (x *exporter) readChunk(u *upload) {
 	e := u.export.snapshot
 	after := u.after
 	chunk := &core.SnapshotChunk{Instance: e.Instance(), Begin: u.begin, After: keySum(after), Manifest: e.Manifest(), Number: u.next()}
 	var last []byte
 	var err error
-	run := func() { chunk.Bytes, last, chunk.Done, err = e.Read(after, chunk.Begin, r.cfg.ChunkBytes) }
-	r.exporter.busy = true
-	r.startJob(JobExport, run, func(core.Time) {
-		r.exporter.busy = false
+	run := func() { chunk.Bytes, last, chunk.Done, err = e.Read(after, chunk.Begin, x.r.cfg.ChunkBytes) }
+	x.startJob(JobExport, run, func(core.Time) {
 		if err != nil { // the snapshot is unreadable, so the peer must try another source
 			chunk = &core.SnapshotChunk{Instance: chunk.Instance, Gone: true, Number: chunk.Number}
 		}
@@ -172,15 +175,14 @@ func (r *Replica) readChunk(u *upload) {
 		u.after = last
 		u.begin = false
 		u.done = chunk.Done || chunk.Gone
-		r.counts.chunks++
-		r.reply(u.peer, chunk)
+		x.chunks++
+		x.r.reply(u.peer, chunk)
 	})
 }
 
 // endTransfer releases a snapshot when the last peer that has fetched it asks for the entries after
 // it. From then on, that peer's requests for entries retain the log.
-func (r *Replica) endTransfer(now core.Time, feed core.Feed) {
-	x := &r.exporter
+func (x *exporter) endTransfer(now core.Time, feed core.Feed) {
 	u := x.uploadTo(feed.Envelope.To)
 	if u == nil || !u.done || feed.From != u.export.snapshot.Instance()+1 {
 		return
@@ -198,12 +200,11 @@ func keySum(key []byte) uint32 { return crc32.ChecksumIEEE(key) }
 
 // exportAt returns an open snapshot of instance i, or of the newest checkpoint if i is 0. It
 // returns nil if that snapshot is not available.
-func (r *Replica) exportAt(now core.Time, i core.Instance) *openExport {
-	x := &r.exporter
-	if r.sm.Damage() != nil {
+func (x *exporter) exportAt(now core.Time, i core.Instance) *openExport {
+	if x.r.sm.Damage() != nil {
 		return nil
 	}
-	newest, _ := r.sm.Checkpoints()
+	newest, _ := x.r.sm.Checkpoints()
 	if i == 0 {
 		i = newest
 	}
@@ -215,11 +216,11 @@ func (r *Replica) exportAt(now core.Time, i core.Instance) *openExport {
 	if i != newest || len(x.open) >= maxExports && !x.closeIdlest(now) {
 		return nil
 	}
-	snapshot := r.sm.Export()
+	snapshot := x.r.sm.Export()
 	if snapshot == nil {
 		return nil
 	}
-	e := &openExport{snapshot: snapshot, fileBytes: r.sm.FileBytes(), openedAt: now}
+	e := &openExport{snapshot: snapshot, fileBytes: x.r.sm.FileBytes(), openedAt: now}
 	x.open = append(x.open, e)
 	return e
 }
@@ -242,14 +243,19 @@ func (x *exporter) close(e *openExport) {
 	x.uploads = slices.DeleteFunc(x.uploads, func(u *upload) bool { return u.export == e })
 }
 
-// expireExports closes the snapshots that have expired or that use disk space which the node needs.
-func (r *Replica) expireExports(now core.Time) {
-	x := &r.exporter
-	if x.busy {
+func (x *exporter) closeAll() {
+	for len(x.open) > 0 {
+		x.close(x.open[0])
+	}
+}
+
+// tick closes the snapshots that have expired or that use disk space which the node needs.
+func (x *exporter) tick(now core.Time) {
+	if x.busy() {
 		return
 	}
 	for _, e := range slices.Backward(x.open) {
-		if now >= e.expiresAt || r.crowdsOutUpdates(e) {
+		if now >= e.expiresAt || x.crowdsOutUpdates(e) {
 			x.close(e)
 		}
 	}
@@ -258,42 +264,11 @@ func (r *Replica) expireExports(now core.Time) {
 // crowdsOutUpdates reports whether disk space is low and the pages that e pins are a cause. Low space
 // alone is not enough, because a cluster whose disks are all nearly full must still be able to
 // replace a node.
-func (r *Replica) crowdsOutUpdates(e *openExport) bool {
-	if !r.space.low {
+func (x *exporter) crowdsOutUpdates(e *openExport) bool {
+	if !x.r.space.low {
 		return false
 	}
-	newest, _ := r.sm.Checkpoints()
-	needsPages := r.sm.FileBytes() > e.fileBytes || r.discarder.failingSince[forCheckpoint] != 0
+	newest, _ := x.r.sm.Checkpoints()
+	needsPages := x.r.sm.FileBytes() > e.fileBytes || x.r.discarder.failingSince[forCheckpoint] != 0
 	return newest > e.snapshot.Instance() && needsPages
-}
-
-// closeExports closes the checkpoints that are open for peers and for backups.
-func (r *Replica) closeExports() {
-	r.revokeBackups(errBackupRevoked)
-	for x := &r.exporter; len(x.open) > 0; {
-		x.close(x.open[0])
-	}
-}
-
-// reply sends msg to the sender of env.
-func (r *Replica) reply(env core.Envelope, msg core.Message) {
-	answer := r.node.Address(env.From, msg)
-	answer.ToInc = env.FromInc
-	r.output.Send = append(r.output.Send, answer)
-}
-
-// offerSnapshot offers the newest checkpoint to a lagging peer as a snapshot. It is used when the
-// requested entries are unavailable or would be too slow to replay. The log is then no longer
-// retained for that peer. offerSnapshot does nothing if the checkpoint ends before the first
-// requested entry.
-func (r *Replica) offerSnapshot(feed core.Feed) {
-	newest, _ := r.sm.Checkpoints()
-	if newest < feed.From {
-		return
-	}
-	env := feed.Envelope
-	env.Msg = &core.SnapshotOffer{Instance: newest, Commit: feed.Commit, Follower: r.node.SnapshotFollower(env.To)}
-	r.maintenance.fed[env.To] = feedProgress{}
-	r.feeder.offers[env.To] = offer{to: env.ToInc, through: newest}
-	r.output.Send = append(r.output.Send, env)
 }

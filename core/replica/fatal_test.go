@@ -36,7 +36,7 @@ func TestReplica_AMasterWhoseStoreFailsLetsAnotherLeadBeforeItStops(t *testing.T
 	m := b.elect()
 	b.write(m, 0, 3)
 	r, failed := b.nodes[m], b.now
-	r.stopWithError(b.now, errors.New("a damaged page"))
+	r.stopping.fail(b.now, errors.New("a damaged page"))
 	b.iterate()
 	b.until("it has handed over", func() bool { return r.node.Role() != core.RoleMaster })
 	b.nodes[m] = nil
@@ -48,7 +48,7 @@ func TestReplica_AMasterWhoseStoreFailsLetsAnotherLeadBeforeItStops(t *testing.T
 func TestReplica_ANodeAloneStopsAtOnceWhenItsStoreFails(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[b.elect()]
-	r.stopWithError(b.now, errors.New("a damaged page"))
+	r.stopping.fail(b.now, errors.New("a damaged page"))
 	out := r.Flush(b.now)
 	require.ErrorContains(t, out.Fatal, "a damaged page")
 	require.Empty(t, out.Jobs)
@@ -58,7 +58,7 @@ func TestReplica_ANodeAloneStopsAtOnceWhenItsStoreFails(t *testing.T) {
 func TestReplica_AFailedApplyNamesItsInstance(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[b.elect()]
-	r.finishApply(b.now, &applyJob{done: make([]appliedInstance, 2), err: errors.New("a damaged page")})
+	r.applier.finishApply(b.now, &applyJob{done: make([]appliedInstance, 2), err: errors.New("a damaged page")})
 	require.ErrorContains(t, r.Flush(b.now).Fatal, fmt.Sprintf("while applying instance %d", r.applier.applied+3))
 }
 
@@ -66,6 +66,6 @@ func TestReplica_ABugInApplyIsNotReportedAsAnUnreadableStore(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[b.elect()]
 	bug := &core.BugError{Instance: r.applier.applied + 1, Err: errors.New("an inconsistency")}
-	r.finishApply(b.now, &applyJob{err: bug})
+	r.applier.finishApply(b.now, &applyJob{err: bug})
 	require.EqualError(t, r.Flush(b.now).Fatal, bug.Error())
 }

@@ -20,13 +20,11 @@ const (
 
 // feeder sends chosen entries to peers that are catching up.
 type feeder struct {
-	queue        []core.Feed
-	runningReads int     // number of log reads in progress, at most maxFeedReads
-	offers       []offer // snapshot offered to each peer, by peer index
-	// salvage is the pending request to read entries for the node itself, and salvaging is true
-	// while such a read is in progress.
-	salvage   core.Salvage
-	salvaging bool
+	activityBase
+	queue  []core.Feed
+	offers []offer // snapshot offered to each peer, by peer index
+	// fed records, for each peer index, the most recent catch-up request that was served.
+	fed []feedProgress
 	// sent holds, by peer index, the last instance that was sent to the peer. A request that
 	// continues from there needs no further comparison of histories.
 	sent [core.MaxSeats]sentEntry
@@ -36,6 +34,34 @@ type sentEntry struct {
 	to       core.Incarnation
 	instance core.Instance
 }
+
+type feedProgress struct {
+	from       core.Instance
+	sentAt     core.Time
+	advancedAt core.Time // time of the last request that began later than the one before it
+}
+
+// growPeers extends the per-peer state to a peer table of the given length.
+func (f *feeder) growPeers(peers int) {
+	f.fed = append(f.fed, make([]feedProgress, peers-len(f.fed))...)
+	f.offers = append(f.offers, make([]offer, peers-len(f.offers))...)
+}
+
+// noteFeed records that a peer is being sent entries starting at instance i.
+func (f *feeder) noteFeed(seat core.Seat, i core.Instance, now core.Time) {
+	p := &f.fed[seat]
+	if i > p.from {
+		p.advancedAt = now
+	}
+	p.from = i
+	p.sentAt = now
+}
+
+// releaseLog stops retaining the log for lagging peers.
+func (f *feeder) releaseLog() { clear(f.fed) }
+
+// runningReads returns the number of log reads that count towards maxFeedReads.
+func (f *feeder) runningReads() int { return f.jobs + f.r.logReader.jobs }
 
 // push queues a peer's request for entries. A retransmitted request replaces the queued original,
 // because otherwise a slow read would be followed by a burst of duplicate responses.
@@ -48,87 +74,83 @@ func (f *feeder) push(feed core.Feed) {
 	f.queue[k] = feed
 }
 
-func (r *Replica) startFeeds(now core.Time) {
-	f := &r.feeder
+// start serves requests even after a failure, because the next master may need the entries.
+func (f *feeder) start(now core.Time) {
 	if over := len(f.queue) - maxQueuedFeeds; over > 0 { // peers retry dropped requests
 		f.queue = append(f.queue[:0], f.queue[over:]...)
 	}
 	k := 0
-	for ; k < len(f.queue) && f.runningReads < maxFeedReads; k++ {
-		r.startFeed(now, f.queue[k])
+	for ; k < len(f.queue) && f.runningReads() < maxFeedReads; k++ {
+		f.startFeed(now, f.queue[k])
 	}
 	f.queue = append(f.queue[:0], f.queue[k:]...)
 }
 
-func (r *Replica) startFeed(now core.Time, feed core.Feed) {
-	if feed.From < r.log.Stats().Base {
-		r.offerSnapshot(feed)
+func (f *feeder) startFeed(now core.Time, feed core.Feed) {
+	if feed.From < f.r.log.Stats().Base {
+		f.offerSnapshot(feed)
 		return
 	}
-	continues := r.feeder.sent[feed.Envelope.To] == sentEntry{feed.Envelope.ToInc, feed.From - 1}
-	if feed.Previous != 0 && feed.From > r.log.Stats().Base && !continues {
-		r.comparePrevious(feed)
+	continues := f.sent[feed.Envelope.To] == sentEntry{feed.Envelope.ToInc, feed.From - 1}
+	if feed.Previous != 0 && feed.From > f.r.log.Stats().Base && !continues {
+		f.comparePrevious(feed)
 		return
 	}
-	r.maintenance.noteFeed(feed.Envelope.To, feed.From, now)
-	r.endTransfer(now, feed)
-	maxBytes := r.log.StepBytes(feedBytes)
-	if entries := r.log.Cached(feed.From, feed.Through, maxBytes); len(entries) > 0 {
-		r.sendFeed(feed, entries)
+	f.noteFeed(feed.Envelope.To, feed.From, now)
+	f.r.exporter.endTransfer(now, feed)
+	maxBytes := f.r.log.StepBytes(feedBytes)
+	if entries := f.r.log.Cached(feed.From, feed.Through, maxBytes); len(entries) > 0 {
+		f.sendFeed(feed, entries)
 		return
 	}
-	read := r.log.NextRead(feed.From, feed.Through, maxBytes)
-	r.feeder.runningReads++
-	r.startJob(JobRead, read.Run, func(at core.Time) { r.finishFeed(at, feed, read) })
+	read := f.r.log.NextRead(feed.From, feed.Through, maxBytes)
+	f.startSideJob(JobRead, read.Run, func(at core.Time) { f.finishFeed(at, feed, read) })
 }
 
 // comparePrevious reads the entry that precedes the requested ones, and serves the request only if
 // the peer holds the same value. The peer would otherwise append this history to a different one.
 // If the entry is unreadable, the Node's comparison of the lineages has to suffice.
-func (r *Replica) comparePrevious(feed core.Feed) {
-	read := r.log.NextRead(feed.From-1, feed.From-1, 1)
-	r.feeder.runningReads++
-	r.startJob(JobRead, read.Run, func(now core.Time) {
-		r.feeder.runningReads--
-		entries, err := r.log.FinishRead(read)
+func (f *feeder) comparePrevious(feed core.Feed) {
+	read := f.r.log.NextRead(feed.From-1, feed.From-1, 1)
+	f.startSideJob(JobRead, read.Run, func(now core.Time) {
+		entries, err := f.r.log.FinishRead(read)
 		switch {
 		case errors.Is(err, tlog.ErrMoved):
 		case err == nil && entries[0].Value.Sum() != feed.Previous:
-			r.step(now, core.Mismatch{Feed: feed})
+			f.r.step(now, core.Mismatch{Feed: feed})
 			return
 		default:
-			r.noteLogError(now, err)
+			f.r.repair.noteLogError(now, err)
 			feed.Previous = 0
 		}
-		r.startFeed(now, feed)
+		f.startFeed(now, feed)
 	})
 }
 
-func (r *Replica) finishFeed(now core.Time, feed core.Feed, read *tlog.ReadJob) {
-	r.feeder.runningReads--
-	entries, err := r.log.FinishRead(read)
+func (f *feeder) finishFeed(now core.Time, feed core.Feed, read *tlog.ReadJob) {
+	entries, err := f.r.log.FinishRead(read)
 	switch {
 	case errors.Is(err, tlog.ErrMoved):
-		r.startFeed(now, feed)
+		f.startFeed(now, feed)
 		return
 	case err != nil: // the entries are removed or corrupt, so offer a snapshot instead
-		r.noteLogError(now, err)
-		r.offerSnapshot(feed)
+		f.r.repair.noteLogError(now, err)
+		f.offerSnapshot(feed)
 		return
 	}
-	r.sendFeed(feed, entries)
+	f.sendFeed(feed, entries)
 }
 
 // sendFeed sends entries in response to a peer's request, or offers a snapshot instead if the size
 // of the entries suggests that a snapshot would be faster.
-func (r *Replica) sendFeed(feed core.Feed, entries []core.Entry) {
-	if r.snapshotIsFaster(feed, entries) {
-		r.offerSnapshot(feed)
+func (f *feeder) sendFeed(feed core.Feed, entries []core.Entry) {
+	if f.snapshotIsFaster(feed, entries) {
+		f.offerSnapshot(feed)
 		return
 	}
-	r.noteSent(feed, entries)
-	r.feeder.sent[feed.Envelope.To] = sentEntry{feed.Envelope.ToInc, entries[len(entries)-1].Instance}
+	f.noteSent(feed, entries)
+	f.sent[feed.Envelope.To] = sentEntry{feed.Envelope.ToInc, entries[len(entries)-1].Instance}
 	env := feed.Envelope
 	env.Msg = &core.Entries{Commit: feed.Commit, Entries: entries}
-	r.output.Send = append(r.output.Send, env)
+	f.r.output.Send = append(f.r.output.Send, env)
 }

@@ -27,8 +27,7 @@ func TestReplica_OffersItsCheckpointForEntriesThatItsLogLacks(t *testing.T) {
 		read.Run()
 		_, err := r.log.FinishRead(read)
 		require.ErrorIs(t, err, tlog.ErrNotHeld)
-		r.feeder.runningReads++
-		r.finishFeed(b.now, core.Feed{Envelope: peer, From: c.from, Through: c.from}, read)
+		r.feeder.finishFeed(b.now, core.Feed{Envelope: peer, From: c.from, Through: c.from}, read)
 		require.Len(t, r.output.Send, c.offers)
 		for _, env := range r.output.Send {
 			require.IsType(t, &core.SnapshotOffer{}, env.Msg)

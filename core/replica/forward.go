@@ -40,6 +40,7 @@ const maxForwardMessageBytes = 1 << 20
 
 // forwarder holds the updates that this node has received through Forward.
 type forwarder struct {
+	activityBase
 	waiting admission.Scheduler[*Forwarded] // updates that no master can execute yet
 	arrived []*Forwarded                    // updates that were received since the last Flush
 	// sent[k] is the update with sequence number floor+k, or nil if that update is finished.
@@ -62,6 +63,20 @@ type forwarder struct {
 	polls  uint64    // number of the most recent poll
 	polled core.Seat // recipient of the most recent poll
 	pollAt core.Time // earliest time of the next poll to the same recipient
+
+	resent uint64 // number of updates that were forwarded again after a change of master
+}
+
+func (f *forwarder) init(core.Time) {
+	f.waiting.Window = maxForwardedBytes
+	f.waiting.Forwards = true
+	f.polled = core.NoSeat
+}
+
+func (f *forwarder) describe(_ core.Time, s *Status) {
+	s.Forwarding = f.count
+	s.ForwardingBytes = f.bytes
+	s.Resent = f.resent
 }
 
 // Forwarded is an update on its origin. The host may pass it to Replica.Cancel.
@@ -92,7 +107,7 @@ func (r *Replica) Forward(req Request) *Forwarded {
 		r.Submit(req)
 		return nil
 	}
-	if err := r.checkForwarded(&req); err != nil {
+	if err := r.forwarder.checkRequest(&req); err != nil {
 		r.respond(Response{Tag: req.Tag, Err: err})
 		return nil
 	}
@@ -123,19 +138,18 @@ func (r *Replica) Cancel(u *Forwarded) {
 	}
 }
 
-func (r *Replica) checkForwarded(req *Request) error {
-	f := &r.forwarder
-	version, _ := r.node.Version()
+func (f *forwarder) checkRequest(req *Request) error {
+	version, _ := f.r.node.Version()
 	switch {
-	case r.cfg.ReadOnly:
+	case f.r.cfg.ReadOnly:
 		return ErrReadOnly
 	case req.Err != nil:
 		return req.Err
 	case version < req.NeedsVersion:
 		return ErrOldVersion
-	case f.count >= r.cfg.Limits.Updates || f.bytes+len(req.Update) > r.cfg.Limits.Bytes:
+	case f.count >= f.r.cfg.Limits.Updates || f.bytes+len(req.Update) > f.r.cfg.Limits.Bytes:
 		return ErrBusy
-	case f.waiting.OverShare(req.Demand.Client, r.cfg.Limits.backlog()):
+	case f.waiting.OverShare(req.Demand.Client, f.r.cfg.Limits.backlog()):
 		return ErrBusy
 	default:
 		return nil
@@ -174,9 +188,8 @@ func (r *Replica) sendOrLoopBack(now core.Time, env core.Envelope) {
 	r.output.Send = append(r.output.Send, env)
 }
 
-// tickForwarder fails the updates that cannot finish and sends the others to the master.
-func (r *Replica) tickForwarder(now core.Time) {
-	f := &r.forwarder
+// tick fails the updates that cannot finish and sends the others to the master.
+func (f *forwarder) tick(now core.Time) {
 	if f.count == 0 {
 		return
 	}
@@ -186,49 +199,49 @@ func (r *Replica) tickForwarder(now core.Time) {
 	}
 	clear(f.arrived)
 	f.arrived = f.arrived[:0]
-	if now >= f.oldest.Add(r.requestTimeout()) {
-		r.failLateForwarded(now)
+	if now >= f.oldest.Add(f.r.requestTimeout()) {
+		f.failLate(now)
 	}
 	if f.hasCancelled {
 		f.hasCancelled = false
-		r.failWaiting(ErrCancelled, func(u *Forwarded) bool { return u.cancelled })
+		f.failWaiting(ErrCancelled, func(u *Forwarded) bool { return u.cancelled })
 	}
-	if err := r.whyNoUpdates(); err != nil {
-		r.failWaiting(err, func(*Forwarded) bool { return true })
+	if err := f.whyNoUpdates(); err != nil {
+		f.failWaiting(err, func(*Forwarded) bool { return true })
 	}
-	if r.Leads() {
-		f.noteMaster(r.cfg.Core.Self, r.node.Ballot())
+	if f.r.Leads() {
+		f.noteMaster(f.r.cfg.Core.Self, f.r.node.Ballot())
 	}
-	for r.maySend(now) {
-		r.sendWaiting(now)
+	for f.maySend(now) {
+		f.sendWaiting(now)
 	}
-	if now >= r.pollDue() {
-		r.poll(now)
+	if now >= f.pollDue() {
+		f.poll(now)
 	}
 }
 
 // whyNoUpdates returns an error if updates that have not been sent should fail instead of waiting.
-func (r *Replica) whyNoUpdates() error {
+func (f *forwarder) whyNoUpdates() error {
 	switch {
-	case r.node.Removed():
+	case f.r.node.Removed():
 		return ErrRemoved
-	case !r.readable():
+	case !f.r.readable():
 		return ErrNoView
 	default:
 		return nil
 	}
 }
 
-// forwarderDue returns the time at which tickForwarder must run next, or core.Never.
-func (r *Replica) forwarderDue(now core.Time) core.Time {
-	f := &r.forwarder
+// due returns the time at which tick must run next, or core.Never.
+func (f *forwarder) due(now core.Time) core.Time {
 	switch {
 	case f.count == 0:
 		return core.Never
-	case f.waiting.Waiting().Updates > 0 && (r.whyNoUpdates() != nil || r.Leads() && f.ballot.Less(r.node.Ballot())), r.maySend(now):
+	case f.waiting.Waiting().Updates > 0 &&
+		(f.whyNoUpdates() != nil || f.r.Leads() && f.ballot.Less(f.r.node.Ballot())), f.maySend(now):
 		return now
 	default:
-		return min(f.oldest.Add(r.requestTimeout()), max(now, r.pollDue()))
+		return max(now, min(f.oldest.Add(f.r.requestTimeout()), f.pollDue()))
 	}
 }
 
@@ -240,26 +253,23 @@ func (f *forwarder) noteMaster(seat core.Seat, b core.Ballot) {
 }
 
 // knowsBallot reports whether the origin knows a ballot of the current master that is not fenced.
-func (r *Replica) knowsBallot() bool {
-	f := &r.forwarder
-	return !f.ballot.IsZero() && f.master == r.destination() && !f.ballot.Less(r.applier.fence)
+func (f *forwarder) knowsBallot() bool {
+	return !f.ballot.IsZero() && f.master == f.r.destination() && !f.ballot.Less(f.r.applier.fence)
 }
 
 // maySend reports whether a waiting update can be sent now.
 //
 // A follower holds its updates while it is far behind. It would not learn their results for a long
 // time, and would never learn them if it caught up from a snapshot.
-func (r *Replica) maySend(now core.Time) bool {
-	f := &r.forwarder
-	if len(f.sent) >= core.MaxForwarded || !r.knowsBallot() || !f.waiting.Ready() {
+func (f *forwarder) maySend(now core.Time) bool {
+	if len(f.sent) >= core.MaxForwarded || !f.knowsBallot() || !f.waiting.Ready() {
 		return false
 	}
-	return r.Leads() || r.installer.phase == installIdle && now < r.freshUntil()
+	return f.r.Leads() || f.r.installer.phase == installIdle && now < f.r.freshness.freshUntil()
 }
 
 // sendWaiting numbers as many waiting updates as the limits allow, and sends them.
-func (r *Replica) sendWaiting(now core.Time) {
-	f := &r.forwarder
+func (f *forwarder) sendWaiting(now core.Time) {
 	first := len(f.sent)
 	for len(f.sent) < core.MaxForwarded {
 		u, ticket, ok := f.waiting.Next()
@@ -270,15 +280,14 @@ func (r *Replica) sendWaiting(now core.Time) {
 		u.ticket = ticket
 		f.sent = append(f.sent, u)
 	}
-	r.transmit(now, f.floor+uint64(first), f.sent[first:])
+	f.transmit(now, f.floor+uint64(first), f.sent[first:])
 }
 
 // transmit sends updates that have the same ballot and consecutive sequence numbers, starting at
 // first.
-func (r *Replica) transmit(now core.Time, first uint64, updates []*Forwarded) {
-	f := &r.forwarder
+func (f *forwarder) transmit(now core.Time, first uint64, updates []*Forwarded) {
 	for len(updates) > 0 {
-		m := &core.Forward{B: updates[0].ballot, Origin: r.cfg.Core.ProcessID, Floor: f.floor, First: first}
+		m := &core.Forward{B: updates[0].ballot, Origin: f.r.cfg.Core.ProcessID, Floor: f.floor, First: first}
 		for bytes := 0; len(updates) > 0 && bytes < maxForwardMessageBytes; updates = updates[1:] {
 			u := updates[0]
 			u.sentAt = now
@@ -288,44 +297,42 @@ func (r *Replica) transmit(now core.Time, first uint64, updates []*Forwarded) {
 			bytes += len(u.update) + len(u.demand.Client)
 		}
 		first += uint64(len(m.Updates))
-		r.sendRequest(now, f.master, m)
+		f.r.sendRequest(now, f.master, m)
 	}
 }
 
 // pollDue returns the time at which to poll the master, or core.Never. A poll discovers the
 // master's ballot, and the updates and refusals that the network has lost. The updates themselves
 // are not repeated on a timer, because they may be large and still in transit.
-func (r *Replica) pollDue() core.Time {
-	f := &r.forwarder
-	master := r.destination()
+func (f *forwarder) pollDue() core.Time {
+	master := f.r.destination()
 	switch {
 	case f.count == 0 || master == core.NoSeat:
 		return core.Never
-	case !r.knowsBallot() && master != f.polled:
+	case !f.knowsBallot() && master != f.polled:
 		return 0
-	case !r.knowsBallot():
+	case !f.knowsBallot():
 		return f.pollAt
 	case len(f.sent) > 0:
-		return max(f.pollAt, f.sent[0].sentAt.Add(r.retryInterval()))
+		return max(f.pollAt, f.sent[0].sentAt.Add(f.r.retryInterval()))
 	default:
 		return core.Never
 	}
 }
 
-func (r *Replica) poll(now core.Time) {
-	f := &r.forwarder
+func (f *forwarder) poll(now core.Time) {
 	f.polls++
-	f.polled = r.destination()
-	f.pollAt = now.Add(r.retryInterval())
+	f.polled = f.r.destination()
+	f.pollAt = now.Add(f.r.retryInterval())
 	next := f.floor + uint64(len(f.sent))
-	r.sendRequest(now, f.polled, &core.Forward{B: f.ballot, Origin: r.cfg.Core.ProcessID, Floor: f.floor, First: next, Poll: f.polls})
+	f.r.sendRequest(now, f.polled, &core.Forward{B: f.ballot, Origin: f.r.cfg.Core.ProcessID, Floor: f.floor,
+		First: next, Poll: f.polls})
 }
 
 // onForwardReply fails the updates that the master has refused, and repeats those that had not
 // arrived before the poll.
-func (r *Replica) onForwardReply(now core.Time, from core.Seat, m *core.ForwardReply) {
-	f := &r.forwarder
-	if m.Origin != r.cfg.Core.ProcessID {
+func (f *forwarder) onForwardReply(now core.Time, from core.Seat, m *core.ForwardReply) {
+	if m.Origin != f.r.cfg.Core.ProcessID {
 		return
 	}
 	f.noteMaster(from, m.B)
@@ -335,9 +342,9 @@ func (r *Replica) onForwardReply(now core.Time, from core.Seat, m *core.ForwardR
 		switch status := forwardStatus(status); {
 		case u == nil || u.ballot != m.B || status == statusAccepted:
 		case status != statusMissing:
-			r.finishSent(sequence, Response{Err: status.err()})
+			f.finishSent(sequence, Response{Err: status.err()})
 		case u.polls < m.Poll && u.ballot == f.ballot:
-			r.transmit(now, sequence, []*Forwarded{u})
+			f.transmit(now, sequence, []*Forwarded{u})
 		}
 	}
 }
@@ -362,38 +369,38 @@ func (f *forwarder) takeSent(sequence uint64) *Forwarded {
 	return u
 }
 
-func (r *Replica) finishSent(sequence uint64, a Response) {
-	r.finishForwarded(r.forwarder.takeSent(sequence), a)
+func (f *forwarder) finishSent(sequence uint64, a Response) {
+	f.finish(f.takeSent(sequence), a)
 }
 
-func (r *Replica) finishForwarded(u *Forwarded, a Response) {
-	r.forwarder.count--
-	r.forwarder.bytes -= len(u.update)
+func (f *forwarder) finish(u *Forwarded, a Response) {
+	f.count--
+	f.bytes -= len(u.update)
 	a.Tag = u.tag
-	r.respond(a)
+	f.r.respond(a)
 }
 
 // ownRuns returns the updates in v that this process has forwarded.
-func (r *Replica) ownRuns(v core.Value) []core.ForwardedRun {
-	if len(r.forwarder.sent) == 0 {
+func (f *forwarder) ownRuns(v core.Value) []core.ForwardedRun {
+	if len(f.sent) == 0 {
 		return nil
 	}
-	return slices.DeleteFunc(v.Runs(), func(run core.ForwardedRun) bool { return run.Origin != r.cfg.Core.ProcessID })
+	return slices.DeleteFunc(v.Runs(), func(run core.ForwardedRun) bool { return run.Origin != f.r.cfg.Core.ProcessID })
 }
 
-// respondToForwarded responds to this node's clients whose updates the instance has executed, and
+// respondToApplied responds to this node's clients whose updates the instance has executed, and
 // removes their results from e. A fenced batch has no results.
-func (r *Replica) respondToForwarded(e *appliedInstance, runs []core.ForwardedRun) {
+func (f *forwarder) respondToApplied(e *appliedInstance, runs []core.ForwardedRun) {
 	for _, run := range runs {
 		for k := range min(run.Count, len(e.results)-run.Index) {
 			sequence := run.First + uint64(k)
 			switch {
-			case r.forwarder.find(sequence) == nil: // the update has timed out
-			case r.verdict != core.VerdictNone:
-				r.finishSent(sequence, Response{Err: ErrOutcomeUnknown})
+			case f.find(sequence) == nil: // the update has timed out
+			case f.r.divergence.verdict != core.VerdictNone:
+				f.finishSent(sequence, Response{Err: ErrOutcomeUnknown})
 			default:
-				r.forwarder.waiting.Measured(r.forwarder.find(sequence).ticket, workOf(e.work, run.Index+k))
-				r.finishSent(sequence, Response{Result: e.results[run.Index+k], Instance: e.instance})
+				f.waiting.Measured(f.find(sequence).ticket, workOf(e.work, run.Index+k))
+				f.finishSent(sequence, Response{Result: e.results[run.Index+k], Instance: e.instance})
 				e.results[run.Index+k] = nil
 			}
 		}
@@ -401,32 +408,37 @@ func (r *Replica) respondToForwarded(e *appliedInstance, runs []core.ForwardedRu
 }
 
 // requeueFenced makes the updates wait again that were sent for a ballot below the fence. It must
-// be called only after respondToForwarded has seen every applied instance. An update that is still
+// be called only after respondToApplied has seen every applied instance. An update that is still
 // unfinished has then not been executed, and the fence ensures that this copy never will be.
-func (r *Replica) requeueFenced() {
-	f := &r.forwarder
-	for len(f.sent) > 0 && f.sent[0].ballot.Less(r.applier.fence) {
+func (f *forwarder) requeueFenced() {
+	for len(f.sent) > 0 && f.sent[0].ballot.Less(f.r.applier.fence) {
 		f.wait(f.takeSent(f.floor))
 		f.hasCancelled = true
 		f.pollAt = 0
-		r.counts.resent++
+		f.resent++
 	}
 }
 
 // failSent fails all updates that have been sent. It is called when a snapshot is installed,
 // because this node cannot determine whether the skipped instances have executed them.
-func (r *Replica) failSent() {
-	for f := &r.forwarder; len(f.sent) > 0; {
-		r.finishSent(f.floor, Response{Err: ErrOutcomeUnknown})
+func (f *forwarder) failSent() {
+	for len(f.sent) > 0 {
+		f.finishSent(f.floor, Response{Err: ErrOutcomeUnknown})
 	}
 }
 
-// failLateForwarded fails the updates that have timed out, and finds the oldest of the others.
-func (r *Replica) failLateForwarded(now core.Time) {
-	f := &r.forwarder
+// failAll fails all updates, because the Replica is about to be reopened.
+func (f *forwarder) failAll() {
+	f.failSent()
+	f.failWaiting(ErrNoView, func(*Forwarded) bool { return true })
+	f.arrived = nil
+}
+
+// failLate fails the updates that have timed out, and finds the oldest of the others.
+func (f *forwarder) failLate(now core.Time) {
 	f.oldest = core.Never
 	late := func(u *Forwarded) bool {
-		if now >= u.since.Add(r.requestTimeout()) {
+		if now >= u.since.Add(f.r.requestTimeout()) {
 			return true
 		}
 		f.oldest = min(f.oldest, u.since)
@@ -435,10 +447,10 @@ func (r *Replica) failLateForwarded(now core.Time) {
 	end := f.floor + uint64(len(f.sent))
 	for sequence := f.floor; sequence < end; sequence++ {
 		if u := f.find(sequence); u != nil && late(u) {
-			r.finishSent(sequence, Response{Err: ErrOutcomeUnknown})
+			f.finishSent(sequence, Response{Err: ErrOutcomeUnknown})
 		}
 	}
-	r.failWaiting(r.timeoutError(now), late)
+	f.failWaiting(f.r.timeoutError(now), late)
 }
 
 // timeoutError returns the error for a request that has timed out without having been executed.
@@ -446,19 +458,19 @@ func (r *Replica) timeoutError(now core.Time) error {
 	switch {
 	case r.destination() == core.NoSeat:
 		return ErrNoMaster
-	case now >= r.freshUntil():
+	case now >= r.freshness.freshUntil():
 		return ErrNoView
 	default:
 		return ErrBusy
 	}
 }
 
-func (r *Replica) failWaiting(err error, fails func(*Forwarded) bool) {
-	r.forwarder.waiting.RemoveFunc(func(u *Forwarded) bool {
+func (f *forwarder) failWaiting(err error, fails func(*Forwarded) bool) {
+	f.waiting.RemoveFunc(func(u *Forwarded) bool {
 		if !fails(u) {
 			return false
 		}
-		r.finishForwarded(u, Response{Err: err})
+		f.finish(u, Response{Err: err})
 		return true
 	})
 }

@@ -65,6 +65,7 @@ const maxSessions = 1024
 // sessions holds the master's knowledge of the updates that were forwarded for its ballot. It is
 // kept only in memory, because a ballot ends with the process that owns it.
 type sessions struct {
+	activityBase
 	ballot   core.Ballot // zero unless this node is the master
 	byOrigin map[uint64]*session
 	refusing []*session // sessions with a refusal that has not been reported yet
@@ -102,33 +103,33 @@ func (r *Replica) sendResponse(now core.Time, to origin, m core.Message) {
 	r.sendOrLoopBack(now, env)
 }
 
-// endOldSessions discards the sessions of a ballot that this node has left, together with their
+// endOld discards the sessions of a ballot that this node has left, together with their
 // queued updates. The origins forward those updates again once the ballot is fenced.
-func (r *Replica) endOldSessions() {
+func (t *sessions) endOld(core.Time) {
 	var ballot core.Ballot
-	if r.Leads() {
-		ballot = r.node.Ballot()
+	if t.r.Leads() {
+		ballot = t.r.node.Ballot()
 	}
-	if ballot == r.sessions.ballot {
+	if ballot == t.ballot {
 		return
 	}
-	r.sessions = sessions{ballot: ballot, byOrigin: map[uint64]*session{}}
-	r.queue.removeFunc(func(req Request) bool { return req.session != nil })
+	*t = sessions{activityBase: t.activityBase, ballot: ballot, byOrigin: map[uint64]*session{}}
+	t.r.proposer.queue.removeFunc(func(req Request) bool { return req.session != nil })
 }
 
 // onForward queues the updates that the master has not seen yet, or responds to a poll.
-func (r *Replica) onForward(now core.Time, from origin, m *core.Forward) {
-	r.endOldSessions()
-	if !r.Leads() {
+func (t *sessions) onForward(now core.Time, from origin, m *core.Forward) {
+	t.endOld(now)
+	if !t.r.Leads() {
 		return
 	}
-	if m.B != r.sessions.ballot {
-		r.sendResponse(now, from, &core.ForwardReply{B: r.sessions.ballot, Origin: from.process})
+	if m.B != t.ballot {
+		t.r.sendResponse(now, from, &core.ForwardReply{B: t.ballot, Origin: from.process})
 		return
 	}
-	s := r.sessions.find(from)
+	s := t.find(from)
 	if s == nil {
-		r.step(now, core.DropMaster{})
+		t.r.step(now, core.DropMaster{})
 		return
 	}
 	s.raiseFloor(m.Floor)
@@ -137,15 +138,15 @@ func (r *Replica) onForward(now core.Time, from origin, m *core.Forward) {
 		// fence does not apply, because both copies would have the current ballot.
 		if sequence := m.First + uint64(k); s.extendTo(sequence) && s.status(sequence) == statusMissing {
 			req := Request{Update: update, Demand: demandOf(m, k), session: s, sequence: sequence}
-			r.setStatus(&req, r.enqueueForwarded(req))
+			t.setStatus(&req, t.enqueue(req))
 		}
 	}
 	if m.Poll != 0 {
 		s.extendTo(m.First - 1)
-		r.reportStatuses(now, s, m.Poll)
+		t.reportStatuses(now, s, m.Poll)
 	}
-	if !slices.Contains(r.sessions.nonVoters, s) && !r.node.IsVoter(from.seat, from.disk) {
-		r.sessions.nonVoters = append(r.sessions.nonVoters, s)
+	if !slices.Contains(t.nonVoters, s) && !t.r.node.IsVoter(from.seat, from.disk) {
+		t.nonVoters = append(t.nonVoters, s)
 	}
 }
 
@@ -159,13 +160,13 @@ func demandOf(m *core.Forward, k int) (demand core.Demand) {
 	return demand
 }
 
-// enqueueForwarded validates an update from another node again, because that node's limits may
+// enqueue validates an update from another node again, because that node's limits may
 // differ, and queues the update.
-func (r *Replica) enqueueForwarded(req Request) error {
-	if req.session.origin.seat != r.cfg.Core.Self {
-		req.Err = r.sm.Admit(req.Update)
+func (t *sessions) enqueue(req Request) error {
+	if req.session.origin.seat != t.r.cfg.Core.Self {
+		req.Err = t.r.sm.Admit(req.Update)
 	}
-	return r.enqueue(req)
+	return t.r.proposer.enqueue(req)
 }
 
 // find returns the session of an origin, creating it if necessary. It returns nil if there are too
@@ -204,48 +205,51 @@ func (s *session) status(sequence uint64) forwardStatus {
 
 // setStatus records that a forwarded update was queued, if err is nil, or else why it will not be
 // proposed.
-func (r *Replica) setStatus(req *Request, err error) {
+func (t *sessions) setStatus(req *Request, err error) {
 	s := req.session
 	if !s.extendTo(req.sequence) {
 		return // the origin has given up on the update
 	}
 	status := statusOf(err)
 	s.statuses[req.sequence-s.floor] = byte(status)
-	if status > statusAccepted && !slices.Contains(r.sessions.refusing, s) {
-		r.sessions.refusing = append(r.sessions.refusing, s)
+	if status > statusAccepted && !slices.Contains(t.refusing, s) {
+		t.refusing = append(t.refusing, s)
 	}
 }
 
-func (r *Replica) reportStatuses(now core.Time, s *session, poll uint64) {
-	r.sendResponse(now, s.origin, &core.ForwardReply{B: s.ballot, Origin: s.origin.process, Poll: poll, First: s.floor, Statuses: slices.Clone(s.statuses)})
+func (t *sessions) reportStatuses(now core.Time, s *session, poll uint64) {
+	t.r.sendResponse(now, s.origin, &core.ForwardReply{B: s.ballot, Origin: s.origin.process, Poll: poll,
+		First: s.floor, Statuses: slices.Clone(s.statuses)})
 }
 
-// tickSessions reports new refusals to the origins, and new commit indexes to the origins that have
+// tick reports new refusals to the origins, and new commit indexes to the origins that have
 // no vote.
-func (r *Replica) tickSessions(now core.Time) {
-	t := &r.sessions
+func (t *sessions) tick(now core.Time) {
 	for _, s := range t.refusing {
-		r.reportStatuses(now, s, 0)
+		t.reportStatuses(now, s, 0)
 	}
 	t.refusing = nil
-	commit := r.node.Commit()
+	commit := t.r.node.Commit()
 	if commit == t.announced {
 		return
 	}
 	t.announced = commit
 	for _, s := range t.nonVoters {
-		r.sendResponse(now, s.origin, &core.ReadIndexReply{Origin: s.origin.process, Commit: commit})
+		t.r.sendResponse(now, s.origin, &core.ReadIndexReply{Origin: s.origin.process, Commit: commit})
 	}
-	if r.queue.len() == 0 && commit >= t.lastBatch {
+	if t.r.proposer.queue.len() == 0 && commit >= t.lastBatch {
 		t.nonVoters = nil
 	}
 }
 
+// noteBatch records that this node has proposed a batch with forwarded updates in instance i.
+func (t *sessions) noteBatch(i core.Instance) { t.lastBatch = max(t.lastBatch, i) }
+
 // acknowledgedElsewhere returns the last instance whose updates another node may have acknowledged
 // to a client. A follower can apply a forwarded update before the master does. The master must
 // apply this instance before it serves a read or a query, or it would miss that update.
-func (r *Replica) acknowledgedElsewhere() core.Instance {
-	return min(r.sessions.lastBatch, r.node.Commit())
+func (t *sessions) acknowledgedElsewhere() core.Instance {
+	return min(t.lastBatch, t.r.node.Commit())
 }
 
 // forwardedRuns describes the forwarded updates among the requests of a batch.

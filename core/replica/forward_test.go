@@ -138,7 +138,7 @@ func TestForward_AnEntryThatIsChosenAfterALaterBarrierIsSkipped(t *testing.T) {
 	b.kill(first)
 
 	b.drops = dropKind(core.KindForward)
-	b.until("the fence passes", func() bool { return b.nodes[origin].counts.resent == 1 })
+	b.until("the fence passes", func() bool { return b.nodes[origin].forwarder.resent == 1 })
 	require.Equal(t, stale-1, b.nodes[origin].applier.applied)
 	b.kill(followers[1])
 	b.open(first)
@@ -207,7 +207,7 @@ func TestForward_AMasterWithTooManySessionsChangesItsBallot(t *testing.T) {
 	r := b.nodes[master]
 	ballot := r.node.Ballot()
 	for process := range uint64(maxSessions) {
-		r.onForward(b.now, origin{seat: core.Seat(followers[0]), process: 2 * process}, &core.Forward{B: ballot})
+		r.sessions.onForward(b.now, origin{seat: core.Seat(followers[0]), process: 2 * process}, &core.Forward{B: ballot})
 		require.LessOrEqual(t, len(r.sessions.byOrigin), maxSessions)
 	}
 	require.False(t, r.Leads())

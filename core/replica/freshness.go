@@ -38,6 +38,7 @@ func (r *ReadView) Freshness() *Freshness {
 
 // freshness tracks the time until which the node's state is considered current.
 type freshness struct {
+	activityBase
 	until core.Time
 	// target is the commit index that the node must apply before the freshness deadline is extended
 	// again.
@@ -72,20 +73,21 @@ func (r *Replica) electionGrace() time.Duration {
 
 // freshUntil returns the time at which this node's state becomes stale, or 0 if the state is not
 // readable or has never been current.
-func (r *Replica) freshUntil() core.Time {
-	until := r.freshness.until
-	if until == 0 || !r.readable() {
+func (f *freshness) freshUntil() core.Time {
+	until := f.until
+	if until == 0 || !f.r.readable() {
 		return 0
 	}
-	return max(until, until.Add(r.electionGrace()))
+	return max(until, until.Add(f.r.electionGrace()))
 }
 
-// publishFreshness publishes the current Freshness.
-func (r *Replica) publishFreshness() {
-	r.freshness.observe(r.node, r.applier.applied)
-	f := Freshness{Cluster: r.node.Cluster(), Applied: r.applier.applied, Commit: r.node.Commit(), Last: r.node.Last(), Mismatches: r.counts.doubts, LeasePeriod: r.cfg.Core.LeasePeriod}
-	f.Until = r.freshUntil()
-	if old := r.reads.freshness.Load(); old == nil || *old != f {
-		r.reads.freshness.Store(new(f))
+// tick publishes the current Freshness.
+func (f *freshness) tick(core.Time) {
+	f.observe(f.r.node, f.r.applier.applied)
+	next := Freshness{Cluster: f.r.node.Cluster(), Applied: f.r.applier.applied, Commit: f.r.node.Commit(),
+		Last: f.r.node.Last(), Mismatches: f.r.divergence.doubts, LeasePeriod: f.r.cfg.Core.LeasePeriod}
+	next.Until = f.freshUntil()
+	if old := f.r.reads.freshness.Load(); old == nil || *old != next {
+		f.r.reads.freshness.Store(new(next))
 	}
 }

@@ -18,6 +18,13 @@ type handOver struct {
 	onDone    func(now core.Time, err error)
 }
 
+// handOvers retries leadership transfers, and waits for the next master.
+type handOvers struct {
+	activityBase
+	retries []*handOver // transfers waiting to be retried
+	drops   []drop
+}
+
 // Leads reports whether this node is the master, even if it is not serving requests yet.
 func (r *Replica) Leads() bool { return r.node.Role() == core.RoleMaster }
 
@@ -33,13 +40,13 @@ func (r *Replica) HandOver(now core.Time, to string, tag any) {
 			return
 		}
 	}
-	r.tryHandOver(now, &handOver{to: seat, deadline: now.Add(r.handOverTimeout()),
+	r.handOvers.try(now, &handOver{to: seat, deadline: now.Add(r.handOverTimeout()),
 		onDone: func(now core.Time, err error) {
 			if err != nil || seat == core.NoSeat {
 				r.respond(Response{Tag: tag, Err: err})
 				return
 			}
-			r.awaitSuccessor(now, seat, tag)
+			r.handOvers.awaitSuccessor(now, seat, tag)
 		}})
 }
 
@@ -66,38 +73,41 @@ func (r *Replica) DropMaster(now core.Time, tag any) {
 		r.respond(Response{Tag: tag})
 		return
 	}
-	r.tryHandOver(now, &handOver{to: core.NoSeat, temporary: true, deadline: now.Add(r.handOverTimeout()), onDone: func(now core.Time, err error) {
-		if err != nil {
-			r.step(now, core.DropMaster{})
-		}
-		r.awaitSuccessor(now, core.NoSeat, tag)
-	}})
+	r.handOvers.try(now, &handOver{to: core.NoSeat, temporary: true, deadline: now.Add(r.handOverTimeout()),
+		onDone: func(now core.Time, err error) {
+			if err != nil {
+				r.step(now, core.DropMaster{})
+			}
+			r.handOvers.awaitSuccessor(now, core.NoSeat, tag)
+		}})
 }
 
-func (r *Replica) awaitSuccessor(now core.Time, successor core.Seat, tag any) {
-	r.admin.drops = append(r.admin.drops, drop{successor: successor, tag: tag, commit: r.node.Commit(), deadline: now.Add(r.node.DiskTimeout())})
+func (o *handOvers) awaitSuccessor(now core.Time, successor core.Seat, tag any) {
+	o.drops = append(o.drops, drop{successor: successor, tag: tag, commit: o.r.node.Commit(),
+		deadline: now.Add(o.r.node.DiskTimeout())})
 }
 
 // dropError returns an error if a node other than the requested one has become master, or none has.
-func (r *Replica) dropError(d drop) error {
-	switch master := r.node.Master(); {
+func (o *handOvers) dropError(d drop) error {
+	switch master := o.r.node.Master(); {
 	case d.successor == core.NoSeat || d.successor == master:
 		return nil
 	case master == core.NoSeat:
-		return fmt.Errorf("this node stepped down, but %s has not become master in time. Next: arakoon status", r.node.NameOf(d.successor))
+		return fmt.Errorf("this node stepped down, but %s has not become master in time. Next: arakoon status",
+			o.r.node.NameOf(d.successor))
 	default:
 		return fmt.Errorf("this node stepped down, but %s became master instead of %s. Next: check the log and the lease period of %[2]s",
-			r.node.NameOf(master), r.node.NameOf(d.successor))
+			o.r.node.NameOf(master), o.r.node.NameOf(d.successor))
 	}
 }
 
 // completeDrops responds to the waiting requests once a new master is known and has advanced the
 // commit index, or once their deadline has passed.
-func (r *Replica) completeDrops(now core.Time) {
-	r.admin.drops = slices.DeleteFunc(r.admin.drops, func(d drop) bool {
-		over := now >= d.deadline || r.node.Master() != core.NoSeat && r.node.Commit() > d.commit
+func (o *handOvers) completeDrops(now core.Time) {
+	o.drops = slices.DeleteFunc(o.drops, func(d drop) bool {
+		over := now >= d.deadline || o.r.node.Master() != core.NoSeat && o.r.node.Commit() > d.commit
 		if over {
-			r.respond(Response{Tag: d.tag, Err: r.dropError(d)})
+			o.r.respond(Response{Tag: d.tag, Err: o.dropError(d)})
 		}
 		return over
 	})
@@ -106,42 +116,41 @@ func (r *Replica) completeDrops(now core.Time) {
 // handOverTimeout returns how long a leadership transfer is retried.
 func (r *Replica) handOverTimeout() time.Duration { return r.node.HandOverTimeout() }
 
-func (r *Replica) tryHandOver(now core.Time, h *handOver) {
-	r.step(now, core.HandOver{To: h.to, RequestID: r.registerRequest(h), Temporary: h.temporary})
+func (o *handOvers) try(now core.Time, h *handOver) {
+	o.r.step(now, core.HandOver{To: h.to, RequestID: o.r.admin.register(h), Temporary: h.temporary})
 }
 
-// onHandOverOutcome completes a leadership transfer or schedules another attempt.
-func (r *Replica) onHandOverOutcome(now core.Time, h *handOver, err error) {
-	again := now.Add(r.handOverTimeout() / 25)
-	if err == nil || RefusedFor(err, core.ReasonOnlyVoter) || again >= h.deadline || r.node.Role() != core.RoleMaster {
+// onOutcome completes a leadership transfer or schedules another attempt.
+func (o *handOvers) onOutcome(now core.Time, h *handOver, err error) {
+	again := now.Add(o.r.handOverTimeout() / 25)
+	if err == nil || RefusedFor(err, core.ReasonOnlyVoter) || again >= h.deadline || o.r.node.Role() != core.RoleMaster {
 		h.onDone(now, err)
 		return
 	}
 	h.retryAt = again
-	r.admin.handOvers = append(r.admin.handOvers, h)
+	o.retries = append(o.retries, h)
 }
 
-// tickHandOvers starts the leadership transfer attempts that are due and completes DropMaster
+// tick starts the leadership transfer attempts that are due and completes DropMaster
 // requests.
-func (r *Replica) tickHandOvers(now core.Time) {
-	r.handOverIfDiskFails(now)
-	due := slices.Clone(r.admin.handOvers)
-	r.admin.handOvers = slices.DeleteFunc(r.admin.handOvers, func(h *handOver) bool { return now >= h.retryAt })
+func (o *handOvers) tick(now core.Time) {
+	due := slices.Clone(o.retries)
+	o.retries = slices.DeleteFunc(o.retries, func(h *handOver) bool { return now >= h.retryAt })
 	for _, h := range due {
 		if now >= h.retryAt {
-			r.tryHandOver(now, h)
+			o.try(now, h)
 		}
 	}
-	r.completeDrops(now)
+	o.completeDrops(now)
 }
 
-// handOversDue returns the time at which tickHandOvers must run next, or core.Never.
-func (r *Replica) handOversDue() core.Time {
-	wake := r.diskHandOverDue()
-	for _, h := range r.admin.handOvers {
+// due returns the time at which tick must run next, or core.Never.
+func (o *handOvers) due(core.Time) core.Time {
+	wake := core.Never
+	for _, h := range o.retries {
 		wake = min(wake, h.retryAt)
 	}
-	for _, d := range r.admin.drops {
+	for _, d := range o.drops {
 		wake = min(wake, d.deadline)
 	}
 	return wake

@@ -62,20 +62,22 @@ const (
 
 // incidents tracks the incident file and the writes to it.
 type incidents struct {
+	activityBase
 	file    *incidentFile // current contents, which may not be durable yet
 	dirty   bool          // true if file has changes that no job has begun to write
-	busy    bool          // true while a job is writing the file
 	retryAt core.Time
 	// requests holds the tags of the Acknowledge requests that wait for the next write.
 	requests []any
 }
 
-// recordIncident reports an incident in Status from now on, and makes it durable in the background
+func (in *incidents) describe(_ core.Time, s *Status) { s.Incidents = in.file.open() }
+
+// record reports an incident in Status from now on, and makes it durable in the background
 // or, at the latest, in Close. Recording the same incident again has no effect.
-func (r *Replica) recordIncident(now core.Time, incident Incident) {
-	if r.incidents.file.add(incident) {
-		r.incidents.dirty = true
-		r.incidents.retryAt = now
+func (in *incidents) record(now core.Time, incident Incident) {
+	if in.file.add(incident) {
+		in.dirty = true
+		in.retryAt = now
 	}
 }
 
@@ -86,23 +88,21 @@ func (r *Replica) Acknowledge(now core.Time, tag any) {
 	r.incidents.retryAt = now
 }
 
-// incidentWriteDue returns the time at which to write the incident file, or core.Never.
-func (r *Replica) incidentWriteDue() core.Time {
-	in := &r.incidents
-	if in.busy || !in.dirty && len(in.requests) == 0 {
+// due returns the time at which to write the incident file, or core.Never.
+func (in *incidents) due(core.Time) core.Time {
+	if in.busy() || !in.dirty && len(in.requests) == 0 {
 		return core.Never
 	}
 	return in.retryAt
 }
 
-// startIncidentWrite starts a job that replaces the incident file, if one is due.
-func (r *Replica) startIncidentWrite(now core.Time) {
-	in := &r.incidents
-	if in.file.joins && !r.node.Cluster().IsZero() {
+// start starts a job that replaces the incident file, if one is due.
+func (in *incidents) start(now core.Time) {
+	if in.file.joins && !in.r.node.Cluster().IsZero() {
 		in.file.joins = false // the log now holds the cluster's genesis
 		in.dirty = true
 	}
-	if now < r.incidentWriteDue() {
+	if now < in.due(now) {
 		return
 	}
 	next := in.file.clone()
@@ -115,11 +115,9 @@ func (r *Replica) startIncidentWrite(now core.Time) {
 	wasDirty := in.dirty
 	in.requests = nil
 	in.dirty = false
-	in.busy = true
 	var err error
-	run := func() { err = next.write(r.disk, r.cfg.Dir, incidentName) }
-	r.startJob(JobMaintenance, run, func(now core.Time) {
-		in.busy = false
+	run := func() { err = next.write(in.r.disk, in.r.cfg.Dir, incidentName) }
+	in.startSideJob(JobMaintenance, run, func(now core.Time) {
 		response := Response{Result: cleared}
 		if err == nil {
 			in.file.acknowledge(cleared)
@@ -130,18 +128,18 @@ func (r *Replica) startIncidentWrite(now core.Time) {
 		}
 		for _, tag := range requests {
 			response.Tag = tag
-			r.respond(response)
+			in.r.respond(response)
 		}
 	})
 }
 
-// saveIncidents writes whatever must survive Close.
-func (r *Replica) saveIncidents() error {
-	if req := r.reopening.request; req != nil && req.SetAside {
-		return r.recordSetAside(req)
+// save writes whatever must survive Close.
+func (in *incidents) save() error {
+	if req := in.r.reopening.request; req != nil && req.SetAside {
+		return in.recordSetAside(req)
 	}
-	if r.incidents.dirty || r.incidents.busy {
-		return r.incidents.file.writeUsingReserve(r.disk, r.cfg.Dir, incidentName)
+	if in.dirty || in.busy() {
+		return in.file.writeUsingReserve(in.r.disk, in.r.cfg.Dir, incidentName)
 	}
 	return nil
 }

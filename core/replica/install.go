@@ -24,6 +24,7 @@ import (
 // Imported chunks are kept when a source stops responding. download.go describes how the chunks are
 // requested and how a transfer resumes.
 type installer struct {
+	activityBase
 	phase    installPhase
 	source   core.Seat     // peer from which chunks are requested
 	instance core.Instance // snapshot instance to request, or 0 for the newest
@@ -37,7 +38,6 @@ type installer struct {
 	// node's own data.
 	incoming core.Import
 	history  core.History // history of the node that sent the latest chunk
-	busy     bool         // true while an import job is running
 	// awaitingChunk is true while a chunk request is outstanding. This is possible only in the
 	// fetching phase and never while an import job is running.
 	awaitingChunk  bool
@@ -80,10 +80,27 @@ const (
 	installFinishing // verifying the file and renaming it into place
 )
 
+func (in *installer) init(core.Time) { in.retryAt = core.Never }
+
+func (in *installer) due(core.Time) core.Time { return min(in.chunkTimeoutDue(), in.leaderlessDue()) }
+
+func (in *installer) describe(_ core.Time, s *Status) {
+	s.Install = InstallStatus{Instance: in.instance, Chunks: in.chunks, Done: in.completed, Declined: in.declined,
+		Error: in.lastError, Failures: in.failures}
+	if in.phase != installIdle && in.r.repair.store.own == nil {
+		s.Install.Running = true
+		s.Install.From = in.r.node.NameOf(in.source)
+	}
+	if in.incoming != nil {
+		s.Install.Entries = in.entries
+		s.Install.TotalEntries = in.totalEntries
+	}
+}
+
 // check asserts the installer's invariants. own is true if a repair is building the new store file.
 func (in *installer) check(own bool) {
-	if in.awaitingChunk && (in.phase != installFetching || in.busy) {
-		assertf("unexpected outstanding chunk request in install phase %d (import job running: %t)", in.phase, in.busy)
+	if in.awaitingChunk && (in.phase != installFetching || in.busy()) {
+		assertf("unexpected outstanding chunk request in install phase %d (import job running: %t)", in.phase, in.busy())
 	}
 	if in.phase >= installBuilding && in.incoming == nil && !own {
 		assertf("no snapshot is being imported in install phase %d", in.phase)
@@ -91,301 +108,286 @@ func (in *installer) check(own bool) {
 }
 
 // newStore returns the file that is being built to replace the store file.
-func (r *Replica) newStore() core.Incoming {
-	if own := r.repair.store.own; own != nil {
+func (in *installer) newStore() core.Incoming {
+	if own := in.r.repair.store.own; own != nil {
 		return own
 	}
-	return r.installer.incoming
+	return in.incoming
 }
 
 // obsolete reports whether the node has no use for a snapshot of instance i.
-func (r *Replica) obsolete(i core.Instance) bool {
-	return i <= r.applier.applied && !r.rebuilding && r.repair.store.found == nil
+func (in *installer) obsolete(i core.Instance) bool {
+	return i <= in.r.applier.applied && !in.r.rebuilding && in.r.repair.store.found == nil
 }
 
 // onInstall starts fetching a snapshot from the source selected by the Node, unless an install is
 // already in progress or the node is shutting down.
-func (r *Replica) onInstall(now core.Time, src core.SnapshotSource) {
-	in := &r.installer
+func (in *installer) onInstall(now core.Time, src core.SnapshotSource) {
 	switch {
-	case in.phase != installIdle, in.busy, r.stopping.begun, r.rebuilding && r.prefersOwnData():
-	case r.awaitsLogFromHolder(now, src.From), in.pause.applies(now, r.space.storeFree):
+	case in.phase != installIdle, in.busy(), in.r.stopping.begun, in.r.rebuilding && in.r.repair.prefersOwnData():
+	case in.awaitsLogFromHolder(now, src.From), in.pause.applies(now, in.r.space.storeFree):
 		in.declined++
 	default:
-		r.beginFetching(now, src, true)
+		in.beginFetching(now, src, true)
 	}
 }
 
 // beginFetching requests the first chunk from src, or from a better source. announce specifies
 // whether the Node is notified now.
-func (r *Replica) beginFetching(now core.Time, src core.SnapshotSource, announce bool) {
-	in := &r.installer
+func (in *installer) beginFetching(now core.Time, src core.SnapshotSource, announce bool) {
 	selected := src.From
-	src = r.chooseSource(now, src)
+	src = in.chooseSource(now, src)
 	if src.From != selected {
-		r.step(now, core.Redirected{To: src.From})
+		in.r.step(now, core.Redirected{To: src.From})
 	}
 	in.phase = installFetching
 	in.source = src.From
 	in.instance = src.Instance
 	in.tries = 0
-	if in.instance == 0 && r.needsSnapshot() {
-		in.instance = max(r.snapshotFloor(), 1)
+	if in.instance == 0 && in.r.repair.needsSnapshot() {
+		in.instance = max(in.r.repair.snapshotFloor(), 1)
 	}
 	in.askedForNewest = in.instance == 0
 	in.sourceSince = now
 	in.wastedWait = 0
 	in.progress.installed = false
-	r.announceInstall(now, announce)
-	r.requestChunk(now)
+	in.announce(now, announce)
+	in.requestChunk(now)
 }
 
-func (r *Replica) announceInstall(now core.Time, on bool) {
-	if r.installer.announced != on {
-		r.installer.announced = on
-		r.step(now, core.Installing{On: on})
+// beginBuilding reserves the installer for a store file that a repair builds, starting at instance i.
+func (in *installer) beginBuilding(i core.Instance) {
+	in.phase = installBuilding
+	in.instance = i
+}
+
+func (in *installer) announce(now core.Time, on bool) {
+	if in.announced != on {
+		in.announced = on
+		in.r.step(now, core.Installing{On: on})
 	}
 }
 
 // awaitQuiescence begins to wait for the running jobs once the new store file is complete.
-func (r *Replica) awaitQuiescence(now core.Time) {
-	r.installer.phase = installQuiescing
-	r.installer.window.clear()
-	r.announceInstall(now, true)
+func (in *installer) awaitQuiescence(now core.Time) {
+	in.phase = installQuiescing
+	in.window.clear()
+	in.announce(now, true)
 }
 
 // beginImport starts an import when the first chunk of a snapshot arrives. If the snapshot cannot
 // be used, it abandons the attempt and returns false.
-func (r *Replica) beginImport(now core.Time, m *core.SnapshotChunk) bool {
-	in := &r.installer
-	if r.obsolete(m.Instance) || !m.Begin {
-		r.abandonInstall(now, "the peer's snapshot is not newer than the local state")
+func (in *installer) beginImport(now core.Time, m *core.SnapshotChunk) bool {
+	if in.obsolete(m.Instance) || !m.Begin {
+		in.abandon(now, "the peer's snapshot is not newer than the local state")
 		return false
 	}
 	// The log cannot continue from a snapshot that ends before the log begins. This can happen if
 	// the discarded local store had a newer checkpoint than the peer has.
-	if m.Instance < r.snapshotFloor() {
-		r.abandonInstall(now, "the peer's snapshot ends before the start of the local log")
+	if m.Instance < in.r.repair.snapshotFloor() {
+		in.abandon(now, "the peer's snapshot ends before the start of the local log")
 		return false
 	}
-	imp, err := r.sm.Import(m.Manifest)
+	imp, err := in.r.sm.Import(m.Manifest)
 	if err != nil {
-		r.noteImportResult(now, err)
-		r.abandonInstall(now, err.Error())
+		in.noteImportResult(now, err)
+		in.abandon(now, err.Error())
 		return false
 	}
 	in.incoming = imp
 	in.instance = m.Instance
 	in.progress = transferProgress{advancedAt: now}
 	in.entries, in.totalEntries = imp.Progress()
-	in.pause.triedWith = max(in.pause.triedWith, r.space.storeFree)
+	in.pause.triedWith = max(in.pause.triedWith, in.r.space.storeFree)
 	return true
 }
 
-func (r *Replica) finishChunk(now core.Time, last bool, err error) {
-	in := &r.installer
-	in.busy = false
+func (in *installer) finishChunk(now core.Time, last bool, err error) {
 	if err != nil {
-		r.noteImportResult(now, err)
-		r.abortImport()
-		r.abandonInstall(now, err.Error())
+		in.noteImportResult(now, err)
+		in.abortImport()
+		in.abandon(now, err.Error())
 		return
 	}
 	in.chunks++
 	in.entries, in.totalEntries = in.incoming.Progress()
-	r.noteTransferProgress(now, in.lastRequestAt)
+	in.noteTransferProgress(now, in.lastRequestAt)
 	if last {
-		r.awaitQuiescence(now)
+		in.awaitQuiescence(now)
 		return
 	}
-	r.sendChunkRequest(now, true)
-	r.takeChunk(now)
+	in.sendChunkRequest(now, true)
+	in.takeChunk(now)
 }
 
-// abandonInstall stops fetching from the current source. Chunks that were already imported are kept
+// abandon stops fetching from the current source. Chunks that were already imported are kept
 // for the next attempt.
-func (r *Replica) abandonInstall(now core.Time, why string) {
-	in := &r.installer
+func (in *installer) abandon(now core.Time, why string) {
 	in.phase = installIdle
 	in.awaitingChunk = false
 	in.retryAt = core.Never
-	r.noteFailedAttempt(why)
+	in.noteFailedAttempt(why)
 	in.window.clear()
 	in.referral = min(in.referral, referralUsed)
-	r.announceInstall(now, false)
+	in.announce(now, false)
 }
 
-func (r *Replica) noteFailedAttempt(why string) {
-	r.installer.lastError = why
-	if !r.prefersOwnData() { // the status of the repair covers such attempts
-		r.installer.failures++
+func (in *installer) noteFailedAttempt(why string) {
+	in.lastError = why
+	if !in.r.repair.prefersOwnData() { // the status of the repair covers such attempts
+		in.failures++
 	}
 }
 
 // abortImport discards the file that is being built to replace the store file.
-func (r *Replica) abortImport() {
-	if s := &r.repair.store; s.own != nil {
-		s.own.Abort()
-		s.own = nil
-	}
-	if r.installer.incoming != nil {
-		r.installer.incoming.Abort()
-		r.installer.incoming = nil
-		r.installer.window.skip()
+func (in *installer) abortImport() {
+	in.r.repair.store.abortReplacement()
+	if in.incoming != nil {
+		in.incoming.Abort()
+		in.incoming = nil
+		in.window.skip()
 	}
 }
 
-// tickInstall discards an obsolete import, handles timeouts, and installs a complete snapshot once
+// tick discards an obsolete import, handles timeouts, and installs a complete snapshot once
 // all running jobs have finished.
-func (r *Replica) tickInstall(now core.Time) {
-	in := &r.installer
-	r.trackCatchUp(now)
-	if in.failures > 0 && in.phase == installIdle && !r.node.CatchingUp() && !r.rebuilding && !r.needsSnapshot() {
+func (in *installer) tick(now core.Time) {
+	in.trackCatchUp(now)
+	if in.failures > 0 && in.phase == installIdle && !in.r.node.CatchingUp() && !in.r.rebuilding &&
+		!in.r.repair.needsSnapshot() {
 		in.failures = 0
 	}
 	switch {
-	case in.phase == installIdle && in.incoming != nil && r.obsolete(in.incoming.Instance()):
-		r.abortImport() // the node has already caught up past the snapshot
-	case now >= r.leaderlessDue():
-		r.abandonInstall(now, "the cluster has no master and the peer is not responding")
-	case now >= r.chunkTimeoutDue():
-		r.onChunkTimeout(now)
-	case in.phase == installQuiescing && r.idle():
-		r.startInstall(now)
+	case in.phase == installIdle && in.incoming != nil && in.obsolete(in.incoming.Instance()):
+		in.abortImport() // the node has already caught up past the snapshot
+	case now >= in.leaderlessDue():
+		in.abandon(now, "the cluster has no master and the peer is not responding")
+	case now >= in.chunkTimeoutDue():
+		in.onChunkTimeout(now)
+	case in.phase == installQuiescing && in.r.idle():
+		in.startInstall(now)
 	}
 }
 
 // startInstall starts the job that verifies the complete snapshot and durably replaces the store
 // file with it. If the node has meanwhile caught up from the log, it discards the snapshot instead.
-func (r *Replica) startInstall(now core.Time) {
-	in := &r.installer
-	store := r.newStore()
-	if store.Instance()+1 < r.log.Stats().Base {
-		r.installFailed(now, errLogMovedOn)
+func (in *installer) startInstall(now core.Time) {
+	store := in.newStore()
+	if store.Instance()+1 < in.r.log.Stats().Base {
+		in.installFailed(now, errLogMovedOn)
 		return
 	}
-	if in.incoming == nil && r.verdict != core.VerdictNone {
-		r.installFailed(now, errors.New("the node's own state is in doubt"))
+	if in.incoming == nil && in.r.divergence.verdict != core.VerdictNone {
+		in.installFailed(now, errors.New("the node's own state is in doubt"))
 		return
 	}
-	if r.obsolete(store.Instance()) {
-		r.abortImport()
-		r.abandonInstall(now, "the node caught up from the log before the snapshot was complete")
+	if in.obsolete(store.Instance()) {
+		in.abortImport()
+		in.abandon(now, "the node caught up from the log before the snapshot was complete")
 		return
 	}
-	if _, conflict := r.node.History().Conflict(in.history); conflict && in.incoming != nil {
-		r.abortImport()
-		r.abandonInstall(now, "the node committed entries of a different history while it fetched the snapshot")
+	if _, conflict := in.r.node.History().Conflict(in.history); conflict && in.incoming != nil {
+		in.abortImport()
+		in.abandon(now, "the node committed entries of a different history while it fetched the snapshot")
 		return
 	}
 	in.phase = installFinishing
-	in.busy = true
 	var err error
-	r.startJob(JobImport, func() { err = store.Finish() }, func(now core.Time) { r.finishInstall(now, err) })
+	in.startJob(JobImport, func() { err = store.Finish() }, func(now core.Time) { in.finishInstall(now, err) })
 }
 
-func (r *Replica) installFailed(now core.Time, err error) {
-	if r.repair.store.own != nil {
-		r.replacementFailed(now, err)
+func (in *installer) installFailed(now core.Time, err error) {
+	if in.r.repair.store.own != nil {
+		in.r.repair.store.replacementFailed(now, err)
 		return
 	}
-	r.abortImport()
-	r.abandonInstall(now, err.Error())
+	in.abortImport()
+	in.abandon(now, err.Error())
 }
 
 // finishInstall switches the state machine and then the Node to the installed snapshot. The log is
 // updated later by startLogInstall.
-func (r *Replica) finishInstall(now core.Time, err error) {
-	in := &r.installer
-	in.busy = false
-	r.noteImportResult(now, err)
+func (in *installer) finishInstall(now core.Time, err error) {
+	in.noteImportResult(now, err)
 	switch {
 	case errors.Is(err, core.ErrSnapshot), errors.Is(err, disk.ErrFull):
-		r.installFailed(now, err)
+		in.installFailed(now, err)
 		return
 	case err != nil:
 		// The node cannot continue, because the rename may have succeeded, in which case the open
 		// store file has been unlinked.
-		r.output.Fatal = fmt.Errorf("stopping because the snapshot could not be installed: %w", err)
+		in.r.output.Fatal = fmt.Errorf("stopping because the snapshot could not be installed: %w", err)
 		return
 	}
-	r.publishView(nil, 0) // an open view would keep the old store file alive
-	through := r.newStore().Instance()
-	if err := r.sm.Adopt(r.newStore()); err != nil {
-		r.output.Fatal = fmt.Errorf("cannot open the installed snapshot: %w", err)
+	in.r.publishView(nil, 0) // an open view would keep the old store file alive
+	through := in.newStore().Instance()
+	if err := in.r.sm.Adopt(in.newStore()); err != nil {
+		in.r.output.Fatal = fmt.Errorf("cannot open the installed snapshot: %w", err)
 		return
 	}
 	fromPeer := in.incoming != nil
 	in.incoming = nil
 	in.announced = false
-	r.repair.store.own = nil
 	in.phase = installIdle
 	in.retryAt = core.Never
 	in.lastError = ""
 	in.failures = 0
 	in.silentSources = 0
-	in.pause = spacePause{}
-	// The snapshot has replaced any diverged state.
-	r.rebuilding = false
-	r.resetLabel = ""
-	clear(r.maintenance.fed) // stop retaining the log for lagging peers
-	rewound := through < r.applier.applied
-	if rewound { // reads must not go back in time
-		r.readFloor = max(r.readFloor, r.applier.applied)
-	}
-	r.applier.applied = through
-	r.failCovered(through)
-	r.failSent()
-	r.discarder.noteWrite(now, forCheckpoint, nil)
-	r.discarder.through = 0
-	r.checkpointer.nextSliceAt = min(r.checkpointer.nextSliceAt, max(now, r.checkpointer.cooldownUntil))
-	r.checkpointer.immutable = 0
-	r.checkpointer.written = true
-	r.checkpointer.mayHaveWork = true
-	r.checkpointer.newest, _ = r.sm.Checkpoints()
-	r.storeReplaced(now)
+	in.pause.end()
+	rewound := in.r.resumeFrom(through)
+	in.r.divergence.noteInstalled()
+	in.r.feeder.releaseLog()
+	in.r.proposer.failCovered(through)
+	in.r.forwarder.failSent()
+	in.r.discarder.noteInstalled()
+	in.r.checkpointer.noteInstalled(now)
+	in.r.storeReplaced(now)
 	if rewound {
-		r.step(now, core.Rebuild{})
+		in.r.step(now, core.Rebuild{})
 	}
-	r.step(now, core.Installed{Through: through, Setting: r.sm.Setting(), Fence: r.sm.Fence()})
+	in.r.step(now, core.Installed{Through: through, Setting: in.r.sm.Setting(), Fence: in.r.sm.Fence()})
 	if fromPeer { // the log already continues from a store that was built from the node's own data
 		in.completed++
-		r.noteTransferProgress(now, in.progress.advancedAt)
+		in.noteTransferProgress(now, in.progress.advancedAt)
 		in.progress.installed = true
 		in.referral = referralNone
 		in.logBase = through
-		in.setting = r.sm.Setting()
+		in.setting = in.r.sm.Setting()
 	}
-	r.noteApplied(now) // reload the state machine's status, which the snapshot changed
+	in.r.noteApplied(now) // reload the state machine's status, which the snapshot changed
 }
 
 // startLogInstall starts the job that creates the first log segment after an installed snapshot. No
 // other log sync runs until the job finishes.
-func (r *Replica) startLogInstall() {
-	r.syncing = true
-	j := r.log.NextInstall(r.installer.logBase, r.installer.setting)
-	r.startJob(JobSync, j.Run, func(now core.Time) { r.finishLogInstall(now, j) })
+func (in *installer) startLogInstall() {
+	j := in.r.log.NextInstall(in.logBase, in.setting)
+	in.r.syncer.startJob(JobSync, j.Run, func(now core.Time) { in.finishLogInstall(now, j) })
 }
 
-func (r *Replica) finishLogInstall(now core.Time, j *tlog.InstallJob) {
-	r.syncing = false
-	err := r.log.FinishInstall(j)
+func (in *installer) finishLogInstall(now core.Time, j *tlog.InstallJob) {
+	err := in.r.log.FinishInstall(j)
 	if errors.Is(err, tlog.ErrNoSpace) {
-		r.noteDiskFull(now)
+		in.r.space.noteDiskFull(now)
 		return
 	}
-	if err != nil && !r.log.Failed() {
+	if err != nil && !in.r.log.Failed() {
 		// The old segments are missing or unreadable, and nothing can be appended until they are replaced.
-		r.noteDamage(now, &r.repair.log.fileRepair, err, true)
-		r.noteSynced(now, r.synced)
+		in.r.repair.log.noteDamage(now, err, true)
+		in.r.syncer.noteSynced(now, in.r.syncer.synced)
 		return
 	}
 	if err != nil {
-		r.output.Fatal = fmt.Errorf("stopping because a new log segment could not be started after the snapshot: %w", err)
+		in.r.output.Fatal = fmt.Errorf("stopping because a new log segment could not be started after the snapshot: %w",
+			err)
 		return
 	}
-	r.space.full = false
-	r.installer.logBase = 0
-	r.maintenance.scheduleSoon(now)
-	r.syncMarkerAt = now.Add(syncMarkerAfter)
+	in.noteLogRestarted(now)
+	in.r.syncer.scheduleMarker(now)
+}
+
+// noteLogRestarted records that the log has a new first segment, which continues from the store.
+func (in *installer) noteLogRestarted(now core.Time) {
+	in.logBase = 0
+	in.r.space.clearFull()
+	in.r.maintenance.scheduleSoon(now)
 }

@@ -30,22 +30,22 @@ func TestReplica_FullQueuesSayBusy(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
 	r := b.nodes[m]
-	fill(t, MaxWaitingReads, (*[]waitingRead)(&r.leaseReads))
+	fill(t, MaxWaitingReads, (*[]waitingRead)(&r.reader.leaseReads))
 	r.Read("read")
 	require.ErrorIs(t, b.responseTo(m, "read"), ErrBusy)
-	fill(t, MaxWaitingReads, (*[]waitingRead)(&r.localReads))
+	fill(t, MaxWaitingReads, (*[]waitingRead)(&r.reader.localReads))
 	r.ReadLocal("local")
 	require.ErrorIs(t, b.responseTo(m, "local"), ErrBusy)
-	fill(t, MaxQueuedUpdates, &r.queue.requests)
+	fill(t, MaxQueuedUpdates, &r.proposer.queue.requests)
 	r.Submit(Request{Update: []byte("v"), Tag: "update"})
 	require.ErrorIs(t, b.responseTo(m, "update"), ErrBusy)
-	require.Len(t, r.queue.requests, MaxQueuedUpdates)
+	require.Len(t, r.proposer.queue.requests, MaxQueuedUpdates)
 
-	r.queue = queue{bytes: MaxQueuedBytes}
-	r.queue.init(&r.cfg.Limits)
+	r.proposer.queue = queue{bytes: MaxQueuedBytes}
+	r.proposer.queue.init(&r.cfg.Limits)
 	r.Submit(Request{Update: []byte("v"), Tag: "large"})
 	require.ErrorIs(t, b.responseTo(m, "large"), ErrBusy)
-	r.queue.bytes = 0
+	r.proposer.queue.bytes = 0
 }
 
 // A smaller update does not overtake an earlier update that was rejected, because the client
@@ -59,10 +59,10 @@ func TestReplica_NothingOvertakesARefusal(t *testing.T) {
 	r.Submit(Request{Update: []byte("v"), Tag: "after it"})
 	require.ErrorIs(t, b.responseTo(m, "large"), ErrBusy)
 	require.ErrorIs(t, b.responseTo(m, "after it"), ErrBusy)
-	require.Empty(t, r.queue.requests)
+	require.Empty(t, r.proposer.queue.requests)
 	r.Flush(b.now)
 	r.Submit(Request{Update: []byte("v"), Tag: "later"})
-	require.Len(t, r.queue.requests, 1, "the refusal is known by now")
+	require.Len(t, r.proposer.queue.requests, 1, "the refusal is known by now")
 }
 
 func TestReplica_AnUpdateWaitsForItsVersion(t *testing.T) {
@@ -72,9 +72,9 @@ func TestReplica_AnUpdateWaitsForItsVersion(t *testing.T) {
 	version, _ := r.node.Version()
 	r.Submit(Request{Update: []byte("v"), Tag: "newer", NeedsVersion: version + 1})
 	require.ErrorIs(t, b.responseTo(m, "newer"), ErrOldVersion)
-	require.Empty(t, r.queue.requests)
+	require.Empty(t, r.proposer.queue.requests)
 	r.Submit(Request{Update: []byte("v"), NeedsVersion: version})
-	require.Len(t, r.queue.requests, 1)
+	require.Len(t, r.proposer.queue.requests, 1)
 }
 
 // Capacity may be lacking because the memory is full, the disk lags, or the links are slow.
@@ -84,16 +84,16 @@ func TestReplica_NoUpdateWaitsLongerThanALeaseForThePipeline(t *testing.T) {
 	r := b.nodes[m]
 	r.memoryFull = true
 	r.Submit(Request{Update: []byte("v"), Tag: "update"})
-	r.failLateQueue(b.now)
+	r.proposer.failLateQueue(b.now)
 	due := b.now.Add(r.cfg.Core.LeasePeriod)
-	require.LessOrEqual(t, r.nextWake(), due)
+	require.LessOrEqual(t, r.nextWake(b.now), due)
 	r.Submit(Request{Update: []byte("v"), Tag: "after it"})
-	r.failLateQueue(due.Add(-1))
+	r.proposer.failLateQueue(due.Add(-1))
 	require.Empty(t, r.output.Responses)
-	r.failLateQueue(due)
+	r.proposer.failLateQueue(due)
 	require.ErrorIs(t, b.responseTo(m, "update"), ErrBusy)
 	require.ErrorIs(t, b.responseTo(m, "after it"), ErrBusy)
-	require.Equal(t, core.Never, r.queueDue())
+	require.Equal(t, core.Never, r.proposer.queueDue())
 	r.memoryFull = false
 }
 
@@ -103,19 +103,19 @@ func TestReplica_NoReadWaitsLongerThanTwoLeases(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
 	r := b.nodes[m]
-	r.leaseReads = append(r.leaseReads, waitingRead{tag: "first"})
-	r.failLateReads(b.now)
+	r.reader.leaseReads = append(r.reader.leaseReads, waitingRead{tag: "first"})
+	r.reader.failLate(b.now)
 	due := b.now.Add(2 * r.cfg.Core.LeasePeriod)
-	require.LessOrEqual(t, r.nextWake(), due)
-	r.leaseReads = append(r.leaseReads, waitingRead{tag: "second"})
-	r.failLateReads(due.Add(-1))
+	require.LessOrEqual(t, r.nextWake(b.now), due)
+	r.reader.leaseReads = append(r.reader.leaseReads, waitingRead{tag: "second"})
+	r.reader.failLate(due.Add(-1))
 	require.Empty(t, r.output.Responses)
-	r.failLateReads(due)
+	r.reader.failLate(due)
 	require.ErrorIs(t, b.responseTo(m, "first"), ErrBusy)
-	require.Len(t, r.leaseReads, 1, "each read has its own deadline")
-	r.failLateReads(r.readsDue())
+	require.Len(t, r.reader.leaseReads, 1, "each read has its own deadline")
+	r.reader.failLate(r.reader.due(b.now))
 	require.ErrorIs(t, b.responseTo(m, "second"), ErrBusy)
-	require.Equal(t, core.Never, r.readsDue())
+	require.Equal(t, core.Never, r.reader.due(b.now))
 }
 
 // An unverified state is not served, and the waiting reads receive an error.
@@ -125,19 +125,19 @@ func TestReplica_AnUnverifiedStateIsNotRead(t *testing.T) {
 	r := b.nodes[m]
 	r.Read("waits")
 	r.ReadLocal("waits too")
-	r.verdict = core.VerdictUnverified
-	r.serveReads(b.now)
+	r.divergence.verdict = core.VerdictUnverified
+	r.reader.serve(b.now)
 	r.Read("read")
 	r.ReadLocal("local")
 	for _, tag := range []any{"waits", "waits too", "read", "local"} {
 		require.ErrorIs(t, b.responseTo(m, tag), ErrNoView, "%v", tag)
 	}
-	require.Empty(t, r.leaseReads)
-	require.Empty(t, r.localReads)
+	require.Empty(t, r.reader.leaseReads)
+	require.Empty(t, r.reader.localReads)
 	require.Contains(t, r.waitingFor(), "no majority agrees")
-	r.verdict = core.VerdictDiverged
+	r.divergence.verdict = core.VerdictDiverged
 	require.Contains(t, r.waitingFor(), "moved aside")
-	r.verdict, r.rebuilding = core.VerdictNone, true
+	r.divergence.verdict, r.rebuilding = core.VerdictNone, true
 	require.Contains(t, r.waitingFor(), "no other node that could send a snapshot")
 }
 
@@ -198,8 +198,8 @@ func TestExports_AChunkHoldsNoKeyButItsEntries(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[0]
 	r.exporter.open = []*openExport{{snapshot: &journalExport{kept{At: 7}}}}
-	r.onSnapshotFetch(core.Envelope{Msg: &core.SnapshotFetch{Instance: 7, After: make([]byte, 1<<20)}})
-	r.startExport(b.now)
+	r.exporter.onSnapshotFetch(core.Envelope{Msg: &core.SnapshotFetch{Instance: 7, After: make([]byte, 1<<20)}})
+	r.exporter.start(b.now)
 	job := r.output.Jobs[len(r.output.Jobs)-1]
 	job.Run()
 	r.Finish(b.now, job)
@@ -215,34 +215,35 @@ func TestReplica_QueuedUpdatesAreProposedInBoundedBatches(t *testing.T) {
 		{make([]int, core.MaxBatchUpdates+1), []int{core.MaxBatchUpdates, 1}},
 	} {
 		for _, size := range c.sizes {
-			r.queue.requests = append(r.queue.requests, Request{Update: make([]byte, size), Tag: len(r.queue.requests)})
-			r.queue.bytes += size
+			r.proposer.queue.requests = append(r.proposer.queue.requests,
+				Request{Update: make([]byte, size), Tag: len(r.proposer.queue.requests)})
+			r.proposer.queue.bytes += size
 		}
 		next := 0
 		for _, want := range c.want {
-			count, bytes := r.queue.batch(core.MaxBatchBytes)
-			fl, _ := r.nextProposal(count, bytes, 0, nil)
+			count, bytes := r.proposer.queue.batch(core.MaxBatchBytes)
+			fl, _ := r.proposer.nextProposal(count, bytes, 0, nil)
 			require.Len(t, fl.clients, want)
 			require.Equal(t, next, fl.clients[0].tag, "in order")
 			next += want
 		}
-		require.Empty(t, r.queue.requests)
-		require.Zero(t, r.queue.bytes)
+		require.Empty(t, r.proposer.queue.requests)
+		require.Zero(t, r.proposer.queue.bytes)
 	}
 }
 
 // A new master may have to apply a long backlog before the updates of its own clients.
 func TestReplica_AProposedUpdateGetsAResponseInTime(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
-	require.Equal(t, core.Never, r.proposalsDue())
-	r.proposals.lastID = 2
-	r.proposals.byID[2] = &proposal{Proposed: core.Proposed{RequestID: 2}, clients: []client{{tag: "a"}}, proposedAt: 100}
+	require.Equal(t, core.Never, r.proposer.proposalsDue())
+	r.proposer.lastID = 2
+	r.proposer.byID[2] = &proposal{Proposed: core.Proposed{RequestID: 2}, clients: []client{{tag: "a"}}, proposedAt: 100}
 	due := core.Time(100).Add(r.cfg.Core.LeasePeriod * 3 / 2)
-	r.failLateProposals(due - 1)
-	require.Equal(t, due, r.proposalsDue())
-	r.failLateProposals(due)
+	r.proposer.failLateProposals(due - 1)
+	require.Equal(t, due, r.proposer.proposalsDue())
+	r.proposer.failLateProposals(due)
 	require.ErrorIs(t, r.output.Responses[len(r.output.Responses)-1].Err, ErrOutcomeUnknown)
-	require.Equal(t, core.Never, r.proposalsDue())
+	require.Equal(t, core.Never, r.proposer.proposalsDue())
 }
 
 // An entry of another ballot may contain an identical update from a client of another node. Both
@@ -251,12 +252,13 @@ func TestReplica_AnEntryOfAnotherBallotLeavesTheOutcomeUnknown(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
 	proposed := core.Proposed{RequestID: 1, Ballot: core.Ballot{Round: 4, Member: 1}, Instance: 9}
 	for _, round := range []uint64{4, 5} {
-		r.proposals.byID[1] = &proposal{clients: []client{{tag: "a"}}}
-		r.proposals.assignInstance(proposed)
-		r.respondToProposal(0, &appliedInstance{instance: 9, ballot: core.Ballot{Round: round, Member: 1}, results: []Result{"locked"}})
+		r.proposer.byID[1] = &proposal{clients: []client{{tag: "a"}}}
+		r.proposer.assignInstance(proposed)
+		r.proposer.respondToApplied(0, &appliedInstance{instance: 9, ballot: core.Ballot{Round: round, Member: 1},
+			results: []Result{"locked"}})
 		got := r.output.Responses[len(r.output.Responses)-1]
 		require.Equal(t, round == 4, got.Err == nil, "%v", got)
-		require.Empty(t, r.proposals.byInstance)
+		require.Empty(t, r.proposer.byInstance)
 	}
 }
 
@@ -272,11 +274,11 @@ func TestReplica_ASourceThatBreaksOffTwiceIsLeft(t *testing.T) {
 	b := newBench(t, 3)
 	b.elect()
 	r := b.nodes[0]
-	r.onInstall(b.now, core.SnapshotSource{From: 1, Instance: 5})
-	r.onSnapshotChunk(b.now, snapshotGone(r))
+	r.installer.onInstall(b.now, core.SnapshotSource{From: 1, Instance: 5})
+	r.installer.onSnapshotChunk(b.now, snapshotGone(r))
 	require.Equal(t, installFetching, r.installer.phase, "it may have a newer one")
 	r.installer.instance = 6 // the snapshot that it has started to send
-	r.onSnapshotChunk(b.now, snapshotGone(r))
+	r.installer.onSnapshotChunk(b.now, snapshotGone(r))
 	require.Equal(t, installIdle, r.installer.phase)
 }
 
@@ -286,9 +288,9 @@ func TestReplica_APartialImportIsDiscardedWhenItsSnapshotIsGone(t *testing.T) {
 	b.elect()
 	r := b.nodes[0]
 	for _, instance := range []core.Instance{0, 5} { // any snapshot of the source, or the one that it offered
-		r.onInstall(b.now, core.SnapshotSource{From: 1, Instance: instance})
+		r.installer.onInstall(b.now, core.SnapshotSource{From: 1, Instance: instance})
 		r.installer.incoming = &journalImport{want: kept{At: 5}}
-		r.onSnapshotChunk(b.now, snapshotGone(r))
+		r.installer.onSnapshotChunk(b.now, snapshotGone(r))
 		require.Nil(t, r.installer.incoming)
 	}
 }

@@ -26,6 +26,7 @@ var ErrNotArchived = errors.New("the log has entries that are not archived yet")
 
 // logHold is the part of the log that is kept for the archive.
 type logHold struct {
+	activityBase
 	from core.Instance // first instance that is not known to be archived, or 0 if there is no hold
 	// until is the time at which the hold ends. It is core.Never on a node that archives.
 	until core.Time
@@ -35,75 +36,77 @@ type logHold struct {
 	announceAt core.Time
 }
 
-// archiveID returns the ID of the cluster's archive, or zero if none has been recorded.
-func (r *Replica) archiveID() core.Incarnation { return r.node.Setting().Archive }
-
-// proposeArchiveID asks the cluster to record the ID of its archive. The request may be dropped, so
-// the caller must repeat it until archiveID returns id.
-func (r *Replica) proposeArchiveID(now core.Time, id core.Incarnation) {
-	r.step(now, core.UseArchive{ID: id})
-}
-
-// holdWholeLog is called when a node that is configured to archive is opened. The node keeps its
-// whole log until a master has announced how much of it is archived, and its holds never expire.
-func (r *Replica) holdWholeLog() { r.hold = logHold{from: 1, until: core.Never} }
-
-// holdLogFrom makes this node and, while it is the master, its peers keep the entries from instance
-// i onward, within the limits of archiveNeedsFrom. It replaces the previous hold.
-func (r *Replica) holdLogFrom(now core.Time, i core.Instance) {
-	r.hold.from = i
-	r.hold.until = core.Never
-	if r.Leads() && r.hold.ballot != r.node.Ballot() {
-		r.hold.ballot = r.node.Ballot()
-		r.hold.announceAt = now
+func (h *logHold) init(core.Time) {
+	if h.r.cfg.Archiver != nil {
+		h.keepWholeLog()
 	}
 }
 
-// holdAnnouncementDue returns the time of the master's next LogHold, or core.Never.
-func (r *Replica) holdAnnouncementDue() core.Time {
-	if !r.Leads() || r.hold.ballot != r.node.Ballot() {
+// keepWholeLog makes a node that is configured to archive keep its whole log until a master has
+// announced how much of it is archived. The holds of such a node never expire.
+func (h *logHold) keepWholeLog() {
+	h.from = 1
+	h.until = core.Never
+}
+
+func (h *logHold) describe(now core.Time, s *Status) { s.LogHeldFrom = h.neededFrom(now) }
+
+// keepFrom makes this node and, while it is the master, its peers keep the entries from instance
+// i onward, within the limits of neededFrom. It replaces the previous hold.
+func (h *logHold) keepFrom(now core.Time, i core.Instance) {
+	h.from = i
+	h.until = core.Never
+	if h.r.Leads() && h.ballot != h.r.node.Ballot() {
+		h.ballot = h.r.node.Ballot()
+		h.announceAt = now
+	}
+}
+
+// due returns the time of the master's next LogHold, or core.Never.
+func (h *logHold) due(core.Time) core.Time {
+	if !h.r.Leads() || h.ballot != h.r.node.Ballot() {
 		return core.Never
 	}
-	return r.hold.announceAt
+	return h.announceAt
 }
 
-func (r *Replica) tickHold(now core.Time) {
-	if now < r.holdAnnouncementDue() {
+func (h *logHold) tick(now core.Time) {
+	if now < h.due(now) {
 		return
 	}
-	r.hold.announceAt = now.Add(holdAnnouncementInterval)
-	r.output.Send = append(r.output.Send, r.node.AddressLogKeepers(&core.LogHold{From: r.hold.from})...)
+	h.announceAt = now.Add(holdAnnouncementInterval)
+	h.r.output.Send = append(h.r.output.Send, h.r.node.AddressLogKeepers(&core.LogHold{From: h.from})...)
 }
 
 // onLogHold adopts the hold of a master. A delayed announcement is harmless: the entries before its
 // position were archived when it was sent, and the next announcement replaces it.
-func (r *Replica) onLogHold(now core.Time, m *core.LogHold) {
-	if r.Leads() {
+func (h *logHold) onLogHold(now core.Time, m *core.LogHold) {
+	if h.r.Leads() {
 		return
 	}
-	r.hold.from = m.From
-	r.hold.until = max(r.hold.until, now.Add(announcedHoldLasts))
+	h.from = m.From
+	h.until = max(h.until, now.Add(announcedHoldLasts))
 }
 
-// archiveNeedsFrom returns the first instance that the log keeps for the archive, or 0 if it keeps
+// neededFrom returns the first instance that the log keeps for the archive, or 0 if it keeps
 // none. The hold yields as soon as space on the log's disk is short, which is before the node starts
 // to reject updates, so that a failing destination never affects clients.
-func (r *Replica) archiveNeedsFrom(now core.Time) core.Instance {
-	if now >= r.hold.until || r.space.dropRetention || r.space.low || r.excessLogBytes() > 0 {
+func (h *logHold) neededFrom(now core.Time) core.Instance {
+	if now >= h.until || h.r.space.dropRetention || h.r.space.low || h.r.maintenance.excessLogBytes() > 0 {
 		return 0
 	}
-	return r.hold.from
+	return h.from
 }
 
-// collapseBlockedByArchive returns an error if the hold is the only reason to keep a file that the
+// blocksCollapse returns an error if the hold is the only reason to keep a file that the
 // collapse would remove. Entries that were applied after the request do not count.
-func (r *Replica) collapseBlockedByArchive(now core.Time, c *collapse) error {
-	from := r.archiveNeedsFrom(now)
+func (h *logHold) blocksCollapse(now core.Time, c *collapse) error {
+	from := h.neededFrom(now)
 	if from == 0 {
 		return nil
 	}
-	others := min(r.nodesNeedFrom(now), c.through+1)
-	kept := r.log.Collapsible(others, c.leave) - r.log.Collapsible(min(others, from), c.leave)
+	others := min(h.r.maintenance.nodesNeedFrom(now), c.through+1)
+	kept := h.r.log.Collapsible(others, c.leave) - h.r.log.Collapsible(min(others, from), c.leave)
 	if kept == 0 {
 		return nil
 	}

@@ -13,14 +13,14 @@ import (
 func (b *bench) readRange(k int, from, through core.Instance) (all []core.Entry, err error) {
 	for from <= through && err == nil {
 		done := false
-		b.nodes[k].readChosen(b.now, from, through, 64, func(_ core.Time, entries []core.Entry, failure error) {
+		b.nodes[k].chosenReads.read(b.now, from, through, 64, func(_ core.Time, entries []core.Entry, failure error) {
 			require.False(b.t, done, "two results")
 			done = true
 			err = failure
 			all = append(all, entries...)
 			from += core.Instance(len(entries))
 		})
-		require.False(b.t, done, "a result before readChosen has returned")
+		require.False(b.t, done, "a result before read has returned")
 		b.until("the end of a read", func() bool { return done })
 	}
 	return all, err
@@ -31,7 +31,7 @@ func withOneLongLog(t *testing.T) (b *bench, master, keeper int) {
 	b = newBench(t, 3, small(10))
 	master = b.elect()
 	keeper = (master + 1) % 3
-	b.nodes[keeper].holdWholeLog()
+	b.nodes[keeper].hold.keepWholeLog()
 	b.write(master, 0, 100)
 	b.until("short logs", func() bool { return b.status(master).Log.Base > 50 && b.status((master+2)%3).Log.Base > 50 })
 	return b, master, keeper
@@ -81,7 +81,7 @@ func TestReadChosen_FailsAtOnceIfEveryLogIsTooShort(t *testing.T) {
 func TestHold_EveryNodeKeepsWhatIsNotArchived(t *testing.T) {
 	b := newBench(t, 3, small(10))
 	for _, r := range b.nodes {
-		r.holdWholeLog()
+		r.hold.keepWholeLog()
 	}
 	master := b.elect()
 	b.write(master, 0, 100)
@@ -90,7 +90,7 @@ func TestHold_EveryNodeKeepsWhatIsNotArchived(t *testing.T) {
 		for k := range b.nodes {
 			require.InDelta(t, int(from)-3, int(b.status(k).Log.Base), 3, "n%d with a hold from %d", k, from)
 		}
-		b.nodes[master].holdLogFrom(b.now, max(30, 2*from))
+		b.nodes[master].hold.keepFrom(b.now, max(30, 2*from))
 	}
 }
 
@@ -99,8 +99,8 @@ func TestHold_ExpiresOnlyOnANodeThatDoesNotArchive(t *testing.T) {
 	master := b.elect()
 	archives := (master + 1) % 3
 	other := (master + 2) % 3
-	b.nodes[archives].holdWholeLog()
-	b.nodes[master].holdLogFrom(b.now, 1)
+	b.nodes[archives].hold.keepWholeLog()
+	b.nodes[master].hold.keepFrom(b.now, 1)
 	b.write(master, 0, 100)
 	b.pass(3 * time.Second)
 	require.Equal(t, core.Instance(1), b.status(other).Log.Base)
@@ -113,21 +113,21 @@ func TestHold_ExpiresOnlyOnANodeThatDoesNotArchive(t *testing.T) {
 func TestHold_YieldsBeforeUpdatesAreRejected(t *testing.T) {
 	b := newBench(t, 1, small(10))
 	r := b.nodes[0]
-	r.holdWholeLog()
+	r.hold.keepWholeLog()
 	b.elect()
 	b.write(0, 0, 50)
-	require.Equal(t, core.Instance(1), r.logNeededFrom(b.now))
+	require.Equal(t, core.Instance(1), r.maintenance.logNeededFrom(b.now))
 	r.space.logFree = uint64(2 * r.cfg.TLogMaxSize)
-	r.evaluateSpace(b.now)
+	r.space.evaluate(b.now)
 	require.False(t, r.space.low)
-	require.Equal(t, r.restartNeedsFrom(), r.logNeededFrom(b.now))
+	require.Equal(t, r.maintenance.restartNeedsFrom(), r.maintenance.logNeededFrom(b.now))
 }
 
 func TestCollapse_WaitsForTheArchiveAndReportsWhatItKeeps(t *testing.T) {
 	b := newBench(t, 1, small(1000))
 	r := b.nodes[0]
 	b.elect()
-	r.holdLogFrom(b.now, 20)
+	r.hold.keepFrom(b.now, 20)
 	b.write(0, 0, 50)
 	r.Collapse(1, "behind")
 	b.until("a response", func() bool { return b.responses["behind"].Tag != nil })
@@ -137,7 +137,7 @@ func TestCollapse_WaitsForTheArchiveAndReportsWhatItKeeps(t *testing.T) {
 	r.Collapse(1, "catching up")
 	b.pass(collapseArchiveWait / 2)
 	require.NotContains(t, b.responses, "catching up")
-	r.holdLogFrom(b.now, r.node.Commit()+1)
+	r.hold.keepFrom(b.now, r.node.Commit()+1)
 	b.until("a response", func() bool { return b.responses["catching up"].Tag != nil })
 	require.NoError(t, b.responses["catching up"].Err)
 	require.Greater(t, b.status(0).Log.Base, core.Instance(45))
@@ -147,14 +147,14 @@ func TestArchiveID_SurvivesRestartsAndTheRemovalOfItsEntry(t *testing.T) {
 	b := newBench(t, 3, small(10))
 	master := b.elect()
 	id := core.Incarnation{7}
-	b.nodes[(master+1)%3].proposeArchiveID(b.now, core.Incarnation{8})
-	b.nodes[master].proposeArchiveID(b.now, id)
+	b.nodes[(master+1)%3].archiving.ProposeMarker(b.now, core.Incarnation{8})
+	b.nodes[master].archiving.ProposeMarker(b.now, id)
 	b.write(master, 0, 60)
 	b.pass(3 * time.Second)
 	for k := range b.nodes {
 		require.Greater(t, b.status(k).Log.Base, core.Instance(20))
 		b.kill(k)
 		b.open(k)
-		require.Equal(t, id, b.nodes[k].archiveID())
+		require.Equal(t, id, b.nodes[k].node.Setting().Archive)
 	}
 }

@@ -19,52 +19,44 @@ const maintenanceInterval = time.Second
 
 // logMaintenance compresses, removes and preallocates log segments, one job at a time.
 type logMaintenance struct {
-	busy  bool
-	dueAt core.Time
-	// fed records, for each peer index, the most recent catch-up request that was served.
-	fed       []feedProgress
+	activityBase
+	dueAt     core.Time
 	lastError string // error of the last job, or empty if it succeeded
 }
 
-type feedProgress struct {
-	from       core.Instance
-	sentAt     core.Time
-	advancedAt core.Time // time of the last request that began later than the one before it
+func (u *logMaintenance) init(now core.Time) { u.dueAt = now }
+
+func (u *logMaintenance) describe(now core.Time, s *Status) {
+	s.Log = u.r.log.Stats()
+	s.LogNeededFrom = u.logNeededFrom(now)
+	s.MaintenanceError = u.lastError
 }
+
+func (u *logMaintenance) scheduleNow(now core.Time) { u.dueAt = now }
 
 // scheduleSoon schedules the next maintenance check within a tenth of the usual interval.
 func (u *logMaintenance) scheduleSoon(now core.Time) {
 	u.dueAt = min(u.dueAt, now.Add(maintenanceInterval/10))
 }
 
-// noteFeed records that a peer is being sent entries starting at instance i.
-func (u *logMaintenance) noteFeed(seat core.Seat, i core.Instance, now core.Time) {
-	f := &u.fed[seat]
-	if i > f.from {
-		f.advancedAt = now
-	}
-	f.from = i
-	f.sentAt = now
-}
-
 // restartNeedsFrom returns the first instance that a restart may have to replay, from either of the
 // two checkpoints. Until this process has written a checkpoint or installed a snapshot, it returns
 // 0, which retains the entire log. A node that has discarded its store cannot replay its log at all.
-func (r *Replica) restartNeedsFrom() core.Instance {
-	if r.rebuilding && r.discarder.through != 0 {
-		return r.discarder.through + 1
+func (u *logMaintenance) restartNeedsFrom() core.Instance {
+	if u.r.rebuilding && u.r.discarder.through != 0 {
+		return u.r.discarder.through + 1
 	}
-	if !r.checkpointer.written {
+	if !u.r.checkpointer.written {
 		return 0
 	}
-	newest, older := r.sm.Checkpoints()
+	newest, older := u.r.sm.Checkpoints()
 	return min(newest, older) + 1
 }
 
 // logNeededFrom returns the first instance that must stay in the log, for the nodes or the archive.
-func (r *Replica) logNeededFrom(now core.Time) core.Instance {
-	keep := r.nodesNeedFrom(now)
-	if from := r.archiveNeedsFrom(now); from != 0 {
+func (u *logMaintenance) logNeededFrom(now core.Time) core.Instance {
+	keep := u.nodesNeedFrom(now)
+	if from := u.r.hold.neededFrom(now); from != 0 {
 		keep = min(keep, from)
 	}
 	return keep
@@ -72,42 +64,42 @@ func (r *Replica) logNeededFrom(now core.Time) core.Instance {
 
 // excessLogBytes returns the amount by which the log exceeds its retention limit plus
 // Config.HoldBytes. The result is negative for a shorter log.
-func (r *Replica) excessLogBytes() int64 {
-	return r.log.Stats().Bytes - r.cfg.Retention.Bytes - r.cfg.HoldBytes
+func (u *logMaintenance) excessLogBytes() int64 {
+	return u.r.log.Stats().Bytes - u.r.cfg.Retention.Bytes - u.r.cfg.HoldBytes
 }
 
 // hasSpaceForPeers reports whether the disk has space for the entries that peers need. If it has
 // not, the peers must fetch a newer snapshot. The excess of the log may take up to half of the
 // space that would be free without it, and yields before the node starts to reject updates.
-func (r *Replica) hasSpaceForPeers() bool {
-	if excess := r.excessLogBytes(); excess > 0 && (r.space.short || uint64(excess) > r.space.logFree) {
+func (u *logMaintenance) hasSpaceForPeers() bool {
+	if excess := u.excessLogBytes(); excess > 0 && (u.r.space.short || uint64(excess) > u.r.space.logFree) {
 		return false
 	}
-	return !r.space.low
+	return !u.r.space.low
 }
 
 // nodesNeedFrom returns the first instance that must stay in the log for a restart, a lagging peer
 // or a snapshot that is being sent.
-func (r *Replica) nodesNeedFrom(now core.Time) core.Instance {
-	keep := r.restartNeedsFrom()
-	if in := &r.installer; r.prefersOwnData() {
+func (u *logMaintenance) nodesNeedFrom(now core.Time) core.Instance {
+	keep := u.restartNeedsFrom()
+	if in := &u.r.installer; u.r.repair.prefersOwnData() {
 		return 0
-	} else if r.repair.store.found != nil && in.phase != installIdle {
+	} else if u.r.repair.store.found != nil && in.phase != installIdle {
 		keep = min(keep, in.instance+1) // the log must continue from the snapshot
 	}
-	if keep == 0 || !r.hasSpaceForPeers() {
+	if keep == 0 || !u.hasSpaceForPeers() {
 		return keep
 	}
-	hold := r.cfg.FeedHold
-	if r.collapseIsRemoving() {
+	hold := u.r.cfg.FeedHold
+	if u.r.admin.collapseIsRemoving() {
 		// While an operator is truncating the log, keep entries for lagging peers only briefly, so
 		// that a peer that has stopped fetching cannot block the removal. Do not do this at other
 		// times, because it could remove segments that a peer still needs and that no operator
 		// asked to remove.
-		hold = min(hold, r.node.DiskTimeout()/2)
+		hold = min(hold, u.r.node.DiskTimeout()/2)
 	}
-	excessive := r.excessLogBytes() > 0
-	for _, f := range r.maintenance.fed {
+	excessive := u.excessLogBytes() > 0
+	for _, f := range u.r.feeder.fed {
 		since := f.sentAt
 		if excessive {
 			since = f.advancedAt
@@ -116,70 +108,60 @@ func (r *Replica) nodesNeedFrom(now core.Time) core.Instance {
 			keep = min(keep, f.from)
 		}
 	}
-	for _, e := range r.exporter.open {
-		if next := e.snapshot.Instance() + 1; next >= r.log.Stats().Base { // a log with a gap is of no use
+	for _, e := range u.r.exporter.open {
+		if next := e.snapshot.Instance() + 1; next >= u.r.log.Stats().Base { // a log with a gap is of no use
 			keep = min(keep, next)
 		}
 	}
 	return keep
 }
 
-// collapseIsRemoving reports whether a collapse has written its checkpoints and is now removing
-// segments.
-func (r *Replica) collapseIsRemoving() bool {
-	return r.admin.collapse != nil && r.admin.collapse.removing
-}
-
-// maintenanceDue returns the time of the next log maintenance check, or core.Never.
-func (r *Replica) maintenanceDue() core.Time {
-	if r.maintenance.busy || r.quiescing() || r.stopped() || r.repair.log.lost || r.repair.log.rewriting {
+// due returns the time of the next log maintenance check, or core.Never.
+func (u *logMaintenance) due(core.Time) core.Time {
+	if u.busy() || u.r.storeSuspended() || u.r.stopping.stopped() || u.r.repair.log.lost || u.r.repair.log.rewriting {
 		return core.Never
 	}
-	return r.maintenance.dueAt
+	return u.dueAt
 }
 
-// startMaintenance starts the next log maintenance job, if one is due.
-func (r *Replica) startMaintenance(now core.Time) {
-	u := &r.maintenance
-	if now < r.maintenanceDue() {
+// start starts the next log maintenance job, if one is due.
+func (u *logMaintenance) start(now core.Time) {
+	if now < u.due(now) {
 		return
 	}
 	u.dueAt = now.Add(maintenanceInterval)
-	r.checkpointer.mayHaveWork = true // pages released by readers may allow compaction
-	if r.collapseIsRemoving() && r.log.Collapsible(r.logNeededFrom(now), r.admin.collapse.leave) == 0 {
-		r.finishCollapse(now)
+	u.r.checkpointer.lookForWork() // pages released by readers may allow compaction
+	if u.r.admin.collapseIsRemoving() && u.r.log.Collapsible(u.logNeededFrom(now), u.r.admin.collapse.leave) == 0 {
+		u.r.admin.finishCollapse(now)
 	}
 	// Call logNeededFrom and retention after finishCollapse, because both depend on whether a
 	// collapse is running.
-	j := r.log.NextMaintenance(r.logNeededFrom(now), r.retention())
+	j := u.r.log.NextMaintenance(u.logNeededFrom(now), u.retention())
 	if j == nil {
-		r.finishCollapse(now)
+		u.r.admin.finishCollapse(now)
 		return
 	}
-	u.busy = true
-	r.startJob(JobMaintenance, j.Run, func(now core.Time) { r.finishMaintenance(now, j) })
+	u.startJob(JobMaintenance, j.Run, func(now core.Time) { u.finish(now, j) })
 }
 
 // retention returns how much log to keep in addition to the entries that are still needed. A
 // collapse that is removing segments, a discarded store, or a shortage of space on the log's disk
 // overrides the configured value.
-func (r *Replica) retention() tlog.Retention {
-	if r.collapseIsRemoving() {
-		return tlog.Retention{Segments: r.admin.collapse.leave}
+func (u *logMaintenance) retention() tlog.Retention {
+	if u.r.admin.collapseIsRemoving() {
+		return tlog.Retention{Segments: u.r.admin.collapse.leave}
 	}
-	if r.rebuilding && r.discarder.through != 0 {
+	if u.r.rebuilding && u.r.discarder.through != 0 {
 		return tlog.Retention{}
 	}
-	if r.space.dropRetention {
+	if u.r.space.dropRetention {
 		return tlog.Retention{}
 	}
-	return r.cfg.Retention
+	return u.r.cfg.Retention
 }
 
-func (r *Replica) finishMaintenance(now core.Time, j *tlog.MaintenanceJob) {
-	u := &r.maintenance
-	u.busy = false
-	err := r.log.FinishMaintenance(j)
+func (u *logMaintenance) finish(now core.Time, j *tlog.MaintenanceJob) {
+	err := u.r.log.FinishMaintenance(j)
 	if err != nil {
 		u.lastError = err.Error()
 		u.dueAt = now.Add(maintenanceInterval)
@@ -187,5 +169,5 @@ func (r *Replica) finishMaintenance(now core.Time, j *tlog.MaintenanceJob) {
 	}
 	u.lastError = ""
 	u.dueAt = now
-	r.noteCollapseProgress(now)
+	u.r.admin.noteCollapseProgress(now)
 }

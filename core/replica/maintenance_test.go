@@ -123,9 +123,9 @@ func TestReplica_APeerThatIsOfferedASnapshotPinsNoLog(t *testing.T) {
 	b.write(m, 0, 30)
 	b.until("a checkpoint", func() bool { return b.status(m).Checkpoint > 5 })
 	r, peer := b.nodes[m], core.Seat((m+1)%3)
-	r.maintenance.noteFeed(peer, 5, b.now)
-	r.offerSnapshot(core.Feed{Envelope: core.Envelope{To: peer}, From: 5})
-	require.Zero(t, r.maintenance.fed[peer])
+	r.feeder.noteFeed(peer, 5, b.now)
+	r.feeder.offerSnapshot(core.Feed{Envelope: core.Envelope{To: peer}, From: 5})
+	require.Zero(t, r.feeder.fed[peer])
 }
 
 func TestReplica_ASnapshotGoesOnFromAnotherSource(t *testing.T) {
@@ -315,11 +315,11 @@ func TestReplica_ADiskThatFillsUnderLoadIsNoticedInTime(t *testing.T) {
 	b.disks[0].SetCapacity(b.disks[0].Used() + 1<<20) // less than a segment
 	b.nodes[0].Submit(Request{Update: []byte("x"), Tag: "x"})
 	b.hold[0] = true
-	for k := 0; !b.nodes[0].applier.busy && k < 100; k++ { // finish the sync, and hold the apply job
+	for k := 0; !b.nodes[0].applier.busy() && k < 100; k++ { // finish the sync, and hold the apply job
 		b.iterate()
 		b.runHeld(0, JobSync)
 	}
-	require.True(t, b.nodes[0].applier.busy)
+	require.True(t, b.nodes[0].applier.busy())
 	b.pass(2 * spaceCheckInterval)
 	b.runHeld(0, JobMaintenance)
 	require.False(t, b.nodes[0].space.low, "the state machine can't be asked what it needs")
@@ -384,11 +384,12 @@ func TestReplica_ASnapshotThatCantBePutInPlaceStopsTheNode(t *testing.T) {
 		b := newBench(t, 1)
 		b.elect()
 		r := b.nodes[0]
-		r.installer = installer{phase: installFinishing, busy: true, incoming: &journalImport{j: b.sms[0]}, retryAt: core.Never}
+		r.installer = installer{activityBase: activityBase{r: r}, phase: installFinishing, incoming: &journalImport{j: b.sms[0]},
+			retryAt: core.Never}
 		if r.node.Role() == core.RoleMaster { // a master never installs a snapshot, so it must step down
 			r.step(b.now, core.DropMaster{})
 		}
-		r.finishInstall(b.now, c.err)
+		r.installer.finishInstall(b.now, c.err)
 		require.Equal(t, c.stops, r.output.Fatal != nil, "%v", c.err)
 		require.Equal(t, c.stops, r.installer.phase != installIdle)
 	}
@@ -400,8 +401,8 @@ func TestReplica_NoViewIsKeptOnWhatASnapshotReplaces(t *testing.T) {
 	b := newBench(t, 1)
 	r, j := b.nodes[0], b.sms[0]
 	r.publishView(j.View(), 0)
-	r.installer = installer{phase: installFinishing, busy: true, incoming: &journalImport{j: j}}
-	r.finishInstall(b.now, nil)
+	r.installer = installer{activityBase: activityBase{r: r}, phase: installFinishing, incoming: &journalImport{j: j}}
+	r.installer.finishInstall(b.now, nil)
 	require.EqualValues(t, 1, r.Status(b.now).Install.Done)
 	require.Zero(t, j.viewed)
 }
@@ -540,8 +541,7 @@ func TestReplica_AFeedIsRetriedWhenItsEntriesMovedDuringTheRead(t *testing.T) {
 	require.NoError(t, r.log.FinishInstall(install))
 	b.until("the old segments are gone", func() bool { return b.status(m).Log.Segments < before })
 	read.Run()
-	r.feeder.runningReads++
-	r.finishFeed(b.now, feed, read)
+	r.feeder.finishFeed(b.now, feed, read)
 	require.Empty(t, r.output.Send, "no offer")
 	require.Len(t, r.output.Jobs, 1, "it is read again")
 	r.output.Jobs[0].run()
@@ -558,10 +558,10 @@ func TestReplica_AFollowerRemembersHowLongChangesHaveWaited(t *testing.T) {
 	m := b.elect()
 	b.write(m, 0, 1)
 	r := b.nodes[(m+1)%3]
-	b.until("a change", func() bool { return r.checkpointer.dirtySince != core.Never })
-	since := r.checkpointer.dirtySince
-	r.proposeFreeze(since.Add(DefaultCheckpointPeriod))
-	require.Equal(t, since, r.checkpointer.dirtySince)
+	b.until("a change", func() bool { return r.freezer.dirtySince != core.Never })
+	since := r.freezer.dirtySince
+	r.freezer.tick(since.Add(DefaultCheckpointPeriod))
+	require.Equal(t, since, r.freezer.dirtySince)
 }
 
 // Each backup requests a checkpoint, which only its own node writes.

@@ -34,41 +34,61 @@ func (o *offer) continuedBy(feed core.Feed) bool {
 	return o.through != 0 && o.to == feed.Envelope.ToInc && feed.From <= o.through+1
 }
 
+// offerSnapshot offers the newest checkpoint to a lagging peer as a snapshot. It is used when the
+// requested entries are unavailable or would be too slow to replay. The log is then no longer
+// retained for that peer. offerSnapshot does nothing if the checkpoint ends before the first
+// requested entry.
+func (f *feeder) offerSnapshot(feed core.Feed) {
+	newest, _ := f.r.sm.Checkpoints()
+	if newest < feed.From {
+		return
+	}
+	env := feed.Envelope
+	env.Msg = &core.SnapshotOffer{Instance: newest, Commit: feed.Commit, Follower: f.r.node.SnapshotFollower(env.To)}
+	f.fed[env.To] = feedProgress{}
+	f.noteOffer(env.To, env.ToInc, newest)
+	f.r.output.Send = append(f.r.output.Send, env)
+}
+
+func (f *feeder) noteOffer(peer core.Seat, to core.Incarnation, through core.Instance) {
+	f.offers[peer] = offer{to: to, through: through}
+}
+
 // snapshotIsFaster reports whether a peer would catch up faster by installing the newest checkpoint
 // than by replaying the log. It returns false if the peer was already offered a snapshot during
 // this catch-up. next holds the first few of the entries that the peer requested.
-func (r *Replica) snapshotIsFaster(feed core.Feed, next []core.Entry) bool {
-	newest, _ := r.sm.Checkpoints()
-	if len(next) == 0 || feed.From > newest || feed.Through < newest || r.feeder.offers[feed.Envelope.To].continuedBy(feed) {
+func (f *feeder) snapshotIsFaster(feed core.Feed, next []core.Entry) bool {
+	newest, _ := f.r.sm.Checkpoints()
+	if len(next) == 0 || feed.From > newest || feed.Through < newest || f.offers[feed.Envelope.To].continuedBy(feed) {
 		return false
 	}
-	skipped := r.replayCost(next, newest)
-	return skipped >= r.cfg.MinSkippedBytes && skipped*snapshotSpeedup > r.sm.CheckpointBytes()
+	skipped := f.replayCost(next, newest)
+	return skipped >= f.r.cfg.MinSkippedBytes && skipped*snapshotSpeedup > f.r.sm.CheckpointBytes()
 }
 
 // replayCost estimates the cost of replaying the log from the first entry of sample through last.
 // It uses the lower of two size estimates, because each can be too high: the sample may contain
 // unusually large entries, and the segments on disk are mostly padding when entries are small.
-func (r *Replica) replayCost(sample []core.Entry, last core.Instance) int64 {
+func (f *feeder) replayCost(sample []core.Entry, last core.Instance) int64 {
 	var bytes int64
 	for k := range sample {
 		bytes += int64(len(sample[k].Value))
 	}
 	first := sample[0].Instance
 	count := int64(last - first + 1)
-	return count*entryCost + min(count*(bytes/int64(len(sample))), r.log.BytesOf(first, last))
+	return count*entryCost + min(count*(bytes/int64(len(sample))), f.r.log.BytesOf(first, last))
 }
 
 // noteSent tracks a peer that is catching up from the log after being offered a snapshot. It clears
 // the offer once the peer has reached the newest checkpoint.
-func (r *Replica) noteSent(feed core.Feed, entries []core.Entry) {
-	o := &r.feeder.offers[feed.Envelope.To]
+func (f *feeder) noteSent(feed core.Feed, entries []core.Entry) {
+	o := &f.offers[feed.Envelope.To]
 	if len(entries) == 0 || !o.continuedBy(feed) {
 		return
 	}
 	last := entries[len(entries)-1].Instance
 	o.through = max(o.through, last)
-	if newest, _ := r.sm.Checkpoints(); last >= newest {
+	if newest, _ := f.r.sm.Checkpoints(); last >= newest {
 		*o = offer{}
 	}
 }

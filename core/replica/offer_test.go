@@ -106,7 +106,8 @@ func TestReplica_OffersOneSnapshotPerCatchUp(t *testing.T) {
 	r := b.nodes[m]
 	offered := func(disk byte, from, last core.Instance) bool {
 		peer := core.Envelope{To: core.Seat(away), ToInc: core.Incarnation{disk}}
-		r.sendFeed(core.Feed{Envelope: peer, From: from, Through: b.status(m).Commit}, []core.Entry{{Instance: from}, {Instance: last}})
+		r.feeder.sendFeed(core.Feed{Envelope: peer, From: from, Through: b.status(m).Commit},
+			[]core.Entry{{Instance: from}, {Instance: last}})
 		_, offered := r.output.Send[len(r.output.Send)-1].Msg.(*core.SnapshotOffer)
 		r.output.Send = nil
 		return offered
@@ -127,5 +128,5 @@ func TestReplica_OffersOneSnapshotPerCatchUp(t *testing.T) {
 func TestReplica_OneLargeEntryDoesNotStandForAll(t *testing.T) {
 	b, m, _ := missing(t, 20)
 	large := core.Entry{Instance: 1, Value: core.Value(strings.Repeat("x", 1<<20))}
-	require.Less(t, b.nodes[m].replayCost([]core.Entry{large}, 20), int64(1<<20))
+	require.Less(t, b.nodes[m].feeder.replayCost([]core.Entry{large}, 20), int64(1<<20))
 }

@@ -224,39 +224,14 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 		return nil, fmt.Errorf("%w: %w", ErrConfiguration, err)
 	}
 	r := &Replica{cfg: cfg, node: node, disk: d, log: log, sm: sm, recovery: opened.Report,
-		output: &Output{}, spareOutput: &Output{}, nodeWake: now, syncMarkerAt: core.Never}
-	r.incidents = incidents
-	r.marker = marker{present: marked, retryAt: now}
-	r.reopening.openedAt = now
-	r.noteDamageAtStart(opened.Damage)
-	r.proposals.init()
-	r.queue.init(&r.cfg.Limits)
-	r.forwarder.waiting.Window = maxForwardedBytes
-	r.forwarder.waiting.Forwards = true
-	r.leaderTasks.LeaderTasks = sm.LeaderTasks()
-	r.leaderTasks.observeApplied(now)
-	r.applier = applier{commit: node.Commit(), applied: sm.Applied(), fence: sm.Fence()}
-	r.checkpointer.init(sm, now)
-	r.archiving.clock = sm.Clock()
-	r.archiving.wake = core.Never
-	if cfg.Archiver != nil {
-		r.holdWholeLog()
-	}
+		output: &Output{}, spareOutput: &Output{}, nodeWake: now, incidents: incidents,
+		marker: marker{present: marked, retryAt: now}, reopening: reopening{openedAt: now}}
+	r.initActivities(now)
 	r.updatePeers()
-	r.maintenance.dueAt = now
-	r.space.checkAt = now
-	r.discarder.durableCommit = node.Commit()
-	r.installer.retryAt = core.Never
-	r.diskHealth.init()
-	r.initClock(now, &opened.Restored)
-	r.forwarder.polled = core.NoSeat
-	r.leaderTasks.held = map[queryID]bool{}
-	r.admin.byID = map[core.RequestID]any{}
-	r.replay = replay{from: sm.Applied(), through: node.Commit(), last: node.Last(), blank: node.Cluster().IsZero(),
-		graceUntil: now.Add(r.electionGrace())}
-	r.initScrub(now)
+	r.clock.restore(now, &opened.Restored)
+	r.repair.noteDamageAtStart(opened.Damage)
 	if apply, checkpoints := sm.Halted(); checkpoints {
-		r.noteStoreHalted(now, sm.Damage(), apply)
+		r.repair.store.noteHalted(now, sm.Damage(), apply)
 	}
 	if opened.Base > sm.Applied()+1 && opened.Restored.Commit > sm.Applied() {
 		r.recovery = append(r.recovery, fmt.Sprintf("the store is at instance %d but the log begins at %d: a snapshot is required", sm.Applied(), opened.Base))
@@ -300,6 +275,6 @@ func (r *Replica) Close() error {
 		r.cfg.Archiver.Close()
 	}
 	r.closeExports()
-	r.abortImport()
-	return errors.Join(r.saveIncidents(), r.sm.Close(), r.log.Close())
+	r.installer.abortImport()
+	return errors.Join(r.incidents.save(), r.sm.Close(), r.log.Close())
 }

@@ -47,46 +47,92 @@ type client struct {
 	index int
 }
 
-// proposals indexes the pending proposals by request ID and by instance.
-type proposals struct {
-	lastID     core.RequestID // last ID assigned to a proposal or an admin request
-	firstID    core.RequestID // lower bound on the IDs of pending proposals
+// proposer batches the queued updates into proposals, and tracks those until they are applied.
+type proposer struct {
+	activityBase
+	queue queue // updates waiting for a free slot in the pipeline
+
+	lastID  core.RequestID // last ID assigned to a proposal or an admin request
+	firstID core.RequestID // lower bound on the IDs of pending proposals
+	// byID and byInstance index the pending proposals.
 	byID       map[core.RequestID]*proposal
 	byInstance map[core.Instance]*proposal
+
+	batches, updates uint64 // numbers proposed since startup
 }
 
-func (ps *proposals) init() {
-	ps.byID = map[core.RequestID]*proposal{}
-	ps.byInstance = map[core.Instance]*proposal{}
+func (p *proposer) init(core.Time) {
+	p.byID = map[core.RequestID]*proposal{}
+	p.byInstance = map[core.Instance]*proposal{}
+	p.queue.init(&p.r.cfg.Limits)
+}
+
+// tick proposes the queued updates and fails the late ones. The state machine's timer-driven updates
+// and client updates take turns at being proposed first, so that neither can starve the other.
+func (p *proposer) tick(now core.Time) {
+	if p.r.leaderTasks.proposalID != p.lastID {
+		p.r.leaderTasks.propose(now)
+	}
+	p.propose(now)
+	p.failLateQueue(now)
+	p.failLateProposals(now)
+}
+
+func (p *proposer) due(now core.Time) core.Time {
+	admitAt := max(now, p.queue.restWake())
+	if p.queue.scheduler.Ready() { // the end of this Flush has made more work possible
+		admitAt = now
+	}
+	return min(admitAt, p.queueDue(), p.proposalsDue())
+}
+
+func (p *proposer) describe(_ core.Time, s *Status) {
+	s.Queued = p.queue.len()
+	s.Batches = p.batches
+	s.Updates = p.updates
+}
+
+// newID allocates the ID of a proposal or an admin request.
+func (p *proposer) newID() core.RequestID {
+	p.lastID++
+	return p.lastID
+}
+
+// add makes prop a pending proposal, and returns the ID that it assigns.
+func (p *proposer) add(now core.Time, prop *proposal) core.RequestID {
+	prop.RequestID = p.newID()
+	prop.proposedAt = now
+	p.byID[prop.RequestID] = prop
+	return prop.RequestID
 }
 
 // assignInstance records the instance and ballot in which the Node proposed a value.
-func (ps *proposals) assignInstance(p core.Proposed) {
-	if prop := ps.byID[p.RequestID]; prop != nil {
-		prop.Proposed = p
-		ps.byInstance[p.Instance] = prop
+func (p *proposer) assignInstance(proposed core.Proposed) {
+	if prop := p.byID[proposed.RequestID]; prop != nil {
+		prop.Proposed = proposed
+		p.byInstance[proposed.Instance] = prop
 	}
 }
 
-// endProposal removes and returns the proposal with the given ID, and frees its part of the window.
+// end removes and returns the proposal with the given ID, and frees its part of the window.
 // It returns nil if the proposal has already been completed.
-func (r *Replica) endProposal(id core.RequestID) *proposal {
-	prop := r.proposals.byID[id]
+func (p *proposer) end(id core.RequestID) *proposal {
+	prop := p.byID[id]
 	if prop == nil {
 		return nil
 	}
-	delete(r.proposals.byID, id)
-	delete(r.proposals.byInstance, prop.Instance)
+	delete(p.byID, id)
+	delete(p.byInstance, prop.Instance)
 	for _, t := range prop.tickets {
-		r.queue.scheduler.Done(t)
+		p.queue.scheduler.Done(t)
 	}
 	return prop
 }
 
 // oldest returns the oldest pending proposal, or nil if there is none.
-func (ps *proposals) oldest() *proposal {
-	for ; ps.firstID <= ps.lastID; ps.firstID++ {
-		if prop := ps.byID[ps.firstID]; prop != nil {
+func (p *proposer) oldest() *proposal {
+	for ; p.firstID <= p.lastID; p.firstID++ {
+		if prop := p.byID[p.firstID]; prop != nil {
 			return prop
 		}
 	}
@@ -96,32 +142,32 @@ func (ps *proposals) oldest() *proposal {
 // Submit queues a client update for replication. A later Flush returns its Response. Only the
 // master accepts the update. Updates with the same Demand.Conn are executed in order.
 func (r *Replica) Submit(req Request) {
-	if err := r.enqueue(req); err != nil {
+	if err := r.proposer.enqueue(req); err != nil {
 		r.respond(Response{Tag: req.Tag, Err: err})
 	}
 }
 
 // enqueue adds an update to the master's queue, or returns the reason why it is refused.
-func (r *Replica) enqueue(req Request) error {
-	if r.cfg.ReadOnly {
+func (p *proposer) enqueue(req Request) error {
+	if p.r.cfg.ReadOnly {
 		return ErrReadOnly
 	}
-	if !r.node.AcceptsRequests() || r.Reopening() {
+	if !p.r.node.AcceptsRequests() || p.r.Reopening() {
 		return ErrNotMaster
 	}
 	if req.Err != nil {
 		return req.Err
 	}
-	if version, _ := r.node.Version(); version < req.NeedsVersion {
+	if version, _ := p.r.node.Version(); version < req.NeedsVersion {
 		return ErrOldVersion
 	}
-	if err := r.checkCalls(req.Functions); err != nil {
+	if err := p.checkCalls(req.Functions); err != nil {
 		return err
 	}
-	if r.space.low && r.sm.Grows(req.Update) {
-		return r.diskFullError()
+	if p.r.space.low && p.r.sm.Grows(req.Update) {
+		return p.r.space.diskFullError()
 	}
-	if !r.queue.push(req, &r.cfg.Limits) {
+	if !p.queue.push(req, &p.r.cfg.Limits) {
 		return ErrBusy
 	}
 	return nil
@@ -130,9 +176,9 @@ func (r *Replica) enqueue(req Request) error {
 // checkCalls returns an error if an update that calls the given user functions must not be proposed
 // now. If a new master has not yet learned which functions its peers support, the error wraps
 // ErrBusy so that clients retry automatically.
-func (r *Replica) checkCalls(functions []string) error {
+func (p *proposer) checkCalls(functions []string) error {
 	for _, name := range functions {
-		switch err := r.node.CheckCall(name); {
+		switch err := p.r.node.CheckCall(name); {
 		case errors.Is(err, core.ErrFunctionsUnknown):
 			return fmt.Errorf("%w: %w", ErrBusy, err)
 		case err != nil:
@@ -144,97 +190,105 @@ func (r *Replica) checkCalls(functions []string) error {
 
 // propose batches the queued updates into values and proposes them as long as the master's pipeline
 // has free slots. It never waits for a batch to fill up.
-func (r *Replica) propose(now core.Time) {
-	r.queue.scheduler.Discount = r.discount(now)
-	r.queue.admitWaiting(now)
-	for len(r.queue.requests) > 0 && r.mayPropose() && !r.leaderTasks.HoldsUpdates() {
-		k, bytes := r.queue.batch(r.log.StepBytes(core.MaxBatchBytes))
-		stamp := r.logTime(now)
+func (p *proposer) propose(now core.Time) {
+	p.queue.scheduler.Discount = p.discount(now)
+	p.queue.admitWaiting(now)
+	for len(p.queue.requests) > 0 && p.mayPropose() && !p.r.leaderTasks.HoldsUpdates() {
+		k, bytes := p.queue.batch(p.r.log.StepBytes(core.MaxBatchBytes))
+		stamp := p.r.clock.logTime(now)
 		size := core.BatchBytes(k, bytes)
-		runs := forwardedRuns(r.queue.requests[:k])
+		runs := forwardedRuns(p.queue.requests[:k])
 		if len(runs) > 0 {
 			size += core.ForwardedBytes(len(runs))
 		} else if stamp != 0 {
 			size += core.StampBytes
 		}
-		if !r.node.Fits(size) {
+		if !p.r.node.Fits(size) {
 			return
 		}
-		prop, value := r.nextProposal(k, bytes, stamp, runs)
-		prop.proposedAt = now
-		r.proposals.byID[prop.RequestID] = prop
-		r.counts.batches++
-		r.counts.updates += uint64(k)
-		r.step(now, core.Propose{RequestID: prop.RequestID, Value: value})
+		prop, value := p.nextProposal(k, bytes, stamp, runs)
+		p.batches++
+		p.updates += uint64(k)
+		p.r.step(now, core.Propose{RequestID: p.add(now, prop), Value: value})
 		if len(runs) > 0 {
-			r.sessions.lastBatch = max(r.sessions.lastBatch, prop.Instance)
+			p.r.sessions.noteBatch(prop.Instance)
 		}
 	}
 }
 
 // mayPropose reports whether the pipeline, the state machine and the log have capacity for another
 // batch.
-func (r *Replica) mayPropose() bool { return r.node.FreeSlots() > 0 && !r.memoryFull && !r.congested() }
+func (p *proposer) mayPropose() bool {
+	return p.r.node.FreeSlots() > 0 && !p.r.memoryFull && !p.r.congested()
+}
 
 // failLateQueue fails all queued updates with ErrBusy once the master has made no progress with them
 // for the disk timeout, so that their clients can retry. Newer updates fail too, because they must
 // not overtake the oldest one. An update that only waits for its turn does not time out.
-func (r *Replica) failLateQueue(now core.Time) {
-	r.queue.stamp(now)
-	if now >= r.queueDue() {
-		r.failQueue(ErrBusy)
+func (p *proposer) failLateQueue(now core.Time) {
+	p.queue.stamp(now)
+	if now >= p.queueDue() {
+		p.failQueue(ErrBusy)
 	}
 }
 
 // queueDue returns the time at which the queued updates time out, or core.Never if the queue is
 // empty.
-func (r *Replica) queueDue() core.Time {
-	if r.queue.len() == 0 {
+func (p *proposer) queueDue() core.Time {
+	if p.queue.len() == 0 {
 		return core.Never
 	}
-	return r.queue.stalledSince().Add(r.node.DiskTimeout())
+	return p.queue.stalledSince().Add(p.r.node.DiskTimeout())
 }
 
 // failLateProposals fails proposals that are older than one and a half disk timeouts with
 // ErrOutcomeUnknown. Such a proposal is usually chosen but not yet applied, for example because a
 // new master with full memory is slowly applying a backlog. The timeout saves clients from waiting
 // for the entire backlog.
-func (r *Replica) failLateProposals(now core.Time) {
-	for now >= r.proposalsDue() {
-		r.failProposal(r.endProposal(r.proposals.oldest().RequestID), ErrOutcomeUnknown)
+func (p *proposer) failLateProposals(now core.Time) {
+	for now >= p.proposalsDue() {
+		p.fail(p.end(p.oldest().RequestID), ErrOutcomeUnknown)
 	}
 }
 
 // failCovered fails the proposals whose instances are covered by an installed snapshot. This node
 // never applies those instances, so it has no results for them.
-func (r *Replica) failCovered(through core.Instance) {
-	for t := r.proposals.firstID; t <= r.proposals.lastID; t++ {
-		if prop := r.proposals.byID[t]; prop != nil && prop.Instance != 0 && prop.Instance <= through {
-			r.failProposal(r.endProposal(t), ErrOutcomeUnknown)
+func (p *proposer) failCovered(through core.Instance) {
+	for t := p.firstID; t <= p.lastID; t++ {
+		if prop := p.byID[t]; prop != nil && prop.Instance != 0 && prop.Instance <= through {
+			p.fail(p.end(t), ErrOutcomeUnknown)
 		}
 	}
 }
 
 // proposalsDue returns the time at which the oldest proposal times out, or core.Never if there is
 // none.
-func (r *Replica) proposalsDue() core.Time {
-	prop := r.proposals.oldest()
+func (p *proposer) proposalsDue() core.Time {
+	prop := p.oldest()
 	if prop == nil {
 		return core.Never
 	}
-	return prop.proposedAt.Add(r.node.DiskTimeout() * 3 / 2)
+	return prop.proposedAt.Add(p.r.node.DiskTimeout() * 3 / 2)
 }
 
 // failQueue fails all queued updates with err. None of them has been proposed.
-func (r *Replica) failQueue(err error) {
-	r.queue.removeFunc(func(req Request) bool {
+func (p *proposer) failQueue(err error) {
+	p.queue.removeFunc(func(req Request) bool {
 		if req.session != nil {
-			r.setStatus(&req, err)
+			p.r.sessions.setStatus(&req, err)
 		} else {
-			r.respond(Response{Tag: req.Tag, Err: err})
+			p.r.respond(Response{Tag: req.Tag, Err: err})
 		}
 		return true
 	})
+}
+
+// failAll fails all queued and proposed updates, because the Replica is about to be reopened.
+func (p *proposer) failAll() {
+	p.failQueue(ErrNotMaster)
+	for prop := p.oldest(); prop != nil; prop = p.oldest() {
+		p.fail(p.end(prop.RequestID), ErrOutcomeUnknown)
+	}
 }
 
 // batch returns the number and total size of the updates at the head of the queue that form the
@@ -256,7 +310,7 @@ func (q *queue) batch(maxBytes int) (k, bytes int) {
 }
 
 // nextProposal removes the first k updates from the queue and encodes them as one value.
-func (r *Replica) nextProposal(k, bytes int, stamp core.WallTime, runs []core.ForwardedRun) (*proposal, core.Value) {
+func (p *proposer) nextProposal(k, bytes int, stamp core.WallTime, runs []core.ForwardedRun) (*proposal, core.Value) {
 	updates := make([][]byte, k)
 	tickets := make([]admission.Ticket, k)
 	var clients []client
@@ -264,41 +318,40 @@ func (r *Replica) nextProposal(k, bytes int, stamp core.WallTime, runs []core.Fo
 		clients = make([]client, 0, k)
 	}
 	for j := range k {
-		req := &r.queue.requests[j]
+		req := &p.queue.requests[j]
 		updates[j] = req.Update
 		tickets[j] = req.ticket
 		if req.session == nil {
 			clients = append(clients, client{tag: req.Tag, index: j})
 		}
 	}
-	r.queue.bytes -= bytes
-	r.queue.requests = slices.Delete(r.queue.requests, 0, k)
-	r.proposals.lastID++
-	prop := &proposal{Proposed: core.Proposed{RequestID: r.proposals.lastID}, clients: clients, tickets: tickets}
+	p.queue.bytes -= bytes
+	p.queue.requests = slices.Delete(p.queue.requests, 0, k)
+	prop := &proposal{clients: clients, tickets: tickets}
 	if len(runs) > 0 {
-		return prop, core.ForwardedValue(r.sessions.ballot, stamp, runs, updates)
+		return prop, core.ForwardedValue(p.r.sessions.ballot, stamp, runs, updates)
 	}
-	return prop, r.node.Batch(stamp, updates)
+	return prop, p.r.node.Batch(stamp, updates)
 }
 
 // failUnlessAccepting fails all queued updates and linearizable reads with ErrNotMaster if the node
 // no longer accepts requests. None of them has been proposed, so clients can safely retry on
 // another node.
-func (r *Replica) failUnlessAccepting() {
+func (r *Replica) failUnlessAccepting(core.Time) {
 	if r.node.AcceptsRequests() {
 		return
 	}
-	r.failQueue(ErrNotMaster)
-	r.failAllReads(&r.leaseReads, ErrNotMaster)
+	r.proposer.failQueue(ErrNotMaster)
+	r.reader.failAll(&r.reader.leaseReads, ErrNotMaster)
 }
 
-// failProposal fails every request in a proposal with err. It does nothing if prop is nil.
-func (r *Replica) failProposal(prop *proposal, err error) {
+// fail fails every request in a proposal with err. It does nothing if prop is nil.
+func (p *proposer) fail(prop *proposal, err error) {
 	if prop == nil {
 		return
 	}
 	for _, c := range prop.clients {
-		r.respond(Response{Tag: c.tag, Err: err})
+		p.r.respond(Response{Tag: c.tag, Err: err})
 	}
 }
 
@@ -307,4 +360,30 @@ func failureError(reason core.FailureReason) error {
 		return ErrNotMaster
 	}
 	return ErrOutcomeUnknown
+}
+
+// respondToApplied responds to the clients whose updates were proposed in the given instance, and
+// removes their results from e.
+//
+// If the chosen entry has a different ballot than the proposal, the clients receive
+// ErrOutcomeUnknown even if the values are identical. A client of another master may have sent the
+// same update, and reporting success to both clients would acknowledge two updates when only one
+// was executed.
+func (p *proposer) respondToApplied(now core.Time, e *appliedInstance) {
+	prop := p.byInstance[e.instance]
+	if prop == nil {
+		return
+	}
+	if prop.Ballot == e.ballot {
+		p.queue.noteApplied(now, p.r.node.DiskTimeout()/4, prop.tickets, e.work)
+	}
+	p.end(prop.RequestID)
+	if e.results == nil || prop.Ballot != e.ballot {
+		p.fail(prop, ErrOutcomeUnknown)
+		return
+	}
+	for _, c := range prop.clients {
+		p.r.respond(Response{Tag: c.tag, Result: e.results[c.index], Instance: e.instance})
+		e.results[c.index] = nil
+	}
 }

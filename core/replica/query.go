@@ -12,6 +12,7 @@ import (
 
 // queries holds the queries that this node has received through QueryLeader.
 type queries struct {
+	activityBase
 	pending    []query // in ascending order of number
 	lastNumber uint64
 	sent       int       // number of pending queries, at the front, that master has been sent
@@ -48,49 +49,47 @@ func (r *Replica) QueryLeader(encoded []byte, tag any) {
 	}
 }
 
-// tickQueries fails the queries that cannot be served and sends the others to the master.
-func (r *Replica) tickQueries(now core.Time) {
-	q := &r.queries
+// tick fails the queries that cannot be served and sends the others to the master.
+func (q *queries) tick(now core.Time) {
 	if len(q.pending) == 0 {
 		return
 	}
 	for k := len(q.pending) - 1; k >= 0 && q.pending[k].since == 0; k-- {
 		q.pending[k].since = now
 	}
-	if err := r.whyNoQueries(); err != nil {
-		r.failQueries(core.Never, err)
+	if err := q.whyNoQueries(); err != nil {
+		q.fail(core.Never, err)
 	}
-	r.failQueries(now.Add(-r.requestTimeout()), r.timeoutError(now))
-	if now < r.sendQueriesDue() {
+	q.fail(now.Add(-q.r.requestTimeout()), q.r.timeoutError(now))
+	if now < q.sendDue() {
 		return
 	}
-	if master := r.destination(); q.sent == 0 || master != q.master || now >= q.retryAt {
+	if master := q.r.destination(); q.sent == 0 || master != q.master || now >= q.retryAt {
 		q.sent = 0
 		q.master = master
-		q.retryAt = now.Add(r.retryInterval())
+		q.retryAt = now.Add(q.r.retryInterval())
 	}
-	m := &core.Query{Origin: r.cfg.Core.ProcessID}
+	m := &core.Query{Origin: q.r.cfg.Core.ProcessID}
 	for ; q.sent < min(len(q.pending), core.MaxQueries); q.sent++ {
 		m.Items = append(m.Items, q.pending[q.sent].QueryItem)
 	}
-	r.sendRequest(now, q.master, m)
+	q.r.sendRequest(now, q.master, m)
 }
 
 // whyNoQueries returns an error if queries should fail instead of waiting.
-func (r *Replica) whyNoQueries() error {
+func (q *queries) whyNoQueries() error {
 	switch {
-	case r.node.Removed():
+	case q.r.node.Removed():
 		return ErrRemoved
-	case r.Leads() && !r.readable():
+	case q.r.Leads() && !q.r.readable():
 		return ErrNoView
 	default:
 		return nil
 	}
 }
 
-func (r *Replica) sendQueriesDue() core.Time {
-	q := &r.queries
-	master := r.destination()
+func (q *queries) sendDue() core.Time {
+	master := q.r.destination()
 	switch {
 	case len(q.pending) == 0 || master == core.NoSeat:
 		return core.Never
@@ -101,32 +100,30 @@ func (r *Replica) sendQueriesDue() core.Time {
 	}
 }
 
-// queriesDue returns the time at which tickQueries must run next, or core.Never.
-func (r *Replica) queriesDue() core.Time {
+// due returns the time at which tick must run next, or core.Never.
+func (q *queries) due(now core.Time) core.Time {
 	switch {
-	case len(r.queries.pending) == 0:
+	case len(q.pending) == 0:
 		return core.Never
-	case r.whyNoQueries() != nil:
-		return 0
+	case q.whyNoQueries() != nil:
+		return now
 	default:
-		return min(r.sendQueriesDue(), r.queries.pending[0].since.Add(r.requestTimeout()))
+		return max(now, min(q.sendDue(), q.pending[0].since.Add(q.r.requestTimeout())))
 	}
 }
 
-// failQueries fails the queries that arrived by the given time.
-func (r *Replica) failQueries(arrivedBy core.Time, err error) {
-	q := &r.queries
+// fail fails the queries that arrived by the given time.
+func (q *queries) fail(arrivedBy core.Time, err error) {
 	failed := 0
 	for ; failed < len(q.pending) && q.pending[failed].since <= arrivedBy; failed++ {
-		r.respond(Response{Tag: q.pending[failed].tag, Err: err})
+		q.r.respond(Response{Tag: q.pending[failed].tag, Err: err})
 	}
 	q.pending = slices.Delete(q.pending, 0, failed)
 	q.sent = max(0, q.sent-failed)
 }
 
-func (r *Replica) onQueryReply(m *core.QueryReply) {
-	q := &r.queries
-	if m.Origin != r.cfg.Core.ProcessID {
+func (q *queries) onQueryReply(m *core.QueryReply) {
+	if m.Origin != q.r.cfg.Core.ProcessID {
 		return
 	}
 	sent := q.pending[:q.sent]
@@ -135,7 +132,7 @@ func (r *Replica) onQueryReply(m *core.QueryReply) {
 		if found && !sent[k].answered {
 			sent[k].answered = true
 			q.sent--
-			r.respond(Response{Tag: sent[k].tag, Result: item.Bytes})
+			q.r.respond(Response{Tag: sent[k].tag, Result: item.Bytes})
 		}
 	}
 	q.pending = slices.DeleteFunc(q.pending, func(p query) bool { return p.answered })
@@ -157,13 +154,13 @@ type queryID struct {
 
 // onQuery queues the queries that the master does not hold already. Queries that exceed the limit
 // are dropped, and their origin repeats them.
-func (r *Replica) onQuery(now core.Time, from origin, m *core.Query) {
-	d := &r.leaderTasks
+func (d *leaderTasks) onQuery(now core.Time, from origin, m *core.Query) {
 	for _, item := range m.Items {
 		id := queryID{from: from, number: item.Number}
-		if !d.held[id] && len(d.queries) < r.cfg.Limits.Reads {
+		if !d.held[id] && len(d.queries) < d.r.cfg.Limits.Reads {
 			d.held[id] = true
-			d.queries = append(d.queries, receivedQuery{queryID: id, bytes: item.Bytes, index: r.acknowledgedElsewhere(), since: now})
+			d.queries = append(d.queries,
+				receivedQuery{queryID: id, bytes: item.Bytes, index: d.r.sessions.acknowledgedElsewhere(), since: now})
 		}
 	}
 }
@@ -172,9 +169,8 @@ func (r *Replica) onQuery(now core.Time, from origin, m *core.Query) {
 //
 // A query is evaluated even if its result cannot be used yet. A keep-alive thus extends its lease
 // while the master is behind with applying.
-func (r *Replica) serveQueries(now core.Time) {
-	d := &r.leaderTasks
-	if !r.Leads() || now >= d.queries[0].since.Add(r.requestTimeout()) {
+func (d *leaderTasks) serveQueries(now core.Time) {
+	if !d.r.Leads() || now >= d.queries[0].since.Add(d.r.requestTimeout()) {
 		d.queries = nil
 		d.asked = 0
 		clear(d.held)
@@ -186,11 +182,11 @@ func (r *Replica) serveQueries(now core.Time) {
 	var items []core.QueryItem
 	waiting := slices.DeleteFunc(d.queries[d.asked:], func(q receivedQuery) bool {
 		result, ready := d.Query(now, q.bytes)
-		if !ready || r.applier.applied < q.index {
+		if !ready || d.r.applier.applied < q.index {
 			return false
 		}
 		if q.from != to || len(items) == core.MaxQueries {
-			r.sendQueryResults(now, to, items)
+			d.sendQueryResults(now, to, items)
 			to = q.from
 			items = nil
 		}
@@ -198,13 +194,13 @@ func (r *Replica) serveQueries(now core.Time) {
 		delete(d.held, q.queryID)
 		return true
 	})
-	r.sendQueryResults(now, to, items)
+	d.sendQueryResults(now, to, items)
 	d.asked += len(waiting)
 	d.queries = d.queries[:d.asked]
 }
 
-func (r *Replica) sendQueryResults(now core.Time, to origin, items []core.QueryItem) {
+func (d *leaderTasks) sendQueryResults(now core.Time, to origin, items []core.QueryItem) {
 	if len(items) > 0 {
-		r.sendResponse(now, to, &core.QueryReply{Origin: to.process, Items: items})
+		d.r.sendResponse(now, to, &core.QueryReply{Origin: to.process, Items: items})
 	}
 }

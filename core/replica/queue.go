@@ -36,7 +36,7 @@ type queue struct {
 // would fall further and further behind.
 const restPerByte = 2 * time.Nanosecond
 
-// These constants define the result of Replica.discount.
+// These constants define the result of proposer.discount.
 const (
 	discountStep = 500 * time.Millisecond
 	maxDiscount  = 8
@@ -48,9 +48,9 @@ const (
 // The master completes at most one window per round trip. If a sync takes seconds, a fixed window would
 // limit it to about a hundred transactions per second while its CPU is idle. The size of an update is
 // not discounted, because more bytes in flight would further delay a slow disk or network.
-func (r *Replica) discount(now core.Time) int64 {
-	oldest := r.proposals.oldest()
-	if oldest == nil || oldest.Instance <= r.node.Commit() {
+func (p *proposer) discount(now core.Time) int64 {
+	oldest := p.oldest()
+	if oldest == nil || oldest.Instance <= p.r.node.Commit() {
 		return 1
 	}
 	return min(1+int64(now.Sub(oldest.proposedAt)/discountStep), maxDiscount)
@@ -164,7 +164,7 @@ func (q *queue) noteApplied(now core.Time, maxRest time.Duration, tickets []admi
 
 // QueueAdvances returns the number of client batches that this node has applied while other updates
 // were waiting for their turn. Each of them restarts the timeout of the waiting updates.
-func (r *Replica) QueueAdvances() uint64 { return r.queue.advances }
+func (r *Replica) QueueAdvances() uint64 { return r.proposer.queue.advances }
 
 // workOf returns the work of the update at the given position in its batch.
 func workOf(work []core.UpdateWork, index int) int64 {

@@ -100,11 +100,11 @@ func TestQueue_AnExpensiveUpdateWaitsForOtherClientsOnlyOnTheMaster(t *testing.T
 	route(b.nodes[m].Submit).many("submitted", 2, scan("attacker"))
 	last := forward.many("forwarded", 40, scan("attacker"))
 	b.iterateWithout(JobApply, m, 100)
-	require.Equal(t, 2, b.nodes[m].queue.scheduler.Waiting().Updates, "the origin must limit each client")
+	require.Equal(t, 2, b.nodes[m].proposer.queue.scheduler.Waiting().Updates, "the origin must limit each client")
 
 	other := forward.many("other", 1, scan("other"))
 	b.iterateWithout(JobApply, m, 100)
-	require.Equal(t, 3, b.nodes[m].queue.scheduler.Waiting().Updates)
+	require.Equal(t, 3, b.nodes[m].proposer.queue.scheduler.Waiting().Updates)
 	b.hold[m] = false
 	require.NoError(t, b.await(other).Err)
 	require.NoError(t, b.await(last).Err)
@@ -213,8 +213,8 @@ func TestQueue_MoreUpdatesAreAdmittedOnlyWhileTheQuorumIsSlow(t *testing.T) {
 				b.nodes[m].Submit(test.update)
 			}
 			b.iterate()
-			require.Equal(t, test.admitted, count-b.nodes[m].queue.scheduler.Waiting().Updates)
-			for _, prop := range b.nodes[m].proposals.byID {
+			require.Equal(t, test.admitted, count-b.nodes[m].proposer.queue.scheduler.Waiting().Updates)
+			for _, prop := range b.nodes[m].proposer.byID {
 				require.LessOrEqual(t, len(prop.tickets), 11, "a batch must not exceed the undiscounted window")
 			}
 		})

@@ -26,9 +26,22 @@ func (w waitingReads) stamp(now core.Time) {
 	}
 }
 
-// readQueues returns the queues of all kinds of waiting reads.
-func (r *Replica) readQueues() [4]*waitingReads {
-	return [...]*waitingReads{&r.localReads, &r.leaseReads, &r.indexReads.asking, &r.indexReads.applying}
+// reader responds to the waiting reads with a view, or fails them when they time out.
+type reader struct {
+	activityBase
+	leaseReads waitingReads // linearizable reads waiting for a lease and a view
+	localReads waitingReads // possibly stale reads waiting for a view
+}
+
+func (d *reader) tick(now core.Time) {
+	d.r.applier.ensureView()
+	d.serve(now)
+	d.failLate(now)
+}
+
+// queues returns the queues of all kinds of waiting reads.
+func (d *reader) queues() [4]*waitingReads {
+	return [...]*waitingReads{&d.localReads, &d.leaseReads, &d.r.indexReads.asking, &d.r.indexReads.applying}
 }
 
 // Read queues a linearizable read that ReadView.Serve could not serve. The Response contains a view
@@ -39,10 +52,11 @@ func (r *Replica) Read(tag any) {
 		r.respond(Response{Tag: tag, Err: ErrNotMaster})
 	case !r.readable():
 		r.respond(Response{Tag: tag, Err: ErrNoView})
-	case len(r.leaseReads) >= r.cfg.Limits.Reads:
+	case len(r.reader.leaseReads) >= r.cfg.Limits.Reads:
 		r.respond(Response{Tag: tag, Err: ErrBusy})
 	default:
-		r.leaseReads = append(r.leaseReads, waitingRead{tag: tag, index: r.acknowledgedElsewhere()})
+		r.reader.leaseReads = append(r.reader.leaseReads,
+			waitingRead{tag: tag, index: r.sessions.acknowledgedElsewhere()})
 	}
 }
 
@@ -54,42 +68,42 @@ func (r *Replica) ReadLocal(tag any) {
 		r.respond(Response{Tag: tag, Err: ErrNoView})
 		return
 	}
-	if len(r.localReads) >= r.cfg.Limits.Reads {
+	if len(r.reader.localReads) >= r.cfg.Limits.Reads {
 		r.respond(Response{Tag: tag, Err: ErrBusy})
 		return
 	}
-	r.localReads = append(r.localReads, waitingRead{tag: tag})
+	r.reader.localReads = append(r.reader.localReads, waitingRead{tag: tag})
 }
 
-// serveReads responds to the waiting reads with the published view. Checking the lease at time now
+// serve responds to the waiting reads with the published view. Checking the lease at time now
 // is safe, because the clock was read after the reads arrived and no newer view exists.
-func (r *Replica) serveReads(now core.Time) {
-	if !r.readable() {
-		for _, reads := range r.readQueues() {
-			r.failAllReads(reads, ErrNoView)
+func (d *reader) serve(now core.Time) {
+	if !d.r.readable() {
+		for _, reads := range d.queues() {
+			d.failAll(reads, ErrNoView)
 		}
 		return
 	}
-	view := r.applier.currentView()
+	view := d.r.applier.currentView()
 	if view == nil {
 		return // a view will be created when the running apply job finishes
 	}
-	r.respondWithView(&r.localReads, view)
-	r.respondWithView(&r.indexReads.applying, view)
-	if r.reads.Leased(func() core.Time { return now }) {
-		r.respondWithView(&r.leaseReads, view)
+	d.respondWithView(&d.localReads, view)
+	d.respondWithView(&d.r.indexReads.applying, view)
+	if d.r.reads.Leased(func() core.Time { return now }) {
+		d.respondWithView(&d.leaseReads, view)
 	}
 }
 
 // respondWithView responds to the reads for which the view is recent enough.
-func (r *Replica) respondWithView(reads *waitingReads, view View) {
+func (d *reader) respondWithView(reads *waitingReads, view View) {
 	served := 0
-	for ; served < len(*reads) && (*reads)[served].index <= r.applier.applied; served++ {
+	for ; served < len(*reads) && (*reads)[served].index <= d.r.applier.applied; served++ {
 		if read := &(*reads)[served]; read.number != 0 {
-			r.traceRead(core.ActUseIndex, r.cfg.Core.ProcessID, read.number, read.index)
+			d.r.traceRead(core.ActUseIndex, d.r.cfg.Core.ProcessID, read.number, read.index)
 		}
 		view.Retain() // cannot fail because the applier holds a reference
-		r.respond(Response{Tag: (*reads)[served].tag, View: view, Instance: r.applier.applied})
+		d.r.respond(Response{Tag: (*reads)[served].tag, View: view, Instance: d.r.applier.applied})
 	}
 	*reads = slices.Delete(*reads, 0, served)
 }
@@ -98,14 +112,16 @@ func (r *Replica) respondWithView(reads *waitingReads, view View) {
 // like any other node but serves no reads. A state machine that has failed is not readable because
 // it may have applied only part of an instance.
 func (r *Replica) readable() bool {
-	trusted := r.verdict == core.VerdictNone && !r.rebuilding && r.stopping.failure == nil && !r.node.Obsolete()
+	trusted := r.divergence.verdict == core.VerdictNone && !r.rebuilding && r.stopping.failure == nil &&
+		!r.node.Obsolete()
 	return trusted && r.applier.applied >= r.readFloor && !r.node.Witness(r.cfg.Core.Self)
 }
 
 // publish updates the readState that is visible to readers, if it has changed.
 func (r *Replica) publish() {
 	a := &r.applier
-	next := readState{view: a.currentView(), applied: a.applied, leaseEnd: r.node.LeaseEnd(), behind: a.applied < r.acknowledgedElsewhere()}
+	next := readState{view: a.currentView(), applied: a.applied, leaseEnd: r.node.LeaseEnd(),
+		behind: a.applied < r.sessions.acknowledgedElsewhere()}
 	if p := r.reads.state.Load(); p == nil || *p != next {
 		r.reads.state.Store(new(next))
 	}
@@ -125,60 +141,60 @@ func (r *Replica) publishView(v View, at core.Instance) {
 const viewJobsPerRead = 256
 
 // ensureView creates a view if readers need one and the last apply job did not create one.
-func (r *Replica) ensureView() {
-	a := &r.applier
-	if r.reads.wanted.Load() {
-		r.reads.wanted.Store(false)
+func (a *applier) ensureView() {
+	if a.r.reads.wanted.Load() {
+		a.r.reads.wanted.Store(false)
 		a.viewJobsLeft = viewJobsPerRead
 	}
-	wanted := a.viewJobsLeft == viewJobsPerRead || len(r.leaseReads)+len(r.localReads)+len(r.indexReads.applying) > 0
-	if wanted && !a.busy && r.readable() && !r.Replaying() && a.currentView() == nil {
-		r.publishView(r.sm.View(), a.applied)
+	wanted := a.viewJobsLeft == viewJobsPerRead ||
+		len(a.r.reader.leaseReads)+len(a.r.reader.localReads)+len(a.r.indexReads.applying) > 0
+	if wanted && !a.busy() && a.r.readable() && !a.r.Replaying() && a.currentView() == nil {
+		a.r.publishView(a.r.sm.View(), a.applied)
 	}
 }
 
 // renewView replaces the current view with a new view of the same instance. On an idle node, the
 // old view would otherwise pin the pages of an older checkpoint forever. It must not be called
 // while an apply job is running.
-func (r *Replica) renewView() {
-	if a := &r.applier; a.currentView() != nil && r.readable() {
-		r.publishView(r.sm.View(), a.applied)
+func (a *applier) renewView() {
+	if a.currentView() != nil && a.r.readable() {
+		a.r.publishView(a.r.sm.View(), a.applied)
 	}
 }
 
-// failLateReads fails the reads that have waited for longer than the request timeout.
-func (r *Replica) failLateReads(now core.Time) {
-	for _, reads := range r.readQueues() {
+// failLate fails the reads that have waited for longer than the request timeout.
+func (d *reader) failLate(now core.Time) {
+	for _, reads := range d.queues() {
 		reads.stamp(now)
 	}
-	if now < r.readsDue() {
+	if now < d.due(now) {
 		return
 	}
-	arrivedBy := now.Add(-r.requestTimeout())
-	r.failReads(&r.leaseReads, arrivedBy, ErrBusy)
-	r.failReads(&r.localReads, arrivedBy, ErrNoView)
-	r.failReads(&r.indexReads.asking, arrivedBy, r.timeoutError(now))
-	r.failReads(&r.indexReads.applying, arrivedBy, ErrNoView)
+	arrivedBy := now.Add(-d.r.requestTimeout())
+	d.fail(&d.leaseReads, arrivedBy, ErrBusy)
+	d.fail(&d.localReads, arrivedBy, ErrNoView)
+	d.fail(&d.r.indexReads.asking, arrivedBy, d.r.timeoutError(now))
+	d.fail(&d.r.indexReads.applying, arrivedBy, ErrNoView)
 }
 
-// readsDue returns the time at which the oldest waiting read times out, or core.Never.
-func (r *Replica) readsDue() core.Time {
+// due returns the time at which the oldest waiting read times out, or core.Never.
+func (d *reader) due(core.Time) core.Time {
 	due := core.Never
-	for _, reads := range r.readQueues() {
+	for _, reads := range d.queues() {
 		if len(*reads) > 0 {
-			due = min(due, (*reads)[0].since.Add(r.requestTimeout()))
+			due = min(due, (*reads)[0].since.Add(d.r.requestTimeout()))
 		}
 	}
 	return due
 }
 
-// failReads fails the reads that arrived by the given time.
-func (r *Replica) failReads(reads *waitingReads, arrivedBy core.Time, err error) {
+// fail fails the reads that arrived by the given time.
+func (d *reader) fail(reads *waitingReads, arrivedBy core.Time, err error) {
 	failed := 0
 	for ; failed < len(*reads) && (*reads)[failed].since <= arrivedBy; failed++ {
-		r.respond(Response{Tag: (*reads)[failed].tag, Err: err})
+		d.r.respond(Response{Tag: (*reads)[failed].tag, Err: err})
 	}
 	*reads = slices.Delete(*reads, 0, failed)
 }
 
-func (r *Replica) failAllReads(reads *waitingReads, err error) { r.failReads(reads, core.Never, err) }
+func (d *reader) failAll(reads *waitingReads, err error) { d.fail(reads, core.Never, err) }

@@ -13,6 +13,7 @@ import (
 // indexReads holds the reads that this node has received through ReadAnywhere, and the read index
 // requests that it has received as master.
 type indexReads struct {
+	activityBase
 	asking   waitingReads // reads that have no read index yet, oldest first
 	applying waitingReads // reads that wait for their read index to be applied, oldest first
 
@@ -56,29 +57,29 @@ func (r *Replica) traceRead(action core.Action, process, number uint64, index co
 	}
 }
 
-// tickReadIndex requests a read index for the waiting reads and, on the master, responds to such
+// tick requests a read index for the waiting reads and, on the master, responds to such
 // requests.
-func (r *Replica) tickReadIndex(now core.Time) {
-	x := &r.indexReads
+func (x *indexReads) tick(now core.Time) {
 	x.asking.stamp(now)
-	if now >= r.askDue() {
+	if now >= x.askDue() {
 		x.asked++
-		x.master = r.destination()
-		x.retryAt = now.Add(r.retryInterval())
-		r.traceRead(core.ActAskIndex, r.cfg.Core.ProcessID, x.asked, 0)
-		r.sendRequest(now, x.master, &core.ReadIndex{Origin: r.cfg.Core.ProcessID, Number: x.asked})
+		x.master = x.r.destination()
+		x.retryAt = now.Add(x.r.retryInterval())
+		x.r.traceRead(core.ActAskIndex, x.r.cfg.Core.ProcessID, x.asked, 0)
+		x.r.sendRequest(now, x.master, &core.ReadIndex{Origin: x.r.cfg.Core.ProcessID, Number: x.asked})
 	}
-	r.serveReadIndexes(now)
-	if len(x.asking) > 0 && r.node.Removed() {
-		r.failAllReads(&x.asking, ErrRemoved)
+	x.serveReadIndexes(now)
+	if len(x.asking) > 0 && x.r.node.Removed() {
+		x.r.reader.failAll(&x.asking, ErrRemoved)
 	}
 }
 
+func (x *indexReads) due(now core.Time) core.Time { return max(now, x.askDue()) }
+
 // askDue returns the time at which to send the next read index request, or core.Never. Only one
 // request is in flight at a time, so all reads that arrive in the meantime share the next one.
-func (r *Replica) askDue() core.Time {
-	x := &r.indexReads
-	master := r.destination()
+func (x *indexReads) askDue() core.Time {
+	master := x.r.destination()
 	switch {
 	case len(x.asking) == 0 || master == core.NoSeat:
 		return core.Never
@@ -89,31 +90,28 @@ func (r *Replica) askDue() core.Time {
 	}
 }
 
-func (r *Replica) onReadIndex(from origin, m *core.ReadIndex) {
-	x := &r.indexReads
+func (x *indexReads) onReadIndex(from origin, m *core.ReadIndex) {
 	x.requests = slices.DeleteFunc(x.requests, func(q indexRequest) bool { return q.from.seat == from.seat })
 	x.requests = append(x.requests, indexRequest{from: from, number: m.Number})
 }
 
 // serveReadIndexes responds to the read index requests once this node holds the lease. The clock
 // was read after the requests arrived, so no other master can have chosen anything by then.
-func (r *Replica) serveReadIndexes(now core.Time) {
-	x := &r.indexReads
-	if now < r.node.LeaseEnd() {
+func (x *indexReads) serveReadIndexes(now core.Time) {
+	if now < x.r.node.LeaseEnd() {
 		for _, q := range x.requests {
-			index := r.node.Commit()
-			r.traceRead(core.ActAnswerIndex, q.from.process, q.number, index)
-			r.sendResponse(now, q.from, &core.ReadIndexReply{Origin: q.from.process, Number: q.number, Commit: index})
+			index := x.r.node.Commit()
+			x.r.traceRead(core.ActAnswerIndex, q.from.process, q.number, index)
+			x.r.sendResponse(now, q.from, &core.ReadIndexReply{Origin: q.from.process, Number: q.number, Commit: index})
 		}
 	}
-	if now < r.node.LeaseEnd() || !r.Leads() {
+	if now < x.r.node.LeaseEnd() || !x.r.Leads() {
 		x.requests = x.requests[:0]
 	}
 }
 
-func (r *Replica) onReadIndexReply(m *core.ReadIndexReply) {
-	x := &r.indexReads
-	if m.Origin != r.cfg.Core.ProcessID || m.Number > x.asked {
+func (x *indexReads) onReadIndexReply(m *core.ReadIndexReply) {
+	if m.Origin != x.r.cfg.Core.ProcessID || m.Number > x.asked {
 		return
 	}
 	// The response to a newer request is also valid for the earlier reads. Its index is lower only

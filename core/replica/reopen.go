@@ -60,7 +60,7 @@ type reopening struct {
 func (r *Replica) reopen(now core.Time, req Reopen) {
 	pending := r.reopening.request
 	if req.Incident != nil && !req.SetAside {
-		r.recordIncident(now, *req.Incident)
+		r.incidents.record(now, *req.Incident)
 	}
 	if pending != nil {
 		if req.SetAside && !pending.SetAside {
@@ -103,19 +103,19 @@ func (r *Replica) tickReopen(now core.Time) core.Time {
 		r.step(now, core.DropMaster{})
 	}
 	r.failAllRequests(now)
-	r.tickArchiver(now)
-	r.publishFreshness()
-	r.afterSync = nil
+	r.archiving.tick(now)
+	r.freshness.tick(now)
+	r.syncer.afterSync = nil
 	r.output.Send = slices.DeleteFunc(r.output.Send, func(env core.Envelope) bool { return !neededForHandOver(env.Msg) })
 	if r.output.Fatal != nil {
 		return core.Never
 	}
-	r.startIncidentWrite(now)
-	wake := min(r.incidentWriteDue(), r.archiving.wake)
+	r.incidents.start(now)
+	wake := min(r.incidents.due(now), r.archiving.wake)
 	switch {
 	case !state.resigned:
-		r.startFeeds(now) // the next master may still need entries from this node
-		return min(wake, r.nodeWake, r.handOversDue(), r.stopDue())
+		r.feeder.start(now) // the next master may still need entries from this node
+		return min(wake, r.nodeWake, r.diskHealth.due(now), r.handOvers.due(now), r.stopping.due(now))
 	case now < state.notBefore:
 		return min(wake, state.notBefore)
 	case r.runningJobs == 0:
@@ -137,8 +137,9 @@ func (r *Replica) resignForReopen(now core.Time) {
 	if now >= r.nodeWake {
 		r.step(now, core.Tick{})
 	}
-	r.tickHandOvers(now)
-	r.tickStop(now)
+	r.diskHealth.tick(now)
+	r.handOvers.tick(now)
+	r.stopping.tick(now)
 }
 
 func (r *Replica) beginResigning(now core.Time) {
@@ -146,10 +147,9 @@ func (r *Replica) beginResigning(now core.Time) {
 	if s.tag != nil { // the checkpoint of a graceful shutdown will not be written
 		r.respond(Response{Tag: s.tag, Err: ErrReopening})
 	}
-	s.begun = true
-	s.successorDeadline = core.Never
+	s.begin()
 	if r.Leads() {
-		r.handOverForStop(now)
+		r.stopping.handOver(now)
 	} else {
 		r.reopening.resigned = true
 	}
@@ -169,40 +169,11 @@ func neededForHandOver(m core.Message) bool {
 // failAllRequests responds to every pending request. Only the updates that were proposed or sent to
 // a master have an unknown outcome.
 func (r *Replica) failAllRequests(now core.Time) {
-	r.failQueue(ErrNotMaster)
-	for prop := r.proposals.oldest(); prop != nil; prop = r.proposals.oldest() {
-		r.failProposal(r.endProposal(prop.RequestID), ErrOutcomeUnknown)
-	}
-	r.failSent()
-	r.failWaiting(ErrNoView, func(*Forwarded) bool { return true })
-	r.forwarder.arrived = nil
-	r.failQueries(core.Never, ErrNoView)
-	r.failAllReads(&r.leaseReads, ErrNotMaster)
-	r.serveReads(now)
-	r.failAdminRequests(ErrReopening)
-	r.failBackups(ErrReopening)
-}
-
-func (r *Replica) failAdminRequests(err error) {
-	a := &r.admin
-	var tags []any
-	for _, w := range a.checkpoints {
-		if !w.both {
-			tags = append(tags, w.tag)
-		}
-	}
-	for _, s := range a.shrinks {
-		tags = append(tags, s.tag)
-	}
-	if a.collapse != nil {
-		for _, request := range a.collapse.requests {
-			tags = append(tags, request.tag)
-		}
-	}
-	a.checkpoints = nil
-	a.shrinks = nil
-	a.collapse = nil
-	for _, tag := range tags {
-		r.respond(Response{Tag: tag, Err: err})
-	}
+	r.proposer.failAll()
+	r.forwarder.failAll()
+	r.queries.fail(core.Never, ErrNoView)
+	r.reader.failAll(&r.reader.leaseReads, ErrNotMaster)
+	r.reader.serve(now)
+	r.admin.failAll(ErrReopening)
+	r.backups.failAll(ErrReopening)
 }

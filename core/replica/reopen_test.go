@@ -133,7 +133,7 @@ func TestReopen_AFollowerStopsVotingAtOnceAndWaitsForItsJobs(t *testing.T) {
 	require.False(t, b.responded("u"))
 
 	b.drops = nil
-	b.nodes[f].startJob(JobRead, func() {}, func(core.Time) {})
+	b.nodes[f].feeder.startSideJob(JobRead, func() {}, func(core.Time) {})
 	b.pass(time.Second)
 	require.Empty(t, b.reopens)
 	b.hold[f] = false
@@ -355,7 +355,7 @@ func TestIncident_IsReportedOnceUntilAcknowledged(t *testing.T) {
 	b := newBench(t, 1)
 	incident := Incident{Kind: IncidentWritesLost, Text: "lost"}
 	recordAndRestart := func() {
-		b.nodes[0].recordIncident(b.now, incident)
+		b.nodes[0].incidents.record(b.now, incident)
 		b.iterate()
 		b.kill(0)
 		b.disks[0].PowerLoss(simdisk.LoseAll)
@@ -379,7 +379,7 @@ func TestIncident_IsReportedOnceUntilAcknowledged(t *testing.T) {
 		require.Empty(t, b.status(0).Incidents)
 	}
 	incident.Text = "lost again"
-	b.nodes[0].recordIncident(b.now, incident)
+	b.nodes[0].incidents.record(b.now, incident)
 	require.NoError(t, b.nodes[0].Close())
 	b.open(0)
 	require.Len(t, b.status(0).Incidents, 1)
@@ -388,7 +388,7 @@ func TestIncident_IsReportedOnceUntilAcknowledged(t *testing.T) {
 func TestIncident_DamageToTheFileIsSurvivedOrReported(t *testing.T) {
 	b := newBench(t, 1)
 	b.elect()
-	b.nodes[0].recordIncident(b.now, Incident{Kind: IncidentWritesLost, Text: "lost"})
+	b.nodes[0].incidents.record(b.now, Incident{Kind: IncidentWritesLost, Text: "lost"})
 	b.iterate()
 	for half, kind := range []IncidentKind{IncidentWritesLost, IncidentRecordLost} {
 		b.kill(0)

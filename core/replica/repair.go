@@ -24,6 +24,7 @@ import (
 
 // repair holds the state of the repairs of the log and the store.
 type repair struct {
+	activityBase
 	log   logRepair
 	store storeRepair
 	// handOverAt is the time of the next attempt to transfer leadership. It is core.Never after a
@@ -38,6 +39,7 @@ type repair struct {
 
 // fileRepair is the state that the repairs of the log and of the store have in common.
 type fileRepair struct {
+	r       *Replica
 	found   error     // the damage, or nil if the file needs no repair
 	lost    bool      // true if a file is missing or unusable, so that a restart would not find its data
 	last    string    // description of the most recent damage
@@ -47,8 +49,13 @@ type fileRepair struct {
 	findings, repairs uint64
 }
 
+func (p *repair) init(core.Time) {
+	p.log.r = p.r
+	p.store.r = p.r
+}
+
 // noteDamage begins the repair of a file, unless one is in progress.
-func (r *Replica) noteDamage(now core.Time, f *fileRepair, err error, lost bool) {
+func (f *fileRepair) noteDamage(now core.Time, err error, lost bool) {
 	if f.found == nil {
 		f.findings++
 	}
@@ -57,116 +64,92 @@ func (r *Replica) noteDamage(now core.Time, f *fileRepair, err error, lost bool)
 		f.last = withoutAdvice(err)
 		f.lost = lost
 		f.retryAt = now
-		r.repair.handOverAt = now
+		f.r.repair.handOverAt = now
 	}
 }
 
 // noteDamageAtStart counts the damage, if any, that was found while the log was opened. The log and the
 // Node repair such damage without the steps in this file, but it is just as much a sign of a failing disk.
-func (r *Replica) noteDamageAtStart(damage string) {
+func (p *repair) noteDamageAtStart(damage string) {
 	if damage == "" {
 		return
 	}
-	r.repair.mending = true
-	r.repair.log.findings++
-	r.repair.log.last = damage
+	p.mending = true
+	p.log.findings++
+	p.log.last = damage
 }
 
 // repaired returns the state of a file whose repair is complete.
 func (f *fileRepair) repaired() fileRepair {
-	return fileRepair{last: f.last, findings: f.findings, repairs: f.repairs + 1}
+	return fileRepair{r: f.r, last: f.last, findings: f.findings, repairs: f.repairs + 1}
 }
 
-func (r *Replica) repairing() bool { return r.repair.log.found != nil || r.repair.store.found != nil }
+func (p *repair) active() bool { return p.log.found != nil || p.store.found != nil }
 
-// tickRepair collects the damage that other goroutines have found, and advances the repairs.
-func (r *Replica) tickRepair(now core.Time) {
-	if r.stopping.failure != nil {
+// tick collects the damage that other goroutines have found, and advances the repairs.
+func (p *repair) tick(now core.Time) {
+	if p.r.stopping.failure != nil {
 		return
 	}
-	if r.repair.mending && len(r.log.Stats().Damage) == 0 {
-		r.repair.mending = false
-		r.repair.log.repairs++
+	if p.mending && len(p.r.log.Stats().Damage) == 0 {
+		p.mending = false
+		p.log.repairs++
 	}
-	if r.repair.log.found == nil {
-		r.noteLogError(now, r.log.ReadDamage())
+	if p.log.found == nil {
+		p.noteLogError(now, p.r.log.ReadDamage())
 	}
-	if r.repair.store.found == nil {
-		if err := r.sm.Damage(); err != nil {
-			r.noteDamage(now, &r.repair.store.fileRepair, err, false)
+	if p.store.found == nil {
+		if err := p.r.sm.Damage(); err != nil {
+			p.store.noteDamage(now, err, false)
 		}
 	}
-	if r.repair.announced != r.repairing() {
-		r.repair.announced = r.repairing()
-		r.announceMaintenance(now)
-		r.reportSpace(now) // a damaged node must not confirm that a peer may delete its store
+	if p.announced != p.active() {
+		p.announced = p.active()
+		p.r.admin.announceMaintenance(now)
+		p.r.discarder.reportSpace(now) // a damaged node must not confirm that a peer may delete its store
 	}
-	if now >= r.repairHandOverDue() {
-		r.repair.handOverAt = now.Add(r.handOverTimeout() / 4)
-		r.tryHandOver(now, &handOver{to: core.NoSeat, temporary: true, onDone: func(_ core.Time, err error) {
+	if now >= p.handOverDue() {
+		p.handOverAt = now.Add(p.r.handOverTimeout() / 4)
+		p.r.handOvers.try(now, &handOver{to: core.NoSeat, temporary: true, onDone: func(_ core.Time, err error) {
 			if err == nil || RefusedFor(err, core.ReasonOnlyVoter) {
-				r.repair.handOverAt = core.Never
+				p.handOverAt = core.Never
 			}
 		}})
 	}
-	r.tickLogRepair(now)
-	r.tickStoreRepair(now)
+	p.log.tick(now)
+	p.store.tick(now)
 }
 
-// repairHandOverDue returns the time at which a damaged master tries to transfer leadership, or
+// handOverDue returns the time at which a damaged master tries to transfer leadership, or
 // core.Never.
-func (r *Replica) repairHandOverDue() core.Time {
-	if !r.repairing() || !r.Leads() || r.stopping.begun {
+func (p *repair) handOverDue() core.Time {
+	if !p.active() || !p.r.Leads() || p.r.stopping.begun {
 		return core.Never
 	}
-	return r.repair.handOverAt
+	return p.handOverAt
 }
 
-// repairDue returns the time at which tickRepair must run next, or core.Never.
-func (r *Replica) repairDue() core.Time {
-	if r.stopping.failure != nil {
+// due returns the time at which tick must run next, or core.Never.
+func (p *repair) due(now core.Time) core.Time {
+	if p.r.stopping.failure != nil {
 		return core.Never
 	}
-	return min(r.repairHandOverDue(), r.logRepairDue(), r.storeRepairDue(), r.reopenForEntryDue())
+	return min(p.handOverDue(), p.log.due(now), p.store.due(now), p.log.reopenForEntryDue())
 }
 
-// noteSynced records that the log is synced up to position, and acknowledges the writes unless a
-// file is missing. A write to a removed file succeeds, but no restart would find it. A log without
-// its store is incomplete too, and every other node may have lost the same files. A node that is
-// being reopened does not count its own votes either.
-func (r *Replica) noteSynced(now core.Time, position core.Position) {
-	r.synced = max(r.synced, position)
-	if r.synced > r.durable && !r.repair.log.lost && !r.repair.store.lost && !r.Reopening() {
-		r.durable = r.synced
-		r.noteDurableCommit()
-		r.sendSynced()
-		r.step(now, core.Durable{Through: r.durable})
-	}
-	if r.checkpointer.nextSliceAt == core.Never && r.mayStore(r.checkpointer.position) {
-		r.checkpointer.nextSliceAt = now
-	}
-}
-
-// mayStore reports whether the store file may receive the state that the node had at the given log
-// position. The store must not get ahead of the log, unless the log is lost and will be written
-// again to continue from the store.
-func (r *Replica) mayStore(position core.Position) bool {
-	return r.synced >= position || r.repair.log.lost
-}
-
-// checkpointForRepair requests that both checkpoints include the applied state, if the store can
+// requestCheckpoint requests that both checkpoints include the applied state, if the store can
 // still be written.
-func (r *Replica) checkpointForRepair() {
-	if !r.rebuilding && !r.repair.store.readOnly && !r.awaitsRepairCheckpoint() {
-		r.admin.checkpoints = append(r.admin.checkpoints, checkpointWait{instance: r.applier.applied, both: true, forRepair: true})
+func (p *repair) requestCheckpoint() {
+	if !p.r.rebuilding && !p.store.readOnly && !p.awaitsCheckpoint() {
+		p.r.admin.requestCheckpoint(checkpointWait{both: true, forRepair: true})
 	}
 }
 
-// awaitsRepairCheckpoint reports whether the checkpoints for a repair are still being written.
-func (r *Replica) awaitsRepairCheckpoint() bool {
-	for k := range r.admin.checkpoints {
-		if r.admin.checkpoints[k].forRepair {
-			return !r.rebuilding
+// awaitsCheckpoint reports whether the checkpoints for a repair are still being written.
+func (p *repair) awaitsCheckpoint() bool {
+	for k := range p.r.admin.checkpoints {
+		if p.r.admin.checkpoints[k].forRepair {
+			return !p.r.rebuilding
 		}
 	}
 	return false
@@ -211,8 +194,10 @@ func withoutAdvice(err error) string {
 	return text
 }
 
-func (r *Replica) repairStatus() RepairStatus {
-	s := RepairStatus{Log: r.repair.log.status(), Store: r.repair.store.status()}
+func (p *repair) describe(_ core.Time, s *Status) { s.Repair = p.status() }
+
+func (p *repair) status() RepairStatus {
+	s := RepairStatus{Log: p.log.status(), Store: p.store.status()}
 	if !s.Damaged() {
 		return s
 	}
@@ -223,21 +208,21 @@ func (r *Replica) repairStatus() RepairStatus {
 	if s.Store.Damage != "" {
 		notes = append(notes, fmt.Sprintf("the store is damaged (%s)", s.Store.Damage))
 	}
-	outlook, stuck := r.repairOutlook()
+	outlook, stuck := p.outlook()
 	s.Stuck = stuck
 	s.Note = strings.Join(notes, " and ") + ": " + outlook
 	return s
 }
 
-// repairOutlook describes how the repair will continue, and reports whether it cannot succeed.
-func (r *Replica) repairOutlook() (text string, stuck bool) {
-	log, store := &r.repair.log, &r.repair.store
+// outlook describes how the repair will continue, and reports whether it cannot succeed.
+func (p *repair) outlook() (text string, stuck bool) {
+	log, store := &p.log, &p.store
 	// A node that has lost files holds data that exists only in its memory and its open files.
 	caution := ""
 	if log.lost || store.lost {
 		caution = ". It acknowledges no updates until then. Do not stop it unless the other nodes are healthy"
 	}
-	if !r.needsSnapshot() {
+	if !p.needsSnapshot() {
 		text = "the node is repairing it from its own data"
 		if failure := strings.Trim(log.failure+", "+store.failure, ", "); failure != "" {
 			text += " (the last attempt failed: " + failure + ")"
@@ -245,15 +230,16 @@ func (r *Replica) repairOutlook() (text string, stuck bool) {
 		return text + caution, false
 	}
 	var awaited []string
-	sources := r.snapshotSources()
+	sources := p.r.snapshotSources()
 	for _, seat := range sources {
 		if !store.refused.Has(seat) {
-			awaited = append(awaited, r.node.NameOf(seat))
+			awaited = append(awaited, p.r.node.NameOf(seat))
 		}
 	}
-	advice := "stop the node and run arakoon cluster recover " + r.cfg.nodeName()
+	advice := "stop the node and run arakoon cluster recover " + p.r.cfg.nodeName()
 	if caution != "" {
-		advice = "save the readable data for a later arakoon load (arakoon node backup " + r.cfg.nodeName() + " FILE --allow-stale), because stopping the node destroys its open files, and then " + advice
+		advice = "save the readable data for a later arakoon load (arakoon node backup " + p.r.cfg.nodeName() +
+			" FILE --allow-stale), because stopping the node destroys its open files, and then " + advice
 	}
 	switch {
 	case len(sources) == 0:
@@ -261,8 +247,8 @@ func (r *Replica) repairOutlook() (text string, stuck bool) {
 	case len(awaited) == 0:
 		return "its own data does not suffice for a repair and no other node has an intact store. Keep the files of all nodes. Next: " +
 			advice + ", with --from for a copy of each other node's directory", true
-	case r.installer.phase != installIdle && r.installer.incoming != nil:
-		return "the node is fetching a snapshot from " + r.node.NameOf(r.installer.source) + caution, false
+	case p.r.installer.phase != installIdle && p.r.installer.incoming != nil:
+		return "the node is fetching a snapshot from " + p.r.node.NameOf(p.r.installer.source) + caution, false
 	default:
 		return "the node is waiting for a snapshot from " + strings.Join(awaited, " or ") + caution + ". If no other node can be brought back, " + advice, false
 	}
@@ -270,12 +256,12 @@ func (r *Replica) repairOutlook() (text string, stuck bool) {
 
 // noteLogError begins the repair of the log if err reports damage or a missing file. It returns
 // false for any other error.
-func (r *Replica) noteLogError(now core.Time, err error) bool {
+func (p *repair) noteLogError(now core.Time, err error) bool {
 	lost := errors.Is(err, tlog.ErrMissing)
 	if !lost && !errors.Is(err, tlog.ErrDamaged) {
 		return false
 	}
-	r.noteDamage(now, &r.repair.log.fileRepair, err, lost)
-	r.noteSynced(now, r.synced) // a checkpoint no longer waits for a log that is lost
+	p.log.noteDamage(now, err, lost)
+	p.r.syncer.noteSynced(now, p.r.syncer.synced) // a checkpoint no longer waits for a log that is lost
 	return true
 }

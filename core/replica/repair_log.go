@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -37,99 +36,86 @@ type logRepair struct {
 // includes an unreadable entry.
 const snapshotPatience = 4
 
-// logRepairDue returns the time of the next step of the log's repair, or core.Never.
+// noteApplyBlocked records that the next entry to apply is unreadable.
+func (l *logRepair) noteApplyBlocked() { l.blocksApply = true }
+
+// due returns the time of the next step of the log's repair, or core.Never.
 //
 // A log that is only damaged is left alone while the store is being repaired, because it may be the
 // only other copy of the store's data.
-func (r *Replica) logRepairDue() core.Time {
-	l := &r.repair.log
+func (l *logRepair) due(core.Time) core.Time {
 	switch {
-	case l.found == nil || r.syncing || r.maintenance.busy || r.quiescing() || r.awaitsRepairCheckpoint():
+	case l.found == nil || l.r.syncer.busy() || l.r.maintenance.busy() || l.r.quiescing() ||
+		l.r.repair.awaitsCheckpoint():
 		return core.Never
-	case !l.lost && (r.repair.store.found != nil || r.installer.logBase != 0 || r.rebuilding || r.stopping.begun):
+	case !l.lost && (l.r.repair.store.found != nil || l.r.installer.logBase != 0 || l.r.rebuilding || l.r.stopping.begun):
 		return core.Never
 	default:
 		return l.retryAt
 	}
 }
 
-// tickLogRepair requests the checkpoints for a rewrite, or starts the rewrite. The first attempt for
+// tick requests the checkpoints for a rewrite, or starts the rewrite. The first attempt for
 // a lost log does not wait for checkpoints, because a crash would lose the log for good.
-func (r *Replica) tickLogRepair(now core.Time) {
-	l := &r.repair.log
-	if now >= r.reopenForEntryDue() {
-		r.reopen(now, Reopen{Reason: fmt.Sprintf("the log entry of instance %d is damaged and no peer has sent a snapshot", l.needed)})
+func (l *logRepair) tick(now core.Time) {
+	if now >= l.reopenForEntryDue() {
+		l.r.reopen(now, Reopen{Reason: fmt.Sprintf(
+			"the log entry of instance %d is damaged and no peer has sent a snapshot", l.needed)})
 		return
 	}
-	if now < r.logRepairDue() {
+	if now < l.due(now) {
 		return
 	}
 	if !l.checkpointed && (!l.lost || l.failure != "") {
 		l.checkpointed = true
-		r.checkpointForRepair()
-		if r.awaitsRepairCheckpoint() {
+		l.r.repair.requestCheckpoint()
+		if l.r.repair.awaitsCheckpoint() {
 			return
 		}
 	}
-	floor := max(r.restartNeedsFrom(), 1) - 1
-	r.syncing = true
+	floor := max(l.r.maintenance.restartNeedsFrom(), 1) - 1
 	l.rewriting = true
-	r.dropOutdatedVotes()
-	j := r.log.NextRewrite(max(floor, r.installer.logBase), r.installer.setting, r.node.Uncommitted())
+	l.r.syncer.dropOutdatedVotes()
+	j := l.r.log.NextRewrite(max(floor, l.r.installer.logBase), l.r.installer.setting, l.r.node.Uncommitted())
 	var storeLost bool
 	run := func() {
 		j.Run()
-		storeLost = r.sm.Detached() // the store may have been removed together with the log
+		storeLost = l.r.sm.Detached() // the store may have been removed together with the log
 	}
-	r.startJob(JobSync, run, func(now core.Time) {
+	l.r.syncer.startJob(JobSync, run, func(now core.Time) {
 		if storeLost {
-			r.noteDamage(now, &r.repair.store.fileRepair, errStoreLost, true)
+			l.r.repair.store.noteDamage(now, errStoreLost, true)
 		}
-		r.finishRewrite(now, j)
+		l.finishRewrite(now, j)
 	})
 }
 
-// dropOutdatedVotes discards the deferred messages that may describe an entry which a higher ballot
-// has since replaced. A rewrite stores only the newest entry of each instance, so the older one would
-// never become durable. A candidate that still needs a promise asks for it again.
-func (r *Replica) dropOutdatedVotes() {
-	r.afterSync = slices.DeleteFunc(r.afterSync, func(d deferredSend) bool {
-		vote, isVote := d.env.Msg.(*core.Accepted)
-		return isVote && vote.B.Less(r.node.Promised()) || d.env.Msg.Kind() == core.KindPromise
-	})
-}
-
-func (r *Replica) finishRewrite(now core.Time, j *tlog.RewriteJob) {
-	l := &r.repair.log
-	r.syncing = false
+func (l *logRepair) finishRewrite(now core.Time, j *tlog.RewriteJob) {
 	l.rewriting = false
-	synced, err := r.log.FinishRewrite(j)
+	synced, err := l.r.log.FinishRewrite(j)
 	switch {
-	case r.log.Failed():
-		r.output.Fatal = fmt.Errorf("stopping because the log could not be written again: %w", err)
+	case l.r.log.Failed():
+		l.r.output.Fatal = fmt.Errorf("stopping because the log could not be written again: %w", err)
 	case err != nil:
-		r.retryRewrite(now, err)
+		l.retryRewrite(now, err)
 	default:
 		*l = logRepair{fileRepair: l.repaired()}
-		r.installer.logBase = 0
-		r.space.full = false
-		r.maintenance.scheduleSoon(now)
-		r.noteSynced(now, synced)
+		l.r.installer.noteLogRestarted(now)
+		l.r.syncer.noteSynced(now, synced)
 	}
 }
 
-func (r *Replica) retryRewrite(now core.Time, err error) {
-	l := &r.repair.log
+func (l *logRepair) retryRewrite(now core.Time, err error) {
 	var gone *tlog.UnavailableError
-	if errors.As(err, &gone) && l.checkpointed && l.blocksApply && !r.rebuilding {
-		l.needed = max(gone.Instance, r.applier.applied+1)
+	if errors.As(err, &gone) && l.checkpointed && l.blocksApply && !l.r.rebuilding {
+		l.needed = max(gone.Instance, l.r.applier.applied+1)
 		if !l.lost && !errors.Is(gone.Err, disk.ErrIO) {
-			l.reopenAt = now.Add(snapshotPatience * r.cfg.Core.LeasePeriod)
+			l.reopenAt = now.Add(snapshotPatience * l.r.cfg.Core.LeasePeriod)
 		}
-		r.halt(now)
+		l.r.halt(now)
 	}
 	if l.failure != "" || gone == nil {
-		l.retryAt = now.Add(r.cfg.Core.LeasePeriod / 4)
+		l.retryAt = now.Add(l.r.cfg.Core.LeasePeriod / 4)
 	}
 	l.failure = withoutAdvice(err)
 	l.checkpointed = false
@@ -138,9 +124,9 @@ func (r *Replica) retryRewrite(now core.Time, err error) {
 // reopenForEntryDue returns the time at which a node that cannot apply an unreadable entry reopens
 // its log, or core.Never. Its peers may be unable to write a snapshot for the same reason. Recovery
 // then reports the entry as lost, and the node learns it again like after a restart.
-func (r *Replica) reopenForEntryDue() core.Time {
-	l := &r.repair.log
-	if l.reopenAt == 0 || l.lost || r.repair.store.found != nil || r.installer.incoming != nil || r.stopping.begun || len(r.snapshotSources()) == 0 {
+func (l *logRepair) reopenForEntryDue() core.Time {
+	if l.reopenAt == 0 || l.lost || l.r.repair.store.found != nil || l.r.installer.incoming != nil ||
+		l.r.stopping.begun || len(l.r.snapshotSources()) == 0 {
 		return core.Never
 	}
 	return l.reopenAt

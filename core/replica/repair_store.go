@@ -46,50 +46,29 @@ const (
 // errStoreLost is the damage of a store whose file was removed.
 var errStoreLost = errors.New("the store file was removed or replaced while the node was running")
 
-// noteStoreHalted begins the repair of a store whose damage has stopped a checkpoint, an apply job
+// noteHalted begins the repair of a store whose damage has stopped a checkpoint, an apply job
 // or its opening.
-func (r *Replica) noteStoreHalted(now core.Time, err error, apply bool) {
-	r.noteDamage(now, &r.repair.store.fileRepair, err, false)
-	r.repair.store.readOnly = true
-	r.repair.handOverAt = now
+func (s *storeRepair) noteHalted(now core.Time, err error, apply bool) {
+	s.noteDamage(now, err, false)
+	s.readOnly = true
+	s.r.repair.handOverAt = now
 	if apply {
-		r.halt(now)
+		s.r.halt(now)
 	}
-}
-
-// halt stops applying entries and serving reads until the store has been replaced. Unlike rebuild,
-// it leaves the store as it is. The node continues to vote.
-func (r *Replica) halt(now core.Time) {
-	if r.rebuilding {
-		return
-	}
-	r.rebuilding = true
-	r.readFloor = max(r.readFloor, r.applier.applied)
-	r.publishView(nil, 0)
-	withdraw := func(now core.Time, _ error) {
-		if r.rebuilding {
-			r.step(now, core.Rebuild{})
-		}
-	}
-	if r.Leads() {
-		r.tryHandOver(now, &handOver{to: core.NoSeat, temporary: true, deadline: now.Add(r.handOverTimeout()), onDone: withdraw})
-		return
-	}
-	withdraw(now, nil)
 }
 
 // needsSnapshot reports whether a repair depends on a peer.
-func (r *Replica) needsSnapshot() bool {
-	return r.repair.store.found != nil && r.repair.store.source == fromPeers || r.repair.log.needed != 0
+func (p *repair) needsSnapshot() bool {
+	return p.store.found != nil && p.store.source == fromPeers || p.log.needed != 0
 }
 
 // prefersOwnData reports whether the store is being repaired without a peer.
-func (r *Replica) prefersOwnData() bool { return r.repair.store.found != nil && !r.needsSnapshot() }
+func (p *repair) prefersOwnData() bool { return p.store.found != nil && !p.needsSnapshot() }
 
 // snapshotFloor returns the lowest instance that a snapshot must include for the log to continue
 // from it.
-func (r *Replica) snapshotFloor() core.Instance {
-	return max(r.log.Stats().Base-1, r.repair.log.needed)
+func (p *repair) snapshotFloor() core.Instance {
+	return max(p.r.log.Stats().Base-1, p.log.needed)
 }
 
 // snapshotSources returns the other members of the cluster.
@@ -102,153 +81,141 @@ func (r *Replica) snapshotSources() (seats []core.Seat) {
 	return seats
 }
 
-// storeRepairDue returns the time at which the next attempt to repair the store begins, or
+// due returns the time at which the next attempt to repair the store begins, or
 // core.Never.
-func (r *Replica) storeRepairDue() core.Time {
-	s := &r.repair.store
+func (s *storeRepair) due(core.Time) core.Time {
 	switch {
-	case s.found == nil || r.installer.phase != installIdle || r.installer.busy || r.quiescing() || r.awaitsRepairCheckpoint():
+	case s.found == nil || s.r.installer.phase != installIdle || s.r.installer.busy() || s.r.quiescing() ||
+		s.r.repair.awaitsCheckpoint():
 		return core.Never
-	case r.stopping.begun && !s.lost:
+	case s.r.stopping.begun && !s.lost:
 		return core.Never
-	case r.needsSnapshot() && (r.rebuilding || r.stopping.begun): // a halted Node selects the peers itself
+	case s.r.repair.needsSnapshot() && (s.r.rebuilding || s.r.stopping.begun): // a halted Node selects the peers itself
 		return core.Never
-	case r.prefersOwnData() && r.repair.log.lost && (r.repair.log.failure == "" || !s.readOnly):
+	case s.r.repair.prefersOwnData() && s.r.repair.log.lost && (s.r.repair.log.failure == "" || !s.readOnly):
 		return core.Never // the replacement needs the log
 	default:
 		return s.retryAt
 	}
 }
 
-// tickStoreRepair begins an attempt, or continues building a replacement from the node's own data.
-func (r *Replica) tickStoreRepair(now core.Time) {
-	s := &r.repair.store
-	for now >= r.storeRepairDue() {
-		r.beginStoreRepair(now)
+// tick begins an attempt, or continues building a replacement from the node's own data.
+func (s *storeRepair) tick(now core.Time) {
+	for now >= s.due(now) {
+		s.begin(now)
 	}
-	switch in := &r.installer; {
-	case s.own == nil || in.phase != installBuilding || in.busy:
+	switch in := &s.r.installer; {
+	case s.own == nil || in.phase != installBuilding || in.busy():
 	case !s.complete:
-		r.extendReplacement()
-	case r.mayStore(s.position):
-		r.awaitQuiescence(now)
+		s.extendReplacement()
+	case s.r.syncer.mayStore(s.position):
+		s.r.installer.awaitQuiescence(now)
 	}
 }
 
-func (r *Replica) beginStoreRepair(now core.Time) {
-	s := &r.repair.store
+func (s *storeRepair) begin(now core.Time) {
 	switch {
-	case r.needsSnapshot():
-		r.askNextPeer(now)
-	case r.repair.log.lost, s.source == fromLog && r.log.Stats().Base > 1:
+	case s.r.repair.needsSnapshot():
+		s.askNextPeer(now)
+	case s.r.repair.log.lost, s.source == fromLog && s.r.log.Stats().Base > 1:
 		s.source = fromPeers
 	case s.source == fromLog:
-		r.beginReplacement(now, r.sm.Replay)
+		s.beginReplacement(now, s.r.sm.Replay)
 	case !s.checkpointed: // the copy then depends on as little of the log as possible
 		s.checkpointed = true
-		r.checkpointForRepair()
+		s.r.repair.requestCheckpoint()
 	default:
-		r.beginReplacement(now, r.sm.Copy)
+		s.beginReplacement(now, s.r.sm.Copy)
 	}
 }
 
 // askNextPeer begins to fetch a snapshot from the next member, and pauses after the last one. The
 // master is asked last, because it has the most work.
-func (r *Replica) askNextPeer(now core.Time) {
-	s := &r.repair.store
-	sources := r.snapshotSources()
-	if k := slices.Index(sources, r.node.Master()); k >= 0 {
-		sources = append(slices.Delete(sources, k, k+1), r.node.Master())
+func (s *storeRepair) askNextPeer(now core.Time) {
+	sources := s.r.snapshotSources()
+	if k := slices.Index(sources, s.r.node.Master()); k >= 0 {
+		sources = append(slices.Delete(sources, k, k+1), s.r.node.Master())
 	}
 	for _, seat := range sources {
 		if !s.asked.Has(seat) {
 			s.asked = s.asked.With(seat)
-			r.beginFetching(now, core.SnapshotSource{From: seat}, false)
+			s.r.installer.beginFetching(now, core.SnapshotSource{From: seat}, false)
 			return
 		}
 	}
 	s.asked = 0
-	s.retryAt = now.Add(r.cfg.Core.LeasePeriod)
+	s.retryAt = now.Add(s.r.cfg.Core.LeasePeriod)
 }
 
-func (r *Replica) beginReplacement(now core.Time, begin func() (core.Replacement, error)) {
-	s := &r.repair.store
-	r.abortImport()
+func (s *storeRepair) beginReplacement(now core.Time, begin func() (core.Replacement, error)) {
+	s.r.installer.abortImport()
 	own, err := begin()
 	if err != nil {
-		r.replacementFailed(now, err)
+		s.replacementFailed(now, err)
 		return
 	}
 	s.own = own
 	s.complete = false
-	r.installer.phase = installBuilding
-	r.installer.instance = own.Instance()
+	s.r.installer.beginBuilding(own.Instance())
 }
 
 // extendReplacement starts the next job that builds the replacement. A replay continues until it
 // has reached the state that the node has at that time.
-func (r *Replica) extendReplacement() {
-	s := &r.repair.store
+func (s *storeRepair) extendReplacement() {
 	own := s.own
-	through := r.applier.applied
-	if r.rebuilding {
-		through = r.applier.commit
+	through := s.r.applier.applied
+	if s.r.rebuilding {
+		through = s.r.applier.commit
 	}
 	var read *tlog.ReadJob
 	var entries []core.Entry
 	if from := own.Instance() + 1; s.source == fromLog && from <= through {
-		maxBytes := r.log.StepBytes(applyBytes)
-		if entries = r.log.Cached(from, through, maxBytes); len(entries) == 0 {
-			read = r.log.NextRead(from, through, maxBytes)
+		maxBytes := s.r.log.StepBytes(applyBytes)
+		if entries = s.r.log.Cached(from, through, maxBytes); len(entries) == 0 {
+			read = s.r.log.NextRead(from, through, maxBytes)
 		}
 	}
-	r.installer.busy = true
 	if read == nil {
-		r.startExtend(entries, through)
+		s.startExtend(entries, through)
 		return
 	}
-	r.startJob(JobImport, read.Run, func(now core.Time) {
-		entries, err := r.log.FinishRead(read)
+	s.r.installer.startJob(JobImport, read.Run, func(now core.Time) {
+		entries, err := s.r.log.FinishRead(read)
 		switch {
-		case err == nil && !r.Reopening():
-			r.startExtend(entries, through)
-		case err == nil, errors.Is(err, tlog.ErrMoved):
-			r.installer.busy = false
+		case err == nil && !s.r.Reopening():
+			s.startExtend(entries, through)
+		case err == nil, errors.Is(err, tlog.ErrMoved): // a later Flush may repeat the read
 		default:
-			r.installer.busy = false
-			r.noteLogError(now, err)
-			r.replacementFailed(now, err)
+			s.r.repair.noteLogError(now, err)
+			s.replacementFailed(now, err)
 		}
 	})
 }
 
-func (r *Replica) startExtend(entries []core.Entry, through core.Instance) {
-	s := &r.repair.store
+func (s *storeRepair) startExtend(entries []core.Entry, through core.Instance) {
 	own := s.own
 	var complete bool
 	var err error
-	r.startJob(JobImport, func() { complete, err = own.Extend(entries) }, func(now core.Time) {
-		r.installer.busy = false
+	s.r.installer.startJob(JobImport, func() { complete, err = own.Extend(entries) }, func(now core.Time) {
 		if err != nil {
-			r.replacementFailed(now, err)
+			s.replacementFailed(now, err)
 			return
 		}
 		s.complete = complete && (s.source == fromCopy || own.Instance() >= through)
-		s.position = r.appended
+		s.position = s.r.syncer.appended
 	})
 }
 
 // replacementFailed ends an attempt to repair the store from the node's own data. The same source is
 // tried again later, unless it has proved to be unusable.
-func (r *Replica) replacementFailed(now core.Time, err error) {
-	s := &r.repair.store
-	r.abortImport()
-	r.abandonInstall(now, withoutAdvice(err))
-	r.discarder.noteWrite(now, forSnapshot, err)
+func (s *storeRepair) replacementFailed(now core.Time, err error) {
+	s.r.installer.abortImport()
+	s.r.installer.abandon(now, withoutAdvice(err))
+	s.r.discarder.noteWrite(now, forSnapshot, err)
 	s.failure = withoutAdvice(err)
 	if !rulesOutSource(err) {
 		s.checkpointed = false
-		s.retryAt = now.Add(r.cfg.Core.LeasePeriod)
+		s.retryAt = now.Add(s.r.cfg.Core.LeasePeriod)
 		return
 	}
 	s.source++
@@ -265,20 +232,36 @@ func rulesOutSource(err error) bool {
 // errLogMovedOn ends the installation of a store file from which the log cannot continue.
 var errLogMovedOn = errors.New("the new store ends before the start of the local log")
 
-// storeReplaced ends the repairs that the new store file completes.
-func (r *Replica) storeReplaced(now core.Time) {
-	s := &r.repair.store
-	r.storeGeneration++
-	s.refused = 0
-	if s.found != nil {
-		*s = storeRepair{fileRepair: s.repaired()}
+// noteStoreReplaced ends the repairs that the new store file completes.
+func (p *repair) noteStoreReplaced() {
+	p.store.own = nil
+	p.store.refused = 0
+	if p.store.found != nil {
+		p.store = storeRepair{fileRepair: p.store.repaired()}
 	}
-	l := &r.repair.log
-	l.blocksApply = false
-	l.needed = 0
-	l.reopenAt = 0
-	r.noteSynced(now, r.synced)
+	p.log.blocksApply = false
+	p.log.needed = 0
+	p.log.reopenAt = 0
 }
+
+// noteDiscarded makes a running repair wait for a snapshot, because the damaged store has been deleted.
+func (s *storeRepair) noteDiscarded() {
+	if s.found != nil {
+		s.source = fromPeers
+	}
+}
+
+// abortReplacement discards the replacement that is being built from the node's own data, if any.
+func (s *storeRepair) abortReplacement() {
+	if s.own != nil {
+		s.own.Abort()
+		s.own = nil
+	}
+}
+
+// noteOffered and noteRefused record whether a peer has a usable snapshot.
+func (s *storeRepair) noteOffered(peer core.Seat) { s.refused &^= core.SeatSet(0).With(peer) }
+func (s *storeRepair) noteRefused(peer core.Seat) { s.refused = s.refused.With(peer) }
 
 // refuseDamagedStore returns an error if the store could not be opened and the node has no log. Such
 // a node must not start empty, because it could found a new cluster in place of the old one.

@@ -68,7 +68,7 @@ func TestRepair_ADamagedNodeDoesNotConfirmADiscard(t *testing.T) {
 		}
 		require.True(t, confirms(), name)
 		r := b.nodes[f]
-		r.noteDamage(b.now, damaged(r), errors.New("damage"), false)
+		damaged(r).noteDamage(b.now, errors.New("damage"), false)
 		damaged(r).retryAt = core.Never
 		b.flush(f)
 		require.False(t, confirms(), name)
@@ -112,7 +112,7 @@ func TestRepair_AnUnreadableEntryThatIsNotAppliedYetComesFromAPeer(t *testing.T)
 	b.hold[f] = false
 	b.until("the finding", func() bool { return b.nodes[f].repair.log.blocksApply })
 	b.awaitUpdate(f, "last")
-	b.until("the repair", func() bool { return !b.nodes[f].repairing() })
+	b.until("the repair", func() bool { return !b.nodes[f].repair.active() })
 	b.kill(f)
 	b.open(f)
 	b.awaitUpdate(f, "last")
@@ -185,7 +185,7 @@ func TestSuccession_ANodeWithADamagedLogStaysFencedAndKeepsItsFiles(t *testing.T
 			require.Equal(t, disk, b.status(m).Incarnation)
 			require.Contains(t, b.status(m).Waiting, "keeps its files, because")
 			if !restartFirst {
-				b.nodes[m].noteLogError(b.now, tlog.ErrDamaged)
+				b.nodes[m].repair.noteLogError(b.now, tlog.ErrDamaged)
 				b.awaitLogRepair(m)
 			}
 			b.kill(m)

@@ -5,6 +5,7 @@ import "github.com/openvstorage/arakoon-go/core"
 // replay tracks a node's return to the state that it had before it was restarted. The state machine
 // opens at its last checkpoint, so a read in the meantime would go back in time.
 type replay struct {
+	activityBase
 	from    core.Instance // last instance in the checkpoint
 	through core.Instance // recovered commit index
 	// last is the last recovered entry. The node may have applied it, because the commit index
@@ -18,37 +19,49 @@ type replay struct {
 	done       bool
 }
 
+func (p *replay) init(now core.Time) {
+	p.from = p.r.sm.Applied()
+	p.through = p.r.node.Commit()
+	p.last = p.r.node.Last()
+	p.blank = p.r.node.Cluster().IsZero()
+	p.graceUntil = now.Add(p.r.electionGrace())
+}
+
+func (p *replay) describe(_ core.Time, s *Status) {
+	s.ReplayFrom = p.from
+	s.ReplayThrough = p.through
+}
+
 // Replaying reports whether the node has yet to return to the state that it had before its restart.
 // It publishes no views until then, so reads wait.
 func (r *Replica) Replaying() bool { return !r.replay.done }
 
-// tickReplay ends the replay once the node has applied everything that it may have shown to a
+// tick ends the replay once the node has applied everything that it may have shown to a
 // reader before.
-func (r *Replica) tickReplay(now core.Time) {
-	p := &r.replay
+func (p *replay) tick(now core.Time) {
 	if p.done {
 		return
 	}
 	if now >= p.graceUntil {
 		p.graceUntil = core.Never
 	}
-	applied := r.applier.applied
+	applied := p.r.applier.applied
 	graceOver := p.graceUntil == core.Never
 	switch {
 	case applied < p.through:
-	case r.freshness.until > 0, r.node.LeaseEnd() > 0:
+	case p.r.freshness.until > 0, p.r.node.LeaseEnd() > 0:
 		p.done = true
 	case p.blank:
-		p.done = graceOver && applied >= r.node.HighestKnownCommit()
+		p.done = graceOver && applied >= p.r.node.HighestKnownCommit()
 	default:
 		p.done = graceOver || applied >= p.last
 	}
 }
 
-// replayDue returns the time at which the node stops waiting for a master, or core.Never.
-func (r *Replica) replayDue() core.Time {
-	if r.replay.done {
+// due returns the time at which the node stops waiting for a master, or core.Never.
+func (p *replay) due(core.Time) core.Time {
+	if p.done {
 		return core.Never
 	}
-	return r.replay.graceUntil
+	return p.graceUntil
 }

@@ -27,47 +27,63 @@ type Replica struct {
 	sm    StateMachine
 	reads ReadView
 
-	queue      queue        // updates waiting for a free slot in the pipeline
-	proposals  proposals    // proposed updates awaiting a response
-	leaseReads waitingReads // linearizable reads waiting for a lease and a view
-	localReads waitingReads // possibly stale reads waiting for a view
+	// activities lists all work, in the order that listActivities explains. The next three lists are the
+	// parts of it that each pass of a Flush needs, so that a Flush makes no empty calls.
+	activities []activity
+	tickers    []ticker
+	starters   []starter
+	timers     []timer
 
-	// These fields hold the requests that any node can serve with the help of the master.
-	forwarder  forwarder
-	sessions   sessions
-	indexReads indexReads
-	queries    queries
+	// The following fields hold the activities that other code refers to. These serve clients.
+	proposer    proposer
+	reader      reader
+	forwarder   forwarder
+	sessions    sessions
+	indexReads  indexReads
+	queries     queries
+	leaderTasks leaderTasks
+	freshness   freshness
+	replay      replay
+	clock       timekeeper
 
+	// These maintain the log and the store.
+	syncer       syncer
 	applier      applier
-	freshness    freshness
-	feeder       feeder
-	chosenReads  chosenReads
-	hold         logHold
+	freezer      freezer
 	checkpointer checkpointer
 	maintenance  logMaintenance
 	space        spaceMonitor
 	discarder    discarder
-	installer    installer
-	exporter     exporter
-	admin        adminRequests
-	leaderTasks  leaderTasks
-	succession   succession
-	scrub        scrubber
-	repair       repair
-	backups      backups
-	archiving    archiving
 
-	stopping  stopping
+	// These handle catch-up and backups.
+	feeder      feeder
+	exporter    exporter
+	installer   installer
+	backups     backups
+	archiving   archiving
+	hold        logHold
+	chosenReads chosenReads
+	logReader   logReader
+
+	// These handle damage and recovery.
+	scrub      scrubber
+	repair     repair
+	salvager   salvager
+	divergence divergence
+	succession succession
+	incidents  incidents
+
+	// These handle admin requests and leadership.
+	admin      adminRequests
+	marker     marker
+	diskHealth diskHealth
+	handOvers  handOvers
+	stopping   stopping
+
 	reopening reopening
-	incidents incidents
-	marker    marker
-	// runningJobs is the number of jobs that have been started and not yet passed to Finish.
-	runningJobs int
-	// verdict is the last result of the digest comparison with peers. It is kept to detect changes.
-	verdict core.Verdict
-	// resetLabel is the label to add to the name of a diverged store file when it is moved aside.
-	// It is empty unless such a move is pending.
-	resetLabel string
+	// runningJobs is the number of jobs that have been started and not yet passed to Finish. sideJobs is
+	// the number of those that idle does not wait for.
+	runningJobs, sideJobs int
 	// storeGeneration counts how often the store file has been replaced.
 	storeGeneration uint64
 	// rebuilding is true if no entries can be applied until a snapshot has been installed.
@@ -80,31 +96,14 @@ type Replica struct {
 	// memory.
 	memoryFull bool
 
-	// afterSync holds the messages that must not be sent until the log has been synced further.
-	// They are ordered by the log position that they are waiting for.
-	afterSync []deferredSend
-	synced    core.Position // log position up to which all appends are synced
-	durable   core.Position // equal to synced, except that it does not advance while a file is missing
-	appended  core.Position // log position of the most recent append
-	syncing   bool          // true while a JobSync is running
-	// syncMarkerAt is the time at which to write an empty batch to the idle log, or core.Never.
-	// That batch proves to recovery that the previous one was synced.
-	syncMarkerAt core.Time
-
-	diskHealth diskHealth
-	clock      timekeeper
-
 	// output accumulates the result of the next Flush, and spareOutput is the result of the
 	// previous one. Flush swaps them to reuse their memory.
 	output, spareOutput *Output
 	nodeWake            core.Time // time at which the Node needs its next Tick
 	recovery            []string
-	replay              replay
-	counts              counters
+	elections           uint64 // number of elections won since startup
 	masters             mastersSeen
 }
-
-type counters struct{ elections, batches, syncs, updates, chunks, diverged, doubts, resent uint64 }
 
 // Reads returns the ReadView, which is safe for concurrent use.
 func (r *Replica) Reads() *ReadView { return &r.reads }
@@ -118,7 +117,7 @@ func (r *Replica) Deliver(now core.Time, env core.Envelope) {
 	if r.congested() && carriesEntries(env.Msg) {
 		return // the entries will be resent or fetched later
 	}
-	r.receiveClock(now, &env)
+	r.clock.receive(now, &env)
 	r.step(now, core.Deliver{Envelope: env})
 }
 
@@ -135,7 +134,7 @@ func carriesEntries(m core.Message) bool {
 // Finish processes the result of a job whose Run method has returned.
 func (r *Replica) Finish(now core.Time, j *Job) {
 	r.diskHealth.noteFinished(j.Kind)
-	r.runningJobs--
+	j.owner.endJob(j)
 	if r.Reopening() {
 		r.failAllRequests(now) // an apply job must not acknowledge its updates
 	}
@@ -151,9 +150,9 @@ func (r *Replica) Flush(now core.Time) *Output {
 	if r.Reopening() { // possibly since the call above
 		r.output.Wake = r.tickReopen(now)
 	}
-	r.sendClock(now)
+	r.clock.send(now)
 	r.output.Version, r.output.Since = r.node.Version()
-	clear(r.queue.refusing) // accept updates again, because this Output delivers the refusals
+	clear(r.proposer.queue.refusing) // accept updates again, because this Output delivers the refusals
 	out := r.output
 	r.output = r.spareOutput
 	r.spareOutput = out
@@ -166,82 +165,32 @@ func (r *Replica) advance(now core.Time) {
 	if now >= r.nodeWake {
 		r.step(now, core.Tick{})
 	}
-	r.tickClock(now)
-	r.endOldSessions()
-	r.tickForwarder(now)
-	r.proposeAlternately(now)
-	r.failLateQueue(now)
-	r.failLateProposals(now)
-	r.proposeFreeze(now)
 	r.tick(now)
-	r.tickQueries(now)
-	r.tickLeaderTasks(now)
-	r.tickArchiver(now)
-	r.failUnlessAccepting() // must follow every step that can end leadership
-	r.tickSessions(now)
-	r.tickReadIndex(now)
-	r.publishFreshness()
-	r.tickReplay(now)
-	r.ensureView()
-	r.serveReads(now)
-	r.failLateReads(now)
-	r.startJobs(now)
-	r.noteStarted(now)
+	if r.output.Fatal == nil && !r.Reopening() { // the log may be unusable otherwise
+		for _, a := range r.starters {
+			a.start(now)
+		}
+	}
+	r.diskHealth.noteStarted(now)
 	r.masters.note(r.node)
 	r.check()
-	r.output.Wake = min(r.nextWake(), r.forwardingDue(now), r.backupsDue(now), r.archiving.wake)
+	r.output.Wake = r.nextWake(now)
 }
 
-// tick advances the operations that are waiting for a deadline or for running jobs to finish. The
-// order of the calls matters because one operation may unblock the next, and no wake-up is
-// scheduled for work that a Flush leaves unfinished.
+// tick advances the operations that are waiting for a deadline or for running jobs to finish.
 func (r *Replica) tick(now core.Time) {
-	r.tickHandOvers(now)
-	r.tickStop(now) // must follow tickHandOvers, because it waits for the leadership transfer
-	r.tickRepair(now)
-	r.tickInstall(now) // must follow tickRepair, which may complete a replacement for the store
-	r.tickReset(now)   // must follow tickInstall, because it waits for a running install
-	r.tickDiscard(now)
-	r.tickBackups(now)
-	r.tickAdmin(now) // must follow tickReset and tickDiscard, which may discard the state, and tickBackups
-	r.tickSpace(now)
-	r.tickSuccession(now)
-	r.expireExports(now)
-	r.tickChosenReads(now)
-	r.tickHold(now)
+	for _, a := range r.tickers {
+		a.tick(now)
+	}
 }
 
 // nextWake returns the time at which Flush must run again if no input arrives.
-//
-// Each timed action has a function, such as queueDue, that returns its deadline, or core.Never
-// while the action is not possible. The action must use the same function as nextWake. Otherwise
-// the loop could spin or miss a deadline.
-func (r *Replica) nextWake() core.Time {
-	wake := min(r.nodeWake, r.queueDue(), r.proposalsDue(), r.readsDue(), r.handOversDue(),
-		r.stopDue(), r.chunkTimeoutDue(), r.leaderlessDue(), r.spaceCheckDue())
-	syncAt, blocked := r.syncDue()
-	failed := r.stopping.failure != nil
-	wake = min(wake, r.leaderTasksDue(), r.replayDue(), r.incidentWriteDue(), r.joinDue(), r.repairDue())
-	wake = min(wake, r.chosenReadsDue(), r.holdAnnouncementDue(), r.markerRemovalDue())
-	switch {
-	case r.quiescing(), failed && blocked:
-		// No further timer is needed, because a finished job or a heartbeat from the new master
-		// will wake the loop.
-		return wake
-	case failed: // no store jobs are started after a failure
-		return min(wake, syncAt)
-	default:
-		return min(wake, syncAt, r.sliceDue(), r.freezeDue(), r.maintenanceDue(), r.scrubDue())
+func (r *Replica) nextWake(now core.Time) core.Time {
+	wake := r.nodeWake
+	for _, a := range r.timers {
+		wake = min(wake, a.due(now))
 	}
-}
-
-// forwardingDue returns the time at which Flush must run again for the requests that this node
-// forwards or schedules. It returns now if the end of this Flush has made more work possible.
-func (r *Replica) forwardingDue(now core.Time) core.Time {
-	if r.queue.scheduler.Ready() {
-		return now
-	}
-	return max(now, min(r.queue.restWake(), r.forwarderDue(now), r.askDue(), r.queriesDue()))
+	return wake
 }
 
 func (o *Output) reset() {
@@ -261,28 +210,28 @@ func (r *Replica) step(now core.Time, in core.Input) {
 	eff := r.node.Step(now, in)
 	if len(eff.Append) > 0 || eff.Save {
 		r.log.Append(eff.Append, eff.State, eff.Position)
-		r.appended = eff.Position
-		r.noteStamps(now, eff.Append)
+		r.syncer.appended = eff.Position
+		r.clock.noteStamps(now, eff.Append)
 	}
 	if eff.PeersChanged {
 		r.updatePeers()
 	}
 	r.output.Send = append(r.output.Send, eff.Send...)
 	for _, env := range eff.SendAfterSync {
-		r.describeSnapshot(env.Msg)
-		r.sendAfterSync(eff.Position, env)
+		r.discarder.completePermit(env.Msg)
+		r.syncer.sendAfterSync(eff.Position, env)
 	}
 	for _, p := range eff.Proposed {
-		r.proposals.assignInstance(p)
+		r.proposer.assignInstance(p)
 	}
 	for _, f := range eff.Failed {
-		r.failProposal(r.endProposal(f.RequestID), failureError(f.Reason))
+		r.proposer.fail(r.proposer.end(f.RequestID), failureError(f.Reason))
 	}
 	for _, f := range eff.Feed {
 		r.feeder.push(f)
 	}
 	if eff.Salvage.From != 0 {
-		r.feeder.salvage = eff.Salvage
+		r.salvager.request(eff.Salvage)
 	}
 	r.applier.commit = eff.Commit
 	r.nodeWake = eff.Wake
@@ -290,7 +239,7 @@ func (r *Replica) step(now core.Time, in core.Input) {
 	install := eff.Install
 	relay := eff.Relay
 	outcomes := eff.Outcomes
-	r.checkVerdict()
+	r.divergence.checkVerdict()
 	r.checkSuperseded(now)
 	if r.node.Obsolete() {
 		r.publishView(nil, 0)
@@ -306,13 +255,13 @@ func (r *Replica) step(now core.Time, in core.Input) {
 // must pass copies.
 func (r *Replica) handleRareEffects(now core.Time, install []core.SnapshotSource, relay []core.Envelope, outcomes []core.Outcome) {
 	for _, o := range outcomes {
-		r.onOutcome(now, o)
+		r.admin.onOutcome(now, o)
 	}
 	for _, env := range relay {
 		r.onRelayed(now, env)
 	}
 	for _, src := range install {
-		r.onInstall(now, src)
+		r.installer.onInstall(now, src)
 	}
 }
 
@@ -320,27 +269,27 @@ func (r *Replica) handleRareEffects(now core.Time, install []core.SnapshotSource
 func (r *Replica) onRelayed(now core.Time, env core.Envelope) {
 	switch m := env.Msg.(type) {
 	case *core.Forward:
-		r.onForward(now, originOf(&env, m.Origin), m)
+		r.sessions.onForward(now, originOf(&env, m.Origin), m)
 	case *core.ForwardReply:
-		r.onForwardReply(now, env.From, m)
+		r.forwarder.onForwardReply(now, env.From, m)
 	case *core.ReadIndex:
-		r.onReadIndex(originOf(&env, m.Origin), m)
+		r.indexReads.onReadIndex(originOf(&env, m.Origin), m)
 	case *core.ReadIndexReply:
-		r.onReadIndexReply(m)
+		r.indexReads.onReadIndexReply(m)
 	case *core.Query:
-		r.onQuery(now, originOf(&env, m.Origin), m)
+		r.leaderTasks.onQuery(now, originOf(&env, m.Origin), m)
 	case *core.QueryReply:
-		r.onQueryReply(m)
+		r.queries.onQueryReply(m)
 	case *core.SnapshotFetch:
-		r.onSnapshotFetch(env)
+		r.exporter.onSnapshotFetch(env)
 	case *core.SnapshotChunk:
-		r.onSnapshotChunk(now, env)
+		r.installer.onSnapshotChunk(now, env)
 	case *core.LogHold:
-		r.onLogHold(now, m)
+		r.hold.onLogHold(now, m)
 	case *core.LogRead:
-		r.onLogRead(env, m)
+		r.logReader.onLogRead(env, m)
 	case *core.LogReadReply:
-		r.onLogReadReply(now, env.From, m)
+		r.chosenReads.onLogReadReply(now, env.From, m)
 	default:
 		assertf("no handler for relayed message %T", m)
 	}
@@ -349,7 +298,7 @@ func (r *Replica) onRelayed(now core.Time, env core.Envelope) {
 func (r *Replica) noteTrace(events []core.Event) {
 	for _, e := range events {
 		if e.Action == core.ActMaster {
-			r.counts.elections++
+			r.elections++
 		}
 		if r.cfg.Trace != nil {
 			r.cfg.Trace(e)
@@ -357,33 +306,11 @@ func (r *Replica) noteTrace(events []core.Event) {
 	}
 }
 
-// startJobs starts the jobs that are due. It starts none after a fatal error, because the log may
-// be unusable.
-func (r *Replica) startJobs(now core.Time) {
-	if r.output.Fatal != nil || r.Reopening() {
-		return
-	}
-	r.startIncidentWrite(now)
-	r.startMarkerRemoval(now)
-	r.startSync(now)
-	if r.stopping.failure != nil { // the next master may still need entries from this node
-		r.startFeeds(now)
-		return
-	}
-	r.startApply()
-	r.startSalvage()
-	r.startLocalRead()
-	r.startFeeds(now)
-	r.startSlice(now)
-	r.startMaintenance(now)
-	r.startExport(now)
-	r.startScrub(now)
-}
-
-// startJob adds a job to the next Output.
-func (r *Replica) startJob(kind JobKind, run func(), finish func(core.Time)) {
-	r.runningJobs++
-	r.output.Jobs = append(r.output.Jobs, &Job{Kind: kind, run: run, finish: finish})
+// reply sends msg to the sender of env.
+func (r *Replica) reply(env core.Envelope, msg core.Message) {
+	answer := r.node.Address(env.From, msg)
+	answer.ToInc = env.FromInc
+	r.output.Send = append(r.output.Send, answer)
 }
 
 // respond passes a to the host, unless the Replica made the request itself for a backup.
@@ -401,19 +328,20 @@ func (r *Replica) respond(a Response) {
 // quiescing reports whether the Replica is waiting for running jobs to finish so that the store
 // file can be replaced by a snapshot, moved aside or deleted.
 func (r *Replica) quiescing() bool {
-	return r.installer.phase == installQuiescing || r.installer.phase == installFinishing || r.resetLabel != "" || r.discarder.pending != nil
+	return r.installer.phase == installQuiescing || r.installer.phase == installFinishing ||
+		r.divergence.resetLabel != "" || r.discarder.pending != nil
 }
 
-// idle reports whether no job is running, other than log reads for peers and free space checks.
-func (r *Replica) idle() bool {
-	return !r.applier.busy && !r.checkpointer.busy && !r.syncing && !r.exporter.busy && !r.maintenance.busy && !r.installer.busy && !r.scrub.busy
-}
+// storeSuspended reports whether no job may start on the state machine, because its store file is about
+// to be replaced or because the node has failed.
+func (r *Replica) storeSuspended() bool { return r.quiescing() || r.stopping.failure != nil }
+
+// idle reports whether no job is running, other than side jobs.
+func (r *Replica) idle() bool { return r.runningJobs == r.sideJobs }
 
 // AwaitsJob reports whether the Replica is waiting for a job to finish. If it returns true while
 // the host has no outstanding job, the Replica is stuck.
-func (r *Replica) AwaitsJob() bool {
-	return !r.idle() || r.feeder.runningReads > 0 || r.feeder.salvaging || r.space.busy || r.incidents.busy || r.succession.reading || r.archiving.jobs > 0
-}
+func (r *Replica) AwaitsJob() bool { return r.runningJobs > 0 }
 
 // AddPeer returns the peer index of a node that has connected. It assigns an index if the name is
 // not in the peer table yet, and returns core.NoSeat if the name is invalid.
@@ -431,28 +359,27 @@ func (r *Replica) Members() core.Membership { return r.node.Membership() }
 // updatePeers adds the changed peer table to the next Output and grows the per-peer state to match.
 func (r *Replica) updatePeers() {
 	r.output.Peers = r.node.Peers()
-	r.maintenance.fed = append(r.maintenance.fed, make([]feedProgress, len(r.output.Peers)-len(r.maintenance.fed))...)
-	r.feeder.offers = append(r.feeder.offers, make([]offer, len(r.output.Peers)-len(r.feeder.offers))...)
+	r.feeder.growPeers(len(r.output.Peers))
 }
 
 // check asserts the invariants that must hold at the end of every Flush. It runs in constant time.
 func (r *Replica) check() {
-	if r.durable > r.appended {
-		assertf("durable position %d is beyond appended position %d", r.durable, r.appended)
+	if r.syncer.durable > r.syncer.appended {
+		assertf("durable position %d is beyond appended position %d", r.syncer.durable, r.syncer.appended)
 	}
-	if len(r.afterSync) > 0 && r.afterSync[0].position <= r.durable {
-		assertf("a message is still deferred although its log position %d is durable", r.afterSync[0].position)
+	if len(r.syncer.afterSync) > 0 && r.syncer.afterSync[0].position <= r.syncer.durable {
+		assertf("a message is still deferred although its log position %d is durable", r.syncer.afterSync[0].position)
 	}
 	if published := r.reads.Applied(); published != r.applier.applied {
 		assertf("published instance %d differs from applied instance %d", published, r.applier.applied)
 	}
-	if q := &r.queue; q.bytes < 0 || len(q.requests) == 0 && q.bytes != 0 {
+	if q := &r.proposer.queue; q.bytes < 0 || len(q.requests) == 0 && q.bytes != 0 {
 		assertf("inconsistent queue size: %d updates, %d bytes", len(q.requests), q.bytes)
 	}
-	if len(r.queue.requests) == 0 && len(r.proposals.byID) == 0 && !r.queue.scheduler.Idle() {
+	if len(r.proposer.queue.requests) == 0 && len(r.proposer.byID) == 0 && !r.proposer.queue.scheduler.Idle() {
 		assertf("the window of updates is in use although no update is in flight")
 	}
-	if n := r.feeder.runningReads; n < 0 || n > maxFeedReads {
+	if n := r.feeder.runningReads(); n < 0 || n > maxFeedReads {
 		assertf("number of running log reads for peers is out of range: %d", n)
 	}
 	r.installer.check(r.repair.store.own != nil)

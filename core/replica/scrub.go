@@ -35,8 +35,8 @@ const ScrubFile = "SCRUB"
 // scrubber reads the log and then the store from the disk, one step at a time, to find damage while
 // an intact copy still exists elsewhere. It passes its findings to the repair (see repair.go).
 type scrubber struct {
+	activityBase
 	scrubPosition
-	busy    bool
 	stepAt  core.Time // time of the next step, or core.Never if the scrub is disabled
 	saveAt  core.Time // earliest time at which the position is written again
 	unsaved bool
@@ -82,15 +82,14 @@ func decodeScrubPosition(b []byte) scrubPosition {
 	return scrubPosition{done: max(int64(le.Uint64(b[4:])), 0), inStore: b[12] != 0, next: b[scrubHeader:]}
 }
 
-// initScrub resumes the pass that an earlier process had begun.
-func (r *Replica) initScrub(now core.Time) {
-	s := &r.scrub
+// init resumes the pass that an earlier process had begun.
+func (s *scrubber) init(now core.Time) {
 	s.stepAt = core.Never
-	if r.cfg.ScrubPeriod <= 0 {
+	if s.r.cfg.ScrubPeriod <= 0 {
 		return
 	}
-	s.stepAt = now.Add(min(scrubSaveInterval, r.cfg.ScrubPeriod/16))
-	f, err := r.disk.Open(path.Join(r.cfg.Dir, ScrubFile))
+	s.stepAt = now.Add(min(scrubSaveInterval, s.r.cfg.ScrubPeriod/16))
+	f, err := s.r.disk.Open(path.Join(s.r.cfg.Dir, ScrubFile))
 	if err != nil {
 		return
 	}
@@ -117,12 +116,11 @@ func saveScrubPosition(d disk.Disk, dir string, encoded []byte) {
 	_ = f.Close()
 }
 
-// scrubDue returns the time of the scrub's next job, or core.Never. The scrub pauses while the node
+// due returns the time of the scrub's next job, or core.Never. The scrub pauses while the node
 // recovers from damage that was found at startup.
-func (r *Replica) scrubDue() core.Time {
-	s := &r.scrub
+func (s *scrubber) due(core.Time) core.Time {
 	switch {
-	case s.busy || r.quiescing() || r.stopping.begun || r.node.Vote() == core.VoteDamaged:
+	case s.busy() || s.r.storeSuspended() || s.r.stopping.begun || s.r.node.Vote() == core.VoteDamaged:
 		return core.Never
 	case s.unsaved:
 		return min(s.stepAt, s.saveAt)
@@ -131,76 +129,69 @@ func (r *Replica) scrubDue() core.Time {
 	}
 }
 
-// startScrub starts the scrub's next job, if one is due.
-func (r *Replica) startScrub(now core.Time) {
-	s := &r.scrub
-	if now < r.scrubDue() {
+// start starts the scrub's next job, if one is due.
+func (s *scrubber) start(now core.Time) {
+	if now < s.due(now) {
 		return
 	}
 	if s.unsaved && now >= s.saveAt {
 		s.unsaved = false
 		s.saveAt = now.Add(scrubSaveInterval)
-		s.busy = true
 		encoded := s.encode()
-		r.startJob(JobScrub, func() { saveScrubPosition(r.disk, r.cfg.Dir, encoded) }, func(core.Time) { s.busy = false })
+		s.startJob(JobScrub, func() { saveScrubPosition(s.r.disk, s.r.cfg.Dir, encoded) }, func(core.Time) {})
 		return
 	}
-	limit := int64(max(r.log.StepBytes(scrubStepBytes), 1))
-	if !s.inStore && !r.startLogScrub(now, limit) {
+	limit := int64(max(s.r.log.StepBytes(scrubStepBytes), 1))
+	if !s.inStore && !s.startLogStep(now, limit) {
 		s.inStore = true
 		s.next = nil
 	}
-	if s.inStore && !r.startStoreScrub(now, limit) {
-		r.finishScrubStep(now, now, nil, 0)
+	if s.inStore && !s.startStoreStep(now, limit) {
+		s.finishStep(now, now, nil, 0)
 	}
 }
 
-// startLogScrub starts a step in the log. It returns false if there is nothing left to verify.
-func (r *Replica) startLogScrub(startedAt core.Time, limit int64) bool {
-	j := r.log.NextScrub(r.scrub.next, limit)
-	if j == nil || r.repair.log.found != nil {
+// startLogStep starts a step in the log. It returns false if there is nothing left to verify.
+func (s *scrubber) startLogStep(startedAt core.Time, limit int64) bool {
+	j := s.r.log.NextScrub(s.next, limit)
+	if j == nil || s.r.repair.log.found != nil {
 		return false
 	}
-	r.scrub.busy = true
-	r.startJob(JobScrub, j.Run, func(now core.Time) {
-		next, bytes, err := r.log.FinishScrub(j)
-		r.noteLogError(now, err)
-		r.finishScrubStep(startedAt, now, next, bytes)
+	s.startJob(JobScrub, j.Run, func(now core.Time) {
+		next, bytes, err := s.r.log.FinishScrub(j)
+		s.r.repair.noteLogError(now, err)
+		s.finishStep(startedAt, now, next, bytes)
 	})
 	return true
 }
 
-// startStoreScrub starts a step in the store. It returns false if there is nothing to verify.
-func (r *Replica) startStoreScrub(startedAt core.Time, limit int64) bool {
-	if r.repair.store.found != nil {
+// startStoreStep starts a step in the store. It returns false if there is nothing to verify.
+func (s *scrubber) startStoreStep(startedAt core.Time, limit int64) bool {
+	if s.r.repair.store.found != nil {
 		return false
 	}
-	step := r.sm.Scrub(r.scrub.next, limit)
+	step := s.r.sm.Scrub(s.next, limit)
 	if step == nil {
 		return false
 	}
-	r.scrub.busy = true
-	r.startJob(JobScrub, step.Run, func(now core.Time) {
+	s.startJob(JobScrub, step.Run, func(now core.Time) {
 		next, bytes, err := step.Finish()
 		if err != nil { // the file could not be opened, so its contents may still be intact
-			r.scrub.busy = false
-			r.scrub.stepAt = now.Add(scrubSaveInterval)
+			s.stepAt = now.Add(scrubSaveInterval)
 			return
 		}
-		r.finishScrubStep(startedAt, now, next, bytes)
+		s.finishStep(startedAt, now, next, bytes)
 	})
 	return true
 }
 
-// finishScrubStep advances the position and schedules the next step. Each step is given a share of
+// finishStep advances the position and schedules the next step. Each step is given a share of
 // the period in proportion to its size. A pass that has outgrown its estimate, because data was
 // added while it ran, continues as fast as scrubRestFactor allows.
-func (r *Replica) finishScrubStep(startedAt, now core.Time, next []byte, bytes int64) {
-	s := &r.scrub
-	total := r.scrubBytes()
+func (s *scrubber) finishStep(startedAt, now core.Time, next []byte, bytes int64) {
+	total := s.passBytes()
 	remaining := max(total-s.done, 0)
 	share := min(bytes, remaining)
-	s.busy = false
 	s.unsaved = true
 	s.bytes += uint64(bytes)
 	s.done += bytes
@@ -211,15 +202,15 @@ func (r *Replica) finishScrubStep(startedAt, now core.Time, next []byte, bytes i
 		share = max(remaining, total/16)
 	}
 	// A tenth of the period is set aside for pauses that turn out longer than planned.
-	period := r.cfg.ScrubPeriod - r.cfg.ScrubPeriod/10
+	period := s.r.cfg.ScrubPeriod - s.r.cfg.ScrubPeriod/10
 	hi, lo := bits.Mul64(uint64(period), uint64(share))
 	pause, _ := bits.Div64(hi, lo, uint64(total)) // share is at most total
 	planned := startedAt.Add(time.Duration(pause))
 	s.stepAt = max(planned, now.Add(scrubRestFactor*now.Sub(startedAt)+1))
 }
 
-// scrubBytes returns approximately how many bytes one pass verifies. The result is positive.
-func (r *Replica) scrubBytes() int64 { return max(r.log.ScrubBytes()+r.sm.CheckpointBytes(), 1) }
+// passBytes returns approximately how many bytes one pass verifies. The result is positive.
+func (s *scrubber) passBytes() int64 { return max(s.r.log.ScrubBytes()+s.r.sm.CheckpointBytes(), 1) }
 
 // ScrubStatus describes the progress of the scrub.
 type ScrubStatus struct {
@@ -230,7 +221,7 @@ type ScrubStatus struct {
 	Bytes, Passes uint64
 }
 
-func (r *Replica) scrubStatus() ScrubStatus {
-	s := &r.scrub
-	return ScrubStatus{Period: r.cfg.ScrubPeriod, Done: s.done, Total: max(r.scrubBytes(), s.done), Bytes: s.bytes, Passes: s.passes}
+func (s *scrubber) describe(_ core.Time, status *Status) {
+	status.Scrub = ScrubStatus{Period: s.r.cfg.ScrubPeriod, Done: s.done, Total: max(s.passBytes(), s.done),
+		Bytes: s.bytes, Passes: s.passes}
 }

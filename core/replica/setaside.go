@@ -149,8 +149,9 @@ func refuseIntent(d disk.Disk, dir string) error {
 
 // recordSetAside writes the intent file. If the disk is full, it gives up the space that the log
 // has reserved. If the write still fails, all files stay in place.
-func (r *Replica) recordSetAside(req *Reopen) error {
-	return writeIntent(r.disk, r.cfg.Dir, r.incidents.file.clone(), AsideSuffix(req.Label, r.cfg.Core.Incarnation), req.Incident)
+func (in *incidents) recordSetAside(req *Reopen) error {
+	return writeIntent(in.r.disk, in.r.cfg.Dir, in.file.clone(), AsideSuffix(req.Label, in.r.cfg.Core.Incarnation),
+		req.Incident)
 }
 
 // RequestSetAside records the intent to set aside the files of a node that Open has rejected. The

@@ -73,7 +73,7 @@ func TestReplica_ANodeWithASilentSourceCampaignsWhenThereIsNoMaster(t *testing.T
 	b.nodes[m] = nil
 	for _, r := range b.nodes {
 		if r != nil {
-			r.onInstall(b.now, core.SnapshotSource{From: core.Seat(m), Instance: 1000})
+			r.installer.onInstall(b.now, core.SnapshotSource{From: core.Seat(m), Instance: 1000})
 		}
 	}
 	died := b.now
@@ -86,19 +86,20 @@ func TestReplica_ANodeWithASilentSourceCampaignsWhenThereIsNoMaster(t *testing.T
 func TestReplica_ASlowSourceThatFallsSilentIsGivenUpInTime(t *testing.T) {
 	b := newBench(t, 3, onlyMaster(0))
 	r := b.nodes[(b.elect()+1)%3]
-	most := r.firstChunkWait() * (1<<minChunkTries - 1)
-	for _, expectedWait := range []time.Duration{0, 5 * r.firstChunkWait(), time.Hour} {
+	most := r.installer.firstChunkWait() * (1<<minChunkTries - 1)
+	for _, expectedWait := range []time.Duration{0, 5 * r.installer.firstChunkWait(), time.Hour} {
 		now := b.now
-		r.installer = installer{phase: installFetching, source: 0, expectedWait: expectedWait}
-		r.requestChunk(now)
+		r.installer = installer{activityBase: activityBase{r: r},
+			phase: installFetching, source: 0, expectedWait: expectedWait}
+		r.installer.requestChunk(now)
 		for r.installer.phase == installFetching {
 			now = r.installer.retryAt
-			r.tickInstall(now)
+			r.installer.tick(now)
 		}
 		require.Equal(t, most, now.Sub(b.now), "expected wait %v", expectedWait)
-		require.Equal(t, most, r.sourceDeadline().Sub(b.now), "the next one may be alive")
+		require.Equal(t, most, r.installer.sourceDeadline().Sub(b.now), "the next one may be alive")
 		r.installer.silentSources++
-		require.Greater(t, r.sourceDeadline().Sub(b.now), 2*most, "all are slow, or none can be heard")
+		require.Greater(t, r.installer.sourceDeadline().Sub(b.now), 2*most, "all are slow, or none can be heard")
 	}
 }
 
@@ -107,20 +108,21 @@ func TestReplica_ASlowSourceThatFallsSilentIsGivenUpInTime(t *testing.T) {
 func TestReplica_ASourceThatRarelyRespondsIsAbandoned(t *testing.T) {
 	b := newBench(t, 3, onlyMaster(0))
 	r := b.nodes[(b.elect()+1)%3]
-	first, now := r.firstChunkWait(), b.now
+	first, now := r.installer.firstChunkWait(), b.now
 	fetch := func(vain, missed, came int) (took time.Duration) {
 		begun := now
-		r.installer = installer{phase: installFetching, source: 0, silentSources: vain, sourceSince: now}
+		r.installer = installer{activityBase: activityBase{r: r},
+			phase: installFetching, source: 0, silentSources: vain, sourceSince: now}
 		for now < begun.Add(1000*first) {
 			for k := 0; k < missed+came; k++ {
 				r.installer.tries = 0
-				r.requestChunk(now)
+				r.installer.requestChunk(now)
 				if k >= missed { // it arrives at once
 					now = now.Add(first / 2)
 					continue
 				}
 				now = r.installer.retryAt
-				if r.tickInstall(now); r.installer.phase == installIdle {
+				if r.installer.tick(now); r.installer.phase == installIdle {
 					return now.Sub(begun)
 				}
 			}

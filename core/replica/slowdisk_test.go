@@ -63,11 +63,12 @@ func TestReplica_SmallUpdatesThatWaitForASlowDiskAreBounded(t *testing.T) {
 // The votes for these entries wait as well, and are sent a few at a time.
 func TestReplica_ASyncLeavesAloneTheMessagesThatStillWait(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
-	r.afterSync = []deferredSend{{position: r.durable}, {position: r.durable + 1}, {position: r.durable + 2}}
-	held := r.afterSync
-	r.sendSynced()
-	require.Len(t, r.afterSync, 2)
-	require.Same(t, &held[1], &r.afterSync[0])
+	r.syncer.afterSync = []deferredSend{{position: r.syncer.durable}, {position: r.syncer.durable + 1},
+		{position: r.syncer.durable + 2}}
+	held := r.syncer.afterSync
+	r.syncer.sendSynced()
+	require.Len(t, r.syncer.afterSync, 2)
+	require.Same(t, &held[1], &r.syncer.afterSync[0])
 }
 
 // A master whose disk hangs must not report forever to its clients that it is busy.
@@ -88,8 +89,8 @@ func TestReplica_AMasterWhoseDiskHangsLetsAnotherLead(t *testing.T) {
 func TestReplica_ARepeatedResponseIsDeferredOnce(t *testing.T) {
 	r := newBench(t, 1).nodes[0]
 	say := func(to core.Seat, m core.Message) int {
-		r.sendAfterSync(r.durable+1, core.Envelope{To: to, Msg: m})
-		return len(r.afterSync)
+		r.syncer.sendAfterSync(r.syncer.durable+1, core.Envelope{To: to, Msg: m})
+		return len(r.syncer.afterSync)
 	}
 	require.Equal(t, 1, say(1, &core.Nack{Commit: 4}))
 	require.Equal(t, 1, say(1, &core.Nack{Commit: 4}))

@@ -36,8 +36,8 @@ const minHistoryDivisor = 64
 //   - Low: the node rejects updates that grow the store. This starts early enough that a checkpoint
 //     can still complete and allow the log to be truncated.
 type spaceMonitor struct {
+	activityBase
 	checkAt core.Time
-	busy    bool
 	// writtenAtCheck is the total number of bytes that had been written to the log when writes last
 	// triggered a free space check.
 	writtenAtCheck int64
@@ -46,7 +46,7 @@ type spaceMonitor struct {
 	// needed is the free space on the store's disk below which space is or stays low.
 	needed        uint64
 	known         bool // true once a check has succeeded
-	unevaluated   bool // true until evaluateSpace has processed the last check
+	unevaluated   bool // true until evaluate has processed the last check
 	short         bool // true if space is short enough to force early checkpoints
 	dropRetention bool // true if log retention is ignored to free space
 	low           bool // true if updates that grow the store are rejected
@@ -67,14 +67,29 @@ type spaceMonitor struct {
 	compacted bool
 }
 
+func (s *spaceMonitor) init(now core.Time) { s.checkAt = now }
+
+func (s *spaceMonitor) describe(_ core.Time, status *Status) {
+	status.DiskFree = min(s.logFree, s.storeFree)
+	status.DiskNeeded = s.needed
+	status.DiskLow = s.low
+	status.DiskFull = s.full
+	status.KeptHistory = s.keptHistory()
+}
+
+func (s *spaceMonitor) scheduleNow(now core.Time) { s.checkAt = now }
+
+// clearFull records that a log write has succeeded, or that none is pending.
+func (s *spaceMonitor) clearFull() { s.full = false }
+
 // noteDiskFull records that a write failed because the disk was full, and schedules a retry.
-func (r *Replica) noteDiskFull(now core.Time) {
-	r.handOverForSpace(now)
-	r.space.full = true
-	r.space.low = true
-	r.space.raisedUntil = now.Add(raisedFor)
-	r.space.retryAt = now.Add(diskFullRetry)
-	r.space.checkAt = now
+func (s *spaceMonitor) noteDiskFull(now core.Time) {
+	s.handOver(now)
+	s.full = true
+	s.low = true
+	s.raisedUntil = now.Add(raisedFor)
+	s.retryAt = now.Add(diskFullRetry)
+	s.checkAt = now
 }
 
 // noteWritten schedules a free space check each time half a segment has been written. bytes is the
@@ -86,39 +101,36 @@ func (s *spaceMonitor) noteWritten(now core.Time, bytes, segment int64) {
 	}
 }
 
-// spaceCheckDue returns the time of the next free space check, or core.Never while one is running.
-func (r *Replica) spaceCheckDue() core.Time {
-	if r.space.busy {
+// due returns the time of the next free space check, or core.Never while one is running.
+func (s *spaceMonitor) due(core.Time) core.Time {
+	if s.busy() {
 		return core.Never
 	}
-	return r.space.checkAt
+	return s.checkAt
 }
 
-// tickSpace starts a free space check if one is due. The check runs as a job because it makes
+// tick starts a free space check if one is due. The check runs as a job because it makes
 // system calls that may block. The same job checks that no file has been removed.
-func (r *Replica) tickSpace(now core.Time) {
-	s := &r.space
-	if now < r.spaceCheckDue() {
+func (s *spaceMonitor) tick(now core.Time) {
+	if now < s.due(now) {
 		return
 	}
-	s.busy = true
 	s.checkAt = now.Add(spaceCheckInterval)
 	var log, store uint64
 	var err, err2 error
 	var detached bool
-	presence := r.log.NextPresence()
-	generation := r.storeGeneration
+	presence := s.r.log.NextPresence()
+	generation := s.r.storeGeneration
 	run := func() {
 		presence.Run()
-		detached = r.sm.Detached()
-		log, err = r.disk.Free()
-		store, err2 = r.sm.Free()
+		detached = s.r.sm.Detached()
+		log, err = s.r.disk.Free()
+		store, err2 = s.r.sm.Free()
 	}
-	r.startJob(JobMaintenance, run, func(now core.Time) {
-		s.busy = false
-		r.noteLogError(now, r.log.FinishPresence(presence))
-		if detached && generation == r.storeGeneration && r.installer.phase != installFinishing {
-			r.noteDamage(now, &r.repair.store.fileRepair, errStoreLost, true)
+	s.startSideJob(JobMaintenance, run, func(now core.Time) {
+		s.r.repair.noteLogError(now, s.r.log.FinishPresence(presence))
+		if detached && generation == s.r.storeGeneration && s.r.installer.phase != installFinishing {
+			s.r.repair.store.noteDamage(now, errStoreLost, true)
 		}
 		if err == nil && err2 == nil {
 			s.logFree = log
@@ -126,33 +138,32 @@ func (r *Replica) tickSpace(now core.Time) {
 			s.known = true
 			s.unevaluated = true
 		}
-		r.evaluateSpace(now)
-		r.reportSpace(now)
+		s.evaluate(now)
+		s.r.discarder.reportSpace(now)
 	})
 }
 
-// handOverForSpace makes a single leadership transfer attempt when the master's disk space becomes
+// handOver makes a single leadership transfer attempt when the master's disk space becomes
 // low, because another node may have more space. It must be called before space.low is set.
-func (r *Replica) handOverForSpace(now core.Time) {
-	if !r.space.low && r.node.Role() == core.RoleMaster {
-		r.tryHandOver(now, &handOver{to: core.NoSeat, onDone: func(core.Time, error) {}})
+func (s *spaceMonitor) handOver(now core.Time) {
+	if !s.low && s.r.node.Role() == core.RoleMaster {
+		s.r.handOvers.try(now, &handOver{to: core.NoSeat, onDone: func(core.Time, error) {}})
 	}
 }
 
-// evaluateSpace determines whether disk space is short or low. Space is low if a write has found
+// evaluate determines whether disk space is short or low. Space is low if a write has found
 // the disk full, if the log disk has less than one segment free, or if the store disk cannot hold
 // the current and the next checkpoint plus one segment. The extra segment allows for a log on the
 // same disk.
 //
-// The state machine cannot be queried during an apply job. In that case evaluateSpace does nothing,
-// and noteApplied calls it again afterwards.
-func (r *Replica) evaluateSpace(now core.Time) {
-	s := &r.space
-	if !s.known || r.applier.busy {
+// The state machine cannot be queried during an apply job. In that case evaluate does nothing,
+// and Replica.noteApplied calls it again afterwards.
+func (s *spaceMonitor) evaluate(now core.Time) {
+	if !s.known || s.r.applier.busy() {
 		return
 	}
-	segment := uint64(r.cfg.TLogMaxSize)
-	need := uint64(r.sm.Need()) + segment
+	segment := uint64(s.r.cfg.TLogMaxSize)
+	need := uint64(s.r.sm.Need()) + segment
 	wanted := need + max((shortSegments-1)*segment, shortBytes)
 	s.short = min(s.logFree, s.storeFree) < wanted
 	s.dropRetention = s.logFree < wanted
@@ -162,7 +173,7 @@ func (r *Replica) evaluateSpace(now core.Time) {
 		// History may use half of the space that remains until updates are rejected.
 		s.historyLimit = max((s.storeFree-min(s.storeFree, need))/2, segment/minHistoryDivisor, 1)
 	}
-	history, _ := r.leaderTasks.History()
+	history, _ := s.r.leaderTasks.History()
 	s.compacted = s.compacted || history < s.history
 	s.history = history
 	if s.logFree < segment || s.storeFree < need {
@@ -173,18 +184,18 @@ func (r *Replica) evaluateSpace(now core.Time) {
 		need += need / 4
 	}
 	if low := s.full || s.logFree < segment || s.storeFree < need; low != s.low {
-		r.handOverForSpace(now)
+		s.handOver(now)
 		s.low = low
-		r.checkpointer.endCooldown(now)
+		s.r.checkpointer.endCooldown(now)
 		if low {
-			r.sm.Shrink()
+			s.r.sm.Shrink()
 		}
 	}
-	r.revokeBackupsForSpace()
+	s.r.backups.revokeForSpace()
 	if s.unevaluated { // once per space check, not after every apply job
 		s.unevaluated = false
-		if !r.awaitsCompaction(now) {
-			r.checkpointForSpace()
+		if !s.awaitsCompaction(now) {
+			s.requestCheckpoint()
 		}
 	}
 }
@@ -195,9 +206,8 @@ const compactionWait = 5 * time.Second
 // awaitsCompaction reports whether an early checkpoint should wait for the compaction of history.
 // Deleting keys copies their values into the history. A checkpoint of those copies might not fit on
 // the disk, and would then prevent the compaction from being applied.
-func (r *Replica) awaitsCompaction(now core.Time) bool {
-	s := &r.space
-	history, compacts := r.leaderTasks.History()
+func (s *spaceMonitor) awaitsCompaction(now core.Time) bool {
+	history, compacts := s.r.leaderTasks.History()
 	if !s.low || !compacts || s.historyLimit == 0 || history <= s.historyLimit {
 		s.excessSince = 0
 		return false
@@ -206,35 +216,35 @@ func (r *Replica) awaitsCompaction(now core.Time) bool {
 	return now < s.excessSince.Add(compactionWait)
 }
 
-// checkpointForSpace requests early checkpoints while disk space is short. It does so only if they
+// requestCheckpoint requests early checkpoints while disk space is short. It does so only if they
 // would allow a log segment to be removed or compacted history to be freed, or if the space needed
 // for checkpoints has grown beyond the size of a segment. It must not be called while an apply job
 // is running.
-func (r *Replica) checkpointForSpace() {
-	if !r.space.short || len(r.admin.checkpoints) > 0 || r.rebuilding || r.stopping.begun {
+func (s *spaceMonitor) requestCheckpoint() {
+	if !s.short || len(s.r.admin.checkpoints) > 0 || s.r.rebuilding || s.r.stopping.begun {
 		return
 	}
-	applied := r.applier.applied
-	gains := r.log.Collapsible(applied+1, 1) > r.log.Collapsible(r.restartNeedsFrom(), 1)
-	if gains || r.space.compacted || r.sm.Need() > r.cfg.TLogMaxSize {
-		r.space.compacted = false
-		r.admin.checkpoints = append(r.admin.checkpoints, checkpointWait{instance: applied, both: true, forSpace: true})
+	applied := s.r.applier.applied
+	gains := s.r.log.Collapsible(applied+1, 1) > s.r.log.Collapsible(s.r.maintenance.restartNeedsFrom(), 1)
+	if gains || s.compacted || s.r.sm.Need() > s.r.cfg.TLogMaxSize {
+		s.compacted = false
+		s.r.admin.requestCheckpoint(checkpointWait{both: true, forSpace: true})
 	}
 }
 
 // keptHistory returns the size of the history if it is worth compacting and only an operator can do
 // so. Otherwise it returns 0.
-func (r *Replica) keptHistory() uint64 {
-	bytes, compacts := r.leaderTasks.History()
-	if compacts || bytes <= uint64(r.cfg.TLogMaxSize)/minHistoryDivisor {
+func (s *spaceMonitor) keptHistory() uint64 {
+	bytes, compacts := s.r.leaderTasks.History()
+	if compacts || bytes <= uint64(s.r.cfg.TLogMaxSize)/minHistoryDivisor {
 		return 0
 	}
 	return bytes
 }
 
 // diskFullError returns the error for an update that is rejected because disk space is low.
-func (r *Replica) diskFullError() error {
-	if r.keptHistory() > 0 {
+func (s *spaceMonitor) diskFullError() error {
+	if s.keptHistory() > 0 {
 		return ErrHistoryKept
 	}
 	return ErrDiskFull

@@ -176,24 +176,25 @@ func (s *InstallStatus) Failing() bool { return s.Failures >= persistentFailures
 // Status returns the current status of the Replica.
 func (r *Replica) Status(now core.Time) Status {
 	n := r.node
-	s := Status{Name: r.cfg.nodeName(), Role: n.Role(), AcceptsRequests: n.AcceptsRequests(), Ballot: n.Ballot(), Promised: n.Promised(),
-		Commit: n.Commit(), Applied: r.applier.applied, Last: n.Last(), InFlight: n.InFlight(),
-		Queued: r.queue.len(), StallTimeout: n.StallTimeout(), LagBackoff: n.LagBackoff(), Incarnation: r.cfg.Core.Incarnation, Cluster: n.Cluster(), Voter: n.Voter(), HighestKnownCommit: n.HighestKnownCommit(), Vote: n.Vote(),
-		Counters: Counters{Elections: r.counts.elections, Batches: r.counts.batches, Syncs: r.counts.syncs, Updates: r.counts.updates},
-		Members:  n.Membership(), Joining: n.Joining(), Waiting: r.waitingFor(), Refused: map[string]uint64{}}
+	s := Status{Name: r.cfg.nodeName(), Role: n.Role(), AcceptsRequests: n.AcceptsRequests(), Ballot: n.Ballot(),
+		Promised: n.Promised(), Commit: n.Commit(), Applied: r.applier.applied, Last: n.Last(), InFlight: n.InFlight(),
+		StallTimeout: n.StallTimeout(), LagBackoff: n.LagBackoff(), Incarnation: r.cfg.Core.Incarnation,
+		Cluster: n.Cluster(), Voter: n.Voter(), HighestKnownCommit: n.HighestKnownCommit(), Vote: n.Vote(),
+		Members: n.Membership(), Joining: n.Joining(), Waiting: r.waitingFor(), Refused: map[string]uint64{}}
+	s.Elections = r.elections
 	s.MastersSeen = r.masters.count
-	s.Forwarding = r.forwarder.count
-	s.ForwardingBytes = r.forwarder.bytes
 	s.WasRemoved = n.WasRemoved()
 	s.RefusedNodes = n.RefusedNodes()
-	s.Ancestry = r.ancestry()
 	s.Starting = n.Starting()
 	s.Undecided = n.Undecided()
 	s.Relocated = n.Relocated()
-	s.Resent = r.counts.resent
 	s.ConflictingPeers = n.ConflictingPeers()
-	s.Incidents = r.incidents.file.open()
-	r.stateStatus(now, &s)
+	s.Full = r.memoryFull
+	s.Rebuilding = r.rebuilding
+	s.Protocol = r.protocolStatus()
+	for _, a := range r.activities {
+		a.describe(now, &s)
+	}
 	if m := n.Master(); m != core.NoSeat {
 		s.Master = r.node.NameOf(m)
 	}
@@ -226,47 +227,6 @@ func (r *Replica) lastKnown() (all []NodeInstance) {
 	return all
 }
 
-// stateStatus fills in the fields of s that describe the state machine, the log and the disks.
-func (r *Replica) stateStatus(now core.Time, s *Status) {
-	s.ReplayFrom = r.replay.from
-	s.ReplayThrough = r.replay.through
-	s.Checkpoint, s.OlderCheckpoint = r.sm.Checkpoints()
-	s.Immutable = r.checkpointer.immutable
-	s.Slices = r.checkpointer.slices
-	s.Full = r.memoryFull
-	s.Log = r.log.Stats()
-	s.LogNeededFrom = r.logNeededFrom(now)
-	s.LogHeldFrom = r.archiveNeedsFrom(now)
-	s.MaintenanceError = r.maintenance.lastError
-	s.DiskFree = min(r.space.logFree, r.space.storeFree)
-	s.DiskNeeded = r.space.needed
-	s.DiskLow = r.space.low
-	s.DiskFull = r.space.full
-	s.KeptHistory = r.keptHistory()
-	s.Discards = r.discarder.count
-	s.Verdict = r.verdict
-	s.Diverged = r.counts.diverged
-	s.Rebuilding = r.rebuilding
-	in := &r.installer
-	s.Install = InstallStatus{Running: in.phase != installIdle && r.repair.store.own == nil, Instance: in.instance, Chunks: in.chunks, Done: in.completed,
-		Declined: in.declined, Error: in.lastError, Failures: in.failures}
-	if in.incoming != nil {
-		s.Install.Entries = in.entries
-		s.Install.TotalEntries = in.totalEntries
-	}
-	s.Stuck = r.discarder.reported.Stuck
-	s.Scrub = r.scrubStatus()
-	s.Repair = r.repairStatus()
-	s.Clock = r.clockStatus(now)
-	s.Archive = r.archiveStatus(now)
-	if s.Install.Running {
-		s.Install.From = r.node.NameOf(in.source)
-	}
-	s.Protocol = r.protocolStatus()
-	s.Exports = len(r.exporter.open)
-	s.ChunksSent = r.counts.chunks
-}
-
 // regainsVote covers both outcomes for a voter that has lost its promises, because the node may be
 // unable to reach the voters that decide between them.
 const regainsVote = "the node will catch up and then regain its vote automatically if a majority of the voters is available. " +
@@ -283,7 +243,7 @@ func (r *Replica) waitingFor() string {
 	case r.node.LacksLog() && r.incidents.file.joins:
 		return "this node has set its log and store aside (*" + r.incidents.file.suffix + ") and joins as soon as a member of its cluster is up. It never bootstraps a new cluster"
 	case r.node.Obsolete():
-		return r.whyObsolete()
+		return r.succession.whyObsolete()
 	case r.node.WasRemoved():
 		return "this node was removed from the cluster and receives no data. Next: shut it down once the change is complete, or run arakoon member add " + r.cfg.nodeName()
 	case r.node.Relocated() && r.node.Master() == core.NoSeat:
@@ -292,16 +252,17 @@ func (r *Replica) waitingFor() string {
 	case r.node.Undecided() != nil:
 		return DescribeUndecided(r.node.Undecided())
 	case r.discarder.reported.Stuck:
-		return r.whyStuck()
+		return r.discarder.whyStuck()
 	case r.rebuilding && r.discarder.through != 0:
 		return "this node has deleted its store to free disk space, after the master confirmed that a majority without it is intact: waiting for a snapshot"
-	case r.verdict == core.VerdictDiverged || r.resetLabel != "":
+	case r.divergence.verdict == core.VerdictDiverged || r.divergence.resetLabel != "":
 		return "this node's state differs from that of the other nodes: its store is being moved aside and will be replaced by a snapshot"
-	case r.verdict == core.VerdictUnverified:
+	case r.divergence.verdict == core.VerdictUnverified:
 		return "the nodes' states differ and no majority agrees: no node is serving requests. " +
 			"Next: keep all files and start all voters. If there is still no agreement, stop the nodes and run arakoon cluster recover on one whose data is correct"
-	case r.rebuilding && r.repairing(), r.repair.log.lost, r.repair.store.lost, r.repair.log.blocksApply, r.repair.store.readOnly && r.memoryFull:
-		return r.repairStatus().Note
+	case r.rebuilding && r.repair.active(), r.repair.log.lost, r.repair.store.lost, r.repair.log.blocksApply,
+		r.repair.store.readOnly && r.memoryFull:
+		return r.repair.status().Note
 	case r.rebuilding:
 		return r.whyRebuilding()
 	case r.node.Forked():

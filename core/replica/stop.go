@@ -1,13 +1,10 @@
 package replica
 
-import (
-	"slices"
-
-	"github.com/openvstorage/arakoon-go/core"
-)
+import "github.com/openvstorage/arakoon-go/core"
 
 // stopping holds the state of a shutdown. A master transfers leadership before it shuts down.
 type stopping struct {
+	activityBase
 	begun bool
 	tag   any // tag of the Stop request, until its final checkpoint is requested
 	// failure is the error that forced the shutdown, or nil for a graceful shutdown. Once it is
@@ -31,85 +28,91 @@ func (r *Replica) Stop(now core.Time, tag any) {
 		r.respond(Response{Tag: tag})
 		return
 	}
-	r.stopping = stopping{begun: true, tag: tag, successorDeadline: core.Never}
-	r.admin.checkpoints = slices.DeleteFunc(r.admin.checkpoints, func(w checkpointWait) bool { return w.forSpace })
+	r.stopping.begin()
+	r.stopping.tag = tag
+	r.admin.cancelCheckpointsForSpace()
 	if r.node.Role() == core.RoleMaster {
-		r.handOverForStop(now)
+		r.stopping.handOver(now)
 		return
 	}
-	r.finishStop()
+	r.stopping.finish()
 }
 
-// stopWithError shuts the node down because it can no longer apply chosen entries.
+func (s *stopping) begin() {
+	s.begun = true
+	s.successorDeadline = core.Never
+}
+
+// fail shuts the node down because it can no longer apply chosen entries.
 //
 // A master transfers leadership first, to avoid being re-elected after a restart and failing again
 // indefinitely. It would otherwise win each election, because it is the only node that does not
 // have to wait for its old lease to expire.
-func (r *Replica) stopWithError(now core.Time, why error) {
+func (s *stopping) fail(now core.Time, why error) {
 	switch {
-	case r.stopping.failure != nil: // already stopping because of an earlier error
-	case r.node.Role() != core.RoleMaster:
+	case s.failure != nil: // already stopping because of an earlier error
+	case s.r.node.Role() != core.RoleMaster:
 		// Report the error to the host. Recording the failure also disables reads, which could
 		// otherwise see a partially applied instance.
-		r.output.Fatal = why
-		r.stopping.failure = why
+		s.r.output.Fatal = why
+		s.failure = why
 	default:
-		r.stopping.begun = true
-		r.stopping.failure = why
-		r.stopping.successorDeadline = core.Never
-		r.memoryFull = false // no more entries will be applied
-		r.handOverForStop(now)
+		s.begin()
+		s.failure = why
+		s.r.memoryFull = false // no more entries will be applied
+		s.handOver(now)
 	}
 }
 
-// handOverForStop attempts a leadership transfer and then starts waiting for the successor's
+// handOver attempts a leadership transfer and then starts waiting for the successor's
 // heartbeat.
-func (r *Replica) handOverForStop(now core.Time) {
-	r.tryHandOver(now, &handOver{to: core.NoSeat, deadline: now.Add(r.handOverTimeout()), onDone: func(now core.Time, _ error) {
-		r.stopping.successorDeadline = now.Add(r.handOverTimeout())
-	}})
+func (s *stopping) handOver(now core.Time) {
+	s.r.handOvers.try(now, &handOver{to: core.NoSeat, deadline: now.Add(s.r.handOverTimeout()),
+		onDone: func(now core.Time, _ error) {
+			s.successorDeadline = now.Add(s.r.handOverTimeout())
+		}})
 }
 
-// stopDue returns the time at which a shutdown stops waiting for the new master, or core.Never.
-func (r *Replica) stopDue() core.Time {
-	if !r.stopping.begun {
+// due returns the time at which a shutdown stops waiting for the new master, or core.Never.
+func (s *stopping) due(core.Time) core.Time {
+	if !s.begun {
 		return core.Never
 	}
-	return r.stopping.successorDeadline
+	return s.successorDeadline
 }
 
-// tickStop continues a shutdown once a master is known or the wait for one has timed out.
-func (r *Replica) tickStop(now core.Time) {
-	if due := r.stopDue(); due != core.Never && (now >= due || r.node.Master() != core.NoSeat) {
-		r.stopping.successorDeadline = core.Never
-		if r.Reopening() {
-			r.reopening.resigned = true
+// tick continues a shutdown once a master is known or the wait for one has timed out.
+func (s *stopping) tick(now core.Time) {
+	if due := s.due(now); due != core.Never && (now >= due || s.r.node.Master() != core.NoSeat) {
+		s.successorDeadline = core.Never
+		if s.r.Reopening() {
+			s.r.reopening.resigned = true
 			return
 		}
-		r.finishStop()
+		s.finish()
 	}
 }
 
 // stopped reports whether a shutdown has begun and no checkpoint request is pending. The host
 // closes the Replica as soon as no job is running, so no further log maintenance should be started.
-func (r *Replica) stopped() bool { return r.stopping.begun && len(r.admin.checkpoints) == 0 }
+func (s *stopping) stopped() bool { return s.begun && len(s.r.admin.checkpoints) == 0 }
 
-// finishStop runs after any leadership transfer, whether or not it succeeded. It reports the fatal
+// finish runs after any leadership transfer, whether or not it succeeded. It reports the fatal
 // error if there is one. Otherwise it requests the final checkpoint, unless the node is waiting for
 // a snapshot and has no state to save.
-func (r *Replica) finishStop() {
-	if r.stopping.failure != nil {
-		r.output.Fatal = r.stopping.failure
+func (s *stopping) finish() {
+	if s.failure != nil {
+		s.r.output.Fatal = s.failure
 		return
 	}
-	if r.drainArchiver() {
+	if s.r.archiving.drain() {
 		return
 	}
-	tag := r.stopping.tag
-	r.stopping.tag = nil
-	if r.rebuilding {
-		r.respond(Response{Tag: tag})
+	tag := s.tag
+	s.tag = nil
+	if s.r.rebuilding {
+		s.r.respond(Response{Tag: tag})
 		return
 	}
-	r.Checkpoint(tag)
+	s.r.Checkpoint(tag)
 }

@@ -24,11 +24,11 @@ const (
 
 // succession holds the comparison of an obsolete node's log with a successor's recovery point.
 type succession struct {
+	activityBase
 	successor core.Incarnation // cluster being compared with, or zero
 	ancestor  *core.Ancestor   // description of this node's cluster in the successor's genesis
 	state     comparisonState
 	next      core.Instance // next chosen instance to compare
-	reading   bool          // true while a log read is running
 	// joinAt is the earliest time at which the node sets its files aside. Until then it informs the
 	// other old members, which could otherwise make the empty node join the old cluster again.
 	joinAt core.Time
@@ -48,100 +48,92 @@ const (
 	comparisonPassed
 )
 
-// tickSuccession reports encounters with other histories, and advances the comparison.
-func (r *Replica) tickSuccession(now core.Time) {
-	s := &r.succession
-	for _, e := range r.node.Encounters()[s.reported:] {
-		r.recordIncident(now, r.encounterIncident(e))
+// tick reports encounters with other histories, and advances the comparison.
+func (s *succession) tick(now core.Time) {
+	for _, e := range s.r.node.Encounters()[s.reported:] {
+		s.r.incidents.record(now, s.encounterIncident(e))
 		s.reported++
 	}
-	if g, a := r.node.Successor(); s.state == comparisonIdle && g != nil && s.exceeded[g.Cluster] == "" {
-		r.startComparison(now, g.Cluster, a)
+	if g, a := s.r.node.Successor(); s.state == comparisonIdle && g != nil && s.exceeded[g.Cluster] == "" {
+		s.startComparison(now, g.Cluster, a)
 	}
-	if s.state == comparisonRunning && !s.reading {
-		r.compareNext(now)
+	if s.state == comparisonRunning && !s.busy() {
+		s.compareNext(now)
 	}
-	if now >= r.joinDue() {
-		r.reopen(now, Reopen{SetAside: true, Label: "before-" + s.successor.String(),
+	if now >= s.due(now) {
+		s.r.reopen(now, Reopen{SetAside: true, Label: "before-" + s.successor.String(),
 			Reason: fmt.Sprintf("the cluster was recovered as %v, and this node holds no update beyond the recovery point %d", s.successor, s.ancestor.Through)})
 	}
 }
 
-// joinDue returns the time at which the node sets its files aside, or core.Never.
-func (r *Replica) joinDue() core.Time {
-	if r.succession.state != comparisonPassed {
+// due returns the time at which the node sets its files aside, or core.Never.
+func (s *succession) due(core.Time) core.Time {
+	if s.state != comparisonPassed {
 		return core.Never
 	}
-	return r.succession.joinAt
+	return s.joinAt
 }
 
-func (r *Replica) startComparison(now core.Time, successor core.Incarnation, a *core.Ancestor) {
-	s := &r.succession
+func (s *succession) startComparison(now core.Time, successor core.Incarnation, a *core.Ancestor) {
 	s.successor = successor
 	s.ancestor = a
 	s.state = comparisonRunning
 	s.next = a.NextDoubtful(0)
-	s.joinAt = now.Add(r.cfg.Core.LeasePeriod / 4)
-	if from, conflict := r.node.History().Conflict(a.History); conflict {
-		r.keepFiles(now, fmt.Sprintf("its history differs from the recovered one at instance %d", from))
-	} else if r.node.UndecidedExceeds(a) {
-		r.keepFiles(now, "it may have accepted updates that the recovery did not keep")
+	s.joinAt = now.Add(s.r.cfg.Core.LeasePeriod / 4)
+	if from, conflict := s.r.node.History().Conflict(a.History); conflict {
+		s.keepFiles(now, fmt.Sprintf("its history differs from the recovered one at instance %d", from))
+	} else if s.r.node.UndecidedExceeds(a) {
+		s.keepFiles(now, "it may have accepted updates that the recovery did not keep")
 	}
 }
 
 // compareNext reads the next chosen entry that the recovery may not have kept. It reads a single
 // entry, so that a corrupt one does not hide its neighbours.
-func (r *Replica) compareNext(now core.Time) {
-	s := &r.succession
-	for s.state == comparisonRunning && !s.reading {
-		if s.next > r.node.ChosenThrough() {
+func (s *succession) compareNext(now core.Time) {
+	for s.state == comparisonRunning && !s.busy() {
+		if s.next > s.r.node.ChosenThrough() {
 			s.state = comparisonPassed
 			return
 		}
-		if entries := r.log.Cached(s.next, s.next, 1); len(entries) > 0 {
-			r.compareEntry(now, entries, nil)
+		if entries := s.r.log.Cached(s.next, s.next, 1); len(entries) > 0 {
+			s.compareEntry(now, entries, nil)
 			continue
 		}
-		read := r.log.NextRead(s.next, s.next, 1)
-		s.reading = true
-		r.startJob(JobRead, read.Run, func(at core.Time) {
-			s.reading = false
-			entries, err := r.log.FinishRead(read)
-			r.compareEntry(at, entries, err)
+		read := s.r.log.NextRead(s.next, s.next, 1)
+		s.startSideJob(JobRead, read.Run, func(at core.Time) {
+			entries, err := s.r.log.FinishRead(read)
+			s.compareEntry(at, entries, err)
 		})
 	}
 }
 
 // compareEntry handles the result of reading the next instance. An unreadable entry up to the
 // recovery point does not count if it was never applied, because this node then holds nothing of it.
-func (r *Replica) compareEntry(now core.Time, entries []core.Entry, err error) {
-	s := &r.succession
+func (s *succession) compareEntry(now core.Time, entries []core.Entry, err error) {
 	switch {
 	case errors.Is(err, tlog.ErrMoved): // the next Flush retries the read
-	case err != nil && (s.next <= r.applier.applied || s.next > s.ancestor.Through):
-		r.keepFiles(now, fmt.Sprintf("its log no longer shows whether the recovery kept instance %d", s.next))
+	case err != nil && (s.next <= s.r.applier.applied || s.next > s.ancestor.Through):
+		s.keepFiles(now, fmt.Sprintf("its log no longer shows whether the recovery kept instance %d", s.next))
 	case err == nil && s.ancestor.Lacks(s.next, entries[0].Value):
-		r.keepFiles(now, fmt.Sprintf("instance %d contains updates that the recovery did not keep", s.next))
+		s.keepFiles(now, fmt.Sprintf("instance %d contains updates that the recovery did not keep", s.next))
 	default:
 		s.next = s.ancestor.NextDoubtful(s.next)
 	}
 }
 
 // keepFiles ends a comparison that found, or could not rule out, updates that the successor lacks.
-func (r *Replica) keepFiles(now core.Time, reason string) {
-	s := &r.succession
+func (s *succession) keepFiles(now core.Time, reason string) {
 	s.state = comparisonIdle
 	if s.exceeded == nil {
 		s.exceeded = map[core.Incarnation]string{}
 	}
 	s.exceeded[s.successor] = reason
-	r.step(now, core.HoldsMore{Successor: s.successor})
-	r.recordIncident(now, Incident{Kind: IncidentUnmerged, ID: s.successor.String(), Text: r.whyObsolete()})
+	s.r.step(now, core.HoldsMore{Successor: s.successor})
+	s.r.incidents.record(now, Incident{Kind: IncidentUnmerged, ID: s.successor.String(), Text: s.whyObsolete()})
 }
 
 // whyObsolete explains the state of an obsolete node to an operator.
-func (r *Replica) whyObsolete() string {
-	s := &r.succession
+func (s *succession) whyObsolete() string {
 	switch {
 	case s.state != comparisonIdle:
 		return fmt.Sprintf("this node is fenced, because its cluster was recovered as %v: it joins that cluster automatically unless it holds updates beyond the recovery point", s.successor)
@@ -160,11 +152,12 @@ func (r *Replica) whyObsolete() string {
 	}
 }
 
-func (r *Replica) encounterIncident(e core.Encounter) Incident {
+func (s *succession) encounterIncident(e core.Encounter) Incident {
 	if e.Sibling {
 		return Incident{Kind: IncidentRecoveredTwice, ID: e.Cluster.String(), Text: fmt.Sprintf("this node belongs to %v and %s to %v, which were recovered separately from the same cluster. "+
 			"Both may accept updates, and they never merge. Next: decide which one to keep, stop the nodes of the other, "+
-			"move their directories to a safe place, and start them with empty directories", r.node.Cluster(), e.Name, e.Cluster)}
+			"move their directories to a safe place, and start them with empty directories",
+			s.r.node.Cluster(), e.Name, e.Cluster)}
 	}
 	return Incident{Kind: IncidentUnmerged, Text: fmt.Sprintf("%s of the former cluster %v may hold updates that this cluster lacks, because its recovery did not keep them. "+
 		"That node is fenced and keeps its files. Next: see its status, and keep its directories until you have examined them", e.Name, e.Cluster)}
@@ -186,11 +179,10 @@ func (a *Ancestry) AwaitsReturn(m core.Membership, name string) bool {
 	return a.Genesis != nil && a.Genesis.AwaitsReturn(m, name)
 }
 
-func (r *Replica) ancestry() Ancestry {
-	a := Ancestry{Genesis: r.node.Genesis()}
-	if notice := r.node.Notice(); notice != nil {
-		a.Obsolete = true
-		a.Notice = *notice
+func (s *succession) describe(_ core.Time, status *Status) {
+	status.Ancestry.Genesis = s.r.node.Genesis()
+	if notice := s.r.node.Notice(); notice != nil {
+		status.Ancestry.Obsolete = true
+		status.Ancestry.Notice = *notice
 	}
-	return a
 }

@@ -14,74 +14,126 @@ import (
 // is an empty batch that proves to recovery that the preceding batch was synced.
 const syncMarkerAfter = time.Second
 
-// syncDue returns the time at which startSync must run even if nothing is appended. If blocked is
-// true, new appends cannot be written before that time either.
-func (r *Replica) syncDue() (due core.Time, blocked bool) {
+// syncer writes and syncs the log, and holds back the messages that depend on those writes. The jobs
+// that restart the log after a snapshot or a repair count as its own, so that only one write runs.
+type syncer struct {
+	activityBase
+	// afterSync holds the messages that must not be sent until the log has been synced further.
+	// They are ordered by the log position that they are waiting for.
+	afterSync []deferredSend
+	synced    core.Position // log position up to which all appends are synced
+	durable   core.Position // equal to synced, except that it does not advance while a file is missing
+	appended  core.Position // log position of the most recent append
+	// markerAt is the time at which to write an empty batch to the idle log, or core.Never. That
+	// batch proves to recovery that the previous one was synced.
+	markerAt core.Time
+	syncs    uint64 // number of syncs since startup
+}
+
+func (s *syncer) init(core.Time) { s.markerAt = core.Never }
+
+func (s *syncer) describe(_ core.Time, status *Status) { status.Syncs = s.syncs }
+
+func (s *syncer) due(core.Time) core.Time {
+	due, blocked := s.writeDue()
+	if s.r.quiescing() || blocked && s.r.stopping.failure != nil {
+		// No timer is needed, because a finished job or a heartbeat from the new master will wake the
+		// loop.
+		return core.Never
+	}
+	return due
+}
+
+// writeDue returns the time at which start must run even if nothing is appended. If blocked is true,
+// new appends cannot be written before that time either.
+func (s *syncer) writeDue() (due core.Time, blocked bool) {
 	switch {
-	case r.syncing, r.repair.log.lost:
+	case s.busy(), s.r.repair.log.lost:
 		return core.Never, true
-	case r.space.full:
-		return r.space.retryAt, true
+	case s.r.space.full:
+		return s.r.space.retryAt, true
 	default:
-		return r.syncMarkerAt, false
+		return s.markerAt, false
 	}
 }
 
-// startSync starts the next log write. It picks the first of these that is needed: a new segment
+// start starts the next log write. It picks the first of these that is needed: a new segment
 // after an installed snapshot, a batch of pending appends, or an empty batch that marks the
 // previous one as synced.
-func (r *Replica) startSync(now core.Time) {
-	if due, blocked := r.syncDue(); blocked && now < due {
+func (s *syncer) start(now core.Time) {
+	if due, blocked := s.writeDue(); blocked && now < due {
 		return
 	}
-	if r.installer.logBase != 0 {
-		r.startLogInstall()
+	if s.r.installer.logBase != 0 {
+		s.r.installer.startLogInstall()
 		return
 	}
-	if r.quiescing() {
+	if s.r.quiescing() {
 		return
 	}
-	j := r.log.NextSync()
-	if j == nil && now >= r.syncMarkerAt {
-		r.syncMarkerAt = core.Never
-		r.log.NoteCommit(r.node.Commit())
-		j = r.log.NextSyncMarker()
+	j := s.r.log.NextSync()
+	if j == nil && now >= s.markerAt {
+		s.markerAt = core.Never
+		s.r.log.NoteCommit(s.r.node.Commit())
+		j = s.r.log.NextSyncMarker()
 	}
 	if j == nil {
-		r.space.full = false // no write is pending, and the next one will detect a full disk
-		r.discarder.noteWrite(now, forLog, nil)
+		s.r.space.clearFull() // no write is pending, and the next one will detect a full disk
+		s.r.discarder.noteWrite(now, forLog, nil)
 		return
 	}
-	r.syncing = true
 	// Clear the timer until finishSync sets it again, so that the loop does not spin during a slow
 	// fsync.
-	r.syncMarkerAt = core.Never
-	r.startJob(JobSync, j.Run, func(now core.Time) { r.finishSync(now, j) })
+	s.markerAt = core.Never
+	s.startJob(JobSync, j.Run, func(now core.Time) { s.finishSync(now, j) })
 }
 
 // finishSync sends the messages that were waiting for this fsync and reports the new durable
 // position to the Node. A full disk is not fatal. In that case the batch is rewritten later, and
 // its messages remain deferred until then.
-func (r *Replica) finishSync(now core.Time, j *tlog.SyncJob) {
-	r.syncing = false
-	r.counts.syncs++
-	durable, err := r.log.FinishSync(j)
-	r.discarder.noteWrite(now, forLog, err)
+func (s *syncer) finishSync(now core.Time, j *tlog.SyncJob) {
+	s.syncs++
+	durable, err := s.r.log.FinishSync(j)
+	s.r.discarder.noteWrite(now, forLog, err)
 	if errors.Is(err, tlog.ErrNoSpace) {
-		r.noteDiskFull(now)
+		s.r.space.noteDiskFull(now)
 		return
 	}
-	if r.noteLogError(now, err) {
+	if s.r.repair.noteLogError(now, err) {
 		return
 	}
 	if err != nil {
-		r.output.Fatal = fmt.Errorf("stopping because the log could not be made durable: %w", err)
+		s.r.output.Fatal = fmt.Errorf("stopping because the log could not be made durable: %w", err)
 		return
 	}
-	r.space.full = false
-	r.space.noteWritten(now, r.log.Written(), r.cfg.TLogMaxSize)
-	r.syncMarkerAt = now.Add(syncMarkerAfter)
-	r.noteSynced(now, durable)
+	s.r.space.clearFull()
+	s.r.space.noteWritten(now, s.r.log.Written(), s.r.cfg.TLogMaxSize)
+	s.scheduleMarker(now)
+	s.noteSynced(now, durable)
+}
+
+func (s *syncer) scheduleMarker(now core.Time) { s.markerAt = now.Add(syncMarkerAfter) }
+
+// noteSynced records that the log is synced up to position, and acknowledges the writes unless a
+// file is missing. A write to a removed file succeeds, but no restart would find it. A log without
+// its store is incomplete too, and every other node may have lost the same files. A node that is
+// being reopened does not count its own votes either.
+func (s *syncer) noteSynced(now core.Time, position core.Position) {
+	s.synced = max(s.synced, position)
+	if s.synced > s.durable && !s.r.repair.log.lost && !s.r.repair.store.lost && !s.r.Reopening() {
+		s.durable = s.synced
+		s.r.discarder.noteDurableCommit()
+		s.sendSynced()
+		s.r.step(now, core.Durable{Through: s.durable})
+	}
+	s.r.checkpointer.noteSynced(now)
+}
+
+// mayStore reports whether the store file may receive the state that the node had at the given log
+// position. The store must not get ahead of the log, unless the log is lost and will be written
+// again to continue from the store.
+func (s *syncer) mayStore(position core.Position) bool {
+	return s.synced >= position || s.r.repair.log.lost
 }
 
 // deferredSend is a message that must not be sent until the log is durable up to position.
@@ -91,13 +143,13 @@ type deferredSend struct {
 }
 
 // sendAfterSync sends a message as soon as the log is durable up to position.
-func (r *Replica) sendAfterSync(position core.Position, env core.Envelope) {
-	if position <= r.durable {
-		r.output.Send = append(r.output.Send, env)
+func (s *syncer) sendAfterSync(position core.Position, env core.Envelope) {
+	if position <= s.durable {
+		s.r.output.Send = append(s.r.output.Send, env)
 		return
 	}
-	if !r.alreadyDeferred(&env) {
-		r.afterSync = append(r.afterSync, deferredSend{position, env})
+	if !s.alreadyDeferred(&env) {
+		s.afterSync = append(s.afterSync, deferredSend{position, env})
 	}
 }
 
@@ -105,7 +157,7 @@ func (r *Replica) sendAfterSync(position core.Position, env core.Envelope) {
 // fsync. It checks only the kinds of message that are likely to repeat. Peers retransmit requests
 // while the disk is slow. Without this check, duplicate messages would accumulate and be sent in a
 // burst when the disk recovers.
-func (r *Replica) alreadyDeferred(env *core.Envelope) bool {
+func (s *syncer) alreadyDeferred(env *core.Envelope) bool {
 	var same func(core.Message) bool
 	switch m := env.Msg.(type) {
 	case *core.Nack:
@@ -131,7 +183,7 @@ func (r *Replica) alreadyDeferred(env *core.Envelope) bool {
 	default: // skip other messages, such as Accepted, which are frequent and rarely repeat
 		return false
 	}
-	return slices.ContainsFunc(r.afterSync, func(h deferredSend) bool {
+	return slices.ContainsFunc(s.afterSync, func(h deferredSend) bool {
 		return h.env.To == env.To && h.env.ToInc == env.ToInc && h.env.Epoch == env.Epoch && same(h.env.Msg)
 	})
 }
@@ -145,24 +197,34 @@ func equalTo[M comparable](m *M) func(core.Message) bool {
 }
 
 // sendSynced sends the deferred messages whose log positions have become durable.
-func (r *Replica) sendSynced() {
+func (s *syncer) sendSynced() {
 	k := 0
-	start := len(r.output.Send)
-	for ; k < len(r.afterSync) && r.afterSync[k].position <= r.durable; k++ {
-		env := r.afterSync[k].env
-		if last := len(r.output.Send) - 1; last >= start && supersedes(&env, &r.output.Send[last]) {
-			r.output.Send[last] = env
+	start := len(s.r.output.Send)
+	for ; k < len(s.afterSync) && s.afterSync[k].position <= s.durable; k++ {
+		env := s.afterSync[k].env
+		if last := len(s.r.output.Send) - 1; last >= start && supersedes(&env, &s.r.output.Send[last]) {
+			s.r.output.Send[last] = env
 			continue
 		}
-		r.output.Send = append(r.output.Send, env)
+		s.r.output.Send = append(s.r.output.Send, env)
 	}
-	clear(r.afterSync[:k])
-	if k == len(r.afterSync) {
+	clear(s.afterSync[:k])
+	if k == len(s.afterSync) {
 		// Reuse the backing array now that the list is empty.
 		k = 0
-		r.afterSync = r.afterSync[:0]
+		s.afterSync = s.afterSync[:0]
 	}
-	r.afterSync = r.afterSync[k:] // reslice instead of copying, because the list may be long
+	s.afterSync = s.afterSync[k:] // reslice instead of copying, because the list may be long
+}
+
+// dropOutdatedVotes discards the deferred messages that may describe an entry which a higher ballot
+// has since replaced. A rewrite stores only the newest entry of each instance, so the older one would
+// never become durable. A candidate that still needs a promise asks for it again.
+func (s *syncer) dropOutdatedVotes() {
+	s.afterSync = slices.DeleteFunc(s.afterSync, func(d deferredSend) bool {
+		vote, isVote := d.env.Msg.(*core.Accepted)
+		return isVote && vote.B.Less(s.r.node.Promised()) || d.env.Msg.Kind() == core.KindPromise
+	})
 }
 
 // supersedes reports whether the later message makes the earlier one redundant. This is the case

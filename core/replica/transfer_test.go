@@ -99,7 +99,7 @@ func TestTransfer_AFollowerSendsEachChunkOnceWithSeveralInFlight(t *testing.T) {
 
 func TestTransfer_ChunksDoNotQueueUpOnASlowLink(t *testing.T) {
 	b := newTransferBench(t)
-	b.transmit = b.nodes[0].firstChunkWait() / 3
+	b.transmit = b.nodes[0].installer.firstChunkWait() / 3
 	b.run("a snapshot", b.installed)
 	require.Equal(t, 1, b.maxInFlight)
 }
@@ -121,7 +121,7 @@ func TestTransfer_TheMasterStandsInForAnUnreachableFollower(t *testing.T) {
 	began := b.now
 	b.run("a snapshot", b.installed)
 	require.Equal(t, transferChunks, b.sent[b.leader])
-	require.Less(t, b.now.Sub(began), 6*b.nodes[0].firstChunkWait())
+	require.Less(t, b.now.Sub(began), 6*b.nodes[0].installer.firstChunkWait())
 }
 
 func TestTransfer_StartsAgainIfItsSourceDoesNotReturn(t *testing.T) {
@@ -151,7 +151,8 @@ func exportBench(t *testing.T) (b *bench, request func(now core.Time, after stri
 	b.until("a checkpoint", func() bool { return b.status(0).Checkpoint > 0 })
 	instance := b.status(0).Checkpoint
 	request = func(now core.Time, after string) {
-		b.nodes[0].examineRequest(now, core.Envelope{From: 1, Msg: &core.SnapshotFetch{Instance: instance, Begin: after == "", After: []byte(after)}})
+		b.nodes[0].exporter.examineRequest(now, core.Envelope{From: 1,
+			Msg: &core.SnapshotFetch{Instance: instance, Begin: after == "", After: []byte(after)}})
 	}
 	request(b.now, "")
 	return b, request
@@ -162,9 +163,9 @@ func TestExports_StayOpenForAsLongAsTheTransferHasTaken(t *testing.T) {
 	r := b.nodes[0]
 	const took = 10 * exportIdle
 	request(b.now.Add(took), "1")
-	r.expireExports(b.now.Add(2*took - 1))
+	r.exporter.tick(b.now.Add(2*took - 1))
 	require.Len(t, r.exporter.open, 1)
-	r.expireExports(b.now.Add(2 * took))
+	r.exporter.tick(b.now.Add(2 * took))
 	require.Empty(t, r.exporter.open)
 }
 
@@ -173,7 +174,7 @@ func TestExports_RepeatedRequestsDoNotKeepOneOpen(t *testing.T) {
 	r := b.nodes[0]
 	request(b.now, "1")
 	request(b.now.Add(exportIdle-1), "1")
-	r.expireExports(b.now.Add(exportIdle))
+	r.exporter.tick(b.now.Add(exportIdle))
 	require.Empty(t, r.exporter.open)
 	require.Empty(t, r.exporter.uploads)
 }
@@ -183,10 +184,10 @@ func TestExports_AreClosedWhenTheirPagesUseSpaceThatIsLow(t *testing.T) {
 	r := b.nodes[0]
 	b.write(b.elect(), 10, 20)
 	r.space.low = true
-	r.expireExports(b.now)
+	r.exporter.tick(b.now)
 	require.Len(t, r.exporter.open, 1, "the store file has not grown")
 	b.sms[0].size++
-	r.expireExports(b.now)
+	r.exporter.tick(b.now)
 	require.Empty(t, r.exporter.open)
 }
 
@@ -197,20 +198,20 @@ func TestLog_GrowsBeyondItsLimitOnlyForProgressAndWithinTheFreeSpace(t *testing.
 	next := b.status(0).Checkpoint + 1
 	b.write(b.elect(), 10, 40)
 	b.pass(2 * maintenanceInterval)
-	require.Equal(t, next, r.nodesNeedFrom(b.now))
+	require.Equal(t, next, r.maintenance.nodesNeedFrom(b.now))
 
 	free := r.space.logFree
-	r.space.logFree = uint64(r.excessLogBytes()) - 1
-	require.Greater(t, r.nodesNeedFrom(b.now), next, "the log takes more than half of the space")
+	r.space.logFree = uint64(r.maintenance.excessLogBytes()) - 1
+	require.Greater(t, r.maintenance.nodesNeedFrom(b.now), next, "the log takes more than half of the space")
 	r.space.logFree = free
 
 	r.closeExports()
 	later := b.now.Add(r.cfg.FeedHold)
-	r.maintenance.noteFeed(1, next, b.now)
-	r.maintenance.noteFeed(1, next, later)
-	require.Greater(t, r.nodesNeedFrom(later), next, "the peer repeats its request")
-	r.maintenance.noteFeed(1, next+1, later)
-	require.Equal(t, next+1, r.nodesNeedFrom(later))
+	r.feeder.noteFeed(1, next, b.now)
+	r.feeder.noteFeed(1, next, later)
+	require.Greater(t, r.maintenance.nodesNeedFrom(later), next, "the peer repeats its request")
+	r.feeder.noteFeed(1, next+1, later)
+	require.Equal(t, next+1, r.maintenance.nodesNeedFrom(later))
 }
 
 // The new segment after a snapshot takes over the later entries, and the old segments are removed.
@@ -224,7 +225,7 @@ func TestInstall_AReadOfEntriesThatHaveMovedIsRepeated(t *testing.T) {
 		b.write(m, i, 1)
 		b.iterateWithout(JobApply, k, 10)
 	}
-	r.onInstall(b.now, core.SnapshotSource{From: core.Seat(m)})
+	r.installer.onInstall(b.now, core.SnapshotSource{From: core.Seat(m)})
 	b.until("a complete snapshot", func() bool {
 		b.iterateWithout(JobApply, k, 1)
 		return r.quiescing()
