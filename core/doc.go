@@ -69,7 +69,9 @@
 //	ids, value, record, genesis     basic types
 //	message                         messages between nodes
 //	effects, node, deliver          inputs and outputs, Step, validation of incoming messages
-//	config, statemachine            configuration and interfaces that the host provides
+//	config                          configuration that the host provides
+//	logstate                        the fence, the setting and the clock, which each entry advances
+//	statemachine*, leadertasks      the roles of the state machine that the host provides
 //	acceptor                        promises and votes (Paxos Made Simple 2.2, 2.3)
 //	election, proposer              pre-vote, the proposer's side of phases 1 and 2, pipelining
 //	learner, snapshot               commit index, catch-up from the log or from a snapshot

@@ -53,7 +53,7 @@ type (
 	Redirected struct{ To Seat }
 	// Installed reports that the state machine has been durably replaced by a snapshot taken after
 	// instance Through. Setting is the encoded Setting that was in force at that instance, and
-	// Fence is the state machine's fence (see FenceAfter).
+	// Fence is the state machine's fence (see LogState).
 	Installed struct {
 		Through Instance
 		Setting []byte

@@ -220,28 +220,6 @@ func (v Value) forwardedUpdates() ([][]byte, error) {
 	return batchUpdates(batch)
 }
 
-// FenceAfter returns the fence of a state machine that had the given fence before it applied v. The
-// fence is the highest ballot of any fencing barrier in the log so far, and zero at first.
-//
-// A value that only a minority has accepted can still be chosen after the barrier of a later
-// master, because a third master may find it in a promise. The absence of a forwarded update before
-// that barrier would therefore not prove that the update will never run. The fence makes it a
-// proof: every node skips a batch for which Fenced reports true. The fence is replicated state. If
-// a checkpoint or a snapshot omitted it, one node would execute an update that the others skip.
-func FenceAfter(fence Ballot, v Value) Ballot {
-	if b, ok := v.Barrier(); ok && fence.Less(b) {
-		return b
-	}
-	return fence
-}
-
-// Fenced reports whether v is a KindForwarded batch from a ballot below the fence. A state machine
-// must not execute any update of such a batch. See FenceAfter.
-func (v Value) Fenced(fence Ballot) bool {
-	b, ok := v.ProposedIn()
-	return ok && b.Less(fence)
-}
-
 func appendForwarding(dst []byte, msg Message) []byte {
 	switch m := msg.(type) {
 	case *Forward:

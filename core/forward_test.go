@@ -102,23 +102,6 @@ func TestCommit_IsAnnouncedAtOnceIfAFollowersClientWaitsForIt(t *testing.T) {
 	}
 }
 
-func TestFence_RisesOnlyWithAHigherBarrier(t *testing.T) {
-	require.Equal(t, b3, FenceAfter(b2, BarrierValue(b3, 7)))
-	for _, v := range []Value{
-		BarrierValue(b1, 7), BarrierValue(b3, 7)[:barrierTagOffset-1], append(BarrierValue(b3, 7), 0),
-		ForwardedValue(b3, 0, nil, nil), nil,
-	} {
-		require.Equal(t, b2, FenceAfter(b2, v), "value %x", []byte(v))
-	}
-}
-
-func TestFence_StopsOnlyForwardedBatchesOfLowerBallots(t *testing.T) {
-	require.True(t, ForwardedValue(b1, 0, nil, nil).Fenced(b2))
-	for _, v := range []Value{ForwardedValue(b2, 0, nil, nil), ForwardedValue(b3, 0, nil, nil), val("x"), BarrierValue(b1, 7), nil} {
-		require.False(t, v.Fenced(b2), "value %x", []byte(v))
-	}
-}
-
 func TestForwardedValue_RoundTripsAndRejectsAnyOtherLength(t *testing.T) {
 	runs := []ForwardedRun{{Origin: 7, First: 100, Index: 0, Count: 1}, {Origin: 8, First: 5, Index: 1, Count: 2}}
 	updates := [][]byte{[]byte("a"), []byte("bc"), []byte("def")}

@@ -83,7 +83,7 @@ var ErrFunctionsUnknown = errors.New("the new master is still waiting for the vo
 // CheckCall reports whether a call to the named user function may be proposed now. It returns a
 // *CallRefusedError if a recently seen peer lacks the function, ErrFunctionsUnknown if a voter's
 // functions are not yet known, and nil otherwise. It does not check the local node, which is the
-// responsibility of StateMachine.Admit.
+// responsibility of UpdateChecker.Admit.
 func (n *Node) CheckCall(function string) (err error) {
 	hash := functionHash(function)
 	for seat := range Seat(len(n.cfg.Seats)) {

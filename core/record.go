@@ -68,7 +68,7 @@ type Restored struct {
 	Setting []byte   // the newest encoded Setting, or nil if there is none
 	// Applied is the last instance that is durable in the state machine. It must not exceed Commit.
 	Applied Instance
-	// Fence is the fence of the state machine after instance Applied (see FenceAfter).
+	// Fence is the fence of the state machine after instance Applied (see LogState).
 	Fence Ballot
 	// Committed is the value chosen at instance Commit, or nil if the log does not hold it.
 	Committed Value

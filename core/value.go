@@ -22,7 +22,7 @@ type Value []byte
 const (
 	// KindBarrier is the entry that a new master proposes before any new update. The payload is the
 	// master's ballot (round u64, member u32), barrierFormat (u8) and a tag (u32). A barrier raises the
-	// fence (see FenceAfter) and enters the Lineage.
+	// fence (see LogState) and enters the Lineage.
 	KindBarrier byte = 2
 	// KindCheckpoint makes every node start a checkpoint at the same instance, which is called a
 	// freeze point. The payload is a u64 serial number that only serves to distinguish these

@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// Admit implements core.StateMachine. It checks that the update can be decoded, is within the
+// Admit implements core.UpdateChecker. It checks that the update can be decoded, is within the
 // limits, and calls only registered user functions. It also rejects unknown features, invalid
 // MVCC requests, and MVCC requests that only the master may propose. The error is a
 // *command.Error that can be sent to the client.
@@ -27,10 +27,10 @@ func (s *Store) Admit(update []byte) error {
 	return s.opts.Limits.Check(u)
 }
 
-// Functions implements core.StateMachine. The names are in ascending order.
+// Functions implements core.UpdateChecker. The names are in ascending order.
 func (s *Store) Functions() []string { return s.functionNames }
 
-// Grows implements core.StateMachine. It returns false for a malformed update, which Admit rejects.
+// Grows implements core.UpdateChecker. It returns false for a malformed update, which Admit rejects.
 func (s *Store) Grows(update []byte) bool {
 	u, err := command.Decode(update)
 	return err == nil && grows(u)

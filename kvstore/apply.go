@@ -8,14 +8,15 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// Apply implements core.StateMachine. If wanted is true, it returns one result for each update of a
+// Apply implements core.Applier. If wanted is true, it returns one result for each update of a
 // batch, and none for a control entry. Each result is a command.Result, an mvcc.Result, or a
 // *Pending whose value has not been read yet.
 //
 // A value that cannot be decoded or is fenced changes no keys, but is still hashed into the apply
 // chain. After Apply returns an error, every later call returns the same error until Adopt or Reset
 // replaces the state.
-func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error) {
+func (s *Store) Apply(t core.Transition, wanted bool) ([]any, error) {
+	i, v := t.Instance, t.Value
 	if i != s.applied+1 {
 		panic(fmt.Sprintf("kvstore: instance %d applied after %d", i, s.applied))
 	}
@@ -27,9 +28,8 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 	mutable.writtenEntries = 0
 	mutable.writtenBytes = 0
 	var results []any
-	var updates int
 	bug := catchPanic(i, func() {
-		results, updates = s.execute(i, v, wanted)
+		results = s.execute(&t, wanted)
 		if s.mvcc != nil {
 			s.endMVCCInstance(v)
 		}
@@ -44,9 +44,9 @@ func (s *Store) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error)
 		return nil, s.applyErr
 	}
 	s.applied = i
-	s.clock = s.clock.After(v)
+	s.log = t.After
 	s.changes.EndInstance()
-	s.countWrites(v, updates)
+	s.countWrites(v, len(t.Updates))
 	if s.isFreezePoint(v) {
 		s.onFreezePoint()
 	} else if i%chainDigestEvery == 0 {
@@ -96,29 +96,22 @@ func (s *Store) freezeIfMemtableFull() {
 	}
 }
 
-// execute executes the value of instance i and adds it to the running hash of applied instances. It
-// returns the number of updates and, if wanted is true, their results.
-func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []any, count int) {
+// execute executes the updates of t and adds the instance to the running hash of applied instances. It
+// returns the results if wanted is true.
+func (s *Store) execute(t *core.Transition, wanted bool) (results []any) {
 	s.txn.calls.missing = nil
 	s.work = s.work[:0]
-	updates, err := v.Updates()
-	if !v.IsBatch() || err != nil || v.Fenced(s.fence) {
-		s.fence = core.FenceAfter(s.fence, v)
-		s.chain.begin(i, 0)
-		s.chain.hashBytes(v)
+	s.chain.begin(t.Instance, len(t.Updates))
+	if !t.Executes {
+		s.chain.hashBytes(t.Value)
 		s.chain.end()
-		if v.ChangesSetting() && err == nil {
-			setting := core.SettingAfter(s.Setting(), i, v)
-			s.setting.Store(&setting)
-		}
-		return nil, 0
+		return nil
 	}
-	s.applyingAt = s.clock.After(v).Time
-	s.chain.begin(i, len(updates))
+	s.applyingAt = t.After.Clock.Time
 	if wanted {
-		results = make([]any, len(updates))
+		results = make([]any, len(t.Updates))
 	}
-	for n, encoded := range updates {
+	for n, encoded := range t.Updates {
 		if s.observation != nil {
 			s.observeUpdate(n, encoded)
 		}
@@ -131,7 +124,7 @@ func (s *Store) execute(i core.Instance, v core.Value, wanted bool) (results []a
 		}
 	}
 	s.chain.end()
-	return results, len(updates)
+	return results
 }
 
 func (s *Store) executeUpdate(encoded []byte) outcome {
@@ -211,8 +204,8 @@ func (s *Store) freeze(point bool) {
 	}
 	imm := &immutableMemtable{memtable: s.txn.mutable.memtable, applied: s.applied, policy: s.Policy(), loads: s.Loads(),
 		writtenBytes: s.counters.memtableBytes,
-		meta: meta{atFreezePoint: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes, setting: s.Setting(), fence: s.fence,
-			revisionFloor: s.revisionFloor, clock: s.clock}}
+		meta: meta{atFreezePoint: point, chain: s.chain.value, entries: s.counters.entries, bytes: s.counters.bytes,
+			log: s.log, revisionFloor: s.revisionFloor}}
 	s.txn.mutable.reset()
 	if s.mvcc != nil {
 		imm.mvcc = &immutableMemtable{memtable: s.mvcc.mutable.memtable}
@@ -254,7 +247,7 @@ func (s *Store) freezeIfSpaceLow() {
 	}
 }
 
-// Applied implements core.StateMachine.
+// Applied implements core.Applier.
 func (s *Store) Applied() core.Instance { return s.applied }
 
 // Chain returns the running hash of all applied instances and their results. It must not be called
@@ -265,21 +258,10 @@ func (s *Store) Chain() Chain { return s.chain.value }
 // node has not yet published to readers. It is safe to call from any goroutine.
 func (s *Store) History() *changefeed.History { return s.changes.History() }
 
-// Setting implements core.StateMachine.
-func (s *Store) Setting() []byte {
-	if p := s.setting.Load(); p != nil {
-		return *p
-	}
-	return nil
-}
+// LogState implements core.Applier.
+func (s *Store) LogState() core.LogState { return s.log }
 
-// Fence implements core.StateMachine.
-func (s *Store) Fence() core.Ballot { return s.fence }
-
-// Clock implements core.StateMachine.
-func (s *Store) Clock() core.LogClock { return s.clock }
-
-// View implements core.StateMachine. The concrete type of the result is *View.
+// View implements core.Applier. The concrete type of the result is *View.
 func (s *Store) View() core.View {
 	v := &View{memtable: s.txn.mutable.publish(), base: s.base.acquire(), applied: s.applied, chain: s.chain.value, policy: s.Policy(), fingerprints: &s.fingerprints, failedReads: &s.failedReads}
 	if s.mvcc != nil {

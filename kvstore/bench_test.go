@@ -27,7 +27,7 @@ func BenchmarkApplyOverTree(b *testing.B) {
 		values = append(values, core.EncodeBatch(updates))
 	}
 	must := func(v core.Value) {
-		if _, err := s.Apply(s.Applied()+1, v, false); err != nil {
+		if _, err := core.ApplyValue(s, s.Applied()+1, v, false); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -75,7 +75,7 @@ func BenchmarkMVCCPut(b *testing.B) {
 	b.ReportAllocs()
 	b.ResetTimer()
 	for n := 0; n < b.N; n += batch {
-		if _, err := s.Apply(s.Applied()+1, values[n/batch%len(values)], false); err != nil {
+		if _, err := core.ApplyValue(s, s.Applied()+1, values[n/batch%len(values)], false); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -75,7 +75,7 @@ func BenchmarkUniform(b *testing.B) {
 		}
 		v := core.EncodeBatch(updates)
 		start := time.Now()
-		_, err := s.Apply(s.Applied()+1, v, false)
+		_, err := core.ApplyValue(s, s.Applied()+1, v, false)
 		require.NoError(b, err)
 		applied := time.Now()
 		applying += applied.Sub(start)

@@ -11,10 +11,10 @@ import (
 // cluster, or is a backup.
 var ErrForeign = errors.New("kvstore: the store belongs to another log directory")
 
-// Owner implements core.StateMachine.
+// Owner implements core.Binder.
 func (s *Store) Owner() core.Incarnation { return s.owner.incarnation }
 
-// Keep implements core.StateMachine. A store that has applied no instances is accepted for any
+// Keep implements core.Binder. A store that has applied no instances is accepted for any
 // cluster, unless it is a backup.
 func (s *Store) Keep(cluster core.Incarnation) error {
 	o := &s.owner
@@ -29,7 +29,7 @@ func (s *Store) Keep(cluster core.Incarnation) error {
 	return o.file.tree.Sync()
 }
 
-// Bind implements core.StateMachine. It associates the store with a log directory. Moving to a
+// Bind implements core.Binder. It associates the store with a log directory. Moving to a
 // different directory requires a successful call to Keep, and is recorded in the store file at the
 // next checkpoint.
 func (s *Store) Bind(incarnation core.Incarnation) error {

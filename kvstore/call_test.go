@@ -86,7 +86,7 @@ func TestCall_AMissingFunctionStopsTheStore(t *testing.T) {
 	notFound := failed(command.CodeBadInput, `User function "f" could not be found`)
 	require.Equal(t, &command.Error{Code: notFound.Code, Message: notFound.Message}, s.Admit(command.Encode(u)))
 	applySets(s, "b")
-	_, err := s.Apply(2, updatesValue(u), false)
+	_, err := core.ApplyValue(s, 2, updatesValue(u), false)
 	require.EqualError(t, err, `instance 2 of the log calls user function "f", which this binary lacks: start a binary that has it`)
 	require.Equal(t, core.Instance(1), s.Applied())
 }
@@ -100,7 +100,7 @@ func TestCall_CantChangeWhatItReads(t *testing.T) {
 	}}})
 	u := command.UserFunction{Name: "scribbles", Arg: some("argument")}
 	v := updatesValue(set("a", "1"), u)
-	results, err := s.Apply(1, v, true)
+	results, err := core.ApplyValue(s, 1, v, true)
 	require.NoError(t, err)
 	require.Equal(t, some("1"), ResultOf(results[1]).Option)
 	require.Equal(t, updatesValue(set("a", "1"), u), v, "the entry of the log has changed")

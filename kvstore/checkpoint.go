@@ -79,7 +79,7 @@ func (e *edits) Next() (tree.Edit, bool) {
 	return tree.Edit{Key: key, Value: e.values.of(c), Deleted: c.deleted()}, true
 }
 
-// Full implements core.StateMachine. It reports whether updates must wait for the pending
+// Full implements core.Applier. It reports whether updates must wait for the pending
 // checkpoint.
 //
 // The mutable memtable may grow freely to half of its limit, and beyond that only in proportion to
@@ -100,10 +100,10 @@ func (s *Store) Full() bool {
 // progressScale is the fixed-point denominator for checkpoint progress and memtable fill level.
 const progressScale = 1024
 
-// Dirty implements core.StateMachine.
+// Dirty implements core.Memtables.
 func (s *Store) Dirty() bool { return s.counters.entries > 0 }
 
-// Immutable implements core.StateMachine.
+// Immutable implements core.Memtables.
 func (s *Store) Immutable() core.Instance {
 	if imm := s.base.p.Load().immutable; imm != nil {
 		return imm.applied
@@ -111,7 +111,7 @@ func (s *Store) Immutable() core.Instance {
 	return 0
 }
 
-// Freeze implements core.StateMachine.
+// Freeze implements core.Memtables.
 func (s *Store) Freeze() bool {
 	b := s.base.p.Load()
 	if b.root == nil || b.immutable != nil || s.applyErr != nil {
@@ -124,7 +124,7 @@ func (s *Store) Freeze() bool {
 	return true
 }
 
-// NextSlice implements core.StateMachine.
+// NextSlice implements core.Checkpointer.
 func (s *Store) NextSlice(logDurable bool) core.Slice {
 	o := &s.owner
 	if o.file == nil || o.checkpointErr != nil {
@@ -172,7 +172,7 @@ func (m *immutableMemtable) beginCheckpoint(t *tree.Tree, state tree.Meta) *tree
 	return t.Begin(state, changes{&m.memtable})
 }
 
-// FinishSlice implements core.StateMachine. If the disk is full, the immutable memtable is kept and
+// FinishSlice implements core.Checkpointer. If the disk is full, the immutable memtable is kept and
 // the next call to NextSlice restarts the checkpoint.
 func (s *Store) FinishSlice(done core.Slice) error {
 	o := &s.owner
@@ -250,14 +250,14 @@ func (s *Store) recordContentDigest(m *immutableMemtable, root *tree.Root) {
 	o.unreportedDigests = withDigest(o.unreportedDigests, digest)
 }
 
-// Shrink implements core.StateMachine.
+// Shrink implements core.Checkpointer.
 func (s *Store) Shrink() {
 	if s.owner.file != nil {
 		s.owner.file.tree.Shrink()
 	}
 }
 
-// Checkpoints implements core.StateMachine.
+// Checkpoints implements core.Checkpointer.
 func (s *Store) Checkpoints() (newest, older core.Instance) {
 	if s.owner.file == nil {
 		return 0, 0
@@ -265,7 +265,7 @@ func (s *Store) Checkpoints() (newest, older core.Instance) {
 	return s.owner.file.tree.Meta().Applied, s.owner.file.tree.OlderApplied()
 }
 
-// CheckpointBytes implements core.StateMachine.
+// CheckpointBytes implements core.Checkpointer.
 func (s *Store) CheckpointBytes() int64 {
 	if s.owner.file == nil {
 		return 0
@@ -274,7 +274,7 @@ func (s *Store) CheckpointBytes() int64 {
 	return int64(st.Pages-st.FreePages-st.SparsePages) * pageBytes
 }
 
-// FileBytes implements core.StateMachine.
+// FileBytes implements core.Checkpointer.
 func (s *Store) FileBytes() int64 {
 	if s.owner.file == nil {
 		return s.owner.unopenedBytes
@@ -282,10 +282,10 @@ func (s *Store) FileBytes() int64 {
 	return s.owner.file.tree.Stats().FileBytes
 }
 
-// Installed implements core.StateMachine.
+// Installed implements core.Checkpointer.
 func (s *Store) Installed() bool { return s.owner.file != nil && s.owner.file.tree.Meta().Installed }
 
-// Digests implements core.StateMachine.
+// Digests implements core.Memtables.
 func (s *Store) Digests() []core.Digest {
 	digests := append(s.chainDigests, s.owner.unreportedDigests...)
 	s.chainDigests = nil

@@ -334,16 +334,16 @@ func TestView_BesideCheckpoints(t *testing.T) {
 func TestSetting_IsWhatTheWaiversComeTo(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{})
-	require.Nil(t, s.Setting())
+	require.Nil(t, s.LogState().Setting)
 	applyValue(s, core.WaiverValue(core.Waiver{Datacentre: "west", Waived: true}))
 	applyValue(s, core.WaiverValue(core.Waiver{Datacentre: "east", Waived: true}))
 	applyValue(s, core.WaiverValue(core.Waiver{Datacentre: "west"}))
 	applyValue(s, core.Value{core.KindLocality, 99})
 	want := core.EncodeSetting(nil, core.Setting{Instance: 3, Waived: []string{"east"}})
-	require.Equal(t, want, s.Setting())
+	require.Equal(t, want, s.LogState().Setting)
 	require.True(t, s.Freeze())
 	settle(s)
-	require.Equal(t, want, onDisk(d, Options{}).Setting())
+	require.Equal(t, want, onDisk(d, Options{}).LogState().Setting)
 }
 
 // The test overwrites the same keys repeatedly. The file stays small unless a view is retained.
@@ -525,9 +525,9 @@ func readDamaged(t *testing.T, d *simdisk.Mem, opts Options, keys []string) (ref
 	for _, u := range []command.Update{del(unread), command.Replace{Key: unread}, command.AssertRange{Prefix: unread}} {
 		broken, err := Open(opts)
 		require.NoError(t, err)
-		_, err = broken.Apply(2, core.EncodeBatch([][]byte{command.Encode(u)}), true)
+		_, err = core.ApplyValue(broken, 2, core.EncodeBatch([][]byte{command.Encode(u)}), true)
 		require.Error(t, err, "%#v", u)
-		_, again := broken.Apply(2, core.EncodeBatch(nil), true)
+		_, again := core.ApplyValue(broken, 2, core.EncodeBatch(nil), true)
 		require.Equal(t, err, again, "it is of no more use")
 		require.EqualValues(t, 1, broken.Applied())
 		require.False(t, broken.Freeze())
@@ -549,6 +549,6 @@ func setDamaged(t *testing.T, opts Options, key string) {
 	slice := s.NextSlice(true)
 	slice.Run()
 	require.ErrorIs(t, s.FinishSlice(slice), tree.ErrDamaged)
-	_, err = s.Apply(3, core.EncodeBatch([][]byte{command.Encode(command.DeletePrefix{Prefix: key})}), true)
+	_, err = core.ApplyValue(s, 3, core.EncodeBatch([][]byte{command.Encode(command.DeletePrefix{Prefix: key})}), true)
 	require.ErrorIs(t, err, tree.ErrDamaged)
 }

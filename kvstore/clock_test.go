@@ -28,11 +28,11 @@ func TestClock_CheckpointsAndSnapshotsKeepIt(t *testing.T) {
 	from := checkpointedWithClock(d)
 	to := onDisk(simdisk.NewMem(0), Options{})
 	adopt(t, from, to)
-	require.Equal(t, checkpointClock, to.Clock())
+	require.Equal(t, checkpointClock, to.LogState().Clock)
 	require.NoError(t, to.Reset("old"))
-	require.Zero(t, to.Clock())
+	require.Zero(t, to.LogState().Clock)
 	require.NoError(t, from.Close())
-	require.Equal(t, checkpointClock, onDisk(d, Options{}).Clock())
+	require.Equal(t, checkpointClock, onDisk(d, Options{}).LogState().Clock)
 }
 
 func TestClock_ABackupFileHasNone(t *testing.T) {
@@ -40,7 +40,7 @@ func TestClock_ABackupFileHasNone(t *testing.T) {
 	require.NoError(t, Copy{Disk: d, Path: "backup.db"}.Build(checkpointedWithClock(simdisk.NewMem(0)).Export()))
 	backup, err := Open(Options{Disk: d, Path: "backup.db"})
 	require.NoError(t, err)
-	require.Zero(t, backup.Clock())
+	require.Zero(t, backup.LogState().Clock)
 	require.Zero(t, backup.owner.file.tree.Meta().State[1]&^(metaFreezePoint|metaSetting), "a backup has no other flags")
 }
 
@@ -51,6 +51,7 @@ func TestClock_ARebirthLowersATimeInTheFuture(t *testing.T) {
 		s := checkpointedWithClock(d)
 		require.NoError(t, s.Reborn(Rebirth{Owner: ownIncarnation, Setting: []byte{}, Revision: 1, Now: c.now}))
 		require.NoError(t, s.Close())
-		require.Equal(t, core.LogClock{Time: c.want, Elapsed: time.Second + time.Minute}, onDisk(d, Options{}).Clock())
+		require.Equal(t, core.LogClock{Time: c.want, Elapsed: time.Second + time.Minute},
+			onDisk(d, Options{}).LogState().Clock)
 	}
 }

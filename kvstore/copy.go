@@ -36,9 +36,9 @@ func (c Copy) Build(e core.Export) error {
 	m.meta.incarnation = c.Owner
 	if c.Owner.IsZero() {
 		m.policy = nil
-		m.meta.fence = core.Ballot{} // ballots mean nothing in another cluster
+		m.meta.log.Fence = core.Ballot{} // ballots mean nothing in another cluster
 		m.meta.revisionFloor = 0
-		m.meta.clock = core.LogClock{}
+		m.meta.log.Clock = core.LogClock{}
 	}
 	b, err := tree.Build(c.Disk, c.Path)
 	if err != nil {
@@ -72,7 +72,7 @@ func (c Copy) fill(in core.Import, e core.Export) (err error) {
 // Cluster returns the incarnation of the cluster that the store belongs to, or zero if the store
 // does not record it.
 func (s *Store) Cluster() core.Incarnation {
-	setting, _ := core.DecodeSetting(s.Setting()) // an undecodable setting yields the zero incarnation
+	setting, _ := core.DecodeSetting(s.log.Setting) // an undecodable setting yields the zero incarnation
 	return setting.Members.Cluster
 }
 

@@ -202,7 +202,8 @@ func TestChain_OfLargeValues(t *testing.T) {
 // A result is not built if no client waits for it.
 func TestApply_BuildsNoUnwantedResults(t *testing.T) {
 	s := withLarge(t)
-	results, err := s.Apply(s.Applied()+1, core.EncodeBatch([][]byte{command.Encode(command.TestAndSet{Key: "big"})}), false)
+	results, err := core.ApplyValue(s, s.Applied()+1,
+		core.EncodeBatch([][]byte{command.Encode(command.TestAndSet{Key: "big"})}), false)
 	require.NoError(t, err)
 	require.Nil(t, results)
 	require.Zero(t, s.owner.file.views.Load())

@@ -42,7 +42,7 @@ func openDamaged(opts Options, err error) (*Store, error) {
 	return s, nil
 }
 
-// Damage implements core.StateMachine.
+// Damage implements core.Repairer.
 func (s *Store) Damage() error {
 	f := s.owner.file
 	if f == nil {
@@ -57,12 +57,12 @@ func (s *Store) Damage() error {
 	return nil
 }
 
-// Halted implements core.StateMachine.
+// Halted implements core.Repairer.
 func (s *Store) Halted() (apply, checkpoints bool) {
 	return s.applyErr != nil, s.owner.checkpointErr != nil
 }
 
-// Detached implements core.StateMachine.
+// Detached implements core.DiskProbe.
 func (s *Store) Detached() bool {
 	f := s.base.p.Load().file
 	return f != nil && f.tree.Detached()
@@ -75,7 +75,7 @@ type scrubStep struct {
 	step *tree.Scrub
 }
 
-// Scrub implements core.StateMachine.
+// Scrub implements core.Repairer.
 func (s *Store) Scrub(from []byte, limit int64) core.ScrubStep {
 	f := s.owner.file
 	if f == nil {

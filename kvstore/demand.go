@@ -71,7 +71,7 @@ const (
 // checkpointWork is the work after which a checkpoint is started. It takes about a second to repeat.
 const checkpointWork = 512 << 20
 
-// Work implements core.StateMachine.
+// Work implements core.Applier.
 func (s *Store) Work() []core.UpdateWork { return s.work }
 
 // totalWork returns a running total of the work in both key spaces.

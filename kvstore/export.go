@@ -161,7 +161,7 @@ func (b *entryBatch) nextChunk(limit int) (length int, count uint32, last []byte
 	return length, count, last, b.final || count > 0 && chunkHeader+length >= limit
 }
 
-// Export implements core.StateMachine.
+// Export implements core.Snapshotter.
 func (s *Store) Export() core.Export {
 	o := &s.owner
 	if o.file == nil || o.checkpointErr != nil && s.Damage() == nil && !s.readOnly {

@@ -40,7 +40,7 @@ func TestInconsistentState_IsReportedAsABug(t *testing.T) {
 	s.mvcc.use(s.base.p.Load()).Set("\x02k", []byte("not a version"))
 	applyValue(s, core.Value{core.KindNoop})
 	require.Equal(t, mvcc.ErrInconsistent, mvcc.Query(view(s).MVCC(), mvcc.Range{Span: allKeys}, 1000).Refusal)
-	_, err := s.Apply(4, updatesValue(envelope(mvcc.Put{Key: "k"})), true)
+	_, err := core.ApplyValue(s, 4, updatesValue(envelope(mvcc.Put{Key: "k"})), true)
 	requireBugReport(t, s, err, 4)
 }
 
@@ -57,8 +57,8 @@ func TestInconsistentCheckpoint_IsReportedAsABug(t *testing.T) {
 func TestPanicInApply_IsReportedAsABug(t *testing.T) {
 	s := rarelyFrozen(simdisk.NewMem(0))
 	s.mvcc.memtable = nil
-	_, err := s.Apply(2, updatesValue(envelope(mvcc.Put{Key: "k"})), true)
+	_, err := core.ApplyValue(s, 2, updatesValue(envelope(mvcc.Put{Key: "k"})), true)
 	require.Contains(t, requireBugReport(t, s, err, 2).Stack, "mapReader")
-	_, again := s.Apply(2, core.Value{core.KindNoop}, false)
+	_, again := core.ApplyValue(s, 2, core.Value{core.KindNoop}, false)
 	require.Equal(t, err, again)
 }

@@ -23,7 +23,7 @@ func forwardedSet(b core.Ballot, key string) core.Value {
 // requireFenced checks that s skips a batch from below atFence and executes a batch from atFence.
 func requireFenced(t *testing.T, s *Store) {
 	t.Helper()
-	require.Equal(t, atFence, s.Fence())
+	require.Equal(t, atFence, s.LogState().Fence)
 	keys := keyCount(view(s))
 	require.Empty(t, applyValue(s, forwardedSet(belowFence, "skipped")))
 	require.Equal(t, keys, keyCount(view(s)))
@@ -50,7 +50,7 @@ func TestFence_ABatchOfALowerBallotIsSkipped(t *testing.T) {
 		requireFenced(t, s)
 		if s.opts.Disk != nil {
 			require.NoError(t, s.Reset("old"))
-			require.Zero(t, s.Fence())
+			require.Zero(t, s.LogState().Fence)
 		}
 	})
 }
@@ -97,7 +97,7 @@ func TestFence_ACopyKeepsItUnlessItIsABackup(t *testing.T) {
 	require.NoError(t, Copy{Disk: d, Path: "backup.db"}.Build(from.Export()))
 	backup, err := Open(Options{Disk: d, Path: "backup.db"})
 	require.NoError(t, err)
-	require.Zero(t, backup.Fence())
+	require.Zero(t, backup.LogState().Fence)
 }
 
 func TestForwardedBatch_AMalformedOneChangesNothing(t *testing.T) {

@@ -280,7 +280,7 @@ func (m *fuzzedMachine) apply(v core.Value) {
 }
 
 func (m *fuzzedMachine) applyTo(s *Store, v core.Value) (results []any) {
-	results, err := s.Apply(s.Applied()+1, slices.Clone(v), true)
+	results, err := core.ApplyValue(s, s.Applied()+1, slices.Clone(v), true)
 	require.NoError(m.t, err)
 	for i, r := range results {
 		if _, isMVCC := r.(mvcc.Result); !isMVCC {

@@ -24,7 +24,7 @@ type snapshotImport struct {
 // errMemory is returned for an in-memory store by the methods that replace the store file.
 var errMemory = errors.New("kvstore: an in-memory store has no file to replace")
 
-// Import implements core.StateMachine.
+// Import implements core.Snapshotter.
 func (s *Store) Import(manifest []byte) (core.Import, error) {
 	if s.opts.Disk == nil {
 		return nil, errMemory
@@ -103,7 +103,7 @@ func (i *snapshotImport) Abort() {
 
 func (i *snapshotImport) isFinished() bool { return i.finished }
 
-// Adopt implements core.StateMachine. Existing views continue to read the old file.
+// Adopt implements core.Replacer. Existing views continue to read the old file.
 func (s *Store) Adopt(i core.Incoming) error {
 	if !i.(interface{ isFinished() bool }).isFinished() {
 		panic("kvstore: Adopt called with an unfinished snapshot import")

@@ -90,7 +90,7 @@ func BenchmarkApply(b *testing.B) {
 				if n%(5*len(values)) == 0 {
 					s = New(Options{})
 				}
-				if _, err := s.Apply(s.Applied()+1, values[n%len(values)], false); err != nil {
+				if _, err := core.ApplyValue(s, s.Applied()+1, values[n%len(values)], false); err != nil {
 					b.Fatal(err)
 				}
 				s.View().Release()

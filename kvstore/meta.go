@@ -36,12 +36,10 @@ type meta struct {
 	// nodes checkpoint.
 	atFreezePoint  bool
 	chain          Chain
-	entries        uint64      // entries written since the last cluster-wide checkpoint
-	bytes          uint64      // bytes written since the last cluster-wide checkpoint
-	setting        []byte      // encoded core.Setting, or nil if there is none
-	fence          core.Ballot // see core.FenceAfter
-	revisionFloor  int64       // see Store.RevisionFloor
-	clock          core.LogClock
+	entries        uint64 // entries written since the last cluster-wide checkpoint
+	bytes          uint64 // bytes written since the last cluster-wide checkpoint
+	log            core.LogState
+	revisionFloor  int64 // see Store.RevisionFloor
 	contentDigests []core.Digest
 }
 
@@ -72,30 +70,31 @@ func (m *meta) encode() []byte {
 	if m.atFreezePoint {
 		flags |= metaFreezePoint
 	}
-	if m.setting != nil {
+	if m.log.Setting != nil {
 		flags |= metaSetting
 	}
-	if !m.fence.IsZero() {
+	if !m.log.Fence.IsZero() {
 		flags |= metaFence
 	}
 	if m.revisionFloor != 0 {
 		flags |= metaFloor
 	}
-	if m.clock.Time != 0 {
+	if m.log.Clock.Time != 0 {
 		flags |= metaClock
 	}
-	b := append(make([]byte, 0, metaHeader+3+metaFenceBytes+metaFloorBytes+metaClockBytes+len(m.setting)+len(m.contentDigests)*metaDigestBytes), metaVersion, flags)
+	const fixedBytes = metaHeader + 3 + metaFenceBytes + metaFloorBytes + metaClockBytes
+	b := append(make([]byte, 0, fixedBytes+len(m.log.Setting)+len(m.contentDigests)*metaDigestBytes), metaVersion, flags)
 	b = append(append(b, m.incarnation[:]...), m.chain[:]...)
 	b = le.AppendUint64(le.AppendUint64(b, m.entries), m.bytes)
-	b = append(le.AppendUint16(b, uint16(len(m.setting))), m.setting...)
-	if !m.fence.IsZero() {
-		b = le.AppendUint32(le.AppendUint64(b, m.fence.Round), uint32(m.fence.Member))
+	b = append(le.AppendUint16(b, uint16(len(m.log.Setting))), m.log.Setting...)
+	if !m.log.Fence.IsZero() {
+		b = le.AppendUint32(le.AppendUint64(b, m.log.Fence.Round), uint32(m.log.Fence.Member))
 	}
 	if m.revisionFloor != 0 {
 		b = le.AppendUint64(b, uint64(m.revisionFloor))
 	}
-	if m.clock.Time != 0 {
-		b = le.AppendUint64(le.AppendUint64(b, uint64(m.clock.Time)), uint64(m.clock.Elapsed))
+	if m.log.Clock.Time != 0 {
+		b = le.AppendUint64(le.AppendUint64(b, uint64(m.log.Clock.Time)), uint64(m.log.Clock.Elapsed))
 	}
 	fitting := (tree.MaxState - len(b) - 1) / metaDigestBytes
 	digests := m.contentDigests[max(0, len(m.contentDigests)-fitting):]
@@ -122,15 +121,15 @@ func decodeMeta(b []byte) (meta, error) {
 		return meta{}, fmt.Errorf("%w: invalid setting length %d", errMeta, size)
 	}
 	if b[1]&metaSetting != 0 {
-		m.setting = append(make([]byte, 0, size), rest[:size]...)
+		m.log.Setting = append(make([]byte, 0, size), rest[:size]...)
 	}
 	rest = rest[size:]
 	if b[1]&metaFence != 0 {
 		if len(rest) <= metaFenceBytes {
 			return meta{}, fmt.Errorf("%w: truncated fence", errMeta)
 		}
-		m.fence = core.Ballot{Round: le.Uint64(rest), Member: core.MemberID(le.Uint32(rest[8:]))}
-		if m.fence.IsZero() {
+		m.log.Fence = core.Ballot{Round: le.Uint64(rest), Member: core.MemberID(le.Uint32(rest[8:]))}
+		if m.log.Fence.IsZero() {
 			return meta{}, fmt.Errorf("%w: the fence is present but zero", errMeta)
 		}
 		rest = rest[metaFenceBytes:]
@@ -149,9 +148,10 @@ func decodeMeta(b []byte) (meta, error) {
 		if len(rest) <= metaClockBytes {
 			return meta{}, fmt.Errorf("%w: truncated clock", errMeta)
 		}
-		m.clock = core.LogClock{Time: core.WallTime(le.Uint64(rest)), Elapsed: time.Duration(le.Uint64(rest[8:]))}
-		if m.clock.Time <= 0 || m.clock.Elapsed < 0 {
-			return meta{}, fmt.Errorf("%w: invalid clock (time %d, elapsed %d)", errMeta, m.clock.Time, m.clock.Elapsed)
+		m.log.Clock = core.LogClock{Time: core.WallTime(le.Uint64(rest)), Elapsed: time.Duration(le.Uint64(rest[8:]))}
+		if m.log.Clock.Time <= 0 || m.log.Clock.Elapsed < 0 {
+			return meta{}, fmt.Errorf("%w: invalid clock (time %d, elapsed %d)",
+				errMeta, m.log.Clock.Time, m.log.Clock.Elapsed)
 		}
 		rest = rest[metaClockBytes:]
 	}

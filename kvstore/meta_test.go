@@ -17,14 +17,17 @@ var anyMeta = rapid.Custom(func(t *rapid.T) meta {
 	copy(m.incarnation[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "incarnation"))
 	copy(m.chain[:], rapid.SliceOfN(rapid.Byte(), 32, 32).Draw(t, "chain"))
 	if rapid.Bool().Draw(t, "setting there") {
-		m.setting = rapid.SliceOfN(rapid.Byte(), 0, core.MaxSettingBytes-keptContentDigests*metaDigestBytes).Draw(t, "setting")
+		m.log.Setting = rapid.SliceOfN(rapid.Byte(), 0,
+			core.MaxSettingBytes-keptContentDigests*metaDigestBytes).Draw(t, "setting")
 	}
 	if rapid.Bool().Draw(t, "has a fence") {
-		m.fence = core.Ballot{Round: rapid.Uint64().Draw(t, "round"), Member: core.MemberID(rapid.Uint32().Draw(t, "member"))}
+		m.log.Fence = core.Ballot{Round: rapid.Uint64().Draw(t, "round"),
+			Member: core.MemberID(rapid.Uint32().Draw(t, "member"))}
 		m.revisionFloor = rapid.Int64Min(0).Draw(t, "floor")
 	}
 	if rapid.Bool().Draw(t, "has a clock") {
-		m.clock = core.LogClock{Time: core.WallTime(rapid.Int64Min(1).Draw(t, "time")), Elapsed: time.Duration(rapid.Int64Min(0).Draw(t, "elapsed"))}
+		m.log.Clock = core.LogClock{Time: core.WallTime(rapid.Int64Min(1).Draw(t, "time")),
+			Elapsed: time.Duration(rapid.Int64Min(0).Draw(t, "elapsed"))}
 	}
 	for range rapid.IntRange(0, keptContentDigests).Draw(t, "marks") {
 		mark := core.Digest{Instance: core.Instance(rapid.Uint64().Draw(t, "instance")), Kind: core.DigestContent}
@@ -50,24 +53,27 @@ func TestMeta_RoundTrips(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, man, back)
 	})
-	largest := meta{revisionFloor: 1, clock: core.LogClock{Time: 1}, fence: core.Ballot{Round: 1, Member: 1}, setting: make([]byte, core.MaxSettingBytes), contentDigests: make([]core.Digest, keptContentDigests)}
+	largest := meta{revisionFloor: 1, contentDigests: make([]core.Digest, keptContentDigests), log: core.LogState{
+		Clock: core.LogClock{Time: 1}, Fence: core.Ballot{Round: 1, Member: 1},
+		Setting: make([]byte, core.MaxSettingBytes)}}
 	largest.contentDigests[keptContentDigests-1].Instance = 7
 	require.LessOrEqual(t, len(largest.encode()), tree.MaxState)
 	back, err := decodeManifest((&manifest{meta: largest}).encode())
 	require.NoError(t, err)
-	require.Equal(t, largest.setting, back.meta.setting)
+	require.Equal(t, largest.log.Setting, back.meta.log.Setting)
 	require.EqualValues(t, 7, back.meta.contentDigests[len(back.meta.contentDigests)-1].Instance, "the newest marks stay")
 }
 
 // TestMeta_FormatIsFixed keeps stores of earlier versions readable.
 func TestMeta_FormatIsFixed(t *testing.T) {
-	m := meta{incarnation: core.Incarnation{0xaa}, atFreezePoint: true, chain: Chain{0xbb}, entries: 1, bytes: 2, setting: []byte("set"),
+	m := meta{incarnation: core.Incarnation{0xaa}, atFreezePoint: true, chain: Chain{0xbb}, entries: 1, bytes: 2,
+		log:            core.LogState{Setting: []byte("set")},
 		contentDigests: []core.Digest{{Instance: 3, Kind: core.DigestContent, Sum: [16]byte{0xcc}}}}
 	zeros := func(n int) string { return string(make([]byte, n)) }
 	require.Equal(t, "\x01\x03\xaa"+zeros(15)+"\xbb"+zeros(31)+"\x01"+zeros(7)+"\x02"+zeros(7)+"\x03\x00set\x01\x03"+zeros(7)+"\xcc"+zeros(15),
 		string(m.encode()))
 
-	m.fence = core.Ballot{Round: 4, Member: 5}
+	m.log.Fence = core.Ballot{Round: 4, Member: 5}
 	fence := "\x04" + zeros(7) + "\x05" + zeros(3)
 	encoded := string(m.encode())
 	require.Equal(t, "\x01\x07\xaa"+zeros(15)+"\xbb"+zeros(31)+"\x01"+zeros(7)+"\x02"+zeros(7)+"\x03\x00set"+fence+"\x01\x03"+zeros(7)+"\xcc"+zeros(15),
@@ -77,9 +83,9 @@ func TestMeta_FormatIsFixed(t *testing.T) {
 }
 
 func FuzzDecodeMeta(f *testing.F) {
-	m := meta{setting: []byte("x"), contentDigests: make([]core.Digest, 2)}
+	m := meta{log: core.LogState{Setting: []byte("x")}, contentDigests: make([]core.Digest, 2)}
 	f.Add(m.encode())
-	m.fence = core.Ballot{Round: 1, Member: 2}
+	m.log.Fence = core.Ballot{Round: 1, Member: 2}
 	f.Add(m.encode())
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {

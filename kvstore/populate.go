@@ -28,7 +28,7 @@ func (s *Store) Populate(at core.WallTime, save func(mvcc.Saver) error) error {
 		panic("kvstore: Populate called on a store that is not new")
 	}
 	s.applied = 1
-	s.clock.Time = at
+	s.log.Clock.Time = at
 	s.mvcc = newMVCCSpace(s)
 	p := &populator{store: s}
 	if err := save(p); err != nil {

@@ -21,7 +21,7 @@ const (
 	readAheadBytes = 4 << 20
 )
 
-// ReadAhead implements core.StateMachine. It returns at once if nothing has been read from the file
+// ReadAhead implements core.Applier. It returns at once if nothing has been read from the file
 // since the previous call, because decoding the updates twice would then only cost time.
 func (s *Store) ReadAhead(entries []core.Entry) (covered int) {
 	b := s.base.acquire()

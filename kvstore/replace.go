@@ -135,7 +135,7 @@ type ownCopy struct {
 	source core.Export // nil once it is closed
 }
 
-// Copy implements core.StateMachine.
+// Copy implements core.Repairer.
 func (s *Store) Copy() (core.Replacement, error) {
 	source := s.Export()
 	if source == nil {
@@ -186,7 +186,7 @@ type logReplay struct {
 	finished bool
 }
 
-// Replay implements core.StateMachine.
+// Replay implements core.Repairer.
 func (s *Store) Replay() (core.Replacement, error) {
 	if s.opts.Disk == nil {
 		return nil, errMemory
@@ -214,7 +214,7 @@ func (r *logReplay) Extend(entries []core.Entry) (complete bool, err error) {
 		err = r.store.Bind(r.owner)
 	}
 	for k := 0; k < len(entries) && err == nil; k++ {
-		if _, err = r.store.Apply(entries[k].Instance, entries[k].Value, false); err == nil {
+		if _, err = core.ApplyValue(r.store, entries[k].Instance, entries[k].Value, false); err == nil {
 			err = r.store.FinishCheckpoint()
 		}
 	}

@@ -74,7 +74,8 @@ func milestoneOf(t *testing.T, s *Store, results []any) milestone {
 	require.NoError(t, v.Check())
 	keys, content, err := v.Scan()
 	require.NoError(t, err)
-	return milestone{chain: s.Chain(), counters: [2]uint64{s.counters.entries, s.counters.bytes}, setting: string(s.Setting()),
+	return milestone{chain: s.Chain(), counters: [2]uint64{s.counters.entries, s.counters.bytes},
+		setting: string(s.LogState().Setting),
 		content: content, keys: keys, mvcc: mvccMilestoneOf(t, s, v), results: fmt.Sprint(results)}
 }
 
@@ -83,7 +84,7 @@ func undisturbed(t *testing.T, log []core.Value) (miles []milestone, marks map[c
 	s := New(Options{CheckpointEntries: 12, CheckpointBytes: 300})
 	marks = map[core.Digest]bool{}
 	for _, v := range log {
-		results, err := s.Apply(s.Applied()+1, slices.Clone(v), true)
+		results, err := core.ApplyValue(s, s.Applied()+1, slices.Clone(v), true)
 		require.NoError(t, err)
 		miles = append(miles, milestoneOf(t, s, results))
 		for _, m := range s.Digests() {
@@ -159,7 +160,7 @@ func (d *disturbed) slice() bool {
 func (d *disturbed) step() bool {
 	s := d.store
 	i := s.Applied() + 1
-	results, err := s.Apply(i, slices.Clone(d.log[i-1]), true)
+	results, err := core.ApplyValue(s, i, slices.Clone(d.log[i-1]), true)
 	if errors.Is(err, disk.ErrCrashed) {
 		return false
 	}

@@ -306,7 +306,7 @@ func TestMVCC_DamageIsNeverServedOrBuiltOn(t *testing.T) {
 			continue
 		}
 		got := mvcc.Query(view(s).MVCC(), mvcc.Range{Span: all}, 1<<20)
-		_, err = s.Apply(s.Applied()+1, updatesValue(envelope(mvcc.DeleteRange{Span: all})), false)
+		_, err = core.ApplyValue(s, s.Applied()+1, updatesValue(envelope(mvcc.DeleteRange{Span: all})), false)
 		if got.Refusal == 0 {
 			require.Equal(t, want, got)
 			continue

@@ -70,7 +70,7 @@ func apply(s *Store, updates [][]byte) []any {
 // applyValue applies a value and then overwrites it, because the store must not keep a reference to
 // it.
 func applyValue(s *Store, v core.Value) []any {
-	results, err := s.Apply(s.Applied()+1, v, true)
+	results, err := core.ApplyValue(s, s.Applied()+1, v, true)
 	if err != nil {
 		panic(err)
 	}

@@ -62,7 +62,7 @@ func Merge(stores []*Store, d disk.Disk, path string, owner core.Incarnation) ([
 			first = root.Totals()
 			second = root.Second().Totals()
 		}
-		state := meta{incarnation: owner, chain: s.chain.value, setting: s.Setting(), fence: s.fence, revisionFloor: s.revisionFloor, clock: s.clock}
+		state := meta{incarnation: owner, chain: s.chain.value, log: s.log, revisionFloor: s.revisionFloor}
 		err = b.FinishBoth(tree.Meta{Applied: s.applied, State: state.encode(), Extra: encodeExtra(s.Policy(), s.Loads()), TwoTrees: s.mvcc != nil}, first, second)
 	}
 	if err != nil {
@@ -212,11 +212,11 @@ func (s *Store) HighestRound() (uint64, error) {
 	defer v.Release()
 	r := v.MVCC()
 	if r == nil {
-		return s.fence.Round, nil
+		return s.log.Fence.Round, nil
 	}
 	// A backup in a store file has no fence, but it has this key.
 	ballot, _ := r.Get(ballotKey)
-	return max(s.fence.Round, lessor.RoundOf(string(ballot))), r.Err()
+	return max(s.log.Fence.Round, lessor.RoundOf(string(ballot))), r.Err()
 }
 
 // Reborn durably binds the store to the log of a new cluster. The store must come from Open and
@@ -232,12 +232,12 @@ func (s *Store) Reborn(r Rebirth) error {
 		s.revisionFloor = r.Revision
 	}
 	if r.Now != 0 {
-		s.clock.Time = min(s.clock.Time, r.Now)
+		s.log.Clock.Time = min(s.log.Clock.Time, r.Now)
 	}
 	if r.Policy != nil {
 		s.policy.Store(r.Policy)
 	}
-	s.setting.Store(&r.Setting)
+	s.log.Setting = r.Setting
 	s.owner.incarnation = r.Owner
 	s.owner.contentDigests = nil
 	s.counters.entries = 0

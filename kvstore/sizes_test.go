@@ -47,7 +47,7 @@ func TestSequence_ManyDeletePrefixes(t *testing.T) {
 	for _, u := range []command.Sequence{replace, again} {
 		s := New(Options{})
 		v := core.EncodeBatch([][]byte{command.Encode(u)})
-		_, err := s.Apply(1, v, true)
+		_, err := core.ApplyValue(s, 1, v, true)
 		require.NoError(t, err)
 		require.Equal(t, n, keyCount(view(s)))
 	}
@@ -66,13 +66,13 @@ func TestAssertRange_OverManyKeys(t *testing.T) {
 		keys[i] = fmt.Sprintf("%08d", i)
 		u.Updates = append(u.Updates, command.Set{Key: keys[i]})
 	}
-	_, err := s.Apply(1, core.EncodeBatch([][]byte{command.Encode(u)}), true)
+	_, err := core.ApplyValue(s, 1, core.EncodeBatch([][]byte{command.Encode(u)}), true)
 	require.NoError(t, err)
 	u = command.Sequence{}
 	v := core.EncodeBatch([][]byte{command.Encode(command.AssertRange{Keys: []string{"x"}})})
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	results, err := s.Apply(2, v, true)
+	results, err := core.ApplyValue(s, 2, v, true)
 	runtime.ReadMemStats(&after)
 	require.NoError(t, err)
 	require.Equal(t, command.Failed(command.CodeAssertionFailed, command.RangeMismatch([]string{"x"}, keys)), results[0])

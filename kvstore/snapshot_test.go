@@ -84,7 +84,7 @@ func TestSnapshot_GoesOnLikeItsSource(t *testing.T) {
 			want.results = fmt.Sprint([]any(nil))
 			require.Equal(t, want, milestoneOf(t, to, nil))
 			for i := int(to.Applied()); i < len(log); i++ {
-				results, err := to.Apply(core.Instance(i+1), slices.Clone(log[i]), true)
+				results, err := core.ApplyValue(to, core.Instance(i+1), slices.Clone(log[i]), true)
 				require.NoError(t, err)
 				require.Equal(t, miles[i], milestoneOf(t, to, results))
 				runSlice(to)

@@ -98,7 +98,7 @@ const (
 	needFixed  = 1 << 20 // fixed allowance in bytes
 )
 
-// Need implements core.StateMachine.
+// Need implements core.Memtables.
 func (s *Store) Need() int64 {
 	if s.owner.file == nil {
 		return 0
@@ -111,7 +111,7 @@ func (s *Store) Need() int64 {
 	return need
 }
 
-// Free implements core.StateMachine.
+// Free implements core.DiskProbe.
 func (s *Store) Free() (uint64, error) {
 	if s.opts.Disk == nil {
 		return math.MaxUint64, nil // an in-memory store never runs out of disk space

@@ -108,9 +108,8 @@ type Store struct {
 	// While a job that applies chosen values is running, only that job may access the following
 	// fields. The exceptions are the atomic fields, which any goroutine may read.
 	applied       core.Instance
-	fence         core.Ballot // see core.FenceAfter
-	revisionFloor int64       // see RevisionFloor
-	clock         core.LogClock
+	log           core.LogState
+	revisionFloor int64 // see RevisionFloor
 	chain         chainHasher
 	applyingAt    core.WallTime // time of the instance that is being applied
 	txn           txn
@@ -118,7 +117,6 @@ type Store struct {
 	observation   *observation // nil unless Observe was called
 	counters      counters
 	work          []core.UpdateWork // see Work
-	setting       atomic.Pointer[[]byte]
 	policy        atomic.Pointer[auth.Policy]
 	loads         atomic.Pointer[[]Load]
 	chainDigests  []core.Digest // samples of the apply chain hash that Digests has not returned yet
@@ -236,16 +234,11 @@ func (s *Store) load(t *tree.Tree) error {
 	o.file.noteDamage(t.Failed())
 	o.contentDigests = m.contentDigests
 	s.applied = t.Meta().Applied
-	s.fence = m.fence
+	s.log = m.log
 	s.revisionFloor = m.revisionFloor
-	s.clock = m.clock
 	s.chain.value = m.chain
 	s.applyErr = nil
 	s.counters = counters{entries: m.entries, bytes: m.bytes}
-	s.setting.Store(nil)
-	if m.setting != nil {
-		s.setting.Store(&m.setting)
-	}
 	s.txn.mutable = newMutableMemtable(s.changes)
 	s.changes.Restart(s.applied)
 	root := t.Root()
@@ -310,7 +303,7 @@ func (s *Store) closeRetired() error {
 // emptyBytes is an upper bound on the size of an empty store file.
 const emptyBytes = 16 * tree.PageSize
 
-// Reset implements core.StateMachine. It renames the store file and creates an empty one. Existing
+// Reset implements core.Replacer. It renames the store file and creates an empty one. Existing
 // views continue to read the old file.
 func (s *Store) Reset(label string) error {
 	if s.opts.Disk == nil {
@@ -329,7 +322,7 @@ func (s *Store) Reset(label string) error {
 	return s.create()
 }
 
-// Discard implements core.StateMachine. It deletes the store file and creates an empty one. Existing
+// Discard implements core.Replacer. It deletes the store file and creates an empty one. Existing
 // views continue to read the old file, whose space is freed once they are released.
 func (s *Store) Discard() error {
 	if s.opts.Disk == nil {

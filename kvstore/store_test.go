@@ -200,8 +200,8 @@ func testApply_IsTotal(t *testing.T, create func(Options) *Store) {
 	require.Equal(t, core.Instance(1), s.Applied())
 	require.Equal(t, 1, keyCount(view(s)))
 	require.Empty(t, apply(s, nil))
-	require.Panics(t, func() { _, _ = s.Apply(2, core.EncodeBatch(nil), true) })
-	require.Panics(t, func() { _, _ = s.Apply(4, core.EncodeBatch(nil), true) })
+	require.Panics(t, func() { _, _ = core.ApplyValue(s, 2, core.EncodeBatch(nil), true) })
+	require.Panics(t, func() { _, _ = core.ApplyValue(s, 4, core.EncodeBatch(nil), true) })
 }
 
 // TestApply_KeepsNoBatch changes the batch after it was applied, as a log that

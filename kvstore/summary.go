@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
@@ -12,13 +13,12 @@ import (
 // Summary describes the state in a snapshot.
 type Summary struct {
 	Instance core.Instance
-	Clock    core.LogClock // zero if the log had no timestamps yet
-	Chain    Chain
-	Setting  []byte // encoded core.Setting, or nil
-	Keys     uint64 // number of native keys
-	Users    int
-	Access   Access
-	MVCC     bool // whether the feature "revisions" is enabled
+	core.LogState
+	Chain  Chain
+	Keys   uint64 // number of native keys
+	Users  int
+	Policy *auth.Policy // nil if there are no users
+	MVCC   bool         // whether the feature "revisions" is enabled
 	// Entries is the number of entries in the snapshot's chunks, including the history of the MVCC
 	// store.
 	Entries uint64
@@ -34,8 +34,8 @@ func Summarize(manifest []byte) (Summary, error) {
 	if err != nil {
 		return Summary{}, err
 	}
-	s := Summary{Instance: m.applied, Clock: m.meta.clock, Chain: m.meta.chain, Setting: m.meta.setting, Keys: m.keys, Users: policy.Len(), Entries: m.keys}
-	s.Access = Access{Policy: policy, Fence: m.meta.fence}
+	s := Summary{Instance: m.applied, LogState: m.meta.log, Chain: m.meta.chain, Keys: m.keys, Entries: m.keys,
+		Users: policy.Len(), Policy: policy}
 	if m.second != nil {
 		s.MVCC = true
 		s.Entries += m.second.Keys

@@ -23,34 +23,20 @@ func (s *Store) Policy() *auth.Policy { return s.policy.Load() }
 // not.
 func (v *View) Policy() *auth.Policy { return v.policy }
 
-// Access is the part of the state that determines the users and their roles. It depends on no key, so it
-// can follow a log without a Store.
-type Access struct {
-	Policy *auth.Policy
-	Fence  core.Ballot // see core.FenceAfter
-}
-
-// Access returns the Access after the last applied instance. It must not be called during Apply.
-func (s *Store) Access() Access { return Access{Policy: s.Policy(), Fence: s.fence} }
-
-// After returns the Access that a Store has after it has applied v.
-func (a Access) After(v core.Value) Access {
-	updates, err := v.Updates()
-	if !v.IsBatch() || err != nil || v.Fenced(a.Fence) {
-		a.Fence = core.FenceAfter(a.Fence, v)
-		return a
-	}
-	for _, encoded := range updates {
+// PolicyAfter returns the policy of a Store that had the given policy before it applied t. The policy
+// depends on no key, so it can follow a log without a Store.
+func PolicyAfter(policy *auth.Policy, t core.Transition) *auth.Policy {
+	for _, encoded := range t.Updates {
 		u, err := command.Decode(encoded)
 		if err != nil {
 			continue
 		}
 		caller, u := command.Caller(u)
 		if change, ok := u.(command.UserChange); ok {
-			a.Policy, _ = a.Policy.Apply(caller, change) // a change that fails leaves the policy as it is
+			policy, _ = policy.Apply(caller, change) // a change that fails leaves the policy as it is
 		}
 	}
-	return a
+	return policy
 }
 
 // PolicyFingerprint returns a hash of the view's policy that is the same on all nodes, or 0 if

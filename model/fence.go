@@ -9,7 +9,7 @@ import (
 // Fence determines which chosen batches must not be executed. A batch with forwarded updates is
 // skipped if it follows the barrier of a higher ballot, because the origin of those
 // updates may have sent them again. Fence parses the values itself, so that it does not share the
-// bugs of [core.FenceAfter]. The zero Fence is positioned before instance 1.
+// bugs of [core.LogState.Next]. The zero Fence is positioned before instance 1.
 type Fence struct {
 	round  uint64
 	member uint32

@@ -88,10 +88,10 @@ type observedStore struct {
 }
 
 // Apply implements core.StateMachine.
-func (s observedStore) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error) {
-	results, err := s.Store.Apply(i, v, wanted)
+func (s observedStore) Apply(t core.Transition, wanted bool) ([]any, error) {
+	results, err := s.Store.Apply(t, wanted)
 	if err == nil {
-		s.observer.Applied(i, v)
+		s.observer.Applied(t.Instance, t.Value)
 	}
 	return results, err
 }

@@ -70,7 +70,7 @@ func encodeBackup(values []core.Value) []byte {
 	mustSucceed(err)
 	mustSucceed(store.Bind(core.Incarnation{1}))
 	for k, v := range values {
-		_, err := store.Apply(core.Instance(k+1), v, false)
+		_, err := core.ApplyValue(store, core.Instance(k+1), v, false)
 		mustSucceed(err)
 	}
 	store.Freeze()

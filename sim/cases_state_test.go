@@ -57,7 +57,7 @@ var applyCases = []oracle.Case{
 func stateOf(values ...core.Value) *kvstore.View {
 	s := kvstore.New(kvstore.Options{})
 	for k, v := range values {
-		if _, err := s.Apply(core.Instance(k+1), v, false); err != nil {
+		if _, err := core.ApplyValue(s, core.Instance(k+1), v, false); err != nil {
 			panic(err)
 		}
 	}

@@ -105,7 +105,8 @@ func checkStoredSettings(n *cluster.Node, store *cluster.VerifiedStore, opened *
 		return nil
 	}
 	g := n.Truth.Ghost
-	if v := g.CheckStoredSetting(fmt.Sprintf("n%d's checkpoint", n.Seat), store.Store.Setting(), store.Checkpoint); v != nil {
+	setting := store.Store.LogState().Setting
+	if v := g.CheckStoredSetting(fmt.Sprintf("n%d's checkpoint", n.Seat), setting, store.Checkpoint); v != nil {
 		return v
 	}
 	return g.CheckStoredSetting(fmt.Sprintf("n%d", n.Seat), opened.Restored.Setting, opened.Restored.Commit)

@@ -104,7 +104,7 @@ func (c *checks) Applied(n *cluster.Node, i core.Instance, v core.Value, chain [
 	c.w.Report(chosen)
 	c.w.Report(same)
 	if c.w.Opts.WallClocks {
-		c.w.Report(n.Truth.LogTimes.Applied(n.Seat, i, v, n.Machine.Clock()))
+		c.w.Report(n.Truth.LogTimes.Applied(n.Seat, i, v, n.Machine.LogState().Clock))
 	}
 }
 

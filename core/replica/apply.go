@@ -32,7 +32,7 @@ type applier struct {
 func (a *applier) init(core.Time) {
 	a.commit = a.r.node.Commit()
 	a.applied = a.r.sm.Applied()
-	a.fence = a.r.sm.Fence()
+	a.fence = a.r.sm.LogState().Fence
 }
 
 // currentView returns the view if it includes every applied instance, and nil otherwise.
@@ -70,7 +70,7 @@ func (e *appliedInstance) releaseResults() {
 
 // applyJob applies consecutive chosen entries to the state machine.
 type applyJob struct {
-	sm      StateMachine
+	sm      core.Applier
 	entries []core.Entry
 	wanted  []bool                // wanted[i] is true if clients await the results of entries[i]
 	runs    [][]core.ForwardedRun // runs[i] lists the updates in entries[i] that this node forwarded
@@ -138,7 +138,7 @@ func (j *applyJob) run() {
 			loaded += j.sm.ReadAhead(j.entries[k:])
 		}
 		e := &j.entries[k]
-		results, err := j.sm.Apply(e.Instance, e.Value, j.wanted[k])
+		results, err := core.ApplyValue(j.sm, e.Instance, e.Value, j.wanted[k])
 		if err != nil {
 			j.err = err
 			return
@@ -194,9 +194,9 @@ func (a *applier) finishApply(now core.Time, j *applyJob) {
 // compares them with those of its peers. It must not be called while an apply job is running.
 func (r *Replica) noteApplied(now core.Time) {
 	r.memoryFull = r.sm.Full()
-	r.applier.fence = r.sm.Fence()
-	r.clock.noteApplied(now, r.sm.Clock().Time)
-	r.archiving.clock = r.sm.Clock()
+	r.applier.fence = r.sm.LogState().Fence
+	r.clock.noteApplied(now, r.sm.LogState().Clock.Time)
+	r.archiving.clock = r.sm.LogState().Clock
 	r.leaderTasks.observeApplied(now)
 	r.space.evaluate(now)
 	r.checkpointer.noteApplied(now)

@@ -28,7 +28,7 @@ type archiving struct {
 }
 
 func (a *archiving) init(core.Time) {
-	a.clock = a.r.sm.Clock()
+	a.clock = a.r.sm.LogState().Clock
 	a.wake = core.Never
 }
 

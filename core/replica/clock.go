@@ -183,7 +183,7 @@ func (k *timekeeper) restore(now core.Time, restored *core.Restored) {
 	k.startedAt = now
 	k.correctedAt = now
 	k.correctAt = now
-	k.noteStamp(now, k.r.sm.Clock().Time)
+	k.noteStamp(now, k.r.sm.LogState().Clock.Time)
 	k.noteValue(now, restored.Committed)
 	for _, e := range restored.Entries {
 		k.noteValue(now, e.Value)

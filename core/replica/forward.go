@@ -22,7 +22,7 @@ import (
 //   - An update is forwarded for one ballot at a time, under a new sequence number. It may be
 //     retransmitted, but the master of that ballot proposes each sequence number at most once.
 //   - The batch records that ballot. Every node skips the batch if the barrier of a higher ballot
-//     precedes it in the log (see core.FenceAfter).
+//     precedes it in the log (see core.LogState.Next).
 //   - The origin forwards the update for another ballot only after it has applied such a barrier
 //     without having seen the update. The first copy can then never be executed.
 //

@@ -345,14 +345,14 @@ func (in *installer) finishInstall(now core.Time, err error) {
 	if rewound {
 		in.r.step(now, core.Rebuild{})
 	}
-	in.r.step(now, core.Installed{Through: through, Setting: in.r.sm.Setting(), Fence: in.r.sm.Fence()})
+	in.r.step(now, core.Installed{Through: through, Setting: in.r.sm.LogState().Setting, Fence: in.r.sm.LogState().Fence})
 	if fromPeer { // the log already continues from a store that was built from the node's own data
 		in.completed++
 		in.noteTransferProgress(now, in.progress.advancedAt)
 		in.progress.installed = true
 		in.referral = referralNone
 		in.logBase = through
-		in.setting = in.r.sm.Setting()
+		in.setting = in.r.sm.LogState().Setting
 	}
 	in.r.noteApplied(now) // reload the state machine's status, which the snapshot changed
 }

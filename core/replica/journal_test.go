@@ -42,7 +42,7 @@ type journal struct {
 
 // kept is the content of a checkpoint.
 type kept struct {
-	Fenced  core.Ballot
+	Log     core.LogState
 	At      core.Instance
 	Updates []string
 	From    bool // whether it came from a snapshot
@@ -122,19 +122,16 @@ func (j *journal) Functions() []string { return nil }
 
 func (j *journal) Grows(u []byte) bool { return u[0] != '-' }
 
-func (j *journal) Apply(i core.Instance, v core.Value, _ bool) ([]any, error) {
+func (j *journal) Apply(t core.Transition, _ bool) ([]any, error) {
+	i := t.Instance
 	if i != j.At+1 {
 		panic(fmt.Sprintf("applied %d after %d", i, j.At))
 	}
 	j.At, j.dirty = i, true
-	updates, _ := v.Updates()
-	if v.Fenced(j.Fenced) {
-		updates = nil
-	}
-	j.Fenced = core.FenceAfter(j.Fenced, v)
+	j.Log = t.After
 	var results []any
 	j.work = nil
-	for k, u := range updates {
+	for k, u := range t.Updates {
 		if strings.HasPrefix(string(u), "costly") {
 			j.work = append(j.work, core.UpdateWork{Index: k, Work: 100 << 20})
 		}
@@ -152,7 +149,7 @@ func (j *journal) Apply(i core.Instance, v core.Value, _ bool) ([]any, error) {
 		m.Sum[1] = 1
 	}
 	j.marks = append(j.marks, m)
-	if v.Kind() == core.KindCheckpoint || j.freeze > 0 && j.since >= j.freeze {
+	if t.Value.Kind() == core.KindCheckpoint || j.freeze > 0 && j.since >= j.freeze {
 		j.freezeNow()
 	}
 	return results, nil
@@ -161,22 +158,20 @@ func (j *journal) Apply(i core.Instance, v core.Value, _ bool) ([]any, error) {
 func (j *journal) freezeNow() {
 	j.since, j.dirty = 0, false
 	if j.frozen == nil {
-		j.frozen = &kept{At: j.At, Fenced: j.Fenced, Updates: slices.Clone(j.Updates), Owner: j.owner, Serial: j.Serial + 1}
+		j.frozen = &kept{At: j.At, Log: j.Log, Updates: slices.Clone(j.Updates), Owner: j.owner, Serial: j.Serial + 1}
 		j.Serial++
 		j.active = 0
 	}
 }
 
-func (j *journal) Applied() core.Instance { return j.At }
-func (j *journal) Fence() core.Ballot     { return j.Fenced }
-func (j *journal) Clock() core.LogClock   { return core.LogClock{} }
-func (j *journal) Setting() []byte        { return nil }
-func (j *journal) Full() bool             { return j.freeze > 0 && j.active >= 2*j.freeze && j.frozen != nil }
-func (j *journal) Dirty() bool            { return j.dirty }
-func (j *journal) Need() int64            { return j.needs + int64(len(j.Updates)) }
-func (j *journal) Free() (uint64, error)  { return j.d.Free() }
-func (j *journal) Shrink()                { j.chores += 3 }
-func (j *journal) Installed() bool        { return j.newest().From }
+func (j *journal) Applied() core.Instance  { return j.At }
+func (j *journal) LogState() core.LogState { return j.Log }
+func (j *journal) Full() bool              { return j.freeze > 0 && j.active >= 2*j.freeze && j.frozen != nil }
+func (j *journal) Dirty() bool             { return j.dirty }
+func (j *journal) Need() int64             { return j.needs + int64(len(j.Updates)) }
+func (j *journal) Free() (uint64, error)   { return j.d.Free() }
+func (j *journal) Shrink()                 { j.chores += 3 }
+func (j *journal) Installed() bool         { return j.newest().From }
 
 func (j *journal) Immutable() core.Instance {
 	if j.frozen == nil {
@@ -299,7 +294,7 @@ func (j *journal) Export() core.Export {
 
 func (e *journalExport) Instance() core.Instance { return e.k.At }
 func (e *journalExport) Manifest() []byte {
-	b, _ := json.Marshal(kept{At: e.k.At, Fenced: e.k.Fenced, Serial: len(e.k.Updates)})
+	b, _ := json.Marshal(kept{At: e.k.At, Log: e.k.Log, Serial: len(e.k.Updates)})
 	return b
 }
 func (e *journalExport) Close() {}
@@ -348,7 +343,8 @@ func (i *journalImport) Finish() error {
 		return fmt.Errorf("%w: %d updates, the manifest says %d", core.ErrSnapshot, len(i.got), i.want.Serial)
 	}
 	i.j.imported = true
-	return i.j.write(kept{At: i.want.At, Fenced: i.want.Fenced, Updates: i.got, From: true, Owner: i.j.owner, Serial: i.j.Serial + 1})
+	return i.j.write(kept{At: i.want.At, Log: i.want.Log, Updates: i.got, From: true,
+		Owner: i.j.owner, Serial: i.j.Serial + 1})
 }
 
 func (i *journalImport) Abort() {}

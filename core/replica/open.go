@@ -166,7 +166,7 @@ func (c *Config) keepStore(sm StateMachine, cluster core.Incarnation) error {
 	if err := sm.Keep(cluster); err != nil {
 		return err
 	}
-	setting, _ := core.DecodeSetting(sm.Setting()) // on error, the zero value lists no voters
+	setting, _ := core.DecodeSetting(sm.LogState().Setting) // on error, the zero value lists no voters
 	if !cluster.IsZero() || len(c.Core.Seats) > 1 || len(setting.Members.Voters) > 1 {
 		return nil
 	}
@@ -205,7 +205,7 @@ func restore(cfg Config, d disk.Disk, sm StateMachine, log *tlog.Log, opened *tl
 	cfg.Core.AwaitVoters = true
 	cfg.Core.Functions = core.FunctionSetOf(sm.Functions())
 	opened.Restored.Applied = sm.Applied()
-	opened.Restored.Fence = sm.Fence()
+	opened.Restored.Fence = sm.LogState().Fence
 	incidents, err := loadIncidents(d, cfg.Dir)
 	if err != nil {
 		return nil, err

@@ -19,7 +19,7 @@ import (
 func (o *Options) SetStateMachine(sm core.StateMachine) {
 	o.Checkpoint, _ = sm.Checkpoints()
 	o.Installed = sm.Installed()
-	o.Setting = sm.Setting()
+	o.Setting = sm.LogState().Setting
 	o.Owner = sm.Owner()
 	o.Keep = sm.Keep
 }

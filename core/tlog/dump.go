@@ -206,7 +206,7 @@ func describeStamp(v core.Value) string {
 // fence or a forwarded batch, and "" for any other value. It cannot report whether a forwarded batch
 // was executed, because the barrier that fences it may have been collapsed.
 func describeValue(v core.Value) string {
-	if fence := core.FenceAfter(core.Ballot{}, v); !fence.IsZero() {
+	if fence, _ := v.Barrier(); !fence.IsZero() {
 		return fmt.Sprintf(" barrier: raises the fence to %v", fence)
 	}
 	if b, ok := v.ProposedIn(); ok {

@@ -58,7 +58,7 @@ func (s *sample) apply(count int) (values []core.Value) {
 			u = command.EnableFeature{Name: command.FeatureRevisions}
 		}
 		v := core.StampedBatch(timeOf(i), [][]byte{command.Encode(u)})
-		_, err := s.store.Apply(i, v, false)
+		_, err := core.ApplyValue(s.store, i, v, false)
 		require.NoError(s.t, err)
 		s.chains[i] = s.store.Chain()
 		values = append(values, v)
@@ -68,7 +68,7 @@ func (s *sample) apply(count int) (values []core.Value) {
 
 func (s *sample) startHistory() {
 	s.history++
-	s.at = Position{Point: Point{Instance: s.store.Applied(), Clock: s.store.Clock()}}
+	s.at = Position{Point: Point{Instance: s.store.Applied(), Clock: s.store.LogState().Clock}}
 	start := Start{Genesis: sampleGenesis, After: s.at}
 	require.NoError(s.t, Put(s.bucket, HistoryName(s.history), start.Encode()))
 }

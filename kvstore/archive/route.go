@@ -326,7 +326,7 @@ func (r *Route) refuse(damage *DamageError) error {
 // Continue applies the entries up to r.To to a store that Open has returned. It returns the same errors
 // as Open. After an *UnreachableError, the store holds the last point that could be reached.
 func (r *Route) Continue(store *kvstore.Store, o Replay) error {
-	at := Point{Instance: store.Applied(), Clock: store.Clock()}
+	at := Point{Instance: store.Applied(), Clock: store.LogState().Clock}
 	log := r.catalog.Log(r.History, at)
 	for r.To.Time != 0 || !r.To.reachedBy(at) { // several entries may have the same time
 		values, err := log.Next()
@@ -357,7 +357,7 @@ func (r *Route) Continue(store *kvstore.Store, o Replay) error {
 }
 
 func apply(store *kvstore.Store, i core.Instance, v core.Value, o *Replay) error {
-	if _, err := store.Apply(i, v, false); err != nil {
+	if _, err := core.ApplyValue(store, i, v, false); err != nil {
 		return fmt.Errorf("instance %d cannot be applied: %w", i, err)
 	}
 	if err := store.FinishCheckpoint(); err != nil || o.Applied == nil {

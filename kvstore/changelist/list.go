@@ -249,7 +249,7 @@ func (s *search) endGap(store *kvstore.Store) error {
 }
 
 func pointOf(store *kvstore.Store) archive.Point {
-	return archive.Point{Instance: store.Applied(), Clock: store.Clock()}
+	return archive.Point{Instance: store.Applied(), Clock: store.LogState().Clock}
 }
 
 // digestOf returns a hash of the selected keys and their values.

@@ -77,7 +77,7 @@ func (p *Plan) chooseEntries() error {
 			return fmt.Errorf("cannot skip instance %v: the store already contains the instances up to %d, and the log ends at %d", s, p.Base, p.Through)
 		}
 	}
-	fence := p.newestFence()
+	state := core.LogState{Fence: p.newestFence()}
 	for i := p.Base + 1; i <= p.Through; i++ {
 		s := p.holder(i)
 		switch {
@@ -101,17 +101,15 @@ func (p *Plan) chooseEntries() error {
 			return fmt.Errorf("%s: %w", s.Label, err)
 		}
 		p.tail = append(p.tail, v)
-		p.Undecided = append(p.Undecided, p.describeAccepted(i, s.report(i).held, v, fence))
-		fence = core.FenceAfter(fence, v)
+		t := state.Next(i, v)
+		p.Undecided = append(p.Undecided, p.describeAccepted(i, s.report(i).held, len(t.Updates)))
+		state = t.After
 	}
 	return nil
 }
 
-func (p *Plan) describeAccepted(i core.Instance, b core.Ballot, v core.Value, fence core.Ballot) Accepted {
-	a := Accepted{Instance: i, Ballot: b}
-	if updates, err := v.Updates(); err == nil && !v.Fenced(fence) {
-		a.Updates = len(updates)
-	}
+func (p *Plan) describeAccepted(i core.Instance, b core.Ballot, updates int) Accepted {
+	a := Accepted{Instance: i, Ballot: b, Updates: updates}
 	for _, s := range p.sources {
 		if s.report(i).held == b {
 			a.Nodes = append(a.Nodes, s.log.Node)
@@ -120,7 +118,7 @@ func (p *Plan) describeAccepted(i core.Instance, b core.Ballot, v core.Value, fe
 	return a
 }
 
-// newestFence returns the highest fence of any checkpoint (see core.FenceAfter).
+// newestFence returns the highest fence of any checkpoint (see core.LogState).
 func (p *Plan) newestFence() (fence core.Ballot) {
 	for _, m := range p.images() {
 		if fence.Less(m.fence) {
@@ -154,10 +152,11 @@ func (p *Plan) replay(store *kvstore.Store, through core.Instance, exact bool) e
 		if err != nil {
 			return err
 		}
-		if i > p.Chosen && v.Fenced(store.Fence()) {
-			p.noteFenced(i)
+		t := store.LogState().Next(i, v)
+		if i > p.Chosen && !t.Executes {
+			p.noteNotExecuted(i)
 		}
-		_, err = store.Apply(i, v, false)
+		_, err = store.Apply(t, false)
 		if errors.As(err, new(*core.BugError)) || errors.As(err, new(*core.MissingFunctionError)) {
 			return &ApplyError{i, err}
 		}
@@ -192,7 +191,7 @@ func (p *Plan) value(i core.Instance) (core.Value, error) {
 	return v, nil
 }
 
-func (p *Plan) noteFenced(i core.Instance) {
+func (p *Plan) noteNotExecuted(i core.Instance) {
 	if k := slices.IndexFunc(p.Undecided, func(a Accepted) bool { return a.Instance == i }); k >= 0 {
 		p.Undecided[k].Updates = 0
 	}

@@ -84,7 +84,7 @@ func (p *Plan) buildStore(work replica.File, in *intent, result *Result, now tim
 	if err := p.replay(store, p.Through, len(p.Losses) == 0); err != nil {
 		return err
 	}
-	f := founding{Recovery: p.recovery(store.Setting()), round: p.highestRound()}
+	f := founding{Recovery: p.recovery(store.LogState().Setting), round: p.highestRound()}
 	if result.Contents, err = in.found(store, f, now, random); err != nil {
 		return err
 	}

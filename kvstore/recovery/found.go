@@ -36,7 +36,8 @@ func ContentsOf(store *kvstore.Store, now time.Time) (c Contents, err error) {
 	if r := v.MVCC(); r != nil {
 		c.MVCC, err = mvcc.ReadCounters(r)
 		old := c.MVCC.Revision
-		c.Revision, c.Repeatable = nextRevision(old, reachedAt(old, old > c.MVCC.Compacted, store.Clock().Time, now), now)
+		reached := reachedAt(old, old > c.MVCC.Compacted, store.LogState().Clock.Time, now)
+		c.Revision, c.Repeatable = nextRevision(old, reached, now)
 		c.AheadOfClock = c.Revision > clockRevision(old, now)
 	}
 	return c, err
@@ -75,7 +76,7 @@ func (in *intent) found(store *kvstore.Store, f founding, now time.Time, random 
 	birth := kvstore.Rebirth{Owner: seed.Incarnation, Setting: seed.Setting, Revision: contents.Revision, Now: core.WallTimeOf(now), Policy: f.policy}
 	if birth.Revision == 0 {
 		floor := store.RevisionFloor()
-		birth.Revision, _ = nextRevision(floor, reachedAt(floor, false, store.Clock().Time, now), now)
+		birth.Revision, _ = nextRevision(floor, reachedAt(floor, false, store.LogState().Clock.Time, now), now)
 	}
 	birth.Revision = max(birth.Revision, f.revision)
 	if contents.Revision != 0 {

@@ -24,10 +24,12 @@ type Revocations struct {
 
 // outline is the part of a state that can be followed through the log without the keys.
 type outline struct {
-	archive.Point
-	kvstore.Access
-	setting []byte
+	core.LogState
+	Instance core.Instance
+	Policy   *auth.Policy
 }
+
+func (o *outline) point() archive.Point { return archive.Point{Instance: o.Instance, Clock: o.Clock} }
 
 // sequel describes the events after the restored state.
 type sequel struct {
@@ -131,14 +133,14 @@ func (s *sequel) newestOutline(h *archive.History) (o outline, usable bool) {
 		s.addUnknown("history %d has no usable full backup", h.Number)
 		return o, false
 	}
-	return outline{Point: info.Point(), Access: info.Access, setting: info.Setting}, true
+	return outline{LogState: info.LogState, Instance: info.Instance, Policy: info.Policy}, true
 }
 
 // advance moves o to the end of h, or as far as h can be read.
 func (s *sequel) advance(o *outline, c *archive.Catalog, h *archive.History, progress Progress) error {
-	problem, err := o.follow(c.Log(h, o.Point), progress)
+	problem, err := o.follow(c.Log(h, o.point()), progress)
 	if problem != nil {
-		s.addUnknown("history %d cannot be read after %v: %v", h.Number, o.Point, problem)
+		s.addUnknown("history %d cannot be read after %v: %v", h.Number, o.point(), problem)
 	}
 	return err
 }
@@ -156,11 +158,9 @@ func (o *outline) follow(log *archive.LogReader, progress Progress) (problem, er
 		}
 		for _, v := range values {
 			o.Instance++
-			o.Clock = o.Clock.After(v)
-			o.Access = o.Access.After(v)
-			if v.ChangesSetting() {
-				o.setting = core.SettingAfter(o.setting, o.Instance, v)
-			}
+			t := o.Next(o.Instance, v)
+			o.LogState = t.After
+			o.Policy = kvstore.PolicyAfter(o.Policy, t)
 		}
 		if err := progress(StepFollowing, int64(o.Instance), 0); err != nil {
 			return nil, err
@@ -170,11 +170,11 @@ func (o *outline) follow(log *archive.LogReader, progress Progress) (problem, er
 
 // revocations compares the restored state with the results of Backup.follow.
 func revocations(restored outline, s sequel) Revocations {
-	r := Revocations{Through: restored.Point, Unknown: s.unknown}
+	r := Revocations{Through: restored.point(), Unknown: s.unknown}
 	var later []*auth.Policy
 	for _, end := range s.ends {
 		later = append(later, end.Policy)
-		r.Through = end.Point
+		r.Through = end.point()
 	}
 	r.Changes = restored.Policy.Revoked(later...)
 	return r

@@ -125,7 +125,7 @@ func (n *node) commit(values ...core.Value) {
 func (n *node) checkpoint(count int) {
 	n.open(func(_ *tlog.Log, _ *tlog.Opened, store *kvstore.Store) {
 		for i := store.Applied() + 1; i <= n.state.Commit; i++ {
-			_, err := store.Apply(i, n.values[i-1], false)
+			_, err := core.ApplyValue(store, i, n.values[i-1], false)
 			require.NoError(n.t, err)
 		}
 		for range count {
@@ -139,7 +139,7 @@ func (n *node) checkpoint(count int) {
 func (n *node) collapse() {
 	n.checkpoint(2)
 	n.open(func(l *tlog.Log, _ *tlog.Opened, store *kvstore.Store) {
-		j := l.NextInstall(store.Applied(), store.Setting())
+		j := l.NextInstall(store.Applied(), store.LogState().Setting)
 		j.Run()
 		require.NoError(n.t, l.FinishInstall(j))
 	})

@@ -83,7 +83,8 @@ func TestExecute_MovesRevisionsLeaseIDsAndTermsPastThoseOfAnEarlierRecovery(t *t
 			round = opened.Restored.Promised.Round
 			require.Equal(t, mvcc.ErrCompacted, mvcc.Query(v.MVCC(), mvcc.Range{Span: mvcc.Span{Key: "lock"}, Revision: revision - 1}, 1<<20).Refusal)
 
-			results, err := store.Apply(store.Applied()+1, batch(command.UpdateAs{User: "root", Update: etcd(mvcc.Grant{TTL: 60})}), true)
+			results, err := core.ApplyValue(store, store.Applied()+1,
+				batch(command.UpdateAs{User: "root", Update: etcd(mvcc.Grant{TTL: 60})}), true)
 			require.NoError(t, err)
 			id := results[0].(mvcc.Result).Leases[0].ID
 			require.False(t, leases[id], "a lease ID is reused")
@@ -103,7 +104,8 @@ func TestExecute_RaisesTheFirstRevisionOfADisabledMVCCStore(t *testing.T) {
 	floor += revisionMargin // the second recovery cannot rely on the clock
 	a.read(func(store *kvstore.Store, v *kvstore.View, _ *tlog.Opened) {
 		require.Nil(t, v.MVCC())
-		results, err := store.Apply(store.Applied()+1, batch(enableMVCC, etcd(mvcc.Put{Key: "lock"}), enableMVCC), true)
+		results, err := core.ApplyValue(store, store.Applied()+1,
+			batch(enableMVCC, etcd(mvcc.Put{Key: "lock"}), enableMVCC), true)
 		require.NoError(t, err)
 		require.Equal(t, floor+1, results[1].(mvcc.Result).Revision)
 		store.Freeze()
@@ -388,7 +390,7 @@ func TestExecute_LeavesAConsistentMVCCStoreAfterTheLossOfAnyPage(t *testing.T) {
 			require.NoError(t, err)
 			require.Len(t, mvcc.Query(v.MVCC(), mvcc.Range{Span: mvcc.Span{Key: "\x00", End: mvcc.NoEnd}}, 1<<20).Entries, int(counters.Keys))
 			for k := range leases {
-				_, err := store.Apply(store.Applied()+1, batch(etcd(mvcc.Revoke{ID: int64(k + 1)})), false)
+				_, err := core.ApplyValue(store, store.Applied()+1, batch(etcd(mvcc.Revoke{ID: int64(k + 1)})), false)
 				require.NoError(t, err)
 			}
 			c, err := ContentsOf(store, testTime)

@@ -324,15 +324,15 @@ func (r *Restore) Prepare(random func([]byte)) (err error) {
 
 // examineLater reads the archive after the point, for revocations and for the addresses of the original.
 func (r *Restore) examineLater() error {
-	restored := outline{Point: archive.Point{Instance: r.store.Applied(), Clock: r.store.Clock()}, Access: r.store.Access(), setting: r.store.Setting()}
-	r.result.Point = restored.Point
-	r.settings = append(r.settings, restored.setting)
+	restored := outline{LogState: r.store.LogState(), Instance: r.store.Applied(), Policy: r.store.Policy()}
+	r.result.Point = restored.point()
+	r.settings = append(r.settings, restored.Setting)
 	if restored.Policy.Open() && !r.opts.Replace {
 		return nil
 	}
 	later, err := r.opts.Backup.follow(restored, r.opts.Progress)
 	for _, end := range later.ends {
-		r.settings = append(r.settings, end.setting)
+		r.settings = append(r.settings, end.Setting)
 	}
 	if !restored.Policy.Open() {
 		r.result.Revocations = revocations(restored, later)
@@ -376,8 +376,9 @@ func (r *Restore) founding(now time.Time) (f founding, err error) {
 	original := *o.Backup.Info.Genesis
 	original.ClusterID = o.ClusterID
 	original.Rule = o.Rule
-	f.Recovery = core.Recovery{Genesis: &original, Setting: r.store.Setting(), Through: r.store.Applied(), Survivor: *r.founder(),
-		Voters: o.Voters, Clone: !o.Replace, Abandoned: o.Backup.clusters()}
+	f.Recovery = core.Recovery{Genesis: &original, Setting: r.store.LogState().Setting, Through: r.store.Applied(),
+		Survivor: *r.founder(),
+		Voters:   o.Voters, Clone: !o.Replace, Abandoned: o.Backup.clusters()}
 	// A later state is ahead of the clock if a machine's clock was wrong, or if it uses another scale.
 	for _, h := range o.Backup.histories() {
 		if info := newestBackup(h); info != nil && info.Revision >= revisionAt(now) {

@@ -57,13 +57,13 @@ func (w *archiveWriter) openStore(d disk.Disk) {
 }
 
 func (w *archiveWriter) apply(v core.Value) {
-	_, err := w.store.Apply(w.store.Applied()+1, v, false)
+	_, err := core.ApplyValue(w.store, w.store.Applied()+1, v, false)
 	require.NoError(w.t, err)
 }
 
 func (w *archiveWriter) startHistory() {
 	w.history++
-	w.end = archive.Position{Point: archive.Point{Instance: w.store.Applied(), Clock: w.store.Clock()}}
+	w.end = archive.Position{Point: archive.Point{Instance: w.store.Applied(), Clock: w.store.LogState().Clock}}
 	start := archive.Start{Genesis: w.genesis, After: w.end}
 	require.NoError(w.t, archive.Put(w.bucket, archive.HistoryName(w.history), start.Encode()))
 	w.backUp()
@@ -201,13 +201,13 @@ func TestRestore_KeepsTheStateAndTakesTheMembersFromTheConfiguration(t *testing.
 		lease, err := mvcc.ReadLease(v.MVCC(), 7)
 		require.NoError(t, err)
 		require.Equal(t, "root", lease.Owner)
-		require.True(t, store.Fence().Less(opened.Restored.Promised), "the fence would skip forwarded updates")
+		require.True(t, store.LogState().Fence.Less(opened.Restored.Promised), "the fence would skip forwarded updates")
 
 		g := opened.Restored.Genesis
 		require.Equal(t, core.RuleLocality, g.Rule)
 		require.Equal(t, []string{"a", "c"}, g.Returning)
 		require.Empty(t, g.Ancestors)
-		m := decoded(store.Setting()).Members
+		m := decoded(store.LogState().Setting).Members
 		require.Equal(t, "at b", m.Voters[0].Address)
 		require.Equal(t, []core.Member{{Name: "a", Address: "at a"}, {Name: "c", Address: "at c", Witness: true}}, m.Learners)
 	})

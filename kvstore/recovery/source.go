@@ -120,8 +120,8 @@ func (p *Plan) describe(m *image) (problem string, err error) {
 	m.owner = store.Owner()
 	m.installed = store.Installed()
 	m.cluster = store.Cluster()
-	m.setting = store.Setting()
-	m.fence = store.Fence()
+	m.setting = store.LogState().Setting
+	m.fence = store.LogState().Fence
 	m.chain = store.Chain()
 	if m.owner.IsZero() {
 		problem = "the file is a backup, which contains no users"

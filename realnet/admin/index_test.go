@@ -112,7 +112,7 @@ func (b withKeys) Policy() *auth.Policy { return b.store.Policy() }
 
 func TestKeys_PointToTheOtherKeySpace(t *testing.T) {
 	store := kvstore.New(kvstore.Options{})
-	_, err := store.Apply(1, core.EncodeBatch([][]byte{
+	_, err := core.ApplyValue(store, 1, core.EncodeBatch([][]byte{
 		command.Encode(command.EnableFeature{Name: command.FeatureRevisions}),
 		command.Encode(command.MVCCUpdate{Request: mvcc.Encode(mvcc.Put{Key: "app/flag", Value: []byte("on")})}),
 	}), false)
@@ -144,7 +144,7 @@ func TestCharts_IncludeTheCallsOfEtcdClients(t *testing.T) {
 func TestKeys_AScanWaitsAtTheGate(t *testing.T) {
 	store := kvstore.New(kvstore.Options{})
 	update := command.Encode(command.Set{Key: "k", Value: make([]byte, 2*admission.FreeWork)})
-	_, err := store.Apply(1, core.EncodeBatch([][]byte{update}), false)
+	_, err := core.ApplyValue(store, 1, core.EncodeBatch([][]byte{update}), false)
 	require.NoError(t, err)
 	synctest.Test(t, func(t *testing.T) {
 		gate := guard.NewGate(admission.Limits{Memory: admission.MinMemory, Processors: 1}, slog.New(slog.DiscardHandler))

@@ -60,7 +60,7 @@ func (b *Builder) Apply(updates ...command.Update) core.Instance {
 	}
 	i := b.store.Applied() + 1
 	v := core.StampedBatch(TimeOf(i), encoded)
-	_, err := b.store.Apply(i, v, false)
+	_, err := core.ApplyValue(b.store, i, v, false)
 	b.check(err)
 	b.pending = append(b.pending, v)
 	return i
@@ -71,7 +71,7 @@ func (b *Builder) Apply(updates ...command.Update) core.Instance {
 func (b *Builder) StartHistory(reason string) {
 	b.history++
 	b.pending = nil
-	b.end = archive.Position{Point: archive.Point{Instance: b.store.Applied(), Clock: b.store.Clock()}}
+	b.end = archive.Position{Point: archive.Point{Instance: b.store.Applied(), Clock: b.store.LogState().Clock}}
 	start := archive.Start{Genesis: Genesis, After: b.end, Reason: reason}
 	b.check(archive.Put(b.bucket, archive.HistoryName(b.history), start.Encode()))
 }
@@ -93,7 +93,7 @@ func (b *Builder) Backup() string {
 	b.check(b.store.FinishCheckpoint())
 	snapshot := b.store.Export()
 	defer snapshot.Close()
-	taken := b.store.Clock().Time
+	taken := b.store.LogState().Clock.Time
 	e, err := archive.NewEncoder(snapshot, archive.Origin{Genesis: Genesis, Node: "a", Taken: taken, Bytes: b.store.CheckpointBytes()})
 	b.check(err)
 	var data []byte

@@ -24,7 +24,7 @@ func execute(functions command.Functions, content map[string]string, call comman
 	}
 	batch := core.EncodeBatch(append(updates, command.Encode(call)))
 	store := kvstore.New(kvstore.Options{Functions: functions})
-	results, err := store.Apply(1, batch, true)
+	results, err := core.ApplyValue(store, 1, batch, true)
 	if err != nil {
 		panic(err) // unreachable, because the function is registered and there is no disk I/O
 	}

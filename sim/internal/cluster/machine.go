@@ -49,12 +49,13 @@ func StoreOptions(o *config.Options, d disk.Disk, cache *tree.Cache) kvstore.Opt
 
 // Apply implements core.StateMachine. It runs inside an apply job. Divergence is injected only if
 // the process that issued the job is still running.
-func (m *machine) Apply(i core.Instance, v core.Value, wanted bool) ([]any, error) {
+func (m *machine) Apply(t core.Transition, wanted bool) ([]any, error) {
 	w := m.n.W
+	i, v := t.Instance, t.Value
 	if m.n.Machine == m {
 		v = m.n.maybeDiverge(i, v)
 	}
-	results, err := m.Store.Apply(i, v, wanted)
+	results, err := core.ApplyValue(m.Store, i, v, wanted)
 	if err != nil {
 		return nil, err
 	}

@@ -278,7 +278,7 @@ func (n *Node) beginCluster(values []core.Value) error {
 	if err != nil {
 		return err
 	}
-	birth.Time = store.Clock().Time
+	birth.Time = store.LogState().Clock.Time
 	birth.Revision = max(birth.Revision, store.RevisionFloor())
 	if v := old.Ghost.CheckRebirth(birth, len(values), header.Hard.Promised); v != nil {
 		return errors.New(v.Text)

@@ -124,7 +124,7 @@ func (n *Node) StampBounds() oracle.StampBounds {
 	w := n.W
 	tolerance := 2*maxWallSkew + time.Duration(choice.MulDiv(w.Now, int64(w.Opts.ClockError), choice.Million))
 	bounds := oracle.StampBounds{Now: core.WallTimeOf(w.TrueTime()), Early: tolerance + 2*n.longestPeriod(), Late: tolerance}
-	if w.wasBehind && n.Machine.Clock().Time == 0 {
+	if w.wasBehind && n.Machine.LogState().Clock.Time == 0 {
 		w.blindProposal = true
 	}
 	if w.blindProposal {

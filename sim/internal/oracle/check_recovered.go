@@ -41,12 +41,12 @@ func (r *Reference) Chain(i core.Instance) kvstore.Chain {
 	if r.front == nil {
 		r.front = r.newStore()
 		r.chains = append(r.chains, r.front.Chain())
-		r.clocks = append(r.clocks, r.front.Clock())
+		r.clocks = append(r.clocks, r.front.LogState().Clock)
 	}
 	for k := r.front.Applied() + 1; k <= i; k++ {
 		r.apply(r.front, k)
 		r.chains = append(r.chains, r.front.Chain())
-		r.clocks = append(r.clocks, r.front.Clock())
+		r.clocks = append(r.clocks, r.front.LogState().Clock)
 	}
 	return r.chains[i]
 }
@@ -74,7 +74,7 @@ func (r *Reference) newStore() *kvstore.Store {
 }
 
 func (r *Reference) apply(s *kvstore.Store, i core.Instance) {
-	_, err := s.Apply(i, r.Ghost.Value(i), false)
+	_, err := core.ApplyValue(s, i, r.Ghost.Value(i), false)
 	if err == nil && len(r.Ghost.rebirths) > 0 {
 		err = s.FinishCheckpoint()
 	}

@@ -53,7 +53,7 @@ func runClockJump(s *sim.Stage) string {
 	if !s.OK() {
 		return ""
 	}
-	age := core.WallTimeOf(s.TrueTime()).Sub(wrong.Machine.Clock().Time)
+	age := core.WallTimeOf(s.TrueTime()).Sub(wrong.Machine.LogState().Clock.Time)
 	if age > s.Opts.Lease {
 		s.Failf("the newest stamp is %v old although a client is writing", age)
 	}

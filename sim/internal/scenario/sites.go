@@ -126,7 +126,7 @@ func replayDisk(n *cluster.Node) (*kvstore.View, error) {
 			return nil, err
 		}
 		for _, e := range entries {
-			if _, err := store.Apply(e.Instance, e.Value, false); err != nil {
+			if _, err := core.ApplyValue(store, e.Instance, e.Value, false); err != nil {
 				return nil, err
 			}
 		}

@@ -139,7 +139,7 @@ func (e *prefixExport) fromStoreFile(ctx context.Context, path string, target ar
 
 // write writes the dump. The trailer is written only after all keys.
 func (e *prefixExport) write(ctx context.Context, store *kvstore.Store, out io.Writer) error {
-	e.at = archive.Point{Instance: store.Applied(), Clock: store.Clock()}
+	e.at = archive.Point{Instance: store.Applied(), Clock: store.LogState().Clock}
 	view := store.View().(*kvstore.View)
 	defer view.Release()
 	keys := kvstore.Selection{Key: e.scope.Prefix, Prefix: !e.scope.Single}

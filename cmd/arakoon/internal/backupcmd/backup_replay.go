@@ -99,7 +99,7 @@ func (s *scratch) Open(route *archive.Route) (*kvstore.Store, error) {
 
 // Applied implements changelist.Host.
 func (s *scratch) Applied(store *kvstore.Store) error {
-	s.progress.Printf("replaying the log: instance %d at %v", store.Applied(), store.Clock().Time)
+	s.progress.Printf("replaying the log: instance %d at %v", store.Applied(), store.LogState().Clock.Time)
 	return s.ctx.Err()
 }
 

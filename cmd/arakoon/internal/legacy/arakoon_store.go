@@ -122,14 +122,14 @@ func dumpLogFile(w io.Writer, d disk.Disk, name string, values bool) error {
 	fences := map[core.Instance]core.Ballot{}
 	_ = tlog.ReadFile(d, ".", name, func(e core.Entry) error {
 		delete(fences, e.Instance)
-		if fence := core.FenceAfter(core.Ballot{}, e.Value); !fence.IsZero() {
+		if fence, _ := e.Value.Barrier(); !fence.IsZero() {
 			fences[e.Instance] = fence
 		}
 		return nil
 	})
 	return tlog.ReadFile(d, ".", name, func(e core.Entry) error {
 		for i, fence := range fences {
-			if i < e.Instance && e.Value.Fenced(fence) {
+			if i < e.Instance && !(core.LogState{Fence: fence}).Next(e.Instance, e.Value).Executes {
 				e.Value = core.Value{core.KindNoop}
 			}
 		}

@@ -120,7 +120,8 @@ func contents(t *testing.T, st *State) map[string]string {
 // The empty key is a key.
 func TestState_EntriesListsEveryEntry(t *testing.T) {
 	store := kvstore.New(kvstore.Options{})
-	_, err := store.Apply(1, core.EncodeBatch([][]byte{command.Encode(command.Set{Key: "", Value: []byte("v")})}), false)
+	_, err := core.ApplyValue(store, 1,
+		core.EncodeBatch([][]byte{command.Encode(command.Set{Key: "", Value: []byte("v")})}), false)
 	require.NoError(t, err)
 	st, err := stateOf(store)
 	require.NoError(t, err)

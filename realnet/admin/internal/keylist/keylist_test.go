@@ -39,7 +39,7 @@ func readerAfter(t *testing.T, updates ...command.Update) Reader {
 	for _, u := range slices.Concat([]command.Update{command.AddUser{Name: "root"}, command.EnableFeature{Name: command.FeatureRevisions}}, updates) {
 		batch = append(batch, command.Encode(command.UpdateAs{User: "root", Update: u}))
 	}
-	_, err = store.Apply(1, core.EncodeBatch(batch), false)
+	_, err = core.ApplyValue(store, 1, core.EncodeBatch(batch), false)
 	require.NoError(t, err)
 	if strings.HasSuffix(t.Name(), inFile) {
 		require.True(t, store.Freeze())

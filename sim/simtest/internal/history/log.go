@@ -96,7 +96,7 @@ func (l *Log) stepsAfter(i core.Instance) []*Step {
 
 func (l *Log) replay() {
 	for i := l.store.Applied() + 1; i <= l.Last(); i++ {
-		results, err := l.store.Apply(i, l.Value(i), true)
+		results, err := core.ApplyValue(l.store, i, l.Value(i), true)
 		if err != nil {
 			panic(err) // the store performs no I/O, and a node has applied the same value
 		}
