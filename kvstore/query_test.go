@@ -197,14 +197,14 @@ func TestView_ValuesReserveMemory(t *testing.T) {
 // command must neither observe nor modify those keys.
 func TestFootprint_NamesEnough(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var print command.Footprint
+		var print model.Footprint
 		u, q := command.Update(nil), command.Query(nil)
 		if rapid.Bool().Draw(t, "update") {
 			u = anyUpdate(2).Draw(t, "update")
-			print = command.Keys(u)
+			print = model.UpdateKeys(u)
 		} else {
 			q = anyQuery.Draw(t, "query")
-			print = command.QueryKeys(q)
+			print = model.QueryKeys(q)
 		}
 		outside := func(key string) bool {
 			if print.All {

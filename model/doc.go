@@ -22,7 +22,7 @@
 //   - A search that exceeds its step limit does not pass. Its verdict is [Undecided].
 //
 // The search takes exponential time in the worst case. A history is therefore partitioned into
-// components that share no keys (see Footprint in package command), and each component is checked
+// components that share no keys (see [Footprint]), and each component is checked
 // separately. Most components contain a single key. A command that accesses all keys, or that
 // changes users, merges the components into one.
 //
@@ -35,6 +35,7 @@
 //
 //	model.go, update.go, query.go           the model
 //	store.go, users.go, permissions.go      users and access control
+//	footprint.go                            the keys that a command accesses
 //	history.go, partition.go, linear.go     the linearizability search
 //	logorder.go, guided.go                  checks that use the order of the log
 package model

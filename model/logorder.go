@@ -52,7 +52,7 @@ type logChecker struct {
 	// unknown holds the updates with an unknown outcome, keyed by their encoded form. It is never
 	// iterated over.
 	unknown  map[string][]*operation
-	interest command.Footprint
+	interest Footprint
 	store    store
 	fence    Fence
 	changed  core.Instance // latest instance so far that executed an update of the history
@@ -141,7 +141,7 @@ func (f *logChecker) steps(i core.Instance) ([]step, error) {
 		if err != nil {
 			return nil, fmt.Errorf("history: cannot decode an update in instance %d: %w", i, err)
 		}
-		if !mayOverlap(f.interest, command.Keys(u)) {
+		if !mayOverlap(f.interest, UpdateKeys(u)) {
 			continue
 		}
 		var r command.Result
@@ -265,8 +265,8 @@ func (o *operation) boundAtMaster() core.Instance {
 
 // historyFootprint returns the union of the keys and ranges that the operations of a history read
 // or write.
-func historyFootprint(history []Op) command.Footprint {
-	var all command.Footprint
+func historyFootprint(history []Op) Footprint {
+	var all Footprint
 	for i := range history {
 		f := footprint(history[i])
 		all.Keys = append(all.Keys, f.Keys...)
@@ -280,7 +280,7 @@ func historyFootprint(history []Op) command.Footprint {
 
 // mayOverlap reports whether two footprints may have a key in common. It also returns true if b has
 // no keys, because such an update is cheap to execute and may appear in the history.
-func mayOverlap(a, b command.Footprint) bool {
+func mayOverlap(a, b Footprint) bool {
 	if a.All || b.All || len(a.Ranges) > 0 || len(b.Keys)+len(b.Ranges) == 0 {
 		return true
 	}

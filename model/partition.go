@@ -2,15 +2,13 @@ package model
 
 import (
 	"slices"
-
-	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
 // partition splits a history into partitions that have no key in common. A history is linearizable
 // if and only if each of its partitions is. Both the partitions and the operations within them keep
 // the order of the history.
 func partition(ops []Op) [][]Op {
-	prints := make([]command.Footprint, len(ops))
+	prints := make([]Footprint, len(ops))
 	var keys []string
 	for i, op := range ops {
 		prints[i] = footprint(op)
@@ -27,11 +25,11 @@ func partition(ops []Op) [][]Op {
 	return g.split(ops)
 }
 
-func footprint(op Op) command.Footprint {
+func footprint(op Op) Footprint {
 	if op.Query != nil {
-		return command.QueryKeys(op.Query)
+		return QueryKeys(op.Query)
 	}
-	return command.Keys(op.Update)
+	return UpdateKeys(op.Update)
 }
 
 // groups is a union-find structure that merges the keys accessed by the same operation. A range
@@ -53,7 +51,7 @@ func newGroups(keys []string) *groups {
 
 // join merges all keys in footprint f into one group. It must be called once for each operation, in
 // order.
-func (g *groups) join(op int, f command.Footprint) {
+func (g *groups) join(op int, f Footprint) {
 	first := -1
 	add := func(key int) {
 		if first < 0 {
@@ -66,7 +64,7 @@ func (g *groups) join(op int, f command.Footprint) {
 		add(i)
 	}
 	for i, key := range g.keys {
-		if f.All || slices.ContainsFunc(f.Ranges, func(r command.Interval) bool { return r.Covers(key) }) {
+		if f.All || slices.ContainsFunc(f.Ranges, func(r Interval) bool { return r.Covers(key) }) {
 			add(i)
 		}
 	}

@@ -131,11 +131,11 @@ func TestCheck_AgreesWithTryingAllKeys(t *testing.T) {
 	for _, k := range words("\x00\x01\xff", 2) {
 		bounds = append(bounds, command.Including(k), command.Excluding(k))
 	}
-	inside := map[command.Interval][]string{}
+	inside := map[command.Range][]string{}
 	for _, first := range bounds {
 		for _, last := range bounds {
-			r := command.Interval{First: first, Last: last}
-			inside[r] = slices.DeleteFunc(slices.Clone(keys), func(k string) bool { return !r.Covers(k) })
+			outside := func(k string) bool { return !first.AdmitsAsLower(k) || !last.AdmitsAsUpper(k) }
+			inside[command.Range{First: first, Last: last}] = slices.DeleteFunc(slices.Clone(keys), outside)
 		}
 	}
 	rapid.Check(t, func(t *rapid.T) {
@@ -156,7 +156,7 @@ func TestCheck_AgreesWithTryingAllKeys(t *testing.T) {
 			agrees(command.Set{Key: k}, oneCovers(command.RoleWrite, k))
 		}
 		for r, keys := range inside {
-			agrees(command.Range{First: r.First, Last: r.Last}, oneCovers(command.RoleRead, keys...))
+			agrees(r, oneCovers(command.RoleRead, keys...))
 		}
 	})
 }

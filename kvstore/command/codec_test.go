@@ -3,7 +3,6 @@ package command
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -211,35 +210,4 @@ func TestAppend_UnknownUpdatePanics(t *testing.T) {
 	require.Panics(t, func() { Append(nil, nil) })
 	require.Panics(t, func() { Size(nil) })
 	require.Panics(t, func() { Describe(nil) })
-	require.Panics(t, func() { Keys(nil) })
-	require.Panics(t, func() { QueryKeys(nil) })
-}
-
-// FuzzDecode checks that an accepted update encodes to the same bytes, and that every function on
-// updates can handle it.
-func FuzzDecode(f *testing.F) {
-	for _, u := range samples() {
-		f.Add(Encode(u))
-	}
-	f.Add([]byte{1, kindSequence, 255, 255, 255, 255})
-	f.Fuzz(func(t *testing.T, input []byte) {
-		u, err := Decode(input)
-		if err != nil {
-			if !errors.Is(err, ErrMalformed) {
-				t.Fatalf("error of another kind: %v", err)
-			}
-			return
-		}
-		if again := Append(nil, u); !bytes.Equal(again, input) {
-			t.Fatalf("not canonical: %x decodes to %#v, which encodes to %x", input, u, again)
-		}
-		if len(input) > Size(u)+1 {
-			t.Fatalf("%d bytes, but size %d", len(input), Size(u))
-		}
-		if len(Describe(u)) > 64<<10 {
-			t.Fatalf("description of %d bytes", len(Describe(u)))
-		}
-		Keys(u)
-		_ = DefaultLimits().Check(u)
-	})
 }

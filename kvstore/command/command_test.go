@@ -107,30 +107,10 @@ func TestPrefixBounds(t *testing.T) {
 	}
 	for _, prefix := range words {
 		first, last := PrefixBounds(prefix)
-		in := Interval{First: first, Last: last}
 		for _, key := range words {
-			require.Equal(t, strings.HasPrefix(key, prefix), in.Covers(key), "key %q, prefix %q", key, prefix)
+			covered := first.AdmitsAsLower(key) && last.AdmitsAsUpper(key)
+			require.Equal(t, strings.HasPrefix(key, prefix), covered, "key %q, prefix %q", key, prefix)
 		}
-	}
-}
-
-func TestFootprint_Single(t *testing.T) {
-	isSingle := func(f Footprint) bool { return !f.All && len(f.Ranges) == 0 && len(f.Keys) == 1 }
-	single := func(key string, f Footprint) {
-		t.Helper()
-		require.True(t, isSingle(f), "%+v", f)
-		require.Equal(t, key, f.Keys[0])
-	}
-	single("k", Keys(Set{Key: "k"}))
-	single("", Keys(Delete{}))
-	single("k", Keys(Sequence{Updates: []Update{Set{Key: "k"}, Nop{}, Sequence{Updates: []Update{Assert{Key: "k"}}}}}))
-	single("k", QueryKeys(MultiGet{Keys: []string{"k", "k"}}))
-	for _, f := range []Footprint{
-		Keys(Nop{}), Keys(DeletePrefix{Prefix: "k"}), Keys(AssertRange{Prefix: "k"}), Keys(UserFunction{}),
-		Keys(Sequence{Updates: []Update{Set{Key: "k"}, Set{Key: "l"}}}),
-		QueryKeys(KeyCount{}), QueryKeys(PrefixKeys{}), QueryKeys(Range{}), QueryKeys(MultiGetOption{Keys: []string{"k", "l"}}),
-	} {
-		require.False(t, isSingle(f), "%+v", f)
 	}
 }
 

@@ -32,7 +32,6 @@
 //	result.go      results and return codes
 //	codec.go       the encoding of updates
 //	limits.go      size limits
-//	footprint.go   the keys that a command accesses
 //	function.go    the contract of user functions
 //	describe.go    human-readable descriptions
 //	user.go        user names and roles (package auth has the rules)

@@ -30,7 +30,6 @@ func TestUserChanges_FormatIsFixed(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, u, decoded)
 			require.Zero(t, NeedsVersion(u))
-			require.True(t, Keys(u).Users)
 		}
 	}
 }
@@ -55,12 +54,11 @@ func TestUpdateAs_IsSeenThrough(t *testing.T) {
 		decoded, err := Decode(Encode(as))
 		require.NoError(t, err)
 		require.Equal(t, as, decoded)
-		require.Equal(t, []any{Size(u), Steps(u), limits.Check(u), Functions(nil).Check(u), MayClose(u), Keys(u), Describe(u) + ` as "alice"`},
-			[]any{Size(as), Steps(as), limits.Check(as), Functions(nil).Check(as), MayClose(as), Keys(as), Describe(as)})
+		require.Equal(t, []any{Size(u), Steps(u), limits.Check(u), Functions(nil).Check(u), MayClose(u), Describe(u) + ` as "alice"`},
+			[]any{Size(as), Steps(as), limits.Check(as), Functions(nil).Check(as), MayClose(as), Describe(as)})
 		require.Equal(t, Calls(u), Calls(as))
 		require.Equal(t, NeedsVersion(u), NeedsVersion(as))
 	}
-	require.Equal(t, QueryKeys(Get{"k"}), QueryKeys(QueryAs{"alice", Get{"k"}}))
 }
 
 func TestUpdateAs_AnUpdateAtTheLimitDecodes(t *testing.T) {

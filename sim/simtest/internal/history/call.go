@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/model"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -160,14 +161,14 @@ func (k Keys) Overlaps(other Keys) bool {
 // Keys returns the keys that the call may read or write.
 func (c *Call) Keys() Keys {
 	if c.Query != nil {
-		return nativeKeys(command.QueryKeys(c.Query))
+		return nativeKeys(model.QueryKeys(c.Query))
 	}
 	return keysOf(c.Update, c.Etcd)
 }
 
 func keysOf(u command.Update, etcd mvcc.Request) Keys {
 	if etcd == nil {
-		return nativeKeys(command.Keys(u))
+		return nativeKeys(model.UpdateKeys(u))
 	}
 	f := mvcc.FootprintOf(etcd)
 	return etcdKeys(slices.Concat(f.Reads, f.Writes))
@@ -189,7 +190,7 @@ func etcdKeys(spans []mvcc.Span) (keys Keys) {
 }
 
 // nativeKeys returns a set that includes the footprint, and possibly the excluded lower bounds of its ranges.
-func nativeKeys(f command.Footprint) (keys Keys) {
+func nativeKeys(f model.Footprint) (keys Keys) {
 	if f.All {
 		return Keys{{Span: mvcc.Span{End: mvcc.NoEnd}}}
 	}

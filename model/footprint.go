@@ -1,6 +1,10 @@
-package command
+package model
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+)
 
 // Footprint describes the keys of the native key space that a command may read or write. It may
 // include extra keys but must never omit one, because the linearizability checker uses it to
@@ -15,94 +19,94 @@ type Footprint struct {
 }
 
 // Interval is a range of keys.
-type Interval struct{ First, Last Bound }
+type Interval struct{ First, Last command.Bound }
 
 // Covers reports whether key is in the interval.
 func (i Interval) Covers(key string) bool {
 	return i.First.AdmitsAsLower(key) && i.Last.AdmitsAsUpper(key)
 }
 
-// Keys returns the footprint of an update.
-func Keys(u Update) Footprint {
+// UpdateKeys returns the footprint of an update.
+func UpdateKeys(u command.Update) Footprint {
 	var f Footprint
 	f.addUpdate(u)
 	return f.compact()
 }
 
-func (f *Footprint) addUpdate(u Update) {
+func (f *Footprint) addUpdate(u command.Update) {
 	switch u := u.(type) {
-	case Set:
+	case command.Set:
 		f.addKey(u.Key)
-	case Delete:
+	case command.Delete:
 		f.addKey(u.Key)
-	case DeletePrefix:
+	case command.DeletePrefix:
 		f.addPrefix(u.Prefix)
-	case Confirm:
+	case command.Confirm:
 		f.addKey(u.Key)
-	case TestAndSet:
+	case command.TestAndSet:
 		f.addKey(u.Key)
-	case Replace:
+	case command.Replace:
 		f.addKey(u.Key)
-	case Assert:
+	case command.Assert:
 		f.addKey(u.Key)
-	case AssertExists:
+	case command.AssertExists:
 		f.addKey(u.Key)
-	case AssertRange:
+	case command.AssertRange:
 		f.addPrefix(u.Prefix)
-	case Sequence:
+	case command.Sequence:
 		for _, step := range u.Updates {
 			f.addUpdate(step)
 		}
-	case UserFunction:
+	case command.UserFunction:
 		f.All = true
-	case UserChange:
+	case command.UserChange:
 		f.Users = true
-	case UpdateAs:
+	case command.UpdateAs:
 		f.addUpdate(u.Update)
-	case Nop, FeatureUpdate, RecordLoad:
+	case command.Nop, command.FeatureUpdate, command.RecordLoad:
 	default:
-		panic("command: unknown update")
+		panic("model: unknown update")
 	}
 }
 
 // QueryKeys returns the footprint of a query.
-func QueryKeys(q Query) Footprint {
+func QueryKeys(q command.Query) Footprint {
 	var f Footprint
 	switch q := q.(type) {
-	case Get:
+	case command.Get:
 		f.addKey(q.Key)
-	case Exists:
+	case command.Exists:
 		f.addKey(q.Key)
-	case Assert:
+	case command.Assert:
 		f.addKey(q.Key)
-	case AssertExists:
+	case command.AssertExists:
 		f.addKey(q.Key)
-	case MultiGet:
+	case command.MultiGet:
 		f.Keys = slices.Clone(q.Keys)
-	case MultiGetOption:
+	case command.MultiGetOption:
 		f.Keys = slices.Clone(q.Keys)
-	case Range:
+	case command.Range:
 		f.addRange(q.First, q.Last)
-	case RangeEntries:
+	case command.RangeEntries:
 		f.addRange(q.First, q.Last)
-	case RevRangeEntries:
+	case command.RevRangeEntries:
 		f.addRange(q.Low, q.High)
-	case PrefixKeys:
+	case command.PrefixKeys:
 		f.addPrefix(q.Prefix)
-	case KeyCount:
+	case command.KeyCount:
 		f.All = true
-	case ListUsers, ListLeaseOwners:
+	case command.ListUsers, command.ListLeaseOwners:
 		f.Users = true
-	case ListFeatures, MVCCQuery:
-	case QueryAs:
+	case command.ListFeatures, command.MVCCQuery:
+	case command.QueryAs:
 		return QueryKeys(q.Query)
 	default:
-		panic("command: unknown query")
+		panic("model: unknown query")
 	}
 	return f.compact()
 }
 
-// compact sorts f.Keys and removes duplicates, as Single requires.
+// compact sorts f.Keys and removes duplicates.
 func (f Footprint) compact() Footprint {
 	if len(f.Keys) > 1 {
 		slices.Sort(f.Keys)
@@ -113,8 +117,8 @@ func (f Footprint) compact() Footprint {
 
 func (f *Footprint) addKey(key string) { f.Keys = append(f.Keys, key) }
 
-func (f *Footprint) addPrefix(prefix string) { f.addRange(PrefixBounds(prefix)) }
+func (f *Footprint) addPrefix(prefix string) { f.addRange(command.PrefixBounds(prefix)) }
 
-func (f *Footprint) addRange(first, last Bound) {
+func (f *Footprint) addRange(first, last command.Bound) {
 	f.Ranges = append(f.Ranges, Interval{First: first, Last: last})
 }
