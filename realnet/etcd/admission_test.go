@@ -3,14 +3,11 @@ package etcd
 import (
 	"context"
 	"crypto/tls"
-	"encoding/binary"
 	"fmt"
-	"io"
 	"net"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -19,12 +16,12 @@ import (
 	"google.golang.org/grpc/codes"
 	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport/transporttest"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
@@ -34,69 +31,16 @@ import (
 // ones.
 var leastMemory = guard.Limits{ClientMemory: admission.MinMemory}
 
-// rawConn is an HTTP/2 client that a test controls frame by frame.
-type rawConn struct {
-	t *testing.T
-	net.Conn
-}
-
-func (c *cluster) dialRaw(node int) rawConn {
+func (c *cluster) dialRaw(node int) transporttest.RawClient {
 	conn, err := tls.Dial("tcp", c.address(node), c.tlsOf("root"))
 	require.NoError(c.t, err)
 	return c.beginRaw(conn)
 }
 
-func (c *cluster) beginRaw(conn net.Conn) rawConn {
+func (c *cluster) beginRaw(conn net.Conn) transporttest.RawClient {
 	stop := context.AfterFunc(c.ctx, func() { _ = conn.Close() })
 	c.t.Cleanup(func() { stop(); _ = conn.Close() })
-	r := rawConn{c.t, conn}
-	r.send([]byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), frame(settingsFrame, 0, 0, nil))
-	return r
-}
-
-func frame(kind, flags byte, stream uint32, payload []byte) []byte {
-	return append(frameHeader{length: len(payload), kind: kind, flags: flags, stream: stream}.appendTo(nil), payload...)
-}
-
-func callHeaders(stream uint32, method string) []byte {
-	var block []byte
-	for _, h := range [][2]string{{":method", "POST"}, {":scheme", "https"}, {":path", method}, {":authority", "n0"}, {"content-type", "application/grpc"}} {
-		block = fmt.Appendf(block, "\x00%c%s%c%s", len(h[0]), h[0], len(h[1]), h[1]) // a literal of RFC 7541
-	}
-	return frame(headersFrame, endHeadersFlag, stream, block)
-}
-
-func (r rawConn) message(m proto.Message) []byte {
-	body, err := proto.Marshal(m)
-	require.NoError(r.t, err)
-	return append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(body))), body...)
-}
-
-func (r rawConn) send(frames ...[]byte) {
-	_, err := r.Write(slices.Concat(frames...))
-	require.NoError(r.t, err)
-}
-
-func (r rawConn) call(stream uint32, method string, request proto.Message) {
-	r.send(callHeaders(stream, method), frame(dataFrame, endStreamFlag, stream, r.message(request)))
-}
-
-// await skips frames until one of the given kind arrives on the stream, and returns its payload.
-func (r rawConn) await(kind byte, stream uint32) []byte {
-	r.t.Helper()
-	for {
-		var p headerParser
-		header := make([]byte, frameHeaderBytes)
-		_, err := io.ReadFull(r, header)
-		require.NoError(r.t, err)
-		p.parse(header)
-		payload := make([]byte, p.frame.length)
-		_, err = io.ReadFull(r, payload)
-		require.NoError(r.t, err)
-		if p.frame.kind == kind && p.frame.stream == stream {
-			return payload
-		}
-	}
+	return transporttest.Begin(c.t, conn)
 }
 
 func (c *cluster) pool(node int, name string) admission.PoolStats {
@@ -129,96 +73,6 @@ func (c *cluster) exhaust(r admission.Resource, sizes ...int64) (release func())
 	}
 }
 
-func TestFrames_ARequestArrivesHoweverItIsCutAndPadded(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, guard.Limits{})
-	raw, kv := c.dialRaw(0), pb.NewKVClient(c.dial(0, "root"))
-	for size := 1; size < 24; size++ {
-		stream, value := uint32(2*size+1), fmt.Sprint("a value in pieces of ", size)
-		frames := callHeaders(stream, pb.KV_Put_FullMethodName)
-		for piece := range slices.Chunk(raw.message(&pb.PutRequest{Key: []byte("k"), Value: []byte(value)}), size) {
-			frames = append(frames, frame(dataFrame, paddedFlag, stream, slices.Concat([]byte{byte(size - 1)}, piece, make([]byte, size-1)))...)
-		}
-		for piece := range slices.Chunk(append(frames, frame(dataFrame, endStreamFlag, stream, nil)...), size) {
-			raw.send(piece)
-		}
-		raw.await(dataFrame, stream)
-		got, err := kv.Range(c.ctx, &pb.RangeRequest{Key: []byte("k")})
-		require.NoError(t, err)
-		require.Equal(t, value, string(got.Kvs[0].Value))
-	}
-}
-
-func TestFrames_TheDefaultWindowHoldsOnlyUntilTheSettingsCanHaveArrived(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, leastMemory)
-	raw := c.dialRaw(0)
-	put := func(stream uint32, size int) (frames []byte) {
-		frames = callHeaders(stream, pb.KV_Put_FullMethodName)
-		for piece := range slices.Chunk(raw.message(&pb.PutRequest{Key: []byte("k"), Value: make([]byte, size)}), maxFrameBytes) {
-			frames = append(frames, frame(dataFrame, 0, stream, piece)...)
-		}
-		return append(frames, frame(dataFrame, endStreamFlag, stream, nil)...)
-	}
-	raw.send(put(1, 60_000))
-	raw.await(dataFrame, 1)
-	_, _ = raw.Write(put(3, 60_000)) // the node may close the connection before the end
-	_, _ = io.Copy(io.Discard, raw)
-	require.NoError(t, c.ctx.Err(), "the node has kept the connection")
-	c.awaitAllReleased(0)
-}
-
-func TestFrames_APingIsAcknowledgedOnAnIdleConnection(t *testing.T) {
-	t.Parallel()
-	r := newCluster(t, 1, guard.Limits{}).dialRaw(0)
-	for _, payload := range []string{"ping one", "ping two"} {
-		r.send(frame(pingFrame, 0, 0, []byte(payload)))
-		require.Equal(t, payload, string(r.await(pingFrame, 0)))
-	}
-}
-
-// recordedConn records the argument of each call of Write.
-type recordedConn struct {
-	net.Conn
-	writes [][]byte
-}
-
-func (c *recordedConn) Write(b []byte) (int, error) {
-	c.writes = append(c.writes, slices.Clone(b))
-	return len(b), nil
-}
-
-func TestFrames_ThePingAcknowledgementSharesTheNextWriteThatEndsAFrame(t *testing.T) {
-	socket := &recordedConn{}
-	c := &conn{Conn: socket}
-	c.writer.started = true
-	c.writer.configured = true
-	c.writer.ackTimer = time.AfterFunc(time.Hour, func() {})
-	first := frame(pingFrame, ackFlag, 0, []byte("ping one"))
-	second := frame(pingFrame, ackFlag, 0, []byte("ping two"))
-	data := frame(dataFrame, 0, 1, slices.Concat(second, []byte("rest")))
-	header, lookalike, rest := data[:frameHeaderBytes], second, []byte("rest")
-
-	for _, b := range [][]byte{first, header, lookalike, rest, header, lookalike, rest, first, second} {
-		n, err := c.Write(b)
-		require.NoError(t, err)
-		require.Len(t, b, n)
-	}
-	want := [][]byte{header, lookalike, slices.Concat(rest, first), header, lookalike, rest, slices.Concat(second, first)}
-	require.Equal(t, want, socket.writes)
-}
-
-func TestFrames_AStreamCannotBeResetBeforeItsCall(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, guard.Limits{})
-	for _, reset := range [][]byte{appendReset(nil, 1), frame(headersFrame, endHeadersFlag, 1, []byte("\x00\x01A\x01a"))} {
-		raw := c.dialRaw(0)
-		raw.send(reset, callHeaders(1, pb.KV_Range_FullMethodName))
-		_, _ = io.Copy(io.Discard, raw)
-		require.NoError(t, c.ctx.Err(), "the node has kept the connection")
-	}
-}
-
 // Limit: Memory for etcd requests
 func TestRequests_WaitForMemoryWhileTheirConnectionGoesOn(t *testing.T) {
 	t.Parallel()
@@ -240,7 +94,7 @@ func TestRequests_WaitForMemoryWhileTheirConnectionGoesOn(t *testing.T) {
 
 	keepAlive, err := pb.NewLeaseClient(conn).LeaseKeepAlive(c.ctx)
 	require.NoError(t, err)
-	for range 2 * streamWindowBytes / 15 { // enough to need a window update
+	for range (16 << 10) / 15 { // twice the window of a stream
 		require.NoError(t, keepAlive.Send(&pb.LeaseKeepAliveRequest{ID: lease.ID}))
 		_, err = keepAlive.Recv()
 		require.NoError(t, err)
@@ -307,7 +161,7 @@ func TestUpdates_OfAClientThatDoesNotReadWaitBeforeTheyAreExecuted(t *testing.T)
 	const updates = 60
 	raw := c.dialRaw(follower)
 	for i := range uint32(updates) {
-		raw.call(2*i+1, pb.KV_Txn_FullMethodName, txn)
+		raw.Call(2*i+1, pb.KV_Txn_FullMethodName, txn)
 	}
 	var executed int64
 	nettest.Eventually(t, "each update is executed or waits", func() bool {
@@ -323,7 +177,7 @@ func TestUpdates_OfAClientThatDoesNotReadWaitBeforeTheyAreExecuted(t *testing.T)
 	require.Zero(t, c.pool(follower, "update_responses").Refusals)
 
 	for i := range uint32(updates) {
-		raw.send(frame(resetFrame, 0, 2*i+1, make([]byte, 4)))
+		raw.Send(transporttest.EncodeFrame(transporttest.ResetFrame, 0, 2*i+1, make([]byte, 4)))
 	}
 	c.awaitAllReleased(follower)
 }
@@ -340,60 +194,9 @@ func (c *cluster) connectObserved() (net.Conn, *conn) {
 }
 
 // dialObserved is like connectObserved for HTTP/2.
-func (c *cluster) dialObserved() (rawConn, *conn) {
+func (c *cluster) dialObserved() (transporttest.RawClient, *conn) {
 	client, server := c.connectObserved()
 	return c.beginRaw(client), server
-}
-
-// transferring waits until a stream has begun a transfer.
-func (c *cluster) transferring(conn *conn, id uint32) (st *stream) {
-	nettest.Eventually(c.t, "the transfer begins", func() bool {
-		conn.mu.Lock()
-		defer conn.mu.Unlock()
-		st = conn.streams[id]
-		return st != nil && (st.receiving != nil || len(st.unsent) > 0)
-	})
-	return st
-}
-
-func TestStalledTransfers_EndWithoutTheirConnection(t *testing.T) {
-	// The test does not run in parallel, because another one waits for resetTime to expire.
-	usual := resetTime
-	t.Cleanup(func() { resetTime = usual })
-	resetTime = nettest.Timeout
-
-	c := newCluster(t, 1, leastMemory)
-	c.put(c.dial(0, "root"), "k", strings.Repeat("v", 1<<20))
-	raw, conn := c.dialObserved()
-	raw.call(1, pb.KV_Range_FullMethodName, &pb.RangeRequest{Key: []byte("k")})
-	raw.send(callHeaders(3, pb.KV_Put_FullMethodName), frame(dataFrame, 0, 3, []byte{0, 0, 0x10, 0, 0}))
-	c.transferring(conn, 1).abortResponse()
-	raw.await(resetFrame, 1)
-	c.transferring(conn, 3).abortRequest()
-	raw.await(resetFrame, 3)
-	c.awaitAllReleased(0)
-
-	raw.send(appendWindowUpdate(nil, 0, 1<<20))
-	raw.call(5, pb.KV_Range_FullMethodName, &pb.RangeRequest{Key: []byte("missing")})
-	raw.await(dataFrame, 5)
-}
-
-func TestStalledResponse_KeepsItsMemoryUntilGRPCHasDroppedIt(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, leastMemory)
-	for i := range 16 {
-		c.put(c.dial(0, "root"), fmt.Sprint("k", i), strings.Repeat("v", 1<<20))
-	}
-	raw, conn := c.dialObserved()
-	raw.call(1, pb.KV_Range_FullMethodName, &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l")})
-	st := c.transferring(conn, 1)
-	conn.writer.writing.Lock() // as if the socket were full
-	defer conn.writer.writing.Unlock()
-	raw.send(frame(resetFrame, 0, 1, make([]byte, 4)), callHeaders(3, pb.KV_Put_FullMethodName), frame(dataFrame, 0, 3, []byte{0, 0, 0x10, 0, 0}))
-	c.transferring(conn, 3)
-	require.Greater(t, c.pool(0, "large_responses").Held, int64(16<<20))
-	st.abortResponse()
-	c.awaitAllReleased(0)
 }
 
 // Limit: Concurrent etcd calls
@@ -430,16 +233,22 @@ func TestCallerWithoutARole_IsDeniedBeforeItsRequestIsReceived(t *testing.T) {
 	require.NoError(t, err)
 }
 
+// beginKeepAlive opens stream 1, and returns when the node has responded on it.
+func beginKeepAlive(raw transporttest.RawClient) {
+	raw.Send(transporttest.CallHeaders(1, pb.Lease_LeaseKeepAlive_FullMethodName),
+		transporttest.EncodeFrame(transporttest.DataFrame, 0, 1, raw.Message(&pb.LeaseKeepAliveRequest{ID: 1})))
+	raw.Await(transporttest.DataFrame, 1)
+}
+
 func TestConnection_WithAnOpenStreamIsNotIdle(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	raw, conn := c.dialObserved()
 	require.False(t, conn.slot.Busy())
-	raw.send(callHeaders(1, pb.Lease_LeaseKeepAlive_FullMethodName), frame(dataFrame, 0, 1, raw.message(&pb.LeaseKeepAliveRequest{ID: 1})))
-	raw.await(dataFrame, 1)
+	beginKeepAlive(raw)
 	require.True(t, conn.slot.Busy())
-	raw.send(frame(dataFrame, endStreamFlag, 1, nil))
-	raw.await(headersFrame, 1)
+	raw.Send(transporttest.EncodeFrame(transporttest.DataFrame, transporttest.EndStreamFlag, 1, nil))
+	raw.Await(transporttest.HeadersFrame, 1)
 	require.False(t, conn.slot.Busy())
 }
 
@@ -447,8 +256,7 @@ func TestConnection_IsClosedIfItKeepsStreamsAfterLosingItsRole(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	raw, conn := c.dialObserved()
-	raw.send(callHeaders(1, pb.Lease_LeaseKeepAlive_FullMethodName), frame(dataFrame, 0, 1, raw.message(&pb.LeaseKeepAliveRequest{ID: 1})))
-	raw.await(dataFrame, 1)
+	beginKeepAlive(raw)
 	conn.recheckRole()
 	conn.recheckRole()
 	require.NoError(t, conn.ctx.Err())

@@ -13,6 +13,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 )
 
 // Authenticate checks a password and returns a token that every node accepts until the password is
@@ -39,7 +40,7 @@ func (s *Server) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*
 			return correct
 		})
 		if err != nil {
-			return nil, admissionError(err)
+			return nil, transport.AdmissionError(err)
 		}
 	}
 	if !correct {

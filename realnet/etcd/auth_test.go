@@ -182,10 +182,7 @@ func (c *cluster) aRegainedRoleRestartsTheGracePeriod(node int, conn *grpc.Clien
 	all.mu.Unlock()
 	swapLostRole := func(lost bool) (cleared bool) {
 		for _, server := range conns {
-			server.mu.Lock()
-			cleared = cleared || !server.lostRole
-			server.lostRole = lost
-			server.mu.Unlock()
+			cleared = !server.lostRole.Swap(lost) || cleared
 		}
 		return cleared
 	}

@@ -1,20 +1,29 @@
-// Package etcd serves etcd's gRPC API and its JSON gateway on one node, backed by package mvcc. It is
-// the only package that imports gRPC. The node accesses it through the interfaces in package
-// backend.
+// Package etcd serves etcd's API on one node, backed by package mvcc. This package holds the services.
+// Packages h2 and gateway carry their calls as gRPC and as JSON, and package transport defines the
+// interfaces between the two sides. No other part of the server imports gRPC. The node accesses the
+// port through the interfaces in package backend.
 //
-//	client --> conn --> call --+-- update ------> Replica.Forward
-//	                           +-- keep-alive --> Replica.QueryLeader
-//	                           +-- read --------> Replica.ReadAnywhere --> local view
-//	                           +-- watch -------> local views, woken by package watchers
+//	client --+-- h2 -------+--> call --+-- update ------> Replica.Forward
+//	         +-- gateway --+           +-- keep-alive --> Replica.QueryLeader
+//	                                   +-- read --------> Replica.ReadAnywhere --> local view
+//	                                   +-- watch -------> local views, woken by package watchers
 //
 // Any node accepts any request. Package replica finds the master, forwards the request and repeats
 // it after a change of master, so those rules run under the simulator. This package converts
 // messages, authorizes callers and charges them at the guard.Gate. If the outcome of an update is unknown,
 // the client receives the status code UNKNOWN.
 //
+// # Adding a call
+//
+// Add a method with the call's name to Server, in the file of its service, and remove the call from
+// the list in unsupported.go. That serves it over both gRPC and JSON, with admission control and
+// metrics. The method must authorize the caller, as Server.query and Server.update do. Server.Put in
+// kv.go is a short example. A whole new service must also be listed in methods.go.
+//
 // # Reading order
 //
-//	server, call                    the gRPC server and the interceptor for all calls
+//	server, methods                 starting and stopping, and the table of methods for both protocols
+//	listener, conn, call            detection of the protocol, connections, and the steps of every call
 //	identify, auth, session         tokens, password checks, and the logins of a connection
 //	kv, convert, errors             the KV service, and conversion of messages and errors
 //	store, node, reads              authorization and updates, event loop calls, linearizable reads
@@ -23,9 +32,8 @@
 //	lock, lockwaiter, lockwatch     the Lock and Election services, which run the rules of package locks
 //	moveleader, unsupported         leadership transfers, and the alternatives to the missing calls
 //	snapshot                        the Snapshot call, which converts one of the node's backups
-//	conn, frames, stream, codec     connections, flow control, the claims of a call, and encoding
-//	listener, http, probes          detection of the protocol, the HTTP server, and health endpoints
-//	gateway, httpcall               the JSON gateway, whose calls pass through the same interceptor
-//	jsonreader, jsonwriter          JSON requests and responses in bounded memory
-//	stats                           metrics for the admin port
+//	pages, stats                    the health endpoints and other HTTP pages, and metrics
+//	internal/transport              the contract between the services and the protocols
+//	internal/h2                     gRPC: frames, streams, flow control, and the assumptions about the library
+//	internal/gateway                JSON over HTTP/1
 package etcd

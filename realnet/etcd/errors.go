@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -99,21 +98,6 @@ func (s *Server) clientError(method string, err error) error {
 		return unsupported(method)
 	default:
 		return err
-	}
-}
-
-// admissionError converts the failure of a claim into an error which indicates that the request had
-// no effect.
-func admissionError(err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, admission.ErrTooLarge):
-		return mvcc.ErrResultTooLarge
-	case errors.Is(err, admission.ErrRestricted):
-		return rpctypes.ErrGRPCPermissionDenied
-	default:
-		return replica.ErrBusy
 	}
 }
 

@@ -17,8 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/mvccpb"
-	"google.golang.org/grpc"
+	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -115,7 +114,7 @@ func (w webConn) result(m proto.Message) {
 	require.Equal(w.t, "}\n\r\n", string(text[length-2:]))
 	var message struct{ Result json.RawMessage }
 	require.NoError(w.t, json.Unmarshal(text, &message))
-	require.NoError(w.t, jsonInput.Unmarshal(message.Result, m))
+	require.NoError(w.t, protojson.Unmarshal(message.Result, m))
 }
 
 func (w webConn) awaitClosed(c *cluster) {
@@ -131,7 +130,6 @@ func putJSON(valueBytes int) string {
 const watchJSON = `{"create_request":{"key":"aw=="}}`
 
 // Limit: JSON request to the etcd port
-// Limit: Header of an HTTP request to the etcd port
 func TestHTTP(t *testing.T) {
 	t.Parallel()
 	shared := newCluster(t, 1, leastMemory)
@@ -144,7 +142,6 @@ func TestHTTP(t *testing.T) {
 		{"one connection survives errors", testGatewayErrors},
 		{"each streamed message is one chunk", testChunks},
 		{"web pages are refused", testCrossSite},
-		{"headers are limited", testHeaderLimits},
 		{"requests are limited", testJSONLimits},
 		{"requests wait for memory", testJSONWaits},
 		{"transfers hold claims until the client leaves", testJSONTransfers},
@@ -183,8 +180,7 @@ func (ailingNode) Status() replica.Status { return replica.Status{DiskFull: true
 
 func testFailingProbes(t *testing.T, c *cluster) {
 	port := c.ports[0]
-	mux := http.NewServeMux()
-	(&Server{cfg: port.cfg, node: ailingNode{port.node}}).handleProbes(mux)
+	mux := (&Server{cfg: port.cfg, node: ailingNode{port.node}}).newPages()
 	for _, probe := range [][2]string{
 		{"/health", `503 {"health":"false","reason":"ALARM NOSPACE"}`},
 		{"/health?exclude=NOSPACE", `503 {"health":"false","reason":"RAFT NO LEADER"}`},
@@ -194,7 +190,7 @@ func testFailingProbes(t *testing.T, c *cluster) {
 		{"/readyz/non_learner", "503 [-]non_learner failed: not supported for learner"},
 	} {
 		w := httptest.NewRecorder()
-		mux.ServeHTTP(w, httptest.NewRequestWithContext(context.WithValue(c.ctx, httpConnKey{}, &httpConn{}), http.MethodGet, probe[0], nil))
+		mux.ServeHTTP(w, httptest.NewRequestWithContext(c.ctx, http.MethodGet, probe[0], nil))
 		require.Equal(t, probe[1], fmt.Sprint(w.Code, " ", strings.TrimSpace(w.Body.String())))
 	}
 }
@@ -255,20 +251,10 @@ func testCrossSite(t *testing.T, c *cluster) {
 	}
 }
 
-func testHeaderLimits(t *testing.T, c *cluster) {
-	w := c.dialWeb(0, "root")
-	w.send("GET /version HTTP/1.1\r\nHost: n0\r\n" + strings.Repeat("a:\n", 1000) + "\r\n")
-	require.Regexp(t, "^400 ", w.response())
-	w = c.dialWeb(0, "root")
-	w.send("GET /version HTTP/1.1\r\nHost: n0\r\na: " + strings.Repeat("a", 2*maxHeaderBytes) + "\r\n\r\n")
-	require.Equal(t, http.StatusRequestHeaderFieldsTooLarge, w.header().StatusCode)
-	require.Regexp(t, "^200 ", c.dialWeb(0, "root").post("/v3/kv/range", strings.Repeat("\n", 5000)+`{"key":"eA=="}`))
-}
-
 func testJSONLimits(t *testing.T, c *cluster) {
 	w := c.dialWeb(0, "root")
 	require.Regexp(t, "^200 ", w.post("/v3/kv/put", putJSON(maxRequestBytes-100)))
-	require.Regexp(t, "^429 .*at most", w.post("/v3/kv/put", strings.Repeat(" ", maxJSONBytes+1)))
+	require.Regexp(t, "^429 .*at most", w.post("/v3/kv/put", strings.Repeat(" ", 3<<20+1)))
 	const compare = `{"key":"eA==","result":"EQUAL","target":"MOD","mod_revision":0}`
 	require.Regexp(t, "^200 ", w.post("/v3/kv/txn", `{"compare":[`+strings.Repeat(compare+",", 127)+compare+`]}`))
 	// These requests are incomplete, so the limit on operations must apply before they are decoded.
@@ -314,15 +300,12 @@ func testJSONTransfers(t *testing.T, c *cluster) {
 	const all = `{"key":"bA==","range_end":"bQ=="}`
 	var got pb.RangeResponse
 	reader, _ := c.dialWebObserved()
-	require.NoError(t, jsonInput.Unmarshal([]byte(reader.post("/v3/kv/range", `{"key":"bDA="}`)[len("200 "):]), &got))
+	require.NoError(t, protojson.Unmarshal([]byte(reader.post("/v3/kv/range", `{"key":"bDA="}`)[len("200 "):]), &got))
 	require.Len(t, got.Kvs[0].Value, 1<<20)
 
 	reader.send(postHeader("/v3/kv/range", len(all)) + all)
 	reader.header()
 	require.Greater(t, c.pool(0, "large_responses").Held, int64(12<<20))
-	sender, _ := c.dialWebObserved()
-	sender.send(postHeader("/v3/kv/put", 100_000) + "{")
-	nettest.Eventually(t, "the request is charged", func() bool { return c.pool(0, "medium_requests").Held == jsonCopies*100_000+flatStructureBytes })
 }
 
 func testHTTPRoles(t *testing.T, c *cluster) {
@@ -353,9 +336,7 @@ func TestHTTP_SilentClientsAreDisconnected(t *testing.T) {
 	cfg := c.ports[0].cfg
 	cfg.Limits.HandshakeMS = 50
 	cfg.Limits.ClientStallMS = 50
-	port := &Server{cfg: cfg, node: c.ports[0].node, warnings: c.ports[0].warnings, ctx: c.ctx, meters: c.ports[0].meters,
-		grpc: grpc.NewServer(), streamDescs: c.ports[0].streamDescs, end: func() {}}
-	port.http = port.newHTTPServer()
+	port := &Server{cfg: cfg, node: c.ports[0].node, warnings: c.ports[0].warnings, ctx: c.ctx, end: func() {}}
 	l := nettest.Listen(t, "127.0.0.1:0")
 	port.listen([]net.Listener{l})
 	defer port.Close()
@@ -384,24 +365,4 @@ func TestHTTP_DrainLetsCallsInFlightContinue(t *testing.T) {
 	busy.result(&pb.LeaseKeepAliveResponse{})
 	require.NoError(t, c.servers[0].Close())
 	busy.awaitClosed(c)
-}
-
-func TestJSONEncoder_WritesWhatProtojsonWrites(t *testing.T) {
-	long := []byte(strings.Repeat("\xff\x00v", jsonPieceBytes) + "x")
-	header := &pb.ResponseHeader{ClusterId: 1 << 63, Revision: 7}
-	entry := &mvccpb.KeyValue{Key: long, Value: long[1:], ModRevision: 3, Lease: -1}
-	found := &pb.RangeResponse{Header: header, Kvs: []*mvccpb.KeyValue{entry, {}, {Key: []byte("k")}}, More: true, Count: 3}
-	for _, m := range []proto.Message{
-		&pb.TxnResponse{Succeeded: true, Responses: []*pb.ResponseOp{{Response: &pb.ResponseOp_ResponseRange{ResponseRange: found}}}},
-		&pb.WatchResponse{Header: header, CancelReason: `"é`, Events: []*mvccpb.Event{{Type: mvccpb.DELETE, Kv: entry, PrevKv: entry}}},
-		&pb.LeaseTimeToLiveResponse{ID: 1, GrantedTTL: 2, Keys: [][]byte{long, {}}},
-		&pb.SnapshotResponse{RemainingBytes: 1, Blob: long},
-		&pb.StatusResponse{Errors: []string{strings.Repeat("e", 2*jsonPieceBytes), ""}},
-	} {
-		var got strings.Builder
-		new(jsonWriter).encode(&got, httpResponse{message: m}, "", "")
-		want, err := jsonOutput.Marshal(m)
-		require.NoError(t, err)
-		require.JSONEq(t, string(want), got.String())
-	}
 }

@@ -25,8 +25,8 @@ import (
 
 // newCaller returns the caller of a new call, as far as the local policy can identify it. It does not
 // block.
-func (c *conn) newCaller(ctx context.Context) *caller {
-	call := &caller{conn: c, user: c.user, account: c.account, login: loginOf(ctx)}
+func (c *conn) newCaller(ctx context.Context) caller {
+	call := caller{conn: c, user: c.user, account: c.account, login: loginOf(ctx)}
 	if call.login != nil && c.server.node.Policy().Accepts(*call.login) {
 		call.joinSession()
 	}
@@ -131,7 +131,7 @@ func (s *Server) refuse(stream grpc.ServerStream, method string, reason error) e
 	c := callerOf(stream.Context())
 	for {
 		creates, err := receivesCreateRequest(stream)
-		c.takeRequest().Release()
+		c.stream.TakeRequest().Release()
 		if errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {

@@ -71,6 +71,7 @@ func isSerializable(r *pb.TxnRequest) bool {
 // RangeStream is like Range, but streams the result in several messages. Only the last message sets
 // Header, Count and More.
 func (s *Server) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingServer[pb.RangeStreamResponse]) error {
+	ctx := stream.Context()
 	q := rangeOf(r)
 	send := func(page mvcc.Result, last bool) error {
 		response := &pb.RangeResponse{Kvs: each(page.Entries, keyValueOf)}
@@ -79,12 +80,12 @@ func (s *Server) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingServ
 			response.Count = page.Count
 			response.More = page.More
 		}
-		return callerOf(stream.Context()).respond(stream, &pb.RangeStreamResponse{RangeResponse: response})
+		return callerOf(ctx).respond(ctx, &pb.RangeStreamResponse{RangeResponse: response})
 	}
 	if q.SortBy == mvcc.FieldKey && !q.Descending {
-		return s.eachPage(stream.Context(), q, r.Serializable, send)
+		return s.eachPage(ctx, q, r.Serializable, send)
 	}
-	whole, err := s.query(stream.Context(), q, r.Serializable) // pagination requires ascending key order
+	whole, err := s.query(ctx, q, r.Serializable) // pagination requires ascending key order
 	if err != nil {
 		return err
 	}

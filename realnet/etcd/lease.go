@@ -55,7 +55,7 @@ func (s *Server) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 			return err
 		}
 		// The decoded request is small. Its claim must not be held while a response waits for the client.
-		callerOf(stream.Context()).takeRequest().Release()
+		callerOf(stream.Context()).stream.TakeRequest().Release()
 		response, err := s.keepAlive(stream.Context(), r)
 		if err != nil {
 			return readError(err)

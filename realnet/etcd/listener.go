@@ -34,10 +34,10 @@ func (s *Server) accept(l net.Listener) {
 // does not block.
 func (s *Server) admitConn(nc net.Conn) *conn {
 	c := s.newConn(nc)
-	if s.cfg.Slots.AcquireAs(&c.slot, c.slotCaller(), nc.RemoteAddr(), c.evict) {
+	if s.cfg.Slots.AcquireAs(&c.slot, c.slotCaller(), nc.RemoteAddr(), c.Evict) {
 		s.wg.Go(func() { s.dispatch(c) })
 	} else {
-		c.evict()
+		c.Evict()
 	}
 	return c
 }
@@ -55,23 +55,25 @@ func (s *Server) dispatch(c *conn) {
 	case err != nil: // nothing is logged, because TCP health probes disconnect without sending data
 		_ = c.Close()
 	case strings.HasPrefix(string(first), prefaceMethod):
-		c.reader.unread = first
-		s.grpcConns.put(c)
+		s.grpcConns.put(s.grpc.NewConn(c.Conn, first, c))
 	case certs.BeginsTLS(first[0]):
 		s.warnings.Warn("refused a connection: "+guard.Cause(certs.PeerUsesTLS.String()), "remote", c.RemoteAddr().String(), "next", certs.PeerUsesTLS.Next())
 		guard.WriteLast(c.Conn, []byte(certs.PlaintextResponse))
 		_ = c.Close()
 	default:
-		s.httpConns.put(&httpConn{conn: c, first: first})
+		s.httpConns.put(s.http.NewConn(c.Conn, first, c))
 	}
 }
 
+// firstReadBytes is the most that is read from a connection before its protocol is known.
+const firstReadBytes = 2 << 10
+
 // readFirstBytes reads enough bytes to recognize the protocol.
 func (c *conn) readFirstBytes() ([]byte, error) {
-	stop := context.AfterFunc(c.ctx, c.evict)
+	stop := context.AfterFunc(c.ctx, c.Evict)
 	defer stop()
 	_ = c.SetReadDeadline(time.Now().Add(c.server.cfg.Limits.HandshakeTimeout())) // any error also makes the read fail
-	buffer := c.reader.idle[:]
+	buffer := make([]byte, firstReadBytes)
 	n := 0
 	for n < len(prefaceMethod) {
 		more, err := c.Conn.Read(buffer[n:])

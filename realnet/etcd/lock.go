@@ -129,7 +129,8 @@ func (s *Server) observe(name string, stream electionpb.Election_ObserveServer) 
 			return err
 		}
 		if seen.Leader.Version != 0 {
-			if err := c.respond(stream, &electionpb.LeaderResponse{Header: s.header(seen.Revision), Kv: keyValueOf(seen.Leader)}); err != nil {
+			response := &electionpb.LeaderResponse{Header: s.header(seen.Revision), Kv: keyValueOf(seen.Leader)}
+			if err := c.respond(stream.Context(), response); err != nil {
 				return err
 			}
 		}

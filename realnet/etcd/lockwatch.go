@@ -53,7 +53,7 @@ func (q *queueWatch) set(ctx context.Context, spans ...mvcc.Span) error {
 		}
 		q.watchers = append(q.watchers, w)
 	}
-	callerOf(ctx).takeRequest().Release()
+	callerOf(ctx).stream.TakeRequest().Release()
 	return nil
 }
 

@@ -3,19 +3,16 @@ package etcd
 import (
 	"context"
 	"net"
-	"net/http"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	electionpb "go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	lockpb "go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
-	"google.golang.org/grpc"
-	health "google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/grpc/keepalive"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/gateway"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/h2"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
@@ -36,17 +33,15 @@ type Server struct {
 	clusterID, memberID uint64
 	warnings            *guard.Warnings
 
-	grpc *grpc.Server
-
-	http        *http.Server
-	streamDescs map[string]grpc.StreamDesc // all registered methods, for the JSON gateway
+	grpc *h2.Server
+	http *gateway.Server
 
 	listeners            []net.Listener
 	grpcConns, httpConns *connQueue
 
-	meters      methodMeters
-	connections atomic.Int64 // number of open connections
-	counts      counts
+	meters        methodMeters
+	connections   atomic.Int64  // number of open connections
+	failedUpdates atomic.Uint64 // see backend.Stats
 
 	// callTimers holds the timers of callReplica. Reusing a timer is several times cheaper than
 	// deriving a context with a timeout for every call.
@@ -67,15 +62,11 @@ type Server struct {
 	wg  sync.WaitGroup
 }
 
+// minStreams and maxStreams bound the number of concurrent calls per connection. RFC 9113 recommends
+// the minimum.
 const (
-	// minStreams and maxStreams bound the number of concurrent calls per connection. RFC 9113
-	// recommends the minimum.
-	minStreams     = 100
-	maxStreams     = 8192
-	maxHeaderBytes = 8 << 10
-	// streamWorkers is the number of pooled goroutines that serve calls. Reusing goroutines avoids
-	// growing a new stack for every call.
-	streamWorkers = 128
+	minStreams = 100
+	maxStreams = 8192
 )
 
 // Start implements backend.Start.
@@ -89,27 +80,31 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 	s.sessions.byConn = map[*conn][]*session{}
 	s.wg.Go(s.endStaleSessions)
 	s.waiters.ctx, s.waiters.end = context.WithCancel(s.ctx)
-	s.streamDescs = map[string]grpc.StreamDesc{}
-	s.grpc = grpc.NewServer(s.options()...)
-	// Register only the Check method of the health service, because etcd clients do not use the
-	// other two.
-	check := health.Health_ServiceDesc
-	check.HandlerType = (*any)(nil)
-	check.Streams = nil
-	check.Methods = []grpc.MethodDesc{{MethodName: "Check", Handler: s.checkHealth}}
-	for _, service := range []grpc.ServiceDesc{pb.KV_ServiceDesc, pb.Watch_ServiceDesc, pb.Lease_ServiceDesc,
-		pb.Cluster_ServiceDesc, pb.Maintenance_ServiceDesc, pb.Auth_ServiceDesc, lockpb.Lock_ServiceDesc,
-		electionpb.Election_ServiceDesc, check} {
-		s.register(service)
-	}
-	s.meters = newMethodMeters(s.grpc.GetServiceInfo())
 	cfg.Watchers.ServeSpans(s.localView, max(cfg.LeasePeriod, cfg.DiskTimeout/3))
-	s.http = s.newHTTPServer()
 	s.listen(listeners)
 	return s
 }
 
+// listen starts the servers for both protocols, and passes them the connections of the listeners.
 func (s *Server) listen(listeners []net.Listener) {
+	methods := s.newMethodTable()
+	s.meters = newMethodMeters(methods)
+	s.grpc = h2.NewServer(h2.Config{
+		Methods:          methods.lookup,
+		MaxStreams:       s.connStreams(),
+		HandshakeTimeout: s.cfg.Limits.HandshakeTimeout(),
+		Warnings:         s.warnings,
+	})
+	s.http = gateway.NewServer(gateway.Config{
+		Methods:          methods.lookup,
+		Routes:           each(services, func(one service) gateway.Routes { return one.routes }),
+		Mux:              s.newPages(),
+		HostNames:        s.cfg.Admin.HostNames,
+		HandshakeTimeout: s.cfg.Limits.HandshakeTimeout(),
+		StallTime:        s.stallTime(),
+		Warnings:         s.warnings,
+		Conns:            &s.wg,
+	})
 	s.listeners = listeners
 	s.grpcConns = newConnQueue(listeners[0].Addr())
 	s.httpConns = newConnQueue(listeners[0].Addr())
@@ -124,19 +119,6 @@ func (s *Server) listen(listeners []net.Listener) {
 func (s *Server) closeListeners() {
 	for _, l := range s.listeners {
 		_ = l.Close() // the listener may already be closed
-	}
-}
-
-func (s *Server) options() []grpc.ServerOption {
-	return []grpc.ServerOption{
-		grpc.InTapHandle(s.admit), grpc.StreamInterceptor(s.intercept), grpc.ForceServerCodecV2(codec{}),
-		grpc.WaitForHandlers(true), grpc.NumStreamWorkers(streamWorkers),
-		grpc.UnknownServiceHandler(serveUnknown),
-		grpc.MaxHeaderListSize(maxHeaderBytes), grpc.MaxConcurrentStreams(s.connStreams()),
-		// A conn sets the windows and buffers its reads. gRPC must do neither.
-		grpc.StaticStreamWindowSize(defaultWindowBytes), grpc.StaticConnWindowSize(defaultWindowBytes), grpc.ReadBufferSize(0),
-		grpc.ConnectionTimeout(s.cfg.Limits.HandshakeTimeout()),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
 	}
 }
 

@@ -145,25 +145,19 @@ func (s *Server) endStaleSessions() {
 	}
 }
 
-// waitsIndefinitely reports whether a call can stay open for any length of time. Every such call is
-// safe to repeat.
-func waitsIndefinitely(info *grpc.StreamServerInfo) bool {
-	return info.IsServerStream || info.FullMethod == "/v3lockpb.Lock/Lock" || info.FullMethod == "/v3electionpb.Election/Campaign"
-}
-
 // serveInSession runs the handler of a call. If the call can stay open, it is ended together with the
 // caller's session.
-func (s *Server) serveInSession(stream *admittedStream, info *grpc.StreamServerInfo, serve grpc.StreamHandler) error {
+func (s *Server) serveInSession(stream *serverStream, method string, desc grpc.StreamDesc) error {
 	se := stream.caller.session
-	if se == nil || !waitsIndefinitely(info) {
-		return serve(s, stream)
+	if se == nil || !waitsIndefinitely(method, desc) {
+		return desc.Handler(s, stream)
 	}
 	outer := stream.Context()
 	ctx, cancel := context.WithCancel(outer)
 	defer cancel()
 	defer context.AfterFunc(se.ctx, cancel)()
-	stream.ServerStream = streamWithContext{stream.ServerStream, ctx}
-	err := serve(s, stream)
+	stream.ctx = ctx
+	err := desc.Handler(s, stream)
 	if err == nil || outer.Err() != nil || se.ctx.Err() == nil && se.validIn(s.node.Policy()) {
 		return err
 	}
@@ -175,11 +169,3 @@ func (s *Server) serveInSession(stream *admittedStream, info *grpc.StreamServerI
 	}
 	return rpctypes.ErrGRPCInvalidAuthToken
 }
-
-type streamWithContext struct {
-	grpc.ServerStream
-	ctx context.Context
-}
-
-// Context implements grpc.ServerStream.
-func (s streamWithContext) Context() context.Context { return s.ctx }

@@ -17,9 +17,6 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 )
 
-// counts holds the counters of the same names in backend.Stats.
-type counts struct{ bytesIn, bytesOut, failedUpdates atomic.Uint64 }
-
 // methodMeters holds the call metrics for each gRPC method, keyed by full method name. It is
 // populated before the server starts, so clients cannot create new metric labels.
 type methodMeters map[string]*methodMeter
@@ -39,23 +36,23 @@ type methodMeter struct {
 	durations metrics.Histogram
 }
 
-func newMethodMeters(services map[string]grpc.ServiceInfo) methodMeters {
+func newMethodMeters(methods methodTable) methodMeters {
 	all := methodMeters{unknownMethod: {}, metricsMethod: {timed: true}}
-	for name, service := range services { // order does not matter
-		for _, m := range service.Methods {
-			all["/"+name+"/"+m.Name] = &methodMeter{timed: !m.IsClientStream && !m.IsServerStream, callType: typeOf(m), service: name, method: m.Name}
-		}
+	for name, desc := range methods { // order does not matter
+		service, method, _ := strings.Cut(name[1:], "/")
+		timed := !desc.ClientStreams && !desc.ServerStreams
+		all[name] = &methodMeter{timed: timed, callType: typeOf(desc), service: service, method: method}
 	}
 	return all
 }
 
-func typeOf(m grpc.MethodInfo) string {
+func typeOf(m grpc.StreamDesc) string {
 	switch {
-	case m.IsClientStream && m.IsServerStream:
+	case m.ClientStreams && m.ServerStreams:
 		return "bidi_stream"
-	case m.IsClientStream:
+	case m.ClientStreams:
 		return "client_stream"
-	case m.IsServerStream:
+	case m.ServerStreams:
 		return "server_stream"
 	default:
 		return "unary"
@@ -106,8 +103,15 @@ func (m *methodMeter) stats(method string) backend.MethodStats {
 
 // Stats implements backend.Port.
 func (s *Server) Stats() backend.Stats {
-	st := backend.Stats{Connections: s.connections.Load(), Watchers: s.cfg.Watchers.SpanWatchers(), FailedLogins: s.failedLogins.Load(), Methods: []backend.MethodStats{},
-		BytesIn: s.counts.bytesIn.Load(), BytesOut: s.counts.bytesOut.Load(), FailedUpdates: s.counts.failedUpdates.Load()}
+	st := backend.Stats{
+		Connections:   s.connections.Load(),
+		Watchers:      s.cfg.Watchers.SpanWatchers(),
+		FailedLogins:  s.failedLogins.Load(),
+		Methods:       []backend.MethodStats{},
+		BytesIn:       s.grpc.BytesIn(),
+		BytesOut:      s.grpc.BytesOut(),
+		FailedUpdates: s.failedUpdates.Load(),
+	}
 	for method, m := range s.meters { // the result is sorted below
 		if one := m.stats(method); one.InFlight > 0 || len(one.Ended) > 0 {
 			st.Methods = append(st.Methods, one)

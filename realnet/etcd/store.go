@@ -11,6 +11,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/h2"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
@@ -70,7 +72,7 @@ func (s *Server) queryUpTo(ctx context.Context, q mvcc.Request, serializable boo
 func (s *Server) read(ctx context.Context, serializable bool, attempt func(*kvstore.View, meter) error) (err error) {
 	c := callerOf(ctx)
 	c.releaseResponse()
-	claim, refused := c.account.Read(ctx, freeBytes, func(m *guard.Meter) {
+	claim, refused := c.account.Read(ctx, transport.FreeBytes, func(m *guard.Meter) {
 		var view *kvstore.View
 		view, err = s.view(ctx, serializable)
 		if err != nil {
@@ -81,7 +83,7 @@ func (s *Server) read(ctx context.Context, serializable bool, attempt func(*kvst
 		err = attempt(view, meter{m})
 	})
 	if refused != nil {
-		return admissionError(refused)
+		return transport.AdmissionError(refused)
 	}
 	if err != nil {
 		claim.Release()
@@ -102,6 +104,30 @@ func (m meter) Hold(keyBytes, valueBytes int) bool {
 // Drop implements mvcc.Meter.
 func (m meter) Drop(keyBytes, valueBytes int) { m.Meter.Hold(-entryMemory(keyBytes, valueBytes)) }
 
+// entryBytes is the memory that one entry of a result needs apart from its key and value, at the
+// time when it exists both as a message and as an mvcc.Entry or an encoding.
+const entryBytes = 256
+
+// entryMemory returns the most memory that an entry needs on its way from the store to gRPC.
+func entryMemory(keyBytes, valueBytes int) int64 {
+	memory := entryBytes + 2*keyBytes + valueBytes
+	if valueBytes < h2.MinSharedBytes {
+		memory += valueBytes
+	}
+	return int64(memory)
+}
+
+// resultMemory is like entryMemory for a whole result.
+func resultMemory(r mvcc.Result) (memory int64) {
+	for _, e := range r.Entries {
+		memory += entryMemory(len(e.Key), len(e.Value))
+	}
+	for _, nested := range r.Results {
+		memory += transport.StepBytes + resultMemory(nested)
+	}
+	return memory
+}
+
 // resultOverhead returns the memory that the result of a request needs apart from its entries.
 func resultOverhead(request mvcc.Request) int64 {
 	txn, ok := request.(mvcc.Txn)
@@ -110,7 +136,7 @@ func resultOverhead(request mvcc.Request) int64 {
 	}
 	branch := func(operations []mvcc.Request) (memory int64) {
 		for _, operation := range operations {
-			memory += stepBytes + resultOverhead(operation)
+			memory += transport.StepBytes + resultOverhead(operation)
 		}
 		return memory
 	}
@@ -181,7 +207,7 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 		_ = s.node.CallReplica(func(r *replica.Replica, _ core.Time, _ any) { r.Cancel(forwarded) }, nil)
 	}
 	if err != nil {
-		s.counts.failedUpdates.Add(1)
+		s.failedUpdates.Add(1)
 		return mvcc.Result{}, err
 	}
 	result, err := kvstore.MVCCResultOf(a.Result)
@@ -199,7 +225,7 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 // next update is executed.
 func (s *Server) reserveResult(ctx context.Context, request mvcc.Request) error {
 	overhead := resultOverhead(request)
-	if overhead <= freeBytes && !mvcc.ReturnsEntries(request) {
+	if overhead <= transport.FreeBytes && !mvcc.ReturnsEntries(request) {
 		return nil
 	}
 	err := s.read(ctx, true, func(view *kvstore.View, m meter) error {
@@ -214,14 +240,14 @@ func (s *Server) reserveResult(ctx context.Context, request mvcc.Request) error 
 		// A node that cannot serve reads can still forward updates.
 		c := callerOf(ctx)
 		c.response = c.account.NewClaim(admission.Responses)
-		return admissionError(c.response.Acquire(ctx, mvcc.MaxResultBytes))
+		return transport.AdmissionError(c.response.Acquire(ctx, mvcc.MaxResultBytes))
 	}
 	return err
 }
 
 // settleResult adjusts c.response to the memory that the result of an update really needs.
 func (c *caller) settleResult(memory int64) error {
-	if memory <= freeBytes {
+	if memory <= transport.FreeBytes {
 		c.releaseResponse()
 		return nil
 	}

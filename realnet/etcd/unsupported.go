@@ -55,5 +55,5 @@ func unsupported(method string) error {
 	return status.Errorf(codes.Unimplemented, "arakoon: the method %.200q is unknown. Next: use a call of the API of etcd %s", method, etcdVersion)
 }
 
-// serveUnknown serves the methods that are not registered. The interceptor adds the text.
+// serveUnknown serves the methods that are not in the methodTable. Server.clientError adds the text.
 func serveUnknown(any, grpc.ServerStream) error { return status.Error(codes.Unimplemented, "") }

@@ -10,6 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
@@ -166,7 +167,7 @@ type round struct {
 	// everyone is true if the queue holds all watchers of the stream, in order to bring them to the
 	// same revision.
 	everyone bool
-	claim    *guard.Claim // nil until the responses exceed freeBytes
+	claim    *guard.Claim // nil until the responses exceed transport.FreeBytes
 	held     int64        // size of claim
 	more     bool         // whether a watcher that was read has further events
 
@@ -190,7 +191,7 @@ func (ws *watchStream) runRound(r *round) (err error) {
 		r.claim.Release()
 		return err
 	}
-	if r.used <= freeBytes {
+	if r.used <= transport.FreeBytes {
 		r.claim.Release()
 		r.claim = nil
 	} else if r.held > r.used {
@@ -256,7 +257,7 @@ func (ws *watchStream) attempt(r *round, m *guard.Meter) error {
 
 // reserve reports whether the round may use the given amount of memory. It does not wait.
 func (ws *watchStream) reserve(r *round, bytes int64) bool {
-	if bytes <= max(r.held, freeBytes) {
+	if bytes <= max(r.held, transport.FreeBytes) {
 		return true
 	}
 	if r.claim == nil {

@@ -108,7 +108,7 @@ func (ws *watchStream) receive(requests chan<- *pb.WatchRequest) error {
 		}
 		// The request waits for the client to read earlier responses. That must count as a transfer,
 		// or a client that never reads could keep the request's memory forever.
-		claim := ws.caller.takeRequest()
+		claim := ws.caller.stream.TakeRequest()
 		claim.BeginTransfer(func() { ws.end(errStalledWatch) })
 		select {
 		case requests <- r:
@@ -195,7 +195,7 @@ func (ws *watchStream) send(responses []*pb.WatchResponse, claim *guard.Claim) e
 	for i, r := range responses {
 		responses[i] = nil
 		memory := proto.Size(r) + watchResponseBytes + encodedEventBytes*len(r.Events)
-		if err := ws.caller.send(ws.stream, r, claim.Split(int64(memory))); err != nil {
+		if err := ws.caller.send(ws.stream.Context(), r, claim.Split(int64(memory))); err != nil {
 			return err
 		}
 	}

@@ -1,49 +1,47 @@
-package etcd
+package gateway
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"strings"
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/etcdserverpb/gw"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
-	electiongw "go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb/gw"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
-	lockgw "go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb/gw"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 )
 
-// newGateway returns the handler for etcd's JSON API. etcd's generated gateway maps paths to methods,
-// and writes responses and errors. It calls the services through gatewayClient.
+// Routes adds the paths of one service to a mux.
+type Routes func(*runtime.ServeMux, grpc.ClientConnInterface) error
+
+// RoutesOf returns the Routes of a service, given two of its generated functions, such as
+// RegisterKVHandlerClient and NewKVClient.
+func RoutesOf[C any](register func(context.Context, *runtime.ServeMux, C) error,
+	newClient func(grpc.ClientConnInterface) C) Routes {
+	return func(mux *runtime.ServeMux, conn grpc.ClientConnInterface) error {
+		return register(context.Background(), mux, newClient(conn))
+	}
+}
+
+// newAPI returns the handler for etcd's JSON API. etcd's generated gateway maps paths to methods, and
+// writes responses and errors. It calls the services through gatewayClient.
 //
 // The generated code would hold two things in memory that the Gate cannot bound. It decodes a request
 // before the call is admitted, so it gets an empty body, and the service receives the real one (see
 // jsonReader). It also makes several copies of a response, so it gets only the small ones (see
-// httpCall.deliver).
-func (s *Server) newGateway() http.Handler {
+// httpCall.deliver). generated_test.go checks what this assumes about the generated code.
+func (s *Server) newAPI() http.Handler {
 	mux := runtime.NewServeMux(runtime.WithMarshalerOption(runtime.MIMEWildcard, &runtime.JSONPb{MarshalOptions: jsonOutput}))
-	client := gatewayClient{s}
-	err := errors.Join(
-		gw.RegisterKVHandlerClient(s.ctx, mux, pb.NewKVClient(client)),
-		gw.RegisterWatchHandlerClient(s.ctx, mux, pb.NewWatchClient(client)),
-		gw.RegisterLeaseHandlerClient(s.ctx, mux, pb.NewLeaseClient(client)),
-		gw.RegisterClusterHandlerClient(s.ctx, mux, pb.NewClusterClient(client)),
-		gw.RegisterMaintenanceHandlerClient(s.ctx, mux, pb.NewMaintenanceClient(client)),
-		gw.RegisterAuthHandlerClient(s.ctx, mux, pb.NewAuthClient(client)),
-		lockgw.RegisterLockHandlerClient(s.ctx, mux, v3lockpb.NewLockClient(client)),
-		electiongw.RegisterElectionHandlerClient(s.ctx, mux, v3electionpb.NewElectionClient(client)),
-	)
-	if err != nil {
-		panic(err) // the generated functions always return nil
+	for _, routes := range s.cfg.Routes {
+		if err := routes(mux, gatewayClient{s.cfg.Methods}); err != nil {
+			panic(err) // the generated functions always return nil
+		}
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		call := s.newHTTPCall(w, r)
+		call := newHTTPCall(w, r)
 		defer call.close()
 		routed := r.WithContext(context.WithValue(r.Context(), httpCallKey{}, call))
 		routed.Body = http.NoBody
@@ -59,14 +57,14 @@ func (s *Server) newGateway() http.Handler {
 
 type httpCallKey struct{}
 
-// gatewayClient implements grpc.ClientConnInterface. It runs the handlers of the gRPC server in this
+// gatewayClient implements grpc.ClientConnInterface. It runs the handlers of the services in this
 // process, on behalf of the HTTP request in the context.
-type gatewayClient struct{ server *Server }
+type gatewayClient struct{ methods transport.Methods }
 
 // Invoke implements grpc.ClientConnInterface.
 func (g gatewayClient) Invoke(ctx context.Context, method string, _, reply any, _ ...grpc.CallOption) error {
 	call := ctx.Value(httpCallKey{}).(*httpCall)
-	if err := call.run(ctx, method, g.server.streamDesc(method)); err != nil {
+	if err := call.run(ctx, method, g.methods(method)); err != nil {
 		return err
 	}
 	if !call.deliver(<-call.responses, reply.(proto.Message), call.out.writeWhole) {
@@ -87,7 +85,7 @@ func (g gatewayClient) NewStream(ctx context.Context, _ *grpc.StreamDesc, method
 	call.stopHandler = cancel
 	go func() { // httpCall.close waits for this goroutine
 		defer close(call.responses)
-		stream.err = call.run(ctx, method, g.server.streamDesc(method))
+		stream.err = call.run(ctx, method, g.methods(method))
 	}()
 	return stream, nil
 }

@@ -1,4 +1,4 @@
-package etcd
+package gateway
 
 import (
 	"bufio"
@@ -15,6 +15,12 @@ import (
 
 // jsonOutput is the format of etcd's JSON responses.
 var jsonOutput = protojson.MarshalOptions{UseProtoNames: true}
+
+// cachedSizes returns the size of a message on which proto.Size has been called.
+var cachedSizes = proto.MarshalOptions{UseCachedSize: true}
+
+// maxBufferBytes limits the buffer through which a response is written.
+const maxBufferBytes = 16 << 10
 
 // jsonWriter is the http.ResponseWriter of the gateway. It sends each message of a stream as one
 // chunk, because clients such as etcd3gw parse chunk by chunk.
@@ -102,12 +108,12 @@ func (j *jsonWriter) writeChunk(r httpResponse) {
 // that the client cannot take a part of the response for the whole.
 func (j *jsonWriter) encode(w io.Writer, r httpResponse, prefix, suffix string) {
 	size := proto.Size(r.message)
-	e := jsonEncoder{out: bufio.NewWriterSize(r.claim.Writer(w), min(2*size+jsonPieceBytes, chunkBytes))}
+	e := jsonEncoder{out: bufio.NewWriterSize(r.claim.Writer(w), min(2*size+jsonPieceBytes, maxBufferBytes))}
 	e.text(prefix)
 	e.message(r.message.ProtoReflect())
 	e.text(suffix)
 	if e.err != nil || e.out.Flush() != nil {
-		j.conn.evict()
+		j.conn.client.Evict()
 	}
 }
 

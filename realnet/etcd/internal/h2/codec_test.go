@@ -1,4 +1,4 @@
-package etcd
+package h2
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
@@ -27,13 +28,15 @@ func TestEncode_ALargeResponseRefersToItsValues(t *testing.T) {
 			CreateRevision: int64(size), ModRevision: 2, Version: 3, Lease: int64(-size)})
 	}
 	last := kvs[len(kvs)-1]
+	var events []*mvccpb.Event
+	for _, kv := range kvs {
+		events = append(events, &mvccpb.Event{Type: mvccpb.Event_DELETE, Kv: kv, PrevKv: last})
+	}
 	list := &pb.RangeResponse{Header: &pb.ResponseHeader{Revision: 7}, Kvs: kvs, More: true, Count: 9}
 	for _, m := range []proto.Message{
 		list,
 		&pb.TxnResponse{Succeeded: true, Responses: []*pb.ResponseOp{{}, {Response: &pb.ResponseOp_ResponseRange{ResponseRange: list}}}},
-		&pb.WatchResponse{WatchId: 4, Events: each(kvs, func(kv *mvccpb.KeyValue) *mvccpb.Event {
-			return &mvccpb.Event{Type: mvccpb.Event_DELETE, Kv: kv, PrevKv: last}
-		})},
+		&pb.WatchResponse{WatchId: 4, Events: events},
 	} {
 		e, err := encode(m, proto.Size(m))
 		require.NoError(t, err)
@@ -58,7 +61,7 @@ func TestDecode_ATransactionPaysForItsStepsBeforeTheyAreDecoded(t *testing.T) {
 	}
 	_, claim, err := decodeSteps(mvcc.MaxSteps)
 	require.NoError(t, err)
-	require.Greater(t, claim.Size(), int64(mvcc.MaxSteps*stepBytes))
+	require.Greater(t, claim.Size(), int64(mvcc.MaxSteps*transport.StepBytes))
 
 	txn, _, err := decodeSteps(mvcc.MaxSteps + 1)
 	require.ErrorIs(t, err, mvcc.ErrTooManyOperations)

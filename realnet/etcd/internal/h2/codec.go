@@ -1,4 +1,4 @@
-package etcd
+package h2
 
 import (
 	"context"
@@ -16,16 +16,14 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
-// stepBytes is the memory for one decoded comparison or operation of a transaction, or for its
-// result, apart from keys and values. Its encoding can be as short as two bytes.
-const stepBytes = 384
-
 // decode unmarshals a request into m. claim pays for the encoded request, and is nil if that has at
-// most freeBytes. decode returns the claim that pays for m, also if it fails.
-func decode(ctx context.Context, account *guard.Account, body []byte, m any, claim *guard.Claim) (*guard.Claim, error) {
+// most transport.FreeBytes. decode returns the claim that pays for m, also if it fails.
+func decode(ctx context.Context, account *guard.Account, body []byte, m proto.Message,
+	claim *guard.Claim) (*guard.Claim, error) {
 	size := int64(len(body))
 	switch m.(type) {
 	case *pb.TxnRequest:
@@ -33,32 +31,32 @@ func decode(ctx context.Context, account *guard.Account, body []byte, m any, cla
 		if steps > mvcc.MaxSteps {
 			return claim, mvcc.ErrTooManyOperations
 		}
-		size += int64(steps) * stepBytes
+		size += int64(steps) * transport.StepBytes
 	case *pb.WatchRequest:
 		size *= 4 // a filter of one byte is decoded to an int32
 	}
-	if hasGroup(body, m.(proto.Message).ProtoReflect().Descriptor()) {
+	if hasGroup(body, m.ProtoReflect().Descriptor()) {
 		return claim, errGroup
 	}
 	switch {
-	case size <= freeBytes || claim != nil && size == int64(len(body)):
+	case size <= transport.FreeBytes || claim != nil && size == int64(len(body)):
 	case claim == nil:
 		claim = account.NewClaim(admission.Requests)
 		if err := claim.Acquire(ctx, size); err != nil {
-			return claim, admissionError(err)
+			return claim, transport.AdmissionError(err)
 		}
 	case !claim.Resize(size):
 		// Waiting while holding a claim for the same memory could deadlock. The memory for large
 		// requests is separate, and its holders never wait for smaller claims.
 		larger := account.NewClaim(admission.Requests)
 		if err := larger.Acquire(ctx, max(size, admission.MediumBytes+1)); err != nil {
-			return claim, admissionError(err)
+			return claim, transport.AdmissionError(err)
 		}
 		claim.Release()
 		claim = larger
 		claim.Resize(size)
 	}
-	if err := (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(body, m.(proto.Message)); err != nil {
+	if err := (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(body, m); err != nil {
 		return claim, status.Errorf(codes.Internal, "grpc: failed to unmarshal the received message: %v", err)
 	}
 	return claim, nil
@@ -137,50 +135,29 @@ const (
 	// chunkBytes is the size up to which a response is encoded into one buffer. A larger response is
 	// encoded into several, and refers to its values instead of copying them.
 	chunkBytes = 16 << 10
-	// minSharedBytes is the size below which a copy of a value takes less memory than a reference.
-	minSharedBytes = 256
+	// MinSharedBytes is the size below which a copy of a value takes less memory than a reference.
+	MinSharedBytes = 256
 	// partBytes is the memory for one element of a mem.BufferSlice.
 	partBytes = 48
-	// entryBytes is the memory that one entry of a result needs apart from its key and value, at the
-	// time when it exists both as a message and as an mvcc.Entry or an encoding.
-	entryBytes = 256
 )
 
-// entryMemory returns the most memory that an entry needs on its way from the store to gRPC.
-func entryMemory(keyBytes, valueBytes int) int64 {
-	memory := entryBytes + 2*keyBytes + valueBytes
-	if valueBytes < minSharedBytes {
-		memory += valueBytes
-	}
-	return int64(memory)
-}
-
-// resultMemory is like entryMemory for a whole result.
-func resultMemory(r mvcc.Result) (memory int64) {
-	for _, e := range r.Entries {
-		memory += entryMemory(len(e.Key), len(e.Value))
-	}
-	for _, nested := range r.Results {
-		memory += stepBytes + resultMemory(nested)
-	}
-	return memory
-}
-
-// encoded is a response in its wire format.
-type encoded struct {
+// encodedResponse is a response in its wire format.
+type encodedResponse struct {
 	parts  mem.BufferSlice
 	length int
 }
 
 // memory returns the memory that e occupies while it waits to be written.
-func (e *encoded) memory() int64 { return int64(e.length + partBytes*len(e.parts) + queuedBytes) }
+func (e *encodedResponse) memory() int64 {
+	return int64(e.length + partBytes*len(e.parts) + QueuedBytes)
+}
 
 // cachedSizes marshals a message on which proto.Size has been called.
 var cachedSizes = proto.MarshalOptions{UseCachedSize: true}
 
 // encode encodes a response for which proto.Size has just returned length. The result may refer to
 // the values in m.
-func encode(m proto.Message, length int) (*encoded, error) {
+func encode(m proto.Message, length int) (*encodedResponse, error) {
 	e := encoder{chunk: make([]byte, 0, min(length, chunkBytes))}
 	if length <= chunkBytes {
 		e.copy(m, length)
@@ -188,7 +165,7 @@ func encode(m proto.Message, length int) (*encoded, error) {
 		e.message(m)
 	}
 	e.cut()
-	return &encoded{parts: e.parts, length: length}, e.err
+	return &encodedResponse{parts: e.parts, length: length}, e.err
 }
 
 type encoder struct {
@@ -230,7 +207,7 @@ func (e *encoder) bytes(number protowire.Number, b []byte) {
 		return
 	}
 	e.varint(number, protowire.BytesType, uint64(len(b)))
-	if len(b) < minSharedBytes {
+	if len(b) < MinSharedBytes {
 		e.reserve(len(b))
 		e.chunk = append(e.chunk, b...)
 		return
@@ -265,7 +242,7 @@ func (e *encoder) message(m proto.Message) {
 func (e *encoder) nested(number protowire.Number, m proto.Message) {
 	length := cachedSizes.Size(m)
 	e.varint(number, protowire.BytesType, uint64(length))
-	if length < minSharedBytes {
+	if length < MinSharedBytes {
 		e.copy(m, length)
 	} else {
 		e.message(m)
@@ -286,14 +263,15 @@ func (e *encoder) keyValue(kv *mvccpb.KeyValue) {
 	integer(6, kv.Lease)
 }
 
-// codec passes encoded responses on to gRPC. Requests do not pass through gRPC (see frames.go).
+// codec passes encoded responses on to gRPC, which queues them without a copy
+// (TestGRPC_QueuesResponsesWithoutCopyingThem). Requests do not pass through gRPC (see frames.go).
 type codec struct{}
 
 // Name implements encoding.CodecV2.
 func (codec) Name() string { return grpcproto.Name }
 
 // Marshal implements encoding.CodecV2.
-func (codec) Marshal(v any) (mem.BufferSlice, error) { return v.(*encoded).parts, nil }
+func (codec) Marshal(v any) (mem.BufferSlice, error) { return v.(*encodedResponse).parts, nil }
 
 // Unmarshal implements encoding.CodecV2.
 func (codec) Unmarshal(mem.BufferSlice, any) error { return errors.ErrUnsupported }

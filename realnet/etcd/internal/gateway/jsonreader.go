@@ -1,4 +1,4 @@
-package etcd
+package gateway
 
 import (
 	"bufio"
@@ -20,6 +20,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
@@ -27,7 +28,7 @@ import (
 var jsonInput = protojson.UnmarshalOptions{DiscardUnknown: true}
 
 const (
-	// maxJSONBytes is the size of the longest JSON request. It is enough for maxMessageBytes in base64.
+	// maxJSONBytes is the size of the longest JSON request. It is enough for transport.MaxMessageBytes in base64.
 	maxJSONBytes = 3 << 20
 	// jsonCopies is the number of copies of a request that exist while it is decoded: the text, the
 	// unquoted strings and their decoded bytes.
@@ -40,7 +41,7 @@ const (
 )
 
 // Decoding needs memory for the structure of a request, which can be far larger than its text. An
-// object costs stepBytes, and any other element elementBytes. Each level of nesting beyond freeDepth
+// object costs transport.StepBytes, and any other element elementBytes. Each level of nesting beyond freeDepth
 // also costs levelBytes of stack. maxStructureBytes is enough for a transaction of mvcc.MaxSteps.
 const (
 	elementBytes      = 32
@@ -51,7 +52,7 @@ const (
 
 // flatStructureBytes covers the structure of a request without nested objects. It is claimed together
 // with the text, because a caller that has yet to log in cannot enlarge a claim.
-const flatStructureBytes = stepBytes + 16*elementBytes
+const flatStructureBytes = transport.StepBytes + 16*elementBytes
 
 var (
 	errLongJSON = status.Errorf(codes.ResourceExhausted, "arakoon: a JSON request may have at most %d bytes", maxJSONBytes)
@@ -80,7 +81,7 @@ type jsonReader struct {
 
 func newJSONReader(c *httpConn, r *http.Request) *jsonReader {
 	j := &jsonReader{conn: c, length: r.ContentLength, body: r.Body, ended: r.Body == http.NoBody}
-	j.buffered = bufio.NewReaderSize(j, freeBytes)
+	j.buffered = bufio.NewReaderSize(j, transport.FreeBytes)
 	return j
 }
 
@@ -120,7 +121,7 @@ func (j *jsonReader) beginRead() error {
 	case j.interrupted != nil:
 		return j.interrupted
 	case j.midway:
-		j.conn.limitReading(j.conn.server.stallTime())
+		j.conn.limitReading(j.conn.server.cfg.StallTime)
 	default:
 		_ = j.conn.SetReadDeadline(time.Time{}) // any error also makes the read fail
 	}
@@ -141,7 +142,7 @@ func (j *jsonReader) interrupt(err error) {
 // stop ends all reading, and reports whether the connection can carry another request. The context
 // of a concurrent call of receive must be done.
 func (j *jsonReader) stop() bool {
-	j.interrupt(errStreamClosed)
+	j.interrupt(transport.ErrStreamClosed)
 	j.receiving.Lock()
 	defer j.receiving.Unlock()
 	j.mu.Lock()
@@ -206,7 +207,8 @@ func (j *jsonReader) receive(ctx context.Context, account *guard.Account, m prot
 // endMalformed ends a stream of requests at a malformed request. It reads the rest of the body,
 // because net/http would otherwise not notice when the client disconnects.
 func (j *jsonReader) endMalformed(account *guard.Account, reason error) error {
-	j.conn.server.warnings.Warn("ignoring a malformed JSON request and the rest of its stream", "client", account.Client(), "reason", status.Convert(reason).Message())
+	j.conn.server.cfg.Warnings.Warn("ignoring a malformed JSON request and the rest of its stream",
+		"client", account.Client(), "reason", status.Convert(reason).Message())
 	j.midway = false
 	if err := j.discardRest(); err != nil {
 		return err
@@ -223,7 +225,7 @@ type jsonRequest struct {
 
 	text    []byte
 	scanner jsonScanner
-	claim   *guard.Claim // nil while the request needs no more than freeBytes
+	claim   *guard.Claim // nil while the request needs no more than transport.FreeBytes
 	held    int64        // size of claim
 }
 
@@ -290,14 +292,14 @@ func (r *jsonRequest) grow(length int) error {
 	}
 	r.reader.transfer.EndTransfer() // the client is not to blame for a wait
 	size := jsonCopies * int64(capacity)
-	if size > freeBytes {
+	if size > transport.FreeBytes {
 		size += flatStructureBytes
 	}
 	if err := r.reserve(size); err != nil {
 		return err
 	}
 	r.reader.transfer = r.claim
-	r.claim.BeginTransfer(func() { r.reader.interrupt(errStalledRequest) })
+	r.claim.BeginTransfer(func() { r.reader.interrupt(transport.ErrStalledRequest) })
 	r.text = append(make([]byte, 0, capacity), r.text...)
 	return nil
 }
@@ -308,7 +310,7 @@ func (r *jsonRequest) grow(length int) error {
 // therefore waits in a pool for larger claims. No such pool exists for a large claim, so it covers the
 // most that the request can need.
 func (r *jsonRequest) reserve(size int64) error {
-	if size <= max(r.held, freeBytes) {
+	if size <= max(r.held, transport.FreeBytes) {
 		return nil
 	}
 	switch {
@@ -326,7 +328,7 @@ func (r *jsonRequest) reserve(size int64) error {
 	}
 	larger := r.account.NewClaim(admission.Requests)
 	if err := larger.Acquire(r.ctx, size); err != nil {
-		return admissionError(err)
+		return transport.AdmissionError(err)
 	}
 	r.claim.Release()
 	r.claim = larger
@@ -343,10 +345,10 @@ func (r *jsonRequest) decode(m proto.Message) error {
 		return r.malformed(err)
 	}
 	size := proto.Size(m)
-	if size > maxMessageBytes {
-		return messageTooLarge(int64(size))
+	if size > transport.MaxMessageBytes {
+		return transport.MessageTooLarge(int64(size))
 	}
-	if memory := int64(size) + r.scanner.structure; memory > freeBytes && r.claim != nil {
+	if memory := int64(size) + r.scanner.structure; memory > transport.FreeBytes && r.claim != nil {
 		r.claim.Resize(min(memory, r.held))
 	} else {
 		r.claim.Release()
@@ -397,7 +399,7 @@ func (s *jsonScanner) scan(b []byte) int {
 		case c == '[':
 			s.descend(elementBytes)
 		case c == '{':
-			s.descend(stepBytes)
+			s.descend(transport.StepBytes)
 		case c == '}' || c == ']':
 			s.depth--
 			if s.depth == 0 {

@@ -1,85 +1,106 @@
-package etcd
+package gateway
 
 import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log"
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/site"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 )
 
 const (
-	// httpIdleTime is how long an HTTP connection stays open between requests. It is longer than the
+	// idleTime is how long an HTTP connection stays open between requests. It is longer than the
 	// corresponding time of common connection pools (90 s in Go, 5 min in OkHttp). A client whose
 	// update meets a connection that is being closed cannot know whether the update was executed.
-	httpIdleTime = 10 * time.Minute
+	idleTime = 10 * time.Minute
 	// maxHeaderLines limits the header of an HTTP request. A parsed line needs up to 20 times as much
-	// memory as its text, so maxHeaderBytes alone would allow too much.
+	// memory as its text, so transport.MaxHeaderBytes alone would allow too much.
 	maxHeaderLines = 100
 	// headerReadBytes is how much is read at a time while a header is incomplete.
 	headerReadBytes = 1 << 10
 )
 
-// newHTTPServer returns the server for the connections that use HTTP/1.
-func (s *Server) newHTTPServer() *http.Server {
-	mux := http.NewServeMux()
-	gateway := s.newGateway()
-	mux.Handle("/v3/", gateway)
-	mux.Handle("/v3beta/", gateway)
-	mux.HandleFunc("GET /version", serveVersion)
-	mux.HandleFunc("GET /metrics", s.serveMetrics)
-	s.handleProbes(mux)
-	return &http.Server{
-		Handler:                      s.screen(mux),
-		DisableGeneralOptionsHandler: true,
-		ReadHeaderTimeout:            s.cfg.Limits.HandshakeTimeout(),
-		IdleTimeout:                  httpIdleTime,
-		MaxHeaderBytes:               maxHeaderBytes,
-		ErrorLog:                     log.New(httpErrorLog{s}, "", 0),
-		ConnState:                    s.trackHTTPConn,
-		ConnContext: func(_ context.Context, nc net.Conn) context.Context {
-			c := nc.(*httpConn)
-			return context.WithValue(c.conn.ctx, httpConnKey{}, c)
-		},
-	}
+// Config holds the settings of a Server.
+type Config struct {
+	Methods transport.Methods
+	Routes  []Routes // the services that are available as JSON
+	// Mux holds the other pages of the port. NewServer adds the paths of the JSON API to it.
+	Mux *http.ServeMux
+	// HostNames returns the names under which a browser may access the node without TLS.
+	HostNames func() []string
+
+	HandshakeTimeout time.Duration // limits the wait for the header of a request
+	StallTime        time.Duration // limits each wait in the middle of a transfer
+	Warnings         *guard.Warnings
+	// Conns counts the open connections. It lets the owner wait for the handlers, which
+	// http.Server.Close does not do.
+	Conns *sync.WaitGroup
 }
 
-// httpErrorLog turns the error log of the HTTP server into rate-limited warnings.
-type httpErrorLog struct{ server *Server }
+// Server is an HTTP/1 server. Its listener must return only connections from NewConn.
+type Server struct {
+	*http.Server
+	cfg Config
+}
+
+// NewServer returns a Server that is ready to serve.
+func NewServer(cfg Config) *Server {
+	s := &Server{cfg: cfg}
+	api := s.newAPI()
+	cfg.Mux.Handle("/v3/", api)
+	cfg.Mux.Handle("/v3beta/", api)
+	s.Server = &http.Server{
+		Handler:                      s.screen(cfg.Mux),
+		DisableGeneralOptionsHandler: true,
+		ReadHeaderTimeout:            cfg.HandshakeTimeout,
+		IdleTimeout:                  idleTime,
+		MaxHeaderBytes:               transport.MaxHeaderBytes,
+		ErrorLog:                     log.New(errorLog{cfg.Warnings}, "", 0),
+		ConnState:                    s.trackConn,
+		ConnContext: func(_ context.Context, nc net.Conn) context.Context {
+			c := nc.(*httpConn)
+			return context.WithValue(c.client.Context(), httpConnKey{}, c)
+		},
+	}
+	return s
+}
+
+// errorLog turns the error log of the HTTP server into rate-limited warnings.
+type errorLog struct{ warnings *guard.Warnings }
 
 // Write implements io.Writer.
-func (l httpErrorLog) Write(line []byte) (int, error) {
-	l.server.warnings.Warn("HTTP server error", "reason", string(bytes.TrimSpace(line)))
+func (l errorLog) Write(line []byte) (int, error) {
+	l.warnings.Warn("HTTP server error", "reason", string(bytes.TrimSpace(line)))
 	return len(line), nil
 }
 
-// trackHTTPConn follows the state of an HTTP connection. It lets Close wait for the handlers, which
-// http.Server.Close does not do.
-func (s *Server) trackHTTPConn(nc net.Conn, state http.ConnState) {
+// trackConn follows the state of a connection.
+func (s *Server) trackConn(nc net.Conn, state http.ConnState) {
 	switch state {
 	case http.StateNew:
-		s.wg.Add(1)
+		s.cfg.Conns.Add(1)
 	case http.StateActive:
 	case http.StateIdle:
 		c := nc.(*httpConn)
 		c.headerLines.Store(0)
 		c.inRequest.Store(false)
-		c.slot.SetIdle()
+		c.client.SetIdle()
 		if c.finished.Load() {
 			_ = c.Close() // the header that would have announced this may have left earlier
 		}
 	case http.StateClosed, http.StateHijacked:
-		s.wg.Done()
+		s.cfg.Conns.Done()
 	}
 }
 
@@ -87,20 +108,20 @@ func (s *Server) trackHTTPConn(nc net.Conn, state http.ConnState) {
 func (s *Server) screen(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := httpConnOf(r)
-		if c.ctx.Err() != nil {
+		if c.client.Context().Err() != nil {
 			panic(http.ErrAbortHandler) // net/http had buffered these bytes before the connection was closed
 		}
 		c.inRequest.Store(true)
 		if r.Body != http.NoBody {
 			// net/http discards a body that the handler has not read. It must not wait for it forever.
-			c.limitReading(s.cfg.Limits.HandshakeTimeout())
+			c.limitReading(s.cfg.HandshakeTimeout)
 		}
 		if len(r.Header) > maxHeaderLines {
 			http.Error(w, errManyHeaderLines.Error(), http.StatusRequestHeaderFieldsTooLarge)
 			return
 		}
 		if err := s.checkSite(r); err != nil {
-			s.warnings.Warn("refused an HTTP request from a web page", "remote", r.RemoteAddr, "reason", err)
+			s.cfg.Warnings.Warn("refused an HTTP request from a web page", "remote", r.RemoteAddr, "reason", err)
 			http.Error(w, err.Error(), http.StatusForbidden)
 			return
 		}
@@ -119,7 +140,7 @@ func (s *Server) checkSite(r *http.Request) error {
 	if tlslistener.Describe(httpConnOf(r).Conn).Encrypted || !fromBrowser(r) {
 		return nil
 	}
-	return site.CheckHost(r, s.cfg.Admin.HostNames())
+	return site.CheckHost(r, s.cfg.HostNames())
 }
 
 // fromBrowser reports whether a browser may have sent the request. Browsers add Origin to every POST.
@@ -132,20 +153,22 @@ func fromBrowser(r *http.Request) bool {
 	return r.URL.Path == "/metrics" && strings.HasPrefix(r.UserAgent(), "Mozilla/")
 }
 
-func serveVersion(w http.ResponseWriter, _ *http.Request) {
-	w.Header().Set("Content-Type", "application/json")
-	_, _ = fmt.Fprintf(w, `{"etcdserver":%[1]q,"etcdcluster":%[1]q,"storage":%[1]q}`, etcdVersion) // a failed write closes the connection
-}
-
-// httpConn is a connection beneath the HTTP server. It shares the slot, the account and the identity
-// of its conn, but not the processing of HTTP/2 frames.
+// httpConn wraps a client's socket beneath the HTTP server.
 type httpConn struct {
-	*conn
-	first []byte // bytes that Server.dispatch has read
+	net.Conn
+	server *Server
+	client transport.Client
+	first  []byte // bytes that were read from the socket before NewConn
 
 	finished    atomic.Bool  // set if the connection must be closed after the current response
 	inRequest   atomic.Bool  // whether the header of the current request is complete
 	headerLines atomic.Int64 // lines that were read while inRequest was false
+}
+
+// NewConn returns the connection that the Server must be given for a socket. first holds the bytes
+// that have already been read from the socket.
+func (s *Server) NewConn(socket net.Conn, first []byte, client transport.Client) net.Conn {
+	return &httpConn{Conn: socket, server: s, client: client, first: first}
 }
 
 type httpConnKey struct{}
@@ -184,10 +207,10 @@ func (c *httpConn) limitReading(d time.Duration) {
 
 // Write implements net.Conn. It closes the connection if the client has stopped reading.
 func (c *httpConn) Write(b []byte) (int, error) {
-	_ = c.SetWriteDeadline(time.Now().Add(c.server.stallTime())) // any error also makes the write fail
+	_ = c.SetWriteDeadline(time.Now().Add(c.server.cfg.StallTime)) // any error also makes the write fail
 	n, err := c.Conn.Write(b)
 	if err != nil {
-		c.evict()
+		c.client.Evict()
 	}
 	return n, err
 }
@@ -198,11 +221,11 @@ const lingerTime = 500 * time.Millisecond
 // Close implements net.Conn. If the client may still be sending, Close first discards its bytes for
 // lingerTime. The connection would otherwise be reset, and the client might not receive the response.
 func (c *httpConn) Close() error {
-	if c.finished.Swap(false) && c.ctx.Err() == nil && c.CloseWrite() == nil {
+	if c.finished.Swap(false) && c.client.Context().Err() == nil && c.CloseWrite() == nil {
 		c.limitReading(lingerTime)
 		_, _ = io.Copy(io.Discard, c.Conn) // ends with the deadline or with the connection
 	}
-	return c.conn.Close()
+	return c.client.Close()
 }
 
 // CloseWrite half-closes the connection. The HTTP server calls it before Close so that the client

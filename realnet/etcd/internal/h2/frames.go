@@ -1,4 +1,4 @@
-package etcd
+package h2
 
 import (
 	"encoding/binary"
@@ -11,10 +11,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
-// This file implements the part of HTTP/2 (RFC 9113) that the port takes over from gRPC: DATA frames
-// from the client and their flow control. gRPC would buffer at least 64 KiB for every stream, and
-// would open the window for a whole message without asking the handler. The port passes all other
-// frames on unchanged, and observes the frames that gRPC writes to learn when a response has left.
+// This file filters the frames (RFC 9113) between the socket and gRPC. conn.Read keeps the DATA frames
+// from the client and passes the other frames on. conn.Write adds window updates to the frames that
+// gRPC writes, and observes them to learn when a response has left.
 
 // Frame types and flags.
 const (
@@ -90,7 +89,8 @@ func appendWindowUpdate(b []byte, stream uint32, increment int) []byte {
 	return binary.BigEndian.AppendUint32(b, uint32(increment))
 }
 
-// appendInitialWindows appends the frames that set the windows of a new connection.
+// appendInitialWindows appends the frames that set the windows of a new connection. gRPC does not
+// interfere with them (TestGRPC_LeavesTheReceiveWindowsAlone).
 func appendInitialWindows(b []byte) []byte {
 	b = frameHeader{length: 6, kind: settingsFrame}.appendTo(b)
 	b = binary.BigEndian.AppendUint16(b, initialWindowSetting)
@@ -140,7 +140,7 @@ type frameReader struct {
 }
 
 // Read implements net.Conn. It never returns bytes of more than one frame, so the frame that gRPC
-// is handling is always c.reader.frame.
+// is handling is always c.reader.frame (TestGRPC_HandlesEachFrameBeforeItReadsTheNext).
 func (c *conn) Read(b []byte) (int, error) {
 	r := &c.reader
 	for {
@@ -162,7 +162,8 @@ func (c *conn) Read(b []byte) (int, error) {
 			return n, nil
 		default:
 			if err := c.parse(); err != nil {
-				c.server.warnings.Warn("closing a connection that violates the protocol", "client", c.account.Client(), "reason", err)
+				c.server.cfg.Warnings.Warn("closing a connection that violates the protocol",
+					"client", c.client.Name(), "reason", err)
 				return 0, err
 			}
 		}
@@ -217,7 +218,8 @@ func (c *conn) parse() error {
 		return c.beginData(h)
 	case h.kind == headersFrame && h.stream <= r.lastStream || h.kind == windowUpdateFrame && h.stream > r.lastStream:
 		// gRPC may reset such a stream and then still accept a call on it. The late RST_STREAM would
-		// release the claims of that call while gRPC holds its responses.
+		// release the claims of that call while gRPC holds its responses. No other frame has this effect
+		// (TestGRPC_ResetsAFutureStreamOnlyForHeadersAndWindowUpdates).
 		return errBadFrame
 	case h.kind == resetFrame && h.length == 4 && !inHeaders && !c.closeIfFlushed(h.stream):
 		r.composed = appendReset(r.scratch[:0], h.stream)
@@ -238,7 +240,8 @@ func (c *conn) parse() error {
 // appendReset appends a frame that makes gRPC drop the responses of a stream and then write an
 // RST_STREAM, which proves that their memory is free. An RST_STREAM from the client gives no such
 // proof: while the client does not read, gRPC keeps the responses. The frame is a WINDOW_UPDATE
-// without an increment, which is a stream error (RFC 9113, section 6.9).
+// without an increment, which is a stream error (RFC 9113, section 6.9). See
+// TestGRPC_DropsResponsesAndResetsTheStreamAfterAnEmptyWindowUpdate.
 func appendReset(b []byte, stream uint32) []byte { return appendWindowUpdate(b, stream, 0) }
 
 // composeReset makes gRPC reset the next stream that stream.abortResponse has listed.
@@ -282,7 +285,8 @@ func (c *conn) beginData(h frameHeader) error {
 		c.endDataLocked()
 	}
 	if h.has(endStreamFlag) {
-		// gRPC must know that the request has ended, or it resets the stream after the response.
+		// gRPC must know that the request has ended, or it resets the stream after the response
+		// (TestGRPC_TakesAnEmptyDataFrameAsTheEndOfTheRequests).
 		r.composed = frameHeader{kind: dataFrame, flags: endStreamFlag, stream: h.stream}.appendTo(r.scratch[:0])
 	}
 	return nil
@@ -367,7 +371,7 @@ func (c *conn) Write(b []byte) (int, error) {
 		w.ackTimer.Stop()
 	}
 	if err := c.writeParts(b[:at], inserted, b[at:], ack); err != nil {
-		c.evict()
+		c.client.Evict()
 		return 0, err
 	}
 	return len(b), nil
@@ -378,7 +382,7 @@ func (c *conn) Write(b []byte) (int, error) {
 //
 // gRPC clients send a PING whenever a response arrives, to measure the bandwidth. Acknowledging it at
 // once would cost both sides up to one more system call for each call. The delay also makes the
-// client send fewer PINGs.
+// client send fewer PINGs. See TestGRPC_WritesALonePingAcknowledgementInOneWrite.
 func (c *conn) holdPingAck(b []byte) bool {
 	w := &c.writer
 	if len(b) != pingFrameBytes || b[3] != pingFrame || b[4] != ackFlag || len(w.heldAck) > 0 || !w.betweenFrames() {
@@ -454,7 +458,8 @@ func (w *frameWriter) takeWindowUpdates() (frames []byte) {
 	return frames
 }
 
-// observeFrameLocked consumes a header or a payload from the start of b, and returns its length.
+// observeFrameLocked consumes a header or a payload from the start of b, and returns its length. It
+// closes a stream at its last frame (TestGRPC_EndsEveryAdmittedStreamWithTrailersOrAReset).
 func (c *conn) observeFrameLocked(b []byte) int {
 	w := &c.writer
 	if w.left > 0 {
@@ -487,7 +492,8 @@ func (c *conn) openWindowLocked(stream uint32, increment int) {
 	w.increments[stream] += increment
 	if !w.flushing {
 		w.flushing = true
-		// If gRPC has written only part of a frame, its next write takes the update along.
+		// If gRPC has written only part of a frame, its next write takes the update along
+		// (TestGRPC_NeverPausesInTheMiddleOfAFrame).
 		go c.flush()
 	}
 }

@@ -1,4 +1,4 @@
-package etcd
+package h2
 
 import (
 	"context"
@@ -6,10 +6,13 @@ import (
 	"io"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
@@ -17,12 +20,9 @@ const (
 	// messagePrefixBytes is the size of the prefix of a gRPC message: a flag for compression and
 	// the length.
 	messagePrefixBytes = 5
-	// freeBytes is the request memory, and also the response memory, that a stream may use without a
-	// claim. The limit on streams bounds the total. Keep-alives and health checks fit in it, so they
-	// never wait behind other calls.
-	freeBytes = 2 << 10
-	// queuedBytes is the memory that gRPC needs for a queued response in addition to its bytes.
-	queuedBytes = 192
+	// QueuedBytes is the memory that gRPC needs for a queued response in addition to its bytes
+	// (TestGRPC_NeedsAtMostQueuedBytesForAQueuedResponse).
+	QueuedBytes = 192
 )
 
 // resetTime is how long gRPC may take to reset a stream before its connection is closed. It takes
@@ -30,24 +30,22 @@ const (
 var resetTime = 2 * time.Second
 
 var (
-	errStreamClosed   = status.Error(codes.Canceled, "arakoon: the stream is closed")
-	errStalledRequest = status.Error(codes.Unavailable, "arakoon: the request was not executed: it arrived too slowly while others waited for its memory")
-	errCompressed     = status.Error(codes.Unimplemented, "arakoon: compressed requests are not supported")
-	errTruncated      = status.Error(codes.Internal, "arakoon: the stream ended without a complete request")
-	errManyRequests   = status.Error(codes.Internal, "arakoon: the method takes only one request")
+	errCompressed   = status.Error(codes.Unimplemented, "arakoon: compressed requests are not supported")
+	errTruncated    = status.Error(codes.Internal, "arakoon: the stream ended without a complete request")
+	errManyRequests = status.Error(codes.Internal, "arakoon: the method takes only one request")
 )
 
-// stream is the HTTP/2 stream of one call, and owns the call's claims. One goroutine may receive
-// while another one sends.
+// stream is the HTTP/2 stream of one call. It implements transport.Stream.
 type stream struct {
 	conn *conn
 	id   uint32
-	slot *guard.Claim // for admission.Streams, held while the stream is open or its handler runs
+	call transport.Call
+	desc grpc.StreamDesc
+	out  grpc.ServerStream // takes the responses, and is nil until the handler starts
 
 	// The remaining fields are guarded by conn.mu.
-	running bool  // whether the handler is running
-	closed  bool  // whether gRPC has dropped the stream and its responses
-	err     error // set when the stream can no longer be used
+	closed bool  // whether gRPC has dropped the stream and its responses
+	err    error // set when the stream can no longer be used
 
 	// window is the amount that the client may still send. The sum of window and len(early) exceeds
 	// streamWindowBytes only by the missing part of body.
@@ -59,13 +57,13 @@ type stream struct {
 	request   *guard.Claim // pays for the last request, until the next one is received
 	readable  signal
 
-	unsent    []unsent // responses that gRPC has yet to write, in order
-	unclaimed int      // memory of those that have no claim
+	unsent    []queuedResponse // responses that gRPC has yet to write, in order
+	unclaimed int              // memory of those that have no claim
 	writable  signal
 }
 
-// unsent is a response in gRPC's queue.
-type unsent struct {
+// queuedResponse is a response in gRPC's queue.
+type queuedResponse struct {
 	left      int // bytes that remain to be written
 	unclaimed int // memory of the response if it has no claim, and 0 otherwise
 	claim     *guard.Claim
@@ -101,25 +99,13 @@ func (st *stream) awaitLocked(ctx context.Context, s *signal, ready func() bool)
 	return st.err
 }
 
-// begin records the start of the handler. It returns false if the stream is already closed.
-func (st *stream) begin() bool {
+// Finish implements transport.Stream.
+func (st *stream) Finish() {
 	st.conn.mu.Lock()
 	defer st.conn.mu.Unlock()
-	st.running = !st.closed
-	return st.running
-}
-
-// finish records that the handler has returned.
-func (st *stream) finish() {
-	st.conn.mu.Lock()
-	defer st.conn.mu.Unlock()
-	st.running = false
-	st.failLocked(errStreamClosed)
+	st.failLocked(transport.ErrStreamClosed)
 	st.request.Release()
 	st.request = nil
-	if st.closed {
-		st.slot.Release()
-	}
 }
 
 func (st *stream) failLocked(err error) {
@@ -132,29 +118,18 @@ func (st *stream) failLocked(err error) {
 	st.writable.raise()
 }
 
-func (st *stream) close() {
-	st.conn.mu.Lock()
-	defer st.conn.mu.Unlock()
-	st.closeLocked()
-}
-
 // closeLocked records that gRPC has dropped the stream and its responses.
 func (st *stream) closeLocked() {
 	c := st.conn
 	st.closed = true
-	st.failLocked(errStreamClosed)
+	st.failLocked(transport.ErrStreamClosed)
 	for _, response := range st.unsent {
 		response.claim.Release()
 	}
 	st.unsent = nil
-	if !st.running {
-		st.slot.Release()
-	}
 	delete(c.streams, st.id)
 	delete(c.writer.increments, st.id)
-	if len(c.streams) == 0 {
-		c.slot.KeepIdle()
-	}
+	st.call.Close()
 }
 
 // deliverLocked adds the payload of a DATA frame.
@@ -193,10 +168,10 @@ func (st *stream) refillWindowLocked() {
 	}
 }
 
-// receive waits until the next request has been admitted and received, and decodes it into m. It
-// releases the memory of the previous request. If only is true, the client must end the stream after
-// this request. Otherwise receive returns io.EOF at the end of the stream.
-func (st *stream) receive(ctx context.Context, m any, only bool) error {
+// Receive implements transport.Stream. If the method takes only one request, the client must end the
+// stream after it.
+func (st *stream) Receive(ctx context.Context, account *guard.Account, m proto.Message) error {
+	only := !st.desc.ClientStreams
 	size, err := st.awaitPrefix(ctx)
 	if err == io.EOF && only {
 		return errTruncated
@@ -205,16 +180,16 @@ func (st *stream) receive(ctx context.Context, m any, only bool) error {
 		return err
 	}
 	var claim *guard.Claim
-	if size > freeBytes {
-		claim = callerOf(ctx).account.NewClaim(admission.Requests)
+	if size > transport.FreeBytes {
+		claim = account.NewClaim(admission.Requests)
 		if err := claim.Acquire(ctx, int64(size)); err != nil {
-			return admissionError(err)
+			return transport.AdmissionError(err)
 		}
 	}
 	body, err := st.awaitBody(ctx, size, claim, only)
 	if err == nil {
-		st.conn.server.counts.bytesIn.Add(uint64(size))
-		claim, err = decode(ctx, callerOf(ctx).account, body, m, claim)
+		st.conn.server.bytesIn.Add(uint64(size))
+		claim, err = decode(ctx, account, body, m, claim)
 	}
 	return st.holdRequest(claim, err)
 }
@@ -235,8 +210,8 @@ func (st *stream) holdRequest(claim *guard.Claim, err error) error {
 	return nil
 }
 
-// takeRequest returns the claim of the last request, which the caller must then release.
-func (st *stream) takeRequest() *guard.Claim {
+// TakeRequest implements transport.Stream.
+func (st *stream) TakeRequest() *guard.Claim {
 	st.conn.mu.Lock()
 	defer st.conn.mu.Unlock()
 	claim := st.request
@@ -263,16 +238,10 @@ func (st *stream) awaitPrefix(ctx context.Context) (size int, err error) {
 		return 0, errCompressed
 	}
 	length := binary.BigEndian.Uint32(st.early[1:])
-	if length > maxMessageBytes {
-		return 0, messageTooLarge(int64(length))
+	if length > transport.MaxMessageBytes {
+		return 0, transport.MessageTooLarge(int64(length))
 	}
 	return int(length), nil
-}
-
-// messageTooLarge returns the error for a request above maxMessageBytes. Clients know its text from
-// etcd's gRPC server.
-func messageTooLarge(length int64) error {
-	return status.Errorf(codes.ResourceExhausted, "grpc: received message larger than max (%d vs. %d)", length, maxMessageBytes)
 }
 
 // awaitBody opens the window for a request that has been admitted, and returns the request.
@@ -321,21 +290,52 @@ func (st *stream) abortRequest() {
 	st.conn.mu.Lock()
 	defer st.conn.mu.Unlock()
 	if st.receiving != nil {
-		st.failLocked(errStalledRequest)
+		st.failLocked(transport.ErrStalledRequest)
 	}
 }
 
+// Send implements transport.Stream.
+func (st *stream) Send(ctx context.Context, m proto.Message, length int, claim *guard.Claim) error {
+	e, err := encode(m, length)
+	if err != nil {
+		claim.Release()
+		return err
+	}
+	return st.sendEncoded(ctx, e, claim)
+}
+
+// SendResult implements transport.Stream.
+func (st *stream) SendResult(ctx context.Context, m proto.Message, claim *guard.Claim) error {
+	e, err := encode(m, proto.Size(m))
+	if err != nil {
+		claim.Release()
+		return err
+	}
+	claim.Resize(min(e.memory(), claim.Size()))
+	return st.sendEncoded(ctx, e, claim)
+}
+
+func (st *stream) sendEncoded(ctx context.Context, e *encodedResponse, claim *guard.Claim) error {
+	if err := st.enqueue(ctx, e.length, claim); err != nil {
+		return err
+	}
+	st.conn.server.bytesOut.Add(uint64(e.length))
+	return st.out.SendMsg(e)
+}
+
 // enqueue records a response of the given length that is about to be passed to gRPC, and takes over
-// its claim. If there is no claim, enqueue waits until the response fits in freeBytes or is the only
+// its claim. If there is no claim, enqueue waits until the response fits in transport.FreeBytes or is the only
 // one without a claim.
 func (st *stream) enqueue(ctx context.Context, length int, claim *guard.Claim) error {
-	response := unsent{left: messagePrefixBytes + length, claim: claim}
+	response := queuedResponse{left: messagePrefixBytes + length, claim: claim}
 	if claim == nil {
-		response.unclaimed = length + queuedBytes
+		response.unclaimed = length + QueuedBytes
 	}
 	st.conn.mu.Lock()
 	defer st.conn.mu.Unlock()
-	fits := func() bool { return claim != nil || st.unclaimed == 0 || st.unclaimed+response.unclaimed <= freeBytes }
+	fits := func() bool {
+		return claim != nil || st.unclaimed == 0 || st.unclaimed+response.unclaimed <= transport.FreeBytes
+	}
 	if err := st.awaitLocked(ctx, &st.writable, fits); err != nil {
 		claim.Release()
 		return err
@@ -348,7 +348,8 @@ func (st *stream) enqueue(ctx context.Context, length int, claim *guard.Claim) e
 	return nil
 }
 
-// wroteLocked records that n bytes of the stream's responses have been written.
+// wroteLocked records that n bytes of the stream's responses have been written. The DATA frames
+// hold nothing else (TestGRPC_WritesEachResponseAsItsPrefixAndItsBytes).
 func (st *stream) wroteLocked(n int) {
 	for n > 0 && len(st.unsent) > 0 {
 		response := &st.unsent[0]
@@ -359,7 +360,7 @@ func (st *stream) wroteLocked(n int) {
 		if response.left == 0 {
 			response.claim.Release()
 			st.unclaimed -= response.unclaimed
-			*response = unsent{}
+			*response = queuedResponse{}
 			st.unsent = st.unsent[1:]
 			st.writable.raise()
 		}
@@ -377,13 +378,14 @@ func (st *stream) abortResponse() {
 	}
 	c.aborted = append(c.aborted, st.id)
 	c.interrupted.Store(true)
-	_ = c.Conn.SetReadDeadline(time.Now()) // wakes conn.Read, unless the socket is already closed
+	// The deadline wakes conn.Read, and gRPC does not move it (TestGRPC_SetsNoDeadlineAfterTheHandshake).
+	_ = c.Conn.SetReadDeadline(time.Now()) // fails only if the socket is already closed
 	time.AfterFunc(resetTime, func() {
 		c.mu.Lock()
 		closed := st.closed
 		c.mu.Unlock()
 		if !closed {
-			c.evict()
+			c.client.Evict()
 		}
 	})
 }

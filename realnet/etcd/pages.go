@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
@@ -19,6 +18,8 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/gateway"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
@@ -31,8 +32,11 @@ type check struct {
 	run  func(context.Context) error
 }
 
-// handleProbes registers etcd's health endpoints. They need no identity.
-func (s *Server) handleProbes(mux *http.ServeMux) {
+// newPages returns the HTTP pages that are not calls of etcd's API. Only the metrics need an identity.
+func (s *Server) newPages() *http.ServeMux {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /version", serveVersion)
+	mux.HandleFunc("GET /metrics", s.serveMetrics)
 	mux.HandleFunc("GET /health", s.serveHealth)
 	// A node that is catching up or has no key space must not be restarted, so liveness depends only on
 	// the event loop that would serve the read.
@@ -43,6 +47,12 @@ func (s *Server) handleProbes(mux *http.ServeMux) {
 		{"linearizable_read", func(ctx context.Context) error { return s.checkRead(ctx, false) }},
 		{"non_learner", s.checkVoter},
 	})
+	return mux
+}
+
+func serveVersion(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = fmt.Fprintf(w, `{"etcdserver":%[1]q,"etcdcluster":%[1]q,"storage":%[1]q}`, etcdVersion) // a failed write closes the connection
 }
 
 // handleChecks registers a path that runs all checks, and a path below it for each check.
@@ -57,7 +67,7 @@ func handleChecks(mux *http.ServeMux, path string, checks []check) {
 }
 
 func serveChecks(w http.ResponseWriter, r *http.Request, checks []check) {
-	ctx, cancel := probeContext(r)
+	ctx, cancel := context.WithTimeout(r.Context(), probeTimeout)
 	defer cancel()
 	var report strings.Builder
 	failed := false
@@ -79,15 +89,8 @@ func serveChecks(w http.ResponseWriter, r *http.Request, checks []check) {
 	_, _ = fmt.Fprintln(w, report.String()+"ok") // a failed write closes the connection
 }
 
-// probeContext returns the context for the reads of a probe. They return no data, so they need no
-// claim and no role.
-func probeContext(r *http.Request) (context.Context, func()) {
-	ctx := context.WithValue(r.Context(), callerKey{}, &caller{conn: httpConnOf(r).conn, user: command.Anonymous})
-	return context.WithTimeout(ctx, probeTimeout)
-}
-
 func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := probeContext(r)
+	ctx, cancel := context.WithTimeout(r.Context(), probeTimeout)
 	defer cancel()
 	query := r.URL.Query()
 	reason := s.whyUnhealthy(ctx, query["exclude"], query.Get("serializable") == "true")
@@ -116,7 +119,8 @@ func (s *Server) whyUnhealthy(ctx context.Context, excludedAlarms []string, seri
 	return ""
 }
 
-// checkRead returns the error that a read of the key space would get.
+// checkRead returns the error that a read of the key space would get. It returns no data, so it needs
+// no claim and no role.
 func (s *Server) checkRead(ctx context.Context, serializable bool) error {
 	if !serializable && !s.followsMaster() {
 		return rpctypes.ErrNoLeader
@@ -152,24 +156,18 @@ const metricsMethod = "/arakoon.HTTP/Metrics"
 // serveMetrics serves the metrics of the admin port. The request is a call like any other, and so
 // needs the identity that the port requires.
 func (s *Server) serveMetrics(w http.ResponseWriter, r *http.Request) {
-	call := s.newHTTPCall(w, r)
-	defer call.close()
-	err := call.run(r.Context(), metricsMethod, grpc.StreamDesc{Handler: func(_ any, stream grpc.ServerStream) error {
+	gateway.ServeAsCall(w, r, metricsMethod, func(_ any, stream grpc.ServerStream) error {
 		page, err := s.renderMetrics(stream.Context())
 		if err != nil {
 			return err
 		}
 		w.Header().Set("Content-Type", page.header.Get("Content-Type"))
 		w.WriteHeader(page.status)
-		claim := callerOf(stream.Context()).response
-		claim.BeginTransfer(call.conn.evict)
-		_, _ = claim.Writer(w).Write(page.Bytes()) // a failed write closes the connection
+		c := callerOf(stream.Context())
+		c.response.BeginTransfer(c.conn.Evict)
+		_, _ = c.response.Writer(w).Write(page.Bytes()) // a failed write closes the connection
 		return nil
-	}})
-	if err != nil {
-		st := status.Convert(err)
-		http.Error(w, st.Message(), runtime.HTTPStatusFromCode(st.Code()))
-	}
+	})
 }
 
 // metricsWork is the work that is charged for collecting the metrics, which takes a few milliseconds.
@@ -191,7 +189,7 @@ func (s *Server) renderMetrics(ctx context.Context) (*metricsPage, error) {
 		m.TryHold(max(int64(page.Cap())-admission.SmallBytes, 0))
 	})
 	c.response = claim
-	return page, admissionError(err)
+	return page, transport.AdmissionError(err)
 }
 
 // metricsPage is an http.ResponseWriter that keeps the response, so that a slow client holds only

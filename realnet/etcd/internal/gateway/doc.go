@@ -1,0 +1,13 @@
+// Package gateway carries the calls of the etcd port as JSON over HTTP/1, in the format of etcd's
+// gateway and within the memory that the guard.Gate grants. It accesses the services through the
+// interfaces in package transport, so a JSON call is admitted, authorized and counted like a gRPC call.
+// Its HTTP server also serves the port's other pages, such as the health endpoints.
+//
+// # Reading order
+//
+//	server      the HTTP server, its connections, and the checks for all requests
+//	gateway     the use of etcd's generated code, which maps paths to methods
+//	call        one call, from its admission to its last response
+//	jsonreader  requests in bounded memory
+//	jsonwriter  responses in bounded memory
+package gateway
