@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -59,10 +60,7 @@ func assume(t *testing.T, broken string, check func(*testing.T, *bareServer)) {
 		}
 		server := grpc.NewServer(testConfig.options(admit, serve)...)
 		go func() { _ = server.Serve(g.listener) }() // returns when the server is stopped
-		t.Cleanup(func() {
-			server.Stop()
-			time.Sleep(time.Minute) // gRPC closes a socket after a delay
-		})
+		t.Cleanup(server.Stop)
 		g.connect()
 		check(t, g)
 	})
@@ -71,6 +69,7 @@ func assume(t *testing.T, broken string, check func(*testing.T, *bareServer)) {
 // connect opens a new connection and completes its handshake.
 func (g *bareServer) connect() {
 	client, server := net.Pipe()
+	g.t.Cleanup(func() { _ = client.Close() }) // closing a pipe cannot fail
 	require.NoError(g.t, client.SetDeadline(time.Now().Add(time.Hour)))
 	g.socket = &observedSocket{Conn: server, addr: localAddr{server.LocalAddr(), new(conn)}}
 	g.listener <- g.socket
@@ -148,6 +147,13 @@ func respondWith(bodies ...[]byte) func(grpc.ServerStream) error {
 func awaitCancellation(out grpc.ServerStream) error {
 	<-out.Context().Done()
 	return out.Context().Err()
+}
+
+// collectGarbage runs two collections. gRPC keeps used nodes of its queues in a sync.Pool without
+// clearing them, so a response that it has dropped may survive the first.
+func collectGarbage() {
+	runtime.GC()
+	runtime.GC()
 }
 
 // observedSocket records how gRPC uses a connection. Its writes never block.

@@ -146,8 +146,7 @@ func TestGRPC_NeedsAtMostQueuedBytesForAQueuedResponse(t *testing.T) {
 	const responses = 10_000 // their prefixes and bytes fit in the 64 KiB that gRPC queues for a stream
 	heapBytes := func() int64 {
 		var stats runtime.MemStats
-		runtime.GC()
-		runtime.GC() // empties the pools
+		collectGarbage()
 		runtime.ReadMemStats(&stats)
 		return int64(stats.HeapAlloc)
 	}
@@ -183,7 +182,7 @@ func TestGRPC_DropsResponsesAndResetsTheStreamAfterAnEmptyWindowUpdate(t *testin
 			g.send(appendReset(nil, 1))
 			require.Equal(t, []string{"RST_STREAM 1"}, g.written())
 			require.EqualValues(t, 1, g.returned.Load(), "the call has not been cancelled")
-			runtime.GC()
+			collectGarbage()
 			require.Nil(t, queued.Value(), "gRPC still refers to the response")
 			require.False(t, g.socket.closed.Load())
 		})
