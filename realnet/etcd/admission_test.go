@@ -21,15 +21,16 @@ import (
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport/transporttest"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// leastMemory gives a node 4 MiB for medium requests, 6 MiB for medium responses and 40 MiB for large
+// minMemory gives a node 4 MiB for medium requests, 6 MiB for medium responses and 40 MiB for large
 // ones.
-var leastMemory = guard.Limits{ClientMemory: admission.MinMemory}
+var minMemory = guard.Limits{ClientMemory: admission.MinMemory}
 
 func (c *cluster) dialRaw(node int) transporttest.RawClient {
 	conn, err := tls.Dial("tcp", c.address(node), c.tlsOf("root"))
@@ -74,9 +75,9 @@ func (c *cluster) exhaust(r admission.Resource, sizes ...int64) (release func())
 }
 
 // Limit: Memory for etcd requests
-func TestRequests_WaitForMemoryWhileTheirConnectionGoesOn(t *testing.T) {
+func TestRequests_WaitForMemoryWithoutBlockingTheirConnection(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, leastMemory)
+	c := newCluster(t, 1, minMemory)
 	conn := c.dial(0, "root")
 	lease, err := pb.NewLeaseClient(conn).LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: 600})
 	require.NoError(t, err)
@@ -114,7 +115,7 @@ func TestRequests_WaitForMemoryWhileTheirConnectionGoesOn(t *testing.T) {
 // Limit: Memory for etcd responses
 func TestResponses_AreServedUpToTheLargestClaim(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, leastMemory)
+	c := newCluster(t, 1, minMemory)
 	conn := c.dial(0, "root")
 	for i := range 44 {
 		c.put(conn, fmt.Sprintf("k%02d", i), strings.Repeat("v", 1<<20))
@@ -149,9 +150,9 @@ func TestResponses_AreServedUpToTheLargestClaim(t *testing.T) {
 	c.awaitAllReleased(0)
 }
 
-func TestUpdates_OfAClientThatDoesNotReadWaitBeforeTheyAreExecuted(t *testing.T) {
+func TestUpdates_OfASlowConsumerWaitBeforeTheyAreExecuted(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, leastMemory)
+	c := newCluster(t, 3, minMemory)
 	_, follower := c.roles()
 	conn := c.dial(follower, "root")
 	first := c.put(conn, "k", strings.Repeat("v", 1<<20))
@@ -216,6 +217,50 @@ func TestStreams_AreLimitedExceptForHealthChecks(t *testing.T) {
 	require.NoError(t, err)
 	c.put(c.dial(0, "root"), "k", "v")
 }
+
+func TestCall_HoldsItsStreamUntilItIsClosedAndItsHandlerHasReturned(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, guard.Limits{Streams: 8})
+	_, conn := c.connectObserved()
+	open := func(method string) transport.Call {
+		call, err := conn.Admit(c.ctx, method)
+		require.NoError(t, err)
+		call.Open()
+		return call
+	}
+	c.awaitAllReleased(0)
+	for range 2 { // the pool does not count the first two streams of a connection
+		defer open(pb.KV_Range_FullMethodName).Close()
+	}
+	running := open(pb.KV_Range_FullMethodName)
+	closeWhileRunning := grpc.StreamDesc{Handler: func(any, grpc.ServerStream) error {
+		running.Close()
+		require.EqualValues(t, 1, c.pool(0, "streams").Held)
+		return nil
+	}}
+	require.NoError(t, running.Serve(c.ctx, unusedStream{}, closeWhileRunning))
+	require.Zero(t, c.pool(0, "streams").Held)
+
+	closed := open(pb.KV_Range_FullMethodName)
+	closed.Close()
+	require.Zero(t, c.pool(0, "streams").Held)
+	require.ErrorIs(t, closed.Serve(c.ctx, unusedStream{}, closeWhileRunning), transport.ErrStreamClosed)
+
+	// At the limit, the connection has one spare stream, which it can use again and again.
+	for conn.account.NewClaim(admission.Streams).Resize(1) {
+	}
+	for range 2 {
+		spare := open(health.Health_Check_FullMethodName)
+		_, err := conn.Admit(c.ctx, health.Health_Check_FullMethodName)
+		require.ErrorIs(t, err, rpctypes.ErrGRPCRequestTooManyRequests)
+		spare.Close()
+	}
+}
+
+// unusedStream is the stream of a handler that neither receives nor sends.
+type unusedStream struct{ transport.Stream }
+
+func (unusedStream) Finish() {}
 
 func TestCallerWithoutARole_IsDeniedBeforeItsRequestIsReceived(t *testing.T) {
 	t.Parallel()
@@ -288,20 +333,20 @@ type pendingNode struct{ backend.Node }
 
 func (pendingNode) PolicyPending() bool { return true }
 
-// heldNode keeps the calls for the event loop instead of running them.
-type heldNode struct {
+// deferringNode keeps the calls for the event loop instead of running them.
+type deferringNode struct {
 	backend.Node
 	calls []func(*replica.Replica, core.Time, any)
 	leave func()
 }
 
-func (n *heldNode) CallReplica(call func(*replica.Replica, core.Time, any), _ func(replica.Response)) error {
+func (n *deferringNode) CallReplica(call func(*replica.Replica, core.Time, any), _ func(replica.Response)) error {
 	n.calls = append(n.calls, call)
 	n.leave()
 	return nil
 }
 
-func TestUpdate_ThatItsCallerAbandonsIsCancelled(t *testing.T) {
+func TestUpdate_IsCancelledWhenItsCallerGivesUp(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, guard.Limits{})
 	_, follower := c.roles()
@@ -310,13 +355,13 @@ func TestUpdate_ThatItsCallerAbandonsIsCancelled(t *testing.T) {
 	defer account.Close()
 	ctx, leave := context.WithCancel(context.WithValue(c.ctx, callerKey{}, &caller{account: account, user: "root"}))
 	defer leave()
-	held := &heldNode{Node: port.node, leave: leave}
-	_, err := (&Server{cfg: port.cfg, node: held}).update(ctx, mvcc.Put{Key: "abandoned"})
+	deferring := &deferringNode{Node: port.node, leave: leave}
+	_, err := (&Server{cfg: port.cfg, node: deferring}).update(ctx, mvcc.Put{Key: "abandoned"})
 	require.ErrorIs(t, err, context.Canceled)
 
 	// The calls run in one turn of the event loop, so the update has not left the node in between.
 	require.NoError(t, port.node.CallReplica(func(r *replica.Replica, now core.Time, tag any) {
-		for _, call := range held.calls {
+		for _, call := range deferring.calls {
 			call(r, now, tag)
 		}
 	}, func(replica.Response) {}))

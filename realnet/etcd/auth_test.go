@@ -31,7 +31,7 @@ import (
 func (c *cluster) dialWithoutCertificate(node int) *grpc.ClientConn {
 	config := c.tlsOf("root")
 	config.Certificates = nil
-	conn, err := grpc.NewClient(c.address(node), grpc.WithNoProxy(), patientConnect,
+	conn, err := grpc.NewClient(c.address(node), grpc.WithNoProxy(), longConnectTimeout,
 		grpc.WithTransportCredentials(credentials.NewTLS(config)))
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { _ = conn.Close() })
@@ -60,10 +60,10 @@ func putAs(ctx context.Context, conn *grpc.ClientConn, key string) error {
 	return err
 }
 
-func (c *cluster) watchAs(ctx context.Context, conn *grpc.ClientConn) watching {
+func (c *cluster) watchAs(ctx context.Context, conn *grpc.ClientConn) watchClient {
 	stream, err := pb.NewWatchClient(conn).Watch(ctx)
 	require.NoError(c.t, err)
-	return watching{c.t, stream}
+	return watchClient{c.t, stream}
 }
 
 var watchAlicesKey = &pb.WatchCreateRequest{Key: []byte("a/1")}
@@ -86,13 +86,13 @@ func TestPasswords(t *testing.T) {
 	require.NoError(t, err, "a login ignores a bad token")
 	c.badCredentialsGetTheErrorsOfEtcd(follower, conn)
 	c.aTokenActsAsItsUser(follower, conn, token)
-	c.aReturningHostNeedsNoTurn(follower, conn)
+	c.aKnownHostSkipsThePasswordQueue(follower, conn)
 	c.aRegainedRoleRestartsTheGracePeriod(follower, conn, token)
 	c.aNewPasswordEndsTheStreams(follower, conn, token)
 	c.theLongestPasswordWorksInJSON(master)
 }
 
-func (c *cluster) aReturningHostNeedsNoTurn(node int, conn *grpc.ClientConn) {
+func (c *cluster) aKnownHostSkipsThePasswordQueue(node int, conn *grpc.ClientConn) {
 	port := c.ports[node]
 	turn := port.cfg.Gate.Open("guesser", &net.TCPAddr{}, func() bool { return true })
 	defer turn.Close()
@@ -277,7 +277,7 @@ func TestWatch_OnlyAChangeOfItsUsersRolesSchedulesAllWatchers(t *testing.T) {
 	require.True(t, schedules(command.RemoveUser{Name: "alice"}))
 }
 
-func TestPortThatIdentifiesItsClients(t *testing.T) {
+func TestRequiredIdentity_AClientWithoutACertificateMustLogIn(t *testing.T) {
 	t.Parallel()
 	const slots = 16
 	c := newCluster(t, 1, guard.Limits{Connections: slots}, func(cfg *realnet.Config) { cfg.TLS.ValidateService = true })

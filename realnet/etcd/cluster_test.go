@@ -130,15 +130,15 @@ func (c *cluster) tlsOf(user string) *tls.Config {
 
 func (c *cluster) address(node int) string { return c.nodes[node].Addresses(c.nodes[node].EtcdPort)[0] }
 
-// patientConnect replaces the 20 seconds that gRPC allows for a connection attempt.
-var patientConnect = grpc.WithConnectParams(grpc.ConnectParams{
+// longConnectTimeout replaces the 20 seconds that gRPC allows for a connection attempt.
+var longConnectTimeout = grpc.WithConnectParams(grpc.ConnectParams{
 	Backoff:           backoff.DefaultConfig,
 	MinConnectTimeout: nettest.Timeout,
 })
 
 func (c *cluster) dial(node int, user string) *grpc.ClientConn {
 	conn, err := grpc.NewClient(c.address(node), grpc.WithNoProxy(), grpc.WithTransportCredentials(credentials.NewTLS(c.tlsOf(user))),
-		grpc.WithStaticStreamWindowSize(64<<10), patientConnect)
+		grpc.WithStaticStreamWindowSize(64<<10), longConnectTimeout)
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { _ = conn.Close() })
 	return conn
@@ -160,25 +160,25 @@ func (c *cluster) put(conn *grpc.ClientConn, key, value string) (revision int64)
 	return response.Header.Revision
 }
 
-// watching is a stream of watchers.
-type watching struct {
+// watchClient is the client's end of a watch stream.
+type watchClient struct {
 	t *testing.T
 	pb.Watch_WatchClient
 }
 
-func (c *cluster) watch(conn *grpc.ClientConn) watching {
+func (c *cluster) watch(conn *grpc.ClientConn) watchClient {
 	stream, err := pb.NewWatchClient(conn).Watch(c.ctx)
 	require.NoError(c.t, err)
-	return watching{c.t, stream}
+	return watchClient{c.t, stream}
 }
 
-func (w watching) create(r *pb.WatchCreateRequest) *pb.WatchResponse {
+func (w watchClient) create(r *pb.WatchCreateRequest) *pb.WatchResponse {
 	w.t.Helper()
 	require.NoError(w.t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r}}))
 	return w.next()
 }
 
-func (w watching) next() *pb.WatchResponse {
+func (w watchClient) next() *pb.WatchResponse {
 	w.t.Helper()
 	response, err := w.Recv()
 	require.NoError(w.t, err)

@@ -132,13 +132,13 @@ const watchJSON = `{"create_request":{"key":"aw=="}}`
 // Limit: JSON request to the etcd port
 func TestHTTP(t *testing.T) {
 	t.Parallel()
-	shared := newCluster(t, 1, leastMemory)
+	shared := newCluster(t, 1, minMemory)
 	for _, test := range []struct {
 		name string
 		run  func(*testing.T, *cluster)
 	}{
 		{"probes respond like etcd's", testProbes},
-		{"probes fail on an ailing node", testFailingProbes},
+		{"probes fail on an unhealthy node", testFailingProbes},
 		{"one connection survives errors", testGatewayErrors},
 		{"each streamed message is one chunk", testChunks},
 		{"web pages are refused", testCrossSite},
@@ -172,15 +172,15 @@ func testProbes(t *testing.T, c *cluster) {
 	require.Contains(t, w.get("/metrics"), "\narakoon_is_master 1\n")
 }
 
-// ailingNode is a learner with a full disk that has lost its master.
-type ailingNode struct{ backend.Node }
+// unhealthyNode is a learner with a full disk that has lost its master.
+type unhealthyNode struct{ backend.Node }
 
-func (ailingNode) Clock() core.Time       { return core.Never }
-func (ailingNode) Status() replica.Status { return replica.Status{DiskFull: true} }
+func (unhealthyNode) Clock() core.Time       { return core.Never }
+func (unhealthyNode) Status() replica.Status { return replica.Status{DiskFull: true} }
 
 func testFailingProbes(t *testing.T, c *cluster) {
 	port := c.ports[0]
-	mux := (&Server{cfg: port.cfg, node: ailingNode{port.node}}).newPages()
+	mux := (&Server{cfg: port.cfg, node: unhealthyNode{port.node}}).newPages()
 	for _, probe := range [][2]string{
 		{"/health", `503 {"health":"false","reason":"ALARM NOSPACE"}`},
 		{"/health?exclude=NOSPACE", `503 {"health":"false","reason":"RAFT NO LEADER"}`},

@@ -24,8 +24,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
-// locking is a connection to the Lock and Election services.
-type locking struct {
+// lockClient is a connection to the Lock and Election services.
+type lockClient struct {
 	*cluster
 	conn *grpc.ClientConn
 }
@@ -43,13 +43,13 @@ func (call *lockCall) wait() error {
 	return call.err
 }
 
-func (l locking) grant() int64 {
+func (l lockClient) grant() int64 {
 	granted, err := pb.NewLeaseClient(l.conn).LeaseGrant(l.ctx, &pb.LeaseGrantRequest{TTL: 600})
 	require.NoError(l.t, err)
 	return granted.ID
 }
 
-func (l locking) start(name string, lease int64) *lockCall {
+func (l lockClient) start(name string, lease int64) *lockCall {
 	ctx, cancel := context.WithCancel(l.ctx)
 	call := &lockCall{cancel: cancel, done: make(chan struct{})}
 	go func() {
@@ -59,18 +59,18 @@ func (l locking) start(name string, lease int64) *lockCall {
 	return call
 }
 
-func (l locking) lock(name string, lease int64) *lockpb.LockResponse {
+func (l lockClient) lock(name string, lease int64) *lockpb.LockResponse {
 	call := l.start(name, lease)
 	require.NoError(l.t, call.wait())
 	return call.response
 }
 
-func (l locking) unlock(held *lockpb.LockResponse) {
+func (l lockClient) unlock(held *lockpb.LockResponse) {
 	_, err := lockpb.NewLockClient(l.conn).Unlock(l.ctx, &lockpb.UnlockRequest{Key: held.Key})
 	require.NoError(l.t, err)
 }
 
-func (l locking) queueLength(name string) int64 {
+func (l lockClient) queueLength(name string) int64 {
 	got, err := pb.NewKVClient(l.conn).Range(l.ctx, &pb.RangeRequest{Key: []byte(name + "/"), RangeEnd: []byte(name + "0"), CountOnly: true})
 	require.NoError(l.t, err)
 	return got.Count
@@ -98,7 +98,7 @@ func TestLock(t *testing.T) {
 	t.Parallel()
 	// The shortest TTL is two lease periods, and must be below the default TTL of a lock.
 	c := newCluster(t, 1, guard.Limits{}, func(cfg *realnet.Config) { cfg.LeasePeriod = 29 * time.Second })
-	l := locking{c, c.dial(0, "root")}
+	l := lockClient{c, c.dial(0, "root")}
 	l.responsesMatchEtcd()
 	l.waitersWinInOrderOrLeave()
 	l.repeatedCallsKeepTheirKey()
@@ -107,7 +107,7 @@ func TestLock(t *testing.T) {
 	l.waiterWithoutRoleDoesNotWin()
 }
 
-func (l locking) responsesMatchEtcd() {
+func (l lockClient) responsesMatchEtcd() {
 	t := l.t
 	lease := l.grant()
 	held := l.lock("a", lease)
@@ -123,7 +123,7 @@ func (l locking) responsesMatchEtcd() {
 	require.EqualValues(t, 60, left.GrantedTTL)
 }
 
-func (l locking) waitersWinInOrderOrLeave() {
+func (l lockClient) waitersWinInOrderOrLeave() {
 	t := l.t
 	held := l.lock("queue", l.grant())
 	var leases []int64
@@ -151,7 +151,7 @@ func (l locking) waitersWinInOrderOrLeave() {
 	require.NoError(t, calls[4].wait())
 }
 
-func (l locking) repeatedCallsKeepTheirKey() {
+func (l lockClient) repeatedCallsKeepTheirKey() {
 	held := l.lock("repeat", l.grant())
 	lease := l.grant()
 	older := l.start("repeat", lease)
@@ -164,7 +164,7 @@ func (l locking) repeatedCallsKeepTheirKey() {
 	require.NoError(l.t, newer.wait())
 }
 
-func (l locking) eachHandoverHasOneWinner() {
+func (l lockClient) eachHandoverHasOneWinner() {
 	const waiters = 50
 	held := l.lock("many", l.grant())
 	winners := make(chan *lockCall, waiters)
@@ -185,7 +185,7 @@ func (l locking) eachHandoverHasOneWinner() {
 	}
 }
 
-func (l locking) electionsCanBeObserved() {
+func (l lockClient) electionsCanBeObserved() {
 	t := l.t
 	ctx, cancel := context.WithCancel(l.ctx)
 	defer cancel()
@@ -234,7 +234,7 @@ func (l locking) electionsCanBeObserved() {
 	require.Equal(t, request.Lease, leader.Kv.Lease)
 }
 
-func (l locking) heldMemory() (bytes int64) {
+func (l lockClient) heldMemory() (bytes int64) {
 	for _, pool := range l.ports[0].cfg.Gate.Stats() {
 		if strings.Contains(pool.Name, "request") || strings.Contains(pool.Name, "response") {
 			bytes += pool.Held
@@ -243,14 +243,14 @@ func (l locking) heldMemory() (bytes int64) {
 	return bytes
 }
 
-func (l locking) waiterWithoutRoleDoesNotWin() {
+func (l lockClient) waiterWithoutRoleDoesNotWin() {
 	t := l.t
 	write := command.Grant{Role: command.RoleWrite, Prefix: "hers/"}
-	require.NoError(t, l.root.Admin().AddUser(l.ctx, "root"))
-	require.NoError(t, l.root.Admin().AddUser(l.ctx, "alice"))
-	require.NoError(t, l.root.Admin().GrantRole(l.ctx, "alice", write))
-	require.NoError(t, l.root.Admin().GrantRole(l.ctx, "alice", command.Grant{Role: command.RoleRead, Prefix: "hers"}))
-	alice := locking{l.cluster, l.dial(0, "alice")}
+	require.NoError(t, l.root.AddUser(l.ctx, "root"))
+	require.NoError(t, l.root.AddUser(l.ctx, "alice"))
+	require.NoError(t, l.root.GrantRole(l.ctx, "alice", write))
+	require.NoError(t, l.root.GrantRole(l.ctx, "alice", command.Grant{Role: command.RoleRead, Prefix: "hers"}))
+	alice := lockClient{l.cluster, l.dial(0, "alice")}
 	requireUnknown(t, alice.start("his", alice.grant()).wait(), "etcdserver: permission denied")
 
 	l.lock("hers", l.grant())
@@ -288,8 +288,8 @@ func TestLock_StoppingNodeWithdrawsItsWaiters(t *testing.T) {
 		}
 	})
 	master, follower := c.roles()
-	stopping := locking{c, c.dial(master, "root")}
-	l := locking{c, c.dial(follower, "root")}
+	stopping := lockClient{c, c.dial(master, "root")}
+	l := lockClient{c, c.dial(follower, "root")}
 	held := l.lock("a", l.grant())
 	ended = stopping.start("a", l.grant())
 	c.awaitWaiters(1)

@@ -15,8 +15,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/locks"
 )
 
-// waiters is the state that the Lock and Campaign calls of a node share.
-type waiters struct {
+// lockWaiters is the state that the Lock and Campaign calls of a node share.
+type lockWaiters struct {
 	ctx    context.Context // cancelled by Drain and Close
 	end    func()
 	active atomic.Int64 // number of calls and withdrawals in progress
@@ -25,11 +25,13 @@ type waiters struct {
 	settled [1024]atomic.Int64
 }
 
-func (ws *waiters) settledSlot(revision int64) *atomic.Int64 {
+func (ws *lockWaiters) settledSlot(revision int64) *atomic.Int64 {
 	return &ws.settled[revision%int64(len(ws.settled))]
 }
 
-func (ws *waiters) isSettled(revision int64) bool { return ws.settledSlot(revision).Load() == revision }
+func (ws *lockWaiters) isSettled(revision int64) bool {
+	return ws.settledSlot(revision).Load() == revision
+}
 
 // retryPause is the first delay before a failed step is repeated, and the interval at which drain polls.
 const retryPause = 20 * time.Millisecond
@@ -38,7 +40,7 @@ const retryPause = 20 * time.Millisecond
 const drainTime = 2 * time.Second
 
 // drain ends all calls that wait, and waits at most drainTime for their withdrawals.
-func (ws *waiters) drain() {
+func (ws *lockWaiters) drain() {
 	ws.end()
 	for deadline := time.Now().Add(drainTime); ws.active.Load() > 0 && time.Now().Before(deadline); {
 		time.Sleep(retryPause)

@@ -66,15 +66,15 @@ func (s *Server) localView(ctx context.Context) (*kvstore.View, error) {
 // date.
 func (s *Server) followsMaster() bool { return s.node.Clock() < s.node.Reads().Freshness().Until }
 
-// applied notifies waiting goroutines when the node's applied instance changes.
-type applied struct {
+// appliedSignal notifies waiting goroutines when the node's applied instance changes.
+type appliedSignal struct {
 	last core.Instance // accessed only by the event loop
 	next atomic.Pointer[chan struct{}]
 }
 
 // publish wakes all waiters if instance differs from the previous value. It must be called from the
 // event loop.
-func (a *applied) publish(instance core.Instance) {
+func (a *appliedSignal) publish(instance core.Instance) {
 	if instance == a.last {
 		return
 	}
@@ -87,7 +87,7 @@ func (a *applied) publish(instance core.Instance) {
 
 // changed returns a channel that is closed when the applied instance next changes. To avoid missing
 // a notification, call changed before reading the applied instance.
-func (a *applied) changed() <-chan struct{} {
+func (a *appliedSignal) changed() <-chan struct{} {
 	for {
 		if c := a.next.Load(); c != nil {
 			return *c

@@ -26,8 +26,8 @@ import (
 // probeTimeout is how long a probe waits for a read. Tests raise it.
 var probeTimeout = 5 * time.Second
 
-// A check is one of the conditions of /livez or /readyz. It has the name that etcd gives it.
-type check struct {
+// A healthCheck is one of the conditions of /livez or /readyz. It has the name that etcd gives it.
+type healthCheck struct {
 	name string
 	run  func(context.Context) error
 }
@@ -40,8 +40,10 @@ func (s *Server) newPages() *http.ServeMux {
 	mux.HandleFunc("GET /health", s.serveHealth)
 	// A node that is catching up or has no key space must not be restarted, so liveness depends only on
 	// the event loop that would serve the read.
-	handleChecks(mux, "/livez", []check{{"serializable_read", func(context.Context) error { return s.cfg.Admin.Live() }}})
-	handleChecks(mux, "/readyz", []check{
+	handleChecks(mux, "/livez", []healthCheck{
+		{"serializable_read", func(context.Context) error { return s.cfg.Admin.Live() }},
+	})
+	handleChecks(mux, "/readyz", []healthCheck{
 		{"data_corruption", s.checkIntact},
 		{"serializable_read", func(ctx context.Context) error { return s.checkRead(ctx, true) }},
 		{"linearizable_read", func(ctx context.Context) error { return s.checkRead(ctx, false) }},
@@ -52,21 +54,26 @@ func (s *Server) newPages() *http.ServeMux {
 
 func serveVersion(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = fmt.Fprintf(w, `{"etcdserver":%[1]q,"etcdcluster":%[1]q,"storage":%[1]q}`, etcdVersion) // a failed write closes the connection
+	// A failed write closes the connection.
+	_, _ = fmt.Fprintf(w, `{"etcdserver":%[1]q,"etcdcluster":%[1]q,"storage":%[1]q}`, etcdVersion)
 }
 
 // handleChecks registers a path that runs all checks, and a path below it for each check.
-func handleChecks(mux *http.ServeMux, path string, checks []check) {
+func handleChecks(mux *http.ServeMux, path string, checks []healthCheck) {
 	mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
 		excluded := r.URL.Query()["exclude"]
-		serveChecks(w, r, slices.DeleteFunc(slices.Clone(checks), func(c check) bool { return slices.Contains(excluded, c.name) }))
+		serveChecks(w, r, slices.DeleteFunc(slices.Clone(checks), func(c healthCheck) bool {
+			return slices.Contains(excluded, c.name)
+		}))
 	})
 	for _, c := range checks {
-		mux.HandleFunc("GET "+path+"/"+c.name, func(w http.ResponseWriter, r *http.Request) { serveChecks(w, r, []check{c}) })
+		mux.HandleFunc("GET "+path+"/"+c.name, func(w http.ResponseWriter, r *http.Request) {
+			serveChecks(w, r, []healthCheck{c})
+		})
 	}
 }
 
-func serveChecks(w http.ResponseWriter, r *http.Request, checks []check) {
+func serveChecks(w http.ResponseWriter, r *http.Request, checks []healthCheck) {
 	ctx, cancel := context.WithTimeout(r.Context(), probeTimeout)
 	defer cancel()
 	var report strings.Builder

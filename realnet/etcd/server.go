@@ -47,8 +47,8 @@ type Server struct {
 	// deriving a context with a timeout for every call.
 	callTimers sync.Pool
 
-	applied applied
-	waiters waiters
+	applied appliedSignal
+	waiters lockWaiters
 	enabled atomic.Bool // set once awaitKeySpace has seen the key space
 
 	sessions     sessions

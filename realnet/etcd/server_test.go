@@ -29,11 +29,11 @@ func TestThreeNodes(t *testing.T) {
 	c.readsSeeEveryAcknowledgedPut(conns)
 	c.snapshotsHaveEveryAcknowledgedPut(conns)
 	c.errorsAreForwarded(conns)
-	c.leasesLiveAndEnd(conns)
-	c.rolesHoldThroughAFollower()
+	c.leasesAreRenewedAndExpire(conns)
+	c.followersEnforceRoles()
 	c.hashesAgree(conns)
 	c.leadershipMoves(conns)
-	c.aLostMajorityIsToldApart(conns)
+	c.errorsDistinguishProposedFromUnsentUpdates(conns)
 }
 
 func (c *cluster) readsSeeEveryAcknowledgedPut(conns []*grpc.ClientConn) {
@@ -72,7 +72,7 @@ func (c *cluster) errorsAreForwarded(conns []*grpc.ClientConn) {
 	}
 }
 
-func (c *cluster) leasesLiveAndEnd(conns []*grpc.ClientConn) {
+func (c *cluster) leasesAreRenewedAndExpire(conns []*grpc.ClientConn) {
 	_, follower := c.roles()
 	leases := pb.NewLeaseClient(conns[follower])
 	granted, err := leases.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: 600})
@@ -94,7 +94,7 @@ func (c *cluster) leasesLiveAndEnd(conns []*grpc.ClientConn) {
 	})
 }
 
-func (c *cluster) rolesHoldThroughAFollower() {
+func (c *cluster) followersEnforceRoles() {
 	t, grant := c.t, command.Grant{Role: command.RoleWrite, Prefix: "a/"}
 	require.NoError(t, c.root.Admin().AddUser(c.ctx, "root"))
 	require.NoError(t, c.root.Admin().AddUser(c.ctx, "alice"))
@@ -155,8 +155,9 @@ func (c *cluster) leasesBelongToTheirOwners(alice, root *grpc.ClientConn) {
 	require.NoError(c.t, keepAlive(), "an admin's key on her lease locks her out")
 }
 
-// aLostMajorityIsToldApart: an update that a master has proposed may be chosen yet, a later one was never sent.
-func (c *cluster) aLostMajorityIsToldApart(conns []*grpc.ClientConn) {
+// When the majority is lost, an update that the master has proposed may still be chosen. A later one is
+// never sent.
+func (c *cluster) errorsDistinguishProposedFromUnsentUpdates(conns []*grpc.ClientConn) {
 	master, follower := c.roles()
 	requiring := metadata.AppendToOutgoingContext(c.ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
 	require.NoError(c.t, c.servers[follower].Close())

@@ -86,10 +86,10 @@ func TestSnapshot(t *testing.T) {
 		c.put(conn, fmt.Sprint(i), strings.Repeat("v", 400<<10))
 	}
 	c.concurrentSnapshotsAllSucceed(conn, keys)
-	c.clientsThatLeaveHoldNothing(conn)
-	c.conversionsTakeTurnsAndStopWithTheirClients()
+	c.cancelledSnapshotsReleaseTheirSlots(conn)
+	c.conversionsRunOneAtATimeAndCanBeCancelled()
 	c.snapshotsNeedTheAdminRoleUntilTheEnd()
-	c.clientsThatStopReadingHoldNothing(conn)
+	c.stalledSnapshotsReleaseTheirSlots(conn)
 }
 
 func (c *cluster) concurrentSnapshotsAllSucceed(conn *grpc.ClientConn, keys int64) {
@@ -107,7 +107,7 @@ func (c *cluster) concurrentSnapshotsAllSucceed(conn *grpc.ClientConn, keys int6
 }
 
 // A node has two backup slots, so the third call would wait for a slot that was not released.
-func (c *cluster) clientsThatLeaveHoldNothing(conn *grpc.ClientConn) {
+func (c *cluster) cancelledSnapshotsReleaseTheirSlots(conn *grpc.ClientConn) {
 	for range 3 {
 		ctx, cancel := context.WithTimeout(c.ctx, nettest.Timeout)
 		c.beginSnapshot(ctx, conn)
@@ -116,7 +116,7 @@ func (c *cluster) clientsThatLeaveHoldNothing(conn *grpc.ClientConn) {
 }
 
 // Limit: etcd snapshots that a node prepares at a time
-func (c *cluster) conversionsTakeTurnsAndStopWithTheirClients() {
+func (c *cluster) conversionsRunOneAtATimeAndCanBeCancelled() {
 	node := c.servers[0]
 	left := make(chan struct{})
 	var file backend.ScratchFile
@@ -170,7 +170,7 @@ func (c *cluster) snapshotsNeedTheAdminRoleUntilTheEnd() {
 }
 
 // Limit: Time for which a client may pause the download of an etcd snapshot
-func (c *cluster) clientsThatStopReadingHoldNothing(conn *grpc.ClientConn) {
+func (c *cluster) stalledSnapshotsReleaseTheirSlots(conn *grpc.ClientConn) {
 	c.ports[0].snapshotIdleTime.Store(int64(500 * time.Millisecond))
 	ctx, cancel := context.WithTimeout(c.ctx, nettest.Timeout)
 	defer cancel()

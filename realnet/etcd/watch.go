@@ -39,7 +39,7 @@ type watcher struct {
 	// needs is the memory for the watcher's next response if an attempt to read it lacked memory, and
 	// 0 otherwise.
 	needs int64
-	queue *[]*watcher // watchStream.ready or the queue of a lane if the watcher is in one, or nil
+	queue *[]*watcher // watchStream.ready or the list of a waitQueue if the watcher is in one, or nil
 
 	sentEvents  bool // whether events were sent in the current progress interval
 	progressDue bool

@@ -22,7 +22,7 @@ import (
 
 // This test checks the invariant V10. Once its events are compacted, a watcher receives only the
 // events that the node had already buffered for it.
-func TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp(t *testing.T) {
+func TestWatch_ASlowConsumerHasNoQueueAndDoesNotBlockUpdates(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	slowConsumer, conn := c.watch(c.dial(0, "root")), c.dial(0, "root")
@@ -102,7 +102,8 @@ func TestWatch_WatchersTakeTurnsWithARevisionThatFitsInMemoryOnce(t *testing.T) 
 	for i := range watchers {
 		stream, err := pb.NewWatchClient(c.dial(0, "root")).Watch(c.ctx, grpc.MaxCallRecvMsgSize(1<<30))
 		require.NoError(t, err)
-		watching{t, stream}.create(&pb.WatchCreateRequest{Key: []byte("k"), RangeEnd: []byte("l"), StartRevision: revision, PrevKv: true, Fragment: i%2 == 0})
+		watchClient{t, stream}.create(&pb.WatchCreateRequest{Key: []byte("k"), RangeEnd: []byte("l"),
+			StartRevision: revision, PrevKv: true, Fragment: i%2 == 0})
 		receive := func() error {
 			for events := 0; events < keys; {
 				response, err := stream.Recv()
@@ -139,7 +140,7 @@ func TestWatch_ARevisionThatCannotFitInMemoryCancelsOnlyItsWatcher(t *testing.T)
 }
 
 // The rounds of this stream exceed admission.FreeWork, and the first is repeated when it gets its turn.
-func TestWatch_ManyWatchersWaitForTheirTurnAndMissNothing(t *testing.T) {
+func TestWatch_ManyWatchersWaitForTheirTurnAndReceiveEveryEvent(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{})
 	conn := c.dial(0, "root")

@@ -32,16 +32,16 @@ const (
 	grantTime = time.Second
 )
 
-// lane is a FIFO queue of a stream's watchers whose next response needs memory from the same part of
-// the budget. While it is not empty, a goroutine waits for the memory of the first.
-type lane struct {
+// waitQueue is a FIFO queue of a stream's watchers whose next response needs memory from the same part
+// of the budget. While it is not empty, a goroutine waits for the memory of the first.
+type waitQueue struct {
 	waiting   []*watcher
 	acquiring bool
 }
 
-// grant is the outcome of the wait for a watcher's memory.
-type grant struct {
-	lane    *lane
+// memoryGrant is the outcome of the wait for a watcher's memory.
+type memoryGrant struct {
+	queue   *waitQueue
 	watcher *watcher
 	claim   *guard.Claim // may be empty
 	err     error
@@ -49,15 +49,15 @@ type grant struct {
 
 // park makes a watcher wait for the memory that it needs.
 func (ws *watchStream) park(w *watcher) {
-	l := &ws.lanes[2]
+	q := &ws.waitQueues[2]
 	switch {
 	case w.needs <= admission.SmallBytes:
-		l = &ws.lanes[0]
+		q = &ws.waitQueues[0]
 	case w.needs <= admission.MediumBytes:
-		l = &ws.lanes[1]
+		q = &ws.waitQueues[1]
 	}
-	w.enqueue(&l.waiting)
-	ws.acquire(l)
+	w.enqueue(&q.waiting)
+	ws.acquire(q)
 }
 
 func (w *watcher) enqueue(queue *[]*watcher) {
@@ -65,13 +65,13 @@ func (w *watcher) enqueue(queue *[]*watcher) {
 	*queue = append(*queue, w)
 }
 
-// acquire starts the wait for the memory of a lane's first watcher, unless one is in progress.
-func (ws *watchStream) acquire(l *lane) {
-	if l.acquiring || len(l.waiting) == 0 {
+// acquire starts the wait for the memory of a queue's first watcher, unless one is in progress.
+func (ws *watchStream) acquire(q *waitQueue) {
+	if q.acquiring || len(q.waiting) == 0 {
 		return
 	}
-	l.acquiring = true
-	g := grant{lane: l, watcher: l.waiting[0], claim: ws.caller.account.NewClaim(admission.Responses)}
+	q.acquiring = true
+	g := memoryGrant{queue: q, watcher: q.waiting[0], claim: ws.caller.account.NewClaim(admission.Responses)}
 	size := g.watcher.needs
 	ws.server.wg.Go(func() {
 		g.err = g.claim.Acquire(ws.ctx, size)
@@ -90,14 +90,14 @@ func (ws *watchStream) acquire(l *lane) {
 }
 
 func (ws *watchStream) waitsForMemory() bool {
-	return ws.lanes[0].acquiring || ws.lanes[1].acquiring || ws.lanes[2].acquiring
+	return ws.waitQueues[0].acquiring || ws.waitQueues[1].acquiring || ws.waitQueues[2].acquiring
 }
 
-// serveLane runs a round for the watchers of a lane whose wait for memory has ended.
-func (ws *watchStream) serveLane(g grant) (err error) {
+// serveGrant runs a round for the watchers of a queue whose wait for memory has ended.
+func (ws *watchStream) serveGrant(g memoryGrant) (err error) {
 	switch w := g.watcher; {
 	case g.err == nil:
-		err = ws.runRound(&round{queue: &g.lane.waiting, claim: g.claim, held: g.claim.Size()})
+		err = ws.runRound(&round{queue: &g.queue.waiting, claim: g.claim, held: g.claim.Size()})
 	case ws.ctx.Err() != nil:
 		return ws.ctx.Err()
 	case ws.watchers[w.id] == w:
@@ -108,9 +108,9 @@ func (ws *watchStream) serveLane(g grant) (err error) {
 		}
 		err = ws.send([]*pb.WatchResponse{response}, nil)
 	}
-	g.lane.acquiring = false
-	ws.acquire(g.lane)
-	ws.consumer.Wake() // a progress notification may have waited for this lane
+	g.queue.acquiring = false
+	ws.acquire(g.queue)
+	ws.consumer.Wake() // a progress notification may have waited for this queue
 	return err
 }
 

@@ -37,9 +37,9 @@ type watchStream struct {
 	nextID   int64
 	policy   *auth.Policy // the policy for which all watchers have been checked or scheduled
 
-	ready  []*watcher // watchers that have been polled but not yet read, in FIFO order
-	lanes  [3]lane    // watchers that wait for small, medium and large claims
-	grants chan grant
+	ready      []*watcher   // watchers that have been polled but not yet read, in FIFO order
+	waitQueues [3]waitQueue // watchers that wait for small, medium and large claims
+	grants     chan memoryGrant
 
 	progressWanted bool         // whether the client has requested a stream-wide progress notification
 	progressTicker *time.Ticker // nil until a watcher requests periodic progress notifications
@@ -51,7 +51,7 @@ func (s *Server) Watch(stream pb.Watch_WatchServer) error {
 	defer cancel(nil)
 	c := callerOf(ctx)
 	ws := &watchStream{server: s, stream: stream, ctx: ctx, end: cancel, caller: c, consumer: s.cfg.Watchers.Open(c.account),
-		watchers: map[int64]*watcher{}, grants: make(chan grant)}
+		watchers: map[int64]*watcher{}, grants: make(chan memoryGrant)}
 	defer ws.close()
 	err := ws.run()
 	if errors.Is(context.Cause(ctx), errStalledWatch) {
@@ -85,7 +85,7 @@ func (ws *watchStream) run() (err error) {
 		case <-ws.consumer.Woken():
 			err = ws.serveReady()
 		case g := <-ws.grants:
-			err = ws.serveLane(g)
+			err = ws.serveGrant(g)
 		case <-progress:
 			ws.scheduleProgress()
 		case err = <-failed:

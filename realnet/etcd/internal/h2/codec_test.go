@@ -48,7 +48,7 @@ func TestEncode_ALargeResponseRefersToItsValues(t *testing.T) {
 	}
 }
 
-func TestDecode_ATransactionPaysForItsStepsBeforeTheyAreDecoded(t *testing.T) {
+func TestDecode_ClaimsTheMemoryForATransactionsStepsFirst(t *testing.T) {
 	gate := guard.NewGate(admission.Limits{Memory: admission.MinMemory}, slog.New(slog.DiscardHandler))
 	account := gate.Open("alice", &net.TCPAddr{}, func() bool { return true })
 	decodeSteps := func(steps int) (*pb.TxnRequest, *guard.Claim, error) {

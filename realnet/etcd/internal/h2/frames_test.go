@@ -60,7 +60,7 @@ func requireClosed(t *testing.T, client net.Conn) {
 	require.NotErrorIs(t, err, os.ErrDeadlineExceeded, "the server has kept the connection")
 }
 
-func TestFrames_ARequestArrivesHoweverItIsCutAndPadded(t *testing.T) {
+func TestFrames_ARequestIsReassembledFromSplitAndPaddedFrames(t *testing.T) {
 	t.Parallel()
 	raw, _ := newPort(t).dial()
 	for size := 1; size < 24; size++ {
@@ -78,7 +78,7 @@ func TestFrames_ARequestArrivesHoweverItIsCutAndPadded(t *testing.T) {
 	}
 }
 
-func TestFrames_TheDefaultWindowHoldsOnlyUntilTheSettingsCanHaveArrived(t *testing.T) {
+func TestFrames_OnlyTheFirst64KiBMayExceedTheStreamWindow(t *testing.T) {
 	t.Parallel()
 	p := newPort(t)
 	raw, _ := p.dial()

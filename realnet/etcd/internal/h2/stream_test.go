@@ -20,7 +20,7 @@ func (p port) transferring(conn *conn, id uint32) (st *stream) {
 	return st
 }
 
-func TestStalledTransfers_EndWithoutTheirConnection(t *testing.T) {
+func TestStalledTransfers_AreResetAndTheirConnectionStaysOpen(t *testing.T) {
 	// The test does not run in parallel, because another one waits for resetTime to expire.
 	usual := resetTime
 	t.Cleanup(func() { resetTime = usual })

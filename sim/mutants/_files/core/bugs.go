@@ -208,8 +208,8 @@ var (
 	BugEmptyLeaseShared    = bug("empty-lease-shared", "seed 140000000000002", "revised-answers", "any user may use another user's lease while it has no keys")
 	BugOneKeySuffices      = bug("one-key-suffices", "test TestOwners_DecideWhoMayUseALease kvstore", "", "write access to one key of another user's lease suffices to use the lease")
 	BugRunByCheckpoint     = bug("run-by-checkpoint", "seed 110000000000001", "same-state", "a node closes the open block of history early while it writes a checkpoint")
-	BugQueuePerWatcher     = bug("queue-per-watcher", "test TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp realnet/etcd", "", "events for a slow watch stream are queued without a limit")
-	BugReaderHoldsApply    = bug("reader-holds-apply", "test TestWatch_OneThatDoesNotReadHasNoQueueAndHoldsNothingUp realnet/etcd", "", "a watch stream sends while holding a lock that the node needs to publish new state")
+	BugQueuePerWatcher     = bug("queue-per-watcher", "test TestWatch_ASlowConsumerHasNoQueueAndDoesNotBlockUpdates realnet/etcd", "", "events for a slow watch stream are queued without a limit")
+	BugReaderHoldsApply    = bug("reader-holds-apply", "test TestWatch_ASlowConsumerHasNoQueueAndDoesNotBlockUpdates realnet/etcd", "", "a watch stream sends while holding a lock that the node needs to publish new state")
 
 	// Time in the log.
 	BugOwnClockBelieved = bug("own-clock-believed", "scenario clock-jump", "log-time", "the master stamps entries with its own wall clock")
