@@ -6,11 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // Disks lose durable bytes continuously, within the budget and beyond it. The cluster either
@@ -53,9 +53,9 @@ func TestDamageInSeveralLogs(t *testing.T) {
 }
 
 // settled returns a stage whose nodes have written some data and are idle.
-func settled(t *testing.T) *Stage {
+func settled(t *testing.T) *stage.Stage {
 	t.Helper()
-	s := NewStage(StageOptions(3))
+	s := NewStage(stage.Options(3))
 	s.StartAll()
 	n := s.Master(50)
 	for range 6 {
@@ -116,38 +116,18 @@ func TestBudgetOfThree(t *testing.T) {
 // The check exact-recovery detects unreported damage by simulating a restart.
 func TestExactRecoveryDetectsUnreportedDamage(t *testing.T) {
 	s := settled(t)
+	checks := ChecksOf(s.World)
 	n := s.Nodes[0]
 	path, list := batches(n)
 	mid, last := list[len(list)/2], list[len(list)-1]
 	require.NoError(t, n.Disk.Damage(path, mid.Off+9, 1, func(b []byte) { b[0] ^= 1 }))
 	n.Damaged, n.Ledger.Damaged = true, true
-	fires(t, CheckRecovery(n), "exact-recovery", "would never vote again") // no known damage excuses this
+	fires(t, checks.Recovery(n), "exact-recovery", "would never vote again") // no known damage excuses this
 	n.Exemption = cluster.ExemptNeedsRepair
-	require.Nil(t, CheckRecovery(n))
+	require.Nil(t, checks.Recovery(n))
 	require.NoError(t, n.Disk.CutShort(path, mid.Off)) // as if the rest had been treated as a torn tail
 	require.Less(t, mid.Off, last.Off)
-	fires(t, CheckRecovery(n), "exact-recovery", "")
-}
-
-// The trial recovery of exact-recovery changes neither the node nor the damage that is excused on
-// it.
-func TestWhatIfLeavesNoTrace(t *testing.T) {
-	n := settled(t).Nodes[0]
-	n.Exemption = cluster.ExemptRolledBack
-	require.Nil(t, checkStartAfterDamage(n, config.FaultFlip, &cluster.Corruption{Path: cluster.IdPath, Size: 1}, func() byte { return 1 }))
-	require.Equal(t, cluster.ExemptRolledBack, n.Exemption)
-	require.False(t, n.Damaged || n.Ledger.Damaged)
-	require.Nil(t, CheckRecovery(n))
-}
-
-// A node that refuses its disk must name the file and the next step.
-func TestSilentRefusals(t *testing.T) {
-	require.Equal(t, "the affected file", cluster.MissingDiagnosis(disk.ErrIO))
-	n := NewStage(StageOptions(1)).Nodes[0]
-	n.Exemption = cluster.ExemptNeedsRepair
-	fires(t, n.CheckFatalError(disk.ErrIO), "answer-in-time", "does not name the affected file")
-	n.Exemption = cluster.NotExempt
-	fires(t, n.CheckFatalError(disk.ErrIO), "liveness", "exited unexpectedly")
+	fires(t, checks.Recovery(n), "exact-recovery", "")
 }
 
 // fires requires a violation of the given check whose message contains text.

@@ -25,13 +25,13 @@
 //	simnet       links, connections and partitions
 //	workload     operations that clients request
 //	oracle       checks that use only disk contents and messages, never a node's memory
-//	archives     checks of the backup destination
-//	rules        limits on the behaviour of a single process
-//	cluster      nodes and clients
+//	cluster      machines, clients, and the scheduling of faults
 //	fault        injection of faults that last for a period
+//	check        checks that inspect a node, and the calls of all checks
+//	stage        scripted control of a cluster, for tests and scenarios
 //	watchers     clients that watch a key prefix
 //	mvccclients  clients of the MVCC store
-//	sim          checks that inspect a node, and [Run], which combines the packages above
+//	sim          [Run], which combines the packages above
 //	replay       saved schedules, and shrinking of failing runs
 //	timeline     recording of a run for display
 //	page         rendering of a timeline as a web page
@@ -53,11 +53,10 @@
 //
 // # Checks
 //
-// registry.go lists all checks and the file that implements each. The command "arakoon-sim checks"
-// prints the same list. The tests in cases_*_test.go show that each check fails on a handwritten
-// flawed history and passes without the flaw. A world reports its events through
-// [cluster.Observer], and checks.go dispatches them to the checks.
+// A world reports its events through [cluster.Observer], and package check dispatches them to the
+// checks. The comment of that package explains how to add one. The command "arakoon-sim checks" lists
+// all checks and the file that implements each.
 //
-// A [Stage] is a cluster without random faults, in which a test or a scenario injects the faults
+// [NewStage] returns a cluster without random faults, in which a test or a scenario injects the faults
 // itself.
 package sim

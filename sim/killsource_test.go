@@ -9,11 +9,12 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/fault"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // The source of a snapshot crashes once during the transfer.
 func TestSourceOfASnapshotDiesWithMoreToCome(t *testing.T) {
-	w := NewWorld(1, StageOptions(3), choice.Schedule(nil))
+	w := NewWorld(1, stage.Options(3), choice.Schedule(nil))
 	w.StartAll()
 	w.RunUntil(int64(w.Opts.Lease))
 	n := w.Nodes[1]

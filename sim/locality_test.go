@@ -8,32 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
-	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
-
-func TestLocalityExcusesWhatAMajorityWaives(t *testing.T) {
-	l, g := sites()
-	waive := core.WaiverValue(core.Waiver{Datacentre: "dc1", Waived: true})
-	restore := core.WaiverValue(core.Waiver{Datacentre: "dc1"})
-	put := func(i core.Instance, v core.Value, seats ...core.Seat) {
-		for _, seat := range seats {
-			g.Note(i, oracle.DigestOf(v), v)
-			require.Nil(t, g.Record(seat, i, oracle.Ballot(1, 1), oracle.DigestOf(v)))
-		}
-	}
-	put(1, core.Value("x"), 0, 2)
-	put(2, waive, 0, 2)
-	require.Nil(t, l.Acknowledged(0, 2))
-	put(3, core.Value("y"), 0, 2)
-	require.Nil(t, l.Acknowledged(0, 3))
-	put(4, restore, 0, 2)
-	put(5, core.Value("z"), 0, 2)
-	v := l.Acknowledged(0, 5)
-	require.NotNil(t, v)
-	require.Contains(t, v.Text, "instance 4")
-	l.Opts.Rule = "majority"
-	require.Nil(t, l.Acknowledged(0, 5))
-}
 
 // Package core accepts all roles that the swarm draws, and no seed can lose a node that it needs.
 func TestSwarmedRolesAreValid(t *testing.T) {

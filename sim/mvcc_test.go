@@ -19,7 +19,7 @@ func TestMVCCClients_ReachWhatIsChecked(t *testing.T) {
 		for _, seed := range config.WithFocused(k) {
 			if o := config.Swarm(seed); o.MVCCClients > 0 {
 				w := New(seed, o, choice.NewRandom(seed))
-				crowd := w.Checks.(*checks).mvcc[0]
+				crowd := w.Checks.(*clients).mvcc[0]
 				crowd.Counts = counts
 				require.Nil(t, w.Run().Failure, "arakoon-sim run %d", seed)
 				counts, snapshots = crowd.Counts, snapshots+w.Stats.Snapshots
@@ -36,7 +36,7 @@ func TestLockContenders_WinAndGiveUp(t *testing.T) {
 		for _, seed := range config.WithFocused(k) {
 			if o := config.Swarm(seed); o.LockContenders > 0 {
 				w := New(seed, o, choice.NewRandom(seed))
-				group := w.Checks.(*checks).mvcc[0]
+				group := w.Checks.(*clients).mvcc[0]
 				group.Counts = counts
 				require.Nil(t, w.Run().Failure, "arakoon-sim run %d", seed)
 				counts = group.Counts

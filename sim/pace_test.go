@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // This is the negative control of one-lease-holder. With clocks beyond the declared bound, leases
@@ -36,7 +37,7 @@ func TestClocksBeyondTheBoundMakeLeasesOverlap(t *testing.T) {
 
 // The clock of a suspended machine stops, and later continues at its current rate.
 func TestSuspendStopsTheClockOfAFollower(t *testing.T) {
-	s := NewStage(StageOptions(3))
+	s := NewStage(stage.Options(3))
 	m := s.Boot()
 	s.Wait(5)
 	n := s.Others(m)[0]
@@ -57,7 +58,7 @@ func TestSuspendStopsTheClockOfAFollower(t *testing.T) {
 // A node that restarts faster than it can recover, and a node whose event loop is slow, both
 // recover once the fault ends.
 func TestSlowAndRestartingNodesComeBack(t *testing.T) {
-	s := NewStage(StageOptions(3))
+	s := NewStage(stage.Options(3))
 	m := s.Boot()
 	wr := s.Writer(1, 0)
 	s.Wait(5)

@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // repairKeys is the number of keys that a repairStage stores. Each value fills a page of its own,
@@ -21,7 +22,7 @@ const repairKeys = 12
 
 // repairStage is a cluster whose stores hold values that can be corrupted individually.
 type repairStage struct {
-	*Stage
+	*stage.Stage
 	t *testing.T
 }
 
@@ -30,7 +31,7 @@ const shortLog = "max-entries=2,retain=0,"
 
 // newRepairStage returns an idle cluster in which both checkpoints of every node hold all keys.
 func newRepairStage(t *testing.T, nodes int, options string) *repairStage {
-	o, err := config.ParseOptions(StageOptions(nodes), options+"freeze-entries=4,period=2")
+	o, err := config.ParseOptions(stage.Options(nodes), options+"freeze-entries=4,period=2")
 	require.NoError(t, err)
 	s := &repairStage{NewStage(o), t}
 	s.Boot()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // A reader pauses between loading the view with its lease and reading the clock, while its process
@@ -15,7 +16,7 @@ import (
 // in flight while that state was the newest.
 func TestAReaderStopsAloneWhileItsMasterHandsOver(t *testing.T) {
 	const half = 5 // index in the distribution of fault durations: about half a lease period
-	s := NewStage(StageOptions(3))
+	s := NewStage(stage.Options(3))
 	m := s.Boot()
 	s.Wait(5)
 	first := s.Read(m, "w000001", nil)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/check"
 )
 
 func checksCommand() *cobra.Command {
@@ -19,7 +19,7 @@ func checksCommand() *cobra.Command {
 
 func listChecks(cmd *cobra.Command, _ []string) error {
 	out := cmd.OutOrStdout()
-	for _, c := range sim.Checks() {
+	for _, c := range check.All() {
 		if asJSON(cmd) {
 			if err := printJSON(out, map[string]string{"check": c.ID, "says": c.Summary, "source": "sim/" + c.Source}); err != nil {
 				return err

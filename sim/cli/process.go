@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/check"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
 
@@ -23,14 +23,14 @@ const (
 )
 
 // explainCheck returns a description of what a failure of the named check means.
-func explainCheck(check string) string {
-	switch check {
+func explainCheck(id string) string {
+	switch id {
 	case checkDied:
 		return "The worker process exited while running this seed. It either crashed in a way that no check could catch or ran out of memory."
 	case checkHung:
 		return "The worker process did not finish this seed in time, probably because of an infinite loop."
 	default:
-		return sim.Explain(check)
+		return check.Explain(id)
 	}
 }
 

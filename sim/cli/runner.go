@@ -3,7 +3,7 @@ package cli
 import (
 	"context"
 
-	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/check"
 )
 
 // A runner executes seeds on one worker process at a time. It replaces the worker after a crash or
@@ -30,7 +30,7 @@ func (c *runner) runSeed(seed uint64, twice bool) error {
 		if err != nil {
 			return err
 		}
-		if f := sim.CheckDeterministic(a.result(), second.result()); f != nil {
+		if f := check.Deterministic(a.result(), second.result()); f != nil {
 			a.Failure = f
 		}
 	}

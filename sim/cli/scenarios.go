@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/scenario"
 )
@@ -69,11 +68,11 @@ func runScenarios(cmd *cobra.Command, names []string, trace, injected bool) erro
 	return nil
 }
 
-func printScenario(cmd *cobra.Command, sc scenario.Scenario, p sim.ScenarioResult, injected bool) {
+func printScenario(cmd *cobra.Command, sc scenario.Scenario, p scenario.Result, injected bool) {
 	out := cmd.OutOrStdout()
 	if asJSON(cmd) {
 		_ = printJSON(out, struct {
-			sim.ScenarioResult
+			scenario.Result
 			About string
 		}{p, sc.About})
 		return

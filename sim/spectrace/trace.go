@@ -2,8 +2,10 @@ package spectrace
 
 import (
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
 // Trace records the events of a run that are relevant to the specification, in the order in which
@@ -50,20 +52,22 @@ type recorder struct {
 
 // Started records the state that a node has recovered from its disk.
 func (r recorder) Started(n *cluster.Node) {
-	r.trace.started(n)
 	r.Observer.Started(n)
+	r.trace.started(n)
 }
 
-// Checkpointed records that a checkpoint of a node has become durable.
-func (r recorder) Checkpointed(n *cluster.Node) {
-	r.trace.checkpointed(n)
-	r.Observer.Checkpointed(n)
+// JobCompleted records that a checkpoint of a node has become durable.
+func (r recorder) JobCompleted(n *cluster.Node, job *cluster.RunningJob) {
+	r.Observer.JobCompleted(n, job)
+	if job.Job.Kind == replica.JobCheckpoint {
+		r.trace.checkpointed(n)
+	}
 }
 
 // LeaseRead records that a node has served a read at instance i.
-func (r recorder) LeaseRead(n *cluster.Node, i core.Instance) {
+func (r recorder) LeaseRead(n *cluster.Node, offered oracle.ReadState, i core.Instance) {
 	r.trace.note(n, Read, core.Event{Instance: i})
-	r.Observer.LeaseRead(n, i)
+	r.Observer.LeaseRead(n, offered, i)
 }
 
 // Traced records a protocol action.

@@ -65,9 +65,10 @@ func (b *LossBudget) Unavailable() core.SeatSet {
 	return b.damaged()
 }
 
-func (b *LossBudget) damaged() core.SeatSet { return b.exempt() | b.replacedDisks() | b.diverged() }
+func (b *LossBudget) damaged() core.SeatSet { return b.exempt() | b.replacedDisks() | b.Diverged() }
 
-func (b *LossBudget) diverged() (set core.SeatSet) {
+// Diverged returns the nodes whose store has diverged.
+func (b *LossBudget) Diverged() (set core.SeatSet) {
 	for _, n := range b.W.Nodes {
 		if n.Diverged {
 			set = set.With(n.Seat)

@@ -45,8 +45,8 @@ type Request struct {
 	try       uint32
 	Op        workload.Operation
 	Admin     AdminOp // set instead of Op for an admin request
-	stops     bool    // the admin request shuts the process down
-	collapses bool    // the admin request collapses the log
+	Stops     bool    // the admin request shuts the process down
+	Collapses bool    // the admin request collapses the log
 	Encoded   []byte
 	Node      uint8
 	Sent      int64 // simulated time at which the request was sent
@@ -138,12 +138,12 @@ func (c *Client) start(op workload.Operation) {
 	w.Push(Event{At: w.Now + w.ClientTimeout(), Kind: evClientTimeout, Node: c.Id, Req: r})
 }
 
-// clientTimeouts is the number of disk timeouts after which a client abandons a request.
-const clientTimeouts = ResponseTimeout + 1
+// ClientTimeouts is the number of disk timeouts after which a client abandons a request.
+const ClientTimeouts = 4
 
 // ClientTimeout returns the time after which a client abandons a request, in nanoseconds.
 func (w *World) ClientTimeout() int64 {
-	return clientTimeouts * int64(max(w.Opts.Lease, w.Opts.ConfiguredDiskTimeout()))
+	return ClientTimeouts * int64(max(w.Opts.Lease, w.Opts.ConfiguredDiskTimeout()))
 }
 
 // draw generates a random operation for the client.
@@ -323,8 +323,8 @@ func (n *Node) request(e *Event) {
 	default:
 		w.Stats.Updates++
 		w.noteSubmitted(r.Encoded)
-		w.Truth.orders.TakenElsewhere(r.Encoded)
-		n.await(r, inUpdate)
+		w.Truth.Orders.TakenElsewhere(r.Encoded)
+		n.await(r, InUpdate)
 	}
 }
 
@@ -360,9 +360,8 @@ func (n *Node) read(r *Request) {
 		}
 		return
 	}
-	w.Report(taken.CheckRead(n.Seat, at))
 	w.Stats.LeaseReads++
-	w.Checks.LeaseRead(n, at)
+	w.Checks.LeaseRead(n, taken, at)
 	for next := r.next; next != nil; next = r.next {
 		view.Retain() // safe because r still holds a reference
 		r.next = nil
@@ -397,12 +396,8 @@ func (n *Node) pauseWithinRead() {
 }
 
 func (n *Node) finish(r *Request, view replica.View, at core.Instance) {
-	if r.AnyNode {
-		n.W.Checks.ServedAnywhere(n, view.(*kvstore.View), at)
-		n.checkFresh(r, at)
-	} else {
-		n.W.Checks.Served(n, view.(*kvstore.View), at)
-	}
+	n.W.Coverage.HitIf(r.AnyNode && r.AtFollower, MarkFollowerRead)
+	n.W.Checks.Served(n, r, view.(*kvstore.View), at)
 	read := func() {
 		if r.Inspect != nil {
 			r.Inspect(view.(*kvstore.View), at)
@@ -439,8 +434,8 @@ func (n *Node) HandleResponse(a *replica.Response) {
 		return // only a progress report, the final response follows
 	}
 	n.removeWaiting(r)
-	if r.AnyNode {
-		n.checkForwardError(r, a.Err)
+	if a.Err != nil {
+		n.W.Checks.RequestFailed(n, r, a.Err)
 	}
 	switch {
 	case r.Admin != nil:
@@ -451,7 +446,7 @@ func (n *Node) HandleResponse(a *replica.Response) {
 		r.versionRefused = isVersionRefusal(a.Err)
 		n.W.Coverage.refused(r, a.Err)
 		if r.Op.Update != nil && !r.refusalImplied {
-			n.Truth.submissions.Refused(r.Encoded)
+			n.Truth.Submissions.Refused(r.Encoded)
 		}
 		n.Reply(r, NothingHappened)
 	case errors.Is(a.Err, replica.ErrOutcomeUnknown):
@@ -464,17 +459,17 @@ func (n *Node) HandleResponse(a *replica.Response) {
 	case r.Op.Query != nil && r.AnyNode:
 		n.finish(r, a.View, a.Instance)
 	case r.Op.Query != nil:
-		n.W.Checks.Answered(n, a.Instance)
+		n.W.Checks.ReadApproved(n, a.Instance)
 		n.finish(r, a.View, a.Instance)
 	case r.LeaderQuery != nil:
 		r.Applied = a.Result
 		n.Reply(r, Success)
 	default:
-		n.checkAcknowledged(r, a.Instance)
 		r.result = kvstore.ResultOf(a.Result)
 		r.Applied = a.Result
 		r.Instance = a.Instance
-		n.checkVersion(r)
+		n.W.Coverage.HitIf(r.AnyNode && r.AtFollower, MarkForwarded)
+		n.W.Checks.Acknowledged(n, r)
 		n.Reply(r, Success)
 	}
 }
@@ -512,7 +507,7 @@ func (n *Node) finishAdmin(r *Request, err error) {
 		n.Reply(r, NothingHappened)
 		return
 	}
-	n.closing = n.closing || r.stops
+	n.Closing = n.Closing || r.Stops
 	n.Reply(r, Success)
 }
 

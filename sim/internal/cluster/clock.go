@@ -83,7 +83,7 @@ func (n *Node) ResumeClock() {
 	if n.ClockStopped {
 		n.ClockStopped = false
 		n.Clk.SetRate(n.W.Now, n.ppmAfterResume)
-		n.MasterUntil += n.W.Now - n.ClockStoppedAt // the time of the suspension does not count for the process
+		n.W.Checks.ClockResumed(n)
 	}
 }
 
@@ -98,9 +98,9 @@ func (n *Node) SetRate(ppm int64) {
 	n.moveTimer()
 }
 
-// iterationDelay returns the extra delay of each event loop iteration while the node is slowed
+// IterationDelay returns the extra delay of each event loop iteration while the node is slowed
 // down. The delay makes inputs accumulate and responses late.
-func (n *Node) iterationDelay() int64 {
+func (n *Node) IterationDelay() int64 {
 	if n.SlowLoopUntil <= n.W.Now {
 		return 0
 	}

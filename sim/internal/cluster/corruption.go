@@ -101,8 +101,7 @@ func (n *Node) applyCorruption(class config.Fault, at *Corruption, h *Impact, id
 	n.Damaged = true
 	n.Corrupted = true
 	n.Ledger.Damaged = true
-	// Check recovery at the next sync, because a restart may soon overwrite the corrupt data.
-	n.NextRecoveryCheck = 0
+	w.Checks.DiskCorrupted(n)
 	w.Line(trace.Disk, n.Id(), "%v at offset %d of %s", class, at.Off, at.Path)
 	n.Exempt(h.Exemption)
 	n.losses = n.losses.with(h)
@@ -136,7 +135,7 @@ func (n *Node) maybeRestart(id choice.Identity, now bool) {
 // chosen file is empty.
 func (n *Node) DrawCorruptionSite(id choice.Identity) (at Corruption, size int64, ok bool) {
 	w := n.W
-	files := slices.DeleteFunc(n.Disk.DurableFiles(LogDir), func(f simdisk.DurableFile) bool { return isSetAside(f.Path) })
+	files := slices.DeleteFunc(n.Disk.DurableFiles(LogDir), func(f simdisk.DurableFile) bool { return IsSetAside(f.Path) })
 	store := simdisk.DurableFile{Path: StorePath, Size: n.storeSize()}
 	newest := store
 	for _, f := range files {

@@ -67,14 +67,15 @@ const noJob = replica.JobKind(255)
 // Hit increments the counter of mark m.
 func (k *coverage) Hit(m Mark) { k.counts[m]++ }
 
-func (k *coverage) hitIf(cond bool, m Mark) {
+// HitIf increments the counter of mark m if cond is true.
+func (k *coverage) HitIf(cond bool, m Mark) {
 	if cond {
 		k.Hit(m)
 	}
 }
 
-// Traced updates the coverage marks after n has performed an action of the TLA+ specification.
-func (k *coverage) Traced(n *Node, e *core.Event) {
+// traced updates the coverage marks after n has performed an action of the TLA+ specification.
+func (k *coverage) traced(n *Node, e *core.Event) {
 	s := &k.seats[n.Seat]
 	s.commit = e.Commit
 	switch e.Action {
@@ -85,7 +86,7 @@ func (k *coverage) Traced(n *Node, e *core.Event) {
 	case core.ActStepDown:
 		s.ballot = core.Ballot{}
 	case core.ActPromise:
-		k.hitIf(s.refused, MarkQuarantineOver)
+		k.HitIf(s.refused, MarkQuarantineOver)
 		s.refused = false
 	case core.ActHandOver:
 		k.Hit(MarkHandOver)
@@ -93,14 +94,14 @@ func (k *coverage) Traced(n *Node, e *core.Event) {
 		k.successor = e.From
 	case core.ActCatchUp:
 		k.Hit(MarkCaughtUp)
-		k.hitIf(n.diskIsNew(), MarkWipedLearns)
+		k.HitIf(n.diskIsNew(), MarkWipedLearns)
 	case core.ActInstall:
 		s.installed = true
 		s.fetching = false
 		k.Hit(MarkSnapshot)
-		k.hitIf(n.diskIsNew(), MarkWipedLearns)
+		k.HitIf(n.diskIsNew(), MarkWipedLearns)
 	case core.ActSetting:
-		k.hitIf(k.w.Truth.Ghost.HasWaivers(), MarkWaived)
+		k.HitIf(k.w.Truth.Ghost.HasWaivers(), MarkWaived)
 	default: // the other actions are too common to be of interest
 	}
 }
@@ -109,7 +110,7 @@ func (k *coverage) campaignStarted(n *Node, b core.Ballot) {
 	for i := range k.w.Nodes {
 		o := &k.seats[i]
 		rival := i != int(n.Seat) && !o.campaignBallot.IsZero() && o.ballot.IsZero() && k.w.Now-o.campaignAt < int64(k.w.Opts.Lease)/4
-		k.hitIf(rival, MarkDuel)
+		k.HitIf(rival, MarkDuel)
 	}
 	k.seats[n.Seat].campaignBallot = b
 	k.seats[n.Seat].campaignAt = k.w.Now
@@ -117,17 +118,17 @@ func (k *coverage) campaignStarted(n *Node, b core.Ballot) {
 
 func (k *coverage) becameMaster(n *Node, b core.Ballot) {
 	for i := range k.w.Nodes {
-		k.hitIf(i != int(n.Seat) && !k.seats[i].ballot.IsZero(), MarkTwoMasters)
+		k.HitIf(i != int(n.Seat) && !k.seats[i].ballot.IsZero(), MarkTwoMasters)
 	}
-	k.hitIf(k.leader == masterProcess{n.Seat, n.Life}, MarkRaise)
-	k.hitIf(k.successor == n.Seat && k.w.Now-k.handedOver < int64(k.w.Opts.Lease)/2, MarkHandOverQuick)
+	k.HitIf(k.leader == masterProcess{n.Seat, n.Life}, MarkRaise)
+	k.HitIf(k.successor == n.Seat && k.w.Now-k.handedOver < int64(k.w.Opts.Lease)/2, MarkHandOverQuick)
 	k.successor = core.NoSeat
 	k.leader = masterProcess{n.Seat, n.Life}
 	k.seats[n.Seat].ballot = b
 }
 
-// Sent updates the coverage marks and the catch-up records for an outgoing message.
-func (k *coverage) Sent(env *core.Envelope) {
+// sent updates the coverage marks for an outgoing message.
+func (k *coverage) sent(env *core.Envelope) {
 	s := &k.seats[env.From]
 	switch m := env.Msg.(type) {
 	case *core.Behind:
@@ -135,44 +136,34 @@ func (k *coverage) Sent(env *core.Envelope) {
 	case *core.Forward:
 		k.forwarded(k.w.Nodes[env.From], m)
 	case *core.Nack:
-		k.hitIf(m.Reason == core.RefusedGrant, MarkGrantHonoured)
+		k.HitIf(m.Reason == core.RefusedGrant, MarkGrantHonoured)
 		if m.Reason == core.RefusedQuarantine {
 			s.refused = true
 			k.Hit(MarkQuarantine)
 		}
 	case *core.Accept:
-		k.hitIf(len(m.Values) > 0 && k.leader.seat != env.From && k.leader.seat != core.NoSeat, MarkOldMaster)
-	case *core.Entries:
-		k.w.Nodes[env.From].RecordEntriesSent(env.To, m)
-	case *core.SnapshotOffer:
-		n := k.w.Nodes[env.From]
-		k.hitIf(n.Replica != nil && n.Fetches[env.To].From >= max(n.Replica.Status(n.Clk.At(k.w.Now)).Log.Base, 1), MarkSnapshotFaster)
-		n.RecordSnapshotOffer(env.To)
+		k.HitIf(len(m.Values) > 0 && k.leader.seat != env.From && k.leader.seat != core.NoSeat, MarkOldMaster)
 	case *core.SnapshotFetch:
-		k.hitIf(!m.Begin && s.fetching && s.source != env.To, MarkSnapshotResumed)
+		k.HitIf(!m.Begin && s.fetching && s.source != env.To, MarkSnapshotResumed)
 		s.fetching = true
 		s.source = env.To
 	default: // no mark depends on other messages
 	}
 }
 
-// Received updates the coverage marks and the catch-up records for an incoming message.
-func (k *coverage) Received(env *core.Envelope) {
+// received updates the coverage marks for an incoming message.
+func (k *coverage) received(env *core.Envelope) {
 	s := &k.seats[env.To]
 	leads := !s.ballot.IsZero()
 	switch m := env.Msg.(type) {
 	case *core.Chosen:
-		k.hitIf(leads && m.B == s.ballot && m.Commit > s.commit, MarkLift)
+		k.HitIf(leads && m.B == s.ballot && m.Commit > s.commit, MarkLift)
 	case *core.Nack:
-		k.hitIf(leads && m.B == s.ballot && m.Commit > s.commit, MarkLift)
+		k.HitIf(leads && m.B == s.ballot && m.Commit > s.commit, MarkLift)
 	case *core.Promise:
-		k.hitIf(m.B != s.campaignBallot, MarkLatePromise)
+		k.HitIf(m.B != s.campaignBallot, MarkLatePromise)
 	case *core.Accepted:
-		k.hitIf(m.B != s.ballot, MarkLateAccepted)
-	case *core.Forward:
-		k.w.Nodes[env.To].forwardedAt = k.w.Now
-	case *core.Fetch:
-		k.w.Nodes[env.To].RecordFetch(env.From, m)
+		k.HitIf(m.B != s.ballot, MarkLateAccepted)
 	default: // no mark depends on other messages
 	}
 }
@@ -204,7 +195,7 @@ func (k *coverage) Proposed(seat core.Seat, b core.Ballot, i core.Instance, dige
 // started is called when a process has recovered its state from disk.
 func (k *coverage) started(n *Node) {
 	torn := func(said string) bool { return strings.Contains(said, "torn, never acknowledged") }
-	k.hitIf(slices.ContainsFunc(n.Replica.Recovery(), torn), MarkTornTail)
+	k.HitIf(slices.ContainsFunc(n.Replica.Recovery(), torn), MarkTornTail)
 }
 
 // synced is called when a batch of the node's log has become durable.
@@ -216,7 +207,7 @@ func (k *coverage) synced(n *Node) {
 		return
 	}
 	full := n.Disk.Counters().Full
-	k.hitIf(full > s.full, MarkDiskRelieved)
+	k.HitIf(full > s.full, MarkDiskRelieved)
 	s.full = full
 }
 
@@ -224,29 +215,29 @@ func (k *coverage) synced(n *Node) {
 func (k *coverage) sliced(n *Node) {
 	s := &k.seats[n.Seat]
 	size := n.Machine.Stats().Tree.FileBytes
-	k.hitIf(size < s.fileBytes, MarkVacuum)
+	k.HitIf(size < s.fileBytes, MarkVacuum)
 	s.fileBytes = size
 }
 
 // crashed is called just before a process is killed by a crash or a power loss.
 func (k *coverage) crashed(n *Node, power bool) {
 	s := &k.seats[n.Seat]
-	k.hitIf(power && s.powerBefore && s.batches == 0, MarkPowerTwice)
-	k.hitIf(power && n.Replica == nil, MarkPowerInStart)
-	k.hitIf(s.installed, MarkInstallLog)
-	k.hitIf(power && k.crashingJob == replica.JobCheckpoint, MarkCheckpointCut)
+	k.HitIf(power && s.powerBefore && s.batches == 0, MarkPowerTwice)
+	k.HitIf(power && n.Replica == nil, MarkPowerInStart)
+	k.HitIf(s.installed, MarkInstallLog)
+	k.HitIf(power && k.crashingJob == replica.JobCheckpoint, MarkCheckpointCut)
 	if k.crashingJob == replica.JobImport {
 		renamed := slices.ContainsFunc(n.Disk.Pending(), func(op simdisk.Op) bool { return op.Kind == simdisk.OpRename && op.To == StorePath })
-		k.hitIf(renamed, MarkInstallRenamed)
-		k.hitIf(!renamed, MarkInstallWriting)
+		k.HitIf(renamed, MarkInstallRenamed)
+		k.HitIf(!renamed, MarkInstallWriting)
 	}
 	if n.Ledger.Genesis == nil {
 		for _, o := range k.w.Nodes {
-			k.hitIf(o.Ledger.Genesis != nil && n.Ledger.MemberOf(o.Ledger.Genesis), MarkHalfGenesis)
+			k.HitIf(o.Ledger.Genesis != nil && n.Ledger.MemberOf(o.Ledger.Genesis), MarkHalfGenesis)
 		}
 	}
 	up := slices.ContainsFunc(k.w.Nodes, func(o *Node) bool { return o != n && o.Up })
-	k.hitIf(power && !up, MarkAllDown)
+	k.HitIf(power && !up, MarkAllDown)
 	k.seats[n.Seat] = nodeCoverage{powerBefore: power, full: s.full}
 	k.crashingJob = noJob
 }
@@ -262,7 +253,7 @@ func (k *coverage) paused(n *Node) { k.seats[n.Seat].served = k.w.Truth.Leases.H
 
 func (k *coverage) resumed(n *Node) {
 	h := k.w.Truth.Leases.Holder
-	k.hitIf(k.seats[n.Seat].served && h != core.NoSeat && h != n.Seat, MarkMasterResumedLate)
+	k.HitIf(k.seats[n.Seat].served && h != core.NoSeat && h != n.Seat, MarkMasterResumedLate)
 	k.seats[n.Seat].served = false
 }
 
@@ -274,23 +265,23 @@ func (k *coverage) ObserveLeaseHolder(seat core.Seat) {
 	}
 	lease := int64(k.w.Opts.Lease)
 	released := k.handedOver > 0 && k.w.Now-k.handedOver < lease
-	k.hitIf(k.holder != core.NoSeat && k.holder != seat && k.w.Now-k.heldAt < lease/8 && !released, MarkCloseCall)
+	k.HitIf(k.holder != core.NoSeat && k.holder != seat && k.w.Now-k.heldAt < lease/8 && !released, MarkCloseCall)
 	k.holder = seat
 	k.heldAt = k.w.Now
 }
 
 // readMissedLease is called when a consistent read cannot be served directly under the lease.
 func (k *coverage) readMissedLease(n *Node) {
-	k.hitIf(!k.seats[n.Seat].ballot.IsZero() && !n.Replica.Reads().Leased(n.ClockFn), MarkReadRefused)
+	k.HitIf(!k.seats[n.Seat].ballot.IsZero() && !n.Replica.Reads().Leased(n.ClockFn), MarkReadRefused)
 }
 
 // refused is called when a process has rejected a request.
 func (k *coverage) refused(r *Request, why error) {
-	k.hitIf(errors.Is(why, replica.ErrOldVersion), MarkTooEarly)
+	k.HitIf(errors.Is(why, replica.ErrOldVersion), MarkTooEarly)
 	if errors.Is(why, replica.ErrBusy) {
 		long := k.w.Now-r.Taken > int64(k.w.Opts.Lease)/2
-		k.hitIf(long, MarkBusyMemory)
-		k.hitIf(!long, MarkBusy)
+		k.HitIf(long, MarkBusyMemory)
+		k.HitIf(!long, MarkBusy)
 	}
 }
 
@@ -308,10 +299,10 @@ func (k *coverage) usersSeen(r *Request) {
 	_, bare := command.Caller(r.Op.Update)
 	_, changes := bare.(command.UserChange)
 	_, revokes := bare.(command.RevokeRole)
-	k.hitIf(r.result.Code == command.CodeDenied, MarkUpdateDenied)
-	k.hitIf(r.Reply.Code == command.CodeDenied, MarkReadDenied)
-	k.hitIf(changes && r.result.Code == command.CodeOK, MarkUsersChanged)
-	k.hitIf(revokes && r.result.Code == command.CodeOK, MarkRoleRevoked)
+	k.HitIf(r.result.Code == command.CodeDenied, MarkUpdateDenied)
+	k.HitIf(r.Reply.Code == command.CodeDenied, MarkReadDenied)
+	k.HitIf(changes && r.result.Code == command.CodeOK, MarkUsersChanged)
+	k.HitIf(revokes && r.result.Code == command.CodeOK, MarkRoleRevoked)
 }
 
 // finish updates the coverage marks that depend on the votes recorded on all disks during the run.
@@ -322,10 +313,10 @@ func (k *coverage) finish() {
 	}
 	for _, n := range k.w.Nodes {
 		for _, all := range n.Ledger.Accepted {
-			k.hitIf(slices.ContainsFunc(all, func(h oracle.Held) bool { return h.Digest != all[0].Digest }), MarkVoteReplaced)
+			k.HitIf(slices.ContainsFunc(all, func(h oracle.Held) bool { return h.Digest != all[0].Digest }), MarkVoteReplaced)
 		}
 	}
-	k.hitIf(k.w.Truth.orders.Batched, MarkTogether)
+	k.HitIf(k.w.Truth.Orders.Batched, MarkTogether)
 	if k.w.Failure != nil {
 		return // the chosen values may be inconsistent after a failure
 	}
@@ -334,18 +325,19 @@ func (k *coverage) finish() {
 		for i := core.Instance(1); i <= g.Prefix && !chosen; i++ {
 			chosen = !g.Slots[i].Fenced && bytes.Contains(g.Value(i), u)
 		}
-		k.hitIf(chosen, MarkUnknownApplied)
-		k.hitIf(!chosen, MarkUnknownLost)
+		k.HitIf(chosen, MarkUnknownApplied)
+		k.HitIf(!chosen, MarkUnknownLost)
 	}
 }
 
 func (k *coverage) scanSlot(s *oracle.Slot, c *oracle.Configuration) {
-	k.hitIf(s.Fenced, MarkFenced)
-	k.hitIf(len(s.Votes) >= 3, MarkThreeBallots)
-	k.hitIf(len(s.Values) >= 3, MarkThreeValues)
-	k.hitIf(s.Chosen && len(s.Values) > 1, MarkStrayValue)
+	k.HitIf(s.Fenced, MarkFenced)
+	k.HitIf(len(s.Votes) >= 3, MarkThreeBallots)
+	k.HitIf(len(s.Values) >= 3, MarkThreeValues)
+	k.HitIf(s.Chosen && len(s.Values) > 1, MarkStrayValue)
 	for i := range s.Votes {
 		v := &s.Votes[i]
-		k.hitIf(s.Chosen && v.Ballot == s.Ballot && c.Majority(v.Seats) && !c.Majority(v.Seats&^k.w.Opts.Witnesses), MarkWitnessDecides)
+		k.HitIf(s.Chosen && v.Ballot == s.Ballot && c.Majority(v.Seats) && !c.Majority(v.Seats&^k.w.Opts.Witnesses),
+			MarkWitnessDecides)
 	}
 }

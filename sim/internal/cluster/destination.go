@@ -2,14 +2,15 @@ package cluster
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"testing/iotest"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
-	"github.com/openvstorage/arakoon-go/sim/internal/archives"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
@@ -20,12 +21,11 @@ import (
 
 // Destination is the storage to which all nodes archive if Options.Archive is set.
 type Destination struct {
-	archives.Archive
 	w       *World
-	outages []*outage
-	// lateUntil is the simulated time at which the last late request takes effect.
-	lateUntil int64
-	archiveCheckState
+	objects archive.Memory
+	outages []*outage // outages in progress
+	// LateUntil is the simulated time at which the last late request takes effect.
+	LateUntil int64
 }
 
 // outage is a period in which the destination is unreachable, is full or hangs for some nodes.
@@ -40,6 +40,63 @@ var (
 	errResponseLost = errors.New("the response was lost")
 	errInterrupted  = errors.New("the request was interrupted")
 )
+
+// ArchiveOptions returns the options of the nodes' archivers, except for the destination. All periods
+// scale with the lease period.
+func ArchiveOptions(o *config.Options) archive.Options {
+	tenths := func(n int) time.Duration { return o.Lease * time.Duration(n) / 10 }
+	return archive.Options{Destination: "the simulated destination", Interval: tenths(o.Archive),
+		Retention:     tenths(o.ArchiveRetention),
+		SegmentPeriod: o.Lease / 2, CheckPeriod: 3 * o.Lease, IdlePeriod: 3 * o.Lease, Timeout: 2 * o.Lease,
+		SegmentBytes: o.ArchiveBytes, ChunkBytes: o.ArchiveBytes}
+}
+
+// newArchiver returns the archiver for a new process, or nil if the run has no destination.
+func (n *Node) newArchiver() core.Archiver {
+	n.Archiver = nil
+	if n.W.Opts.Archive > 0 {
+		deleted := map[string]bool{}
+		opts := ArchiveOptions(&n.W.Opts)
+		opts.Bucket = &bucket{n: n, kind: replica.JobArchive, deleted: deleted}
+		opts.BulkBucket = &bucket{n: n, kind: replica.JobBackup, deleted: deleted}
+		n.Archiver = archive.NewArchiver(opts)
+	}
+	return n.Archiver
+}
+
+// slot may start outages and request a full backup in the given fault slot.
+func (d *Destination) slot(slot uint32) {
+	if d.w.Opts.Archive > 0 && !d.w.Healed {
+		d.drawOutages(slot)
+		d.drawBackup(slot)
+	}
+}
+
+// drawBackup may ask the master for a full backup.
+func (d *Destination) drawBackup(slot uint32) {
+	w := d.w
+	odds := choice.Odds{PPM: w.Opts.Rates[config.FaultBackupRequest], Outcomes: 1}
+	if w.Choose(choice.Identity{N: slot}, choice.DecideBackupRequest, odds) == 0 || w.Truth.Leases.Holder == core.NoSeat {
+		return
+	}
+	w.Counts[config.FaultBackupRequest]++
+	truth := w.Truth
+	acknowledged := truth.Serving.Acknowledged
+	master := w.Nodes[truth.Leases.Holder]
+	backUp := func(r *replica.Replica, _ core.Time, tag any) { r.BackUp(tag) }
+	w.SendAdmin(master, backUp, func(r *Request) {
+		if r.Outcome == Success && truth == w.Truth {
+			w.Checks.BackedUp(master, acknowledged)
+		}
+	})
+}
+
+// hangAtShutdown may make the destination hang during the final shutdown, which must not wait for it.
+func (d *Destination) hangAtShutdown() {
+	if d.w.Opts.Archive > 0 && d.w.Opts.Rates[config.FaultDestinationHang] > 0 {
+		d.beginOutage(config.FaultDestinationHang, d.w.Seats())
+	}
+}
 
 // drawOutages may start outages in the given fault slot. An outage that is in progress when all other
 // faults end lasts until the cluster has recovered, which it must do without its destination.
@@ -66,7 +123,7 @@ func (d *Destination) drawOutages(slot uint32) {
 
 func (d *Destination) beginOutage(class config.Fault, seats core.SeatSet) *outage {
 	d.w.Counts[class]++
-	d.w.traceCluster(trace.Fault, -1, "%v begins for %s", class, config.SeatNames(seats))
+	d.w.TraceCluster(trace.Fault, -1, "%v begins for %s", class, config.SeatNames(seats))
 	o := &outage{class, seats}
 	d.outages = append(d.outages, o)
 	return o
@@ -77,7 +134,7 @@ func (d *Destination) endOutage(o *outage) {
 	if k < 0 {
 		return
 	}
-	d.w.traceCluster(trace.Fault, -1, "%v ends for %s", o.class, config.SeatNames(o.seats))
+	d.w.TraceCluster(trace.Fault, -1, "%v ends for %s", o.class, config.SeatNames(o.seats))
 	d.outages = slices.Delete(d.outages, k, k+1)
 	for _, n := range d.w.Nodes {
 		for _, r := range n.Jobs {
@@ -86,6 +143,30 @@ func (d *Destination) endOutage(o *outage) {
 			}
 		}
 	}
+}
+
+// EndOutages ends all outages that are in progress.
+func (d *Destination) EndOutages() {
+	for len(d.outages) > 0 {
+		d.endOutage(d.outages[0])
+	}
+}
+
+func (d *Destination) create(n *Node, writer *Truth, name string, data []byte) error {
+	if _, exists := d.objects[name]; exists {
+		return fmt.Errorf("%s: %w", name, archive.ErrExists)
+	}
+	d.w.Line(trace.Disk, n.Id(), "creates %s in the destination", name)
+	d.objects[name] = data
+	d.w.Checks.ObjectCreated(writer, name, data)
+	return nil
+}
+
+func (d *Destination) delete(n *Node, name string) {
+	d.w.Line(trace.Disk, n.Id(), "deletes %s from the destination", name)
+	delete(d.objects, name)
+	d.w.Coverage.Hit(MarkArchiveExpired)
+	d.w.Checks.ObjectDeleted(name)
 }
 
 func (d *Destination) affects(n *Node, class config.Fault) bool {
@@ -164,10 +245,8 @@ func (b *bucket) injects(class config.Fault, outcomes int) int {
 // send returns an error if a request does not reach the destination.
 func (b *bucket) send() error {
 	n := b.n
-	job := n.running
-	if job.Job.Kind != b.kind {
-		n.W.Fail("bounded-resources", "n%d accesses the destination in a job of kind %s", n.Seat, job.Job.Kind)
-	}
+	job := n.LastJob
+	n.W.Checks.UsingDestination(n, b.kind)
 	n.destinationRequests++
 	if job.interrupted && job.requestsLeft == 0 {
 		return errInterrupted
@@ -180,7 +259,7 @@ func (b *bucket) send() error {
 }
 
 // cutOff reports whether the current request is the last one of an interrupted job.
-func (b *bucket) cutOff() bool { return b.n.running.interrupted && b.n.running.requestsLeft == 0 }
+func (b *bucket) cutOff() bool { return b.n.LastJob.interrupted && b.n.LastJob.requestsLeft == 0 }
 
 // read returns an error if a request without an effect fails.
 func (b *bucket) read() error {
@@ -195,7 +274,7 @@ func (b *bucket) change(effect func() error) error {
 	w := b.n.W
 	if c := b.injects(config.FaultDestinationLate, len(w.Durations.Fault)-1); c > 0 {
 		at := w.Now + w.Durations.Fault[c]
-		w.Destination.lateUntil = max(w.Destination.lateUntil, at)
+		w.Destination.LateUntil = max(w.Destination.LateUntil, at)
 		w.Push(Event{At: at, Kind: EvScript, Run: func() { _ = effect() }}) // no caller waits for the response
 		return errResponseLost
 	}
@@ -215,7 +294,7 @@ func (b *bucket) List(prefix string) ([]archive.Object, error) {
 	if err := b.read(); err != nil {
 		return nil, err
 	}
-	return b.n.W.Destination.Objects.List(prefix)
+	return b.n.W.Destination.objects.List(prefix)
 }
 
 // Open implements archive.Bucket.
@@ -223,7 +302,7 @@ func (b *bucket) Open(name string) (io.ReadCloser, error) {
 	if err := b.read(); err != nil {
 		return nil, err
 	}
-	objects := b.n.W.Destination.Objects
+	objects := b.n.W.Destination.objects
 	from, err := objects.Open(name)
 	if err != nil {
 		return nil, err
@@ -238,7 +317,7 @@ func (b *bucket) Open(name string) (io.ReadCloser, error) {
 // Delete implements archive.Bucket.
 func (b *bucket) Delete(name string) error {
 	n := b.n
-	n.W.Report(archives.CheckDeleter(n.Seat, name, n.running.leased))
+	n.W.Checks.DeletingObject(n, name)
 	if err := b.send(); err != nil {
 		return err
 	}
@@ -251,7 +330,7 @@ func (b *bucket) Delete(name string) error {
 
 // Create implements archive.Bucket.
 func (b *bucket) Create(name string) (archive.Writer, error) {
-	b.n.W.Report(archives.CheckNotReplaced(b.n.Seat, name, b.deleted[name]))
+	b.n.W.Checks.WritingObject(b.n, name, b.deleted[name])
 	return &objectWriter{bucket: b, name: name, interrupts: b.interrupts}, nil
 }
 
@@ -311,7 +390,7 @@ func (o *objectWriter) Commit() error {
 	o.Abort()
 	n := o.bucket.n
 	writer := n.Truth
-	n.W.Report(n.checkNewHistory(o.name))
+	n.W.Checks.CommittingObject(n, o.name)
 	return o.bucket.change(func() error { return n.W.Destination.create(n, writer, o.name, o.data) })
 }
 

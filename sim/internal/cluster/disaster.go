@@ -204,7 +204,8 @@ func (d *Disaster) majority() (set core.SeatSet) {
 	return set
 }
 
-func (w *World) nodesIn(set core.SeatSet) (nodes []*Node) {
+// NodesIn returns the nodes whose seats are in set.
+func (w *World) NodesIn(set core.SeatSet) (nodes []*Node) {
 	for _, n := range w.Nodes {
 		if set.Has(n.Seat) {
 			nodes = append(nodes, n)
@@ -247,7 +248,7 @@ func (d *Disaster) beginRollback() {
 	}
 	var images []Image
 	skew := d.span(partSkew) / 4
-	for _, n := range w.nodesIn(most) {
+	for _, n := range w.NodesIn(most) {
 		d.after(at, func() {
 			if n.DiskHealthy() {
 				images = append(images, n.TakeImage())
@@ -264,7 +265,7 @@ func (d *Disaster) beginRollback() {
 			return
 		}
 		d.phase = disasterStrikes
-		for _, n := range w.nodesIn(most) {
+		for _, n := range w.NodesIn(most) {
 			n.keepDown("its disk is about to be rolled back")
 		}
 		d.restoreWhenIdle(most, images)
@@ -296,7 +297,7 @@ func (n *Node) keepDown(why string) {
 
 // release starts the nodes in set that a disaster has kept down.
 func (w *World) release(set core.SeatSet) {
-	for _, n := range w.nodesIn(set) {
+	for _, n := range w.NodesIn(set) {
 		if n.absent {
 			n.absent = false
 			w.Push(Event{At: w.Now, Kind: EvStart, Node: n.Id()})
@@ -323,7 +324,7 @@ func (d *Disaster) restoreWhenIdle(most core.SeatSet, images []Image) {
 	case othersCut:
 		w.CutFor(simnet.Around("untouched", most, w.Seats()), away)
 	case othersDown:
-		for _, n := range w.nodesIn(^most) {
+		for _, n := range w.NodesIn(^most) {
 			n.keepDown("it misses the rollback")
 		}
 		d.after(away, func() { w.release(^most) })
@@ -334,11 +335,11 @@ func (d *Disaster) restoreWhenIdle(most core.SeatSet, images []Image) {
 // that could release a promise or a vote.
 func (w *World) NoBallotInUse() bool {
 	return !slices.ContainsFunc(w.Nodes, func(n *Node) bool {
-		if !n.isRunning() {
+		if !n.IsRunning() {
 			return false
 		}
 		s := n.Replica.Status(n.ClockFn())
-		return s.Role >= core.RoleCandidate || s.Log.Queued > 0 || len(n.Jobs)+n.pendingResults > 0 || n.PausedUntil > w.Now
+		return s.Role >= core.RoleCandidate || s.Log.Queued > 0 || len(n.Jobs)+n.PendingResults > 0 || n.PausedUntil > w.Now
 	})
 }
 
@@ -399,13 +400,14 @@ func (w *World) viable(t *Truth) bool {
 	top := core.Instance(0)
 	for _, n := range w.Nodes {
 		if n.Ledger.Genesis != nil && n.fits(t) {
-			top = max(top, n.position())
+			top = max(top, n.Position())
 			able = able.With(n.Seat)
 		}
 	}
 	c := t.Ghost.Configuration(top + 1)
 	for _, n := range w.Nodes {
-		if c.Voter(n.Seat).Incarnation != n.Ledger.Incarnation || n.Ledger.RolledBack && n.vote() == core.VoteForgotten || n.disputes(t) || n.reportsOldCopy() {
+		if c.Voter(n.Seat).Incarnation != n.Ledger.Incarnation ||
+			n.Ledger.RolledBack && n.Vote() == core.VoteForgotten || n.disputes(t) || n.reportsOldCopy() {
 			able &^= n.Self()
 		}
 	}
@@ -415,7 +417,8 @@ func (w *World) viable(t *Truth) bool {
 // disputes reports whether the node has accepted a value other than the one that t has chosen, and
 // refuses to replace it. Such a node helps t only after a serving master has superseded it.
 func (n *Node) disputes(t *Truth) bool {
-	return n.Truth == t && n.isRunning() && n.Ledger.Genesis != nil && len(n.Replica.Status(n.ClockFn()).ConflictingPeers) > 0 && n.Ledger.ConflictsWith(t.Ghost, n.position())
+	return n.Truth == t && n.IsRunning() && n.Ledger.Genesis != nil &&
+		len(n.Replica.Status(n.ClockFn()).ConflictingPeers) > 0 && n.Ledger.ConflictsWith(t.Ghost, n.Position())
 }
 
 // observe chooses the history to which the cluster must converge, and ends the disaster once it has.
@@ -426,7 +429,7 @@ func (d *Disaster) observe() {
 		return
 	}
 	for _, t := range slices.Backward(w.Truths) {
-		if t.sameCluster(w.Truth) && !w.viable(w.Truth) && w.viable(t) {
+		if t.SameCluster(w.Truth) && !w.viable(w.Truth) && w.viable(t) {
 			w.lead(t)
 		}
 	}
@@ -435,16 +438,16 @@ func (d *Disaster) observe() {
 		d.settledAt = t.Ghost.Prefix
 	}
 	behind := func(n *Node) bool {
-		lacksVote := w.Voters().Has(n.Seat) && (!n.Ledger.Votes() || n.vote() != core.VoteCounts)
+		lacksVote := w.Voters().Has(n.Seat) && (!n.Ledger.Votes() || n.Vote() != core.VoteCounts)
 		awaited := d.returning.Has(n.Seat) && !w.Voters().Has(n.Seat)
-		return n.Truth != t || n.position() < d.settledAt || lacksVote || awaited
+		return n.Truth != t || n.Position() < d.settledAt || lacksVote || awaited
 	}
-	if d.settledAt == 0 || t.Ghost.Changing() || slices.ContainsFunc(w.Live.present(), behind) {
+	if d.settledAt == 0 || t.Ghost.Changing() || slices.ContainsFunc(w.RequiredNodes(), behind) {
 		return
 	}
-	w.traceCluster(trace.World, -1, "the cluster has recovered from the disaster")
+	w.TraceCluster(trace.World, -1, "the cluster has recovered from the disaster")
 	d.returning = 0
-	w.Coverage.hitIf(len(w.Truths) == 1, MarkRelearned)
+	w.Coverage.HitIf(len(w.Truths) == 1, MarkRelearned)
 	d.phase = noDisaster
 }
 
@@ -454,7 +457,7 @@ func (d *Disaster) observe() {
 func (w *World) endSecondMajority() {
 	for _, master := range w.Nodes {
 		t := master.Truth
-		if t == w.Truth || !t.sameCluster(w.Truth) || !master.isRunning() || w.Truth.Leases.Holder == core.NoSeat {
+		if t == w.Truth || !t.SameCluster(w.Truth) || !master.IsRunning() || w.Truth.Leases.Holder == core.NoSeat {
 			continue
 		}
 		s := master.Replica.Status(master.ClockFn())
@@ -469,10 +472,10 @@ func (w *World) endSecondMajority() {
 	}
 }
 
-// assist performs the steps of the liveness phase that follow from a disaster. It restarts the nodes
+// Assist performs the steps of the liveness phase that follow from a disaster. It restarts the nodes
 // that the network keeps apart from World.Truth although they fit it. If no history has a majority
 // of voters left, the operator recovers the cluster. The operator also attends to fenced nodes.
-func (d *Disaster) assist() {
+func (d *Disaster) Assist() {
 	w := d.w
 	d.observe()
 	if !d.struck {
@@ -485,8 +488,8 @@ func (d *Disaster) assist() {
 	}
 	// A node that was not a member when the cluster converged may have been added since, with the
 	// history that the disaster had cut off. Such a node may also reveal the rollback to a sole voter.
-	unsettled := func(n *Node) bool { return n.Truth.sameCluster(w.Truth) && (n.Truth != w.Truth || n.reportsOldCopy()) }
-	if !d.Active() && slices.ContainsFunc(w.Live.present(), unsettled) {
+	unsettled := func(n *Node) bool { return n.Truth.SameCluster(w.Truth) && (n.Truth != w.Truth || n.reportsOldCopy()) }
+	if !d.Active() && slices.ContainsFunc(w.RequiredNodes(), unsettled) {
 		d.phase = disasterAftermath
 		d.settledAt = 0
 	}

@@ -34,7 +34,7 @@ func (n *Node) SetDisk(d *simdisk.Mem, holds *oracle.Ledger) {
 	*n.Ledger = *holds
 	n.Disk = d
 	n.FullUntil = 0
-	n.Verified = VerifiedStore{}
+	w.Checks.DiskChanged(n)
 	n.Damaged = holds.Damaged
 	n.Corrupted = false
 	n.lostWrite = nil
@@ -103,16 +103,16 @@ func (n *Node) diskIsNew() bool { return n.DiskChanges > 0 && n.Ledger.Hard.Comm
 func (w *World) endExemptions() {
 	for _, n := range w.Nodes {
 		whole := n.Exemption == ExemptRolledBack && !n.Ledger.Hard.Promised.Less(n.Forgot.B) && n.Ledger.Hard.Commit >= n.Forgot.Through
-		if whole && n.vote() == core.VoteCounts && !w.Truth.Ghost.Changing() {
+		if whole && n.Vote() == core.VoteCounts && !w.Truth.Ghost.Changing() {
 			n.Exemption = NotExempt
 			w.Line(trace.Fault, n.Id(), "votes again and is no longer exempt from liveness")
 		}
 	}
 }
 
-// vote returns the voting status that the node's process reports, or VoteUnknown if the node is
+// Vote returns the voting status that the node's process reports, or VoteUnknown if the node is
 // down.
-func (n *Node) vote() core.Vote {
+func (n *Node) Vote() core.Vote {
 	if !n.Up || n.Replica == nil {
 		return core.VoteUnknown
 	}
@@ -123,7 +123,7 @@ func (n *Node) vote() core.Vote {
 func (w *World) votersChanged(t *Truth) func(*oracle.Configuration) {
 	return func(c *oracle.Configuration) {
 		ids := w.memberIDs(c)
-		w.traceCluster(trace.World, -1, "instance %d is chosen: the member IDs from instance %d are %v", c.At, c.From, ids)
+		w.TraceCluster(trace.World, -1, "instance %d is chosen: the member IDs from instance %d are %v", c.At, c.From, ids)
 		t.Steps.Changed(c.At, c.From, ids)
 		if t.Ghost != nil && c.Seats == t.Ghost.Configuration(c.At).Seats {
 			w.Counts[config.FaultReadmitted]++
@@ -161,7 +161,7 @@ func SwapDisks(w *World, n *Node, span int64) {
 	w.Nemesis.swaps++
 	w.Counts[config.FaultSwap]++
 	w.Kill(true, s.one, s.two)
-	w.traceCluster(trace.Fault, -1, "the disks of n%d and n%d are swapped", s.one.Seat, s.two.Seat)
+	w.TraceCluster(trace.Fault, -1, "the disks of n%d and n%d are swapped", s.one.Seat, s.two.Seat)
 	s.one.Disk, s.two.Disk = s.two.Disk, s.one.Disk
 	w.Nemesis.swapped = s
 	w.Push(Event{At: w.Now + span, Kind: EvScript, Run: w.swapBack})
@@ -173,7 +173,7 @@ func (w *World) swapBack() {
 	if s == nil {
 		return
 	}
-	w.traceCluster(trace.Fault, -1, "n%d and n%d have their own disks again", s.one.Seat, s.two.Seat)
+	w.TraceCluster(trace.Fault, -1, "n%d and n%d have their own disks again", s.one.Seat, s.two.Seat)
 	s.one.Disk, s.two.Disk = s.two.Disk, s.one.Disk
 	w.Nemesis.swapped = nil
 }

@@ -72,7 +72,7 @@ func (f *storeFile) WriteAt(p []byte, off int64) (int, error) {
 
 // Truncate implements disk.File.
 func (f *storeFile) Truncate(size int64) error {
-	f.n.StoreTruncated = true
+	f.n.W.Checks.StoreTruncated(f.n)
 	return f.File.Truncate(size)
 }
 
@@ -178,8 +178,9 @@ var FreeBytesWhenFull = [...]int64{0, 100, 512, 4096, 4097, 8192, 20_000, 60_000
 // must tolerate the full disk and resume by itself afterwards.
 func (n *Node) Fill(span int64) {
 	w := n.W
-	n.fills++
-	left := FreeBytesWhenFull[w.Choose(choice.Identity{A: n.Id(), N: n.fills}, choice.DecideFull, choice.Always(len(FreeBytesWhenFull)-1))]
+	n.Fills++
+	left := FreeBytesWhenFull[w.Choose(choice.Identity{A: n.Id(), N: n.Fills}, choice.DecideFull,
+		choice.Always(len(FreeBytesWhenFull)-1))]
 	n.FullUntil = max(n.FullUntil, w.Now+span)
 	n.Disk.SetCapacity(n.Disk.Used() + left + 1)
 	d := n.Disk

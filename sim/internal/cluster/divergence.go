@@ -35,7 +35,8 @@ func (m *Nemesis) drawDivergence(slot uint32) {
 // mayDiverge reports whether the remaining nodes could identify the correct state and rebuild n if
 // n diverged now.
 func (w *World) mayDiverge(n *Node) bool {
-	return !w.Healed && n.Ledger.Votes() && !n.Damaged && w.Budget.diverged() == 0 && w.Budget.Recoverable(w.Budget.Unavailable().With(n.Seat), n, LosesNothing)
+	return !w.Healed && n.Ledger.Votes() && !n.Damaged && w.Budget.Diverged() == 0 &&
+		w.Budget.Recoverable(w.Budget.Unavailable().With(n.Seat), n, LosesNothing)
 }
 
 // maybeDiverge returns the value that the node's store applies in place of the chosen value v. If

@@ -28,15 +28,15 @@ var PermanentFaults = []permanentFault{
 	{"deaf", func(w *World, n, _ *Node, _ int64) { w.cutPermanently(simnet.Between("left out", w.Seats(), n.Self())) }},
 	{"mute", func(w *World, n, _ *Node, _ int64) { w.cutPermanently(simnet.Between("left out", n.Self(), w.Seats())) }},
 	{"at the end of a bridge", func(w *World, n, m *Node, _ int64) {
-		w.cutPermanently(simnet.Around("left out", n.Self(), w.present()&^m.Self()|n.Self()))
+		w.cutPermanently(simnet.Around("left out", n.Self(), w.NotExcluded()&^m.Self()|n.Self()))
 	}},
 	{"hearing one", func(w *World, n, m *Node, _ int64) {
-		w.cutPermanently(simnet.Between("left out", n.Self(), w.present()))
-		w.cutPermanently(simnet.Between("left out", w.present()&^m.Self(), n.Self()))
+		w.cutPermanently(simnet.Between("left out", n.Self(), w.NotExcluded()))
+		w.cutPermanently(simnet.Between("left out", w.NotExcluded()&^m.Self(), n.Self()))
 	}},
 	{"heard by one", func(w *World, n, m *Node, _ int64) {
-		w.cutPermanently(simnet.Between("left out", w.present(), n.Self()))
-		w.cutPermanently(simnet.Between("left out", n.Self(), w.present()&^m.Self()))
+		w.cutPermanently(simnet.Between("left out", w.NotExcluded(), n.Self()))
+		w.cutPermanently(simnet.Between("left out", n.Self(), w.NotExcluded()&^m.Self()))
 	}},
 	{"deaf for one", func(w *World, n, m *Node, _ int64) { w.cutPermanently(simnet.Between("left out", m.Self(), n.Self())) }},
 	{"mute for one", func(w *World, n, m *Node, _ int64) { w.cutPermanently(simnet.Between("left out", n.Self(), m.Self())) }},
@@ -59,7 +59,7 @@ var FlapIntervals = []int64{1, 4, 8, 11, 15, 25}
 // It selects only nodes that the cluster can do without. It does nothing before the first instance
 // is chosen, because bootstrapping needs every node.
 func (w *World) ExcludeNodes() {
-	if !w.Opts.LeaveOut || w.Truth.Ghost.Prefix == 0 || w.Live.site.name != "" {
+	if !w.Opts.LeaveOut || w.Truth.Ghost.Prefix == 0 || w.lostSite.name != "" {
 		return
 	}
 	out := w.Budget.Unavailable()
@@ -79,7 +79,7 @@ func (w *World) ExcludeNodes() {
 			apart = append(apart, func() { w.applyPermanentFault(k, n) })
 			continue
 		}
-		w.traceCluster(trace.Fault, int(n.Seat), "n%d stays down", n.Seat)
+		w.TraceCluster(trace.Fault, int(n.Seat), "n%d stays down", n.Seat)
 		n.StaysDown = true
 		if n.Up {
 			n.Deaths++
@@ -104,15 +104,15 @@ func (w *World) applyPermanentFault(k uint32, n *Node) {
 	}
 	member := members[w.Choose(choice.Identity{N: k}, choice.DecideLeftOutPeer, choice.Always(len(members)))%len(members)]
 	interval := FlapIntervals[w.Choose(choice.Identity{N: k, M: 1}, choice.DecideLeftOutMode, choice.Always(len(FlapIntervals)-1))]
-	w.traceCluster(trace.Fault, int(n.Seat), "n%d stays faulty: %s (peer n%d)", n.Seat, mode.Name, member.Seat)
+	w.TraceCluster(trace.Fault, int(n.Seat), "n%d stays faulty: %s (peer n%d)", n.Seat, mode.Name, member.Seat)
 	if c != 0 {
 		w.Counts[config.FaultLeftOutPartly]++
 	}
 	mode.apply(w, n, member, interval*int64(w.Opts.Lease)/10)
 }
 
-// present returns the set of nodes that are not excluded.
-func (w *World) present() (set core.SeatSet) {
+// NotExcluded returns the set of nodes that are not excluded.
+func (w *World) NotExcluded() (set core.SeatSet) {
 	for _, n := range w.Nodes {
 		if !n.Excluded {
 			set = set.With(n.Seat)
@@ -141,5 +141,5 @@ func (w *World) cutPermanently(c *simnet.Cut) {
 	w.permanentCuts = append(w.permanentCuts, c)
 }
 
-// lossy reports whether the node is excluded and its links drop messages at random.
-func (n *Node) lossy() bool { return n.Excluded && n.W.Net.Broken(n.Seat) }
+// Lossy reports whether the node is excluded and its links drop messages at random.
+func (n *Node) Lossy() bool { return n.Excluded && n.W.Net.Broken(n.Seat) }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
@@ -27,9 +26,9 @@ type origin struct {
 	born   int64         // simulated time of the split
 }
 
-// sharedWith returns the last instance up to which two histories are the same, which is unbounded
+// SharedWith returns the last instance up to which two histories are the same, which is unbounded
 // if t is other.
-func (t *Truth) sharedWith(other *Truth) core.Instance {
+func (t *Truth) SharedWith(other *Truth) core.Instance {
 	shared := ^core.Instance(0)
 	for t != other {
 		if t.Number < other.Number {
@@ -41,9 +40,9 @@ func (t *Truth) sharedWith(other *Truth) core.Instance {
 	return shared
 }
 
-// sameCluster reports whether two histories have the same genesis, which is the case unless a
+// SameCluster reports whether two histories have the same genesis, which is the case unless a
 // recovery lies between them.
-func (t *Truth) sameCluster(other *Truth) bool {
+func (t *Truth) SameCluster(other *Truth) bool {
 	return t == other || t.Ghost.Genesis.Cluster == other.Ghost.Genesis.Cluster
 }
 
@@ -58,8 +57,8 @@ func (w *World) ledgers() []*oracle.Ledger {
 // addHistory registers t, which was split from parent after the given instance.
 func (w *World) addHistory(t, parent *Truth, shared core.Instance) {
 	t.origin = origin{Number: len(w.Truths), parent: parent, shared: shared, born: w.Now}
-	t.submissions = parent.submissions.Fork()
-	t.orders = parent.orders
+	t.Submissions = parent.Submissions.Fork()
+	t.Orders = parent.Orders
 	t.Proposals.OnNew = w.Coverage.Proposed
 	w.Truths = append(w.Truths, t)
 }
@@ -69,7 +68,7 @@ func (w *World) addHistory(t, parent *Truth, shared core.Instance) {
 // may follow when they start.
 func (w *World) fork(old *Truth) {
 	shared := old.Ghost.Override.Instance - 1
-	w.traceCluster(trace.World, -1, "history %d forks from history %d at instance %d", len(w.Truths), old.Number, shared+1)
+	w.TraceCluster(trace.World, -1, "history %d forks from history %d at instance %d", len(w.Truths), old.Number, shared+1)
 	w.Coverage.Hit(MarkForked)
 	t := &Truth{Steps: old.Steps.Fork(shared), Ballots: old.Ballots, HandOvers: old.HandOvers, Members: old.Members, Abstains: old.Abstains,
 		Wishes: old.Wishes, Leases: oracle.Leases{Holder: core.NoSeat}, Cache: old.Cache,
@@ -83,7 +82,7 @@ func (w *World) fork(old *Truth) {
 	w.addHistory(t, old, shared)
 	for _, n := range w.Nodes {
 		n.diskChangedAt = min(n.diskChangedAt, shared)
-		if n.Truth == old && n.isRunning() && n.position() <= shared && !n.Replica.Status(n.ClockFn()).Install.Running {
+		if n.Truth == old && n.IsRunning() && n.Position() <= shared && !n.Replica.Status(n.ClockFn()).Install.Running {
 			n.Truth = t
 			n.Ledger.Join(t.Ghost)
 		} else {
@@ -103,7 +102,7 @@ func (w *World) lead(t *Truth) {
 	if t == w.Truth {
 		return
 	}
-	w.traceCluster(trace.World, -1, "the cluster must converge to history %d", t.Number)
+	w.TraceCluster(trace.World, -1, "the cluster must converge to history %d", t.Number)
 	w.Truth = t
 	for _, n := range w.Nodes {
 		if n.Ledger.Genesis == nil && n.fits(t) {
@@ -111,14 +110,15 @@ func (w *World) lead(t *Truth) {
 		}
 	}
 	w.Disaster.beginAftermath()
-	w.Live.restart()
+	w.Live.Restart()
 }
 
-func (n *Node) isRunning() bool { return n.Up && n.Replica != nil }
+// IsRunning reports whether the node has a process that has opened its files.
+func (n *Node) IsRunning() bool { return n.Up && n.Replica != nil }
 
-// position returns the last instance that the node knows to be chosen.
-func (n *Node) position() core.Instance {
-	if !n.isRunning() {
+// Position returns the last instance that the node knows to be chosen.
+func (n *Node) Position() core.Instance {
+	if !n.IsRunning() {
 		return max(n.Ledger.Hard.Commit, n.Ledger.InStore)
 	}
 	s := n.Replica.Status(n.ClockFn())
@@ -131,7 +131,7 @@ func (n *Node) fits(t *Truth) bool {
 		cluster := n.dataCluster()
 		return cluster.IsZero() || cluster == t.Ghost.Genesis.Cluster
 	}
-	return n.Truth == t || n.Truth.sameCluster(t) && n.position() <= n.Truth.sharedWith(t)
+	return n.Truth == t || n.Truth.SameCluster(t) && n.Position() <= n.Truth.SharedWith(t)
 }
 
 // dataCluster returns the cluster to which the node's files belong, or zero if that is unknown. A node
@@ -140,19 +140,19 @@ func (n *Node) dataCluster() core.Incarnation {
 	switch {
 	case n.Ledger.Genesis != nil:
 		return n.Ledger.Genesis.Cluster
-	case n.isRunning():
+	case n.IsRunning():
 		return n.Replica.Status(n.ClockFn()).Protocol.Setting.Members.Cluster
 	default:
 		return core.Incarnation{}
 	}
 }
 
-// unmerged is like oracle.Ledger.Unmerged, but also handles a node that has only a store.
-func (n *Node) unmerged(successor *Truth, chosenOnly bool) core.Instance {
+// Unmerged is like oracle.Ledger.Unmerged, but also handles a node that has only a store.
+func (n *Node) Unmerged(successor *Truth, chosenOnly bool) core.Instance {
 	if n.Ledger.Genesis == nil {
-		return oracle.UnmergedInStore(n.Truth.Ghost, successor.Ghost, n.position())
+		return oracle.UnmergedInStore(n.Truth.Ghost, successor.Ghost, n.Position())
 	}
-	return n.Ledger.Unmerged(successor.Ghost, n.position(), chosenOnly)
+	return n.Ledger.Unmerged(successor.Ghost, n.Position(), chosenOnly)
 }
 
 // join moves a node whose process is just starting, or whose disk is empty, to history t.
@@ -167,7 +167,7 @@ func (n *Node) join(t *Truth) {
 	t.Steps.Wiped(n.Seat)
 	t.Commits.Restarted(n.Seat)
 	t.Applies.Recovered(n.Seat, 0)
-	n.Verified = VerifiedStore{}
+	n.W.Checks.DiskChanged(n)
 	n.diskChangedAt = min(n.diskChangedAt, t.Ghost.Prefix)
 	n.W.discardMessagesFrom(n)
 }
@@ -224,18 +224,20 @@ func (n *Node) discardInputs(discard func(*core.Envelope) bool) {
 // which the histories differ. Only the master finds that conflict, in the recipient's own messages.
 func (w *World) delivers(env *core.Envelope) bool {
 	from, to := w.Nodes[env.From], w.Nodes[env.To]
-	if from.Truth == to.Truth || !from.Truth.sameCluster(to.Truth) {
+	if from.Truth == to.Truth || !from.Truth.SameCluster(to.Truth) {
 		return true
 	}
-	shared := from.Truth.sharedWith(to.Truth)
-	if env.Msg.Kind() == core.KindAccept && from.Truth.barriersBetween(to.position(), env.History.Commit) >= env.History.Lineage.Len() {
+	shared := from.Truth.SharedWith(to.Truth)
+	if env.Msg.Kind() == core.KindAccept && from.Truth.barriersBetween(to.Position(),
+		env.History.Commit) >= env.History.Lineage.Len() {
 		return false
 	}
 	fromMaster := slices.Contains([]core.MessageKind{core.KindAccept, core.KindHeartbeat, core.KindRenew}, env.Msg.Kind())
-	if end := to.position(); fromMaster && end < env.History.Commit && from.Truth.barriersBetween(shared, end)+to.Truth.barriersBetween(shared, end) == 0 {
+	if end := to.Position(); fromMaster && end < env.History.Commit &&
+		from.Truth.barriersBetween(shared, end)+to.Truth.barriersBetween(shared, end) == 0 {
 		return false
 	}
-	return env.History.Commit > shared && to.position() > shared
+	return env.History.Commit > shared && to.Position() > shared
 }
 
 // barriersBetween returns the number of barriers that t has chosen after one instance and up to another.
@@ -248,40 +250,10 @@ func (t *Truth) barriersBetween(after, through core.Instance) (count int) {
 	return count
 }
 
-// CheckOneHistory checks that the value that the node commits or applies at instance i does not come
-// from another history. isValue reports whether its argument is that value.
-func (n *Node) CheckOneHistory(i core.Instance, isValue func(core.Value) bool) (found *oracle.Violation) {
-	for _, other := range n.W.Truths {
-		if other != n.Truth {
-			found = oracle.Earlier(found, oracle.CheckOneHistory(n.Seat, n.Truth.Ghost, other.Ghost, i, isValue))
-		}
-	}
-	return found
-}
-
 // noteSubmitted records in every history that an update was submitted, because a node that holds it
 // may move to another one.
 func (w *World) noteSubmitted(encoded []byte) {
 	for _, t := range w.Truths {
-		t.submissions.Taken(encoded)
+		t.Submissions.Taken(encoded)
 	}
-}
-
-// checkSetAside checks a request to reopen the node. A node with an intact disk may set its files
-// aside only if they conflict with a history that has had a serving master, or if a
-// recovery has kept all of their updates.
-func (n *Node) checkSetAside(request *replica.Reopen) *oracle.Violation {
-	reported := request.Incident != nil && request.Incident.Kind == replica.IncidentWritesLost
-	ownTrouble := n.Damaged || n.Diverged || n.MayStop || n.Exemption != NotExempt || n.Disk.Counters().Full > 0
-	if !request.SetAside || ownTrouble && !reported {
-		return nil
-	}
-	if successor := n.W.successorOf(n.Truth); successor != nil && n.Fenced() {
-		return oracle.CheckJoin(n.Seat, n.unmerged(successor, true))
-	}
-	n.W.Coverage.Hit(MarkSuperseded)
-	conflict := slices.ContainsFunc(n.W.Truths, func(t *Truth) bool {
-		return t.Served && n.Truth.sameCluster(t) && n.Ledger.ConflictsWith(t.Ghost, n.position())
-	})
-	return oracle.CheckSetAside(n.Seat, conflict, reported)
 }

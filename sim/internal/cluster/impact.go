@@ -272,7 +272,7 @@ func (n *Node) recordSkippedMeta(d disk.Disk) {
 		return
 	}
 	newest := b[NewestMeta(b):][:PageSize]
-	if core.Instance(oracle.LittleEndian.Uint64(newest[24:])) != n.openedCheckpoint {
+	if core.Instance(oracle.LittleEndian.Uint64(newest[24:])) != n.OpenedCheckpoint {
 		n.skippedMeta = newest
 	}
 }

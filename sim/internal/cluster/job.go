@@ -6,7 +6,6 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
-	"github.com/openvstorage/arakoon-go/sim/internal/rules"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
@@ -14,12 +13,12 @@ import (
 type RunningJob struct {
 	Job      *replica.Job
 	N        uint32 // sequence number among the node's jobs of this kind
-	issuedAt int64  // simulated time at which the job was issued
+	IssuedAt int64  // simulated time at which the job was issued
 	// crash is the position, counting from 1, of the disk operation before which the node crashes
 	// during this job. It is 0 if no crash is injected.
 	crash int
 	// These fields concern jobs that access the backup destination.
-	leased       bool // the node held the master lease when it issued the job
+	Leased       bool // the node held the master lease when it issued the job
 	hangs        bool // the job does not complete until an outage ends or the job is interrupted
 	interrupted  bool // the job may start only requestsLeft more requests
 	requestsLeft int
@@ -46,7 +45,7 @@ func Writes(k replica.JobKind) bool {
 func (n *Node) scheduleJob(j *replica.Job) {
 	w := n.W
 	n.JobN[j.Kind]++
-	r := &RunningJob{Job: j, N: n.JobN[j.Kind], issuedAt: w.Now}
+	r := &RunningJob{Job: j, N: n.JobN[j.Kind], IssuedAt: w.Now}
 	id := choice.Identity{A: n.Id(), B: uint8(j.Kind), N: r.N}
 	table := w.Durations.Quick
 	if Writes(j.Kind) {
@@ -68,10 +67,10 @@ func (n *Node) scheduleJob(j *replica.Job) {
 		other.Overlapped[j.Kind] = true
 	}
 	n.Jobs = append(n.Jobs, r)
-	w.Report(CheckJobConcurrency(n.Seat, n.Jobs))
+	w.Checks.JobIssued(n)
 	if j.Kind.UsesDestination() {
 		d += n.destinationDelay(id)
-		r.leased = n.Replica.Reads().Leased(n.ClockFn)
+		r.Leased = n.Replica.Reads().Leased(n.ClockFn)
 	}
 	w.Push(Event{At: w.Now + d, Kind: evJob, Node: n.Id(), Life: n.Life, N: r.N, job: r})
 }
@@ -144,18 +143,11 @@ func (n *Node) completeJob(r *RunningJob) {
 	if r.Job.Kind == replica.JobSync {
 		n.W.Stats.Syncs++
 		n.W.Coverage.synced(n)
-		n.W.Checks.Synced(n)
 	}
 	if r.Job.Kind == replica.JobCheckpoint {
 		n.W.Coverage.sliced(n)
-		n.W.Checks.Sliced(n)
 	}
-	n.recordRetentionChange(r.Job.Kind)
-	n.W.Report(n.CheckLogMaintenance(r.Job.Kind))
-	n.W.Checks.Changed(n, r)
-	if r.Job.Kind == replica.JobCheckpoint {
-		n.W.Checks.Checkpointed(n)
-	}
+	n.W.Checks.JobCompleted(n, r)
 	n.deliverResult(r)
 }
 
@@ -172,10 +164,10 @@ func (n *Node) deliverResult(r *RunningJob) {
 		late = w.Choose(choice.Identity{A: n.Id(), B: uint8(r.Job.Kind), N: r.N}, choice.DecideResultDelay, choice.Odds{PPM: lateResultPPM, Outcomes: len(w.Durations.Sync)})
 	}
 	if late == 0 {
-		n.Enqueue(Input{Kind: inFinish, job: r})
+		n.Enqueue(Input{Kind: InFinish, Job: r})
 		return
 	}
-	n.pendingResults++
+	n.PendingResults++
 	w.Push(Event{At: w.Now + w.Durations.Sync[late-1], Kind: evResult, Node: n.Id(), Life: n.Life, N: r.N, job: r})
 }
 
@@ -234,7 +226,7 @@ func (n *Node) DieAs(how string, power bool) {
 	}
 }
 
-// Stopped handles a process that has exited with the fatal error err. If CheckFatalError accepts
+// Stopped handles a process that has exited with the fatal error err. If the checks accept
 // the reason, the process is restarted after a delay, as a supervisor would do. Otherwise the run
 // fails.
 func (n *Node) Stopped(err error) {
@@ -246,8 +238,7 @@ func (n *Node) Stopped(err error) {
 		return
 	}
 	w.TraceExit(trace.FatalError, n.Id(), "exits with an error: %v", err)
-	if v := n.CheckFatalError(err); v != nil {
-		w.Report(v)
+	if !w.Checks.FatalError(n, err, n.stoppedForMissingFunction(err)) {
 		return
 	}
 	w.Coverage.exitedOnError(n)
@@ -261,14 +252,13 @@ func (n *Node) Stopped(err error) {
 func (n *Node) End() {
 	n.Up = false
 	n.IterationScheduled = false
-	n.closing = false
+	n.Closing = false
 	n.fenced = false
 	n.PausedUntil = 0
 	n.ResumeClock()
-	n.dropUnsyncedReminder()
+	n.W.Checks.Exiting(n)
 	n.Replica = nil
 	n.Machine = nil
-	n.LastLocal = 0
 	n.IsMaster = false
 	n.Inbox = nil
 	n.Jobs = nil
@@ -285,14 +275,8 @@ func (n *Node) End() {
 	}
 	n.held = nil
 	n.conns = nil
-	n.connUpdates = nil
-	n.Installed = false
-	n.transfer = rules.Transfer{}
-	n.Chunk = rules.PendingChunk{}
-	n.Source = rules.Source{}
-	n.StoreMaintenance = rules.StoreMaintenance{}
-	n.pendingResults = 0
-	n.ResetFetches()
+	n.ConnUpdates = nil
+	n.PendingResults = 0
 	n.timerAt = Never
 	n.dropRequests()
 }
@@ -301,10 +285,9 @@ func (n *Node) End() {
 // are too small for a complete sync, so that a power loss usually finds unsynced writes.
 var CrashOps = [...]int{0, 1, 1, 1, 1, 2, 3, 5, 8, 13}
 
-// execute runs a job, possibly with an injected misread, and records it in n.running for the
-// checks.
+// execute runs a job, possibly with an injected misread, and records it in n.LastJob.
 func (n *Node) execute(r *RunningJob) {
-	n.running = r
+	n.LastJob = r
 	n.misread(choice.Identity{A: n.Id(), B: uint8(r.Job.Kind), N: r.N})
 	r.Job.Run()
 	n.endMisread()
@@ -322,14 +305,5 @@ func (n *Node) runJobsPartially(id choice.Identity) {
 		if r.Job.Kind != replica.JobApply {
 			n.execute(r)
 		}
-	}
-}
-
-// dropUnsyncedReminder stops the checks from expecting the node to remember a detected disk
-// rollback. It is called when a process exits, and applies only if the log still has queued writes,
-// because the record of the rollback may be among them.
-func (n *Node) dropUnsyncedReminder() {
-	if n.Ledger.HeldAtRollback != nil && n.Replica != nil && n.Replica.Status(n.Clk.At(n.W.Now)).Log.Queued > 0 {
-		n.Ledger.HeldAtRollback = nil
 	}
 }

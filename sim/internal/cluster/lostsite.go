@@ -37,8 +37,8 @@ func (w *World) loseSite() {
 	if site&w.Voters() == 0 || !w.Opts.CanElect(w.Voters(), site) {
 		return
 	}
-	w.Live.site = lostSite{name: w.Opts.Datacentre(core.Seat(c - 1))}
-	w.traceCluster(trace.Fault, -1, "%s is permanently lost", w.Live.site.name)
+	w.lostSite = lostSite{name: w.Opts.Datacentre(core.Seat(c - 1))}
+	w.TraceCluster(trace.Fault, -1, "%s is permanently lost", w.lostSite.name)
 	w.Counts[config.FaultLoseSite]++
 	for _, n := range w.Nodes {
 		n.Excluded = site.Has(n.Seat)
@@ -46,17 +46,16 @@ func (w *World) loseSite() {
 	w.cutPermanently(simnet.Around("left out", site, w.Seats()))
 }
 
-// waive asks the master to stop waiting for the lost datacentre. Once the master confirms, all
+// waiveLostSite asks the master to stop waiting for the lost datacentre. Once the master confirms, all
 // remaining nodes are restarted. The request is repeated only if a new master recovers an older,
 // unfinished request to wait for the datacentre again.
-func (l *Liveness) waive() {
-	w := l.W
-	if l.site.name == "" {
+func (w *World) waiveLostSite() {
+	if w.lostSite.name == "" {
 		return
 	}
-	for _, n := range l.present() {
-		if n.leads() && (!l.site.waived || n.isRestoring(l.site.name)) {
-			w.SendAdmin(n, Waive(l.site.name, true), func(r *Request) { l.onWaived(r.Outcome == Success) })
+	for _, n := range w.RequiredNodes() {
+		if n.Leads() && (!w.lostSite.waived || n.isRestoring(w.lostSite.name)) {
+			w.SendAdmin(n, Waive(w.lostSite.name, true), func(r *Request) { w.onWaived(r.Outcome == Success) })
 		}
 	}
 }
@@ -69,19 +68,16 @@ func (n *Node) isRestoring(datacentre string) bool {
 	return s.Setting.Has(datacentre) && slices.Contains(s.Awaited, datacentre)
 }
 
-func (l *Liveness) onWaived(done bool) {
-	if !done || l.site.waived {
+func (w *World) onWaived(done bool) {
+	if !done || w.lostSite.waived {
 		return
 	}
-	l.site.waived = true
-	l.acked = false
-	l.marker = nil
-	l.W.Coverage.Hit(MarkSiteLost)
-	for _, n := range l.present() {
-		l.W.Restart(n)
+	w.lostSite.waived = true
+	w.Coverage.Hit(MarkSiteLost)
+	for _, n := range w.RequiredNodes() {
+		w.Restart(n)
 	}
-	l.from = l.W.Now
-	l.Deadline = l.from + l.W.recoveryTime()
+	w.Live.SiteWaived()
 }
 
 // restoreSite makes updates wait for a lost datacentre again, shortly after the datacentre has

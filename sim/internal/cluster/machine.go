@@ -60,8 +60,7 @@ func (m *machine) Apply(t core.Transition, wanted bool) ([]any, error) {
 		return nil, err
 	}
 	w.Stats.Applied++
-	w.Checks.Applied(m.n, i, v, m.Chain())
-	w.Checks.Counted(m.n, i, m.Dirty())
+	w.Checks.Applied(m.n, i, v, m.Chain(), m.Dirty())
 	return results, nil
 }
 
@@ -69,7 +68,7 @@ func (m *machine) Apply(t core.Transition, wanted bool) ([]any, error) {
 func (m *machine) Digests() []core.Digest {
 	marks := m.Store.Digests()
 	for _, mark := range marks {
-		m.n.W.Checks.Marked(m.n, mark)
+		m.n.W.Checks.Digested(m.n, mark)
 	}
 	return marks
 }
@@ -93,8 +92,19 @@ func (m *machine) Adopt(i core.Incoming) error {
 	return m.Store.Adopt(i)
 }
 
-// watchedImport wraps a snapshot import in order to check that no conflicting job runs when it
-// finishes.
+// Discard implements core.StateMachine.
+func (m *machine) Discard() error {
+	newest, _ := m.Checkpoints()
+	if err := m.Store.Discard(); err != nil {
+		return err
+	}
+	m.n.W.Stats.Discards++
+	m.n.Storeless = true
+	m.n.W.Checks.StoreDiscarded(m.n, newest)
+	return nil
+}
+
+// watchedImport wraps a snapshot import in order to report its last step to the checks.
 type watchedImport struct {
 	core.Import
 	n *Node
@@ -102,7 +112,7 @@ type watchedImport struct {
 
 // Finish implements core.Import.
 func (i watchedImport) Finish() error {
-	i.n.W.Report(CheckImportExclusive(i.n.Seat, i.n.running))
+	i.n.W.Checks.FinishingImport(i.n)
 	return i.Import.Finish()
 }
 

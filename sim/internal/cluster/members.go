@@ -75,7 +75,7 @@ func (b *LossBudget) MayChangeMembers(o *MemberChange) bool {
 // ChangeMembers submits the membership change o and retries it until it completes. A node that is
 // to join is powered on first.
 func (w *World) ChangeMembers(o *MemberChange) {
-	w.traceCluster(trace.Fault, int(config.SeatOf(o.Node.Name)), "operator requests: %s", o)
+	w.TraceCluster(trace.Fault, int(config.SeatOf(o.Node.Name)), "operator requests: %s", o)
 	if o.Op != core.MemberOpRemove {
 		w.Named(o.Node.Name).switchOn()
 	}
@@ -92,7 +92,7 @@ func (w *World) retryChange(o *MemberChange) {
 	w.Push(Event{At: w.Now + int64(w.Opts.Lease)/10, Kind: EvScript, Run: func() { w.retryChange(o) }})
 	o.tries++
 	for k := range w.Nodes {
-		if n := w.Nodes[(k+o.tries)%len(w.Nodes)]; n.IsMaster && !o.waiting && w.Live.quiescence.since == 0 {
+		if n := w.Nodes[(k+o.tries)%len(w.Nodes)]; n.IsMaster && !o.waiting && !w.Live.ExpectsIdle() {
 			o.waiting = true
 			ask := func(r *replica.Replica, now core.Time, tag any) { r.ChangeMembers(now, o.MemberRequest, tag) }
 			w.SendAdmin(n, ask, func(r *Request) { w.onChangeResponse(o, r) })
@@ -121,7 +121,7 @@ func (w *World) onChangeResponse(o *MemberChange, r *Request) {
 // power immediately, to verify that the cluster no longer depends on it.
 func (w *World) onChangeDone(o *MemberChange, reporter core.Seat) {
 	in, out := o.voters()
-	w.traceCluster(trace.Fault, int(reporter), "n%d confirms the change: %s", reporter, o)
+	w.TraceCluster(trace.Fault, int(reporter), "n%d confirms the change: %s", reporter, o)
 	w.Report(w.Nodes[reporter].Truth.Ghost.CheckChangeDone(reporter, w.seatsOf(in), w.seatsOf(out)))
 	if out == "" {
 		return
@@ -167,14 +167,6 @@ func MidChangeWords(*config.Options, choice.Identity) []string {
 		words = append(words, f.String())
 	}
 	return words
-}
-
-// traced is called for each action of the TLA+ specification that the node's process performs.
-func (n *Node) traced(e core.Event) {
-	n.W.Checks.Traced(n, &e)
-	if g := n.Truth.Ghost; g.Changing() && (e.Action == core.ActSwitch || e.Action == core.ActSetting) && e.Commit+1 >= g.Newest().At {
-		n.maybeFaultMidChange()
-	}
 }
 
 // maybeFaultMidChange may inject a fault at the current step of a membership change. A partition

@@ -35,7 +35,7 @@ func (m *Nemesis) Begin() {
 // adding a class does not change the decisions for the others.
 func (m *Nemesis) slot(n uint32) {
 	w := m.W
-	w.Checks.Overdue()
+	w.Checks.SlotBegins()
 	w.endExemptions()
 	m.drawAdminOp(n)
 	m.drawDivergence(n)
@@ -100,7 +100,7 @@ func (w *World) Inject(what config.Fault, who *Node, span int64) {
 	if !f.CountsItself {
 		w.Counts[what]++
 	}
-	w.traceCluster(trace.Fault, int(who.Seat), "fault %v n%d for %s", what, who.Seat, FormatTime(span))
+	w.TraceCluster(trace.Fault, int(who.Seat), "fault %v n%d for %s", what, who.Seat, FormatTime(span))
 	f.Inject(w, who, span)
 }
 
@@ -175,7 +175,7 @@ func (w *World) Seats() (all core.SeatSet) {
 // healPermanently stops fault injection for the rest of the run. If faults are already paused, the
 // pause becomes permanent.
 func (w *World) healPermanently() {
-	w.inQuietPeriod = false
+	w.InQuietPeriod = false
 	if !w.Healed {
 		w.Heal()
 	}
@@ -184,7 +184,7 @@ func (w *World) healPermanently() {
 // Heal stops all faults and starts the liveness phase, in which the cluster must recover. A
 // minority of nodes may stay faulty.
 func (w *World) Heal() {
-	w.traceCluster(trace.World, -1, "all faults end")
+	w.TraceCluster(trace.World, -1, "all faults end")
 	w.Healed = true
 	w.swapBack()
 	w.Disaster.heal()
@@ -211,7 +211,7 @@ func (w *World) Heal() {
 			w.Push(Event{At: w.Now, Kind: EvStart, Node: n.Id()})
 		}
 	}
-	w.Live.begin()
+	w.Live.Begin()
 }
 
 // ObserveSend inspects a message that n is sending and triggers the faults that are tied to

@@ -34,7 +34,8 @@ func (r netRun) Receive(env *core.Envelope) {
 		return
 	}
 	r.w.TraceMessage(uint8(env.To), "recv", env)
-	r.w.Coverage.Received(env)
+	r.w.Coverage.received(env)
+	r.w.Checks.Received(r.w.Nodes[env.To], env)
 	r.w.Nodes[env.To].Enqueue(Input{Kind: InMessage, Env: *env})
 }
 

@@ -2,13 +2,14 @@ package cluster
 
 import (
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// New returns a World at simulated time 0 with no events scheduled. It calls newObserver to create
-// the Observer that runs the checks.
-func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults, newObserver func(*World) Observer) *World {
+// New returns a World at simulated time 0 with no events scheduled. The caller must set Checks and
+// Live before it runs the World.
+func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults) *World {
 	lease := opts.Lease
 	opts.Trim()
 	w := &World{Opts: opts, faults: faults, Seed: seed, Rec: choice.Recorder{Next: d}, Hash: choice.FnvOffset,
@@ -17,9 +18,8 @@ func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults, new
 			Redial: choice.RedialDelays(lease), Silence: choice.HalfOpenDurations(lease), Replay: choice.ReplayDelays(lease), Haunt: choice.StaleResponseDelays(lease), Crawl: choice.SlowJobDelays(lease)}}
 	w.Nemesis = Nemesis{W: w}
 	w.Disaster = Disaster{w: w}
-	w.Live = Liveness{W: w}
 	w.Bulk = &Bulk{W: w}
-	w.Destination = newDestination(w)
+	w.Destination = &Destination{w: w, objects: archive.Memory{}}
 	w.Budget = LossBudget{W: w}
 	w.History = History{W: w}
 	w.Coverage = NewCoverage(w)
@@ -32,7 +32,6 @@ func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults, new
 	for _, n := range w.Nodes {
 		n.Truth = w.Truth
 	}
-	w.Checks = newObserver(w)
 	w.Truth.Proposals.OnNew = w.Coverage.Proposed
 	w.Truth.Ghost.Changed = w.votersChanged(w.Truth)
 	return w

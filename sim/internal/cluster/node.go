@@ -13,73 +13,42 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
-	"github.com/openvstorage/arakoon-go/sim/internal/rules"
 	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
 // Node is one simulated machine. It has a disk and a clock, which survive restarts, and runs at
-// most one process at a time. Its Life field counts the processes started so far.
+// most one process at a time. The state of the checks on a node is in package check.
 type Node struct {
-	W    *World
-	Seat core.Seat
-	simnet.Process
+	W              *World
+	Seat           core.Seat // index in World.Nodes
+	simnet.Process           // whether a process is running, and how many have been started
+
+	// The hardware and the ground truth about it.
+	Disk    *simdisk.Mem     // survives restarts until a fault or an operator replaces it
+	Tap     *tap             // the latest process's view of Disk, which records its log writes
+	Ledger  *oracle.Ledger   // durable contents of the log on Disk
+	Truth   *Truth           // the history to which Disk belongs
+	Clk     Clock            // monotonic clock, whose base differs for each process
+	ClockFn func() core.Time // reads Clk at the current simulated time
+	cache   *tree.Cache      // page cache of the store, which all processes reuse
+
+	// A node does not start while StaysDown, Off or absent is set.
+	Excluded  bool // stays faulty while the rest of the cluster must recover
+	StaysDown bool // stays down while the rest of the cluster must recover
+	Off       bool // removed from the cluster and powered off
+	absent    bool // kept down by a disaster
+
+	processState
+	nodeCounters
+
+	// Each of these groups holds the state of one family of faults.
 	timingState
 	diskFaultState
 	divergenceState
-	discardState
 	diskChangeState
-	imageCheckState
-	processCheckState
-	functions
+	binaryState
 	periodState
-	archiveState
-	Disk               *simdisk.Mem
-	Clk                Clock
-	Truth              *Truth // the history to which the disk belongs
-	Ledger             *oracle.Ledger
-	Tap                *tap
-	Deaths             uint32
-	Reopens, SetAsides int    // reopens so far, and how many of them have set the files aside
-	recentReopens      int    // passed to the next process if it continues a reopen
-	closingFiles       bool   // the replica's Close is running
-	rates              uint32 // sequence number of the next clock rate change
-	Excluded           bool   // stays faulty while the rest of the cluster must recover
-	StaysDown          bool   // stays down while the rest of the cluster must recover
-	Off                bool   // removed from the cluster and powered off
-	absent             bool   // kept down by a disaster
-	clockReadIn        uint32 // the last process that has read the wall clock
-	fenced             bool   // the process has been informed that its cluster was replaced
-	closing            bool   // graceful shutdown is waiting only for running jobs
-	injectedCrashes    uint32 // crashes injected into disk operations so far
-	iterations         uint32
-	upgraded           bool // the node was upgraded and is never downgraded again
-	Replica            *replica.Replica
-	Machine            *machine
-	cache              *tree.Cache
-	Inbox              []Input
-	Deferred           []Input // inputs set aside while expired timers are handled first
-	spareInbox         []Input // buffer to reuse for the next inbox
-	IterationScheduled bool
-	timer              uint32 // timer generation, used to ignore stale wake-ups
-	timerAt            int64
-	Jobs               []*RunningJob
-	renames            uint32 // file renames so far
-	JobN               [replica.JobKinds]uint32
-	Reads              uint32
-	Waiting            []*Request    // requests that the process has not responded to yet
-	IsMaster           bool          // the process considers itself master
-	queueAdvances      uint64        // last result of Replica.QueueAdvances
-	queueAdvancedAt    int64         // simulated time at which that result last changed
-	MasterUntil        int64         // simulated time at which the node last stepped down as master
-	running            *RunningJob   // current or most recently executed job
-	openedCheckpoint   core.Instance // instance of the checkpoint found at startup
-	skippedMeta        []byte        // meta page of a checkpoint that recovery skipped
-	Installed          bool          // a snapshot was installed since the last log sync
-	pendingResults     int           // completed jobs whose results are delayed
-	conns              []*Conn       // pipelined connections that this process has accepted
-	connUpdates        []*Request    // pipelined updates to submit in the next event loop iteration
-	ClockFn            func() core.Time
 }
 
 // inputKind is the type of an Input.
@@ -87,9 +56,9 @@ type inputKind uint8
 
 const (
 	InMessage inputKind = iota
-	inUpdate
+	InUpdate
 	InRead
-	inFinish
+	InFinish
 	inAdmin
 	inTimer
 	inLocal
@@ -101,15 +70,17 @@ const (
 // Input is an item in a process's inbox, waiting for the next event loop iteration.
 type Input struct {
 	Kind inputKind
-	Env  core.Envelope
-	Req  *Request
-	job  *RunningJob
-	call func(*replica.Replica, core.Time)
+	Env  core.Envelope                     // set for InMessage
+	Req  *Request                          // set for a request from a client or an operator
+	Job  *RunningJob                       // set for InFinish
+	call func(*replica.Replica, core.Time) // set for inCall
 }
 
 // NewNode returns a node with an empty disk and no running process.
 func NewNode(w *World, seat core.Seat) *Node {
-	n := &Node{W: w, Seat: seat, Disk: w.newDisk(), Process: simnet.Process{MaxVersion: core.Version}, Ledger: oracle.NewLedger(seat), imageCheckState: imageCheckState{NextRecoveryCheck: RecoveryEvery}, running: new(RunningJob)}
+	n := &Node{W: w, Seat: seat, Disk: w.newDisk(), Ledger: oracle.NewLedger(seat)}
+	n.MaxVersion = core.Version
+	n.LastJob = new(RunningJob)
 	n.ClockFn = func() core.Time { return n.Clk.At(w.Now) }
 	return n
 }
@@ -151,8 +122,6 @@ func (n *Node) Start() {
 		return
 	}
 	n.Life++
-	n.LogMaintenanceJobs = 0
-	n.dirtySince = 0
 	// Monotonic clock readings are not comparable between processes, so start at an arbitrary
 	// value.
 	n.Clk = Clock{Base: core.Time(choice.StreamKey(w.Seed, "clock") * uint64(n.Life+7*uint32(n.Seat)) >> 20), Since: w.Now, Ppm: n.Clk.Ppm}
@@ -190,18 +159,16 @@ func (n *Node) Start() {
 	if ops > 0 {
 		n.Disk.FailAfter(-1)
 	}
-	if w.Nemesis.Swapped().Has(n.Seat) {
-		w.Fail("answer-in-time", "n%d started on another node's disk, but should have refused it", n.Seat)
-	}
 	n.Replica = r
 	n.Up = true
 	n.LateSyncError = false
 	n.MayStop = n.MayStop && (len(n.Disk.Stale()) > 0 || n.Disk.SyncErrorPending())
 	n.joinAtStart()
-	w.Checks.Restarted(n)
+	n.RecheckDivergence()
+	n.Storeless = false
+	w.Checks.Started(n)
 	n.Unopened = false
 	w.Coverage.started(n)
-	w.Checks.Started(n)
 	if w.Script.Started != nil {
 		w.Script.Started(n)
 	}
@@ -222,8 +189,8 @@ func (n *Node) open() (*replica.Replica, error) {
 		return nil, err
 	}
 	n.Machine = m
-	n.openedCheckpoint, _ = m.Checkpoints()
-	n.Ledger.InStore = max(n.Ledger.InStore, n.openedCheckpoint)
+	n.OpenedCheckpoint, _ = m.Checkpoints()
+	n.Ledger.InStore = max(n.Ledger.InStore, n.OpenedCheckpoint)
 	n.recordSkippedMeta(d)
 	cfg := n.Config()
 	cfg.Archiver = n.newArchiver()
@@ -274,7 +241,7 @@ func (n *Node) scheduleIteration() {
 	n.iterations++
 	w := n.W
 	c := w.Choose(choice.Identity{A: n.Id(), N: n.iterations}, choice.DecideLoopDelay, choice.Odds{PPM: 400_000, Outcomes: len(w.Durations.Turn) - 1})
-	w.Push(Event{At: w.Now + w.Durations.Turn[c] + n.iterationDelay(), Kind: evIteration, Node: n.Id(), Life: n.Life})
+	w.Push(Event{At: w.Now + w.Durations.Turn[c] + n.IterationDelay(), Kind: evIteration, Node: n.Id(), Life: n.Life})
 }
 
 // handle processes an event that is addressed to this node's process.
@@ -301,8 +268,8 @@ func (n *Node) handle(e *Event) {
 	case evJob:
 		n.completeJob(e.job)
 	case evResult:
-		n.pendingResults--
-		n.Enqueue(Input{Kind: inFinish, job: e.job})
+		n.PendingResults--
+		n.Enqueue(Input{Kind: InFinish, Job: e.job})
 	case evDie:
 		n.die("injected fault")
 	default:
@@ -328,7 +295,7 @@ func (n *Node) Resume() {
 	}
 	n.ResumedAt = n.W.Now
 	n.ResumeClock()
-	n.restampFetches()
+	n.W.Checks.Resumed(n)
 	n.W.Coverage.resumed(n)
 	held := n.held
 	n.held = nil
@@ -361,33 +328,47 @@ func (n *Node) iterate() {
 	n.submitConnUpdates()
 	now := n.Clk.At(w.Now)
 	out := n.Replica.Flush(now)
-	n.noteQueueAdvances()
-	w.Report(oracle.CheckRepeats(out.Send, len(inputs)))
-	n.checkArchiveStatus(now, inputs)
+	w.Checks.Flushed(n, inputs, out)
 	clear(inputs)
 	n.spareInbox = inputs[:0]
-	if !n.emit(now, out) {
+	if !n.emit(out) {
 		return
 	}
-	n.checkNoWorkLeft(now, out)
+	n.flushAgain(now, out.Wake)
 	n.pauseAfterIteration()
 	n.closeWhenIdle()
 }
 
+// flushAgain flushes the replica a second time at the same instant, without new input, so that the
+// checks can see whether the first flush has left work undone. It does nothing if the first flush
+// has requested an immediate wake-up, or if inputs are waiting.
+func (n *Node) flushAgain(now, wake core.Time) {
+	if wake <= now || len(n.Inbox) > 0 || !n.Up {
+		return
+	}
+	if n.Machine.Damage() != nil && n.Replica.Status(now).Repair.Store.Damage == "" {
+		return // a reader has found damage since the flush, which is new input
+	}
+	again := n.Replica.Flush(now)
+	n.W.Checks.FlushedAgain(n, wake, again)
+	if n.emit(again) {
+		n.W.Checks.Sleeping(n)
+	}
+}
+
 // emit executes the output of a flush, as the production host does. It returns false if the process
 // exits.
-func (n *Node) emit(now core.Time, out *replica.Output) bool {
+func (n *Node) emit(out *replica.Output) bool {
 	w := n.W
+	w.Checks.Emitting(n, out)
 	if out.Fatal != nil {
-		w.Report(rules.CheckNoWritesAfterFatal(n.Seat, out.Jobs))
 		n.Stopped(out.Fatal)
 		return false
 	}
-	w.Report(n.CheckSnapshotRequests(now, out))
 	n.observeVersion(out.Version, out.Since)
 	for i := range out.Send {
-		w.Checks.Sent(&out.Send[i])
-		n.noteLogRead(&out.Send[i])
+		w.Coverage.sent(&out.Send[i])
+		w.Checks.Sent(n, &out.Send[i])
 		w.Nemesis.ObserveSend(n, out.Send[i].Msg)
 		w.Stats.Messages++
 		w.Net.Send(&out.Send[i])
@@ -399,7 +380,7 @@ func (n *Node) emit(now core.Time, out *replica.Output) bool {
 	for i := range out.Responses {
 		n.HandleResponse(&out.Responses[i])
 	}
-	if out.Reopen != nil && !n.closing {
+	if out.Reopen != nil && !n.Closing {
 		n.reopen(out.Reopen)
 		return false
 	}
@@ -424,10 +405,14 @@ func (n *Node) DiskTimeout() time.Duration { return max(n.W.Opts.ConfiguredDiskT
 // handleInput passes one input to the replica, with a clock reading taken after the input arrived.
 func (n *Node) handleInput(in *Input) {
 	now := n.Clk.At(n.W.Now)
+	if in.Kind == InMessage {
+		n.noteFencing(&in.Env)
+	}
+	n.W.Checks.BeforeInput(n, in)
 	switch in.Kind {
 	case InMessage:
-		n.deliver(now, in.Env)
-	case inUpdate:
+		n.Replica.Deliver(now, in.Env)
+	case InUpdate:
 		n.submit(in.Req)
 	case InRead:
 		n.Replica.Read(in.Req)
@@ -437,16 +422,8 @@ func (n *Node) handleInput(in *Input) {
 		n.Replica.QueryLeader(in.Req.LeaderQuery, in.Req)
 	case inLocal:
 		n.Replica.ReadLocal(in.Req)
-	case inFinish:
-		if k := in.job.Job.Kind; n.IsMaster && (k == replica.JobApply || k == replica.JobCheckpoint) {
-			n.storeResultAt = n.W.Now
-		}
-		n.Replica.Finish(now, in.job.Job)
-		// The read may have found entries missing from the log, which makes the node wait for a
-		// snapshot.
-		if in.job.Job.Kind == replica.JobRead && !n.Damaged && !n.Diverged {
-			n.W.Report(rules.CheckSnapshotNeeded(n.Seat, n.Replica.Status(now)))
-		}
+	case InFinish:
+		n.Replica.Finish(now, in.Job.Job)
 	case inAdmin:
 		in.Req.Admin(n.Replica, now, in.Req)
 	case inCall:
@@ -455,22 +432,22 @@ func (n *Node) handleInput(in *Input) {
 	default:
 		panic("sim: unknown input")
 	}
+	n.W.Checks.AfterInput(n, in)
 }
 
+// MinSleep is the shortest time for which a process sleeps, in nanoseconds.
+const MinSleep = 1000
+
 // setTimer schedules the process to wake up at the given local time. A wake-up that is already due
-// is delayed by one microsecond, so that time always advances between two event loop iterations.
+// is delayed by MinSleep, so that time always advances between two event loop iterations.
 func (n *Node) setTimer(wake core.Time) {
 	if wake == core.Never {
 		n.timer++
 		n.timerAt = Never
 		return
 	}
-	at := max(n.Clk.When(wake), n.W.Now+1000)
-	n.spins++
-	if at > n.W.Now+1000 {
-		n.spins = 0
-	}
-	n.W.Report(rules.CheckSpins(n.Seat, n.spins))
+	at := max(n.Clk.When(wake), n.W.Now+MinSleep)
+	n.W.Checks.TimerSet(n, at)
 	if at == n.timerAt {
 		return
 	}

@@ -4,57 +4,133 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
 // Observer receives the events of a World and checks invariants. It must not change the course of
-// the run.
+// the run. Package check implements it.
 type Observer interface {
-	// Restarted is called when a process has recovered its state from disk.
-	Restarted(n *Node)
-	// Started is called after Restarted, before the first event loop iteration.
-	Started(n *Node)
-	// InsideJob is called just before a node syncs a directory.
-	InsideJob(n *Node)
-	// Synced is called after a log sync has completed.
-	Synced(n *Node)
-	// Changed is called after any background job has completed.
-	Changed(n *Node, r *RunningJob)
-	// Checkpointed is called after a job that may have made a checkpoint durable.
-	Checkpointed(n *Node)
-	// Sliced is called after each incremental step of a checkpoint or a vacuum of the store.
-	Sliced(n *Node)
-	// Sent is called for each message that a node sends.
-	Sent(env *core.Envelope)
-	// Applied is called after a state machine has applied instance i.
-	Applied(n *Node, i core.Instance, v core.Value, chain [32]byte)
-	// Counted is called after Applied. dirty reports whether the store has changes for which no
-	// checkpoint is scheduled yet.
-	Counted(n *Node, i core.Instance, dirty bool)
-	// Marked is called for each digest that a store reports.
-	Marked(n *Node, m core.Digest)
-	// Answered is called when the replica approves a consistent read, or acknowledges a forwarded
-	// update, at instance i.
-	Answered(n *Node, i core.Instance)
-	// Acknowledged is called when a node acknowledges a submitted update that was applied at instance i.
-	Acknowledged(n *Node, i core.Instance)
-	// LeaseRead is called when a read of the state at instance i is served under the lease.
-	LeaseRead(n *Node, i core.Instance)
-	// Served is called when a consistent read uses v as the state at instance i.
-	Served(n *Node, v *kvstore.View, i core.Instance)
-	// ServedAnywhere is like Served, but for a linearizable read that any node may serve.
-	ServedAnywhere(n *Node, v *kvstore.View, i core.Instance)
-	// ServedLocal is like Served, but for a read that allows stale data.
-	ServedLocal(n *Node, v *kvstore.View, i core.Instance)
-	// Traced is called for each action of the TLA+ specification that a node performs.
-	Traced(n *Node, e *core.Event)
-	// Overdue is called periodically to check for overdue requests and excessive resource use.
-	Overdue()
-	// FindDamage describes any damage in the log or the store on the node's disk, or returns "".
-	FindDamage(n *Node) string
+	ProcessObserver
+	LoopObserver
+	StorageObserver
+	RequestObserver
+	DestinationObserver
+
+	// SlotBegins is called at the start of each fault slot, twice per lease period.
+	SlotBegins()
 	// AfterEvent is called after each event and each input, to check invariants across all nodes.
 	AfterEvent()
-	// Ended is called at the end of the run, after the history has been checked.
+	// Ended is called at the end of a run that has not failed, or that continues after a failure.
 	Ended()
+}
+
+// ProcessObserver receives the starts, pauses and exits of processes.
+type ProcessObserver interface {
+	// Started is called when a process has recovered its state from disk, before its first event loop
+	// iteration.
+	Started(n *Node)
+	// Resumed is called when a paused process continues.
+	Resumed(n *Node)
+	// ClockResumed is called when a clock that has stood still since n.ClockStoppedAt runs again.
+	ClockResumed(n *Node)
+	// Reopening is called when a replica asks to be closed and opened again.
+	Reopening(n *Node, request *replica.Reopen)
+	// Closed is called with the result of closing a replica.
+	Closed(n *Node, err error)
+	// FatalError is called when a process exits with err, and reports whether it had a valid reason.
+	// lackedFunction is true if err names a user function that the node's binary lacks.
+	FatalError(n *Node, err error, lackedFunction bool) (valid bool)
+	// Exiting is called when a process ends for any reason, before its replica is discarded.
+	Exiting(n *Node)
+}
+
+// LoopObserver receives the steps of a process's event loop, in the order of its methods.
+type LoopObserver interface {
+	// Received is called when a message reaches the inbox of n.
+	Received(n *Node, env *core.Envelope)
+	// BeforeInput and AfterInput are called around each input that the replica handles.
+	BeforeInput(n *Node, in *Input)
+	AfterInput(n *Node, in *Input)
+	// Traced is called for each action of the TLA+ specification, before the World records its effect.
+	Traced(n *Node, e *core.Event)
+	// Flushed is called with the inputs of an iteration and the output of its flush.
+	Flushed(n *Node, inputs []Input, out *replica.Output)
+	// Emitting is called before the output of any flush is executed.
+	Emitting(n *Node, out *replica.Output)
+	// Sent is called for each message in that output.
+	Sent(n *Node, env *core.Envelope)
+	// JobIssued is called after each job in that output has been added to n.Jobs.
+	JobIssued(n *Node)
+	// TimerSet is called with the simulated time at which the process wants to wake up.
+	TimerSet(n *Node, at int64)
+	// FlushedAgain is called with the output of a second flush at the same instant. wake is the
+	// wake-up time that the first flush has requested.
+	FlushedAgain(n *Node, wake core.Time, again *replica.Output)
+	// Sleeping is called after that output has been executed too.
+	Sleeping(n *Node)
+}
+
+// StorageObserver receives the changes to a node's disk and store. During a job, n.LastJob is that job.
+type StorageObserver interface {
+	// JobCompleted is called after a background job has run without a crash.
+	JobCompleted(n *Node, r *RunningJob)
+	// SyncingDir is called just before a node syncs a directory.
+	SyncingDir(n *Node)
+	// RemovingSegment is called just before a node removes the last file of a log segment.
+	RemovingSegment(n *Node, segment uint64)
+	// Applied is called after a store has applied instance i. dirty is true if the store has changes
+	// for which no checkpoint is scheduled yet.
+	Applied(n *Node, i core.Instance, v core.Value, chain [32]byte, dirty bool)
+	// Digested is called for each digest that a store reports.
+	Digested(n *Node, d core.Digest)
+	// StoreTruncated is called just before a node truncates its store file.
+	StoreTruncated(n *Node)
+	// StoreDiscarded is called after a node has deleted its store, with the newest checkpoint in it.
+	StoreDiscarded(n *Node, newest core.Instance)
+	// FinishingImport is called just before the last step of a snapshot import.
+	FinishingImport(n *Node)
+	// Installed is called after a node has replaced its store with the state after instance i.
+	Installed(n *Node, i core.Instance)
+	// DiskChanged is called when a node gets another disk, or its disk moves to another Truth.
+	DiskChanged(n *Node)
+	// DiskCorrupted is called after corruption has been injected into a disk.
+	DiskCorrupted(n *Node)
+}
+
+// RequestObserver receives the responses of a node to its clients.
+type RequestObserver interface {
+	// LeaseRead is called when a read of the state at instance i is served under the lease. offered is
+	// the state that the node was offering to readers when the read took its view.
+	LeaseRead(n *Node, offered oracle.ReadState, i core.Instance)
+	// ReadApproved is called when the replica approves a queued consistent read at instance i.
+	ReadApproved(n *Node, i core.Instance)
+	// Served is called when a read of any kind uses v as the state at instance i.
+	Served(n *Node, r *Request, v *kvstore.View, i core.Instance)
+	// Acknowledged is called when a node acknowledges an update that was applied at r.Instance.
+	Acknowledged(n *Node, r *Request)
+	// RequestFailed is called when the replica responds with an error.
+	RequestFailed(n *Node, r *Request, err error)
+}
+
+// DestinationObserver receives the requests to the backup destination and their effects. An effect may
+// follow long after its request.
+type DestinationObserver interface {
+	// UsingDestination is called for each request through the bucket that belongs to jobs of kind k.
+	UsingDestination(n *Node, k replica.JobKind)
+	// WritingObject is called when a node starts an object. deleted is true if the same process has
+	// deleted an object of that name.
+	WritingObject(n *Node, name string, deleted bool)
+	// CommittingObject is called when a node asks the destination to complete an object.
+	CommittingObject(n *Node, name string)
+	// DeletingObject is called when a node is about to request a deletion.
+	DeletingObject(n *Node, name string)
+	// ObjectCreated is called when an object appears. writer is the Truth of the node that committed it.
+	ObjectCreated(writer *Truth, name string, data []byte)
+	// ObjectDeleted is called when a deletion takes effect, even if the object did not exist.
+	ObjectDeleted(name string)
+	// BackedUp is called when n reports a full backup that was requested after the given instance had
+	// been acknowledged.
+	BackedUp(n *Node, acknowledged core.Instance)
 }
 
 // script holds the hooks through which a scripted scenario customizes a World. They are nil in

@@ -59,6 +59,8 @@ func Collapse(leave int) AdminOp {
 // CheckpointNow is an AdminOp that makes a node write a checkpoint.
 func CheckpointNow(r *replica.Replica, _ core.Time, tag any) { r.Checkpoint(tag) }
 
+func stop(r *replica.Replica, now core.Time, tag any) { r.Stop(now, tag) }
+
 // drawAdminOp may send a random admin request in the given fault slot.
 func (m *Nemesis) drawAdminOp(slot uint32) {
 	w := m.W
@@ -87,7 +89,7 @@ func (m *Nemesis) drawAdminOp(slot uint32) {
 	case adminRestore:
 		w.SendAdmin(master, Waive(w.Opts.Datacentre(drawn.Seat), false), nil)
 	case adminCollapse:
-		w.SendAdmin(drawn, Collapse(1+int(slot)%3), nil).collapses = true
+		w.SendAdmin(drawn, Collapse(1+int(slot)%3), nil).Collapses = true
 	case adminCheckpoint:
 		w.SendAdmin(drawn, CheckpointNow, nil)
 	default:
@@ -106,7 +108,7 @@ func (n *Node) StopCleanly() {
 	w.Counts[config.FaultStop]++
 	w.Line(trace.Process, n.Id(), "receives a shutdown request")
 	life := n.Life
-	w.SendAdmin(n, stop, nil).stops = true
+	w.SendAdmin(n, stop, nil).Stops = true
 	w.Push(Event{At: w.Now + 2*int64(w.Opts.Lease), Kind: EvScript, Run: func() {
 		if n.Up && n.Life == life && !n.StaysDown {
 			w.Restart(n)
@@ -117,11 +119,11 @@ func (n *Node) StopCleanly() {
 // closeWhenIdle completes a graceful shutdown once no job is running, and schedules the restart.
 func (n *Node) closeWhenIdle() {
 	w := n.W
-	if !n.closing || !n.Up {
+	if !n.Closing || !n.Up {
 		return
 	}
 	n.Replica.InterruptArchiver()
-	if len(n.Jobs)+n.pendingResults > 0 {
+	if len(n.Jobs)+n.PendingResults > 0 {
 		return
 	}
 	w.TraceExit(trace.Stopped, n.Id(), "stops cleanly")

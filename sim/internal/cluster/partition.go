@@ -79,7 +79,7 @@ func (w *World) StartCut(c *simnet.Cut) {
 // EndCut heals the partition c.
 func (w *World) EndCut(c *simnet.Cut) {
 	if !c.Ended {
-		w.traceCluster(trace.Fault, -1, "partition %s ends", c.Name)
+		w.TraceCluster(trace.Fault, -1, "partition %s ends", c.Name)
 	}
 	w.Net.End(c)
 }

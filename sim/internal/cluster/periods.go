@@ -16,7 +16,7 @@ type periodState struct {
 	// WantsLongPeriod selects Options.LongPeriod for the node's next process.
 	WantsLongPeriod bool
 	usesLongPeriod  bool          // whether the latest process was started with Options.LongPeriod
-	longestUsed     time.Duration // longest lease period of any of the node's processes
+	LongestUsed     time.Duration // longest lease period of any of the node's processes
 }
 
 // Period returns the lease period of the node's latest process.
@@ -38,7 +38,7 @@ func (n *Node) drawPeriod() {
 		return
 	}
 	n.usesLongPeriod = n.WantsLongPeriod
-	n.longestUsed = max(n.longestUsed, n.Period())
+	n.LongestUsed = max(n.LongestUsed, n.Period())
 	w.Counts[config.FaultLeasePeriod]++
 	w.Line(trace.Process, n.Id(), "is configured with a lease period of %v", n.Period())
 }

@@ -25,18 +25,18 @@ func (w *World) beginQuietPeriod() {
 	if w.Healed || w.Budget.Exceeded || w.Opts.Drift {
 		return
 	}
-	w.inQuietPeriod = true
+	w.InQuietPeriod = true
 	w.Heal()
 }
 
-// endQuietPeriod resumes fault injection and restarts the client workload.
-func (w *World) endQuietPeriod() {
-	w.traceCluster(trace.World, -1, "the quiet period ends")
+// EndQuietPeriod resumes fault injection and restarts the client workload.
+func (w *World) EndQuietPeriod() {
+	w.TraceCluster(trace.World, -1, "the quiet period ends")
 	w.Coverage.Hit(MarkQuietPeriod)
 	w.Healed = false
-	w.inQuietPeriod = false
-	w.restoreSite(w.Live.site)
-	w.Live = Liveness{W: w, Campaigns: w.Live.Campaigns}
+	w.InQuietPeriod = false
+	w.restoreSite(w.lostSite)
+	w.lostSite = lostSite{}
 	w.restoreExcluded()
 	for _, c := range w.Clients {
 		c.Begin()

@@ -6,7 +6,6 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
-	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
@@ -43,7 +42,7 @@ func (n *Node) readLocal(r *Request) {
 func (n *Node) finishLocal(r *Request, view replica.View, at core.Instance) {
 	defer view.Release()
 	v := view.(*kvstore.View)
-	n.W.Checks.ServedLocal(n, v, at)
+	n.W.Checks.Served(n, r, v, at)
 	if r.Op.Consistency == workload.AtLeast && r.Op.Stamp > at {
 		n.Reply(r, NothingHappened)
 		return
@@ -51,18 +50,6 @@ func (n *Node) finishLocal(r *Request, view replica.View, at core.Instance) {
 	r.Reply = v.Query(r.Op.Query)
 	r.Instance = at
 	n.respondToRead(r)
-}
-
-// CheckMonotonicRead checks that successive reads from one process never go back in time. The
-// parameter at is the instance of the current read. *last is the instance of the previous read, and
-// is updated.
-func CheckMonotonicRead(seat core.Seat, last *core.Instance, at core.Instance) *oracle.Violation {
-	before := *last
-	*last = at
-	if at < before {
-		return oracle.Violated("linearizable", "n%d served a read at instance %d after the same process had served one at instance %d", seat, at, before)
-	}
-	return nil
 }
 
 // A slow client makes the process hold on to a view until the response is complete. The store must

@@ -38,7 +38,7 @@ const (
 func (d *Disaster) beginLoss() {
 	w := d.w
 	most := d.majority()
-	candidates := w.nodesIn(w.Opts.Eligible(w.Voters()))
+	candidates := w.NodesIn(w.Opts.Eligible(w.Voters()))
 	survivor := candidates[0]
 	if k := slices.IndexFunc(candidates, func(n *Node) bool { return !most.Has(n.Seat) }); k >= 0 {
 		survivor = candidates[k]
@@ -72,8 +72,8 @@ func (d *Disaster) lose(most core.SeatSet, survivor *Node) {
 	delay := d.span(partDelay) / 2
 	away := delay + d.span(partAway)
 	var images []Image
-	for _, n := range w.nodesIn(most) {
-		if n.isRunning() && n.DiskHealthy() {
+	for _, n := range w.NodesIn(most) {
+		if n.IsRunning() && n.DiskHealthy() {
 			images = append(images, n.TakeImage())
 		}
 		if fate != oldDisksKeepRunning {
@@ -101,7 +101,7 @@ func (d *Disaster) lose(most core.SeatSet, survivor *Node) {
 // cluster can do without that machine's new disk.
 func (w *World) returnWhenSpare(old Image) {
 	n := old.node
-	if w.Disaster.phase != noDisaster || !w.Disaster.intact() || old.truth.sameCluster(w.Truth) || !w.Budget.MayLoseDisk(n) {
+	if w.Disaster.phase != noDisaster || !w.Disaster.intact() || old.truth.SameCluster(w.Truth) || !w.Budget.MayLoseDisk(n) {
 		w.Later(int64(w.Opts.Lease)/2, func() { w.returnWhenSpare(old) })
 		return
 	}
@@ -123,13 +123,13 @@ func (n *Node) Restore(image Image) {
 // because the ledger of a crashed process may lack writes that have reached the disk.
 func (d *Disaster) recoverWhenRunning(survivor *Node, lost []Image) {
 	w := d.w
-	if !survivor.isRunning() || !survivor.DiskHealthy() {
+	if !survivor.IsRunning() || !survivor.DiskHealthy() {
 		d.after(int64(w.Opts.Lease)/4, func() { d.recoverWhenRunning(survivor, lost) })
 		return
 	}
 	copies := lost
 	for _, n := range w.Except(survivor) {
-		if n.isRunning() && n.DiskHealthy() && !slices.ContainsFunc(lost, func(i Image) bool { return i.node == n }) {
+		if n.IsRunning() && n.DiskHealthy() && !slices.ContainsFunc(lost, func(i Image) bool { return i.node == n }) {
 			copies = append([]Image{n.TakeImage()}, copies...)
 		}
 	}
@@ -183,7 +183,8 @@ func (w *World) Recover(n *Node, r Recovery) {
 		plan.Close()
 	}
 	n.keepDown("an operator recovers the cluster")
-	w.traceCluster(trace.Fault, int(n.Seat), "operator recovers n%d from %d disks through instance %d, skipping %v", n.Seat, len(sources), len(values), opts.Skip)
+	w.TraceCluster(trace.Fault, int(n.Seat), "operator recovers n%d from %d disks through instance %d, skipping %v",
+		n.Seat, len(sources), len(values), opts.Skip)
 	n.SetDisk(own.disk, oracle.NewLedger(n.Seat))
 	if err == nil {
 		err = n.runRecovery(opts, r.CrashAt)
@@ -192,7 +193,7 @@ func (w *World) Recover(n *Node, r Recovery) {
 		err = n.beginCluster(values)
 	}
 	if err != nil {
-		w.failAndEnd("recovery-keeps", "the recovery of n%d from intact files failed: %v", n.Seat, err)
+		w.FailAndEnd("recovery-keeps", "the recovery of n%d from intact files failed: %v", n.Seat, err)
 		return
 	}
 	w.Coverage.Hit(MarkRecovered)
@@ -222,7 +223,7 @@ func (n *Node) runRecovery(opts recovery.Options, crashAt int) error {
 	n.Disk.FailAfter(crashAt - 1)
 	plan, err := recovery.Examine(opts)
 	if err == nil {
-		_, err = plan.Execute(w.TrueTime().Add(w.commonError), dice.Fill)
+		_, err = plan.Execute(w.TrueTime().Add(w.WallClocks.CommonError), dice.Fill)
 		plan.Close()
 	}
 	if !n.Disk.Crashed() {
@@ -319,13 +320,13 @@ func readRebirth(header *oracle.Batch, view *kvstore.View) (r oracle.Rebirth, er
 // recoverFromBest recovers the cluster from the running node that has the most entries. It prefers a
 // node that no other knows to be removed, because the others would not believe that node's recovery.
 func (w *World) recoverFromBest() {
-	candidates := slices.DeleteFunc(w.nodesIn(w.Opts.Eligible(w.Seats())), func(n *Node) bool {
-		return n.Truth != w.Truth || !n.isRunning() || !n.DiskHealthy()
+	candidates := slices.DeleteFunc(w.NodesIn(w.Opts.Eligible(w.Seats())), func(n *Node) bool {
+		return n.Truth != w.Truth || !n.IsRunning() || !n.DiskHealthy()
 	})
 	if len(candidates) == 0 {
 		// A process that has survived a disk fault counts as unhealthy until it is restarted.
 		for _, n := range w.Nodes {
-			if n.Truth == w.Truth && n.isRunning() && n.MayStop {
+			if n.Truth == w.Truth && n.IsRunning() && n.MayStop {
 				w.Restart(n)
 			}
 		}
@@ -334,14 +335,15 @@ func (w *World) recoverFromBest() {
 		candidates = believed
 	}
 	if len(candidates) > 0 {
-		w.Recover(slices.MaxFunc(candidates, func(a, b *Node) int { return cmp.Compare(a.position(), b.position()) }), Recovery{})
+		w.Recover(slices.MaxFunc(candidates, func(a, b *Node) int { return cmp.Compare(a.Position(), b.Position()) }),
+			Recovery{})
 	}
 }
 
 // knownAsRemoved reports whether a running node holds a membership from which n was removed.
 func (n *Node) knownAsRemoved() bool {
 	return slices.ContainsFunc(n.W.Nodes, func(other *Node) bool {
-		return other.isRunning() && other.Replica.Status(other.ClockFn()).Members.WasRemoved(config.NodeName(n.Seat))
+		return other.IsRunning() && other.Replica.Status(other.ClockFn()).Members.WasRemoved(config.NodeName(n.Seat))
 	})
 }
 
@@ -368,7 +370,7 @@ func (n *Node) noteFencing(env *core.Envelope) {
 		entered := s.Cluster == own || s.Protocol.Setting.Members.Cluster == own
 		n.fenced = entered && !s.Members.WasRemoved(config.NodeName(env.From))
 	}
-	n.W.Coverage.hitIf(n.fenced, MarkObsolete)
+	n.W.Coverage.HitIf(n.fenced, MarkObsolete)
 }
 
 // Fenced reports whether the node's process has been informed that its cluster was replaced, or
@@ -377,7 +379,7 @@ func (n *Node) Fenced() bool { return n.fenced || n.Ledger.Obsolete }
 
 // isObsolete reports whether the node is running and fenced, and has recorded that if it has a log.
 func (n *Node) isObsolete() bool {
-	return n.isRunning() && (n.Ledger.Obsolete || n.Ledger.Genesis == nil && n.fenced)
+	return n.IsRunning() && (n.Ledger.Obsolete || n.Ledger.Genesis == nil && n.fenced)
 }
 
 // needsWipe reports whether the node belongs to a replaced cluster and is not required to join the
@@ -385,31 +387,31 @@ func (n *Node) isObsolete() bool {
 // log no longer shows whether it does, or if its history had forked from the recovered one.
 func (n *Node) needsWipe() bool {
 	successor := n.W.Truth.Ghost
-	if !n.isObsolete() || n.Truth.sameCluster(n.W.Truth) {
+	if !n.isObsolete() || n.Truth.SameCluster(n.W.Truth) {
 		return false
 	}
 	kept := successor.Genesis.Ancestor(n.dataCluster())
 	beforeTail := kept.Through - core.Instance(len(kept.Tail))
-	if kept.Certain < min(beforeTail, max(n.position(), n.Ledger.Last)) {
+	if kept.Certain < min(beforeTail, max(n.Position(), n.Ledger.Last)) {
 		return true // a genesis omits the hashes of an old ancestor's undecided values
 	}
 	inLog := n.InLog()
 	// A segment file may still hold entries that precede the start of the log, but they cannot be read.
 	first := n.Replica.Status(n.ClockFn()).Log.Base
-	for i := kept.NextDoubtful(0); i <= n.position(); i = kept.NextDoubtful(i) {
+	for i := kept.NextDoubtful(0); i <= n.Position(); i = kept.NextDoubtful(i) {
 		if i < first || int(i) >= len(inLog) || !inLog[i] {
 			return true
 		}
 	}
-	next := n.W.successorOf(n.Truth)
-	forked := n.Truth.Ghost.SharedWith(next.Ghost) < min(n.position(), next.Ghost.Genesis.Start)
-	return forked || n.unmerged(next, false) != 0
+	next := n.W.SuccessorOf(n.Truth)
+	forked := n.Truth.Ghost.SharedWith(next.Ghost) < min(n.Position(), next.Ghost.Genesis.Start)
+	return forked || n.Unmerged(next, false) != 0
 }
 
-// successorOf returns the history that was recovered directly from the cluster of t.
-func (w *World) successorOf(t *Truth) *Truth {
+// SuccessorOf returns the history that was recovered directly from the cluster of t.
+func (w *World) SuccessorOf(t *Truth) *Truth {
 	for _, other := range w.Truths[1:] {
-		if !other.sameCluster(t) && other.parent.sameCluster(t) {
+		if !other.SameCluster(t) && other.parent.SameCluster(t) {
 			return other
 		}
 	}
@@ -423,7 +425,7 @@ func (n *Node) reportsUnmerged() bool {
 // reportsOldCopy reports whether the node neither votes nor believes a successor, because it was
 // rolled back to a time when it was the only voter (see core.Node.Forked).
 func (n *Node) reportsOldCopy() bool {
-	return n.isRunning() && strings.HasPrefix(n.Replica.Status(n.ClockFn()).Waiting, "this disk is a copy")
+	return n.IsRunning() && strings.HasPrefix(n.Replica.Status(n.ClockFn()).Waiting, "this disk is a copy")
 }
 
 // distrustsSuccessor reports whether the node is fenced, and knows every member that could invite it
@@ -433,7 +435,7 @@ func (n *Node) distrustsSuccessor() bool {
 		return false
 	}
 	members := n.Replica.Status(n.ClockFn()).Members
-	return !slices.ContainsFunc(n.W.Live.present(), func(other *Node) bool {
+	return !slices.ContainsFunc(n.W.RequiredNodes(), func(other *Node) bool {
 		return other.Truth == n.W.Truth && other.Ledger.Genesis != nil && !members.WasRemoved(config.NodeName(other.Seat))
 	})
 }
@@ -442,7 +444,7 @@ func (n *Node) distrustsSuccessor() bool {
 // themselves, once they have reported that they keep their files.
 func (w *World) wipeFenced() {
 	for _, n := range w.Nodes {
-		if n.reportsUnmerged() || !n.Truth.sameCluster(w.Truth) && (n.reportsOldCopy() || n.distrustsSuccessor()) {
+		if n.reportsUnmerged() || !n.Truth.SameCluster(w.Truth) && (n.reportsOldCopy() || n.distrustsSuccessor()) {
 			w.emptyDirectories(n)
 		}
 	}
@@ -452,5 +454,5 @@ func (w *World) emptyDirectories(n *Node) {
 	n.keepDown("an operator moves its files away")
 	n.ReplaceDisk()
 	w.release(n.Self())
-	w.Live.restart()
+	w.Live.Restart()
 }

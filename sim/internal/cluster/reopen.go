@@ -12,15 +12,13 @@ import (
 // as a new process that has started immediately after a clean stop.
 func (n *Node) reopen(request *replica.Reopen) {
 	w := n.W
-	if running := len(n.Jobs) + n.pendingResults; running > 0 {
-		w.Fail("bounded-resources", "n%d asked to be reopened while %d jobs are running", n.Seat, running)
-	}
 	if n.Disk.Crashed() {
+		w.Checks.Reopening(n, request)
 		n.die("in the event loop")
 		return
 	}
 	w.TraceExit(trace.Stopped, n.Id(), "reopens its files: %s", request.Reason)
-	w.Report(n.checkSetAside(request))
+	w.Checks.Reopening(n, request)
 	n.Reopens++
 	n.closeFiles()
 	n.recentReopens = request.Recent
@@ -34,9 +32,7 @@ func (n *Node) closeFiles() {
 	n.closingFiles = true
 	err := n.Replica.Close()
 	n.closingFiles = false
-	if err != nil && !n.MayStop && n.FullUntil <= n.W.Now {
-		n.W.Fail("liveness", "n%d failed to close its files: %v", n.Seat, err)
-	}
+	n.W.Checks.Closed(n, err)
 	n.Deaths++
 	n.End()
 	n.Disk.Crash()
@@ -59,5 +55,5 @@ func (n *Node) completeSetAside() error {
 	return err
 }
 
-// isSetAside reports whether path names a file that a node has set aside and never opens again.
-func isSetAside(path string) bool { return strings.Contains(path, ".aside-") }
+// IsSetAside reports whether path names a file that a node has set aside and never opens again.
+func IsSetAside(path string) bool { return strings.Contains(path, ".aside-") }

@@ -46,7 +46,7 @@ func (b *LossBudget) repairable(out core.SeatSet, at *Node, h *Impact) bool {
 			onlyRecords = onlyRecords || n.Exemption == NotExempt
 		}
 		losses[n.Seat] = l
-		if onlyRecords && !l.unidentified && !n.Ledger.RolledBack && !(b.replacedDisks() | b.diverged()).Has(n.Seat) {
+		if onlyRecords && !l.unidentified && !n.Ledger.RolledBack && !(b.replacedDisks() | b.Diverged()).Has(n.Seat) {
 			out &^= n.Self()
 			maps.Copy(lost, l.entries)
 		}

@@ -86,7 +86,7 @@ func (p *Conn) submit(updates []*Request) {
 	n := p.Node
 	w := n.W
 	n.W.Stats.Updates += uint64(len(updates))
-	if w.Opts.MaxPending > 0 && len(n.connUpdates)+len(updates) > w.Opts.MaxPending {
+	if w.Opts.MaxPending > 0 && len(n.ConnUpdates)+len(updates) > w.Opts.MaxPending {
 		w.Coverage.Hit(MarkBusy)
 		for _, r := range updates {
 			r.Refused = replica.ErrBusy.Error()
@@ -99,10 +99,10 @@ func (p *Conn) submit(updates []*Request) {
 	for _, r := range updates {
 		r.Taken = w.Now
 		w.noteSubmitted(r.Encoded)
-		w.Truth.orders.Taken(r.Encoded, p.number, r.try)
+		w.Truth.Orders.Taken(r.Encoded, p.number, r.try)
 	}
 	n.Waiting = append(n.Waiting, updates...)
-	n.connUpdates = append(n.connUpdates, updates...)
+	n.ConnUpdates = append(n.ConnUpdates, updates...)
 	n.scheduleIteration()
 }
 
@@ -115,12 +115,13 @@ const lateUpdatePPM = 300_000
 // production host, it does so after all other inputs and skips updates that follow a rejected
 // request on the same connection.
 func (n *Node) submitConnUpdates() {
-	if len(n.connUpdates) == 0 {
+	if len(n.ConnUpdates) == 0 {
 		return
 	}
-	late := min(n.W.Choose(choice.Identity{A: n.Id(), N: n.iterations}, choice.DecideLateRequests, choice.Odds{PPM: lateUpdatePPM, Outcomes: 3}), len(n.connUpdates))
-	calls := n.connUpdates[:len(n.connUpdates)-late]
-	n.connUpdates = n.connUpdates[len(calls):]
+	late := min(n.W.Choose(choice.Identity{A: n.Id(), N: n.iterations}, choice.DecideLateRequests,
+		choice.Odds{PPM: lateUpdatePPM, Outcomes: 3}), len(n.ConnUpdates))
+	calls := n.ConnUpdates[:len(n.ConnUpdates)-late]
+	n.ConnUpdates = n.ConnUpdates[len(calls):]
 	if late > 0 {
 		n.scheduleIteration()
 	}
@@ -188,7 +189,7 @@ func (p *Conn) closeAfterRefusal() {
 	for r := range p.pipeline.InFlight {
 		n.W.Coverage.Hit(MarkRefusedBehind)
 		if r.Op.Update != nil && r.Outcome != NothingHappened && r.Taken > 0 {
-			n.Truth.submissions.Refused(r.Encoded)
+			n.Truth.Submissions.Refused(r.Encoded)
 			r.refusalImplied = true
 		}
 	}

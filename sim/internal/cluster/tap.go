@@ -18,9 +18,9 @@ type tap struct {
 	*simdisk.Mem
 	n       *Node
 	written map[string][]oracle.Batch // unsynced batches by path (only looked up, so map order is irrelevant)
-	synced  []oracle.Batch            // durable batches not yet added to the ledger
-	err     error
-	Failed  bool // a sync has failed, so the disk may hold unrecorded writes
+	Synced  []oracle.Batch            // durable batches not yet added to the ledger
+	Err     error                     // set if a write to the log could not be parsed
+	Failed  bool                      // a sync has failed, so the disk may hold unrecorded writes
 }
 
 func (n *Node) tap() disk.Disk {
@@ -32,29 +32,19 @@ func (n *Node) tap() disk.Disk {
 // record of the disk's contents. It returns the first violation that these batches cause.
 func (n *Node) Scan() (found *oracle.Violation) {
 	t := n.Tap
-	if t.err != nil {
-		found = oracle.Violated("exact-recovery", "n%d: %v", n.Seat, t.err)
-	}
-	if n.Installed && len(t.synced) > 0 {
-		n.Installed = false
-		found = oracle.Earlier(found, oracle.CheckSegmentAfterSnapshot(n.Seat, t.synced))
-	}
 	if n.Ledger.SyncReported {
 		n.Ledger.JustBootstrapped = false
 		n.Ledger.SyncReported = false
 	}
-	for i := range t.synced {
-		n.joinClusterOf(&t.synced[i])
-		found = oracle.Earlier(found, n.Ledger.Add(&t.synced[i], n.Truth.Ghost))
+	for i := range t.Synced {
+		n.joinClusterOf(&t.Synced[i])
+		found = oracle.Earlier(found, n.Ledger.Add(&t.Synced[i], n.Truth.Ghost))
 		if n.Truth.Ghost.Override != nil {
 			n.W.fork(n.Truth)
 		}
 	}
-	t.synced = t.synced[:0]
-	if n.Damaged || n.Diverged {
-		return found
-	}
-	return oracle.Earlier(found, n.Ledger.CheckCommitDurable(n.Truth.Ghost))
+	t.Synced = t.Synced[:0]
+	return found
 }
 
 // Open implements disk.Disk.
@@ -100,7 +90,7 @@ func (t *tap) Remove(path string) error {
 			other = SegmentPath(segment)
 		}
 		if !t.n.hasFile(other) {
-			t.n.W.Report(t.n.CheckSegmentRemoval(segment, t.n.running.issuedAt))
+			t.n.W.Checks.RemovingSegment(t.n, segment)
 		}
 	}
 	return t.Mem.Remove(path)
@@ -109,7 +99,7 @@ func (t *tap) Remove(path string) error {
 // SyncDir implements disk.Disk.
 func (t *tap) SyncDir(dir string) error {
 	if !t.Crashed() {
-		t.n.W.Checks.InsideJob(t.n)
+		t.n.W.Checks.SyncingDir(t.n)
 	}
 	return t.Mem.SyncDir(dir)
 }
@@ -138,7 +128,7 @@ func (f *tapFile) WriteAt(p []byte, off int64) (int, error) {
 	}
 	b, err := oracle.ParseWrite(p)
 	if err != nil {
-		f.t.err = fmt.Errorf("%s at %d: %w", f.path, off, err)
+		f.t.Err = fmt.Errorf("%s at %d: %w", f.path, off, err)
 	} else if b != nil {
 		b.Segment, _, _ = SegmentOf(f.path)
 		b.Off = off
@@ -154,7 +144,7 @@ func (f *tapFile) Sync() error {
 	err := f.File.Sync()
 	f.t.Failed = f.t.Failed || err != nil
 	if err == nil {
-		f.t.synced = append(f.t.synced, oracle.HeaderFirst(f.t.written[f.path])...)
+		f.t.Synced = append(f.t.Synced, oracle.HeaderFirst(f.t.written[f.path])...)
 		delete(f.t.written, f.path)
 	}
 	return err

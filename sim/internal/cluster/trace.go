@@ -78,9 +78,9 @@ func (w *World) TraceExit(how trace.ExitKind, node uint8, format string, args ..
 	w.emitTrace("n"+strconv.Itoa(int(node)), trace.Event{Kind: trace.Process, Node: int(node), Exit: how}, format, args)
 }
 
-// traceCluster adds a cluster-level line to the trace. node is the node that is mainly affected, or
+// TraceCluster adds a cluster-level line to the trace. node is the node that is mainly affected, or
 // -1 if there is none.
-func (w *World) traceCluster(kind trace.Kind, node int, format string, args ...any) {
+func (w *World) TraceCluster(kind trace.Kind, node int, format string, args ...any) {
 	w.emitTrace("--", trace.Event{Kind: kind, Node: node}, format, args)
 }
 

@@ -50,15 +50,15 @@ func (w *World) fail(v *oracle.Violation) {
 	case w.Failure == nil:
 		w.Failure = &f
 		w.failedAt = w.Stats.Events
-		w.traceCluster(trace.Failure, -1, "FAIL %s", &f)
+		w.TraceCluster(trace.Failure, -1, "FAIL %s", &f)
 	case w.ContinueOnFailure && !w.fired(v.Check):
 		w.also = append(w.also, f)
-		w.traceCluster(trace.Failure, -1, "ALSO %s", &f)
+		w.TraceCluster(trace.Failure, -1, "ALSO %s", &f)
 	}
 }
 
-// failAndEnd is like Fail, but always ends the run.
-func (w *World) failAndEnd(check, format string, args ...any) {
+// FailAndEnd is like Fail, but always ends the run.
+func (w *World) FailAndEnd(check, format string, args ...any) {
 	w.Fail(check, format, args...)
 	w.Done = true
 }
@@ -115,8 +115,8 @@ type Truth struct {
 	Digests      oracle.Digests
 	Cache        *tree.Cache // page cache shared by the stores opened on disk images
 
-	submissions oracle.Submissions
-	orders      oracle.ConnectionOrder
+	Submissions oracle.Submissions
+	Orders      oracle.ConnectionOrder
 	Steps       *oracle.Steps
 }
 
@@ -127,7 +127,7 @@ func NewTruth(opts *config.Options, ledgers []*oracle.Ledger) *Truth {
 
 func newTruth(opts *config.Options, ledgers []*oracle.Ledger, g *oracle.Ghost) *Truth {
 	t := &Truth{Members: oracle.Members{Ledgers: ledgers}, Leases: oracle.Leases{Holder: core.NoSeat}, Cache: tree.NewCache(0),
-		submissions: oracle.NewSubmissions(), orders: oracle.NewConnectionOrder(), Steps: oracle.NewSteps(opts)}
+		Submissions: oracle.NewSubmissions(), Orders: oracle.NewConnectionOrder(), Steps: oracle.NewSteps(opts)}
 	t.setGhost(g, opts)
 	t.Commits = oracle.NewCommits(len(ledgers), t.Ghost)
 	t.Applies = oracle.NewApplies(len(ledgers), t.Ghost)

@@ -70,18 +70,19 @@ func (n *Node) ScheduleUpgrade() {
 // observeVersion records the cluster's protocol version as reported by the node's process. since is
 // the instance at which that version took effect.
 func (n *Node) observeVersion(version byte, since core.Instance) {
-	n.W.Coverage.hitIf(n.ClusterVersion != 0 && version > n.ClusterVersion && since != 0, MarkVersion)
+	n.W.Coverage.HitIf(n.ClusterVersion != 0 && version > n.ClusterVersion && since != 0, MarkVersion)
 	n.ClusterVersion = version
 }
 
-// functions describes which user functions are missing from a node's binary.
-type functions struct {
+// binaryState is the part of Node that describes the binary that its processes run.
+type binaryState struct {
+	upgraded      bool                       // the node was upgraded and is never downgraded again
 	LacksFunction string                     // function to omit at the next start, or empty
 	Missed        *core.MissingFunctionError // missing-function error with which a process last exited
 }
 
 // available returns the given user functions, except for the one that the node's binary lacks.
-func (f *functions) available(all command.Functions) command.Functions {
+func (f *binaryState) available(all command.Functions) command.Functions {
 	some := maps.Clone(all)
 	delete(some, f.LacksFunction)
 	return some
@@ -89,7 +90,7 @@ func (f *functions) available(all command.Functions) command.Functions {
 
 // stoppedForMissingFunction reports whether err was caused by a call to the user function that the
 // node's binary lacks. If so, the node's next process includes that function.
-func (f *functions) stoppedForMissingFunction(err error) bool {
+func (f *binaryState) stoppedForMissingFunction(err error) bool {
 	if !errors.As(err, &f.Missed) || f.Missed.Function != f.LacksFunction {
 		return false
 	}
@@ -125,15 +126,4 @@ func isVersionRefusal(err error) bool {
 	var refusal *command.Error
 	return errors.Is(err, replica.ErrOldVersion) || errors.As(err, new(*core.CallRefusedError)) ||
 		errors.As(err, &refusal) && command.AboutCall(refusal.Message)
-}
-
-// checkVersion fails the same-state check if an update was applied before all nodes supported the
-// protocol version that it requires. Comparing states would not reveal this, because simulated old
-// binaries run the current store code. A real old binary would apply the update differently and
-// diverge.
-func (n *Node) checkVersion(r *Request) {
-	needs := command.NeedsVersion(r.Op.Update)
-	if needs != 0 && needs > n.Truth.Ghost.VersionAt(r.Instance) {
-		n.W.Fail("same-state", "n%d applied %s at instance %d, before all nodes supported protocol version %d", n.Seat, r.Describe(), r.Instance, needs)
-	}
 }

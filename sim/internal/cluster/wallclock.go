@@ -1,14 +1,11 @@
 package cluster
 
 import (
-	"math"
-	"slices"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
-	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
@@ -19,8 +16,8 @@ import (
 // wallEpoch is the true time at the start of a run, in seconds since 1970.
 const wallEpoch = 1_800_000_000
 
-// maxWallSkew bounds the error of a correct wall clock.
-const maxWallSkew = 100 * time.Millisecond
+// MaxWallSkew bounds the error of a correct wall clock.
+const MaxWallSkew = 100 * time.Millisecond
 
 const year = 365 * 24 * time.Hour
 
@@ -30,16 +27,14 @@ var (
 	ClockJumpWords = []string{"", "right", "20s-ahead", "hour-ahead", "year-ahead", "hour-behind", "year-behind"}
 )
 
-// wallClocks is the part of World that tracks the wrong clock.
-type wallClocks struct {
-	wrongClock  *Node // the only node whose clock jumps, or nil before the first jump
-	clockError  time.Duration
-	commonError time.Duration // error that all clocks share
-	// startedWrong is true once a process has started with a wrong clock.
-	startedWrong bool
-	// wasBehind is true once the wrong clock has been behind. blindProposal is true if a node has
-	// since proposed an entry before it had applied any stamp.
-	wasBehind, blindProposal bool
+// WallClocks records the faults of the wall clocks in a run.
+type WallClocks struct {
+	Wrong        *Node                   // the only node whose clock jumps, or nil before the first jump
+	wrongBy      time.Duration           // current error of that clock
+	CommonError  time.Duration           // error that all clocks share
+	WasBehind    bool                    // the wrong clock has been behind
+	StartedWrong bool                    // a process has started with a wrong clock
+	lastReader   [config.MaxNodes]uint32 // latest process of each node that has read its clock
 }
 
 // TrueTime returns the calendar time that a perfect clock would show.
@@ -52,11 +47,11 @@ func (n *Node) readWallClock() {
 		return
 	}
 	n.noteClockReading()
-	skew := time.Duration(choice.Mix(w.Seed+uint64(n.Seat))%uint64(2*maxWallSkew)) - maxWallSkew
-	if n == w.wrongClock {
-		skew += w.clockError
+	skew := time.Duration(choice.Mix(w.Seed+uint64(n.Seat))%uint64(2*MaxWallSkew)) - MaxWallSkew
+	if n == w.WallClocks.Wrong {
+		skew += w.WallClocks.wrongBy
 	}
-	n.Replica.SetWallClock(n.Clk.At(w.Now), core.WallTimeOf(w.TrueTime().Add(w.commonError+skew)))
+	n.Replica.SetWallClock(n.Clk.At(w.Now), core.WallTimeOf(w.TrueTime().Add(w.WallClocks.CommonError+skew)))
 }
 
 // drawClockJump decides whether a clock jumps in the given slot. Slot 0 precedes the first start. The
@@ -71,7 +66,7 @@ func (w *World) drawClockJump(slot uint32) {
 	if c == 0 {
 		return
 	}
-	n := w.wrongClock
+	n := w.WallClocks.Wrong
 	if n == nil {
 		n = w.Nodes[int(slot)%len(w.Nodes)]
 		if holder := w.Truth.Leases.Holder; holder != core.NoSeat {
@@ -84,76 +79,31 @@ func (w *World) drawClockJump(slot uint32) {
 // drawCommonJump decides whether all clocks jump in the given slot. They do so at most once.
 func (w *World) drawCommonJump(slot uint32) {
 	odds := choice.Odds{PPM: w.Opts.Rates[config.FaultAllClocksJump], Outcomes: 1}
-	if w.commonError == 0 && w.Choose(choice.Identity{N: slot}, choice.DecideAllClocksJump, odds) != 0 {
-		w.commonError = year
+	if w.WallClocks.CommonError == 0 && w.Choose(choice.Identity{N: slot}, choice.DecideAllClocksJump, odds) != 0 {
+		w.WallClocks.CommonError = year
 		w.Counts[config.FaultAllClocksJump]++
-		w.traceCluster(trace.Clock, -1, "all wall clocks jump a year ahead")
+		w.TraceCluster(trace.Clock, -1, "all wall clocks jump a year ahead")
 	}
 }
 
 // JumpClock sets the error of the node's wall clock. Only one node of a run may be given an error.
 func (n *Node) JumpClock(ahead time.Duration) {
 	w := n.W
-	if w.wrongClock != nil && w.wrongClock != n {
+	if w.WallClocks.Wrong != nil && w.WallClocks.Wrong != n {
 		panic("sim: a second wall clock jumps")
 	}
-	w.wrongClock = n
-	w.clockError = ahead
-	w.wasBehind = w.wasBehind || ahead < 0
+	w.WallClocks.Wrong = n
+	w.WallClocks.wrongBy = ahead
+	w.WallClocks.WasBehind = w.WallClocks.WasBehind || ahead < 0
 	w.Counts[config.FaultClockJump]++
 	w.Line(trace.Clock, n.Id(), "wall clock jumps to an error of %v", ahead)
 }
 
 // noteClockReading records whether the first reading of a process comes from a wrong clock.
 func (n *Node) noteClockReading() {
-	if w := n.W; n.clockReadIn != n.Life && n == w.wrongClock && w.clockError != 0 {
-		w.startedWrong = true
+	c := &n.W.WallClocks
+	if c.lastReader[n.Seat] != n.Life && n == c.Wrong && c.wrongBy != 0 {
+		c.StartedWrong = true
 	}
-	n.clockReadIn = n.Life
-}
-
-// StampBounds returns the stamps that are acceptable for a value that the node proposes now.
-//
-// The tolerance covers the drift of a monotonic clock over the whole run and a reading that is
-// delayed by a lease period. No implementation can detect the wrong clock in two situations, in which
-// a bound is lifted for the rest of the run. A single voter that starts has nothing to compare its
-// clock with. Without any stamp, nothing shows that the earlier of two clocks is the wrong one.
-// Both bounds are also lifted once all clocks are wrong.
-func (n *Node) StampBounds() oracle.StampBounds {
-	const unlimited = time.Duration(math.MaxInt64)
-	w := n.W
-	tolerance := 2*maxWallSkew + time.Duration(choice.MulDiv(w.Now, int64(w.Opts.ClockError), choice.Million))
-	bounds := oracle.StampBounds{Now: core.WallTimeOf(w.TrueTime()), Early: tolerance + 2*n.longestPeriod(), Late: tolerance}
-	if w.wasBehind && n.Machine.LogState().Clock.Time == 0 {
-		w.blindProposal = true
-	}
-	if w.blindProposal {
-		bounds.Early = unlimited
-	}
-	if w.Opts.Drift || w.commonError != 0 || w.wrongClock != nil && w.mayHaveStartedAlone() {
-		bounds.Early = unlimited
-		bounds.Late = unlimited
-	}
-	return bounds
-}
-
-// longestPeriod returns the longest lease period that any node has used.
-func (n *Node) longestPeriod() (longest time.Duration) {
-	for _, other := range n.W.Nodes {
-		longest = max(longest, other.Period(), other.longestUsed)
-	}
-	return longest
-}
-
-// mayHaveStartedAlone reports whether a single voter may have had to take the time from a wrong
-// clock, either at its start or on becoming the only voter.
-func (w *World) mayHaveStartedAlone() bool {
-	for _, t := range w.Truths {
-		all := t.Ghost.Configurations
-		alone := slices.ContainsFunc(all, func(c *oracle.Configuration) bool { return c.Seats.Len() == 1 })
-		if alone && (w.startedWrong || len(all) > 1) {
-			return true
-		}
-	}
-	return false
+	c.lastReader[n.Seat] = n.Life
 }

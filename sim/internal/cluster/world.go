@@ -11,7 +11,7 @@ import (
 )
 
 // World is one simulated cluster together with its environment: nodes, disks, network links,
-// clocks, clients, faults and checks. It runs on a single goroutine and is fully determined by its
+// clocks, clients and faults. It runs on a single goroutine and is fully determined by its
 // options and its choice.Decider.
 type World struct {
 	Opts config.Options
@@ -19,20 +19,20 @@ type World struct {
 	Now  int64 // simulated time, in nanoseconds since the start of the run
 	Rec  choice.Recorder
 	Queue
-	Net       *simnet.Network
-	Nodes     []*Node
-	Clients   []*Client
-	connCount uint32 // pipelined connections opened so far
-	Nemesis   Nemesis
-	Disaster  Disaster
-	wallClocks
+	Net         *simnet.Network
+	Nodes       []*Node
+	Clients     []*Client
+	connCount   uint32 // pipelined connections opened so far
+	Nemesis     Nemesis
+	Disaster    Disaster
+	WallClocks  WallClocks
 	Bulk        *Bulk
 	Destination *Destination
 	Truth       *Truth   // the history to which the cluster must converge
 	Truths      []*Truth // all histories, oldest first
-	Checks      Observer
+	Checks      Observer // runs the checks
 	History     History
-	Live        Liveness
+	Live        Liveness // directs the run once faults have stopped
 	Budget      LossBudget
 	Coverage    coverage
 	Durations   Durations
@@ -43,10 +43,11 @@ type World struct {
 	Counts            config.FaultCounts
 	Stats             Stats
 	Healed            bool
-	inQuietPeriod     bool          // faults have stopped only temporarily
+	InQuietPeriod     bool          // faults have stopped only temporarily
 	KeepRunning       bool          // skip the final shutdown, so that a scenario can inspect the nodes
 	permanentCuts     []*simnet.Cut // partitions that isolate the permanently faulty nodes
 	exclusionDraws    uint32        // number of random draws made to select permanently faulty nodes
+	lostSite          lostSite      // datacentre that stays isolated while the cluster must recover
 	siteLossDraws     uint32        // number of random draws made to select a lost datacentre
 	Done              bool
 	Failure           *Failure  // first failure, or nil
@@ -121,13 +122,8 @@ func (w *World) Run() Result {
 	w.RunUntil(Never)
 	if w.Failure == nil || w.ContinueOnFailure {
 		if !w.SkipHistoryCheck {
-			w.History.check()
+			w.History.addInFlight()
 		}
-		for _, t := range w.Truths {
-			w.Report(t.submissions.Check(t.Ghost.Order()))
-			w.Report(t.orders.Check(t.Ghost.Order()))
-		}
-		w.Destination.restoreAll()
 		w.Checks.Ended()
 	}
 	return w.result()
@@ -161,7 +157,8 @@ func (w *World) loop(t int64) {
 		w.Now = e.At
 		w.Stats.Events++
 		if w.Stats.Events > max(maxEvents, w.Limit) {
-			w.failAndEnd("liveness", "event storm: the run has reached %d events, more than any healthy run needs", w.Stats.Events)
+			w.FailAndEnd("liveness", "event storm: the run has reached %d events, more than any healthy run needs",
+				w.Stats.Events)
 			return
 		}
 		w.hashEvent(&e)

@@ -4,7 +4,7 @@
 // independent parser. [Ghost] combines the ledgers to determine which values are chosen. The checks
 // in this package cover consensus and the replicated state. Each takes a message, an entry or a
 // state, and returns a [Violation] or nil. They do not inspect the internal state of a node, so a
-// buggy node cannot mislead them.
+// buggy node cannot mislead them. Package check calls them, and has the checks that do inspect a node.
 //
 // The checks are tested with hand-written histories (see [Case]). A check must fail for a history
 // with a flaw and pass for the same history without it.

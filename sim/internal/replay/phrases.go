@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/check"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -228,7 +228,7 @@ func thinkTimes(o *config.Options, id choice.Identity) []string {
 
 func whatIfNames(*config.Options, choice.Identity) []string {
 	var names []string
-	for _, f := range sim.WhatIfFaults {
+	for _, f := range check.WhatIfFaults {
 		names = append(names, f.String())
 	}
 	return names

@@ -6,16 +6,16 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // missedUpdates is the number of updates that are committed while the node in the long-absence
 // scenario is down.
 const missedUpdates = 100_000
 
-func runLongAbsence(s *sim.Stage) string {
+func runLongAbsence(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -56,7 +56,7 @@ func runLongAbsence(s *sim.Stage) string {
 	return fmt.Sprintf("updates=%d instances=%d caught_up_in=%s commits_meanwhile=%d", acked, missed, cluster.FormatTime(took), during)
 }
 
-func runWipedVoter(s *sim.Stage) string {
+func runWipedVoter(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -94,7 +94,7 @@ func runWipedVoter(s *sim.Stage) string {
 	return fmt.Sprintf("voter=%t commits=%d", st.Voter, len(wr.Acked))
 }
 
-func runFirstBoot(s *sim.Stage) string {
+func runFirstBoot(s *stage.Stage) string {
 	for _, n := range s.Nodes[:2] {
 		s.Push(cluster.Event{At: 0, Kind: cluster.EvStart, Node: n.Id()})
 	}
@@ -120,7 +120,7 @@ func runFirstBoot(s *sim.Stage) string {
 // runLostAtBoot wipes n2's disk during bootstrap. At that point n2 has reported its empty disk, but
 // has not yet received the bootstrap record, which refers to that disk. No master may be elected
 // until n0 is restarted with --bootstrap-without n2.
-func runLostAtBoot(s *sim.Stage) string {
+func runLostAtBoot(s *stage.Stage) string {
 	s.Net.Drop = func(_, to core.Seat, msg core.Message) bool {
 		m, ok := msg.(*core.Identity)
 		return ok && to == 2 && m.Genesis != nil
@@ -155,7 +155,7 @@ func runLostAtBoot(s *sim.Stage) string {
 
 // runUneven makes the node with the longest lease period master and then partitions it. The nodes
 // with shorter periods must not elect a new master until the old master's lease has expired.
-func runUneven(s *sim.Stage) string {
+func runUneven(s *stage.Stage) string {
 	if s.Boot() == nil {
 		return ""
 	}
@@ -187,7 +187,7 @@ func runUneven(s *sim.Stage) string {
 // runMoveLease restarts the nodes one by one with the long lease period, and then again with the
 // short one. Finally, it restarts a follower and partitions the master. The follower's vote is
 // needed for the election, so its quarantine must last only for the short period.
-func runMoveLease(s *sim.Stage) string {
+func runMoveLease(s *stage.Stage) string {
 	if s.Boot() == nil {
 		return ""
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // clockScenarios returns the scenarios for the time in the log.
@@ -26,7 +26,7 @@ func clockScenarios() []Scenario {
 }
 
 // runClockJump relies on the log-time check for the accuracy of each stamp.
-func runClockJump(s *sim.Stage) string {
+func runClockJump(s *stage.Stage) string {
 	const year = 365 * 24 * time.Hour
 	wrong := s.Boot()
 	if wrong == nil {

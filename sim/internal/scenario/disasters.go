@@ -6,9 +6,9 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // disasterScenarios returns the scenarios in which a majority is rolled back or lost.
@@ -39,7 +39,7 @@ func disasterScenarios() []Scenario {
 }
 
 // writeAll writes new keys and returns the writer once all are acknowledged.
-func writeAll(s *sim.Stage, updates int) *sim.Writer {
+func writeAll(s *stage.Stage, updates int) *stage.Writer {
 	wr := s.Writer(2, 0)
 	s.Until(fmt.Sprintf("%d updates", updates), 100, func() bool { return len(wr.Acked) >= updates })
 	wr.Stopped = true
@@ -49,7 +49,7 @@ func writeAll(s *sim.Stage, updates int) *sim.Writer {
 
 // loseUpdates takes images of the given nodes, writes updates, stops the whole cluster, and restores
 // the images. It returns the writer of these updates. All nodes stay down.
-func loseUpdates(s *sim.Stage, updates int, nodes ...*cluster.Node) *sim.Writer {
+func loseUpdates(s *stage.Stage, updates int, nodes ...*cluster.Node) *stage.Writer {
 	var images []cluster.Image
 	for _, n := range nodes {
 		images = append(images, n.TakeImage())
@@ -63,14 +63,14 @@ func loseUpdates(s *sim.Stage, updates int, nodes ...*cluster.Node) *sim.Writer 
 	return wr
 }
 
-func hasIncident(s *sim.Stage, n *cluster.Node, kind replica.IncidentKind) bool {
+func hasIncident(s *stage.Stage, n *cluster.Node, kind replica.IncidentKind) bool {
 	return n.Up && slices.ContainsFunc(s.Status(n).Incidents, func(i replica.Incident) bool { return i.Kind == kind })
 }
 
 // abandonHistory returns a script in which a rollback of two nodes loses the first number of
 // updates. These nodes then accept the second number of updates before the third node returns.
-func abandonHistory(lost, kept int) func(*sim.Stage) string {
-	return func(s *sim.Stage) string {
+func abandonHistory(lost, kept int) func(*stage.Stage) string {
+	return func(s *stage.Stage) string {
 		m := s.Boot()
 		if m == nil {
 			return ""
@@ -92,7 +92,7 @@ func abandonHistory(lost, kept int) func(*sim.Stage) string {
 	}
 }
 
-func runAbandonedMember(s *sim.Stage) string {
+func runAbandonedMember(s *stage.Stage) string {
 	if s.Boot() == nil {
 		return ""
 	}
@@ -120,7 +120,7 @@ func runAbandonedMember(s *sim.Stage) string {
 
 // runMerelyAhead keeps the rolled-back nodes from reaching each other until they have caught up.
 // The third node was a follower, so it has no acknowledgements that would reveal the rollback.
-func runMerelyAhead(s *sim.Stage) string {
+func runMerelyAhead(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -141,7 +141,7 @@ func runMerelyAhead(s *sim.Stage) string {
 
 // runRollbackDetected relies on the operator of the liveness phase, who recovers a cluster whose
 // majority has lost its votes.
-func runRollbackDetected(s *sim.Stage) string {
+func runRollbackDetected(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -155,7 +155,7 @@ func runRollbackDetected(s *sim.Stage) string {
 	return metrics
 }
 
-func runRecover(s *sim.Stage) string {
+func runRecover(s *stage.Stage) string {
 	wr := bootWithLoad(s)
 	if wr == nil {
 		return ""
@@ -179,7 +179,7 @@ func runRecover(s *sim.Stage) string {
 	return verifyConverged(s, wr)
 }
 
-func runRecoverFrom(s *sim.Stage) string {
+func runRecoverFrom(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -196,12 +196,12 @@ func runRecoverFrom(s *sim.Stage) string {
 	return verifyConverged(s, wr)
 }
 
-func runRecoverInterrupted(s *sim.Stage) string {
+func runRecoverInterrupted(s *stage.Stage) string {
 	n := s.Boot()
 	if n == nil {
 		return ""
 	}
-	all := &sim.Writer{}
+	all := &stage.Writer{}
 	operations := 0
 	for s.OK() && s.Disaster.Interruptions == operations {
 		all.Acked = append(all.Acked, writeAll(s, 1).Acked...)
@@ -211,7 +211,7 @@ func runRecoverInterrupted(s *sim.Stage) string {
 	return fmt.Sprintf("operations=%d %s", operations-1, verifyConverged(s, all))
 }
 
-func runOldMajority(s *sim.Stage) string {
+func runOldMajority(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""

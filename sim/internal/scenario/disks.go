@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // diskScenarios returns the scenarios in which a voter loses its disk and must later regain its
@@ -24,7 +24,7 @@ func diskScenarios() []Scenario {
 
 // bootWithLoad starts the cluster and a continuous writer, and waits for the first updates. It
 // returns nil if that fails.
-func bootWithLoad(s *sim.Stage) *sim.Writer {
+func bootWithLoad(s *stage.Stage) *stage.Writer {
 	s.Boot()
 	wr := s.Writer(1, 0)
 	wr.PollsPerLease = 20
@@ -36,14 +36,14 @@ func bootWithLoad(s *sim.Stage) *sim.Writer {
 
 // awaitProgress waits until more than five further updates are acknowledged, and returns false on
 // timeout. The string after describes the preceding step in the failure message.
-func awaitProgress(s *sim.Stage, wr *sim.Writer, after string) bool {
+func awaitProgress(s *stage.Stage, wr *stage.Writer, after string) bool {
 	before := len(wr.Acked)
 	return s.Until("updates after "+after, 40, func() bool { return len(wr.Acked) > before+5 })
 }
 
 // verifyConverged waits for the cluster to converge and verifies that every voter has all
 // acknowledged updates. It returns the scenario's metrics.
-func verifyConverged(s *sim.Stage, wr *sim.Writer) string {
+func verifyConverged(s *stage.Stage, wr *stage.Writer) string {
 	s.Converge()
 	var ids []core.MemberID
 	for _, v := range s.Truth.Ghost.Newest().Voters {
@@ -57,7 +57,7 @@ func verifyConverged(s *sim.Stage, wr *sim.Writer) string {
 
 // awaitVote waits until n is a voter and no membership change is pending. It returns the elapsed
 // time in nanoseconds.
-func awaitVote(s *sim.Stage, n *cluster.Node) int64 {
+func awaitVote(s *stage.Stage, n *cluster.Node) int64 {
 	start := s.Now
 	s.Until(n.Name()+" votes", 60, func() bool {
 		return n.Ledger.Votes() && !s.Truth.Ghost.Changing() && n.Up && s.Status(n).Vote == core.VoteCounts
@@ -67,7 +67,7 @@ func awaitVote(s *sim.Stage, n *cluster.Node) int64 {
 
 // runReadmission wipes the disk of each node in turn, and then the log of each node. From the
 // second round on, a majority requires the node that was readmitted in the previous round.
-func runReadmission(s *sim.Stage) string {
+func runReadmission(s *stage.Stage) string {
 	wr := bootWithLoad(s)
 	if wr == nil {
 		return ""
@@ -88,7 +88,7 @@ func runReadmission(s *sim.Stage) string {
 	return fmt.Sprintf("longest_without_vote=%s %s", cluster.FormatTime(longest), verifyConverged(s, wr))
 }
 
-func runWipedSite(s *sim.Stage) string {
+func runWipedSite(s *stage.Stage) string {
 	wr := bootWithLoad(s)
 	n := s.Nodes[1]
 	if wr == nil {
@@ -107,7 +107,7 @@ func runWipedSite(s *sim.Stage) string {
 
 // expectBlockedWithout partitions n, the only voter in its datacentre, and verifies that no update
 // is acknowledged until the partition heals.
-func expectBlockedWithout(s *sim.Stage, wr *sim.Writer, n *cluster.Node) {
+func expectBlockedWithout(s *stage.Stage, wr *stage.Writer, n *cluster.Node) {
 	c := s.CutOff(n)
 	s.Wait(1)
 	before := len(wr.Acked)
@@ -119,7 +119,7 @@ func expectBlockedWithout(s *sim.Stage, wr *sim.Writer, n *cluster.Node) {
 	awaitProgress(s, wr, "the return of "+n.Name())
 }
 
-func runDiskReturns(s *sim.Stage) string {
+func runDiskReturns(s *stage.Stage) string {
 	wr := bootWithLoad(s)
 	if wr == nil {
 		return ""
@@ -140,7 +140,7 @@ func runDiskReturns(s *sim.Stage) string {
 
 // withoutDisk runs n on an empty disk for the given number of tenths of a lease period. It then
 // restores the original disk and runs for four more lease periods.
-func withoutDisk(s *sim.Stage, n *cluster.Node, tenths int64) {
+func withoutDisk(s *stage.Stage, n *cluster.Node, tenths int64) {
 	s.Crash(n)
 	own := n.DurableImage()
 	holds := n.Ledger.Clone()

@@ -5,9 +5,9 @@ import (
 	"math"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // forgeryScenarios returns the scenarios in which a sender outside the cluster forges messages.
@@ -20,7 +20,7 @@ func forgeryScenarios() []Scenario {
 	}
 }
 
-func runLastBallot(s *sim.Stage) string {
+func runLastBallot(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -49,7 +49,7 @@ func runLastBallot(s *sim.Stage) string {
 	return fmt.Sprintf("commits=%d promised=%v", len(wr.Acked), s.Status(m).Promised)
 }
 
-func runForgedGenesis(s *sim.Stage) string {
+func runForgedGenesis(s *stage.Stage) string {
 	first := s.Nodes[0]
 	s.Push(cluster.Event{At: 0, Kind: cluster.EvStart, Node: first.Id()})
 	s.Wait(1)

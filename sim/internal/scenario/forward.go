@@ -7,10 +7,10 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // forwardScenarios returns the scenarios in which clients use any node. They run with a server's
@@ -31,7 +31,7 @@ func serverTimeouts(o *config.Options) {
 // A counter is a client that increments its own key through one node, and reads the key back after
 // each increment. An error, a lost or repeated increment, or a stale read fails the scenario.
 type counter struct {
-	s       *sim.Stage
+	s       *stage.Stage
 	node    *cluster.Node
 	key     string
 	value   command.Option
@@ -45,7 +45,7 @@ type counter struct {
 type counters []*counter
 
 // startCounters starts two clients on each of the given nodes.
-func startCounters(s *sim.Stage, nodes ...*cluster.Node) (all counters) {
+func startCounters(s *stage.Stage, nodes ...*cluster.Node) (all counters) {
 	for k := range 2 * len(nodes) {
 		c := &counter{s: s, node: nodes[k/2], key: fmt.Sprintf("counter %d.%d", s.Now, k)}
 		c.increment()
@@ -96,7 +96,7 @@ func (c *counter) send(r *cluster.Request, next func(*cluster.Request)) {
 
 // stop waits until the clients have completed their requests. It returns the number of increments,
 // and the longest time that a request took.
-func (all counters) stop(s *sim.Stage) (done int, slowest int64) {
+func (all counters) stop(s *stage.Stage) (done int, slowest int64) {
 	for _, c := range all {
 		c.stopped = true
 	}
@@ -110,7 +110,7 @@ func (all counters) stop(s *sim.Stage) (done int, slowest int64) {
 
 // runFailover crashes the master at different points in the clients' requests. The pause consists
 // of the rest of the lease and one election, so it must stay below one and a half lease periods.
-func runFailover(s *sim.Stage) string {
+func runFailover(s *stage.Stage) string {
 	const crashes = 10
 	s.Boot()
 	increments, longest := 0, int64(0)
@@ -137,7 +137,7 @@ func runFailover(s *sim.Stage) string {
 }
 
 // runSlowDisks verifies that the disk timeout, not the lease period, limits the duration of a sync.
-func runSlowDisks(s *sim.Stage) string {
+func runSlowDisks(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -168,7 +168,7 @@ func runSlowDisks(s *sim.Stage) string {
 
 // runHungDisk verifies that a master whose sync does not return is replaced within the disk timeout
 // and one election, although it can still renew its lease.
-func runHungDisk(s *sim.Stage) string {
+func runHungDisk(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""

@@ -4,15 +4,15 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // runShortFrames verifies that another node takes over from a master whose large messages are lost.
 // Only the master has the latest commit index, and its log no longer contains the entries that the
 // followers lack. The followers restart and honour its old lease, so it becomes master again. It
 // can then neither commit updates nor send a snapshot.
-func runShortFrames(s *sim.Stage) string {
+func runShortFrames(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""

@@ -5,9 +5,9 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // functionScenarios returns the scenarios in which nodes run binaries with different sets of user
@@ -26,7 +26,7 @@ func functionScenarios() []Scenario {
 const newFunction = "move"
 
 // call sends the master a sequence that calls newFunction, and waits for the response.
-func call(s *sim.Stage) *cluster.Request {
+func call(s *stage.Stage) *cluster.Request {
 	m := s.Master(40)
 	if m == nil {
 		return &cluster.Request{}
@@ -39,13 +39,13 @@ func call(s *sim.Stage) *cluster.Request {
 
 // wantCall submits a call of the user function newFunction and fails the scenario on an unexpected
 // outcome. The cluster must execute the call if executed is true, and refuse it otherwise.
-func wantCall(s *sim.Stage, executed bool, when string) {
+func wantCall(s *stage.Stage, executed bool, when string) {
 	if r := call(s); executed && r.Outcome != cluster.Success || !executed && r.Outcome != cluster.NothingHappened {
 		s.Failf("%s, a call had outcome %d %q, want executed=%t", when, r.Outcome, r.Refused, executed)
 	}
 }
 
-func runFunctionRolledIn(s *sim.Stage) string {
+func runFunctionRolledIn(s *stage.Stage) string {
 	for _, n := range s.Nodes {
 		n.LacksFunction = newFunction
 	}
@@ -64,7 +64,7 @@ func runFunctionRolledIn(s *sim.Stage) string {
 	return "refused=3 executed=1"
 }
 
-func runFunctionNewMaster(s *sim.Stage) string {
+func runFunctionNewMaster(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -85,7 +85,7 @@ func runFunctionNewMaster(s *sim.Stage) string {
 	return "refused=2"
 }
 
-func runFunctionMissed(s *sim.Stage) string {
+func runFunctionMissed(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""

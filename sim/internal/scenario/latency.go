@@ -3,14 +3,14 @@ package scenario
 import (
 	"fmt"
 
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // runOneTrip measures the latency and message count of sequential updates on an idle cluster. Each
 // update should need one proposal to each peer and one response from each. Heartbeats, which also
 // carry the commit index, may add only a few messages.
-func runOneTrip(s *sim.Stage) string {
+func runOneTrip(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""

@@ -5,8 +5,8 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // runSameLock verifies that a deposed master does not mistake another client's identical update for
@@ -17,7 +17,7 @@ import (
 // byte-identical lock request from another client. When the old master resumes, it learns the new
 // commit index from the third node and fetches both entries. It must report an unknown outcome to
 // its client instead of success.
-func runSameLock(s *sim.Stage) string {
+func runSameLock(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""

@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // memberScenarios returns the scenarios in which an operator changes the membership.
@@ -48,12 +48,12 @@ func spares(machines int) func(*config.Options) {
 
 // changeMembers submits a membership change and waits until it completes. If the change removes a
 // machine, that machine is switched off before changeMembers returns.
-func changeMembers(s *sim.Stage, o *cluster.MemberChange) {
+func changeMembers(s *stage.Stage, o *cluster.MemberChange) {
 	s.ChangeMembers(o)
 	awaitChange(s, o)
 }
 
-func awaitChange(s *sim.Stage, o *cluster.MemberChange) {
+func awaitChange(s *stage.Stage, o *cluster.MemberChange) {
 	if s.Until(o.String(), 100, func() bool { return s.Nemesis.PendingChange == nil }) && !o.Done {
 		s.Failf("%s was refused: %s", o, o.Reason)
 	}
@@ -61,7 +61,7 @@ func awaitChange(s *sim.Stage, o *cluster.MemberChange) {
 
 // runReplace replaces the master while another voter is down. The master's links are slow, so that
 // the operator polls several times before the change takes effect.
-func runReplace(s *sim.Stage) string {
+func runReplace(s *stage.Stage) string {
 	wr := bootWithLoad(s)
 	if wr == nil {
 		return ""
@@ -81,7 +81,7 @@ func runReplace(s *sim.Stage) string {
 // runSleeper replaces two voters while the third is down. When the third returns, there is no
 // master, and the only other running node is a learner according to its configuration file. The two
 // must still form a majority.
-func runSleeper(s *sim.Stage) string {
+func runSleeper(s *stage.Stage) string {
 	wr := bootWithLoad(s)
 	sleeper := s.Nodes[0]
 	if wr == nil {
@@ -101,7 +101,7 @@ func runSleeper(s *sim.Stage) string {
 
 // runRemovedReturns removes a voter while it is down, so that its own log never shows the removal.
 // The configuration files of all nodes still list it.
-func runRemovedReturns(s *sim.Stage) string {
+func runRemovedReturns(s *stage.Stage) string {
 	wr := bootWithLoad(s)
 	if wr == nil {
 		return ""
@@ -127,7 +127,7 @@ func runRemovedReturns(s *sim.Stage) string {
 // in effect. All no-ops are dropped, so that the log does not reach the instance at which the new
 // voters take over. Every update triggers a checkpoint, and some updates are in flight after the
 // change.
-func runPendingChange(s *sim.Stage) string {
+func runPendingChange(s *stage.Stage) string {
 	wr := bootWithLoad(s)
 	g := s.Truth.Ghost
 	if wr == nil {
@@ -159,7 +159,7 @@ func runPendingChange(s *sim.Stage) string {
 // holdBoundary returns a network filter that keeps a membership change from taking effect, by
 // dropping Accept messages that end in a no-op. The filter also sends the master an update right
 // after each membership entry.
-func holdBoundary(s *sim.Stage, master *cluster.Node) func(_, _ core.Seat, _ core.Message) bool {
+func holdBoundary(s *stage.Stage, master *cluster.Node) func(_, _ core.Seat, _ core.Message) bool {
 	return func(_, _ core.Seat, msg core.Message) bool {
 		m, ok := msg.(*core.Accept)
 		if !ok || len(m.Values) == 0 {
@@ -174,7 +174,7 @@ func holdBoundary(s *sim.Stage, master *cluster.Node) func(_, _ core.Seat, _ cor
 
 // runSiteMoved replaces datacentre dc1 with dc2, and then dc2 with a rebuilt dc1. Nodes n0 and n3
 // are in dc0, n1 is in dc1, and the spare n2 is in dc2.
-func runSiteMoved(s *sim.Stage) string {
+func runSiteMoved(s *stage.Stage) string {
 	wr := bootWithLoad(s)
 	west := s.Nodes[1]
 	north := s.Nodes[2]

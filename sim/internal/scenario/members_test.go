@@ -7,10 +7,11 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
-func stageWith(voters, machines int) *sim.Stage {
-	o := sim.StageOptions(voters)
+func stageWith(voters, machines int) *stage.Stage {
+	o := stage.Options(voters)
 	spares(machines)(&o)
 	return sim.NewStage(o)
 }

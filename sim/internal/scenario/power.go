@@ -9,6 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
@@ -171,7 +172,7 @@ func (rep *PowerReport) try(b blackout, first, second *images) *blackoutRun {
 
 // blackoutRun holds the state of a running test case.
 type blackoutRun struct {
-	*sim.Stage
+	*stage.Stage
 	blackout
 	first, second *images
 	deaths        int
@@ -191,15 +192,15 @@ func (unevenDisks) Choose(id choice.Identity, odds choice.Odds) int {
 }
 
 // fixedRun sets up the run that all test cases share: first boot, writes and a change of master.
-func fixedRun(muted bool) (*sim.Stage, *sim.Writer) {
-	o := sim.StageOptions(3)
+func fixedRun(muted bool) (*stage.Stage, *stage.Writer) {
+	o := stage.Options(3)
 	o.MaxEntries = 5
 	o.Sync = "disk"
 	// Small limits make the short run include checkpoints and log removal.
 	o.FreezeEntries = 3
 	o.Retain = 0
 	o.Hold = 1
-	s := sim.StageOf(sim.NewWorld(1, o, unevenDisks{}))
+	s := stage.Of(sim.NewWorld(1, o, unevenDisks{}))
 	s.Muted = muted
 	s.StartAll()
 	wr := s.Writer(1, 8)

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // repairScenarios returns the scenarios in which the logs of a majority lose entries.
@@ -23,9 +23,9 @@ func repairScenarios() []Scenario {
 	}
 	return []Scenario{
 		{Name: "every-log", About: "every log loses two batches with thousands of entries after them, and the cluster recovers by itself",
-			Bug: "loss-unbounded", script: func(s *sim.Stage) string { return runEveryLog(s, 6000) }, opts: logOnly(3)},
+			Bug: "loss-unbounded", script: func(s *stage.Stage) string { return runEveryLog(s, 6000) }, opts: logOnly(3)},
 		{Name: "both-logs", About: "both logs of a cluster of two lose batches near their ends, and the cluster recovers by itself",
-			Bug: "loss-unbounded", script: func(s *sim.Stage) string { return runEveryLog(s, 0) }, opts: logOnly(2)},
+			Bug: "loss-unbounded", script: func(s *stage.Stage) string { return runEveryLog(s, 0) }, opts: logOnly(2)},
 		{Name: "damage-and-members", About: "every log loses batches before, at or after a change of voters, and the new voters recover by themselves",
 			Bug: "loss-unbounded", script: runDamageAndMembers, opts: func(o *config.Options) { logOnly(3)(o); spares(1)(o) }},
 		{Name: "lost-vote", About: "a voter loses the only reachable copy of a chosen entry: the cluster names the instance and waits for the other copy",
@@ -39,17 +39,17 @@ func repairScenarios() []Scenario {
 // the last batch looks like a torn write.
 const idleSeconds = 2
 
-func awaitSyncMarkers(s *sim.Stage) { s.RunUntil(s.Now + idleSeconds*1_000_000_000) }
+func awaitSyncMarkers(s *stage.Stage) { s.RunUntil(s.Now + idleSeconds*1_000_000_000) }
 
 // writeSingly writes updates one after the other, so that each gets its own instance.
-func writeSingly(s *sim.Stage, m *cluster.Node, updates int) {
+func writeSingly(s *stage.Stage, m *cluster.Node, updates int) {
 	for range updates {
 		r := s.Write(m, nil)
 		s.Until("an update", 10, func() bool { return r.Outcome == cluster.Success })
 	}
 }
 
-func destroy(s *sim.Stage, n *cluster.Node, i core.Instance, batches int) {
+func destroy(s *stage.Stage, n *cluster.Node, i core.Instance, batches int) {
 	if s.OK() && !n.DestroyBatches(i, batches) {
 		s.Failf("%s has no batch with instance %d", n.Name(), i)
 	}
@@ -57,7 +57,7 @@ func destroy(s *sim.Stage, n *cluster.Node, i core.Instance, batches int) {
 
 // runEveryLog destroys different batches in each log, with the given number of further updates after
 // them. Every node is restarted once more on its own, so that it has only its rewritten log.
-func runEveryLog(s *sim.Stage, after int) string {
+func runEveryLog(s *stage.Stage, after int) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -86,7 +86,7 @@ func runEveryLog(s *sim.Stage, after int) string {
 
 // runDamageAndMembers replaces a voter. One old voter then loses an entry from before the change, the
 // other one loses the change itself, and the new voter loses a later entry.
-func runDamageAndMembers(s *sim.Stage) string {
+func runDamageAndMembers(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -115,7 +115,7 @@ func runDamageAndMembers(s *sim.Stage) string {
 }
 
 // concealCommit keeps the followers from learning that instance i is chosen.
-func concealCommit(s *sim.Stage, i core.Instance) {
+func concealCommit(s *stage.Stage, i core.Instance) {
 	s.Net.Drop = func(_, _ core.Seat, msg core.Message) bool {
 		switch m := msg.(type) {
 		case *core.Accept:
@@ -128,7 +128,7 @@ func concealCommit(s *sim.Stage, i core.Instance) {
 	}
 }
 
-func runLostVote(s *sim.Stage) string {
+func runLostVote(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -143,7 +143,7 @@ func runLostVote(s *sim.Stage) string {
 
 // runOutranked lets a master propose an update that reaches no peer. The next master's barrier is
 // chosen in the same instance.
-func runOutranked(s *sim.Stage) string {
+func runOutranked(s *stage.Stage) string {
 	old := s.Boot()
 	if old == nil {
 		return ""
@@ -164,7 +164,7 @@ func runOutranked(s *sim.Stage) string {
 
 // expectWaitFor stops the master m and destroys the damaged node's copy of the last chosen entry,
 // which the absent node lacks. It verifies that these two nodes wait for m, and recover with it.
-func expectWaitFor(s *sim.Stage, m, damaged, absent *cluster.Node) string {
+func expectWaitFor(s *stage.Stage, m, damaged, absent *cluster.Node) string {
 	lost := s.Status(m).Commit
 	s.Crash(m)
 	awaitSyncMarkers(s)

@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // roleScenarios returns the scenarios for forced and preferred masters, witnesses, learners and
@@ -35,7 +35,7 @@ func roleScenarios() []Scenario {
 	}
 }
 
-func runForced(s *sim.Stage) string {
+func runForced(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -66,7 +66,7 @@ func runForced(s *sim.Stage) string {
 	return fmt.Sprintf("led_without_it=%d leads_again_after=%s commits=%d", others, cluster.FormatTime(took), len(wr.Acked))
 }
 
-func runLearner(s *sim.Stage) string {
+func runLearner(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -107,7 +107,7 @@ func runLearner(s *sim.Stage) string {
 
 // runPreferred crashes both preferred nodes and restarts them one after the other. A preferred node
 // must take over, and leadership must then stay with it.
-func runPreferred(s *sim.Stage) string {
+func runPreferred(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -138,7 +138,7 @@ func runPreferred(s *sim.Stage) string {
 
 // runWitness partitions one data node while the master and the witness n2 acknowledge updates. It
 // then crashes the master. The lagging data node must become master without losing those updates.
-func runWitness(s *sim.Stage) string {
+func runWitness(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -187,7 +187,7 @@ func runWitness(s *sim.Stage) string {
 
 // runHandOver alternates between leadership transfers and clean shutdowns of the master. It
 // measures the longest gap between two acknowledged updates around each change.
-func runHandOver(s *sim.Stage) string {
+func runHandOver(s *stage.Stage) string {
 	if s.Boot() == nil {
 		return ""
 	}

@@ -8,7 +8,17 @@ import (
 	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
+
+// Result is the outcome of a scenario. Its JSON keys are part of the output of "arakoon-sim
+// scenarios".
+type Result struct {
+	Name    string
+	Bug     string // name of an injected bug that the scenario must detect
+	Problem string `json:"Trouble"` // first failure, or "" if the scenario passed
+	Metrics string `json:"Figures"` // space-separated name=value pairs
+}
 
 // A Scenario is a scripted test of one situation that a cluster must handle. About is a one-line
 // description. Bug names the injected bugs, separated by commas, with which the scenario must fail.
@@ -16,7 +26,7 @@ type Scenario struct {
 	Name   string
 	About  string
 	Bug    string
-	script func(*sim.Stage) string // returns the scenario's metrics
+	script func(*stage.Stage) string // returns the scenario's metrics
 	opts   func(*config.Options)
 }
 
@@ -59,8 +69,8 @@ func protocolScenarios() []Scenario {
 
 // Run executes the scenario on a new stage. If trace is not nil, it is called with the world before
 // the scenario starts, so that the caller can enable tracing.
-func (sc Scenario) Run(trace func(*cluster.World)) sim.ScenarioResult {
-	o := sim.StageOptions(3)
+func (sc Scenario) Run(trace func(*cluster.World)) Result {
+	o := stage.Options(3)
 	if sc.opts != nil {
 		sc.opts(&o)
 	}
@@ -70,13 +80,13 @@ func (sc Scenario) Run(trace func(*cluster.World)) sim.ScenarioResult {
 	}
 	metrics := sc.script(s)
 	s.OK()
-	return sim.ScenarioResult{Name: sc.Name, Bug: sc.Bug, Problem: s.Problem, Metrics: metrics}
+	return Result{Name: sc.Name, Bug: sc.Bug, Problem: s.Problem, Metrics: metrics}
 }
 
 // runStall verifies that a stalled disk does not delay heartbeat responses. Heartbeats to the
 // healthy follower are dropped, so the master's lease depends on the follower with the stalled
 // disk.
-func runStall(s *sim.Stage) string {
+func runStall(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -101,7 +111,7 @@ func runStall(s *sim.Stage) string {
 	return fmt.Sprintf("elections=%d commits_during_stall=%d", elected, commits)
 }
 
-func runPipeline(s *sim.Stage) string {
+func runPipeline(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -130,7 +140,7 @@ func runPipeline(s *sim.Stage) string {
 
 // runCutMaster partitions two masters in turn. The first must refuse reads once its lease has
 // expired. The second must fail a write that is in flight within one lease period.
-func runCutMaster(s *sim.Stage) string {
+func runCutMaster(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -174,7 +184,7 @@ func runCutMaster(s *sim.Stage) string {
 	return fmt.Sprintf("reads_served_after=%d client_failed_after=%s", served, cluster.FormatTime(answered))
 }
 
-func runQuietReturn(s *sim.Stage) string {
+func runQuietReturn(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -199,7 +209,7 @@ func runQuietReturn(s *sim.Stage) string {
 // runLift delivers a delayed Prepare with a high ballot from a dead node to a partitioned voter
 // whose lease grant has expired. After the partition heals, a master must move to a ballot above
 // that promise, and all live nodes must follow it.
-func runLift(s *sim.Stage) string {
+func runLift(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -234,10 +244,10 @@ func runLift(s *sim.Stage) string {
 // runOneCandidate crashes the master repeatedly and counts the campaigns. All followers receive the
 // last heartbeat at the same instant, so only the randomized election timeout keeps them from
 // campaigning simultaneously.
-func runOneCandidate(s *sim.Stage) string {
+func runOneCandidate(s *stage.Stage) string {
 	const deaths = 10
 	s.Boot()
-	stood := s.Live.Campaigns
+	stood := sim.ChecksOf(s.World).Campaigns()
 	for range deaths {
 		m := s.Master(60)
 		if m == nil {
@@ -248,7 +258,7 @@ func runOneCandidate(s *sim.Stage) string {
 		s.StartNode(m)
 		s.Wait(30)
 	}
-	stood = s.Live.Campaigns - stood
+	stood = sim.ChecksOf(s.World).Campaigns() - stood
 	if stood > 2*deaths {
 		s.Failf("%d campaigns after %d master crashes", stood, deaths)
 	}
@@ -262,7 +272,7 @@ func runOneCandidate(s *sim.Stage) string {
 // learns of a higher promise. Its clients keep waiting. The next master fills the first instance
 // with its barrier and the second with another client's update. The old master learns these entries
 // through catch-up, without receiving a proposal or heartbeat from the new master.
-func runOverwritten(s *sim.Stage) string {
+func runOverwritten(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -303,7 +313,7 @@ func runOverwritten(s *sim.Stage) string {
 
 // runGiveUp verifies that a master steps down when it cannot commit. First its proposals are
 // dropped while its heartbeats are delivered. Then the disk of the next master fills up.
-func runGiveUp(s *sim.Stage) string {
+func runGiveUp(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -328,7 +338,7 @@ func runGiveUp(s *sim.Stage) string {
 // runStoppedReader pauses the master while it is serving a read. More reads arrive after a new
 // master has committed a write. When the old master resumes, it must not serve them from its stale
 // view.
-func runStoppedReader(s *sim.Stage) string {
+func runStoppedReader(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""

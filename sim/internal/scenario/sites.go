@@ -9,11 +9,11 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // siteScenarios returns the scenarios in which quorums must include every datacentre. Unless a
@@ -34,7 +34,7 @@ func siteScenarios() []Scenario {
 	}
 }
 
-func runLocality(s *sim.Stage) string {
+func runLocality(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -70,7 +70,7 @@ func runLocality(s *sim.Stage) string {
 // runProve destroys datacentre dc0 and verifies that n1's disk alone contains every acknowledged
 // update. The link to n1 is intermittently slow, so that a plain majority would have committed
 // updates without it.
-func runProve(s *sim.Stage) string {
+func runProve(s *stage.Stage) string {
 	if s.Boot() == nil {
 		return ""
 	}
@@ -137,7 +137,7 @@ func replayDisk(n *cluster.Node) (*kvstore.View, error) {
 // runWaive crashes n2, the only node in dc2, and exempts that datacentre from quorums. The
 // exemption must survive three changes of master. After it is revoked, updates must wait for dc2
 // again.
-func runWaive(s *sim.Stage) string {
+func runWaive(s *stage.Stage) string {
 	if s.Boot() == nil {
 		return ""
 	}

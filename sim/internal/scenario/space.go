@@ -6,10 +6,10 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // spaceScenarios returns the scenarios in which a full disk clears itself.
@@ -36,7 +36,7 @@ func spaceScenarios() []Scenario {
 const largeValueBytes = 32 << 10
 
 // awaitUpdate sends u to the master and reports whether it succeeded.
-func awaitUpdate(s *sim.Stage, u command.Update) bool {
+func awaitUpdate(s *stage.Stage, u command.Update) bool {
 	m := s.Master(100)
 	if m == nil {
 		return false
@@ -51,7 +51,7 @@ func leaveFree(n *cluster.Node, bytes int64) {
 	n.Disk.SetCapacity(n.Disk.Used() + bytes)
 }
 
-func runHistoryFillsDisk(s *sim.Stage) string {
+func runHistoryFillsDisk(s *stage.Stage) string {
 	const freeBytes = 3 << 20
 	m := s.Boot()
 	if m == nil {
@@ -94,7 +94,7 @@ func runHistoryFillsDisk(s *sim.Stage) string {
 	return fmt.Sprintf("history_before=%d", before)
 }
 
-func runDeletedValuesTrimmed(s *sim.Stage) string {
+func runDeletedValuesTrimmed(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -127,7 +127,7 @@ func runDeletedValuesTrimmed(s *sim.Stage) string {
 	return fmt.Sprintf("trimmed=%d", obsolete)
 }
 
-func runSnapshotDoesNotFit(s *sim.Stage) string {
+func runSnapshotDoesNotFit(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -158,7 +158,7 @@ func runSnapshotDoesNotFit(s *sim.Stage) string {
 	return fmt.Sprintf("discards=%d", s.Stats.Discards)
 }
 
-func runNewDiskTooSmall(s *sim.Stage) string {
+func runNewDiskTooSmall(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""

@@ -10,6 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // storeScenarios returns the scenarios for checkpoints, log removal, snapshots, full disks,
@@ -61,7 +62,7 @@ func storeScenarios() []Scenario {
 	}
 }
 
-func runCollapse(s *sim.Stage) string {
+func runCollapse(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -75,7 +76,7 @@ func runCollapse(s *sim.Stage) string {
 			return ""
 		}
 		for _, n := range s.Nodes {
-			s.Report(sim.CheckRecovery(n))
+			s.Report(sim.ChecksOf(s.World).Recovery(n))
 			most = max(most, s.Status(n).Log.Segments)
 		}
 	}
@@ -123,7 +124,7 @@ func runCollapse(s *sim.Stage) string {
 // runSnapshot lets a node fall so far behind that it needs a snapshot. The node then crashes
 // repeatedly during startup and installation, one disk operation later each time, until the
 // installation succeeds.
-func runSnapshot(s *sim.Stage) string {
+func runSnapshot(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -169,7 +170,7 @@ func runSnapshot(s *sim.Stage) string {
 
 // runDiskFull runs updates while all disks are first nearly full and then completely full. After
 // space is freed, the cluster must resume without a restart.
-func runDiskFull(s *sim.Stage) string {
+func runDiskFull(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -224,7 +225,7 @@ func runDiskFull(s *sim.Stage) string {
 
 // runSmallDisk tests disks that are too small for the configured log retention. Each disk has space
 // for the log of only a few hundred updates, while the configuration would keep the entire log.
-func runSmallDisk(s *sim.Stage) string {
+func runSmallDisk(s *stage.Stage) string {
 	const freeBytes = 4 << 20
 	m := s.Boot()
 	if m == nil {
@@ -250,7 +251,7 @@ func runSmallDisk(s *sim.Stage) string {
 
 // runDivergence makes one follower's store diverge by one update. The node must detect this, keep
 // the diverged file, and rebuild its store from a snapshot.
-func runDivergence(s *sim.Stage) string {
+func runDivergence(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
@@ -287,7 +288,7 @@ func runDivergence(s *sim.Stage) string {
 }
 
 // runReadOnly writes data to a single-node cluster and restarts the node in read-only mode.
-func runReadOnly(s *sim.Stage) string {
+func runReadOnly(s *stage.Stage) string {
 	n := s.Boot()
 	if n == nil {
 		return ""

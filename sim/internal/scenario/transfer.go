@@ -5,15 +5,15 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // runLongSnapshot wipes a node and makes its snapshot transfer slow, while updates continue and the
 // other nodes retain no log of their own accord. The connection to the source breaks during the
 // transfer, and again when the node asks for the entries after the snapshot. Both times, the master
 // offers a newer snapshot. A node that started again in either case might never finish.
-func runLongSnapshot(s *sim.Stage) string {
+func runLongSnapshot(s *stage.Stage) string {
 	s.Script.Config = func(_ *cluster.Node, c *replica.Config) { c.HoldBytes = 1 }
 	master := s.Boot()
 	if master == nil {
@@ -83,7 +83,7 @@ func runLongSnapshot(s *sim.Stage) string {
 	return fmt.Sprintf("chunks=%d declined=%d commits_meanwhile=%d", done.Chunks, done.Declined, len(wr.Acked))
 }
 
-func runSlowApplicant(s *sim.Stage) string {
+func runSlowApplicant(s *stage.Stage) string {
 	master := s.Boot()
 	if master == nil {
 		return ""

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
 // watchScenarios returns the scenarios for clients that watch a key prefix.
@@ -13,14 +14,14 @@ func watchScenarios() []Scenario {
 	}
 }
 
-func runWatcherMoves(s *sim.Stage) string {
+func runWatcherMoves(s *stage.Stage) string {
 	m := s.Boot()
 	if m == nil {
 		return ""
 	}
 	s.Wait(5)
 	follower := s.Others(m)[0]
-	group := s.Watchers()
+	group := sim.WatchersOf(s.World)
 	watcher := group.Add("w")
 	watcher.Prefer = follower
 	s.Until("the watcher has the initial contents", 10, func() bool { return watcher.Resets > 0 && watcher.Node() == follower })

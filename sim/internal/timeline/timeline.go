@@ -5,6 +5,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/model"
+	"github.com/openvstorage/arakoon-go/sim/internal/check"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
@@ -192,7 +193,7 @@ func within[T any](all []T, in func(*T) bool) []T {
 // history, and returns the calls in that part. If the history is linearizable, it writes nothing
 // and returns no calls.
 func (t *Timeline) VisualizeHistory(to io.Writer) ([]Call, error) {
-	report := model.Check(t.w.History.Ops, cluster.MaxSearchSteps)
+	report := model.Check(t.w.History.Ops, check.MaxSearchSteps)
 	var calls []Call
 	for _, op := range report.Failed {
 		calls = append(calls, Call{Client: op.Client, Begin: op.Call, End: op.Return, Text: op.String()})

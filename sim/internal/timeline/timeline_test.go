@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/check"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
@@ -100,8 +101,8 @@ func TestTimelineBetweenKeepsWhatHolds(t *testing.T) {
 
 // Every check is explained in plain words.
 func TestEveryCheckIsExplained(t *testing.T) {
-	for _, c := range sim.Checks() {
-		require.NotEmpty(t, sim.Explain(c.ID), c.ID)
+	for _, c := range check.All() {
+		require.NotEmpty(t, check.Explain(c.ID), c.ID)
 	}
 }
 

@@ -1,0 +1,60 @@
+package check
+
+import (
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// Checker runs all checks on one World. It implements cluster.Observer, and is not safe for
+// concurrent use.
+type Checker struct {
+	w        *cluster.World
+	nodes    []*node // indexed by seat
+	liveness *liveness
+	archive  *archiveChecker
+	logTime  logTimeState
+}
+
+// node is a simulated node together with the state of the checks on it. Each type of state is defined
+// in the file of its check.
+type node struct {
+	*cluster.Node
+	checker *Checker
+
+	// These fields start from zero in each process.
+	snapshots   snapshotState
+	maintenance maintenanceState
+	reads       readState
+
+	// These fields outlive a process.
+	images        imageState
+	retention     retentionState
+	responses     responseState
+	bounds        boundsState
+	archiving     archiverState
+	confirmed     map[core.Ticket]bool // discard requests for which the node has sent an IntactReply
+	storeResultAt int64                // when an apply or checkpoint job last finished while the node was master
+}
+
+// Install creates the checks for a World that has not run yet, and sets w.Checks and w.Live.
+func Install(w *cluster.World) *Checker {
+	c := &Checker{w: w, archive: newArchiveChecker(w)}
+	c.liveness = &liveness{W: w, checker: c}
+	for _, n := range w.Nodes {
+		c.nodes = append(c.nodes, &node{Node: n, checker: c, images: imageState{nextRecoveryCheck: recoveryEvery}})
+	}
+	w.Checks = c
+	w.Live = c.liveness
+	return c
+}
+
+func (c *Checker) node(n *cluster.Node) *node { return c.nodes[n.Seat] }
+
+// Campaigns returns the number of election campaigns so far, except for those of nodes that have lost
+// data.
+func (c *Checker) Campaigns() uint64 { return c.liveness.Campaigns }
+
+// Recovery runs the check exact-recovery on the node's disk now, regardless of sampling. It returns
+// nil if a restart after a power loss would recover exactly the durable state.
+func (c *Checker) Recovery(n *cluster.Node) *oracle.Violation { return checkRecovery(c.node(n)) }

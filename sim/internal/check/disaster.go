@@ -1,0 +1,42 @@
+package check
+
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// This file implements the checks one-history and true-conflict, which concern runs with a disaster.
+
+// checkOneHistory checks that the value that the node commits or applies at instance i does not come
+// from another history. isValue reports whether its argument is that value.
+func (n *node) checkOneHistory(i core.Instance, isValue func(core.Value) bool) (found *oracle.Violation) {
+	for _, other := range n.W.Truths {
+		if other != n.Truth {
+			found = oracle.Earlier(found, oracle.CheckOneHistory(n.Seat, n.Truth.Ghost, other.Ghost, i, isValue))
+		}
+	}
+	return found
+}
+
+// checkSetAside checks a request to reopen the node. A node with an intact disk may set its files
+// aside only if they conflict with a history that has had a serving master, or if a
+// recovery has kept all of their updates.
+func (n *node) checkSetAside(request *replica.Reopen) *oracle.Violation {
+	reported := request.Incident != nil && request.Incident.Kind == replica.IncidentWritesLost
+	ownTrouble := n.Damaged || n.Diverged || n.MayStop || n.Exemption != cluster.NotExempt || n.Disk.Counters().Full > 0
+	if !request.SetAside || ownTrouble && !reported {
+		return nil
+	}
+	if successor := n.W.SuccessorOf(n.Truth); successor != nil && n.Fenced() {
+		return oracle.CheckJoin(n.Seat, n.Unmerged(successor, true))
+	}
+	n.W.Coverage.Hit(cluster.MarkSuperseded)
+	conflict := slices.ContainsFunc(n.W.Truths, func(t *cluster.Truth) bool {
+		return t.Served && n.Truth.SameCluster(t) && n.Ledger.ConflictsWith(t.Ghost, n.Position())
+	})
+	return oracle.CheckSetAside(n.Seat, conflict, reported)
+}

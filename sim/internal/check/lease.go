@@ -1,0 +1,49 @@
+package check
+
+import (
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// This file checks the master leases of all nodes at one instant of simulated time.
+
+// checkLeases checks the nodes of one history that would serve consistent reads now.
+func (c *Checker) checkLeases(t *cluster.Truth) {
+	var serving core.SeatSet
+	for _, n := range c.w.Nodes {
+		if n.Truth == t && n.Up && n.Replica != nil {
+			t.Serving.Published = max(t.Serving.Published, n.Replica.Reads().Applied())
+			if n.Replica.Reads().Leased(n.ClockFn) {
+				serving = serving.With(n.Seat)
+				if n.Fenced() {
+					c.w.Fail("stays-fenced", "n%d would serve consistent reads after it has learned that its cluster was replaced",
+						n.Seat)
+				}
+				c.w.Report(oracle.CheckEligible(n.Self(), c.w.Opts.Eligible(t.Members.Electors(n.Seat).Seats)))
+				c.w.Report(t.Members.CheckServing(n.Seat, t.Commits.Of(n.Seat)))
+				if !n.Replica.Reads().Behind() {
+					c.reportClockDependent(t.Serving.Check(n.Seat, n.Replica.Reads().Applied()))
+				}
+			}
+		}
+	}
+	t.Served = t.Served || serving != 0
+	c.reportClockDependent(t.Leases.Check(serving))
+	for _, n := range c.w.Nodes {
+		if serving.Has(n.Seat) {
+			c.w.Report(t.Steps.CheckServing(n.Seat, n.Clk.At(c.w.Now)))
+		}
+	}
+}
+
+// reportClockDependent reports a violation of a property that relies on the declared bound on clock
+// drift. If the run deliberately exceeds that bound, the violation is only counted. Such runs are a
+// negative control, which shows that one-lease-holder detects overlapping leases.
+func (c *Checker) reportClockDependent(v *oracle.Violation) {
+	if v != nil && c.w.Opts.Drift {
+		c.w.Stats.Overlaps++
+		return
+	}
+	c.w.Report(v)
+}

@@ -1,0 +1,446 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
+	"github.com/openvstorage/arakoon-go/sim/internal/trace"
+	"github.com/openvstorage/arakoon-go/sim/internal/workload"
+)
+
+// liveness implements the liveness check. After all faults have stopped, a new update must commit
+// and all nodes must converge to the same state within a bounded time. Otherwise the run fails with
+// a list of the unmet conditions.
+type liveness struct {
+	W          *cluster.World
+	checker    *Checker
+	from       int64 // simulated time at which the last fault ended
+	Deadline   int64 // simulated time by which the cluster must recover
+	extended   bool  // the deadline has already been extended
+	Obstructed bool  // a permanently faulty or diverged node has delayed recovery
+	// lagBackoff is the longest observed time for which a permanently faulty master may refuse to
+	// step down while its followers lag.
+	lagBackoff time.Duration
+	leaseTTL   time.Duration    // longest TTL of a client lease that existed after the last fault
+	marker     *cluster.Request // latest update that tests whether the cluster can commit
+	acked      bool             // such an update was acknowledged
+	Campaigns  uint64           // election campaigns in the whole run
+	quiescence quiescence
+	archive    archiveCatchUp
+
+	changedAt core.Instance // instance of the latest change of membership or protocol version
+	changes   int           // changes of membership or protocol version since the last fault
+
+	Stopping int64 // start of the final shutdown, or 0 if it has not begun
+}
+
+// livenessBound is the number of lease periods after the last fault within which the cluster must
+// recover. It allows for the wait before a restarted node may vote, the expiry of an old lease
+// grant, two periods for a master to step down, and elections that need a second round.
+const livenessBound = 8
+
+// recoveryTime returns livenessBound in nanoseconds, adjusted for a disk timeout that exceeds the
+// lease period. Two waits of that length depend on the disk timeout: the timeout of a client whose
+// request was lost, and the two disk timeouts each for a master to step down and for followers to
+// report that they lag. They run concurrently.
+func recoveryTime(w *cluster.World) int64 {
+	return livenessBound*longestPeriod(w) + cluster.ClientTimeouts*(longestDiskTimeout(w)-longestPeriod(w))
+}
+
+// Begin implements cluster.Liveness.
+func (l *liveness) Begin() {
+	l.from = l.W.Now
+	l.changedAt = l.W.Truth.Ghost.LastChange()
+	l.Deadline = l.from + recoveryTime(l.W)
+	l.W.ScheduleProbe()
+}
+
+// Restart implements cluster.Liveness. It sets a new deadline and requires a new update to commit. It
+// has no effect outside the liveness phase.
+func (l *liveness) Restart() {
+	if l.W.Healed {
+		l.acked = false
+		l.marker = nil
+		l.extended = false
+		l.quiescence = quiescence{}
+		l.archive = archiveCatchUp{}
+		l.changes = 0
+		l.changedAt = l.W.Truth.Ghost.LastChange()
+		l.Deadline = max(l.Deadline, l.W.Now+recoveryTime(l.W))
+	}
+}
+
+// SiteWaived implements cluster.Liveness. The restarted nodes must commit a new update.
+func (l *liveness) SiteWaived() {
+	l.acked = false
+	l.marker = nil
+	l.from = l.W.Now
+	l.Deadline = l.from + recoveryTime(l.W)
+}
+
+// ExpectsIdle implements cluster.Liveness.
+func (l *liveness) ExpectsIdle() bool { return l.quiescence.since != 0 }
+
+// extendDeadline extends the deadline if recovery is legitimately slow, for example because a node
+// is still catching up or a permanently faulty node is obstructing the others. It reports whether
+// it did so. The deadline is extended at most once.
+func (l *liveness) extendDeadline() bool {
+	more := catchUpTime(&l.W.Opts, l.applyLag())
+	// Divergence is detected only at the next checkpoint, which cannot start until the current one
+	// has finished.
+	if l.Obstructed || l.W.Budget.Diverged() != 0 {
+		more += recoveryTime(l.W)
+	}
+	// A node regains its vote only after the master has led for two lease periods and has compared
+	// their checkpoints.
+	if l.unsettled() != nil || l.W.Disaster.Active() {
+		more += recoveryTime(l.W)
+	}
+	if l.lagBackoff > 0 {
+		more += int64(l.lagBackoff) + recoveryTime(l.W)
+	}
+	// The last master may have restarted the client leases just now. It extends them by 2% and may
+	// have a slow clock. Committing their expiry takes at most another lease period.
+	if ttl := int64(l.leaseTTL); ttl > 0 {
+		more += choice.MulDiv(ttl+ttl/50, slowestClockPPM(l.W), choice.Million) + longestPeriod(l.W)
+	}
+	if l.extended || more == 0 {
+		return false
+	}
+	l.Deadline = l.W.Now + more
+	l.extended = true
+	return true
+}
+
+// observeExcluded records whether a permanently faulty or diverged node is delaying recovery. Such
+// a node can do so in two ways. As a snapshot source, it keeps the receiver from contacting other
+// peers. As master, it prevents an election for as long as its heartbeats reach a quorum.
+func (l *liveness) observeExcluded() {
+	for _, n := range l.required() {
+		from := l.W.Nodes[n.snapshots.source.From]
+		l.Obstructed = l.Obstructed || (from.Excluded || from.Diverged) && n.Up && n.Replica.Status(n.Clk.At(l.W.Now)).Install.Running
+	}
+	for _, n := range l.W.Nodes {
+		if n.Excluded && n.Leads() {
+			s := n.Replica.Status(n.Clk.At(l.W.Now))
+			l.Obstructed = l.Obstructed || obstructs(n.Lossy(), s.StallTimeout, n.DiskTimeout())
+			l.lagBackoff = max(l.lagBackoff, s.LagBackoff)
+		}
+	}
+}
+
+// obstructs reports whether a permanently faulty master may delay recovery beyond the usual bound.
+// That is the case if its links lose messages, or if failed elections have increased its stall
+// timeout to more than the disk timeout (see core/DESIGN.md, item 18).
+func obstructs(lossy bool, stallTimeout, diskTimeout time.Duration) bool {
+	return lossy || stallTimeout > diskTimeout
+}
+
+// applyLag returns the difference between the highest and the lowest applied index among the
+// running nodes that are not excluded.
+func (l *liveness) applyLag() int64 {
+	top, last := core.Instance(0), ^core.Instance(0)
+	for _, n := range l.W.Nodes {
+		if n.Up && n.Machine != nil && !n.Excluded {
+			top = max(top, n.Machine.Applied())
+			last = min(last, n.Machine.Applied())
+		}
+	}
+	return int64(top - min(top, last))
+}
+
+// catchUpTime returns the extra time, in nanoseconds, that a node may need to catch up on the given
+// number of entries.
+func catchUpTime(o *config.Options, entries int64) (more int64) {
+	more = freezes(o, entries) * int64(o.Lease) / 4 // one checkpoint per full memtable, on the slowest disk
+	// Small segments are read in small pieces, so each entry may need its own request, disk read
+	// and response.
+	if o.Segment > 0 {
+		more += entries * 3 * int64(o.Lease) / simnet.HealedDelay
+	}
+	if o.Batch > 0 && o.Batch <= 300 { // each entry may be written and synced separately
+		more += entries * choice.SyncTimes(o.Sync, o.Lease).Mean()
+	}
+	return more
+}
+
+// freezes estimates how many times the given number of entries fills a memtable.
+func freezes(o *config.Options, entries int64) (n int64) {
+	if o.FreezeEntries > 0 {
+		n = entries / int64(o.FreezeEntries)
+	}
+	// Assume that every second entry comes from the bulk workload and has about 5,000 bytes.
+	if o.FreezeBytes > 0 && o.Bulk > 0 {
+		n = max(n, min(entries, entries*5_000/int64(o.FreezeBytes))/2)
+	}
+	return n
+}
+
+// Probe implements cluster.Liveness. It runs four times per lease period, and waits first for the
+// cluster to recover, then for it to stay idle, and finally for it to shut down.
+func (l *liveness) Probe() {
+	w := l.W
+	l.checker.checkPeriodically()
+	if l.Stopping > 0 {
+		l.PollShutdown()
+		return
+	}
+	l.followChanges()
+	if l.quiescence.since > 0 {
+		l.pollQuiescence()
+		return
+	}
+	w.Disaster.Assist()
+	l.observeExcluded()
+	l.leaseTTL = max(l.leaseTTL, w.Truth.ClientLeases.LongestTTL())
+	missing := l.missing()
+	stalled := l.silentlyStalled()
+	if l.acked && missing == "" && stalled == "" && l.idle() && !l.hasOldJobs() && w.Now > w.Net.LateUntil {
+		if l.awaitsArchive() {
+			l.Deadline = max(l.Deadline, w.Now+recoveryTime(w)) // the archiver keeps proposing entries
+			l.W.ScheduleProbe()
+			return
+		}
+		w.TraceCluster(trace.World, -1, "all nodes agree")
+		l.beginQuiescence()
+		l.W.ScheduleProbe()
+		return
+	}
+	if w.Now > l.Deadline && !l.extendDeadline() {
+		l.expired(missing, stalled)
+		return
+	}
+	w.Assist()
+	l.submitMarker()
+	l.W.ScheduleProbe()
+}
+
+// pollQuiescence waits until the idle cluster has been observed for long enough and then runs the
+// idle checks. Afterwards, either fault injection resumes or the run ends.
+func (l *liveness) pollQuiescence() {
+	for _, n := range l.required() {
+		n.recordExports()
+		n.recordDirty()
+	}
+	if !l.checkQuiescence() {
+		l.W.ScheduleProbe()
+		return
+	}
+	l.checkIdleNodes()
+	l.W.TraceCluster(trace.World, -1, "the cluster is idle")
+	if l.W.InQuietPeriod && l.W.Failure == nil {
+		*l = liveness{W: l.W, checker: l.checker, Campaigns: l.Campaigns}
+		l.W.EndQuietPeriod()
+		return
+	}
+	if l.W.KeepRunning {
+		l.W.Done = true
+		return
+	}
+	l.Stopping = l.W.Now
+	l.W.StopAll()
+	l.W.ScheduleProbe()
+}
+
+// checkIdleNodes checks that the nodes of an idle cluster have no pending admin requests and have
+// cleaned up their disks.
+func (l *liveness) checkIdleNodes() {
+	led := slices.ContainsFunc(l.required(), (*node).Leads)
+	for _, n := range l.required() {
+		l.W.Report(n.checkAdminAnswered())
+		l.W.Report(n.checkNoLeftoverFiles())
+		l.W.Report(n.checkRetention())
+		l.W.Report(n.checkStoreSize())
+		// Only the master schedules checkpoints, and a permanently faulty master may be unable to
+		// reach this node.
+		if led {
+			l.W.Report(n.checkCheckpointDelay())
+		}
+	}
+}
+
+// idle reports whether no client has a request in flight.
+func (l *liveness) idle() bool {
+	for _, c := range l.W.Clients {
+		if c.Current != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// hasOldJobs reports whether a node is still running a job that was issued before the last fault
+// ended. More writes may be queued after such a job.
+func (l *liveness) hasOldJobs() bool {
+	return slices.ContainsFunc(l.required(), func(n *node) bool {
+		return slices.ContainsFunc(n.Jobs, func(j *cluster.RunningJob) bool { return j.IssuedAt < l.from && !j.Job.Kind.UsesDestination() })
+	})
+}
+
+// submitMarker tests that the cluster can commit by sending a no-op update to a master. It does
+// nothing if such an update is in flight or was acknowledged. Even a permanently faulty master is
+// used, because no other node can take over while it reaches a quorum.
+func (l *liveness) submitMarker() {
+	w := l.W
+	if l.acked || l.marker != nil && l.marker.Outcome == cluster.Pending {
+		return
+	}
+	for _, n := range w.Nodes {
+		if !n.Leads() || n.Truth != w.Truth {
+			continue
+		}
+		l.marker = &cluster.Request{Op: workload.Operation{Update: command.Nop{}},
+			Encoded: command.Encode(command.Nop{}), Sent: w.Now,
+			OnResponse: func(r *cluster.Request) { l.acked = l.acked || r.Outcome == cluster.Success && r.Truth == w.Truth }}
+		w.Push(cluster.Event{At: w.Now, Kind: cluster.EvRequest, Node: n.Id(), Life: n.Life, Req: l.marker})
+		return
+	}
+}
+
+// missing describes the recovery conditions that the cluster does not meet yet. It returns "" if
+// the cluster has recovered.
+func (l *liveness) missing() string {
+	w := l.W
+	lacks := l.unsettled()
+	if w.Disaster.Active() {
+		lacks = append(lacks, "not all members have returned after the disaster")
+	}
+	if !l.acked {
+		lacks = append(lacks, "no update was committed")
+	}
+	if w.Truth.ClientLeases.LongestTTL() > 0 {
+		lacks = append(lacks, "an abandoned client lease has not expired")
+	}
+	top := l.requiredApplied()
+	for _, n := range l.required() {
+		if !n.Up || n.Machine == nil {
+			lacks = append(lacks, fmt.Sprintf("n%d is down", n.Seat))
+			continue
+		}
+		if n.Truth != w.Truth {
+			lacks = append(lacks, fmt.Sprintf("n%d still belongs to history %d", n.Seat, n.Truth.Number))
+			continue
+		}
+		top = max(top, n.Machine.Applied())
+	}
+	for _, n := range l.required() {
+		if n.Up && n.Machine != nil && n.Machine.Applied() != top {
+			lacks = append(lacks, fmt.Sprintf("n%d has applied %d of %d", n.Seat, n.Machine.Applied(), top))
+		}
+		if n.Vote() == core.VoteDamaged {
+			lacks = append(lacks, fmt.Sprintf("n%d has not regained its vote", n.Seat))
+		}
+	}
+	if lacks == nil {
+		lacks = l.unrepaired()
+	}
+	if lacks == nil {
+		return l.disagreement()
+	}
+	for _, n := range w.Nodes {
+		if n.Up && n.Replica != nil {
+			lacks = append(lacks, summary(n.Replica.Status(n.Clk.At(w.Now))))
+		}
+	}
+	return strings.Join(lacks, "; ")
+}
+
+// requiredApplied returns the applied index that all nodes must reach. This is the highest instance
+// reported to a client, even if only a node with data loss has applied it. It returns 0 while the
+// master has permanently lossy links, because that master may need longer to propagate its commit
+// index.
+func (l *liveness) requiredApplied() core.Instance {
+	for _, n := range l.W.Nodes {
+		if n.Excluded && n.Leads() && n.Lossy() {
+			return 0
+		}
+	}
+	return l.W.Truth.Serving.Acknowledged
+}
+
+// required returns the nodes that must recover.
+func (l *liveness) required() []*node {
+	var all []*node
+	for _, n := range l.W.RequiredNodes() {
+		all = append(all, l.checker.node(n))
+	}
+	return all
+}
+
+// disagreement compares the states of the nodes, which must all have the same applied index. It
+// describes the first difference, or returns "" if there is none.
+func (l *liveness) disagreement() string {
+	nodes := l.required()
+	if len(nodes) == 0 {
+		return ""
+	}
+	first := nodes[0].Machine.Newest()
+	defer first.Release()
+	for _, n := range nodes[1:] {
+		v := n.Machine.Newest()
+		defer v.Release()
+		if v.Content() != first.Content() || v.Chain() != first.Chain() || oracle.KeyCount(v) != oracle.KeyCount(first) {
+			return fmt.Sprintf("n%d and n%d have different states at applied index %d", n.Seat, nodes[0].Seat, v.Applied())
+		}
+	}
+	return ""
+}
+
+func summary(s replica.Status) string {
+	return fmt.Sprintf("[%s %v ballot=%v promised=%v commit=%d applied=%d last=%d inflight=%d master=%q waiting=%q joining=%v]",
+		s.Name, s.Role, s.Ballot, s.Promised, s.Commit, s.Applied, s.Last, s.InFlight, s.Master, s.Waiting, s.Joining)
+}
+
+// silentlyStalled looks for a node that has lost data and lags behind the others, but reports no
+// reason in its status. It returns a description of that node, or "" if there is none. Nodes that
+// are down are skipped, because they reported an error when they exited.
+func (l *liveness) silentlyStalled() string {
+	top := core.Instance(0)
+	for _, n := range l.required() {
+		if n.Up && n.Machine != nil {
+			top = max(top, n.Machine.Applied())
+		}
+	}
+	for _, n := range l.W.Nodes {
+		if n.Exemption == cluster.NotExempt || n.Excluded || !n.Up || n.Replica == nil || n.Machine.Applied() >= top ||
+			n.Abandoned() {
+			continue
+		}
+		if s := n.Replica.Status(n.Clk.At(l.W.Now)); s.Waiting == "" {
+			return fmt.Sprintf("n%d (exempt because of %v) has not applied instance %d and reports no reason: %s",
+				n.Seat, n.Exemption, top, summary(s))
+		}
+	}
+	return ""
+}
+
+// expired ends a run in which the cluster has not converged by the deadline. The run fails, unless
+// the faults destroyed more data than the cluster can repair. Even then, a node that lags behind a
+// working cluster must report why.
+func (l *liveness) expired(missing, stalled string) {
+	w := l.W
+	switch {
+	case !w.Budget.Exceeded && missing != "":
+		w.FailAndEnd("liveness", "the cluster did not recover within %d lease periods after the last fault: %s",
+			livenessBound, missing)
+	case l.acked && stalled != "":
+		w.FailAndEnd("answer-in-time", "a node that still lags %d lease periods after the last fault should report why: %s",
+			livenessBound, stalled)
+	case !w.Budget.Exceeded:
+		w.FailAndEnd("liveness", "some clients are still waiting for a response %d lease periods after the last fault",
+			livenessBound)
+	default:
+		w.TraceCluster(trace.World, -1, "the cluster cannot recover and reports this correctly")
+		w.Done = true
+	}
+}

@@ -1,0 +1,73 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// This file implements the part of the liveness check that covers membership. Every voter must
+// regain its vote whatever happened to its disk, every membership request must complete, and the
+// log must record the current address of every voter.
+
+// maxChanges is the number of membership entries that a cluster may need in order to recover: one
+// vote and one address per node. More entries indicate a livelock, such as two disks repeatedly
+// taking a vote from each other.
+const maxChanges = 2 * config.MaxNodes
+
+// unsettled lists the membership conditions that the cluster does not meet yet. Most conditions are
+// skipped if the master is permanently faulty, because it may be unable to reach the affected node.
+func (l *liveness) unsettled() (lacks []string) {
+	w := l.W
+	g := l.W.Truth.Ghost
+	if g.Changing() {
+		return []string{fmt.Sprintf("the voters that take over at instance %d have not chosen any value", g.Newest().From)}
+	}
+	if g.Genesis == nil || slices.ContainsFunc(w.Nodes, func(n *cluster.Node) bool { return n.Excluded && n.IsMaster }) {
+		return nil
+	}
+	for _, n := range l.required() {
+		if lack := n.unsettled(); lack != "" {
+			lacks = append(lacks, n.Name()+" "+lack)
+		}
+	}
+	if o := w.Nemesis.PendingChange; o != nil && (o.Op == core.MemberOpRemove || w.Named(o.Node.Name).MustRecover()) {
+		lacks = append(lacks, fmt.Sprintf("the request to %s has not completed: %s", o, o.Reason))
+	}
+	return lacks
+}
+
+func (n *node) unsettled() string {
+	g := n.W.Truth.Ghost
+	m := g.Members()
+	switch {
+	case !g.Newest().Seats.Has(n.Seat):
+		if m.Joining == n.Name() {
+			return "has not received the requested vote"
+		}
+	case n.Vote() == core.VoteRetired && n.W.Nemesis.PendingChange != nil:
+		// The operator promotes this node only after the pending change has completed.
+	case !n.Ledger.Votes() || n.Vote() != core.VoteCounts:
+		return fmt.Sprintf("has not regained its vote (%v)", n.Vote())
+	case g.Address(n.Name()) != n.W.Opts.Address(n.Seat, n.Moves):
+		return "has a different address than the one recorded in the log"
+	}
+	return ""
+}
+
+// followChanges restarts the recovery deadline and the idle observation after each change of
+// membership or protocol version. Changes are made one at a time, and each may have to wait for a
+// timeout on a replaced disk and for an election.
+func (l *liveness) followChanges() {
+	w := l.W
+	if at := w.Truth.Ghost.LastChange(); at != l.changedAt && l.changes < maxChanges {
+		l.changedAt = at
+		l.changes++
+		l.quiescence = quiescence{}
+		l.extended = false
+		l.Deadline = max(l.Deadline, w.Now+recoveryTime(w)+catchUpTime(&w.Opts, int64(w.Truth.Ghost.Delta)))
+	}
+}

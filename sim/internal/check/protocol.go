@@ -1,0 +1,83 @@
+package check
+
+import (
+	"cmp"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// This file passes the messages and the protocol actions of a node to the checks in package oracle.
+
+// checkMessage checks a message at the moment it is sent.
+func (n *node) checkMessage(env *core.Envelope) {
+	w := n.W
+	w.Report(n.Truth.Sends.Sent(env))
+	w.Report(n.Truth.Members.Sent(env))
+	w.Report(n.Truth.Ghost.CheckRecipient(env))
+	w.Report(n.Truth.Proposals.Sent(env))
+	w.Report(n.Truth.Ballots.Sent(env, n.Life))
+	w.Report(n.Truth.Commits.Sent(env))
+	w.Report(n.Truth.HandOvers.Sent(env))
+	w.Report(n.checker.checkDiscardMessage(env))
+	if w.Opts.Rule != core.RuleLocality.String() && !n.Damaged {
+		// Check the message size, with two exceptions. If quorums must include every datacentre, an
+		// entry that exempts a datacentre must be delivered regardless of size. A node with a
+		// damaged disk may have lost its commit index.
+		w.Report(checkMessageSize(env, w.Opts.FlightBytes()))
+	}
+	if m, ok := env.Msg.(*core.HeartbeatReply); ok {
+		w.Report(n.Truth.Steps.CheckReply(env.From, m, n.Truth.Sends.First[m.B]))
+		w.Report(n.Truth.Wishes.CheckReply(env.From, n.Clk.At(w.Now), n.Period(), m))
+	}
+}
+
+// checkAction checks a spec action other than a read. The event includes the node's state after the
+// action.
+func (n *node) checkAction(e *core.Event) {
+	w := n.W
+	now := n.Clk.At(w.Now)
+	if n.Fenced() {
+		w.Report(oracle.CheckFenced(n.Seat, e.Action))
+	}
+	if e.Action == core.ActTake {
+		w.Report(n.checkOneHistory(e.Instance, func(v core.Value) bool { return v.Hash() == e.ValueHash }))
+	}
+	w.Report(n.Truth.Commits.Observed(n.Seat, e.Commit))
+	n.checkStep(e)
+	w.Report(n.Truth.HandOvers.Traced(n.Seat, n.Life, e))
+	w.Report(n.Truth.Abstains.Traced(n.Seat, n.Life, now, n.Period(), w.Opts.Eligible(n.Voters()).Len() == 1, e))
+	n.Truth.Wishes.Traced(n.Seat, n.Life, now, e)
+}
+
+// checkStep executes the event in the proved specification. It then evaluates the invariants of the
+// proof, after every step of a replay and after a sample of the steps otherwise.
+func (n *node) checkStep(e *core.Event) {
+	w := n.W
+	steps := n.Truth.Steps
+	if e.Action == core.ActMaster && n.Ledger.Genesis != nil {
+		steps.Founded(n.Ledger.Genesis)
+	}
+	w.Report(steps.CheckStep(n.Seat, n.Ledger.VotesAt(steps.Epoch(n.Seat)), n.Clk.At(w.Now), e))
+	if !w.Replay && !steps.InvariantsDue() {
+		return
+	}
+	for _, m := range w.Nodes {
+		steps.Observe(m.Seat, m.Truth == n.Truth && m.Up && m.Replica != nil, m.Clk.At(w.Now))
+	}
+	w.Report(steps.CheckInvariants(n.Seat, e))
+}
+
+// checkRestart checks the protocol state that a new process has recovered from its disk, and returns
+// its commit index.
+func (n *node) checkRestart() core.Instance {
+	n.Truth.Commits.Restarted(n.Seat)
+	found := n.Replica.Restarted()
+	disk := oracle.StartedFrom{Member: cmp.Or(n.Ledger.MemberAt(n.Truth.Ghost.Newest().From),
+		n.Ledger.MemberAt(found[0].Commit+1)), Damaged: n.Damaged}
+	// A node without a log has no vote, and its store may come from a cluster that has been replaced since.
+	disk.Damaged = disk.Damaged || n.Ledger.Genesis == nil && len(n.W.Truths) > 1
+	disk.Checkpoint, _ = n.Machine.Checkpoints()
+	n.W.Report(n.Truth.Steps.Restarted(n.Seat, disk, n.Clk.At(n.W.Now), found))
+	return found[0].Commit
+}

@@ -1,0 +1,80 @@
+package check
+
+import (
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// This file checks the successful responses to reads and updates.
+
+// readState is the state of the checks on the reads that a process serves.
+type readState struct {
+	lastLocal       core.Instance // instance of the latest possibly stale read that was served
+	recoveredCommit core.Instance // commit index that the process found on its disk
+}
+
+// checkResponse checks a successful response to a client. The response depends on instance i, which must
+// be chosen.
+func (n *node) checkResponse(i core.Instance) {
+	n.W.Report(oracle.CheckResponseChosen(n.Truth.Ghost, n.Seat, i))
+	n.Truth.Serving.Responded(i)
+	n.W.Report(n.Truth.Locality.Acknowledged(n.Seat, i))
+}
+
+// checkReadAnywhere checks a linearizable read that any node may serve. The view v must be the state
+// after instance i. Later reads at the master must observe the forwarded updates in that state, but
+// may miss the others.
+func (n *node) checkReadAnywhere(v *kvstore.View, i core.Instance) {
+	n.W.Report(oracle.CheckResponseChosen(n.Truth.Ghost, n.Seat, i))
+	n.W.Report(oracle.CheckView(n.Seat, v, i))
+	n.W.Report(oracle.CheckReplayed(n.Seat, i, n.reads.recoveredCommit))
+	n.W.Report(n.Truth.Locality.Acknowledged(n.Seat, i))
+	n.Truth.Serving.Responded(n.Truth.Ghost.LastForwarded(n.Truth.Serving.Acknowledged, i))
+}
+
+// checkConsistentRead checks a consistent read. The view v must be the state after instance i.
+func (n *node) checkConsistentRead(v *kvstore.View, i core.Instance) {
+	n.Truth.Serving.Responded(i)
+	n.W.Report(oracle.CheckView(n.Seat, v, i))
+}
+
+// checkLocalRead checks a read that is allowed to be stale. The view v must be the state after
+// instance i, which must be chosen and no older than the node's previous local read.
+func (n *node) checkLocalRead(v *kvstore.View, i core.Instance) {
+	n.W.Report(oracle.CheckResponseChosen(n.Truth.Ghost, n.Seat, i))
+	n.W.Report(oracle.CheckView(n.Seat, v, i))
+	n.W.Report(oracle.CheckReplayed(n.Seat, i, n.reads.recoveredCommit))
+	n.W.Report(checkMonotonicRead(n.Seat, &n.reads.lastLocal, i))
+}
+
+// checkMonotonicRead checks that successive reads from one process never go back in time. The
+// parameter at is the instance of the current read. *last is the instance of the previous read, and
+// is updated.
+func checkMonotonicRead(seat core.Seat, last *core.Instance, at core.Instance) *oracle.Violation {
+	before := *last
+	*last = at
+	if at < before {
+		return oracle.Violated("linearizable", "n%d served a read at instance %d after the same process had served one at instance %d",
+			seat, at, before)
+	}
+	return nil
+}
+
+// checkFresh checks that a read from any node observes every instance that was visible on some node
+// when the read arrived. at is the instance that the read observes.
+func (n *node) checkFresh(r *cluster.Request, at core.Instance) {
+	if !n.W.Opts.Drift {
+		n.W.Report(oracle.CheckFreshness(n.Seat, at, min(r.Visible, n.Truth.SharedWith(r.Truth))))
+	}
+}
+
+// checkAcknowledged checks the acknowledgement of an update. Only a forwarded update may have been
+// chosen in the ballot of another node.
+func (n *node) checkAcknowledged(r *cluster.Request) {
+	n.checkResponse(r.Instance)
+	if !r.AnyNode {
+		n.W.Report(oracle.CheckChosenInOwnBallot(n.Truth.Ghost, n.Seat, n.Ledger.MemberAt(r.Instance), r.Instance))
+	}
+}

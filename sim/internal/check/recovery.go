@@ -1,0 +1,230 @@
+package check
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/core/tlog"
+	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/tree"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// These constants set the sampling rate of the exact-recovery check. Every recoveryEvery log syncs,
+// the check copies the node's disk, drops all unsynced operations, and opens the real store and log
+// on the copy. This also covers the no-log-gap check for that case.
+//
+// Every page of the store must be valid, and its contents must match the chosen values. Above the
+// checkpoint, the log must return exactly the entries that the ledger lists as durable, so the
+// ledger and the log also verify each other.
+//
+// The cost of a check grows with the size of the disk. A node with a long log is therefore checked
+// only after its disk has grown by about half.
+const (
+	recoveryEvery = 40
+	syncedBytes   = 8 << 10 // approximate number of bytes written per sync
+)
+
+// verifiedStore caches the result of verifying a store file. The result remains valid as long as
+// the file's bytes are unchanged, because chosen values never change.
+type verifiedStore struct {
+	Known      bool
+	Version    simdisk.Version
+	Diverged   bool // the store had diverged, so only its page structure was verified
+	Checkpoint core.Instance
+	Store      core.StateMachine // the store, opened on a copy of the disk
+}
+
+// imageState holds the sampling state of the checks that open copies of a node's disk.
+type imageState struct {
+	// storeTruncated is true if the store file was truncated since the last check for a gap between
+	// the checkpoint and the log.
+	storeTruncated bool
+	// skippedGapChecks is the number of consecutive times that sampling has skipped the check for a
+	// gap between the checkpoint and the log.
+	skippedGapChecks int
+	// keepSizes is true if unsynced changes of file sizes survive the power loss that the next log
+	// gap check simulates.
+	keepSizes bool
+	// skippedDirSyncs is the number of consecutive directory syncs at which sampling has skipped
+	// the recovery check.
+	skippedDirSyncs int
+	// dirSyncChecks is the number of recovery checks made just before a directory sync.
+	dirSyncChecks int
+	// whatIfChecks is the number of attempts to check recovery from a deliberately corrupted copy
+	// of the disk.
+	whatIfChecks uint32
+	// opened is the number of disk copies on which a check has opened the log.
+	opened int
+	// gapCheckCounters holds the disk's operation counters as last seen by the log gap check.
+	gapCheckCounters simdisk.Counters
+	// verified is the result for the most recently verified store file.
+	verified verifiedStore
+	// nextRecoveryCheck is the number of log syncs at which recovery is checked next.
+	nextRecoveryCheck uint32
+}
+
+// recordDurable adds the data that has become durable on the node's disk to its ledger, and
+// periodically runs the recovery checks.
+func (n *node) recordDurable() {
+	w := n.W
+	w.Report(n.checkDurableBatches())
+	// Skip the recovery checks once the run has failed, because the durable state may already be
+	// wrong.
+	if syncs := n.JobN[replica.JobSync]; syncs >= n.images.nextRecoveryCheck && w.Failure == nil {
+		n.images.nextRecoveryCheck = syncs + recoveryCheckInterval(n)
+		w.Report(checkRecovery(n))
+		w.Report(whatIf(n))
+		w.Report(checkChosenKept(n))
+	}
+}
+
+// checkDurableBatches adds the batches that have become durable to the node's ledger, and returns the
+// first violation that they cause.
+func (n *node) checkDurableBatches() (found *oracle.Violation) {
+	if err := n.Tap.Err; err != nil {
+		found = oracle.Violated("exact-recovery", "n%d: %v", n.Seat, err)
+	}
+	if n.snapshots.logMustRestart && len(n.Tap.Synced) > 0 {
+		n.snapshots.logMustRestart = false
+		found = oracle.Earlier(found, oracle.CheckSegmentAfterSnapshot(n.Seat, n.Tap.Synced))
+	}
+	found = oracle.Earlier(found, n.Scan())
+	if n.Damaged || n.Diverged {
+		return found
+	}
+	return oracle.Earlier(found, n.Ledger.CheckCommitDurable(n.Truth.Ghost))
+}
+
+// recoveryCheckInterval returns the number of log syncs until the node's next recovery check. The
+// interval grows with disk usage, because the cost of the check does.
+func recoveryCheckInterval(n *node) uint32 {
+	return uint32(max(recoveryEvery, n.Disk.Used()/syncedBytes))
+}
+
+// checkRecovery implements the check exact-recovery. It simulates a power loss on a copy of the
+// node's disk and verifies that the store and the log recover exactly the durable state. It returns
+// nil if they do.
+func checkRecovery(n *node) *oracle.Violation {
+	if n.LateSyncError || n.Tap.Failed {
+		return nil // the durable state is unknown after an I/O error
+	}
+	return checkImage(n, n.DurableImage())
+}
+
+// checkImage checks the state that node n would recover from the disk image d.
+func checkImage(n *node, d *simdisk.Mem) *oracle.Violation {
+	if n.Damaged {
+		return checkDamagedImage(n, d)
+	}
+	if v := checkStore(n, d); v != nil {
+		return v
+	}
+	store := &n.images.verified
+	checkpoint := store.Checkpoint
+	opened, err := openImage(n, d, store.Store)
+	if err != nil {
+		return oracle.Violated("exact-recovery", "after a power loss n%d could not open its log: %v", n.Seat, err)
+	}
+	if opened.CheckpointAhead {
+		return oracle.Violated("no-log-gap", "n%d has a durable checkpoint at instance %d, but its durable log ends before that instance", n.Seat, checkpoint)
+	}
+	if opened.Base > max(checkpoint, n.Ledger.Discardable)+1 && opened.Restored.Commit > checkpoint && !n.Diverged {
+		return oracle.Violated("no-log-gap", "after a power loss n%d's log would begin after instance %d and its checkpoint would end at instance %d, so the instances in between would be lost", n.Seat, opened.Base, checkpoint)
+	}
+	if v := checkStoredSettings(n, store, opened); v != nil {
+		return v
+	}
+	return n.Ledger.CheckRecovery(&opened.Restored, n.Truth.Ghost)
+}
+
+// One in fullOpenEvery disk images is opened with tlog.Open, which rewrites the newest log segment.
+// The other images are only read, which is cheaper. Simulated restarts exercise the rewrite anyway.
+const fullOpenEvery = 8
+
+// openImage returns the log state that node n would recover from the disk image d.
+func openImage(n *node, d *simdisk.Mem, store core.StateMachine) (*tlog.Opened, error) {
+	o := imageOptions(n, store)
+	n.images.opened++
+	if n.images.opened%fullOpenEvery != 0 {
+		return tlog.Inspect(d, o)
+	}
+	log, opened, err := tlog.Open(d, o)
+	if err != nil {
+		return nil, err
+	}
+	if err := log.Close(); err != nil || n.Damaged {
+		return opened, err
+	}
+	return opened, verifyLog(d)
+}
+
+// imageOptions returns the options for opening the log on an image of the node's disk.
+func imageOptions(n *node, store core.StateMachine) tlog.Options {
+	rng := choice.NamedStream(n.W.Seed, "recovery check")
+	o := tlog.Options{Dir: cluster.LogDir, ClusterID: oracle.ClusterID, Node: config.NodeName(n.Seat), Rand: rng.Fill}
+	o.SetStateMachine(store)
+	return o
+}
+
+// verifyLog verifies every checksum in the log and that its segments are consistent with each
+// other. This includes data that recovery would only read after corruption.
+func verifyLog(d *simdisk.Mem) error {
+	report, err := tlog.Verify(io.Discard, d, cluster.LogDir)
+	if err == nil && len(report.Damage) > 0 {
+		err = fmt.Errorf("the log is inconsistent after recovery: %s", strings.Join(report.Damage, "; "))
+	}
+	return err
+}
+
+// checkStoredSettings verifies that the cluster settings recorded in the checkpoint and in the log
+// match the chosen entries. These settings are the membership, the cluster version, and the
+// datacentres that are exempt from quorums.
+func checkStoredSettings(n *node, store *verifiedStore, opened *tlog.Opened) *oracle.Violation {
+	if n.Diverged {
+		return nil
+	}
+	g := n.Truth.Ghost
+	if v := g.CheckStoredSetting(fmt.Sprintf("n%d's checkpoint", n.Seat), store.Store.Setting(), store.Checkpoint); v != nil {
+		return v
+	}
+	return g.CheckStoredSetting(fmt.Sprintf("n%d", n.Seat), opened.Restored.Setting, opened.Restored.Commit)
+}
+
+// checkStore verifies every page of the store file on d and compares the contents with the
+// reference state machine. The result is cached until the file changes.
+func checkStore(n *node, d *simdisk.Mem) *oracle.Violation {
+	version := d.Version(cluster.StorePath)
+	if j := &n.images.verified; j.Known && j.Version == version && j.Diverged == n.Diverged {
+		return nil
+	}
+	n.images.verified.Known = false
+	store, err := kvstore.Open(cluster.StoreOptions(&n.W.Opts, d, n.Truth.Cache))
+	if err != nil {
+		return oracle.Violated("exact-recovery", "after a power loss n%d could not open its store: %v", n.Seat, err)
+	}
+	if store.Stats().Tree.Pages > 0 {
+		report, err := tree.Check(d, cluster.StorePath, nil)
+		if err != nil || !report.Clean() {
+			return oracle.Violated("exact-recovery", "after a power loss n%d's store is damaged: %v %v", n.Seat, err, report.Findings)
+		}
+	}
+	if !n.Diverged {
+		v := store.View().(*kvstore.View)
+		defer v.Release()
+		if v := n.Truth.Reference.Matches(fmt.Sprintf("n%d's durable store", n.Seat), v); v != nil {
+			return v
+		}
+	}
+	checkpoint, _ := store.Checkpoints()
+	n.images.verified = verifiedStore{Known: true, Version: version, Diverged: n.Diverged, Checkpoint: checkpoint,
+		Store: store}
+	return nil
+}

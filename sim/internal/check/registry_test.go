@@ -1,0 +1,99 @@
+package check
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// cases holds the cases of the checks that need a node or a cluster. Package oracle has the others.
+var cases = map[string][]oracle.Case{ // the cases are independent
+	"chosen-entry-kept": keptCases,
+	"chosen-before-applied": {{Flaw: "a state beyond the commit index", Run: func(flawed bool) *oracle.Violation {
+		return checkAppliedIndex(0, 7, oracle.Pick(flawed, core.Instance(6), 7))
+	}}},
+	"archive-restores":  archiveRestoreCases,
+	"archive-retains":   archiveRetentionCases,
+	"archive-continues": archiveGapCases,
+	"discard-confirmed": discardCases,
+	"commit-is-chosen":  stateCommitCases,
+	"applied-in-order":  applyCases,
+	"same-state":        digestCases,
+	"exact-recovery":    whatIfCases,
+	"no-log-gap":        coverCases,
+	"one-lease-holder":  leaseCases,
+	"linearizable":      historyCases,
+	"connection-order":  orderCases,
+	"checkers-agree":    checkersAgreeCases,
+	"liveness":          slices.Concat(livenessCases, calmCases, transferCases),
+	"answer-in-time":    refusalCases,
+	"exactly-once":      submissionCases,
+	"deterministic":     determinismCases,
+	"bounded-resources": boundsCases,
+	"eligible-master":   roleCases,
+	"locality":          localityCases,
+	"no-work-left":      dueCases,
+	"bounded-backlog":   sameCases,
+	"log-time":          logTimeCases,
+	"no-panic":          panicCases,
+}
+
+// Each check fails on its flawed cases, and passes without the flaw.
+func TestCases(t *testing.T) {
+	for check, all := range cases {
+		for _, c := range all {
+			t.Run(check+"/"+c.Flaw, func(t *testing.T) { require.Empty(t, c.Verify(check)) })
+		}
+	}
+}
+
+// Every check is defined in its registered file, and has cases here or in package oracle.
+func TestChecks_HaveCases(t *testing.T) {
+	elsewhere, err := os.ReadFile("../oracle/cases_test.go")
+	require.NoError(t, err)
+	known := map[string]bool{}
+	for _, c := range All() {
+		require.False(t, known[c.ID], c.ID)
+		known[c.ID] = true
+		require.FileExists(t, "../../"+c.Source)
+		require.NotEmpty(t, c.Summary)
+		require.True(t, len(cases[c.ID]) > 0 || strings.Contains(string(elsewhere), `"`+c.ID+`"`), "%s has no case that shows what it sees", c.ID)
+	}
+	for _, id := range reported(t) {
+		require.True(t, known[id], "%s is reported, and All lacks it", id)
+	}
+}
+
+// reported returns the names of the checks that the sources in sim and its
+// subdirectories report.
+func reported(t *testing.T) []string {
+	files, err := filepath.Glob("../../*.go")
+	require.NoError(t, err)
+	for _, pattern := range []string{"../../*/*.go", "../*/*.go"} {
+		below, err := filepath.Glob(pattern)
+		require.NoError(t, err)
+		files = append(files, below...)
+	}
+	var ids []string
+	reports := regexp.MustCompile(`(?:[Vv]iolated|[Ff]ail|FailAndEnd)\("([a-z-]+)"`)
+	for _, f := range files {
+		text, err := os.ReadFile(f)
+		require.NoError(t, err)
+		if strings.HasSuffix(f, "_test.go") {
+			continue
+		}
+		for _, id := range reports.FindAllSubmatch(text, -1) {
+			ids = append(ids, string(id[1]))
+		}
+	}
+	require.Greater(t, len(ids), 50)
+	return ids
+}

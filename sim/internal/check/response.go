@@ -1,0 +1,130 @@
+package check
+
+import (
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/workload"
+)
+
+// This file implements the check answer-in-time.
+
+// responseTimeout is the number of disk timeouts within which a running process must respond to a
+// request, with either a success or an explicit failure, whatever the state of the rest of the
+// cluster. The answer-in-time check enforces it, with a margin for slow clocks.
+//
+// The limit allows one timeout for the request to enter the pipeline or for the master to step down,
+// one while the request is in flight, and one while the master raises its ballot. The first
+// timeout starts again whenever the master applies a batch while updates wait for their turn.
+const responseTimeout = cluster.ClientTimeouts - 1
+
+// responseState holds the events that change how long a node may take to respond, in simulated time.
+type responseState struct {
+	queueAdvances   uint64 // last result of Replica.QueueAdvances
+	queueAdvancedAt int64  // when that result last changed
+	masterUntil     int64  // when the node last stepped down as master
+	installedAt     int64  // when the node last replaced its store, which loses the results of updates
+}
+
+func (n *node) noteQueueAdvances() {
+	advances := n.Replica.QueueAdvances()
+	if advances > n.responses.queueAdvances {
+		n.responses.queueAdvancedAt = n.W.Now
+	}
+	n.responses.queueAdvances = advances
+}
+
+// checkOverdue checks that no client request has waited too long at the node.
+func (n *node) checkOverdue() *oracle.Violation {
+	if !n.Up || n.PausedUntil > n.W.Now {
+		return nil
+	}
+	free := n.isIdleFollower()
+	for _, r := range n.Waiting {
+		if r.Admin != nil {
+			continue // admin requests can be slow and are covered by checkAdminAnswered
+		}
+		since := max(r.Taken, n.ResumedAt)
+		if waited := n.W.Now - max(since, n.responses.masterUntil); free && !r.AnyNode && r.Op.Update != nil &&
+			waited > int64(n.Period())*slowestClockPPM(n.W)/choice.Million {
+			return oracle.Violated("answer-in-time", "n%d has not been master for %s but still holds a request that it should have rejected: %s",
+				n.Seat, cluster.FormatTime(waited), r)
+		}
+		if r.Op.Update != nil && !r.AnyNode {
+			since = max(since, n.responses.queueAdvancedAt)
+		}
+		if waited := n.W.Now - since; waited > responseTimeout*longestDiskTimeout(n.W)*slowestClockPPM(n.W)/choice.Million {
+			return oracle.Violated("answer-in-time", "n%d has not responded to a request for %s: %s",
+				n.Seat, cluster.FormatTime(waited), r)
+		}
+	}
+	return nil
+}
+
+// checkAdminAnswered checks that the node has responded to all admin requests. It is called once
+// the cluster is idle.
+func (n *node) checkAdminAnswered() *oracle.Violation {
+	for _, r := range n.Waiting {
+		if r.Admin != nil {
+			return oracle.Violated("answer-in-time", "n%d is idle but has not responded to an admin request for %s",
+				n.Seat, cluster.FormatTime(n.W.Now-r.Taken))
+		}
+	}
+	return nil
+}
+
+// isIdleFollower reports whether the process is not master, has no pending work, and has applied
+// all instances up to its commit index. Such a process should reject updates instead of queueing
+// them. The exception is the first lease period after it steps down, when it may be raising its
+// ballot.
+func (n *node) isIdleFollower() bool {
+	return !n.IsMaster && len(n.Jobs)+len(n.Inbox)+n.PendingResults == 0 && n.Replica != nil &&
+		n.Machine.Applied() == n.Replica.Status(n.Clk.At(n.W.Now)).Commit
+}
+
+// checkRejectsPromptly checks, between two event loop iterations, that a non-master is not holding
+// requests that clients should retry on another node. A process that was master within the last
+// lease period is skipped, because it may be raising its ballot in order to serve them.
+func (n *node) checkRejectsPromptly(now core.Time) *oracle.Violation {
+	lately := n.W.Now-n.responses.masterUntil <= int64(n.Period())*slowestClockPPM(n.W)/choice.Million
+	if n.IsMaster || lately || len(n.Waiting) == 0 || len(n.Inbox)+len(n.Deferred)+len(n.ConnUpdates) > 0 {
+		return nil
+	}
+	updates, reads := 0, 0
+	for _, r := range n.Waiting {
+		switch {
+		case r.AnyNode:
+		case r.Op.Update != nil:
+			updates++
+		case r.Op.Query != nil && r.Op.Consistency == workload.Consistent:
+			// Only consistent reads must be rejected. Any node may queue other reads.
+			reads++
+		}
+	}
+	if queued := n.Replica.Status(now).Queued; updates > queued || updates+reads == 0 {
+		return nil // updates that were already proposed may stay undecided for longer
+	}
+	return oracle.Violated("answer-in-time", "n%d is not master but holds %d updates and %d reads that it should reject", n.Seat, updates, reads)
+}
+
+// slowestClockPPM returns an upper bound on the ratio of simulated time to local time on any node,
+// in parts per million. It includes a safety margin.
+func slowestClockPPM(w *cluster.World) int64 {
+	return choice.Million + max(50_000, 2*int64(w.Opts.ClockError))
+}
+
+// longestPeriod returns the longest lease period that any node has run with, in nanoseconds. A
+// period that is no longer configured can still determine a restart quarantine.
+func longestPeriod(w *cluster.World) int64 {
+	longest := w.Opts.Lease
+	for _, n := range w.Nodes {
+		longest = max(longest, n.Period(), n.LongestUsed)
+	}
+	return int64(longest)
+}
+
+// longestDiskTimeout returns the longest effective disk timeout of any node, in nanoseconds.
+func longestDiskTimeout(w *cluster.World) int64 {
+	return max(longestPeriod(w), int64(w.Opts.ConfiguredDiskTimeout()))
+}

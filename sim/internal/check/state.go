@@ -1,0 +1,86 @@
+package check
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+)
+
+// This file checks the state that a node has applied, recovered or installed.
+
+// checkChosenBeforeApplied verifies that a running node does not report an applied index above its
+// commit index.
+func checkChosenBeforeApplied(n *node) *oracle.Violation {
+	if !n.Up || n.Replica == nil {
+		return nil
+	}
+	s := n.Replica.Status(n.Clk.At(n.W.Now))
+	return checkAppliedIndex(n.Seat, s.Applied, s.Commit)
+}
+
+func checkAppliedIndex(seat core.Seat, applied, commit core.Instance) *oracle.Violation {
+	if applied > commit {
+		return oracle.Violated("chosen-before-applied", "n%d has applied instance %d, but its commit index is %d",
+			seat, applied, commit)
+	}
+	return nil
+}
+
+// checkApplied checks an instance that a node's state machine has executed. All nodes must also agree
+// on whether to start a checkpoint there. dirty is true if the store has changes that no started
+// checkpoint covers.
+func (n *node) checkApplied(i core.Instance, v core.Value, chain [32]byte, dirty bool) {
+	if n.Diverged {
+		return
+	}
+	n.W.Report(n.checkOneHistory(i, func(other core.Value) bool { return bytes.Equal(other, v) }))
+	order, chosen, same := n.Truth.Applies.Applied(n.Seat, i, v, chain)
+	n.W.Report(order)
+	n.W.Report(chosen)
+	n.W.Report(same)
+	if n.W.Opts.WallClocks {
+		n.W.Report(n.Truth.LogTimes.Applied(n.Seat, i, v, n.Machine.Clock()))
+	}
+	n.W.Report(n.Truth.Applies.CheckFreezePoint(n.Seat, i, dirty))
+}
+
+// checkRecovered checks a state that a node has loaded from its disk or from a snapshot, as opposed
+// to one that it built by applying log entries.
+func (n *node) checkRecovered(from string) {
+	n.Truth.Applies.Recovered(n.Seat, n.Machine.Applied())
+	if n.Diverged {
+		return
+	}
+	n.checkSetting("from " + from)
+	v := n.Machine.Newest()
+	defer v.Release()
+	if n.Exemption != cluster.NotExempt {
+		if _, _, err := n.Truth.Reference.Scan(v); err != nil {
+			return // corrupt pages are expected to cause read errors
+		}
+	}
+	n.W.Report(n.Truth.Reference.Matches(fmt.Sprintf("n%d, from %s,", n.Seat, from), v))
+}
+
+// checkSetting verifies that a process uses the membership and the datacentre exemptions that the
+// chosen entries specify.
+func (n *node) checkSetting(when string) {
+	s := n.Replica.Status(n.Clk.At(n.W.Now))
+	n.W.Report(n.Truth.Ghost.CheckSetting(fmt.Sprintf("n%d, %s,", n.Seat, when), s.Protocol.Setting, s.Commit))
+}
+
+// checkVersion fails the same-state check if an update was applied before all nodes supported the
+// protocol version that it requires. Comparing states would not reveal this, because simulated old
+// binaries run the current store code. A real old binary would apply the update differently and
+// diverge.
+func (n *node) checkVersion(r *cluster.Request) {
+	needs := command.NeedsVersion(r.Op.Update)
+	if needs != 0 && needs > n.Truth.Ghost.VersionAt(r.Instance) {
+		n.W.Fail("same-state", "n%d applied %s at instance %d, before all nodes supported protocol version %d",
+			n.Seat, r.Describe(), r.Instance, needs)
+	}
+}
