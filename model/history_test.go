@@ -183,7 +183,7 @@ func TestReport_ShowsTheFailedPartOnly(t *testing.T) {
 
 // The test gives a large search too few steps. All of its updates with unknown outcomes are
 // visible, so none can be set aside.
-func TestCheck_UndecidedIsNoPass(t *testing.T) {
+func TestCheck_UndecidedHistoryDoesNotPass(t *testing.T) {
 	var history []Op
 	for i := range 40 {
 		v := strings.Repeat("x", i+1)
@@ -226,7 +226,7 @@ func TestCheck_ManyUnknownDeletes(t *testing.T) {
 	require.NoError(t, Check(history, stepLimit).Err())
 }
 
-func TestCheck_RefusesNonsense(t *testing.T) {
+func TestCheck_RejectsInvalidOperations(t *testing.T) {
 	require.Panics(t, func() { Check([]Op{{}}, 0) })
 	require.Panics(t, func() { Check([]Op{{Update: command.Nop{}, Query: command.KeyCount{}}}, 0) })
 	require.Panics(t, func() { Check([]Op{set(1, 5, 4, "k", "1")}, 0) })

@@ -113,7 +113,7 @@ func TestCheck_CorrectHistoriesPass(t *testing.T) {
 
 // The verdict from checking the parts in stages must equal the verdict from one search of the whole
 // history.
-func TestCheck_CutDecidesTheSame(t *testing.T) {
+func TestCheck_PartitioningKeepsTheVerdict(t *testing.T) {
 	violations := 0
 	rapid.Check(t, func(t *rapid.T) {
 		history := randomHistory(t, true)

@@ -9,7 +9,7 @@ import (
 )
 
 // An anonymous client reads before, while or after the first user is added.
-func TestCheck_ADenialHasItsPlaceInTheOrder(t *testing.T) {
+func TestCheck_DenialsAreLinearized(t *testing.T) {
 	first := Op{Call: 10, Return: 20, Update: command.UpdateAs{User: "root", Update: command.AddUser{Name: "root"}}}
 	denied, absent := command.Refused(command.CodeDenied, "in any words"), command.Refused(command.CodeNotFound, command.NotFoundText)
 	for _, c := range []struct {

@@ -100,7 +100,7 @@ func TestImpactOfCorruption(t *testing.T) {
 
 // One of three nodes may be lost, unless it has the only copy of an entry. Two nodes may not be
 // lost.
-func TestBudgetOfThree(t *testing.T) {
+func TestLossBudgetOfThreeNodes(t *testing.T) {
 	s := settled(t)
 	none := func(core.Instance) bool { return false }
 	require.True(t, s.Budget.Recoverable(s.Nodes[0].Self(), s.Nodes[0], none))

@@ -13,7 +13,7 @@ import (
 )
 
 // The source of a snapshot crashes once during the transfer.
-func TestSourceOfASnapshotDiesWithMoreToCome(t *testing.T) {
+func TestSourceOfASnapshotCrashesDuringTheTransfer(t *testing.T) {
 	w := NewWorld(1, stage.Options(3), choice.Schedule(nil))
 	w.StartAll()
 	w.RunUntil(int64(w.Opts.Lease))

@@ -29,7 +29,7 @@ func leaving(who, way, member int) choice.Decider {
 }
 
 // In a cluster of five, n4 is left out, and n1 is the member of the core that it can reach.
-func TestWaysToStayBroken(t *testing.T) {
+func TestPermanentFaults(t *testing.T) {
 	graphs := []string{
 		"0<123 1<023 2<013 3<012 4<",     // cut off
 		"0<1234 1<0234 2<0134 3<0124 4<", // receives nothing
@@ -49,7 +49,7 @@ func TestWaysToStayBroken(t *testing.T) {
 	require.Len(t, cluster.PermanentFaults, len(graphs))
 	for way, want := range graphs {
 		w := newWires(leaving(4, way, 1), func(o *config.Options) { o.Nodes, o.LeaveOut = 5, true })
-		w.Truth.Ghost.Prefix = 1
+		w.Truth.Log.Prefix = 1
 		w.Healed = true
 		w.ExcludeNodes()
 		require.Equal(t, want, w.graph(), cluster.PermanentFaults[way].Name)
@@ -65,10 +65,10 @@ func TestWaysToStayBroken(t *testing.T) {
 	}
 }
 
-func TestWhoFlapsForGoodComesBackAgainAndAgain(t *testing.T) {
+func TestAPermanentlyFlappingNodeKeepsReconnecting(t *testing.T) {
 	w := newWires(leaving(2, 8, 0), func(o *config.Options) { o.LeaveOut = true })
 	require.Equal(t, "flapping", cluster.PermanentFaults[8].Name)
-	w.Truth.Ghost.Prefix = 1
+	w.Truth.Log.Prefix = 1
 	w.Healed = true
 	w.ExcludeNodes()
 	tenth := int64(w.Opts.Lease) / 10
@@ -82,7 +82,7 @@ func TestWhoFlapsForGoodComesBackAgainAndAgain(t *testing.T) {
 }
 
 // A permanently lossy link keeps dropping messages, and keeps delaying the others.
-func TestALinkMayStayLossyForGood(t *testing.T) {
+func TestALinkMayStayLossyPermanently(t *testing.T) {
 	w := newWires(choice.NewRandom(1), func(o *config.Options) { o.Delay = "late" })
 	w.Healed = true
 	w.Net.Break(1, true)
@@ -103,7 +103,7 @@ func TestALinkMayStayLossyForGood(t *testing.T) {
 }
 
 // A node that is left out in any way does not prevent the core from making progress.
-func TestTheCoreRecoversWhateverTheRestDoes(t *testing.T) {
+func TestHealthyNodesRecoverDespiteExcludedNodes(t *testing.T) {
 	t.Parallel()
 	times := uint64(3)
 	if testing.Short() {

@@ -23,7 +23,7 @@ func TestSwarmedRolesAreValid(t *testing.T) {
 	}
 }
 
-func TestEligibleNodesAreVotersThatServeDataAndAreAllowedTo(t *testing.T) {
+func TestOnlyPermittedVotersWithDataAreEligible(t *testing.T) {
 	o := config.Options{Nodes: 5, Learners: 0b10000, Witnesses: 0b00010}
 	require.Equal(t, core.SeatSet(0b01101), o.Eligible(o.Voters()))
 	o.Masters = 0b10110

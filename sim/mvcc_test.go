@@ -11,7 +11,7 @@ import (
 )
 
 // The first focused runs for the MVCC store reach every situation that its checks cover.
-func TestMVCCClients_ReachWhatIsChecked(t *testing.T) {
+func TestMVCCClients_ReachEveryCheckedSituation(t *testing.T) {
 	var counts mvccclients.Counts
 	var snapshots uint64
 	for k := uint64(1); min(counts.Updates, counts.Queries, counts.FollowerReads, counts.Events, counts.Compacted, counts.FencedWrites, counts.FencedOut, int(snapshots)) == 0; k++ {
@@ -19,10 +19,10 @@ func TestMVCCClients_ReachWhatIsChecked(t *testing.T) {
 		for _, seed := range config.WithFocused(k) {
 			if o := config.Swarm(seed); o.MVCCClients > 0 {
 				w := New(seed, o, choice.NewRandom(seed))
-				crowd := w.Checks.(*clients).mvcc[0]
-				crowd.Counts = counts
+				group := w.Checks.(*clients).mvcc[0]
+				group.Counts = counts
 				require.Nil(t, w.Run().Failure, "arakoon-sim run %d", seed)
-				counts, snapshots = crowd.Counts, snapshots+w.Stats.Snapshots
+				counts, snapshots = group.Counts, snapshots+w.Stats.Snapshots
 			}
 		}
 	}

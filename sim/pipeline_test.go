@@ -11,7 +11,7 @@ import (
 
 // Requests that a client pipelines on one connection share an instance. With small queues, a
 // process rejects a request together with all later requests on its connection.
-func TestPipelines_ComeTogetherAndAreRefusedTogether(t *testing.T) {
+func TestPipelines_AreBatchedAndRejectedTogether(t *testing.T) {
 	var marks cluster.MarkCounts
 	for seed := range uint64(8) {
 		o := config.FaultFree()

@@ -12,7 +12,7 @@ import (
 )
 
 // The options of every preset can be printed and parsed again, and a run with its faults passes.
-func TestPresets_AreRunsLikeAnyOther(t *testing.T) {
+func TestPresets_RoundTripAndPass(t *testing.T) {
 	for k, th := range slices.Concat(config.Presets, config.ExtraPresets, config.SingleNodePresets, config.FocusedPresets) {
 		t.Run(th.Name, func(t *testing.T) {
 			o := config.Swarm(uint64(k + 1))

@@ -48,7 +48,7 @@ func rapidOptions() config.Options {
 
 // A run can use any decider, and here a property test draws the faults. Its draws form an ordinary
 // schedule, which replays the same run.
-func TestRapidDecides(t *testing.T) {
+func TestRapidCanMakeTheDecisionsOfARun(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := New(1, rapidOptions(), drawn{t, map[choice.Identity]int{}}).Run()
 		require.Nil(t, r.Failure)

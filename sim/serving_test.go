@@ -14,7 +14,7 @@ import (
 // continues. The master transfers leadership, and its successor acknowledges updates. The read
 // still returns the older state before the end of that lease, which is correct because the read was
 // in flight while that state was the newest.
-func TestAReaderStopsAloneWhileItsMasterHandsOver(t *testing.T) {
+func TestAReadIsPausedDuringALeadershipTransfer(t *testing.T) {
 	const half = 5 // index in the distribution of fault durations: about half a lease period
 	s := NewStage(stage.Options(3))
 	m := s.Boot()

@@ -97,7 +97,7 @@ func TestFlappingComesAgainUntilFaultsEnd(t *testing.T) {
 	require.Zero(t, w.Net.Cuts)
 }
 
-func TestGroupsOfKindsAreStopped(t *testing.T) {
+func TestMessageGroupsAreDropped(t *testing.T) {
 	accept := &core.Accept{Values: []core.Value{core.Value("x")}}
 	for _, c := range []struct {
 		fault   config.Fault
@@ -122,7 +122,7 @@ func TestGroupsOfKindsAreStopped(t *testing.T) {
 }
 
 // Only the messages of one node are dropped, and they are delivered again later.
-func TestAGrayMasterGoesOnWithHeartbeats(t *testing.T) {
+func TestAGrayMasterKeepsSendingHeartbeats(t *testing.T) {
 	accept := &core.Accept{Values: []core.Value{core.Value("x")}}
 	for _, c := range []struct {
 		fault    config.Fault

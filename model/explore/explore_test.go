@@ -66,7 +66,7 @@ func TestOnlyAVoterIsReplaced(t *testing.T) {
 }
 
 // Adding a timer to the core shifts all later words, so the wrong words would be normalized.
-func TestWordsAreTheCoresTimers(t *testing.T) {
+func TestTimerWordsMatchTheTimersOfTheCore(t *testing.T) {
 	e, err := New(DefaultBounds())
 	require.NoError(t, err)
 	require.Len(t, e.nodeStates[0].timers, 8*(wordLists+wordsPerPeer*e.bounds.Nodes))

@@ -18,7 +18,7 @@ func TestExplore_EndsWithItsStatistics(t *testing.T) {
 	require.Contains(t, out.String(), `"distinct":29,`)
 }
 
-func TestExplore_ALimitIsNoProof(t *testing.T) {
+func TestExplore_StoppingAtALimitIsNotASuccess(t *testing.T) {
 	var out, errs strings.Builder
 	require.Equal(t, exitCoverage, run([]string{"explore", "--bounds", "values=2", "--worlds", "1000"}, &out, &errs))
 	require.Contains(t, out.String(), "complete=false")

@@ -151,7 +151,7 @@ func TestWorkersAndProgressLinesDoNotWriteAtOnce(t *testing.T) {
 	require.Zero(t, errs.overlaps.Load())
 }
 
-func TestWorkersBesideEachOtherRunAllSeeds(t *testing.T) {
+func TestConcurrentWorkersRunAllSeeds(t *testing.T) {
 	t.Setenv(actEnv, "die:2")
 	code, out, _ := call(t, "fuzz", "--seeds", "20", "--from", "1", "--profile", "smoke", "--keep-going", "--options", "clients=9", "--out", "", "--verbose")
 	require.Equal(t, exitSafety, code)

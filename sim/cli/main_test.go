@@ -119,7 +119,7 @@ func TestScenarioByName(t *testing.T) {
 	require.Equal(t, "scenarios ran=2 failed=0", lastLine(out))
 }
 
-func TestTreeIsBrokenAndNothingIsLost(t *testing.T) {
+func TestTreeFaultsLoseNoData(t *testing.T) {
 	flips := `\d{3,}`
 	if testing.Short() {
 		defer func(bits int) { flippedBits = bits }(flippedBits)

@@ -12,7 +12,7 @@ import (
 	simpage "github.com/openvstorage/arakoon-go/sim/internal/page"
 )
 
-func TestShowPicksLines(t *testing.T) {
+func TestShowFiltersLines(t *testing.T) {
 	code, out, _ := call(t, "show", "7", "--node", "n1", "--what", "process,Accept", "--from", "100ms", "--to", "900ms")
 	require.Zero(t, code)
 	require.Contains(t, out, "true time in seconds")

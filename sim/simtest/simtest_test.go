@@ -161,7 +161,7 @@ func TestSameSeedSameRun_ClientsBesideEachOther(t *testing.T) {
 	require.Contains(t, difference(first, s.runOnce(t, 2).transcript()), "and then differ:\n  earlier run: ")
 }
 
-func TestEachKindOfFaultComesUnlessLeftOut(t *testing.T) {
+func TestEachKindOfFaultIsInjectedUnlessExcluded(t *testing.T) {
 	words := map[Faults]string{Crashes: "killed", Partitions: "partitioned from", Pauses: "paused", SlowDisks: "fsyncs stalled", FullDisks: "disk full",
 		LostDisks: "disk replaced", HandOvers: "transfer leadership", Connections: "disconnected from all nodes",
 		ClockDrift: "clock rate off", MemberChanges: "removed from the cluster"}

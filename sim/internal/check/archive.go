@@ -32,7 +32,7 @@ type logRead struct {
 type archiveChecker struct {
 	archiveRecord
 	w       *cluster.World
-	dice    *choice.Stream // selects the points to restore
+	random  *choice.Stream // selects the points to restore
 	changed bool           // true if an object has been created or deleted since the last restore
 	// writers lists the histories of the cluster whose masters have written to each archived history.
 	writers []archiveWriter
@@ -44,7 +44,7 @@ type archiveWriter struct {
 }
 
 func newArchiveChecker(w *cluster.World) *archiveChecker {
-	a := &archiveChecker{w: w, dice: choice.NamedStream(w.Seed, "restores")}
+	a := &archiveChecker{w: w, random: choice.NamedStream(w.Seed, "restores")}
 	a.Objects = archive.Memory{}
 	a.Retention = cluster.ArchiveOptions(&w.Opts).Retention
 	a.Now = func() core.WallTime { return core.WallTimeOf(w.TrueTime().Add(2 * cluster.MaxWallSkew)) }
@@ -92,7 +92,7 @@ const restoreEvery = 8
 
 // maybeRestore occasionally restores a point, if the archive has changed since the last restore.
 func (a *archiveChecker) maybeRestore() {
-	if a.changed && a.dice.Below(restoreEvery) == 0 {
+	if a.changed && a.random.Below(restoreEvery) == 0 {
 		a.restoreOne()
 	}
 }
@@ -104,8 +104,8 @@ func (a *archiveChecker) restoreOne() {
 	if c == nil || len(c.Ranges()) == 0 {
 		return
 	}
-	r := choice.Pick(a.dice, c.Ranges()...)
-	a.restore(c, r, choice.Pick(a.dice, r.From.Instance, r.To.Instance, a.within(r), a.within(r)), a.dice.Below(2) == 0)
+	r := choice.Pick(a.random, c.Ranges()...)
+	a.restore(c, r, choice.Pick(a.random, r.From.Instance, r.To.Instance, a.within(r), a.within(r)), a.random.Below(2) == 0)
 }
 
 // restoreAll restores the first point of every advertised range, a random one, and the latest point.
@@ -124,7 +124,7 @@ func (a *archiveChecker) restoreAll() {
 }
 
 func (a *archiveChecker) within(r archive.Range) core.Instance {
-	return r.From.Instance + core.Instance(a.dice.Below(int(r.To.Instance-r.From.Instance)+1))
+	return r.From.Instance + core.Instance(a.random.Below(int(r.To.Instance-r.From.Instance)+1))
 }
 
 // foundEvery is the average number of restores of which one founds a cluster.
@@ -132,8 +132,8 @@ const foundEvery = 3
 
 func (a *archiveChecker) restore(c *archive.Catalog, r archive.Range, i core.Instance, byTime bool) {
 	target, want := a.TargetAt(r, i, byTime)
-	if a.dice.Below(foundEvery) == 0 {
-		a.w.Report(a.CheckFounding(c, target, r.History, want, a.dice.Fill))
+	if a.random.Below(foundEvery) == 0 {
+		a.w.Report(a.CheckFounding(c, target, r.History, want, a.random.Fill))
 	} else {
 		a.w.Report(a.CheckRestore(c, target, r.History, want))
 	}
@@ -188,7 +188,7 @@ func (n *node) checkNewHistory(name string) *oracle.Violation {
 		return nil
 	}
 	var keepers []logKeeper
-	for _, peer := range n.W.NodesIn(n.Truth.Ghost.Configuration(n.Position() + 1).Seats) {
+	for _, peer := range n.W.NodesIn(n.Truth.Log.Configuration(n.Position() + 1).Seats) {
 		read := n.archiving.logReads[peer.Seat]
 		lostData := peer.Damaged || peer.DiskChanges > 0 || peer.Fills > 0 ||
 			n.checker.node(peer).archiving.installedThrough >= previous.End

@@ -125,7 +125,7 @@ func (a *archiveRecord) start(number int) *oracle.Violation {
 	h := &archivedHistory{Number: number, Cluster: start.Genesis.Cluster, End: start.After.Instance}
 	h.claims = append(h.claims, func(r *oracle.Reference) (core.Instance, bool) {
 		i := start.After.Instance
-		return i, i > r.Ghost.Prefix || start.After.Clock != r.Clock(i)
+		return i, i > r.Log.Prefix || start.After.Clock != r.Clock(i)
 	})
 	a.histories = append(a.histories, h)
 	slices.SortFunc(a.histories, func(x, y *archivedHistory) int { return x.Number - y.Number })
@@ -142,7 +142,7 @@ func (h *archivedHistory) addSegment(objects archive.Memory, first core.Instance
 	h.End = max(h.End, s.End.Instance)
 	h.claims = append(h.claims, func(r *oracle.Reference) (core.Instance, bool) {
 		for k, v := range s.Values {
-			if i := first + core.Instance(k); i > r.Ghost.Prefix || !bytes.Equal(v, r.Ghost.Value(i)) {
+			if i := first + core.Instance(k); i > r.Log.Prefix || !bytes.Equal(v, r.Log.Value(i)) {
 				return i, true
 			}
 		}
@@ -161,7 +161,7 @@ func (h *archivedHistory) addBackup(name string, data []byte) error {
 	slices.SortFunc(h.backups, func(x, y archivedBackup) int { return cmp.Compare(x.instance, y.instance) })
 	h.claims = append(h.claims, func(r *oracle.Reference) (core.Instance, bool) {
 		i := info.Instance
-		return i, i > r.Ghost.Prefix || info.Chain != r.Chain(i) || info.Clock != r.Clock(i)
+		return i, i > r.Log.Prefix || info.Chain != r.Chain(i) || info.Clock != r.Clock(i)
 	})
 	return nil
 }
@@ -201,7 +201,7 @@ func (a *archiveRecord) match(h *archivedHistory, name string) *oracle.Violation
 
 // AgreesWith reports whether everything that was written to h is part of the history that r describes.
 func (h *archivedHistory) AgreesWith(r *oracle.Reference) bool {
-	if r.Ghost.Genesis == nil || r.Ghost.Genesis.Cluster != h.Cluster {
+	if r.Log.Genesis == nil || r.Log.Genesis.Cluster != h.Cluster {
 		return false
 	}
 	return !slices.ContainsFunc(h.claims, func(claim func(*oracle.Reference) (core.Instance, bool)) bool {
@@ -285,7 +285,7 @@ func (a *archiveRecord) checkExpired(h *archivedHistory, name string, before []i
 	after := h.Restorable()
 	var now time.Duration
 	for _, r := range a.References() {
-		now = max(now, r.Clock(r.Ghost.Prefix).Elapsed)
+		now = max(now, r.Clock(r.Log.Prefix).Elapsed)
 	}
 	for _, span := range slices.Backward(before) {
 		lost, found := lastMissing(span, after)

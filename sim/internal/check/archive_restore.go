@@ -183,7 +183,7 @@ const minUnanswered = 3
 // checkArchiveGap checks a master that starts a new history although h, which ends before instance h.End+1, is
 // part of its own history. No node that responds may be able to supply the next entry.
 func checkArchiveGap(master core.Seat, h *archivedHistory, keepers []logKeeper) *oracle.Violation {
-	if h.End >= h.Reference.Ghost.Prefix {
+	if h.End >= h.Reference.Log.Prefix {
 		return oracle.Violated("archive-continues", "n%d starts a new history, but history %d has all chosen entries", master, h.Number)
 	}
 	for _, k := range keepers {

@@ -70,7 +70,7 @@ func (n *node) checkBounds() *oracle.Violation {
 // index. If a change of voters is pending, it covers at least all instances until the new voters
 // take over.
 func (n *node) window(commit core.Instance) int {
-	next := n.Truth.Ghost.Configuration(commit + n.Truth.Ghost.Delta)
+	next := n.Truth.Log.Configuration(commit + n.Truth.Log.Delta)
 	return max(n.W.Opts.Window(), int(next.From)-int(commit)-1)
 }
 

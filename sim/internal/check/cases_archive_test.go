@@ -25,8 +25,8 @@ func newTestArchive(retention time.Duration) *testArchive {
 	for i := range core.Instance(9) {
 		values = append(values, core.TimestampValue(stampOf(i+1)))
 	}
-	a := &testArchive{reference: &oracle.Reference{Ghost: oracle.ChosenValues(values...)}}
-	a.reference.Ghost.Genesis = oracle.TestGenesis()
+	a := &testArchive{reference: &oracle.Reference{Log: oracle.ChosenValues(values...)}}
+	a.reference.Log.Genesis = oracle.TestGenesis()
 	a.Objects = archive.Memory{}
 	a.Retention = retention
 	a.Now = func() core.WallTime { return stampOf(9) }
@@ -59,7 +59,7 @@ func mustSucceed(err error) {
 func (a *testArchive) addSegment(i core.Instance, v core.Value) *oracle.Violation {
 	after := archive.Position{Point: archive.Point{Instance: i - 1, Clock: a.reference.Clock(i - 1)}}
 	if i > 1 {
-		after.Sum = a.reference.Ghost.Value(i - 1).Sum()
+		after.Sum = a.reference.Log.Value(i - 1).Sum()
 	}
 	return a.Create(archive.SegmentName(1, i), archive.NewSegment(after, []core.Value{v}, "").Encode(1))
 }

@@ -18,7 +18,7 @@ import (
 
 // applyAll lets n0 execute values from instance 1 on, and returns the violations of the checks that
 // observe this.
-func applyAll(g *oracle.Ghost, instances []core.Instance, values ...core.Value) (order, chosen, same *oracle.Violation) {
+func applyAll(g *oracle.ChosenLog, instances []core.Instance, values ...core.Value) (order, chosen, same *oracle.Violation) {
 	a := oracle.NewApplies(3, g)
 	for k, i := range instances {
 		o, c, s := a.Applied(0, i, values[k], [32]byte{byte(i)})
@@ -77,7 +77,7 @@ var digestCases = []oracle.Case{
 		return oracle.FirstOf(first, second)
 	}},
 	{Flaw: "a recovered state is not what the chosen values make", Run: func(flawed bool) *oracle.Violation {
-		r := oracle.Reference{Ghost: oracle.ChosenValues(oracle.Set("a"), oracle.Set("b"), oracle.Set("c"))}
+		r := oracle.Reference{Log: oracle.ChosenValues(oracle.Set("a"), oracle.Set("b"), oracle.Set("c"))}
 		return oracle.FirstOf(r.Matches("n0", stateOf(oracle.Set("a"))), r.Matches("n0", stateOf(oracle.Set("a"), oracle.Pick(flawed, oracle.Set("x"), oracle.Set("b")))))
 	}},
 	{Flaw: "two content digests at one freeze point", Run: func(flawed bool) *oracle.Violation {
@@ -89,10 +89,10 @@ var digestCases = []oracle.Case{
 	}},
 	{Flaw: "a content digest is not what the chosen values make", Run: func(flawed bool) *oracle.Violation {
 		g := oracle.ChosenValues(oracle.Set("a"))
-		d := oracle.Digests{Reference: &oracle.Reference{Ghost: g}}
+		d := oracle.Digests{Reference: &oracle.Reference{Log: g}}
 		v := stateOf(oracle.Pick(flawed, oracle.Set("b"), oracle.Set("a")))
 		chain := v.Chain()
-		content := (&oracle.Digests{Reference: &oracle.Reference{Ghost: oracle.ChosenValues(oracle.Pick(flawed, oracle.Set("b"), oracle.Set("a")))}}).Content(1)
+		content := (&oracle.Digests{Reference: &oracle.Reference{Log: oracle.ChosenValues(oracle.Pick(flawed, oracle.Set("b"), oracle.Set("a")))}}).Content(1)
 		return oracle.FirstOf(d.Check(0, core.Digest{Instance: 1, Kind: core.DigestContent, Sum: content}),
 			d.Check(0, core.Digest{Instance: 1, Kind: core.DigestChain, Sum: [16]byte(chain[:16])}))
 	}},
@@ -103,9 +103,9 @@ var digestCases = []oracle.Case{
 	}},
 }
 
-// coverCases run a cluster that collapses its log as far as possible, and then remove data that a
+// logGapCases run a cluster that collapses its log as far as possible, and then remove data that a
 // power loss must preserve.
-var coverCases = []oracle.Case{
+var logGapCases = []oracle.Case{
 	{Flaw: "the store is gone, and the log begins behind it", Run: func(flawed bool) *oracle.Violation {
 		n := collapsed()
 		d := n.DurableImage()
@@ -133,8 +133,8 @@ func collapsed() *cluster.Node {
 	return m
 }
 
-// hoarder returns an idle node that is configured to keep its whole log.
-func hoarder() (*stage.Stage, *cluster.Node) {
+// nodeWithWholeLog returns an idle node that is configured to keep its whole log.
+func nodeWithWholeLog() (*stage.Stage, *cluster.Node) {
 	o := stage.Options(1)
 	o.MaxEntries, o.FreezeEntries, o.Retain, o.Hold = 4, 5, 1<<30, 1
 	s := newStage(o)
@@ -144,8 +144,8 @@ func hoarder() (*stage.Stage, *cluster.Node) {
 	return s, m
 }
 
-// unfrozen returns a node with changes that have waited for a freeze point for half a lease period.
-func unfrozen() (*stage.Stage, *cluster.Node) {
+// nodeWithDirtyStore returns a node with changes that have waited for a freeze point for half a lease period.
+func nodeWithDirtyStore() (*stage.Stage, *cluster.Node) {
 	o := stage.Options(1)
 	o.Period = 5
 	s := newStage(o)
@@ -158,7 +158,7 @@ func unfrozen() (*stage.Stage, *cluster.Node) {
 // whatIfCases simulate restarts that would misinterpret damage.
 var whatIfCases = []oracle.Case{
 	{Flaw: "one copy of ID is damaged, and a start recovers another promise", Run: func(flawed bool) *oracle.Violation {
-		_, m := hoarder()
+		_, m := nodeWithWholeLog()
 		m.Ledger.Hard.Promised.Round += oracle.Pick[uint64](flawed, 1, 0)
 		return checkStartAfterDamage(inspect(m), config.FaultFlip, &cluster.Corruption{Path: cluster.IdPath, Size: 1}, func() byte { return 1 })
 	}},
@@ -198,10 +198,10 @@ var localityCases = []oracle.Case{
 
 // sites returns the locality check for three voters in two datacentres: n0 and n2 in dc0, and n1 in
 // dc1.
-func sites() (*oracle.Locality, *oracle.Ghost) {
+func sites() (*oracle.Locality, *oracle.ChosenLog) {
 	o := &config.Options{Nodes: 3, Datacentres: 2, Rule: core.RuleLocality.String()}
-	g := oracle.NewGhost(o.Voters())
-	return &oracle.Locality{Ghost: g, Opts: o}, g
+	g := oracle.NewChosenLog(o.Voters())
+	return &oracle.Locality{Log: g, Opts: o}, g
 }
 
 // keptCases remove the store of a node whose log no longer begins at the first instance.
@@ -216,7 +216,7 @@ var keptCases = []oracle.Case{
 	}},
 }
 
-func TestLocalityExcusesWhatAMajorityWaives(t *testing.T) {
+func TestLocalityExemptsWaivedDatacentres(t *testing.T) {
 	l, g := sites()
 	waive := core.WaiverValue(core.Waiver{Datacentre: "dc1", Waived: true})
 	restore := core.WaiverValue(core.Waiver{Datacentre: "dc1"})

@@ -30,10 +30,10 @@ var transferCases = []oracle.Case{
 		return checkSourceWait(0, 4*time.Second, 3*time.Second, !flawed)
 	}},
 	{Flaw: "likewise, for what hasn't come in the same turn", Run: func(flawed bool) *oracle.Violation {
-		return asksLongSilent(1, oracle.Pick(flawed, nil, []*replica.Job{{Kind: replica.JobImport}}))
+		return fetchFromSilentSource(1, oracle.Pick(flawed, nil, []*replica.Job{{Kind: replica.JobImport}}))
 	}},
 	{Flaw: "likewise, where no other was asked before", Run: func(flawed bool) *oracle.Violation {
-		return asksLongSilent(oracle.Pick[core.Seat](flawed, 1, 2), nil)
+		return fetchFromSilentSource(oracle.Pick[core.Seat](flawed, 1, 2), nil)
 	}},
 	{Flaw: "a peer whose snapshot came to nothing is asked next", Run: func(flawed bool) *oracle.Violation {
 		s := snapshotSource{From: 1}
@@ -46,10 +46,10 @@ var transferCases = []oracle.Case{
 		return s.CheckFetch(0, 1, &replica.Status{Commit: oracle.Pick[core.Instance](flawed, 7, 8)}, 3)
 	}},
 	{Flaw: "likewise, when the others have their turn", Run: func(flawed bool) *oracle.Violation {
-		return asksFailedSource(oracle.Pick(flawed, 0, nextPeerDelay), oracle.Pick(flawed, 0, nextPeerDelay))
+		return fetchFromFailedSource(oracle.Pick(flawed, 0, nextPeerDelay), oracle.Pick(flawed, 0, nextPeerDelay))
 	}},
 	{Flaw: "likewise, by a process that ran when it was their turn", Run: func(flawed bool) *oracle.Violation {
-		return asksFailedSource(oracle.Pick(flawed, nextPeerDelay, 2*nextPeerDelay))
+		return fetchFromFailedSource(oracle.Pick(flawed, nextPeerDelay, 2*nextPeerDelay))
 	}},
 	{Flaw: "likewise, one whose snapshot was not installed", Run: func(flawed bool) *oracle.Violation {
 		s := snapshotSource{From: 1}
@@ -120,8 +120,8 @@ var transferCases = []oracle.Case{
 	}},
 }
 
-// asksLongSilent checks a request to n1 for a chunk that has been awaited for ten lease periods.
-func asksLongSilent(before core.Seat, jobs []*replica.Job) *oracle.Violation {
+// fetchFromSilentSource checks a request to n1 for a chunk that has been awaited for ten lease periods.
+func fetchFromSilentSource(before core.Seat, jobs []*replica.Job) *oracle.Violation {
 	s := newStage(stage.Options(3))
 	m := s.Boot()
 	now := m.Clk.At(s.Now)
@@ -131,10 +131,10 @@ func asksLongSilent(before core.Seat, jobs []*replica.Job) *oracle.Violation {
 	return inspect(m).checkSnapshotRequests(now.Add(10*m.Period()), out)
 }
 
-// asksFailedSource simulates a process whose snapshot transfer has failed. The process runs an
+// fetchFromFailedSource simulates a process whose snapshot transfer has failed. The process runs an
 // iteration at each of the given times after the failure, and in the last one asks the same peer
 // for entries.
-func asksFailedSource(turns ...time.Duration) (found *oracle.Violation) {
+func fetchFromFailedSource(turns ...time.Duration) (found *oracle.Violation) {
 	s := newStage(stage.Options(3))
 	m := s.Boot()
 	now := m.Clk.At(s.Now)

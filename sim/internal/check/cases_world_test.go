@@ -210,7 +210,7 @@ var livenessCases = []oracle.Case{
 	}},
 }
 
-var calmCases = []oracle.Case{
+var idleCases = []oracle.Case{
 	{Flaw: "nodes go on standing for election", Run: func(flawed bool) *oracle.Violation {
 		return checkIdleElections(idleCampaigns+oracle.Pick[uint64](flawed, 1, 0), idleCampaigns)
 	}},
@@ -419,14 +419,14 @@ var boundsCases = []oracle.Case{
 		return inspect(n).checkSegmentRemoval(last.Number, n.W.Now+1)
 	}},
 	{Flaw: "a node at rest keeps a segment that nobody needs", Run: func(flawed bool) *oracle.Violation {
-		s, m := hoarder()
+		s, m := nodeWithWholeLog()
 		if flawed {
 			s.Opts.Retain = 8 // the node keeps more than its configuration specifies
 		}
 		return oracle.FirstOf(s.Found(), inspect(m).checkRetention())
 	}},
 	{Flaw: "a log is kept for a peer that takes a snapshot", Run: func(flawed bool) *oracle.Violation {
-		s, m := hoarder()
+		s, m := nodeWithWholeLog()
 		s.Opts.Retain = 8
 		inspect(m).recordFetch(1, &core.Fetch{From: 1})
 		if flawed {
@@ -435,7 +435,7 @@ var boundsCases = []oracle.Case{
 		return oracle.FirstOf(s.Found(), inspect(m).checkRetention())
 	}},
 	{Flaw: "a node at rest has changes that no checkpoint will have", Run: func(flawed bool) *oracle.Violation {
-		s, m := unfrozen()
+		s, m := nodeWithDirtyStore()
 		if flawed {
 			s.Now += 2 * int64(s.Opts.Lease) // and nothing happens
 		} else {
@@ -445,7 +445,7 @@ var boundsCases = []oracle.Case{
 		return oracle.FirstOf(s.Found(), inspect(m).checkCheckpointDelay())
 	}},
 	{Flaw: "a change is a moment old when a rest ends", Run: func(flawed bool) *oracle.Violation {
-		s, m := unfrozen()
+		s, m := nodeWithDirtyStore()
 		s.Now += int64(s.Opts.Lease) * oracle.Pick[int64](flawed, 3, 1) / 2
 		return inspect(m).checkCheckpointDelay()
 	}},

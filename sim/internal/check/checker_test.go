@@ -53,7 +53,7 @@ func TestWhatIfLeavesNoTrace(t *testing.T) {
 }
 
 // A node that refuses its disk must name the file and the next step.
-func TestSilentRefusals(t *testing.T) {
+func TestRefusalWithoutDiagnosisFails(t *testing.T) {
 	require.Equal(t, "the affected file", missingDiagnosis(disk.ErrIO))
 	n := inspect(newStage(stage.Options(1)).Nodes[0])
 	n.Exemption = cluster.ExemptNeedsRepair

@@ -16,7 +16,7 @@ import (
 func (n *node) checkOneHistory(i core.Instance, isValue func(core.Value) bool) (found *oracle.Violation) {
 	for _, other := range n.W.Truths {
 		if other != n.Truth {
-			found = oracle.Earlier(found, oracle.CheckOneHistory(n.Seat, n.Truth.Ghost, other.Ghost, i, isValue))
+			found = oracle.Earlier(found, oracle.CheckOneHistory(n.Seat, n.Truth.Log, other.Log, i, isValue))
 		}
 	}
 	return found
@@ -36,7 +36,7 @@ func (n *node) checkSetAside(request *replica.Reopen) *oracle.Violation {
 	}
 	n.W.Coverage.Hit(cluster.MarkSuperseded)
 	conflict := slices.ContainsFunc(n.W.Truths, func(t *cluster.Truth) bool {
-		return t.Served && n.Truth.SameCluster(t) && n.Ledger.ConflictsWith(t.Ghost, n.Position())
+		return t.Served && n.Truth.SameCluster(t) && n.Ledger.ConflictsWith(t.Log, n.Position())
 	})
 	return oracle.CheckSetAside(n.Seat, conflict, reported)
 }

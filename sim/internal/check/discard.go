@@ -22,7 +22,7 @@ func (c *Checker) checkDiscardMessage(env *core.Envelope) *oracle.Violation {
 	case *core.DiscardPermit:
 		ledger := w.Nodes[env.To].Ledger
 		ledger.Discardable = max(ledger.Discardable, m.Commit)
-		voters := w.Nodes[env.From].Truth.Ghost.Configuration(max(env.Epoch, 1)).Seats
+		voters := w.Nodes[env.From].Truth.Log.Configuration(max(env.Epoch, 1)).Seats
 		if !c.majorityOf(voters, func(n *node) bool { return n.Seat != env.To && (n.Seat == env.From || n.confirmed[m.Ticket]) }) {
 			return oracle.Violated("discard-confirmed", "n%d allowed n%d to delete its store, although no majority of the other voters has confirmed that it is intact", env.From, env.To)
 		}
@@ -48,7 +48,7 @@ func (n *node) checkDiscard(newest core.Instance) {
 	if newest > n.Ledger.Discardable {
 		w.Report(oracle.Violated("discard-confirmed", "n%d deleted its checkpoint of instance %d, but has a permit only through instance %d", n.Seat, newest, n.Ledger.Discardable))
 	}
-	sameVoters := n.Truth.Ghost.Members().Epoch <= n.Ledger.Discardable
+	sameVoters := n.Truth.Log.Members().Epoch <= n.Ledger.Discardable
 	if sameVoters && !n.checker.majorityOf(w.Voters(), func(o *node) bool { return !o.Storeless }) {
 		w.Report(oracle.Violated("discard-confirmed", "after n%d deleted its store, no majority of the voters has a store", n.Seat))
 	}

@@ -12,7 +12,7 @@ func checkChosenKept(n *node) *oracle.Violation {
 	if n.Damaged || n.Diverged || n.LateSyncError || n.Tap.Failed {
 		return nil
 	}
-	g := n.Truth.Ghost
+	g := n.Truth.Log
 	log := n.InLog()
 	cover := max(n.CheckpointCover(), n.Ledger.Discardable)
 	for i := cover + 1; i <= min(g.Prefix, n.Ledger.Last); i++ {

@@ -43,8 +43,8 @@ func (c *Checker) Ended() {
 		checkLinearizable(w)
 	}
 	for _, t := range w.Truths {
-		w.Report(t.Submissions.Check(t.Ghost.Order()))
-		w.Report(t.Orders.Check(t.Ghost.Order()))
+		w.Report(t.Submissions.Check(t.Log.Order()))
+		w.Report(t.Orders.Check(t.Log.Order()))
 		if !t.Steps.WithinFaultModel() {
 			w.Stats.BeyondProof = 1
 		}

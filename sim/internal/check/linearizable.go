@@ -31,7 +31,7 @@ func checkLinearizable(w *cluster.World) {
 	search := len(w.History.Ops) <= searchable || w.Seed%searchShare == 0
 	for _, t := range w.Truths {
 		w.Report(checkHistory(model.Checker{Steps: MaxSearchSteps, Functions: config.Functions()}, w.History.OpsOf(t),
-			t.Ghost.Order(), search))
+			t.Log.Order(), search))
 	}
 }
 

@@ -60,7 +60,7 @@ func recoveryTime(w *cluster.World) int64 {
 // Begin implements cluster.Liveness.
 func (l *liveness) Begin() {
 	l.from = l.W.Now
-	l.changedAt = l.W.Truth.Ghost.LastChange()
+	l.changedAt = l.W.Truth.Log.LastChange()
 	l.Deadline = l.from + recoveryTime(l.W)
 	l.W.ScheduleProbe()
 }
@@ -75,7 +75,7 @@ func (l *liveness) Restart() {
 		l.quiescence = quiescence{}
 		l.archive = archiveCatchUp{}
 		l.changes = 0
-		l.changedAt = l.W.Truth.Ghost.LastChange()
+		l.changedAt = l.W.Truth.Log.LastChange()
 		l.Deadline = max(l.Deadline, l.W.Now+recoveryTime(l.W))
 	}
 }

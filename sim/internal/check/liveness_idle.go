@@ -62,7 +62,7 @@ const (
 // beginQuiescence starts the observation of a recovered, idle cluster.
 func (l *liveness) beginQuiescence() {
 	l.quiescence = quiescence{since: l.W.Now, campaigns: l.Campaigns, messages: l.W.Stats.Messages,
-		starts: processStarts(l.W), chosen: l.W.Truth.Ghost.Prefix}
+		starts: processStarts(l.W), chosen: l.W.Truth.Log.Prefix}
 }
 
 // checkQuiescence reports whether the idle cluster has been observed for long enough. If so, it
@@ -75,18 +75,18 @@ func (l *liveness) checkQuiescence() bool {
 		c.secondHalf = true
 		c.syncs = l.syncs()
 		c.campaignsAtHalf = l.Campaigns
-		c.ChosenAtHalf = w.Truth.Ghost.Prefix
+		c.ChosenAtHalf = w.Truth.Log.Prefix
 		c.Unpersisted = l.unpersisted(c.ChosenAtHalf)
 	}
 	if took < idlePeriods*longestPeriod(w) {
 		return false
 	}
-	w.Report(checkIdleSyncs(l.syncs()-c.syncs, uint64(len(l.required()))*c.MaxSyncs(w.Truth.Ghost.Prefix, l.Campaigns)))
+	w.Report(checkIdleSyncs(l.syncs()-c.syncs, uint64(len(l.required()))*c.MaxSyncs(w.Truth.Log.Prefix, l.Campaigns)))
 	w.Report(checkIdleElections(l.Campaigns-c.campaigns, maxIdleCampaigns(w)))
 	// Allow extra messages for each process start. A starting process asks every peer for its own
 	// earlier acknowledgements, and a node with a damaged disk may restart repeatedly.
 	begun := (processStarts(w) - c.starts) * 2 * uint64(len(w.Nodes)-1)
-	archiving := archiveMessages(w, took, w.Truth.Ghost.Prefix-c.chosen)
+	archiving := archiveMessages(w, took, w.Truth.Log.Prefix-c.chosen)
 	periodic := heartbeats(w, took)*2 + preVotes(w, took) + progressReports(w, took)
 	w.Report(checkIdleMessages(w.Stats.Messages-c.messages, periodic+begun+archiving+idleMessages*uint64(len(w.Nodes))))
 	return true

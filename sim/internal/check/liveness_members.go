@@ -22,7 +22,7 @@ const maxChanges = 2 * config.MaxNodes
 // skipped if the master is permanently faulty, because it may be unable to reach the affected node.
 func (l *liveness) unsettled() (lacks []string) {
 	w := l.W
-	g := l.W.Truth.Ghost
+	g := l.W.Truth.Log
 	if g.Changing() {
 		return []string{fmt.Sprintf("the voters that take over at instance %d have not chosen any value", g.Newest().From)}
 	}
@@ -41,7 +41,7 @@ func (l *liveness) unsettled() (lacks []string) {
 }
 
 func (n *node) unsettled() string {
-	g := n.W.Truth.Ghost
+	g := n.W.Truth.Log
 	m := g.Members()
 	switch {
 	case !g.Newest().Seats.Has(n.Seat):
@@ -63,11 +63,11 @@ func (n *node) unsettled() string {
 // timeout on a replaced disk and for an election.
 func (l *liveness) followChanges() {
 	w := l.W
-	if at := w.Truth.Ghost.LastChange(); at != l.changedAt && l.changes < maxChanges {
+	if at := w.Truth.Log.LastChange(); at != l.changedAt && l.changes < maxChanges {
 		l.changedAt = at
 		l.changes++
 		l.quiescence = quiescence{}
 		l.extended = false
-		l.Deadline = max(l.Deadline, w.Now+recoveryTime(w)+catchUpTime(&w.Opts, int64(w.Truth.Ghost.Delta)))
+		l.Deadline = max(l.Deadline, w.Now+recoveryTime(w)+catchUpTime(&w.Opts, int64(w.Truth.Log.Delta)))
 	}
 }

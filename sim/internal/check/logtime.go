@@ -33,7 +33,7 @@ func (n *node) stampBounds() oracle.StampBounds {
 	tolerance := 2*cluster.MaxWallSkew + time.Duration(choice.MulDiv(w.Now, int64(w.Opts.ClockError), choice.Million))
 	bounds := oracle.StampBounds{Now: core.WallTimeOf(w.TrueTime()), Late: tolerance}
 	bounds.Early = tolerance + 2*longestPeriodUsed(w)
-	if w.WallClocks.WasBehind && n.Machine.Clock().Time == 0 {
+	if w.WallClocks.WasBehind && n.Machine.LogState().Clock.Time == 0 {
 		n.checker.logTime.blindProposal = true
 	}
 	if n.checker.logTime.blindProposal {
@@ -58,7 +58,7 @@ func longestPeriodUsed(w *cluster.World) (longest time.Duration) {
 // clock, either at its start or on becoming the only voter.
 func mayHaveStartedAlone(w *cluster.World) bool {
 	for _, t := range w.Truths {
-		all := t.Ghost.Configurations
+		all := t.Log.Configurations
 		alone := slices.ContainsFunc(all, func(c *oracle.Configuration) bool { return c.Seats.Len() == 1 })
 		if alone && (w.WallClocks.StartedWrong || len(all) > 1) {
 			return true

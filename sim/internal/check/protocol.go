@@ -14,7 +14,7 @@ func (n *node) checkMessage(env *core.Envelope) {
 	w := n.W
 	w.Report(n.Truth.Sends.Sent(env))
 	w.Report(n.Truth.Members.Sent(env))
-	w.Report(n.Truth.Ghost.CheckRecipient(env))
+	w.Report(n.Truth.Log.CheckRecipient(env))
 	w.Report(n.Truth.Proposals.Sent(env))
 	w.Report(n.Truth.Ballots.Sent(env, n.Life))
 	w.Report(n.Truth.Commits.Sent(env))
@@ -28,7 +28,7 @@ func (n *node) checkMessage(env *core.Envelope) {
 	}
 	if m, ok := env.Msg.(*core.HeartbeatReply); ok {
 		w.Report(n.Truth.Steps.CheckReply(env.From, m, n.Truth.Sends.First[m.B]))
-		w.Report(n.Truth.Wishes.CheckReply(env.From, n.Clk.At(w.Now), n.Period(), m))
+		w.Report(n.Truth.Preferred.CheckReply(env.From, n.Clk.At(w.Now), n.Period(), m))
 	}
 }
 
@@ -46,8 +46,8 @@ func (n *node) checkAction(e *core.Event) {
 	w.Report(n.Truth.Commits.Observed(n.Seat, e.Commit))
 	n.checkStep(e)
 	w.Report(n.Truth.HandOvers.Traced(n.Seat, n.Life, e))
-	w.Report(n.Truth.Abstains.Traced(n.Seat, n.Life, now, n.Period(), w.Opts.Eligible(n.Voters()).Len() == 1, e))
-	n.Truth.Wishes.Traced(n.Seat, n.Life, now, e)
+	w.Report(n.Truth.StepDowns.Traced(n.Seat, n.Life, now, n.Period(), w.Opts.Eligible(n.Voters()).Len() == 1, e))
+	n.Truth.Preferred.Traced(n.Seat, n.Life, now, e)
 }
 
 // checkStep executes the event in the proved specification. It then evaluates the invariants of the
@@ -73,7 +73,7 @@ func (n *node) checkStep(e *core.Event) {
 func (n *node) checkRestart() core.Instance {
 	n.Truth.Commits.Restarted(n.Seat)
 	found := n.Replica.Restarted()
-	disk := oracle.StartedFrom{Member: cmp.Or(n.Ledger.MemberAt(n.Truth.Ghost.Newest().From),
+	disk := oracle.StartedFrom{Member: cmp.Or(n.Ledger.MemberAt(n.Truth.Log.Newest().From),
 		n.Ledger.MemberAt(found[0].Commit+1)), Damaged: n.Damaged}
 	// A node without a log has no vote, and its store may come from a cluster that has been replaced since.
 	disk.Damaged = disk.Damaged || n.Ledger.Genesis == nil && len(n.W.Truths) > 1

@@ -18,7 +18,7 @@ type readState struct {
 // checkResponse checks a successful response to a client. The response depends on instance i, which must
 // be chosen.
 func (n *node) checkResponse(i core.Instance) {
-	n.W.Report(oracle.CheckResponseChosen(n.Truth.Ghost, n.Seat, i))
+	n.W.Report(oracle.CheckResponseChosen(n.Truth.Log, n.Seat, i))
 	n.Truth.Serving.Responded(i)
 	n.W.Report(n.Truth.Locality.Acknowledged(n.Seat, i))
 }
@@ -27,11 +27,11 @@ func (n *node) checkResponse(i core.Instance) {
 // after instance i. Later reads at the master must observe the forwarded updates in that state, but
 // may miss the others.
 func (n *node) checkReadAnywhere(v *kvstore.View, i core.Instance) {
-	n.W.Report(oracle.CheckResponseChosen(n.Truth.Ghost, n.Seat, i))
+	n.W.Report(oracle.CheckResponseChosen(n.Truth.Log, n.Seat, i))
 	n.W.Report(oracle.CheckView(n.Seat, v, i))
 	n.W.Report(oracle.CheckReplayed(n.Seat, i, n.reads.recoveredCommit))
 	n.W.Report(n.Truth.Locality.Acknowledged(n.Seat, i))
-	n.Truth.Serving.Responded(n.Truth.Ghost.LastForwarded(n.Truth.Serving.Acknowledged, i))
+	n.Truth.Serving.Responded(n.Truth.Log.LastForwarded(n.Truth.Serving.Acknowledged, i))
 }
 
 // checkConsistentRead checks a consistent read. The view v must be the state after instance i.
@@ -43,7 +43,7 @@ func (n *node) checkConsistentRead(v *kvstore.View, i core.Instance) {
 // checkLocalRead checks a read that is allowed to be stale. The view v must be the state after
 // instance i, which must be chosen and no older than the node's previous local read.
 func (n *node) checkLocalRead(v *kvstore.View, i core.Instance) {
-	n.W.Report(oracle.CheckResponseChosen(n.Truth.Ghost, n.Seat, i))
+	n.W.Report(oracle.CheckResponseChosen(n.Truth.Log, n.Seat, i))
 	n.W.Report(oracle.CheckView(n.Seat, v, i))
 	n.W.Report(oracle.CheckReplayed(n.Seat, i, n.reads.recoveredCommit))
 	n.W.Report(checkMonotonicRead(n.Seat, &n.reads.lastLocal, i))
@@ -75,6 +75,6 @@ func (n *node) checkFresh(r *cluster.Request, at core.Instance) {
 func (n *node) checkAcknowledged(r *cluster.Request) {
 	n.checkResponse(r.Instance)
 	if !r.AnyNode {
-		n.W.Report(oracle.CheckChosenInOwnBallot(n.Truth.Ghost, n.Seat, n.Ledger.MemberAt(r.Instance), r.Instance))
+		n.W.Report(oracle.CheckChosenInOwnBallot(n.Truth.Log, n.Seat, n.Ledger.MemberAt(r.Instance), r.Instance))
 	}
 }

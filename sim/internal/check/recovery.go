@@ -100,7 +100,7 @@ func (n *node) checkDurableBatches() (found *oracle.Violation) {
 	if n.Damaged || n.Diverged {
 		return found
 	}
-	return oracle.Earlier(found, n.Ledger.CheckCommitDurable(n.Truth.Ghost))
+	return oracle.Earlier(found, n.Ledger.CheckCommitDurable(n.Truth.Log))
 }
 
 // recoveryCheckInterval returns the number of log syncs until the node's next recovery check. The
@@ -142,7 +142,7 @@ func checkImage(n *node, d *simdisk.Mem) *oracle.Violation {
 	if v := checkStoredSettings(n, store, opened); v != nil {
 		return v
 	}
-	return n.Ledger.CheckRecovery(&opened.Restored, n.Truth.Ghost)
+	return n.Ledger.CheckRecovery(&opened.Restored, n.Truth.Log)
 }
 
 // One in fullOpenEvery disk images is opened with tlog.Open, which rewrites the newest log segment.
@@ -191,8 +191,8 @@ func checkStoredSettings(n *node, store *verifiedStore, opened *tlog.Opened) *or
 	if n.Diverged {
 		return nil
 	}
-	g := n.Truth.Ghost
-	if v := g.CheckStoredSetting(fmt.Sprintf("n%d's checkpoint", n.Seat), store.Store.Setting(), store.Checkpoint); v != nil {
+	g := n.Truth.Log
+	if v := g.CheckStoredSetting(fmt.Sprintf("n%d's checkpoint", n.Seat), store.Store.LogState().Setting, store.Checkpoint); v != nil {
 		return v
 	}
 	return g.CheckStoredSetting(fmt.Sprintf("n%d", n.Seat), opened.Restored.Setting, opened.Restored.Commit)

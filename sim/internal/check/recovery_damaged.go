@@ -37,12 +37,12 @@ func checkDamagedImage(n *node, d *simdisk.Mem) *oracle.Violation {
 		return nil // the node would refuse to start
 	}
 	if len(opened.Restored.Unknown) == 0 {
-		return n.Ledger.CheckRecovery(&opened.Restored, n.Truth.Ghost)
+		return n.Ledger.CheckRecovery(&opened.Restored, n.Truth.Log)
 	}
 	if n.Exemption == cluster.NotExempt {
 		return oracle.Violated("exact-recovery", "after a power loss n%d would never vote again because its log has lost %v, although its checkpoint covers the lost entries", n.Seat, opened.Restored.Unknown)
 	}
-	return n.Ledger.CheckDamagedRecovery(&opened.Restored, n.Truth.Ghost)
+	return n.Ledger.CheckDamagedRecovery(&opened.Restored, n.Truth.Log)
 }
 
 // checkRefusal checks the error with which a node refuses to start on a damaged disk. The damage

@@ -54,7 +54,7 @@ func trimExtraEntries(n *node, got, want [2]core.Restored) [2]core.Restored {
 	for k := range got {
 		g, w := &got[k], &want[k]
 		more := len(w.Unknown) > 0 && len(g.Entries) > len(w.Entries) && slices.EqualFunc(g.Entries[:len(w.Entries)], w.Entries, same)
-		if more && n.Ledger.CheckDamagedRecovery(g, n.Truth.Ghost) == nil {
+		if more && n.Ledger.CheckDamagedRecovery(g, n.Truth.Log) == nil {
 			g.Entries = w.Entries
 		}
 	}

@@ -43,7 +43,7 @@ func (n *node) checkApplied(i core.Instance, v core.Value, chain [32]byte, dirty
 	n.W.Report(chosen)
 	n.W.Report(same)
 	if n.W.Opts.WallClocks {
-		n.W.Report(n.Truth.LogTimes.Applied(n.Seat, i, v, n.Machine.Clock()))
+		n.W.Report(n.Truth.LogTimes.Applied(n.Seat, i, v, n.Machine.LogState().Clock))
 	}
 	n.W.Report(n.Truth.Applies.CheckFreezePoint(n.Seat, i, dirty))
 }
@@ -70,7 +70,7 @@ func (n *node) checkRecovered(from string) {
 // chosen entries specify.
 func (n *node) checkSetting(when string) {
 	s := n.Replica.Status(n.Clk.At(n.W.Now))
-	n.W.Report(n.Truth.Ghost.CheckSetting(fmt.Sprintf("n%d, %s,", n.Seat, when), s.Protocol.Setting, s.Commit))
+	n.W.Report(n.Truth.Log.CheckSetting(fmt.Sprintf("n%d, %s,", n.Seat, when), s.Protocol.Setting, s.Commit))
 }
 
 // checkVersion fails the same-state check if an update was applied before all nodes supported the
@@ -79,7 +79,7 @@ func (n *node) checkSetting(when string) {
 // diverge.
 func (n *node) checkVersion(r *cluster.Request) {
 	needs := command.NeedsVersion(r.Op.Update)
-	if needs != 0 && needs > n.Truth.Ghost.VersionAt(r.Instance) {
+	if needs != 0 && needs > n.Truth.Log.VersionAt(r.Instance) {
 		n.W.Fail("same-state", "n%d applied %s at instance %d, before all nodes supported protocol version %d",
 			n.Seat, r.Describe(), r.Instance, needs)
 	}

@@ -85,7 +85,7 @@ func (n *node) checkReminder(now core.Time, env *core.Envelope, m *core.Identity
 		return nil
 	}
 	s := n.Replica.Status(now)
-	c := n.Truth.Ghost.Configuration(s.Commit + 1)
+	c := n.Truth.Log.Configuration(s.Commit + 1)
 	own := n.Ledger.MemberAt(s.Commit + 1)
 	id := cmp.Or(m.AckedBy, own)
 	if id == 0 || id < own || c.Voter(env.From).Incarnation != env.FromInc && env.Epoch <= c.From {

@@ -39,7 +39,7 @@ func TestChoiceDependsOnIdentityAlone(t *testing.T) {
 	require.Greater(t, differ, 900)
 }
 
-func TestOddsHold(t *testing.T) {
+func TestChoicesFollowTheirProbabilities(t *testing.T) {
 	r := NewRandom(1)
 	counts := map[int]int{}
 	for n := range uint32(100_000) {

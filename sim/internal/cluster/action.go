@@ -19,7 +19,7 @@ func (n *Node) traced(e core.Event) {
 		w.Line(trace.Action, n.Id(), "%v b=%v i=%d promised=%v commit=%d %v",
 			e.Action, e.Ballot, e.Instance, e.Promised, e.Commit, e.Role)
 	}
-	g := n.Truth.Ghost
+	g := n.Truth.Log
 	if g.Changing() && (e.Action == core.ActSwitch || e.Action == core.ActSetting) && e.Commit+1 >= g.Newest().At {
 		n.maybeFaultMidChange()
 	}
@@ -36,7 +36,7 @@ func (n *Node) recordAction(e *core.Event) {
 		n.Ledger.SyncReported = true
 	case core.ActMaster:
 		n.IsMaster = true
-		n.Truth.Ghost.NoteElected(e.Ballot)
+		n.Truth.Log.NoteElected(e.Ballot)
 		w.Net.ReplayStaleResponses(n.Seat)
 		w.Stats.Elections++
 	case core.ActStepDown:

@@ -105,10 +105,10 @@ func (b *LossBudget) Recoverable(out core.SeatSet, at *Node, lost func(core.Inst
 // allChosenHeld reports whether every chosen instance is held by some node that is not in out.
 func (b *LossBudget) allChosenHeld(out core.SeatSet, at *Node, lost func(core.Instance) bool) bool {
 	w := b.W
-	if w.Truth.Ghost.Prefix == 0 {
+	if w.Truth.Log.Prefix == 0 {
 		return false // bootstrapping needs every node
 	}
-	held := make([]bool, w.Truth.Ghost.Prefix+1)
+	held := make([]bool, w.Truth.Log.Prefix+1)
 	for _, n := range w.Nodes {
 		if out.Has(n.Seat) || n.Off {
 			continue
@@ -150,7 +150,8 @@ func (b *LossBudget) allows(n *Node, h *Impact, id choice.Identity) bool {
 	}
 	id.M = 1
 	w := b.W
-	if w.Opts.Campaign != config.CampaignRefusal || w.Disaster.Active() || w.Truth.Ghost.Prefix == 0 || w.Choose(id, choice.DecideCorrupt, choice.Odds{PPM: exceedBudgetPPM, Outcomes: 1}) == 0 {
+	if w.Opts.Campaign != config.CampaignRefusal || w.Disaster.Active() || w.Truth.Log.Prefix == 0 ||
+		w.Choose(id, choice.DecideCorrupt, choice.Odds{PPM: exceedBudgetPPM, Outcomes: 1}) == 0 {
 		return false
 	}
 	w.Counts[config.FaultOverBudget]++
@@ -177,18 +178,18 @@ func (n *Node) Exempt(g exemption) {
 
 // Voters returns the voters of the first instance that is not yet chosen.
 func (w *World) Voters() core.SeatSet {
-	return w.Truth.Ghost.Configuration(w.Truth.Ghost.Prefix + 1).Seats
+	return w.Truth.Log.Configuration(w.Truth.Log.Prefix + 1).Seats
 }
 
 // Voters returns the voters of the instance after the node's commit index.
 func (n *Node) Voters() core.SeatSet {
-	return n.Truth.Ghost.Configuration(n.Truth.Commits.Of(n.Seat) + 1).Seats
+	return n.Truth.Log.Configuration(n.Truth.Commits.Of(n.Seat) + 1).Seats
 }
 
 // configurations returns the configuration of the last chosen instance and all configurations that
 // may follow it.
 func (b *LossBudget) configurations() []*oracle.Configuration {
-	g := b.W.Truth.Ghost
+	g := b.W.Truth.Log
 	all := []*oracle.Configuration{g.Configuration(g.Prefix)}
 	if g.Changing() {
 		all = append(all, g.Newest())
@@ -234,7 +235,7 @@ func (b *LossBudget) Steady() bool { return len(b.configurations()) == 1 && b.Un
 // replacedDisks returns the voters whose disk was replaced. A vote is tied to one disk, and the
 // membership lists, or may soon list, a disk other than the one that these nodes now have.
 func (b *LossBudget) replacedDisks() (set core.SeatSet) {
-	if b.W.Truth.Ghost.Prefix == 0 {
+	if b.W.Truth.Log.Prefix == 0 {
 		return 0
 	}
 	for _, c := range b.configurations() {
@@ -253,6 +254,6 @@ func (b *LossBudget) replacedDisks() (set core.SeatSet) {
 func (b *LossBudget) MayLoseDisk(n *Node) bool {
 	w := b.W
 	out := b.Unavailable().With(n.Seat)
-	waived := w.Truth.Ghost.Genesis != nil && b.Steady() && w.Opts.CanElect(w.Voters(), out)
+	waived := w.Truth.Log.Genesis != nil && b.Steady() && w.Opts.CanElect(w.Voters(), out)
 	return !w.Nemesis.Swapped().Has(n.Seat) && (waived || b.Viable(out)) && b.allChosenHeld(out, n, LosesNothing)
 }

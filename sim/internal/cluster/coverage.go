@@ -101,7 +101,7 @@ func (k *coverage) traced(n *Node, e *core.Event) {
 		k.Hit(MarkSnapshot)
 		k.HitIf(n.diskIsNew(), MarkWipedLearns)
 	case core.ActSetting:
-		k.HitIf(k.w.Truth.Ghost.HasWaivers(), MarkWaived)
+		k.HitIf(k.w.Truth.Log.HasWaivers(), MarkWaived)
 	default: // the other actions are too common to be of interest
 	}
 }
@@ -170,7 +170,7 @@ func (k *coverage) received(env *core.Envelope) {
 
 // Proposed updates the coverage marks when ballot b first proposes a value for instance i.
 func (k *coverage) Proposed(seat core.Seat, b core.Ballot, i core.Instance, digest uint64) {
-	g := k.w.Nodes[seat].Truth.Ghost
+	g := k.w.Nodes[seat].Truth.Log
 	if i >= core.Instance(len(g.Slots)) {
 		return
 	}
@@ -307,7 +307,7 @@ func (k *coverage) usersSeen(r *Request) {
 
 // finish updates the coverage marks that depend on the votes recorded on all disks during the run.
 func (k *coverage) finish() {
-	g := k.w.Truth.Ghost
+	g := k.w.Truth.Log
 	for i := range g.Slots {
 		k.scanSlot(&g.Slots[i], g.Configuration(core.Instance(i)))
 	}

@@ -181,7 +181,7 @@ func (d *Disaster) draw(slot uint32) {
 // checks could not attribute a failure then. Overlapping leases defeat the comparison of histories.
 func (d *Disaster) intact() bool {
 	w := d.w
-	g := w.Truth.Ghost
+	g := w.Truth.Log
 	if g.Prefix == 0 || w.Opts.Drift || w.Budget.Exceeded || w.Budget.damaged() != 0 {
 		return false
 	}
@@ -282,7 +282,7 @@ func (d *Disaster) mayRestore(images []Image) bool {
 		}
 		most = most.With(image.node.Seat)
 	}
-	g := d.w.Truth.Ghost
+	g := d.w.Truth.Log
 	return d.intact() && !g.Configuration(g.Prefix).Majority(^most) && !g.Newest().Majority(^most)
 }
 
@@ -357,12 +357,12 @@ func (w *World) RollBack(images ...Image) {
 		image.ledger.RolledBack = true
 		image.ledger.HeldAtRollback = nil
 		n.SetDisk(image.disk, image.ledger)
-		n.Ledger.Join(t.Ghost)
+		n.Ledger.Join(t.Log)
 	}
 	for _, n := range w.Nodes {
 		w.discardMessagesFrom(n)
 	}
-	t.Ghost.RolledBack()
+	t.Log.RolledBack()
 	t.Steps.RolledBack()
 	t.forgetBallots(w.ledgers())
 	t.Proposals.OnNew = w.Coverage.Proposed
@@ -404,7 +404,7 @@ func (w *World) viable(t *Truth) bool {
 			able = able.With(n.Seat)
 		}
 	}
-	c := t.Ghost.Configuration(top + 1)
+	c := t.Log.Configuration(top + 1)
 	for _, n := range w.Nodes {
 		if c.Voter(n.Seat).Incarnation != n.Ledger.Incarnation ||
 			n.Ledger.RolledBack && n.Vote() == core.VoteForgotten || n.disputes(t) || n.reportsOldCopy() {
@@ -418,7 +418,7 @@ func (w *World) viable(t *Truth) bool {
 // refuses to replace it. Such a node helps t only after a serving master has superseded it.
 func (n *Node) disputes(t *Truth) bool {
 	return n.Truth == t && n.IsRunning() && n.Ledger.Genesis != nil &&
-		len(n.Replica.Status(n.ClockFn()).ConflictingPeers) > 0 && n.Ledger.ConflictsWith(t.Ghost, n.Position())
+		len(n.Replica.Status(n.ClockFn()).ConflictingPeers) > 0 && n.Ledger.ConflictsWith(t.Log, n.Position())
 }
 
 // observe chooses the history to which the cluster must converge, and ends the disaster once it has.
@@ -435,14 +435,14 @@ func (d *Disaster) observe() {
 	}
 	t := w.Truth
 	if d.settledAt == 0 && t.Leases.Holder != core.NoSeat {
-		d.settledAt = t.Ghost.Prefix
+		d.settledAt = t.Log.Prefix
 	}
 	behind := func(n *Node) bool {
 		lacksVote := w.Voters().Has(n.Seat) && (!n.Ledger.Votes() || n.Vote() != core.VoteCounts)
 		awaited := d.returning.Has(n.Seat) && !w.Voters().Has(n.Seat)
 		return n.Truth != t || n.Position() < d.settledAt || lacksVote || awaited
 	}
-	if d.settledAt == 0 || t.Ghost.Changing() || slices.ContainsFunc(w.RequiredNodes(), behind) {
+	if d.settledAt == 0 || t.Log.Changing() || slices.ContainsFunc(w.RequiredNodes(), behind) {
 		return
 	}
 	w.TraceCluster(trace.World, -1, "the cluster has recovered from the disaster")

@@ -41,7 +41,7 @@ func (n *Node) SetDisk(d *simdisk.Mem, holds *oracle.Ledger) {
 	n.Exemption = NotExempt
 	n.losses = logLosses{}
 	n.DiskChanges++
-	n.diskChangedAt = n.Truth.Ghost.Prefix
+	n.diskChangedAt = n.Truth.Log.Prefix
 	n.Unopened = true
 }
 
@@ -80,8 +80,8 @@ func (n *Node) applyConfigFile(c *core.Config) {
 	}
 	// All of the initial voters may have empty disks by now, so pin the cluster's identity to
 	// prevent a second bootstrap. The file is not edited after a recovery.
-	if w := n.W; w.Truth.Ghost.Newest().Seats != w.Opts.Voters() || w.Disaster.struck || w.Disaster.Active() {
-		c.ClusterIncarnation = w.Truths[0].Ghost.Genesis.Cluster.String()
+	if w := n.W; w.Truth.Log.Newest().Seats != w.Opts.Voters() || w.Disaster.struck || w.Disaster.Active() {
+		c.ClusterIncarnation = w.Truths[0].Log.Genesis.Cluster.String()
 	}
 }
 
@@ -103,7 +103,7 @@ func (n *Node) diskIsNew() bool { return n.DiskChanges > 0 && n.Ledger.Hard.Comm
 func (w *World) endExemptions() {
 	for _, n := range w.Nodes {
 		whole := n.Exemption == ExemptRolledBack && !n.Ledger.Hard.Promised.Less(n.Forgot.B) && n.Ledger.Hard.Commit >= n.Forgot.Through
-		if whole && n.Vote() == core.VoteCounts && !w.Truth.Ghost.Changing() {
+		if whole && n.Vote() == core.VoteCounts && !w.Truth.Log.Changing() {
 			n.Exemption = NotExempt
 			w.Line(trace.Fault, n.Id(), "votes again and is no longer exempt from liveness")
 		}
@@ -125,7 +125,7 @@ func (w *World) votersChanged(t *Truth) func(*oracle.Configuration) {
 		ids := w.memberIDs(c)
 		w.TraceCluster(trace.World, -1, "instance %d is chosen: the member IDs from instance %d are %v", c.At, c.From, ids)
 		t.Steps.Changed(c.At, c.From, ids)
-		if t.Ghost != nil && c.Seats == t.Ghost.Configuration(c.At).Seats {
+		if t.Log != nil && c.Seats == t.Log.Configuration(c.At).Seats {
 			w.Counts[config.FaultReadmitted]++
 		}
 	}
@@ -149,7 +149,7 @@ type swapped struct{ one, two *Node }
 // A swap happens at most once per run. Faulty disks are never swapped, so that data loss does not
 // move between nodes. Empty disks are never swapped, because any node may use one.
 func SwapDisks(w *World, n *Node, span int64) {
-	if w.Opts.DiskCorruption == 0 || len(w.Nodes) < 2 || w.Nemesis.swaps > 0 || w.Truth.Ghost.Prefix == 0 {
+	if w.Opts.DiskCorruption == 0 || len(w.Nodes) < 2 || w.Nemesis.swaps > 0 || w.Truth.Log.Prefix == 0 {
 		return
 	}
 	s := &swapped{n, w.Nodes[(int(n.Seat)+1)%len(w.Nodes)]}

@@ -44,7 +44,7 @@ func (w *World) mayDiverge(n *Node) bool {
 // changed. The size stays the same, so that all nodes still checkpoint and compare digests at the
 // same instances.
 func (n *Node) maybeDiverge(i core.Instance, v core.Value) core.Value {
-	if !n.WillDiverge || i > n.Truth.Ghost.Prefix || n.Truth.Ghost.Slots[i].Fenced {
+	if !n.WillDiverge || i > n.Truth.Log.Prefix || n.Truth.Log.Slots[i].Fenced {
 		return v
 	}
 	updates, err := v.Updates()
@@ -87,5 +87,5 @@ func (n *Node) RecheckDivergence() {
 	v := n.Machine.Newest()
 	defer v.Release()
 	i := v.Applied()
-	n.Diverged = i > n.Truth.Ghost.Prefix || v.Chain() != n.Truth.Reference.Chain(i)
+	n.Diverged = i > n.Truth.Log.Prefix || v.Chain() != n.Truth.Reference.Chain(i)
 }

@@ -59,7 +59,7 @@ var FlapIntervals = []int64{1, 4, 8, 11, 15, 25}
 // It selects only nodes that the cluster can do without. It does nothing before the first instance
 // is chosen, because bootstrapping needs every node.
 func (w *World) ExcludeNodes() {
-	if !w.Opts.LeaveOut || w.Truth.Ghost.Prefix == 0 || w.lostSite.name != "" {
+	if !w.Opts.LeaveOut || w.Truth.Log.Prefix == 0 || w.lostSite.name != "" {
 		return
 	}
 	out := w.Budget.Unavailable()

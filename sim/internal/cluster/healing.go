@@ -57,7 +57,7 @@ func (n *Node) Scrubs() bool { return n.Up && n.Replica != nil && n.W.Opts.Scrub
 // a reason to contact it.
 func (n *Node) Abandoned() bool {
 	w := n.W
-	g := n.W.Truth.Ghost
+	g := n.W.Truth.Log
 	if n.Truth != w.Truth || g.Newest().Seats.Has(n.Seat) || !n.Ledger.VotesAt(w.Truth.Commits.Of(n.Seat)+1) ||
 		g.Members().Joining == n.Name() {
 		return false
@@ -72,7 +72,7 @@ func (n *Node) Abandoned() bool {
 func (n *Node) wasRemoved() bool {
 	o := n.W.Nemesis.PendingChange
 	returns := o != nil && o.Op != core.MemberOpRemove && o.Node.Name == n.Name()
-	return n.W.Truth.Ghost.Removed(n.Seat) && !returns
+	return n.W.Truth.Log.Removed(n.Seat) && !returns
 }
 
 // Leads reports whether the node is running and reports that it is master.
@@ -112,7 +112,7 @@ func (w *World) assistMembers() {
 // Retired reports whether the node is configured as a voter but reports that its disk may vote only
 // after an operator promotes it.
 func (n *Node) Retired() bool {
-	return n.W.Truth.Ghost.Newest().Seats.Has(n.Seat) && n.Vote() == core.VoteRetired
+	return n.W.Truth.Log.Newest().Seats.Has(n.Seat) && n.Vote() == core.VoteRetired
 }
 
 // StopAll requests a permanent shutdown of every node that was required to recover.

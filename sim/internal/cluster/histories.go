@@ -43,7 +43,7 @@ func (t *Truth) SharedWith(other *Truth) core.Instance {
 // SameCluster reports whether two histories have the same genesis, which is the case unless a
 // recovery lies between them.
 func (t *Truth) SameCluster(other *Truth) bool {
-	return t == other || t.Ghost.Genesis.Cluster == other.Ghost.Genesis.Cluster
+	return t == other || t.Log.Genesis.Cluster == other.Log.Genesis.Cluster
 }
 
 func (w *World) ledgers() []*oracle.Ledger {
@@ -67,24 +67,25 @@ func (w *World) addHistory(t, parent *Truth, shared core.Instance) {
 // running nodes that have not committed that value move to the new history. The nodes that are down
 // may follow when they start.
 func (w *World) fork(old *Truth) {
-	shared := old.Ghost.Override.Instance - 1
+	shared := old.Log.Override.Instance - 1
 	w.TraceCluster(trace.World, -1, "history %d forks from history %d at instance %d", len(w.Truths), old.Number, shared+1)
 	w.Coverage.Hit(MarkForked)
-	t := &Truth{Steps: old.Steps.Fork(shared), Ballots: old.Ballots, HandOvers: old.HandOvers, Members: old.Members, Abstains: old.Abstains,
-		Wishes: old.Wishes, Leases: oracle.Leases{Holder: core.NoSeat}, Cache: old.Cache,
+	t := &Truth{Steps: old.Steps.Fork(shared), Ballots: old.Ballots, HandOvers: old.HandOvers, Members: old.Members,
+		StepDowns: old.StepDowns,
+		Preferred: old.Preferred, Leases: oracle.Leases{Holder: core.NoSeat}, Cache: old.Cache,
 		Serving: oracle.Serving{Acknowledged: min(old.Serving.Acknowledged, shared), Published: min(old.Serving.Published, shared)}}
-	t.setGhost(old.Ghost.Fork(w.ledgers(), w.votersChanged(t)), &w.Opts)
-	t.Sends = old.Sends.Fork(t.Ghost)
-	t.Proposals = old.Proposals.Fork(t.Ghost)
+	t.setChosenLog(old.Log.Fork(w.ledgers(), w.votersChanged(t)), &w.Opts)
+	t.Sends = old.Sends.Fork(t.Log)
+	t.Proposals = old.Proposals.Fork(t.Log)
 	t.LogTimes = old.LogTimes.Fork()
-	t.Commits = old.Commits.Fork(t.Ghost)
-	t.Applies = old.Applies.Fork(t.Ghost, shared)
+	t.Commits = old.Commits.Fork(t.Log)
+	t.Applies = old.Applies.Fork(t.Log, shared)
 	w.addHistory(t, old, shared)
 	for _, n := range w.Nodes {
 		n.diskChangedAt = min(n.diskChangedAt, shared)
 		if n.Truth == old && n.IsRunning() && n.Position() <= shared && !n.Replica.Status(n.ClockFn()).Install.Running {
 			n.Truth = t
-			n.Ledger.Join(t.Ghost)
+			n.Ledger.Join(t.Log)
 		} else {
 			t.Steps.Wiped(n.Seat)
 		}
@@ -129,7 +130,7 @@ func (n *Node) Position() core.Instance {
 func (n *Node) fits(t *Truth) bool {
 	if n.Truth != t && n.Ledger.Genesis == nil {
 		cluster := n.dataCluster()
-		return cluster.IsZero() || cluster == t.Ghost.Genesis.Cluster
+		return cluster.IsZero() || cluster == t.Log.Genesis.Cluster
 	}
 	return n.Truth == t || n.Truth.SameCluster(t) && n.Position() <= n.Truth.SharedWith(t)
 }
@@ -150,9 +151,9 @@ func (n *Node) dataCluster() core.Incarnation {
 // Unmerged is like oracle.Ledger.Unmerged, but also handles a node that has only a store.
 func (n *Node) Unmerged(successor *Truth, chosenOnly bool) core.Instance {
 	if n.Ledger.Genesis == nil {
-		return oracle.UnmergedInStore(n.Truth.Ghost, successor.Ghost, n.Position())
+		return oracle.UnmergedInStore(n.Truth.Log, successor.Log, n.Position())
 	}
-	return n.Ledger.Unmerged(successor.Ghost, n.Position(), chosenOnly)
+	return n.Ledger.Unmerged(successor.Log, n.Position(), chosenOnly)
 }
 
 // join moves a node whose process is just starting, or whose disk is empty, to history t.
@@ -163,12 +164,12 @@ func (n *Node) join(t *Truth) {
 	n.W.Line(trace.Disk, n.Id(), "belongs to history %d", t.Number)
 	n.Truth.Steps.Wiped(n.Seat)
 	n.Truth = t
-	n.Ledger.Join(t.Ghost)
+	n.Ledger.Join(t.Log)
 	t.Steps.Wiped(n.Seat)
 	t.Commits.Restarted(n.Seat)
 	t.Applies.Recovered(n.Seat, 0)
 	n.W.Checks.DiskChanged(n)
-	n.diskChangedAt = min(n.diskChangedAt, t.Ghost.Prefix)
+	n.diskChangedAt = min(n.diskChangedAt, t.Log.Prefix)
 	n.W.discardMessagesFrom(n)
 }
 
@@ -176,9 +177,9 @@ func (n *Node) join(t *Truth) {
 // A node that has only a store belongs to the cluster of that store, which may have been replaced.
 func (n *Node) joinAtStart() {
 	t := n.W.Truth
-	if cluster := n.dataCluster(); n.Ledger.Genesis == nil && len(n.W.Truths) > 1 && cluster != t.Ghost.Genesis.Cluster {
+	if cluster := n.dataCluster(); n.Ledger.Genesis == nil && len(n.W.Truths) > 1 && cluster != t.Log.Genesis.Cluster {
 		for _, other := range n.W.Truths {
-			if other.Ghost.Genesis.Cluster == cluster {
+			if other.Log.Genesis.Cluster == cluster {
 				t = other
 			}
 		}
@@ -197,7 +198,7 @@ func (n *Node) joinClusterOf(b *oracle.Batch) {
 	}
 	g, err := core.DecodeGenesis(b.Records[k].Bytes)
 	for _, t := range slices.Backward(n.W.Truths) {
-		if err == nil && n.Truth.Ghost.Genesis.Cluster != g.Cluster && t.Ghost.Genesis.Cluster == g.Cluster {
+		if err == nil && n.Truth.Log.Genesis.Cluster != g.Cluster && t.Log.Genesis.Cluster == g.Cluster {
 			n.join(t)
 		}
 	}
@@ -242,8 +243,8 @@ func (w *World) delivers(env *core.Envelope) bool {
 
 // barriersBetween returns the number of barriers that t has chosen after one instance and up to another.
 func (t *Truth) barriersBetween(after, through core.Instance) (count int) {
-	for i := after + 1; i <= min(through, t.Ghost.Prefix); i++ {
-		if t.Ghost.Value(i).Kind() == core.KindBarrier {
+	for i := after + 1; i <= min(through, t.Log.Prefix); i++ {
+		if t.Log.Value(i).Kind() == core.KindBarrier {
 			count++
 		}
 	}

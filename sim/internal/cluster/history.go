@@ -49,8 +49,8 @@ func (h *History) OpsOf(t *Truth) []model.Op {
 		return h.Ops
 	}
 	executed := map[string]bool{} // only used for lookups
-	for i := core.Instance(1); i <= t.Ghost.Prefix; i++ {
-		for _, encoded := range t.Ghost.Executed(i) {
+	for i := core.Instance(1); i <= t.Log.Prefix; i++ {
+		for _, encoded := range t.Log.Executed(i) {
 			executed[string(encoded)] = true
 		}
 	}

@@ -97,12 +97,12 @@ func (n *Node) slowdown(id choice.Identity) int64 {
 	if w.Healed {
 		return 0
 	}
-	c := w.Choose(id, choice.DecideSlowJob, choice.Odds{PPM: w.Opts.SlowJob, Outcomes: len(w.Durations.Crawl)})
+	c := w.Choose(id, choice.DecideSlowJob, choice.Odds{PPM: w.Opts.SlowJob, Outcomes: len(w.Durations.SlowJob)})
 	if c == 0 {
 		return 0
 	}
 	w.Counts[config.FaultSlowJob]++
-	return w.Durations.Crawl[c-1]
+	return w.Durations.SlowJob[c-1]
 }
 
 // stall returns the extra delay injected into a job that syncs the disk.

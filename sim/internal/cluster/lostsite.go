@@ -25,7 +25,7 @@ type lostSite struct {
 // majority and can elect a master. It does nothing before the first instance is chosen, because
 // bootstrapping needs every node.
 func (w *World) loseSite() {
-	if w.Opts.Rule != core.RuleLocality.String() || w.Truth.Ghost.Prefix == 0 {
+	if w.Opts.Rule != core.RuleLocality.String() || w.Truth.Log.Prefix == 0 {
 		return
 	}
 	w.siteLossDraws++

@@ -64,7 +64,7 @@ func (n *Node) NewMemberChange(op core.MemberOp, old *Node) *MemberChange {
 func (b *LossBudget) MayChangeMembers(o *MemberChange) bool {
 	m := &b.W.Nemesis
 	before := m.PendingChange
-	if b.W.Truth.Ghost.Prefix == 0 || before != nil && before.waiting {
+	if b.W.Truth.Log.Prefix == 0 || before != nil && before.waiting {
 		return false
 	}
 	m.PendingChange = o
@@ -122,7 +122,7 @@ func (w *World) onChangeResponse(o *MemberChange, r *Request) {
 func (w *World) onChangeDone(o *MemberChange, reporter core.Seat) {
 	in, out := o.voters()
 	w.TraceCluster(trace.Fault, int(reporter), "n%d confirms the change: %s", reporter, o)
-	w.Report(w.Nodes[reporter].Truth.Ghost.CheckChangeDone(reporter, w.seatsOf(in), w.seatsOf(out)))
+	w.Report(w.Nodes[reporter].Truth.Log.CheckChangeDone(reporter, w.seatsOf(in), w.seatsOf(out)))
 	if out == "" {
 		return
 	}

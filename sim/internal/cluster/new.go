@@ -15,7 +15,9 @@ func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults) *Wo
 	w := &World{Opts: opts, faults: faults, Seed: seed, Rec: choice.Recorder{Next: d}, Hash: choice.FnvOffset,
 		Durations: Durations{Sync: choice.SyncTimes(opts.Sync, lease), Stall: choice.StallTimes(lease), Quick: choice.JobTimes(), Turn: choice.LoopDelays(),
 			Fault: choice.FaultDurations(lease), Down: choice.Downtimes(lease), Rate: choice.ClockRateDurations(lease), Think: choice.ThinkTimes(opts.Think, lease),
-			Redial: choice.RedialDelays(lease), Silence: choice.HalfOpenDurations(lease), Replay: choice.ReplayDelays(lease), Haunt: choice.StaleResponseDelays(lease), Crawl: choice.SlowJobDelays(lease)}}
+			Redial: choice.RedialDelays(lease), Silence: choice.HalfOpenDurations(lease),
+			Replay: choice.ReplayDelays(lease), StaleResponse: choice.StaleResponseDelays(lease),
+			SlowJob: choice.SlowJobDelays(lease)}}
 	w.Nemesis = Nemesis{W: w}
 	w.Disaster = Disaster{w: w}
 	w.Bulk = &Bulk{W: w}
@@ -33,7 +35,7 @@ func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults) *Wo
 		n.Truth = w.Truth
 	}
 	w.Truth.Proposals.OnNew = w.Coverage.Proposed
-	w.Truth.Ghost.Changed = w.votersChanged(w.Truth)
+	w.Truth.Log.Changed = w.votersChanged(w.Truth)
 	return w
 }
 

@@ -94,13 +94,13 @@ const LogDir = "tlog"
 // Config returns the replica configuration for the node's current process.
 func (n *Node) Config() replica.Config {
 	w := n.W
-	dice := choice.NamedStream(w.Seed, "process/"+config.NodeName(n.Seat))
-	dice.State += uint64(n.Life) * choice.Golden * 1_000_003
+	random := choice.NamedStream(w.Seed, "process/"+config.NodeName(n.Seat))
+	random.State += uint64(n.Life) * choice.Golden * 1_000_003
 	cfg := replica.Config{
 		Core: core.Config{ClusterID: oracle.ClusterID, Self: n.Seat, LeasePeriod: n.Period(),
-			Alpha: core.DefaultAlpha, Seed: dice.Next(), MaxVersion: n.MaxVersion},
+			Alpha: core.DefaultAlpha, Seed: random.Next(), MaxVersion: n.MaxVersion},
 		Dir:   LogDir,
-		Rand:  dice.Fill,
+		Rand:  random.Fill,
 		Trace: n.traced,
 	}
 	cfg.Core.ProcessID = cfg.Core.Seed

@@ -164,13 +164,13 @@ func (w *World) Recover(n *Node, r Recovery) {
 	for _, source := range sources {
 		ledgers = append(ledgers, source.ledger)
 	}
-	values := old.Ghost.Salvage(ledgers)
+	values := old.Log.Salvage(ledgers)
 	if len(values) == 0 {
 		return
 	}
 	opts := n.recoveryOptions(sources)
 	plan, err := recovery.Examine(opts)
-	if errors.Is(err, recovery.ErrConflict) && old.Ghost.HasStaleVotes() && len(sources) > 1 {
+	if errors.Is(err, recovery.ErrConflict) && old.Log.HasStaleVotes() && len(sources) > 1 {
 		r.From = nil // two logs hold different values in a ballot that was used twice
 		w.Recover(n, r)
 		return
@@ -218,12 +218,12 @@ func (n *Node) recoveryOptions(sources []Image) recovery.Options {
 func (n *Node) runRecovery(opts recovery.Options, crashAt int) error {
 	w := n.W
 	n.Deaths++
-	dice := choice.NamedStream(w.Seed, fmt.Sprint("recovery/", n.Name(), "/", n.Deaths))
+	random := choice.NamedStream(w.Seed, fmt.Sprint("recovery/", n.Name(), "/", n.Deaths))
 	before, _ := readFirstHeader(n.Disk, n.NewestSegment())
 	n.Disk.FailAfter(crashAt - 1)
 	plan, err := recovery.Examine(opts)
 	if err == nil {
-		_, err = plan.Execute(w.TrueTime().Add(w.WallClocks.CommonError), dice.Fill)
+		_, err = plan.Execute(w.TrueTime().Add(w.WallClocks.CommonError), random.Fill)
 		plan.Close()
 	}
 	if !n.Disk.Crashed() {
@@ -235,7 +235,7 @@ func (n *Node) runRecovery(opts recovery.Options, crashAt int) error {
 	w.Disaster.Interruptions++
 	n.losePower(choice.Identity{A: n.Id(), N: n.Deaths})
 	n.Disk.FailAfter(-1)
-	if _, err := recovery.Resume(filesOn(n.Disk), dice.Fill); err != nil {
+	if _, err := recovery.Resume(filesOn(n.Disk), random.Fill); err != nil {
 		return err
 	}
 	if after, err := readFirstHeader(n.Disk, n.NewestSegment()); err != nil || after.Incarnation != before.Incarnation {
@@ -275,34 +275,34 @@ func (n *Node) beginCluster(values []core.Value) error {
 	}
 	view := store.View().(*kvstore.View)
 	defer view.Release()
-	birth, err := readRebirth(header, view)
+	point, err := readRecoveryPoint(header, view)
 	if err != nil {
 		return err
 	}
-	birth.Time = store.LogState().Clock.Time
-	birth.Revision = max(birth.Revision, store.RevisionFloor())
-	if v := old.Ghost.CheckRebirth(birth, len(values), header.Hard.Promised); v != nil {
+	point.Time = store.LogState().Clock.Time
+	point.Revision = max(point.Revision, store.RevisionFloor())
+	if v := old.Log.CheckRecoveryPoint(point, len(values), header.Hard.Promised); v != nil {
 		return errors.New(v.Text)
 	}
-	t := newTruth(&w.Opts, w.ledgers(), old.Ghost.Recovered(values, birth))
-	t.Ghost.Changed = w.votersChanged(t)
-	t.Steps.StartAfter(birth.Genesis.Start, w.memberIDs(t.Ghost.Newest()))
-	t.Locality.StartAfter(birth.Genesis.Start)
-	w.addHistory(t, old, t.Ghost.SharedWith(old.Ghost))
+	t := newTruth(&w.Opts, w.ledgers(), old.Log.Recovered(values, point))
+	t.Log.Changed = w.votersChanged(t)
+	t.Steps.StartAfter(point.Genesis.Start, w.memberIDs(t.Log.Newest()))
+	t.Locality.StartAfter(point.Genesis.Start)
+	w.addHistory(t, old, t.Log.SharedWith(old.Log))
 	w.lead(t)
 	w.Disaster.returning = 0
-	for _, name := range birth.Genesis.Returning {
+	for _, name := range point.Genesis.Returning {
 		w.Disaster.returning |= w.seatsOf(name)
 	}
-	n.Ledger.InStore = birth.Genesis.Start
-	w.Report(n.Ledger.Add(header, t.Ghost))
+	n.Ledger.InStore = point.Genesis.Start
+	w.Report(n.Ledger.Add(header, t.Log))
 	if v := t.Reference.Matches("the recovered store", view); v != nil {
 		return errors.New(v.Text)
 	}
 	return nil
 }
 
-func readRebirth(header *oracle.Batch, view *kvstore.View) (r oracle.Rebirth, err error) {
+func readRecoveryPoint(header *oracle.Batch, view *kvstore.View) (r oracle.RecoveryPoint, err error) {
 	if len(header.Records) != 2 {
 		return r, errors.New("the new log lacks a genesis or a setting")
 	}
@@ -386,7 +386,7 @@ func (n *Node) isObsolete() bool {
 // successor by itself. That is the case if it holds updates that the recovery did not keep, if its
 // log no longer shows whether it does, or if its history had forked from the recovered one.
 func (n *Node) needsWipe() bool {
-	successor := n.W.Truth.Ghost
+	successor := n.W.Truth.Log
 	if !n.isObsolete() || n.Truth.SameCluster(n.W.Truth) {
 		return false
 	}
@@ -404,7 +404,7 @@ func (n *Node) needsWipe() bool {
 		}
 	}
 	next := n.W.SuccessorOf(n.Truth)
-	forked := n.Truth.Ghost.SharedWith(next.Ghost) < min(n.Position(), next.Ghost.Genesis.Start)
+	forked := n.Truth.Log.SharedWith(next.Log) < min(n.Position(), next.Log.Genesis.Start)
 	return forked || n.Unmerged(next, false) != 0
 }
 

@@ -56,7 +56,7 @@ func (b *LossBudget) repairable(out core.SeatSet, at *Node, h *Impact) bool {
 
 // allDecidable reports whether the voters that are not in out can recover the lost instances.
 func (b *LossBudget) allDecidable(lost []core.Instance, out core.SeatSet, losses []logLosses) bool {
-	g := b.W.Truth.Ghost
+	g := b.W.Truth.Log
 	current := g.Configuration(g.Prefix + 1)
 	knownChosen := map[core.Instance]bool{}
 	informed := map[core.Instance]core.SeatSet{}

@@ -38,8 +38,8 @@ func (n *Node) Scan() (found *oracle.Violation) {
 	}
 	for i := range t.Synced {
 		n.joinClusterOf(&t.Synced[i])
-		found = oracle.Earlier(found, n.Ledger.Add(&t.Synced[i], n.Truth.Ghost))
-		if n.Truth.Ghost.Override != nil {
+		found = oracle.Earlier(found, n.Ledger.Add(&t.Synced[i], n.Truth.Log))
+		if n.Truth.Log.Override != nil {
 			n.W.fork(n.Truth)
 		}
 	}

@@ -95,7 +95,7 @@ func (w *World) Found() *oracle.Violation {
 // any node. A run has a single history unless it includes a disaster.
 type Truth struct {
 	origin
-	Ghost        *oracle.Ghost
+	Log          *oracle.ChosenLog
 	Sends        *oracle.DurableBeforeSend
 	Proposals    *oracle.Proposals
 	Ballots      *oracle.Ballots
@@ -109,8 +109,8 @@ type Truth struct {
 	Locality     oracle.Locality
 	LogTimes     oracle.LogTimes
 	HandOvers    *oracle.HandOvers
-	Abstains     oracle.StepDownBackoff
-	Wishes       oracle.PreferredBackoff
+	StepDowns    oracle.StepDownBackoff
+	Preferred    oracle.PreferredBackoff
 	Reference    *oracle.Reference
 	Digests      oracle.Digests
 	Cache        *tree.Cache // page cache shared by the stores opened on disk images
@@ -122,33 +122,33 @@ type Truth struct {
 
 // NewTruth returns the ground truth for a cluster with empty disks.
 func NewTruth(opts *config.Options, ledgers []*oracle.Ledger) *Truth {
-	return newTruth(opts, ledgers, oracle.NewGhost(opts.Voters()))
+	return newTruth(opts, ledgers, oracle.NewChosenLog(opts.Voters()))
 }
 
-func newTruth(opts *config.Options, ledgers []*oracle.Ledger, g *oracle.Ghost) *Truth {
+func newTruth(opts *config.Options, ledgers []*oracle.Ledger, g *oracle.ChosenLog) *Truth {
 	t := &Truth{Members: oracle.Members{Ledgers: ledgers}, Leases: oracle.Leases{Holder: core.NoSeat}, Cache: tree.NewCache(0),
 		Submissions: oracle.NewSubmissions(), Orders: oracle.NewConnectionOrder(), Steps: oracle.NewSteps(opts)}
-	t.setGhost(g, opts)
-	t.Commits = oracle.NewCommits(len(ledgers), t.Ghost)
-	t.Applies = oracle.NewApplies(len(ledgers), t.Ghost)
+	t.setChosenLog(g, opts)
+	t.Commits = oracle.NewCommits(len(ledgers), t.Log)
+	t.Applies = oracle.NewApplies(len(ledgers), t.Log)
 	t.forgetBallots(ledgers)
 	return t
 }
 
-// setGhost creates the checks whose state follows from the chosen values of g.
-func (t *Truth) setGhost(g *oracle.Ghost, opts *config.Options) {
-	t.Ghost = g
-	t.Members.Ghost = g
-	t.Locality = oracle.Locality{Ghost: g, Opts: opts}
-	t.Reference = &oracle.Reference{Ghost: g}
+// setChosenLog creates the checks whose state follows from the chosen values of g.
+func (t *Truth) setChosenLog(g *oracle.ChosenLog, opts *config.Options) {
+	t.Log = g
+	t.Members.Log = g
+	t.Locality = oracle.Locality{Log: g, Opts: opts}
+	t.Reference = &oracle.Reference{Log: g}
 	t.Digests = oracle.Digests{Reference: t.Reference}
 	t.ClientLeases = oracle.ClientLeases{Drift: opts.Drift}
 }
 
 // forgetBallots resets the checks that record the messages of each ballot.
 func (t *Truth) forgetBallots(ledgers []*oracle.Ledger) {
-	t.Sends = oracle.NewDurableBeforeSend(ledgers, t.Ghost)
-	t.Proposals = oracle.NewProposals(ledgers, t.Ghost)
+	t.Sends = oracle.NewDurableBeforeSend(ledgers, t.Log)
+	t.Proposals = oracle.NewProposals(ledgers, t.Log)
 	t.Ballots = oracle.NewBallots()
 	t.HandOvers = oracle.NewHandOvers()
 }

@@ -68,7 +68,7 @@ type World struct {
 // Durations holds the probability distributions from which a World draws delays and durations.
 type Durations struct {
 	Sync, Stall, Quick, Turn, Fault, Down, Rate, Think choice.Distribution
-	Redial, Silence, Replay, Haunt, Crawl              choice.Distribution
+	Redial, Silence, Replay, StaleResponse, SlowJob    choice.Distribution
 }
 
 // Stats holds the counters of a run.

@@ -39,7 +39,7 @@ func TestOptionErrors(t *testing.T) {
 	require.Zero(t, o.Faults)
 }
 
-func TestOptionsThatDontGoTogether(t *testing.T) {
+func TestIncompatibleOptions(t *testing.T) {
 	for text, want := range map[string]string{
 		"rule=locality":         "needs a datacentre",
 		"nodes=2,masters=n0+n4": "",
@@ -61,7 +61,7 @@ func TestOptionsThatDontGoTogether(t *testing.T) {
 }
 
 // Explicit options take precedence over the cluster configuration that a seed draws.
-func TestOptionsOfSeedsGiveWay(t *testing.T) {
+func TestExplicitOptionsOverrideThoseOfTheSeed(t *testing.T) {
 	for _, text := range []string{"masters=n0", "learners=n1,nodes=3", "witnesses=n0,nodes=4", "rule=locality", "datacentres=0", "nodes=1"} {
 		for seed := range uint64(300) {
 			o, err := Swarm(seed).With(text)

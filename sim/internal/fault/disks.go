@@ -23,7 +23,8 @@ func wipe(w *cluster.World, n *cluster.Node, span int64) {
 // cluster it belongs to. Otherwise the node would refuse to start until an operator moved the file
 // away, which is equivalent to a wipe.
 func loseLog(w *cluster.World, n *cluster.Node, _ int64) {
-	if !n.DiskHealthy() || n.Diverged || n.Truth.Ghost.InForce(n.CheckpointCover()).Members.Instance == 0 || !w.Budget.MayLoseDisk(n) {
+	if !n.DiskHealthy() || n.Diverged || n.Truth.Log.InForce(n.CheckpointCover()).Members.Instance == 0 ||
+		!w.Budget.MayLoseDisk(n) {
 		return
 	}
 	w.Counts[config.FaultLogLost]++

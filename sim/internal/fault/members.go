@@ -49,7 +49,8 @@ func promote(w *cluster.World, n *cluster.Node, span int64) {
 // powered on again.
 func submitChange(w *cluster.World, class config.Fault, o *cluster.MemberChange, span int64) {
 	pending := w.Nemesis.PendingChange
-	cancels := pending != nil && pending.Op != o.Op && o.Op == core.MemberOpRemove && w.Truth.Ghost.Members().Joining == o.Node.Name
+	cancels := pending != nil && pending.Op != o.Op && o.Op == core.MemberOpRemove &&
+		w.Truth.Log.Members().Joining == o.Node.Name
 	if pending != nil && !cancels || !w.Budget.MayChangeMembers(o) {
 		return
 	}
@@ -71,10 +72,11 @@ func firstMatch(w *cluster.World, n *cluster.Node, fits func(*cluster.Node) bool
 	return nil
 }
 
-func isVoter(n *cluster.Node) bool { return n.W.Truth.Ghost.Newest().Seats.Has(n.Seat) }
+func isVoter(n *cluster.Node) bool { return n.W.Truth.Log.Newest().Seats.Has(n.Seat) }
 
 func isLearner(n *cluster.Node) bool {
-	return !isVoter(n) && slices.ContainsFunc(n.W.Truth.Ghost.Members().Learners, func(m core.Member) bool { return m.Name == n.Name() })
+	return !isVoter(n) && slices.ContainsFunc(n.W.Truth.Log.Members().Learners,
+		func(m core.Member) bool { return m.Name == n.Name() })
 }
 
 func isNonMember(n *cluster.Node) bool { return !isVoter(n) && !isLearner(n) }

@@ -47,7 +47,7 @@ const leaseExpiryPeriods = 3
 
 // mayRollBack reports whether the node is a voter with a healthy disk.
 func mayRollBack(w *cluster.World, n *cluster.Node) bool {
-	return w.Truth.Ghost.Prefix > 0 && n.Ledger.Votes() && n.DiskHealthy()
+	return w.Truth.Log.Prefix > 0 && n.Ledger.Votes() && n.DiskHealthy()
 }
 
 // restoreImage replaces the node's disk with an older image. The parameter was is the ledger that
@@ -90,7 +90,7 @@ func stateHeldByPeers(w *cluster.World, n *cluster.Node, was *oracle.Ledger) boo
 // everyMajorityHas reports whether every majority of the voters of instance i contains a node other
 // than n whose durable state satisfies the given predicate.
 func everyMajorityHas(w *cluster.World, n *cluster.Node, i core.Instance, has func(*oracle.Ledger) bool) bool {
-	c := w.Truth.Ghost.Configuration(i)
+	c := w.Truth.Log.Configuration(i)
 	without := c.Seats
 	for _, o := range w.Except(n) {
 		if o.Exemption == cluster.NotExempt && o.Ledger.VotesAt(i) && has(o.Ledger) {

@@ -60,7 +60,8 @@ const leasesPerHistory = 1 << 24
 
 // New returns a Group with the clients that the options of w specify.
 func New(w *cluster.World, t *cluster.Truth) *Group {
-	c := &Group{w: w, truth: t, checker: oracle.NewMVCC(t.Ghost), indexes: map[process]*mvcc.Index{}, settled: map[settledWrite]bool{}}
+	c := &Group{w: w, truth: t, checker: oracle.NewMVCC(t.Log), indexes: map[process]*mvcc.Index{},
+		settled: map[settledWrite]bool{}}
 	first := int64(t.Number) * leasesPerHistory
 	for k := 0; k < w.Opts.MVCCClients && w.Opts.Users == 0; k++ {
 		writer := c.add("writer", k)

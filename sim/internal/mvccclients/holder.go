@@ -74,10 +74,10 @@ func (h *holder) acknowledged(sent int64, found bool) {
 // observeLeases passes the leases that exist in the model to the client-leases check whenever
 // another value has been chosen.
 func (c *Group) observeLeases() {
-	if c.w.Opts.LeaseHolders == 0 || c.observed == c.truth.Ghost.Prefix {
+	if c.w.Opts.LeaseHolders == 0 || c.observed == c.truth.Log.Prefix {
 		return
 	}
-	c.observed = c.truth.Ghost.Prefix
+	c.observed = c.truth.Log.Prefix
 	ended, v := c.truth.ClientLeases.Observe(c.w.Now, c.checker.Newest().Snapshot().Apply(mvcc.ListLeases{}).Leases)
 	c.w.Report(v)
 	if ended > 0 {

@@ -51,7 +51,7 @@ func FirstOf(violations ...*Violation) *Violation {
 }
 
 // ThreeVoters returns an empty record of chosen values for a cluster of three voters.
-func ThreeVoters() *Ghost { return NewGhost(0b111) }
+func ThreeVoters() *ChosenLog { return NewChosenLog(0b111) }
 
 // Ballot returns the ballot with the given round and owner.
 func Ballot(round uint64, member core.MemberID) core.Ballot {
@@ -90,7 +90,7 @@ func TestGenesis() *core.Genesis {
 
 // TestLedgers returns a ledger for each of the three voters of [TestGenesis]. Each ledger describes
 // a log that already contains that bootstrap record.
-func TestLedgers(g *Ghost) []*Ledger {
+func TestLedgers(g *ChosenLog) []*Ledger {
 	var all []*Ledger
 	for i := range 3 {
 		l := NewLedger(core.Seat(i))
@@ -105,9 +105,9 @@ func TestLedgers(g *Ghost) []*Ledger {
 	return all
 }
 
-// ChosenValues returns a three-voter Ghost in which the given values are chosen, starting at
+// ChosenValues returns a three-voter ChosenLog in which the given values are chosen, starting at
 // instance 1.
-func ChosenValues(values ...core.Value) *Ghost {
+func ChosenValues(values ...core.Value) *ChosenLog {
 	g := ThreeVoters()
 	for k, v := range values {
 		for _, seat := range []core.Seat{0, 1} {

@@ -11,7 +11,7 @@ import (
 )
 
 // logValues appends the values to each log in ballot b, starting at instance from.
-func logValues(g *Ghost, ledgers []*Ledger, b core.Ballot, from core.Instance, values ...core.Value) (found *Violation) {
+func logValues(g *ChosenLog, ledgers []*Ledger, b core.Ballot, from core.Instance, values ...core.Value) (found *Violation) {
 	for _, l := range ledgers {
 		batch := &Batch{Hard: Promise(b)}
 		for k, v := range values {
@@ -24,7 +24,7 @@ func logValues(g *Ghost, ledgers []*Ledger, b core.Ballot, from core.Instance, v
 
 // forked returns two histories that share the value a. The old one continues with b and c on node 2,
 // and the new one with x on the other nodes, which have used the same ballot again.
-func forked() (old, young *Ghost, ledgers []*Ledger) {
+func forked() (old, young *ChosenLog, ledgers []*Ledger) {
 	old = ThreeVoters()
 	ledgers = TestLedgers(old)
 	found := logValues(old, ledgers, Ballot(1, 1), 1, Set("a"))
@@ -73,12 +73,12 @@ var oneHistoryCases = []Case{
 	}},
 }
 
-// rebirthAfter describes a cluster that was recovered after the given instance.
-func rebirthAfter(start core.Instance) Rebirth {
+// recoveryAfter describes a cluster that was recovered after the given instance.
+func recoveryAfter(start core.Instance) RecoveryPoint {
 	genesis := TestGenesis()
 	genesis.Cluster = core.Incarnation{10}
 	genesis.Start = start
-	return Rebirth{Genesis: genesis, Setting: core.Setting{Instance: start}}
+	return RecoveryPoint{Genesis: genesis, Setting: core.Setting{Instance: start}}
 }
 
 var trueConflictCases = []Case{
@@ -90,7 +90,7 @@ var trueConflictCases = []Case{
 	{Flaw: "an old member gives up an update that the recovery did not keep", Run: func(flawed bool) *Violation {
 		old, _, ledgers := forked()
 		kept := old.Salvage(ledgers[2:])[:Pick(flawed, 2, 3)]
-		return CheckJoin(2, ledgers[2].Unmerged(old.Recovered(kept, rebirthAfter(core.Instance(len(kept)))), 3, true))
+		return CheckJoin(2, ledgers[2].Unmerged(old.Recovered(kept, recoveryAfter(core.Instance(len(kept)))), 3, true))
 	}},
 }
 
@@ -101,17 +101,17 @@ var staysFencedCases = []Case{
 var recoveryKeepsCases = []Case{
 	{Flaw: "the recovery drops an entry above the survivor's commit index", Run: func(flawed bool) *Violation {
 		_, g, ledgers := forked()
-		return g.CheckRebirth(rebirthAfter(Pick(flawed, core.Instance(1), 2)), len(g.Salvage(ledgers[:1])), Ballot(9, 4))
+		return g.CheckRecoveryPoint(recoveryAfter(Pick(flawed, core.Instance(1), 2)), len(g.Salvage(ledgers[:1])), Ballot(9, 4))
 	}},
 	{Flaw: "the recovered cluster repeats a revision", Run: func(flawed bool) *Violation {
 		enable := core.EncodeBatch([][]byte{command.Encode(command.EnableFeature{Name: command.FeatureRevisions})})
-		r := rebirthAfter(1)
+		r := recoveryAfter(1)
 		r.Revision = Pick(flawed, int64(1), 2)
-		return ChosenValues(enable).CheckRebirth(r, 1, Ballot(9, 4))
+		return ChosenValues(enable).CheckRecoveryPoint(r, 1, Ballot(9, 4))
 	}},
 	{Flaw: "the recovered cluster repeats a term", Run: func(flawed bool) *Violation {
 		g := ChosenValues(Set("a"))
 		g.NoteElected(Ballot(7, 1))
-		return g.CheckRebirth(rebirthAfter(1), 1, Ballot(Pick(flawed, uint64(7), 8), 4))
+		return g.CheckRecoveryPoint(recoveryAfter(1), 1, Ballot(Pick(flawed, uint64(7), 8), 4))
 	}},
 }

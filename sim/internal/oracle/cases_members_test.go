@@ -21,8 +21,8 @@ type changed struct {
 
 func change(spoil func(*core.Membership)) *changed {
 	g := ThreeVoters()
-	c := &changed{Members: Members{Ghost: g, Ledgers: TestLedgers(g)}, entry: TestGenesis().Membership()}
-	c.Ledgers = append(c.Ledgers, &Ledger{seat: 3, ghost: g, Incarnation: core.Incarnation{4}})
+	c := &changed{Members: Members{Log: g, Ledgers: TestLedgers(g)}, entry: TestGenesis().Membership()}
+	c.Ledgers = append(c.Ledgers, &Ledger{seat: 3, log: g, Incarnation: core.Incarnation{4}})
 	c.entry.Instance, c.entry.LastID = 1, 4
 	c.entry.Change = core.Change{From: firstNew, Removed: "n1", Added: core.Member{Name: "n3", ID: 4, Incarnation: core.Incarnation{4}}}
 	if spoil != nil {
@@ -34,7 +34,7 @@ func change(spoil func(*core.Membership)) *changed {
 // hold makes an entry durable on some disks.
 func (c *changed) hold(i core.Instance, b core.Ballot, v core.Value, seats ...core.Seat) *changed {
 	for _, seat := range seats {
-		c.found = Earlier(c.found, c.Ledgers[seat].Add(&Batch{Hard: Promise(b), Records: []core.Record{Entry(i, b, string(v))}}, c.Ghost))
+		c.found = Earlier(c.found, c.Ledgers[seat].Add(&Batch{Hard: Promise(b), Records: []core.Record{Entry(i, b, string(v))}}, c.Log))
 	}
 	return c
 }
@@ -102,37 +102,37 @@ var memberCases = []Case{
 		return c.CheckServing(0, Pick(flawed, firstNew-1, firstNew-2))
 	}},
 	{Flaw: "a change is called done before the new voters have chosen anything", Run: func(flawed bool) *Violation {
-		return filled().hold(firstNew, Ballot(2, 1), Set("a"), 0, Pick[core.Seat](flawed, 1, 3)).Ghost.CheckChangeDone(0, 0b1000, 0b0010)
+		return filled().hold(firstNew, Ballot(2, 1), Set("a"), 0, Pick[core.Seat](flawed, 1, 3)).Log.CheckChangeDone(0, 0b1000, 0b0010)
 	}},
 	{Flaw: "a disk lacks a change that is not in force yet", Run: func(flawed bool) *Violation {
 		c := change(nil)
 		c.entry.Change = Pick(flawed, core.Change{}, c.entry.Change)
-		return c.Ghost.CheckStoredSetting("n0", core.EncodeSetting(nil, core.Setting{Instance: 1, Members: c.entry}), 1)
+		return c.Log.CheckStoredSetting("n0", core.EncodeSetting(nil, core.Setting{Instance: 1, Members: c.entry}), 1)
 	}},
 	{Flaw: "a process goes by the old voters after the boundary", Run: func(flawed bool) *Violation {
 		c := filled()
-		return c.Ghost.CheckSetting("n0", core.Setting{Instance: 1, Members: c.entry}, Pick(flawed, firstNew-1, firstNew-2))
+		return c.Log.CheckSetting("n0", core.Setting{Instance: 1, Members: c.entry}, Pick(flawed, firstNew-1, firstNew-2))
 	}},
 	{Flaw: "a second cluster is bootstrapped", Run: func(flawed bool) *Violation {
 		genesis := TestGenesis()
 		genesis.Cluster[1] = Pick[byte](flawed, 1, 0)
-		return change(nil).Ghost.noteGenesis(0, genesis)
+		return change(nil).Log.noteGenesis(0, genesis)
 	}},
 }
 
-func TestGhostCountsANewVoterFromItsBoundaryOn(t *testing.T) {
+func TestChosenLogCountsANewVoterFromItsBoundaryOn(t *testing.T) {
 	c := change(nil).hold(2, Ballot(1, 1), Set("a"), 0, 3)
-	require.Equal(t, core.Instance(1), c.Ghost.Prefix)
+	require.Equal(t, core.Instance(1), c.Log.Prefix)
 	c = filled().hold(firstNew, Ballot(2, 3), Set("a"), 2, 3)
 	require.Nil(t, c.found)
-	require.Equal(t, firstNew, c.Ghost.Prefix, "no node of this majority was in the one before")
+	require.Equal(t, firstNew, c.Log.Prefix, "no node of this majority was in the one before")
 }
 
 // disclosureCase sends data from after the change to the node that has left or to the node that has
 // joined.
 func disclosureCase(flaw string, msg core.Message) Case {
 	return Case{Flaw: flaw, Run: func(flawed bool) *Violation {
-		return filled().Ghost.CheckRecipient(&core.Envelope{To: Pick[core.Seat](flawed, 1, 3), Msg: msg})
+		return filled().Log.CheckRecipient(&core.Envelope{To: Pick[core.Seat](flawed, 1, 3), Msg: msg})
 	}}
 }
 
@@ -143,6 +143,6 @@ var removedCases = []Case{
 	disclosureCase("a digest for a removed node", &core.ReportReply{Digests: []core.Digest{{Instance: firstNew}}}),
 	{Flaw: "the first entry after the removal", Run: func(flawed bool) *Violation {
 		entries := []core.Entry{{Instance: Pick(flawed, firstNew, firstNew-1)}}
-		return filled().Ghost.CheckRecipient(&core.Envelope{To: 1, Msg: &core.Entries{Entries: entries}})
+		return filled().Log.CheckRecipient(&core.Envelope{To: 1, Msg: &core.Entries{Entries: entries}})
 	}},
 }

@@ -11,8 +11,8 @@ import (
 // Cases of spec-step. Each is a short run of three nodes, in which one event or one of its fields
 // violates the specification.
 
-// enacted is a run that consists of reported events.
-type enacted struct {
+// scriptedRun is a run that consists of reported events.
+type scriptedRun struct {
 	s     *Steps
 	now   core.Time
 	pos   [3]core.Position
@@ -22,13 +22,13 @@ type enacted struct {
 	requestedAt core.Time // time of the latest lease request
 }
 
-func enact() *enacted {
-	return &enacted{s: NewSteps(&config.Options{Nodes: 3}), now: 1000}
+func enact() *scriptedRun {
+	return &scriptedRun{s: NewSteps(&config.Options{Nodes: 3}), now: 1000}
 }
 
 // takes lets a node take a step. The function change modifies the state that the node reports
 // afterwards.
-func (p *enacted) takes(seat core.Seat, e core.Event, change func(*core.Event)) *enacted {
+func (p *scriptedRun) takes(seat core.Seat, e core.Event, change func(*core.Event)) *scriptedRun {
 	p.now++
 	state := &p.state[seat]
 	if change != nil {
@@ -45,7 +45,7 @@ func (p *enacted) takes(seat core.Seat, e core.Event, change func(*core.Event)) 
 	return p
 }
 
-func (p *enacted) syncs(seats ...core.Seat) *enacted {
+func (p *scriptedRun) syncs(seats ...core.Seat) *scriptedRun {
 	for _, seat := range seats {
 		p.takes(seat, core.Event{Action: core.ActSync}, nil)
 	}
@@ -53,33 +53,33 @@ func (p *enacted) syncs(seats ...core.Seat) *enacted {
 }
 
 // campaigns lets a node win a ballot with the promise of another node. The named nodes sync.
-func (p *enacted) campaigns(seat, voter core.Seat, b core.Ballot, synced ...core.Seat) *enacted {
+func (p *scriptedRun) campaigns(seat, voter core.Seat, b core.Ballot, synced ...core.Seat) *scriptedRun {
 	p.takes(seat, core.Event{Action: core.ActStart, Ballot: b}, func(e *core.Event) { e.Promised, e.Role = b, core.RoleCandidate })
 	p.syncs(seat)
 	p.takes(voter, core.Event{Action: core.ActPromise, Ballot: b, From: seat}, func(e *core.Event) { e.Promised, e.Role = b, core.RoleFollower })
 	return p.syncs(synced...)
 }
 
-func (p *enacted) leads(seat core.Seat, b core.Ballot, q core.SeatSet) *enacted {
+func (p *scriptedRun) leads(seat core.Seat, b core.Ballot, q core.SeatSet) *scriptedRun {
 	return p.takes(seat, core.Event{Action: core.ActMaster, Ballot: b, Instance: p.state[seat].Commit + 1, Quorum: q}, func(e *core.Event) { e.Role = core.RoleMaster })
 }
 
-func (p *enacted) proposes(seat core.Seat, b core.Ballot, i core.Instance, v uint64) *enacted {
+func (p *scriptedRun) proposes(seat core.Seat, b core.Ballot, i core.Instance, v uint64) *scriptedRun {
 	return p.takes(seat, core.Event{Action: core.ActPropose, Ballot: b, Instance: i, ValueHash: v}, nil)
 }
 
-func (p *enacted) accepts(seat core.Seat, b core.Ballot, i core.Instance, v uint64) *enacted {
+func (p *scriptedRun) accepts(seat core.Seat, b core.Ballot, i core.Instance, v uint64) *scriptedRun {
 	if p.state[seat].Promised.Less(b) {
 		p.takes(seat, core.Event{Action: core.ActFollow, Ballot: b}, func(e *core.Event) { e.Promised = b })
 	}
 	return p.takes(seat, core.Event{Action: core.ActAccept, Ballot: b, Instance: i, ValueHash: v}, nil)
 }
 
-func (p *enacted) commits(seat core.Seat, b core.Ballot, i core.Instance) *enacted {
+func (p *scriptedRun) commits(seat core.Seat, b core.Ballot, i core.Instance) *scriptedRun {
 	return p.takes(seat, core.Event{Action: core.ActCommit, Ballot: b, Instance: i}, func(e *core.Event) { e.Commit = i })
 }
 
-func (p *enacted) leased(seat core.Seat, b core.Ballot, asks core.Action, round uint64) *enacted {
+func (p *scriptedRun) leased(seat core.Seat, b core.Ballot, asks core.Action, round uint64) *scriptedRun {
 	return p.takes(seat, core.Event{Action: asks, Ballot: b, Round: round, Period: time.Second}, func(e *core.Event) {
 		if asks == core.ActLeaseReq {
 			p.requestedAt = p.now
@@ -92,7 +92,7 @@ func (p *enacted) leased(seat core.Seat, b core.Ballot, asks core.Action, round 
 	})
 }
 
-func (p *enacted) restarts(seat core.Seat, promised core.Ballot, held ...core.Event) *enacted {
+func (p *scriptedRun) restarts(seat core.Seat, promised core.Ballot, held ...core.Event) *scriptedRun {
 	p.pos[seat], p.state[seat] = 0, core.Event{Promised: promised, Role: core.RoleFollower}
 	found := append([]core.Event{{Action: core.ActRestart, Promised: promised, Role: core.RoleFollower}}, held...)
 	p.found = Earlier(p.found, p.s.Restarted(seat, refine.Disk{}, p.now, found))
@@ -100,14 +100,14 @@ func (p *enacted) restarts(seat core.Seat, promised core.Ballot, held ...core.Ev
 }
 
 // elected is a run in which node 0 leads in ballot 1.1 with node 1's promise.
-func elected() (*enacted, core.Ballot) {
+func elected() (*scriptedRun, core.Ballot) {
 	b := Ballot(1, 1)
 	return enact().campaigns(0, 1, b, 1).leads(0, b, 0b011), b
 }
 
 // withReusedBallot is a run in which node 0 has led in ballot 1.1 twice, because nodes 0 and 1 were
 // rolled back in between. For instance 1, it first proposed the value 7 and then the value 8.
-func withReusedBallot() (*enacted, core.Ballot) {
+func withReusedBallot() (*scriptedRun, core.Ballot) {
 	p, b := elected()
 	p.proposes(0, b, 1, 7).syncs(0)
 	p.s.RolledBack()
@@ -120,7 +120,7 @@ func withReusedBallot() (*enacted, core.Ballot) {
 
 // atBoundary is a run in which node 0 has committed all instances before a boundary. After the
 // boundary, node 1 has no vote and node 2 is member 4. Node 2 has caught up.
-func atBoundary() (*enacted, core.Ballot) {
+func atBoundary() (*scriptedRun, core.Ballot) {
 	p, b := elected()
 	p.s.Founded(&core.Genesis{Delta: 2})
 	p.s.Changed(1, 3, []core.MemberID{1, 0, 4})
@@ -132,7 +132,7 @@ func atBoundary() (*enacted, core.Ballot) {
 }
 
 // afterBoundary is that run when nodes 0 and 2 have entered the new configuration.
-func afterBoundary() *enacted {
+func afterBoundary() *scriptedRun {
 	p, b := atBoundary()
 	enters := core.Event{Action: core.ActSwitch, Instance: 3}
 	p.takes(0, core.Event{Action: core.ActStepDown, Ballot: b}, func(e *core.Event) { e.Role = core.RoleFollower })

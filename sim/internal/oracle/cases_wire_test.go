@@ -14,7 +14,7 @@ func Accept(seat core.Seat, b core.Ballot, i core.Instance, value string) *core.
 }
 
 // An audit runs the check durable-before-send on three ledgers.
-func audit() (*DurableBeforeSend, []*Ledger, *Ghost) {
+func audit() (*DurableBeforeSend, []*Ledger, *ChosenLog) {
 	g := ThreeVoters()
 	ledgers := TestLedgers(g)
 	return NewDurableBeforeSend(ledgers, g), ledgers, g
@@ -38,7 +38,7 @@ func forgotCase(what string, older bool, vote core.Message) Case {
 		held := core.Acknowledged{B: Ballot(2, 1), Through: 5}
 		v = FirstOf(v, x.CheckAcknowledged(1, 2, core.Acknowledged{B: held.B, Through: Pick[core.Instance](flawed || !older, 6, 5)}, held))
 		more := &Batch{Hard: core.HardState{Promised: Ballot(3, 1), LongestLease: time.Second}, Records: []core.Record{Entry(6, Ballot(2, 1), "f")}}
-		return FirstOf(v, x.ledgers[1].Add(more, x.ghost), x.ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, x.ghost),
+		return FirstOf(v, x.ledgers[1].Add(more, x.log), x.ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, x.log),
 			x.Sent(From(0, &core.Heartbeat{B: Ballot(3, 1), Round: 1, Period: time.Second, First: 4})), x.Sent(From(1, vote)))
 	}}
 }

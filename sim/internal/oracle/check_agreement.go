@@ -7,7 +7,7 @@ import (
 
 // choose records that a quorum has durably accepted v at instance i. It implements the agreement
 // check: all quorums, in all ballots, must choose the same value for an instance.
-func (g *Ghost) choose(i core.Instance, v Vote) *Violation {
+func (g *ChosenLog) choose(i core.Instance, v Vote) *Violation {
 	s := &g.Slots[i]
 	if g.Override != nil {
 		return nil
@@ -31,4 +31,4 @@ func (g *Ghost) choose(i core.Instance, v Vote) *Violation {
 
 // Order returns the chosen prefix of the log, for checks that compare client histories with the log
 // order.
-func (g *Ghost) Order() model.ChosenLog { return model.ChosenLog{Last: g.Prefix, Value: g.Value} }
+func (g *ChosenLog) Order() model.ChosenLog { return model.ChosenLog{Last: g.Prefix, Value: g.Value} }

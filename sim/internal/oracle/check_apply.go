@@ -6,14 +6,14 @@ import "github.com/openvstorage/arakoon-go/core"
 // (applied-in-order), apply only chosen values (commit-is-chosen), and reach the same hash chain as
 // all other nodes after each instance (same-state).
 type Applies struct {
-	ghost  *Ghost
+	log    *ChosenLog
 	Last   []core.Instance // last instance applied by the current process of each node
 	chains []chainAt       // indexed by instance
 }
 
 // NewApplies returns an Applies for the given number of nodes.
-func NewApplies(nodes int, g *Ghost) *Applies {
-	return &Applies{ghost: g, Last: make([]core.Instance, nodes)}
+func NewApplies(nodes int, g *ChosenLog) *Applies {
+	return &Applies{log: g, Last: make([]core.Instance, nodes)}
 }
 
 // Recovered records that a node has loaded the state after instance i from its disk or from a
@@ -37,10 +37,11 @@ func (a *Applies) inOrder(seat core.Seat, i core.Instance) *Violation {
 }
 
 func (a *Applies) isChosen(seat core.Seat, i core.Instance, v core.Value) *Violation {
-	if i > a.ghost.Prefix {
-		return Violated("commit-is-chosen", "n%d applied instance %d, but only instances through %d are chosen", seat, i, a.ghost.Prefix)
+	if i > a.log.Prefix {
+		return Violated("commit-is-chosen", "n%d applied instance %d, but only instances through %d are chosen",
+			seat, i, a.log.Prefix)
 	}
-	if digest, _ := a.ghost.Chosen(i); digest != DigestOf(v) {
+	if digest, _ := a.log.Chosen(i); digest != DigestOf(v) {
 		return Violated("commit-is-chosen", "n%d applied a value at instance %d that differs from the chosen value", seat, i)
 	}
 	return nil

@@ -5,7 +5,8 @@ import "github.com/openvstorage/arakoon-go/core"
 // vote records a node's durable vote in ballot b of instance i, and returns all nodes that have
 // voted in that ballot. It reports a violation of one-value-per-ballot if the ballot already has a
 // different value for the instance, unless that value predates a rollback of a majority.
-func (g *Ghost) vote(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) (seats core.SeatSet, found *Violation) {
+func (g *ChosenLog) vote(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) (seats core.SeatSet,
+	found *Violation) {
 	s := g.slot(i)
 	var v *Vote
 	for k := range s.Votes {

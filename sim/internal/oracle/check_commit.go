@@ -5,13 +5,13 @@ import "github.com/openvstorage/arakoon-go/core"
 // Commits implements the commit-is-chosen check. Every instance and value that a node reports as
 // chosen must actually be chosen, and a node's commit index must not decrease without a restart.
 type Commits struct {
-	ghost *Ghost
-	last  []core.Instance // last commit index reported by the current process of each node
+	log  *ChosenLog
+	last []core.Instance // last commit index reported by the current process of each node
 }
 
 // NewCommits returns a Commits for the given number of nodes.
-func NewCommits(nodes int, g *Ghost) *Commits {
-	return &Commits{ghost: g, last: make([]core.Instance, nodes)}
+func NewCommits(nodes int, g *ChosenLog) *Commits {
+	return &Commits{log: g, last: make([]core.Instance, nodes)}
 }
 
 // Restarted resets the recorded commit index of a node after a restart.
@@ -72,8 +72,9 @@ func (c *Commits) Sent(env *core.Envelope) *Violation {
 // monotonicity, because a message that waited for a sync can carry an older index than a message
 // sent before it. Observed checks monotonicity.
 func (c *Commits) claim(seat core.Seat, commit core.Instance, where string) *Violation {
-	if commit > c.ghost.Prefix {
-		return Violated("commit-is-chosen", "n%d reported commit index %d in %s, but only instances through %d are chosen", seat, commit, where, c.ghost.Prefix)
+	if commit > c.log.Prefix {
+		return Violated("commit-is-chosen", "n%d reported commit index %d in %s, but only instances through %d are chosen",
+			seat, commit, where, c.log.Prefix)
 	}
 	return nil
 }
@@ -97,7 +98,7 @@ func (c *Commits) entries(seat core.Seat, m *core.Entries) *Violation {
 	}
 	for i := range m.Entries {
 		e := &m.Entries[i]
-		if d, ok := c.ghost.Chosen(e.Instance); !ok || d != DigestOf(e.Value) {
+		if d, ok := c.log.Chosen(e.Instance); !ok || d != DigestOf(e.Value) {
 			return Violated("commit-is-chosen", "n%d sent the entry for instance %d in ballot %v as chosen, but that value is not chosen", seat, e.Instance, e.Ballot)
 		}
 	}

@@ -4,7 +4,7 @@ package oracle
 // the log or in a snapshot or checkpoint. Otherwise a power loss could leave a node with a commit
 // index but without the committed values. This part of the exact-recovery check runs after syncs,
 // so it does not depend on a power loss at the right moment.
-func (l *Ledger) CheckCommitDurable(g *Ghost) *Violation {
+func (l *Ledger) CheckCommitDurable(g *ChosenLog) *Violation {
 	for i := max(l.commitChecked, l.InStore) + 1; i <= min(l.Hard.Commit, g.Prefix); i++ {
 		if !l.HeldChosen(i, g) {
 			return Violated("exact-recovery", "n%d logged that instance %d is chosen, but does not have the chosen value", l.seat, i)

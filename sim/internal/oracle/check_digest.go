@@ -96,8 +96,9 @@ func (d *Digests) checkAgainstReference(seat core.Seat, m core.Digest) *Violatio
 	if d.Reference == nil {
 		return nil
 	}
-	if m.Instance > d.Reference.Ghost.Prefix {
-		return Violated("commit-is-chosen", "n%d reported a digest for instance %d, but only instances through %d are chosen", seat, m.Instance, d.Reference.Ghost.Prefix)
+	if m.Instance > d.Reference.Log.Prefix {
+		return Violated("commit-is-chosen", "n%d reported a digest for instance %d, but only instances through %d are chosen",
+			seat, m.Instance, d.Reference.Log.Prefix)
 	}
 	want := d.chain(m.Instance)
 	if m.Kind == core.DigestContent {

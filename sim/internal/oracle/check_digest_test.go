@@ -7,7 +7,7 @@ import (
 )
 
 func TestFreezePointsAreTheSameEverywhere(t *testing.T) {
-	a := NewApplies(2, NewGhost(0b11))
+	a := NewApplies(2, NewChosenLog(0b11))
 	_ = a.CheckChain(0, 4, [32]byte{})
 	require.Nil(t, a.CheckFreezePoint(0, 4, true))
 	require.Nil(t, a.CheckFreezePoint(1, 4, true))

@@ -13,7 +13,7 @@ import (
 // crash.
 type DurableBeforeSend struct {
 	ledgers []*Ledger
-	ghost   *Ghost
+	log     *ChosenLog
 	// asked holds the lease period that the master requested in each heartbeat round.
 	asked map[round]time.Duration
 	// First holds the first instance that was proposed in each ballot.
@@ -26,8 +26,9 @@ type round struct {
 }
 
 // NewDurableBeforeSend returns a check that uses the given ledgers, which are indexed by node.
-func NewDurableBeforeSend(ledgers []*Ledger, g *Ghost) *DurableBeforeSend {
-	return &DurableBeforeSend{ledgers: ledgers, ghost: g, asked: map[round]time.Duration{}, First: map[core.Ballot]core.Instance{}}
+func NewDurableBeforeSend(ledgers []*Ledger, g *ChosenLog) *DurableBeforeSend {
+	return &DurableBeforeSend{ledgers: ledgers, log: g, asked: map[round]time.Duration{},
+		First: map[core.Ballot]core.Instance{}}
 }
 
 // Sent checks an outgoing message against the durable contents of the sender's log.
@@ -214,7 +215,7 @@ func (x *DurableBeforeSend) identity(l *Ledger, m *core.Identity, env *core.Enve
 }
 
 // CheckResponseChosen verifies that a response to a client depends only on chosen instances.
-func CheckResponseChosen(g *Ghost, seat core.Seat, i core.Instance) *Violation {
+func CheckResponseChosen(g *ChosenLog, seat core.Seat, i core.Instance) *Violation {
 	if i > g.Prefix {
 		return Violated("durable-before-send", "n%d sent a client the result of instance %d, but only instances through %d are chosen", seat, i, g.Prefix)
 	}
@@ -224,7 +225,7 @@ func CheckResponseChosen(g *Ghost, seat core.Seat, i core.Instance) *Violation {
 // CheckChosenInOwnBallot verifies that a node reports an update as successful only if it was chosen
 // in one of the node's own ballots. An identical update chosen in another master's ballot could
 // belong to a different client.
-func CheckChosenInOwnBallot(g *Ghost, seat core.Seat, member core.MemberID, i core.Instance) *Violation {
+func CheckChosenInOwnBallot(g *ChosenLog, seat core.Seat, member core.MemberID, i core.Instance) *Violation {
 	s := g.slot(i)
 	for _, v := range s.Votes {
 		if v.Ballot.Member == member && g.Configuration(i).Majority(v.Seats) {

@@ -5,7 +5,7 @@ import "github.com/openvstorage/arakoon-go/core"
 // CheckOneHistory implements the one-history check for a node that commits or applies a value at
 // instance i. own is the history of the node's earlier entries, and other is any other history.
 // isValue reports whether its argument is that value.
-func CheckOneHistory(seat core.Seat, own, other *Ghost, i core.Instance, isValue func(core.Value) bool) *Violation {
+func CheckOneHistory(seat core.Seat, own, other *ChosenLog, i core.Instance, isValue func(core.Value) bool) *Violation {
 	if i > other.Prefix || !isValue(other.Value(i)) || i <= own.Prefix && isValue(own.Value(i)) {
 		return nil
 	}
@@ -14,7 +14,7 @@ func CheckOneHistory(seat core.Seat, own, other *Ghost, i core.Instance, isValue
 
 // ConflictsWith reports whether the log, or the store next to it, holds a value that differs from
 // the one that g has chosen. commit is the node's commit index, which may not be durable yet.
-func (l *Ledger) ConflictsWith(g *Ghost, commit core.Instance) bool {
+func (l *Ledger) ConflictsWith(g *ChosenLog, commit core.Instance) bool {
 	for i := core.Instance(1); i <= min(g.Prefix, max(commit, l.Last)); i++ {
 		if held, ok := l.held(i, commit); ok && held != g.Slots[i].Digest {
 			return true
@@ -28,7 +28,7 @@ func (l *Ledger) held(i, commit core.Instance) (digest uint64, ok bool) {
 	entries := l.At(i)
 	switch {
 	case i <= commit:
-		return l.ghost.Chosen(i)
+		return l.log.Chosen(i)
 	case len(entries) == 0:
 		return 0, false
 	default:

@@ -10,7 +10,7 @@ import (
 // datacentre has all acknowledged updates. A datacentre can be exempted from the rule by a chosen
 // log entry, called a waiver.
 type Locality struct {
-	Ghost   *Ghost
+	Log     *ChosenLog
 	Opts    *config.Options
 	through core.Instance // last instance that has been verified
 }
@@ -25,7 +25,7 @@ type waiver struct {
 
 // noteWaiver records value if it is a waiver, which changes whether quorums must include a
 // datacentre.
-func (g *Ghost) noteWaiver(i core.Instance, digest uint64, value core.Value) {
+func (g *ChosenLog) noteWaiver(i core.Instance, digest uint64, value core.Value) {
 	if value.Kind() != core.KindLocality {
 		return
 	}
@@ -36,11 +36,11 @@ func (g *Ghost) noteWaiver(i core.Instance, digest uint64, value core.Value) {
 
 // HasWaivers reports whether any disk has durably stored a waiver, which is a log entry that
 // changes whether quorums must include a datacentre.
-func (g *Ghost) HasWaivers() bool { return len(g.waivers) > 0 }
+func (g *ChosenLog) HasWaivers() bool { return len(g.waivers) > 0 }
 
 // chosenWaivers yields the chosen entries that start or end a datacentre's exemption from quorums.
 // It includes entries that follow an undecided instance.
-func (g *Ghost) chosenWaivers(yield func(waiver) bool) {
+func (g *ChosenLog) chosenWaivers(yield func(waiver) bool) {
 	for _, w := range g.waivers {
 		if d, ok := g.Chosen(w.instance); ok && d == w.digest && !yield(w) {
 			return
@@ -50,7 +50,7 @@ func (g *Ghost) chosenWaivers(yield func(waiver) bool) {
 
 // excused reports whether a datacentre is not required to store instance i. This is the case if the
 // datacentre was exempt from quorums at that instance or a later one.
-func (g *Ghost) excused(datacentre string, i core.Instance) bool {
+func (g *ChosenLog) excused(datacentre string, i core.Instance) bool {
 	for w := range g.chosenWaivers {
 		if w.instance > i && w.Waived && w.Datacentre == datacentre {
 			return true
@@ -61,7 +61,7 @@ func (g *Ghost) excused(datacentre string, i core.Instance) bool {
 
 // holders returns the voters that have durably accepted the chosen value of instance i in any
 // ballot.
-func (g *Ghost) holders(i core.Instance) (set core.SeatSet) {
+func (g *ChosenLog) holders(i core.Instance) (set core.SeatSet) {
 	s := &g.Slots[i]
 	for _, v := range s.Votes {
 		if v.Digest == s.Digest {
@@ -77,15 +77,15 @@ func (l *Locality) Acknowledged(seat core.Seat, i core.Instance) *Violation {
 	if l.Opts.Rule != core.RuleLocality.String() {
 		return nil
 	}
-	for at := l.through + 1; at <= min(i, l.Ghost.Prefix); at++ {
-		if l.Ghost.isPadding(at) {
+	for at := l.through + 1; at <= min(i, l.Log.Prefix); at++ {
+		if l.Log.isPadding(at) {
 			continue
 		}
-		held := l.Ghost.holders(at)
-		voters := l.Ghost.Configuration(at).Seats
+		held := l.Log.holders(at)
+		voters := l.Log.Configuration(at).Seats
 		for d := range l.Opts.Datacentres {
 			name := l.Opts.Datacentre(core.Seat(d))
-			if l.Opts.Lacks(voters, held, d) && !l.Ghost.excused(name, at) {
+			if l.Opts.Lacks(voters, held, d) && !l.Log.excused(name, at) {
 				return Violated("locality", "n%d acknowledged an update at instance %d, but no disk in datacentre %s has instance %d", seat, i, name, at)
 			}
 		}
@@ -98,7 +98,7 @@ func (l *Locality) Acknowledged(seat core.Seat, i core.Instance) *Violation {
 // configuration. Such entries need only a majority, not a vote from every datacentre. Otherwise a
 // datacentre failure would block the membership change at a point where the master cannot propose
 // to exempt that datacentre.
-func (g *Ghost) isPadding(i core.Instance) bool {
+func (g *ChosenLog) isPadding(i core.Instance) bool {
 	for _, c := range g.Configurations[1:] {
 		if c.At+core.Instance(g.Genesis.Alpha) < i && i < c.From {
 			updates, err := g.Value(i).Updates()

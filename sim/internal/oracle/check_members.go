@@ -13,7 +13,7 @@ import (
 
 // applyMembership records the membership chosen at instance j and checks that it is consistent with
 // the earlier memberships.
-func (g *Ghost) applyMembership(j core.Instance, m *core.Membership) *Violation {
+func (g *ChosenLog) applyMembership(j core.Instance, m *core.Membership) *Violation {
 	now := g.Configuration(j)
 	switch {
 	case now != g.Newest():
@@ -47,7 +47,7 @@ func checkBoundary(c *Configuration, claimed core.Instance) *Violation {
 
 // checkNewID verifies that an added voter has a member ID that was never used before. Reusing an ID
 // is unsafe, because the ballots and promises of its previous owner may have been lost.
-func (g *Ghost) checkNewID(j core.Instance, in core.Member) *Violation {
+func (g *ChosenLog) checkNewID(j core.Instance, in core.Member) *Violation {
 	last := g.lastID
 	g.lastID = max(last, in.ID)
 	if in.Name != "" && in.ID <= last {
@@ -58,7 +58,7 @@ func (g *Ghost) checkNewID(j core.Instance, in core.Member) *Violation {
 
 // checkBallotEpoch checks a use of ballot b at instance i. The voters of that instance must already
 // be determined, and the ballot must never be used with another configuration of voters.
-func (g *Ghost) checkBallotEpoch(seat core.Seat, b core.Ballot, i core.Instance) *Violation {
+func (g *ChosenLog) checkBallotEpoch(seat core.Seat, b core.Ballot, i core.Instance) *Violation {
 	if i > g.Prefix+g.Delta {
 		return Violated("one-configuration", "n%d used ballot %v at instance %d, whose voters are not yet determined because only instances through %d are chosen", seat, b, i, g.Prefix)
 	}
@@ -74,7 +74,7 @@ func (g *Ghost) checkBallotEpoch(seat core.Seat, b core.Ballot, i core.Instance)
 
 // Members implements the part of the one-configuration check that covers messages and leases.
 type Members struct {
-	Ghost   *Ghost
+	Log     *ChosenLog
 	Ledgers []*Ledger
 	began   [config.MaxNodes]core.Instance // first instance of each node's latest term as master
 }
@@ -111,13 +111,14 @@ func (x *Members) checkOwner(env *core.Envelope, b core.Ballot, first, last core
 	if id := x.Ledgers[env.From].MemberAt(first); id != b.Member {
 		return Violated("one-configuration", "n%d sent %s, but does not own that ballot: its member ID at instance %d is %d (0 for a non-voter)", env.From, Describe(env.Msg), first, id)
 	}
-	return FirstOf(x.Ghost.checkBallotEpoch(env.From, b, first), x.Ghost.checkBallotEpoch(env.From, b, last), x.checkVoter(env, b))
+	return FirstOf(x.Log.checkBallotEpoch(env.From, b, first), x.Log.checkBallotEpoch(env.From, b, last),
+		x.checkVoter(env, b))
 }
 
 // checkVoter verifies that the sender is a voter in the configuration of ballot b and has switched
 // to that configuration.
 func (x *Members) checkVoter(env *core.Envelope, b core.Ballot) *Violation {
-	from, known := x.Ghost.ballots[b]
+	from, known := x.Log.ballots[b]
 	switch {
 	case !known: // the ballot was fabricated by a scripted scenario
 		return nil
@@ -133,8 +134,8 @@ func (x *Members) checkVoter(env *core.Envelope, b core.Ballot) *Violation {
 // acknowledged. A voter must not be credited with an acknowledgement by the member that it
 // replaced. It could otherwise conclude that its disk was rolled back, and stop voting.
 func (x *Members) checkAckedBy(env *core.Envelope, m *core.Identity) *Violation {
-	from, known := x.Ghost.ballots[m.Acked.B]
-	if id := x.Ghost.Configuration(from).Voter(env.To).ID; known && m.AckedBy != 0 && m.AckedBy != id {
+	from, known := x.Log.ballots[m.Acked.B]
+	if id := x.Log.Configuration(from).Voter(env.To).ID; known && m.AckedBy != 0 && m.AckedBy != id {
 		return Violated("one-configuration", "n%d reported that n%d acknowledged ballot %v as member %d, but that node is member %d in the ballot's configuration", env.From, env.To, m.Acked.B, m.AckedBy, id)
 	}
 	return nil
@@ -145,14 +146,14 @@ func (x *Members) BecameMaster(seat core.Seat, commit core.Instance) { x.began[s
 
 // Electors returns the configuration that most recently elected the node as master.
 func (x *Members) Electors(seat core.Seat) *Configuration {
-	return x.Ghost.Configuration(x.began[seat])
+	return x.Log.Configuration(x.began[seat])
 }
 
 // CheckServing verifies that a master stops serving consistent reads when the configuration that
 // elected it ends. Once the last instance of that configuration is committed, the next
 // configuration can elect a master without involving any node that granted the lease.
 func (x *Members) CheckServing(seat core.Seat, commit core.Instance) *Violation {
-	if c := x.Ghost.Configuration(commit + 1); c != x.Electors(seat) {
+	if c := x.Log.Configuration(commit + 1); c != x.Electors(seat) {
 		return Violated("one-configuration", "n%d has commit index %d and would serve reads under a lease from a configuration that was replaced at instance %d", seat, commit, c.From)
 	}
 	return nil
@@ -161,7 +162,7 @@ func (x *Members) CheckServing(seat core.Seat, commit core.Instance) *Violation 
 // CheckChangeDone is called when a node reports a completed membership change to an operator. in is
 // the set of added voters, and out is the set of removed voters. The operator may switch off
 // removed machines immediately, so the new configuration must already have chosen a value.
-func (g *Ghost) CheckChangeDone(seat core.Seat, in, out core.SeatSet) *Violation {
+func (g *ChosenLog) CheckChangeDone(seat core.Seat, in, out core.SeatSet) *Violation {
 	if c := g.Configuration(g.Prefix); !c.Seats.Covers(in) || (c.Seats|g.Newest().Seats)&out != 0 {
 		return Violated("one-configuration", "n%d reported a membership change as complete (added: %s, removed: %s), but the voters of the last chosen instance %d are %s", seat,
 			config.SeatNames(in), config.SeatNames(out), g.Prefix, config.SeatNames(c.Seats))

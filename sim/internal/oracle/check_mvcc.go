@@ -17,7 +17,7 @@ import (
 // revisions. The revised-events check compares watch events. The first check
 // also compares the decisions to deny a request.
 type MVCC struct {
-	ghost   *Ghost
+	log     *ChosenLog
 	model   *revisions.Model
 	users   *model.Model // receives only the changes to users
 	enabled bool
@@ -41,8 +41,8 @@ type mvccStep struct {
 }
 
 // NewMVCC returns a check that follows the values chosen in g.
-func NewMVCC(g *Ghost) *MVCC {
-	return &MVCC{ghost: g, model: revisions.New(), users: model.New(nil), instances: []mvccInstance{{after: revisions.New()}}}
+func NewMVCC(g *ChosenLog) *MVCC {
+	return &MVCC{log: g, model: revisions.New(), users: model.New(nil), instances: []mvccInstance{{after: revisions.New()}}}
 }
 
 // WrapMVCC returns the update that carries an MVCC request in the log.
@@ -52,20 +52,20 @@ func WrapMVCC(request mvcc.Request) command.Update {
 
 // Newest applies any newly chosen values and returns the up-to-date model.
 func (r *MVCC) Newest() *revisions.Model {
-	for i := core.Instance(len(r.instances)); i <= r.ghost.Prefix; i++ {
+	for i := core.Instance(len(r.instances)); i <= r.log.Prefix; i++ {
 		var steps []mvccStep
-		if b, isBarrier := r.ghost.Value(i).Barrier(); isBarrier && r.enabled {
+		if b, isBarrier := r.log.Value(i).Barrier(); isBarrier && r.enabled {
 			r.ballot = max(r.ballot, lessor.BallotBytes(b))
 		}
-		updates := r.ghost.Executed(i)
+		updates := r.log.Executed(i)
 		for _, encoded := range updates {
 			if u, err := command.Decode(encoded); err == nil {
 				steps = append(steps, r.apply(i, u)...)
 			}
 		}
-		for _, birth := range r.ghost.RebirthsAt(i) {
-			if birth.Revision != 0 {
-				r.model.Leap(birth.Revision)
+		for _, point := range r.log.RecoveriesAt(i) {
+			if point.Revision != 0 {
+				r.model.Leap(point.Revision)
 			}
 		}
 		r.instances = append(r.instances, mvccInstance{r.model.Snapshot(), *r.users, steps})
@@ -120,7 +120,7 @@ func (r *MVCC) caller(i core.Instance, users *model.Model, name string) revision
 // latest state without results, because other checks report nodes that apply unchosen instances.
 func (r *MVCC) at(i core.Instance) *mvccInstance {
 	r.Newest()
-	if i > r.ghost.Prefix {
+	if i > r.log.Prefix {
 		return &mvccInstance{after: r.model.Snapshot(), users: *r.users}
 	}
 	return &r.instances[i]

@@ -45,11 +45,11 @@ func (l *Ledger) noteGrant(b core.Ballot, period time.Duration) {
 // a master still relies on. A master can rely on its grants until a higher ballot is elected. The
 // one-lease-holder and spec-step checks verify that no election happens earlier.
 func (l *Ledger) forgetsGrant(stored time.Duration) bool {
-	return stored < l.granted.period && !l.granted.ballot.Less(l.ghost.elected)
+	return stored < l.granted.period && !l.granted.ballot.Less(l.log.elected)
 }
 
 // NoteElected records that a master was elected in ballot b.
-func (g *Ghost) NoteElected(b core.Ballot) {
+func (g *ChosenLog) NoteElected(b core.Ballot) {
 	if g.elected.Less(b) {
 		g.elected = b
 	}

@@ -12,7 +12,7 @@ import (
 // must be that of the vote with the highest ballot.
 type Proposals struct {
 	ledgers []*Ledger // durable contents of all logs, including those on lost disks
-	ghost   *Ghost
+	log     *ChosenLog
 	seen    map[proposal]uint64 // digest of each proposed value
 	OnNew   func(core.Seat, core.Ballot, core.Instance, uint64)
 }
@@ -23,8 +23,8 @@ type proposal struct {
 }
 
 // NewProposals returns a check that uses the given ledgers.
-func NewProposals(ledgers []*Ledger, g *Ghost) *Proposals {
-	return &Proposals{ledgers: append([]*Ledger(nil), ledgers...), ghost: g, seen: map[proposal]uint64{}}
+func NewProposals(ledgers []*Ledger, g *ChosenLog) *Proposals {
+	return &Proposals{ledgers: append([]*Ledger(nil), ledgers...), log: g, seen: map[proposal]uint64{}}
 }
 
 // Retire adds the ledger of a lost disk, whose promises and votes can still justify a proposal.
@@ -48,11 +48,11 @@ func (p *Proposals) Sent(env *core.Envelope) *Violation {
 			continue
 		}
 		p.seen[proposal{m.B, i}] = digest
-		p.ghost.noteMembers(i, digest, value)
+		p.log.noteMembers(i, digest, value)
 		if p.OnNew != nil {
 			p.OnNew(env.From, m.B, i, digest)
 		}
-		if chosen, ok := p.ghost.Chosen(i); ok && chosen == digest {
+		if chosen, ok := p.log.Chosen(i); ok && chosen == digest {
 			// Proposing the chosen value is always safe, so skip the search for a quorum of
 			// promises. That search could fail wrongly, because a vote for a chosen value can look
 			// like an entry that was copied during catch-up.
@@ -73,7 +73,7 @@ func (p *Proposals) safe(b core.Ballot, i core.Instance, digest uint64) bool {
 			promised = promised.With(l.seat)
 		}
 	}
-	c := p.ghost.Configuration(i)
+	c := p.log.Configuration(i)
 	// If votes were lost to corruption, a majority must still have promised, but it is enough to
 	// know the votes of a set that intersects every majority (see tla/TLogRepair.tla).
 	lossy := c.Majority(promised) && slices.ContainsFunc(p.ledgers, func(l *Ledger) bool { return l.Damaged })
@@ -103,5 +103,5 @@ func (p *Proposals) allows(q core.SeatSet, b core.Ballot, i core.Instance, diges
 // counts reports whether l is the log of a voter of instance i in this cluster, as opposed to a
 // cluster that this one has replaced or that has replaced it.
 func (p *Proposals) counts(l *Ledger, i core.Instance) bool {
-	return l.VotesAt(i) && l.Genesis.Cluster == p.ghost.Genesis.Cluster
+	return l.VotesAt(i) && l.Genesis.Cluster == p.log.Genesis.Cluster
 }

@@ -16,7 +16,7 @@ import (
 // in-memory store. The state of a node is compared with it after a restart or a snapshot
 // installation.
 type Reference struct {
-	Ghost *Ghost
+	Log *ChosenLog
 	// front and back are the stores to which the chosen values are applied. front is at the highest
 	// instance requested so far. back serves requests for older instances and is rebuilt from the
 	// start when necessary.
@@ -60,7 +60,7 @@ func (r *Reference) Clock(i core.Instance) core.LogClock {
 // newStore returns an empty store. A store needs a file in order to go through a recovery.
 func (r *Reference) newStore() *kvstore.Store {
 	opts := kvstore.Options{Functions: config.Functions(), Disk: simdisk.NewMem(0), Path: "reference"}
-	if len(r.Ghost.rebirths) == 0 {
+	if len(r.Log.recoveries) == 0 {
 		return kvstore.New(opts)
 	}
 	s, err := kvstore.Open(opts)
@@ -74,12 +74,13 @@ func (r *Reference) newStore() *kvstore.Store {
 }
 
 func (r *Reference) apply(s *kvstore.Store, i core.Instance) {
-	_, err := core.ApplyValue(s, i, r.Ghost.Value(i), false)
-	if err == nil && len(r.Ghost.rebirths) > 0 {
+	_, err := core.ApplyValue(s, i, r.Log.Value(i), false)
+	if err == nil && len(r.Log.recoveries) > 0 {
 		err = s.FinishCheckpoint()
 	}
-	for _, birth := range r.Ghost.RebirthsAt(i) {
-		err = cmp.Or(err, s.Reborn(kvstore.Rebirth{Owner: core.Incarnation{1}, Setting: core.EncodeSetting(nil, birth.Setting), Revision: birth.Revision, Now: birth.Time}))
+	for _, point := range r.Log.RecoveriesAt(i) {
+		err = cmp.Or(err, s.Reborn(kvstore.Rebirth{Owner: core.Incarnation{1},
+			Setting: core.EncodeSetting(nil, point.Setting), Revision: point.Revision, Now: point.Time}))
 	}
 	if err != nil {
 		panic(fmt.Sprintf("sim: reference store failed to apply instance %d: %v", i, err))
@@ -170,8 +171,9 @@ func (r *Reference) HasKeysAndUsers(got *kvstore.View, i core.Instance) bool {
 // string what describes the loaded state in the violation message.
 func (r *Reference) Matches(what string, got *kvstore.View) *Violation {
 	i := got.Applied()
-	if i > r.Ghost.Prefix {
-		return Violated("commit-is-chosen", "%s contains the state after instance %d, but only instances through %d are chosen", what, i, r.Ghost.Prefix)
+	if i > r.Log.Prefix {
+		return Violated("commit-is-chosen", "%s contains the state after instance %d, but only instances through %d are chosen",
+			what, i, r.Log.Prefix)
 	}
 	chain := r.Chain(i)
 	want := r.content(i)

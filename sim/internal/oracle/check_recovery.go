@@ -2,10 +2,10 @@ package oracle
 
 import "github.com/openvstorage/arakoon-go/core"
 
-// CheckRebirth implements the recovery-keeps check for the counters of a cluster that was recovered
+// CheckRecoveryPoint implements the recovery-keeps check for the counters of a cluster that was recovered
 // from g. kept is the number of instances that the survivors' logs hold, and promised is the
 // survivor's new promise. The caller compares the contents of the store.
-func (g *Ghost) CheckRebirth(r Rebirth, kept int, promised core.Ballot) *Violation {
+func (g *ChosenLog) CheckRecoveryPoint(r RecoveryPoint, kept int, promised core.Ballot) *Violation {
 	switch revision := NewMVCC(g).Newest().Revision(); {
 	case r.Genesis.Start != core.Instance(kept):
 		return Violated("recovery-keeps", "the recovered cluster starts after instance %d, but the survivors hold %d instances", r.Genesis.Start, kept)
@@ -34,11 +34,11 @@ func CheckFenced(seat core.Seat, action core.Action) *Violation {
 // Unmerged returns the first instance at which the node holds a batch of updates that the history
 // successor lacks, or 0 if there is none. commit is the node's commit index. If chosenOnly is set,
 // only the values that the node's own history has chosen count.
-func (l *Ledger) Unmerged(successor *Ghost, commit core.Instance, chosenOnly bool) core.Instance {
+func (l *Ledger) Unmerged(successor *ChosenLog, commit core.Instance, chosenOnly bool) core.Instance {
 	for i := core.Instance(1); i <= max(commit, l.Last); i++ {
 		held, ok := l.held(i, commit)
-		chosen, decided := l.ghost.Chosen(i)
-		if !ok || chosenOnly && (!decided || chosen != held) || !l.ghost.Slots[i].value(held).IsBatch() {
+		chosen, decided := l.log.Chosen(i)
+		if !ok || chosenOnly && (!decided || chosen != held) || !l.log.Slots[i].value(held).IsBatch() {
 			continue
 		}
 		if i > successor.Genesis.Start || successor.Slots[i].Digest != held {
@@ -50,8 +50,8 @@ func (l *Ledger) Unmerged(successor *Ghost, commit core.Instance, chosenOnly boo
 
 // UnmergedInStore is like Ledger.Unmerged for a node without a log, whose store has applied the history
 // own through the given instance.
-func UnmergedInStore(own, successor *Ghost, applied core.Instance) core.Instance {
-	empty := Ledger{ghost: own}
+func UnmergedInStore(own, successor *ChosenLog, applied core.Instance) core.Instance {
+	empty := Ledger{log: own}
 	return empty.Unmerged(successor, applied, true)
 }
 

@@ -10,7 +10,7 @@ import (
 // noteRemovals updates the instances at which nodes were removed. old and next are the memberships
 // before and after the entry at instance j. A learner is removed by that entry, and a voter when the
 // change of voters takes effect.
-func (g *Ghost) noteRemovals(j core.Instance, old, next *core.Membership) {
+func (g *ChosenLog) noteRemovals(j core.Instance, old, next *core.Membership) {
 	for seat := range core.Seat(config.MaxNodes) {
 		switch name := config.NodeName(seat); {
 		case next.Change.Removed == name && next.Change.Added.Name != name:
@@ -24,13 +24,13 @@ func (g *Ghost) noteRemovals(j core.Instance, old, next *core.Membership) {
 }
 
 // Removed reports whether the chosen entries have removed the node and have not added it again.
-func (g *Ghost) Removed(seat core.Seat) bool {
+func (g *ChosenLog) Removed(seat core.Seat) bool {
 	return g.removedFrom[seat] != 0 && g.removedFrom[seat] <= g.Prefix+1
 }
 
 // CheckRecipient verifies that a message does not give a removed node anything that was written
 // after its removal.
-func (g *Ghost) CheckRecipient(env *core.Envelope) *Violation {
+func (g *ChosenLog) CheckRecipient(env *core.Envelope) *Violation {
 	from := g.removedFrom[env.To]
 	if last := lastDisclosed(env.Msg); from != 0 && last >= from {
 		return Violated("removed-gets-nothing", "n%d sent %s to n%d, which has not been a member since instance %d", env.From, Describe(env.Msg), env.To, from)

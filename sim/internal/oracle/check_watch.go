@@ -17,7 +17,7 @@ import (
 
 // Effects computes the changes that each chosen update makes to the sequential model.
 type Effects struct {
-	ghost   *Ghost
+	log     *ChosenLog
 	model   *model.Model
 	content map[string]string // current keys and values of the model
 	// instances[i-1] holds the changed keys of each successful update in log instance i.
@@ -29,7 +29,7 @@ type Effects struct {
 type difference map[string]command.Option
 
 // NewEffects returns an Effects that follows the values chosen in g.
-func NewEffects(g *Ghost) *Effects { return &Effects{ghost: g, model: model.New(config.Functions())} }
+func NewEffects(g *ChosenLog) *Effects { return &Effects{log: g, model: model.New(config.Functions())} }
 
 // Keys returns the number of keys in the model. The model is advanced lazily, so it can lag behind
 // the chosen prefix.
@@ -39,7 +39,7 @@ func (e *Effects) Keys() int { return len(e.content) }
 func (e *Effects) of(i core.Instance) []difference {
 	for next := core.Instance(len(e.instances)) + 1; next <= i; next++ {
 		var all []difference
-		updates := e.ghost.Executed(next)
+		updates := e.log.Executed(next)
 		for _, encoded := range updates {
 			if u, err := command.Decode(encoded); err == nil && e.model.Apply(u).Code == command.CodeOK {
 				all = append(all, e.difference())
@@ -94,8 +94,9 @@ func (t *WatchChecker) Batch(b watch.Batch) *Violation {
 	i := core.Instance(b.Place.Instance)
 	isInstance := !b.Content && len(b.Changes) > 0
 	switch {
-	case i > t.effects.ghost.Prefix:
-		return Violated("told-once", "received instance %d, but only instances through %d are chosen", i, t.effects.ghost.Prefix)
+	case i > t.effects.log.Prefix:
+		return Violated("told-once", "received instance %d, but only instances through %d are chosen",
+			i, t.effects.log.Prefix)
 	case i < t.at || i == t.at && isInstance:
 		return Violated("told-once", "received instance %d, but had already received all instances through %d", i, t.at)
 	case t.got == nil && !b.Reset:

@@ -14,7 +14,7 @@ import (
 func TestDigestCacheScansLikeTheStore(t *testing.T) {
 	chosen := func(u command.Update) core.Value { return core.EncodeBatch([][]byte{command.Encode(u)}) }
 	put := func(key, value string) core.Value { return chosen(command.Set{Key: key, Value: []byte(value)}) }
-	r := Reference{Ghost: ChosenValues(put("a", "long"), put("b", ""), put("a", "new"), chosen(command.Delete{Key: "a"}), put("a", "long"))}
+	r := Reference{Log: ChosenValues(put("a", "long"), put("b", ""), put("a", "new"), chosen(command.Delete{Key: "a"}), put("a", "long"))}
 	h := DigestCache{}
 	for _, i := range []core.Instance{5, 1, 3, 0, 4, 2, 5} {
 		v := r.At(i).View().(*kvstore.View)

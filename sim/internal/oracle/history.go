@@ -16,7 +16,7 @@ import (
 
 // RolledBack records that a majority of the disks was rolled back. Their owners may use the ballots
 // of all earlier votes again, with different values.
-func (g *Ghost) RolledBack() {
+func (g *ChosenLog) RolledBack() {
 	for i := range g.Slots {
 		for k := range g.Slots[i].Votes {
 			g.Slots[i].Votes[k].Stale = true
@@ -26,7 +26,7 @@ func (g *Ghost) RolledBack() {
 }
 
 // HasStaleVotes reports whether a majority of the disks was rolled back after a vote was cast.
-func (g *Ghost) HasStaleVotes() bool {
+func (g *ChosenLog) HasStaleVotes() bool {
 	return slices.ContainsFunc(g.Slots, func(s Slot) bool { return slices.ContainsFunc(s.Votes, func(v Vote) bool { return v.Stale }) })
 }
 
@@ -46,7 +46,7 @@ type Override struct {
 // the earlier instances with g. For the later ones, it counts the entries in those of the given logs
 // that have not committed the overridden value. It calls changed for each configuration that these
 // votes choose.
-func (g *Ghost) Fork(ledgers []*Ledger, changed func(*Configuration)) *Ghost {
+func (g *ChosenLog) Fork(ledgers []*Ledger, changed func(*Configuration)) *ChosenLog {
 	o := *g.Override
 	g.Override = nil
 	f := g.restarted()
@@ -75,7 +75,7 @@ func (g *Ghost) Fork(ledgers []*Ledger, changed func(*Configuration)) *Ghost {
 	f.Changed = changed
 	f.choose(o.Instance, o.Vote)
 	for _, l := range ledgers {
-		if l.ghost == g && l.Hard.Commit < o.Instance {
+		if l.log == g && l.Hard.Commit < o.Instance {
 			f.countEntries(l)
 		}
 	}
@@ -84,13 +84,13 @@ func (g *Ghost) Fork(ledgers []*Ledger, changed func(*Configuration)) *Ghost {
 
 // countEntries counts the newest entries of a log from another history as votes for the instances
 // that g has not decided.
-func (g *Ghost) countEntries(l *Ledger) {
+func (g *ChosenLog) countEntries(l *Ledger) {
 	for i := g.Prefix + 1; i <= l.Last; i++ {
 		if len(l.Accepted[i]) == 0 {
 			continue
 		}
 		h := l.Accepted[i][len(l.Accepted[i])-1]
-		other := l.ghost.slot(i)
+		other := l.log.slot(i)
 		for _, c := range other.Values {
 			g.Note(i, c.Digest, c.Value)
 		}
@@ -105,30 +105,30 @@ func (g *Ghost) countEntries(l *Ledger) {
 }
 
 // Join moves the log to history g, which must contain every value that the log has committed.
-func (l *Ledger) Join(g *Ghost) {
-	if l.ghost != nil && l.ghost != g {
+func (l *Ledger) Join(g *ChosenLog) {
+	if l.log != nil && l.log != g {
 		g.countEntries(l)
-		l.ghost = g
+		l.log = g
 	}
 }
 
 // Fork returns a copy of the check for the history g.
-func (x *DurableBeforeSend) Fork(g *Ghost) *DurableBeforeSend {
-	return &DurableBeforeSend{ledgers: x.ledgers, ghost: g, asked: maps.Clone(x.asked), First: maps.Clone(x.First)}
+func (x *DurableBeforeSend) Fork(g *ChosenLog) *DurableBeforeSend {
+	return &DurableBeforeSend{ledgers: x.ledgers, log: g, asked: maps.Clone(x.asked), First: maps.Clone(x.First)}
 }
 
 // Fork returns a copy of the check for the history g.
-func (p *Proposals) Fork(g *Ghost) *Proposals {
-	return &Proposals{ledgers: slices.Clone(p.ledgers), ghost: g, seen: maps.Clone(p.seen), OnNew: p.OnNew}
+func (p *Proposals) Fork(g *ChosenLog) *Proposals {
+	return &Proposals{ledgers: slices.Clone(p.ledgers), log: g, seen: maps.Clone(p.seen), OnNew: p.OnNew}
 }
 
 // Fork returns a copy of the check for the history g.
-func (c *Commits) Fork(g *Ghost) *Commits { return &Commits{ghost: g, last: slices.Clone(c.last)} }
+func (c *Commits) Fork(g *ChosenLog) *Commits { return &Commits{log: g, last: slices.Clone(c.last)} }
 
 // Fork returns a copy of the check for the history g, which shares the given number of instances
 // with the history of a.
-func (a *Applies) Fork(g *Ghost, shared core.Instance) *Applies {
-	return &Applies{ghost: g, Last: slices.Clone(a.Last), chains: slices.Clone(a.chains[:min(len(a.chains), int(shared)+1)])}
+func (a *Applies) Fork(g *ChosenLog, shared core.Instance) *Applies {
+	return &Applies{log: g, Last: slices.Clone(a.Last), chains: slices.Clone(a.chains[:min(len(a.chains), int(shared)+1)])}
 }
 
 // Fork returns a copy of the check for a history that shares the given number of instances with

@@ -11,7 +11,7 @@ import (
 // Ledger belongs to the directory, so it persists across restarts of the node.
 type Ledger struct {
 	seat        core.Seat
-	ghost       *Ghost // nil until the log contains the cluster's bootstrap record
+	log         *ChosenLog // nil until the log contains the cluster's bootstrap record
 	Incarnation core.Incarnation
 	Hard        core.HardState
 	Genesis     *core.Genesis
@@ -83,7 +83,7 @@ type Batch struct {
 
 // Add records a batch that has become durable. It returns the first violation that the batch
 // causes, such as a lowered promise or a commit index that is not chosen.
-func (l *Ledger) Add(b *Batch, g *Ghost) (found *Violation) {
+func (l *Ledger) Add(b *Batch, g *ChosenLog) (found *Violation) {
 	l.addExtent(b)
 	if b.Header {
 		if !l.Incarnation.IsZero() && l.Incarnation != b.Incarnation {
@@ -118,7 +118,7 @@ func (l *Ledger) Add(b *Batch, g *Ghost) (found *Violation) {
 }
 
 // relearn records the chosen entries that are written to a log after it was corrupted.
-func (l *Ledger) relearn(records []core.Record, g *Ghost) {
+func (l *Ledger) relearn(records []core.Record, g *ChosenLog) {
 	if l.relearned == nil {
 		l.relearned = map[core.Instance]Held{}
 	}
@@ -146,7 +146,7 @@ func (l *Ledger) keepPromise(s core.HardState) core.HardState {
 	return s
 }
 
-func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *Ghost) *Violation {
+func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *ChosenLog) *Violation {
 	switch r.Kind {
 	case core.RecordGenesis:
 		genesis, err := core.DecodeGenesis(r.Bytes)
@@ -155,7 +155,7 @@ func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *Ghost) 
 		}
 		l.JustBootstrapped = l.JustBootstrapped || l.Genesis == nil
 		l.Genesis = genesis
-		l.ghost = g
+		l.log = g
 		return g.noteGenesis(l.seat, genesis)
 	case core.RecordAdopted:
 		if len(r.Bytes) != 8 {
@@ -187,7 +187,8 @@ func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *Ghost) 
 
 // addEntry records a durable entry. before and after are the durable promises before and after the
 // entry's batch.
-func (l *Ledger) addEntry(i core.Instance, b core.Ballot, digest uint64, before, after core.Ballot, g *Ghost) (found *Violation) {
+func (l *Ledger) addEntry(i core.Instance, b core.Ballot, digest uint64, before, after core.Ballot,
+	g *ChosenLog) (found *Violation) {
 	for core.Instance(len(l.Accepted)) <= i {
 		l.Accepted = append(l.Accepted, nil)
 	}
@@ -212,10 +213,10 @@ func (l *Ledger) addEntry(i core.Instance, b core.Ballot, digest uint64, before,
 // MemberAt returns the member ID under which this log votes at instance i, or 0 if it does not
 // belong to a voter of that instance.
 func (l *Ledger) MemberAt(i core.Instance) core.MemberID {
-	if l.ghost == nil {
+	if l.log == nil {
 		return 0
 	}
-	if v := l.ghost.Configuration(i).Voter(l.seat); v.Incarnation == l.Incarnation {
+	if v := l.log.Configuration(i).Voter(l.seat); v.Incarnation == l.Incarnation {
 		return v.ID
 	}
 	return 0
@@ -226,7 +227,7 @@ func (l *Ledger) MemberAt(i core.Instance) core.MemberID {
 func (l *Ledger) VotesAt(i core.Instance) bool { return l.MemberAt(i) != 0 }
 
 // Votes reports whether this log belongs to a voter of the first instance that is not chosen.
-func (l *Ledger) Votes() bool { return l.ghost != nil && l.VotesAt(l.ghost.Prefix+1) }
+func (l *Ledger) Votes() bool { return l.log != nil && l.VotesAt(l.log.Prefix+1) }
 
 // MemberOf reports whether this log belongs to one of the initial voters listed in the bootstrap
 // record g.

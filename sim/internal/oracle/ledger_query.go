@@ -48,7 +48,7 @@ func (l *Ledger) HasAbove(segment uint64, i core.Instance) bool {
 }
 
 // HeldChosen reports whether the value chosen at instance i has ever been durable in this log.
-func (l *Ledger) HeldChosen(i core.Instance, g *Ghost) bool {
+func (l *Ledger) HeldChosen(i core.Instance, g *ChosenLog) bool {
 	digest, ok := g.Chosen(i)
 	if !ok || i > l.Last {
 		return false
@@ -63,7 +63,7 @@ func (l *Ledger) HeldChosen(i core.Instance, g *Ghost) bool {
 
 // CheckRecovery verifies that the state recovered from the log equals the durable state in the
 // ledger.
-func (l *Ledger) CheckRecovery(r *core.Restored, g *Ghost) *Violation {
+func (l *Ledger) CheckRecovery(r *core.Restored, g *ChosenLog) *Violation {
 	switch {
 	case r.Promised != l.Hard.Promised:
 		return Violated("exact-recovery", "n%d recovered a promise for ballot %v, but its durable promise is for ballot %v", l.seat, r.Promised, l.Hard.Promised)
@@ -135,7 +135,7 @@ func (l *Ledger) highest(i core.Instance) (top Held, ok bool) {
 // CheckDamagedRecovery verifies the state recovered from a log that reports corruption. Entries may
 // be missing. Each recovered entry must be either the latest durable entry of its instance, or a
 // chosen entry that the node received after the corruption.
-func (l *Ledger) CheckDamagedRecovery(r *core.Restored, g *Ghost) *Violation {
+func (l *Ledger) CheckDamagedRecovery(r *core.Restored, g *ChosenLog) *Violation {
 	if r.Commit > g.Prefix {
 		return Violated("commit-is-chosen", "n%d recovered commit index %d, but only instances through %d are chosen", l.seat, r.Commit, g.Prefix)
 	}

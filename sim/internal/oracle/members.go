@@ -58,7 +58,7 @@ func configurationOf(voters []core.Member) *Configuration {
 
 // Configuration returns the configuration that decides instance i. The result is final for
 // instances up to g.Prefix + g.Delta.
-func (g *Ghost) Configuration(i core.Instance) *Configuration {
+func (g *ChosenLog) Configuration(i core.Instance) *Configuration {
 	k := len(g.Configurations) - 1
 	for g.Configurations[k].From > i {
 		k--
@@ -67,15 +67,15 @@ func (g *Ghost) Configuration(i core.Instance) *Configuration {
 }
 
 // Newest returns the most recently chosen configuration, which may not be in effect yet.
-func (g *Ghost) Newest() *Configuration { return g.Configurations[len(g.Configurations)-1] }
+func (g *ChosenLog) Newest() *Configuration { return g.Configurations[len(g.Configurations)-1] }
 
 // Changing reports whether a membership change is in progress, which means that the newest
 // configuration has not chosen any value yet.
-func (g *Ghost) Changing() bool { return g.Newest().From > g.Prefix }
+func (g *ChosenLog) Changing() bool { return g.Newest().From > g.Prefix }
 
 // noteGenesis records a bootstrap record that has become durable on a node. A different bootstrap
 // record may replace it until the first log entry is accepted.
-func (g *Ghost) noteGenesis(seat core.Seat, genesis *core.Genesis) *Violation {
+func (g *ChosenLog) noteGenesis(seat core.Seat, genesis *core.Genesis) *Violation {
 	switch {
 	case g.Genesis != nil && g.Genesis.Cluster == genesis.Cluster:
 		return nil
@@ -88,7 +88,7 @@ func (g *Ghost) noteGenesis(seat core.Seat, genesis *core.Genesis) *Violation {
 }
 
 // setGenesis makes the voters of genesis the only configuration.
-func (g *Ghost) setGenesis(genesis *core.Genesis) {
+func (g *ChosenLog) setGenesis(genesis *core.Genesis) {
 	var voters []core.Member
 	for _, v := range genesis.Voters {
 		voters = append(voters, core.Member{Name: v.Name, ID: v.Member, Incarnation: v.Incarnation, Datacentre: v.Datacentre, Witness: v.Witness})
@@ -100,7 +100,7 @@ func (g *Ghost) setGenesis(genesis *core.Genesis) {
 }
 
 // PendingMemberships returns the proposed memberships that can still be chosen and take effect.
-func (g *Ghost) PendingMemberships() (all []core.Membership) {
+func (g *ChosenLog) PendingMemberships() (all []core.Membership) {
 	for _, p := range g.open {
 		if p.instance > g.Prefix && p.base >= g.Members().Instance {
 			all = append(all, p.members)
@@ -116,7 +116,7 @@ type proposedMembers struct {
 	members        core.Membership
 }
 
-func (g *Ghost) noteMembers(i core.Instance, digest uint64, v core.Value) {
+func (g *ChosenLog) noteMembers(i core.Instance, digest uint64, v core.Value) {
 	if v.Kind() != core.KindMembers {
 		return
 	}

@@ -10,9 +10,9 @@ import (
 // derived from the ledgers of the survivors, independently of package recovery. Only the identity
 // of the new cluster is taken from the files that the recovery wrote.
 
-// Rebirth describes the start of a recovered cluster, which takes effect after the instance
+// RecoveryPoint describes the start of a recovered cluster, which takes effect after the instance
 // Genesis.Start.
-type Rebirth struct {
+type RecoveryPoint struct {
 	Genesis  *core.Genesis
 	Setting  core.Setting
 	Revision int64         // revision at which the MVCC store continues, or starts once it is enabled
@@ -22,7 +22,7 @@ type Rebirth struct {
 // Salvage returns the values that a recovery from the given logs must keep, starting with that of
 // instance 1. For each instance, this is the chosen value if a log has committed it, and otherwise
 // the value that was accepted in the highest ballot.
-func (g *Ghost) Salvage(ledgers []*Ledger) (values []core.Value) {
+func (g *ChosenLog) Salvage(ledgers []*Ledger) (values []core.Value) {
 	var committed, last core.Instance
 	for _, l := range ledgers {
 		committed = max(committed, l.Hard.Commit, l.InStore)
@@ -44,9 +44,9 @@ func (g *Ghost) Salvage(ledgers []*Ledger) (values []core.Value) {
 }
 
 // Recovered returns the history of a cluster that was recovered from g with the given values.
-func (g *Ghost) Recovered(values []core.Value, r Rebirth) *Ghost {
+func (g *ChosenLog) Recovered(values []core.Value, r RecoveryPoint) *ChosenLog {
 	f := g.restarted()
-	f.rebirths = append(f.rebirths, r)
+	f.recoveries = append(f.recoveries, r)
 	for k, v := range values {
 		i := core.Instance(k + 1)
 		f.Note(i, DigestOf(v), v)
@@ -58,16 +58,16 @@ func (g *Ghost) Recovered(values []core.Value, r Rebirth) *Ghost {
 }
 
 // restarted returns a history that has the same origins as g, but no values yet.
-func (g *Ghost) restarted() *Ghost {
-	f := NewGhost(0)
+func (g *ChosenLog) restarted() *ChosenLog {
+	f := NewChosenLog(0)
 	f.noteGenesis(0, g.first)
-	f.rebirths = slices.Clone(g.rebirths)
+	f.recoveries = slices.Clone(g.recoveries)
 	return f
 }
 
-// RebirthsAt returns the recoveries whose recovery point is instance i, oldest first.
-func (g *Ghost) RebirthsAt(i core.Instance) (all []Rebirth) {
-	for _, r := range g.rebirths {
+// RecoveriesAt returns the recoveries whose recovery point is instance i, oldest first.
+func (g *ChosenLog) RecoveriesAt(i core.Instance) (all []RecoveryPoint) {
+	for _, r := range g.recoveries {
 		if r.Genesis.Start == i {
 			all = append(all, r)
 		}
@@ -76,7 +76,7 @@ func (g *Ghost) RebirthsAt(i core.Instance) (all []Rebirth) {
 }
 
 // beginCluster replaces the membership with that of a recovered cluster.
-func (g *Ghost) beginCluster(r Rebirth) {
+func (g *ChosenLog) beginCluster(r RecoveryPoint) {
 	g.setGenesis(r.Genesis)
 	g.settings = append(g.settings, r.Setting)
 	g.open = nil
@@ -86,7 +86,7 @@ func (g *Ghost) beginCluster(r Rebirth) {
 }
 
 // SharedWith returns the last instance up to which g and other have chosen the same values.
-func (g *Ghost) SharedWith(other *Ghost) (i core.Instance) {
+func (g *ChosenLog) SharedWith(other *ChosenLog) (i core.Instance) {
 	for i < min(g.Prefix, other.Prefix) && g.Slots[i+1].Digest == other.Slots[i+1].Digest {
 		i++
 	}

@@ -13,7 +13,7 @@ import (
 
 // fold updates the cluster-wide settings with the value chosen at instance i. All earlier instances
 // must be chosen.
-func (g *Ghost) fold(i core.Instance, v core.Value) (found *Violation) {
+func (g *ChosenLog) fold(i core.Instance, v core.Value) (found *Violation) {
 	tag, tagged := barrierTag(v)
 	if k := v.Kind(); !tagged && k != core.KindLocality && k != core.KindVersion && k != core.KindMembers && k != core.KindArchive {
 		return nil
@@ -85,7 +85,7 @@ func withName(names []string, name string, with bool) []string {
 
 // setting returns the cluster-wide settings that result from the control entries through instance
 // i, in the form in which nodes store them.
-func (g *Ghost) setting(i core.Instance) *core.Setting {
+func (g *ChosenLog) setting(i core.Instance) *core.Setting {
 	k := len(g.settings) - 1
 	for g.settings[k].Instance > i {
 		k--
@@ -95,7 +95,7 @@ func (g *Ghost) setting(i core.Instance) *core.Setting {
 
 // InForce returns the cluster-wide settings that result from the entries through instance i. The
 // voters in the result are those that decide instance i.
-func (g *Ghost) InForce(i core.Instance) core.Setting {
+func (g *ChosenLog) InForce(i core.Instance) core.Setting {
 	return advancedTo(*g.setting(i), g.Configuration(i))
 }
 
@@ -127,13 +127,13 @@ func advancedTo(s core.Setting, c *Configuration) core.Setting {
 
 // Members returns the membership that results from all chosen entries, or the zero value if no
 // membership entry has been chosen.
-func (g *Ghost) Members() core.Membership {
+func (g *ChosenLog) Members() core.Membership {
 	return advancedTo(*g.setting(g.Prefix), g.Newest()).Members
 }
 
 // Address returns the address of the named member according to the chosen entries, or "" if there
 // is none.
-func (g *Ghost) Address(name string) string {
+func (g *ChosenLog) Address(name string) string {
 	if m := g.Members().Find(name); m != nil {
 		return m.Address
 	}
@@ -142,7 +142,7 @@ func (g *Ghost) Address(name string) string {
 
 // VersionAt returns the cluster version after instance i, which must be chosen. It returns 0 before
 // the cluster is bootstrapped.
-func (g *Ghost) VersionAt(i core.Instance) byte {
+func (g *ChosenLog) VersionAt(i core.Instance) byte {
 	if g.Genesis == nil {
 		return 0
 	}
@@ -151,7 +151,7 @@ func (g *Ghost) VersionAt(i core.Instance) byte {
 
 // LastChange returns the instance of the latest entry that changed the membership or the cluster
 // version.
-func (g *Ghost) LastChange() core.Instance {
+func (g *ChosenLog) LastChange() core.Instance {
 	s := g.setting(g.Prefix)
 	return max(s.Since, s.Members.Instance)
 }
@@ -160,7 +160,7 @@ func (g *Ghost) LastChange() core.Instance {
 // must reflect all control entries chosen through instance i, or through the instance recorded in
 // them if that is later. With wrong settings, the node would count the votes of the wrong nodes or
 // apply the wrong quorum rule. The string who identifies the node in the violation message.
-func (g *Ghost) CheckStoredSetting(who string, encoded []byte, i core.Instance) *Violation {
+func (g *ChosenLog) CheckStoredSetting(who string, encoded []byte, i core.Instance) *Violation {
 	s, err := core.DecodeSetting(encoded)
 	if err != nil {
 		return Violated("exact-recovery", "%s has a setting that cannot be decoded: %v", who, err)
@@ -170,7 +170,7 @@ func (g *Ghost) CheckStoredSetting(who string, encoded []byte, i core.Instance) 
 
 // CheckSetting is like CheckStoredSetting, but verifies the setting in use by a running process
 // with the given commit index.
-func (g *Ghost) CheckSetting(who string, s core.Setting, commit core.Instance) *Violation {
+func (g *ChosenLog) CheckSetting(who string, s core.Setting, commit core.Instance) *Violation {
 	i := max(commit, s.Instance)
 	want := advancedTo(*g.setting(i), g.Configuration(i+1))
 	check := "locality"

@@ -16,7 +16,7 @@ import (
 )
 
 // Every phrase parses back to its decisions, and no two phrases match the same line.
-func TestWordsAreABijection(t *testing.T) {
+func TestPhrasesParseBackUnambiguously(t *testing.T) {
 	dice := choice.NamedStream(1, "words")
 	o := config.Swarm(11)
 	o.Nodes, o.Keys = 5, 6
@@ -54,7 +54,7 @@ func TestWordsAreABijection(t *testing.T) {
 }
 
 // A new kind of decision needs a phrase in phrases.go, and a topic unless it belongs to a fault.
-func TestEveryKindHasWords(t *testing.T) {
+func TestEveryDecisionKindHasAPhrase(t *testing.T) {
 	for k := choice.DecisionKind(1); k < choice.DecisionEnd; k++ {
 		require.True(t, slices.ContainsFunc(phrases, func(p phrase) bool { return p.kind == k }), "decision %s has no phrase", k)
 	}
@@ -64,7 +64,7 @@ func TestEveryKindHasWords(t *testing.T) {
 	require.Equal(t, int(core.KindLogReadReply), len(oracle.MessageNames)-1, "a new message gets a name")
 }
 
-func TestWordsReadWell(t *testing.T) {
+func TestPhrasesOfSampleDecisions(t *testing.T) {
 	o := config.FaultFree()
 	o.Delay, o.Sync, o.Nodes = "lan", "slow", 3
 	g := newWording(o)
@@ -108,7 +108,7 @@ func TestRecordingReadsBackAndReplays(t *testing.T) {
 }
 
 // Every decision of a run has a phrase.
-func TestRecordingsHaveWordsForAll(t *testing.T) {
+func TestEveryRecordedDecisionHasAPhrase(t *testing.T) {
 	seeds := slices.Concat([]uint64{1, 2, 3, 4, 5, 6, 7, 8}, config.WithFocused(9), config.WithFocused(10), config.WithFocused(11))
 	if testing.Short() {
 		seeds = seeds[:4]

@@ -44,7 +44,7 @@ func noise() Recording {
 
 // Shrinking keeps only the relevant decisions, at their smallest values and under options without
 // faults.
-func TestShrinkFindsWhatMatters(t *testing.T) {
+func TestShrinkKeepsOnlyTheNecessaryFaults(t *testing.T) {
 	rec := noise()
 	rec.Options.Nodes, rec.Options.Clients, rec.Options.FIFO = 5, 4, false
 	a, b := rec.Decisions[17].Identity, rec.Decisions[303].Identity
@@ -73,7 +73,7 @@ func TestShrinkFindsWhatMatters(t *testing.T) {
 }
 
 // Individual losses are replaced with a partition if that fails in the same way.
-func TestShrinkSaysLossesAsCuts(t *testing.T) {
+func TestShrinkReplacesLossesWithPartitions(t *testing.T) {
 	rec := Recording{Options: config.FaultFree(), Check: "agreement"}
 	for n := range uint32(20) {
 		kind := []choice.DecisionKind{choice.DecideLose, choice.DecideBurstLose, choice.DecideLoseKind}[n%3]

@@ -38,7 +38,7 @@ func runLongAbsence(s *stage.Stage) string {
 		s.Write(m, next)
 	}
 	s.Until("100,000 updates", 3000, func() bool { return acked >= missedUpdates })
-	missed := s.Truth.Ghost.Prefix - s.Truth.Applies.Last[away.Seat]
+	missed := s.Truth.Log.Prefix - s.Truth.Applies.Last[away.Seat]
 	wr := s.Writer(1, 0)
 	s.Wait(1)
 	before := len(wr.Acked)

@@ -149,7 +149,7 @@ func runRollbackDetected(s *stage.Stage) string {
 	writeAll(s, 5)
 	wr := loseUpdates(s, 20, s.Others(m)...)
 	metrics := verifyConverged(s, wr)
-	if s.OK() && s.Truth.Ghost.Genesis.Start == 0 {
+	if s.OK() && s.Truth.Log.Genesis.Start == 0 {
 		s.Failf("the cluster has continued without a recovery")
 	}
 	return metrics
@@ -173,7 +173,8 @@ func runRecover(s *stage.Stage) string {
 		s.Recover(survivor, cluster.Recovery{})
 		awaitProgress(s, wr, "the recovery")
 		for _, n := range s.Others(survivor) {
-			s.Until(n.Name()+" votes in the recovered cluster", 100, func() bool { return n.Truth == s.Truth && n.Ledger.Votes() && !s.Truth.Ghost.Changing() })
+			s.Until(n.Name()+" votes in the recovered cluster", 100,
+				func() bool { return n.Truth == s.Truth && n.Ledger.Votes() && !s.Truth.Log.Changing() })
 		}
 	}
 	return verifyConverged(s, wr)

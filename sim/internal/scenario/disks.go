@@ -46,7 +46,7 @@ func awaitProgress(s *stage.Stage, wr *stage.Writer, after string) bool {
 func verifyConverged(s *stage.Stage, wr *stage.Writer) string {
 	s.Converge()
 	var ids []core.MemberID
-	for _, v := range s.Truth.Ghost.Newest().Voters {
+	for _, v := range s.Truth.Log.Newest().Voters {
 		ids = append(ids, v.ID)
 		if s.OK() && len(wr.Lost(s.Named(v.Name))) > 0 {
 			s.Failf("%s is missing acknowledged updates", v.Name)
@@ -60,7 +60,7 @@ func verifyConverged(s *stage.Stage, wr *stage.Writer) string {
 func awaitVote(s *stage.Stage, n *cluster.Node) int64 {
 	start := s.Now
 	s.Until(n.Name()+" votes", 60, func() bool {
-		return n.Ledger.Votes() && !s.Truth.Ghost.Changing() && n.Up && s.Status(n).Vote == core.VoteCounts
+		return n.Ledger.Votes() && !s.Truth.Log.Changing() && n.Up && s.Status(n).Vote == core.VoteCounts
 	})
 	return s.Now - start
 }

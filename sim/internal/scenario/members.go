@@ -129,7 +129,7 @@ func runRemovedReturns(s *stage.Stage) string {
 // change.
 func runPendingChange(s *stage.Stage) string {
 	wr := bootWithLoad(s)
-	g := s.Truth.Ghost
+	g := s.Truth.Log
 	if wr == nil {
 		return ""
 	}

@@ -76,10 +76,10 @@ func runLearner(s *stage.Stage) string {
 	s.Wait(5)
 	s.Crash(l)
 	s.Wait(10)
-	missed := s.Truth.Ghost.Prefix - s.Truth.Applies.Last[l.Seat]
+	missed := s.Truth.Log.Prefix - s.Truth.Applies.Last[l.Seat]
 	s.StartNode(l)
 	s.Until("the learner has caught up", 30, func() bool {
-		return l.Up && l.Replica != nil && s.Status(l).Commit+5 >= s.Truth.Ghost.Prefix
+		return l.Up && l.Replica != nil && s.Status(l).Commit+5 >= s.Truth.Log.Prefix
 	})
 	if s.Status(l).Voter {
 		s.Failf("the learner reports that it is a voter")
@@ -89,9 +89,9 @@ func runLearner(s *stage.Stage) string {
 		s.Crash(n)
 	}
 	s.Wait(1)
-	before := s.Truth.Ghost.Prefix
+	before := s.Truth.Log.Prefix
 	s.Wait(20)
-	alone := s.Truth.Ghost.Prefix - before
+	alone := s.Truth.Log.Prefix - before
 	if alone > 0 {
 		s.Failf("%d instances were chosen with one voter and a learner", alone)
 	}

@@ -118,7 +118,7 @@ func runCollapse(s *stage.Stage) string {
 		}
 	}
 	s.Converge()
-	return fmt.Sprintf("segments=%d after_collapse=%d instances=%d replayed=%d", most, left, s.Truth.Ghost.Prefix, replayed)
+	return fmt.Sprintf("segments=%d after_collapse=%d instances=%d replayed=%d", most, left, s.Truth.Log.Prefix, replayed)
 }
 
 // runSnapshot lets a node fall so far behind that it needs a snapshot. The node then crashes
@@ -133,7 +133,7 @@ func runSnapshot(s *stage.Stage) string {
 	s.WriteMany(60)
 	s.LeaveBehind(away)
 	last := s.Truth.Applies.Last[away.Seat]
-	missed := s.Truth.Ghost.Prefix - last
+	missed := s.Truth.Log.Prefix - last
 	interrupted := 0
 	wr := s.Writer(1, 0)
 	s.Script.Starts = func(n *cluster.Node) {
@@ -157,7 +157,7 @@ func runSnapshot(s *stage.Stage) string {
 		away.Disk.FailAfter(-1)
 	}
 	s.Until("the node has caught up", 100, func() bool {
-		return away.Up && away.Replica != nil && s.Status(away).Commit+5 >= s.Truth.Ghost.Prefix
+		return away.Up && away.Replica != nil && s.Status(away).Commit+5 >= s.Truth.Log.Prefix
 	})
 	wr.Stopped = true
 	s.LeaveBehind(away)

@@ -64,7 +64,7 @@ func TestResetLosesASuffix(t *testing.T) {
 }
 
 // Messages in flight on an old connection are lost once the next connection is established.
-func TestTheNextConnectionTakesTheOldOnesPlace(t *testing.T) {
+func TestANewConnectionReplacesTheOldOne(t *testing.T) {
 	w := newWires(always(map[choice.DecisionKind]int{}), func(o *config.Options) { o.FIFO = true })
 	l := &w.net.Links[0][1]
 	w.net.Extra[0][1] = 100 * w.net.times.Redial[0]
@@ -82,7 +82,7 @@ func TestTheNextConnectionTakesTheOldOnesPlace(t *testing.T) {
 
 // A damaged frame never yields a message. The connection ends, and the next connection works. In a
 // stream, the missing part of a truncated frame is read from the next frame.
-func TestNoDamageComesThrough(t *testing.T) {
+func TestDamagedFramesAreNeverDelivered(t *testing.T) {
 	for _, fifo := range []bool{true, false} {
 		for c := 1; c <= len(damages)*damagePositions; c += 7 {
 			w := newWires(ruled(func(id choice.Identity, _ choice.Odds) int {
@@ -144,7 +144,7 @@ func TestExactRecoveryComparesDeliveredMessages(t *testing.T) {
 }
 
 // A partial frame is lost with the process that was reading it.
-func TestHalfAFrameDiesWithItsReader(t *testing.T) {
+func TestAPartialFrameIsDiscardedWhenItsReaderExits(t *testing.T) {
 	w := newWires(ruled(func(id choice.Identity, _ choice.Odds) int {
 		if id.Kind == choice.DecideFrameDamage && id.N == 1 {
 			return 2 + len(damages)*damagePositions/2 // truncated in its middle
@@ -164,7 +164,7 @@ func TestHalfAFrameDiesWithItsReader(t *testing.T) {
 
 // The missing part of a large frame delays the small frames after it until TCP abandons the
 // connection. In the liveness phase, that happens soon.
-func TestHalfAFrameDoesNotHoldUpTheRestForGood(t *testing.T) {
+func TestAPartialFrameDoesNotBlockTheLinkForever(t *testing.T) {
 	w := newWires(ruled(func(id choice.Identity, _ choice.Odds) int {
 		if id.Kind == choice.DecideFrameDamage && id.N == 1 && id.Msg == core.KindSnapshotChunk {
 			return 2 + len(damages)*damagePositions/2
@@ -193,7 +193,7 @@ func TestHalfAFrameDoesNotHoldUpTheRestForGood(t *testing.T) {
 
 // A frame begins with its length. If fewer than five bytes were missing, the start of the next
 // frame could equal them and repair the damage.
-func TestDamages_LeaveOutMoreThanTheNextFrameCouldMakeGood(t *testing.T) {
+func TestDamages_CannotBeRepairedByTheNextFrame(t *testing.T) {
 	f := bytes.Repeat([]byte{1, 2, 3}, 7)
 	for _, d := range damages {
 		for at := range len(f) {

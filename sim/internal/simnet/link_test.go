@@ -10,7 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-func TestABurstSwallowsMessagesInARow(t *testing.T) {
+func TestABurstDropsConsecutiveMessages(t *testing.T) {
 	began := false
 	w := newWires(ruled(func(id choice.Identity, _ choice.Odds) int {
 		if id.Kind == choice.DecideBurst && id.N == 3 && !began {
@@ -32,7 +32,7 @@ func TestABurstSwallowsMessagesInARow(t *testing.T) {
 }
 
 // The share of messages lost in bursts matches the configured odds, and the losses are consecutive.
-func TestBurstsAreTwoStates(t *testing.T) {
+func TestBurstLossesAreConsecutiveAndMatchTheOdds(t *testing.T) {
 	w := newWires(choice.NewRandom(1), func(o *config.Options) { o.Burst, o.FIFO = 10_000, true })
 	const sent = 20_000
 	lost, alone := 0, 0
@@ -62,7 +62,7 @@ func TestLossByKindSparesTheOthers(t *testing.T) {
 	require.EqualValues(t, 2, w.counts[config.FaultLoseKind])
 }
 
-func TestAFullQueueDropsWhatIsNew(t *testing.T) {
+func TestAFullQueueDropsNewMessages(t *testing.T) {
 	w := newWires(choice.Schedule(nil), func(o *config.Options) { o.Bandwidth, o.Queue = 1_000, 250 })
 	for k := 1; k <= 10; k++ {
 		w.send(k) // about 110 bytes each: 110 ms
@@ -75,7 +75,7 @@ func TestAFullQueueDropsWhatIsNew(t *testing.T) {
 	require.EqualValues(t, 7, w.counts[config.FaultQueue])
 }
 
-func TestAClogLosesNothing(t *testing.T) {
+func TestACloggedLinkLosesNoMessage(t *testing.T) {
 	w := newWires(choice.Schedule(nil), nil)
 	w.send(1)
 	w.net.Links[0][1].CloggedUntil = 10 * hop
@@ -114,7 +114,7 @@ func TestSitesHaveTheirOwnDelaysByDirection(t *testing.T) {
 
 // A message is replayed although its first copy was dropped, and although both ends have restarted
 // since.
-func TestTheArchiveGivesBackAnyMessage(t *testing.T) {
+func TestAnyEarlierMessageCanBeReplayed(t *testing.T) {
 	w := newWires(always(map[choice.DecisionKind]int{choice.DecideReplay: 20}), func(o *config.Options) { o.Replay = 1 })
 	c := Around("cut", 0b001, 0b111)
 	w.net.Begin(c)
@@ -136,7 +136,7 @@ func TestTheArchiveGivesBackAnyMessage(t *testing.T) {
 	require.Equal(t, []int{3}, w.received(), "all faults have ended")
 }
 
-func TestTheArchiveIsBounded(t *testing.T) {
+func TestMessagesKeptForReplayAreBounded(t *testing.T) {
 	w := newWires(always(map[choice.DecisionKind]int{choice.DecideReplay: 1}), func(o *config.Options) { o.Replay = 1 })
 	for k := range 3 * maxReplays {
 		w.send(k)

@@ -27,7 +27,7 @@ type HeldValue struct {
 // instances named in a failure. The result is never nil.
 func (t *Timeline) Disputed(instances []core.Instance) []HeldValue {
 	all := []HeldValue{}
-	g := t.w.Truth.Ghost
+	g := t.w.Truth.Log
 	for k, i := range instances {
 		if slices.Contains(instances[:k], i) || i == 0 || int(i) >= len(g.Slots) {
 			continue

@@ -31,7 +31,8 @@ func (t *Timeline) AfterEvent() {
 	for i, c := range w.Clients {
 		t.sampleClient(i, c)
 	}
-	if p := uint64(w.Truth.Ghost.Prefix); len(t.Chosen) == 0 && p > 0 || len(t.Chosen) > 0 && p != t.Chosen[len(t.Chosen)-1].Instance {
+	if p := uint64(w.Truth.Log.Prefix); len(t.Chosen) == 0 && p > 0 ||
+		len(t.Chosen) > 0 && p != t.Chosen[len(t.Chosen)-1].Instance {
 		t.Chosen = append(t.Chosen, Choice{w.Now, p})
 	}
 }

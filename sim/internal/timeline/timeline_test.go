@@ -64,7 +64,7 @@ func TestTimelineAgreesWithTheRun(t *testing.T) {
 			require.True(t, a.End < 0 || a.End >= a.Sent)
 		}
 		require.Equal(t, int(r.Stats.Messages), sent, "seed %d", seed)
-		require.Equal(t, uint64(w.Truth.Ghost.Prefix), tl.Chosen[len(tl.Chosen)-1].Instance)
+		require.Equal(t, uint64(w.Truth.Log.Prefix), tl.Chosen[len(tl.Chosen)-1].Instance)
 		calls, cuts = calls+len(tl.Calls), cuts+len(tl.Cuts)
 	}
 	for _, fate := range []string{"heard", "lost", "cut", "unheard"} {
@@ -79,7 +79,7 @@ func TestTimelineAgreesWithTheRun(t *testing.T) {
 	require.Positive(t, cuts)
 }
 
-func TestTimelineBetweenKeepsWhatHolds(t *testing.T) {
+func TestTimelineBetweenKeepsTheStateAtItsStart(t *testing.T) {
 	w := sim.New(7, config.Swarm(7), choice.NewRandom(7))
 	all := Watch(w)
 	w.Run()
@@ -106,7 +106,7 @@ func TestEveryCheckIsExplained(t *testing.T) {
 	}
 }
 
-func TestDisputedNamesWhoHoldsWhat(t *testing.T) {
+func TestDisputedListsTheValueOfEachNode(t *testing.T) {
 	w := sim.New(7, config.Swarm(7), choice.NewRandom(7))
 	tl := Watch(w)
 	w.Run()

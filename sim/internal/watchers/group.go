@@ -36,7 +36,7 @@ type process struct {
 
 // New returns a Group without watchers.
 func New(w *cluster.World, t *cluster.Truth) *Group {
-	return &Group{w: w, truth: t, effects: oracle.NewEffects(t.Ghost), indexes: map[process]*changefeed.Index{}}
+	return &Group{w: w, truth: t, effects: oracle.NewEffects(t.Log), indexes: map[process]*changefeed.Index{}}
 }
 
 // Draw adds up to three random watchers. It also gives some processes only a small buffer for the

@@ -50,7 +50,7 @@ var ballotCases = []Case{
 }
 
 // promisedTo returns ledgers of which two have promised a ballot.
-func promisedTo(g *Ghost, b core.Ballot) []*Ledger {
+func promisedTo(g *ChosenLog, b core.Ballot) []*Ledger {
 	ledgers := TestLedgers(g)
 	for _, l := range ledgers[:2] {
 		if v := l.Add(&Batch{Hard: Promise(b)}, g); v != nil {

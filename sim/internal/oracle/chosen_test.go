@@ -8,9 +8,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// This file tests how the ghost counts votes. The cases of its checks are in cases_ghost_test.go.
+// This file tests how ChosenLog counts votes. The cases of its checks are in cases_chosen_test.go.
 
-func TestGhostCountsVotesOfOneBallot(t *testing.T) {
+func TestChosenLogCountsVotesOfOneBallot(t *testing.T) {
 	g := ThreeVoters()
 	require.Nil(t, g.Record(0, 1, Ballot(1, 1), 10))
 	require.Nil(t, g.Record(1, 1, Ballot(2, 2), 11))
@@ -25,7 +25,7 @@ func TestGhostCountsVotesOfOneBallot(t *testing.T) {
 	require.Nil(t, g.Record(1, 1, Ballot(4, 1), 12))
 }
 
-func TestGhostCountsASeatOnce(t *testing.T) {
+func TestChosenLogCountsASeatOnce(t *testing.T) {
 	g := ThreeVoters()
 	require.Nil(t, g.Record(0, 1, Ballot(1, 1), 10))
 	require.Nil(t, g.Record(0, 1, Ballot(1, 1), 10))
@@ -33,7 +33,7 @@ func TestGhostCountsASeatOnce(t *testing.T) {
 	require.False(t, ok)
 }
 
-func TestGhostPrefixStopsAtTheFirstGap(t *testing.T) {
+func TestChosenLogPrefixStopsAtTheFirstGap(t *testing.T) {
 	g := ThreeVoters()
 	for _, i := range []core.Instance{1, 3} {
 		require.Nil(t, g.Record(0, i, Ballot(1, 1), 10))
@@ -46,7 +46,7 @@ func TestGhostPrefixStopsAtTheFirstGap(t *testing.T) {
 }
 
 // A directory that no genesis lists cannot vote, regardless of the state that its node reports.
-func TestGhostCountsNoVotesOfAnotherIncarnation(t *testing.T) {
+func TestChosenLogCountsNoVotesOfAnotherIncarnation(t *testing.T) {
 	g := ThreeVoters()
 	ledgers := TestLedgers(g)
 	ledgers[1].Incarnation = core.Incarnation{77}
@@ -74,7 +74,7 @@ func TestPromiseCheckExemptsCarriedBatches(t *testing.T) {
 
 // An entry that was stored as chosen below the promise is not a vote. A proposer need not know the
 // vote of a node outside some quorum of promises.
-func TestProposalsLookForOneQuorumThatAllowsThem(t *testing.T) {
+func TestAProposalNeedsOnlyOneQuorumThatJustifiesIt(t *testing.T) {
 	g := ThreeVoters()
 	ledgers := TestLedgers(g)
 	p := NewProposals(ledgers, g)

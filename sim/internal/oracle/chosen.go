@@ -10,10 +10,10 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
-// Ghost is the ghost state of the protocol: a global record of which values are chosen. It counts
+// ChosenLog is a global record of which values are chosen, known as ghost state in proofs. It counts
 // only the votes that are durable on the disks of each instance's voters, and ignores the claims of
 // nodes.
-type Ghost struct {
+type ChosenLog struct {
 	Slots  []Slot // indexed by instance, so element 0 is unused
 	Prefix core.Instance
 
@@ -27,8 +27,8 @@ type Ghost struct {
 	// more is chosen until Fork has been called.
 	Override *Override
 
-	first    *core.Genesis // genesis of the original cluster
-	rebirths []Rebirth     // recoveries that have led to this history, oldest first
+	first      *core.Genesis   // genesis of the original cluster
+	recoveries []RecoveryPoint // recoveries that have led to this history, oldest first
 
 	waivers []waiver // durable entries that start or end a datacentre's exemption
 	// settings is the history of the cluster-wide settings. It starts with the zero value and has
@@ -72,14 +72,15 @@ type Vote struct {
 	Stale bool
 }
 
-// NewGhost returns a Ghost in which no value is chosen. It uses the given voters until the
+// NewChosenLog returns a ChosenLog in which no value is chosen. It uses the given voters until the
 // cluster's bootstrap record is durable on some disk.
-func NewGhost(voters core.SeatSet) *Ghost {
-	return &Ghost{Slots: make([]Slot, 1, 256), Delta: config.DefaultDelta, Configurations: []*Configuration{{Seats: voters}},
-		settings: make([]core.Setting, 1), ballots: map[core.Ballot]core.Instance{}}
+func NewChosenLog(voters core.SeatSet) *ChosenLog {
+	return &ChosenLog{Slots: make([]Slot, 1, 256), Delta: config.DefaultDelta,
+		Configurations: []*Configuration{{Seats: voters}},
+		settings:       make([]core.Setting, 1), ballots: map[core.Ballot]core.Instance{}}
 }
 
-func (g *Ghost) slot(i core.Instance) *Slot {
+func (g *ChosenLog) slot(i core.Instance) *Slot {
 	for core.Instance(len(g.Slots)) <= i {
 		g.Slots = append(g.Slots, Slot{})
 	}
@@ -87,7 +88,7 @@ func (g *Ghost) slot(i core.Instance) *Slot {
 }
 
 // Note records the contents of a value that is durable on some disk at instance i.
-func (g *Ghost) Note(i core.Instance, digest uint64, value core.Value) {
+func (g *ChosenLog) Note(i core.Instance, digest uint64, value core.Value) {
 	s := g.slot(i)
 	for k := range s.Values {
 		if s.Values[k].Digest == digest {
@@ -100,7 +101,7 @@ func (g *Ghost) Note(i core.Instance, digest uint64, value core.Value) {
 }
 
 // Value returns the value chosen at instance i, which must be between 1 and g.Prefix.
-func (g *Ghost) Value(i core.Instance) core.Value {
+func (g *ChosenLog) Value(i core.Instance) core.Value {
 	if v := g.Slots[i].value(g.Slots[i].Digest); v != nil {
 		return v
 	}
@@ -119,7 +120,7 @@ func (s *Slot) value(digest uint64) core.Value {
 
 // Executed returns the updates that a state machine must execute at instance i, which must be
 // between 1 and g.Prefix.
-func (g *Ghost) Executed(i core.Instance) [][]byte {
+func (g *ChosenLog) Executed(i core.Instance) [][]byte {
 	if g.Slots[i].Fenced {
 		return nil
 	}
@@ -129,7 +130,7 @@ func (g *Ghost) Executed(i core.Instance) [][]byte {
 
 // LastForwarded returns the latest instance up to i that executed forwarded updates. It returns
 // floor if no instance above floor did.
-func (g *Ghost) LastForwarded(floor, i core.Instance) core.Instance {
+func (g *ChosenLog) LastForwarded(floor, i core.Instance) core.Instance {
 	for i = min(i, g.Prefix); i > floor; i-- {
 		if g.Value(i).Kind() == core.KindForwarded && !g.Slots[i].Fenced {
 			return i
@@ -140,7 +141,7 @@ func (g *Ghost) LastForwarded(floor, i core.Instance) core.Instance {
 
 // Record counts a node's durable vote for the value with the given digest, in ballot b of instance
 // i. It returns a violation if the vote breaks a consensus invariant.
-func (g *Ghost) Record(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) *Violation {
+func (g *ChosenLog) Record(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) *Violation {
 	seats, found := g.vote(seat, i, b, digest)
 	// An entry from before a rollback may be copied after its ballot was reused in another epoch.
 	if !slices.ContainsFunc(g.Slots[i].Votes, func(v Vote) bool { return v.Stale && v.Ballot == b && v.Digest == digest }) {
@@ -154,14 +155,14 @@ func (g *Ghost) Record(seat core.Seat, i core.Instance, b core.Ballot, digest ui
 
 // advance extends the chosen prefix as far as possible and applies the control entries in the new
 // part.
-func (g *Ghost) advance() (found *Violation) {
+func (g *ChosenLog) advance() (found *Violation) {
 	for int(g.Prefix)+1 < len(g.Slots) && g.Slots[g.Prefix+1].Chosen {
 		g.Prefix++
 		if len(g.Slots[g.Prefix].Values) > 0 { // hand-written test cases may supply only digests
 			g.Slots[g.Prefix].Fenced = g.fence.Skips(g.Value(g.Prefix))
 			found = Earlier(found, g.fold(g.Prefix, g.Value(g.Prefix)))
 		}
-		for _, r := range g.RebirthsAt(g.Prefix) {
+		for _, r := range g.RecoveriesAt(g.Prefix) {
 			g.beginCluster(r)
 		}
 	}
@@ -169,7 +170,7 @@ func (g *Ghost) advance() (found *Violation) {
 }
 
 // Chosen returns the digest of the value chosen at instance i, and whether a value is chosen.
-func (g *Ghost) Chosen(i core.Instance) (uint64, bool) {
+func (g *ChosenLog) Chosen(i core.Instance) (uint64, bool) {
 	if i == 0 || i >= core.Instance(len(g.Slots)) {
 		return 0, false
 	}
