@@ -14,7 +14,7 @@
 // A run has two phases. In the fault phase, faults are injected. In the liveness phase, all faults
 // have ended, and the cluster must commit a new update and converge to one state.
 //
-// A disaster, such as a rollback of a majority, can start a second history. Each history has its own
+// A disaster, such as a rollback of a majority, can start a second branch. Each branch has its own
 // [cluster.Truth], and the checks run for each separately.
 //
 // # Packages

@@ -18,11 +18,11 @@ func TestPageShowsTwoLeases(t *testing.T) {
 	require.Contains(t, page, "would both serve consistent reads")
 	require.NotEmpty(t, data.Failure.Explanation)
 	var serve []string
-	for _, lane := range data.Timeline.Lanes {
-		for _, s := range lane.Leases {
+	for _, track := range data.Timeline.Tracks {
+		for _, s := range track.Leases {
 			if s.End < 0 {
 				require.Greater(t, s.Until, data.Failure.At)
-				serve = append(serve, lane.Name)
+				serve = append(serve, track.Name)
 			}
 		}
 	}

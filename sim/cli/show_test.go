@@ -41,10 +41,10 @@ func TestPageOfAGoodRun(t *testing.T) {
 		require.NotContains(t, page, outside)
 	}
 	tl := data.Timeline
-	require.Equal(t, 3, len(tl.Lanes))
-	for _, lane := range tl.Lanes {
-		require.NotEmpty(t, lane.Lives)
-		require.NotEmpty(t, lane.States)
+	require.Equal(t, 3, len(tl.Tracks))
+	for _, track := range tl.Tracks {
+		require.NotEmpty(t, track.Lives)
+		require.NotEmpty(t, track.States)
 	}
 	require.NotEmpty(t, tl.Calls)
 	fates := map[string]int{}

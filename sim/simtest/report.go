@@ -80,12 +80,12 @@ func last[T any](all []T, n int) []T {
 // describe prints the events and the calls that preceded the failure.
 func (r *run) describe(out io.Writer) {
 	at := r.failedAt()
-	fmt.Fprintf(out, "\nSeed %d failed at %s of virtual time. Events before the failure:\n", r.seed, history.Stamp(at))
+	fmt.Fprintf(out, "\nSeed %d failed at %s of virtual time. Events before the failure:\n", r.seed, history.FormatTime(at))
 	events := slices.DeleteFunc(slices.Clone(r.Events), func(e host.Event) bool { return e.At > at })
 	shown := last(events, maxReportEvents)
 	printOmitted(out, len(events)-len(shown), "events")
 	for _, e := range shown {
-		fmt.Fprintf(out, "  %11s  %s\n", history.Stamp(e.At), e.Text)
+		fmt.Fprintf(out, "  %11s  %s\n", history.FormatTime(e.At), e.Text)
 	}
 	calls := r.involvedCalls()
 	if len(calls) == 0 {
@@ -113,7 +113,8 @@ func printOmitted(out io.Writer, n int, what string) {
 
 func printCall(out io.Writer, c *history.Call) {
 	const indent = "               "
-	fmt.Fprintf(out, "  %11s  call %d, client %d, %s: %v\n", history.Stamp(c.Begin), c.Number, c.Client, cmp.Or(host.Source(c.Stack), "inside the client"), c)
+	fmt.Fprintf(out, "  %11s  call %d, client %d, %s: %v\n", history.FormatTime(c.Begin), c.Number, c.Client,
+		cmp.Or(host.Source(c.Stack), "inside the client"), c)
 	fmt.Fprintf(out, "%s  = %s\n", indent, c.Returned())
 	for _, m := range c.Marks {
 		fmt.Fprintf(out, "%s  ^ %s: %s\n", indent, m.Kind, m.Text)

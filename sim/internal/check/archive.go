@@ -34,13 +34,13 @@ type archiveChecker struct {
 	w       *cluster.World
 	random  *choice.Stream // selects the points to restore
 	changed bool           // true if an object has been created or deleted since the last restore
-	// writers lists the histories of the cluster whose masters have written to each archived history.
+	// writers lists the branches of the cluster whose masters have written to each archived timeline.
 	writers []archiveWriter
 }
 
 type archiveWriter struct {
-	history int
-	truth   *cluster.Truth
+	timeline int
+	truth    *cluster.Truth
 }
 
 func newArchiveChecker(w *cluster.World) *archiveChecker {
@@ -59,13 +59,13 @@ func newArchiveChecker(w *cluster.World) *archiveChecker {
 
 func (a *archiveChecker) created(writer *cluster.Truth, name string, data []byte) {
 	w := a.w
-	kind, history, _ := parseObjectName(name)
-	if entry := (archiveWriter{history, writer}); !slices.Contains(a.writers, entry) {
+	kind, timeline, _ := parseObjectName(name)
+	if entry := (archiveWriter{timeline, writer}); !slices.Contains(a.writers, entry) {
 		a.writers = append(a.writers, entry)
 	}
 	w.Report(a.Create(name, data))
 	w.Coverage.HitIf(kind == "verified", cluster.MarkBackupVerified)
-	w.Coverage.HitIf(kind == "histories" && history > 1, cluster.MarkNewArchiveHistory)
+	w.Coverage.HitIf(kind == "histories" && timeline > 1, cluster.MarkNewArchiveTimeline)
 	a.changed = true
 	if kind == "full" {
 		a.checkCatalog()
@@ -174,16 +174,16 @@ func (n *node) noteLogRead(env *core.Envelope) {
 	}
 }
 
-// checkNewHistory checks a master that is about to write the named object, if that starts a history.
-// There is nothing to check if the previous history cannot be continued at all.
-func (n *node) checkNewHistory(name string) *oracle.Violation {
+// checkNewTimeline checks a master that is about to write the named object, if that starts a timeline.
+// There is nothing to check if the previous timeline cannot be continued at all.
+func (n *node) checkNewTimeline(name string) *oracle.Violation {
 	a := n.checker.archive
 	kind, number, _ := parseObjectName(name)
 	previous := a.Newest()
 	if kind != "histories" || previous == nil || previous.Number != number-1 || len(previous.Restorable()) == 0 {
 		return nil
 	}
-	foreign := func(w archiveWriter) bool { return w.history == previous.Number && w.truth != n.Truth }
+	foreign := func(w archiveWriter) bool { return w.timeline == previous.Number && w.truth != n.Truth }
 	if slices.ContainsFunc(a.writers, foreign) {
 		return nil
 	}

@@ -24,23 +24,24 @@ type archiveRecord struct {
 	Objects   archive.Memory // must be changed only through Create and Delete
 	Retention time.Duration
 	Now       func() core.WallTime // returns the latest time that a correct clock can show
-	// References returns the expected states of each history of the cluster, oldest first. These
-	// histories are not the same as the numbered histories of the archive.
+	// References returns the expected states of each branch of the cluster, oldest first. These
+	// branches are not the same as the numbered timelines of the archive.
 	References func() []*oracle.Reference
 
-	histories []*archivedHistory // sorted by number
+	timelines []*archivedTimeline // sorted by number
 }
 
 // instanceSpan is an inclusive range of instances.
 type instanceSpan struct{ From, To core.Instance }
 
-// archivedHistory describes one numbered history of the archive.
-type archivedHistory struct {
+// archivedTimeline describes one numbered timeline of the archive, which its object names call a
+// history.
+type archivedTimeline struct {
 	Number  int
 	Cluster core.Incarnation
 	// End is the last instance that was ever archived, or the instance after which the log starts.
 	End core.Instance
-	// Reference describes a history of the cluster with which all objects agree.
+	// Reference describes a branch of the cluster with which all objects agree.
 	Reference *oracle.Reference
 
 	segments []instanceSpan   // sorted
@@ -56,35 +57,35 @@ type archivedBackup struct {
 	verified bool
 }
 
-// History returns the history with the given number, or nil if no object has ever belonged to it.
-func (a *archiveRecord) History(number int) *archivedHistory {
-	k := slices.IndexFunc(a.histories, func(h *archivedHistory) bool { return h.Number == number })
+// Timeline returns the timeline with the given number, or nil if no object has ever belonged to it.
+func (a *archiveRecord) Timeline(number int) *archivedTimeline {
+	k := slices.IndexFunc(a.timelines, func(h *archivedTimeline) bool { return h.Number == number })
 	if k < 0 {
 		return nil
 	}
-	return a.histories[k]
+	return a.timelines[k]
 }
 
-// Newest returns the history with the highest number, or nil if there is none.
-func (a *archiveRecord) Newest() *archivedHistory {
-	if len(a.histories) == 0 {
+// Newest returns the timeline with the highest number, or nil if there is none.
+func (a *archiveRecord) Newest() *archivedTimeline {
+	if len(a.timelines) == 0 {
 		return nil
 	}
-	return a.histories[len(a.histories)-1]
+	return a.timelines[len(a.timelines)-1]
 }
 
-// parseObjectName splits the name of an object into its first directory, its history and its
+// parseObjectName splits the name of an object into its first directory, its timeline and its
 // instance. The parts that the name lacks are zero.
-func parseObjectName(name string) (kind string, history int, i core.Instance) {
+func parseObjectName(name string) (kind string, timeline int, i core.Instance) {
 	kind, rest, _ := strings.Cut(name, "/")
 	directory, file, _ := strings.Cut(rest, "/")
-	history, _ = strconv.Atoi(directory)
+	timeline, _ = strconv.Atoi(directory)
 	number, _ := strconv.ParseUint(file, 10, 64)
-	return kind, history, core.Instance(number)
+	return kind, timeline, core.Instance(number)
 }
 
-// Create adds an object whose name must be free. Everything in one history of the archive must come
-// from one history of the cluster.
+// Create adds an object whose name must be free. Everything in one timeline of the archive must come
+// from one branch of the cluster.
 func (a *archiveRecord) Create(name string, data []byte) *oracle.Violation {
 	a.Objects[name] = data
 	kind, number, i := parseObjectName(name)
@@ -94,7 +95,7 @@ func (a *archiveRecord) Create(name string, data []byte) *oracle.Violation {
 	if kind == "histories" {
 		return a.start(number)
 	}
-	h := a.History(number)
+	h := a.Timeline(number)
 	if h == nil {
 		return oracle.Violated("archive-restores", "%s was written, but that history was never started", name)
 	}
@@ -119,20 +120,20 @@ func (a *archiveRecord) start(number int) *oracle.Violation {
 	if err != nil {
 		return oracle.Violated("archive-restores", "the start of history %d cannot be read: %v", number, err)
 	}
-	if a.History(number) != nil {
-		return nil // a late write has brought back the record of an expired history
+	if a.Timeline(number) != nil {
+		return nil // a late write has brought back the record of an expired timeline
 	}
-	h := &archivedHistory{Number: number, Cluster: start.Genesis.Cluster, End: start.After.Instance}
+	h := &archivedTimeline{Number: number, Cluster: start.Genesis.Cluster, End: start.After.Instance}
 	h.claims = append(h.claims, func(r *oracle.Reference) (core.Instance, bool) {
 		i := start.After.Instance
 		return i, i > r.Log.Prefix || start.After.Clock != r.Clock(i)
 	})
-	a.histories = append(a.histories, h)
-	slices.SortFunc(a.histories, func(x, y *archivedHistory) int { return x.Number - y.Number })
+	a.timelines = append(a.timelines, h)
+	slices.SortFunc(a.timelines, func(x, y *archivedTimeline) int { return x.Number - y.Number })
 	return a.match(h, archive.HistoryName(number))
 }
 
-func (h *archivedHistory) addSegment(objects archive.Memory, first core.Instance) error {
+func (h *archivedTimeline) addSegment(objects archive.Memory, first core.Instance) error {
 	s, err := archive.ReadSegment(objects, h.Number, first)
 	if err != nil {
 		return err
@@ -151,7 +152,7 @@ func (h *archivedHistory) addSegment(objects archive.Memory, first core.Instance
 	return nil
 }
 
-func (h *archivedHistory) addBackup(name string, data []byte) error {
+func (h *archivedTimeline) addBackup(name string, data []byte) error {
 	d, err := archive.NewDecoder(name, bytes.NewReader(data))
 	if err != nil {
 		return err
@@ -166,7 +167,7 @@ func (h *archivedHistory) addBackup(name string, data []byte) error {
 	return nil
 }
 
-func (h *archivedHistory) addVerification(objects archive.Memory, i core.Instance) error {
+func (h *archivedTimeline) addVerification(objects archive.Memory, i core.Instance) error {
 	v, err := archive.ReadVerification(objects, h.Number, i)
 	if err != nil {
 		return err
@@ -180,8 +181,8 @@ func (h *archivedHistory) addVerification(objects archive.Memory, i core.Instanc
 	return nil
 }
 
-// match finds a history of the cluster that agrees with all objects of h, of which name is the newest.
-func (a *archiveRecord) match(h *archivedHistory, name string) *oracle.Violation {
+// match finds a branch of the cluster that agrees with all objects of h, of which name is the newest.
+func (a *archiveRecord) match(h *archivedTimeline, name string) *oracle.Violation {
 	var differs core.Instance
 	if h.Reference != nil {
 		i, wrong := h.claims[len(h.claims)-1](h.Reference)
@@ -199,8 +200,8 @@ func (a *archiveRecord) match(h *archivedHistory, name string) *oracle.Violation
 	return oracle.Violated("archive-restores", "with %s, history %d of the archive matches no history of the cluster: it differs at instance %d", name, h.Number, differs)
 }
 
-// AgreesWith reports whether everything that was written to h is part of the history that r describes.
-func (h *archivedHistory) AgreesWith(r *oracle.Reference) bool {
+// AgreesWith reports whether everything that was written to h is part of the branch that r describes.
+func (h *archivedTimeline) AgreesWith(r *oracle.Reference) bool {
 	if r.Log.Genesis == nil || r.Log.Genesis.Cluster != h.Cluster {
 		return false
 	}
@@ -211,7 +212,7 @@ func (h *archivedHistory) AgreesWith(r *oracle.Reference) bool {
 }
 
 // Restorable returns the points that the present objects can restore, in order.
-func (h *archivedHistory) Restorable() (spans []instanceSpan) {
+func (h *archivedTimeline) Restorable() (spans []instanceSpan) {
 	k := 0
 	for _, b := range h.backups {
 		if len(spans) > 0 && b.instance <= spans[len(spans)-1].To {
@@ -227,13 +228,13 @@ func (h *archivedHistory) Restorable() (spans []instanceSpan) {
 }
 
 // HasVerifiedBackup reports whether h has a full backup of instance i or later that was verified.
-func (h *archivedHistory) HasVerifiedBackup(i core.Instance) bool {
+func (h *archivedTimeline) HasVerifiedBackup(i core.Instance) bool {
 	return slices.ContainsFunc(h.backups, func(b archivedBackup) bool { return b.verified && b.instance >= i })
 }
 
-// HasVerifiedBackup is like archivedHistory.HasVerifiedBackup, but for all histories.
+// HasVerifiedBackup is like archivedTimeline.HasVerifiedBackup, but for all timelines.
 func (a *archiveRecord) HasVerifiedBackup(i core.Instance) bool {
-	return slices.ContainsFunc(a.histories, func(h *archivedHistory) bool { return h.HasVerifiedBackup(i) })
+	return slices.ContainsFunc(a.timelines, func(h *archivedTimeline) bool { return h.HasVerifiedBackup(i) })
 }
 
 // Delete removes an object, if it exists. The marker, the two newest verified backups and every point
@@ -244,7 +245,7 @@ func (a *archiveRecord) Delete(name string) *oracle.Violation {
 	}
 	delete(a.Objects, name)
 	kind, number, i := parseObjectName(name)
-	h := a.History(number)
+	h := a.Timeline(number)
 	switch {
 	case h == nil:
 		return oracle.Violated("archive-retains", "%s was deleted", name)
@@ -263,9 +264,9 @@ func (a *archiveRecord) Delete(name string) *oracle.Violation {
 	return a.checkExpired(h, name, before)
 }
 
-func (a *archiveRecord) amongTwoNewestVerified(of *archivedHistory, i core.Instance) bool {
+func (a *archiveRecord) amongTwoNewestVerified(of *archivedTimeline, i core.Instance) bool {
 	newer := 0
-	for _, h := range slices.Backward(a.histories) {
+	for _, h := range slices.Backward(a.timelines) {
 		for _, b := range slices.Backward(h.backups) {
 			if h == of && b.instance == i {
 				return b.verified && newer < 2
@@ -281,7 +282,7 @@ func (a *archiveRecord) amongTwoNewestVerified(of *archivedHistory, i core.Insta
 // checkExpired checks the points of h that could be restored before name was deleted, and no longer can.
 // The state after an instance is the state at every time until the next instance, so its age counts
 // from there. A point has expired if either the time of the log or the true time shows that.
-func (a *archiveRecord) checkExpired(h *archivedHistory, name string, before []instanceSpan) *oracle.Violation {
+func (a *archiveRecord) checkExpired(h *archivedTimeline, name string, before []instanceSpan) *oracle.Violation {
 	after := h.Restorable()
 	var now time.Duration
 	for _, r := range a.References() {
@@ -301,10 +302,10 @@ func (a *archiveRecord) checkExpired(h *archivedHistory, name string, before []i
 }
 
 // elapsedAfter returns the time of the log that the archive covers after a point of h with the given
-// clock. The clocks of two histories cannot be compared if each has counted a jump of its own.
-func (a *archiveRecord) elapsedAfter(h *archivedHistory, clock core.LogClock) time.Duration {
+// clock. The clocks of two timelines cannot be compared if each has counted a jump of its own.
+func (a *archiveRecord) elapsedAfter(h *archivedTimeline, clock core.LogClock) time.Duration {
 	elapsed := h.Reference.Clock(h.End).Elapsed - clock.Elapsed
-	for _, later := range a.histories {
+	for _, later := range a.timelines {
 		if later.Number > h.Number && len(later.ever) > 0 {
 			elapsed += later.Reference.Clock(later.End).Elapsed - later.Reference.Clock(later.ever[0].From).Elapsed
 		}

@@ -23,19 +23,19 @@ import (
 func (a *archiveRecord) CheckStatus(seat core.Seat, ranges []core.ArchiveRange) (found *oracle.Violation) {
 	for _, r := range ranges {
 		found = oracle.Earlier(found, a.checkRange(fmt.Sprintf("the status of n%d", seat), r,
-			func(h *archivedHistory) []instanceSpan { return h.ever }))
+			func(h *archivedTimeline) []instanceSpan { return h.ever }))
 	}
 	return found
 }
 
 // Holds reports whether every point of r can be restored now.
 func (a *archiveRecord) Holds(r core.ArchiveRange) bool {
-	return a.checkRange("", r, (*archivedHistory).Restorable) == nil
+	return a.checkRange("", r, (*archivedTimeline).Restorable) == nil
 }
 
 func (a *archiveRecord) checkRange(who string, r core.ArchiveRange,
-	restorable func(*archivedHistory) []instanceSpan) *oracle.Violation {
-	h := a.History(r.History)
+	restorable func(*archivedTimeline) []instanceSpan) *oracle.Violation {
+	h := a.Timeline(r.History)
 	if h == nil {
 		return oracle.Violated("archive-restores", "%s advertises history %d, which does not exist", who, r.History)
 	}
@@ -66,7 +66,7 @@ func (a *archiveRecord) CheckCatalog() (*archive.Catalog, *oracle.Violation) {
 	}
 	for _, r := range c.Ranges() {
 		advertised := core.ArchiveRange{History: r.History, From: point(r.From), To: point(r.To)}
-		if v := a.checkRange("the catalog", advertised, (*archivedHistory).Restorable); v != nil {
+		if v := a.checkRange("the catalog", advertised, (*archivedTimeline).Restorable); v != nil {
 			return nil, v
 		}
 	}
@@ -76,7 +76,7 @@ func (a *archiveRecord) CheckCatalog() (*archive.Catalog, *oracle.Violation) {
 // TargetAt returns a target that selects instance i of the range r, and the instance that a restore to
 // this target must yield. If byTime is true, the target is the time just before instance i+1.
 func (a *archiveRecord) TargetAt(r archive.Range, i core.Instance, byTime bool) (t archive.Target, want core.Instance) {
-	reference := a.History(r.History).Reference
+	reference := a.Timeline(r.History).Reference
 	if r.History != a.Newest().Number {
 		t.History = r.History
 	}
@@ -96,26 +96,27 @@ func (a *archiveRecord) TargetAt(r archive.Range, i core.Instance, byTime bool) 
 }
 
 // CheckRestore restores a target, and compares the result with the state after instance want of the
-// given history of the archive.
-func (a *archiveRecord) CheckRestore(c *archive.Catalog, t archive.Target, history int,
+// given timeline of the archive.
+func (a *archiveRecord) CheckRestore(c *archive.Catalog, t archive.Target, timeline int,
 	want core.Instance) *oracle.Violation {
 	route, err := c.Locate(t)
 	if err != nil {
-		return oracle.Violated("archive-restores", "instance %d of history %d is advertised, but: %v", want, history, err)
+		return oracle.Violated("archive-restores", "instance %d of history %d is advertised, but: %v", want, timeline, err)
 	}
 	opts := kvstore.Options{Disk: simdisk.NewMem(0), Path: "restored", Cache: tree.NewCache(0), Functions: config.Functions()}
 	store, err := route.Open(archive.Replay{Store: opts, Owner: core.Incarnation{1}})
 	if err != nil {
-		return oracle.Violated("archive-restores", "instance %d of history %d is advertised, but its restore failed: %v", want, history, err)
+		return oracle.Violated("archive-restores", "instance %d of history %d is advertised, but its restore failed: %v", want, timeline, err)
 	}
 	defer store.Close()
-	if route.History.Number != history || store.Applied() != want {
+	if route.History.Number != timeline || store.Applied() != want {
 		return oracle.Violated("archive-restores", "a restore to %v yields instance %d of history %d instead of instance %d of history %d",
-			t, store.Applied(), route.History.Number, want, history)
+			t, store.Applied(), route.History.Number, want, timeline)
 	}
 	view := store.View().(*kvstore.View)
 	defer view.Release()
-	if v := a.History(history).Reference.Matches(fmt.Sprintf("a restore to %v from %s", t, route.Base.Name), view); v != nil {
+	who := fmt.Sprintf("a restore to %v from %s", t, route.Base.Name)
+	if v := a.Timeline(timeline).Reference.Matches(who, view); v != nil {
 		return oracle.Violated("archive-restores", "%s", v.Text)
 	}
 	return nil
@@ -123,12 +124,12 @@ func (a *archiveRecord) CheckRestore(c *archive.Catalog, t archive.Target, histo
 
 // CheckFounding is like CheckRestore, but runs the code of "arakoon restore", which founds a new cluster.
 // That cluster has other revisions, so only the native keys and the users are compared.
-func (a *archiveRecord) CheckFounding(c *archive.Catalog, t archive.Target, history int, want core.Instance,
+func (a *archiveRecord) CheckFounding(c *archive.Catalog, t archive.Target, timeline int, want core.Instance,
 	random func([]byte)) *oracle.Violation {
 	opts := kvstore.Options{Disk: simdisk.NewMem(0), Path: "restored", Cache: tree.NewCache(0), Functions: config.Functions()}
 	restored, err := a.found(c, t, opts, random)
 	if err != nil {
-		return oracle.Violated("archive-restores", "instance %d of history %d is advertised, but no cluster can be founded from it: %v", want, history, err)
+		return oracle.Violated("archive-restores", "instance %d of history %d is advertised, but no cluster can be founded from it: %v", want, timeline, err)
 	}
 	store, err := kvstore.Open(opts)
 	if err != nil {
@@ -137,9 +138,9 @@ func (a *archiveRecord) CheckFounding(c *archive.Catalog, t archive.Target, hist
 	defer store.Close()
 	view := store.View().(*kvstore.View)
 	defer view.Release()
-	if restored.Point.Instance != want || !a.History(history).Reference.HasKeysAndUsers(view, want) {
+	if restored.Point.Instance != want || !a.Timeline(timeline).Reference.HasKeysAndUsers(view, want) {
 		return oracle.Violated("archive-restores", "a cluster that was restored to %v starts from %v and lacks the state after instance %d of history %d",
-			t, restored.Point, want, history)
+			t, restored.Point, want, timeline)
 	}
 	return nil
 }
@@ -180,9 +181,9 @@ type logKeeper struct {
 // minUnanswered is the number of requests after which a master may consider a peer to be down.
 const minUnanswered = 3
 
-// checkArchiveGap checks a master that starts a new history although h, which ends before instance h.End+1, is
-// part of its own history. No node that responds may be able to supply the next entry.
-func checkArchiveGap(master core.Seat, h *archivedHistory, keepers []logKeeper) *oracle.Violation {
+// checkArchiveGap checks a master that starts a new timeline although h, which ends before instance h.End+1, is
+// part of its own branch. No node that responds may be able to supply the next entry.
+func checkArchiveGap(master core.Seat, h *archivedTimeline, keepers []logKeeper) *oracle.Violation {
 	if h.End >= h.Reference.Log.Prefix {
 		return oracle.Violated("archive-continues", "n%d starts a new history, but history %d has all chosen entries", master, h.Number)
 	}

@@ -23,13 +23,13 @@ type testArchive struct {
 func newTestArchive(retention time.Duration) *testArchive {
 	var values []core.Value
 	for i := range core.Instance(9) {
-		values = append(values, core.TimestampValue(stampOf(i+1)))
+		values = append(values, core.TimestampValue(timestampOf(i+1)))
 	}
 	a := &testArchive{reference: &oracle.Reference{Log: oracle.ChosenValues(values...)}}
 	a.reference.Log.Genesis = oracle.TestGenesis()
 	a.Objects = archive.Memory{}
 	a.Retention = retention
-	a.Now = func() core.WallTime { return stampOf(9) }
+	a.Now = func() core.WallTime { return timestampOf(9) }
 	a.References = func() []*oracle.Reference { return []*oracle.Reference{a.reference} }
 	mustHold(a.Create(archive.HistoryName(1), (&archive.Start{Genesis: oracle.TestGenesis()}).Encode()))
 	for i := core.Instance(1); i <= 8; i++ {
@@ -42,7 +42,7 @@ func newTestArchive(retention time.Duration) *testArchive {
 	return a
 }
 
-func stampOf(i core.Instance) core.WallTime { return noon.Add(time.Duration(i) * time.Second) }
+func timestampOf(i core.Instance) core.WallTime { return noon.Add(time.Duration(i) * time.Second) }
 
 func mustHold(v *oracle.Violation) {
 	if v != nil {
@@ -88,24 +88,24 @@ func encodeBackup(values []core.Value) []byte {
 }
 
 func rangeThrough(i core.Instance, at core.WallTime) []core.ArchiveRange {
-	return []core.ArchiveRange{{History: 1, From: core.ArchivePoint{Instance: 2, Time: stampOf(2)}, To: core.ArchivePoint{Instance: i, Time: at}}}
+	return []core.ArchiveRange{{History: 1, From: core.ArchivePoint{Instance: 2, Time: timestampOf(2)}, To: core.ArchivePoint{Instance: i, Time: at}}}
 }
 
 // Cases of archive-restores.
 var archiveRestoreCases = []oracle.Case{
 	{Flaw: "a segment has an entry of another history", Run: func(flawed bool) *oracle.Violation {
-		return newTestArchive(0).addSegment(9, oracle.Pick(flawed, oracle.Set("a"), core.TimestampValue(stampOf(9))))
+		return newTestArchive(0).addSegment(9, oracle.Pick(flawed, oracle.Set("a"), core.TimestampValue(timestampOf(9))))
 	}},
 	{Flaw: "a backup has the state of another history", Run: func(flawed bool) *oracle.Violation {
-		first := oracle.Pick(flawed, oracle.Set("a"), core.TimestampValue(stampOf(1)))
+		first := oracle.Pick(flawed, oracle.Set("a"), core.TimestampValue(timestampOf(1)))
 		return newTestArchive(0).Create(archive.BackupName(1, 1), encodeBackup([]core.Value{first}))
 	}},
 	{Flaw: "a status advertises an entry that is not archived", Run: func(flawed bool) *oracle.Violation {
 		end := oracle.Pick[core.Instance](flawed, 9, 8)
-		return newTestArchive(0).CheckStatus(0, rangeThrough(end, stampOf(end)))
+		return newTestArchive(0).CheckStatus(0, rangeThrough(end, timestampOf(end)))
 	}},
 	{Flaw: "a status advertises a wrong time", Run: func(flawed bool) *oracle.Violation {
-		return newTestArchive(0).CheckStatus(0, rangeThrough(8, oracle.Pick(flawed, stampOf(9), stampOf(8))))
+		return newTestArchive(0).CheckStatus(0, rangeThrough(8, oracle.Pick(flawed, timestampOf(9), timestampOf(8))))
 	}},
 	{Flaw: "the catalog advertises a range with a hole", Run: func(flawed bool) *oracle.Violation {
 		a := newTestArchive(0)
@@ -117,7 +117,7 @@ var archiveRestoreCases = []oracle.Case{
 		a := newTestArchive(0)
 		c, found := a.CheckCatalog()
 		mustHold(found)
-		return a.CheckRestore(c, archive.Target{Time: stampOf(5)}, 1, oracle.Pick[core.Instance](flawed, 4, 5))
+		return a.CheckRestore(c, archive.Target{Time: timestampOf(5)}, 1, oracle.Pick[core.Instance](flawed, 4, 5))
 	}},
 }
 

@@ -11,8 +11,8 @@ const noon core.WallTime = 1_800_000_000e6
 
 // Cases of log-time.
 var logTimeCases = []oracle.Case{
-	{Flaw: "a stamp is too late", Run: stampedWithError(time.Second)},
-	{Flaw: "a stamp is too early", Run: stampedWithError(-time.Second)},
+	{Flaw: "a stamp is too late", Run: timestampWithError(time.Second)},
+	{Flaw: "a stamp is too early", Run: timestampWithError(-time.Second)},
 	{Flaw: "the time of the log decreases", Run: func(flawed bool) *oracle.Violation {
 		var l oracle.LogTimes
 		return oracle.FirstOf(l.Applied(0, 1, core.TimestampValue(noon), core.LogClock{Time: noon}),
@@ -25,13 +25,13 @@ var logTimeCases = []oracle.Case{
 	}},
 }
 
-// stampedWithError is a case in which a stamp has the given error, or twice that error if flawed.
-func stampedWithError(by time.Duration) func(bool) *oracle.Violation {
+// timestampWithError is a case in which a timestamp has the given error, or twice that error if flawed.
+func timestampWithError(by time.Duration) func(bool) *oracle.Violation {
 	return func(flawed bool) *oracle.Violation {
 		v := core.TimestampValue(noon.Add(oracle.Pick(flawed, 2*by, by)))
 		var l oracle.LogTimes
-		l.Proposed(1, v.Hash(), oracle.StampBounds{Now: noon, Early: time.Second, Late: time.Second})
-		l.Proposed(1, v.Hash(), oracle.StampBounds{Now: noon.Add(time.Hour)})
+		l.Proposed(1, v.Hash(), oracle.TimestampBounds{Now: noon, Early: time.Second, Late: time.Second})
+		l.Proposed(1, v.Hash(), oracle.TimestampBounds{Now: noon.Add(time.Hour)})
 		return l.Applied(0, 1, v, core.LogClock{}.After(v))
 	}
 }

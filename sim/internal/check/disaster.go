@@ -11,19 +11,19 @@ import (
 
 // This file implements the checks one-history and true-conflict, which concern runs with a disaster.
 
-// checkOneHistory checks that the value that the node commits or applies at instance i does not come
-// from another history. isValue reports whether its argument is that value.
-func (n *node) checkOneHistory(i core.Instance, isValue func(core.Value) bool) (found *oracle.Violation) {
+// checkOneBranch checks that the value that the node commits or applies at instance i does not come
+// from another branch. isValue reports whether its argument is that value.
+func (n *node) checkOneBranch(i core.Instance, isValue func(core.Value) bool) (found *oracle.Violation) {
 	for _, other := range n.W.Truths {
 		if other != n.Truth {
-			found = oracle.Earlier(found, oracle.CheckOneHistory(n.Seat, n.Truth.Log, other.Log, i, isValue))
+			found = oracle.Earlier(found, oracle.CheckOneBranch(n.Seat, n.Truth.Log, other.Log, i, isValue))
 		}
 	}
 	return found
 }
 
 // checkSetAside checks a request to reopen the node. A node with an intact disk may set its files
-// aside only if they conflict with a history that has had a serving master, or if a
+// aside only if they conflict with a branch that has had a serving master, or if a
 // recovery has kept all of their updates.
 func (n *node) checkSetAside(request *replica.Reopen) *oracle.Violation {
 	reported := request.Incident != nil && request.Incident.Kind == replica.IncidentWritesLost
@@ -31,7 +31,7 @@ func (n *node) checkSetAside(request *replica.Reopen) *oracle.Violation {
 	if !request.SetAside || ownTrouble && !reported {
 		return nil
 	}
-	if successor := n.W.SuccessorOf(n.Truth); successor != nil && n.Fenced() {
+	if successor := n.W.SuccessorOf(n.Truth); successor != nil && n.Replaced() {
 		return oracle.CheckJoin(n.Seat, n.Unmerged(successor, true))
 	}
 	n.W.Coverage.Hit(cluster.MarkSuperseded)

@@ -67,7 +67,7 @@ func (c *Checker) Started(of *cluster.Node) {
 }
 
 // Resumed implements cluster.ProcessObserver.
-func (c *Checker) Resumed(n *cluster.Node) { c.node(n).restampFetches() }
+func (c *Checker) Resumed(n *cluster.Node) { c.node(n).redateFetches() }
 
 // ClockResumed implements cluster.ProcessObserver. The suspension does not count for the process.
 func (c *Checker) ClockResumed(n *cluster.Node) {
@@ -165,7 +165,7 @@ func (c *Checker) Traced(of *cluster.Node, e *core.Event) {
 		}
 	case core.ActPropose:
 		if c.w.Opts.WallClocks {
-			n.Truth.LogTimes.Proposed(e.Instance, e.ValueHash, n.stampBounds())
+			n.Truth.LogTimes.Proposed(e.Instance, e.ValueHash, n.timestampBounds())
 		}
 	case core.ActMaster:
 		n.Truth.Members.BecameMaster(n.Seat, e.Commit)
@@ -353,7 +353,7 @@ func (c *Checker) WritingObject(n *cluster.Node, name string, deleted bool) {
 
 // CommittingObject implements cluster.DestinationObserver.
 func (c *Checker) CommittingObject(n *cluster.Node, name string) {
-	c.w.Report(c.node(n).checkNewHistory(name))
+	c.w.Report(c.node(n).checkNewTimeline(name))
 }
 
 // DeletingObject implements cluster.DestinationObserver.

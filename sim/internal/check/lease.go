@@ -8,7 +8,7 @@ import (
 
 // This file checks the master leases of all nodes at one instant of simulated time.
 
-// checkLeases checks the nodes of one history that would serve consistent reads now.
+// checkLeases checks the nodes of one branch that would serve consistent reads now.
 func (c *Checker) checkLeases(t *cluster.Truth) {
 	var serving core.SeatSet
 	for _, n := range c.w.Nodes {
@@ -16,7 +16,7 @@ func (c *Checker) checkLeases(t *cluster.Truth) {
 			t.Serving.Published = max(t.Serving.Published, n.Replica.Reads().Applied())
 			if n.Replica.Reads().Leased(n.ClockFn) {
 				serving = serving.With(n.Seat)
-				if n.Fenced() {
+				if n.Replaced() {
 					c.w.Fail("stays-fenced", "n%d would serve consistent reads after it has learned that its cluster was replaced",
 						n.Seat)
 				}

@@ -15,23 +15,23 @@ import (
 
 // logTimeState is the state of the check log-time.
 type logTimeState struct {
-	// blindProposal is true if a node has proposed an entry before it had applied any stamp, after the
+	// blindProposal is true if a node has proposed an entry before it had applied any timestamp, after the
 	// wrong clock had been behind.
 	blindProposal bool
 }
 
-// stampBounds returns the stamps that are acceptable for a value that the node proposes now.
+// timestampBounds returns the timestamps that are acceptable for a value that the node proposes now.
 //
 // The tolerance covers the drift of a monotonic clock over the whole run and a reading that is
 // delayed by a lease period. No implementation can detect the wrong clock in two situations, in which
 // a bound is lifted for the rest of the run. A single voter that starts has nothing to compare its
-// clock with. Without any stamp, nothing shows that the earlier of two clocks is the wrong one.
+// clock with. Without any timestamp, nothing shows that the earlier of two clocks is the wrong one.
 // Both bounds are also lifted once all clocks are wrong.
-func (n *node) stampBounds() oracle.StampBounds {
+func (n *node) timestampBounds() oracle.TimestampBounds {
 	const unlimited = time.Duration(math.MaxInt64)
 	w := n.W
 	tolerance := 2*cluster.MaxWallSkew + time.Duration(choice.MulDiv(w.Now, int64(w.Opts.ClockError), choice.Million))
-	bounds := oracle.StampBounds{Now: core.WallTimeOf(w.TrueTime()), Late: tolerance}
+	bounds := oracle.TimestampBounds{Now: core.WallTimeOf(w.TrueTime()), Late: tolerance}
 	bounds.Early = tolerance + 2*longestPeriodUsed(w)
 	if w.WallClocks.WasBehind && n.Machine.LogState().Clock.Time == 0 {
 		n.checker.logTime.blindProposal = true

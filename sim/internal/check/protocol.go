@@ -37,11 +37,11 @@ func (n *node) checkMessage(env *core.Envelope) {
 func (n *node) checkAction(e *core.Event) {
 	w := n.W
 	now := n.Clk.At(w.Now)
-	if n.Fenced() {
-		w.Report(oracle.CheckFenced(n.Seat, e.Action))
+	if n.Replaced() {
+		w.Report(oracle.CheckReplaced(n.Seat, e.Action))
 	}
 	if e.Action == core.ActTake {
-		w.Report(n.checkOneHistory(e.Instance, func(v core.Value) bool { return v.Hash() == e.ValueHash }))
+		w.Report(n.checkOneBranch(e.Instance, func(v core.Value) bool { return v.Hash() == e.ValueHash }))
 	}
 	w.Report(n.Truth.Commits.Observed(n.Seat, e.Commit))
 	n.checkStep(e)

@@ -64,9 +64,9 @@ func (n *node) recordFetch(from core.Seat, m *core.Fetch) {
 	*f = peerFetch{From: m.From, receivedAt: n.W.Now, receivedClock: n.Clk.At(n.W.Now), whilePaused: n.PausedUntil > n.W.Now, lowest: least}
 }
 
-// restampFetches is called when a paused process resumes. It sets the local arrival time of the
+// redateFetches is called when a paused process resumes. It sets the local arrival time of the
 // requests that arrived during the pause to now, because the process sees them only now.
-func (n *node) restampFetches() {
+func (n *node) redateFetches() {
 	for seat := range n.retention.fetches {
 		if f := &n.retention.fetches[seat]; f.whilePaused {
 			f.receivedClock = n.Clk.At(n.W.Now)

@@ -37,7 +37,7 @@ func (n *node) checkApplied(i core.Instance, v core.Value, chain [32]byte, dirty
 	if n.Diverged {
 		return
 	}
-	n.W.Report(n.checkOneHistory(i, func(other core.Value) bool { return bytes.Equal(other, v) }))
+	n.W.Report(n.checkOneBranch(i, func(other core.Value) bool { return bytes.Equal(other, v) }))
 	order, chosen, same := n.Truth.Applies.Applied(n.Seat, i, v, chain)
 	n.W.Report(order)
 	n.W.Report(chosen)

@@ -38,9 +38,9 @@ func (n *node) beforeMessage(now core.Time, env *core.Envelope) {
 	}
 	switch m := env.Msg.(type) {
 	case *core.SnapshotOffer:
-		// A process that is fenced or shutting down may ignore the offer.
+		// A process that is obsolete or shutting down may ignore the offer.
 		stopping := n.Closing || slices.ContainsFunc(n.Waiting, func(r *cluster.Request) bool { return r.Stops })
-		if !n.Fenced() && !stopping {
+		if !n.Replaced() && !stopping {
 			before := n.Replica.Status(now)
 			n.snapshots.beforeOffer = &before
 		}
@@ -81,7 +81,8 @@ func (n *node) afterMessage(now core.Time, env *core.Envelope) {
 // disk. The node must trust reports from its own voters and from nodes with a newer configuration.
 // Acknowledgements made under an earlier member ID are ignored.
 func (n *node) checkReminder(now core.Time, env *core.Envelope, m *core.Identity) *oracle.Violation {
-	if m.Acked == (core.Acknowledged{}) || env.ToInc != n.Ledger.Incarnation || n.W.Nodes[env.From].Truth != n.Truth || n.Fenced() {
+	if m.Acked == (core.Acknowledged{}) || env.ToInc != n.Ledger.Incarnation || n.W.Nodes[env.From].Truth != n.Truth ||
+		n.Replaced() {
 		return nil
 	}
 	s := n.Replica.Status(now)

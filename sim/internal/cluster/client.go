@@ -27,7 +27,7 @@ type Client struct {
 	master  uint8                     // node assumed to be master
 	Current *Request                  // oldest request in flight, or nil
 	seen    map[string]command.Option // last value written or read, by key
-	stamp   core.Instance             // highest instance seen in a response
+	highest core.Instance             // highest instance seen in a response
 	Done    uint32                    // successful operations
 	failed  uint32                    // rejected requests
 
@@ -55,7 +55,7 @@ type Request struct {
 	ended    bool // the client is no longer waiting for a response
 	Outcome  outcome
 	Instance core.Instance
-	Truth    *Truth // history of the node that handled the request, or nil
+	Truth    *Truth // branch of the node that handled the request, or nil
 	result   command.Result
 	Applied  any // raw result of applying the update to the store
 	Reply    command.QueryResult
@@ -163,7 +163,7 @@ func (c *Client) Send(r *Request) {
 	r.AnyNode = r.Op.Consistency == workload.Consistent && w.Opts.ToAnyNode(r.Op.Update != nil, c.n)
 	if r.AnyNode || r.Op.Consistency != workload.Consistent {
 		r.Node = c.randomNode()
-		r.Op.Stamp = c.stamp
+		r.Op.MinInstance = c.highest
 	}
 	r.Outcome = Pending
 	if r.Op.Update != nil && r.Encoded == nil {
@@ -279,7 +279,7 @@ func (c *Client) shouldRepeat(r *Request, n uint32) bool {
 // learn remembers the value that r wrote or read, so that later conditional updates have a chance
 // to succeed.
 func (c *Client) learn(r *Request) {
-	c.stamp = max(c.stamp, r.Instance)
+	c.highest = max(c.highest, r.Instance)
 	_, update := command.Caller(r.Op.Update)
 	_, query := command.QueryCaller(r.Op.Query)
 	switch u := update.(type) {

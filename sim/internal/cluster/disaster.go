@@ -15,7 +15,7 @@ import (
 )
 
 // Disaster schedules the faults that exceed the loss budget by design: a rollback of a majority
-// and the loss of a majority. Acknowledged updates may be lost in a disaster, but histories must
+// and the loss of a majority. Acknowledged updates may be lost in a disaster, but branches must
 // not mix, and the cluster must converge again. There is one disaster at a time.
 type Disaster struct {
 	w     *World
@@ -41,7 +41,7 @@ const (
 	disasterLooms
 	// disasterStrikes means that the majority is down and its disks are still unchanged.
 	disasterStrikes
-	// disasterAftermath lasts until all members are in one history and all voters vote again.
+	// disasterAftermath lasts until all members are in one branch and all voters vote again.
 	disasterAftermath
 )
 
@@ -178,7 +178,7 @@ func (d *Disaster) draw(slot uint32) {
 }
 
 // intact reports whether a disaster may hit the cluster. It must have no other damage, because the
-// checks could not attribute a failure then. Overlapping leases defeat the comparison of histories.
+// checks could not attribute a failure then. Overlapping leases defeat the comparison of branches.
 func (d *Disaster) intact() bool {
 	w := d.w
 	g := w.Truth.Log
@@ -394,7 +394,7 @@ func (d *Disaster) heal() {
 	d.w.release(d.w.Seats())
 }
 
-// viable reports whether the nodes that fit history t can elect a master.
+// viable reports whether the nodes that fit branch t can elect a master.
 func (w *World) viable(t *Truth) bool {
 	var able core.SeatSet
 	top := core.Instance(0)
@@ -421,8 +421,8 @@ func (n *Node) disputes(t *Truth) bool {
 		len(n.Replica.Status(n.ClockFn()).ConflictingPeers) > 0 && n.Ledger.ConflictsWith(t.Log, n.Position())
 }
 
-// observe chooses the history to which the cluster must converge, and ends the disaster once it has.
-// The newest history may have lost its majority, if a voter has learned the older one meanwhile.
+// observe chooses the branch to which the cluster must converge, and ends the disaster once it has.
+// The newest branch may have lost its majority, if a voter has learned the older one meanwhile.
 func (d *Disaster) observe() {
 	w := d.w
 	if d.phase != disasterAftermath {
@@ -451,7 +451,7 @@ func (d *Disaster) observe() {
 	d.phase = noDisaster
 }
 
-// endSecondMajority lets the operator empty the nodes of another history that also has a master, once
+// endSecondMajority lets the operator empty the nodes of another branch that also has a master, once
 // that master has reported the conflict. A rollback across a change of voters can leave two majorities,
 // and neither yields to the other (see core/history.go).
 func (w *World) endSecondMajority() {
@@ -473,8 +473,8 @@ func (w *World) endSecondMajority() {
 }
 
 // Assist performs the steps of the liveness phase that follow from a disaster. It restarts the nodes
-// that the network keeps apart from World.Truth although they fit it. If no history has a majority
-// of voters left, the operator recovers the cluster. The operator also attends to fenced nodes.
+// that the network keeps apart from World.Truth although they fit it. If no branch has a majority
+// of voters left, the operator recovers the cluster. The operator also attends to obsolete nodes.
 func (d *Disaster) Assist() {
 	w := d.w
 	d.observe()
@@ -487,13 +487,13 @@ func (d *Disaster) Assist() {
 		}
 	}
 	// A node that was not a member when the cluster converged may have been added since, with the
-	// history that the disaster had cut off. Such a node may also reveal the rollback to a sole voter.
+	// branch that the disaster had cut off. Such a node may also reveal the rollback to a sole voter.
 	unsettled := func(n *Node) bool { return n.Truth.SameCluster(w.Truth) && (n.Truth != w.Truth || n.reportsOldCopy()) }
 	if !d.Active() && slices.ContainsFunc(w.RequiredNodes(), unsettled) {
 		d.phase = disasterAftermath
 		d.settledAt = 0
 	}
-	w.wipeFenced()
+	w.wipeObsolete()
 	w.endSecondMajority()
 	if d.Active() && !w.viable(w.Truth) {
 		w.recoverFromBest()

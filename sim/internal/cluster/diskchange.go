@@ -119,7 +119,7 @@ func (n *Node) Vote() core.Vote {
 	return n.Replica.Status(n.Clk.At(n.W.Now)).Vote
 }
 
-// votersChanged returns the function to call when history t chooses an entry that changes the voters.
+// votersChanged returns the function to call when branch t chooses an entry that changes the voters.
 func (w *World) votersChanged(t *Truth) func(*oracle.Configuration) {
 	return func(c *oracle.Configuration) {
 		ids := w.memberIDs(c)

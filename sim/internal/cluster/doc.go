@@ -23,7 +23,7 @@
 //	nemesis.go                 fault scheduling
 //	budget.go, impact.go       limits on data loss, so that a correct cluster always survives
 //	diskchange.go, members.go  disk replacement and membership changes
-//	disaster.go, histories.go  a rolled-back or lost majority, and the histories that result
+//	disaster.go, branches.go   a rolled-back or lost majority, and the branches that result
 //	recover.go                 recovery from a lost majority
 //	destination.go             the backup destination
 //	healing.go                 the final phase, in which faults stop and the cluster must recover

@@ -13,7 +13,7 @@ import (
 type History struct {
 	W   *World
 	Ops []model.Op
-	// servedBy holds the history of the node that responded to each operation.
+	// servedBy holds the branch of the node that responded to each operation.
 	servedBy []*Truth
 }
 
@@ -41,7 +41,7 @@ func (h *History) addInFlight() {
 	}
 }
 
-// OpsOf returns the operations that history t must explain. An update that another history has
+// OpsOf returns the operations that branch t must explain. An update that another branch has
 // acknowledged counts as one with an unknown outcome if t has executed it too, because a new master
 // may find it in a log and propose it again.
 func (h *History) OpsOf(t *Truth) []model.Op {
@@ -68,8 +68,8 @@ func (h *History) OpsOf(t *Truth) []model.Op {
 	return ops
 }
 
-// inherits reports whether an operation that history server has completed is part of t. That is the
-// case if t is that history, or was split from it after the operation and kept its instance.
+// inherits reports whether an operation that branch server has completed is part of t. That is the
+// case if t is that branch, or was split from it after the operation and kept its instance.
 func (t *Truth) inherits(server *Truth, op *model.Op) bool {
 	for ; t != server; t = t.parent {
 		if t.parent == nil || op.Instance > t.shared || op.Return > t.born {

@@ -253,7 +253,7 @@ func (n *Node) End() {
 	n.Up = false
 	n.IterationScheduled = false
 	n.Closing = false
-	n.fenced = false
+	n.replaced = false
 	n.PausedUntil = 0
 	n.ResumeClock()
 	n.W.Checks.Exiting(n)

@@ -84,7 +84,7 @@ const (
 	MarkObsolete
 	MarkBackupVerified
 	MarkArchiveExpired
-	MarkNewArchiveHistory
+	MarkNewArchiveTimeline
 	MarkArchivedFromPeer
 	MarkRestored
 	markEnd
@@ -175,7 +175,7 @@ var markTable = [markEnd]markInfo{
 	MarkObsolete:           {"obsolete", "a member of a replaced cluster was fenced", 0},
 	MarkBackupVerified:     {"backup-verified", "a master wrote a full backup and verified it", 0},
 	MarkArchiveExpired:     {"archive-expired", "the retention deleted an object from the archive", 0},
-	MarkNewArchiveHistory:  {"archive-history", "a master started another history in the archive", 0},
+	MarkNewArchiveTimeline: {"archive-history", "a master started another history in the archive", 0},
 	MarkArchivedFromPeer:   {"archived-from-peer", "a peer sent entries that the master's log lacked for the archive", 0},
 	MarkRestored:           {"restored", "an advertised point was restored from the archive", 0},
 	MarkQuietPeriod:        {"truce", "a cluster recovered in a quiet period and fault injection resumed", 741},

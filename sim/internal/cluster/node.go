@@ -28,7 +28,7 @@ type Node struct {
 	Disk    *simdisk.Mem     // survives restarts until a fault or an operator replaces it
 	Tap     *tap             // the latest process's view of Disk, which records its log writes
 	Ledger  *oracle.Ledger   // durable contents of the log on Disk
-	Truth   *Truth           // the history to which Disk belongs
+	Truth   *Truth           // the branch to which Disk belongs
 	Clk     Clock            // monotonic clock, whose base differs for each process
 	ClockFn func() core.Time // reads Clk at the current simulated time
 	cache   *tree.Cache      // page cache of the store, which all processes reuse
@@ -406,7 +406,7 @@ func (n *Node) DiskTimeout() time.Duration { return max(n.W.Opts.ConfiguredDiskT
 func (n *Node) handleInput(in *Input) {
 	now := n.Clk.At(n.W.Now)
 	if in.Kind == InMessage {
-		n.noteFencing(&in.Env)
+		n.noteReplacement(&in.Env)
 	}
 	n.W.Checks.BeforeInput(n, in)
 	switch in.Kind {

@@ -29,7 +29,7 @@ type processState struct {
 
 	IsMaster      bool // the process considers itself master
 	Storeless     bool // the process has deleted its store and has not installed a snapshot yet
-	fenced        bool // the process has been informed that its cluster was replaced
+	replaced      bool // the process has been informed that its cluster was replaced
 	Closing       bool // graceful shutdown is waiting only for running jobs
 	closingFiles  bool // the replica's Close is running
 	recentReopens int  // passed to the next process if it continues a reopen

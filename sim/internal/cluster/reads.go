@@ -43,7 +43,7 @@ func (n *Node) finishLocal(r *Request, view replica.View, at core.Instance) {
 	defer view.Release()
 	v := view.(*kvstore.View)
 	n.W.Checks.Served(n, r, v, at)
-	if r.Op.Consistency == workload.AtLeast && r.Op.Stamp > at {
+	if r.Op.Consistency == workload.AtLeast && r.Op.MinInstance > at {
 		n.Reply(r, NothingHappened)
 		return
 	}

@@ -52,7 +52,7 @@ func (d *Disaster) beginLoss() {
 	}
 	d.after(lag, func() {
 		w.EndCut(cut)
-		// A node that the old cluster has removed cannot fence its members.
+		// A node that the old cluster has removed cannot make its members obsolete.
 		leaves := slices.ContainsFunc(w.Budget.configurations(), func(c *oracle.Configuration) bool { return !c.Seats.Has(survivor.Seat) })
 		if leaves || survivor.Ledger.Last == 0 || !d.intact() {
 			d.phase = noDisaster
@@ -111,7 +111,7 @@ func (w *World) returnWhenSpare(old Image) {
 	w.Disaster.beginAftermath()
 }
 
-// Restore puts an image in place of the disk of a stopped node, which then belongs to the history
+// Restore puts an image in place of the disk of a stopped node, which then belongs to the branch
 // of that image again.
 func (n *Node) Restore(image Image) {
 	n.ReplaceDisk()
@@ -260,7 +260,7 @@ func readFirstHeader(d *simdisk.Mem, segment uint64) (*oracle.Batch, error) {
 	return header, nil
 }
 
-// beginCluster starts the history of the cluster that was recovered on the node's disk, and checks
+// beginCluster starts the branch of the cluster that was recovered on the node's disk, and checks
 // that its durable state results from the given values.
 func (n *Node) beginCluster(values []core.Value) error {
 	w := n.W
@@ -288,7 +288,7 @@ func (n *Node) beginCluster(values []core.Value) error {
 	t.Log.Changed = w.votersChanged(t)
 	t.Steps.StartAfter(point.Genesis.Start, w.memberIDs(t.Log.Newest()))
 	t.Locality.StartAfter(point.Genesis.Start)
-	w.addHistory(t, old, t.Log.SharedWith(old.Log))
+	w.addBranch(t, old, t.Log.SharedWith(old.Log))
 	w.lead(t)
 	w.Disaster.returning = 0
 	for _, name := range point.Genesis.Returning {
@@ -347,10 +347,10 @@ func (n *Node) knownAsRemoved() bool {
 	})
 }
 
-// noteFencing records that a message informs the node that its cluster has been replaced. A node
+// noteReplacement records that a message informs the node that its cluster has been replaced. A node
 // need not believe a sender that it knows to be removed.
-func (n *Node) noteFencing(env *core.Envelope) {
-	if n.fenced || len(n.W.Truths) == 1 || env.ToInc != n.Ledger.Incarnation {
+func (n *Node) noteReplacement(env *core.Envelope) {
+	if n.replaced || len(n.W.Truths) == 1 || env.ToInc != n.Ledger.Incarnation {
 		return
 	}
 	own := n.dataCluster()
@@ -359,32 +359,32 @@ func (n *Node) noteFencing(env *core.Envelope) {
 	}
 	switch m := env.Msg.(type) {
 	case *core.Obsolete:
-		n.fenced = env.Cluster == own
+		n.replaced = env.Cluster == own
 	case *core.Identity:
-		n.fenced = m.Genesis != nil && m.Genesis.Ancestor(own) != nil
+		n.replaced = m.Genesis != nil && m.Genesis.Ancestor(own) != nil
 	default:
 	}
-	if n.fenced {
+	if n.replaced {
 		// The process enters its cluster only when it learns that the genesis is durable.
 		s := n.Replica.Status(n.ClockFn())
 		entered := s.Cluster == own || s.Protocol.Setting.Members.Cluster == own
-		n.fenced = entered && !s.Members.WasRemoved(config.NodeName(env.From))
+		n.replaced = entered && !s.Members.WasRemoved(config.NodeName(env.From))
 	}
-	n.W.Coverage.HitIf(n.fenced, MarkObsolete)
+	n.W.Coverage.HitIf(n.replaced, MarkObsolete)
 }
 
-// Fenced reports whether the node's process has been informed that its cluster was replaced, or
+// Replaced reports whether the node's process has been informed that its cluster was replaced, or
 // its log records this.
-func (n *Node) Fenced() bool { return n.fenced || n.Ledger.Obsolete }
+func (n *Node) Replaced() bool { return n.replaced || n.Ledger.Obsolete }
 
-// isObsolete reports whether the node is running and fenced, and has recorded that if it has a log.
+// isObsolete reports whether the node is running and obsolete, and has recorded that if it has a log.
 func (n *Node) isObsolete() bool {
-	return n.IsRunning() && (n.Ledger.Obsolete || n.Ledger.Genesis == nil && n.fenced)
+	return n.IsRunning() && (n.Ledger.Obsolete || n.Ledger.Genesis == nil && n.replaced)
 }
 
 // needsWipe reports whether the node belongs to a replaced cluster and is not required to join the
 // successor by itself. That is the case if it holds updates that the recovery did not keep, if its
-// log no longer shows whether it does, or if its history had forked from the recovered one.
+// log no longer shows whether it does, or if its branch had forked from the recovered one.
 func (n *Node) needsWipe() bool {
 	successor := n.W.Truth.Log
 	if !n.isObsolete() || n.Truth.SameCluster(n.W.Truth) {
@@ -408,7 +408,7 @@ func (n *Node) needsWipe() bool {
 	return forked || n.Unmerged(next, false) != 0
 }
 
-// SuccessorOf returns the history that was recovered directly from the cluster of t.
+// SuccessorOf returns the branch that was recovered directly from the cluster of t.
 func (w *World) SuccessorOf(t *Truth) *Truth {
 	for _, other := range w.Truths[1:] {
 		if !other.SameCluster(t) && other.parent.SameCluster(t) {
@@ -428,7 +428,7 @@ func (n *Node) reportsOldCopy() bool {
 	return n.IsRunning() && strings.HasPrefix(n.Replica.Status(n.ClockFn()).Waiting, "this disk is a copy")
 }
 
-// distrustsSuccessor reports whether the node is fenced, and knows every member that could invite it
+// distrustsSuccessor reports whether the node is obsolete, and knows every member that could invite it
 // to the recovered cluster as removed.
 func (n *Node) distrustsSuccessor() bool {
 	if !n.isObsolete() {
@@ -440,9 +440,9 @@ func (n *Node) distrustsSuccessor() bool {
 	})
 }
 
-// wipeFenced lets the operator empty the directories of the old members that must not do so
+// wipeObsolete lets the operator empty the directories of the old members that must not do so
 // themselves, once they have reported that they keep their files.
-func (w *World) wipeFenced() {
+func (w *World) wipeObsolete() {
 	for _, n := range w.Nodes {
 		if n.reportsUnmerged() || !n.Truth.SameCluster(w.Truth) && (n.reportsOldCopy() || n.distrustsSuccessor()) {
 			w.emptyDirectories(n)

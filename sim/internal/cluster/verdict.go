@@ -90,9 +90,9 @@ func (w *World) Found() *oracle.Violation {
 	return oracle.Violated(w.Failure.Check, "%s", w.Failure.Text)
 }
 
-// Truth is the ground truth of one history of the cluster. It combines the durable state of the
+// Truth is the ground truth of one branch of the cluster. It combines the durable state of the
 // disks with the records that the checks accumulate, and does not depend on the internal state of
-// any node. A run has a single history unless it includes a disaster.
+// any node. A run has a single branch unless it includes a disaster.
 type Truth struct {
 	origin
 	Log          *oracle.ChosenLog
@@ -103,7 +103,7 @@ type Truth struct {
 	Applies      *oracle.Applies
 	Members      oracle.Members
 	Leases       oracle.Leases
-	Served       bool // whether a master of this history has ever held the lease
+	Served       bool // whether a master of this branch has ever held the lease
 	Serving      oracle.Serving
 	ClientLeases oracle.ClientLeases
 	Locality     oracle.Locality

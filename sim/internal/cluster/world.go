@@ -28,8 +28,8 @@ type World struct {
 	WallClocks  WallClocks
 	Bulk        *Bulk
 	Destination *Destination
-	Truth       *Truth   // the history to which the cluster must converge
-	Truths      []*Truth // all histories, oldest first
+	Truth       *Truth   // the branch to which the cluster must converge
+	Truths      []*Truth // all branches, oldest first
 	Checks      Observer // runs the checks
 	History     History
 	Live        Liveness // directs the run once faults have stopped

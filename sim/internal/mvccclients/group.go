@@ -16,7 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
 
-// Group manages the MVCC clients of one history, which use only the nodes of that history. There
+// Group manages the MVCC clients of one branch, which use only the nodes of that branch. There
 // are Options.LeaseHolders holders, Options.LockContenders contenders, and Options.MVCCClients
 // clients of each other type.
 type Group struct {
@@ -54,15 +54,15 @@ type client struct {
 	pending *cluster.Request // request in flight, or nil
 }
 
-// leasesPerHistory is the part of a client's range of lease IDs that it uses in one history. A new
-// history may still contain the leases of an earlier one.
-const leasesPerHistory = 1 << 24
+// leasesPerBranch is the part of a client's range of lease IDs that it uses in one branch. A new
+// branch may still contain the leases of an earlier one.
+const leasesPerBranch = 1 << 24
 
 // New returns a Group with the clients that the options of w specify.
 func New(w *cluster.World, t *cluster.Truth) *Group {
 	c := &Group{w: w, truth: t, checker: oracle.NewMVCC(t.Log), indexes: map[process]*mvcc.Index{},
 		settled: map[settledWrite]bool{}}
-	first := int64(t.Number) * leasesPerHistory
+	first := int64(t.Number) * leasesPerBranch
 	for k := 0; k < w.Opts.MVCCClients && w.Opts.Users == 0; k++ {
 		writer := c.add("writer", k)
 		writer.act = writer.write

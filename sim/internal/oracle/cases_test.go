@@ -13,7 +13,7 @@ import (
 // cases holds the cases of the checks that need no simulated node. Package sim has the others.
 var cases = map[string][]Case{ // the cases are independent
 	"agreement":            slices.Concat(agreementCases, forkCases),
-	"one-history":          oneHistoryCases,
+	"one-history":          oneBranchCases,
 	"true-conflict":        trueConflictCases,
 	"stays-fenced":         staysFencedCases,
 	"recovery-keeps":       recoveryKeepsCases,

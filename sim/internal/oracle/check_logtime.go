@@ -6,11 +6,11 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// LogTimes implements the log-time check for one history. The time of the log must be the same on
-// all nodes and must never decrease. Each stamp must be near the true time of its first proposal,
+// LogTimes implements the log-time check for one branch. The time of the log must be the same on
+// all nodes and must never decrease. Each timestamp must be near the true time of its first proposal,
 // even if one node's clock is wrong. The zero value is ready to use.
 type LogTimes struct {
-	proposals map[proposedValue]StampBounds
+	proposals map[proposedValue]TimestampBounds
 	clocks    map[core.Instance]core.LogClock // clock after each applied instance
 }
 
@@ -19,26 +19,26 @@ type proposedValue struct {
 	hash     uint64
 }
 
-// StampBounds describes the stamps that are acceptable for a proposal at the true time Now.
-type StampBounds struct {
+// TimestampBounds describes the timestamps that are acceptable for a proposal at the true time Now.
+type TimestampBounds struct {
 	Now core.WallTime
 	// Early and Late are the largest acceptable errors in either direction.
 	Early, Late time.Duration
 }
 
 // Proposed records the proposal of a value with the given Value.Hash. Only the first one counts,
-// because a later master keeps the stamp.
-func (l *LogTimes) Proposed(i core.Instance, hash uint64, bounds StampBounds) {
+// because a later master keeps the timestamp.
+func (l *LogTimes) Proposed(i core.Instance, hash uint64, bounds TimestampBounds) {
 	if l.proposals == nil {
-		l.proposals = map[proposedValue]StampBounds{}
+		l.proposals = map[proposedValue]TimestampBounds{}
 	}
 	if _, known := l.proposals[proposedValue{i, hash}]; !known {
 		l.proposals[proposedValue{i, hash}] = bounds
 	}
 }
 
-// Fork returns the check for a history in which instances may get other values. The proposals are kept, because
-// that history may propose a value of the old one again.
+// Fork returns the check for a branch in which instances may get other values. The proposals are kept, because
+// that branch may propose a value of the old one again.
 func (l *LogTimes) Fork() LogTimes { return LogTimes{proposals: l.proposals} }
 
 // Applied checks the value of instance i, and the clock of a node's store after that instance.

@@ -18,10 +18,10 @@ func (g *ChosenLog) CheckRecoveryPoint(r RecoveryPoint, kept int, promised core.
 	}
 }
 
-// CheckFenced implements the stays-fenced check for an action of a node that has learned that its
+// CheckReplaced implements the stays-fenced check for an action of a node that has learned that its
 // cluster was replaced. Such a node must not help to choose a value, or learn one that it could then
 // acknowledge.
-func CheckFenced(seat core.Seat, action core.Action) *Violation {
+func CheckReplaced(seat core.Seat, action core.Action) *Violation {
 	switch action {
 	case core.ActStart, core.ActPromise, core.ActMaster, core.ActPropose, core.ActAccept, core.ActCommit, core.ActLearn, core.ActTake,
 		core.ActLeaseReq, core.ActGrant, core.ActHold:
@@ -31,9 +31,9 @@ func CheckFenced(seat core.Seat, action core.Action) *Violation {
 	}
 }
 
-// Unmerged returns the first instance at which the node holds a batch of updates that the history
+// Unmerged returns the first instance at which the node holds a batch of updates that the branch
 // successor lacks, or 0 if there is none. commit is the node's commit index. If chosenOnly is set,
-// only the values that the node's own history has chosen count.
+// only the values that the node's own branch has chosen count.
 func (l *Ledger) Unmerged(successor *ChosenLog, commit core.Instance, chosenOnly bool) core.Instance {
 	for i := core.Instance(1); i <= max(commit, l.Last); i++ {
 		held, ok := l.held(i, commit)
@@ -48,7 +48,7 @@ func (l *Ledger) Unmerged(successor *ChosenLog, commit core.Instance, chosenOnly
 	return 0
 }
 
-// UnmergedInStore is like Ledger.Unmerged for a node without a log, whose store has applied the history
+// UnmergedInStore is like Ledger.Unmerged for a node without a log, whose store has applied the branch
 // own through the given instance.
 func UnmergedInStore(own, successor *ChosenLog, applied core.Instance) core.Instance {
 	empty := Ledger{log: own}

@@ -28,7 +28,7 @@ type ChosenLog struct {
 	Override *Override
 
 	first      *core.Genesis   // genesis of the original cluster
-	recoveries []RecoveryPoint // recoveries that have led to this history, oldest first
+	recoveries []RecoveryPoint // recoveries that have led to this branch, oldest first
 
 	waivers []waiver // durable entries that start or end a datacentre's exemption
 	// settings is the history of the cluster-wide settings. It starts with the zero value and has

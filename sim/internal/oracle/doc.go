@@ -16,8 +16,8 @@
 //	extents.go                   locations of batches in log segments
 //	chosen.go                    vote counting and chosen values
 //	members.go, setting.go       voters and waivers at each instance
-//	history.go                   a second history after a rollback of a majority
-//	recovered.go                 the history of a recovered cluster
+//	branch.go                    a second branch after a rollback of a majority
+//	recovered.go                 the branch of a recovered cluster
 //	check_*.go                   one check per file
 //	case.go                      helpers for testing the checks
 package oracle

@@ -6,7 +6,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// This file computes the history of a recovered cluster. Its values up to the recovery point are
+// This file computes the branch of a recovered cluster. Its values up to the recovery point are
 // derived from the ledgers of the survivors, independently of package recovery. Only the identity
 // of the new cluster is taken from the files that the recovery wrote.
 
@@ -43,7 +43,7 @@ func (g *ChosenLog) Salvage(ledgers []*Ledger) (values []core.Value) {
 	return values
 }
 
-// Recovered returns the history of a cluster that was recovered from g with the given values.
+// Recovered returns the branch of a cluster that was recovered from g with the given values.
 func (g *ChosenLog) Recovered(values []core.Value, r RecoveryPoint) *ChosenLog {
 	f := g.restarted()
 	f.recoveries = append(f.recoveries, r)
@@ -57,7 +57,7 @@ func (g *ChosenLog) Recovered(values []core.Value, r RecoveryPoint) *ChosenLog {
 	return f
 }
 
-// restarted returns a history that has the same origins as g, but no values yet.
+// restarted returns a branch that has the same origins as g, but no values yet.
 func (g *ChosenLog) restarted() *ChosenLog {
 	f := NewChosenLog(0)
 	f.noteGenesis(0, g.first)

@@ -33,7 +33,7 @@ type Data struct {
 
 	// Program reports whether the run tests a user's program. If so, the main panel is a table of
 	// Timeline.Calls, and protocol details are hidden until the reader asks for them. Decisions
-	// lists the injected faults. The page derives elections and restarts from Timeline.Lanes.
+	// lists the injected faults. The page derives elections and restarts from Timeline.Tracks.
 	Program bool `json:"program,omitempty"`
 }
 

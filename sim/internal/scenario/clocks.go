@@ -25,7 +25,7 @@ func clockScenarios() []Scenario {
 	}
 }
 
-// runClockJump relies on the log-time check for the accuracy of each stamp.
+// runClockJump relies on the log-time check for the accuracy of each timestamp.
 func runClockJump(s *stage.Stage) string {
 	const year = 365 * 24 * time.Hour
 	wrong := s.Boot()

@@ -20,11 +20,11 @@ func disasterScenarios() []Scenario {
 	}
 	return []Scenario{
 		{Name: "abandoned-longer", About: "a rolled-back majority accepts updates: the third node returns with a longer history, sets it aside and reports the loss",
-			Bug: "histories-not-compared", script: abandonHistory(60, 10)},
+			Bug: "histories-not-compared", script: abandonBranch(60, 10)},
 		{Name: "abandoned-shorter", About: "like abandoned-longer, but the abandoned history is the shorter one",
-			Bug: "histories-not-compared", script: abandonHistory(10, 60)},
+			Bug: "histories-not-compared", script: abandonBranch(10, 60)},
 		{Name: "abandoned-collapsed", About: "like abandoned-longer, after both histories have removed the entries at which they differ",
-			Bug: "histories-not-compared", script: abandonHistory(120, 60), opts: collapsed},
+			Bug: "histories-not-compared", script: abandonBranch(120, 60), opts: collapsed},
 		{Name: "abandoned-member", About: "a node that joined in the abandoned history finds the winning master, although that history has removed it", script: runAbandonedMember,
 			opts: spares(1)},
 		{Name: "merely-ahead", About: "a rolled-back majority learns the lost updates from the third node, and no files are set aside", script: runMerelyAhead},
@@ -67,9 +67,9 @@ func hasIncident(s *stage.Stage, n *cluster.Node, kind replica.IncidentKind) boo
 	return n.Up && slices.ContainsFunc(s.Status(n).Incidents, func(i replica.Incident) bool { return i.Kind == kind })
 }
 
-// abandonHistory returns a script in which a rollback of two nodes loses the first number of
+// abandonBranch returns a script in which a rollback of two nodes loses the first number of
 // updates. These nodes then accept the second number of updates before the third node returns.
-func abandonHistory(lost, kept int) func(*stage.Stage) string {
+func abandonBranch(lost, kept int) func(*stage.Stage) string {
 	return func(s *stage.Stage) string {
 		m := s.Boot()
 		if m == nil {

@@ -40,7 +40,7 @@ type Network struct {
 
 	loseGroup config.KindGroup // message kinds to drop selectively, or KindGroupEnd for none
 	replays   int              // number of pending replays
-	responses [config.MaxNodes]responseHistory
+	responses [config.MaxNodes]pastResponses
 	reader    *frame.Reader
 	arrived   stream
 	reencoded []byte          // scratch buffer for checkRoundTrip

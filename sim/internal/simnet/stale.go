@@ -14,8 +14,8 @@ import (
 // keptResponses is the number of recent responses that are kept for each node.
 const keptResponses = 12
 
-// responseHistory is a ring buffer of the most recent responses sent to one node.
-type responseHistory struct {
+// pastResponses is a ring buffer of the most recent responses sent to one node.
+type pastResponses struct {
 	kept   [keptResponses]core.Envelope
 	next   int
 	starts uint32 // number of times the node has started or won a ballot

@@ -23,7 +23,7 @@ func (t *Timeline) Record(e trace.Event) {
 	if e.Exit == "" {
 		return
 	}
-	if lives := t.Lanes[e.Node].Lives; len(lives) > 0 && lives[len(lives)-1].End < 0 {
+	if lives := t.Tracks[e.Node].Lives; len(lives) > 0 && lives[len(lives)-1].End < 0 {
 		lives[len(lives)-1].Text = string(e.Exit)
 	}
 }

@@ -24,7 +24,7 @@ func (t *Timeline) AfterEvent() {
 		t.Healed = w.Now
 	}
 	for i, n := range w.Nodes {
-		t.sampleNode(&t.Lanes[i], n)
+		t.sampleNode(&t.Tracks[i], n)
 	}
 	t.sampleLinks()
 	t.sampleBudget()
@@ -37,7 +37,7 @@ func (t *Timeline) AfterEvent() {
 	}
 }
 
-func (t *Timeline) sampleNode(l *Lane, n *cluster.Node) {
+func (t *Timeline) sampleNode(l *Track, n *cluster.Node) {
 	now := t.w.Now
 	l.Lives = UpdateSpans(l.Lives, n.Up && n.Replica != nil, now, 0, "")
 	l.Stops = UpdateSpans(l.Stops, n.Up && n.PausedUntil > now, now, n.PausedUntil, "")
@@ -100,8 +100,8 @@ func leasedUntil(n *cluster.Node) int64 {
 }
 
 // nodeState returns the current state of node n.
-func nodeState(n *cluster.Node, now int64) LaneState {
-	t := LaneState{At: now, PPM: n.Clk.Ppm, Exempt: exemptionReason(n)}
+func nodeState(n *cluster.Node, now int64) NodeState {
+	t := NodeState{At: now, PPM: n.Clk.Ppm, Exempt: exemptionReason(n)}
 	if n.Up && n.Replica != nil {
 		s := n.Replica.Status(n.Clk.At(now))
 		t.Up = true
@@ -120,7 +120,7 @@ func nodeState(n *cluster.Node, now int64) LaneState {
 	return t
 }
 
-func (t LaneState) differs(o LaneState) bool {
+func (t NodeState) differs(o NodeState) bool {
 	o.At = t.At
 	return t != o
 }

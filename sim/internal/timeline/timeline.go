@@ -19,7 +19,7 @@ import (
 type Timeline struct {
 	Entries []trace.Event `json:"entries"`
 	Arrows  []Arrow       `json:"arrows"`
-	Lanes   []Lane        `json:"lanes"`
+	Tracks  []Track       `json:"lanes"`
 	Cuts    []Span        `json:"cuts"`
 	Calls   []Call        `json:"calls"`
 	Chosen  []Choice      `json:"chosen"`
@@ -72,8 +72,8 @@ type Span struct {
 	Text  string `json:"text"`
 }
 
-// A Lane is the history of one node.
-type Lane struct {
+// A Track is the timeline of one node.
+type Track struct {
 	Name    string      `json:"name"`
 	Role    string      `json:"role"`  // voter, learner or witness, and the datacentre
 	Lives   []Span      `json:"lives"` // process lifetimes, each labelled with how the process ended
@@ -81,12 +81,12 @@ type Lane struct {
 	Leases  []Span      `json:"leases"` // periods in which the node held the master lease
 	Disk    []Span      `json:"disk"`   // periods in which the disk was slow or full
 	Pending []Span      `json:"owes"`   // periods in which a client request was pending
-	States  []LaneState `json:"states"`
+	States  []NodeState `json:"states"`
 }
 
-// A LaneState is the state of a node from time At until its next state. Only the fields in Durable
+// A NodeState is the state of a node from time At until its next state. Only the fields in Durable
 // survive a crash.
-type LaneState struct {
+type NodeState struct {
 	At       int64  `json:"at"`
 	Up       bool   `json:"up"`
 	Role     string `json:"role"`
@@ -143,7 +143,7 @@ func Watch(w *cluster.World) *Timeline {
 	t := &Timeline{w: w, sent: map[string][]int{}, last: map[string]int{}, Healed: -1,
 		Entries: []trace.Event{}, Arrows: []Arrow{}, Cuts: []Span{}, Calls: []Call{}, Chosen: []Choice{}, Budget: []Span{}}
 	for _, n := range w.Nodes {
-		t.Lanes = append(t.Lanes, Lane{Name: config.NodeName(n.Seat), Role: w.Opts.RoleOf(n.Seat),
+		t.Tracks = append(t.Tracks, Track{Name: config.NodeName(n.Seat), Role: w.Opts.RoleOf(n.Seat),
 			Lives: []Span{}, Stops: []Span{}, Leases: []Span{}, Disk: []Span{}, Pending: []Span{}})
 	}
 	w.Listener = t
@@ -164,17 +164,17 @@ func (t *Timeline) Between(from, to int64) *Timeline {
 	overlaps := func(s *Span) bool { return s.Begin <= to && (s.End < 0 || s.End >= from) }
 	p.Cuts = within(t.Cuts, overlaps)
 	p.Budget = within(t.Budget, overlaps)
-	p.Lanes = nil
-	for _, l := range t.Lanes {
+	p.Tracks = nil
+	for _, l := range t.Tracks {
 		for _, spans := range []*[]Span{&l.Lives, &l.Stops, &l.Leases, &l.Disk, &l.Pending} {
 			*spans = within(*spans, overlaps)
 		}
 		k := 0
-		l.States = within(l.States, func(s *LaneState) bool { // includes the state in effect at time from
+		l.States = within(l.States, func(s *NodeState) bool { // includes the state in effect at time from
 			k++
 			return s.At <= to && (k == len(l.States) || l.States[k].At > from)
 		})
-		p.Lanes = append(p.Lanes, l)
+		p.Tracks = append(p.Tracks, l)
 	}
 	return &p
 }

@@ -41,17 +41,17 @@ func TestTimelineAgreesWithTheRun(t *testing.T) {
 		tl := Watch(w)
 		r := w.Run()
 		lives, sent := 0, 0
-		for n, lane := range tl.Lanes {
-			lives += len(lane.Lives)
-			for _, life := range lane.Lives {
+		for n, track := range tl.Tracks {
+			lives += len(track.Lives)
+			for _, life := range track.Lives {
 				ends[life.Text]++
 				require.True(t, life.End < 0 || life.End >= life.Begin)
 			}
-			for _, s := range lane.Leases {
+			for _, s := range track.Leases {
 				require.True(t, s.End < 0 || s.End > s.Begin && s.End <= s.Until, "seed %d: %v", seed, s)
 			}
-			stops += len(lane.Stops)
-			last := lane.States[len(lane.States)-1]
+			stops += len(track.Stops)
+			last := track.States[len(track.States)-1]
 			require.Equal(t, uint64(w.Nodes[n].Ledger.Hard.Commit), last.Durable.Commit)
 			require.Equal(t, w.Nodes[n].Up && w.Nodes[n].Replica != nil, last.Up)
 		}
@@ -90,13 +90,13 @@ func TestTimelineBetweenKeepsTheStateAtItsStart(t *testing.T) {
 	for _, e := range part.Entries {
 		require.True(t, e.At >= from && e.At <= to)
 	}
-	for n, lane := range part.Lanes {
-		require.LessOrEqual(t, lane.States[0].At, from, "the state at the beginning")
-		require.Contains(t, all.Lanes[n].States, lane.States[0])
-		require.LessOrEqual(t, len(lane.Lives), len(all.Lanes[n].Lives))
+	for n, track := range part.Tracks {
+		require.LessOrEqual(t, track.States[0].At, from, "the state at the beginning")
+		require.Contains(t, all.Tracks[n].States, track.States[0])
+		require.LessOrEqual(t, len(track.Lives), len(all.Tracks[n].Lives))
 	}
 	require.Equal(t, len(all.Entries), len(all.Between(-1, 0).Entries))
-	require.Equal(t, all.Lanes, all.Between(-1, 0).Lanes)
+	require.Equal(t, all.Tracks, all.Between(-1, 0).Tracks)
 }
 
 // Every check is explained in plain words.

@@ -14,7 +14,7 @@ import (
 // The limit is needed because the checker copies all keys of the model after each update.
 const maxKeys = 64
 
-// Group manages the watchers of one history, which connect only to the nodes of that history.
+// Group manages the watchers of one branch, which connect only to the nodes of that branch.
 type Group struct {
 	// Violation is the first violation that a watcher detected, or nil. It is only reported at the
 	// end of the run, because a bug in the store also affects watchers, and other checks diagnose

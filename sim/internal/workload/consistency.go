@@ -8,7 +8,7 @@ type Consistency uint8
 const (
 	Consistent Consistency = iota
 	Dirty
-	// AtLeast requests a state that is at least as recent as the log position in Operation.Stamp.
+	// AtLeast requests a state that is at least as recent as the log position in Operation.MinInstance.
 	AtLeast
 	consistencyEnd
 )

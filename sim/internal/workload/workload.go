@@ -31,7 +31,7 @@ type Operation struct {
 	Update      command.Update
 	Query       command.Query
 	Consistency Consistency   // only used for queries
-	Stamp       core.Instance // minimum applied index of an AtLeast query
+	MinInstance core.Instance // minimum applied index of an AtLeast query
 }
 
 // draw holds the state for generating one operation. Its counters give each decision a distinct

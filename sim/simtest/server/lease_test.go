@@ -101,7 +101,7 @@ func (h *leaseHolder) check(log *history.Log) {
 	}
 	for _, p := range h.promises {
 		if at, expired := expiredAt[p.lease]; expired && at < p.at+int64(p.ttl) {
-			h.w.t.Errorf("early expiry: lease %x expired at %s, although a call of %s at %s had received a TTL of %v", p.lease, history.Stamp(at), h.name, history.Stamp(p.at), p.ttl)
+			h.w.t.Errorf("early expiry: lease %x expired at %s, although a call of %s at %s had received a TTL of %v", p.lease, history.FormatTime(at), h.name, history.FormatTime(p.at), p.ttl)
 			return
 		}
 	}

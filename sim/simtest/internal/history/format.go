@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// Stamp formats a time in nanoseconds since the start of the run.
-func Stamp(ns int64) string { return fmt.Sprintf("%.4f s", float64(ns)/1e9) }
+// FormatTime formats a time in nanoseconds since the start of the run.
+func FormatTime(ns int64) string { return fmt.Sprintf("%.4f s", float64(ns)/1e9) }
 
 func shorten(text string) string {
 	const most = 160

@@ -73,9 +73,10 @@ func markUnknown(c *Call) {
 	case c.Step == nil:
 		c.addMark(UnknownOutcome, nil, "The client could not know that the update was not executed.")
 	case !c.Step.Changed:
-		c.addMark(UnknownOutcome, nil, "The update was executed at %s and changed no keys.", Stamp(c.Step.At))
+		c.addMark(UnknownOutcome, nil, "The update was executed at %s and changed no keys.", FormatTime(c.Step.At))
 	default:
-		c.addMark(UnknownOutcome, nil, "The update took effect at %s, but the client never received the result.", Stamp(c.Step.At))
+		c.addMark(UnknownOutcome, nil, "The update took effect at %s, but the client never received the result.",
+			FormatTime(c.Step.At))
 	}
 }
 
@@ -112,7 +113,7 @@ func (s *clientState) markExpiry(c *Call, expiries map[int64]*Step) {
 	id := s.grant.EtcdResult.Leases[0].ID
 	if expiry := expiries[id]; expiry != nil && expiry.EtcdResult.Revision < c.Step.EtcdResult.Revision {
 		c.addMark(ExpiredLease, s.grant, "The update took effect at %s, but the client's lease %x had expired at %s, with any lock that it held.",
-			Stamp(c.Step.At), id, Stamp(expiry.At))
+			FormatTime(c.Step.At), id, FormatTime(expiry.At))
 	}
 }
 

@@ -119,7 +119,7 @@ func (c *Cluster) runChecks(checks []func(State) error, view *kvstore.View) <-ch
 				c.checksNativeKeys.Store(true)
 			}
 			if err != nil {
-				c.fail(c.t, fmt.Sprintf("invariant violated at %s: %v", history.Stamp(c.Now()), err))
+				c.fail(c.t, fmt.Sprintf("invariant violated at %s: %v", history.FormatTime(c.Now()), err))
 				return
 			}
 		}

@@ -29,7 +29,7 @@ func newRecorder(c *Cluster) *recorder {
 		Cuts: []timeline.Span{}, Calls: []timeline.Call{}, Chosen: []timeline.Choice{}, Budget: []timeline.Span{}}}
 	for _, n := range c.nodes {
 		none := []timeline.Span{}
-		r.Lanes = append(r.Lanes, timeline.Lane{Name: n.name, Role: "voter", Lives: none, Stops: none, Leases: none, Disk: none, Pending: none})
+		r.Tracks = append(r.Tracks, timeline.Track{Name: n.name, Role: "voter", Lives: none, Stops: none, Leases: none, Disk: none, Pending: none})
 	}
 	return r
 }
@@ -76,7 +76,7 @@ func (r *recorder) exited(n *node, how trace.ExitKind) {
 		return
 	}
 	r.Entries = append(r.Entries, trace.Event{At: r.c.Now(), Node: n.index, Kind: trace.Process, Text: "the process ends", Exit: how})
-	if lives := r.Lanes[n.index].Lives; len(lives) > 0 && lives[len(lives)-1].End < 0 {
+	if lives := r.Tracks[n.index].Lives; len(lives) > 0 && lives[len(lives)-1].End < 0 {
 		lives[len(lives)-1].Text = string(how)
 	}
 }
@@ -93,7 +93,7 @@ func (r *recorder) sample() {
 		r.Healed = now
 	}
 	for _, n := range c.nodes {
-		r.sampleNode(&r.Lanes[n.index], n, now)
+		r.sampleNode(&r.Tracks[n.index], n, now)
 	}
 	cuts := r.cuts()
 	if last := len(r.Cuts) - 1; last >= 0 && r.Cuts[last].Text != cuts {
@@ -118,8 +118,8 @@ func (r *recorder) cuts() string {
 	return strings.Join(cuts, ", ")
 }
 
-func (r *recorder) sampleNode(l *timeline.Lane, n *node, now int64) {
-	state := timeline.LaneState{Up: n.server() != nil, PPM: n.clock.state.Load().Ppm}
+func (r *recorder) sampleNode(l *timeline.Track, n *node, now int64) {
+	state := timeline.NodeState{Up: n.server() != nil, PPM: n.clock.state.Load().Ppm}
 	trouble := ""
 	if n.diskFull > 0 {
 		trouble = "full"

@@ -7,10 +7,10 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// This file splits the state of the checks when a rollback of a majority leads to a second history.
+// This file splits the state of the checks when a rollback of a majority leads to a second branch.
 //
-// The rollback itself does not start a history. The values that were chosen before stay chosen,
-// because the rolled-back nodes may learn them again from a node that is ahead. The history forks
+// The rollback itself does not start a branch. The values that were chosen before stay chosen,
+// because the rolled-back nodes may learn them again from a node that is ahead. The branch forks
 // only when a majority of the disks accepts a different value for a chosen instance. That excuses a
 // violation of agreement only if one of the two values was accepted before the rollback.
 
@@ -42,7 +42,7 @@ type Override struct {
 	Vote     Vote
 }
 
-// Fork returns the history in which g.Override is chosen, and clears that field. The result shares
+// Fork returns the branch in which g.Override is chosen, and clears that field. The result shares
 // the earlier instances with g. For the later ones, it counts the entries in those of the given logs
 // that have not committed the overridden value. It calls changed for each configuration that these
 // votes choose.
@@ -82,7 +82,7 @@ func (g *ChosenLog) Fork(ledgers []*Ledger, changed func(*Configuration)) *Chose
 	return f
 }
 
-// countEntries counts the newest entries of a log from another history as votes for the instances
+// countEntries counts the newest entries of a log from another branch as votes for the instances
 // that g has not decided.
 func (g *ChosenLog) countEntries(l *Ledger) {
 	for i := g.Prefix + 1; i <= l.Last; i++ {
@@ -97,14 +97,14 @@ func (g *ChosenLog) countEntries(l *Ledger) {
 		if g.Configuration(i).Voter(l.seat).Incarnation != l.Incarnation {
 			continue
 		}
-		seats, _ := g.vote(l.seat, i, h.Ballot, h.Digest) // the other history has checked this vote
+		seats, _ := g.vote(l.seat, i, h.Ballot, h.Digest) // the other branch has checked this vote
 		if g.Configuration(i).Majority(seats) && !g.Slots[i].Chosen {
 			g.choose(i, Vote{Ballot: h.Ballot, Digest: h.Digest, Seats: seats})
 		}
 	}
 }
 
-// Join moves the log to history g, which must contain every value that the log has committed.
+// Join moves the log to branch g, which must contain every value that the log has committed.
 func (l *Ledger) Join(g *ChosenLog) {
 	if l.log != nil && l.log != g {
 		g.countEntries(l)
@@ -112,26 +112,26 @@ func (l *Ledger) Join(g *ChosenLog) {
 	}
 }
 
-// Fork returns a copy of the check for the history g.
+// Fork returns a copy of the check for the branch g.
 func (x *DurableBeforeSend) Fork(g *ChosenLog) *DurableBeforeSend {
 	return &DurableBeforeSend{ledgers: x.ledgers, log: g, asked: maps.Clone(x.asked), First: maps.Clone(x.First)}
 }
 
-// Fork returns a copy of the check for the history g.
+// Fork returns a copy of the check for the branch g.
 func (p *Proposals) Fork(g *ChosenLog) *Proposals {
 	return &Proposals{ledgers: slices.Clone(p.ledgers), log: g, seen: maps.Clone(p.seen), OnNew: p.OnNew}
 }
 
-// Fork returns a copy of the check for the history g.
+// Fork returns a copy of the check for the branch g.
 func (c *Commits) Fork(g *ChosenLog) *Commits { return &Commits{log: g, last: slices.Clone(c.last)} }
 
-// Fork returns a copy of the check for the history g, which shares the given number of instances
-// with the history of a.
+// Fork returns a copy of the check for the branch g, which shares the given number of instances
+// with the branch of a.
 func (a *Applies) Fork(g *ChosenLog, shared core.Instance) *Applies {
 	return &Applies{log: g, Last: slices.Clone(a.Last), chains: slices.Clone(a.chains[:min(len(a.chains), int(shared)+1)])}
 }
 
-// Fork returns a copy of the check for a history that shares the given number of instances with
+// Fork returns a copy of the check for a branch that shares the given number of instances with
 // that of s.
 func (s *Steps) Fork(shared core.Instance) *Steps {
 	return &Steps{run: s.run.Fork(shared), Failed: s.Failed, drifting: s.drifting}
@@ -141,8 +141,8 @@ func (s *Steps) Fork(shared core.Instance) *Steps {
 // master.
 func (s *Steps) RolledBack() { s.run.RolledBack() }
 
-// Fork returns a copy of the check for another history. A rejection may rest on entries that the
-// other history lacks, so it does not count there.
+// Fork returns a copy of the check for another branch. A rejection may rest on entries that the
+// other branch lacks, so it does not count there.
 func (s *Submissions) Fork() Submissions {
 	return Submissions{taken: maps.Clone(s.taken), refused: map[uint64]int{}}
 }

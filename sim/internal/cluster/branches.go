@@ -8,25 +8,26 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
-// This file assigns the nodes to histories. A disaster can start a second history, and every check
-// then runs for each history separately, with a Truth of its own.
+// This file assigns the nodes to branches. A branch is one sequence of chosen values, which traces
+// and check IDs call a history. A disaster can start a second branch, and every check then
+// runs for each branch separately, with a Truth of its own.
 //
-// A node that has committed an instance on which two histories differ belongs to one of them until
+// A node that has committed an instance on which two branches differ belongs to one of them until
 // its files are replaced. Any other node fits both, and is checked against World.Truth. The network
-// keeps such a node apart from the other history until it has committed to its own. It could
+// keeps such a node apart from the other branch until it has committed to its own. It could
 // otherwise vote in both, which no implementation can prevent, because neither side has any
 // evidence of a conflict yet.
 
-// origin describes how a history began.
+// origin describes how a branch began.
 type origin struct {
-	// Number is the index of the history in World.Truths.
+	// Number is the index of the branch in World.Truths.
 	Number int
-	parent *Truth        // history from which this one was split, or nil for the first
+	parent *Truth        // branch from which this one was split, or nil for the first
 	shared core.Instance // last instance up to which the two have chosen the same values
 	born   int64         // simulated time of the split
 }
 
-// SharedWith returns the last instance up to which two histories are the same, which is unbounded
+// SharedWith returns the last instance up to which two branches are the same, which is unbounded
 // if t is other.
 func (t *Truth) SharedWith(other *Truth) core.Instance {
 	shared := ^core.Instance(0)
@@ -40,7 +41,7 @@ func (t *Truth) SharedWith(other *Truth) core.Instance {
 	return shared
 }
 
-// SameCluster reports whether two histories have the same genesis, which is the case unless a
+// SameCluster reports whether two branches have the same genesis, which is the case unless a
 // recovery lies between them.
 func (t *Truth) SameCluster(other *Truth) bool {
 	return t == other || t.Log.Genesis.Cluster == other.Log.Genesis.Cluster
@@ -54,8 +55,8 @@ func (w *World) ledgers() []*oracle.Ledger {
 	return all
 }
 
-// addHistory registers t, which was split from parent after the given instance.
-func (w *World) addHistory(t, parent *Truth, shared core.Instance) {
+// addBranch registers t, which was split from parent after the given instance.
+func (w *World) addBranch(t, parent *Truth, shared core.Instance) {
 	t.origin = origin{Number: len(w.Truths), parent: parent, shared: shared, born: w.Now}
 	t.Submissions = parent.Submissions.Fork()
 	t.Orders = parent.Orders
@@ -63,8 +64,8 @@ func (w *World) addHistory(t, parent *Truth, shared core.Instance) {
 	w.Truths = append(w.Truths, t)
 }
 
-// fork starts a new history, because a majority has overridden a value that was chosen in old. The
-// running nodes that have not committed that value move to the new history. The nodes that are down
+// fork starts a new branch, because a majority has overridden a value that was chosen in old. The
+// running nodes that have not committed that value move to the new branch. The nodes that are down
 // may follow when they start.
 func (w *World) fork(old *Truth) {
 	shared := old.Log.Override.Instance - 1
@@ -80,7 +81,7 @@ func (w *World) fork(old *Truth) {
 	t.LogTimes = old.LogTimes.Fork()
 	t.Commits = old.Commits.Fork(t.Log)
 	t.Applies = old.Applies.Fork(t.Log, shared)
-	w.addHistory(t, old, shared)
+	w.addBranch(t, old, shared)
 	for _, n := range w.Nodes {
 		n.diskChangedAt = min(n.diskChangedAt, shared)
 		if n.Truth == old && n.IsRunning() && n.Position() <= shared && !n.Replica.Status(n.ClockFn()).Install.Running {
@@ -98,7 +99,7 @@ func (w *World) fork(old *Truth) {
 	}
 }
 
-// lead makes t the history to which the cluster must converge.
+// lead makes t the branch to which the cluster must converge.
 func (w *World) lead(t *Truth) {
 	if t == w.Truth {
 		return
@@ -126,7 +127,7 @@ func (n *Node) Position() core.Instance {
 	return max(s.Commit, s.Protocol.Setting.Instance)
 }
 
-// fits reports whether the node belongs to history t or could move to it.
+// fits reports whether the node belongs to branch t or could move to it.
 func (n *Node) fits(t *Truth) bool {
 	if n.Truth != t && n.Ledger.Genesis == nil {
 		cluster := n.dataCluster()
@@ -156,7 +157,7 @@ func (n *Node) Unmerged(successor *Truth, chosenOnly bool) core.Instance {
 	return n.Ledger.Unmerged(successor.Log, n.Position(), chosenOnly)
 }
 
-// join moves a node whose process is just starting, or whose disk is empty, to history t.
+// join moves a node whose process is just starting, or whose disk is empty, to branch t.
 func (n *Node) join(t *Truth) {
 	if n.Truth == t {
 		return
@@ -173,7 +174,7 @@ func (n *Node) join(t *Truth) {
 	n.W.discardMessagesFrom(n)
 }
 
-// joinAtStart moves a node that has just opened its files to World.Truth, if they fit that history.
+// joinAtStart moves a node that has just opened its files to World.Truth, if they fit that branch.
 // A node that has only a store belongs to the cluster of that store, which may have been replaced.
 func (n *Node) joinAtStart() {
 	t := n.W.Truth
@@ -216,13 +217,13 @@ func (n *Node) discardInputs(discard func(*core.Envelope) bool) {
 	n.Inbox = slices.DeleteFunc(n.Inbox, func(in Input) bool { return in.Kind == InMessage && discard(&in.Env) })
 }
 
-// delivers reports whether the network may deliver a message. Between two histories of one cluster,
-// it does so only if both nodes have committed an instance on which the histories differ.
+// delivers reports whether the network may deliver a message. Between two branches of one cluster,
+// it does so only if both nodes have committed an instance on which the branches differ.
 //
-// An Accept names only the latest barriers of its history. If they all lie beyond the recipient's log,
-// it proves no conflict, and the recipient would follow a master that its own history does not know.
+// An Accept names only the latest barriers of its branch. If they all lie beyond the recipient's log,
+// it proves no conflict, and the recipient would follow a master that its own branch does not know.
 // The same holds for every message of a master if the recipient's log ends before the first barrier at
-// which the histories differ. Only the master finds that conflict, in the recipient's own messages.
+// which the branches differ. Only the master finds that conflict, in the recipient's own messages.
 func (w *World) delivers(env *core.Envelope) bool {
 	from, to := w.Nodes[env.From], w.Nodes[env.To]
 	if from.Truth == to.Truth || !from.Truth.SameCluster(to.Truth) {
@@ -251,7 +252,7 @@ func (t *Truth) barriersBetween(after, through core.Instance) (count int) {
 	return count
 }
 
-// noteSubmitted records in every history that an update was submitted, because a node that holds it
+// noteSubmitted records in every branch that an update was submitted, because a node that holds it
 // may move to another one.
 func (w *World) noteSubmitted(encoded []byte) {
 	for _, t := range w.Truths {

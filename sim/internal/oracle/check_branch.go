@@ -2,10 +2,10 @@ package oracle
 
 import "github.com/openvstorage/arakoon-go/core"
 
-// CheckOneHistory implements the one-history check for a node that commits or applies a value at
-// instance i. own is the history of the node's earlier entries, and other is any other history.
+// CheckOneBranch implements the one-history check for a node that commits or applies a value at
+// instance i. own is the branch of the node's earlier entries, and other is any other branch.
 // isValue reports whether its argument is that value.
-func CheckOneHistory(seat core.Seat, own, other *ChosenLog, i core.Instance, isValue func(core.Value) bool) *Violation {
+func CheckOneBranch(seat core.Seat, own, other *ChosenLog, i core.Instance, isValue func(core.Value) bool) *Violation {
 	if i > other.Prefix || !isValue(other.Value(i)) || i <= own.Prefix && isValue(own.Value(i)) {
 		return nil
 	}
@@ -37,7 +37,7 @@ func (l *Ledger) held(i, commit core.Instance) (digest uint64, ok bool) {
 }
 
 // CheckSetAside implements the true-conflict check for a node that sets its files aside because of
-// another history. conflict is true if the files differ from a history whose master has served
+// another branch. conflict is true if the files differ from a branch whose master has served
 // since, and reported is true if the node records that acknowledged writes may be lost.
 func CheckSetAside(seat core.Seat, conflict, reported bool) *Violation {
 	switch {

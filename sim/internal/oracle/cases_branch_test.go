@@ -43,7 +43,7 @@ func forked() (old, young *ChosenLog, ledgers []*Ledger) {
 	return old, young, ledgers
 }
 
-func TestFork_KeepsBothHistories(t *testing.T) {
+func TestFork_KeepsBothBranches(t *testing.T) {
 	old, young, _ := forked()
 	require.Equal(t, []core.Value{Set("a"), Set("b"), Set("c")}, []core.Value{old.Value(1), old.Value(2), old.Value(3)})
 	require.Equal(t, []core.Value{Set("a"), Set("x")}, []core.Value{young.Value(1), young.Value(2)})
@@ -62,14 +62,14 @@ func is(v core.Value) func(core.Value) bool {
 	return func(other core.Value) bool { return bytes.Equal(v, other) }
 }
 
-var oneHistoryCases = []Case{
+var oneBranchCases = []Case{
 	{Flaw: "a node continues the new history with the end of the old one", Run: func(flawed bool) *Violation {
 		old, young, _ := forked()
-		return CheckOneHistory(0, Pick(flawed, young, old), old, 3, is(Set("c")))
+		return CheckOneBranch(0, Pick(flawed, young, old), old, 3, is(Set("c")))
 	}},
 	{Flaw: "a node applies the other history's value for an instance that both have chosen", Run: func(flawed bool) *Violation {
 		old, young, _ := forked()
-		return FirstOf(CheckOneHistory(2, old, young, 1, is(Set("a"))), CheckOneHistory(2, old, young, 2, is(Set(Pick(flawed, "x", "b")))))
+		return FirstOf(CheckOneBranch(2, old, young, 1, is(Set("a"))), CheckOneBranch(2, old, young, 2, is(Set(Pick(flawed, "x", "b")))))
 	}},
 }
 
@@ -95,7 +95,7 @@ var trueConflictCases = []Case{
 }
 
 var staysFencedCases = []Case{
-	{Flaw: "a fenced node accepts a value", Run: func(flawed bool) *Violation { return CheckFenced(0, Pick(flawed, core.ActAccept, core.ActSync)) }},
+	{Flaw: "a fenced node accepts a value", Run: func(flawed bool) *Violation { return CheckReplaced(0, Pick(flawed, core.ActAccept, core.ActSync)) }},
 }
 
 var recoveryKeepsCases = []Case{
