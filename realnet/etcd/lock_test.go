@@ -246,10 +246,10 @@ func (l lockClient) heldMemory() (bytes int64) {
 func (l lockClient) waiterWithoutRoleDoesNotWin() {
 	t := l.t
 	write := command.Grant{Role: command.RoleWrite, Prefix: "hers/"}
-	require.NoError(t, l.root.AddUser(l.ctx, "root"))
-	require.NoError(t, l.root.AddUser(l.ctx, "alice"))
-	require.NoError(t, l.root.GrantRole(l.ctx, "alice", write))
-	require.NoError(t, l.root.GrantRole(l.ctx, "alice", command.Grant{Role: command.RoleRead, Prefix: "hers"}))
+	require.NoError(t, l.root.Admin().AddUser(l.ctx, "root"))
+	require.NoError(t, l.root.Admin().AddUser(l.ctx, "alice"))
+	require.NoError(t, l.root.Admin().GrantRole(l.ctx, "alice", write))
+	require.NoError(t, l.root.Admin().GrantRole(l.ctx, "alice", command.Grant{Role: command.RoleRead, Prefix: "hers"}))
 	alice := lockClient{l.cluster, l.dial(0, "alice")}
 	requireUnknown(t, alice.start("his", alice.grant()).wait(), "etcdserver: permission denied")
 
