@@ -31,8 +31,8 @@ const (
 // the cluster was upgraded later. Such a log may contain entries whose rules this binary does not
 // know, so applying them could silently produce a different state.
 var ErrOldCluster = errors.New("this cluster was created before release 0.2.0, and this binary cannot use its log. " +
-	"Next: run the cluster with release 0.2.0, back it up with arakoon backup create, " +
-	"and restore the backup into empty directories with arakoon restore")
+	"Next: run the cluster with release 0.2.0, stop its writes, and back it up with arakoon backup create FILE. " +
+	"Then stop all nodes, move their data aside, and run arakoon restore FILE on one node with this release")
 
 // NewerError is returned when the cluster uses a protocol version that this binary does not
 // support.

@@ -162,6 +162,9 @@ const offlineDamageAdvice = "Next: keep the files and start the node, which repa
 	"If no intact copy exists, the node reports that. Then stop it and run arakoon cluster recover"
 
 func verifyLog(a *term.App, d *offline.Disk) error {
+	if err := tlog.RefuseOldCluster(d, "."); err != nil {
+		return err
+	}
 	var progress io.Writer = io.Discard
 	if term.IsTerminal(a.Stderr) {
 		progress = a.Stderr
