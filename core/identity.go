@@ -28,6 +28,9 @@ type identity struct {
 	joins bool
 	// forbidden is set if the node needs the input AllowBootstrap and has not received it.
 	forbidden bool
+	// foundOldCluster is set if a peer has sent a genesis that ErrOldCluster refuses, until the node
+	// adopts another genesis.
+	foundOldCluster bool
 
 	// pending and pendingAdopted are new values for genesis and adopted that have been appended to
 	// the log. They take effect once the append at pendingPosition is durable.
@@ -135,9 +138,10 @@ func (n *Node) genesisSeats(seats SeatSet) (voters SeatSet) {
 
 // blank reports whether this node may take part in bootstrapping a new cluster. It may not if there
 // is any evidence of an existing cluster: a genesis, a cluster incarnation in the configuration
-// file, or a state machine whose log has been lost.
+// file, a state machine whose log has been lost, or a peer whose cluster is too old to join.
 func (n *Node) blank() bool {
-	return n.identity.genesis == nil && n.identity.pending == nil && n.cfg.ClusterIncarnation == "" && !n.identity.joins
+	return n.identity.genesis == nil && n.identity.pending == nil && n.cfg.ClusterIncarnation == "" &&
+		!n.identity.joins && !n.identity.foundOldCluster
 }
 
 // MayBootstrap reports whether this node is blank and has the operator's permission, if it needs one.
@@ -154,6 +158,10 @@ func (n *Node) StoringGenesis() bool { return n.identity.pending != nil }
 // LacksLog reports whether this node started with an existing state machine but no log, and has not
 // yet rejoined a cluster.
 func (n *Node) LacksLog() bool { return n.identity.joins && n.identity.genesis == nil }
+
+// FoundOldCluster reports whether this node has been unable to join a cluster because of ErrOldCluster,
+// and has not found another cluster since.
+func (n *Node) FoundOldCluster() bool { return n.identity.foundOldCluster }
 
 // tickIdentity probes the other nodes until the bootstrap and the rollback check are complete. It
 // also creates the genesis if this node is responsible for doing so.
@@ -317,6 +325,7 @@ func (n *Node) tryGenesis() {
 func (n *Node) adopt(g *Genesis, adopted SeatSet) {
 	if err := n.checkGenesis(g); errors.Is(err, ErrOldCluster) {
 		n.countRefusal("cluster was created before release 0.2.0")
+		n.identity.foundOldCluster = true
 		return
 	} else if err != nil {
 		n.countRefusal("genesis does not fit the configuration")
@@ -325,6 +334,7 @@ func (n *Node) adopt(g *Genesis, adopted SeatSet) {
 	if v := n.genesisVoter(g); v != nil {
 		adopted = adopted.With(v.Seat)
 	}
+	n.identity.foundOldCluster = false
 	n.trace(Event{Action: ActAdopt})
 	n.keepGenesis(g, adopted)
 }

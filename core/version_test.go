@@ -144,3 +144,24 @@ func TestVersion_AClusterFromBeforeTheOldestVersionIsNeitherStartedNorJoined(t *
 		require.Equal(t, g == old, blank.Genesis() == nil)
 	}
 }
+
+// An empty node cannot join an old cluster, but it must not create a second cluster next to it either.
+func TestVersion_ANodeThatHasFoundAnOldClusterNeverBootstraps(t *testing.T) {
+	for _, found := range []bool{false, true} {
+		cfg := soloConfig()
+		cfg.BootstrapWithout = []string{"n2"}
+		cfg.NewCluster = Incarnation{78}
+		n, err := New(cfg, Restored{}, 1000)
+		require.NoError(t, err)
+		s := &solo{t: t, n: n, now: 1000, g: &Genesis{}}
+		if found {
+			old := soloGenesis()
+			old.Version = 0
+			s.hear(2, &Identity{Genesis: old, Adopted: 0b111})
+		}
+		reportsBlank := sent[*Identity](s.hear(1, &Probe{}).SendAfterSync).Blank
+		s.hear(1, &Identity{Blank: true, Voters: n.voterHash()})
+		require.Equal(t, !found, n.StoringGenesis(), "whether the node bootstraps")
+		require.Equal(t, !found, reportsBlank, "whether the node lets another node bootstrap")
+	}
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
@@ -96,4 +97,24 @@ func TestBootstrap_EmptyNodeJoinsWithoutPermission(t *testing.T) {
 	b.disks[wiped] = simdisk.NewMem(0)
 	b.open(wiped)
 	b.until("the node has joined", func() bool { return !b.nodes[wiped].node.Cluster().IsZero() })
+}
+
+func TestBootstrap_AnEmptyNodeReportsAnOldClusterUntilItJoinsAnother(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	wiped := (m + 1) % 3
+	b.kill(wiped)
+	b.disks[wiped] = simdisk.NewMem(0)
+	b.open(wiped)
+	old := *b.nodes[m].node.Genesis()
+	old.Version = 0
+	old.Cluster = core.Incarnation{0xcc}
+	b.nodes[wiped].Deliver(b.now, core.Envelope{From: core.Seat(m), To: core.Seat(wiped), Cluster: old.Cluster,
+		FromInc: core.Incarnation{0xdd}, ToInc: b.status(wiped).Incarnation, Version: core.Version,
+		Msg: &core.Identity{Genesis: &old}})
+	require.Regexp(t, `T106.*created before release 0\.2\.0.*Next: .*backup create FILE`, b.status(wiped).Waiting)
+	require.NotContains(t, b.status(wiped).Waiting, "--bootstrap-without")
+
+	b.until("the node has joined", func() bool { return !b.status(wiped).Cluster.IsZero() })
+	require.NotContains(t, b.status(wiped).Waiting, "T106")
 }

@@ -240,6 +240,8 @@ func (r *Replica) waitingFor() string {
 	switch {
 	case r.Reopening():
 		return "this node is out of service until it has reopened its log and store: " + r.reopening.request.Reason
+	case r.node.FoundOldCluster():
+		return "this node cannot join its peers (T106): " + core.ErrOldCluster.Error()
 	case r.node.LacksLog() && r.incidents.file.joins:
 		return "this node has set its log and store aside (*" + r.incidents.file.suffix + ") and joins as soon as a member of its cluster is up. It never bootstraps a new cluster"
 	case r.node.Obsolete():
