@@ -66,6 +66,12 @@ For up to three failed checks, the lowest failing seed is shrunk. The shrunk sch
 an HTML timeline are written to a subdirectory of --out. The last line of each failure
 report is the command that replays it.
 
+To compare two builds, run both with --hashes and the same --from and --seeds. The file
+has one line per seed, and one for each of the short focused runs that are derived from
+it, whose seeds have 14 or more digits. A run that hangs or crashes is listed as
+"unfinished", and a file that lacks runs is marked "INCOMPLETE". Both marks include the
+time, so that such a file never equals another.
+
 Exit codes: 0 no failure, 10 safety violation, 11 liveness bound exceeded, 12 run not
 deterministic, 13 no failure but coverage too low, 130 interrupted, 143 terminated.`,
 		Example: `  arakoon-sim fuzz --for 10m --jobs 2 --profile ci
@@ -190,15 +196,32 @@ func (h *fuzzer) fuzz(cmd *cobra.Command) error {
 	return h.report(cmd, signalled(ctx))
 }
 
-// writeHashes replaces the file that --hashes names with the lines of all finished runs, in the order
-// of their seeds. Two builds that behave in the same way write identical files.
+// writeHashes replaces the file that --hashes names with a header and one line per run, in the order
+// of their seeds. Two builds that behave in the same way write identical files, provided that all
+// runs have finished. No worker may be running.
 func (h *fuzzer) writeHashes() error {
 	if h.hashFile == "" {
 		return nil
 	}
+	header := fmt.Sprintf("# fuzz --profile %s --options %q --shard %q %s\n", h.profile.name, h.options, h.shard, h.extent)
+	if h.queue.left > 0 || len(h.pending) > 0 || h.err != nil {
+		header += "# INCOMPLETE at " + uniqueTime() + "\n"
+	}
 	slices.Sort(h.hashes)
-	return os.WriteFile(h.hashFile, []byte(strings.Join(h.hashes, "")), 0o644)
+	return os.WriteFile(h.hashFile, []byte(header+strings.Join(h.hashes, "")), 0o644)
 }
+
+// hashLine returns the line for a run in the file that --hashes names.
+func hashLine(a *seedResult) string {
+	if a.unfinished() {
+		return fmt.Sprintf("%20d unfinished=%s reason=%s\n", a.Seed, uniqueTime(), a.Failure.Check)
+	}
+	return fmt.Sprintf("%20d hash=%016x disks=%016x\n", a.Seed, a.Hash, a.Disks)
+}
+
+// uniqueTime returns the current time as text that differs between invocations. It marks missing
+// results, because two builds that both fail to finish a run would otherwise compare as equal.
+func uniqueTime() string { return time.Now().UTC().Format(time.RFC3339Nano) }
 
 // run executes seeds in parallel until the queue is empty, the time limit is reached, a seed fails
 // or ctx is cancelled. It passes a progress line to logLine periodically.
@@ -256,7 +279,7 @@ func (h *fuzzer) addResult(a *seedResult, twice bool) error {
 	defer h.mu.Unlock()
 	h.tally.add(a, twice)
 	if h.hashFile != "" {
-		h.hashes = append(h.hashes, fmt.Sprintf("%20d hash=%016x disks=%016x\n", a.Seed, a.Hash, a.Disks))
+		h.hashes = append(h.hashes, hashLine(a))
 	}
 	if a.Failure == nil {
 		return nil

@@ -79,11 +79,43 @@ func TestFuzzCountsFaultsAndRunsSeedsTwice(t *testing.T) {
 	require.Zero(t, code, out)
 	hashes, err := os.ReadFile(hashFile)
 	require.NoError(t, err)
-	require.Regexp(t, `^ +1 hash=\w{16} disks=\w{16}\n( +\d+ hash=\w{16} disks=\w{16}\n){17,}$`, string(hashes))
+	header, runs, _ := strings.Cut(string(hashes), "\n")
+	require.Equal(t, `# fuzz --profile smoke --options "" --shard "" --from 1 --seeds `+seeds, header)
+	require.Regexp(t, `^ +1 hash=\w{16} disks=\w{16}\n( +\d+ hash=\w{16} disks=\w{16}\n){17,}$`, runs)
 	require.Regexp(t, `^fuzz profile=smoke `+counts+` events=\d+ virtual=\d+\.\d+s failures=0 uncovered=0 `, lastLine(out))
 	require.Equal(t, 3, strings.Count(out, "\n"), "a passing run prints three lines")
 	require.Regexp(t, `\ndisks and members: wipe=[1-9].* readmitted=[1-9].* replace=[1-9]`, out)
 	require.Contains(t, errs, "--from 1,")
+}
+
+func TestHashFilesAreEqualOnlyIfAllRunsHaveFinished(t *testing.T) {
+	for _, c := range []struct {
+		act, flag string
+		marker    string // the line that makes the file unique, if any
+	}{
+		{"fail:1", "--keep-going", ""},
+		{"die:1", "--keep-going", `\n +1 unfinished=\S+ reason=worker-died\n +2 hash=`},
+		{"fail:1", "--keep-going=false", `\n# INCOMPLETE`},
+		{"fail:2", "--keep-going=false", `\n# INCOMPLETE`}, // only focused runs are missing
+		{"fail:1", "--for=1ns", `\n# INCOMPLETE`},
+	} {
+		t.Setenv(actEnv, c.act)
+		var files [2]string
+		for k := range files {
+			name := filepath.Join(t.TempDir(), "hashes")
+			call(t, "fuzz", "--seeds", "2", "--from", "1", "--profile", "smoke", "--out", "", "--hashes", name, c.flag)
+			text, err := os.ReadFile(name)
+			require.NoError(t, err)
+			files[k] = string(text)
+		}
+		require.Regexp(t, c.marker, files[0], c)
+		require.Equal(t, c.marker == "", files[0] == files[1], c)
+	}
+}
+
+func TestFuzzHelpExplainsHowToCompareHashes(t *testing.T) {
+	_, out, _ := call(t, "fuzz", "--help")
+	require.Regexp(t, `(?s)--hashes.*same --from and --seeds.*focused runs`, out)
 }
 
 func TestLostWorkersAreReportedWithTheirSeed(t *testing.T) {
@@ -198,7 +230,8 @@ func TestReportFiles(t *testing.T) {
 
 func TestInterruptedFuzzReportsPartialResults(t *testing.T) {
 	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
-		cmd := exec.Command(os.Args[0], "fuzz", "--for", "1h", "--profile", "smoke")
+		hashFile := filepath.Join(t.TempDir(), "hashes")
+		cmd := exec.Command(os.Args[0], "fuzz", "--seeds", "100000", "--profile", "smoke", "--hashes", hashFile)
 		cmd.Env = append(os.Environ(), actEnv+"=main")
 		var out strings.Builder
 		cmd.Stdout = &out
@@ -214,6 +247,9 @@ func TestInterruptedFuzzReportsPartialResults(t *testing.T) {
 		require.ErrorAs(t, cmd.Wait(), &exit)
 		require.Equal(t, 128+int(s), exit.ExitCode())
 		require.Regexp(t, `^fuzz profile=smoke seeds=\d+ `, lastLine(out.String()))
+		hashes, err := os.ReadFile(hashFile)
+		require.NoError(t, err)
+		require.Contains(t, string(hashes), "# INCOMPLETE")
 	}
 }
 

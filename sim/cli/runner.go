@@ -22,8 +22,7 @@ func (c *runner) runSeed(seed uint64, twice bool) error {
 	if err != nil {
 		return err
 	}
-	lost := a.Failure != nil && (a.Failure.Check == checkDied || a.Failure.Check == checkHung)
-	twice = (twice || a.Failure != nil) && !lost
+	twice = (twice || a.Failure != nil) && !a.unfinished()
 	if twice {
 		c.stopWorker()
 		second, err := c.run(seed)

@@ -43,6 +43,11 @@ type seedResult struct {
 	Busy      time.Duration      `json:"busy"`    // CPU time used by the run
 }
 
+// unfinished reports whether the worker died or hung, in which case only Seed and Failure are set.
+func (a *seedResult) unfinished() bool {
+	return a.Failure != nil && (a.Failure.Check == checkDied || a.Failure.Check == checkHung)
+}
+
 // result converts a to a cluster.Result for the determinism check. The options are omitted, because
 // both runs of a seed use the same options.
 func (a *seedResult) result() *cluster.Result {
