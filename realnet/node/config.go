@@ -70,7 +70,12 @@ type Member struct {
 // for ClientPort and MessagingPort only in a cluster of one node, because other nodes must know them.
 const AnyPort = -1
 
-const defaultCacheBytes = 64 << 20
+// These sizes are below those of a server, because the node shares its machine with the program. A node
+// allocates the space of three log segments in advance.
+const (
+	defaultCacheBytes = 64 << 20
+	segmentBytes      = 8 << 20
+)
 
 // serverConfig converts c. It appends the functions that release the chosen ports to releases, even if
 // it fails.
@@ -107,7 +112,7 @@ func (c *Config) fromFields(releases *[]func()) (realnet.Config, error) {
 	rc := realnet.Config{
 		ClusterID: cmp.Or(c.Cluster, "arakoon"), Home: c.Dir, EnableEtcd: c.Etcd != nil,
 		LeasePeriod: cmp.Or(c.LeasePeriod, core.FastLease), StoreCache: cmp.Or(c.CacheBytes, defaultCacheBytes),
-		RetentionBytes: -1, // selects the default
+		TLogMaxSize: segmentBytes, RetentionBytes: -1, // a negative retention selects the default
 	}
 	var err error
 	if rc.Nodes, err = c.peers(); err != nil {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
@@ -94,7 +95,8 @@ func TestOpen_ReadsAConfigurationFile(t *testing.T) {
 	dir := t.TempDir()
 	port := nettest.ReservePort(t)
 	text := fmt.Sprintf("[global]\ncluster = solo\ncluster_id = ricky\nlease_period_ms = 750\n"+
-		"[solo]\nip = 127.0.0.1\nclient_port = %d\nmessaging_port = %d\nhome = %s\n", port, nettest.ReservePort(t), dir)
+		"[solo]\nip = 127.0.0.1\nclient_port = %d\nmessaging_port = %d\nhome = %s\nlog_level = info\n",
+		port, nettest.ReservePort(t), dir)
 	file := filepath.Join(dir, "arakoon.ini")
 	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 	n := open(t, node.Config{File: file})
@@ -112,7 +114,7 @@ func TestNode_GivesUpUnreadableFilesOnlyIfAMajorityIsIntact(t *testing.T) {
 	cfg := c.Config(2)
 	require.NoError(t, os.Remove(filepath.Join(cfg.Dir, "ID")))
 	asideFiles := func() []string {
-		names, err := filepath.Glob(filepath.Join(cfg.Dir, "*.unusable*"))
+		names, err := filepath.Glob(filepath.Join(cfg.Dir, "*unusable*"))
 		require.NoError(t, err)
 		return names
 	}
@@ -143,13 +145,8 @@ func TestNode_CyclesOfOpeningAndClosingLeakNothing(t *testing.T) {
 	for i := range 3 {
 		c.Stop(i)
 	}
-	descriptors := func() int {
-		all, err := os.ReadDir("/dev/fd")
-		require.NoError(t, err)
-		return len(all)
-	}
 	goroutines := goleak.IgnoreCurrent()
-	before := descriptors()
+	before := openDescriptors(t)
 	for cycle := range cycles {
 		var nodes []*node.Node
 		switch cycle % 3 {
@@ -170,8 +167,23 @@ func TestNode_CyclesOfOpeningAndClosingLeakNothing(t *testing.T) {
 			require.NoError(t, n.Close())
 		}
 	}
+	// A large file that was deleted stays open for about a second, while its space is freed in steps.
+	require.EventuallyWithT(t, func(collect *assert.CollectT) {
+		assert.Subset(collect, before, openDescriptors(t))
+	}, nettest.Timeout, 10*time.Millisecond)
 	goleak.VerifyNone(t, goroutines)
-	require.LessOrEqual(t, descriptors(), before)
+}
+
+// openDescriptors describes the open file descriptors of this process. It returns nil except on Linux.
+func openDescriptors(t *testing.T) (all []string) {
+	links, err := filepath.Glob("/proc/self/fd/*")
+	require.NoError(t, err)
+	for _, link := range links {
+		if target, err := os.Readlink(link); err == nil { // the descriptor of Glob is closed by now
+			all = append(all, link+" "+target)
+		}
+	}
+	return all
 }
 
 func TestTheGuideContainsTheExamples(t *testing.T) {

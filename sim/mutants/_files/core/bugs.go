@@ -239,6 +239,7 @@ var (
 	BugWritingFlagSurvives       = bug("writing-flag-survives", "server", "", "after a peer connection breaks during a write, the writer of the next connection is never woken")
 	BugResponsesForOnePort       = bug("responses-for-one-port", "server", "", "the event loop drops the responses for the native port from a batch that starts with a response for another port")
 	BugProcessIDFromName         = bug("process-id-from-name", "server", "", "a restarted node reuses its process ID, so the master takes its forwarded updates for duplicates")
+	BugRejoinWithoutMajority     = bug("rejoin-without-majority", "server", "", "a node gives up its unreadable files once a master responds, although the lease of that master may depend on them")
 
 	// Determinism of the simulator.
 	BugMapRange = bug("map-range", "fuzz smoke:1 --seeds 20 --again 1 --out=", "deterministic", "the simulator processes a node's inputs in map iteration order")

@@ -69,7 +69,7 @@ func (c *Cluster) AsideFiles(name string) (count int) {
 
 func (n *node) asideFiles() int {
 	names, _ := n.disk.List(".") // the root directory always exists
-	return len(slices.DeleteFunc(names, func(name string) bool { return !strings.Contains(name, ".unusable") }))
+	return len(slices.DeleteFunc(names, func(name string) bool { return !strings.Contains(name, "unusable") }))
 }
 
 // checkRejoin is called whenever a node has opened its files. A node may give up damaged files only
