@@ -35,7 +35,7 @@ func (c *Cluster) loseOrDamageDisk(d time.Duration, n *node, r draw) {
 		return
 	}
 	n = choice.Pick(r.Stream, c.nodes...)
-	if c.damageFiles(n, r.Below(2) == 0) && r.Below(3) != 0 {
+	if c.damageFiles(n, r.Below(2) == 0) && c.injector.kinds&Crashes != 0 && r.Below(3) != 0 {
 		c.kill(d, choice.Pick(r.Stream, c.except([]*node{n})...))
 	}
 }
@@ -44,7 +44,7 @@ func (c *Cluster) damageFiles(n *node, remove bool) bool {
 	if !c.maySpareVoter() {
 		return false
 	}
-	c.logFault("%s: killed, and its files made unreadable", list([]*node{n}))
+	c.logFault("%s: restarted with unreadable files", list([]*node{n}))
 	n.crash(trace.Crash)
 	var err error
 	if remove {
