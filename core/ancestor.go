@@ -17,7 +17,7 @@ const (
 	// maxAncestors is the number of ancestors that a Genesis lists. The original cluster is always
 	// among them, because configuration files are most likely to name that one.
 	maxAncestors = 64
-	// comparedAncestors is the number of most recent ancestors for which Tail and History are kept.
+	// comparedAncestors is the number of most recent ancestors for which Tail and Branch are kept.
 	comparedAncestors = 4
 	maxTail           = 1024
 	maxSkipped        = 16
@@ -37,9 +37,9 @@ type Ancestor struct {
 	// Certain is the instance up to which the recovery kept only chosen values. It is at most
 	// Through-len(Tail). The values between the two cannot be compared.
 	Certain Instance
-	// History summarizes the instances up to Certain, in order to recognize a node whose chosen
+	// Branch summarizes the instances up to Certain, in order to recognize a node whose chosen
 	// values differ from them. It is zero if nothing is known.
-	History History
+	Branch Branch
 	// Skipped lists the lowest instances whose entries the recovery voided, in ascending order.
 	Skipped []Instance
 }
@@ -204,7 +204,7 @@ func (r *Recovery) ancestor(lineage Lineage) Ancestor {
 		lineage = lineage[:len(lineage)-lineageItemBytes]
 	}
 	if lineage != "" && lineage.last() <= a.Certain {
-		a.History = History{Commit: a.Certain, Lineage: lineage}
+		a.Branch = Branch{Commit: a.Certain, Lineage: lineage}
 	}
 	for _, v := range r.Tail[max(0, len(r.Tail)-maxTail):] {
 		a.Tail = append(a.Tail, valueHash(v))
@@ -222,7 +222,7 @@ func withAncestor(ancestors []Ancestor, parent Ancestor) []Ancestor {
 	}
 	for k := range max(0, len(ancestors)-comparedAncestors) {
 		ancestors[k].Tail = nil
-		ancestors[k].History = History{}
+		ancestors[k].Branch = Branch{}
 	}
 	return ancestors
 }
@@ -271,7 +271,7 @@ func appendOrigin(dst []byte, g *Genesis) []byte {
 		dst = append(dst, a.Cluster[:]...)
 		dst = appendUint64(dst, uint64(a.Through))
 		dst = appendUint64(dst, uint64(a.Certain))
-		dst = appendHistory(dst, a.History)
+		dst = appendBranch(dst, a.Branch)
 		dst = appendUint64(dst, uint64(len(a.Tail)))
 		for _, hash := range a.Tail {
 			dst = appendUint64(dst, hash)
@@ -296,7 +296,7 @@ func (d *decoder) origin(g *Genesis) {
 }
 
 func (d *decoder) ancestor() Ancestor {
-	a := Ancestor{Cluster: d.incarnation(), Through: d.instance(), Certain: d.instance(), History: d.history()}
+	a := Ancestor{Cluster: d.incarnation(), Through: d.instance(), Certain: d.instance(), Branch: d.branch()}
 	for left := d.U64(); left > 0 && !d.Failed; left-- {
 		a.Tail = append(a.Tail, d.U64())
 	}

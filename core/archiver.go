@@ -57,29 +57,29 @@ type ArchiveView struct {
 	LeaseEnd Time
 	Genesis  *Genesis // nil until the node has joined a cluster
 	// Marker is the ID of the marker that the cluster has recorded, or zero.
-	Marker  Incarnation
-	History History  // the chosen entries, up to the commit index
-	Last    Instance // last accepted instance
+	Marker Incarnation
+	Branch Branch   // the chosen entries, up to the commit index
+	Last   Instance // last accepted instance
 	// Clock is the time of the log after instance Applied.
 	Applied Instance
 	Clock   LogClock
 }
 
-// ArchiveLane selects the worker for a job that accesses the destination. Each lane runs one job at
+// ArchiveWorker selects the worker for a job that accesses the destination. Each lane runs one job at
 // a time.
-type ArchiveLane uint8
+type ArchiveWorker uint8
 
-// These are the values of ArchiveLane.
+// These are the values of ArchiveWorker.
 const (
-	LogLane  ArchiveLane = iota // the marker, histories and log segments
-	BulkLane                    // full backups, verification and retention
+	LogWorker  ArchiveWorker = iota // the marker, histories and log segments
+	BulkWorker                      // full backups, verification and retention
 )
 
 // ArchiveHost holds the services that a Replica provides to its Archiver. They may be used only
 // during Archiver.Tick. A Tick follows every callback.
 type ArchiveHost interface {
 	// StartJob calls run on the worker of the lane, and then finish on the Replica's goroutine.
-	StartJob(lane ArchiveLane, run func(), finish func(now Time))
+	StartJob(worker ArchiveWorker, run func(), finish func(now Time))
 	// ReadChosen passes done at least one and about maxBytes of the chosen entries in the given
 	// range, beginning with the first. gone is true if err means that no node's log reaches back.
 	ReadChosen(now Time, from, through Instance, maxBytes int, done func(entries []Entry, gone bool, err error))
@@ -169,7 +169,7 @@ type ArchivePoint struct {
 
 // ArchiveRange is a range of points, including both ends, that can all be restored.
 type ArchiveRange struct {
-	History  int
+	Timeline int
 	From, To ArchivePoint
 }
 

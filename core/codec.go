@@ -32,7 +32,7 @@ var ErrEnvelope = errors.New("core: malformed envelope")
 //	|   u8    |  u8  |  u8  | u8 |   16    |   16    |  16   |  u64  | by kind |
 //	+---------+------+------+----+---------+---------+-------+-------+---------+
 //
-// The first byte is the protocol version plus 3. The sender's History follows the epoch: commit
+// The first byte is the protocol version plus 3. The sender's Branch follows the epoch: commit
 // index u64, checksum u32, and the Lineage with a u16 length. The Clock (u64)
 // comes next in the message kinds that have one. The message kinds that carry the sender's user
 // functions have them before the body, as a u16 length followed by the hashes.
@@ -43,7 +43,7 @@ func AppendEnvelope(dst []byte, e *Envelope) []byte {
 	dst = append(dst, e.FromInc[:]...)
 	dst = append(dst, e.ToInc[:]...)
 	dst = appendUint64(dst, uint64(e.Epoch))
-	dst = appendHistory(dst, e.History)
+	dst = appendBranch(dst, e.Branch)
 	if e.Msg.Kind().carriesClock() {
 		dst = appendUint64(dst, uint64(e.Clock))
 	}
@@ -70,7 +70,7 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 		e.Version = version
 	}
 	e.Epoch = d.instance()
-	e.History = d.history()
+	e.Branch = d.branch()
 	if kind.carriesClock() {
 		e.Clock = WallTime(d.U64())
 	}
@@ -152,7 +152,7 @@ func appendMessage(dst []byte, msg Message) []byte {
 	case *Compare, *CompareReply:
 		return appendComparison(dst, msg)
 	case *Obsolete:
-		return appendBool(append(dst, m.Successor[:]...), m.HoldsMore)
+		return appendBool(append(dst, m.Successor[:]...), m.HasExtraUpdates)
 	case *Renewed:
 		return appendUint64(appendBallot(dst, m.B), m.Round)
 	case *Forward, *ForwardReply, *ReadIndex, *ReadIndexReply, *Query, *QueryReply:
@@ -224,7 +224,7 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 	case KindCompareReply:
 		return &CompareReply{ProcessID: d.U64(), SentAt: Time(d.U64()), Serving: d.Bool(), ConflictFrom: d.instance()}
 	case KindObsolete:
-		return &Obsolete{Successor: d.incarnation(), HoldsMore: d.Bool()}
+		return &Obsolete{Successor: d.incarnation(), HasExtraUpdates: d.Bool()}
 	case KindRenewed:
 		return &Renewed{B: d.ballot(), Round: d.U64()}
 	case KindForward, KindForwardReply, KindReadIndex, KindReadIndexReply, KindQuery, KindQueryReply:

@@ -48,7 +48,7 @@ func samples() []Message {
 // enveloped wraps msg in an envelope in which all fields that its kind can carry are set.
 func enveloped(msg Message) Envelope {
 	env := Envelope{From: 1, To: 2, Cluster: Incarnation{1}, FromInc: Incarnation{2}, ToInc: Incarnation{3}, Msg: msg,
-		History: History{Commit: 9, Sum: 8, Lineage: Lineage("").with(2, 3).with(4, 5).newest(1)}}
+		Branch: Branch{Commit: 9, Sum: 8, Lineage: Lineage("").with(2, 3).with(4, 5).newest(1)}}
 	if msg.Kind().carriesClock() {
 		env.Clock = 7
 	}

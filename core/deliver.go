@@ -11,11 +11,11 @@ func (n *Node) onDeliver(env *Envelope) {
 		return
 	}
 	n.detectFork(env)
-	if n.Superseded() != nil || !n.refusesRemoved(env) && !n.admitsHistory(env) {
+	if n.Superseded() != nil || !n.refusesRemoved(env) && !n.acceptsBranch(env) {
 		return
 	}
 	if n.Forked() {
-		n.countRefusal(RefusedHistory)
+		n.countRefusal(RefusedOtherIncarnation)
 		return
 	}
 	if n.refusesRemoved(env) {
@@ -309,9 +309,9 @@ func (n *Node) onMemberMessage(env *Envelope) {
 // envelope wraps msg in an Envelope addressed to the given peer.
 func (n *Node) envelope(to Seat, msg Message) Envelope {
 	env := Envelope{From: n.cfg.Self, To: to, Cluster: n.Cluster(), FromInc: n.cfg.Incarnation, ToInc: n.addressee(to, msg), Epoch: n.members.Epoch, Msg: msg}
-	env.History = n.History()
+	env.Branch = n.Branch()
 	if msg != nil {
-		env.History = env.History.forKind(msg.Kind())
+		env.Branch = env.Branch.forKind(msg.Kind())
 	}
 	if msg != nil && msg.Kind().carriesFunctions() {
 		env.Functions = n.cfg.Functions

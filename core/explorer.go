@@ -33,7 +33,7 @@ func (n *Node) Clone() *Node {
 	c.learner.peers = slices.Clone(n.learner.peers)
 	c.election.promises = slices.Clone(n.election.promises)
 	c.log.pending = slices.Clone(n.log.pending)
-	c.history.sums = slices.Clone(n.history.sums)
+	c.branch.sums = slices.Clone(n.branch.sums)
 	c.effects = Effects{}
 	c.refusals = map[string]uint64{}
 	return &c
@@ -66,7 +66,7 @@ func (n *Node) Forget(dropProgress bool) Position {
 		p.acked = Acknowledged{}
 	}
 	n.forgetMembers()
-	n.history.sums = nil // the explorer rolls back no disks, so it compares no histories
+	n.branch.sums = nil // the explorer rolls back no disks, so it compares no histories
 	if n.learner.fetchThrough <= n.learner.commit {
 		n.learner.fetchThrough = 0
 	}
@@ -85,7 +85,7 @@ func (n *Node) Forget(dropProgress bool) Position {
 // voter also does not need to remember whom it fetched from, because it accepts entries from voters
 // without a prior Fetch.
 func (n *Node) forgetMembers() {
-	n.proposer.admissions.due = false
+	n.proposer.promotions.due = false
 	if n.members.newestEpoch <= n.members.Epoch {
 		n.members.newestEpoch = 0
 	}
@@ -151,8 +151,8 @@ func (n *Node) codeState(c *coder) {
 	n.codeIdentity(c)
 	n.codeLocality(c)
 	n.codeDigests(c)
-	list(c, &n.history.sums, func(s *instanceSum) { c.instance(&s.instance); word(c, &s.sum) })
-	c.Failed = c.Failed || len(n.history.sums)%keptSums != 0
+	list(c, &n.branch.sums, func(s *instanceSum) { c.instance(&s.instance); word(c, &s.sum) })
+	c.Failed = c.Failed || len(n.branch.sums)%keptSums != 0
 	c.ballot(&n.acceptor.promised)
 	c.instance(&n.acceptor.commit)
 	list(c, &n.acceptor.accepted, func(e *acceptedEntry) {
@@ -194,7 +194,7 @@ func (n *Node) codeMembers(c *coder) {
 	if !c.encode {
 		n.cfg.Seats = slices.Concat(n.members.configured, met)
 	}
-	n.codeAdmissions(c)
+	n.codePromotions(c)
 	c.Failed = c.Failed || len(n.learner.peers) != len(n.cfg.Seats)
 	if c.encode || c.Failed {
 		return
@@ -205,14 +205,14 @@ func (n *Node) codeMembers(c *coder) {
 	}
 }
 
-func (n *Node) codeAdmissions(c *coder) {
+func (n *Node) codePromotions(c *coder) {
 	c.string(&n.members.departed.Name)
 	word(c, &n.members.departed.ID)
 	c.bytes(n.members.departed.Incarnation[:])
 	c.instance(&n.members.newestEpoch)
 	c.ballot(&n.members.resumedBallot)
-	c.bool(&n.proposer.admissions.due)
-	c.instance(&n.proposer.admissions.poll.commit)
+	c.bool(&n.proposer.promotions.due)
+	c.instance(&n.proposer.promotions.poll.commit)
 	for k := range n.learner.peers {
 		p := &n.learner.peers[k]
 		c.instance(&p.epoch)
@@ -357,10 +357,10 @@ func (n *Node) codeTimers(c *coder) {
 		&n.election.readiness.readySince, &n.election.lagBackoff.until, &n.learner.lag.since,
 		&n.proposer.handOver.deadline, &n.proposer.handOver.heartbeatAt, &n.proposer.handOver.notBefore, &n.release.resendAt, &n.release.until,
 		&n.lease.grantEnd, &n.lease.quarantineEnd, &n.lease.end, &n.lease.heartbeatAt, &n.lease.stepDownAt, &n.digests.freezeAt, &n.acceptor.damage.askAt, &n.election.undecided.since, &n.acceptor.damage.progressAt, &n.lease.seenMasterUntil, &n.leap.nextAt,
-		&n.members.reportAt, &n.proposer.admissions.since, &n.proposer.admissions.freezeAt, &n.proposer.admissions.poll.since} {
+		&n.members.reportAt, &n.proposer.promotions.since, &n.proposer.promotions.freezeAt, &n.proposer.promotions.poll.since} {
 		word(c, t)
 	}
-	word(c, &n.proposer.admissions.freezes)
+	word(c, &n.proposer.promotions.freezes)
 	word(c, &n.leap.doubled)
 	word(c, &n.election.retryBackoff)
 	word(c, &n.election.lagBackoff.wait)

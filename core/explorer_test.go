@@ -86,7 +86,7 @@ func TestForget_IsNeverMissed(t *testing.T) {
 		}
 		for _, h := range c.hosts {
 			whole, less := h.node.Clone(), h.node.Clone()
-			whole.history.sums = nil // they appear only in Envelope.History, which the explorer omits
+			whole.branch.sums = nil // they appear only in Envelope.Branch, which the explorer omits
 			by := less.Forget(false)
 			same := func(now Time, a, b Input) {
 				x, y := whole.Step(now, a), less.Step(now, b)

@@ -83,7 +83,7 @@ var ErrFunctionsUnknown = errors.New("the new master is still waiting for the vo
 // CheckCall reports whether a call to the named user function may be proposed now. It returns a
 // *CallRefusedError if a recently seen peer lacks the function, ErrFunctionsUnknown if a voter's
 // functions are not yet known, and nil otherwise. It does not check the local node, which is the
-// responsibility of UpdateChecker.Admit.
+// responsibility of UpdateChecker.Validate.
 func (n *Node) CheckCall(function string) (err error) {
 	hash := functionHash(function)
 	for seat := range Seat(len(n.cfg.Seats)) {
@@ -104,7 +104,7 @@ func (n *Node) CheckCall(function string) (err error) {
 func (n *Node) awaitsFunctions(seat Seat, had bool) bool {
 	since := n.now
 	if n.proposer.role == RoleMaster {
-		since = n.proposer.admissions.since
+		since = n.proposer.promotions.since
 	}
 	known := had && since < n.learner.peers[seat].functions.until
 	return !known && n.now < since.Add(n.cfg.LeasePeriod) && slices.Contains(n.identity.otherVoters, seat)

@@ -246,7 +246,7 @@ func (n *Node) onIdentity(env *Envelope, m *Identity) {
 		n.adopt(m.Genesis, m.Adopted)
 	case m.Genesis != nil && n.identity.genesis != nil:
 		if m.Genesis.Cluster != n.identity.genesis.Cluster {
-			n.countRefusal(RefusedHistory)
+			n.countRefusal(RefusedOtherIncarnation)
 			return
 		}
 		if n.fromVoter(env) || n.voter(env.From) == nil {

@@ -283,7 +283,7 @@ func (n *Node) onFetch(env *Envelope, m *Fetch) {
 	reply := n.envelope(env.From, nil)
 	reply.ToInc = env.FromInc
 	feed := Feed{Envelope: reply, From: m.From, Through: through, Commit: n.learner.commit}
-	if h := env.History; h.Commit == m.From-1 && n.sumAt(h.Commit) == 0 {
+	if h := env.Branch; h.Commit == m.From-1 && n.sumAt(h.Commit) == 0 {
 		feed.Previous = h.Sum
 	}
 	n.effects.Feed = append(n.effects.Feed, feed)

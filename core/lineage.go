@@ -102,9 +102,9 @@ func (l Lineage) WellFormed() bool {
 	return true
 }
 
-// History summarizes the chosen entries that a node holds. The zero value conflicts with no other
-// History. See history.go for the way in which nodes use it.
-type History struct {
+// Branch summarizes the chosen entries that a node holds. The zero value conflicts with no other
+// Branch. See branch.go for the way in which nodes use it.
+type Branch struct {
 	Commit Instance // the node's commit index
 	// Sum is the checksum of the value chosen at Commit (see Value.Sum), or 0 if it is unknown.
 	Sum uint32
@@ -112,29 +112,29 @@ type History struct {
 	Lineage Lineage
 }
 
-func (h History) through() Instance { return max(h.Commit, h.Lineage.last()) }
+func (br Branch) through() Instance { return max(br.Commit, br.Lineage.last()) }
 
-// forKind returns the part of h that a message of the given kind carries.
-func (h History) forKind(kind MessageKind) History {
+// forKind returns the part of br that a message of the given kind carries.
+func (br Branch) forKind(kind MessageKind) Branch {
 	if kind == KindAccept || kind == KindAccepted || kind == KindForwardReply || kind.Lane() != LaneConsensus {
-		h.Lineage = h.Lineage.newest(briefLineage)
+		br.Lineage = br.Lineage.newest(briefLineage)
 	}
-	return h
+	return br
 }
 
-// Conflict reports whether h and other prove that different values were chosen for some instance.
+// Conflict reports whether br and other prove that different values were chosen for some instance.
 // from is the first instance that is known to differ. A history never conflicts with its own prefix.
-func (h History) Conflict(other History) (from Instance, conflict bool) {
-	if h.Lineage != other.Lineage {
-		low := max(h.Lineage.first(), other.Lineage.first())
-		high := min(h.through(), other.through())
-		from = min(h.Lineage.firstMissingIn(other.Lineage, low), other.Lineage.firstMissingIn(h.Lineage, low))
+func (br Branch) Conflict(other Branch) (from Instance, conflict bool) {
+	if br.Lineage != other.Lineage {
+		low := max(br.Lineage.first(), other.Lineage.first())
+		high := min(br.through(), other.through())
+		from = min(br.Lineage.firstMissingIn(other.Lineage, low), other.Lineage.firstMissingIn(br.Lineage, low))
 		if from <= high && from != noInstance {
 			return from, true
 		}
 	}
-	if h.Commit == other.Commit && sumsDiffer(h.Sum, other.Sum) {
-		return h.Commit, true
+	if br.Commit == other.Commit && sumsDiffer(br.Sum, other.Sum) {
+		return br.Commit, true
 	}
 	return 0, false
 }
@@ -158,15 +158,15 @@ func (l Lineage) firstMissingIn(other Lineage, low Instance) Instance {
 	return missing
 }
 
-// excludes reports whether h proves that v is not the value chosen at instance i.
-func (h History) excludes(i Instance, v Value) bool {
-	if i == h.Commit && h.Sum != 0 {
-		return h.Sum != v.Sum()
+// excludes reports whether br proves that v is not the value chosen at instance i.
+func (br Branch) excludes(i Instance, v Value) bool {
+	if i == br.Commit && br.Sum != 0 {
+		return br.Sum != v.Sum()
 	}
-	if i < h.Lineage.first() || i > h.through() {
+	if i < br.Lineage.first() || i > br.through() {
 		return false
 	}
-	chosenTag, chosenIsBarrier := h.Lineage.tagAt(i)
+	chosenTag, chosenIsBarrier := br.Lineage.tagAt(i)
 	tag, isBarrier := v.barrierTag()
 	return isBarrier != chosenIsBarrier || isBarrier && tag != chosenTag
 }
@@ -186,13 +186,13 @@ func (v Value) barrierTag() (tag uint32, ok bool) {
 	return binary.LittleEndian.Uint32(v[barrierTagOffset:]), true
 }
 
-func appendHistory(dst []byte, h History) []byte {
-	dst = binary.LittleEndian.AppendUint32(appendUint64(dst, uint64(h.Commit)), h.Sum)
-	return appendString(dst, string(h.Lineage))
+func appendBranch(dst []byte, br Branch) []byte {
+	dst = binary.LittleEndian.AppendUint32(appendUint64(dst, uint64(br.Commit)), br.Sum)
+	return appendString(dst, string(br.Lineage))
 }
 
-func (d *decoder) history() History {
-	return History{Commit: d.instance(), Sum: d.U32(), Lineage: d.lineage()}
+func (d *decoder) branch() Branch {
+	return Branch{Commit: d.instance(), Sum: d.U32(), Lineage: d.lineage()}
 }
 
 func (d *decoder) lineage() Lineage {

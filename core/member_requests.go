@@ -230,7 +230,7 @@ func (n *Node) proposeIfViable(o MemberRequest, m Membership, c Change) Outcome 
 	if reason := n.whyUnviable(c, n.identity.voters); reason != "" {
 		return refusedFor(reason)
 	}
-	p := &n.proposer.admissions.poll
+	p := &n.proposer.promotions.poll
 	if !o.Repeated || p.since == 0 || n.now > p.since.Add(2*n.cfg.LeasePeriod) {
 		*p = poll{n.now, n.learner.commit}
 		n.lease.heartbeatAt = n.now
@@ -339,9 +339,9 @@ type peerConfig struct {
 	seenAt Time // when the peer last reported the hash, or 0 if never
 }
 
-// admitListed starts adding a node that has caught up and is listed as a voter in all configuration
+// promoteListed starts adding a node that has caught up and is listed as a voter in all configuration
 // files. As a side effect, it probes the peers for their current configuration.
-func (n *Node) admitListed() {
+func (n *Node) promoteListed() {
 	if n.members.Joining != "" || n.changingVoters() {
 		return
 	}

@@ -76,8 +76,8 @@ type Envelope struct {
 	// Functions is the set of the sender's user functions. It is sent only with Heartbeat,
 	// HeartbeatReply, Nack and Report messages.
 	Functions FunctionSet
-	// History summarizes the sender's chosen entries.
-	History History
+	// Branch summarizes the sender's chosen entries.
+	Branch Branch
 	// Clock is the sender's wall clock in a Promise or HeartbeatReply, and the master's estimate of
 	// the time in a Renew or ReportReply. Only package replica sets and reads it. It is not encoded
 	// for other messages.
@@ -257,7 +257,7 @@ type (
 	}
 
 	// Report describes the catch-up progress of a node that has no vote, so that the master can
-	// decide when to admit it (see admission.go). A voter also sends a Report when it enters a new
+	// decide when to admit it (see promotion.go). A voter also sends a Report when it enters a new
 	// epoch, and while its address differs from the address recorded in the log.
 	Report struct {
 		Applied Instance

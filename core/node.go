@@ -25,7 +25,7 @@ type Node struct {
 	lease    lease
 	locality locality
 	digests  digestTable
-	history  history
+	branch   branch
 	release  releaseNotice
 	leap     leap
 	space    space
@@ -152,8 +152,8 @@ func (n *Node) onRareInput(in Input) {
 		n.onRebuild()
 	case Mismatch:
 		n.onMismatch(in.Feed)
-	case HoldsMore:
-		n.onHoldsMore(in)
+	case HasExtraUpdates:
+		n.onHasExtraUpdates(in)
 	case Salvaged:
 		n.onSalvaged(in)
 	case Freeze:

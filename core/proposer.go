@@ -36,7 +36,7 @@ type proposer struct {
 	// node is master.
 	progress   []progress
 	handOver   handOver // leadership transfer in progress, if any
-	admissions admissions
+	promotions promotions
 }
 
 // proposal tracks an instance that has been proposed but not yet committed.
@@ -63,16 +63,16 @@ func (p *proposer) check(commit Instance) {
 // returns 0 during a leadership transfer or a change of voters, and while a digest mismatch is
 // unresolved.
 func (n *Node) FreeSlots() int {
-	if !n.admitsValues() {
+	if !n.acceptsValues() {
 		return 0
 	}
 	window := n.proposer.pace.window()
 	return max(0, min(window, int(n.alpha()))-len(n.proposer.inFlight))
 }
 
-// admitsValues reports whether this node is a master that accepts new proposals, regardless of how
+// acceptsValues reports whether this node is a master that accepts new proposals, regardless of how
 // many are in flight.
-func (n *Node) admitsValues() bool {
+func (n *Node) acceptsValues() bool {
 	return n.proposer.role == RoleMaster && n.learner.commit >= n.proposer.barrier && !n.proposer.handOver.active && !n.changingVoters() && n.trusted()
 }
 
@@ -135,7 +135,7 @@ func (n *Node) onFreeze() {
 //
 // The tag keeps two masters from proposing equal values for one instance. After the rollback of a
 // majority, each value may be chosen in another history, and a node whose log ends there would find
-// no conflict between them (see history.go).
+// no conflict between them (see branch.go).
 func (n *Node) proposeFreeze() {
 	serial := uint64(n.nextInstance()) ^ uint64(n.barrierTag())<<32
 	n.proposeControl(CheckpointValue(serial))
@@ -159,7 +159,7 @@ func (n *Node) becomeMaster() {
 	n.proposer.barrier = n.learner.commit + Instance(len(reported)) + 1
 	n.proposer.backlog = append(reported, Entry{Value: BarrierValue(n.proposer.ballot, n.barrierTag())})
 	n.proposer.pace = pace{}
-	n.proposer.admissions = admissions{since: n.now, freezeAt: n.now, due: true}
+	n.proposer.promotions = promotions{since: n.now, freezeAt: n.now, due: true}
 	n.proposer.progress = make([]progress, len(n.cfg.Seats))
 	n.proposer.handOver = handOver{}
 	n.election.readiness = readiness{readySince: Never, failedBallots: n.election.readiness.failedBallots}
@@ -333,7 +333,7 @@ func (n *Node) leaveBallot() {
 	n.proposer.barrier = 0
 	n.proposer.commitNoticeAt = Never
 	n.proposer.bump = ballotBump{}
-	n.proposer.admissions = admissions{}
+	n.proposer.promotions = promotions{}
 	n.endHandOver("this node stopped leading before it could transfer leadership")
 	n.proposer.progress = nil
 	n.proposer.handOver = handOver{}

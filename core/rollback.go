@@ -13,7 +13,7 @@ import (
 // A node cannot detect a rollback by itself. At startup it therefore asks every other voter for the
 // highest ballot and instance that it has acknowledged to that voter, and retries until it gets a
 // response. If its disk holds less than that, its member ID becomes void. The node then continues
-// to replicate without voting until the master assigns it a new ID (see admission.go).
+// to replicate without voting until the master assigns it a new ID (see promotion.go).
 //
 // Delayed responses cannot cause a false alarm. Durable state never regresses, so an intact disk
 // holds everything that the node has ever acknowledged.

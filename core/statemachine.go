@@ -46,10 +46,10 @@ type Binder interface {
 // UpdateChecker examines updates before they enter the log. Its methods do not read the state, and
 // are safe for concurrent use.
 type UpdateChecker interface {
-	// Admit returns an error if an update must not enter the log. It checks the update against
+	// Validate returns an error if an update must not enter the log. It checks the update against
 	// fixed limits and the local user functions. An admitted update must never cause a node to stop
 	// when it is applied, unless that node lacks a user function that the update calls.
-	Admit(update []byte) error
+	Validate(update []byte) error
 	// Grows reports whether an update may need additional disk space. A node that is low on space
 	// rejects such updates but still accepts deletes.
 	Grows(update []byte) bool

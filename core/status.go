@@ -148,10 +148,10 @@ func (n *Node) AcceptsRequests() bool {
 		n.proposer.role == RoleCandidate && n.proposer.ballot == n.members.resumedBallot && n.now < n.usualDeadline()
 }
 
-// RefusedHistory is the key in the result of Node.Refused that counts messages from a peer whose
+// RefusedOtherIncarnation is the key in the result of Node.Refused that counts messages from a peer whose
 // log belongs to a different incarnation of the same cluster. It also counts the messages that a
 // forked node ignores.
-const RefusedHistory = "another history of this cluster"
+const RefusedOtherIncarnation = "another history of this cluster"
 
 // Refused returns the number of rejected inputs from peers, by reason. The caller must not modify
 // the map or use it concurrently with Step.

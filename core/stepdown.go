@@ -138,10 +138,10 @@ func (n *Node) tickMaster() {
 		n.waiveLostDisks()
 		n.contactJoining()
 		n.contactFormerMembers()
-		n.admitListed()
-		n.proposer.admissions.due = true
+		n.promoteListed()
+		n.proposer.promotions.due = true
 	}
-	n.tickAdmissions()
+	n.tickPromotions()
 	if n.now >= n.proposer.commitNoticeAt {
 		n.sendCommitNotice()
 	}

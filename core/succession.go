@@ -26,18 +26,18 @@ import (
 type Obsolete struct {
 	// Successor is the recovered cluster, or zero if the sender has not learned of it since it started.
 	Successor Incarnation
-	// HoldsMore is set if the sender may hold updates that Successor lacks.
-	HoldsMore bool
+	// HasExtraUpdates is set if the sender may hold updates that Successor lacks.
+	HasExtraUpdates bool
 }
 
 // Kind implements Message.
 func (*Obsolete) Kind() MessageKind { return KindObsolete }
 
-// HoldsMore informs an obsolete node that it may hold updates that the given successor lacks. The
+// HasExtraUpdates informs an obsolete node that it may hold updates that the given successor lacks. The
 // node reports this to the members of that cluster.
-type HoldsMore struct{ Successor Incarnation }
+type HasExtraUpdates struct{ Successor Incarnation }
 
-func (HoldsMore) isInput() {}
+func (HasExtraUpdates) isInput() {}
 
 // obsoleteID is the void member ID (see RecordForgotten) that marks an obsolete node. It voids
 // every real ID, so even a binary that does not know of recoveries never votes with this disk.
@@ -51,8 +51,8 @@ func (id MemberID) MarksObsolete() bool { return id == obsoleteID }
 // cluster that this one has replaced.
 const RefusedObsolete = "sender belongs to the cluster before its recovery"
 
-// maxEncounters limits the lists that a node keeps about other clusters.
-const maxEncounters = 2 * MaxMembers
+// maxUnmergedNodes limits the lists that a node keeps about other clusters.
+const maxUnmergedNodes = 2 * MaxMembers
 
 // succession holds this node's information about related clusters. None of it is persisted.
 type succession struct {
@@ -64,13 +64,13 @@ type succession struct {
 	via     Seat
 	viaDisk Incarnation
 	// exceeded lists the successors that may lack updates that this node holds.
-	exceeded   []Incarnation
-	since      Time // when this node became obsolete, or 0 if it started in that state
-	encounters []Encounter
+	exceeded []Incarnation
+	since    Time // when this node became obsolete, or 0 if it started in that state
+	unmerged []UnmergedNode
 }
 
-// Encounter describes a node that holds a history that was not merged into this cluster's.
-type Encounter struct {
+// UnmergedNode describes a node that holds a history that was not merged into this cluster's.
+type UnmergedNode struct {
 	Name    string
 	Cluster Incarnation
 	// Sibling is true if Cluster was recovered separately from one of this cluster's ancestors.
@@ -78,9 +78,9 @@ type Encounter struct {
 	Sibling bool
 }
 
-// Encounters returns the nodes with such a history that have contacted this process, in order. The
+// UnmergedNodes returns the nodes with such a history that have contacted this process, in order. The
 // list only grows, and the caller must not modify it.
-func (n *Node) Encounters() []Encounter { return n.succession.encounters }
+func (n *Node) UnmergedNodes() []UnmergedNode { return n.succession.unmerged }
 
 // Obsolete reports whether this node's cluster has been replaced by a recovered one. The result
 // never changes back to false for the same log.
@@ -112,7 +112,7 @@ func (n *Node) Notice() *Obsolete {
 		return nil
 	}
 	s := &n.succession
-	return &Obsolete{Successor: s.cluster, HoldsMore: slices.Contains(s.exceeded, s.cluster)}
+	return &Obsolete{Successor: s.cluster, HasExtraUpdates: slices.Contains(s.exceeded, s.cluster)}
 }
 
 // handleSuccession processes the messages that concern a recovery, and all messages to an obsolete
@@ -142,8 +142,8 @@ func (n *Node) onAncestorMessage(env *Envelope) {
 	switch {
 	case !isNotice:
 		n.sendGenesis(env)
-	case m.HoldsMore && (m.Successor == n.Cluster() || n.identity.genesis.Ancestor(m.Successor) != nil):
-		n.noteEncounter(Encounter{Name: n.NameOf(env.From), Cluster: env.Cluster})
+	case m.HasExtraUpdates && (m.Successor == n.Cluster() || n.identity.genesis.Ancestor(m.Successor) != nil):
+		n.noteUnmergedNode(UnmergedNode{Name: n.NameOf(env.From), Cluster: env.Cluster})
 	}
 }
 
@@ -176,7 +176,7 @@ func (n *Node) noteRecovery(env *Envelope) {
 			s.genesis = m.Genesis
 			s.via = env.From
 			s.viaDisk = env.FromInc
-		case n.isSibling(m.Genesis) && n.noteEncounter(Encounter{Name: n.NameOf(env.From), Cluster: m.Genesis.Cluster, Sibling: true}):
+		case n.isSibling(m.Genesis) && n.noteUnmergedNode(UnmergedNode{Name: n.NameOf(env.From), Cluster: m.Genesis.Cluster, Sibling: true}):
 			n.sendGenesis(env) // the sender must report the encounter too
 		}
 	default:
@@ -191,13 +191,13 @@ func (n *Node) isSibling(g *Genesis) bool {
 		slices.ContainsFunc(g.Ancestors, func(a Ancestor) bool { return own.Ancestor(a.Cluster) != nil })
 }
 
-// noteEncounter records e and reports whether it is new.
-func (n *Node) noteEncounter(e Encounter) bool {
+// noteUnmergedNode records e and reports whether it is new.
+func (n *Node) noteUnmergedNode(e UnmergedNode) bool {
 	s := &n.succession
-	if slices.Contains(s.encounters, e) || len(s.encounters) >= maxEncounters {
+	if slices.Contains(s.unmerged, e) || len(s.unmerged) >= maxUnmergedNodes {
 		return false
 	}
-	s.encounters = append(slices.Clip(s.encounters), e)
+	s.unmerged = append(slices.Clip(s.unmerged), e)
 	return true
 }
 
@@ -218,8 +218,8 @@ func (n *Node) becomeObsolete() {
 	n.identity.probeAt = n.now
 }
 
-func (n *Node) onHoldsMore(in HoldsMore) {
-	if s := &n.succession; len(s.exceeded) < maxEncounters {
+func (n *Node) onHasExtraUpdates(in HasExtraUpdates) {
+	if s := &n.succession; len(s.exceeded) < maxUnmergedNodes {
 		s.exceeded = append(slices.Clip(s.exceeded), in.Successor)
 	}
 	n.identity.probeAt = n.now

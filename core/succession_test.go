@@ -139,10 +139,10 @@ func TestRecovery_AServingOldMasterStopsAtOnce(t *testing.T) {
 	require.Equal(t, survivor.node.Cluster(), g.Cluster)
 	require.Equal(t, old.node.Cluster(), a.Cluster)
 	c.run(testLease)
-	require.Empty(t, survivor.node.Encounters())
-	c.step(old, HoldsMore{g.Cluster})
+	require.Empty(t, survivor.node.UnmergedNodes())
+	c.step(old, HasExtraUpdates{g.Cluster})
 	c.run(testLease)
-	require.Equal(t, []Encounter{{Name: old.name(), Cluster: a.Cluster}}, survivor.node.Encounters())
+	require.Equal(t, []UnmergedNode{{Name: old.name(), Cluster: a.Cluster}}, survivor.node.UnmergedNodes())
 }
 
 func TestRecovery_AnOldMajorityWaitsForASlowSurvivor(t *testing.T) {
@@ -196,8 +196,8 @@ func TestRecovery_TwoSuccessorsStayApartAndBothReportIt(t *testing.T) {
 	c.run(testLease)
 	c.recoverOn(b, false)
 	c.run(3 * testLease)
-	require.Equal(t, []Encounter{{"b", b.node.Cluster(), true}}, a.node.Encounters())
-	require.Equal(t, []Encounter{{"a", a.node.Cluster(), true}}, b.node.Encounters())
+	require.Equal(t, []UnmergedNode{{"b", b.node.Cluster(), true}}, a.node.UnmergedNodes())
+	require.Equal(t, []UnmergedNode{{"a", a.node.Cluster(), true}}, b.node.UnmergedNodes())
 	for _, h := range c.hosts {
 		require.Greater(t, h.node.LeaseEnd(), c.now)
 		require.Len(t, h.node.Membership().Voters, 1)
@@ -248,7 +248,7 @@ func TestAncestor_ConflictsOnlyWithOtherChosenBarriers(t *testing.T) {
 	kept := Lineage("").with(1, 7).with(4, 8)
 	a := (&Recovery{Genesis: soloGenesis(), Through: 6, Tail: []Value{noop}}).ancestor(kept.with(6, 9))
 	for lineage, want := range map[Lineage]bool{kept: false, kept.with(6, 1): false, kept.with(5, 1): true, Lineage("").with(1, 7): true} {
-		_, conflict := History{Commit: 6, Lineage: lineage}.Conflict(a.History)
+		_, conflict := Branch{Commit: 6, Lineage: lineage}.Conflict(a.Branch)
 		require.Equal(t, want, conflict)
 	}
 }

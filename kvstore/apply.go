@@ -254,9 +254,9 @@ func (s *Store) Applied() core.Instance { return s.applied }
 // during Apply.
 func (s *Store) Chain() Chain { return s.chain.value }
 
-// History returns the changes made by the most recent instances. It may include instances that the
+// ChangeFeed returns the changes made by the most recent instances. It may include instances that the
 // node has not yet published to readers. It is safe to call from any goroutine.
-func (s *Store) History() *changefeed.History { return s.changes.History() }
+func (s *Store) ChangeFeed() *changefeed.Feed { return s.changes.ChangeFeed() }
 
 // LogState implements core.Applier.
 func (s *Store) LogState() core.LogState { return s.log }

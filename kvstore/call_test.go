@@ -84,7 +84,7 @@ func testCall_TheBoundIsExact(t *testing.T, create func(Options) *Store) {
 func TestCall_AMissingFunctionStopsTheStore(t *testing.T) {
 	s, u := New(Options{}), seq(set("a", "1"), seq(command.UserFunction{Name: "f"}))
 	notFound := failed(command.CodeBadInput, `User function "f" could not be found`)
-	require.Equal(t, &command.Error{Code: notFound.Code, Message: notFound.Message}, s.Admit(command.Encode(u)))
+	require.Equal(t, &command.Error{Code: notFound.Code, Message: notFound.Message}, s.Validate(command.Encode(u)))
 	applySets(s, "b")
 	_, err := core.ApplyValue(s, 2, updatesValue(u), false)
 	require.EqualError(t, err, `instance 2 of the log calls user function "f", which this binary lacks: start a binary that has it`)

@@ -49,7 +49,7 @@ func TestClock_ARebirthLowersATimeInTheFuture(t *testing.T) {
 	for _, c := range []struct{ now, want core.WallTime }{{logTime - 1, logTime - 1}, {logTime + 1, logTime}, {0, logTime}} {
 		d := simdisk.NewMem(0)
 		s := checkpointedWithClock(d)
-		require.NoError(t, s.Reborn(Rebirth{Owner: ownIncarnation, Setting: []byte{}, Revision: 1, Now: c.now}))
+		require.NoError(t, s.Rebind(RebindOptions{Owner: ownIncarnation, Setting: []byte{}, Revision: 1, Now: c.now}))
 		require.NoError(t, s.Close())
 		require.Equal(t, core.LogClock{Time: c.want, Elapsed: time.Second + time.Minute},
 			onDisk(d, Options{}).LogState().Clock)

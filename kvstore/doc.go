@@ -97,7 +97,7 @@
 // # Reading order
 //
 //   - The store: store.go, bind.go (association with a log directory).
-//   - Writes: admit.go, apply.go, readahead.go, txn.go (atomicity), execute.go (each kind of update),
+//   - Writes: validate.go, apply.go, readahead.go, txn.go (atomicity), execute.go (each kind of update),
 //     call.go (user functions), pending.go (results), observe.go (effects during a replay).
 //   - Memtables: entry.go, arena.go, memtable.go, mutable.go, base.go (the immutable memtable over
 //     the tree), rangesums.go.

@@ -20,7 +20,7 @@ func TestAdmit_ValidatesEtcdRequests(t *testing.T) {
 		"put without a key":      mvcc.Put{},
 		"grant in a transaction": mvcc.Txn{Then: []mvcc.Request{mvcc.Grant{}}},
 	} {
-		require.Error(t, s.Admit(command.Encode(envelope(request))), name)
+		require.Error(t, s.Validate(command.Encode(envelope(request))), name)
 	}
 }
 

@@ -22,7 +22,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// FuzzStateMachine runs sequences of commands with extreme values through Admit and Apply, for both
+// FuzzStateMachine runs sequences of commands with extreme values through Validate and Apply, for both
 // key spaces. No sequence may stop a store, make the etcd key space inconsistent, or make a store
 // that checkpoints and restarts differ from one that does neither.
 //
@@ -75,7 +75,7 @@ func newFuzzedMachine(t *testing.T, seed uint64) *fuzzedMachine {
 	m.opts.CheckpointEntries = oneOf[uint64](m.rng, 5, 50, 1000)
 	m.opts.CheckpointBytes = 1 << 20
 	m.opts.Cache = tree.NewCache(1 << 20)
-	m.opts.HistoryBytes = 1 << 16
+	m.opts.ChangeFeedBytes = 1 << 16
 	m.opts.Revisions = lessor.Retention{Age: oneOf(m.rng, time.Second, time.Hour), Bytes: oneOf[int64](m.rng, 1, 1<<20)}
 	m.memory = New(m.opts)
 	m.durable = onDisk(m.disk, m.opts)
@@ -232,7 +232,7 @@ func (m *fuzzedMachine) submit(updates ...command.Update) {
 			user = oneOf(m.rng, "alice", "bob", command.Anonymous)
 		}
 		encoded := command.Encode(command.UpdateAs{User: user, Update: u})
-		if m.memory.Admit(encoded) == nil {
+		if m.memory.Validate(encoded) == nil {
 			m.memory.Grows(encoded)
 			batch = append(batch, encoded)
 		}

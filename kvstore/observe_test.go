@@ -174,7 +174,7 @@ func TestObserve_DeniedAndFencedUpdatesHaveNoEffects(t *testing.T) {
 
 func TestObserve_LosesNothingOfAnUpdateThatExceedsTheChangeFeed(t *testing.T) {
 	eachKind(t, func(t *testing.T, create func(Options) *Store) {
-		s := create(Options{HistoryBytes: 1000})
+		s := create(Options{ChangeFeedBytes: 1000})
 		var steps []command.Update
 		for n := range 3000 {
 			steps = append(steps, set(fmt.Sprintf("user/%04d", n), "value"))

@@ -194,7 +194,7 @@ func (s *Store) Replay() (core.Replacement, error) {
 	to, err := s.newTarget()
 	r := &logReplay{opts: s.opts, owner: s.owner.incarnation, target: to}
 	r.opts.Path += replaySuffix
-	r.opts.HistoryBytes = tree.PageSize // the private Store has no watchers
+	r.opts.ChangeFeedBytes = tree.PageSize // the private Store has no watchers
 	return r, err
 }
 

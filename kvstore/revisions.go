@@ -105,9 +105,9 @@ func summaryOf(r *mvcc.Result) command.Result {
 // LeaderTasks implements core.StateMachine. The concrete type of the result is *lessor.Lessor.
 func (s *Store) LeaderTasks() core.LeaderTasks { return s.lessor }
 
-// admitFeatureUpdate validates a client's FeatureUpdate. It rejects unknown features, malformed
+// validateFeatureUpdate validates a client's FeatureUpdate. It rejects unknown features, malformed
 // MVCC requests, requests that only the master may propose, and attempts to set the lease clock.
-func admitFeatureUpdate(u command.FeatureUpdate) error {
+func validateFeatureUpdate(u command.FeatureUpdate) error {
 	envelope, isMVCC := u.(command.MVCCUpdate)
 	if !isMVCC {
 		return command.CheckFeature(u.(command.EnableFeature).Name)

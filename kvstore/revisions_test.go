@@ -170,7 +170,7 @@ func TestFeature_IsOffUntilEnabledAndKeepsTheKeySpacesApart(t *testing.T) {
 		require.Empty(t, before.Query(command.ListFeatures{}).Keys)
 		require.Equal(t, []string{"revisions"}, view(s).Query(command.ListFeatures{}).Keys)
 		require.Zero(t, keyCount(view(s)))
-		require.Equal(t, s.Applied(), s.History().Through)
+		require.Equal(t, s.Applied(), s.ChangeFeed().Through)
 		applyValue(s, updatesValue(command.DeletePrefix{}))
 		require.Len(t, mvcc.Query(view(s).MVCC(), mvcc.Range{Span: mvcc.Span{Key: "k"}}, 1000).Entries, 1)
 		settle(s)
@@ -188,9 +188,9 @@ func TestAdmit_RejectsMasterOnlyUpdatesFromClients(t *testing.T) {
 		command.UpdateAs{User: "u", Update: command.MVCCUpdate{Request: mvcc.Encode(mvcc.Put{Key: "k"}), Ballot: "\xff"}},
 		command.MVCCUpdate{Request: []byte("junk")}, command.EnableFeature{Name: "other"},
 	} {
-		require.Error(t, s.Admit(command.Encode(u)), "%+v", u)
+		require.Error(t, s.Validate(command.Encode(u)), "%+v", u)
 	}
-	require.NoError(t, s.Admit(command.Encode(envelope(mvcc.Grant{TTL: 5}))))
+	require.NoError(t, s.Validate(command.Encode(envelope(mvcc.Grant{TTL: 5}))))
 	require.True(t, s.Grows(command.Encode(command.UpdateAs{User: "u", Update: envelope(mvcc.Put{Key: "k"})})))
 	require.False(t, s.Grows(command.Encode(envelope(mvcc.Compact{Revision: 2}))))
 }

@@ -188,8 +188,8 @@ func (s *Store) MendMVCC() (orphans []string, err error) {
 	return orphans, err
 }
 
-// Rebirth describes how a store continues in a new cluster.
-type Rebirth struct {
+// RebindOptions describes how a store continues in a new cluster.
+type RebindOptions struct {
 	Owner    core.Incarnation // incarnation of the new log
 	Setting  []byte           // encoded core.Setting of the new cluster
 	Revision int64            // see mvcc.Leap and Store.RevisionFloor
@@ -219,9 +219,9 @@ func (s *Store) HighestRound() (uint64, error) {
 	return max(s.log.Fence.Round, lessor.RoundOf(string(ballot))), r.Err()
 }
 
-// Reborn durably binds the store to the log of a new cluster. The store must come from Open and
+// Rebind durably binds the store to the log of a new cluster. The store must come from Open and
 // must not be in use by a node.
-func (s *Store) Reborn(r Rebirth) error {
+func (s *Store) Rebind(r RebindOptions) error {
 	if err := s.FinishCheckpoint(); err != nil {
 		return err
 	}

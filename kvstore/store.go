@@ -23,9 +23,9 @@ const (
 	DefaultCheckpointBytes   = 128 << 20
 )
 
-// DefaultHistoryBytes is the default size of the buffer of recent changes that is kept for
+// DefaultChangeFeedBytes is the default size of the buffer of recent changes that is kept for
 // watchers.
-const DefaultHistoryBytes = 32 << 20
+const DefaultChangeFeedBytes = 32 << 20
 
 // Options configures a Store. The options cannot change after the Store is created.
 //
@@ -57,9 +57,9 @@ type Options struct {
 	// SlicePages is the approximate number of pages that a checkpoint writes in one step
 	// (core.Slice). Zero means 256.
 	SlicePages int
-	// HistoryBytes limits the size of the recent changes that are kept for watchers. Zero selects
-	// DefaultHistoryBytes.
-	HistoryBytes int
+	// ChangeFeedBytes limits the size of the recent changes that are kept for watchers. Zero selects
+	// DefaultChangeFeedBytes.
+	ChangeFeedBytes int
 	// Revisions specifies how much MVCC history is retained while this node is master.
 	Revisions lessor.Retention
 	// EnableRevisions makes this node enable the MVCC store when it is master.
@@ -84,7 +84,7 @@ func (o *Options) setDefaults() {
 	}
 	o.CheckpointEntries = cmp.Or(o.CheckpointEntries, DefaultCheckpointEntries)
 	o.CheckpointBytes = cmp.Or(o.CheckpointBytes, DefaultCheckpointBytes)
-	o.HistoryBytes = cmp.Or(o.HistoryBytes, DefaultHistoryBytes)
+	o.ChangeFeedBytes = cmp.Or(o.ChangeFeedBytes, DefaultChangeFeedBytes)
 	o.MemtablesPerPoint = max(o.MemtablesPerPoint, 1)
 }
 
@@ -173,7 +173,7 @@ func New(opts Options) *Store {
 }
 
 func newStore(opts Options) *Store {
-	s := &Store{opts: opts, chain: newChainHasher(), changes: changefeed.NewRecorder(opts.HistoryBytes)}
+	s := &Store{opts: opts, chain: newChainHasher(), changes: changefeed.NewRecorder(opts.ChangeFeedBytes)}
 	s.lessor = lessor.New(opts.Revisions, func() uint64 { return s.fingerprints.of(s.Policy()) })
 	s.lessor.AddInitialAdmin(opts.InitialAdmin)
 	if opts.EnableRevisions {

@@ -229,8 +229,8 @@ func TestAdmit(t *testing.T) {
 		return command.None, nil
 	})
 	s := New(opts)
-	require.NoError(t, s.Admit(command.Encode(set("k", "123456789"))))
-	require.NoError(t, s.Admit(command.Encode(command.UserFunction{Name: "known"})))
+	require.NoError(t, s.Validate(command.Encode(set("k", "123456789"))))
+	require.NoError(t, s.Validate(command.Encode(command.UserFunction{Name: "known"})))
 	cases := []struct {
 		update []byte
 		code   command.Code
@@ -243,7 +243,7 @@ func TestAdmit(t *testing.T) {
 	}
 	for _, c := range cases {
 		var refused *command.Error
-		require.ErrorAs(t, s.Admit(c.update), &refused)
+		require.ErrorAs(t, s.Validate(c.update), &refused)
 		require.Equal(t, c.code, refused.Code)
 		require.Contains(t, refused.Message, c.text)
 	}

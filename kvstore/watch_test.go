@@ -35,7 +35,7 @@ func watchStore(s *Store, prefix string) *watched {
 
 // next returns the batches of one message.
 func (w *watched) next(t *testing.T, maxBytes int) (batches []watch.Batch, more bool) {
-	w.index.Advance(w.History(), w.Applied())
+	w.index.Advance(w.ChangeFeed(), w.Applied())
 	message, more, err := w.cursor.Next(w, w.index.Poll(w.subscription), maxBytes)
 	require.NoError(t, err)
 	batches, err = w.receiver.Receive(message)
@@ -84,7 +84,7 @@ func TestHistory_AWatchersCopyIsExact(t *testing.T) {
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		prefix, maxBytes := []string{"", "a", "bx"}[seed%3], 1<<rng.IntN(9)
-		w := watchStore(onDisk(simdisk.NewMem(0), Options{HistoryBytes: 300 << rng.IntN(8)}), prefix)
+		w := watchStore(onDisk(simdisk.NewMem(0), Options{ChangeFeedBytes: 300 << rng.IntN(8)}), prefix)
 		var copied watch.Copy
 		states := map[core.Instance]map[string][]byte{0: {}}
 		take := func() bool {

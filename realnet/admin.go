@@ -114,10 +114,10 @@ func (s *Server) ChangeMembers(o core.MemberRequest, done func(error)) {
 	s.submitAdmin(done, func(r *replica.Replica, now core.Time, tag any) { r.ChangeMembers(now, o, tag) })
 }
 
-// AdmitNodes accepts connections from the given nodes as if the Config listed them as learners.
+// AllowNodes accepts connections from the given nodes as if the Config listed them as learners.
 // This allows a script to add a node to the configuration file and start it immediately. Nodes that
 // the Config already lists are ignored, and each call replaces the list from the previous call.
-func (s *Server) AdmitNodes(nodes peer.Nodes) error {
+func (s *Server) AllowNodes(nodes peer.Nodes) error {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n peer.Node) bool { return s.cfg.Nodes.Find(n.Name) != nil })
 	return s.host.Do(func(r *replica.Replica, now core.Time) {
 		for _, n := range nodes {

@@ -23,15 +23,15 @@ import (
 // replica.ErrBusy if the mailbox is full and host.ErrStopped if the server has stopped.
 func (s *Server) Submit(calls []*native.Call) error { return host.Submit(s.host, calls) }
 
-// Admit validates an update on the calling goroutine. It returns an error if the update can never
+// Validate validates an update on the calling goroutine. It returns an error if the update can never
 // be executed.
-func (s *Server) Admit(update []byte) error { return s.replica.Admit(update) }
+func (s *Server) Validate(update []byte) error { return s.replica.Validate(update) }
 
 // Reads returns the ReadView through which any goroutine can read the published state.
 func (s *Server) Reads() *replica.ReadView { return s.replica.Reads() }
 
-// History returns the change feed of recently applied instances.
-func (s *Server) History() *changefeed.History { return s.store.History() }
+// ChangeFeed returns the change feed of recently applied instances.
+func (s *Server) ChangeFeed() *changefeed.Feed { return s.store.ChangeFeed() }
 
 // Clock returns the current time on the monotonic clock that is used for leases.
 func (s *Server) Clock() core.Time { return s.cfg.Environment.Clock() }

@@ -93,7 +93,7 @@ const (
 // store, if the disk and one peer are slow.
 func replicationMemory(divisor int) int64 {
 	l := guard.Limits{MemoryDivisor: divisor}
-	store := (2*kvstore.DefaultCheckpointBytes + kvstore.DefaultHistoryBytes) / divisor // two memtables and the change feed
+	store := (2*kvstore.DefaultCheckpointBytes + kvstore.DefaultChangeFeedBytes) / divisor // two memtables and the change feed
 	log := l.Scale(tlog.DefaultCacheBytes) + l.Scale(replica.MaxUnwrittenBytes)
 	// Entries fill the send queue of a master, or the mailbox of a follower.
 	peers := l.Scale(max(guard.DefaultPeerQueue, guard.DefaultMailboxBytes))

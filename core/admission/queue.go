@@ -52,7 +52,7 @@ type Entry[T any] struct {
 	Value T
 
 	cost         int64
-	lane         *flow[T] // nil once the entry has left the queue
+	leaf         *flow[T] // nil once the entry has left the queue
 	prev, next   *Entry[T]
 	older, newer *Entry[T]
 }
@@ -101,14 +101,14 @@ func (e *Entry[T]) Newer() *Entry[T] { return e.newer }
 // Push appends a value to its lane. The cost must be positive, and is charged when the entry is
 // taken.
 func (q *Queue[T]) Push(p Path, cost int64, value T) *Entry[T] {
-	lane := q.lane(p)
-	e := &Entry[T]{Value: value, cost: cost, lane: lane, prev: lane.tail, older: q.newest}
-	if lane.tail != nil {
-		lane.tail.next = e
+	leaf := q.leaf(p)
+	e := &Entry[T]{Value: value, cost: cost, leaf: leaf, prev: leaf.tail, older: q.newest}
+	if leaf.tail != nil {
+		leaf.tail.next = e
 	} else {
-		lane.head = e
+		leaf.head = e
 	}
-	lane.tail = e
+	leaf.tail = e
 	if q.newest != nil {
 		q.newest.newer = e
 	} else {
@@ -117,7 +117,7 @@ func (q *Queue[T]) Push(p Path, cost int64, value T) *Entry[T] {
 	q.newest = e
 	q.size++
 	q.turns++
-	for f := lane; f.parent != nil && f.index < 0; f = f.parent {
+	for f := leaf; f.parent != nil && f.index < 0; f = f.parent {
 		f.start = max(f.start, f.parent.clock)
 		f.order = q.turns
 		heap.Push(&f.parent.active, f)
@@ -159,7 +159,7 @@ func (f *flow[T]) first(skip func(T) Skip, level Skip) (found *Entry[T], verdict
 // Take removes an entry that is being served, and charges its cost.
 func (q *Queue[T]) Take(e *Entry[T]) {
 	q.turns++
-	for f := e.lane; f.parent != nil; f = f.parent {
+	for f := e.leaf; f.parent != nil; f = f.parent {
 		p := f.parent
 		p.clock = max(p.clock, f.start)
 		if !f.served {
@@ -175,16 +175,16 @@ func (q *Queue[T]) Take(e *Entry[T]) {
 
 // Remove removes an entry without charging for it.
 func (q *Queue[T]) Remove(e *Entry[T]) {
-	lane := e.lane
+	leaf := e.leaf
 	if e.prev != nil {
 		e.prev.next = e.next
 	} else {
-		lane.head = e.next
+		leaf.head = e.next
 	}
 	if e.next != nil {
 		e.next.prev = e.prev
 	} else {
-		lane.tail = e.prev
+		leaf.tail = e.prev
 	}
 	if e.older != nil {
 		e.older.newer = e.newer
@@ -198,8 +198,8 @@ func (q *Queue[T]) Remove(e *Entry[T]) {
 	}
 	*e = Entry[T]{Value: e.Value}
 	q.size--
-	heap.Fix(&lane.parent.active, lane.index) // the lane may have a new head
-	for f := lane; f.parent != nil && f.head == nil && len(f.active) == 0; f = f.parent {
+	heap.Fix(&leaf.parent.active, leaf.index) // the lane may have a new head
+	for f := leaf; f.parent != nil && f.head == nil && len(f.active) == 0; f = f.parent {
 		heap.Remove(&f.parent.active, f.index)
 	}
 }
@@ -207,7 +207,7 @@ func (q *Queue[T]) Remove(e *Entry[T]) {
 // Charge adds a cost that was measured after a request had been served. It delays the next turn of
 // the connection, its class and its client.
 func (q *Queue[T]) Charge(p Path, cost int64) {
-	for f := q.lane(p); f.parent != nil; f = f.parent {
+	for f := q.leaf(p); f.parent != nil; f = f.parent {
 		parent := f.parent
 		if len(parent.active) == 0 {
 			// No request is waiting, so the earlier work of this flow has caused no delay.
@@ -222,7 +222,7 @@ func (q *Queue[T]) Charge(p Path, cost int64) {
 	}
 }
 
-func (q *Queue[T]) lane(p Path) *flow[T] {
+func (q *Queue[T]) leaf(p Path) *flow[T] {
 	client := q.root.child(flowKey{name: p.Client})
 	class := client.child(flowKey{id: uint64(p.Class)})
 	return class.child(flowKey{id: p.Conn})

@@ -46,7 +46,7 @@ type Scheduler[T any] struct {
 	waiting  Queue[waitingUpdate[T]]
 	total    Backlog
 	backlogs map[string]Backlog     // by client, only for clients with waiting updates
-	ordered  map[uint64]orderedLane // by connection, only while it has waiting updates
+	ordered  map[uint64]orderedConn // by connection, only while it has waiting updates
 	costly   map[string]bool
 }
 
@@ -82,8 +82,8 @@ type waitingUpdate[T any] struct {
 	value T
 }
 
-// orderedLane keeps the waiting updates of an ordered connection in one class, and thus in order.
-type orderedLane struct {
+// orderedConn keeps the waiting updates of an ordered connection in one class, and thus in order.
+type orderedConn struct {
 	class   Class
 	updates int
 }
@@ -199,12 +199,12 @@ func (s *Scheduler[T]) addMaxWork(client string, work int64) {
 func (s *Scheduler[T]) Push(u Update, value T) {
 	if s.backlogs == nil {
 		s.backlogs = map[string]Backlog{}
-		s.ordered = map[uint64]orderedLane{}
+		s.ordered = map[uint64]orderedConn{}
 	}
 	w := waitingUpdate[T]{Update: u, class: u.class(), value: value}
 	if u.Ordered {
-		if lane, busy := s.ordered[u.Conn]; busy {
-			w.class = lane.class
+		if conn, busy := s.ordered[u.Conn]; busy {
+			w.class = conn.class
 		}
 	}
 	s.count(&w, 1)
@@ -226,9 +226,9 @@ func (s *Scheduler[T]) count(w *waitingUpdate[T], sign int) {
 	if !w.Ordered {
 		return
 	}
-	lane := orderedLane{class: w.class, updates: s.ordered[w.Conn].updates + sign}
-	if lane.updates > 0 {
-		s.ordered[w.Conn] = lane
+	conn := orderedConn{class: w.class, updates: s.ordered[w.Conn].updates + sign}
+	if conn.updates > 0 {
+		s.ordered[w.Conn] = conn
 	} else {
 		delete(s.ordered, w.Conn)
 	}

@@ -110,7 +110,7 @@ func (a *archiving) tick(now core.Time) {
 	}
 	a.view = core.ArchiveView{Node: a.r.cfg.nodeName(), Role: a.role(), Ballot: a.r.node.Ballot(),
 		LeaseEnd: a.r.node.LeaseEnd(), Genesis: a.r.node.Genesis(), Marker: a.r.node.Setting().Archive,
-		History: a.r.node.History(), Last: a.r.node.Last(), Applied: a.r.applier.applied, Clock: a.clock}
+		Branch: a.r.node.Branch(), Last: a.r.node.Last(), Applied: a.r.applier.applied, Clock: a.clock}
 	a.wake = a.r.cfg.Archiver.Tick(now, a, &a.view)
 	if a.draining && !a.r.cfg.Archiver.Draining() && !a.r.Reopening() {
 		a.draining = false
@@ -137,9 +137,9 @@ func (a *archiving) describe(now core.Time, s *Status) {
 	}
 }
 
-func (a *archiving) StartJob(lane core.ArchiveLane, run func(), finish func(core.Time)) {
+func (a *archiving) StartJob(worker core.ArchiveWorker, run func(), finish func(core.Time)) {
 	kind := JobArchive
-	if lane == core.BulkLane {
+	if worker == core.BulkWorker {
 		kind = JobBackup
 	}
 	a.startSideJob(kind, run, finish)

@@ -51,7 +51,7 @@ type chunkWindow struct {
 type chunkSlot struct {
 	requestedAt core.Time           // time of the first request that included the chunk, or 0
 	chunk       *core.SnapshotChunk // nil until it arrives
-	history     core.History        // history of the sender
+	branch      core.Branch         // history of the sender
 }
 
 func (w *chunkWindow) next() uint64 { return w.taken + 1 }
@@ -312,7 +312,7 @@ func (in *installer) onSnapshotChunk(now core.Time, env core.Envelope) {
 		w.adapt(now.Sub(s.requestedAt) <= in.firstChunkWait()/4)
 	}
 	s.chunk = m
-	s.history = env.History
+	s.branch = env.Branch
 	in.takeChunk(now)
 }
 
@@ -336,7 +336,7 @@ func (in *installer) takeChunk(now core.Time) {
 	if m.Instance != in.incoming.Instance() || m.Begin != begin || m.After != keySum(after) {
 		return // stale response to an earlier request
 	}
-	in.history = s.history
+	in.branch = s.branch
 	*s = chunkSlot{}
 	in.window.taken++
 	in.referral = min(in.referral, referralUsed)

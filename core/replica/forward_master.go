@@ -164,7 +164,7 @@ func demandOf(m *core.Forward, k int) (demand core.Demand) {
 // differ, and queues the update.
 func (t *sessions) enqueue(req Request) error {
 	if req.session.origin.seat != t.r.cfg.Core.Self {
-		req.Err = t.r.sm.Admit(req.Update)
+		req.Err = t.r.sm.Validate(req.Update)
 	}
 	return t.r.proposer.enqueue(req)
 }

@@ -37,7 +37,7 @@ type installer struct {
 	// incoming holds the snapshot chunks imported so far. It is nil if the file is built from the
 	// node's own data.
 	incoming core.Import
-	history  core.History // history of the node that sent the latest chunk
+	branch   core.Branch // history of the node that sent the latest chunk
 	// awaitingChunk is true while a chunk request is outstanding. This is possible only in the
 	// fetching phase and never while an import job is running.
 	awaitingChunk  bool
@@ -286,7 +286,7 @@ func (in *installer) startInstall(now core.Time) {
 		in.abandon(now, "the node caught up from the log before the snapshot was complete")
 		return
 	}
-	if _, conflict := in.r.node.History().Conflict(in.history); conflict && in.incoming != nil {
+	if _, conflict := in.r.node.Branch().Conflict(in.branch); conflict && in.incoming != nil {
 		in.abortImport()
 		in.abandon(now, "the node committed entries of a different history while it fetched the snapshot")
 		return

@@ -111,7 +111,7 @@ func (j *journal) ReadAhead([]core.Entry) int { return 1 }
 // an update that begins with "heavy" is the most that causes no pause.
 func (j *journal) Work() []core.UpdateWork { return j.work }
 
-func (j *journal) Admit(u []byte) error {
+func (j *journal) Validate(u []byte) error {
 	if len(u) == 0 {
 		return fmt.Errorf("empty update")
 	}

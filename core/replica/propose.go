@@ -13,7 +13,7 @@ import (
 // not be modified afterwards.
 type Request struct {
 	Update []byte
-	Err    error // validation error that Admit returned for Update, or nil
+	Err    error // validation error that Validate returned for Update, or nil
 	Tag    any
 	// NeedsVersion is the minimum cluster protocol version required to execute Update.
 	NeedsVersion byte
@@ -29,9 +29,9 @@ type Request struct {
 	sequence uint64
 }
 
-// Admit validates an update. It is safe for concurrent use and should not be called on the
+// Validate validates an update. It is safe for concurrent use and should not be called on the
 // goroutine that owns the Replica, because validating a large update could delay lease renewal.
-func (r *Replica) Admit(update []byte) error { return r.sm.Admit(update) }
+func (r *Replica) Validate(update []byte) error { return r.sm.Validate(update) }
 
 // proposal is a proposed batch of updates whose clients are waiting for responses.
 type proposal struct {

@@ -20,7 +20,7 @@ type waitingRead struct {
 type waitingReads []waitingRead
 
 // stamp sets the arrival time of the reads that arrived since the last Flush.
-func (w waitingReads) stamp(now core.Time) {
+func (w waitingReads) setArrival(now core.Time) {
 	for k := len(w) - 1; k >= 0 && w[k].since == 0; k-- {
 		w[k].since = now
 	}
@@ -165,7 +165,7 @@ func (a *applier) renewView() {
 // failLate fails the reads that have waited for longer than the request timeout.
 func (d *reader) failLate(now core.Time) {
 	for _, reads := range d.queues() {
-		reads.stamp(now)
+		reads.setArrival(now)
 	}
 	if now < d.due(now) {
 		return

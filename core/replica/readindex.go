@@ -60,7 +60,7 @@ func (r *Replica) traceRead(action core.Action, process, number uint64, index co
 // tick requests a read index for the waiting reads and, on the master, responds to such
 // requests.
 func (x *indexReads) tick(now core.Time) {
-	x.asking.stamp(now)
+	x.asking.setArrival(now)
 	if now >= x.askDue() {
 		x.asked++
 		x.master = x.r.destination()

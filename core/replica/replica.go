@@ -10,7 +10,7 @@ import (
 )
 
 // Replica combines a core.Node with its TLog and state machine. It is owned by a single goroutine.
-// Only Reads and Admit may be called from other goroutines.
+// Only Reads and Validate may be called from other goroutines.
 //
 // Both the production server and the simulator drive a Replica with this loop:
 //

@@ -279,7 +279,7 @@ func TestReplica_NotMasterAndBadUpdatesAreToldAtOnce(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
 	require.ErrorIs(t, b.submit((m+1)%3, "x").Err, ErrNotMaster)
-	b.nodes[m].Submit(Request{Tag: "empty", Err: b.nodes[m].Admit(nil)})
+	b.nodes[m].Submit(Request{Tag: "empty", Err: b.nodes[m].Validate(nil)})
 	b.until("refused", func() bool { return b.responses["empty"].Err != nil })
 	b.nodes[(m+1)%3].Read("read")
 	b.until("read refused", func() bool { return b.responses["read"].Err != nil })

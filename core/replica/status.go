@@ -301,7 +301,7 @@ func (r *Replica) waitingFor() string {
 		return "first boot: waiting for confirmation from " + missing + ". If a node is permanently lost, start this node with --bootstrap-without " + strings.Join(r.node.Missing(), ",")
 	case r.node.Starting():
 		return "this node has just started and votes after a response from " + strings.Join(r.node.Unanswered(), ", ") + ", or after one lease period"
-	case r.node.Master() == core.NoSeat && r.node.Refused()[core.RefusedHistory] > 0:
+	case r.node.Master() == core.NoSeat && r.node.Refused()[core.RefusedOtherIncarnation] > 0:
 		return "a node has data from a different history of this cluster, for example from before the cluster was recreated: nodes with different histories cannot work together"
 	case awaited != "":
 		return "updates are waiting for datacentre " + awaited + ": restore one of its voters, or waive the datacentre"

@@ -34,7 +34,7 @@ type succession struct {
 	joinAt core.Time
 	// exceeded maps each successor that may lack updates of this node to the reason.
 	exceeded map[core.Incarnation]string
-	reported int // number of core.Encounters that have been recorded as incidents
+	reported int // number of core.UnmergedNodes that have been recorded as incidents
 }
 
 // comparisonState is the progress of a comparison. It goes from comparisonIdle to comparisonRunning
@@ -50,8 +50,8 @@ const (
 
 // tick reports encounters with other histories, and advances the comparison.
 func (s *succession) tick(now core.Time) {
-	for _, e := range s.r.node.Encounters()[s.reported:] {
-		s.r.incidents.record(now, s.encounterIncident(e))
+	for _, e := range s.r.node.UnmergedNodes()[s.reported:] {
+		s.r.incidents.record(now, s.unmergedIncident(e))
 		s.reported++
 	}
 	if g, a := s.r.node.Successor(); s.state == comparisonIdle && g != nil && s.exceeded[g.Cluster] == "" {
@@ -80,7 +80,7 @@ func (s *succession) startComparison(now core.Time, successor core.Incarnation, 
 	s.state = comparisonRunning
 	s.next = a.NextDoubtful(0)
 	s.joinAt = now.Add(s.r.cfg.Core.LeasePeriod / 4)
-	if from, conflict := s.r.node.History().Conflict(a.History); conflict {
+	if from, conflict := s.r.node.Branch().Conflict(a.Branch); conflict {
 		s.keepFiles(now, fmt.Sprintf("its history differs from the recovered one at instance %d", from))
 	} else if s.r.node.UndecidedExceeds(a) {
 		s.keepFiles(now, "it may have accepted updates that the recovery did not keep")
@@ -128,7 +128,7 @@ func (s *succession) keepFiles(now core.Time, reason string) {
 		s.exceeded = map[core.Incarnation]string{}
 	}
 	s.exceeded[s.successor] = reason
-	s.r.step(now, core.HoldsMore{Successor: s.successor})
+	s.r.step(now, core.HasExtraUpdates{Successor: s.successor})
 	s.r.incidents.record(now, Incident{Kind: IncidentUnmerged, ID: s.successor.String(), Text: s.whyObsolete()})
 }
 
@@ -152,7 +152,7 @@ func (s *succession) whyObsolete() string {
 	}
 }
 
-func (s *succession) encounterIncident(e core.Encounter) Incident {
+func (s *succession) unmergedIncident(e core.UnmergedNode) Incident {
 	if e.Sibling {
 		return Incident{Kind: IncidentRecoveredTwice, ID: e.Cluster.String(), Text: fmt.Sprintf("this node belongs to %v and %s to %v, which were recovered separately from the same cluster. "+
 			"Both may accept updates, and they never merge. Next: decide which one to keep, stop the nodes of the other, "+

@@ -16,10 +16,10 @@ import (
 )
 
 // idleLog returns the disk of a synced, idle log with three segments, and its history.
-func idleLog(t testing.TB) (*simdisk.Mem, *history) {
+func idleLog(t testing.TB) (*simdisk.Mem, *fixedRun) {
 	t.Helper()
 	d := simdisk.NewMem(0)
-	h := new(history)
+	h := new(fixedRun)
 	require.NoError(t, h.run(d))
 	require.Equal(t, len(h.appends), h.acked)
 	require.NoError(t, d.SyncDir("log")) // removed segments are really gone
@@ -29,7 +29,7 @@ func idleLog(t testing.TB) (*simdisk.Mem, *history) {
 
 // serves checks that a damaged log returns no wrong or replaced entry, has forgotten no promise,
 // and has no commit index beyond its entries. It returns the number of readable instances.
-func (h *history) serves(l *Log, opened *Opened) (int, error) {
+func (h *fixedRun) serves(l *Log, opened *Opened) (int, error) {
 	state, best, _, _ := h.after(len(h.appends))
 	r := opened.Restored
 	if r.Promised.Less(state.Promised) && len(r.Unknown) == 0 {
@@ -68,8 +68,8 @@ func (h *history) serves(l *Log, opened *Opened) (int, error) {
 }
 
 // checkCorruption opens a damaged log twice, and returns an error if the log serves incorrect data.
-func (h *history) checkCorruption(d *simdisk.Mem) (refused bool, served int, err error) {
-	l, opened, err := Open(d, historyOptions())
+func (h *fixedRun) checkCorruption(d *simdisk.Mem) (refused bool, served int, err error) {
+	l, opened, err := Open(d, fixedRunOptions())
 	if err != nil {
 		return true, 0, nil
 	}
@@ -85,7 +85,7 @@ func (h *history) checkCorruption(d *simdisk.Mem) (refused bool, served int, err
 	if err := l.Close(); err != nil {
 		return false, 0, err
 	}
-	l, opened, err = Open(d, historyOptions())
+	l, opened, err = Open(d, fixedRunOptions())
 	if err != nil {
 		return false, 0, fmt.Errorf("the second open: %w", err)
 	}
@@ -120,7 +120,7 @@ func files(t testing.TB, d disk.Disk) map[string]int64 {
 func TestADamagedLogIsNotTakenForAnotherLog(t *testing.T) {
 	d, h := idleLog(t)
 	_, best, _, _ := h.after(len(h.appends))
-	o := historyOptions()
+	o := fixedRunOptions()
 	o.Checkpoint = core.Instance(len(best))
 	for name, size := range files(t, d) {
 		for off := int64(0); off < size; off += 61 {
@@ -167,12 +167,12 @@ func TestFlipsUnderARunningLogAreNeverServed(t *testing.T) {
 	d, h := idleLog(t)
 	_, best, _, _ := h.after(len(h.appends))
 	open := d.Clone()
-	_, _ = mustOpen(t, open, historyOptions())
+	_, _ = mustOpen(t, open, fixedRunOptions())
 	refused := 0
 	for name, size := range files(t, open) {
 		for off := int64(0); off < size; off += step(off) {
 			c := d.Clone()
-			l, _ := mustOpen(t, c, historyOptions())
+			l, _ := mustOpen(t, c, fixedRunOptions())
 			require.NoError(t, c.Flip("log/"+name, off, 1<<(off%8)))
 			for i := core.Instance(1); int(i) <= len(best); i++ {
 				got, err := read(t, l, i, core.Instance(len(best)), 1<<20)

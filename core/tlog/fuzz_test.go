@@ -65,7 +65,7 @@ func FuzzSegmentHeader(f *testing.F) {
 // the result twice.
 func FuzzRecover(f *testing.F) {
 	d := simdisk.NewMem(0)
-	if err := new(history).run(d); err != nil {
+	if err := new(fixedRun).run(d); err != nil {
 		f.Fatal(err)
 	}
 	names := []string{"ID", "001.tlog", "003.tlog", "006.tlog"}
@@ -90,14 +90,14 @@ func FuzzRecover(f *testing.F) {
 		if err := Dump(io.Discard, d, "log", nil); err != nil {
 			t.Fatal(err)
 		}
-		l, first, err := Open(d, historyOptions())
+		l, first, err := Open(d, fixedRunOptions())
 		if err != nil {
 			return
 		}
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
 		}
-		l, second, err := Open(d, historyOptions())
+		l, second, err := Open(d, fixedRunOptions())
 		if err != nil {
 			t.Fatalf("the second open: %v", err)
 		}

@@ -33,7 +33,7 @@ func golden(t *testing.T, name, got string) {
 // and an open.
 func goldenLog(t *testing.T) *simdisk.Mem {
 	d := simdisk.NewMem(0)
-	require.NoError(t, new(history).run(d))
+	require.NoError(t, new(fixedRun).run(d))
 	return d
 }
 

@@ -178,7 +178,7 @@ func (l *Log) Append(recs []core.Record, state core.HardState, pos core.Position
 	}
 	l.state = state
 	l.queue.add(recs, state, pos)
-	l.stampHealed(l.queue.recs[len(l.queue.recs)-len(recs):])
+	l.hashDamageInto(l.queue.recs[len(l.queue.recs)-len(recs):])
 	for i := range recs {
 		r := &recs[i]
 		if r.Kind != core.RecordAccepted {
@@ -196,9 +196,9 @@ func (l *Log) Append(recs []core.Record, state core.HardState, pos core.Position
 	l.cache.trim(l.opts.CacheBytes, l.durable)
 }
 
-// stampHealed stores a hash of the currently known damage in each repair record (RecordHealed) in
+// hashDamageInto stores a hash of the currently known damage in each repair record (RecordHealed) in
 // recs, so that the record does not also clear damage that occurs later.
-func (l *Log) stampHealed(recs []core.Record) {
+func (l *Log) hashDamageInto(recs []core.Record) {
 	for i := range recs {
 		if recs[i].Kind == core.RecordHealed {
 			recs[i].Ballot = core.Ballot{Round: l.damageSum}

@@ -16,33 +16,33 @@ import (
 
 // history is a fixed run of a log that a test can interrupt at any point. It also serves as the
 // model of the log's contents after each append.
-type history struct {
-	appends []historyAppend
+type fixedRun struct {
+	appends []recordedAppend
 	acked   int // appends that FinishSync has reported as durable
 	doubt   int // appends through the batch that is being synced
 	ahead   int64
 }
 
-type historyAppend struct {
+type recordedAppend struct {
 	recs  []core.Record
 	state core.HardState
 }
 
-// historyOptions returns options with which the log rolls twice during the history.
-func historyOptions() Options {
+// fixedRunOptions returns options with which the log rolls twice during the history.
+func fixedRunOptions() Options {
 	o := options()
 	o.TLogMaxEntries = 6
 	return o
 }
 
-func (h *history) options() Options {
-	o := historyOptions()
+func (h *fixedRun) options() Options {
+	o := fixedRunOptions()
 	o.Preallocate = h.ahead
 	return o
 }
 
 // run executes the history on a disk until it is over or the node crashes.
-func (h *history) run(d *simdisk.Mem) error {
+func (h *fixedRun) run(d *simdisk.Mem) error {
 	l, _, err := Open(d, h.options())
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func (h *history) run(d *simdisk.Mem) error {
 		return err
 	}
 	add := func(state core.HardState, recs ...core.Record) {
-		h.appends = append(h.appends, historyAppend{recs, state})
+		h.appends = append(h.appends, recordedAppend{recs, state})
 		l.Append(recs, state, core.Position(len(h.appends)-base))
 	}
 	sync := func(j *SyncJob) error {
@@ -116,7 +116,7 @@ func testGenesis() *core.Genesis {
 }
 
 // after returns the contents of the log after the first n appends.
-func (h *history) after(n int) (state core.HardState, best map[core.Instance]core.Entry, genesis bool, adopted core.SeatSet) {
+func (h *fixedRun) after(n int) (state core.HardState, best map[core.Instance]core.Entry, genesis bool, adopted core.SeatSet) {
 	best = map[core.Instance]core.Entry{}
 	for _, a := range h.appends[:n] {
 		state = a.state
@@ -138,7 +138,7 @@ func (h *history) after(n int) (state core.HardState, best map[core.Instance]cor
 
 // check opens the disk after a crash, and returns an error if it differs from the model. The log
 // must contain exactly the acknowledged appends, with or without the batch that was being synced.
-func (h *history) check(d *simdisk.Mem) error {
+func (h *fixedRun) check(d *simdisk.Mem) error {
 	l, opened, err := Open(d, h.options())
 	if err != nil {
 		return err
@@ -159,7 +159,7 @@ func (h *history) check(d *simdisk.Mem) error {
 	return err
 }
 
-func (h *history) compare(l *Log, opened *Opened, n int) error {
+func (h *fixedRun) compare(l *Log, opened *Opened, n int) error {
 	state, best, genesis, adopted := h.after(n)
 	r := opened.Restored
 	if r.HardState != state || (r.Genesis != nil) != genesis || r.Adopted != adopted {
@@ -203,13 +203,13 @@ func boundaries(d *simdisk.Mem, f func(*simdisk.Mem) error) (int, error) {
 // the resulting disks, it does so again at every operation of the recovery. It enumerates all disk
 // images if few operations are pending.
 func TestPowerLossAtEveryOperation(t *testing.T) {
-	t.Run("plain", func(t *testing.T) { losePowerAtEveryOperation(t, history{}, 1) })
-	t.Run("margin", func(t *testing.T) { losePowerAtEveryOperation(t, history{ahead: pageBytes}, 10) })
+	t.Run("plain", func(t *testing.T) { losePowerAtEveryOperation(t, fixedRun{}, 1) })
+	t.Run("margin", func(t *testing.T) { losePowerAtEveryOperation(t, fixedRun{ahead: pageBytes}, 10) })
 }
 
 // losePowerAtEveryOperation also interrupts the recovery after one in stride of the operations.
 // The short form interrupts every third operation.
-func losePowerAtEveryOperation(t *testing.T, start history, stride int) {
+func losePowerAtEveryOperation(t *testing.T, start fixedRun, stride int) {
 	maxEnumerated, every := 8, 1
 	if testing.Short() {
 		maxEnumerated, every = 3, 3
@@ -249,7 +249,7 @@ func renamePending(d *simdisk.Mem) bool {
 
 // checkRecovery cuts the power, and kills the process, at every operation of one
 // recovery.
-func (h *history) checkRecovery(t *testing.T, d *simdisk.Mem, where string) int {
+func (h *fixedRun) checkRecovery(t *testing.T, d *simdisk.Mem, where string) int {
 	t.Helper()
 	total, err := boundaries(d, h.check)
 	require.NoError(t, err, where)
@@ -276,7 +276,7 @@ func TestPowerLossTearsAnything(t *testing.T) {
 	if testing.Short() {
 		seeds = 1
 	}
-	for _, start := range []history{{}, {ahead: 2 * pageBytes}} {
+	for _, start := range []fixedRun{{}, {ahead: 2 * pageBytes}} {
 		whole := start
 		total, err := boundaries(simdisk.NewMem(0), whole.run)
 		require.NoError(t, err)

@@ -268,7 +268,7 @@ func TestGoldenCompressedLog(t *testing.T) {
 	require.NoError(t, d.MkdirAll("log"))
 	unhex(t, d, "tlx.golden")
 	require.Contains(t, names(d), "001.tlx")
-	h := new(history)
+	h := new(fixedRun)
 	require.NoError(t, h.run(simdisk.NewMem(0)))
 	require.NoError(t, h.check(d))
 }

@@ -18,7 +18,7 @@ type world struct {
 	o Options
 	l *Log
 
-	appends      []historyAppend
+	appends      []recordedAppend
 	base         int // appends before the last open
 	acked, doubt int
 	state        core.HardState // of the newest append
@@ -86,7 +86,7 @@ func (w *world) reopen() error {
 func (w *world) add(state core.HardState, recs ...core.Record) {
 	state.Commit = max(state.Commit, w.state.Commit)
 	w.state = state
-	w.appends = append(w.appends, historyAppend{recs, state})
+	w.appends = append(w.appends, recordedAppend{recs, state})
 	w.l.Append(recs, state, core.Position(len(w.appends)-w.base))
 }
 

@@ -98,7 +98,7 @@ func (a *Archiver) tickAppender() {
 		p.read = nil
 		r.then(r.entries, r.gone, r.err)
 	}
-	for p.read == nil && !a.logLane.busy() && a.reached(p.retry.at) {
+	for p.read == nil && !a.logWorker.busy() && a.reached(p.retry.at) {
 		if a.term.mode == modeDraining && (!p.healthy() || a.drained()) {
 			return
 		}
@@ -125,7 +125,7 @@ func (a *Archiver) performStep() bool {
 	case stepCompare:
 		return a.compare()
 	case stepBegin:
-		return a.beginHistory()
+		return a.beginTimeline()
 	case stepAppend:
 		return a.appendEntries()
 	}
@@ -141,10 +141,10 @@ func (a *Archiver) startLogJob(what string, run func(Bucket) error, succeeded fu
 	if p.step == stepMarker {
 		most = maxMarkerDoublings
 	}
-	a.start(&a.logLane, a.opts.Timeout<<*doublings, run, func(err error) {
+	a.start(&a.logWorker, a.opts.Timeout<<*doublings, run, func(err error) {
 		if errors.Is(err, errTimeout) {
 			*doublings = min(*doublings+1, most)
-		} else if err == nil && a.now.Sub(a.logLane.startedAt) < a.opts.Timeout/2 {
+		} else if err == nil && a.now.Sub(a.logWorker.startedAt) < a.opts.Timeout/2 {
 			*doublings = 0
 		}
 		switch {
@@ -194,7 +194,7 @@ func (a *Archiver) failAppender(err error) {
 	}
 	if errors.Is(err, errTimeout) && p.retry.failures > 1 {
 		// The job of the bulk lane probably hangs too, or takes the bandwidth that the log needs.
-		a.bulkLane.stop(errTimeout)
+		a.bulkWorker.stop(errTimeout)
 	}
 }
 
@@ -270,7 +270,7 @@ func (a *Archiver) claim() bool {
 func (a *Archiver) locate() {
 	p := &a.appender
 	genesis := a.view.Genesis
-	commit := a.view.History.Commit
+	commit := a.view.Branch.Commit
 	var known, found tail
 	if p.known {
 		known = p.tail
@@ -295,16 +295,16 @@ func (a *Archiver) compare() bool {
 		return false
 	}
 	end := p.found.end
-	_, conflict := a.view.History.Conflict(end.History())
+	_, conflict := a.view.Branch.Conflict(end.Branch())
 	switch {
-	case p.found.history == 0:
-		a.requireHistory(0, "")
+	case p.found.timeline == 0:
+		a.requireTimeline(0, "")
 	case p.found.taken != nil && len(a.inits) == 0:
 		a.failAppender(a.describe("continue the archive", p.found.taken))
 	case p.found.unusable != "":
-		a.requireHistory(p.found.history, p.found.unusable)
-	case conflict || end.Instance > a.view.History.Commit:
-		a.requireHistory(p.found.history, rollbackReason(end))
+		a.requireTimeline(p.found.timeline, p.found.unusable)
+	case conflict || end.Instance > a.view.Branch.Commit:
+		a.requireTimeline(p.found.timeline, rollbackReason(end))
 	case end.Sum == 0 || p.known && p.found == p.tail:
 		a.resumeAt(p.found)
 	default:
@@ -320,11 +320,11 @@ func (a *Archiver) compareSum(entries []core.Entry, gone bool, err error) {
 	found := a.appender.found
 	switch {
 	case gone:
-		a.requireHistory(found.history, gapReason(found.end))
+		a.requireTimeline(found.timeline, gapReason(found.end))
 	case err != nil:
 		a.failAppender(logError(found.end.Instance, err))
 	case entries[0].Value.Sum() != found.end.Sum:
-		a.requireHistory(found.history, rollbackReason(found.end))
+		a.requireTimeline(found.timeline, rollbackReason(found.end))
 	default:
 		a.resumeAt(found)
 	}
@@ -356,7 +356,7 @@ func (a *Archiver) readLog(from, through core.Instance, maxBytes int, then func(
 // resumeAt continues a history whose end is known to be part of this node's.
 func (a *Archiver) resumeAt(t tail) {
 	p := &a.appender
-	if t.history != p.tail.history {
+	if t.timeline != p.tail.timeline {
 		a.forgetTail()
 	}
 	if t.end.Instance < p.tail.end.Instance {
@@ -385,22 +385,22 @@ func (a *Archiver) moveTail(t tail) {
 	}
 }
 
-// requireHistory schedules the start of the history that follows the given one.
-func (a *Archiver) requireHistory(after int, reason string) {
+// requireTimeline schedules the start of the history that follows the given one.
+func (a *Archiver) requireTimeline(after int, reason string) {
 	p := &a.appender
 	a.forgetTail()
-	p.found = tail{history: after}
+	p.found = tail{timeline: after}
 	p.reason = reason
 	p.step = stepBegin
 }
 
-// beginHistory starts a history at the last applied instance. The segments that follow do not wait for
+// beginTimeline starts a history at the last applied instance. The segments that follow do not wait for
 // its first full backup.
-func (a *Archiver) beginHistory() bool {
+func (a *Archiver) beginTimeline() bool {
 	if !a.leased() {
 		return false
 	}
-	after := Position{Point: Point{Instance: a.view.Applied, Clock: a.view.Clock}, Lineage: a.view.History.Lineage}
+	after := Position{Point: Point{Instance: a.view.Applied, Clock: a.view.Clock}, Lineage: a.view.Branch.Lineage}
 	a.host.HoldLogFrom(a.now, after.Instance)
 	a.readLog(after.Instance, after.Instance, 1, func(entries []core.Entry, gone bool, err error) {
 		if err != nil && !gone {
@@ -418,7 +418,7 @@ func (a *Archiver) beginHistory() bool {
 }
 
 func (a *Archiver) writeStart(after Position) {
-	previous := a.appender.found.history
+	previous := a.appender.found.timeline
 	start := &Start{Genesis: a.view.Genesis, After: after, Reason: a.appender.reason}
 	marker := a.term.marker
 	var number int
@@ -426,7 +426,7 @@ func (a *Archiver) writeStart(after Position) {
 		if err := checkMarker(b, marker); err != nil {
 			return err
 		}
-		number, err = createHistory(b, previous, start)
+		number, err = createTimeline(b, previous, start)
 		return err
 	}
 	a.startLogJob("start a history", run, func() {
@@ -434,14 +434,14 @@ func (a *Archiver) writeStart(after Position) {
 			a.counters.Gaps++
 		}
 		a.recoverAppender()
-		a.resumeAt(tail{history: number, end: after})
+		a.resumeAt(tail{timeline: number, end: after})
 	})
 }
 
 // appendEntries starts to read the entries of the next segment, if one is due.
 func (a *Archiver) appendEntries() bool {
 	p := &a.appender
-	through := a.view.History.Commit
+	through := a.view.Branch.Commit
 	if a.term.mode == modeDraining {
 		through = p.drainThrough
 	} else if p.claimWanted || a.reached(p.checkAt) {
@@ -471,7 +471,7 @@ func (a *Archiver) readSegment(through core.Instance) {
 		complete := from+core.Instance(len(entries)) > through
 		switch {
 		case gone && len(p.values) == 0:
-			a.requireHistory(p.tail.history, gapReason(p.tail.end))
+			a.requireTimeline(p.tail.timeline, gapReason(p.tail.end))
 		case len(p.values) == 0:
 			a.failAppender(logError(from, err))
 		case complete:
@@ -494,7 +494,7 @@ func (a *Archiver) writeSegment() {
 	values := p.values
 	p.values = nil
 	p.bytes = 0
-	lineage := a.view.History.Lineage
+	lineage := a.view.Branch.Lineage
 	marker := a.term.marker
 	var size int
 	run := func(b Bucket) error {
@@ -505,11 +505,11 @@ func (a *Archiver) writeSegment() {
 			return err
 		}
 		s := NewSegment(t.end, values, lineage)
-		data := s.Encode(t.history)
+		data := s.Encode(t.timeline)
 		size = len(data)
 		t.last = s.First()
 		t.end = s.End
-		return Put(b, SegmentName(t.history, s.First()), data)
+		return Put(b, SegmentName(t.timeline, s.First()), data)
 	}
 	a.startLogJob("write a log segment", run, func() {
 		a.counters.Segments++
@@ -525,7 +525,7 @@ func (a *Archiver) beginDraining() {
 	p := &a.appender
 	a.term.mode = modeDraining
 	a.resetKeeper()
-	p.drainThrough = a.view.History.Commit
+	p.drainThrough = a.view.Branch.Commit
 	p.drainUntil = a.now.Add(a.opts.SegmentPeriod)
 }
 

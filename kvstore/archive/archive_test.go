@@ -33,12 +33,12 @@ func timeOf(i core.Instance) core.WallTime {
 
 // sample writes an archive from a real store, and records the apply chain of every instance.
 type sample struct {
-	t       *testing.T
-	bucket  Memory
-	store   *kvstore.Store
-	history int
-	at      Position
-	chains  map[core.Instance]kvstore.Chain
+	t        *testing.T
+	bucket   Memory
+	store    *kvstore.Store
+	timeline int
+	at       Position
+	chains   map[core.Instance]kvstore.Chain
 }
 
 func newSample(t *testing.T) *sample {
@@ -66,16 +66,16 @@ func (s *sample) apply(count int) (values []core.Value) {
 	return values
 }
 
-func (s *sample) startHistory() {
-	s.history++
+func (s *sample) startTimeline() {
+	s.timeline++
 	s.at = Position{Point: Point{Instance: s.store.Applied(), Clock: s.store.LogState().Clock}}
 	start := Start{Genesis: sampleGenesis, After: s.at}
-	require.NoError(s.t, Put(s.bucket, HistoryName(s.history), start.Encode()))
+	require.NoError(s.t, Put(s.bucket, TimelineName(s.timeline), start.Encode()))
 }
 
 func (s *sample) segment(values []core.Value) {
 	segment := NewSegment(s.at, values, "")
-	require.NoError(s.t, Put(s.bucket, SegmentName(s.history, segment.First()), segment.Encode(s.history)))
+	require.NoError(s.t, Put(s.bucket, SegmentName(s.timeline, segment.First()), segment.Encode(s.timeline)))
 	s.at = segment.End
 }
 
@@ -92,17 +92,17 @@ func (s *sample) backup() {
 		require.NoError(s.t, err)
 		data = append(data, piece...)
 	}
-	require.NoError(s.t, Put(s.bucket, BackupName(s.history, e.Info.Instance), data))
+	require.NoError(s.t, Put(s.bucket, BackupName(s.timeline, e.Info.Instance), data))
 	verification := Verification{Checksum: e.Checksum}
-	require.NoError(s.t, Put(s.bucket, VerificationName(s.history, e.Info.Instance), verification.Encode()))
+	require.NoError(s.t, Put(s.bucket, VerificationName(s.timeline, e.Info.Instance), verification.Encode()))
 }
 
-// twoHistories returns an archive that holds the instances 2 to 14 and, after a gap, 19 to 25. The full
+// twoTimelines returns an archive that holds the instances 2 to 14 and, after a gap, 19 to 25. The full
 // backups are at 2, at 7 (within a segment), at 11 (between two segments) and at 19.
-func twoHistories(t *testing.T) *sample {
+func twoTimelines(t *testing.T) *sample {
 	s := newSample(t)
 	s.apply(2)
-	s.startHistory()
+	s.startTimeline()
 	s.backup()
 	s.segment(s.apply(3))
 	values := s.apply(2)
@@ -112,7 +112,7 @@ func twoHistories(t *testing.T) *sample {
 	s.backup()
 	s.segment(s.apply(3))
 	s.apply(3)
-	s.startHistory()
+	s.startTimeline()
 	values = s.apply(2)
 	s.backup()
 	s.segment(append(values, s.apply(2)...))
@@ -147,7 +147,7 @@ func covers(ranges []Range, i core.Instance) bool {
 }
 
 func TestRoute_ReachesExactlyTheAdvertisedPoints(t *testing.T) {
-	s := twoHistories(t)
+	s := twoTimelines(t)
 	c, err := ReadCatalog(s.bucket)
 	require.NoError(t, err)
 	require.Empty(t, c.Damage)
@@ -172,7 +172,7 @@ func TestRoute_ReachesExactlyTheAdvertisedPoints(t *testing.T) {
 }
 
 func TestRoute_ExplainsWhyAPointIsMissing(t *testing.T) {
-	s := twoHistories(t)
+	s := twoTimelines(t)
 	for i, text := range map[core.Instance]string{
 		1:  "before the oldest full backup. The earliest point that can be restored is instance 2 ",
 		16: "in a gap of the archive. The latest point before it that can be restored is instance 14 ",
@@ -186,7 +186,7 @@ func TestRoute_ExplainsWhyAPointIsMissing(t *testing.T) {
 }
 
 func TestDamage_IsNamedAndNeverYieldsAWrongState(t *testing.T) {
-	s := twoHistories(t)
+	s := twoTimelines(t)
 	flip := func(at func(size int) int) func([]byte) []byte {
 		return func(data []byte) []byte {
 			data[at(len(data))] ^= 0x10
@@ -268,7 +268,7 @@ func (s *sample) checkDamage(broken Memory, name string) {
 }
 
 func TestDecoder_DetectsEveryFlippedByteAndEveryTruncation(t *testing.T) {
-	data := twoHistories(t).bucket[BackupName(1, 11)]
+	data := twoTimelines(t).bucket[BackupName(1, 11)]
 	require.True(t, IsBackup(data))
 	check := func(from io.Reader) error {
 		d, err := NewDecoder("backup", from)
@@ -291,7 +291,7 @@ func TestDecoder_DetectsEveryFlippedByteAndEveryTruncation(t *testing.T) {
 }
 
 func TestLogReader_RefusesASegmentOfAnotherHistory(t *testing.T) {
-	s := twoHistories(t)
+	s := twoTimelines(t)
 	original, err := ReadSegment(s.bucket, 2, 22)
 	require.NoError(t, err)
 	original.After.Sum++
@@ -301,7 +301,7 @@ func TestLogReader_RefusesASegmentOfAnotherHistory(t *testing.T) {
 }
 
 func TestCatalog_DoesNotAdvertisePointsThatFailedVerification(t *testing.T) {
-	s := twoHistories(t)
+	s := twoTimelines(t)
 	second, err := ReadSegment(s.bucket, 1, 6)
 	require.NoError(t, err)
 	v, err := ReadVerification(s.bucket, 1, 11)
@@ -322,13 +322,13 @@ func TestCatalog_DoesNotAdvertisePointsThatFailedVerification(t *testing.T) {
 }
 
 func TestReadCatalog_ALateBackupOfAnExpiredHistoryIsNotDamage(t *testing.T) {
-	s := twoHistories(t)
+	s := twoTimelines(t)
 	damage := func() []*DamageError {
 		c, err := ReadCatalog(s.bucket)
 		require.NoError(t, err)
 		return c.Damage
 	}
-	require.NoError(t, s.bucket.Delete(HistoryName(1)))
+	require.NoError(t, s.bucket.Delete(TimelineName(1)))
 	require.Len(t, damage(), 1, "retention deletes verified backups before the start of their history")
 
 	for _, i := range []core.Instance{2, 7, 11} {
@@ -338,7 +338,7 @@ func TestReadCatalog_ALateBackupOfAnExpiredHistoryIsNotDamage(t *testing.T) {
 }
 
 func TestRanges_DoNotBridgeTheGapAfterALateFirstSegment(t *testing.T) {
-	s := twoHistories(t)
+	s := twoTimelines(t)
 	// Retention has trimmed the history to instance 11. Its first backup and segment have arrived again.
 	for _, name := range []string{VerificationName(1, 2), SegmentName(1, 6), BackupName(1, 7), VerificationName(1, 7)} {
 		require.NoError(t, s.bucket.Delete(name))

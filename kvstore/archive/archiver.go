@@ -57,8 +57,8 @@ type Archiver struct {
 	now  core.Time
 	wake core.Time
 
-	logLane, bulkLane lane
-	interrupted       atomic.Bool
+	logWorker, bulkWorker worker
+	interrupted           atomic.Bool
 	// unreleased holds the writers and readers of abandoned work. Releasing them can block, so the
 	// next job of the bulk lane does it.
 	unreleased []func()
@@ -100,8 +100,8 @@ type term struct {
 func NewArchiver(o Options) *Archiver {
 	o.setDefaults()
 	a := &Archiver{opts: o, view: &core.ArchiveView{}}
-	a.logLane.init(core.LogLane, o.Bucket, &a.interrupted)
-	a.bulkLane.init(core.BulkLane, o.BulkBucket, &a.interrupted)
+	a.logWorker.init(core.LogWorker, o.Bucket, &a.interrupted)
+	a.bulkWorker.init(core.BulkWorker, o.BulkBucket, &a.interrupted)
 	return a
 }
 
@@ -112,8 +112,8 @@ func (a *Archiver) Tick(now core.Time, host core.ArchiveHost, view *core.Archive
 	a.view = view
 	a.wake = core.Never
 	a.updateTerm()
-	a.collect(&a.logLane)
-	a.collect(&a.bulkLane)
+	a.collect(&a.logWorker)
+	a.collect(&a.bulkWorker)
 	if a.term.mode != modeIdle {
 		a.tickAppender()
 	}
@@ -123,13 +123,13 @@ func (a *Archiver) Tick(now core.Time, host core.ArchiveHost, view *core.Archive
 	}
 	a.releaseAbandoned()
 	if a.term.mode == modeLeading {
-		a.lag.observe(now, view.History.Commit, a.opts.SegmentPeriod/4)
+		a.lag.observe(now, view.Branch.Commit, a.opts.SegmentPeriod/4)
 		a.tickKeeper()
 		a.tickStamper()
 	}
 	a.reportProgress()
-	a.supervise(&a.logLane)
-	a.supervise(&a.bulkLane)
+	a.supervise(&a.logWorker)
+	a.supervise(&a.bulkWorker)
 	return a.wake
 }
 
@@ -179,7 +179,7 @@ func (a *Archiver) enter(t term) {
 		return
 	}
 	a.term = t
-	a.logLane.abandon()
+	a.logWorker.abandon()
 	a.resetKeeper()
 	a.appender = appender{claimWanted: len(a.inits) > 0}
 	a.lag = lagMeter{}
@@ -233,12 +233,12 @@ func (a *Archiver) Close() {
 
 // releaseAbandoned starts a job that releases the writers and readers of abandoned work.
 func (a *Archiver) releaseAbandoned() {
-	if len(a.unreleased) == 0 || a.bulkLane.busy() || a.view.Role == core.ArchiveOutOfService {
+	if len(a.unreleased) == 0 || a.bulkWorker.busy() || a.view.Role == core.ArchiveOutOfService {
 		return
 	}
 	all := a.unreleased
 	a.unreleased = nil
-	a.start(&a.bulkLane, a.opts.Timeout, func(Bucket) error {
+	a.start(&a.bulkWorker, a.opts.Timeout, func(Bucket) error {
 		for _, release := range all {
 			release()
 		}

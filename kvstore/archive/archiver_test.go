@@ -117,7 +117,7 @@ func TestArchiver_AnOutageLeavesNoGapEvenIfTheMasterChanges(t *testing.T) {
 }
 
 func TestArchiver_AWriteWithAnUnknownOutcomeIsNotRepeated(t *testing.T) {
-	for _, prefix := range []string{MarkerName, historyPrefix, logPrefix, backupPrefix, verifiedPrefix} {
+	for _, prefix := range []string{MarkerName, timelinePrefix, logPrefix, backupPrefix, verifiedPrefix} {
 		failures := 0
 		c := newCluster(t, 1)
 		c.fault = func(_ *node, operation, name string) error {
@@ -132,7 +132,7 @@ func TestArchiver_AWriteWithAnUnknownOutcomeIsNotRepeated(t *testing.T) {
 		c.write(3)
 		c.requireIntact(1)
 		require.Equal(t, 1, failures, prefix)
-		require.Len(t, c.names(historyPrefix), 1, prefix)
+		require.Len(t, c.names(timelinePrefix), 1, prefix)
 		require.Zero(t, c.master().open, prefix)
 	}
 }
@@ -200,7 +200,7 @@ func TestArchiver_ARollbackStartsANewHistory(t *testing.T) {
 		c.within(10*time.Second, "a new history", func() bool { return len(c.names(verifiedPrefix)) == 2 })
 		c.requireIntact(2)
 		require.Contains(t, c.master().status().LastGap.Reason, "rolled back")
-		_, chain := c.restore(Target{Instance: abandoned, History: 1})
+		_, chain := c.restore(Target{Instance: abandoned, Timeline: 1})
 		require.Equal(t, want, chain)
 	}
 }
@@ -232,7 +232,7 @@ func TestArchiver_ASupersededMasterIsReopenedThoughItsDestinationHangs(t *testin
 // The segment has the lineage of the cluster, as if its machines had been resumed with their memory.
 func TestArchiver_ADifferentEntryAtTheEndStartsANewHistory(t *testing.T) {
 	c := runningCluster(t, 3)
-	end := c.catalog().Histories[0].End
+	end := c.catalog().Timelines[0].End
 	other := NewSegment(end, []core.Value{core.TimestampValue(end.Clock.Time + 1)}, end.Lineage)
 	require.NoError(t, Put(c.shared, SegmentName(1, other.First()), other.Encode(1)))
 	c.awaitVerifiedAfter(c.write(5))
@@ -241,7 +241,7 @@ func TestArchiver_ADifferentEntryAtTheEndStartsANewHistory(t *testing.T) {
 
 func TestArchiver_ADifferentLineageAtTheEndStartsANewHistory(t *testing.T) {
 	c := runningCluster(t, 1)
-	first := slices.Max(c.catalog().Histories[0].Segments)
+	first := slices.Max(c.catalog().Timelines[0].Segments)
 	s, err := ReadSegment(c.shared, 1, first)
 	require.NoError(t, err)
 	lineage := []byte(s.End.Lineage)
@@ -259,15 +259,15 @@ func TestArchiver_AMasterWithoutALeaseDoesNotJudgeEntriesThatItLacks(t *testing.
 	c.pass(5 * time.Second)
 	m := c.master()
 	m.leaseEnd = c.now
-	end := c.catalog().Histories[0].End
+	end := c.catalog().Timelines[0].End
 	newer := NewSegment(end, slices.Repeat([]core.Value{core.TimestampValue(end.Clock.Time + 1)}, 50), end.Lineage)
 	require.NoError(t, Put(c.shared, SegmentName(1, newer.First()), newer.Encode(1)))
 	c.pass(20 * time.Second)
-	require.Len(t, c.names(historyPrefix), 1)
+	require.Len(t, c.names(timelinePrefix), 1)
 	require.Len(t, m.status().Ranges, 1)
 	m.leaseEnd = 0
 	c.awaitVerifiedAfter(end.Instance)
-	require.Len(t, c.names(historyPrefix), 2)
+	require.Len(t, c.names(timelinePrefix), 2)
 }
 
 func TestArchiver_OnlyScheduledBackupsPauseBetweenJobs(t *testing.T) {
@@ -612,11 +612,11 @@ func TestArchiver_APartlyDeletedArchiveIsNotMixedWithNewObjects(t *testing.T) {
 		i, chain := c.restore(Target{})
 		require.Greater(t, i, last)
 		require.Equal(t, c.chains[i], chain)
-		history := 2
+		timeline := 2
 		if len(kept) == 0 {
-			history = 1
+			timeline = 1
 		}
-		require.Equal(t, []string{HistoryName(history)}, c.names(historyPrefix))
+		require.Equal(t, []string{TimelineName(timeline)}, c.names(timelinePrefix))
 	}
 }
 
@@ -701,7 +701,7 @@ func TestArchiver_AClusterThatWasReplacedStopsWritingUntilInit(t *testing.T) {
 	c := runningCluster(t, 1)
 	m := c.master()
 	start := Start{Genesis: sampleGenesis}
-	require.NoError(t, Put(c.shared, HistoryName(2), start.Encode()))
+	require.NoError(t, Put(c.shared, TimelineName(2), start.Encode()))
 	c.awaitProblem(m, core.ArchiveBlocked, "taken over")
 	c.changed = func(operation, name string) { t.Errorf("%s %s", operation, name) }
 	last := c.write(40)
@@ -713,7 +713,7 @@ func TestArchiver_AClusterThatWasReplacedStopsWritingUntilInit(t *testing.T) {
 	c.awaitVerifiedAfter(last)
 	c.pass(15 * time.Second)
 	c.awaitArchived()
-	require.Len(t, c.names(historyPrefix), 3)
+	require.Len(t, c.names(timelinePrefix), 3)
 	i, chain := c.restore(Target{})
 	require.Equal(t, c.chains[i], chain)
 }
@@ -746,7 +746,7 @@ func TestCheckSuccession_OnlyADescendantOfTheWriterTakesOverAndOnlyOnce(t *testi
 	} {
 		b := Memory{}
 		for k, g := range test.writers {
-			b[HistoryName(k+1)] = (&Start{Genesis: g}).Encode()
+			b[TimelineName(k+1)] = (&Start{Genesis: g}).Encode()
 		}
 		found, err := findTail(b, test.asks, 100, tail{})
 		require.NoError(t, err, name)
@@ -791,7 +791,7 @@ func (b *countingBucket) List(prefix string) ([]Object, error) {
 
 func TestFindTail_ListsOnlyTheSegmentsNearTheCommitIndex(t *testing.T) {
 	at := Position{Point: Point{Instance: 950_000}}
-	b := &countingBucket{Memory: Memory{HistoryName(1): (&Start{Genesis: sampleGenesis, After: at}).Encode()}}
+	b := &countingBucket{Memory: Memory{TimelineName(1): (&Start{Genesis: sampleGenesis, After: at}).Encode()}}
 	for at.Instance < 1_000_000-50 {
 		s := NewSegment(at, slices.Repeat([]core.Value{core.TimestampValue(1)}, 50), "")
 		b.Memory[SegmentName(1, s.First())] = s.Encode(1)
@@ -832,7 +832,7 @@ func TestReadCatalog_ALateSegmentOfAnExpiredHistoryIsNotDamage(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, c.Damage, 1, "the current history needs its start")
 
-	b[HistoryName(2)] = (&Start{Genesis: sampleGenesis}).Encode()
+	b[TimelineName(2)] = (&Start{Genesis: sampleGenesis}).Encode()
 	c, err = ReadCatalog(b)
 	require.NoError(t, err)
 	require.Empty(t, c.Damage)

@@ -51,7 +51,7 @@ func IsBackup(beginning []byte) bool {
 // may also be a full backup. It needs at least the first eight bytes.
 func IsObject(beginning []byte) bool {
 	rest, ok := bytes.CutPrefix(beginning, []byte(magic))
-	return ok && len(rest) > 0 && slices.Contains([]byte{typeMarker, typeHistory, typeBackup, typeVerification, typeSegment}, rest[0])
+	return ok && len(rest) > 0 && slices.Contains([]byte{typeMarker, typeTimeline, typeBackup, typeVerification, typeSegment}, rest[0])
 }
 
 // Encoder produces a full backup piece by piece. It is not safe for concurrent use.

@@ -68,54 +68,54 @@ func Put(b Bucket, name string, data []byte) error {
 const (
 	MarkerName = "marker"
 
-	historyPrefix  = "histories/"
+	timelinePrefix = "histories/"
 	backupPrefix   = "full/"
 	verifiedPrefix = "verified/"
 	logPrefix      = "log/"
 )
 
-// HistoryName returns the name of the record that starts a history.
-func HistoryName(history int) string { return fmt.Sprintf("%s%06d", historyPrefix, history) }
+// TimelineName returns the name of the record that starts a history.
+func TimelineName(timeline int) string { return fmt.Sprintf("%s%06d", timelinePrefix, timeline) }
 
 // BackupName returns the name of the full backup of the state after instance i.
-func BackupName(history int, i core.Instance) string { return objectName(backupPrefix, history, i) }
+func BackupName(timeline int, i core.Instance) string { return objectName(backupPrefix, timeline, i) }
 
 // VerificationName returns the name of the verification record of the full backup at instance i.
-func VerificationName(history int, i core.Instance) string {
-	return objectName(verifiedPrefix, history, i)
+func VerificationName(timeline int, i core.Instance) string {
+	return objectName(verifiedPrefix, timeline, i)
 }
 
 // SegmentName returns the name of the segment that begins with instance first.
-func SegmentName(history int, first core.Instance) string {
-	return objectName(logPrefix, history, first)
+func SegmentName(timeline int, first core.Instance) string {
+	return objectName(logPrefix, timeline, first)
 }
 
-func directoryName(prefix string, history int) string {
-	return fmt.Sprintf("%s%06d/", prefix, history)
+func directoryName(prefix string, timeline int) string {
+	return fmt.Sprintf("%s%06d/", prefix, timeline)
 }
 
-func objectName(prefix string, history int, i core.Instance) string {
-	return fmt.Sprintf("%s%020d", directoryName(prefix, history), uint64(i))
+func objectName(prefix string, timeline int, i core.Instance) string {
+	return fmt.Sprintf("%s%020d", directoryName(prefix, timeline), uint64(i))
 }
 
 // parseName splits the name of an object of a history. ok is false for any other name.
-func parseName(name string) (prefix string, history int, i core.Instance, ok bool) {
+func parseName(name string) (prefix string, timeline int, i core.Instance, ok bool) {
 	parts := strings.Split(name, "/")
 	if len(parts) < 2 {
 		return "", 0, 0, false
 	}
 	prefix = parts[0] + "/"
-	history, err := strconv.Atoi(parts[1])
-	if err != nil || history < 1 {
+	timeline, err := strconv.Atoi(parts[1])
+	if err != nil || timeline < 1 {
 		return "", 0, 0, false
 	}
 	switch prefix {
-	case historyPrefix:
-		return prefix, history, 0, name == HistoryName(history)
+	case timelinePrefix:
+		return prefix, timeline, 0, name == TimelineName(timeline)
 	case backupPrefix, verifiedPrefix, logPrefix:
 		n, err := strconv.ParseUint(parts[len(parts)-1], 10, 64)
 		i = core.Instance(n)
-		return prefix, history, i, err == nil && name == objectName(prefix, history, i)
+		return prefix, timeline, i, err == nil && name == objectName(prefix, timeline, i)
 	default:
 		return "", 0, 0, false
 	}

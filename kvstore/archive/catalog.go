@@ -12,15 +12,15 @@ import (
 // Catalog describes the contents of an archive at one moment. It is built from the names and the
 // headers of objects, so only Verify finds all damage.
 type Catalog struct {
-	Histories []*History // sorted by number
+	Timelines []*Timeline // sorted by number
 	// Damage lists the damaged objects that were noticed while the catalog was read.
 	Damage []*DamageError
 
 	bucket Bucket
 }
 
-// History describes the objects of one history.
-type History struct {
+// Timeline describes the objects of one history.
+type Timeline struct {
 	Number   int
 	Start    *Start          // nil if the record is missing or damaged
 	Backups  []*Backup       // sorted by instance
@@ -37,11 +37,11 @@ type History struct {
 }
 
 // Genesis describes the cluster that wrote the history. It returns nil if no intact object records it.
-func (h *History) Genesis() *core.Genesis {
-	if h.Start != nil {
-		return h.Start.Genesis
+func (tl *Timeline) Genesis() *core.Genesis {
+	if tl.Start != nil {
+		return tl.Start.Genesis
 	}
-	for _, b := range slices.Backward(h.Backups) {
+	for _, b := range slices.Backward(tl.Backups) {
 		if b.Damage == nil {
 			return b.Info.Genesis
 		}
@@ -49,15 +49,15 @@ func (h *History) Genesis() *core.Genesis {
 	return nil
 }
 
-// AbandonedBy reports whether h comes from a cluster other than g, and holds entries that g did not
+// AbandonedBy reports whether tl comes from a cluster other than g, and holds entries that g did not
 // inherit.
-func (h *History) AbandonedBy(g *core.Genesis) bool {
-	writer := h.Genesis()
+func (tl *Timeline) AbandonedBy(g *core.Genesis) bool {
+	writer := tl.Genesis()
 	if writer == nil || writer.Cluster == g.Cluster {
 		return false
 	}
 	ancestor := g.Ancestor(writer.Cluster)
-	return ancestor == nil || ancestor.Through < h.End.Instance
+	return ancestor == nil || ancestor.Through < tl.End.Instance
 }
 
 // Backup describes one full backup.
@@ -75,7 +75,7 @@ func (b *Backup) Verified() bool { return b.Damage == nil && b.Verification != n
 
 // Range is a sequence of points of one history, all of which can be restored.
 type Range struct {
-	History  int
+	Timeline int
 	From, To Point // inclusive
 }
 
@@ -93,7 +93,7 @@ func ReadCatalog(b Bucket) (*Catalog, error) {
 	c := &Catalog{bucket: b}
 	// The log is listed first. Retention removes a backup before the segments that it needs, so a
 	// backup that is still listed afterwards cannot appear to lack them.
-	for _, prefix := range []string{logPrefix, backupPrefix, verifiedPrefix, historyPrefix} {
+	for _, prefix := range []string{logPrefix, backupPrefix, verifiedPrefix, timelinePrefix} {
 		objects, err := b.List(prefix)
 		if err != nil {
 			return nil, err
@@ -104,8 +104,8 @@ func ReadCatalog(b Bucket) (*Catalog, error) {
 			}
 		}
 	}
-	for _, h := range c.Histories {
-		if err := c.describe(h); err != nil {
+	for _, tl := range c.Timelines {
+		if err := c.describe(tl); err != nil {
 			return nil, err
 		}
 	}
@@ -117,7 +117,7 @@ func ReadCatalog(b Bucket) (*Catalog, error) {
 func SingleBackup(o Object, open func() (io.ReadCloser, error)) (*Catalog, error) {
 	c := &Catalog{bucket: singleObject{open: open}}
 	b := &Backup{Object: o}
-	c.history(1).Backups = []*Backup{b}
+	c.timeline(1).Backups = []*Backup{b}
 	if err := c.readInfo(b); err != nil {
 		return nil, err
 	}
@@ -141,22 +141,22 @@ type singleObject struct {
 
 func (s singleObject) Open(string) (io.ReadCloser, error) { return s.open() }
 
-// Log returns a reader for the entries of h that follow the given point.
-func (c *Catalog) Log(h *History, after Point) *LogReader { return NewLogReader(c.bucket, h, after) }
+// Log returns a reader for the entries of tl that follow the given point.
+func (c *Catalog) Log(tl *Timeline, after Point) *LogReader { return NewLogReader(c.bucket, tl, after) }
 
 // history returns the history with the given number, and adds it if necessary.
-func (c *Catalog) history(number int) *History {
-	k, found := slices.BinarySearchFunc(c.Histories, number, func(h *History, n int) int { return cmp.Compare(h.Number, n) })
+func (c *Catalog) timeline(number int) *Timeline {
+	k, found := slices.BinarySearchFunc(c.Timelines, number, func(tl *Timeline, n int) int { return cmp.Compare(tl.Number, n) })
 	if !found {
-		c.Histories = slices.Insert(c.Histories, k, &History{Number: number})
+		c.Timelines = slices.Insert(c.Timelines, k, &Timeline{Number: number})
 	}
-	return c.Histories[k]
+	return c.Timelines[k]
 }
 
 // backups returns the objects of all full backups.
 func (c *Catalog) backups() (all []Object) {
-	for _, h := range c.Histories {
-		for _, b := range h.Backups {
+	for _, tl := range c.Timelines {
+		for _, b := range tl.Backups {
 			all = append(all, b.Object)
 		}
 	}
@@ -167,10 +167,10 @@ func (c *Catalog) backups() (all []Object) {
 // recorded. A record is ignored once the backups that need the damaged segment have expired.
 func (c *Catalog) KnownDamage() []*DamageError {
 	known := Catalog{Damage: slices.Clone(c.Damage)}
-	for _, h := range c.Histories {
-		for _, b := range h.Backups {
+	for _, tl := range c.Timelines {
+		for _, b := range tl.Backups {
 			v := b.Verification
-			if v != nil && v.LogProblem != "" && h.Backups[0].Instance <= v.Intact.Instance {
+			if v != nil && v.LogProblem != "" && tl.Backups[0].Instance <= v.Intact.Instance {
 				_ = known.note(v.logDamage()) // damage is always recorded
 			}
 		}
@@ -195,35 +195,35 @@ func (c *Catalog) add(o Object) (err error) {
 	if !ok {
 		return nil // other programs may keep files here
 	}
-	h := c.history(number)
+	tl := c.timeline(number)
 	switch prefix {
 	case logPrefix:
-		h.Segments = append(h.Segments, i)
-		h.LogBytes += o.Size
+		tl.Segments = append(tl.Segments, i)
+		tl.LogBytes += o.Size
 	case backupPrefix:
-		h.Backups = append(h.Backups, &Backup{Object: o, Instance: i})
+		tl.Backups = append(tl.Backups, &Backup{Object: o, Instance: i})
 	case verifiedPrefix:
-		h.records = append(h.records, i)
-		if k := slices.IndexFunc(h.Backups, func(b *Backup) bool { return b.Instance == i }); k >= 0 {
-			h.Backups[k].Verification, err = ReadVerification(c.bucket, number, i)
+		tl.records = append(tl.records, i)
+		if k := slices.IndexFunc(tl.Backups, func(b *Backup) bool { return b.Instance == i }); k >= 0 {
+			tl.Backups[k].Verification, err = ReadVerification(c.bucket, number, i)
 		}
 	}
 	return c.note(err)
 }
 
 // describe reads the start and the end of a history, and the beginnings of its backups.
-func (c *Catalog) describe(h *History) (err error) {
-	h.Start, err = ReadStart(c.bucket, h.Number)
-	if asDamage(err) != nil && c.isRemnant(h) {
+func (c *Catalog) describe(tl *Timeline) (err error) {
+	tl.Start, err = ReadStart(c.bucket, tl.Number)
+	if asDamage(err) != nil && c.isRemnant(tl) {
 		err = nil
 	}
 	if err := c.note(err); err != nil {
 		return err
 	}
-	if h.Start != nil {
-		h.End = h.Start.After
+	if tl.Start != nil {
+		tl.End = tl.Start.After
 	}
-	for _, b := range h.Backups {
+	for _, b := range tl.Backups {
 		if err := c.readInfo(b); err != nil {
 			return err
 		}
@@ -231,49 +231,49 @@ func (c *Catalog) describe(h *History) (err error) {
 		case b.Damage != nil:
 		case v != nil && v.Problem != "":
 			c.markDamaged(b, failedVerification(b))
-		case b.Info.Instance != b.Instance || h.Start != nil && b.Info.Genesis.Cluster != h.Start.Genesis.Cluster:
+		case b.Info.Instance != b.Instance || tl.Start != nil && b.Info.Genesis.Cluster != tl.Start.Genesis.Cluster:
 			c.markDamaged(b, damaged(b.Name, "is in the wrong place: it holds %v of cluster %v", b.Info.Point(), b.Info.Genesis.Cluster))
 		}
 	}
-	for _, first := range slices.Backward(h.Segments) {
-		s, err := ReadSegment(c.bucket, h.Number, first)
+	for _, first := range slices.Backward(tl.Segments) {
+		s, err := ReadSegment(c.bucket, tl.Number, first)
 		if err == nil {
-			h.End = s.End
+			tl.End = s.End
 			break
 		}
-		h.TailDamage = asDamage(err)
+		tl.TailDamage = asDamage(err)
 		if err := c.note(err); err != nil {
 			return err
 		}
 	}
-	return c.checkFirstSegment(h)
+	return c.checkFirstSegment(tl)
 }
 
-// checkFirstSegment sets h.firstIsDetached. It reads the segment only if arrivedLate depends on it.
-func (c *Catalog) checkFirstSegment(h *History) error {
-	if len(h.Segments) < 2 || h.oldestVerified() < 1 {
+// checkFirstSegment sets tl.firstIsDetached. It reads the segment only if arrivedLate depends on it.
+func (c *Catalog) checkFirstSegment(tl *Timeline) error {
+	if len(tl.Segments) < 2 || tl.oldestVerified() < 1 {
 		return nil
 	}
-	s, err := ReadSegment(c.bucket, h.Number, h.Segments[0])
+	s, err := ReadSegment(c.bucket, tl.Number, tl.Segments[0])
 	if asDamage(err) != nil {
 		return nil // Verify reports it, unless retention has just deleted the segment
 	}
 	if err == nil {
-		h.firstIsDetached = s.End.Instance+1 < h.Segments[1]
+		tl.firstIsDetached = s.End.Instance+1 < tl.Segments[1]
 	}
 	return err
 }
 
 // oldestVerified returns the index of the first backup that has a verification record, or -1.
-func (h *History) oldestVerified() int {
-	return slices.IndexFunc(h.Backups, func(b *Backup) bool { return b.Verification != nil })
+func (tl *Timeline) oldestVerified() int {
+	return slices.IndexFunc(tl.Backups, func(b *Backup) bool { return b.Verification != nil })
 }
 
-// isRemnant reports whether h is a former history without a verified backup. Its start may be missing,
+// isRemnant reports whether tl is a former history without a verified backup. Its start may be missing,
 // because the upload of a segment or a backup can take effect after retention has deleted the history.
 // Such a backup is never verified, because its uploader did not learn that the upload had succeeded.
-func (c *Catalog) isRemnant(h *History) bool {
-	return h.oldestVerified() < 0 && h != c.Histories[len(c.Histories)-1]
+func (c *Catalog) isRemnant(tl *Timeline) bool {
+	return tl.oldestVerified() < 0 && tl != c.Timelines[len(c.Timelines)-1]
 }
 
 func failedVerification(b *Backup) *DamageError {
@@ -320,30 +320,30 @@ func decodeBackup(b opener, name string, use func(*Decoder) error) error {
 // instance. The points between two ranges form a gap.
 func (c *Catalog) Ranges() []Range {
 	var ranges []Range
-	for _, h := range c.Histories {
-		ranges = append(ranges, h.Ranges()...)
+	for _, tl := range c.Timelines {
+		ranges = append(ranges, tl.Ranges()...)
 	}
 	return ranges
 }
 
 // Ranges returns the points of this history that can be restored, in order.
-func (h *History) Ranges() []Range {
+func (tl *Timeline) Ranges() []Range {
 	var ranges []Range
-	for _, b := range h.Backups {
+	for _, b := range tl.Backups {
 		if b.Damage == nil {
-			ranges = withRange(ranges, Range{History: h.Number, From: b.Info.Point(), To: h.reach(b)})
+			ranges = withRange(ranges, Range{Timeline: tl.Number, From: b.Info.Point(), To: tl.reach(b)})
 		}
 	}
 	return ranges
 }
 
 // reach returns the last point that can be restored from the intact backup b.
-func (h *History) reach(b *Backup) Point {
-	if len(h.Segments) == 0 || h.Segments[0] > b.Instance+1 || h.End.Instance <= b.Instance || h.arrivedLate(b) {
+func (tl *Timeline) reach(b *Backup) Point {
+	if len(tl.Segments) == 0 || tl.Segments[0] > b.Instance+1 || tl.End.Instance <= b.Instance || tl.arrivedLate(b) {
 		return b.Info.Point()
 	}
-	end := h.End.Point
-	for _, later := range h.Backups {
+	end := tl.End.Point
+	for _, later := range tl.Backups {
 		v := later.Verification
 		if v != nil && v.LogProblem != "" && later.Instance > b.Instance && v.Intact.Instance < end.Instance {
 			end = v.Intact
@@ -360,10 +360,10 @@ func (h *History) reach(b *Backup) Point {
 //
 // A segment can arrive just as late. The log would then seem to continue from b, although the segments
 // in between are gone. If it is the first segment of the history, even the trimming is hidden.
-func (h *History) arrivedLate(b *Backup) bool {
-	trimmed := h.firstIsDetached || h.Start != nil && h.Segments[0] > h.Start.After.Instance+1
-	oldestVerified := h.oldestVerified()
-	return trimmed && oldestVerified >= 0 && b.Instance < h.Backups[oldestVerified].Instance
+func (tl *Timeline) arrivedLate(b *Backup) bool {
+	trimmed := tl.firstIsDetached || tl.Start != nil && tl.Segments[0] > tl.Start.After.Instance+1
+	oldestVerified := tl.oldestVerified()
+	return trimmed && oldestVerified >= 0 && b.Instance < tl.Backups[oldestVerified].Instance
 }
 
 // withRange appends r, or merges it with the last range if they overlap. r must not begin before the
@@ -373,7 +373,7 @@ func withRange(ranges []Range, r Range) []Range {
 		return append(ranges, r)
 	}
 	last := &ranges[len(ranges)-1]
-	if last.History != r.History || last.To.Instance < r.From.Instance {
+	if last.Timeline != r.Timeline || last.To.Instance < r.From.Instance {
 		return append(ranges, r)
 	}
 	if last.To.Instance < r.To.Instance {

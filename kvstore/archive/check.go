@@ -14,7 +14,7 @@ const segmentsPerJob = 32
 // check is the verification of one full backup and of the segments that lead to it from the previous
 // intact backup. It ends by writing a Verification.
 type check struct {
-	history  int
+	timeline int
 	backup   *Backup
 	progress core.BackupProgress
 	// segments is the number of segments to read, and segmentBytes estimates the size of each.
@@ -31,16 +31,16 @@ type check struct {
 
 func (a *Archiver) beginCheck() {
 	k := &a.keeper
-	h := k.summary.unverifiedIn
+	tl := k.summary.unverifiedIn
 	b := k.summary.unverified
-	c := &check{history: h.Number, backup: b, progress: core.BackupProgress{Phase: core.BackupVerifying}}
-	for _, older := range slices.Backward(h.Backups) {
+	c := &check{timeline: tl.Number, backup: b, progress: core.BackupProgress{Phase: core.BackupVerifying}}
+	for _, older := range slices.Backward(tl.Backups) {
 		if older.Instance < b.Instance && older.Damage == nil {
-			c.log = NewLogReader(&a.bulkLane, &History{Number: h.Number, Start: h.Start, Segments: h.Segments}, older.Info.Point())
-			first, _ := slices.BinarySearch(h.Segments, older.Instance+1)
-			last, _ := slices.BinarySearch(h.Segments, b.Instance+1)
+			c.log = NewLogReader(&a.bulkWorker, &Timeline{Number: tl.Number, Start: tl.Start, Segments: tl.Segments}, older.Info.Point())
+			first, _ := slices.BinarySearch(tl.Segments, older.Instance+1)
+			last, _ := slices.BinarySearch(tl.Segments, b.Instance+1)
 			c.segments = int64(last - first)
-			c.segmentBytes = h.LogBytes / int64(max(1, len(h.Segments)))
+			c.segmentBytes = tl.LogBytes / int64(max(1, len(tl.Segments)))
 			break
 		}
 	}
@@ -128,7 +128,7 @@ func (c *check) readSegments(limit int) error {
 		before := c.log.At
 		values, err := c.log.Next()
 		if err == io.EOF {
-			err = damaged(SegmentName(c.history, before.Instance+1), "is missing")
+			err = damaged(SegmentName(c.timeline, before.Instance+1), "is missing")
 		}
 		if damage := asDamage(err); damage != nil {
 			c.result.LogProblem = damage.Error()
@@ -158,12 +158,12 @@ func (c *check) readSegments(limit int) error {
 func (c *check) checkIsolation() error {
 	log := c.log
 	c.log = nil
-	count, _ := slices.BinarySearch(log.history.Segments, c.backup.Instance+2)
+	count, _ := slices.BinarySearch(log.timeline.Segments, c.backup.Instance+2)
 	if count == 0 {
 		c.result.Isolated = true
 		return nil
 	}
-	s, err := ReadSegment(log.bucket, c.history, log.history.Segments[count-1])
+	s, err := ReadSegment(log.bucket, c.timeline, log.timeline.Segments[count-1])
 	if err != nil && asDamage(err) == nil {
 		return err
 	}
@@ -177,10 +177,10 @@ func (c *check) record(b Bucket, marker core.Incarnation) error {
 	if err := checkMarker(b, marker); err != nil {
 		return err
 	}
-	err := Put(b, VerificationName(c.history, c.backup.Instance), c.result.Encode())
+	err := Put(b, VerificationName(c.timeline, c.backup.Instance), c.result.Encode())
 	if errors.Is(err, ErrExists) {
 		var first *Verification
-		first, err = ReadVerification(b, c.history, c.backup.Instance)
+		first, err = ReadVerification(b, c.timeline, c.backup.Instance)
 		if err == nil && c.result.Problem == "" {
 			c.result = *first
 		}
@@ -206,8 +206,8 @@ func (a *Archiver) finishCheck(c *check) {
 	if c.result.LogProblem != "" || b.Damage != nil && !concluded {
 		a.counters.VerificationFailures++
 	}
-	h := k.catalog.history(c.history)
-	h.records = append(h.records, b.Instance)
+	tl := k.catalog.timeline(c.timeline)
+	tl.records = append(tl.records, b.Instance)
 	a.catalogChanged()
 }
 
@@ -217,7 +217,7 @@ func (a *Archiver) endCheck() {
 		return
 	}
 	a.keeper.check = nil
-	if a.bulkLane.running || c.from != nil {
+	if a.bulkWorker.running || c.from != nil {
 		a.unreleased = append(a.unreleased, c.close)
 	}
 }

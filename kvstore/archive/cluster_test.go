@@ -374,7 +374,7 @@ func (c *cluster) requireAdvertised(ranges []Range) {
 	c.t.Helper()
 	var want []core.ArchiveRange
 	for _, r := range ranges {
-		want = append(want, core.ArchiveRange{History: r.History, From: r.From.status(), To: r.To.status()})
+		want = append(want, core.ArchiveRange{Timeline: r.Timeline, From: r.From.status(), To: r.To.status()})
 	}
 	require.Equal(c.t, want, c.master().status().Ranges)
 }
@@ -401,7 +401,7 @@ type handle struct {
 	interrupted bool
 }
 
-func (h *handle) admit(operation, name string) error {
+func (h *handle) intercept(operation, name string) error {
 	if h.interrupted {
 		return errors.New("interrupted")
 	}
@@ -420,7 +420,7 @@ func (h *handle) noteChange(operation, name string) {
 func (h *handle) Interrupt() { h.interrupted = true }
 
 func (h *handle) Create(name string) (Writer, error) {
-	if err := h.admit("create", name); err != nil {
+	if err := h.intercept("create", name); err != nil {
 		return nil, err
 	}
 	w, err := h.node.bucket.Create(name)
@@ -429,7 +429,7 @@ func (h *handle) Create(name string) (Writer, error) {
 }
 
 func (h *handle) Open(name string) (io.ReadCloser, error) {
-	if err := h.admit("open", name); err != nil {
+	if err := h.intercept("open", name); err != nil {
 		return nil, err
 	}
 	from, err := h.node.bucket.Open(name)
@@ -441,14 +441,14 @@ func (h *handle) Open(name string) (io.ReadCloser, error) {
 }
 
 func (h *handle) List(prefix string) ([]Object, error) {
-	if err := h.admit("list", prefix); err != nil {
+	if err := h.intercept("list", prefix); err != nil {
 		return nil, err
 	}
 	return h.node.bucket.List(prefix)
 }
 
 func (h *handle) Delete(name string) error {
-	if err := h.admit("delete", name); err != nil {
+	if err := h.intercept("delete", name); err != nil {
 		return err
 	}
 	defer h.noteChange("delete", name)
@@ -472,7 +472,7 @@ type handleWriter struct {
 }
 
 func (w *handleWriter) Write(p []byte) (int, error) {
-	if err := w.handle.admit("write", w.name); err != nil {
+	if err := w.handle.intercept("write", w.name); err != nil {
 		return 0, err
 	}
 	return w.Writer.Write(p)
@@ -480,14 +480,14 @@ func (w *handleWriter) Write(p []byte) (int, error) {
 
 func (w *handleWriter) Commit() error {
 	w.handle.node.open--
-	if err := w.handle.admit("commit", w.name); err != nil {
+	if err := w.handle.intercept("commit", w.name); err != nil {
 		return err
 	}
 	if err := w.Writer.Commit(); err != nil {
 		return err
 	}
 	w.handle.noteChange("commit", w.name)
-	return w.handle.admit("acknowledge", w.name)
+	return w.handle.intercept("acknowledge", w.name)
 }
 
 func (w *handleWriter) Abort() {

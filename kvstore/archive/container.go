@@ -37,7 +37,7 @@ const (
 // The types of objects.
 const (
 	typeMarker       = 'M'
-	typeHistory      = 'H'
+	typeTimeline     = 'H'
 	typeBackup       = 'B'
 	typeVerification = 'V'
 	typeSegment      = 'S'

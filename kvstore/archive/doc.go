@@ -65,7 +65,7 @@
 //	route.go      rebuilding the state at one point
 //	verify.go     reading everything
 //	archiver.go   the Archiver: options, terms, and the timestamps of an idle cluster
-//	lane.go       jobs with time limits
+//	worker.go     jobs with time limits
 //	marker.go     checking, creating and adopting the marker
 //	tail.go       finding the end of the archive
 //	appender.go   the log lane

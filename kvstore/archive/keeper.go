@@ -62,7 +62,7 @@ func (k *keeper) retryNow() {
 // resetKeeper abandons all work of the bulk lane. Pending requests wait for the next full backup.
 func (a *Archiver) resetKeeper() {
 	if a.keeper.upload != nil || a.keeper.check != nil || a.keeper.deleting || a.keeper.surveying {
-		a.bulkLane.abandon()
+		a.bulkWorker.abandon()
 	}
 	a.endUpload()
 	a.endCheck()
@@ -76,9 +76,9 @@ func (a *Archiver) resetKeeper() {
 func (a *Archiver) tickKeeper() {
 	k := &a.keeper
 	if k.deleting && a.reached(a.view.LeaseEnd) {
-		a.bulkLane.stop(errLeaseEnded)
+		a.bulkWorker.stop(errLeaseEnded)
 	}
-	if !a.appender.known || a.bulkLane.busy() || !a.reached(k.nextJobAt) {
+	if !a.appender.known || a.bulkWorker.busy() || !a.reached(k.nextJobAt) {
 		return
 	}
 	switch {
@@ -127,9 +127,9 @@ func (a *Archiver) backupDue() bool {
 // startBulkJob runs a job, and schedules the pause that follows it. There is no pause while an
 // operator is waiting.
 func (a *Archiver) startBulkJob(run func(Bucket) error, then func(error)) {
-	a.start(&a.bulkLane, bulkTimeouts*a.opts.Timeout, run, func(err error) {
+	a.start(&a.bulkWorker, bulkTimeouts*a.opts.Timeout, run, func(err error) {
 		if len(a.requests) == 0 {
-			a.keeper.nextJobAt = a.now.Add(min(a.now.Sub(a.bulkLane.startedAt), maxPause))
+			a.keeper.nextJobAt = a.now.Add(min(a.now.Sub(a.bulkWorker.startedAt), maxPause))
 		}
 		then(err)
 	})
@@ -145,7 +145,7 @@ func (a *Archiver) postpone(r *retry, err error) {
 	r.fail(a.now, err, first, max(first, min(longestRetry*first, a.opts.Interval)))
 }
 
-var errOtherHistory = errors.New("the listing does not end with the current history")
+var errOtherTimeline = errors.New("the listing does not end with the current history")
 
 // recount lists only the full backups, and requests a survey unless all known ones still exist.
 func (a *Archiver) recount() {
@@ -171,13 +171,13 @@ func (a *Archiver) noteVanished(newer *Catalog) {
 	listed := newer.backups()
 	kept := k.catalog.newestVerifiedFloor()
 	var lost error
-	for _, h := range k.catalog.Histories {
-		for _, b := range h.Backups {
+	for _, tl := range k.catalog.Timelines {
+		for _, b := range tl.Backups {
 			if b.Damage != nil || slices.ContainsFunc(listed, func(o Object) bool { return o.Name == b.Name }) {
 				continue
 			}
 			a.counters.VerificationFailures++
-			if !(floor{h.Number, b.Instance}).before(kept) {
+			if !(floor{tl.Number, b.Instance}).before(kept) {
 				lost = damaged(b.Name, "has disappeared")
 			}
 		}
@@ -191,15 +191,15 @@ func (a *Archiver) noteVanished(newer *Catalog) {
 // backup, and after one has disappeared.
 func (a *Archiver) survey() {
 	k := &a.keeper
-	history := a.appender.tail.history
+	timeline := a.appender.tail.timeline
 	marker := a.term.marker
 	var c *Catalog
 	run := func(b Bucket) (err error) {
 		if c, err = ReadCatalog(b); err != nil {
 			return err
 		}
-		if len(c.Histories) == 0 || c.Histories[len(c.Histories)-1].Number != history {
-			return errOtherHistory
+		if len(c.Timelines) == 0 || c.Timelines[len(c.Timelines)-1].Number != timeline {
+			return errOtherTimeline
 		}
 		return checkMarker(b, marker)
 	}
@@ -246,13 +246,13 @@ func (a *Archiver) catalogChanged() {
 
 func (a *Archiver) concludeBackup() {
 	k := &a.keeper
-	h := k.catalog.Histories[len(k.catalog.Histories)-1]
-	index := slices.IndexFunc(h.Backups, func(b *Backup) bool { return b.Instance == k.written })
+	tl := k.catalog.Timelines[len(k.catalog.Timelines)-1]
+	index := slices.IndexFunc(tl.Backups, func(b *Backup) bool { return b.Instance == k.written })
 	if index < 0 {
-		a.rejectBackup(damaged(BackupName(h.Number, k.written), "is missing just after it was written"))
+		a.rejectBackup(damaged(BackupName(tl.Number, k.written), "is missing just after it was written"))
 		return
 	}
-	switch b := h.Backups[index]; {
+	switch b := tl.Backups[index]; {
 	case b.Damage != nil:
 		a.rejectBackup(b.Damage)
 	case b.Verified():

@@ -92,15 +92,15 @@ func claimMarker(b Bucket, g *core.Genesis, fresh core.Incarnation, requested bo
 }
 
 func createMarker(b Bucket, g *core.Genesis, m *Marker, requested bool) error {
-	histories, err := listHistories(b)
+	timelines, err := listTimelines(b)
 	if err != nil {
 		return err
 	}
-	if len(histories) > 0 && !requested {
+	if len(timelines) > 0 && !requested {
 		return &blockedError{wrongMarker: true, text: "holds backups but has no marker file. Next: if they are backups of this cluster, run arakoon backup init"}
 	}
-	if len(histories) > 0 {
-		start, err := ReadStart(b, histories[len(histories)-1])
+	if len(timelines) > 0 {
+		start, err := ReadStart(b, timelines[len(timelines)-1])
 		if err != nil {
 			return err
 		}

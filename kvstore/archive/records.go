@@ -33,9 +33,9 @@ type Position struct {
 	Lineage core.Lineage // newest barriers known when the position was recorded
 }
 
-// History returns the position in the form that nodes compare.
-func (p Position) History() core.History {
-	return core.History{Commit: p.Instance, Sum: p.Sum, Lineage: p.Lineage}
+// Timeline returns the position in the form that nodes compare.
+func (p Position) Branch() core.Branch {
+	return core.Branch{Commit: p.Instance, Sum: p.Sum, Lineage: p.Lineage}
 }
 
 // After returns the position after the next instance, whose value is v.
@@ -81,15 +81,15 @@ type Start struct {
 	Reason string // why the previous history was not continued, for operators
 }
 
-// Encode returns the contents of the object HistoryName.
+// Encode returns the contents of the object TimelineName.
 func (s *Start) Encode() []byte {
-	return encodeRecord(typeHistory, appendGenesis(appendText(appendPosition(nil, s.After), s.Reason), s.Genesis))
+	return encodeRecord(typeTimeline, appendGenesis(appendText(appendPosition(nil, s.After), s.Reason), s.Genesis))
 }
 
 // ReadStart reads the record that begins a history.
-func ReadStart(b Bucket, history int) (*Start, error) {
+func ReadStart(b Bucket, timeline int) (*Start, error) {
 	s := &Start{}
-	err := readRecord(b, HistoryName(history), typeHistory, func(r *le.Reader) {
+	err := readRecord(b, TimelineName(timeline), typeTimeline, func(r *le.Reader) {
 		s.After = readPosition(r)
 		s.Reason = r.Text()
 		s.Genesis = readGenesis(r)
@@ -133,9 +133,9 @@ func (v *Verification) Encode() []byte {
 }
 
 // ReadVerification reads the verification record of the full backup at instance i.
-func ReadVerification(b Bucket, history int, i core.Instance) (*Verification, error) {
+func ReadVerification(b Bucket, timeline int, i core.Instance) (*Verification, error) {
 	v := &Verification{}
-	err := readRecord(b, VerificationName(history, i), typeVerification, func(r *le.Reader) {
+	err := readRecord(b, VerificationName(timeline, i), typeVerification, func(r *le.Reader) {
 		v.At = core.WallTime(r.U64())
 		copy(v.Checksum[:], r.Take(len(v.Checksum)))
 		v.Problem = r.Text()

@@ -19,24 +19,24 @@ var errLeaseEnded = errors.New("the master's lease has ended")
 // floor is the oldest part of the archive that is kept: an instance of a history, and everything that
 // follows it in that history and in later ones. The zero floor keeps everything.
 type floor struct {
-	history  int
+	timeline int
 	instance core.Instance
 }
 
 func (f floor) before(g floor) bool {
-	return f.history < g.history || f.history == g.history && f.instance < g.instance
+	return f.timeline < g.timeline || f.timeline == g.timeline && f.instance < g.instance
 }
 
 // newestVerifiedFloor returns the floor that keeps the newest verified backups.
 func (c *Catalog) newestVerifiedFloor() floor {
 	count := 0
-	for _, h := range slices.Backward(c.Histories) {
-		for _, b := range slices.Backward(h.Backups) {
+	for _, tl := range slices.Backward(c.Timelines) {
+		for _, b := range slices.Backward(tl.Backups) {
 			if b.Verified() {
 				count++
 			}
 			if count == keptBackups {
-				return floor{h.Number, b.Instance}
+				return floor{tl.Number, b.Instance}
 			}
 		}
 	}
@@ -53,27 +53,27 @@ func (c *Catalog) newestVerifiedFloor() floor {
 // The first entry after a rollback adds a step to Elapsed that the abandoned history already covers. A
 // point therefore expires only if its stamp is old enough too.
 func (c *Catalog) retentionFloor(latest core.LogClock, retention time.Duration) floor {
-	var age time.Duration // of the end of h
+	var age time.Duration // of the end of tl
 	end := latest
 	expired := func(at core.LogClock) bool {
 		return age+end.Elapsed-at.Elapsed > retention && latest.Time.Sub(at.Time) > retention
 	}
-	for k, h := range slices.Backward(c.Histories) {
-		if k < len(c.Histories)-1 {
-			end = h.End.Clock
+	for k, tl := range slices.Backward(c.Timelines) {
+		if k < len(c.Timelines)-1 {
+			end = tl.End.Clock
 		}
 		if expired(end) {
-			return floor{history: h.Number + 1}
+			return floor{timeline: tl.Number + 1}
 		}
-		for _, b := range slices.Backward(h.Backups) {
+		for _, b := range slices.Backward(tl.Backups) {
 			if b.Verified() && expired(b.Info.Clock) {
-				return floor{h.Number, b.Instance}
+				return floor{tl.Number, b.Instance}
 			}
 		}
-		// The start of h is no measure. After a rollback, its clock is that of an old disk, and the step
+		// The start of tl is no measure. After a rollback, its clock is that of an old disk, and the step
 		// to the present would count the abandoned period a second time.
-		if first := slices.IndexFunc(h.Backups, func(b *Backup) bool { return b.Damage == nil }); first >= 0 {
-			age += max(0, end.Elapsed-h.Backups[first].Info.Clock.Elapsed)
+		if first := slices.IndexFunc(tl.Backups, func(b *Backup) bool { return b.Damage == nil }); first >= 0 {
+			age += max(0, end.Elapsed-tl.Backups[first].Info.Clock.Elapsed)
 		}
 	}
 	return floor{}
@@ -91,44 +91,44 @@ func (c *Catalog) expire(end core.LogClock, retention time.Duration) (names []st
 	if verified := c.newestVerifiedFloor(); verified.before(keep) {
 		keep = verified
 	}
-	for len(c.Histories) > 0 && c.Histories[0].Number < keep.history {
-		h := c.Histories[0]
-		names = h.expireBackups(names, ^core.Instance(0))
-		names = h.expireSegments(names, len(h.Segments))
-		names = append(names, HistoryName(h.Number))
-		c.Histories = c.Histories[1:]
+	for len(c.Timelines) > 0 && c.Timelines[0].Number < keep.timeline {
+		tl := c.Timelines[0]
+		names = tl.expireBackups(names, ^core.Instance(0))
+		names = tl.expireSegments(names, len(tl.Segments))
+		names = append(names, TimelineName(tl.Number))
+		c.Timelines = c.Timelines[1:]
 	}
 	if keep.instance != 0 {
-		h := c.Histories[0]
-		names = h.expireBackups(names, keep.instance)
+		tl := c.Timelines[0]
+		names = tl.expireBackups(names, keep.instance)
 		// The segment that contains the floor stays. It may be the end of the history.
-		count, _ := slices.BinarySearch(h.Segments, keep.instance+1)
-		names = h.expireSegments(names, max(count-1, 0))
+		count, _ := slices.BinarySearch(tl.Segments, keep.instance+1)
+		names = tl.expireSegments(names, max(count-1, 0))
 	}
 	return names
 }
 
 // expireBackups removes the backups before instance i. Their verification records follow them, because a
 // damaged backup would look intact without its record.
-func (h *History) expireBackups(names []string, i core.Instance) []string {
-	for len(h.Backups) > 0 && h.Backups[0].Instance < i {
-		names = append(names, h.Backups[0].Name)
-		h.Backups = h.Backups[1:]
+func (tl *Timeline) expireBackups(names []string, i core.Instance) []string {
+	for len(tl.Backups) > 0 && tl.Backups[0].Instance < i {
+		names = append(names, tl.Backups[0].Name)
+		tl.Backups = tl.Backups[1:]
 	}
-	h.records = slices.DeleteFunc(h.records, func(record core.Instance) bool {
+	tl.records = slices.DeleteFunc(tl.records, func(record core.Instance) bool {
 		if record < i {
-			names = append(names, VerificationName(h.Number, record))
+			names = append(names, VerificationName(tl.Number, record))
 		}
 		return record < i
 	})
 	return names
 }
 
-func (h *History) expireSegments(names []string, count int) []string {
-	for _, first := range h.Segments[:count] {
-		names = append(names, SegmentName(h.Number, first))
+func (tl *Timeline) expireSegments(names []string, count int) []string {
+	for _, first := range tl.Segments[:count] {
+		names = append(names, SegmentName(tl.Number, first))
 	}
-	h.Segments = h.Segments[count:]
+	tl.Segments = tl.Segments[count:]
 	return names
 }
 

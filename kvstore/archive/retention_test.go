@@ -18,7 +18,7 @@ import (
 func describedCatalog(t *testing.T, description string) *Catalog {
 	c := &Catalog{}
 	for k, text := range strings.Split(description, "|") {
-		h := c.history(k + 1)
+		h := c.timeline(k + 1)
 		point := func(i core.Instance) Point {
 			elapsed := time.Duration(i) * time.Hour
 			return Point{Instance: i, Clock: core.LogClock{Time: timeOf(0).Add(elapsed).Add(time.Duration(k) * 5000 * time.Hour), Elapsed: elapsed}}
@@ -68,7 +68,7 @@ func TestRetention_KeepsTwoVerifiedBackupsAndTheBaseOfEveryRecentPoint(t *testin
 		"0 d1 9 | 20 v21 v22 v23 v31 v32 33": "d1 v21",
 	} {
 		c := describedCatalog(t, description)
-		names := c.expire(c.Histories[len(c.Histories)-1].End.Clock, 10*time.Hour)
+		names := c.expire(c.Timelines[len(c.Timelines)-1].End.Clock, 10*time.Hour)
 		backups := slices.DeleteFunc(names, func(name string) bool { return strings.Contains(name, "/") })
 		require.Equal(t, want, strings.Join(backups, " "), description)
 	}
@@ -76,13 +76,13 @@ func TestRetention_KeepsTwoVerifiedBackupsAndTheBaseOfEveryRecentPoint(t *testin
 
 func TestRetention_KeepsTheSegmentThatContainsTheOldestBackup(t *testing.T) {
 	c := describedCatalog(t, "0 v1 v20 v40 1000")
-	c.Histories[0].Segments = []core.Instance{1, 10, 18, 25, 41}
-	names := c.expire(c.Histories[0].End.Clock, time.Hour)
+	c.Timelines[0].Segments = []core.Instance{1, 10, 18, 25, 41}
+	names := c.expire(c.Timelines[0].End.Clock, time.Hour)
 	require.Equal(t, []string{"v1", SegmentName(1, 1), SegmentName(1, 10)}, names)
 }
 
 func TestRanges_DoNotBridgeTheGapAfterObjectsThatArrivedLate(t *testing.T) {
-	h := describedCatalog(t, "0 u10 v40 v50 60").Histories[0]
+	h := describedCatalog(t, "0 u10 v40 v50 60").Timelines[0]
 	h.Segments = []core.Instance{1, 9, 20, 38, 51}
 	require.EqualValues(t, 60, h.reach(h.Backups[0]).Instance, "nothing has expired yet")
 
@@ -121,7 +121,7 @@ func TestRetention_EveryDeletionLeavesTheAdvertisedPointsRestorable(t *testing.T
 	rollBack()
 	c.writeFor(70 * time.Second)
 	c.requireIntact(1)
-	require.Equal(t, []string{HistoryName(2)}, c.names(historyPrefix))
+	require.Equal(t, []string{TimelineName(2)}, c.names(timelinePrefix))
 	require.Len(t, c.names(backupPrefix), 4)
 	require.Len(t, c.names(verifiedPrefix), 4)
 	require.Less(t, len(c.names(logPrefix)), 45)

@@ -17,9 +17,9 @@ type Target struct {
 	// Time selects the state after all entries whose time is at or before it.
 	Time     core.WallTime
 	Instance core.Instance
-	// History restricts the search to one history. If it is 0, the newest history that contains the
+	// Timeline restricts the search to one history. If it is 0, the newest history that contains the
 	// point is used.
-	History int
+	Timeline int
 }
 
 // String formats the target for a message.
@@ -103,8 +103,8 @@ func (e *UnreachableError) Unwrap() error {
 
 // Route is the way to one point: a full backup, and the entries that follow it in its history.
 type Route struct {
-	History *History
-	Base    *Backup
+	Timeline *Timeline
+	Base     *Backup
 	// To is the point at which Open stops. The caller may move it to any later point of the history.
 	To Target
 	// Warnings lists facts that the operator should know, such as a damaged backup that was bypassed.
@@ -120,66 +120,66 @@ type Route struct {
 // The latest point is the end of the newest history that has a full backup. Locate refuses it if that
 // end is damaged, because an earlier state must not pass for the latest one.
 func (c *Catalog) Locate(t Target) (*Route, error) {
-	var histories []*History // newest first
-	for _, h := range slices.Backward(c.Histories) {
-		if len(h.Backups) > 0 && (t.History == 0 || t.History == h.Number) {
-			histories = append(histories, h)
+	var timelines []*Timeline // newest first
+	for _, tl := range slices.Backward(c.Timelines) {
+		if len(tl.Backups) > 0 && (t.Timeline == 0 || t.Timeline == tl.Number) {
+			timelines = append(timelines, tl)
 		}
 	}
-	if len(histories) == 0 && t.History != 0 {
-		return nil, fmt.Errorf("%w in history %d", ErrEmpty, t.History)
+	if len(timelines) == 0 && t.Timeline != 0 {
+		return nil, fmt.Errorf("%w in history %d", ErrEmpty, t.Timeline)
 	}
-	if len(histories) == 0 {
+	if len(timelines) == 0 {
 		return nil, ErrEmpty
 	}
 	if t.latest() {
-		return c.locateLatest(t, histories[0])
+		return c.locateLatest(t, timelines[0])
 	}
-	for k, h := range histories {
-		if r := c.route(t, t, h); r != nil {
-			r.noteOtherHistories(histories[k+1:])
+	for k, tl := range timelines {
+		if r := c.route(t, t, tl); r != nil {
+			r.noteOtherTimelines(timelines[k+1:])
 			return r, nil
 		}
 		// An older history may have abandoned entries with the same instances or times. They must not
 		// stand in for a point that this history has lost.
-		if damage := h.damageBefore(t); damage != nil {
+		if damage := tl.damageBefore(t); damage != nil {
 			return nil, c.unreachable(t, damage)
 		}
 	}
 	return nil, c.unreachable(t, nil)
 }
 
-func (c *Catalog) locateLatest(t Target, h *History) (*Route, error) {
-	last := h.Backups[len(h.Backups)-1]
-	end := Target{Instance: max(h.End.Instance, last.Instance)}
-	if h.TailDamage != nil {
-		return nil, c.unreachable(t, h.TailDamage)
+func (c *Catalog) locateLatest(t Target, tl *Timeline) (*Route, error) {
+	last := tl.Backups[len(tl.Backups)-1]
+	end := Target{Instance: max(tl.End.Instance, last.Instance)}
+	if tl.TailDamage != nil {
+		return nil, c.unreachable(t, tl.TailDamage)
 	}
-	r := c.route(t, end, h)
+	r := c.route(t, end, tl)
 	if r == nil {
-		return nil, c.unreachable(t, h.damageBefore(end))
+		return nil, c.unreachable(t, tl.damageBefore(end))
 	}
-	if newest := c.Histories[len(c.Histories)-1]; newest != h && t.History == 0 {
+	if newest := c.Timelines[len(c.Timelines)-1]; newest != tl && t.Timeline == 0 {
 		r.warn("the archive holds newer entries in history %d, but they cannot be restored, because that history has no full backup", newest.Number)
 	}
-	for _, older := range c.Histories {
-		if older.Number < h.Number && older.AbandonedBy(r.Base.Info.Genesis) {
+	for _, older := range c.Timelines {
+		if older.Number < tl.Number && older.AbandonedBy(r.Base.Info.Genesis) {
 			r.warn("the latest point is taken from history %d, which does not continue the end of history %d (%v) and may lack its updates. Next: if you need those instead, pass --history %[2]d",
-				h.Number, older.Number, older.End.Point)
+				tl.Number, older.Number, older.End.Point)
 		}
 	}
 	return r, nil
 }
 
-// route returns the route to the point to within h, or nil if there is none.
-func (c *Catalog) route(asked, to Target, h *History) *Route {
-	r := &Route{History: h, To: to, catalog: c, asked: asked}
-	for _, b := range slices.Backward(h.Backups) {
+// route returns the route to the point to within tl, or nil if there is none.
+func (c *Catalog) route(asked, to Target, tl *Timeline) *Route {
+	r := &Route{Timeline: tl, To: to, catalog: c, asked: asked}
+	for _, b := range slices.Backward(tl.Backups) {
 		switch {
 		case b.Info != nil && !to.includes(b.Info.Point()):
 		case b.Damage != nil:
 			r.warn("%v, so an older full backup is used", b.Damage)
-		case to.latest() || to.reachedBy(h.reach(b)):
+		case to.latest() || to.reachedBy(tl.reach(b)):
 			r.Base = b
 			return r
 		}
@@ -191,45 +191,45 @@ func (r *Route) warn(format string, args ...any) {
 	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
 }
 
-func (r *Route) noteOtherHistories(older []*History) {
-	for _, h := range older {
-		if r.catalog.route(r.To, r.To, h) != nil {
-			r.warn("%v is taken from history %d, but history %d also contains it and may have different data", r.To, r.History.Number, h.Number)
+func (r *Route) noteOtherTimelines(older []*Timeline) {
+	for _, tl := range older {
+		if r.catalog.route(r.To, r.To, tl) != nil {
+			r.warn("%v is taken from history %d, but history %d also contains it and may have different data", r.To, r.Timeline.Number, tl.Number)
 		}
 	}
 }
 
-// damageBefore returns the known damage that makes the target unreachable. It returns nil if h would
+// damageBefore returns the known damage that makes the target unreachable. It returns nil if tl would
 // not contain the target even if it were intact.
-func (h *History) damageBefore(t Target) *DamageError {
+func (tl *Timeline) damageBefore(t Target) *DamageError {
 	var damage *DamageError
-	for _, b := range h.Backups {
-		included := b.Info != nil && t.includes(b.Info.Point()) || b.Info == nil && h.mayContain(t, b)
+	for _, b := range tl.Backups {
+		included := b.Info != nil && t.includes(b.Info.Point()) || b.Info == nil && tl.mayContain(t, b)
 		v := b.Verification
 		switch {
 		case included && b.Damage != nil:
 			damage = b.Damage
-		case included && len(h.Segments) > 0 && h.Segments[0] > b.Instance+1:
-			damage = asDamage(h.missingBeginning(b.Instance + 1))
+		case included && len(tl.Segments) > 0 && tl.Segments[0] > b.Instance+1:
+			damage = asDamage(tl.missingBeginning(b.Instance + 1))
 		case included:
-			damage = h.TailDamage
-		case damage == nil && b != h.Backups[0] && v != nil && v.LogProblem != "" && t.includes(v.Intact):
+			damage = tl.TailDamage
+		case damage == nil && b != tl.Backups[0] && v != nil && v.LogProblem != "" && t.includes(v.Intact):
 			return v.logDamage()
 		}
 	}
-	last := h.Backups[len(h.Backups)-1]
-	if h.TailDamage == nil && !t.latest() && !t.reachedBy(h.End.Point) && (t.Instance == 0 || t.Instance != last.Instance) && h.Start != nil {
+	last := tl.Backups[len(tl.Backups)-1]
+	if tl.TailDamage == nil && !t.latest() && !t.reachedBy(tl.End.Point) && (t.Instance == 0 || t.Instance != last.Instance) && tl.Start != nil {
 		return nil
 	}
 	return damage
 }
 
 // mayContain reports whether the state at the target may include that of b, whose time is unknown.
-func (h *History) mayContain(t Target, b *Backup) bool {
+func (tl *Timeline) mayContain(t Target, b *Backup) bool {
 	if t.Time == 0 {
 		return t.includes(Point{Instance: b.Instance})
 	}
-	return h.Start == nil || t.includes(h.Start.After.Point)
+	return tl.Start == nil || t.includes(tl.Start.After.Point)
 }
 
 func (c *Catalog) unreachable(t Target, damage *DamageError) *UnreachableError {
@@ -241,7 +241,7 @@ func nearest(ranges []Range, t Target, damage *DamageError) *UnreachableError {
 	e := &UnreachableError{Target: t, Damage: damage}
 	for _, r := range ranges {
 		switch {
-		case t.History != 0 && r.History != t.History:
+		case t.Timeline != 0 && r.Timeline != t.Timeline:
 		case t.includes(r.To) || r.To.Clock.Time == 0 && t.Time != 0:
 			e.Before = &r.To
 		case e.After == nil && !t.includes(r.From):
@@ -304,7 +304,7 @@ func (r *Route) buildBase(o *Replay) error {
 		if err != nil || damage == nil {
 			return err
 		}
-		older := r.catalog.route(r.asked, start, r.History)
+		older := r.catalog.route(r.asked, start, r.Timeline)
 		if older == nil {
 			return r.refuse(damage)
 		}
@@ -327,7 +327,7 @@ func (r *Route) refuse(damage *DamageError) error {
 // as Open. After an *UnreachableError, the store holds the last point that could be reached.
 func (r *Route) Continue(store *kvstore.Store, o Replay) error {
 	at := Point{Instance: store.Applied(), Clock: store.LogState().Clock}
-	log := r.catalog.Log(r.History, at)
+	log := r.catalog.Log(r.Timeline, at)
 	for r.To.Time != 0 || !r.To.reachedBy(at) { // several entries may have the same time
 		values, err := log.Next()
 		damage := asDamage(err)

@@ -35,9 +35,9 @@ func NewSegment(after Position, values []core.Value, lineage core.Lineage) *Segm
 func (s *Segment) First() core.Instance { return s.After.Instance + 1 }
 
 // Encode returns the contents of the object SegmentName(history, s.First()).
-func (s *Segment) Encode(history int) []byte {
+func (s *Segment) Encode(timeline int) []byte {
 	w := newContainerWriter(typeSegment)
-	header := binary.LittleEndian.AppendUint32(nil, uint32(history))
+	header := binary.LittleEndian.AppendUint32(nil, uint32(timeline))
 	w.add(appendPosition(appendPosition(header, s.After), s.End))
 	var frame []byte
 	for k, v := range s.Values {
@@ -53,8 +53,8 @@ func (s *Segment) Encode(history int) []byte {
 
 // ReadSegment reads and checks the segment that begins with instance first. It returns a *DamageError
 // if the segment is missing or damaged.
-func ReadSegment(b Bucket, history int, first core.Instance) (*Segment, error) {
-	name := SegmentName(history, first)
+func ReadSegment(b Bucket, timeline int, first core.Instance) (*Segment, error) {
+	name := SegmentName(timeline, first)
 	from, err := openObject(b, name)
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func ReadSegment(b Bucket, history int, first core.Instance) (*Segment, error) {
 	if err != nil {
 		return nil, err
 	}
-	if recorded != history || s.First() != first {
+	if recorded != timeline || s.First() != first {
 		return nil, damaged(name, "is in the wrong place: it was written as %s", SegmentName(recorded, s.First()))
 	}
 	if err := s.readValues(r); err != nil {
@@ -110,38 +110,38 @@ type LogReader struct {
 	// At is the position of the last entry that has been read.
 	At Position
 
-	bucket  Bucket
-	history *History
+	bucket   Bucket
+	timeline *Timeline
 }
 
-// NewLogReader returns a reader for the entries of h that follow the given point. It reads only the
-// segments in h.Segments.
-func NewLogReader(b Bucket, h *History, after Point) *LogReader {
-	return &LogReader{At: Position{Point: after}, bucket: b, history: h}
+// NewLogReader returns a reader for the entries of tl that follow the given point. It reads only the
+// segments in tl.Segments.
+func NewLogReader(b Bucket, tl *Timeline, after Point) *LogReader {
+	return &LogReader{At: Position{Point: after}, bucket: b, timeline: tl}
 }
 
 // Next returns the values that follow At in the next segment, and advances At past them. It returns
 // io.EOF at the end of the history. It returns a *DamageError if the segment is missing or damaged, or
 // does not continue from At.
 func (r *LogReader) Next() ([]core.Value, error) {
-	h := r.history
+	tl := r.timeline
 	next := r.At.Instance + 1
-	k, starts := slices.BinarySearch(h.Segments, next)
+	k, starts := slices.BinarySearch(tl.Segments, next)
 	if !starts {
 		if r.At.Sum != 0 { // at the end of a segment
-			return nil, h.endOrMissing(next, k)
+			return nil, tl.endOrMissing(next, k)
 		}
 		if k == 0 {
-			return nil, h.missingBeginning(next)
+			return nil, tl.missingBeginning(next)
 		}
 		k--
 	}
-	s, err := ReadSegment(r.bucket, h.Number, h.Segments[k])
+	s, err := ReadSegment(r.bucket, tl.Number, tl.Segments[k])
 	if err != nil {
 		return nil, err
 	}
 	if s.End.Instance < next {
-		return nil, h.endOrMissing(s.End.Instance+1, k+1)
+		return nil, tl.endOrMissing(s.End.Instance+1, k+1)
 	}
 	at := s.After
 	values := s.Values
@@ -149,7 +149,7 @@ func (r *LogReader) Next() ([]core.Value, error) {
 		at = at.After(values[0])
 	}
 	if at.Point != r.At.Point || r.At.Sum != 0 && at.Sum != r.At.Sum {
-		return nil, damaged(SegmentName(h.Number, s.First()), "belongs to another history: it does not continue from %v", r.At.Point)
+		return nil, damaged(SegmentName(tl.Number, s.First()), "belongs to another history: it does not continue from %v", r.At.Point)
 	}
 	r.At = s.End
 	return values, nil
@@ -157,19 +157,19 @@ func (r *LogReader) Next() ([]core.Value, error) {
 
 // endOrMissing returns the error for a segment that would begin with instance first and does not
 // exist. k is the index of the segment after it.
-func (h *History) endOrMissing(first core.Instance, k int) error {
-	if k == len(h.Segments) {
+func (tl *Timeline) endOrMissing(first core.Instance, k int) error {
+	if k == len(tl.Segments) {
 		return io.EOF
 	}
-	return damaged(SegmentName(h.Number, first), "is missing: no segment holds the instances %d to %d", first, h.Segments[k]-1)
+	return damaged(SegmentName(tl.Number, first), "is missing: no segment holds the instances %d to %d", first, tl.Segments[k]-1)
 }
 
 // missingBeginning returns the error for an instance that precedes all segments. The name of the
 // missing segment is unknown unless it was the first one of the history.
-func (h *History) missingBeginning(i core.Instance) error {
-	if len(h.Segments) == 0 || h.Start != nil && h.Start.After.Instance+1 == i {
-		return h.endOrMissing(i, 0)
+func (tl *Timeline) missingBeginning(i core.Instance) error {
+	if len(tl.Segments) == 0 || tl.Start != nil && tl.Start.After.Instance+1 == i {
+		return tl.endOrMissing(i, 0)
 	}
-	return damaged(directoryName(logPrefix, h.Number), "lacks the segment before %s: no segment holds the instances %d to %d",
-		SegmentName(h.Number, h.Segments[0]), i, h.Segments[0]-1)
+	return damaged(directoryName(logPrefix, tl.Number), "lacks the segment before %s: no segment holds the instances %d to %d",
+		SegmentName(tl.Number, tl.Segments[0]), i, tl.Segments[0]-1)
 }

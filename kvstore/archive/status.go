@@ -24,17 +24,17 @@ type summary struct {
 	backupTime core.WallTime // time of the newest intact backup of the current history
 	// unverified is the newest backup that has not been verified, and unverifiedIn is its history.
 	unverified   *Backup
-	unverifiedIn *History
+	unverifiedIn *Timeline
 }
 
 func summarize(c *Catalog) summary {
 	var s summary
-	for _, h := range c.Histories {
-		for _, b := range h.Backups {
-			s.addBackup(h, b)
+	for _, tl := range c.Timelines {
+		for _, b := range tl.Backups {
+			s.addBackup(tl, b)
 		}
 	}
-	current := *c.Histories[len(c.Histories)-1]
+	current := *c.Timelines[len(c.Timelines)-1]
 	current.End = Position{Point: Point{Instance: growing}}
 	for _, b := range current.Backups {
 		s.damage = nil
@@ -47,16 +47,16 @@ func summarize(c *Catalog) summary {
 			s.damage = errors.New(b.Verification.LogProblem)
 		}
 	}
-	extended := Catalog{Histories: append(slices.Clone(c.Histories[:len(c.Histories)-1]), &current)}
+	extended := Catalog{Timelines: append(slices.Clone(c.Timelines[:len(c.Timelines)-1]), &current)}
 	for _, r := range extended.Ranges() {
-		s.ranges = append(s.ranges, core.ArchiveRange{History: r.History, From: r.From.status(), To: r.To.status()})
+		s.ranges = append(s.ranges, core.ArchiveRange{Timeline: r.Timeline, From: r.From.status(), To: r.To.status()})
 	}
 	s.unrestorable = len(s.ranges) == 0 || s.ranges[len(s.ranges)-1].To.Instance != growing
 	s.gap = s.lastGap(c)
 	return s
 }
 
-func (s *summary) addBackup(h *History, b *Backup) {
+func (s *summary) addBackup(tl *Timeline, b *Backup) {
 	if b.Damage != nil {
 		return
 	}
@@ -66,14 +66,14 @@ func (s *summary) addBackup(h *History, b *Backup) {
 		return
 	}
 	s.unverified = b
-	s.unverifiedIn = h
+	s.unverifiedIn = tl
 }
 
 func (s *summary) lastGap(c *Catalog) *core.ArchiveGap {
 	ranges := s.ranges
 	if s.unrestorable && len(ranges) > 0 {
-		current := c.Histories[len(c.Histories)-1]
-		next := core.ArchiveRange{History: current.Number}
+		current := c.Timelines[len(c.Timelines)-1]
+		next := core.ArchiveRange{Timeline: current.Number}
 		if current.Start != nil {
 			next.From = current.Start.After.status()
 		}
@@ -85,12 +85,12 @@ func (s *summary) lastGap(c *Catalog) *core.ArchiveGap {
 	older := ranges[len(ranges)-2]
 	newer := ranges[len(ranges)-1]
 	gap := &core.ArchiveGap{After: older.To, Before: newer.From, Open: s.unrestorable, Reason: "a log segment is damaged or missing"}
-	for _, b := range c.history(older.History).Backups {
+	for _, b := range c.timeline(older.Timeline).Backups {
 		if v := b.Verification; v != nil && v.LogProblem != "" && v.Intact.Instance == older.To.Instance {
 			gap.Reason = v.LogProblem
 		}
 	}
-	if start := c.history(newer.History).Start; older.History != newer.History && start != nil {
+	if start := c.timeline(newer.Timeline).Start; older.Timeline != newer.Timeline && start != nil {
 		gap.Reason = start.Reason
 	}
 	return gap

@@ -13,20 +13,20 @@ import (
 
 // tail describes the end of the current history.
 type tail struct {
-	history int           // 0 if the archive is empty
-	last    core.Instance // first instance of the last segment, or 0 if there is none
-	end     Position
+	timeline int           // 0 if the archive is empty
+	last     core.Instance // first instance of the last segment, or 0 if there is none
+	end      Position
 	// unusable explains why the history cannot be continued, whatever the nodes' logs contain.
 	unusable string
 	// taken is set if another cluster writes the history, and only an operator may end that.
 	taken *blockedError
 }
 
-// listHistories returns the numbers of the histories in ascending order. It includes those whose start
+// listTimelines returns the numbers of the histories in ascending order. It includes those whose start
 // record is lost but that have a full backup, because a restore would use that backup.
-func listHistories(b Bucket) ([]int, error) {
+func listTimelines(b Bucket) ([]int, error) {
 	var numbers []int
-	for _, prefix := range []string{historyPrefix, backupPrefix} {
+	for _, prefix := range []string{timelinePrefix, backupPrefix} {
 		objects, err := b.List(prefix)
 		if err != nil {
 			return nil, err
@@ -46,12 +46,12 @@ func listHistories(b Bucket) ([]int, error) {
 //
 // If the archive extends beyond commit, the result is some position after commit.
 func findTail(b Bucket, g *core.Genesis, commit core.Instance, known tail) (tail, error) {
-	histories, err := listHistories(b)
-	if err != nil || len(histories) == 0 {
+	timelines, err := listTimelines(b)
+	if err != nil || len(timelines) == 0 {
 		return tail{}, err
 	}
-	t := tail{history: histories[len(histories)-1]}
-	err = t.read(b, g, commit, known, histories)
+	t := tail{timeline: timelines[len(timelines)-1]}
+	err = t.read(b, g, commit, known, timelines)
 	if damage := asDamage(err); damage != nil {
 		t.unusable = damage.Error()
 		return t, nil
@@ -59,15 +59,15 @@ func findTail(b Bucket, g *core.Genesis, commit core.Instance, known tail) (tail
 	return t, err
 }
 
-func (t *tail) read(b Bucket, g *core.Genesis, commit core.Instance, known tail, histories []int) error {
-	start, err := ReadStart(b, t.history)
+func (t *tail) read(b Bucket, g *core.Genesis, commit core.Instance, known tail, timelines []int) error {
+	start, err := ReadStart(b, t.timeline)
 	if err != nil {
 		return err
 	}
 	if start.Genesis.Cluster != g.Cluster {
-		return t.checkSuccession(b, g, start.Genesis, histories)
+		return t.checkSuccession(b, g, start.Genesis, timelines)
 	}
-	if known.history == t.history && known.last != 0 {
+	if known.timeline == t.timeline && known.last != 0 {
 		current, err := known.isCurrent(b)
 		if current || err != nil {
 			*t = known
@@ -75,7 +75,7 @@ func (t *tail) read(b Bucket, g *core.Genesis, commit core.Instance, known tail,
 		}
 	}
 	t.end = start.After
-	first, err := lastSegmentNear(b, t.history, commit)
+	first, err := lastSegmentNear(b, t.timeline, commit)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (t *tail) read(b Bucket, g *core.Genesis, commit core.Instance, known tail,
 		}
 	}
 	for t.end.Instance <= commit {
-		found, err := exists(b, SegmentName(t.history, t.end.Instance+1))
+		found, err := exists(b, SegmentName(t.timeline, t.end.Instance+1))
 		if err != nil || !found {
 			return err
 		}
@@ -97,7 +97,7 @@ func (t *tail) read(b Bucket, g *core.Genesis, commit core.Instance, known tail,
 }
 
 func (t *tail) advance(b Bucket, first core.Instance) error {
-	s, err := ReadSegment(b, t.history, first)
+	s, err := ReadSegment(b, t.timeline, first)
 	if err != nil {
 		return err
 	}
@@ -108,20 +108,20 @@ func (t *tail) advance(b Bucket, first core.Instance) error {
 
 // isCurrent reports whether the last segment of t still exists and has no successor.
 func (t *tail) isCurrent(b Bucket) (bool, error) {
-	found, err := exists(b, SegmentName(t.history, t.last))
+	found, err := exists(b, SegmentName(t.timeline, t.last))
 	if err != nil || !found {
 		return false, err
 	}
-	continued, err := exists(b, SegmentName(t.history, t.end.Instance+1))
+	continued, err := exists(b, SegmentName(t.timeline, t.end.Instance+1))
 	return !continued, err
 }
 
 // checkPresent returns an error if the object that the next segment would follow has disappeared, as
 // it does when the storage is rolled back. No segment after such a hole could be restored.
 func (t *tail) checkPresent(b Bucket) error {
-	name := HistoryName(t.history)
+	name := TimelineName(t.timeline)
 	if t.last != 0 {
-		name = SegmentName(t.history, t.last)
+		name = SegmentName(t.timeline, t.last)
 	}
 	found, err := exists(b, name)
 	if err == nil && !found {
@@ -148,8 +148,8 @@ func exists(b Bucket, name string) (bool, error) {
 // Only a descendant of the writer takes the archive over by itself. A cluster that was restored from an
 // old file would otherwise hide the newer data of its sibling. It does so only once, so that it does
 // not undo an operator's decision.
-func (t *tail) checkSuccession(b Bucket, g, writer *core.Genesis, histories []int) error {
-	wrote, err := hasHistory(b, g.Cluster, histories)
+func (t *tail) checkSuccession(b Bucket, g, writer *core.Genesis, timelines []int) error {
+	wrote, err := hasTimeline(b, g.Cluster, timelines)
 	if err != nil {
 		return err
 	}
@@ -161,9 +161,9 @@ func (t *tail) checkSuccession(b Bucket, g, writer *core.Genesis, histories []in
 	return nil
 }
 
-// hasHistory reports whether the cluster has started one of the given histories.
-func hasHistory(b Bucket, cluster core.Incarnation, histories []int) (bool, error) {
-	for _, number := range histories {
+// hasTimeline reports whether the cluster has started one of the given histories.
+func hasTimeline(b Bucket, cluster core.Incarnation, timelines []int) (bool, error) {
+	for _, number := range timelines {
 		start, err := ReadStart(b, number)
 		if err != nil && asDamage(err) == nil {
 			return false, err
@@ -181,11 +181,11 @@ func hasHistory(b Bucket, cluster core.Incarnation, histories []int) (bool, erro
 // Names with a common prefix form a block of instances. The search lists the block that contains i
 // and the one before it, and repeats that with ever larger blocks. Its cost therefore depends on the
 // distance between i and the end of the history, and not on the length of the history.
-func lastSegmentNear(b Bucket, history int, i core.Instance) (core.Instance, error) {
+func lastSegmentNear(b Bucket, timeline int, i core.Instance) (core.Instance, error) {
 	block := core.Instance(1000)
 	for digits := 3; block <= i/10; digits++ {
 		for _, within := range []core.Instance{i, i - block} {
-			name := SegmentName(history, within)
+			name := SegmentName(timeline, within)
 			first, err := lastSegmentWithPrefix(b, name[:len(name)-digits])
 			if first != 0 || err != nil {
 				return first, err
@@ -193,7 +193,7 @@ func lastSegmentNear(b Bucket, history int, i core.Instance) (core.Instance, err
 		}
 		block *= 10
 	}
-	return lastSegmentWithPrefix(b, directoryName(logPrefix, history))
+	return lastSegmentWithPrefix(b, directoryName(logPrefix, timeline))
 }
 
 func lastSegmentWithPrefix(b Bucket, prefix string) (core.Instance, error) {
@@ -209,23 +209,23 @@ func lastSegmentWithPrefix(b Bucket, prefix string) (core.Instance, error) {
 	return 0, nil
 }
 
-// createHistory writes the start record of the history that follows the given one, and returns its
+// createTimeline writes the start record of the history that follows the given one, and returns its
 // number. It skips numbers under which segments remain, which a partly deleted archive may have.
-func createHistory(b Bucket, after int, start *Start) (int, error) {
+func createTimeline(b Bucket, after int, start *Start) (int, error) {
 	for number := after + 1; ; number++ {
 		remains, err := lastSegmentWithPrefix(b, directoryName(logPrefix, number))
 		if err != nil {
 			return 0, err
 		}
 		if remains == 0 {
-			return number, Put(b, HistoryName(number), start.Encode())
+			return number, Put(b, TimelineName(number), start.Encode())
 		}
-		started, err := exists(b, HistoryName(number))
+		started, err := exists(b, TimelineName(number))
 		if err != nil {
 			return 0, err
 		}
 		if started {
-			return 0, fmt.Errorf("%s: %w", HistoryName(number), ErrExists)
+			return 0, fmt.Errorf("%s: %w", TimelineName(number), ErrExists)
 		}
 	}
 }

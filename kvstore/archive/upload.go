@@ -21,7 +21,7 @@ const (
 // upload is a full backup that is being written.
 type upload struct {
 	phase    uploadPhase
-	history  int
+	timeline int
 	atLeast  core.Instance // instance that the backup must include
 	stampAt  core.Time     // time at which to propose a timestamp
 	progress core.BackupProgress
@@ -40,7 +40,7 @@ type upload struct {
 // beginUpload starts a full backup that includes an entry which does not exist yet. The backup thus
 // contains every acknowledged update, has the present time, and has a name that no attempt has used.
 func (a *Archiver) beginUpload() {
-	a.keeper.upload = &upload{history: a.appender.tail.history, atLeast: a.view.Last + 1, progress: core.BackupProgress{Phase: core.BackupWaiting}}
+	a.keeper.upload = &upload{timeline: a.appender.tail.timeline, atLeast: a.view.Last + 1, progress: core.BackupProgress{Phase: core.BackupWaiting}}
 	a.keeper.written = 0
 	for _, r := range a.requests {
 		r.started = true
@@ -101,7 +101,7 @@ func (a *Archiver) writePiece(u *upload) {
 			if err := checkMarker(b, marker); err != nil {
 				return err
 			}
-			w, err := b.Create(BackupName(u.history, u.instance))
+			w, err := b.Create(BackupName(u.timeline, u.instance))
 			if err != nil {
 				return err
 			}
@@ -192,7 +192,7 @@ func (a *Archiver) endUpload() {
 	if u.snapshot != nil {
 		u.snapshot.Close()
 	}
-	if a.bulkLane.running || u.writer != nil {
+	if a.bulkWorker.running || u.writer != nil {
 		a.unreleased = append(a.unreleased, u.abort)
 	}
 }

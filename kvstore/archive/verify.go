@@ -32,9 +32,9 @@ func (r *Report) Latest() *Point {
 // been read and the total. Verify stops at its first error.
 func (c *Catalog) Verify(progress func(done, total int64) error) (*Report, error) {
 	v := verifier{Catalog: c, progress: progress, report: &Report{Checksums: map[string]Checksum{}}}
-	for _, h := range c.Histories {
-		v.total += h.LogBytes
-		for _, b := range h.Backups {
+	for _, tl := range c.Timelines {
+		v.total += tl.LogBytes
+		for _, b := range tl.Backups {
 			v.total += b.Size
 		}
 	}
@@ -43,8 +43,8 @@ func (c *Catalog) Verify(progress func(done, total int64) error) (*Report, error
 			return nil, err
 		}
 	}
-	for _, h := range c.Histories {
-		if err := v.verifyHistory(h); err != nil {
+	for _, tl := range c.Timelines {
+		if err := v.verifyTimeline(tl); err != nil {
 			return nil, err
 		}
 	}
@@ -57,15 +57,15 @@ func (v *verifier) unaffected() *Backup {
 	if len(v.report.Ranges) == 0 {
 		return nil
 	}
-	h := v.Histories[len(v.Histories)-1]
+	tl := v.Timelines[len(v.Timelines)-1]
 	last := v.report.Ranges[len(v.report.Ranges)-1]
-	if last.History != h.Number || last.To.Instance < h.End.Instance {
+	if last.Timeline != tl.Number || last.To.Instance < tl.End.Instance {
 		return nil
 	}
-	b := h.Backups[len(h.Backups)-1]
+	b := tl.Backups[len(tl.Backups)-1]
 	for _, d := range v.Damage {
 		_, number, i, ok := parseName(d.Object)
-		if d.Object == MarkerName || d.Object == HistoryName(h.Number) || ok && number == h.Number && i >= b.Instance {
+		if d.Object == MarkerName || d.Object == TimelineName(tl.Number) || ok && number == tl.Number && i >= b.Instance {
 			return nil
 		}
 	}
@@ -87,22 +87,22 @@ func (v *verifier) advance(bytes int64) error {
 	return v.progress(v.done, v.total)
 }
 
-func (v *verifier) verifyHistory(h *History) error {
-	for _, b := range h.Backups {
+func (v *verifier) verifyTimeline(tl *Timeline) error {
+	for _, b := range tl.Backups {
 		if err := v.verifyBackup(b); err != nil {
 			return err
 		}
 	}
 	var reached Point // end of the log that has been followed from an older backup
-	for _, b := range h.Backups {
+	for _, b := range tl.Backups {
 		if b.Damage != nil || b.Instance < reached.Instance {
 			continue
 		}
 		var err error
-		if reached, err = v.follow(h, b.Info.Point()); err != nil {
+		if reached, err = v.follow(tl, b.Info.Point()); err != nil {
 			return err
 		}
-		v.report.Ranges = withRange(v.report.Ranges, Range{History: h.Number, From: b.Info.Point(), To: reached})
+		v.report.Ranges = withRange(v.report.Ranges, Range{Timeline: tl.Number, From: b.Info.Point(), To: reached})
 	}
 	return nil
 }
@@ -135,8 +135,8 @@ func (v *verifier) verifyBackup(b *Backup) error {
 
 // follow reads the log from the given point up to its end or the first damage, and returns the point
 // that it has reached.
-func (v *verifier) follow(h *History, from Point) (Point, error) {
-	log := v.Log(h, from)
+func (v *verifier) follow(tl *Timeline, from Point) (Point, error) {
+	log := v.Log(tl, from)
 	for {
 		_, err := log.Next()
 		if err == io.EOF {
@@ -146,7 +146,7 @@ func (v *verifier) follow(h *History, from Point) (Point, error) {
 			return log.At.Point, v.note(err)
 		}
 		v.report.Segments++
-		if err := v.advance(h.LogBytes / int64(len(h.Segments))); err != nil {
+		if err := v.advance(tl.LogBytes / int64(len(tl.Segments))); err != nil {
 			return log.At.Point, err
 		}
 	}

@@ -10,8 +10,8 @@ import (
 
 // Store is the interface through which a Watcher reads the node's store.
 type Store interface {
-	// History returns the store's most recent changes.
-	History() *History
+	// ChangeFeed returns the store's most recent changes.
+	ChangeFeed() *Feed
 	// View returns the most recently published view. The Watcher releases it.
 	View() (View, error)
 	// Reserve is called with the size of each entry before the entry is read, and with
@@ -55,19 +55,19 @@ func (w *Watcher) nextWithContent(store Store, maxBytes int) (message []byte, mo
 	}
 	defer view.Release()
 	// Load the history after the view, so that it includes every instance in the view.
-	h := store.History()
+	f := store.ChangeFeed()
 	at := view.Applied()
-	if w.missesChanges(h, at) {
+	if w.missesChanges(f, at) {
 		w.content = content{phase: contentDue}
 		w.next = position{}
 	}
-	if at < w.sentThrough || at > h.Through || w.content.phase == contentSent {
+	if at < w.sentThrough || at > f.Through || w.content.phase == contentSent {
 		// Send nothing for now. The view is older than the client's position, the store is being
 		// replaced, or the client does not need the contents after all.
 		return nil, false, nil
 	}
 	if w.content.phase == contentBegun {
-		message = w.appendChanges(nil, h, at, maxBytes)
+		message = w.appendChanges(nil, f, at, maxBytes)
 		if w.sentThrough < at {
 			return message, true, nil
 		}

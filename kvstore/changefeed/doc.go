@@ -2,7 +2,7 @@
 // contains all of the server-side watch logic, and the server and the simulator add only
 // connections and timers. The client side is in package watch.
 //
-//	apply --> Recorder --> History --+--> Index: finds the watchers affected by an instance
+//	apply --> Recorder --> Feed --+--> Index: finds the watchers affected by an instance
 //	                                 |      | Progress
 //	                                 |      v
 //	                                 +--> Watcher.Next --> a message
@@ -12,14 +12,14 @@
 // For example, it does not show whether a test-and-set succeeded or which keys a user function
 // wrote.
 //
-// A Watcher consists of a prefix and a cursor. It has no queue, and holds neither a History nor a
+// A Watcher consists of a prefix and a cursor. It has no queue, and holds neither a Feed nor a
 // view between messages, so a client that stops reading costs only one buffered message. If the
 // history no longer reaches back to the cursor, the watcher sends the full contents of the prefix
 // again.
 //
 // # Reading order
 //
-//	history.go    the immutable changes of a range of instances
+//	feed.go       the immutable changes of a range of instances
 //	recorder.go   recording changes within a memory limit
 //	watcher.go    building the next message of changes for one watcher
 //	content.go    building messages while the contents of the prefix are sent

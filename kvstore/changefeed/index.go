@@ -97,10 +97,10 @@ func (x *Index) Poll(s *Subscription) Progress {
 	return p
 }
 
-// Advance scans h up to the published instance and wakes the affected watchers.
-func (x *Index) Advance(h *History, published core.Instance) {
+// Advance scans f up to the published instance and wakes the affected watchers.
+func (x *Index) Advance(f *Feed, published core.Instance) {
 	after := x.through
-	through := min(published, h.Through)
+	through := min(published, f.Through)
 	if through <= after {
 		return
 	}
@@ -110,12 +110,12 @@ func (x *Index) Advance(h *History, published core.Instance) {
 		return
 	}
 	// Some changes are no longer in the history, and they may affect any watcher.
-	if after < h.Base {
+	if after < f.Base {
 		x.markExtensionsOf("", after+1)
 		return
 	}
 	x.credit = stepsPerAdvance + len(x.groups)
-	for _, r := range h.between(after, through) {
+	for _, r := range f.between(after, through) {
 		for rest := r.changes; len(rest) > 0; {
 			kind, key, _, size := watch.CutChange(rest)
 			x.credit += stepsPerChange + len(key)/bytesPerStep

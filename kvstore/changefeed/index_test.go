@@ -23,7 +23,7 @@ func TestIndex_LeavesExpensiveMatchingToTheWatchers(t *testing.T) {
 			r.Note(watch.Set, strings.Repeat("a", nested), nil)
 			r.EndInstance()
 		}
-		x.Advance(r.History(), instances)
+		x.Advance(r.ChangeFeed(), instances)
 		if quiet := x.Poll(other).QuietThrough; nested == 4 {
 			require.Equal(t, core.Instance(instances), quiet)
 		} else {

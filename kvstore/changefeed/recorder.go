@@ -21,12 +21,12 @@ const (
 // list of runs short.
 const runOverhead = 128
 
-// Recorder records the changes that instances make as they are applied. The History method is safe
+// Recorder records the changes that instances make as they are applied. The Feed method is safe
 // to call from any goroutine. The other methods must be called by the goroutine that applies
 // instances. Recorded bytes are never modified, so readers need no lock.
 type Recorder struct {
 	maxBytes  int
-	published atomic.Pointer[History]
+	published atomic.Pointer[Feed]
 
 	base    core.Instance // changes up to and including this instance have been discarded
 	applied core.Instance // last instance that has been completely recorded
@@ -43,8 +43,8 @@ func NewRecorder(maxBytes int) *Recorder {
 	return r
 }
 
-// History returns the retained changes up to the last completed instance.
-func (r *Recorder) History() *History { return r.published.Load() }
+// ChangeFeed returns the retained changes up to the last completed instance.
+func (r *Recorder) ChangeFeed() *Feed { return r.published.Load() }
 
 // Restart discards all changes and resumes recording after the given instance. It must be called
 // when the state is replaced, for example by a snapshot, instead of being reached by applying
@@ -75,7 +75,7 @@ func (r *Recorder) Note(kind watch.Kind, key string, value []byte) {
 	r.chunk = watch.AppendChange(r.chunk, kind, key, value)
 }
 
-// EndInstance completes the current instance and publishes its changes in the History.
+// EndInstance completes the current instance and publishes its changes in the Feed.
 func (r *Recorder) EndInstance() {
 	r.endRun()
 	r.applied++
@@ -83,7 +83,7 @@ func (r *Recorder) EndInstance() {
 }
 
 func (r *Recorder) publish() {
-	r.published.Store(&History{Base: min(r.base, r.applied), Through: r.applied, runs: r.runs})
+	r.published.Store(&Feed{Base: min(r.base, r.applied), Through: r.applied, runs: r.runs})
 }
 
 // endRun appends a run that covers the changes recorded since the previous run ended.

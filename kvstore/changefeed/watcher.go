@@ -65,16 +65,16 @@ func (w *Watcher) Next(store Store, p Progress, maxBytes int) (message []byte, m
 	if p.QuietAfter <= w.sentThrough {
 		w.sentThrough = max(w.sentThrough, p.QuietThrough)
 	}
-	if h := store.History(); w.content.phase == contentSent && !w.missesChanges(h, p.Through) {
-		message = w.appendChanges(nil, h, p.Through, maxBytes)
-		return message, w.sentThrough < min(p.Through, h.Through), nil
+	if f := store.ChangeFeed(); w.content.phase == contentSent && !w.missesChanges(f, p.Through) {
+		message = w.appendChanges(nil, f, p.Through, maxBytes)
+		return message, w.sentThrough < min(p.Through, f.Through), nil
 	}
 	return w.nextWithContent(store, maxBytes)
 }
 
-// missesChanges reports whether h has discarded any unsent changes up to the given instance.
-func (w *Watcher) missesChanges(h *History, through core.Instance) bool {
-	return w.sentThrough < min(h.Base, through)
+// missesChanges reports whether f has discarded any unsent changes up to the given instance.
+func (w *Watcher) missesChanges(f *Feed, through core.Instance) bool {
+	return w.sentThrough < min(f.Base, through)
 }
 
 // AppendResumeToken appends a batch that carries only the current resume token. It appends nothing
@@ -93,9 +93,9 @@ func (w *Watcher) tokenAt(i core.Instance) watch.ResumeToken {
 
 // appendChanges appends the unsent changes to the watched prefix, up to the given instance. It
 // encodes one watch.Part per instance, and stops once b reaches maxBytes.
-func (w *Watcher) appendChanges(b []byte, h *History, through core.Instance, maxBytes int) []byte {
+func (w *Watcher) appendChanges(b []byte, f *Feed, through core.Instance, maxBytes int) []byte {
 	var changes []byte
-	for runs, scanned := h.between(w.sentThrough, through), 0; len(runs) > 0; {
+	for runs, scanned := f.between(w.sentThrough, through), 0; len(runs) > 0; {
 		if len(b) >= maxBytes || scanned >= maxScanBytes {
 			return b
 		}
@@ -116,7 +116,7 @@ func (w *Watcher) appendChanges(b []byte, h *History, through core.Instance, max
 		w.sentThrough = i
 		w.next = position{}
 	}
-	w.sentThrough = max(w.sentThrough, min(through, h.Through))
+	w.sentThrough = max(w.sentThrough, min(through, f.Through))
 	return b
 }
 

@@ -31,8 +31,8 @@ func (c *collector) observer() kvstore.Observer {
 }
 
 // beginInstance must be called before an instance is applied, and flush afterwards.
-func (c *collector) beginInstance(history int, i core.Instance, at core.WallTime) {
-	c.update = Update{History: history, Instance: i, Time: at}
+func (c *collector) beginInstance(timeline int, i core.Instance, at core.WallTime) {
+	c.update = Update{Timeline: timeline, Instance: i, Time: at}
 	c.listed = at >= c.query.Since
 	c.updates = 0
 }

@@ -80,12 +80,12 @@ type Gap struct {
 // and gaps at the next usable full backup, so the list is complete only if Result.Gaps is empty. List
 // returns archive.ErrEmpty if there is no full backup.
 func List(catalog *archive.Catalog, q Query, host Host) (*Result, error) {
-	if !slices.ContainsFunc(catalog.Histories, func(h *archive.History) bool { return len(h.Backups) > 0 }) {
+	if !slices.ContainsFunc(catalog.Timelines, func(tl *archive.Timeline) bool { return len(tl.Backups) > 0 }) {
 		return nil, archive.ErrEmpty
 	}
 	s := &search{catalog: catalog, query: q, host: host}
-	for _, h := range catalog.Histories {
-		if err := s.history(h); err != nil {
+	for _, tl := range catalog.Timelines {
+		if err := s.timeline(tl); err != nil {
 			return nil, err
 		}
 	}
@@ -107,24 +107,24 @@ type search struct {
 	reachedUntil bool              // whether the last searched range extends to query.Until
 }
 
-// history searches as much of h as possible.
-func (s *search) history(h *archive.History) error {
-	if s.isOutside(h) {
+// history searches as much of tl as possible.
+func (s *search) timeline(tl *archive.Timeline) error {
+	if s.isOutside(tl) {
 		return nil
 	}
 	if len(s.result.Searched) > 0 {
-		s.gap.Reason = cmp.Or(s.gap.Reason, newHistoryReason(h))
+		s.gap.Reason = cmp.Or(s.gap.Reason, newTimelineReason(tl))
 	}
-	for _, b := range h.Backups[s.firstBackup(h):] {
+	for _, b := range tl.Backups[s.firstBackup(tl):] {
 		var err error
 		switch {
-		case s.hasSearched(h, b.Instance):
+		case s.hasSearched(tl, b.Instance):
 		case b.Info != nil && s.query.Until != 0 && b.Info.Clock.Time > s.query.Until:
 			return nil
 		case b.Damage != nil:
 			s.noteDamage(b.Damage)
 		default:
-			err = s.replayFrom(h, b)
+			err = s.replayFrom(tl, b)
 		}
 		if unreachable, ok := errors.AsType[*archive.UnreachableError](err); ok {
 			s.noteDamage(unreachable.Damage)
@@ -135,29 +135,29 @@ func (s *search) history(h *archive.History) error {
 	return nil
 }
 
-// isOutside reports whether h is known to have no entry in the interval.
-func (s *search) isOutside(h *archive.History) bool {
-	if h.Start != nil && s.query.Until != 0 && h.Start.After.Clock.Time > s.query.Until {
+// isOutside reports whether tl is known to have no entry in the interval.
+func (s *search) isOutside(tl *archive.Timeline) bool {
+	if tl.Start != nil && s.query.Until != 0 && tl.Start.After.Clock.Time > s.query.Until {
 		return true
 	}
 	endsLater := func(b *archive.Backup) bool { return b.Info == nil || b.Info.Clock.Time >= s.query.Since }
-	return h.End.Clock.Time < s.query.Since && h.TailDamage == nil && !slices.ContainsFunc(h.Backups, endsLater)
+	return tl.End.Clock.Time < s.query.Since && tl.TailDamage == nil && !slices.ContainsFunc(tl.Backups, endsLater)
 }
 
-func newHistoryReason(h *archive.History) string {
-	reason := fmt.Sprintf("the archive continues with history %d", h.Number)
-	if len(h.Backups) == 0 {
+func newTimelineReason(tl *archive.Timeline) string {
+	reason := fmt.Sprintf("the archive continues with history %d", tl.Number)
+	if len(tl.Backups) == 0 {
 		reason += ", which has no full backup"
 	}
-	if h.Start != nil && h.Start.Reason != "" {
-		reason += " (" + h.Start.Reason + ")"
+	if tl.Start != nil && tl.Start.Reason != "" {
+		reason += " (" + tl.Start.Reason + ")"
 	}
 	return reason
 }
 
 // firstBackup returns the index of the newest intact backup that precedes the interval, or 0.
-func (s *search) firstBackup(h *archive.History) int {
-	for k, b := range slices.Backward(h.Backups) {
+func (s *search) firstBackup(tl *archive.Timeline) int {
+	for k, b := range slices.Backward(tl.Backups) {
 		if b.Damage == nil && b.Info.Clock.Time < s.query.Since {
 			return k
 		}
@@ -165,12 +165,12 @@ func (s *search) firstBackup(h *archive.History) int {
 	return 0
 }
 
-func (s *search) hasSearched(h *archive.History, i core.Instance) bool {
+func (s *search) hasSearched(tl *archive.Timeline, i core.Instance) bool {
 	if len(s.result.Searched) == 0 {
 		return false
 	}
 	last := s.result.Searched[len(s.result.Searched)-1]
-	return last.History == h.Number && (last.To.Instance >= i || s.reachedUntil)
+	return last.Timeline == tl.Number && (last.To.Instance >= i || s.reachedUntil)
 }
 
 // noteDamage records the first damage in the current gap. damage may be nil.
@@ -182,9 +182,9 @@ func (s *search) noteDamage(damage *archive.DamageError) {
 }
 
 // replayFrom searches the entries that follow b. It returns an *archive.UnreachableError if it ends
-// before the end of the interval or of h.
-func (s *search) replayFrom(h *archive.History, b *archive.Backup) (err error) {
-	route, err := s.catalog.Locate(archive.Target{History: h.Number, Instance: b.Instance})
+// before the end of the interval or of tl.
+func (s *search) replayFrom(tl *archive.Timeline, b *archive.Backup) (err error) {
+	route, err := s.catalog.Locate(archive.Target{Timeline: tl.Number, Instance: b.Instance})
 	if err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func (s *search) replayFrom(h *archive.History, b *archive.Backup) (err error) {
 	store.Observe(c.observer())
 	route.To = archive.Target{Time: s.query.Until}
 	stopped := route.Continue(store, archive.Replay{
-		Applying: func(p archive.Point) { c.beginInstance(h.Number, p.Instance, p.Clock.Time) },
+		Applying: func(p archive.Point) { c.beginInstance(tl.Number, p.Instance, p.Clock.Time) },
 		Applied: func(store *kvstore.Store) error {
 			c.flush()
 			return cmp.Or(c.err, s.host.Applied(store))
@@ -216,18 +216,18 @@ func (s *search) replayFrom(h *archive.History, b *archive.Backup) (err error) {
 		return stopped
 	}
 	to := pointOf(store)
-	s.result.Searched = append(s.result.Searched, archive.Range{History: h.Number, From: from, To: to})
+	s.result.Searched = append(s.result.Searched, archive.Range{Timeline: tl.Number, From: from, To: to})
 	s.reachedUntil = stopped == nil && s.query.Until != 0
 	s.gap = Gap{After: &to}
-	if s.mayResume(h, to) {
+	if s.mayResume(tl, to) {
 		s.digest, err = s.digestOf(store)
 	}
 	return cmp.Or(err, stopped)
 }
 
-// mayResume reports whether the archive has a full backup after the point p of h.
-func (s *search) mayResume(h *archive.History, p archive.Point) bool {
-	return h != s.catalog.Histories[len(s.catalog.Histories)-1] || h.Backups[len(h.Backups)-1].Instance > p.Instance
+// mayResume reports whether the archive has a full backup after the point p of tl.
+func (s *search) mayResume(tl *archive.Timeline, p archive.Point) bool {
+	return tl != s.catalog.Timelines[len(s.catalog.Timelines)-1] || tl.Backups[len(tl.Backups)-1].Instance > p.Instance
 }
 
 // endGap records the gap that ends with the state of store, unless it is outside the interval.

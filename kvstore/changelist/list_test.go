@@ -78,7 +78,7 @@ func begun(t *testing.T) (archive.Memory, *archivetest.Builder) {
 	bucket := archive.Memory{}
 	b := archivetest.New(t, bucket, functions)
 	b.Apply(command.EnableFeature{Name: command.FeatureRevisions})
-	b.StartHistory("")
+	b.StartTimeline("")
 	b.Backup()
 	return bucket, b
 }
@@ -151,11 +151,11 @@ func TestList_ReportsWhetherTheKeysChangedInAGap(t *testing.T) {
 	b.Segment()
 	for _, key := range []string{"other", "k/1"} {
 		b.Apply(set(key, "y"))
-		b.StartHistory("the logs were too short")
+		b.StartTimeline("the logs were too short")
 		b.Backup()
 	}
 	b.Apply(set("k/1", "z"))
-	b.StartHistory("")
+	b.StartTimeline("")
 	_, result := lines(t, bucket, Query{Keys: underK})
 	require.Len(t, result.Gaps, 3)
 	require.False(t, result.Gaps[0].KeysDiffer)
@@ -194,7 +194,7 @@ func TestList_ListsEachChangeOrReportsItsGap(t *testing.T) {
 		for range rapid.IntRange(1, 8).Draw(r, "segments") {
 			if rapid.IntRange(0, 4).Draw(r, "gap") == 0 {
 				b.Apply(set("k/1", "lost"))
-				b.StartHistory("")
+				b.StartTimeline("")
 			}
 			for range rapid.IntRange(1, 3).Draw(r, "entries") {
 				b.Apply(set("k/1", "x"))

@@ -128,7 +128,7 @@ func (c Code) String() string {
 }
 
 // Error is a protocol-level failure, consisting of a return code and a message. It is returned by
-// Store.Admit, for example, and may be returned by user functions. Use errors.As to inspect the
+// Store.Validate, for example, and may be returned by user functions. Use errors.As to inspect the
 // Code.
 type Error struct {
 	Code    Code

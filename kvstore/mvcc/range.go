@@ -41,7 +41,7 @@ func (p *page) readPresent() {
 	if !p.query.CountOnly {
 		p.state.scan(p.query.Span, func(v version) bool {
 			p.count++
-			if p.admits(v.Entry) {
+			if p.matches(v.Entry) {
 				p.collect(v)
 			}
 			return !p.complete()
@@ -59,7 +59,7 @@ func (p *page) readPast() {
 	if !final() {
 		s.scanPast(p.query.Span, p.query.Revision, func(c candidate) bool {
 			p.count++
-			if !p.complete() && p.admits(c.entry.Entry) {
+			if !p.complete() && p.matches(c.entry.Entry) {
 				p.collect(c.entry)
 			}
 			return !final()
@@ -77,7 +77,7 @@ func (p *page) needsValues() bool { return !p.query.KeysOnly || p.query.SortBy =
 // complete reports whether the result is final, except for the count.
 func (p *page) complete() bool { return p.query.CountOnly || p.more && p.inKeyOrder() }
 
-func (p *page) admits(e Entry) bool {
+func (p *page) matches(e Entry) bool {
 	within := func(n, low, high int64) bool { return n >= low && (high == 0 || n <= high) }
 	q := &p.query
 	return within(e.ModRevision, q.MinModRevision, q.MaxModRevision) &&

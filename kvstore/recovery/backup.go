@@ -86,8 +86,8 @@ func (b *Backup) IsSingle() bool { return b.catalog == nil || b.catalog.IsSingle
 // It must be called before BeginRestore.
 func (b *Backup) Consult(c *archive.Catalog) bool {
 	known := b.clusters()
-	for _, h := range c.Histories {
-		if slices.ContainsFunc(lineageOf(h.Genesis()), func(cluster core.Incarnation) bool { return slices.Contains(known, cluster) }) {
+	for _, tl := range c.Timelines {
+		if slices.ContainsFunc(lineageOf(tl.Genesis()), func(cluster core.Incarnation) bool { return slices.Contains(known, cluster) }) {
 			b.consulted = c
 			return true
 		}
@@ -178,18 +178,18 @@ func (b *Backup) checkStoreFile(progress Progress) error {
 }
 
 // histories returns all histories of the source and of the consulted archive.
-func (b *Backup) histories() (histories []*archive.History) {
+func (b *Backup) timelines() (timelines []*archive.Timeline) {
 	for _, c := range []*archive.Catalog{b.catalog, b.consulted} {
 		if c != nil {
-			histories = append(histories, c.Histories...)
+			timelines = append(timelines, c.Timelines...)
 		}
 	}
-	return histories
+	return timelines
 }
 
-// newestBackup returns the description of the newest usable full backup of h, or nil if there is none.
-func newestBackup(h *archive.History) *archive.Info {
-	for _, b := range slices.Backward(h.Backups) {
+// newestBackup returns the description of the newest usable full backup of tl, or nil if there is none.
+func newestBackup(tl *archive.Timeline) *archive.Info {
+	for _, b := range slices.Backward(tl.Backups) {
 		if b.Damage == nil {
 			return b.Info
 		}
@@ -200,8 +200,8 @@ func newestBackup(h *archive.History) *archive.Info {
 // clusters returns every cluster that has written to the archive, and all their ancestors. They are
 // related to each other, because only a successor may continue an archive.
 func (b *Backup) clusters() (clusters []core.Incarnation) {
-	for _, h := range b.histories() {
-		clusters = append(clusters, lineageOf(h.Genesis())...)
+	for _, tl := range b.timelines() {
+		clusters = append(clusters, lineageOf(tl.Genesis())...)
 	}
 	return append(clusters, lineageOf(b.Info.Genesis)...)
 }

@@ -60,12 +60,12 @@ func (p *Plan) Complete() bool {
 			return false
 		}
 	}
-	return len(p.Skipped)+len(p.Unreadable)+len(p.Losses) == 0 && !p.Fenced()
+	return len(p.Skipped)+len(p.Unreadable)+len(p.Losses) == 0 && !p.Obsolete()
 }
 
-// Fenced reports whether a source shows that the cluster has been recovered before.
-func (p *Plan) Fenced() bool {
-	return slices.ContainsFunc(p.Findings, func(f Finding) bool { return f.Fenced })
+// Obsolete reports whether a source shows that the cluster has been recovered before.
+func (p *Plan) Obsolete() bool {
+	return slices.ContainsFunc(p.Findings, func(f Finding) bool { return f.Obsolete })
 }
 
 // CompleteDatacentre returns a datacentre for which Doubts is empty, or "" if there is none.

@@ -73,17 +73,17 @@ func (in *intent) found(store *kvstore.Store, f founding, now time.Time, random 
 	}
 	round := nextRound(max(f.round, stored), now)
 	seed.State = core.HardState{Commit: f.Start, Promised: core.Ballot{Round: round, Member: seed.Genesis.Voters[0].Member}}
-	birth := kvstore.Rebirth{Owner: seed.Incarnation, Setting: seed.Setting, Revision: contents.Revision, Now: core.WallTimeOf(now), Policy: f.policy}
-	if birth.Revision == 0 {
+	options := kvstore.RebindOptions{Owner: seed.Incarnation, Setting: seed.Setting, Revision: contents.Revision, Now: core.WallTimeOf(now), Policy: f.policy}
+	if options.Revision == 0 {
 		floor := store.RevisionFloor()
-		birth.Revision, _ = nextRevision(floor, reachedAt(floor, false, store.LogState().Clock.Time, now), now)
+		options.Revision, _ = nextRevision(floor, reachedAt(floor, false, store.LogState().Clock.Time, now), now)
 	}
-	birth.Revision = max(birth.Revision, f.revision)
+	options.Revision = max(options.Revision, f.revision)
 	if contents.Revision != 0 {
-		contents.Revision = birth.Revision
+		contents.Revision = options.Revision
 	}
 	if f.policy != nil {
 		contents.Users = f.policy.Len()
 	}
-	return contents, store.Reborn(birth)
+	return contents, store.Rebind(options)
 }

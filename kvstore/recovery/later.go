@@ -63,19 +63,19 @@ func (b *Backup) follow(restored outline, progress Progress) (s sequel, err erro
 }
 
 func (b *Backup) followSource(s *sequel, restored outline, progress Progress) error {
-	for _, h := range b.catalog.Histories {
-		if h.Number < b.route.History.Number {
-			s.skip(h, b.Info.Genesis)
+	for _, tl := range b.catalog.Timelines {
+		if tl.Number < b.route.Timeline.Number {
+			s.skip(tl, b.Info.Genesis)
 			continue
 		}
-		o, usable := s.newestOutline(h)
+		o, usable := s.newestOutline(tl)
 		if !usable {
 			continue
 		}
-		if h == b.route.History && o.Instance <= restored.Instance {
+		if tl == b.route.Timeline && o.Instance <= restored.Instance {
 			o = restored
 		}
-		if err := s.advance(&o, b.catalog, h, progress); err != nil {
+		if err := s.advance(&o, b.catalog, tl, progress); err != nil {
 			return err
 		}
 		s.ends = append(s.ends, o)
@@ -88,24 +88,24 @@ func (b *Backup) followSource(s *sequel, restored outline, progress Progress) er
 // added in between would appear to be revoked.
 func (b *Backup) followConsulted(s *sequel, restored outline, progress Progress) (continued bool, err error) {
 	own := b.Info.Genesis
-	for _, h := range b.consulted.Histories {
-		writer := h.Genesis()
+	for _, tl := range b.consulted.Timelines {
+		writer := tl.Genesis()
 		if writer != nil && own.Ancestor(writer.Cluster) != nil {
-			s.skip(h, own)
+			s.skip(tl, own)
 			continue
 		}
-		o, usable := s.newestOutline(h)
+		o, usable := s.newestOutline(tl)
 		if !usable {
 			continue
 		}
-		if err := s.advance(&o, b.consulted, h, progress); err != nil {
+		if err := s.advance(&o, b.consulted, tl, progress); err != nil {
 			return false, err
 		}
 		switch {
 		case writer.Cluster == own.Cluster && o.Instance >= restored.Instance:
 			continued = true
 		case writer.Ancestor(own.Cluster) == nil && o.Clock.Time <= restored.Clock.Time:
-			s.skip(h, own)
+			s.skip(tl, own)
 			continue
 		}
 		s.ends = append(s.ends, o)
@@ -120,27 +120,27 @@ func (s *sequel) addUnknown(format string, args ...any) {
 }
 
 // skip passes over a history that precedes the restored state of cluster g.
-func (s *sequel) skip(h *archive.History, g *core.Genesis) {
-	if h.AbandonedBy(g) {
-		s.addUnknown("the restored state does not continue the end of history %d, which may hold revocations", h.Number)
+func (s *sequel) skip(tl *archive.Timeline, g *core.Genesis) {
+	if tl.AbandonedBy(g) {
+		s.addUnknown("the restored state does not continue the end of history %d, which may hold revocations", tl.Number)
 	}
 }
 
-// newestOutline returns the outline in the newest usable full backup of h.
-func (s *sequel) newestOutline(h *archive.History) (o outline, usable bool) {
-	info := newestBackup(h)
+// newestOutline returns the outline in the newest usable full backup of tl.
+func (s *sequel) newestOutline(tl *archive.Timeline) (o outline, usable bool) {
+	info := newestBackup(tl)
 	if info == nil {
-		s.addUnknown("history %d has no usable full backup", h.Number)
+		s.addUnknown("history %d has no usable full backup", tl.Number)
 		return o, false
 	}
 	return outline{LogState: info.LogState, Instance: info.Instance, Policy: info.Policy}, true
 }
 
-// advance moves o to the end of h, or as far as h can be read.
-func (s *sequel) advance(o *outline, c *archive.Catalog, h *archive.History, progress Progress) error {
-	problem, err := o.follow(c.Log(h, o.point()), progress)
+// advance moves o to the end of tl, or as far as tl can be read.
+func (s *sequel) advance(o *outline, c *archive.Catalog, tl *archive.Timeline, progress Progress) error {
+	problem, err := o.follow(c.Log(tl, o.point()), progress)
 	if problem != nil {
-		s.addUnknown("history %d cannot be read after %v: %v", h.Number, o.point(), problem)
+		s.addUnknown("history %d cannot be read after %v: %v", tl.Number, o.point(), problem)
 	}
 	return err
 }

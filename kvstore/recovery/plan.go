@@ -104,8 +104,8 @@ type Finding struct {
 	Checkpoint   core.Instance // instance of the store's newest checkpoint, or 0 if there is none
 	LogProblem   string        // why the log is unusable, or empty if it is usable
 	StoreProblem string        // why the store is unusable, or empty if it is usable
-	// Fenced is true if the node has learned that a recovered cluster has replaced its own.
-	Fenced bool
+	// Obsolete is true if the node has learned that a recovered cluster has replaced its own.
+	Obsolete bool
 	// Gaps describes the parts of the log whose contents are unknown.
 	Gaps []string
 }
@@ -134,7 +134,7 @@ var (
 // the lock on that log directory until it has closed the Plan.
 func Examine(o Options) (*Plan, error) {
 	p := &Plan{opts: o}
-	for _, step := range []func() error{p.openSources, p.identify, p.compareHistories, p.chooseBase, p.chooseEntries} {
+	for _, step := range []func() error{p.openSources, p.identify, p.compareBranches, p.chooseBase, p.chooseEntries} {
 		if err := step(); err != nil {
 			p.Close()
 			return nil, err

@@ -9,25 +9,25 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 )
 
-// Remains describes what is still readable in the files of a node that cannot open them.
-type Remains struct {
+// SurvivingData describes what is still readable in the files of a node that cannot open them.
+type SurvivingData struct {
 	Node    string
 	Cluster core.Incarnation // zero if no file records it
 	Chosen  core.Instance    // highest instance that the files show to be chosen
 }
 
-// ExamineRemains reads the first source of o without modifying it. Only o.ClusterID, o.Sources,
+// ExamineSurvivingData reads the first source of o without modifying it. Only o.ClusterID, o.Sources,
 // o.Store and o.Survivor.Name are used.
-func ExamineRemains(o Options) (Remains, error) {
+func ExamineSurvivingData(o Options) (SurvivingData, error) {
 	p := &Plan{opts: o}
 	defer p.Close()
 	if err := p.openSources(); err != nil {
-		return Remains{}, err
+		return SurvivingData{}, err
 	}
 	if err := p.identify(); errors.Is(err, ErrConflict) { // files without any data are no obstacle here
-		return Remains{}, err
+		return SurvivingData{}, err
 	}
-	return Remains{Node: o.Survivor.Name, Cluster: p.Cluster, Chosen: p.Chosen}, nil
+	return SurvivingData{Node: o.Survivor.Name, Cluster: p.Cluster, Chosen: p.Chosen}, nil
 }
 
 // ClusterOf returns the cluster that the log or the store of a node records, or zero if neither is readable
@@ -47,16 +47,16 @@ func ClusterOf(files replica.Files) core.Incarnation {
 	return core.Incarnation{}
 }
 
-// Errors returned by Remains.Dispensable.
+// Errors returned by SurvivingData.Dispensable.
 var (
 	// ErrNoMajority means that the other nodes are not known to form an intact majority.
 	ErrNoMajority = errors.New("no intact majority of the other nodes has responded")
-	// ErrOtherHistory means that a master is serving, but may lack data that the files hold.
-	ErrOtherHistory = errors.New("the files may hold updates that the running cluster lacks")
+	// ErrOtherBranch means that a master is serving, but may lack data that the files hold.
+	ErrOtherBranch = errors.New("the files may hold updates that the running cluster lacks")
 )
 
 // Dispensable returns the response of a master that has made the files unnecessary, so that the node may
-// set them aside and rejoin empty. Otherwise it returns ErrNoMajority or ErrOtherHistory.
+// set them aside and rejoin empty. Otherwise it returns ErrNoMajority or ErrOtherBranch.
 //
 // A serving master is not enough, because its lease may date from before this node stopped. If that
 // master then failed, the files might hold the only copy of an acknowledged update, under names that
@@ -64,18 +64,18 @@ var (
 // has acknowledged an update, and its master has recovered or proposed all of them.
 //
 // The master may also belong to a successor of the node's cluster, in which the files can never be
-// used again. See [Remains.MayPrecede].
-func (m Remains) Dispensable(responses []Response) (master Response, err error) {
+// used again. See [SurvivingData.MayPrecede].
+func (m SurvivingData) Dispensable(responses []Response) (master Response, err error) {
 	k := slices.IndexFunc(responses, func(r Response) bool { return r.Serving && r.Node != m.Node })
 	if k < 0 {
 		return Response{}, ErrNoMajority
 	}
 	serving := responses[k]
 	if !m.Cluster.IsZero() && serving.Cluster != m.Cluster.String() && !m.MayPrecede(serving) {
-		return Response{}, fmt.Errorf("%w: they have cluster_incarnation %v, but master %s has %s", ErrOtherHistory, m.Cluster, serving.Node, serving.Cluster)
+		return Response{}, fmt.Errorf("%w: they have cluster_incarnation %v, but master %s has %s", ErrOtherBranch, m.Cluster, serving.Node, serving.Cluster)
 	}
 	if serving.Applied < m.Chosen {
-		return Response{}, fmt.Errorf("%w: they reach instance %d, but master %s is at %d", ErrOtherHistory, m.Chosen, serving.Node, serving.Applied)
+		return Response{}, fmt.Errorf("%w: they reach instance %d, but master %s is at %d", ErrOtherBranch, m.Chosen, serving.Node, serving.Applied)
 	}
 	var intact []string
 	for _, r := range responses {
@@ -91,7 +91,7 @@ func (m Remains) Dispensable(responses []Response) (master Response, err error) 
 
 // MayPrecede reports whether the files may belong to a cluster from which the master's cluster was
 // recovered. Damaged files cannot prove that the recovery kept all of their updates.
-func (m Remains) MayPrecede(master Response) bool {
+func (m SurvivingData) MayPrecede(master Response) bool {
 	if m.Cluster.IsZero() {
 		return len(master.Ancestors) > 0
 	}

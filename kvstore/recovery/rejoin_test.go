@@ -9,8 +9,8 @@ import (
 )
 
 func TestRemains_AreDispensableOnlyBesideAnIntactMajority(t *testing.T) {
-	remains := Remains{Node: "a", Cluster: core.Incarnation{1}, Chosen: 7}
-	own := remains.Cluster.String()
+	data := SurvivingData{Node: "a", Cluster: core.Incarnation{1}, Chosen: 7}
+	own := data.Cluster.String()
 	other := core.Incarnation{2}.String()
 	voter := func(node, cluster string) Response {
 		return Response{Node: node, Cluster: cluster, Votes: true, Majority: 2, Applied: 7}
@@ -27,7 +27,7 @@ func TestRemains_AreDispensableOnlyBesideAnIntactMajority(t *testing.T) {
 	}{
 		"intact majority":          {[]Response{master(own, 7), voter("c", own)}, nil},
 		"successor":                {[]Response{successor(7)}, nil},
-		"successor that is behind": {[]Response{successor(6)}, ErrOtherHistory},
+		"successor that is behind": {[]Response{successor(6)}, ErrOtherBranch},
 		"silence":                  {nil, ErrNoMajority},
 		"no master":                {[]Response{voter("b", own), voter("c", own)}, ErrNoMajority},
 		"master with an old lease": {[]Response{master(own, 7)}, ErrNoMajority},
@@ -35,10 +35,10 @@ func TestRemains_AreDispensableOnlyBesideAnIntactMajority(t *testing.T) {
 		"damaged peer":             {[]Response{master(own, 7), {Node: "c", Cluster: own}}, ErrNoMajority},
 		"copy of this node":        {[]Response{master(own, 7), voter("a", own)}, ErrNoMajority},
 		"peer of another cluster":  {[]Response{master(own, 7), voter("c", other)}, ErrNoMajority},
-		"another cluster":          {[]Response{master(other, 7), voter("c", other)}, ErrOtherHistory},
-		"majority rolled back":     {[]Response{master(own, 6), voter("c", own)}, ErrOtherHistory},
+		"another cluster":          {[]Response{master(other, 7), voter("c", other)}, ErrOtherBranch},
+		"majority rolled back":     {[]Response{master(own, 6), voter("c", own)}, ErrOtherBranch},
 	} {
-		_, err := remains.Dispensable(c.responses)
+		_, err := data.Dispensable(c.responses)
 		require.ErrorIs(t, err, c.want, name)
 	}
 }

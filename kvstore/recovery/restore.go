@@ -117,8 +117,8 @@ func BeginRestore(o RestoreOptions) (*Restore, error) {
 		return nil, errors.Join(err, r.Close())
 	}
 	r.settings = append(r.settings, o.Backup.Info.Setting)
-	for _, h := range o.Backup.histories() {
-		if info := newestBackup(h); info != nil {
+	for _, tl := range o.Backup.timelines() {
+		if info := newestBackup(tl); info != nil {
 			r.settings = append(r.settings, info.Setting)
 		}
 	}
@@ -380,8 +380,8 @@ func (r *Restore) founding(now time.Time) (f founding, err error) {
 		Survivor: *r.founder(),
 		Voters:   o.Voters, Clone: !o.Replace, Abandoned: o.Backup.clusters()}
 	// A later state is ahead of the clock if a machine's clock was wrong, or if it uses another scale.
-	for _, h := range o.Backup.histories() {
-		if info := newestBackup(h); info != nil && info.Revision >= revisionAt(now) {
+	for _, tl := range o.Backup.timelines() {
+		if info := newestBackup(tl); info != nil && info.Revision >= revisionAt(now) {
 			revision, _ := nextRevision(info.Revision, reachedAt(info.Revision, false, info.Clock.Time, now), now)
 			f.revision = max(f.revision, revision)
 		}

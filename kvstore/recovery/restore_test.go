@@ -25,12 +25,12 @@ import (
 
 // archiveWriter applies values to a store and archives each of them in a segment of its own.
 type archiveWriter struct {
-	t       *testing.T
-	bucket  archive.Memory
-	history int
-	genesis *core.Genesis
-	store   *kvstore.Store
-	end     archive.Position
+	t        *testing.T
+	bucket   archive.Memory
+	timeline int
+	genesis  *core.Genesis
+	store    *kvstore.Store
+	end      archive.Position
 }
 
 var testFunctions = command.Functions{"audit": func(command.Tx, command.Option) (command.Option, error) { return command.None, nil }}
@@ -45,7 +45,7 @@ func newArchive(t *testing.T, values ...core.Value) *archiveWriter {
 	for _, v := range values {
 		w.apply(v)
 	}
-	w.startHistory()
+	w.startTimeline()
 	return w
 }
 
@@ -61,11 +61,11 @@ func (w *archiveWriter) apply(v core.Value) {
 	require.NoError(w.t, err)
 }
 
-func (w *archiveWriter) startHistory() {
-	w.history++
+func (w *archiveWriter) startTimeline() {
+	w.timeline++
 	w.end = archive.Position{Point: archive.Point{Instance: w.store.Applied(), Clock: w.store.LogState().Clock}}
 	start := archive.Start{Genesis: w.genesis, After: w.end}
-	require.NoError(w.t, archive.Put(w.bucket, archive.HistoryName(w.history), start.Encode()))
+	require.NoError(w.t, archive.Put(w.bucket, archive.TimelineName(w.timeline), start.Encode()))
 	w.backUp()
 }
 
@@ -73,7 +73,7 @@ func (w *archiveWriter) startHistory() {
 func (w *archiveWriter) continueWith(n *node, r *Restored) {
 	w.genesis = r.Genesis
 	w.openStore(n.store.Clone())
-	w.startHistory()
+	w.startTimeline()
 }
 
 func (w *archiveWriter) export() core.Export {
@@ -92,7 +92,7 @@ func (w *archiveWriter) backUp() {
 		require.NoError(w.t, err)
 		data = append(data, piece...)
 	}
-	require.NoError(w.t, archive.Put(w.bucket, archive.BackupName(w.history, e.Info.Instance), data))
+	require.NoError(w.t, archive.Put(w.bucket, archive.BackupName(w.timeline, e.Info.Instance), data))
 }
 
 // commit archives the values and returns the last instance.
@@ -100,7 +100,7 @@ func (w *archiveWriter) commit(values ...core.Value) core.Instance {
 	for _, v := range values {
 		w.apply(v)
 		s := archive.NewSegment(w.end, []core.Value{v}, "")
-		require.NoError(w.t, archive.Put(w.bucket, archive.SegmentName(w.history, s.First()), s.Encode(w.history)))
+		require.NoError(w.t, archive.Put(w.bucket, archive.SegmentName(w.timeline, s.First()), s.Encode(w.timeline)))
 		w.end = s.End
 	}
 	return w.end.Instance
@@ -232,7 +232,7 @@ func TestRestore_RepeatsNoRevision(t *testing.T) {
 		return stamped(now, etcd(mvcc.Put{Key: "k"}))
 	}
 	w := newArchive(t, batch(enableMVCC), put())
-	targets := []archive.Target{{History: 1, Instance: 2}}
+	targets := []archive.Target{{Timeline: 1, Instance: 2}}
 	var used int64
 	for _, source := range []int{0, 0, 1, 1, 2, 2, 0, 4, 3} {
 		now = now.Add(time.Second)
@@ -241,7 +241,7 @@ func TestRestore_RepeatsNoRevision(t *testing.T) {
 		require.False(t, r.Contents.Repeatable)
 		require.Equal(t, revisionAt(now), r.Contents.Revision, "a restore from a file would not know about this cluster")
 		w.continueWith(n, r)
-		targets = append(targets, archive.Target{History: w.history, Instance: r.Point.Instance}, archive.Target{History: w.history, Instance: w.commit(put())})
+		targets = append(targets, archive.Target{Timeline: w.timeline, Instance: r.Point.Instance}, archive.Target{Timeline: w.timeline, Instance: w.commit(put())})
 		w.commit(put(), put())
 		used = r.Contents.Revision + 3
 	}
@@ -253,7 +253,7 @@ func TestRestore_PassesTheRevisionsOfASuccessorWithAWrongClock(t *testing.T) {
 	w.continueWith(n, ahead)
 	used := ahead.Contents.Revision + 1000
 	for seconds := range time.Duration(2) {
-		_, r := restored(t, w.at(archive.Target{History: 1}), testTime.Add((1+seconds)*time.Second), false)
+		_, r := restored(t, w.at(archive.Target{Timeline: 1}), testTime.Add((1+seconds)*time.Second), false)
 		require.Greater(t, r.Contents.Revision, used)
 		used = r.Contents.Revision + 1000
 	}
@@ -266,7 +266,7 @@ func TestRestore_ReplacesEveryClusterThatTheArchiveReveals(t *testing.T) {
 	n, intermediate := restored(t, w.latest(), testTime, true)
 	w.continueWith(n, intermediate)
 
-	_, r := restored(t, w.at(archive.Target{History: 1, Instance: point}), testTime.Add(time.Second), true)
+	_, r := restored(t, w.at(archive.Target{Timeline: 1, Instance: point}), testTime.Add(time.Second), true)
 	require.Equal(t, oldCluster, r.Parent().Cluster)
 	require.False(t, r.Parent().Lacks(point, set("k", "second")))
 	require.True(t, r.Parent().Lacks(point+1, set("k", "third")))
@@ -279,7 +279,7 @@ func TestRestore_ReplacesEveryClusterThatTheArchiveReveals(t *testing.T) {
 func TestRestore_ListsWhatWasRevokedAfterThePoint(t *testing.T) {
 	read := command.Grant{Role: command.RoleRead, Prefix: "a/"}
 	w := newArchive(t, byRoot(addRoot, addAlice, tokenOf, command.AddUser{Name: "bob"}, command.AddUser{Name: "carol"}, command.AddUser{Name: "dave"}))
-	point := archive.Target{History: 1, Instance: w.commit(byRoot(command.GrantRole{User: "alice", Grant: read}))}
+	point := archive.Target{Timeline: 1, Instance: w.commit(byRoot(command.GrantRole{User: "alice", Grant: read}))}
 	revokedAt := func() Revocations {
 		_, r := restored(t, w.at(point), testTime, false)
 		return r.Revocations
@@ -557,7 +557,7 @@ func TestRestorePermit_RefusesToDisturbARunningCluster(t *testing.T) {
 		"an unrelated node":       {[]Response{{Node: "a", Cluster: "12345678"}}, false, false},
 	} {
 		for _, replace := range []bool{false, true} {
-			o := emptyNode(t).restoreOptions(w.at(archive.Target{History: 1}))
+			o := emptyNode(t).restoreOptions(w.at(archive.Target{Timeline: 1}))
 			o.Replace = replace
 			r, err := BeginRestore(o)
 			require.NoError(t, err)
@@ -568,8 +568,8 @@ func TestRestorePermit_RefusesToDisturbARunningCluster(t *testing.T) {
 }
 
 // file returns a full backup as a single file.
-func (w *archiveWriter) file(history int, i core.Instance) *Backup {
-	data := w.bucket[archive.BackupName(history, i)]
+func (w *archiveWriter) file(timeline int, i core.Instance) *Backup {
+	data := w.bucket[archive.BackupName(timeline, i)]
 	c, err := archive.SingleBackup(archive.Object{Name: "file"}, func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(data)), nil })
 	require.NoError(w.t, err)
 	b, err := FromCatalog(c, archive.Target{})

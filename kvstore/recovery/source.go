@@ -154,7 +154,7 @@ func (p *Plan) indexLogs(above core.Instance) error {
 		f.Commit = s.commit
 		f.Last = log.Last
 		f.Promised = log.Promised
-		f.Fenced = log.Forgotten.MarksObsolete()
+		f.Obsolete = log.Forgotten.MarksObsolete()
 		f.Gaps = log.Gaps
 	}
 	return nil
@@ -223,9 +223,9 @@ func (s *source) setting() (newest []byte) {
 }
 
 // history returns the source's lineage, and the instance up to which that is known to be complete.
-func (s *source) history() core.History {
+func (s *source) branch() core.Branch {
 	setting := decoded(s.setting())
-	h := core.History{Commit: setting.Instance, Lineage: setting.Lineage}
+	h := core.Branch{Commit: setting.Instance, Lineage: setting.Lineage}
 	if s.log != nil && !s.log.SettingLost {
 		h.Commit = max(h.Commit, s.log.Commit)
 	}
@@ -262,9 +262,9 @@ func (s *source) describeEntries() string {
 	return fmt.Sprintf("the log holds only instances %d to %d", s.log.Base, s.log.Last)
 }
 
-// compareHistories returns ErrConflict if two sources disagree about a chosen value. Merging them
+// compareBranches returns ErrConflict if two sources disagree about a chosen value. Merging them
 // would apply the updates of one history on top of the other.
-func (p *Plan) compareHistories() error {
+func (p *Plan) compareBranches() error {
 	for k, a := range p.sources {
 		for _, b := range p.sources[k+1:] {
 			from, err := p.firstDifference(a, b)
@@ -287,7 +287,7 @@ func conflictError(a, b string, at core.Instance) error {
 // firstDifference returns an instance at which the histories of two sources differ, or 0 if it finds
 // none.
 func (p *Plan) firstDifference(a, b *source) (core.Instance, error) {
-	if from, conflict := a.history().Conflict(b.history()); conflict {
+	if from, conflict := a.branch().Conflict(b.branch()); conflict {
 		return from, nil
 	}
 	for _, x := range a.images {

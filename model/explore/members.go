@@ -8,7 +8,7 @@ import (
 
 // If Bounds.Replace is set, the cluster has an additional learner that replaces one voter. Any
 // master may propose the change at any moment, whether or not the learner is ready, because the
-// readiness checks in core/admission.go are not needed for safety. The explorer only constructs the
+// readiness checks in core/promotion.go are not needed for safety. The explorer only constructs the
 // log entry. Everything after that is done by the core.
 
 // replacement tracks the replacement of a voter during a search.

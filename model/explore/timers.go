@@ -51,7 +51,7 @@ const (
 	wordSeenMasterUntil
 	wordLeap
 	wordReport
-	wordAdmitSince
+	wordPromotionSince
 	wordFreezeAt
 	wordPoll
 	wordFreezes
@@ -91,7 +91,7 @@ const (
 // timerPolicies specifies how each timer is normalized. Lease grants and leases are always treated
 // as expired, so the explorer does not check them (see the package comment). A Renew therefore never
 // finds a grant to extend.
-var timerPolicies = [wordAdmitSince]timerPolicy{
+var timerPolicies = [wordPromotionSince]timerPolicy{
 	wordProbe: policyNever, wordNotice: policyKeep, wordCarriedUntil: policyLater, wordBump: policyLater, wordFetch: policyKeep,
 	wordCampaign: policyLater, wordAbstain: policyExpired, wordRetry: policyLater, wordElectionDeadline: policyLater, wordReadySince: policyNever,
 	wordLagBackoff: policyExpired, wordLag: policyLater, // a master may step down at any time anyway
@@ -110,10 +110,10 @@ func normalizeTimers(timers []byte, nodes int) {
 	get := func(word int) core.Time { return core.Time(binary.LittleEndian.Uint64(timers[8*word:])) }
 	put(wordJitter, 0)
 	put(wordNow, frozenNow)
-	for word := wordProbe; word < wordAdmitSince; word++ {
+	for word := wordProbe; word < wordPromotionSince; word++ {
 		put(word, timerPolicies[word].of(get(word)))
 	}
-	for word := wordAdmitSince; word < wordRounds; word++ {
+	for word := wordPromotionSince; word < wordRounds; word++ {
 		put(word, 0)
 	}
 	words := len(timers) / 8

@@ -39,7 +39,7 @@ func (s *Server) index(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) renderIndex(details bool) []byte {
-	d := indexData{StatusPage: s.BriefPage(), Generated: time.Now().UTC(), Charts: s.history.Charts(), Events: s.cfg.Events.list(details)}
+	d := indexData{StatusPage: s.BriefPage(), Generated: time.Now().UTC(), Charts: s.series.Charts(), Events: s.cfg.Events.list(details)}
 	d.Checks, d.Ready = s.Ready(false, nil)
 	if !details {
 		d.hideDetails()

@@ -75,7 +75,7 @@ type Server struct {
 	wg       sync.WaitGroup
 	stop     context.CancelFunc // stops the goroutine that samples the counters for charts
 
-	history         chart.History
+	series          chart.Series
 	indexPage       pageCache
 	publicIndexPage pageCache    // for callers without a role
 	watchers        atomic.Int32 // number of active /watch requests
@@ -116,7 +116,7 @@ func (s *Server) Start(l net.Listener) {
 	s.wg.Go(func() { _ = s.http.Serve(&listener{Listener: l, slots: slots, stall: stall, warnings: s.warnings}) })
 	ctx, stop := context.WithCancel(context.Background())
 	s.stop = stop
-	s.wg.Go(func() { s.history.Record(ctx, s.sample) })
+	s.wg.Go(func() { s.series.Record(ctx, s.sample) })
 }
 
 // routes returns the handlers of the admin port, each wrapped in its access check. The health

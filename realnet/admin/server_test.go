@@ -157,5 +157,5 @@ func TestAdmin_RefusesRequestsForAnotherNode(t *testing.T) {
 // unchanged implements the part of a node that the statistics of its client port need.
 type unchanged struct{ native.Backend }
 
-func (unchanged) History() *changefeed.History { return &changefeed.History{} }
+func (unchanged) ChangeFeed() *changefeed.Feed { return &changefeed.Feed{} }
 func (unchanged) Clock() core.Time             { return 0 }

@@ -190,7 +190,7 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 		update = command.UpdateAs{User: c.user, Update: update}
 	}
 	encoded := command.Encode(update)
-	proposal := replica.Request{Update: encoded, Err: s.node.Admit(encoded), NeedsVersion: command.NeedsVersion(update)}
+	proposal := replica.Request{Update: encoded, Err: s.node.Validate(encoded), NeedsVersion: command.NeedsVersion(update)}
 	proposal.Demand = kvstore.MVCCDemandOf(request)
 	proposal.Demand.Client = c.account.Client()
 	proposal.Demand.Conn = c.account.ID()

@@ -16,13 +16,13 @@ type Backend interface {
 	// latter case returns replica.ErrBusy or host.ErrStopped. The node loop must call HandTo on each
 	// call and pass the responses to DeliverResponses.
 	Submit(calls []*Call) error
-	// Admit validates an encoded update. It returns an error if the update can never be executed.
-	Admit(update []byte) error
+	// Validate validates an encoded update. It returns an error if the update can never be executed.
+	Validate(update []byte) error
 	// Reads returns the published view of the state machine and its lease, which allow reads to
 	// bypass the node loop.
 	Reads() *replica.ReadView
-	// History returns the change feed of the state machine. See kvstore.Store.History.
-	History() *changefeed.History
+	// ChangeFeed returns the change feed of the state machine. See kvstore.Store.ChangeFeed.
+	ChangeFeed() *changefeed.Feed
 	// Clock returns the current time on the clock that is used for lease expiry.
 	Clock() core.Time
 	// Status returns the most recently published status of the replica, which may be a few

@@ -16,19 +16,19 @@ import (
 type Call struct {
 	// Update is the encoded update, or nil if the call requests a view. It is cleared when the
 	// response arrives.
-	Update       []byte
-	size         int // length of the encoded update in bytes
-	demand       core.Demand
-	needsVersion byte     // minimum cluster protocol version, or 0 for any
-	functions    []string // names of the user functions that the update calls
-	admitErr     error    // result of Backend.Admit, non-nil if the update must be rejected
-	dirty        bool     // the requested view may be stale, so no lease is required
-	session      *session
-	op           wire.Op
-	valueBytes   int // length of the value, for the statistics
-	receivedAt   time.Time
-	mayClose     bool   // the response may close the connection, so later requests must wait
-	position     uint64 // position of the update in session.pipeline
+	Update        []byte
+	size          int // length of the encoded update in bytes
+	demand        core.Demand
+	needsVersion  byte     // minimum cluster protocol version, or 0 for any
+	functions     []string // names of the user functions that the update calls
+	validationErr error    // result of Backend.Validate, non-nil if the update must be rejected
+	dirty         bool     // the requested view may be stale, so no lease is required
+	session       *session
+	op            wire.Op
+	valueBytes    int // length of the value, for the statistics
+	receivedAt    time.Time
+	mayClose      bool   // the response may close the connection, so later requests must wait
+	position      uint64 // position of the update in session.pipeline
 
 	// The fields below are guarded by session.mu. They are set by the node loop, or by the
 	// submitter if the call could not be queued.
@@ -54,7 +54,7 @@ func (c *Call) HandTo(r *replica.Replica) {
 	case c.Update == nil:
 		r.Read(c)
 	default:
-		r.Submit(replica.Request{Update: c.Update, Err: c.admitErr, NeedsVersion: c.needsVersion, Functions: c.functions, Demand: c.demand, Tag: c})
+		r.Submit(replica.Request{Update: c.Update, Err: c.validationErr, NeedsVersion: c.needsVersion, Functions: c.functions, Demand: c.demand, Tag: c})
 	}
 }
 

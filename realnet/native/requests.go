@@ -71,7 +71,7 @@ func (s *session) buildCall(r *wire.Request) *Call {
 	c.demand.Client = s.account.Client()
 	c.demand.Conn = s.account.ID()
 	r.Update = nil // release the much larger decoded form before the call is queued
-	c.admitErr = s.server.backend.Admit(c.Update)
+	c.validationErr = s.server.backend.Validate(c.Update)
 	return c
 }
 

@@ -204,8 +204,10 @@ func (r *watchRead) next(progress changefeed.Progress) (err error) {
 	return err
 }
 
-// History implements changefeed.Store.
-func (r *watchRead) History() *changefeed.History { return r.watcher.session.server.backend.History() }
+// ChangeFeed implements changefeed.Store.
+func (r *watchRead) ChangeFeed() *changefeed.Feed {
+	return r.watcher.session.server.backend.ChangeFeed()
+}
 
 // View implements changefeed.Store.
 func (r *watchRead) View() (changefeed.View, error) {

@@ -48,7 +48,7 @@ func isUnreadable(err error) bool {
 
 // prepareRejoin handles a node that cannot open its files because of damage. If the other nodes have
 // made the files unnecessary, it arranges for the next start to set them aside. Otherwise it leaves them
-// in place and returns the reason. recovery.Remains.Dispensable explains the rule.
+// in place and returns the reason. recovery.SurvivingData.Dispensable explains the rule.
 func prepareRejoin(ctx context.Context, cfg realnet.Config, damage error) error {
 	if err := cfg.Prepare(); err != nil {
 		return err
@@ -62,7 +62,7 @@ func prepareRejoin(ctx context.Context, cfg realnet.Config, damage error) error 
 		return err
 	}
 	defer func() { _ = lock.Unlock() }() // a failure to unlock cannot lose data
-	remains, err := recovery.ExamineRemains(recovery.Options{
+	data, err := recovery.ExamineSurvivingData(recovery.Options{
 		ClusterID: cfg.ClusterID, Survivor: core.Member{Name: cfg.Name},
 		Sources: []recovery.Source{{Label: cfg.Home, Files: files}},
 		Store:   kvstore.Options{Cache: tree.NewCache(min(cfg.StoreCache, remainsCacheBytes))},
@@ -70,19 +70,19 @@ func prepareRejoin(ctx context.Context, cfg realnet.Config, damage error) error 
 	if err != nil {
 		return err
 	}
-	master, err := awaitMajority(ctx, &cfg, remains, damage)
+	master, err := awaitMajority(ctx, &cfg, data, damage)
 	if err != nil {
 		return err
 	}
 	var unique core.Incarnation // the incarnation of the log may be unreadable
 	cfg.Environment.Rand(unique[:])
-	return replica.RequestSetAside(files, replica.AsideSuffix("unusable", unique), incidentOf(remains, master, damage))
+	return replica.RequestSetAside(files, replica.AsideSuffix("unusable", unique), incidentOf(data, master, damage))
 }
 
 // awaitMajority queries the other nodes until they have made the remains dispensable, and returns the
 // response of their master. It gives up early if they cannot form a majority.
 func awaitMajority(
-	ctx context.Context, cfg *realnet.Config, remains recovery.Remains, damage error,
+	ctx context.Context, cfg *realnet.Config, data recovery.SurvivingData, damage error,
 ) (master recovery.Response, err error) {
 	c, err := cfg.ClientConfig()
 	if err != nil {
@@ -100,7 +100,7 @@ func awaitMajority(
 	for {
 		// A node whose state cannot be determined is left out, and so does not count as intact.
 		responses, _ := survey.BeforeRecovery(ctx, options, c.Nodes)
-		master, err = remains.Dispensable(responses)
+		master, err = data.Dispensable(responses)
 		// The other node of a cluster of two can be a majority by itself, because a recovery leaves one
 		// voter. Only its response shows this.
 		peerNeedsThisNode := len(cfg.Nodes) == 2 && !isLearner && len(responses) == 1 && responses[0].Majority > 1
@@ -116,8 +116,8 @@ func awaitMajority(
 }
 
 // incidentOf returns the incident that the node reports after it has rejoined.
-func incidentOf(remains recovery.Remains, master recovery.Response, damage error) replica.Incident {
-	if remains.MayPrecede(master) {
+func incidentOf(data recovery.SurvivingData, master recovery.Response, damage error) replica.Incident {
+	if data.MayPrecede(master) {
 		return replica.Incident{Kind: replica.IncidentUnmerged, Text: fmt.Sprintf(
 			"this node could not open its files (%v), and joined the recovered cluster %s of master %s empty. "+
 				"The files may hold updates that the recovery did not keep. "+

@@ -11,7 +11,7 @@ import (
 func (p *Peer) addCaller(in *incoming) handshake.Refusal {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	refusal := p.routes.Admit(&in.caller)
+	refusal := p.routes.CheckCaller(&in.caller)
 	if refusal == handshake.NotInFile {
 		p.dialNow() // a link may show that the caller is behind a proxy at the configured address
 		return refusal
@@ -45,7 +45,7 @@ func (p *Peer) removeCaller(in *incoming) {
 // end learns the reason from its next handshake. The caller must hold mu.
 func (p *Peer) closeRejectedCallers() {
 	for in := range p.callers { // iteration order does not matter
-		if p.routes.Admit(&in.caller) != handshake.Accepted {
+		if p.routes.CheckCaller(&in.caller) != handshake.Accepted {
 			_ = in.conn.Close()
 		}
 	}

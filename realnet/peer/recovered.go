@@ -25,7 +25,7 @@ func (t *Transport) recoveredGenesis() *core.Genesis {
 func (p *Peer) askSuccessor(conn net.Conn, h handshake.Hello) error {
 	known := p.t.table.Load()
 	origin := handshake.Origin{Proof: handshake.OriginProof(h, known.Cluster)}
-	if known.Notice.HoldsMore {
+	if known.Notice.HasExtraUpdates {
 		origin.Exceeds = handshake.FingerprintOf(known.Notice.Successor)
 	}
 	if _, err := conn.Write(handshake.AppendOrigin(nil, origin)); err != nil {
@@ -57,7 +57,7 @@ func (t *Transport) answerOrigin(in *incoming, h handshake.Hello, g *core.Genesi
 			p = t.requestSeat(in, h.From)
 		}
 		if p != nil {
-			p.deliverFromHandshake(ancestor.Cluster, &core.Obsolete{Successor: g.Cluster, HoldsMore: true})
+			p.deliverFromHandshake(ancestor.Cluster, &core.Obsolete{Successor: g.Cluster, HasExtraUpdates: true})
 		}
 	}
 	_, err = in.conn.Write(handshake.AppendSuccessor(nil, g))

@@ -35,7 +35,7 @@ func TestHandshake_TellsOnlyOldMembersOfARecovery(t *testing.T) {
 	g := &core.Genesis{ClusterID: "ricky", Cluster: core.Incarnation{2}, Alpha: 16, Version: core.Version, Start: 5,
 		Voters: []core.Voter{{Name: "n0", Member: 4, Incarnation: ownIncarnation}}, Ancestors: []core.Ancestor{{Cluster: old, Through: 5}}}
 	for k, d := range []Directory{{Cluster: g.Cluster, Genesis: g},
-		{Cluster: old, Notice: core.Obsolete{Successor: g.Cluster, HoldsMore: true}}, {Cluster: core.Incarnation{3}}} {
+		{Cluster: old, Notice: core.Obsolete{Successor: g.Cluster, HasExtraUpdates: true}}, {Cluster: core.Incarnation{3}}} {
 		d.Seats = es[k].table.Load().Seats
 		es[k].SetDirectory(d)
 	}
@@ -50,6 +50,6 @@ func TestHandshake_TellsOnlyOldMembersOfARecovery(t *testing.T) {
 	nettest.Eventually(t, "the notice", func() bool { return len(es[0].received()) > 0 })
 	for _, env := range es[0].received() {
 		require.Equal(t, old, env.Cluster)
-		require.Equal(t, &core.Obsolete{Successor: g.Cluster, HoldsMore: true}, env.Msg)
+		require.Equal(t, &core.Obsolete{Successor: g.Cluster, HasExtraUpdates: true}, env.Msg)
 	}
 }

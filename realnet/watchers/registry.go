@@ -38,7 +38,7 @@ const (
 // safe for concurrent use.
 type Node interface {
 	Reads() *replica.ReadView
-	History() *changefeed.History
+	ChangeFeed() *changefeed.Feed
 	Policy() *auth.Policy
 	Clock() core.Time
 }
@@ -158,7 +158,7 @@ func (r *Registry) advance() time.Duration {
 // advancePrefixes requires r.mu to be held.
 func (r *Registry) advancePrefixes() {
 	f := r.node.Reads().Freshness()
-	r.prefixIndex.Advance(r.node.History(), f.Applied)
+	r.prefixIndex.Advance(r.node.ChangeFeed(), f.Applied)
 	if policy := r.node.Policy(); policy != r.policy || f.Mismatches != r.mismatches {
 		r.policy = policy
 		r.mismatches = f.Mismatches
@@ -236,7 +236,7 @@ type Stats struct {
 
 // Stats returns the current statistics, with the given value of Stats.Limit.
 func (r *Registry) Stats(limit int) Stats {
-	kept := r.node.History()
+	kept := r.node.ChangeFeed()
 	now := r.node.Clock()
 	st := Stats{Limit: limit, KeptInstances: uint64(kept.Through - kept.Base), Stalled: r.stalled.Load()}
 	r.mu.Lock()

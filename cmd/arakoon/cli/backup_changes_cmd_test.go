@@ -43,7 +43,7 @@ func newMistakeArchive(t *testing.T) *mistakeArchive {
 		first = append(first, command.Set{Key: fmt.Sprintf("user/%02d", n), Value: []byte("old")})
 	}
 	m.Apply(first...)
-	m.StartHistory("")
+	m.StartTimeline("")
 	m.backup = filepath.Join("archive", m.Backup())
 	m.Apply(command.UpdateAs{User: "alice", Update: command.Set{Key: "user/new", Value: []byte("precious")}},
 		command.UpdateAs{User: "alice", Update: command.MVCCUpdate{Request: mvcc.Encode(mvcc.Put{Key: "user/new", Value: []byte("versioned")})}})
@@ -128,7 +128,7 @@ func TestBackupChanges_FailsIfTheArchiveDoesNotCoverTheInterval(t *testing.T) {
 	require.Contains(t, errw, "the changes after instance 3 at 2026-03-01T14:00:03Z are unknown")
 
 	m.Apply(command.Set{Key: "user/new"})
-	m.StartHistory("the logs were too short")
+	m.StartTimeline("the logs were too short")
 	m.Backup()
 	m.Apply(command.Delete{Key: "user/new"})
 	segment := m.Segment()

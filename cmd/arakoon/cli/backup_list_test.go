@@ -35,12 +35,12 @@ func newArchiveWithGap(t *testing.T) archiveWithGap {
 		return filepath.Join(dir, b.Segment())
 	}
 	write()
-	b.StartHistory("")
+	b.StartTimeline("")
 	b.Backup()
 	segment()
 	write()
 	write()
-	b.StartHistory("the logs no longer reached back")
+	b.StartTimeline("the logs no longer reached back")
 	a := archiveWithGap{dir: dir, backup: filepath.Join(dir, b.Backup())}
 	segment()
 	a.sixth = segment()
@@ -105,7 +105,7 @@ func TestBackupListAndVerify_DescribeAHoleBeforeAnIntactBackup(t *testing.T) {
 	defer to.Close()
 	b := archivetest.New(t, to, nil)
 	b.Apply(command.Set{Key: "k"})
-	b.StartHistory("")
+	b.StartTimeline("")
 	b.Backup()
 	var segments []string
 	for range 3 {

@@ -39,21 +39,21 @@ func readSections(t *testing.T, page string) []markdownSection {
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
 	sections := []markdownSection{{code: map[string][]string{}}}
-	var inFence bool
+	var inCodeBlock bool
 	var indent, language string // of the opening fence, which is indented inside a list item
 	for line := range strings.SplitSeq(string(text), "\n") {
 		switch {
 		case strings.HasPrefix(strings.TrimSpace(line), "```"):
-			inFence = !inFence
+			inCodeBlock = !inCodeBlock
 			indent, language, _ = strings.Cut(line, "```")
-		case inFence:
+		case inCodeBlock:
 			code := sections[len(sections)-1].code
 			code[language] = append(code[language], strings.TrimPrefix(line, indent))
 		case strings.HasPrefix(line, "#"):
 			sections = append(sections, markdownSection{heading: line, code: map[string][]string{}})
 		}
 	}
-	require.False(t, inFence, "%s has an unclosed code block", page)
+	require.False(t, inCodeBlock, "%s has an unclosed code block", page)
 	return sections
 }
 

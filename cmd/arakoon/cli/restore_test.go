@@ -157,7 +157,7 @@ func TestRestore_ReachesAPointOfAnArchiveAndPrintsCommandsThatRevokeAgain(t *tes
 		b.Apply(updates...)
 		return b.Segment()
 	}
-	b.StartHistory("first")
+	b.StartTimeline("first")
 	var grants, revocations []command.Update
 	for _, prefix := range []string{"", "-it's", "\xff\n"} {
 		g := command.Grant{Role: command.RoleRead, Prefix: prefix}

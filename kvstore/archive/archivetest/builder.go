@@ -24,15 +24,15 @@ func TimeOf(i core.Instance) core.WallTime {
 // Builder applies updates to a real store and writes the objects of an archive on request. Any error
 // fails the test.
 type Builder struct {
-	t       testing.TB
-	bucket  archive.Bucket
-	store   *kvstore.Store
-	history int
-	end     archive.Position // of the current history
-	pending []core.Value     // entries after end
+	t        testing.TB
+	bucket   archive.Bucket
+	store    *kvstore.Store
+	timeline int
+	end      archive.Position // of the current history
+	pending  []core.Value     // entries after end
 }
 
-// New returns a Builder with an empty store. The first object to write is StartHistory.
+// New returns a Builder with an empty store. The first object to write is StartTimeline.
 func New(t testing.TB, bucket archive.Bucket, functions command.Functions) *Builder {
 	b := &Builder{t: t, bucket: bucket}
 	store, err := kvstore.Open(kvstore.Options{Disk: simdisk.NewMem(1 << 30), Path: "store", Functions: functions})
@@ -66,21 +66,21 @@ func (b *Builder) Apply(updates ...command.Update) core.Instance {
 	return i
 }
 
-// StartHistory begins the next history after the last instance. Entries that are not in a segment yet
+// StartTimeline begins the next history after the last instance. Entries that are not in a segment yet
 // are lost.
-func (b *Builder) StartHistory(reason string) {
-	b.history++
+func (b *Builder) StartTimeline(reason string) {
+	b.timeline++
 	b.pending = nil
 	b.end = archive.Position{Point: archive.Point{Instance: b.store.Applied(), Clock: b.store.LogState().Clock}}
 	start := archive.Start{Genesis: Genesis, After: b.end, Reason: reason}
-	b.check(archive.Put(b.bucket, archive.HistoryName(b.history), start.Encode()))
+	b.check(archive.Put(b.bucket, archive.TimelineName(b.timeline), start.Encode()))
 }
 
 // Segment archives the entries since the previous segment, and returns the name of the object.
 func (b *Builder) Segment() string {
 	segment := archive.NewSegment(b.end, b.pending, "")
-	name := archive.SegmentName(b.history, segment.First())
-	b.check(archive.Put(b.bucket, name, segment.Encode(b.history)))
+	name := archive.SegmentName(b.timeline, segment.First())
+	b.check(archive.Put(b.bucket, name, segment.Encode(b.timeline)))
 	b.end = segment.End
 	b.pending = nil
 	return name
@@ -101,9 +101,9 @@ func (b *Builder) Backup() string {
 		b.check(err)
 		data = append(data, piece...)
 	}
-	name := archive.BackupName(b.history, e.Info.Instance)
+	name := archive.BackupName(b.timeline, e.Info.Instance)
 	b.check(archive.Put(b.bucket, name, data))
 	verification := archive.Verification{At: taken, Checksum: e.Checksum}
-	b.check(archive.Put(b.bucket, archive.VerificationName(b.history, e.Info.Instance), verification.Encode()))
+	b.check(archive.Put(b.bucket, archive.VerificationName(b.timeline, e.Info.Instance), verification.Encode()))
 	return name
 }

@@ -53,7 +53,7 @@ func Check(t *testing.T, functions command.Functions, content map[string]string,
 
 func check(t *testing.T, functions command.Functions, content map[string]string, calls []command.UserFunction) (after map[string]string, err error) {
 	synctest.Test(t, func(*testing.T) {
-		h := history{functions: functions}
+		h := firstOutcomes{functions: functions}
 		after, err = h.record(content, calls)
 		if err == nil {
 			err = h.replayAll()
@@ -63,7 +63,7 @@ func check(t *testing.T, functions command.Functions, content map[string]string,
 }
 
 // history records the outcome of the first execution of each call.
-type history struct {
+type firstOutcomes struct {
 	functions command.Functions
 	steps     []step
 }
@@ -75,7 +75,7 @@ type step struct {
 	first  outcome
 }
 
-func (h *history) record(content map[string]string, calls []command.UserFunction) (map[string]string, error) {
+func (h *firstOutcomes) record(content map[string]string, calls []command.UserFunction) (map[string]string, error) {
 	for k, call := range calls {
 		if h.functions[call.Name] == nil {
 			return nil, fmt.Errorf("call %d uses the unknown function %q (registered functions: %q)", k+1, call.Name, h.functions.Names())
@@ -92,7 +92,7 @@ func (h *history) record(content map[string]string, calls []command.UserFunction
 //
 // Each round of the first phase reverses the order of the calls, to detect state that is passed
 // between calls in a variable. A node that restarts would lose such state.
-func (h *history) replayAll() error {
+func (h *firstOutcomes) replayAll() error {
 	for range replays {
 		slices.Reverse(h.steps)
 		if err := h.replay(); err != nil {
@@ -109,7 +109,7 @@ func (h *history) replayAll() error {
 	return nil
 }
 
-func (h *history) replay() error {
+func (h *firstOutcomes) replay() error {
 	for _, s := range h.steps {
 		if difference := s.first.difference(execute(h.functions, s.before, s.update)); difference != "" {
 			return fmt.Errorf("user function %q is not deterministic: call %d, with argument %s, was replayed on the same content and %s",

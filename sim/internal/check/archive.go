@@ -120,7 +120,7 @@ func (a *archiveChecker) restoreAll() {
 		a.restore(c, r, a.within(r), true)
 	}
 	last := ranges[len(ranges)-1]
-	a.w.Report(a.CheckRestore(c, archive.Target{}, last.History, last.To.Instance))
+	a.w.Report(a.CheckRestore(c, archive.Target{}, last.Timeline, last.To.Instance))
 }
 
 func (a *archiveChecker) within(r archive.Range) core.Instance {
@@ -133,9 +133,9 @@ const foundEvery = 3
 func (a *archiveChecker) restore(c *archive.Catalog, r archive.Range, i core.Instance, byTime bool) {
 	target, want := a.TargetAt(r, i, byTime)
 	if a.random.Below(foundEvery) == 0 {
-		a.w.Report(a.CheckFounding(c, target, r.History, want, a.random.Fill))
+		a.w.Report(a.CheckFounding(c, target, r.Timeline, want, a.random.Fill))
 	} else {
-		a.w.Report(a.CheckRestore(c, target, r.History, want))
+		a.w.Report(a.CheckRestore(c, target, r.Timeline, want))
 	}
 	a.w.Coverage.Hit(cluster.MarkRestored)
 }
@@ -168,7 +168,7 @@ func (n *node) noteLogRead(env *core.Envelope) {
 		read.unanswered++
 	case *core.LogReadReply:
 		read := &n.checker.nodes[env.To].archiving.logReads[n.Seat]
-		read.behind = read.behind || env.History.Commit < read.from
+		read.behind = read.behind || env.Branch.Commit < read.from
 		n.W.Coverage.HitIf(len(m.Entries) > 0, cluster.MarkArchivedFromPeer)
 	default:
 	}

@@ -130,7 +130,7 @@ func (a *archiveRecord) start(number int) *oracle.Violation {
 	})
 	a.timelines = append(a.timelines, h)
 	slices.SortFunc(a.timelines, func(x, y *archivedTimeline) int { return x.Number - y.Number })
-	return a.match(h, archive.HistoryName(number))
+	return a.match(h, archive.TimelineName(number))
 }
 
 func (h *archivedTimeline) addSegment(objects archive.Memory, first core.Instance) error {

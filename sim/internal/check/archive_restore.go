@@ -35,13 +35,13 @@ func (a *archiveRecord) Holds(r core.ArchiveRange) bool {
 
 func (a *archiveRecord) checkRange(who string, r core.ArchiveRange,
 	restorable func(*archivedTimeline) []instanceSpan) *oracle.Violation {
-	h := a.Timeline(r.History)
+	h := a.Timeline(r.Timeline)
 	if h == nil {
-		return oracle.Violated("archive-restores", "%s advertises history %d, which does not exist", who, r.History)
+		return oracle.Violated("archive-restores", "%s advertises history %d, which does not exist", who, r.Timeline)
 	}
 	if i, missing := lastMissing(instanceSpan{r.From.Instance, r.To.Instance}, restorable(h)); missing {
 		return oracle.Violated("archive-restores", "%s advertises the instances %d to %d of history %d, but the objects for instance %d are missing",
-			who, r.From.Instance, r.To.Instance, r.History, i)
+			who, r.From.Instance, r.To.Instance, r.Timeline, i)
 	}
 	for _, p := range []core.ArchivePoint{r.From, r.To} {
 		if want := h.Reference.Clock(p.Instance).Time; p.Time != want {
@@ -65,7 +65,7 @@ func (a *archiveRecord) CheckCatalog() (*archive.Catalog, *oracle.Violation) {
 		return core.ArchivePoint{Instance: p.Instance, Time: p.Clock.Time}
 	}
 	for _, r := range c.Ranges() {
-		advertised := core.ArchiveRange{History: r.History, From: point(r.From), To: point(r.To)}
+		advertised := core.ArchiveRange{Timeline: r.Timeline, From: point(r.From), To: point(r.To)}
 		if v := a.checkRange("the catalog", advertised, (*archivedTimeline).Restorable); v != nil {
 			return nil, v
 		}
@@ -76,9 +76,9 @@ func (a *archiveRecord) CheckCatalog() (*archive.Catalog, *oracle.Violation) {
 // TargetAt returns a target that selects instance i of the range r, and the instance that a restore to
 // this target must yield. If byTime is true, the target is the time just before instance i+1.
 func (a *archiveRecord) TargetAt(r archive.Range, i core.Instance, byTime bool) (t archive.Target, want core.Instance) {
-	reference := a.Timeline(r.History).Reference
-	if r.History != a.Newest().Number {
-		t.History = r.History
+	reference := a.Timeline(r.Timeline).Reference
+	if r.Timeline != a.Newest().Number {
+		t.Timeline = r.Timeline
 	}
 	at := reference.Clock(i).Time
 	if !byTime || at == 0 {
@@ -109,9 +109,9 @@ func (a *archiveRecord) CheckRestore(c *archive.Catalog, t archive.Target, timel
 		return oracle.Violated("archive-restores", "instance %d of history %d is advertised, but its restore failed: %v", want, timeline, err)
 	}
 	defer store.Close()
-	if route.History.Number != timeline || store.Applied() != want {
+	if route.Timeline.Number != timeline || store.Applied() != want {
 		return oracle.Violated("archive-restores", "a restore to %v yields instance %d of history %d instead of instance %d of history %d",
-			t, store.Applied(), route.History.Number, want, timeline)
+			t, store.Applied(), route.Timeline.Number, want, timeline)
 	}
 	view := store.View().(*kvstore.View)
 	defer view.Release()

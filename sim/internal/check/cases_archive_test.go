@@ -31,7 +31,7 @@ func newTestArchive(retention time.Duration) *testArchive {
 	a.Retention = retention
 	a.Now = func() core.WallTime { return timestampOf(9) }
 	a.References = func() []*oracle.Reference { return []*oracle.Reference{a.reference} }
-	mustHold(a.Create(archive.HistoryName(1), (&archive.Start{Genesis: oracle.TestGenesis()}).Encode()))
+	mustHold(a.Create(archive.TimelineName(1), (&archive.Start{Genesis: oracle.TestGenesis()}).Encode()))
 	for i := core.Instance(1); i <= 8; i++ {
 		mustHold(a.addSegment(i, values[i-1]))
 	}
@@ -88,7 +88,7 @@ func encodeBackup(values []core.Value) []byte {
 }
 
 func rangeThrough(i core.Instance, at core.WallTime) []core.ArchiveRange {
-	return []core.ArchiveRange{{History: 1, From: core.ArchivePoint{Instance: 2, Time: timestampOf(2)}, To: core.ArchivePoint{Instance: i, Time: at}}}
+	return []core.ArchiveRange{{Timeline: 1, From: core.ArchivePoint{Instance: 2, Time: timestampOf(2)}, To: core.ArchivePoint{Instance: i, Time: at}}}
 }
 
 // Cases of archive-restores.

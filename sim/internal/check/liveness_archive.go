@@ -77,7 +77,7 @@ func (l *liveness) archiveLacks() (lacks string, required bool) {
 		lacks = "the current history is not the cluster's"
 	case !h.HasVerifiedBackup(0):
 		lacks = "the current history has no verified backup"
-	case len(ranges) == 0 || ranges[len(ranges)-1].History != h.Number || ranges[len(ranges)-1].To.Instance < l.archive.through:
+	case len(ranges) == 0 || ranges[len(ranges)-1].Timeline != h.Number || ranges[len(ranges)-1].To.Instance < l.archive.through:
 		lacks = "the master does not advertise it"
 	case slices.ContainsFunc(ranges, func(r core.ArchiveRange) bool { return !l.checker.archive.Holds(r) }):
 		lacks = "the master still advertises expired points"

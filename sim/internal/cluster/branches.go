@@ -231,15 +231,15 @@ func (w *World) delivers(env *core.Envelope) bool {
 	}
 	shared := from.Truth.SharedWith(to.Truth)
 	if env.Msg.Kind() == core.KindAccept && from.Truth.barriersBetween(to.Position(),
-		env.History.Commit) >= env.History.Lineage.Len() {
+		env.Branch.Commit) >= env.Branch.Lineage.Len() {
 		return false
 	}
 	fromMaster := slices.Contains([]core.MessageKind{core.KindAccept, core.KindHeartbeat, core.KindRenew}, env.Msg.Kind())
-	if end := to.Position(); fromMaster && end < env.History.Commit &&
+	if end := to.Position(); fromMaster && end < env.Branch.Commit &&
 		from.Truth.barriersBetween(shared, end)+to.Truth.barriersBetween(shared, end) == 0 {
 		return false
 	}
-	return env.History.Commit > shared && to.Position() > shared
+	return env.Branch.Commit > shared && to.Position() > shared
 }
 
 // barriersBetween returns the number of barriers that t has chosen after one instance and up to another.

@@ -453,7 +453,7 @@ func (d *Disaster) observe() {
 
 // endSecondMajority lets the operator empty the nodes of another branch that also has a master, once
 // that master has reported the conflict. A rollback across a change of voters can leave two majorities,
-// and neither yields to the other (see core/history.go).
+// and neither yields to the other (see core/branch.go).
 func (w *World) endSecondMajority() {
 	for _, master := range w.Nodes {
 		t := master.Truth

@@ -100,7 +100,7 @@ func (f *binaryState) stoppedForMissingFunction(err error) bool {
 
 // submit passes an update to the replica.
 func (n *Node) submit(r *Request) {
-	req := replica.Request{Update: r.Encoded, Err: n.Replica.Admit(r.Encoded), Tag: r,
+	req := replica.Request{Update: r.Encoded, Err: n.Replica.Validate(r.Encoded), Tag: r,
 		NeedsVersion: command.NeedsVersion(r.Op.Update), Functions: command.Calls(r.Op.Update), Demand: demandOf(r)}
 	if r.AnyNode {
 		n.forward(r, req)

@@ -25,7 +25,7 @@ type Group struct {
 	w        *cluster.World
 	truth    *cluster.Truth
 	checker  *oracle.MVCC
-	fence    oracle.Fence
+	tokens   oracle.FencingTokens
 	clients  []*client
 	indexes  map[process]*mvcc.Index // only used for lookups
 	settled  map[settledWrite]bool   // only used for lookups

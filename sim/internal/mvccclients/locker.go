@@ -83,6 +83,6 @@ func (l *locker) writeFenced() {
 			return
 		}
 		l.Counts.FencedWrites++
-		l.w.Report(l.fence.Wrote(l.lease, l.token, r.Revision))
+		l.w.Report(l.tokens.Wrote(l.lease, l.token, r.Revision))
 	})
 }

@@ -52,13 +52,13 @@ var mvccEventCases = []Case{
 }
 
 // Cases of fence-holds.
-var fenceCases = []Case{
+var fencingTokenCases = []Case{
 	{Flaw: "an earlier holder writes late", Run: func(flawed bool) *Violation {
-		var f Fence
+		var f FencingTokens
 		return FirstOf(f.Wrote(2, 5, 7), f.Wrote(1, 3, Pick[int64](flawed, 8, 4)))
 	}},
 	{Flaw: "two holders have one token", Run: func(flawed bool) *Violation {
-		var f Fence
+		var f FencingTokens
 		return FirstOf(f.Wrote(1, 3, 4), f.Wrote(Pick[int64](flawed, 2, 1), 3, 5))
 	}},
 }

@@ -29,7 +29,7 @@ var cases = map[string][]Case{ // the cases are independent
 	"told-once":            watchCases,
 	"revised-answers":      mvccResponseCases,
 	"revised-events":       mvccEventCases,
-	"fence-holds":          fenceCases,
+	"fence-holds":          fencingTokenCases,
 	"fresh-reads":          freshnessCases,
 	"exactly-once":         forwardCases,
 	"client-leases":        clientLeaseCases,

@@ -194,15 +194,15 @@ func (r *MVCC) CheckIdle(i core.Instance, told revisions.WatchChecker) *Violatio
 	return nil
 }
 
-// Fence implements the fence-holds check, which does not need the model. Each holder of a lock must
+// FencingTokens implements the fence-holds check, which does not need the model. Each holder of a lock must
 // have a higher fencing token than its predecessors, and no write by an earlier holder may follow a
 // write by a later holder.
-type Fence struct{ writes []fencedWrite }
+type FencingTokens struct{ writes []fencedWrite }
 
 type fencedWrite struct{ holder, token, revision int64 }
 
 // Wrote records and checks a successful fenced write. Writes may be reported in any order.
-func (f *Fence) Wrote(holder, token, revision int64) *Violation {
+func (f *FencingTokens) Wrote(holder, token, revision int64) *Violation {
 	w := fencedWrite{holder, token, revision}
 	for _, other := range f.writes {
 		first, second := other, w

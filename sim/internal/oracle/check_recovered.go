@@ -79,7 +79,7 @@ func (r *Reference) apply(s *kvstore.Store, i core.Instance) {
 		err = s.FinishCheckpoint()
 	}
 	for _, point := range r.Log.RecoveriesAt(i) {
-		err = cmp.Or(err, s.Reborn(kvstore.Rebirth{Owner: core.Incarnation{1},
+		err = cmp.Or(err, s.Rebind(kvstore.RebindOptions{Owner: core.Incarnation{1},
 			Setting: core.EncodeSetting(nil, point.Setting), Revision: point.Revision, Now: point.Time}))
 	}
 	if err != nil {

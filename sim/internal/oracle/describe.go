@@ -85,7 +85,7 @@ func describeForwarding(msg core.Message) string {
 	case *core.CompareReply:
 		return fmt.Sprintf("CompareReply serving=%t conflict=%d", m.Serving, m.ConflictFrom)
 	case *core.Obsolete:
-		return fmt.Sprintf("Obsolete successor=%v holdsMore=%v", m.Successor, m.HoldsMore)
+		return fmt.Sprintf("Obsolete successor=%v holdsMore=%v", m.Successor, m.HasExtraUpdates)
 	case *core.Loss:
 		return fmt.Sprintf("Loss i=%d b=%v", m.Instance, m.Ballot)
 	case *core.Removal:

@@ -142,7 +142,7 @@ func (l *Link) add(id choice.Identity, env *core.Envelope) {
 		q.first = id
 	}
 	q.building = frame.AppendEnvelope(q.building, env)
-	q.lineageBytes += len(env.History.Lineage)
+	q.lineageBytes += len(env.Branch.Lineage)
 	if !l.net.opts.ShareFrames || len(q.building) > frame.SoftLimit {
 		l.flush(in)
 	}

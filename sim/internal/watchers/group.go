@@ -46,7 +46,7 @@ func (c *Group) Draw() {
 	for range rng.Below(4) {
 		c.Add(choice.Pick(rng, "", "k", "k", "k0", "k1", "kk", "k\xff")).Flaky = true
 	}
-	c.w.Script.Store = func(o *kvstore.Options) { o.HistoryBytes = choice.Pick(rng, 0, 0, 8<<10, 1<<10) }
+	c.w.Script.Store = func(o *kvstore.Options) { o.ChangeFeedBytes = choice.Pick(rng, 0, 0, 8<<10, 1<<10) }
 }
 
 // Mirror adds a watcher for the prefix of each watcher in other.

@@ -159,12 +159,12 @@ func (w *Watcher) report(v *oracle.Violation) {
 // advance brings the server's index of watches up to date with the latest changes, as a real server
 // does after each Flush. It reports whether the connection has data to send.
 func (c *connection) advance(group *Group) bool {
-	group.indexOf(c.process).Advance(c.History(), c.node.Replica.Reads().Freshness().Applied)
+	group.indexOf(c.process).Advance(c.ChangeFeed(), c.node.Replica.Reads().Freshness().Applied)
 	return c.ready
 }
 
-// History implements changefeed.Store.
-func (c *connection) History() *changefeed.History { return c.node.Machine.History() }
+// ChangeFeed implements changefeed.Store.
+func (c *connection) ChangeFeed() *changefeed.Feed { return c.node.Machine.ChangeFeed() }
 
 var errApplying = errors.New("store has applied instances that are not yet visible to readers")
 

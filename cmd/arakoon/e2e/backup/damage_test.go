@@ -66,10 +66,10 @@ func TestDamagedBackupsAreRefused(t *testing.T) {
 	c.StopNodes(c.Names()...)
 	catalog, err := archive.ReadCatalog(harness.OpenBucket(t, dir))
 	require.NoError(t, err)
-	history := catalog.Histories[0]
-	require.Len(t, history.Backups, 2)
-	older := history.Backups[0].Name
-	newer := history.Backups[1].Name
+	timeline := catalog.Timelines[0]
+	require.Len(t, timeline.Backups, 2)
+	older := timeline.Backups[0].Name
+	newer := timeline.Backups[1].Name
 
 	// withCopy runs a subtest with empty machines and a copy of the archive.
 	withCopy := func(name string, test func(t *testing.T, restored *cluster, source string)) {
@@ -83,8 +83,8 @@ func TestDamagedBackupsAreRefused(t *testing.T) {
 	// segmentCase damages the segment at an index, and restores the point that the refusal names.
 	segmentCase := func(name string, index int, damage func(t *testing.T, path string)) {
 		withCopy(name, func(t *testing.T, restored *cluster, source string) {
-			first := history.Segments[index]
-			object := archive.SegmentName(history.Number, first)
+			first := timeline.Segments[index]
+			object := archive.SegmentName(timeline.Number, first)
 			damage(t, filepath.Join(source, object))
 			restored.requireRefused(source, object, fmt.Sprintf("The latest point that can be restored is instance %d ", first-1))
 			restored.restore(source, "--to-instance", fmt.Sprint(first-1))
@@ -100,7 +100,7 @@ func TestDamagedBackupsAreRefused(t *testing.T) {
 		})
 	}
 
-	last := len(history.Segments) - 1
+	last := len(timeline.Segments) - 1
 	segmentCase("missing segment", last-1, func(t *testing.T, path string) { require.NoError(t, os.Remove(path)) })
 	for name, change := range corruptions {
 		damage := func(t *testing.T, path string) { corrupt(t, path, change) }
@@ -121,7 +121,7 @@ func TestDamagedBackupsAreRefused(t *testing.T) {
 			out, status := restored.Run("backup", "verify", source)
 			require.Equal(t, exitDamaged, status, out)
 			require.Contains(t, out, newer)
-			require.Contains(t, out, fmt.Sprintf("The latest point that can be restored is instance %d ", history.End.Instance))
+			require.Contains(t, out, fmt.Sprintf("The latest point that can be restored is instance %d ", timeline.End.Instance))
 			require.Contains(t, restored.restore(source), newer)
 			restored.requireState(stateAfter(writes))
 		})

@@ -106,13 +106,13 @@ func (c *cluster) requireNoGap(d destination, first, last uint64) {
 	c.MustRun("backup", "verify")
 	catalog, err := archive.ReadCatalog(harness.OpenBucket(c.t, d.location))
 	require.NoError(c.t, err)
-	require.Len(c.t, catalog.Histories, 1)
+	require.Len(c.t, catalog.Timelines, 1)
 	ranges := catalog.Ranges()
 	require.Len(c.t, ranges, 1)
 	require.LessOrEqual(c.t, uint64(ranges[0].From.Instance), first)
 	require.GreaterOrEqual(c.t, uint64(ranges[0].To.Instance), last)
-	history := catalog.Histories[0]
-	c.t.Logf("the archive has %d full backups and %d segments, and covers %v", len(history.Backups), len(history.Segments), ranges[0])
+	timeline := catalog.Timelines[0]
+	c.t.Logf("the archive has %d full backups and %d segments, and covers %v", len(timeline.Backups), len(timeline.Segments), ranges[0])
 }
 
 func TestLosingAllDisksLosesAtMostFiveSeconds(t *testing.T) {

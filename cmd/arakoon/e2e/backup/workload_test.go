@@ -229,8 +229,8 @@ func (w *workload) appliedInstance(ctx context.Context) (uint64, error) {
 	if again, err := w.native.Admin().WhoMaster(ctx); err != nil || again != master {
 		return 0, fmt.Errorf("the master has changed from %s to %q (error: %v)", master, again, err)
 	}
-	stamp, err := w.native.GetTxID(ctx, master)
-	return uint64(stamp), err
+	index, err := w.native.GetTxID(ctx, master)
+	return uint64(index), err
 }
 
 // record returns the writes so far. It fails the test if the writer has given up.

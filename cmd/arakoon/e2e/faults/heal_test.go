@@ -20,11 +20,11 @@ import (
 )
 
 const (
-	// noReadmissionCommit is the last commit in which a node that has lost its disk never votes again.
-	noReadmissionCommit = "eef8cce0"
-	// readmissionWindow is the time for which a test watches a node that must not be readmitted.
+	// noRejoinCommit is the last commit in which a node that has lost its disk never votes again.
+	noRejoinCommit = "eef8cce0"
+	// rejoinWindow is the time for which a test watches a node that must not be readmitted.
 	// A readmission takes two or three lease periods.
-	readmissionWindow = 6 * leasePeriod
+	rejoinWindow = 6 * leasePeriod
 )
 
 // lostFiles specifies which files of a node are deleted.
@@ -77,11 +77,11 @@ func TestNodeRejoinsAfterLosingItsFiles(t *testing.T) {
 // the rounds would not show that readmission works.
 func TestControlClusterWithoutReadmissionLosesQuorum(t *testing.T) {
 	parallelIfShort(t)
-	s := startScenario(t, localcluster.Options{Binary: harness.BinaryAt(t, noReadmissionCommit)})
+	s := startScenario(t, localcluster.Options{Binary: harness.BinaryAt(t, noRejoinCommit)})
 	s.startLoad(t, workloadOptions{config: s.failoverConfig(), clients: 16, timeout: shortTimeout})
 	s.round(t, "follower-disk", func() {
 		s.loseFiles(t, s.randomFollower(t), wholeDisk)
-		time.Sleep(readmissionWindow)
+		time.Sleep(rejoinWindow)
 	})
 	// The cluster survives the first loss, so the second loss is the cause of the outage below.
 	waitAck(t, s.load.Acks.Next())
@@ -90,7 +90,7 @@ func TestControlClusterWithoutReadmissionLosesQuorum(t *testing.T) {
 	select {
 	case <-s.load.Acks.Next():
 		t.Fatal("an update was acknowledged after two of three disks were lost")
-	case <-time.After(readmissionWindow):
+	case <-time.After(rejoinWindow):
 	}
 	require.NoError(t, s.cluster.Failed(), "the outage must not be caused by a node that has exited")
 }
@@ -181,7 +181,7 @@ func (s *scenario) requireDuplicateGetsNoVote(t *testing.T) {
 	require.NoError(t, s.cluster.WriteTwin(name, dir))
 	duplicate := harness.NewCluster(t, localcluster.Options{Dir: dir, Binary: s.binary})
 	require.NoError(t, duplicate.Start(name))
-	time.Sleep(readmissionWindow)
+	time.Sleep(rejoinWindow)
 
 	page, err := duplicate.Brief(t.Context(), name)
 	require.NoError(t, err)

@@ -60,7 +60,7 @@ func startLoad(t *testing.T, c *localcluster.Cluster, rate float64, updatePercen
 		}
 		return wire.AppendQuery(b, wire.Consistency{}, command.Get{Key: key}), rawload.Bytes
 	}
-	workload := &rawload.Open{
+	workload := &rawload.OpenLoop{
 		Router:   router,
 		Cluster:  c.Config().ClusterID,
 		Conns:    2,

@@ -82,7 +82,7 @@ func startLoadedCluster(t *testing.T, keys rawload.Keys) *loadedCluster {
 	require.Positive(t, peak.Acked, "updates acknowledged at peak load")
 
 	l := &loadedCluster{cluster: c, recorder: load.NewRecorder(), rate: peak.Rate() * fraction}
-	workload := rawload.Open{
+	workload := rawload.OpenLoop{
 		Router:   masterRouter(c),
 		Cluster:  c.Config().ClusterID,
 		Conns:    64,

@@ -104,9 +104,9 @@ func masterRouter(c *localcluster.Cluster) *rawload.Router {
 }
 
 // closedLoad returns a load of clients that each wait for a response before the next request.
-func closedLoad(t *testing.T, c *localcluster.Cluster, clients int, source rawload.Source) *rawload.Closed {
+func closedLoad(t *testing.T, c *localcluster.Cluster, clients int, source rawload.Source) *rawload.ClosedLoop {
 	t.Helper()
-	return &rawload.Closed{
+	return &rawload.ClosedLoop{
 		Router:   masterRouter(c),
 		Cluster:  c.Config().ClusterID,
 		Clients:  clients,
@@ -117,7 +117,7 @@ func closedLoad(t *testing.T, c *localcluster.Cluster, clients int, source rawlo
 }
 
 // measure runs a load for the warm-up time and then for d, and returns the results of the latter.
-func measure(t *testing.T, workload *rawload.Closed, warmUp, d time.Duration) *load.Window {
+func measure(t *testing.T, workload *rawload.ClosedLoop, warmUp, d time.Duration) *load.Window {
 	t.Helper()
 	window, err := workload.Measure(t.Context(), warmUp, d, nil)
 	require.NoError(t, err)

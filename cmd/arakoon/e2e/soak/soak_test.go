@@ -237,7 +237,7 @@ func (s *soak) waitArchived() uint64 {
 // test, and this growth could not be distinguished from a leak.
 func (s *soak) fillChangeFeeds() {
 	value := make([]byte, 128<<10)
-	for range kvstore.DefaultHistoryBytes / len(value) {
+	for range kvstore.DefaultChangeFeedBytes / len(value) {
 		_, _ = rand.Read(value) // Read never fails.
 		s.Call("a large write", func(ctx context.Context, c *client.Client) error { return c.Set(ctx, "filler", value) })
 	}

@@ -146,7 +146,7 @@ func (c *costCluster) compareThroughput(t *testing.T, startWatchers func(*testin
 func (c *costCluster) throughput(t *testing.T) float64 {
 	router := rawload.NewRouter(func(context.Context) (string, error) { return c.cluster.Address(c.master), nil })
 	router.Dialer = c.cluster.Dialer()
-	workload := rawload.Closed{
+	workload := rawload.ClosedLoop{
 		Router:  router,
 		Cluster: c.cluster.Config().ClusterID,
 		Clients: 64,

@@ -67,7 +67,7 @@ type changeListing struct {
 	argument string // KEY as it was given
 	query    changelist.Query
 
-	histories bool        // whether the archive has several histories, whose instances may overlap
+	timelines bool        // whether the archive has several histories, whose instances may overlap
 	printed   int         // number of rows or JSON objects
 	table     *term.Table // nil before the first row
 }
@@ -114,7 +114,7 @@ func (l *changeListing) run(ctx context.Context) (err error) {
 		return term.UsageErrorf("%s is a single backup, which holds no log of changes: "+
 			"pass the directory or URL of an archive, or read the keys with backup export", source.Location)
 	}
-	l.histories = len(source.Catalog.Histories) > 1
+	l.timelines = len(source.Catalog.Timelines) > 1
 	if l.scratch, err = newScratch(ctx, l.a, l.flags.tempDir); err != nil {
 		return err
 	}
@@ -164,16 +164,16 @@ func (l *changeListing) header() []string {
 	if l.query.Values {
 		header = append(header, "BEFORE", "AFTER")
 	}
-	if l.showsHistory() {
+	if l.showsTimeline() {
 		header = slices.Insert(header, 1, "HISTORY")
 	}
 	return header
 }
 
-// showsHistory reports whether there is a column for the history. Plain output always has the same
+// showsTimeline reports whether there is a column for the history. Plain output always has the same
 // columns.
-func (l *changeListing) showsHistory() bool {
-	return l.histories || l.a.Flags.Output == term.OutputPlain
+func (l *changeListing) showsTimeline() bool {
+	return l.timelines || l.a.Flags.Output == term.OutputPlain
 }
 
 // changeTimeLayout is RFC 3339 with a fixed width.
@@ -198,8 +198,8 @@ func (l *changeListing) cells(c changelist.Change) []string {
 	if l.query.Values {
 		cells = append(cells, l.valueCell(c.Previous, hasPrevious(c)), l.valueCell(c.Value, hasValue(c)))
 	}
-	if l.showsHistory() {
-		cells = slices.Insert(cells, 1, fmt.Sprint(c.History))
+	if l.showsTimeline() {
+		cells = slices.Insert(cells, 1, fmt.Sprint(c.Timeline))
 	}
 	return cells
 }
@@ -225,7 +225,7 @@ func (l *changeListing) valueCell(value []byte, present bool) string {
 
 func (l *changeListing) changeObject(c changelist.Change) term.Object {
 	o := pointFields(archive.Point{Instance: c.Instance, Clock: core.LogClock{Time: c.Time}})
-	o["history"] = c.History
+	o["history"] = c.Timeline
 	o["update"] = c.Index
 	o["user"] = c.User
 	o["operation"] = c.Operation
@@ -282,7 +282,7 @@ func (l *changeListing) finish(r *changelist.Result, restorable []archive.Range)
 func (l *changeListing) finishJSON(r *changelist.Result) error {
 	searched := []term.Object{}
 	for _, s := range r.Searched {
-		searched = append(searched, term.Object{"history": s.History, "after": pointFields(s.From),
+		searched = append(searched, term.Object{"history": s.Timeline, "after": pointFields(s.From),
 			"through": pointFields(s.To)})
 	}
 	gaps := []term.Object{}
@@ -326,7 +326,7 @@ func (l *changeListing) printSummary(w io.Writer, r *changelist.Result) error {
 		add("Found no changes to %v.", scope)
 	}
 	for _, s := range r.Searched {
-		add("Replayed history %d from %v to %v.", s.History, s.From, s.To)
+		add("Replayed history %d from %v to %v.", s.Timeline, s.From, s.To)
 	}
 	if r.Summarized {
 		add("To list the keys of the summarized updates, add --every-key.")
@@ -361,8 +361,8 @@ func (l *changeListing) exportCommand(u changelist.Update) string {
 			options = append(options, "--"+name, term.ShellWord(flag.Value.String()))
 		}
 	}
-	if l.histories {
-		options = append(options, "--history", fmt.Sprint(u.History))
+	if l.timelines {
+		options = append(options, "--history", fmt.Sprint(u.Timeline))
 	}
 	options = append(options, "--to-instance", fmt.Sprint(u.Instance-1), "--file", "undo.dump")
 	key := term.ShellWord(l.argument)

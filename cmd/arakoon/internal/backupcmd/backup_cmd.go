@@ -127,8 +127,8 @@ func (s *Source) ownerMismatch() string {
 		return ""
 	}
 	var owner *core.Genesis
-	for _, h := range s.Catalog.Histories {
-		owner = cmp.Or(h.Genesis(), owner)
+	for _, tl := range s.Catalog.Timelines {
+		owner = cmp.Or(tl.Genesis(), owner)
 	}
 	if owner == nil {
 		return ""
@@ -182,7 +182,7 @@ type PointFlags struct {
 	Command    *cobra.Command
 	toTime     string
 	toInstance uint64
-	history    int
+	timeline   int
 }
 
 // AddPointFlags adds --to-time, --to-instance and --history to c.
@@ -190,7 +190,7 @@ func AddPointFlags(c *cobra.Command) *PointFlags {
 	p := &PointFlags{Command: c}
 	c.Flags().StringVar(&p.toTime, "to-time", "", "use the state at this time (RFC 3339, such as 2026-03-01T14:05:00Z) instead of the latest")
 	c.Flags().Uint64Var(&p.toInstance, "to-instance", 0, "use the state after this instance (log index) instead of the latest")
-	c.Flags().IntVar(&p.history, "history", 0, "use this history of the archive (see arakoon backup list) instead of the newest that has the point")
+	c.Flags().IntVar(&p.timeline, "history", 0, "use this history of the archive (see arakoon backup list) instead of the newest that has the point")
 	return p
 }
 
@@ -198,14 +198,14 @@ func AddPointFlags(c *cobra.Command) *PointFlags {
 // shell variable does not select the latest state.
 func (p *PointFlags) Target() (archive.Target, error) {
 	given := p.Command.Flags().Changed
-	t := archive.Target{Instance: core.Instance(p.toInstance), History: p.history}
+	t := archive.Target{Instance: core.Instance(p.toInstance), Timeline: p.timeline}
 	switch {
 	case given("to-time") && given("to-instance"):
 		return t, term.UsageErrorf("--to-time and --to-instance cannot be used together")
 	case given("to-instance") && p.toInstance == 0:
 		return t, term.UsageErrorf("--to-instance 0: the first instance is 1")
-	case given("history") && p.history < 1:
-		return t, term.UsageErrorf("--history %d: the first history is 1", p.history)
+	case given("history") && p.timeline < 1:
+		return t, term.UsageErrorf("--history %d: the first history is 1", p.timeline)
 	case given("to-time"):
 		at, err := parseTimeFlag("--to-time", p.toTime)
 		t.Time = core.WallTimeOf(at)

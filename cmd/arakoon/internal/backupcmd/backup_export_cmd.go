@@ -66,7 +66,7 @@ type prefixExport struct {
 	file  string
 
 	at           archive.Point
-	history      int // 0 for a store file
+	timeline     int // 0 for a store file
 	keys         int
 	leased       int  // number of exported keys that have a lease
 	inOtherSpace bool // whether the other key space has selected keys
@@ -111,7 +111,7 @@ func (e *prefixExport) fromCatalog(ctx context.Context, catalog *archive.Catalog
 		return s.explain(err)
 	}
 	s.progress.Clear()
-	e.history = route.History.Number
+	e.timeline = route.Timeline.Number
 	e.a.PrintWarnings(route.Warnings)
 	if route.Base.Info.Stale {
 		fmt.Fprintln(e.a.Stderr, "warning: the backup was taken with --allow-stale, "+
@@ -190,7 +190,7 @@ func (e *prefixExport) report() error {
 	}
 	if a.IsJSON() {
 		o := pointFields(e.at)
-		o["history"] = e.history
+		o["history"] = e.timeline
 		o["keys"] = e.keys
 		o["leased_keys"] = e.leased
 		o["matches_in_other_key_space"] = e.inOtherSpace

@@ -100,8 +100,8 @@ func withBackups(ctx context.Context, a *term.App, args []string, f func(*Source
 
 // backups returns the full backups of all histories.
 func (s *Source) backups() (all []*archive.Backup) {
-	for _, h := range s.Catalog.Histories {
-		all = append(all, h.Backups...)
+	for _, tl := range s.Catalog.Timelines {
+		all = append(all, tl.Backups...)
 	}
 	return all
 }
@@ -176,22 +176,22 @@ func describeRanges(c *archive.Catalog, ranges []archive.Range) string {
 		if k > 0 {
 			fmt.Fprintf(&text, "gap: after %v and before %v: %s\n", ranges[k-1].To, r.From, gapReason(c, ranges[k-1], r))
 		}
-		history := ""
-		if len(c.Histories) > 1 {
-			history = fmt.Sprintf(" (history %d)", r.History)
+		timeline := ""
+		if len(c.Timelines) > 1 {
+			timeline = fmt.Sprintf(" (history %d)", r.Timeline)
 		}
-		fmt.Fprintf(&text, "restorable: %v%s\n", r, history)
+		fmt.Fprintf(&text, "restorable: %v%s\n", r, timeline)
 	}
 	return text.String()
 }
 
 func gapReason(c *archive.Catalog, before, after archive.Range) string {
-	if before.History == after.History {
+	if before.Timeline == after.Timeline {
 		return "the log between them is damaged or missing"
 	}
-	for _, h := range c.Histories {
-		if h.Number == after.History && h.Start != nil && h.Start.Reason != "" {
-			return h.Start.Reason
+	for _, tl := range c.Timelines {
+		if tl.Number == after.Timeline && tl.Start != nil && tl.Start.Reason != "" {
+			return tl.Start.Reason
 		}
 	}
 	return "a new history was started"
@@ -280,7 +280,7 @@ func reportStoreBackup(a *term.App, path string, check bool) error {
 		backup := term.Object{"name": path, "format": "store", "cluster_incarnation": s.Cluster.String(),
 			"instance": s.Instance, "keys": s.Keys}
 		return a.PrintJSON(term.Object{"source": path, "clean": true, "backups": []term.Object{backup},
-			"ranges": rangeObjects([]archive.Range{{History: 1, From: point, To: point}}),
+			"ranges": rangeObjects([]archive.Range{{Timeline: 1, From: point, To: point}}),
 			"gaps":   []term.Object{}, "damage": []term.Object{}, "latest": pointObject(point)})
 	}
 	prefix := ""
@@ -340,7 +340,7 @@ func pointObject(p archive.Point) term.Object {
 func rangeObjects(ranges []archive.Range) []term.Object {
 	list := []term.Object{}
 	for _, r := range ranges {
-		list = append(list, term.Object{"history": r.History, "from": pointObject(r.From), "to": pointObject(r.To)})
+		list = append(list, term.Object{"history": r.Timeline, "from": pointObject(r.From), "to": pointObject(r.To)})
 	}
 	return list
 }
@@ -350,9 +350,9 @@ func catalogObject(
 	s *Source, ranges []archive.Range, found []*archive.DamageError, checksums map[string]archive.Checksum,
 ) term.Object {
 	backups := []term.Object{}
-	for _, h := range s.Catalog.Histories {
-		for _, b := range h.Backups {
-			backups = append(backups, backupObject(h, b, checksums))
+	for _, tl := range s.Catalog.Timelines {
+		for _, b := range tl.Backups {
+			backups = append(backups, backupObject(tl, b, checksums))
 		}
 	}
 	gaps := []term.Object{}
@@ -372,14 +372,14 @@ func catalogObject(
 	return o
 }
 
-func backupObject(h *archive.History, b *archive.Backup, checksums map[string]archive.Checksum) term.Object {
+func backupObject(tl *archive.Timeline, b *archive.Backup, checksums map[string]archive.Checksum) term.Object {
 	o := term.Object{"instance": b.Instance}
 	if b.Info != nil {
 		o = backupInfoObject(b.Info)
 	}
 	o["name"] = b.Name
 	o["format"] = "full"
-	o["history"] = h.Number
+	o["history"] = tl.Number
 	o["bytes"] = b.Size
 	o["damaged"] = b.Damage != nil
 	o["verified_at"] = nil

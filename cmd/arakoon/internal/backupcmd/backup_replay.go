@@ -63,7 +63,7 @@ func newScratch(ctx context.Context, a *term.App, parent string) (*scratch, erro
 	}
 	s := &scratch{ctx: ctx, dir: dir, progress: a.NewProgress(), sigpipe: make(chan os.Signal, 1)}
 	s.store = kvstore.Options{Disk: d, Path: scratchFile, Functions: a.Functions,
-		Cache: tree.NewCache(datafile.RecoveryCacheBytes), MemtablesPerPoint: scratchMemtables, HistoryBytes: 1}
+		Cache: tree.NewCache(datafile.RecoveryCacheBytes), MemtablesPerPoint: scratchMemtables, ChangeFeedBytes: 1}
 	// By default, a closed pipe would kill the process and leave a copy of all data behind.
 	signal.Notify(s.sigpipe, syscall.SIGPIPE)
 	return s, nil

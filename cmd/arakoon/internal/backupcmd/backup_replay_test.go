@@ -25,7 +25,7 @@ func TestScratch_IsPrivateAndChecksTheFreeSpace(t *testing.T) {
 	defer b.Close()
 	builder := archivetest.New(t, b, nil)
 	builder.Apply(command.Set{Key: "k", Value: []byte("old")})
-	builder.StartHistory("")
+	builder.StartTimeline("")
 	builder.Backup()
 	builder.Apply(command.Set{Key: "k", Value: []byte("new")})
 	builder.Segment()

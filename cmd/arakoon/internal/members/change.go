@@ -145,7 +145,7 @@ func noMaster(m *clusterinfo.Membership) error {
 
 // Do sends a membership request to the current master, and repeats it until it completes or is
 // rejected. If Do gives up on a request that the master may have accepted, the error is an
-// *Unfinished.
+// *UnfinishedError.
 func (c *Changer) Do(ctx context.Context, o core.MemberRequest) error {
 	if err := checkIsMember(&o, c.last); err != nil {
 		return err
@@ -162,7 +162,7 @@ func (c *Changer) Do(ctx context.Context, o core.MemberRequest) error {
 			return nil
 		case err == nil:
 		case run.request.Repeated && !errors.As(err, new(rejection)):
-			return &Unfinished{run.request, run.waitingFor, err}
+			return &UnfinishedError{run.request, run.waitingFor, err}
 		default:
 			return err
 		}

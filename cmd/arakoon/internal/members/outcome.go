@@ -35,16 +35,16 @@ func inProgress(o *core.MemberRequest, ms *clusterinfo.Membership) bool {
 	}
 }
 
-// Unfinished is the error returned when the command stops waiting for a membership request that the
+// UnfinishedError is the error returned when the command stops waiting for a membership request that the
 // cluster may still complete.
-type Unfinished struct {
+type UnfinishedError struct {
 	Request    core.MemberRequest
 	WaitingFor string // most recently reported reason for waiting
 	Cause      error
 }
 
 // Error describes the state of the request and how to resume or cancel it.
-func (u *Unfinished) Error() string {
+func (u *UnfinishedError) Error() string {
 	name := u.Request.Node.Name
 	text := fmt.Sprintf("%v: the change is not complete", u.Cause)
 	if u.WaitingFor != "" {

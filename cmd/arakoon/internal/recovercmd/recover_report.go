@@ -274,7 +274,7 @@ func (r *recoverReport) lostLines() []string {
 	switch dc := p.CompleteDatacentre(); {
 	case r.flags.clone:
 		return lines
-	case p.Fenced():
+	case p.Obsolete():
 		return append(lines, "This cluster has been recovered before. All updates of that recovered cluster are lost, and its nodes must stay off.")
 	case p.Complete():
 		return append(lines, "No acknowledged update is lost, because no majority could acknowledge one without these logs.")
@@ -395,7 +395,7 @@ func (r *recoverReport) object() term.Object {
 		sources = append(sources, term.Object{"directory": f.Label, "node": f.Node, "commit": f.Commit,
 			"accepted": f.Last, "checkpoint": f.Checkpoint,
 			"log_problem": f.LogProblem, "store_problem": f.StoreProblem, "log_gaps": term.OrEmpty(f.Gaps),
-			"fenced": f.Fenced})
+			"fenced": f.Obsolete})
 	}
 	responses := []term.Object{}
 	for _, a := range r.responses {

@@ -171,7 +171,7 @@ func (r *runningNode) setServer(server *realnet.Server) {
 		return
 	}
 	if r.options.Arakoon && r.options.Task == nil {
-		go admitNewNodes(server, r.file)
+		go allowNewNodes(server, r.file)
 	}
 	select {
 	case r.started <- struct{}{}:
@@ -255,11 +255,11 @@ func ServerConfig(cfg *config.Config, n *config.Node, o *NodeOptions, log *nodel
 	return c, err
 }
 
-// admitNewNodes reloads the configuration file every second until the server stops, and allows
+// allowNewNodes reloads the configuration file every second until the server stops, and allows
 // newly listed nodes to connect. It ignores an invalid file, which may be in the middle of being
 // written.
-func admitNewNodes(server *realnet.Server, started *config.Config) {
-	admitted := realnet.NodesOf(started)
+func allowNewNodes(server *realnet.Server, started *config.Config) {
+	allowed := realnet.NodesOf(started)
 	for tick := time.Tick(time.Second); ; {
 		select {
 		case <-tick:
@@ -270,8 +270,8 @@ func admitNewNodes(server *realnet.Server, started *config.Config) {
 		if err != nil || cfg.ClusterID != started.ClusterID {
 			continue
 		}
-		if nodes := realnet.NodesOf(cfg); !reflect.DeepEqual(nodes, admitted) && server.AdmitNodes(nodes) == nil {
-			admitted = nodes
+		if nodes := realnet.NodesOf(cfg); !reflect.DeepEqual(nodes, allowed) && server.AllowNodes(nodes) == nil {
+			allowed = nodes
 		}
 	}
 }

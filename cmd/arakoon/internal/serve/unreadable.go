@@ -18,7 +18,7 @@ func (r *runningNode) unreadableAdvice(damage, reason error) string {
 	command := "arakoon cluster recover " + r.section.Name + " --config " + term.ShellWord(r.file.File)
 	const emptyStart = "move this node's directories to a safe place and start it with empty ones"
 	switch {
-	case errors.Is(reason, recovery.ErrOtherHistory):
+	case errors.Is(reason, recovery.ErrOtherBranch):
 		return fmt.Sprintf("Nothing was changed, because %v. %s%s. To read the old data, run arakoon cluster recover --clone on a copy, with a configuration file that gives every node a new address", reason, next, emptyStart)
 	case len(r.file.Nodes) == 1:
 		return "Nothing was changed, and there is no other node to repair from. " + next + "run " + command + ", which shows what can be kept"

@@ -82,7 +82,7 @@ func ExitCode(err error) int {
 		return ExitAssertion
 	case errors.Is(err, client.ErrLimit):
 		return ExitLimit
-	case errors.Is(err, client.ErrOutcomeUnknown), errors.As(err, new(*members.Unfinished)):
+	case errors.Is(err, client.ErrOutcomeUnknown), errors.As(err, new(*members.UnfinishedError)):
 		return ExitUnknown
 	case errors.Is(err, client.ErrNoMaster), errors.Is(err, client.ErrUnavailable), errors.Is(err, client.ErrStale),
 		errors.Is(err, adminclient.ErrLoopbackOnly):

@@ -48,8 +48,8 @@ var (
 
 // Charts returns six charts: the rate and the latency of updates, reads and log syncs, in that
 // order.
-func (h *History) Charts() []Chart {
-	samples := h.spaced()
+func (r *Series) Charts() []Chart {
+	samples := r.spaced()
 	updates := func(s *Sample) metrics.Total { return s.Updates }
 	reads := func(s *Sample) metrics.Total { return s.Reads }
 	syncs := func(s *Sample) metrics.Total { return s.Syncs }

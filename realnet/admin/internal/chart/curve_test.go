@@ -8,34 +8,34 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// historyOf has a sample, and one more after each number of updates. Each takes 3 ms.
-func historyOf(updates ...int) *History {
+// seriesOf has a sample, and one more after each number of updates. Each takes 3 ms.
+func seriesOf(updates ...int) *Series {
 	var s Sample
-	h := &History{}
-	h.put(s)
+	r := &Series{}
+	r.put(s)
 	for _, n := range updates {
 		s.Time = s.Time.Add(samplePeriod)
 		for range n {
 			s.Updates.Timed.Observe(3 * time.Millisecond)
 		}
-		h.put(s)
+		r.put(s)
 	}
-	return h
+	return r
 }
 
 func TestCharts(t *testing.T) {
-	charts := historyOf(300, 0, 450).Charts()
+	charts := seriesOf(300, 0, 450).Charts()
 	require.Equal(t, Chart{Title: "Updates", Latest: "150/s", Top: "200/s", Middle: "100/s", Span: "1 min",
 		Line: "M90.0 50.0L90.0 50.0L95.0 100.0L100.0 25.0", Area: "M90.0 100L90.0 50.0L95.0 100.0L100.0 25.0V100Z"}, charts[0])
 	require.Equal(t, []string{"3 ms", "4 ms", "M90.0 25.0L90.0 25.0M100.0 25.0L100.0 25.0"}, []string{charts[1].LatestMean, charts[1].Top, charts[1].MeanLine},
 		"an interval without updates has no latency")
-	require.Empty(t, new(History).Charts()[0].Line)
+	require.Empty(t, new(Series).Charts()[0].Line)
 }
 
 func TestCharts_ShowThe99thPercentileOfEachInterval(t *testing.T) {
 	var s Sample
-	h := &History{}
-	h.put(s)
+	r := &Series{}
+	r.put(s)
 	interval := func(durations map[time.Duration]int) Chart {
 		for d, n := range durations {
 			for range n {
@@ -43,8 +43,8 @@ func TestCharts_ShowThe99thPercentileOfEachInterval(t *testing.T) {
 			}
 		}
 		s.Time = s.Time.Add(samplePeriod)
-		h.put(s)
-		return h.Charts()[3]
+		r.put(s)
+		return r.Charts()[3]
 	}
 	require.Equal(t, "≥ 8.2 s", interval(map[time.Duration]int{time.Minute: 500}).Latest)
 	c := interval(map[time.Duration]int{time.Millisecond: 980, 100 * time.Millisecond: 20})
@@ -58,7 +58,7 @@ func TestCharts_ShowThe99thPercentileOfEachInterval(t *testing.T) {
 func TestHistory_ForgetsWhatIsOlderThanHalfAnHour(t *testing.T) {
 	updates := make([]int, maxSamples)
 	updates[0], updates[1] = 1_000_000, 1500
-	c := historyOf(updates...).Charts()[0]
+	c := seriesOf(updates...).Charts()[0]
 	require.Equal(t, "30 min", c.Span)
 	require.Equal(t, "100/s", c.Top)
 	require.Equal(t, maxPoints, strings.Count(c.Line, "L"))

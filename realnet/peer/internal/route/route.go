@@ -238,10 +238,10 @@ func (t *Table) Lose(l *Link, now time.Time) bool {
 	return true
 }
 
-// Admit decides whether to accept an inbound connection. It refuses a second process that uses the
+// CheckCaller decides whether to accept an inbound connection. It refuses a second process that uses the
 // peer's name, because responses would be sent to the first process. The master would also mistake
 // the second process's address or empty disk for the voter's.
-func (t *Table) Admit(c *Caller) handshake.Refusal {
+func (t *Table) CheckCaller(c *Caller) handshake.Refusal {
 	switch l := t.link; {
 	case t.known.FileOnly && !t.inFile(c):
 		return handshake.NotInFile

@@ -91,7 +91,7 @@ func TestASecondProcessIsRefusedUnlessItIsTheBetterOne(t *testing.T) {
 	} {
 		r := table("log")
 		require.True(t, r.Offer(&Link{c.linked, "file"}, File, later))
-		require.Equal(t, c.want, r.Admit(&Caller{Identity: c.calls}), "case %d", i)
+		require.Equal(t, c.want, r.CheckCaller(&Caller{Identity: c.calls}), "case %d", i)
 	}
 }
 
@@ -99,16 +99,16 @@ func TestARelocatedNodeUsesOnlyItsFile(t *testing.T) {
 	r := table("file", "log")
 	r.known.FileOnly = true
 	original := &Caller{Identity: handshake.Identity{Disk: voter.Disk, Address: "log"}, Announced: []string{"log"}, Proven: true}
-	require.Equal(t, handshake.NotInFile, r.Admit(original))
-	require.Equal(t, handshake.Accepted, r.Admit(&Caller{Identity: voter, Announced: []string{"file"}}))
+	require.Equal(t, handshake.NotInFile, r.CheckCaller(original))
+	require.Equal(t, handshake.Accepted, r.CheckCaller(&Caller{Identity: voter, Announced: []string{"file"}}))
 	for s := Log; s < NumOrigins; s++ {
 		require.Empty(t, r.Candidates(s, later))
 	}
 	require.False(t, r.Offer(&Link{original.Identity, "log"}, Log, later))
 
 	proxied := &Caller{Identity: voter, Announced: []string{"behind the proxy"}}
-	require.Equal(t, handshake.NotInFile, r.Admit(proxied))
+	require.Equal(t, handshake.NotInFile, r.CheckCaller(proxied))
 	require.True(t, r.Offer(&Link{voter, "file"}, File, later))
-	require.Equal(t, handshake.Accepted, r.Admit(proxied))
-	require.Equal(t, handshake.NotInFile, r.Admit(original))
+	require.Equal(t, handshake.Accepted, r.CheckCaller(proxied))
+	require.Equal(t, handshake.NotInFile, r.CheckCaller(original))
 }

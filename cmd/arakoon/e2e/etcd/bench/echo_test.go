@@ -56,7 +56,7 @@ func startEcho(b *testing.B, clients int) side {
 	})
 
 	address := listener.Addr().String()
-	closed := rawload.Closed{
+	closed := rawload.ClosedLoop{
 		Router:  rawload.NewRouter(func(context.Context) (string, error) { return address, nil }),
 		Clients: clients,
 		Source: func(frame []byte, _ *rand.Rand) ([]byte, rawload.Shape) {

@@ -12,10 +12,10 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 )
 
-// Closed describes a closed-loop workload, in which each client waits for a response before it
+// ClosedLoop describes a closed-loop workload, in which each client waits for a response before it
 // sends its next request. Each client has its own connection to the master and reconnects after a
 // failover. Failed requests are counted but do not stop the workload.
-type Closed struct {
+type ClosedLoop struct {
 	Router   *Router
 	Cluster  string // the cluster ID
 	Clients  int
@@ -26,7 +26,7 @@ type Closed struct {
 
 // Start starts the clients and returns immediately. They run until [load.Run.Stop] is called, ctx ends,
 // or the Router fails to find a master.
-func (w *Closed) Start(ctx context.Context) *load.Run {
+func (w *ClosedLoop) Start(ctx context.Context) *load.Run {
 	clients := make([]load.Requester, w.Clients)
 	for i := range clients {
 		clients[i] = &rawClient{
@@ -40,7 +40,7 @@ func (w *Closed) Start(ctx context.Context) *load.Run {
 
 // Run runs the clients until ctx ends, and then returns nil. It returns an error earlier if the
 // Router fails to find a master.
-func (w *Closed) Run(ctx context.Context) error {
+func (w *ClosedLoop) Run(ctx context.Context) error {
 	run := w.Start(ctx)
 	run.Wait(ctx, math.MaxInt64)
 	return run.Stop()
@@ -49,7 +49,7 @@ func (w *Closed) Run(ctx context.Context) error {
 // Measure runs the clients for a warm-up period, and then returns the measurements of a further
 // period of length d. It replaces w.Recorder. If the function during is not nil, Measure starts it
 // in another goroutine after the warm-up, and waits for it to return.
-func (w *Closed) Measure(ctx context.Context, warmUp, d time.Duration, during func()) (load.Window, error) {
+func (w *ClosedLoop) Measure(ctx context.Context, warmUp, d time.Duration, during func()) (load.Window, error) {
 	w.Recorder = load.NewRecorder()
 	running, cancel := context.WithCancel(ctx)
 	run := w.Start(running)
@@ -87,7 +87,7 @@ func Wait(ctx context.Context, d time.Duration, ended <-chan error) error {
 	}
 }
 
-// rawClient is one client of a Closed workload. It sends encoded requests directly, without the
+// rawClient is one client of a ClosedLoop workload. It sends encoded requests directly, without the
 // client library.
 type rawClient struct {
 	session

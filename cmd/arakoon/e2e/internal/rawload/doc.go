@@ -6,12 +6,12 @@
 // leaves most of the CPU time to the nodes. A [Router] lets them follow the master through failures.
 //
 //	keys := rawload.Keys{Count: 1_000_000, Value: 100}
-//	clients := rawload.Closed{Router: rawload.NewRouter(findMaster), Cluster: id, Clients: 256, Source: keys.Updates()}
+//	clients := rawload.ClosedLoop{Router: rawload.NewRouter(findMaster), Cluster: id, Clients: 256, Source: keys.Updates()}
 //	window, err := clients.Measure(ctx, time.Second, 10*time.Second, nil)
 //
 // In an open loop, requests are sent at a fixed rate regardless of the responses, and latency is
 // measured from the time at which a request was due. A stall then shows in the percentiles, as it
-// would for independent users. [Open] is the open-loop engine.
+// would for independent users. [OpenLoop] is the open-loop engine.
 //
 // # Reading order
 //

@@ -10,10 +10,10 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 )
 
-// Open describes an open-loop workload, which sends requests at a fixed rate without waiting for
+// OpenLoop describes an open-loop workload, which sends requests at a fixed rate without waiting for
 // responses. The requests are distributed round-robin over the connections. Latency is measured
 // from the time at which a request was scheduled, not from when it was sent.
-type Open struct {
+type OpenLoop struct {
 	Router   *Router
 	Cluster  string // the cluster ID
 	Conns    int
@@ -32,13 +32,13 @@ const (
 
 // Run sends requests until ctx ends, and then returns nil. Requests that are lost with a connection
 // count as failed. Run returns an error if the Router fails to find a master.
-func (w *Open) Run(ctx context.Context) error {
+func (w *OpenLoop) Run(ctx context.Context) error {
 	w.start = time.Now()
 	var wg sync.WaitGroup
 	errs := make([]error, w.Conns)
 	for i := range w.Conns {
-		l := lane{w: w, id: i, rng: rand.New(rand.NewPCG(w.Seed, uint64(i)))}
-		wg.Go(func() { errs[i] = l.run(ctx) })
+		sn := sender{w: w, id: i, rng: rand.New(rand.NewPCG(w.Seed, uint64(i)))}
+		wg.Go(func() { errs[i] = sn.run(ctx) })
 	}
 	wg.Wait()
 	return errors.Join(errs...)
@@ -46,15 +46,15 @@ func (w *Open) Run(ctx context.Context) error {
 
 // lane sends one connection's share of the requests of an open-loop workload. It keeps its position
 // in the schedule across reconnects.
-type lane struct {
-	w    *Open
+type sender struct {
+	w    *OpenLoop
 	id   int
 	rng  *rand.Rand
 	next int // the number of requests that this lane has sent
 }
 
-func (l *lane) run(ctx context.Context) error {
-	s := session{router: l.w.Router, cluster: l.w.Cluster}
+func (sn *sender) run(ctx context.Context) error {
+	s := session{router: sn.w.Router, cluster: sn.w.Cluster}
 	defer s.close()
 	for ctx.Err() == nil {
 		err := s.connect(ctx)
@@ -64,7 +64,7 @@ func (l *lane) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if l.serve(ctx, s.conn) != nil {
+		if sn.serve(ctx, s.conn) != nil {
 			s.lose()
 		} else {
 			s.close()
@@ -74,9 +74,9 @@ func (l *lane) run(ctx context.Context) error {
 }
 
 // due returns the time at which the lane's k-th request is due.
-func (l *lane) due(k int) time.Time {
-	n := float64(k*l.w.Conns + l.id)
-	return l.w.start.Add(time.Duration(n / l.w.Rate * float64(time.Second)))
+func (sn *sender) due(k int) time.Time {
+	n := float64(k*sn.w.Conns + sn.id)
+	return sn.w.start.Add(time.Duration(n / sn.w.Rate * float64(time.Second)))
 }
 
 // arrival is a request in flight.
@@ -86,34 +86,34 @@ type arrival struct {
 }
 
 // serve sends requests on one connection until it fails or ctx ends.
-func (l *lane) serve(ctx context.Context, c *Conn) error {
+func (sn *sender) serve(ctx context.Context, c *Conn) error {
 	sent := make(chan arrival, openWindow)
 	broken := make(chan struct{})
 	received := make(chan error, 1)
 	go func() {
-		err := l.receive(ctx, c, sent)
+		err := sn.receive(ctx, c, sent)
 		c.Close()
 		close(broken)
 		// The remaining requests will never get a response.
 		for range sent {
 			if ctx.Err() == nil {
-				l.w.Recorder.Fail(l.id, 1, err)
+				sn.w.Recorder.Fail(sn.id, 1, err)
 			}
 		}
 		received <- err
 	}()
-	l.send(ctx, c, sent, broken)
+	sn.send(ctx, c, sent, broken)
 	close(sent)
 	return <-received
 }
 
 // send writes each request when it becomes due.
-func (l *lane) send(ctx context.Context, c *Conn, sent chan<- arrival, broken <-chan struct{}) {
+func (sn *sender) send(ctx context.Context, c *Conn, sent chan<- arrival, broken <-chan struct{}) {
 	var requests []byte
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
-		timer.Reset(time.Until(l.due(l.next)))
+		timer.Reset(time.Until(sn.due(sn.next)))
 		select {
 		case <-timer.C:
 		case <-broken:
@@ -122,12 +122,12 @@ func (l *lane) send(ctx context.Context, c *Conn, sent chan<- arrival, broken <-
 			return
 		}
 		requests = requests[:0]
-		for n := 0; n < openBurst && !time.Now().Before(l.due(l.next)); n++ {
-			a := arrival{due: l.due(l.next)}
-			requests, a.shape = l.w.Source(requests, l.rng)
+		for n := 0; n < openBurst && !time.Now().Before(sn.due(sn.next)); n++ {
+			a := arrival{due: sn.due(sn.next)}
+			requests, a.shape = sn.w.Source(requests, sn.rng)
 			select {
 			case sent <- a:
-				l.next++
+				sn.next++
 			case <-broken:
 				return
 			case <-ctx.Done():
@@ -142,17 +142,17 @@ func (l *lane) send(ctx context.Context, c *Conn, sent chan<- arrival, broken <-
 }
 
 // receive reads the responses, which arrive in the order of the requests.
-func (l *lane) receive(ctx context.Context, c *Conn, sent <-chan arrival) error {
+func (sn *sender) receive(ctx context.Context, c *Conn, sent <-chan arrival) error {
 	for a := range sent {
 		err := c.Receive(a.shape)
 		if err == nil {
-			l.w.Recorder.Ack(l.id, time.Since(a.due))
+			sn.w.Recorder.Ack(sn.id, time.Since(a.due))
 			continue
 		}
 		if ctx.Err() != nil {
 			return nil
 		}
-		l.w.Recorder.Fail(l.id, 1, err)
+		sn.w.Recorder.Fail(sn.id, 1, err)
 		if needsReconnect(err) {
 			return err
 		}

@@ -169,7 +169,7 @@ func TestClosedClientsFollowTheMaster(t *testing.T) {
 	})
 	rec := load.NewRecorder()
 	ctx, cancel := context.WithCancel(t.Context())
-	w := Closed{Router: router, Cluster: "c", Clients: 4, Source: Keys{Count: 10}.Updates(), Recorder: rec}
+	w := ClosedLoop{Router: router, Cluster: "c", Clients: 4, Source: Keys{Count: 10}.Updates(), Recorder: rec}
 	ended := make(chan error, 1)
 	go func() { ended <- w.Run(ctx) }()
 	require.Eventually(t, func() bool { return rec.Total() > 1000 }, nettest.Timeout, time.Millisecond)
@@ -211,8 +211,8 @@ func TestOpenCountsFromWhenARequestWasDue(t *testing.T) {
 		}()
 		ctx, cancel := context.WithCancel(t.Context())
 		rec := load.NewRecorder()
-		w := Open{Conns: 1, Rate: 1000, Source: Keys{Count: 10}.Updates(), Recorder: rec, start: time.Now()}
-		l := lane{w: &w, rng: rand.New(rand.NewPCG(1, 1))}
+		w := OpenLoop{Conns: 1, Rate: 1000, Source: Keys{Count: 10}.Updates(), Recorder: rec, start: time.Now()}
+		l := sender{w: &w, rng: rand.New(rand.NewPCG(1, 1))}
 		go func() {
 			time.Sleep(2*silence - time.Millisecond/2)
 			cancel()
@@ -241,7 +241,7 @@ func TestOpenContinuesAfterALostConnection(t *testing.T) {
 	})
 	rec := load.NewRecorder()
 	ctx, cancel := context.WithCancel(t.Context())
-	w := Open{Router: f.router(), Cluster: "c", Conns: 2, Rate: 2000, Source: Keys{Count: 10}.Updates(), Recorder: rec}
+	w := OpenLoop{Router: f.router(), Cluster: "c", Conns: 2, Rate: 2000, Source: Keys{Count: 10}.Updates(), Recorder: rec}
 	ended := make(chan error, 1)
 	start := time.Now()
 	go func() { ended <- w.Run(ctx) }()
@@ -283,7 +283,7 @@ func TestCollapseReadsAllProgressFrames(t *testing.T) {
 func TestClosedEndsWhenNoMasterIsFound(t *testing.T) {
 	notFound := errors.New("not found")
 	router := NewRouter(func(context.Context) (string, error) { return "", notFound })
-	w := Closed{Router: router, Clients: 4, Recorder: load.NewRecorder()}
+	w := ClosedLoop{Router: router, Clients: 4, Recorder: load.NewRecorder()}
 	require.ErrorIs(t, w.Run(t.Context()), notFound)
 	_, err := w.Measure(t.Context(), time.Hour, time.Hour, nil)
 	require.ErrorIs(t, err, notFound)
@@ -296,7 +296,7 @@ func TestMeasureDoesNotWaitForAStalledNode(t *testing.T) {
 		<-release
 		return nil
 	})
-	w := Closed{Router: f.router(), Cluster: "c", Clients: 2, Source: Keys{Count: 10}.Updates()}
+	w := ClosedLoop{Router: f.router(), Cluster: "c", Clients: 2, Source: Keys{Count: 10}.Updates()}
 	called := false
 	window, err := w.Measure(t.Context(), time.Millisecond, 20*time.Millisecond, func() { called = true })
 	require.NoError(t, err)

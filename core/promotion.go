@@ -32,7 +32,7 @@ type applicant struct {
 }
 
 // admissions holds the master's state for membership changes. It is reset for every ballot.
-type admissions struct {
+type promotions struct {
 	since Time // when this node became master and started sending heartbeats
 	// due is set when the master should check whether a membership change needs to be proposed.
 	due bool
@@ -111,12 +111,12 @@ func (n *Node) onReport(env *Envelope, m *Report) {
 	a.disk = env.FromInc
 	a.seenAt = n.now
 	a.caughtUp = env.Epoch == n.members.Epoch && m.Applied+n.alpha() >= a.commit
-	if a.caughtUp || n.now >= a.commitAt.Add(n.targetLifetime(a, env.History.Commit)) {
+	if a.caughtUp || n.now >= a.commitAt.Add(n.targetLifetime(a, env.Branch.Commit)) {
 		a.commit = n.learner.commit
 		a.commitAt = n.now
 	}
 	if n.proposer.role == RoleMaster {
-		n.proposer.admissions.due = true
+		n.proposer.promotions.due = true
 		reply := n.envelope(env.From, &ReportReply{Commit: n.learner.commit, Digests: n.agreedDigests()})
 		reply.ToInc = env.FromInc
 		n.effects.Send = append(n.effects.Send, reply)
@@ -203,7 +203,7 @@ func (n *Node) differsFromVoter(seat Seat, a *applicant) bool {
 // that case.
 func (n *Node) lostFor(seat Seat, d time.Duration) bool {
 	p := &n.learner.peers[seat]
-	last := max(n.proposer.admissions.since, n.proposer.progress[seat].grantedAt)
+	last := max(n.proposer.promotions.since, n.proposer.progress[seat].grantedAt)
 	if p.applicant.disk != p.voter.Incarnation {
 		last = max(last, p.voterSeenAt)
 	}
@@ -213,25 +213,25 @@ func (n *Node) lostFor(seat Seat, d time.Duration) bool {
 // mayProposeMembers reports whether the master may propose a new membership now. Only one
 // membership entry may be in flight at a time.
 func (n *Node) mayProposeMembers() bool {
-	return n.admitsValues() && len(n.proposer.inFlight) < int(n.alpha()) && n.Fits(MaxSettingBytes) && !n.kindInFlight(KindMembers)
+	return n.acceptsValues() && len(n.proposer.inFlight) < int(n.alpha()) && n.Fits(MaxSettingBytes) && !n.kindInFlight(KindMembers)
 }
 
-// tickAdmissions proposes the membership changes that the master makes automatically. It updates
+// tickPromotions proposes the membership changes that the master makes automatically. It updates
 // addresses, and gives a vote to waiting nodes that are ready. If necessary, it first proposes a
 // checkpoint, so that the digest of a waiting node's data can be verified.
-func (n *Node) tickAdmissions() {
-	if !n.proposer.admissions.due || !n.mayProposeMembers() {
+func (n *Node) tickPromotions() {
+	if !n.proposer.promotions.due || !n.mayProposeMembers() {
 		return
 	}
-	n.proposer.admissions.due = false
+	n.proposer.promotions.due = false
 	if m, moved := n.withAddresses(); moved && m.encodedBytes() <= maxRequestedBytes {
 		n.proposeMembers(m)
 		return
 	}
 	for _, name := range n.awaitingVote() {
 		if n.whyNoVoteYet(name) == "" {
-			n.proposer.admissions.freezes = 0
-			n.proposeMembers(n.withAdmitted(name))
+			n.proposer.promotions.freezes = 0
+			n.proposeMembers(n.withPromoted(name))
 			return
 		}
 		digests := n.learner.peers[n.SeatOf(name)].applicant.Digests
@@ -255,7 +255,7 @@ func (n *Node) proposeMembers(m Membership) {
 // reports whether it did. Repeated calls back off, because the digest of the previous checkpoint
 // may still be in progress.
 func (n *Node) freezeForDigest() bool {
-	a := &n.proposer.admissions
+	a := &n.proposer.promotions
 	if n.now < a.freezeAt {
 		return false
 	}
@@ -372,7 +372,7 @@ func (n *Node) whyNoVoteYet(name string) string {
 	case voter != nil && !n.lostFor(seat, 2*n.cfg.LeasePeriod):
 		return "the disk that currently holds its vote must be silent for two lease periods"
 	}
-	m := n.withAdmitted(name)
+	m := n.withPromoted(name)
 	if m.encodedBytes() > MaxMembershipBytes {
 		return reasonTooLong
 	}
@@ -382,9 +382,9 @@ func (n *Node) whyNoVoteYet(name string) string {
 	return n.whyUnviableNow(m.Change, n.responsiveVoters(n.now.Add(-n.cfg.LeasePeriod), 0))
 }
 
-// withAdmitted returns the current membership with a pending change that makes the named applicant
+// withPromoted returns the current membership with a pending change that makes the named applicant
 // a voter under a new member ID.
-func (n *Node) withAdmitted(name string) Membership {
+func (n *Node) withPromoted(name string) Membership {
 	m := n.members.Membership
 	a := &n.learner.peers[n.SeatOf(name)].applicant
 	m.LastID++
@@ -417,7 +417,7 @@ func (n *Node) waiveLostDisks() {
 		case !n.hasSlotForWaiver():
 		case !s.Has(dc) && n.allLost(zone):
 			n.proposeWaiver(Waiver{Datacentre: dc, Waived: true, Provisional: true})
-		case slices.Contains(s.Provisional, dc) && n.admitsValues() && zone&n.responsiveVoters(n.now.Add(-n.cfg.LeasePeriod/2), n.learner.commit) != 0:
+		case slices.Contains(s.Provisional, dc) && n.acceptsValues() && zone&n.responsiveVoters(n.now.Add(-n.cfg.LeasePeriod/2), n.learner.commit) != 0:
 			n.proposeWaiver(Waiver{Datacentre: dc, Provisional: true})
 		}
 	}

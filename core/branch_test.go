@@ -11,9 +11,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// historyOf returns the History of a log in which instance k+1 is a barrier if tags[k] is not 0.
-func historyOf(tags []uint32) History {
-	h := History{Commit: Instance(len(tags))}
+// branchOf returns the Branch of a log in which instance k+1 is a barrier if tags[k] is not 0.
+func branchOf(tags []uint32) Branch {
+	h := Branch{Commit: Instance(len(tags))}
 	for k, tag := range tags {
 		if tag != 0 {
 			h.Lineage = h.Lineage.with(Instance(k+1), tag)
@@ -34,12 +34,12 @@ func TestHistory_ConflictsExactlyWhenTheBarriersDiffer(t *testing.T) {
 				want = Instance(k + 1)
 			}
 		}
-		from, conflict := historyOf(a).Conflict(historyOf(b))
+		from, conflict := branchOf(a).Conflict(branchOf(b))
 		require.Equal(t, want, from)
 		require.Equal(t, want != 0, conflict)
 
-		prefix := historyOf(a[:rapid.IntRange(0, len(a)).Draw(t, "prefix")])
-		for _, h := range []History{historyOf(a), historyOf(a).forKind(KindAccept)} {
+		prefix := branchOf(a[:rapid.IntRange(0, len(a)).Draw(t, "prefix")])
+		for _, h := range []Branch{branchOf(a), branchOf(a).forKind(KindAccept)} {
 			_, conflict = prefix.Conflict(h)
 			require.False(t, conflict, "a prefix never conflicts")
 		}
@@ -48,14 +48,14 @@ func TestHistory_ConflictsExactlyWhenTheBarriersDiffer(t *testing.T) {
 
 // Limit: Elections after which a conflict of histories is still detected
 func TestHistory_AConflictIsFoundUntilTheLineageOverflows(t *testing.T) {
-	abandoned := historyOf([]uint32{1, 0, 0})
+	abandoned := branchOf([]uint32{1, 0, 0})
 	surviving := []uint32{1, 0}
 	for range MaxLineage {
 		surviving = append(surviving, 2)
 	}
-	_, conflict := abandoned.Conflict(historyOf(surviving))
+	_, conflict := abandoned.Conflict(branchOf(surviving))
 	require.True(t, conflict)
-	_, conflict = abandoned.Conflict(historyOf(append(surviving, 2)))
+	_, conflict = abandoned.Conflict(branchOf(append(surviving, 2)))
 	require.False(t, conflict)
 }
 
@@ -167,19 +167,19 @@ func TestHistory_NoNodeYieldsWithoutAServingMaster(t *testing.T) {
 	require.Equal(t, []string{"n0"}, c.hosts[2].node.ConflictingPeers())
 }
 
-// withHistory returns an envelope from a peer whose chosen entries h summarizes.
-func (s *solo) withHistory(from Seat, h History, m Message) Envelope {
+// withBranch returns an envelope from a peer whose chosen entries h summarizes.
+func (s *solo) withBranch(from Seat, h Branch, m Message) Envelope {
 	env := s.from(from, m)
-	env.History = h
+	env.Branch = h
 	return env
 }
 
 func TestHistory_AConflictingMessageHasNoEffect(t *testing.T) {
 	own := Restored{HardState: HardState{Promised: b1, Commit: 2}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7).WithVersion(2, Version)), Committed: val("x")}
-	for _, theirs := range []History{
-		historyOf([]uint32{8, 0}),
-		historyOf([]uint32{7, 8, 0, 0}),
-		historyOf([]uint32{0}),
+	for _, theirs := range []Branch{
+		branchOf([]uint32{8, 0}),
+		branchOf([]uint32{7, 8, 0, 0}),
+		branchOf([]uint32{0}),
 		{Commit: 2, Sum: val("y").Sum(), Lineage: Lineage("").with(1, 7)},
 	} {
 		for _, m := range []Message{
@@ -193,7 +193,7 @@ func TestHistory_AConflictingMessageHasNoEffect(t *testing.T) {
 			&Identity{Genesis: soloGenesis(), Acked: Acknowledged{b2, 9}},
 		} {
 			s := newSolo(t, own)
-			s.unmoved(RefusedConflict, s.withHistory(1, theirs, m))
+			s.unmoved(RefusedConflict, s.withBranch(1, theirs, m))
 			require.Empty(t, s.eff.Append)
 			require.Empty(t, s.eff.Feed)
 			require.Empty(t, s.eff.Install)
@@ -205,7 +205,7 @@ func TestHistory_AConflictingMessageHasNoEffect(t *testing.T) {
 func TestHistory_EntriesOfAReusedBallotAreNeitherCommittedNorAcknowledged(t *testing.T) {
 	held := Restored{HardState: HardState{Promised: b2}, Entries: []Entry{{1, b2, BarrierValue(b2, 7)}, {2, b2, val("old")}}}
 	s := newSolo(t, held)
-	s.unmoved(RefusedConflict, s.withHistory(1, historyOf([]uint32{8, 0, 0}), &Heartbeat{B: b2, Round: 1, Period: testLease, Commit: 3}))
+	s.unmoved(RefusedConflict, s.withBranch(1, branchOf([]uint32{8, 0, 0}), &Heartbeat{B: b2, Round: 1, Period: testLease, Commit: 3}))
 	s.unmoved("second value in one ballot", s.from(1, &Accept{B: b2, First: 1, From: 1, Values: []Value{BarrierValue(b2, 8)}}))
 }
 
@@ -230,7 +230,7 @@ func TestHistory_MastersOfTwoHistoriesProposeDifferentFreezePoints(t *testing.T)
 
 func TestHistory_OnlyAFreshResponseOfAServingMasterSupersedes(t *testing.T) {
 	own := Restored{HardState: HardState{Promised: b1, Commit: 1}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7))}
-	theirs := historyOf([]uint32{8})
+	theirs := branchOf([]uint32{8})
 	for name, c := range map[string]struct {
 		change     func(*solo, *CompareReply)
 		superseded bool
@@ -243,23 +243,23 @@ func TestHistory_OnlyAFreshResponseOfAServingMasterSupersedes(t *testing.T) {
 		"follows its own history": {func(s *solo, _ *CompareReply) { s.hear(2, &Heartbeat{B: b2, Round: 1, Period: testLease}) }, false},
 	} {
 		s := newSolo(t, own)
-		s.step(Deliver{s.withHistory(1, theirs, &Probe{})})
+		s.step(Deliver{s.withBranch(1, theirs, &Probe{})})
 		s.wait(testLease)
-		ask := sent[*Compare](s.step(Deliver{s.withHistory(1, theirs, &Probe{})}).Send)
+		ask := sent[*Compare](s.step(Deliver{s.withBranch(1, theirs, &Probe{})}).Send)
 		reply := &CompareReply{ProcessID: ask.ProcessID, SentAt: ask.SentAt, Serving: true}
 		c.change(s, reply)
-		s.step(Deliver{s.withHistory(1, theirs, reply)})
+		s.step(Deliver{s.withBranch(1, theirs, reply)})
 		require.Equal(t, c.superseded, s.n.Superseded() != nil, name)
 	}
 }
 
 func TestHistory_AMismatchInTheLogIsReportedToThePeer(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Commit: 9}})
-	theirs := History{Commit: 2, Sum: 5}
-	feed := s.step(Deliver{s.withHistory(1, theirs, &Fetch{From: 3, Through: 9})}).Feed[0]
+	theirs := Branch{Commit: 2, Sum: 5}
+	feed := s.step(Deliver{s.withBranch(1, theirs, &Fetch{From: 3, Through: 9})}).Feed[0]
 	require.Equal(t, theirs.Sum, feed.Previous)
 	require.NotNil(t, sent[*Compare](s.step(Mismatch{feed}).Send))
-	reply := sent[*CompareReply](s.step(Deliver{s.withHistory(1, theirs, &Compare{})}).Send)
+	reply := sent[*CompareReply](s.step(Deliver{s.withBranch(1, theirs, &Compare{})}).Send)
 	require.Equal(t, Instance(2), reply.ConflictFrom)
-	s.unmoved(RefusedConflict, s.withHistory(1, theirs, &SnapshotFetch{Begin: true}))
+	s.unmoved(RefusedConflict, s.withBranch(1, theirs, &SnapshotFetch{Begin: true}))
 }

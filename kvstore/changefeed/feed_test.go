@@ -12,8 +12,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
-func (h *History) bytes() (n int) {
-	for _, r := range h.runs {
+func (f *Feed) bytes() (n int) {
+	for _, r := range f.runs {
 		n += runOverhead + len(r.changes)
 	}
 	return n
@@ -30,17 +30,17 @@ func TestRecorder_KeepsWholeInstancesWithinItsBound(t *testing.T) {
 			value := make([]byte, rng.IntN(2<<rng.IntN(18)))
 			r.Note(watch.Set, "key", value)
 			noted[i] += len(watch.AppendChange(nil, watch.Set, "key", value))
-			require.LessOrEqual(t, r.History().bytes(), bound)
+			require.LessOrEqual(t, r.ChangeFeed().bytes(), bound)
 		}
 		r.EndInstance()
-		h := r.History()
-		require.Equal(t, i, h.Through)
-		require.True(t, h.Base < i || noted[i] > bound-8*runOverhead, "instance %d fits, and is not kept", i)
+		f := r.ChangeFeed()
+		require.Equal(t, i, f.Through)
+		require.True(t, f.Base < i || noted[i] > bound-8*runOverhead, "instance %d fits, and is not kept", i)
 		kept := 0
-		for _, run := range h.between(h.Base, h.Base+1) {
+		for _, run := range f.between(f.Base, f.Base+1) {
 			kept += len(run.changes)
 		}
-		require.True(t, h.Base == i || kept == noted[h.Base+1], "the oldest instance has %d bytes", kept)
+		require.True(t, f.Base == i || kept == noted[f.Base+1], "the oldest instance has %d bytes", kept)
 	}
 }
 
@@ -67,31 +67,31 @@ func TestIndex_WakesThoseThatAChangeConcerns(t *testing.T) {
 		r := NewRecorder(1 << 10)
 		r.Note(kind, key, nil)
 		r.EndInstance()
-		x.Advance(r.History(), 0)
+		x.Advance(r.ChangeFeed(), 0)
 		require.Empty(t, woken, "it is not published yet")
-		x.Advance(r.History(), 1)
+		x.Advance(r.ChangeFeed(), 1)
 		require.Equal(t, concerned, woken, "%v %q", kind, key)
 	}
 }
 
-// historyOnly is a node whose views must not be needed.
-type historyOnly struct {
+// feedOnly is a node whose views must not be needed.
+type feedOnly struct {
 	Store
 	*Recorder
 }
 
-func (h historyOnly) History() *History { return h.Recorder.History() }
+func (f feedOnly) ChangeFeed() *Feed { return f.Recorder.ChangeFeed() }
 
 func TestWatcher_KeepsItsPositionWhileOtherKeysFillTheHistory(t *testing.T) {
 	var x Index
-	node, cluster := historyOnly{Recorder: NewRecorder(1 << 10)}, core.Incarnation{1}
+	node, cluster := feedOnly{Recorder: NewRecorder(1 << 10)}, core.Incarnation{1}
 	w, s := NewWatcher("mine", watch.ResumeToken{Cluster: cluster}, cluster), x.Subscribe("mine", func() {})
 	for _, key := range append(strings.Fields(strings.Repeat("other ", 100)), "mine") {
 		node.Note(watch.Delete, key, nil)
 		node.EndInstance()
-		x.Advance(node.History(), node.History().Through)
+		x.Advance(node.ChangeFeed(), node.ChangeFeed().Through)
 	}
-	require.NotZero(t, node.History().Base)
+	require.NotZero(t, node.ChangeFeed().Base)
 	message, more, err := w.Next(node, x.Poll(s), 100)
 	require.NoError(t, err)
 	require.False(t, more)

@@ -1,4 +1,4 @@
-// Package chart records a node's counters over the last half hour (history.go) and converts them to
+// Package chart records a node's counters over the last half hour (series.go) and converts them to
 // charts of rates and latencies, which the status page renders as SVG (chart.go).
 package chart
 
@@ -23,9 +23,9 @@ type Sample struct {
 	Updates, Reads, Syncs metrics.Total
 }
 
-// History is a ring buffer of the most recent samples. The zero value is an empty history. It is
+// Series is a ring buffer of the most recent samples. The zero value is an empty history. It is
 // safe for concurrent use.
-type History struct {
+type Series struct {
 	mu    sync.Mutex
 	ring  [maxSamples]Sample
 	count int // total number of samples ever added
@@ -33,11 +33,11 @@ type History struct {
 
 // Record calls sample immediately and then every few seconds, and stores the results. It blocks
 // until ctx is done.
-func (h *History) Record(ctx context.Context, sample func() Sample) {
+func (r *Series) Record(ctx context.Context, sample func() Sample) {
 	tick := time.NewTicker(samplePeriod)
 	defer tick.Stop()
 	for {
-		h.put(sample())
+		r.put(sample())
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -46,25 +46,25 @@ func (h *History) Record(ctx context.Context, sample func() Sample) {
 	}
 }
 
-func (h *History) put(s Sample) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.ring[h.count%maxSamples] = s
-	h.count++
+func (r *Series) put(s Sample) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ring[r.count%maxSamples] = s
+	r.count++
 }
 
 // spaced returns evenly spaced samples, oldest first, that delimit at most maxPoints intervals.
 // Skipping samples loses no operations, because the counters are cumulative.
-func (h *History) spaced() (samples []Sample) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.count == 0 {
+func (r *Series) spaced() (samples []Sample) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.count == 0 {
 		return nil
 	}
-	intervals := min(h.count, maxSamples) - 1
+	intervals := min(r.count, maxSamples) - 1
 	stride := max((intervals+maxPoints-1)/maxPoints, 1)
 	for back := intervals / stride * stride; back >= 0; back -= stride {
-		samples = append(samples, h.ring[(h.count-1-back)%maxSamples])
+		samples = append(samples, r.ring[(r.count-1-back)%maxSamples])
 	}
 	return samples
 }

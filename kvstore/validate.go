@@ -8,11 +8,11 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-// Admit implements core.UpdateChecker. It checks that the update can be decoded, is within the
+// Validate implements core.UpdateChecker. It checks that the update can be decoded, is within the
 // limits, and calls only registered user functions. It also rejects unknown features, invalid
 // MVCC requests, and MVCC requests that only the master may propose. The error is a
 // *command.Error that can be sent to the client.
-func (s *Store) Admit(update []byte) error {
+func (s *Store) Validate(update []byte) error {
 	u, err := command.Decode(update)
 	if err != nil {
 		return command.Errorf(command.CodeUnknownFailure, "%v", err)
@@ -22,7 +22,7 @@ func (s *Store) Admit(update []byte) error {
 	}
 	_, bare := command.Caller(u)
 	if f, ok := bare.(command.FeatureUpdate); ok {
-		return cmp.Or(s.opts.Limits.Check(u), admitFeatureUpdate(f))
+		return cmp.Or(s.opts.Limits.Check(u), validateFeatureUpdate(f))
 	}
 	return s.opts.Limits.Check(u)
 }
@@ -30,7 +30,7 @@ func (s *Store) Admit(update []byte) error {
 // Functions implements core.UpdateChecker. The names are in ascending order.
 func (s *Store) Functions() []string { return s.functionNames }
 
-// Grows implements core.UpdateChecker. It returns false for a malformed update, which Admit rejects.
+// Grows implements core.UpdateChecker. It returns false for a malformed update, which Validate rejects.
 func (s *Store) Grows(update []byte) bool {
 	u, err := command.Decode(update)
 	return err == nil && grows(u)

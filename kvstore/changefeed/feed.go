@@ -6,12 +6,12 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// History holds the changes made by the instances in (Base, Through]. It is immutable and safe for
+// Feed holds the changes made by the instances in (Base, Through]. It is immutable and safe for
 // concurrent use.
-type History struct {
+type Feed struct {
 	Base, Through core.Instance
 	// runs holds the encoded changes, sorted by instance. It may end with changes of an instance
-	// that is still being applied. Readers must therefore ignore everything after History.Through.
+	// that is still being applied. Readers must therefore ignore everything after Feed.Through.
 	runs []run
 }
 
@@ -23,8 +23,8 @@ type run struct {
 }
 
 // between returns the runs of the instances in (after, through].
-func (h *History) between(after, through core.Instance) []run {
-	runs := h.runs[:firstAbove(h.runs, min(through, h.Through))]
+func (f *Feed) between(after, through core.Instance) []run {
+	runs := f.runs[:firstAbove(f.runs, min(through, f.Through))]
 	return runs[firstAbove(runs, after):]
 }
 

@@ -381,7 +381,7 @@ func TestReadmission_ALaggingNodeCatchesUpWhileUpdatesContinue(t *testing.T) {
 			s.n.now = s.now
 			commit := (100 + k) * perReport
 			s.n.learner.commit = commit
-			env := &Envelope{From: 1, FromInc: Incarnation{99}, Epoch: s.n.members.Epoch, History: History{Commit: commit - c.logLag*perReport}}
+			env := &Envelope{From: 1, FromInc: Incarnation{99}, Epoch: s.n.members.Epoch, Branch: Branch{Commit: commit - c.logLag*perReport}}
 			s.n.onReport(env, &Report{Applied: commit - c.applyLag*perReport})
 			caughtUp = caughtUp || s.n.learner.peers[1].applicant.caughtUp
 		}

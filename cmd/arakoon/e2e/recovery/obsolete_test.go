@@ -10,8 +10,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 )
 
-// waitFenced waits until the nodes of an old cluster know of its successor.
-func (c *cluster) waitFenced(nodes ...string) {
+// waitObsolete waits until the nodes of an old cluster know of its successor.
+func (c *cluster) waitObsolete(nodes ...string) {
 	c.t.Helper()
 	for _, node := range nodes {
 		c.WaitForStatus(node, "to be fenced", func(p admin.StatusPage) bool { return p.Fenced })
@@ -78,13 +78,13 @@ func TestOldNodesWithNewerUpdatesStayFencedAndKeepTheirFiles(t *testing.T) {
 	c.requireData()
 
 	c.StartNodes(node1)
-	c.waitFenced(node1)
+	c.waitObsolete(node1)
 	c.requireData()
 
 	// The second old node can learn of the recovery only from the first one, after a restart.
 	c.StopNodes(c.Names()...)
 	c.StartNodes(node1, node2)
-	c.waitFenced(node1, node2)
+	c.waitObsolete(node1, node2)
 	c.requireNoMaster()
 	for _, node := range []string{node1, node2} {
 		require.True(t, c.hasValue(node, key), "%s must keep its files", node)
@@ -108,7 +108,7 @@ func TestOldClusterStopsWhenItMeetsItsSuccessorAndNeitherIsErased(t *testing.T) 
 	require.Empty(t, c.ReadPlain(newKey), "the old majority must have a history of its own")
 
 	c.StartNodes(node0)
-	c.waitFenced(node1, node2)
+	c.waitObsolete(node1, node2)
 	c.requireNoMaster(node1, node2)
 	c.requireData()
 	require.True(t, c.hasValue(node1, oldKey) && c.hasValue(node2, oldKey), "the old nodes must keep their files")

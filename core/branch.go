@@ -10,7 +10,7 @@ import (
 // back then holds a different history under the same instance numbers. Catching up by instance
 // number alone would apply one history on top of the other, and undo acknowledged updates.
 //
-// Every message therefore carries the sender's History, and a node drops a message that conflicts
+// Every message therefore carries the sender's Branch, and a node drops a message that conflicts
 // with its own log before acting on any part of it. There are two kinds of evidence:
 //
 //   - The Lineage. A majority that restarts from older disks must elect a master, whose barrier has
@@ -69,7 +69,7 @@ type Conflict struct {
 }
 
 // history holds the evidence about this node's own history, apart from the Lineage.
-type history struct {
+type branch struct {
 	// sums is a ring with the checksums of the most recently chosen values, indexed by instance
 	// modulo keptSums. It is nil until the first checksum is recorded.
 	sums       []instanceSum
@@ -97,14 +97,14 @@ type peerConflict struct {
 	refuted instanceSum
 }
 
-// History returns the summary of this node's chosen entries that it sends with every message.
-func (n *Node) History() History {
-	return History{Commit: n.learner.commit, Sum: n.sumAt(n.learner.commit), Lineage: n.locality.setting.Lineage}
+// Branch returns the summary of this node's chosen entries that it sends with every message.
+func (n *Node) Branch() Branch {
+	return Branch{Commit: n.learner.commit, Sum: n.sumAt(n.learner.commit), Lineage: n.locality.setting.Lineage}
 }
 
 // Superseded returns the conflict for which this node has left the cluster, or nil if there is none.
 // A superseded node ignores all messages. The host must set its files aside and start it again empty.
-func (n *Node) Superseded() *Conflict { return n.history.superseded }
+func (n *Node) Superseded() *Conflict { return n.branch.superseded }
 
 // ConflictingPeers returns the names of the peers whose history has recently been found to conflict
 // with this node's.
@@ -131,23 +131,23 @@ func (n *Node) barrierTag() uint32 { return uint32(n.cfg.ProcessID>>32) ^ uint32
 
 // keepSum records the checksum of the value chosen at instance i.
 func (n *Node) keepSum(i Instance, v Value) {
-	if len(n.history.sums) == 0 {
-		n.history.sums = make([]instanceSum, keptSums)
+	if len(n.branch.sums) == 0 {
+		n.branch.sums = make([]instanceSum, keptSums)
 	}
-	n.history.sums[i%keptSums] = instanceSum{i, v.Sum()}
+	n.branch.sums[i%keptSums] = instanceSum{i, v.Sum()}
 }
 
 // sumAt returns the checksum of the value chosen at instance i, or 0 if it is not in memory.
 func (n *Node) sumAt(i Instance) uint32 {
-	if len(n.history.sums) == 0 || n.history.sums[i%keptSums].instance != i {
+	if len(n.branch.sums) == 0 || n.branch.sums[i%keptSums].instance != i {
 		return 0
 	}
-	return n.history.sums[i%keptSums].sum
+	return n.branch.sums[i%keptSums].sum
 }
 
-// admitsHistory compares the sender's history with this node's, and reports whether the message
+// acceptsBranch compares the sender's history with this node's, and reports whether the message
 // should be processed further. It also handles Compare and CompareReply.
-func (n *Node) admitsHistory(env *Envelope) bool {
+func (n *Node) acceptsBranch(env *Envelope) bool {
 	if n.identity.genesis == nil || env.Cluster != n.identity.genesis.Cluster {
 		return env.Msg.Kind() != KindCompare && env.Msg.Kind() != KindCompareReply
 	}
@@ -173,8 +173,8 @@ func (n *Node) admitsHistory(env *Envelope) bool {
 // conflictWith returns the first instance at which the message proves that the sender's chosen
 // values differ from this node's log, or 0 if it proves no conflict.
 func (n *Node) conflictWith(env *Envelope) Instance {
-	theirs := env.History
-	if from, conflict := n.History().Conflict(theirs); conflict {
+	theirs := env.Branch
+	if from, conflict := n.Branch().Conflict(theirs); conflict {
 		return from
 	}
 	refuted := n.learner.peers[env.From].conflict.refuted
@@ -197,7 +197,7 @@ func (n *Node) conflictWith(env *Envelope) Instance {
 //
 // A master that was rolled back can use a ballot for the second time. This node would then mistake
 // the entries that it accepted in the abandoned history for that master's proposals.
-func (n *Node) conflictInBallot(b Ballot, masters History) Instance {
+func (n *Node) conflictInBallot(b Ballot, masters Branch) Instance {
 	for i := n.learner.commit + 1; i <= min(masters.Commit, n.acceptor.last()); i++ {
 		if e := n.acceptor.entry(i); e != nil && e.ballot == b && masters.excludes(i, e.value) {
 			return i
@@ -265,7 +265,7 @@ func (n *Node) onConflict(peer Seat, disk Incarnation, from Instance) {
 		return
 	}
 	n.stepDown()
-	n.history.superseded = &Conflict{Master: n.NameOf(peer), From: from, Through: n.acceptor.last()}
+	n.branch.superseded = &Conflict{Master: n.NameOf(peer), From: from, Through: n.acceptor.last()}
 }
 
 func (n *Node) noteConflict(peer Seat, disk Incarnation) *peerConflict {
@@ -333,7 +333,7 @@ func (n *Node) onCompareReply(env *Envelope, m *CompareReply, from Instance) {
 	if m.Serving && m.SentAt >= c.since.Add(max(n.cfg.LeasePeriod, n.lease.masterPeriod)) {
 		c.servingUntil = max(c.servingUntil, m.SentAt.Add(n.cfg.diskTimeout()))
 	}
-	if from == 0 && m.ConflictFrom <= n.History().through() {
+	if from == 0 && m.ConflictFrom <= n.Branch().through() {
 		from = m.ConflictFrom
 	}
 	switch {
@@ -342,7 +342,7 @@ func (n *Node) onCompareReply(env *Envelope, m *CompareReply, from Instance) {
 	case n.now < c.servingUntil:
 		// The conflict was in entries that this node has not committed. Fetch them again, because
 		// they may have been replaced since.
-		n.fetchNow(env.From, env.History.Commit)
+		n.fetchNow(env.From, env.Branch.Commit)
 	}
 }
 

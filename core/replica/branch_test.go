@@ -59,7 +59,7 @@ func TestFeed_APeerWithAnotherLastEntryGetsNothing(t *testing.T) {
 	b.open(2)
 	b.until("the abandoned history is set aside", func() bool {
 		for k := range b.mail {
-			b.mail[k].History.Lineage = distant
+			b.mail[k].Branch.Lineage = distant
 		}
 		mixed := slices.Contains(b.sms[2].Updates, "abandoned0") && slices.Contains(b.sms[2].Updates, "new199")
 		require.False(t, mixed)
