@@ -60,7 +60,7 @@ func TestAcceptor_ResponsesToBallotsAroundItsPromise(t *testing.T) {
 }
 
 // Accepts that overtake each other are accepted in order, each once.
-func TestAccept_AnyOrderOfArrivalEndsTheSame(t *testing.T) {
+func TestAccept_TheOrderOfArrivalDoesNotMatter(t *testing.T) {
 	want := []Entry{{1, b1, val("1")}, {2, b1, val("2")}, {3, b1, val("3")}, {4, b1, val("4")}}
 	for _, order := range [][]Instance{{1, 2, 3, 4}, {4, 3, 2, 1}, {3, 2, 4, 1}, {2, 4, 3, 1}, {4, 2, 4, 2, 3, 1}, {3, 1, 3, 4, 2, 4}} {
 		s := newSolo(t, Restored{})
@@ -76,7 +76,7 @@ func TestAccept_AnyOrderOfArrivalEndsTheSame(t *testing.T) {
 }
 
 // An entry that arrives again while it is buffered after a gap is accepted only once.
-func TestAccept_WhatIsParkedAndArrivesAgainIsAcceptedOnce(t *testing.T) {
+func TestAccept_AParkedEntryThatArrivesAgainIsAcceptedOnce(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.hear(1, &Accept{B: b1, First: 1, From: 2, Values: []Value{val("2")}})
 	s.hear(1, &Accept{B: b1, First: 1, From: 1, Values: []Value{val("1"), val("2"), val("3")}})
@@ -97,7 +97,7 @@ func TestAccept_VotesFromTheBallotsFirstInstanceOn(t *testing.T) {
 	require.Equal(t, Instance(4), sent[*HeartbeatReply](s.eff.Send).Last)
 }
 
-func TestAccept_ReachesTwiceTheWindowOfTheGenesis(t *testing.T) {
+func TestAccept_IsLimitedToTwiceTheWindowOfTheGenesis(t *testing.T) {
 	g := soloGenesis()
 	g.Alpha = 3
 	n, err := New(soloConfig(), Restored{Genesis: g, Adopted: 0b111}, 1000)
@@ -123,14 +123,14 @@ func TestAccept_ProvesThatEverybodyAdoptedTheGenesis(t *testing.T) {
 
 // A node that starts with a genesis that lists it has adopted that genesis, even if the record of
 // the adoption was lost in a power loss or later.
-func TestRestart_WithTheGenesisHasAdoptedIt(t *testing.T) {
+func TestRestart_ANodeThatHoldsTheGenesisHasAdoptedIt(t *testing.T) {
 	n, err := New(soloConfig(), Restored{Genesis: soloGenesis(), Adopted: 0b110}, 1000)
 	require.NoError(t, err)
 	require.Empty(t, n.Missing())
 }
 
 // A chosen instance is not accepted again, and the master is notified that it is chosen.
-func TestAccept_AroundTheCommitIndex(t *testing.T) {
+func TestAccept_AChosenInstanceIsNotAcceptedAgain(t *testing.T) {
 	for _, c := range []struct {
 		from   Instance
 		chosen bool

@@ -12,7 +12,7 @@ func (c *cluster) lose(pick func(Message) bool) {
 	c.cut = func(_, _ Seat, m Message) bool { return pick(m) }
 }
 
-func TestBoundary_ASettingFromAfterItCanBeRead(t *testing.T) {
+func TestBoundary_ALaterSettingCanBeRead(t *testing.T) {
 	c := bootstrapped(t, "a@x b@x c@y")
 	c.must(MemberOpRemove, "b", "")
 	m := c.elect()
@@ -74,7 +74,7 @@ func TestRollback_VotersOfANewEpochAreProbedToo(t *testing.T) {
 	c.until("the reminder", 2*testLease, h.node.forgotten)
 }
 
-func TestAddress_ANewMasterBringsNoOldOneBack(t *testing.T) {
+func TestAddress_ANewMasterDoesNotRestoreAnOldAddress(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	f, m := c.followers(), c.elect()
 	moves, next := f[0], f[1]
@@ -91,7 +91,7 @@ func TestAddress_ANewMasterBringsNoOldOneBack(t *testing.T) {
 }
 
 // Each new ID would be void at once, and the cluster would change its voters forever.
-func TestReadmission_NotUnderAnIDThatIsVoidAlready(t *testing.T) {
+func TestRejoin_NeverAssignsAVoidMemberID(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]
 	h.node.acceptor.voidID = math.MaxUint32

@@ -37,7 +37,7 @@ func TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt(t *testing.T) {
 }
 
 // Messages and syncs take a millisecond each.
-func TestBoundary_NoTimerIsInTheGap(t *testing.T) {
+func TestBoundary_UpdatesResumeWithoutWaitingForATimer(t *testing.T) {
 	for _, voters := range []string{"a", "a b c", "a@x b@x c@y"} {
 		for _, op := range []MemberOp{MemberOpAdd, MemberOpReplace} {
 			c := bootstrapped(t, voters)
@@ -64,7 +64,7 @@ func TestBoundary_APendingChangeOutlastsRestartAndSnapshot(t *testing.T) {
 	c.update()
 }
 
-func TestBoundary_ADatacentreThatIsLostOnTheWayCanBeWaived(t *testing.T) {
+func TestBoundary_ADatacentreThatFailsDuringTheChangeCanBeWaived(t *testing.T) {
 	for delay := range 8 {
 		c := bootstrapped(t, "a@x b@y c@z")
 		f := c.followers()[0]
@@ -205,7 +205,7 @@ func TestBoundary_TheWindowAfterAChangeNeedsEveryDatacentre(t *testing.T) {
 	require.Equal(t, m.members.Instance, m.Commit())
 }
 
-func TestBoundary_ADigestOfTheOldDiskIsNotTheNewOnes(t *testing.T) {
+func TestBoundary_ADigestOfTheOldDiskDoesNotCountForTheNewDisk(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	h, m := c.followers()[0], c.elect()
 	c.step(m, Freeze{})
@@ -217,7 +217,7 @@ func TestBoundary_ADigestOfTheOldDiskIsNotTheNewOnes(t *testing.T) {
 	require.False(t, agrees())
 }
 
-func TestSetting_AProvisionalWaiverLeavesAnOperatorsAlone(t *testing.T) {
+func TestSetting_AProvisionalWaiverDoesNotReplaceAnOperatorsWaiver(t *testing.T) {
 	for _, waived := range []bool{true, false} {
 		require.Equal(t, waivedB(2), waivedB(1).WithWaiver(2, Waiver{Datacentre: "b", Waived: waived, Provisional: true}))
 	}

@@ -22,7 +22,7 @@ func branchOf(tags []uint32) Branch {
 	return h
 }
 
-func TestHistory_ConflictsExactlyWhenTheBarriersDiffer(t *testing.T) {
+func TestBranch_ConflictsExactlyWhenTheBarriersDiffer(t *testing.T) {
 	tags := rapid.SliceOfN(rapid.Uint32Range(0, 2), 0, 12)
 	rapid.Check(t, func(t *rapid.T) {
 		shared := rapid.SliceOfN(rapid.Uint32Range(0, 2), 0, 3*MaxLineage).Draw(t, "shared")
@@ -47,7 +47,7 @@ func TestHistory_ConflictsExactlyWhenTheBarriersDiffer(t *testing.T) {
 }
 
 // Limit: Elections after which a conflict of histories is still detected
-func TestHistory_AConflictIsFoundUntilTheLineageOverflows(t *testing.T) {
+func TestBranch_AConflictIsFoundUntilTheLineageOverflows(t *testing.T) {
 	abandoned := branchOf([]uint32{1, 0, 0})
 	surviving := []uint32{1, 0}
 	for range MaxLineage {
@@ -117,7 +117,7 @@ func rolledBack(t *testing.T, lost int) *cluster {
 
 func (c *cluster) connectAll() { c.cut = func(Seat, Seat, Message) bool { return false } }
 
-func TestHistory_TheServingMajorityWinsWhateverItsLength(t *testing.T) {
+func TestBranch_TheServingMajorityWinsWhateverItsLength(t *testing.T) {
 	for _, lost := range []int{1, 5, 3 * keptSums} {
 		for _, written := range []int{0, 5, 3 * keptSums} {
 			c := rolledBack(t, lost)
@@ -139,7 +139,7 @@ func TestHistory_TheServingMajorityWinsWhateverItsLength(t *testing.T) {
 	}
 }
 
-func TestHistory_ANodeThatIsMerelyAheadIsLearnedFrom(t *testing.T) {
+func TestBranch_ANodeLearnsFromAPeerThatIsMerelyAhead(t *testing.T) {
 	c := rolledBack(t, 5)
 	c.hosts[2].cfg.ProcessID++
 	c.restart(2)
@@ -153,7 +153,7 @@ func TestHistory_ANodeThatIsMerelyAheadIsLearnedFrom(t *testing.T) {
 	}
 }
 
-func TestHistory_NoNodeYieldsWithoutAServingMaster(t *testing.T) {
+func TestBranch_NoNodeYieldsWithoutAServingMaster(t *testing.T) {
 	c := rolledBack(t, 5)
 	c.run(5 * time.Second)
 	c.write(c.elect(), "new", 1)
@@ -174,7 +174,7 @@ func (s *solo) withBranch(from Seat, h Branch, m Message) Envelope {
 	return env
 }
 
-func TestHistory_AConflictingMessageHasNoEffect(t *testing.T) {
+func TestBranch_AConflictingMessageHasNoEffect(t *testing.T) {
 	own := Restored{HardState: HardState{Promised: b1, Commit: 2}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7).WithVersion(2, Version)), Committed: val("x")}
 	for _, theirs := range []Branch{
 		branchOf([]uint32{8, 0}),
@@ -202,19 +202,19 @@ func TestHistory_AConflictingMessageHasNoEffect(t *testing.T) {
 	}
 }
 
-func TestHistory_EntriesOfAReusedBallotAreNeitherCommittedNorAcknowledged(t *testing.T) {
+func TestBranch_EntriesOfAReusedBallotAreNeitherCommittedNorAcknowledged(t *testing.T) {
 	held := Restored{HardState: HardState{Promised: b2}, Entries: []Entry{{1, b2, BarrierValue(b2, 7)}, {2, b2, val("old")}}}
 	s := newSolo(t, held)
 	s.unmoved(RefusedConflict, s.withBranch(1, branchOf([]uint32{8, 0, 0}), &Heartbeat{B: b2, Round: 1, Period: testLease, Commit: 3}))
 	s.unmoved("second value in one ballot", s.from(1, &Accept{B: b2, First: 1, From: 1, Values: []Value{BarrierValue(b2, 8)}}))
 }
 
-func TestHistory_AProposalThatDiffersFromAChosenValueIsNotAcknowledged(t *testing.T) {
+func TestBranch_AProposalThatDiffersFromAChosenValueIsNotAcknowledged(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 2}, Setting: EncodeSetting(nil, Setting{}.WithVersion(1, Version)), Committed: val("x")})
 	s.unmoved("second value for a chosen instance", s.from(1, &Accept{B: b2, First: 2, Commit: 1, From: 2, Values: []Value{val("y"), BarrierValue(b2, 8)}}))
 }
 
-func TestHistory_MastersOfTwoHistoriesProposeDifferentFreezePoints(t *testing.T) {
+func TestBranch_MastersOfTwoBranchesProposeDifferentFreezePoints(t *testing.T) {
 	var proposed []Value
 	for _, processID := range []uint64{1000, 2000} {
 		c := newCluster(t, 1)
@@ -228,7 +228,7 @@ func TestHistory_MastersOfTwoHistoriesProposeDifferentFreezePoints(t *testing.T)
 	require.NotEqual(t, proposed[0], proposed[1])
 }
 
-func TestHistory_OnlyAFreshResponseOfAServingMasterSupersedes(t *testing.T) {
+func TestBranch_OnlyAFreshResponseOfAServingMasterSupersedes(t *testing.T) {
 	own := Restored{HardState: HardState{Promised: b1, Commit: 1}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7))}
 	theirs := branchOf([]uint32{8})
 	for name, c := range map[string]struct {
@@ -253,7 +253,7 @@ func TestHistory_OnlyAFreshResponseOfAServingMasterSupersedes(t *testing.T) {
 	}
 }
 
-func TestHistory_AMismatchInTheLogIsReportedToThePeer(t *testing.T) {
+func TestBranch_AMismatchInTheLogIsReportedToThePeer(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Commit: 9}})
 	theirs := Branch{Commit: 2, Sum: 5}
 	feed := s.step(Deliver{s.withBranch(1, theirs, &Fetch{From: 3, Through: 9})}).Feed[0]

@@ -87,7 +87,7 @@ var b1, b2, b3 = Ballot{5, 2}, Ballot{6, 3}, Ballot{7, 2}
 
 func val(s string) Value { return EncodeBatch([][]byte{[]byte(s)}) }
 
-func TestPrepare_LeavesOnlyAfterTheOwnPromiseIsDurable(t *testing.T) {
+func TestPrepare_IsSentOnlyAfterTheOwnPromiseIsDurable(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.wait(time.Minute)
 	ask := sent[*PreVote](s.eff.Send)
@@ -117,7 +117,7 @@ func TestPromise_WaitsForTheSyncAlsoWhenRepeated(t *testing.T) {
 	require.Equal(t, Position(1), s.eff.Position)
 }
 
-func TestPromise_ReportsWhatIsHeldFromThereOn(t *testing.T) {
+func TestPromise_ReportsTheEntriesFromTheRequestedInstanceOn(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 3},
 		Entries: []Entry{{4, b1, val("x")}, {5, b1, val("y")}}})
 	s.hear(2, &Prepare{B: b2, From: 5})
@@ -171,7 +171,7 @@ func TestAccept_BeyondAGapIsParkedWithoutAVote(t *testing.T) {
 	require.Equal(t, &Accepted{B: b1, Through: 2}, sent[*Accepted](s.eff.SendAfterSync))
 }
 
-func TestAccept_TakesNothingFarBeyondTheCommitIndex(t *testing.T) {
+func TestAccept_IgnoresEntriesFarBeyondTheCommitIndex(t *testing.T) {
 	s := newSolo(t, Restored{})
 	for i := Instance(1); i <= 3*DefaultAlpha; i++ {
 		s.hear(1, &Accept{B: b1, First: 1, From: i, Values: []Value{val("x")}})
@@ -202,7 +202,7 @@ func TestCommit_MovesOnlyOverEntriesOfTheMastersOwnBallot(t *testing.T) {
 	require.Equal(t, val("new"), Value(s.eff.Append[0].Bytes))
 }
 
-func TestCommit_TheNextAcceptProvesNothing(t *testing.T) {
+func TestCommit_IsNotImpliedByTheNextAccept(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.hear(1, &Accept{B: b1, First: 1, From: 1, Values: []Value{val("1")}})
 	s.hear(1, &Accept{B: b1, First: 1, From: 2, Values: []Value{val("2")}})
@@ -235,7 +235,7 @@ func TestMaster_ItsOwnVoteCountsWhenItsLogIsDurable(t *testing.T) {
 	require.Equal(t, Instance(1), s.n.Commit())
 }
 
-func TestMaster_VotesAboveTheSendersCommitIndexOnly(t *testing.T) {
+func TestMaster_CountsVotesOnlyAboveTheSendersCommitIndex(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Commit: 4}}).lead()
 	b := s.n.Ballot()
 	s.hear(1, &Accepted{B: b, Through: 5, Commit: 3})
@@ -288,7 +288,7 @@ func TestBallotBump_WaitsWhileTheHigherBallotsOwnerProposes(t *testing.T) {
 	require.Less(t, high.Round, s.n.election.preVoteBallot.Round)
 }
 
-func TestStepDown_StaysAwayForTwoPeriods(t *testing.T) {
+func TestStepDown_DoesNotCampaignForTwoPeriods(t *testing.T) {
 	s := newSolo(t, Restored{}).lead()
 	s.step(DropMaster{})
 	require.Equal(t, RoleFollower, s.n.Role())
@@ -301,7 +301,7 @@ func TestStepDown_StaysAwayForTwoPeriods(t *testing.T) {
 	require.Equal(t, RolePreCandidate, s.n.Role())
 }
 
-func TestGrant_KeepsEveryoneElseAway(t *testing.T) {
+func TestGrant_RefusesAllOtherCandidates(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: time.Minute}})
 	s.wait(2 * time.Minute)
 	s.hear(1, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 1})
@@ -316,7 +316,7 @@ func TestGrant_KeepsEveryoneElseAway(t *testing.T) {
 	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send))
 }
 
-func TestGrant_IsForTheCarriedPeriod(t *testing.T) {
+func TestGrant_LastsForThePeriodInTheHeartbeat(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: time.Minute}})
 	s.wait(2 * time.Minute)
 	s.hear(1, &Heartbeat{B: b1, Round: 1, Period: 20 * time.Second, First: 1})
@@ -325,7 +325,7 @@ func TestGrant_IsForTheCarriedPeriod(t *testing.T) {
 	require.Equal(t, RefusedGrant, sent[*Nack](s.eff.SendAfterSync).Reason)
 }
 
-func TestGrant_IsNotToldBeforeARestartWouldRememberIt(t *testing.T) {
+func TestGrant_IsNotSentBeforeItWouldSurviveARestart(t *testing.T) {
 	s := newSolo(t, Restored{})
 	for range 2 {
 		s.hear(1, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 1})
@@ -353,7 +353,7 @@ func TestQuarantine_HonoursTheOwnerOfTheDurablePromise(t *testing.T) {
 	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send))
 }
 
-func TestLease_CountsFromTheRequestAndOfOneRound(t *testing.T) {
+func TestLease_StartsAtTheRequestAndNeedsGrantsOfOneRound(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{LongestLease: testLease}}).lead()
 	b := s.n.Ballot()
 	s.hear(1, &Accepted{B: b, Through: 1})
@@ -381,7 +381,7 @@ func TestLease_NoReadsBeforeTheBarrierIsApplied(t *testing.T) {
 	require.Positive(t, s.n.LeaseEnd())
 }
 
-func TestHeartbeat_ResendsWhatThePeerLacks(t *testing.T) {
+func TestHeartbeat_ResendsMissingEntries(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{LongestLease: testLease}}).lead()
 	b := s.n.Ballot()
 	s.wait(testLease / 5)
@@ -396,7 +396,7 @@ func TestHeartbeat_ResendsWhatThePeerLacks(t *testing.T) {
 }
 
 // A vote that was lost with its connection must not block commits until the master steps down.
-func TestAccept_WithoutValuesHasTheVoteRepeated(t *testing.T) {
+func TestAccept_WithoutValuesRequestsTheVoteAgain(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}})
 	s.hear(1, &Accept{B: b1, First: 1, From: 1, Values: []Value{val("x")}})
 	s.synced()
@@ -421,7 +421,7 @@ func TestIdentity_FramesOfAnotherIncarnationGetAResponseButNoEffect(t *testing.T
 	require.True(t, s.n.Promised().IsZero())
 }
 
-func TestPace_MoreInFlightWhenPeersAreFarAway(t *testing.T) {
+func TestPace_TheWindowGrowsWithTheLatencyOfPeers(t *testing.T) {
 	var near, far pace
 	require.Equal(t, MinWindow, near.window())
 	for range 50 {

@@ -53,7 +53,7 @@ func TestDigests_AMajorityThatAgreesIsHealthy(t *testing.T) {
 	require.Equal(t, []DigestReport{{digestOf(DigestChain, 64, 1), 0b011}, {digestOf(DigestContent, 70, 2), 0b011}}, sent[*Heartbeat](s.eff.Send).Digests)
 }
 
-func TestDigests_ADivergedFollowerHearsItAndIsTold(t *testing.T) {
+func TestDigests_ADivergedFollowerIsNotifiedAtOnce(t *testing.T) {
 	// On the master, one follower differs and the other decides which digest is right.
 	s := soloAt(t).leads()
 	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 1)}})
@@ -221,7 +221,7 @@ func TestDigests_KeepsSixteenOfEachAndIgnoresRepeats(t *testing.T) {
 	require.Len(t, s.n.newestDigests(), sentDigests)
 }
 
-func TestDigests_StateIsCopiedAndCoded(t *testing.T) {
+func TestDigests_StateIsCopiedAndEncoded(t *testing.T) {
 	s := soloAt(t).leads()
 	s.step(Digests{[]Digest{digestOf(DigestChain, 64, 1)}})
 	before := s.n.Clone()
@@ -261,7 +261,7 @@ func (c *cluster) verdicts() (v []Verdict) {
 	return v
 }
 
-func TestDivergence_EachOfThreeInTurnIsFoundAndOnlyIt(t *testing.T) {
+func TestDivergence_ExactlyTheDivergedNodeIsFound(t *testing.T) {
 	for odd := range 3 {
 		c := newCluster(t, 3)
 		c.astray(8, map[int]byte{odd: 100})
@@ -294,7 +294,7 @@ func TestDivergence_EachOfThreeInTurnIsFoundAndOnlyIt(t *testing.T) {
 
 // Followers compare digests only with the master. A master that cannot reach the third node would
 // prevent all nodes from determining which state is right.
-func TestDivergence_AMasterThatDoesntHearAllLetsOthersCompare(t *testing.T) {
+func TestDivergence_AMasterThatCannotReachAllNodesLetsOthersCompare(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()
 	isolated, third := m.cfg.Self, (m.cfg.Self+1)%3

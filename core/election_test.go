@@ -53,7 +53,7 @@ func TestPreVote_AGrantOfAnEarlierOneDoesNotCount(t *testing.T) {
 }
 
 // Requests are repeated, and eventually abandoned.
-func TestElection_AsksAndPreparesAgainAndGivesUp(t *testing.T) {
+func TestElection_RetriesPreVoteAndPrepareThenGivesUp(t *testing.T) {
 	for _, role := range []Role{RolePreCandidate, RoleCandidate} {
 		s := newSolo(t, Restored{})
 		s.wait(testLease)
@@ -77,7 +77,7 @@ func TestElection_AsksAndPreparesAgainAndGivesUp(t *testing.T) {
 }
 
 // A host that ticks only at the requested wake-up times triggers every timer.
-func TestWake_IsNeverLaterThanWhatIsDue(t *testing.T) {
+func TestWake_IsNeverLaterThanTheNextDeadline(t *testing.T) {
 	s := newSolo(t, Restored{})
 	asked := 0
 	for end := s.now.Add(time.Minute); s.now < end; {
@@ -93,7 +93,7 @@ func TestWake_IsNeverLaterThanWhatIsDue(t *testing.T) {
 	require.Less(t, s.eff.Wake, s.now.Add(testLease))
 }
 
-func TestMaster_StaysWhereNobodyKnowsMore(t *testing.T) {
+func TestMaster_StaysIfNoPeerHasAHigherCommitIndex(t *testing.T) {
 	for _, m := range []func(b Ballot) Message{
 		func(b Ballot) Message { return &Chosen{B: b, Commit: 5} },
 		func(b Ballot) Message { return &Accepted{B: b, Commit: 5, Through: 5} },
@@ -166,7 +166,7 @@ func TestNack_BumpsAMastersBallotOnlyOverAPromise(t *testing.T) {
 
 // A peer that is ahead ends a campaign, unless this node has reached the reported commit index in
 // the meantime.
-func TestBehind_EndsACampaignThatLacksSomething(t *testing.T) {
+func TestBehind_EndsTheCampaignOfANodeThatLacksEntries(t *testing.T) {
 	for _, c := range []struct {
 		m     Behind
 		stays bool

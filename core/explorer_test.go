@@ -33,7 +33,7 @@ func TestState_RoundTripsAndCopiesAreIndependent(t *testing.T) {
 
 // A node that was encoded and decoded behaves exactly as before, even during a leadership transfer.
 // The encoding therefore omits no relevant field.
-func TestState_WhatIsReadBackBehavesTheSame(t *testing.T) {
+func TestState_ADecodedNodeBehavesLikeTheOriginal(t *testing.T) {
 	c := newCluster(t, 3)
 	old := c.elect()
 	c.run(100 * time.Millisecond)
@@ -75,7 +75,7 @@ func TestStep_IsDeterministic(t *testing.T) {
 
 // No later step reads the state that Forget discards. A node behaves the same with and without
 // Forget for all timers, syncs and messages.
-func TestForget_IsNeverMissed(t *testing.T) {
+func TestForget_DoesNotChangeBehaviour(t *testing.T) {
 	c := newCluster(t, 3)
 	old := c.elect()
 	c.propose(old, "a")

@@ -19,7 +19,7 @@ func narrow(t *testing.T, r Restored) *solo {
 
 // Eight large undecided updates once made every promise too large to send, so that no master could
 // be elected.
-func TestMaster_ProposesNoMoreWithAnUndecidedValueThanAPromiseCanTell(t *testing.T) {
+func TestMaster_KeepsUndecidedValuesWithinTheSizeOfAPromise(t *testing.T) {
 	s := narrow(t, Restored{}).reign()
 	require.True(t, s.n.Fits(40_000), "beside nothing")
 	s.step(Propose{RequestID: 1, Value: long(40_000)})
@@ -47,7 +47,7 @@ func TestMaster_ProposesAgainInPieces(t *testing.T) {
 	}
 }
 
-func TestAcceptor_HoldsNoMoreUndecidedBytesThanAPromiseCanTell(t *testing.T) {
+func TestAcceptor_KeepsUndecidedBytesWithinTheSizeOfAPromise(t *testing.T) {
 	s := narrow(t, Restored{Entries: []Entry{{1, b1, long(100)}, {2, b1, long(700)}, {3, b1, long(700)}}})
 	s.hear(2, &Accept{B: b2, First: 1, From: 1, Values: []Value{long(40_000), long(800), long(699)}})
 	require.Equal(t, []Ballot{b2, b1, b1}, []Ballot{s.n.acceptor.accepted[0].ballot, s.n.acceptor.accepted[1].ballot, s.n.acceptor.accepted[2].ballot})
@@ -64,7 +64,7 @@ func TestAcceptor_HoldsNoMoreUndecidedBytesThanAPromiseCanTell(t *testing.T) {
 
 // Entries that are buffered after a gap have the same memory limit as accepted entries, and are
 // discarded when the ballot ends.
-func TestAcceptor_ParksNoMoreBytesThanItTakes(t *testing.T) {
+func TestAcceptor_ParksNoMoreBytesThanItMayAccept(t *testing.T) {
 	s := narrow(t, Restored{HardState: HardState{Promised: b1}})
 	for i := Instance(9); i > 1; i-- {
 		s.hear(1, &Accept{B: b1, First: 1, From: i, Values: []Value{long(700)}})

@@ -27,7 +27,7 @@ func (s *solo) from(seat Seat, m Message) Envelope {
 	return Envelope{From: seat, To: 0, Cluster: s.g.Cluster, FromInc: Incarnation{byte(seat + 1)}, ToInc: Incarnation{1}, Msg: m}
 }
 
-func TestDeliver_MessagesForNobodyHereAreRefused(t *testing.T) {
+func TestDeliver_MisaddressedMessagesAreRefused(t *testing.T) {
 	s := newSolo(t, Restored{})
 	for _, spoil := range []func(*Envelope){
 		func(e *Envelope) { e.To = 1 },
@@ -41,14 +41,14 @@ func TestDeliver_MessagesForNobodyHereAreRefused(t *testing.T) {
 	}
 }
 
-func TestHeartbeat_APeriodNobodyMayHaveIsNotGranted(t *testing.T) {
+func TestHeartbeat_AnInvalidPeriodIsNotGranted(t *testing.T) {
 	s := newSolo(t, Restored{})
 	for _, period := range []time.Duration{0, MinLease - 1, MaxLease + 1} {
 		s.unmoved("lease period out of range", s.from(1, &Heartbeat{B: b1, Round: 1, Period: period}))
 	}
 }
 
-func TestIdentity_AnotherHistoryOfTheClusterIsRefused(t *testing.T) {
+func TestIdentity_AnotherIncarnationOfTheClusterIsRefused(t *testing.T) {
 	s := newSolo(t, Restored{})
 	other := soloGenesis()
 	other.Cluster = Incarnation{78}
@@ -78,7 +78,7 @@ func TestPromise_WithHolesDoesNotElect(t *testing.T) {
 
 // By P2c, a different value cannot be chosen in a ballot below that of this node's entry. The node
 // keeps its entry and commits nothing.
-func TestEntries_AChosenValueThatCannotBeIsRefused(t *testing.T) {
+func TestEntries_AnImpossibleChosenValueIsRefused(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b2}, Entries: []Entry{{1, b2, val("mine")}}})
 	s.unmoved(RefusedConflict, s.from(1,
 		&Entries{Commit: 2, Entries: []Entry{{1, b1, val("theirs")}, {2, b1, val("next")}}}))

@@ -32,7 +32,7 @@ func (c *cluster) handOver(to Seat) *host {
 
 // The gap consists of five message delays and three syncs, for the successor's promise, the voters'
 // promises and the barrier. It involves no timer.
-func TestHandOver_TheGapIsThreeSyncsAndNoTimer(t *testing.T) {
+func TestHandOver_TakesThreeSyncsAndWaitsForNoTimer(t *testing.T) {
 	for _, size := range []int{2, 3, 5} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			c := newCluster(t, size)
@@ -50,7 +50,7 @@ func TestHandOver_TheGapIsThreeSyncsAndNoTimer(t *testing.T) {
 	}
 }
 
-func TestHandOver_ToTheNamedOneAndBack(t *testing.T) {
+func TestHandOver_GoesToTheNamedNodeAndBack(t *testing.T) {
 	c := newCluster(t, 3)
 	first := c.elect()
 	c.run(100 * time.Millisecond)
@@ -78,7 +78,7 @@ func TestHandOver_ASuccessorThatDiesCostsPartOfALease(t *testing.T) {
 	require.Less(t, c.now.Sub(from), old.cfg.LeasePeriod*5/8)
 }
 
-func TestHandOver_ALostTimeoutNowIsSaidAgain(t *testing.T) {
+func TestHandOver_ALostTimeoutNowIsSentAgain(t *testing.T) {
 	c := newCluster(t, 3)
 	old := c.elect()
 	c.run(100 * time.Millisecond)
@@ -114,7 +114,7 @@ func TestHandOver_APrepareThatOvertakesTheReleaseIsSentAgainSoon(t *testing.T) {
 	require.Less(t, c.now.Sub(from), 40*time.Millisecond)
 }
 
-func TestHandOver_ClientsUnderLoadHearOfNoFailure(t *testing.T) {
+func TestHandOver_ClientsUnderLoadSeeNoFailure(t *testing.T) {
 	c := newCluster(t, 3)
 	for round := range 20 {
 		m := c.elect()
@@ -130,7 +130,7 @@ func TestHandOver_ClientsUnderLoadHearOfNoFailure(t *testing.T) {
 // This is the scenario of LSMUT_dropany. The third node receives the Release only after its grant
 // to the successor, which is then partitioned. The old master receives nothing from the successor
 // and campaigns as soon as it may. The third node must reject it until that lease has expired.
-func TestHandOver_ALateReleaseDropsNothingOfTheSuccessors(t *testing.T) {
+func TestHandOver_ALateReleaseDoesNotDropTheSuccessorsGrants(t *testing.T) {
 	c := newCluster(t, 3)
 	old := c.elect().cfg.Self
 	c.run(100 * time.Millisecond)
@@ -167,7 +167,7 @@ func TestPreferred_TakesMastershipWhenItHasBeenReadyForAWhile(t *testing.T) {
 	c.until("it leads again", 5*time.Second, func() bool { return c.master() != nil && c.master().cfg.Self == 1 })
 }
 
-func TestPreferred_MovedByHandItStaysAwayUntilItIsRestarted(t *testing.T) {
+func TestPreferred_AfterAManualHandOverItDoesNotLeadUntilItIsRestarted(t *testing.T) {
 	c := newCluster(t, 3)
 	c.change(func(cfg *Config) { cfg.Preferred = 0b010 })
 	c.elect()
@@ -180,7 +180,7 @@ func TestPreferred_MovedByHandItStaysAwayUntilItIsRestarted(t *testing.T) {
 	c.until("it leads again", 20*time.Second, func() bool { return c.master() != nil && c.master().cfg.Self == 1 })
 }
 
-func TestPreferred_TwoOfThemDoNotTakeItFromEachOther(t *testing.T) {
+func TestPreferred_TwoPreferredNodesDoNotTakeMastershipFromEachOther(t *testing.T) {
 	c := newCluster(t, 5)
 	c.change(func(cfg *Config) { cfg.Preferred, cfg.StableFor = 0b01010, 3*time.Second })
 	m := c.elect()
@@ -203,7 +203,7 @@ func TestPreferred_ConfigurationsThatDifferDoNotThrash(t *testing.T) {
 	require.Equal(t, ballot, c.master().node.Ballot())
 }
 
-func TestPreferred_NotAtThePriceOfLiveness(t *testing.T) {
+func TestPreferred_ADeadPreferredNodeDoesNotDelayTheElection(t *testing.T) {
 	c := newCluster(t, 3)
 	c.change(func(cfg *Config) { cfg.Preferred = 0b010 })
 	c.elect()
@@ -255,7 +255,7 @@ func TestWitness_NeverLeads(t *testing.T) {
 
 // Leases exclude each other across transfers, elections and restarts, while messages are delayed,
 // duplicated or lost. The method master checks this after every event.
-func TestHandOver_NeverTwoWhoServe(t *testing.T) {
+func TestHandOver_TwoMastersNeverServeAtOnce(t *testing.T) {
 	seeds := 40
 	if testing.Short() {
 		seeds = 8

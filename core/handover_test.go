@@ -35,7 +35,7 @@ func (s *solo) outcome() string {
 	return s.eff.Outcomes[0].Text
 }
 
-func TestHandOver_WaitsForEverythingInFlightThenLetsGoInOneStep(t *testing.T) {
+func TestHandOver_WaitsForValuesInFlightThenReleasesInOneStep(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{LongestLease: testLease}}).serve()
 	b := s.n.Ballot()
 	s.step(Propose{RequestID: 1, Value: val("x")})
@@ -63,7 +63,7 @@ func TestHandOver_WaitsForEverythingInFlightThenLetsGoInOneStep(t *testing.T) {
 	require.False(t, s.n.AcceptsRequests())
 }
 
-func TestHandOver_TheBallotIsLeftForGood(t *testing.T) {
+func TestHandOver_TheOldBallotIsNeverUsedAgain(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{LongestLease: testLease}}).serve()
 	b := s.n.Ballot()
 	s.wait(testLease / 5)
@@ -77,7 +77,7 @@ func TestHandOver_TheBallotIsLeftForGood(t *testing.T) {
 	require.NotNil(t, sent[*PreVoteGranted](s.eff.Send), "the grant to itself is void")
 }
 
-func TestHandOver_KeepsAwayForAPeriodThenCampaignsIfNobodyLeads(t *testing.T) {
+func TestHandOver_AbstainsForAPeriodThenCampaignsIfNobodyLeads(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	s.step(HandOver{To: 1, RequestID: 7})
 	s.wait(testLease - time.Millisecond)
@@ -164,7 +164,7 @@ func TestHandOver_RefusedWithTheReason(t *testing.T) {
 	}
 }
 
-func TestHandOver_ThatIsOvertakenSaysSo(t *testing.T) {
+func TestHandOver_ReportsThatItWasOvertaken(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	s.step(Propose{RequestID: 1, Value: val("x")})
 	s.step(HandOver{To: 1, RequestID: 7})
@@ -256,7 +256,7 @@ func TestTimeoutNow_OfAnOlderBallotIsNoReasonToCampaign(t *testing.T) {
 }
 
 // The spec action LearnCommit accepts a commit index only from the promised ballot.
-func TestTimeoutNow_OfAnOlderBallotTellsNoCommit(t *testing.T) {
+func TestTimeoutNow_OfAnOlderBallotCommitsNothing(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.hear(1, &Accept{B: b1, First: 1, From: 1, Values: []Value{val("x")}})
 	s.synced()
@@ -289,7 +289,7 @@ func TestTimeoutNow_EndsTheAbstentionAfterAnOwnHandOver(t *testing.T) {
 	require.Equal(t, RolePreCandidate, s.n.Role())
 }
 
-func TestHandOver_PreferredOnesFirstAmongThoseThatHoldEverything(t *testing.T) {
+func TestHandOver_ChoosesAPreferredNodeAmongThoseThatAreUpToDate(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	s.n.cfg.Preferred = 0b100
 	s.step(HandOver{To: NoSeat, RequestID: 7})

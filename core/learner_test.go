@@ -9,7 +9,7 @@ import (
 
 // Catch-up continues at the commit index. Earlier entries are already known, and entries after a
 // gap prove nothing about that gap.
-func TestCatchUp_TakesWhatFollowsTheCommitIndex(t *testing.T) {
+func TestCatchUp_AcceptsTheEntriesAfterTheCommitIndex(t *testing.T) {
 	e := func(i Instance) Entry { return Entry{i, b1, val("v")} }
 	for _, c := range []struct {
 		from, through, commit Instance
@@ -33,7 +33,7 @@ func TestCatchUp_TakesWhatFollowsTheCommitIndex(t *testing.T) {
 
 // A peer that does not respond is not asked again before the others, even if its heartbeats keep
 // arriving.
-func TestFetch_AsksTheNextOneEvenIfTheMasterIsHeard(t *testing.T) {
+func TestFetch_AsksTheNextPeerEvenIfTheMasterIsInContact(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}})
 	s.wait(2 * testLease)
 	beat := func(round uint64) { s.hear(1, &Heartbeat{B: b1, Round: round, Period: testLease, First: 1, Commit: 5}) }
@@ -85,7 +85,7 @@ func TestFetch_IsServedToThisClusterOnly(t *testing.T) {
 
 // Votes count only if they come from a voter's disk. They are ignored while this node is blank, and
 // if they come from a vacant seat or from a learner.
-func TestDeliver_OnlyAMembersDiskIsHeard(t *testing.T) {
+func TestDeliver_AcceptsMessagesOnlyFromAMembersDisk(t *testing.T) {
 	blank, err := New(soloConfig(), Restored{}, 1000)
 	require.NoError(t, err)
 	vacant := newSolo(t, Restored{})
@@ -149,7 +149,7 @@ func TestFetch_APeerThatWithholdsEntriesIsNotBelieved(t *testing.T) {
 }
 
 // A node fetches entries up to the highest commit index that was reported, and no further.
-func TestFetch_EndsWithTheHighestNumberHeardOf(t *testing.T) {
+func TestFetch_EndsAtTheHighestKnownCommitIndex(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, LongestLease: testLease}})
 	s.wait(2 * testLease)
 	s.hear(1, &Heartbeat{B: b1, Round: 1, Period: testLease, First: 1, Commit: 3})
@@ -189,7 +189,7 @@ func TestCatchUp_EntriesParkedAfterItAreAccepted(t *testing.T) {
 	require.Len(t, s.eff.Append, 4)
 }
 
-func TestCatchUp_WhatNoPeerWouldSendIsRefused(t *testing.T) {
+func TestCatchUp_InvalidEntriesAreRefused(t *testing.T) {
 	s := newSolo(t, Restored{})
 	for _, entries := range [][]Entry{nil, {{1, b1, val("1")}, {3, b1, val("3")}}, {{2, b1, val("2")}, {1, b1, val("1")}}} {
 		s.unmoved("entries for a master or with a hole", s.from(1, &Entries{Commit: 3, Entries: entries}))

@@ -96,7 +96,7 @@ func TestStoredPeriod_IsLoweredByANewMaster(t *testing.T) {
 
 // A grant relies on the promise that is durable, and not on a promise in a batch that is not synced
 // yet.
-func TestGrant_IsToldAtOnceOnlyInADurableBallot(t *testing.T) {
+func TestGrant_IsSentAtOnceOnlyInADurableBallot(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{LongestLease: time.Minute}})
 	s.wait(2 * time.Minute)
 	s.hear(1, &Prepare{B: b1, From: 1})

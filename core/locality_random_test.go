@@ -163,7 +163,7 @@ func (s *sites) heal() {
 	})
 }
 
-func TestLocality_WhatIsChosenIsOnADiskInEveryDatacentre(t *testing.T) {
+func TestLocality_AChosenValueIsDurableInEveryDatacentre(t *testing.T) {
 	var proven, excused, waivers int
 	seeds := uint64(60)
 	if testing.Short() {

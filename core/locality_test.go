@@ -69,7 +69,7 @@ func leadAlone(t *testing.T, r Restored, entries ...Entry) *solo {
 	return s
 }
 
-func TestWaive_CountsForWhatWaitsBeforeIt(t *testing.T) {
+func TestWaive_AppliesToEarlierPendingEntries(t *testing.T) {
 	s := leadAlone(t, Restored{})
 	b := s.n.Ballot()
 	s.step(Waive{Datacentre: "b", Waived: true, RequestID: 7})
@@ -93,7 +93,7 @@ func TestWaive_DoesNotCountBeforeAMajorityHoldsIt(t *testing.T) {
 	require.Zero(t, s.n.Commit())
 }
 
-func TestWaive_IsSaidOnce(t *testing.T) {
+func TestWaive_RepeatedRequestsProposeOneEntry(t *testing.T) {
 	s := leadAlone(t, Restored{})
 	s.step(Waive{Datacentre: "b", Waived: true, RequestID: 7})
 	s.step(Waive{Datacentre: "b", Waived: true, RequestID: 8})
@@ -106,7 +106,7 @@ func TestWaive_IsSaidOnce(t *testing.T) {
 	require.Empty(t, s.eff.Append)
 }
 
-func TestWaive_ANewMasterTakesOverWhatIsReported(t *testing.T) {
+func TestWaive_ANewMasterAdoptsAReportedWaiver(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{}).lead(Entry{1, b1, BarrierValue(b1, 0)}, Entry{2, b1, waiveB})
 	s.synced()
 	require.Zero(t, s.n.Commit())
@@ -121,7 +121,7 @@ func TestWaive_ARestartedMasterKnowsIt(t *testing.T) {
 	require.Equal(t, Instance(10), s.n.Commit())
 }
 
-func TestWaive_AFollowerKeepsWhatIsChosen(t *testing.T) {
+func TestWaive_AFollowerKeepsAChosenWaiver(t *testing.T) {
 	record := Record{Kind: RecordSetting, Bytes: EncodeSetting(nil, waivedB(1))}
 	s := newSoloOf(t, twoSites(), Restored{})
 	s.hear(1, &Accept{B: b1, First: 1, From: 1, Values: []Value{waiveB}})
@@ -141,7 +141,7 @@ func TestWaive_AFollowerKeepsWhatIsChosen(t *testing.T) {
 	require.Equal(t, waivedB(1), s.n.Setting(), "an older one takes nothing back")
 }
 
-func TestSetting_AnOverwrittenOneIsNone(t *testing.T) {
+func TestSetting_AnOverwrittenEntryHasNoEffect(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{HardState: HardState{Promised: b1}, Entries: []Entry{{1, b1, waiveB}}})
 	s.hear(2, &Entries{Commit: 1, Entries: []Entry{{1, b2, val("x")}}})
 	require.Equal(t, Instance(1), s.n.Commit())
@@ -151,7 +151,7 @@ func TestSetting_AnOverwrittenOneIsNone(t *testing.T) {
 	require.Zero(t, s.n.Setting(), "what a snapshot passes over may never have been chosen")
 }
 
-func TestRestore_TheSiteIsAskedForFromItsOwnEntryOn(t *testing.T) {
+func TestRestore_TheDatacentreIsRequiredFromTheRestoringEntryOn(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{HardState: HardState{Commit: 9}, Setting: EncodeSetting(nil, waivedB(1))}).lead()
 	b := s.n.Ballot()
 	s.hear(1, &Accepted{B: b, Through: 10, Commit: 9})
@@ -171,7 +171,7 @@ func TestRestore_TheSiteIsAskedForFromItsOwnEntryOn(t *testing.T) {
 	require.Equal(t, Instance(12), s.n.Commit())
 }
 
-func TestRestore_OfASiteThatIsStillLostCanBeTakenBack(t *testing.T) {
+func TestRestore_ADatacentreThatIsStillDownCanBeWaivedAgain(t *testing.T) {
 	s := newSoloOf(t, twoSites(), Restored{HardState: HardState{Commit: 9}, Setting: EncodeSetting(nil, waivedB(1))}).lead()
 	s.step(Waive{Datacentre: "b", RequestID: 7})
 	s.synced()
@@ -225,7 +225,7 @@ func TestWaive_FitsAfterAllBytesThatMayBeUndecided(t *testing.T) {
 	require.Equal(t, Instance(3), s.n.Commit())
 }
 
-func TestWaive_WhatWaitsIsBounded(t *testing.T) {
+func TestWaive_PendingRequestsAreBounded(t *testing.T) {
 	s := leadAlone(t, Restored{})
 	for k := range 3 * maxWaivers {
 		s.step(Waive{Datacentre: "b", Waived: k%2 == 0, RequestID: 1})
@@ -251,7 +251,7 @@ func TestWaive_RefusedWithTheReason(t *testing.T) {
 	require.Empty(t, s.eff.Outcomes, "it is told once")
 }
 
-func TestSetting_ForeignBytesGiveAReason(t *testing.T) {
+func TestSetting_MalformedBytesAreRejectedWithAReason(t *testing.T) {
 	good := EncodeSetting(nil, Setting{Instance: 3, Waived: []string{"a", "b"}})
 	s, err := DecodeSetting(good)
 	require.NoError(t, err)
@@ -336,7 +336,7 @@ func TestWaive_WaiversOfSeveralBallotsAllCount(t *testing.T) {
 	require.Equal(t, waivedB(4), withoutLineage(s.n.Setting()))
 }
 
-func TestConfig_RefusesWhatCouldNotProveAnything(t *testing.T) {
+func TestConfig_RefusesInvalidLocalitySettings(t *testing.T) {
 	for reason, seats := range map[string][]SeatConfig{
 		`node "n1" has none`:               {{Name: "n0", Datacentre: "a"}, {Name: "n1"}},
 		`datacentre "b" has no full voter`: {{Name: "n0", Datacentre: "a"}, {Name: "n1", Datacentre: "b", Witness: true}},
@@ -388,7 +388,7 @@ func TestGenesis_CarriesTheRuleAndOldOnesAreRead(t *testing.T) {
 	}
 }
 
-func TestConfig_TheClustersRuleCountsAndADifferenceIsTold(t *testing.T) {
+func TestConfig_TheClustersRuleAppliesAndADifferenceIsReported(t *testing.T) {
 	cfg := soloConfig()
 	cfg.Seats = twoSites()
 	cfg.Seats[2] = SeatConfig{Name: "n2", Datacentre: "elsewhere", Witness: true}

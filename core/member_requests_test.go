@@ -45,7 +45,7 @@ func (c *cluster) refuses(o MemberRequest, cause string) {
 }
 
 // All configuration files list different nodes, so all nodes have different seats.
-func TestMembers_OneThreeFiveThree(t *testing.T) {
+func TestMembers_AClusterGrowsFromOneToFiveAndShrinksToThree(t *testing.T) {
 	c := bootstrapped(t, "e")
 	for _, name := range []string{"d", "c", "b", "a"} {
 		c.boot(name, name+" e")
@@ -64,7 +64,7 @@ func TestMembers_OneThreeFiveThree(t *testing.T) {
 }
 
 // With two voters, both are needed up to the boundary.
-func TestMembers_DoneMeansThatTheOldMachineMayGo(t *testing.T) {
+func TestMembers_TheOldMachineIsNotNeededOnceTheChangeIsDone(t *testing.T) {
 	for k := range 2 {
 		c := bootstrapped(t, "a b")
 		c.must(MemberOpRemove, c.hosts[k].name(), "")

@@ -110,7 +110,7 @@ func TestWantsToLead_IsGrantedByAMasterThatIsNotPreferredItself(t *testing.T) {
 	}
 }
 
-func TestWantsToLead_ThatCameToNothingIsNotGrantedAgainAtOnce(t *testing.T) {
+func TestWantsToLead_AFailedRequestIsNotGrantedAgainAtOnce(t *testing.T) {
 	s := newSolo(t, Restored{}).serve()
 	s.n.cfg.Preferred = 0b010
 	s.step(Propose{RequestID: 1, Value: val("x")}) // never accepted by n1 or n2

@@ -92,7 +92,7 @@ func (c *cluster) votesAs(h *host, id MemberID) {
 	require.Equal(c.t, VoteCounts, h.node.Vote())
 }
 
-func TestReadmission_EveryDiskInTurn(t *testing.T) {
+func TestRejoin_EveryVoterInTurnVotesAgainWithANewDisk(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	for k := range 6 {
 		c.update()
@@ -103,7 +103,7 @@ func TestReadmission_EveryDiskInTurn(t *testing.T) {
 	c.update()
 }
 
-func TestReadmission_ANewDiskIsNotCountedBefore(t *testing.T) {
+func TestRejoin_ANewDiskIsNotCountedBeforeItsPromotion(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	f := c.followers()
 	c.newDisk(f[1])
@@ -118,7 +118,7 @@ func TestReadmission_ANewDiskIsNotCountedBefore(t *testing.T) {
 	require.Equal(t, VoteNewDisk, f[1].node.Vote())
 }
 
-func TestReadmission_NotWithAnotherDigest(t *testing.T) {
+func TestRejoin_IsRefusedIfTheDigestDiffers(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]
 	h.digests = contentDigests(h, 2)
@@ -128,7 +128,7 @@ func TestReadmission_NotWithAnotherDigest(t *testing.T) {
 	require.Equal(t, VerdictDiverged, h.node.Verdict())
 }
 
-func TestReadmission_ALivingVoterKeepsItsVote(t *testing.T) {
+func TestRejoin_AResponsiveVoterKeepsItsVote(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	old := c.followers()[0]
 	twin := c.boot(old.name(), "a b c")
@@ -151,7 +151,7 @@ func TestReadmission_ALivingVoterKeepsItsVote(t *testing.T) {
 }
 
 // In the second rollback, the image predates the member ID that the node has used since the first.
-func TestReadmission_ARolledBackDiskGetsANewID(t *testing.T) {
+func TestRejoin_ARolledBackDiskGetsANewID(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]
 	rollBack := c.image(h)
@@ -167,7 +167,7 @@ func TestReadmission_ARolledBackDiskGetsANewID(t *testing.T) {
 	}
 }
 
-func TestReadmission_NobodyRemindsTheNewDiskOfTheOldOne(t *testing.T) {
+func TestRejoin_ANewDiskIsNotHeldToTheAcknowledgementsOfTheOldOne(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	h, m := c.followers()[0], c.elect()
 	m.node.recordAcknowledged(m.node.SeatOf(h.name()), Ballot{Round: 50, Member: 1}, 1)
@@ -175,7 +175,7 @@ func TestReadmission_NobodyRemindsTheNewDiskOfTheOldOne(t *testing.T) {
 	c.votesAs(h, 4)
 }
 
-func TestReadmission_TheOnlyDiskOfADatacentreIsWaivedMeanwhile(t *testing.T) {
+func TestRejoin_TheOnlyDiskOfADatacentreIsWaivedMeanwhile(t *testing.T) {
 	c := bootstrapped(t, "a@x b@x c@y")
 	h := c.hosts[2]
 	c.newDisk(h)
@@ -187,7 +187,7 @@ func TestReadmission_TheOnlyDiskOfADatacentreIsWaivedMeanwhile(t *testing.T) {
 	c.update()
 }
 
-func TestReadmission_ADiskThatComesBackEndsItsWaiver(t *testing.T) {
+func TestRejoin_ADiskThatComesBackEndsItsWaiver(t *testing.T) {
 	c := bootstrapped(t, "a@x b@x c@y")
 	mount := c.image(c.hosts[2])
 	c.newDisk(c.hosts[2])
@@ -198,7 +198,7 @@ func TestReadmission_ADiskThatComesBackEndsItsWaiver(t *testing.T) {
 	c.votesAs(c.hosts[2], 3)
 }
 
-func TestReadmission_AnOperatorsWaiverStays(t *testing.T) {
+func TestRejoin_AnOperatorsWaiverStays(t *testing.T) {
 	c := bootstrapped(t, "a@x b@x c@y")
 	c.step(c.elect(), Waive{Datacentre: "y", Waived: true, RequestID: 1})
 	c.run(testLease)
@@ -207,7 +207,7 @@ func TestReadmission_AnOperatorsWaiverStays(t *testing.T) {
 	require.True(t, c.elect().node.Setting().Has("y"))
 }
 
-func TestAddress_IsWhatANodeSaysOfItself(t *testing.T) {
+func TestAddress_IsTheOneThatTheNodeReports(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	h := c.followers()[0]
 	h.cfg.Seats[h.cfg.Self].Address = "elsewhere"
@@ -220,7 +220,7 @@ func TestAddress_IsWhatANodeSaysOfItself(t *testing.T) {
 }
 
 // The node's configuration file may date from the time when it was the only node.
-func TestFirstBoot_NotWithAStoreOrAFileThatKnowsOfACluster(t *testing.T) {
+func TestFirstBoot_IsRefusedIfTheStoreOrTheFileNamesACluster(t *testing.T) {
 	h := bootstrapped(t, "a").hosts[0]
 	told := h.cfg
 	told.ClusterIncarnation = h.node.Cluster().String()
@@ -232,7 +232,7 @@ func TestFirstBoot_NotWithAStoreOrAFileThatKnowsOfACluster(t *testing.T) {
 	}
 }
 
-func TestReadmission_NotForAnImageOfTheOnlyVoter(t *testing.T) {
+func TestRejoin_IsRefusedForAnImageOfTheOnlyVoter(t *testing.T) {
 	c := bootstrapped(t, "a")
 	a := c.hosts[0]
 	rollBack := c.image(a)
@@ -255,7 +255,7 @@ func TestReadmission_NotForAnImageOfTheOnlyVoter(t *testing.T) {
 	c.votesAs(a, 4)
 }
 
-func TestReadmission_NotForANodeThatCouldNotVoteAtOnce(t *testing.T) {
+func TestRejoin_IsRefusedForANodeThatCouldNotVoteAtOnce(t *testing.T) {
 	for cause, spoil := range map[string]func(*Report){ // the cases are independent
 		"catching up": func(r *Report) { r.Applied = 3 },
 		"damaged":     func(r *Report) { r.Damaged = true },
@@ -278,7 +278,7 @@ func TestReadmission_NotForANodeThatCouldNotVoteAtOnce(t *testing.T) {
 	}
 }
 
-func TestReadmission_ASecondMachineWaivesNoLivingDatacentre(t *testing.T) {
+func TestRejoin_ASecondMachineDoesNotWaiveAResponsiveDatacentre(t *testing.T) {
 	c := bootstrapped(t, "a@x b@y c@z")
 	before := c.elect().node.Setting()
 	c.boot(c.followers()[0].name(), "a@x b@y c@z")
@@ -286,7 +286,7 @@ func TestReadmission_ASecondMachineWaivesNoLivingDatacentre(t *testing.T) {
 	require.Equal(t, before, c.elect().node.Setting())
 }
 
-func TestReadmission_AVoterThatRespondsWithoutGrantingIsNotLost(t *testing.T) {
+func TestRejoin_AVoterThatRespondsWithoutGrantingIsNotLost(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	old := c.followers()[0]
 	c.cut = func(_, to Seat, m Message) bool { return c.hosts[to] == old && m.Kind() == KindHeartbeat }
@@ -331,7 +331,7 @@ func TestListed_ANodeVotesOnceAllFilesListIt(t *testing.T) {
 	c.must(MemberOpAdd, "d", "") // from an operator who is unaware of the change
 }
 
-func TestListed_NotAfterAnOperatorRemovedIt(t *testing.T) {
+func TestListed_ARemovedNodeIsNotAddedAgain(t *testing.T) {
 	c := bootstrapped(t, "a")
 	c.restartWith(c.hosts[0], "a b")
 	b := c.boot("b", "a b")
@@ -361,7 +361,7 @@ func TestProgress_EndsWithTheSecondUnacknowledgedHeartbeat(t *testing.T) {
 	}
 }
 
-func TestReadmission_ALaggingNodeCatchesUpWhileUpdatesContinue(t *testing.T) {
+func TestRejoin_ALaggingNodeCatchesUpWhileUpdatesContinue(t *testing.T) {
 	const perReport = 1000 // instances that are chosen between two reports
 	// Lags are measured in reports, of which there are five per lease period.
 	for _, c := range []struct {

@@ -17,7 +17,7 @@ func (s *solo) reign() *solo {
 }
 
 // A master leaves its ballot when any message from any node reports a higher commit index.
-func TestMaster_LeavesItsBallotWhoeverTellsThatMoreIsChosen(t *testing.T) {
+func TestMaster_LeavesItsBallotIfAnyPeerReportsAHigherCommitIndex(t *testing.T) {
 	for _, tell := range []func(b Ballot) Message{
 		func(b Ballot) Message { return &Chosen{B: b, Commit: 9} },
 		func(b Ballot) Message { return &Accepted{B: b, Commit: 9, Through: 9} },
@@ -53,7 +53,7 @@ func TestMaster_ThatLeavesForAHigherBallotRespondsToItsClientsInTime(t *testing.
 }
 
 // Another client may have sent an identical update to another master.
-func TestMaster_ThatCampaignsInAHigherBallotKnowsItsClientsValueByTheBallot(t *testing.T) {
+func TestMaster_ThatCampaignsAgainRecognizesItsProposalByTheBallot(t *testing.T) {
 	for _, others := range []bool{false, true} {
 		s := newSolo(t, Restored{}).reign()
 		first, between := s.n.Ballot(), Ballot{Round: s.n.Ballot().Round + 1, Member: 3}
@@ -113,7 +113,7 @@ func TestFreeSlots_OnlyAMasterHasThemAndAtMostAWindow(t *testing.T) {
 
 // The commit index is piggybacked on the next message. If there is none, it is sent separately,
 // once.
-func TestCommitNotice_GoesAloneOnceIfNothingCarriesIt(t *testing.T) {
+func TestCommitNotice_IsSentOnceIfNoOtherMessageCarriesIt(t *testing.T) {
 	for _, carried := range []bool{false, true} {
 		s := newSolo(t, Restored{}).reign()
 		if carried {
@@ -133,7 +133,7 @@ func TestCommitNotice_GoesAloneOnceIfNothingCarriesIt(t *testing.T) {
 }
 
 // Entries that were sent after the heartbeat are still in flight when its response arrives.
-func TestHeartbeat_ResendsNothingThatLeftAfterIt(t *testing.T) {
+func TestHeartbeat_DoesNotResendEntriesThatWereSentAfterIt(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
 	b := s.n.Ballot()
 	s.step(Propose{RequestID: 1, Value: val("before")})
@@ -146,7 +146,7 @@ func TestHeartbeat_ResendsNothingThatLeftAfterIt(t *testing.T) {
 
 // A candidate that learns chosen entries while it waits for promises does not propose them again.
 // It proposes the remaining values in their original instances.
-func TestP2c_WhatWasLearntMeanwhileIsNotProposedAgain(t *testing.T) {
+func TestP2c_AValueLearnedMeanwhileIsNotProposedAgain(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1}})
 	b := s.campaign()
 	s.synced()
@@ -195,7 +195,7 @@ func TestMaster_ThatStepsDownFailsItsClientsOnce(t *testing.T) {
 
 // A voter cannot hold more entries of this ballot than were proposed, so the excess of its vote is
 // ignored.
-func TestMaster_AVoteBeyondWhatIsProposedIsForTheRest(t *testing.T) {
+func TestMaster_AVoteCountsOnlyForProposedInstances(t *testing.T) {
 	s := newSolo(t, Restored{}).reign()
 	s.step(Propose{RequestID: 7, Value: val("x")})
 	s.synced()

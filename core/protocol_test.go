@@ -25,7 +25,7 @@ func TestFirstBoot_OneNodeAlone(t *testing.T) {
 	c.until("applied", time.Second, c.settled(2))
 }
 
-func TestFirstBoot_WaitsForEveryVoterAndSaysWhoIsMissing(t *testing.T) {
+func TestFirstBoot_WaitsForEveryVoterAndReportsTheMissingOnes(t *testing.T) {
 	c := newCluster(t, 3)
 	c.crash(2)
 	c.run(30 * time.Second)
@@ -51,7 +51,7 @@ func TestMasterDies_AnotherLeadsAfterTheLeaseAndNothingIsLost(t *testing.T) {
 	c.until("the old master follows", 5*time.Second, c.settled(m2.applied))
 }
 
-func TestAllLosePower_TheyComeBackByThemselves(t *testing.T) {
+func TestAllLosePower_TheClusterRecoversWithoutAnOperator(t *testing.T) {
 	c := newCluster(t, 3)
 	for round := range 5 {
 		m := c.elect()
@@ -100,7 +100,7 @@ func TestMasterCutOff_ClientsFailWithinOneLease(t *testing.T) {
 	c.until("a healthy node leads", 10*time.Second, func() bool { return c.master() != nil && c.master() != m })
 }
 
-func TestSyncStallOnFollower_NeitherElectionsNorHoldUps(t *testing.T) {
+func TestSyncStallOnFollower_CausesNoElectionAndNoDelay(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()
 	slow := c.hosts[(m.cfg.Self+1)%3]
@@ -240,7 +240,7 @@ func TestFirstBoot_DiskLostBetweenBlankAndAdopting(t *testing.T) {
 	require.False(t, c.hosts[2].node.Voter())
 }
 
-func TestLateBlankResponses_DoNotMakeASecondHistory(t *testing.T) {
+func TestLateBlankResponses_DoNotBootstrapASecondCluster(t *testing.T) {
 	c := newCluster(t, 3)
 	c.elect()
 	// The first voter is wiped, and the responses to its earlier process arrive again.

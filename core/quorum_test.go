@@ -16,7 +16,7 @@ func TestQuorum_Majority(t *testing.T) {
 	}
 }
 
-func TestQuorum_LocalityWantsEveryZone(t *testing.T) {
+func TestQuorum_LocalityRequiresEveryZone(t *testing.T) {
 	q := Locality(0b1111, []SeatSet{0b0011, 0b1100})
 	require.False(t, q.Met(0b0011))
 	require.True(t, q.Met(0b0111))

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestConfig_WhatCannotRunIsRefusedByName(t *testing.T) {
+func TestConfig_InvalidFieldsAreRefusedByName(t *testing.T) {
 	cases := []struct {
 		want  string
 		spoil func(*Config)
@@ -44,7 +44,7 @@ func TestConfig_WhatCannotRunIsRefusedByName(t *testing.T) {
 }
 
 // A genesis that no cluster could have created is ignored, regardless of its sender.
-func TestGenesis_WhatNoClusterCouldHaveMadeIsRefused(t *testing.T) {
+func TestGenesis_InvalidRecordsAreRefused(t *testing.T) {
 	for want, spoil := range map[string]func(*Genesis){ // the cases are independent
 		"no voters":               func(g *Genesis) { g.Voters = nil },
 		"no cluster":              func(g *Genesis) { g.Cluster = Incarnation{} },
@@ -81,7 +81,7 @@ func TestIdentity_ALogOfAnotherClusterDoesNotStart(t *testing.T) {
 	}
 }
 
-func TestValue_ForeignBytesAreNoValue(t *testing.T) {
+func TestValue_MalformedBytesAreRejected(t *testing.T) {
 	for want, v := range map[string]Value{ // the cases are independent
 		"empty":   {},
 		"kind 99": {99},
@@ -134,7 +134,7 @@ func TestVerdict_HasTheNamesOfTheStatus(t *testing.T) {
 
 // Excluding so many voters that no majority is left bootstraps no cluster, because the excluded
 // voters could have done the same without this node.
-func TestGenesis_NoneWithoutAMajorityWhateverTheOperatorWaives(t *testing.T) {
+func TestGenesis_RequiresAMajorityEvenIfVotersAreWaived(t *testing.T) {
 	for _, c := range []struct {
 		without      []string
 		bootstrapped bool

@@ -68,7 +68,7 @@ func TestSlowLink_AMasterDiesAfterALargeValue(t *testing.T) {
 
 // A node that repeats a request before the response can arrive receives several copies, which delay
 // the next response. This once made 200 updates of 100 kB take minutes and most of the bandwidth.
-func TestSlowLink_CatchUpTakesAsLongAsTheBytes(t *testing.T) {
+func TestSlowLink_CatchUpIsLimitedOnlyByBandwidth(t *testing.T) {
 	c := newCluster(t, 3)
 	m := c.elect()
 	away := c.hosts[(m.cfg.Self+1)%3]
@@ -84,7 +84,7 @@ func TestSlowLink_CatchUpTakesAsLongAsTheBytes(t *testing.T) {
 
 // An update whose transfer takes slightly longer than a lease period is not committed in time. The
 // followers still hold it when the master steps down, so the next master must propose it again.
-func TestSlowLink_AnUpdateThatIsTooLongEndsNoCluster(t *testing.T) {
+func TestSlowLink_AnOversizedUpdateDoesNotStopTheCluster(t *testing.T) {
 	for _, percent := range []int{99, 101, 103, 106, 130} { // of a lease period
 		c := newCluster(t, 3)
 		m := c.elect()
@@ -100,7 +100,7 @@ func TestSlowLink_AnUpdateThatIsTooLongEndsNoCluster(t *testing.T) {
 
 // Two nodes remain, connected by a slow link, and only one holds the old master's proposal. Nothing
 // can be chosen until the other node has it, however long that takes.
-func TestSlowLink_ANewMasterWaitsForTheOnlyOneWhoIsLeft(t *testing.T) {
+func TestSlowLink_ANewMasterWaitsForTheOnlyRemainingFollower(t *testing.T) {
 	for _, percent := range []int{80, 110, 200} { // of a lease period
 		c := newCluster(t, 3)
 		m := c.elect()

@@ -143,7 +143,7 @@ func TestRebuild_VotesAndGrantsButNeitherCampaignsNorLeads(t *testing.T) {
 }
 
 // Log entries that still arrive from another peer do not end the search for a snapshot.
-func TestRebuild_EntriesDontEndTheSearch(t *testing.T) {
+func TestRebuild_EntriesDoNotEndTheSearchForASnapshot(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 9}, Applied: 9})
 	s.step(Rebuild{})
 	s.wait(time.Second)

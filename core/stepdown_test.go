@@ -61,7 +61,7 @@ func (s *solo) lag(commit Instance) bool {
 	return sent[*HeartbeatReply](s.eff.Send).Lags
 }
 
-func TestLag_IsSaidAfterTwoPeriodsOfLearningNothing(t *testing.T) {
+func TestLag_IsReportedAfterTwoPeriodsWithoutProgress(t *testing.T) {
 	s := granted(t)
 	for range 20 {
 		require.False(t, s.lag(0), "nothing is lacking")

@@ -107,7 +107,7 @@ func TestRecovery_AFormerVoterThatIsDownOrRemovedIsPassedOver(t *testing.T) {
 }
 
 // Only b can reach the survivor. c learns of the recovery from b, even after b has restarted.
-func TestRecovery_OldMembersAreFencedDurablyAndPassItOn(t *testing.T) {
+func TestRecovery_OldMembersBecomeObsoleteDurablyAndNotifyTheirPeers(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	c.stopAll()
 	c.recoverOn(c.hosts[0], false)
@@ -204,7 +204,7 @@ func TestRecovery_TwoSuccessorsStayApartAndBothReportIt(t *testing.T) {
 	}
 }
 
-func TestRecovery_ACloneFencesNobodyAndIsNotJoined(t *testing.T) {
+func TestRecovery_ACloneMakesNoNodeObsoleteAndIsNotJoined(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	c.stopAll()
 	c.hosts[0].cfg.ClusterIncarnation = ""

@@ -8,7 +8,7 @@ import (
 
 // The restart event must report exactly the state that was read from disk, because trace validation
 // compares it with the states that a power loss may leave.
-func TestRestartTellsWhatItFound(t *testing.T) {
+func TestRestartEventReportsTheStateFromDisk(t *testing.T) {
 	two, three := Ballot{Round: 2, Member: 1}, Ballot{Round: 3, Member: 1}
 	n, err := New(soloConfig(), Restored{HardState: HardState{Promised: three, Commit: 4}, Entries: []Entry{
 		{Instance: 5, Ballot: two, Value: BarrierValue(two, 0)},
@@ -26,7 +26,7 @@ func TestRestartTellsWhatItFound(t *testing.T) {
 
 // Parked entries are accepted because of a snapshot, and therefore after it. A trace that listed
 // them first would show a vote beyond a gap.
-func TestTraceTellsTheSnapshotBeforeWhatItLetsIn(t *testing.T) {
+func TestTraceListsASnapshotBeforeTheParkedEntries(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.hear(1, &Accept{B: b1, First: 1, Commit: 5, From: 6, Values: []Value{val("f")}})
 	s.step(Installing{On: true})

@@ -61,7 +61,7 @@ func TestVersion_RisesOnceEveryNodeSupportsTheHigherOne(t *testing.T) {
 }
 
 // Two nodes can be upgraded and downgraded again while the third still runs the old binary.
-func TestVersion_TheWayBackIsOpenUntilTheLastNodeGoesForward(t *testing.T) {
+func TestVersion_ADowngradeIsPossibleUntilTheLastNodeIsUpgraded(t *testing.T) {
 	c := atCurrentVersion(t)
 	for _, v := range []byte{nextVersion, Version} {
 		for k := range 2 {
@@ -109,7 +109,7 @@ func TestVersion_WaitsForASilentVoterAndNotForAWipedOne(t *testing.T) {
 	require.False(t, c.hosts[2].node.Voter())
 }
 
-func TestNewerError_SaysWhatToDo(t *testing.T) {
+func TestNewerError_NamesTheNextStep(t *testing.T) {
 	newer := append([]byte{settingVersion + 1, Version + 1, 7, 0, 0, 0, 0, 0, 0, 0}, "what nobody knows yet"...)
 	_, err := DecodeSetting(newer)
 	require.EqualError(t, err, "this cluster has used protocol version 7 since instance 7, but this binary supports at most version 6: start the newer binary again")

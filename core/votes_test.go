@@ -33,7 +33,7 @@ func TestCandidate_OneVoterPromisesOnce(t *testing.T) {
 
 // A Release may be in flight, so the candidate soon repeats its request, but at increasing
 // intervals.
-func TestCandidate_RefusedForAGrantDoesNotAskWithoutEnd(t *testing.T) {
+func TestCandidate_RefusedForAGrantDoesNotRetryForever(t *testing.T) {
 	s := newSolo(t, Restored{})
 	b := s.campaign()
 	s.now = s.eff.Wake - 1000
@@ -88,7 +88,7 @@ func TestMaster_AVoteOfAnEarlierBallotDoesNotCount(t *testing.T) {
 	require.Equal(t, Instance(1), s.n.Commit())
 }
 
-func TestMaster_ItsOwnVoteCountsForWhatIsDurableOnly(t *testing.T) {
+func TestMaster_ItsOwnVoteCountsOnlyForDurableEntries(t *testing.T) {
 	s := newSolo(t, Restored{}).lead()
 	b := s.n.Ballot()
 	s.hear(1, &Accepted{B: b, Through: 1})
@@ -106,7 +106,7 @@ func TestMaster_ItsOwnVoteCountsForWhatIsDurableOnly(t *testing.T) {
 }
 
 // Entries that were buffered after a gap are discarded when the ballot changes.
-func TestAccept_WhatIsParkedIsForgottenWithItsBallot(t *testing.T) {
+func TestAccept_ParkedEntriesAreDroppedWithTheirBallot(t *testing.T) {
 	s := newSolo(t, Restored{})
 	s.hear(1, &Accept{B: b1, First: 1, From: 2, Values: []Value{val("2 in b1")}})
 	s.hear(2, &Accept{B: b2, First: 1, From: 1, Values: []Value{val("1 in b2")}})

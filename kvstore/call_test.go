@@ -91,7 +91,7 @@ func TestCall_AMissingFunctionStopsTheStore(t *testing.T) {
 	require.Equal(t, core.Instance(1), s.Applied())
 }
 
-func TestCall_CantChangeWhatItReads(t *testing.T) {
+func TestCall_CannotModifyTheValuesThatItReads(t *testing.T) {
 	s := New(Options{Functions: command.Functions{"scribbles": func(tx command.Tx, arg command.Option) (command.Option, error) {
 		clear(arg.Bytes)
 		clear(tx.Get("a").Bytes)

@@ -251,7 +251,7 @@ func TestDiskFull_TriesAgain(t *testing.T) {
 }
 
 // After a sync fails during a checkpoint, the file is not modified again.
-func TestFailedSync_EndsTheFile(t *testing.T) {
+func TestFailedSync_MakesTheFileUnusable(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{CheckpointEntries: 10, CheckpointBytes: 1 << 30})
 	applySets(s, numbered("a", 20)...)
@@ -301,9 +301,9 @@ func TestViews_KeepTheirPages(t *testing.T) {
 	require.Zero(t, s.owner.file.views.Load())
 }
 
-// TestView_BesideCheckpoints reads views on several goroutines, and applies on another, while the
+// TestView_IsReadableBesideCheckpoints reads views on several goroutines, and applies on another, while the
 // owner finishes checkpoints. It relies on the race detector.
-func TestView_BesideCheckpoints(t *testing.T) {
+func TestView_IsReadableBesideCheckpoints(t *testing.T) {
 	s := onDisk(osDisk(t), Options{CheckpointEntries: 50, CheckpointBytes: 1 << 30})
 	for round := range 40 {
 		v := view(s)
@@ -331,7 +331,7 @@ func TestView_BesideCheckpoints(t *testing.T) {
 }
 
 // The test applies several waivers, one of which is malformed.
-func TestSetting_IsWhatTheWaiversComeTo(t *testing.T) {
+func TestSetting_IsTheResultOfAllWaivers(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{})
 	require.Nil(t, s.LogState().Setting)
@@ -347,7 +347,7 @@ func TestSetting_IsWhatTheWaiversComeTo(t *testing.T) {
 }
 
 // The test overwrites the same keys repeatedly. The file stays small unless a view is retained.
-func TestCheckpoints_UsePagesAgain(t *testing.T) {
+func TestCheckpoints_ReusePages(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 500, CheckpointBytes: 1 << 30})
 	size := func(rounds int) int64 {
 		for range rounds {

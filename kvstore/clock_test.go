@@ -44,7 +44,7 @@ func TestClock_ABackupFileHasNone(t *testing.T) {
 	require.Zero(t, backup.owner.file.tree.Meta().State[1]&^(metaFreezePoint|metaSetting), "a backup has no other flags")
 }
 
-func TestClock_ARebirthLowersATimeInTheFuture(t *testing.T) {
+func TestClock_RebindLowersATimeInTheFuture(t *testing.T) {
 	logTime := checkpointClock.Time.Add(time.Minute)
 	for _, c := range []struct{ now, want core.WallTime }{{logTime - 1, logTime - 1}, {logTime + 1, logTime}, {0, logTime}} {
 		d := simdisk.NewMem(0)

@@ -149,7 +149,7 @@ func TestCost_OfPrefixesThatAreDeletedAgainAndAgain(t *testing.T) {
 
 // A large value in the result of an update is not read until its client is served. The value stays
 // unchanged until then, and unpins its pages when it is released.
-func TestPending_KeepsTheValueBefore(t *testing.T) {
+func TestPending_KeepsThePreviousValue(t *testing.T) {
 	s := withLarge(t)
 	replace := func(wanted string) any {
 		return apply(s, [][]byte{command.Encode(command.Replace{Key: "big", Wanted: command.Some([]byte(wanted))})})[0]

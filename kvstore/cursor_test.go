@@ -13,7 +13,7 @@ import (
 
 // A cursor skips a cleared prefix in one step, in both directions and in every lower layer. The
 // test covers the tree and the immutable memtable, with and without a key after the prefix.
-func TestCursor_LeavesClearedPrefixesInAllThatLiesBelow(t *testing.T) {
+func TestCursor_SkipsAClearedPrefixInEveryLowerLayer(t *testing.T) {
 	for _, prefix := range []string{"p", "\xff"} {
 		s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1000, CheckpointBytes: 1 << 20})
 		do := func(updates ...command.Update) {

@@ -13,7 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
-func TestAdmit_ValidatesEtcdRequests(t *testing.T) {
+func TestValidate_ChecksEtcdRequests(t *testing.T) {
 	s := New(Options{})
 	for name, request := range map[string]mvcc.Request{
 		"long lease":             mvcc.Grant{TTL: math.MaxInt64},

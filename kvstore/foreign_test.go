@@ -54,7 +54,7 @@ func TestManifest_MalformedMetaIsRefused(t *testing.T) {
 }
 
 // On a full disk, only updates that store nothing are admitted, so they must be identified exactly.
-func TestGrows_IsWhatMayStoreSomething(t *testing.T) {
+func TestGrows_IsTrueForUpdatesThatMayStoreData(t *testing.T) {
 	none := command.Option{}
 	for _, c := range []struct {
 		u    command.Update
@@ -83,7 +83,7 @@ func applyLarge(s *Store, n int) {
 	}
 }
 
-func TestProgress_NamesWhatRuns(t *testing.T) {
+func TestProgress_NamesTheRunningJob(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{CheckpointEntries: 4, CheckpointBytes: 1 << 30})
 	what, _, _ := s.Progress()

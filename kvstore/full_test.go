@@ -104,7 +104,7 @@ func deletesFreeADisk(t *testing.T, d *simdisk.Mem, keys int, remove func(key st
 
 // The space of deleted keys is returned to a disk that needs it, even if it is less than a quarter
 // of the file.
-func TestFull_AFifthIsGivenBack(t *testing.T) {
+func TestFull_FreeSpaceBelowTheVacuumThresholdIsReturned(t *testing.T) {
 	divisor := 1
 	prefixes := []string{"low/000000", "low/000001"} // 10,000 keys each
 	if testing.Short() {

@@ -97,7 +97,7 @@ func TestLease_LastsWhileKeptAliveAndEndsWithItsKeys(t *testing.T) {
 	require.Equal(t, mvcc.MaxTTL*time.Second, c.consult(lessor.Query{ID: 2, KeepAlive: true}).Remaining)
 }
 
-func TestLease_IsWholeAgainAtANewMasterOnlyIfItWasRenewed(t *testing.T) {
+func TestLease_GetsItsFullTTLAtANewMasterOnlyIfItWasRenewed(t *testing.T) {
 	c := newMVCCCluster(t, lessor.Retention{})
 	c.revise(mvcc.Grant{ID: 1, TTL: 10})
 	c.consult(lessor.Query{ID: 1, KeepAlive: true})
@@ -291,7 +291,7 @@ func TestLease_ManyEndInBoundedStepsAndOtherUpdatesPass(t *testing.T) {
 	require.GreaterOrEqual(t, c.counters().Revision-before, int64(leases*keysEach/1000), "1000 keys in one revision at most")
 }
 
-func TestCompaction_ByAgeGoesOnAtANewMaster(t *testing.T) {
+func TestCompaction_ByAgeContinuesAtANewMaster(t *testing.T) {
 	c := newMVCCCluster(t, lessor.Retention{Age: 40 * time.Second})
 	began := c.now
 	c.revise(mvcc.Put{Key: "k"})

@@ -176,7 +176,7 @@ func TestDeletePrefix_IsOneTombstone(t *testing.T) {
 }
 
 // The test reads past a cleared prefix of many keys in both directions, which must touch few pages.
-func TestCursor_SkipsWhatIsCleared(t *testing.T) {
+func TestCursor_SkipsClearedPrefixes(t *testing.T) {
 	cache := tree.NewCache(16 << 20)
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30, Cache: cache})
 	keys := append(numbered("a", 2), "c")
@@ -203,8 +203,8 @@ func TestCursor_SkipsWhatIsCleared(t *testing.T) {
 	}
 }
 
-// TestDropPrefix_BothWays removes few and many keys.
-func TestDropPrefix_BothWays(t *testing.T) {
+// TestDropPrefix_RemovesFewAndManyKeys removes few and many keys.
+func TestDropPrefix_RemovesFewAndManyKeys(t *testing.T) {
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		l := newMemtable()

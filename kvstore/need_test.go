@@ -13,7 +13,7 @@ import (
 )
 
 // An entry that is slightly too large for a leaf takes a whole page.
-func TestNeed_BoundsWhatACheckpointAdds(t *testing.T) {
+func TestNeed_BoundsTheGrowthOfACheckpoint(t *testing.T) {
 	keys := 1000
 	if testing.Short() {
 		keys = 250

@@ -132,7 +132,7 @@ func readByMany(t *testing.T, s *Store) {
 }
 
 // The test takes two views. The second one causes no copies, neither at once nor later.
-func TestView_SharesWhatDidNotChange(t *testing.T) {
+func TestView_SharesUnchangedData(t *testing.T) {
 	s := New(Options{})
 	apply(s, encodeSets([]string{"a"}))
 	one := view(s)
@@ -195,7 +195,7 @@ func TestView_ValuesReserveMemory(t *testing.T) {
 
 // The test runs a command on two contents that differ only in keys outside its footprint. The
 // command must neither observe nor modify those keys.
-func TestFootprint_NamesEnough(t *testing.T) {
+func TestFootprint_CoversEveryKeyThatACommandAccesses(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var print model.Footprint
 		u, q := command.Update(nil), command.Query(nil)

@@ -64,9 +64,11 @@ func replay(t *rapid.T, s *Store, updates []command.Update, batch int, views boo
 }
 
 // Failures of every kind must not affect the updates around them.
-func TestApply_FailuresStayAlone(t *testing.T) { eachKind(t, testApply_FailuresStayAlone) }
+func TestApply_AFailureDoesNotAffectOtherUpdates(t *testing.T) {
+	eachKind(t, testApply_AFailureDoesNotAffectOtherUpdates)
+}
 
-func testApply_FailuresStayAlone(t *testing.T, create func(Options) *Store) {
+func testApply_AFailureDoesNotAffectOtherUpdates(t *testing.T, create func(Options) *Store) {
 	s := create(functions())
 	bad := []command.Update{
 		del("absent"),

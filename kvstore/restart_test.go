@@ -190,7 +190,7 @@ func (d *disturbed) step() bool {
 // including during a restart. The node replays the log from its checkpoint. After each instance, it
 // must have the same chain, results, counters, setting, contents and digests as a node that never
 // failed.
-func TestRestart_GoesOnAsIfNothingHappened(t *testing.T) {
+func TestRestart_ContinuesWithTheSameState(t *testing.T) {
 	restarts := 0
 	seeds := uint64(40)
 	if testing.Short() {
@@ -264,8 +264,8 @@ func TestBind_RefusesTheStoreOfAnotherLog(t *testing.T) {
 	require.NoError(t, s.Bind(ownIncarnation))
 }
 
-// TestReset_KeepsTheEvidence discards a state.
-func TestReset_KeepsTheEvidence(t *testing.T) {
+// TestReset_KeepsTheOldFile discards a state.
+func TestReset_KeepsTheOldFile(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := onDisk(d, Options{})
 	for range 10 {

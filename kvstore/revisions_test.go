@@ -181,7 +181,7 @@ func TestFeature_IsOffUntilEnabledAndKeepsTheKeySpacesApart(t *testing.T) {
 	})
 }
 
-func TestAdmit_RejectsMasterOnlyUpdatesFromClients(t *testing.T) {
+func TestValidate_RejectsMasterOnlyUpdatesFromClients(t *testing.T) {
 	s := New(Options{})
 	for _, u := range []command.Update{
 		envelope(mvcc.Expire{}), envelope(mvcc.Renewed{}), envelope(mvcc.Tick{}), envelope(mvcc.Purge{}), envelope(mvcc.Trim{}), envelope(mvcc.Grant{Clock: 1}),
@@ -268,7 +268,7 @@ func putMany(s *Store, round, size int) {
 	applyValue(s, updatesValue(puts...))
 }
 
-func TestNeed_BoundsWhatTheSecondMapAdds(t *testing.T) {
+func TestNeed_BoundsTheGrowthOfTheSecondMap(t *testing.T) {
 	d := simdisk.NewMem(0)
 	s := rarelyFrozen(d)
 	for round := range 3 {

@@ -15,7 +15,7 @@ import (
 
 // This test checks the invariant V12. The hashes are those of release 0.2.0. If one of them changes, that
 // release may be unable to read the files of a cluster that has enabled no feature.
-func TestFeatureOff_WritesTheBytesOfBefore(t *testing.T) {
+func TestFeatureOff_WritesThePreviousFormat(t *testing.T) {
 	require.Equal(t, []string{
 		"log 63f384e6f0eb2c16214dce8c51092d82f9ea0a617f570d5e4b9bf396a90b73a7",
 		"store 09288495da87880420280e7d386808b8ff2a974f3d3f9640686c757a7b28af7b",

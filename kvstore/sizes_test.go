@@ -15,7 +15,7 @@ import (
 
 // A key that exactly fills the part of a key that a page stores must be distinguished from a longer
 // key with that prefix.
-func TestStore_KeyThatIsTheBeginningOfALongOne(t *testing.T) {
+func TestStore_KeyThatIsAPrefixOfALongKey(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{})
 	short := strings.Repeat("k", 512)
 	long := short + "long"

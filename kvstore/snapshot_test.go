@@ -47,7 +47,7 @@ func transfer(t *testing.T, from core.Export, to core.Import, chunkBytes int) {
 
 // The test installs a snapshot on a lagging node with different contents, and applies the rest of
 // the log there.
-func TestSnapshot_GoesOnLikeItsSource(t *testing.T) {
+func TestSnapshot_AnImportedStoreBehavesLikeItsSource(t *testing.T) {
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 4))
@@ -123,8 +123,8 @@ func adopt(t *testing.T, from, to *Store) {
 	require.NoError(t, to.Adopt(in))
 }
 
-// TestImport_RefusesWhatIsWrong corrupts bytes and omits chunks.
-func TestImport_RefusesWhatIsWrong(t *testing.T) {
+// TestImport_RefusesInvalidSnapshots corrupts bytes and omits chunks.
+func TestImport_RefusesInvalidSnapshots(t *testing.T) {
 	from, _ := source(t, rand.New(rand.NewPCG(2, 4)))
 	export := from.Export()
 	manifest := export.Manifest()
@@ -168,8 +168,8 @@ func TestImport_RefusesWhatIsWrong(t *testing.T) {
 	require.Zero(t, again.Applied())
 }
 
-// TestExport_OfNothing transfers an empty checkpoint.
-func TestExport_OfNothing(t *testing.T) {
+// TestExport_OfAnEmptyStore transfers an empty checkpoint.
+func TestExport_OfAnEmptyStore(t *testing.T) {
 	from, to := onDisk(simdisk.NewMem(0), Options{}), onDisk(simdisk.NewMem(0), Options{})
 	require.Nil(t, New(Options{}).Export())
 	export := from.Export()
@@ -185,8 +185,8 @@ func TestExport_OfNothing(t *testing.T) {
 	require.Zero(t, keyCount(view(to)))
 }
 
-// TestExport_ChunksHaveAboutTheSize uses small and large values.
-func TestExport_ChunksHaveAboutTheSize(t *testing.T) {
+// TestExport_ChunksHaveAboutTheRequestedSize uses small and large values.
+func TestExport_ChunksHaveAboutTheRequestedSize(t *testing.T) {
 	s := onDisk(simdisk.NewMem(0), Options{CheckpointEntries: 1 << 30, CheckpointBytes: 1 << 30})
 	applySets(s, numbered("small", 300)...)
 	applyValue(s, core.EncodeBatch(encodeSets([]string{string(make([]byte, 5000)), "z"})))

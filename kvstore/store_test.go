@@ -187,9 +187,11 @@ func TestSequence_WhatStepsSee(t *testing.T) {
 	}
 }
 
-func TestApply_IsTotal(t *testing.T) { eachKind(t, testApply_IsTotal) }
+func TestApply_ReturnsAResultForAnyBytes(t *testing.T) {
+	eachKind(t, testApply_ReturnsAResultForAnyBytes)
+}
 
-func testApply_IsTotal(t *testing.T, create func(Options) *Store) {
+func testApply_ReturnsAResultForAnyBytes(t *testing.T, create func(Options) *Store) {
 	s := create(Options{})
 	good := command.Encode(set("a", "1"))
 	results := apply(s, [][]byte{nil, {1}, {99}, []byte("rubbish"), good[:len(good)-1], good})
@@ -223,7 +225,7 @@ func testApply_KeepsNoBatch(t *testing.T, create func(Options) *Store) {
 	}
 }
 
-func TestAdmit(t *testing.T) {
+func TestValidate(t *testing.T) {
 	opts := Options{Limits: command.Limits{ValueBytes: 10, UpdateBytes: 100}}
 	opts.RegisterFunction("known", func(command.Tx, command.Option) (command.Option, error) {
 		return command.None, nil

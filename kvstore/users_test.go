@@ -172,7 +172,7 @@ func TestUsers_AgreeWithModel(t *testing.T) {
 	})
 }
 
-func TestGrows_SeesThroughTheCaller(t *testing.T) {
+func TestGrows_UnwrapsUpdateAs(t *testing.T) {
 	require.True(t, grows(command.UpdateAs{Update: set("k", "v")}))
 	require.False(t, grows(command.UpdateAs{Update: command.SetToken{Hash: tokenHash}}))
 }

@@ -43,7 +43,7 @@ func (w *watched) next(t *testing.T, maxBytes int) (batches []watch.Batch, more 
 	return batches, more
 }
 
-func TestHistory_HasEffectsInTheirOrder(t *testing.T) {
+func TestChangeFeed_ListsEffectsInOrder(t *testing.T) {
 	one, two := []byte("1"), []byte("2")
 	steps := func(all ...command.Update) command.Update { return command.Sequence{Updates: all} }
 	w := watchStore(New(Options{Functions: command.Functions{"write": func(tx command.Tx, _ command.Option) (command.Option, error) {
@@ -80,7 +80,7 @@ func TestHistory_HasEffectsInTheirOrder(t *testing.T) {
 
 // The test uses messages of a few bytes, a short change feed and checkpoints, while updates
 // continue.
-func TestHistory_AWatchersCopyIsExact(t *testing.T) {
+func TestChangeFeed_AWatchersCopyIsExact(t *testing.T) {
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		prefix, maxBytes := []string{"", "a", "bx"}[seed%3], 1<<rng.IntN(9)

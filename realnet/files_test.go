@@ -53,7 +53,7 @@ func TestStop_LeavesNothingToReplay(t *testing.T) {
 }
 
 // An interrupted shutdown is equivalent to a kill.
-func TestStop_EndsWhenItMust(t *testing.T) {
+func TestStop_ReturnsWhenItsContextIsCancelled(t *testing.T) {
 	t.Parallel()
 	tr := newTrio(t, 1, nil)
 	tr.write(0, 10)
@@ -91,7 +91,7 @@ func TestCollapse_RemovesFilesOfTheLog(t *testing.T) {
 	tr.converged(100)
 }
 
-func TestBackup_IsAStoreOfItsOwn(t *testing.T) {
+func TestBackup_IsACompleteStoreFile(t *testing.T) {
 	t.Parallel()
 	tr := newTrio(t, 3, nil)
 	tr.write(0, 200)

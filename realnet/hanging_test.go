@@ -21,7 +21,7 @@ import (
 
 // A job of any kind counts while it is running. The log reports once that it hangs, and once that
 // it has finished.
-func TestHanging_AJobCountsWithItsAge(t *testing.T) {
+func TestHanging_ARunningJobIsReportedWithItsAge(t *testing.T) {
 	var text bytes.Buffer
 	logger := &hangLogger{log: slog.New(slog.NewTextHandler(&text, nil)), node: "n0"}
 	watches := new([replica.JobKinds]metrics.Stopwatch)
@@ -54,7 +54,7 @@ func TestHanging_AJobCountsWithItsAge(t *testing.T) {
 }
 
 // A job that hangs for the second time has its own line.
-func TestHanging_TheNextJobIsAnotherOne(t *testing.T) {
+func TestHanging_ASecondHangIsLoggedSeparately(t *testing.T) {
 	var text bytes.Buffer
 	logger := &hangLogger{log: slog.New(slog.NewTextHandler(&text, nil))}
 	logger.observe([]admin.HangPage{{Job: "sync", Seconds: 9}})

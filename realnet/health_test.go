@@ -36,7 +36,7 @@ func (tr *trio) awaitGet(s *Server, path string, wantCode int, wantBody string) 
 }
 
 // A node without a master is alive, and ready for local reads only.
-func TestHealth_TellsWhatANodeCanDo(t *testing.T) {
+func TestHealth_ReportsLivenessAndReadiness(t *testing.T) {
 	t.Parallel()
 	tr := newTrio(t, 3, withAdmin(t))
 	s := tr.servers[0]
@@ -134,7 +134,7 @@ func TestHealth_ALearnerIsReadyWithoutAMaster(t *testing.T) {
 	require.Empty(t, st.Waiting, "it is what it was meant to be")
 }
 
-func TestMetrics_CountWhatHappened(t *testing.T) {
+func TestMetrics_CountRequests(t *testing.T) {
 	t.Parallel()
 	tr := newTrio(t, 1, withAdmin(t))
 	tr.master()
@@ -185,7 +185,7 @@ func TestReadOnly_RefusesUpdatesAndServesEveryRead(t *testing.T) {
 }
 
 // Existing alerts depend on these metrics for file descriptors, memory, full disks and slow links.
-func TestMetrics_HaveWhatEveryExporterHas(t *testing.T) {
+func TestMetrics_IncludeTheStandardProcessMetrics(t *testing.T) {
 	t.Parallel()
 	tr := newTrio(t, 2, withAdmin(t))
 	tr.write(0, 1)

@@ -10,7 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 )
 
-func TestJobMeter_TellsRateAndRest(t *testing.T) {
+func TestJobMeter_ReportsRateAndRemainingTime(t *testing.T) {
 	var m jobMeter
 	at := time.Unix(100, 0)
 	require.Equal(t, []admin.JobPage{{Job: "checkpoint", Done: 100, Total: 1000, Percent: 10}}, m.read(at, []jobProgress{{"checkpoint", 100, 1000}}),
@@ -26,7 +26,7 @@ func TestJobMeter_TellsRateAndRest(t *testing.T) {
 	require.Equal(t, []admin.JobPage{{Job: "serve", Done: 5}}, endless)
 }
 
-func TestJobsOf_NamesWhatGoesOn(t *testing.T) {
+func TestJobsOf_NamesTheRunningJobs(t *testing.T) {
 	st := replica.Status{Applied: 50, ReplayFrom: 40, ReplayThrough: 90, Commit: 90}
 	require.Equal(t, []jobProgress{{"replay", 10, 50}}, jobsOf(&st))
 	st = replica.Status{Applied: 100, Commit: 100 + catchUpLag}

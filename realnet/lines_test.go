@@ -22,7 +22,7 @@ func (s stopped) Handle(_ context.Context, r slog.Record) error {
 
 func (s stopped) WithAttrs([]slog.Attr) slog.Handler { return s }
 
-func TestServer_GoesOnWhileItsLogIsStuck(t *testing.T) {
+func TestServer_KeepsServingWhileItsLoggerIsBlocked(t *testing.T) {
 	t.Parallel()
 	log := stopped{slog.NewTextHandler(io.Discard, nil), make(chan struct{})}
 	tr := newTrio(t, 3, func(_ int, c *Config) { c.Log = slog.New(log) })

@@ -63,7 +63,7 @@ func oldClient(t *testing.T, address string, paths certs.Paths, suite uint16) er
 	return err
 }
 
-func TestTLS_OldClientsConnectOnlyWhereTheFileSaysSo(t *testing.T) {
+func TestTLS_OldClientsConnectOnlyIfConfigured(t *testing.T) {
 	t.Parallel()
 	paths := oldCertificates(t)
 	for name, version := range map[string]uint16{"tls_version = 1.0": tls.VersionTLS10, "no tls_version": 0} {

@@ -125,7 +125,7 @@ func TestPeers_ANodeIsRefusedUntilItIsAddedAndForgottenWhenItIsRemoved(t *testin
 	require.NotContains(t, tr.logs.String(), `msg="lost the connection to a peer" peer=n0`)
 }
 
-func TestPeers_ANodeThatWasRemovedWhileItWasDownHearsOfIt(t *testing.T) {
+func TestPeers_ANodeThatWasRemovedWhileItWasDownIsNotified(t *testing.T) {
 	t.Parallel()
 	tr := bootstrappedTrio(t, 2, nil)
 	added := tr.machine("a", nil, 0)

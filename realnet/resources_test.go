@@ -64,7 +64,7 @@ func TestMemory_LowersOnlyTheDefaultConnectionLimit(t *testing.T) {
 }
 
 // Limit: Available memory
-func TestMemory_TooLittleIsSaidAtTheStart(t *testing.T) {
+func TestMemory_ALowLimitIsReportedAtStartup(t *testing.T) {
 	cfg := Config{Log: slog.New(slog.DiscardHandler)}
 	_, err := cfg.fitMemory(minMemory-1, "/sys/fs/cgroup/memory.max")
 	require.EqualError(t, err, "realnet: a node needs 192 MiB of memory, but /sys/fs/cgroup/memory.max leaves it only 191 MiB: raise the limit to at least 220 MiB")

@@ -266,7 +266,7 @@ func (f brokenFile) Sync() error {
 	return f.File.Sync()
 }
 
-func TestServer_AFailedSyncStopsItForGood(t *testing.T) {
+func TestServer_AFailedSyncStopsItPermanently(t *testing.T) {
 	t.Parallel()
 	broken := make([]*atomic.Bool, 3)
 	tr := newTrio(t, 3, func(i int, c *Config) {
@@ -291,7 +291,7 @@ func TestServer_AFailedSyncStopsItForGood(t *testing.T) {
 	require.NotEqual(t, m, tr.master(), "the others go on")
 }
 
-func TestStart_RefusesWhatCannotWork(t *testing.T) {
+func TestStart_RefusesAnInvalidConfig(t *testing.T) {
 	good := func() Config {
 		return Config{ClusterID: "c", Name: "n0", Home: t.TempDir(), StoreCache: 8 << 20,
 			Nodes: []peer.Node{{Name: "n0", IPs: []string{"127.0.0.1"}}}}

@@ -22,7 +22,7 @@ func newSplit(t *testing.T) (s *splitDisk, log, archive *osdisk.Disk) {
 	return &splitDisk{log, archive}, log, archive
 }
 
-func TestSplit_IsADisk(t *testing.T) {
+func TestSplit_ConformsToTheDiskInterface(t *testing.T) {
 	disktest.Run(t, func(t *testing.T) disk.Disk { s, _, _ := newSplit(t); return s })
 }
 

@@ -98,7 +98,7 @@ func TestTLS_OnlyItsOwnCertificateAuthenticatesANode(t *testing.T) {
 	l.logged("the previous ones stay in use") // that has replaced n1's files
 }
 
-func TestTLS_TheEndOfACertificateIsToldAndANewOneTaken(t *testing.T) {
+func TestTLS_CertificateExpiryIsReportedAndANewCertificateIsLoaded(t *testing.T) {
 	t.Parallel()
 	l := newSecuredCluster(t, 1, nil)
 	daysLeft := func() int { return l.servers[0].Protection().Certificate.DaysLeft }

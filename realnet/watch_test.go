@@ -62,7 +62,7 @@ func (f *follower) next() string {
 }
 
 // Limit: Length of a watched prefix
-func TestWatch_TellsContentThenEffects(t *testing.T) {
+func TestWatch_SendsTheContentAndThenTheChanges(t *testing.T) {
 	t.Parallel()
 	tr, ctx := newTrio(t, 1, nil), testContext(t)
 	c := tr.client
@@ -97,7 +97,7 @@ func TestWatch_SendsAResumeTokenThoughNothingChanges(t *testing.T) {
 	}
 }
 
-func TestWatch_GoesOnElsewhereAndEndsWithoutAMaster(t *testing.T) {
+func TestWatch_ResumesOnAnotherNodeAndEndsWithoutAMaster(t *testing.T) {
 	t.Parallel()
 	tr, ctx := newTrio(t, 3, withBriefLease), testContext(t) // a watcher's timer runs in real time
 	f := follow(t, tr.client, "key", client.ResumeToken{})
@@ -139,7 +139,7 @@ func TestWatch_NeedsTheRoleReadForAsLongAsItLasts(t *testing.T) {
 	require.Contains(t, f.next(), "denied: alice lacks the role read")
 }
 
-func TestWatch_OneThatDoesNotReadIsEndedAndHoldsUpNobody(t *testing.T) {
+func TestWatch_ASlowConsumerIsDisconnectedAndBlocksNobody(t *testing.T) {
 	t.Parallel()
 	tr := newTrio(t, 1, func(_ int, c *Config) {
 		c.Limits.ClientStallMS = int(time.Second.Milliseconds())
@@ -165,7 +165,7 @@ func TestWatch_OneThatDoesNotReadIsEndedAndHoldsUpNobody(t *testing.T) {
 	}
 }
 
-func TestWatch_TheStatusSaysHowFarTheSlowestIsBehind(t *testing.T) {
+func TestWatch_TheStatusReportsTheLagOfTheSlowestWatcher(t *testing.T) {
 	t.Parallel()
 	tr, ctx := newTrio(t, 1, nil), testContext(t)
 	require.Equal(t, "reset", follow(t, tr.client, "", client.ResumeToken{}).next())

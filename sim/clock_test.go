@@ -26,7 +26,7 @@ func TestClockErrsByItsRateAndNoMore(t *testing.T) {
 
 // The method when returns the first true time at which the clock has reached an instant. A timer
 // that fires then is never early, but it would be one nanosecond before.
-func TestWhenInvertsAt(t *testing.T) {
+func TestClockWhenIsTheInverseOfAt(t *testing.T) {
 	s := choice.NamedStream(1, "test")
 	for range 5000 {
 		c := cluster.Clock{Base: core.Time(s.Below(1 << 40)), Since: int64(s.Below(1 << 40)), Ppm: int64(s.Below(40_001) - 20_000)}

@@ -77,7 +77,7 @@ func TestAConstrainedElectionHasTwoParts(t *testing.T) {
 }
 
 // Each phase of flapping lasts longer than a grant, and flapping ends with the other faults.
-func TestFlappingComesAgainUntilFaultsEnd(t *testing.T) {
+func TestFlappingRepeatsUntilFaultsEnd(t *testing.T) {
 	w := newWires(choice.Schedule(nil), nil)
 	lease := int64(w.Opts.Lease)
 	w.Inject(config.FaultFlap, w.Nodes[0], 3*lease)

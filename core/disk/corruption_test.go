@@ -21,7 +21,7 @@ func threeDurable(t *testing.T, path string) (*simdisk.Mem, disk.File) {
 	return m, f
 }
 
-func TestDamageChangesDurableBytesAndWhatReadsSee(t *testing.T) {
+func TestDamageChangesDurableAndVisibleBytes(t *testing.T) {
 	m, f := threeDurable(t, "f")
 	write(t, f, 0, "new")
 	zero := func(b []byte) { clear(b) }
@@ -60,7 +60,7 @@ func TestAnUnreadableSectorIsRepairedByAFullWrite(t *testing.T) {
 	require.NoError(t, read(f, 0, 3*disk.SectorSize))
 }
 
-func TestAFileMayBeCutShortOrGone(t *testing.T) {
+func TestAFileMayBeTruncatedOrRemoved(t *testing.T) {
 	m, f := threeDurable(t, "f")
 	write(t, f, 0, "x")
 	require.ErrorIs(t, m.CutShort("f", 1), simdisk.ErrBusy)
@@ -84,7 +84,7 @@ func TestAFileMayBeCutShortOrGone(t *testing.T) {
 
 // Durable files are those that survive a power loss. A name is durable only after a sync of its
 // directory, and a size only after a sync of its file.
-func TestDurableFilesAreWhatAPowerLossLeaves(t *testing.T) {
+func TestDurableFilesMatchTheStateAfterAPowerLoss(t *testing.T) {
 	m, f := threeDurable(t, "f")
 	write(t, f, 3*disk.SectorSize, "more")
 	g := create(t, m, "g", false)
@@ -97,7 +97,7 @@ func TestDurableFilesAreWhatAPowerLossLeaves(t *testing.T) {
 
 // The sync falsely reports success. One write is stored correctly, one is lost, and one overwrites
 // another file.
-func TestASyncThatLies(t *testing.T) {
+func TestASyncMayFalselyReportSuccess(t *testing.T) {
 	m, f := threeDurable(t, "f")
 	g := create(t, m, "g", true)
 	write(t, g, 0, strings.Repeat("g", 2*disk.SectorSize))
@@ -154,7 +154,7 @@ func TestOutcomesAreAllLegalImages(t *testing.T) {
 }
 
 // A disk tracks which durable bytes differ from the written bytes, until they are written again.
-func TestIntactIsWhatWasWrittenLast(t *testing.T) {
+func TestIntactComparesDurableBytesWithTheLastWrite(t *testing.T) {
 	const sector = disk.SectorSize
 	m, f := threeDurable(t, "f")
 	require.True(t, m.Intact("f", 0, 3*sector))

@@ -135,7 +135,7 @@ func TestTornSector(t *testing.T) {
 	}
 }
 
-func TestNothingLandsAfterATornWriteOfItsSector(t *testing.T) {
+func TestNoLaterWriteToATornSectorSurvives(t *testing.T) {
 	m := simdisk.NewMem(0)
 	f := create(t, m, "a", true)
 	write(t, f, 0, "....")
@@ -182,7 +182,7 @@ func TestNamesKeepTheirOrder(t *testing.T) {
 	require.Empty(t, m.Pending(), "what no name leads to is forgotten")
 }
 
-func TestWritesAfterALostShrinkingDontLand(t *testing.T) {
+func TestWritesAfterALostTruncationAreLost(t *testing.T) {
 	m := simdisk.NewMem(0)
 	f := create(t, m, "a", true)
 	write(t, f, 0, "abc")
@@ -192,7 +192,7 @@ func TestWritesAfterALostShrinkingDontLand(t *testing.T) {
 	require.Equal(t, []string{"a", "a\x00", "aX", "abc"}, images(t, m, "a", false))
 }
 
-func TestProcessCrashKeepsWhatIsVisible(t *testing.T) {
+func TestProcessCrashKeepsUnsyncedWrites(t *testing.T) {
 	m := simdisk.NewMem(0)
 	f := create(t, m, "a", false)
 	write(t, f, 0, "x")

@@ -100,7 +100,7 @@ func TestSyncErrorPending_UntilTheErrorIsReported(t *testing.T) {
 	require.False(t, m.SyncErrorPending())
 }
 
-func TestEvictionShowsWhatIsDurable(t *testing.T) {
+func TestEvictionRevealsTheDurableBytes(t *testing.T) {
 	m, f := old(t)
 	m.FailSyncAs(1, simdisk.SyncKeeps, func(op simdisk.Op) bool { return op.Off > 0 })
 	require.ErrorIs(t, f.Sync(), simdisk.ErrSync)
@@ -129,7 +129,7 @@ func TestEvictionBeyondTheDurableEndShowsZeros(t *testing.T) {
 
 // A failed writeback is reported only to handles that were open at the time. A process that starts
 // after a crash therefore cannot learn of it.
-func TestFailedWritebackIsToldToOpenHandlesOnly(t *testing.T) {
+func TestFailedWritebackIsReportedToOpenHandlesOnly(t *testing.T) {
 	m, f := old(t)
 	g, err := m.Open("a")
 	require.NoError(t, err)
@@ -153,7 +153,7 @@ func TestFailedWritebackIsToldToOpenHandlesOnly(t *testing.T) {
 	require.Equal(t, "+.+", afterLoss(t, m), "and yet not durable")
 }
 
-func TestClonesKeepWhatIsStale(t *testing.T) {
+func TestClonesKeepStaleData(t *testing.T) {
 	m, f := old(t)
 	m.FailSyncAs(1, simdisk.SyncLate, middle)
 	require.NoError(t, f.Sync())

@@ -50,7 +50,7 @@ func TestFrame_GoldenBytes(t *testing.T) {
 
 // No master can be elected if a promise is too large to send. The largest promise holds the largest
 // value and all values that an acceptor accepts after it.
-func TestFrame_TakesTheLongestPromise(t *testing.T) {
+func TestFrame_FitsTheLargestPromise(t *testing.T) {
 	entries := []core.Entry{{Value: make(core.Value, core.MaxValueBytes)}, {Value: make(core.Value, core.MaxFlightBytes*3/2)}}
 	entries = append(entries, make([]core.Entry, 4*core.DefaultAlpha)...)
 	b := AppendEnvelope(Begin(nil, 1), &core.Envelope{Msg: &core.Promise{Entries: entries}})
@@ -59,7 +59,7 @@ func TestFrame_TakesTheLongestPromise(t *testing.T) {
 
 // A node cannot catch up if a chunk is too large to send. The largest chunk holds one entry of the
 // size of an update.
-func TestFrame_TakesTheLongestChunk(t *testing.T) {
+func TestFrame_FitsTheLargestChunk(t *testing.T) {
 	chunk := &core.SnapshotChunk{Manifest: make([]byte, 64<<10), Bytes: make([]byte, core.MaxSnapshotChunk)}
 	b := AppendEnvelope(Begin(nil, 1), &core.Envelope{Msg: chunk})
 	require.LessOrEqual(t, len(b)-HeaderSize, MaxBody)
@@ -93,7 +93,7 @@ func TestFrame_RoundTripInAnyReads(t *testing.T) {
 	}
 }
 
-func TestFrame_MemoryIsItsOwn(t *testing.T) {
+func TestFrame_IsNotOverwrittenByTheNextOne(t *testing.T) {
 	stream := append(frameOf(1, []byte("first")), frameOf(1, []byte("other"))...)
 	fr := NewReader(bytes.NewReader(stream), MaxBody)
 	first, err := fr.Next(1)
@@ -105,7 +105,7 @@ func TestFrame_MemoryIsItsOwn(t *testing.T) {
 	require.Equal(t, "first", string(messagesOf(t, first)[0]), "a later frame overwrote an earlier one")
 }
 
-func TestFrame_WrongBytesGiveTheirReason(t *testing.T) {
+func TestFrame_MalformedBytesAreRejectedWithAReason(t *testing.T) {
 	good := frameOf(1, []byte("message"))
 	edit := func(f func([]byte)) []byte {
 		b := bytes.Clone(good)
@@ -187,7 +187,7 @@ func FuzzFrame(f *testing.F) {
 }
 
 // The recipient of a frame is known before all of it has arrived, and unwanted frames are skipped.
-func TestReader_TellsTheAddresseeAndSkips(t *testing.T) {
+func TestReader_ReportsTheAddresseeAndSkipsTheFrame(t *testing.T) {
 	frameTo := func(to core.Incarnation, bytes int) []byte {
 		b := AppendEnvelope(Begin(nil, 1), &core.Envelope{ToInc: to, Msg: &core.Accept{Values: []core.Value{make(core.Value, bytes)}}})
 		End(b, 0)

@@ -52,7 +52,7 @@ func TestReplica_AStateFrozenByARunningApplyJobWaitsForTheLogSync(t *testing.T) 
 
 // The view of an apply job must not reach readers if the node has learned in the meantime that its
 // state cannot be trusted.
-func TestReplica_AViewThatWasTakenBeforeTheVerdictIsShownToNobody(t *testing.T) {
+func TestReplica_AViewTakenBeforeADivergenceIsNotPublished(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
 	f := (m + 1) % 3

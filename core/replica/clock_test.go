@@ -120,7 +120,7 @@ func TestClock_AClockThatIsWrongFromTheFirstStartIsOutvoted(t *testing.T) {
 	}
 }
 
-func TestClock_StampsAreTrueAfterAnOutage(t *testing.T) {
+func TestClock_StampsAreCorrectAfterAnOutage(t *testing.T) {
 	for _, c := range []struct {
 		size   int
 		errors []time.Duration
@@ -194,7 +194,7 @@ func TestClock_ALogThatIsAheadOfAllClocksRunsAtHalfSpeed(t *testing.T) {
 	b.requireStampError(0)
 }
 
-func TestClock_LateRepliesAreNoReadings(t *testing.T) {
+func TestClock_LateRepliesAreNotUsedAsReadings(t *testing.T) {
 	b := newClockBench(t, 0, 0, 0)
 	var late []core.Envelope
 	b.until("replies to a heartbeat", func() bool {

@@ -35,7 +35,7 @@ func TestReplica_AStopContinuesAfterAFailedHandOver(t *testing.T) {
 }
 
 // A snapshot that replaces a diverged store may be older than the state that readers have seen.
-func TestReplica_WhatReadersSeeNeverGoesBack(t *testing.T) {
+func TestReplica_ThePublishedViewNeverGoesBack(t *testing.T) {
 	b := newBench(t, 1)
 	r := b.nodes[b.elect()]
 	r.applier.applied = 7
@@ -63,7 +63,7 @@ func TestReplica_AResetContinuesAfterAnAbandonedInstall(t *testing.T) {
 
 // A master that cannot execute a chosen entry keeps running until another node leads. Its state
 // machine may have advanced further than the replica knows.
-func TestReplica_AStateThatFailedIsShownToNobody(t *testing.T) {
+func TestReplica_AFailedStateIsNotPublished(t *testing.T) {
 	b := newBench(t, 3)
 	r := b.nodes[b.elect()]
 	require.True(t, r.readable())

@@ -78,7 +78,7 @@ func (s *stores) id(k int) core.MemberID {
 }
 
 // There are no writes, so the compared digest belongs to a freeze point without changes.
-func TestKeep_ALostOrOlderLogIsReadmittedWithItsStore(t *testing.T) {
+func TestKeep_ANodeWithALostOrOlderLogRejoinsWithItsStore(t *testing.T) {
 	s := newStores(t, 1)
 	for k, log := range []*simdisk.Mem{simdisk.NewMem(0), s.disks[1].Clone()} {
 		s.checkpoint()

@@ -26,7 +26,7 @@ func (b *bench) responseTo(k int, tag any) error {
 }
 
 // A full queue immediately rejects the newest request as busy, and queues nothing beyond its limit.
-func TestReplica_FullQueuesSayBusy(t *testing.T) {
+func TestReplica_FullQueuesReportBusy(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
 	r := b.nodes[m]
@@ -154,7 +154,7 @@ func TestReplica_ASecondStopCompletesAtOnce(t *testing.T) {
 }
 
 // A stop that waits for its checkpoint completes when the state to be written is discarded.
-func TestReplica_AStopDoesntWaitForAStateThatIsGone(t *testing.T) {
+func TestReplica_AStopDoesNotWaitForTheCheckpointOfADiscardedState(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
 	k := (m + 1) % 3
@@ -270,7 +270,7 @@ func snapshotGone(r *Replica) core.Envelope {
 
 // A peer whose snapshot fails at a damaged page would otherwise be asked forever, although other
 // peers have an intact snapshot.
-func TestReplica_ASourceThatBreaksOffTwiceIsLeft(t *testing.T) {
+func TestReplica_ASnapshotSourceThatFailsTwiceIsAbandoned(t *testing.T) {
 	b := newBench(t, 3)
 	b.elect()
 	r := b.nodes[0]

@@ -37,7 +37,7 @@ func withOneLongLog(t *testing.T) (b *bench, master, keeper int) {
 	return b, master, keeper
 }
 
-func TestReadChosen_TakesFromAPeerWhatTheOwnLogLacks(t *testing.T) {
+func TestReadChosen_FetchesMissingEntriesFromAPeer(t *testing.T) {
 	b, master, keeper := withOneLongLog(t)
 	want, err := b.readRange(keeper, 1, 100)
 	require.NoError(t, err)
@@ -78,7 +78,7 @@ func TestReadChosen_FailsAtOnceIfEveryLogIsTooShort(t *testing.T) {
 	}
 }
 
-func TestHold_EveryNodeKeepsWhatIsNotArchived(t *testing.T) {
+func TestHold_EveryNodeKeepsUnarchivedEntries(t *testing.T) {
 	b := newBench(t, 3, small(10))
 	for _, r := range b.nodes {
 		r.hold.keepWholeLog()

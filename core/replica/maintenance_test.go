@@ -128,7 +128,7 @@ func TestReplica_APeerThatIsOfferedASnapshotPinsNoLog(t *testing.T) {
 	require.Zero(t, r.feeder.fed[peer])
 }
 
-func TestReplica_ASnapshotGoesOnFromAnotherSource(t *testing.T) {
+func TestReplica_ASnapshotResumesFromAnotherSource(t *testing.T) {
 	b := newBench(t, 3, small(10))
 	m := b.elect()
 	away := (m + 1) % 3
@@ -151,7 +151,7 @@ func TestReplica_ASnapshotGoesOnFromAnotherSource(t *testing.T) {
 }
 
 // A partly imported snapshot can be as large as a store.
-func TestReplica_HalfASnapshotGoesWhenTheLogIsFaster(t *testing.T) {
+func TestReplica_APartialSnapshotIsDiscardedWhenTheLogOvertakesIt(t *testing.T) {
 	b := newBench(t, 1)
 	b.elect()
 	in := &b.nodes[0].installer
@@ -162,7 +162,7 @@ func TestReplica_HalfASnapshotGoesWhenTheLogIsFaster(t *testing.T) {
 	require.Nil(t, in.incoming)
 }
 
-func TestReplica_CollapseByHandTellsItsSteps(t *testing.T) {
+func TestReplica_AManualCollapseReportsItsProgress(t *testing.T) {
 	b := newBench(t, 1, func(b *bench) {
 		b.configure = func(_ int, c *Config) { c.TLogMaxEntries, c.Retention.Bytes = 5, 1<<30 }
 	})
@@ -270,7 +270,7 @@ func TestReplica_ALateCheckpointLeavesTheOutcomeOfAProposalUnknown(t *testing.T)
 	b.until("free memory", func() bool { return len(b.sms[0].Updates) == 31 })
 }
 
-func TestReplica_ASnapshotThatNobodyReadsIsLetGo(t *testing.T) {
+func TestReplica_AnUnreadSnapshotIsReleased(t *testing.T) {
 	b := newBench(t, 3, small(10))
 	m := b.elect()
 	away := (m + 1) % 3
@@ -287,7 +287,7 @@ func TestReplica_ASnapshotThatNobodyReadsIsLetGo(t *testing.T) {
 
 // After a restart, both checkpoints may hold the current state although this process wrote neither.
 // Nothing can be removed then, and the request reports this.
-func TestReplica_CollapseEndsAlsoWhenNothingCanGo(t *testing.T) {
+func TestReplica_CollapseCompletesEvenIfNothingCanBeRemoved(t *testing.T) {
 	b := newBench(t, 2)
 	m := b.elect()
 	b.write(m, 0, 3)
@@ -352,7 +352,7 @@ func TestReplica_GrowthNeedsSpaceOnBothDisks(t *testing.T) {
 }
 
 // After a checkpoint, the space that it has used is neither needed nor free.
-func TestReplica_TheDiskIsLookedAtAfterACheckpoint(t *testing.T) {
+func TestReplica_FreeSpaceIsMeasuredAfterACheckpoint(t *testing.T) {
 	b := newBench(t, 1, small(10))
 	b.elect()
 	b.write(0, 0, 9)
@@ -376,7 +376,7 @@ func TestReplica_AMasterShortOfSpaceHandsOver(t *testing.T) {
 }
 
 // An installation that fails may nevertheless have replaced the store file.
-func TestReplica_ASnapshotThatCantBePutInPlaceStopsTheNode(t *testing.T) {
+func TestReplica_ASnapshotThatCannotBeInstalledStopsTheNode(t *testing.T) {
 	for _, c := range []struct {
 		err   error
 		stops bool
@@ -397,7 +397,7 @@ func TestReplica_ASnapshotThatCantBePutInPlaceStopsTheNode(t *testing.T) {
 
 // The file under a view occupies space until the view is released, and an idle node takes no new
 // view.
-func TestReplica_NoViewIsKeptOnWhatASnapshotReplaces(t *testing.T) {
+func TestReplica_NoViewIsKeptOfTheStateThatASnapshotReplaces(t *testing.T) {
 	b := newBench(t, 1)
 	r, j := b.nodes[0], b.sms[0]
 	r.publishView(j.View(), 0)
@@ -587,7 +587,7 @@ func TestReplica_DropMasterCompletesWhenTheNextMasterServes(t *testing.T) {
 	b.until("the preferred node is back", func() bool { return b.master() == 0 })
 }
 
-func TestReplica_TheMasterKnowsHowFarAllNodesAre(t *testing.T) {
+func TestReplica_TheMasterKnowsTheProgressOfAllNodes(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
 	b.pass(time.Second)

@@ -125,7 +125,7 @@ func TestReplica_OffersOneSnapshotPerCatchUp(t *testing.T) {
 	require.True(t, offered(2, end, end+1), "a learner has caught up, and fallen behind again")
 }
 
-func TestReplica_OneLargeEntryDoesNotStandForAll(t *testing.T) {
+func TestReplica_OneLargeEntryDoesNotInflateTheReplayCost(t *testing.T) {
 	b, m, _ := missing(t, 20)
 	large := core.Entry{Instance: 1, Value: core.Value(strings.Repeat("x", 1<<20))}
 	require.Less(t, b.nodes[m].feeder.replayCost([]core.Entry{large}, 20), int64(1<<20))

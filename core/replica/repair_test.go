@@ -164,7 +164,7 @@ func TestRepair_DamageThatIsFoundAtTheStartIsCounted(t *testing.T) {
 
 // The node cannot rule out that the damaged entry is an update that the recovery lacks. A rewrite of
 // its log must not make it forget that, or the fencing.
-func TestSuccession_ANodeWithADamagedLogStaysFencedAndKeepsItsFiles(t *testing.T) {
+func TestSuccession_ANodeWithADamagedLogStaysObsoleteAndKeepsItsFiles(t *testing.T) {
 	for _, restartFirst := range []bool{false, true} {
 		b := newBench(t, 3, uncached)
 		m := b.elect()

@@ -275,7 +275,7 @@ func TestReplica_ManyUpdatesShareAnInstance(t *testing.T) {
 	require.Equal(t, before+1, b.nodes[m].Status(b.now).Commit)
 }
 
-func TestReplica_NotMasterAndBadUpdatesAreToldAtOnce(t *testing.T) {
+func TestReplica_NotMasterAndInvalidUpdatesAreReportedAtOnce(t *testing.T) {
 	b := newBench(t, 3)
 	m := b.elect()
 	require.ErrorIs(t, b.submit((m+1)%3, "x").Err, ErrNotMaster)

@@ -10,7 +10,7 @@ import (
 
 // The other nodes continue without a disk that hangs, is slow or is full. The entries that they
 // choose once accumulated in the memory of that node until it was exhausted.
-func TestReplica_WhatWaitsForASlowDiskIsBounded(t *testing.T) {
+func TestReplica_TheBacklogOfASlowDiskIsBounded(t *testing.T) {
 	for _, master := range []bool{false, true} {
 		b := newBench(t, 3, func(b *bench) {
 			b.configure = func(_ int, c *Config) { c.Limits.Log = 100_000 }

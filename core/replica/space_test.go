@@ -32,7 +32,7 @@ func (b *bench) fillLog(m, megabytes int) error {
 
 // A disk of 30 MB with almost no data accepts 100 MB of updates, although the configuration retains
 // the whole log. No regular checkpoint would be due in that time.
-func TestReplica_TheLogThatNobodyNeedsGoesBeforeUpdatesAreRefused(t *testing.T) {
+func TestReplica_UnneededLogIsRemovedBeforeUpdatesAreRefused(t *testing.T) {
 	b := newBench(t, 1, narrow)
 	m := b.elect()
 	b.disks[m].SetCapacity(30 << 20)

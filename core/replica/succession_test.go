@@ -29,7 +29,7 @@ func (b *bench) announceRecovery(k int, r core.Recovery) {
 		ToInc: node.cfg.Core.Incarnation, Version: core.Version, Msg: &core.Identity{Genesis: g}})
 }
 
-func TestSuccession_ANodeJoinsOnlyIfItHoldsNothingMore(t *testing.T) {
+func TestSuccession_ANodeJoinsOnlyIfItHasNoExtraUpdates(t *testing.T) {
 	for name, c := range map[string]struct {
 		// recovery describes the recovery, given the last two instances, which hold updates.
 		recovery  func(e []core.Entry) core.Recovery

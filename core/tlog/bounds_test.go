@@ -37,7 +37,7 @@ func atEveryOpen(t *testing.T, d *simdisk.Mem, o Options, check func(*Log, core.
 	}
 }
 
-func TestOpen_ReportsWhatFollowsTheDamage(t *testing.T) {
+func TestOpen_ReportsTheEntriesAfterTheDamage(t *testing.T) {
 	d := singles(t, 4, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1)
 	destroyBatchOf(t, d, 2, 8)
 	atEveryOpen(t, d, options(), func(l *Log, r core.Restored) {

@@ -244,7 +244,7 @@ func TestLogAgainstAModel(t *testing.T) {
 }
 
 // The limit applies however small the entries are.
-func TestCacheGivesNoMoreThanAMessageHolds(t *testing.T) {
+func TestCacheReturnsNoMoreThanFitsInAMessage(t *testing.T) {
 	var c cache
 	for i := core.Instance(1); i <= core.MaxEntries+9; i++ {
 		c.add(core.Entry{Instance: i, Ballot: core.Ballot{Round: 1}, Value: []byte("v")}, core.Position(i))

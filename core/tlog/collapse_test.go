@@ -12,7 +12,7 @@ import (
 // The manifest (BASE) is needed only for removals since the newest segment was created. After a
 // restart, an unreadable or missing manifest is harmless. Before it, only the manifest records
 // those removals.
-func TestEveryHeaderRepeatsWhatWasRemoved(t *testing.T) {
+func TestEverySegmentHeaderRecordsEarlierRemovals(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, plain(), 14)
 	require.Equal(t, []string{"remove 1", "remove 2"}, runMaintenance(t, l, 7, Retention{}))

@@ -117,7 +117,7 @@ func files(t testing.TB, d disk.Disk) map[string]int64 {
 
 // A checkpoint may include entries that the log has lost to one damaged byte. It was still made
 // from this log.
-func TestADamagedLogIsNotTakenForAnotherLog(t *testing.T) {
+func TestADamagedLogIsNotMistakenForAnotherLog(t *testing.T) {
 	d, h := idleLog(t)
 	_, best, _, _ := h.after(len(h.appends))
 	o := fixedRunOptions()
@@ -204,7 +204,7 @@ func step(off int64) int64 {
 }
 
 // After the loss of both headers, the node must not vote.
-func TestTwoNeighbouringHeadersGone(t *testing.T) {
+func TestLossOfTwoAdjacentHeaders(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
 	genesis := core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, testGenesis())}
@@ -290,7 +290,7 @@ func TestAnOlderBallotIsNotServedForADamagedNewerOne(t *testing.T) {
 // A segment header lists the records of the last batch before it, even if Open rewrote that segment
 // in many batches. If it listed other records, corruption in that batch would go unnoticed and a
 // vote would be forgotten.
-func TestAnOpenRepeatsWhatTheBatchBeforeHeld(t *testing.T) {
+func TestASegmentHeaderListsTheLastBatchThatOpenRewrote(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
 	o.TLogMaxSize = 1 << 16
@@ -328,7 +328,7 @@ func TestCorruptionUnderARunningNodeIsAnError(t *testing.T) {
 }
 
 // Corruption in the batches that Open rewrote is damage, even if nothing was written after them.
-func TestWhatAnOpenWroteWasSynced(t *testing.T) {
+func TestCorruptionInBatchesThatOpenRewroteIsDamage(t *testing.T) {
 	d := simdisk.NewMem(0)
 	genesis := core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, testGenesis())}
 	l, _ := mustOpen(t, d, options())
@@ -346,7 +346,7 @@ func TestWhatAnOpenWroteWasSynced(t *testing.T) {
 
 // Corruption in the batches that Open rewrote must not leave a commit index above the remaining
 // entries.
-func TestCommitIndexesOfCarriedBatchesRestOnWhatIsBefore(t *testing.T) {
+func TestCommitIndexOfRewrittenBatchesNeverExceedsTheRemainingEntries(t *testing.T) {
 	d := simdisk.NewMem(0)
 	genesis := core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, testGenesis())}
 	value := string(make([]byte, carryBytes*2/3))
@@ -369,7 +369,7 @@ func TestCommitIndexesOfCarriedBatchesRestOnWhatIsBefore(t *testing.T) {
 
 // An older image of one page passes its own checksums, but does not match the checksum in the next
 // header.
-func TestChainFindsAWellFormedBatchThatIsNotTheOneWritten(t *testing.T) {
+func TestChecksumChainDetectsAStaleButWellFormedBatch(t *testing.T) {
 	build := func(value string) *simdisk.Mem {
 		d := simdisk.NewMem(0)
 		l, _ := mustOpen(t, d, options()) // the same salts each time
@@ -390,7 +390,7 @@ func TestChainFindsAWellFormedBatchThatIsNotTheOneWritten(t *testing.T) {
 
 // For every file, the error names the file, the offset and the next step. A read error is never
 // treated as a torn tail.
-func TestADriveThatCantReadIsRefusedLoudly(t *testing.T) {
+func TestAnUnreadableDriveIsRefusedWithAnError(t *testing.T) {
 	for path, off := range map[string]int64{"log/ID": 0, "log/001.tlog": 3 * pageBytes} { // the cases are independent
 		d := simdisk.NewMem(0)
 		l, _ := mustOpen(t, d, options())
@@ -501,7 +501,7 @@ func TestDamageInAnOlderSegmentIsKnownToEveryStart(t *testing.T) {
 
 // Every start reports the damage until the node records that it has the lost entries again. After
 // that, no start reports it, whichever segment holds the notices.
-func TestAHealedLogIsWhole(t *testing.T) {
+func TestAHealedLogHasNoDamage(t *testing.T) {
 	for _, roll := range []bool{false, true} {
 		d, o := simdisk.NewMem(0), options()
 		l, _ := mustOpen(t, d, o)

@@ -358,7 +358,7 @@ func TestFullDisk(t *testing.T) {
 	require.Equal(t, core.Instance(2), opened.Last)
 }
 
-func TestReadsBeyondWhatIsHeld(t *testing.T) {
+func TestReadsOutsideTheLogReturnErrNotHeld(t *testing.T) {
 	l, _ := mustOpen(t, simdisk.NewMem(0), options())
 	for _, from := range []core.Instance{0, 1, maxInstance} {
 		_, err := read(t, l, from, from, 10)
@@ -377,7 +377,7 @@ func TestReadsBeyondWhatIsHeld(t *testing.T) {
 	require.Equal(t, []core.Entry{entry(5, 1, "a")}, got)
 }
 
-func TestReadRunsAreWhole(t *testing.T) {
+func TestConsecutiveReadsReturnEveryEntry(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
 	o.TLogMaxEntries = 1000
@@ -406,7 +406,7 @@ func TestReadRunsAreWhole(t *testing.T) {
 	require.Less(t, len(l.index.extents), 60)
 }
 
-func TestOneProcessAtATime(t *testing.T) {
+func TestOnlyOneProcessCanOpenTheLog(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
 	_, _, err := Open(d, options())
@@ -417,7 +417,7 @@ func TestOneProcessAtATime(t *testing.T) {
 
 // An entry that was evicted from the cache must not be read from disk while its replacement waits
 // to be synced.
-func TestReadsDontServeWhatWasReplacedMeanwhile(t *testing.T) {
+func TestReadsDoNotServeEntriesThatWereReplacedMeanwhile(t *testing.T) {
 	o := options()
 	o.CacheBytes = 3 * slotBytes
 	l, _ := mustOpen(t, simdisk.NewMem(0), o)

@@ -142,7 +142,7 @@ func TestTemporaryFilesAreRemovedTogether(t *testing.T) {
 }
 
 // A read fails if its segment is removed, but continues if the segment is compressed.
-func TestAReadThatMeetsARemoval(t *testing.T) {
+func TestAReadOfARemovedSegment(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := plain()
 	o.Compress = true
@@ -168,7 +168,7 @@ func TestAReadThatMeetsARemoval(t *testing.T) {
 }
 
 // The log still lists the segment, but its file is already removed.
-func TestAReadThatMeetsARemovalInFlight(t *testing.T) {
+func TestAReadDuringTheRemovalOfItsSegment(t *testing.T) {
 	l := filled(t, simdisk.NewMem(0), plain(), 14)
 	low := l.NextRead(1, 3, 100)
 	l.NextMaintenance(4, Retention{}).Run()
@@ -299,7 +299,7 @@ func (f meteredFile) ReadAt(p []byte, off int64) (int, error) {
 }
 
 // Open skips the segments below the checkpoint. The first read of such a segment scans it once.
-func TestAStartReadsWhatIsAboveTheCheckpoint(t *testing.T) {
+func TestAStartReadsOnlyTheLogAboveTheCheckpoint(t *testing.T) {
 	d := simdisk.NewMem(0)
 	o := options()
 	o.TLogMaxSize = 2 << 20
@@ -472,7 +472,7 @@ func TestAStoreThatIsAheadOfItsLog(t *testing.T) {
 }
 
 // A snapshot makes damage below it irrelevant, but not damage above it.
-func TestInstallKeepsWhatIsKnownOfDamage(t *testing.T) {
+func TestInstallKeepsTheRecordOfDamage(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l, _ := mustOpen(t, d, options())
 	appendSync(t, l, 1, promised(1, 0), genesisRecord(), accepted(1, 1, "a"))
@@ -701,7 +701,7 @@ func TestJobsBesideEachOther(t *testing.T) {
 
 // Entries that are appended after the notice are valid, and the notice survives restarts and the
 // removal of old segments.
-func TestANodeWritesDownThatItHasForgotten(t *testing.T) {
+func TestTheNoticeOfLostPromisesIsDurable(t *testing.T) {
 	d, o := simdisk.NewMem(0), plain()
 	l := filled(t, d, o, 4)
 	l.Append([]core.Record{genesisRecord()}, promised(1, 4), 10)

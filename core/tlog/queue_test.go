@@ -10,7 +10,7 @@ import (
 
 // A million small records may wait for a slow disk, and a sync takes only 128 of them. The
 // remaining records must not be moved each time.
-func TestQueue_ASyncLeavesAloneWhatStillWaits(t *testing.T) {
+func TestQueue_ASyncDoesNotTouchRecordsThatAreStillQueued(t *testing.T) {
 	var q queue
 	for i := 1; i <= 1000; i++ {
 		q.add([]core.Record{accepted(i, 1, "v")}, promised(1, 0), core.Position(i))

@@ -69,7 +69,7 @@ func TestSetting_ADamagedRecordIsComputedAgain(t *testing.T) {
 	}
 }
 
-func TestSetting_GoneWithItsEntriesIsRefused(t *testing.T) {
+func TestSetting_ALogThatLostItAndItsEntriesIsRefused(t *testing.T) {
 	d := simdisk.NewMem(0)
 	l := filled(t, d, plain(), 3)
 	appendSync(t, l, 4, promised(1, 3), settingRecord(3))

@@ -27,7 +27,7 @@ func TestDamage_TheWorstOfSeveralCounts(t *testing.T) {
 	require.Equal(t, core.Instance(4), d.safeCommit(9), "what the first one took stays in doubt")
 }
 
-func TestDamage_ALostBatchShowsAboveWhatIsHeld(t *testing.T) {
+func TestDamage_ALostBatchIsReportedAboveTheIntactEntries(t *testing.T) {
 	d := newDamage()
 	d.addLostBatch(span{above: 4, through: maxInstance}, address{segment: 1})
 	for _, i := range []core.Instance{3, 6, 5, 8, 9} { // 3 is below the range, and 5 closes the gap to 6
@@ -38,7 +38,7 @@ func TestDamage_ALostBatchShowsAboveWhatIsHeld(t *testing.T) {
 	require.Equal(t, []core.Unknown{{Instance: 12, Ballot: core.MaxBallot}}, d.unknownAbove(11))
 }
 
-func TestSegmentHeader_StatesThatCannotBeAreRefused(t *testing.T) {
+func TestSegmentHeader_ImpossibleStatesAreRefused(t *testing.T) {
 	good := segmentHeader{number: 3, firstBatch: 1, base: 1, oldest: 1}
 	require.NoError(t, good.check())
 	for name, spoil := range map[string]func(*segmentHeader){ // the cases are independent
@@ -66,7 +66,7 @@ func TestOptions_NamesHaveALimit(t *testing.T) {
 	require.Equal(t, ".", o.Dir)
 }
 
-func TestNames_OfWhatPeopleRead(t *testing.T) {
+func TestNames_AreHumanReadable(t *testing.T) {
 	b := core.Ballot{Round: 4, Member: 2}
 	for want, e := range map[string]tableEntry{ // the cases are independent
 		"accepted i=7 ballot=4.2 bytes=3 crc=0000000a":    {kind: core.RecordAccepted, instance: 7, ballot: b, length: 3, crc: 10},

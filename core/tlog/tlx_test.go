@@ -100,7 +100,7 @@ func TestFlipsInCompressedSegmentsAreFound(t *testing.T) {
 }
 
 // The test destroys both copies of the header.
-func TestCompressedHeaderGone(t *testing.T) {
+func TestLossOfACompressedHeader(t *testing.T) {
 	d, o, _ := compressedLog(t)
 	require.NoError(t, d.Flip("log/001.tlx", 30, 1))
 	l, opened := mustOpen(t, d, o)
@@ -123,7 +123,7 @@ func TestCompressedHeaderGone(t *testing.T) {
 
 // A compression that is interrupted just before its end leaves both files. The next start removes
 // one of them.
-func TestBothFilesOfASegment(t *testing.T) {
+func TestOpenRemovesTheLeftoverOfAnInterruptedCompression(t *testing.T) {
 	d, o, want := compressedLog(t)
 	c, err := d.Open("log/001.tlx")
 	require.NoError(t, err)

@@ -290,7 +290,7 @@ func TestDecoder_DetectsEveryFlippedByteAndEveryTruncation(t *testing.T) {
 	}
 }
 
-func TestLogReader_RefusesASegmentOfAnotherHistory(t *testing.T) {
+func TestLogReader_RefusesASegmentOfAnotherTimeline(t *testing.T) {
 	s := twoTimelines(t)
 	original, err := ReadSegment(s.bucket, 2, 22)
 	require.NoError(t, err)
@@ -321,7 +321,7 @@ func TestCatalog_DoesNotAdvertisePointsThatFailedVerification(t *testing.T) {
 	require.ErrorContains(t, err, BackupName(2, 19))
 }
 
-func TestReadCatalog_ALateBackupOfAnExpiredHistoryIsNotDamage(t *testing.T) {
+func TestReadCatalog_ALateBackupOfAnExpiredTimelineIsNotDamage(t *testing.T) {
 	s := twoTimelines(t)
 	damage := func() []*DamageError {
 		c, err := ReadCatalog(s.bucket)

@@ -186,7 +186,7 @@ func (c *cluster) rollBack() func() {
 	}
 }
 
-func TestArchiver_ARollbackStartsANewHistory(t *testing.T) {
+func TestArchiver_ARollbackStartsANewTimeline(t *testing.T) {
 	for _, overtakes := range []int{0, 30} {
 		c := runningCluster(t, 3)
 		rollBack := c.rollBack()
@@ -230,7 +230,7 @@ func TestArchiver_ASupersededMasterIsReopenedThoughItsDestinationHangs(t *testin
 }
 
 // The segment has the lineage of the cluster, as if its machines had been resumed with their memory.
-func TestArchiver_ADifferentEntryAtTheEndStartsANewHistory(t *testing.T) {
+func TestArchiver_ADifferentEntryAtTheEndStartsANewTimeline(t *testing.T) {
 	c := runningCluster(t, 3)
 	end := c.catalog().Timelines[0].End
 	other := NewSegment(end, []core.Value{core.TimestampValue(end.Clock.Time + 1)}, end.Lineage)
@@ -239,7 +239,7 @@ func TestArchiver_ADifferentEntryAtTheEndStartsANewHistory(t *testing.T) {
 	c.requireIntact(2)
 }
 
-func TestArchiver_ADifferentLineageAtTheEndStartsANewHistory(t *testing.T) {
+func TestArchiver_ADifferentLineageAtTheEndStartsANewTimeline(t *testing.T) {
 	c := runningCluster(t, 1)
 	first := slices.Max(c.catalog().Timelines[0].Segments)
 	s, err := ReadSegment(c.shared, 1, first)
@@ -254,7 +254,7 @@ func TestArchiver_ADifferentLineageAtTheEndStartsANewHistory(t *testing.T) {
 	c.requireIntact(2)
 }
 
-func TestArchiver_AMasterWithoutALeaseDoesNotJudgeEntriesThatItLacks(t *testing.T) {
+func TestArchiver_AMasterWithoutALeaseDoesNotTreatMissingEntriesAsAConflict(t *testing.T) {
 	c := runningCluster(t, 1)
 	c.pass(5 * time.Second)
 	m := c.master()
@@ -305,7 +305,7 @@ func TestArchiver_AFullBackupIsNeverAheadOfTheSegments(t *testing.T) {
 	require.NoError(t, c.await(tag, time.Second).Err)
 }
 
-func TestArchiver_ADeposedMasterStartsNoHistory(t *testing.T) {
+func TestArchiver_ADeposedMasterStartsNoTimeline(t *testing.T) {
 	c := runningCluster(t, 3, func(c *cluster) { c.options.Timeout = time.Minute })
 	old := c.master()
 	old.hangs = always
@@ -587,7 +587,7 @@ func TestArchiver_ALostEndIsWrittenAgain(t *testing.T) {
 	require.GreaterOrEqual(t, i, last)
 }
 
-func TestArchiver_ADamagedEndStartsANewHistory(t *testing.T) {
+func TestArchiver_ADamagedEndStartsANewTimeline(t *testing.T) {
 	c := runningCluster(t, 1)
 	name := slices.Max(c.names(logPrefix))
 	c.shared[name] = c.shared[name][:50]
@@ -825,7 +825,7 @@ func TestLagMeter_ReportsTheOldestEntryWithBoundedMemory(t *testing.T) {
 	require.Zero(t, m.at(second(2000)))
 }
 
-func TestReadCatalog_ALateSegmentOfAnExpiredHistoryIsNotDamage(t *testing.T) {
+func TestReadCatalog_ALateSegmentOfAnExpiredTimelineIsNotDamage(t *testing.T) {
 	s := NewSegment(Position{Point: Point{Instance: 7}}, []core.Value{core.TimestampValue(1)}, "")
 	b := Memory{SegmentName(1, s.First()): s.Encode(1)}
 	c, err := ReadCatalog(b)

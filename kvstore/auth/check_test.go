@@ -81,7 +81,7 @@ func TestCheck_EachCommandNeedsItsRole(t *testing.T) {
 	}
 }
 
-func TestCheck_Sentences(t *testing.T) {
+func TestCheck_DenialsNameTheMissingRole(t *testing.T) {
 	p := withAlice(t, grant(command.RoleAdmin, "a/"))
 	for _, c := range []struct {
 		user  string

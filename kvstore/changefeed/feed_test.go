@@ -49,7 +49,7 @@ func TestRecorder_ASetAllocatesNothing(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(10_000, func() { r.Note(watch.Set, "key", value) }))
 }
 
-func TestIndex_WakesThoseThatAChangeConcerns(t *testing.T) {
+func TestIndex_WakesTheWatchersThatAChangeMatches(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	word := func() string { return fmt.Sprintf("%04b", rng.IntN(16))[:rng.IntN(5)] }
 	for range 2000 {
@@ -82,7 +82,7 @@ type feedOnly struct {
 
 func (f feedOnly) ChangeFeed() *Feed { return f.Recorder.ChangeFeed() }
 
-func TestWatcher_KeepsItsPositionWhileOtherKeysFillTheHistory(t *testing.T) {
+func TestWatcher_KeepsItsPositionWhileOtherKeysFillTheFeed(t *testing.T) {
 	var x Index
 	node, cluster := feedOnly{Recorder: NewRecorder(1 << 10)}, core.Incarnation{1}
 	w, s := NewWatcher("mine", watch.ResumeToken{Cluster: cluster}, cluster), x.Subscribe("mine", func() {})

@@ -145,7 +145,7 @@ func spaced(b []byte, lengths ...int) string {
 }
 
 // Every proper prefix of a sample is rejected, and so is every sample with a trailing byte.
-func TestDecode_EveryCut(t *testing.T) {
+func TestDecode_RejectsEveryTruncation(t *testing.T) {
 	for _, u := range samples() {
 		encoded := Encode(u)
 		for n := range encoded {
@@ -185,7 +185,7 @@ func TestDecode_Refuses(t *testing.T) {
 }
 
 // The test uses many sequences whose steps exceed the limit only in total.
-func TestDecode_StepsAddUp(t *testing.T) {
+func TestDecode_TheStepLimitAppliesToTheTotal(t *testing.T) {
 	half := Sequence{Updates: make([]Update, loggedSteps/2)}
 	for i := range half.Updates {
 		half.Updates[i] = Nop{}

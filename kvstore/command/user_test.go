@@ -47,7 +47,7 @@ func TestDecode_CallersAndChangesAreOutermost(t *testing.T) {
 	require.ErrorIs(t, err, ErrMalformed)
 }
 
-func TestUpdateAs_IsSeenThrough(t *testing.T) {
+func TestUpdateAs_IsUnwrapped(t *testing.T) {
 	limits := Limits{ValueBytes: 1, UpdateBytes: 12}
 	for _, u := range samples() {
 		as := UpdateAs{"alice", u}

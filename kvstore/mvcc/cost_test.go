@@ -58,7 +58,7 @@ func TestRequests_LoadOnlyTheValuesThatTheyReturn(t *testing.T) {
 	require.Equal(t, []int{200, 1}, []int{m.loads, m.batches})
 }
 
-func TestPastPage_CostsWhatItReturns(t *testing.T) {
+func TestPastPage_CostIsProportionalToItsResult(t *testing.T) {
 	const keys = 3000
 	for name, c := range map[string]struct {
 		since    func(m *memory)

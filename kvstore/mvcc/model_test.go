@@ -17,7 +17,7 @@ func drawer(seed uint64) *mvcctest.Generator {
 }
 
 // Every result and every batch of a random history equals that of the model.
-func TestRandomHistories_AgreeWithTheModel(t *testing.T) {
+func TestRandomRequests_AgreeWithTheModel(t *testing.T) {
 	seeds := uint64(15)
 	if testing.Short() {
 		seeds = 5

@@ -11,7 +11,7 @@ import (
 )
 
 // West has b, which c in north replaces by an entry in instance 10: from 30 on, with updates through 14.
-func TestDoubts_GoByTheVotersOfTheLog(t *testing.T) {
+func TestDoubts_UseTheVotersRecordedInTheLog(t *testing.T) {
 	g := &core.Genesis{Cluster: core.Incarnation{9}, Alpha: 4, Rule: core.RuleLocality, Voters: []core.Voter{
 		{Name: "a", Member: 1, Incarnation: core.Incarnation{1}, Datacentre: "east"},
 		{Name: "b", Seat: 1, Member: 2, Incarnation: core.Incarnation{2}, Datacentre: "west"}}}

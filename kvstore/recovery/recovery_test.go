@@ -201,7 +201,7 @@ func removeFileWith(t *testing.T, d *simdisk.Mem, text string) {
 	}
 }
 
-func TestExamine_RefusesConflictingHistories(t *testing.T) {
+func TestExamine_RefusesConflictingBranches(t *testing.T) {
 	for name, diverge := range map[string]func(n *node){
 		"in the logs":   func(n *node) { n.commit(set("k", n.name)) },
 		"in the stores": func(n *node) { n.commit(set("k", n.name)); n.collapse() },

@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-func TestRemains_AreDispensableOnlyBesideAnIntactMajority(t *testing.T) {
+func TestSurvivingData_IsDispensableOnlyIfAMajorityIsIntact(t *testing.T) {
 	data := SurvivingData{Node: "a", Cluster: core.Incarnation{1}, Chosen: 7}
 	own := data.Cluster.String()
 	other := core.Incarnation{2}.String()

@@ -16,7 +16,7 @@ func withExtra(i, size int) Meta {
 	return m
 }
 
-func TestExtra_OnlyItChangesTheVersion(t *testing.T) {
+func TestExtra_RaisesTheFormatVersionOnlyIfPresent(t *testing.T) {
 	for size, version := range []uint32{1, 2} {
 		tr, err := Create(simdisk.NewMem(0), file, withExtra(1, size), Options{})
 		require.NoError(t, err)

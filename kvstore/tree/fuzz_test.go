@@ -152,8 +152,8 @@ func repairChecksums(b []byte, page int, old []uint32, depth int) {
 	}
 }
 
-// TestFile_SpoiltBytes runs the check of FuzzFile at many positions.
-func TestFile_SpoiltBytes(t *testing.T) {
+// TestFile_CorruptedBytes runs the check of FuzzFile at many positions.
+func TestFile_CorruptedBytes(t *testing.T) {
 	whole := small(t)
 	pages := len(whole) / PageSize
 	old := make([]uint32, pages)

@@ -57,7 +57,7 @@ func manyEdits(prefix string, n int) *changes {
 }
 
 // Each tree has more pages at the end of the file than one checkpoint moves.
-func TestVacuum_GoesOnFromOneTreeToTheOther(t *testing.T) {
+func TestVacuum_ContinuesFromOneTreeToTheOther(t *testing.T) {
 	d := simdisk.NewMem(0)
 	tr, err := Create(d, file, metaAt(0), Options{VacuumPages: 64})
 	require.NoError(t, err)

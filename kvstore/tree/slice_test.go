@@ -67,7 +67,7 @@ func TestCheckpoint_AppendedKeysFillPages(t *testing.T) {
 }
 
 // Edits without an effect write no leaf. Examples are deletions of absent keys and of empty ranges.
-func TestCheckpoint_NothingChangedStays(t *testing.T) {
+func TestCheckpoint_EditsWithoutEffectWriteNoLeaf(t *testing.T) {
 	tr, err := Create(simdisk.NewMem(0), file, metaAt(0), Options{})
 	require.NoError(t, err)
 	require.NoError(t, finish(tr, tr.Begin(metaAt(1), &changes{edits: ascending(100, 10)})))
@@ -79,7 +79,7 @@ func TestCheckpoint_NothingChangedStays(t *testing.T) {
 
 // The rightmost branch shrinks to one child while higher levels hold more. The root must be the
 // page that covers all entries, and not the first page with a single child.
-func TestCheckpoint_TheTopHoldsEverything(t *testing.T) {
+func TestCheckpoint_TheRootCoversAllEntries(t *testing.T) {
 	d := simdisk.NewMem(0)
 	tr, err := Create(d, file, metaAt(0), Options{})
 	require.NoError(t, err)

@@ -67,7 +67,7 @@ func TestOpen_ChoosesTheMetaSlot(t *testing.T) {
 
 // An unreadable sector in the header pages has the same effect as a flipped bit. If it becomes
 // readable later, a rejected checkpoint must not return.
-func TestOpen_AnUnreadablePageIsABadOne(t *testing.T) {
+func TestOpen_TreatsAnUnreadablePageAsCorrupt(t *testing.T) {
 	d := simdisk.NewMem(0)
 	tr, err := Create(d, file, metaAt(1), Options{})
 	require.NoError(t, err)

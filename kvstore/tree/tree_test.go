@@ -140,7 +140,7 @@ func TestTree_TheFileShrinksByItself(t *testing.T) {
 
 // A key that exactly fills the part of a key that a page stores must be distinguished from a longer
 // key with that prefix.
-func TestTree_KeyThatIsTheBeginningOfALongOne(t *testing.T) {
+func TestTree_KeyThatIsAPrefixOfALongKey(t *testing.T) {
 	d := simdisk.NewMem(0)
 	b, err := Build(d, "x")
 	require.NoError(t, err)

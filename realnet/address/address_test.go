@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestAnAddressReadsAsItWasWritten(t *testing.T) {
+func TestAnAddressRoundTrips(t *testing.T) {
 	for text, want := range map[string]Address{
 		"":                         {},
 		"db-1.example messaging=1": {IPs: []string{"db-1.example"}, MessagingPort: 1},
@@ -25,7 +25,7 @@ func TestAFieldOfALaterVersionIsSkipped(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoAddressIsRefused(t *testing.T) {
+func TestInvalidAddressesAreRefused(t *testing.T) {
 	for _, text := range []string{" ", "a,,b", "a\nb", "a client=65536", "a client=-1", "a admin", "a admin_ip=[x]", strings.Repeat("a", MaxBytes+1)} {
 		if a, err := Parse(text); err == nil || a.IPs != nil {
 			t.Errorf("%q: %v, %v", text, a, err)

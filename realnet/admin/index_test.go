@@ -48,7 +48,7 @@ func TestIndex_RequestsShareOnePageASecond(t *testing.T) {
 }
 
 // Limit: Time that the status page waits for another node
-func TestSurvey_ASilentNodeIsGivenUp(t *testing.T) {
+func TestSurvey_ASilentNodeTimesOut(t *testing.T) {
 	s := adminOf(t)
 	s.cfg.ClusterID = "ricky"
 	silent, closed := nettest.Listen(t, "127.0.0.1:0"), nettest.Listen(t, "127.0.0.1:0")

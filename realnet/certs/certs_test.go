@@ -30,8 +30,8 @@ func copyFile(t *testing.T, from, to string) {
 	require.NoError(t, os.WriteFile(to, b, 0o600))
 }
 
-// TestFiles_ANewSetIsTakenOnlyWhenItIsWhole copies another CA's files one at a time.
-func TestFiles_ANewSetIsTakenOnlyWhenItIsWhole(t *testing.T) {
+// TestFiles_ANewSetIsLoadedOnlyWhenItIsComplete copies another CA's files one at a time.
+func TestFiles_ANewSetIsLoadedOnlyWhenItIsComplete(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, paths := issued(t)
 		next, nextPaths := issued(t)
@@ -100,7 +100,7 @@ func TestBundle_ChecksNameAndKind(t *testing.T) {
 	require.Equal(t, certs.NotANode, reason())
 }
 
-func TestOpen_RefusesWhatIsNoCertificate(t *testing.T) {
+func TestOpen_RefusesInvalidCertificates(t *testing.T) {
 	_, good := issued(t)
 	for _, paths := range []certs.Paths{{CA: good.Key}, {CA: "/dev/zero"}, {CA: good.CA, Cert: good.Cert}, {CA: good.CA, Cert: good.Key, Key: good.Key}} {
 		_, err := certs.Open(paths, "")

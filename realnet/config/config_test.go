@@ -210,7 +210,7 @@ func TestOptionsWithoutEffectGetAWarning(t *testing.T) {
 }
 
 // The documented example must work unchanged.
-func TestTheFirstConfigurationIsComplete(t *testing.T) {
+func TestTheDocumentedExampleLoadsWithoutWarnings(t *testing.T) {
 	cfg, warnings, err := load(t, example())
 	require.NoError(t, err)
 	require.Empty(t, warnings)
@@ -218,7 +218,7 @@ func TestTheFirstConfigurationIsComplete(t *testing.T) {
 }
 
 // The address 127.0.0.1 refers to a different host on each machine.
-func TestNodesAreOnMachinesOfTheirOwn(t *testing.T) {
+func TestNodesOnDifferentMachinesMayUseTheSamePorts(t *testing.T) {
 	at := func(a, b string) string {
 		return global + strings.Replace(node("a", 4000, "admin_port = 4020"), "127.0.0.1", a, 1) +
 			strings.Replace(node("b", 4000, "admin_port = 4020"), "127.0.0.1", b, 1)

@@ -40,7 +40,7 @@ func TestParseReadsTheDialect(t *testing.T) {
 	require.Equal(t, "second", last.Value, "of a repeated key the last one counts")
 }
 
-func TestRepeatedSectionTheLastCounts(t *testing.T) {
+func TestTheLastOfRepeatedSectionsIsUsed(t *testing.T) {
 	f, err := Parse(strings.NewReader("[a]\nx = 1\n[a]\nx = 2\n"), "f")
 	require.NoError(t, err)
 	require.Len(t, f.Sections, 2)
@@ -205,7 +205,7 @@ func strip(f *File) *File {
 }
 
 // Limit: Configuration file size
-func TestLoad_ReadsNoEndlessFile(t *testing.T) {
+func TestLoad_RefusesAnEndlessFile(t *testing.T) {
 	_, _, err := Load(write(t, "[a]\nx = "+strings.Repeat("y", MaxFileBytes-7)))
 	require.ErrorContains(t, err, "more than 4194304 bytes")
 	_, _, err = Load("/dev/zero")

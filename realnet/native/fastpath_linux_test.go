@@ -272,7 +272,7 @@ func TestFastPath_AnUpdateWaitsForTheReadBeforeIt(t *testing.T) {
 
 // One TLS record holds more requests than the reader takes at once. When the reader is about to
 // park, the kernel has no more data to report.
-func TestFastPath_WhatTLSHasBufferedIsServed(t *testing.T) {
+func TestFastPath_RequestsBufferedByTLSAreServed(t *testing.T) {
 	p := newPort(newFakeBackend(t), true)
 	nc, err := tls.Dial("tcp", p.address.String(), &tls.Config{InsecureSkipVerify: true, DynamicRecordSizingDisabled: true})
 	require.NoError(t, err)

@@ -227,7 +227,7 @@ func TestGate_SkippedUpdatesReleaseTheirMemory(t *testing.T) {
 }
 
 // Limit: Stalled transfers
-func TestGate_StalledTransfersMakeWay(t *testing.T) {
+func TestGate_StalledTransfersAreEvicted(t *testing.T) {
 	node := newGated(t)
 	node.set("k", 1<<20)
 	node.awaitPublishedView()

@@ -20,7 +20,7 @@ import (
 
 // A slow client holds no view, because the view is released before the first byte of a response is
 // written.
-func TestServer_GivesViewsBackBeforeItWrites(t *testing.T) {
+func TestServer_ReleasesViewsBeforeItWrites(t *testing.T) {
 	near, far := net.Pipe()
 	v := &Server{cfg: testConfig}
 	v.cfg.Limits.SetDefaults()
@@ -47,7 +47,7 @@ func TestServer_GivesViewsBackBeforeItWrites(t *testing.T) {
 
 // If the loop responds with a view after the connection has ended, whichever side finishes last
 // releases it.
-func TestServer_GivesBackAViewThatNobodyWaitsFor(t *testing.T) {
+func TestServer_ReleasesAViewThatNobodyWaitsFor(t *testing.T) {
 	store := kvstore.New(kvstore.Options{})
 	for _, first := range []string{"the response", "the end"} {
 		s := newSession(&Server{}, nil)
@@ -104,7 +104,7 @@ func TestServer_ManySmallReadsTakeLittleMemory(t *testing.T) {
 
 // The received part of a list must not be copied for each new key. This list would then take
 // minutes.
-func TestServer_LongListsOfKeysComeAtOnce(t *testing.T) {
+func TestServer_LongListsOfKeysAreDecodedInLinearTime(t *testing.T) {
 	const keys = 500_000
 	p := nettest.Connect(t, newFakeBackend(t).serve(nil))
 	p.Send(nettest.Dirty(command.MultiGetOption{Keys: make([]string, keys)}))

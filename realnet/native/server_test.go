@@ -368,7 +368,7 @@ func TestServer_ARefusedCallNamesTheNode(t *testing.T) {
 
 // When a wait for the last response returns, it is already known whether that response closes the
 // connection.
-func TestServer_TheEndIsKnownBeforeIdleness(t *testing.T) {
+func TestServer_AClosingResponseIsKnownBeforeTheSessionIsIdle(t *testing.T) {
 	s := newSession(&Server{}, nil)
 	c := &Call{Update: []byte{1}, session: s, op: wire.OpSet}
 	c.position, s.queued = s.pipeline.Begin(c, false), 1
@@ -645,7 +645,7 @@ func TestServer_StatisticsCount(t *testing.T) {
 	})
 }
 
-func TestSeries_MergesLikeOne(t *testing.T) {
+func TestSeries_MergedPartsEqualTheWhole(t *testing.T) {
 	var whole, a, b, empty series
 	for i, v := range []float64{3, 1, 4, 1, 5, 9, 2, 6} {
 		whole.observe(v)

@@ -45,7 +45,7 @@ func TestServer_EndsConnectionsThatSendNothing(t *testing.T) {
 const tooMany = "fe00000010000000746f6f206d616e7920636c69656e7473"
 
 // Limit: Client connections
-func TestServer_IdleConnectionsMakeWay(t *testing.T) {
+func TestServer_IdleConnectionsAreEvicted(t *testing.T) {
 	d := newFakeBackend(t)
 	var v *Server
 	addr := d.serve(func(s *Server) {
@@ -183,7 +183,7 @@ func TestServer_DrainsOneClientAtATime(t *testing.T) {
 // The kernel must buffer little for a client that does not read, because all connections share its memory.
 //
 // Limit: Unsent response data in the kernel's socket buffer
-func TestServer_TheSystemKeepsLittleOfResponses(t *testing.T) {
+func TestServer_TheKernelBuffersFewUnsentBytes(t *testing.T) {
 	var v *Server
 	addr := newFakeBackend(t).serve(func(s *Server) { v = s })
 	nc, err := net.Dial("tcp", addr.String())

@@ -123,7 +123,7 @@ func TestIncoming_TwoProcessesInOneNameAreLogged(t *testing.T) {
 
 // A peer proves its identity at once, even if it has no message to send, so that outsiders cannot
 // take its slot.
-func TestIncoming_APeerWithNothingToSayIsKnown(t *testing.T) {
+func TestIncoming_AnIdlePeerProvesItsIdentityAtOnce(t *testing.T) {
 	es := endpoints(t, 2, nil)
 	nettest.Eventually(t, "connection", func() bool { return es[1].Peer("n0").Connected() })
 	es[1].Send([]core.Envelope{chosen(1, 0, 1)})

@@ -29,7 +29,7 @@ func dialWithoutTimeouts(_ context.Context, network, address string) (net.Conn, 
 
 // No node sends a message, so everything that is delivered comes from a handshake. n1 belongs to an
 // ancestor of the cluster of n0, and n2 to an unrelated cluster.
-func TestHandshake_TellsOnlyOldMembersOfARecovery(t *testing.T) {
+func TestHandshake_RevealsARecoveryOnlyToOldMembers(t *testing.T) {
 	es := endpoints(t, 3, func(_ int, c *Config) { c.Dialer.Connect = dialWithoutTimeouts })
 	old := core.Incarnation{1}
 	g := &core.Genesis{ClusterID: "ricky", Cluster: core.Incarnation{2}, Alpha: 16, Version: core.Version, Start: 5,

@@ -234,7 +234,7 @@ func dialRaw(t *testing.T, e *endpoint) net.Conn {
 }
 
 // Refusals reveal no names to an outsider. The operator finds the reason in the log.
-func TestTransport_RefusalsNameNothing(t *testing.T) {
+func TestTransport_RefusalsRevealNoNames(t *testing.T) {
 	es := endpoints(t, 1, func(_ int, c *Config) {
 		c.Nodes = append(c.Nodes, Node{Name: "n1", IPs: []string{"127.0.0.1"}, MessagingPort: 1})
 	})

@@ -60,7 +60,7 @@ func readFile(t *testing.T, name string) string {
 	return string(text)
 }
 
-func TestManaged_ADetachedNodeWithALowerLimitAndNoNursery(t *testing.T) {
+func TestManaged_ADaemonizedNodeAppliesItsValueLimitAndRefusesNurseryCommands(t *testing.T) {
 	if delegateToOwnProcess(t) {
 		return
 	}
@@ -242,7 +242,7 @@ func (m *managed) injectsAsHead() {
 	m.expect(0, "--set after injection", "")
 }
 
-func TestManaged_GrowsByItsFiles(t *testing.T) {
+func TestManaged_NodesAreAddedThroughTheConfigurationFile(t *testing.T) {
 	if delegateToOwnProcess(t) {
 		return
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 )
 
-func TestBackupGuide_TranscriptsAreTrue(t *testing.T) {
+func TestBackupGuide_TranscriptsMatchTheOutput(t *testing.T) {
 	t.Parallel()
 	m := newMachines(t)
 	m.ok("m10", "mkdir /mnt/backups")

@@ -6,7 +6,7 @@ package cli
 var compatibilityEntries = map[string][]compatibilityEntry{
 	"option": {
 		{"global.cluster", safer,
-			"A node becomes a voter once all configuration files list it (TestManaged_GrowsByItsFiles). Removing a voter requires `arakoon member remove`, because " +
+			"A node becomes a voter once all configuration files list it (TestManaged_NodesAreAddedThroughTheConfigurationFile). Removing a voter requires `arakoon member remove`, because " +
 				"differing files could create two majorities. Bootstrap waits for all voters, so that empty disks cannot form a second cluster"},
 		{"global.lease_period", same,
 			"TestLeasePeriodDefaultsToFastOnlyWithAnEtcdPort. The default remains 10 s, unless a node has an `etcd_port`, which makes it 750 ms"},
@@ -18,7 +18,7 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 		{"global.readonly", same, "TestReadOnly_RefusesUpdatesAndServesEveryRead"},
 		{"global.quorum", safer, "The quorum is always a majority, because a smaller quorum would allow the log to diverge"},
 		{"global.tlog_max_entries global.tlog_max_size", same, "TestRollsBySizeAndByEntries. The defaults differ"},
-		{"global.__tainted_max_value_size", same, "TestManaged_ADetachedNodeWithALowerLimitAndNoNursery. The limit can only be lowered"},
+		{"global.__tainted_max_value_size", same, "TestManaged_ADaemonizedNodeAppliesItsValueLimitAndRefusesNurseryCommands. The limit can only be lowered"},
 		{"global.tls_ca_cert global.tls_service global.tls_service_validate_peer global.tls_cert global.tls_key", same, "TestOptionsOfTLS"},
 		{"global.tls_version global.tls_cipher_list", safer, "At least TLS 1.2 with secure ciphers is used, unless the configuration enables 1.0 or 1.1 for old clients"},
 		{"node.tls_cert node.tls_key", safer,
@@ -47,8 +47,8 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 		{"--user-function -value", same, "TestParseArakoonGoesFromLeftToRight, TestScripts. [User functions](../guides/user-functions.md) are written in Go"},
 		{"--statistics", same, "TestManaged_SignalsAndLogs. Each field is printed on its own line"},
 		{"--node -autofix", same, "TestManaged_SignalsAndLogs"},
-		{"-daemonize", same, "TestManaged_ADetachedNodeWithALowerLimitAndNoNursery"},
-		{"-catchup-only -source-node", same, "TestManaged_GrowsByItsFiles"},
+		{"-daemonize", same, "TestManaged_ADaemonizedNodeAppliesItsValueLimitAndRefusesNurseryCommands"},
+		{"-catchup-only -source-node", same, "TestManaged_NodesAreAddedThroughTheConfigurationFile"},
 		{"-tls-ca-cert -tls-cert -tls-key", same, "TestParseArakoonTurnsTLSOn"},
 		{"-tls-version", safer, "Sets the minimum TLS version, which defaults to 1.2"},
 		{"--benchmark -max_n -key_size -value_size -tx_size -n_clients -scenario --dump-store -dump-values --inspect-store " +
@@ -76,8 +76,8 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 	},
 	"signal": {
 		{"SIGTERM SIGUSR1 SIGUSR2", same, "TestManaged_SignalsAndLogs"},
-		{"SIGINT", same, "TestStop_EndsWhenItMust, TestScripts. During a shutdown, it skips the remaining optional work"},
-		{"SIGPIPE", same, "TestANodeOutlivesItsOutputs"},
+		{"SIGINT", same, "TestStop_ReturnsWhenItsContextIsCancelled, TestScripts. During a shutdown, it skips the remaining optional work"},
+		{"SIGPIPE", same, "TestANodeKeepsRunningWhenItsOutputsAreClosed"},
 		{"SIGHUP", safer, "Handled like SIGUSR1, so closing the terminal does not stop a node"},
 	},
 	"exit": {
@@ -108,7 +108,7 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 		{"DROP_MASTER", same,
 			"TestReplica_DropMasterCompletesWhenTheNextMasterServes, TestWantsToLead_AsSoonAsMaintenanceHasEnded. A preferred master " +
 				"regains leadership even if no maintenance command follows"},
-		{"GET_NURSERY_CFG GET_ROUTING GET_INTERVAL", same, "TestManaged_ADetachedNodeWithALowerLimitAndNoNursery. Responds like a server that is not part of a nursery"},
+		{"GET_NURSERY_CFG GET_ROUTING GET_INTERVAL", same, "TestManaged_ADaemonizedNodeAppliesItsValueLimitAndRefusesNurseryCommands. Responds like a server that is not part of a nursery"},
 		{"USER_HOOK", refused, "Plugin hooks return \"not found\". Write a [user function](../guides/user-functions.md) instead"},
 	},
 	"statistic": {
@@ -120,7 +120,7 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 		{"harvest_stats", same, "TestManaged_SignalsAndLogs. Covers the batches that this node proposed, and reports their mean as both `min` and `max`"},
 		{"mem_minor_collections mem_major_collections mem_compactions", same,
 			"TestManaged_SignalsAndLogs. These fields report Go's garbage collections, forced collections, and 0 respectively"},
-		{"node_is", same, "TestReplica_TheMasterKnowsHowFarAllNodesAre, TestManaged_Maintenance"},
+		{"node_is", same, "TestReplica_TheMasterKnowsTheProgressOfAllNodes, TestManaged_Maintenance"},
 	},
 	"system": {
 		{"test_start_stop_single_node_forced test_start_stop_three_nodes_forced test_start_stop_wrapper test_close_on_sigterm " +
@@ -129,7 +129,7 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 			"CmdTools.testRestartOne", done,
 			"TestManaged_SignalsAndLogs"},
 		{"test_autofix_unexpected_end", done, "TestPowerLossLosesNothing"},
-		{"test_max_value_size_tinkering", done, "TestManaged_ADetachedNodeWithALowerLimitAndNoNursery"},
+		{"test_max_value_size_tinkering", done, "TestManaged_ADaemonizedNodeAppliesItsValueLimitAndRefusesNurseryCommands"},
 		{"test_single_client_100_set_get_and_deletes test_range test_reverse_range_entries test_large_value test_range_entries " +
 			"test_range_0 test_aSSert_scenario_1 test_aSSert_scenario_2 test_aSSert_scenario_3 test_aSSert_sequences " +
 			"test_aSSert_exists_scenario_1 test_aSSert_exists_scenario_2 test_aSSert_exists_scenario_3 test_aSSert_exists_sequences " +
@@ -141,7 +141,7 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 		{"test_get_key_count_on_slave", done, "TestServer_NotTheMaster"},
 		{"test_ipv6", done, "TestManaged_OverIPv6"},
 		{"test_deploy_1_to_2 test_deploy_2_to_3 test_sso_deployment test_catchup_only test_catchup_only2 test_catchup_mixed_config", done,
-			"TestManaged_GrowsByItsFiles, TestListed_ANodeVotesOnceAllFilesListIt"},
+			"TestManaged_NodesAreAddedThroughTheConfigurationFile, TestListed_ANodeVotesOnceAllFilesListIt"},
 		{"test_who_master_fixed test_current_state test_get_storage_utilization test_download_db test_remote_collapse_client " +
 			"test_copy_db_to_head test_learner test_db_optimize test_db_optimize_witness_node test_db_defrag test_db_defrag_witness_node " +
 			"test_inject_as_head test_inject_as_head_witness_node test_inplace_inject_as_head test_inject_as_head_failure " +
@@ -162,16 +162,16 @@ var compatibilityEntries = map[string][]compatibilityEntry{
 			"TestScenarios and the simulator, which injects restarts, partitions, disk losses, collapses and leadership transfers under load"},
 		{"test_expect_progress_fixed_master test_missed_accept", done,
 			"TestServer_NoQuorumNoService, TestProgress_EndsWithTheSecondUnacknowledgedHeartbeat"},
-		{"test_download_db_dead_master test_download_db_with_load", done, "TestBackups_ASlowClientHoldsUpNobody, TestBackup_IsAStoreOfItsOwn"},
+		{"test_download_db_dead_master test_download_db_with_load", done, "TestBackups_ASlowClientHoldsUpNobody, TestBackup_IsACompleteStoreFile"},
 		{"test_drop_master test_drop_master_witness_slave", done,
 			"TestReplica_DropMasterCompletesWhenTheNextMasterServes, TestReplica_DropMasterStepsDownThoughNobodyTakesOver"},
 		{"test_preferred_master test_preferred_masters", done,
-			"TestWantsToLead_AsSoonAsMaintenanceHasEnded, TestPreferred_TwoOfThemDoNotTakeItFromEachOther"},
+			"TestWantsToLead_AsSoonAsMaintenanceHasEnded, TestPreferred_TwoPreferredNodesDoNotTakeMastershipFromEachOther"},
 		{"test_read_only", done, "TestReadOnly_RefusesUpdatesAndServesEveryRead"},
 		{"test_disable_tlog_compression", done, "TestStoreAndLogOptions, TestRollsBySizeAndByEntries"},
 		{"test_sabotage test_missing_tlog", done, "TestRefusals. The log files are numbered differently"},
 		{"ssl.test_reject_invalid_server_cert", done, "TestTLS_OnlyItsOwnCertificateAuthenticatesANode"},
-		{"ssl.test_python_client", done, "TestTLS_OldClientsConnectOnlyWhereTheFileSaysSo"},
+		{"ssl.test_python_client", done, "TestTLS_OldClientsConnectOnlyIfConfigured"},
 		{"test_start_arakoon383 test_tls_ca_cert test_tls_service test_tls_service_validate_peer test_tls_certificate " +
 			"_test_gather_evidence ssl.test_cert CmdTools.testStartOneUnkown CmdTools.testStopOneUnknown CmdTools.testGetStatusOneUnknown " +
 			"CmdTools.testRestartOneUnknown Config.testAddNode Config.testAddNodeInvalidName Config.testAddNodeInvalidLogLevel " +

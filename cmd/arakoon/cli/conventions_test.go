@@ -26,7 +26,7 @@ func runLine(line string) (stdout, stderr string, code int) {
 	return out.String(), errw.String(), code
 }
 
-func TestErrors_AreJSONWhereverTheMistakeIs(t *testing.T) {
+func TestErrors_AreJSONForEveryKindOfMistake(t *testing.T) {
 	for line, message := range map[string]string{
 		"gte k -o json":                       "unknown command",
 		"get --frob k -o jsonl":               "unknown flag",

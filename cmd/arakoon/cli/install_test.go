@@ -59,7 +59,7 @@ func TestInit_WithS3AsksForCredentials(t *testing.T) {
 	require.Contains(t, m.ok("m9", "cat s3.ini"), "backup_destination = "+destination+"\n")
 }
 
-func TestInstall_UsersGetBundlesAndLostDisksFoundNoCluster(t *testing.T) {
+func TestInstall_UsersGetBundlesAndEmptyDisksBootstrapNoCluster(t *testing.T) {
 	m := setUpCluster(t)
 	m.replay("Step 4: Add a user")
 	m.replay("Step 5: Write a key")

@@ -15,7 +15,7 @@ import (
 )
 
 // The transcripts show revisions, so they need a cluster in which no update is ever repeated.
-func TestEtcdKeys_TranscriptsAreTrue(t *testing.T) {
+func TestEtcdKeys_TranscriptsMatchTheOutput(t *testing.T) {
 	r := newLoadRig(t, 0)
 	r.replay("Use the arakoon command")
 	r.replay("Keys in the other key space")

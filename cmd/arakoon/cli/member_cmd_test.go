@@ -43,7 +43,7 @@ func (m *machines) write() (stop func() error) {
 	return func() error { cancel(); return writers.Wait() }
 }
 
-func TestMember_AClientOutlivesAllMachines(t *testing.T) {
+func TestMember_AClientKeepsWorkingWhileAllMachinesAreReplaced(t *testing.T) {
 	t.Parallel()
 	m := newMachines(t)
 	original := shortCases(1, 0, 1, 2)

@@ -13,7 +13,7 @@ import (
 
 // The reader of a node's output may exit, stall or run out of space. The node still starts, serves
 // requests, and exits cleanly.
-func TestANodeOutlivesItsOutputs(t *testing.T) {
+func TestANodeKeepsRunningWhenItsOutputsAreClosed(t *testing.T) {
 	t.Parallel()
 	for _, c := range shortCases(2, []struct {
 		name string

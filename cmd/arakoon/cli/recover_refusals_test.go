@@ -38,7 +38,7 @@ func TestRecover_RefusesACloneAtTheAddressesOfTheOriginal(t *testing.T) {
 	require.Equal(t, files, m.ok("m10", listFiles))
 }
 
-func TestRecover_RefusesWhileARunningMemberHoldsMore(t *testing.T) {
+func TestRecover_RefusesWhileARunningMemberHasNewerData(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
 	m.awaitVotes()
 	m.stopService("m10")
@@ -71,7 +71,7 @@ func TestUnusableLog_IsSetAsideBesideASuccessor(t *testing.T) {
 	m.ok("m11", "ls data/arakoon_1.db.aside-unusable-*")
 }
 
-func TestLostStore_OfASingleNodeNamesAWayThatWorks(t *testing.T) {
+func TestLostStore_OfASingleNodeGetsAdviceThatWorks(t *testing.T) {
 	m := oneMachine(t, "")
 	m.stopService("m10")
 	m.ok("m10", "arakoon cluster recover --yes")

@@ -83,7 +83,7 @@ func TestRestore_NothingIsServedBeforeTheData(t *testing.T) {
 	m.survives("m12")
 }
 
-func TestRestore_ACopyRunsBesideTheOriginalAndOnlyASuccessorFencesIt(t *testing.T) {
+func TestRestore_ACopyRunsBesideTheOriginalAndOnlyASuccessorMakesItObsolete(t *testing.T) {
 	m := oneMachine(t, "")
 	pin := m.incarnation("m10")
 	m.ok("m10", "arakoon backup create ../full.backup; arakoon set colour later")

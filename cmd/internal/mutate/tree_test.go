@@ -114,7 +114,7 @@ func TestAnEmptyPatchIsRemoved(t *testing.T) {
 }
 
 // Editing a file that is already patched keeps the patched copy.
-func TestACopyWithGuardsStays(t *testing.T) {
+func TestEditKeepsAnAlreadyPatchedCopy(t *testing.T) {
 	tr := patchedTree(t)
 	require.NoError(t, tr.edit([]string{"a/b/sum.go"}))
 	require.Contains(t, read(t, filepath.Join(tr.copies, "a/b/sum.go")), "if guard {")

@@ -87,7 +87,7 @@ func tableOf(t *testing.T, text, header string) [][][]string {
 
 // Every name in the tables of tla/README.md exists: the action in a spec, the function
 // in the core, and each event is emitted by one of the functions of its row.
-func TestTheMapOfSpecAndCodeIsTrue(t *testing.T) {
+func TestTheMappingFromSpecToCodeIsCurrent(t *testing.T) {
 	readme, err := os.ReadFile("../../../tla/README.md")
 	require.NoError(t, err)
 	functions, actions := coreFunctions(t), specDefinitions(t)

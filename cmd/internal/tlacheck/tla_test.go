@@ -22,7 +22,7 @@ func recorded(t *testing.T, name string) outcome {
 	return o
 }
 
-func TestOutput_EachWayToEnd(t *testing.T) {
+func TestOutput_EveryOutcomeIsParsed(t *testing.T) {
 	holds := recorded(t, "holds")
 	require.Equal(t, outcome{End: endHolds, States: 1087, Depth: holds.Depth}, holds)
 	require.Positive(t, holds.Depth)
@@ -38,7 +38,7 @@ func TestOutput_EachWayToEnd(t *testing.T) {
 	require.Contains(t, wrong.Error, "NoSuchThing")
 }
 
-func TestOutput_CutShortIsNoVerdict(t *testing.T) {
+func TestOutput_TruncatedOutputHasNoVerdict(t *testing.T) {
 	b, err := os.ReadFile("testdata/holds.txt")
 	require.NoError(t, err)
 	o, err := parseOutput(bytes.NewReader(b[:bytes.Index(b, []byte("STARTMSG 2193"))]))
@@ -69,7 +69,7 @@ func TestMismatch_OnlyTheExpectedOutcomePasses(t *testing.T) {
 
 const header = "# a table\n"
 
-func TestModels_ALineThatSaysTooLittleIsRefused(t *testing.T) {
+func TestModels_AnIncompleteLineIsRefused(t *testing.T) {
 	line := "A M short refuted Agreement 10 3 1 some-fault\n"
 	all, err := readModels(strings.NewReader(header + line))
 	require.NoError(t, err)
@@ -86,7 +86,7 @@ func TestModels_ALineThatSaysTooLittleIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "twice")
 }
 
-func TestChoose_LongestFirstAndNothingUnknown(t *testing.T) {
+func TestChoose_SortsLongestFirstAndRejectsUnknownNames(t *testing.T) {
 	all := []model{{Name: "a", Tier: tierShort, Seconds: 1}, {Name: "b", Tier: tierShort, Seconds: 5}, {Name: "c", Tier: tierLong}}
 	chosen, err := choose(all, tierShort, nil)
 	require.NoError(t, err)
@@ -118,7 +118,7 @@ func TestTable_MatchesTheFiles(t *testing.T) {
 	}
 }
 
-func TestReport_LastLineCounts(t *testing.T) {
+func TestReport_LastLineHasTheTotals(t *testing.T) {
 	var out bytes.Buffer
 	p := report{out: &out}
 	p.add(result{model: model{Name: "a", Expect: expectHolds, Property: "-"}, Outcome: outcome{States: 7, Depth: 2}})
@@ -130,7 +130,7 @@ func TestReport_LastLineCounts(t *testing.T) {
 }
 
 // A run may be skipped only if none of the inputs of TLC has changed.
-func TestChecked_AnyChangeCounts(t *testing.T) {
+func TestChecked_AnyChangedInputRequiresANewRun(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("..", "..", "..", "tla"))))
 	require.NoError(t, writeFingerprint(dir))
@@ -149,7 +149,7 @@ func TestChecked_AnyChangeCounts(t *testing.T) {
 }
 
 // The short tier does not read the proved module, so a change to that module needs no new check.
-func TestChecked_TheProofDoesNotCount(t *testing.T) {
+func TestChecked_AChangedProofRequiresNoNewRun(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("..", "..", "..", "tla"))))
 	require.NoError(t, writeFingerprint(dir))

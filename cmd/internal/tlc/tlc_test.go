@@ -15,7 +15,7 @@ func TestJar_OtherBytesAreRefused(t *testing.T) {
 	require.ErrorContains(t, checkJar(jar), "sha256")
 }
 
-func TestMissing_SaysTheNextStep(t *testing.T) {
+func TestMissing_NamesTheNextStep(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv("TLA2TOOLS_JAR", "")

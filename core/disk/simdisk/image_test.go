@@ -9,7 +9,7 @@ import (
 )
 
 // An image and its copies behave like independent byte slices, whichever of them is written.
-func TestImagesThatShareChunksAreAlone(t *testing.T) {
+func TestImagesThatShareChunksAreIndependent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type pair struct {
 			image

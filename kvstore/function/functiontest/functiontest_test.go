@@ -50,7 +50,7 @@ func TestCheck_CatchesAndReportsEachMistake(t *testing.T) {
 }
 
 // The order of writes to different keys does no harm, nor does a call that fails.
-func TestCheck_PassesWhatIsDeterministic(t *testing.T) {
+func TestCheck_PassesDeterministicFunctions(t *testing.T) {
 	put := function.New("put", func(tx function.Tx, entries map[string]string) (bool, error) {
 		for key, value := range entries {
 			tx.Set(key, []byte(value))

@@ -74,7 +74,7 @@ func TestSocket_ReadsNoMoreThanAllowed(t *testing.T) {
 	require.True(t, s.Drained())
 }
 
-func TestSocket_WhatItKeptLeavesFirst(t *testing.T) {
+func TestSocket_BufferedBytesAreSentFirst(t *testing.T) {
 	p, sockets, others := pairs(t, 1)
 	s := sockets[0]
 	var written []byte

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPorts_OnesForOutgoingConnectionsAreWarnedOf(t *testing.T) {
+func TestPorts_InTheEphemeralRangeCauseAWarning(t *testing.T) {
 	root := t.TempDir()
 	write(t, root, "proc/sys/net/ipv4/ip_local_port_range", "32768\t60999\n")
 	write(t, root, "proc/sys/net/ipv4/ip_local_reserved_ports", "40000,48270-48279\n")

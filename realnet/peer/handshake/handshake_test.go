@@ -108,7 +108,7 @@ func TestIntroduction_RoundTripAndWrongBytes(t *testing.T) {
 	}
 }
 
-func TestIntroduction_AProofServesNobodyElse(t *testing.T) {
+func TestIntroduction_AProofIsValidOnlyForItsSenderAndRecipient(t *testing.T) {
 	h, cluster, own := Hello{3, 3, "c", "a", "b"}, core.Incarnation{1}, core.Incarnation{2}
 	in := introduction
 	in.Sign(h, cluster, own)

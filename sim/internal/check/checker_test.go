@@ -38,7 +38,7 @@ func inspect(n *cluster.Node) *node { return checkerOf(n.W).node(n) }
 
 // The trial recovery of exact-recovery changes neither the node nor the damage that is excused on
 // it.
-func TestWhatIfLeavesNoTrace(t *testing.T) {
+func TestTrialRecoveryChangesNothing(t *testing.T) {
 	s := newStage(stage.Options(3))
 	s.Boot()
 	s.WriteMany(6)

@@ -86,7 +86,7 @@ func TestAProposalNeedsOnlyOneQuorumThatJustifiesIt(t *testing.T) {
 }
 
 // Recovery writes the segment header last, but the ledger receives it first.
-func TestHeaderFirst(t *testing.T) {
+func TestLedgerReceivesTheSegmentHeaderFirst(t *testing.T) {
 	written := []Batch{{Number: 7}, {Number: 8}, {Header: true, Carried: 8}}
 	require.Equal(t, []Batch{{Header: true, Carried: 8}, {Number: 7}, {Number: 8}}, HeaderFirst(written))
 	require.Equal(t, written[:2], HeaderFirst(written[:2]))

@@ -15,14 +15,14 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
-// TestRestartedFollowerNeverRespondsFromThePast kills a follower that has written no checkpoint,
+// TestRestartedFollowerNeverServesAnOlderRevision kills a follower that has written no checkpoint,
 // so that it must replay its whole log, including the entry that enabled the etcd key space.
-func TestRestartedFollowerNeverRespondsFromThePast(t *testing.T) {
+func TestRestartedFollowerNeverServesAnOlderRevision(t *testing.T) {
 	require.NoError(t, readDuringReplays(t, harness.Binary(t)))
 }
 
-// TestControlFirstReleaseRespondsFromThePast shows that the reads arrive during the replay.
-func TestControlFirstReleaseRespondsFromThePast(t *testing.T) {
+// TestControlFirstReleaseServesAnOlderRevision shows that the reads arrive during the replay.
+func TestControlFirstReleaseServesAnOlderRevision(t *testing.T) {
 	err := readDuringReplays(t, harness.BinaryAt(t, harness.FirstRelease))
 	require.Error(t, err)
 	t.Log(err)

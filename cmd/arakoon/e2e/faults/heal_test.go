@@ -72,10 +72,10 @@ func TestNodeRejoinsAfterLosingItsFiles(t *testing.T) {
 	})
 }
 
-// TestControlClusterWithoutReadmissionLosesQuorum runs the first two rounds of
+// TestControlClusterWithoutRejoiningLosesQuorum runs the first two rounds of
 // TestNodeRejoinsAfterLosingItsFiles with a build that readmits no node. If that cluster survived,
 // the rounds would not show that readmission works.
-func TestControlClusterWithoutReadmissionLosesQuorum(t *testing.T) {
+func TestControlClusterWithoutRejoiningLosesQuorum(t *testing.T) {
 	parallelIfShort(t)
 	s := startScenario(t, localcluster.Options{Binary: harness.BinaryAt(t, noRejoinCommit)})
 	s.startLoad(t, workloadOptions{config: s.failoverConfig(), clients: 16, timeout: shortTimeout})

@@ -65,7 +65,7 @@ func TestOldMajorityThatReturnsDoesNotServeOldData(t *testing.T) {
 }
 
 // The survivor was behind, so the old disks hold the only copies of some acknowledged updates.
-func TestOldNodesWithNewerUpdatesStayFencedAndKeepTheirFiles(t *testing.T) {
+func TestOldNodesWithNewerUpdatesStayObsoleteAndKeepTheirFiles(t *testing.T) {
 	t.Parallel()
 	const key = "only-on-old-disks"
 	c := startCluster(t, 3)

@@ -34,7 +34,7 @@ func startThird(c *cluster)  { c.StartNodes(node2) }
 func pauseThird(c *cluster)  { c.Pause(node2) }
 func resumeThird(c *cluster) { c.SignalNodes(syscall.SIGCONT, node2) }
 
-func TestAbandonedHistoryIsSetAsideAfterARollbackOfTheMajority(t *testing.T) {
+func TestAbandonedBranchIsSetAsideAfterARollbackOfTheMajority(t *testing.T) {
 	t.Parallel()
 	for name, r := range map[string]rollback{
 		"longer history":  {abandoned: 20, current: 2, master: node0, isolate: killThird, reconnect: startThird},
@@ -50,7 +50,7 @@ func TestAbandonedHistoryIsSetAsideAfterARollbackOfTheMajority(t *testing.T) {
 	}
 }
 
-func TestPartitionedMasterSetsItsHistoryAsideAfterARollbackOfTheMajority(t *testing.T) {
+func TestPartitionedMasterSetsItsFilesAsideAfterARollbackOfTheMajority(t *testing.T) {
 	t.Parallel()
 	withCable(t, node2, func(c *cluster, cable cable) {
 		c.bootstrap()

@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 )
 
-func TestStatus_TellsAFormerClusterFromASecondOne(t *testing.T) {
+func TestStatus_DistinguishesAFormerClusterFromASecondOne(t *testing.T) {
 	recovered := nodeStatus{fromAdminPort: true, page: admin.StatusPage{Name: "n0", Cluster: "bb", Ancestors: []string{"aa"}, Serving: true}}
 	with := func(p admin.StatusPage) []nodeStatus {
 		p.Name = "n1"

@@ -32,7 +32,7 @@ func TestSplitWords(t *testing.T) {
 }
 
 // Endless input from a pipe must still be rejected.
-func TestInputsWithoutAnEnd(t *testing.T) {
+func TestEndlessInputIsRejected(t *testing.T) {
 	t.Parallel()
 	a := &term.App{Stdin: &again{text: strings.Repeat("x", 1<<16)}}
 	value, err := a.DecodeValue("-")

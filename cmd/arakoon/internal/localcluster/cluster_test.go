@@ -68,7 +68,7 @@ func gone(pid int) bool {
 	return err != nil || strings.Contains(string(stat), ") Z ")
 }
 
-func TestOpenMakesAClusterAndFindsItAgain(t *testing.T) {
+func TestOpenCreatesAndReopensACluster(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "my.cluster")
 	c, err := Open(Options{Dir: dir, Lease: 700 * time.Millisecond, Binary: "/bin/false"})
 	require.NoError(t, err)
@@ -104,8 +104,8 @@ func TestOpenRefuses(t *testing.T) {
 	require.ErrorContains(t, err, "no admin_port")
 }
 
-// TestAProcessThatEndsIsNoticed uses a program that fails at once as the node.
-func TestAProcessThatEndsIsNoticed(t *testing.T) {
+// TestAProcessThatExitsIsDetected uses a program that fails at once as the node.
+func TestAProcessThatExitsIsDetected(t *testing.T) {
 	c, err := Open(Options{Dir: filepath.Join(t.TempDir(), "c"), Nodes: 1, Binary: "/bin/false"})
 	require.NoError(t, err)
 	require.NoError(t, c.Start("arakoon_0"))

@@ -42,7 +42,7 @@ func copying(w http.ResponseWriter, _ *http.Request) {
 	_, _ = io.WriteString(w, `{"waiting":"b: it copies"}`)
 }
 
-func TestAskBeforeRecovery_DoesNotTakeAnOCamlNodeForALostOne(t *testing.T) {
+func TestAskBeforeRecovery_DoesNotMistakeAnOCamlNodeForALostOne(t *testing.T) {
 	_, err := AskBeforeRecovery(t.Context(), fileOf(newFake(t, "a")), nil)
 	require.ErrorIs(t, err, survey.ErrUndetermined)
 }
@@ -58,7 +58,7 @@ func TestCheckJoinable_RefusesANodeWithAnotherFile(t *testing.T) {
 	}
 }
 
-func TestSurvey_TwoClustersAreToldApartByTheFileOnly(t *testing.T) {
+func TestSurvey_OnlyTheConfigurationFileChoosesBetweenTwoClusters(t *testing.T) {
 	other := known(voter("b"))
 	other.Cluster, other.Instance = "00000001", 99
 	file := fileOf(newFake(t, "a", known(voter("a"))), newFake(t, "b", other))
@@ -124,7 +124,7 @@ func TestDo_UnreachableAdminPort(t *testing.T) {
 	require.True(t, c.Members().Serving, "not done before the new voters have chosen something")
 }
 
-func TestFile_IsOneThatServersRead(t *testing.T) {
+func TestFile_IsAValidServerConfiguration(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "f.ini")
 	const rest = "client_port = 1\nmessaging_port = 2\nhome = /data\nlog_level = error\n"
 	require.NoError(t, os.WriteFile(path, []byte("[global]\ncluster = gone\ncluster_id = ricky\nlease_period = 3\nmaster = gone\n"+

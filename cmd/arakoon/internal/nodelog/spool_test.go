@@ -23,7 +23,7 @@ func (s *stuck) Write(p []byte) (int, error) {
 }
 
 // Limit: Buffered output per log destination
-func TestSpool_LosesWhatDoesNotFit(t *testing.T) {
+func TestSpool_DropsLinesThatDoNotFit(t *testing.T) {
 	synctest.Test(t, testSpoolLosesWhatDoesNotFit) // the simulated clock keeps CloseSpools from timing out
 }
 

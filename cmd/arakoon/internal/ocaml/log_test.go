@@ -85,7 +85,7 @@ func TestValue_EveryTag(t *testing.T) {
 	require.Equal(t, Step{Tag: TagTestAndSet, Key: []byte("k"), Value: command.Some([]byte("w"))}, s)
 }
 
-func TestValue_RefusesWhatIsMalformed(t *testing.T) {
+func TestValue_RefusesMalformedInput(t *testing.T) {
 	for want, body := range map[string][]byte{
 		"18 is not a valid update tag":                  old.Fields(18),
 		"120 is not a valid kind of value":              old.Fields(0xff, byte('x')),

@@ -172,7 +172,7 @@ func TestReplay_ByTheRulesOfTheOCamlArakoon(t *testing.T) {
 }
 
 // small.db is at instance 6, and has two updates of the next one.
-func TestReplay_SkipsWhatTheStoreHasOfAnInstance(t *testing.T) {
+func TestReplay_SkipsThePartOfAnInstanceThatIsInTheStore(t *testing.T) {
 	value := old.Value(old.Set("one", ""), old.Set("two", ""), old.Set("three", ""))
 	_, got, err := replayed(t, Options{Store: realData + "small.db", Dirs: logOf(t, 7, value, old.Set("four", ""))})
 	require.NoError(t, err)

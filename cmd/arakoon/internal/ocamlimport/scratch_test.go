@@ -10,7 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-func TestReplay_RefusesAnEntryThatNoClusterTakes(t *testing.T) {
+func TestReplay_RefusesAnEntryThatNoClusterWouldAccept(t *testing.T) {
 	state, err := newScratch(2 * ocaml.MaxEntryBytes)
 	require.NoError(t, err)
 	defer state.close()

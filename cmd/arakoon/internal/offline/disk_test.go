@@ -11,7 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/disktest"
 )
 
-func TestDisk_IsADisk(t *testing.T) {
+func TestDisk_ConformsToTheDiskInterface(t *testing.T) {
 	disktest.Run(t, func(t *testing.T) disk.Disk {
 		o, err := Open(t.TempDir(), "")
 		require.NoError(t, err)

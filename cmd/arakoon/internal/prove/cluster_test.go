@@ -21,7 +21,7 @@ import (
 
 // Three nodes in two datacentres checkpoint, roll and collapse continuously, and are closed during
 // writes. The directories of either datacentre must hold every acknowledged update.
-func TestExamine_HoldsWhatWasAcknowledged(t *testing.T) {
+func TestExamine_FindsEveryAcknowledgedUpdate(t *testing.T) {
 	dir := t.TempDir()
 	nodes := []peer.Node{{Name: "a", Datacentre: "east"}, {Name: "b", Datacentre: "east"}, {Name: "c", Datacentre: "west"}}
 	peers, clients := make([]net.Listener, len(nodes)), make([]net.Listener, len(nodes))

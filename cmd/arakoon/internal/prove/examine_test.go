@@ -233,7 +233,7 @@ func TestExamine_CountsByMajority(t *testing.T) {
 	require.Contains(t, p.Doubts[0], "the 3 other voters may have acknowledged updates without this datacentre")
 }
 
-func TestExamine_RefusesWhatItCantRead(t *testing.T) {
+func TestExamine_RefusesUnreadableFiles(t *testing.T) {
 	s := newSite(t, core.RuleLocality)
 	_, err := s.examine("east")
 	require.ErrorContains(t, err, "the log is empty")

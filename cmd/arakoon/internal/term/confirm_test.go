@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestConfirm_WantsTheNameOrYes(t *testing.T) {
+func TestConfirm_RequiresTheNameOrYes(t *testing.T) {
 	for _, c := range []struct {
 		yes   bool
 		typed string

@@ -9,7 +9,7 @@ import (
 )
 
 // A user starts `arakoon set KEY -` on a terminal, and then interrupts it.
-func TestInput_EndsWithASignal(t *testing.T) {
+func TestInput_IsInterruptedByASignal(t *testing.T) {
 	r, w := io.Pipe()
 	defer func() { _ = w.Close() }() // a pipe in memory
 	ctx, interrupt := context.WithCancel(context.Background())

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestShowKeepsALineALine(t *testing.T) {
+func TestShowQuotesValuesThatWouldBreakALine(t *testing.T) {
 	a := &App{}
 	for in, want := range map[string]string{
 		"abc": "abc", "two words": "two words", "": `""`, "a\tb": `"a\tb"`, "a\nb": `"a\nb"`,

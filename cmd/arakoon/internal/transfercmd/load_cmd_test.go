@@ -13,7 +13,7 @@ import (
 )
 
 // Limit: Line length for `arakoon load`
-func TestLoad_KeepsNoEndlessLine(t *testing.T) {
+func TestLoad_DoesNotBufferAnEndlessLine(t *testing.T) {
 	t.Parallel()
 	a := &term.App{Stdout: io.Discard, Stderr: io.Discard,
 		Flags: term.Flags{Cluster: "c", Endpoints: []string{"n0=127.0.0.1:1"}, Timeout: nettest.Timeout}}

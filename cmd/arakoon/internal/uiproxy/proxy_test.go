@@ -157,7 +157,7 @@ func TestProxy_ForwardsOnlyGetRequestsForPages(t *testing.T) {
 	require.PanicsWithValue(t, http.ErrAbortHandler, func() { f.open(f.home + "key?key=broken") })
 }
 
-func TestProxy_AnotherNodeStandsIn(t *testing.T) {
+func TestProxy_FallsBackToAnotherNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := signedIn(t)
 		f.down = "b"

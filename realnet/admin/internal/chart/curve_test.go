@@ -55,7 +55,7 @@ func TestCharts_ShowThe99thPercentileOfEachInterval(t *testing.T) {
 }
 
 // Limit: Samples in the status page charts
-func TestHistory_ForgetsWhatIsOlderThanHalfAnHour(t *testing.T) {
+func TestSeries_DropsSamplesOlderThanHalfAnHour(t *testing.T) {
 	updates := make([]int, maxSamples)
 	updates[0], updates[1] = 1_000_000, 1500
 	c := seriesOf(updates...).Charts()[0]

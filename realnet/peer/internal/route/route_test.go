@@ -28,7 +28,7 @@ func table(missed ...string) *Table {
 	return t
 }
 
-func TestAClaimCountsOnlyWhileAMemberIsAway(t *testing.T) {
+func TestAClaimedAddressIsTriedOnlyWhileTheMemberIsUnreachable(t *testing.T) {
 	require.Equal(t, []string{"claimed"}, table("file", "log").Candidates(Claimed, later))
 	for what, edit := range map[string]func(*Table){
 		"not tried everywhere": func(r *Table) { delete(r.missed, "log") },
@@ -62,7 +62,7 @@ func TestAProvenAnnouncementCountsOnceTheKnownAddressesHaveFailed(t *testing.T) 
 	require.Empty(t, r.Candidates(Proven, later))
 }
 
-func TestTheLinkMovesToWhatIsBetterAndNeverBack(t *testing.T) {
+func TestTheLinkMovesOnlyToABetterCandidate(t *testing.T) {
 	require.False(t, table().Offer(&Link{fresh, "file"}, File, later), "the voter may be at the log's address")
 	r := table("log")
 	sources := map[string]Origin{"file": File, "log": Log, "moved": Proven, "claimed": Claimed}

@@ -55,31 +55,31 @@ var (
 	BugEachComplaintLogged = bug("each-complaint-logged", "e2e TestControlNoiseFloodsLogWithoutRateLimit security", "", "warnings about unauthenticated connections are logged without a rate limit")
 
 	// Membership changes.
-	BugOldIDVotes          = bug("old-id-votes", "test TestReadmission_ARolledBackDiskGetsANewID", "", "a rolled-back node keeps voting under the member ID whose promises it has lost")
-	BugSameIDAgain         = bug("same-id-again", "test TestReadmission_EveryDiskInTurn", "", "a new disk is given the member ID of the disk that it replaces")
-	BugLearnerCounted      = bug("learner-counted", "test TestReadmission_ANewDiskIsNotCountedBefore", "", "a learner that has caught up counts towards quorums before it becomes a voter")
+	BugOldIDVotes          = bug("old-id-votes", "test TestRejoin_ARolledBackDiskGetsANewID", "", "a rolled-back node keeps voting under the member ID whose promises it has lost")
+	BugSameIDAgain         = bug("same-id-again", "test TestRejoin_EveryVoterInTurnVotesAgainWithANewDisk", "", "a new disk is given the member ID of the disk that it replaces")
+	BugLearnerCounted      = bug("learner-counted", "test TestRejoin_ANewDiskIsNotCountedBeforeItsPromotion", "", "a learner that has caught up counts towards quorums before it becomes a voter")
 	BugRulesTooSoon        = bug("rules-too-soon", "test TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt", "", "a membership change takes effect after one pipeline window, although waivers can be proposed beyond it")
 	BugChangeAtOnce        = bug("change-at-once", "test TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt", "", "a membership change takes effect at the next instance")
 	BugBallotGoesOn        = bug("ballot-goes-on", "test TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt", "", "a master keeps its ballot across an epoch boundary")
 	BugLeaseGoesOn         = bug("lease-goes-on", "test TestBoundary_EndsBallotAndLeaseInTheStepThatChoosesIt", "", "a master serves reads in a new epoch with the lease granted by the previous voters")
-	BugDoneTooEarly        = bug("done-too-early", "test TestMembers_DoneMeansThatTheOldMachineMayGo", "", "a membership request is reported as complete before the change has taken effect")
+	BugDoneTooEarly        = bug("done-too-early", "test TestMembers_TheOldMachineIsNotNeededOnceTheChangeIsDone", "", "a membership request is reported as complete before the change has taken effect")
 	BugStrangersRefused    = bug("strangers-refused", "test TestOutdatedNode_AcceptsEntriesFromUnknownNodesOnlyOnRequest", "", "an outdated node rejects the chosen entries that it requested from a node it does not know as a voter")
 	BugStrangersBelieved   = bug("strangers-believed", "test TestOutdatedNode_AcceptsEntriesFromUnknownNodesOnlyOnRequest", "", "a node accepts entries from an unknown node without having requested them")
-	BugAckedBySeat         = bug("acked-by-seat", "test TestReadmission_NobodyRemindsTheNewDiskOfTheOldOne", "", "a new voter is held to the acknowledgements of the voter that it replaced")
-	BugLivingVoterReplaced = bug("living-voter-replaced", "test TestReadmission_ALivingVoterKeepsItsVote", "", "a new disk replaces a voter that is still responding")
-	BugDigestUnchecked     = bug("digest-unchecked", "test TestReadmission_NotWithAnotherDigest", "", "a node becomes a voter without a comparison of its state digest")
+	BugAckedBySeat         = bug("acked-by-seat", "test TestRejoin_ANewDiskIsNotHeldToTheAcknowledgementsOfTheOldOne", "", "a new voter is held to the acknowledgements of the voter that it replaced")
+	BugLivingVoterReplaced = bug("living-voter-replaced", "test TestRejoin_AResponsiveVoterKeepsItsVote", "", "a new disk replaces a voter that is still responding")
+	BugDigestUnchecked     = bug("digest-unchecked", "test TestRejoin_IsRefusedIfTheDigestDiffers", "", "a node becomes a voter without a comparison of its state digest")
 	BugRollNotWritten      = bug("roll-not-written", "test TestBoundary_APendingChangeOutlastsRestartAndSnapshot", "", "the log record of the cluster setting omits the membership")
 	BugRollNotInSnapshot   = bug("roll-not-in-snapshot", "test TestBoundary_APendingChangeOutlastsRestartAndSnapshot", "", "installing a snapshot drops a pending membership change")
 	BugWaiverOutlivesSite  = bug("waiver-outlives-site", "test TestMembers_AWaiverEndsWithItsDatacentre", "", "a datacentre stays waived after its last voter has been removed")
 	BugRemovedStillFed     = bug("removed-still-fed", "scenario removed-returns", "", "a removed node is still sent the log and snapshots")
-	BugFoundsAnew          = bug("founds-anew", "test TestFirstBoot_NotWithAStoreOrAFileThatKnowsOfACluster", "", "a node with an empty log bootstraps a new cluster although its configuration or store refers to an existing one")
+	BugFoundsAnew          = bug("founds-anew", "test TestFirstBoot_IsRefusedIfTheStoreOrTheFileNamesACluster", "", "a node with an empty log bootstraps a new cluster although its configuration or store refers to an existing one")
 
 	// Rolled-back majorities and recovered clusters.
 	BugHistoriesNotCompared = bug("histories-not-compared", "scenario abandoned-shorter", "", "a node accepts entries without comparing the sender's history with its own")
 	BugOldMemberNotFenced   = bug("old-member-not-fenced", "scenario old-majority", "", "a member of a replaced cluster ignores the news of the recovery")
-	BugFencingNotDurable    = bug("fencing-not-durable", "test TestRecovery_OldMembersAreFencedDurablyAndPassItOn", "", "a fenced node votes again after a restart")
+	BugFencingNotDurable    = bug("fencing-not-durable", "test TestRecovery_OldMembersBecomeObsoleteDurablyAndNotifyTheirPeers", "", "a fenced node votes again after a restart")
 	BugNoWaitAtStart        = bug("no-wait-at-start", "test TestRecovery_AnOldMajorityWaitsForASlowSurvivor", "", "a starting voter votes without waiting for the other voters")
-	BugUnmergedSetAside     = bug("unmerged-set-aside", "test TestSuccession_ANodeJoinsOnlyIfItHoldsNothingMore core/replica", "", "an old member joins the recovered cluster although it holds updates beyond the recovery point")
+	BugUnmergedSetAside     = bug("unmerged-set-aside", "test TestSuccession_ANodeJoinsOnlyIfItHasNoExtraUpdates core/replica", "", "an old member joins the recovered cluster although it holds updates beyond the recovery point")
 
 	// Datacentre-aware quorums.
 	BugLocalityIgnored  = bug("locality-ignored", "scenario locality", "", "updates are chosen by a simple majority even under the locality rule")
@@ -160,8 +160,8 @@ var (
 	BugLastAdminGoes        = bug("last-admin-goes", "seed 63", "linearizable", "the last admin can be removed or lose the admin role")
 
 	// The MVCC store and its etcd-style leases.
-	BugHeaderAlways           = bug("header-always", "test TestFeatureOff_WritesTheBytesOfBefore kvstore", "", "a checkpoint uses the two-tree format although the MVCC store is disabled")
-	BugSnapshotWithoutRevised = bug("snapshot-without-revised", "test TestSnapshot_GoesOnLikeItsSource kvstore", "", "a snapshot omits the MVCC store")
+	BugHeaderAlways           = bug("header-always", "test TestFeatureOff_WritesThePreviousFormat kvstore", "", "a checkpoint uses the two-tree format although the MVCC store is disabled")
+	BugSnapshotWithoutRevised = bug("snapshot-without-revised", "test TestSnapshot_AnImportedStoreBehavesLikeItsSource kvstore", "", "a snapshot omits the MVCC store")
 	BugRenewalWithoutLease    = bug("renewal-without-lease", "test TestLease_IsNotRenewedWithoutTheReadLease kvstore", "", "a master responds to keep-alives without holding the master lease")
 	BugRenewalUnlogged        = bug("renewal-unlogged", "test TestLease_NeverEndsWithinItsLengthAfterAKeepAlive kvstore", "", "lease renewals are never logged, so a new master treats the lease as never renewed")
 	BugRenewalBesideExpire    = bug("renewal-beside-expire", "test TestLease_AKeepAliveWaitsForTheExpireThatIsInFlight kvstore", "", "a keep-alive succeeds while the Expire update for its lease is in flight")
@@ -170,7 +170,7 @@ var (
 	BugExpireByNumber         = bug("expire-by-number", "test TestMVCC_AnExpireSparesALaterLeaseWithTheSameID kvstore", "", "an Expire update revokes a newer lease that has reused the same ID")
 	BugFirstTickCounts        = bug("first-tick-counts", "test TestLease_NeverRenewedIsNotShortenedByANewMaster kvstore", "", "a Tick immediately after a grant shortens the lease by a full second")
 	BugExpiryLostAtHandOver   = bug("expiry-lost-at-handover", "test TestLease_ThatIsOverdueOnTheNewMasterStillExpires kvstore", "", "a lease that is already overdue when a new master takes over never expires")
-	BugChangeExtends          = bug("change-extends", "test TestLease_IsWholeAgainAtANewMasterOnlyIfItWasRenewed kvstore", "", "each new master resets the full TTL of a lease that was never renewed")
+	BugChangeExtends          = bug("change-extends", "test TestLease_GetsItsFullTTLAtANewMasterOnlyIfItWasRenewed kvstore", "", "each new master resets the full TTL of a lease that was never renewed")
 	BugExpireAllAtOnce        = bug("expire-all-at-once", "test TestLease_ManyEndInBoundedStepsAndOtherUpdatesPass kvstore", "", "a single Expire update deletes an unbounded number of keys")
 
 	// User functions.
