@@ -23,7 +23,7 @@ const (
 	maxSkipped        = 16
 )
 
-// Ancestor describes a cluster that a recovered cluster replaces, and the part of its history that
+// Ancestor describes a cluster that a recovered cluster replaces, and the part of its branch that
 // the recovery kept.
 type Ancestor struct {
 	Cluster Incarnation
@@ -45,7 +45,7 @@ type Ancestor struct {
 }
 
 // Lacks reports whether v contains updates that the recovery did not keep at instance i. It assumes
-// that both histories agree up to a.Certain.
+// that both branches agree up to a.Certain.
 func (a *Ancestor) Lacks(i Instance, v Value) bool {
 	beforeTail := a.Through - Instance(len(a.Tail))
 	switch {
@@ -100,7 +100,7 @@ type Recovery struct {
 	// their addresses from this list only. IDs and incarnations are ignored.
 	Voters []Member
 	// Abandoned lists further clusters that the new one replaces, although it keeps nothing of their
-	// histories. They were recovered from the old cluster or from one of its ancestors. A clone
+	// branches. They were recovered from the old cluster or from one of its ancestors. A clone
 	// ignores them.
 	Abandoned []Incarnation
 }
@@ -259,7 +259,7 @@ func (g *Genesis) Matches(incarnation string) bool {
 // appendOrigin appends the fields that only the genesis of a recovered or cloned cluster has:
 //
 //	start u64, number of returning voters u8, their names, number of ancestors u8
-//	per ancestor: cluster [16]byte, through u64, certain u64, history, count u64, tail u64 each,
+//	per ancestor: cluster [16]byte, through u64, certain u64, branch, count u64, tail u64 each,
 //	              count u8, skipped u64 each
 func appendOrigin(dst []byte, g *Genesis) []byte {
 	dst = append(appendUint64(dst, uint64(g.Start)), byte(len(g.Returning)))

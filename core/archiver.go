@@ -44,7 +44,7 @@ const (
 	// ArchiveAsWitness is the role of a witness, which never accesses the destination.
 	ArchiveAsWitness
 	// ArchiveOutOfService is the role of a node that is about to be closed or has left the cluster.
-	// Its log may belong to an abandoned history, so all work ends at once.
+	// Its log may belong to an abandoned branch, so all work ends at once.
 	ArchiveOutOfService
 )
 
@@ -65,20 +65,20 @@ type ArchiveView struct {
 	Clock   LogClock
 }
 
-// ArchiveWorker selects the worker for a job that accesses the destination. Each lane runs one job at
+// ArchiveWorker selects the worker for a job that accesses the destination. Each worker runs one job at
 // a time.
 type ArchiveWorker uint8
 
 // These are the values of ArchiveWorker.
 const (
-	LogWorker  ArchiveWorker = iota // the marker, histories and log segments
+	LogWorker  ArchiveWorker = iota // the marker, timelines and log segments
 	BulkWorker                      // full backups, verification and retention
 )
 
 // ArchiveHost holds the services that a Replica provides to its Archiver. They may be used only
 // during Archiver.Tick. A Tick follows every callback.
 type ArchiveHost interface {
-	// StartJob calls run on the worker of the lane, and then finish on the Replica's goroutine.
+	// StartJob calls run on the worker of the worker, and then finish on the Replica's goroutine.
 	StartJob(worker ArchiveWorker, run func(), finish func(now Time))
 	// ReadChosen passes done at least one and about maxBytes of the chosen entries in the given
 	// range, beginning with the first. gone is true if err means that no node's log reaches back.
@@ -176,7 +176,7 @@ type ArchiveRange struct {
 // ArchiveGap is a break in the archive. The points between After and Before cannot be restored.
 type ArchiveGap struct {
 	// After is the end of the older range, and Before is the beginning of the newer one. While the gap
-	// is open, Before is the start of the current history.
+	// is open, Before is the start of the current timeline.
 	After, Before ArchivePoint
 	Reason        string
 	// Open is true until a full backup has made the latest point restorable again.
@@ -217,7 +217,7 @@ type ArchiveCounters struct {
 	Backups, BackupBytes   uint64 // full backups written
 	Verifications          uint64 // full backups verified
 	VerificationFailures   uint64 // full backups and log segments that were found damaged or missing
-	Gaps                   uint64 // histories started after an earlier history
+	Gaps                   uint64 // timelines started after an earlier timeline
 	Deleted                uint64 // objects deleted
 	Errors                 uint64 // failed accesses to the destination or the log
 }

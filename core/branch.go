@@ -5,34 +5,34 @@ import (
 	"time"
 )
 
-// This file keeps histories apart. If a majority of the disks is rolled back to older copies, that
+// This file keeps branches apart. If a majority of the disks is rolled back to older copies, that
 // majority can choose new values for instances that were already decided. A node that was not rolled
-// back then holds a different history under the same instance numbers. Catching up by instance
-// number alone would apply one history on top of the other, and undo acknowledged updates.
+// back then holds a different branch under the same instance numbers. Catching up by instance
+// number alone would apply one branch on top of the other, and undo acknowledged updates.
 //
 // Every message therefore carries the sender's Branch, and a node drops a message that conflicts
 // with its own log before acting on any part of it. There are two kinds of evidence:
 //
 //   - The Lineage. A majority that restarts from older disks must elect a master, whose barrier has
-//     a new random tag. The histories differ at that barrier, whatever their lengths, and even if
+//     a new random tag. The branches differ at that barrier, whatever their lengths, and even if
 //     the logs have been collapsed since. This works until one side has chosen MaxLineage further
 //     barriers.
 //   - The checksum of the last chosen value. The node that is ahead compares it with its own value
 //     for that instance, as in Raft's consistency check. This covers older conflicts, and machines
 //     that were resumed with their memory and so needed no election. It works while the instance is
-//     in the log, and it misses a conflict if both histories have the same value there. Batches and
+//     in the log, and it misses a conflict if both branches have the same value there. Batches and
 //     freeze points differ between masters, but the entries of a membership change can be equal.
 //
-// The history of a master that holds a majority's lease wins, whatever its length. A node that
+// The branch of a master that holds a majority's lease wins, whatever its length. A node that
 // finds a conflict asks the peer whether it is such a master. Only then is the node superseded, and
 // its host sets the files aside. A peer that is merely ahead has no conflict and is learned from.
-// If no history has a majority, all nodes keep their files and wait for an operator.
+// If no branch has a majority, all nodes keep their files and wait for an operator.
 //
 // A rollback of all disks leaves no evidence and cannot be detected.
 
 type (
 	// Compare asks whether the recipient is a master that holds the lease. The sender has found a
-	// conflict between their histories if Conflict is set, and has otherwise been notified of one.
+	// conflict between their branches if Conflict is set, and has otherwise been notified of one.
 	// ProcessID and SentAt identify the request. SentAt is a reading of the sender's clock.
 	Compare struct {
 		ProcessID uint64
@@ -41,7 +41,7 @@ type (
 	}
 	// CompareReply is the response to a Compare, whose ProcessID and SentAt it echoes. Serving
 	// reports that the sender holds the master lease. ConflictFrom is the first instance at which
-	// the sender found the histories to differ, or 0 if it found no conflict.
+	// the sender found the branches to differ, or 0 if it found no conflict.
 	CompareReply struct {
 		ProcessID    uint64
 		SentAt       Time
@@ -57,18 +57,18 @@ func (*Compare) Kind() MessageKind { return KindCompare }
 func (*CompareReply) Kind() MessageKind { return KindCompareReply }
 
 // RefusedConflict is the key in the result of Node.Refused that counts messages from nodes of this
-// cluster whose history conflicts with the local one.
+// cluster whose branch conflicts with the local one.
 const RefusedConflict = "conflicting history"
 
 // Conflict describes the part of a node's log that the cluster has abandoned.
 type Conflict struct {
-	Master string // name of the master whose history has won
+	Master string // name of the master whose branch has won
 	// From is the first instance that is known to differ, and Through is the last instance that the
 	// node holds.
 	From, Through Instance
 }
 
-// history holds the evidence about this node's own history, apart from the Lineage.
+// branch holds the evidence about this node's own branch, apart from the Lineage.
 type branch struct {
 	// sums is a ring with the checksums of the most recently chosen values, indexed by instance
 	// modulo keptSums. It is nil until the first checksum is recorded.
@@ -85,7 +85,7 @@ type instanceSum struct {
 // the log (see Feed.Previous).
 const keptSums = 64
 
-// peerConflict tracks a conflict between the histories of a peer and of this node.
+// peerConflict tracks a conflict between the branches of a peer and of this node.
 type peerConflict struct {
 	disk Incarnation // the peer's disk, or zero if there has been no conflict
 	// since and lastAt are the times of the first and the latest sign of the conflict.
@@ -106,7 +106,7 @@ func (n *Node) Branch() Branch {
 // A superseded node ignores all messages. The host must set its files aside and start it again empty.
 func (n *Node) Superseded() *Conflict { return n.branch.superseded }
 
-// ConflictingPeers returns the names of the peers whose history has recently been found to conflict
+// ConflictingPeers returns the names of the peers whose branch has recently been found to conflict
 // with this node's.
 func (n *Node) ConflictingPeers() (names []string) {
 	for seat := range Seat(len(n.learner.peers)) {
@@ -145,7 +145,7 @@ func (n *Node) sumAt(i Instance) uint32 {
 	return n.branch.sums[i%keptSums].sum
 }
 
-// acceptsBranch compares the sender's history with this node's, and reports whether the message
+// acceptsBranch compares the sender's branch with this node's, and reports whether the message
 // should be processed further. It also handles Compare and CompareReply.
 func (n *Node) acceptsBranch(env *Envelope) bool {
 	if n.identity.genesis == nil || env.Cluster != n.identity.genesis.Cluster {
@@ -196,7 +196,7 @@ func (n *Node) conflictWith(env *Envelope) Instance {
 // conflictInBallot checks the entries that this node would commit for the master of ballot b.
 //
 // A master that was rolled back can use a ballot for the second time. This node would then mistake
-// the entries that it accepted in the abandoned history for that master's proposals.
+// the entries that it accepted in the abandoned branch for that master's proposals.
 func (n *Node) conflictInBallot(b Ballot, masters Branch) Instance {
 	for i := n.learner.commit + 1; i <= min(masters.Commit, n.acceptor.last()); i++ {
 		if e := n.acceptor.entry(i); e != nil && e.ballot == b && masters.excludes(i, e.value) {
@@ -207,7 +207,7 @@ func (n *Node) conflictInBallot(b Ballot, masters Branch) Instance {
 }
 
 // conflictInEntries compares chosen entries from a peer with the entries that this node holds. Within
-// one history, a value that is accepted in the same or a higher ballot equals the chosen value.
+// one branch, a value that is accepted in the same or a higher ballot equals the chosen value.
 func (n *Node) conflictInEntries(entries []Entry) Instance {
 	for _, e := range entries {
 		if sum := n.sumAt(e.Instance); sum != 0 && sum != e.Value.Sum() {
@@ -220,7 +220,7 @@ func (n *Node) conflictInEntries(entries []Entry) Instance {
 	return 0
 }
 
-// contradictsLog reports whether the message proposes a value that no master of this node's history
+// contradictsLog reports whether the message proposes a value that no master of this node's branch
 // can propose. Either this node has accepted a different value in the same ballot, or the ballot is
 // current and a different value is already chosen. The node must not acknowledge that proposal, or
 // it would accept the following entries on top of its own. The message is no proof of a conflict,
@@ -252,10 +252,10 @@ func (n *Node) onMismatch(f Feed) {
 	n.learner.peers[peer].conflict.refuted = instanceSum{f.From - 1, f.Previous}
 }
 
-// onConflict handles proof that a peer's history differs from this node's at instance from. The node
+// onConflict handles proof that a peer's branch differs from this node's at instance from. The node
 // is superseded if the peer is known to hold the master lease, and otherwise asks whether it does.
 //
-// A node that holds or has granted a lease within its own history does not yield. Both histories
+// A node that holds or has granted a lease within its own branch does not yield. Both branches
 // can have a majority if the voters have changed in one of them, and each could otherwise make the
 // other set its files aside.
 func (n *Node) onConflict(peer Seat, disk Incarnation, from Instance) {
@@ -277,7 +277,7 @@ func (n *Node) noteConflict(peer Seat, disk Incarnation) *peerConflict {
 	return c
 }
 
-// askForLease sends a Compare to a peer with a conflicting history, at most five times per lease
+// askForLease sends a Compare to a peer with a conflicting branch, at most five times per lease
 // period.
 func (n *Node) askForLease(peer Seat, proven bool) {
 	c := &n.learner.peers[peer].conflict
@@ -289,8 +289,8 @@ func (n *Node) askForLease(peer Seat, proven bool) {
 	n.probeNonVoters(peer)
 }
 
-// probeNonVoters looks for the master of another history among the nodes that do not vote in this
-// one, unless this history has a master. If the voters have changed in either history, that master
+// probeNonVoters looks for the master of another branch among the nodes that do not vote in this
+// one, unless this branch has a master. If the voters have changed in either branch, that master
 // and this node may have no other reason to contact each other.
 func (n *Node) probeNonVoters(except Seat) {
 	for seat := range Seat(len(n.cfg.Seats)) {
@@ -323,8 +323,8 @@ func (n *Node) onCompare(env *Envelope, m *Compare, from Instance) {
 // onCompareReply records that the sender holds the master lease, and acts on any proof of a conflict.
 //
 // The response counts only if the request was sent a full lease period after the conflict was first
-// seen. The master of the abandoned history keeps its last lease for that long after the rollback,
-// and it could otherwise make the nodes of the surviving history set their files aside.
+// seen. The master of the abandoned branch keeps its last lease for that long after the rollback,
+// and it could otherwise make the nodes of the surviving branch set their files aside.
 func (n *Node) onCompareReply(env *Envelope, m *CompareReply, from Instance) {
 	c := &n.learner.peers[env.From].conflict
 	if m.ProcessID != n.cfg.ProcessID || m.SentAt > n.now || !n.recentConflict(env.From) || !n.addressedToThisDisk(env) {

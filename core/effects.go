@@ -80,7 +80,7 @@ type (
 	// appears in neither the configuration file nor the log.
 	AddPeer struct{ Name string }
 	// Mismatch reports that the chosen value before Feed.From does not have the checksum
-	// Feed.Previous, so the peer has a different history.
+	// Feed.Previous, so the peer has a different branch.
 	Mismatch struct{ Feed Feed }
 )
 

@@ -11,7 +11,7 @@ import (
 // it after the barriers themselves have been removed.
 //
 // Each barrier is encoded as its instance (u64) and its tag (u32). One extra byte at the start
-// indicates that older barriers were omitted. The zero value is a history without tagged barriers.
+// indicates that older barriers were omitted. The zero value is a branch without tagged barriers.
 type Lineage string
 
 // MaxLineage is the number of barriers that a Lineage retains. Fewer are stored if the Setting would
@@ -56,7 +56,7 @@ func (l Lineage) newest(count int) Lineage {
 	return omittedMarker + l[len(l)-count*lineageItemBytes:]
 }
 
-// complete reports whether l lists all tagged barriers of its history.
+// complete reports whether l lists all tagged barriers of its branch.
 func (l Lineage) complete() bool { return len(l)%lineageItemBytes == 0 }
 
 // first returns the instance from which l is known to list every tagged barrier.
@@ -123,7 +123,7 @@ func (br Branch) forKind(kind MessageKind) Branch {
 }
 
 // Conflict reports whether br and other prove that different values were chosen for some instance.
-// from is the first instance that is known to differ. A history never conflicts with its own prefix.
+// from is the first instance that is known to differ. A branch never conflicts with its own prefix.
 func (br Branch) Conflict(other Branch) (from Instance, conflict bool) {
 	if br.Lineage != other.Lineage {
 		low := max(br.Lineage.first(), other.Lineage.first())

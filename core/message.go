@@ -257,7 +257,7 @@ type (
 	}
 
 	// Report describes the catch-up progress of a node that has no vote, so that the master can
-	// decide when to admit it (see promotion.go). A voter also sends a Report when it enters a new
+	// decide when to promote it (see promotion.go). A voter also sends a Report when it enters a new
 	// epoch, and while its address differs from the address recorded in the log.
 	Report struct {
 		Applied Instance

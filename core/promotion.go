@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// This file implements the admission of voters (tla/TLogIdentity.tla). An applicant is either a
+// This file implements the promotion of voters (tla/TLogIdentity.tla). An applicant is either a
 // learner that is to be promoted, or a voter whose disk is empty or was rolled back. It
 // periodically reports its progress, and the master proposes the change of voters once the
 // applicant has caught up and its digest matches. These preconditions protect availability and are
 // not needed for safety.
 //
-// An admitted node always gets a new member ID. The promises made under its old ID may be lost, so
+// An promoted node always gets a new member ID. The promises made under its old ID may be lost, so
 // voting under that ID could break them.
 
 // applicant holds the most recent progress report from a node that is waiting to become a voter.
@@ -31,7 +31,7 @@ type applicant struct {
 	caughtUp bool
 }
 
-// admissions holds the master's state for membership changes. It is reset for every ballot.
+// promotions holds the master's state for membership changes. It is reset for every ballot.
 type promotions struct {
 	since Time // when this node became master and started sending heartbeats
 	// due is set when the master should check whether a membership change needs to be proposed.
@@ -131,7 +131,7 @@ const maxApplyLag = 8
 //
 // While updates continue, an applicant never reaches the current commit index. Its log is several
 // round trips behind, and must reach the target within half a lease period, because a quorum may
-// have to wait for it after the admission. Its state machine has longer. Votes do not wait for the
+// have to wait for it after the promotion. Its state machine has longer. Votes do not wait for the
 // state machine, and nothing slows the clients down for an applicant that is busy with a checkpoint.
 func (n *Node) targetLifetime(a *applicant, logged Instance) time.Duration {
 	if logged+n.alpha() >= a.commit {
@@ -188,10 +188,10 @@ func (n *Node) hasApplicant(seat Seat) bool {
 	return !a.disk.IsZero() && n.now <= a.seenAt.Add(n.cfg.LeasePeriod) && n.differsFromVoter(seat, a)
 }
 
-// differsFromVoter reports whether the node that sent the report a still needs to be admitted as a
+// differsFromVoter reports whether the node that sent the report a still needs to be promoted as a
 // voter. It does if no voter has its name, if the voter with its name has a different disk, or if
 // it has lost the promises made under that voter's member ID. The result is false for a stale
-// report that was sent before the node was admitted.
+// report that was sent before the node was promoted.
 func (n *Node) differsFromVoter(seat Seat, a *applicant) bool {
 	v := n.voter(seat)
 	return v == nil || v.Incarnation != a.disk || v.ID <= a.VoidID
@@ -305,7 +305,7 @@ func (n *Node) ownAddress(seat Seat) string {
 	}
 }
 
-// awaitingVote returns the names of the nodes that are waiting to be admitted as voters. Voters
+// awaitingVote returns the names of the nodes that are waiting to be promoted as voters. Voters
 // that have lost their disk or their promises come before the learners that are being promoted.
 func (n *Node) awaitingVote() (names []string) {
 	for _, v := range n.members.Voters {
@@ -358,7 +358,7 @@ func (n *Node) whyNotCaughtUp(name string) string {
 	}
 }
 
-// whyNoVoteYet returns the reason why the named applicant cannot be admitted as a voter yet, or ""
+// whyNoVoteYet returns the reason why the named applicant cannot be promoted as a voter yet, or ""
 // if it can.
 func (n *Node) whyNoVoteYet(name string) string {
 	seat := n.SeatOf(name)

@@ -134,7 +134,7 @@ func (n *Node) onFreeze() {
 // proposeFreeze proposes a freeze point whose serial number combines the instance with this process's tag.
 //
 // The tag keeps two masters from proposing equal values for one instance. After the rollback of a
-// majority, each value may be chosen in another history, and a node whose log ends there would find
+// majority, each value may be chosen in another branch, and a node whose log ends there would find
 // no conflict between them (see branch.go).
 func (n *Node) proposeFreeze() {
 	serial := uint64(n.nextInstance()) ^ uint64(n.barrierTag())<<32

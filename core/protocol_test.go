@@ -259,7 +259,7 @@ func TestLateBlankResponses_DoNotBootstrapASecondCluster(t *testing.T) {
 }
 
 // A peer that is about to adopt a genesis must not report that it is blank. Otherwise it would help
-// the wiped first voter to bootstrap a second history.
+// the wiped first voter to bootstrap a second branch.
 func TestFirstBoot_AnAdoptingNodeIsNotBlank(t *testing.T) {
 	c := newCluster(t, 3)
 	first := c.hosts[0]

@@ -69,7 +69,7 @@ type succession struct {
 	unmerged []UnmergedNode
 }
 
-// UnmergedNode describes a node that holds a history that was not merged into this cluster's.
+// UnmergedNode describes a node that holds a branch that was not merged into this cluster's.
 type UnmergedNode struct {
 	Name    string
 	Cluster Incarnation
@@ -78,7 +78,7 @@ type UnmergedNode struct {
 	Sibling bool
 }
 
-// UnmergedNodes returns the nodes with such a history that have contacted this process, in order. The
+// UnmergedNodes returns the nodes with such a branch that have contacted this process, in order. The
 // list only grows, and the caller must not modify it.
 func (n *Node) UnmergedNodes() []UnmergedNode { return n.succession.unmerged }
 

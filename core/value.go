@@ -102,7 +102,7 @@ func appendUpdates(v []byte, updates [][]byte) []byte {
 
 // BarrierValue returns the barrier for ballot b. A new master must commit this control entry before
 // it serves reads or proposes new updates. The tag distinguishes it from the barriers of other
-// histories (see Lineage).
+// branches (see Lineage).
 func BarrierValue(b Ballot, tag uint32) Value {
 	v := make([]byte, 0, barrierBytes)
 	v = append(v, KindBarrier)

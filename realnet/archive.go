@@ -20,7 +20,7 @@ func (c *Config) newArchiver() (core.Archiver, error) {
 	if c.Disk == nil {
 		dataDirs = []string{c.resolve("."), c.resolve(c.TLogDir), c.tlxDir(), c.resolve(c.StoreDir), c.resolve(c.HeadDir)}
 	}
-	// Each lane of the archiver has its own handle, because a timeout interrupts the whole handle.
+	// Each worker of the archiver has its own handle, because a timeout interrupts the whole handle.
 	var buckets []archive.Bucket
 	for range 2 {
 		b, err := bucket.Open(c.BackupDestination, dataDirs...)

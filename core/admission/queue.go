@@ -16,7 +16,7 @@ const (
 	Expensive // an update whose cost is unknown until it is applied
 )
 
-// Path identifies a FIFO lane of a Queue.
+// Path identifies a FIFO leaf of a Queue.
 type Path struct {
 	Client string
 	Class  Class
@@ -98,7 +98,7 @@ func (q *Queue[T]) Oldest() *Entry[T] { return q.oldest }
 // Newer returns the entry that was pushed after e, or nil.
 func (e *Entry[T]) Newer() *Entry[T] { return e.newer }
 
-// Push appends a value to its lane. The cost must be positive, and is charged when the entry is
+// Push appends a value to its leaf. The cost must be positive, and is charged when the entry is
 // taken.
 func (q *Queue[T]) Push(p Path, cost int64, value T) *Entry[T] {
 	leaf := q.leaf(p)
@@ -126,7 +126,7 @@ func (q *Queue[T]) Push(p Path, cost int64, value T) *Entry[T] {
 }
 
 // Next returns the first entry in fair order that skip does not pass over, or nil if there is none.
-// It calls skip only for the heads of lanes. The entry stays in the queue.
+// It calls skip only for the heads of leaves. The entry stays in the queue.
 func (q *Queue[T]) Next(skip func(T) Skip) *Entry[T] {
 	e, _ := q.root.first(skip, SkipClient+1)
 	return e
@@ -198,7 +198,7 @@ func (q *Queue[T]) Remove(e *Entry[T]) {
 	}
 	*e = Entry[T]{Value: e.Value}
 	q.size--
-	heap.Fix(&leaf.parent.active, leaf.index) // the lane may have a new head
+	heap.Fix(&leaf.parent.active, leaf.index) // the leaf may have a new head
 	for f := leaf; f.parent != nil && f.head == nil && len(f.active) == 0; f = f.parent {
 		heap.Remove(&f.parent.active, f.index)
 	}

@@ -51,7 +51,7 @@ type chunkWindow struct {
 type chunkSlot struct {
 	requestedAt core.Time           // time of the first request that included the chunk, or 0
 	chunk       *core.SnapshotChunk // nil until it arrives
-	branch      core.Branch         // history of the sender
+	branch      core.Branch         // branch of the sender
 }
 
 func (w *chunkWindow) next() uint64 { return w.taken + 1 }

@@ -26,7 +26,7 @@ type feeder struct {
 	// fed records, for each peer index, the most recent catch-up request that was served.
 	fed []feedProgress
 	// sent holds, by peer index, the last instance that was sent to the peer. A request that
-	// continues from there needs no further comparison of histories.
+	// continues from there needs no further comparison of branches.
 	sent [core.MaxSeats]sentEntry
 }
 
@@ -108,7 +108,7 @@ func (f *feeder) startFeed(now core.Time, feed core.Feed) {
 }
 
 // comparePrevious reads the entry that precedes the requested ones, and serves the request only if
-// the peer holds the same value. The peer would otherwise append this history to a different one.
+// the peer holds the same value. The peer would otherwise append this branch to a different one.
 // If the entry is unreadable, the Node's comparison of the lineages has to suffice.
 func (f *feeder) comparePrevious(feed core.Feed) {
 	read := f.r.log.NextRead(feed.From-1, feed.From-1, 1)

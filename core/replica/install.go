@@ -37,7 +37,7 @@ type installer struct {
 	// incoming holds the snapshot chunks imported so far. It is nil if the file is built from the
 	// node's own data.
 	incoming core.Import
-	branch   core.Branch // history of the node that sent the latest chunk
+	branch   core.Branch // branch of the node that sent the latest chunk
 	// awaitingChunk is true while a chunk request is outstanding. This is possible only in the
 	// fetching phase and never while an import job is running.
 	awaitingChunk  bool

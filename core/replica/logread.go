@@ -156,7 +156,7 @@ func (c *chosenReads) noteLacking(now core.Time, read *chosenRead, seat core.Sea
 }
 
 // onLogReadReply handles a peer's response. The Node has already dropped the responses of peers
-// whose history conflicts with its own.
+// whose branch conflicts with its own.
 func (c *chosenReads) onLogReadReply(now core.Time, from core.Seat, m *core.LogReadReply) {
 	k := slices.IndexFunc(c.remote, func(read *chosenRead) bool { return read.request.Ticket == m.Ticket })
 	if k < 0 {

@@ -19,7 +19,7 @@ type waitingRead struct {
 // waitingReads is a queue of reads, oldest first.
 type waitingReads []waitingRead
 
-// stamp sets the arrival time of the reads that arrived since the last Flush.
+// setArrival sets the arrival time of the reads that arrived since the last Flush.
 func (w waitingReads) setArrival(now core.Time) {
 	for k := len(w) - 1; k >= 0 && w[k].since == 0; k-- {
 		w[k].since = now

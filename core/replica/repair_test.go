@@ -76,7 +76,7 @@ func TestRepair_ADamagedNodeDoesNotConfirmADiscard(t *testing.T) {
 }
 
 // The follower has the update "held" and lacks "missed". The master reads the first in order to
-// compare histories, and the second in order to send it.
+// compare branches, and the second in order to send it.
 func TestRepair_ARecordThatIsReadForAPeerIsRepaired(t *testing.T) {
 	for _, update := range []string{"held", "missed"} {
 		t.Run(update, func(t *testing.T) {

@@ -106,7 +106,7 @@ type Status struct {
 	Repair     RepairStatus
 	Clock      ClockStatus
 	Archive    core.ArchiveStatus
-	// ConflictingPeers lists the peers whose history has recently conflicted with this node's.
+	// ConflictingPeers lists the peers whose branch has recently conflicted with this node's.
 	ConflictingPeers []string
 	// Incidents lists the incidents that no operator has acknowledged yet, oldest first.
 	Incidents []Incident

@@ -7,7 +7,7 @@ import (
 )
 
 // checkSuperseded sets the files aside once the Node has proof that the cluster has abandoned its
-// history. The node then rejoins empty.
+// branch. The node then rejoins empty.
 func (r *Replica) checkSuperseded(now core.Time) {
 	c := r.node.Superseded()
 	if c == nil {

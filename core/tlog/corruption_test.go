@@ -15,7 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// idleLog returns the disk of a synced, idle log with three segments, and its history.
+// idleLog returns the disk of a synced, idle log with three segments, and its fixedRun.
 func idleLog(t testing.TB) (*simdisk.Mem, *fixedRun) {
 	t.Helper()
 	d := simdisk.NewMem(0)

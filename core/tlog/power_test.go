@@ -14,7 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 )
 
-// history is a fixed run of a log that a test can interrupt at any point. It also serves as the
+// fixedRun is a fixed run of a log that a test can interrupt at any point. It also serves as the
 // model of the log's contents after each append.
 type fixedRun struct {
 	appends []recordedAppend
@@ -28,7 +28,7 @@ type recordedAppend struct {
 	state core.HardState
 }
 
-// fixedRunOptions returns options with which the log rolls twice during the history.
+// fixedRunOptions returns options with which the log rolls twice during the fixedRun.
 func fixedRunOptions() Options {
 	o := options()
 	o.TLogMaxEntries = 6
@@ -41,7 +41,7 @@ func (h *fixedRun) options() Options {
 	return o
 }
 
-// run executes the history on a disk until it is over or the node crashes.
+// run executes the fixedRun on a disk until it is over or the node crashes.
 func (h *fixedRun) run(d *simdisk.Mem) error {
 	l, _, err := Open(d, h.options())
 	if err != nil {
@@ -199,7 +199,7 @@ func boundaries(d *simdisk.Mem, f func(*simdisk.Mem) error) (int, error) {
 	return c.Counters().Mutations - before, err
 }
 
-// TestPowerLossAtEveryOperation cuts the power at every operation of the history. For a sample of
+// TestPowerLossAtEveryOperation cuts the power at every operation of the fixedRun. For a sample of
 // the resulting disks, it does so again at every operation of the recovery. It enumerates all disk
 // images if few operations are pending.
 func TestPowerLossAtEveryOperation(t *testing.T) {

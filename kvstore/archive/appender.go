@@ -20,8 +20,8 @@ const (
 	stepMarker  step = iota // check or claim the marker
 	stepRecord              // propose the ID of the marker
 	stepLocate              // find the end of the archive
-	stepCompare             // check that the end is part of this node's history
-	stepBegin               // start a new history
+	stepCompare             // check that the end is part of this node's timeline
+	stepBegin               // start a new timeline
 	stepAppend              // write segments
 )
 
@@ -39,7 +39,7 @@ const maxConflicts = 3
 // requestAttempts is the number of consecutive failures after which admin requests stop waiting.
 const requestAttempts = 3
 
-// appender holds the state of the log lane.
+// appender holds the state of the log worker.
 type appender struct {
 	step      step
 	retry     retry
@@ -52,12 +52,12 @@ type appender struct {
 	claimWanted bool
 	claimed     core.Incarnation // ID to record in stepRecord
 
-	// tail is the end of the archive. known is true if it is part of this node's history, and everKnown
+	// tail is the end of the archive. known is true if it is part of this node's timeline, and everKnown
 	// if that has been so at any time in this term.
 	tail             tail
 	known, everKnown bool
 	found            tail   // tail to check in stepCompare
-	reason           string // reason for the history to start in stepBegin
+	reason           string // reason for the timeline to start in stepBegin
 
 	values    []core.Value // entries after tail.end that have been read for the next segment
 	bytes     int          // total size of values
@@ -193,7 +193,7 @@ func (a *Archiver) failAppender(err error) {
 		a.failRequests(err)
 	}
 	if errors.Is(err, errTimeout) && p.retry.failures > 1 {
-		// The job of the bulk lane probably hangs too, or takes the bandwidth that the log needs.
+		// The job of the bulk worker probably hangs too, or takes the bandwidth that the log needs.
 		a.bulkWorker.stop(errTimeout)
 	}
 }
@@ -205,7 +205,7 @@ func (a *Archiver) restartAppender() {
 	p.bytes = 0
 }
 
-// forgetTail ends all work that assumes that the cluster is writing the current history.
+// forgetTail ends all work that assumes that the cluster is writing the current timeline.
 func (a *Archiver) forgetTail() {
 	a.appender.known = false
 	a.resetKeeper()
@@ -285,10 +285,10 @@ func (a *Archiver) locate() {
 	})
 }
 
-// compare checks that the end of the archive is part of this node's history.
+// compare checks that the end of the archive is part of this node's timeline.
 //
 // It needs the lease. Without it, entries that this node does not know could come from a newer master,
-// and a deposed master would start a history that hides those entries.
+// and a deposed master would start a timeline that hides those entries.
 func (a *Archiver) compare() bool {
 	p := &a.appender
 	if !a.leased() {
@@ -353,7 +353,7 @@ func (a *Archiver) readLog(from, through core.Instance, maxBytes int, then func(
 	})
 }
 
-// resumeAt continues a history whose end is known to be part of this node's.
+// resumeAt continues a timeline whose end is known to be part of this node's.
 func (a *Archiver) resumeAt(t tail) {
 	p := &a.appender
 	if t.timeline != p.tail.timeline {
@@ -385,7 +385,7 @@ func (a *Archiver) moveTail(t tail) {
 	}
 }
 
-// requireTimeline schedules the start of the history that follows the given one.
+// requireTimeline schedules the start of the timeline that follows the given one.
 func (a *Archiver) requireTimeline(after int, reason string) {
 	p := &a.appender
 	a.forgetTail()
@@ -394,7 +394,7 @@ func (a *Archiver) requireTimeline(after int, reason string) {
 	p.step = stepBegin
 }
 
-// beginTimeline starts a history at the last applied instance. The segments that follow do not wait for
+// beginTimeline starts a timeline at the last applied instance. The segments that follow do not wait for
 // its first full backup.
 func (a *Archiver) beginTimeline() bool {
 	if !a.leased() {

@@ -339,7 +339,7 @@ func TestReadCatalog_ALateBackupOfAnExpiredTimelineIsNotDamage(t *testing.T) {
 
 func TestRanges_DoNotBridgeTheGapAfterALateFirstSegment(t *testing.T) {
 	s := twoTimelines(t)
-	// Retention has trimmed the history to instance 11. Its first backup and segment have arrived again.
+	// Retention has trimmed the timeline to instance 11. Its first backup and segment have arrived again.
 	for _, name := range []string{VerificationName(1, 2), SegmentName(1, 6), BackupName(1, 7), VerificationName(1, 7)} {
 		require.NoError(t, s.bucket.Delete(name))
 	}

@@ -12,7 +12,7 @@ import (
 type Options struct {
 	Bucket Bucket
 	// BulkBucket is a second handle of the same destination for full backups, verification and
-	// retention. Without it, a timeout of one lane also interrupts the other.
+	// retention. Without it, a timeout of one worker also interrupts the other.
 	BulkBucket  Bucket
 	Destination string        // name of the destination in messages
 	Interval    time.Duration // time between full backups (default 24 hours)
@@ -60,7 +60,7 @@ type Archiver struct {
 	logWorker, bulkWorker worker
 	interrupted           atomic.Bool
 	// unreleased holds the writers and readers of abandoned work. Releasing them can block, so the
-	// next job of the bulk lane does it.
+	// next job of the bulk worker does it.
 	unreleased []func()
 
 	term     term

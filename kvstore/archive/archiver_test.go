@@ -344,7 +344,7 @@ func TestArchiver_ARequestedBackupHasEveryAcknowledgedWrite(t *testing.T) {
 	c.requireIntact(1)
 }
 
-// interruptAt makes the master's bulk lane hang as soon as it has left an object open.
+// interruptAt makes the master's bulk worker hang as soon as it has left an object open.
 func (c *cluster) interruptAt(phase core.BackupPhase) (m *node, tag any) {
 	m = c.master()
 	c.write(20)

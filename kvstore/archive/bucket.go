@@ -74,7 +74,7 @@ const (
 	logPrefix      = "log/"
 )
 
-// TimelineName returns the name of the record that starts a history.
+// TimelineName returns the name of the record that starts a timeline.
 func TimelineName(timeline int) string { return fmt.Sprintf("%s%06d", timelinePrefix, timeline) }
 
 // BackupName returns the name of the full backup of the state after instance i.
@@ -98,7 +98,7 @@ func objectName(prefix string, timeline int, i core.Instance) string {
 	return fmt.Sprintf("%s%020d", directoryName(prefix, timeline), uint64(i))
 }
 
-// parseName splits the name of an object of a history. ok is false for any other name.
+// parseName splits the name of an object of a timeline. ok is false for any other name.
 func parseName(name string) (prefix string, timeline int, i core.Instance, ok bool) {
 	parts := strings.Split(name, "/")
 	if len(parts) < 2 {

@@ -19,7 +19,7 @@ type Catalog struct {
 	bucket Bucket
 }
 
-// Timeline describes the objects of one history.
+// Timeline describes the objects of one timeline.
 type Timeline struct {
 	Number   int
 	Start    *Start          // nil if the record is missing or damaged
@@ -36,7 +36,7 @@ type Timeline struct {
 	firstIsDetached bool
 }
 
-// Genesis describes the cluster that wrote the history. It returns nil if no intact object records it.
+// Genesis describes the cluster that wrote the timeline. It returns nil if no intact object records it.
 func (tl *Timeline) Genesis() *core.Genesis {
 	if tl.Start != nil {
 		return tl.Start.Genesis
@@ -73,7 +73,7 @@ type Backup struct {
 // have been damaged since.
 func (b *Backup) Verified() bool { return b.Damage == nil && b.Verification != nil }
 
-// Range is a sequence of points of one history, all of which can be restored.
+// Range is a sequence of points of one timeline, all of which can be restored.
 type Range struct {
 	Timeline int
 	From, To Point // inclusive
@@ -144,7 +144,7 @@ func (s singleObject) Open(string) (io.ReadCloser, error) { return s.open() }
 // Log returns a reader for the entries of tl that follow the given point.
 func (c *Catalog) Log(tl *Timeline, after Point) *LogReader { return NewLogReader(c.bucket, tl, after) }
 
-// history returns the history with the given number, and adds it if necessary.
+// timeline returns the timeline with the given number, and adds it if necessary.
 func (c *Catalog) timeline(number int) *Timeline {
 	k, found := slices.BinarySearchFunc(c.Timelines, number, func(tl *Timeline, n int) int { return cmp.Compare(tl.Number, n) })
 	if !found {
@@ -211,7 +211,7 @@ func (c *Catalog) add(o Object) (err error) {
 	return c.note(err)
 }
 
-// describe reads the start and the end of a history, and the beginnings of its backups.
+// describe reads the start and the end of a timeline, and the beginnings of its backups.
 func (c *Catalog) describe(tl *Timeline) (err error) {
 	tl.Start, err = ReadStart(c.bucket, tl.Number)
 	if asDamage(err) != nil && c.isRemnant(tl) {
@@ -269,8 +269,8 @@ func (tl *Timeline) oldestVerified() int {
 	return slices.IndexFunc(tl.Backups, func(b *Backup) bool { return b.Verification != nil })
 }
 
-// isRemnant reports whether tl is a former history without a verified backup. Its start may be missing,
-// because the upload of a segment or a backup can take effect after retention has deleted the history.
+// isRemnant reports whether tl is a former timeline without a verified backup. Its start may be missing,
+// because the upload of a segment or a backup can take effect after retention has deleted the timeline.
 // Such a backup is never verified, because its uploader did not learn that the upload had succeeded.
 func (c *Catalog) isRemnant(tl *Timeline) bool {
 	return tl.oldestVerified() < 0 && tl != c.Timelines[len(c.Timelines)-1]
@@ -316,7 +316,7 @@ func decodeBackup(b opener, name string, use func(*Decoder) error) error {
 	return use(d)
 }
 
-// Ranges returns the points that can be restored as far as the catalog shows, ordered by history and
+// Ranges returns the points that can be restored as far as the catalog shows, ordered by timeline and
 // instance. The points between two ranges form a gap.
 func (c *Catalog) Ranges() []Range {
 	var ranges []Range
@@ -326,7 +326,7 @@ func (c *Catalog) Ranges() []Range {
 	return ranges
 }
 
-// Ranges returns the points of this history that can be restored, in order.
+// Ranges returns the points of this timeline that can be restored, in order.
 func (tl *Timeline) Ranges() []Range {
 	var ranges []Range
 	for _, b := range tl.Backups {
@@ -359,7 +359,7 @@ func (tl *Timeline) reach(b *Backup) Point {
 // deletes segments only up to a backup that has been verified, together with all older backups.
 //
 // A segment can arrive just as late. The log would then seem to continue from b, although the segments
-// in between are gone. If it is the first segment of the history, even the trimming is hidden.
+// in between are gone. If it is the first segment of the timeline, even the trimming is hidden.
 func (tl *Timeline) arrivedLate(b *Backup) bool {
 	trimmed := tl.firstIsDetached || tl.Start != nil && tl.Segments[0] > tl.Start.After.Instance+1
 	oldestVerified := tl.oldestVerified()

@@ -20,7 +20,7 @@ type check struct {
 	// segments is the number of segments to read, and segmentBytes estimates the size of each.
 	segments, segmentBytes int64
 
-	// Only jobs access these fields while the bulk lane is busy.
+	// Only jobs access these fields while the bulk worker is busy.
 	from     io.ReadCloser // nil unless the backup is being read
 	decoder  *Decoder
 	log      *LogReader // nil if no segments remain to be read

@@ -42,7 +42,7 @@ type cluster struct {
 	phases    []core.BackupPhase // phases that progress reports have named
 	writes    int
 	tags      int
-	chains    map[core.Instance]kvstore.Chain // apply chain of the newest history, where known
+	chains    map[core.Instance]kvstore.Chain // apply chain of the newest timeline, where known
 }
 
 type node struct {
@@ -395,7 +395,7 @@ func (c *cluster) fail(operation, prefix string) {
 	}
 }
 
-// handle is the Bucket of one lane of a node.
+// handle is the Bucket of one worker of a node.
 type handle struct {
 	node        *node
 	interrupted bool

@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	// maxPause limits the pause after a job of the bulk lane. As for checkpoints, the pause lasts as
+	// maxPause limits the pause after a job of the bulk worker. As for checkpoints, the pause lasts as
 	// long as the job did, which leaves the processor and the disk to clients half of the time.
 	maxPause = 50 * time.Millisecond
-	// bulkTimeouts is the time limit of a job of the bulk lane, as a multiple of Options.Timeout. It is
-	// long enough to list a large archive or to sync a large backup. The log lane notices an outage
+	// bulkTimeouts is the time limit of a job of the bulk worker, as a multiple of Options.Timeout. It is
+	// long enough to list a large archive or to sync a large backup. The log worker notices an outage
 	// much sooner.
 	bulkTimeouts = 120
 	// longestRetry limits the pause between attempts, as a multiple of Options.SegmentPeriod.
@@ -24,8 +24,8 @@ const (
 	recountPeriods = 6
 )
 
-// keeper holds the state of the bulk lane, which works only while the cluster is writing the current
-// history. Each kind of work has its own retry state, so that none can block the others by failing.
+// keeper holds the state of the bulk worker, which works only while the cluster is writing the current
+// timeline. Each kind of work has its own retry state, so that none can block the others by failing.
 type keeper struct {
 	// catalog describes the archive, without the objects that retention is about to delete. It is nil
 	// until the first survey. stale is true if a full backup may have been written or lost since.
@@ -37,7 +37,7 @@ type keeper struct {
 	written core.Instance // full backup whose verification the started requests await, or 0
 	check   *check
 	expired []string // objects to delete, in order
-	// These flags identify the job of the bulk lane if it belongs to neither upload nor check.
+	// These flags identify the job of the bulk worker if it belongs to neither upload nor check.
 	deleting  bool
 	surveying bool
 
@@ -59,7 +59,7 @@ func (k *keeper) retryNow() {
 	}
 }
 
-// resetKeeper abandons all work of the bulk lane. Pending requests wait for the next full backup.
+// resetKeeper abandons all work of the bulk worker. Pending requests wait for the next full backup.
 func (a *Archiver) resetKeeper() {
 	if a.keeper.upload != nil || a.keeper.check != nil || a.keeper.deleting || a.keeper.surveying {
 		a.bulkWorker.abandon()
@@ -72,7 +72,7 @@ func (a *Archiver) resetKeeper() {
 	}
 }
 
-// tickKeeper starts the most urgent work of the bulk lane.
+// tickKeeper starts the most urgent work of the bulk worker.
 func (a *Archiver) tickKeeper() {
 	k := &a.keeper
 	if k.deleting && a.reached(a.view.LeaseEnd) {

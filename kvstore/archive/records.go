@@ -26,7 +26,7 @@ func (p Point) String() string {
 	return fmt.Sprintf("instance %d at %v", p.Instance, p.Clock.Time)
 }
 
-// Position is a Point together with the evidence of the history to which it belongs.
+// Position is a Point together with the evidence of the timeline to which it belongs.
 type Position struct {
 	Point
 	Sum     uint32       // checksum of the value at Instance (see core.Value.Sum), or 0 if unknown
@@ -73,12 +73,12 @@ func ReadMarker(b Bucket) (*Marker, error) {
 	})
 }
 
-// Start is the record that begins a history.
+// Start is the record that begins a timeline.
 type Start struct {
-	Genesis *core.Genesis // cluster that writes the history
-	// After is the position that precedes the first segment. No full backup of the history is older.
+	Genesis *core.Genesis // cluster that writes the timeline
+	// After is the position that precedes the first segment. No full backup of the timeline is older.
 	After  Position
-	Reason string // why the previous history was not continued, for operators
+	Reason string // why the previous timeline was not continued, for operators
 }
 
 // Encode returns the contents of the object TimelineName.
@@ -86,7 +86,7 @@ func (s *Start) Encode() []byte {
 	return encodeRecord(typeTimeline, appendGenesis(appendText(appendPosition(nil, s.After), s.Reason), s.Genesis))
 }
 
-// ReadStart reads the record that begins a history.
+// ReadStart reads the record that begins a timeline.
 func ReadStart(b Bucket, timeline int) (*Start, error) {
 	s := &Start{}
 	err := readRecord(b, TimelineName(timeline), typeTimeline, func(r *le.Reader) {

@@ -16,8 +16,8 @@ const deletesPerJob = 16
 
 var errLeaseEnded = errors.New("the master's lease has ended")
 
-// floor is the oldest part of the archive that is kept: an instance of a history, and everything that
-// follows it in that history and in later ones. The zero floor keeps everything.
+// floor is the oldest part of the archive that is kept: an instance of a timeline, and everything that
+// follows it in that timeline and in later ones. The zero floor keeps everything.
 type floor struct {
 	timeline int
 	instance core.Instance
@@ -44,13 +44,13 @@ func (c *Catalog) newestVerifiedFloor() floor {
 }
 
 // retentionFloor returns the floor that keeps every point of at most the given age restorable. latest is
-// the clock at the end of the current history.
+// the clock at the end of the current timeline.
 //
-// The age of a point is the Elapsed time that the archive covers after it, summed over the histories.
-// The clocks of two histories cannot be compared, because a rollback or a restore sets them back. Gaps
+// The age of a point is the Elapsed time that the archive covers after it, summed over the timelines.
+// The clocks of two timelines cannot be compared, because a rollback or a restore sets them back. Gaps
 // and outages do not count, and neither does the present time, so no clock can make a backup expire.
 //
-// The first entry after a rollback adds a step to Elapsed that the abandoned history already covers. A
+// The first entry after a rollback adds a step to Elapsed that the abandoned timeline already covers. A
 // point therefore expires only if its stamp is old enough too.
 func (c *Catalog) retentionFloor(latest core.LogClock, retention time.Duration) floor {
 	var age time.Duration // of the end of tl
@@ -82,7 +82,7 @@ func (c *Catalog) retentionFloor(latest core.LogClock, retention time.Duration) 
 // expire removes the objects that are no longer needed from the catalog, and returns their names in the
 // order in which they must be deleted.
 //
-// A full backup is deleted before the segments that follow it, and the start of a history comes last.
+// A full backup is deleted before the segments that follow it, and the start of a timeline comes last.
 // After a crash at any point, the remaining objects therefore advertise only points that can be
 // restored. The result depends only on the archive, and an expired object never becomes necessary
 // again, so a deletion that takes effect late does no harm.
@@ -101,7 +101,7 @@ func (c *Catalog) expire(end core.LogClock, retention time.Duration) (names []st
 	if keep.instance != 0 {
 		tl := c.Timelines[0]
 		names = tl.expireBackups(names, keep.instance)
-		// The segment that contains the floor stays. It may be the end of the history.
+		// The segment that contains the floor stays. It may be the end of the timeline.
 		count, _ := slices.BinarySearch(tl.Segments, keep.instance+1)
 		names = tl.expireSegments(names, max(count-1, 0))
 	}

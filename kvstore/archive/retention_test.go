@@ -13,7 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 )
 
-// describedCatalog builds a catalog in which instance i has an Elapsed time of i hours. Each history is
+// describedCatalog builds a catalog in which instance i has an Elapsed time of i hours. Each timeline is
 // described by its start, its backups and its end. A backup is verified (v), unverified (u) or damaged (d).
 func describedCatalog(t *testing.T, description string) *Catalog {
 	c := &Catalog{}
@@ -61,10 +61,10 @@ func TestRetention_KeepsTwoVerifiedBackupsAndTheBaseOfEveryRecentPoint(t *testin
 		"0 v1 v2 3 | 500 v501 1000":          "v1",
 		"0 v1 v2 3 | 500 v501 v502 1000":     "v1 v2",
 		"0 v1 v90 100 | 500 v501 v502 503":   "v1", // the gap does not count
-		"0 v1 v95 100 | 500 v501 v502 503":   "",   // history 1 covers seven of the ten hours
+		"0 v1 v95 100 | 500 v501 v502 503":   "",   // timeline 1 covers seven of the ten hours
 		"0 v1 v990 1000 | 5 v6 v7 8":         "v1", // after a rollback
 		"0 v1 9 | 0 u1 50 | 0 v2 v3 5":       "v1", // the unverified backup is the only base
-		"0 v1 9 | 0 3 | 0 v2 v3 5":           "",   // a history without a backup
+		"0 v1 9 | 0 3 | 0 v2 v3 5":           "",   // a timeline without a backup
 		"0 d1 9 | 20 v21 v22 v23 v31 v32 33": "d1 v21",
 	} {
 		c := describedCatalog(t, description)
@@ -149,7 +149,7 @@ func TestRetention_ADeposedMasterDeletesNothing(t *testing.T) {
 	c.awaitProblem(old, core.ArchiveRunning, "cannot delete")
 	require.Len(t, c.names(verifiedPrefix), 6, "a failing deletion must not block backups")
 
-	// Between backups, the next job of the bulk lane is a deletion.
+	// Between backups, the next job of the bulk worker is a deletion.
 	old.hangs = func(kind replica.JobKind) bool {
 		return kind == replica.JobBackup && old.status().Progress.Phase == ""
 	}

@@ -17,7 +17,7 @@ type Target struct {
 	// Time selects the state after all entries whose time is at or before it.
 	Time     core.WallTime
 	Instance core.Instance
-	// Timeline restricts the search to one history. If it is 0, the newest history that contains the
+	// Timeline restricts the search to one timeline. If it is 0, the newest timeline that contains the
 	// point is used.
 	Timeline int
 }
@@ -101,11 +101,11 @@ func (e *UnreachableError) Unwrap() error {
 	return e.Damage
 }
 
-// Route is the way to one point: a full backup, and the entries that follow it in its history.
+// Route is the way to one point: a full backup, and the entries that follow it in its timeline.
 type Route struct {
 	Timeline *Timeline
 	Base     *Backup
-	// To is the point at which Open stops. The caller may move it to any later point of the history.
+	// To is the point at which Open stops. The caller may move it to any later point of the timeline.
 	To Target
 	// Warnings lists facts that the operator should know, such as a damaged backup that was bypassed.
 	Warnings []string
@@ -117,7 +117,7 @@ type Route struct {
 // Locate returns the route to a point from the newest usable backup. The error is ErrEmpty or an
 // *UnreachableError. Locate reads nothing, so Route.Open may still find damage.
 //
-// The latest point is the end of the newest history that has a full backup. Locate refuses it if that
+// The latest point is the end of the newest timeline that has a full backup. Locate refuses it if that
 // end is damaged, because an earlier state must not pass for the latest one.
 func (c *Catalog) Locate(t Target) (*Route, error) {
 	var timelines []*Timeline // newest first
@@ -140,8 +140,8 @@ func (c *Catalog) Locate(t Target) (*Route, error) {
 			r.noteOtherTimelines(timelines[k+1:])
 			return r, nil
 		}
-		// An older history may have abandoned entries with the same instances or times. They must not
-		// stand in for a point that this history has lost.
+		// An older timeline may have abandoned entries with the same instances or times. They must not
+		// stand in for a point that this timeline has lost.
 		if damage := tl.damageBefore(t); damage != nil {
 			return nil, c.unreachable(t, damage)
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/le"
 )
 
-// Segment holds consecutive chosen entries of one history. It is stored as a container with a header
+// Segment holds consecutive chosen entries of one timeline. It is stored as a container with a header
 // frame, followed by frames of values that are each preceded by their length (u32).
 type Segment struct {
 	// After is the position that precedes the first entry. Its Lineage is not stored.
@@ -19,7 +19,7 @@ type Segment struct {
 	Values []core.Value
 }
 
-// NewSegment returns the segment that continues a history at the position after. lineage is that of
+// NewSegment returns the segment that continues a timeline at the position after. lineage is that of
 // the node which has read the values.
 func NewSegment(after Position, values []core.Value, lineage core.Lineage) *Segment {
 	s := &Segment{After: after, End: after, Values: values}
@@ -34,7 +34,7 @@ func NewSegment(after Position, values []core.Value, lineage core.Lineage) *Segm
 // First returns the instance of the first entry.
 func (s *Segment) First() core.Instance { return s.After.Instance + 1 }
 
-// Encode returns the contents of the object SegmentName(history, s.First()).
+// Encode returns the contents of the object SegmentName(timeline, s.First()).
 func (s *Segment) Encode(timeline int) []byte {
 	w := newContainerWriter(typeSegment)
 	header := binary.LittleEndian.AppendUint32(nil, uint32(timeline))
@@ -105,7 +105,7 @@ func (s *Segment) readValues(r *containerReader) error {
 	}
 }
 
-// LogReader reads the entries of a history in order, one segment at a time.
+// LogReader reads the entries of a timeline in order, one segment at a time.
 type LogReader struct {
 	// At is the position of the last entry that has been read.
 	At Position
@@ -121,7 +121,7 @@ func NewLogReader(b Bucket, tl *Timeline, after Point) *LogReader {
 }
 
 // Next returns the values that follow At in the next segment, and advances At past them. It returns
-// io.EOF at the end of the history. It returns a *DamageError if the segment is missing or damaged, or
+// io.EOF at the end of the timeline. It returns a *DamageError if the segment is missing or damaged, or
 // does not continue from At.
 func (r *LogReader) Next() ([]core.Value, error) {
 	tl := r.timeline
@@ -165,7 +165,7 @@ func (tl *Timeline) endOrMissing(first core.Instance, k int) error {
 }
 
 // missingBeginning returns the error for an instance that precedes all segments. The name of the
-// missing segment is unknown unless it was the first one of the history.
+// missing segment is unknown unless it was the first one of the timeline.
 func (tl *Timeline) missingBeginning(i core.Instance) error {
 	if len(tl.Segments) == 0 || tl.Start != nil && tl.Start.After.Instance+1 == i {
 		return tl.endOrMissing(i, 0)

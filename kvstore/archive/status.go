@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 )
 
-// growing stands for the end of the current history in a summary.
+// growing stands for the end of the current timeline in a summary.
 const growing = ^core.Instance(0)
 
 // summary holds the conclusions from a catalog. They remain valid while segments are appended.
@@ -16,13 +16,13 @@ type summary struct {
 	ranges                   []core.ArchiveRange // To.Instance is growing if the range reaches the end
 	gap                      *core.ArchiveGap
 	lastBackup, lastVerified core.FullBackup
-	// unrestorable is true if no full backup leads to the end of the current history.
+	// unrestorable is true if no full backup leads to the end of the current timeline.
 	unrestorable bool
-	// damage is set if the newest full backup of the current history, or the segment that leads on from
+	// damage is set if the newest full backup of the current timeline, or the segment that leads on from
 	// it, is damaged.
 	damage     error
-	backupTime core.WallTime // time of the newest intact backup of the current history
-	// unverified is the newest backup that has not been verified, and unverifiedIn is its history.
+	backupTime core.WallTime // time of the newest intact backup of the current timeline
+	// unverified is the newest backup that has not been verified, and unverifiedIn is its timeline.
 	unverified   *Backup
 	unverifiedIn *Timeline
 }

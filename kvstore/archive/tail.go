@@ -11,18 +11,18 @@ import (
 // This file finds the end of the archive without listing the whole log, which may have hundreds of
 // thousands of segments. A new master would otherwise be far more than five seconds behind.
 
-// tail describes the end of the current history.
+// tail describes the end of the current timeline.
 type tail struct {
 	timeline int           // 0 if the archive is empty
 	last     core.Instance // first instance of the last segment, or 0 if there is none
 	end      Position
-	// unusable explains why the history cannot be continued, whatever the nodes' logs contain.
+	// unusable explains why the timeline cannot be continued, whatever the nodes' logs contain.
 	unusable string
-	// taken is set if another cluster writes the history, and only an operator may end that.
+	// taken is set if another cluster writes the timeline, and only an operator may end that.
 	taken *blockedError
 }
 
-// listTimelines returns the numbers of the histories in ascending order. It includes those whose start
+// listTimelines returns the numbers of the timelines in ascending order. It includes those whose start
 // record is lost but that have a full backup, because a restore would use that backup.
 func listTimelines(b Bucket) ([]int, error) {
 	var numbers []int
@@ -142,7 +142,7 @@ func exists(b Bucket, name string) (bool, error) {
 	return true, nil
 }
 
-// checkSuccession describes a history that the cluster writer has started, for another cluster with
+// checkSuccession describes a timeline that the cluster writer has started, for another cluster with
 // genesis g.
 //
 // Only a descendant of the writer takes the archive over by itself. A cluster that was restored from an
@@ -161,7 +161,7 @@ func (t *tail) checkSuccession(b Bucket, g, writer *core.Genesis, timelines []in
 	return nil
 }
 
-// hasTimeline reports whether the cluster has started one of the given histories.
+// hasTimeline reports whether the cluster has started one of the given timelines.
 func hasTimeline(b Bucket, cluster core.Incarnation, timelines []int) (bool, error) {
 	for _, number := range timelines {
 		start, err := ReadStart(b, number)
@@ -176,11 +176,11 @@ func hasTimeline(b Bucket, cluster core.Incarnation, timelines []int) (bool, err
 }
 
 // lastSegmentNear returns the first instance of a segment such that no later segment begins at or
-// before instance i. It returns 0 if the history has no segments.
+// before instance i. It returns 0 if the timeline has no segments.
 //
 // Names with a common prefix form a block of instances. The search lists the block that contains i
 // and the one before it, and repeats that with ever larger blocks. Its cost therefore depends on the
-// distance between i and the end of the history, and not on the length of the history.
+// distance between i and the end of the timeline, and not on the length of the timeline.
 func lastSegmentNear(b Bucket, timeline int, i core.Instance) (core.Instance, error) {
 	block := core.Instance(1000)
 	for digits := 3; block <= i/10; digits++ {
@@ -209,7 +209,7 @@ func lastSegmentWithPrefix(b Bucket, prefix string) (core.Instance, error) {
 	return 0, nil
 }
 
-// createTimeline writes the start record of the history that follows the given one, and returns its
+// createTimeline writes the start record of the timeline that follows the given one, and returns its
 // number. It skips numbers under which segments remain, which a partly deleted archive may have.
 func createTimeline(b Bucket, after int, start *Start) (int, error) {
 	for number := after + 1; ; number++ {

@@ -31,7 +31,7 @@ type upload struct {
 	origin   Origin
 	err      error // why no checkpoint could be opened
 
-	// Only jobs access these fields while the bulk lane is busy.
+	// Only jobs access these fields while the bulk worker is busy.
 	encoder *Encoder
 	writer  Writer
 	bytes   int64
@@ -142,8 +142,8 @@ func (u *upload) next(chunkBytes int) (piece []byte, err error) {
 
 // commitUpload publishes the backup once the segments reach its instance.
 //
-// A master compares only the last segment with its own history. If a backup could be ahead of the
-// segments, a rollback to a point between the two would go unnoticed, and the history would continue
+// A master compares only the last segment with its own timeline. If a backup could be ahead of the
+// segments, a rollback to a point between the two would go unnoticed, and the timeline would continue
 // with entries that do not lead to the state in that backup.
 func (a *Archiver) commitUpload(u *upload) {
 	k := &a.keeper

@@ -19,7 +19,7 @@ var (
 	errStopped = errors.New("the access was interrupted")
 )
 
-// lane runs one job at a time, with a time limit. It is also the Bucket that those jobs use, which
+// worker runs one job at a time, with a time limit. It is also the Bucket that those jobs use, which
 // refuses all calls once the job has been stopped.
 type worker struct {
 	Bucket
@@ -44,7 +44,7 @@ func (w *worker) init(id core.ArchiveWorker, b Bucket, interrupted *atomic.Bool)
 
 func (w *worker) busy() bool { return w.running || w.finished }
 
-// start runs a job on an idle lane. A later Tick passes its error to then.
+// start runs a job on an idle worker. A later Tick passes its error to then.
 func (a *Archiver) start(w *worker, limit time.Duration, run func(Bucket) error, then func(error)) {
 	if w.busy() {
 		panic("archive: a job was started on a busy lane")

@@ -54,7 +54,7 @@ func (w *Watcher) nextWithContent(store Store, maxBytes int) (message []byte, mo
 		return nil, false, err
 	}
 	defer view.Release()
-	// Load the history after the view, so that it includes every instance in the view.
+	// Load the feed after the view, so that it includes every instance in the view.
 	f := store.ChangeFeed()
 	at := view.Applied()
 	if w.missesChanges(f, at) {

@@ -14,7 +14,7 @@
 //
 // A Watcher consists of a prefix and a cursor. It has no queue, and holds neither a Feed nor a
 // view between messages, so a client that stops reading costs only one buffered message. If the
-// history no longer reaches back to the cursor, the watcher sends the full contents of the prefix
+// feed no longer reaches back to the cursor, the watcher sends the full contents of the prefix
 // again.
 //
 // # Reading order

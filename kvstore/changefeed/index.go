@@ -9,8 +9,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
-// Index scans the history once on behalf of all watchers of a node, and wakes the watchers whose
-// prefix is affected by a change. The other watchers do not have to read the history. If changes
+// Index scans the feed once on behalf of all watchers of a node, and wakes the watchers whose
+// prefix is affected by a change. The other watchers do not have to read the feed. If changes
 // were discarded before the Index scanned them, it wakes every watcher. The zero Index is ready to
 // use. An Index is not safe for concurrent use.
 type Index struct {
@@ -47,14 +47,14 @@ type Subscription struct {
 	first core.Instance
 }
 
-// Progress reports how far the Index has scanned the history on behalf of one watcher.
+// Progress reports how far the Index has scanned the feed on behalf of one watcher.
 type Progress struct {
 	// Through is the last published instance. Changes up to and including it may be sent to the
 	// client.
 	Through core.Instance
 	// QuietAfter and QuietThrough delimit the range of instances (QuietAfter, QuietThrough] that is
 	// known not to affect the watched prefix. An idle watcher can skip this range, even if it is no
-	// longer in the history.
+	// longer in the feed.
 	QuietAfter, QuietThrough core.Instance
 }
 
@@ -109,7 +109,7 @@ func (x *Index) Advance(f *Feed, published core.Instance) {
 	if len(x.groups) == 0 {
 		return
 	}
-	// Some changes are no longer in the history, and they may affect any watcher.
+	// Some changes are no longer in the feed, and they may affect any watcher.
 	if after < f.Base {
 		x.markExtensionsOf("", after+1)
 		return

@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
-// maxScanBytes limits the bytes of history that are scanned for one message, even if few of the
+// maxScanBytes limits the bytes of feed that are scanned for one message, even if few of the
 // changes match the watched prefix. The limit is checked only between instances.
 const maxScanBytes = 1 << 20
 
@@ -59,7 +59,7 @@ func (w *Watcher) SentThrough() core.Instance { return w.sentThrough }
 // approximately maxBytes, but can be longer if it carries a single large entry of the prefix's
 // contents.
 //
-// p must be the result of the watcher's latest Poll. Next does not retain any view or history from
+// p must be the result of the watcher's latest Poll. Next does not retain any view or feed from
 // store.
 func (w *Watcher) Next(store Store, p Progress, maxBytes int) (message []byte, more bool, err error) {
 	if p.QuietAfter <= w.sentThrough {

@@ -12,7 +12,7 @@ import (
 
 // Update describes an update that changed selected keys.
 type Update struct {
-	Timeline int // number of the archive's history
+	Timeline int // number of the archive's timeline
 	Instance core.Instance
 	Index    int           // position in the batch of the instance, starting at 0
 	Time     core.WallTime // time of the log after the instance

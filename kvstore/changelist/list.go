@@ -76,7 +76,7 @@ type Gap struct {
 	KeysDiffer bool
 }
 
-// List passes the selected changes in all histories of an archive to host. It continues after damage
+// List passes the selected changes in all timelines of an archive to host. It continues after damage
 // and gaps at the next usable full backup, so the list is complete only if Result.Gaps is empty. List
 // returns archive.ErrEmpty if there is no full backup.
 func List(catalog *archive.Catalog, q Query, host Host) (*Result, error) {
@@ -107,7 +107,7 @@ type search struct {
 	reachedUntil bool              // whether the last searched range extends to query.Until
 }
 
-// history searches as much of tl as possible.
+// timeline searches as much of tl as possible.
 func (s *search) timeline(tl *archive.Timeline) error {
 	if s.isOutside(tl) {
 		return nil

@@ -177,7 +177,7 @@ func (b *Backup) checkStoreFile(progress Progress) error {
 	return stopped
 }
 
-// histories returns all histories of the source and of the consulted archive.
+// timelines returns all timelines of the source and of the consulted archive.
 func (b *Backup) timelines() (timelines []*archive.Timeline) {
 	for _, c := range []*archive.Catalog{b.catalog, b.consulted} {
 		if c != nil {

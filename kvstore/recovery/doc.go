@@ -39,7 +39,7 @@
 // # Reading order
 //
 //	plan.go      Options, Plan, Examine
-//	source.go    opening the files of one node, and checking that all belong to one history
+//	source.go    opening the files of one node, and checking that all belong to one branch
 //	entries.go   choosing the value of each instance, and replaying
 //	base.go      choosing the checkpoints to start from
 //	doubts.go    whether an acknowledged update can be missing

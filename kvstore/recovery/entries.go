@@ -28,7 +28,7 @@ func (s *source) report(i core.Instance) report {
 func (r report) chosen() bool { return r.committed && r.lost.IsZero() }
 
 // mustEqual reports whether the readable values of two logs are equal if both logs belong to one
-// history. An instance has only one value in each ballot, and only one chosen value.
+// branch. An instance has only one value in each ballot, and only one chosen value.
 func (r report) mustEqual(other report) bool {
 	if r.held.IsZero() || other.held.IsZero() {
 		return false

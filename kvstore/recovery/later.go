@@ -33,8 +33,8 @@ func (o *outline) point() archive.Point { return archive.Point{Instance: o.Insta
 
 // sequel describes the events after the restored state.
 type sequel struct {
-	// ends holds the outline at the end of the history that contains the restored state, and at the end
-	// of each later history. A later history alone would not be enough, because it may itself have been
+	// ends holds the outline at the end of the timeline that contains the restored state, and at the end
+	// of each later timeline. A later timeline alone would not be enough, because it may itself have been
 	// restored from a point before a revocation.
 	ends []outline
 	// unknown lists the parts that could not be examined.
@@ -119,7 +119,7 @@ func (s *sequel) addUnknown(format string, args ...any) {
 	}
 }
 
-// skip passes over a history that precedes the restored state of cluster g.
+// skip passes over a timeline that precedes the restored state of cluster g.
 func (s *sequel) skip(tl *archive.Timeline, g *core.Genesis) {
 	if tl.AbandonedBy(g) {
 		s.addUnknown("the restored state does not continue the end of history %d, which may hold revocations", tl.Number)

@@ -120,7 +120,7 @@ type Accepted struct {
 
 // Errors that callers can test for with errors.Is.
 var (
-	// ErrConflict means that the sources do not belong to one history.
+	// ErrConflict means that the sources do not belong to one branch.
 	ErrConflict = errors.New("the files belong to different histories")
 	// ErrConsent means that data would be lost which the options do not give up.
 	ErrConsent = errors.New("some data cannot be recovered")

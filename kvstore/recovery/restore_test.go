@@ -69,7 +69,7 @@ func (w *archiveWriter) startTimeline() {
 	w.backUp()
 }
 
-// continueWith lets the cluster that was restored on n write the next history.
+// continueWith lets the cluster that was restored on n write the next timeline.
 func (w *archiveWriter) continueWith(n *node, r *Restored) {
 	w.genesis = r.Genesis
 	w.openStore(n.store.Clone())
@@ -599,7 +599,7 @@ func TestRestore_OfAFileConsultsTheArchive(t *testing.T) {
 	require.NotNil(t, r.Genesis.Ancestor(successor.Genesis.Cluster))
 	require.Equal(t, Revocations{Changes: []command.UserChange{removeAlice}, Through: later}, r.Revocations)
 
-	// The newest history has brought alice back.
+	// The newest timeline has brought alice back.
 	w.continueWith(n, r)
 	latest := w.latest()
 	require.Len(t, latest.Warnings(), 1)

@@ -222,7 +222,7 @@ func (s *source) setting() (newest []byte) {
 	return newest
 }
 
-// history returns the source's lineage, and the instance up to which that is known to be complete.
+// branch returns the source's lineage, and the instance up to which that is known to be complete.
 func (s *source) branch() core.Branch {
 	setting := decoded(s.setting())
 	h := core.Branch{Commit: setting.Instance, Lineage: setting.Lineage}
@@ -263,7 +263,7 @@ func (s *source) describeEntries() string {
 }
 
 // compareBranches returns ErrConflict if two sources disagree about a chosen value. Merging them
-// would apply the updates of one history on top of the other.
+// would apply the updates of one branch on top of the other.
 func (p *Plan) compareBranches() error {
 	for k, a := range p.sources {
 		for _, b := range p.sources[k+1:] {
@@ -284,7 +284,7 @@ func conflictError(a, b string, at core.Instance) error {
 		ErrConflict, a, b, at)
 }
 
-// firstDifference returns an instance at which the histories of two sources differ, or 0 if it finds
+// firstDifference returns an instance at which the branches of two sources differ, or 0 if it finds
 // none.
 func (p *Plan) firstDifference(a, b *source) (core.Instance, error) {
 	if from, conflict := a.branch().Conflict(b.branch()); conflict {

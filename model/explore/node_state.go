@@ -119,7 +119,7 @@ type message struct {
 // before.
 func (e *Explorer) internMessage(env core.Envelope) uint32 {
 	env.Version = core.Version
-	env.Branch = core.Branch{} // histories cannot conflict, because no disk is rolled back
+	env.Branch = core.Branch{} // branches cannot conflict, because no disk is rolled back
 	e.scratch = core.AppendEnvelope(e.scratch[:0], &env)
 	key := string(e.scratch)
 	if k, ok := e.messageOf[key]; ok {

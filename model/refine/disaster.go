@@ -118,7 +118,7 @@ func (r *Run) Fork(shared core.Instance) *Run {
 	f.configurations = slices.DeleteFunc(slices.Clone(f.configurations), func(c configuration) bool { return c.at > proved.Inst(shared) })
 	s.LastEpoch = 0
 	s.EpochEnd = proved.Map[proved.Inst]{}
-	f.members = proved.Map[proved.Node]{} // the new history may give the later IDs to other disks
+	f.members = proved.Map[proved.Node]{} // the new branch may give the later IDs to other disks
 	for _, c := range f.configurations {
 		if c.value != 0 {
 			s.EpochEnd.Set(s.LastEpoch, c.from)

@@ -87,7 +87,7 @@ type StatusPage struct {
 	Backup *clusterinfo.BackupStatus `json:"backup,omitempty"`
 	// Hanging lists the jobs that are taking too long, usually because they are blocked on a disk.
 	Hanging []HangPage `json:"hanging"`
-	// ConflictingPeers lists the peers whose history has recently conflicted with this node's.
+	// ConflictingPeers lists the peers whose branch has recently conflicted with this node's.
 	ConflictingPeers []string `json:"conflicting_peers"`
 	// Incidents lists the events that are reported until an operator acknowledges them, oldest first.
 	Incidents []IncidentPage `json:"incidents"`

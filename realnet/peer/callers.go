@@ -41,7 +41,7 @@ func (p *Peer) removeCaller(in *incoming) {
 	delete(p.callers, in)
 }
 
-// closeRejectedCallers closes the incoming connections that would no longer be admitted. The remote
+// closeRejectedCallers closes the incoming connections that would no longer be accepted. The remote
 // end learns the reason from its next handshake. The caller must hold mu.
 func (p *Peer) closeRejectedCallers() {
 	for in := range p.callers { // iteration order does not matter

@@ -17,7 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/bucket"
 )
 
-// archiveWithGap holds the instances 1 to 2 and, in a second history, 4 to 7.
+// archiveWithGap holds the instances 1 to 2 and, in a second timeline, 4 to 7.
 type archiveWithGap struct {
 	dir           string
 	backup, sixth string // paths of the newest full backup, and of the segment with instance 6

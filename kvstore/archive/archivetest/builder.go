@@ -28,7 +28,7 @@ type Builder struct {
 	bucket   archive.Bucket
 	store    *kvstore.Store
 	timeline int
-	end      archive.Position // of the current history
+	end      archive.Position // of the current timeline
 	pending  []core.Value     // entries after end
 }
 
@@ -66,7 +66,7 @@ func (b *Builder) Apply(updates ...command.Update) core.Instance {
 	return i
 }
 
-// StartTimeline begins the next history after the last instance. Entries that are not in a segment yet
+// StartTimeline begins the next timeline after the last instance. Entries that are not in a segment yet
 // are lost.
 func (b *Builder) StartTimeline(reason string) {
 	b.timeline++

@@ -62,7 +62,7 @@ func check(t *testing.T, functions command.Functions, content map[string]string,
 	return after, err
 }
 
-// history records the outcome of the first execution of each call.
+// firstOutcomes records the outcome of the first execution of each call.
 type firstOutcomes struct {
 	functions command.Functions
 	steps     []step

@@ -12,7 +12,7 @@
 //
 // A listener that belongs to a recovered cluster continues even after a refusal:
 //
-//	dialler   origin        proof of its cluster, fingerprint of a cluster whose history it exceeds
+//	dialler   origin        proof of its cluster, fingerprint of a cluster whose branch it exceeds
 //	listener  successor     0 u8, or 1 u8 and its genesis if the dialler belongs to an ancestor
 //
 // The side that refuses closes the connection. The handshake contains only hashes of incarnations,

@@ -35,7 +35,7 @@ type archiveRecord struct {
 type instanceSpan struct{ From, To core.Instance }
 
 // archivedTimeline describes one numbered timeline of the archive, which its object names call a
-// history.
+// timeline.
 type archivedTimeline struct {
 	Number  int
 	Cluster core.Incarnation

@@ -22,7 +22,7 @@ func logValues(g *ChosenLog, ledgers []*Ledger, b core.Ballot, from core.Instanc
 	return found
 }
 
-// forked returns two histories that share the value a. The old one continues with b and c on node 2,
+// forked returns two branches that share the value a. The old one continues with b and c on node 2,
 // and the new one with x on the other nodes, which have used the same ballot again.
 func forked() (old, young *ChosenLog, ledgers []*Ledger) {
 	old = ThreeVoters()

@@ -101,7 +101,7 @@ func (c *cluster) injectFaults(w *workload, d destination, length time.Duration)
 	sleepUntil(length)
 }
 
-// requireNoGap checks that the archive is intact, and has a single history that covers both instances.
+// requireNoGap checks that the archive is intact, and has a single timeline that covers both instances.
 func (c *cluster) requireNoGap(d destination, first, last uint64) {
 	c.MustRun("backup", "verify")
 	catalog, err := archive.ReadCatalog(harness.OpenBucket(c.t, d.location))

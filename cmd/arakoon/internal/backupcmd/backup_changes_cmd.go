@@ -67,7 +67,7 @@ type changeListing struct {
 	argument string // KEY as it was given
 	query    changelist.Query
 
-	timelines bool        // whether the archive has several histories, whose instances may overlap
+	timelines bool        // whether the archive has several timelines, whose instances may overlap
 	printed   int         // number of rows or JSON objects
 	table     *term.Table // nil before the first row
 }
@@ -170,7 +170,7 @@ func (l *changeListing) header() []string {
 	return header
 }
 
-// showsTimeline reports whether there is a column for the history. Plain output always has the same
+// showsTimeline reports whether there is a column for the timeline. Plain output always has the same
 // columns.
 func (l *changeListing) showsTimeline() bool {
 	return l.timelines || l.a.Flags.Output == term.OutputPlain

@@ -120,7 +120,7 @@ func OpenSource(ctx context.Context, a *term.App, location string) (*Source, err
 	return s, nil
 }
 
-// ownerMismatch describes a configured destination whose newest history was written neither by the
+// ownerMismatch describes a configured destination whose newest timeline was written neither by the
 // configured cluster nor by a successor. It returns "" for any other source.
 func (s *Source) ownerMismatch() string {
 	if s.config == nil || s.Catalog == nil {
@@ -177,7 +177,7 @@ func configWithDestination(a *term.App) (*config.Config, error) {
 		"or set backup_destination in the configuration file")
 }
 
-// PointFlags holds the flags that choose a point in a cluster's history.
+// PointFlags holds the flags that choose a point in a cluster's timeline.
 type PointFlags struct {
 	Command    *cobra.Command
 	toTime     string

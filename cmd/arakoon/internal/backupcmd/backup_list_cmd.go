@@ -98,7 +98,7 @@ func withBackups(ctx context.Context, a *term.App, args []string, f func(*Source
 	return f(s)
 }
 
-// backups returns the full backups of all histories.
+// backups returns the full backups of all timelines.
 func (s *Source) backups() (all []*archive.Backup) {
 	for _, tl := range s.Catalog.Timelines {
 		all = append(all, tl.Backups...)

@@ -23,7 +23,7 @@ type Sample struct {
 	Updates, Reads, Syncs metrics.Total
 }
 
-// Series is a ring buffer of the most recent samples. The zero value is an empty history. It is
+// Series is a ring buffer of the most recent samples. The zero value is an empty series. It is
 // safe for concurrent use.
 type Series struct {
 	mu    sync.Mutex

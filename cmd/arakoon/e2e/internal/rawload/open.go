@@ -44,13 +44,13 @@ func (w *OpenLoop) Run(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// lane sends one connection's share of the requests of an open-loop workload. It keeps its position
+// sender sends one connection's share of the requests of an open-loop workload. It keeps its position
 // in the schedule across reconnects.
 type sender struct {
 	w    *OpenLoop
 	id   int
 	rng  *rand.Rand
-	next int // the number of requests that this lane has sent
+	next int // the number of requests that this sender has sent
 }
 
 func (sn *sender) run(ctx context.Context) error {
@@ -73,7 +73,7 @@ func (sn *sender) run(ctx context.Context) error {
 	return nil
 }
 
-// due returns the time at which the lane's k-th request is due.
+// due returns the time at which the sender's k-th request is due.
 func (sn *sender) due(k int) time.Time {
 	n := float64(k*sn.w.Conns + sn.id)
 	return sn.w.start.Add(time.Duration(n / sn.w.Rate * float64(time.Second)))
