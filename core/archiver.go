@@ -65,8 +65,8 @@ type ArchiveView struct {
 	Clock   LogClock
 }
 
-// ArchiveWorker selects the worker for a job that accesses the destination. Each worker runs one job at
-// a time.
+// ArchiveWorker identifies one of the workers for jobs that access the destination. Each runs one job
+// at a time.
 type ArchiveWorker uint8
 
 // These are the values of ArchiveWorker.
@@ -78,7 +78,7 @@ const (
 // ArchiveHost holds the services that a Replica provides to its Archiver. They may be used only
 // during Archiver.Tick. A Tick follows every callback.
 type ArchiveHost interface {
-	// StartJob calls run on the worker of the worker, and then finish on the Replica's goroutine.
+	// StartJob calls run on the given worker, and then finish on the Replica's goroutine.
 	StartJob(worker ArchiveWorker, run func(), finish func(now Time))
 	// ReadChosen passes done at least one and about maxBytes of the chosen entries in the given
 	// range, beginning with the first. gone is true if err means that no node's log reaches back.

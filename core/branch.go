@@ -5,7 +5,10 @@ import (
 	"time"
 )
 
-// This file keeps branches apart. If a majority of the disks is rolled back to older copies, that
+// This file keeps the branches of the log apart. A branch is one sequence of chosen values, and
+// messages for operators call it a "history".
+//
+// Normally there is only one. If a majority of the disks is rolled back to older copies, that
 // majority can choose new values for instances that were already decided. A node that was not rolled
 // back then holds a different branch under the same instance numbers. Catching up by instance
 // number alone would apply one branch on top of the other, and undo acknowledged updates.

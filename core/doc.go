@@ -81,15 +81,15 @@
 //	handover, preferred             leadership transfer, eligible and preferred masters
 //	identity                        bootstrap, wiped disks
 //	rollback, damage, undecided     disks that have lost promises or entries
-//	lineage, branch                keeping branches apart after a majority was rolled back
+//	lineage, branch                 keeping branches apart after a majority was rolled back
 //	membership, seats, boundary     membership, the peer table, changes of the voters
-//	admission, member_requests      adding voters: automatically, on request, or by configuration
+//	promotion, member_requests      adding voters: automatically, on request, or by configuration
 //	relocation                      copies of a cluster, and moves of all machines
 //	removal                         refusing a node that was removed
 //	ancestor, succession            recovered clusters, and stopping the members of the old one
 //	quorum                          quorum rules, and the check that quorums intersect
 //	setting, locality               datacentre-aware quorums and waivers
-//	space                           limiting branch and discarding data when a disk is full
+//	space                           limiting old MVCC versions and discarding data when a disk is full
 //	archive                         the ID of the archive, and messages about unarchived entries
 //	digests                         detection of diverged state machines
 //	logtracker, pace, rng           durability tracking, pipeline window, random numbers

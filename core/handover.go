@@ -8,13 +8,13 @@ import (
 // This file implements leadership transfer, in which a master lets another node take over without
 // waiting for the lease to expire (Release in tla/TLogLease.tla).
 //
-// Safety depends on the order of the steps. The master first stops admitting proposals and waits
+// Safety depends on the order of the steps. The master first stops accepting proposals and waits
 // until the successor holds every chosen entry. It then revokes its lease and permanently leaves
 // its ballot b. Only after that may any node, including the master, drop its lease grant for b. If
 // a grant were dropped earlier, the successor could commit updates while the old master still
 // served reads.
 //
-//	master      stops admitting, replicates ──Release(b), TimeoutNow(b)──> followers
+//	master      stops accepting, replicates ──Release(b), TimeoutNow(b)──> followers
 //	            (drops its own grant)
 //	successor   drops the grant for b ──Prepare(b')──> Promise ──barrier──> serves
 //

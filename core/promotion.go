@@ -13,7 +13,7 @@ import (
 // applicant has caught up and its digest matches. These preconditions protect availability and are
 // not needed for safety.
 //
-// An promoted node always gets a new member ID. The promises made under its old ID may be lost, so
+// A promoted node always gets a new member ID. The promises made under its old ID may be lost, so
 // voting under that ID could break them.
 
 // applicant holds the most recent progress report from a node that is waiting to become a voter.
@@ -188,7 +188,7 @@ func (n *Node) hasApplicant(seat Seat) bool {
 	return !a.disk.IsZero() && n.now <= a.seenAt.Add(n.cfg.LeasePeriod) && n.differsFromVoter(seat, a)
 }
 
-// differsFromVoter reports whether the node that sent the report a still needs to be promoted as a
+// differsFromVoter reports whether the node that sent the report a still needs to be promoted to
 // voter. It does if no voter has its name, if the voter with its name has a different disk, or if
 // it has lost the promises made under that voter's member ID. The result is false for a stale
 // report that was sent before the node was promoted.
@@ -305,7 +305,7 @@ func (n *Node) ownAddress(seat Seat) string {
 	}
 }
 
-// awaitingVote returns the names of the nodes that are waiting to be promoted as voters. Voters
+// awaitingVote returns the names of the nodes that are waiting to be promoted to voters. Voters
 // that have lost their disk or their promises come before the learners that are being promoted.
 func (n *Node) awaitingVote() (names []string) {
 	for _, v := range n.members.Voters {
@@ -358,7 +358,7 @@ func (n *Node) whyNotCaughtUp(name string) string {
 	}
 }
 
-// whyNoVoteYet returns the reason why the named applicant cannot be promoted as a voter yet, or ""
+// whyNoVoteYet returns the reason why the named applicant cannot be promoted to voter yet, or ""
 // if it can.
 func (n *Node) whyNoVoteYet(name string) string {
 	seat := n.SeatOf(name)

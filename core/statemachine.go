@@ -47,7 +47,7 @@ type Binder interface {
 // are safe for concurrent use.
 type UpdateChecker interface {
 	// Validate returns an error if an update must not enter the log. It checks the update against
-	// fixed limits and the local user functions. An admitted update must never cause a node to stop
+	// fixed limits and the local user functions. A valid update must never cause a node to stop
 	// when it is applied, unless that node lacks a user function that the update calls.
 	Validate(update []byte) error
 	// Grows reports whether an update may need additional disk space. A node that is low on space

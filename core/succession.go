@@ -43,7 +43,7 @@ func (HasExtraUpdates) isInput() {}
 // every real ID, so even a binary that does not know of recoveries never votes with this disk.
 const obsoleteID = everyID - 1
 
-// MarksObsolete reports whether id, as the void member ID of a log, shows that the node was fenced by
+// MarksObsolete reports whether id, as the void member ID of a log, shows that the node was made obsolete by
 // a recovered cluster.
 func (id MemberID) MarksObsolete() bool { return id == obsoleteID }
 
@@ -177,7 +177,7 @@ func (n *Node) noteRecovery(env *Envelope) {
 			s.via = env.From
 			s.viaDisk = env.FromInc
 		case n.isSibling(m.Genesis) && n.noteUnmergedNode(UnmergedNode{Name: n.NameOf(env.From), Cluster: m.Genesis.Cluster, Sibling: true}):
-			n.sendGenesis(env) // the sender must report the encounter too
+			n.sendGenesis(env) // the sender must report this node too
 		}
 	default:
 	}

@@ -203,7 +203,7 @@ func TestTour_HandOver(t *testing.T) {
 	n := tour(t, Restored{HardState: HardState{LongestLease: testLease}})
 	n.serve()
 
-	// The master stops admitting proposals and waits until the successor holds every entry.
+	// The master stops accepting proposals and waits until the successor holds every entry.
 	n.does(Propose{RequestID: 7, Value: val("a")}, `
 		writes 2="a" in 1.1
 		-> n1 n2  accept 1.1 first 1 commit 1: 2="a"`)

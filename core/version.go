@@ -14,7 +14,7 @@ import (
 // a KindVersion entry has been chosen. The features of a version enter the log only after that
 // entry, so every node can read every entry. The cluster version can never be lowered.
 //
-// To introduce a version, add it to this history, and extend the functions that return the lowest
+// To introduce a version, add it to this list, and extend the functions that return the lowest
 // version for a value, a record, a message or an update: Value.MinVersion, Record.MinVersion,
 // Envelope.EncodableIn and command.NeedsVersion. The patches in cmd/arakoon/e2e/faults/testdata/next
 // are a complete example.

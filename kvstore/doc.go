@@ -88,9 +88,9 @@
 // # Digests
 //
 // The apply chain is a running hash of (previous hash, instance, updates, results) for each
-// instance. Two nodes with the same apply chain have executed the same history with the same
+// instance. Two nodes with the same apply chain have executed the same updates with the same
 // results. The content digest is a sum over the entries, so two nodes with the same content have
-// the same digest regardless of their history. The tree computes the content digest per subtree
+// the same digest however they reached it. The tree computes the content digest per subtree
 // when it writes a checkpoint. Nodes exchange and compare both digests. The digests detect faults
 // and bugs, but not deliberately crafted collisions.
 //

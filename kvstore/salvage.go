@@ -202,7 +202,7 @@ type RebindOptions struct {
 
 // RevisionFloor returns the revision at which the MVCC store starts when it is enabled, or 0 if it is
 // already enabled or starts at the first revision. A recovery sets the floor, because the MVCC store
-// may have been enabled and used in the part of the history that was lost.
+// may have been enabled and used in the part of the log that was lost.
 func (s *Store) RevisionFloor() int64 { return s.revisionFloor }
 
 // HighestRound returns the highest round that the state records. The masters of a new cluster must use

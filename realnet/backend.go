@@ -23,7 +23,7 @@ import (
 // replica.ErrBusy if the mailbox is full and host.ErrStopped if the server has stopped.
 func (s *Server) Submit(calls []*native.Call) error { return host.Submit(s.host, calls) }
 
-// Validate validates an update on the calling goroutine. It returns an error if the update can never
+// Validate checks an update on the calling goroutine. It returns an error if the update can never
 // be executed.
 func (s *Server) Validate(update []byte) error { return s.replica.Validate(update) }
 

@@ -27,7 +27,7 @@ type lagTracker struct {
 
 // startupTarget is the log position that a node must reach after startup before its state is
 // reasonably recent. Until then the state may be arbitrarily old, for example because a node with
-// an empty disk replays the entire history. The position is fixed when the node first learns of a
+// an empty disk replays the entire log. The position is fixed when the node first learns of a
 // master. It covers all instances that were then known to be chosen or had to be replayed.
 type startupTarget struct {
 	fixed    bool

@@ -16,7 +16,7 @@ const (
 	Expensive // an update whose cost is unknown until it is applied
 )
 
-// Path identifies a FIFO leaf of a Queue.
+// Path identifies a leaf of a Queue's hierarchy, which holds entries in FIFO order.
 type Path struct {
 	Client string
 	Class  Class

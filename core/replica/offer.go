@@ -6,7 +6,7 @@ import "github.com/openvstorage/arakoon-go/core"
 const (
 	// minSkippedBytes is the default amount of log replay that a snapshot must save to be
 	// worthwhile. It corresponds to about one second of replay. Snapshots have a cost, because
-	// installing one discards the peer's log and the change history that its watchers use.
+	// installing one discards the peer's log and the change feed that its watchers use.
 	minSkippedBytes = 32 << 20
 	// entryCost is the fixed cost of replaying an entry, in addition to the size of its value.
 	entryCost = 256

@@ -161,7 +161,7 @@ func Open(cfg Config, d disk.Disk, sm StateMachine, now core.Time) (*Replica, er
 
 // keepStore checks whether a store file that was written with a different log may be used with this
 // log. cluster identifies the log's cluster and is zero for a new log. A single-node cluster with a
-// new log is rejected, because the node would wait forever for a peer to readmit it.
+// new log is rejected, because the node would wait forever for a peer to promote it.
 func (c *Config) keepStore(sm StateMachine, cluster core.Incarnation) error {
 	if err := sm.Keep(cluster); err != nil {
 		return err

@@ -29,7 +29,7 @@ type Request struct {
 	sequence uint64
 }
 
-// Validate validates an update. It is safe for concurrent use and should not be called on the
+// Validate checks an update. It is safe for concurrent use and should not be called on the
 // goroutine that owns the Replica, because validating a large update could delay lease renewal.
 func (r *Replica) Validate(update []byte) error { return r.sm.Validate(update) }
 

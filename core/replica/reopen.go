@@ -19,7 +19,7 @@ type Reopen struct {
 	// Reason explains to an operator why the node is reopened.
 	Reason string
 	// SetAside specifies that the log and the store are kept under other names, and that the node
-	// opens empty and with a new incarnation. It then waits for a peer to admit it, so a node that
+	// opens empty and with a new incarnation. It then waits for a peer to promote it, so a node that
 	// has no peers must not set its files aside.
 	SetAside bool
 	// Label is a word, such as "superseded", that becomes part of the names of those files.

@@ -163,7 +163,7 @@ func TestRepair_DamageThatIsFoundAtTheStartIsCounted(t *testing.T) {
 }
 
 // The node cannot rule out that the damaged entry is an update that the recovery lacks. A rewrite of
-// its log must not make it forget that, or the fencing.
+// its log must not make it forget that, or that it is obsolete.
 func TestSuccession_ANodeWithADamagedLogStaysObsoleteAndKeepsItsFiles(t *testing.T) {
 	for _, restartFirst := range []bool{false, true} {
 		b := newBench(t, 3, uncached)

@@ -48,7 +48,7 @@ const (
 	comparisonPassed
 )
 
-// tick reports encounters with other branches, and advances the comparison.
+// tick reports the nodes that hold unmerged branches, and advances the comparison.
 func (s *succession) tick(now core.Time) {
 	for _, e := range s.r.node.UnmergedNodes()[s.reported:] {
 		s.r.incidents.record(now, s.unmergedIncident(e))

@@ -28,7 +28,7 @@ type recordedAppend struct {
 	state core.HardState
 }
 
-// fixedRunOptions returns options with which the log rolls twice during the fixedRun.
+// fixedRunOptions returns options with which the log rolls twice during a fixedRun.
 func fixedRunOptions() Options {
 	o := options()
 	o.TLogMaxEntries = 6

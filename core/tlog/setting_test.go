@@ -127,7 +127,7 @@ func TestSetting_IsNeverBehindTheCommitIndex(t *testing.T) {
 	require.Equal(t, settingAt(9), l.w.setting, "for the next header")
 }
 
-// The log of a readmitted disk shrinks like any other. Its segments are smaller than a header
+// The log of a disk that has rejoined shrinks like any other. Its segments are smaller than a header
 // with the longest setting.
 func TestVoidMemberIDsAndALongSettingOutliveEverything(t *testing.T) {
 	d, o := simdisk.NewMem(0), plain()

@@ -20,7 +20,7 @@ const (
 	stepMarker  step = iota // check or claim the marker
 	stepRecord              // propose the ID of the marker
 	stepLocate              // find the end of the archive
-	stepCompare             // check that the end is part of this node's timeline
+	stepCompare             // check that the end is part of this node's branch
 	stepBegin               // start a new timeline
 	stepAppend              // write segments
 )
@@ -52,7 +52,7 @@ type appender struct {
 	claimWanted bool
 	claimed     core.Incarnation // ID to record in stepRecord
 
-	// tail is the end of the archive. known is true if it is part of this node's timeline, and everKnown
+	// tail is the end of the archive. known is true if it is part of this node's branch, and everKnown
 	// if that has been so at any time in this term.
 	tail             tail
 	known, everKnown bool
@@ -285,7 +285,7 @@ func (a *Archiver) locate() {
 	})
 }
 
-// compare checks that the end of the archive is part of this node's timeline.
+// compare checks that the end of the archive is part of this node's branch.
 //
 // It needs the lease. Without it, entries that this node does not know could come from a newer master,
 // and a deposed master would start a timeline that hides those entries.
@@ -353,7 +353,7 @@ func (a *Archiver) readLog(from, through core.Instance, maxBytes int, then func(
 	})
 }
 
-// resumeAt continues a timeline whose end is known to be part of this node's.
+// resumeAt continues a timeline whose end is known to be part of this node's branch.
 func (a *Archiver) resumeAt(t tail) {
 	p := &a.appender
 	if t.timeline != p.tail.timeline {

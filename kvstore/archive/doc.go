@@ -5,7 +5,7 @@
 // # Layout
 //
 //	marker                         identifies the archive and the cluster that created it
-//	histories/000001               where timeline 1 starts, and why
+//	histories/000001               where timeline 1 starts, and why (the commands call a timeline a "history")
 //	full/000001/<instance>         a full backup: the whole state after that instance
 //	verified/000001/<instance>     the result of reading that backup back
 //	log/000001/<first instance>    a segment: consecutive chosen entries
@@ -41,7 +41,7 @@
 // so does a master after any failure. These rules keep every advertised point restorable:
 //
 //   - Every job that changes the archive first checks the marker, whose ID the cluster has recorded.
-//   - A master appends only after it has found the end of the archive in its own timeline. It needs its
+//   - A master appends only after it has found the end of the archive in its own branch. It needs its
 //     lease to decide that, to start a timeline, and to delete. It needs no lease to append chosen
 //     entries, so a master that has stepped down spends up to a second on its last ones.
 //   - A full backup is published only once the segments have reached its instance.

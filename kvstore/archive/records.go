@@ -26,14 +26,14 @@ func (p Point) String() string {
 	return fmt.Sprintf("instance %d at %v", p.Instance, p.Clock.Time)
 }
 
-// Position is a Point together with the evidence of the timeline to which it belongs.
+// Position is a Point together with the evidence of the branch to which it belongs.
 type Position struct {
 	Point
 	Sum     uint32       // checksum of the value at Instance (see core.Value.Sum), or 0 if unknown
 	Lineage core.Lineage // newest barriers known when the position was recorded
 }
 
-// Timeline returns the position in the form that nodes compare.
+// Branch returns the position in the form that nodes compare.
 func (p Position) Branch() core.Branch {
 	return core.Branch{Commit: p.Instance, Sum: p.Sum, Lineage: p.Lineage}
 }

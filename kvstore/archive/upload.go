@@ -142,7 +142,7 @@ func (u *upload) next(chunkBytes int) (piece []byte, err error) {
 
 // commitUpload publishes the backup once the segments reach its instance.
 //
-// A master compares only the last segment with its own timeline. If a backup could be ahead of the
+// A master compares only the last segment with its own branch. If a backup could be ahead of the
 // segments, a rollback to a point between the two would go unnoticed, and the timeline would continue
 // with entries that do not lead to the state in that backup.
 func (a *Archiver) commitUpload(u *upload) {

@@ -2,7 +2,7 @@
 // contains all of the server-side watch logic, and the server and the simulator add only
 // connections and timers. The client side is in package watch.
 //
-//	apply --> Recorder --> Feed --+--> Index: finds the watchers affected by an instance
+//	apply --> Recorder --> Feed -----+--> Index: finds the watchers affected by an instance
 //	                                 |      | Progress
 //	                                 |      v
 //	                                 +--> Watcher.Next --> a message

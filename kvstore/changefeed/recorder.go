@@ -21,7 +21,7 @@ const (
 // list of runs short.
 const runOverhead = 128
 
-// Recorder records the changes that instances make as they are applied. The Feed method is safe
+// Recorder records the changes that instances make as they are applied. The ChangeFeed method is safe
 // to call from any goroutine. The other methods must be called by the goroutine that applies
 // instances. Recorded bytes are never modified, so readers need no lock.
 type Recorder struct {

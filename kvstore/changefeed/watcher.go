@@ -8,7 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
 )
 
-// maxScanBytes limits the bytes of feed that are scanned for one message, even if few of the
+// maxScanBytes limits the bytes of the feed that are scanned for one message, even if few of the
 // changes match the watched prefix. The limit is checked only between instances.
 const maxScanBytes = 1 << 20
 

@@ -93,7 +93,7 @@ func TestExecute_MovesRevisionsLeaseIDsAndTermsPastThoseOfAnEarlierRecovery(t *t
 	}
 }
 
-// The lost part of the branch may have enabled the MVCC store and used its revisions.
+// The lost part of the log may have enabled the MVCC store and used its revisions.
 func TestExecute_RaisesTheFirstRevisionOfADisabledMVCCStore(t *testing.T) {
 	a := newCluster(t, "abc")[0]
 	a.commit(set("k", "v"))

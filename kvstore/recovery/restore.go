@@ -247,7 +247,7 @@ func (r *Restore) Members() (members []core.Member) {
 }
 
 // Related reports whether the incarnation, in the format of core.Incarnation.String, is that of a
-// cluster which RestoreOptions.Replace fences.
+// cluster which RestoreOptions.Replace makes obsolete.
 func (r *Restore) Related(incarnation string) bool {
 	return slices.ContainsFunc(r.opts.Backup.clusters(), func(c core.Incarnation) bool { return c.String() == incarnation })
 }

@@ -130,7 +130,7 @@ func voteFailing(s *Server, st *replica.Status) string {
 }
 
 // whyExcluded explains why this node is excluded from voting, or returns "" if it is not. Either
-// the node was removed or fenced, a peer refuses its connections, or the node is configured as a voter but is
+// the node was removed or is obsolete, a peer refuses its connections, or the node is configured as a voter but is
 // not one in the cluster's membership. A refusal is reported only while no master is known, because
 // the refusing peer may itself be out of date.
 func (s *Server) whyExcluded(st *replica.Status) string {

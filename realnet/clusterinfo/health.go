@@ -50,7 +50,7 @@ type Health struct {
 	Incidents []string `json:"incidents,omitempty"`
 	// Loads lists the bulk loads that are running or were interrupted.
 	Loads []Load `json:"loads,omitempty"`
-	// Conflicts lists the peers whose history has recently conflicted with that of the node.
+	// Conflicts lists the peers whose branch of the log has recently conflicted with that of the node.
 	Conflicts []string `json:"conflicts,omitempty"`
 	// Awaited lists the datacentres whose missing acknowledgement is blocking updates.
 	Awaited []string `json:"awaited,omitempty"`

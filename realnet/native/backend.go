@@ -16,7 +16,7 @@ type Backend interface {
 	// latter case returns replica.ErrBusy or host.ErrStopped. The node loop must call HandTo on each
 	// call and pass the responses to DeliverResponses.
 	Submit(calls []*Call) error
-	// Validate validates an encoded update. It returns an error if the update can never be executed.
+	// Validate checks an encoded update. It returns an error if the update can never be executed.
 	Validate(update []byte) error
 	// Reads returns the published view of the state machine and its lease, which allow reads to
 	// bypass the node loop.

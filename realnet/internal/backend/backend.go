@@ -116,7 +116,7 @@ type Node interface {
 	// block. If the node is overloaded (replica.ErrBusy) or has stopped, CallReplica returns an
 	// error and calls neither function.
 	CallReplica(call func(r *replica.Replica, now core.Time, tag any), done func(replica.Response)) error
-	// Validate validates an update. It returns an error if the update can never be executed.
+	// Validate checks an update. It returns an error if the update can never be executed.
 	Validate(update []byte) error
 	// Reads returns the ReadView that provides access to the published state.
 	Reads() *replica.ReadView

@@ -31,7 +31,7 @@ type ChosenLog struct {
 	recoveries []RecoveryPoint // recoveries that have led to this branch, oldest first
 
 	waivers []waiver // durable entries that start or end a datacentre's exemption
-	// settings is the history of the cluster-wide settings. It starts with the zero value and has
+	// settings is the sequence of the cluster-wide settings. It starts with the zero value and has
 	// one more element for each chosen control entry.
 	settings []core.Setting
 	open     []proposedMembers // membership entries that may still be chosen

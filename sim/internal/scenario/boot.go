@@ -66,7 +66,7 @@ func runWipedVoter(s *stage.Stage) string {
 	n := s.Others(m)[0]
 	s.WipeDisk(n)
 	s.Push(cluster.Event{At: s.Now, Kind: cluster.EvStart, Node: n.Id()})
-	s.Wait(8) // short enough that the node is not readmitted as a voter yet
+	s.Wait(8) // short enough that the node is not promoted to voter yet
 	if !s.OK() {
 		return ""
 	}

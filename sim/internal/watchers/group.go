@@ -40,7 +40,7 @@ func New(w *cluster.World, t *cluster.Truth) *Group {
 }
 
 // Draw adds up to three random watchers. It also gives some processes only a small buffer for the
-// history of changes. The watched prefixes match the keys that package workload generates.
+// change feed. The watched prefixes match the keys that package workload generates.
 func (c *Group) Draw() {
 	rng := choice.NamedStream(c.w.Seed, "watchers")
 	for range rng.Below(4) {

@@ -22,8 +22,8 @@ import (
 const (
 	// noRejoinCommit is the last commit in which a node that has lost its disk never votes again.
 	noRejoinCommit = "eef8cce0"
-	// rejoinWindow is the time for which a test watches a node that must not be readmitted.
-	// A readmission takes two or three lease periods.
+	// rejoinWindow is the time for which a test watches a node that must not vote again.
+	// Rejoining takes two or three lease periods.
 	rejoinWindow = 6 * leasePeriod
 )
 
@@ -73,8 +73,8 @@ func TestNodeRejoinsAfterLosingItsFiles(t *testing.T) {
 }
 
 // TestControlClusterWithoutRejoiningLosesQuorum runs the first two rounds of
-// TestNodeRejoinsAfterLosingItsFiles with a build that readmits no node. If that cluster survived,
-// the rounds would not show that readmission works.
+// TestNodeRejoinsAfterLosingItsFiles with a build in which no node rejoins. If that cluster survived,
+// the rounds would not show that rejoining works.
 func TestControlClusterWithoutRejoiningLosesQuorum(t *testing.T) {
 	parallelIfShort(t)
 	s := startScenario(t, localcluster.Options{Binary: harness.BinaryAt(t, noRejoinCommit)})

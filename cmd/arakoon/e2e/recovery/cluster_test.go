@@ -23,7 +23,7 @@ const (
 
 	leasePeriod = time.Second
 	// quietWindow is the time for which a test watches for something that must not happen. An
-	// election or a readmission takes two or three lease periods.
+	// election or a promotion takes two or three lease periods.
 	quietWindow = 5 * leasePeriod
 )
 

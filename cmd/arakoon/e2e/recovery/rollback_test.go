@@ -13,17 +13,17 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// lossWarning matches the report that a node has set aside a conflicting history.
+// lossWarning matches the report that a node has set aside a conflicting branch.
 const lossWarning = `may have been lost`
 
 // rollback describes how two of three machines return to a snapshot and then accept new updates,
-// while the third one keeps the abandoned history.
+// while the third one keeps the abandoned branch.
 type rollback struct {
-	// abandoned and current are the numbers of updates in the two histories after the snapshot.
+	// abandoned and current are the numbers of updates in the two branches after the snapshot.
 	abandoned, current int
-	// collapse removes the entries in which the histories differ from all logs.
+	// collapse removes the entries in which the branches differ from all logs.
 	collapse bool
-	// master leads the abandoned history.
+	// master leads the abandoned branch.
 	master string
 	// isolate and reconnect take the third node away and bring it back.
 	isolate, reconnect func(c *cluster)

@@ -177,7 +177,7 @@ func configWithDestination(a *term.App) (*config.Config, error) {
 		"or set backup_destination in the configuration file")
 }
 
-// PointFlags holds the flags that choose a point in a cluster's timeline.
+// PointFlags holds the flags that choose a point in an archive.
 type PointFlags struct {
 	Command    *cobra.Command
 	toTime     string

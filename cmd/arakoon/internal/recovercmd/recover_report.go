@@ -321,7 +321,7 @@ func describeLoss(l kvstore.Loss) string {
 	return cmp.Or(strings.Join(parts, ", and "), "part of the etcd history or indexes, but no keys")
 }
 
-// stayOff returns the voters that could continue the old history without the survivor.
+// stayOff returns the voters that could continue the old branch without the survivor.
 func (r *recoverReport) stayOff() []string {
 	if r.flags.clone || !r.plan.OthersFormMajority() {
 		return nil

@@ -80,7 +80,7 @@ type NodeOptions struct {
 	Without  []string
 	terminal bool // also log to standard error
 	// Arakoon is set if the node was started with the legacy command line. Such a node logs in the
-	// OCaml Arakoon's format and allows nodes that are added to its configuration file.
+	// OCaml Arakoon's format and accepts connections from nodes that are added to its configuration file.
 	Arakoon bool
 	Autofix bool
 	// Task is an optional function to run instead of serving clients. The node stops when it

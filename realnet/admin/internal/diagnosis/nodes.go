@@ -108,7 +108,7 @@ func damaged(name string, h *clusterinfo.Health) *Finding {
 	return when(h.Damaged && !h.VoteLost && h.Repair == "", Warning, name+" has detected corruption in its files", `see "Damaged store or log" in docs/operations/recovery.md`)
 }
 
-// withoutVotes reports the nodes that cannot vote. Waiting helps only if a master can readmit them.
+// withoutVotes reports the nodes that cannot vote. Waiting helps only if a master can promote them.
 // Otherwise noMaster names the next step.
 func withoutVotes(c *Cluster) []Finding {
 	next := "wait, and do not restart other nodes. It regains its vote automatically once it has caught up"
