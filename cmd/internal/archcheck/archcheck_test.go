@@ -81,6 +81,11 @@ func TestEachRuleCanFail(t *testing.T) {
 		{"simulator's command line meets realnet", "sim/cli/a.go", own + `realnet/wire"`, "must not depend on each other"},
 		{"unfinished", "README.md", "TO" + "DO: more", "finish the work"},
 		{"injected bug", "core/a.go", "func f() bool { return Injected(Bu" + "gVoteBeforeSync) }", "not in production code"},
+		{"history of an archive", "kvstore/archive/a.go", "type History struct{}", "use branch, timeline"},
+		{"admission of a voter", "core/a.go", "func admitVoter() {}", "a voter is promoted"},
+		{"fenced node", "kvstore/recovery/a.go", "var Fenced bool", "is obsolete"},
+		{"lane of the archiver", "kvstore/archive/a.go", "var bulkLane int", "use worker or queue"},
+		{"stamp in the client", "realnet/client/a.go", "type Stamp int64", "use log index"},
 		{"machine path", "docs/a.md", "see /wor" + "k/main", "specific to one machine"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -10,7 +10,7 @@
 //	packages.go   package comments, and the location of main packages
 //	citations.go  references to files, directories, tests, make targets and headings
 //	limits.go     each limit in the documentation has a test
-//	words.go      text that must not be committed
+//	words.go      text that must not be committed, and words that are reserved for one meaning
 //
 // To exempt a line from a rule, add this comment on that line or on the line above:
 //

@@ -197,6 +197,7 @@ func checkSource(s *source) []finding {
 	if s.AST == nil || below(s.Dir(), etcdTests) {
 		return all
 	}
+	all = append(all, checkReservedWords(s)...)
 	all = append(all, checkImports(s)...)
 	all = append(all, checkMainPackage(s)...)
 	return append(all, checkBans(s)...)
