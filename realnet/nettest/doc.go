@@ -1,5 +1,5 @@
 // Package nettest provides the helpers that tests with real sockets share: waiting for conditions,
-// listeners and log buffers (nettest.go), reserved ports (port_linux.go), and a client that never
+// listeners and log buffers (nettest.go), reserved ports (port.go), and a client that never
 // retries (client.go).
 //
 // These tests must pass on a busy machine, so they follow these rules:

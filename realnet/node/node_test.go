@@ -190,9 +190,9 @@ func TestTheGuideContainsTheExamples(t *testing.T) {
 	guide, err := os.ReadFile("../../docs/guides/embedding.md")
 	require.NoError(t, err)
 	for _, name := range []string{"main.go", "etcd_test.go"} {
-		source, err := os.ReadFile(filepath.Join("examples", "counter", name))
+		source, err := os.ReadFile(filepath.Join("internal", "counter", name))
 		require.NoError(t, err)
 		code := string(source[strings.Index(string(source), "package main"):])
-		require.True(t, strings.Contains(string(guide), code), "copy examples/counter/%s to the guide", name)
+		require.True(t, strings.Contains(string(guide), code), "copy internal/counter/%s to the guide", name)
 	}
 }

@@ -30,8 +30,8 @@ const simCLI = "sim/cli"
 // mutantSwitches is imported only by the instrumented copies that "mutate random" builds.
 const mutantSwitches = "sim/mutants/mutant"
 
-// embeddingExamples holds the programs of the embedding guide.
-const embeddingExamples = "realnet/node/examples"
+// embeddingExample holds the programs of the embedding guide.
+const embeddingExample = "realnet/node/internal/counter"
 
 // etcdPort is the etcd API server, the only tree of the server that may import gRPC.
 const etcdPort = "realnet/etcd"
@@ -114,7 +114,7 @@ var importRules = []importRule{
 	{"realnet/host", []string{"core", "core/replica", "realnet/internal/metrics"}, "the thin adapter must know neither the state machine nor a client port"},
 	{"realnet/survey", []string{"core", "kvstore/command", "kvstore/recovery", "realnet/certs", "realnet/client", "realnet/clusterinfo"}, "a survey reaches the nodes only as a client"},
 	{"realnet/node", []string{"core", "core/replica", "core/tlog", "docs", "kvstore", "kvstore/command", "kvstore/recovery", "kvstore/tree", "realnet", "realnet/certs", "realnet/client", "realnet/config", "realnet/internal/backend", "realnet/internal/sys", "realnet/peer", "realnet/survey"}, "an embedded node must not link the etcd port or the command line"},
-	{embeddingExamples, []string{"kvstore/function", "realnet/node"}, "examples may use only the supported packages, like an application"},
+	{embeddingExample, []string{"kvstore/function", "realnet/node"}, "examples may use only the supported packages, like an application"},
 	{"realnet/peer", []string{"core", "core/frame", "realnet/address", "realnet/certs", "realnet/guard", "realnet/peer/handshake", "realnet/peer/internal/route", "realnet/internal/metrics", "realnet/internal/tlslistener"}, "the peer transport only carries messages and must not depend on the replica or the store"},
 	{"realnet/native", []string{"core", "core/admission", "core/connorder", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "realnet/certs", "realnet/clusterinfo", "realnet/guard", "realnet/host", "realnet/watchers", "realnet/internal/metrics", "realnet/internal/epoll", "realnet/internal/tlslistener", "realnet/wire", "kvstore/changefeed", "kvstore/watch"}, "the native protocol server uses its node through an interface and must not depend on other servers"},
 	{"realnet/admin", []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "kvstore/mvcc", "kvstore/tree", "realnet/address", "realnet/certs", "realnet/client", "realnet/clusterinfo", "realnet/internal/backend", "realnet/guard", "realnet/watchers", "realnet/internal/metrics", "realnet/host", "realnet/peer", "realnet/native", "realnet/internal/site", "realnet/internal/tlslistener", "realnet/wire", "kvstore/watch"}, "the admin server may query the other servers, but uses its node only through an interface"},
@@ -179,7 +179,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{etcdSim, "go.etcd.io/etcd/client/v3", "the client that programs under test use"},
 	{etcdSim, "go.uber.org/zap", "silencing the log of etcd's client"},
 	{etcdSim, "google.golang.org/grpc", "a deterministic balancer and dialer for etcd's client"},
-	{embeddingExamples, "go.etcd.io/etcd/client/v3", "the client of an embedded etcd port"},
+	{embeddingExample, "go.etcd.io/etcd/client/v3", "the client of an embedded etcd port"},
 	{simtest + "/server", "go.etcd.io/etcd", "the workload of the etcd port"},
 	{simCLI, "github.com/spf13/cobra", "the commands of arakoon-sim"},
 	{simCLI, "github.com/spf13/pflag", "the flags of arakoon-sim"},
@@ -236,8 +236,8 @@ func (s *source) checkOwnImport(p token.Pos, used string) []finding {
 	if below(used, "cmd") && !below(dir, "cmd") {
 		return s.at(p, "imports", "%s imports %s: packages outside cmd must not import cmd", dir, used)
 	}
-	if used == etcdPort && dir != etcdPort && dir != "cmd/arakoon/internal/serve" && dir != etcdSim && !below(dir, embeddingExamples) {
-		return s.at(p, "imports", "%s imports %s: only serve, etcdsim and the embedding examples may import it, so that no other package links gRPC", dir, used)
+	if used == etcdPort && dir != etcdPort && dir != "cmd/arakoon/internal/serve" && dir != etcdSim && !below(dir, embeddingExample) {
+		return s.at(p, "imports", "%s imports %s: only serve, etcdsim and the embedding example may import it, so that no other package links gRPC", dir, used)
 	}
 	if below(used, simtest) && !below(dir, simtest) {
 		return s.at(p, "imports", "%s imports %s: only its examples may import it", dir, used)
