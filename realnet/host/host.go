@@ -48,14 +48,16 @@ type Handler interface {
 	// BeforeFlush is called after the inputs of an iteration have been passed, and before any new job
 	// is started.
 	BeforeFlush(now core.Time)
-	// Respond delivers responses according to their tags. It must not keep the slice.
+	// Respond delivers responses. Each has the tag with which its request was passed to the Replica.
+	// Respond must not keep the slice.
 	Respond(responses []replica.Response)
 	// AfterFlush is called after the Output has been handled. It returns the time by which the Handler
 	// needs another iteration, or core.Never.
 	AfterFlush(now core.Time) (wake core.Time)
 }
 
-// Call is a client request. The event loop calls HandTo, which submits it to the Replica.
+// Call is a client request. The event loop calls HandTo, which submits it to the Replica. Unlike
+// a Task, it needs no closure, and is queued in batches.
 type Call interface{ HandTo(r *replica.Replica) }
 
 // Task is a function that runs on the event loop. It must not block.
@@ -106,7 +108,7 @@ func (h *Host) Receive(from string, messages []core.Envelope, size int) bool {
 }
 
 // AddPeer asks the Replica to add the named node to the peer table. The returned channel is closed
-// once the Network has the new table or the request has failed.
+// once the Network has the new table or the request was refused, but not if the Host stops first.
 func (h *Host) AddPeer(name string) <-chan struct{} {
 	done := make(chan struct{})
 	err := h.Do(func(r *replica.Replica, now core.Time) {

@@ -129,8 +129,8 @@ func (h *Host) wait(now, wake core.Time) {
 	}
 	select {
 	case <-h.mail.wake:
-		// The first etcd call of a burst wakes the loop, which Go would run before the handlers of the
-		// other calls. Yielding lets those calls share one message to the master.
+		// The first task of a burst wakes the loop, which Go would run before the goroutines that queue
+		// the other tasks. Yielding lets their requests share one message to the master.
 		if h.mail.hasOnlyTasks() {
 			h.cfg.Yield()
 		}

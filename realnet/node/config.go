@@ -5,7 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
+	"net/netip"
 	"os"
+	"regexp"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -27,13 +32,15 @@ type Config struct {
 	Dir string
 	// Cluster is the ID of the cluster, which must be the same on all nodes. The default is "arakoon".
 	Cluster string
-	// Members lists all nodes of the cluster, including this one. It must be the same on all nodes. A
-	// new cluster starts once all of them are running, and afterwards needs a majority.
+	// Members lists all voters of the cluster, including this node, and must be the same on all nodes. A
+	// new cluster starts once all of them are running, and afterwards needs a majority. Open returns an
+	// error if the names differ from those that Dir records. Changing the membership requires File.
 	Members []Member
 	// LeasePeriod determines how long a failover takes, and how long a pause of the master may last
-	// without causing one. It must be the same on all nodes. The default is 750 ms.
+	// without causing one. It should be the same on all nodes. The default is 750 ms, and the range is
+	// 100 ms to 1 h.
 	LeasePeriod time.Duration
-	// CacheBytes is the size of the store's page cache. The default is 64 MiB.
+	// CacheBytes is the size of the store's page cache, which is allocated at once. The default is 64 MiB.
 	CacheBytes int64
 
 	// File is the path of a configuration file like that of "arakoon server". It replaces the five
@@ -46,7 +53,7 @@ type Config struct {
 	Functions command.Functions
 	// Etcd must be etcd.Start, from package realnet/etcd, if the node has an etcd port.
 	Etcd backend.Start
-	// Log receives the node's log messages. If it is nil, they are discarded.
+	// Log receives the node's log messages. If it is nil, they are discarded, including all warnings.
 	Log *slog.Logger
 	// FitProcess lets the node manage the whole process, as "arakoon server" does. The node then raises
 	// the resource limits, tunes the garbage collector, and fits its caches to the available memory.
@@ -56,8 +63,10 @@ type Config struct {
 // Member describes a node of the cluster. Its ports use plaintext and accept every caller, so Host
 // must be on a trusted network. TLS requires Config.File.
 type Member struct {
+	// Name consists of letters, digits, "_", "-" and ".". It is a part of file names.
 	Name string
-	// Host is the IP address or host name on which the node listens. The default is 127.0.0.1.
+	// Host is the IP address on which the node listens. The default is 127.0.0.1. Host names require
+	// Config.File, and make a node listen on all interfaces.
 	Host string
 	// ClientPort serves the native protocol, and MessagingPort the other nodes. Both are required.
 	ClientPort, MessagingPort int
@@ -83,6 +92,8 @@ func (c *Config) serverConfig(releases *[]func()) (realnet.Config, error) {
 	switch {
 	case c.File == "" && c.Dir == "":
 		return realnet.Config{}, errors.New("node: set Config.Dir or Config.File")
+	case c.CacheBytes < 0:
+		return realnet.Config{}, fmt.Errorf("node: Config.CacheBytes is %d, but must not be negative", c.CacheBytes)
 	case c.File == "":
 		return c.fromFields(releases)
 	case c.Dir != "" || c.Cluster != "" || c.Members != nil || c.LeasePeriod != 0 || c.CacheBytes != 0:
@@ -113,6 +124,10 @@ func (c *Config) fromFields(releases *[]func()) (realnet.Config, error) {
 		ClusterID: cmp.Or(c.Cluster, "arakoon"), Home: c.Dir, EnableEtcd: c.Etcd != nil,
 		LeasePeriod: cmp.Or(c.LeasePeriod, core.FastLease), StoreCache: cmp.Or(c.CacheBytes, defaultCacheBytes),
 		TLogMaxSize: segmentBytes, RetentionBytes: -1, // a negative retention selects the default
+	}
+	if rc.LeasePeriod < core.MinLease || rc.LeasePeriod > core.MaxLease {
+		return rc, fmt.Errorf("node: Config.LeasePeriod is %v, but must be between %v and %v",
+			rc.LeasePeriod, core.MinLease, core.MaxLease)
 	}
 	var err error
 	if rc.Nodes, err = c.peers(); err != nil {
@@ -152,23 +167,67 @@ func (c *Config) peers() (nodes peer.Nodes, err error) {
 		}
 		members = []Member{single}
 	}
+	if len(members) > core.MaxVoters {
+		return nil, fmt.Errorf("node: Config.Members has %d entries, but at most %d are allowed", len(members), core.MaxVoters)
+	}
+	taken := map[string]bool{}
 	for _, m := range members {
-		switch {
-		case nodes.Find(m.Name) != nil:
-			return nil, fmt.Errorf("node: Config.Members lists %q twice", m.Name)
-		case m.ClientPort == 0 || m.MessagingPort == 0:
-			return nil, fmt.Errorf("node: member %q needs a ClientPort and a MessagingPort", m.Name)
-		case len(members) > 1 && (m.ClientPort == AnyPort || m.MessagingPort == AnyPort):
-			return nil, fmt.Errorf("node: the ClientPort and MessagingPort of member %q cannot be AnyPort, "+
-				"because the other nodes must know them. Tests can use package nodetest", m.Name)
-		}
 		host := cmp.Or(m.Host, "127.0.0.1")
+		if err := m.check(host, len(members)); err != nil {
+			return nil, fmt.Errorf("node: member %q: %w", m.Name, err)
+		}
+		if nodes.Find(m.Name) != nil {
+			return nil, fmt.Errorf("node: Config.Members lists %q twice", m.Name)
+		}
+		for _, port := range []int{m.ClientPort, m.MessagingPort, m.EtcdPort, m.AdminPort} {
+			address := net.JoinHostPort(host, strconv.Itoa(port))
+			if port > 0 && taken[address] {
+				return nil, fmt.Errorf("node: Config.Members uses the address %s twice", address)
+			}
+			taken[address] = true
+		}
 		nodes = append(nodes, peer.Node{
 			Name: m.Name, IPs: []string{host}, ClientPort: m.ClientPort, MessagingPort: m.MessagingPort,
 			EtcdPort: m.EtcdPort, AdminPort: m.AdminPort, AdminIP: host,
 		})
 	}
 	return nodes, nil
+}
+
+var validName = regexp.MustCompile(`^\w[\w.-]*$`)
+
+// check validates a member of a cluster of the given size.
+func (m *Member) check(host string, size int) error {
+	_, err := netip.ParseAddr(host)
+	switch {
+	case !validName.MatchString(m.Name):
+		return errors.New(`a name must consist of letters, digits, "_", "-" and ".", and start with none of the last two`)
+	case err != nil:
+		// A node with a host name listens on all interfaces, which would expose the unprotected ports.
+		return fmt.Errorf("the Host must be an IP address: %w", err)
+	case m.ClientPort == 0 || m.MessagingPort == 0:
+		return errors.New("it needs a ClientPort and a MessagingPort")
+	case size > 1 && (m.ClientPort == AnyPort || m.MessagingPort == AnyPort):
+		return errors.New("its ClientPort and MessagingPort cannot be AnyPort, because the other nodes must know them. " +
+			"Tests can use package nodetest")
+	}
+	return nil
+}
+
+// checkVoters returns an error if the log records other voters than those that were configured. The log
+// takes precedence, so a node that has once been a cluster by itself would otherwise keep acknowledging
+// updates alone, while the program believes that they are replicated.
+func checkVoters(recorded []core.Member, configured peer.Nodes) error {
+	var names []string
+	for _, m := range recorded {
+		names = append(names, m.Name)
+	}
+	isUnknown := func(name string) bool { return configured.Find(name) == nil }
+	if len(names) == 0 || len(names) == len(configured) && !slices.ContainsFunc(names, isUnknown) {
+		return nil
+	}
+	return fmt.Errorf("node: Config.Dir belongs to a cluster with the voters %v, which differ from Config.Members. "+
+		"Next: list exactly those, or use Config.File and change the membership with arakoon member", names)
 }
 
 // selectSelf returns the element of nodes that describes this node.

@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/docs"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
@@ -36,6 +39,9 @@ type Node struct {
 // files. If the files are unreadable and the node cannot rejoin without them, the error is an
 // *UnreadableError.
 func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	var releases []func()
 	release := func() {
 		for _, f := range releases {
@@ -61,7 +67,20 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 			return nil, err
 		}
 	}
-	return start(ctx, rc, func(*realnet.Server) {}, release)
+	if limit, from := sys.MemoryLimit("/"); rc.StoreCache > limit { // allocating the cache would end the process
+		return nil, fmt.Errorf("node: the page cache of %d bytes exceeds %s, which is %d bytes", rc.StoreCache, from, limit)
+	}
+	var voters []core.Member
+	var first sync.Once
+	noteVoters := func(s *realnet.Server) { first.Do(func() { voters = s.Status().Members.Voters }) }
+	n, err := start(ctx, rc, noteVoters, release)
+	if err != nil || cfg.File != "" {
+		return n, err
+	}
+	if err := checkVoters(voters, rc.Nodes); err != nil {
+		return nil, errors.Join(err, n.Close())
+	}
+	return n, nil
 }
 
 // Start is like Open for the commands and the simulation of this module, which need the server's own
@@ -164,7 +183,8 @@ func (n *Node) WaitReady(ctx context.Context) error {
 }
 
 // Client returns a client of the cluster, which sends each request to the current master. With TLS, it
-// presents the node's certificate. The client is closed when the node stops.
+// presents the node's certificate. All callers share the client and must not close it. It is closed
+// when the node stops.
 func (n *Node) Client() *client.Client { return n.client }
 
 // Member returns the name and the ports of this node, with each AnyPort replaced by the chosen port.
@@ -193,7 +213,8 @@ func (n *Node) Close() error {
 
 // Stop shuts the node down, and waits until it has closed its ports and files. A master first transfers
 // leadership, and the node writes a checkpoint so that its next start is fast. Once ctx is done, Stop
-// skips these two steps, which loses no data.
+// skips these two steps, which loses no data. It still waits for running disk operations and user
+// functions.
 //
 // Stop returns the error that has stopped the node, if any. It may be called more than once, and only
 // the context of the first call is used.

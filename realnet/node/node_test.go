@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -63,11 +64,21 @@ func TestOpen_RejectsAnInvalidConfig(t *testing.T) {
 		"needs a ClientPort":            {Dir: dir, Members: []node.Member{{Name: "a"}}},
 		"cannot be AnyPort":             {Dir: dir, Name: "a", Members: []node.Member{a, b}},
 		"none of the 1 members":         {Dir: dir, Name: "b", Members: []node.Member{a}},
+		"must consist of letters":       {Dir: dir, Name: "a/b"},
+		"must be an IP address":         {Dir: dir, Members: []node.Member{{Name: "a", Host: "db.example"}}},
+		"127.0.0.1:1 twice":             {Dir: dir, Members: []node.Member{a, {Name: "b", ClientPort: 3, MessagingPort: 1}}},
+		"must be between":               {Dir: dir, LeasePeriod: 750},
+		"must not be negative":          {Dir: dir, CacheBytes: -1},
+		"at most":                       {Dir: dir, Members: make([]node.Member, 70)},
 		"must be set to etcd.Start":     {Dir: dir, Members: []node.Member{withEtcd}},
 	} {
 		_, err := node.Open(t.Context(), cfg)
 		require.ErrorContains(t, err, want)
 		require.NoDirExists(t, dir)
+	}
+	if runtime.GOOS == "linux" { // other systems do not report their memory
+		_, err := node.Open(t.Context(), node.Config{Dir: dir, CacheBytes: 1 << 60})
+		require.ErrorContains(t, err, "page cache")
 	}
 }
 
@@ -88,6 +99,17 @@ func TestOpen_ASingleNodeKeepsItsDataOnOtherFreePorts(t *testing.T) {
 	require.NoError(t, err)
 	defer other.Close()
 	requireKey(t, other, "k")
+
+	// Listing more members must not make the program believe that its data is replicated.
+	self := second.Member()
+	require.NoError(t, second.Close())
+	cfg.Name = self.Name
+	cfg.Members = []node.Member{
+		{Name: self.Name, ClientPort: nettest.ReservePort(t), MessagingPort: nettest.ReservePort(t)},
+		{Name: "b", ClientPort: nettest.ReservePort(t), MessagingPort: nettest.ReservePort(t)},
+	}
+	_, err = node.Open(t.Context(), cfg)
+	require.ErrorContains(t, err, "the voters [arakoon_0]")
 }
 
 func TestOpen_ReadsAConfigurationFile(t *testing.T) {

@@ -31,8 +31,8 @@ type Cluster struct {
 // Start starts a cluster with the given number of nodes, usually 1 or 3, and waits until all of them
 // are ready. When the test ends, the nodes are stopped and their files are deleted.
 //
-// Start chooses the Name, Dir and Members of each node, and takes the other settings from cfg. If
-// cfg.Etcd is set, every node has an etcd port.
+// Start chooses the Name, Dir and Members of each node, so cfg must not set them or File. It takes the
+// other settings from cfg. If cfg.Etcd is set, every node has an etcd port.
 func Start(t testing.TB, size int, cfg node.Config) *Cluster {
 	t.Helper()
 	if size < 1 || cfg.Name != "" || cfg.Dir != "" || cfg.File != "" || cfg.Members != nil {
@@ -99,7 +99,8 @@ func (c *Cluster) addresses(port func(node.Member) int) (all []string) {
 // Config returns the configuration of node i, which includes its directory.
 func (c *Cluster) Config(i int) node.Config { return c.configs[i] }
 
-// Stop stops node i without transferring leadership. It does nothing if the node is stopped.
+// Stop stops node i without transferring leadership. It does nothing if the node is stopped. As after a
+// crash, an update that is in flight or uses a connection to that node may fail with an unknown outcome.
 func (c *Cluster) Stop(i int) {
 	c.t.Helper()
 	if c.nodes[i] == nil {
@@ -125,7 +126,8 @@ func (c *Cluster) Restart(i int) {
 	c.nodes[i] = n
 }
 
-// WaitReady waits until every node that is running is ready. That requires a majority.
+// WaitReady waits until every node that is running is ready. That requires a majority, and fails the
+// test after a minute.
 func (c *Cluster) WaitReady() {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), readyTimeout)

@@ -32,7 +32,11 @@ func main() {
 	}
 	http.HandleFunc("POST /{key}", func(w http.ResponseWriter, r *http.Request) {
 		count, err := add.Call(r.Context(), n.Client(), r.PathValue("key"))
-		fmt.Fprintln(w, count, err)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		fmt.Fprintln(w, count)
 	})
 	log.Fatal(http.ListenAndServe(fmt.Sprint("127.0.0.1:", n.Member().ClientPort+200), nil))
 }
