@@ -105,6 +105,10 @@ type Recovery struct {
 	Abandoned []Incarnation
 }
 
+// ErrMembershipTooLarge is returned by Recovery.Found if the members exceed the limits of a Membership.
+var ErrMembershipTooLarge = fmt.Errorf("core: a cluster is limited to %d members and %d bytes of names and addresses",
+	MaxMembers, MaxRequestedBytes)
+
 // Found returns the genesis of the new cluster and its encoded Setting as of instance r.Start. The
 // survivor's log and state machine must both start with that Setting.
 //
@@ -136,7 +140,7 @@ func (r *Recovery) Found() (*Genesis, []byte, error) {
 		return nil, nil, err
 	}
 	if !m.wellFormed() || m.encodedBytes() > MaxMembershipBytes {
-		return nil, nil, errors.New("core: " + reasonTooLong)
+		return nil, nil, ErrMembershipTooLarge
 	}
 	s.Instance = r.Start
 	s.Version = g.Version

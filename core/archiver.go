@@ -101,9 +101,9 @@ type ArchiveHost interface {
 // These errors are returned for the admin requests of continuous backup.
 var (
 	// ErrNoDestination is returned by a node that has no Archiver.
-	ErrNoDestination = errors.New("this node has no backup destination. Next: set backup_destination in the configuration file of every node, and restart the nodes one by one")
+	ErrNoDestination = errors.New("this node has no backup destination")
 	// ErrArchiverDeposed is returned if the node stopped being the master during the request.
-	ErrArchiverDeposed = errors.New("this node stopped being the master before the request was complete. Next: repeat the request")
+	ErrArchiverDeposed = errors.New("this node stopped being the master before the request was complete")
 )
 
 // ArchiveState summarizes the state of continuous backup on one node. It appears in JSON output and

@@ -97,5 +97,5 @@ func TestRejoin_NeverAssignsAVoidMemberID(t *testing.T) {
 	h.node.acceptor.voidID = math.MaxUint32
 	c.run(6 * testLease)
 	require.Zero(t, c.elect().node.members.Epoch)
-	require.Contains(t, c.elect().node.Joining()[h.name()], "empty directories")
+	require.Equal(t, ObstacleForeignLog, c.elect().node.Joining()[h.name()].Kind)
 }

@@ -84,6 +84,7 @@
 //	lineage, branch                 keeping branches apart after a majority was rolled back
 //	membership, seats, boundary     membership, the peer table, changes of the voters
 //	promotion, member_requests      adding voters: automatically, on request, or by configuration
+//	obstacle                        the reasons for refusing or delaying such a change
 //	relocation                      copies of a cluster, and moves of all machines
 //	removal                         refusing a node that was removed
 //	ancestor, succession            recovered clusters, and stopping the members of the old one

@@ -171,6 +171,8 @@ type Outcome struct {
 	RequestID RequestID
 	Reason    Reason
 	Text      string // empty on success
+	// Obstacle is set if a membership request meets one. Text is then only its label.
+	Obstacle *Obstacle
 }
 
 // Reason classifies the Outcome of an admin request.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
-	"strings"
 )
 
 // MemberRequest is an operator's request to change the membership.
@@ -54,17 +53,16 @@ type poll struct {
 	commit Instance
 }
 
-// maxRequestedBytes is the maximum encoded size of the membership after adding a node or changing
+// MaxRequestedBytes is the maximum encoded size of the membership after adding a node or changing
 // an address. It is lower than MaxMembershipBytes to leave space for a change that replaces a lost
 // disk.
-const maxRequestedBytes = MaxMembershipBytes - 700
-
-var reasonTooLong = fmt.Sprintf("a cluster is limited to %d members and %d bytes of names and addresses: remove a member with arakoon member remove",
-	MaxMembers, maxRequestedBytes)
+const MaxRequestedBytes = MaxMembershipBytes - 700
 
 func refused(format string, args ...any) Outcome {
 	return refusedFor(fmt.Sprintf(format, args...))
 }
+
+func refusedBy(o Obstacle) Outcome { return o.outcome(ReasonRefused) }
 
 func pending(reason string) Outcome { return Outcome{Reason: ReasonPending, Text: reason} }
 
@@ -82,12 +80,11 @@ func (n *Node) advanceMemberRequest(o MemberRequest) Outcome {
 	case n.proposer.role != RoleMaster:
 		return notMaster
 	case !o.Node.wellFormed() || o.Op < MemberOpAdd || o.Op > MemberOpRemove || len(o.Old) > MaxNameBytes:
-		return refused("a membership request needs an operation and a node name (limits: name %d bytes, address %d bytes, datacentre %d bytes): see arakoon member --help",
-			MaxNameBytes, MaxAddressBytes, MaxDatacentreBytes)
+		return refusedBy(Obstacle{Kind: ObstacleMalformed})
 	case len(awaited) > 0 && o.Repeated:
-		return pending(reasonAwaited(awaited[0]))
+		return Obstacle{Kind: ObstacleDatacentreDown, Datacentre: awaited[0]}.outcome(ReasonPending)
 	case len(awaited) > 0:
-		return refusedFor(reasonAwaited(awaited[0]))
+		return refusedBy(Obstacle{Kind: ObstacleDatacentreDown, Datacentre: awaited[0]})
 	case n.changingVoters() || n.kindInFlight(KindMembers):
 		return pending("a membership change is being committed")
 	case n.now >= n.LeaseEnd():
@@ -101,12 +98,8 @@ func (n *Node) advanceMemberRequest(o MemberRequest) Outcome {
 	}
 }
 
-func reasonAwaited(datacentre string) string {
-	return fmt.Sprintf("updates need datacentre %s, where no voter is responding: restart a voter there, or run arakoon cluster locality waive %[1]s", datacentre)
-}
-
 func (n *Node) refusedOneAtATime() Outcome {
-	return refused("one change at a time: %s is still waiting to become a voter. Wait for it (arakoon member ls), or cancel with arakoon member remove %[1]s", n.members.Joining)
+	return refusedBy(Obstacle{Kind: ObstacleOtherChange, Node: n.members.Joining})
 }
 
 func (n *Node) remove(o MemberRequest) Outcome {
@@ -116,7 +109,7 @@ func (n *Node) remove(o MemberRequest) Outcome {
 	case m.Find(name) == nil && o.Repeated:
 		return done
 	case m.Find(name) == nil:
-		return refused("%s is not a member: arakoon member ls lists the members", name)
+		return refusedBy(Obstacle{Kind: ObstacleRemoveUnknown, Node: name})
 	case m.Voter(name) == nil:
 		return n.proposeRequested(m.withoutLearner(name))
 	case m.Joining != "":
@@ -144,7 +137,7 @@ func (n *Node) addExistingVoter(o MemberRequest) Outcome {
 	case wantsVote && claimed:
 		return n.pendingVote(name)
 	case !o.Repeated || o.Op == MemberOpAddLearner || o.Op == MemberOpReplace && n.members.Voter(o.Old) != nil:
-		return refused("%s is already a voter (see arakoon member ls). To replace its machine or disk, stop the old node and start the new one under the same name", name)
+		return refusedBy(Obstacle{Kind: ObstacleAlreadyVoter, Node: name})
 	case !responsive:
 		return pending(name + " is now a voter, but has not responded yet")
 	default:
@@ -164,7 +157,7 @@ func (n *Node) addLearner(o MemberRequest) Outcome {
 	case o.Op == MemberOpAddLearner && known && o.Repeated:
 		return done
 	case o.Op == MemberOpAddLearner && known:
-		return refused("%s is already a learner: run arakoon member promote %[1]s to make it a voter", name)
+		return refusedBy(Obstacle{Kind: ObstacleAlreadyLearner, Node: name})
 	case m.Joining == name && m.Replaces == o.Old:
 		return n.pendingVote(name)
 	case o.Op == MemberOpAdd && m.Replaces == "" && n.isConfiguredJoiner(name) && n.isConfiguredJoiner(m.Joining):
@@ -174,14 +167,14 @@ func (n *Node) addLearner(o MemberRequest) Outcome {
 	case m.Joining != "":
 		return n.refusedOneAtATime()
 	case o.Op == MemberOpReplace && m.Voter(o.Old) == nil:
-		return refused("%s is not a voter: arakoon member ls lists the voters", o.Old)
+		return refusedBy(Obstacle{Kind: ObstacleNotVoter, Node: o.Old})
 	case o.Op == MemberOpPromote && !known && o.Node.Address == "" && n.SeatOf(name) == NoSeat:
-		return refused("%s is not a member: add it with arakoon member add %[1]s", name)
+		return refusedBy(Obstacle{Kind: ObstaclePromoteUnknown, Node: name})
 	case !known:
 		m.Learners = withMember(m.Learners, Member{Name: name, Datacentre: o.Node.Datacentre, Witness: o.Node.Witness, Address: o.Node.Address})
 	}
-	if reason := m.whyCannotAdd(*m.Find(name), o.Old); reason != "" {
-		return refusedFor(reason)
+	if reason := m.whyCannotAdd(*m.Find(name), o.Old); reason != nil {
+		return refusedBy(*reason)
 	}
 	if o.Op == MemberOpAddLearner {
 		return n.proposeRequested(m)
@@ -191,23 +184,25 @@ func (n *Node) addLearner(o MemberRequest) Outcome {
 	return n.proposeIfViable(o, m, Change{Removed: o.Old, Added: *m.Find(name)})
 }
 
-// whyCannotAdd returns the reason why a new member cannot be added, or "" if it can. m must already
+// whyCannotAdd returns the reason why a new member cannot be added, or nil if it can. m must already
 // include the new member. old names the voter being replaced, whose address the new member may
 // reuse.
-func (m Membership) whyCannotAdd(added Member, old string) string {
+func (m Membership) whyCannotAdd(added Member, old string) *Obstacle {
 	for _, v := range slices.Concat(m.Voters, m.Learners) {
 		if v.Address != "" && v.Address == added.Address && v.Name != added.Name && v.Name != old {
-			return fmt.Sprintf("%s has the same address as %s: correct its section in the configuration file, or run arakoon member replace %[2]s %[1]s", added.Name, v.Name)
+			return &Obstacle{Kind: ObstacleSameAddress, Node: added.Name, Other: v.Name}
 		}
 	}
-	if !m.wellFormed() || m.encodedBytes() > maxRequestedBytes {
-		return reasonTooLong
+	if !m.wellFormed() || m.encodedBytes() > MaxRequestedBytes {
+		return &Obstacle{Kind: ObstacleTooLarge}
 	}
-	return ""
+	return nil
 }
 
 func (n *Node) pendingVote(name string) Outcome {
-	return pending(name + ": " + cmp.Or(n.whyNoVoteYet(name), awaitsEntry))
+	o := n.obstacleToVote(name)
+	o.Applicant = name
+	return o.outcome(ReasonPending)
 }
 
 // proposeRequested proposes m if a membership can be proposed now. Unless m is too large, the
@@ -215,7 +210,7 @@ func (n *Node) pendingVote(name string) Outcome {
 // effect.
 func (n *Node) proposeRequested(m Membership) Outcome {
 	if m.encodedBytes() > MaxMembershipBytes {
-		return refusedFor(reasonTooLong)
+		return refusedBy(Obstacle{Kind: ObstacleTooLarge})
 	}
 	if n.mayProposeMembers() {
 		n.proposeMembers(m)
@@ -227,8 +222,8 @@ func (n *Node) proposeRequested(m Membership) Outcome {
 // fresh round of heartbeats to determine which voters are alive, and rejects the request if too few
 // respond within half a lease period.
 func (n *Node) proposeIfViable(o MemberRequest, m Membership, c Change) Outcome {
-	if reason := n.whyUnviable(c, n.identity.voters); reason != "" {
-		return refusedFor(reason)
+	if reason := n.whyUnviable(c, n.identity.voters); reason != nil {
+		return refusedBy(*reason)
 	}
 	p := &n.proposer.promotions.poll
 	if !o.Repeated || p.since == 0 || n.now > p.since.Add(2*n.cfg.LeasePeriod) {
@@ -236,12 +231,12 @@ func (n *Node) proposeIfViable(o MemberRequest, m Membership, c Change) Outcome 
 		n.lease.heartbeatAt = n.now
 	}
 	switch reason := n.whyUnviableNow(c, n.responsiveVoters(p.since, p.commit)); {
-	case reason == "":
+	case reason == nil:
 		return n.proposeRequested(m)
 	case n.now < p.since.Add(n.cfg.LeasePeriod/2):
 		return pending("the master is checking which voters are up")
 	default:
-		return refusedFor(reason)
+		return refusedBy(*reason)
 	}
 }
 
@@ -259,29 +254,29 @@ func (n *Node) responsiveVoters(since Time, holding Instance) SeatSet {
 }
 
 // whyUnviable returns the reason why the cluster could not commit the change c or could not operate
-// afterwards, or "" if it could. It assumes that only the voters in up and the added voter are
+// afterwards, or nil if it could. It assumes that only the voters in up and the added voter are
 // running.
-func (n *Node) whyUnviable(c Change, up SeatSet) string {
+func (n *Node) whyUnviable(c Change, up SeatSet) *Obstacle {
 	after := n.members.withChange(c)
 	live := slices.DeleteFunc(slices.Clone(after.Voters), func(v Member) bool { return v.Name != c.Added.Name && !up.Has(n.SeatOf(v.Name)) })
 	down := namesOf(slices.DeleteFunc(slices.Clone(n.members.Voters), func(v Member) bool { return up.Has(n.SeatOf(v.Name)) }))
 	switch {
 	case len(after.Voters) == 0:
-		return fmt.Sprintf("%s is the last voter: arakoon member replace %[1]s NEW moves the cluster to another node", c.Removed)
+		return &Obstacle{Kind: ObstacleLastVoter, Node: c.Removed}
 	case len(after.Voters) > max(MaxVoters, len(n.members.Voters)):
-		return fmt.Sprintf("a cluster is limited to %d voters: use arakoon member replace or arakoon member add --learner", MaxVoters)
+		return &Obstacle{Kind: ObstacleTooManyVoters}
 	case !n.electionQuorum().Met(up):
-		return fmt.Sprintf("no live quorum: no response from %s. Bring these nodes back (arakoon status shows their state)", strings.Join(down, ", "))
+		return &Obstacle{Kind: ObstacleNoQuorum, Down: down}
 	case 2*len(live) <= len(after.Voters):
-		return fmt.Sprintf("no live quorum would be left: %d of %d voters, with %s down or behind. Bring these nodes back, or first run arakoon member remove %s",
-			len(live), len(after.Voters), strings.Join(down, ", "), down[0])
+		return &Obstacle{Kind: ObstacleNoQuorumAfter, Down: down,
+			Have: uint64(len(live)), Total: uint64(len(after.Voters))}
 	case !slices.ContainsFunc(live, n.mayLead):
-		return "no remaining live node could become master, because each is a witness or is excluded by the master option. Change that option, or first add another node with arakoon member add"
+		return &Obstacle{Kind: ObstacleNoCandidate}
 	case n.identity.genesis.Rule == RuleLocality:
 		before := slices.DeleteFunc(slices.Clone(n.members.Voters), func(v Member) bool { return slices.Contains(down, v.Name) })
 		return cmp.Or(n.whyDatacentreUnviable(after.Voters, live), n.whyDatacentreUnviable(n.members.Voters, before))
 	default:
-		return ""
+		return nil
 	}
 }
 
@@ -289,31 +284,31 @@ func (n *Node) whyUnviable(c Change, up SeatSet) string {
 // requires another node that can take over. That can be the added voter, if it is allowed to become
 // master, or a running voter that has reported being ready to lead. The report is needed because a
 // voter's own configuration file may prevent it from becoming master.
-func (n *Node) whyUnviableNow(c Change, up SeatSet) string {
+func (n *Node) whyUnviableNow(c Change, up SeatSet) *Obstacle {
 	ready := func(seat Seat) bool { return up.Has(seat) && n.proposer.progress[seat].ready }
 	led := c.Removed != n.NameOf(n.cfg.Self) || c.Added.Name != "" && n.mayLead(c.Added) || slices.ContainsFunc(n.identity.otherVoters, ready)
-	if reason := n.whyUnviable(c, up); reason != "" || led {
+	if reason := n.whyUnviable(c, up); reason != nil || led {
 		return reason
 	}
-	return "no other node is ready to lead: the others are lagging or their configuration files do not allow them to be master (see arakoon status)"
+	return &Obstacle{Kind: ObstacleNoSuccessor}
 }
 
 // whyDatacentreUnviable returns the reason why the voters could not form a quorum that includes
-// every required datacentre, or "" if they could. It assumes that only the voters in live are
+// every required datacentre, or nil if they could. It assumes that only the voters in live are
 // running.
-func (n *Node) whyDatacentreUnviable(voters, live []Member) string {
+func (n *Node) whyDatacentreUnviable(voters, live []Member) *Obstacle {
 	for _, v := range voters {
 		dc := v.Datacentre
 		switch {
 		case dc == "":
-			return fmt.Sprintf("quorum_rule = locality needs a datacentre for every voter: set one in the configuration section of %s, then run arakoon member add again", v.Name)
+			return &Obstacle{Kind: ObstacleNoDatacentre, Node: v.Name}
 		case !slices.ContainsFunc(voters, func(w Member) bool { return w.Datacentre == dc && !w.Witness }):
-			return fmt.Sprintf("datacentre %s would have no full voter, only the witness %s: first add a full voter there with arakoon member add, or remove the witness", dc, v.Name)
+			return &Obstacle{Kind: ObstacleOnlyWitness, Datacentre: dc, Node: v.Name}
 		case !n.locality.setting.Has(dc) && !slices.ContainsFunc(live, func(w Member) bool { return w.Datacentre == dc }):
-			return reasonAwaited(dc)
+			return &Obstacle{Kind: ObstacleDatacentreDown, Datacentre: dc}
 		}
 	}
-	return ""
+	return nil
 }
 
 // mayLead reports whether v is allowed to become master according to the membership and the local
@@ -350,7 +345,7 @@ func (n *Node) promoteListed() {
 		if seat == NoSeat || !n.hasApplicant(seat) || n.members.Find(s.Name) != nil || !n.isConfiguredJoiner(s.Name) || n.members.WasRemoved(s.Name) {
 			continue
 		}
-		if n.whyNotCaughtUp(s.Name) == "" && n.configsAgree(n.identity.voters.With(seat)) && n.proposeListed(s) {
+		if n.whyNotCaughtUp(s.Name) == nil && n.configsAgree(n.identity.voters.With(seat)) && n.proposeListed(s) {
 			return
 		}
 	}
@@ -388,7 +383,7 @@ func (n *Node) proposeListed(s SeatConfig) bool {
 	m.Learners = withMember(m.Learners, added)
 	m.Joining = s.Name
 	up := n.responsiveVoters(n.now.Add(-n.cfg.LeasePeriod/2), 0)
-	if !n.mayProposeMembers() || m.whyCannotAdd(added, "") != "" || n.whyUnviable(Change{Added: added}, up) != "" {
+	if !n.mayProposeMembers() || m.whyCannotAdd(added, "") != nil || n.whyUnviable(Change{Added: added}, up) != nil {
 		return false
 	}
 	n.proposeMembers(m)

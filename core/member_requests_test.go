@@ -36,12 +36,13 @@ func (c *cluster) must(op MemberOp, node, old string) {
 	require.Equal(c.t, Outcome{}, c.requestMembers(memberRequestOf(op, node, old), nil))
 }
 
-func (c *cluster) refuses(o MemberRequest, cause string) {
+func (c *cluster) refuses(o MemberRequest, cause ObstacleKind) *Obstacle {
 	c.t.Helper()
 	out := c.requestMembers(o, nil)
 	require.Equal(c.t, ReasonRefused, out.Reason, out.Text)
-	require.Contains(c.t, out.Text, cause)
-	require.Contains(c.t, out.Text, "arakoon ", "the next command")
+	require.NotNil(c.t, out.Obstacle, out.Text)
+	require.Equal(c.t, cause, out.Obstacle.Kind)
+	return out.Obstacle
 }
 
 // All configuration files list different nodes, so all nodes have different seats.
@@ -111,26 +112,30 @@ func TestMembers_MoreNamesThanSeats(t *testing.T) {
 // Limit: Cluster members
 func TestMemberRequest_RefusedIfInvalid(t *testing.T) {
 	c := bootstrapped(t, "a")
-	c.refuses(MemberRequest{Op: MemberOpAdd}, "needs an operation and a node name")
-	c.refuses(memberRequestOf(MemberOpRemove, "x", ""), "x is not a member")
-	c.refuses(MemberRequest{Op: MemberOpPromote, Node: Member{Name: "x"}}, "x is not a member")
-	c.refuses(memberRequestOf(MemberOpRemove, "a", ""), "the last voter")
-	c.refuses(memberRequestOf(MemberOpAdd, "a", ""), "already a voter")
-	c.refuses(memberRequestOf(MemberOpReplace, "b", "x"), "x is not a voter")
-	c.refuses(MemberRequest{Op: MemberOpAdd, Node: Member{Name: "b", Address: "at a"}}, "has the same address as a")
-	c.refuses(MemberRequest{Op: MemberOpReplace, Node: Member{Name: "b", Witness: true}, Old: "a"}, "could become master")
+	c.refuses(MemberRequest{Op: MemberOpAdd}, ObstacleMalformed)
+	require.Equal(t, "x", c.refuses(memberRequestOf(MemberOpRemove, "x", ""), ObstacleRemoveUnknown).Node)
+	require.Equal(t, "x",
+		c.refuses(MemberRequest{Op: MemberOpPromote, Node: Member{Name: "x"}}, ObstaclePromoteUnknown).Node)
+	c.refuses(memberRequestOf(MemberOpRemove, "a", ""), ObstacleLastVoter)
+	c.refuses(memberRequestOf(MemberOpAdd, "a", ""), ObstacleAlreadyVoter)
+	require.Equal(t, "x", c.refuses(memberRequestOf(MemberOpReplace, "b", "x"), ObstacleNotVoter).Node)
+	require.Equal(t, "a",
+		c.refuses(MemberRequest{Op: MemberOpAdd, Node: Member{Name: "b", Address: "at a"}},
+			ObstacleSameAddress).Other)
+	c.refuses(MemberRequest{Op: MemberOpReplace, Node: Member{Name: "b", Witness: true}, Old: "a"}, ObstacleNoCandidate)
 
-	require.Contains(t, c.requestMembers(memberRequestOf(MemberOpAdd, "b", ""), nil).Text, "not responding")
-	c.refuses(memberRequestOf(MemberOpAddLearner, "b", ""), "already a learner")
-	c.refuses(memberRequestOf(MemberOpAdd, "c", ""), "one change at a time")
-	c.refuses(memberRequestOf(MemberOpRemove, "a", ""), "one change at a time")
+	require.Equal(t, &Obstacle{Kind: ObstacleNotResponding, Node: "b", Applicant: "b"},
+		c.requestMembers(memberRequestOf(MemberOpAdd, "b", ""), nil).Obstacle)
+	c.refuses(memberRequestOf(MemberOpAddLearner, "b", ""), ObstacleAlreadyLearner)
+	c.refuses(memberRequestOf(MemberOpAdd, "c", ""), ObstacleOtherChange)
+	c.refuses(memberRequestOf(MemberOpRemove, "a", ""), ObstacleOtherChange)
 	c.must(MemberOpRemove, "b", "")
 	for _, letter := range []string{"k", "l", "m"} {
 		c.must(MemberOpAddLearner, strings.Repeat(letter, 250), "")
 	}
-	c.refuses(memberRequestOf(MemberOpAddLearner, strings.Repeat("n", 250), ""), "remove a member")
+	c.refuses(memberRequestOf(MemberOpAddLearner, strings.Repeat("n", 250), ""), ObstacleTooLarge)
 
-	bootstrapped(t, "a b c d e f g h i").refuses(memberRequestOf(MemberOpAdd, "j", ""), "limited to 9 voters")
+	bootstrapped(t, "a b c d e f g h i").refuses(memberRequestOf(MemberOpAdd, "j", ""), ObstacleTooManyVoters)
 }
 
 // The voter fails immediately before the request.
@@ -138,20 +143,22 @@ func TestMemberRequest_RefusedWithoutALiveQuorum(t *testing.T) {
 	c := bootstrapped(t, "a b c")
 	f := c.followers()
 	f[0].down = true
-	c.refuses(memberRequestOf(MemberOpRemove, f[1].name(), ""), "no live quorum would be left")
+	c.refuses(memberRequestOf(MemberOpRemove, f[1].name(), ""), ObstacleNoQuorumAfter)
 	c.must(MemberOpRemove, f[0].name(), "")
 	f[1].down = true
-	c.refuses(memberRequestOf(MemberOpRemove, f[1].name(), ""), "no live quorum: no response from "+f[1].name())
+	require.Equal(t, f[1].name(), c.refuses(memberRequestOf(MemberOpRemove, f[1].name(), ""), ObstacleNoQuorum).Down[0])
 }
 
 func TestMemberRequest_RefusedForADatacentre(t *testing.T) {
 	c := bootstrapped(t, "a@x b@y c@z")
-	c.refuses(memberRequestOf(MemberOpAdd, "d", ""), "needs a datacentre")
-	c.refuses(MemberRequest{Op: MemberOpReplace, Node: Member{Name: "d", Datacentre: "z", Witness: true}, Old: "c"}, "z would have no full voter")
+	c.refuses(memberRequestOf(MemberOpAdd, "d", ""), ObstacleNoDatacentre)
+	require.Equal(t, "z",
+		c.refuses(MemberRequest{Op: MemberOpReplace, Node: Member{Name: "d", Datacentre: "z", Witness: true}, Old: "c"},
+			ObstacleOnlyWitness).Datacentre)
 	f := c.followers()[0]
 	f.down = true
-	c.refuses(memberRequestOf(MemberOpAdd, "d@w", ""), "locality waive")
-	c.refuses(memberRequestOf(MemberOpRemove, f.name(), ""), "locality waive")
+	c.refuses(memberRequestOf(MemberOpAdd, "d@w", ""), ObstacleDatacentreDown)
+	c.refuses(memberRequestOf(MemberOpRemove, f.name(), ""), ObstacleDatacentreDown)
 }
 
 func TestMemberRequest_RefusedIfNoOtherNodeIsConfiguredToLead(t *testing.T) {
@@ -159,7 +166,7 @@ func TestMemberRequest_RefusedIfNoOtherNodeIsConfiguredToLead(t *testing.T) {
 	f := c.followers()[0]
 	f.cfg.Seats[f.cfg.Self].Witness = true
 	c.start(f)
-	c.refuses(memberRequestOf(MemberOpRemove, c.elect().name(), ""), "ready to lead")
+	c.refuses(memberRequestOf(MemberOpRemove, c.elect().name(), ""), ObstacleNoSuccessor)
 }
 
 func TestMemberRequest_RefusedBeyondTheLimitOfMembers(t *testing.T) {
@@ -167,7 +174,7 @@ func TestMemberRequest_RefusedBeyondTheLimitOfMembers(t *testing.T) {
 	for k := range MaxMembers - 1 {
 		c.must(MemberOpAddLearner, fmt.Sprint("n", k), "")
 	}
-	c.refuses(memberRequestOf(MemberOpAddLearner, "z", ""), "limited to 24 members")
+	c.refuses(memberRequestOf(MemberOpAddLearner, "z", ""), ObstacleTooLarge)
 }
 
 // The new voter ran without its mount while the request was in progress, and now has it again.

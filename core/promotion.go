@@ -2,7 +2,6 @@ package core
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 )
@@ -224,18 +223,18 @@ func (n *Node) tickPromotions() {
 		return
 	}
 	n.proposer.promotions.due = false
-	if m, moved := n.withAddresses(); moved && m.encodedBytes() <= maxRequestedBytes {
+	if m, moved := n.withAddresses(); moved && m.encodedBytes() <= MaxRequestedBytes {
 		n.proposeMembers(m)
 		return
 	}
 	for _, name := range n.awaitingVote() {
-		if n.whyNoVoteYet(name) == "" {
+		if n.whyNoVoteYet(name) == nil {
 			n.proposer.promotions.freezes = 0
 			n.proposeMembers(n.withPromoted(name))
 			return
 		}
 		digests := n.learner.peers[n.SeatOf(name)].applicant.Digests
-		if n.whyNotCaughtUp(name) == "" && !n.digestAgrees(digests) && n.freezeForDigest() {
+		if n.whyNotCaughtUp(name) == nil && !n.digestAgrees(digests) && n.freezeForDigest() {
 			return
 		}
 	}
@@ -321,63 +320,66 @@ func (n *Node) awaitingVote() (names []string) {
 
 // Joining returns a map from the name of each node that is waiting to become a voter to a
 // description of its progress. It returns nil if this node is not the master.
-func (n *Node) Joining() map[string]string {
+func (n *Node) Joining() map[string]Obstacle {
 	if n.proposer.role != RoleMaster {
 		return nil
 	}
-	waits := map[string]string{}
+	waits := map[string]Obstacle{}
 	for _, name := range n.awaitingVote() {
-		waits[name] = cmp.Or(n.whyNoVoteYet(name), awaitsEntry)
+		waits[name] = n.obstacleToVote(name)
 	}
 	return waits
 }
 
-const awaitsEntry = "its promotion to voter is being committed"
+// obstacleToVote returns the reason why the named applicant is not a voter yet.
+func (n *Node) obstacleToVote(name string) Obstacle {
+	return *cmp.Or(n.whyNoVoteYet(name), &Obstacle{Kind: ObstacleCommitting})
+}
 
 // whyNotCaughtUp returns the reason why the named node, which is waiting for a vote, is not yet
-// ready to have its data verified. It returns "" if the node is ready.
-func (n *Node) whyNotCaughtUp(name string) string {
+// ready to have its data verified. It returns nil if the node is ready.
+func (n *Node) whyNotCaughtUp(name string) *Obstacle {
 	seat := n.SeatOf(name)
 	a := &n.learner.peers[seat].applicant
 	voter := n.voter(seat)
 	switch {
 	case !n.hasApplicant(seat):
-		return "the node is not responding: start it, or cancel with arakoon member remove " + name
+		return &Obstacle{Kind: ObstacleNotResponding, Node: name}
 	case voter != nil && slices.Contains(n.members.Retired, a.disk):
-		return "its disk was replaced by another disk: to restore its vote, run arakoon member promote " + name
+		return &Obstacle{Kind: ObstacleRetiredDisk, Node: name}
 	case a.VoidID > n.members.LastID:
-		return "its log does not match this cluster's history: stop it, move its directories to a safe place, and start it with empty directories"
+		return &Obstacle{Kind: ObstacleForeignLog}
 	case !a.caughtUp, voter == nil && a.Applied < n.members.Instance:
 		// A learner must have applied the current membership entry, because an older report may
 		// come from a disk that has since been replaced.
-		return fmt.Sprintf("the node is catching up and has applied instance %d of %d", a.Applied, n.learner.commit)
+		return &Obstacle{Kind: ObstacleCatchingUp, Have: uint64(a.Applied), Total: uint64(n.learner.commit)}
 	case a.Damaged:
-		return "its log is damaged, and it is recovering the lost entries from the master"
+		return &Obstacle{Kind: ObstacleDamagedLog}
 	default:
-		return ""
+		return nil
 	}
 }
 
-// whyNoVoteYet returns the reason why the named applicant cannot be promoted to voter yet, or ""
+// whyNoVoteYet returns the reason why the named applicant cannot be promoted to voter yet, or nil
 // if it can.
-func (n *Node) whyNoVoteYet(name string) string {
+func (n *Node) whyNoVoteYet(name string) *Obstacle {
 	seat := n.SeatOf(name)
 	a := &n.learner.peers[seat].applicant
 	voter := n.voter(seat)
 	switch why := n.whyNotCaughtUp(name); {
-	case why != "":
+	case why != nil:
 		return why
 	case !n.digestAgrees(a.Digests):
-		return "its digest is being compared"
+		return &Obstacle{Kind: ObstacleComparingDigest}
 	case voter != nil && !n.lostFor(seat, 2*n.cfg.LeasePeriod):
-		return "the disk that currently holds its vote must be silent for two lease periods"
+		return &Obstacle{Kind: ObstacleOldDiskAlive}
 	}
 	m := n.withPromoted(name)
 	if m.encodedBytes() > MaxMembershipBytes {
-		return reasonTooLong
+		return &Obstacle{Kind: ObstacleTooLarge}
 	}
 	if voter != nil { // restoring a lost vote cannot reduce availability
-		return ""
+		return nil
 	}
 	return n.whyUnviableNow(m.Change, n.responsiveVoters(n.now.Add(-n.cfg.LeasePeriod), 0))
 }

@@ -138,7 +138,7 @@ func TestRejoin_AResponsiveVoterKeepsItsVote(t *testing.T) {
 	c.start(old)
 	c.run(5 * testLease)
 	require.Zero(t, c.elect().node.members.Epoch)
-	require.Contains(t, c.elect().node.Joining()[old.name()], "silent for two lease periods")
+	require.Equal(t, ObstacleOldDiskAlive, c.elect().node.Joining()[old.name()].Kind)
 
 	old.down = true
 	c.votesAs(twin, 4)
@@ -256,9 +256,9 @@ func TestRejoin_IsRefusedForAnImageOfTheOnlyVoter(t *testing.T) {
 }
 
 func TestRejoin_IsRefusedForANodeThatCouldNotVoteAtOnce(t *testing.T) {
-	for cause, spoil := range map[string]func(*Report){ // the cases are independent
-		"catching up": func(r *Report) { r.Applied = 3 },
-		"damaged":     func(r *Report) { r.Damaged = true },
+	for cause, spoil := range map[ObstacleKind]func(*Report){ // the cases are independent
+		ObstacleCatchingUp: func(r *Report) { r.Applied = 3 },
+		ObstacleDamagedLog: func(r *Report) { r.Damaged = true },
 	} {
 		c := bootstrapped(t, "a b c")
 		for range 2 * DefaultAlpha {
@@ -274,7 +274,7 @@ func TestRejoin_IsRefusedForANodeThatCouldNotVoteAtOnce(t *testing.T) {
 			}
 			return false
 		})
-		require.Contains(t, c.elect().node.Joining()[h.name()], cause)
+		require.Equal(t, cause, c.elect().node.Joining()[h.name()].Kind)
 	}
 }
 

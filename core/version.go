@@ -30,6 +30,8 @@ const (
 // ErrOldCluster is returned for the log of a cluster that was created before OldestVersion, even if
 // the cluster was upgraded later. Such a log may contain entries whose rules this binary does not
 // know, so applying them could silently produce a different state.
+//
+//archcheck:allow advice because many callers wrap the errors of opening files
 var ErrOldCluster = errors.New("this cluster was created before release 0.2.0, and this binary cannot use its log. " +
 	"Next: run the cluster with release 0.2.0, stop its writes, and back it up with arakoon backup create FILE. " +
 	"Then stop all nodes, move their data aside, and run arakoon restore FILE on one node with this release")

@@ -3,6 +3,7 @@ package realnet
 import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
@@ -13,9 +14,11 @@ type handler struct{ *Server }
 func (h handler) BeforeFlush(now core.Time) { h.sampleStore(now) }
 
 // Respond implements host.Handler. A tag is either a callback function or, for a native protocol
-// request, a *native.Call.
+// request, a *native.Call. All responses of the replica pass through here, so this is where errors
+// get their advice.
 func (h handler) Respond(responses []replica.Response) {
 	for i := range responses {
+		responses[i].Err = advice.Explain(responses[i].Err)
 		if callback, ok := responses[i].Tag.(func(replica.Response)); ok {
 			callback(responses[i])
 		}

@@ -131,7 +131,7 @@ func TestHealth_ALearnerIsReadyWithoutAMaster(t *testing.T) {
 	})
 	st := tr.servers[1].Status()
 	require.Equal(t, core.RoleLearner, st.Role)
-	require.Empty(t, st.Waiting, "it is what it was meant to be")
+	require.Empty(t, st.Wait, "it is what it was meant to be")
 }
 
 func TestMetrics_CountRequests(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -272,7 +273,7 @@ func TestRepair_WithoutAnIntactCopyNoStoreIsGivenUp(t *testing.T) {
 		}
 		for _, n := range s.Nodes {
 			s.until("the end of the attempts", func() bool { return s.repair(n).Stuck })
-			require.Contains(t, s.repair(n).Note, "arakoon cluster recover")
+			require.Contains(t, advice.Repair(new(s.Status(n))), "arakoon cluster recover")
 		}
 		s.Wait(30)
 		elections := s.Stats.Elections

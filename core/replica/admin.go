@@ -69,15 +69,19 @@ func (r *Replica) ChangeMembers(now core.Time, req core.MemberRequest, tag any) 
 }
 
 // Pending is the error returned for a membership request that is still in progress.
-type Pending struct{ WaitsFor string }
+type Pending struct {
+	WaitsFor string
+	Obstacle *core.Obstacle // see core.Outcome
+}
 
 // Error describes the condition that the request is waiting for.
 func (p *Pending) Error() string { return p.WaitsFor }
 
 // Refused is the error returned for an admin request that the node has rejected.
 type Refused struct {
-	Reason core.Reason
-	Text   string
+	Reason   core.Reason
+	Text     string
+	Obstacle *core.Obstacle // see core.Outcome
 }
 
 // Error returns the explanation of the refusal.
@@ -104,9 +108,9 @@ func (a *adminRequests) onOutcome(now core.Time, o core.Outcome) {
 	delete(a.byID, o.RequestID)
 	var err error
 	if o.Reason == core.ReasonPending {
-		err = &Pending{o.Text}
+		err = &Pending{WaitsFor: o.Text, Obstacle: o.Obstacle}
 	} else if o.Reason != core.ReasonNone {
-		err = &Refused{o.Reason, o.Text}
+		err = &Refused{Reason: o.Reason, Text: o.Text, Obstacle: o.Obstacle}
 	}
 	if h, is := tag.(*handOver); is {
 		a.r.handOvers.onOutcome(now, h, err)

@@ -22,13 +22,11 @@ type View = core.View
 // contract.
 type StateMachine = core.StateMachine
 
-// CompactAdvice is the next step for an operator whose disk is filled by history that is not
-// compacted automatically.
-const CompactAdvice = "run etcdctl compact with the revision that etcdctl endpoint status -w json shows"
-
 // These errors are returned in Response.Err and should be tested with errors.Is. The response to an
 // update may instead contain Request.Err or a *core.CallRefusedError, both of which mean that the
 // update was not executed. Admin requests have their own errors, such as *Pending and *Refused.
+//
+// The errors only state facts. A host passes them to advice.Explain before it shows them to a user.
 var (
 	// ErrNotMaster is returned if this node is not the master. The request was not executed and can
 	// be sent to another node.
@@ -43,7 +41,7 @@ var (
 	ErrCancelled = errors.New("the update was cancelled before it was executed")
 	// ErrRejected is returned if this node considered a forwarded update valid but the master did
 	// not. The update was not executed.
-	ErrRejected = errors.New("the master rejected the update. Next: check that all nodes have the same size limits")
+	ErrRejected = errors.New("the master rejected the update")
 	// ErrOutcomeUnknown is returned if an update was proposed but this node cannot report its
 	// result. The update may or may not take effect.
 	ErrOutcomeUnknown = errors.New("leadership was lost while the update was in flight: its outcome is unknown")
@@ -57,12 +55,13 @@ var (
 	ErrDiskFull = errors.New("the disk of the master is nearly full: only deletes are accepted until there is room")
 	// ErrHistoryKept is the form of ErrDiskFull for a master that would compact history if the
 	// operator had not turned compaction off.
-	ErrHistoryKept = fmt.Errorf("%w. The history of the etcd key space takes up space, and automatic compaction is off. Next: %s", ErrDiskFull, CompactAdvice)
+	ErrHistoryKept = fmt.Errorf("%w. The history of the etcd key space takes up space, and automatic compaction is off",
+		ErrDiskFull)
 	// ErrReadOnly is returned if Config.ReadOnly is set. The request was not executed.
 	ErrReadOnly = errors.New("this node is read-only")
 	// ErrOldVersion is returned if the cluster's protocol version is lower than
 	// Request.NeedsVersion. The update was not executed.
-	ErrOldVersion = fmt.Errorf("not all nodes support protocol version %d yet: upgrade all nodes (arakoon status shows which ones are outdated)", core.Version)
+	ErrOldVersion = fmt.Errorf("not all nodes support protocol version %d yet", core.Version)
 	// ErrNoView is returned if this node cannot serve reads, for example because its state machine
 	// is being rebuilt or has diverged from those of its peers.
 	ErrNoView = errors.New("this node cannot serve reads because it has no valid state")

@@ -75,7 +75,3 @@ func (m *marker) start(now core.Time) {
 		m.retryAt = now.Add(markerRetry)
 	})
 }
-
-// whyNoBootstrap is the Status.Waiting of a node that is empty and may not bootstrap a cluster.
-const whyNoBootstrap = "this node has no data, and has found no cluster to join. Next: check that its disk is mounted and that the other nodes are running. " +
-	"If all nodes have lost their data, stop them and run arakoon restore. Only if the cluster has never run, create it with arakoon cluster bootstrap"

@@ -52,7 +52,7 @@ func TestBootstrap_NeedsThePermissionOfEveryVoter(t *testing.T) {
 			}
 		}
 		b.requireNoCluster()
-		require.Contains(t, b.nodes[last].Status(b.now).Waiting, "arakoon restore")
+		require.Equal(t, WaitBootstrapPermission, b.status(last).Wait.Reason)
 		b.nodes[last].AllowBootstrap(b.now, "first")
 		b.elect()
 		require.NoError(t, b.responses["first"].Err)
@@ -112,9 +112,8 @@ func TestBootstrap_AnEmptyNodeReportsAnOldClusterUntilItJoinsAnother(t *testing.
 	b.nodes[wiped].Deliver(b.now, core.Envelope{From: core.Seat(m), To: core.Seat(wiped), Cluster: old.Cluster,
 		FromInc: core.Incarnation{0xdd}, ToInc: b.status(wiped).Incarnation, Version: core.Version,
 		Msg: &core.Identity{Genesis: &old}})
-	require.Regexp(t, `T106.*created before release 0\.2\.0.*Next: .*backup create FILE`, b.status(wiped).Waiting)
-	require.NotContains(t, b.status(wiped).Waiting, "--bootstrap-without")
+	require.Equal(t, WaitOldCluster, b.status(wiped).Wait.Reason)
 
 	b.until("the node has joined", func() bool { return !b.status(wiped).Cluster.IsZero() })
-	require.NotContains(t, b.status(wiped).Waiting, "T106")
+	require.NotEqual(t, WaitOldCluster, b.status(wiped).Wait.Reason)
 }

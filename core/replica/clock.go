@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -283,9 +282,15 @@ type ClockStatus struct {
 	LogTime core.WallTime
 	// Skew is the time by which the wall clock is ahead of LogTime, or 0 if LogTime is unknown.
 	Skew time.Duration
-	// Note describes a Skew beyond MaxClockSkew and gives the next step. Otherwise it is empty.
-	Note string
+	// OnlyVoter is true if there are no other voters whose clocks could confirm this node's.
+	OnlyVoter bool
+	// Probation is the time after the start of the node at which the log adopts a clock that is far
+	// ahead. It is 0 if the node has settled on a time.
+	Probation time.Duration
 }
+
+// Skewed reports whether the wall clock and the time of the log differ by more than MaxClockSkew.
+func (s *ClockStatus) Skewed() bool { return s.Skew.Abs() > MaxClockSkew }
 
 func (k *timekeeper) describe(now core.Time, s *Status) { s.Clock = k.status(now) }
 
@@ -295,31 +300,9 @@ func (k *timekeeper) status(now core.Time) ClockStatus {
 		return ClockStatus{}
 	}
 	s.Skew = k.own.continued(now).Sub(s.LogTime)
-	if s.Skew.Abs() <= MaxClockSkew {
-		return s
+	s.OnlyVoter = k.onlyVoter()
+	if !k.settled {
+		s.Probation = probation
 	}
-	direction := "ahead of"
-	if s.Skew < 0 {
-		direction = "behind"
-	}
-	s.Note = fmt.Sprintf("this node's clock is %v %s the time of the log, which backups use. Next: correct the clock, for example with NTP. If the clock is right, %s",
-		s.Skew.Abs().Round(time.Second), direction, k.advice(s.Skew))
 	return s
-}
-
-// advice returns the next step for a node whose clock is right although it has the given skew.
-func (k *timekeeper) advice(skew time.Duration) string {
-	const lower = "wait until it has caught up with the log, or lower the time of the log with arakoon cluster recover"
-	switch {
-	case !k.onlyVoter() && skew > 0:
-		return "check the clocks of the other nodes"
-	case !k.onlyVoter():
-		return "check the clocks of the other nodes. If they are right too, " + lower
-	case skew < 0:
-		return "restart the node, and then " + lower
-	case k.settled:
-		return "restart the node"
-	default:
-		return fmt.Sprintf("the log adopts it %d minutes after the start of the node", int(probation/time.Minute))
-	}
 }

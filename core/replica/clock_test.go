@@ -77,7 +77,7 @@ func (b *clockBench) requireStampError(want time.Duration) {
 	require.InDelta(b.t, want.Seconds(), b.stampError().Seconds(), 0.1)
 }
 
-func (b *clockBench) note(k int) string { return b.nodes[k].Status(b.now).Clock.Note }
+func (b *clockBench) skewed(k int) bool { return new(b.status(k).Clock).Skewed() }
 
 func TestClock_AJumpOfTheMastersClockIsReportedAndChangesNoStamp(t *testing.T) {
 	for _, size := range []int{1, 2, 3, 4, 5} {
@@ -89,7 +89,7 @@ func TestClock_AJumpOfTheMastersClockIsReportedAndChangesNoStamp(t *testing.T) {
 			b.pass(time.Second)
 			b.requireStampError(0)
 			for k := range size {
-				require.Equal(t, k == m && ahead != 0, b.note(k) != "", "node %d of %d with an error of %v", k, size, ahead)
+				require.Equal(t, k == m && ahead != 0, b.skewed(k), "node %d of %d with an error of %v", k, size, ahead)
 			}
 			require.InDelta(t, ahead.Seconds(), b.nodes[m].Status(b.now).Clock.Skew.Seconds(), 0.1)
 		}
@@ -145,10 +145,10 @@ func TestClock_ALoneNodeThatStartsWithAWildClockContinuesFromItsLog(t *testing.T
 		b.stampError()
 		b.restart(time.Minute, ahead)
 		b.requireStampError(-time.Minute)
-		require.Contains(t, b.note(0), "Next: correct the clock")
+		require.True(t, b.skewed(0))
 		b.setClock(0, 0)
 		b.requireStampError(0)
-		require.Empty(t, b.note(0))
+		require.False(t, b.skewed(0))
 	}
 }
 
@@ -189,7 +189,8 @@ func TestClock_ALogThatIsAheadOfAllClocksRunsAtHalfSpeed(t *testing.T) {
 	}
 	b.pass(2 * time.Second)
 	b.requireStampError(ahead - time.Second)
-	require.Contains(t, b.note(b.master()), "7s behind the time of the log")
+	require.True(t, b.skewed(b.master()))
+	require.Equal(t, -7*time.Second, b.status(b.master()).Clock.Skew.Round(time.Second))
 	b.pass(2 * ahead)
 	b.requireStampError(0)
 }
@@ -218,7 +219,7 @@ func TestClock_RenewalsThatWaitedDuringAPauseCauseNoWarning(t *testing.T) {
 	}
 	for _, env := range queued {
 		b.nodes[follower].clock.receive(b.now, &env)
-		require.Empty(t, b.note(follower))
+		require.False(t, b.skewed(follower))
 	}
 }
 

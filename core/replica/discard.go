@@ -210,20 +210,17 @@ func (d *discarder) discardStore(now core.Time, permit *core.DiscardPermit) {
 	d.r.space.scheduleNow(now)
 }
 
-// whyStuck explains to an operator why a stuck node has not freed space by itself.
-func (d *discarder) whyStuck() string {
-	const problem = "this node cannot keep up because its disk is full. "
-	const next = ". Next: free space on its disk or enlarge it"
+// whyStuck returns the reason why a stuck node has not freed space by itself.
+func (d *discarder) whyStuck() Wait {
 	switch {
 	case len(d.r.node.Voters()) < 3 && d.r.node.Voter():
-		return problem + "It keeps its data, because the cluster has no majority without it" + next
+		return Wait{Reason: WaitFullIndispensable}
 	case d.lacking > 0:
-		return problem + fmt.Sprintf("Even without its store, it lacks %d MiB for a snapshot", d.lacking>>20+1) + next
+		return Wait{Reason: WaitFullNoSpaceForSnapshot, Bytes: uint64(d.lacking)}
 	case d.r.rebuilding && d.r.sm.Damage() == nil, d.r.repair.store.lost, d.r.repair.log.lost,
 		d.r.divergence.verdict != core.VerdictNone, d.r.node.Genesis() == nil:
-		return problem + "It has nothing that it may delete" + next
+		return Wait{Reason: WaitFullNothingToDelete}
 	default:
-		return problem + "It will delete its store and start again from a snapshot if a master confirms that a majority without it is intact. " +
-			"Next: bring back any voter that is down, or free space on this disk"
+		return Wait{Reason: WaitFullAwaitsPermit}
 	}
 }

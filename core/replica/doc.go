@@ -146,4 +146,5 @@
 //	incident.go     events that are reported until an operator acknowledges them
 //	admin.go        admin requests: membership, checkpoint, collapse, shrink
 //	status.go       status reporting
+//	wait.go         the reasons why a node cannot take part in its cluster
 package replica

@@ -87,17 +87,28 @@ func (o *handOvers) awaitSuccessor(now core.Time, successor core.Seat, tag any) 
 		deadline: now.Add(o.r.node.DiskTimeout())})
 }
 
+// HandOverError is returned if this node has stepped down, but the requested node has not taken over.
+type HandOverError struct {
+	Successor string // the requested node
+	Master    string // the node that has become master instead, or empty if none has
+}
+
+func (e *HandOverError) Error() string {
+	if e.Master == "" {
+		return fmt.Sprintf("this node stepped down, but %s has not become master in time", e.Successor)
+	}
+	return fmt.Sprintf("this node stepped down, but %s became master instead of %s", e.Master, e.Successor)
+}
+
 // dropError returns an error if a node other than the requested one has become master, or none has.
 func (o *handOvers) dropError(d drop) error {
 	switch master := o.r.node.Master(); {
 	case d.successor == core.NoSeat || d.successor == master:
 		return nil
 	case master == core.NoSeat:
-		return fmt.Errorf("this node stepped down, but %s has not become master in time. Next: arakoon status",
-			o.r.node.NameOf(d.successor))
+		return &HandOverError{Successor: o.r.node.NameOf(d.successor)}
 	default:
-		return fmt.Errorf("this node stepped down, but %s became master instead of %s. Next: check the log and the lease period of %[2]s",
-			o.r.node.NameOf(master), o.r.node.NameOf(d.successor))
+		return &HandOverError{Successor: o.r.node.NameOf(d.successor), Master: o.r.node.NameOf(master)}
 	}
 }
 

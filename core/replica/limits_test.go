@@ -134,11 +134,11 @@ func TestReplica_AnUnverifiedStateIsNotRead(t *testing.T) {
 	}
 	require.Empty(t, r.reader.leaseReads)
 	require.Empty(t, r.reader.localReads)
-	require.Contains(t, r.waitingFor(), "no majority agrees")
+	require.Equal(t, WaitUnverified, r.waitingFor().Reason)
 	r.divergence.verdict = core.VerdictDiverged
-	require.Contains(t, r.waitingFor(), "moved aside")
+	require.Equal(t, WaitDiverged, r.waitingFor().Reason)
 	r.divergence.verdict, r.rebuilding = core.VerdictNone, true
-	require.Contains(t, r.waitingFor(), "no other node that could send a snapshot")
+	require.Equal(t, WaitNoSnapshotSource, r.waitingFor().Reason)
 }
 
 // A stop request gets one response, and a second request does not wait for it.

@@ -110,6 +110,7 @@ func (h *logHold) blocksCollapse(now core.Time, c *collapse) error {
 	if kept == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: %d more log files are kept, because this node does not know instance %d to be in the backup destination. "+
-		"Next: run arakoon status to see why archiving is behind, and collapse again when it has caught up", ErrNotArchived, kept, from)
+	return fmt.Errorf("%w: %d more log files are kept, because this node does not know instance %d to be in the "+
+		"backup destination",
+		ErrNotArchived, kept, from)
 }

@@ -98,7 +98,7 @@ func TestReplica_ANodeThatHasFoundItsClusterDoesNotAdviseABootstrap(t *testing.T
 	b.open(wiped)
 	b.hold[wiped] = true
 	b.until("the cluster is found", func() bool { return b.nodes[wiped].node.StoringGenesis() })
-	require.NotContains(t, b.status(wiped).Waiting, "bootstrap")
+	require.Equal(t, WaitStoringGenesis, b.status(wiped).Wait.Reason)
 }
 
 func TestReplica_OffersOneSnapshotPerCatchUp(t *testing.T) {

@@ -171,6 +171,7 @@ func (c *Config) keepStore(sm StateMachine, cluster core.Incarnation) error {
 		return nil
 	}
 	return fmt.Errorf("%w (T101): the store belongs to another log directory (%v), and a single-node cluster has no other copy of that log. "+
+		//archcheck:allow advice because many callers wrap the errors of opening files
 		"Next: mount the log's disk or point tlog_dir at it. If the log is lost, run arakoon cluster recover %s, which continues from the store",
 		tlog.ErrForeign, sm.Owner(), c.nodeName())
 }

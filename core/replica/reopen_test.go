@@ -219,7 +219,7 @@ func TestSetAside_EmptiedNodesNeverBootstrapACluster(t *testing.T) {
 		b.pass(3 * time.Second)
 		for k := range b.nodes {
 			require.True(t, b.status(k).Cluster.IsZero())
-			require.Contains(t, b.status(k).Waiting, "set its log and store aside")
+			require.Equal(t, WaitSetAside, b.status(k).Wait.Reason)
 			b.kill(k)
 			b.open(k)
 		}

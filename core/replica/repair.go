@@ -2,7 +2,6 @@ package replica
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -161,6 +160,8 @@ type FileStatus struct {
 	Lost   bool   // true if a file is missing or unusable
 	// LastDamage is the most recent damage, even if it has been repaired.
 	LastDamage string
+	// Failure is the reason why the last attempt to repair the file failed, or empty.
+	Failure string
 	// Findings and Repairs count the repairs that were begun and completed since startup.
 	Findings, Repairs uint64
 }
@@ -170,8 +171,14 @@ type RepairStatus struct {
 	Log, Store FileStatus
 	// Stuck is true if neither the node's own data nor any peer can supply what the repair needs.
 	Stuck bool
-	// Note explains the situation and the next step to an operator. It is empty if no file is damaged.
-	Note string
+	// NeedsSnapshot is true if a file is damaged and the node's own data does not suffice to repair it.
+	NeedsSnapshot bool
+	// Sources lists the peers that may have a snapshot, and Refusals counts the peers that have
+	// reported that they have none. Both are set only if NeedsSnapshot is true.
+	Sources  []string
+	Refusals int
+	// FetchingFrom names the peer that is sending the snapshot, or is empty.
+	FetchingFrom string
 }
 
 // Damaged reports whether the log or the store is being repaired.
@@ -181,7 +188,7 @@ func (s *RepairStatus) Damaged() bool { return s.Log.Damage != "" || s.Store.Dam
 func (s *RepairStatus) Lost() bool { return s.Log.Lost || s.Store.Lost }
 
 func (f *fileRepair) status() FileStatus {
-	s := FileStatus{Lost: f.lost, LastDamage: f.last, Findings: f.findings, Repairs: f.repairs}
+	s := FileStatus{Lost: f.lost, LastDamage: f.last, Failure: f.failure, Findings: f.findings, Repairs: f.repairs}
 	if f.found != nil {
 		s.Damage = f.last
 	}
@@ -190,6 +197,7 @@ func (f *fileRepair) status() FileStatus {
 
 // withoutAdvice returns the text of err without its next step, which is meant for a stopped node.
 func withoutAdvice(err error) string {
+	//archcheck:allow advice because this removes advice
 	text, _, _ := strings.Cut(err.Error(), ". Next:")
 	return text
 }
@@ -198,60 +206,22 @@ func (p *repair) describe(_ core.Time, s *Status) { s.Repair = p.status() }
 
 func (p *repair) status() RepairStatus {
 	s := RepairStatus{Log: p.log.status(), Store: p.store.status()}
-	if !s.Damaged() {
+	s.NeedsSnapshot = s.Damaged() && p.needsSnapshot()
+	if !s.NeedsSnapshot {
 		return s
 	}
-	var notes []string
-	if s.Log.Damage != "" {
-		notes = append(notes, fmt.Sprintf("the log is damaged (%s)", s.Log.Damage))
+	for _, seat := range p.r.snapshotSources() {
+		if p.store.refused.Has(seat) {
+			s.Refusals++
+		} else {
+			s.Sources = append(s.Sources, p.r.node.NameOf(seat))
+		}
 	}
-	if s.Store.Damage != "" {
-		notes = append(notes, fmt.Sprintf("the store is damaged (%s)", s.Store.Damage))
+	s.Stuck = len(s.Sources) == 0
+	if p.r.installer.phase != installIdle && p.r.installer.incoming != nil {
+		s.FetchingFrom = p.r.node.NameOf(p.r.installer.source)
 	}
-	outlook, stuck := p.outlook()
-	s.Stuck = stuck
-	s.Note = strings.Join(notes, " and ") + ": " + outlook
 	return s
-}
-
-// outlook describes how the repair will continue, and reports whether it cannot succeed.
-func (p *repair) outlook() (text string, stuck bool) {
-	log, store := &p.log, &p.store
-	// A node that has lost files holds data that exists only in its memory and its open files.
-	caution := ""
-	if log.lost || store.lost {
-		caution = ". It acknowledges no updates until then. Do not stop it unless the other nodes are healthy"
-	}
-	if !p.needsSnapshot() {
-		text = "the node is repairing it from its own data"
-		if failure := strings.Trim(log.failure+", "+store.failure, ", "); failure != "" {
-			text += " (the last attempt failed: " + failure + ")"
-		}
-		return text + caution, false
-	}
-	var awaited []string
-	sources := p.r.snapshotSources()
-	for _, seat := range sources {
-		if !store.refused.Has(seat) {
-			awaited = append(awaited, p.r.node.NameOf(seat))
-		}
-	}
-	advice := "stop the node and run arakoon cluster recover " + p.r.cfg.nodeName()
-	if caution != "" {
-		advice = "save the readable data for a later arakoon load (arakoon node backup " + p.r.cfg.nodeName() +
-			" FILE --allow-stale), because stopping the node destroys its open files, and then " + advice
-	}
-	switch {
-	case len(sources) == 0:
-		return "its own data does not suffice for a repair and there is no other node. Next: " + advice, true
-	case len(awaited) == 0:
-		return "its own data does not suffice for a repair and no other node has an intact store. Keep the files of all nodes. Next: " +
-			advice + ", with --from for a copy of each other node's directory", true
-	case p.r.installer.phase != installIdle && p.r.installer.incoming != nil:
-		return "the node is fetching a snapshot from " + p.r.node.NameOf(p.r.installer.source) + caution, false
-	default:
-		return "the node is waiting for a snapshot from " + strings.Join(awaited, " or ") + caution + ". If no other node can be brought back, " + advice, false
-	}
 }
 
 // noteLogError begins the repair of the log if err reports damage or a missing file. It returns

@@ -183,7 +183,7 @@ func TestSuccession_ANodeWithADamagedLogStaysObsoleteAndKeepsItsFiles(t *testing
 			b.announceRecovery(m, core.Recovery{Through: kept})
 			b.pass(3 * time.Second)
 			require.Equal(t, disk, b.status(m).Incarnation)
-			require.Contains(t, b.status(m).Waiting, "keeps its files, because")
+			require.Contains(t, b.status(m).Wait.Detail, "keeps its files, because")
 			if !restartFirst {
 				b.nodes[m].repair.noteLogError(b.now, tlog.ErrDamaged)
 				b.awaitLogRepair(m)

@@ -142,6 +142,7 @@ func hasIntent(d disk.Disk, dir string) (bool, error) {
 func refuseIntent(d disk.Disk, dir string) error {
 	found, err := hasIntent(d, dir)
 	if found {
+		//archcheck:allow advice because many callers wrap the errors of opening files
 		return fmt.Errorf("%s shows that the log and the store are being set aside. Next: start the node, which completes this", path.Join(dir, intentName))
 	}
 	return err

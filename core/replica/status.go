@@ -3,14 +3,14 @@ package replica
 import (
 	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// Status is a point-in-time description of a Replica for operators and monitoring tools.
+// Status is a point-in-time description of a Replica for operators and monitoring tools. It states
+// facts, which package kvstore/advice turns into explanations and next steps.
 type Status struct {
 	Name string
 	Role core.Role
@@ -40,9 +40,9 @@ type Status struct {
 	// LagBackoff is the time left until this master may again step down because of lagging
 	// followers. It is 0 if this node is not the master.
 	LagBackoff time.Duration
-	// Waiting explains why this node cannot vote, lead or get updates chosen, and names any missing
-	// nodes. It is empty if there is no such problem.
-	Waiting            string
+	// Wait is the reason why this node cannot vote, lead or get updates chosen. It is zero if there
+	// is no such problem.
+	Wait               Wait
 	Incarnation        core.Incarnation
 	Cluster            core.Incarnation
 	Voter              bool
@@ -56,7 +56,7 @@ type Status struct {
 	Members   core.Membership // latest membership known to be chosen
 	// Joining maps each node that is about to become a voter to the condition that it is waiting
 	// for. It is set only on the master.
-	Joining map[string]string
+	Joining map[string]core.Obstacle
 	// WasRemoved is true if this node was removed from the cluster. Members may not show that,
 	// because a removed node receives no entries.
 	WasRemoved bool
@@ -180,7 +180,7 @@ func (r *Replica) Status(now core.Time) Status {
 		Promised: n.Promised(), Commit: n.Commit(), Applied: r.applier.applied, Last: n.Last(), InFlight: n.InFlight(),
 		StallTimeout: n.StallTimeout(), LagBackoff: n.LagBackoff(), Incarnation: r.cfg.Core.Incarnation,
 		Cluster: n.Cluster(), Voter: n.Voter(), HighestKnownCommit: n.HighestKnownCommit(), Vote: n.Vote(),
-		Members: n.Membership(), Joining: n.Joining(), Waiting: r.waitingFor(), Refused: map[string]uint64{}}
+		Members: n.Membership(), Joining: n.Joining(), Wait: r.waitingFor(), Refused: map[string]uint64{}}
 	s.Elections = r.elections
 	s.MastersSeen = r.masters.count
 	s.WasRemoved = n.WasRemoved()
@@ -225,91 +225,6 @@ func (r *Replica) lastKnown() (all []NodeInstance) {
 		}
 	}
 	return all
-}
-
-// regainsVote covers both outcomes for a voter that has lost its promises, because the node may be
-// unable to reach the voters that decide between them.
-const regainsVote = "the node will catch up and then regain its vote automatically if a majority of the voters is available. " +
-	"Without such a majority, bring back the disks that last voted, or run arakoon cluster recover on a node that has its data"
-
-// waitingFor returns a message that explains why this node cannot fully participate in the cluster,
-// or "" if it can.
-func (r *Replica) waitingFor() string {
-	missing := strings.Join(r.node.Missing(), ", ")
-	awaited := strings.Join(r.node.Awaited(), ", ")
-	switch {
-	case r.Reopening():
-		return "this node is out of service until it has reopened its log and store: " + r.reopening.request.Reason
-	case r.node.FoundOldCluster():
-		return "this node cannot join its peers (T106): " + core.ErrOldCluster.Error()
-	case r.node.LacksLog() && r.incidents.file.joins:
-		return "this node has set its log and store aside (*" + r.incidents.file.suffix + ") and joins as soon as a member of its cluster is up. It never bootstraps a new cluster"
-	case r.node.Obsolete():
-		return r.succession.whyObsolete()
-	case r.node.WasRemoved():
-		return "this node was removed from the cluster and receives no data. Next: shut it down once the change is complete, or run arakoon member add " + r.cfg.nodeName()
-	case r.node.Relocated() && r.node.Master() == core.NoSeat:
-		return "no address in the configuration file matches the log, so this node uses only the addresses in the file until a majority there has recorded them. " +
-			"Next: if all machines have moved, start the other nodes at their new addresses. If this node is a copy of another cluster's node, stop it and run arakoon cluster recover --clone " + r.cfg.nodeName()
-	case r.node.Undecided() != nil:
-		return DescribeUndecided(r.node.Undecided())
-	case r.discarder.reported.Stuck:
-		return r.discarder.whyStuck()
-	case r.rebuilding && r.discarder.through != 0:
-		return "this node has deleted its store to free disk space, after the master confirmed that a majority without it is intact: waiting for a snapshot"
-	case r.divergence.verdict == core.VerdictDiverged || r.divergence.resetLabel != "":
-		return "this node's state differs from that of the other nodes: its store is being moved aside and will be replaced by a snapshot"
-	case r.divergence.verdict == core.VerdictUnverified:
-		return "the nodes' states differ and no majority agrees: no node is serving requests. " +
-			"Next: keep all files and start all voters. If there is still no agreement, stop the nodes and run arakoon cluster recover on one whose data is correct"
-	case r.rebuilding && r.repair.active(), r.repair.log.lost, r.repair.store.lost, r.repair.log.blocksApply,
-		r.repair.store.readOnly && r.memoryFull:
-		return r.repair.status().Note
-	case r.rebuilding:
-		return r.whyRebuilding()
-	case r.node.Forked():
-		return "this disk is a copy from when the node was the only voter, and the cluster has since continued without it: updates acknowledged after the copy was restored are not in the cluster. " +
-			"Next: stop the node and move its directories to a safe place, since they are the only copy of those updates. Then start it with empty directories and the cluster's current configuration file"
-	case r.node.Master() == core.NoSeat && len(r.node.ConflictingPeers()) > 0:
-		return "this node's history conflicts with that of " + strings.Join(r.node.ConflictingPeers(), ", ") + ", and the history that elects a master will win. " +
-			"Next: start all voters and keep all files. If arakoon status then shows no master on any node, run arakoon cluster recover on the node whose history you want to keep"
-	case r.node.Vote() == core.VoteForgotten:
-		return "this disk was restored from an older copy and has lost its promises: " + regainsVote
-	case r.node.Vote() == core.VoteRetired:
-		return "another disk has replaced this one as a voter, so the node is only a learner. If the other disk is gone, run: arakoon member promote " + r.cfg.nodeName()
-	case r.node.Vote() == core.VoteDamaged:
-		return r.describeRepair()
-	case r.node.Exhausted():
-		return "this node cannot be elected because the ballot numbers are exhausted: move the data to a new cluster"
-	case r.node.StoringGenesis():
-		return "this node is writing the identity of its cluster to its disk"
-	case r.node.Role() == core.RoleBlank && r.cfg.Core.ClusterIncarnation != "":
-		return "this node's log directory is empty although cluster_incarnation refers to an existing cluster: check that its disk is mounted. The node joins as soon as a member listed in its configuration file is up (arakoon member ls -o ini prints the current configuration). A new member must first be added with arakoon member add"
-	case r.node.NeedsBootstrapPermission():
-		return whyNoBootstrap
-	case r.node.LacksLog():
-		return "this node has a store and an empty log directory: check that the log's disk is mounted. The node joins as soon as a node of the store's cluster is up. " +
-			"If the logs of a majority are lost, keep the store files, stop the nodes and run arakoon cluster recover on the one with the newest store"
-	case r.node.Role() == core.RoleBlank && missing != "":
-		return "first boot: waiting for " + missing + ". To bootstrap without waiting, start the other nodes with --bootstrap-without " +
-			strings.Join(r.node.Missing(), ",") + ", provided that they form a majority and that the cluster has never run. A voter that starts later gets its vote automatically"
-	case r.node.Role() == core.RoleBlank:
-		return "first boot: waiting for the first voter to bootstrap the cluster"
-	case r.node.Vote() == core.VoteNewDisk:
-		return "this is not the directory with which the node voted (the disk was wiped or replaced): " + regainsVote
-	case missing != "":
-		return "first boot: waiting for confirmation from " + missing + ". If a node is permanently lost, start this node with --bootstrap-without " + strings.Join(r.node.Missing(), ",")
-	case r.node.Starting():
-		return "this node has just started and votes after a response from " + strings.Join(r.node.Unanswered(), ", ") + ", or after one lease period"
-	case r.node.Master() == core.NoSeat && r.node.Refused()[core.RefusedOtherIncarnation] > 0:
-		return "a node has data from a different history of this cluster, for example from before the cluster was recreated: nodes with different histories cannot work together"
-	case awaited != "":
-		return "updates are waiting for datacentre " + awaited + ": restore one of its voters, or waive the datacentre"
-	case r.node.Lags():
-		return "this node is missing chosen entries and no peer is sending them: check its network connections and the other nodes' stores and disks"
-	default:
-		return ""
-	}
 }
 
 // ProtocolStatus describes the cluster's replication settings and the progress and digests of the
@@ -359,19 +274,4 @@ func (r *Replica) protocolStatus() ProtocolStatus {
 		s.RejectedBallot = fmt.Sprintf("refused ballot %v from %s (or a process using that name) because it is too far above this node's ballot", b, r.node.NameOf(from))
 	}
 	return s
-}
-
-// OlderStateAdvice names the ways to continue if no store is left and the log does not reach back to
-// the first instance.
-const OlderStateAdvice = "move the node's directories to a safe place, and restore a backup (arakoon restore). " +
-	"If they contain files named *.aside-*, you can instead copy those with one suffix into the empty directories, remove the suffix, and run arakoon cluster recover"
-
-// whyRebuilding explains the state of a node whose log does not reach back to its store.
-func (r *Replica) whyRebuilding() string {
-	const next = "stop the node, and put its store file back if it was moved or its disk is not mounted. Otherwise only an older state is left: " + OlderStateAdvice
-	if len(r.snapshotSources()) == 0 {
-		return "the store is missing or older than the start of the log, and there is no other node that could send a snapshot. The log holds only the latest updates. Next: " + next
-	}
-	return "the store is older than the start of the log: waiting for a snapshot. " +
-		"If no other node with a store can be brought back, stop the node and run arakoon cluster recover " + r.cfg.nodeName() + ", which shows what is left"
 }

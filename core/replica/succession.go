@@ -129,29 +129,38 @@ func (s *succession) keepFiles(now core.Time, reason string) {
 	}
 	s.exceeded[s.successor] = reason
 	s.r.step(now, core.HasExtraUpdates{Successor: s.successor})
-	s.r.incidents.record(now, Incident{Kind: IncidentUnmerged, ID: s.successor.String(), Text: s.whyObsolete()})
+	s.r.incidents.record(now, Incident{Kind: IncidentUnmerged, ID: s.successor.String(), Text: s.unmergedText()})
 }
 
-// whyObsolete explains the state of an obsolete node to an operator.
-func (s *succession) whyObsolete() string {
+// whyObsolete returns the reason why an obsolete node has not joined the recovered cluster.
+func (s *succession) whyObsolete() Wait {
 	switch {
 	case s.state != comparisonIdle:
-		return fmt.Sprintf("this node is fenced, because its cluster was recovered as %v: it joins that cluster automatically unless it holds updates beyond the recovery point", s.successor)
+		return Wait{Reason: WaitObsoleteComparing, Successor: s.successor}
 	case s.successor.IsZero():
-		return "this node is fenced, because its cluster was replaced by arakoon cluster recover or arakoon restore: it serves nothing, keeps its files, and has not reached the recovered cluster since it started. " +
-			"Next: start it with a configuration file that lists a node of that cluster, or shut it down. " +
-			"It ignores nodes that it knows as removed: if the cluster was recovered on such a node, move this node's directories to a safe place and start it with empty ones"
+		return Wait{Reason: WaitObsoleteUnreached}
 	default:
-		how := fmt.Sprintf("recovered as %v at instance %d", s.successor, s.ancestor.Through)
-		if s.ancestor.Through == 0 {
-			how = fmt.Sprintf("replaced by %v, which was restored from another history", s.successor)
-		}
-		return fmt.Sprintf("this node is fenced, because its cluster was %s: it serves nothing and keeps its files, because %s. "+
-			"Next: stop it and move its directories to a safe place, since they may be the only copy of those updates (to read them, run arakoon cluster recover --clone on a copy, with a configuration file that gives every node a new address). "+
-			"It joins the recovered cluster when it is started with empty directories", how, s.exceeded[s.successor])
+		return Wait{Reason: WaitObsoleteUnmerged, Detail: s.unmergedText()}
 	}
 }
 
+// unmergedText returns the text of the incident of a node that holds more than the recovered cluster.
+//
+//archcheck:allow advice because the text is stored in the incident file
+func (s *succession) unmergedText() string {
+	how := fmt.Sprintf("recovered as %v at instance %d", s.successor, s.ancestor.Through)
+	if s.ancestor.Through == 0 {
+		how = fmt.Sprintf("replaced by %v, which was restored from another history", s.successor)
+	}
+	return fmt.Sprintf("this node is fenced, because its cluster was %s: it serves nothing and keeps its files, "+
+		"because %s. "+
+		"Next: stop it and move its directories to a safe place, since they may be the only copy of those updates "+
+		"(to read them, run arakoon cluster recover --clone on a copy, with a configuration file that gives "+
+		"every node a new address). "+
+		"It joins the recovered cluster when it is started with empty directories", how, s.exceeded[s.successor])
+}
+
+//archcheck:allow advice because the texts are stored in the incident file
 func (s *succession) unmergedIncident(e core.UnmergedNode) Incident {
 	if e.Sibling {
 		return Incident{Kind: IncidentRecoveredTwice, ID: e.Cluster.String(), Text: fmt.Sprintf("this node belongs to %v and %s to %v, which were recovered separately from the same cluster. "+

@@ -79,7 +79,7 @@ func TestSuccession_ANodeJoinsOnlyIfItHasNoExtraUpdates(t *testing.T) {
 				return
 			}
 			for range 2 { // the second time, the entries are read from the disk
-				require.Contains(t, b.nodes[m].Status(b.now).Waiting, "keeps its files, because")
+				require.Contains(t, b.nodes[m].Status(b.now).Wait.Detail, "keeps its files, because")
 				b.kill(m)
 				b.open(m)
 				b.nodes[m].ReadLocal("read")

@@ -135,6 +135,7 @@ func (c *segmentChain) checkIdentity(h *parsedHeader, path string, number uint64
 	if h.incarnation == c.id.incarnation && h.number == number && h.cluster == c.id.cluster && h.node == c.id.node {
 		return nil
 	}
+	//archcheck:allow advice because many callers wrap the errors of opening files
 	return foreignf("%s is segment %d of node %q of cluster %q, incarnation %v, but segment %d of node %q of cluster %q, incarnation %v was expected. Next: mount the correct disks, or put back the original file (never an older copy)",
 		path, h.number, h.node, h.cluster, h.incarnation, number, c.id.node, c.id.cluster, c.id.incarnation)
 }

@@ -83,6 +83,7 @@ func assertf(format string, args ...any) {
 // newerFile returns the error for a file with a newer format version. The advice also covers
 // corruption, which can look like a newer version.
 func newerFile(path string, err error) error {
+	//archcheck:allow advice because many callers wrap the errors of opening files
 	return wrap(ErrNewer, "T102", "%s: %v. Next: run the newer version. If no newer version has used this directory, the file is corrupt: "+
 		`keep it, and see "A node does not start" in docs/operations/recovery.md`, []any{path, err})
 }

@@ -204,9 +204,11 @@ func (l *Log) loadID(names []string) (*idFile, *recovery, error) {
 	case err != nil:
 		return nil, nil, err
 	case id.cluster != l.opts.ClusterID:
+		//archcheck:allow advice because many callers wrap the errors of opening files
 		return nil, nil, foreignf("%s belongs to cluster %q, but the configuration file has cluster_id = %s. Next: correct cluster_id, or point tlog_dir at this node's own directory",
 			join(l.opts.Dir, idName), id.cluster, l.opts.ClusterID)
 	case id.node != l.opts.Node:
+		//archcheck:allow advice because many callers wrap the errors of opening files
 		return nil, nil, foreignf("%s belongs to node %q, but this process was started as node %q. Next: start it as %[2]s, or point tlog_dir at this node's own directory",
 			join(l.opts.Dir, idName), id.node, l.opts.Node)
 	}
@@ -248,6 +250,7 @@ func refuseOrphans(d disk.Disk, dir string, names []string) error {
 		if ours, err := hasOurMagic(d, join(dir, name)); err != nil {
 			return err
 		} else if !ours {
+			//archcheck:allow advice because many callers wrap the errors of opening files
 			return foreignf("%s has an unknown format and was probably written by the OCaml Arakoon. Next: point tlog_dir at an empty directory, and migrate the data with arakoon import", join(dir, name))
 		}
 		return missingf("%s exists but %s does not", join(dir, name), join(dir, idName))

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -57,7 +57,7 @@ func (p *Plan) checkLogsReachBase() error {
 		return nil
 	}
 	return fmt.Errorf("no store is usable, and the logs no longer contain the oldest entries (%s). Next: put the store file back if it was moved or its disk is not mounted, or add the directory of another node with --from. "+
-		"Otherwise only an older state is left: %s", p.problems(), replica.OlderStateAdvice)
+		"Otherwise only an older state is left: %s", p.problems(), advice.OlderState)
 }
 
 // connects reports whether the values of the instances in (from, through] are known.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
@@ -65,7 +66,7 @@ func (in *intent) found(store *kvstore.Store, f founding, now time.Time, random 
 	f.Survivor.Incarnation = seed.Incarnation
 	random(f.Cluster[:])
 	if seed.Genesis, seed.Setting, err = f.Found(); err != nil {
-		return contents, err
+		return contents, advice.Explain(err)
 	}
 	stored, err := store.HighestRound()
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
@@ -20,17 +21,17 @@ func LogChanges(log *slog.Logger, was, is *replica.Status) {
 	if was == nil {
 		was = &replica.Status{}
 	}
-	if was.Waiting != is.Waiting && is.Waiting != "" && is.Waiting != is.Repair.Note {
-		log.Warn(msgWaiting, "node", is.Name, "reason", is.Waiting)
+	if why := advice.Waiting(is); why != "" && why != advice.Waiting(was) && why != advice.Repair(is) {
+		log.Warn(msgWaiting, "node", is.Name, "reason", why)
 	}
 	logIncidents(log, was, is)
 	logRepair(log, is.Name, "log", &was.Repair.Log, &is.Repair.Log)
 	logRepair(log, is.Name, "store", &was.Repair.Store, &is.Repair.Store)
 	if is.Repair.Stuck && !was.Repair.Stuck {
-		log.Error("the damage cannot be repaired automatically", "node", is.Name, "reason", is.Repair.Note)
+		log.Error("the damage cannot be repaired automatically", "node", is.Name, "reason", advice.Repair(is))
 	}
-	if was.Clock.Note == "" && is.Clock.Note != "" {
-		log.Warn("the clock differs from the time of the log", "node", is.Name, "reason", is.Clock.Note)
+	if !was.Clock.Skewed() && is.Clock.Skewed() {
+		log.Warn("the clock differs from the time of the log", "node", is.Name, "reason", advice.Clock(&is.Clock))
 	}
 	logBackup(log, is.Name, &was.Archive, &is.Archive)
 	logInstall(log, is.Name, &was.Install, &is.Install)
@@ -110,7 +111,8 @@ func logVotes(log *slog.Logger, was, is *replica.Status) {
 	}
 	for _, w := range is.Votes {
 		if w.Vote.Lost() && !before[w.Name].Lost() {
-			log.Warn("a voter has no vote", "node", is.Name, "voter", w.Name, "reason", w.Vote.String(), "next", voteAdvice(w))
+			log.Warn("a voter has no vote", "node", is.Name, "voter", w.Name, "reason", w.Vote.String(),
+				"next", advice.LostVote(w))
 		}
 	}
 	if v := countVotes(is, allConnected); v.Left < v.Needed && countVotes(was, allConnected).Left >= countVotes(was, allConnected).Needed {

@@ -18,7 +18,8 @@ func TestEvents_TheLatestAreKeptWhateverTheLogLevel(t *testing.T) {
 	var out strings.Builder
 	log := events.Tee(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelError})))
 	for i := range maxEvents + 5 {
-		LogChanges(log, &replica.Status{Name: "n0"}, &replica.Status{Name: "n0", Master: fmt.Sprint("m", i), Waiting: "not an event"})
+		LogChanges(log, &replica.Status{Name: "n0"}, &replica.Status{Name: "n0", Master: fmt.Sprint("m", i),
+			Wait: replica.Wait{Reason: replica.WaitLagging}})
 	}
 	require.Empty(t, out.String())
 	list := events.list(true)

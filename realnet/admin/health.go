@@ -9,6 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/native"
 )
 
@@ -43,13 +44,13 @@ var checks = []check{
 // being rebuilt from a snapshot, or has a corrupt store.
 func storeFailing(_ *Server, st *replica.Status) string {
 	if st.Ancestry.Obsolete {
-		return st.Waiting
+		return advice.Waiting(st)
 	}
 	if st.Role == core.RoleBlank {
-		return "the cluster has not been bootstrapped, or this node has not joined it yet: " + st.Waiting
+		return "the cluster has not been bootstrapped, or this node has not joined it yet: " + advice.Waiting(st)
 	}
 	if st.Repair.Store.Damage != "" {
-		return st.Repair.Note
+		return advice.Repair(st)
 	}
 	if st.Rebuilding {
 		return "the state is being rebuilt from a snapshot"
@@ -124,7 +125,7 @@ func voteFailing(s *Server, st *replica.Status) string {
 		why += "; " + left
 	}
 	if v.Left >= v.Needed && st.Undecided == nil {
-		why += ". Next: " + voteAdvice(replica.VoterStatus{Name: st.Name, Vote: st.Vote})
+		why += ". Next: " + advice.LostVote(replica.VoterStatus{Name: st.Name, Vote: st.Vote})
 	}
 	return why
 }
@@ -135,7 +136,7 @@ func voteFailing(s *Server, st *replica.Status) string {
 // the refusing peer may itself be out of date.
 func (s *Server) whyExcluded(st *replica.Status) string {
 	if st.WasRemoved || st.Ancestry.Obsolete {
-		return st.Waiting
+		return advice.Waiting(st)
 	}
 	for _, p := range s.peers.Peers() {
 		if r := p.LastRefusal(); r != nil && st.Master == "" && !r.Temporary() {
@@ -145,7 +146,7 @@ func (s *Server) whyExcluded(st *replica.Status) string {
 	if s.cfg.Nodes.Find(st.Name).Learner {
 		return ""
 	}
-	return whyNoVoter(st)
+	return advice.NotVoter(st)
 }
 
 // readFailing fails if a consistent read can be neither served nor redirected to a master.
@@ -155,7 +156,7 @@ func readFailing(s *Server, st *replica.Status) string {
 		return ""
 	}
 	if st.Undecided != nil {
-		return "there is no master: " + replica.DescribeUndecided(st.Undecided)
+		return "there is no master: " + advice.Undecided(st.Undecided)
 	}
 	return "there is no master"
 }
@@ -271,7 +272,7 @@ func diskFailing(s *Server, st *replica.Status) string {
 	var all []string
 	vitals := s.backend.Vitals()
 	if st.Repair.Log.Damage != "" || st.Repair.Store.Lost {
-		all = append(all, st.Repair.Note)
+		all = append(all, advice.Repair(st))
 	}
 	for _, h := range vitals.Hanging {
 		if h.Seconds >= unreadyAfter.Seconds() {

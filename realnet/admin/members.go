@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
@@ -147,11 +148,11 @@ func memberNote(st *replica.Status, m *clusterinfo.Member, without string) strin
 	case ms.Change.Removed:
 		notes = append(notes, fmt.Sprintf("leaves at instance %d", ms.Change.From))
 	case ms.Joining:
-		notes = append(notes, "votes as soon as it is ready", st.Joining[m.Name])
+		notes = append(notes, "votes as soon as it is ready", advice.Obstacle(st.Joining[m.Name]))
 	case ms.Replaces:
 		notes = append(notes, "leaves when "+ms.Joining+" votes")
 	default:
-		notes = append(notes, st.Joining[m.Name])
+		notes = append(notes, advice.Obstacle(st.Joining[m.Name]))
 	}
 	if m.Witness {
 		notes = append(notes, "witness")

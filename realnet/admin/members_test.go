@@ -42,11 +42,12 @@ func TestDescribeFile_WhichFilesCouldBootstrapASecondCluster(t *testing.T) {
 }
 
 func TestStatusHTML_ShowsAChangeOfMembers(t *testing.T) {
-	st := &replica.Status{Name: "a", Joining: map[string]string{"c": "it copies"}, Members: core.Membership{Joining: "c", Replaces: "b",
-		Voters: []core.Member{{Name: "a"}, {Name: "b"}}, Learners: []core.Member{{Name: "c", Address: "far client=7"}}}}
+	st := &replica.Status{Name: "a", Joining: map[string]core.Obstacle{"c": {Kind: core.ObstacleCatchingUp}},
+		Members: core.Membership{Joining: "c", Replaces: "b",
+			Voters: []core.Member{{Name: "a"}, {Name: "b"}}, Learners: []core.Member{{Name: "c", Address: "far client=7"}}}}
 	var d indexData
 	d.Membership = describeMembers(&Config{Name: "a", Nodes: []peer.Node{{Name: "a"}}}, st, func(string) bool { return false })
 	require.True(t, d.Membership.Changing && d.Membership.Find("b").Leaving && d.Membership.Find("c").Joining)
 	require.Equal(t, []string{"far:7"}, d.Membership.Find("c").Addresses())
-	require.Regexp(t, `(?s)unreachable; leaves when c votes.*it copies.*second cluster`, string(render("details.html", &d)))
+	require.Regexp(t, `(?s)unreachable; leaves when c votes.*is catching up.*second cluster`, string(render("details.html", &d)))
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
@@ -20,11 +21,12 @@ func (s *Server) health(st *replica.Status) *clusterinfo.Health {
 		LeasePeriodMS: s.cfg.LeasePeriod.Milliseconds(),
 		DiskFree:      st.DiskFree, DiskSize: vitals.DiskSize, DiskLow: st.DiskLow || st.DiskFull || st.Stuck, KeptHistory: st.KeptHistory,
 		LostFile: st.Repair.Lost(), Damaged: st.Repair.Damaged() || len(st.Log.Damage) > 0,
-		Repair: st.Repair.Note, RepairStuck: st.Repair.Stuck,
+		Repair: advice.Repair(st), RepairStuck: st.Repair.Stuck,
 		Diverged: st.Verdict != core.VerdictNone, Behind: st.Rebuilding || lagFailing(s, st) != "",
-		Hanging: s.hanging(&vitals), TooLarge: s.tooLarge(), Waiting: cmp.Or(s.whyExcluded(st), st.Waiting),
+		Hanging: s.hanging(&vitals), TooLarge: s.tooLarge(), Waiting: cmp.Or(s.whyExcluded(st), advice.Waiting(st)),
 		Undecided: undecidedInstance(st), Awaited: st.Protocol.Awaited, Waived: st.Protocol.Setting.Waived,
-		Backup: s.backupHealth(&st.Archive), Incidents: incidentKinds(st), Conflicts: st.ConflictingPeers, Clock: st.Clock.Note, Loads: publicLoads(vitals.Loads, time.Now())}
+		Backup: s.backupHealth(&st.Archive), Incidents: incidentKinds(st), Conflicts: st.ConflictingPeers,
+		Clock: advice.Clock(&st.Clock), Loads: publicLoads(vitals.Loads, time.Now())}
 }
 
 // hanging describes a job or an event loop iteration that is taking too long. It returns "" if

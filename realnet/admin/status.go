@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
@@ -80,7 +81,8 @@ func (s *Server) BriefPage() StatusPage {
 		Commit: uint64(st.Commit), Applied: uint64(st.Applied), Last: uint64(st.Last), Lag: uint64(lag(&st)),
 		InFlight: st.InFlight, Queued: st.Queued, LeaseLeftMS: st.LeaseLeft.Milliseconds(),
 		LeasePeriodMS: s.cfg.LeasePeriod.Milliseconds(), DiskTimeoutMS: s.cfg.DiskTimeout.Milliseconds(),
-		Waiting: cmp.Or(s.whyExcluded(&st), st.Waiting), Undecided: undecidedInstance(&st), Voter: st.Voter, ReadOnly: s.cfg.ReadOnly, Witness: s.cfg.Nodes.Find(s.cfg.Name).Witness,
+		Waiting: cmp.Or(s.whyExcluded(&st), advice.Waiting(&st)), Undecided: undecidedInstance(&st),
+		Voter: st.Voter, ReadOnly: s.cfg.ReadOnly, Witness: s.cfg.Nodes.Find(s.cfg.Name).Witness,
 		Incarnation: st.Incarnation.String(), Cluster: st.Cluster.String(),
 		Connected: []string{}, Refused: st.Refused, Peers: s.peers.Counters(),
 		ClientsPage: ClientsPage{s.ports(), s.cfg.Gate.Stats(), s.clients.WatchStats(), s.etcdPage(vitals.Store)},
@@ -91,11 +93,11 @@ func (s *Server) BriefPage() StatusPage {
 		ReplayedFrom: uint64(st.ReplayFrom), ReplayedThrough: uint64(st.ReplayThrough), Diverged: st.Diverged,
 		Log: logPage(&st), Store: storePage(&st, vitals.Store),
 		Disk:  DiskPage{FreeBytes: st.DiskFree, Low: st.DiskLow, Full: st.DiskFull},
-		Scrub: scrubPage(&st), Repair: st.Repair.Note,
+		Scrub: scrubPage(&st), Repair: advice.Repair(&st),
 		Snapshots: SnapshotPage{Installed: st.Install.Done, Error: st.Install.Error, Serving: st.Exports,
 			ChunksSent: st.ChunksSent}}
 	if st.Repair.Lost() {
-		p.Disk.LostFile = st.Repair.Note
+		p.Disk.LostFile = advice.Repair(&st)
 	}
 	if st.Install.Failing() {
 		p.Snapshots.Problem = fmt.Sprintf("the last %d attempts to fetch a snapshot have failed (%s). Next: %s", st.Install.Failures, st.Install.Error, snapshotAdvice)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 )
 
 // votes summarizes how many voters can currently vote, from one node's point of view.
@@ -54,7 +55,7 @@ func (v votes) String() string {
 	without := strings.Join(v.Without, ", ")
 	switch spare := v.Left - v.Needed; {
 	case v.undecided != nil:
-		return replica.DescribeUndecided(v.undecided)
+		return advice.Undecided(v.undecided)
 	case v.Left == v.All:
 		return ""
 	case spare > 0:
@@ -70,37 +71,4 @@ func (v votes) String() string {
 	default:
 		return fmt.Sprintf("only %d of %d voters can vote (%s), and %d are needed. Next: bring back the missing voters, each with its own disk. If they are lost for good, stop a surviving node and run arakoon cluster recover on it", v.Left, v.All, without, v.Needed)
 	}
-}
-
-// whyNoVoter explains why this node is not a voter and how it can become one. It returns "" if the
-// node is a voter or has not joined a cluster yet.
-func whyNoVoter(st *replica.Status) string {
-	switch m := &st.Members; {
-	case st.Role == core.RoleBlank || m.Voter(st.Name) != nil:
-		return ""
-	case m.Joining == st.Name || m.Change.Added.Name == st.Name:
-		return "this node has been added and will become a voter once it has caught up"
-	case st.Ancestry.AwaitsReturn(*m, st.Name):
-		return "this node was a voter before the cluster was recovered, and will become one again once it has caught up"
-	case m.Find(st.Name) != nil:
-		return "this node is a learner in the cluster. Next: arakoon member promote " + st.Name + ", or set learner = true in its section"
-	case st.Commit < st.HighestKnownCommit:
-		return "this node has not reached the log entry that makes it a member, if there is one. Next: wait until it has caught up, or check with arakoon member ls"
-	default:
-		return "this node is not a member according to its copy of the log. Next: arakoon member add " + st.Name + ", or shut it down if it was removed"
-	}
-}
-
-// voteAdvice returns the next step for an operator when a voter has lost its vote.
-func voteAdvice(w replica.VoterStatus) string {
-	if w.Vote == core.VoteObsolete {
-		return "see its status: its cluster was replaced by a recovered one"
-	}
-	if w.Vote == core.VoteRetired {
-		return "shut it down. If its replacement disk is lost, run arakoon member promote " + w.Name
-	}
-	if w.Vote == core.VoteDamaged {
-		return "wait while it repairs its log. If an entry cannot be recovered, arakoon status names its instance"
-	}
-	return "wait for it to catch up: it regains its vote automatically if the other voters form a majority. Otherwise run arakoon status"
 }

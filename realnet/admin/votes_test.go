@@ -52,10 +52,3 @@ func TestVotes_NameASectionThatExists(t *testing.T) {
 	require.Len(t, section, 2, text)
 	require.Contains(t, string(page), "\n## "+section[1]+"\n")
 }
-
-func TestWhyNoVoter_ANodeThatIsCatchingUpIsNotAdvisedToLeave(t *testing.T) {
-	st := replica.Status{Name: "a", Role: core.RoleLearner, HighestKnownCommit: 100}
-	require.Contains(t, whyNoVoter(&st), "wait until it has caught up")
-	st.Commit = 100
-	require.Contains(t, whyNoVoter(&st), "arakoon member add a")
-}

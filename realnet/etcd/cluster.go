@@ -12,6 +12,7 @@ import (
 	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
@@ -49,8 +50,8 @@ func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRes
 	if !s.followsMaster() {
 		response.Errors = append(response.Errors, rpctypes.ErrNoLeader.Error())
 	}
-	if st.Waiting != "" {
-		response.Errors = append(response.Errors, st.Waiting)
+	if why := advice.Waiting(&st); why != "" {
+		response.Errors = append(response.Errors, why)
 	}
 	return response, nil
 }

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
@@ -50,7 +51,7 @@ var etcdErrors = []struct{ own, etcd error }{
 	{replica.ErrNoView, errNoState},
 	{replica.ErrNoMaster, rpctypes.ErrGRPCNoLeader},
 	{replica.ErrRemoved, status.Error(codes.Unavailable, "arakoon: "+replica.ErrRemoved.Error())},
-	{replica.ErrRejected, status.Error(codes.InvalidArgument, "arakoon: "+replica.ErrRejected.Error())},
+	{replica.ErrRejected, status.Error(codes.InvalidArgument, "arakoon: "+advice.Explain(replica.ErrRejected).Error())},
 	{replica.ErrBusy, rpctypes.ErrGRPCRequestTooManyRequests},
 	{replica.ErrDiskFull, rpctypes.ErrGRPCNoSpace},
 	{replica.ErrOldVersion, errFeatureOff},

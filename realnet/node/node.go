@@ -121,7 +121,7 @@ func (n *Node) startServer(ctx context.Context, cfg realnet.Config) error {
 	server, err := realnet.Start(cfg)
 	if isUnreadable(err) {
 		if reason := prepareRejoin(ctx, cfg, err); reason != nil {
-			return &UnreadableError{Damage: err, Reason: reason}
+			return &UnreadableError{Damage: err, Reason: reason, node: cfg.Name, alone: len(cfg.Nodes) == 1}
 		}
 		server, err = realnet.Start(cfg)
 	}

@@ -146,6 +146,7 @@ func TestNode_GivesUpUnreadableFilesOnlyIfAMajorityIsIntact(t *testing.T) {
 	unreadable, ok := errors.AsType[*node.UnreadableError](err)
 	require.True(t, ok, "%v", err)
 	require.ErrorIs(t, unreadable.Reason, recovery.ErrNoMajority)
+	require.Regexp(t, `Nothing was changed, because .*Next: .*start the other nodes`, err.Error())
 	require.Empty(t, asideFiles())
 
 	c.Restart(1)

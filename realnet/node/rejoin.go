@@ -10,6 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet"
@@ -30,12 +31,22 @@ const (
 type UnreadableError struct {
 	Damage error // the failure to open the files
 	Reason error // why the other nodes cannot replace the files
+
+	node  string
+	alone bool // true if no other node is configured
 }
 
-func (e *UnreadableError) Error() string {
-	return fmt.Sprintf("%v. Nothing was changed, and the node cannot rejoin without its files: %v. Next: open it "+
-		"again once the other nodes have a master. If they cannot elect one, follow docs/operations/recovery.md",
-		e.Damage, e.Reason)
+// Error describes the damage, and gives the next step.
+func (e *UnreadableError) Error() string { return fmt.Sprintf("%v. %s", e.Damage, e.Advice("")) }
+
+// Advice returns the part of the error's text that follows the damage. Unless configFile is empty, the
+// advice inserts it as it is into the command that recovers this node.
+func (e *UnreadableError) Advice(configFile string) string {
+	return advice.Unreadable(advice.UnreadableNode{
+		Name: e.node, Damage: e.Damage, Reason: e.Reason, Alone: e.alone, ConfigFile: configFile,
+		OtherBranch: errors.Is(e.Reason, recovery.ErrOtherBranch),
+		NoMajority:  errors.Is(e.Reason, recovery.ErrNoMajority),
+	})
 }
 
 // Unwrap returns e.Damage.

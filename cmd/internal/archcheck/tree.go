@@ -200,5 +200,6 @@ func checkSource(s *source) []finding {
 	all = append(all, checkReservedWords(s)...)
 	all = append(all, checkImports(s)...)
 	all = append(all, checkMainPackage(s)...)
+	all = append(all, checkAdvice(s)...)
 	return append(all, checkBans(s)...)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
@@ -397,8 +398,9 @@ func (l *liveness) disagreement() string {
 }
 
 func summary(s replica.Status) string {
-	return fmt.Sprintf("[%s %v ballot=%v promised=%v commit=%d applied=%d last=%d inflight=%d master=%q waiting=%q joining=%v]",
-		s.Name, s.Role, s.Ballot, s.Promised, s.Commit, s.Applied, s.Last, s.InFlight, s.Master, s.Waiting, s.Joining)
+	return fmt.Sprintf("[%s %v ballot=%v promised=%v commit=%d applied=%d last=%d inflight=%d master=%q waiting=%q joining=%+v]",
+		s.Name, s.Role, s.Ballot, s.Promised, s.Commit, s.Applied, s.Last, s.InFlight, s.Master,
+		advice.Waiting(&s), s.Joining)
 }
 
 // silentlyStalled looks for a node that has lost data and lags behind the others, but reports no
@@ -416,7 +418,7 @@ func (l *liveness) silentlyStalled() string {
 			n.Abandoned() {
 			continue
 		}
-		if s := n.Replica.Status(n.Clk.At(l.W.Now)); s.Waiting == "" {
+		if s := n.Replica.Status(n.Clk.At(l.W.Now)); advice.Waiting(&s) == "" {
 			return fmt.Sprintf("n%d (exempt because of %v) has not applied instance %d and reports no reason: %s",
 				n.Seat, n.Exemption, top, summary(s))
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/core/tlog"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 )
@@ -18,7 +19,7 @@ import (
 func (l *liveness) unrepaired() (all []string) {
 	for _, n := range l.required() {
 		if s := n.Replica.Status(n.Clk.At(l.W.Now)); s.Repair.Damaged() {
-			all = append(all, fmt.Sprintf("n%d is still repairing its files: %s", n.Seat, s.Repair.Note))
+			all = append(all, fmt.Sprintf("n%d is still repairing its files: %s", n.Seat, advice.Repair(&s)))
 		} else if damage := n.durableDamage(); damage != "" {
 			all = append(all, fmt.Sprintf("n%d has not found the damage on its disk: %s", n.Seat, damage))
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -378,6 +379,7 @@ func (n *Node) emit(out *replica.Output) bool {
 		n.scheduleJob(j)
 	}
 	for i := range out.Responses {
+		out.Responses[i].Err = advice.Explain(out.Responses[i].Err) // as the server does
 		n.HandleResponse(&out.Responses[i])
 	}
 	if out.Reopen != nil && !n.Closing {

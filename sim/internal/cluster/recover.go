@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
@@ -425,7 +424,7 @@ func (n *Node) reportsUnmerged() bool {
 // reportsOldCopy reports whether the node neither votes nor believes a successor, because it was
 // rolled back to a time when it was the only voter (see core.Node.Forked).
 func (n *Node) reportsOldCopy() bool {
-	return n.IsRunning() && strings.HasPrefix(n.Replica.Status(n.ClockFn()).Waiting, "this disk is a copy")
+	return n.IsRunning() && n.Replica.Status(n.ClockFn()).Wait.Reason == replica.WaitForked
 }
 
 // distrustsSuccessor reports whether the node is obsolete, and knows every member that could invite it

@@ -6,6 +6,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/stage"
@@ -71,8 +72,9 @@ func runWipedVoter(s *stage.Stage) string {
 		return ""
 	}
 	st := s.Status(n)
-	if st.Voter || st.Role != core.RoleLearner || st.Waiting == "" {
-		s.Failf("the wiped node should be a waiting learner, but reports voter=%t role=%v %q", st.Voter, st.Role, st.Waiting)
+	if st.Voter || st.Role != core.RoleLearner || advice.Waiting(&st) == "" {
+		s.Failf("the wiped node should be a waiting learner, but reports voter=%t role=%v %q",
+			st.Voter, st.Role, advice.Waiting(&st))
 	}
 	before := len(wr.Acked)
 	s.Wait(5)
@@ -102,7 +104,7 @@ func runFirstBoot(s *stage.Stage) string {
 	if !s.OK() {
 		return ""
 	}
-	said := s.Status(s.Nodes[0]).Waiting
+	said := advice.Waiting(new(s.Status(s.Nodes[0])))
 	if !strings.Contains(said, "n2") {
 		s.Failf("n0's waiting reason %q does not name n2", said)
 	}
@@ -136,7 +138,7 @@ func runLostAtBoot(s *stage.Stage) string {
 	if !s.OK() {
 		return ""
 	}
-	said := s.Status(s.Nodes[0]).Waiting
+	said := advice.Waiting(new(s.Status(s.Nodes[0])))
 	if s.Stats.Elections > 0 || !strings.Contains(said, "n2") {
 		s.Failf("expected no election and n0 waiting for n2, got %d elections and waiting reason %q", s.Stats.Elections, said)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
@@ -41,7 +42,7 @@ func runClockJump(s *stage.Stage) string {
 			return ""
 		}
 		for _, n := range s.Nodes {
-			if note := s.Status(n).Clock.Note; (note != "") != (n == wrong && ahead != 0) {
+			if note := advice.Clock(new(s.Status(n).Clock)); (note != "") != (n == wrong && ahead != 0) {
 				s.Failf("while the clock of n%d is %v ahead, n%d reports %q", wrong.Seat, ahead, n.Seat, note)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -175,7 +176,9 @@ func runWaive(s *stage.Stage) string {
 	s.Wait(2)
 	before = len(wr.Acked)
 	s.Until("a master reports that updates are waiting for dc2", 40, func() bool {
-		return slices.ContainsFunc(s.Nodes, func(n *cluster.Node) bool { return n.Up && strings.Contains(s.Status(n).Waiting, "datacentre dc2") })
+		return slices.ContainsFunc(s.Nodes, func(n *cluster.Node) bool {
+			return n.Up && strings.Contains(advice.Waiting(new(s.Status(n))), "datacentre dc2")
+		})
 	})
 	s.Wait(60)
 	if len(wr.Acked) > before {

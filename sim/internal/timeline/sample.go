@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
@@ -111,7 +112,7 @@ func nodeState(n *cluster.Node, now int64) NodeState {
 		t.Commit = uint64(s.Commit)
 		t.Applied = uint64(s.Applied)
 		t.Last = uint64(s.Last)
-		t.Waiting = s.Waiting
+		t.Waiting = advice.Waiting(&s)
 		t.Durable.Checkpoint = uint64(s.Checkpoint)
 	}
 	t.Durable.Promised = n.Ledger.Hard.Promised.String()

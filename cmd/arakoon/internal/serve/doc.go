@@ -6,7 +6,6 @@
 //
 //	server.go         the command, and the life of a node from its start to its shutdown
 //	startup_error.go  the checks before a start, and the exit code of a failed start
-//	unreadable.go     the advice for a node that can neither read its files nor rejoin
 //	single.go         a single node without a configuration file
 //	crash.go          keeping blocked standard streams from blocking the node
 package serve

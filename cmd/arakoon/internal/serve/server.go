@@ -182,7 +182,7 @@ func (r *runningNode) setServer(server *realnet.Server) {
 // startFailed logs an error of starting or reopening the node, and adds the next step and the exit code.
 func (r *runningNode) startFailed(err error) error {
 	if e, ok := errors.AsType[*node.UnreadableError](err); ok {
-		err = fmt.Errorf("%w. %s", e.Damage, r.unreadableAdvice(e.Damage, e.Reason))
+		err = fmt.Errorf("%w. %s", e.Damage, e.Advice(term.ShellWord(r.file.File)))
 	}
 	err = startError(r.file, r.section, err)
 	r.log.Fatal("node failed to start", "reason", err)

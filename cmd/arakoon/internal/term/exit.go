@@ -9,6 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -135,7 +136,7 @@ func NextStep(err error) string {
 		return unreachableAdvice
 	case errors.Is(err, client.ErrStale):
 		return "wait until the node has caught up, or read without a stamp"
-	case isDiskFull(err) && strings.Contains(err.Error(), replica.CompactAdvice):
+	case isDiskFull(err) && strings.Contains(err.Error(), advice.Compact):
 		return ""
 	case isDiskFull(err):
 		return "delete keys or free up disk space; for details, run arakoon node status"

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
@@ -26,11 +27,11 @@ func noMaster(c *Cluster) []Finding {
 		f.Summary, f.Next = splitNext("There is no master: " + undecided.Waiting)
 	case len(conflicting) > 0:
 		f.Summary = "There is no master, and " + list(conflicting) + pluralize(conflicting, " reports", " report") + " conflicting histories"
-		f.Next = "keep all files and start all voters. If there is still no master, stop the nodes and run arakoon cluster recover on the one whose history you want to keep"
+		f.Next = advice.ConflictWithoutMaster
 	case m.Voters == 0:
 		f.Summary = "There is no master: the cluster has not been bootstrapped, or this node has not joined it yet"
-		_, advice := splitNext(c.Local.Health.Waiting)
-		f.Next = cmp.Or(advice, "start all nodes in the configuration file")
+		_, next := splitNext(c.Local.Health.Waiting)
+		f.Next = cmp.Or(next, "start all nodes in the configuration file")
 	case voting < m.Needed:
 		f.Summary = fmt.Sprintf("There is no master: %d of %d voters can vote, and a majority is %d", voting, m.Voters, m.Needed)
 		f.Next = c.majorityAdvice()

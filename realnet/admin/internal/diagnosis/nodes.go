@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
@@ -38,8 +39,7 @@ func when(holds bool, severity Severity, what, next string) *Finding {
 
 func diverged(name string, h *clusterinfo.Health) *Finding {
 	return when(h.Diverged, Critical, "The state of "+name+" differs from that of the other nodes, so it is not serving requests",
-		"read its log, and keep the store file that it moves aside. It rebuilds its state automatically if a majority agrees. "+
-			"If none does, stop the nodes and run arakoon cluster recover on one whose data is correct")
+		advice.Diverged)
 }
 
 // repairing reports a node that is repairing its files. The damage is critical if no intact copy is
@@ -69,14 +69,15 @@ func incidents(name string, h *clusterinfo.Health) *Finding {
 // conflicts skips a node that is waiting, because that node's own report describes the conflict.
 func conflicts(name string, h *clusterinfo.Health) *Finding {
 	return when(len(h.Conflicts) > 0 && h.Waiting == "", Warning, "The history of "+name+" conflicts with that of "+list(h.Conflicts),
-		"keep all files. A node whose history has no master rejoins automatically. If both histories have a master, stop the nodes of one")
+		advice.Conflict)
 }
 
 // freeSpace returns the next step for a node whose disk is full or nearly full. Deleting etcd keys
 // frees nothing while their history is kept.
 func freeSpace(h *clusterinfo.Health) string {
 	if h.KeptHistory > 0 {
-		return fmt.Sprintf("the history of the etcd key space takes up %s and automatic compaction is off: %s, or enlarge the disk", Bytes(h.KeptHistory), replica.CompactAdvice)
+		return fmt.Sprintf("the history of the etcd key space takes up %s and automatic compaction is off: %s, or enlarge the disk",
+			Bytes(h.KeptHistory), advice.Compact)
 	}
 	return "free space on the disk, enlarge it, or delete keys"
 }
@@ -124,7 +125,7 @@ func withoutVote(name string, h *clusterinfo.Health, next string) *Finding {
 		return &Finding{Severity: Critical, Summary: name + " reports: " + what, Next: next}
 	}
 	if h.Vote == core.VoteRetired.String() {
-		next = "shut it down. If its replacement disk is lost, run arakoon member promote " + name
+		next = advice.LostVote(replica.VoterStatus{Name: name, Vote: core.VoteRetired})
 	}
 	return when(h.VoteLost && h.Undecided == 0, Warning, fmt.Sprintf("%s has no vote (%s)", name, h.Vote), next)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 )
 
 // Unsettled returns "" if every node runs, votes and has the same membership. Otherwise it describes
@@ -26,7 +27,7 @@ func (c *Cluster) unsettled() string {
 		st := n.server().Status()
 		switch {
 		case st.Vote != core.VoteCounts || st.Rebuilding:
-			return fmt.Sprintf("%s has the voting state %q: %s", n.name, st.Vote, st.Waiting)
+			return fmt.Sprintf("%s has the voting state %q: %s", n.name, st.Vote, advice.Waiting(&st))
 		case st.Members.Change.From != 0 || st.Applied < st.Members.Epoch || i > 0 && st.Members.Epoch != epoch:
 			return n.name + " has not completed the latest change of voters"
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/timeline"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
@@ -138,7 +139,7 @@ func (r *recorder) sampleNode(l *timeline.Track, n *node, now int64) {
 		state.Commit = uint64(st.Commit)
 		state.Applied = uint64(st.Applied)
 		state.Last = uint64(st.Last)
-		state.Waiting = st.Waiting
+		state.Waiting = advice.Waiting(&st)
 		state.Durable.Checkpoint = uint64(st.Checkpoint)
 	}
 	if last := len(l.States) - 1; last >= 0 {

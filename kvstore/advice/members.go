@@ -1,0 +1,116 @@
+package advice
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+)
+
+const removeMember = ": remove a member with arakoon member remove"
+
+// obstacleTexts holds the text of each kind. Obstacle replaces the words in braces.
+var obstacleTexts = map[core.ObstacleKind]string{
+	core.ObstacleMalformed: fmt.Sprintf("a membership request needs an operation and a node name (limits: name %d "+
+		"bytes, address %d bytes, datacentre %d bytes): see arakoon member --help",
+		core.MaxNameBytes, core.MaxAddressBytes, core.MaxDatacentreBytes),
+	core.ObstacleOtherChange: "one change at a time: {node} is still waiting to become a voter. Wait for it (arakoon " +
+		"member ls), or cancel with arakoon member remove {node}",
+	core.ObstacleRemoveUnknown:  "{node} is not a member: arakoon member ls lists the members",
+	core.ObstaclePromoteUnknown: "{node} is not a member: add it with arakoon member add {node}",
+	core.ObstacleNotVoter:       "{node} is not a voter: arakoon member ls lists the voters",
+	core.ObstacleAlreadyVoter: "{node} is already a voter (see arakoon member ls). To replace its machine or disk, " +
+		"stop the old node and start the new one under the same name",
+	core.ObstacleAlreadyLearner: "{node} is already a learner: run arakoon member promote {node} to make it a voter",
+	core.ObstacleSameAddress: "{node} has the same address as {other}: correct its section in the configuration " +
+		"file, or run arakoon member replace {other} {node}",
+	core.ObstacleTooLarge: fmt.Sprintf("a cluster is limited to %d members and %d bytes of names and addresses",
+		core.MaxMembers, core.MaxRequestedBytes) + removeMember,
+
+	core.ObstacleLastVoter: "{node} is the last voter: arakoon member replace {node} NEW moves the cluster to " +
+		"another node",
+	core.ObstacleTooManyVoters: fmt.Sprintf("a cluster is limited to %d voters: use arakoon member replace or "+
+		"arakoon member add --learner", core.MaxVoters),
+	core.ObstacleNoQuorum: "no live quorum: no response from {down}. Bring these nodes back (arakoon status shows " +
+		"their state)",
+	core.ObstacleNoQuorumAfter: "no live quorum would be left: {have} of {total} voters, with {down} down or behind. " +
+		"Bring these nodes back, or first run arakoon member remove {first}",
+	core.ObstacleNoCandidate: "no remaining live node could become master, because each is a witness or is excluded " +
+		"by the master option. Change that option, or first add another node with arakoon member add",
+	core.ObstacleNoSuccessor: "no other node is ready to lead: the others are lagging or their configuration files " +
+		"do not allow them to be master (see arakoon status)",
+	core.ObstacleNoDatacentre: "quorum_rule = locality needs a datacentre for every voter: set one in the " +
+		"configuration section of {node}, then run arakoon member add again",
+	core.ObstacleOnlyWitness: "datacentre {datacentre} would have no full voter, only the witness {node}: first add " +
+		"a full voter there with arakoon member add, or remove the witness",
+	core.ObstacleDatacentreDown: "updates need datacentre {datacentre}, where no voter is responding: restart a " +
+		"voter there, or run arakoon cluster locality waive {datacentre}",
+
+	core.ObstacleNotResponding: "the node is not responding: start it, or cancel with arakoon member remove {node}",
+	core.ObstacleRetiredDisk: "its disk was replaced by another disk: to restore its vote, run arakoon member " +
+		"promote {node}",
+	core.ObstacleForeignLog: "its log does not match this cluster's history: stop it, move its directories to a safe " +
+		"place, and start it with empty directories",
+	core.ObstacleCatchingUp:      "the node is catching up and has applied instance {have} of {total}",
+	core.ObstacleDamagedLog:      "its log is damaged, and it is recovering the lost entries from the master",
+	core.ObstacleComparingDigest: "its digest is being compared",
+	core.ObstacleOldDiskAlive:    "the disk that currently holds its vote must be silent for two lease periods",
+	core.ObstacleCommitting:      "its promotion to voter is being committed",
+}
+
+// Obstacle explains why the master refuses or delays a change of membership. It returns "" for the
+// zero Obstacle.
+func Obstacle(o core.Obstacle) string {
+	text := strings.NewReplacer(
+		"{node}", o.Node,
+		"{other}", o.Other,
+		"{datacentre}", o.Datacentre,
+		"{down}", strings.Join(o.Down, ", "),
+		"{first}", cmp.Or(o.Down...),
+		"{have}", fmt.Sprint(o.Have),
+		"{total}", fmt.Sprint(o.Total),
+	).Replace(cmp.Or(obstacleTexts[o.Kind], string(o.Kind)))
+	if o.Applicant != "" {
+		return o.Applicant + ": " + text
+	}
+	return text
+}
+
+// NotVoter explains why a node is not a voter and how it can become one. It returns "" if the
+// node is a voter or has not joined a cluster yet.
+func NotVoter(st *replica.Status) string {
+	switch m := &st.Members; {
+	case st.Role == core.RoleBlank || m.Voter(st.Name) != nil:
+		return ""
+	case m.Joining == st.Name || m.Change.Added.Name == st.Name:
+		return "this node has been added and will become a voter once it has caught up"
+	case st.Ancestry.AwaitsReturn(*m, st.Name):
+		return "this node was a voter before the cluster was recovered, and will become one again once it has caught up"
+	case m.Find(st.Name) != nil:
+		return "this node is a learner in the cluster. Next: arakoon member promote " + st.Name + ", or set learner " +
+			"= true in its section"
+	case st.Commit < st.HighestKnownCommit:
+		return "this node has not reached the log entry that makes it a member, if there is one. Next: wait until it " +
+			"has caught up, or check with arakoon member ls"
+	default:
+		return "this node is not a member according to its copy of the log. Next: arakoon member add " +
+			st.Name + ", or shut it down if it was removed"
+	}
+}
+
+// LostVote returns the next step for an operator when a voter has lost its vote.
+func LostVote(w replica.VoterStatus) string {
+	if w.Vote == core.VoteObsolete {
+		return "see its status: its cluster was replaced by a recovered one"
+	}
+	if w.Vote == core.VoteRetired {
+		return "shut it down. If its replacement disk is lost, run arakoon member promote " + w.Name
+	}
+	if w.Vote == core.VoteDamaged {
+		return "wait while it repairs its log. If an entry cannot be recovered, arakoon status names its instance"
+	}
+	return "wait for it to catch up: it regains its vote automatically if the other voters form a majority. " +
+		"Otherwise run arakoon status"
+}

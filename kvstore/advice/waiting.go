@@ -1,0 +1,143 @@
+package advice
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+)
+
+// regainsVote covers both outcomes for a voter that has lost its promises, because the node may be
+// unable to reach the voters that decide between them.
+const regainsVote = "the node will catch up and then regain its vote automatically if a majority of the voters is " +
+	"available. Without such a majority, bring back the disks that last voted, or run arakoon cluster recover on a " +
+	"node that has its data"
+
+const (
+	diskFull  = "this node cannot keep up because its disk is full. "
+	freeSpace = ". Next: free space on its disk or enlarge it"
+)
+
+// These are the next steps that the diagnosis of a whole cluster gives for the conditions
+// replica.WaitDiverged and replica.WaitConflictingBranch of its nodes.
+const (
+	Diverged = "read its log, and keep the store file that it moves aside. It rebuilds its state automatically if a " +
+		"majority agrees. If none does, stop the nodes and run arakoon cluster recover on one whose data is correct"
+	Conflict = "keep all files. A node whose history has no master rejoins automatically. If both histories have a " +
+		"master, stop the nodes of one"
+	ConflictWithoutMaster = "keep all files and start all voters. If there is still no master, stop the nodes and " +
+		"run arakoon cluster recover on the one whose history you want to keep"
+)
+
+// waitTexts holds the text of each reason. Waiting replaces the words in braces.
+var waitTexts = map[replica.WaitReason]string{
+	replica.WaitReopening:  "this node is out of service until it has reopened its log and store: {detail}",
+	replica.WaitOldCluster: "this node cannot join its peers (T106): " + core.ErrOldCluster.Error(),
+	replica.WaitSetAside: "this node has set its log and store aside (*{detail}) and joins as soon as a member of " +
+		"its cluster is up. It never bootstraps a new cluster",
+	replica.WaitStoringGenesis: "this node is writing the identity of its cluster to its disk",
+	replica.WaitExistingCluster: "this node's log directory is empty although cluster_incarnation refers to an " +
+		"existing cluster: check that its disk is mounted. The node joins as soon as a member listed in its " +
+		"configuration file is up (arakoon member ls -o ini prints the current configuration). A new member must " +
+		"first be added with arakoon member add",
+	replica.WaitBootstrapPermission: "this node has no data, and has found no cluster to join. Next: check that its " +
+		"disk is mounted and that the other nodes are running. If all nodes have lost their data, stop them and run " +
+		"arakoon restore. Only if the cluster has never run, create it with arakoon cluster bootstrap",
+	replica.WaitLacksLog: "this node has a store and an empty log directory: check that the log's disk is mounted. " +
+		"The node joins as soon as a node of the store's cluster is up. If the logs of a majority are lost, keep the " +
+		"store files, stop the nodes and run arakoon cluster recover on the one with the newest store",
+	replica.WaitFirstBoot: "first boot: waiting for {names}. To bootstrap without waiting, start the other nodes " +
+		"with --bootstrap-without {csv}, provided that they form a majority and that the cluster has never run. A " +
+		"voter that starts later gets its vote automatically",
+	replica.WaitFirstVoter: "first boot: waiting for the first voter to bootstrap the cluster",
+	replica.WaitConfirmation: "first boot: waiting for confirmation from {names}. If a node is permanently lost, " +
+		"start this node with --bootstrap-without {csv}",
+	replica.WaitStarting: "this node has just started and votes after a response from {names}, or after one " +
+		"lease period",
+
+	replica.WaitObsoleteComparing: "this node is fenced, because its cluster was recovered as {successor}: it joins " +
+		"that cluster automatically unless it holds updates beyond the recovery point",
+	replica.WaitObsoleteUnreached: "this node is fenced, because its cluster was replaced by arakoon cluster recover " +
+		"or arakoon restore: it serves nothing, keeps its files, and has not reached the recovered cluster since it " +
+		"started. Next: start it with a configuration file that lists a node of that cluster, or shut it down. It " +
+		"ignores nodes that it knows as removed: if the cluster was recovered on such a node, move this node's " +
+		"directories to a safe place and start it with empty ones",
+	replica.WaitObsoleteUnmerged: "{detail}",
+	replica.WaitRemoved: "this node was removed from the cluster and receives no data. Next: shut it down once the " +
+		"change is complete, or run arakoon member add {node}",
+	replica.WaitRelocated: "no address in the configuration file matches the log, so this node uses only the " +
+		"addresses in the file until a majority there has recorded them. Next: if all machines have moved, start the " +
+		"other nodes at their new addresses. If this node is a copy of another cluster's node, stop it and run " +
+		"arakoon cluster recover --clone {node}",
+	replica.WaitForked: "this disk is a copy from when the node was the only voter, and the cluster has since " +
+		"continued without it: updates acknowledged after the copy was restored are not in the cluster. Next: stop " +
+		"the node and move its directories to a safe place, since they are the only copy of those updates. Then " +
+		"start it with empty directories and the cluster's current configuration file",
+	replica.WaitConflictingBranch: "this node's history conflicts with that of {names}, and the history that elects " +
+		"a master will win. Next: start all voters and keep all files. If arakoon status then shows no master on any " +
+		"node, run arakoon cluster recover on the node whose history you want to keep",
+	replica.WaitOtherIncarnation: "a node has data from a different history of this cluster, for example from before " +
+		"the cluster was recreated: nodes with different histories cannot work together",
+	replica.WaitVoteForgotten: "this disk was restored from an older copy and has lost its promises: " + regainsVote,
+	replica.WaitVoteRetired: "another disk has replaced this one as a voter, so the node is only a learner. If the " +
+		"other disk is gone, run: arakoon member promote {node}",
+	replica.WaitVoteNewDisk: "this is not the directory with which the node voted (the disk was wiped or replaced): " +
+		regainsVote,
+	replica.WaitBallotsExhausted: "this node cannot be elected because the ballot numbers are exhausted: move the " +
+		"data to a new cluster",
+	replica.WaitDatacentres: "updates are waiting for datacentre {names}: restore one of its voters, or waive the " +
+		"datacentre",
+	replica.WaitLagging: "this node is missing chosen entries and no peer is sending them: check its network " +
+		"connections and the other nodes' stores and disks",
+
+	replica.WaitFullIndispensable: diskFull + "It keeps its data, because the cluster has no majority without it" +
+		freeSpace,
+	replica.WaitFullNoSpaceForSnapshot: diskFull + "Even without its store, it lacks {mebibytes} MiB for a snapshot" +
+		freeSpace,
+	replica.WaitFullNothingToDelete: diskFull + "It has nothing that it may delete" + freeSpace,
+	replica.WaitFullAwaitsPermit: diskFull + "It will delete its store and start again from a snapshot if a master " +
+		"confirms that a majority without it is intact. Next: bring back any voter that is down, or free space on " +
+		"this disk",
+
+	replica.WaitDiscarded: "this node has deleted its store to free disk space, after the master confirmed that a " +
+		"majority without it is intact: waiting for a snapshot",
+	replica.WaitDiverged: "this node's state differs from that of the other nodes: its store is being moved aside " +
+		"and will be replaced by a snapshot",
+	replica.WaitUnverified: "the nodes' states differ and no majority agrees: no node is serving requests. Next: " +
+		"keep all files and start all voters. If there is still no agreement, stop the nodes and run arakoon cluster " +
+		"recover on one whose data is correct",
+	replica.WaitSnapshot: "the store is older than the start of the log: waiting for a snapshot. If no other node " +
+		"with a store can be brought back, stop the node and run arakoon cluster recover {node}, which shows " +
+		"what is left",
+	replica.WaitNoSnapshotSource: "the store is missing or older than the start of the log, and there is no other " +
+		"node that could send a snapshot. The log holds only the latest updates. Next: stop the node, and put its " +
+		"store file back if it was moved or its disk is not mounted. Otherwise only an older state is left: " +
+		OlderState,
+	replica.WaitDamagedLog: "the log is damaged: the node is recovering the lost entries from the other nodes",
+	replica.WaitDamagedOnlyLog: "the log is damaged, and this node is the only voter: it is checking which entries " +
+		"are lost. If it remains in this state, stop it and run arakoon cluster recover",
+}
+
+// Waiting explains why a node cannot vote, lead or get updates chosen, and names any missing nodes.
+// It returns "" if there is no such problem.
+func Waiting(st *replica.Status) string {
+	w := &st.Wait
+	switch w.Reason {
+	case "":
+		return ""
+	case replica.WaitUndecided:
+		return Undecided(st.Undecided)
+	case replica.WaitRepair:
+		return Repair(st)
+	}
+	return strings.NewReplacer(
+		"{node}", st.Name,
+		"{names}", strings.Join(w.Names, ", "),
+		"{csv}", strings.Join(w.Names, ","),
+		"{detail}", w.Detail,
+		"{successor}", w.Successor.String(),
+		"{mebibytes}", fmt.Sprint(w.Bytes>>20+1),
+	).Replace(cmp.Or(waitTexts[w.Reason], string(w.Reason)))
+}
