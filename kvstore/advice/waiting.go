@@ -131,6 +131,7 @@ func Waiting(st *replica.Status) string {
 		return Undecided(st.Undecided)
 	case replica.WaitRepair:
 		return Repair(st)
+	default: // the other reasons have a fixed text
 	}
 	return strings.NewReplacer(
 		"{node}", st.Name,
