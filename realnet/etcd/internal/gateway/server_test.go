@@ -30,6 +30,7 @@ type port struct {
 }
 
 func newPort(t *testing.T) port {
+	var goroutines sync.WaitGroup
 	s := NewServer(Config{
 		Methods: transporttest.Methods,
 		Routes: []Routes{
@@ -40,11 +41,14 @@ func newPort(t *testing.T) port {
 		HandshakeTimeout: nettest.Timeout,
 		StallTime:        nettest.Timeout,
 		Warnings:         guard.NewWarnings(slog.New(slog.DiscardHandler)),
-		Conns:            new(sync.WaitGroup),
+		Conns:            &goroutines,
 	})
 	p := port{t, transporttest.Listen(t, s.NewConn)}
-	go func() { _ = s.Serve(p) }() // returns when the server is closed
-	t.Cleanup(func() { require.NoError(t, s.Close()) })
+	goroutines.Go(func() { _ = s.Serve(p) }) // returns when the server is closed
+	t.Cleanup(func() {
+		require.NoError(t, s.Close())
+		goroutines.Wait() // net/http keeps a connection for half a second after refusing a request
+	})
 	return p
 }
 
