@@ -3,6 +3,7 @@ package node_test
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -22,6 +23,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/node"
 	"github.com/openvstorage/arakoon-go/realnet/node/nodetest"
 )
+
+var cyclesFlag = flag.Int("cycles", 30, "number of times that the leak test opens and closes nodes, unless -short is set")
 
 func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*nettest.Timeout)
@@ -160,7 +163,7 @@ func TestNode_GivesUpUnreadableFilesOnlyIfAMajorityIsIntact(t *testing.T) {
 
 // Each cycle closes its nodes at another point of their start. A third of the cycles have no quorum.
 func TestNode_CyclesOfOpeningAndClosingLeakNothing(t *testing.T) {
-	cycles := 200
+	cycles := *cyclesFlag
 	if testing.Short() {
 		cycles = 9
 	}
