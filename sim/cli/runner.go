@@ -29,6 +29,7 @@ func (c *runner) runSeed(seed uint64, twice bool) error {
 		if err != nil {
 			return err
 		}
+		a.Busy += second.Busy
 		if f := check.Deterministic(a.result(), second.result()); f != nil {
 			a.Failure = f
 		}

@@ -57,6 +57,7 @@ type summary struct {
 	From        uint64  `json:"from"`
 	Shard       string  `json:"shard,omitempty"`
 	Jobs        int     `json:"jobs"`
+	CPUSeconds  float64 `json:"cpu_seconds"` // of all runs, like the two rates
 	EventRate   float64 `json:"events_per_core_second"`
 	VirtualRate float64 `json:"virtual_per_core_second"`
 	Median      medians `json:"median_per_seed"`
@@ -79,7 +80,7 @@ func (h *fuzzer) summary(interrupted bool) *summary {
 			Seconds: wall.Seconds(), Seeds: h.seeds, Focused: h.focused, Twice: h.twice, Virtual: seconds(h.virtual), Stats: h.stats,
 			Faults: map[string]uint64{}, Marks: map[string]uint64{}, Misses: []string{}, Failures: []outcome{}},
 		Binary: h.binary, Extent: h.extent, From: h.from, Shard: h.shard, Jobs: h.jobs,
-		EventRate: h.perCore(float64(h.tally.stats.Events)), VirtualRate: h.perCore(float64(h.virtual) / 1e9),
+		EventRate: h.cost.eventRate(), VirtualRate: h.cost.virtualRate(), CPUSeconds: h.cost.busy.Seconds(),
 		Median: medians{medianOf(h.events), medianOf(h.elections), medianOf(h.powerLosses)}, Interrupted: interrupted}
 	if h.err != nil && !errors.Is(h.err, context.Canceled) {
 		s.Error = h.err.Error()
@@ -154,8 +155,9 @@ func (h *fuzzer) print(out io.Writer, s *summary, all bool) {
 		h.printMembers(out)
 	}
 	if all || len(h.failed) == 0 {
-		fmt.Fprintf(out, "fuzz profile=%s seeds=%d focused=%d twice=%d events=%d virtual=%ss failures=%d uncovered=%d events_per_core_s=%.0f virtual_per_core_s=%.0f seconds=%.0f\n",
-			s.Profile, s.Seeds, s.Focused, s.Twice, s.Stats.Events, s.Virtual, len(s.Failures), len(s.Misses), s.EventRate, s.VirtualRate, s.Seconds)
+		fmt.Fprintf(out, "fuzz profile=%s seeds=%d focused=%d twice=%d events=%d virtual=%ss failures=%d uncovered=%d events_per_core_s=%.0f virtual_per_core_s=%.0f cpu_s_per_seed=%.2f seconds=%.0f\n",
+			s.Profile, s.Seeds, s.Focused, s.Twice, s.Stats.Events, s.Virtual, len(s.Failures), len(s.Misses), s.EventRate, s.VirtualRate,
+			s.CPUSeconds/float64(max(s.Seeds, 1)), s.Seconds)
 	}
 	h.printFailures(out)
 }
@@ -174,6 +176,7 @@ func (h *fuzzer) printMembers(out io.Writer) {
 func (h *fuzzer) printCounters(out io.Writer, s *summary) {
 	faults, _ := faultList(&h.faults)
 	fmt.Fprintf(out, "faults%s\nseeds per mark%s\n", faults, markList(&h.marks))
+	fmt.Fprintf(out, "CPU time of the focused runs: %s\n", h.cost.shares())
 	fmt.Fprintf(out, "median per seed: events=%d elections=%d power_losses=%d\n", s.Median.Events, s.Median.Elections, s.Median.Powers)
 	fmt.Fprintf(out, "updates=%d reads=%d elections=%d process_starts=%d snapshots=%d beyond_proof=%d\n",
 		s.Stats.Updates, s.Stats.Reads, s.Stats.Elections, s.Stats.Lives, s.Stats.Snapshots, s.Stats.BeyondProof)

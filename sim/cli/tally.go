@@ -22,8 +22,8 @@ type tally struct {
 	focusedFaults config.FaultCounts
 	// marks counts, for each situation that is tracked for coverage, the seeds that reached it.
 	marks   cluster.MarkCounts
-	virtual int64         // total simulated time in nanoseconds
-	busy    time.Duration // total CPU time that the workers spent on seeds
+	virtual int64 // total simulated time in nanoseconds
+	cost    cost
 	failed  []failedSeed
 
 	// These slices hold one value per seed, for computing medians.
@@ -40,6 +40,7 @@ type failedSeed struct {
 
 // add records the result of one run. twice specifies whether the seed was run a second time.
 func (t *tally) add(a *seedResult, twice bool) {
+	t.cost.add(a)
 	if config.IsFocused(a.Seed) {
 		t.focused++
 		t.focusedFaults.Add(a.Faults)
@@ -48,7 +49,6 @@ func (t *tally) add(a *seedResult, twice bool) {
 	t.seeds++
 	t.stats.Add(a.Stats)
 	t.virtual += a.Virtual
-	t.busy += a.Busy
 	if twice {
 		t.twice++
 	}
@@ -71,11 +71,8 @@ func medianOf(all []uint64) uint64 {
 // events and simulated time per second of worker CPU time.
 func (t *tally) rates(wall time.Duration) string {
 	return fmt.Sprintf("%d seeds, %.1f seeds/s, %.0f events and %.0f virtual seconds per core second, %d failures",
-		t.seeds, float64(t.seeds)/max(wall.Seconds(), 0.001), t.perCore(float64(t.stats.Events)),
-		t.perCore(float64(t.virtual)/1e9), len(t.failed))
+		t.seeds, float64(t.seeds)/max(wall.Seconds(), 0.001), t.cost.eventRate(), t.cost.virtualRate(), len(t.failed))
 }
-
-func (t *tally) perCore(amount float64) float64 { return amount / max(t.busy.Seconds(), 0.001) }
 
 // misses returns a description of each coverage target of p that was missed. It returns nil if too
 // few seeds have run for the targets to apply.

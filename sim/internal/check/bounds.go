@@ -34,13 +34,12 @@ type boundsState struct {
 
 // checkBounds checks the current queue lengths, job count and open snapshots of the node's process
 // against their limits.
-func (n *node) checkBounds() *oracle.Violation {
+func (n *node) checkBounds(s *replica.Status) *oracle.Violation {
 	w := n.W
-	if !n.Up || n.Replica == nil || n.PausedUntil > w.Now {
+	if n.PausedUntil > w.Now {
 		return nil // a paused process cannot drain its inbox
 	}
-	s := n.Replica.Status(n.Clk.At(w.Now))
-	if v := n.checkForwardingState(&s); v != nil {
+	if v := n.checkForwardingState(s); v != nil {
 		return v
 	}
 	switch {

@@ -522,7 +522,8 @@ func boundsCase(flaw string, fill func(*cluster.Node, bool)) oracle.Case {
 		s := newStage(stage.Options(1))
 		m := s.Boot()
 		fill(m, flawed)
-		return inspect(m).checkBounds()
+		status := m.Replica.Status(m.ClockFn())
+		return inspect(m).checkBounds(&status)
 	}}
 }
 

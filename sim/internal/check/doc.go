@@ -28,7 +28,7 @@
 //	protocol.go, lease.go   messages, protocol actions and the master lease
 //	state.go, reads.go      applied state and successful responses
 //	linearizable.go         the clients' history
-//	recovery*.go            restarts from copies of a disk, which are sampled
+//	recovery*.go            restarts from copies of a disk (sampler.go selects the occasions)
 //	gap.go, durable.go      entries that must stay in the log
 //	discard.go              the deletion of a store for lack of space
 //	disaster.go             a majority that is rolled back or lost

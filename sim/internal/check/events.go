@@ -23,8 +23,11 @@ func (c *Checker) SlotBegins() {
 func (c *Checker) checkPeriodically() {
 	for _, n := range c.nodes {
 		c.w.Report(n.checkOverdue())
-		c.w.Report(n.checkBounds())
-		c.w.Report(checkChosenBeforeApplied(n))
+		if n.IsRunning() {
+			s := n.Replica.Status(n.ClockFn())
+			c.w.Report(n.checkBounds(&s))
+			c.w.Report(checkAppliedIndex(n.Seat, s.Applied, s.Commit))
+		}
 	}
 }
 

@@ -28,41 +28,21 @@ func needsGapCheck(n *node, kind replica.JobKind, nth uint32) bool {
 	switch kind {
 	case replica.JobMaintenance:
 		n.images.gapCheckCounters.Removed = now.Removed
-		return now.Removed != seen.Removed && gapCheckDue(n)
+		return now.Removed != seen.Removed && n.images.removals.due(n)
 	case replica.JobImport:
 		n.images.gapCheckCounters.Renamed = now.Renamed
 		return now.Renamed != seen.Renamed
 	case replica.JobCheckpoint:
 		// Only a sample of the store file's truncations is checked. Clear the flag if this one is
 		// skipped, so that it does not trigger a check after a later job.
-		n.images.storeTruncated = n.images.storeTruncated && int64(nth)%max(1, n.Disk.Used()/truncateSampleBytes) == 0
+		n.images.storeTruncated = n.images.storeTruncated && n.images.truncations.due(n)
 		n.images.keepSizes = n.images.storeTruncated || n.images.keepSizes
-		return n.images.storeTruncated || nth%gapCheckEvery == 0 && gapCheckDue(n)
+		return n.images.storeTruncated || nth%gapCheckEvery == 0 && n.images.checkpoints.due(n)
 	case replica.JobSync, replica.JobApply, replica.JobRead, replica.JobExport, replica.JobScrub, replica.JobArchive, replica.JobBackup:
 		return false
 	default:
 		panic("sim: unknown job kind " + kind.String())
 	}
-}
-
-// gapSampleBytes limits the cost of the no-log-gap check, which is proportional to disk usage. On a
-// disk that holds k*gapSampleBytes bytes, one in k file removals or checkpoints is checked.
-const gapSampleBytes = 64 << 10
-
-// truncateSampleBytes limits how often truncations of the store file are checked: one in k on a
-// disk that holds k*truncateSampleBytes bytes. Checking every truncation on a large disk would make
-// the run too slow.
-const truncateSampleBytes = 1 << 20
-
-// gapCheckDue reports whether to run the no-log-gap check now. The more data the disk holds, the
-// more calls return false between two checks.
-func gapCheckDue(n *node) bool {
-	n.images.skippedGapChecks++
-	if int64(n.images.skippedGapChecks) < n.Disk.Used()/gapSampleBytes {
-		return false
-	}
-	n.images.skippedGapChecks = 0
-	return true
 }
 
 // checkNoGap simulates a power loss that keeps the node's pending removals and renames but loses

@@ -47,15 +47,11 @@ type imageState struct {
 	// storeTruncated is true if the store file was truncated since the last check for a gap between
 	// the checkpoint and the log.
 	storeTruncated bool
-	// skippedGapChecks is the number of consecutive times that sampling has skipped the check for a
-	// gap between the checkpoint and the log.
-	skippedGapChecks int
+	// Each kind of occasion has its own sampler, so that a frequent kind does not crowd out the others.
+	removals, checkpoints, truncations, dirSyncs sampler
 	// keepSizes is true if unsynced changes of file sizes survive the power loss that the next log
 	// gap check simulates.
 	keepSizes bool
-	// skippedDirSyncs is the number of consecutive directory syncs at which sampling has skipped
-	// the recovery check.
-	skippedDirSyncs int
 	// dirSyncChecks is the number of recovery checks made just before a directory sync.
 	dirSyncChecks int
 	// whatIfChecks is the number of attempts to check recovery from a deliberately corrupted copy

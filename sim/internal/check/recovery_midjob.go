@@ -14,11 +14,6 @@ import (
 // copy, and no durable data may be missing. Writes that were still pending may be present or
 // absent.
 
-// midJobSampleBytes limits how often recovery is checked before a directory sync, because the cost
-// of that check is proportional to disk usage. On a disk that holds k*midJobSampleBytes bytes, one
-// sync in k+1 is checked.
-const midJobSampleBytes = 16 << 10
-
 // midJobCheckDue counts a directory sync and reports whether it should be checked.
 func midJobCheckDue(n *node) bool {
 	if n.Damaged || n.Diverged || n.LateSyncError || n.Tap.Failed || n.W.Failure != nil || n.W.Nemesis.Swapped().Has(n.Seat) {
@@ -30,15 +25,7 @@ func midJobCheckDue(n *node) bool {
 		// No operation is pending, so the exact-recovery check between jobs covers this state.
 		return false
 	}
-	// Always check while a node is starting on a nearly empty disk, because all later state depends
-	// on the files that it creates then.
-	first := !n.Up && n.Disk.Used() <= smallDisk
-	n.images.skippedDirSyncs++
-	if int64(n.images.skippedDirSyncs) <= n.Disk.Used()/midJobSampleBytes && !first {
-		return false
-	}
-	n.images.skippedDirSyncs = 0
-	return true
+	return n.images.dirSyncs.due(n)
 }
 
 // smallDisk is the usage, in bytes, up to which a disk is checked with all of midJobRules instead

@@ -37,7 +37,7 @@ func (n *node) noteQueueAdvances() {
 
 // checkOverdue checks that no client request has waited too long at the node.
 func (n *node) checkOverdue() *oracle.Violation {
-	if !n.Up || n.PausedUntil > n.W.Now {
+	if !n.Up || n.PausedUntil > n.W.Now || len(n.Waiting) == 0 {
 		return nil
 	}
 	free := n.isIdleFollower()
@@ -102,7 +102,7 @@ func (n *node) checkRejectsPromptly(now core.Time) *oracle.Violation {
 			reads++
 		}
 	}
-	if queued := n.Replica.Status(now).Queued; updates > queued || updates+reads == 0 {
+	if updates+reads == 0 || updates > n.Replica.Status(now).Queued {
 		return nil // updates that were already proposed may stay undecided for longer
 	}
 	return oracle.Violated("answer-in-time", "n%d is not master but holds %d updates and %d reads that it should reject", n.Seat, updates, reads)

@@ -12,16 +12,7 @@ import (
 
 // This file checks the state that a node has applied, recovered or installed.
 
-// checkChosenBeforeApplied verifies that a running node does not report an applied index above its
-// commit index.
-func checkChosenBeforeApplied(n *node) *oracle.Violation {
-	if !n.Up || n.Replica == nil {
-		return nil
-	}
-	s := n.Replica.Status(n.Clk.At(n.W.Now))
-	return checkAppliedIndex(n.Seat, s.Applied, s.Commit)
-}
-
+// checkAppliedIndex verifies that a node does not report an applied index above its commit index.
 func checkAppliedIndex(seat core.Seat, applied, commit core.Instance) *oracle.Violation {
 	if applied > commit {
 		return oracle.Violated("chosen-before-applied", "n%d has applied instance %d, but its commit index is %d",
@@ -59,7 +50,7 @@ func (n *node) checkRecovered(from string) {
 	v := n.Machine.Newest()
 	defer v.Release()
 	if n.Exemption != cluster.NotExempt {
-		if _, _, err := n.Truth.Reference.Scan(v); err != nil {
+		if _, err := n.Truth.Reference.Scan(v); err != nil {
 			return // corrupt pages are expected to cause read errors
 		}
 	}

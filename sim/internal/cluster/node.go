@@ -350,12 +350,19 @@ func (n *Node) flushAgain(now, wake core.Time) {
 	if n.Machine.Damage() != nil && n.Replica.Status(now).Repair.Store.Damage == "" {
 		return // a reader has found damage since the flush, which is new input
 	}
-	again := n.Replica.Flush(now)
-	n.W.Checks.FlushedAgain(n, wake, again)
-	if n.emit(again) {
-		n.W.Checks.Sleeping(n)
+	if n.W.Replay || choice.Mix(uint64(n.iterations))%secondFlushEvery == 0 {
+		again := n.Replica.Flush(now)
+		n.W.Checks.FlushedAgain(n, wake, again)
+		if !n.emit(again) {
+			return
+		}
 	}
+	n.W.Checks.Sleeping(n)
 }
+
+// One in secondFlushEvery event loop iterations is flushed twice, or all of them in a replay. Sampling does
+// not alter a correct run, in which the second flush does nothing.
+const secondFlushEvery = 4
 
 // emit executes the output of a flush, as the production host does. It returns false if the process
 // exits.

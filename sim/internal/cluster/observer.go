@@ -66,7 +66,7 @@ type LoopObserver interface {
 	// FlushedAgain is called with the output of a second flush at the same instant. wake is the
 	// wake-up time that the first flush has requested.
 	FlushedAgain(n *Node, wake core.Time, again *replica.Output)
-	// Sleeping is called after that output has been executed too.
+	// Sleeping is called when the process has no input left and waits for its timer.
 	Sleeping(n *Node)
 }
 

@@ -58,7 +58,7 @@ type World struct {
 	Limit             uint64 // maximum number of events, or 0 for no limit
 	SkipHistoryCheck  bool   // skip the linearizability check
 	Ignored           string // name of a check whose violations do not count, or ""
-	Replay            bool   // evaluate the invariants of the proof after every step
+	Replay            bool   // do not sample the invariants of the proof or the second flush
 
 	Hash     uint64
 	out      io.Writer // receives the text trace, may be nil
@@ -147,13 +147,14 @@ func (w *World) RunUntil(t int64) {
 }
 
 func (w *World) loop(t int64) {
+	var e Event // escapes to the heap, and is therefore shared by all iterations
 	for !w.over() {
 		at, ok := w.Next()
 		if !ok || at > t {
 			w.Now = max(w.Now, min(t, Never-1))
 			return
 		}
-		e, _ := w.Pop()
+		e, _ = w.Pop()
 		w.Now = e.At
 		w.Stats.Events++
 		if w.Stats.Events > max(maxEvents, w.Limit) {

@@ -8,7 +8,6 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/kvstore"
-	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
@@ -21,14 +20,15 @@ type Reference struct {
 	// instance requested so far. back serves requests for older instances and is rebuilt from the
 	// start when necessary.
 	front, back *kvstore.Store
-	chains      []kvstore.Chain             // expected hash chain after each instance computed so far
-	clocks      []core.LogClock             // expected time of the log after each of those instances
-	contents    map[core.Instance]contentAt // cache, only used for lookups
-	cache       DigestCache
+	chains      []kvstore.Chain           // expected hash chain after each instance computed so far
+	clocks      []core.LogClock           // expected time of the log after each of those instances
+	contents    map[core.Instance]Content // cache, only used for lookups
+	// nativeDigests and mvccDigests cache the digests of the entries in the two key spaces.
+	nativeDigests, mvccDigests DigestCache
 }
 
-// contentAt summarizes the contents of the store after one instance.
-type contentAt struct {
+// Content summarizes the contents of the store after one instance.
+type Content struct {
 	keys    int
 	entries uint64
 	digest  kvstore.Digest
@@ -89,50 +89,36 @@ func (r *Reference) apply(s *kvstore.Store, i core.Instance) {
 
 // content returns a summary of the expected state after instance i, which must be chosen. Results
 // are cached, because all nodes take checkpoints at the same instances.
-func (r *Reference) content(i core.Instance) contentAt {
+func (r *Reference) content(i core.Instance) Content {
 	if c, known := r.contents[i]; known {
 		return c
 	}
 	v := r.At(i).View().(*kvstore.View)
 	defer v.Release()
-	entries, digest, err := r.Scan(v)
+	c, err := r.Scan(v)
 	if err != nil {
 		panic(err) // an in-memory store cannot have read errors
 	}
-	second, _ := scanMVCC(v)
 	if r.contents == nil {
-		r.contents = map[core.Instance]contentAt{}
+		r.contents = map[core.Instance]Content{}
 	}
-	r.contents[i] = contentAt{KeyCount(v), entries, digest, v.Policy().Encode(), second}
-	return r.contents[i]
+	r.contents[i] = c
+	return c
 }
 
-// Scan reads all entries of v, including those of the MVCC store, and returns the count and digest
-// of the entries in the native key space.
-func (r *Reference) Scan(v *kvstore.View) (entries uint64, content kvstore.Digest, err error) {
-	if r.cache == nil {
-		r.cache = DigestCache{}
+// Scan reads all entries of v, in both key spaces, and returns their summary.
+func (r *Reference) Scan(v *kvstore.View) (c Content, err error) {
+	if r.nativeDigests == nil {
+		r.nativeDigests = DigestCache{}
+		r.mvccDigests = DigestCache{}
 	}
-	if _, err := scanMVCC(v); err != nil {
-		return 0, content, err
+	c.keys = KeyCount(v)
+	c.policy = v.Policy().Encode()
+	if c.mvcc, err = r.mvccDigests.scanMVCC(v); err != nil {
+		return c, err
 	}
-	return r.cache.Scan(v)
-}
-
-// scanMVCC returns the encoded count and digest of all entries in the MVCC store, including old
-// revisions. It returns nil if the MVCC store is disabled.
-func scanMVCC(v *kvstore.View) ([]byte, error) {
-	r := v.MVCC()
-	if r == nil {
-		return nil, nil
-	}
-	var all tree.Totals
-	r.Ascend("", "\xff", func(key string, value []byte) bool {
-		digest, _ := tree.SecondEntryDigest(nil, key, value)
-		all = tree.Totals{Keys: all.Keys + 1, Sum: all.Sum.Add(digest)}
-		return true
-	})
-	return appendTotals(nil, all.Keys, all.Sum), r.Err()
+	c.entries, c.digest, err = r.nativeDigests.Scan(v)
+	return c, err
 }
 
 // KeyCount returns the number of keys in v, or -1 if the count cannot be read.
@@ -163,8 +149,8 @@ func (r *Reference) At(i core.Instance) *kvstore.Store {
 // instance i, which must be chosen.
 func (r *Reference) HasKeysAndUsers(got *kvstore.View, i core.Instance) bool {
 	want := r.content(i)
-	_, digest, err := r.Scan(got)
-	return err == nil && digest == want.digest && bytes.Equal(got.Policy().Encode(), want.policy)
+	c, err := r.Scan(got)
+	return err == nil && c.digest == want.digest && bytes.Equal(c.policy, want.policy)
 }
 
 // Matches verifies that a state loaded from disk or from a snapshot equals the expected state. The
@@ -177,22 +163,23 @@ func (r *Reference) Matches(what string, got *kvstore.View) *Violation {
 	}
 	chain := r.Chain(i)
 	want := r.content(i)
-	keys := KeyCount(got)
+	c, err := r.Scan(got)
+	differs := func(format string, args ...any) *Violation {
+		return Violated("same-state", "%s: after instance %d, %s", what, i, fmt.Sprintf(format, args...))
+	}
 	switch {
 	case got.Chain() != chain:
-		return Violated("same-state", "%s: after instance %d, the hash chain is %x, but the chosen values produce %x", what, i, got.Chain(), chain)
-	case !bytes.Equal(got.Policy().Encode(), want.policy):
-		return Violated("same-state", "%s: after instance %d, the users are %q, but the chosen values produce %q", what, i, got.Policy().Encode(), want.policy)
-	case keys != want.keys:
-		return Violated("same-state", "%s: after instance %d, there are %d keys, but the chosen values produce %d", what, i, keys, want.keys)
+		return differs("the hash chain is %x, but the chosen values produce %x", got.Chain(), chain)
+	case !bytes.Equal(c.policy, want.policy):
+		return differs("the users are %q, but the chosen values produce %q", c.policy, want.policy)
+	case c.keys != want.keys:
+		return differs("there are %d keys, but the chosen values produce %d", c.keys, want.keys)
+	case err != nil || c.digest != want.digest || int(c.entries) != c.keys:
+		return differs("there are %d entries with digest %v, but the chosen values produce %d with digest %v "+
+			"(scan error: %v)", c.entries, c.digest, want.keys, want.digest, err)
+	case !bytes.Equal(c.mvcc, want.mvcc):
+		return differs("the MVCC store has digest %x, but the chosen values produce %x", c.mvcc, want.mvcc)
+	default:
+		return nil
 	}
-	entries, digest, err := r.Scan(got)
-	if err != nil || digest != want.digest || int(entries) != keys {
-		return Violated("same-state", "%s: after instance %d, there are %d entries with digest %v, but the chosen values produce %d with digest %v (scan error: %v)", what, i, entries, digest,
-			want.keys, want.digest, err)
-	}
-	if second, _ := scanMVCC(got); !bytes.Equal(second, want.mvcc) {
-		return Violated("same-state", "%s: after instance %d, the MVCC store has digest %x, but the chosen values produce %x", what, i, second, want.mvcc)
-	}
-	return nil
 }

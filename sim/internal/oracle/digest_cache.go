@@ -2,6 +2,7 @@ package oracle
 
 import (
 	"bytes"
+	"strings"
 
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -18,17 +19,38 @@ type cachedDigest struct {
 	digest kvstore.Digest
 }
 
+// digest returns the digest of an entry, which it computes with hash unless it is cached.
+func (h DigestCache) digest(key string, value []byte,
+	hash func([]byte, string, []byte) (kvstore.Digest, []byte)) kvstore.Digest {
+	seen, known := h[key]
+	if !known || !bytes.Equal(seen.value, value) {
+		seen.value = append(seen.value[:0], value...)
+		seen.digest, _ = hash(nil, key, value)
+		h[strings.Clone(key)] = seen
+	}
+	return seen.digest
+}
+
 // Scan returns the number of entries in v and their combined digest, like [kvstore.View.Scan].
 func (h DigestCache) Scan(v *kvstore.View) (entries uint64, content kvstore.Digest, err error) {
 	err = v.Ascend(command.Open(), command.Open(), -1, func(key string, value []byte) {
-		seen, known := h[key]
-		if !known || !bytes.Equal(seen.value, value) {
-			seen.value = append(seen.value[:0], value...)
-			seen.digest, _ = tree.EntryDigest(nil, key, value)
-			h[key] = seen
-		}
-		content = content.Add(seen.digest)
+		content = content.Add(h.digest(key, value, tree.EntryDigest))
 		entries++
 	})
 	return entries, content, err
+}
+
+// scanMVCC returns the encoded count and digest of all entries in the MVCC store, including old
+// revisions. It returns nil if the MVCC store is disabled. A cache must not be used for both key spaces.
+func (h DigestCache) scanMVCC(v *kvstore.View) ([]byte, error) {
+	r := v.MVCC()
+	if r == nil {
+		return nil, nil
+	}
+	var all tree.Totals
+	r.Ascend("", "\xff", func(key string, value []byte) bool {
+		all = tree.Totals{Keys: all.Keys + 1, Sum: all.Sum.Add(h.digest(key, value, tree.SecondEntryDigest))}
+		return true
+	})
+	return appendTotals(nil, all.Keys, all.Sum), r.Err()
 }
