@@ -22,6 +22,7 @@
 //	trace        events that a run reports
 //	choice       random choices and distributions of delays
 //	config       options, fault classes, and their derivation from a seed
+//	exception    the table of the exceptions to the checks
 //	simnet       links, connections and partitions
 //	workload     operations that clients request
 //	oracle       checks that use only disk contents and messages, never a node's memory

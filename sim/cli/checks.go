@@ -2,16 +2,18 @@ package cli
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/check"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 func checksCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "checks",
-		Short: "List the checks",
+		Short: "List the checks and their exceptions",
 		Args:  cobra.NoArgs,
 		RunE:  listChecks,
 	}
@@ -27,6 +29,16 @@ func listChecks(cmd *cobra.Command, _ []string) error {
 			continue
 		}
 		fmt.Fprintf(out, "%-21s %-28s %s\n", c.ID, "sim/"+c.Source, c.Summary)
+	}
+	for _, e := range exception.All() {
+		if asJSON(cmd) {
+			if err := printJSON(out, e); err != nil {
+				return err
+			}
+			continue
+		}
+		fmt.Fprintf(out, "\nException %s, to %s\n  rule:    %s\n  period:  %s\n  reason:  %s\n",
+			e.Name, strings.Join(e.Checks, ", "), e.Rule, e.Period, e.Reason)
 	}
 	return nil
 }

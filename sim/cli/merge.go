@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // mergedSummary is the result of the merge command, in the format that --json writes. Its counters
@@ -64,7 +66,7 @@ coverage too low.`,
 func (s *reportSet) merge() *mergedSummary {
 	m := &mergedSummary{
 		sweepResults: sweepResults{Command: "merge", Faults: map[string]uint64{}, Marks: map[string]uint64{},
-			Misses: []string{}, Failures: []outcome{}},
+			Misses: []string{}, Failures: []outcome{}, Exceptions: exception.Runs{}},
 		Reports: []string{}, Errors: append([]string{}, s.errors...)}
 	if len(s.reports) > 0 {
 		first := s.reports[0]
@@ -96,6 +98,9 @@ func (m *mergedSummary) add(r *shardReport) {
 	}
 	for name, count := range r.Marks {
 		m.Marks[name] += count
+	}
+	for name, count := range r.Exceptions {
+		m.Exceptions[name] += count
 	}
 	for _, miss := range r.Misses {
 		m.Misses = append(m.Misses, fmt.Sprintf("shard %d/%d: %s", r.index, r.shards, miss))
@@ -146,6 +151,9 @@ func (m *mergedSummary) print(out io.Writer) {
 	}
 	for _, miss := range m.Misses {
 		fmt.Fprintf(out, "Coverage target missed: %s\n", miss)
+	}
+	if len(m.Exceptions) > 0 {
+		printExceptions(out, m.Exceptions)
 	}
 	fmt.Fprintf(out, "merge profile=%s commit=%s shards=%d/%d seeds=%d focused=%d twice=%d events=%d virtual=%ss failures=%d groups=%d uncovered=%d errors=%d\n",
 		m.Profile, m.Commit, len(m.Reports), m.Shards, m.Seeds, m.Focused, m.Twice, m.Stats.Events, m.Virtual,

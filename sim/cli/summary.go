@@ -12,6 +12,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // progress returns a progress line with the elapsed time, the throughput and the estimated time
@@ -47,6 +48,8 @@ type sweepResults struct {
 	Marks    map[string]uint64 `json:"marks"`
 	Misses   []string          `json:"goals_missed"`
 	Failures []outcome         `json:"failures"`
+
+	Exceptions exception.Runs `json:"runs_per_exception"` // includes the focused runs
 }
 
 // summary is the result of the fuzz command, in the format that --json writes.
@@ -85,6 +88,7 @@ func (h *fuzzer) summary(interrupted bool) *summary {
 	if h.err != nil && !errors.Is(h.err, context.Canceled) {
 		s.Error = h.err.Error()
 	}
+	s.Exceptions = h.exceptions
 	for _, f := range config.Faults() {
 		s.Faults[f.String()] = h.faults[f]
 	}
@@ -153,6 +157,7 @@ func (h *fuzzer) print(out io.Writer, s *summary, all bool) {
 	}
 	if all || len(h.failed) == 0 || h.keepGoing {
 		h.printMembers(out)
+		printExceptions(out, s.Exceptions)
 	}
 	if all || len(h.failed) == 0 {
 		fmt.Fprintf(out, "fuzz profile=%s seeds=%d focused=%d twice=%d events=%d virtual=%ss failures=%d uncovered=%d events_per_core_s=%.0f virtual_per_core_s=%.0f cpu_s_per_seed=%.2f seconds=%.0f\n",
@@ -169,6 +174,15 @@ func (h *fuzzer) printMembers(out io.Writer) {
 	fmt.Fprint(out, "disks and members:")
 	for _, f := range config.MemberFaults {
 		fmt.Fprintf(out, " %s=%d", f, h.faults[f]+h.focusedFaults[f])
+	}
+	fmt.Fprintln(out)
+}
+
+// printExceptions prints the number of runs in which each exception has waived a violation.
+func printExceptions(out io.Writer, runs exception.Runs) {
+	fmt.Fprint(out, "runs per exception:")
+	for _, e := range exception.All() {
+		fmt.Fprintf(out, " %s=%d", e.Name, runs[e.Name])
 	}
 	fmt.Fprintln(out)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // tally accumulates the results of all seeds that the fuzzer has run.
@@ -26,6 +27,8 @@ type tally struct {
 	cost    cost
 	failed  []failedSeed
 
+	exceptions exception.Runs // includes the focused runs
+
 	// These slices hold one value per seed, for computing medians.
 	events, elections, powerLosses []uint64
 }
@@ -41,6 +44,7 @@ type failedSeed struct {
 // add records the result of one run. twice specifies whether the seed was run a second time.
 func (t *tally) add(a *seedResult, twice bool) {
 	t.cost.add(a)
+	t.exceptions = t.exceptions.With(a.Exceptions)
 	if config.IsFocused(a.Seed) {
 		t.focused++
 		t.focusedFaults.Add(a.Faults)

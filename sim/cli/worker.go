@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // The fuzz command runs seeds in worker subprocesses. This isolates crashes and hangs, and releases
@@ -41,6 +42,8 @@ type seedResult struct {
 	Marks     cluster.MarkCounts `json:"marks"`
 	Virtual   int64              `json:"virtual"` // simulated time in nanoseconds
 	Busy      time.Duration      `json:"busy"`    // CPU time used by the run
+
+	Exceptions exception.Uses `json:"exceptions,omitempty"`
 }
 
 // unfinished reports whether the worker died or hung, in which case only Seed and Failure are set.
@@ -127,6 +130,7 @@ func runTask(t seedTask, p *profile, options string) (*seedResult, error) {
 	r := sim.RunWith(t.Seed, opts)
 	a := &seedResult{Seed: t.Seed, Failure: r.Failure, Hash: r.Hash, Disks: r.Disks, Decisions: len(r.Decisions),
 		Stats: r.Stats, Faults: r.Faults, Marks: r.Marks, Virtual: r.Virtual, Busy: cpuTime() - start}
+	a.Exceptions = r.Exceptions
 	if r.Failure != nil {
 		a.Options = opts.String()
 	}

@@ -3,6 +3,7 @@ package check
 import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -23,27 +24,17 @@ func (c *Checker) checkLeases(t *cluster.Truth) {
 				c.w.Report(oracle.CheckEligible(n.Self(), c.w.Opts.Eligible(t.Members.Electors(n.Seat).Seats)))
 				c.w.Report(t.Members.CheckServing(n.Seat, t.Commits.Of(n.Seat)))
 				if !n.Replica.Reads().Behind() {
-					c.reportClockDependent(t.Serving.Check(n.Seat, n.Replica.Reads().Applied()))
+					stale := t.Serving.Check(n.Seat, n.Replica.Reads().Applied())
+					c.w.ReportUnless(stale, exception.ClockDrift, c.w.Opts.Drift)
 				}
 			}
 		}
 	}
 	t.Served = t.Served || serving != 0
-	c.reportClockDependent(t.Leases.Check(serving))
+	c.w.ReportUnless(t.Leases.Check(serving), exception.ClockDrift, c.w.Opts.Drift)
 	for _, n := range c.w.Nodes {
 		if serving.Has(n.Seat) {
 			c.w.Report(t.Steps.CheckServing(n.Seat, n.Clk.At(c.w.Now)))
 		}
 	}
-}
-
-// reportClockDependent reports a violation of a property that relies on the declared bound on clock
-// drift. If the run deliberately exceeds that bound, the violation is only counted. Such runs are a
-// negative control, which shows that one-lease-holder detects overlapping leases.
-func (c *Checker) reportClockDependent(v *oracle.Violation) {
-	if v != nil && c.w.Opts.Drift {
-		c.w.Stats.Overlaps++
-		return
-	}
-	c.w.Report(v)
 }

@@ -30,6 +30,7 @@ func New(seed uint64, opts config.Options, d choice.Decider, faults *Faults) *Wo
 	}
 	w.Connect()
 	w.Truth = NewTruth(&w.Opts, w.ledgers())
+	w.Exceptions = w.Truth.Log.Exceptions
 	w.Truths = []*Truth{w.Truth}
 	for _, n := range w.Nodes {
 		n.Truth = w.Truth

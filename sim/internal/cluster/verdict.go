@@ -2,10 +2,12 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
@@ -79,6 +81,14 @@ func (w *World) fired(check string) bool {
 func (w *World) Report(v *oracle.Violation) {
 	if v != nil && !w.Muted {
 		w.fail(v)
+	}
+}
+
+// ReportUnless is like Report, but only counts a use of the exception e if applies is true and v comes
+// from one of the checks of e.
+func (w *World) ReportUnless(v *oracle.Violation, e *exception.Exception, applies bool) {
+	if v != nil && !w.Exceptions.Waive(e, applies && slices.Contains(e.Checks, v.Check)) {
+		w.Report(v)
 	}
 }
 

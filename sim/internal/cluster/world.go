@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
 )
 
@@ -32,7 +33,8 @@ type World struct {
 	Truths      []*Truth // all branches, oldest first
 	Checks      Observer // runs the checks
 	History     History
-	Live        Liveness // directs the run once faults have stopped
+	Exceptions  exception.Uses // violations that the checks have waived
+	Live        Liveness       // directs the run once faults have stopped
 	Budget      LossBudget
 	Coverage    coverage
 	Durations   Durations
@@ -76,10 +78,6 @@ type Stats struct {
 	Events, Messages, Syncs, Applied, Lives, Reads, LeaseReads, Updates, Unknown, Elections uint64
 	Snapshots                                                                               uint64 // snapshots installed
 	Discards                                                                                uint64 // stores deleted for lack of space
-	// Overlaps counts lease violations: the events after which two nodes could serve consistent
-	// reads, or one node could serve stale state. It is nonzero only if Options.Drift lets clocks
-	// exceed the drift bound.
-	Overlaps uint64
 	// BeyondProof counts the runs with a fault that the proof does not cover. The invariants of the proof
 	// are not evaluated after such a fault.
 	BeyondProof uint64
@@ -98,7 +96,6 @@ func (s *Stats) Add(o Stats) {
 	s.Unknown += o.Unknown
 	s.Elections += o.Elections
 	s.Snapshots += o.Snapshots
-	s.Overlaps += o.Overlaps
 	s.BeyondProof += o.BeyondProof
 	s.Discards += o.Discards
 }
@@ -230,6 +227,8 @@ type Result struct {
 	Marks     MarkCounts
 	Virtual   int64 // simulated duration of the run, in nanoseconds
 	Decisions []choice.Decision
+
+	Exceptions exception.Uses // violations that the checks have waived
 }
 
 func (w *World) result() Result {
@@ -241,7 +240,8 @@ func (w *World) result() Result {
 	}
 	w.Coverage.finish()
 	return Result{Seed: w.Seed, Options: w.Opts, Failure: w.Failure, Also: w.also, Hash: w.Hash, Disks: disks,
-		Stats: w.Stats, Faults: w.Counts, Marks: w.Coverage.counts, Virtual: w.Now, Decisions: w.Rec.Log}
+		Stats: w.Stats, Faults: w.Counts, Marks: w.Coverage.counts, Virtual: w.Now, Decisions: w.Rec.Log,
+		Exceptions: w.Exceptions}
 }
 
 // Fired reports whether the named check failed during the run.

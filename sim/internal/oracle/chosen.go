@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/model"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // ChosenLog is a global record of which values are chosen, known as ghost state in proofs. It counts
@@ -26,6 +27,8 @@ type ChosenLog struct {
 	// Override is set when a rolled-back majority has chosen a second value for an instance. Nothing
 	// more is chosen until Fork has been called.
 	Override *Override
+	// Exceptions counts the violations that the checks have waived. All branches of a run share it.
+	Exceptions exception.Uses
 
 	first      *core.Genesis   // genesis of the original cluster
 	recoveries []RecoveryPoint // recoveries that have led to this branch, oldest first
@@ -76,8 +79,8 @@ type Vote struct {
 // cluster's bootstrap record is durable on some disk.
 func NewChosenLog(voters core.SeatSet) *ChosenLog {
 	return &ChosenLog{Slots: make([]Slot, 1, 256), Delta: config.DefaultDelta,
-		Configurations: []*Configuration{{Seats: voters}},
-		settings:       make([]core.Setting, 1), ballots: map[core.Ballot]core.Instance{}}
+		Configurations: []*Configuration{{Seats: voters}}, Exceptions: exception.Uses{},
+		settings: make([]core.Setting, 1), ballots: map[core.Ballot]core.Instance{}}
 }
 
 func (g *ChosenLog) slot(i core.Instance) *Slot {

@@ -60,6 +60,7 @@ func (g *ChosenLog) Recovered(values []core.Value, r RecoveryPoint) *ChosenLog {
 // restarted returns a branch that has the same origins as g, but no values yet.
 func (g *ChosenLog) restarted() *ChosenLog {
 	f := NewChosenLog(0)
+	f.Exceptions = g.Exceptions
 	f.noteGenesis(0, g.first)
 	f.recoveries = slices.Clone(g.recoveries)
 	return f
