@@ -121,7 +121,7 @@ func TestExactRecoveryDetectsUnreportedDamage(t *testing.T) {
 	path, list := batches(n)
 	mid, last := list[len(list)/2], list[len(list)-1]
 	require.NoError(t, n.Disk.Damage(path, mid.Off+9, 1, func(b []byte) { b[0] ^= 1 }))
-	n.Damaged, n.Ledger.Damaged = true, true
+	n.MarkCorrupted(false)
 	fires(t, checks.Recovery(n), "exact-recovery", "would never vote again") // no known damage excuses this
 	n.Exemption = cluster.ExemptNeedsRepair
 	require.Nil(t, checks.Recovery(n))

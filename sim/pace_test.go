@@ -24,13 +24,13 @@ func TestClocksBeyondTheBoundMakeLeasesOverlap(t *testing.T) {
 		o.ClockError, o.AdverseClocks, o.Drift = 200_000, true, true
 		r := RunWith(seed, o)
 		require.Nil(t, r.Failure, "seed %d: %s", seed, o)
-		if r.Exceptions[exception.ClockDrift.Name] > 0 {
+		if r.Exceptions[exception.OverlappingLeases.Name] > 0 {
 			overlaps++
 		}
 		o.ClockError, o.Drift = 19_000, false
 		r = RunWith(seed, o)
 		require.Nil(t, r.Failure, "seed %d: %s", seed, o)
-		within += int(r.Exceptions[exception.ClockDrift.Name])
+		within += int(r.Exceptions[exception.OverlappingLeases.Name])
 	}
 	require.Greater(t, overlaps, runs/3)
 	require.Zero(t, within)

@@ -83,9 +83,7 @@ func (s *repairStage) read(k int) bool {
 }
 
 func markCorrupted(n *cluster.Node) {
-	n.Damaged = true
-	n.Corrupted = true
-	n.Ledger.Damaged = true
+	n.MarkCorrupted(true)
 	n.Exempt(cluster.ExemptNeedsRepair)
 }
 

@@ -8,15 +8,39 @@ import (
 )
 
 // This file handles the faults that the proof does not cover. It changes the state of the specification
-// without an action. The guards are still checked afterwards, but the invariants need not hold.
+// without an action. The guards and the invariants are still checked afterwards, except as listed here.
 
-// WithinFaultModel reports whether every step so far was an action of the specification. It is false once
-// a voter has restarted with less data than the action Restart allows, and has voted again.
-func (r *Run) WithinFaultModel() bool { return !r.outside }
+// A Waiver is a kind of violation that a [Run] accepts after a fault that the proof does not cover.
+type Waiver uint8
+
+// These are all the violations that a Run accepts.
+const (
+	// LossyRestart is a restart from a damaged disk that recovers less than the node had synced.
+	LossyRestart Waiver = iota
+	// ForgetfulVoter is a vote of a disk that has lost state, or a later violation of a property that
+	// depends on the entries or the synced promise of a node.
+	ForgetfulVoter
+	// RolledBackMajority is such a vote, or the violation of any property, after a majority was rolled back.
+	RolledBackMajority
+	// ReusedBallot is the second election of a ballot after such a rollback, or a step of its first use.
+	ReusedBallot
+	// ClockDrift is the violation of a property that depends on clocks, if Sample.Drifting is set.
+	ClockDrift
+)
+
+// waive returns applies, and reports the waiver to the host if that is true.
+func (r *Run) waive(w Waiver, applies bool) bool {
+	if applies && r.waived != nil {
+		r.waived(w)
+	}
+	return applies
+}
 
 // resume lets the seat's disk continue as the given member, although it lacks data that the member had.
 func (r *Run) resume(s *seat, member proved.Node) {
-	r.outside = true
+	if !r.waive(RolledBackMajority, r.rolledBack) {
+		r.forgetful = r.waive(ForgetfulVoter, true)
+	}
 	// The member's clock must not run backwards, because its ballots identify their requests by it.
 	ahead := max(0, r.spec.Clock.At(member)-r.spec.Clock.At(s.node))
 	r.copyNode(member, s.node)
@@ -31,7 +55,7 @@ func (r *Run) resume(s *seat, member proved.Node) {
 }
 
 // RolledBack records that a majority of the disks was rolled back while no node was candidate or master.
-func (r *Run) RolledBack() { r.outside = true }
+func (r *Run) RolledBack() { r.rolledBack = true }
 
 // ballotUse records a ballot that had a master before a rollback made its owner start it again. A node
 // that was not rolled back may still hold messages and entries from that use.
@@ -43,10 +67,10 @@ type ballotUse struct {
 
 // reuseBallot forgets the election of a ballot that its owner starts again after a rollback.
 func (r *Run) reuseBallot(b proved.Ballot) {
-	if !r.outside {
+	if !r.rolledBack {
 		return
 	}
-	if r.spec.Elected.At(b) {
+	if r.waive(ReusedBallot, r.spec.Elected.At(b)) {
 		use := ballotUse{ballot: b, epoch: r.spec.BallotEpoch.At(b), proposals: r.spec.Proposal.At(b).Clone()}
 		r.formerUses = append(slices.Clip(r.formerUses), use)
 	}
@@ -88,7 +112,7 @@ func takeInAnyUse[A proved.Action](r *Run, b proved.Ballot, action A) *proved.Ru
 		}
 		r.spec.BallotEpoch.Set(b, use.epoch)
 		r.spec.Proposal.Set(b, use.proposals)
-		if take(r, action) == nil {
+		if r.waive(ReusedBallot, take(r, action) == nil) {
 			return nil
 		}
 	}
@@ -98,7 +122,9 @@ func takeInAnyUse[A proved.Action](r *Run, b proved.Ballot, action A) *proved.Ru
 // takeChosen takes the action Take. A reused ballot may have replaced its earlier proposal of the chosen
 // value, which other nodes can still copy.
 func (r *Run) takeChosen(step proved.Take) *proved.Rule {
-	if current := r.spec.Proposal.At(step.B).At(step.I); r.outside && current != 0 && r.spec.Chosen.At(step.I) == step.V {
+	current := r.spec.Proposal.At(step.B).At(step.I)
+	replaced := current != 0 && current != step.V && r.spec.Chosen.At(step.I) == step.V
+	if r.waive(ReusedBallot, r.rolledBack && replaced) {
 		r.spec.Proposal.Edit(step.B).Set(step.I, step.V)
 		defer func() { r.spec.Proposal.Edit(step.B).Set(step.I, current) }()
 	}
@@ -109,7 +135,7 @@ func (r *Run) takeChosen(step proved.Take) *proved.Rule {
 // seats whose commit index is higher.
 func (r *Run) Fork(shared core.Instance) *Run {
 	f := r.Clone()
-	f.outside = true
+	f.rolledBack = true
 	s := &f.spec
 	for ; s.Decided > proved.Inst(shared); s.Decided-- {
 		s.Chosen.Set(s.Decided, 0)

@@ -85,15 +85,17 @@ type Disk struct {
 	Checkpoint core.Instance
 	// Damaged is set if the disk may have lost data that it had synced.
 	Damaged bool
+	// Foreign is set if the files may come from another cluster. They then count as a replaced disk.
+	Foreign bool
 }
 
 // Restart checks the state that a process has recovered. found is the result of core.Node.Restarted.
 //
-// If a damaged or replaced disk violates a guard of the action, it is treated as a new node. The run then
-// stays within the fault model unless that node votes in place of the old one.
+// If a damaged disk has lost state, or a replaced disk has another state than its member, it is treated as
+// a new node. The run then stays within the fault model unless that node votes in place of the old one.
 func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event) string {
 	s := &r.seats[at]
-	tolerated := disk.Damaged || s.replaced
+	replaced := s.replaced || disk.Foreign
 	previous := s.node
 	if member := r.members.At(int64(disk.Member)); member != nobody && s.replaced {
 		s.node = member
@@ -101,23 +103,51 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 	step := r.prepareRestart(s, now, found, disk.Checkpoint)
 	rule := r.takeRestart(step)
 	switch {
-	case rule == nil:
-		if s.node != previous {
-			s.spare = previous
+	case rule == nil && s.node != previous:
+		s.spare = previous
+	case rule != nil && (replaced || disk.Damaged):
+		if rule = r.checkAsNewNode(step, replaced); rule != nil {
+			break
 		}
-	case tolerated:
+		r.waive(LossyRestart, !replaced)
 		s.node = previous
 		r.replaceNode(s)
 		step = r.prepareRestart(s, now, found, found[0].Commit)
 		step.Apply(&r.spec)
-	default:
-		e := &found[0]
-		return r.explain(at, fmt.Sprintf("restarted with promised ballot %v, commit index %d and %d entries above it", e.Promised, e.Commit, len(found)-1), rule)
+	}
+	if e := &found[0]; rule != nil {
+		return r.explain(at, fmt.Sprintf("restarted with promised ballot %v, commit index %d and %d entries above it",
+			e.Promised, e.Commit, len(found)-1), rule)
 	}
 	*s = seat{node: s.node, spare: s.spare, offset: s.offset, period: step.T, pending: s.pending[:0], unsent: s.unsent[:0]}
 	proved.SyncHardState{N: s.node, B: step.B, E: step.E, T: step.T}.Apply(&r.spec)
 	r.repeatVotes(s.node)
 	return r.compareState(at, &found[0])
+}
+
+// checkAsNewNode returns the first guard of the step that is false even if the node had synced nothing. The
+// guards that remain do not depend on lost data. In particular, the node must start its quarantine.
+//
+// A replaced disk has a past of its own, so it may also have more state than the node. After a disaster, its
+// entries may come from another branch.
+func (r *Run) checkAsNewNode(step proved.Restart, replaced bool) *proved.Rule {
+	trial := r.Clone()
+	s := &trial.spec
+	for _, synced := range []*proved.Map[int64]{&s.DiskPromise, &s.DiskEpoch, &s.DiskPeriod, &s.Snapshot} {
+		synced.Set(step.N, 0)
+	}
+	s.DiskBallot.Set(step.N, proved.Map[proved.Ballot]{})
+	if replaced {
+		s.Promised.Set(step.N, step.B)
+		s.Epoch.Set(step.N, step.E)
+		s.Commit.Set(step.N, step.K)
+	}
+	if replaced && (r.rolledBack || r.inherited > 0) {
+		step.E = s.LastEpoch
+		s.Epoch.Set(step.N, step.E)
+		step.Values = proved.Map[proved.Value]{}
+	}
+	return trial.takeRestart(step)
 }
 
 // takeRestart takes the step. A starting node raises its promise to the ballots of its entries, which can be

@@ -23,32 +23,37 @@ type Sample struct {
 	// Number selects one further instance. Successive numbers cover the whole log.
 	Number uint64
 	// Drifting is set if the clocks may violate the bound on their drift. The properties of leases and
-	// reads are then not evaluated.
+	// reads may then be false.
 	Drifting bool
 }
 
-// CheckInvariants evaluates the inductive invariant and the theorems, unless the run has left the fault
-// model. It covers all nodes, and the ballots, instances and requests that the sample selects.
+// CheckInvariants evaluates the inductive invariant and the theorems. It covers all nodes, and the ballots,
+// instances and requests that the sample selects.
 //
 // The proof shows that these properties follow from the guards. A violation therefore points to a
 // mistake in the translators or in this package, or to a host that breaks an assumption.
 func (r *Run) CheckInvariants(sample Sample) string {
-	if r.outside {
-		return ""
-	}
 	focus := r.focus(sample)
 	for _, properties := range [][]proved.Property{proved.Invariants, proved.Theorems} {
 		for k := range properties {
 			p := &properties[k]
-			if sample.Drifting && slices.ContainsFunc(p.Variables, dependsOnClocks) {
-				continue
-			}
-			if where := p.Check(&r.spec, focus); where != "" {
+			if where := p.Check(&r.spec, focus); where != "" && !r.waiveProperty(p, sample) {
 				return fmt.Sprintf("after n%d %s, the proved property %s is false (%s): %s", sample.Seat, describeEvent(sample.Event), p.Name, where, p.Doc)
 			}
 		}
 	}
 	return ""
+}
+
+// waiveProperty reports whether a fault outside of the fault model explains why p is false.
+func (r *Run) waiveProperty(p *proved.Property, sample Sample) bool {
+	return r.waive(RolledBackMajority, r.rolledBack) ||
+		r.waive(ForgetfulVoter, r.forgetful && slices.ContainsFunc(p.Variables, mayBeForgotten)) ||
+		r.waive(ClockDrift, sample.Drifting && slices.ContainsFunc(p.Variables, dependsOnClocks))
+}
+
+func mayBeForgotten(variable string) bool {
+	return variable == "accepted" || variable == "diskBallot" || variable == "diskPromise"
 }
 
 func dependsOnClocks(variable string) bool {

@@ -24,6 +24,8 @@ type Config struct {
 	Delta core.Instance
 	// Timeless is set for a host without clocks, where any grant may expire at any step.
 	Timeless bool
+	// Waived, if not nil, is called for each violation that the Run accepts because of a fault.
+	Waived func(Waiver)
 }
 
 // Run is the state of the specification after the steps of one run. It is not safe for concurrent use.
@@ -33,6 +35,7 @@ type Config struct {
 type Run struct {
 	spec     proved.State
 	timeless bool
+	waived   func(Waiver)
 	seats    []seat
 
 	delta proved.Inst
@@ -46,8 +49,10 @@ type Run struct {
 
 	// inherited is the commit index with which a recovered cluster has started.
 	inherited proved.Inst
-	// outside is set once the run has left the fault model of the specification.
-	outside bool
+	// forgetful is set once a voter has continued with less state than it had synced.
+	forgetful bool
+	// rolledBack is set once a majority has been rolled back.
+	rolledBack bool
 	// formerUses lists the uses of ballots that a rollback has ended. Copies of a Run share the slice.
 	formerUses []ballotUse
 }
@@ -74,7 +79,7 @@ type seat struct {
 
 // NewRun returns a Run in the initial state.
 func NewRun(c Config) *Run {
-	r := &Run{timeless: c.Timeless, delta: proved.Inst(c.Delta), seats: make([]seat, len(c.Members))}
+	r := &Run{timeless: c.Timeless, waived: c.Waived, delta: proved.Inst(c.Delta), seats: make([]seat, len(c.Members))}
 	r.spec = *proved.Init((*constants)(r))
 	for k := range r.seats {
 		r.seats[k].node = r.newNode()

@@ -83,7 +83,8 @@ func TestFuzzCountsFaultsAndRunsSeedsTwice(t *testing.T) {
 	require.Equal(t, `# fuzz --profile smoke --options "" --shard "" --from 1 --seeds `+seeds, header)
 	require.Regexp(t, `^ +1 hash=\w{16} disks=\w{16}\n( +\d+ hash=\w{16} disks=\w{16}\n){17,}$`, runs)
 	require.Regexp(t, `^fuzz profile=smoke `+counts+` events=\d+ virtual=\d+\.\d+s failures=0 uncovered=0 `, lastLine(out))
-	require.Equal(t, 3, strings.Count(out, "\n"), "a passing run prints three lines")
+	require.Equal(t, 4, strings.Count(out, "\n"), "a passing run prints four lines")
+	require.Regexp(t, `\nruns per exception: .* lost-records=[1-9]`, out)
 	require.Regexp(t, `\ndisks and members: wipe=[1-9].* readmitted=[1-9].* replace=[1-9]`, out)
 	require.Contains(t, errs, "--from 1,")
 }

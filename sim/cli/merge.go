@@ -152,9 +152,7 @@ func (m *mergedSummary) print(out io.Writer) {
 	for _, miss := range m.Misses {
 		fmt.Fprintf(out, "Coverage target missed: %s\n", miss)
 	}
-	if len(m.Exceptions) > 0 {
-		printExceptions(out, m.Exceptions)
-	}
+	printExceptions(out, m.Exceptions)
 	fmt.Fprintf(out, "merge profile=%s commit=%s shards=%d/%d seeds=%d focused=%d twice=%d events=%d virtual=%ss failures=%d groups=%d uncovered=%d errors=%d\n",
 		m.Profile, m.Commit, len(m.Reports), m.Shards, m.Seeds, m.Focused, m.Twice, m.Stats.Events, m.Virtual,
 		len(m.Failures), len(m.Groups), len(m.Misses), len(m.Errors))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // testSweep holds the reports of three passing shards, which a test modifies before it merges them.
@@ -31,7 +33,8 @@ func newTestSweep(t *testing.T) *testSweep {
 		s.shards = append(s.shards, &summary{
 			sweepResults: sweepResults{Command: "fuzz", Commit: commit(), Profile: "soak", Seconds: float64(60 - i), Seeds: 10,
 				Focused: 170, Twice: 1, Virtual: "1.500", Stats: cluster.Stats{Events: 1000},
-				Faults: map[string]uint64{"crash": 2}, Marks: map[string]uint64{"behind": 4}},
+				Faults: map[string]uint64{"crash": 2}, Marks: map[string]uint64{"behind": 4},
+				Exceptions: exception.Runs{"lost-records": 5}},
 			Binary: binary, Extent: "--for 1m0s", Shard: fmt.Sprintf("%d/3", i)})
 	}
 	return s
@@ -105,6 +108,9 @@ func TestMergeAddsUpTheShards(t *testing.T) {
 	for range 2 { // the second merge finds the output of the first in the directory
 		code, out, errs := s.merge("--json", merged, filepath.Join(s.dir, "soak-0", "fuzz.json"))
 		require.Zero(t, code, errs)
+		exceptions := regexp.MustCompile(`runs per exception:.* lost-records=15 .*\n`)
+		require.Regexp(t, exceptions, out)
+		out = exceptions.ReplaceAllString(out, "")
 		require.Equal(t, "No failures in 30 runs and 510 short focused runs.\nmerge profile=soak commit="+commit()+
 			" shards=3/3 seeds=30 focused=510 twice=3 events=3000 virtual=4.500s failures=0 groups=0 uncovered=0 errors=0\n", out)
 	}

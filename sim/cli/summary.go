@@ -192,8 +192,8 @@ func (h *fuzzer) printCounters(out io.Writer, s *summary) {
 	fmt.Fprintf(out, "faults%s\nseeds per mark%s\n", faults, markList(&h.marks))
 	fmt.Fprintf(out, "CPU time of the focused runs: %s\n", h.cost.shares())
 	fmt.Fprintf(out, "median per seed: events=%d elections=%d power_losses=%d\n", s.Median.Events, s.Median.Elections, s.Median.Powers)
-	fmt.Fprintf(out, "updates=%d reads=%d elections=%d process_starts=%d snapshots=%d beyond_proof=%d\n",
-		s.Stats.Updates, s.Stats.Reads, s.Stats.Elections, s.Stats.Lives, s.Stats.Snapshots, s.Stats.BeyondProof)
+	fmt.Fprintf(out, "updates=%d reads=%d elections=%d process_starts=%d snapshots=%d\n",
+		s.Stats.Updates, s.Stats.Reads, s.Stats.Elections, s.Stats.Lives, s.Stats.Snapshots)
 }
 
 func markList(c *cluster.MarkCounts) string {

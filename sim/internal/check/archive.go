@@ -190,10 +190,10 @@ func (n *node) checkNewTimeline(name string) *oracle.Violation {
 	var keepers []logKeeper
 	for _, peer := range n.W.NodesIn(n.Truth.Log.Configuration(n.Position() + 1).Seats) {
 		read := n.archiving.logReads[peer.Seat]
-		lostData := peer.Damaged || peer.DiskChanges > 0 || peer.Fills > 0 ||
-			n.checker.node(peer).archiving.installedThrough >= previous.End
+		installed := n.checker.node(peer).archiving.installedThrough >= previous.End
 		behind := peer.Truth != n.Truth || peer.Position() <= previous.End || read.behind
-		keepers = append(keepers, logKeeper{Seat: peer.Seat, MayLack: lostData || behind, Unanswered: read.unanswered})
+		keepers = append(keepers, logKeeper{Seat: peer.Seat, MayLack: installed || behind, Unanswered: read.unanswered,
+			LostData: peer.Corrupted || peer.DiskChanges > 0 || peer.Fills > 0})
 	}
-	return checkArchiveGap(n.Seat, previous, keepers)
+	return checkArchiveGap(n.Seat, previous, keepers, n.W.Exceptions)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/recovery"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -172,8 +173,10 @@ func (a *archiveRecord) found(c *archive.Catalog, t archive.Target, store kvstor
 type logKeeper struct {
 	Seat core.Seat
 	// MayLack is true if the node has a reason not to hold the first entry that is not archived. It may
-	// have installed a snapshot, lost data, run out of space or not learned the entry yet.
+	// have installed a snapshot or not learned the entry yet.
 	MayLack bool
+	// LostData is true if the node's disk has been corrupt, replaced or full.
+	LostData bool
 	// Unanswered is the number of the master's requests for that entry to which it got no response.
 	Unanswered int
 }
@@ -183,12 +186,12 @@ const minUnanswered = 3
 
 // checkArchiveGap checks a master that starts a new timeline although h, which ends before instance h.End+1, is
 // part of its own branch. No node that responds may be able to supply the next entry.
-func checkArchiveGap(master core.Seat, h *archivedTimeline, keepers []logKeeper) *oracle.Violation {
+func checkArchiveGap(master core.Seat, h *archivedTimeline, keepers []logKeeper, uses exception.Uses) *oracle.Violation {
 	if h.End >= h.Reference.Log.Prefix {
 		return oracle.Violated("archive-continues", "n%d starts a new history, but history %d has all chosen entries", master, h.Number)
 	}
 	for _, k := range keepers {
-		if !k.MayLack && k.Unanswered < minUnanswered {
+		if !k.MayLack && k.Unanswered < minUnanswered && !uses.Waive(exception.ArchiveGap, k.LostData) {
 			return oracle.Violated("archive-continues", "n%d starts a new history after instance %d of history %d, but n%d has the next entry or should have kept it",
 				master, h.End, h.Number, k.Seat)
 		}

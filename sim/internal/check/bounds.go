@@ -9,6 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -162,9 +163,9 @@ func (n *node) mayKeep(p string) bool {
 	case p == cluster.StorePath, p == cluster.LogDir, strings.HasPrefix(p, cluster.StorePath+".diverged"), cluster.IsSetAside(p):
 		return true
 	case strings.HasPrefix(p, cluster.StorePath+".damaged-"):
-		return n.Damaged
+		return n.W.Exceptions.Waive(exception.KeptFiles, n.Ledger.EverDamaged)
 	case p == cluster.StorePath+".part":
-		return n.newestStateUnreachable()
+		return n.W.Exceptions.Waive(exception.FaultyPeer, n.newestStateUnreachable())
 	case path.Dir(p) != cluster.LogDir:
 		return false
 	}

@@ -143,9 +143,9 @@ var archiveRetentionCases = []oracle.Case{
 // Cases of archive-continues.
 var archiveGapCases = []oracle.Case{
 	{Flaw: "a voter has the next entry", Run: func(flawed bool) *oracle.Violation {
-		return checkArchiveGap(0, newTestArchive(0).Newest(), []logKeeper{{MayLack: true}, {Seat: 1, MayLack: !flawed}})
+		return checkArchiveGap(0, newTestArchive(0).Newest(), []logKeeper{{MayLack: true}, {Seat: 1, MayLack: !flawed}}, nil)
 	}},
 	{Flaw: "a silent voter is given up too soon", Run: func(flawed bool) *oracle.Violation {
-		return checkArchiveGap(0, newTestArchive(0).Newest(), []logKeeper{{Seat: 1, Unanswered: oracle.Pick(flawed, 1, 6)}})
+		return checkArchiveGap(0, newTestArchive(0).Newest(), []logKeeper{{Seat: 1, Unanswered: oracle.Pick(flawed, 1, 6)}}, nil)
 	}},
 }

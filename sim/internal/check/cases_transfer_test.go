@@ -79,13 +79,6 @@ var transferCases = []oracle.Case{
 		s.TransferEnded(0, &replica.Status{})
 		return s.CheckFetch(0, 1, &replica.Status{}, oracle.Pick(flawed, 3, 2))
 	}},
-	{Flaw: "a failed source is asked for entries by a node that repairs no file", Run: func(flawed bool) *oracle.Violation {
-		s := snapshotSource{From: 1}
-		st := replica.Status{}
-		st.Repair.Store.Damage = oracle.Pick(flawed, "", "checksum mismatch")
-		s.TransferEnded(0, &st)
-		return s.CheckFetch(0, 1, &st, 3)
-	}},
 	{Flaw: "a peer that is gone is awaited", Run: func(flawed bool) *oracle.Violation {
 		const period, fifth = 2 * time.Second, 400 * time.Millisecond
 		var a pendingChunk

@@ -2,6 +2,7 @@ package check
 
 import (
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
@@ -28,13 +29,14 @@ type node struct {
 	reads       readState
 
 	// These fields outlive a process.
-	images        imageState
-	retention     retentionState
-	responses     responseState
-	bounds        boundsState
-	archiving     archiverState
-	confirmed     map[core.Ticket]bool // discard requests for which the node has sent an IntactReply
-	storeResultAt int64                // when an apply or checkpoint job last finished while the node was master
+	images          imageState
+	retention       retentionState
+	responses       responseState
+	bounds          boundsState
+	archiving       archiverState
+	confirmed       map[core.Ticket]bool     // discard requests for which the node has sent an IntactReply
+	repairCheckedAt [replica.JobKinds]uint32 // the node's job counters when noteRepair last checked its disk
+	storeResultAt   int64                    // when an apply or checkpoint job last finished while the node was master
 }
 
 // Install creates the checks for a World that has not run yet, and sets w.Checks and w.Live.

@@ -56,6 +56,7 @@ func TestTrialRecoveryChangesNothing(t *testing.T) {
 func TestRefusalWithoutDiagnosisFails(t *testing.T) {
 	require.Equal(t, "the affected file", missingDiagnosis(disk.ErrIO))
 	n := inspect(newStage(stage.Options(1)).Nodes[0])
+	n.SetDamaged(true)
 	n.Exemption = cluster.ExemptNeedsRepair
 	fires(t, n.checkFatalError(disk.ErrIO, false), "answer-in-time", "does not name the affected file")
 	n.Exemption = cluster.NotExempt

@@ -22,13 +22,11 @@ func (n *node) checkOneBranch(i core.Instance, isValue func(core.Value) bool) (f
 	return found
 }
 
-// checkSetAside checks a request to reopen the node. A node with an intact disk may set its files
-// aside only if they conflict with a branch that has had a serving master, or if a
-// recovery has kept all of their updates.
+// checkSetAside checks a request to reopen the node. A node may set its files aside only if they conflict
+// with a branch that has had a serving master, or if a recovery has kept all of their updates. No fault of
+// its own disk is a reason, because a node repairs its files in place.
 func (n *node) checkSetAside(request *replica.Reopen) *oracle.Violation {
-	reported := request.Incident != nil && request.Incident.Kind == replica.IncidentWritesLost
-	ownTrouble := n.Damaged || n.Diverged || n.MayStop || n.Exemption != cluster.NotExempt || n.Disk.Counters().Full > 0
-	if !request.SetAside || ownTrouble && !reported {
+	if !request.SetAside {
 		return nil
 	}
 	if successor := n.W.SuccessorOf(n.Truth); successor != nil && n.Replaced() {
@@ -38,5 +36,6 @@ func (n *node) checkSetAside(request *replica.Reopen) *oracle.Violation {
 	conflict := slices.ContainsFunc(n.W.Truths, func(t *cluster.Truth) bool {
 		return t.Served && n.Truth.SameCluster(t) && n.Ledger.ConflictsWith(t.Log, n.Position())
 	})
+	reported := request.Incident != nil && request.Incident.Kind == replica.IncidentWritesLost
 	return oracle.CheckSetAside(n.Seat, conflict, reported)
 }

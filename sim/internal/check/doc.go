@@ -20,6 +20,8 @@
 //  4. Add a case to cases_*_test.go: a handwritten run that fails the check with a flaw and passes
 //     without it.
 //
+// If a fault makes a correct node violate the check, see package exception.
+//
 // # Reading order
 //
 //	registry.go             the list of all checks
@@ -29,6 +31,7 @@
 //	state.go, reads.go      applied state and successful responses
 //	linearizable.go         the clients' history
 //	recovery*.go            restarts from copies of a disk (sampler.go selects the occasions)
+//	repaired.go             the end of the exceptions for a corrupt disk
 //	gap.go, durable.go      entries that must stay in the log
 //	discard.go              the deletion of a store for lack of space
 //	disaster.go             a majority that is rolled back or lost

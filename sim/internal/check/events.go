@@ -5,6 +5,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
@@ -28,6 +29,7 @@ func (c *Checker) checkPeriodically() {
 			c.w.Report(n.checkBounds(&s))
 			c.w.Report(checkAppliedIndex(n.Seat, s.Applied, s.Commit))
 		}
+		n.noteRepair()
 	}
 }
 
@@ -48,9 +50,6 @@ func (c *Checker) Ended() {
 	for _, t := range w.Truths {
 		w.Report(t.Submissions.Check(t.Log.Order()))
 		w.Report(t.Orders.Check(t.Log.Order()))
-		if !t.Steps.WithinFaultModel() {
-			w.Stats.BeyondProof = 1
-		}
 	}
 	c.archive.restoreAll()
 }
@@ -144,8 +143,9 @@ func (c *Checker) AfterInput(n *cluster.Node, in *cluster.Input) {
 		c.node(n).afterMessage(n.ClockFn(), &in.Env)
 	case cluster.InFinish:
 		// A read may have found entries missing from the log, which makes the node wait for a snapshot.
-		if in.Job.Job.Kind == replica.JobRead && !n.Damaged && !n.Diverged {
-			c.w.Report(checkSnapshotNeeded(n.Seat, n.Replica.Status(n.ClockFn())))
+		if in.Job.Job.Kind == replica.JobRead {
+			needless := checkSnapshotNeeded(n.Seat, n.Replica.Status(n.ClockFn()))
+			c.w.ReportUnless(needless, exception.RepairTransfer, n.Damaged || n.Diverged)
 		}
 	default: // no check depends on other inputs
 	}
@@ -161,11 +161,7 @@ func (c *Checker) Traced(of *cluster.Node, e *core.Event) {
 	n.checkAction(e)
 	switch e.Action {
 	case core.ActStart:
-		// Do not count the campaigns of a node that is not required to recover. For example, a node
-		// that cannot read its disk starts, campaigns and stops repeatedly until it is repaired.
-		if n.Exemption == cluster.NotExempt {
-			c.liveness.Campaigns++
-		}
+		c.liveness.noteCampaign(n)
 	case core.ActPropose:
 		if c.w.Opts.WallClocks {
 			n.Truth.LogTimes.Proposed(e.Instance, e.ValueHash, n.timestampBounds())
@@ -268,7 +264,7 @@ func (c *Checker) Applied(n *cluster.Node, i core.Instance, v core.Value, chain 
 
 // Digested implements cluster.StorageObserver.
 func (c *Checker) Digested(n *cluster.Node, d core.Digest) {
-	if !n.Diverged {
+	if !c.w.Exceptions.Waive(exception.DivergedState, n.Diverged) {
 		c.w.Report(n.Truth.Digests.Check(n.Seat, d))
 	}
 }

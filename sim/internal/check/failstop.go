@@ -10,6 +10,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -45,13 +46,14 @@ func missingDiagnosis(err error) string {
 // diagnosis.
 func (n *node) checkFatalError(err error, lackedFunction bool) *oracle.Violation {
 	w := n.W
-	refuses := n.Exemption != cluster.NotExempt || w.Nemesis.Swapped().Has(n.Seat)
+	starting := n.Replica == nil // a running process must repair its files instead of refusing them
+	diskError := n.MayStop || starting && n.FullUntil >= w.Now && errors.Is(err, disk.ErrFull)
 	switch {
 	case errors.As(err, new(*core.BugError)):
 		return oracle.Violated("no-panic", "the process of n%d exited: %v", n.Seat, errors.Unwrap(err))
-	case lackedFunction, n.MayStop, n.Replica == nil && n.FullUntil >= w.Now && errors.Is(err, disk.ErrFull):
+	case lackedFunction, w.Exceptions.Waive(exception.DiskError, diskError):
 		return nil
-	case !refuses, n.Replica != nil: // a running process must repair its files
+	case !starting, !w.Nemesis.Swapped().Has(n.Seat) && !w.Exceptions.Waive(exception.RefusedStart, n.LacksData()):
 		return oracle.Violated("liveness", "the process of n%d exited unexpectedly: %v", n.Seat, err)
 	}
 	if lacks := missingDiagnosis(err); lacks != "" {
@@ -82,7 +84,7 @@ func (n *node) checkOwnDisk() {
 
 // checkClosed checks the result of closing the node's files. Only a disk fault excuses an error.
 func (n *node) checkClosed(err error) {
-	if err != nil && !n.MayStop && n.FullUntil <= n.W.Now {
+	if err != nil && !n.W.Exceptions.Waive(exception.DiskError, n.MayStop || n.FullUntil > n.W.Now) {
 		n.W.Fail("liveness", "n%d failed to close its files: %v", n.Seat, err)
 	}
 }

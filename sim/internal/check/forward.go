@@ -7,6 +7,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -30,10 +31,9 @@ func (n *node) checkForwardError(r *cluster.Request, err error) {
 	// A mismatch may have been resolved again before the response leaves the node.
 	doubted := s.Verdict != core.VerdictNone || n.Mismatches() > r.Mismatches
 	lostResult := n.responses.installedAt >= r.Taken || doubted || s.Rebuilding || s.Reopening != "" || n.MayStop ||
-		n.Exemption != cluster.NotExempt
-	if !unknown || !lostResult {
-		n.W.Report(checkForwardTimeout(n.Seat, n.ClockFn().Sub(r.Arrived), n.DiskTimeout(), err))
-	}
+		n.LacksData()
+	early := checkForwardTimeout(n.Seat, n.ClockFn().Sub(r.Arrived), n.DiskTimeout(), err)
+	n.W.ReportUnless(early, exception.LostResult, unknown && lostResult)
 }
 
 // checkForwardTimeout checks that a request that failed with err had waited for its full timeout,

@@ -25,13 +25,13 @@ func (c *Checker) checkLeases(t *cluster.Truth) {
 				c.w.Report(t.Members.CheckServing(n.Seat, t.Commits.Of(n.Seat)))
 				if !n.Replica.Reads().Behind() {
 					stale := t.Serving.Check(n.Seat, n.Replica.Reads().Applied())
-					c.w.ReportUnless(stale, exception.ClockDrift, c.w.Opts.Drift)
+					c.w.ReportUnless(stale, exception.OverlappingLeases, c.w.Opts.Drift)
 				}
 			}
 		}
 	}
 	t.Served = t.Served || serving != 0
-	c.w.ReportUnless(t.Leases.Check(serving), exception.ClockDrift, c.w.Opts.Drift)
+	c.w.ReportUnless(t.Leases.Check(serving), exception.OverlappingLeases, c.w.Opts.Drift)
 	for _, n := range c.w.Nodes {
 		if serving.Has(n.Seat) {
 			c.w.Report(t.Steps.CheckServing(n.Seat, n.Clk.At(c.w.Now)))

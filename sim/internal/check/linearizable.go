@@ -1,9 +1,12 @@
 package check
 
 import (
+	"slices"
+
 	"github.com/openvstorage/arakoon-go/model"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -29,10 +32,23 @@ const (
 // checkLinearizable checks the operations of all clients.
 func checkLinearizable(w *cluster.World) {
 	search := len(w.History.Ops) <= searchable || w.Seed%searchShare == 0
+	c := model.Checker{Steps: MaxSearchSteps, Functions: config.Functions()}
 	for _, t := range w.Truths {
-		w.Report(checkHistory(model.Checker{Steps: MaxSearchSteps, Functions: config.Functions()}, w.History.OpsOf(t),
-			t.Log.Order(), search))
+		ops := w.History.OpsOf(t)
+		if w.Exceptions.Waive(exception.ClockDrift, w.Opts.Drift && c.CheckLogOrder(ops, t.Log.Order()) != nil) {
+			ops = withStaleReads(ops)
+		}
+		w.Report(checkHistory(c, ops, t.Log.Order(), search))
 	}
+}
+
+// withStaleReads returns a copy of ops in which every read may return an earlier state.
+func withStaleReads(ops []model.Op) []model.Op {
+	ops = slices.Clone(ops)
+	for k := range ops {
+		ops[k].Weak = true
+	}
+	return ops
 }
 
 // checkHistory checks that ops is linearizable. It always checks the operations against the order

@@ -13,6 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/simnet"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
@@ -23,21 +24,24 @@ import (
 // and all nodes must converge to the same state within a bounded time. Otherwise the run fails with
 // a list of the unmet conditions.
 type liveness struct {
-	W          *cluster.World
-	checker    *Checker
-	from       int64 // simulated time at which the last fault ended
-	Deadline   int64 // simulated time by which the cluster must recover
-	extended   bool  // the deadline has already been extended
-	Obstructed bool  // a permanently faulty or diverged node has delayed recovery
+	W        *cluster.World
+	checker  *Checker
+	from     int64 // simulated time at which the last fault ended
+	Deadline int64 // simulated time by which the cluster must recover
+	extended bool  // the deadline has already been extended
+	// excusedFrom is the time after which the extension of the deadline is only due to a faulty peer.
+	excusedFrom int64
+	Obstructed  bool // a permanently faulty or diverged node has delayed recovery
 	// lagBackoff is the longest observed time for which a permanently faulty master may refuse to
 	// step down while its followers lag.
-	lagBackoff time.Duration
-	leaseTTL   time.Duration    // longest TTL of a client lease that existed after the last fault
-	marker     *cluster.Request // latest update that tests whether the cluster can commit
-	acked      bool             // such an update was acknowledged
-	Campaigns  uint64           // election campaigns in the whole run
-	quiescence quiescence
-	archive    archiveCatchUp
+	lagBackoff     time.Duration
+	leaseTTL       time.Duration    // longest TTL of a client lease that existed after the last fault
+	marker         *cluster.Request // latest update that tests whether the cluster can commit
+	acked          bool             // such an update was acknowledged
+	Campaigns      uint64           // election campaigns in the whole run, except for those in lossyCampaigns
+	lossyCampaigns uint64           // election campaigns of nodes that need a repair
+	quiescence     quiescence
+	archive        archiveCatchUp
 
 	changedAt core.Instance // instance of the latest change of membership or protocol version
 	changes   int           // changes of membership or protocol version since the last fault
@@ -97,30 +101,47 @@ func (l *liveness) ExpectsIdle() bool { return l.quiescence.since != 0 }
 // it did so. The deadline is extended at most once.
 func (l *liveness) extendDeadline() bool {
 	more := catchUpTime(&l.W.Opts, l.applyLag())
-	// Divergence is detected only at the next checkpoint, which cannot start until the current one
-	// has finished.
-	if l.Obstructed || l.W.Budget.Diverged() != 0 {
-		more += recoveryTime(l.W)
-	}
 	// A node regains its vote only after the master has led for two lease periods and has compared
 	// their checkpoints.
 	if l.unsettled() != nil || l.W.Disaster.Active() {
 		more += recoveryTime(l.W)
-	}
-	if l.lagBackoff > 0 {
-		more += int64(l.lagBackoff) + recoveryTime(l.W)
 	}
 	// The last master may have restarted the client leases just now. It extends them by 2% and may
 	// have a slow clock. Committing their expiry takes at most another lease period.
 	if ttl := int64(l.leaseTTL); ttl > 0 {
 		more += choice.MulDiv(ttl+ttl/50, slowestClockPPM(l.W), choice.Million) + longestPeriod(l.W)
 	}
-	if l.extended || more == 0 {
+	obstruction := l.obstruction()
+	if l.extended || more+obstruction == 0 {
 		return false
 	}
-	l.Deadline = l.W.Now + more
+	l.excusedFrom = l.W.Now + more
+	l.Deadline = l.excusedFrom + obstruction
 	l.extended = true
 	return true
+}
+
+// obstruction returns the time by which a permanently faulty or diverged node may delay recovery.
+func (l *liveness) obstruction() (more int64) {
+	// Divergence is detected only at the next checkpoint, which cannot start until the current one
+	// has finished.
+	if l.Obstructed || l.W.Budget.Diverged() != 0 {
+		more += recoveryTime(l.W)
+	}
+	if l.lagBackoff > 0 {
+		more += int64(l.lagBackoff) + recoveryTime(l.W)
+	}
+	return more
+}
+
+// noteCampaign counts an election campaign. A node that cannot read its disk may start, campaign and stop
+// repeatedly until it is repaired.
+func (l *liveness) noteCampaign(n *node) {
+	if n.LacksData() {
+		l.lossyCampaigns++
+	} else {
+		l.Campaigns++
+	}
 }
 
 // observeExcluded records whether a permanently faulty or diverged node is delaying recovery. Such
@@ -213,6 +234,7 @@ func (l *liveness) Probe() {
 			return
 		}
 		w.TraceCluster(trace.World, -1, "all nodes agree")
+		l.countUnrepaired()
 		l.beginQuiescence()
 		l.W.ScheduleProbe()
 		return
@@ -221,6 +243,7 @@ func (l *liveness) Probe() {
 		l.expired(missing, stalled)
 		return
 	}
+	w.Exceptions.Waive(exception.FaultyPeer, l.extended && w.Now >= l.excusedFrom && l.Deadline > l.excusedFrom)
 	w.Assist()
 	l.submitMarker()
 	l.W.ScheduleProbe()
@@ -264,9 +287,7 @@ func (l *liveness) checkIdleNodes() {
 		l.W.Report(n.checkStoreSize())
 		// Only the master schedules checkpoints, and a permanently faulty master may be unable to
 		// reach this node.
-		if led {
-			l.W.Report(n.checkCheckpointDelay())
-		}
+		l.W.ReportUnless(n.checkCheckpointDelay(), exception.FaultyPeer, !led)
 	}
 }
 
@@ -361,12 +382,26 @@ func (l *liveness) missing() string {
 // master has permanently lossy links, because that master may need longer to propagate its commit
 // index.
 func (l *liveness) requiredApplied() core.Instance {
-	for _, n := range l.W.Nodes {
-		if n.Excluded && n.Leads() && n.Lossy() {
-			return 0
+	w := l.W
+	acknowledged := w.Truth.Serving.Acknowledged
+	lossyMaster := slices.ContainsFunc(w.Nodes, func(n *cluster.Node) bool { return n.Lossy() && n.Leads() })
+	reached := slices.ContainsFunc(l.required(), func(n *node) bool { return n.hasApplied(acknowledged) })
+	if !reached && w.Exceptions.Waive(exception.FaultyPeer, lossyMaster) {
+		return 0
+	}
+	return acknowledged
+}
+
+func (n *node) hasApplied(i core.Instance) bool { return n.IsRunning() && n.Machine.Applied() >= i }
+
+// countUnrepaired counts the nodes that are down or behind in a recovered cluster, and that are not among
+// the required nodes because they need a repair.
+func (l *liveness) countUnrepaired() {
+	for _, n := range l.checker.nodes {
+		if !n.Excluded && !n.Off && !n.hasApplied(l.W.Truth.Serving.Acknowledged) {
+			l.W.Exceptions.Waive(exception.NeedsRepair, n.Exemption == cluster.ExemptNeedsRepair && !n.Scrubs())
 		}
 	}
-	return l.W.Truth.Serving.Acknowledged
 }
 
 // required returns the nodes that must recover.
@@ -438,7 +473,7 @@ func (l *liveness) expired(missing, stalled string) {
 	case l.acked && stalled != "":
 		w.FailAndEnd("answer-in-time", "a node that still lags %d lease periods after the last fault should report why: %s",
 			livenessBound, stalled)
-	case !w.Budget.Exceeded:
+	case !w.Exceptions.Waive(exception.OverBudget, w.Budget.Exceeded):
 		w.FailAndEnd("liveness", "some clients are still waiting for a response %d lease periods after the last fault",
 			livenessBound)
 	default:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 )
 
@@ -67,9 +68,6 @@ func (l *liveness) archiveLacks() (lacks string, required bool) {
 	}
 	master := w.Nodes[w.Truth.Leases.Holder]
 	s := master.Replica.Status(master.ClockFn())
-	if !master.MustRecover() {
-		return "", false
-	}
 	h := l.checker.archive.Newest()
 	ranges := s.Archive.Ranges
 	switch {
@@ -84,7 +82,10 @@ func (l *liveness) archiveLacks() (lacks string, required bool) {
 	case s.Archive.State != core.ArchiveRunning || s.Archive.Problem != "" || w.Now <= w.Destination.LateUntil:
 		lacks = "the master reports a problem"
 	default:
-		return "", true
+		return "", master.MustRecover()
+	}
+	if w.Exceptions.Waive(exception.FaultyPeer, !master.MustRecover()) {
+		return "", false
 	}
 	return fmt.Sprintf("%s; n%d reports %+v", lacks, master.Seat, s.Archive), true
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -11,11 +12,12 @@ import (
 // recovered cluster without client load is observed for a few lease periods, during which it must
 // hold almost no elections and send little besides heartbeats.
 type quiescence struct {
-	since     int64         // start of the observation, or 0 if the cluster has not recovered
-	campaigns uint64        // total number of election campaigns when the observation began
-	messages  uint64        // total number of messages sent when the observation began
-	starts    uint64        // total number of process starts when the observation began
-	chosen    core.Instance // last instance that was chosen when the observation began
+	since          int64         // start of the observation, or 0 if the cluster has not recovered
+	campaigns      uint64        // total number of election campaigns when the observation began
+	lossyCampaigns uint64        // value of liveness.lossyCampaigns when the observation began
+	messages       uint64        // total number of messages sent when the observation began
+	starts         uint64        // total number of process starts when the observation began
+	chosen         core.Instance // last instance that was chosen when the observation began
 
 	// secondHalf is true once half of the observation time has passed. Log syncs are counted only
 	// from then on, when outstanding writes have completed. The remaining fields are recorded at
@@ -61,8 +63,8 @@ const (
 
 // beginQuiescence starts the observation of a recovered, idle cluster.
 func (l *liveness) beginQuiescence() {
-	l.quiescence = quiescence{since: l.W.Now, campaigns: l.Campaigns, messages: l.W.Stats.Messages,
-		starts: processStarts(l.W), chosen: l.W.Truth.Log.Prefix}
+	l.quiescence = quiescence{since: l.W.Now, campaigns: l.Campaigns, lossyCampaigns: l.lossyCampaigns,
+		messages: l.W.Stats.Messages, starts: processStarts(l.W), chosen: l.W.Truth.Log.Prefix}
 }
 
 // checkQuiescence reports whether the idle cluster has been observed for long enough. If so, it
@@ -82,7 +84,7 @@ func (l *liveness) checkQuiescence() bool {
 		return false
 	}
 	w.Report(checkIdleSyncs(l.syncs()-c.syncs, uint64(len(l.required()))*c.MaxSyncs(w.Truth.Log.Prefix, l.Campaigns)))
-	w.Report(checkIdleElections(l.Campaigns-c.campaigns, maxIdleCampaigns(w)))
+	w.Report(l.checkCampaigns(l.Campaigns-c.campaigns, l.lossyCampaigns-c.lossyCampaigns))
 	// Allow extra messages for each process start. A starting process asks every peer for its own
 	// earlier acknowledgements, and a node with a damaged disk may restart repeatedly.
 	begun := (processStarts(w) - c.starts) * 2 * uint64(len(w.Nodes)-1)
@@ -90,6 +92,14 @@ func (l *liveness) checkQuiescence() bool {
 	periodic := heartbeats(w, took)*2 + preVotes(w, took) + progressReports(w, took)
 	w.Report(checkIdleMessages(w.Stats.Messages-c.messages, periodic+begun+archiving+idleMessages*uint64(len(w.Nodes))))
 	return true
+}
+
+// checkCampaigns checks the number of election campaigns in an idle cluster. lossy counts those of nodes
+// that need a repair, and healthy counts the others.
+func (l *liveness) checkCampaigns(healthy, lossy uint64) *oracle.Violation {
+	w := l.W
+	v := w.Unless(checkIdleElections(healthy+lossy, idleCampaigns), exception.NeedsRepair, healthy <= idleCampaigns)
+	return w.Unless(v, exception.FaultyPeer, healthy <= maxIdleCampaigns(w))
 }
 
 // MaxSyncs returns how often each log may be synced in the second half of the idle observation. top

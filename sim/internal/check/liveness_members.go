@@ -7,6 +7,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // This file implements the part of the liveness check that covers membership. Every voter must
@@ -26,7 +27,7 @@ func (l *liveness) unsettled() (lacks []string) {
 	if g.Changing() {
 		return []string{fmt.Sprintf("the voters that take over at instance %d have not chosen any value", g.Newest().From)}
 	}
-	if g.Genesis == nil || slices.ContainsFunc(w.Nodes, func(n *cluster.Node) bool { return n.Excluded && n.IsMaster }) {
+	if g.Genesis == nil {
 		return nil
 	}
 	for _, n := range l.required() {
@@ -36,6 +37,10 @@ func (l *liveness) unsettled() (lacks []string) {
 	}
 	if o := w.Nemesis.PendingChange; o != nil && (o.Op == core.MemberOpRemove || w.Named(o.Node.Name).MustRecover()) {
 		lacks = append(lacks, fmt.Sprintf("the request to %s has not completed: %s", o, o.Reason))
+	}
+	faultyMaster := slices.ContainsFunc(w.Nodes, func(n *cluster.Node) bool { return n.Excluded && n.IsMaster })
+	if lacks != nil && w.Exceptions.Waive(exception.FaultyPeer, faultyMaster) {
+		return nil
 	}
 	return lacks
 }

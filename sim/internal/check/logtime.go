@@ -1,13 +1,13 @@
 package check
 
 import (
-	"math"
 	"slices"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -23,27 +23,44 @@ type logTimeState struct {
 // timestampBounds returns the timestamps that are acceptable for a value that the node proposes now.
 //
 // The tolerance covers the drift of a monotonic clock over the whole run and a reading that is
-// delayed by a lease period. No implementation can detect the wrong clock in two situations, in which
-// a bound is lifted for the rest of the run. A single voter that starts has nothing to compare its
-// clock with. Without any timestamp, nothing shows that the earlier of two clocks is the wrong one.
-// Both bounds are also lifted once all clocks are wrong.
+// delayed by a lease period.
 func (n *node) timestampBounds() oracle.TimestampBounds {
-	const unlimited = time.Duration(math.MaxInt64)
 	w := n.W
 	tolerance := 2*cluster.MaxWallSkew + time.Duration(choice.MulDiv(w.Now, int64(w.Opts.ClockError), choice.Million))
 	bounds := oracle.TimestampBounds{Now: core.WallTimeOf(w.TrueTime()), Late: tolerance}
 	bounds.Early = tolerance + 2*longestPeriodUsed(w)
-	if w.WallClocks.WasBehind && n.Machine.LogState().Clock.Time == 0 {
+	if w.WallClocks.Behind > 0 && n.Machine.LogState().Clock.Time == 0 {
 		n.checker.logTime.blindProposal = true
 	}
-	if n.checker.logTime.blindProposal {
-		bounds.Early = unlimited
-	}
-	if w.Opts.Drift || w.WallClocks.CommonError != 0 || w.WallClocks.Wrong != nil && mayHaveStartedAlone(w) {
-		bounds.Early = unlimited
-		bounds.Late = unlimited
+	if early, late := n.undetectableErrors(); early > 0 || w.Opts.Drift {
+		early += bounds.Early
+		late += bounds.Late
+		bounds.Waive = func(offset time.Duration) bool {
+			return w.Exceptions.Waive(exception.WrongClocks, -early <= offset && offset <= late) ||
+				w.Exceptions.Waive(exception.ClockDrift, w.Opts.Drift)
+		}
 	}
 	return bounds
+}
+
+// undetectableErrors returns how early and how late a timestamp may be because no implementation could
+// detect the wrong clocks. Both are 0 if it could.
+//
+// A single voter that starts has nothing to compare its clock with, and neither has a cluster whose clocks
+// are all wrong. Without any timestamp, nothing shows that the earlier of two clocks is the wrong one. A node
+// that distrusts its clock continues from the log, which may be as old as the run.
+func (n *node) undetectableErrors() (early, late time.Duration) {
+	w := n.W
+	c := &w.WallClocks
+	early = c.Behind + time.Duration(w.Now)
+	switch {
+	case c.CommonError != 0, c.Wrong != nil && mayHaveStartedAlone(w):
+		return early, c.CommonError + c.Ahead
+	case n.checker.logTime.blindProposal:
+		return early, 0
+	default:
+		return 0, 0
+	}
 }
 
 // longestPeriodUsed returns the longest lease period that any node has used.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -20,16 +21,17 @@ func (n *node) checkMessage(env *core.Envelope) {
 	w.Report(n.Truth.Commits.Sent(env))
 	w.Report(n.Truth.HandOvers.Sent(env))
 	w.Report(n.checker.checkDiscardMessage(env))
-	if w.Opts.Rule != core.RuleLocality.String() && !n.Damaged {
-		// Check the message size, with two exceptions. If quorums must include every datacentre, an
-		// entry that exempts a datacentre must be delivered regardless of size. A node with a
-		// damaged disk may have lost its commit index.
-		w.Report(checkMessageSize(env, w.Opts.FlightBytes()))
-	}
+	w.Report(n.checkSize(env))
 	if m, ok := env.Msg.(*core.HeartbeatReply); ok {
 		w.Report(n.Truth.Steps.CheckReply(env.From, m, n.Truth.Sends.First[m.B]))
 		w.Report(n.Truth.Preferred.CheckReply(env.From, n.Clk.At(w.Now), n.Period(), m))
 	}
+}
+
+func (n *node) checkSize(env *core.Envelope) *oracle.Violation {
+	o := &n.W.Opts
+	mayExceed := o.Rule == core.RuleLocality.String() || n.Damaged
+	return n.W.Unless(checkMessageSize(env, o.FlightBytes()), exception.LargeMessage, mayExceed)
 }
 
 // checkAction checks a spec action other than a read. The event includes the node's state after the
@@ -76,7 +78,7 @@ func (n *node) checkRestart() core.Instance {
 	disk := oracle.StartedFrom{Member: cmp.Or(n.Ledger.MemberAt(n.Truth.Log.Newest().From),
 		n.Ledger.MemberAt(found[0].Commit+1)), Damaged: n.Damaged}
 	// A node without a log has no vote, and its store may come from a cluster that has been replaced since.
-	disk.Damaged = disk.Damaged || n.Ledger.Genesis == nil && len(n.W.Truths) > 1
+	disk.Foreign = n.Ledger.Genesis == nil && len(n.W.Truths) > 1
 	disk.Checkpoint, _ = n.Machine.Checkpoints()
 	n.W.Report(n.Truth.Steps.Restarted(n.Seat, disk, n.Clk.At(n.W.Now), found))
 	return found[0].Commit

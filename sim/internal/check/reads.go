@@ -4,6 +4,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -65,9 +66,8 @@ func checkMonotonicRead(seat core.Seat, last *core.Instance, at core.Instance) *
 // checkFresh checks that a read from any node observes every instance that was visible on some node
 // when the read arrived. at is the instance that the read observes.
 func (n *node) checkFresh(r *cluster.Request, at core.Instance) {
-	if !n.W.Opts.Drift {
-		n.W.Report(oracle.CheckFreshness(n.Seat, at, min(r.Visible, n.Truth.SharedWith(r.Truth))))
-	}
+	stale := oracle.CheckFreshness(n.Seat, at, min(r.Visible, n.Truth.SharedWith(r.Truth)))
+	n.W.ReportUnless(stale, exception.ClockDrift, n.W.Opts.Drift)
 }
 
 // checkAcknowledged checks the acknowledgement of an update. Only a forwarded update may have been

@@ -14,6 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -93,9 +94,6 @@ func (n *node) checkDurableBatches() (found *oracle.Violation) {
 		found = oracle.Earlier(found, oracle.CheckSegmentAfterSnapshot(n.Seat, n.Tap.Synced))
 	}
 	found = oracle.Earlier(found, n.Scan())
-	if n.Damaged || n.Diverged {
-		return found
-	}
 	return oracle.Earlier(found, n.Ledger.CheckCommitDurable(n.Truth.Log))
 }
 
@@ -132,7 +130,8 @@ func checkImage(n *node, d *simdisk.Mem) *oracle.Violation {
 	if opened.CheckpointAhead {
 		return oracle.Violated("no-log-gap", "n%d has a durable checkpoint at instance %d, but its durable log ends before that instance", n.Seat, checkpoint)
 	}
-	if opened.Base > max(checkpoint, n.Ledger.Discardable)+1 && opened.Restored.Commit > checkpoint && !n.Diverged {
+	if opened.Base > max(checkpoint, n.Ledger.Discardable)+1 && opened.Restored.Commit > checkpoint &&
+		!n.W.Exceptions.Waive(exception.DiscardedStore, n.Diverged) {
 		return oracle.Violated("no-log-gap", "after a power loss n%d's log would begin after instance %d and its checkpoint would end at instance %d, so the instances in between would be lost", n.Seat, opened.Base, checkpoint)
 	}
 	if v := checkStoredSettings(n, store, opened); v != nil {
@@ -184,9 +183,6 @@ func verifyLog(d *simdisk.Mem) error {
 // match the chosen entries. These settings are the membership, the cluster version, and the
 // datacentres that are exempt from quorums.
 func checkStoredSettings(n *node, store *verifiedStore, opened *tlog.Opened) *oracle.Violation {
-	if n.Diverged {
-		return nil
-	}
 	g := n.Truth.Log
 	if v := g.CheckStoredSetting(fmt.Sprintf("n%d's checkpoint", n.Seat), store.Store.LogState().Setting, store.Checkpoint); v != nil {
 		return v
@@ -212,7 +208,7 @@ func checkStore(n *node, d *simdisk.Mem) *oracle.Violation {
 			return oracle.Violated("exact-recovery", "after a power loss n%d's store is damaged: %v %v", n.Seat, err, report.Findings)
 		}
 	}
-	if !n.Diverged {
+	if !n.W.Exceptions.Waive(exception.DivergedState, n.Diverged) {
 		v := store.View().(*kvstore.View)
 		defer v.Release()
 		if v := n.Truth.Reference.Matches(fmt.Sprintf("n%d's durable store", n.Seat), v); v != nil {

@@ -4,6 +4,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -20,7 +21,7 @@ func checkDamagedImage(n *node, d *simdisk.Mem) *oracle.Violation {
 		return nil
 	}
 	opts := cluster.StoreOptions(&n.W.Opts, d, n.Truth.Cache)
-	opts.OpenDamaged = n.Exemption != cluster.NotExempt
+	opts.OpenDamaged = n.LacksData()
 	store, err := kvstore.Open(opts)
 	if err != nil {
 		return checkRefusal(n, err)
@@ -30,7 +31,7 @@ func checkDamagedImage(n *node, d *simdisk.Mem) *oracle.Violation {
 	if err != nil {
 		return checkRefusal(n, err)
 	}
-	if opened.CheckpointAhead && n.Exemption == cluster.NotExempt {
+	if opened.CheckpointAhead && !n.W.Exceptions.Waive(exception.RefusedStart, n.LacksData()) {
 		return oracle.Violated("no-log-gap", "n%d has a durable checkpoint at instance %d, but its durable log ends before that instance", n.Seat, checkpoint)
 	}
 	if opened.CheckpointAhead {
@@ -39,7 +40,7 @@ func checkDamagedImage(n *node, d *simdisk.Mem) *oracle.Violation {
 	if len(opened.Restored.Unknown) == 0 {
 		return n.Ledger.CheckRecovery(&opened.Restored, n.Truth.Log)
 	}
-	if n.Exemption == cluster.NotExempt {
+	if !n.W.Exceptions.Waive(exception.LostRecords, n.LacksData()) {
 		return oracle.Violated("exact-recovery", "after a power loss n%d would never vote again because its log has lost %v, although its checkpoint covers the lost entries", n.Seat, opened.Restored.Unknown)
 	}
 	return n.Ledger.CheckDamagedRecovery(&opened.Restored, n.Truth.Log)
@@ -48,7 +49,7 @@ func checkDamagedImage(n *node, d *simdisk.Mem) *oracle.Violation {
 // checkRefusal checks the error with which a node refuses to start on a damaged disk. The damage
 // must justify the refusal, and the error must include a diagnosis.
 func checkRefusal(n *node, err error) *oracle.Violation {
-	if n.Exemption == cluster.NotExempt {
+	if !n.W.Exceptions.Waive(exception.RefusedStart, n.LacksData()) {
 		return oracle.Violated("exact-recovery", "after a power loss n%d would refuse to start, although its disk holds all the data needed to recover: %v", n.Seat, err)
 	}
 	if lacks := missingDiagnosis(err); lacks != "" {

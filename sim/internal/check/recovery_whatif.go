@@ -59,12 +59,10 @@ func checkStartAfterDamage(n *node, class config.Fault, at *cluster.Corruption, 
 	// Save whether the node is exempt from having to recover, so that this can be restored after
 	// the check.
 	was := n.Exemption
-	n.Damaged = true
-	n.Ledger.Damaged = true
+	n.SetDamaged(true)
 	n.Exemption = h.Exemption
 	v := checkDamagedImage(n, d)
-	n.Damaged = false
-	n.Ledger.Damaged = false
+	n.SetDamaged(false)
 	n.Exemption = was
 	if v != nil {
 		v = oracle.Violated(v.Check, "after %v at offset %d of %s: %s", class, at.Off, at.Path, v.Text)

@@ -50,7 +50,7 @@ var registry = []Check{
 		Summary:     "after a rollback of a majority or a recovery, no node commits or applies entries of two histories",
 		Explanation: "A node applied one history on top of another. Its state matches neither, and acknowledged updates are silently undone."},
 	{ID: "true-conflict", Source: "internal/oracle/check_branch.go",
-		Summary:     "a node with an intact disk sets its files aside only if they conflict with a serving master, which it reports, or if a recovery has kept their updates",
+		Summary:     "a node sets its files aside only if they conflict with a serving master, which it reports, or if a recovery has kept their updates",
 		Explanation: "A node gave up files that the cluster may need, or no operator learns that acknowledged updates were lost."},
 	{ID: "stays-fenced", Source: "internal/oracle/check_recovery.go",
 		Summary:     "a node that has learned that its cluster was replaced never votes, commits or serves consistent reads again",

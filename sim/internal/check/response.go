@@ -4,6 +4,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
@@ -15,22 +16,22 @@ import (
 // cluster. The answer-in-time check enforces it, with a margin for slow clocks.
 //
 // The limit allows one timeout for the request to enter the pipeline or for the master to step down,
-// one while the request is in flight, and one while the master raises its ballot. The first
-// timeout starts again whenever the master applies a batch while updates wait for their turn.
+// one while the request is in flight, and one while the master raises its ballot.
 const responseTimeout = cluster.ClientTimeouts - 1
 
 // responseState holds the events that change how long a node may take to respond, in simulated time.
 type responseState struct {
-	queueAdvances   uint64 // last result of Replica.QueueAdvances
-	queueAdvancedAt int64  // when that result last changed
-	masterUntil     int64  // when the node last stepped down as master
-	installedAt     int64  // when the node last replaced its store, which loses the results of updates
+	queueAdvances   uint64  // last result of Replica.QueueAdvances
+	queueAdvancedAt []int64 // when that result last changed, oldest first, for at most maxWaiting changes
+	masterUntil     int64   // when the node last stepped down as master
+	installedAt     int64   // when the node last replaced its store, which loses the results of updates
 }
 
 func (n *node) noteQueueAdvances() {
 	advances := n.Replica.QueueAdvances()
 	if advances > n.responses.queueAdvances {
-		n.responses.queueAdvancedAt = n.W.Now
+		times := append(n.responses.queueAdvancedAt, n.W.Now)
+		n.responses.queueAdvancedAt = times[max(0, len(times)-maxWaiting(n.W)):]
 	}
 	n.responses.queueAdvances = advances
 }
@@ -51,15 +52,24 @@ func (n *node) checkOverdue() *oracle.Violation {
 			return oracle.Violated("answer-in-time", "n%d has not been master for %s but still holds a request that it should have rejected: %s",
 				n.Seat, cluster.FormatTime(waited), r)
 		}
-		if r.Op.Update != nil && !r.AnyNode {
-			since = max(since, n.responses.queueAdvancedAt)
-		}
-		if waited := n.W.Now - since; waited > responseTimeout*longestDiskTimeout(n.W)*slowestClockPPM(n.W)/choice.Million {
+		limit := responseTimeout * longestDiskTimeout(n.W) * slowestClockPPM(n.W) / choice.Million
+		if waited := n.W.Now - since; waited > limit && !n.W.Exceptions.Waive(exception.BusyQueue, n.awaitsTurn(r, limit)) {
 			return oracle.Violated("answer-in-time", "n%d has not responded to a request for %s: %s",
 				n.Seat, cluster.FormatTime(waited), r)
 		}
 	}
 	return nil
+}
+
+// awaitsTurn reports whether r is an update in a queue that has advanced within the limit. An update is
+// starved, and no longer awaits its turn, once the queue has advanced as often as it can have entries.
+func (n *node) awaitsTurn(r *cluster.Request, limit int64) bool {
+	times := n.responses.queueAdvancedAt
+	if r.Op.Update == nil || r.AnyNode || len(times) == 0 {
+		return false
+	}
+	starved := len(times) >= maxWaiting(n.W) && times[0] > r.Taken
+	return !starved && n.W.Now-times[len(times)-1] <= limit
 }
 
 // checkAdminAnswered checks that the node has responded to all admin requests. It is called once

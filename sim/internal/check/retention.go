@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -111,12 +112,10 @@ func (n *node) pinDuration() int64 {
 // removing. given is the simulated time at which the removal job was issued. Requests served after
 // that time are ignored.
 func (n *node) checkSegmentRemoval(segment uint64, given int64) *oracle.Violation {
-	if !n.Up || n.Replica == nil || n.Damaged {
+	if !n.Up || n.Replica == nil {
 		return nil // recovery may remove the leftovers of the previous process
 	}
-	if n.FullUntil > 0 && given < n.FullUntil+cleanupDelay {
-		return nil // the log may be truncated regardless of peers while the disk is full
-	}
+	urgent := n.Damaged || n.FullUntil > 0 && given < n.FullUntil+cleanupDelay
 	hold := n.pinDuration()
 	if slices.ContainsFunc(n.Waiting, func(r *cluster.Request) bool { return r.Collapses }) {
 		// When an operator requests a collapse, the node waits only briefly for a peer that has
@@ -127,7 +126,9 @@ func (n *node) checkSegmentRemoval(segment uint64, given int64) *oracle.Violatio
 	for seat := range n.retention.fetches {
 		f := &n.retention.fetches[seat]
 		if f.servedAt > 0 && f.servedAt < given && n.W.Now-f.receivedAt < hold && n.Ledger.HasAt(segment, f.From) && !n.Ledger.HasAbove(segment, f.From) {
-			return oracle.Violated("bounded-resources", "n%d removed log segment %d while n%d is still fetching entries from instance %d", n.Seat, segment, seat, f.From)
+			v := oracle.Violated("bounded-resources",
+				"n%d removed log segment %d while n%d is still fetching entries from instance %d", n.Seat, segment, seat, f.From)
+			return n.W.Unless(v, exception.EarlyRemoval, urgent)
 		}
 	}
 	return nil
@@ -157,14 +158,13 @@ const cleanupDelay = int64(1500 * time.Millisecond)
 
 // checkRetention checks that an idle node has removed the log segments that it no longer needs.
 func (n *node) checkRetention() *oracle.Violation {
-	if !n.Up || n.Damaged || n.Diverged || n.W.Now-n.retention.changedAt < cleanupDelay || !n.hasCheckpointed() {
+	if !n.Up || n.W.Now-n.retention.changedAt < cleanupDelay || !n.hasCheckpointed() {
 		return nil
 	}
-	if e := n.Replica.Status(n.Clk.At(n.W.Now)).MaintenanceError; e != "" && !strings.Contains(e, disk.ErrFull.Error()) {
-		// After a failed sync, a process stops removing segments and reports the error. This does
-		// not apply to a full disk, because the process then retries.
-		return nil
-	}
+	// After a failed sync, a process stops removing segments and reports the error. This does not apply to a
+	// full disk, because the process then retries.
+	e := n.Replica.Status(n.Clk.At(n.W.Now)).MaintenanceError
+	faulty := n.Damaged || n.Diverged || e != "" && !strings.Contains(e, disk.ErrFull.Error())
 	keep := min(n.CheckpointCover()+1, n.checker.liveness.archiveNeedsFrom())
 	for seat := range n.retention.fetches {
 		if f := &n.retention.fetches[seat]; n.mayPinLog(f) {
@@ -186,7 +186,7 @@ func (n *node) checkRetention() *oracle.Violation {
 			spare += s.entries
 		}
 	}
-	if spare >= n.W.Opts.Retain {
+	if spare >= n.W.Opts.Retain && !n.W.Exceptions.Waive(exception.KeptFiles, faulty) {
 		return oracle.Violated("bounded-resources", "n%d is idle but retains log segment %d, which ends at instance %d: the log is needed from instance %d, the retention is %d entries, and later segments hold %d unneeded entries",
 			n.Seat, segments[0].Number, segments[0].Top, keep, n.W.Opts.Retain, spare)
 	}

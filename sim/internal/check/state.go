@@ -7,6 +7,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -25,7 +26,8 @@ func checkAppliedIndex(seat core.Seat, applied, commit core.Instance) *oracle.Vi
 // on whether to start a checkpoint there. dirty is true if the store has changes that no started
 // checkpoint covers.
 func (n *node) checkApplied(i core.Instance, v core.Value, chain [32]byte, dirty bool) {
-	if n.Diverged {
+	if n.W.Exceptions.Waive(exception.DivergedState, n.Diverged) {
+		n.W.Report(n.Truth.Applies.InOrder(n.Seat, i))
 		return
 	}
 	n.W.Report(n.checkOneBranch(i, func(other core.Value) bool { return bytes.Equal(other, v) }))
@@ -43,18 +45,16 @@ func (n *node) checkApplied(i core.Instance, v core.Value, chain [32]byte, dirty
 // to one that it built by applying log entries.
 func (n *node) checkRecovered(from string) {
 	n.Truth.Applies.Recovered(n.Seat, n.Machine.Applied())
-	if n.Diverged {
-		return
-	}
 	n.checkSetting("from " + from)
 	v := n.Machine.Newest()
 	defer v.Release()
-	if n.Exemption != cluster.NotExempt {
-		if _, err := n.Truth.Reference.Scan(v); err != nil {
-			return // corrupt pages are expected to cause read errors
+	if n.LacksData() {
+		if _, err := n.Truth.Reference.Scan(v); n.W.Exceptions.Waive(exception.FailedRead, err != nil) {
+			return
 		}
 	}
-	n.W.Report(n.Truth.Reference.Matches(fmt.Sprintf("n%d, from %s,", n.Seat, from), v))
+	differs := n.Truth.Reference.Matches(fmt.Sprintf("n%d, from %s,", n.Seat, from), v)
+	n.W.ReportUnless(differs, exception.DivergedState, n.Diverged)
 }
 
 // checkSetting verifies that a process uses the membership and the datacentre exemptions that the

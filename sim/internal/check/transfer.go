@@ -9,6 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -178,11 +179,16 @@ func (n *node) checkFetchTarget(now core.Time, out *replica.Output) (found *orac
 	st := n.Replica.Status(now)
 	for i := range out.Send {
 		if _, ok := out.Send[i].Msg.(*core.Fetch); ok {
-			found = oracle.Earlier(found, n.snapshots.source.CheckFetch(n.Seat, out.Send[i].To, &st, n.Voters().Len()))
+			found = oracle.Earlier(found, n.checkFetch(out.Send[i].To, &st))
 		}
 	}
 	n.snapshots.source.Failed = n.snapshots.source.Failed && now < n.snapshots.source.Deadline
 	return found
+}
+
+func (n *node) checkFetch(to core.Seat, st *replica.Status) *oracle.Violation {
+	again := n.snapshots.source.CheckFetch(n.Seat, to, st, n.Voters().Len())
+	return n.W.Unless(again, exception.RepairTransfer, st.Repair.Damaged())
 }
 
 // dropUnsyncedReminder stops the checks from expecting the node to remember a detected disk

@@ -171,13 +171,10 @@ const nextPeerDelay = 200 * time.Millisecond
 
 // CheckFetch checks that a process does not fetch entries from the peer whose snapshot transfer has
 // just failed. The rule applies only to clusters with more than two voters.
-//
-// It does not apply during the repair of a file. A repair asks the peers for a snapshot in its own
-// order, while the node keeps asking them in turn for entries, so both may reach the same peer.
 func (s *snapshotSource) CheckFetch(seat, to core.Seat, st *replica.Status, voters int) *oracle.Violation {
 	again := s.Failed && to == s.From && st.Commit == s.commit
 	s.Failed = false
-	if again && voters > 2 && !st.Repair.Damaged() {
+	if again && voters > 2 {
 		return oracle.Violated("liveness", "n%d contacted n%d again right after a failed snapshot transfer, but should try another peer", seat, to)
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/openvstorage/arakoon-go/model"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
@@ -415,7 +416,7 @@ func (n *Node) finish(r *Request, view replica.View, at core.Instance) {
 // respondToRead sends the response to a read. If the read failed on a node with known corruption,
 // it is treated as rejected, so that the history contains no result for it.
 func (n *Node) respondToRead(r *Request) {
-	if r.Reply.Code == command.CodeUnknownFailure && n.Exemption != NotExempt {
+	if r.Reply.Code == command.CodeUnknownFailure && n.W.Exceptions.Waive(exception.FailedRead, n.LacksData()) {
 		r.Refused = r.Reply.Message
 		n.Reply(r, NothingHappened)
 		return
@@ -479,7 +480,8 @@ func (n *Node) HandleResponse(a *replica.Response) {
 func (n *Node) Reply(r *Request, o outcome) {
 	w := n.W
 	r.Truth = n.Truth
-	if (n.Diverged || n.RepairedAt > 0 && r.Sent <= n.RepairedAt) && o == Success && r.Admin == nil {
+	diverged := n.Diverged || n.RepairedAt > 0 && r.Sent <= n.RepairedAt
+	if o == Success && r.Admin == nil && w.Exceptions.Waive(exception.DivergedState, diverged) {
 		o = Unknown
 	}
 	if r.Conn != nil {

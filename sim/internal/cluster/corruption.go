@@ -98,14 +98,52 @@ func (n *Node) applyCorruption(class config.Fault, at *Corruption, h *Impact, id
 		return false
 	}
 	w.Counts[class]++
-	n.Damaged = true
-	n.Corrupted = true
-	n.Ledger.Damaged = true
+	n.MarkCorrupted(at.Deleted || at.Truncated)
 	w.Checks.DiskCorrupted(n)
 	w.Line(trace.Disk, n.Id(), "%v at offset %d of %s", class, at.Off, at.Path)
 	n.Exempt(h.Exemption)
 	n.losses = n.losses.with(h)
 	return true
+}
+
+// MarkCorrupted records that the node's disk has lost durable data. cut is true if a file, the end of a
+// file or a write is missing, as opposed to sectors that hold wrong data.
+func (n *Node) MarkCorrupted(cut bool) {
+	n.SetDamaged(true)
+	n.Corrupted = true
+	n.Ledger.EverDamaged = true
+	if cut {
+		n.filesCutIn = n.Life
+	}
+}
+
+// SetDamaged starts or ends the period in which the exceptions for a corrupt disk apply to the node. The
+// choice of faults does not depend on it.
+func (n *Node) SetDamaged(damaged bool) {
+	n.Damaged = damaged
+	n.Ledger.Damaged = damaged
+}
+
+// LacksData reports whether the node's disk is corrupt, and may have no intact copy of the lost data.
+func (n *Node) LacksData() bool { return n.Damaged && n.Exemption != NotExempt }
+
+// MayHideDamage reports whether the disk may have a fault that the running process has yet to find. Only
+// a new process notices a missing file for certain, because the old one may still have it open.
+func (n *Node) MayHideDamage() bool {
+	armed := n.lostWrite != nil && n.lostWrite.Path == ""
+	if n.Life == n.filesCutIn || armed || n.LostWriteUndetectable() || len(n.Disk.Stale()) > 0 || n.MayStop || n.Tap.Failed {
+		return true
+	}
+	// A repair need not make the removal of a corrupt segment durable, so only the visible files count.
+	names, err := n.Disk.List(LogDir)
+	paths := []string{StorePath}
+	for _, name := range names {
+		paths = append(paths, LogDir+"/"+name)
+	}
+	return err != nil || slices.ContainsFunc(paths, func(path string) bool {
+		size, durable := n.Disk.DurableSize(path)
+		return durable && !IsSetAside(path) && !n.Disk.Intact(path, 0, size)
+	})
 }
 
 // BitToFlip returns a function that draws a mask with one random bit set.
@@ -220,9 +258,7 @@ func (n *Node) armLostWrite(class config.Fault, id choice.Identity) {
 	w := n.W
 	w.Line(trace.Disk, n.Id(), "next sync will falsely report success: %v", class)
 	n.Exempt(ExemptNeedsRepair)
-	n.Damaged = true
-	n.Corrupted = true
-	n.Ledger.Damaged = true
+	n.MarkCorrupted(true)
 	n.lostWrite = &Corruption{}
 	id.B = 2
 	n.evictLater(id)

@@ -154,7 +154,8 @@ func SwapDisks(w *World, n *Node, span int64) {
 	}
 	s := &swapped{n, w.Nodes[(int(n.Seat)+1)%len(w.Nodes)]}
 	for _, n := range []*Node{s.one, s.two} {
-		if n.Damaged || n.LateSyncError || n.MayStop || n.FullUntil > w.Now || n.Unopened || n.Ledger.Incarnation.IsZero() {
+		if n.Ledger.EverDamaged || n.LateSyncError || n.MayStop || n.FullUntil > w.Now || n.Unopened ||
+			n.Ledger.Incarnation.IsZero() {
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
 )
@@ -35,7 +36,7 @@ func (m *Nemesis) drawDivergence(slot uint32) {
 // mayDiverge reports whether the remaining nodes could identify the correct state and rebuild n if
 // n diverged now.
 func (w *World) mayDiverge(n *Node) bool {
-	return !w.Healed && n.Ledger.Votes() && !n.Damaged && w.Budget.Diverged() == 0 &&
+	return !w.Healed && n.Ledger.Votes() && !n.Ledger.EverDamaged && w.Budget.Diverged() == 0 &&
 		w.Budget.Recoverable(w.Budget.Unavailable().With(n.Seat), n, LosesNothing)
 }
 
@@ -73,7 +74,7 @@ func (n *Node) maybeDiverge(i core.Instance, v core.Value) core.Value {
 // earlier snapshot.
 func (n *Node) LeaksDivergedState(msg core.Message) bool {
 	chunk, ok := msg.(*core.SnapshotChunk)
-	return ok && !chunk.Gone && (n.Diverged || chunk.Instance < n.DivergedBelow)
+	return n.W.Exceptions.Waive(exception.DivergedSnapshot, ok && !chunk.Gone && (n.Diverged || chunk.Instance < n.DivergedBelow))
 }
 
 // RecheckDivergence updates n.Diverged after a restart. The recovered store may be correct again,

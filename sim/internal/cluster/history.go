@@ -21,7 +21,7 @@ type History struct {
 func (h *History) add(r *Request) {
 	op := model.Op{Client: int(r.Client.Id), Call: r.Sent, Return: h.W.Now, Update: r.Op.Update, Query: r.Op.Query,
 		Result: r.result, Response: r.Reply, Unknown: r.Outcome != Success, Refused: r.Outcome == NothingHappened,
-		Instance: r.Instance, AnyNode: r.AnyNode, Weak: r.Op.Consistency != workload.Consistent || h.W.Opts.Drift}
+		Instance: r.Instance, AnyNode: r.AnyNode, Weak: r.Op.Consistency != workload.Consistent}
 	if r.Outcome == Unknown {
 		h.W.Stats.Unknown++
 	}

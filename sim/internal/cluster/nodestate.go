@@ -75,8 +75,9 @@ type diskFaultState struct {
 	Fills           uint32      // number of times that the disk was filled
 	corruptionDraws uint32      // random draws so far for corrupting the disk
 	losses          logLosses   // entries that corruption has destroyed in the log
-	Damaged         bool        // the disk was corrupted or rolled back
-	Corrupted       bool        // the disk was corrupted
+	Damaged         bool        // the disk is corrupt and has not been repaired yet
+	filesCutIn      uint32      // latest process during or after which a file or a write was lost
+	Corrupted       bool        // the disk was ever corrupted
 	lostWrite       *Corruption // location of a write that a sync silently lost, or nil
 	Exemption       exemption   // reason why the node need not converge
 	LateSyncError   bool        // a sync may have falsely succeeded since the log was opened

@@ -84,12 +84,18 @@ func (w *World) Report(v *oracle.Violation) {
 	}
 }
 
-// ReportUnless is like Report, but only counts a use of the exception e if applies is true and v comes
-// from one of the checks of e.
-func (w *World) ReportUnless(v *oracle.Violation, e *exception.Exception, applies bool) {
-	if v != nil && !w.Exceptions.Waive(e, applies && slices.Contains(e.Checks, v.Check)) {
-		w.Report(v)
+// Unless returns v, unless applies is true and v comes from one of the checks of the exception e. In that
+// case it counts a use of e and returns nil.
+func (w *World) Unless(v *oracle.Violation, e *exception.Exception, applies bool) *oracle.Violation {
+	if v == nil || w.Exceptions.Waive(e, applies && slices.Contains(e.Checks, v.Check)) {
+		return nil
 	}
+	return v
+}
+
+// ReportUnless reports the result of Unless.
+func (w *World) ReportUnless(v *oracle.Violation, e *exception.Exception, applies bool) {
+	w.Report(w.Unless(v, e, applies))
 }
 
 // Found returns the first failure of the run as a violation, or nil if there is none.
@@ -137,7 +143,7 @@ func NewTruth(opts *config.Options, ledgers []*oracle.Ledger) *Truth {
 
 func newTruth(opts *config.Options, ledgers []*oracle.Ledger, g *oracle.ChosenLog) *Truth {
 	t := &Truth{Members: oracle.Members{Ledgers: ledgers}, Leases: oracle.Leases{Holder: core.NoSeat}, Cache: tree.NewCache(0),
-		Submissions: oracle.NewSubmissions(), Orders: oracle.NewConnectionOrder(), Steps: oracle.NewSteps(opts)}
+		Submissions: oracle.NewSubmissions(), Orders: oracle.NewConnectionOrder(), Steps: oracle.NewSteps(opts, g.Exceptions)}
 	t.setChosenLog(g, opts)
 	t.Commits = oracle.NewCommits(len(ledgers), t.Log)
 	t.Applies = oracle.NewApplies(len(ledgers), t.Log)
@@ -152,7 +158,6 @@ func (t *Truth) setChosenLog(g *oracle.ChosenLog, opts *config.Options) {
 	t.Locality = oracle.Locality{Log: g, Opts: opts}
 	t.Reference = &oracle.Reference{Log: g}
 	t.Digests = oracle.Digests{Reference: t.Reference}
-	t.ClientLeases = oracle.ClientLeases{Drift: opts.Drift}
 }
 
 // forgetBallots resets the checks that record the messages of each ballot.

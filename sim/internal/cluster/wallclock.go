@@ -29,12 +29,12 @@ var (
 
 // WallClocks records the faults of the wall clocks in a run.
 type WallClocks struct {
-	Wrong        *Node                   // the only node whose clock jumps, or nil before the first jump
-	wrongBy      time.Duration           // current error of that clock
-	CommonError  time.Duration           // error that all clocks share
-	WasBehind    bool                    // the wrong clock has been behind
-	StartedWrong bool                    // a process has started with a wrong clock
-	lastReader   [config.MaxNodes]uint32 // latest process of each node that has read its clock
+	Wrong         *Node                   // the only node whose clock jumps, or nil before the first jump
+	wrongBy       time.Duration           // current error of that clock
+	CommonError   time.Duration           // error that all clocks share
+	Ahead, Behind time.Duration           // largest errors that the wrong clock has had, both positive
+	StartedWrong  bool                    // a process has started with a wrong clock
+	lastReader    [config.MaxNodes]uint32 // latest process of each node that has read its clock
 }
 
 // TrueTime returns the calendar time that a perfect clock would show.
@@ -94,7 +94,8 @@ func (n *Node) JumpClock(ahead time.Duration) {
 	}
 	w.WallClocks.Wrong = n
 	w.WallClocks.wrongBy = ahead
-	w.WallClocks.WasBehind = w.WallClocks.WasBehind || ahead < 0
+	w.WallClocks.Ahead = max(w.WallClocks.Ahead, ahead)
+	w.WallClocks.Behind = max(w.WallClocks.Behind, -ahead)
 	w.Counts[config.FaultClockJump]++
 	w.Line(trace.Clock, n.Id(), "wall clock jumps to an error of %v", ahead)
 }

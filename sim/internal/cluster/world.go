@@ -78,9 +78,6 @@ type Stats struct {
 	Events, Messages, Syncs, Applied, Lives, Reads, LeaseReads, Updates, Unknown, Elections uint64
 	Snapshots                                                                               uint64 // snapshots installed
 	Discards                                                                                uint64 // stores deleted for lack of space
-	// BeyondProof counts the runs with a fault that the proof does not cover. The invariants of the proof
-	// are not evaluated after such a fault.
-	BeyondProof uint64
 }
 
 // Add adds the counters of another run to s.
@@ -96,7 +93,6 @@ func (s *Stats) Add(o Stats) {
 	s.Unknown += o.Unknown
 	s.Elections += o.Elections
 	s.Snapshots += o.Snapshots
-	s.BeyondProof += o.BeyondProof
 	s.Discards += o.Discards
 }
 

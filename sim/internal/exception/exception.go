@@ -3,12 +3,14 @@
 // An exception accepts a run that violates a rule of a check, because the documented guarantees do not
 // hold after a certain fault. table.go lists all exceptions, and "arakoon-sim checks" prints them.
 //
-// Two kinds of conditions in the checks are not exceptions:
+// Three kinds of conditions in the checks are not exceptions:
 //
 //   - A precondition is part of the rule, and depends on what the node does or was configured to do. For
 //     example, only a running node must respond, and only a voter must vote.
 //   - Bookkeeping keeps the state of a check accurate after a fault. For example, the checks forget the
 //     contents of a disk that was replaced. All rules then apply to the new state.
+//   - Some checks inject a fault into a copy of a disk. They skip a disk on which that fault would exceed
+//     the fault budget, or whose durable contents are unknown because a sync has failed.
 //
 // A condition is an exception if a check knows which fault was injected, and therefore accepts behaviour
 // that it would otherwise report.
@@ -16,9 +18,10 @@
 // # Adding an exception
 //
 //  1. Define it in table.go, with the narrowest rule and the shortest period that its reason allows.
-//  2. Evaluate the rule as usual. If it is violated, call [Uses.Waive] or cluster.World.ReportUnless.
-//  3. Add a test that names the exception. It must show that the exception accepts its case, and that
-//     the check still fails for another rule or outside of the period.
+//  2. Evaluate the rule as usual. If it is violated, call [Uses.Waive], directly or through
+//     cluster.World.Unless.
+//  3. Add an oracle.ExceptionCase to exceptions_test.go in package check or oracle. It must show that the
+//     exception accepts its case, and that the check still fails for another rule or outside of the period.
 package exception
 
 import "slices"

@@ -57,7 +57,7 @@ func restoreImage(n *cluster.Node, image *simdisk.Mem, was *oracle.Ledger) {
 	w.Counts[config.FaultRollback]++
 	w.Line(trace.Disk, n.Id(), "disk rolled back to instance %d from instance %d", was.Last, n.Ledger.Last)
 	n.Forgot = core.Acknowledged{B: n.Ledger.Hard.Promised, Through: n.Ledger.Last}
-	was.Damaged = true
+	was.EverDamaged = true
 	was.RolledBack = true
 	was.HeldAtRollback = nil
 	n.SetDisk(image, was)

@@ -6,6 +6,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -66,7 +67,7 @@ func (h *holder) keepAlive() {
 
 // acknowledged checks the response to a grant or a keep-alive, and schedules the next keep-alive.
 func (h *holder) acknowledged(sent int64, found bool) {
-	h.w.Report(h.truth.ClientLeases.Acknowledged(h.lease, sent, found))
+	h.w.ReportUnless(h.truth.ClientLeases.Acknowledged(h.lease, sent, found), exception.ClockDrift, h.w.Opts.Drift)
 	percent := [...]int64{0, 10, 33, 33, 60, 95, 101, 103}[h.Below(8)]
 	h.due = sent + int64(h.ttl)*percent/100
 }
@@ -79,7 +80,7 @@ func (c *Group) observeLeases() {
 	}
 	c.observed = c.truth.Log.Prefix
 	ended, v := c.truth.ClientLeases.Observe(c.w.Now, c.checker.Newest().Snapshot().Apply(mvcc.ListLeases{}).Leases)
-	c.w.Report(v)
+	c.w.ReportUnless(v, exception.ClockDrift, c.w.Opts.Drift)
 	if ended > 0 {
 		c.w.Coverage.Hit(cluster.MarkLeaseExpired)
 	}

@@ -2,10 +2,12 @@ package oracle
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // A Case tests a check using two hand-written histories that differ only in one flaw. The check
@@ -27,6 +29,33 @@ func (t Case) Verify(check string) string {
 		return "false negative: the flaw is not detected"
 	case bad.Check != check:
 		return fmt.Sprintf("another check fails first: %s", bad)
+	default:
+		return ""
+	}
+}
+
+// An ExceptionCase tests an exception using two hand-written histories. The exception must accept the one
+// that is within its limits, and a check must report the other.
+type ExceptionCase struct {
+	Exception *exception.Exception
+	Limit     string // how the second history differs
+	Message   string // part of the violation that the second history must cause
+	Run       func(within bool) (*Violation, exception.Uses)
+}
+
+// Verify runs both histories of the case. It returns a description of the problem, or "" if there is none.
+func (t ExceptionCase) Verify() string {
+	within, uses := t.Run(true)
+	beyond, _ := t.Run(false)
+	switch {
+	case within != nil:
+		return fmt.Sprintf("the exception does not accept its case: %s", within)
+	case uses[t.Exception.Name] == 0:
+		return "the history does not need the exception"
+	case beyond == nil:
+		return "the exception accepts too much"
+	case !strings.Contains(beyond.Text, t.Message):
+		return fmt.Sprintf("another violation is found first: %s", beyond)
 	default:
 		return ""
 	}

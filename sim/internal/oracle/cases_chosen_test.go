@@ -130,6 +130,7 @@ func damagedCase(flaw string, last func(flawed bool) (carried int, value string)
 			return v
 		}
 		l.Damaged = true
+		l.EverDamaged = true
 		l.Add(&Batch{Header: true, Segment: 1, Carried: uint64(carried), Incarnation: l.Incarnation}, g)
 		l.Add(&Batch{Segment: 1, Number: 1, Records: []core.Record{old}}, g)
 		return l.CheckDamagedRecovery(&core.Restored{Reach: 2, Entries: []core.Entry{{Instance: 2, Ballot: Ballot(1, 2), Value: core.Value(value)}}}, g)

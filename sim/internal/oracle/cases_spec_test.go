@@ -6,6 +6,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/model/refine"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // Cases of spec-step. Each is a short run of three nodes, in which one event or one of its fields
@@ -18,12 +19,14 @@ type scriptedRun struct {
 	pos   [3]core.Position
 	state [3]core.Event // as last reported
 	found *Violation
+	uses  exception.Uses
 
 	requestedAt core.Time // time of the latest lease request
 }
 
 func enact() *scriptedRun {
-	return &scriptedRun{s: NewSteps(&config.Options{Nodes: 3}), now: 1000}
+	uses := exception.Uses{}
+	return &scriptedRun{s: NewSteps(&config.Options{Nodes: 3}, uses), now: 1000, uses: uses}
 }
 
 // takes lets a node take a step. The function change modifies the state that the node reports

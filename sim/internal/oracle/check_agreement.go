@@ -3,6 +3,7 @@ package oracle
 import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/model"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // choose records that a quorum has durably accepted v at instance i. It implements the agreement
@@ -13,7 +14,7 @@ func (g *ChosenLog) choose(i core.Instance, v Vote) *Violation {
 		return nil
 	}
 	if s.Chosen && s.Digest != v.Digest {
-		if s.predatesRollback(s.Digest) || s.predatesRollback(v.Digest) {
+		if g.Exceptions.Waive(exception.RolledBackMajority, s.predatesRollback(s.Digest) || s.predatesRollback(v.Digest)) {
 			g.Override = &Override{Instance: i, Vote: v}
 			return nil
 		}

@@ -24,10 +24,11 @@ func (a *Applies) Recovered(seat core.Seat, i core.Instance) { a.Last[seat] = i 
 // chain is correct. It returns the results of three independent checks: applied-in-order,
 // commit-is-chosen and same-state.
 func (a *Applies) Applied(seat core.Seat, i core.Instance, v core.Value, chain [32]byte) (order, chosen, same *Violation) {
-	return a.inOrder(seat, i), a.isChosen(seat, i, v), a.CheckChain(seat, i, chain)
+	return a.InOrder(seat, i), a.isChosen(seat, i, v), a.CheckChain(seat, i, chain)
 }
 
-func (a *Applies) inOrder(seat core.Seat, i core.Instance) *Violation {
+// InOrder is the part of Applied that implements applied-in-order.
+func (a *Applies) InOrder(seat core.Seat, i core.Instance) *Violation {
 	last := a.Last[seat]
 	a.Last[seat] = i
 	if i != last+1 {

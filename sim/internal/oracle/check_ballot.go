@@ -1,6 +1,11 @@
 package oracle
 
-import "github.com/openvstorage/arakoon-go/core"
+import (
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
+)
 
 // vote records a node's durable vote in ballot b of instance i, and returns all nodes that have
 // voted in that ballot. It reports a violation of one-value-per-ballot if the ballot already has a
@@ -15,6 +20,7 @@ func (g *ChosenLog) vote(seat core.Seat, i core.Instance, b core.Ballot, digest 
 		}
 	}
 	if v == nil {
+		g.Exceptions.Waive(exception.ReusedBallot, slices.ContainsFunc(s.Votes, func(v Vote) bool { return v.Ballot == b }))
 		s.Votes = append(s.Votes, Vote{Ballot: b, Digest: digest})
 		v = &s.Votes[len(s.Votes)-1]
 	}

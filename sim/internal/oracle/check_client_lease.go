@@ -12,9 +12,6 @@ import (
 // keep-alive. It ends at the instant at which its removal is chosen. All times are simulated times.
 // Holders must use each lease ID once and never revoke a lease.
 type ClientLeases struct {
-	// Drift disables the comparison of times, because clocks exceed the declared drift bound.
-	Drift bool
-
 	all  map[int64]*clientLease // only used for lookups
 	open []*clientLease         // leases that have not ended, including those not granted yet
 }
@@ -62,7 +59,7 @@ func (c *ClientLeases) Acknowledged(id int64, sent int64, found bool) *Violation
 		l.renewed = max(l.renewed, sent)
 		return c.checkDuration(l)
 	}
-	if l.ended == 0 && !c.Drift {
+	if l.ended == 0 {
 		return Violated("client-leases", "a keep-alive did not find lease %d, which was granted and has not expired", id)
 	}
 	return nil
@@ -70,7 +67,7 @@ func (c *ClientLeases) Acknowledged(id int64, sent int64, found bool) *Violation
 
 func (c *ClientLeases) checkDuration(l *clientLease) *Violation {
 	lasted := time.Duration(l.ended - l.renewed)
-	if l.ended != 0 && l.renewed != 0 && lasted < l.ttl && !c.Drift {
+	if l.ended != 0 && l.renewed != 0 && lasted < l.ttl {
 		return Violated("client-leases", "lease %d has a TTL of %s, but expired %s after its last acknowledged grant or keep-alive was sent", l.id, l.ttl, lasted)
 	}
 	return nil

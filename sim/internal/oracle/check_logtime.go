@@ -24,6 +24,12 @@ type TimestampBounds struct {
 	Now core.WallTime
 	// Early and Late are the largest acceptable errors in either direction.
 	Early, Late time.Duration
+	// Waive, if not nil, reports whether an exception accepts a larger error. An early error is negative.
+	Waive func(time.Duration) bool
+}
+
+func (b *TimestampBounds) allow(offset time.Duration) bool {
+	return -b.Early <= offset && offset <= b.Late || b.Waive != nil && b.Waive(offset)
 }
 
 // Proposed records the proposal of a value with the given Value.Hash. Only the first one counts,
@@ -55,7 +61,7 @@ func (l *LogTimes) Applied(seat core.Seat, i core.Instance, v core.Value, clock 
 		return Violated("log-time", "n%d has the clock %v after instance %d, which has the stamp %v and follows the clock %v", seat, clock, i, stamp, before)
 	}
 	bounds, proposed := l.proposals[proposedValue{i, v.Hash()}]
-	if stamped && proposed && (bounds.Now.Sub(stamp) > bounds.Early || stamp.Sub(bounds.Now) > bounds.Late) {
+	if stamped && proposed && !bounds.allow(stamp.Sub(bounds.Now)) {
 		return Violated("log-time", "instance %d has the stamp %v, but was proposed at %v", i, stamp, bounds.Now)
 	}
 	return nil

@@ -1,9 +1,8 @@
 package oracle
 
 import (
-	"slices"
-
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // Proposals implements the proposal-from-quorum check, the Paxos rule for choosing a value to
@@ -67,22 +66,27 @@ func (p *Proposals) Sent(env *core.Envelope) *Violation {
 
 // safe reports whether some quorum of promises allows proposing the value with the given digest.
 func (p *Proposals) safe(b core.Ballot, i core.Instance, digest uint64) bool {
-	var promised core.SeatSet
+	var promised, damaged core.SeatSet
 	for _, l := range p.ledgers {
-		if p.counts(l, i) && !l.Hard.Promised.Less(b) {
-			promised = promised.With(l.seat)
+		if !p.counts(l, i) || l.Hard.Promised.Less(b) {
+			continue
+		}
+		promised = promised.With(l.seat)
+		if l.EverDamaged {
+			damaged = damaged.With(l.seat)
 		}
 	}
 	c := p.log.Configuration(i)
 	// If votes were lost to corruption, a majority must still have promised, but it is enough to
 	// know the votes of a set that intersects every majority (see tla/TLogRepair.tla).
-	lossy := c.Majority(promised) && slices.ContainsFunc(p.ledgers, func(l *Ledger) bool { return l.Damaged })
+	lossy := false
 	for q := promised; q != 0; q = (q - 1) & promised {
-		if (c.Majority(q) || lossy && !c.Majority(c.Seats&^q)) && p.allows(q, b, i, digest) {
+		if c.Majority(q) && p.allows(q, b, i, digest) {
 			return true
 		}
+		lossy = lossy || c.Majority(q|damaged) && !c.Majority(c.Seats&^q) && p.allows(q, b, i, digest)
 	}
-	return false
+	return p.log.Exceptions.Waive(exception.LostVotes, lossy)
 }
 
 func (p *Proposals) allows(q core.SeatSet, b core.Ballot, i core.Instance, digest uint64) bool {

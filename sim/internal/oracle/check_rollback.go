@@ -1,6 +1,9 @@
 package oracle
 
-import "github.com/openvstorage/arakoon-go/core"
+import (
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
+)
 
 // This file implements the part of the durable-before-send check that covers disk rollbacks. A node
 // cannot detect by itself that its disk is an older image. Once a peer reveals that the node
@@ -18,10 +21,10 @@ func (x *DurableBeforeSend) CheckAcknowledged(seat core.Seat, id core.MemberID, 
 		return nil
 	}
 	switch {
-	case l.RolledBack:
+	case x.log.Exceptions.Waive(exception.RolledBackDisk, l.RolledBack):
 		l.HeldAtRollback = &held
 		l.lostID = id
-	case !l.Damaged:
+	case !x.log.Exceptions.Waive(exception.LostRecords, l.Damaged):
 		return Violated("durable-before-send", "n%d has a promise for ballot %v and instances through %d on disk, but it acknowledged ballot %v and instance %d", seat, held.B, held.Through, acked.B, acked.Through)
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/model/refine"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // Steps implements the spec-step check, which verifies that the run refines the proved specification
@@ -21,15 +22,27 @@ type Steps struct {
 // invariantInterval is the number of steps between two evaluations of the invariants, except in a replay.
 const invariantInterval = 256
 
-// NewSteps returns a check that starts in the initial state of the specification.
-func NewSteps(o *config.Options) *Steps {
+// specExceptions holds the exception for each kind of violation that package refine accepts.
+var specExceptions = [...]*exception.Exception{
+	refine.LossyRestart:       exception.LossyRestart,
+	refine.ForgetfulVoter:     exception.ForgetfulVoter,
+	refine.RolledBackMajority: exception.RolledBackMajority,
+	refine.ReusedBallot:       exception.ReusedBallot,
+	refine.ClockDrift:         exception.ClockDrift,
+}
+
+// NewSteps returns a check that starts in the initial state of the specification. It counts the
+// violations that it accepts in uses.
+func NewSteps(o *config.Options, uses exception.Uses) *Steps {
 	members := make([]core.MemberID, o.Nodes)
 	for seat := range core.Seat(o.Nodes) {
 		if o.Voters().Has(seat) {
 			members[seat] = core.MemberID(seat) + 1
 		}
 	}
-	return &Steps{run: refine.NewRun(refine.Config{Members: members, Delta: config.DefaultDelta}), drifting: o.Drift}
+	waived := func(w refine.Waiver) { uses.Waive(specExceptions[w], true) }
+	run := refine.NewRun(refine.Config{Members: members, Delta: config.DefaultDelta, Waived: waived})
+	return &Steps{run: run, drifting: o.Drift}
 }
 
 // Founded records the bootstrap record of the cluster.
@@ -44,9 +57,6 @@ func (s *Steps) Changed(at, from core.Instance, ids []core.MemberID) {
 
 // Epoch returns the first instance of the node's current configuration in the specification.
 func (s *Steps) Epoch(seat core.Seat) core.Instance { return max(1, s.run.Epoch(seat)) }
-
-// WithinFaultModel reports whether the faults of the run so far are among those that the proof covers.
-func (s *Steps) WithinFaultModel() bool { return s.run.WithinFaultModel() }
 
 // CheckStep verifies one trace event of a node. voter is true if the node's disk belongs to a voter
 // of the node's current configuration. now is the time on the node's clock.

@@ -147,7 +147,10 @@ func (g *ChosenLog) LastForwarded(floor, i core.Instance) core.Instance {
 func (g *ChosenLog) Record(seat core.Seat, i core.Instance, b core.Ballot, digest uint64) *Violation {
 	seats, found := g.vote(seat, i, b, digest)
 	// An entry from before a rollback may be copied after its ballot was reused in another epoch.
-	if !slices.ContainsFunc(g.Slots[i].Votes, func(v Vote) bool { return v.Stale && v.Ballot == b && v.Digest == digest }) {
+	if slices.ContainsFunc(g.Slots[i].Votes, func(v Vote) bool { return v.Stale && v.Ballot == b && v.Digest == digest }) {
+		epoch, reused := g.ballots[b]
+		g.Exceptions.Waive(exception.ReusedBallot, reused && epoch != g.Configuration(i).From)
+	} else {
 		found = Earlier(found, g.checkBallotEpoch(seat, b, i))
 	}
 	if !g.Configuration(i).Majority(seats) {

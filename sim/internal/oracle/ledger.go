@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // Ledger tracks the contents of one TLog directory that would survive a power loss that discards
@@ -26,7 +27,8 @@ type Ledger struct {
 	// been durable in this log.
 	Accepted    [][]Held
 	Last        core.Instance
-	Damaged     bool  // whether durable data was corrupted or rolled back
+	Damaged     bool  // whether the disk is corrupt and has not been repaired yet
+	EverDamaged bool  // whether the disk was ever corrupt, or was rolled back while the other disks were not
 	RolledBack  bool  // whether the disk was replaced by an older image
 	Obsolete    bool  // whether the log records that its cluster was replaced by a recovered one
 	lostPromise bool  // whether the corruption erased a promise or the period of a lease in use
@@ -93,7 +95,7 @@ func (l *Ledger) Add(b *Batch, g *ChosenLog) (found *Violation) {
 		l.adopted |= b.adopted
 	}
 	if l.Damaged {
-		b.Hard = l.keepPromise(b.Hard)
+		b.Hard = l.keepPromise(b.Hard, g)
 	}
 	found = Earlier(found, l.checkMonotonic(&b.Hard))
 	promised := l.Hard.Promised
@@ -107,7 +109,7 @@ func (l *Ledger) Add(b *Batch, g *ChosenLog) (found *Violation) {
 	for i := range b.Records {
 		found = Earlier(found, l.addRecord(&b.Records[i], promised, b.Hard.Promised, g))
 	}
-	if l.Damaged && !carried {
+	if l.EverDamaged && !carried {
 		l.relearn(b.Records, g)
 	}
 	l.Hard = b.Hard
@@ -134,12 +136,12 @@ func (l *Ledger) relearn(records []core.Record, g *ChosenLog) {
 // keepPromise returns s with its previous durable promise and lease period restored, if corruption
 // has lowered the promise or erased the period of a lease in use. In that case, keepPromise sets
 // l.lostPromise. Any later vote by the node is then a violation.
-func (l *Ledger) keepPromise(s core.HardState) core.HardState {
-	if s.Promised.Less(l.Hard.Promised) {
+func (l *Ledger) keepPromise(s core.HardState, g *ChosenLog) core.HardState {
+	if g.Exceptions.Waive(exception.LostPromise, s.Promised.Less(l.Hard.Promised)) {
 		l.lostPromise = true
 		s.Promised = l.Hard.Promised
 	}
-	if l.forgetsGrant(s.LongestLease) {
+	if g.Exceptions.Waive(exception.LostPromise, l.forgetsGrant(s.LongestLease)) {
 		l.lostPromise = true
 		s.LongestLease = l.Hard.LongestLease
 	}
@@ -178,7 +180,8 @@ func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *ChosenL
 		}
 		voided, voids := voidedID(r)
 		l.Obsolete = l.Obsolete || voided == obsoleteID
-		if !l.Damaged && !(voids && l.RolledBack) && voided != obsoleteID {
+		expected := voids && l.RolledBack || voided == obsoleteID
+		if !expected && !g.Exceptions.Waive(exception.LostRecords, l.EverDamaged) {
 			return Violated("exact-recovery", "n%d marked its log as corrupt, but no corruption was injected", l.seat)
 		}
 	}

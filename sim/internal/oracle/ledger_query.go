@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // At returns all entries that have ever been durable in this log at instance i.
@@ -69,14 +70,15 @@ func (l *Ledger) CheckRecovery(r *core.Restored, g *ChosenLog) *Violation {
 		return Violated("exact-recovery", "n%d recovered a promise for ballot %v, but its durable promise is for ballot %v", l.seat, r.Promised, l.Hard.Promised)
 	case r.LongestLease != l.Hard.LongestLease:
 		return Violated("exact-recovery", "n%d recovered a longest lease of %v, but the durable value is %v", l.seat, r.LongestLease, l.Hard.LongestLease)
-	case (r.Genesis == nil) != (l.Genesis == nil) || r.Adopted != l.adopted && !(l.Damaged && l.adopted.Covers(r.Adopted)):
+	case (r.Genesis == nil) != (l.Genesis == nil),
+		r.Adopted != l.adopted && !g.Exceptions.Waive(exception.LostRecords, l.Damaged && l.adopted.Covers(r.Adopted)):
 		// The bootstrap record (genesis) and the set of nodes known to have adopted it must both be
 		// recovered. A corrupt log may lose part of that set, because the peers announce their
 		// adoption again.
 		return Violated("exact-recovery", "n%d recovered a genesis or adoption set that differs from its disk: recovered adoptions %v, durable adoptions %v", l.seat, r.Adopted, l.adopted)
 	case r.Commit > g.Prefix:
 		return Violated("commit-is-chosen", "n%d recovered commit index %d, but only instances through %d are chosen", l.seat, r.Commit, g.Prefix)
-	case r.Commit < l.Hard.Commit && !l.Damaged:
+	case r.Commit < l.Hard.Commit && !g.Exceptions.Waive(exception.LostRecords, l.Damaged):
 		// The recovered commit index may only be too low if the disk is damaged. Corruption of
 		// entries below the checkpoint can erase the commit indexes that were stored with them.
 		return Violated("exact-recovery", "n%d recovered commit index %d, but its durable commit index is %d", l.seat, r.Commit, l.Hard.Commit)

@@ -1,0 +1,330 @@
+package check
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/core/tlog"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
+	"github.com/openvstorage/arakoon-go/sim/internal/workload"
+)
+
+func TestExceptions_AcceptOnlyTheirCases(t *testing.T) {
+	for _, c := range exceptionCases {
+		t.Run(c.Exception.Name+"/"+c.Limit, func(t *testing.T) { require.Empty(t, c.Verify()) })
+	}
+}
+
+// Every exception is described completely, applies to registered checks, and is named by a test.
+func TestExceptions_HaveCases(t *testing.T) {
+	var tests []byte
+	for _, pattern := range []string{"../../*_test.go", "../*/*_test.go"} {
+		files, err := filepath.Glob(pattern)
+		require.NoError(t, err)
+		for _, f := range files {
+			text, err := os.ReadFile(f)
+			require.NoError(t, err)
+			tests = append(tests, text...)
+		}
+	}
+	table, err := os.ReadFile("../exception/table.go")
+	require.NoError(t, err)
+	variables := regexp.MustCompile(`(\w+) += define\(`).FindAllStringSubmatch(string(table), -1)
+	require.Len(t, variables, len(exception.All()))
+	names := map[string]bool{}
+	for k, e := range exception.All() {
+		require.False(t, names[e.Name], "two exceptions are named %s", e.Name)
+		names[e.Name] = true
+		require.NotContains(t, []string{e.Name, e.Rule, e.Period, e.Reason, strings.Join(e.Checks, "")}, "", e.Name)
+		for _, id := range e.Checks {
+			require.NotEmpty(t, Explain(id), "%s applies to the unknown check %s", e.Name, id)
+		}
+		named := regexp.MustCompile(`exception\.` + variables[k][1] + `\b`).Match(tests)
+		require.True(t, named, "no test shows what %s accepts", e.Name)
+	}
+}
+
+// onStage returns a case whose histories start with the master of a new cluster.
+func onStage(e *exception.Exception, limit, message string, nodes int,
+	run func(s *stage.Stage, m *node, within bool) *oracle.Violation) oracle.ExceptionCase {
+	return oracle.ExceptionCase{Exception: e, Limit: limit, Message: message,
+		Run: func(within bool) (*oracle.Violation, exception.Uses) {
+			s := newStage(stage.Options(nodes))
+			return oracle.FirstOf(run(s, inspect(s.Boot()), within), s.Found()), s.Exceptions
+		}}
+}
+
+// onNode returns a case whose histories start with the node that prepare returns.
+func onNode(e *exception.Exception, limit, message string, prepare func() *cluster.Node,
+	run func(n *node, within bool) *oracle.Violation) oracle.ExceptionCase {
+	return oracle.ExceptionCase{Exception: e, Limit: limit, Message: message,
+		Run: func(within bool) (*oracle.Violation, exception.Uses) {
+			n := prepare()
+			clear(n.W.Exceptions)
+			return oracle.FirstOf(run(inspect(n), within), n.W.Found()), n.W.Exceptions
+		}}
+}
+
+// exceptionCases holds the cases of the exceptions that need a node or a cluster. Package oracle has the others.
+var exceptionCases = []oracle.ExceptionCase{
+	onStage(exception.OverlappingLeases, "the clocks keep their bound", "have already observed", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.Opts.Drift = within
+			m.Truth.Serving.Responded(100)
+			s.Checks.AfterEvent()
+			return nil
+		}),
+	onStage(exception.WrongClocks, "the stamp is later than any clock", "has the stamp", 1,
+		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
+			return stampWithClockAhead(m, oracle.Pick(within, time.Hour, 2*time.Hour))
+		}),
+	onStage(exception.WrongClocks, "the stamp is earlier than any clock", "has the stamp", 1,
+		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
+			return stampWithClockAhead(m, oracle.Pick(within, time.Hour, -time.Hour))
+		}),
+	onStage(exception.WrongClocks, "two of three clocks are right", "has the stamp", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.WallClocks.CommonError = oracle.Pick(within, time.Hour, 0)
+			return stampWithClockAhead(m, time.Hour)
+		}),
+	onStage(exception.RefusedStart, "the disk was repaired", "exited unexpectedly", 1,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.Crash(m.Node)
+			m.Exempt(cluster.ExemptNeedsRepair)
+			m.SetDamaged(within)
+			return m.checkFatalError(errDamagedSegment, false)
+		}),
+	onStage(exception.RefusedStart, "the process is running", "exited unexpectedly", 1,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			if within {
+				s.Crash(m.Node)
+			}
+			m.Exempt(cluster.ExemptNeedsRepair)
+			m.SetDamaged(true)
+			return m.checkFatalError(errDamagedSegment, false)
+		}),
+	onNode(exception.FailedRead, "the disk has an intact copy", "from its disk", collapsed,
+		func(n *node, within bool) *oracle.Violation {
+			s := stage.Of(n.W)
+			s.Crash(n.Node)
+			corruptText(n.Node, cluster.StorePath, "w000003")
+			n.Exempt(oracle.Pick(within, cluster.ExemptNeedsRepair, cluster.NotExempt))
+			n.Start()
+			return nil
+		}),
+	onStage(exception.NeedsRepair, "healthy nodes campaign", "election campaigns", 3,
+		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
+			m.Exempt(cluster.ExemptNeedsRepair)
+			m.SetDamaged(within)
+			l := m.checker.liveness
+			before := l.Campaigns
+			for range idleCampaigns + 1 {
+				l.noteCampaign(m)
+			}
+			return l.checkCampaigns(l.Campaigns-before, l.lossyCampaigns)
+		}),
+	onStage(exception.NeedsRepair, "only log records are lost", "is down", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			n := s.Others(m.Node)[0]
+			n.Exempt(oracle.Pick(within, cluster.ExemptNeedsRepair, cluster.ExemptLostRecords))
+			s.Heal()
+			n.StaysDown = true
+			s.Crash(n)
+			s.RunUntil(s.Now + s.Lease(400))
+			return nil
+		}),
+	onStage(exception.OverBudget, "a lagging node reports no reason", "should report why", 1,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.Budget.Exceeded = true
+			m.checker.liveness.acked = true
+			m.checker.liveness.expired("n1 is down", oracle.Pick(within, "", "n2 reports no reason"))
+			return nil
+		}),
+	{Exception: exception.ArchiveGap, Limit: "another voter is intact", Message: "should have kept it",
+		Run: func(within bool) (*oracle.Violation, exception.Uses) {
+			uses := exception.Uses{}
+			keepers := []logKeeper{{LostData: true}, {Seat: 1, MayLack: within}}
+			return checkArchiveGap(0, newTestArchive(0).Newest(), keepers, uses), uses
+		}},
+	onStage(exception.DiskError, "the disk has had no error", "exited unexpectedly", 1,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			m.MayStop = within
+			m.FullUntil = s.Now + 1 // a running process must tolerate a full disk
+			return m.checkFatalError(errUnforeseen, false)
+		}),
+	onNode(exception.EarlyRemoval, "the disk has had space for a while", "still fetching", collapsed,
+		func(n *node, within bool) *oracle.Violation {
+			last := n.segments()[0]
+			n.recordFetch(1, &core.Fetch{From: last.Top})
+			n.recordEntriesSent(1, &core.Entries{Entries: []core.Entry{{Instance: last.Top}}})
+			n.FullUntil = n.W.Now
+			return n.checkSegmentRemoval(last.Number, n.W.Now+oracle.Pick(within, 1, cleanupDelay))
+		}),
+	onNode(exception.KeptFiles, "the disk was repaired", "retains log segment",
+		func() *cluster.Node { _, m := nodeWithWholeLog(); return m },
+		func(n *node, within bool) *oracle.Violation {
+			n.W.Opts.Retain = 8
+			n.MarkCorrupted(false)
+			n.SetDamaged(within)
+			return n.checkRetention()
+		}),
+	onStage(exception.DivergedState, "an instance is skipped", "right after instance", 1,
+		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
+			m.Diverged = true
+			m.checkApplied(m.Machine.Applied()+oracle.Pick[core.Instance](within, 1, 2), oracle.Set("a"), [32]byte{}, false)
+			return nil
+		}),
+	onNode(exception.DiscardedStore, "the store has not diverged", "no longer holds", collapsed,
+		func(n *node, within bool) *oracle.Violation {
+			n.Disk = n.DurableImage()
+			must(n.Disk.Lose(cluster.StorePath))
+			n.Diverged = within
+			return checkChosenKept(n)
+		}),
+	onStage(exception.FaultyPeer, "the extension has expired", "did not recover", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.Heal()
+			l := m.checker.liveness
+			l.Deadline = s.Now - 1
+			l.Obstructed = true
+			l.Probe()
+			s.Now += recoveryTime(s.World) + oracle.Pick[int64](within, 0, 1)
+			l.Probe()
+			return nil
+		}),
+	onStage(exception.FaultyPeer, "there are more campaigns than it explains", "election campaigns", 5,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.Nodes[0].Excluded = true
+			s.Nodes[1].Excluded = true
+			return m.checker.liveness.checkCampaigns(idleCampaigns+campaignsPerFaultyMaster+oracle.Pick[uint64](within, 0, 1), 0)
+		}),
+	onStage(exception.RepairTransfer, "the node repairs no file", "right after a failed", 3,
+		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
+			var st replica.Status
+			st.Repair.Store.Damage = oracle.Pick(within, "checksum mismatch", "")
+			m.snapshots.source.From = 1
+			m.snapshots.source.TransferEnded(0, &st)
+			return m.checkFetch(1, &st)
+		}),
+	onStage(exception.BusyQueue, "the update is starved", "has not responded", 1,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			return waitInQueue(s, m, maxWaiting(s.World)-oracle.Pick(within, 1, 0), 0)
+		}),
+	onStage(exception.BusyQueue, "the queue has stopped", "has not responded", 1,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			return waitInQueue(s, m, 1, s.Lease(oracle.Pick[int64](within, 30, 40)))
+		}),
+	onStage(exception.LostResult, "the store was replaced before the update", "before its timeout", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			m.responses.installedAt = s.Now - oracle.Pick[int64](within, 0, 1)
+			m.checkForwardError(justArrived(m), replica.ErrOutcomeUnknown)
+			return nil
+		}),
+	onStage(exception.LostResult, "the error is another one", "before its timeout", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			m.responses.installedAt = s.Now
+			err := oracle.Pick(within, replica.ErrOutcomeUnknown, replica.ErrNoMaster)
+			m.checkForwardError(justArrived(m), err)
+			return nil
+		}),
+	onStage(exception.LargeMessage, "the disk was repaired", "bytes after the first value", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.Opts.Flight = 10
+			m.MarkCorrupted(false)
+			m.SetDamaged(within)
+			return m.checkSize(&core.Envelope{Msg: &core.Accept{Values: []core.Value{{1}, make(core.Value, 1000)}}})
+		}),
+}
+
+var errDamagedSegment = fmt.Errorf("%s: %w", cluster.SegmentPath(1), tlog.ErrDamaged)
+
+// stampWithClockAhead checks a stamp with the given error, from a node that has started with its clock an
+// hour ahead.
+func stampWithClockAhead(n *node, offset time.Duration) *oracle.Violation {
+	n.JumpClock(time.Hour)
+	n.W.WallClocks.StartedWrong = true
+	bounds := n.timestampBounds()
+	v := core.TimestampValue(bounds.Now.Add(offset))
+	var l oracle.LogTimes
+	l.Proposed(1, v.Hash(), bounds)
+	return l.Applied(0, 1, v, core.LogClock{}.After(v))
+}
+
+func justArrived(n *node) *cluster.Request {
+	r := &cluster.Request{Taken: n.W.Now}
+	r.Arrived = n.ClockFn()
+	return r
+}
+
+// waitInQueue checks an update that has waited beyond its deadline, while the master has applied the given
+// number of batches. The last of them was applied stalled nanoseconds ago.
+func waitInQueue(s *stage.Stage, m *node, batches int, stalled int64) *oracle.Violation {
+	m.Waiting = []*cluster.Request{{Taken: s.Now, Op: workload.Operation{Update: command.Nop{}}}}
+	s.Now += s.Lease(100)
+	m.responses.queueAdvancedAt = slices.Repeat([]int64{s.Now - stalled}, batches)
+	return m.checkOverdue()
+}
+
+// corruptText flips a bit in every copy of the text in one of the node's files.
+func corruptText(n *cluster.Node, path, text string) {
+	size, _ := n.Disk.DurableSize(path)
+	content, err := n.Disk.DurableBytes(path, 0, int(size))
+	must(err)
+	for at := bytes.Index(content, []byte(text)); at >= 0; at = bytes.Index(content, []byte(text)) {
+		content[at] ^= 1
+		must(n.Disk.Damage(path, int64(at), 1, func(b []byte) { b[0] ^= 1 }))
+	}
+	n.MarkCorrupted(false)
+}
+
+func TestExceptions_OnlyDivergedSnapshotsAreDropped(t *testing.T) {
+	n := newStage(stage.Options(1)).Nodes[0]
+	n.DivergedBelow = 5
+	require.False(t, n.LeaksDivergedState(&core.SnapshotChunk{Instance: 5}))
+	require.False(t, n.LeaksDivergedState(&core.SnapshotChunk{Instance: 4, Gone: true}))
+	require.False(t, n.LeaksDivergedState(&core.SnapshotOffer{Instance: 4}))
+	require.True(t, n.LeaksDivergedState(&core.SnapshotChunk{Instance: 4}))
+	require.Equal(t, exception.Uses{exception.DivergedSnapshot.Name: 1}, n.W.Exceptions)
+}
+
+// A node's own disk is never a reason to set its files aside.
+func TestTrueConflict_HasNoExceptionForDiskFaults(t *testing.T) {
+	n := inspect(newStage(stage.Options(3)).Boot())
+	n.MarkCorrupted(false)
+	n.Exempt(cluster.ExemptNeedsRepair)
+	n.Diverged = true
+	n.MayStop = true
+	fires(t, n.checkSetAside(&replica.Reopen{SetAside: true}), "true-conflict", "do not conflict")
+}
+
+// The exceptions for a corrupt disk end when the node has replaced the corrupt data, and no sooner.
+func TestDamageEndsWithTheRepair(t *testing.T) {
+	for _, scrubs := range []bool{false, true} {
+		o := stage.Options(3)
+		o.Scrub = oracle.Pick(scrubs, 5, 0)
+		s := newStage(o)
+		n := s.Others(s.Boot())[0]
+		s.WriteMany(10)
+		s.Wait(10)
+		corruptText(n, cluster.SegmentPath(n.NewestSegment()), "w000003")
+		n.Exempt(cluster.ExemptLostRecords)
+		s.Converge()
+		require.True(t, s.OK(), s.Problem)
+		require.Equal(t, !scrubs, n.Damaged)
+	}
+}

@@ -1,0 +1,145 @@
+package oracle
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/model/refine"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
+)
+
+func TestExceptions_AcceptOnlyTheirCases(t *testing.T) {
+	for _, c := range exceptionCases {
+		t.Run(c.Exception.Name+"/"+c.Limit, func(t *testing.T) { require.Empty(t, c.Verify()) })
+	}
+}
+
+// exceptionCases holds the cases of the exceptions that need no simulated node. Package check has the others.
+var exceptionCases = []ExceptionCase{
+	{exception.LossyRestart, "the disk is intact", "held-cut-behind", func(within bool) (*Violation, exception.Uses) {
+		return lossyRestart(refine.Disk{Damaged: within}, nil).result()
+	}},
+	{exception.LossyRestart, "the quarantine is skipped", "quarantine-skipped", func(within bool) (*Violation, exception.Uses) {
+		return lossyRestart(refine.Disk{Damaged: true}, func(e *core.Event) {
+			e.Period = time.Second
+			e.GrantEnd = core.Time(Pick(within, 2*time.Second, 0))
+		}).result()
+	}},
+	{exception.LossyRestart, "the commit index is too high", "restart-commits", func(within bool) (*Violation, exception.Uses) {
+		return lossyRestart(refine.Disk{Damaged: true}, func(e *core.Event) { e.Commit = Pick[core.Instance](within, 0, 1) }).result()
+	}},
+	{exception.LossyRestart, "an entry was never proposed", "corruption-unnoticed", func(within bool) (*Violation, exception.Uses) {
+		held := core.Event{Action: core.ActHeld, Ballot: Ballot(1, 1), Instance: 2, ValueHash: Pick[uint64](within, 0, 9)}
+		return lossyRestart(refine.Disk{Damaged: true}, nil, held).result()
+	}},
+	{exception.ForgetfulVoter, "an invariant about clocks is false", "proved property", func(within bool) (*Violation, exception.Uses) {
+		return lossyRestart(refine.Disk{Damaged: true}, nil).grantsWithStoppedClock(!within).result()
+	}},
+	{exception.RolledBackMajority, "no majority was rolled back", "proved property", func(within bool) (*Violation, exception.Uses) {
+		p, _ := elected()
+		if within {
+			p.s.RolledBack()
+		}
+		return p.grantsWithStoppedClock(true).result()
+	}},
+	{exception.RolledBackMajority, "both values follow the rollback", "is now chosen", func(within bool) (*Violation, exception.Uses) {
+		_, g, ledgers := forked()
+		return FirstOf(logValues(g, ledgers[:2], Ballot(2, 1), 3, Set("y")),
+			logValues(g, ledgers[:2], Ballot(3, 2), 3, Set(Pick(within, "y", "z")))), g.Exceptions
+	}},
+	{exception.ReusedBallot, "neither use has proposed the value", "not enabled", func(within bool) (*Violation, exception.Uses) {
+		p, b := withReusedBallot()
+		clear(p.uses)
+		return p.accepts(2, b, 1, Pick[uint64](within, 7, 9)).result()
+	}},
+	{exception.ReusedBallot, "the first value follows the rollback", "already has value", func(within bool) (*Violation, exception.Uses) {
+		g := ThreeVoters()
+		first := g.Record(0, 1, Ballot(1, 1), 7)
+		if within {
+			g.RolledBack()
+		}
+		return FirstOf(first, g.Record(1, 1, Ballot(1, 1), 8)), g.Exceptions
+	}},
+	{exception.ClockDrift, "the clocks keep their bound", "proved property", func(within bool) (*Violation, exception.Uses) {
+		p, _ := elected()
+		p.s.drifting = within
+		return p.grantsWithStoppedClock(true).result()
+	}},
+	{exception.LostPromise, "the disk was repaired", "promise decreased", func(within bool) (*Violation, exception.Uses) {
+		_, ledgers, g := audit()
+		ledgers[0].EverDamaged = true
+		ledgers[0].Damaged = within
+		return FirstOf(ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g),
+			ledgers[0].Add(&Batch{Hard: Promise(Ballot(2, 1))}, g)), g.Exceptions
+	}},
+	{exception.LostRecords, "the promise differs", "recovered a promise", func(within bool) (*Violation, exception.Uses) {
+		g := ChosenValues(Set("a"))
+		l := NewLedger(0)
+		l.Damaged = true
+		l.Hard = core.HardState{Promised: Ballot(2, 1), Commit: 1}
+		restored := new(core.Restored)
+		restored.Promised = Pick(within, Ballot(2, 1), Ballot(1, 1))
+		return l.CheckRecovery(restored, g), g.Exceptions
+	}},
+	{exception.LostVotes, "the ignored vote is on an intact disk", "no quorum", func(within bool) (*Violation, exception.Uses) {
+		g := NewChosenLog(0b11)
+		genesis := TestGenesis()
+		genesis.Voters = genesis.Voters[:2]
+		record := core.Record{Kind: core.RecordGenesis, Bytes: core.EncodeGenesis(nil, genesis)}
+		ledgers := []*Ledger{NewLedger(0), NewLedger(1)}
+		var found *Violation
+		for k, l := range ledgers {
+			l.Incarnation = genesis.Voters[k].Incarnation
+			found = FirstOf(found, l.Add(&Batch{Records: []core.Record{record}}, g))
+		}
+		found = FirstOf(found, logValues(g, ledgers[:1], Ballot(1, 1), 1, Set("a")), logValues(g, ledgers, Ballot(2, 2), 1))
+		ledgers[Pick(within, 0, 1)].EverDamaged = true
+		return FirstOf(found, NewProposals(ledgers, g).Sent(Accept(1, Ballot(2, 2), 1, "b"))), g.Exceptions
+	}},
+	{exception.RolledBackDisk, "the node votes again", "must not vote", func(within bool) (*Violation, exception.Uses) {
+		x, found := voted()
+		x.ledgers[1].RolledBack = true
+		held := core.Acknowledged{B: Ballot(2, 1), Through: 4}
+		return FirstOf(found, x.CheckAcknowledged(1, 2, core.Acknowledged{B: held.B, Through: 6}, held),
+			x.Sent(From(1, &core.Accepted{B: held.B, Commit: 4, Through: Pick[core.Instance](within, 4, 5)}))), x.log.Exceptions
+	}},
+}
+
+func (p *scriptedRun) result() (*Violation, exception.Uses) { return p.found, p.uses }
+
+// lossyRestart is a run in which node 1 restarts from the given disk without its synced vote for instance 1.
+// change, if not nil, modifies the state that the node reports.
+func lossyRestart(disk refine.Disk, change func(*core.Event), held ...core.Event) *scriptedRun {
+	p, b := elected()
+	p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1)
+	p.pos[1] = 0
+	e := core.Event{Action: core.ActRestart, Promised: b, Role: core.RoleFollower}
+	if change != nil {
+		change(&e)
+	}
+	p.found = Earlier(p.found, p.s.Restarted(1, disk, p.now, append([]core.Event{e}, held...)))
+	return p
+}
+
+// grantsWithStoppedClock lets node 1 grant a lease to node 0 in ballot 1.1, and evaluates the invariants half
+// a second later. If stopped is true, the master's clock has not advanced by then.
+func (p *scriptedRun) grantsWithStoppedClock(stopped bool) *scriptedRun {
+	b := Ballot(1, 1)
+	p.leased(0, b, core.ActLeaseReq, 1).leased(1, b, core.ActGrant, 1)
+	later := p.now.Add(time.Second / 2)
+	p.s.Observe(0, true, Pick(stopped, p.now, later))
+	p.s.Observe(1, true, later)
+	p.found = Earlier(p.found, p.s.CheckInvariants(1, &core.Event{Action: core.ActSync}))
+	return p
+}
+
+// A disk that replaces another one is a new node, which must start its quarantine like any other.
+func TestRestart_OfAReplacedDiskNeedsAQuarantine(t *testing.T) {
+	p, _ := elected()
+	p.s.Wiped(1)
+	found := []core.Event{{Action: core.ActRestart, Role: core.RoleFollower, Period: time.Second}}
+	require.Contains(t, p.s.Restarted(1, refine.Disk{Member: 2}, p.now, found).Text, "quarantine-skipped")
+}
