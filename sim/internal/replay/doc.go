@@ -8,5 +8,5 @@
 // shrink_coarse.go.
 //
 // testdata contains schedules for fixed bugs and for injected bugs. TestSchedules replays all of
-// them.
+// them. A schedule with the header "needs NAME" must also use the exception with that name.
 package replay

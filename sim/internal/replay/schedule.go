@@ -22,6 +22,7 @@ type Recording struct {
 	Commit    string // Git commit of the code that was run
 	Inject    string // comma-separated names of injected bugs
 	Cause     string // root cause, filled in by hand
+	Needs     string // name of an exception that the run must use, filled in by hand
 }
 
 // Recorded returns a recording of the run that produced r.
@@ -145,6 +146,7 @@ var headers = []header{
 	textHeader("check", func(r *Recording) *string { return &r.Check }),
 	textHeader("said", func(r *Recording) *string { return &r.Message }),
 	textHeader("cause", func(r *Recording) *string { return &r.Cause }),
+	textHeader("needs", func(r *Recording) *string { return &r.Needs }),
 	textHeader("plant", func(r *Recording) *string { return &r.Inject }),
 	textHeader("commit", func(r *Recording) *string { return &r.Commit }),
 }

@@ -182,5 +182,6 @@ func replaysClean(t *testing.T, file string) {
 	require.NotEmpty(t, rec.Cause, "%s: its header names no cause", file)
 	r := rec.Replay()
 	require.Nil(t, r.Failure, "%s failed once because: %s", file, rec.Cause)
+	require.True(t, rec.Needs == "" || r.Exceptions[rec.Needs] > 0, "%s no longer needs the exception %s", file, rec.Needs)
 	require.Equal(t, len(rec.Decisions) > 0, len(r.Decisions) > 0, "%s: nothing that it lists was asked for", file)
 }
