@@ -32,6 +32,7 @@ var (
 	// Leases and leadership transfer.
 	BugLeaseFromAck           = bug("lease-from-ack", "schedule", "spec-step,one-lease-holder,own-rule", "the master's lease starts when the grant arrives instead of when it was requested")
 	BugQuarantineSkipped      = bug("quarantine-skipped", "seed 1368", "spec-step,one-lease-holder,own-rule", "a restarted node does not wait for the leases that it granted to expire")
+	BugQuarantineAfterDamage  = bug("no-quarantine-after-damage", "seed 10000000000016", "spec-step", "a node whose log has lost entries starts without a quarantine")
 	BugLeaseMinority          = bug("lease-minority", "explorer ballots=1,values=0,crashes=0,catchup=0,rounds=1,beats=1,standers=1", "own-rule", "the master obtains a lease with a single grant instead of a quorum")
 	BugGrantsIgnored          = bug("grants-ignored", "seed 7", "spec-step,own-rule", "an acceptor makes a promise while its lease grant to another node is still valid")
 	BugGrantOwnPeriod         = bug("grant-own-period", "scenario uneven-leases", "own-rule", "an acceptor grants a lease for its own configured period instead of the master's")
