@@ -5,7 +5,7 @@
 (*                                                                            *)
 (* "make prove" proves the theorems at the end of this module for any number  *)
 (* of nodes, ballots, instances and membership changes. Package model/proved  *)
-(* is generated from the same text, and the simulator executes every step of  *)
+(* is generated from the same text, and the simulator checks the steps of     *)
 (* every node with it. docs/internals/proof.md explains both, and defines the *)
 (* subset of TLA+ that this module must stay within.                          *)
 (*                                                                            *)
@@ -51,7 +51,7 @@ VARIABLES
   promised, accepted, value, commit, epoch, candidate, master, barrier,
   diskPromise, diskEpoch, diskPeriod, diskBallot, snapshot,
   promiseMade, reportedCommit, reportedBallot, reportedValue, ballotEpoch, elected, electors,
-  proposal, unsyncedVote, vote, announced,
+  proposal, unsyncedVote, vote, announced, sentEntry, sentValue, sentCommit,
   clock, grant, grantEnd, leaseEnd, requested, unsentGrant, sentGrant, released,
   decided, chosen, lowest, lastEpoch, epochEnd, voters, fence,
   asked, readIndex, readFloor, staleRead
@@ -107,6 +107,12 @@ VariableTypes ==
   /\ vote \in [Node -> [Ballot -> [Inst -> BOOLEAN]]]
   \* The highest commit index that the master has reached.
   /\ announced \in [Ballot -> Inst]
+  \* The value of the committed entry with that ballot and instance that a node has sent to a peer.
+  /\ sentEntry \in [Ballot -> [Inst -> Value]]
+  \* The value that a node has sent for the instance, as part of a snapshot.
+  /\ sentValue \in [Inst -> Value]
+  \* The instance up to which all values have been sent.
+  /\ sentCommit \in Inst
   \* The node's monotonic clock.
   /\ clock \in [Node -> Time]
   \* The ballot to which the node has last granted a lease.
@@ -158,11 +164,12 @@ promises == <<promiseMade, reports>>
 elections == <<barrier, elected, electors, fence>>
 phase1 == <<promises, ballotEpoch, elections>>
 phase2 == <<proposal, unsyncedVote, vote, announced>>
+catchUp == <<sentEntry, sentValue, sentCommit>>
 grants == <<grant, grantEnd, unsentGrant>>
 leases == <<clock, grants, leaseEnd, requested, sentGrant, released>>
 history == <<decided, chosen, lowest, lastEpoch, epochEnd, voters>>
 reads == <<asked, readIndex, readFloor, staleRead>>
-consensus == <<promised, log, commit, epoch, role, diskLog, phase1, phase2, history>>
+consensus == <<promised, log, commit, epoch, role, diskLog, phase1, phase2, catchUp, history>>
 
 Init ==
   /\ promised = [a \in Node |-> 0]
@@ -189,6 +196,9 @@ Init ==
   /\ unsyncedVote = [a \in Node |-> [b \in Ballot |-> [i \in Inst |-> FALSE]]]
   /\ vote = [a \in Node |-> [b \in Ballot |-> [i \in Inst |-> FALSE]]]
   /\ announced = [b \in Ballot |-> 0]
+  /\ sentEntry = [b \in Ballot |-> [i \in Inst |-> 0]]
+  /\ sentValue = [i \in Inst |-> 0]
+  /\ sentCommit = 0
   /\ clock = [a \in Node |-> 0]
   /\ grant = [a \in Node |-> 0]
   /\ grantEnd = [a \in Node |-> 0]
@@ -232,7 +242,7 @@ Switch(n, e) ==
   \* Rule switch-back: The epoch is not earlier than the node's.
   /\ e >= epoch[n]
   /\ epoch' = [epoch EXCEPT ![n] = e]
-  /\ UNCHANGED <<promised, log, commit, role, hardState, diskLog, phase1, phase2, leases, history, reads>>
+  /\ UNCHANGED <<promised, log, commit, role, hardState, diskLog, phase1, phase2, catchUp, leases, history, reads>>
 
 ------------------------------------------------------------------------------
 (* Elections (Paxos phase 1). *)
@@ -264,7 +274,7 @@ StartElection(n, b) ==
   /\ candidate' = [candidate EXCEPT ![n] = TRUE]
   /\ master' = [master EXCEPT ![n] = FALSE]
   /\ ballotEpoch' = [ballotEpoch EXCEPT ![b] = epoch[n]]
-  /\ UNCHANGED <<log, commit, epoch, hardState, diskLog, elections, phase2, leases, history, reads>>
+  /\ UNCHANGED <<log, commit, epoch, hardState, diskLog, elections, phase2, catchUp, leases, history, reads>>
 
 (* Promise: the node responds to a Prepare for ballot b, possibly not for the first time. *)
 Promise(n, b) ==
@@ -278,7 +288,7 @@ Promise(n, b) ==
   /\ ~electors[b][n]
   /\ MakePromise(n, b)
   /\ LeaveBallot(n)
-  /\ UNCHANGED <<log, commit, epoch, hardState, diskLog, ballotEpoch, elections, phase2, leases, history, reads>>
+  /\ UNCHANGED <<log, commit, epoch, hardState, diskLog, ballotEpoch, elections, phase2, catchUp, leases, history, reads>>
 
 (* Whether every quorum contains a node that satisfies excluded. *)
 Blocked(e, excluded) == \A q \in QuorumsOf(e) : \E a \in q : excluded[a]
@@ -312,7 +322,7 @@ BecomeMaster(n, q, last) ==
   \* Rule lease-inherited: A new master starts without a lease.
   /\ leaseEnd' = [leaseEnd EXCEPT ![n] = 0]
   /\ UNCHANGED <<promised, log, commit, epoch, hardState, diskLog, promises, ballotEpoch, proposal, unsyncedVote, vote,
-                 clock, grants, requested, sentGrant, released, history, reads>>
+                 catchUp, clock, grants, requested, sentGrant, released, history, reads>>
 
 (* Follow: the node raises its promise to ballot b without a Prepare, because it has *)
 (* received a message or an entry of that ballot. It does so in spite of any grant.  *)
@@ -325,12 +335,12 @@ Follow(n, b) ==
   /\ b > promised[n]
   /\ promised' = [promised EXCEPT ![n] = b]
   /\ LeaveBallot(n)
-  /\ UNCHANGED <<log, commit, epoch, hardState, diskLog, phase1, phase2, leases, history, reads>>
+  /\ UNCHANGED <<log, commit, epoch, hardState, diskLog, phase1, phase2, catchUp, leases, history, reads>>
 
 (* StepDown: a candidate or master leaves its ballot, which is always allowed. *)
 StepDown(n) ==
   /\ LeaveBallot(n)
-  /\ UNCHANGED <<promised, log, commit, epoch, hardState, diskLog, phase1, phase2, leases, history, reads>>
+  /\ UNCHANGED <<promised, log, commit, epoch, hardState, diskLog, phase1, phase2, catchUp, leases, history, reads>>
 
 ------------------------------------------------------------------------------
 (* Replication (Paxos phase 2). *)
@@ -366,7 +376,8 @@ Propose(n, i, v, top) ==
   /\ top # 0 => Blocked(e, ReportedAtMost(b, i, top))
   /\ proposal' = [proposal EXCEPT ![b][i] = v]
   /\ WriteEntry(n, b, i, v)
-  /\ UNCHANGED <<promised, commit, epoch, role, hardState, diskLog, phase1, vote, announced, leases, history, reads>>
+  /\ UNCHANGED <<promised, commit, epoch, role, hardState, diskLog, phase1, vote, announced,
+                 catchUp, leases, history, reads>>
 
 (* Accept: the node writes the proposal v of ballot b for instance i to its log. *)
 Accept(n, b, i, v) ==
@@ -379,7 +390,8 @@ Accept(n, b, i, v) ==
   \* Rule entry-lowered: The node has no entry of a higher ballot for the instance.
   /\ accepted[n][i] <= b
   /\ WriteEntry(n, b, i, v)
-  /\ UNCHANGED <<promised, commit, epoch, role, hardState, diskLog, phase1, proposal, vote, announced, leases, history, reads>>
+  /\ UNCHANGED <<promised, commit, epoch, role, hardState, diskLog, phase1, proposal, vote, announced,
+                 catchUp, leases, history, reads>>
 
 (* Commit: the master commits instance i with the votes of the nodes in q. *)
 Commit(n, i, q) ==
@@ -406,7 +418,8 @@ Commit(n, i, q) ==
   /\ lastEpoch' = IF changes THEN from ELSE lastEpoch
   /\ epochEnd' = IF changes THEN [epochEnd EXCEPT ![lastEpoch] = from] ELSE epochEnd
   /\ voters' = IF changes THEN [voters EXCEPT ![from] = v] ELSE voters
-  /\ UNCHANGED <<promised, log, epoch, role, hardState, diskLog, phase1, proposal, unsyncedVote, vote, leases, reads>>
+  /\ UNCHANGED <<promised, log, epoch, role, hardState, diskLog, phase1, proposal, unsyncedVote, vote,
+                 catchUp, leases, reads>>
 
 (* LearnCommit: the node advances its commit index to k on the word of the master of ballot b. *)
 LearnCommit(n, b, k) ==
@@ -417,14 +430,33 @@ LearnCommit(n, b, k) ==
   \* Rule commit-older-ballot: Up to that instance, the node has intact entries of the same ballot.
   /\ \A i \in Inst : i > commit[n] /\ i <= k => accepted[n][i] = b /\ value[n][i] # 0
   /\ commit' = [commit EXCEPT ![n] = Max(commit[n], k)]
-  /\ UNCHANGED <<promised, log, epoch, role, hardState, diskLog, phase1, phase2, leases, history, reads>>
+  /\ UNCHANGED <<promised, log, epoch, role, hardState, diskLog, phase1, phase2, catchUp, leases, history, reads>>
 
 ------------------------------------------------------------------------------
-(* Catch-up and snapshots. The source may have restarted since it sent its data, so *)
-(* the guards describe the data instead of the source. T_CatchUp shows that every    *)
-(* entry that a node holds as committed satisfies them.                              *)
+(* Catch-up and snapshots. A node sends only its own state, and its peer reads only what *)
+(* was sent. The sender may restart or lose its disk before its data arrives.            *)
+
+(* Send: the node sends the instance i of its state machine, which becomes part of a *)
+(* snapshot. If the entry is still in its log, it sends the entry as well.           *)
+Send(n, i) ==
+  \* Rule sends-uncommitted: The node has committed the instance.
+  /\ i > 0 /\ i <= commit[n]
+  /\ sentEntry' = IF i > snapshot[n] THEN [sentEntry EXCEPT ![accepted[n][i]][i] = value[n][i]] ELSE sentEntry
+  /\ sentValue' = [sentValue EXCEPT ![i] = value[n][i]]
+  /\ sentCommit' = IF i = sentCommit + 1 THEN i ELSE sentCommit
+  /\ UNCHANGED <<promised, log, commit, epoch, role, hardState, diskLog, phase1, phase2, leases, history, reads>>
 
 Servable(b, i, v) == lowest[i] # 0 /\ lowest[i] <= b /\ v # 0 /\ proposal[b][i] = v
+
+(* Salvage: the repair of a corrupt log identifies the entry of ballot b as chosen for   *)
+(* instance i. No node can evaluate this guard, because it reads the history. The action *)
+(* is the assumption that a repair identifies only chosen entries.                       *)
+Salvage(b, i, v) ==
+  \* Rule salvages-unchosen: The entry was proposed in a ballot that has committed the instance, or in a later one.
+  /\ Servable(b, i, v)
+  /\ sentEntry' = [sentEntry EXCEPT ![b][i] = v]
+  /\ UNCHANGED <<promised, log, commit, epoch, role, hardState, diskLog, phase1, phase2, sentValue, sentCommit,
+                 leases, history, reads>>
 
 (* Take: the node commits a peer's entry of ballot b for instance i. If its own entry *)
 (* is intact and has a higher ballot, it keeps that ballot.                           *)
@@ -434,14 +466,14 @@ Take(n, b, i, v) ==
   /\ ~master[n]
   \* Rule take-skips: The instance directly follows the commit index.
   /\ i = commit[n] + 1
-  \* Rule takes-unchosen: The entry was proposed in a ballot that has committed the instance, or in a later one.
-  /\ Servable(b, i, v)
+  \* Rule takes-unchosen: A node has sent the entry as committed.
+  /\ v # 0 /\ sentEntry[b][i] = v
   /\ accepted' = [accepted EXCEPT ![n][i] = IF lost THEN b ELSE Max(accepted[n][i], b)]
   \* Rule trusts-commit: The node adopts the value of the peer's entry.
   /\ value' = [value EXCEPT ![n][i] = v]
   /\ diskBallot' = IF lost THEN [diskBallot EXCEPT ![n][i] = Min(diskBallot[n][i], b)] ELSE diskBallot
   /\ commit' = [commit EXCEPT ![n] = i]
-  /\ UNCHANGED <<promised, epoch, role, hardState, snapshot, phase1, phase2, leases, history, reads>>
+  /\ UNCHANGED <<promised, epoch, role, hardState, snapshot, phase1, phase2, catchUp, leases, history, reads>>
 
 CutLog(n, k) ==
   /\ snapshot' = [snapshot EXCEPT ![n] = Max(snapshot[n], k)]
@@ -453,18 +485,18 @@ Collapse(n, k) ==
   \* Rule collapse-too-far: The node has committed the instance.
   /\ k <= commit[n]
   /\ CutLog(n, k)
-  /\ UNCHANGED <<promised, value, commit, epoch, role, hardState, phase1, phase2, leases, history, reads>>
+  /\ UNCHANGED <<promised, value, commit, epoch, role, hardState, phase1, phase2, catchUp, leases, history, reads>>
 
 (* Install: the node replaces its state machine with a peer's durable snapshot of instance k. *)
 Install(n, k) ==
   \* Rule master-catches-up: The node is not master.
   /\ ~master[n]
-  \* Rule snapshot-mislabelled: A master has committed the instance.
-  /\ k <= decided
+  \* Rule snapshot-mislabelled: All instances up to that of the snapshot have been sent as committed.
+  /\ k <= sentCommit
   /\ CutLog(n, k)
-  /\ value' = [value EXCEPT ![n] = [i \in Inst |-> IF i > k THEN value[n][i] ELSE chosen[i]]]
+  /\ value' = [value EXCEPT ![n] = [i \in Inst |-> IF i > k THEN value[n][i] ELSE sentValue[i]]]
   /\ commit' = [commit EXCEPT ![n] = Max(commit[n], k)]
-  /\ UNCHANGED <<promised, epoch, role, hardState, phase1, phase2, leases, history, reads>>
+  /\ UNCHANGED <<promised, epoch, role, hardState, phase1, phase2, catchUp, leases, history, reads>>
 
 ------------------------------------------------------------------------------
 (* Disks and crashes. Writes may become durable in any order. *)
@@ -477,7 +509,7 @@ SyncEntry(n, b, i) ==
   \* Rule entry-not-persisted: The disk keeps the entry.
   /\ diskBallot' = [diskBallot EXCEPT ![n][i] = Max(diskBallot[n][i], b)]
   /\ UNCHANGED <<promised, log, commit, epoch, role, hardState, snapshot, phase1, proposal, unsyncedVote, announced,
-                 leases, history, reads>>
+                 catchUp, leases, history, reads>>
 
 (* SyncHardState: from now on, a restart recovers at least the promise b, the epoch e *)
 (* and the lease period t. Only a later grant can lower that period.                  *)
@@ -529,7 +561,7 @@ Restart(n, b, e, t, k, ballots, values, end) ==
   /\ grantEnd' = [grantEnd EXCEPT ![n] = end]
   /\ unsentGrant' = [unsentGrant EXCEPT ![n] = [c \in Ballot |-> 0]]
   /\ UNCHANGED <<hardState, diskLog, reports, ballotEpoch, elections, proposal, vote, announced,
-                 clock, leaseEnd, requested, sentGrant, released, history, reads>>
+                 catchUp, clock, leaseEnd, requested, sentGrant, released, history, reads>>
 
 ------------------------------------------------------------------------------
 (* Leases. Readings of different clocks are never compared. *)
@@ -689,6 +721,8 @@ Next ==
   \/ \E n \in Node, b \in Ballot, i \in Inst, v \in Value : Accept(n, b, i, v)
   \/ \E n \in Node, i \in Inst, q \in SUBSET Node : Commit(n, i, q)
   \/ \E n \in Node, b \in Ballot, k \in Inst : LearnCommit(n, b, k)
+  \/ \E n \in Node, i \in Inst : Send(n, i)
+  \/ \E b \in Ballot, i \in Inst, v \in Value : Salvage(b, i, v)
   \/ \E n \in Node, b \in Ballot, i \in Inst, v \in Value : Take(n, b, i, v)
   \/ \E n \in Node, k \in Inst : Collapse(n, k)
   \/ \E n \in Node, k \in Inst : Install(n, k)
@@ -732,14 +766,11 @@ T_AcknowledgedKept == \A i \in Inst, b \in Ballot : Decided(i) =>
   /\ ChosenIn(lowest[i], i) /\ proposal[lowest[i]][i] = chosen[i]
   /\ b >= lowest[i] /\ proposal[b][i] # 0 => proposal[b][i] = chosen[i]
 
-(* Every quorum of the voters that decided an instance contains a disk that has the *)
-(* instance in its checkpoint or its log, where the entry may be marked as lost.    *)
-T_AcknowledgedDurable == \A i \in Inst : Decided(i) =>
+(* Every quorum of the voters that decided an instance contains a disk that has the instance *)
+(* in its checkpoint or its log, or that has marked the entry as lost. The theorem does not  *)
+(* claim that a copy survives, because Restart allows corruption to destroy all of them.     *)
+T_NoSilentLoss == \A i \in Inst : Decided(i) =>
   Blocked(ballotEpoch[lowest[i]], [a \in Node |-> i <= snapshot[a] \/ diskBallot[a][i] >= lowest[i]])
-
-(* Any committed entry in a node's log may be sent to a peer that is catching up. *)
-T_CatchUp == \A n \in Node, i \in Inst :
-  Committed(n, i) /\ i > snapshot[n] => Servable(accepted[n][i], i, value[n][i])
 
 HoldsLease(n) == master[n] /\ leaseEnd[n] > clock[n] /\ ~Over(epoch[n])
 
@@ -872,6 +903,15 @@ I_AnnouncedDecided == \A b \in Ballot : announced[b] <= decided
 I_Committed == \A n \in Node, i \in Inst : Committed(n, i) =>
   /\ value[n][i] = chosen[i]
   /\ i > snapshot[n] => Servable(accepted[n][i], i, chosen[i])
+
+(* Each entry that was sent to a peer has the chosen value, and was proposed in its ballot. *)
+I_SentEntries == \A b \in Ballot, i \in Inst : sentEntry[b][i] # 0 => Servable(b, i, sentEntry[b][i])
+
+(* A snapshot contains the chosen values. *)
+I_SentValues == \A i \in Inst : i > 0 /\ i <= sentCommit => sentValue[i] = chosen[i]
+
+(* A snapshot contains only decided instances. *)
+I_SentDecided == sentCommit <= decided
 
 (* Whether a higher ballot was elected in the master's epoch before that epoch was over. *)
 Deposed(n) == promised[n] < fence[epoch[n]]

@@ -54,7 +54,9 @@ Acceptance(n) ==
 CatchingUp(n) ==
   LET s == CHOOSE s \in Node : Old!CatchUp(n, s)
       Entry(i) == <<"Take", n, oldLog[s][i].b, i, ValueOf(oldLog[s][i].v)>>
-  IN When(snap[s] > com[n], <<<<"Install", n, snap[s]>>>>) \o InOrder(Max(com[n], snap[s]) + 1, com[s], Entry)
+      Sent(i) == <<"Send", s, i>>
+  IN InOrder(1, com[s], Sent) \o When(snap[s] > com[n], <<<<"Install", n, snap[s]>>>>)
+     \o InOrder(Max(com[n], snap[s]) + 1, com[s], Entry)
 
 Recovery(n) ==
   LET ballots == [i \in Inst |-> IF i = 0 THEN 0 ELSE oldLog'[n][i].b]

@@ -68,7 +68,8 @@ Acceptance(n) ==
 CatchingUp(n) ==
   LET s == CHOOSE s \in Node : Old!CatchUp(n, s)
       Entry(i) == <<"Take", n, oldLog[s][i].b, i, ValueOf(oldLog[s][i].v)>>
-  IN When(mb[n] # 0, <<<<"StepDown", n>>>>) \o InOrder(com[n] + 1, com[s], Entry)
+      Sent(i) == <<"Send", s, i>>
+  IN When(mb[n] # 0, <<<<"StepDown", n>>>>) \o InOrder(com[n] + 1, com[s], Sent) \o InOrder(com[n] + 1, com[s], Entry)
 
 (* The result is empty if node n has not taken the step. *)
 ActionsOf(n) ==

@@ -43,6 +43,7 @@ Do(s) ==
     [] s[1] = "Accept"        -> Accept(s[2], s[3], s[4], s[5])
     [] s[1] = "Commit"        -> Commit(s[2], s[3], s[4])
     [] s[1] = "LearnCommit"   -> LearnCommit(s[2], s[3], s[4])
+    [] s[1] = "Send"          -> Send(s[2], s[3])
     [] s[1] = "Take"          -> Take(s[2], s[3], s[4], s[5])
     [] s[1] = "Collapse"      -> Collapse(s[2], s[3])
     [] s[1] = "Install"       -> Install(s[2], s[3])

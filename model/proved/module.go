@@ -97,6 +97,12 @@ type State struct {
 	Vote Map[Map[Map[bool]]] // [Node -> [Ballot -> [Inst -> BOOLEAN]]]
 	// The highest commit index that the master has reached.
 	Announced Map[Inst] // [Ballot -> Inst]
+	// The value of the committed entry with that ballot and instance that a node has sent to a peer.
+	SentEntry Map[Map[Value]] // [Ballot -> [Inst -> Value]]
+	// The value that a node has sent for the instance, as part of a snapshot.
+	SentValue Map[Value] // [Inst -> Value]
+	// The instance up to which all values have been sent.
+	SentCommit Inst
 	// The node's monotonic clock.
 	Clock Map[Time] // [Node -> Time]
 	// The ballot to which the node has last granted a lease.
@@ -170,6 +176,8 @@ func (s *State) share() {
 	s.UnsyncedVote.share()
 	s.Vote.share()
 	s.Announced.share()
+	s.SentEntry.share()
+	s.SentValue.share()
 	s.Clock.share()
 	s.Grant.share()
 	s.GrantEnd.share()
@@ -242,59 +250,61 @@ var Rules = []*Rule{
 	33: {Action: "LearnCommit", Names: []string{"master-catches-up"}, Text: "The node is not master."},
 	34: {Action: "LearnCommit", Names: []string{"accept-proves-previous"}, Text: "The master of the ballot has committed the instance."},
 	35: {Action: "LearnCommit", Names: []string{"commit-older-ballot"}, Text: "Up to that instance, the node has intact entries of the same ballot."},
-	36: {Action: "Take", Names: []string{"master-catches-up"}, Text: "The node is not master."},
-	37: {Action: "Take", Names: []string{"take-skips"}, Text: "The instance directly follows the commit index."},
-	38: {Action: "Take", Names: []string{"takes-unchosen"}, Text: "The entry was proposed in a ballot that has committed the instance, or in a later one."},
-	39: {Action: "Collapse", Names: []string{"collapse-too-far"}, Text: "The node has committed the instance."},
-	40: {Action: "Install", Names: []string{"master-catches-up"}, Text: "The node is not master."},
-	41: {Action: "Install", Names: []string{"snapshot-mislabelled"}, Text: "A master has committed the instance."},
-	42: {Action: "Switch", Names: []string{"ballot-goes-on"}, Text: "A node leaves its ballot before it enters another epoch."},
-	43: {Action: "Switch", Names: []string{"switch-too-early"}, Text: "The node has committed all instances before the epoch."},
-	44: {Action: "Switch", Names: []string{"switch-back"}, Text: "The epoch is not earlier than the node's."},
-	45: {Action: "SyncEntry", Names: []string{"vote-unwritten"}, Text: "The node has written the entry since its last restart."},
-	46: {Action: "SyncHardState", Names: []string{"syncs-unwritten"}, Text: "The node has reached that promise and that epoch."},
-	47: {Action: "Restart", Names: []string{"install-forgets-promise"}, Text: "The recovered promise is at least the synced one, and the node has made it."},
-	48: {Action: "Restart", Names: []string{"roll-not-written"}, Text: "The recovered epoch is at least the synced one, and the node has been in it."},
-	49: {Action: "Restart", Names: []string{"period-lowered-early"}, Text: "The recovered lease period is not shorter than the node's grants require."},
-	50: {Action: "Restart", Names: []string{"restart-commits"}, Text: "The node has committed the recovered commit index."},
-	51: {Action: "Restart", Names: []string{"checkpoint-forgotten"}, Text: "The recovered commit index is at least that of the node's checkpoint."},
-	52: {Action: "Restart", Names: []string{"held-cut-behind", "rewrite-drops-votes"}, Text: "Each synced entry is recovered, or is known to be lost."},
-	53: {Action: "Restart", Names: []string{"corruption-unnoticed"}, Text: "Each intact entry was proposed in its ballot."},
-	54: {Action: "Restart", Names: []string{"quarantine-skipped"}, Text: "The quarantine outlasts the recovered lease period."},
-	55: {Action: "Tick", Names: []string{"clock-runs-backwards"}, Text: "No clock runs backwards."},
-	56: {Action: "Tick", Names: []string{"clock-stops"}, Text: "No clock advances more than 4 % further than any other."},
-	57: {Action: "LeaseRequest", Names: []string{"candidate-requests"}, Text: "The node is master."},
-	58: {Action: "LeaseRequest", Names: []string{"lease-too-long"}, Text: "The lease ends at most one period after the request is sent."},
-	59: {Action: "LeaseGrant", Names: []string{"grant-unrequested"}, Text: "The master of the ballot has sent the request."},
-	60: {Action: "LeaseGrant", Names: []string{"grant-ignores-promise"}, Text: "The ballot is the one that the node has promised."},
-	61: {Action: "LeaseGrant", Names: []string{"grant-before-switch"}, Text: "The node has entered the epoch of the ballot."},
-	62: {Action: "LeaseGrant", Names: []string{"lease-ignores-drift", "grant-own-period"}, Text: "The grant outlasts the master's period in spite of clock drift."},
-	63: {Action: "SendGrant", Names: []string{"grant-not-made"}, Text: "The node has granted the request since its last restart."},
-	64: {Action: "SendGrant", Names: []string{"grant-not-durable"}, Text: "The promise of the ballot is on disk."},
-	65: {Action: "SendGrant", Names: []string{"epoch-not-durable"}, Text: "The epoch of the ballot is on disk."},
-	66: {Action: "SendGrant", Names: []string{"period-not-durable"}, Text: "The lease period is on disk, unless a later grant has replaced this one."},
-	67: {Action: "LeaseHold", Names: []string{"lease-minority"}, Text: "The nodes are a quorum of the master's epoch."},
-	68: {Action: "LeaseHold", Names: []string{"lease-rounds-mixed", "lease-from-ack"}, Text: "Each of them has sent a grant for a lease that lasts this long."},
-	69: {Action: "HandOver", Names: []string{"releases-foreign-ballot"}, Text: "The node has been the master of the ballot."},
-	70: {Action: "HandOver", Names: []string{"handover-keeps-lease"}, Text: "The node is no longer master."},
-	71: {Action: "Release", Names: []string{"release-unannounced"}, Text: "The master has released the ballot."},
-	72: {Action: "Release", Names: []string{"release-drops-any-grant"}, Text: "The grant is for that ballot, or for an earlier one of the same owner."},
-	73: {Action: "Drop", Names: []string{"master-drops-grant"}, Text: "The node is not master."},
-	74: {Action: "Drop", Names: []string{"drops-foreign-grant"}, Text: "The grant is for one of its own ballots."},
-	75: {Action: "Read", Names: []string{"follower-reads"}, Text: "The node is master."},
-	76: {Action: "Read", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
-	77: {Action: "Read", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
-	78: {Action: "Read", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
-	79: {Action: "BeginRead", Names: []string{"read-joins-request"}, Text: "The process has not sent the request yet."},
-	80: {Action: "AskReadIndex", Names: []string{"request-number-reused"}, Text: "The request has a higher number than all earlier ones of the process."},
-	81: {Action: "AnswerReadIndex", Names: []string{"index-before-request"}, Text: "The process has sent the request."},
-	82: {Action: "AnswerReadIndex", Names: []string{"follower-reads"}, Text: "The node is master."},
-	83: {Action: "AnswerReadIndex", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
-	84: {Action: "AnswerReadIndex", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
-	85: {Action: "AnswerReadIndex", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
-	86: {Action: "AnswerReadIndex", Names: []string{"index-too-low"}, Text: "The index is at least the master's commit index."},
-	87: {Action: "FinishRead", Names: []string{"index-of-older-request"}, Text: "A master has responded with the index to the read's request, or to a later one."},
-	88: {Action: "FinishRead", Names: []string{"read-before-index"}, Text: "The node has committed the index."},
+	36: {Action: "Send", Names: []string{"sends-uncommitted"}, Text: "The node has committed the instance."},
+	37: {Action: "Salvage", Names: []string{"salvages-unchosen"}, Text: "The entry was proposed in a ballot that has committed the instance, or in a later one."},
+	38: {Action: "Take", Names: []string{"master-catches-up"}, Text: "The node is not master."},
+	39: {Action: "Take", Names: []string{"take-skips"}, Text: "The instance directly follows the commit index."},
+	40: {Action: "Take", Names: []string{"takes-unchosen"}, Text: "A node has sent the entry as committed."},
+	41: {Action: "Collapse", Names: []string{"collapse-too-far"}, Text: "The node has committed the instance."},
+	42: {Action: "Install", Names: []string{"master-catches-up"}, Text: "The node is not master."},
+	43: {Action: "Install", Names: []string{"snapshot-mislabelled"}, Text: "All instances up to that of the snapshot have been sent as committed."},
+	44: {Action: "Switch", Names: []string{"ballot-goes-on"}, Text: "A node leaves its ballot before it enters another epoch."},
+	45: {Action: "Switch", Names: []string{"switch-too-early"}, Text: "The node has committed all instances before the epoch."},
+	46: {Action: "Switch", Names: []string{"switch-back"}, Text: "The epoch is not earlier than the node's."},
+	47: {Action: "SyncEntry", Names: []string{"vote-unwritten"}, Text: "The node has written the entry since its last restart."},
+	48: {Action: "SyncHardState", Names: []string{"syncs-unwritten"}, Text: "The node has reached that promise and that epoch."},
+	49: {Action: "Restart", Names: []string{"install-forgets-promise"}, Text: "The recovered promise is at least the synced one, and the node has made it."},
+	50: {Action: "Restart", Names: []string{"roll-not-written"}, Text: "The recovered epoch is at least the synced one, and the node has been in it."},
+	51: {Action: "Restart", Names: []string{"period-lowered-early"}, Text: "The recovered lease period is not shorter than the node's grants require."},
+	52: {Action: "Restart", Names: []string{"restart-commits"}, Text: "The node has committed the recovered commit index."},
+	53: {Action: "Restart", Names: []string{"checkpoint-forgotten"}, Text: "The recovered commit index is at least that of the node's checkpoint."},
+	54: {Action: "Restart", Names: []string{"held-cut-behind", "rewrite-drops-votes"}, Text: "Each synced entry is recovered, or is known to be lost."},
+	55: {Action: "Restart", Names: []string{"corruption-unnoticed"}, Text: "Each intact entry was proposed in its ballot."},
+	56: {Action: "Restart", Names: []string{"quarantine-skipped"}, Text: "The quarantine outlasts the recovered lease period."},
+	57: {Action: "Tick", Names: []string{"clock-runs-backwards"}, Text: "No clock runs backwards."},
+	58: {Action: "Tick", Names: []string{"clock-stops"}, Text: "No clock advances more than 4 % further than any other."},
+	59: {Action: "LeaseRequest", Names: []string{"candidate-requests"}, Text: "The node is master."},
+	60: {Action: "LeaseRequest", Names: []string{"lease-too-long"}, Text: "The lease ends at most one period after the request is sent."},
+	61: {Action: "LeaseGrant", Names: []string{"grant-unrequested"}, Text: "The master of the ballot has sent the request."},
+	62: {Action: "LeaseGrant", Names: []string{"grant-ignores-promise"}, Text: "The ballot is the one that the node has promised."},
+	63: {Action: "LeaseGrant", Names: []string{"grant-before-switch"}, Text: "The node has entered the epoch of the ballot."},
+	64: {Action: "LeaseGrant", Names: []string{"lease-ignores-drift", "grant-own-period"}, Text: "The grant outlasts the master's period in spite of clock drift."},
+	65: {Action: "SendGrant", Names: []string{"grant-not-made"}, Text: "The node has granted the request since its last restart."},
+	66: {Action: "SendGrant", Names: []string{"grant-not-durable"}, Text: "The promise of the ballot is on disk."},
+	67: {Action: "SendGrant", Names: []string{"epoch-not-durable"}, Text: "The epoch of the ballot is on disk."},
+	68: {Action: "SendGrant", Names: []string{"period-not-durable"}, Text: "The lease period is on disk, unless a later grant has replaced this one."},
+	69: {Action: "LeaseHold", Names: []string{"lease-minority"}, Text: "The nodes are a quorum of the master's epoch."},
+	70: {Action: "LeaseHold", Names: []string{"lease-rounds-mixed", "lease-from-ack"}, Text: "Each of them has sent a grant for a lease that lasts this long."},
+	71: {Action: "HandOver", Names: []string{"releases-foreign-ballot"}, Text: "The node has been the master of the ballot."},
+	72: {Action: "HandOver", Names: []string{"handover-keeps-lease"}, Text: "The node is no longer master."},
+	73: {Action: "Release", Names: []string{"release-unannounced"}, Text: "The master has released the ballot."},
+	74: {Action: "Release", Names: []string{"release-drops-any-grant"}, Text: "The grant is for that ballot, or for an earlier one of the same owner."},
+	75: {Action: "Drop", Names: []string{"master-drops-grant"}, Text: "The node is not master."},
+	76: {Action: "Drop", Names: []string{"drops-foreign-grant"}, Text: "The grant is for one of its own ballots."},
+	77: {Action: "Read", Names: []string{"follower-reads"}, Text: "The node is master."},
+	78: {Action: "Read", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
+	79: {Action: "Read", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
+	80: {Action: "Read", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
+	81: {Action: "BeginRead", Names: []string{"read-joins-request"}, Text: "The process has not sent the request yet."},
+	82: {Action: "AskReadIndex", Names: []string{"request-number-reused"}, Text: "The request has a higher number than all earlier ones of the process."},
+	83: {Action: "AnswerReadIndex", Names: []string{"index-before-request"}, Text: "The process has sent the request."},
+	84: {Action: "AnswerReadIndex", Names: []string{"follower-reads"}, Text: "The node is master."},
+	85: {Action: "AnswerReadIndex", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
+	86: {Action: "AnswerReadIndex", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
+	87: {Action: "AnswerReadIndex", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
+	88: {Action: "AnswerReadIndex", Names: []string{"index-too-low"}, Text: "The index is at least the master's commit index."},
+	89: {Action: "FinishRead", Names: []string{"index-of-older-request"}, Text: "A master has responded with the index to the read's request, or to a later one."},
+	90: {Action: "FinishRead", Names: []string{"read-before-index"}, Text: "The node has committed the index."},
 }
 
 // StartElection: the node promises its own ballot b and becomes a candidate.
@@ -773,6 +783,68 @@ func (a LearnCommit) Apply(s *State) {
 	s.Commit.Set(a.N, x1)
 }
 
+// Send: the node sends the instance i of its state machine, which becomes part of a snapshot. If
+// the entry is still in its log, it sends the entry as well.
+type Send struct {
+	N Node
+	I Inst
+}
+
+// Name implements [Action].
+func (Send) Name() string { return "Send" }
+
+// Check implements [Action].
+func (a Send) Check(s *State) *Rule {
+	// The node has committed the instance.
+	if !((a.I > 0) && (a.I <= s.Commit.At(a.N))) && s.Ignored != Rules[36] {
+		return Rules[36]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Send) Apply(s *State) {
+	s.MentionInst(a.I)
+	s.MentionNode(a.N)
+	x1 := a.I > s.Snapshot.At(a.N)
+	x2 := s.Accepted.At(a.N).At(a.I)
+	x3 := s.Value.At(a.N).At(a.I)
+	x4 := choose[Inst](a.I == (s.SentCommit+1), a.I, s.SentCommit)
+	if x1 {
+		s.SentEntry.Edit(x2).Set(a.I, x3)
+	}
+	s.SentValue.Set(a.I, x3)
+	s.SentCommit = x4
+}
+
+// Salvage: the repair of a corrupt log identifies the entry of ballot b as chosen for instance i.
+// No node can evaluate this guard, because it reads the history. The action is the assumption that
+// a repair identifies only chosen entries.
+type Salvage struct {
+	B Ballot
+	I Inst
+	V Value
+}
+
+// Name implements [Action].
+func (Salvage) Name() string { return "Salvage" }
+
+// Check implements [Action].
+func (a Salvage) Check(s *State) *Rule {
+	// The entry was proposed in a ballot that has committed the instance, or in a later one.
+	if !((s.Lowest.At(a.I) != 0) && (s.Lowest.At(a.I) <= a.B) && (a.V != 0) && (s.Proposal.At(a.B).At(a.I) == a.V)) && s.Ignored != Rules[37] {
+		return Rules[37]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Salvage) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionInst(a.I)
+	s.SentEntry.Edit(a.B).Set(a.I, a.V)
+}
+
 // Take: the node commits a peer's entry of ballot b for instance i. If its own entry is intact and
 // has a higher ballot, it keeps that ballot.
 type Take struct {
@@ -788,16 +860,16 @@ func (Take) Name() string { return "Take" }
 // Check implements [Action].
 func (a Take) Check(s *State) *Rule {
 	// The node is not master.
-	if s.Master.At(a.N) && s.Ignored != Rules[36] {
-		return Rules[36]
+	if s.Master.At(a.N) && s.Ignored != Rules[38] {
+		return Rules[38]
 	}
 	// The instance directly follows the commit index.
-	if !(a.I == (s.Commit.At(a.N) + 1)) && s.Ignored != Rules[37] {
-		return Rules[37]
+	if !(a.I == (s.Commit.At(a.N) + 1)) && s.Ignored != Rules[39] {
+		return Rules[39]
 	}
-	// The entry was proposed in a ballot that has committed the instance, or in a later one.
-	if !((s.Lowest.At(a.I) != 0) && (s.Lowest.At(a.I) <= a.B) && (a.V != 0) && (s.Proposal.At(a.B).At(a.I) == a.V)) && s.Ignored != Rules[38] {
-		return Rules[38]
+	// A node has sent the entry as committed.
+	if !((a.V != 0) && (s.SentEntry.At(a.B).At(a.I) == a.V)) && s.Ignored != Rules[40] {
+		return Rules[40]
 	}
 	return nil
 }
@@ -830,8 +902,8 @@ func (Collapse) Name() string { return "Collapse" }
 // Check implements [Action].
 func (a Collapse) Check(s *State) *Rule {
 	// The node has committed the instance.
-	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[39] {
-		return Rules[39]
+	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[41] {
+		return Rules[41]
 	}
 	return nil
 }
@@ -868,12 +940,12 @@ func (Install) Name() string { return "Install" }
 // Check implements [Action].
 func (a Install) Check(s *State) *Rule {
 	// The node is not master.
-	if s.Master.At(a.N) && s.Ignored != Rules[40] {
-		return Rules[40]
+	if s.Master.At(a.N) && s.Ignored != Rules[42] {
+		return Rules[42]
 	}
-	// A master has committed the instance.
-	if !(a.K <= s.Decided) && s.Ignored != Rules[41] {
-		return Rules[41]
+	// All instances up to that of the snapshot have been sent as committed.
+	if !(a.K <= s.SentCommit) && s.Ignored != Rules[43] {
+		return Rules[43]
 	}
 	return nil
 }
@@ -894,9 +966,9 @@ func (a Install) Apply(s *State) {
 		return choose[Ballot](i2 > a.K, s.DiskBallot.At(a.N).At(i2), 0)
 	})
 	x4 := tabulate(func(from3 int64) int64 {
-		return min(s.Value.At(a.N).next(max(a.K+1, from3)), s.Chosen.next(from3))
+		return min(s.Value.At(a.N).next(max(a.K+1, from3)), s.SentValue.next(from3))
 	}, func(i3 Inst) Value {
-		return choose[Value](i3 > a.K, s.Value.At(a.N).At(i3), s.Chosen.At(i3))
+		return choose[Value](i3 > a.K, s.Value.At(a.N).At(i3), s.SentValue.At(i3))
 	})
 	x5 := max(s.Commit.At(a.N), a.K)
 	s.Snapshot.Set(a.N, x1)
@@ -918,16 +990,16 @@ func (Switch) Name() string { return "Switch" }
 // Check implements [Action].
 func (a Switch) Check(s *State) *Rule {
 	// A node leaves its ballot before it enters another epoch.
-	if !(!s.Candidate.At(a.N) && !s.Master.At(a.N)) && s.Ignored != Rules[42] {
-		return Rules[42]
+	if !(!s.Candidate.At(a.N) && !s.Master.At(a.N)) && s.Ignored != Rules[44] {
+		return Rules[44]
 	}
 	// The node has committed all instances before the epoch.
-	if !(((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0)) && (a.E <= (s.Commit.At(a.N) + 1))) && s.Ignored != Rules[43] {
-		return Rules[43]
+	if !(((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0)) && (a.E <= (s.Commit.At(a.N) + 1))) && s.Ignored != Rules[45] {
+		return Rules[45]
 	}
 	// The epoch is not earlier than the node's.
-	if !(a.E >= s.Epoch.At(a.N)) && s.Ignored != Rules[44] {
-		return Rules[44]
+	if !(a.E >= s.Epoch.At(a.N)) && s.Ignored != Rules[46] {
+		return Rules[46]
 	}
 	return nil
 }
@@ -952,8 +1024,8 @@ func (SyncEntry) Name() string { return "SyncEntry" }
 // Check implements [Action].
 func (a SyncEntry) Check(s *State) *Rule {
 	// The node has written the entry since its last restart.
-	if !s.UnsyncedVote.At(a.N).At(a.B).At(a.I) && s.Ignored != Rules[45] {
-		return Rules[45]
+	if !s.UnsyncedVote.At(a.N).At(a.B).At(a.I) && s.Ignored != Rules[47] {
+		return Rules[47]
 	}
 	return nil
 }
@@ -983,8 +1055,8 @@ func (SyncHardState) Name() string { return "SyncHardState" }
 // Check implements [Action].
 func (a SyncHardState) Check(s *State) *Rule {
 	// The node has reached that promise and that epoch.
-	if !((a.B <= s.Promised.At(a.N)) && (a.E <= s.Epoch.At(a.N))) && s.Ignored != Rules[46] {
-		return Rules[46]
+	if !((a.B <= s.Promised.At(a.N)) && (a.E <= s.Epoch.At(a.N))) && s.Ignored != Rules[48] {
+		return Rules[48]
 	}
 	return nil
 }
@@ -1024,42 +1096,42 @@ func (Restart) Name() string { return "Restart" }
 // Check implements [Action].
 func (a Restart) Check(s *State) *Rule {
 	// The recovered promise is at least the synced one, and the node has made it.
-	if !((s.DiskPromise.At(a.N) <= a.B) && (a.B <= s.Promised.At(a.N))) && s.Ignored != Rules[47] {
-		return Rules[47]
-	}
-	// The recovered epoch is at least the synced one, and the node has been in it.
-	if !((s.DiskEpoch.At(a.N) <= a.E) && (a.E <= s.Epoch.At(a.N)) && ((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0))) && s.Ignored != Rules[48] {
-		return Rules[48]
-	}
-	// The recovered lease period is not shorter than the node's grants require.
-	if !(a.T >= s.DiskPeriod.At(a.N)) && s.Ignored != Rules[49] {
+	if !((s.DiskPromise.At(a.N) <= a.B) && (a.B <= s.Promised.At(a.N))) && s.Ignored != Rules[49] {
 		return Rules[49]
 	}
-	// The node has committed the recovered commit index.
-	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[50] {
+	// The recovered epoch is at least the synced one, and the node has been in it.
+	if !((s.DiskEpoch.At(a.N) <= a.E) && (a.E <= s.Epoch.At(a.N)) && ((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0))) && s.Ignored != Rules[50] {
 		return Rules[50]
 	}
-	// The recovered commit index is at least that of the node's checkpoint.
-	if !(a.K >= s.Snapshot.At(a.N)) && s.Ignored != Rules[51] {
+	// The recovered lease period is not shorter than the node's grants require.
+	if !(a.T >= s.DiskPeriod.At(a.N)) && s.Ignored != Rules[51] {
 		return Rules[51]
+	}
+	// The node has committed the recovered commit index.
+	if !(a.K <= s.Commit.At(a.N)) && s.Ignored != Rules[52] {
+		return Rules[52]
+	}
+	// The recovered commit index is at least that of the node's checkpoint.
+	if !(a.K >= s.Snapshot.At(a.N)) && s.Ignored != Rules[53] {
+		return Rules[53]
 	}
 	// Each synced entry is recovered, or is known to be lost.
 	if !a.allInst(s, a.K+1, noHigh, func(i1 Inst) bool {
 		return !(i1 > a.K) ||
 			(a.Ballots.At(i1) >= s.DiskBallot.At(a.N).At(i1))
-	}) && s.Ignored != Rules[52] {
-		return Rules[52]
+	}) && s.Ignored != Rules[54] {
+		return Rules[54]
 	}
 	// Each intact entry was proposed in its ballot.
 	if !a.allInst(s, a.K+1, noHigh, func(i2 Inst) bool {
 		return !((i2 > a.K) && (a.Values.At(i2) != 0)) ||
 			(s.Proposal.At(a.Ballots.At(i2)).At(i2) == a.Values.At(i2))
-	}) && s.Ignored != Rules[53] {
-		return Rules[53]
+	}) && s.Ignored != Rules[55] {
+		return Rules[55]
 	}
 	// The quarantine outlasts the recovered lease period.
-	if !((25 * (a.End - s.Clock.At(a.N))) >= (26 * a.T)) && s.Ignored != Rules[54] {
-		return Rules[54]
+	if !((25 * (a.End - s.Clock.At(a.N))) >= (26 * a.T)) && s.Ignored != Rules[56] {
+		return Rules[56]
 	}
 	return nil
 }
@@ -1144,8 +1216,8 @@ func (a Tick) Check(s *State) *Rule {
 	// No clock runs backwards.
 	if !a.nodes(s).all(nil, func(a1 Node) bool {
 		return a.Now.At(a1) >= s.Clock.At(a1)
-	}) && s.Ignored != Rules[55] {
-		return Rules[55]
+	}) && s.Ignored != Rules[57] {
+		return Rules[57]
 	}
 	// No clock advances more than 4 % further than any other.
 	if !a.nodes(s).all(nil, func(a2 Node) bool {
@@ -1153,8 +1225,8 @@ func (a Tick) Check(s *State) *Rule {
 			a.nodes(s).all(nil, func(m1 Node) bool {
 				return (25 * (a.Now.At(a2) - s.Clock.At(a2))) <= (26 * (a.Now.At(m1) - s.Clock.At(m1)))
 			})
-	}) && s.Ignored != Rules[56] {
-		return Rules[56]
+	}) && s.Ignored != Rules[58] {
+		return Rules[58]
 	}
 	return nil
 }
@@ -1192,12 +1264,12 @@ func (LeaseRequest) Name() string { return "LeaseRequest" }
 // Check implements [Action].
 func (a LeaseRequest) Check(s *State) *Rule {
 	// The node is master.
-	if !s.Master.At(a.N) && s.Ignored != Rules[57] {
-		return Rules[57]
+	if !s.Master.At(a.N) && s.Ignored != Rules[59] {
+		return Rules[59]
 	}
 	// The lease ends at most one period after the request is sent.
-	if !(a.T <= (s.Clock.At(a.N) + s.Constants.Period(s.Promised.At(a.N)))) && s.Ignored != Rules[58] {
-		return Rules[58]
+	if !(a.T <= (s.Clock.At(a.N) + s.Constants.Period(s.Promised.At(a.N)))) && s.Ignored != Rules[60] {
+		return Rules[60]
 	}
 	return nil
 }
@@ -1225,20 +1297,20 @@ func (LeaseGrant) Name() string { return "LeaseGrant" }
 // Check implements [Action].
 func (a LeaseGrant) Check(s *State) *Rule {
 	// The master of the ballot has sent the request.
-	if !(a.T <= s.Requested.At(a.B)) && s.Ignored != Rules[59] {
-		return Rules[59]
-	}
-	// The ballot is the one that the node has promised.
-	if !(a.B == s.Promised.At(a.N)) && s.Ignored != Rules[60] {
-		return Rules[60]
-	}
-	// The node has entered the epoch of the ballot.
-	if !(s.Epoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[61] {
+	if !(a.T <= s.Requested.At(a.B)) && s.Ignored != Rules[61] {
 		return Rules[61]
 	}
-	// The grant outlasts the master's period in spite of clock drift.
-	if !((25 * (a.End - s.Clock.At(a.N))) >= (26 * s.Constants.Period(a.B))) && s.Ignored != Rules[62] {
+	// The ballot is the one that the node has promised.
+	if !(a.B == s.Promised.At(a.N)) && s.Ignored != Rules[62] {
 		return Rules[62]
+	}
+	// The node has entered the epoch of the ballot.
+	if !(s.Epoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[63] {
+		return Rules[63]
+	}
+	// The grant outlasts the master's period in spite of clock drift.
+	if !((25 * (a.End - s.Clock.At(a.N))) >= (26 * s.Constants.Period(a.B))) && s.Ignored != Rules[64] {
+		return Rules[64]
 	}
 	return nil
 }
@@ -1268,20 +1340,20 @@ func (SendGrant) Name() string { return "SendGrant" }
 // Check implements [Action].
 func (a SendGrant) Check(s *State) *Rule {
 	// The node has granted the request since its last restart.
-	if !(a.T <= s.UnsentGrant.At(a.N).At(a.B)) && s.Ignored != Rules[63] {
-		return Rules[63]
-	}
-	// The promise of the ballot is on disk.
-	if !(s.DiskPromise.At(a.N) >= a.B) && s.Ignored != Rules[64] {
-		return Rules[64]
-	}
-	// The epoch of the ballot is on disk.
-	if !(s.DiskEpoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[65] {
+	if !(a.T <= s.UnsentGrant.At(a.N).At(a.B)) && s.Ignored != Rules[65] {
 		return Rules[65]
 	}
-	// The lease period is on disk, unless a later grant has replaced this one.
-	if !(!(s.Grant.At(a.N) == a.B) || (s.DiskPeriod.At(a.N) >= s.Constants.Period(a.B))) && s.Ignored != Rules[66] {
+	// The promise of the ballot is on disk.
+	if !(s.DiskPromise.At(a.N) >= a.B) && s.Ignored != Rules[66] {
 		return Rules[66]
+	}
+	// The epoch of the ballot is on disk.
+	if !(s.DiskEpoch.At(a.N) >= s.BallotEpoch.At(a.B)) && s.Ignored != Rules[67] {
+		return Rules[67]
+	}
+	// The lease period is on disk, unless a later grant has replaced this one.
+	if !(!(s.Grant.At(a.N) == a.B) || (s.DiskPeriod.At(a.N) >= s.Constants.Period(a.B))) && s.Ignored != Rules[68] {
+		return Rules[68]
 	}
 	return nil
 }
@@ -1307,14 +1379,14 @@ func (LeaseHold) Name() string { return "LeaseHold" }
 // Check implements [Action].
 func (a LeaseHold) Check(s *State) *Rule {
 	// The nodes are a quorum of the master's epoch.
-	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[67] {
-		return Rules[67]
+	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[69] {
+		return Rules[69]
 	}
 	// Each of them has sent a grant for a lease that lasts this long.
 	if !a.Q.all(nil, func(a1 Node) bool {
 		return s.SentGrant.At(a1).At(s.Promised.At(a.N)) >= a.T
-	}) && s.Ignored != Rules[68] {
-		return Rules[68]
+	}) && s.Ignored != Rules[70] {
+		return Rules[70]
 	}
 	return nil
 }
@@ -1341,12 +1413,12 @@ func (HandOver) Name() string { return "HandOver" }
 // Check implements [Action].
 func (a HandOver) Check(s *State) *Rule {
 	// The node has been the master of the ballot.
-	if !((s.Constants.Owner(a.B) == a.N) && s.Elected.At(a.B)) && s.Ignored != Rules[69] {
-		return Rules[69]
+	if !((s.Constants.Owner(a.B) == a.N) && s.Elected.At(a.B)) && s.Ignored != Rules[71] {
+		return Rules[71]
 	}
 	// The node is no longer master.
-	if s.Master.At(a.N) && s.Ignored != Rules[70] {
-		return Rules[70]
+	if s.Master.At(a.N) && s.Ignored != Rules[72] {
+		return Rules[72]
 	}
 	return nil
 }
@@ -1370,12 +1442,12 @@ func (Release) Name() string { return "Release" }
 // Check implements [Action].
 func (a Release) Check(s *State) *Rule {
 	// The master has released the ballot.
-	if !s.Released.At(a.B) && s.Ignored != Rules[71] {
-		return Rules[71]
+	if !s.Released.At(a.B) && s.Ignored != Rules[73] {
+		return Rules[73]
 	}
 	// The grant is for that ballot, or for an earlier one of the same owner.
-	if !((s.Grant.At(a.N) <= a.B) && (s.Constants.Owner(s.Grant.At(a.N)) == s.Constants.Owner(a.B))) && s.Ignored != Rules[72] {
-		return Rules[72]
+	if !((s.Grant.At(a.N) <= a.B) && (s.Constants.Owner(s.Grant.At(a.N)) == s.Constants.Owner(a.B))) && s.Ignored != Rules[74] {
+		return Rules[74]
 	}
 	return nil
 }
@@ -1398,12 +1470,12 @@ func (Drop) Name() string { return "Drop" }
 // Check implements [Action].
 func (a Drop) Check(s *State) *Rule {
 	// The node is not master.
-	if s.Master.At(a.N) && s.Ignored != Rules[73] {
-		return Rules[73]
+	if s.Master.At(a.N) && s.Ignored != Rules[75] {
+		return Rules[75]
 	}
 	// The grant is for one of its own ballots.
-	if !(s.Constants.Owner(s.Grant.At(a.N)) == a.N) && s.Ignored != Rules[74] {
-		return Rules[74]
+	if !(s.Constants.Owner(s.Grant.At(a.N)) == a.N) && s.Ignored != Rules[76] {
+		return Rules[76]
 	}
 	return nil
 }
@@ -1425,20 +1497,20 @@ func (Read) Name() string { return "Read" }
 // Check implements [Action].
 func (a Read) Check(s *State) *Rule {
 	// The node is master.
-	if !s.Master.At(a.N) && s.Ignored != Rules[75] {
-		return Rules[75]
-	}
-	// Its lease has not expired.
-	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[76] {
-		return Rules[76]
-	}
-	// It has committed its barrier.
-	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[77] {
+	if !s.Master.At(a.N) && s.Ignored != Rules[77] {
 		return Rules[77]
 	}
-	// The instance after its commit index belongs to its epoch.
-	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[78] {
+	// Its lease has not expired.
+	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[78] {
 		return Rules[78]
+	}
+	// It has committed its barrier.
+	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[79] {
+		return Rules[79]
+	}
+	// The instance after its commit index belongs to its epoch.
+	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[80] {
+		return Rules[80]
 	}
 	return nil
 }
@@ -1462,8 +1534,8 @@ func (BeginRead) Name() string { return "BeginRead" }
 // Check implements [Action].
 func (a BeginRead) Check(s *State) *Rule {
 	// The process has not sent the request yet.
-	if !(a.R > s.Asked.At(a.P)) && s.Ignored != Rules[79] {
-		return Rules[79]
+	if !(a.R > s.Asked.At(a.P)) && s.Ignored != Rules[81] {
+		return Rules[81]
 	}
 	return nil
 }
@@ -1488,8 +1560,8 @@ func (AskReadIndex) Name() string { return "AskReadIndex" }
 // Check implements [Action].
 func (a AskReadIndex) Check(s *State) *Rule {
 	// The request has a higher number than all earlier ones of the process.
-	if !(a.R > s.Asked.At(a.P)) && s.Ignored != Rules[80] {
-		return Rules[80]
+	if !(a.R > s.Asked.At(a.P)) && s.Ignored != Rules[82] {
+		return Rules[82]
 	}
 	return nil
 }
@@ -1515,28 +1587,28 @@ func (AnswerReadIndex) Name() string { return "AnswerReadIndex" }
 // Check implements [Action].
 func (a AnswerReadIndex) Check(s *State) *Rule {
 	// The process has sent the request.
-	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[81] {
-		return Rules[81]
-	}
-	// The node is master.
-	if !s.Master.At(a.N) && s.Ignored != Rules[82] {
-		return Rules[82]
-	}
-	// Its lease has not expired.
-	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[83] {
+	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[83] {
 		return Rules[83]
 	}
-	// It has committed its barrier.
-	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[84] {
+	// The node is master.
+	if !s.Master.At(a.N) && s.Ignored != Rules[84] {
 		return Rules[84]
 	}
-	// The instance after its commit index belongs to its epoch.
-	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[85] {
+	// Its lease has not expired.
+	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[85] {
 		return Rules[85]
 	}
-	// The index is at least the master's commit index.
-	if !(a.I >= s.Commit.At(a.N)) && s.Ignored != Rules[86] {
+	// It has committed its barrier.
+	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[86] {
 		return Rules[86]
+	}
+	// The instance after its commit index belongs to its epoch.
+	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[87] {
+		return Rules[87]
+	}
+	// The index is at least the master's commit index.
+	if !(a.I >= s.Commit.At(a.N)) && s.Ignored != Rules[88] {
+		return Rules[88]
 	}
 	return nil
 }
@@ -1566,12 +1638,12 @@ func (FinishRead) Name() string { return "FinishRead" }
 // Check implements [Action].
 func (a FinishRead) Check(s *State) *Rule {
 	// A master has responded with the index to the read's request, or to a later one.
-	if !((a.S >= a.R) && s.ReadIndex.At(a.P).At(a.S).At(a.I)) && s.Ignored != Rules[87] {
-		return Rules[87]
+	if !((a.S >= a.R) && s.ReadIndex.At(a.P).At(a.S).At(a.I)) && s.Ignored != Rules[89] {
+		return Rules[89]
 	}
 	// The node has committed the index.
-	if !(s.Commit.At(a.N) >= a.I) && s.Ignored != Rules[88] {
-		return Rules[88]
+	if !(s.Commit.At(a.N) >= a.I) && s.Ignored != Rules[90] {
+		return Rules[90]
 	}
 	return nil
 }
@@ -2073,6 +2145,51 @@ var Invariants = []Property{
 		},
 	},
 	{
+		Name:      "I_SentEntries",
+		Doc:       "Each entry that was sent to a peer has the chosen value, and was proposed in its ballot.",
+		Variables: []string{"proposal", "sentEntry", "lowest"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+					return !(s.SentEntry.At(b1).At(i1) != 0) ||
+						(((s.Lowest.At(i1) != 0) && (s.Lowest.At(i1) <= b1) && (s.SentEntry.At(b1).At(i1) != 0) && (s.Proposal.At(b1).At(i1) == s.SentEntry.At(b1).At(i1))) ||
+							fail(&failure, "b=%d i=%d", b1, i1))
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_SentValues",
+		Doc:       "A snapshot contains the chosen values.",
+		Variables: []string{"sentValue", "sentCommit", "chosen"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allBetween(f.Inst, 0+1, s.SentCommit, func(i1 Inst) bool {
+				return !((i1 > 0) && (i1 <= s.SentCommit)) ||
+					((s.SentValue.At(i1) == s.Chosen.At(i1)) ||
+						fail(&failure, "i=%d", i1))
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_SentDecided",
+		Doc:       "A snapshot contains only decided instances.",
+		Variables: []string{"sentCommit", "decided"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if !(s.SentCommit <= s.Decided) {
+				failure = "the formula is false"
+			}
+			return failure
+		},
+	},
+	{
 		Name:      "I_Fence",
 		Doc:       "The fence of an epoch is a ballot that a quorum has promised.",
 		Variables: []string{"ballotEpoch", "elected", "fence"},
@@ -2472,8 +2589,8 @@ var Theorems = []Property{
 		},
 	},
 	{
-		Name:      "T_AcknowledgedDurable",
-		Doc:       "Every quorum of the voters that decided an instance contains a disk that has the instance in its checkpoint or its log, where the entry may be marked as lost.",
+		Name:      "T_NoSilentLoss",
+		Doc:       "Every quorum of the voters that decided an instance contains a disk that has the instance in its checkpoint or its log, or that has marked the entry as lost. The theorem does not claim that a copy survives, because Restart allows corruption to destroy all of them.",
 		Variables: []string{"diskBallot", "snapshot", "ballotEpoch", "decided", "lowest", "voters"},
 		Check: func(s *State, f *Focus) (failure string) {
 			if f == nil {
@@ -2487,24 +2604,6 @@ var Theorems = []Property{
 						})
 					}) ||
 						fail(&failure, "i=%d", i1))
-			})
-			return failure
-		},
-	},
-	{
-		Name:      "T_CatchUp",
-		Doc:       "Any committed entry in a node's log may be sent to a peer that is catching up.",
-		Variables: []string{"accepted", "value", "commit", "snapshot", "proposal", "lowest"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
-				return allBetween(f.Inst, max(0+1, s.Snapshot.At(n1)+1), s.Commit.At(n1), func(i1 Inst) bool {
-					return !((i1 > 0) && (i1 <= s.Commit.At(n1)) && (i1 > s.Snapshot.At(n1))) ||
-						(((s.Lowest.At(i1) != 0) && (s.Lowest.At(i1) <= s.Accepted.At(n1).At(i1)) && (s.Value.At(n1).At(i1) != 0) && (s.Proposal.At(s.Accepted.At(n1).At(i1)).At(i1) == s.Value.At(n1).At(i1))) ||
-							fail(&failure, "n=%d i=%d", n1, i1))
-				})
 			})
 			return failure
 		},

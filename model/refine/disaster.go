@@ -119,9 +119,9 @@ func takeInAnyUse[A proved.Action](r *Run, b proved.Ballot, action A) *proved.Ru
 	return violated
 }
 
-// takeChosen takes the action Take. A reused ballot may have replaced its earlier proposal of the chosen
+// salvage takes the action Salvage. A reused ballot may have replaced its earlier proposal of the chosen
 // value, which other nodes can still copy.
-func (r *Run) takeChosen(step proved.Take) *proved.Rule {
+func (r *Run) salvage(step proved.Salvage) *proved.Rule {
 	current := r.spec.Proposal.At(step.B).At(step.I)
 	replaced := current != 0 && current != step.V && r.spec.Chosen.At(step.I) == step.V
 	if r.waive(ReusedBallot, r.rolledBack && replaced) {
@@ -141,6 +141,9 @@ func (r *Run) Fork(shared core.Instance) *Run {
 		s.Chosen.Set(s.Decided, 0)
 		s.Lowest.Set(s.Decided, 0)
 	}
+	s.SentCommit = min(s.SentCommit, s.Decided)
+	s.SentEntry = proved.Map[proved.Map[proved.Value]]{}
+	f.maySalvage = true
 	f.configurations = slices.DeleteFunc(slices.Clone(f.configurations), func(c configuration) bool { return c.at > proved.Inst(shared) })
 	s.LastEpoch = 0
 	s.EpochEnd = proved.Map[proved.Inst]{}
@@ -162,6 +165,7 @@ func (r *Run) Fork(shared core.Instance) *Run {
 func (r *Run) StartAfter(commit core.Instance, ids []core.MemberID) {
 	r.inherited = proved.Inst(commit)
 	r.spec.Decided = r.inherited
+	r.spec.SentCommit = r.inherited
 	r.configurations = nil
 	r.members = proved.Map[proved.Node]{}
 	r.addConfiguration(0, 0, ids)

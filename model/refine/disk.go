@@ -94,6 +94,7 @@ type Disk struct {
 // If a damaged disk has lost state, or a replaced disk has another state than its member, it is treated as
 // a new node. The run then stays within the fault model unless that node votes in place of the old one.
 func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event) string {
+	r.noteStart(&r.seats[at], disk, found)
 	s := &r.seats[at]
 	replaced := s.replaced || disk.Foreign
 	previous := s.node

@@ -6,7 +6,7 @@
 // spec-step check), and the explorer does it for every transition. This package only chooses the
 // arguments of the actions. The guards and the effects come from the proved text.
 //
-// Reading order: refine.go, step.go, disk.go, lease.go, members.go, invariants.go and disaster.go.
+// Reading order: refine.go, step.go, disk.go, catchup.go, lease.go, members.go, invariants.go and disaster.go.
 package refine
 
 import (
@@ -46,6 +46,9 @@ type Run struct {
 	periods        proved.Map[proved.Time] // by ballot
 	// requests holds the end of the requested lease, by ballot and heartbeat round.
 	requests proved.Map[proved.Map[proved.Time]]
+
+	// maySalvage is set once the logs may contain chosen entries that no node has sent as committed.
+	maySalvage bool
 
 	// inherited is the commit index with which a recovered cluster has started.
 	inherited proved.Inst

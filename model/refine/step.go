@@ -15,9 +15,11 @@ func (r *Run) Step(at core.Seat, voter bool, now core.Time, e *core.Event) strin
 	if reason := r.checkConventions(at, voter, e); reason != "" {
 		return fmt.Sprintf("n%d %s, but %s", at, describeEvent(e), reason)
 	}
+	committed := r.spec.Commit.At(s.node)
 	if rule := r.execute(at, e); rule != nil {
 		return r.explain(at, describeEvent(e), rule)
 	}
+	r.sendCommitted(s.node, committed)
 	// The commit index is still advancing during ActSetting, and reads report no state.
 	if e.Action == core.ActSetting || e.Action.IsRead() {
 		return ""

@@ -58,7 +58,7 @@ func (c control) run(ctx context.Context, z3 solver, holds func(obligation, smt.
 
 // tour lists actions in an order in which they can happen, starting in the initial state.
 var tour = strings.Fields(`StartElection SyncHardState Promise SyncHardState BecomeMaster Follow
-	Propose Accept SyncEntry SyncEntry Commit LearnCommit Take Collapse Install
+	Propose Accept SyncEntry SyncEntry Commit LearnCommit Send Salvage Take Collapse Install
 	Tick LeaseRequest LeaseGrant SendGrant LeaseGrant SendGrant LeaseHold Read BeginRead AskReadIndex AnswerReadIndex FinishRead
 	StepDown HandOver Release Drop Switch Restart`)
 

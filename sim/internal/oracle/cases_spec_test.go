@@ -262,6 +262,23 @@ var stepCases = []Case{
 		p.campaigns(1, 2, next, 2).leads(1, next, 0b110).proposes(1, next, 1, 9)
 		return p.accepts(2, next, 1, Pick[uint64](flawed, 7, 9)).found
 	}},
+	{Flaw: "a node copies a chosen value with a ballot in which no peer has committed it", Run: func(flawed bool) *Violation {
+		p, b := elected()
+		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1).commits(0, b, 1)
+		next := Ballot(2, 2)
+		p.campaigns(1, 2, next, 2).leads(1, next, 0b110).proposes(1, next, 1, 7)
+		copies := core.Event{Action: core.ActTake, Ballot: Pick(flawed, next, b), Instance: 1, ValueHash: 7}
+		return p.takes(2, copies, func(e *core.Event) { e.Commit = 1 }).found
+	}},
+	{Flaw: "a repair takes an entry that is not chosen", Run: func(flawed bool) *Violation {
+		p, b := elected()
+		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1)
+		if !flawed {
+			p.commits(0, b, 1)
+		}
+		p.restarts(1, b, core.Event{Action: core.ActHeld, Ballot: b, Instance: 1})
+		return p.takes(1, core.Event{Action: core.ActTake, Ballot: b, Instance: 1, ValueHash: 7}, func(e *core.Event) { e.Commit = 1 }).found
+	}},
 	{Flaw: "a restart has forgotten a vote", Run: func(flawed bool) *Violation {
 		p, b := elected()
 		p.proposes(0, b, 1, 7).accepts(1, b, 1, 7).syncs(1)
