@@ -98,7 +98,8 @@ jobs:
           overwrite: true
 
   # Merges the reports of the soak shards into the job summary. It also runs if a shard has failed,
-  # and it fails if the report of a shard is missing or incomplete.
+  # and it fails if the report of a shard is missing or incomplete, or if a shard has run too few
+  # seeds to check the coverage targets.
   soak-report:
     if: ${{ !cancelled() && github.event_name == 'schedule' }}
     needs: soak
@@ -117,7 +118,7 @@ jobs:
       - name: Merge the reports
         run: |
           status=0
-          bin/arakoon-sim merge sim-out/shards --junit sim-out/junit.xml --json sim-out/merged.json \
+          bin/arakoon-sim merge sim-out/shards --require-coverage --junit sim-out/junit.xml --json sim-out/merged.json \
             >sim-out/merged.txt 2>&1 || status=$?
           {
             echo '## Simulator soak test'

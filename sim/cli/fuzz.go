@@ -36,6 +36,8 @@ type fuzzer struct {
 	// extent holds the flags that select the seeds and limit their number, such as "--for 1h0m0s".
 	// It is the same for all shards of a sweep.
 	extent string
+	// requireCoverage makes the command fail if it skips a coverage target.
+	requireCoverage bool
 
 	mu    sync.Mutex
 	queue *seedQueue
@@ -109,6 +111,7 @@ deterministic, 13 no failure but coverage too low, 130 interrupted, 143 terminat
 	f.StringVar(&h.out, "out", "sim-out", "directory for the timelines and schedules of failures (empty to write none)")
 	f.StringVar(&h.hashFile, "hashes", "",
 		"write the hash and a digest of the final disks of each run to this file, to compare two builds")
+	requireCoverageFlag(f, &h.requireCoverage)
 	h.files.flags(f)
 	return cmd
 }

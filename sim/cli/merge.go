@@ -26,6 +26,7 @@ type mergedSummary struct {
 func mergeCommand() *cobra.Command {
 	var files reportFiles
 	var wantCommit string
+	var requireCoverage bool
 	cmd := &cobra.Command{
 		Use:   "merge FILE|DIRECTORY...",
 		Short: "Combine the reports of several fuzz shards",
@@ -54,10 +55,15 @@ coverage too low.`,
 			if err := set.checkCommit(wantCommit); err != nil {
 				return err
 			}
-			return set.merge().report(cmd, files)
+			m := set.merge()
+			if requireCoverage {
+				m.requireAll()
+			}
+			return m.report(cmd, files)
 		},
 	}
 	cmd.Flags().StringVar(&wantCommit, "commit", "", "commit that the reports must be from (default: the commit of this binary)")
+	requireCoverageFlag(cmd.Flags(), &requireCoverage)
 	files.flags(cmd.Flags())
 	return cmd
 }
@@ -66,7 +72,7 @@ coverage too low.`,
 func (s *reportSet) merge() *mergedSummary {
 	m := &mergedSummary{
 		sweepResults: sweepResults{Command: "merge", Faults: map[string]uint64{}, Marks: map[string]uint64{},
-			Misses: []string{}, Failures: []outcome{}, Exceptions: exception.Runs{}},
+			targetResults: newTargetResults(), Failures: []outcome{}, Exceptions: exception.Runs{}},
 		Reports: []string{}, Errors: append([]string{}, s.errors...)}
 	if len(s.reports) > 0 {
 		first := s.reports[0]
@@ -80,6 +86,9 @@ func (s *reportSet) merge() *mergedSummary {
 	for _, r := range s.reports {
 		m.add(r)
 		virtual += r.virtual
+	}
+	if uint64(len(s.reports)) < max(m.Shards, 1) {
+		m.Skipped = append(m.Skipped, "all of the shards that have no usable report")
 	}
 	m.Virtual = seconds(int64(virtual))
 	m.Groups = groupFailures(m.Failures)
@@ -104,6 +113,9 @@ func (m *mergedSummary) add(r *shardReport) {
 	}
 	for _, miss := range r.Misses {
 		m.Misses = append(m.Misses, fmt.Sprintf("shard %d/%d: %s", r.index, r.shards, miss))
+	}
+	for _, skipped := range r.Skipped {
+		m.Skipped = append(m.Skipped, fmt.Sprintf("shard %d/%d: %s", r.index, r.shards, skipped))
 	}
 	for _, o := range r.Failures {
 		o.Page = r.locate(o.Page)
@@ -149,13 +161,11 @@ func (m *mergedSummary) print(out io.Writer) {
 	case len(m.Failures) == 0:
 		fmt.Fprintf(out, "No failures in %d runs and %d short focused runs.\n", m.Seeds, m.Focused)
 	}
-	for _, miss := range m.Misses {
-		fmt.Fprintf(out, "Coverage target missed: %s\n", miss)
-	}
+	m.printTargets(out)
 	printExceptions(out, m.Exceptions)
-	fmt.Fprintf(out, "merge profile=%s commit=%s shards=%d/%d seeds=%d focused=%d twice=%d events=%d virtual=%ss failures=%d groups=%d uncovered=%d errors=%d\n",
+	fmt.Fprintf(out, "merge profile=%s commit=%s shards=%d/%d seeds=%d focused=%d twice=%d events=%d virtual=%ss failures=%d groups=%d uncovered=%s errors=%d\n",
 		m.Profile, m.Commit, len(m.Reports), m.Shards, m.Seeds, m.Focused, m.Twice, m.Stats.Events, m.Virtual,
-		len(m.Failures), len(m.Groups), len(m.Misses), len(m.Errors))
+		len(m.Failures), len(m.Groups), m.uncovered(), len(m.Errors))
 	for i := range m.Groups {
 		fmt.Fprintln(out)
 		m.Groups[i].print(out)

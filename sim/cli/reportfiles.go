@@ -61,13 +61,14 @@ func (f *reportFiles) write(report any, suite *junitSuite) error {
 }
 
 // These types define the JUnit report. It has a single suite with one test case for all passing
-// seeds, one for each failure, and one for each missed coverage target.
+// seeds, one for each failure, and one for each missed or skipped coverage target.
 type (
 	junitSuite struct {
 		XMLName  xml.Name    `xml:"testsuite"`
 		Name     string      `xml:"name,attr"`
 		Tests    int         `xml:"tests,attr"`
 		Failures int         `xml:"failures,attr"`
+		Skipped  int         `xml:"skipped,attr"`
 		Time     string      `xml:"time,attr"`
 		Cases    []junitCase `xml:"testcase"`
 	}
@@ -76,7 +77,11 @@ type (
 		Name    string        `xml:"name,attr"`
 		Time    string        `xml:"time,attr,omitempty"`
 		Failure *junitFailure `xml:"failure"`
+		Skipped *junitSkipped `xml:"skipped"`
 		Output  string        `xml:"system-out,omitempty"`
+	}
+	junitSkipped struct {
+		Message string `xml:"message,attr"`
 	}
 	junitFailure struct {
 		Kind    string `xml:"type,attr"`
@@ -95,11 +100,15 @@ func junitOf(s *sweepResults, failed []junitCase) *junitSuite {
 		suite.Cases = append(suite.Cases, junitCase{Name: "target: " + miss,
 			Failure: &junitFailure{Kind: "coverage", Message: miss, Text: miss}})
 	}
+	for _, skipped := range s.Skipped {
+		suite.Cases = append(suite.Cases, junitCase{Name: "targets: " + skipped, Skipped: &junitSkipped{Message: skipped}})
+	}
 	for i := range suite.Cases {
 		suite.Cases[i].Class = "arakoon-sim." + s.Command + "." + s.Profile
 	}
 	suite.Tests = len(suite.Cases)
-	suite.Failures = len(suite.Cases) - 1
+	suite.Skipped = len(s.Skipped)
+	suite.Failures = len(failed) + len(s.Misses)
 	return suite
 }
 

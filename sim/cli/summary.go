@@ -46,8 +46,8 @@ type sweepResults struct {
 	Stats    cluster.Stats     `json:"stats"`
 	Faults   map[string]uint64 `json:"faults"`
 	Marks    map[string]uint64 `json:"marks"`
-	Misses   []string          `json:"goals_missed"`
 	Failures []outcome         `json:"failures"`
+	targetResults
 
 	Exceptions exception.Runs `json:"runs_per_exception"` // includes the focused runs
 }
@@ -81,7 +81,7 @@ func (h *fuzzer) summary(interrupted bool) *summary {
 	s := &summary{
 		sweepResults: sweepResults{Commit: commit(), Profile: h.profile.name, Options: h.options, Inject: h.inject,
 			Seconds: wall.Seconds(), Seeds: h.seeds, Focused: h.focused, Twice: h.twice, Virtual: seconds(h.virtual), Stats: h.stats,
-			Faults: map[string]uint64{}, Marks: map[string]uint64{}, Misses: []string{}, Failures: []outcome{}},
+			Faults: map[string]uint64{}, Marks: map[string]uint64{}, Failures: []outcome{}},
 		Binary: h.binary, Extent: h.extent, From: h.from, Shard: h.shard, Jobs: h.jobs,
 		EventRate: h.cost.eventRate(), VirtualRate: h.cost.virtualRate(), CPUSeconds: h.cost.busy.Seconds(),
 		Median: medians{medianOf(h.events), medianOf(h.elections), medianOf(h.powerLosses)}, Interrupted: interrupted}
@@ -95,9 +95,7 @@ func (h *fuzzer) summary(interrupted bool) *summary {
 	for _, m := range cluster.Marks() {
 		s.Marks[m.String()] = h.marks[m]
 	}
-	if h.options == "" && h.inject == "" && !interrupted {
-		s.Misses = append(s.Misses, h.misses(h.profile)...)
-	}
+	s.targetResults = h.checkTargets(interrupted)
 	for i := range h.failed {
 		f := &h.failed[i]
 		o := outcomeOf(&f.Result, f.name)
@@ -151,17 +149,15 @@ func (h *fuzzer) print(out io.Writer, s *summary, all bool) {
 	if len(h.failed) == 0 {
 		fmt.Fprintf(out, "No failures in %d runs (%v of simulated time) and %d short focused runs.\n",
 			s.Seeds, time.Duration(h.virtual).Round(time.Second), s.Focused)
-		for _, miss := range s.Misses {
-			fmt.Fprintf(out, "Coverage target missed: %s\n", miss)
-		}
+		s.printTargets(out)
 	}
 	if all || len(h.failed) == 0 || h.keepGoing {
 		h.printMembers(out)
 		printExceptions(out, s.Exceptions)
 	}
 	if all || len(h.failed) == 0 {
-		fmt.Fprintf(out, "fuzz profile=%s seeds=%d focused=%d twice=%d events=%d virtual=%ss failures=%d uncovered=%d events_per_core_s=%.0f virtual_per_core_s=%.0f cpu_s_per_seed=%.2f seconds=%.0f\n",
-			s.Profile, s.Seeds, s.Focused, s.Twice, s.Stats.Events, s.Virtual, len(s.Failures), len(s.Misses), s.EventRate, s.VirtualRate,
+		fmt.Fprintf(out, "fuzz profile=%s seeds=%d focused=%d twice=%d events=%d virtual=%ss failures=%d uncovered=%s events_per_core_s=%.0f virtual_per_core_s=%.0f cpu_s_per_seed=%.2f seconds=%.0f\n",
+			s.Profile, s.Seeds, s.Focused, s.Twice, s.Stats.Events, s.Virtual, len(s.Failures), s.uncovered(), s.EventRate, s.VirtualRate,
 			s.CPUSeconds/float64(max(s.Seeds, 1)), s.Seconds)
 	}
 	h.printFailures(out)

@@ -1,0 +1,67 @@
+package cli
+
+import (
+	"encoding/json"
+	"encoding/xml"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestUncoveredIsANumberOnlyIfAllTargetsWereChecked(t *testing.T) {
+	for _, c := range []struct {
+		seeds           uint64
+		options, inject string
+		interrupted     bool
+		skipped         string
+	}{
+		{seeds: 9, skipped: "all, because they need at least 10 seeds and 9 ran"},
+		{seeds: 19, skipped: "fault classes, because they need at least 20 seeds and 19 ran"},
+		{seeds: 20, options: "nodes=1", skipped: "all, because --options or --inject changes the runs"},
+		{seeds: 20, inject: "a-bug", skipped: "all, because --options or --inject changes the runs"},
+		{seeds: 20, interrupted: true, skipped: "all, because the command was interrupted"},
+		{seeds: 20},
+	} {
+		h := &fuzzer{profile: &profile{targetsFrom: 10, classes: 20}, options: c.options, inject: c.inject, requireCoverage: true}
+		h.seeds = c.seeds
+		for f := range h.faults {
+			h.faults[f] = 1
+		}
+		r := h.checkTargets(c.interrupted)
+		if c.skipped == "" {
+			require.Equal(t, "0", r.uncovered())
+			continue
+		}
+		require.Equal(t, []string{c.skipped}, r.Skipped)
+		require.Equal(t, "skipped", r.uncovered())
+		require.Len(t, r.Misses, 1)
+	}
+}
+
+func TestSkippedTargetsAreInAllReportsAndFailOnRequest(t *testing.T) {
+	t.Setenv(actEnv, "fail:99")
+	report := filepath.Join(t.TempDir(), "report.json")
+	junit := filepath.Join(t.TempDir(), "junit.xml")
+	const reason = "all, because they need at least 400 seeds and 1 ran"
+	for _, args := range [][]string{{"fuzz", "--from", "1", "--seeds", "1", "--json", report}, {"merge", report}} {
+		code, out, _ := call(t, append(args, "--require-coverage")...)
+		require.Equal(t, exitCoverage, code, out)
+
+		code, out, _ = call(t, append(args, "--junit", junit)...)
+		require.Zero(t, code, out)
+		require.Contains(t, out, reason)
+		require.Contains(t, lastLine(out), " uncovered=skipped ")
+		suite := decodeFile[junitSuite](t, junit, xml.Unmarshal)
+		require.Equal(t, []int{2, 0, 1}, []int{suite.Tests, suite.Failures, suite.Skipped})
+		require.Contains(t, suite.Cases[1].Skipped.Message, reason)
+	}
+	require.Equal(t, []string{reason}, decodeFile[summary](t, report, json.Unmarshal).Skipped)
+}
+
+func TestMergeSkipsTheTargetsOfAMissingShard(t *testing.T) {
+	s := newTestSweep(t)
+	s.shards[1] = nil
+	_, out, _ := s.merge()
+	require.Contains(t, lastLine(out), " uncovered=skipped ")
+}
