@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/replay"
 )
 
 // maxDetailed is the maximum number of failures that are shrunk and reported in detail. Only one
@@ -26,7 +28,8 @@ type artifacts struct {
 	page, schedule string // file paths, empty if not written
 	whole          bool   // true if shrinking did not make the run much smaller
 	missing        error  // error that prevented writing the files
-	faults, events uint64 // size of the run in the files
+	decisions      int    // number of decisions in the schedule
+	events         uint64 // length of the run in the files
 }
 
 // detailed sorts h.failed by seed and returns the failures to report in detail. It picks the lowest
@@ -73,9 +76,15 @@ func (f *failedSeed) writeArtifacts(ctx context.Context, dir string, events int)
 	if text := runSelf(ctx, "show", schedule, "--html", page, "--output", "json"); json.Unmarshal(text, &o) != nil || o.Check != f.Failure.Check {
 		return k
 	}
-	for _, n := range o.Faults {
-		k.faults += n
+	text, err := os.ReadFile(schedule)
+	if err != nil {
+		return artifacts{missing: err}
 	}
+	rec, err := replay.ParseRecording(schedule, string(text))
+	if err != nil {
+		return artifacts{missing: err}
+	}
+	k.decisions = len(rec.Decisions)
 	k.page = page
 	k.schedule = schedule
 	k.events = o.Stats.Events
@@ -126,11 +135,9 @@ func (h *fuzzer) printFailures(out io.Writer) {
 func (f *failedSeed) print(out io.Writer) {
 	printFailure(out, f.run, f.Failure)
 	var hints []hint
-	faults := "1 injected fault"
-	if f.faults != 1 {
-		faults = fmt.Sprintf("%d injected faults", f.faults)
-	}
-	switch small := fmt.Sprintf("smallest reproduction: %s, %d events", faults, f.events); {
+	// The page lists the same decisions under the same name.
+	small := fmt.Sprintf("smallest reproduction (injected faults and delays: %d, events: %d)", f.decisions, f.events)
+	switch {
 	case f.missing != nil:
 		fmt.Fprintf(out, "\n  cannot write the page and the shrunk schedule: %v\n", f.missing)
 	case f.whole:

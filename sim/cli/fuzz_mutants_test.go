@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -28,13 +29,15 @@ func TestFuzzFindsInjectedBugsInItsWorkers(t *testing.T) {
 	code, out, _ := call(t, "fuzz", "smoke:1", "--seeds", "200", "--inject", "vote-before-sync", "--out", dir)
 	require.Equal(t, exitSafety, code, out)
 	require.Regexp(t, `^\nFAILED  durable-before-send  smoke:\d+ `, out)
-	found := regexp.MustCompile(`(?m)^  (\S+/page.html) .*\n  .*show (\S+/min.schedule) .* \d+ injected faults?, \d+ events$`).FindStringSubmatch(out)
+	found := regexp.MustCompile(`(?m)^  (\S+/page.html) .*\n  .*show (\S+/min.schedule) .*delays: (\d+), events: \d+\)$`).FindStringSubmatch(out)
 	require.NotNil(t, found, out)
 	code, again, _ := call(t, "replay", "--quiet", found[2])
 	require.Equal(t, exitSafety, code, again)
 	page, err := os.ReadFile(found[1])
 	require.NoError(t, err)
 	require.Contains(t, string(page), "durable-before-send")
+	data, _ := pageOf(t, exitSafety, "show", found[2])
+	require.Equal(t, found[3], strconv.Itoa(len(data.Decisions)), "the terminal and the page count the same faults")
 }
 
 // The table names a run for each bug. If that run no longer detects the bug, --seek

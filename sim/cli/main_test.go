@@ -77,6 +77,36 @@ func TestRecordedScheduleReplays(t *testing.T) {
 	require.Contains(t, errs, "schedule.txt:2: ")
 }
 
+func TestScheduleFailsIfAFaultHasNoEffect(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "f.schedule")
+	write := func(line string) {
+		require.NoError(t, os.WriteFile(file, []byte("seed 1\noptions leases=3,clients=0\n"+line), 0o600))
+	}
+	write("lose the 1st Accept from n6 to n1")
+	for _, command := range []string{"run", "replay", "show"} {
+		code, out, errs := call(t, command, file)
+		require.Equal(t, exitCoverage, code)
+		require.Contains(t, lastLine(out), " verdict=fault-not-injected ")
+		require.Contains(t, errs, file+`:3: "lose the 1st Accept from n6 to n1" has no effect: there is no node n6`)
+	}
+	code, out, _ := call(t, "run", file, "--output", "json")
+	require.Equal(t, exitCoverage, code)
+	require.Contains(t, out, `"unapplied":[`)
+
+	write("slot 4 brings kill-master")
+	code, out, _ = call(t, "run", file, "-v")
+	require.Zero(t, code)
+	require.Contains(t, out, " crash=1 ")
+	code, _, errs := call(t, "run", file, "--options", "faults=none")
+	require.Zero(t, code, "an edited run drops the line")
+	require.Contains(t, errs, "the option faults does not enable this class")
+}
+
+func TestPhrasesListsTheSentencesOfASchedule(t *testing.T) {
+	_, out, _ := call(t, "phrases")
+	require.Contains(t, out, "\nslot {n} brings {fault}\n")
+}
+
 func TestJSONOutputIsOneObject(t *testing.T) {
 	code, out, _ := call(t, "run", "--seed", "3", "--output", "json")
 	require.Zero(t, code)

@@ -119,6 +119,8 @@ type outcome struct {
 	Schedule  string            `json:"schedule,omitempty"`
 	Commit    string            `json:"commit"`
 
+	// Unapplied describes the faults of the replayed schedule that had no effect.
+	Unapplied []string `json:"unapplied,omitempty"`
 	// ScheduleEvents is the number of events in the run that Schedule describes.
 	ScheduleEvents uint64 `json:"schedule_events,omitempty"`
 }

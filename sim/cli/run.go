@@ -36,6 +36,7 @@ func runCommand() *cobra.Command {
 			r := runOne(cmd, w, trace)
 			if file != "" {
 				rec := record(cmd, &r)
+				rec.Cause = src.rec.Cause
 				if err := os.WriteFile(file, []byte(rec.Text()), 0o644); err != nil {
 					return err
 				}
@@ -105,18 +106,21 @@ func runOne(cmd *cobra.Command, w *cluster.World, trace bool) cluster.Result {
 func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
 	out := cmd.OutOrStdout()
 	name := src.name(cmd, r)
+	verdict, exit := src.verdict(cmd, r)
 	if asJSON(cmd) {
-		if err := printJSON(out, outcomeOf(r, name)); err != nil {
+		o := outcomeOf(r, name)
+		o.Unapplied = src.rec.Unapplied(r)
+		if err := printJSON(out, o); err != nil {
 			return err
 		}
-		return exitFor(r.Failure)
+		return exit
 	}
 	if verbose(cmd) {
 		faults, _ := faultList(&r.Faults)
 		fmt.Fprintf(out, "options %s\nfaults%s\n", r.Options, faults)
 	}
 	if r.Failure == nil || verbose(cmd) {
-		printStats(out, r)
+		printStats(out, r, verdict)
 	}
 	if r.Failure != nil {
 		run, _, _ := strings.Cut(name, " ")
@@ -135,14 +139,28 @@ func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
 			hint{program + " shrink " + name + " --out min.schedule", "a smaller run that fails in the same way"},
 			hint{program + " replay " + whole, "the full trace"})
 	}
-	return exitFor(r.Failure)
+	return exit
 }
 
-func printStats(out io.Writer, r *cluster.Result) {
-	verdict := "ok"
-	if r.Failure != nil {
-		verdict = r.Failure.Check
+// verdict returns the verdict of a run and its exitError, if any. It also prints the faults of a schedule
+// that had no effect. They fail a run that passes all checks, unless --options has edited the schedule.
+func (s *source) verdict(cmd *cobra.Command, r *cluster.Result) (string, error) {
+	unapplied := s.rec.Unapplied(r)
+	for _, message := range unapplied {
+		fmt.Fprintln(cmd.ErrOrStderr(), message)
 	}
+	switch {
+	case r.Failure != nil:
+		return r.Failure.Check, exitFor(r.Failure)
+	case len(unapplied) > 0 && s.options == "":
+		fmt.Fprintln(cmd.ErrOrStderr(), `  next: correct or remove these lines, or begin them with "optional: "`)
+		return "fault-not-injected", exitError(exitCoverage)
+	default:
+		return "ok", nil
+	}
+}
+
+func printStats(out io.Writer, r *cluster.Result, verdict string) {
 	fmt.Fprintf(out, "run seed=%d verdict=%s hash=%016x events=%d messages=%d syncs=%d updates=%d reads=%d lease_reads=%d virtual=%ss\n",
 		r.Seed, verdict, r.Hash, r.Stats.Events, r.Stats.Messages, r.Stats.Syncs, r.Stats.Updates, r.Stats.Reads,
 		r.Stats.LeaseReads, seconds(r.Virtual))

@@ -382,8 +382,11 @@ func (n *Node) readClock() core.Time {
 // while the rest of the simulation continues.
 func (n *Node) pauseWithinRead() {
 	w := n.W
+	if w.Healed || w.inReadPause {
+		return
+	}
 	c := w.Choose(choice.Identity{A: n.Id(), N: n.Reads}, choice.DecideReadPause, choice.Odds{PPM: w.Opts.ReadPause, Outcomes: len(w.Durations.Fault) - 1})
-	if c == 0 || w.Healed || w.inReadPause {
+	if c == 0 {
 		return
 	}
 	w.Counts[config.FaultReadPause]++

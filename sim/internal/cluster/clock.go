@@ -125,7 +125,8 @@ func (w *World) RestartLoop(n *Node, span int64) {
 func (n *Node) timersFirst() {
 	w := n.W
 	n.resumes++
-	if w.Healed || w.Choose(choice.Identity{A: n.Id(), N: n.resumes}, choice.DecideTimersFirst, choice.Odds{PPM: 400_000, Outcomes: 1}) == 0 || len(n.Inbox) == 0 {
+	id := choice.Identity{A: n.Id(), N: n.resumes}
+	if w.Healed || len(n.Inbox) == 0 || w.Choose(id, choice.DecideTimersFirst, choice.Odds{PPM: 400_000, Outcomes: 1}) == 0 {
 		return
 	}
 	w.Counts[config.FaultTimersFirst]++

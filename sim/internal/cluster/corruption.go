@@ -59,17 +59,32 @@ var Corruptors = map[config.Fault]corruptor{ // used only for lookups, so map or
 // CorruptAs returns the injection function for a corruption fault class.
 func CorruptAs(class config.Fault) func(*World, *Node, int64) {
 	return func(w *World, n *Node, _ int64) {
-		if w.Opts.DiskCorruption > 0 {
-			w.corrupt(class, n)
+		if w.Opts.DiskCorruption == 0 {
+			w.Unapplied(needsRot)
+			return
 		}
+		w.corrupt(class, n)
 	}
+}
+
+const needsRot = "the option rot is 0"
+
+// drawCorruption decides whether the slot fault that is being injected corrupts a disk. Until the caller
+// passes id to TookEffect, the decision counts as unapplied.
+func (w *World) drawCorruption(n *Node) (id choice.Identity, corrupts bool) {
+	id = choice.Identity{A: n.Id(), N: n.corruptionDraws}
+	if w.Choose(id, choice.DecideCorrupt, choice.Odds{PPM: w.Opts.DiskCorruption, Outcomes: 1}) == 0 {
+		w.Unapplied(`it also needs a line such as "make the 1st wound of the disk of n0"`)
+		return id, false
+	}
+	return w.noEffect(id, choice.DecideCorrupt, "the file or the fault budget does not allow it"), true
 }
 
 // corrupt injects one corruption of the given class into n's disk, if the loss budget allows it.
 func (w *World) corrupt(class config.Fault, n *Node) {
 	n.corruptionDraws++
-	id := choice.Identity{A: n.Id(), N: n.corruptionDraws}
-	if w.Choose(id, choice.DecideCorrupt, choice.Odds{PPM: w.Opts.DiskCorruption, Outcomes: 1}) == 0 || w.Nemesis.Swapped().Has(n.Seat) {
+	id, corrupts := w.drawCorruption(n)
+	if !corrupts || w.Nemesis.Swapped().Has(n.Seat) {
 		return
 	}
 	r := Corruptors[class]
@@ -84,6 +99,7 @@ func (w *World) corrupt(class config.Fault, n *Node) {
 	if h.Undetectable || !w.Budget.allows(n, &h, id) || !n.applyCorruption(class, &at, &h, id) {
 		return
 	}
+	w.TookEffect(id)
 	n.maybeRestart(id, h.restartNow)
 	if h.Exemption == ExemptLostRecords {
 		w.spreadDamage(n)
@@ -241,8 +257,16 @@ func (n *Node) drawBatchHeaderOffset(id choice.Identity, file simdisk.DurableFil
 func LoseWriteAs(class config.Fault) func(*World, *Node, int64) {
 	return func(w *World, n *Node, _ int64) {
 		n.corruptionDraws++
-		id := choice.Identity{A: n.Id(), N: n.corruptionDraws}
-		if w.Opts.DiskCorruption == 0 || !n.Up || w.Choose(id, choice.DecideCorrupt, choice.Odds{PPM: w.Opts.DiskCorruption, Outcomes: 1}) == 0 {
+		if w.Opts.DiskCorruption == 0 {
+			w.Unapplied(needsRot)
+			return
+		}
+		if !n.Up {
+			w.Unapplied(nodeIsDown)
+			return
+		}
+		id, corrupts := w.drawCorruption(n)
+		if !corrupts {
 			return
 		}
 		if h := (Impact{Exemption: ExemptNeedsRepair}); n.lostWrite == nil && w.Budget.allows(n, &h, id) {
@@ -260,6 +284,7 @@ func (n *Node) armLostWrite(class config.Fault, id choice.Identity) {
 	n.Exempt(ExemptNeedsRepair)
 	n.MarkCorrupted(true)
 	n.lostWrite = &Corruption{}
+	cause := w.Unapplied("the node syncs no write afterwards")
 	id.B = 2
 	n.evictLater(id)
 	id.B = 0
@@ -269,6 +294,8 @@ func (n *Node) armLostWrite(class config.Fault, id choice.Identity) {
 		if n.lostWrite.Path == "" {
 			*n.lostWrite = Corruption{Path: op.Path, Off: op.Off}
 			w.Counts[class]++
+			w.TookEffect(cause)
+			w.TookEffect(id)
 		}
 		if class == config.FaultLostWrite || !ok {
 			return simdisk.Landing{Kind: simdisk.Nowhere}

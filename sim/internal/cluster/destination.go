@@ -76,7 +76,11 @@ func (d *Destination) slot(slot uint32) {
 func (d *Destination) drawBackup(slot uint32) {
 	w := d.w
 	odds := choice.Odds{PPM: w.Opts.Rates[config.FaultBackupRequest], Outcomes: 1}
-	if w.Choose(choice.Identity{N: slot}, choice.DecideBackupRequest, odds) == 0 || w.Truth.Leases.Holder == core.NoSeat {
+	if w.Choose(choice.Identity{N: slot}, choice.DecideBackupRequest, odds) == 0 {
+		return
+	}
+	if w.Truth.Leases.Holder == core.NoSeat {
+		w.noEffect(choice.Identity{N: slot}, choice.DecideBackupRequest, "there is no master")
 		return
 	}
 	w.Counts[config.FaultBackupRequest]++

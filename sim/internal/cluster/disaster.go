@@ -18,6 +18,8 @@ import (
 // and the loss of a majority. Acknowledged updates may be lost in a disaster, but branches must
 // not mix, and the cluster must converge again. There is one disaster at a time.
 type Disaster struct {
+	cause choice.Identity // decision that has begun the latest disaster
+
 	w     *World
 	phase disasterPhase
 	slot  uint32 // time slot of the latest disaster, which identifies its random decisions
@@ -169,6 +171,8 @@ func (d *Disaster) draw(slot uint32) {
 			continue
 		}
 		d.slot = slot
+		d.cause = w.noEffect(choice.Identity{N: slot, M: uint32(class)}, choice.DecideDisaster,
+			"the cluster does not stay intact until the disaster strikes, or faults end before")
 		if class == config.FaultRollbackMost {
 			d.beginRollback()
 		} else {
@@ -316,6 +320,7 @@ func (d *Disaster) restoreWhenIdle(most core.SeatSet, images []Image) {
 		d.after(int64(w.Opts.Lease)/4, func() { d.restoreWhenIdle(most, images) })
 		return
 	}
+	w.TookEffect(d.cause)
 	w.RollBack(images...)
 	w.release(most)
 	away := int64(w.Opts.Lease) + d.span(partAway)

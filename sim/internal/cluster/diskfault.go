@@ -155,6 +155,7 @@ func (n *Node) evictLater(id choice.Identity) {
 	if c == 0 {
 		return
 	}
+	cause := w.noEffect(id, choice.DecideEvict, "no write is evicted at that time")
 	d := n.Disk
 	w.Push(Event{At: w.Now + w.Durations.Fault[c], Kind: EvScript, Run: func() {
 		gone := 0
@@ -166,6 +167,7 @@ func (n *Node) evictLater(id choice.Identity) {
 		}
 		if gone > 0 {
 			w.Counts[config.FaultEvict]++
+			w.TookEffect(cause)
 			w.Line(trace.Disk, n.Id(), "page cache evicts %d writes that never became durable", gone)
 		}
 	}})

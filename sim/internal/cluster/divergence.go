@@ -23,13 +23,19 @@ import (
 func (m *Nemesis) drawDivergence(slot uint32) {
 	w := m.W
 	c := w.Choose(choice.Identity{N: slot}, choice.DecideDiverge, choice.Odds{PPM: w.Opts.Diverge, Outcomes: len(w.Nodes)})
-	if c == 0 || w.Opts.Period == 0 {
+	if c == 0 {
+		return
+	}
+	cause := w.noEffect(choice.Identity{N: slot}, choice.DecideDiverge,
+		"it needs the option period, room in the fault budget, and a later Set")
+	if w.Opts.Period == 0 {
 		// Nodes compare digests only at checkpoints. Without periodic checkpoints, an idle cluster
 		// would never detect the divergence.
 		return
 	}
 	if n := w.Nodes[c-1]; w.mayDiverge(n) {
 		n.WillDiverge = true
+		m.divergences[n.Seat] = cause
 	}
 }
 
@@ -61,6 +67,7 @@ func (n *Node) maybeDiverge(i core.Instance, v core.Value) core.Value {
 	n.WillDiverge = false
 	n.Diverged = true
 	n.W.Counts[config.FaultDiverge]++
+	n.W.TookEffect(n.W.Nemesis.divergences[n.Seat])
 	n.W.Line(trace.Disk, n.Id(), "diverges: applies instance %d incorrectly", i)
 	set.Value = slices.Clone(set.Value)
 	// Use a different mask each time, because two nodes with the same error could form a majority.

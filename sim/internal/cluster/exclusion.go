@@ -70,6 +70,7 @@ func (w *World) ExcludeNodes() {
 		c := w.Choose(choice.Identity{N: k}, choice.DecideLeaveOut, choice.Always(2*len(w.Nodes)))
 		n := w.Nodes[c%len(w.Nodes)]
 		if c == 0 || n.Excluded || !w.Budget.Viable(out.With(n.Seat)) {
+			w.noEffect(choice.Identity{N: k}, choice.DecideLeaveOut, overBudget)
 			continue
 		}
 		out = out.With(n.Seat)

@@ -211,7 +211,10 @@ func (n *Node) DieAs(how string, power bool) {
 	w := n.W
 	id := choice.Identity{A: n.Id(), N: n.Deaths}
 	n.runJobsPartially(id)
-	power = power && !n.LateSyncError && !n.LostWriteUndetectable()
+	if power && (n.LateSyncError || n.LostWriteUndetectable()) {
+		w.noEffect(id, choice.DecideCrashPower, overBudget)
+		power = false
+	}
 	w.Coverage.crashed(n, power)
 	n.End()
 	if power {

@@ -30,11 +30,12 @@ func (w *World) loseSite() {
 	}
 	w.siteLossDraws++
 	c := w.Choose(choice.Identity{N: w.siteLossDraws}, choice.DecideLoseSite, choice.Odds{PPM: w.Opts.LoseSite, Outcomes: w.Opts.Datacentres})
-	if c == 0 || !w.Budget.Steady() {
+	if c == 0 {
 		return
 	}
 	site := w.Opts.SeatsIn(c - 1)
-	if site&w.Voters() == 0 || !w.Opts.CanElect(w.Voters(), site) {
+	if !w.Budget.Steady() || site&w.Voters() == 0 || !w.Opts.CanElect(w.Voters(), site) {
+		w.noEffect(choice.Identity{N: w.siteLossDraws}, choice.DecideLoseSite, overBudget)
 		return
 	}
 	w.lostSite = lostSite{name: w.Opts.Datacentre(core.Seat(c - 1))}

@@ -184,7 +184,8 @@ func (n *Node) maybeFaultMidChange() {
 	}
 	w.Counts[config.FaultMidChange]++
 	f := midChange[c-1]
-	strike := func() { w.Inject(f, n, int64(w.Opts.Lease)*3/2) }
+	cause := choice.Identity{Kind: choice.DecideMidChange, A: n.Id(), N: n.changeSteps}
+	strike := func() { w.injectFor(cause, f, n, int64(w.Opts.Lease)*3/2) }
 	if f.Class().Family == config.FaultIsolate.Class().Family {
 		strike()
 	} else {

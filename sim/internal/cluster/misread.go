@@ -41,10 +41,14 @@ var MisreadAt = [...]int{1, 2, 3, 5, 8, 13, 21, 34}
 // misread may make one of the node's upcoming reads return wrong data.
 func (n *Node) misread(id choice.Identity) {
 	w := n.W
-	c := w.Choose(id, choice.DecideMisread, choice.Odds{PPM: w.Opts.Misread, Outcomes: len(Misreadings) - 1})
-	if c == 0 || w.Healed {
+	if w.Healed {
 		return
 	}
+	c := w.Choose(id, choice.DecideMisread, choice.Odds{PPM: w.Opts.Misread, Outcomes: len(Misreadings) - 1})
+	if c == 0 {
+		return
+	}
+	w.misreadCause = w.noEffect(id, choice.DecideMisread, "the job makes no such read")
 	if w.Choose(id, choice.DecideMisreadAgain, choice.Odds{PPM: 500_000, Outcomes: 1}) != 0 {
 		n.Disk.MisreadAgain(Misreadings[c].Shift)
 		w.Line(trace.Disk, n.Id(), "next repeated read will return wrong data: %s", Misreadings[c].Word)
@@ -60,6 +64,7 @@ func (n *Node) misread(id choice.Identity) {
 func (n *Node) endMisread() {
 	if n.Disk.MisreadOccurred() {
 		n.W.Counts[config.FaultMisread]++
+		n.W.TookEffect(n.W.misreadCause)
 		n.MayStop = true
 	}
 	n.Disk.Misread(0, 1)

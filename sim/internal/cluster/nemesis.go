@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"slices"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -18,9 +20,12 @@ type Nemesis struct {
 	PendingChange *MemberChange
 	// SourcesToKill is the number of nodes that will be crashed when they next send a snapshot.
 	SourcesToKill int
-	LagCut        *simnet.Cut // latest partition that forces a node to need a snapshot, or nil
+	SourceKiller  choice.Identity // decision that has set SourcesToKill
+	LagCut        *simnet.Cut     // latest partition that forces a node to need a snapshot, or nil
 	swaps         int
 	swapped       *swapped // nil unless two disks are currently swapped
+	// divergences holds, for each node, the decision that has last set its WillDiverge.
+	divergences [config.MaxNodes]choice.Identity
 }
 
 // Begin schedules all fault slots of the run.
@@ -69,13 +74,28 @@ func (w *World) slotOdds(f config.Fault) choice.Odds {
 // and duration.
 func (m *Nemesis) InjectSlotFault(f config.Fault, n uint32) {
 	w := m.W
+	id := choice.Identity{Kind: choice.DecideFault, A: uint8(f), N: n}
 	if w.Healed {
+		w.noEffect(id, choice.DecideFault, faultsHaveEnded)
 		return
 	}
-	id := choice.Identity{A: uint8(f), N: n}
-	who := w.Nodes[w.Choose(id, choice.DecideFaultTarget, choice.Always(len(w.Nodes)))%len(w.Nodes)]
-	span := w.Durations.Fault[w.Choose(id, choice.DecideFaultDuration, w.Durations.Fault.Odds())]
-	w.Inject(f, who, span)
+	who := w.targetOf(f, nil)
+	if who == nil {
+		who = w.Nodes[w.Choose(id, choice.DecideFaultTarget, choice.Always(len(w.Nodes)))%len(w.Nodes)]
+	}
+	span := w.Durations.Fault[0]
+	if !slices.Contains(instantaneous, f) {
+		span = w.Durations.Fault[w.Choose(id, choice.DecideFaultDuration, w.Durations.Fault.Odds())]
+	}
+	w.injectFor(id, f, who, span)
+}
+
+// targetOf returns the lease holder if the fault class targets it and there is one, and otherwise n.
+func (w *World) targetOf(f config.Fault, n *Node) *Node {
+	if s := w.Truth.Leases.Holder; w.faults[f].AtMaster && s != core.NoSeat {
+		return w.Nodes[s]
+	}
+	return n
 }
 
 // SlotFault describes how to inject one fault class. Its Inject function receives the target node
@@ -94,9 +114,7 @@ type Faults [config.SlotFaults]SlotFault
 // node, unless the class targets the lease holder and there is one.
 func (w *World) Inject(what config.Fault, who *Node, span int64) {
 	f := &w.faults[what]
-	if s := w.Truth.Leases.Holder; f.AtMaster && s != core.NoSeat {
-		who = w.Nodes[s]
-	}
+	who = w.targetOf(what, who)
 	if !f.CountsItself {
 		w.Counts[what]++
 	}
@@ -229,6 +247,7 @@ func (m *Nemesis) ObserveSend(n *Node, msg core.Message) {
 	w.Push(Event{At: w.Now, Kind: EvScript, Run: func() {
 		if n.Up && n.Life == life {
 			w.Counts[config.FaultKillSource]++
+			w.TookEffect(m.SourceKiller)
 			w.Kill(false, n)
 		}
 	}})

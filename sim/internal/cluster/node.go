@@ -158,6 +158,7 @@ func (n *Node) Start() {
 		return
 	}
 	if ops > 0 {
+		w.noEffect(choice.Identity{A: n.Id(), N: n.Life}, choice.DecideOpenCrash, "the start has fewer disk operations")
 		n.Disk.FailAfter(-1)
 	}
 	n.Replica = r
@@ -401,8 +402,11 @@ func (n *Node) emit(out *replica.Output) bool {
 // the responses then appear to be delayed by the length of the pause.
 func (n *Node) pauseAfterIteration() {
 	w := n.W
+	if w.Healed {
+		return
+	}
 	c := w.Choose(choice.Identity{A: n.Id(), N: n.iterations}, choice.DecideLoopPause, choice.Odds{PPM: w.Opts.LoopPause, Outcomes: len(w.Durations.Fault) - 1})
-	if c > 0 && !w.Healed {
+	if c > 0 {
 		w.Counts[config.FaultLoopPause]++
 		n.Pause(w.Now + w.Durations.Fault[c])
 	}
@@ -489,6 +493,7 @@ func (n *Node) changeRate(piece uint32) {
 		n.SetRate(ppm)
 	}
 	if w.Opts.ClockError == 0 {
+		w.noEffect(id, choice.DecideClockRate, "the option rate is 0")
 		return
 	}
 	n.rates = piece + 1

@@ -65,14 +65,21 @@ func stop(r *replica.Replica, now core.Time, tag any) { r.Stop(now, tag) }
 func (m *Nemesis) drawAdminOp(slot uint32) {
 	w := m.W
 	id := choice.Identity{N: slot}
+	if w.Healed {
+		return
+	}
 	what := w.Choose(id, choice.DecideAdminRequest, choice.Odds{PPM: w.Opts.AdminRequests, Outcomes: adminEnd - 1})
-	if what == 0 || w.Healed {
+	if what == 0 {
 		return
 	}
 	drawn := w.Nodes[w.Choose(id, choice.DecideAdminTarget, choice.Always(len(w.Nodes)))%len(w.Nodes)]
 	master := drawn
 	if s := w.Truth.Leases.Holder; s != core.NoSeat {
 		master = w.Nodes[s]
+	}
+	atDrawn := what == adminStop || what == adminCollapse || what == adminCheckpoint
+	if atDrawn && !drawn.Up || !atDrawn && !master.Up {
+		w.noEffect(id, choice.DecideAdminRequest, nodeIsDown)
 	}
 	if what == adminStop {
 		drawn.StopCleanly()

@@ -67,11 +67,11 @@ func (n *Node) loseEach(id choice.Identity, lost func(choice.Identity, simdisk.O
 		if !lost(id, op) {
 			return simdisk.Fate{Kind: simdisk.Kept}
 		}
-		if tears[w.Opts.Sectors] == nil {
+		if tears[w.Opts.Sectors] == nil || op.Kind != simdisk.OpWrite {
 			return simdisk.Fate{Kind: simdisk.Lost}
 		}
 		cut := w.Choose(id, choice.DecideTorn, choice.Odds{PPM: w.Opts.Torn, Outcomes: disk.SectorSize - 1})
-		if cut == 0 || op.Kind != simdisk.OpWrite {
+		if cut == 0 {
 			return simdisk.Fate{Kind: simdisk.Lost}
 		}
 		return n.torn(cut)

@@ -66,6 +66,7 @@ func (d *Disaster) beginLoss() {
 func (d *Disaster) lose(most core.SeatSet, survivor *Node) {
 	w := d.w
 	w.Counts[config.FaultLoseMost]++
+	w.TookEffect(d.cause)
 	fate := d.choose(partReturn)
 	replaced := d.choose(partReplaced) != 0
 	delay := d.span(partDelay) / 2

@@ -104,6 +104,8 @@ func (w *World) spreadDamage(first *Node) {
 		h := n.AssessImpact(&at)
 		if !h.Undetectable && h.Exemption == ExemptLostRecords && w.Budget.allows(n, &h, id) && n.applyCorruption(config.FaultFlip, &at, &h, id) {
 			n.maybeRestart(id, true)
+		} else {
+			w.noEffect(id, choice.DecideCorruptBatchHeader, overBudget)
 		}
 	}
 }

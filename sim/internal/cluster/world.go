@@ -62,6 +62,11 @@ type World struct {
 	Ignored           string // name of a check whose violations do not count, or ""
 	Replay            bool   // do not sample the invariants of the proof or the second flush
 
+	// unapplied holds the reason for each decision that had no effect. It is never iterated.
+	unapplied    map[choice.Identity]string
+	cause        choice.Identity // decision whose slot fault is being injected
+	misreadCause choice.Identity // decision that has armed the latest misread
+
 	Hash     uint64
 	out      io.Writer // receives the text trace, may be nil
 	Listener Listener  // may be nil
@@ -223,6 +228,8 @@ type Result struct {
 	Marks     MarkCounts
 	Virtual   int64 // simulated duration of the run, in nanoseconds
 	Decisions []choice.Decision
+	// Unapplied holds the reason for each of the Decisions that had no effect. It may have other keys too.
+	Unapplied map[choice.Identity]string
 
 	Exceptions exception.Uses // violations that the checks have waived
 }
@@ -237,7 +244,7 @@ func (w *World) result() Result {
 	w.Coverage.finish()
 	return Result{Seed: w.Seed, Options: w.Opts, Failure: w.Failure, Also: w.also, Hash: w.Hash, Disks: disks,
 		Stats: w.Stats, Faults: w.Counts, Marks: w.Coverage.counts, Virtual: w.Now, Decisions: w.Rec.Log,
-		Exceptions: w.Exceptions}
+		Unapplied: w.unapplied, Exceptions: w.Exceptions}
 }
 
 // Fired reports whether the named check failed during the run.

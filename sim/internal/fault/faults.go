@@ -75,6 +75,7 @@ var Table = cluster.Faults{
 // stays armed until one is sent. If span exceeds a lease period, the following source is crashed
 // too.
 func KillSource(w *cluster.World, _ *cluster.Node, span int64) {
+	w.Nemesis.SourceKiller = w.Unapplied("no node sends a snapshot of several chunks afterwards")
 	w.Nemesis.SourcesToKill = 1
 	if span > int64(w.Opts.Lease) {
 		w.Nemesis.SourcesToKill = 2

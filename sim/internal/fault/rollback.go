@@ -21,6 +21,7 @@ func rollBack(w *cluster.World, n *cluster.Node, span int64) {
 	if !mayRollBack(w, n) {
 		return
 	}
+	cause := w.Unapplied("the disk cannot be restored safely when the fault ends")
 	image := n.DurableImage()
 	was := n.Ledger.Clone()
 	astray := n.Diverged
@@ -34,6 +35,7 @@ func rollBack(w *cluster.World, n *cluster.Node, span int64) {
 		w.Push(cluster.Event{At: w.Now + leaseExpiryPeriods*int64(w.Opts.Lease), Kind: cluster.EvScript, Run: func() {
 			if !n.Up && !w.Healed && n.DiskChanges == exchanged && mayRollBack(w, n) && w.Budget.MayLoseDisk(n) && stateHeldByPeers(w, n, was) {
 				restoreImage(n, image, was)
+				w.TookEffect(cause)
 				n.Diverged = astray
 			}
 			n.Start()

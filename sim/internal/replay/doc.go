@@ -3,9 +3,9 @@
 //
 // A [Recording] consists of a seed, options, and the random decisions that differ from their
 // default. schedule.go defines the file format, wording.go formats and parses a single decision,
-// and phrases.go contains the sentence templates. [Shrink] removes the decisions that a failure
-// does not depend on. Its search is in shrink.go, and its passes are in shrink_passes.go and
-// shrink_coarse.go.
+// and phrases.go contains the sentence templates. effect.go finds the faults that had no effect.
+// [Shrink] removes the decisions that a failure does not depend on. Its search is in shrink.go, and
+// its passes are in shrink_passes.go and shrink_coarse.go.
 //
 // testdata contains schedules for fixed bugs and for injected bugs. TestSchedules replays all of
 // them. A schedule with the header "needs NAME" must also use the exception with that name.

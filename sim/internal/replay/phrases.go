@@ -22,21 +22,24 @@ import (
 // applies only to identities whose remaining fields equal those in fixed. A phrase without {C}
 // applies only to choice 1.
 //
-//	{A} {B}    field A or B as a node name
-//	{client}   field A as a client name
-//	{fault}    field A as a fault class
-//	{job}      field B as a job kind
-//	{N} {M}    field N or M as an ordinal, such as 3rd
-//	{n}        field N as a plain number
-//	{class}    field M as a fault class
-//	{part}     field A as a detail of a disaster
-//	{msg}      the message kind
+// [Placeholders] lists the placeholders, and identityFields maps them to the fields of the identity.
 type phrase struct {
 	kind   choice.DecisionKind
 	text   string
 	fixed  choice.Identity
 	choice table
 }
+
+// Placeholders explains the placeholders of the sentence templates to users.
+const Placeholders = `{A} {B}           a node, such as n0
+{client}          a client, such as c1
+{N} {M}           an ordinal, such as 3rd
+{n}               the number of a time slot, starting at 1
+{fault} {class}   a fault class, such as kill-master
+{msg}             a kind of message, such as Accept
+{job}             a kind of job, such as sync
+{part}            a detail of a disaster, such as delay
+{C}               the chosen value: a node, a number, a name, or a duration from a fixed table`
 
 // A table returns the names of a decision's choices, indexed from 0. If a phrase has no table, its
 // choices are written as numbers.

@@ -23,11 +23,25 @@ type Recording struct {
 	Inject    string // comma-separated names of injected bugs
 	Cause     string // root cause, filled in by hand
 	Needs     string // name of an exception that the run must use, filled in by hand
+	// Optional holds the faults that need not have an effect. They are part of the recording because even
+	// the attempt to inject a fault can change the identities and the timing of later decisions.
+	Optional map[choice.Identity]bool
+
+	positions map[choice.Identity]string // file and line of each decision, if the recording was parsed
 }
 
-// Recorded returns a recording of the run that produced r.
+// optionalPrefix marks the line of an optional fault.
+const optionalPrefix = "optional: "
+
+// Recorded returns a recording of the run that produced r, in which the faults that had no effect are
+// optional.
 func Recorded(r *cluster.Result) Recording {
-	rec := Recording{Seed: r.Seed, Options: r.Options, Decisions: distinct(r.Decisions)}
+	rec := Recording{Seed: r.Seed, Options: r.Options, Decisions: distinct(r.Decisions), Optional: map[choice.Identity]bool{}}
+	for _, d := range rec.Decisions {
+		if r.Unapplied[d.Identity] != "" {
+			rec.Optional[d.Identity] = true
+		}
+	}
 	if r.Failure != nil {
 		rec.Check = r.Failure.Check
 		rec.Message, _, _ = strings.Cut(r.Failure.Text, "\n")
@@ -108,7 +122,11 @@ func (r *Recording) Text() string {
 	g := newWording(r.Options)
 	lines := make([][]string, len(topics))
 	for _, d := range r.Decisions {
-		lines[topicOf[d.Kind]] = append(lines[topicOf[d.Kind]], fmt.Sprintf("%-72s # %s", g.format(d), cluster.FormatTime(d.Time)))
+		text := g.format(d)
+		if r.Optional[d.Identity] {
+			text = optionalPrefix + text
+		}
+		lines[topicOf[d.Kind]] = append(lines[topicOf[d.Kind]], fmt.Sprintf("%-72s # %s", text, cluster.FormatTime(d.Time)))
 	}
 	for t, list := range lines {
 		if list != nil {
@@ -152,9 +170,9 @@ var headers = []header{
 }
 
 // ParseRecording parses a schedule in the format written by [Recording.Text]. Errors include the
-// given file name and the line number.
+// given file name and the line number. A line that injects a fault in a slot also enables its class.
 func ParseRecording(file, text string) (Recording, error) {
-	r := Recording{Options: config.FaultFree()}
+	r := Recording{Options: config.FaultFree(), Optional: map[choice.Identity]bool{}, positions: map[choice.Identity]string{}}
 	var g *wording // nil until the first decision, which ends the headers
 	seen := map[choice.Identity]int{}
 	for k, line := range strings.Split(text, "\n") {
@@ -173,6 +191,7 @@ func ParseRecording(file, text string) (Recording, error) {
 			g = newWording(r.Options)
 		}
 		line, _, _ = strings.Cut(line, "#")
+		line, optional := strings.CutPrefix(line, optionalPrefix)
 		d, err := g.parse(strings.TrimSpace(line))
 		if err != nil {
 			return wrong(err)
@@ -182,6 +201,13 @@ func ParseRecording(file, text string) (Recording, error) {
 		}
 		seen[d.Identity] = k + 1
 		r.Decisions = append(r.Decisions, d)
+		r.positions[d.Identity] = fmt.Sprintf("%s:%d", file, k+1)
+		if optional {
+			r.Optional[d.Identity] = true
+		}
+		if class := config.Fault(d.A); d.Kind == choice.DecideFault && class < config.SlotFaults {
+			r.Options.Faults = r.Options.Faults.With(class)
+		}
 	}
 	return r, nil
 }

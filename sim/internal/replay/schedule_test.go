@@ -102,8 +102,11 @@ func TestRecordingReadsBackAndReplays(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, text[:200], got.Text()[:200])
 	require.ElementsMatch(t, undated(rec.Decisions), got.Decisions)
-	require.Equal(t, r.Hash, got.Replay().Hash)
+	again := got.Replay()
+	require.Equal(t, r.Hash, again.Hash)
+	require.Empty(t, got.Unapplied(&again))
 	got.Decisions = rec.Decisions
+	got.positions = nil
 	require.Equal(t, rec, got)
 }
 
@@ -175,7 +178,8 @@ func readSchedule(t *testing.T, file string) Recording {
 	return rec
 }
 
-// replaysClean replays a schedule in testdata, which must pass.
+// replaysClean replays a schedule in testdata, which must pass and must inject its faults. A schedule
+// for an injected bug takes another course without the bug, so TestInjectedSchedulesStillFail checks it.
 func replaysClean(t *testing.T, file string) {
 	t.Helper()
 	rec := readSchedule(t, file)
@@ -183,5 +187,51 @@ func replaysClean(t *testing.T, file string) {
 	r := rec.Replay()
 	require.Nil(t, r.Failure, "%s failed once because: %s", file, rec.Cause)
 	require.True(t, rec.Needs == "" || r.Exceptions[rec.Needs] > 0, "%s no longer needs the exception %s", file, rec.Needs)
-	require.Equal(t, len(rec.Decisions) > 0, len(r.Decisions) > 0, "%s: nothing that it lists was asked for", file)
+	if rec.Inject == "" {
+		require.Empty(t, rec.Unapplied(&r), "%s has lost faults. Next: see Schedules in docs/internals/simulator.md", file)
+	}
+}
+
+func TestFaultsWithoutAnEffectAreReportedWithTheReason(t *testing.T) {
+	const dies = "slot 4 brings crash\nn0 stays down for 3s after its 1st death\n"
+	for lines, want := range map[string]string{ // the cases are independent
+		"slot 4 brings kill-master":                                   "",
+		"lose the 1st Accept from n6 to n1":                           `f:3: "lose the 1st Accept from n6 to n1" has no effect: there is no node n6`,
+		"optional: lose the 1st Accept from n6 to n1":                 "",
+		"the 1st Accept from n6 to n1 takes 200us":                    "",
+		"lose the 900th Accept from n0 to n1":                         "does not reach this point",
+		"lose the 1st request of c0":                                  "there is no client c0",
+		"slot 9 brings crash":                                         "the slots are 1 to 8",
+		"slot 8 brings crash":                                         "fault injection has stopped",
+		"slot 4 brings lose":                                          "not injected in slots",
+		"crash of slot 4 strikes n1":                                  "the slot does not bring this fault",
+		"slot 4 brings crash\ncrash of slot 4 lasts 4s":               "has no duration",
+		"slot 4 brings kill-master\nkill-master of slot 4 strikes n1": "strikes the master",
+		dies + "slot 5 brings restart":                                "the node is down",
+		"slot 4 brings flip":                                          "the option rot is 0",
+		"slot 4 brings waive":                                         "does not allow it",
+		"slot 4 brings kill-source":                                   "no node sends a snapshot",
+		"slot 7 brings rollback":                                      "cannot be restored",
+		"slot 4 brings the disaster lose-most":                        "",
+		"slot 8 brings the disaster rollback-most":                    "until the disaster strikes",
+		"in slot 4 the store of n1 goes astray":                       "needs the option period",
+		"options nodes=2\nslot 4 brings bridge":                       "too small",
+	} {
+		rec, err := ParseRecording("f", "seed 1\noptions leases=4,clients=0\n"+lines)
+		require.NoError(t, err)
+		r := rec.Replay()
+		require.Nil(t, r.Failure, lines)
+		if want == "" {
+			require.Empty(t, rec.Unapplied(&r))
+			continue
+		}
+		require.Len(t, rec.Unapplied(&r), 1, lines)
+		require.Contains(t, rec.Unapplied(&r)[0], want)
+
+		recorded := Recorded(&r)
+		rec, err = ParseRecording("f", recorded.Text())
+		require.NoError(t, err)
+		again := rec.Replay()
+		require.Empty(t, rec.Unapplied(&again), "a recorded schedule always runs")
+	}
 }

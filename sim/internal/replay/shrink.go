@@ -2,6 +2,7 @@ package replay
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/sim"
@@ -11,7 +12,7 @@ import (
 )
 
 // A Budget limits the search for a smaller run. Searches with the same Runs and Events and no Stop
-// function produce the same result.
+// function produce the same result. One further run may follow, which removes the faults without an effect.
 type Budget struct {
 	Runs   int    // maximum number of runs, or 0 for no limit
 	Events uint64 // approximate maximum of events over all runs, or 0 for no limit
@@ -40,7 +41,8 @@ type Shrunk struct {
 
 // Shrink searches for a smaller run that fails the same check as rec. It first tries a shorter
 // fault phase and fewer fault classes, nodes, clients and operations. It then removes decisions,
-// and finally reduces their values. Runs are compared primarily by their number of decisions.
+// replaces faults with simpler ones, and finally reduces the values of decisions. Runs are compared
+// primarily by their number of decisions.
 //
 // Shrink returns an error if rec does not fail when replayed, or if it fails a different check than
 // recorded and b.AnyCheck is false.
@@ -86,8 +88,21 @@ func shrink(rec Recording, b Budget, run runFunc) (Shrunk, error) {
 		s.since = s.current.Runs
 		s.descend(d.passes)
 	}
+	s.dropOptional()
 	s.best.Runs = s.current.Runs
 	return s.best, nil
+}
+
+// dropOptional tries to remove all faults without an effect from the best run. It does so even if the
+// budget is spent.
+func (s *shrinker) dropOptional() {
+	if len(s.best.Optional) == 0 {
+		return
+	}
+	s.best.Runs = s.current.Runs
+	s.current = s.best
+	left := slices.DeleteFunc(slices.Clone(s.best.Decisions), func(d choice.Decision) bool { return s.best.Optional[d.Identity] })
+	s.tryBy(choice.NewSchedule(left), s.best.Options, left)
 }
 
 // A shrinker holds the state of a search for a smaller failing run. The search consists of several
@@ -206,6 +221,8 @@ func (s *shrinker) adopt(r *cluster.Result) {
 	found := Recorded(r)
 	b.Options = found.Options
 	b.Decisions = found.Decisions
+	b.Optional = found.Optional
+	b.positions = nil
 	b.Check = found.Check
 	b.Message = found.Message
 	b.After = Size{Decisions: len(b.Decisions), Events: r.Stats.Events}

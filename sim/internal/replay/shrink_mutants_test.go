@@ -36,7 +36,7 @@ func TestShrinkKeepsTheFailure(t *testing.T) {
 		s, err := Shrink(rec, Budget{Runs: 150})
 		require.NoError(t, err)
 		require.Equal(t, rec.Check, s.Check)
-		require.LessOrEqual(t, s.Runs, 150)
+		require.LessOrEqual(t, s.Runs, 151)
 		require.Less(t, s.After.Decisions, s.Before.Decisions/4, "%s: %v", bug, s.After)
 		r := s.Replay()
 		require.NotNil(t, r.Failure)
@@ -65,6 +65,21 @@ func TestShrunkIsMinimal(t *testing.T) {
 		less.Decisions = append(append([]choice.Decision{}, s.Decisions[:i]...), s.Decisions[i+1:]...)
 		r := less.Replay()
 		require.True(t, r.Failure == nil || r.Failure.Check != s.Check, "without %v", s.Decisions[i])
+	}
+}
+
+func TestInjectedSchedulesStillFail(t *testing.T) {
+	defer core.ClearInjectedBugs()
+	for _, file := range schedules(t) {
+		rec := readSchedule(t, file)
+		if rec.Inject == "" {
+			continue
+		}
+		core.ClearInjectedBugs()
+		require.NoError(t, core.Inject(rec.Inject))
+		w := rec.World()
+		w.ContinueAfterFailure()
+		require.True(t, w.Run().Fired(rec.Check), "%s no longer fails %s", file, rec.Check)
 	}
 }
 

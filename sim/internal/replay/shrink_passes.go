@@ -10,14 +10,16 @@ import (
 // passes is the default order of shrinking passes. Passes that can remove the most come first.
 var passes = []func(*shrinker){
 	(*shrinker).shorten, (*shrinker).dropKinds, (*shrinker).dropClasses, (*shrinker).dropClients, (*shrinker).dropNodes,
-	(*shrinker).dropByKind, (*shrinker).simplifyLosses, (*shrinker).coarsen, (*shrinker).dropByTime, (*shrinker).resetOptions, (*shrinker).lower,
+	(*shrinker).dropByKind, (*shrinker).simplifyLosses, (*shrinker).coarsen, (*shrinker).dropByTime,
+	(*shrinker).simplifyFaults, (*shrinker).resetOptions, (*shrinker).lower,
 }
 
 // passesByTime is an alternative order that removes decisions that are close in time before it
 // removes decisions by kind.
 var passesByTime = []func(*shrinker){
 	(*shrinker).shorten, (*shrinker).dropClients, (*shrinker).simplifyLosses, (*shrinker).dropByTime, (*shrinker).dropNodes, (*shrinker).coarsen,
-	(*shrinker).dropKinds, (*shrinker).dropClasses, (*shrinker).dropByKind, (*shrinker).resetOptions, (*shrinker).lower,
+	(*shrinker).dropKinds, (*shrinker).dropClasses, (*shrinker).dropByKind,
+	(*shrinker).simplifyFaults, (*shrinker).resetOptions, (*shrinker).lower,
 }
 
 // options tries the current decisions with modified options, and reports whether the run still

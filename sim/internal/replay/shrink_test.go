@@ -106,6 +106,33 @@ func TestShrinkReplacesLossesWithPartitions(t *testing.T) {
 	}
 }
 
+func TestShrinkReplacesADisasterWithASimplerFault(t *testing.T) {
+	rec, err := ParseRecording("f", "slot 2 brings the disaster rollback-most\nthe disaster of slot 2 has first-node n1")
+	require.NoError(t, err)
+	crash := choice.Identity{Kind: choice.DecideFault, A: uint8(config.FaultCrash), N: 2}
+	s, err := shrink(rec, Budget{}, failsIf(func(r *Recording) bool {
+		return has(r, rec.Decisions[0].Identity, 1) || has(r, crash, 1) && r.Options.Faults.Has(config.FaultCrash)
+	}))
+	require.NoError(t, err)
+	require.Equal(t, []string{"slot 2 brings crash"}, s.Words())
+}
+
+func TestShrinkDropsFaultsWithoutAnEffectUnlessTheFailureNeedsThem(t *testing.T) {
+	rec, err := ParseRecording("f", "slot 2 brings wipe\nslot 3 brings crash")
+	require.NoError(t, err)
+	wipe := rec.Decisions[0].Identity
+	for _, needed := range []bool{false, true} {
+		s, err := shrink(rec, Budget{Runs: 1}, func(r *Recording, d choice.Decider, limit uint64, history bool) cluster.Result {
+			result := failsIf(func(r *Recording) bool { return !needed || has(r, wipe, 1) })(r, d, limit, history)
+			result.Unapplied = map[choice.Identity]string{wipe: "a reason"}
+			return result
+		})
+		require.NoError(t, err)
+		require.Equal(t, needed, has(&s.Recording, wipe, 1))
+		require.Equal(t, needed, s.Optional[wipe])
+	}
+}
+
 // If no decision can be removed, a fresh run of the same kind may be smaller. It is first drawn
 // without clients, and is then shrunk too.
 func TestShrinkDrawsAFreshRun(t *testing.T) {

@@ -271,3 +271,12 @@ func (r *Recording) Words() []string {
 	}
 	return out
 }
+
+// Phrases returns the sentence templates of all decisions. [Placeholders] explains them.
+func Phrases() []string {
+	var all []string
+	for _, p := range phrases {
+		all = append(all, p.text)
+	}
+	return all
+}

@@ -1,0 +1,86 @@
+package replay
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// ordinaryKinds lists the decisions that select ordinary delays and the requests of clients. All other
+// kinds describe faults.
+var ordinaryKinds = []choice.DecisionKind{
+	choice.DecideDelay, choice.DecideCopyDelay, choice.DecideLoopDelay, choice.DecideJobTime, choice.DecideResultDelay,
+	choice.DecideClientOp, choice.DecideClientKey, choice.DecideClientArg, choice.DecideClientNode,
+	choice.DecideClientDelay, choice.DecideClientThink, choice.DecideBulk, choice.DecideWeakRead, choice.DecideRetry,
+	choice.DecideRequestBatch, choice.DecideLateRequests, choice.DecideLockOp, choice.DecideMixed, choice.DecideUsers,
+}
+
+// namesFault reports whether a decision injects a fault or selects one of its details.
+func namesFault(id choice.Identity) bool {
+	// A check corrupts a copy of a disk with the decisions whose field B is 1, which does not affect the run.
+	corruptsCopy := id.B == 1 && strings.HasPrefix(id.Kind.String(), "rot-")
+	return !corruptsCopy && !slices.Contains(ordinaryKinds, id.Kind)
+}
+
+// Unapplied returns a message for each fault of the recording that had no effect in its replay, unless
+// it is optional. A message has the form "file:line: text: reason". The recording must come from
+// [ParseRecording].
+func (r *Recording) Unapplied(replayed *cluster.Result) []string {
+	made := choice.NewSchedule(replayed.Decisions)
+	g := newWording(r.Options)
+	var messages []string
+	for _, d := range r.Decisions {
+		if !namesFault(d.Identity) || r.Optional[d.Identity] {
+			continue
+		}
+		reason := replayed.Unapplied[d.Identity]
+		switch c := made[d.Identity]; {
+		case c == 0:
+			reason = whyUnused(d, replayed)
+		case c != d.Choice:
+			reason = "the value is out of range"
+		}
+		if reason != "" {
+			messages = append(messages, fmt.Sprintf("%s: %q has no effect: %s", r.positions[d.Identity], g.format(d), reason))
+		}
+	}
+	return messages
+}
+
+// whyUnused returns the reason why a run has never requested the decision d.
+func whyUnused(d choice.Decision, replayed *cluster.Result) string {
+	o := &replayed.Options
+	text := phrases[slices.IndexFunc(phrases, func(p phrase) bool { return p.kind == d.Kind })].text
+	has := func(placeholder string) bool { return strings.Contains(text, placeholder) }
+	fault := d.Identity
+	fault.Kind = choice.DecideFault
+	_, drawn := choice.NewSchedule(replayed.Decisions)[fault]
+	switch {
+	case has("{A}") && int(d.A) >= o.Nodes:
+		return fmt.Sprintf("there is no node n%d", d.A)
+	case has("{B}") && int(d.B) >= o.Nodes:
+		return fmt.Sprintf("there is no node n%d", d.B)
+	case has("{client}") && int(d.A) >= o.Clients:
+		return fmt.Sprintf("there is no client c%d", d.A)
+	case has("{n}") && (d.N == 0 || int(d.N) > 2*o.Leases):
+		return fmt.Sprintf("with leases=%d, the slots are 1 to %d", o.Leases, 2*o.Leases)
+	case has("{fault}") && config.Fault(d.A) >= config.SlotFaults:
+		return "this class of faults is not injected in slots"
+	case d.Kind == choice.DecideFault && !o.Faults.Has(config.Fault(d.A)):
+		return "the option faults does not enable this class"
+	case replayed.Failure != nil:
+		return "the run does not reach this point before it fails"
+	case has("{fault}") && d.Kind != choice.DecideFault && !drawn:
+		return "the slot does not bring this fault"
+	case d.Kind == choice.DecideFaultTarget && replayed.Unapplied[fault] == "":
+		return "this fault strikes the master"
+	case d.Kind == choice.DecideFaultDuration && replayed.Unapplied[fault] == "":
+		return "this fault has no duration"
+	default:
+		return "the run does not reach this point while faults are injected, or its options rule the fault out"
+	}
+}
