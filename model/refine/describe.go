@@ -2,8 +2,10 @@ package refine
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/model/proved"
@@ -33,6 +35,17 @@ var actionDescriptions = [...]string{
 func describeEvent(e *core.Event) string {
 	return strings.NewReplacer("{ballot}", e.Ballot.String(), "{instance}", strconv.FormatUint(uint64(e.Instance), 10),
 		"{round}", strconv.FormatUint(e.Round, 10)).Replace(actionDescriptions[e.Action])
+}
+
+// describeRestart describes a restart that violates the given rule. found is as for [Run.Restart].
+func (r *Run) describeRestart(step *proved.Restart, found []core.Event, rule *proved.Rule) string {
+	if slices.Contains(rule.Names, "quarantine-skipped") {
+		required := (26*step.T + 24) / 25 // see Outlasts in the specification
+		return fmt.Sprintf("restarted with a quarantine of %v, but its lease period of %v requires %v",
+			time.Duration(step.End-r.spec.Clock.At(step.N)), time.Duration(step.T), time.Duration(required))
+	}
+	return fmt.Sprintf("restarted with promised ballot %v, commit index %d and %d entries above it",
+		found[0].Promised, found[0].Commit, len(found)-1)
 }
 
 // explain returns the message for a step that violates a rule. did describes the step.

@@ -1,7 +1,6 @@
 package refine
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -116,9 +115,8 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 		step = r.prepareRestart(s, now, found, found[0].Commit)
 		step.Apply(&r.spec)
 	}
-	if e := &found[0]; rule != nil {
-		return r.explain(at, fmt.Sprintf("restarted with promised ballot %v, commit index %d and %d entries above it",
-			e.Promised, e.Commit, len(found)-1), rule)
+	if rule != nil {
+		return r.explain(at, r.describeRestart(&step, found, rule), rule)
 	}
 	*s = seat{node: s.node, spare: s.spare, offset: s.offset, period: step.T, pending: s.pending[:0], unsent: s.unsent[:0]}
 	proved.SyncHardState{N: s.node, B: step.B, E: step.E, T: step.T}.Apply(&r.spec)
