@@ -292,14 +292,19 @@ func corruptText(n *cluster.Node, path, text string) {
 	n.MarkCorrupted(false)
 }
 
-func TestExceptions_OnlyDivergedSnapshotsAreDropped(t *testing.T) {
-	n := newStage(stage.Options(1)).Nodes[0]
-	n.DivergedBelow = 5
-	require.False(t, n.LeaksDivergedState(&core.SnapshotChunk{Instance: 5}))
-	require.False(t, n.LeaksDivergedState(&core.SnapshotChunk{Instance: 4, Gone: true}))
-	require.False(t, n.LeaksDivergedState(&core.SnapshotOffer{Instance: 4}))
-	require.True(t, n.LeaksDivergedState(&core.SnapshotChunk{Instance: 4}))
-	require.Equal(t, exception.Uses{exception.DivergedSnapshot.Name: 1}, n.W.Exceptions)
+// A diverged snapshot ends the run in a cluster of three. A cluster of five must repair both stores.
+func TestExceptions_ADivergedSnapshotEndsTheRunOnlyWithoutACorrectQuorum(t *testing.T) {
+	for _, nodes := range []int{3, 5} {
+		s := newStage(stage.Options(nodes))
+		followers := s.Others(s.Boot())
+		s.WriteMany(5)
+		s.Wait(10)
+		followers[0].Diverged = true
+		followers[1].InheritDivergence()
+		require.True(t, followers[1].Diverged)
+		require.Equal(t, nodes == 3, s.Done)
+		require.Equal(t, nodes == 3, s.Exceptions[exception.DivergedMajority.Name] > 0)
+	}
 }
 
 // A node's own disk is never a reason to set its files aside.

@@ -56,12 +56,11 @@ func (n *Node) recordInstall(i core.Instance) {
 		n.RecheckDivergence()
 	} else {
 		w.Stats.Snapshots++
-		if n.Diverged {
+		if n.Diverged && !n.Machine.inherited {
 			w.Coverage.Hit(MarkDivergenceRepaired)
 			n.RepairedAt = w.Now
-			n.DivergedBelow = i
 		}
-		n.Diverged = false
+		n.Diverged = n.Machine.inherited
 		n.Storeless = false
 	}
 	w.Checks.Installed(n, i)

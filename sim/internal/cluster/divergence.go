@@ -17,7 +17,7 @@ import (
 // would after a bit flip in memory or with non-deterministic code. The node's log remains correct,
 // so the cluster must detect the divergence by comparing digests and repair the node with a
 // snapshot. No protocol can prevent the node from returning wrong data until then, so the simulator
-// hides its responses from clients and its snapshot pages from peers.
+// hides its responses from clients. A peer that installs the node's snapshot in that time diverges too.
 
 // drawDivergence randomly selects the node, if any, that will misapply its next update.
 func (m *Nemesis) drawDivergence(slot uint32) {
@@ -76,19 +76,34 @@ func (n *Node) maybeDiverge(i core.Instance, v core.Value) core.Value {
 	return bytes.Replace(v, updates[0], wrong, 1)
 }
 
-// LeaksDivergedState reports whether msg is a snapshot chunk with pages from a diverged store. This
-// can be the case even after the node has been repaired, because a peer may still be reading an
-// earlier snapshot.
-func (n *Node) LeaksDivergedState(msg core.Message) bool {
-	chunk, ok := msg.(*core.SnapshotChunk)
-	return n.W.Exceptions.Waive(exception.DivergedSnapshot, ok && !chunk.Gone && (n.Diverged || chunk.Instance < n.DivergedBelow))
+// noteExport records the manifest of a snapshot that contains the node's diverged state. The manifest of
+// an earlier checkpoint, which is still correct, has the hash chain of the chosen values.
+func (n *Node) noteExport(e core.Export) {
+	if !n.Diverged {
+		return
+	}
+	if chain := n.Truth.Reference.Chain(e.Instance()); !bytes.Contains(e.Manifest(), chain[:]) {
+		n.W.divergedManifests = append(n.W.divergedManifests, string(e.Manifest()))
+	}
+}
+
+// InheritDivergence records that the node is about to replace its store with a diverged snapshot. The run
+// ends if too few correct stores are left, because the diverged ones could then outvote them.
+func (n *Node) InheritDivergence() {
+	w := n.W
+	n.Diverged = true
+	w.Line(trace.Disk, n.Id(), "diverges: installs the snapshot of a diverged store")
+	outvoted := !w.Budget.Recoverable(w.Budget.Unavailable(), n, LosesNothing)
+	if w.Exceptions.Waive(exception.DivergedMajority, outvoted) {
+		w.TraceCluster(trace.World, -1, "the run ends, because too few correct stores are left")
+		w.Done = true
+	}
 }
 
 // RecheckDivergence updates n.Diverged after a restart. The recovered store may be correct again,
 // because it may be an older checkpoint or a snapshot that was installed just before the crash. The
 // check compares the store's hash chain, which is available even if some pages are unreadable.
 func (n *Node) RecheckDivergence() {
-	n.DivergedBelow = 0
 	if !n.Diverged || n.Replica.Status(n.Clk.At(n.W.Now)).Rebuilding {
 		return
 	}

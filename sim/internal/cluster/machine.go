@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"slices"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/disk"
 	"github.com/openvstorage/arakoon-go/kvstore"
@@ -15,6 +17,8 @@ type machine struct {
 	n *Node
 	// OwnData is true if the last store file that was adopted was built from the node's own data.
 	OwnData bool
+	// inherited is true if that file was the snapshot of a diverged store.
+	inherited bool
 }
 
 // StorePath is the path of the store file on a node's disk.
@@ -73,19 +77,29 @@ func (m *machine) Digests() []core.Digest {
 	return marks
 }
 
+// Export implements core.StateMachine.
+func (m *machine) Export() core.Export {
+	e := m.Store.Export()
+	if e != nil {
+		m.n.noteExport(e)
+	}
+	return e
+}
+
 // Import implements core.StateMachine.
 func (m *machine) Import(manifest []byte) (core.Import, error) {
 	i, err := m.Store.Import(manifest)
 	if err != nil {
 		return nil, err
 	}
-	return watchedImport{i, m.n}, nil
+	return watchedImport{i, m.n, slices.Contains(m.n.W.divergedManifests, string(manifest))}, nil
 }
 
 // Adopt implements core.StateMachine.
 func (m *machine) Adopt(i core.Incoming) error {
 	snapshot, fromPeer := i.(watchedImport)
 	m.OwnData = !fromPeer
+	m.inherited = snapshot.diverged
 	if fromPeer {
 		i = snapshot.Import
 	}
@@ -107,12 +121,16 @@ func (m *machine) Discard() error {
 // watchedImport wraps a snapshot import in order to report its last step to the checks.
 type watchedImport struct {
 	core.Import
-	n *Node
+	n        *Node
+	diverged bool // the snapshot is that of a diverged store
 }
 
 // Finish implements core.Import.
 func (i watchedImport) Finish() error {
 	i.n.W.Checks.FinishingImport(i.n)
+	if i.diverged {
+		i.n.InheritDivergence()
+	}
 	return i.Import.Finish()
 }
 

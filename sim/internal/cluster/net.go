@@ -39,11 +39,6 @@ func (r netRun) Receive(env *core.Envelope) {
 	r.w.Nodes[env.To].Enqueue(Input{Kind: InMessage, Env: *env})
 }
 
-// HasDivergedData implements simnet.Run.
-func (r netRun) HasDivergedData(env *core.Envelope) bool {
-	return r.w.Nodes[env.From].LeaksDivergedState(env.Msg)
-}
-
 // NoteVersionMismatch implements simnet.Run.
 func (r netRun) NoteVersionMismatch(from, to uint8, understood bool) {
 	if understood {

@@ -85,8 +85,7 @@ type diskFaultState struct {
 
 // divergenceState is the part of Node that tracks injected state divergence (see divergence.go).
 type divergenceState struct {
-	Diverged      bool          // the store has applied an update incorrectly
-	RepairedAt    int64         // simulated time at which a snapshot last repaired the store
-	DivergedBelow core.Instance // snapshots exported before this instance contain diverged state
-	WillDiverge   bool          // the store will misapply the next suitable update
+	Diverged    bool  // the store has applied an update incorrectly
+	RepairedAt  int64 // simulated time at which a snapshot last repaired the store
+	WillDiverge bool  // the store will misapply the next suitable update
 }

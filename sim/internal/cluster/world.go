@@ -62,6 +62,9 @@ type World struct {
 	Ignored           string // name of a check whose violations do not count, or ""
 	Replay            bool   // do not sample the invariants of the proof or the second flush
 
+	// divergedManifests identifies the snapshots of diverged stores.
+	divergedManifests []string
+
 	// unapplied holds the reason for each decision that had no effect. It is never iterated.
 	unapplied    map[choice.Identity]string
 	cause        choice.Identity // decision whose slot fault is being injected

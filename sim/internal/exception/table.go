@@ -141,12 +141,12 @@ var (
 		Period: "While the store has diverged, and for the requests that were sent before it was replaced.",
 		Reason: "The fault has changed the state. Clients ignore its responses, and watchers avoid the node.",
 	})
-	DivergedSnapshot = define(Exception{
-		Name:   "diverged-snapshot",
-		Checks: []string{"same-state"},
-		Rule:   "A snapshot contains the chosen state. The chunks of a diverged one are dropped.",
-		Period: "Snapshots that were exported while the store had diverged.",
-		Reason: "Two stores with the same error could form a majority, which exceeds the fault budget.",
+	DivergedMajority = define(Exception{
+		Name:   "diverged-majority",
+		Checks: []string{"same-state", "liveness"},
+		Rule:   "The cluster repairs a diverged store. The run ends instead.",
+		Period: "Once a peer has installed the diverged snapshot, if the correct stores no longer form a quorum.",
+		Reason: "Stores with the same error can outvote the correct ones when the digests are compared.",
 	})
 	DiscardedStore = define(Exception{
 		Name:   "discarded-store",

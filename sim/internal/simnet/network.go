@@ -92,10 +92,6 @@ func (net *Network) Send(env *core.Envelope) {
 		net.run.Trace(l.from, "drop", env)
 		return
 	}
-	if net.run.HasDivergedData(env) {
-		net.run.Trace(l.from, "lose", env)
-		return
-	}
 	net.recordResponse(env)
 	l.maybeReplay(id, env)
 	l.replayLeaseMessage(id, env)

@@ -17,9 +17,6 @@ type Run interface {
 	Schedule(at int64, p *Packet)
 	// Receive delivers a message to the destination process.
 	Receive(env *core.Envelope)
-	// HasDivergedData reports whether a message carries data from a state machine that the
-	// simulator made diverge. The network drops such messages.
-	HasDivergedData(env *core.Envelope) bool
 	// NoteVersionMismatch is called when the two ends of a link support different protocol
 	// versions, or when a message cannot be encoded in the negotiated version. understood reports
 	// whether the message could be sent.

@@ -112,7 +112,6 @@ func (w *wires) Receive(env *core.Envelope) {
 	}
 }
 
-func (w *wires) HasDivergedData(*core.Envelope) bool    { return false }
 func (w *wires) NoteVersionMismatch(uint8, uint8, bool) {}
 func (w *wires) Count(f config.Fault)                   { w.counts[f]++ }
 func (w *wires) Line(trace.Kind, uint8, string, ...any) {}
