@@ -92,26 +92,22 @@ func (s *Server) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingServ
 	return send(whole, true)
 }
 
-// Limits on one page of a paginated range read. A page is large enough for an entry of the maximum
-// size.
-const (
-	pageKeys  = 1 << 14
-	pageBytes = 2 * mvcc.MaxValueBytes
-)
+// pageBytes limits one page of a paginated range read. It is enough for an entry of the maximum size.
+const pageBytes = 2 * mvcc.MaxValueBytes
 
 // eachPage reads a range in key order and calls visit for each page. All pages are read at the same
 // revision and report the Revision and Count of the first page. No view of the state machine is
 // retained between pages.
 func (s *Server) eachPage(ctx context.Context, q mvcc.Range, serializable bool, visit func(page mvcc.Result, last bool) error) error {
 	var revision, count int64
-	for left, keys := q.Limit, int64(pageKeys); ; serializable = true {
+	for left, keys := q.Limit, int64(s.cfg.Limits.PageKeys); ; serializable = true {
 		q.Limit = keys
 		if left > 0 {
 			q.Limit = min(keys, left)
 		}
 		page, err := s.queryUpTo(ctx, q, serializable, pageBytes)
 		if errors.Is(err, mvcc.ErrResultTooLarge) && keys > 1 {
-			keys /= 4
+			keys = max(keys/4, 1)
 			continue
 		} else if err != nil {
 			return err

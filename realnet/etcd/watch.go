@@ -143,14 +143,14 @@ func (w *watcher) dropCompacted(events []mvcc.Event) {
 	}
 }
 
-// fragments splits a watch response at event boundaries into fragments that fit within etcd's
-// default message size limit.
-func fragments(whole *pb.WatchResponse) (parts []*pb.WatchResponse) {
+// fragments splits a watch response at event boundaries into fragments of at most maxBytes, unless
+// a single event is larger.
+func fragments(whole *pb.WatchResponse, maxBytes int) (parts []*pb.WatchResponse) {
 	first, bytes := 0, 0
 	for i, e := range whole.Events {
 		size := proto.Size(e)
 		bytes += size
-		if bytes > maxRequestBytes && i > first {
+		if bytes > maxBytes && i > first {
 			parts = append(parts, &pb.WatchResponse{Header: whole.Header, WatchId: whole.WatchId, Events: whole.Events[first:i], Fragment: true})
 			first = i
 			bytes = size

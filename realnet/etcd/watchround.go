@@ -15,9 +15,6 @@ import (
 )
 
 const (
-	// roundBytes is the memory for events that a watch stream fills before it sends its responses. The
-	// stream may exceed it to reach the end of a revision.
-	roundBytes = 512 << 10
 	// roundWork is the work after which a round reads no further watcher. It keeps an ordinary round
 	// from becoming a long scan, which would have to take turns with large lists.
 	roundWork = admission.ShortScanWork / 2
@@ -216,6 +213,7 @@ func (ws *watchStream) attempt(r *round, m *guard.Meter) error {
 		return errFeatureOff
 	}
 	r.policy = view.Policy()
+	roundBytes := int64(ws.server.cfg.Limits.WatchRoundBytes)
 	var work int64
 	charge := func(n int64) bool {
 		work += n
@@ -263,7 +261,7 @@ func (ws *watchStream) reserve(r *round, bytes int64) bool {
 	if r.claim == nil {
 		r.claim = ws.caller.account.NewClaim(admission.Responses)
 	}
-	for _, size := range [...]int64{bytes + min(r.held, roundBytes), bytes} {
+	for _, size := range [...]int64{bytes + min(r.held, int64(ws.server.cfg.Limits.WatchRoundBytes)), bytes} {
 		if r.claim.Resize(size) {
 			r.held = size
 			return true
@@ -339,7 +337,7 @@ func (ws *watchStream) appendResponses(responses []*pb.WatchResponse, w *watcher
 	w.progressDue = false
 	response := &pb.WatchResponse{Header: ws.server.header(batch.Progress), WatchId: w.id, Events: each(batch.Events, eventOf)}
 	if w.fragment {
-		return append(responses, fragments(response)...)
+		return append(responses, fragments(response, ws.server.cfg.Limits.FragmentBytes)...)
 	}
 	return append(responses, response)
 }
