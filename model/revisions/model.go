@@ -70,6 +70,9 @@ func (m *Model) Compacted() int64 { return m.compacted }
 // Events returns the events generated at the given revision.
 func (m *Model) Events(revision int64) []mvcc.Event { return m.events[revision-m.first] }
 
+// Entries returns the entries in a span at the given revision in key order, even if that revision is compacted.
+func (m *Model) Entries(span mvcc.Span, revision int64) []mvcc.Entry { return m.at(revision).in(span) }
+
 // Snapshot returns a view of the model that later updates do not affect. It must be used only for
 // queries.
 func (m *Model) Snapshot() *Model { return new(*m) }

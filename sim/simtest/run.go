@@ -169,7 +169,7 @@ func (s *suite) runSeed(t *testing.T, seed uint64) {
 		t.SkipNow()
 	}
 	if s.cfg.Linearizable || t.Failed() || *pageFlag {
-		if v := history.Analyze(r.Calls, r.Log); v != nil && s.cfg.Linearizable {
+		if v := history.Analyze(r.Calls, r.Log, r.Observations...); v != nil && s.cfg.Linearizable {
 			r.failWith(t, v)
 		}
 	}

@@ -108,6 +108,7 @@ func newMachine(c *simtest.Cluster) (*host.Client, clientv3.Config) {
 			grpc.WithDisableServiceConfig(),
 			grpc.WithDefaultServiceConfig(`{"loadBalancingPolicy": "` + balancerName + `"}`),
 			grpc.WithChainUnaryInterceptor(recorder(machine)),
+			grpc.WithChainStreamInterceptor(streamRecorder(machine)),
 		},
 	}
 }

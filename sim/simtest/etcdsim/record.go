@@ -3,6 +3,9 @@ package etcdsim
 import (
 	"bytes"
 	"context"
+	"errors"
+	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -11,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
@@ -30,15 +34,62 @@ func recorder(machine *host.Client) grpc.UnaryClientInterceptor {
 		}
 		end := machine.Begin(call)
 		err := invoke(ctx, method, request, response, cc, opts...)
-		end(func() {
-			call.Err = err
-			call.Outcome = outcomeOf(err)
-			if err == nil {
-				call.EtcdResult = resultOf(response)
-			}
-		})
+		end(func() { complete(call, response, err) })
 		return err
 	}
+}
+
+func complete(call *history.Call, response any, err error) {
+	call.Err = err
+	call.Outcome = outcomeOf(err)
+	if err == nil {
+		call.EtcdResult = resultOf(response)
+	}
+}
+
+// streamRecorder is like recorder for RangeStream, which it records as one Range.
+func streamRecorder(machine *host.Client) grpc.StreamClientInterceptor {
+	return func(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer,
+		opts ...grpc.CallOption) (grpc.ClientStream, error) {
+		stream, err := open(ctx, desc, cc, method, opts...)
+		if err != nil || method != pb.KV_RangeStream_FullMethodName {
+			return stream, err
+		}
+		return &rangeStream{ClientStream: stream, machine: machine}, nil
+	}
+}
+
+// rangeStream merges the responses of a RangeStream call.
+type rangeStream struct {
+	grpc.ClientStream
+	machine *host.Client
+	call    *history.Call
+	end     func(complete func())
+	merged  pb.RangeResponse
+}
+
+// SendMsg implements grpc.ClientStream.
+func (s *rangeStream) SendMsg(request any) error {
+	s.call = &history.Call{Etcd: requestOf(request), Local: isSerializable(request)}
+	s.end = s.machine.Begin(s.call)
+	return s.ClientStream.SendMsg(request)
+}
+
+// RecvMsg implements grpc.ClientStream.
+func (s *rangeStream) RecvMsg(response any) error {
+	err := s.ClientStream.RecvMsg(response)
+	switch {
+	case err == nil:
+		proto.Merge(&s.merged, response.(*pb.RangeStreamResponse).RangeResponse)
+	case errors.Is(err, io.EOF):
+		s.end(func() { complete(s.call, &s.merged, nil) })
+	case len(s.merged.Kvs) > 0:
+		// The error concerns the revision of the first page, which the request need not name.
+		s.end(func() { complete(s.call, nil, fmt.Errorf("after %d keys: %s", len(s.merged.Kvs), err.Error())) })
+	default:
+		s.end(func() { complete(s.call, nil, err) })
+	}
+	return err
 }
 
 // outcomeOf classifies the error of a call. The server uses the code Unknown if an update may have been

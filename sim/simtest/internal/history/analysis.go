@@ -25,12 +25,13 @@ type Violation struct {
 // in the log with the same result, first applied between the start and the end of its call. No update
 // may be in the log more often than clients sent it. Each read must match the state after some
 // instance that was applied before the read ended. Unless the read is local, that instance must not
-// precede the instance of any call that had returned when the read began.
-func Analyze(calls []*Call, log *Log) *Violation {
+// precede the instance of any call that had returned when the read began. The same
+// rule applies to the observations, which come from NewObservation and are not numbered.
+func Analyze(calls []*Call, log *Log, observations ...*Call) *Violation {
 	Sort(calls)
 	a := &analysis{calls: calls, log: log}
 	a.placeUpdates()
-	a.placeReads()
+	a.placeReads(observations)
 	a.mark()
 	return a.violation
 }
@@ -53,13 +54,13 @@ type analysis struct {
 
 func (a *analysis) violated(c *Call, format string, args ...any) {
 	if a.violation == nil || c.End < a.violation.Call.End {
-		a.violation = &Violation{Call: c, Text: fmt.Sprintf("call %d of client %d, %v, ", c.Number, c.Client, c) + fmt.Sprintf(format, args...)}
+		a.violation = &Violation{Call: c, Text: c.title() + ", " + fmt.Sprintf(format, args...)}
 	}
 }
 
 // answeredByEnd returns the answered calls in the order in which they returned.
-func (a *analysis) answeredByEnd() []*Call {
-	answered := slices.DeleteFunc(slices.Clone(a.calls), func(c *Call) bool { return c.Outcome != Answered })
+func answeredByEnd(calls []*Call) []*Call {
+	answered := slices.DeleteFunc(slices.Clone(calls), func(c *Call) bool { return c.Outcome != Answered })
 	slices.SortStableFunc(answered, func(a, b *Call) int { return cmp.Compare(a.End, b.End) })
 	return answered
 }
@@ -76,7 +77,7 @@ func (a *analysis) placeUpdates() {
 		}
 	}
 	taken := map[*Step]bool{}
-	for _, c := range a.answeredByEnd() {
+	for _, c := range answeredByEnd(a.calls) {
 		if c.IsUpdate() {
 			a.placeAnswered(c, free[identity(c.Update, c.Etcd)], taken)
 		}
@@ -157,10 +158,12 @@ func (c *Call) agrees(s *Step) bool {
 
 // placeReads assigns each answered read the earliest instance that explains it, which constrains the
 // later reads least.
-func (a *analysis) placeReads() {
-	returned := a.answeredByEnd()
+func (a *analysis) placeReads(observations []*Call) {
+	calls := slices.Concat(a.calls, observations)
+	slices.SortStableFunc(calls, func(a, b *Call) int { return cmp.Compare(a.Begin, b.Begin) })
+	returned := answeredByEnd(calls)
 	newest := &Call{} // of the calls that have returned, the one with the highest instance
-	for _, c := range a.calls {
+	for _, c := range calls {
 		for ; len(returned) > 0 && returned[0].End < c.Begin; returned = returned[1:] {
 			if !returned[0].Local && returned[0].instance > newest.instance {
 				newest = returned[0]
@@ -186,9 +189,14 @@ func (a *analysis) placeRead(c, newest *Call) {
 		}
 		c.instance = i - 1
 		if !c.Local {
-			a.violated(c, "returned %s, which is the state after instance %d. That is stale, because call %d of client %d, %v, had already returned from instance %d",
-				c.Returned(), c.instance, newest.Number, newest.Client, newest, newest.instance)
+			a.violated(c, "returned %s, which is the state after instance %d. "+
+				"That is stale, because %s, had already returned from instance %d",
+				c.Returned(), c.instance, newest.title(), newest.instance)
 		}
+		return
+	}
+	if c.Observation != nil {
+		a.violated(c, "matches no state up to instance %d", last)
 		return
 	}
 	a.violated(c, "returned %s, which the store never held for this client. At the end of the call, it held %s", c.Returned(), a.reread(last, c).Returned())
@@ -196,6 +204,9 @@ func (a *analysis) placeRead(c, newest *Call) {
 
 // explains reports whether the state after instance i gives the result of the read c.
 func (a *analysis) explains(i core.Instance, c *Call) bool {
+	if c.Observation != nil {
+		return c.Observation.HoldsAfter(i)
+	}
 	want := a.reread(i, c)
 	return want.Outcome == Answered && c.Response.Equal(want.Response) && revisions.Agree(c.EtcdResult, want.EtcdResult)
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
-// A Call is one read or update of a client. Exactly one of Update, Query and Etcd is set. Times are in
-// nanoseconds since the start of the run.
+// A Call is one read or update of a client. Exactly one of Update, Query, Etcd and Observation is set.
+// Times are in nanoseconds since the start of the run.
 type Call struct {
 	Client   int    // number of the client, starting at 1
 	Sequence int    // position among the calls of that client, starting at 1
@@ -27,7 +27,9 @@ type Call struct {
 	Update command.Update
 	Query  command.Query
 	Etcd   mvcc.Request
-	Local  bool // true for a read that may return stale data
+	// Observation is set only in the calls that NewObservation returns.
+	Observation *Observation
+	Local       bool // true for a read that may return stale data
 
 	Outcome    Outcome
 	Err        error
@@ -43,6 +45,21 @@ type Call struct {
 	instance core.Instance
 }
 
+// An Observation is a response that this package cannot interpret, such as a snapshot or the key of a
+// lock. Analyze treats it as a read, and leaves the comparison with each state to the program.
+type Observation struct {
+	// Describe returns the request and the response for a report.
+	Describe func() string
+	// HoldsAfter reports whether the state after instance i explains the response.
+	HoldsAfter func(i core.Instance) bool
+}
+
+// NewObservation returns the record of a response that must be explained by a state between the times
+// begin and end, or by any state before end if local is true.
+func NewObservation(begin, end int64, local bool, o Observation) *Call {
+	return &Call{Begin: begin, End: end, Local: local, Observation: &o, Outcome: Answered}
+}
+
 // Outcome is the result of a call as its client observes it.
 type Outcome uint8
 
@@ -53,11 +70,11 @@ const (
 	Refused                 // the call was certainly not executed
 )
 
-// NewNativeCall returns the record of a call of the native client. It returns nil for calls that do not
-// access plain keys, such as the management of users.
+// NewNativeCall returns the record of a call of the native client. It returns nil for calls that
+// neither access plain keys nor change users.
 func NewNativeCall(c client.Call) *Call {
 	switch c.Update.(type) {
-	case command.FeatureUpdate, command.UserChange, command.RecordLoad:
+	case command.FeatureUpdate, command.RecordLoad:
 		return nil
 	default:
 	}
@@ -131,6 +148,9 @@ func (c *Call) Is(encoded []byte) bool {
 	return identity(u, request) == identity(c.Update, c.Etcd)
 }
 
+// Matches reports whether the step s has the same request as the call.
+func (c *Call) Matches(s *Step) bool { return identity(s.Update, s.Etcd) == identity(c.Update, c.Etcd) }
+
 // identity returns a string that is equal for a call and its update in the log.
 func identity(u command.Update, etcd mvcc.Request) string {
 	if grant, isGrant := etcd.(mvcc.Grant); isGrant {
@@ -160,6 +180,9 @@ func (k Keys) Overlaps(other Keys) bool {
 
 // Keys returns the keys that the call may read or write.
 func (c *Call) Keys() Keys {
+	if c.Observation != nil {
+		return nil
+	}
 	if c.Query != nil {
 		return nativeKeys(model.QueryKeys(c.Query))
 	}

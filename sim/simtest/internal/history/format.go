@@ -21,6 +21,14 @@ func shorten(text string) string {
 	return text
 }
 
+// title identifies the call in the text of a Violation.
+func (c *Call) title() string {
+	if c.Observation != nil {
+		return c.Observation.Describe()
+	}
+	return fmt.Sprintf("call %d of client %d, %v", c.Number, c.Client, c)
+}
+
 // String formats the request as a function call, for example TestAndSet("k", none, "v").
 func (c *Call) String() string {
 	var text string
@@ -45,6 +53,8 @@ func (c *Call) String() string {
 // Returned formats the result or the error of the call.
 func (c *Call) Returned() string {
 	switch {
+	case c.Observation != nil:
+		return "this response"
 	case c.End == 0:
 		return "no response yet"
 	case c.Outcome != Answered:

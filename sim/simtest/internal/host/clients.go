@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
@@ -47,6 +48,9 @@ func (c *Cluster) AddClient() *Client {
 
 // Peers returns the nodes with the addresses of their ports.
 func (c *Cluster) Peers() peer.Nodes { return c.nodes[0].baseConfig().Nodes }
+
+// Limits returns the limits that Options.Configure sets for the nodes.
+func (c *Cluster) Limits() guard.Limits { return c.nodes[0].baseConfig().Limits }
 
 // Dial opens a connection from the client's machine.
 func (k *Client) Dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -134,8 +138,8 @@ func (k *Client) traceNative(_ context.Context, native client.Call) func(wire.Re
 	return func(reply wire.Reply, err error) { end(func() { call.CompleteNative(reply, err) }) }
 }
 
-// machineOf returns the machine of a client that was adopted. It must be called without the mutex.
-func (c *Cluster) machineOf(client io.Closer) *Client {
+// MachineOf returns the machine of a client that was adopted. It must be called without the mutex.
+func (c *Cluster) MachineOf(client io.Closer) *Client {
 	c.loop.Lock()
 	defer c.loop.Unlock()
 	i := slices.IndexFunc(c.clients, func(k *Client) bool { return k.client == client && client != nil })

@@ -86,6 +86,10 @@ type Record struct {
 	Calls  []*history.Call
 	Log    *history.Log
 	Events []Event
+	// Observations holds the responses that the program has added with history.NewObservation.
+	Observations []*history.Call
+	// Losses holds the times at which a node may have lost a part of the state that it had applied.
+	Losses []int64
 	// Faults holds the IDs of the random faults that were chosen, for Options.Only.
 	Faults    []string
 	Elections int

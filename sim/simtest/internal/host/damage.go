@@ -46,6 +46,7 @@ func (c *Cluster) damageFiles(n *node, remove bool) bool {
 	}
 	c.logFault("%s: restarted with unreadable files", list([]*node{n}))
 	n.crash(trace.Crash)
+	n.noteLoss()
 	var err error
 	if remove {
 		err = n.disk.Lose(damagedFile)

@@ -57,13 +57,13 @@ func (c *Cluster) LoseDisk(name string) (lost bool) {
 
 // CutOff implements simtest.Cluster.CutOff.
 func (c *Cluster) CutOff(d time.Duration, client io.Closer) {
-	k := c.machineOf(client)
+	k := c.MachineOf(client)
 	c.act(func() { c.cutOff(d, k) })
 }
 
 // LoseNextResponse implements simtest.Cluster.LoseNextResponse.
 func (c *Cluster) LoseNextResponse(client io.Closer) {
-	k := c.machineOf(client)
+	k := c.MachineOf(client)
 	c.act(func() { k.onExecution = func(call *history.Call) { c.loseResponse(k, call, 0) } })
 }
 
@@ -233,6 +233,7 @@ func (c *Cluster) loseDisk(n *node) bool {
 
 func (n *node) replaceDisk() {
 	n.crash(trace.Crash)
+	n.noteLoss()
 	n.disk = simdisk.NewMem(0)
 	n.damage = nil
 	n.c.after(time.Millisecond, n.startIfDue)

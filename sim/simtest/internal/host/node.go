@@ -108,6 +108,8 @@ func (n *node) baseConfig() realnet.Config {
 		cfg.Log = c.opts.Log.With("on", n.name)
 	}
 	if c.opts.Configure != nil {
+		// Configure may draw settings from this stream, which is the same for all nodes and processes.
+		cfg.Environment.Rand = choice.NamedStream(c.opts.Seed, "simtest/configure").Fill
 		c.opts.Configure(&cfg)
 	}
 	return cfg
@@ -222,6 +224,7 @@ func (p *process) exit(err error) {
 func (n *node) crash(how trace.ExitKind) {
 	if how == trace.PowerLoss {
 		n.machine.PowerOff()
+		n.noteLoss()
 	}
 	if p := n.process; p != nil {
 		n.process = nil
@@ -244,6 +247,8 @@ func (n *node) crash(how trace.ExitKind) {
 	})
 	n.boot()
 }
+
+func (n *node) noteLoss() { n.c.record.Losses = append(n.c.record.Losses, n.c.Now()) }
 
 // now is the Clock of the process. It must be called without the mutex.
 //
