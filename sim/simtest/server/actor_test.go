@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -15,23 +16,28 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/simtest/etcdsim"
+	"github.com/openvstorage/arakoon-go/sim/simtest/internal/host"
 )
 
 // An actor is one goroutine of the workload, with its own random numbers.
 type actor struct {
 	*rand.Rand
-	w       *world
-	name    string
-	clients []io.Closer
-	values  int // number of values that it has made
+	w          *world
+	name       string
+	clients    []io.Closer
+	transports []*http.Transport
+	values     int // number of values that it has made
 
-	mustRecover bool         // true if the actor makes calls until the end of the workload
-	successes   atomic.Int64 // consecutive calls that got a response
-	failure     atomic.Pointer[error]
+	mayFail   bool         // true if the calls of the actor need not succeed, even without faults
+	successes atomic.Int64 // consecutive calls that got a response
+	failure   atomic.Pointer[error]
 }
 
 // newActor must be called by the goroutine of the test.
@@ -43,8 +49,13 @@ func (w *world) newActor(name string) *actor {
 
 func (a *actor) tls(user string) *tls.Config {
 	ca := a.w.ca
-	cfg, err := client.LoadTLS(ca.CAPath(), ca.CertPath(user), ca.KeyPath(user))
+	cert, key := ca.CertPath(user), ca.KeyPath(user)
+	if user == loggedIn {
+		cert, key = "", ""
+	}
+	cfg, err := client.LoadTLS(ca.CAPath(), cert, key)
 	require.NoError(a.w.t, err)
+	cfg.CurvePreferences = []tls.CurveID{tls.CurveP256} // the cheapest key exchange
 	return cfg
 }
 
@@ -64,16 +75,48 @@ func (a *actor) native(user string, options ...func(*client.Config)) *client.Cli
 	return made
 }
 
+// etcd returns an etcd client that records its calls. One in four uses the JSON gateway.
 func (a *actor) etcd(user string, options ...func(*clientv3.Config)) *clientv3.Client {
+	tlsConfig := a.tls(user)
+	if user == loggedIn {
+		user = app
+	}
+	r := recorder{w: a.w, client: a.name, user: user}
+	g := &gateway{w: a.w}
 	made := etcdsim.Client(a.w.c, append(options, func(cfg *clientv3.Config) {
-		cfg.TLS = acceptingAnyNode(a.tls(user))
-		if a.IntN(2) == 0 {
+		cfg.TLS = acceptingAnyNode(tlsConfig.Clone())
+		if a.chance(2) {
 			cfg.DialKeepAliveTime = 10*time.Second + a.upTo(time.Second) // gRPC's minimum is 10 s
 			cfg.DialKeepAliveTimeout = leasePeriod + a.upTo(leasePeriod)
 		}
+		cfg.DialOptions = append(cfg.DialOptions, grpc.WithChainUnaryInterceptor(r.unary),
+			grpc.WithChainStreamInterceptor(r.stream))
+		if a.chance(4) {
+			g.endpoints = cfg.Endpoints
+			cfg.DialOptions = append(cfg.DialOptions, grpc.WithChainUnaryInterceptor(g.unary),
+				grpc.WithChainStreamInterceptor(g.stream))
+		}
 	})...)
 	a.clients = append(a.clients, made)
+	machine := a.w.host.MachineOf(made)
+	machine.Adopt(made, user)
+	g.http = a.httpClient(tlsConfig, machine)
 	return made
+}
+
+func (a *actor) httpClient(cfg *tls.Config, machine *host.Client) *http.Client {
+	// If the test ends early, a request in flight can leave a connection idle after the others were closed.
+	transport := &http.Transport{DialContext: machine.Dial, TLSClientConfig: acceptingAnyNode(cfg.Clone()),
+		IdleConnTimeout: 30 * time.Second}
+	a.transports = append(a.transports, transport)
+	return &http.Client{Transport: transport}
+}
+
+// closeIdleConnections closes the connections that a call could use without knowing that they are broken.
+func (a *actor) closeIdleConnections() {
+	for _, transport := range a.transports {
+		transport.CloseIdleConnections()
+	}
 }
 
 // onNode restricts an etcd client to one node.
@@ -86,12 +129,16 @@ func (a *actor) close() {
 		_ = c.Close()
 	}
 	a.clients = nil
+	a.closeIdleConnections()
 }
 
 // upTo returns a random duration. Its nanoseconds keep the timers of different actors apart.
 func (a *actor) upTo(d time.Duration) time.Duration { return 1 + time.Duration(a.Int64N(int64(d))) }
 
 func pick[T any](a *actor, values ...T) T { return values[a.IntN(len(values))] }
+
+// chance returns true in one of n calls.
+func (a *actor) chance(n int) bool { return a.IntN(n) == 0 }
 
 // sleep reports whether d has passed before ctx was done.
 func sleep(ctx context.Context, d time.Duration) bool {
@@ -103,15 +150,34 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// repeat calls step until the workload ends, with pauses of the given mean length. The steps come in
-// bursts, which all actors share, so that their calls overlap although the cluster is mostly idle.
+// burstPeriod is the shortest time between two bursts of calls.
+const burstPeriod = 250 * time.Millisecond
+
+// nextBurst returns the start of the first burst after the given time. All actors share the bursts, so that their
+// calls overlap although the cluster is mostly idle.
+//
+// Some bursts are left out, because a later call often repairs the effect of a lost wakeup. Once the faults have
+// stopped, each burst is followed by a silence.
+func (w *world) nextBurst(after time.Duration) time.Duration {
+	const burstsPerSilence = int64(notificationTime/burstPeriod) + 2
+	for n := int64(after/burstPeriod) + 1; ; n++ {
+		silent := w.isCalm() || choice.Mix(w.c.Seed()<<32+uint64(n/burstsPerSilence))%4 == 0
+		if !silent || n%burstsPerSilence == 0 {
+			return time.Duration(n) * burstPeriod
+		}
+	}
+}
+
+// repeat calls step until the workload ends, with pauses of at least the given mean length.
 func (a *actor) repeat(mean time.Duration, step func()) {
-	const burstEvery = 250 * time.Millisecond
-	a.mustRecover = true
 	a.w.workers.Go(func() {
 		for {
 			now := time.Duration(a.w.host.Now())
-			next := (now + a.upTo(2*mean)).Truncate(burstEvery) + burstEvery + a.upTo(pick(a, time.Millisecond, 20*time.Millisecond))
+			next := a.w.nextBurst(now + a.upTo(2*mean))
+			if a.w.recovering.Load() && !a.mayFail && !a.hasRecovered() {
+				next = now // the other actors should not have to wait for long
+			}
+			next += a.upTo(pick(a, time.Millisecond, 20*time.Millisecond))
 			if !sleep(a.w.working, next-now) {
 				return
 			}
@@ -127,7 +193,7 @@ func (a *actor) repeat(mean time.Duration, step func()) {
 // try makes a call with a deadline.
 func (a *actor) try(call func(context.Context) error) error {
 	timeout := 4*leasePeriod + a.upTo(leasePeriod)
-	if !a.w.calm.Load() && a.IntN(4) == 0 {
+	if !a.w.isCalm() && a.chance(4) {
 		timeout = a.upTo(leasePeriod)
 	}
 	ctx, cancel := context.WithTimeout(a.w.t.Context(), timeout)
@@ -135,19 +201,25 @@ func (a *actor) try(call func(context.Context) error) error {
 	return call(ctx)
 }
 
-// answers lists the errors that are the correct result of some call in the workload.
-var answers = []error{client.ErrNotFound, client.ErrAssertionFailed, client.ErrDenied, client.ErrStale,
-	rpctypes.ErrCompacted, rpctypes.ErrFutureRev, rpctypes.ErrLeaseNotFound, rpctypes.ErrPermissionDenied, rpctypes.ErrKeyNotFound}
-
+// isAnswer reports whether err is the correct result of some call in the workload.
 func isAnswer(err error) bool {
-	return slices.ContainsFunc(answers, func(answer error) bool { return errors.Is(err, answer) || errors.Is(rpctypes.Error(err), answer) })
+	native := []error{client.ErrNotFound, client.ErrAssertionFailed, client.ErrStale, client.ErrUserFunction}
+	etcd := []string{notLeader, noLeader, rpctypes.ErrLeaseNotFound.Error(), rpctypes.ErrInvalidAuthToken.Error(),
+		rpctypes.ErrAuthFailed.Error()}
+	return isDenial(err) || refusalOf(err) != 0 || slices.Contains(etcd, status.Convert(err).Message()) ||
+		slices.ContainsFunc(native, func(answer error) bool { return errors.Is(err, answer) })
+}
+
+// isOverload reports whether err can be the effect of the small limits of this seed.
+func (w *world) isOverload(err error) bool {
+	return w.host.Limits().MailboxCalls != 0 && strings.Contains(errorText(err), rpctypes.ErrTooManyRequests.Error())
 }
 
 // call is like try, but requires a response if the cluster has recovered from its faults.
 func (a *actor) call(call func(context.Context) error) error {
-	calm := a.w.calm.Load()
+	calm := a.w.isCalm()
 	err := a.try(call)
-	if err == nil || isAnswer(err) {
+	if err == nil || isAnswer(err) || a.w.isOverload(err) {
 		a.successes.Add(1)
 		return err
 	}
@@ -159,6 +231,12 @@ func (a *actor) call(call func(context.Context) error) error {
 	return err
 }
 
+// requiredSuccesses is more than the number of connections of a client. A call fails even without a fault if it is
+// the first on a connection that broke earlier.
+const requiredSuccesses = 4
+
+func (a *actor) hasRecovered() bool { return a.successes.Load() >= requiredSuccesses }
+
 func (a *actor) lastError() string {
 	if err := a.failure.Load(); err != nil {
 		return (*err).Error()
@@ -166,12 +244,15 @@ func (a *actor) lastError() string {
 	return "its call has not returned"
 }
 
+// padding is the byte with which values are made large.
+const padding = '~'
+
 // value returns a value that no other call writes. A few values are larger than a frame or a window.
 func (a *actor) value() string {
 	a.values++
-	padding := 0
-	if a.IntN(24) == 0 {
-		padding = pick(a, 3<<10, 20<<10, 20<<10, 150<<10)
+	size := 0
+	if a.chance(32) {
+		size = pick(a, 3<<10, 3<<10, 3<<10, 20<<10, 20<<10, 20<<10, 20<<10, 140<<10)
 	}
-	return fmt.Sprint(a.name, "/", a.values, strings.Repeat(".", padding))
+	return fmt.Sprint(a.name, "/", a.values, strings.Repeat(string(padding), size))
 }

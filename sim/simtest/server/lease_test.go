@@ -3,11 +3,11 @@ package server
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
@@ -17,168 +17,201 @@ import (
 // leaseHolder is an actor that holds one lease at a time.
 type leaseHolder struct {
 	*actor
+	user  string
 	cli   *clientv3.Client
-	lease clientv3.LeaseID // 0 while it has none
-	// promises holds each TTL that the cluster has granted or renewed.
-	promises []promise
-}
-
-// A promise means that a lease does not expire until ttl after the start of a call.
-type promise struct {
-	lease clientv3.LeaseID
-	at    int64
-	ttl   time.Duration
+	lease int64 // 0 while it has none
 }
 
 func (w *world) startLeases() {
-	for i := range 2 {
-		h := w.newLeaseHolder(fmt.Sprint("lease holder ", i))
+	for i, user := range []string{app, app, guest} {
+		h := w.newLeaseHolder(fmt.Sprint("lease holder ", i), user)
 		h.repeat(leasePeriod/2, func() { _ = h.call(h.step) })
-	}
-	for i := range 2 {
-		h := w.newLeaseHolder(fmt.Sprint("contender ", i))
-		h.repeat(leasePeriod, h.contend)
 	}
 }
 
-func (w *world) newLeaseHolder(name string) *leaseHolder {
-	h := &leaseHolder{actor: w.newActor(name)}
-	h.cli = h.etcd(app)
-	w.checks = append(w.checks, h.check)
+func (w *world) newLeaseHolder(name, user string) *leaseHolder {
+	h := &leaseHolder{actor: w.newActor(name), user: user}
+	h.cli = h.etcd(user)
 	return h
 }
 
-func (h *leaseHolder) grant(ctx context.Context) error {
-	began := h.w.host.Now()
-	granted, err := h.cli.Grant(ctx, pick[int64](h.actor, 1, 2, 4))
+func (h *leaseHolder) service() pb.LeaseClient { return pb.NewLeaseClient(h.cli.ActiveConnection()) }
+
+// grant requests a lease with the given ID, or lets the cluster choose one if id is 0.
+func (h *leaseHolder) grant(ctx context.Context, id int64) error {
+	granted, err := h.service().LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: id, TTL: pick[int64](h.actor, 1, 2, 2, 4, 7)})
 	if err == nil {
 		h.lease = granted.ID
-		h.promises = append(h.promises, promise{h.lease, began, time.Duration(granted.TTL) * time.Second})
+		if h.user == app {
+			h.w.lease.Store(h.lease)
+		}
 	}
+	return err
+}
+
+func (h *leaseHolder) revoke(ctx context.Context) error {
+	_, err := h.service().LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: h.lease})
 	return err
 }
 
 func (h *leaseHolder) step(ctx context.Context) (err error) {
 	if h.lease == 0 {
-		return h.grant(ctx)
+		return h.grant(ctx, pick(h.actor, 0, 0, h.Int64(), -h.Int64()))
 	}
-	switch h.IntN(16) {
-	case 0:
+	switch h.IntN(20) {
+	case 0, 1:
 		h.lease = 0 // the lease must expire
-	case 1:
-		_, err = h.cli.Revoke(ctx, h.lease)
-		h.lease = 0
-	case 2, 3:
-		_, err = h.cli.Put(ctx, h.key(), h.value(), clientv3.WithLease(h.lease))
-	case 4:
-		_, err = h.cli.TimeToLive(ctx, h.lease, clientv3.WithAttachedKeys())
+	case 2:
+		err = h.revoke(ctx)
+		h.lease = pick(h.actor, 0, h.lease)
+	case 3:
+		err = h.grant(ctx, h.lease)
+	case 4, 5, 6:
+		_, err = h.cli.Put(ctx, h.key(), h.value(), clientv3.WithLease(clientv3.LeaseID(h.lease)))
+	case 7, 8, 9:
+		request := &pb.LeaseTimeToLiveRequest{ID: pick(h.actor, h.lease, h.w.lease.Load()), Keys: h.IntN(2) == 0}
+		_, err = h.service().LeaseTimeToLive(ctx, request)
+	case 10:
+		_, err = h.cli.Leases(ctx)
 	default:
 		err = h.keepAlive(ctx)
 	}
 	return err
 }
 
+// keepAlive renews the lease. It sometimes also sends keep-alives for the latest lease of the user app, and
+// for a lease that does not exist, before it reads the responses.
 func (h *leaseHolder) keepAlive(ctx context.Context) error {
-	began := h.w.host.Now()
-	renewed, err := h.cli.KeepAliveOnce(ctx, h.lease)
-	if err == nil {
-		h.promises = append(h.promises, promise{h.lease, began, time.Duration(renewed.TTL) * time.Second})
-	} else if isAnswer(err) {
-		h.lease = 0
+	stream, err := h.service().LeaseKeepAlive(ctx)
+	if err != nil {
+		return err
 	}
-	return err
-}
-
-// check requires that no lease has expired before the end of a promise.
-func (h *leaseHolder) check(log *history.Log) {
-	expiredAt := map[clientv3.LeaseID]int64{}
-	for _, s := range log.Steps() {
-		if _, isExpiry := s.Etcd.(mvcc.Expire); isExpiry {
-			for _, lease := range s.EtcdResult.Leases {
-				expiredAt[clientv3.LeaseID(lease.ID)] = s.At
-			}
+	ids := pick(h.actor, []int64{h.lease}, []int64{h.lease}, []int64{h.Int64(), h.lease, h.w.lease.Load()})
+	for _, id := range ids {
+		_ = stream.Send(&pb.LeaseKeepAliveRequest{ID: id}) // Recv reports the failure
+	}
+	for range ids {
+		renewed, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		if renewed.ID == h.lease && renewed.TTL == 0 {
+			h.lease = 0
 		}
 	}
-	for _, p := range h.promises {
-		if at, expired := expiredAt[p.lease]; expired && at < p.at+int64(p.ttl) {
-			h.w.t.Errorf("early expiry: lease %x expired at %s, although a call of %s at %s had received a TTL of %v", p.lease, history.FormatTime(at), h.name, history.FormatTime(p.at), p.ttl)
-			return
-		}
-	}
+	return nil
 }
 
 // remainingLeases describes the leases that exist.
 func (w *world) remainingLeases() (text string) {
 	w.host.Locked(func(r *host.Record) {
-		_ = mvcc.EachLease(r.Log.View(r.Log.Last()).MVCC(), func(l mvcc.Lease) bool {
+		for _, l := range stateAfter(r.Log, r.Log.Last()).query(mvcc.ListLeases{}).Leases {
 			text += fmt.Sprintf("%x ", l.ID)
-			return true
-		})
+		}
 	})
 	return text
 }
 
-const lockName = appPrefix + "lock"
+// checkLeaseResponse verifies the response number i of x, and returns false if it does not belong to the
+// Lease service.
+func (v *verifier) checkLeaseResponse(x *exchange, i int) bool {
+	m := x.received[i]
+	switch r := m.Message.(type) {
+	case *pb.LeaseGrantResponse:
+		request := x.sent[0].Message.(*pb.LeaseGrantRequest)
+		v.require(x, m, "another lease was requested",
+			r.TTL == max(request.TTL, mvcc.MinTTL) && (request.ID == 0 || r.ID == request.ID))
+		v.checkPromise(x, m, r.ID, x.begin+seconds(r.TTL))
+	case *pb.LeaseKeepAliveResponse:
+		answers := i < len(x.sent) && x.sent[i].Message.(*pb.LeaseKeepAliveRequest).ID == r.ID
+		v.require(x, m, "that is not the next lease that it has asked for", answers)
+		v.explain(x, m, linearizable, func(s state) bool {
+			// The guest may write no keys, so it must not keep the lease of another user alive.
+			_, denial := s.LeaseQuery(x.user, r.ID, true)
+			l := s.lease(r.ID)
+			return l.TTL == r.TTL && s.revision() == r.Header.Revision && (l.ID == 0 || denial == nil && l.Owner == x.user)
+		})
+		if answers && r.TTL > 0 {
+			v.checkPromise(x, m, r.ID, x.sent[i].at+seconds(r.TTL))
+		}
+	case *pb.LeaseTimeToLiveResponse:
+		v.checkTimeToLive(x, m, x.sent[0].Message.(*pb.LeaseTimeToLiveRequest), r)
+	case *pb.LeaseLeasesResponse:
+		v.explain(x, m, linearizable, func(s state) bool {
+			sameID := func(l mvcc.Lease, listed *pb.LeaseStatus) bool { return l.ID == listed.ID }
+			want := s.query(mvcc.ListLeases{})
+			return s.Policy().HasRole(x.user) && want.Revision == r.Header.Revision &&
+				slices.EqualFunc(want.Leases, r.Leases, sameID)
+		})
+	default:
+		return false
+	}
+	return true
+}
 
-// contend takes a lock or wins an election through the services of the etcd port, and gives it up again.
-// Both services queue their keys under the same name.
-func (h *leaseHolder) contend() {
-	if h.call(h.grant) != nil {
+func (v *verifier) checkTimeToLive(x *exchange, m message, request *pb.LeaseTimeToLiveRequest,
+	r *pb.LeaseTimeToLiveResponse) {
+	v.require(x, m, "that is impossible",
+		r.ID == request.ID && r.TTL <= r.GrantedTTL && (r.TTL < 0) == (r.GrantedTTL == 0))
+	v.explain(x, m, linearizable, func(s state) bool { return s.lease(r.ID).TTL == r.GrantedTTL })
+	if r.TTL < 0 {
 		return
 	}
-	// Waiting for the other contender is not a failure.
-	if h.IntN(2) == 0 {
-		_ = h.try(h.lock)
-	} else {
-		_ = h.try(h.lead)
-	}
-	_ = h.call(func(ctx context.Context) error {
-		_, err := h.cli.Revoke(ctx, h.lease)
-		return err
+	// The keys come from a later read.
+	v.explain(x, m, linearizable, func(s state) bool {
+		query := mvcc.GetLease{ID: r.ID, Keys: request.Keys}
+		sameKey := func(e mvcc.Entry, key []byte) bool { return e.Key == string(key) }
+		return slices.EqualFunc(s.query(query).Entries, r.Keys, sameKey) &&
+			(!request.Keys || s.CheckMVCC(x.user, query) == nil)
 	})
+	if v.isCalm(x) {
+		v.checkPromise(x, m, r.ID, x.begin+seconds(r.TTL))
+	}
 }
 
-func (h *leaseHolder) lock(ctx context.Context) error {
-	service := v3lockpb.NewLockClient(h.cli.ActiveConnection())
-	held, err := service.Lock(ctx, &v3lockpb.LockRequest{Name: []byte(lockName), Lease: int64(h.lease)})
-	if err != nil {
-		return err
-	}
-	h.checkFirst(ctx, string(held.Key))
-	_, err = service.Unlock(ctx, &v3lockpb.UnlockRequest{Key: held.Key})
-	return err
-}
-
-func (h *leaseHolder) lead(ctx context.Context) error {
-	service := v3electionpb.NewElectionClient(h.cli.ActiveConnection())
-	name := &v3electionpb.LeaderRequest{Name: []byte(lockName)}
-	observed, err := service.Observe(ctx, name)
-	if err != nil {
-		return err
-	}
-	won, err := service.Campaign(ctx, &v3electionpb.CampaignRequest{Name: name.Name, Lease: int64(h.lease), Value: []byte(h.name)})
-	if err != nil {
-		return err
-	}
-	h.checkFirst(ctx, string(won.Leader.Key))
-	_, _ = service.Proclaim(ctx, &v3electionpb.ProclaimRequest{Leader: won.Leader, Value: []byte(h.value())})
-	_, _ = observed.Recv()
-	_, _ = service.Leader(ctx, name)
-	_, err = service.Resign(ctx, &v3electionpb.ResignRequest{Leader: won.Leader})
-	return err
-}
-
-// checkFirst requires that key is the oldest in the queue of the lock, unless its lease has expired. It
-// then holds the lock for a while.
-func (h *leaseHolder) checkFirst(ctx context.Context, key string) {
-	queue, err := h.cli.Get(ctx, lockName+"/", clientv3.WithPrefix(), clientv3.WithSort(clientv3.SortByCreateRevision, clientv3.SortAscend))
-	if err != nil {
-		return
-	}
-	for position, kv := range queue.Kvs {
-		if string(kv.Key) == key && position > 0 {
-			h.w.t.Errorf("mutual exclusion: %s holds the lock with the key %q, although %q is older", h.name, key, queue.Kvs[0].Key)
+// checkPromise requires that a lease does not expire between the response m and the given time.
+func (v *verifier) checkPromise(x *exchange, m message, id, until int64) {
+	// If the ID has been granted again, the promise is about the last grant before the response.
+	var expiredAt int64
+	for _, s := range v.Log.Steps() {
+		if _, isGrant := s.Etcd.(mvcc.Grant); isGrant && s.At <= m.at && hasLease(s, id) {
+			expiredAt = 0
+		} else if _, isExpiry := s.Etcd.(mvcc.Expire); isExpiry && s.At < until && hasLease(s, id) {
+			expiredAt = s.At
+		} else if _, isRevoke := s.Etcd.(mvcc.Revoke); isRevoke && s.At > x.begin && hasLease(s, id) {
+			break
 		}
 	}
-	sleep(ctx, h.upTo(leasePeriod/2))
+	v.require(x, m, "the lease expired early, at "+history.FormatTime(expiredAt), expiredAt == 0)
+}
+
+func hasLease(s *history.Step, id int64) bool {
+	return !s.Refused && slices.ContainsFunc(s.EtcdResult.Leases, func(l mvcc.Lease) bool { return l.ID == id })
+}
+
+// checkExpiries requires that a lease expires on time once the faults have stopped.
+func (v *verifier) checkExpiries() {
+	used := map[int64]int64{} // time of the last grant or keep-alive of each lease
+	for _, x := range v.exchanges {
+		for _, m := range x.sent {
+			// The keep-alives of the guest for other leases than its own must have no effect.
+			r, ok := m.Message.(*pb.LeaseKeepAliveRequest)
+			if ok && (x.user != guest || v.stateAt(m.at).lease(r.ID).Owner == guest) {
+				used[r.ID] = max(used[r.ID], m.at)
+			}
+		}
+	}
+	for _, s := range v.Log.Steps() {
+		_, isGrant := s.Etcd.(mvcc.Grant)
+		_, isExpiry := s.Etcd.(mvcc.Expire)
+		for _, l := range s.EtcdResult.Leases {
+			since := max(used[l.ID], v.calmSince.Load())
+			if isGrant {
+				used[l.ID] = max(used[l.ID], s.At)
+			} else if late := time.Duration(s.At - since - seconds(l.TTL)); isExpiry && late > notificationTime {
+				v.errorf("late expiry: lease %x expired at %s, which is %v after its TTL", l.ID,
+					history.FormatTime(s.At), late)
+			}
+		}
+	}
 }

@@ -1,293 +1,197 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"sync/atomic"
+	"slices"
 	"time"
-
-	"github.com/stretchr/testify/require"
-	"go.etcd.io/etcd/api/v3/mvccpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
-	"github.com/openvstorage/arakoon-go/model/revisions"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
 )
 
-// endKey is written after all other keys. Every watcher must eventually receive it.
-const endKey = dataPrefix + "end"
-
-// watcher is an actor that watches dataPrefix.
-type watcher struct {
-	*actor
-	sawEnd atomic.Bool
-}
-
 func (w *world) startWatches() {
-	for i := range 2 {
-		k := &nativeWatcher{watcher: w.newWatcher(fmt.Sprint("native watcher ", i))}
-		k.client = k.native(app)
-		w.checks = append(w.checks, k.check)
+	for i, user := range []string{app, app, guest} {
+		k := &nativeWatcher{actor: w.newActor(fmt.Sprint("native watcher ", i)), user: user, prefix: dataPrefix}
+		if i == 0 {
+			k.prefix = pick(k.actor, appPrefix, k.key())
+		}
+		k.client = k.native(user)
+		w.addCheck(k.check)
 		w.watchers.Go(k.run)
 	}
-	var model *revisions.Model
-	w.checks = append(w.checks, func(log *history.Log) { model = modelOf(log) })
-	for i := range 3 {
-		k := &etcdWatcher{watcher: w.newWatcher(fmt.Sprint("etcd watcher ", i)), next: 1}
-		k.cli = k.etcd(app)
-		w.checks = append(w.checks, func(log *history.Log) { k.check(model, log) })
+	for i, user := range []string{app, app, loggedIn, guest} {
+		k := &etcdWatcher{actor: w.newActor(fmt.Sprint("etcd watcher ", i)), user: user}
+		k.cli = k.etcd(user)
 		w.watchers.Go(k.run)
 	}
 }
 
-func (w *world) newWatcher(name string) *watcher {
-	k := &watcher{actor: w.newActor(name)}
-	w.watches = append(w.watches, k)
-	return k
-}
-
-// awaitWatchers writes endKey in both key spaces, and waits until all watchers have it.
-func (w *world) awaitWatchers() {
-	a := w.newActor("last writer")
-	require.NoError(w.t, a.native(app).Set(w.t.Context(), endKey, []byte("end")))
-	_, err := a.etcd(app).Put(w.t.Context(), endKey, "end")
-	require.NoError(w.t, err)
-	w.eventually("a watcher has not received the last update", func() string {
-		for _, k := range w.watches {
-			if !k.sawEnd.Load() {
-				return k.name
+// writeVolleys repeatedly sends a few updates at almost the same time, and then nothing until their events are
+// overdue. Nothing else must be running, because the next update would wake a watcher that has missed the last.
+func (w *world) writeVolleys() {
+	const volleys = 16
+	var writers []func()
+	for i, n := range slices.Concat(w.nodes, w.nodes) {
+		a := w.newActor(fmt.Sprint("volley writer ", i))
+		var write func(context.Context) error
+		if i < len(w.nodes)+1 {
+			c := a.etcd(app, onNode(n))
+			write = func(ctx context.Context) error { return errorOf(c.Put(ctx, a.key(), a.value())) }
+		} else {
+			c := a.native(app)
+			write = func(ctx context.Context) error { return c.Set(ctx, a.key(), []byte(a.value())) }
+		}
+		writers = append(writers, func() {
+			if !a.chance(3) {
+				time.Sleep(a.upTo(pick(a, 100*time.Microsecond, time.Millisecond)))
+				_ = a.call(write)
 			}
+		})
+	}
+	for range volleys {
+		for _, write := range writers {
+			w.workers.Go(write)
 		}
-		return ""
-	})
+		w.workers.Wait()
+		time.Sleep(notificationTime + notificationTime/4)
+	}
 }
 
-// session returns the context of one watch. Once the workload has ended, the watch has no time limit, so
-// that a new watch cannot conceal that it was stuck.
-func (k *watcher) session() (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(k.w.watching)
-	timer := time.AfterFunc(k.upTo(pick(k.actor, leasePeriod, 5*leasePeriod, 2*faultTime)), func() {
-		if !k.w.calm.Load() {
-			cancel()
-		}
-	})
-	return ctx, func() {
+// eachSession runs one watch after another, with pauses. Once the cluster has recovered, a watch has no
+// time limit, so that a new watch cannot conceal that it was stuck.
+func (a *actor) eachSession(watch func(context.Context)) {
+	for sleep(a.w.watching, a.upTo(pick(a, time.Millisecond, leasePeriod/2, 2*leasePeriod))) {
+		ctx, cancel := context.WithCancel(a.w.watching)
+		timer := time.AfterFunc(a.upTo(pick(a, leasePeriod, 5*leasePeriod, 2*faultTime)), func() {
+			if !a.w.isCalm() {
+				cancel()
+			}
+		})
+		watch(ctx)
 		timer.Stop()
 		cancel()
 	}
 }
 
-type nativeWatcher struct {
-	*watcher
-	client  *client.Client
-	batches []client.Batch
+// stall sometimes makes a watcher a slow consumer while there are faults.
+func (a *actor) stall(ctx context.Context) {
+	if a.w.faulty.Load() && a.IntN(50) == 0 {
+		sleep(ctx, a.upTo(2*leasePeriod))
+	}
 }
 
-// run watches with pauses, and resumes each watch where the previous one has ended.
+// nativeWatcher is an actor that watches a prefix of the native key space.
+type nativeWatcher struct {
+	*actor
+	client       *client.Client
+	user, prefix string
+	deliveries   []delivery
+}
+
+// A delivery is a batch, or the end of a watch if err is set.
+type delivery struct {
+	client.Batch
+	err       error
+	begin, at int64 // times at which the watch began, and at which the batch arrived
+}
+
+// run usually resumes each watch where the previous one has ended.
 func (k *nativeWatcher) run() {
 	var from client.ResumeToken
-	var copied client.Copy
-	for sleep(k.w.watching, k.upTo(pick(k.actor, time.Millisecond, 2*leasePeriod))) {
-		ctx, cancel := k.session()
-		for b, err := range k.client.Watch(ctx, dataPrefix, from) {
-			if err != nil {
-				if ctx.Err() == nil {
-					k.w.t.Logf("%s: %v", k.name, err)
-				}
-				break
-			}
-			k.batches = append(k.batches, b)
-			from = b.Place
-			copied.Apply(b)
-			k.sawEnd.Store(copied.Entries[endKey] != nil)
+	k.eachSession(func(ctx context.Context) {
+		if k.IntN(8) == 0 {
+			from = client.ResumeToken{}
 		}
-		cancel()
-	}
+		begin := k.w.host.Now()
+		for b, err := range k.client.Watch(ctx, k.prefix, from) {
+			k.deliveries = append(k.deliveries, delivery{b, err, begin, k.w.host.Now()})
+			if err == nil || isDenial(err) {
+				k.successes.Store(requiredSuccesses)
+			}
+			if err == nil {
+				from = b.Place
+				k.stall(ctx)
+			}
+		}
+	})
 }
 
-// check requires that each batch leads to the contents at its instance, and that the watch has skipped
-// no instance that changed the contents.
-func (k *nativeWatcher) check(log *history.Log) {
+// check requires that each batch leads to the contents at its instance, that the watch has skipped no instance
+// that changed the contents, and that the changes arrive in time.
+func (k *nativeWatcher) check(v *verifier) {
 	var copied client.Copy
-	for _, b := range k.batches {
+	var changedAt int64
+	for _, d := range k.deliveries {
 		before := core.Instance(copied.Place.Instance)
-		at := core.Instance(b.Place.Instance)
-		if !b.Reset && !b.Content {
-			if at < before || at == before && len(b.Changes) > 0 {
-				k.w.t.Errorf("watch order: %s received instance %d after instance %d", k.name, at, before)
-				return
-			}
-			for i := before + 1; i < min(at, log.Last()); i++ {
-				if !sameContents(copied.Entries, log, i) {
-					k.w.t.Errorf("watch completeness: %s went from instance %d to %d without the changes of instance %d", k.name, before, at, i)
-					return
-				}
-			}
+		if due, overdue := v.overdue(d.at, max(d.begin, changedAt)); overdue &&
+			!k.hasContents(v, &copied, before+1, v.Log.AppliedAt(due)) {
+			v.errorf("watch deadline: by %s, %s had not received the changes up to %s", history.FormatTime(d.at),
+				k.name, history.FormatTime(due))
 		}
-		copied.Apply(b)
-		if !b.Place.Partial && (at > log.Last() || !sameContents(copied.Entries, log, at)) {
-			k.w.t.Errorf("watch contents: after the batch for instance %d, %s has other entries than the store", at, k.name)
+		if d.err != nil {
+			k.checkEnd(v, d)
+			continue
+		}
+		at := core.Instance(d.Place.Instance)
+		switch {
+		case at > v.Log.AppliedAt(d.at):
+			v.errorf("watch: %s received instance %d before any node had applied it", k.name, at)
 			return
+		case d.Reset || d.Content || d.Place.Partial:
+		case at < before || at == before && len(d.Changes) > 0:
+			v.errorf("watch order: %s received instance %d after instance %d", k.name, at, before)
+		case at > before && !k.hasContents(v, &copied, before+1, at-1):
+			v.errorf("watch completeness: %s went from instance %d to %d without the changes in between", k.name,
+				before, at)
+		}
+		copied.Apply(d.Batch)
+		if !d.Place.Partial && !k.hasContents(v, &copied, at, at) {
+			v.errorf("watch contents: after the batch for instance %d, %s has other entries than the store", at, k.name)
+		}
+		if len(d.Changes) > 0 {
+			changedAt = d.at
+			describe := func() string { return fmt.Sprintf("the role with which %s received instance %d", k.name, at) }
+			addObservation(v.Record, d.begin, d.at, local, describe, func(s state) bool {
+				return s.Applied() >= at && k.mayRead(s)
+			})
 		}
 	}
 }
 
-func sameContents(entries map[string][]byte, log *history.Log, i core.Instance) bool {
-	stored := map[string][]byte{}
-	first, last := command.PrefixBounds(dataPrefix)
-	_ = log.View(i).Ascend(first, last, -1, func(key string, value []byte) { stored[key] = value })
-	return maps.EqualFunc(entries, stored, func(a, b []byte) bool { return string(a) == string(b) })
-}
-
-type etcdWatcher struct {
-	*watcher
-	cli     *clientv3.Client
-	next    int64 // revision at which the next watch starts
-	watches []*etcdWatch
-}
-
-// etcdWatch records one watch, which etcd's client resumes by itself if its connection breaks.
-type etcdWatch struct {
-	revisions.WatchChecker
-	batches []etcdBatch
-}
-
-type etcdBatch struct {
-	mvcc.Batch
-	at int64 // time of arrival
-}
-
-// run watches with pauses. Each watch starts where the previous one has ended, a little earlier or
-// later, or at the compacted revision.
-func (k *etcdWatcher) run() {
-	for sleep(k.w.watching, k.upTo(pick(k.actor, time.Millisecond, time.Millisecond, 2*leasePeriod))) {
-		ctx, cancel := k.session()
-		if k.IntN(2) == 0 {
-			ctx = clientv3.WithRequireLeader(ctx)
+func (k *nativeWatcher) checkEnd(v *verifier, d delivery) {
+	switch {
+	case isDenial(d.err):
+		describe := func() string {
+			return fmt.Sprintf("the error %q of %s at %s", d.err, k.name, history.FormatTime(d.at))
 		}
-		k.watch(ctx)
-		cancel()
-		if !k.w.calm.Load() {
-			k.next = max(k.next+pick[int64](k.actor, 0, 0, 0, -5, -20, 2), 1)
-		}
+		addObservation(v.Record, d.begin, d.at, local, describe, func(s state) bool {
+			return k.user == guest && !k.mayRead(s)
+		})
+	case !errors.Is(d.err, context.Canceled):
+		v.errorf("watch: %s was ended at %s: %v", k.name, history.FormatTime(d.at), d.err)
 	}
 }
 
-func (k *etcdWatcher) watch(ctx context.Context) {
-	span := mvcc.Span{Key: dataPrefix, End: clientv3.GetPrefixRangeEnd(dataPrefix)}
-	record := &etcdWatch{WatchChecker: revisions.WatchChecker{Watcher: mvcc.Watcher{Span: span, Cursor: k.next - 1}}}
-	k.watches = append(k.watches, record)
-	opts := []clientv3.OpOption{clientv3.WithPrefix(), clientv3.WithRev(k.next)}
-	switch k.IntN(6) {
-	case 0:
-		record.Watcher.Previous = true
-		opts = append(opts, clientv3.WithPrevKV(), clientv3.WithFragment())
-	case 1:
-		record.Watcher.NoDelete = true
-		opts = append(opts, clientv3.WithFilterDelete())
-	case 2, 3:
-		opts = append(opts, clientv3.WithProgressNotify())
-	}
-	responses := k.cli.Watch(ctx, dataPrefix, opts...)
-	pause := func() time.Duration { return k.upTo(pick(k.actor, 2*time.Millisecond, 2*leasePeriod)) }
-	askForProgress := time.NewTimer(pause())
-	defer askForProgress.Stop()
-	for {
-		select {
-		case r, open := <-responses:
-			if !open || !k.receive(record, r) {
-				return
+func (k *nativeWatcher) mayRead(s state) bool {
+	return s.Policy().Require(k.user, command.Grant{Role: command.RoleRead, Prefix: k.prefix}) == nil
+}
+
+// hasContents reports whether the prefix had the contents of the copy after each instance from first to last.
+func (k *nativeWatcher) hasContents(v *verifier, copied *client.Copy, first, last core.Instance) bool {
+	for i := first; i <= last; i++ {
+		// Most instances do not concern the native key space.
+		isNative := func(s *history.Step) bool { return s.Etcd == nil }
+		if s := stateAfter(v.Log, i); i == first || s.executed(isNative) {
+			if !maps.EqualFunc(copied.Entries, s.nativeEntries(k.prefix), bytes.Equal) {
+				return false
 			}
-		case <-askForProgress.C:
-			_ = k.cli.RequestProgress(ctx) // a failure also ends the watch
-			askForProgress.Reset(pause())
 		}
 	}
-}
-
-// receive records a response, and reports whether the watch continues.
-func (k *etcdWatcher) receive(record *etcdWatch, r clientv3.WatchResponse) bool {
-	switch err := r.Err(); {
-	case errors.Is(err, rpctypes.ErrCompacted):
-		record.batches = append(record.batches, etcdBatch{Batch: mvcc.Batch{Compacted: r.CompactRevision}})
-		k.next = r.CompactRevision
-		return false
-	case err != nil:
-		return false
-	}
-	b := mvcc.Batch{Revision: r.Header.Revision, Progress: r.Header.Revision}
-	for _, e := range r.Events {
-		b.Events = append(b.Events, mvcc.Event{Deleted: e.Type == mvccpb.DELETE, Entry: entryOf(e.Kv), Previous: entryOf(e.PrevKv)})
-		b.Progress = e.Kv.ModRevision
-		if string(e.Kv.Key) == endKey {
-			k.sawEnd.Store(true)
-		}
-	}
-	record.batches = append(record.batches, etcdBatch{b, k.w.host.Now()})
-	k.next = b.Progress + 1
 	return true
-}
-
-func entryOf(kv *mvccpb.KeyValue) mvcc.Entry {
-	return mvcc.Entry{Key: string(kv.GetKey()), Value: kv.GetValue(), CreateRevision: kv.GetCreateRevision(), ModRevision: kv.GetModRevision(),
-		Version: kv.GetVersion(), Lease: kv.GetLease()}
-}
-
-func (k *etcdWatcher) check(model *revisions.Model, log *history.Log) {
-	for _, record := range k.watches {
-		start := record.Watcher.Cursor + 1
-		for _, b := range record.batches {
-			if record.Watcher.Previous {
-				b.restorePrevious(model, log)
-			}
-			if err := record.CheckBatch(model, b.Batch); err != nil {
-				k.w.t.Errorf("watch: %s, which started at revision %d, %.600s", k.name, start, err)
-				return
-			}
-		}
-	}
-}
-
-// restorePrevious fills in the previous entries that may be missing, as in etcd, because their revision
-// had been compacted when the batch arrived.
-func (b *etcdBatch) restorePrevious(model *revisions.Model, log *history.Log) {
-	if len(b.Events) == 0 {
-		return
-	}
-	counters, _ := mvcc.ReadCounters(log.View(log.AppliedAt(b.at)).MVCC())
-	for i, e := range b.Events {
-		if e.Previous.Version != 0 || e.Entry.ModRevision > counters.Compacted {
-			continue
-		}
-		for _, want := range model.Events(e.Entry.ModRevision) {
-			if want.Entry.Key == e.Entry.Key {
-				b.Events[i].Previous = want.Previous
-			}
-		}
-	}
-}
-
-// modelOf executes the log on the model of the etcd key space, which shares no code with the watches of
-// the store.
-func modelOf(log *history.Log) *revisions.Model {
-	model := revisions.New()
-	for _, s := range log.Steps() {
-		request := s.Etcd
-		if request == nil || s.Refused {
-			continue
-		}
-		if grant, isGrant := request.(mvcc.Grant); isGrant {
-			grant.ID = s.EtcdResult.Leases[0].ID
-			request = grant
-		}
-		model.Apply(request)
-	}
-	return model
 }
