@@ -231,6 +231,8 @@ var (
 	BugResumeAfterCatchUp        = bug("resume-after-catch-up", "server", "", "a node that has not reached the start revision of a watch catches up first, and then starts the watch at its new revision")
 	BugProgressOvertakes         = bug("progress-overtakes", "server", "", "a progress request is answered immediately with the node's revision, although earlier events have not been sent")
 	BugCompactedDeleteDropped    = bug("compacted-delete-dropped", "server", "", "a watch that starts at the compacted revision omits the delete events of that revision")
+	BugBusyRegistryDropsSignal   = bug("busy-registry-drops-signal", "server", "", "the registry of watchers ignores an instance that is applied while it handles the previous one or pauses after it")
+	BugLaterPagesUnpinned        = bug("later-pages-unpinned", "server", "", "the later pages of a RangeStream are read at the latest revision instead of that of the first page")
 	BugKeepAliveWithoutMaster    = bug("keep-alive-without-master", "server", "", "a node that has lost contact with the master acknowledges keep-alives from its own state")
 	BugAuthorizedBeforeReadIndex = bug("authorized-before-read-index", "server", "", "a linearizable read is authorized with the roles that the node had before it caught up with the read index")
 	BugReadJoinsEarlierRead      = bug("read-joins-earlier-read", "server", "", "a linearizable read uses the read index of a read that was already in flight when it arrived")
