@@ -80,7 +80,8 @@ const (
 	DecideLeaseReplay                                // whether and when a copy of a lease message is replayed
 	DecideCorruptBatchHeader                         // which byte of a batch header is corrupted, if any
 	DecideReadAlone                                  // whether a pause during a read affects only the reader
-	DecideStaleResponse                              // whether and when an old response is replayed in a new ballot
+	DecideStaleResponse                              // whether and when an old response is replayed for a new request
+	DecideInheritedResponse                          // whether and when a response to an earlier process is replayed
 	DecideSlowJob                                    // the extra delay of an apply or read job
 	DecideSyncTarget                                 // which fsync call an injected failure affects
 	DecideRequestBatch                               // how many pipelined requests a client sends at once
@@ -119,7 +120,8 @@ var decisionNames = [...]string{"", "lose", "duplicate", "delay", "copy-delay", 
 	"client-delay", "client-lose", "client-think", "sync-fault", "sync-lost", "eaten", "evict", "bulk", "order", "order-who", "full",
 	"lose-kind", "burst", "burst-lose", "damage", "reset", "suffix", "redial", "replay", "left-how", "left-who", "left-lose",
 	"read-hold", "weak", "repeat",
-	"rot-if", "rot-file", "rot-at", "rot-bit", "rot-then", "images", "timers-first", "echo", "rot-aim", "read-alone", "haunt", "crawl", "sync-aim", "together", "call-late", "alike", "result", "mixed", "unnamed", "cut-write", "misread", "misread-at", "misread-again", "lose-site", "astray",
+	"rot-if", "rot-file", "rot-at", "rot-bit", "rot-then", "images", "timers-first", "echo", "rot-aim", "read-alone", "haunt", "inherit",
+	"crawl", "sync-aim", "together", "call-late", "alike", "result", "mixed", "unnamed", "cut-write", "misread", "misread-at", "misread-again", "lose-site", "astray",
 	"rot-head", "build", "inject", "mid-change", "users", "lease-period", "disaster", "disaster-part", "clock-jump",
 	"all-clocks-jump", "outage", "outage-who", "dest-delay", "dest-fault", "backup-now"}
 

@@ -184,8 +184,8 @@ var ThinkTimeNames = []string{"busy", "spread"}
 // run, where a is at most a few years in nanoseconds and b and c are about a million.
 func MulDiv(a, b, c int64) int64 { return a/c*b + a%c*b/c }
 
-// StaleResponseDelays returns the distribution of the time between the start of a ballot and the
-// replay of a response from an earlier ballot.
+// StaleResponseDelays returns the distribution of the time between a request and the replay of a
+// response to an earlier request.
 func StaleResponseDelays(lease time.Duration) Distribution {
 	return NewDistribution(Band{4, 0, 400 * time.Microsecond}, Band{3, time.Millisecond, 5 * time.Millisecond}, Band{2, lease / 50, lease / 10})
 }

@@ -25,19 +25,15 @@ func (n *Node) traced(e core.Event) {
 	}
 }
 
-// recordAction updates the simulator's knowledge of the node, and triggers the faults that are tied
-// to elections.
+// recordAction updates the simulator's knowledge of the node.
 func (n *Node) recordAction(e *core.Event) {
 	w := n.W
 	switch e.Action {
-	case core.ActStart:
-		w.Net.ReplayStaleResponses(n.Seat)
 	case core.ActSync:
 		n.Ledger.SyncReported = true
 	case core.ActMaster:
 		n.IsMaster = true
 		n.Truth.Log.NoteElected(e.Ballot)
-		w.Net.ReplayStaleResponses(n.Seat)
 		w.Stats.Elections++
 	case core.ActStepDown:
 		n.IsMaster = false

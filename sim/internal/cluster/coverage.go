@@ -178,6 +178,7 @@ func (k *coverage) Proposed(seat core.Seat, b core.Ballot, i core.Instance, dige
 	if !slices.ContainsFunc(s.Votes, func(v oracle.Vote) bool { return v.Digest == digest && v.Ballot.Less(b) }) {
 		return // the value was not adopted from an earlier ballot
 	}
+	k.HitIf(hasRivalValues(s.Votes, b), MarkRivalValues)
 	if s.Chosen && s.Digest == digest {
 		k.Hit(MarkChosenAgain)
 	} else {
@@ -190,6 +191,18 @@ func (k *coverage) Proposed(seat core.Seat, b core.Ballot, i core.Instance, dige
 	case !slices.ContainsFunc(own, func(h oracle.Held) bool { return h.Digest == digest }):
 		k.Hit(MarkAdoptsOverOwn)
 	}
+}
+
+// hasRivalValues reports whether two ballots of one round before that of b have votes for different
+// values.
+func hasRivalValues(votes []oracle.Vote, b core.Ballot) bool {
+	for _, v := range votes {
+		isRival := func(o oracle.Vote) bool { return o.Ballot.Round == v.Ballot.Round && o.Digest != v.Digest }
+		if v.Ballot.Round < b.Round && slices.ContainsFunc(votes, isRival) {
+			return true
+		}
+	}
+	return false
 }
 
 // started is called when a process has recovered its state from disk.

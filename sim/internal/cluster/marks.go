@@ -20,6 +20,7 @@ const (
 	MarkTwoMasters
 	MarkOldMaster
 	MarkDuel
+	MarkRivalValues
 	MarkBehind
 	MarkGrantHonoured
 	MarkQuarantine
@@ -112,6 +113,7 @@ var markTable = [markEnd]markInfo{
 	MarkTwoMasters:         {"two-masters", "a node became master while another node still acted as master", 316},
 	MarkOldMaster:          {"old-master", "a master proposed in a ballot that had been superseded", 20},
 	MarkDuel:               {"duel", "two nodes campaigned at the same time", 491},
+	MarkRivalValues:        {"rival-values", "a master proposed for an instance with two values from one earlier round", 0},
 	MarkBehind:             {"behind", "a candidate was notified that it lacks chosen entries", 763},
 	MarkGrantHonoured:      {"grant-honoured", "an acceptor rejected a request because of an unexpired lease grant", 709},
 	MarkQuarantine:         {"quarantine", "an acceptor rejected a request during its restart quarantine", 649},

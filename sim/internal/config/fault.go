@@ -74,6 +74,7 @@ const (
 	FaultReplace
 	FaultPromote
 	FaultRevive
+	FaultRivals
 	SlotFaults // number of classes that are injected in time slots
 )
 
@@ -283,7 +284,7 @@ var classes = [faultEnd]FaultClass{
 	FaultRefused:          {Name: "refused", Family: familyEffect, Description: "a process stops with an error because its disk is corrupt"},
 	FaultImage:            {Name: "image", Family: familyDisk, Description: "a single decision selects the disk image after a power loss", Purpose: "unlikely disk images are also tested"},
 	FaultTimersFirst:      {Name: "timers-first", Family: familyEffect, Description: "a resumed process handles its timers before its queued inputs"},
-	FaultStaleResponse:    {Name: "haunt", Family: familyMessage, Description: "an old response is replayed right after a ballot starts", Purpose: "a stale response could be counted in the new ballot"},
+	FaultStaleResponse:    {Name: "haunt", Family: familyMessage, Description: "an old response is replayed right after a new request", Purpose: "a new ballot or process could accept a stale response"},
 	FaultSlowJob:          {Name: "crawl", Family: familyTiming, Description: "an apply or read job is slow", Purpose: "the applied index lags far behind the commit index"},
 	FaultPartialWrite:     {Name: "cut-write", Family: familyDisk, Description: "a process crashes after completing part of a write", Purpose: "the page cache contains a partial write"},
 	FaultMisread:          {Name: "misread", Family: familyDisk, Description: "a read returns corrupt data once", Purpose: "two reads of the same data disagree"},
@@ -294,6 +295,9 @@ var classes = [faultEnd]FaultClass{
 		Purpose: "a change is interrupted with nodes in both configurations", PPM: []int{0, 50_000, 200_000}},
 	FaultLeasePeriod: {Name: "lease-period", Family: familyOperator, Description: "a node restarts with a much longer lease period, or returns to the short one",
 		Purpose: "grants and quarantines of one period overlap with elections of the other", PPM: []int{0, 0, 0, 0, 0, 0, 0, 400_000}},
+	FaultRivals: {Name: "rivals", Family: familyPartition,
+		Description: "two groups elect masters that cannot replicate, and then the node between them is isolated",
+		Purpose:     "a new master must choose between values from two ballots of the same round"},
 	FaultRollbackMost: {Name: "rollback-most", Family: familyDataLoss, Description: "the disks of a majority are restored from older images",
 		Purpose: "a majority chooses new values for instances that were already decided", PPM: []int{0, 0, 0, 0, 0, 0, 0, 100_000}},
 	FaultLoseMost: {Name: "lose-most", Family: familyDataLoss, Description: "a majority is lost, and an operator recovers the cluster from one survivor",

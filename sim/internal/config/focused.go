@@ -260,6 +260,21 @@ var FocusedPresets = []preset{
 		o.Delay = choice.Pick(s, "local", "lan")
 		o.Sync = choice.Pick(s, "fast", "disk")
 	}},
+	// Masters compete with each other, and leave values that only they have accepted.
+	{"bare elections", func(o *Options, s *choice.Stream) {
+		o.onlyFaults(FaultRivals)
+		o.Nodes = choice.Pick(s, 3, 3, 5)
+		o.Fault = choice.Million
+		o.Lease = 200 * time.Millisecond
+		o.Leases = 20
+		o.Clients = 2
+		o.Ops = 10
+		o.Keys = 1
+		o.Delay = choice.Pick(s, "local", "lan")
+		o.Lose = choice.Pick(s, 0, 0, 100_000)
+		o.StaleResponse = choice.Pick(s, 0, 400_000)
+	}},
+	{"bare responses", focusedResponses},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

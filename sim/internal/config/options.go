@@ -58,8 +58,8 @@ type Options struct {
 	// LeaseReplay is the probability that a lease message is delivered again later. It is drawn
 	// eight times per message, so several copies may arrive.
 	LeaseReplay int
-	// StaleResponse is the probability that each recent response to a node is replayed when the
-	// node starts or wins a ballot.
+	// StaleResponse is the probability that a request brings back the response to an earlier request
+	// of its kind, which may have been sent by an earlier process.
 	StaleResponse int
 
 	Sync    string // name of the distribution of fsync durations

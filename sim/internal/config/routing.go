@@ -118,3 +118,27 @@ func focusedForwarding(o *Options, s *choice.Stream) {
 		o.Weak = 0
 	}
 }
+
+// focusedResponses configures a small run in which nodes restart while they forward requests, and
+// then receive the responses that were meant for their previous processes.
+func focusedResponses(o *Options, s *choice.Stream) {
+	o.onlyFaults(FaultRestart)
+	o.Fault = choice.Million
+	o.StaleResponse = 600_000
+	o.Routing = RoutingAnyNode
+	o.Leases = 10
+	o.Delay = choice.Pick(s, "local", "lan")
+	if s.Below(2) == 0 {
+		// Keep-alives are acknowledged, although some of them never reach the master.
+		o.LeaseHolders = 12
+		o.Lose = 100_000
+		return
+	}
+	// The master is overloaded and refuses many updates.
+	o.Lease = 200 * time.Millisecond
+	o.Clients = 16
+	o.Think = "busy"
+	o.Sync = "slow"
+	o.Flight = 100
+	o.MaxPending = 3
+}

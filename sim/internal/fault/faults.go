@@ -67,6 +67,7 @@ var Table = cluster.Faults{
 	config.FaultRemove:          {Inject: remove, CountsItself: true},
 	config.FaultReplace:         {Inject: replace, CountsItself: true, Weight: 2},
 	config.FaultRevive:          {Inject: Revive, AtMaster: true, Weight: 2},
+	config.FaultRivals:          {Inject: Rivals, AtMaster: true},
 	config.FaultPromote:         {Inject: promote, CountsItself: true},
 }
 

@@ -85,6 +85,21 @@ func Constrained(w *cluster.World, n *cluster.Node, span int64) {
 	})
 }
 
+// Rivals lets two nodes become master without learning of each other, usually in the same round.
+//
+// At first the master is the only link between two groups, and all heartbeats are dropped. The master
+// loses its lease and votes for a candidate of each group, because it has granted no lease to the
+// first. It is then isolated while the groups are reconnected. Accept messages are dropped for longer,
+// so each rival still holds its own values when the next election compares them.
+func Rivals(w *cluster.World, master *cluster.Node, span int64) {
+	lease := int64(w.Opts.Lease)
+	elections := lease * 3 / 2 // the grants expire after one lease period
+	Bridge(w, master, elections)
+	DropEverywhere(config.GroupHeartbeats)(w, master, elections)
+	DropEverywhere(config.GroupAccepts)(w, master, elections+span)
+	w.Later(elections, func() { Isolate(w, master, lease+span) })
+}
+
 // flapping repeatedly applies and heals a partition, about once per election timeout.
 func flapping(w *cluster.World, span int64, shape func() *simnet.Cut) {
 	lease := int64(w.Opts.Lease)

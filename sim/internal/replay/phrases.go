@@ -36,7 +36,7 @@ const Placeholders = `{A} {B}           a node, such as n0
 {N} {M}           an ordinal, such as 3rd
 {n}               the number of a time slot, starting at 1
 {fault} {class}   a fault class, such as kill-master
-{msg}             a kind of message, such as Accept
+{msg} {response}  a kind of message, such as Accept
 {job}             a kind of job, such as sync
 {part}            a detail of a disaster, such as delay
 {C}               the chosen value: a node, a number, a name, or a duration from a fixed table`
@@ -119,8 +119,10 @@ var phrases = []phrase{
 		choice: from1(times(func(o *config.Options) choice.Distribution { return choice.ReplayDelays(o.Lease) }))},
 	{kind: choice.DecideLeaseReplay, text: "the {N} {msg} from {A} to {B} comes again for the {M} time after {C}",
 		choice: from1(times(func(o *config.Options) choice.Distribution { return choice.ReplayDelays(o.Lease) }))},
-	{kind: choice.DecideStaleResponse, text: "with the {N} ballot of {A} old answer {M} comes again after {C}",
-		choice: from1(times(func(o *config.Options) choice.Distribution { return choice.StaleResponseDelays(o.Lease) }))},
+	{kind: choice.DecideStaleResponse, choice: staleResponseTimes,
+		text: "the {N} {msg} from {A} to {B} brings back an old {response} after {C}"},
+	{kind: choice.DecideInheritedResponse, choice: staleResponseTimes,
+		text: "the {N} {msg} from {A} to {B} brings back the {response} for an earlier process after {C}"},
 	{kind: choice.DecideMidChange, text: "the {N} step of {A} in a change of members brings {C}", choice: cluster.MidChangeWords},
 	{kind: choice.DecideDisaster, text: "slot {n} brings the disaster {class}"},
 	{kind: choice.DecideDisasterPart, text: "the disaster of slot {n} has {part} {C}", choice: cluster.DisasterWords},
@@ -240,6 +242,10 @@ func whatIfNames(*config.Options, choice.Identity) []string {
 func faultTimes(o *config.Options, id choice.Identity) []string {
 	return times(func(o *config.Options) choice.Distribution { return choice.FaultDurations(o.Lease) })(o, id)
 }
+
+var staleResponseTimes = from1(times(func(o *config.Options) choice.Distribution {
+	return choice.StaleResponseDelays(o.Lease)
+}))
 
 func jobTimes(o *config.Options, id choice.Identity) []string {
 	if int(id.B) >= replica.JobKinds || !cluster.Writes(replica.JobKind(id.B)) {

@@ -89,6 +89,7 @@ var topicOf = map[choice.DecisionKind]int{ // never iterated, so map order canno
 	choice.DecideLose: topicNetwork, choice.DecideDuplicate: topicNetwork, choice.DecideInject: topicNetwork, choice.DecideDelay: topicNetwork, choice.DecideCopyDelay: topicNetwork,
 	choice.DecideLoseKind: topicNetwork, choice.DecideBurst: topicNetwork, choice.DecideBurstLose: topicNetwork, choice.DecideFrameDamage: topicNetwork, choice.DecideReset: topicNetwork,
 	choice.DecideResetLoss: topicNetwork, choice.DecideRedial: topicNetwork, choice.DecideReplay: topicNetwork, choice.DecideLeaseReplay: topicNetwork, choice.DecideLeftOutLoss: topicNetwork,
+	choice.DecideStaleResponse: topicNetwork, choice.DecideInheritedResponse: topicNetwork,
 	choice.DecideLoopDelay: topicProcesses, choice.DecideLoopPause: topicProcesses, choice.DecideReadPause: topicProcesses, choice.DecideDown: topicProcesses,
 	choice.DecideCrashPower: topicProcesses, choice.DecideCrashOps: topicProcesses, choice.DecideJobCrash: topicProcesses, choice.DecideOpenCrash: topicProcesses, choice.DecideRenameCrash: topicProcesses,
 	choice.DecideJobTime: topicDisks, choice.DecideResultDelay: topicDisks, choice.DecideStall: topicDisks, choice.DecideImage: topicDisks, choice.DecideTorn: topicDisks, choice.DecideSyncFault: topicDisks,

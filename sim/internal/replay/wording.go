@@ -187,6 +187,8 @@ var identityFields = map[string]identityField{ // never iterated, so map order c
 		func(s string, id *choice.Identity) bool { return number(s, &id.N) }},
 	"{msg}": {func(id choice.Identity) string { return named(oracle.MessageNames[:], int(id.Msg)) },
 		func(s string, id *choice.Identity) bool { return name(oracle.MessageNames[:], s, &id.Msg) }},
+	"{response}": {func(id choice.Identity) string { return named(oracle.MessageNames[:], int(id.M)) },
+		func(s string, id *choice.Identity) bool { return name(oracle.MessageNames[:], s, &id.M) }},
 	"{job}": {func(id choice.Identity) string { return named(jobWords, int(id.B)) },
 		func(s string, id *choice.Identity) bool { return name(jobWords, s, &id.B) }},
 	"{fault}": {func(id choice.Identity) string { return named(faultNames, int(id.A)) },

@@ -15,6 +15,5 @@
 //	damage.go       frame corruption
 //	coalesce.go     simultaneous delivery of two frames
 //	replay.go       replay of old messages
-//	stale.go        replay of old responses at the start of a ballot
 //	version.go      protocol version negotiation
 package simnet

@@ -18,6 +18,8 @@ type Link struct {
 	// the random decisions about it.
 	counts [maxKinds]uint32
 	lanes  [core.Lanes]lane
+	// requests is used only if Options.StaleResponse is set.
+	requests requestHistory
 	// burst is the number of messages remaining in the current loss burst.
 	burst int
 	// CloggedUntil is the time until which frames are held back. They are then all delivered at

@@ -40,7 +40,6 @@ type Network struct {
 
 	loseGroup config.KindGroup // message kinds to drop selectively, or KindGroupEnd for none
 	replays   int              // number of pending replays
-	responses [config.MaxNodes]pastResponses
 	reader    *frame.Reader
 	arrived   stream
 	reencoded []byte          // scratch buffer for checkRoundTrip
@@ -92,9 +91,7 @@ func (net *Network) Send(env *core.Envelope) {
 		net.run.Trace(l.from, "drop", env)
 		return
 	}
-	net.recordResponse(env)
-	l.maybeReplay(id, env)
-	l.replayLeaseMessage(id, env)
+	l.injectReplays(id, env)
 	if lost := l.lossReason(id, env); lost != "" {
 		net.run.Trace(l.from, lost, env)
 		return
@@ -141,13 +138,6 @@ func (net *Network) Heal() {
 // Discard drops all messages of a node that are in flight or may be replayed.
 func (net *Network) Discard(from core.Seat) {
 	net.processes[from].discards++
-	for to := range net.responses {
-		for k := range net.responses[to].kept {
-			if env := &net.responses[to].kept[k]; env.From == from {
-				*env = core.Envelope{}
-			}
-		}
-	}
 }
 
 // blocks reports whether all links currently drop messages of this kind.
@@ -227,7 +217,7 @@ func (net *Network) read(l *Link, p *Packet) {
 		if !net.checkDecode(l, err, wrong) || !net.checkRoundTrip(l, msgs) {
 			return
 		}
-		net.deliver()
+		net.deliver(l)
 	}
 }
 
@@ -264,8 +254,9 @@ func (net *Network) checkRoundTrip(l *Link, msgs []byte) bool {
 }
 
 // deliver passes the decoded messages of a frame to the destination process.
-func (net *Network) deliver() {
+func (net *Network) deliver(l *Link) {
 	for i := range net.envs {
+		l.requests.lastDelivered = net.envs[i].Msg.Kind()
 		net.run.Receive(&net.envs[i])
 	}
 	clear(net.envs)
