@@ -180,9 +180,12 @@ func TestStart_AVoterWaitsForEveryVoterOrOneLeasePeriod(t *testing.T) {
 		require.False(t, votes && c.hosts[from].node.Starting())
 		return false
 	}
+	stale := f[1].node.Address(f[0].cfg.Self, &Identity{ProcessID: f[0].cfg.ProcessID - 1})
+	stale.ToInc = f[0].cfg.Incarnation
+	c.step(f[0], Deliver{stale})
 	c.update()
 	c.run(testLease * 9 / 10)
-	require.Equal(t, []string{f[1].name()}, f[0].node.Unanswered())
+	require.Equal(t, []string{f[1].name()}, f[0].node.Unanswered(), "a response to the previous process does not count")
 	require.Equal(t, c.elect().cfg.Self, f[0].node.Master(), "clients can be redirected meanwhile")
 	c.run(testLease / 10)
 	require.False(t, f[0].node.Starting())

@@ -14,6 +14,7 @@ var (
 	BugParkedSurvives       = bug("parked-survives", "explorer ballots=2,values=1,crashes=0,slow=0,standers=2", "own-rule", "out-of-order entries buffered in one ballot are accepted in the next ballot")
 	BugHeldCutBehind        = bug("held-cut-behind", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "replacing an entry truncates the entries after it, as in Raft")
 	BugNotHighestBallot     = bug("not-highest-ballot", "seed 133", "spec-step,proposal-from-quorum,own-rule", "a new master proposes the first reported value instead of the one with the highest ballot")
+	BugHighestRoundOnly     = bug("highest-round-only", "seed 180000000000004", "spec-step", "a new master compares only the rounds of ballots when it selects the value to propose again")
 	BugStalePromise         = bug("stale-promise", "explorer ballots=3,values=0,crashes=0,slow=0,catchup=0,standers=2", "own-rule", "a candidate counts a promise that was made for an earlier ballot")
 	BugElectionOneShort     = bug("election-one-short", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "own-rule", "a candidate wins an election with one promise fewer than a majority")
 	BugNoAskFirst           = bug("no-ask-first", "scenario quiet-return", "", "a node starts a new ballot without winning a pre-vote")
@@ -134,6 +135,7 @@ var (
 	BugAnswersOtherValue = bug("answers-other-value", "scenario same-lock", "", "a client receives the result of another client's update that was chosen at the same instance")
 	BugTimeoutIsFailure  = bug("timeout-is-failure", "seed 5", "exactly-once", "an unknown outcome is reported to the client as a definite failure")
 	BugTicketsForgotten  = bug("tickets-forgotten", "seed 28", "answer-in-time", "a master that steps down never responds to its pending requests")
+	BugCarriedAnyBallot  = bug("carried-any-ballot", "test TestMaster_ThatCampaignsAgainRecognizesItsProposalByTheBallot", "", "a re-elected master matches a pending request with whichever value it recovers for that instance")
 	BugReadOvertakes     = bug("read-overtakes", "seed 2", "connection-order", "a read does not wait for earlier updates on the same connection")
 	BugReadOnlyIgnored   = bug("read-only-ignored", "scenario read-only", "", "a read-only node accepts updates")
 
@@ -143,9 +145,19 @@ var (
 	BugFenceIgnored         = bug("fence-ignored", "seed 130000000000005", "linearizable", "the state machine executes a forwarded batch from a ballot below its fence")
 	BugFenceNotInSnapshot   = bug("fence-not-in-snapshot", "test TestFence_ASnapshotReplacesIt kvstore", "", "a node that installs a snapshot does not take over the fence")
 	BugReadJoinsRequest     = bug("read-joins-request", "seed 130000000000003", "fresh-reads,own-rule", "a read uses the response to a read index request that was already in flight")
+	BugReadIndexAnyOrigin   = bug("read-index-any-origin", "seed 190000000000006", "spec-step", "a restarted node uses a read index that was sent to its previous process")
+	BugRefusalAnyOrigin     = bug("refusal-any-origin", "seed 190000000000018", "exactly-once", "a restarted node fails an update because the master refused an update of its previous process")
+	BugQueryAnyOrigin       = bug("query-any-origin", "seed 190000000000002", "client-leases", "a restarted node responds to a keep-alive with a result that was sent to its previous process")
 	BugMasterReadsBehind    = bug("master-reads-behind", "seed 130000000000002", "one-lease-holder,linearizable", "the master serves reads before it has applied an update that a follower has acknowledged")
 	BugReadsDuringReplay    = bug("reads-during-replay", "seed 130000000000015", "fresh-reads", "a restarted node serves reads while it replays its log")
 	BugKeepAliveBeforeGrant = bug("keep-alive-before-grant", "seed 110000000000014", "client-leases", "the master evaluates a keep-alive before it has applied the grant that a follower has acknowledged")
+
+	// Responses to an earlier process or request.
+	BugStartAnyProcess   = bug("start-any-process", "test TestStart_AVoterWaitsForEveryVoterOrOneLeasePeriod", "", "a starting voter stops waiting for a peer that has responded only to its previous process")
+	BugProbeAnyProcess   = bug("probe-any-process", "test TestRollback_StartupProbesUntilPeersRespond", "", "a response to the previous process ends the probes that detect a rolled-back disk")
+	BugCompareAnyProcess = bug("compare-any-process", "test TestBranch_OnlyAFreshResponseOfAServingMasterSupersedes", "", "a node sets its files aside because of a response to its previous process")
+	BugPermitAnyTicket   = bug("permit-any-ticket", "test TestDiscard_APermitIsValidOnlyForItsRequest", "", "a node deletes its store with the permit for an earlier request")
+	BugIntactAnyTicket   = bug("intact-any-ticket", "test TestDiscard_APermitIsValidOnlyForItsRequest", "", "the master permits a discard with the confirmations of an earlier request")
 
 	// The Lock service.
 	BugLockNotAdopted  = bug("lock-not-adopted", "seed 170000000000003", "lock-service", "a repeated call wins without adopting the key, which an earlier call then deletes")
