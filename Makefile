@@ -34,7 +34,7 @@ dev: ## Build the server and start a cluster of three nodes (ARGS=--once kills t
 	@.ci/build arakoon
 	@exec bin/arakoon dev $(ARGS)
 
-check: ## Check a change quickly: simulated clusters, scenarios, and the tests of the changed packages
+check: ## Check a change quickly: simulated clusters, scenarios, a small exploration, and the tests of the changed packages
 	@.ci/step check .ci/check
 
 test: ## Run the short form of every package's tests, which needs only Go (ARGS=-count=1)
