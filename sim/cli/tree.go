@@ -17,8 +17,9 @@ func treeCommand() *cobra.Command {
 		Short: "Test the store's tree against power losses and bit flips",
 		Long: `Generates random sequences of checkpoints (histories) on an in-memory disk. It simulates a
 power loss at every disk operation, including two in a row and after a failed sync, and
-compares the recovered tree with a model. It then flips bits in every page of a small
-store. The integrity check must detect every flip, and no read may return wrong data.`,
+compares the recovered tree with a model. It also fails every write for lack of space, and
+retries the checkpoint. It then flips bits in every page of a small store. The integrity
+check must detect every flip, and no read may return wrong data.`,
 		Example: `  arakoon-sim tree --histories 1000
   arakoon-sim tree --from 17 --histories 1      repeat a single history`,
 		Args: cobra.NoArgs,
@@ -82,8 +83,8 @@ func (r *treeRun) report(cmd *cobra.Command, start time.Time) error {
 	for _, text := range f.failures {
 		fmt.Fprintf(out, "FAIL tree commit=%s %s\n", commit(), text)
 	}
-	fmt.Fprintf(out, "twice=%d failed_syncs=%d full=%d older=%d pages_flipped=%d found=%d refused_reads=%d\n", r.total.Twice, r.total.FailedSyncs,
-		r.total.Full, r.total.Older, f.pages, f.found, f.refused)
+	fmt.Fprintf(out, "twice=%d failed_syncs=%d full=%d full_writes=%d older=%d pages_flipped=%d found=%d refused_reads=%d\n",
+		r.total.Twice, r.total.FailedSyncs, r.total.Full, r.total.FullWrites, r.total.Older, f.pages, f.found, f.refused)
 	fmt.Fprintf(out, "tree histories=%d boundaries=%d images=%d lost=%d damaged=%d flips=%d served_wrong=%d seconds=%.0f\n", r.done,
 		r.total.Operations, r.total.Images, len(r.failures), f.flips-f.found, f.flips, f.wrong, time.Since(start).Seconds())
 	if len(r.failures) > 0 || f.wrong > 0 || f.found < f.flips {

@@ -30,6 +30,7 @@ type Result struct {
 	Twice       int // images that suffered a second power loss after recovery
 	FailedSyncs int // injected fsync failures that were followed by a restart
 	Full        int // checkpoints aborted by a full disk
+	FullWrites  int // writes that failed for lack of space on a copy of the disk
 	Older       int // checks of the checkpoint in the older meta slot
 	Cuts        int // maintenance checkpoints that truncated the file
 }
@@ -43,18 +44,21 @@ func (r *Result) Add(o Result) {
 	r.Twice += o.Twice
 	r.FailedSyncs += o.FailedSyncs
 	r.Full += o.Full
+	r.FullWrites += o.FullWrites
 	r.Older += o.Older
 	r.Cuts += o.Cuts
 }
 
 // String formats the counters as key=value pairs.
 func (r Result) String() string {
-	return fmt.Sprintf("checkpoints=%d two_trees=%d operations=%d images=%d twice=%d failed_syncs=%d full=%d older=%d cuts=%d",
-		r.Checkpoints, r.TwoTrees, r.Operations, r.Images, r.Twice, r.FailedSyncs, r.Full, r.Older, r.Cuts)
+	return fmt.Sprintf("checkpoints=%d two_trees=%d operations=%d images=%d twice=%d failed_syncs=%d "+
+		"full=%d full_writes=%d older=%d cuts=%d",
+		r.Checkpoints, r.TwoTrees, r.Operations, r.Images, r.Twice, r.FailedSyncs, r.Full, r.FullWrites, r.Older, r.Cuts)
 }
 
 // Run executes the random sequence of checkpoints that seed determines, and simulates a power loss
-// at every disk operation. It returns an error that describes the first failed check.
+// at every disk operation and a full disk at every write. It returns an error that describes the first
+// failed check.
 func Run(seed uint64, o Options) (Result, error) {
 	o.Checkpoints = cmp.Or(o.Checkpoints, 8)
 	o.Images = cmp.Or(o.Images, 3)
@@ -117,6 +121,9 @@ func (h *history) run() error {
 			}
 		}
 		for h.chance(60) && h.tree.Stats().NeedsMaintenance {
+			if err := h.checkFullDisk((*tree.Tree).BeginMaintenance, h.at); err != nil {
+				return err
+			}
 			before := h.tree.Stats().FileBytes
 			if err := h.finish(h.tree.BeginMaintenance(), h.at); err != nil {
 				return err
@@ -192,6 +199,9 @@ func (h *history) checkpoint() error {
 	i := h.at + 1
 	c := h.changes(i, h.models[h.at])
 	h.models[i] = h.models[h.at].with(c)
+	if err := h.checkFullDisk(func(t *tree.Tree) *tree.Checkpoint { return begin(t, i, c) }, i); err != nil {
+		return err
+	}
 	switch {
 	case h.chance(8):
 		return h.abandonCheckpoint(c)

@@ -33,6 +33,7 @@ func TestPowerLossAtEveryOperation(t *testing.T) {
 	require.NotZero(t, all.Twice)
 	require.NotZero(t, all.FailedSyncs)
 	require.NotZero(t, all.Full)
+	require.NotZero(t, all.FullWrites)
 	require.NotZero(t, all.Older)
 	require.NotZero(t, all.Cuts)
 }

@@ -128,6 +128,7 @@ var (
 	BugLostFileAcknowledged  = bug("lost-file-acknowledged", "test TestRepair_LostFilesAreWrittenAgainBeforeAnUpdateIsAcknowledged sim", "", "a node acknowledges writes while its store file is missing")
 	BugRewriteDropsVotes     = bug("rewrite-drops-votes", "test TestRepair_ARewrittenLogKeepsUndecidedEntries sim", "", "a log that is written again omits the accepted entries above the commit index")
 	BugUnsyncedMetaTrusted   = bug("unsynced-meta-trusted", "tree --from 1 --histories 1", "", "recovery trusts a meta page whose fsync may have failed")
+	BugPacksCommittedEarly   = bug("packs-committed-early", "tree --from 5 --histories 1", "", "a checkpoint commits the states of its packs before it is durable, so a retry after a full disk starts from wrong states")
 	BugTestAndSetBlind       = bug("test-and-set-blind", "seed 3", "linearizable", "test-and-set writes the new value even if the comparison fails")
 	BugMarksNotCompared      = bug("marks-not-compared", "scenario divergence", "", "nodes exchange state digests but never compare them")
 
