@@ -5,7 +5,7 @@
 // The package shares its types with package mvcc, but no logic. Requests must have passed
 // mvcc.Check, stay well below the size limits, and specify their lease IDs explicitly.
 //
-// Reading order: model.go, keys.go, access.go (permissions on leases), watch.go (checking of watch
+// Reading order: model.go, keys.go, access.go (permissions), watch.go (checking of watch
 // streams).
 package revisions
 

@@ -44,6 +44,24 @@ func (t *WatchChecker) CheckBatch(m *Model, b mvcc.Batch) error {
 	return nil
 }
 
+// Poll returns the result of q for a store that ends its response at revision through. The store may
+// choose any revision that makes progress.
+func (m *Model) Poll(q mvcc.Events, through int64) mvcc.Result {
+	switch {
+	case q.After > m.Revision():
+		return mvcc.Result{Refusal: mvcc.ErrFutureRevision, Revision: m.Revision()}
+	case q.After+1 < m.compacted:
+		return mvcc.Result{Refusal: mvcc.ErrCompacted, Revision: m.Revision()}
+	}
+	through = min(max(through, q.After+1), m.Revision())
+	result := mvcc.Result{Revision: through, More: through < m.Revision()}
+	watch := WatchChecker{Watcher: mvcc.Watcher{Span: q.Span}}
+	for _, e := range watch.between(m, q.After, through) {
+		result.Entries = append(result.Entries, e.Entry)
+	}
+	return result
+}
+
 func sameEvent(a, b mvcc.Event) bool {
 	return a.Deleted == b.Deleted && sameEntry(a.Entry, b.Entry) && sameEntry(a.Previous, b.Previous)
 }

@@ -17,6 +17,8 @@ type Generator struct {
 	// Master enables the requests that only the master may send, and deletions without an upper
 	// bound.
 	Master bool
+	// Keys replaces the default keys of the requests, unless it is nil.
+	Keys []string
 
 	values int
 }
@@ -29,8 +31,14 @@ var keys = []string{"\x00", "a", "a\x00", "a\x00\x00", "a\x00\xff", "a\x01", "a\
 const leases = 3
 
 func (g *Generator) oneIn(n int) bool { return g.Below(n) == 0 }
-func (g *Generator) key() string      { return keys[g.Below(len(keys))] }
 func (g *Generator) lease() int64     { return int64(1 + g.Below(leases)) }
+
+func (g *Generator) key() string {
+	if g.Keys != nil {
+		return g.Keys[g.Below(len(g.Keys))]
+	}
+	return keys[g.Below(len(keys))]
+}
 
 // near returns a random recent revision, or the next revision.
 func (g *Generator) near() int64 { return max(0, g.Revision+1-int64(g.Below(1<<g.Below(7)))) }
@@ -53,6 +61,9 @@ func (g *Generator) span() mvcc.Span {
 func (g *Generator) Watcher() mvcc.Watcher {
 	return mvcc.Watcher{Span: g.span(), NoPut: g.oneIn(8), NoDelete: g.oneIn(8), Previous: g.oneIn(2), Cursor: g.near() + g.rarely(5)}
 }
+
+// Events returns a random request for the events after a recent revision.
+func (g *Generator) Events() mvcc.Events { return mvcc.Events{Span: g.span(), After: g.near()} }
 
 // Query returns a random read-only request.
 func (g *Generator) Query() mvcc.Request {

@@ -29,6 +29,7 @@
 //	events.go               which checks run at which event
 //	protocol.go, lease.go   messages, protocol actions and the master lease
 //	state.go, reads.go      applied state and successful responses
+//	backup.go               the backups that operators read from a node
 //	linearizable.go         the clients' history
 //	recovery*.go            restarts from copies of a disk (sampler.go selects the occasions)
 //	repaired.go             the end of the exceptions for a corrupt disk

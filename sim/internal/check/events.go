@@ -333,6 +333,11 @@ func (c *Checker) Acknowledged(of *cluster.Node, r *cluster.Request) {
 	n.checkVersion(r)
 }
 
+// BackupRead implements cluster.RequestObserver.
+func (c *Checker) BackupRead(n *cluster.Node, file []byte, visible core.Instance, err error) {
+	c.w.Report(c.node(n).checkBackupFile(file, visible, err))
+}
+
 // RequestFailed implements cluster.RequestObserver.
 func (c *Checker) RequestFailed(n *cluster.Node, r *cluster.Request, err error) {
 	if r.AnyNode {

@@ -111,6 +111,8 @@ const (
 	DecideDestinationDelay                           // the extra delay of a job that accesses the backup destination
 	DecideDestinationFault                           // whether and how a request to the backup destination fails
 	DecideBackupRequest                              // whether an operator asks for a full backup in a time slot
+	DecideCancel                                     // whether and when a client cancels a forwarded update
+	DecideBackupHold                                 // how long an operator waits before reading a backup
 	DecisionEnd
 )
 
@@ -123,7 +125,8 @@ var decisionNames = [...]string{"", "lose", "duplicate", "delay", "copy-delay", 
 	"rot-if", "rot-file", "rot-at", "rot-bit", "rot-then", "images", "timers-first", "echo", "rot-aim", "read-alone", "haunt", "inherit",
 	"crawl", "sync-aim", "together", "call-late", "alike", "result", "mixed", "unnamed", "cut-write", "misread", "misread-at", "misread-again", "lose-site", "astray",
 	"rot-head", "build", "inject", "mid-change", "users", "lease-period", "disaster", "disaster-part", "clock-jump",
-	"all-clocks-jump", "outage", "outage-who", "dest-delay", "dest-fault", "backup-now"}
+	"all-clocks-jump", "outage", "outage-who", "dest-delay", "dest-fault", "backup-now",
+	"cancel", "backup-hold"}
 
 func (k DecisionKind) String() string { return decisionNames[k] }
 

@@ -58,7 +58,7 @@ type Request struct {
 	Instance core.Instance
 	Truth    *Truth // branch of the node that handled the request, or nil
 	result   command.Result
-	Applied  any // raw result of applying the update to the store
+	Applied  any // raw result of the update or the admin request
 	Reply    command.QueryResult
 	Refused  string // error text, if the request was rejected
 	// versionRefused is true if the request was rejected because some node's binary is too old or
@@ -406,7 +406,7 @@ func (n *Node) finish(r *Request, view replica.View, at core.Instance) {
 		if r.Inspect != nil {
 			r.Inspect(view.(*kvstore.View), at)
 		}
-		r.Reply = view.(*kvstore.View).Query(r.Op.Query)
+		r.Reply = query(view.(*kvstore.View), r.Op.Query)
 		view.Release()
 		r.Instance = at
 		n.respondToRead(r)
@@ -414,6 +414,17 @@ func (n *Node) finish(r *Request, view replica.View, at core.Instance) {
 	if !n.holdView(r, read) {
 		read()
 	}
+}
+
+// maxFastPathBytes is the size of the largest value that query returns from the fast path.
+const maxFastPathBytes = 1 << 10
+
+// query evaluates q like the server, which tries the fast path first.
+func query(v *kvstore.View, q command.Query) command.QueryResult {
+	if result, ok := v.QueryInMemory(q, maxFastPathBytes); ok {
+		return result
+	}
+	return v.Query(q)
 }
 
 // respondToRead sends the response to a read. If the read failed on a node with known corruption,
@@ -443,9 +454,11 @@ func (n *Node) HandleResponse(a *replica.Response) {
 	}
 	switch {
 	case r.Admin != nil:
+		r.Applied = a.Result
 		n.finishAdmin(r, a.Err)
 	case errors.Is(a.Err, replica.ErrNotMaster), errors.Is(a.Err, replica.ErrBusy), isVersionRefusal(a.Err), errors.Is(a.Err, replica.ErrNoMaster), errors.Is(a.Err, replica.ErrRemoved),
-		errors.Is(a.Err, replica.ErrDiskFull), errors.Is(a.Err, replica.ErrNoView), errors.Is(a.Err, replica.ErrReadOnly):
+		errors.Is(a.Err, replica.ErrDiskFull), errors.Is(a.Err, replica.ErrNoView), errors.Is(a.Err, replica.ErrReadOnly),
+		r.cancelled && errors.Is(a.Err, replica.ErrCancelled):
 		r.Refused = a.Err.Error()
 		r.versionRefused = isVersionRefusal(a.Err)
 		n.W.Coverage.refused(r, a.Err)
@@ -483,8 +496,7 @@ func (n *Node) HandleResponse(a *replica.Response) {
 func (n *Node) Reply(r *Request, o outcome) {
 	w := n.W
 	r.Truth = n.Truth
-	diverged := n.Diverged || n.RepairedAt > 0 && r.Sent <= n.RepairedAt
-	if o == Success && r.Admin == nil && w.Exceptions.Waive(exception.DivergedState, diverged) {
+	if o == Success && r.Admin == nil && w.Exceptions.Waive(exception.DivergedState, n.mayHaveDiverged(r)) {
 		o = Unknown
 	}
 	if r.Conn != nil {
@@ -502,6 +514,12 @@ func (n *Node) Reply(r *Request, o outcome) {
 	}
 	w.Line(trace.Client, n.Id(), "responds to %s", r)
 	w.Push(Event{At: w.Now + d, Kind: EvResponse, Node: n.Id(), Req: r})
+}
+
+// mayHaveDiverged reports whether the response to r may be based on a store that the simulator has made
+// diverge.
+func (n *Node) mayHaveDiverged(r *Request) bool {
+	return n.Diverged || n.RepairedAt > 0 && r.Sent <= n.RepairedAt
 }
 
 // finishAdmin sends the response to an admin request.

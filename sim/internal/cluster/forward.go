@@ -1,8 +1,12 @@
 package cluster
 
 import (
+	"slices"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
 // This file implements the requests that any node serves (Request.AnyNode): forwarded updates,
@@ -16,6 +20,7 @@ type forwarding struct {
 	LeaderQuery []byte
 	// AtFollower is true if the node was not master when the request arrived.
 	AtFollower bool
+	cancelled  bool // the client has cancelled the update
 
 	Arrived core.Time     // the node's clock when the request arrived
 	Visible core.Instance // highest instance that any node had published when the request arrived
@@ -66,7 +71,29 @@ func (n *Node) readAnywhere(r *Request) {
 // checks must do so too.
 func (n *Node) forward(r *Request, req replica.Request) {
 	r.AnyNode = len(req.Functions) == 0
-	n.Replica.Forward(req)
+	n.maybeCancel(r, n.Replica.Forward(req))
+}
+
+// maybeCancel may cancel a forwarded update a little later. The client still receives the response, so
+// that the checks can verify it.
+func (n *Node) maybeCancel(r *Request, update *replica.Forwarded) {
+	w := n.W
+	if r.Client == nil {
+		return
+	}
+	odds := choice.Odds{PPM: w.Opts.Rates[config.FaultCancel], Outcomes: len(w.Durations.Fault) - 1}
+	c := w.Choose(choice.Identity{A: r.Client.Id, N: r.try}, choice.DecideCancel, odds)
+	if c == 0 {
+		return
+	}
+	origin := n.Replica
+	w.Later(w.Durations.Fault[c]/4, func() {
+		if n.Up && n.Replica == origin && slices.Contains(n.Waiting, r) {
+			w.Counts[config.FaultCancel]++
+			r.cancelled = true
+			n.Call(func(*replica.Replica, core.Time) { origin.Cancel(update) })
+		}
+	})
 }
 
 // forwarded updates the coverage marks for a Forward message that n sends.

@@ -48,7 +48,7 @@ func (n *Node) openStore(d disk.Disk) (*machine, error) {
 func StoreOptions(o *config.Options, d disk.Disk, cache *tree.Cache) kvstore.Options {
 	return kvstore.Options{Disk: d, Path: StorePath, Cache: cache,
 		CheckpointEntries: uint64(o.FreezeEntries), CheckpointBytes: uint64(o.FreezeBytes), VacuumPages: o.Vacuum, SlicePages: o.Slice,
-		Functions: config.Functions()}
+		Revisions: o.HistoryRetention(), Functions: config.Functions()}
 }
 
 // Apply implements core.StateMachine. It runs inside an apply job. Divergence is injected only if

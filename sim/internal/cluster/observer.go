@@ -108,6 +108,9 @@ type RequestObserver interface {
 	Served(n *Node, r *Request, v *kvstore.View, i core.Instance)
 	// Acknowledged is called when a node acknowledges an update that was applied at r.Instance.
 	Acknowledged(n *Node, r *Request)
+	// BackupRead is called with a backup file that an operator has read from n, or with the error that
+	// ended the read. visible is the highest instance that a node had published before the request.
+	BackupRead(n *Node, file []byte, visible core.Instance, err error)
 	// RequestFailed is called when the replica responds with an error.
 	RequestFailed(n *Node, r *Request, err error)
 }

@@ -17,13 +17,16 @@ type AdminOp func(r *replica.Replica, now core.Time, tag any)
 
 // The admin requests that the nemesis can draw.
 const (
-	adminHandOver   = 1 + iota // transfer leadership to the best candidate
-	adminHandOverTo            // transfer leadership to a random node
-	adminWaive                 // stop requiring a datacentre for updates
-	adminRestore               // require a datacentre for updates again
-	adminCollapse              // collapse the log of one node
-	adminCheckpoint            // write a checkpoint on one node
-	adminStop                  // shut down one process gracefully
+	adminHandOver    = 1 + iota // transfer leadership to the best candidate
+	adminHandOverTo             // transfer leadership to a random node
+	adminWaive                  // stop requiring a datacentre for updates
+	adminRestore                // require a datacentre for updates again
+	adminCollapse               // collapse the log of one node
+	adminCheckpoint             // write a checkpoint on one node
+	adminStop                   // shut down one process gracefully
+	adminShrink                 // shrink the store file of one node
+	adminAcknowledge            // clear the incidents of one node
+	adminBackup                 // read a backup from one node
 	adminEnd
 )
 
@@ -58,6 +61,8 @@ func Collapse(leave int) AdminOp {
 
 // CheckpointNow is an AdminOp that makes a node write a checkpoint.
 func CheckpointNow(r *replica.Replica, _ core.Time, tag any) { r.Checkpoint(tag) }
+
+func shrink(r *replica.Replica, _ core.Time, tag any) { r.Shrink(tag) }
 
 func stop(r *replica.Replica, now core.Time, tag any) { r.Stop(now, tag) }
 
@@ -99,6 +104,12 @@ func (m *Nemesis) drawAdminOp(slot uint32) {
 		w.SendAdmin(drawn, Collapse(1+int(slot)%3), nil).Collapses = true
 	case adminCheckpoint:
 		w.SendAdmin(drawn, CheckpointNow, nil)
+	case adminShrink:
+		w.SendAdmin(drawn, shrink, nil)
+	case adminAcknowledge:
+		w.SendAdmin(drawn, (*replica.Replica).Acknowledge, nil)
+	case adminBackup:
+		drawn.backUp(id)
 	default:
 		panic("sim: unknown admin request")
 	}

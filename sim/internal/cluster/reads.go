@@ -47,7 +47,7 @@ func (n *Node) finishLocal(r *Request, view replica.View, at core.Instance) {
 		n.Reply(r, NothingHappened)
 		return
 	}
-	r.Reply = v.Query(r.Op.Query)
+	r.Reply = query(v, r.Op.Query)
 	r.Instance = at
 	n.respondToRead(r)
 }

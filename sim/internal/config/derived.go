@@ -23,7 +23,7 @@ func (o *Options) Window() int {
 	if o.Rule == core.RuleLocality.String() {
 		return max(DefaultDelta, o.Delta)
 	}
-	return core.DefaultAlpha
+	return cmp.Or(o.Alpha, core.DefaultAlpha)
 }
 
 // FlightBytes returns the maximum total size of undecided values that an acceptor accepts. The

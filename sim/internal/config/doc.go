@@ -14,5 +14,6 @@
 //	swarm.go          random options for a seed
 //	presets.go        presets that target one subsystem
 //	focused.go        short runs with a single kind of fault
+//	mvcc.go           the MVCC store and the leases of its clients
 //	spec_options.go   runs that are validated against the TLA+ specification
 package config

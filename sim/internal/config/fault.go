@@ -75,6 +75,7 @@ const (
 	FaultPromote
 	FaultRevive
 	FaultRivals
+	FaultTransfers
 	SlotFaults // number of classes that are injected in time slots
 )
 
@@ -147,6 +148,7 @@ const (
 	FaultDestinationFull
 	FaultDestinationHang
 	FaultBackupRequest
+	FaultCancel
 	faultEnd
 )
 
@@ -322,6 +324,11 @@ var classes = [faultEnd]FaultClass{
 		Purpose: "an installation, a reopen or a shutdown must not wait for the destination", PPM: []int{0, 0, 50_000}},
 	FaultBackupRequest: {Name: "backup-now", Family: familyOperator, Description: "an operator asks the master for a full backup",
 		Purpose: "a requested backup overlaps with a scheduled one", PPM: []int{0, 100_000}},
+	FaultTransfers: {Name: "transfers", Family: familyOperator,
+		Description: "an operator transfers leadership four times per lease period for a while",
+		Purpose:     "an error that each new master adds accumulates"},
+	FaultCancel: {Name: "cancel", Family: familyOperator, Description: "a client cancels an update that its node forwards",
+		Purpose: "an update is cancelled between two masters", PPM: []int{0, 0, 300_000}},
 	FaultCoalesce: {Name: "pairs", Family: familyMessage, Description: "a frame is delayed so that it arrives together with the next frame",
 		Purpose: "a response and the next request are handled in one event loop iteration", PPM: []int{0, 0, 0, 100_000, 500_000}},
 }

@@ -49,6 +49,7 @@ var FocusedPresets = []preset{
 		o.DiskCorruption = choice.Million
 		o.Misread = choice.Pick(s, 0, 400_000)
 		o.Cache = choice.Pick(s, 0, 1)
+		o.Scrub = choice.Pick(s, 0, 10)
 	}},
 	// A single node restarts repeatedly while its log is continuously truncated.
 	{"bare starts", func(o *Options, s *choice.Stream) {
@@ -213,6 +214,7 @@ var FocusedPresets = []preset{
 		o.Chunk = choice.Pick(s, 0, 4_000)
 		o.LeaseHolders = choice.Pick(s, 0, 2)
 		o.SlowJob = choice.Pick(s, 0, 200_000)
+		o.swarmMVCC(s)
 	}},
 	// Nodes restart often and move between a short and a long lease period.
 	{"bare periods", func(o *Options, s *choice.Stream) {
@@ -275,6 +277,7 @@ var FocusedPresets = []preset{
 		o.StaleResponse = choice.Pick(s, 0, 400_000)
 	}},
 	{"bare responses", focusedResponses},
+	{"bare client leases", focusedClientLeases},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

@@ -175,9 +175,21 @@ type Options struct {
 	// MVCCClients is the number of clients of each type that use the etcd key space. If Users is
 	// nonzero, the only type is a client that uses the leases of other users.
 	MVCCClients int
+	// MVCCKeys is the number of additional keys in the etcd key space, which a client writes and
+	// deletes in large transactions. It requires MVCCClients.
+	MVCCKeys int
+	// HistoryAge is the age at which the master compacts the history of the etcd key space, in tenths
+	// of a lease period. Zero selects the default, which a run never reaches.
+	HistoryAge int
+	// HistoryBytes is the size above which the master compacts that history. Zero selects the default,
+	// which a run never reaches.
+	HistoryBytes int
 	// LeaseHolders is the number of clients that keep a lease of the etcd key space alive. It is
 	// ignored if Users is nonzero.
 	LeaseHolders int
+	// LongTTL is the TTL, in seconds, of additional leases that the holders never renew. Zero disables
+	// these leases.
+	LongTTL int
 	// LockContenders is the number of clients that call the Lock service. It is ignored if Users is
 	// nonzero.
 	LockContenders int
@@ -193,6 +205,8 @@ type Options struct {
 	Preferred   core.SeatSet // nodes that are preferred as master
 	Masters     core.SeatSet // nodes that may be master, or none to allow all
 	Addresses   bool         // whether nodes have addresses, which are stored in the log
+	// Alpha is the number of instances that may be in flight, or 0 for the default.
+	Alpha int
 	// Delta is the number of instances after which a membership change takes effect, or 0 for the
 	// default.
 	Delta int
@@ -457,7 +471,11 @@ var Fields = append([]field{
 	ppmField("client-lose", func(o *Options) *int { return &o.ClientLose }),
 	intField("bulk", 0, 10_000, func(o *Options) *int { return &o.Bulk }),
 	intField("revisions", 0, 16, func(o *Options) *int { return &o.MVCCClients }),
+	intField("revision-keys", 0, 1000, func(o *Options) *int { return &o.MVCCKeys }),
+	intField("history-age", 0, 100_000, func(o *Options) *int { return &o.HistoryAge }),
+	intField("history-bytes", 0, 1<<30, func(o *Options) *int { return &o.HistoryBytes }),
 	intField("lease-holders", 0, 16, func(o *Options) *int { return &o.LeaseHolders }),
+	intField("long-ttl", 0, 1000, func(o *Options) *int { return &o.LongTTL }),
 	intField("lock-contenders", 0, 16, func(o *Options) *int { return &o.LockContenders }),
 	nameField("routing", routings, func(o *Options) *string { return &o.Routing }),
 	intField("datacentres", 0, 3, func(o *Options) *int { return &o.Datacentres }),
@@ -467,6 +485,7 @@ var Fields = append([]field{
 	seatsField("preferred", func(o *Options) *core.SeatSet { return &o.Preferred }),
 	seatsField("masters", func(o *Options) *core.SeatSet { return &o.Masters }),
 	boolField("addresses", func(o *Options) *bool { return &o.Addresses }),
+	intField("alpha", 0, core.DefaultAlpha, func(o *Options) *int { return &o.Alpha }),
 	intField("delta", 0, 1000, func(o *Options) *int { return &o.Delta }),
 	intField("max-entries", 0, 1_000_000, func(o *Options) *int { return &o.MaxEntries }),
 	intField("cache", 0, 1<<30, func(o *Options) *int { return &o.Cache }),

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -68,7 +69,7 @@ func (o *Options) DelayBetween(from, to core.Seat) string {
 }
 
 // ApplyRoles sets the fields of c that describe the cluster: its nodes, the quorum rule, the
-// eligible and preferred masters, and the delay of membership changes.
+// eligible and preferred masters, the pipeline window, and the delay of membership changes.
 func (o *Options) ApplyRoles(c *core.Config) {
 	c.Seats = make([]core.SeatConfig, o.Nodes)
 	for s := range core.Seat(o.Nodes) {
@@ -79,6 +80,7 @@ func (o *Options) ApplyRoles(c *core.Config) {
 	}
 	c.Masters = o.Masters
 	c.Preferred = o.Preferred
+	c.Alpha = uint32(cmp.Or(o.Alpha, core.DefaultAlpha))
 	c.Delta = uint32(o.Delta)
 }
 

@@ -78,6 +78,9 @@ func (o *Options) swarmRouting(s *choice.Stream) {
 	if o.Lease >= 500*time.Millisecond && o.Users == 0 {
 		o.LeaseHolders = choice.Pick(s, 0, 1, 2)
 	}
+	if o.Lease >= time.Second && o.LeaseHolders > 0 {
+		o.LongTTL = choice.Pick(s, 0, 6)
+	}
 }
 
 // focusedForwarding configures a small run in which many clients forward updates to masters that
@@ -117,6 +120,7 @@ func focusedForwarding(o *Options, s *choice.Stream) {
 		o.Keys = 1
 		o.Weak = 0
 	}
+	o.Rates[FaultCancel] = choice.Pick(s, FaultCancel.Class().PPM...)
 }
 
 // focusedResponses configures a small run in which nodes restart while they forward requests, and

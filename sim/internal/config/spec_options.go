@@ -42,6 +42,7 @@ func SpecOptions(seed uint64) Options {
 	// In the specification, a new master proposes all recovered values in one step.
 	o.Flight = 0
 	o.Addresses = false
+	o.Alpha = 0
 	o.Delta = 0
 	o.Users = 0
 	// Waiting for client leases and long timeouts would only lengthen the trace.

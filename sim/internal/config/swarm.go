@@ -83,6 +83,7 @@ func Swarm(seed uint64) Options {
 		o.Users = choice.Pick(choice.NamedStream(seed, "options/users"), 0, 0, 0, 0, 0, 0, 0, 0, 50_000, 250_000)
 		o.swarmRouting(choice.NamedStream(seed, "options/routing"))
 		o.swarmArchive(choice.NamedStream(seed, "options/archive"))
+		o.Alpha = choice.Pick(choice.NamedStream(seed, "options/alpha"), 0, 0, 0, 0, 1, 3)
 	}
 	return o
 }

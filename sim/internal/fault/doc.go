@@ -7,6 +7,7 @@
 //	disks.go       lost disks and lost logs
 //	rollback.go    disks that are restored from an older image
 //	members.go     membership changes by an operator
+//	transfers.go   bursts of leadership transfers
 //
 // Faults that affect a single message, sync or read are implemented next to those operations, in
 // packages simnet, simdisk and cluster.

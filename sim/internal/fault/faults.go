@@ -68,6 +68,7 @@ var Table = cluster.Faults{
 	config.FaultReplace:         {Inject: replace, CountsItself: true, Weight: 2},
 	config.FaultRevive:          {Inject: Revive, AtMaster: true, Weight: 2},
 	config.FaultRivals:          {Inject: Rivals, AtMaster: true},
+	config.FaultTransfers:       {Inject: transferRepeatedly},
 	config.FaultPromote:         {Inject: promote, CountsItself: true},
 }
 

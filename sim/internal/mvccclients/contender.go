@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/locks"
+	"github.com/openvstorage/arakoon-go/model/revisions"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
@@ -30,7 +31,8 @@ const (
 //	starting -> calling -+-> holding -> unlocking -+-> revoking -> resting -> starting
 //	                     +-> leaving --------------+
 //
-// A contender that is calling may also revoke its lease at once.
+// A contender that is calling may also revoke its lease at once. One that has unlocked may call again
+// with the same lease.
 type contenderState uint8
 
 const (
@@ -49,7 +51,7 @@ type contender struct {
 	*client
 	state   contenderState
 	lease   int64
-	token   int64
+	stale   int64 // token of the previous call that won, or 0
 	round   oracle.LockRound
 	calls   []*lockCall
 	current *lockCall // the call whose response the contender waits for, or nil
@@ -76,6 +78,8 @@ type settledWrite struct {
 func (c *Group) addContender(k int, firstLease int64) {
 	one := &contender{client: c.add("contender", k), lease: firstLease + int64(k+1)*leasesPerContender}
 	one.act = one.step
+	observer := &observer{client: c.add("observer", k)}
+	observer.act = observer.step
 	for i := range callsPerContender {
 		call := &lockCall{client: c.add("lock call", k*callsPerContender+i), owner: one}
 		call.act = call.step
@@ -93,12 +97,13 @@ func (c *contender) step() {
 	case calling:
 		c.call()
 	case holding:
-		c.w.Report(c.round.Holds(c.queue()))
-		if c.Below(8) == 0 {
-			c.state = unlocking
-		}
+		c.hold()
 	case unlocking:
-		c.update(locks.Resign(c.round.Key, c.token), func(mvcc.Result) { c.state = revoking })
+		next := [...]contenderState{revoking, calling}[c.Below(2)]
+		c.update(locks.Resign(c.round.Key, c.round.Token), func(mvcc.Result) {
+			c.stale = c.round.Token
+			c.state = next
+		})
 	case leaving:
 		if idle {
 			c.Counts.LocksAbandoned++
@@ -114,9 +119,31 @@ func (c *contender) step() {
 	}
 }
 
-// queue returns the keys of the lock in the model, in the order of their creation.
-func (c *contender) queue() []mvcc.Entry {
-	return c.checker.Newest().Snapshot().Apply(mvcc.Range{Span: locks.Queue(serviceLock), SortBy: mvcc.FieldCreateRevision}).Entries
+// hold checks the lock that the contender holds, and sometimes acts like the leader of an election.
+func (c *contender) hold() {
+	c.w.Report(c.round.Holds(c.queue()))
+	ignore := func(mvcc.Result) {}
+	switch c.Below(16) {
+	case 0, 1:
+		c.state = unlocking
+	case 2:
+		c.update(locks.Proclaim(c.round.Key, c.round.Token, c.lease, []byte(c.round.Key)), ignore)
+	case 3: // the requests of an earlier term must have no effect
+		if c.stale != 0 {
+			c.update(locks.Resign(c.round.Key, c.stale), ignore)
+		}
+	case 4:
+		if c.stale != 0 {
+			c.update(locks.Proclaim(c.round.Key, c.stale, c.lease, nil), ignore)
+		}
+	}
+}
+
+func (c *contender) queue() []mvcc.Entry { return queueAt(c.checker.Newest(), 0).Entries }
+
+// queueAt reads the keys of the lock in the order of their creation. Revision 0 is the latest.
+func queueAt(m *revisions.Model, revision int64) mvcc.Result {
+	return m.Snapshot().Apply(mvcc.Range{Span: locks.Queue(serviceLock), SortBy: mvcc.FieldCreateRevision, Revision: revision})
 }
 
 func (c *contender) call() {
@@ -145,7 +172,8 @@ func (c *contender) startCall() {
 	c.round.Calls++
 	c.current = c.calls[free]
 	c.current.process = p
-	c.current.waiter = locks.NewWaiter(serviceLock, c.lease, nil, func(revision int64) bool { return c.settled[settledWrite{p, revision}] })
+	settled := func(revision int64) bool { return c.settled[settledWrite{p, revision}] }
+	c.current.waiter = locks.NewWaiter(serviceLock, c.lease, []byte(c.round.Key), settled)
 }
 
 func (c *contender) abandon() {
@@ -209,7 +237,12 @@ func (call *lockCall) execute(step locks.Step) {
 		}
 		call.sendTo(n, r, func(*cluster.Request) { call.apply(result) })
 	default:
-		call.read(call.process, query)
+		call.read(call.process, func(space mvcc.Reader, at core.Instance) {
+			query(space, at)
+			if result.Succeeded {
+				call.w.Report(call.owner.round.Waits(queueAt(call.checker.After(at), 0).Entries, step.Keys[:]))
+			}
+		})
 		call.apply(result)
 	}
 	call.request = call.pending
@@ -235,7 +268,7 @@ func (call *lockCall) won() {
 	if owner.current == call && owner.state == calling {
 		call.Counts.LocksWon++
 		owner.state = holding
-		owner.token = call.waiter.Created()
+		owner.round.Token = call.waiter.Created()
 	} else {
 		owner.round.Unsettled = true
 	}

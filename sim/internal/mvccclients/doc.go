@@ -1,13 +1,16 @@
-// Package mvccclients simulates clients of the MVCC store. There are seven types:
+// Package mvccclients simulates clients of the MVCC store. These are the types:
 //
 //   - Writers submit random updates and query random nodes at current and past revisions.
+//   - A filler writes and deletes many keys in one revision.
 //   - Lockers compete for one lock, pause while they hold it, and write using a fencing token.
 //   - Contenders call the Lock service, whose state machine runs on the simulated nodes.
+//   - Observers follow the holder of the contenders' lock.
 //   - Watchers watch a random node, stall occasionally, and resume on other nodes.
 //   - Readers perform linearizable reads on random nodes.
+//   - Pollers read events and keys like the clients of the native port, or with a small budget.
 //   - Holders send keep-alives for a lease to random nodes, and eventually abandon the lease.
-//   - Tenants use each other's leases as different users. They replace the other types in a run
-//     with users.
+//   - Tenants use each other's keys and leases as different users. They replace the other types
+//     in a run with users.
 //
 // Like etcd clients, they send their updates to random nodes, which forward them to the master.
 //
@@ -16,10 +19,11 @@
 //
 //	group.go     the set of clients and their common code
 //	writer.go    updates and queries
-//	reader.go    linearizable reads
+//	reader.go    linearizable reads and polls
 //	holder.go    leases and keep-alives
 //	tenant.go    the owners of leases
 //	locker.go    the distributed lock
 //	contender.go the Lock service
+//	observer.go  the Election service
 //	watcher.go   watches
 package mvccclients

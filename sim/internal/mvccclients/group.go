@@ -1,16 +1,19 @@
 package mvccclients
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/mvcctest"
 	"github.com/openvstorage/arakoon-go/model/revisions"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
 	"github.com/openvstorage/arakoon-go/sim/internal/workload"
@@ -26,11 +29,12 @@ type Group struct {
 	truth    *cluster.Truth
 	checker  *oracle.MVCC
 	tokens   oracle.FencingTokens
+	ages     oracle.HistoryAges
 	clients  []*client
 	indexes  map[process]*mvcc.Index // only used for lookups
 	settled  map[settledWrite]bool   // only used for lookups
 	enabled  bool                    // whether a client has successfully enabled the MVCC store
-	observed core.Instance           // chosen prefix at the last call to observeLeases
+	observed core.Instance           // chosen prefix at the last call to observe
 }
 
 // Counts holds the number of operations and events that the clients have checked.
@@ -72,6 +76,12 @@ func New(w *cluster.World, t *cluster.Truth) *Group {
 		watcher.act = watcher.step
 		reader := c.add("revised reader", k)
 		reader.act = reader.readLinearizable
+		poller := c.add("poller", k)
+		poller.act = poller.poll
+	}
+	if w.Opts.MVCCKeys > 0 && w.Opts.MVCCClients > 0 && w.Opts.Users == 0 {
+		filler := c.add("filler", 0)
+		filler.act = filler.fill
 	}
 	for k := 0; k < w.Opts.LeaseHolders && w.Opts.Users == 0; k++ {
 		holder := &holder{client: c.add("lease holder", k), lease: first + int64(k+1)*leasesPerHolder}
@@ -82,6 +92,7 @@ func New(w *cluster.World, t *cluster.Truth) *Group {
 	}
 	for k := 0; k < w.Opts.MVCCClients && w.Opts.Users > 0; k++ {
 		tenant := c.add("tenant", k)
+		tenant.Keys = tenantKeys
 		tenant.act = tenant.shareLeases
 	}
 	return c
@@ -96,7 +107,7 @@ func (c *Group) add(kind string, k int) *client {
 
 // Act runs one step of each client that is due.
 func (c *Group) Act() {
-	c.observeLeases()
+	c.observe()
 	for _, one := range c.clients {
 		if c.w.Now >= one.due {
 			one.sleep(1 + one.Below(8))
@@ -105,6 +116,24 @@ func (c *Group) Act() {
 			one.act()
 		}
 	}
+}
+
+// observe runs the checks that depend on the time at which a value is chosen.
+func (c *Group) observe() {
+	w := c.w
+	if len(c.clients) == 0 || c.observed == c.truth.Log.Prefix {
+		return
+	}
+	c.observed = c.truth.Log.Prefix
+	if w.Opts.LeaseHolders > 0 {
+		c.observeLeases()
+	}
+	age := cmp.Or(w.Opts.HistoryRetention().Age, lessor.DefaultAge)
+	if w.Opts.HistoryBytes > 0 || w.Opts.Drift || w.Counts[config.FaultFullDisk] > 0 {
+		age = 0
+	}
+	revision := c.checker.Newest().Revision()
+	w.Report(c.ages.Observe(w.Now, revision, c.checker.CompactedByMaster, age))
 }
 
 // sleep schedules the client's next step after n/64 lease periods.

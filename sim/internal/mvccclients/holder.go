@@ -15,7 +15,8 @@ import (
 const leasesPerHolder = 1 << 48
 
 // holder obtains a lease and sends keep-alives for it to random nodes. Some keep-alives come just
-// before or after the lease expires, and the holder eventually abandons the lease.
+// before or after the lease expires, and the holder eventually abandons the lease. If Options.LongTTL
+// is set, the holder also obtains longer leases, which it abandons at once.
 type holder struct {
 	*client
 	lease   int64
@@ -28,6 +29,8 @@ func (h *holder) step() {
 	case h.w.Healed:
 	case !h.granted || h.Below(8) == 0:
 		h.grant()
+	case h.w.Opts.LongTTL > 0 && h.Below(4) == 0:
+		h.askRemaining()
 	default:
 		h.keepAlive()
 	}
@@ -37,6 +40,10 @@ func (h *holder) grant() {
 	h.granted = false
 	h.lease++
 	seconds := int64(mvcc.MinTTL + h.Below(2))
+	long := h.w.Opts.LongTTL > 0 && h.Below(3) == 0
+	if long {
+		seconds = int64(h.w.Opts.LongTTL)
+	}
 	h.ttl = time.Duration(seconds) * time.Second
 	sent := h.w.Now
 	h.truth.ClientLeases.Requested(h.lease, h.ttl)
@@ -44,6 +51,10 @@ func (h *holder) grant() {
 		h.granted = r.Refusal == 0
 		if h.granted {
 			h.acknowledged(sent, true)
+		}
+		if long {
+			h.granted = false
+			h.sleep(8)
 		}
 	})
 }
@@ -65,6 +76,20 @@ func (h *holder) keepAlive() {
 	})
 }
 
+// askRemaining asks for the remaining time of the lease. For a renewed lease, the response promises as
+// much as a keep-alive that was sent TTL - Remaining earlier. A new master may count the age of any other
+// lease from an earlier instant than its predecessor.
+func (h *holder) askRemaining() {
+	request := new(cluster.Request)
+	request.LeaderQuery = lessor.Query{ID: h.lease}.Encode()
+	h.send(request, func(r *cluster.Request) {
+		status := lessor.DecodeStatus(r.Applied.([]byte))
+		if !status.Found || status.Lease.Renewed && status.Remaining > 0 {
+			h.w.Report(h.truth.ClientLeases.Acknowledged(h.lease, r.Sent-int64(h.ttl-status.Remaining), status.Found))
+		}
+	})
+}
+
 // acknowledged checks the response to a grant or a keep-alive, and schedules the next keep-alive.
 func (h *holder) acknowledged(sent int64, found bool) {
 	h.w.ReportUnless(h.truth.ClientLeases.Acknowledged(h.lease, sent, found), exception.ClockDrift, h.w.Opts.Drift)
@@ -72,13 +97,8 @@ func (h *holder) acknowledged(sent int64, found bool) {
 	h.due = sent + int64(h.ttl)*percent/100
 }
 
-// observeLeases passes the leases that exist in the model to the client-leases check whenever
-// another value has been chosen.
+// observeLeases passes the leases that exist in the model to the client-leases check.
 func (c *Group) observeLeases() {
-	if c.w.Opts.LeaseHolders == 0 || c.observed == c.truth.Log.Prefix {
-		return
-	}
-	c.observed = c.truth.Log.Prefix
 	ended, v := c.truth.ClientLeases.Observe(c.w.Now, c.checker.Newest().Snapshot().Apply(mvcc.ListLeases{}).Leases)
 	c.w.ReportUnless(v, exception.ClockDrift, c.w.Opts.Drift)
 	if ended > 0 {

@@ -27,3 +27,53 @@ func (c *client) readLinearizable() {
 	}
 	c.send(r, func(*cluster.Request) {})
 }
+
+// poll reads from a random node like a client of the native port, which polls for events. Some of its
+// queries have a budget. A query that exceeds it must fail instead of returning part of its result.
+func (c *client) poll() {
+	c.sleep(8)
+	p := c.anyProcess()
+	c.read(p, func(r mvcc.Reader, at core.Instance) {
+		query := c.anyQuery()
+		if c.Below(2) == 0 {
+			c.queryAs(p, command.Anonymous, query)
+			return
+		}
+		meter := &budget{left: 1 << c.Below(14)}
+		result := mvcc.QueryMetered(r, query, maxResponseBytes, meter)
+		if meter.left >= 0 || result.Refusal != mvcc.ErrTooMuchWork {
+			c.report(p.node, c.checker.CheckQuery(at, query, result))
+		}
+	})
+}
+
+func (c *client) anyQuery() mvcc.Request {
+	if c.Below(3) == 0 {
+		return c.Events()
+	}
+	return c.Query()
+}
+
+// queryAs checks a user's query on the latest state of an available process.
+func (c *client) queryAs(p process, user string, query mvcc.Request) {
+	view := p.node.Machine.Newest()
+	defer view.Release()
+	op := workload.Operation{Query: command.MVCCQuery{Request: mvcc.Encode(query)}}.As(user)
+	c.Counts.Queries++
+	c.report(p.node, c.checker.CheckQueryAs(view.Applied(), user, query, view.Query(op.Query)))
+}
+
+// budget is an mvcc.Meter that stops a query once its work and memory exceed a limit.
+type budget struct{ left int64 }
+
+// Work implements mvcc.Meter.
+func (b *budget) Work(n int64) bool {
+	b.left -= n
+	return b.left >= 0
+}
+
+// Hold implements mvcc.Meter.
+func (b *budget) Hold(keyBytes, valueBytes int) bool { return b.Work(int64(keyBytes + valueBytes)) }
+
+// Drop implements mvcc.Meter.
+func (*budget) Drop(int, int) {}

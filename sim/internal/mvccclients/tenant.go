@@ -14,7 +14,7 @@ import (
 const tenantLeases = 3
 
 // tenantKeys lists the keys that tenants attach. Most users may write all but the last.
-var tenantKeys = [...]string{"k0", "k1", "k2", "x"}
+var tenantKeys = []string{"k0", "k1", "k2", "x"}
 
 // shareLeases acts as a random user of the native workload, which changes the users and their roles
 // meanwhile. Its updates skip the check before the log, so that they are authorized only when they
@@ -27,12 +27,22 @@ func (c *client) shareLeases() {
 	}
 	user := workload.UserNames[c.Below(len(workload.UserNames))]
 	id := int64(1 + c.Below(tenantLeases))
-	c.inspect(user, id)
+	if c.Below(2) == 0 {
+		c.inspect(user, id)
+	}
 	key := tenantKeys[c.Below(len(tenantKeys))]
 	put := mvcc.Put{Key: key, Lease: id}
 	grant := mvcc.Grant{ID: id}
 	requests := [...]mvcc.Request{grant, grant, put, put, put, mvcc.DeleteRange{Span: mvcc.Span{Key: key}}, mvcc.Revoke{ID: id}}
 	request := requests[c.Below(len(requests))]
+	switch c.Below(12) {
+	case 0:
+		revoke := command.RevokeLeases{User: workload.UserNames[c.Below(len(workload.UserNames))]}
+		c.submit(command.UpdateAs{User: user, Update: revoke}, func(*cluster.Request) {})
+		return
+	case 1, 2, 3, 4:
+		request = c.Update()
+	}
 	c.submit(command.UpdateAs{User: user, Update: oracle.WrapMVCC(request)}, func(r *cluster.Request) {
 		result, err := kvstore.MVCCResultOf(r.Applied)
 		c.Counts.Updates++
@@ -41,7 +51,7 @@ func (c *client) shareLeases() {
 }
 
 // inspect checks the owners of the leases on a random node, and whether that node lets user keep a
-// lease alive.
+// lease alive or make a random query.
 func (c *client) inspect(user string, id int64) {
 	p := c.anyProcess()
 	c.read(p, func(r mvcc.Reader, at core.Instance) {
@@ -51,5 +61,10 @@ func (c *client) inspect(user string, id int64) {
 		c.Counts.Queries++
 		c.report(p.node, c.checker.CheckKeepAlive(at, user, id, err == nil))
 		c.report(p.node, c.checker.CheckQuery(at, mvcc.ListLeases{}, mvcc.Query(r, mvcc.ListLeases{}, maxResponseBytes)))
+		c.queryAs(p, user, c.anyQuery())
+		if listed := view.Query(command.QueryAs{User: workload.Admin, Query: command.ListLeaseOwners{}}); listed.Code == command.CodeOK {
+			owners, _ := command.DecodeLeaseOwners(listed.Value) // a malformed list has no owners
+			c.report(p.node, c.checker.CheckOwners(at, user, owners))
+		}
 	})
 }

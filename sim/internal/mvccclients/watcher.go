@@ -22,6 +22,7 @@ type connection struct {
 	index        *mvcc.Index
 	subscription *mvcc.Subscription
 	ready        bool
+	needs        int64 // memory that the previous batch lacked
 }
 
 func (w *watcher) step() {
@@ -63,13 +64,17 @@ func (w *watcher) receive(r mvcc.Reader, at core.Instance) {
 			return
 		}
 	}
-	batch, err := c.cursor.Next(r, c.index.Poll(c.subscription), []int{1, 400, maxResponseBytes}[w.Below(3)])
+	c.cursor.Skip(c.index.Poll(c.subscription))
+	memory := []int64{1 << 10, 8 << 10, 1 << 30}[w.Below(3)]
+	fits := mvcc.Budget{Fits: func(bytes int64) bool { return bytes <= max(memory, c.needs) }}
+	batch, err := c.cursor.NextWithin(r, []int{1, 400, maxResponseBytes}[w.Below(3)], fits)
 	if err != nil {
 		w.report(c.node, oracle.Violated("revised-events", "cannot read the events after revision %d: %v", c.cursor.Cursor, err))
 		return
 	}
 	w.report(c.node, w.checker.CheckBatch(w.progress, batch))
 	c.ready = batch.More
+	c.needs = batch.Needs
 	w.Counts.Events += len(batch.Events)
 	if batch.Compacted != 0 {
 		w.Counts.Compacted++

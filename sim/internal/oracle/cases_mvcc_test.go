@@ -33,6 +33,22 @@ var mvccResponseCases = []Case{
 		got := mvcc.Result{Revision: 3, Count: 1, Entries: []mvcc.Entry{versionOfA(Pick[int64](flawed, 2, 1))}}
 		return twoPuts().CheckQuery(2, mvcc.Range{Span: mvcc.Span{Key: "a"}, Revision: 2}, got)
 	}},
+	{Flaw: "a poll skips an event", Run: func(flawed bool) *Violation {
+		got := mvcc.Result{Revision: 3, Entries: []mvcc.Entry{versionOfA(1), versionOfA(2)}[Pick(flawed, 1, 0):]}
+		return twoPuts().CheckQuery(2, mvcc.Events{Span: mvcc.Span{Key: "a"}, After: 1}, got)
+	}},
+	{Flaw: "a permitted query is denied", Run: func(flawed bool) *Violation {
+		empty := command.QueryResult{Value: mvcc.EncodeResult(mvcc.Result{Revision: 3})}
+		got := Pick(flawed, command.Refused(command.CodeDenied, ""), empty)
+		return twoPuts().CheckQueryAs(2, command.Anonymous, mvcc.ListLeases{}, got)
+	}},
+	{Flaw: "a user without leases is listed as an owner", Run: func(flawed bool) *Violation {
+		return twoPuts().CheckOwners(2, "u", Pick(flawed, []command.LeaseOwner{{User: "u", Leases: 1}}, nil))
+	}},
+	{Flaw: "the master compacts recent history", Run: func(flawed bool) *Violation {
+		var h HistoryAges
+		return FirstOf(h.Observe(0, 1, 0, 100), h.Observe(50, 2, 0, 100), h.Observe(Pick[int64](flawed, 140, 150), 2, 2, 100))
+	}},
 }
 
 // Cases of revised-events.

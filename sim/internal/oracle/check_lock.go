@@ -8,9 +8,12 @@ import (
 
 // LockRound implements the lock-service check for one lease of a client of the Lock service. The
 // client may make several calls with that lease, of which it waits only for the latest. Each queue
-// argument lists the model's keys of the lock in the order of their creation.
+// argument lists the model's keys of the lock in the order of their creation. The value of the
+// client's key is the key itself.
 type LockRound struct {
 	Key string
+	// Token is the fencing token of the latest call that has won.
+	Token int64
 	// Calls is the number of calls so far.
 	Calls int
 	// Unsettled is set if a call could not clean up: its node died, the outcome of an update was
@@ -34,6 +37,29 @@ func (r *LockRound) Holds(queue []mvcc.Entry) *Violation {
 	}
 	if queue[0].Key != r.Key {
 		return Violated("lock-service", "the client with key %q believes that it holds the lock, which belongs to %q", r.Key, queue[0].Key)
+	}
+	if queue[0].CreateRevision != r.Token || string(queue[0].Value) != r.Key {
+		return Violated("lock-service", "the client with key %q and token %d holds the lock as %+v", r.Key, r.Token, queue[0])
+	}
+	return nil
+}
+
+// Waits checks a call that goes on waiting until one of the given keys changes. These must be its own
+// key and a key that precedes it, because the call might otherwise never be woken up.
+func (r *LockRound) Waits(queue []mvcc.Entry, keys []string) *Violation {
+	position := slices.IndexFunc(queue, func(e mvcc.Entry) bool { return e.Key == r.Key })
+	watched := slices.IndexFunc(queue, func(e mvcc.Entry) bool { return slices.Contains(keys, e.Key) })
+	if !slices.Contains(keys, r.Key) || position <= watched {
+		return Violated("lock-service", "the call with key %q waits for %q in the queue %+v", r.Key, keys, queue)
+	}
+	return nil
+}
+
+// CheckLeader checks the leader that an observer of an election has reported last.
+func CheckLeader(queue []mvcc.Entry, reported mvcc.Entry) *Violation {
+	if len(queue) == 0 || queue[0].Key != reported.Key || queue[0].ModRevision != reported.ModRevision ||
+		string(queue[0].Value) != string(reported.Value) {
+		return Violated("lock-service", "an observer has reported the leader %+v of the queue %+v", reported, queue)
 	}
 	return nil
 }

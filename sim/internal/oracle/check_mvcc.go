@@ -3,6 +3,7 @@ package oracle
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -17,6 +18,9 @@ import (
 // revisions. The revised-events check compares watch events. The first check
 // also compares the decisions to deny a request.
 type MVCC struct {
+	// CompactedByMaster is the highest revision at which a master has compacted of its own accord.
+	CompactedByMaster int64
+
 	log     *ChosenLog
 	model   *revisions.Model
 	users   *model.Model // receives only the changes to users
@@ -75,6 +79,10 @@ func (r *MVCC) Newest() *revisions.Model {
 
 func (r *MVCC) apply(i core.Instance, signed command.Update) []mvccStep {
 	switch user, u := command.Caller(signed); u := u.(type) {
+	case command.RevokeLeases:
+		if r.users.Apply(signed).Code == command.CodeOK {
+			r.model.Apply(mvcc.Expire{Leases: r.model.LeasesOf(u.User)})
+		}
 	case command.UserChange:
 		r.users.Apply(signed)
 	case command.EnableFeature:
@@ -88,6 +96,9 @@ func (r *MVCC) apply(i core.Instance, signed command.Update) []mvccStep {
 		step := mvccStep{user: user, encoded: string(u.Request), denied: u.Ballot == "" && !r.model.Allows(c, request)}
 		if !step.denied {
 			step.result = r.model.ApplyAs(c, request)
+		}
+		if compact, ok := request.(mvcc.Compact); ok && u.Ballot != "" {
+			r.CompactedByMaster = max(r.CompactedByMaster, compact.Revision)
 		}
 		return []mvccStep{step}
 	default:
@@ -108,6 +119,7 @@ func (r *MVCC) caller(i core.Instance, users *model.Model, name string) revision
 		c.HasRole = len(u.Grants) > 0
 		c.Admin = slices.Contains(u.Grants, command.Grant{Role: command.RoleAdmin})
 		for _, g := range u.Grants {
+			c.Reads = append(c.Reads, g.Prefix)
 			if g.Role >= command.RoleWrite {
 				c.Writes = append(c.Writes, g.Prefix)
 			}
@@ -125,6 +137,9 @@ func (r *MVCC) at(i core.Instance) *mvccInstance {
 	}
 	return &r.instances[i]
 }
+
+// After returns the model's state after instance i. It must be used only for queries.
+func (r *MVCC) After(i core.Instance) *revisions.Model { return r.at(i).after }
 
 // CheckUpdate verifies the result that an anonymous client received for an update executed at
 // instance i.
@@ -169,8 +184,45 @@ func (r *MVCC) CheckKeepAlive(i core.Instance, user string, id int64, allowed bo
 
 // CheckQuery verifies the result of a query that read the state after instance i.
 func (r *MVCC) CheckQuery(i core.Instance, request mvcc.Request, got mvcc.Result) *Violation {
-	if want := r.at(i).after.Apply(request); !revisions.Agree(got, want) {
-		return Violated("revised-answers", "%s returned %+v after instance %d, but the model returned %+v", revisions.Format(request), got, i, want)
+	var want mvcc.Result
+	if poll, ok := request.(mvcc.Events); ok {
+		want = r.After(i).Poll(poll, got.Revision)
+	} else {
+		want = r.After(i).Apply(request)
+	}
+	if !revisions.Agree(got, want) {
+		return Violated("revised-answers", "%s returned %+v after instance %d, but the model returned %+v",
+			revisions.Format(request), got, i, want)
+	}
+	return nil
+}
+
+// CheckQueryAs is like CheckQuery for the response to a user's command.MVCCQuery, which may be a denial.
+func (r *MVCC) CheckQueryAs(i core.Instance, user string, request mvcc.Request, got command.QueryResult) *Violation {
+	instance := r.at(i)
+	allowed := instance.after.Allows(r.caller(i, &instance.users, user), request)
+	if !allowed && got.Code == command.CodeDenied {
+		return nil
+	}
+	result, err := mvcc.DecodeResult(got.Value)
+	if !allowed || got.Code != command.CodeOK || err != nil {
+		return Violated("revised-answers", "%s by %s returned %v after instance %d, and its permission is %t in the model",
+			revisions.Format(request), user, got, i, allowed)
+	}
+	return r.CheckQuery(i, request, result)
+}
+
+// CheckOwners verifies the number of leases that user owns according to the response to
+// command.ListLeaseOwners, which read the state after instance i.
+func (r *MVCC) CheckOwners(i core.Instance, user string, got []command.LeaseOwner) *Violation {
+	listed := 0
+	for _, owner := range got {
+		if owner.User == user {
+			listed += owner.Leases
+		}
+	}
+	if want := len(r.After(i).LeasesOf(user)); listed != want {
+		return Violated("revised-answers", "%s owns %d leases after instance %d, but %d in the model", user, listed, i, want)
 	}
 	return nil
 }
@@ -190,6 +242,36 @@ func (r *MVCC) CheckIdle(i core.Instance, told revisions.WatchChecker) *Violatio
 	now := r.at(i).after.Revision()
 	if cursor := told.Watcher.Cursor; cursor < now && r.CheckBatch(&told, mvcc.Batch{Revision: now, Progress: now}) != nil {
 		return Violated("revised-events", "a watcher of %q was not notified of events after revision %d (current revision %d)", told.Watcher.Span, cursor, now)
+	}
+	return nil
+}
+
+// HistoryAges implements the part of the revised-answers check that protects recent history. Unless a
+// limit on its size applies, the master may compact only at a revision that has reached a certain age.
+type HistoryAges struct {
+	revisions []revisionTime // ascending
+	compacted int64          // revision of the last compaction that was checked
+}
+
+// revisionTime is the simulated time at which the revisions up to the given one were chosen.
+type revisionTime struct{ revision, chosenAt int64 }
+
+// Observe records the newest revision at time now, and checks the master's latest compaction.
+func (h *HistoryAges) Observe(now, revision, compacted int64, age time.Duration) *Violation {
+	if h.revisions == nil {
+		h.revisions = []revisionTime{{revision, 0}} // a branch inherits revisions of unknown age
+	}
+	if revision > h.revisions[len(h.revisions)-1].revision {
+		h.revisions = append(h.revisions, revisionTime{revision, now})
+	}
+	if compacted == h.compacted {
+		return nil
+	}
+	h.compacted = compacted
+	k := slices.IndexFunc(h.revisions, func(r revisionTime) bool { return r.revision >= compacted })
+	// The master's clock may be 2% fast.
+	if k < 0 || time.Duration(now-h.revisions[k].chosenAt) < age-age/50 {
+		return Violated("revised-answers", "the master compacted at revision %d, which is not %s old", compacted, age)
 	}
 	return nil
 }

@@ -156,6 +156,15 @@ func (r *Reference) HasKeysAndUsers(got *kvstore.View, i core.Instance) bool {
 // Matches verifies that a state loaded from disk or from a snapshot equals the expected state. The
 // string what describes the loaded state in the violation message.
 func (r *Reference) Matches(what string, got *kvstore.View) *Violation {
+	return r.matches(what, got, true)
+}
+
+// MatchesWithoutUsers is like Matches for a state that must not contain any users.
+func (r *Reference) MatchesWithoutUsers(what string, got *kvstore.View) *Violation {
+	return r.matches(what, got, false)
+}
+
+func (r *Reference) matches(what string, got *kvstore.View, withUsers bool) *Violation {
 	i := got.Applied()
 	if i > r.Log.Prefix {
 		return Violated("commit-is-chosen", "%s contains the state after instance %d, but only instances through %d are chosen",
@@ -163,6 +172,9 @@ func (r *Reference) Matches(what string, got *kvstore.View) *Violation {
 	}
 	chain := r.Chain(i)
 	want := r.content(i)
+	if !withUsers {
+		want.policy = nil
+	}
 	c, err := r.Scan(got)
 	differs := func(format string, args ...any) *Violation {
 		return Violated("same-state", "%s: after instance %d, %s", what, i, fmt.Sprintf(format, args...))

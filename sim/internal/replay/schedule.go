@@ -100,6 +100,7 @@ var topicOf = map[choice.DecisionKind]int{ // never iterated, so map order canno
 	choice.DecideClientOp: topicClients, choice.DecideClientKey: topicClients, choice.DecideClientArg: topicClients, choice.DecideClientNode: topicClients,
 	choice.DecideReadHold:    topicClients,
 	choice.DecideWeakRead:    topicClients,
+	choice.DecideCancel:      topicClients,
 	choice.DecideRetry:       topicClients,
 	choice.DecideLockOp:      topicClients,
 	choice.DecideUsers:       topicClients,
