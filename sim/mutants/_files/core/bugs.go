@@ -183,7 +183,7 @@ var (
 	BugLateExpireCounts       = bug("late-expire-counts", "test TestMVCC_AnEarlierMastersUpdateIsVoid kvstore", "", "an Expire update takes effect although it follows the barrier of a later master")
 	BugExpireByNumber         = bug("expire-by-number", "test TestMVCC_AnExpireSparesALaterLeaseWithTheSameID kvstore", "", "an Expire update revokes a newer lease that has reused the same ID")
 	BugFirstTickCounts        = bug("first-tick-counts", "test TestLease_NeverRenewedIsNotShortenedByANewMaster kvstore", "", "a Tick immediately after a grant shortens the lease by a full second")
-	BugNewMasterTicks         = bug("new-master-ticks", "seed 180000000000002", "client-leases", "a new master advances the lease clock at once, so leases that are never renewed expire early")
+	BugNewMasterTicks         = bug("new-master-ticks", "seed 200000000000002", "client-leases", "a new master advances the lease clock at once, so leases that are never renewed expire early")
 	BugExpiryLostAtHandOver   = bug("expiry-lost-at-handover", "test TestLease_ThatIsOverdueOnTheNewMasterStillExpires kvstore", "", "a lease that is already overdue when a new master takes over never expires")
 	BugChangeExtends          = bug("change-extends", "test TestLease_GetsItsFullTTLAtANewMasterOnlyIfItWasRenewed kvstore", "", "each new master resets the full TTL of a lease that was never renewed")
 	BugExpireAllAtOnce        = bug("expire-all-at-once", "test TestLease_ManyEndInBoundedStepsAndOtherUpdatesPass kvstore", "", "a single Expire update deletes an unbounded number of keys")
