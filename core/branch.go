@@ -31,6 +31,9 @@ import (
 // its host sets the files aside. A peer that is merely ahead has no conflict and is learned from.
 // If no branch has a majority, all nodes keep their files and wait for an operator.
 //
+// Sometimes only one of two nodes has the evidence. Once it has reported the conflict, the other node
+// drops its messages too. Until then, that node may follow the master of another branch.
+//
 // A rollback of all disks leaves no evidence and cannot be detected.
 
 type (
@@ -98,6 +101,9 @@ type peerConflict struct {
 	servingUntil Time
 	// refuted is a checksum from the peer that differs from the chosen value in this node's log.
 	refuted instanceSum
+	// known is set if this node has found chosen values to differ, or the peer has reported a conflict.
+	// It is cleared by a CompareReply that shows no conflict.
+	known bool
 }
 
 // Branch returns the summary of this node's chosen entries that it sends with every message.
@@ -165,12 +171,24 @@ func (n *Node) acceptsBranch(env *Envelope) bool {
 		n.onCompareReply(env, m, from)
 	default:
 		if from == 0 {
-			return !n.contradictsLog(env)
+			return !n.refusesKnownConflict(env) && !n.contradictsLog(env)
 		}
 		n.countRefusal(RefusedConflict)
 		n.onConflict(env.From, env.FromInc, from)
 	}
 	return false
+}
+
+// refusesKnownConflict reports whether a message that proves no conflict must be dropped because an
+// earlier one did. This node would otherwise grant leases to the master of another branch, and could
+// take entries or a snapshot from it. A Fetch is still served, because it is how the peer obtains proof.
+func (n *Node) refusesKnownConflict(env *Envelope) bool {
+	if !n.learner.peers[env.From].conflict.known || !n.recentConflict(env.From) || env.Msg.Kind() == KindFetch {
+		return false
+	}
+	n.countRefusal(RefusedConflict)
+	n.askForLease(env.From, false)
+	return true
 }
 
 // conflictWith returns the first instance at which the message proves that the sender's chosen
@@ -263,6 +281,7 @@ func (n *Node) onMismatch(f Feed) {
 // other set its files aside.
 func (n *Node) onConflict(peer Seat, disk Incarnation, from Instance) {
 	c := n.noteConflict(peer, disk)
+	c.known = c.known || from <= n.Branch().through()
 	if n.now >= c.servingUntil || n.followsMaster() && n.Master() != peer {
 		n.askForLease(peer, true)
 		return
@@ -318,7 +337,7 @@ func (n *Node) onCompare(env *Envelope, m *Compare, from Instance) {
 	case from != 0:
 		n.onConflict(env.From, env.FromInc, from)
 	case m.Conflict && n.addressedToThisDisk(env):
-		n.noteConflict(env.From, env.FromInc)
+		n.noteConflict(env.From, env.FromInc).known = true
 		n.askForLease(env.From, false)
 	}
 }
@@ -339,6 +358,7 @@ func (n *Node) onCompareReply(env *Envelope, m *CompareReply, from Instance) {
 	if from == 0 && m.ConflictFrom <= n.Branch().through() {
 		from = m.ConflictFrom
 	}
+	c.known = from != 0
 	switch {
 	case from != 0:
 		n.onConflict(env.From, env.FromInc, from)

@@ -202,6 +202,21 @@ func TestBranch_AConflictingMessageHasNoEffect(t *testing.T) {
 	}
 }
 
+func TestBranch_AReportedConflictStopsMessagesThatDoNotProveIt(t *testing.T) {
+	heartbeat := &Heartbeat{B: b2, Round: 1, Period: testLease, Commit: 9}
+	s := newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 2}})
+	ask := sent[*Compare](s.hear(2, &Compare{Conflict: true}).Send)
+	s.unmoved(RefusedConflict, s.from(2, heartbeat))
+	s.hear(2, &CompareReply{ProcessID: ask.ProcessID, SentAt: ask.SentAt, ConflictFrom: 2})
+	s.unmoved(RefusedConflict, s.from(2, heartbeat))
+	s.unmoved(RefusedConflict, s.from(2, &SnapshotOffer{Instance: 9, Commit: 9}))
+	require.NotEmpty(t, s.hear(2, &Fetch{From: 1, Through: 2}).Feed, "the peer may need the entries as proof")
+
+	s.hear(2, &CompareReply{ProcessID: ask.ProcessID, SentAt: ask.SentAt})
+	s.hear(2, heartbeat)
+	require.Equal(t, Seat(2), s.n.Master(), "the peer has withdrawn its report")
+}
+
 func TestBranch_EntriesOfAReusedBallotAreNeitherCommittedNorAcknowledged(t *testing.T) {
 	held := Restored{HardState: HardState{Promised: b2}, Entries: []Entry{{1, b2, BarrierValue(b2, 7)}, {2, b2, val("old")}}}
 	s := newSolo(t, held)
