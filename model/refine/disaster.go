@@ -119,6 +119,25 @@ func takeInAnyUse[A proved.Action](r *Run, b proved.Ballot, action A) *proved.Ru
 	return violated
 }
 
+// recallProposals makes the entries of a restarting node the proposals of their ballots again, if a later use
+// of the ballot has replaced them. It returns a function that undoes this.
+func (r *Run) recallProposals(step proved.Restart) (undo func()) {
+	var current []proved.Accept
+	for i, b := range step.Ballots.All() {
+		held := step.Values.At(i)
+		former := func(use ballotUse) bool { return use.ballot == b && use.proposals.At(i) == held }
+		if v := r.spec.Proposal.At(b).At(i); v != held && held != 0 && slices.ContainsFunc(r.formerUses, former) {
+			current = append(current, proved.Accept{B: b, I: i, V: v})
+			r.spec.Proposal.Edit(b).Set(i, held)
+		}
+	}
+	return func() {
+		for _, p := range current {
+			r.spec.Proposal.Edit(p.B).Set(p.I, p.V)
+		}
+	}
+}
+
 // salvage takes the action Salvage. A reused ballot may have replaced its earlier proposal of the chosen
 // value, which other nodes can still copy.
 func (r *Run) salvage(step proved.Salvage) *proved.Rule {
@@ -131,33 +150,103 @@ func (r *Run) salvage(step proved.Salvage) *proved.Rule {
 	return take(r, step)
 }
 
-// Fork returns a copy of r in which nothing is chosen after the instance shared. The caller must wipe the
-// seats whose commit index is higher.
-func (r *Run) Fork(shared core.Instance) *Run {
-	f := r.Clone()
-	f.rolledBack = true
-	s := &f.spec
-	for ; s.Decided > proved.Inst(shared); s.Decided-- {
-		s.Chosen.Set(s.Decided, 0)
-		s.Lowest.Set(s.Decided, 0)
+// branch is the part of a Run that depends on the chosen values. The nodes and their messages are common
+// to all branches, so a node can act on a message from another branch, and all guards still apply.
+type branch struct {
+	decided        proved.Inst
+	chosen         proved.Map[proved.Value]
+	lowest         proved.Map[proved.Ballot]
+	lastEpoch      proved.Inst
+	epochEnd       proved.Map[proved.Inst]
+	voters         proved.Map[proved.Value]
+	fence          proved.Map[proved.Ballot]
+	sentEntry      proved.Map[proved.Map[proved.Value]]
+	sentValue      proved.Map[proved.Value]
+	sentCommit     proved.Inst
+	configurations []configuration
+	members        proved.Map[proved.Node]
+}
+
+// branches holds the branches of a Run that has forked. They are numbered from 0.
+type branches struct {
+	all []branch
+	// current is the branch that the Run holds. Its element of all is unused.
+	current int
+	ofSeat  []int
+}
+
+// exchange swaps b with the branch that the Run holds.
+func (r *Run) exchange(b *branch) {
+	s := &r.spec
+	s.Decided, b.decided = b.decided, s.Decided
+	s.Chosen, b.chosen = b.chosen, s.Chosen
+	s.Lowest, b.lowest = b.lowest, s.Lowest
+	s.LastEpoch, b.lastEpoch = b.lastEpoch, s.LastEpoch
+	s.EpochEnd, b.epochEnd = b.epochEnd, s.EpochEnd
+	s.Voters, b.voters = b.voters, s.Voters
+	s.Fence, b.fence = b.fence, s.Fence
+	s.SentEntry, b.sentEntry = b.sentEntry, s.SentEntry
+	s.SentValue, b.sentValue = b.sentValue, s.SentValue
+	s.SentCommit, b.sentCommit = b.sentCommit, s.SentCommit
+	r.configurations, b.configurations = b.configurations, r.configurations
+	r.members, b.members = b.members, r.members
+}
+
+// Enter selects the branch to which [Run.AddConfiguration] applies, until the next step.
+func (r *Run) Enter(number int) {
+	if b := r.branches; b != nil && b.current != number {
+		r.exchange(&b.all[b.current])
+		r.exchange(&b.all[number])
+		b.current = number
 	}
-	s.SentCommit = min(s.SentCommit, s.Decided)
-	s.SentEntry = proved.Map[proved.Map[proved.Value]]{}
-	f.maySalvage = true
-	f.configurations = slices.DeleteFunc(slices.Clone(f.configurations), func(c configuration) bool { return c.at > proved.Inst(shared) })
-	s.LastEpoch = 0
-	s.EpochEnd = proved.Map[proved.Inst]{}
-	f.members = proved.Map[proved.Node]{} // the new branch may give the later IDs to other disks
-	for _, c := range f.configurations {
+}
+
+func (r *Run) enterBranchOf(at core.Seat) {
+	if r.branches != nil {
+		r.Enter(r.branches.ofSeat[at])
+	}
+}
+
+// Move makes the further steps of the seat part of the given branch, which must contain every value that
+// the seat has committed. All seats start in branch 0.
+func (r *Run) Move(at core.Seat, number int) {
+	if r.branches != nil {
+		r.branches.ofSeat[at] = number
+	}
+}
+
+// Fork adds a branch that has the values of the branch parent up to the instance shared, and no later
+// ones. It returns the number of the new branch. The Run must not be copied afterwards.
+func (r *Run) Fork(parent int, shared core.Instance) int {
+	if r.branches == nil {
+		r.branches = &branches{all: make([]branch, 1), ofSeat: make([]int, len(r.seats))}
+	}
+	r.Enter(parent)
+	r.rolledBack = true
+	r.maySalvage = true
+	s := &r.spec
+	b := branch{decided: min(s.Decided, proved.Inst(shared)), chosen: s.Chosen.Clone(), lowest: s.Lowest.Clone(),
+		voters: s.Voters.Clone(), fence: s.Fence.Clone(), sentValue: s.SentValue.Clone()}
+	b.sentCommit = min(s.SentCommit, b.decided)
+	for i := b.decided + 1; i <= s.Decided; i++ {
+		b.chosen.Set(i, 0)
+		b.lowest.Set(i, 0)
+	}
+	for _, c := range r.configurations {
+		if c.at > proved.Inst(shared) {
+			break // the new branch may give the later IDs to other disks
+		}
+		b.configurations = append(b.configurations, c)
 		if c.value != 0 {
-			s.EpochEnd.Set(s.LastEpoch, c.from)
-			s.LastEpoch = c.from
+			b.epochEnd.Set(b.lastEpoch, c.from)
+			b.lastEpoch = c.from
 		}
 		for _, id := range c.ids {
-			f.members.Set(int64(id), r.members.At(int64(id)))
+			b.members.Set(int64(id), r.members.At(int64(id)))
 		}
 	}
-	return f
+	r.branches.all = append(r.branches.all, b)
+	return len(r.branches.all) - 1
 }
 
 // StartAfter turns an initial Run into that of a recovered cluster, which starts with the given commit

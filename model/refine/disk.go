@@ -93,6 +93,7 @@ type Disk struct {
 // If a damaged disk has lost state, or a replaced disk has another state than its member, it is treated as
 // a new node. The run then stays within the fault model unless that node votes in place of the old one.
 func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event) string {
+	r.enterBranchOf(at)
 	r.noteStart(&r.seats[at], disk, found)
 	s := &r.seats[at]
 	replaced := s.replaced || disk.Foreign
@@ -152,6 +153,7 @@ func (r *Run) checkAsNewNode(step proved.Restart, replaced bool) *proved.Rule {
 // takeRestart takes the step. A starting node raises its promise to the ballots of its entries, which can be
 // higher if it copied them as a learner. That is a separate action of the specification.
 func (r *Run) takeRestart(step proved.Restart) *proved.Rule {
+	defer r.recallProposals(step)()
 	recovered := step.B
 	for _, b := range step.Ballots.All() {
 		if b == recovered {

@@ -100,6 +100,7 @@ func (r *Run) sendGrants(s *seat) {
 
 // Read checks that the seat may serve a linearizable read locally, at the time now on its clock.
 func (r *Run) Read(at core.Seat, now core.Time) string {
+	r.enterBranchOf(at)
 	s := &r.seats[at]
 	r.setClock(s, now)
 	if rule := take(r, proved.Read{N: s.node}); rule != nil {

@@ -58,6 +58,8 @@ type Run struct {
 	rolledBack bool
 	// formerUses lists the uses of ballots that a rollback has ended. Copies of a Run share the slice.
 	formerUses []ballotUse
+	// branches is nil unless a rollback has led to a second branch.
+	branches *branches
 }
 
 // seat is the state of one machine that the specification does not record.

@@ -10,6 +10,7 @@ import (
 // Step checks one event of the seat's process. now is the time on that process's clock. voter is false
 // if the seat's disk does not belong to the member that has this seat in its epoch.
 func (r *Run) Step(at core.Seat, voter bool, now core.Time, e *core.Event) string {
+	r.enterBranchOf(at)
 	s := &r.seats[at]
 	r.setClock(s, now)
 	if reason := r.checkConventions(at, voter, e); reason != "" {

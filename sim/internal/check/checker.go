@@ -27,6 +27,7 @@ type node struct {
 	snapshots   snapshotState
 	maintenance maintenanceState
 	reads       readState
+	branch      branchState
 
 	// These fields outlive a process.
 	images          imageState

@@ -102,6 +102,7 @@ func (c *Checker) Exiting(of *cluster.Node) {
 	n.snapshots = snapshotState{}
 	n.maintenance = maintenanceState{}
 	n.reads = readState{}
+	n.branch = branchState{}
 	n.resetFetches()
 	n.retention.dirtySince = 0
 	clear(n.archiving.logReads[:])
@@ -123,6 +124,7 @@ func (c *Checker) BeforeInput(of *cluster.Node, in *cluster.Input) {
 	n := c.node(of)
 	switch in.Kind {
 	case cluster.InMessage:
+		n.noteBranchOf(&in.Env)
 		n.beforeMessage(n.ClockFn(), &in.Env)
 	case cluster.InUpdate:
 		if in.Req.AnyNode {
@@ -140,6 +142,7 @@ func (c *Checker) BeforeInput(of *cluster.Node, in *cluster.Input) {
 func (c *Checker) AfterInput(n *cluster.Node, in *cluster.Input) {
 	switch in.Kind {
 	case cluster.InMessage:
+		c.node(n).branch.conflicting = nil
 		c.node(n).afterMessage(n.ClockFn(), &in.Env)
 	case cluster.InFinish:
 		// A read may have found entries missing from the log, which makes the node wait for a snapshot.

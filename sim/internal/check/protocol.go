@@ -42,6 +42,7 @@ func (n *node) checkAction(e *core.Event) {
 	if n.Replaced() {
 		w.Report(oracle.CheckReplaced(n.Seat, e.Action))
 	}
+	n.checkKeptApart(e)
 	if e.Action == core.ActTake {
 		w.Report(n.checkOneBranch(e.Instance, func(v core.Value) bool { return v.Hash() == e.ValueHash }))
 	}
@@ -65,7 +66,7 @@ func (n *node) checkStep(e *core.Event) {
 		return
 	}
 	for _, m := range w.Nodes {
-		steps.Observe(m.Seat, m.Truth == n.Truth && m.Up && m.Replica != nil, m.Clk.At(w.Now))
+		steps.Observe(m.Seat, m.Truth.Steps == steps && m.Up && m.Replica != nil, m.Clk.At(w.Now))
 	}
 	w.Report(steps.CheckInvariants(n.Seat, e))
 }

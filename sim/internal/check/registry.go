@@ -47,7 +47,7 @@ var registry = []Check{
 		Summary:     "a node that was removed is sent no entry, snapshot or digest from after its removal, unless it is added again",
 		Explanation: "A machine that an operator has removed from the cluster can still read new data."},
 	{ID: "one-history", Source: "internal/oracle/check_branch.go",
-		Summary:     "after a rollback of a majority or a recovery, no node commits or applies entries of two histories",
+		Summary:     "after a rollback of a majority or a recovery, no node commits or applies entries of two histories, or votes for a node with a conflicting one",
 		Explanation: "A node applied one history on top of another. Its state matches neither, and acknowledged updates are silently undone."},
 	{ID: "true-conflict", Source: "internal/oracle/check_branch.go",
 		Summary:     "a node sets its files aside only if they conflict with a serving master, which it reports, or if a recovery has kept their updates",

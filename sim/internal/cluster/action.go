@@ -8,6 +8,7 @@ import (
 // traced is called for each action of the TLA+ specification that the node's process performs.
 func (n *Node) traced(e core.Event) {
 	w := n.W
+	n.joinIfCommitted(&e)
 	w.Checks.Traced(n, &e)
 	if e.Action.IsRead() {
 		return
@@ -33,7 +34,11 @@ func (n *Node) recordAction(e *core.Event) {
 		n.Ledger.SyncReported = true
 	case core.ActMaster:
 		n.IsMaster = true
-		n.Truth.Log.NoteElected(e.Ballot)
+		for _, t := range w.Truths {
+			if t.SameCluster(n.Truth) { // the nodes of any branch may follow this master
+				t.Log.NoteElected(e.Ballot)
+			}
+		}
 		w.Stats.Elections++
 	case core.ActStepDown:
 		n.IsMaster = false

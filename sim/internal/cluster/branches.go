@@ -13,10 +13,8 @@ import (
 // runs for each branch separately, with a Truth of its own.
 //
 // A node that has committed an instance on which two branches differ belongs to one of them until
-// its files are replaced. Any other node fits both, and is checked against World.Truth. The network
-// keeps such a node apart from the other branch until it has committed to its own. It could
-// otherwise vote in both, which no implementation can prevent, because neither side has any
-// evidence of a conflict yet.
+// its files are replaced. Any other node fits both, and may vote in both, because it has no evidence
+// of a conflict. It moves to the other branch when it commits or installs a value of that branch.
 
 // origin describes how a branch began.
 type origin struct {
@@ -62,6 +60,12 @@ func (w *World) addBranch(t, parent *Truth, shared core.Instance) {
 	t.Orders = parent.Orders
 	t.Proposals.OnNew = w.Coverage.Proposed
 	w.Truths = append(w.Truths, t)
+	if w.branchOfDisk == nil {
+		w.branchOfDisk = map[core.Incarnation]*Truth{}
+	}
+	for _, n := range w.Nodes {
+		w.branchOfDisk[n.Ledger.Incarnation] = n.Truth
+	}
 }
 
 // fork starts a new branch, because a majority has overridden a value that was chosen in old. The
@@ -69,12 +73,14 @@ func (w *World) addBranch(t, parent *Truth, shared core.Instance) {
 // may follow when they start.
 func (w *World) fork(old *Truth) {
 	shared := old.Log.Override.Instance - 1
+	ballot := old.Log.Override.Vote.Ballot
 	w.TraceCluster(trace.World, -1, "history %d forks from history %d at instance %d", len(w.Truths), old.Number, shared+1)
 	w.Coverage.Hit(MarkForked)
-	t := &Truth{Steps: old.Steps.Fork(shared), Ballots: old.Ballots, HandOvers: old.HandOvers, Members: old.Members,
+	t := &Truth{Steps: old.Steps, Ballots: old.Ballots, HandOvers: old.HandOvers, Members: old.Members,
 		StepDowns: old.StepDowns,
 		Preferred: old.Preferred, Leases: oracle.Leases{Holder: core.NoSeat}, Cache: old.Cache,
 		Serving: oracle.Serving{Acknowledged: min(old.Serving.Acknowledged, shared), Published: min(old.Serving.Published, shared)}}
+	t.branchInSteps = t.Steps.Fork(old.branchInSteps, shared)
 	t.setChosenLog(old.Log.Fork(w.ledgers(), w.votersChanged(t)), &w.Opts)
 	t.Sends = old.Sends.Fork(t.Log)
 	t.Proposals = old.Proposals.Fork(t.Log)
@@ -87,12 +93,10 @@ func (w *World) fork(old *Truth) {
 		if n.Truth == old && n.IsRunning() && n.Position() <= shared && !n.Replica.Status(n.ClockFn()).Install.Running {
 			n.Truth = t
 			n.Ledger.Join(t.Log)
-		} else {
-			t.Steps.Wiped(n.Seat)
+			t.Steps.Move(n.Seat, t.branchInSteps)
+		} else if n.Truth != old && n.Truth.SameCluster(old) {
+			w.Report(t.Log.CountVotes(n.Ledger, ballot, shared+2))
 		}
-	}
-	for _, n := range w.Nodes {
-		n.discardInputs(func(env *core.Envelope) bool { return !w.delivers(env) })
 	}
 	if w.Truth == old {
 		w.lead(t)
@@ -157,21 +161,86 @@ func (n *Node) Unmerged(successor *Truth, chosenOnly bool) core.Instance {
 	return n.Ledger.Unmerged(successor.Log, n.Position(), chosenOnly)
 }
 
-// join moves a node whose process is just starting, or whose disk is empty, to branch t.
+// join moves a node that fits branch t to that branch.
 func (n *Node) join(t *Truth) {
 	if n.Truth == t {
 		return
 	}
 	n.W.Line(trace.Disk, n.Id(), "belongs to history %d", t.Number)
-	n.Truth.Steps.Wiped(n.Seat)
+	if !n.Truth.SameCluster(t) {
+		n.Truth.Steps.Wiped(n.Seat)
+		t.Steps.Wiped(n.Seat)
+	}
 	n.Truth = t
 	n.Ledger.Join(t.Log)
-	t.Steps.Wiped(n.Seat)
+	t.Steps.Move(n.Seat, t.branchInSteps)
 	t.Commits.Restarted(n.Seat)
 	t.Applies.Recovered(n.Seat, 0)
+	if n.IsRunning() {
+		t.Applies.Recovered(n.Seat, n.Machine.Applied())
+	}
 	n.W.Checks.DiskChanged(n)
 	n.diskChangedAt = min(n.diskChangedAt, t.Log.Prefix)
-	n.W.discardMessagesFrom(n)
+}
+
+// OtherBranch returns the branch of the message's sender, if the sender had committed an instance on which
+// that branch differs from the branch of n, and both belong to one cluster. Otherwise it returns nil.
+func (n *Node) OtherBranch(env *core.Envelope) *Truth {
+	t := n.W.branchOfDisk[env.FromInc]
+	if t == nil || !t.SameCluster(n.Truth) || env.Branch.Commit <= t.SharedWith(n.Truth) {
+		return nil
+	}
+	return t
+}
+
+// noteBranchOfSent records the branch of a message that the node sends. If the message is a vote, it counts
+// in the master's branch, even if the node wrote the entries while it belonged to another one.
+func (n *Node) noteBranchOfSent(env *core.Envelope) {
+	w := n.W
+	if len(w.Truths) == 1 {
+		return
+	}
+	w.branchOfDisk[env.FromInc] = n.Truth
+	t := w.Nodes[env.To].Truth
+	if m, ok := env.Msg.(*core.Accepted); ok && t.SameCluster(n.Truth) {
+		w.Report(t.Log.CountVotes(n.Ledger, m.B, m.Commit+1))
+		if t.Log.Override != nil {
+			w.fork(t)
+		}
+	}
+}
+
+// deliver passes a message to the replica, and notes whether it can move the node to another branch.
+func (n *Node) deliver(now core.Time, env *core.Envelope) {
+	t := n.OtherBranch(env)
+	if m, ok := env.Msg.(*core.SnapshotChunk); ok {
+		n.snapshotBranch = nil
+		if t != nil && m.Instance > t.SharedWith(n.Truth) {
+			n.snapshotBranch = t
+		}
+	}
+	if t != nil && n.Position() <= t.SharedWith(n.Truth) {
+		n.messageBranch = t
+	}
+	n.Replica.Deliver(now, *env)
+	n.messageBranch = nil
+}
+
+// joinIfCommitted moves the node to the branch of the message that it is handling, if the step e commits a
+// value beyond the fork. A master commits only its own proposals.
+func (n *Node) joinIfCommitted(e *core.Event) {
+	t := n.messageBranch
+	if t != nil && e.Role != core.RoleMaster && max(e.Commit, n.Position()) > t.SharedWith(n.Truth) {
+		n.W.Coverage.Hit(MarkChangedBranch)
+		n.join(t)
+	}
+}
+
+// joinBranchOfSnapshot moves the node to the branch of the snapshot that it is about to install, if it fits.
+func (n *Node) joinBranchOfSnapshot() {
+	if t := n.snapshotBranch; t != nil && n.fits(t) {
+		n.join(t)
+	}
 }
 
 // joinAtStart moves a node that has just opened its files to World.Truth, if they fit that branch.
@@ -203,53 +272,6 @@ func (n *Node) joinClusterOf(b *oracle.Batch) {
 			n.join(t)
 		}
 	}
-}
-
-// discardMessagesFrom drops the messages of n that have not been processed yet.
-func (w *World) discardMessagesFrom(n *Node) {
-	w.Net.Discard(n.Seat)
-	for _, other := range w.Nodes {
-		other.discardInputs(func(env *core.Envelope) bool { return env.From == n.Seat })
-	}
-}
-
-func (n *Node) discardInputs(discard func(*core.Envelope) bool) {
-	n.Inbox = slices.DeleteFunc(n.Inbox, func(in Input) bool { return in.Kind == InMessage && discard(&in.Env) })
-}
-
-// delivers reports whether the network may deliver a message. Between two branches of one cluster,
-// it does so only if both nodes have committed an instance on which the branches differ.
-//
-// An Accept names only the latest barriers of its branch. If they all lie beyond the recipient's log,
-// it proves no conflict, and the recipient would follow a master that its own branch does not know.
-// The same holds for every message of a master if the recipient's log ends before the first barrier at
-// which the branches differ. Only the master finds that conflict, in the recipient's own messages.
-func (w *World) delivers(env *core.Envelope) bool {
-	from, to := w.Nodes[env.From], w.Nodes[env.To]
-	if from.Truth == to.Truth || !from.Truth.SameCluster(to.Truth) {
-		return true
-	}
-	shared := from.Truth.SharedWith(to.Truth)
-	if env.Msg.Kind() == core.KindAccept && from.Truth.barriersBetween(to.Position(),
-		env.Branch.Commit) >= env.Branch.Lineage.Len() {
-		return false
-	}
-	fromMaster := slices.Contains([]core.MessageKind{core.KindAccept, core.KindHeartbeat, core.KindRenew}, env.Msg.Kind())
-	if end := to.Position(); fromMaster && end < env.Branch.Commit &&
-		from.Truth.barriersBetween(shared, end)+to.Truth.barriersBetween(shared, end) == 0 {
-		return false
-	}
-	return env.Branch.Commit > shared && to.Position() > shared
-}
-
-// barriersBetween returns the number of barriers that t has chosen after one instance and up to another.
-func (t *Truth) barriersBetween(after, through core.Instance) (count int) {
-	for i := after + 1; i <= min(through, t.Log.Prefix); i++ {
-		if t.Log.Value(i).Kind() == core.KindBarrier {
-			count++
-		}
-	}
-	return count
 }
 
 // noteSubmitted records in every branch that an update was submitted, because a node that holds it

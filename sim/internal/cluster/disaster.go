@@ -349,10 +349,10 @@ func (w *World) NoBallotInUse() bool {
 }
 
 // RollBack replaces the disks of stopped nodes with older images of them, regardless of the loss
-// budget. It discards all messages in flight.
+// budget. The rollback takes longer than any message is in flight, so it discards all of them.
 //
-// NoBallotInUse must be true. A master that outlived the rollback would count votes and lease
-// grants that no disk remembers, and no implementation could keep it from serving stale reads.
+// NoBallotInUse must be true. A master or a message that outlived the rollback would keep votes and lease
+// grants in effect that no disk remembers, and no implementation could prevent stale reads then.
 func (w *World) RollBack(images ...Image) {
 	t := w.Truth
 	w.Counts[config.FaultRollbackMost]++
@@ -365,7 +365,8 @@ func (w *World) RollBack(images ...Image) {
 		n.Ledger.Join(t.Log)
 	}
 	for _, n := range w.Nodes {
-		w.discardMessagesFrom(n)
+		w.Net.Discard(n.Seat)
+		n.Inbox = slices.DeleteFunc(n.Inbox, func(in Input) bool { return in.Kind == InMessage })
 	}
 	t.Log.RolledBack()
 	t.Steps.RolledBack()
@@ -422,7 +423,7 @@ func (w *World) viable(t *Truth) bool {
 // disputes reports whether the node has accepted a value other than the one that t has chosen, and
 // refuses to replace it. Such a node helps t only after a serving master has superseded it.
 func (n *Node) disputes(t *Truth) bool {
-	return n.Truth == t && n.IsRunning() && n.Ledger.Genesis != nil &&
+	return n.fits(t) && n.IsRunning() && n.Ledger.Genesis != nil &&
 		len(n.Replica.Status(n.ClockFn()).ConflictingPeers) > 0 && n.Ledger.ConflictsWith(t.Log, n.Position())
 }
 
@@ -477,19 +478,13 @@ func (w *World) endSecondMajority() {
 	}
 }
 
-// Assist performs the steps of the liveness phase that follow from a disaster. It restarts the nodes
-// that the network keeps apart from World.Truth although they fit it. If no branch has a majority
+// Assist performs the steps of the liveness phase that follow from a disaster. If no branch has a majority
 // of voters left, the operator recovers the cluster. The operator also attends to obsolete nodes.
 func (d *Disaster) Assist() {
 	w := d.w
 	d.observe()
 	if !d.struck {
 		return
-	}
-	for _, n := range w.Nodes {
-		if n.Truth != w.Truth && n.fits(w.Truth) {
-			w.Restart(n)
-		}
 	}
 	// A node that was not a member when the cluster converged may have been added since, with the
 	// branch that the disaster had cut off. Such a node may also reveal the rollback to a sole voter.

@@ -124,6 +124,7 @@ func (w *World) votersChanged(t *Truth) func(*oracle.Configuration) {
 	return func(c *oracle.Configuration) {
 		ids := w.memberIDs(c)
 		w.TraceCluster(trace.World, -1, "instance %d is chosen: the member IDs from instance %d are %v", c.At, c.From, ids)
+		t.Steps.Enter(t.branchInSteps)
 		t.Steps.Changed(c.At, c.From, ids)
 		if t.Log != nil && c.Seats == t.Log.Configuration(c.At).Seats {
 			w.Counts[config.FaultReadmitted]++

@@ -127,6 +127,7 @@ type watchedImport struct {
 
 // Finish implements core.Import.
 func (i watchedImport) Finish() error {
+	i.n.joinBranchOfSnapshot()
 	i.n.W.Checks.FinishingImport(i.n)
 	if i.diverged {
 		i.n.InheritDivergence()

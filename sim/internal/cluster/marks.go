@@ -78,6 +78,7 @@ const (
 	MarkKeepAliveForwarded
 	MarkLeaseExpired
 	MarkForked
+	MarkChangedBranch
 	MarkRelearned
 	MarkSuperseded
 	MarkRecovered
@@ -170,6 +171,7 @@ var markTable = [markEnd]markInfo{
 	MarkKeepAliveForwarded: {"follower-keep-alive", "a follower acknowledged the keep-alive of a client lease", 283},
 	MarkLeaseExpired:       {"lease-expired", "a client lease expired", 430},
 	MarkForked:             {"forked", "a rolled-back majority chose a second value for an instance", 0},
+	MarkChangedBranch:      {"changed-history", "a running node that fitted two histories committed a value of the other one", 0},
 	MarkRelearned:          {"relearned", "a cluster survived a rollback of its majority without a second history", 0},
 	MarkSuperseded:         {"superseded", "a node set its files aside because another history had won", 0},
 	MarkRecovered:          {"recovered", "an operator recovered the cluster from one survivor", 0},

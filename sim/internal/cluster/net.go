@@ -29,10 +29,6 @@ func (r netRun) Schedule(at int64, p *simnet.Packet) {
 
 // Receive implements simnet.Run.
 func (r netRun) Receive(env *core.Envelope) {
-	if !r.w.delivers(env) {
-		r.w.TraceMessage(uint8(env.From), "cut", env)
-		return
-	}
 	r.w.TraceMessage(uint8(env.To), "recv", env)
 	r.w.Coverage.received(env)
 	r.w.Checks.Received(r.w.Nodes[env.To], env)

@@ -376,6 +376,7 @@ func (n *Node) emit(out *replica.Output) bool {
 	}
 	n.observeVersion(out.Version, out.Since)
 	for i := range out.Send {
+		n.noteBranchOfSent(&out.Send[i])
 		w.Coverage.sent(&out.Send[i])
 		w.Checks.Sent(n, &out.Send[i])
 		w.Nemesis.ObserveSend(n, out.Send[i].Msg)
@@ -424,7 +425,7 @@ func (n *Node) handleInput(in *Input) {
 	n.W.Checks.BeforeInput(n, in)
 	switch in.Kind {
 	case InMessage:
-		n.Replica.Deliver(now, in.Env)
+		n.deliver(now, &in.Env)
 	case InUpdate:
 		n.submit(in.Req)
 	case InRead:

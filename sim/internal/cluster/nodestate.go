@@ -19,6 +19,10 @@ type processState struct {
 	timer              uint32  // timer generation, used to ignore stale wake-ups
 	timerAt            int64   // simulated time of the next wake-up, or Never
 
+	// messageBranch and snapshotBranch are the branches of the message that is being handled and of the
+	// snapshot that is being received. They are nil unless the node may move to that branch.
+	messageBranch, snapshotBranch *Truth
+
 	Jobs           []*RunningJob // jobs that were issued and have not completed
 	LastJob        *RunningJob   // job that is executing, or was executed most recently
 	PendingResults int           // completed jobs whose results are delayed

@@ -133,7 +133,9 @@ type Truth struct {
 
 	Submissions oracle.Submissions
 	Orders      oracle.ConnectionOrder
-	Steps       *oracle.Steps
+	Steps       *oracle.Steps // common to the branches of one cluster
+
+	branchInSteps int // number of this branch in Steps
 }
 
 // NewTruth returns the ground truth for a cluster with empty disks.

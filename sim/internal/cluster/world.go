@@ -5,6 +5,7 @@ import (
 	"runtime/debug"
 	"slices"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
@@ -69,6 +70,10 @@ type World struct {
 	unapplied    map[choice.Identity]string
 	cause        choice.Identity // decision whose slot fault is being injected
 	misreadCause choice.Identity // decision that has armed the latest misread
+
+	// branchOfDisk holds the branch to which each disk belonged when its node last sent a message. It is
+	// nil while there is only one branch.
+	branchOfDisk map[core.Incarnation]*Truth
 
 	Hash     uint64
 	out      io.Writer // receives the text trace, may be nil

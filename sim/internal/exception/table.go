@@ -213,3 +213,21 @@ var (
 		Reason: "A waiver must be delivered regardless of that limit. A corrupt log may have lost its commit index.",
 	})
 )
+
+// Exceptions for conflicting branches.
+var (
+	ConflictNotEvident = define(Exception{
+		Name:   "conflict-not-evident",
+		Checks: []string{"one-history"},
+		Rule:   "A node sends no promise, vote or lease grant to a peer whose history conflicts with its own.",
+		Period: "One message whose barriers and checksum do not prove the conflict, if the peer has not reported it.",
+		Reason: "The peer cannot be told from one that is merely ahead. The node still must not commit its values.",
+	})
+	RepeatedProposal = define(Exception{
+		Name:   "repeated-proposal",
+		Checks: []string{"proposal-from-quorum"},
+		Rule:   "A master proposes the value of the highest vote below its own ballot.",
+		Period: "One instance, for a value that had a vote in the same ballot before a majority was rolled back.",
+		Reason: "A rolled-back master can use a ballot again, and an untouched node then reports its votes in it.",
+	})
+)

@@ -89,19 +89,41 @@ func (g *ChosenLog) countEntries(l *Ledger) {
 		if len(l.Accepted[i]) == 0 {
 			continue
 		}
-		h := l.Accepted[i][len(l.Accepted[i])-1]
-		other := l.log.slot(i)
-		for _, c := range other.Values {
-			g.Note(i, c.Digest, c.Value)
-		}
-		if g.Configuration(i).Voter(l.seat).Incarnation != l.Incarnation {
-			continue
-		}
-		seats, _ := g.vote(l.seat, i, h.Ballot, h.Digest) // the other branch has checked this vote
-		if g.Configuration(i).Majority(seats) && !g.Slots[i].Chosen {
-			g.choose(i, Vote{Ballot: h.Ballot, Digest: h.Digest, Seats: seats})
+		if v, quorum := g.countEntry(l, i, l.Accepted[i][len(l.Accepted[i])-1]); quorum && !g.Slots[i].Chosen {
+			g.choose(i, v)
 		}
 	}
+}
+
+// CountVotes counts the entries of ballot b in a log of any branch as votes in g, from the given
+// instance on. A node may vote for a master of g before it has committed any value of that master. Like
+// [ChosenLog.Record], it may set g.Override.
+func (g *ChosenLog) CountVotes(l *Ledger, b core.Ballot, from core.Instance) (found *Violation) {
+	for i := from; i <= l.Last; i++ {
+		for _, h := range slices.Backward(l.Accepted[i]) {
+			if h.Ballot != b {
+				continue
+			}
+			if v, quorum := g.countEntry(l, i, h); quorum {
+				found = Earlier(found, g.choose(i, v))
+			}
+			break // any earlier entry is from a use of the ballot before a rollback
+		}
+	}
+	return found
+}
+
+// countEntry counts one entry of a log from another branch. It returns all votes for that entry, and whether
+// they are a majority.
+func (g *ChosenLog) countEntry(l *Ledger, i core.Instance, h Held) (v Vote, quorum bool) {
+	for _, c := range l.log.slot(i).Values {
+		g.Note(i, c.Digest, c.Value)
+	}
+	if g.Configuration(i).Voter(l.seat).Incarnation != l.Incarnation {
+		return Vote{}, false
+	}
+	seats, _ := g.vote(l.seat, i, h.Ballot, h.Digest) // the other branch has checked this vote
+	return Vote{Ballot: h.Ballot, Digest: h.Digest, Seats: seats}, g.Configuration(i).Majority(seats)
 }
 
 // Join moves the log to branch g, which must contain every value that the log has committed.
@@ -112,9 +134,10 @@ func (l *Ledger) Join(g *ChosenLog) {
 	}
 }
 
-// Fork returns a copy of the check for the branch g.
+// Fork returns the check for the branch g. It shares the record of the masters' requests with x, because
+// a node may respond to a master of either branch.
 func (x *DurableBeforeSend) Fork(g *ChosenLog) *DurableBeforeSend {
-	return &DurableBeforeSend{ledgers: x.ledgers, log: g, asked: maps.Clone(x.asked), First: maps.Clone(x.First)}
+	return &DurableBeforeSend{ledgers: x.ledgers, log: g, asked: x.asked, First: x.First}
 }
 
 // Fork returns a copy of the check for the branch g.
@@ -131,11 +154,15 @@ func (a *Applies) Fork(g *ChosenLog, shared core.Instance) *Applies {
 	return &Applies{log: g, Last: slices.Clone(a.Last), chains: slices.Clone(a.chains[:min(len(a.chains), int(shared)+1)])}
 }
 
-// Fork returns a copy of the check for a branch that shares the given number of instances with
-// that of s.
-func (s *Steps) Fork(shared core.Instance) *Steps {
-	return &Steps{run: s.run.Fork(shared), Failed: s.Failed, drifting: s.drifting}
-}
+// Fork adds a branch that shares the given number of instances with the branch parent, and returns its
+// number. The first branch has the number 0.
+func (s *Steps) Fork(parent int, shared core.Instance) int { return s.run.Fork(parent, shared) }
+
+// Move records that a node now belongs to the given branch.
+func (s *Steps) Move(seat core.Seat, branch int) { s.run.Move(seat, branch) }
+
+// Enter selects the branch to which the next call of Changed applies.
+func (s *Steps) Enter(branch int) { s.run.Enter(branch) }
 
 // RolledBack records that a majority of the disks was rolled back while no node was candidate or
 // master.

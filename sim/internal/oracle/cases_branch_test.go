@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // logValues appends the values to each log in ballot b, starting at instance from.
@@ -51,6 +52,73 @@ func TestFork_KeepsBothBranches(t *testing.T) {
 	require.EqualValues(t, 1, young.SharedWith(old))
 }
 
+func TestCountVotes_CountsOnlyTheBallotOfTheMaster(t *testing.T) {
+	old, young, ledgers := forked()
+	require.Nil(t, logValues(young, ledgers[:1], Ballot(3, 1), 3, Set("y"), Set("z")))
+	require.Nil(t, logValues(old, ledgers[2:], Ballot(3, 1), 4, Set("z")))
+	require.Nil(t, young.CountVotes(ledgers[2], Ballot(2, 1), 4))
+	require.False(t, young.Slots[4].Chosen)
+	require.Nil(t, young.CountVotes(ledgers[2], Ballot(3, 1), 4))
+	require.True(t, young.Slots[4].Chosen)
+	require.False(t, young.Slots[3].Chosen)
+}
+
+func TestCountVotes_CanOverrideAValueThatPredatesTheRollback(t *testing.T) {
+	old, young, ledgers := forked()
+	require.Nil(t, logValues(young, ledgers[:1], Ballot(3, 3), 3, Set("y")))
+	require.Nil(t, logValues(old, ledgers[2:], Ballot(3, 3), 3, Set("y")))
+	require.Nil(t, old.Override)
+	require.Nil(t, old.CountVotes(ledgers[0], Ballot(3, 3), 3))
+	require.EqualValues(t, 3, old.Override.Instance)
+}
+
+func TestRepeatedProposal_AcceptsOnlyTheValueOfTheBallotBeforeTheRollback(t *testing.T) {
+	for _, c := range []struct {
+		value   core.Value
+		ballot  core.Ballot
+		allowed bool
+	}{
+		{Set("old"), Ballot(3, 1), true},
+		{Set("other"), Ballot(3, 1), false},
+		{Set("old"), Ballot(2, 3), false},
+	} {
+		g := ThreeVoters()
+		ledgers := TestLedgers(g)
+		require.Nil(t, logValues(g, ledgers[2:], Ballot(3, 1), 1, Set("old")))
+		g.RolledBack()
+		require.Nil(t, logValues(g, ledgers[:2], Ballot(2, 2), 1, Set("new")))
+		require.Nil(t, logValues(g, ledgers[:2], Ballot(3, 1), 2))
+		accept := &core.Accept{B: c.ballot, From: 1, Values: []core.Value{c.value}}
+		found := NewProposals(ledgers, g).Sent(&core.Envelope{Msg: accept})
+		require.Equal(t, c.allowed, found == nil, "%v", c)
+		require.Equal(t, c.allowed, g.Exceptions[exception.RepeatedProposal.Name] == 1, "%v", c)
+	}
+}
+
+// The exception conflict-not-evident applies only if ProvesConflict is false.
+func TestSummary_ProvesAConflictWheneverTheBarriersOrTheLastValuesDiffer(t *testing.T) {
+	first := core.BarrierValue(Ballot(1, 1), 7)
+	old := ChosenValues(first, Set("a"), Set("b"), Set("c"), Set("d"))
+	young := ChosenValues(first, Set("x"), core.BarrierValue(Ballot(2, 2), 8), Set("y"), core.BarrierValue(Ballot(3, 3), 9))
+	from := func(i core.Instance) core.Lineage {
+		return core.Lineage(LittleEndian.AppendUint64(nil, uint64(i))) + "tag."
+	}
+	for _, c := range []struct {
+		name       string
+		old, young core.Branch
+		proves     bool
+	}{
+		{"a barrier differs", core.Branch{Commit: 3}, core.Branch{Commit: 5, Lineage: from(3)}, true},
+		{"one log ends before that barrier", core.Branch{Commit: 2}, core.Branch{Commit: 5, Lineage: from(3)}, false},
+		{"the message omits that barrier", core.Branch{Commit: 4}, core.Branch{Commit: 5, Lineage: from(5)}, false},
+		{"the last values differ", core.Branch{Commit: 2, Sum: 1}, core.Branch{Commit: 2, Sum: 2}, true},
+		{"a last value is unknown", core.Branch{Commit: 2}, core.Branch{Commit: 2, Sum: 2}, false},
+	} {
+		require.Equal(t, c.proves, Summary{old, c.old}.ProvesConflict(Summary{young, c.young}), c.name)
+		require.Equal(t, c.proves, Summary{young, c.young}.ProvesConflict(Summary{old, c.old}), c.name)
+	}
+}
+
 var forkCases = []Case{
 	{Flaw: "a rollback does not excuse two values that were both proposed after it", Run: func(flawed bool) *Violation {
 		_, g, ledgers := forked()
@@ -63,6 +131,10 @@ func is(v core.Value) func(core.Value) bool {
 }
 
 var oneBranchCases = []Case{
+	{Flaw: "a node grants a lease to the master of a conflicting history", Run: func(flawed bool) *Violation {
+		env := &core.Envelope{From: 1, Msg: &core.Heartbeat{B: Ballot(2, 2)}}
+		return CheckKeptApart(env, Pick(flawed, core.ActGrant, core.ActStepDown))
+	}},
 	{Flaw: "a node continues the new history with the end of the old one", Run: func(flawed bool) *Violation {
 		old, young, _ := forked()
 		return CheckOneBranch(0, Pick(flawed, young, old), old, 3, is(Set("c")))

@@ -143,6 +143,19 @@ func afterBoundary() *scriptedRun {
 }
 
 var stepCases = []Case{
+	{Flaw: "a node restarts with a value that no use of its ballot has proposed", Run: func(flawed bool) *Violation {
+		p, b := withReusedBallot()
+		held := core.Event{Instance: 1, Ballot: b, ValueHash: Pick(flawed, uint64(9), 7)}
+		return p.accepts(2, b, 1, 7).syncs(2).restarts(2, b, held).found
+	}},
+	{Flaw: "a node takes a value that only another branch has chosen", Run: func(flawed bool) *Violation {
+		p, b := elected()
+		p.proposes(0, b, 1, 7).syncs(0)
+		p.s.Move(Pick(flawed, core.Seat(2), 1), p.s.Fork(0, 0))
+		p.accepts(1, b, 1, 7).syncs(1).commits(0, b, 1)
+		take := core.Event{Action: core.ActTake, Ballot: b, Instance: 1, ValueHash: 7}
+		return p.takes(2, take, func(e *core.Event) { e.Commit = 1 }).found
+	}},
 	{Flaw: "a ballot goes on behind its boundary", Run: func(flawed bool) *Violation {
 		p, b := atBoundary()
 		if !flawed {

@@ -12,6 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -154,6 +155,15 @@ func TestSchedules(t *testing.T) {
 	for _, file := range schedules(t) {
 		replaysClean(t, file)
 	}
+}
+
+// The first report of the conflict is lost in this schedule, so a node follows the other master until the
+// second one arrives. With its injected bug the node goes on, and the exception must not accept that.
+func TestSchedules_ANodeMayFollowAnotherBranchUntilTheConflictIsEvident(t *testing.T) {
+	rec := readSchedule(t, "mutant-conflict-forgotten.schedule")
+	r := rec.Replay()
+	require.Nil(t, r.Failure)
+	require.NotZero(t, r.Exceptions[exception.ConflictNotEvident.Name])
 }
 
 func schedules(t *testing.T) (names []string) {

@@ -78,6 +78,7 @@ var (
 
 	// Rolled-back majorities and recovered clusters.
 	BugHistoriesNotCompared = bug("histories-not-compared", "scenario abandoned-shorter", "", "a node accepts entries without comparing the sender's history with its own")
+	BugConflictForgotten    = bug("conflict-forgotten", "schedule", "one-history", "a node follows the master of another history although that master has reported the conflict")
 	BugOldMemberNotFenced   = bug("old-member-not-fenced", "scenario old-majority", "", "a member of a replaced cluster ignores the news of the recovery")
 	BugFencingNotDurable    = bug("fencing-not-durable", "test TestRecovery_OldMembersBecomeObsoleteDurablyAndNotifyTheirPeers", "", "a fenced node votes again after a restart")
 	BugNoWaitAtStart        = bug("no-wait-at-start", "test TestRecovery_AnOldMajorityWaitsForASlowSurvivor", "", "a starting voter votes without waiting for the other voters")
