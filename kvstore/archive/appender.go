@@ -141,6 +141,7 @@ func (a *Archiver) startLogJob(what string, run func(Bucket) error, succeeded fu
 	if p.step == stepMarker {
 		most = maxMarkerDoublings
 	}
+	inits := len(a.inits)
 	a.start(&a.logWorker, a.opts.Timeout<<*doublings, run, func(err error) {
 		if errors.Is(err, errTimeout) {
 			*doublings = min(*doublings+1, most)
@@ -152,6 +153,9 @@ func (a *Archiver) startLogJob(what string, run func(Bucket) error, succeeded fu
 			succeeded()
 		case errors.Is(err, ErrExists) && p.conflicts < maxConflicts && a.term.mode == modeLeading:
 			p.conflicts++
+			a.restartAppender()
+		case asBlocked(err) != nil && len(a.inits) > inits:
+			// An Init has arrived during the job. It would otherwise fail with the problem that it should solve.
 			a.restartAppender()
 		default:
 			a.failAppender(a.describe(what, err))

@@ -682,6 +682,18 @@ func TestArchiver_InitResumesInAWipedDestination(t *testing.T) {
 	}
 }
 
+func TestArchiver_InitIsNotFailedByACheckThatStartedEarlier(t *testing.T) {
+	c := runningCluster(t, 1)
+	m := c.master()
+	clear(c.shared)
+	c.awaitProblem(m, core.ArchiveBlocked, "arakoon backup init")
+	m.hangs = func(kind replica.JobKind) bool { return kind == replica.JobArchive }
+	c.within(time.Minute, "the next check of the marker", func() bool { return len(m.hanging) > 0 })
+	tag := c.send(m, (*replica.Replica).InitArchive)
+	m.hangs = nil
+	require.NoError(t, c.await(tag, time.Minute).Err)
+}
+
 func TestArchiver_AnotherClusterNeverWritesToTheArchive(t *testing.T) {
 	original := runningCluster(t, 1)
 	c := newCluster(t, 1, func(c *cluster) {
