@@ -99,15 +99,19 @@ func (c *Operator) Freeze(node string) (resume func()) {
 func (c *Operator) Pause(node string) {
 	c.t.Helper()
 	c.SignalNodes(syscall.SIGSTOP, node)
-	c.WaitFor(node+" to pause", func(context.Context) error {
-		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", c.PID(node)))
-		for _, path := range threads {
-			if status, err := os.ReadFile(path); err != nil || !bytes.Contains(status, []byte("(stopped)")) {
-				return fmt.Errorf("%s does not report a stopped thread", path)
-			}
+	c.WaitFor(node+" to pause", func(context.Context) error { return checkStopped(c.PID(node)) })
+}
+
+// checkStopped returns an error unless every thread of the process has stopped. The threads keep running for a
+// moment after SIGSTOP has been sent.
+func checkStopped(pid int) error {
+	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
+	for _, path := range threads {
+		if status, err := os.ReadFile(path); err != nil || !bytes.Contains(status, []byte("(stopped)")) {
+			return fmt.Errorf("%s does not report a stopped thread", path)
 		}
-		return err
-	})
+	}
+	return err
 }
 
 // CopyDir copies a directory to a new temporary directory, and returns the path of the copy.

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"net/http"
@@ -87,7 +88,12 @@ func (s *S3) Destination(prefix string) string {
 }
 
 // Pause stops the server's process, so that requests get no response until Resume is called.
-func (s *S3) Pause() error { return s.process.Signal(syscall.SIGSTOP) }
+func (s *S3) Pause() error {
+	if err := s.process.Signal(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	return Poll(context.Background(), Timeout, func() error { return checkStopped(s.process.PID()) })
+}
 
 // Resume ends a pause.
 func (s *S3) Resume() error { return s.process.Signal(syscall.SIGCONT) }
