@@ -127,6 +127,7 @@ func (r *Run) recallProposals(step proved.Restart) (undo func()) {
 		held := step.Values.At(i)
 		former := func(use ballotUse) bool { return use.ballot == b && use.proposals.At(i) == held }
 		if v := r.spec.Proposal.At(b).At(i); v != held && held != 0 && slices.ContainsFunc(r.formerUses, former) {
+			r.waive(ReusedBallot, true)
 			current = append(current, proved.Accept{B: b, I: i, V: v})
 			r.spec.Proposal.Edit(b).Set(i, held)
 		}
@@ -216,7 +217,8 @@ func (r *Run) Move(at core.Seat, number int) {
 }
 
 // Fork adds a branch that has the values of the branch parent up to the instance shared, and no later
-// ones. It returns the number of the new branch. The Run must not be copied afterwards.
+// ones. It returns the number of the new branch. Copies of the Run share its branches, and
+// must therefore stay in the current one.
 func (r *Run) Fork(parent int, shared core.Instance) int {
 	if r.branches == nil {
 		r.branches = &branches{all: make([]branch, 1), ofSeat: make([]int, len(r.seats))}

@@ -257,7 +257,7 @@ func (h *fuzzer) take(ctx context.Context) (seed uint64, twice, ok bool) {
 		if !ok {
 			return 0, false, false
 		}
-		h.pending = config.WithFocused(seed)
+		h.pending = config.RunsOf(seed)
 		h.rerun = h.taken%h.rerunEvery == 0
 		h.taken++
 	}

@@ -23,8 +23,8 @@ func IsFocused(seed uint64) bool { return seed >= focusedSeedStep }
 // SameFocus returns the seed that has the focus of like, if any, and derives from the ordinary seed.
 func SameFocus(like, ordinary uint64) uint64 { return like - like%focusedSeedStep + ordinary }
 
-// WithFocused returns seed followed by one derived seed for each focused preset. The focused runs
-// together take about half of the total time. If seed is already focused, it is returned alone.
+// WithFocused returns seed followed by one derived seed for each focused preset. If seed is already
+// focused, it is returned alone.
 func WithFocused(seed uint64) []uint64 {
 	all := []uint64{seed}
 	if IsFocused(seed) {

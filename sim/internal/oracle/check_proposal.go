@@ -1,6 +1,8 @@
 package oracle
 
 import (
+	"slices"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
