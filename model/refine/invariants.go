@@ -52,8 +52,10 @@ func (r *Run) waiveProperty(p *proved.Property, sample Sample) bool {
 		r.waive(ClockDrift, sample.Drifting && slices.ContainsFunc(p.Variables, dependsOnClocks))
 }
 
+// mayBeForgotten reports whether a variable holds a node's entries, its synced promise, or the entries that it
+// has listed in a promise.
 func mayBeForgotten(variable string) bool {
-	return variable == "accepted" || variable == "diskBallot" || variable == "diskPromise"
+	return slices.Contains([]string{"accepted", "diskBallot", "diskPromise", "reportedBallot"}, variable)
 }
 
 func dependsOnClocks(variable string) bool {

@@ -69,18 +69,23 @@ func actWorker(act string) {
 }
 
 func TestFuzzCountsFaultsAndRunsSeedsTwice(t *testing.T) {
-	seeds, counts := "3", "seeds=3 focused=51 twice=2"
+	seeds, twice := 3, 2
 	if testing.Short() {
-		seeds, counts = "1", "seeds=1 focused=17 twice=1"
+		seeds, twice = 1, 1
 	}
+	focused := 0
+	for seed := range uint64(seeds) {
+		focused += len(config.RunsOf(seed+1)) - 1
+	}
+	counts := fmt.Sprintf("seeds=%d focused=%d twice=%d", seeds, focused, twice)
 	hashFile := filepath.Join(t.TempDir(), "hashes")
-	code, out, errs := call(t, "fuzz", "--seeds", seeds, "--from", "1", "--profile", "smoke", "--jobs", "2", "--again", "2",
-		"--hashes", hashFile)
+	code, out, errs := call(t, "fuzz", "--seeds", fmt.Sprint(seeds), "--from", "1", "--profile", "smoke", "--jobs", "2",
+		"--again", "2", "--hashes", hashFile)
 	require.Zero(t, code, out)
 	hashes, err := os.ReadFile(hashFile)
 	require.NoError(t, err)
 	header, runs, _ := strings.Cut(string(hashes), "\n")
-	require.Equal(t, `# fuzz --profile smoke --options "" --shard "" --from 1 --seeds `+seeds, header)
+	require.Equal(t, `# fuzz --profile smoke --options "" --shard "" --from 1 --seeds `+fmt.Sprint(seeds), header)
 	require.Regexp(t, `^ +1 hash=\w{16} disks=\w{16}\n( +\d+ hash=\w{16} disks=\w{16}\n){17,}$`, runs)
 	require.Regexp(t, `^fuzz profile=smoke `+counts+` events=\d+ virtual=\d+\.\d+s failures=0 uncovered=skipped `, lastLine(out))
 	require.Equal(t, 5, strings.Count(out, "\n"), "a short passing run prints five lines")

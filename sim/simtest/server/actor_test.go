@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
@@ -33,7 +34,8 @@ type actor struct {
 	name       string
 	clients    []io.Closer
 	transports []*http.Transport
-	values     int // number of values that it has made
+	diverted   []*clientv3.Client // clients whose calls go to the JSON gateway, if it has them
+	values     int                // number of values that it has made
 
 	mayFail   bool         // true if the calls of the actor need not succeed, even without faults
 	successes atomic.Int64 // consecutive calls that got a response
@@ -98,6 +100,9 @@ func (a *actor) etcd(user string, options ...func(*clientv3.Config)) *clientv3.C
 		}
 	})...)
 	a.clients = append(a.clients, made)
+	if g.endpoints != nil {
+		a.diverted = append(a.diverted, made)
+	}
 	machine := a.w.host.MachineOf(made)
 	machine.Adopt(made, user)
 	g.http = a.httpClient(tlsConfig, machine)
@@ -117,6 +122,15 @@ func (a *actor) closeIdleConnections() {
 	for _, transport := range a.transports {
 		transport.CloseIdleConnections()
 	}
+	// Such a client rarely uses its gRPC connections, and notices that one is broken only when it does.
+	for _, cli := range a.diverted {
+		for range requiredSuccesses {
+			ctx, cancel := context.WithTimeout(a.w.t.Context(), leasePeriod)
+			request := &pb.RangeRequest{Key: []byte(dataPrefix)}
+			_ = firstError(pb.NewKVClient(cli.ActiveConnection()).RangeStream(ctx, request))
+			cancel()
+		}
+	}
 }
 
 // onNode restricts an etcd client to one node.
@@ -129,6 +143,7 @@ func (a *actor) close() {
 		_ = c.Close()
 	}
 	a.clients = nil
+	a.diverted = nil
 	a.closeIdleConnections()
 }
 
