@@ -46,9 +46,12 @@ func (n *Node) openStore(d disk.Disk) (*machine, error) {
 
 // StoreOptions returns the options for opening a node's store on disk d with the given page cache.
 func StoreOptions(o *config.Options, d disk.Disk, cache *tree.Cache) kvstore.Options {
-	return kvstore.Options{Disk: d, Path: StorePath, Cache: cache,
-		CheckpointEntries: uint64(o.FreezeEntries), CheckpointBytes: uint64(o.FreezeBytes), VacuumPages: o.Vacuum, SlicePages: o.Slice,
-		Revisions: o.HistoryRetention(), Functions: config.Functions()}
+	store := kvstore.Options{Disk: d, Path: StorePath, Cache: cache,
+		CheckpointEntries: uint64(o.FreezeEntries), CheckpointBytes: uint64(o.FreezeBytes),
+		VacuumPages: o.Vacuum, SlicePages: o.Slice, Functions: config.Functions()}
+	store.Revisions.Age = o.CompactionAge()
+	store.Revisions.Bytes = int64(o.HistoryBytes)
+	return store
 }
 
 // Apply implements core.StateMachine. It runs inside an apply job. Divergence is injected only if

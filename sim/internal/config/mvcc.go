@@ -3,13 +3,12 @@ package config
 import (
 	"time"
 
-	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 )
 
-// HistoryRetention returns the limits at which a master compacts the history of the MVCC store.
-func (o *Options) HistoryRetention() lessor.Retention {
-	return lessor.Retention{Age: o.Lease * time.Duration(o.HistoryAge) / 10, Bytes: int64(o.HistoryBytes)}
+// CompactionAge returns the age at which a master compacts the history of the MVCC store, or 0 for the default.
+func (o *Options) CompactionAge() time.Duration {
+	return o.Lease * time.Duration(o.HistoryAge) / 10
 }
 
 // swarmMVCC draws the size of the MVCC store, the retention of its history, and sometimes a fault of the

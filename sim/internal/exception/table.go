@@ -26,7 +26,7 @@ var (
 )
 
 // Exceptions for a disk that has lost durable data. A disk is corrupt from the injection of the fault until
-// it passes all checks for an intact disk again (see check/repaired.go).
+// it passes all checks for an intact disk again (see sim/internal/check/repaired.go).
 var (
 	LostRecords = define(Exception{
 		Name:   "lost-records",

@@ -128,7 +128,7 @@ func (c *Group) observe() {
 	if w.Opts.LeaseHolders > 0 {
 		c.observeLeases()
 	}
-	age := cmp.Or(w.Opts.HistoryRetention().Age, lessor.DefaultAge)
+	age := cmp.Or(w.Opts.CompactionAge(), lessor.DefaultAge)
 	if w.Opts.HistoryBytes > 0 || w.Opts.Drift || w.Counts[config.FaultFullDisk] > 0 {
 		age = 0
 	}

@@ -227,7 +227,7 @@ func isAnswer(err error) bool {
 
 // isOverload reports whether err can be the effect of the small limits of this seed.
 func (w *world) isOverload(err error) bool {
-	return w.host.Limits().MailboxCalls != 0 && strings.Contains(errorText(err), rpctypes.ErrTooManyRequests.Error())
+	return w.host.LimitsMailbox() && strings.Contains(errorText(err), rpctypes.ErrTooManyRequests.Error())
 }
 
 // call is like try, but requires a response if the cluster has recovered from its faults.

@@ -388,7 +388,7 @@ func (o *operator) probe(ctx context.Context) error {
 	begin := o.w.host.Now()
 	path := pick(o.actor, "/health", "/livez", "/readyz?verbose", "/version")
 	code, text, err := get(ctx, o.http, pick(o.actor, o.w.nodes...), path)
-	if o.w.host.Limits().MailboxCalls == 0 {
+	if !o.w.host.LimitsMailbox() {
 		o.expect(begin, err, "the status of "+path+" with the text "+text, http.StatusOK, code)
 	}
 	return err

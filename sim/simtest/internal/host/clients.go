@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/client"
-	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/history"
@@ -49,8 +48,8 @@ func (c *Cluster) AddClient() *Client {
 // Peers returns the nodes with the addresses of their ports.
 func (c *Cluster) Peers() peer.Nodes { return c.nodes[0].baseConfig().Nodes }
 
-// Limits returns the limits that Options.Configure sets for the nodes.
-func (c *Cluster) Limits() guard.Limits { return c.nodes[0].baseConfig().Limits }
+// LimitsMailbox reports whether Options.Configure limits the number of calls in a node's mailbox.
+func (c *Cluster) LimitsMailbox() bool { return c.nodes[0].baseConfig().Limits.MailboxCalls != 0 }
 
 // Dial opens a connection from the client's machine.
 func (k *Client) Dial(ctx context.Context, network, address string) (net.Conn, error) {
