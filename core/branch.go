@@ -332,7 +332,7 @@ func (n *Node) sendToDisk(peer Seat, disk Incarnation, msg Message) {
 // sender, or 0. The node asks in return even if only the sender has the evidence, because it may be
 // the side that has to yield.
 func (n *Node) onCompare(env *Envelope, m *Compare, from Instance) {
-	n.sendToDisk(env.From, env.FromInc, &CompareReply{ProcessID: m.ProcessID, SentAt: m.SentAt, Serving: n.now < n.LeaseEnd(), ConflictFrom: from})
+	n.replyToCompare(env, m, from)
 	switch {
 	case from != 0:
 		n.onConflict(env.From, env.FromInc, from)
@@ -340,6 +340,11 @@ func (n *Node) onCompare(env *Envelope, m *Compare, from Instance) {
 		n.noteConflict(env.From, env.FromInc).known = true
 		n.askForLease(env.From, false)
 	}
+}
+
+func (n *Node) replyToCompare(env *Envelope, m *Compare, from Instance) {
+	reply := &CompareReply{ProcessID: m.ProcessID, SentAt: m.SentAt, Serving: n.now < n.LeaseEnd(), ConflictFrom: from}
+	n.sendToDisk(env.From, env.FromInc, reply)
 }
 
 // onCompareReply records that the sender holds the master lease, and acts on any proof of a conflict.

@@ -139,6 +139,15 @@ func TestBranch_TheServingMajorityWinsWhateverItsLength(t *testing.T) {
 	}
 }
 
+func TestBranch_ANodeYieldsToABranchThatHasRemovedIt(t *testing.T) {
+	c := rolledBack(t, 5)
+	c.run(5 * time.Second)
+	c.must(MemberOpRemove, "n2", "")
+	old := c.hosts[2].node
+	c.connectAll()
+	c.until("the abandoned history is superseded", 10*time.Second, func() bool { return old.Superseded() != nil })
+}
+
 func TestBranch_ANodeLearnsFromAPeerThatIsMerelyAhead(t *testing.T) {
 	c := rolledBack(t, 5)
 	c.hosts[2].cfg.ProcessID++

@@ -80,8 +80,14 @@ func (n *Node) followsMaster() bool { return n.votes() && n.Master() != NoSeat }
 
 // refuseRemoved counts a message from a removed node, and sends that node a Removal at most once
 // per lease period. If this node has no master, it still looks for a newer membership at the sender.
+//
+// A Compare still gets its response. A node of an abandoned branch believes no Removal, and without the
+// response it would never yield. Empty nodes would then copy its branch again after each conflict.
 func (n *Node) refuseRemoved(env *Envelope) {
 	n.countRefusal(RefusedRemoved)
+	if m, ok := env.Msg.(*Compare); ok && n.matchesClusterAndDisk(env) {
+		n.replyToCompare(env, m, n.conflictWith(env))
+	}
 	if !n.followsMaster() {
 		n.noteEpoch(env)
 	}

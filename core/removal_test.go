@@ -89,7 +89,8 @@ func TestRemoval_NoMessageOfARemovedNodeHasAnEffect(t *testing.T) {
 			require.Empty(t, eff.Feed, "%T", msg)
 			require.Empty(t, eff.Relay, "%T", msg)
 			for _, sent := range eff.Send {
-				require.True(t, sent.To != seat || sent.Msg.Kind() == KindRemoval, "%T caused %T", msg, sent.Msg)
+				compared := msg.Kind() == KindCompare && sent.Msg.Kind() == KindCompareReply
+				require.True(t, sent.To != seat || sent.Msg.Kind() == KindRemoval || compared, "%T caused %T", msg, sent.Msg)
 			}
 		}
 	}

@@ -116,9 +116,10 @@ func (k *timekeeper) settle(now core.Time, t core.WallTime) {
 // A follower cannot determine how long a message has waited, for example in a socket while the process
 // was paused, and an old estimate looks like a step backwards. Such a step is therefore adopted only
 // once the master's estimates have confirmed it for the given period. Queued messages never do, because
-// they arrive together.
+// they arrive together. This also holds for a node that has just started, whose estimate continues from
+// its log: an old estimate would settle it on a time so early that its own clock could not correct it.
 func (k *timekeeper) follow(now core.Time, t core.WallTime, period time.Duration) {
-	if k.settled && k.estimate.continued(now).Sub(t) > maxTransit {
+	if k.estimate.continued(now).Sub(t) > maxTransit {
 		if k.doubted.time == 0 || t.Sub(k.doubted.continued(now)).Abs() > maxTransit {
 			k.doubted = reading{t, now}
 		}

@@ -238,6 +238,15 @@ func TestClock_AFollowerAdoptsALastingStepBackwards(t *testing.T) {
 	require.Equal(t, now.Add(period), k.estimate.continued(at))
 }
 
+func TestClock_ANodeThatHasJustStartedIgnoresAnEstimateBehindItsLog(t *testing.T) {
+	const now core.WallTime = 1_800_000_000e6
+	var k timekeeper
+	k.noteStamp(0, now)
+	k.follow(0, now.Add(-2*maxTieStep), time.Second)
+	k.correct(0, []core.WallTime{now.Add(-time.Hour), now.Add(time.Minute)}, false)
+	require.Equal(t, now.Add(time.Minute), k.time(0))
+}
+
 func TestClock_ForwardedBatchesAndTimestampsHaveStamps(t *testing.T) {
 	b := newClockBench(t, 0, 0, 0)
 	m := b.master()

@@ -110,7 +110,11 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 		if rule = r.checkAsNewNode(step, replaced); rule != nil {
 			break
 		}
-		r.waive(LossyRestart, !replaced)
+		if r.waive(LossyRestart, !replaced) {
+			// The previous process may have synced its promise without reporting that. The node can
+			// repeat the promise without an event.
+			take(r, proved.SyncHardState{N: previous, B: step.B, E: step.E, T: step.T})
+		}
 		s.node = previous
 		r.replaceNode(s)
 		step = r.prepareRestart(s, now, found, found[0].Commit)

@@ -35,10 +35,12 @@ type LeaseStatus struct {
 	Rejected bool
 	// Found is false if the lease has ended or was never granted. In that case, only Revision is
 	// set.
-	Found     bool
-	Lease     mvcc.Lease    // without its Owner, which may not fit in core.MaxQueryBytes
-	Remaining time.Duration // minimum remaining lifetime, measured from when the query was sent
-	Revision  int64         // current revision of the key space
+	Found bool
+	Lease mvcc.Lease // without its Owner, which may not fit in core.MaxQueryBytes
+	// Remaining is the minimum remaining lifetime, measured from when the query was sent. If the lease
+	// has never been renewed, a later master may end it up to a second earlier, but never before its TTL.
+	Remaining time.Duration
+	Revision  int64 // current revision of the key space
 }
 
 // Encode returns the wire form of q.

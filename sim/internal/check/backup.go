@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/disk/simdisk"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -29,7 +30,8 @@ func (n *node) checkBackupFile(file []byte, visible core.Instance, readErr error
 	defer store.Close()
 	view := store.View().(*kvstore.View)
 	defer view.Release()
-	if v := oracle.CheckFreshness(n.Seat, view.Applied(), visible); v != nil && !n.W.Opts.Drift {
+	stale := oracle.CheckFreshness(n.Seat, view.Applied(), visible)
+	if v := n.W.Unless(stale, exception.ClockDrift, n.W.Opts.Drift); v != nil {
 		return v
 	}
 	return n.Truth.Reference.MatchesWithoutUsers(what, view)

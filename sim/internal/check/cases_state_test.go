@@ -1,11 +1,13 @@
 package check
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -69,7 +71,30 @@ func stateOf(values ...core.Value) *kvstore.View {
 	return s.View().(*kvstore.View)
 }
 
+// backUp takes a backup of the node, and returns the file and the last instance that it includes.
+func backUp(n *cluster.Node) (file []byte, applied core.Instance) {
+	s := stage.Of(n.W)
+	open := func(r *replica.Replica, now core.Time, tag any) { r.OpenBackup(now, replica.BackupRequest{}, tag) }
+	s.SendAdmin(n, open, func(r *cluster.Request) {
+		backup := r.Applied.(*replica.Backup)
+		defer backup.Close()
+		var body bytes.Buffer
+		header, err := kvstore.StreamBackup(backup, &body)
+		if err != nil {
+			panic(err)
+		}
+		file = append(header, body.Bytes()...)
+	})
+	s.Until("a backup", 100, func() bool { return file != nil })
+	return file, n.Truth.Log.Prefix
+}
+
 var digestCases = []oracle.Case{
+	{Flaw: "a backup is truncated", Run: func(flawed bool) *oracle.Violation {
+		_, n := nodeWithWholeLog()
+		file, applied := backUp(n)
+		return inspect(n).checkBackupFile(oracle.Pick(flawed, file[:len(file)/2], file), applied, nil)
+	}},
 	{Flaw: "two apply chains at one instance", Run: func(flawed bool) *oracle.Violation {
 		a := oracle.NewApplies(3, oracle.ChosenValues(oracle.Set("a")))
 		_, _, first := a.Applied(0, 1, oracle.Set("a"), [32]byte{1})

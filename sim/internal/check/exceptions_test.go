@@ -89,6 +89,12 @@ var exceptionCases = []oracle.ExceptionCase{
 			s.Checks.AfterEvent()
 			return nil
 		}),
+	onStage(exception.ClockDrift, "a backup is stale although the clocks keep their bound", "instance", 1,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.Opts.Drift = within
+			file, applied := backUp(m.Node)
+			return m.checkBackupFile(file, applied+1, nil)
+		}),
 	onStage(exception.WrongClocks, "the stamp is later than any clock", "has the stamp", 1,
 		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
 			return stampWithClockAhead(m, oracle.Pick(within, time.Hour, 2*time.Hour))

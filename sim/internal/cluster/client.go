@@ -217,6 +217,9 @@ func (c *Client) handleResponse(r *Request) {
 	}
 	c.failed++
 	w := c.w
+	if r.Op.Update != nil && len(w.Truths) > 1 {
+		w.History.add(r) // another branch may have executed this attempt
+	}
 	c.master = uint8(max(0, w.Choose(choice.Identity{A: c.Id, N: c.tries}, choice.DecideClientNode, choice.Always(len(w.Nodes)))-1))
 	if w.Healed {
 		r.ended = true

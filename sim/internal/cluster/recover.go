@@ -418,8 +418,10 @@ func (w *World) SuccessorOf(t *Truth) *Truth {
 	return nil
 }
 
+// reportsUnmerged reports whether the node needs a wipe and gives that as its reason for waiting. It does not
+// rely on the node's incident, which an operator may have acknowledged.
 func (n *Node) reportsUnmerged() bool {
-	return n.needsWipe() && slices.ContainsFunc(n.Replica.Status(n.ClockFn()).Incidents, func(i replica.Incident) bool { return i.Kind == replica.IncidentUnmerged })
+	return n.needsWipe() && n.Replica.Status(n.ClockFn()).Wait.Reason == replica.WaitObsoleteUnmerged
 }
 
 // reportsOldCopy reports whether the node neither votes nor believes a successor, because it was

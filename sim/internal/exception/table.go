@@ -11,8 +11,8 @@ var (
 	})
 	ClockDrift = define(Exception{
 		Name:   "clock-drift",
-		Checks: []string{"linearizable", "fresh-reads", "client-leases", "log-time", "spec-step"},
-		Rule:   "Reads are not stale, client leases and timestamps are accurate, and the invariants about clocks hold.",
+		Checks: []string{"linearizable", "fresh-reads", "client-leases", "log-time", "revised-answers", "spec-step"},
+		Rule:   "Reads are not stale, durations and timestamps are accurate, and the invariants about clocks hold.",
 		Period: "A run with the option drift, which no seed selects.",
 		Reason: "These guarantees rely on the bound on clock drift.",
 	})
@@ -122,6 +122,13 @@ var (
 		Rule:   "A node keeps the log segment from which a peer is catching up.",
 		Period: "While the disk is full or corrupt.",
 		Reason: "Freeing space and replacing a corrupt segment take priority, and the peer can use a snapshot.",
+	})
+	EarlyCompaction = define(Exception{
+		Name:   "early-compaction",
+		Checks: []string{"revised-answers"},
+		Rule:   "The master compacts only history that has reached the configured age. The revision must still exist.",
+		Period: "The rest of the run, once a disk has been full.",
+		Reason: "The master compacts when a voter is short of space, and may learn only much later that this has ended.",
 	})
 	KeptFiles = define(Exception{
 		Name:   "kept-files",

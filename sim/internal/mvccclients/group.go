@@ -129,9 +129,12 @@ func (c *Group) observe() {
 		c.observeLeases()
 	}
 	age := cmp.Or(w.Opts.CompactionAge(), lessor.DefaultAge)
-	if w.Opts.HistoryBytes > 0 || w.Opts.Drift || w.Counts[config.FaultFullDisk] > 0 {
+	if w.Opts.HistoryBytes > 0 {
 		age = 0
 	}
+	c.ages.Exceptions = w.Exceptions
+	c.ages.Drifting = w.Opts.Drift
+	c.ages.WasFull = w.Counts[config.FaultFullDisk] > 0
 	revision := c.checker.Newest().Revision()
 	w.Report(c.ages.Observe(w.Now, revision, c.checker.CompactedByMaster, age))
 }

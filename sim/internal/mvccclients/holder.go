@@ -76,16 +76,20 @@ func (h *holder) keepAlive() {
 	})
 }
 
-// askRemaining asks for the remaining time of the lease. For a renewed lease, the response promises as
-// much as a keep-alive that was sent TTL - Remaining earlier. A new master may count the age of any other
-// lease from an earlier instant than its predecessor.
+// askRemaining asks for the remaining time of the lease. The response promises as much as a keep-alive
+// that was sent TTL - Remaining earlier, or a second before that if the lease has never been renewed.
 func (h *holder) askRemaining() {
 	request := new(cluster.Request)
 	request.LeaderQuery = lessor.Query{ID: h.lease}.Encode()
 	h.send(request, func(r *cluster.Request) {
 		status := lessor.DecodeStatus(r.Applied.([]byte))
-		if !status.Found || status.Lease.Renewed && status.Remaining > 0 {
-			h.w.Report(h.truth.ClientLeases.Acknowledged(h.lease, r.Sent-int64(h.ttl-status.Remaining), status.Found))
+		promised := status.Remaining
+		if !status.Lease.Renewed {
+			promised -= time.Second
+		}
+		if !status.Found || promised > 0 {
+			v := h.truth.ClientLeases.Acknowledged(h.lease, r.Sent-int64(h.ttl-promised), status.Found)
+			h.w.ReportUnless(v, exception.ClockDrift, h.w.Opts.Drift)
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 	"github.com/openvstorage/arakoon-go/model"
 	"github.com/openvstorage/arakoon-go/model/revisions"
@@ -249,6 +250,10 @@ func (r *MVCC) CheckIdle(i core.Instance, told revisions.WatchChecker) *Violatio
 // HistoryAges implements the part of the revised-answers check that protects recent history. Unless a
 // limit on its size applies, the master may compact only at a revision that has reached a certain age.
 type HistoryAges struct {
+	Exceptions exception.Uses
+	// Drifting is set if the clocks may exceed their bound, and WasFull once a disk has been full.
+	Drifting, WasFull bool
+
 	revisions []revisionTime // ascending
 	compacted int64          // revision of the last compaction that was checked
 }
@@ -269,8 +274,12 @@ func (h *HistoryAges) Observe(now, revision, compacted int64, age time.Duration)
 	}
 	h.compacted = compacted
 	k := slices.IndexFunc(h.revisions, func(r revisionTime) bool { return r.revision >= compacted })
-	// The master's clock may be 2% fast.
-	if k < 0 || time.Duration(now-h.revisions[k].chosenAt) < age-age/50 {
+	if k < 0 {
+		return Violated("revised-answers", "the master compacted at revision %d, which does not exist", compacted)
+	}
+	early := time.Duration(now-h.revisions[k].chosenAt) < age-age/50 // the master's clock may be 2% fast
+	if early && !h.Exceptions.Waive(exception.EarlyCompaction, h.WasFull) &&
+		!h.Exceptions.Waive(exception.ClockDrift, h.Drifting) {
 		return Violated("revised-answers", "the master compacted at revision %d, which is not %s old", compacted, age)
 	}
 	return nil

@@ -68,6 +68,14 @@ var exceptionCases = []ExceptionCase{
 		p.s.drifting = within
 		return p.grantsWithStoppedClock(true).result()
 	}},
+	{exception.EarlyCompaction, "no disk has been full", "is not 100ns old", func(within bool) (*Violation, exception.Uses) {
+		h := HistoryAges{Exceptions: exception.Uses{}, WasFull: within}
+		return FirstOf(h.Observe(0, 1, 0, 100), h.Observe(50, 2, 2, 100)), h.Exceptions
+	}},
+	{exception.EarlyCompaction, "the revision is in the future", "does not exist", func(within bool) (*Violation, exception.Uses) {
+		h := HistoryAges{Exceptions: exception.Uses{}, WasFull: true}
+		return FirstOf(h.Observe(0, 1, 0, 100), h.Observe(50, 2, Pick[int64](within, 2, 3), 100)), h.Exceptions
+	}},
 	{exception.LostPromise, "the disk was repaired", "promise decreased", func(within bool) (*Violation, exception.Uses) {
 		_, ledgers, g := audit()
 		ledgers[0].EverDamaged = true

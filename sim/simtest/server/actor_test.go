@@ -34,8 +34,8 @@ type actor struct {
 	name       string
 	clients    []io.Closer
 	transports []*http.Transport
-	diverted   []*clientv3.Client // clients whose calls go to the JSON gateway, if it has them
-	values     int                // number of values that it has made
+	diverted   []divertedClient
+	values     int // number of values that it has made
 
 	mayFail   bool         // true if the calls of the actor need not succeed, even without faults
 	successes atomic.Int64 // consecutive calls that got a response
@@ -77,10 +77,17 @@ func (a *actor) native(user string, options ...func(*client.Config)) *client.Cli
 	return made
 }
 
+// divertedClient is an etcd client whose calls go to the JSON gateway, if the gateway has them.
+type divertedClient struct {
+	cli        *clientv3.Client
+	needsToken bool
+}
+
 // etcd returns an etcd client that records its calls. One in four uses the JSON gateway.
 func (a *actor) etcd(user string, options ...func(*clientv3.Config)) *clientv3.Client {
 	tlsConfig := a.tls(user)
-	if user == loggedIn {
+	needsToken := user == loggedIn
+	if needsToken {
 		user = app
 	}
 	r := recorder{w: a.w, client: a.name, user: user}
@@ -101,7 +108,7 @@ func (a *actor) etcd(user string, options ...func(*clientv3.Config)) *clientv3.C
 	})...)
 	a.clients = append(a.clients, made)
 	if g.endpoints != nil {
-		a.diverted = append(a.diverted, made)
+		a.diverted = append(a.diverted, divertedClient{made, needsToken})
 	}
 	machine := a.w.host.MachineOf(made)
 	machine.Adopt(made, user)
@@ -123,11 +130,14 @@ func (a *actor) closeIdleConnections() {
 		transport.CloseIdleConnections()
 	}
 	// Such a client rarely uses its gRPC connections, and notices that one is broken only when it does.
-	for _, cli := range a.diverted {
+	for _, d := range a.diverted {
 		for range requiredSuccesses {
 			ctx, cancel := context.WithTimeout(a.w.t.Context(), leasePeriod)
+			if d.needsToken {
+				ctx = a.w.withToken(ctx)
+			}
 			request := &pb.RangeRequest{Key: []byte(dataPrefix)}
-			_ = firstError(pb.NewKVClient(cli.ActiveConnection()).RangeStream(ctx, request))
+			_ = firstError(pb.NewKVClient(d.cli.ActiveConnection()).RangeStream(ctx, request))
 			cancel()
 		}
 	}
