@@ -278,6 +278,20 @@ var FocusedPresets = []preset{
 	}},
 	{"bare responses", focusedResponses},
 	{"bare client leases", focusedClientLeases},
+	// Disks stay full for longer than the disk timeout, so that nodes delete their stores to catch up.
+	{"bare space", func(o *Options, s *choice.Stream) {
+		o.onlyFaults(FaultFullDisk)
+		if s.Below(2) == 0 {
+			o.Faults = o.Faults.With(choice.Pick(s, FaultRestart, FaultPower, FaultIsolate))
+		}
+		o.shortLog()
+		o.Lease = 4 * time.Second // free space is checked once per second
+		o.Leases = 10
+		o.Ops = 15
+		o.Bulk = 30
+		o.FreezeEntries = 5
+		o.Reserve = choice.Pick(s, 0, 0, 32<<10)
+	}},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also
