@@ -287,3 +287,12 @@ func TestBranch_AMismatchInTheLogIsReportedToThePeer(t *testing.T) {
 	require.Equal(t, Instance(2), reply.ConflictFrom)
 	s.unmoved(RefusedConflict, s.withBranch(1, theirs, &SnapshotFetch{Begin: true}))
 }
+
+func TestBranch_AMasterDoesNotStepDownForAConflictingPeerThatIsAhead(t *testing.T) {
+	s := newSolo(t, Restored{}).lead()
+	s.synced()
+	s.hear(2, &Entries{Commit: 9, Entries: []Entry{{1, Ballot{0, 3}, val("other branch")}}})
+	require.Len(t, s.n.ConflictingPeers(), 1)
+	s.hear(2, &Chosen{B: s.n.Ballot(), Commit: 9})
+	require.Equal(t, RoleMaster, s.n.Role())
+}

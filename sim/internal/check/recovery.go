@@ -3,6 +3,7 @@ package check
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -92,6 +93,12 @@ func (n *node) checkDurableBatches() (found *oracle.Violation) {
 	if n.snapshots.logMustRestart && len(n.Tap.Synced) > 0 {
 		n.snapshots.logMustRestart = false
 		found = oracle.Earlier(found, oracle.CheckSegmentAfterSnapshot(n.Seat, n.Tap.Synced))
+	}
+	startsSegment := slices.ContainsFunc(n.Tap.Synced, func(b oracle.Batch) bool { return b.Header })
+	if startsSegment && n.Damaged && n.IsRunning() {
+		// The rewrite of a damaged log omits the entries of both checkpoints, even if they were still queued.
+		newest, older := n.Machine.Checkpoints()
+		n.Ledger.InStore = max(n.Ledger.InStore, min(newest, older))
 	}
 	found = oracle.Earlier(found, n.Scan())
 	return oracle.Earlier(found, n.Ledger.CheckCommitDurable(n.Truth.Log))

@@ -156,7 +156,7 @@ func (x *DurableBeforeSend) accepted(l *Ledger, m *core.Accepted, env *core.Enve
 	if !l.VotesAt(x.First[m.B]) {
 		return Violated("durable-before-send", "n%d sent %s, but is not a voter", l.seat, Describe(m))
 	}
-	for i := max(m.Commit+1, x.First[m.B]); i <= m.Through; i++ {
+	for i := max(m.Commit+1, l.InStore+1, x.First[m.B]); i <= m.Through; i++ {
 		if !l.Holds(i, m.B) {
 			return Violated("durable-before-send", "n%d sent %s before instance %d was durable in that ballot", l.seat, Describe(m), i)
 		}

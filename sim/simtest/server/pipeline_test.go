@@ -12,6 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 	"github.com/openvstorage/arakoon-go/sim/simtest/internal/host"
@@ -129,6 +130,11 @@ func (c *rawClient) pipelineRound(ctx context.Context, n peer.Node, round int) e
 		}
 		if calls[i].Update != nil {
 			acknowledged = i
+		}
+	}
+	if n := len(replies); n > 0 && replies[n-1].Err != nil && c.w.host.LimitsMailbox() {
+		if replies[n-1].Err.Message == native.MsgBusy {
+			return nil // this response closes the connection
 		}
 	}
 	return err
