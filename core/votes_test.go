@@ -125,3 +125,12 @@ func TestHeartbeat_ReplyReportsEntriesHeldInItsBallot(t *testing.T) {
 		s.hear(2, &Accept{B: b2, First: 1, From: held + 1, Values: []Value{val("new")}})
 	}
 }
+
+func TestMaster_CountsItsVoteForARecoveredValueOnlyOnceItIsDurableAgain(t *testing.T) {
+	s := newSolo(t, Restored{HardState: HardState{Promised: b1}, Entries: []Entry{{1, b1, val("x")}}}).lead()
+	s.step(Durable{Through: s.n.log.lastPosition - 1})
+	s.hear(1, &Accepted{B: s.n.Ballot(), Through: 1})
+	require.Zero(t, s.n.Commit())
+	s.synced()
+	require.EqualValues(t, 1, s.n.Commit())
+}

@@ -140,7 +140,7 @@ func (c *cursor) next() {
 // skipInvisible skips deleted keys until the cursor is at a live key or is exhausted.
 func (c *cursor) skipInvisible() {
 	for passed := 0; !c.resolveOrSkip(); passed++ {
-		if passed == skipsBeforeCaching && c.knownEmpty != nil && !c.descending {
+		if c.knownEmpty != nil && passed == c.knownEmpty.usedAfter && !c.descending {
 			c.skipInvisibleCached()
 			return
 		}
@@ -161,8 +161,7 @@ const (
 	longReadBytes   = 256 << 10
 )
 
-// skipsBeforeCaching is the number of deleted entries that a scan skips one by one before it starts
-// using the emptyRanges cache.
+// skipsBeforeCaching is the default of Options.SkipsBeforeCaching.
 const skipsBeforeCaching = 64
 
 // skipInvisibleCached continues skipInvisible through a long run of deleted keys. It jumps over

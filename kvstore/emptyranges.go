@@ -14,6 +14,8 @@ type emptyRanges struct {
 	// ends maps the first key of each range to its exclusive upper bound. The ranges do not
 	// overlap.
 	ends btree.Map[string, tree.Bound]
+	// usedAfter is the number of deleted entries that a scan skips before it uses this cache.
+	usedAfter int
 }
 
 // end returns the upper bound of the cached range that contains key, if there is one.

@@ -1,6 +1,8 @@
 package kvstore
 
 import (
+	"cmp"
+
 	"github.com/openvstorage/arakoon-go/kvstore/changefeed"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/kvstore/watch"
@@ -30,8 +32,9 @@ type mutableMemtable struct {
 	work int64
 }
 
-func newMutableMemtable(changes *changefeed.Recorder) mutableMemtable {
-	return mutableMemtable{memtable: newMemtable(), changes: changes}
+func newMutableMemtable(changes *changefeed.Recorder, opts *Options) mutableMemtable {
+	knownEmpty := emptyRanges{usedAfter: cmp.Or(opts.SkipsBeforeCaching, skipsBeforeCaching)}
+	return mutableMemtable{memtable: newMemtable(), changes: changes, knownEmpty: knownEmpty}
 }
 
 // reset starts an empty memtable. It does not reuse memory, because the previous memtable remains

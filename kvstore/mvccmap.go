@@ -291,7 +291,7 @@ type mvccSpace struct {
 }
 
 func newMVCCSpace(store *Store) *mvccSpace {
-	s := &mvccSpace{mutable: newMutableMemtable(nil), store: store}
+	s := &mvccSpace{mutable: newMutableMemtable(nil, &store.opts), store: store}
 	s.memtable = &s.mutable.memtable
 	s.knownEmpty = &s.mutable.knownEmpty
 	s.preloaded = &s.mutable.preloaded

@@ -57,6 +57,9 @@ type Options struct {
 	// SlicePages is the approximate number of pages that a checkpoint writes in one step
 	// (core.Slice). Zero means 256.
 	SlicePages int
+	// SkipsBeforeCaching is the number of deleted entries that a scan in an update skips one by one before
+	// it uses the cache of empty ranges. It does not affect results. Zero means 64.
+	SkipsBeforeCaching int
 	// ChangeFeedBytes limits the size of the recent changes that are kept for watchers. Zero selects
 	// DefaultChangeFeedBytes.
 	ChangeFeedBytes int
@@ -181,7 +184,7 @@ func newStore(opts Options) *Store {
 	}
 	s.txn.calls.functions = opts.Functions
 	s.functionNames = opts.Functions.Names()
-	s.txn.mutable = newMutableMemtable(s.changes)
+	s.txn.mutable = newMutableMemtable(s.changes, &s.opts)
 	s.base.p.Store(&base{})
 	return s
 }
@@ -239,7 +242,7 @@ func (s *Store) load(t *tree.Tree) error {
 	s.chain.value = m.chain
 	s.applyErr = nil
 	s.counters = counters{entries: m.entries, bytes: m.bytes}
-	s.txn.mutable = newMutableMemtable(s.changes)
+	s.txn.mutable = newMutableMemtable(s.changes, &s.opts)
 	s.changes.Restart(s.applied)
 	root := t.Root()
 	if m.atFreezePoint {

@@ -231,7 +231,7 @@ func (t *txn) keysBefore(prefix string, fn func(key string) bool) {
 			if passed == 1 {
 				from = key
 			}
-			if passed > skipsBeforeCaching {
+			if passed > t.mutable.knownEmpty.usedAfter {
 				t.knownEmpty.add(from, end)
 			}
 			c.skipTo(end)

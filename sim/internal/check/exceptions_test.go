@@ -189,6 +189,13 @@ var exceptionCases = []oracle.ExceptionCase{
 			n.SetDamaged(within)
 			return n.checkRetention()
 		}),
+	onNode(exception.KeptFiles, "a segment was started after the promises were lost", "retains log segment",
+		func() *cluster.Node { _, m := nodeWithWholeLog(); return m },
+		func(n *node, within bool) *oracle.Violation {
+			n.W.Opts.Retain = 8
+			n.Ledger.VoidedIn = n.NewestSegment() - oracle.Pick[uint64](within, 0, 1)
+			return n.checkRetention()
+		}),
 	onStage(exception.DivergedState, "an instance is skipped", "right after instance", 1,
 		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
 			m.Diverged = true

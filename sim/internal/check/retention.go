@@ -186,6 +186,7 @@ func (n *node) checkRetention() *oracle.Violation {
 			spare += s.entries
 		}
 	}
+	faulty = faulty || n.Ledger.VoidedIn == segments[len(segments)-1].Number
 	if spare >= n.W.Opts.Retain && !n.W.Exceptions.Waive(exception.KeptFiles, faulty) {
 		return oracle.Violated("bounded-resources", "n%d is idle but retains log segment %d, which ends at instance %d: the log is needed from instance %d, the retention is %d entries, and later segments hold %d unneeded entries",
 			n.Seat, segments[0].Number, segments[0].Top, keep, n.W.Opts.Retain, spare)

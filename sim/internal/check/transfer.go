@@ -46,7 +46,7 @@ func (n *node) beforeMessage(now core.Time, env *core.Envelope) {
 			n.snapshots.beforeOffer = &before
 		}
 	case *core.SnapshotChunk:
-		if m.Gone {
+		if m.Gone && env.ToInc == n.Ledger.Incarnation { // a replayed chunk may be addressed to an earlier disk
 			t := &n.snapshots.transfer
 			if m.Number == 0 || m.Number == t.Number { // otherwise it responds to another request
 				t.Unavailable |= t.AskedNewest & core.SeatSet(0).With(env.From)

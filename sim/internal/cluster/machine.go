@@ -49,6 +49,7 @@ func StoreOptions(o *config.Options, d disk.Disk, cache *tree.Cache) kvstore.Opt
 	store := kvstore.Options{Disk: d, Path: StorePath, Cache: cache,
 		CheckpointEntries: uint64(o.FreezeEntries), CheckpointBytes: uint64(o.FreezeBytes),
 		VacuumPages: o.Vacuum, SlicePages: o.Slice, Functions: config.Functions()}
+	store.SkipsBeforeCaching = 1 // few runs have enough deleted keys for the default
 	store.Revisions.Age = o.CompactionAge()
 	store.Revisions.Bytes = int64(o.HistoryBytes)
 	return store

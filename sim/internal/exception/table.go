@@ -134,7 +134,8 @@ var (
 		Name:   "kept-files",
 		Checks: []string{"bounded-resources"},
 		Rule:   "An idle node has removed the log segments and store files that it does not need.",
-		Period: "While its disk is corrupt, its store has diverged, or it reports a failed sync during maintenance.",
+		Period: "While its disk is corrupt, its store has diverged, or it reports a failed sync during maintenance. " +
+			"For segments, also until a segment header repeats the record of lost promises.",
 		Reason: "The node may need the segments for the repair. It keeps a corrupt store as evidence, without a limit.",
 	})
 )

@@ -8,10 +8,10 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
-	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc/lessor"
 	"github.com/openvstorage/arakoon-go/model"
 	"github.com/openvstorage/arakoon-go/model/revisions"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // MVCC applies the chosen values to a reference model of the MVCC store, and implements two checks

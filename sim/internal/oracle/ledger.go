@@ -44,6 +44,7 @@ type Ledger struct {
 	lostID        core.MemberID
 	Extents       map[uint64]*segmentExtents // locations of the durable batches, by segment number
 	setting       core.Instance              // instance of the latest durable cluster-wide settings
+	VoidedIn      uint64                     // segment to which the node last appended that it has lost its promises, or 0
 	InStore       core.Instance              // last instance that the store covers and the log may omit
 	Discardable   core.Instance              // last instance that a master has allowed the node to delete
 	commitChecked core.Instance              // last instance verified by CheckCommitDurable
@@ -108,6 +109,9 @@ func (l *Ledger) Add(b *Batch, g *ChosenLog) (found *Violation) {
 	}
 	for i := range b.Records {
 		found = Earlier(found, l.addRecord(&b.Records[i], promised, b.Hard.Promised, g))
+		if _, voids := voidedID(&b.Records[i]); voids && !b.Header {
+			l.VoidedIn = b.Segment
+		}
 	}
 	if l.EverDamaged && !carried {
 		l.relearn(b.Records, g)
