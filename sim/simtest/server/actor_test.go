@@ -30,12 +30,12 @@ import (
 // An actor is one goroutine of the workload, with its own random numbers.
 type actor struct {
 	*rand.Rand
-	w          *world
-	name       string
-	clients    []io.Closer
-	transports []*http.Transport
-	diverted   []divertedClient
-	values     int // number of values that it has made
+	w           *world
+	name        string
+	clients     []io.Closer
+	transports  []*http.Transport
+	etcdClients []etcdClient
+	values      int // number of values that it has made
 
 	mayFail   bool         // true if the calls of the actor need not succeed, even without faults
 	successes atomic.Int64 // consecutive calls that got a response
@@ -77,8 +77,7 @@ func (a *actor) native(user string, options ...func(*client.Config)) *client.Cli
 	return made
 }
 
-// divertedClient is an etcd client whose calls go to the JSON gateway, if the gateway has them.
-type divertedClient struct {
+type etcdClient struct {
 	cli        *clientv3.Client
 	needsToken bool
 }
@@ -107,9 +106,7 @@ func (a *actor) etcd(user string, options ...func(*clientv3.Config)) *clientv3.C
 		}
 	})...)
 	a.clients = append(a.clients, made)
-	if g.endpoints != nil {
-		a.diverted = append(a.diverted, divertedClient{made, needsToken})
-	}
+	a.etcdClients = append(a.etcdClients, etcdClient{made, needsToken})
 	machine := a.w.host.MachineOf(made)
 	machine.Adopt(made, user)
 	g.http = a.httpClient(tlsConfig, machine)
@@ -129,8 +126,9 @@ func (a *actor) closeIdleConnections() {
 	for _, transport := range a.transports {
 		transport.CloseIdleConnections()
 	}
-	// Such a client rarely uses its gRPC connections, and notices that one is broken only when it does.
-	for _, d := range a.diverted {
+	// A client notices that a gRPC connection is broken only when it uses it, which a watcher or a client of
+	// the gateway rarely does.
+	for _, d := range a.etcdClients {
 		for range requiredSuccesses {
 			ctx, cancel := context.WithTimeout(a.w.t.Context(), leasePeriod)
 			if d.needsToken {
@@ -153,7 +151,7 @@ func (a *actor) close() {
 		_ = c.Close()
 	}
 	a.clients = nil
-	a.diverted = nil
+	a.etcdClients = nil
 	a.closeIdleConnections()
 }
 

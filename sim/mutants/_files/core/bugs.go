@@ -10,7 +10,7 @@ var (
 	BugPromiseNotPersisted  = bug("promise-not-persisted", "seed 1", "spec-step,durable-before-send,own-rule", "an acceptor does not write its promise to the log")
 	BugVoteBeforeSync       = bug("vote-before-sync", "seed 1", "durable-before-send", "messages that must wait for the log's fsync are sent immediately")
 	BugAcceptIgnoresPromise = bug("accept-ignores-promise", "schedule", "spec-step,promises-only-grow", "an acceptor accepts a ballot lower than the one it promised")
-	BugBallotsNotUnique     = bug("ballots-not-unique", rivalMasters, "agreement,one-value-per-ballot", "ballots are compared by round only, ignoring the proposer's ID")
+	BugBallotsNotUnique     = bug("ballots-not-unique", "seed 180000000000022", "agreement,one-value-per-ballot", "ballots are compared by round only, ignoring the proposer's ID")
 	BugParkedSurvives       = bug("parked-survives", "explorer ballots=2,values=1,crashes=0,slow=0,standers=2", "own-rule", "out-of-order entries buffered in one ballot are accepted in the next ballot")
 	BugHeldCutBehind        = bug("held-cut-behind", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "replacing an entry truncates the entries after it, as in Raft")
 	BugNotHighestBallot     = bug("not-highest-ballot", "seed 202", "spec-step,proposal-from-quorum,own-rule", "a new master proposes the first reported value instead of the one with the highest ballot")
@@ -32,7 +32,7 @@ var (
 
 	// Leases and leadership transfer.
 	BugLeaseFromAck           = bug("lease-from-ack", "schedule", "spec-step,one-lease-holder,own-rule", "the master's lease starts when the grant arrives instead of when it was requested")
-	BugQuarantineSkipped      = bug("quarantine-skipped", "seed 1368", "spec-step,one-lease-holder,own-rule", "a restarted node does not wait for the leases that it granted to expire")
+	BugQuarantineSkipped      = bug("quarantine-skipped", restartedGrantors, "spec-step,one-lease-holder,own-rule", "a restarted node does not wait for the leases that it granted to expire")
 	BugQuarantineAfterDamage  = bug("no-quarantine-after-damage", "seed 10000000000016", "spec-step", "a node whose log has lost entries starts without a quarantine")
 	BugLeaseMinority          = bug("lease-minority", "explorer ballots=1,values=0,crashes=0,catchup=0,rounds=1,beats=1,standers=1", "own-rule", "the master obtains a lease with a single grant instead of a quorum")
 	BugGrantsIgnored          = bug("grants-ignored", "seed 7", "spec-step,own-rule", "an acceptor makes a promise while its lease grant to another node is still valid")
@@ -281,8 +281,6 @@ var (
 	BugReadersGoBack         = bug("readers-go-back", "schedule", "linearizable", "local reads return an older state after a snapshot replaces a diverged store")
 )
 
-// rivalMasters is a run in which two candidates often campaign in the same round. With random options,
-// they too rarely propose different values for one instance.
-const rivalMasters = "run --go-on 26 --options nodes=3,lease=200ms,leases=40,delay=local,lose=100000,fault=1000000," +
-	"faults=master-link+drop-master,sync=fast,think=busy,datacentres=0,rule=majority,witnesses=none,learners=none," +
-	"preferred=none,masters=none,archive=0,bulk=0,bandwidth=0,sites=0"
+// restartedGrantors is a run in which voters restart while their master is cut off. With random options, the
+// other voters too rarely elect a new master before its lease ends.
+const restartedGrantors = "run --go-on 180000000000005 --options faults=forget+isolate-master+master-link,nodes=3"
