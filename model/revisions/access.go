@@ -34,7 +34,10 @@ func within(prefixes []string, span mvcc.Span) bool {
 		return true
 	}
 	return slices.ContainsFunc(prefixes, func(prefix string) bool {
-		after := []byte(strings.TrimRight(prefix, "\xff")) // becomes the first key after all with the prefix
+		after := []byte(prefix) // becomes the first key after all with the prefix
+		for len(after) > 0 && after[len(after)-1] == 0xff {
+			after = after[:len(after)-1]
+		}
 		if len(after) == 0 {
 			return strings.HasPrefix(span.Key, prefix)
 		}
