@@ -3,7 +3,6 @@ package sim
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -51,8 +50,7 @@ func TestFocusedRunsComeWithEachSeed(t *testing.T) {
 		require.True(t, config.IsFocused(seed))
 		require.Equal(t, config.FocusedPresets[k].Name, config.PresetOf(seed))
 		require.Equal(t, []uint64{seed}, config.WithFocused(seed))
-		o := config.Swarm(seed)
-		require.LessOrEqual(t, time.Duration(o.Leases)*o.Lease, 10*time.Second)
+		require.LessOrEqual(t, config.Swarm(seed).Leases, 40, "the cost of a run grows with its lease periods")
 	}
 	require.False(t, config.IsFocused(7))
 }
