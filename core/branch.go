@@ -104,6 +104,9 @@ type peerConflict struct {
 	// known is set if this node has found chosen values to differ, or the peer has reported a conflict.
 	// It is cleared by a CompareReply that shows no conflict.
 	known bool
+	// disputed is an uncommitted value of this node that contradicts the peer's chosen values. The peer
+	// cannot see that conflict, so no response clears it.
+	disputed instanceSum
 }
 
 // Branch returns the summary of this node's chosen entries that it sends with every message.
@@ -182,8 +185,16 @@ func (n *Node) acceptsBranch(env *Envelope) bool {
 // refusesKnownConflict reports whether a message that proves no conflict must be dropped because an
 // earlier one did. This node would otherwise grant leases to the master of another branch, and could
 // take entries or a snapshot from it. A Fetch is still served, because it is how the peer obtains proof.
+//
+// A conflict in an uncommitted entry counts as long as the node holds that value. Otherwise a majority
+// with such entries could keep the peer's lease alive, yield to that lease, and so lose all of its votes.
 func (n *Node) refusesKnownConflict(env *Envelope) bool {
-	if !n.learner.peers[env.From].conflict.known || !n.recentConflict(env.From) || env.Msg.Kind() == KindFetch {
+	c := &n.learner.peers[env.From].conflict
+	if !n.recentConflict(env.From) || env.Msg.Kind() == KindFetch {
+		return false
+	}
+	own := n.acceptor.entry(c.disputed.instance)
+	if !c.known && (own == nil || own.value.Sum() != c.disputed.sum) {
 		return false
 	}
 	n.countRefusal(RefusedConflict)
@@ -282,6 +293,9 @@ func (n *Node) onMismatch(f Feed) {
 func (n *Node) onConflict(peer Seat, disk Incarnation, from Instance) {
 	c := n.noteConflict(peer, disk)
 	c.known = c.known || from <= n.Branch().through()
+	if own := n.acceptor.entry(from); own != nil {
+		c.disputed = instanceSum{from, own.value.Sum()}
+	}
 	if n.now >= c.servingUntil || n.followsMaster() && n.Master() != peer {
 		n.askForLease(peer, true)
 		return

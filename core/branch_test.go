@@ -226,10 +226,26 @@ func TestBranch_AReportedConflictStopsMessagesThatDoNotProveIt(t *testing.T) {
 	require.Equal(t, Seat(2), s.n.Master(), "the peer has withdrawn its report")
 }
 
+func TestBranch_ANodeGrantsNoLeaseToAPeerThatContradictsItsUncommittedEntry(t *testing.T) {
+	heartbeat := &Heartbeat{B: Ballot{Round: 9, Member: 3}, Round: 1, Period: testLease, Commit: 1}
+	s := newSolo(t, Restored{HardState: HardState{Promised: b2}, Entries: []Entry{{1, b2, val("own")}}})
+	ask := sent[*Compare](s.hear(2, &Entries{Commit: 1, Entries: []Entry{{1, b1, val("other")}}}).Send)
+	s.unmoved(RefusedConflict, s.from(2, heartbeat))
+	s.hear(2, &CompareReply{ProcessID: ask.ProcessID, SentAt: ask.SentAt})
+	s.unmoved(RefusedConflict, s.from(2, heartbeat))
+	s.hear(1, &Accept{B: Ballot{Round: 7, Member: 2}, First: 1, From: 1, Values: []Value{val("own")}})
+	s.unmoved(RefusedConflict, s.from(2, heartbeat))
+
+	s.hear(1, &Accept{B: Ballot{Round: 8, Member: 2}, First: 1, From: 1, Values: []Value{val("other")}})
+	s.hear(2, heartbeat)
+	require.Equal(t, Seat(2), s.n.Master(), "the value has been replaced")
+}
+
 func TestBranch_EntriesOfAReusedBallotAreNeitherCommittedNorAcknowledged(t *testing.T) {
 	held := Restored{HardState: HardState{Promised: b2}, Entries: []Entry{{1, b2, BarrierValue(b2, 7)}, {2, b2, val("old")}}}
 	s := newSolo(t, held)
 	s.unmoved(RefusedConflict, s.withBranch(1, branchOf([]uint32{8, 0, 0}), &Heartbeat{B: b2, Round: 1, Period: testLease, Commit: 3}))
+	s = newSolo(t, held)
 	s.unmoved("second value in one ballot", s.from(1, &Accept{B: b2, First: 1, From: 1, Values: []Value{BarrierValue(b2, 8)}}))
 }
 

@@ -126,7 +126,7 @@ func (n *Node) proposeNext(v Value, id RequestID) Instance {
 // onFreeze proposes an entry that makes every node start a checkpoint. The request is dropped if no
 // value can be proposed at present.
 func (n *Node) onFreeze() {
-	if n.FreeSlots() > 0 {
+	if n.FreeSlots() > 0 && n.Fits(len(CheckpointValue(0))) {
 		n.proposeFreeze()
 	}
 }

@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -50,7 +51,13 @@ func TestFocusedRunsComeWithEachSeed(t *testing.T) {
 		require.True(t, config.IsFocused(seed))
 		require.Equal(t, config.FocusedPresets[k].Name, config.PresetOf(seed))
 		require.Equal(t, []uint64{seed}, config.WithFocused(seed))
-		require.LessOrEqual(t, config.Swarm(seed).Leases, 40, "the cost of a run grows with its lease periods")
+		o := config.Swarm(seed)
+		if config.PresetOf(seed) == "bare space" {
+			// Its lease must span several checks of the free space, so it has few but long periods.
+			require.LessOrEqual(t, o.Leases, 10)
+		} else {
+			require.LessOrEqual(t, time.Duration(o.Leases)*o.Lease, 10*time.Second)
+		}
 	}
 	require.False(t, config.IsFocused(7))
 }

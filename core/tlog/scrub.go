@@ -143,6 +143,10 @@ func (j *ScrubJob) verifySegment() error {
 	if err == nil && j.at.off == 0 {
 		err = j.verifyHeader(f)
 	}
+	if err == nil && j.successor == 0 && j.segment.margin && !f.tlx {
+		// A file without its margin still has every batch, but the next Open would suspect a loss.
+		err = checkMargin(pg, j.segment.end)
+	}
 	if err != nil {
 		return err
 	}
@@ -247,7 +251,8 @@ func (l *Log) FinishScrub(j *ScrubJob) (next []byte, bytes int64, err error) {
 		return next, j.bytes, nil
 	case errors.Is(j.err, disk.ErrNotExist):
 		return next, j.bytes, fmt.Errorf("%w: %w", ErrMissing, j.err)
-	case errors.Is(j.err, disk.ErrIO), errors.Is(j.err, errSegment), errors.Is(j.err, ErrNewer), errors.Is(j.err, errNewerSegment):
+	case errors.Is(j.err, disk.ErrIO), errors.Is(j.err, errSegment), errors.Is(j.err, errTruncated),
+		errors.Is(j.err, ErrNewer), errors.Is(j.err, errNewerSegment):
 		return next, j.bytes, fmt.Errorf("%w: %w", ErrDamaged, j.err)
 	default:
 		return next, j.bytes, j.err

@@ -41,3 +41,23 @@ func TestScrub_APositionInAnotherLogIsNotMistakenForDamage(t *testing.T) {
 	scrubSteps(t, withBatches(1, 0, 0), position, 100)
 	scrubSteps(t, withBatches(2, 8, 5000), position, 100)
 }
+
+func TestScrub_FindsATruncationThatLeavesEveryBatch(t *testing.T) {
+	o := options()
+	o.Preallocate = 16 * pageBytes
+	d := simdisk.NewMem(0)
+	l, _ := mustOpen(t, d, o)
+	l.w.id.minVersion = marginSince
+	l.Append([]core.Record{accepted(1, 1, "value")}, promised(1, 0), 1)
+	syncAll(t, l)
+	scrubSteps(t, l, nil, 100)
+
+	f, err := d.Open(join(o.Dir, segmentName(l.newest().number)))
+	require.NoError(t, err)
+	require.NoError(t, f.Truncate(l.newest().end+marginBytes-1))
+	j := l.NextScrub(nil, 1)
+	j.Run()
+	_, _, err = l.FinishScrub(j)
+	require.ErrorIs(t, err, ErrDamaged)
+	require.ErrorIs(t, err, errTruncated)
+}

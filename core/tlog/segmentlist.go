@@ -15,6 +15,8 @@ type segment struct {
 	bytes         int64 // approximate size of the file on disk
 	summary
 	tlx bool // true if the file is compressed
+	// margin is true if the batch that ends at end was written with a margin (see margin.go).
+	margin bool
 	// shrinksLittle is true if a sample has shown that compression saves little space.
 	shrinksLittle bool
 	// superseded is true if a snapshot has replaced the segment and it is awaiting removal.
@@ -32,6 +34,7 @@ func (l *Log) addBatch(p placement) {
 	}
 	s := l.newest()
 	s.end = p.end
+	s.margin = l.w.id.hasMargin(p.segment)
 	s.summary = l.w.summary
 	s.bytes = max(p.end, l.w.allocated)
 	l.index.add(p)

@@ -314,13 +314,21 @@ func (m *metas) zeroRejected(f disk.File) error {
 	return nil
 }
 
+// checkFileSize returns ErrDamaged if a file of the given size in bytes lacks pages of the checkpoint.
+func (m *metaPage) checkFileSize(size int64) error {
+	if int64(m.pages)*PageSize > size {
+		return fmt.Errorf("%w: meta page records %d pages, but the file has only %d", ErrDamaged, m.pages, size/PageSize)
+	}
+	return nil
+}
+
 func (m *metas) decodeSlot(k int, page []byte) {
 	s, err := decodeMeta(page)
 	if m.readErrs[k] != nil {
 		err = m.readErrs[k]
 	}
-	if err == nil && int64(s.pages)*PageSize > m.size {
-		err = fmt.Errorf("%w: meta page records %d pages, but the file has only %d", ErrDamaged, s.pages, m.size/PageSize)
+	if err == nil {
+		err = s.checkFileSize(m.size)
 	}
 	m.highest = max(m.highest, s.ckpt)
 	m.bad[k] = err

@@ -99,16 +99,22 @@ func (s *Scrub) run() error {
 }
 
 func (s *Scrub) header() error {
+	size, err := s.f.file.Size()
+	if err != nil {
+		return err
+	}
 	buf := make([]byte, PageSize)
 	for k, want := range s.slots {
 		if want == 0 || s.slotErr != nil {
 			continue
 		}
 		s.slotErr = s.f.readVerified(buf, uint32(k), func() error {
-			if m, err := decodeMeta(buf); err != nil || m.ckpt != want {
+			m, err := decodeMeta(buf)
+			if err != nil || m.ckpt != want {
 				return fmt.Errorf("%w: meta page %d no longer holds checkpoint %d", ErrDamaged, k, want)
 			}
-			return nil
+			// Open rejects a truncated file even if it has lost only pages that nothing reads.
+			return m.checkFileSize(size)
 		})
 	}
 	m := s.root.meta

@@ -98,6 +98,9 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 	s := &r.seats[at]
 	replaced := s.replaced || disk.Foreign
 	previous := s.node
+	if replaced {
+		s.lostCommit = 0
+	}
 	if member := r.members.At(int64(disk.Member)); member != nobody && s.replaced {
 		s.node = member
 	}
@@ -107,13 +110,14 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 	case rule == nil && s.node != previous:
 		s.spare = previous
 	case rule != nil && (replaced || disk.Damaged):
-		if rule = r.checkAsNewNode(step, replaced); rule != nil {
+		if rule = r.checkAsNewNode(step, replaced, s.lostCommit); rule != nil {
 			break
 		}
 		if r.waive(LossyRestart, !replaced) {
 			// The previous process may have synced its promise without reporting that. The node can
 			// repeat the promise without an event.
 			take(r, proved.SyncHardState{N: previous, B: step.B, E: step.E, T: step.T})
+			s.lostCommit = max(s.lostCommit, r.spec.Commit.At(previous))
 		}
 		s.node = previous
 		r.replaceNode(s)
@@ -123,7 +127,8 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 	if rule != nil {
 		return r.explain(at, r.describeRestart(&step, found, rule), rule)
 	}
-	*s = seat{node: s.node, spare: s.spare, offset: s.offset, period: step.T, pending: s.pending[:0], unsent: s.unsent[:0]}
+	*s = seat{node: s.node, spare: s.spare, lostCommit: s.lostCommit, offset: s.offset, period: step.T,
+		pending: s.pending[:0], unsent: s.unsent[:0]}
 	proved.SyncHardState{N: s.node, B: step.B, E: step.E, T: step.T}.Apply(&r.spec)
 	r.repeatVotes(s.node)
 	return r.compareState(at, &found[0])
@@ -134,13 +139,14 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 //
 // A replaced disk has a past of its own, so it may also have more state than the node. After a disaster, its
 // entries may come from another branch.
-func (r *Run) checkAsNewNode(step proved.Restart, replaced bool) *proved.Rule {
+func (r *Run) checkAsNewNode(step proved.Restart, replaced bool, lostCommit proved.Inst) *proved.Rule {
 	trial := r.Clone()
 	s := &trial.spec
 	for _, synced := range []*proved.Map[int64]{&s.DiskPromise, &s.DiskEpoch, &s.DiskPeriod, &s.Snapshot} {
 		synced.Set(step.N, 0)
 	}
 	s.DiskBallot.Set(step.N, proved.Map[proved.Ballot]{})
+	s.Commit.Set(step.N, max(s.Commit.At(step.N), lostCommit))
 	if replaced {
 		s.Promised.Set(step.N, step.B)
 		s.Epoch.Set(step.N, step.E)

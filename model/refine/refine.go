@@ -70,6 +70,9 @@ type seat struct {
 	spare proved.Node
 	// replaced is set from the replacement of the disk until the next start.
 	replaced bool
+	// lostCommit is the highest commit index that the node had before it recovered less from a damaged disk.
+	// That index may still be on the disk, and is recovered again once the entries below it are repaired.
+	lostCommit proved.Inst
 	// offset converts the clock of the current process to the node's clock, which never runs backwards.
 	offset proved.Time
 	// proposed is the instance of the latest proposal of the process.

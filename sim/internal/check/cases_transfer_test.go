@@ -1,7 +1,10 @@
 package check
 
 import (
+	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
@@ -142,4 +145,21 @@ func fetchFromFailedSource(turns ...time.Duration) (found *oracle.Violation) {
 		found = oracle.Earlier(found, inspect(m).checkFetchTarget(now.Add(after), out))
 	}
 	return found
+}
+
+// A node ignores messages for its previous disk, so only a refusal for its current disk obliges it to
+// ask another peer.
+func TestARefusedSnapshotCountsOnlyForTheDiskThatAskedForIt(t *testing.T) {
+	s := newStage(stage.Options(3))
+	m := inspect(s.Boot())
+	m.Ledger.Incarnation = core.Incarnation{1}
+	transfer := &m.snapshots.transfer
+	transfer.AskedNewest = core.SeatSet(0).With(1)
+	refusal := &core.Envelope{From: 1, ToInc: core.Incarnation{2}, Msg: &core.SnapshotChunk{Gone: true}}
+	m.beforeMessage(m.Clk.At(s.Now), refusal)
+	require.Zero(t, transfer.Unavailable)
+
+	refusal.ToInc = m.Ledger.Incarnation
+	m.beforeMessage(m.Clk.At(s.Now), refusal)
+	require.Equal(t, transfer.AskedNewest, transfer.Unavailable)
 }

@@ -181,6 +181,14 @@ var exceptionCases = []oracle.ExceptionCase{
 			n.FullUntil = n.W.Now
 			return n.checkSegmentRemoval(last.Number, n.W.Now+oracle.Pick(within, 1, cleanupDelay))
 		}),
+	onNode(exception.EarlyRemoval, "the segment follows the rewrite", "still fetching", collapsed,
+		func(n *node, within bool) *oracle.Violation {
+			last := n.segments()[0]
+			n.recordFetch(1, &core.Fetch{From: last.Top})
+			n.recordEntriesSent(1, &core.Entries{Entries: []core.Entry{{Instance: last.Top}}})
+			n.retention.rewrittenBelow = last.Number + oracle.Pick[uint64](within, 1, 0)
+			return n.checkSegmentRemoval(last.Number, n.W.Now+1)
+		}),
 	onNode(exception.KeptFiles, "the disk was repaired", "retains log segment",
 		func() *cluster.Node { _, m := nodeWithWholeLog(); return m },
 		func(n *node, within bool) *oracle.Violation {

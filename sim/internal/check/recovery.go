@@ -94,11 +94,13 @@ func (n *node) checkDurableBatches() (found *oracle.Violation) {
 		n.snapshots.logMustRestart = false
 		found = oracle.Earlier(found, oracle.CheckSegmentAfterSnapshot(n.Seat, n.Tap.Synced))
 	}
-	startsSegment := slices.ContainsFunc(n.Tap.Synced, func(b oracle.Batch) bool { return b.Header })
-	if startsSegment && n.Damaged && n.IsRunning() {
+	header := slices.IndexFunc(n.Tap.Synced, func(b oracle.Batch) bool { return b.Header })
+	if header >= 0 && n.Damaged && n.IsRunning() {
 		// The rewrite of a damaged log omits the entries of both checkpoints, even if they were still queued.
 		newest, older := n.Machine.Checkpoints()
-		n.Ledger.InStore = max(n.Ledger.InStore, min(newest, older))
+		n.retention.rewrittenBelow = n.Tap.Synced[header].Segment
+		n.Ledger.RewrittenThrough = min(newest, older)
+		n.Ledger.InStore = max(n.Ledger.InStore, n.Ledger.RewrittenThrough)
 	}
 	found = oracle.Earlier(found, n.Scan())
 	return oracle.Earlier(found, n.Ledger.CheckCommitDurable(n.Truth.Log))

@@ -26,6 +26,8 @@ type retentionState struct {
 	changedAt   int64                      // when the set of removable segments last changed
 	removed     int                        // number of removed files at that time
 	dirtySince  int64                      // when uncheckpointed changes were first seen, or 0
+	// rewrittenBelow is the segment with which the latest rewrite of a corrupt log began, or 0.
+	rewrittenBelow uint64
 }
 
 // peerFetch records the latest catch-up request that a process received from one peer.
@@ -115,7 +117,7 @@ func (n *node) checkSegmentRemoval(segment uint64, given int64) *oracle.Violatio
 	if !n.Up || n.Replica == nil {
 		return nil // recovery may remove the leftovers of the previous process
 	}
-	urgent := n.Damaged || n.FullUntil > 0 && given < n.FullUntil+cleanupDelay
+	urgent := n.Damaged || segment < n.retention.rewrittenBelow || n.FullUntil > 0 && given < n.FullUntil+cleanupDelay
 	hold := n.pinDuration()
 	if slices.ContainsFunc(n.Waiting, func(r *cluster.Request) bool { return r.Collapses }) {
 		// When an operator requests a collapse, the node waits only briefly for a peer that has

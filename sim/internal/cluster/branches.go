@@ -213,11 +213,9 @@ func (n *Node) noteBranchOfSent(env *core.Envelope) {
 // deliver passes a message to the replica, and notes whether it can move the node to another branch.
 func (n *Node) deliver(now core.Time, env *core.Envelope) {
 	t := n.OtherBranch(env)
-	if m, ok := env.Msg.(*core.SnapshotChunk); ok {
-		n.snapshotBranch = nil
-		if t != nil && m.Instance > t.SharedWith(n.Truth) {
-			n.snapshotBranch = t
-		}
+	if env.Msg.Kind() == core.KindSnapshotChunk {
+		// Even a snapshot of shared values belongs to its branch, because only that branch may have committed them.
+		n.snapshotBranch = t
 	}
 	if t != nil && n.Position() <= t.SharedWith(n.Truth) {
 		n.messageBranch = t

@@ -35,6 +35,13 @@ var (
 		Period: "While the disk is corrupt. Its log may keep the notices of the corruption afterwards.",
 		Reason: "The fault has destroyed the records.",
 	})
+	RewrittenLog = define(Exception{
+		Name:   "rewritten-log",
+		Checks: []string{"durable-before-send"},
+		Rule:   "An acknowledged instance above the commit index of the message is durable in the log.",
+		Period: "Instances that both checkpoints covered when a corrupt log started a new segment.",
+		Reason: "The rewrite of the log omits these entries even if they were still queued. They are durable in the store.",
+	})
 	LostPromise = define(Exception{
 		Name:   "lost-promise",
 		Checks: []string{"promises-only-grow"},
@@ -52,7 +59,8 @@ var (
 	LossyRestart = define(Exception{
 		Name:   "lossy-restart",
 		Checks: []string{"spec-step"},
-		Rule:   "Restart recovers at least the state that was synced. All other guards of that action apply.",
+		Rule:   "Restart recovers at least the state that was synced, and a later restart may regain the commit index " +
+			"that was lost. All other guards of that action apply.",
 		Period: "While the disk is corrupt.",
 		Reason: "The specification covers only the loss of single entries above the checkpoint.",
 	})
@@ -120,7 +128,7 @@ var (
 		Name:   "early-removal",
 		Checks: []string{"bounded-resources"},
 		Rule:   "A node keeps the log segment from which a peer is catching up.",
-		Period: "While the disk is full or corrupt.",
+		Period: "While the disk is full or corrupt, and for the segments that the rewrite of a corrupt log has replaced.",
 		Reason: "Freeing space and replacing a corrupt segment take priority, and the peer can use a snapshot.",
 	})
 	EarlyCompaction = define(Exception{

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // DurableBeforeSend implements the durable-before-send check. When a message is sent, the state
@@ -156,8 +157,8 @@ func (x *DurableBeforeSend) accepted(l *Ledger, m *core.Accepted, env *core.Enve
 	if !l.VotesAt(x.First[m.B]) {
 		return Violated("durable-before-send", "n%d sent %s, but is not a voter", l.seat, Describe(m))
 	}
-	for i := max(m.Commit+1, l.InStore+1, x.First[m.B]); i <= m.Through; i++ {
-		if !l.Holds(i, m.B) {
+	for i := max(m.Commit+1, x.First[m.B]); i <= m.Through; i++ {
+		if !l.Holds(i, m.B) && !x.log.Exceptions.Waive(exception.RewrittenLog, i <= l.RewrittenThrough) {
 			return Violated("durable-before-send", "n%d sent %s before instance %d was durable in that ballot", l.seat, Describe(m), i)
 		}
 	}

@@ -31,6 +31,16 @@ var exceptionCases = []ExceptionCase{
 	{exception.LossyRestart, "the commit index is too high", "restart-commits", func(within bool) (*Violation, exception.Uses) {
 		return lossyRestart(refine.Disk{Damaged: true}, func(e *core.Event) { e.Commit = Pick[core.Instance](within, 0, 1) }).result()
 	}},
+	{exception.LossyRestart, "the commit index exceeds the lost one", "restart-commits", func(within bool) (*Violation, exception.Uses) {
+		p, b := elected()
+		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1).commits(0, b, 1)
+		p.proposes(0, b, 2, 8).syncs(0).accepts(1, b, 2, 8).syncs(1)
+		for _, commit := range []core.Instance{0, Pick[core.Instance](within, 1, 2)} {
+			e := core.Event{Action: core.ActRestart, Promised: b, Commit: commit, Role: core.RoleFollower}
+			p.found = Earlier(p.found, p.s.Restarted(0, refine.Disk{Damaged: true}, p.now, []core.Event{e}))
+		}
+		return p.result()
+	}},
 	{exception.LossyRestart, "an entry was never proposed", "corruption-unnoticed", func(within bool) (*Violation, exception.Uses) {
 		held := core.Event{Action: core.ActHeld, Ballot: Ballot(1, 1), Instance: 2, ValueHash: Pick[uint64](within, 0, 9)}
 		return lossyRestart(refine.Disk{Damaged: true}, nil, held).result()
@@ -106,6 +116,18 @@ var exceptionCases = []ExceptionCase{
 		found = FirstOf(found, logValues(g, ledgers[:1], Ballot(1, 1), 1, Set("a")), logValues(g, ledgers, Ballot(2, 2), 1))
 		ledgers[Pick(within, 0, 1)].EverDamaged = true
 		return FirstOf(found, NewProposals(ledgers, g).Sent(Accept(1, Ballot(2, 2), 1, "b"))), g.Exceptions
+	}},
+	{exception.RewrittenLog, "no log was rewritten", "before instance 4 was durable", func(within bool) (*Violation, exception.Uses) {
+		x, found := voted()
+		x.ledgers[1].InStore = 4
+		x.ledgers[1].RewrittenThrough = Pick[core.Instance](within, 4, 0)
+		return FirstOf(found, x.Sent(From(1, &core.Accepted{B: Ballot(2, 1), Through: 5}))), x.log.Exceptions
+	}},
+	{exception.RewrittenLog, "the instance follows the checkpoints", "before instance 6 was durable", func(within bool) (*Violation, exception.Uses) {
+		x, found := voted()
+		x.ledgers[1].RewrittenThrough = 4
+		accepted := &core.Accepted{B: Ballot(2, 1), Through: Pick[core.Instance](within, 5, 6)}
+		return FirstOf(found, x.Sent(From(1, accepted))), x.log.Exceptions
 	}},
 	{exception.RolledBackDisk, "the node votes again", "must not vote", func(within bool) (*Violation, exception.Uses) {
 		x, found := voted()

@@ -48,6 +48,9 @@ type Ledger struct {
 	InStore       core.Instance              // last instance that the store covers and the log may omit
 	Discardable   core.Instance              // last instance that a master has allowed the node to delete
 	commitChecked core.Instance              // last instance verified by CheckCommitDurable
+	// RewrittenThrough is the last instance that the rewrite of a corrupt log may have omitted, because both
+	// checkpoints covered it.
+	RewrittenThrough core.Instance
 }
 
 // firstNotice is the lowest of the record kinds that are internal to the log. Such records mark

@@ -106,10 +106,15 @@ func (k *etcdWatcher) receive(r *pb.WatchResponse) bool {
 func (k *etcdWatcher) request() {
 	switch action := k.IntN(4); {
 	case len(k.ids) > 3 || len(k.ids) > 1 && action == 0:
-		cancel := &pb.WatchCancelRequest{WatchId: pick(k.actor, k.ids...)}
-		k.send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{CancelRequest: cancel}})
+		k.cancel(pick(k.actor, k.ids...))
 	case len(k.ids) == 0 || action == 1:
 		k.create(k.startRevision())
+	case action == 2 && k.chance(2):
+		// A burst of requests can cancel a watcher while it waits for its turn among the others.
+		const id = 7
+		k.createWithID(id, k.startRevision())
+		k.create(k.startRevision())
+		k.cancel(id)
 	case !k.w.isCalm(): // this request wakes all watchers, and would conceal that one has missed an event
 		k.send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}})
 	}
@@ -124,11 +129,18 @@ func (k *etcdWatcher) startRevision() int64 {
 	return pick(k.actor, 0, near, near, near)
 }
 
-func (k *etcdWatcher) create(start int64) {
+func (k *etcdWatcher) cancel(id int64) {
+	cancel := &pb.WatchCancelRequest{WatchId: id}
+	k.send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{CancelRequest: cancel}})
+}
+
+func (k *etcdWatcher) create(start int64) { k.createWithID(pick[int64](k.actor, 0, 0, 0, 1, 7), start) }
+
+// createWithID requests a watcher. The server chooses its ID if id is 0.
+func (k *etcdWatcher) createWithID(id, start int64) {
 	span := pick(k.actor, prefixSpan(dataPrefix), k.span())
 	r := &pb.WatchCreateRequest{Key: []byte(span.Key), RangeEnd: []byte(span.End), StartRevision: start,
-		WatchId: pick[int64](k.actor, 0, 0, 0, 1, 7), PrevKv: k.chance(4), Fragment: k.chance(2),
-		ProgressNotify: k.chance(4)}
+		WatchId: id, PrevKv: k.chance(4), Fragment: k.chance(2), ProgressNotify: k.chance(4)}
 	if k.chance(4) {
 		r.Filters = append(r.Filters, pick(k.actor, pb.WatchCreateRequest_NOPUT, pb.WatchCreateRequest_NODELETE))
 	}

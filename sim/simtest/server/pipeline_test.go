@@ -3,11 +3,17 @@ package server
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
@@ -132,10 +138,28 @@ func (c *rawClient) pipelineRound(ctx context.Context, n peer.Node, round int) e
 			acknowledged = i
 		}
 	}
-	if n := len(replies); n > 0 && replies[n-1].Err != nil && c.w.host.LimitsMailbox() {
-		if replies[n-1].Err.Message == native.MsgBusy {
-			return nil // this response closes the connection
-		}
+	if c.w.host.LimitsMailbox() && closedAfterBusy(replies, err) {
+		return nil
 	}
 	return err
+}
+
+// closedAfterBusy reports whether err is the end of a connection whose last response was "too many requests".
+// The protocol closes the connection after that response.
+func closedAfterBusy(replies []wire.Reply, err error) bool {
+	if len(replies) == 0 || !errors.Is(err, io.EOF) {
+		return false
+	}
+	last := replies[len(replies)-1].Err
+	return last != nil && last.Code == command.CodeMaxConnections && last.Message == native.MsgBusy
+}
+
+func TestOnlyABusyResponseExcusesAClosedConnection(t *testing.T) {
+	busy := wire.Reply{Err: &command.Error{Code: command.CodeMaxConnections, Message: native.MsgBusy}}
+	other := wire.Reply{Err: &command.Error{Code: command.CodeMaxConnections, Message: "too many clients"}}
+	require.True(t, closedAfterBusy([]wire.Reply{{}, busy}, io.EOF))
+	require.False(t, closedAfterBusy([]wire.Reply{{}, busy}, os.ErrDeadlineExceeded))
+	require.False(t, closedAfterBusy([]wire.Reply{busy, {}}, io.EOF))
+	require.False(t, closedAfterBusy([]wire.Reply{other}, io.EOF))
+	require.False(t, closedAfterBusy(nil, io.EOF))
 }
