@@ -234,6 +234,7 @@ func (n *Node) onAccept(from Seat, m *Accept) {
 	// undecided entries.
 	n.learnCommit(from, m.B, m.Commit)
 	if len(m.Values) > 0 {
+		n.dropParkedAtBarrier(m.Values)
 		n.acceptValues(m)
 		n.unpark(m.B)
 	}
@@ -301,6 +302,17 @@ func (n *Node) withinByteLimit(i Instance, v Value) bool {
 }
 
 func (n *Node) maxUndecidedBytes() int { return n.cfg.FlightBytes + n.cfg.FlightBytes/2 }
+
+// dropParkedAtBarrier discards the parked entries if values contains a barrier.
+//
+// A master whose disk was rolled back can use a ballot again (see branch.go). Its new barrier could fill the
+// gap before entries of the first use. This node would then acknowledge and commit those entries in place of
+// the master's new proposals.
+func (n *Node) dropParkedAtBarrier(values []Value) {
+	if slices.ContainsFunc(values, func(v Value) bool { return v.Kind() == KindBarrier }) {
+		n.acceptor.parked = slices.Delete(n.acceptor.parked, 0, len(n.acceptor.parked))
+	}
+}
 
 // park buffers an entry that arrived before its predecessors, replacing any buffered entry for the
 // same instance. A new entry is dropped if the buffer already holds 2*alpha entries, or if the

@@ -249,6 +249,14 @@ func TestBranch_EntriesOfAReusedBallotAreNeitherCommittedNorAcknowledged(t *test
 	s.unmoved("second value in one ballot", s.from(1, &Accept{B: b2, First: 1, From: 1, Values: []Value{BarrierValue(b2, 8)}}))
 }
 
+func TestBranch_TheBarrierOfAReusedBallotDoesNotReleaseParkedEntries(t *testing.T) {
+	s := newSolo(t, Restored{HardState: HardState{Promised: b1}})
+	s.hear(1, &Accept{B: b1, First: 1, From: 2, Values: []Value{val("old")}})
+	require.Len(t, s.n.acceptor.parked, 1)
+	s.hear(1, &Accept{B: b1, First: 1, From: 1, Values: []Value{BarrierValue(b1, 8)}})
+	require.Equal(t, Instance(1), s.n.acceptor.last())
+}
+
 func TestBranch_AProposalThatDiffersFromAChosenValueIsNotAcknowledged(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1, Commit: 2}, Setting: EncodeSetting(nil, Setting{}.WithVersion(1, Version)), Committed: val("x")})
 	s.unmoved("second value for a chosen instance", s.from(1, &Accept{B: b2, First: 2, Commit: 1, From: 2, Values: []Value{val("y"), BarrierValue(b2, 8)}}))

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -156,9 +157,12 @@ func (h *fuzzer) print(out io.Writer, s *summary, all bool) {
 		printExceptions(out, s.Exceptions)
 	}
 	if all || len(h.failed) == 0 {
-		fmt.Fprintf(out, "fuzz profile=%s seeds=%d focused=%d twice=%d events=%d virtual=%ss failures=%d uncovered=%s events_per_core_s=%.0f virtual_per_core_s=%.0f cpu_s_per_seed=%.2f seconds=%.0f\n",
+		// A sweep that starts at a focused seed has no other runs, so each focused run counts as a seed.
+		seeds := max(cmp.Or(s.Seeds, s.Focused), 1)
+		fmt.Fprintf(out, "fuzz profile=%s seeds=%d focused=%d twice=%d events=%d virtual=%ss failures=%d uncovered=%s "+
+			"events_per_core_s=%.0f virtual_per_core_s=%.0f cpu_s_per_seed=%.2f seconds=%.0f\n",
 			s.Profile, s.Seeds, s.Focused, s.Twice, s.Stats.Events, s.Virtual, len(s.Failures), s.uncovered(), s.EventRate, s.VirtualRate,
-			s.CPUSeconds/float64(max(s.Seeds, 1)), s.Seconds)
+			s.CPUSeconds/float64(seeds), s.Seconds)
 	}
 	h.printFailures(out)
 }

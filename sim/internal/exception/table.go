@@ -59,7 +59,7 @@ var (
 	LossyRestart = define(Exception{
 		Name:   "lossy-restart",
 		Checks: []string{"spec-step"},
-		Rule:   "Restart recovers at least the state that was synced, and a later restart may regain the commit index " +
+		Rule: "Restart recovers at least the state that was synced, and a later restart may regain the commit index " +
 			"that was lost. All other guards of that action apply.",
 		Period: "While the disk is corrupt.",
 		Reason: "The specification covers only the loss of single entries above the checkpoint.",
