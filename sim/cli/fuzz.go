@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -194,6 +195,9 @@ func (h *fuzzer) fuzz(cmd *cobra.Command) error {
 	}
 	logLine := func(line string) { fmt.Fprintln(cmd.ErrOrStderr(), line) }
 	h.run(ctx, logLine)
+	if h.seeds+h.focused == 0 && ctx.Err() == nil {
+		h.stop(errors.New("no seed was run: increase --for or --seeds"))
+	}
 	h.stop(h.writeHashes())
 	h.explain(ctx, logLine)
 	return h.report(cmd, signalled(ctx))

@@ -92,6 +92,8 @@ func TestScheduleFailsIfAFaultHasNoEffect(t *testing.T) {
 	code, out, _ := call(t, "run", file, "--output", "json")
 	require.Equal(t, exitCoverage, code)
 	require.Contains(t, out, `"unapplied":[`)
+	code, _, _ = call(t, "run", file, "--options", "leases=3")
+	require.Equal(t, exitCoverage, code, "an option that changes nothing is not an edit")
 
 	write("slot 4 brings kill-master")
 	code, out, _ = call(t, "run", file, "-v")
@@ -132,6 +134,13 @@ func TestFuzzChecksReportFilesFirst(t *testing.T) {
 	code, _, errs := call(t, "fuzz", "--for", "1h", "--profile", "smoke", "--json", filepath.Join(t.TempDir(), "nowhere", "fuzz.json"))
 	require.Equal(t, exitCodeUnwrapped, code)
 	require.Contains(t, errs, "no such file")
+}
+
+func TestFuzzFailsWithoutAnyRun(t *testing.T) {
+	code, out, errs := call(t, "fuzz", "--profile", "smoke", "--for", "1ns")
+	require.Equal(t, exitCodeUnwrapped, code)
+	require.NotContains(t, out, "No failures")
+	require.Contains(t, errs, "no seed was run")
 }
 
 func TestCPUProfileIsWritten(t *testing.T) {

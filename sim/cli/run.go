@@ -142,7 +142,7 @@ func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
 	return exit
 }
 
-// verdict returns the verdict of a run and its exitError, if any. It also prints the faults of a schedule
+// verdict returns the verdict of a run and its exitError, if any. It also prints the lines of a schedule
 // that had no effect. They fail a run that passes all checks, unless --options has edited the schedule.
 func (s *source) verdict(cmd *cobra.Command, r *cluster.Result) (string, error) {
 	unapplied := s.rec.Unapplied(r)
@@ -152,8 +152,8 @@ func (s *source) verdict(cmd *cobra.Command, r *cluster.Result) (string, error) 
 	switch {
 	case r.Failure != nil:
 		return r.Failure.Check, exitFor(r.Failure)
-	case len(unapplied) > 0 && s.options == "":
-		fmt.Fprintln(cmd.ErrOrStderr(), `  next: correct or remove these lines, or begin them with "optional: "`)
+	case len(unapplied) > 0 && !s.edited:
+		fmt.Fprintln(cmd.ErrOrStderr(), `  next: correct or remove these lines, or begin those of faults with "optional: "`)
 		return "fault-not-injected", exitError(exitCoverage)
 	default:
 		return "ok", nil

@@ -20,8 +20,9 @@ type source struct {
 	id      runID
 	options string
 	// file and rec are set only if the run was loaded from a schedule file.
-	file string
-	rec  replay.Recording
+	file   string
+	rec    replay.Recording
+	edited bool // true if --options has changed an option of the schedule file
 }
 
 // runArg is the syntax of the argument that identifies a run, for usage lines.
@@ -60,9 +61,11 @@ func (s *source) load(cmd *cobra.Command, args []string) (err error) {
 	if s.rec, err = replay.ParseRecording(s.file, string(text)); err != nil {
 		return usagef("%v", err)
 	}
+	unedited, _ := s.rec.Options.With("") // --options may correct the options of an invalid file
 	if s.rec.Options, err = optionsFrom(s.rec.Options, s.options); err != nil {
 		return err
 	}
+	s.edited = s.rec.Options.Diff(unedited) != ""
 	return s.injectRecorded(cmd)
 }
 

@@ -147,7 +147,7 @@ func (h *fuzzer) print(out io.Writer, s *summary, all bool) {
 	if s.Error != "" {
 		fmt.Fprintf(out, "error: %s\n", s.Error)
 	}
-	if len(h.failed) == 0 {
+	if len(h.failed) == 0 && s.Seeds+s.Focused > 0 {
 		fmt.Fprintf(out, "No failures in %d runs (%v of simulated time) and %d short focused runs.\n",
 			s.Seeds, time.Duration(h.virtual).Round(time.Second), s.Focused)
 		s.printTargets(out)

@@ -109,10 +109,12 @@ func (n *Node) IterationDelay() int64 {
 
 // RestartLoop restarts n repeatedly for span nanoseconds, faster than it can recover.
 func (w *World) RestartLoop(n *Node, span int64) {
+	cause := w.Unapplied("the node is down whenever the loop would restart it")
 	every := int64(w.Opts.Lease) / 8
 	for at := int64(0); at < span; at += every {
 		w.Push(Event{At: w.Now + at, Kind: EvScript, Run: func() {
-			if !w.Healed {
+			if !w.Healed && n.Up {
+				w.TookEffect(cause)
 				w.Restart(n)
 			}
 		}})

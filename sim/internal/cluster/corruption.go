@@ -290,6 +290,7 @@ func (n *Node) armLostWrite(class config.Fault, id choice.Identity) {
 	id.B = 0
 	at, _, ok := n.DrawCorruptionSite(id)
 	at.Off -= at.Off % PageSize
+	n.armedSync = nil // the disk holds only one sync fault
 	n.Disk.LieOnSync(1, func(op simdisk.Op) simdisk.Landing {
 		if n.lostWrite.Path == "" {
 			*n.lostWrite = Corruption{Path: op.Path, Off: op.Off}

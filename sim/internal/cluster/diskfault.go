@@ -16,6 +16,7 @@ func (n *Node) FailSync() {
 	w := n.W
 	n.MayStop = true
 	n.badSyncs++
+	cause := w.Unapplied("no sync of the node fails afterwards, for example because the node writes nothing")
 	id := choice.Identity{A: n.Id(), N: n.badSyncs}
 	mode := simdisk.SyncFault(w.Choose(choice.Identity{A: n.Id()}, choice.DecideSyncFault, choice.Odds{PPM: 900_000, Outcomes: int(simdisk.SyncFalseAlarm)}))
 	target := syncTarget(w.Choose(id, choice.DecideSyncTarget, choice.Odds{PPM: storeSyncFaultPPM, Outcomes: int(targetEnd) - 1}))
@@ -23,10 +24,10 @@ func (n *Node) FailSync() {
 		mode = simdisk.SyncKeeps
 	}
 	if target > 0 {
-		n.storeFault = storeFault{target: target, mode: mode, id: id}
+		n.storeFault = storeFault{target: target, mode: mode, id: id, cause: cause}
 		return
 	}
-	n.failSyncAs(mode, id)
+	n.failSyncAs(mode, id, cause)
 }
 
 // storeSyncFaultPPM is the probability, in parts per million, that a sync fault targets the store
@@ -51,6 +52,7 @@ type storeFault struct {
 	target syncTarget // targetAny if no fault is pending
 	mode   simdisk.SyncFault
 	id     choice.Identity
+	cause  choice.Identity // decision that has injected the fault
 	// progress is the target that matches the latest sync of the store file. It is 0 until a meta
 	// page is written. That write sets it to targetStore, and each following sync increments it.
 	progress syncTarget
@@ -85,16 +87,17 @@ func (f *storeFile) Sync() error {
 	if s.target == targetStore || s.target > targetStore && s.target == s.progress {
 		mode := s.mode
 		id := s.id
+		cause := s.cause
 		*s = storeFault{}
 		if !f.n.W.Healed {
-			f.n.failSyncAs(mode, id)
+			f.n.failSyncAs(mode, id, cause)
 		}
 	}
 	return f.File.Sync()
 }
 
 // failSyncAs makes the next sync on the node's disk fail in the given mode.
-func (n *Node) failSyncAs(mode simdisk.SyncFault, id choice.Identity) {
+func (n *Node) failSyncAs(mode simdisk.SyncFault, id, cause choice.Identity) {
 	w := n.W
 	n.MayStop = true
 	if mode == simdisk.SyncReverts && n.LostWriteUndetectable() {
@@ -102,7 +105,7 @@ func (n *Node) failSyncAs(mode simdisk.SyncFault, id choice.Identity) {
 		// durable, and the node could not detect the loss.
 		mode = simdisk.SyncKeeps
 	}
-	w.Counts[config.FaultSyncFails+config.Fault(mode)]++
+	n.armedSync = &armedSync{mode: mode, cause: cause}
 	w.Line(trace.Disk, n.Id(), "next sync will fail: %v", mode)
 	n.LateSyncError = n.LateSyncError || mode == simdisk.SyncLate
 	n.Disk.FailSyncAs(1, mode, func(op simdisk.Op) bool {
@@ -113,6 +116,43 @@ func (n *Node) failSyncAs(mode simdisk.SyncFault, id choice.Identity) {
 		n.evictLater(id)
 	}
 }
+
+// armedSync describes the fault that failSyncAs has set up for the next sync.
+type armedSync struct {
+	mode  simdisk.SyncFault
+	cause choice.Identity // decision that has injected the fault
+}
+
+// observeSync calls sync, which syncs a file or a directory of the node. If that sync runs into the
+// armed fault, the fault is counted. A crash or the end of fault injection may have disarmed it.
+func (n *Node) observeSync(sync func() error) error {
+	fault := n.armedSync
+	if fault == nil {
+		return sync()
+	}
+	stillArmed := n.Disk.SyncErrorPending()
+	syncs := n.Disk.Counters().Syncs
+	err := sync()
+	if n.Disk.Counters().Syncs == syncs {
+		return err // the process has crashed before the sync
+	}
+	n.armedSync = nil
+	if stillArmed {
+		n.W.Counts[config.FaultSyncError]++
+		n.W.Counts[config.FaultSyncFails+config.Fault(fault.mode)]++
+		n.W.TookEffect(fault.cause)
+	}
+	return err
+}
+
+// observedFile passes the syncs of a file through observeSync.
+type observedFile struct {
+	disk.File
+	n *Node
+}
+
+// Sync implements disk.File.
+func (f *observedFile) Sync() error { return f.n.observeSync(f.File.Sync) }
 
 // oneSegment reports whether the log never rolls over to a new segment. Only then may the simulator
 // make a sync report its error late.

@@ -79,6 +79,10 @@ func (w *World) obstacle(what config.Fault, n *Node) string {
 		if w.Nemesis.Swapped().Has(n.Seat) {
 			return "the node has another node's disk"
 		}
+	case config.FaultClientPartition:
+		if len(w.Clients) == 0 {
+			return "the run has no clients"
+		}
 	case config.FaultPowerMost, config.FaultAccepts, config.FaultVotes, config.FaultHeartbeats, config.FaultClog,
 		config.FaultGrayMaster, config.FaultGrayVoter, config.FaultSmallMTU, config.FaultFlap, config.FaultFlapMaster:
 		if len(w.Nodes) == 1 {
@@ -87,6 +91,30 @@ func (w *World) obstacle(what config.Fault, n *Node) string {
 	default:
 	}
 	return ""
+}
+
+// noteIgnoredDetails records the details that were drawn for the slot fault id, but that its class does not
+// use. They are still drawn and traced, because omitting them would change the runs of existing seeds.
+func (w *World) noteIgnoredDetails(id choice.Identity, what config.Fault, span int64) {
+	if slices.Contains(untargeted, what) {
+		w.noEffect(id, choice.DecideFaultTarget, "this fault does not strike a particular node")
+	}
+	lease := int64(w.Opts.Lease)
+	switch {
+	case what == config.FaultAdd || what == config.FaultPromote:
+		w.noEffect(id, choice.DecideFaultDuration, "this fault has no duration")
+	case what == config.FaultWipe && (!w.Opts.Addresses || span <= 2*lease):
+		w.noEffect(id, choice.DecideFaultDuration,
+			"it only gives the node a new address, which needs the option addresses and more than two lease periods")
+	case what == config.FaultKillSource && span <= lease:
+		w.noEffect(id, choice.DecideFaultDuration, "it only crashes a second source, which needs more than one lease period")
+	}
+}
+
+// untargeted lists the slot faults that do the same for every target node.
+var untargeted = []config.Fault{
+	config.FaultCrashAll, config.FaultPowerAll, config.FaultAccepts, config.FaultHeartbeats, config.FaultVotes,
+	config.FaultRing, config.FaultKillSource, config.FaultTransfers,
 }
 
 // instantaneous lists the slot faults that ignore their duration.

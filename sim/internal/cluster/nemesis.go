@@ -87,6 +87,7 @@ func (m *Nemesis) InjectSlotFault(f config.Fault, n uint32) {
 	if !slices.Contains(instantaneous, f) {
 		span = w.Durations.Fault[w.Choose(id, choice.DecideFaultDuration, w.Durations.Fault.Odds())]
 	}
+	w.noteIgnoredDetails(id, f, span)
 	w.injectFor(id, f, who, span)
 }
 

@@ -74,6 +74,7 @@ type diskFaultState struct {
 	MayStop         bool        // a disk fault allows the process to exit with an error
 	badSyncs        uint32      // sync faults injected so far
 	storeFault      storeFault  // pending sync fault for the store file
+	armedSync       *armedSync  // fault that the next sync runs into, or nil
 	skippedMeta     []byte      // meta page of a checkpoint that recovery skipped
 	FullUntil       int64       // the disk is full until this simulated time
 	Fills           uint32      // number of times that the disk was filled

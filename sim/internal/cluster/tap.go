@@ -101,14 +101,18 @@ func (t *tap) SyncDir(dir string) error {
 	if !t.Crashed() {
 		t.n.W.Checks.SyncingDir(t.n)
 	}
-	return t.Mem.SyncDir(dir)
+	return t.n.observeSync(func() error { return t.Mem.SyncDir(dir) })
 }
 
 func (t *tap) wrap(f disk.File, path string) disk.File {
-	if f != nil && path == StorePath {
+	if f == nil {
+		return nil
+	}
+	f = &observedFile{f, t.n}
+	if path == StorePath {
 		return &storeFile{f, t.n}
 	}
-	if f == nil || !strings.HasSuffix(path, ".tlog") {
+	if !strings.HasSuffix(path, ".tlog") {
 		return f
 	}
 	return &tapFile{File: f, t: t, path: path}

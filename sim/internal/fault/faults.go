@@ -26,7 +26,7 @@ var Table = cluster.Faults{
 	config.FaultPause:           {Inject: func(w *cluster.World, n *cluster.Node, span int64) { n.Pause(w.Now + span) }},
 	config.FaultPauseMaster:     {Inject: func(w *cluster.World, n *cluster.Node, span int64) { n.Pause(w.Now + span) }, AtMaster: true},
 	config.FaultSlowDisk:        {Inject: func(w *cluster.World, n *cluster.Node, span int64) { n.SlowDiskUntil = w.Now + span }},
-	config.FaultSyncError:       {Inject: func(w *cluster.World, n *cluster.Node, _ int64) { w.IfOwnDisk(n, n.FailSync) }},
+	config.FaultSyncError:       {Inject: func(w *cluster.World, n *cluster.Node, _ int64) { w.IfOwnDisk(n, n.FailSync) }, CountsItself: true},
 	config.FaultFullDisk:        {Inject: func(w *cluster.World, n *cluster.Node, span int64) { w.IfOwnDisk(n, func() { n.Fill(span) }) }},
 	config.FaultWipe:            {Inject: wipe, CountsItself: true},
 	config.FaultDropMaster:      {Inject: func(w *cluster.World, n *cluster.Node, _ int64) { w.DropMaster(n) }, AtMaster: true},

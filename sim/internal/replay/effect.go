@@ -15,23 +15,18 @@ import (
 var ordinaryKinds = []choice.DecisionKind{
 	choice.DecideDelay, choice.DecideCopyDelay, choice.DecideLoopDelay, choice.DecideJobTime, choice.DecideResultDelay,
 	choice.DecideClientOp, choice.DecideClientKey, choice.DecideClientArg, choice.DecideClientNode,
-	choice.DecideClientDelay, choice.DecideClientThink, choice.DecideBulk, choice.DecideWeakRead, choice.DecideRetry,
+	choice.DecideClientDelay, choice.DecideClientThink, choice.DecideBulk, choice.DecideWeakRead,
 	choice.DecideRequestBatch, choice.DecideLateRequests, choice.DecideLockOp, choice.DecideMixed, choice.DecideUsers,
 }
 
 // namesFault reports whether a decision injects a fault or selects one of its details.
-func namesFault(id choice.Identity) bool {
-	// A check corrupts a copy of a disk with the decisions whose field B is 1, which does not affect the run.
-	corruptsCopy := id.B == 1 && strings.HasPrefix(id.Kind.String(), "rot-")
-	return !corruptsCopy && !slices.Contains(ordinaryKinds, id.Kind)
-}
+func namesFault(id choice.Identity) bool { return !slices.Contains(ordinaryKinds, id.Kind) }
 
 // Unapplied returns a message for each fault of the recording that had no effect in its replay, unless
-// it is optional. A message has the form "file:line: text: reason". The recording must come from
-// [ParseRecording].
+// it is optional. It adds a message if a replay that passed has not used the exception in Needs. A message
+// has the form "file:line: text: reason". The recording must come from [ParseRecording].
 func (r *Recording) Unapplied(replayed *cluster.Result) []string {
 	made := choice.NewSchedule(replayed.Decisions)
-	g := newWording(r.Options)
 	var messages []string
 	for _, d := range r.Decisions {
 		if !namesFault(d.Identity) || r.Optional[d.Identity] {
@@ -45,8 +40,11 @@ func (r *Recording) Unapplied(replayed *cluster.Result) []string {
 			reason = "the value is out of range"
 		}
 		if reason != "" {
-			messages = append(messages, fmt.Sprintf("%s: %q has no effect: %s", r.positions[d.Identity], g.format(d), reason))
+			messages = append(messages, fmt.Sprintf("%s has no effect: %s", r.sources[d.Identity], reason))
 		}
+	}
+	if r.Needs != "" && replayed.Failure == nil && replayed.Exceptions[r.Needs] == 0 {
+		messages = append(messages, r.needsSource+" is not met: the run does not use this exception")
 	}
 	return messages
 }
@@ -59,6 +57,10 @@ func whyUnused(d choice.Decision, replayed *cluster.Result) string {
 	fault := d.Identity
 	fault.Kind = choice.DecideFault
 	_, drawn := choice.NewSchedule(replayed.Decisions)[fault]
+	lastSlot := 2 * o.Leases
+	if has("{fault}") {
+		lastSlot-- // the final slot begins when fault injection stops
+	}
 	switch {
 	case has("{A}") && int(d.A) >= o.Nodes:
 		return fmt.Sprintf("there is no node n%d", d.A)
@@ -66,8 +68,8 @@ func whyUnused(d choice.Decision, replayed *cluster.Result) string {
 		return fmt.Sprintf("there is no node n%d", d.B)
 	case has("{client}") && int(d.A) >= o.Clients:
 		return fmt.Sprintf("there is no client c%d", d.A)
-	case has("{n}") && (d.N == 0 || int(d.N) > 2*o.Leases):
-		return fmt.Sprintf("with leases=%d, the slots are 1 to %d", o.Leases, 2*o.Leases)
+	case has("{n}") && (d.N == 0 || int(d.N) > lastSlot):
+		return fmt.Sprintf("with leases=%d, the slots are 1 to %d", o.Leases, lastSlot)
 	case has("{fault}") && config.Fault(d.A) >= config.SlotFaults:
 		return "this class of faults is not injected in slots"
 	case d.Kind == choice.DecideFault && !o.Faults.Has(config.Fault(d.A)):

@@ -6,9 +6,11 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/check"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // A Recording contains everything needed to replay a run, along with the failure that the run
@@ -27,7 +29,10 @@ type Recording struct {
 	// the attempt to inject a fault can change the identities and the timing of later decisions.
 	Optional map[choice.Identity]bool
 
-	positions map[choice.Identity]string // file and line of each decision, if the recording was parsed
+	// If the recording was parsed, sources holds the file, line number and quoted text of each decision, and
+	// needsSource holds those of the header "needs".
+	sources     map[choice.Identity]string
+	needsSource string
 }
 
 // optionalPrefix marks the line of an optional fault.
@@ -154,6 +159,27 @@ func textHeader(name string, at func(*Recording) *string) header {
 		}}
 }
 
+// nameHeader is like textHeader, but accepts only the names of a kind for which known returns true.
+func nameHeader(name, kind string, at func(*Recording) *string, known func(string) bool) header {
+	h := textHeader(name, at)
+	h.parse = func(r *Recording, s string) error {
+		if !known(s) {
+			return fmt.Errorf(`sim: unknown %s %q, see "arakoon-sim checks"`, kind, s)
+		}
+		*at(r) = s
+		return nil
+	}
+	return h
+}
+
+func isCheck(name string) bool {
+	return slices.ContainsFunc(check.All(), func(c check.Check) bool { return c.ID == name })
+}
+
+func isException(name string) bool {
+	return slices.ContainsFunc(exception.All(), func(e *exception.Exception) bool { return e.Name == name })
+}
+
 var headers = []header{
 	{"seed", func(r *Recording) string { return fmt.Sprint(r.Seed) }, func(r *Recording, s string) error {
 		_, err := fmt.Sscanf(s, "%d", &r.Seed)
@@ -163,10 +189,10 @@ var headers = []header{
 		r.Options, err = config.ParseOptions(config.FaultFree(), s)
 		return err
 	}},
-	textHeader("check", func(r *Recording) *string { return &r.Check }),
+	nameHeader("check", "check", func(r *Recording) *string { return &r.Check }, isCheck),
 	textHeader("said", func(r *Recording) *string { return &r.Message }),
 	textHeader("cause", func(r *Recording) *string { return &r.Cause }),
-	textHeader("needs", func(r *Recording) *string { return &r.Needs }),
+	nameHeader("needs", "exception", func(r *Recording) *string { return &r.Needs }, isException),
 	textHeader("plant", func(r *Recording) *string { return &r.Inject }),
 	textHeader("commit", func(r *Recording) *string { return &r.Commit }),
 }
@@ -174,18 +200,31 @@ var headers = []header{
 // ParseRecording parses a schedule in the format written by [Recording.Text]. Errors include the
 // given file name and the line number. A line that injects a fault in a slot also enables its class.
 func ParseRecording(file, text string) (Recording, error) {
-	r := Recording{Options: config.FaultFree(), Optional: map[choice.Identity]bool{}, positions: map[choice.Identity]string{}}
+	r := Recording{Options: config.FaultFree(), Optional: map[choice.Identity]bool{}, sources: map[choice.Identity]string{}}
 	var g *wording // nil until the first decision, which ends the headers
 	seen := map[choice.Identity]int{}
+	seenHeaders := map[string]int{}
 	for k, line := range strings.Split(text, "\n") {
 		wrong := func(err error) (Recording, error) { return Recording{}, fmt.Errorf("%s:%d: %w", file, k+1, err) }
+		source := func(text string) string { return fmt.Sprintf("%s:%d: %q", file, k+1, text) }
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
 			continue
 		}
 		if h := headerOf(line); h != nil && g == nil {
-			if err := h.parse(&r, strings.TrimSpace(line[len(h.name):])); err != nil {
+			if first := seenHeaders[h.name]; first > 0 {
+				return wrong(fmt.Errorf("sim: duplicate of the header %q on line %d", h.name, first))
+			}
+			seenHeaders[h.name] = k + 1
+			value := strings.TrimSpace(line[len(h.name):])
+			if value == "" {
+				return wrong(fmt.Errorf("sim: the header %q has no value", h.name))
+			}
+			if err := h.parse(&r, value); err != nil {
 				return wrong(err)
+			}
+			if h.name == "needs" {
+				r.needsSource = source(line)
 			}
 			continue
 		}
@@ -194,7 +233,8 @@ func ParseRecording(file, text string) (Recording, error) {
 		}
 		line, _, _ = strings.Cut(line, "#")
 		line, optional := strings.CutPrefix(line, optionalPrefix)
-		d, err := g.parse(strings.TrimSpace(line))
+		line = strings.TrimSpace(line)
+		d, err := g.parse(line)
 		if err != nil {
 			return wrong(err)
 		}
@@ -203,7 +243,7 @@ func ParseRecording(file, text string) (Recording, error) {
 		}
 		seen[d.Identity] = k + 1
 		r.Decisions = append(r.Decisions, d)
-		r.positions[d.Identity] = fmt.Sprintf("%s:%d", file, k+1)
+		r.sources[d.Identity] = source(line)
 		if optional {
 			r.Optional[d.Identity] = true
 		}

@@ -107,7 +107,7 @@ func TestRecordingReadsBackAndReplays(t *testing.T) {
 	require.Equal(t, r.Hash, again.Hash)
 	require.Empty(t, got.Unapplied(&again))
 	got.Decisions = rec.Decisions
-	got.positions = nil
+	got.sources = nil
 	require.Equal(t, rec, got)
 }
 
@@ -141,6 +141,13 @@ func TestRecordingErrorsNameTheLine(t *testing.T) {
 		"\n# a\noptions nodes=99":       "f:3: sim: option nodes=99",
 		"seed 1\n\nlose the 1st Accept": "f:3: ",
 		"seed 1\nlose the 1st PreVote from n0 to n1\nlose the 1st PreVote from n0 to n1": "f:3: sim: duplicate of the decision on line 2",
+		"options nodes=5\noptions leases=10":                                             `f:2: sim: duplicate of the header "options" on line 1`,
+		"seed 1\nneeds":                                                                  `f:2: sim: the header "needs" has no value`,
+		"needs foo":                                                                      `f:1: sim: unknown exception "foo"`,
+		"check foo":                                                                      `f:1: sim: unknown check "foo"`,
+		"isolate of slot 4 strikes n3":                                                   "expected one of n1, n2, n0",
+		"isolate of slot 4 lasts 3.3s":                                                   "expected one of ",
+		"crash of slot 4 comes after 0s":                                                 "0s is the default",
 	} {
 		_, err := ParseRecording("f", text)
 		require.ErrorContains(t, err, want)
@@ -211,7 +218,7 @@ func TestFaultsWithoutAnEffectAreReportedWithTheReason(t *testing.T) {
 		"the 1st Accept from n6 to n1 takes 200us":                    "",
 		"lose the 900th Accept from n0 to n1":                         "does not reach this point",
 		"lose the 1st request of c0":                                  "there is no client c0",
-		"slot 9 brings crash":                                         "the slots are 1 to 8",
+		"slot 9 brings crash":                                         "the slots are 1 to 7",
 		"slot 8 brings crash":                                         "fault injection has stopped",
 		"slot 4 brings lose":                                          "not injected in slots",
 		"crash of slot 4 strikes n1":                                  "the slot does not bring this fault",
@@ -226,13 +233,29 @@ func TestFaultsWithoutAnEffectAreReportedWithTheReason(t *testing.T) {
 		"slot 8 brings the disaster rollback-most":                    "until the disaster strikes",
 		"in slot 4 the store of n1 goes astray":                       "needs the option period",
 		"options nodes=2\nslot 4 brings bridge":                       "too small",
+		"options nodes=1\nslot 4 brings transfers":                    "no other voter",
+		"slot 4 brings transfers":                                     "",
+		"slot 4 brings sync-error":                                    "no sync of the node fails",
+		"slot 4 brings sync-error\nslot 5 brings drop-master":         "",
+		dies + "slot 5 brings restart-loop":                           "the node is down",
+		"slot 4 brings restart-loop":                                  "",
+		"slot 4 brings unseen":                                        "no clients",
+		"slot 4 brings wipe\nwipe of slot 4 lasts 4s":                 "needs the option addresses",
+		"slot 4 brings votes\nvotes of slot 4 strikes n2":             "a particular node",
+		"slot 4 brings isolate\nisolate of slot 4 strikes n0":         "",
+		"crash of slot 4 lasts 1000ms":                                `"crash of slot 4 lasts 1000ms" has no effect`,
+		"ask the 1st time what damage would do to the disk of n9":     "there is no node n9",
+		"c9 repeats its 9th request, whose outcome it doesn't know":   "there is no client c9",
+		"needs clock-drift":                                           `f:3: "needs clock-drift" is not met`,
 	} {
-		rec, err := ParseRecording("f", "seed 1\noptions leases=4,clients=0\n"+lines)
+		// The options of a case extend the common header.
+		text := strings.Replace("seed 1\noptions leases=4,clients=0\n"+lines, "clients=0\noptions ", "clients=0,", 1)
+		rec, err := ParseRecording("f", text)
 		require.NoError(t, err)
 		r := rec.Replay()
 		require.Nil(t, r.Failure, lines)
 		if want == "" {
-			require.Empty(t, rec.Unapplied(&r))
+			require.Empty(t, rec.Unapplied(&r), lines)
 			continue
 		}
 		require.Len(t, rec.Unapplied(&r), 1, lines)

@@ -222,7 +222,7 @@ func (s *shrinker) adopt(r *cluster.Result) {
 	b.Options = found.Options
 	b.Decisions = found.Decisions
 	b.Optional = found.Optional
-	b.positions = nil
+	b.sources = nil
 	b.Check = found.Check
 	b.Message = found.Message
 	b.After = Size{Decisions: len(b.Decisions), Events: r.Stats.Events}

@@ -2,6 +2,7 @@ package replay
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -80,41 +81,68 @@ func (g *wording) parse(line string) (choice.Decision, error) {
 		}
 	}
 	d, err := choice.ParseDecision(line)
-	if err != nil {
-		return d, fmt.Errorf("sim: cannot parse decision %q, expected a line such as %q", line, "lose the 3rd Accept from n2 to n1")
+	if err == nil {
+		return d, nil
 	}
-	return d, nil
+	for k := range phrases {
+		if shape, value, ok := matchIdentity(k, words); ok {
+			return d, fmt.Errorf("sim: invalid value in %q: %s", line, whyInvalid(g.table(k, shape.Identity), value))
+		}
+	}
+	return d, fmt.Errorf("sim: cannot parse decision %q, expected a line such as %q", line, "lose the 3rd Accept from n2 to n1")
+}
+
+// maxListedValues is the number of values above which an error message abbreviates their list.
+const maxListedValues = 70
+
+// whyInvalid returns the reason why word does not select a choice other than the default from list.
+func whyInvalid(list []string, word string) string {
+	if c, ok := readChoice(list, word); ok && c == 0 {
+		return word + " is the default, so remove the line"
+	}
+	if len(list) < 2 {
+		return "expected a positive number"
+	}
+	values := slices.Compact(slices.Clone(list[1:]))
+	if len(values) > maxListedValues {
+		values = []string{values[0], values[1], values[2], "…", values[len(values)-1]}
+	}
+	return "expected one of " + strings.Join(values, ", ")
 }
 
 // match parses words using the sentence template with index k, and reports whether they match.
 func (g *wording) match(k int, words []string) (choice.Decision, bool) {
+	d, value, ok := matchIdentity(k, words)
+	if !ok || value == "" {
+		return d, ok
+	}
+	d.Choice, ok = readChoice(g.table(k, d.Identity), value)
+	return d, ok && d.Choice > 0
+}
+
+// matchIdentity is like match, but returns the word for {C} without parsing it, or "" if the template has none.
+func matchIdentity(k int, words []string) (d choice.Decision, value string, ok bool) {
 	p := &phrases[k]
 	pattern := phraseWords[k]
-	d := choice.Decision{Identity: p.fixed, Choice: 1}
+	d = choice.Decision{Identity: p.fixed, Choice: 1}
 	d.Kind = p.kind
 	if len(words) != len(pattern) {
-		return d, false
+		return d, "", false
 	}
-	choice := -1
 	for i, word := range pattern {
 		f := identityFields[word]
 		switch {
 		case word == "{C}":
-			choice = i
+			value = words[i]
 		case f.parse != nil:
 			if !f.parse(words[i], &d.Identity) {
-				return d, false
+				return d, "", false
 			}
 		case word != words[i]:
-			return d, false
+			return d, "", false
 		}
 	}
-	if choice < 0 {
-		return d, true
-	}
-	c, ok := readChoice(g.table(k, d.Identity), words[choice])
-	d.Choice = c
-	return d, ok && c > 0
+	return d, value, true
 }
 
 func (g *wording) table(k int, id choice.Identity) []string {
@@ -160,12 +188,13 @@ func readChoice(list []string, word string) (uint32, bool) {
 	if d, err := time.ParseDuration(word); err == nil {
 		word = timeWord(d)
 	}
-	for c := range list {
+	// The default comes last, because a schedule can only list the other choices of the same name.
+	for c := 1; c < len(list); c++ {
 		if list[c] == word {
 			return uint32(c), true
 		}
 	}
-	return 0, false
+	return 0, len(list) > 0 && list[0] == word
 }
 
 // An identityField formats and parses the placeholder for one field of a decision's identity.
