@@ -29,6 +29,7 @@ type succession struct {
 	ancestor  *core.Ancestor   // description of this node's cluster in the successor's genesis
 	state     comparisonState
 	next      core.Instance // next chosen instance to compare
+	through   core.Instance // last chosen instance of this node when the comparison started
 	// joinAt is the earliest time at which the node sets its files aside. Until then it informs the
 	// other old members, which could otherwise make the empty node join the old cluster again.
 	joinAt core.Time
@@ -39,7 +40,7 @@ type succession struct {
 
 // comparisonState is the progress of a comparison. It goes from comparisonIdle to comparisonRunning
 // when a successor is known. From there it returns to comparisonIdle if the node holds more, and
-// otherwise ends in comparisonPassed.
+// otherwise reaches comparisonPassed. It starts again if a snapshot changes the node's state afterwards.
 type comparisonState uint8
 
 const (
@@ -53,6 +54,10 @@ func (s *succession) tick(now core.Time) {
 	for _, e := range s.r.node.UnmergedNodes()[s.reported:] {
 		s.r.incidents.record(now, s.unmergedIncident(e))
 		s.reported++
+	}
+	if s.state == comparisonPassed && s.through != s.r.node.ChosenThrough() {
+		// The node has finished installing a snapshot, which may contain updates that the recovery did not keep.
+		s.state = comparisonIdle
 	}
 	if g, a := s.r.node.Successor(); s.state == comparisonIdle && g != nil && s.exceeded[g.Cluster] == "" {
 		s.startComparison(now, g.Cluster, a)
@@ -79,6 +84,7 @@ func (s *succession) startComparison(now core.Time, successor core.Incarnation, 
 	s.ancestor = a
 	s.state = comparisonRunning
 	s.next = a.NextDoubtful(0)
+	s.through = s.r.node.ChosenThrough()
 	s.joinAt = now.Add(s.r.cfg.Core.LeasePeriod / 4)
 	if from, conflict := s.r.node.Branch().Conflict(a.Branch); conflict {
 		s.keepFiles(now, fmt.Sprintf("its history differs from the recovered one at instance %d", from))

@@ -108,3 +108,19 @@ func TestSuccession_ElectionsAfterTheRecoveryPointDoNotKeepANodeOut(t *testing.T
 	b.announceRecovery(m, core.Recovery{Through: last})
 	b.until("an empty node", func() bool { return b.nodes[m].cfg.Core.Incarnation != disk })
 }
+
+func TestSuccession_ASnapshotThatArrivesAfterTheComparisonIsComparedToo(t *testing.T) {
+	b := newBench(t, 3)
+	m := b.elect()
+	k := (m + 1) % 3
+	last := b.submit(m, "a").Instance
+	b.idleFor(100)
+	node := b.nodes[k]
+	b.announceRecovery(k, core.Recovery{Through: last + 5, Skipped: []core.Instance{last + 3}})
+	node.succession.tick(b.now)
+	require.Equal(t, comparisonPassed, node.succession.state)
+
+	node.step(b.now, core.Installed{Through: last + 5, Setting: core.EncodeSetting(nil, node.node.Setting())})
+	node.succession.tick(b.now)
+	require.NotEqual(t, comparisonPassed, node.succession.state)
+}

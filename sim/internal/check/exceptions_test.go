@@ -263,13 +263,6 @@ var exceptionCases = []oracle.ExceptionCase{
 			m.checkForwardError(justArrived(m), err)
 			return nil
 		}),
-	onStage(exception.LargeMessage, "the disk was repaired", "bytes after the first value", 3,
-		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
-			s.Opts.Flight = 10
-			m.MarkCorrupted(false)
-			m.SetDamaged(within)
-			return m.checkSize(&core.Envelope{Msg: &core.Accept{Values: []core.Value{{1}, make(core.Value, 1000)}}})
-		}),
 }
 
 var errDamagedSegment = fmt.Errorf("%s: %w", cluster.SegmentPath(1), tlog.ErrDamaged)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/openvstorage/arakoon-go/core"
-	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
@@ -21,17 +20,11 @@ func (n *node) checkMessage(env *core.Envelope) {
 	w.Report(n.Truth.Commits.Sent(env))
 	w.Report(n.Truth.HandOvers.Sent(env))
 	w.Report(n.checker.checkDiscardMessage(env))
-	w.Report(n.checkSize(env))
+	w.Report(checkMessageSize(env, w.Opts.FlightBytes()))
 	if m, ok := env.Msg.(*core.HeartbeatReply); ok {
 		w.Report(n.Truth.Steps.CheckReply(env.From, m, n.Truth.Sends.First[m.B]))
 		w.Report(n.Truth.Preferred.CheckReply(env.From, n.Clk.At(w.Now), n.Period(), m))
 	}
-}
-
-func (n *node) checkSize(env *core.Envelope) *oracle.Violation {
-	o := &n.W.Opts
-	mayExceed := o.Rule == core.RuleLocality.String() || n.Damaged
-	return n.W.Unless(checkMessageSize(env, o.FlightBytes()), exception.LargeMessage, mayExceed)
 }
 
 // checkAction checks a spec action other than a read. The event includes the node's state after the

@@ -95,7 +95,7 @@ func (n *node) checkDurableBatches() (found *oracle.Violation) {
 		found = oracle.Earlier(found, oracle.CheckSegmentAfterSnapshot(n.Seat, n.Tap.Synced))
 	}
 	header := slices.IndexFunc(n.Tap.Synced, func(b oracle.Batch) bool { return b.Header })
-	if header >= 0 && n.Damaged && n.IsRunning() {
+	if header >= 0 && n.mayRewriteLog() {
 		// The rewrite of a damaged log omits the entries of both checkpoints, even if they were still queued.
 		newest, older := n.Machine.Checkpoints()
 		n.retention.rewrittenBelow = n.Tap.Synced[header].Segment
@@ -228,4 +228,14 @@ func checkStore(n *node, d *simdisk.Mem) *oracle.Violation {
 	n.images.verified = verifiedStore{Known: true, Version: version, Diverged: n.Diverged, Checkpoint: checkpoint,
 		Store: store}
 	return nil
+}
+
+// mayRewriteLog reports whether a new segment can be the rewrite of a corrupt log. A disk counts as intact once the
+// node no longer needs the corrupt part, so the node may still find that part and repair it afterwards.
+func (n *node) mayRewriteLog() bool {
+	if !n.IsRunning() || !n.Ledger.EverDamaged {
+		return false
+	}
+	status := n.Replica.Status(n.ClockFn())
+	return n.Damaged || status.Repair.Damaged()
 }

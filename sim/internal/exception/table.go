@@ -42,13 +42,6 @@ var (
 		Period: "Instances that both checkpoints covered when a corrupt log started a new segment.",
 		Reason: "The rewrite of the log omits these entries even if they were still queued. They are durable in the store.",
 	})
-	LostPromise = define(Exception{
-		Name:   "lost-promise",
-		Checks: []string{"promises-only-grow"},
-		Rule:   "The durable promise and lease period never decrease. The node must not vote afterwards.",
-		Period: "While the disk is corrupt.",
-		Reason: "The fault may have destroyed every copy of the newest promise.",
-	})
 	LostVotes = define(Exception{
 		Name:   "lost-votes",
 		Checks: []string{"proposal-from-quorum"},
@@ -221,13 +214,6 @@ var (
 		Period: "Updates during which the node replaces, doubts or reopens its store, or has a disk fault.",
 		Reason: "The node obtains the result by applying the update, which it will no longer do.",
 	})
-	LargeMessage = define(Exception{
-		Name:   "large-message",
-		Checks: []string{"bounded-resources"},
-		Rule:   "The values in an Accept or a Promise stay within the limit on undecided bytes.",
-		Period: "A run with the locality rule, and a node whose disk is corrupt.",
-		Reason: "A waiver must be delivered regardless of that limit. A corrupt log may have lost its commit index.",
-	})
 )
 
 // Exceptions for conflicting branches.
@@ -238,12 +224,5 @@ var (
 		Rule:   "A node sends no promise, vote or lease grant to a peer whose history conflicts with its own.",
 		Period: "One message whose barriers and checksum do not prove the conflict, if the peer has not reported it.",
 		Reason: "The peer cannot be told from one that is merely ahead. The node still must not commit its values.",
-	})
-	RepeatedProposal = define(Exception{
-		Name:   "repeated-proposal",
-		Checks: []string{"proposal-from-quorum"},
-		Rule:   "A master proposes the value of the highest vote below its own ballot.",
-		Period: "One instance, for a value that had a vote in the same ballot before a majority was rolled back.",
-		Reason: "A rolled-back master can use a ballot again, and an untouched node then reports its votes in it.",
 	})
 )

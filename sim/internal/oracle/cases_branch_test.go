@@ -8,7 +8,6 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
-	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
 
 // logValues appends the values to each log in ballot b, starting at instance from.
@@ -70,29 +69,6 @@ func TestCountVotes_CanOverrideAValueThatPredatesTheRollback(t *testing.T) {
 	require.Nil(t, old.Override)
 	require.Nil(t, old.CountVotes(ledgers[0], Ballot(3, 3), 3))
 	require.EqualValues(t, 3, old.Override.Instance)
-}
-
-func TestRepeatedProposal_AcceptsOnlyTheValueOfTheBallotBeforeTheRollback(t *testing.T) {
-	for _, c := range []struct {
-		value   core.Value
-		ballot  core.Ballot
-		allowed bool
-	}{
-		{Set("old"), Ballot(3, 1), true},
-		{Set("other"), Ballot(3, 1), false},
-		{Set("old"), Ballot(2, 3), false},
-	} {
-		g := ThreeVoters()
-		ledgers := TestLedgers(g)
-		require.Nil(t, logValues(g, ledgers[2:], Ballot(3, 1), 1, Set("old")))
-		g.RolledBack()
-		require.Nil(t, logValues(g, ledgers[:2], Ballot(2, 2), 1, Set("new")))
-		require.Nil(t, logValues(g, ledgers[:2], Ballot(3, 1), 2))
-		accept := &core.Accept{B: c.ballot, From: 1, Values: []core.Value{c.value}}
-		found := NewProposals(ledgers, g).Sent(&core.Envelope{Msg: accept})
-		require.Equal(t, c.allowed, found == nil, "%v", c)
-		require.Equal(t, c.allowed, g.Exceptions[exception.RepeatedProposal.Name] == 1, "%v", c)
-	}
 }
 
 // The exception conflict-not-evident applies only if ProvesConflict is false.

@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/openvstorage/arakoon-go/core"
 )
 
 // cases holds the cases of the checks that need no simulated node. Package sim has the others.
@@ -60,13 +58,9 @@ func TestCaseReportsFaultyChecks(t *testing.T) {
 	}
 }
 
-// A node that damage made forget its promise must not vote.
-func TestDurableBeforeSend_VoteAfterLostPromise(t *testing.T) {
-	x, ledgers, g := audit()
+func TestLedger_EvenACorruptLogMustNotLowerItsPromise(t *testing.T) {
+	_, ledgers, g := audit()
 	ledgers[0].Damaged = true
 	require.Nil(t, ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g))
-	require.Nil(t, x.Sent(From(0, &core.PreVoteGranted{B: Ballot(4, 2)})))
-	require.Nil(t, ledgers[0].Add(&Batch{Hard: Promise(Ballot(2, 1))}, g))
-	require.Contains(t, x.Sent(From(0, &core.PreVoteGranted{B: Ballot(4, 2)})).Text, "lost its promises")
-	require.Nil(t, x.Sent(From(0, &core.Nack{B: Ballot(4, 2)})))
+	require.Contains(t, ledgers[0].Add(&Batch{Hard: Promise(Ballot(2, 1))}, g).Text, "promise decreased")
 }

@@ -35,9 +35,6 @@ func NewDurableBeforeSend(ledgers []*Ledger, g *ChosenLog) *DurableBeforeSend {
 // Sent checks an outgoing message against the durable contents of the sender's log.
 func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
 	l := x.ledgers[env.From]
-	if l.lostPromise && votes(env.Msg) {
-		return Violated("durable-before-send", "n%d sent %s, but must not vote because it lost its promises to disk corruption", l.seat, Describe(env.Msg))
-	}
 	if l.HeldAtRollback != nil && l.MemberAt(env.Epoch) <= l.lostID && beyond(l.HeldAtRollback, env.Msg) {
 		return Violated("durable-before-send", "n%d sent %s, but must not vote because a peer revealed that its disk lost acknowledged state", l.seat, Describe(env.Msg))
 	}
@@ -78,19 +75,6 @@ func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
 		return nil // the check discard-confirmed covers these messages
 	default:
 		panic("sim: unknown message type in the durable-before-send check")
-	}
-}
-
-// votes reports whether msg takes part in an election, a proposal or a lease grant. A node that has
-// lost its promises must not send such a message.
-func votes(msg core.Message) bool {
-	switch m := msg.(type) {
-	case *core.PreVoteGranted, *core.Prepare, *core.Promise, *core.Accept, *core.Accepted, *core.Heartbeat, *core.Renew, *core.Renewed:
-		return true
-	case *core.HeartbeatReply:
-		return m.Granted
-	default:
-		return false
 	}
 }
 

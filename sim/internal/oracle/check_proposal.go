@@ -1,8 +1,6 @@
 package oracle
 
 import (
-	"slices"
-
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
@@ -59,17 +57,11 @@ func (p *Proposals) Sent(env *core.Envelope) *Violation {
 			// like an entry that was copied during catch-up.
 			continue
 		}
-		if !p.safe(m.B, i, digest) && !p.repeatsFormerUse(m.B, i, digest) {
+		if !p.safe(m.B, i, digest) {
 			return Violated("proposal-from-quorum", "n%d proposed a value at instance %d in ballot %v that no quorum of durable promises allows (a previously accepted value must be proposed again)", env.From, i, m.B)
 		}
 	}
 	return nil
-}
-
-// repeatsFormerUse reports whether ballot b had the same value before a rollback made its owner use it again.
-func (p *Proposals) repeatsFormerUse(b core.Ballot, i core.Instance, digest uint64) bool {
-	same := func(v Vote) bool { return v.Stale && v.Ballot == b && v.Digest == digest }
-	return p.log.Exceptions.Waive(exception.RepeatedProposal, slices.ContainsFunc(p.log.slot(i).Votes, same))
 }
 
 // safe reports whether some quorum of promises allows proposing the value with the given digest.

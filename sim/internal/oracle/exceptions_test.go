@@ -86,13 +86,6 @@ var exceptionCases = []ExceptionCase{
 		h := HistoryAges{Exceptions: exception.Uses{}, WasFull: true}
 		return FirstOf(h.Observe(0, 1, 0, 100), h.Observe(50, 2, Pick[int64](within, 2, 3), 100)), h.Exceptions
 	}},
-	{exception.LostPromise, "the disk was repaired", "promise decreased", func(within bool) (*Violation, exception.Uses) {
-		_, ledgers, g := audit()
-		ledgers[0].EverDamaged = true
-		ledgers[0].Damaged = within
-		return FirstOf(ledgers[0].Add(&Batch{Hard: Promise(Ballot(3, 1))}, g),
-			ledgers[0].Add(&Batch{Hard: Promise(Ballot(2, 1))}, g)), g.Exceptions
-	}},
 	{exception.LostRecords, "the promise differs", "recovered a promise", func(within bool) (*Violation, exception.Uses) {
 		g := ChosenValues(Set("a"))
 		l := NewLedger(0)

@@ -31,7 +31,6 @@ type Ledger struct {
 	EverDamaged bool  // whether the disk was ever corrupt, or was rolled back while the other disks were not
 	RolledBack  bool  // whether the disk was replaced by an older image
 	Obsolete    bool  // whether the log records that its cluster was replaced by a recovered one
-	lostPromise bool  // whether the corruption erased a promise or the period of a lease in use
 	granted     grant // lease grant with the highest ballot that the node has sent
 	// relearned holds the chosen entries that the log received after it was corrupted. They may
 	// have any ballot, because a node with a corrupt log does not vote.
@@ -98,9 +97,6 @@ func (l *Ledger) Add(b *Batch, g *ChosenLog) (found *Violation) {
 		l.Incarnation = b.Incarnation
 		l.adopted |= b.adopted
 	}
-	if l.Damaged {
-		b.Hard = l.keepPromise(b.Hard, g)
-	}
 	found = Earlier(found, l.checkMonotonic(&b.Hard))
 	promised := l.Hard.Promised
 	through := l.Extents[b.Segment].Carried
@@ -138,21 +134,6 @@ func (l *Ledger) relearn(records []core.Record, g *ChosenLog) {
 			l.relearned[r.Instance] = Held{Ballot: r.Ballot, Digest: digest}
 		}
 	}
-}
-
-// keepPromise returns s with its previous durable promise and lease period restored, if corruption
-// has lowered the promise or erased the period of a lease in use. In that case, keepPromise sets
-// l.lostPromise. Any later vote by the node is then a violation.
-func (l *Ledger) keepPromise(s core.HardState, g *ChosenLog) core.HardState {
-	if g.Exceptions.Waive(exception.LostPromise, s.Promised.Less(l.Hard.Promised)) {
-		l.lostPromise = true
-		s.Promised = l.Hard.Promised
-	}
-	if g.Exceptions.Waive(exception.LostPromise, l.forgetsGrant(s.LongestLease)) {
-		l.lostPromise = true
-		s.LongestLease = l.Hard.LongestLease
-	}
-	return s
 }
 
 func (l *Ledger) addRecord(r *core.Record, before, after core.Ballot, g *ChosenLog) *Violation {

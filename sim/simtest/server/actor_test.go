@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
@@ -30,12 +29,11 @@ import (
 // An actor is one goroutine of the workload, with its own random numbers.
 type actor struct {
 	*rand.Rand
-	w           *world
-	name        string
-	clients     []io.Closer
-	transports  []*http.Transport
-	etcdClients []etcdClient
-	values      int // number of values that it has made
+	w          *world
+	name       string
+	clients    []io.Closer
+	transports []*http.Transport
+	values     int // number of values that it has made
 
 	mayFail   bool         // true if the calls of the actor need not succeed, even without faults
 	successes atomic.Int64 // consecutive calls that got a response
@@ -77,16 +75,10 @@ func (a *actor) native(user string, options ...func(*client.Config)) *client.Cli
 	return made
 }
 
-type etcdClient struct {
-	cli        *clientv3.Client
-	needsToken bool
-}
-
 // etcd returns an etcd client that records its calls. One in four uses the JSON gateway.
 func (a *actor) etcd(user string, options ...func(*clientv3.Config)) *clientv3.Client {
 	tlsConfig := a.tls(user)
-	needsToken := user == loggedIn
-	if needsToken {
+	if user == loggedIn {
 		user = app
 	}
 	r := recorder{w: a.w, client: a.name, user: user}
@@ -106,7 +98,6 @@ func (a *actor) etcd(user string, options ...func(*clientv3.Config)) *clientv3.C
 		}
 	})...)
 	a.clients = append(a.clients, made)
-	a.etcdClients = append(a.etcdClients, etcdClient{made, needsToken})
 	machine := a.w.host.MachineOf(made)
 	machine.Adopt(made, user)
 	g.http = a.httpClient(tlsConfig, machine)
@@ -121,26 +112,6 @@ func (a *actor) httpClient(cfg *tls.Config, machine *host.Client) *http.Client {
 	return &http.Client{Transport: transport}
 }
 
-// closeIdleConnections closes the connections that a call could use without knowing that they are broken.
-func (a *actor) closeIdleConnections() {
-	for _, transport := range a.transports {
-		transport.CloseIdleConnections()
-	}
-	// A client notices that a gRPC connection is broken only when it uses it, which a watcher or a client of
-	// the gateway rarely does.
-	for _, d := range a.etcdClients {
-		for range requiredSuccesses {
-			ctx, cancel := context.WithTimeout(a.w.t.Context(), leasePeriod)
-			if d.needsToken {
-				ctx = a.w.withToken(ctx)
-			}
-			request := &pb.RangeRequest{Key: []byte(dataPrefix)}
-			_ = firstError(pb.NewKVClient(d.cli.ActiveConnection()).RangeStream(ctx, request))
-			cancel()
-		}
-	}
-}
-
 // onNode restricts an etcd client to one node.
 func onNode(n peer.Node) func(*clientv3.Config) {
 	return func(cfg *clientv3.Config) { cfg.Endpoints = n.Addresses(n.EtcdPort) }
@@ -151,8 +122,9 @@ func (a *actor) close() {
 		_ = c.Close()
 	}
 	a.clients = nil
-	a.etcdClients = nil
-	a.closeIdleConnections()
+	for _, transport := range a.transports {
+		transport.CloseIdleConnections()
+	}
 }
 
 // upTo returns a random duration. Its nanoseconds keep the timers of different actors apart.
@@ -254,8 +226,7 @@ func (a *actor) call(call func(context.Context) error) error {
 	return err
 }
 
-// requiredSuccesses is more than the number of connections of a client. A call fails even without a fault if it is
-// the first on a connection that broke earlier.
+// requiredSuccesses is more than the number of connections of a client, which may reconnect at different times.
 const requiredSuccesses = 4
 
 func (a *actor) hasRecovered() bool { return a.successes.Load() >= requiredSuccesses }

@@ -47,10 +47,6 @@ func (w *world) startOperator() {
 		o.http = o.httpClient(o.tls(admin), o.machine)
 		if name == "inspector" {
 			o.repeat(leasePeriod/2, func() {
-				if w.recovering.Load() {
-					_ = o.call(o.pingAll)
-					return
-				}
 				_ = o.call(pick(o.actor, o.inspectNative, o.inspectNative, o.inspectEtcd, o.inspectEtcd, o.probe))
 			})
 			continue
@@ -59,17 +55,6 @@ func (w *world) startOperator() {
 		o.mayFail = true
 		o.repeat(2*leasePeriod, func() { _ = o.try(pick(o.actor, o.moveLeader, o.maintain, o.saveSnapshot, o.copyStore)) })
 	}
-}
-
-// pingAll uses the connection to each node. A request for one node is not repeated on another, so it fails if that
-// connection broke while it was idle.
-func (o *operator) pingAll(ctx context.Context) error {
-	for _, n := range o.w.nodes {
-		if _, err := o.root.Admin().Ping(ctx, n.Name); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // expect requires that the response to an admin request has a value, if the faults had stopped when the

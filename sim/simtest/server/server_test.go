@@ -290,8 +290,8 @@ func (w *world) checkEveryNodeServes() {
 
 // awaitActors waits until the latest calls of every actor have succeeded.
 func (w *world) awaitActors() {
+	w.host.ResetHalfOpen() // the first call on such a connection would fail even without a fault
 	for _, a := range w.actors {
-		a.closeIdleConnections()
 		a.successes.Store(0)
 	}
 	w.recovering.Store(true)

@@ -84,6 +84,13 @@ func (c *Cluster) Heal() {
 	c.Master()
 }
 
+// ResetHalfOpen lets every process discover the connections that have broken without its knowledge. Keep-alive
+// probes would otherwise take up to 15 seconds to do so.
+func (c *Cluster) ResetHalfOpen() {
+	c.act(c.network.ProbeHalfOpen)
+	time.Sleep(c.opts.Lease) // for the probes and the resets to arrive
+}
+
 func (c *Cluster) heal() {
 	c.logEvent("all faults healed")
 	c.injector.stopped = true

@@ -335,11 +335,16 @@ func (c *Conn) fail(err error) {
 func (c *Conn) vanish(err error) {
 	c.inFlight = nil
 	c.fail(err)
-	c.loop.After(keepAliveIdle, c.peer.id, func() {
-		if !c.peer.gone() {
-			c.peer.send(segmentProbe)
-		}
-	})
+	network := c.Machine().network
+	network.halfOpen = append(slices.DeleteFunc(network.halfOpen, (*Conn).gone), c.peer)
+	c.loop.After(keepAliveIdle, c.peer.id, c.peer.probe)
+}
+
+// probe sends a keep-alive probe if this end is still open.
+func (c *Conn) probe() {
+	if !c.gone() {
+		c.send(segmentProbe)
+	}
 }
 
 // Close implements net.Conn. The data that was written is still delivered. As with TCP, the remote end

@@ -39,12 +39,21 @@ type Network struct {
 	window   int
 	jitter   time.Duration
 	machines map[netip.Addr]*Machine // only used for lookups
+	halfOpen []*Conn                 // ends whose remote end has vanished
 }
 
 // New returns a network without machines. A write blocks once the remote end has window unread bytes.
 // Each segment takes 0.1 ms plus a random part of jitter, which must be positive.
 func New(loop *sched.Loop, window int, jitter time.Duration) *Network {
 	return &Network{loop: loop, window: window, jitter: jitter, machines: map[netip.Addr]*Machine{}}
+}
+
+// ProbeHalfOpen makes each connection whose remote end has vanished send its keep-alive probe now.
+func (n *Network) ProbeHalfOpen() {
+	for _, c := range n.halfOpen {
+		c.probe()
+	}
+	n.halfOpen = nil
 }
 
 func (n *Network) latency(key uint64) time.Duration {
