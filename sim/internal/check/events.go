@@ -1,6 +1,8 @@
 package check
 
 import (
+	"time"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
@@ -74,6 +76,9 @@ func (c *Checker) Resumed(n *cluster.Node) { c.node(n).redateFetches() }
 // ClockResumed implements cluster.ProcessObserver. The suspension does not count for the process.
 func (c *Checker) ClockResumed(n *cluster.Node) {
 	c.node(n).responses.masterUntil += c.w.Now - n.ClockStoppedAt
+	if n.Voters().Len() == 1 && n.Voters().Has(n.Seat) {
+		c.logTime.stoppedAlone += time.Duration(c.w.Now - n.ClockStoppedAt)
+	}
 }
 
 // Reopening implements cluster.ProcessObserver.

@@ -108,6 +108,19 @@ var exceptionCases = []oracle.ExceptionCase{
 			s.WallClocks.CommonError = oracle.Pick(within, time.Hour, 0)
 			return stampWithClockAhead(m, time.Hour)
 		}),
+	onStage(exception.WrongClocks, "the stamp is earlier than the stopped clock explains", "has the stamp", 1,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			m.ClockStoppedAt = s.Now - int64(time.Hour)
+			s.Checks.ClockResumed(m.Node)
+			return stampAt(m, oracle.Pick(within, -time.Hour, -2*time.Hour))
+		}),
+	onStage(exception.WrongClocks, "other voters can correct the stopped clock", "has the stamp", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			m.ClockStoppedAt = s.Now - int64(time.Hour)
+			s.Checks.ClockResumed(m.Node)
+			m.checker.logTime.stoppedAlone += oracle.Pick(within, time.Hour, 0)
+			return stampAt(m, -time.Hour)
+		}),
 	onStage(exception.RefusedStart, "the disk was repaired", "exited unexpectedly", 1,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
 			s.Crash(m.Node)
@@ -272,6 +285,11 @@ var errDamagedSegment = fmt.Errorf("%s: %w", cluster.SegmentPath(1), tlog.ErrDam
 func stampWithClockAhead(n *node, offset time.Duration) *oracle.Violation {
 	n.JumpClock(time.Hour)
 	n.W.WallClocks.StartedWrong = true
+	return stampAt(n, offset)
+}
+
+// stampAt checks a timestamp of the node that differs from the true time by offset.
+func stampAt(n *node, offset time.Duration) *oracle.Violation {
 	bounds := n.timestampBounds()
 	v := core.TimestampValue(bounds.Now.Add(offset))
 	var l oracle.LogTimes

@@ -18,6 +18,8 @@ type logTimeState struct {
 	// blindProposal is true if a node has proposed an entry before it had applied any timestamp, after the
 	// wrong clock had been behind.
 	blindProposal bool
+	// stoppedAlone is the total time for which the monotonic clock of a single voter has stood still.
+	stoppedAlone time.Duration
 }
 
 // timestampBounds returns the timestamps that are acceptable for a value that the node proposes now.
@@ -48,7 +50,8 @@ func (n *node) timestampBounds() oracle.TimestampBounds {
 //
 // A single voter that starts has nothing to compare its clock with, and neither has a cluster whose clocks
 // are all wrong. Without any timestamp, nothing shows that the earlier of two clocks is the wrong one. A node
-// that distrusts its clock continues from the log, which may be as old as the run.
+// that distrusts its clock continues from the log, which may be as old as the run. A single voter whose
+// monotonic clock has stood still cannot tell that from a jump of its wall clock.
 func (n *node) undetectableErrors() (early, late time.Duration) {
 	w := n.W
 	c := &w.WallClocks
@@ -59,7 +62,7 @@ func (n *node) undetectableErrors() (early, late time.Duration) {
 	case n.checker.logTime.blindProposal:
 		return early, 0
 	default:
-		return 0, 0
+		return n.checker.logTime.stoppedAlone, 0
 	}
 }
 

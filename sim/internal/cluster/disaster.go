@@ -420,6 +420,11 @@ func (w *World) viable(t *Truth) bool {
 	return w.Opts.CanElect(c.Seats, ^able)
 }
 
+// hasNodes reports whether any node belongs to branch t.
+func (w *World) hasNodes(t *Truth) bool {
+	return slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.Truth == t })
+}
+
 // disputes reports whether the node has accepted a value other than the one that t has chosen, and
 // refuses to replace it. Such a node helps t only after a serving master has superseded it.
 func (n *Node) disputes(t *Truth) bool {
@@ -428,14 +433,15 @@ func (n *Node) disputes(t *Truth) bool {
 }
 
 // observe chooses the branch to which the cluster must converge, and ends the disaster once it has.
-// The newest branch may have lost its majority, if a voter has learned the older one meanwhile.
+// The newest branch may have lost its majority, if a voter has learned the older one meanwhile. If it has
+// lost all of its nodes, the operator can only recover from another branch.
 func (d *Disaster) observe() {
 	w := d.w
 	if d.phase != disasterAftermath {
 		return
 	}
 	for _, t := range slices.Backward(w.Truths) {
-		if t.SameCluster(w.Truth) && !w.viable(w.Truth) && w.viable(t) {
+		if t.SameCluster(w.Truth) && !w.viable(w.Truth) && (w.viable(t) || !w.hasNodes(w.Truth) && w.hasNodes(t)) {
 			w.lead(t)
 		}
 	}

@@ -164,7 +164,7 @@ func (t *Truth) setChosenLog(g *oracle.ChosenLog, opts *config.Options) {
 
 // forgetBallots resets the checks that record the messages of each ballot.
 func (t *Truth) forgetBallots(ledgers []*oracle.Ledger) {
-	t.Sends = oracle.NewDurableBeforeSend(ledgers, t.Log)
+	t.Sends = oracle.NewDurableBeforeSend(ledgers, t.Log).KeepRequests(t.Sends)
 	t.Proposals = oracle.NewProposals(ledgers, t.Log)
 	t.Ballots = oracle.NewBallots()
 	t.HandOvers = oracle.NewHandOvers()

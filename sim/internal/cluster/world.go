@@ -111,7 +111,11 @@ func (s *Stats) Add(o Stats) {
 
 // maxEvents is the number of events after which a run fails the liveness check, because the cluster
 // is assumed to be in a livelock. A higher World.Limit overrides it.
-const maxEvents = 3_000_000
+// A run of more than 120 lease periods may have maxEventsPerLease for each of them.
+const (
+	maxEvents         = 3_000_000
+	maxEventsPerLease = maxEvents / 120
+)
 
 // StartAll schedules the start of a process on every node.
 func (w *World) StartAll() {
@@ -163,7 +167,7 @@ func (w *World) loop(t int64) {
 		e, _ = w.Pop()
 		w.Now = e.At
 		w.Stats.Events++
-		if w.Stats.Events > max(maxEvents, w.Limit) {
+		if w.Stats.Events > max(maxEvents, maxEventsPerLease*uint64(w.Opts.Leases), w.Limit) {
 			w.FailAndEnd("liveness", "event storm: the run has reached %d events, more than any healthy run needs",
 				w.Stats.Events)
 			return

@@ -20,7 +20,8 @@ var (
 		Name:   "wrong-clocks",
 		Checks: []string{"log-time"},
 		Rule:   "A timestamp is near the true time. It must still lie within the errors that the clocks have had.",
-		Period: "The rest of the run, once all clocks are wrong or a node has had no way to detect the wrong one.",
+		Period: "The rest of the run, once all clocks are wrong or a node has had no way to detect the wrong one. " +
+			"That includes a single voter whose monotonic clock has stood still.",
 		Reason: "A single voter has no other clock to compare with, and two clocks without a log have no majority.",
 	})
 )

@@ -140,6 +140,15 @@ func (x *DurableBeforeSend) Fork(g *ChosenLog) *DurableBeforeSend {
 	return &DurableBeforeSend{ledgers: x.ledgers, log: g, asked: x.asked, First: x.First}
 }
 
+// KeepRequests makes x share the record of the lease requests with old, unless that is nil, and returns x. A node
+// that was not rolled back may still send its response to such a request.
+func (x *DurableBeforeSend) KeepRequests(old *DurableBeforeSend) *DurableBeforeSend {
+	if old != nil {
+		x.asked = old.asked
+	}
+	return x
+}
+
 // Fork returns a copy of the check for the branch g.
 func (p *Proposals) Fork(g *ChosenLog) *Proposals {
 	return &Proposals{ledgers: slices.Clone(p.ledgers), log: g, seen: maps.Clone(p.seen), OnNew: p.OnNew}
