@@ -129,9 +129,20 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 	}
 	*s = seat{node: s.node, spare: s.spare, lostCommit: s.lostCommit, offset: s.offset, period: step.T,
 		pending: s.pending[:0], unsent: s.unsent[:0]}
-	proved.SyncHardState{N: s.node, B: step.B, E: step.E, T: step.T}.Apply(&r.spec)
+	proved.SyncHardState{N: s.node, B: r.syncedPromise(s.node, step), E: step.E, T: step.T}.Apply(&r.spec)
 	r.repeatVotes(s.node)
 	return r.compareState(at, &found[0])
+}
+
+// syncedPromise returns the promise that a restart has shown to be on disk, or 0. A learner may have derived its
+// promise from an entry that it has copied, and no longer does so once that entry is committed.
+func (r *Run) syncedPromise(n proved.Node, step proved.Restart) proved.Ballot {
+	for _, b := range step.Ballots.All() {
+		if b == step.B && !r.isMember(n) {
+			return 0
+		}
+	}
+	return step.B
 }
 
 // checkAsNewNode returns the first guard of the step that is false even if the node had synced nothing. The

@@ -430,10 +430,10 @@ func (n *Node) reportsOldCopy() bool {
 	return n.IsRunning() && n.Replica.Status(n.ClockFn()).Wait.Reason == replica.WaitForked
 }
 
-// distrustsSuccessor reports whether the node is obsolete, and knows every member that could invite it
-// to the recovered cluster as removed.
+// distrustsSuccessor reports whether a member of a replaced cluster knows every member that could invite it
+// to the recovered cluster as removed. It may then not even become obsolete.
 func (n *Node) distrustsSuccessor() bool {
-	if !n.isObsolete() {
+	if !n.IsRunning() {
 		return false
 	}
 	members := n.Replica.Status(n.ClockFn()).Members
