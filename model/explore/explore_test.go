@@ -32,11 +32,11 @@ func TestSmallSpacesHaveExactStateCounts(t *testing.T) {
 		{"nodes=2,values=1,crashes=1", 317, 736, 18},
 		{"ballots=1,values=0,crashes=0", 355, 867, 14},
 		{"ballots=1,values=0,crashes=1", 2002, 6483, 15},
-		{"ballots=1,values=1,crashes=0", 4567, 14745, 24},
+		{"ballots=1,values=1,crashes=0", 4729, 14769, 25},
 		{"ballots=1,values=0,crashes=0,alarms=1,hints=1", 4522, 13173, 23},
 		{"ballots=2,values=0,crashes=0,slow=0", 3922, 10869, 20},
 		{"nodes=2,ballots=1,values=0,crashes=0,handovers=1,rounds=1,alarms=0", 1247, 3580, 22},
-		{"ballots=1,values=0,crashes=0,slow=0,catchup=0,standers=1,waivers=2", 5564, 20383, 20},
+		{"ballots=1,values=0,crashes=0,slow=0,catchup=0,standers=1,waivers=2", 6894, 27166, 22},
 		{"nodes=2,replace=1,values=0,crashes=0,slow=0", 1598, 4103, 25},
 	} {
 		e := walk(t, c.bounds)
