@@ -238,15 +238,23 @@ func (a *actor) lastError() string {
 	return "its call has not returned"
 }
 
+// largestValue is the most padding that a value has, in bytes.
+const largestValue = 140 << 10
+
 // padding is the byte with which values are made large.
 const padding = '~'
 
 // value returns a value that no other call writes. A few values are larger than a frame or a window.
 func (a *actor) value() string {
-	a.values++
 	size := 0
 	if a.chance(32) {
-		size = pick(a, 3<<10, 3<<10, 3<<10, 20<<10, 20<<10, 20<<10, 20<<10, 140<<10)
+		size = pick(a, 3<<10, 3<<10, 3<<10, 20<<10, 20<<10, 20<<10, 20<<10, largestValue)
 	}
+	return a.paddedValue(size)
+}
+
+// paddedValue is like value, with the given number of bytes of padding.
+func (a *actor) paddedValue(size int) string {
+	a.values++
 	return fmt.Sprint(a.name, "/", a.values, strings.Repeat(string(padding), size))
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -297,14 +298,22 @@ func (k *etcdWorker) read(ctx context.Context) (err error) {
 	return err
 }
 
-// scan reads a range as a stream, with pauses in which other actors change the keys.
+// scan reads a range as a stream, with a pause in which the keys change.
 func (k *etcdWorker) scan(ctx context.Context) error {
+	if k.chance(4) {
+		// A value that exceeds the flow control window makes the server wait for the client between two pages.
+		large := &pb.PutRequest{Key: []byte(dataKey(0)), Value: []byte(k.paddedValue(largestValue))}
+		if _, err := k.kv.Put(ctx, large); err != nil {
+			return err
+		}
+	}
 	stream, err := k.kv.RangeStream(ctx, k.rangeOf(prefixSpan(pick(k.actor, appPrefix, appPrefix, dataPrefix))))
 	if err != nil {
 		return err
 	}
 	sleep(ctx, k.upTo(pick(k.actor, time.Millisecond, leasePeriod)))
-	return drain(stream, func() {})
+	_, putErr := k.kv.Put(ctx, &pb.PutRequest{Key: []byte(k.key()), Value: []byte(k.value())})
+	return cmp.Or(drain(stream, func() {}), putErr)
 }
 
 // recentRevision returns a revision that may be compacted, or may not have been reached.
