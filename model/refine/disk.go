@@ -129,16 +129,16 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 	}
 	*s = seat{node: s.node, spare: s.spare, lostCommit: s.lostCommit, offset: s.offset, period: step.T,
 		pending: s.pending[:0], unsent: s.unsent[:0]}
-	proved.SyncHardState{N: s.node, B: r.syncedPromise(s.node, step), E: step.E, T: step.T}.Apply(&r.spec)
+	proved.SyncHardState{N: s.node, B: syncedPromise(disk, step), E: step.E, T: step.T}.Apply(&r.spec)
 	r.repeatVotes(s.node)
 	return r.compareState(at, &found[0])
 }
 
 // syncedPromise returns the promise that a restart has shown to be on disk, or 0. A learner may have derived its
 // promise from an entry that it has copied, and no longer does so once that entry is committed.
-func (r *Run) syncedPromise(n proved.Node, step proved.Restart) proved.Ballot {
+func syncedPromise(disk Disk, step proved.Restart) proved.Ballot {
 	for _, b := range step.Ballots.All() {
-		if b == step.B && !r.isMember(n) {
+		if b == step.B && disk.Member == 0 {
 			return 0
 		}
 	}
