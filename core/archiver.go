@@ -53,9 +53,9 @@ type ArchiveView struct {
 	Node   string
 	Role   ArchiveRole
 	Ballot Ballot
-	// LeaseEnd is the time until which no other master can choose entries (see Node.LeaseEnd).
-	LeaseEnd Time
-	Genesis  *Genesis // nil until the node has joined a cluster
+	// LeaseEnd and ConfirmedAt are the results of Node.LeaseEnd and Node.ConfirmedAt.
+	LeaseEnd, ConfirmedAt Time
+	Genesis               *Genesis // nil until the node has joined a cluster
 	// Marker is the ID of the marker that the cluster has recorded, or zero.
 	Marker Incarnation
 	Branch Branch   // the chosen entries, up to the commit index

@@ -46,8 +46,9 @@ type (
 		Conflict  bool
 	}
 	// CompareReply is the response to a Compare, whose ProcessID and SentAt it echoes. Serving
-	// reports that the sender holds the master lease. ConflictFrom is the first instance at which
-	// the sender found the branches to differ, or 0 if it found no conflict.
+	// reports that the sender holds the master lease, and has renewed it since the conflict began.
+	// ConflictFrom is the first instance at which the sender found the branches to differ, or 0 if it
+	// found no conflict.
 	CompareReply struct {
 		ProcessID    uint64
 		SentAt       Time
@@ -109,6 +110,12 @@ type peerConflict struct {
 	disputed instanceSum
 }
 
+// compareSeries describes the Compare messages that a peer has sent about one conflict.
+type compareSeries struct {
+	since Time // arrival of the first message
+	until Time // time from which a message starts a new series
+}
+
 // Branch returns the summary of this node's chosen entries that it sends with every message.
 func (n *Node) Branch() Branch {
 	return Branch{Commit: n.learner.commit, Sum: n.sumAt(n.learner.commit), Lineage: n.locality.setting.Lineage}
@@ -129,12 +136,16 @@ func (n *Node) ConflictingPeers() (names []string) {
 	return names
 }
 
-// recentConflict reports whether the peer's latest message that could show a conflict did so. A
-// node that gets no entries asks the voters in turn, and waits up to a disk timeout for each.
+// recentConflict reports whether the peer's latest message that could show a conflict did so.
 func (n *Node) recentConflict(seat Seat) bool {
 	c := &n.learner.peers[seat].conflict
-	memory := time.Duration(len(n.members.Voters)+1) * n.cfg.diskTimeout()
-	return !c.disk.IsZero() && n.now <= c.lastAt.Add(memory)
+	return !c.disk.IsZero() && n.now <= c.lastAt.Add(n.conflictMemory())
+}
+
+// conflictMemory returns the longest pause between two signs of one conflict. A node that gets no entries
+// asks the voters in turn, and waits up to a disk timeout for each.
+func (n *Node) conflictMemory() time.Duration {
+	return time.Duration(len(n.members.Voters)+1) * n.cfg.diskTimeout()
 }
 
 // barrierTag returns the tag for this node's barriers. It differs between processes, so that a
@@ -356,8 +367,16 @@ func (n *Node) onCompare(env *Envelope, m *Compare, from Instance) {
 	}
 }
 
+// replyToCompare claims the lease only if a quorum has renewed it since the peer began to ask. A master whose
+// clock stood still during the rollback would otherwise make the surviving branch set its files aside.
 func (n *Node) replyToCompare(env *Envelope, m *Compare, from Instance) {
-	reply := &CompareReply{ProcessID: m.ProcessID, SentAt: m.SentAt, Serving: n.now < n.LeaseEnd(), ConflictFrom: from}
+	asked := &n.learner.peers[env.From].compares
+	if n.now >= asked.until {
+		asked.since = n.now
+	}
+	asked.until = n.now.Add(n.conflictMemory())
+	serving := n.now < n.LeaseEnd() && asked.since < n.ConfirmedAt()
+	reply := &CompareReply{ProcessID: m.ProcessID, SentAt: m.SentAt, Serving: serving, ConflictFrom: from}
 	n.sendToDisk(env.From, env.FromInc, reply)
 }
 

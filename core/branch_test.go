@@ -62,7 +62,7 @@ func TestBranch_AConflictIsFoundUntilTheLineageOverflows(t *testing.T) {
 func TestSetting_TheLineageGivesWayToALargeMembership(t *testing.T) {
 	s := Setting{}
 	for i := range Instance(2 * MaxLineage) {
-		s = s.withBarrier(i+1, 7)
+		s = s.withBarrier(i+1, 7, 0)
 	}
 	for k := range 45 {
 		s = s.WithWaiver(s.Instance+1, Waiver{Datacentre: fmt.Sprintf("%02d", k) + strings.Repeat("x", MaxDatacentreBytes-2), Waived: true})
@@ -184,7 +184,7 @@ func (s *solo) withBranch(from Seat, h Branch, m Message) Envelope {
 }
 
 func TestBranch_AConflictingMessageHasNoEffect(t *testing.T) {
-	own := Restored{HardState: HardState{Promised: b1, Commit: 2}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7).WithVersion(2, Version)), Committed: val("x")}
+	own := Restored{HardState: HardState{Promised: b1, Commit: 2}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7, 0).WithVersion(2, Version)), Committed: val("x")}
 	for _, theirs := range []Branch{
 		branchOf([]uint32{8, 0}),
 		branchOf([]uint32{7, 8, 0, 0}),
@@ -277,7 +277,7 @@ func TestBranch_MastersOfTwoBranchesProposeDifferentFreezePoints(t *testing.T) {
 }
 
 func TestBranch_OnlyAFreshResponseOfAServingMasterSupersedes(t *testing.T) {
-	own := Restored{HardState: HardState{Promised: b1, Commit: 1}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7))}
+	own := Restored{HardState: HardState{Promised: b1, Commit: 1}, Setting: EncodeSetting(nil, Setting{}.withBarrier(1, 7, 0))}
 	theirs := branchOf([]uint32{8})
 	for name, c := range map[string]struct {
 		change     func(*solo, *CompareReply)

@@ -221,7 +221,7 @@ func TestCatchUp_AnEntryOfAHigherBallotStays(t *testing.T) {
 func TestP2c_TheHighestReportedBallotIsProposedAgain(t *testing.T) {
 	s := newSolo(t, Restored{HardState: HardState{Promised: b1}, Entries: []Entry{{1, b1, val("low")}, {2, b2, val("own")}}})
 	s.lead(Entry{1, b2, val("high")}, Entry{2, b1, val("low")})
-	values := []Value{val("high"), val("own"), BarrierValue(s.n.Ballot(), s.n.barrierTag())}
+	values := []Value{val("high"), val("own"), s.n.barrierValue()}
 	require.Equal(t, values, sent[*Accept](s.eff.Send).Values)
 	require.Zero(t, s.n.FreeSlots(), "not before the barrier is chosen")
 }

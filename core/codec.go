@@ -50,7 +50,11 @@ func AppendEnvelope(dst []byte, e *Envelope) []byte {
 	if e.Msg.Kind().carriesFunctions() {
 		dst = appendString(dst, string(e.Functions))
 	}
-	return appendMessage(dst, e.Msg)
+	dst = appendMessage(dst, e.Msg)
+	if m, ok := e.Msg.(*ReadIndex); ok && e.Version >= confirmSince {
+		dst = appendBallot(dst, m.Promised)
+	}
+	return dst
 }
 
 // DecodeEnvelope decodes a single envelope that occupies all of b. The values in the result alias
@@ -78,6 +82,9 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 		e.Functions = FunctionSet(d.Text())
 	}
 	e.Msg = decodeMessage(&d, kind)
+	if m, ok := e.Msg.(*ReadIndex); ok && version >= confirmSince {
+		m.Promised = d.ballot()
+	}
 	if e.Msg == nil || !d.Done() || !e.Functions.wellFormed() {
 		return Envelope{}, fmt.Errorf("%w: kind %d, %d bytes", ErrEnvelope, kind, len(b))
 	}
@@ -153,6 +160,10 @@ func appendMessage(dst []byte, msg Message) []byte {
 		return appendComparison(dst, msg)
 	case *Obsolete:
 		return appendBool(append(dst, m.Successor[:]...), m.HasExtraUpdates)
+	case *Confirm:
+		return appendConfirm(dst, m)
+	case *Confirmed:
+		return appendConfirm(dst, (*Confirm)(m))
 	case *Renewed:
 		return appendUint64(appendBallot(dst, m.B), m.Round)
 	case *Forward, *ForwardReply, *ReadIndex, *ReadIndexReply, *Query, *QueryReply:
@@ -225,6 +236,10 @@ func decodeMessage(d *decoder, kind MessageKind) Message {
 		return &CompareReply{ProcessID: d.U64(), SentAt: Time(d.U64()), Serving: d.Bool(), ConflictFrom: d.instance()}
 	case KindObsolete:
 		return &Obsolete{Successor: d.incarnation(), HasExtraUpdates: d.Bool()}
+	case KindConfirm:
+		return new(d.confirm())
+	case KindConfirmed:
+		return new(Confirmed(d.confirm()))
 	case KindRenewed:
 		return &Renewed{B: d.ballot(), Round: d.U64()}
 	case KindForward, KindForwardReply, KindReadIndex, KindReadIndexReply, KindQuery, KindQueryReply:

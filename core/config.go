@@ -54,6 +54,9 @@ type Config struct {
 	// LeasePeriod is the length of the lease that this node requests as master. It determines how
 	// soon a failed master is replaced. The nodes of a cluster may use different periods.
 	LeasePeriod time.Duration
+	// LeaseReads lets this node, as master, serve linearizable reads without the confirmation of a quorum.
+	// Such a read can be stale if a clock violates the bound on its drift (see confirm.go).
+	LeaseReads bool
 	// DiskTimeout is how long a sync or the transfer of a large message may take before the node
 	// treats it as a failure. A value below LeasePeriod, such as zero, selects LeasePeriod. Safety
 	// does not depend on it.

@@ -187,6 +187,7 @@ var expects = map[MessageKind]Role{
 	KindChosen:         RoleMaster,
 	KindHeartbeatReply: RoleMaster,
 	KindRenewed:        RoleMaster,
+	KindConfirmed:      RoleMaster,
 }
 
 // fitsRoleAndBallot reports whether the message is relevant in this node's current role and has a
@@ -223,6 +224,10 @@ func ballotOf(msg Message) (b Ballot, mine bool) {
 	case *Renew:
 		return m.B, false
 	case *Renewed:
+		return m.B, true
+	case *Confirm:
+		return m.B, false
+	case *Confirmed:
 		return m.B, true
 	case *Release:
 		return m.B, false
@@ -287,6 +292,10 @@ func (n *Node) onMemberMessage(env *Envelope) {
 		if m.B == n.proposer.ballot {
 			n.countGrant(from, m.Round)
 		}
+	case *Confirm:
+		n.onConfirm(from, m)
+	case *Confirmed:
+		n.onConfirmed(from, m)
 	case *Entries:
 		n.onEntries(from, m)
 	case *Loss:

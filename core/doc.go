@@ -31,8 +31,8 @@
 //   - The commit index is the end of the longest chosen prefix that this node holds. The applied
 //     index is the last instance that the state machine has executed.
 //   - The master is the proposer whose ballot a majority has promised. Before any new update, it
-//     proposes a control entry called the barrier. The master serves reads while it holds a lease,
-//     and only after the barrier has been applied.
+//     proposes a control entry called the barrier. The master serves a read once a quorum has
+//     confirmed it as master, while it holds a lease, and only after the barrier has been applied.
 //   - The genesis is the record that bootstraps the cluster. A node without a genesis is blank.
 //   - The set of voters changes through log entries. An epoch is the range of instances that one
 //     set of voters decides, and a boundary is the first instance of the next epoch. Every ballot
@@ -76,6 +76,7 @@
 //	election, proposer              pre-vote, the proposer's side of phases 1 and 2, pipelining
 //	learner, snapshot               commit index, catch-up from the log or from a snapshot
 //	lease                           holding and granting leases, restart quarantine
+//	confirm                         linearizable reads that do not depend on clocks
 //	stepdown                        the master's timers, and its reasons to step down
 //	leap                            rejection of implausible ballots and lease periods
 //	handover, preferred             leadership transfer, eligible and preferred masters

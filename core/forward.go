@@ -53,10 +53,14 @@ type (
 	}
 
 	// ReadIndex requests the master's commit index for linearizable reads. Number increases with
-	// each request of the origin.
-	ReadIndex struct{ Origin, Number uint64 }
-	// ReadIndexReply carries the commit index at a time when the sender held the lease and had
-	// received the request. If Number is 0, the message only announces the commit index to a node
+	// each request of the origin. Promised is the origin's Node.CountedPromise when it sent the request,
+	// and confirms the reads that it held at that time. It is omitted before protocol version 7.
+	ReadIndex struct {
+		Origin, Number uint64
+		Promised       Ballot
+	}
+	// ReadIndexReply carries a commit index that covers every update that was acknowledged before the
+	// request was sent. If Number is 0, the message only announces the commit index to a node
 	// that receives no Accept messages.
 	ReadIndexReply struct {
 		Origin, Number uint64
@@ -111,8 +115,13 @@ func (n *Node) onForwardRequest(env *Envelope) {
 		n.countRefusal("request forwarded by a removed node")
 		return
 	}
-	if _, reads := env.Msg.(*ReadIndex); reads && n.proposer.role == RoleMaster && n.proposer.commitNoticeAt != Never {
-		n.proposer.commitNoticeAt = n.now // the reads will wait for this commit index
+	if m, reads := env.Msg.(*ReadIndex); reads {
+		if n.proposer.role == RoleMaster && n.proposer.commitNoticeAt != Never {
+			n.proposer.commitNoticeAt = n.now // the reads will wait for this commit index
+		}
+		if !n.maySend(env) { // only the promise of a current voter confirms anything
+			env.Msg = &ReadIndex{Origin: m.Origin, Number: m.Number}
+		}
 	}
 	n.relay(env)
 }

@@ -41,6 +41,7 @@ type handOver struct {
 type progress struct {
 	grantedAt Time     // send time of the latest heartbeat that the voter granted, or 0
 	match     Instance // last instance that the voter has committed or accepted in this ballot
+	confirmed uint64   // highest number of a Confirm to which the voter has responded
 	ready     bool     // the voter reported that it could become master
 	lags      bool     // the voter reported that it cannot obtain chosen entries
 	// address is the address that the voter has reported during this ballot. Older reports are not

@@ -24,7 +24,7 @@ const (
 // the lease alive in the meantime.
 func (k MessageKind) Lane() Lane {
 	switch k {
-	case KindRenew, KindRenewed, KindReadIndex, KindReadIndexReply, KindQuery, KindQueryReply:
+	case KindRenew, KindRenewed, KindConfirm, KindConfirmed, KindReadIndex, KindReadIndexReply, KindQuery, KindQueryReply:
 		return LaneUrgent
 	case KindForward:
 		return LaneForward

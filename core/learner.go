@@ -52,6 +52,7 @@ type peer struct {
 	// has never been refused as a removed node.
 	removalDueAt Time
 	conflict     peerConflict
+	compares     compareSeries
 }
 
 // minFetchTimeout is the minimum time to wait for the response to a Fetch. The timeout grows when

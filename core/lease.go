@@ -291,9 +291,9 @@ func (n *Node) extendLease() {
 	}
 }
 
-// LeaseEnd returns the time until which reads of the applied state are linearizable. It returns 0
-// if this node is not the master, has not yet applied its barrier, or has an unresolved digest
-// mismatch.
+// LeaseEnd returns the time until which the master may serve reads of its applied state, once
+// [Node.Confirmed] allows it. It returns 0 if this node is not the master, has not yet applied its barrier,
+// or has an unresolved digest mismatch.
 //
 // Holding a lease is not sufficient. Until the barrier is applied, the state machine may lack
 // updates that an earlier master has acknowledged, so a read could return stale data.

@@ -35,9 +35,11 @@ var waiveB = WaiverValue(Waiver{Datacentre: "b", Waived: true})
 
 func waivedB(i Instance) Setting { return Setting{Instance: i, Waived: []string{"b"}} }
 
-// withoutLineage returns s without the barriers, which the tests of waivers do not compare.
+// withoutLineage returns s without the effects of barriers, which the tests of waivers do not compare.
 func withoutLineage(s Setting) Setting {
 	s.Lineage = ""
+	s.Version = 0
+	s.Since = 0
 	return s
 }
 
@@ -203,7 +205,7 @@ func TestWaive_FitsAfterAFullWindow(t *testing.T) {
 	require.Equal(t, Instance(2*DefaultAlpha+1), s.n.Commit())
 	require.Equal(t, []Outcome{{RequestID: 7}}, s.eff.Outcomes)
 	require.Equal(t, Instance(2*DefaultAlpha+2), s.n.proposer.barrier)
-	require.Equal(t, BarrierValue(s.n.Ballot(), s.n.barrierTag()), s.n.acceptor.entry(s.n.proposer.barrier).value)
+	require.Equal(t, s.n.barrierValue(), s.n.acceptor.entry(s.n.proposer.barrier).value)
 
 	// An acceptor accepts the waiver, although it accepts no update that far ahead.
 	a := newSoloOf(t, twoSites(), Restored{})

@@ -54,6 +54,8 @@ const (
 	KindLogHold
 	KindLogRead
 	KindLogReadReply
+	KindConfirm
+	KindConfirmed
 	kindEnd
 )
 

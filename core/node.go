@@ -111,6 +111,8 @@ func (n *Node) Step(now Time, in Input) *Effects {
 		n.onDurable(in.Through)
 	case Applied:
 		n.onApplied(in.Through)
+	case AskVoters:
+		n.onAskVoters(in)
 	case DropMaster:
 		n.onDropMaster()
 	default:

@@ -157,7 +157,7 @@ func (n *Node) becomeMaster() {
 	n.proposer.master = n.cfg.Self
 	n.proposer.first = n.learner.commit + 1
 	n.proposer.barrier = n.learner.commit + Instance(len(reported)) + 1
-	n.proposer.backlog = append(reported, Entry{Value: BarrierValue(n.proposer.ballot, n.barrierTag())})
+	n.proposer.backlog = append(reported, Entry{Value: n.barrierValue()})
 	n.proposer.pace = pace{}
 	n.proposer.promotions = promotions{since: n.now, freezeAt: n.now, due: true}
 	n.proposer.progress = make([]progress, len(n.cfg.Seats))

@@ -153,7 +153,7 @@ func TestP2c_AValueLearnedMeanwhileIsNotProposedAgain(t *testing.T) {
 	s.hear(2, &Entries{Commit: 1, Entries: []Entry{{1, b1, val("1")}}})
 	require.Equal(t, RoleCandidate, s.n.Role())
 	s.hear(1, &Promise{B: b, From: 1, Entries: []Entry{{1, b1, val("1")}, {2, b1, val("2")}}})
-	require.Equal(t, &Accept{B: b, First: 2, Commit: 1, From: 2, Values: []Value{val("2"), BarrierValue(b, s.n.barrierTag())}}, sent[*Accept](s.eff.Send))
+	require.Equal(t, &Accept{B: b, First: 2, Commit: 1, From: 2, Values: []Value{val("2"), s.n.barrierValue()}}, sent[*Accept](s.eff.Send))
 	require.Equal(t, testLease, sent[*Heartbeat](s.eff.Send).Period, "its first round leaves at once")
 }
 

@@ -13,7 +13,7 @@ import (
 type Setting struct {
 	Instance Instance // instance of the last control entry applied
 	Waived   []string // datacentres exempt from the locality rule, sorted by name
-	Version  byte     // cluster protocol version, or 0 if unchanged since bootstrap
+	Version  byte     // cluster protocol version, or 0 if no entry has recorded it
 	Since    Instance // instance at which Version took effect
 	// Provisional lists the datacentres in Waived that the master exempted from the quorum
 	// automatically because their disks were lost. Such an exemption ends when the datacentre gets
@@ -144,12 +144,12 @@ func (s Setting) WithVersion(i Instance, version byte) Setting {
 }
 
 // withBarrier returns the setting that results from a barrier with the given tag, chosen at instance
-// i.
-func (s Setting) withBarrier(i Instance, tag uint32) Setting {
+// i. version is the protocol version that the barrier records, or 0.
+func (s Setting) withBarrier(i Instance, tag uint32, version byte) Setting {
 	if i <= s.Instance {
 		return s
 	}
-	s = s.advancedTo(i)
+	s = s.WithVersion(i, version)
 	s.Lineage = s.Lineage.with(i, tag)
 	return s
 }
@@ -160,7 +160,7 @@ func (s Setting) withBarrier(i Instance, tag uint32) Setting {
 // if v is not a valid control entry.
 func (s Setting) with(i Instance, v Value) (Setting, error) {
 	if tag, ok := v.barrierTag(); ok {
-		return s.withBarrier(i, tag), nil
+		return s.withBarrier(i, tag, v.recordedVersion()), nil
 	}
 	if id, ok := v.Archive(); ok {
 		return s.withArchive(i, id), nil

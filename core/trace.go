@@ -12,7 +12,9 @@ type Event struct {
 	From      Seat     // peer involved in the action, if any
 	Round     uint64   // heartbeat round for lease actions, and number of the request for reads
 	Process   uint64   // ID of the process that serves the read, for reads
-	Quorum    SeatSet  // voters whose promises elected the master, for ActMaster
+	// OwnRound and OwnProcess identify the master's own request, for which the request of a peer waits.
+	OwnRound, OwnProcess uint64
+	Quorum               SeatSet // voters whose promises elected the master, for ActMaster
 	// Period is the lease period. For ActRestart, it is the recovered
 	// HardState.LongestLease.
 	Period time.Duration
@@ -59,11 +61,15 @@ const (
 	ActDrop   // a master that stepped down dropped its own lease grant
 	ActSwitch // the node entered the epoch that starts at Event.Instance
 
-	// Package replica reports these steps of a read that uses a read index, without the node's state.
-	ActAwaitIndex  // a read has arrived and waits for the response to the request Event.Round
-	ActAskIndex    // the process has sent the request
-	ActAnswerIndex // the master has responded with the index Event.Instance
-	ActUseIndex    // the read was served, because the node has applied the index
+	// These are the steps of a read that uses a read index. Package replica reports most of them, without the
+	// node's state.
+	ActAwaitIndex      // a read has arrived and waits for the response to the request Event.Round
+	ActAskIndex        // the process has sent the request
+	ActAnswerIndex     // the master has responded with the index Event.Instance, on the strength of its lease
+	ActUseIndex        // the read was served, because the node has applied the index
+	ActAwaitVoters     // a peer's request has arrived at the master, and waits for the master's next request
+	ActConfirm         // the node has promised no ballot above Event.Ballot since the request was sent
+	ActAnswerConfirmed // like ActAnswerIndex, but after the confirmation of a quorum
 )
 
 // IsRead reports whether the action is a step of a read that uses a read index.
@@ -72,7 +78,7 @@ func (a Action) IsRead() bool { return a >= ActAwaitIndex }
 var actionNames = [...]string{"", "Start", "Promise", "Master", "Propose", "Accept", "Sync", "Commit",
 	"Learn", "CatchUp", "LeaseReq", "Grant", "Hold", "StepDown", "Genesis", "Adopt", "Restart",
 	"Install", "Release", "HandOver", "Setting", "Follow", "Take", "Held", "Drop", "Switch",
-	"AwaitIndex", "AskIndex", "AnswerIndex", "UseIndex"}
+	"AwaitIndex", "AskIndex", "AnswerIndex", "UseIndex", "AwaitVoters", "Confirm", "AnswerConfirmed"}
 
 // String returns the name of the action as it appears in traces. tla/README.md maps these names to
 // the actions of the specification.

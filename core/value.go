@@ -22,7 +22,8 @@ type Value []byte
 const (
 	// KindBarrier is the entry that a new master proposes before any new update. The payload is the
 	// master's ballot (round u64, member u32), barrierFormat (u8) and a tag (u32). A barrier raises the
-	// fence (see LogState) and enters the Lineage.
+	// fence (see LogState) and enters the Lineage. A higher byte in place of barrierFormat records the
+	// cluster's protocol version (see Node.barrierValue).
 	KindBarrier byte = 2
 	// KindCheckpoint makes every node start a checkpoint at the same instance, which is called a
 	// freeze point. The payload is a u64 serial number that only serves to distinguish these
@@ -54,7 +55,7 @@ const (
 
 // The layout of a barrier.
 const (
-	barrierFormat    = 6 // constant byte that precedes the tag
+	barrierFormat    = 6 // byte that precedes the tag, unless the barrier records a version
 	barrierTagOffset = 14
 	barrierBytes     = 18
 )
@@ -113,7 +114,7 @@ func BarrierValue(b Ballot, tag uint32) Value {
 
 // Barrier returns the ballot contained in a barrier entry. ok is false if v is not a valid barrier.
 func (v Value) Barrier() (b Ballot, ok bool) {
-	if v.Kind() != KindBarrier || len(v) != barrierBytes || v[barrierTagOffset-1] != barrierFormat {
+	if v.Kind() != KindBarrier || len(v) != barrierBytes || v[barrierTagOffset-1] < barrierFormat {
 		return b, false
 	}
 	return Ballot{Round: binary.LittleEndian.Uint64(v[1:]), Member: MemberID(binary.LittleEndian.Uint32(v[9:]))}, true

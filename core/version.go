@@ -16,15 +16,16 @@ import (
 //
 // To introduce a version, add it to this list, and extend the functions that return the lowest
 // version for a value, a record, a message or an update: Value.MinVersion, Record.MinVersion,
-// Envelope.EncodableIn and command.NeedsVersion. The patches in cmd/arakoon/e2e/faults/testdata/next
-// are a complete example.
+// Envelope.EncodableIn and command.NeedsVersion. The uses of confirmSince are an example.
 //
 //	6  Release 0.2.0. Lower versions were never published.
+//	7  A quorum confirms reads (see confirm.go).
+//	   Lease IDs differ between clusters (see kvstore/revisions.go), and a barrier can record the version.
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.
 	OldestVersion byte = 6
 	// Version is the highest protocol version that this binary supports.
-	Version byte = 6
+	Version byte = 7
 )
 
 // ErrOldCluster is returned for the log of a cluster that was created before OldestVersion, even if
@@ -34,7 +35,7 @@ const (
 //archcheck:allow advice because many callers wrap the errors of opening files
 var ErrOldCluster = errors.New("this cluster was created before release 0.2.0, and this binary cannot use its log. " +
 	"Next: run the cluster with release 0.2.0, stop its writes, and back it up with arakoon backup create FILE. " +
-	"Then stop all nodes, move their data aside, and run arakoon restore FILE on one node with this release")
+	"Then stop all nodes, move their data aside, and run arakoon restore FILE --replace on one node with this release")
 
 // NewerError is returned when the cluster uses a protocol version that this binary does not
 // support.
@@ -161,12 +162,32 @@ func (n *Node) bootstrapVersion(voters SeatSet) byte {
 	return max(all, OldestVersion)
 }
 
+// barrierValue returns the barrier for this node's ballot.
+//
+// The version with which a cluster was bootstrapped is in its genesis, which a state machine never
+// sees. From version 7 on, the first barrier therefore records that version in the Setting.
+func (n *Node) barrierValue() Value {
+	v := BarrierValue(n.proposer.ballot, n.barrierTag())
+	if version, _ := n.Version(); version > n.locality.setting.Version {
+		v[barrierTagOffset-1] = version
+	}
+	return v
+}
+
+// recordedVersion returns the protocol version that the barrier v records, or 0 if there is none.
+func (v Value) recordedVersion() byte {
+	if _, ok := v.Barrier(); !ok || v[barrierTagOffset-1] == barrierFormat {
+		return 0
+	}
+	return v[barrierTagOffset-1]
+}
+
 // MinVersion returns the lowest protocol version that can read v.
 func (v Value) MinVersion() byte {
 	if v.Kind() == KindVersion && len(v) > 1 {
 		return max(OldestVersion, v[1])
 	}
-	return OldestVersion
+	return max(OldestVersion, v.recordedVersion())
 }
 
 // MinVersion returns the lowest protocol version that can read r, and the instance that introduced
@@ -189,6 +210,8 @@ func (r *Record) MinVersion() (version byte, since Instance) {
 // cannot, the host must not send it to a node of that version, which would treat it as corrupt.
 func (e *Envelope) EncodableIn(version byte) bool {
 	switch m := e.Msg.(type) {
+	case *Confirm, *Confirmed:
+		return version >= confirmSince
 	case *Identity:
 		return m.Genesis == nil || m.Genesis.Version <= version
 	case *Accept:

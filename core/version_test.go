@@ -112,7 +112,7 @@ func TestVersion_WaitsForASilentVoterAndNotForAWipedOne(t *testing.T) {
 func TestNewerError_NamesTheNextStep(t *testing.T) {
 	newer := append([]byte{settingVersion + 1, Version + 1, 7, 0, 0, 0, 0, 0, 0, 0}, "what nobody knows yet"...)
 	_, err := DecodeSetting(newer)
-	require.EqualError(t, err, "this cluster has used protocol version 7 since instance 7, but this binary supports at most version 6: start the newer binary again")
+	require.EqualError(t, err, "this cluster has used protocol version 8 since instance 7, but this binary supports at most version 7: start the newer binary again")
 }
 
 // A message is not sent in a version that cannot represent it.
@@ -163,5 +163,18 @@ func TestVersion_ANodeThatHasFoundAnOldClusterNeverBootstraps(t *testing.T) {
 		s.hear(1, &Identity{Blank: true, Voters: n.voterHash()})
 		require.Equal(t, !found, n.StoringGenesis(), "whether the node bootstraps")
 		require.Equal(t, !found, reportsBlank, "whether the node lets another node bootstrap")
+	}
+}
+
+func TestVersion_OfTheBootstrapIsRecordedInTheSetting(t *testing.T) {
+	for version, want := range map[byte]byte{OldestVersion: 0, Version: Version} {
+		c := newCluster(t, 3)
+		for _, h := range c.hosts {
+			h.cfg.MaxVersion = version
+			c.start(h)
+		}
+		n := c.elect().node
+		require.Equal(t, want, n.Setting().Version)
+		require.Equal(t, OldestVersion, n.barrierValue().MinVersion(), "only the first barrier records it")
 	}
 }

@@ -138,7 +138,12 @@ func TestLease_AKeepAliveWaitsForTheExpireThatIsInFlight(t *testing.T) {
 	m := c.master()
 	last := m.Reads().Freshness().Last
 	c.until("an Expire", func() bool { return m.Reads().Freshness().Last > last })
-	require.False(t, c.consult(lessor.Query{ID: 1, KeepAlive: true}).Found)
+	keepAlive := m.ask(lessor.Query{ID: 1, KeepAlive: true})
+	for range 5 { // the Expire stays in flight until the voters have confirmed the keep-alive
+		c.mail = slices.DeleteFunc(c.mail, func(env core.Envelope) bool { return env.Msg.Kind() == core.KindAccept })
+		c.iterate()
+	}
+	require.False(t, lessor.DecodeStatus(c.await(keepAlive).Result.([]byte)).Found)
 	c.revise(mvcc.Grant{ID: 1, TTL: 2})
 	require.True(t, c.consult(lessor.Query{ID: 1, KeepAlive: true}).Found, "the same ID is another lease")
 }

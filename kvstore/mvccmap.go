@@ -292,6 +292,7 @@ type mvccSpace struct {
 
 func newMVCCSpace(store *Store) *mvccSpace {
 	s := &mvccSpace{mutable: newMutableMemtable(nil, &store.opts), store: store}
+	s.executor.LeaseSeed = store.leaseSeed
 	s.memtable = &s.mutable.memtable
 	s.knownEmpty = &s.mutable.knownEmpty
 	s.preloaded = &s.mutable.preloaded

@@ -167,6 +167,24 @@ func (s *Store) executeMVCC(caller string, u command.MVCCUpdate) outcome {
 	return outcome{Result: summaryOf(&r), mvccResult: &r, textUnchained: r.Refusal != 0}
 }
 
+// seededLeasesSince is the first protocol version in which leaseSeed is not 0.
+const seededLeasesSince = 7
+
+// leaseSeed returns the seed of new lease IDs, which is the random tag of the latest barrier.
+//
+// Clients can outlive a cluster. If its replacement issued the same IDs, the holder of an old lease
+// would renew the lease of another client, and both would hold the same lock. The seed and the
+// version both come from the log, so every replica and every replay computes the same IDs.
+func (s *Store) leaseSeed() uint32 {
+	setting, _ := core.DecodeSetting(s.log.Setting) // an undecodable setting has version 0
+	barriers := setting.Lineage.Len()
+	if setting.Version < seededLeasesSince || barriers == 0 {
+		return 0
+	}
+	_, tag := setting.Lineage.At(barriers - 1)
+	return tag
+}
+
 func (s *Store) mayExecuteMVCC(caller string, u command.MVCCUpdate) error {
 	space := s.mvcc
 	policy := s.Policy()

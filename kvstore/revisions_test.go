@@ -350,3 +350,20 @@ func TestMVCC_AnExpireSparesALaterLeaseWithTheSameID(t *testing.T) {
 	applyValue(s, updatesValue(grant, envelope(mvcc.Revoke{ID: 1}), grant, late))
 	require.Equal(t, command.CodeOK, codeAfter(s, envelope(mvcc.Put{Key: "k", Lease: 1})))
 }
+
+func TestLease_IDsDifferBetweenClustersFromVersion7On(t *testing.T) {
+	firstID := func(tag uint32, version byte, reopen bool) int64 {
+		d := simdisk.NewMem(0)
+		s := rarelyFrozen(d)
+		applyValue(s, core.BarrierValue(core.Ballot{Round: 1}, tag))
+		applyValue(s, core.VersionValue(version))
+		if reopen {
+			s = reopened(t, s, d)
+		}
+		return revise(t, s, mvcc.Grant{TTL: 5}).Leases[0].ID
+	}
+	const ofRelease020 = 0x5e3779b97f4a7c15
+	require.EqualValues(t, ofRelease020, firstID(1, 6, false))
+	require.NotEqual(t, firstID(1, 7, false), firstID(2, 7, false))
+	require.Equal(t, firstID(1, 7, false), firstID(1, 7, true))
+}

@@ -91,6 +91,7 @@ type Config struct {
 	BackupRetention   time.Duration
 
 	LeasePeriod time.Duration // defaults to core.DefaultLease
+	LeaseReads  bool          // see core.Config.LeaseReads
 	// DiskTimeout is how long a sync or the transfer of a large message may take before it is
 	// treated as a failure. It defaults to core.DefaultDiskTimeout, and is raised to LeasePeriod if
 	// it is shorter.
@@ -263,7 +264,7 @@ func (c *Config) self() int { return c.Nodes.Index(c.Name) }
 func (c *Config) coreConfig(seed uint64) core.Config {
 	cc := core.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, Self: core.Seat(c.self()), LeasePeriod: c.LeasePeriod,
 		DiskTimeout: c.DiskTimeout, Alpha: core.DefaultAlpha, Seed: seed, BootstrapWithout: c.BootstrapWithout, Rule: c.Rule, StableFor: c.StableFor, CatchUpOnly: c.CatchUpOnly,
-		ExplicitBootstrap: c.ExplicitBootstrap}
+		ExplicitBootstrap: c.ExplicitBootstrap, LeaseReads: c.LeaseReads}
 	for i, n := range c.Nodes {
 		if n.Name == c.Master {
 			cc.Masters = cc.Masters.With(core.Seat(i))

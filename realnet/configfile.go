@@ -15,7 +15,7 @@ func ConfigOf(file *config.Config, n *config.Node) (Config, error) {
 	c := Config{
 		ClusterID: file.ClusterID, ClusterIncarnation: file.ClusterIncarnation, Name: n.Name, Nodes: NodesOf(file),
 		ExplicitBootstrap: file.ExplicitBootstrap, InitialAdmin: file.InitialAdmin, ReadOnly: file.ReadOnly,
-		LeasePeriod: file.LeasePeriod, DiskTimeout: file.DiskTimeout,
+		LeasePeriod: file.LeasePeriod, LeaseReads: file.LeaseReads, DiskTimeout: file.DiskTimeout,
 		Rule: file.Rule, Master: file.Master, Preferred: file.Preferred, StableFor: file.StableFor,
 		TLogMaxSize: file.TLogMaxSize, TLogMaxEntries: file.TLogMaxEntries, NoCompression: n.NoCompression,
 		RetentionBytes: file.RetentionBytes, RetentionEntries: file.RetentionEntries,

@@ -16,7 +16,9 @@ import (
 // in flight while that state was the newest.
 func TestAReadIsPausedDuringALeadershipTransfer(t *testing.T) {
 	const half = 5 // index in the distribution of fault durations: about half a lease period
-	s := NewStage(stage.Options(3))
+	o := stage.Options(3)
+	o.LeaseReads = true
+	s := NewStage(o)
 	m := s.Boot()
 	s.Wait(5)
 	first := s.Read(m, "w000001", nil)

@@ -51,7 +51,7 @@ func TestSeeds(t *testing.T) {
 		total.Add(r.Stats)
 		require.Nil(t, r.Failure, "seed %d: arakoon-sim replay --seed %d", seed, seed)
 	}
-	require.NotZero(t, total.LeaseReads)
+	require.NotZero(t, total.Reads)
 	require.NotZero(t, total.Elections)
 	require.NotZero(t, total.Unknown)
 }

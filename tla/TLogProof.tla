@@ -52,9 +52,9 @@ VARIABLES
   diskPromise, diskEpoch, diskPeriod, diskBallot, snapshot,
   promiseMade, reportedCommit, reportedBallot, reportedValue, ballotEpoch, elected, electors,
   proposal, unsyncedVote, vote, announced, sentEntry, sentValue, sentCommit,
-  clock, grant, grantEnd, leaseEnd, requested, unsentGrant, sentGrant, released,
-  decided, chosen, lowest, lastEpoch, epochEnd, voters, fence,
-  asked, readIndex, readFloor, staleRead
+  clock, drifted, grant, grantEnd, leaseEnd, requested, unsentGrant, sentGrant, released,
+  decided, chosen, lowest, decider, lastEpoch, epochEnd, voters, fence,
+  asked, awaited, confirmed, readIndex, readFloor, leaseUsed, staleRead
 
 VariableTypes ==
   \* The highest ballot that the node has promised. A candidate or master uses this ballot.
@@ -115,6 +115,8 @@ VariableTypes ==
   /\ sentCommit \in Inst
   \* The node's monotonic clock.
   /\ clock \in [Node -> Time]
+  \* Whether the clocks have ever violated the bound on their drift.
+  /\ drifted \in BOOLEAN
   \* The ballot to which the node has last granted a lease.
   /\ grant \in [Node -> Ballot]
   \* The end of that grant, on the node's clock.
@@ -137,6 +139,8 @@ VariableTypes ==
   /\ chosen \in [Inst -> Value]
   \* The lowest ballot in which a master has committed the instance.
   /\ lowest \in [Inst -> Ballot]
+  \* The ballot of the first commit of the instance. Only the invariants use this variable.
+  /\ decider \in [Inst -> Ballot]
   \* The latest epoch that the chosen values define.
   /\ lastEpoch \in Inst
   \* The first instance of the next epoch, or 0 if there is none.
@@ -148,10 +152,16 @@ VariableTypes ==
   /\ fence \in [Inst -> Ballot]
   \* The number of the latest read index request of a server process.
   /\ asked \in [Process -> Request]
+  \* The request of the first process for which a request of the second process waits, or 0.
+  /\ awaited \in [Process -> [Process -> [Request -> Request]]]
+  \* The latest request of the process for which the node has confirmed the ballot.
+  /\ confirmed \in [Node -> [Ballot -> [Process -> Request]]]
   \* Whether a master has responded to the request with that commit index.
   /\ readIndex \in [Process -> [Request -> [Inst -> BOOLEAN]]]
   \* The value of decided when the last read arrived that waits for the request.
   /\ readFloor \in [Process -> [Request -> Inst]]
+  \* Whether any read has relied on a lease instead of a confirmation.
+  /\ leaseUsed \in BOOLEAN
   \* Whether a read has missed an instance that was committed before it arrived.
   /\ staleRead \in BOOLEAN
 
@@ -166,9 +176,11 @@ phase1 == <<promises, ballotEpoch, elections>>
 phase2 == <<proposal, unsyncedVote, vote, announced>>
 catchUp == <<sentEntry, sentValue, sentCommit>>
 grants == <<grant, grantEnd, unsentGrant>>
-leases == <<clock, grants, leaseEnd, requested, sentGrant, released>>
-history == <<decided, chosen, lowest, lastEpoch, epochEnd, voters>>
-reads == <<asked, readIndex, readFloor, staleRead>>
+clocks == <<clock, drifted>>
+leases == <<clocks, grants, leaseEnd, requested, sentGrant, released>>
+history == <<decided, chosen, lowest, decider, lastEpoch, epochEnd, voters>>
+confirmations == <<awaited, confirmed>>
+reads == <<asked, confirmations, readIndex, readFloor, leaseUsed, staleRead>>
 consensus == <<promised, log, commit, epoch, role, diskLog, phase1, phase2, catchUp, history>>
 
 Init ==
@@ -200,6 +212,7 @@ Init ==
   /\ sentValue = [i \in Inst |-> 0]
   /\ sentCommit = 0
   /\ clock = [a \in Node |-> 0]
+  /\ drifted = FALSE
   /\ grant = [a \in Node |-> 0]
   /\ grantEnd = [a \in Node |-> 0]
   /\ leaseEnd = [a \in Node |-> 0]
@@ -210,13 +223,17 @@ Init ==
   /\ decided = 0
   /\ chosen = [i \in Inst |-> 0]
   /\ lowest = [i \in Inst |-> 0]
+  /\ decider = [i \in Inst |-> 0]
   /\ lastEpoch = 0
   /\ epochEnd = [e \in Inst |-> 0]
   /\ voters = [e \in Inst |-> 0]
   /\ fence = [e \in Inst |-> 0]
   /\ asked = [p \in Process |-> 0]
+  /\ awaited = [m \in Process |-> [p \in Process |-> [r \in Request |-> 0]]]
+  /\ confirmed = [a \in Node |-> [b \in Ballot |-> [p \in Process |-> 0]]]
   /\ readIndex = [p \in Process |-> [r \in Request |-> [i \in Inst |-> FALSE]]]
   /\ readFloor = [p \in Process |-> [r \in Request |-> 0]]
+  /\ leaseUsed = FALSE
   /\ staleRead = FALSE
 
 Max(x, y) == IF x < y THEN y ELSE x
@@ -322,7 +339,7 @@ BecomeMaster(n, q, last) ==
   \* Rule lease-inherited: A new master starts without a lease.
   /\ leaseEnd' = [leaseEnd EXCEPT ![n] = 0]
   /\ UNCHANGED <<promised, log, commit, epoch, hardState, diskLog, promises, ballotEpoch, proposal, unsyncedVote, vote,
-                 catchUp, clock, grants, requested, sentGrant, released, history, reads>>
+                 catchUp, clocks, grants, requested, sentGrant, released, history, reads>>
 
 (* Follow: the node raises its promise to ballot b without a Prepare, because it has *)
 (* received a message or an entry of that ballot. It does so in spite of any grant.  *)
@@ -415,6 +432,7 @@ Commit(n, i, q) ==
   /\ decided' = Max(decided, i)
   /\ chosen' = [chosen EXCEPT ![i] = IF first THEN v ELSE chosen[i]]
   /\ lowest' = [lowest EXCEPT ![i] = IF first THEN b ELSE Min(lowest[i], b)]
+  /\ decider' = [decider EXCEPT ![i] = IF first THEN b ELSE decider[i]]
   /\ lastEpoch' = IF changes THEN from ELSE lastEpoch
   /\ epochEnd' = IF changes THEN [epochEnd EXCEPT ![lastEpoch] = from] ELSE epochEnd
   /\ voters' = IF changes THEN [voters EXCEPT ![from] = v] ELSE voters
@@ -561,19 +579,25 @@ Restart(n, b, e, t, k, ballots, values, end) ==
   /\ grantEnd' = [grantEnd EXCEPT ![n] = end]
   /\ unsentGrant' = [unsentGrant EXCEPT ![n] = [c \in Ballot |-> 0]]
   /\ UNCHANGED <<hardState, diskLog, reports, ballotEpoch, elections, proposal, vote, announced,
-                 catchUp, clock, leaseEnd, requested, sentGrant, released, history, reads>>
+                 catchUp, clocks, leaseEnd, requested, sentGrant, released, history, reads>>
 
 ------------------------------------------------------------------------------
 (* Leases. Readings of different clocks are never compared. *)
 
-(* Tick: time passes, and the clocks now have the given readings. This action is the *)
-(* assumption about clocks. Only the theorems about leases and reads depend on it.   *)
+(* Tick: time passes, and the clocks now have the given readings. Its guards are the bound *)
+(* on the drift of clocks. Only the theorems that exclude a Jump depend on them.           *)
 Tick(now) ==
   \* Rule clock-runs-backwards: No clock runs backwards.
   /\ \A a \in Node : now[a] >= clock[a]
   \* Rule clock-stops: No clock advances more than 4 % further than any other.
   /\ \A a, m \in Node : now[a] > clock[a] => 25 * (now[a] - clock[a]) <= 26 * (now[m] - clock[m])
   /\ clock' = [a \in Node |-> now[a]]
+  /\ UNCHANGED <<consensus, hardState, drifted, grants, leaseEnd, requested, sentGrant, released, reads>>
+
+(* Jump: the clocks take any readings, for example because a machine was paused with its clock. *)
+Jump(now) ==
+  /\ clock' = [a \in Node |-> now[a]]
+  /\ drifted' = TRUE
   /\ UNCHANGED <<consensus, hardState, grants, leaseEnd, requested, sentGrant, released, reads>>
 
 (* LeaseRequest: the master requests a lease that ends at the time t on its clock. *)
@@ -584,7 +608,7 @@ LeaseRequest(n, t) ==
   \* Rule lease-too-long: The lease ends at most one period after the request is sent.
   /\ t <= clock[n] + Period[b]
   /\ requested' = [requested EXCEPT ![b] = Max(requested[b], t)]
-  /\ UNCHANGED <<consensus, hardState, clock, grants, leaseEnd, sentGrant, released, reads>>
+  /\ UNCHANGED <<consensus, hardState, clocks, grants, leaseEnd, sentGrant, released, reads>>
 
 (* LeaseGrant: the node grants the request t of ballot b until the time end on its own *)
 (* clock. The grant replaces any earlier grant, quarantine and stored lease period.    *)
@@ -601,7 +625,7 @@ LeaseGrant(n, b, t, end) ==
   /\ grantEnd' = [grantEnd EXCEPT ![n] = end]
   /\ unsentGrant' = [unsentGrant EXCEPT ![n][b] = Max(unsentGrant[n][b], t)]
   /\ diskPeriod' = [diskPeriod EXCEPT ![n] = Min(diskPeriod[n], Period[b])]
-  /\ UNCHANGED <<consensus, diskPromise, diskEpoch, clock, leaseEnd, requested, sentGrant, released, reads>>
+  /\ UNCHANGED <<consensus, diskPromise, diskEpoch, clocks, leaseEnd, requested, sentGrant, released, reads>>
 
 (* SendGrant: the node sends its grants for ballot b, up to the request t. *)
 SendGrant(n, b, t) ==
@@ -614,7 +638,7 @@ SendGrant(n, b, t) ==
   \* Rule period-not-durable: The lease period is on disk, unless a later grant has replaced this one.
   /\ grant[n] = b => diskPeriod[n] >= Period[b]
   /\ sentGrant' = [sentGrant EXCEPT ![n][b] = Max(sentGrant[n][b], t)]
-  /\ UNCHANGED <<consensus, hardState, clock, grants, leaseEnd, requested, released, reads>>
+  /\ UNCHANGED <<consensus, hardState, clocks, grants, leaseEnd, requested, released, reads>>
 
 (* LeaseHold: the master extends its lease to the time t with the grants of the nodes in q. *)
 LeaseHold(n, t, q) ==
@@ -623,7 +647,7 @@ LeaseHold(n, t, q) ==
   \* Rule lease-rounds-mixed, lease-from-ack: Each of them has sent a grant for a lease that lasts this long.
   /\ \A a \in q : sentGrant[a][promised[n]] >= t
   /\ leaseEnd' = [leaseEnd EXCEPT ![n] = Max(leaseEnd[n], t)]
-  /\ UNCHANGED <<consensus, hardState, clock, grants, requested, sentGrant, released, reads>>
+  /\ UNCHANGED <<consensus, hardState, clocks, grants, requested, sentGrant, released, reads>>
 
 ------------------------------------------------------------------------------
 (* Leadership transfer. *)
@@ -635,11 +659,11 @@ HandOver(n, b) ==
   \* Rule handover-keeps-lease: The node is no longer master.
   /\ ~master[n]
   /\ released' = [released EXCEPT ![b] = TRUE]
-  /\ UNCHANGED <<consensus, hardState, clock, grants, leaseEnd, requested, sentGrant, reads>>
+  /\ UNCHANGED <<consensus, hardState, clocks, grants, leaseEnd, requested, sentGrant, reads>>
 
 EndGrant(n) ==
   /\ grantEnd' = [grantEnd EXCEPT ![n] = 0]
-  /\ UNCHANGED <<consensus, hardState, clock, grant, unsentGrant, leaseEnd, requested, sentGrant, released, reads>>
+  /\ UNCHANGED <<consensus, hardState, clocks, grant, unsentGrant, leaseEnd, requested, sentGrant, released, reads>>
 
 (* Release: the node ends its grant or its quarantine, because ballot b was released. *)
 Release(n, b) ==
@@ -660,37 +684,41 @@ Drop(n) ==
 ------------------------------------------------------------------------------
 (* Reads. A read returns the state at the commit index of the node that serves it. *)
 
-CanRead(n) ==
+Informed(n) ==
   \* Rule follower-reads: The node is master.
   /\ master[n]
-  \* Rule read-without-lease: Its lease has not expired.
-  /\ leaseEnd[n] > clock[n]
   \* Rule reads-before-barrier: It has committed its barrier.
   /\ commit[n] >= barrier[n]
   \* Rule lease-goes-on: The instance after its commit index belongs to its epoch.
   /\ InEpoch(epoch[n], commit[n] + 1)
 
+CanRead(n) ==
+  /\ Informed(n)
+  \* Rule read-without-lease: Its lease has not expired.
+  /\ leaseEnd[n] > clock[n]
+
 (* Read: the master serves a read without sending a message. *)
 Read(n) ==
   /\ CanRead(n)
   /\ staleRead' = (staleRead \/ commit[n] < decided)
-  /\ UNCHANGED <<consensus, hardState, leases, asked, readIndex, readFloor>>
+  /\ leaseUsed' = TRUE
+  /\ UNCHANGED <<consensus, hardState, leases, asked, confirmations, readIndex, readFloor>>
 
 (* BeginRead: a read arrives at the server process p, and waits for its request r. *)
 BeginRead(p, r) ==
   \* Rule read-joins-request: The process has not sent the request yet.
   /\ r > asked[p]
   /\ readFloor' = [readFloor EXCEPT ![p][r] = decided]
-  /\ UNCHANGED <<consensus, hardState, leases, asked, readIndex, staleRead>>
+  /\ UNCHANGED <<consensus, hardState, leases, asked, confirmations, readIndex, leaseUsed, staleRead>>
 
-(* AskReadIndex: the process sends the read index request r. *)
+(* AskReadIndex: the process sends its request r. A master sends it to the voters. *)
 AskReadIndex(p, r) ==
   \* Rule request-number-reused: The request has a higher number than all earlier ones of the process.
   /\ r > asked[p]
   /\ asked' = [asked EXCEPT ![p] = r]
-  /\ UNCHANGED <<consensus, hardState, leases, readIndex, readFloor, staleRead>>
+  /\ UNCHANGED <<consensus, hardState, leases, confirmations, readIndex, readFloor, leaseUsed, staleRead>>
 
-(* AnswerReadIndex: the master responds to the request r of process p with the index i. *)
+(* AnswerReadIndex: a master with a lease responds to the request r of process p with the index i. *)
 AnswerReadIndex(n, p, r, i) ==
   \* Rule index-before-request: The process has sent the request.
   /\ r <= asked[p]
@@ -698,7 +726,45 @@ AnswerReadIndex(n, p, r, i) ==
   \* Rule index-too-low: The index is at least the master's commit index.
   /\ i >= commit[n]
   /\ readIndex' = [readIndex EXCEPT ![p][r][i] = TRUE]
-  /\ UNCHANGED <<consensus, hardState, leases, asked, readFloor, staleRead>>
+  /\ leaseUsed' = TRUE
+  /\ UNCHANGED <<consensus, hardState, leases, asked, confirmations, readFloor, staleRead>>
+
+(* AwaitVoters: the request r of process p arrives at the process m, and waits for its request s. *)
+AwaitVoters(m, s, p, r) ==
+  \* Rule awaits-unsent: The process p has sent its request.
+  /\ r <= asked[p]
+  \* Rule request-joins-round: The process m has not sent its request yet.
+  /\ s > asked[m]
+  /\ awaited' = [awaited EXCEPT ![m][p][r] = s]
+  /\ readFloor' = [readFloor EXCEPT ![m][s] = decided]
+  /\ UNCHANGED <<consensus, hardState, leases, asked, confirmed, readIndex, leaseUsed, staleRead>>
+
+(* Confirm: the node confirms ballot b for the request r of process p. That is either the *)
+(* master's process, or the node's own at the moment when it sends the request.           *)
+Confirm(n, b, p, r) ==
+  \* Rule confirms-unsent: The process has sent the request.
+  /\ r <= asked[p]
+  \* Rule confirm-ignores-promise: The node has promised no higher ballot.
+  /\ promised[n] <= b
+  /\ confirmed' = [confirmed EXCEPT ![n][b][p] = Max(confirmed[n][b][p], r)]
+  /\ UNCHANGED <<consensus, hardState, leases, asked, awaited, readIndex, readFloor, leaseUsed, staleRead>>
+
+(* AnswerConfirmed: a master with the process m responds to the request r of process p with *)
+(* the index i, because the nodes in q have confirmed it. No guard reads a clock.           *)
+AnswerConfirmed(n, m, p, r, i, q) ==
+  LET b == promised[n] IN
+  LET s == awaited[m][p][r] IN
+  \* Rule index-before-request: The process has sent the request.
+  /\ r <= asked[p]
+  /\ Informed(n)
+  \* Rule confirmed-by-minority: The nodes are a quorum of the master's epoch.
+  /\ q \in QuorumsOf(epoch[n])
+  \* Rule stale-confirmation, origin-confirms-any-ballot: Each of the others has confirmed the master's ballot after the request was sent.
+  /\ \A a \in q : a = n \/ confirmed[a][b][p] >= r \/ (s # 0 /\ confirmed[a][b][m] >= s)
+  \* Rule index-too-low: The index is at least the master's commit index.
+  /\ i >= commit[n]
+  /\ readIndex' = [readIndex EXCEPT ![p][r][i] = TRUE]
+  /\ UNCHANGED <<consensus, hardState, leases, asked, confirmations, readFloor, leaseUsed, staleRead>>
 
 (* FinishRead: the node serves a read that waits for the request r of process p. It uses *)
 (* the index i from the response to the request s.                                       *)
@@ -708,7 +774,7 @@ FinishRead(n, p, r, s, i) ==
   \* Rule read-before-index: The node has committed the index.
   /\ commit[n] >= i
   /\ staleRead' = (staleRead \/ commit[n] < readFloor[p][r])
-  /\ UNCHANGED <<consensus, hardState, leases, asked, readIndex, readFloor>>
+  /\ UNCHANGED <<consensus, hardState, leases, asked, confirmations, readIndex, readFloor, leaseUsed>>
 
 ------------------------------------------------------------------------------
 Next ==
@@ -732,6 +798,7 @@ Next ==
   \/ \E n \in Node, b \in Ballot, e \in Inst, t \in Time, k \in Inst, ballots \in [Inst -> Ballot],
         values \in [Inst -> Value], end \in Time : Restart(n, b, e, t, k, ballots, values, end)
   \/ \E now \in [Node -> Time] : Tick(now)
+  \/ \E now \in [Node -> Time] : Jump(now)
   \/ \E n \in Node, t \in Time : LeaseRequest(n, t)
   \/ \E n \in Node, b \in Ballot, t, end \in Time : LeaseGrant(n, b, t, end)
   \/ \E n \in Node, b \in Ballot, t \in Time : SendGrant(n, b, t)
@@ -743,6 +810,9 @@ Next ==
   \/ \E p \in Process, r \in Request : BeginRead(p, r)
   \/ \E p \in Process, r \in Request : AskReadIndex(p, r)
   \/ \E n \in Node, p \in Process, r \in Request, i \in Inst : AnswerReadIndex(n, p, r, i)
+  \/ \E m \in Process, s \in Request, p \in Process, r \in Request : AwaitVoters(m, s, p, r)
+  \/ \E n \in Node, b \in Ballot, p \in Process, r \in Request : Confirm(n, b, p, r)
+  \/ \E n \in Node, m, p \in Process, r \in Request, i \in Inst, q \in SUBSET Node : AnswerConfirmed(n, m, p, r, i, q)
   \/ \E n \in Node, p \in Process, r, s \in Request, i \in Inst : FinishRead(n, p, r, s, i)
 
 ------------------------------------------------------------------------------
@@ -774,16 +844,19 @@ T_NoSilentLoss == \A i \in Inst : Decided(i) =>
 
 HoldsLease(n) == master[n] /\ leaseEnd[n] > clock[n] /\ ~Over(epoch[n])
 
-(* At most one master holds a lease. A lease ends with its epoch. Former voters that lag *)
-(* behind can still grant one, but T_OneReader shows that it allows no reads.            *)
-T_OneLease == \A n, m \in Node : HoldsLease(n) /\ HoldsLease(m) => n = m
+(* While the clocks keep their bound, at most one master holds a lease. A lease ends with its epoch.  *)
+(* Former voters that lag behind can still grant one, but T_OneReader shows that it allows no reads. *)
+T_OneLease == \A n, m \in Node : ~drifted /\ HoldsLease(n) /\ HoldsLease(m) => n = m
 
-(* At most one node may serve reads locally, and it holds the lease. *)
-T_OneReader == \A n \in Node : CanRead(n) => HoldsLease(n)
+(* While the clocks keep their bound, only the holder of the lease may serve reads locally. *)
+T_OneReader == \A n \in Node : ~drifted /\ CanRead(n) => HoldsLease(n)
 
-(* Every read, on the master or on a follower, includes all instances that any master had *)
-(* committed when the read arrived. With T_CommittedIsChosen, reads are linearizable.     *)
-T_LinearizableReads == ~staleRead
+(* Whatever the clocks do, every confirmed read, on the master or on a follower, includes all instances *)
+(* that any master had committed when it arrived. With T_CommittedIsChosen, reads are linearizable.     *)
+T_ConfirmedReads == ~leaseUsed => ~staleRead
+
+(* While the clocks keep their bound, the same holds if some or all reads rely on the lease. *)
+T_LeaseReads == ~drifted => ~staleRead
 
 ------------------------------------------------------------------------------
 (* The inductive invariant is the conjunction of the definitions that start with I_. *)
@@ -929,9 +1002,9 @@ I_DecidedBelowFence == \A i \in Inst : Decided(i) => lowest[i] <= fence[ballotEp
 I_Barrier == \A n \in Node :
   master[n] => Blocked(epoch[n], [a \in Node |-> electors[promised[n]][a] /\ NothingAfter(a, promised[n], barrier[n])])
 
-(* After its barrier, a master that is not deposed knows every decided instance of its epoch. *)
+(* After its barrier, a master knows every instance of its epoch that no higher ballot has decided. *)
 I_Informed == \A n \in Node, i \in Inst :
-  master[n] /\ ~Deposed(n) /\ i > commit[n] /\ i > barrier[n] /\ InEpoch(epoch[n], i) => lowest[i] = 0
+  master[n] /\ i > commit[n] /\ i > barrier[n] /\ InEpoch(epoch[n], i) => lowest[i] = 0 \/ lowest[i] > promised[n]
 
 (* If a node is behind, the instance after its commit index has been committed. *)
 I_NextDecided == \A n \in Node, i \in Inst : i = commit[n] + 1 /\ commit[n] < decided => lowest[i] # 0
@@ -950,9 +1023,9 @@ I_Released == \A b \in Ballot :
 
 (* A master has requested no lease that ends more than a period from now. *)
 I_RequestedPeriod == \A n \in Node :
-  master[n] => requested[promised[n]] <= clock[n] + Period[promised[n]]
+  ~drifted /\ master[n] => requested[promised[n]] <= clock[n] + Period[promised[n]]
 
-Reigns(n) == master[n] /\ ~Deposed(n) /\ ~Over(epoch[n])
+Reigns(n) == ~drifted /\ master[n] /\ ~Deposed(n) /\ ~Over(epoch[n])
 
 (* Until a request that it has granted ends, a node follows the master and honours the grant. *)
 I_Honoured == \A n, a \in Node :
@@ -969,7 +1042,7 @@ I_DurablyHonoured == \A n, a \in Node :
 (* A deposed master can neither have nor obtain a lease. *)
 I_NoRenewal == \A n \in Node :
   LET b == promised[n] IN
-  master[n] /\ Deposed(n) => Blocked(epoch[n], [a \in Node |-> diskPromise[a] > b /\ Granted(a, b) <= clock[n]])
+  ~drifted /\ master[n] /\ Deposed(n) => Blocked(epoch[n], [a \in Node |-> diskPromise[a] > b /\ Granted(a, b) <= clock[n]])
 
 (* A quorum has granted the lease of each master. *)
 I_Lease == \A n \in Node :
@@ -981,10 +1054,31 @@ I_ReadFloor == \A p \in Process, r \in Request : readFloor[p][r] <= decided
 (* Only requests that were sent have responses. *)
 I_Asked == \A p \in Process, r \in Request, i \in Inst : readIndex[p][r][i] => r <= asked[p]
 
+(* The first commit of an instance was that of a proposal. *)
+I_Decider == \A i \in Inst :
+  IF Decided(i) THEN lowest[i] <= decider[i] /\ proposal[decider[i]][i] # 0 ELSE decider[i] = 0
+
+(* Every quorum of an instance's epoch contains an elector of the ballot that has decided the instance. *)
+I_DeciderElected == \A i, e \in Inst :
+  Decided(i) /\ IsEpoch(e) /\ InEpoch(e, i) => Blocked(e, [a \in Node |-> electors[decider[i]][a]])
+
+(* Only requests that were sent are confirmed. *)
+I_ConfirmedAsked == \A a \in Node, b \in Ballot, p \in Process : confirmed[a][b][p] <= asked[p]
+
+(* A node that has confirmed a ballot for a read has not elected a higher one that decided an instance before the read. *)
+I_Confirmed == \A a \in Node, b \in Ballot, p \in Process, r \in Request, i \in Inst :
+  r <= confirmed[a][b][p] /\ i <= readFloor[p][r] /\ decider[i] > b => ~electors[decider[i]][a]
+
+(* The request for which a peer's request waits covers the reads of that peer. *)
+I_Awaited == \A m, p \in Process, r, s \in Request :
+  awaited[m][p][s] # 0 /\ r <= s => s <= asked[p] /\ readFloor[p][r] <= readFloor[m][awaited[m][p][s]]
+
+Sound == ~drifted \/ ~leaseUsed
+
 (* A read index covers the reads that wait for its request or for an earlier one. *)
 I_ReadIndex == \A p \in Process, r, s \in Request, i \in Inst :
-  readIndex[p][s][i] /\ r <= s => readFloor[p][r] <= i
+  Sound /\ readIndex[p][s][i] /\ r <= s => readFloor[p][r] <= i
 
 (* No read has been stale. *)
-I_NoStaleRead == ~staleRead
+I_NoStaleRead == Sound => ~staleRead
 ==============================================================================

@@ -109,7 +109,8 @@ func (a *archiving) tick(now core.Time) {
 		return
 	}
 	a.view = core.ArchiveView{Node: a.r.cfg.nodeName(), Role: a.role(), Ballot: a.r.node.Ballot(),
-		LeaseEnd: a.r.node.LeaseEnd(), Genesis: a.r.node.Genesis(), Marker: a.r.node.Setting().Archive,
+		LeaseEnd: a.r.node.LeaseEnd(), ConfirmedAt: a.r.node.ConfirmedAt(),
+		Genesis: a.r.node.Genesis(), Marker: a.r.node.Setting().Archive,
 		Branch: a.r.node.Branch(), Last: a.r.node.Last(), Applied: a.r.applier.applied, Clock: a.clock}
 	a.wake = a.r.cfg.Archiver.Tick(now, a, &a.view)
 	if a.draining && !a.r.cfg.Archiver.Draining() && !a.r.Reopening() {

@@ -14,10 +14,14 @@ import (
 //
 // Voters report their wall clocks to the master in Promise and HeartbeatReply messages. The master
 // sends its estimate in Renew and ReportReply messages, so that its successor can continue from it.
-// DESIGN.md, "Time in the log", states the rules and their limits.
+// docs/reference/guarantees.md, "Time in the log", states the rules and their limits.
 
 // MaxClockSkew is the difference up to which two clocks are considered to agree.
 const MaxClockSkew = 5 * time.Second
+
+// ClockProbation is how long a clock must have run without a jump before the log follows it over a long
+// distance.
+const ClockProbation = 15 * time.Minute
 
 const (
 	// correctionInterval is the longest time between two corrections of the estimate on a busy node.
@@ -27,14 +31,13 @@ const (
 	// maxTransit is the longest delay that a follower attributes to the network when it receives the
 	// master's estimate.
 	maxTransit = time.Second
-	// maxTieStep is the largest step that the estimate takes towards one of two clocks that disagree.
-	maxTieStep = time.Minute
+	// maxStep is the largest step that the estimate takes towards one of two clocks that disagree, or
+	// towards clocks that have just jumped together.
+	maxStep = time.Minute
 	// slewDivisor limits the correction by a clock that no other clock confirms to 500 ppm, as in NTP.
 	slewDivisor = 2000
-	// After a start, a clock that no other clock confirms may be up to maxOutage ahead of the log. A
-	// clock that is further ahead is believed only if nobody has corrected it after probation.
+	// After a start, a clock may be up to maxOutage ahead of the log without a probation.
 	maxOutage = 30 * 24 * time.Hour
-	probation = 15 * time.Minute
 )
 
 // reading is a wall time that was valid at a given monotonic time. The zero value is unknown.
@@ -65,9 +68,10 @@ type timekeeper struct {
 	// this node's. It is zero if the last estimate was adopted.
 	doubted reading
 
-	startedAt   core.Time
-	correctedAt core.Time
-	correctAt   core.Time // time from which a Flush corrects the estimate again
+	startedAt    core.Time
+	probationEnd core.Time // end of the probation after the last jump of this node's wall clock, or 0
+	correctedAt  core.Time
+	correctAt    core.Time // time from which a Flush corrects the estimate again
 }
 
 // noteStamp records a stamp that is in the log or is about to enter it. A zero stamp is ignored.
@@ -132,25 +136,26 @@ func (k *timekeeper) follow(now core.Time, t core.WallTime, period time.Duration
 }
 
 // correct adjusts the estimate to the present readings of the voters' clocks, of which there is at
-// least one. alone is true if this node is the only voter.
+// least one. several is true if more than one voter has responded, even if only to withhold its reading.
+// alone is true if this node is the only voter.
 //
 // If at most one clock is wrong, the median of three or more lies between two correct clocks, and at
 // least one of the two middle readings of an even number does.
-func (k *timekeeper) correct(now core.Time, clocks []core.WallTime, alone bool) {
+func (k *timekeeper) correct(now core.Time, clocks []core.WallTime, several, alone bool) {
 	slices.Sort(clocks)
 	low := clocks[(len(clocks)-1)/2]
 	high := clocks[len(clocks)/2]
-	several := len(clocks) > 1
-	agreed := several && high.Sub(low) <= MaxClockSkew
-
 	estimate := k.estimate.continued(now)
+	believable := k.settled || low < estimate || k.plausible(now, low)
+	agreed := len(clocks) > 1 && high.Sub(low) <= MaxClockSkew && believable
+
 	nearest := low
 	if k.settled && high.Sub(estimate).Abs() < low.Sub(estimate).Abs() {
 		nearest = high
 	}
 	gap := nearest.Sub(estimate)
 	switch {
-	case agreed, k.settled && several && gap.Abs() <= maxTieStep:
+	case agreed, k.settled && several && gap.Abs() <= maxStep, k.settled && alone && k.steady(now):
 		k.settle(now, nearest)
 	case k.settled:
 		limit := now.Sub(k.correctedAt) / slewDivisor
@@ -171,12 +176,35 @@ func (k *timekeeper) plausible(now core.Time, t core.WallTime) bool {
 		return true
 	}
 	outage := t.Sub(k.estimate.continued(now))
-	return outage >= -MaxClockSkew && (outage <= maxOutage || now.Sub(k.startedAt) >= probation)
+	return outage >= -MaxClockSkew && (outage <= maxOutage || k.steady(now))
+}
+
+// steady reports whether this process has seen its wall clock run without a jump for ClockProbation.
+func (k *timekeeper) steady(now core.Time) bool {
+	return now >= max(k.startedAt.Add(ClockProbation), k.probationEnd)
+}
+
+// trusted returns the reading of this node's wall clock, or zero while a jump is on probation.
+//
+// A faulty time server moves all clocks at once, so that they agree. If the log followed them for only a second,
+// it would stay ahead for twice the length of the jump, and no restore to a time could be trusted.
+func (k *timekeeper) trusted(now core.Time) core.WallTime {
+	wall := k.own.continued(now)
+	if k.settled && now < k.probationEnd && wall.Sub(k.estimate.continued(now)).Abs() > maxStep {
+		return 0
+	}
+	return wall
 }
 
 // SetWallClock passes a reading of the host's wall clock, which may be wrong and may jump. The host
 // calls it before the other inputs of each Flush. Without such calls, entries have no stamps.
-func (r *Replica) SetWallClock(now core.Time, wall core.WallTime) { r.clock.own = reading{wall, now} }
+func (r *Replica) SetWallClock(now core.Time, wall core.WallTime) {
+	k := &r.clock
+	if k.own.time != 0 && wall.Sub(k.own.continued(now)).Abs() > MaxClockSkew {
+		k.probationEnd = now.Add(ClockProbation)
+	}
+	k.own = reading{wall, now}
+}
 
 // restore starts the estimate from the newest stamp that recovery has found.
 func (k *timekeeper) restore(now core.Time, restored *core.Restored) {
@@ -204,7 +232,7 @@ func (k *timekeeper) send(now core.Time) {
 	for i := range k.r.output.Send {
 		switch env := &k.r.output.Send[i]; env.Msg.(type) {
 		case *core.Promise, *core.HeartbeatReply:
-			env.Clock = k.own.continued(now)
+			env.Clock = k.trusted(now)
 		case *core.Renew, *core.ReportReply:
 			if k.settled {
 				env.Clock = k.estimate.continued(now)
@@ -216,20 +244,21 @@ func (k *timekeeper) send(now core.Time) {
 
 // receive records the Clock of a voter's message.
 func (k *timekeeper) receive(now core.Time, env *core.Envelope) {
-	if env.Clock <= 0 || env.Clock > core.MaxWallTime || env.Cluster != k.r.node.Cluster() ||
+	if env.Clock < 0 || env.Clock > core.MaxWallTime || env.Cluster != k.r.node.Cluster() ||
 		!k.r.node.IsVoter(env.From, env.FromInc) {
 		return
 	}
 	switch env.Msg.(type) {
 	case *core.Renew, *core.ReportReply:
-		if !k.r.Leads() {
+		if env.Clock != 0 && !k.r.Leads() {
 			k.follow(now, env.Clock, k.r.cfg.Core.LeasePeriod)
 		}
-	default:
+	case *core.Promise, *core.HeartbeatReply:
 		if k.r.node.Timely(now, env.Msg) { // a delayed reading would look like a clock that is behind
 			k.peers[env.From] = reading{env.Clock, now}
 			k.correctAt = now
 		}
+	default:
 	}
 }
 
@@ -239,13 +268,17 @@ func (k *timekeeper) tick(now core.Time) {
 		return
 	}
 	k.correctAt = now.Add(correctionInterval)
-	clocks := []core.WallTime{k.own.continued(now)}
+	clocks := []core.WallTime{k.trusted(now)}
 	for _, seat := range k.r.node.Voters() {
-		if p := k.peers[seat]; p.time != 0 && now.Sub(p.at) <= readingLeases*k.r.cfg.Core.LeasePeriod {
+		if p := k.peers[seat]; p.at != 0 && now.Sub(p.at) <= readingLeases*k.r.cfg.Core.LeasePeriod {
 			clocks = append(clocks, p.continued(now))
 		}
 	}
-	k.correct(now, clocks, k.onlyVoter())
+	several := len(clocks) > 1
+	clocks = slices.DeleteFunc(clocks, func(t core.WallTime) bool { return t == 0 })
+	if len(clocks) > 0 {
+		k.correct(now, clocks, several, k.onlyVoter())
+	}
 }
 
 func (k *timekeeper) onlyVoter() bool {
@@ -285,9 +318,6 @@ type ClockStatus struct {
 	Skew time.Duration
 	// OnlyVoter is true if there are no other voters whose clocks could confirm this node's.
 	OnlyVoter bool
-	// Probation is the time after the start of the node at which the log adopts a clock that is far
-	// ahead. It is 0 if the node has settled on a time.
-	Probation time.Duration
 }
 
 // Skewed reports whether the wall clock and the time of the log differ by more than MaxClockSkew.
@@ -302,8 +332,5 @@ func (k *timekeeper) status(now core.Time) ClockStatus {
 	}
 	s.Skew = k.own.continued(now).Sub(s.LogTime)
 	s.OnlyVoter = k.onlyVoter()
-	if !k.settled {
-		s.Probation = probation
-	}
 	return s
 }

@@ -157,7 +157,7 @@ func TestClock_ALoneNodeBelievesAVeryLongOutageAfterProbation(t *testing.T) {
 	b.stampError()
 	b.restart(clockYear, 0)
 	b.requireStampError(-clockYear)
-	b.now = b.now.Add(probation)
+	b.now = b.now.Add(ClockProbation)
 	b.requireStampError(0)
 }
 
@@ -165,19 +165,51 @@ func TestClock_AReplayedStampRefutesAClockThatIsBehind(t *testing.T) {
 	const now core.WallTime = 1_800_000_000e6
 	var k timekeeper
 	clocks := []core.WallTime{now.Add(-clockYear), now}
-	k.correct(0, clocks, false)
+	k.correct(0, clocks, true, false)
 	k.noteApplied(0, now.Add(-time.Hour))
-	k.correct(0, clocks, false)
+	k.correct(0, clocks, true, false)
 	require.Equal(t, now, k.time(0))
 }
 
-func TestClock_ALoneNodeSlewsTowardsItsClock(t *testing.T) {
+func TestClock_ALoneNodeSlewsTowardsItsClockUntilTheProbationEnds(t *testing.T) {
 	b := newClockBench(t, 0)
 	b.setClock(0, 10*time.Second)
-	b.now = b.now.Add(time.Hour)
-	b.requireStampError(time.Hour / slewDivisor)
-	b.now = b.now.Add(clockDay)
+	b.now = b.now.Add(ClockProbation - time.Minute)
+	b.requireStampError((ClockProbation - time.Minute) / slewDivisor)
+	b.now = b.now.Add(time.Minute)
 	b.requireStampError(10 * time.Second)
+}
+
+func TestClock_TheLogFollowsAJumpOfAllClocksOnlyAfterProbation(t *testing.T) {
+	for _, size := range []int{1, 2, 3, 5} {
+		b := newClockBench(t, make([]time.Duration, size)...)
+		b.now = b.now.Add(ClockProbation) // a long uptime does not shorten the probation
+		for _, ahead := range []time.Duration{clockYear, 0, -clockYear, 0, time.Hour} {
+			for k := range size {
+				b.setClock(k, ahead)
+			}
+			b.pass(time.Second)
+			b.requireStampError(0)
+		}
+		b.now = b.now.Add(ClockProbation - time.Minute)
+		b.pass(5 * time.Second)
+		require.Less(t, b.stampError().Abs(), time.Second, "%d nodes", size)
+		b.now = b.now.Add(time.Minute)
+		b.pass(5 * time.Second)
+		b.requireStampError(time.Hour)
+	}
+}
+
+func TestClock_NodesThatStartWithWildClocksContinueFromTheirLog(t *testing.T) {
+	b := newClockBench(t, 0, 0, 0)
+	b.stampError()
+	b.restart(time.Minute, clockYear, clockYear, clockYear)
+	require.Negative(t, b.stampError())
+	for k := range 3 {
+		b.setClock(k, 0)
+	}
+	b.pass(time.Second)
+	b.requireStampError(0)
 }
 
 func TestClock_ALogThatIsAheadOfAllClocksRunsAtHalfSpeed(t *testing.T) {
@@ -242,8 +274,8 @@ func TestClock_ANodeThatHasJustStartedIgnoresAnEstimateBehindItsLog(t *testing.T
 	const now core.WallTime = 1_800_000_000e6
 	var k timekeeper
 	k.noteStamp(0, now)
-	k.follow(0, now.Add(-2*maxTieStep), time.Second)
-	k.correct(0, []core.WallTime{now.Add(-time.Hour), now.Add(time.Minute)}, false)
+	k.follow(0, now.Add(-2*maxStep), time.Second)
+	k.correct(0, []core.WallTime{now.Add(-time.Hour), now.Add(time.Minute)}, true, false)
 	require.Equal(t, now.Add(time.Minute), k.time(0))
 }
 

@@ -107,7 +107,7 @@
 //	read.go         reads that must wait, and publishing views
 //	forward.go      updates from any node: the origin's side
 //	forward_master.go  the master's side of those updates
-//	readindex.go    linearizable reads on any node
+//	readindex.go    confirmation by a quorum, and linearizable reads on any node
 //	query.go        queries for the master from any node, such as lease keep-alives
 //	replay.go       holding reads back after a restart
 //	freshness.go    tracking whether the published state is current, for watchers

@@ -30,7 +30,7 @@ func TestReplica_FullQueuesReportBusy(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
 	r := b.nodes[m]
-	fill(t, MaxWaitingReads, (*[]waitingRead)(&r.reader.leaseReads))
+	fill(t, MaxWaitingReads, (*[]waitingRead)(&r.reader.masterReads))
 	r.Read("read")
 	require.ErrorIs(t, b.responseTo(m, "read"), ErrBusy)
 	fill(t, MaxWaitingReads, (*[]waitingRead)(&r.reader.localReads))
@@ -103,16 +103,16 @@ func TestReplica_NoReadWaitsLongerThanTwoLeases(t *testing.T) {
 	b := newBench(t, 1)
 	m := b.elect()
 	r := b.nodes[m]
-	r.reader.leaseReads = append(r.reader.leaseReads, waitingRead{tag: "first"})
+	r.reader.masterReads = append(r.reader.masterReads, waitingRead{tag: "first"})
 	r.reader.failLate(b.now)
 	due := b.now.Add(2 * r.cfg.Core.LeasePeriod)
 	require.LessOrEqual(t, r.nextWake(b.now), due)
-	r.reader.leaseReads = append(r.reader.leaseReads, waitingRead{tag: "second"})
+	r.reader.masterReads = append(r.reader.masterReads, waitingRead{tag: "second"})
 	r.reader.failLate(due.Add(-1))
 	require.Empty(t, r.output.Responses)
 	r.reader.failLate(due)
 	require.ErrorIs(t, b.responseTo(m, "first"), ErrBusy)
-	require.Len(t, r.reader.leaseReads, 1, "each read has its own deadline")
+	require.Len(t, r.reader.masterReads, 1, "each read has its own deadline")
 	r.reader.failLate(r.reader.due(b.now))
 	require.ErrorIs(t, b.responseTo(m, "second"), ErrBusy)
 	require.Equal(t, core.Never, r.reader.due(b.now))
@@ -132,7 +132,7 @@ func TestReplica_AnUnverifiedStateIsNotRead(t *testing.T) {
 	for _, tag := range []any{"waits", "waits too", "read", "local"} {
 		require.ErrorIs(t, b.responseTo(m, tag), ErrNoView, "%v", tag)
 	}
-	require.Empty(t, r.reader.leaseReads)
+	require.Empty(t, r.reader.masterReads)
 	require.Empty(t, r.reader.localReads)
 	require.Equal(t, WaitUnverified, r.waitingFor().Reason)
 	r.divergence.verdict = core.VerdictDiverged

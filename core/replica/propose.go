@@ -342,7 +342,7 @@ func (r *Replica) failUnlessAccepting(core.Time) {
 		return
 	}
 	r.proposer.failQueue(ErrNotMaster)
-	r.reader.failAll(&r.reader.leaseReads, ErrNotMaster)
+	r.reader.failAll(&r.reader.masterReads, ErrNotMaster)
 }
 
 // fail fails every request in a proposal with err. It does nothing if prop is nil.

@@ -138,13 +138,14 @@ func (q *queries) onQueryReply(m *core.QueryReply) {
 	q.pending = slices.DeleteFunc(q.pending, func(p query) bool { return p.answered })
 }
 
-// receivedQuery is a query on the master. It waits until the node holds the lease, and until the
-// updates that it depends on have been applied.
+// receivedQuery is a query on the master. It waits until the node holds the lease and is confirmed as
+// master, and until the updates that it depends on have been applied.
 type receivedQuery struct {
 	queryID
-	bytes []byte
-	index core.Instance // instance that must be applied before the result is valid
-	since core.Time
+	bytes  []byte
+	index  core.Instance // instance that must be applied before the result is valid
+	awaits uint64        // number of the request that the voters must confirm, or 0
+	since  core.Time
 }
 
 type queryID struct {
@@ -159,8 +160,8 @@ func (d *leaderTasks) onQuery(now core.Time, from origin, m *core.Query) {
 		id := queryID{from: from, number: item.Number}
 		if !d.held[id] && len(d.queries) < d.r.cfg.Limits.Reads {
 			d.held[id] = true
-			d.queries = append(d.queries,
-				receivedQuery{queryID: id, bytes: item.Bytes, index: d.r.sessions.acknowledgedElsewhere(), since: now})
+			d.queries = append(d.queries, receivedQuery{queryID: id, bytes: item.Bytes, since: now,
+				index: d.r.sessions.acknowledgedElsewhere(), awaits: d.r.indexReads.awaitVoters()})
 		}
 	}
 }
@@ -178,9 +179,14 @@ func (d *leaderTasks) serveQueries(now core.Time) {
 	if !d.leading {
 		return
 	}
+	// A deposed master would otherwise promise a lease holder time that the new master does not grant.
+	confirmed := d.asked
+	for confirmed < len(d.queries) && d.r.node.Confirmed(d.queries[confirmed].awaits, 0) {
+		confirmed++
+	}
 	var to origin
 	var items []core.QueryItem
-	waiting := slices.DeleteFunc(d.queries[d.asked:], func(q receivedQuery) bool {
+	waiting := slices.DeleteFunc(d.queries[d.asked:confirmed], func(q receivedQuery) bool {
 		result, ready := d.Query(now, q.bytes)
 		if !ready || d.r.applier.applied < q.index {
 			return false
@@ -196,7 +202,7 @@ func (d *leaderTasks) serveQueries(now core.Time) {
 	})
 	d.sendQueryResults(now, to, items)
 	d.asked += len(waiting)
-	d.queries = d.queries[:d.asked]
+	d.queries = slices.Delete(d.queries, d.asked, confirmed)
 }
 
 func (d *leaderTasks) sendQueryResults(now core.Time, to origin, items []core.QueryItem) {

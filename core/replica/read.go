@@ -11,8 +11,8 @@ type waitingRead struct {
 	tag   any
 	since core.Time     // arrival time, or 0 until the next Flush sets it
 	index core.Instance // instance that the view must include
-	// number is the lowest number of a read index request whose response the read may use. It is
-	// set only for ReadAnywhere.
+	// number is the lowest number of a request that can confirm the read, or 0 if it needs none (see
+	// readindex.go).
 	number uint64
 }
 
@@ -29,8 +29,8 @@ func (w waitingReads) setArrival(now core.Time) {
 // reader responds to the waiting reads with a view, or fails them when they time out.
 type reader struct {
 	activityBase
-	leaseReads waitingReads // linearizable reads waiting for a lease and a view
-	localReads waitingReads // possibly stale reads waiting for a view
+	masterReads waitingReads // linearizable reads waiting for a lease, a confirmation and a view
+	localReads  waitingReads // possibly stale reads waiting for a view
 }
 
 func (d *reader) tick(now core.Time) {
@@ -41,22 +41,22 @@ func (d *reader) tick(now core.Time) {
 
 // queues returns the queues of all kinds of waiting reads.
 func (d *reader) queues() [4]*waitingReads {
-	return [...]*waitingReads{&d.localReads, &d.leaseReads, &d.r.indexReads.asking, &d.r.indexReads.applying}
+	return [...]*waitingReads{&d.localReads, &d.masterReads, &d.r.indexReads.asking, &d.r.indexReads.applying}
 }
 
 // Read queues a linearizable read that ReadView.Serve could not serve. The Response contains a view
-// once the node holds the lease, or else ErrNotMaster, ErrNoView or ErrBusy.
+// once the node holds the lease and the read is confirmed, or else ErrNotMaster, ErrNoView or ErrBusy.
 func (r *Replica) Read(tag any) {
 	switch {
 	case !r.node.AcceptsRequests() || r.Reopening():
 		r.respond(Response{Tag: tag, Err: ErrNotMaster})
 	case !r.readable():
 		r.respond(Response{Tag: tag, Err: ErrNoView})
-	case len(r.reader.leaseReads) >= r.cfg.Limits.Reads:
+	case len(r.reader.masterReads) >= r.cfg.Limits.Reads:
 		r.respond(Response{Tag: tag, Err: ErrBusy})
 	default:
-		r.reader.leaseReads = append(r.reader.leaseReads,
-			waitingRead{tag: tag, index: r.sessions.acknowledgedElsewhere()})
+		r.reader.masterReads = append(r.reader.masterReads,
+			waitingRead{tag: tag, index: r.sessions.acknowledgedElsewhere(), number: r.indexReads.awaitVoters()})
 	}
 }
 
@@ -88,24 +88,41 @@ func (d *reader) serve(now core.Time) {
 	if view == nil {
 		return // a view will be created when the running apply job finishes
 	}
-	d.respondWithView(&d.localReads, view)
-	d.respondWithView(&d.r.indexReads.applying, view)
+	d.respondWithView(&d.localReads, view, func(*waitingRead) bool { return true })
+	d.respondWithView(&d.r.indexReads.applying, view, d.useIndex)
 	if d.r.reads.Leased(func() core.Time { return now }) {
-		d.respondWithView(&d.leaseReads, view)
+		d.respondWithView(&d.masterReads, view, d.useConfirmation)
 	}
 }
 
-// respondWithView responds to the reads for which the view is recent enough.
-func (d *reader) respondWithView(reads *waitingReads, view View) {
+// respondWithView responds to the reads for which the view is recent enough, until use returns false.
+func (d *reader) respondWithView(reads *waitingReads, view View, use func(*waitingRead) bool) {
 	served := 0
-	for ; served < len(*reads) && (*reads)[served].index <= d.r.applier.applied; served++ {
-		if read := &(*reads)[served]; read.number != 0 {
-			d.r.traceRead(core.ActUseIndex, d.r.cfg.Core.ProcessID, read.number, read.index)
-		}
+	for ; served < len(*reads) && (*reads)[served].index <= d.r.applier.applied && use(&(*reads)[served]); served++ {
 		view.Retain() // cannot fail because the applier holds a reference
 		d.r.respond(Response{Tag: (*reads)[served].tag, View: view, Instance: d.r.applier.applied})
 	}
 	*reads = slices.Delete(*reads, 0, served)
+}
+
+func (d *reader) useIndex(read *waitingRead) bool {
+	d.r.indexReads.trace(core.Event{Action: core.ActUseIndex, Process: d.r.cfg.Core.ProcessID, Round: read.number,
+		Instance: read.index})
+	return true
+}
+
+// useConfirmation reports whether a read on the master is confirmed.
+func (d *reader) useConfirmation(read *waitingRead) bool {
+	if !d.r.node.Confirmed(read.number, 0) {
+		return false
+	}
+	if read.number == 0 || read.number > d.r.indexReads.asked {
+		return true // the lease suffices
+	}
+	// In the specification, the master responds to its own request with its commit index.
+	read.index = d.r.node.Commit()
+	d.r.indexReads.traceResponse(d.r.cfg.Core.ProcessID, read.number, read.index)
+	return d.useIndex(read)
 }
 
 // readable reports whether this node's state may be exposed to readers. A witness applies its log
@@ -121,7 +138,8 @@ func (r *Replica) readable() bool {
 func (r *Replica) publish() {
 	a := &r.applier
 	next := readState{view: a.currentView(), applied: a.applied, leaseEnd: r.node.LeaseEnd(),
-		behind: a.applied < r.sessions.acknowledgedElsewhere()}
+		unconfirmed: !r.node.Confirmed(r.indexReads.asked+1, 0),
+		behind:      a.applied < r.sessions.acknowledgedElsewhere()}
 	if p := r.reads.state.Load(); p == nil || *p != next {
 		r.reads.state.Store(new(next))
 	}
@@ -147,7 +165,7 @@ func (a *applier) ensureView() {
 		a.viewJobsLeft = viewJobsPerRead
 	}
 	wanted := a.viewJobsLeft == viewJobsPerRead ||
-		len(a.r.reader.leaseReads)+len(a.r.reader.localReads)+len(a.r.indexReads.applying) > 0
+		len(a.r.reader.masterReads)+len(a.r.reader.localReads)+len(a.r.indexReads.applying) > 0
 	if wanted && !a.busy() && a.r.readable() && !a.r.Replaying() && a.currentView() == nil {
 		a.r.publishView(a.r.sm.View(), a.applied)
 	}
@@ -171,7 +189,7 @@ func (d *reader) failLate(now core.Time) {
 		return
 	}
 	arrivedBy := now.Add(-d.r.requestTimeout())
-	d.fail(&d.leaseReads, arrivedBy, ErrBusy)
+	d.fail(&d.masterReads, arrivedBy, ErrBusy)
 	d.fail(&d.localReads, arrivedBy, ErrNoView)
 	d.fail(&d.r.indexReads.asking, arrivedBy, d.r.timeoutError(now))
 	d.fail(&d.r.indexReads.applying, arrivedBy, ErrNoView)

@@ -25,7 +25,9 @@ type ReadView struct {
 type readState struct {
 	view     View // state after the last applied instance, or nil if not created
 	applied  core.Instance
-	leaseEnd core.Time // reads from view are linearizable until this time
+	leaseEnd core.Time // end of the master's lease, or 0
+	// unconfirmed is true if the lease does not suffice, so that a read must wait for a quorum.
+	unconfirmed bool
 	// behind is true if another node may have acknowledged an update that view lacks.
 	behind bool
 }
@@ -50,8 +52,8 @@ func (r *ReadView) load() *readState {
 
 // Serve returns a view for a linearizable read and the last instance that the view includes. The
 // read remains linearizable even if the response is sent after the lease has expired. The caller
-// must release the view. If the node holds no lease or has no current view, Serve returns false and
-// the caller should use Replica.Read.
+// must release the view. If the node holds no lease, has no current view, or needs the confirmation
+// of other voters, Serve returns false and the caller should use Replica.Read.
 //
 // Serve loads the state before it reads the clock. In the opposite order, a process that was paused
 // between the two steps could serve a stale view. For the same reason, clock must return the
@@ -61,7 +63,7 @@ func (r *ReadView) Serve(clock func() core.Time) (View, core.Instance, bool) {
 	if p == nil {
 		return nil, 0, false
 	}
-	if p.behind || clock() >= p.leaseEnd {
+	if p.behind || p.unconfirmed || clock() >= p.leaseEnd {
 		p.view.Release()
 		return nil, 0, false
 	}
@@ -85,6 +87,13 @@ func (r *ReadView) ServeCommitted(clock func() core.Time) (View, core.Instance, 
 func (r *ReadView) Leased(clock func() core.Time) bool {
 	p := r.state.Load()
 	return p != nil && p.leaseEnd != 0 && clock() < p.leaseEnd // a follower saves the system call
+}
+
+// Sufficient reports whether this node holds the lease, and needs no confirmation of other voters to serve
+// a linearizable read. That is the case for a single voter and with lease reads.
+func (r *ReadView) Sufficient(clock func() core.Time) bool {
+	p := r.state.Load()
+	return p != nil && !p.unconfirmed && clock() < p.leaseEnd
 }
 
 // Behind reports whether another node may have acknowledged a forwarded update that this node has
@@ -114,13 +123,14 @@ func (r *ReadView) Applied() core.Instance {
 }
 
 // ReadIndex returns an instance that any node must have applied in order to serve a linearizable
-// read that arrived before the call. It returns false if this node does not hold the lease.
+// read that arrived before the call. It returns false unless this node holds the lease and needs no
+// confirmation.
 //
 // The result is the commit index. While the lease is held, no node has applied a higher instance,
 // so the read observes every update that any client has seen. The master's applied instance would
 // not be sufficient, because a follower may apply an instance before the master does.
 func (r *ReadView) ReadIndex(clock func() core.Time) (core.Instance, bool) {
-	if !r.Leased(clock) {
+	if !r.Sufficient(clock) {
 		return 0, false
 	}
 	return r.Freshness().Commit, true

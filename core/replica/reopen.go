@@ -172,7 +172,7 @@ func (r *Replica) failAllRequests(now core.Time) {
 	r.proposer.failAll()
 	r.forwarder.failAll()
 	r.queries.fail(core.Never, ErrNoView)
-	r.reader.failAll(&r.reader.leaseReads, ErrNotMaster)
+	r.reader.failAll(&r.reader.masterReads, ErrNotMaster)
 	r.reader.serve(now)
 	r.admin.failAll(ErrReopening)
 	r.backups.failAll(ErrReopening)

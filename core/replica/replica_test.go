@@ -122,7 +122,7 @@ func (b *bench) flush(k int) {
 		if out.Fatal != nil {
 			b.t.Fatalf("node %d failed: %v", k, out.Fatal)
 		}
-		if !r.node.AcceptsRequests() && r.proposer.queue.len()+len(r.reader.leaseReads) > 0 {
+		if !r.node.AcceptsRequests() && r.proposer.queue.len()+len(r.reader.masterReads) > 0 {
 			b.t.Fatal("a node that is not master must respond at once, because the next iteration may be much later")
 		}
 		b.mail = append(b.mail, out.Send...)
@@ -343,7 +343,7 @@ func TestReplica_AnAbsentNodeCatchesUpFromTheLogFiles(t *testing.T) {
 }
 
 func TestReplica_NoViewIsTakenWhileNobodyReads(t *testing.T) {
-	b := newBench(t, 3)
+	b := newBench(t, 3, withLeaseReads(true))
 	m := b.elect()
 	b.submit(m, "a")
 	clock := func() core.Time { return b.now }

@@ -18,6 +18,8 @@ type Status struct {
 	// applied the first entry of its ballot (the barrier), holds the lease and has no unresolved
 	// digest mismatch.
 	Serving bool
+	// LeaseReads is true if this node, as master, serves reads without the confirmation of a quorum.
+	LeaseReads bool
 	// AcceptsRequests is true if updates are queued instead of rejected, because this node is the
 	// master or expects to be re-elected shortly. It is false on a master whose recent elections
 	// failed to commit anything.
@@ -186,6 +188,7 @@ func (r *Replica) Status(now core.Time) Status {
 	s.WasRemoved = n.WasRemoved()
 	s.RefusedNodes = n.RefusedNodes()
 	s.Starting = n.Starting()
+	s.LeaseReads = n.LeaseReads()
 	s.Undecided = n.Undecided()
 	s.Relocated = n.Relocated()
 	s.ConflictingPeers = n.ConflictingPeers()

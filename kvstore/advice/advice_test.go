@@ -123,9 +123,8 @@ func (b *table) addClocks() {
 		{Skew: -time.Hour},
 		{Skew: -time.Hour, OnlyVoter: true},
 		{Skew: time.Hour, OnlyVoter: true},
-		{Skew: time.Hour, OnlyVoter: true, Probation: 15 * time.Minute},
 	} {
-		b.add(fmt.Sprintf("clock, only voter %t, probation %v", s.OnlyVoter, s.Probation), Clock(&s))
+		b.add(fmt.Sprintf("clock, only voter %t", s.OnlyVoter), Clock(&s))
 	}
 }
 

@@ -24,17 +24,12 @@ func Clock(s *replica.ClockStatus) string {
 
 // ifClockIsRight returns the next step for a node whose clock is right although it is skewed.
 func ifClockIsRight(s *replica.ClockStatus) string {
-	const lower = "wait until it has caught up with the log, or lower the time of the log with arakoon cluster recover"
-	switch {
-	case !s.OnlyVoter && s.Skew > 0:
-		return "check the clocks of the other nodes"
-	case !s.OnlyVoter:
-		return "check the clocks of the other nodes. If they are right too, " + lower
-	case s.Skew < 0:
-		return "restart the node, and then " + lower
-	case s.Probation == 0:
-		return "restart the node"
-	default:
-		return fmt.Sprintf("the log adopts it %d minutes after the start of the node", int(s.Probation/time.Minute))
+	next := fmt.Sprintf("the log adopts it after %d minutes", int(replica.ClockProbation/time.Minute))
+	if s.Skew < 0 {
+		next = "wait until it has caught up with the log, or lower the time of the log with arakoon cluster recover"
 	}
+	if s.OnlyVoter {
+		return next
+	}
+	return "check the clocks of the other nodes. If they are right too, " + next
 }

@@ -41,12 +41,13 @@ const requestAttempts = 3
 
 // appender holds the state of the log worker.
 type appender struct {
-	step      step
-	retry     retry
-	doublings [stepAppend + 1]int
-	conflicts int
-	checkAt   core.Time // time of the next periodic check
-	read      *logRead  // running read of the log, or nil
+	step       step
+	retry      retry
+	doublings  [stepAppend + 1]int
+	conflicts  int
+	checkAt    core.Time // time of the next periodic check
+	requiredAt core.Time // time of the decision to start a timeline
+	read       *logRead  // running read of the log, or nil
 
 	// claimWanted is true if an Init has arrived since the marker was last claimed.
 	claimWanted bool
@@ -395,13 +396,17 @@ func (a *Archiver) requireTimeline(after int, reason string) {
 	a.forgetTail()
 	p.found = tail{timeline: after}
 	p.reason = reason
+	p.requiredAt = a.now
 	p.step = stepBegin
 }
 
 // beginTimeline starts a timeline at the last applied instance. The segments that follow do not wait for
 // its first full backup.
+//
+// A quorum must have confirmed the master since it read the end of the archive. A master that was paused with
+// its clock would otherwise take its successor's entries for an abandoned branch, and hide them.
 func (a *Archiver) beginTimeline() bool {
-	if !a.leased() {
+	if !a.leased() || a.view.ConfirmedAt <= a.appender.requiredAt {
 		return false
 	}
 	after := Position{Point: Point{Instance: a.view.Applied, Clock: a.view.Clock}, Lineage: a.view.Branch.Lineage}

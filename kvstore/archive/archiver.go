@@ -142,7 +142,8 @@ func (a *Archiver) reached(t core.Time) bool {
 	return false
 }
 
-// leased reports whether no other master can have chosen an entry that this node does not know.
+// leased reports whether this node holds the lease. Unless a clock has stood still, no other master can then
+// have chosen an entry that this node does not know.
 func (a *Archiver) leased() bool { return a.term.mode == modeLeading && a.now < a.view.LeaseEnd }
 
 func (a *Archiver) updateTerm() {

@@ -254,20 +254,27 @@ func TestArchiver_ADifferentLineageAtTheEndStartsANewTimeline(t *testing.T) {
 	c.requireIntact(2)
 }
 
-func TestArchiver_AMasterWithoutALeaseDoesNotTreatMissingEntriesAsAConflict(t *testing.T) {
-	c := runningCluster(t, 1)
-	c.pass(5 * time.Second)
-	m := c.master()
-	m.leaseEnd = c.now
-	end := c.catalog().Timelines[0].End
-	newer := NewSegment(end, slices.Repeat([]core.Value{core.TimestampValue(end.Clock.Time + 1)}, 50), end.Lineage)
-	require.NoError(t, Put(c.shared, SegmentName(1, newer.First()), newer.Encode(1)))
-	c.pass(20 * time.Second)
-	require.Len(t, c.names(timelinePrefix), 1)
-	require.Len(t, m.status().Ranges, 1)
-	m.leaseEnd = 0
-	c.awaitVerifiedAfter(end.Instance)
-	require.Len(t, c.names(timelinePrefix), 2)
+func TestArchiver_AMasterThatMayBeDeposedDoesNotTreatMissingEntriesAsAConflict(t *testing.T) {
+	for name, frozen := range map[string]func(*node) *core.Time{
+		"the lease has ended":       func(m *node) *core.Time { return &m.leaseEnd },
+		"the clock has stood still": func(m *node) *core.Time { return &m.confirmedAt },
+	} {
+		c := runningCluster(t, 1)
+		c.pass(5 * time.Second)
+		m := c.master()
+		*frozen(m) = c.now
+		end := c.catalog().Timelines[0].End
+		newer := NewSegment(end, slices.Repeat([]core.Value{core.TimestampValue(end.Clock.Time + 1)}, 50), end.Lineage)
+		require.NoError(t, Put(c.shared, SegmentName(1, newer.First()), newer.Encode(1)))
+		c.pass(20 * time.Second)
+		require.Len(t, c.names(timelinePrefix), 1, name)
+		if m.leaseEnd != 0 {
+			require.Len(t, m.status().Ranges, 1, "the master has not even compared the archive")
+		}
+		*frozen(m) = 0
+		c.awaitVerifiedAfter(end.Instance)
+		require.Len(t, c.names(timelinePrefix), 2, name)
+	}
 }
 
 func TestArchiver_OnlyScheduledBackupsPauseBetweenJobs(t *testing.T) {
@@ -848,4 +855,14 @@ func TestReadCatalog_ALateSegmentOfAnExpiredTimelineIsNotDamage(t *testing.T) {
 	c, err = ReadCatalog(b)
 	require.NoError(t, err)
 	require.Empty(t, c.Damage)
+}
+
+func TestArchiver_TheTimesOfAnIdleClusterArePlausible(t *testing.T) {
+	c := runningCluster(t, 1)
+	c.write(1)
+	c.pass(2 * maxTimeStep)
+	c.write(1)
+	c.awaitArchived()
+	now := c.wall.Add(c.now.Sub(0))
+	c.restore(Target{Time: now.Add(-maxTimeStep), Now: now})
 }

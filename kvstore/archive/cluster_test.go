@@ -57,7 +57,8 @@ type node struct {
 	cut    bool            // true if the node exchanges no messages
 	// leaseEnd, if not zero, makes the Archiver see the lease end at that time although the node stays
 	// the master.
-	leaseEnd core.Time
+	leaseEnd    core.Time
+	confirmedAt core.Time // if not zero, replaces the time of the last confirmation
 	// hangs, if not nil, selects the jobs that do not finish until their bucket is interrupted.
 	hangs   func(replica.JobKind) bool
 	hanging []*replica.Job
@@ -72,6 +73,7 @@ type leaseLimiter struct {
 
 func (l leaseLimiter) Tick(now core.Time, host core.ArchiveHost, view *core.ArchiveView) core.Time {
 	view.LeaseEnd = cmp.Or(l.node.leaseEnd, view.LeaseEnd)
+	view.ConfirmedAt = cmp.Or(l.node.confirmedAt, view.ConfirmedAt)
 	return l.Archiver.Tick(now, host, view)
 }
 

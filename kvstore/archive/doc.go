@@ -42,8 +42,9 @@
 //
 //   - Every job that changes the archive first checks the marker, whose ID the cluster has recorded.
 //   - A master appends only after it has found the end of the archive in its own branch. It needs its
-//     lease to decide that, to start a timeline, and to delete. It needs no lease to append chosen
-//     entries, so a master that has stepped down spends up to a second on its last ones.
+//     lease to decide that and to delete, and the confirmation of a quorum to start a timeline. It needs
+//     no lease to append chosen entries, so a master that has stepped down spends up to a second on its
+//     last ones.
 //   - A full backup is published only once the segments have reached its instance.
 //   - A verification reads a full backup and the segments since the previous one. Its record marks
 //     any damage for all readers. Another full backup follows if the damage affects the latest point.
@@ -63,6 +64,7 @@
 //	segment.go    log segments
 //	catalog.go    the contents of an archive, and the ranges that can be restored
 //	route.go      rebuilding the state at one point
+//	timecheck.go  refusing a time at which the clocks were wrong
 //	verify.go     reading everything
 //	archiver.go   the Archiver: options, terms, and the timestamps of an idle cluster
 //	worker.go     jobs with time limits

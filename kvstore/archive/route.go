@@ -20,6 +20,9 @@ type Target struct {
 	// Timeline restricts the search to one timeline. If it is 0, the newest timeline that contains the
 	// point is used.
 	Timeline int
+	// Now is the present time. If both Now and Time are set, a replay returns ErrImplausibleTime
+	// instead of relying on times that show signs of wrong clocks.
+	Now core.WallTime
 }
 
 // String formats the target for a message.
@@ -269,8 +272,8 @@ type Replay struct {
 // turns out to be damaged, Open uses an older one if possible, and updates r.Base and r.Warnings.
 //
 // Damage that cannot be bypassed is returned as an *UnreachableError. An entry that calls a missing
-// user function yields an error that wraps *core.MissingFunctionError. The caller must close the
-// store, and must remove the file even if Open fails.
+// user function yields an error that wraps *core.MissingFunctionError. See also Target.Now. The caller
+// must close the store, and must remove the file even if Open fails.
 func (r *Route) Open(o Replay) (*kvstore.Store, error) {
 	if err := r.buildBase(&o); err != nil {
 		return nil, err
@@ -328,7 +331,8 @@ func (r *Route) refuse(damage *DamageError) error {
 func (r *Route) Continue(store *kvstore.Store, o Replay) error {
 	at := Point{Instance: store.Applied(), Clock: store.LogState().Clock}
 	log := r.catalog.Log(r.Timeline, at)
-	for r.To.Time != 0 || !r.To.reachedBy(at) { // several entries may have the same time
+	times := timeCheck{target: r.To, elected: true} // a barrier may precede the first entry
+	for r.To.Time != 0 || !r.To.reachedBy(at) {     // several entries may have the same time
 		values, err := log.Next()
 		damage := asDamage(err)
 		switch {
@@ -341,6 +345,9 @@ func (r *Route) Continue(store *kvstore.Store, o Replay) error {
 		}
 		for _, v := range values {
 			next := Point{Instance: at.Instance + 1, Clock: at.Clock.After(v)}
+			if err := times.step(at, next, v); err != nil {
+				return err
+			}
 			if !r.To.includes(next) {
 				return nil
 			}

@@ -15,6 +15,10 @@ func ExecuteAs(space Space, owner string, encoded []byte) Result {
 // Executor executes requests one after the other and reuses their working memory. The zero value is
 // ready to use. An Executor is not safe for concurrent use.
 type Executor struct {
+	// LeaseSeed, if not nil, returns the seed of the IDs that are generated for leases. It must return
+	// the same value on all replicas. The default is 0.
+	LeaseSeed func() uint32
+
 	state       state
 	firstChange change
 }
@@ -25,7 +29,7 @@ const maxKeptScratch = 64 << 10
 // reset forgets the last request and keeps only its buffers. A Result does not refer to them.
 func (x *Executor) reset() {
 	changes, scratch := x.state.changes, x.state.scratch
-	*x = Executor{}
+	*x = Executor{LeaseSeed: x.LeaseSeed}
 	if cap(changes) <= MaxOperations {
 		clear(changes)
 		x.state.changes = changes[:0]
@@ -41,6 +45,7 @@ func (x *Executor) ExecuteAs(space Space, owner string, encoded []byte) Result {
 	s := x.state.openForUpdate(space, MaxResultBytes)
 	s.spareChange = &x.firstChange
 	s.owner = owner
+	s.leaseSeed = x.LeaseSeed
 	before := s.counters
 	request, refusal := decode(encoded)
 	s.refuse(cmp.Or(refusal, check(request)))

@@ -48,14 +48,18 @@ func (s *state) grant(g Grant, owner string) Lease {
 	return l
 }
 
-// freeLeaseID derives an unused lease ID from a serial number. Different serial numbers yield
-// different IDs. The IDs are large, so they are unlikely to collide with IDs chosen by clients, and
-// they fill the 16 hexadecimal digits that etcd tools print.
+// freeLeaseID derives an unused lease ID from a serial number and the seed. With one seed, different
+// serial numbers yield different IDs. The IDs are large, so they are unlikely to collide with IDs
+// chosen by clients, and they fill the 16 hexadecimal digits that etcd tools print.
 func (s *state) freeLeaseID(serial int64) int64 {
 	// Multiplication by an odd number modulo a power of two is a permutation, so the IDs are
 	// distinct.
 	const odd, top = 0x9e3779b97f4a7c15, 1 << 62
-	for n := uint64(serial); ; n += 1 << 44 {
+	first := uint64(serial)
+	if s.leaseSeed != nil {
+		first += uint64(s.leaseSeed()) << 30 // the upper 32 of the 62 bits
+	}
+	for n := first; ; n += 1 << 44 {
 		id := int64(top | n*odd%top)
 		if _, taken := s.lease(id); !taken {
 			return id

@@ -20,6 +20,8 @@ type state struct {
 	heads  HeadReader // reader, or an adapter for it
 	meter  Meter      // nil unless the request is a metered query
 	owner  string     // owner of the lease that the request grants, or empty for none
+
+	leaseSeed func() uint32 // see Executor.LeaseSeed
 	// counters is the request's working copy of the counters. The revision is not incremented until
 	// commit.
 	counters     Counters

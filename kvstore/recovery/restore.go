@@ -272,7 +272,9 @@ func (r *Restore) Permit(responses []Response) error {
 				"Next: to give that cluster up, stop its nodes first. %s", ErrRestoreRefused, a.Node, a.Cluster, joinAdvice)
 		case !r.opts.Replace:
 			return fmt.Errorf("%w: %s is running in cluster_incarnation %s, and the configuration uses an address of that cluster. "+
-				"Next: for a copy beside it, give every node a new IP address or new ports. To give that cluster up, stop its nodes first, and either empty their directories or pass --replace. %s", ErrRestoreRefused, a.Node, a.Cluster, joinAdvice)
+				"Next: for a copy beside it, give every node a new IP address or new ports. To give that cluster up, "+
+				"stop its nodes first, and pass --replace if the backup belongs to it, or else empty their directories. %s",
+				ErrRestoreRefused, a.Node, a.Cluster, joinAdvice)
 		case !r.Related(a.Cluster):
 			return fmt.Errorf("%w with --replace: %s is running in cluster_incarnation %s, which the backup does not know and could not fence. "+
 				"Next: check that this is the right backup. To give that cluster up, stop its nodes and move the contents of their directories to a safe place", ErrRestoreRefused, a.Node, a.Cluster)

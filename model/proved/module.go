@@ -105,6 +105,8 @@ type State struct {
 	SentCommit Inst
 	// The node's monotonic clock.
 	Clock Map[Time] // [Node -> Time]
+	// Whether the clocks have ever violated the bound on their drift.
+	Drifted bool
 	// The ballot to which the node has last granted a lease.
 	Grant Map[Ballot] // [Node -> Ballot]
 	// The end of that grant, on the node's clock.
@@ -126,6 +128,8 @@ type State struct {
 	Chosen Map[Value] // [Inst -> Value]
 	// The lowest ballot in which a master has committed the instance.
 	Lowest Map[Ballot] // [Inst -> Ballot]
+	// The ballot of the first commit of the instance. Only the invariants use this variable.
+	Decider Map[Ballot] // [Inst -> Ballot]
 	// The latest epoch that the chosen values define.
 	LastEpoch Inst
 	// The first instance of the next epoch, or 0 if there is none.
@@ -137,10 +141,16 @@ type State struct {
 	Fence Map[Ballot] // [Inst -> Ballot]
 	// The number of the latest read index request of a server process.
 	Asked Map[Request] // [Process -> Request]
+	// The request of the first process for which a request of the second process waits, or 0.
+	Awaited Map[Map[Map[Request]]] // [Process -> [Process -> [Request -> Request]]]
+	// The latest request of the process for which the node has confirmed the ballot.
+	Confirmed Map[Map[Map[Request]]] // [Node -> [Ballot -> [Process -> Request]]]
 	// Whether a master has responded to the request with that commit index.
 	ReadIndex Map[Map[Map[bool]]] // [Process -> [Request -> [Inst -> BOOLEAN]]]
 	// The value of decided when the last read arrived that waits for the request.
 	ReadFloor Map[Map[Inst]] // [Process -> [Request -> Inst]]
+	// Whether any read has relied on a lease instead of a confirmation.
+	LeaseUsed bool
 	// Whether a read has missed an instance that was committed before it arrived.
 	StaleRead bool
 
@@ -188,10 +198,13 @@ func (s *State) share() {
 	s.Released.share()
 	s.Chosen.share()
 	s.Lowest.share()
+	s.Decider.share()
 	s.EpochEnd.share()
 	s.Voters.share()
 	s.Fence.share()
 	s.Asked.share()
+	s.Awaited.share()
+	s.Confirmed.share()
 	s.ReadIndex.share()
 	s.ReadFloor.share()
 	s.mentionedBallot.share()
@@ -214,97 +227,108 @@ func (s *State) MentionRequest(value Request) { s.mentionedRequest.Set(value, tr
 
 // Rules lists the guards of all actions. It must not be modified.
 var Rules = []*Rule{
-	0:  {Action: "StartElection", Names: []string{"ballots-not-unique"}, Text: "The ballot belongs to the node."},
-	1:  {Action: "StartElection", Names: []string{"ballot-reused"}, Text: "The ballot is higher than the node's promise."},
-	2:  {Action: "StartElection", Names: []string{"grants-ignored-own"}, Text: "The node has no unexpired grant to another node."},
-	3:  {Action: "Promise", Names: []string{"prepare-before-sync", "promise-not-persisted"}, Text: "The ballot's owner has synced its own promise."},
-	4:  {Action: "Promise", Names: []string{"promise-lowered"}, Text: "The ballot is at least as high as the node's promise."},
-	5:  {Action: "Promise", Names: []string{"grants-ignored"}, Text: "The node has no unexpired grant to another node, and is not in quarantine after a restart."},
-	6:  {Action: "Promise", Names: []string{"promise-replaced"}, Text: "The master keeps the promises that elected it, so a later repetition has no effect."},
-	7:  {Action: "BecomeMaster", Names: []string{"elected-twice"}, Text: "The node is a candidate."},
-	8:  {Action: "BecomeMaster", Names: []string{"election-one-short"}, Text: "The nodes are a quorum of the candidate's epoch."},
-	9:  {Action: "BecomeMaster", Names: []string{"stale-promise"}, Text: "Each of them has made a promise for the candidate's ballot."},
-	10: {Action: "BecomeMaster", Names: []string{"promise-before-sync", "promise-not-persisted"}, Text: "Each of these promises is on disk."},
-	11: {Action: "BecomeMaster", Names: []string{"stale-leads"}, Text: "No promise reports a higher commit index than the candidate's."},
-	12: {Action: "BecomeMaster", Names: []string{"barrier-too-low"}, Text: "The promises show that no earlier ballot can choose an instance after the barrier."},
-	13: {Action: "Follow", Names: []string{"follows-candidate"}, Text: "The ballot has had a master."},
-	14: {Action: "Follow", Names: []string{"follows-old-epoch"}, Text: "The ballot does not belong to an earlier epoch than the node."},
-	15: {Action: "Follow", Names: []string{"promise-lowered"}, Text: "The ballot is higher than the node's promise."},
-	16: {Action: "Propose", Names: []string{"follower-proposes"}, Text: "The node is master."},
-	17: {Action: "Propose", Names: []string{"proposes-committed"}, Text: "The instance is above the master's commit index."},
-	18: {Action: "Propose", Names: []string{"proposes-twice"}, Text: "The master has not proposed for the instance before."},
-	19: {Action: "Propose", Names: []string{"no-window"}, Text: "The instance is at most Delta above the commit index, so the master knows its voters."},
-	20: {Action: "Propose", Names: []string{"boundary-ignored"}, Text: "The instance belongs to the master's epoch."},
-	21: {Action: "Propose", Names: []string{"value-not-reported"}, Text: "The value is not empty. Unless it is new, a promise has reported it intact."},
-	22: {Action: "Propose", Names: []string{"gap-filled-blindly"}, Text: "If no promise has reported the value, they show that no earlier ballot can choose one."},
-	23: {Action: "Propose", Names: []string{"not-highest-ballot", "any-report"}, Text: "The promises show that no ballot above that of the reported value can choose one."},
-	24: {Action: "Accept", Names: []string{"parked-survives"}, Text: "The master of the ballot has proposed this value for the instance."},
-	25: {Action: "Accept", Names: []string{"accept-ignores-promise"}, Text: "The ballot is the one that the node has promised."},
-	26: {Action: "Accept", Names: []string{"accepts-committed"}, Text: "The instance is above the node's commit index."},
-	27: {Action: "Accept", Names: []string{"entry-lowered"}, Text: "The node has no entry of a higher ballot for the instance."},
-	28: {Action: "Commit", Names: []string{"follower-commits"}, Text: "The node is master."},
-	29: {Action: "Commit", Names: []string{"commit-skips"}, Text: "The instance directly follows the commit index."},
-	30: {Action: "Commit", Names: []string{"quorum-one-short", "old-voters-choose"}, Text: "The nodes are a quorum of the master's epoch."},
-	31: {Action: "Commit", Names: []string{"vote-before-sync", "old-ballot-counted"}, Text: "Each of them has synced the master's proposal."},
-	32: {Action: "Commit", Names: []string{"change-at-once", "rules-too-soon"}, Text: "A change of voters takes effect at least Delta instances later, and after all earlier changes."},
-	33: {Action: "LearnCommit", Names: []string{"master-catches-up"}, Text: "The node is not master."},
-	34: {Action: "LearnCommit", Names: []string{"accept-proves-previous"}, Text: "The master of the ballot has committed the instance."},
-	35: {Action: "LearnCommit", Names: []string{"commit-older-ballot"}, Text: "Up to that instance, the node has intact entries of the same ballot."},
-	36: {Action: "Send", Names: []string{"sends-uncommitted"}, Text: "The node has committed the instance."},
-	37: {Action: "Salvage", Names: []string{"salvages-unchosen"}, Text: "The entry was proposed in a ballot that has committed the instance, or in a later one."},
-	38: {Action: "Take", Names: []string{"master-catches-up"}, Text: "The node is not master."},
-	39: {Action: "Take", Names: []string{"take-skips"}, Text: "The instance directly follows the commit index."},
-	40: {Action: "Take", Names: []string{"takes-unchosen"}, Text: "A node has sent the entry as committed."},
-	41: {Action: "Collapse", Names: []string{"collapse-too-far"}, Text: "The node has committed the instance."},
-	42: {Action: "Install", Names: []string{"master-catches-up"}, Text: "The node is not master."},
-	43: {Action: "Install", Names: []string{"snapshot-mislabelled"}, Text: "All instances up to that of the snapshot have been sent as committed."},
-	44: {Action: "Switch", Names: []string{"ballot-goes-on"}, Text: "A node leaves its ballot before it enters another epoch."},
-	45: {Action: "Switch", Names: []string{"switch-too-early"}, Text: "The node has committed all instances before the epoch."},
-	46: {Action: "Switch", Names: []string{"switch-back"}, Text: "The epoch is not earlier than the node's."},
-	47: {Action: "SyncEntry", Names: []string{"vote-unwritten"}, Text: "The node has written the entry since its last restart."},
-	48: {Action: "SyncHardState", Names: []string{"syncs-unwritten"}, Text: "The node has reached that promise and that epoch."},
-	49: {Action: "Restart", Names: []string{"install-forgets-promise"}, Text: "The recovered promise is at least the synced one, and the node has made it."},
-	50: {Action: "Restart", Names: []string{"roll-not-written"}, Text: "The recovered epoch is at least the synced one, and the node has been in it."},
-	51: {Action: "Restart", Names: []string{"period-lowered-early"}, Text: "The recovered lease period is not shorter than the node's grants require."},
-	52: {Action: "Restart", Names: []string{"restart-commits"}, Text: "The node has committed the recovered commit index."},
-	53: {Action: "Restart", Names: []string{"checkpoint-forgotten"}, Text: "The recovered commit index is at least that of the node's checkpoint."},
-	54: {Action: "Restart", Names: []string{"held-cut-behind", "rewrite-drops-votes"}, Text: "Each synced entry is recovered, or is known to be lost."},
-	55: {Action: "Restart", Names: []string{"corruption-unnoticed"}, Text: "Each intact entry was proposed in its ballot."},
-	56: {Action: "Restart", Names: []string{"quarantine-skipped"}, Text: "The quarantine outlasts the recovered lease period."},
-	57: {Action: "Tick", Names: []string{"clock-runs-backwards"}, Text: "No clock runs backwards."},
-	58: {Action: "Tick", Names: []string{"clock-stops"}, Text: "No clock advances more than 4 % further than any other."},
-	59: {Action: "LeaseRequest", Names: []string{"candidate-requests"}, Text: "The node is master."},
-	60: {Action: "LeaseRequest", Names: []string{"lease-too-long"}, Text: "The lease ends at most one period after the request is sent."},
-	61: {Action: "LeaseGrant", Names: []string{"grant-unrequested"}, Text: "The master of the ballot has sent the request."},
-	62: {Action: "LeaseGrant", Names: []string{"grant-ignores-promise"}, Text: "The ballot is the one that the node has promised."},
-	63: {Action: "LeaseGrant", Names: []string{"grant-before-switch"}, Text: "The node has entered the epoch of the ballot."},
-	64: {Action: "LeaseGrant", Names: []string{"lease-ignores-drift", "grant-own-period"}, Text: "The grant outlasts the master's period in spite of clock drift."},
-	65: {Action: "SendGrant", Names: []string{"grant-not-made"}, Text: "The node has granted the request since its last restart."},
-	66: {Action: "SendGrant", Names: []string{"grant-not-durable"}, Text: "The promise of the ballot is on disk."},
-	67: {Action: "SendGrant", Names: []string{"epoch-not-durable"}, Text: "The epoch of the ballot is on disk."},
-	68: {Action: "SendGrant", Names: []string{"period-not-durable"}, Text: "The lease period is on disk, unless a later grant has replaced this one."},
-	69: {Action: "LeaseHold", Names: []string{"lease-minority"}, Text: "The nodes are a quorum of the master's epoch."},
-	70: {Action: "LeaseHold", Names: []string{"lease-rounds-mixed", "lease-from-ack"}, Text: "Each of them has sent a grant for a lease that lasts this long."},
-	71: {Action: "HandOver", Names: []string{"releases-foreign-ballot"}, Text: "The node has been the master of the ballot."},
-	72: {Action: "HandOver", Names: []string{"handover-keeps-lease"}, Text: "The node is no longer master."},
-	73: {Action: "Release", Names: []string{"release-unannounced"}, Text: "The master has released the ballot."},
-	74: {Action: "Release", Names: []string{"release-drops-any-grant"}, Text: "The grant is for that ballot, or for an earlier one of the same owner."},
-	75: {Action: "Drop", Names: []string{"master-drops-grant"}, Text: "The node is not master."},
-	76: {Action: "Drop", Names: []string{"drops-foreign-grant"}, Text: "The grant is for one of its own ballots."},
-	77: {Action: "Read", Names: []string{"follower-reads"}, Text: "The node is master."},
-	78: {Action: "Read", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
-	79: {Action: "Read", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
-	80: {Action: "Read", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
-	81: {Action: "BeginRead", Names: []string{"read-joins-request"}, Text: "The process has not sent the request yet."},
-	82: {Action: "AskReadIndex", Names: []string{"request-number-reused"}, Text: "The request has a higher number than all earlier ones of the process."},
-	83: {Action: "AnswerReadIndex", Names: []string{"index-before-request"}, Text: "The process has sent the request."},
-	84: {Action: "AnswerReadIndex", Names: []string{"follower-reads"}, Text: "The node is master."},
-	85: {Action: "AnswerReadIndex", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
-	86: {Action: "AnswerReadIndex", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
-	87: {Action: "AnswerReadIndex", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
-	88: {Action: "AnswerReadIndex", Names: []string{"index-too-low"}, Text: "The index is at least the master's commit index."},
-	89: {Action: "FinishRead", Names: []string{"index-of-older-request"}, Text: "A master has responded with the index to the read's request, or to a later one."},
-	90: {Action: "FinishRead", Names: []string{"read-before-index"}, Text: "The node has committed the index."},
+	0:   {Action: "StartElection", Names: []string{"ballots-not-unique"}, Text: "The ballot belongs to the node."},
+	1:   {Action: "StartElection", Names: []string{"ballot-reused"}, Text: "The ballot is higher than the node's promise."},
+	2:   {Action: "StartElection", Names: []string{"grants-ignored-own"}, Text: "The node has no unexpired grant to another node."},
+	3:   {Action: "Promise", Names: []string{"prepare-before-sync", "promise-not-persisted"}, Text: "The ballot's owner has synced its own promise."},
+	4:   {Action: "Promise", Names: []string{"promise-lowered"}, Text: "The ballot is at least as high as the node's promise."},
+	5:   {Action: "Promise", Names: []string{"grants-ignored"}, Text: "The node has no unexpired grant to another node, and is not in quarantine after a restart."},
+	6:   {Action: "Promise", Names: []string{"promise-replaced"}, Text: "The master keeps the promises that elected it, so a later repetition has no effect."},
+	7:   {Action: "BecomeMaster", Names: []string{"elected-twice"}, Text: "The node is a candidate."},
+	8:   {Action: "BecomeMaster", Names: []string{"election-one-short"}, Text: "The nodes are a quorum of the candidate's epoch."},
+	9:   {Action: "BecomeMaster", Names: []string{"stale-promise"}, Text: "Each of them has made a promise for the candidate's ballot."},
+	10:  {Action: "BecomeMaster", Names: []string{"promise-before-sync", "promise-not-persisted"}, Text: "Each of these promises is on disk."},
+	11:  {Action: "BecomeMaster", Names: []string{"stale-leads"}, Text: "No promise reports a higher commit index than the candidate's."},
+	12:  {Action: "BecomeMaster", Names: []string{"barrier-too-low"}, Text: "The promises show that no earlier ballot can choose an instance after the barrier."},
+	13:  {Action: "Follow", Names: []string{"follows-candidate"}, Text: "The ballot has had a master."},
+	14:  {Action: "Follow", Names: []string{"follows-old-epoch"}, Text: "The ballot does not belong to an earlier epoch than the node."},
+	15:  {Action: "Follow", Names: []string{"promise-lowered"}, Text: "The ballot is higher than the node's promise."},
+	16:  {Action: "Propose", Names: []string{"follower-proposes"}, Text: "The node is master."},
+	17:  {Action: "Propose", Names: []string{"proposes-committed"}, Text: "The instance is above the master's commit index."},
+	18:  {Action: "Propose", Names: []string{"proposes-twice"}, Text: "The master has not proposed for the instance before."},
+	19:  {Action: "Propose", Names: []string{"no-window"}, Text: "The instance is at most Delta above the commit index, so the master knows its voters."},
+	20:  {Action: "Propose", Names: []string{"boundary-ignored"}, Text: "The instance belongs to the master's epoch."},
+	21:  {Action: "Propose", Names: []string{"value-not-reported"}, Text: "The value is not empty. Unless it is new, a promise has reported it intact."},
+	22:  {Action: "Propose", Names: []string{"gap-filled-blindly"}, Text: "If no promise has reported the value, they show that no earlier ballot can choose one."},
+	23:  {Action: "Propose", Names: []string{"not-highest-ballot", "any-report"}, Text: "The promises show that no ballot above that of the reported value can choose one."},
+	24:  {Action: "Accept", Names: []string{"parked-survives"}, Text: "The master of the ballot has proposed this value for the instance."},
+	25:  {Action: "Accept", Names: []string{"accept-ignores-promise"}, Text: "The ballot is the one that the node has promised."},
+	26:  {Action: "Accept", Names: []string{"accepts-committed"}, Text: "The instance is above the node's commit index."},
+	27:  {Action: "Accept", Names: []string{"entry-lowered"}, Text: "The node has no entry of a higher ballot for the instance."},
+	28:  {Action: "Commit", Names: []string{"follower-commits"}, Text: "The node is master."},
+	29:  {Action: "Commit", Names: []string{"commit-skips"}, Text: "The instance directly follows the commit index."},
+	30:  {Action: "Commit", Names: []string{"quorum-one-short", "old-voters-choose"}, Text: "The nodes are a quorum of the master's epoch."},
+	31:  {Action: "Commit", Names: []string{"vote-before-sync", "old-ballot-counted"}, Text: "Each of them has synced the master's proposal."},
+	32:  {Action: "Commit", Names: []string{"change-at-once", "rules-too-soon"}, Text: "A change of voters takes effect at least Delta instances later, and after all earlier changes."},
+	33:  {Action: "LearnCommit", Names: []string{"master-catches-up"}, Text: "The node is not master."},
+	34:  {Action: "LearnCommit", Names: []string{"accept-proves-previous"}, Text: "The master of the ballot has committed the instance."},
+	35:  {Action: "LearnCommit", Names: []string{"commit-older-ballot"}, Text: "Up to that instance, the node has intact entries of the same ballot."},
+	36:  {Action: "Send", Names: []string{"sends-uncommitted"}, Text: "The node has committed the instance."},
+	37:  {Action: "Salvage", Names: []string{"salvages-unchosen"}, Text: "The entry was proposed in a ballot that has committed the instance, or in a later one."},
+	38:  {Action: "Take", Names: []string{"master-catches-up"}, Text: "The node is not master."},
+	39:  {Action: "Take", Names: []string{"take-skips"}, Text: "The instance directly follows the commit index."},
+	40:  {Action: "Take", Names: []string{"takes-unchosen"}, Text: "A node has sent the entry as committed."},
+	41:  {Action: "Collapse", Names: []string{"collapse-too-far"}, Text: "The node has committed the instance."},
+	42:  {Action: "Install", Names: []string{"master-catches-up"}, Text: "The node is not master."},
+	43:  {Action: "Install", Names: []string{"snapshot-mislabelled"}, Text: "All instances up to that of the snapshot have been sent as committed."},
+	44:  {Action: "Switch", Names: []string{"ballot-goes-on"}, Text: "A node leaves its ballot before it enters another epoch."},
+	45:  {Action: "Switch", Names: []string{"switch-too-early"}, Text: "The node has committed all instances before the epoch."},
+	46:  {Action: "Switch", Names: []string{"switch-back"}, Text: "The epoch is not earlier than the node's."},
+	47:  {Action: "SyncEntry", Names: []string{"vote-unwritten"}, Text: "The node has written the entry since its last restart."},
+	48:  {Action: "SyncHardState", Names: []string{"syncs-unwritten"}, Text: "The node has reached that promise and that epoch."},
+	49:  {Action: "Restart", Names: []string{"install-forgets-promise"}, Text: "The recovered promise is at least the synced one, and the node has made it."},
+	50:  {Action: "Restart", Names: []string{"roll-not-written"}, Text: "The recovered epoch is at least the synced one, and the node has been in it."},
+	51:  {Action: "Restart", Names: []string{"period-lowered-early"}, Text: "The recovered lease period is not shorter than the node's grants require."},
+	52:  {Action: "Restart", Names: []string{"restart-commits"}, Text: "The node has committed the recovered commit index."},
+	53:  {Action: "Restart", Names: []string{"checkpoint-forgotten"}, Text: "The recovered commit index is at least that of the node's checkpoint."},
+	54:  {Action: "Restart", Names: []string{"held-cut-behind", "rewrite-drops-votes"}, Text: "Each synced entry is recovered, or is known to be lost."},
+	55:  {Action: "Restart", Names: []string{"corruption-unnoticed"}, Text: "Each intact entry was proposed in its ballot."},
+	56:  {Action: "Restart", Names: []string{"quarantine-skipped"}, Text: "The quarantine outlasts the recovered lease period."},
+	57:  {Action: "Tick", Names: []string{"clock-runs-backwards"}, Text: "No clock runs backwards."},
+	58:  {Action: "Tick", Names: []string{"clock-stops"}, Text: "No clock advances more than 4 % further than any other."},
+	59:  {Action: "LeaseRequest", Names: []string{"candidate-requests"}, Text: "The node is master."},
+	60:  {Action: "LeaseRequest", Names: []string{"lease-too-long"}, Text: "The lease ends at most one period after the request is sent."},
+	61:  {Action: "LeaseGrant", Names: []string{"grant-unrequested"}, Text: "The master of the ballot has sent the request."},
+	62:  {Action: "LeaseGrant", Names: []string{"grant-ignores-promise"}, Text: "The ballot is the one that the node has promised."},
+	63:  {Action: "LeaseGrant", Names: []string{"grant-before-switch"}, Text: "The node has entered the epoch of the ballot."},
+	64:  {Action: "LeaseGrant", Names: []string{"lease-ignores-drift", "grant-own-period"}, Text: "The grant outlasts the master's period in spite of clock drift."},
+	65:  {Action: "SendGrant", Names: []string{"grant-not-made"}, Text: "The node has granted the request since its last restart."},
+	66:  {Action: "SendGrant", Names: []string{"grant-not-durable"}, Text: "The promise of the ballot is on disk."},
+	67:  {Action: "SendGrant", Names: []string{"epoch-not-durable"}, Text: "The epoch of the ballot is on disk."},
+	68:  {Action: "SendGrant", Names: []string{"period-not-durable"}, Text: "The lease period is on disk, unless a later grant has replaced this one."},
+	69:  {Action: "LeaseHold", Names: []string{"lease-minority"}, Text: "The nodes are a quorum of the master's epoch."},
+	70:  {Action: "LeaseHold", Names: []string{"lease-rounds-mixed", "lease-from-ack"}, Text: "Each of them has sent a grant for a lease that lasts this long."},
+	71:  {Action: "HandOver", Names: []string{"releases-foreign-ballot"}, Text: "The node has been the master of the ballot."},
+	72:  {Action: "HandOver", Names: []string{"handover-keeps-lease"}, Text: "The node is no longer master."},
+	73:  {Action: "Release", Names: []string{"release-unannounced"}, Text: "The master has released the ballot."},
+	74:  {Action: "Release", Names: []string{"release-drops-any-grant"}, Text: "The grant is for that ballot, or for an earlier one of the same owner."},
+	75:  {Action: "Drop", Names: []string{"master-drops-grant"}, Text: "The node is not master."},
+	76:  {Action: "Drop", Names: []string{"drops-foreign-grant"}, Text: "The grant is for one of its own ballots."},
+	77:  {Action: "Read", Names: []string{"follower-reads"}, Text: "The node is master."},
+	78:  {Action: "Read", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
+	79:  {Action: "Read", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
+	80:  {Action: "Read", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
+	81:  {Action: "BeginRead", Names: []string{"read-joins-request"}, Text: "The process has not sent the request yet."},
+	82:  {Action: "AskReadIndex", Names: []string{"request-number-reused"}, Text: "The request has a higher number than all earlier ones of the process."},
+	83:  {Action: "AnswerReadIndex", Names: []string{"index-before-request"}, Text: "The process has sent the request."},
+	84:  {Action: "AnswerReadIndex", Names: []string{"follower-reads"}, Text: "The node is master."},
+	85:  {Action: "AnswerReadIndex", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
+	86:  {Action: "AnswerReadIndex", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
+	87:  {Action: "AnswerReadIndex", Names: []string{"read-without-lease"}, Text: "Its lease has not expired."},
+	88:  {Action: "AnswerReadIndex", Names: []string{"index-too-low"}, Text: "The index is at least the master's commit index."},
+	89:  {Action: "AwaitVoters", Names: []string{"awaits-unsent"}, Text: "The process p has sent its request."},
+	90:  {Action: "AwaitVoters", Names: []string{"request-joins-round"}, Text: "The process m has not sent its request yet."},
+	91:  {Action: "Confirm", Names: []string{"confirms-unsent"}, Text: "The process has sent the request."},
+	92:  {Action: "Confirm", Names: []string{"confirm-ignores-promise"}, Text: "The node has promised no higher ballot."},
+	93:  {Action: "AnswerConfirmed", Names: []string{"index-before-request"}, Text: "The process has sent the request."},
+	94:  {Action: "AnswerConfirmed", Names: []string{"follower-reads"}, Text: "The node is master."},
+	95:  {Action: "AnswerConfirmed", Names: []string{"reads-before-barrier"}, Text: "It has committed its barrier."},
+	96:  {Action: "AnswerConfirmed", Names: []string{"lease-goes-on"}, Text: "The instance after its commit index belongs to its epoch."},
+	97:  {Action: "AnswerConfirmed", Names: []string{"confirmed-by-minority"}, Text: "The nodes are a quorum of the master's epoch."},
+	98:  {Action: "AnswerConfirmed", Names: []string{"stale-confirmation", "origin-confirms-any-ballot"}, Text: "Each of the others has confirmed the master's ballot after the request was sent."},
+	99:  {Action: "AnswerConfirmed", Names: []string{"index-too-low"}, Text: "The index is at least the master's commit index."},
+	100: {Action: "FinishRead", Names: []string{"index-of-older-request"}, Text: "A master has responded with the index to the read's request, or to a later one."},
+	101: {Action: "FinishRead", Names: []string{"read-before-index"}, Text: "The node has committed the index."},
 }
 
 // StartElection: the node promises its own ballot b and becomes a candidate.
@@ -723,24 +747,26 @@ func (a Commit) Apply(s *State) {
 	x2 := max(s.Decided, a.I)
 	x3 := choose[Value](a.I > s.Decided, s.Value.At(a.N).At(a.I), s.Chosen.At(a.I))
 	x4 := choose[Ballot](a.I > s.Decided, s.Promised.At(a.N), min(s.Lowest.At(a.I), s.Promised.At(a.N)))
-	x5 := choose[Inst]((a.I > s.Decided) && (s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) != 0), s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)), s.LastEpoch)
-	s.MentionInst(x5)
-	x6 := (a.I > s.Decided) && (s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) != 0)
-	x7 := s.LastEpoch
-	x8 := s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I))
-	s.MentionInst(x8)
-	x9 := s.Value.At(a.N).At(a.I)
+	x5 := choose[Ballot](a.I > s.Decided, s.Promised.At(a.N), s.Decider.At(a.I))
+	x6 := choose[Inst]((a.I > s.Decided) && (s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) != 0), s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)), s.LastEpoch)
+	s.MentionInst(x6)
+	x7 := (a.I > s.Decided) && (s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) != 0)
+	x8 := s.LastEpoch
+	x9 := s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I))
+	s.MentionInst(x9)
+	x10 := s.Value.At(a.N).At(a.I)
 	s.Commit.Set(a.N, a.I)
 	s.Announced.Set(x1, a.I)
 	s.Decided = x2
 	s.Chosen.Set(a.I, x3)
 	s.Lowest.Set(a.I, x4)
-	s.LastEpoch = x5
-	if x6 {
-		s.EpochEnd.Set(x7, x8)
+	s.Decider.Set(a.I, x5)
+	s.LastEpoch = x6
+	if x7 {
+		s.EpochEnd.Set(x8, x9)
 	}
-	if x6 {
-		s.Voters.Set(x8, x9)
+	if x7 {
+		s.Voters.Set(x9, x10)
 	}
 }
 
@@ -1202,8 +1228,8 @@ func (a Restart) allInst(s *State, low, high int64, holds func(int64) bool) bool
 	return allMentioned(s.mentionedInst, nil, low, high, holds)
 }
 
-// Tick: time passes, and the clocks now have the given readings. This action is the assumption
-// about clocks. Only the theorems about leases and reads depend on it.
+// Tick: time passes, and the clocks now have the given readings. Its guards are the bound on the
+// drift of clocks. Only the theorems that exclude a Jump depend on them.
 type Tick struct {
 	Now Map[Time] // [Node -> Time]
 }
@@ -1250,6 +1276,33 @@ func (a Tick) nodes(s *State) NodeSet {
 		nodes = nodes.With(key2)
 	}
 	return nodes
+}
+
+// Jump: the clocks take any readings, for example because a machine was paused with its clock.
+type Jump struct {
+	Now Map[Time] // [Node -> Time]
+}
+
+// Name implements [Action].
+func (Jump) Name() string { return "Jump" }
+
+// Check implements [Action].
+func (a Jump) Check(s *State) *Rule {
+	return nil
+}
+
+// Apply implements [Action].
+func (a Jump) Apply(s *State) {
+	for key1 := range a.Now.All() {
+		s.MentionNode(key1)
+	}
+	x1 := tabulate(func(from1 int64) int64 {
+		return a.Now.next(from1)
+	}, func(a1 Node) Time {
+		return a.Now.At(a1)
+	})
+	s.Clock = x1
+	s.Drifted = true
 }
 
 // LeaseRequest: the master requests a lease that ends at the time t on its clock.
@@ -1500,16 +1553,16 @@ func (a Read) Check(s *State) *Rule {
 	if !s.Master.At(a.N) && s.Ignored != Rules[77] {
 		return Rules[77]
 	}
-	// Its lease has not expired.
-	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[78] {
+	// It has committed its barrier.
+	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[78] {
 		return Rules[78]
 	}
-	// It has committed its barrier.
-	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[79] {
+	// The instance after its commit index belongs to its epoch.
+	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[79] {
 		return Rules[79]
 	}
-	// The instance after its commit index belongs to its epoch.
-	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[80] {
+	// Its lease has not expired.
+	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[80] {
 		return Rules[80]
 	}
 	return nil
@@ -1520,6 +1573,7 @@ func (a Read) Apply(s *State) {
 	s.MentionNode(a.N)
 	x1 := s.StaleRead || (s.Commit.At(a.N) < s.Decided)
 	s.StaleRead = x1
+	s.LeaseUsed = true
 }
 
 // BeginRead: a read arrives at the server process p, and waits for its request r.
@@ -1548,7 +1602,7 @@ func (a BeginRead) Apply(s *State) {
 	s.ReadFloor.Edit(a.P).Set(a.R, x1)
 }
 
-// AskReadIndex: the process sends the read index request r.
+// AskReadIndex: the process sends its request r. A master sends it to the voters.
 type AskReadIndex struct {
 	P Process
 	R Request
@@ -1573,7 +1627,7 @@ func (a AskReadIndex) Apply(s *State) {
 	s.Asked.Set(a.P, a.R)
 }
 
-// AnswerReadIndex: the master responds to the request r of process p with the index i.
+// AnswerReadIndex: a master with a lease responds to the request r of process p with the index i.
 type AnswerReadIndex struct {
 	N Node
 	P Process
@@ -1594,16 +1648,16 @@ func (a AnswerReadIndex) Check(s *State) *Rule {
 	if !s.Master.At(a.N) && s.Ignored != Rules[84] {
 		return Rules[84]
 	}
-	// Its lease has not expired.
-	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[85] {
+	// It has committed its barrier.
+	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[85] {
 		return Rules[85]
 	}
-	// It has committed its barrier.
-	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[86] {
+	// The instance after its commit index belongs to its epoch.
+	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[86] {
 		return Rules[86]
 	}
-	// The instance after its commit index belongs to its epoch.
-	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[87] {
+	// Its lease has not expired.
+	if !(s.LeaseEnd.At(a.N) > s.Clock.At(a.N)) && s.Ignored != Rules[87] {
 		return Rules[87]
 	}
 	// The index is at least the master's commit index.
@@ -1619,6 +1673,139 @@ func (a AnswerReadIndex) Apply(s *State) {
 	s.MentionProcess(a.P)
 	s.MentionRequest(a.R)
 	s.MentionNode(a.N)
+	s.ReadIndex.Edit(a.P).Edit(a.R).Set(a.I, true)
+	s.LeaseUsed = true
+}
+
+// AwaitVoters: the request r of process p arrives at the process m, and waits for its request s.
+type AwaitVoters struct {
+	M Process
+	S Request
+	P Process
+	R Request
+}
+
+// Name implements [Action].
+func (AwaitVoters) Name() string { return "AwaitVoters" }
+
+// Check implements [Action].
+func (a AwaitVoters) Check(s *State) *Rule {
+	// The process p has sent its request.
+	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[89] {
+		return Rules[89]
+	}
+	// The process m has not sent its request yet.
+	if !(a.S > s.Asked.At(a.M)) && s.Ignored != Rules[90] {
+		return Rules[90]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a AwaitVoters) Apply(s *State) {
+	s.MentionProcess(a.M)
+	s.MentionProcess(a.P)
+	s.MentionRequest(a.S)
+	s.MentionRequest(a.R)
+	x1 := s.Decided
+	s.Awaited.Edit(a.M).Edit(a.P).Set(a.R, a.S)
+	s.ReadFloor.Edit(a.M).Set(a.S, x1)
+}
+
+// Confirm: the node confirms ballot b for the request r of process p. That is either the master's
+// process, or the node's own at the moment when it sends the request.
+type Confirm struct {
+	N Node
+	B Ballot
+	P Process
+	R Request
+}
+
+// Name implements [Action].
+func (Confirm) Name() string { return "Confirm" }
+
+// Check implements [Action].
+func (a Confirm) Check(s *State) *Rule {
+	// The process has sent the request.
+	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[91] {
+		return Rules[91]
+	}
+	// The node has promised no higher ballot.
+	if !(s.Promised.At(a.N) <= a.B) && s.Ignored != Rules[92] {
+		return Rules[92]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a Confirm) Apply(s *State) {
+	s.MentionBallot(a.B)
+	s.MentionProcess(a.P)
+	s.MentionRequest(a.R)
+	s.MentionNode(a.N)
+	x1 := max(s.Confirmed.At(a.N).At(a.B).At(a.P), a.R)
+	s.Confirmed.Edit(a.N).Edit(a.B).Set(a.P, x1)
+}
+
+// AnswerConfirmed: a master with the process m responds to the request r of process p with the
+// index i, because the nodes in q have confirmed it. No guard reads a clock.
+type AnswerConfirmed struct {
+	N Node
+	M Process
+	P Process
+	R Request
+	I Inst
+	Q NodeSet
+}
+
+// Name implements [Action].
+func (AnswerConfirmed) Name() string { return "AnswerConfirmed" }
+
+// Check implements [Action].
+func (a AnswerConfirmed) Check(s *State) *Rule {
+	// The process has sent the request.
+	if !(a.R <= s.Asked.At(a.P)) && s.Ignored != Rules[93] {
+		return Rules[93]
+	}
+	// The node is master.
+	if !s.Master.At(a.N) && s.Ignored != Rules[94] {
+		return Rules[94]
+	}
+	// It has committed its barrier.
+	if !(s.Commit.At(a.N) >= s.Barrier.At(a.N)) && s.Ignored != Rules[95] {
+		return Rules[95]
+	}
+	// The instance after its commit index belongs to its epoch.
+	if !((s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) && ((s.EpochEnd.At(s.Epoch.At(a.N)) == 0) || ((s.Commit.At(a.N) + 1) < s.EpochEnd.At(s.Epoch.At(a.N))))) && s.Ignored != Rules[96] {
+		return Rules[96]
+	}
+	// The nodes are a quorum of the master's epoch.
+	if !contains(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), a.Q) && s.Ignored != Rules[97] {
+		return Rules[97]
+	}
+	// Each of the others has confirmed the master's ballot after the request was sent.
+	if !a.Q.all(nil, func(a1 Node) bool {
+		return ((a1 == a.N) || (s.Confirmed.At(a1).At(s.Promised.At(a.N)).At(a.P) >= a.R)) || ((s.Awaited.At(a.M).At(a.P).At(a.R) != 0) && (s.Confirmed.At(a1).At(s.Promised.At(a.N)).At(a.M) >= s.Awaited.At(a.M).At(a.P).At(a.R)))
+	}) && s.Ignored != Rules[98] {
+		return Rules[98]
+	}
+	// The index is at least the master's commit index.
+	if !(a.I >= s.Commit.At(a.N)) && s.Ignored != Rules[99] {
+		return Rules[99]
+	}
+	return nil
+}
+
+// Apply implements [Action].
+func (a AnswerConfirmed) Apply(s *State) {
+	s.MentionInst(a.I)
+	s.MentionProcess(a.M)
+	s.MentionProcess(a.P)
+	s.MentionRequest(a.R)
+	s.MentionNode(a.N)
+	for element1 := range a.Q.All() {
+		s.MentionNode(element1)
+	}
 	s.ReadIndex.Edit(a.P).Edit(a.R).Set(a.I, true)
 }
 
@@ -1638,12 +1825,12 @@ func (FinishRead) Name() string { return "FinishRead" }
 // Check implements [Action].
 func (a FinishRead) Check(s *State) *Rule {
 	// A master has responded with the index to the read's request, or to a later one.
-	if !((a.S >= a.R) && s.ReadIndex.At(a.P).At(a.S).At(a.I)) && s.Ignored != Rules[89] {
-		return Rules[89]
+	if !((a.S >= a.R) && s.ReadIndex.At(a.P).At(a.S).At(a.I)) && s.Ignored != Rules[100] {
+		return Rules[100]
 	}
 	// The node has committed the index.
-	if !(s.Commit.At(a.N) >= a.I) && s.Ignored != Rules[90] {
-		return Rules[90]
+	if !(s.Commit.At(a.N) >= a.I) && s.Ignored != Rules[101] {
+		return Rules[101]
 	}
 	return nil
 }
@@ -2262,17 +2449,17 @@ var Invariants = []Property{
 	},
 	{
 		Name:      "I_Informed",
-		Doc:       "After its barrier, a master that is not deposed knows every decided instance of its epoch.",
-		Variables: []string{"promised", "commit", "epoch", "master", "barrier", "lowest", "epochEnd", "fence"},
+		Doc:       "After its barrier, a master knows every instance of its epoch that no higher ballot has decided.",
+		Variables: []string{"promised", "commit", "epoch", "master", "barrier", "lowest", "epochEnd"},
 		Check: func(s *State, f *Focus) (failure string) {
 			if f == nil {
 				f = &Focus{}
 			}
 			_ = s.nodes.all(f.Node, func(n1 Node) bool {
-				return !(s.Master.At(n1) && !(s.Promised.At(n1) < s.Fence.At(s.Epoch.At(n1)))) ||
+				return !s.Master.At(n1) ||
 					allMentioned(s.mentionedInst, f.Inst, max(s.Commit.At(n1)+1, s.Barrier.At(n1)+1, s.Epoch.At(n1)), noHigh, func(i1 Inst) bool {
 						return !((i1 > s.Commit.At(n1)) && (i1 > s.Barrier.At(n1)) && (s.Epoch.At(n1) <= i1) && ((s.EpochEnd.At(s.Epoch.At(n1)) == 0) || (i1 < s.EpochEnd.At(s.Epoch.At(n1))))) ||
-							((s.Lowest.At(i1) == 0) ||
+							(((s.Lowest.At(i1) == 0) || (s.Lowest.At(i1) > s.Promised.At(n1))) ||
 								fail(&failure, "n=%d i=%d", n1, i1))
 					})
 			})
@@ -2350,74 +2537,78 @@ var Invariants = []Property{
 	{
 		Name:      "I_RequestedPeriod",
 		Doc:       "A master has requested no lease that ends more than a period from now.",
-		Variables: []string{"promised", "master", "clock", "requested"},
+		Variables: []string{"promised", "master", "clock", "drifted", "requested"},
 		Check: func(s *State, f *Focus) (failure string) {
 			if f == nil {
 				f = &Focus{}
 			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
-				return !s.Master.At(n1) ||
-					((s.Requested.At(s.Promised.At(n1)) <= (s.Clock.At(n1) + s.Constants.Period(s.Promised.At(n1)))) ||
-						fail(&failure, "n=%d", n1))
-			})
+			_ = s.Drifted ||
+				s.nodes.all(f.Node, func(n1 Node) bool {
+					return !s.Master.At(n1) ||
+						((s.Requested.At(s.Promised.At(n1)) <= (s.Clock.At(n1) + s.Constants.Period(s.Promised.At(n1)))) ||
+							fail(&failure, "n=%d", n1))
+				})
 			return failure
 		},
 	},
 	{
 		Name:      "I_Honoured",
 		Doc:       "Until a request that it has granted ends, a node follows the master and honours the grant.",
-		Variables: []string{"promised", "epoch", "master", "clock", "grant", "grantEnd", "unsentGrant", "sentGrant", "decided", "epochEnd", "fence"},
+		Variables: []string{"promised", "epoch", "master", "clock", "drifted", "grant", "grantEnd", "unsentGrant", "sentGrant", "decided", "epochEnd", "fence"},
 		Check: func(s *State, f *Focus) (failure string) {
 			if f == nil {
 				f = &Focus{}
 			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
-				return !(s.Master.At(n1) && !(s.Promised.At(n1) < s.Fence.At(s.Epoch.At(n1))) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
-					s.nodes.all(f.Node, func(a1 Node) bool {
-						return !(max(s.UnsentGrant.At(a1).At(s.Promised.At(n1)), s.SentGrant.At(a1).At(s.Promised.At(n1))) > s.Clock.At(n1)) ||
-							(((s.Promised.At(a1) == s.Promised.At(n1)) && (s.Grant.At(a1) == s.Promised.At(n1)) && (s.Epoch.At(a1) >= s.Epoch.At(n1)) && ((25 * (s.GrantEnd.At(a1) - s.Clock.At(a1))) >= (26 * (max(s.UnsentGrant.At(a1).At(s.Promised.At(n1)), s.SentGrant.At(a1).At(s.Promised.At(n1))) - s.Clock.At(n1))))) ||
-								fail(&failure, "n=%d a=%d", n1, a1))
-					})
-			})
+			_ = s.Drifted ||
+				s.nodes.all(f.Node, func(n1 Node) bool {
+					return !(s.Master.At(n1) && !(s.Promised.At(n1) < s.Fence.At(s.Epoch.At(n1))) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
+						s.nodes.all(f.Node, func(a1 Node) bool {
+							return !(max(s.UnsentGrant.At(a1).At(s.Promised.At(n1)), s.SentGrant.At(a1).At(s.Promised.At(n1))) > s.Clock.At(n1)) ||
+								(((s.Promised.At(a1) == s.Promised.At(n1)) && (s.Grant.At(a1) == s.Promised.At(n1)) && (s.Epoch.At(a1) >= s.Epoch.At(n1)) && ((25 * (s.GrantEnd.At(a1) - s.Clock.At(a1))) >= (26 * (max(s.UnsentGrant.At(a1).At(s.Promised.At(n1)), s.SentGrant.At(a1).At(s.Promised.At(n1))) - s.Clock.At(n1))))) ||
+									fail(&failure, "n=%d a=%d", n1, a1))
+						})
+				})
 			return failure
 		},
 	},
 	{
 		Name:      "I_DurablyHonoured",
 		Doc:       "A node also honours a grant that it has sent after a restart.",
-		Variables: []string{"promised", "epoch", "master", "diskPromise", "diskEpoch", "diskPeriod", "clock", "sentGrant", "decided", "epochEnd", "fence"},
+		Variables: []string{"promised", "epoch", "master", "diskPromise", "diskEpoch", "diskPeriod", "clock", "drifted", "sentGrant", "decided", "epochEnd", "fence"},
 		Check: func(s *State, f *Focus) (failure string) {
 			if f == nil {
 				f = &Focus{}
 			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
-				return !(s.Master.At(n1) && !(s.Promised.At(n1) < s.Fence.At(s.Epoch.At(n1))) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
-					s.nodes.all(f.Node, func(a1 Node) bool {
-						return !(s.SentGrant.At(a1).At(s.Promised.At(n1)) > s.Clock.At(n1)) ||
-							(((s.DiskPromise.At(a1) == s.Promised.At(n1)) && (s.DiskEpoch.At(a1) >= s.Epoch.At(n1)) && (s.DiskPeriod.At(a1) >= s.Constants.Period(s.Promised.At(n1)))) ||
-								fail(&failure, "n=%d a=%d", n1, a1))
-					})
-			})
+			_ = s.Drifted ||
+				s.nodes.all(f.Node, func(n1 Node) bool {
+					return !(s.Master.At(n1) && !(s.Promised.At(n1) < s.Fence.At(s.Epoch.At(n1))) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
+						s.nodes.all(f.Node, func(a1 Node) bool {
+							return !(s.SentGrant.At(a1).At(s.Promised.At(n1)) > s.Clock.At(n1)) ||
+								(((s.DiskPromise.At(a1) == s.Promised.At(n1)) && (s.DiskEpoch.At(a1) >= s.Epoch.At(n1)) && (s.DiskPeriod.At(a1) >= s.Constants.Period(s.Promised.At(n1)))) ||
+									fail(&failure, "n=%d a=%d", n1, a1))
+						})
+				})
 			return failure
 		},
 	},
 	{
 		Name:      "I_NoRenewal",
 		Doc:       "A deposed master can neither have nor obtain a lease.",
-		Variables: []string{"promised", "epoch", "master", "diskPromise", "clock", "unsentGrant", "sentGrant", "voters", "fence"},
+		Variables: []string{"promised", "epoch", "master", "diskPromise", "clock", "drifted", "unsentGrant", "sentGrant", "voters", "fence"},
 		Check: func(s *State, f *Focus) (failure string) {
 			if f == nil {
 				f = &Focus{}
 			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
-				return !(s.Master.At(n1) && (s.Promised.At(n1) < s.Fence.At(s.Epoch.At(n1)))) ||
-					(allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n1))), func(q1 NodeSet) bool {
-						return !q1.all(nil, func(a1 Node) bool {
-							return !((s.DiskPromise.At(a1) > s.Promised.At(n1)) && (max(s.UnsentGrant.At(a1).At(s.Promised.At(n1)), s.SentGrant.At(a1).At(s.Promised.At(n1))) <= s.Clock.At(n1)))
-						})
-					}) ||
-						fail(&failure, "n=%d", n1))
-			})
+			_ = s.Drifted ||
+				s.nodes.all(f.Node, func(n1 Node) bool {
+					return !(s.Master.At(n1) && (s.Promised.At(n1) < s.Fence.At(s.Epoch.At(n1)))) ||
+						(allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n1))), func(q1 NodeSet) bool {
+							return !q1.all(nil, func(a1 Node) bool {
+								return !((s.DiskPromise.At(a1) > s.Promised.At(n1)) && (max(s.UnsentGrant.At(a1).At(s.Promised.At(n1)), s.SentGrant.At(a1).At(s.Promised.At(n1))) <= s.Clock.At(n1)))
+							})
+						}) ||
+							fail(&failure, "n=%d", n1))
+				})
 			return failure
 		},
 	},
@@ -2479,22 +2670,56 @@ var Invariants = []Property{
 		},
 	},
 	{
-		Name:      "I_ReadIndex",
-		Doc:       "A read index covers the reads that wait for its request or for an earlier one.",
-		Variables: []string{"readIndex", "readFloor"},
+		Name:      "I_Decider",
+		Doc:       "The first commit of an instance was that of a proposal.",
+		Variables: []string{"proposal", "decided", "lowest", "decider"},
 		Check: func(s *State, f *Focus) (failure string) {
 			if f == nil {
 				f = &Focus{}
 			}
-			_ = allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
-				return allMentioned(s.mentionedRequest, f.Request, noLow, noHigh, func(r1 Request) bool {
-					return allMentioned(s.mentionedRequest, f.Request, r1, noHigh, func(s1 Request) bool {
-						return !(r1 <= s1) ||
-							allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
-								return !s.ReadIndex.At(p1).At(s1).At(i1) ||
-									((s.ReadFloor.At(p1).At(r1) <= i1) ||
-										fail(&failure, "p=%d r=%d s=%d i=%d", p1, r1, s1, i1))
-							})
+			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+				return (((i1 > 0) && (i1 <= s.Decided)) && ((s.Lowest.At(i1) <= s.Decider.At(i1)) && (s.Proposal.At(s.Decider.At(i1)).At(i1) != 0)) || !((i1 > 0) && (i1 <= s.Decided)) && (s.Decider.At(i1) == 0)) ||
+					fail(&failure, "i=%d", i1)
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_DeciderElected",
+		Doc:       "Every quorum of an instance's epoch contains an elector of the ballot that has decided the instance.",
+		Variables: []string{"electors", "decided", "decider", "lastEpoch", "epochEnd", "voters"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
+				return !((i1 > 0) && (i1 <= s.Decided)) ||
+					allMentioned(s.mentionedInst, f.Inst, noLow, i1, func(e1 Inst) bool {
+						return !(((e1 == s.LastEpoch) || (s.EpochEnd.At(e1) != 0)) && (e1 <= i1) && ((s.EpochEnd.At(e1) == 0) || (i1 < s.EpochEnd.At(e1)))) ||
+							(allOf(s.Constants.Quorums(s.Voters.At(e1)), func(q1 NodeSet) bool {
+								return !q1.all(nil, func(a1 Node) bool {
+									return !s.Electors.At(s.Decider.At(i1)).At(a1)
+								})
+							}) ||
+								fail(&failure, "i=%d e=%d", i1, e1))
+					})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_ConfirmedAsked",
+		Doc:       "Only requests that were sent are confirmed.",
+		Variables: []string{"asked", "confirmed"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+					return allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
+						return (s.Confirmed.At(a1).At(b1).At(p1) <= s.Asked.At(p1)) ||
+							fail(&failure, "a=%d b=%d p=%d", a1, b1, p1)
 					})
 				})
 			})
@@ -2502,11 +2727,82 @@ var Invariants = []Property{
 		},
 	},
 	{
+		Name:      "I_Confirmed",
+		Doc:       "A node that has confirmed a ballot for a read has not elected a higher one that decided an instance before the read.",
+		Variables: []string{"electors", "decider", "confirmed", "readFloor"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+					return allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
+						return allMentioned(s.mentionedRequest, f.Request, noLow, s.Confirmed.At(a1).At(b1).At(p1), func(r1 Request) bool {
+							return !(r1 <= s.Confirmed.At(a1).At(b1).At(p1)) ||
+								allMentioned(s.mentionedInst, f.Inst, noLow, s.ReadFloor.At(p1).At(r1), func(i1 Inst) bool {
+									return !((i1 <= s.ReadFloor.At(p1).At(r1)) && (s.Decider.At(i1) > b1)) ||
+										(!s.Electors.At(s.Decider.At(i1)).At(a1) ||
+											fail(&failure, "a=%d b=%d p=%d r=%d i=%d", a1, b1, p1, r1, i1))
+								})
+						})
+					})
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_Awaited",
+		Doc:       "The request for which a peer's request waits covers the reads of that peer.",
+		Variables: []string{"asked", "awaited", "readFloor"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(m1 Process) bool {
+				return allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
+					return allMentioned(s.mentionedRequest, f.Request, noLow, noHigh, func(r1 Request) bool {
+						return allMentioned(s.mentionedRequest, f.Request, r1, noHigh, func(s1 Request) bool {
+							return !((s.Awaited.At(m1).At(p1).At(s1) != 0) && (r1 <= s1)) ||
+								(((s1 <= s.Asked.At(p1)) && (s.ReadFloor.At(p1).At(r1) <= s.ReadFloor.At(m1).At(s.Awaited.At(m1).At(p1).At(s1)))) ||
+									fail(&failure, "m=%d p=%d r=%d s=%d", m1, p1, r1, s1))
+						})
+					})
+				})
+			})
+			return failure
+		},
+	},
+	{
+		Name:      "I_ReadIndex",
+		Doc:       "A read index covers the reads that wait for its request or for an earlier one.",
+		Variables: []string{"drifted", "readIndex", "readFloor", "leaseUsed"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if f == nil {
+				f = &Focus{}
+			}
+			_ = !(!s.Drifted || !s.LeaseUsed) ||
+				allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
+					return allMentioned(s.mentionedRequest, f.Request, noLow, noHigh, func(r1 Request) bool {
+						return allMentioned(s.mentionedRequest, f.Request, r1, noHigh, func(s1 Request) bool {
+							return !(r1 <= s1) ||
+								allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+									return !s.ReadIndex.At(p1).At(s1).At(i1) ||
+										((s.ReadFloor.At(p1).At(r1) <= i1) ||
+											fail(&failure, "p=%d r=%d s=%d i=%d", p1, r1, s1, i1))
+								})
+						})
+					})
+				})
+			return failure
+		},
+	},
+	{
 		Name:      "I_NoStaleRead",
 		Doc:       "No read has been stale.",
-		Variables: []string{"staleRead"},
+		Variables: []string{"drifted", "leaseUsed", "staleRead"},
 		Check: func(s *State, f *Focus) (failure string) {
-			if s.StaleRead {
+			if !(!(!s.Drifted || !s.LeaseUsed) || !s.StaleRead) {
 				failure = "the formula is false"
 			}
 			return failure
@@ -2610,45 +2906,58 @@ var Theorems = []Property{
 	},
 	{
 		Name:      "T_OneLease",
-		Doc:       "At most one master holds a lease. A lease ends with its epoch. Former voters that lag behind can still grant one, but T_OneReader shows that it allows no reads.",
-		Variables: []string{"epoch", "master", "clock", "leaseEnd", "decided", "epochEnd"},
+		Doc:       "While the clocks keep their bound, at most one master holds a lease. A lease ends with its epoch. Former voters that lag behind can still grant one, but T_OneReader shows that it allows no reads.",
+		Variables: []string{"epoch", "master", "clock", "drifted", "leaseEnd", "decided", "epochEnd"},
 		Check: func(s *State, f *Focus) (failure string) {
 			if f == nil {
 				f = &Focus{}
 			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
-				return !(s.Master.At(n1) && (s.LeaseEnd.At(n1) > s.Clock.At(n1)) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
-					s.nodes.all(f.Node, func(m1 Node) bool {
-						return !(s.Master.At(m1) && (s.LeaseEnd.At(m1) > s.Clock.At(m1)) && !((s.EpochEnd.At(s.Epoch.At(m1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(m1))))) ||
-							((n1 == m1) ||
-								fail(&failure, "n=%d m=%d", n1, m1))
-					})
-			})
+			_ = s.Drifted ||
+				s.nodes.all(f.Node, func(n1 Node) bool {
+					return !(s.Master.At(n1) && (s.LeaseEnd.At(n1) > s.Clock.At(n1)) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
+						s.nodes.all(f.Node, func(m1 Node) bool {
+							return !(s.Master.At(m1) && (s.LeaseEnd.At(m1) > s.Clock.At(m1)) && !((s.EpochEnd.At(s.Epoch.At(m1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(m1))))) ||
+								((n1 == m1) ||
+									fail(&failure, "n=%d m=%d", n1, m1))
+						})
+				})
 			return failure
 		},
 	},
 	{
 		Name:      "T_OneReader",
-		Doc:       "At most one node may serve reads locally, and it holds the lease.",
-		Variables: []string{"commit", "epoch", "master", "barrier", "clock", "leaseEnd", "decided", "epochEnd"},
+		Doc:       "While the clocks keep their bound, only the holder of the lease may serve reads locally.",
+		Variables: []string{"commit", "epoch", "master", "barrier", "clock", "drifted", "leaseEnd", "decided", "epochEnd"},
 		Check: func(s *State, f *Focus) (failure string) {
 			if f == nil {
 				f = &Focus{}
 			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
-				return !(s.Master.At(n1) && (s.LeaseEnd.At(n1) > s.Clock.At(n1)) && (s.Commit.At(n1) >= s.Barrier.At(n1)) && (s.Epoch.At(n1) <= (s.Commit.At(n1) + 1)) && ((s.EpochEnd.At(s.Epoch.At(n1)) == 0) || ((s.Commit.At(n1) + 1) < s.EpochEnd.At(s.Epoch.At(n1))))) ||
-					((s.Master.At(n1) && (s.LeaseEnd.At(n1) > s.Clock.At(n1)) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
-						fail(&failure, "n=%d", n1))
-			})
+			_ = s.Drifted ||
+				s.nodes.all(f.Node, func(n1 Node) bool {
+					return !(s.Master.At(n1) && (s.Commit.At(n1) >= s.Barrier.At(n1)) && (s.Epoch.At(n1) <= (s.Commit.At(n1) + 1)) && ((s.EpochEnd.At(s.Epoch.At(n1)) == 0) || ((s.Commit.At(n1) + 1) < s.EpochEnd.At(s.Epoch.At(n1)))) && (s.LeaseEnd.At(n1) > s.Clock.At(n1))) ||
+						((s.Master.At(n1) && (s.LeaseEnd.At(n1) > s.Clock.At(n1)) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
+							fail(&failure, "n=%d", n1))
+				})
 			return failure
 		},
 	},
 	{
-		Name:      "T_LinearizableReads",
-		Doc:       "Every read, on the master or on a follower, includes all instances that any master had committed when the read arrived. With T_CommittedIsChosen, reads are linearizable.",
-		Variables: []string{"staleRead"},
+		Name:      "T_ConfirmedReads",
+		Doc:       "Whatever the clocks do, every confirmed read, on the master or on a follower, includes all instances that any master had committed when it arrived. With T_CommittedIsChosen, reads are linearizable.",
+		Variables: []string{"leaseUsed", "staleRead"},
 		Check: func(s *State, f *Focus) (failure string) {
-			if s.StaleRead {
+			if !(s.LeaseUsed || !s.StaleRead) {
+				failure = "the formula is false"
+			}
+			return failure
+		},
+	},
+	{
+		Name:      "T_LeaseReads",
+		Doc:       "While the clocks keep their bound, the same holds if some or all reads rely on the lease.",
+		Variables: []string{"drifted", "staleRead"},
+		Check: func(s *State, f *Focus) (failure string) {
+			if !(s.Drifted || !s.StaleRead) {
 				failure = "the formula is false"
 			}
 			return failure

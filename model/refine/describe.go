@@ -28,8 +28,11 @@ var actionDescriptions = [...]string{
 	core.ActHeld: "recovered an entry from its disk", core.ActDrop: "dropped its grant to itself",
 	core.ActSwitch:     "entered the configuration that starts at instance {instance}",
 	core.ActAwaitIndex: "made a read wait for read index request {round}", core.ActAskIndex: "sent read index request {round}",
-	core.ActAnswerIndex: "responded to read index request {round} with instance {instance}",
-	core.ActUseIndex:    "served a read that waited for request {round} with the read index {instance}",
+	core.ActAnswerIndex:     "responded to read index request {round} with instance {instance}",
+	core.ActAwaitVoters:     "made read index request {round} of a peer wait for its own next request",
+	core.ActConfirm:         "confirmed ballot {ballot} for request {round}",
+	core.ActAnswerConfirmed: "responded to the confirmed request {round} with instance {instance}",
+	core.ActUseIndex:        "served a read that waited for request {round} with the read index {instance}",
 }
 
 func describeEvent(e *core.Event) string {

@@ -24,8 +24,6 @@ const (
 	RolledBackMajority
 	// ReusedBallot is the second election of a ballot after such a rollback, or a step of its first use.
 	ReusedBallot
-	// ClockDrift is the violation of a property that depends on clocks, if Sample.Drifting is set.
-	ClockDrift
 )
 
 // waive returns applies, and reports the waiver to the host if that is true.

@@ -137,12 +137,20 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 // syncedPromise returns the promise that a restart has shown to be on disk, or 0. A learner may have derived its
 // promise from an entry that it has copied, and no longer does so once that entry is committed.
 func syncedPromise(disk Disk, step proved.Restart) proved.Ballot {
-	for _, b := range step.Ballots.All() {
-		if b == step.B && disk.Member == 0 {
-			return 0
-		}
+	if disk.Member == 0 && hasEntryOfPromise(step) {
+		return 0
 	}
 	return step.B
+}
+
+// hasEntryOfPromise reports whether a restarted node holds an uncommitted entry of its promised ballot.
+func hasEntryOfPromise(step proved.Restart) bool {
+	for _, b := range step.Ballots.All() {
+		if b == step.B {
+			return true
+		}
+	}
+	return false
 }
 
 // checkAsNewNode returns the first guard of the step that is false even if the node had synced nothing. The
@@ -158,6 +166,11 @@ func (r *Run) checkAsNewNode(step proved.Restart, replaced bool, lostCommit prov
 	}
 	s.DiskBallot.Set(step.N, proved.Map[proved.Ballot]{})
 	s.Commit.Set(step.N, max(s.Commit.At(step.N), lostCommit))
+	if step.K+1 < step.E && hasEntryOfPromise(step) {
+		// The node has lost the commit index of entries that it copied in an earlier epoch. It could have
+		// followed their ballot at that time.
+		s.Promised.Set(step.N, max(s.Promised.At(step.N), step.B))
+	}
 	if replaced {
 		s.Promised.Set(step.N, step.B)
 		s.Epoch.Set(step.N, step.E)
@@ -176,10 +189,8 @@ func (r *Run) checkAsNewNode(step proved.Restart, replaced bool, lostCommit prov
 func (r *Run) takeRestart(step proved.Restart) *proved.Rule {
 	defer r.recallProposals(step)()
 	recovered := step.B
-	for _, b := range step.Ballots.All() {
-		if b == recovered {
-			step.B = min(recovered, r.spec.Promised.At(step.N))
-		}
+	if hasEntryOfPromise(step) {
+		step.B = min(recovered, r.spec.Promised.At(step.N))
 	}
 	if rule := take(r, step); rule != nil || step.B == recovered {
 		return rule

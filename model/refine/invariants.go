@@ -22,9 +22,6 @@ type Sample struct {
 	Event *core.Event
 	// Number selects one further instance. Successive numbers cover the whole log.
 	Number uint64
-	// Drifting is set if the clocks may violate the bound on their drift. The properties of leases and
-	// reads may then be false.
-	Drifting bool
 }
 
 // CheckInvariants evaluates the inductive invariant and the theorems. It covers all nodes, and the ballots,
@@ -37,7 +34,7 @@ func (r *Run) CheckInvariants(sample Sample) string {
 	for _, properties := range [][]proved.Property{proved.Invariants, proved.Theorems} {
 		for k := range properties {
 			p := &properties[k]
-			if where := p.Check(&r.spec, focus); where != "" && !r.waiveProperty(p, sample) {
+			if where := p.Check(&r.spec, focus); where != "" && !r.waiveProperty(p) {
 				return fmt.Sprintf("after n%d %s, the proved property %s is false (%s): %s", sample.Seat, describeEvent(sample.Event), p.Name, where, p.Doc)
 			}
 		}
@@ -46,20 +43,15 @@ func (r *Run) CheckInvariants(sample Sample) string {
 }
 
 // waiveProperty reports whether a fault outside of the fault model explains why p is false.
-func (r *Run) waiveProperty(p *proved.Property, sample Sample) bool {
+func (r *Run) waiveProperty(p *proved.Property) bool {
 	return r.waive(RolledBackMajority, r.rolledBack) ||
-		r.waive(ForgetfulVoter, r.forgetful && slices.ContainsFunc(p.Variables, mayBeForgotten)) ||
-		r.waive(ClockDrift, sample.Drifting && slices.ContainsFunc(p.Variables, dependsOnClocks))
+		r.waive(ForgetfulVoter, r.forgetful && slices.ContainsFunc(p.Variables, mayBeForgotten))
 }
 
 // mayBeForgotten reports whether a variable holds a node's entries, its synced promise, or the entries that it
 // has listed in a promise.
 func mayBeForgotten(variable string) bool {
 	return slices.Contains([]string{"accepted", "diskBallot", "diskPromise", "reportedBallot"}, variable)
-}
-
-func dependsOnClocks(variable string) bool {
-	return variable == "clock" || variable == "readIndex" || variable == "staleRead"
 }
 
 func (r *Run) focus(sample Sample) *proved.Focus {

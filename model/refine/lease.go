@@ -7,8 +7,8 @@ import (
 	"github.com/openvstorage/arakoon-go/model/proved"
 )
 
-// setClock advances the node's clock. It does not use the action Tick, whose guards are an assumption
-// about the host and not a rule for the implementation.
+// setClock advances the node's clock. It does not use the actions Tick and Jump, which describe the host
+// and not the implementation.
 func (r *Run) setClock(s *seat, now core.Time) {
 	r.spec.Clock.Set(s.node, proved.Time(now)+s.offset)
 	if r.timeless {
@@ -103,7 +103,14 @@ func (r *Run) Read(at core.Seat, now core.Time) string {
 	r.enterBranchOf(at)
 	s := &r.seats[at]
 	r.setClock(s, now)
-	if rule := take(r, proved.Read{N: s.node}); rule != nil {
+	// The host calls Read for every holder of a lease. With drifting clocks, such a read would be stale, and would
+	// exempt the run from T_ConfirmedReads. Only its guards are checked then.
+	step := proved.Read{N: s.node}
+	rule := step.Check(&r.spec)
+	if !r.spec.Drifted {
+		rule = take(r, step)
+	}
+	if rule != nil {
 		return r.explain(at, "would serve consistent reads", rule)
 	}
 	return ""
@@ -111,6 +118,7 @@ func (r *Run) Read(at core.Seat, now core.Time) string {
 
 func (r *Run) executeRead(n proved.Node, e *core.Event) *proved.Rule {
 	p := proved.Process(e.Process >> 1) // not negative
+	own := proved.Process(e.OwnProcess >> 1)
 	request := proved.Request(e.Round)
 	i := proved.Inst(e.Instance)
 	switch e.Action {
@@ -120,6 +128,18 @@ func (r *Run) executeRead(n proved.Node, e *core.Event) *proved.Rule {
 		return take(r, proved.AskReadIndex{P: p, R: request})
 	case core.ActAnswerIndex:
 		return take(r, proved.AnswerReadIndex{N: n, P: p, R: request, I: i})
+	case core.ActAwaitVoters:
+		return take(r, proved.AwaitVoters{M: own, S: proved.Request(e.OwnRound), P: p, R: request})
+	case core.ActConfirm:
+		return take(r, proved.Confirm{N: n, B: ballot(e.Ballot), P: p, R: request})
+	case core.ActAnswerConfirmed:
+		b := r.spec.Promised.At(n)
+		awaited := r.spec.Awaited.At(own).At(p).At(request)
+		confirming := r.configurationOf(n).filter(func(a proved.Node) bool {
+			confirmed := r.spec.Confirmed.At(a).At(b)
+			return a == n || confirmed.At(p) >= request || awaited != 0 && confirmed.At(own) >= awaited
+		})
+		return take(r, proved.AnswerConfirmed{N: n, M: own, P: p, R: request, I: i, Q: confirming})
 	default:
 		answered := request
 		for answered < r.spec.Asked.At(p) && !r.spec.ReadIndex.At(p).At(answered).At(i) {

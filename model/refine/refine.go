@@ -24,6 +24,9 @@ type Config struct {
 	Delta core.Instance
 	// Timeless is set for a host without clocks, where any grant may expire at any step.
 	Timeless bool
+	// Drifting is set for a host whose clocks violate the bound on their drift. The run then starts with the
+	// action Jump, after which the specification promises nothing about leases.
+	Drifting bool
 	// Waived, if not nil, is called for each violation that the Run accepts because of a fault.
 	Waived func(Waiver)
 }
@@ -89,6 +92,9 @@ type seat struct {
 func NewRun(c Config) *Run {
 	r := &Run{timeless: c.Timeless, waived: c.Waived, delta: proved.Inst(c.Delta), seats: make([]seat, len(c.Members))}
 	r.spec = *proved.Init((*constants)(r))
+	if c.Drifting {
+		take(r, proved.Jump{})
+	}
 	for k := range r.seats {
 		r.seats[k].node = r.newNode()
 	}

@@ -53,6 +53,14 @@ func (r *Run) checkConventions(at core.Seat, voter bool, e *core.Event) string {
 		if i := proved.Inst(e.Instance); e.Action == core.ActAccept && r.spec.Accepted.At(s.node).At(i) == b && r.spec.Value.At(s.node).At(i) != 0 {
 			return "it has already accepted that instance in that ballot"
 		}
+	case core.ActConfirm:
+		id := r.configurationOf(s.node).memberAt(at)
+		if !voter || id == 0 {
+			return "it is not a voter, or its disk is not the voter's"
+		}
+		if member := r.members.At(int64(id)); member != s.node {
+			r.resume(s, member)
+		}
 	case core.ActHandOver:
 		if s.proposed > r.spec.Commit.At(s.node) {
 			return fmt.Sprintf("it has not committed its proposal for instance %d", s.proposed)
@@ -60,6 +68,18 @@ func (r *Run) checkConventions(at core.Seat, voter bool, e *core.Event) string {
 	default:
 	}
 	return ""
+}
+
+// follow takes the action Follow. A node that has lost its commit index copies the chosen entries of earlier
+// epochs again, and raises its promise to their ballots as it did in those epochs.
+func (r *Run) follow(s *seat, e *core.Event) *proved.Rule {
+	epoch := r.spec.Epoch.At(s.node)
+	if r.waive(LossyRestart, e.From == core.NoSeat && s.lostCommit > 0 && r.spec.Commit.At(s.node)+1 < epoch) {
+		r.spec.Epoch.Set(s.node, 0)
+		defer r.spec.Epoch.Set(s.node, epoch)
+	}
+	b := ballot(e.Ballot)
+	return takeInAnyUse(r, b, proved.Follow{N: s.node, B: b})
 }
 
 // execute takes the actions that correspond to the event.
@@ -76,7 +96,7 @@ func (r *Run) execute(at core.Seat, e *core.Event) *proved.Rule {
 	case core.ActPromise:
 		return r.writeHardState(s, e, take(r, proved.Promise{N: n, B: b}))
 	case core.ActFollow:
-		return r.writeHardState(s, e, takeInAnyUse(r, b, proved.Follow{N: n, B: b}))
+		return r.writeHardState(s, e, r.follow(s, e))
 	case core.ActSwitch:
 		return r.writeHardState(s, e, take(r, proved.Switch{N: n, E: i}))
 	case core.ActMaster:
@@ -103,7 +123,8 @@ func (r *Run) execute(at core.Seat, e *core.Event) *proved.Rule {
 		return take(r, proved.HandOver{N: n, B: b})
 	case core.ActLeaseReq, core.ActGrant, core.ActHold, core.ActRelease, core.ActDrop:
 		return r.executeLease(s, e)
-	case core.ActAwaitIndex, core.ActAskIndex, core.ActAnswerIndex, core.ActUseIndex:
+	case core.ActAwaitIndex, core.ActAskIndex, core.ActAnswerIndex, core.ActUseIndex, core.ActAwaitVoters, core.ActConfirm,
+		core.ActAnswerConfirmed:
 		return r.executeRead(n, e)
 	default: // the other events change no variable of the specification
 		return nil

@@ -25,14 +25,16 @@ type Config struct {
 	Endpoints []string
 	// Cluster is the cluster ID, which is cluster_id in the configuration file of the nodes. The
 	// Client never uses a node with another ID. If empty, the Client keeps the first ID that it
-	// learns from a node. Nodes of the OCaml Arakoon do not report their ID.
+	// learns from a node. Nodes of the OCaml Arakoon do not report their ID. See [ErrWrongCluster]
+	// for two clusters with the same ID.
 	Cluster string
 	// Nodes is like Endpoints, but also specifies the name of each node, which is then verified
 	// from the first TLS connection on. The OCaml Arakoon requires Nodes instead of Endpoints.
 	Nodes []Node
 
 	// FixedNodes disables node discovery. If it is true, the Client uses only the addresses in
-	// Endpoints and Nodes.
+	// Endpoints and Nodes. If Cluster is set too and Endpoints is empty, the Client never requests the
+	// membership by itself, and therefore cannot distinguish two clusters with the same ID.
 	FixedNodes bool
 	// MembersPeriod is the interval at which the Client refreshes the list of cluster members.
 	// Refreshing starts once the Client has found the master or a node has responded to a local
@@ -125,11 +127,12 @@ const (
 // A Client is safe for concurrent use by multiple goroutines. Create one with [New], and call
 // [Client.Close] to release its resources.
 type Client struct {
-	cfg       Config
-	endpoints endpoints
-	directory directory
-	finder    finder
-	random    *rand.Rand // safe for concurrent use
+	cfg         Config
+	endpoints   endpoints
+	directory   directory
+	finder      finder
+	incarnation incarnation
+	random      *rand.Rand // safe for concurrent use
 
 	// localReadNode is the first node to try for reads that do not require the master.
 	localReadNode atomic.Pointer[node]

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -72,6 +73,8 @@ type conn struct {
 	stallTimeout time.Duration // maximum time without data while a request is pending
 	watchdog     watchdog      // armed while a request awaits its response
 	pending      atomic.Int32  // number of requests that have not received a response
+	// members is the membership that the node reported when the connection was opened, or nil.
+	members *clusterinfo.Membership
 
 	mu          sync.Mutex
 	queue       []*call // calls that have not been written yet
@@ -97,6 +100,13 @@ func newConn(n *node, nc net.Conn, endpoint string, stall stallPolicy, stallTime
 // do sends a request and waits for its response. If no response is received, err is non-nil and
 // sent reports whether the request may have been executed.
 func (c *conn) do(ctx context.Context, op wire.Op, frame []byte, a affinity) (reply wire.Reply, sent bool, err error) {
+	// A request to a named node is exempt, so that an operator can examine a node that is not a member.
+	if a != thisNode || op == wire.OpWhoMaster {
+		if err := c.node.admit(c.members); err != nil {
+			c.drain() // the node may have joined the cluster by the time of the next connection
+			return reply, false, err
+		}
+	}
 	k := &call{op: op, frame: frame, affinity: a, done: make(chan struct{})}
 	if err := c.enqueue(k); err != nil {
 		return reply, false, err
@@ -204,8 +214,8 @@ func (c *conn) abandonAll(lowest affinity) {
 // for a response. c.mu must be held.
 func (c *conn) drained() bool { return c.err != nil && c.waiting <= 0 && len(c.queue) == 0 }
 
-// writeLoop writes queued requests until the connection is closed. The protocol prologue, passed as
-// first, is sent together with the first batch.
+// writeLoop writes queued requests until the connection is closed. The protocol prologue, if passed
+// as first, is sent together with the first batch.
 func (c *conn) writeLoop(first []byte) {
 	buf := first
 	for {

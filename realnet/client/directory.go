@@ -88,17 +88,16 @@ func (d *directory) shuffled(nodes []*node) []*node {
 }
 
 // accepts reports whether m may replace the current membership. An older membership from a lagging
-// node is rejected, because it would restore removed nodes. If m belongs to a cluster that was
-// bootstrapped separately, it is accepted only from a serving master. A recovered cluster
-// replaces its ancestors, and is never replaced by one of them. d.mu must be held.
+// node is rejected, because it would restore removed nodes. So is the membership of another cluster
+// than the Client's. d.mu must be held.
 func (d *directory) accepts(m *clusterinfo.Membership) bool {
 	switch {
-	case len(m.Members) == 0, m.Fenced:
+	case len(m.Members) == 0, m.Fenced, d.client.incarnation.admit(m) != nil:
 		return false
 	case d.members == nil:
 		return true
 	case d.members.Cluster != m.Cluster:
-		return m.Matches(d.members.Cluster) || m.Serving && !d.members.Matches(m.Cluster)
+		return m.Matches(d.members.Cluster) || m.Master != ""
 	default:
 		return !m.Before(d.members)
 	}
@@ -169,7 +168,7 @@ func (d *directory) dropFormerMembers(m *clusterinfo.Membership) {
 // fetchMembers requests the membership from n and applies it to the directory. m is nil if no
 // membership was obtained. reached is false only if a request was attempted and got no response.
 func (d *directory) fetchMembers(ctx context.Context, n *node) (m *clusterinfo.Membership, reached bool) {
-	if until := n.skipMembersUntil.Load(); d.client.cfg.FixedNodes || until != nil && time.Now().Before(*until) {
+	if d.client.cfg.FixedNodes || n.skipsMembers() {
 		return nil, true
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*d.client.cfg.DialTimeout)

@@ -58,6 +58,9 @@
 // must be able to reach at least one of them. If [Config.FixedNodes] is set or the servers do not
 // report their membership, the Client uses only the configured nodes.
 //
+// A Client follows its cluster to the successor that a recovery or a restore creates, but never moves
+// to an unrelated cluster with the same ID (see [ErrWrongCluster]).
+//
 // # Watches
 //
 // [Client.Watch] streams the changes to all keys with a given prefix. A [Copy] applies these
@@ -109,6 +112,7 @@
 //	admin_*.go            users and roles, optional features, and bulk loads
 //	retry.go              request routing and retries
 //	endpoints.go          learning the cluster ID and node names from addresses
+//	incarnation.go        distinguishing clusters that have the same ID
 //	master.go             master discovery
 //	watchdog.go           leaving a silent node once another one is the master
 //	members.go            requesting and decoding the membership

@@ -193,7 +193,7 @@ func (e *endpoints) run(q *inquiry) {
 	for range len(e.list) - len(all) {
 		id := <-results
 		e.mu.Lock()
-		if e.cluster != "" {
+		if e.cluster != "" && q.fatal == nil {
 			_ = e.adopt(id) // no call waits for this result
 		}
 		e.mu.Unlock()
@@ -207,15 +207,20 @@ func (e *endpoints) conclude(q *inquiry, all []identity) {
 	defer close(q.done)
 	e.inquiry = nil
 	e.foreign = nil
-	if e.cluster == "" {
-		// If the endpoints disagree, the Client must not choose between them. Otherwise the order of
-		// the responses would decide which cluster receives the updates.
-		e.cluster, q.cause = commonCluster(all)
-		if q.cause != nil {
-			q.fatal = ErrWrongCluster
-			return
-		}
+	// If the endpoints disagree, the Client must not choose between them. Otherwise the order of the
+	// responses would decide which cluster receives the updates.
+	cluster := e.cluster
+	if cluster == "" {
+		cluster, q.cause = commonCluster(all)
 	}
+	if q.cause == nil && !e.ready.Load() {
+		q.cause = commonIncarnation(all, cluster)
+	}
+	if q.cause != nil {
+		q.fatal = ErrWrongCluster
+		return
+	}
+	e.cluster = cluster
 	for _, id := range all {
 		if err := e.adopt(id); err != nil {
 			q.failures = append(q.failures, Failure{id.address, err})
@@ -269,6 +274,10 @@ func (e *endpoints) adopt(id identity) error {
 		e.foreign = append(e.foreign, Failure{id.address, err})
 		return err
 	}
+	if err := e.client.incarnation.admit(id.members); errors.Is(err, errUnrelated) {
+		e.foreign = append(e.foreign, Failure{id.address, err})
+		return err
+	}
 	d := &e.client.directory
 	n := d.named(id.name)
 	if n == nil {
@@ -310,10 +319,8 @@ func (c *Client) identify(p endpoint, cluster string) identity {
 		return id
 	}
 	request := append(wire.AppendPrologueWithToken(nil, cluster, c.cfg.Token), membersRequest()...)
-	id := c.exchange(p, request, func(r *bufio.Reader) (string, wire.Reply, error) {
-		reply, err := wire.ReadReply(r, wire.OpUserHook)
-		return cluster, reply, err
-	})
+	id := c.exchange(p, request, readMembersReply)
+	id.cluster = cluster
 	if id.err == errClosedBeforeResponse {
 		if other := c.identify(p, ""); other.err == nil {
 			return other
@@ -322,8 +329,16 @@ func (c *Client) identify(p endpoint, cluster string) identity {
 	return id
 }
 
+// membersReader reads a response that holds a membership, and possibly a cluster ID.
+type membersReader func(*bufio.Reader) (cluster string, reply wire.Reply, err error)
+
+func readMembersReply(r *bufio.Reader) (string, wire.Reply, error) {
+	reply, err := wire.ReadReply(r, wire.OpUserHook)
+	return "", reply, err
+}
+
 // exchange sends request to p on a new connection, and decodes the response with read.
-func (c *Client) exchange(p endpoint, request []byte, read func(*bufio.Reader) (string, wire.Reply, error)) identity {
+func (c *Client) exchange(p endpoint, request []byte, read membersReader) identity {
 	id := identity{endpoint: p}
 	var nc net.Conn
 	nc, id.err = c.dial(c.ctx, p.name, p.address)
@@ -331,30 +346,41 @@ func (c *Client) exchange(p endpoint, request []byte, read func(*bufio.Reader) (
 		return id
 	}
 	defer nc.Close()
-	defer context.AfterFunc(c.ctx, func() { _ = nc.Close() })()
+	id.cluster, id.members, id.err = c.readMembers(c.ctx, nc, request, read)
+	refusal, refused := errors.AsType[*command.Error](id.err)
+	switch {
+	case id.err == errStalled:
+		id.err = errSilentEndpoint
+	case refused && refusal.Code == command.CodeUserHookNotFound, id.err == nil && id.members.Source == "":
+		id.err = errNoName
+	}
+	return id
+}
+
+// readMembers sends the first request of the connection nc, and decodes the response with read. It
+// closes nc if ctx is done first.
+func (c *Client) readMembers(ctx context.Context, nc net.Conn, request []byte, read membersReader) (
+	cluster string, m *clusterinfo.Membership, err error,
+) {
+	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
 	// Errors from setting the deadline and from the write also make the read fail.
 	_ = nc.SetDeadline(time.Now().Add(c.cfg.StallTimeout))
 	_, _ = nc.Write(request)
 	cluster, reply, err := read(bufio.NewReader(nc))
+	_ = nc.SetDeadline(time.Time{})
 	switch mistake := TLSMistake(reply.Err, err); {
 	case mistake != nil:
-		id.err = mistake
+		err = mistake
 	case err == io.EOF, errors.Is(err, syscall.ECONNRESET):
-		id.err = errClosedBeforeResponse
+		err = errClosedBeforeResponse
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		id.err = errSilentEndpoint
+		err = errStalled
 	case err != nil:
-		id.err = fmt.Errorf("reading response: %w", err)
-	case reply.Err != nil && reply.Err.Code == command.CodeUserHookNotFound:
-		id.err = errNoName
+		err = fmt.Errorf("reading response: %w", err)
 	case reply.Err != nil:
-		id.err = reply.Err
+		err = reply.Err
 	default:
-		id.cluster = cluster
-		id.members, id.err = decodeMembers(reply.Bytes)
+		m, err = decodeMembers(reply.Bytes)
 	}
-	if id.err == nil && id.members.Source == "" {
-		id.err = errNoName
-	}
-	return id
+	return cluster, m, err
 }

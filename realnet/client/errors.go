@@ -46,6 +46,11 @@ var (
 	// ErrWrongCluster indicates that all endpoints belong to another cluster than Config.Cluster, or
 	// that Config.Cluster is empty and the endpoints belong to different clusters. Nothing was
 	// changed.
+	//
+	// Clusters with the same ID are distinguished by their incarnations. A Client stays with the first
+	// cluster that it finds working, and with the successors that recoveries and restores create for
+	// it. If all nodes belong to another one, for example because the cluster was created again with
+	// empty disks, calls fail with ErrWrongCluster. Only a new Client can use that cluster.
 	ErrWrongCluster = errors.New("wrong cluster")
 	// ErrNoClusterID indicates that Config.Cluster is empty and that the nodes have kept closing the
 	// connection for Config.StallTimeout instead of reporting their ID, as the OCaml Arakoon does.
@@ -137,7 +142,9 @@ func (e *Error) Answered() bool {
 }
 
 func (f Failure) responded() bool {
-	return errors.Is(f.Err, errNoMasterKnown) || errors.As(f.Err, new(otherMasterError)) || errors.As(f.Err, new(*command.Error))
+	return errors.Is(f.Err, errNoMasterKnown) || errors.Is(f.Err, errNotJoined) || errors.Is(f.Err, errReplaced) ||
+		errors.Is(f.Err, errUnrelated) || errors.As(f.Err, new(otherMasterError)) ||
+		errors.As(f.Err, new(*command.Error))
 }
 
 // Unwrap returns Err and, if it is not nil, Cause, so that [errors.Is] and [errors.As] can match

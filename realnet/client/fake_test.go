@@ -234,6 +234,7 @@ func (f *fake) identify(nc net.Conn) {
 func (f *fake) encodeMembers() []byte {
 	m := *f.members
 	m.Source = f.name
+	m.Master = f.master
 	m.Serving = f.master == f.name
 	text, _ := json.Marshal(m)
 	return text

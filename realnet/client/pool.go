@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
@@ -65,6 +66,21 @@ func (n *node) clearSuspicion() {
 	if n.suspected.Load() { // avoid a write to shared memory for every response
 		n.suspected.Store(false)
 	}
+}
+
+func (n *node) skipsMembers() bool {
+	until := n.skipMembersUntil.Load()
+	return until != nil && time.Now().Before(*until)
+}
+
+// admit is like incarnation.admit for the membership that n has reported. After a refusal, the next
+// connection tries another address of n.
+func (n *node) admit(m *clusterinfo.Membership) error {
+	err := n.client.incarnation.admit(m)
+	if err != nil {
+		n.nextAddress()
+	}
+	return err
 }
 
 // learnAddresses replaces the node's discovered addresses with learned. The configured addresses
@@ -245,12 +261,13 @@ func (n *node) putIdle(c *conn, err error) {
 // connect opens a new connection to the node for a request of affinity a, and starts its reader and
 // writer goroutines.
 func (n *node) connect(ctx context.Context, a affinity, stall stallPolicy, stallTimeout time.Duration) (*conn, error) {
-	nc, address, err := n.dial(ctx, a)
+	l, err := n.open(ctx, a)
 	if err != nil {
 		return nil, err
 	}
-	c := newConn(n, nc, n.name+" ("+address+")", stall, stallTimeout)
-	if err := n.startLoops(c, address); err != nil {
+	c := newConn(n, l.nc, n.name+" ("+l.address+")", stall, stallTimeout)
+	c.members = l.members
+	if err := n.startLoops(c, l); err != nil {
 		c.end(err)
 		return nil, err
 	}
@@ -258,10 +275,8 @@ func (n *node) connect(ctx context.Context, a affinity, stall stallPolicy, stall
 }
 
 // dial tries each of the node's addresses until one succeeds, starting with the address that worked
-// last. It gives up early if another node should serve a request of affinity a.
-func (n *node) dial(ctx context.Context, a affinity) (nc net.Conn, address string, err error) {
-	ctx, stop := n.guardDial(ctx, a)
-	defer stop()
+// last.
+func (n *node) dial(ctx context.Context) (nc net.Conn, address string, err error) {
 	n.mu.Lock()
 	addresses := n.addresses
 	good := max(slices.Index(n.addresses, n.lastGoodAddress), 0)
@@ -279,18 +294,17 @@ func (n *node) dial(ctx context.Context, a affinity) (nc net.Conn, address strin
 }
 
 // startLoops starts the reader and writer goroutines of c and adds c to the node's connections.
-func (n *node) startLoops(c *conn, address string) error {
-	first := n.client.prologue()
+func (n *node) startLoops(c *conn, l link) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if !n.client.spawn(func() { c.writeLoop(first) }) {
+	if !n.client.spawn(func() { c.writeLoop(l.prologue) }) {
 		return ErrClosed
 	}
 	release := context.AfterFunc(n.client.ctx, func() { c.end(ErrClosed) })
 	if !n.client.spawn(func() { c.readLoop(); release(); n.forget(c) }) {
 		return ErrClosed
 	}
-	n.lastGoodAddress = address
+	n.lastGoodAddress = l.address
 	n.conns = append(n.conns, c)
 	return nil
 }

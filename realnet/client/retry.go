@@ -173,7 +173,7 @@ func (c *Client) onMaster(ctx context.Context, r request) (wire.Reply, error) {
 				m, err = c.master(ctx, &s)
 			}
 		}
-		if errors.Is(err, ErrTLS) {
+		if errors.Is(err, ErrTLS) || errors.Is(err, ErrWrongCluster) {
 			return wire.Reply{}, err
 		}
 		if err != nil {
@@ -250,8 +250,8 @@ func (c *Client) master(ctx context.Context, s *attemptLog) (*node, error) {
 	for _, f := range round.failures {
 		s.recordFailure(f.Endpoint, f.Err)
 	}
-	if round.master == nil && tlsMisconfigured(round.failures) {
-		return nil, s.failTLS()
+	if round.master == nil {
+		return nil, s.misconfigured(round.failures)
 	}
 	return round.master, nil
 }
@@ -302,8 +302,8 @@ func (c *Client) onAny(ctx context.Context, r request) (wire.Reply, error) {
 		if stale != nil {
 			return wire.Reply{}, stale
 		}
-		if tlsMisconfigured(s.failures) {
-			return wire.Reply{}, s.failTLS()
+		if err := s.misconfigured(s.failures); err != nil {
+			return wire.Reply{}, err
 		}
 		c.endpoints.refresh()
 	}

@@ -192,31 +192,31 @@ func (w *watchState) fatalError() error {
 		}
 		responded++
 	}
-	switch {
-	case unsupported > 0 && unsupported == responded && w.last == nil:
+	if unsupported > 0 && unsupported == responded && w.last == nil {
 		return s.fail(ErrRefused, errNoWatches)
-	case tlsMisconfigured(s.failures):
-		return s.failTLS()
-	default:
-		return nil
 	}
+	return s.misconfigured(s.failures)
 }
 
 // follow runs the watch on node n until it fails, and returns the reason. served reports whether
 // the node sent at least one successful response.
 func (w *watchState) follow(ctx context.Context, n *node) (served bool, err error) {
-	nc, _, err := n.dial(ctx, anyNode)
+	l, err := n.open(ctx, anyNode)
 	if err != nil {
 		return false, err
 	}
+	nc := l.nc
 	defer nc.Close()
+	if err := n.admit(l.members); err != nil {
+		return false, err
+	}
 	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
 	cfg := &w.client.cfg
 	in := newTimeoutReader(n, nc, cfg.StallTimeout<<min(w.rounds, maxWatchTimeoutDoublings))
 	// Errors from setting the deadline and from the write are ignored, because they also make the
 	// read below fail.
 	_ = nc.SetWriteDeadline(time.Now().Add(cfg.StallTimeout))
-	_, _ = nc.Write(wire.AppendWatch(w.client.prologue(), w.prefix, w.receiver.Resume().String()))
+	_, _ = nc.Write(wire.AppendWatch(l.prologue, w.prefix, w.receiver.Resume().String()))
 	for r := bufio.NewReader(in); ; served = true {
 		reply, err := wire.ReadReply(r, wire.OpWatch)
 		if err != nil || reply.Err != nil {

@@ -24,6 +24,7 @@ type Config struct {
 	// InitialAdmin is the user that the master adds if the cluster has no users, or empty.
 	InitialAdmin   string
 	LeasePeriod    time.Duration
+	LeaseReads     bool
 	DiskTimeout    time.Duration // 0 for the default
 	TLogMaxEntries int           // maximum entries per log segment, or 0 for no limit
 	TLogMaxSize    int64         // maximum bytes per log segment, or 0 for the default

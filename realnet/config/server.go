@@ -79,6 +79,7 @@ func (l *loader) global() (*Config, *Section) {
 			"copy the line that arakoon status prints, or remove this line until the cluster has been bootstrapped")
 	}
 	cfg.ExplicitBootstrap = l.bool(global, "explicit_bootstrap")
+	cfg.LeaseReads = l.bool(global, "lease_reads")
 	names := l.list(global, "cluster")
 	if len(names) == 0 {
 		l.missing(global, "cluster")

@@ -224,3 +224,13 @@ func TestWatch_ProgressComesAfterEveryEventBelowIt(t *testing.T) {
 	late.create(&pb.WatchCreateRequest{Key: []byte("k"), StartRevision: 2})
 	require.Equal(t, newest, late.next().CompactRevision)
 }
+
+func TestLease_TwoNewClustersIssueDifferentIDs(t *testing.T) {
+	firstID := func() int64 {
+		c := newCluster(t, 1, guard.Limits{})
+		granted, err := pb.NewLeaseClient(c.dial(0, "root")).LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: 600})
+		require.NoError(t, err)
+		return granted.ID
+	}
+	require.NotEqual(t, firstID(), firstID())
+}

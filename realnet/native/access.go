@@ -43,7 +43,7 @@ func (s *session) checkAccess(u command.Update) (denied error, alive bool) {
 	if !s.submitUpdates() || !s.waitIdle() {
 		return nil, false
 	}
-	view, refusal := s.leasedView()
+	view, refusal := s.consistentView()
 	if view == nil {
 		if refusal == nil {
 			return nil, false

@@ -111,7 +111,7 @@ func (s *session) confirmRestriction() error {
 	if !s.waitIdle() {
 		return errConnectionClosed
 	}
-	view, refusal := s.leasedView()
+	view, refusal := s.consistentView()
 	releaseView(view)
 	switch {
 	case refusal != nil:

@@ -17,7 +17,7 @@ import (
 )
 
 // readViews holds the snapshots from which a batch of reads is served. Consistent reads use a view
-// acquired under the master lease, and other reads use the node's latest local view. Views are
+// of the confirmed master, and other reads use the node's latest local view. Views are
 // reference-counted and must be released promptly, because the store cannot reuse the pages that
 // they reference.
 type readViews struct {
@@ -215,7 +215,7 @@ func (s *session) acquireViews(views *readViews, run []wire.Request) bool {
 	views.acquired = true
 	consistent := s.server.needsLease
 	if slices.ContainsFunc(run, consistent) {
-		views.consistent, views.refusal = s.leasedView()
+		views.consistent, views.refusal = s.consistentView()
 		if views.consistent == nil && views.refusal == nil {
 			return false
 		}
@@ -258,10 +258,10 @@ func (v *Server) viewFor(r *wire.Request, views *readViews) (*kvstore.View, *com
 	}
 }
 
-// leasedView returns a view for linearizable reads, or the error to send to the client. Both
-// results are nil if the connection is closed. If the node holds no lease, leasedView waits until
-// the node loop either obtains one or reports that it cannot.
-func (s *session) leasedView() (*kvstore.View, *command.Error) {
+// consistentView returns a view for linearizable reads, or the error to send to the client. Both
+// results are nil if the connection is closed. Unless the lease suffices, consistentView waits until
+// the node loop has confirmed the read or reports that it cannot.
+func (s *session) consistentView() (*kvstore.View, *command.Error) {
 	b := s.server.backend
 	if view, _, ok := b.Reads().Serve(b.Clock); ok {
 		return view.(*kvstore.View), nil

@@ -54,11 +54,17 @@ func (s *session) newWatcher(prefix string, from watch.ResumeToken) (*watcher, e
 // begin positions the cursor and subscribes the watcher.
 func (w *watcher) begin(from watch.ResumeToken) error {
 	v := w.session.server
-	// Check the lease before reading the node's progress into f. If this node is the master, f.Last
-	// then covers every instance that was chosen before the request.
-	master := v.serving()
-	f := v.backend.Reads().Freshness()
-	w.cursor = *changefeed.NewWatcher(w.prefix, from, f.Cluster)
+	reads := v.backend.Reads()
+	w.cursor = *changefeed.NewWatcher(w.prefix, from, reads.Freshness().Cluster)
+	// Confirm the master before reading its progress into f. f.Last then covers every instance that was
+	// chosen before the request.
+	master := false
+	if w.cursor.SentThrough() > reads.Freshness().Last && v.serving() {
+		view, _ := w.session.consistentView()
+		master = view != nil
+		releaseView(view)
+	}
+	f := reads.Freshness()
 	switch err, reported := w.check(), w.cursor.SentThrough(); {
 	case err != nil:
 		return err

@@ -222,3 +222,10 @@ func TestTheGuideContainsTheExamples(t *testing.T) {
 		require.True(t, strings.Contains(string(guide), code), "copy internal/counter/%s to the guide", name)
 	}
 }
+
+func TestOpen_RefusesADataDirectoryOfEtcd(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.MkdirAll(filepath.Join(dir, "member", "snap"), 0o700))
+	_, err := node.Open(t.Context(), node.Config{Dir: dir})
+	require.ErrorContains(t, err, "migrating-from-etcd.md")
+}

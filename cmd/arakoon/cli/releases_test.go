@@ -41,7 +41,7 @@ func TestOldCluster_IsRefusedAndLeftUnchangedButItsBackupIsRestored(t *testing.T
 		require.Regexp(t, advice, m.exits(term.ExitFailure, "m10", "arakoon log verify data"))
 		require.Equal(t, before, m.ok("m10", contents), dir)
 	}
-	m.ok("m10", "rm data/*; arakoon restore old/upgraded.backup")
+	m.ok("m10", "rm data/*; arakoon restore old/upgraded.backup --replace")
 	requireOldKeys(m, "upgraded")
 }
 

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -48,15 +49,15 @@ func TestRestore_ADeniedClientIsStillDenied(t *testing.T) {
 		m.exits(term.ExitDenied, "m10", asGuest+"delete-prefix '' --yes")
 	}
 	m.loseDisks("m10")
-	require.Contains(t, m.ok("m10", "arakoon restore full.backup"), "Unknown, because a single backup file")
+	require.Contains(t, m.ok("m10", "arakoon restore full.backup --replace"), "Unknown, because a single backup file")
 	requireDenied()
 
 	if !testing.Short() {
 		// A store file has no users.
 		m.loseDisks("m10")
-		require.Regexp(t, "--admin NAME.*--no-users", m.exits(term.ExitUsage, "m10", "arakoon restore store.db"))
+		require.Regexp(t, "--admin NAME.*--no-users", m.exits(term.ExitUsage, "m10", "arakoon restore store.db --replace"))
 		require.Empty(t, m.ok("m10", "ls data"))
-		m.ok("m10", "arakoon restore store.db --admin admin")
+		m.ok("m10", "arakoon restore store.db --replace --admin admin")
 		requireDenied()
 	}
 }
@@ -73,7 +74,8 @@ func TestRestore_NothingIsServedBeforeTheData(t *testing.T) {
 	m.ok("m12", "touch data/RESTORE.tmp") // a restore was killed
 	require.Contains(t, m.exits(term.ExitLogMissing, "m12", "arakoon server --node arakoon_2"), "repeat arakoon restore")
 	requireNoMaster()
-	require.Contains(t, m.ok("m12", "arakoon restore full.backup --node arakoon_2"), "It uses addresses of the original")
+	require.Contains(t, m.ok("m12", "arakoon restore full.backup --node arakoon_2 --other-network"),
+		"It uses addresses of the original")
 	require.Contains(t, m.exits(term.ExitFailure, "m12", "arakoon restore full.backup --node arakoon_2"), "hold data")
 	requireNoMaster()
 
@@ -129,7 +131,7 @@ func TestRestore_AcceptsAStoreFileOfThePreviousRelease(t *testing.T) {
 	m := newMachines(t)
 	m.writeConfig(fileOf("", 0), 0)
 	revision := regexp.MustCompile(`"revision":(\d+)`)
-	first := revision.FindString(m.ok("m10", "mkdir data; arakoon restore -o json "+file))
+	first := revision.FindString(m.ok("m10", "mkdir data; arakoon restore -o json --other-network "+file))
 	out := m.ok("m10", "rm data/*; arakoon restore -o json --replace "+file)
 	require.Greater(t, revision.FindString(out), first)
 	require.Contains(t, out, `"replaces":["d024b8e8"]`)
@@ -231,4 +233,64 @@ func TestRestore_AndVerifyReportADestinationOfAnotherCluster(t *testing.T) {
 		require.Contains(t, out, dir+" belongs to "+option)
 		require.Contains(t, out, "The backup belongs to cluster ricky")
 	}
+}
+
+func TestRestore_ACopyAtTheOriginalsAddressesNeedsAFlagAndLeavesTheArchiveAlone(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	m.ok("m10", "mkdir /mnt/backups")
+	m.bootstrap(fileOf("backup_destination = /mnt/backups\n", 0), 0)
+	m.await("m10", "arakoon backup list | grep full/000001")
+	m.loseDisks("m10")
+	const contents = "find /mnt/backups/ -type f | sort | xargs cksum"
+	before := m.ok("m10", contents)
+
+	require.Regexp(t, "gives arakoon_0 an address of the original.*--replace.*--other-network",
+		m.exits(term.ExitFailure, "m10", "arakoon restore"))
+	require.Empty(t, m.ok("m10", "ls data"))
+	m.exits(term.ExitUsage, "m10", "arakoon restore --other-network --replace")
+
+	m.ok("m10", "arakoon restore --other-network")
+	m.startService("m10")
+	m.await("m10", "arakoon set colour copy")
+	m.awaitOutput("m10", "arakoon status", "another cluster")
+	m.stopService("m10")
+	require.Equal(t, before, m.ok("m10", contents))
+}
+
+func TestRestore_AndExportRefuseATimeAfterTheClocksJumped(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	m.writeConfig(fileOf("", 0), 0)
+	m.ok("m10", "mkdir data ../archive")
+	destination, err := bucket.Open(filepath.Join(m.dir, "archive"))
+	require.NoError(t, err)
+	defer destination.Close()
+	b := archivetest.New(t, destination, nil)
+	b.StartTimeline("first")
+	b.Apply(command.Set{Key: "v", Value: []byte("old")})
+	b.Segment()
+	b.Backup()
+	b.Skew = 100 * 365 * 24 * time.Hour
+	b.Apply(command.Set{Key: "v", Value: []byte("good")})
+	b.Apply(command.Set{Key: "v", Value: []byte("mistake")})
+	b.Segment()
+
+	for _, line := range []string{"arakoon backup export v --from ../archive", "arakoon restore ../archive"} {
+		require.Regexp(t, "implausible: instance 1 .* instance 2 .*future.*--to-instance",
+			m.exits(term.ExitFailure, "m10", line+" --to-time 2026-03-01T14:00:02.5Z"))
+		require.Empty(t, m.ok("m10", "ls data"))
+		m.ok("m10", line+" --to-instance 2")
+	}
+}
+
+func TestEtcdDirectory_IsRefusedAndLeftUnchanged(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	m.writeConfig(fileOf("", 0), 0)
+	m.ok("m10", "mkdir -p data/member/wal")
+	for _, line := range []string{"arakoon server --node arakoon_0", "arakoon restore etcd.db"} {
+		require.Contains(t, m.exits(term.ExitConfig, "m10", line), "migrating-from-etcd.md")
+	}
+	require.Equal(t, "member\n", m.ok("m10", "ls data"))
 }

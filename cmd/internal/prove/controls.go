@@ -60,7 +60,7 @@ func (c control) run(ctx context.Context, z3 solver, holds func(obligation, smt.
 var tour = strings.Fields(`StartElection SyncHardState Promise SyncHardState BecomeMaster Follow
 	Propose Accept SyncEntry SyncEntry Commit LearnCommit Send Salvage Take Collapse Install
 	Tick LeaseRequest LeaseGrant SendGrant LeaseGrant SendGrant LeaseHold Read BeginRead AskReadIndex AnswerReadIndex FinishRead
-	StepDown HandOver Release Drop Switch Restart`)
+	AwaitVoters AskReadIndex Confirm AnswerConfirmed Jump StepDown HandOver Release Drop Switch Restart`)
 
 // checkTour verifies that the proof is not vacuous. It asks for constants that satisfy the
 // assumptions, and for a behaviour that consists of the named actions.

@@ -24,6 +24,9 @@ func TimeOf(i core.Instance) core.WallTime {
 // Builder applies updates to a real store and writes the objects of an archive on request. Any error
 // fails the test.
 type Builder struct {
+	// Skew is added to the times of new instances.
+	Skew time.Duration
+
 	t        testing.TB
 	bucket   archive.Bucket
 	store    *kvstore.Store
@@ -59,7 +62,7 @@ func (b *Builder) Apply(updates ...command.Update) core.Instance {
 		encoded = append(encoded, command.Encode(u))
 	}
 	i := b.store.Applied() + 1
-	v := core.StampedBatch(TimeOf(i), encoded)
+	v := core.StampedBatch(TimeOf(i).Add(b.Skew), encoded)
 	_, err := core.ApplyValue(b.store, i, v, false)
 	b.check(err)
 	b.pending = append(b.pending, v)

@@ -31,7 +31,7 @@ func (n *node) checkBackupFile(file []byte, visible core.Instance, readErr error
 	view := store.View().(*kvstore.View)
 	defer view.Release()
 	stale := oracle.CheckFreshness(n.Seat, view.Applied(), visible)
-	if v := n.W.Unless(stale, exception.ClockDrift, n.W.Opts.Drift); v != nil {
+	if v := n.W.Unless(stale, exception.LeaseReads, n.W.Opts.MayReadStale()); v != nil {
 		return v
 	}
 	return n.Truth.Reference.MatchesWithoutUsers(what, view)

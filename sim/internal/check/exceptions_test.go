@@ -89,11 +89,30 @@ var exceptionCases = []oracle.ExceptionCase{
 			s.Checks.AfterEvent()
 			return nil
 		}),
-	onStage(exception.ClockDrift, "a backup is stale although the clocks keep their bound", "instance", 1,
+	onStage(exception.LeaseReads, "a backup is stale although the clocks keep their bound", "instance", 1,
 		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.Opts.LeaseReads = true
 			s.Opts.Drift = within
 			file, applied := backUp(m.Node)
 			return m.checkBackupFile(file, applied+1, nil)
+		}),
+	onStage(exception.LeaseReads, "a backup is stale although a quorum confirms reads", "instance", 1,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.Opts.LeaseReads = within
+			s.Opts.Drift = true
+			file, applied := backUp(m.Node)
+			return m.checkBackupFile(file, applied+1, nil)
+		}),
+	onStage(exception.ClockDrift, "the clocks keep their bound", "has the stamp", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.Opts.Drift = within
+			return stampAt(m, time.Hour)
+		}),
+	onStage(exception.WrongClocks, "a jump of all clocks is on probation", "has the stamp", 3,
+		func(s *stage.Stage, m *node, within bool) *oracle.Violation {
+			s.WallClocks.CommonError = time.Hour
+			s.WallClocks.CommonBelievedAt = s.Now + oracle.Pick[int64](within, 0, 1)
+			return stampAt(m, time.Hour)
 		}),
 	onStage(exception.WrongClocks, "the stamp is later than any clock", "has the stamp", 1,
 		func(_ *stage.Stage, m *node, within bool) *oracle.Violation {
@@ -215,6 +234,16 @@ var exceptionCases = []oracle.ExceptionCase{
 		func(n *node, within bool) *oracle.Violation {
 			n.W.Opts.Retain = 8
 			n.Ledger.VoidedIn = n.NewestSegment() - oracle.Pick[uint64](within, 0, 1)
+			return n.checkRetention()
+		}),
+	onNode(exception.KeptFiles, "recovery has not reported the segment with a corrupt magic number", "retains log segment",
+		func() *cluster.Node { _, m := nodeWithWholeLog(); return m },
+		func(n *node, within bool) *oracle.Violation {
+			n.W.Opts.Retain = 8
+			n.SetDamaged(within)
+			for _, s := range n.segments() {
+				must(n.Disk.Flip(cluster.SegmentPath(s.Number), 0, 1))
+			}
 			return n.checkRetention()
 		}),
 	onStage(exception.DivergedState, "an instance is skipped", "right after instance", 1,

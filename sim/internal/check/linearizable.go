@@ -35,7 +35,7 @@ func checkLinearizable(w *cluster.World) {
 	c := model.Checker{Steps: MaxSearchSteps, Functions: config.Functions()}
 	for _, t := range w.Truths {
 		ops := w.History.OpsOf(t)
-		if w.Exceptions.Waive(exception.ClockDrift, w.Opts.Drift && c.CheckLogOrder(ops, t.Log.Order()) != nil) {
+		if w.Exceptions.Waive(exception.LeaseReads, w.Opts.MayReadStale() && c.CheckLogOrder(ops, t.Log.Order()) != nil) {
 			ops = withStaleReads(ops)
 		}
 		w.Report(checkHistory(c, ops, t.Log.Order(), search))

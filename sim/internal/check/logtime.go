@@ -49,7 +49,7 @@ func (n *node) timestampBounds() oracle.TimestampBounds {
 // detect the wrong clocks. Both are 0 if it could.
 //
 // A single voter that starts has nothing to compare its clock with, and neither has a cluster whose clocks
-// are all wrong. Without any timestamp, nothing shows that the earlier of two clocks is the wrong one. A node
+// are all wrong, except during their probation. Without any timestamp, nothing shows that the earlier of two clocks is the wrong one. A node
 // that distrusts its clock continues from the log, which may be as old as the run. A single voter whose
 // monotonic clock has stood still cannot tell that from a jump of its wall clock.
 func (n *node) undetectableErrors() (early, late time.Duration) {
@@ -57,9 +57,11 @@ func (n *node) undetectableErrors() (early, late time.Duration) {
 	c := &w.WallClocks
 	early = c.Behind + time.Duration(w.Now)
 	switch {
-	case c.CommonError != 0, c.Wrong != nil && mayHaveStartedAlone(w):
+	case c.CommonError != 0 && w.Now >= c.CommonBelievedAt:
 		return early, c.CommonError + c.Ahead
-	case n.checker.logTime.blindProposal:
+	case c.Wrong != nil && mayHaveStartedAlone(w):
+		return early, c.Ahead
+	case c.CommonError != 0, n.checker.logTime.blindProposal:
 		return early, 0
 	default:
 		return n.checker.logTime.stoppedAlone, 0

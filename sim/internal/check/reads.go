@@ -67,7 +67,7 @@ func checkMonotonicRead(seat core.Seat, last *core.Instance, at core.Instance) *
 // when the read arrived. at is the instance that the read observes.
 func (n *node) checkFresh(r *cluster.Request, at core.Instance) {
 	stale := oracle.CheckFreshness(n.Seat, at, min(r.Visible, n.Truth.SharedWith(r.Truth)))
-	n.W.ReportUnless(stale, exception.ClockDrift, n.W.Opts.Drift)
+	n.W.ReportUnless(stale, exception.LeaseReads, n.W.Opts.MayReadStale())
 }
 
 // checkAcknowledged checks the acknowledgement of an update. Only a forwarded update may have been

@@ -173,7 +173,9 @@ func (n *node) checkRetention() *oracle.Violation {
 			keep = min(keep, f.lowest)
 		}
 	}
-	segments := n.segments()
+	segments := slices.DeleteFunc(n.segments(), func(s segmentInfo) bool {
+		return n.W.Exceptions.Waive(exception.KeptFiles, n.isUnrecognizedLeftover(s))
+	})
 	if len(segments) < 2 || segments[0].Top >= keep {
 		return nil
 	}
@@ -195,6 +197,20 @@ func (n *node) checkRetention() *oracle.Violation {
 	}
 	return nil
 }
+
+// isUnrecognizedLeftover reports whether a crash has interrupted the removal of a segment whose magic number is
+// corrupt. Recovery leaves such a file in place, because it may belong to another program.
+func (n *node) isUnrecognizedLeftover(s segmentInfo) bool {
+	path := cluster.SegmentPath(s.Number)
+	magic, err := n.Disk.DurableBytes(path, 0, len(segmentMagic))
+	if err == nil && string(magic) == segmentMagic {
+		return false
+	}
+	mentionsFile := func(line string) bool { return strings.HasPrefix(line, "left "+path+" in place") }
+	return slices.ContainsFunc(n.Replica.Recovery(), mentionsFile)
+}
+
+const segmentMagic = "ARKTLOG\n"
 
 // recordDirty records when an idle node was first seen with changes for which no checkpoint is
 // scheduled. This can happen after the workload has stopped, because a new master may commit a

@@ -182,11 +182,11 @@ func (d *Disaster) draw(slot uint32) {
 }
 
 // intact reports whether a disaster may hit the cluster. It must have no other damage, because the
-// checks could not attribute a failure then. Overlapping leases defeat the comparison of branches.
+// checks could not attribute a failure then.
 func (d *Disaster) intact() bool {
 	w := d.w
 	g := w.Truth.Log
-	if g.Prefix == 0 || w.Opts.Drift || w.Budget.Exceeded || w.Budget.damaged() != 0 {
+	if g.Prefix == 0 || w.Budget.Exceeded || w.Budget.damaged() != 0 {
 		return false
 	}
 	return !slices.ContainsFunc(w.Nodes, func(n *Node) bool {

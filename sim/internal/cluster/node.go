@@ -486,7 +486,7 @@ func (n *Node) changeRate(piece uint32) {
 		}
 	}
 	if w.Opts.Drift && w.Healed {
-		return
+		ppm = 0
 	}
 	if ppm != n.Clk.Ppm {
 		w.Counts[config.FaultClockRate]++

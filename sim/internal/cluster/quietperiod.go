@@ -19,10 +19,9 @@ func (w *World) ScheduleQuietPeriods() {
 func (w *World) End() int64 { return int64(w.Opts.Lease) * int64(w.Opts.Leases) }
 
 // beginQuietPeriod stops all faults temporarily, unless the previous stop is still in progress. It
-// does nothing in runs that have lost more data than the cluster can repair or have unbounded clock
-// drift.
+// does nothing in runs that have lost more data than the cluster can repair.
 func (w *World) beginQuietPeriod() {
-	if w.Healed || w.Budget.Exceeded || w.Opts.Drift {
+	if w.Healed || w.Budget.Exceeded {
 		return
 	}
 	w.InQuietPeriod = true

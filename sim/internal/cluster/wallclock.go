@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
@@ -29,12 +30,15 @@ var (
 
 // WallClocks records the faults of the wall clocks in a run.
 type WallClocks struct {
-	Wrong         *Node                   // the only node whose clock jumps, or nil before the first jump
-	wrongBy       time.Duration           // current error of that clock
-	CommonError   time.Duration           // error that all clocks share
-	Ahead, Behind time.Duration           // largest errors that the wrong clock has had, both positive
-	StartedWrong  bool                    // a process has started with a wrong clock
-	lastReader    [config.MaxNodes]uint32 // latest process of each node that has read its clock
+	Wrong       *Node         // the only node whose clock jumps, or nil before the first jump
+	wrongBy     time.Duration // current error of that clock
+	CommonError time.Duration // error that all clocks share
+	// CommonBelievedAt is the simulated time from which the cluster may follow CommonError. That is the end of
+	// the probation, or the moment at which a process reads its clock without knowing the time.
+	CommonBelievedAt int64
+	Ahead, Behind    time.Duration           // largest errors that the wrong clock has had, both positive
+	StartedWrong     bool                    // a process has started with a wrong clock
+	lastReader       [config.MaxNodes]uint32 // latest process of each node that has read its clock
 }
 
 // TrueTime returns the calendar time that a perfect clock would show.
@@ -81,6 +85,12 @@ func (w *World) drawCommonJump(slot uint32) {
 	odds := choice.Odds{PPM: w.Opts.Rates[config.FaultAllClocksJump], Outcomes: 1}
 	if w.WallClocks.CommonError == 0 && w.Choose(choice.Identity{N: slot}, choice.DecideAllClocksJump, odds) != 0 {
 		w.WallClocks.CommonError = year
+		w.WallClocks.CommonBelievedAt = w.Now + int64(replica.ClockProbation)*9/10 // a clock may run fast
+		for _, n := range w.Nodes {
+			if !n.Up || n.Replica == nil || n.Replica.Status(n.Clk.At(w.Now)).Clock.LogTime == 0 {
+				w.WallClocks.CommonBelievedAt = w.Now
+			}
+		}
 		w.Counts[config.FaultAllClocksJump]++
 		w.TraceCluster(trace.Clock, -1, "all wall clocks jump a year ahead")
 	}
@@ -105,6 +115,9 @@ func (n *Node) noteClockReading() {
 	c := &n.W.WallClocks
 	if c.lastReader[n.Seat] != n.Life && n == c.Wrong && c.wrongBy != 0 {
 		c.StartedWrong = true
+	}
+	if c.lastReader[n.Seat] != n.Life && c.CommonError != 0 {
+		c.CommonBelievedAt = min(c.CommonBelievedAt, n.W.Now)
 	}
 	c.lastReader[n.Seat] = n.Life
 }

@@ -33,6 +33,11 @@ func (o *Options) FlightBytes() int {
 	return f + f/2
 }
 
+// MayReadStale reports whether a master may rely on its lease although the clocks violate their bound.
+func (o *Options) MayReadStale() bool {
+	return o.Drift && (o.LeaseReads || o.OldVersion > 0)
+}
+
 // RoleOf describes the configured role of a node, for example "witness in dc1".
 func (o *Options) RoleOf(s core.Seat) string {
 	role := "voter"

@@ -215,6 +215,7 @@ var FocusedPresets = []preset{
 		o.LeaseHolders = choice.Pick(s, 0, 2)
 		o.SlowJob = choice.Pick(s, 0, 200_000)
 		o.swarmMVCC(s)
+		o.LeaseReads = s.Below(3) == 0
 	}},
 	// Nodes restart often and move between a short and a long lease period.
 	{"bare periods", func(o *Options, s *choice.Stream) {
@@ -292,6 +293,7 @@ var FocusedPresets = []preset{
 		o.FreezeEntries = 5
 		o.Reserve = choice.Pick(s, 0, 0, 32<<10)
 	}},
+	{"bare clocks", focusedClocks},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

@@ -101,9 +101,11 @@ type Options struct {
 	// ClockError is the maximum error of a clock's rate, in parts per million. A lease is safe up
 	// to 19,600, because its margin is twice the drift bound of 2%.
 	ClockError int
-	// Drift allows clocks to exceed the declared drift bound. Overlapping leases are then counted
-	// instead of reported, and reads may be stale.
+	// Drift allows clocks to exceed the declared drift bound. Any clock may then stop, including the
+	// master's, and overlapping leases are counted instead of reported.
 	Drift bool
+	// LeaseReads lets a master serve reads without the confirmation of a quorum. With Drift, they may be stale.
+	LeaseReads bool
 	// WallClocks gives the nodes wall clocks, so that they stamp entries. FaultClockJump requires it.
 	WallClocks bool
 	// AdverseClocks gives the master the slowest clock and the other nodes the fastest.
@@ -439,9 +441,10 @@ var Fields = append([]field{
 	ppmField("cut-write", func(o *Options) *int { return &o.PartialWrite }),
 	ppmField("misread", func(o *Options) *int { return &o.Misread }),
 	ppmField("older", func(o *Options) *int { return &o.OldVersion }),
-	intField("rate", 0, 200_000, func(o *Options) *int { return &o.ClockError }),
+	intField("rate", 0, maxClockError, func(o *Options) *int { return &o.ClockError }),
 	boolField("wall-clocks", func(o *Options) *bool { return &o.WallClocks }),
 	boolField("drift", func(o *Options) *bool { return &o.Drift }),
+	boolField("lease-reads", func(o *Options) *bool { return &o.LeaseReads }),
 	boolField("adverse", func(o *Options) *bool { return &o.AdverseClocks }),
 	boolField("uneven", func(o *Options) *bool { return &o.UnevenLeases }),
 	ppmField("turn-pause", func(o *Options) *int { return &o.LoopPause }),

@@ -94,11 +94,10 @@ func TestSwarmReachesEverything(t *testing.T) {
 			}
 			seen[f.Name][f.Print(&o)] = true
 		}
-		require.LessOrEqual(t, o.ClockError, 19_600, "seed %d: clocks must stay within the declared drift", seed)
+		require.True(t, o.Drift || o.ClockError <= 19_600, "seed %d: clocks must stay within the declared drift", seed)
+		require.False(t, o.MayReadStale(), "seed %d: stale reads must never be excused", seed)
 	}
 	require.Equal(t, FaultSet(1<<SlotFaults)-1, all)
-	require.Equal(t, map[string]bool{"false": true}, seen["drift"], "clocks beyond their bound are a control, with other expectations")
-	delete(seen, "drift")
 	for name, values := range seen {
 		require.Greater(t, len(values), 1, "option %s never varies", name)
 	}

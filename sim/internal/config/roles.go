@@ -150,6 +150,7 @@ func (o *Options) ApplyStorage(c *replica.Config) {
 	c.CheckpointPeriod = o.Lease * time.Duration(o.Period) / 10
 	c.ChunkBytes = o.Chunk
 	c.Core.FlightBytes = o.Flight
+	c.Core.LeaseReads = o.LeaseReads
 	c.Core.DiskTimeout = o.ConfiguredDiskTimeout()
 	// A large store needs larger chunks. Otherwise a snapshot transfer would exceed the deadline of
 	// the liveness check.

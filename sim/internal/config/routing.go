@@ -146,3 +146,21 @@ func focusedResponses(o *Options, s *choice.Stream) {
 	o.Flight = 100
 	o.MaxPending = 3
 }
+
+// focusedClocks makes masters outlive their leases, because their clocks stop or run slowly, while clients read.
+func focusedClocks(o *Options, s *choice.Stream) {
+	o.onlyFaults(FaultPauseMaster, choice.Pick(s, FaultIsolateMaster, FaultMasterLink, FaultSuspend))
+	o.Drift = true
+	o.ClockError = maxClockError
+	o.AdverseClocks = true
+	o.Nodes = choice.Pick(s, 3, 3, 3, 5)
+	o.Routing = choice.Pick(s, RoutingMaster, RoutingAnyNode)
+	o.Lease = 200 * time.Millisecond
+	o.Leases = 16
+	o.Clients = 4
+	o.Ops = 25
+	o.Keys = 1
+	o.Delay = choice.Pick(s, "local", "lan", "late")
+	o.StaleResponse = choice.Pick(s, 0, 400_000)
+	o.LeaseHolders = choice.Pick(s, 0, 0, 2)
+}

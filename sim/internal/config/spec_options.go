@@ -31,6 +31,8 @@ func SpecOptions(seed uint64) Options {
 	o.Rates[FaultRollbackMost] = 0
 	o.Rates[FaultLoseMost] = 0
 	o.Drift = false
+	o.ClockError = min(o.ClockError, 19_000)
+	o.LeaseReads = true // the specification has no confirmed reads
 	o.ReadPause = 0
 	// Pipelined requests would be batched into one instance, which makes the trace less
 	// informative.

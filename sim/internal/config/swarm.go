@@ -84,9 +84,26 @@ func Swarm(seed uint64) Options {
 		o.swarmRouting(choice.NamedStream(seed, "options/routing"))
 		o.swarmArchive(choice.NamedStream(seed, "options/archive"))
 		o.Alpha = choice.Pick(choice.NamedStream(seed, "options/alpha"), 0, 0, 0, 0, 1, 3)
+		o.swarmClocks(choice.NamedStream(seed, "options/clocks"))
 	}
 	return o
 }
+
+// swarmClocks gives a third of the runs clocks that stop, slow down and speed up. Some of the other runs use
+// lease reads.
+func (o *Options) swarmClocks(s *choice.Stream) {
+	if s.Below(3) != 0 {
+		o.LeaseReads = s.Below(4) == 0
+		return
+	}
+	o.Drift = true
+	o.ClockError = choice.Pick(s, 100_000, 300_000, maxClockError)
+	o.Faults = o.Faults.With(FaultSuspend).With(FaultPauseMaster)
+	o.OldVersion = 0 // release 0.2.0 has only lease reads
+}
+
+// maxClockError is the limit of Options.ClockError. The fastest clock then runs three times as fast as the slowest.
+const maxClockError = 500_000
 
 // Stretched returns a copy of o in which the duration and the number of operations are both
 // multiplied by factor.

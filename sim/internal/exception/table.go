@@ -5,16 +5,23 @@ var (
 	OverlappingLeases = define(Exception{
 		Name:   "overlapping-leases",
 		Checks: []string{"one-lease-holder"},
-		Rule:   "Only one node serves consistent reads, and it has applied every acknowledged update.",
-		Period: "A run with the option drift, which no seed selects.",
-		Reason: "Leases rely on the bound on clock drift. Such a run shows that the check notices its violation.",
+		Rule:   "Only one node holds the master lease, and it has applied every acknowledged update.",
+		Period: "A run with the option drift.",
+		Reason: "Leases rely on the bound on clock drift. Confirmed reads do not rely on leases.",
+	})
+	LeaseReads = define(Exception{
+		Name:   "lease-reads",
+		Checks: []string{"linearizable", "fresh-reads"},
+		Rule:   "Reads and backups are not stale.",
+		Period: "A run with the option drift and with lease reads or old binaries. No seed selects such a run.",
+		Reason: "Lease reads rely on the bound on clock drift.",
 	})
 	ClockDrift = define(Exception{
 		Name:   "clock-drift",
-		Checks: []string{"linearizable", "fresh-reads", "client-leases", "log-time", "revised-answers", "spec-step"},
-		Rule:   "Reads are not stale, durations and timestamps are accurate, and the invariants about clocks hold.",
-		Period: "A run with the option drift, which no seed selects.",
-		Reason: "These guarantees rely on the bound on clock drift.",
+		Checks: []string{"client-leases", "log-time", "revised-answers"},
+		Rule:   "Client leases last for their TTL, timestamps are accurate, and history is kept for its age.",
+		Period: "A run with the option drift.",
+		Reason: "The master measures these durations with its own clock.",
 	})
 	WrongClocks = define(Exception{
 		Name:   "wrong-clocks",
@@ -54,7 +61,8 @@ var (
 		Name:   "lossy-restart",
 		Checks: []string{"spec-step"},
 		Rule: "Restart recovers at least the state that was synced, and a later restart may regain the commit index " +
-			"that was lost. All other guards of that action apply.",
+			"that was lost. Until then, the node may follow the ballots of entries from earlier epochs. All other " +
+			"guards apply.",
 		Period: "While the disk is corrupt.",
 		Reason: "The specification covers only the loss of single entries above the checkpoint.",
 	})
@@ -137,7 +145,8 @@ var (
 		Checks: []string{"bounded-resources"},
 		Rule:   "An idle node has removed the log segments and store files that it does not need.",
 		Period: "While its disk is corrupt, its store has diverged, or it reports a failed sync during maintenance. " +
-			"For segments, also until a segment header repeats the record of lost promises.",
+			"For segments, also until a segment header repeats the record of lost promises, and for as long as " +
+			"recovery reports that a half-removed segment has a corrupt magic number.",
 		Reason: "The node may need the segments for the repair. It keeps a corrupt store as evidence, without a limit.",
 	})
 )

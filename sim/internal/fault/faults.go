@@ -24,7 +24,7 @@ var Table = cluster.Faults{
 	config.FaultRestartGrantors: {Inject: (*cluster.World).RestartGrantors, AtMaster: true},
 	config.FaultAccepts:         {Inject: DropEverywhere(config.GroupAccepts)},
 	config.FaultPause:           {Inject: func(w *cluster.World, n *cluster.Node, span int64) { n.Pause(w.Now + span) }},
-	config.FaultPauseMaster:     {Inject: func(w *cluster.World, n *cluster.Node, span int64) { n.Pause(w.Now + span) }, AtMaster: true},
+	config.FaultPauseMaster:     {Inject: pauseMaster, AtMaster: true},
 	config.FaultSlowDisk:        {Inject: func(w *cluster.World, n *cluster.Node, span int64) { n.SlowDiskUntil = w.Now + span }},
 	config.FaultSyncError:       {Inject: func(w *cluster.World, n *cluster.Node, _ int64) { w.IfOwnDisk(n, n.FailSync) }, CountsItself: true},
 	config.FaultFullDisk:        {Inject: func(w *cluster.World, n *cluster.Node, span int64) { w.IfOwnDisk(n, func() { n.Fill(span) }) }},
@@ -82,4 +82,12 @@ func KillSource(w *cluster.World, _ *cluster.Node, span int64) {
 	if span > int64(w.Opts.Lease) {
 		w.Nemesis.SourcesToKill = 2
 	}
+}
+
+// pauseMaster pauses the node. If the run allows any drift, the node's clock stops too.
+func pauseMaster(w *cluster.World, n *cluster.Node, span int64) {
+	if w.Opts.Drift {
+		n.Suspend(w.Now + span)
+	}
+	n.Pause(w.Now + span)
 }

@@ -62,6 +62,8 @@ func (x *DurableBeforeSend) Sent(env *core.Envelope) *Violation {
 		return x.granted(l, round{m.B, m.Round}, env)
 	case *core.Forward, *core.ForwardReply, *core.ReadIndex, *core.ReadIndexReply, *core.Query, *core.QueryReply:
 		return nil
+	case *core.Confirm, *core.Confirmed:
+		return nil // a confirmation states the absence of a promise, which no crash can change
 	case *core.Identity:
 		return x.identity(l, m, env)
 	case *core.Release, *core.TimeoutNow, *core.SnapshotOffer, *core.SnapshotFetch, *core.SnapshotChunk:

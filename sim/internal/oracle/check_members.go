@@ -92,6 +92,8 @@ func (x *Members) Sent(env *core.Envelope) *Violation {
 		return x.checkVoter(env, m.B)
 	case *core.Accepted:
 		return x.checkVoter(env, m.B)
+	case *core.Confirmed:
+		return x.checkVoter(env, m.B)
 	case *core.Renewed:
 		return x.checkVoter(env, m.B)
 	case *core.HeartbeatReply:

@@ -44,6 +44,8 @@ func beyond(held *core.Acknowledged, msg core.Message) bool {
 	case *core.Accepted:
 		b = m.B
 		through = m.Through
+	case *core.Confirmed:
+		b = m.B
 	case *core.Renewed:
 		b = m.B
 	case *core.HeartbeatReply:

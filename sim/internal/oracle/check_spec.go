@@ -15,8 +15,6 @@ type Steps struct {
 	run    *refine.Run
 	Failed bool // whether a step was rejected, after which checking stops
 	taken  uint64
-	// drifting is set if the run deliberately exceeds the bound on clock drift.
-	drifting bool
 }
 
 // invariantInterval is the number of steps between two evaluations of the invariants, except in a replay.
@@ -28,7 +26,6 @@ var specExceptions = [...]*exception.Exception{
 	refine.ForgetfulVoter:     exception.ForgetfulVoter,
 	refine.RolledBackMajority: exception.RolledBackMajority,
 	refine.ReusedBallot:       exception.ReusedBallot,
-	refine.ClockDrift:         exception.ClockDrift,
 }
 
 // NewSteps returns a check that starts in the initial state of the specification. It counts the
@@ -41,8 +38,8 @@ func NewSteps(o *config.Options, uses exception.Uses) *Steps {
 		}
 	}
 	waived := func(w refine.Waiver) { uses.Waive(specExceptions[w], true) }
-	run := refine.NewRun(refine.Config{Members: members, Delta: config.DefaultDelta, Waived: waived})
-	return &Steps{run: run, drifting: o.Drift}
+	run := refine.NewRun(refine.Config{Members: members, Delta: config.DefaultDelta, Drifting: o.Drift, Waived: waived})
+	return &Steps{run: run}
 }
 
 // Founded records the bootstrap record of the cluster.
@@ -86,7 +83,7 @@ func (s *Steps) CheckInvariants(seat core.Seat, e *core.Event) *Violation {
 	if s.Failed {
 		return nil
 	}
-	return s.report(s.run.CheckInvariants(refine.Sample{Seat: seat, Event: e, Number: s.taken, Drifting: s.drifting}))
+	return s.report(s.run.CheckInvariants(refine.Sample{Seat: seat, Event: e, Number: s.taken}))
 }
 
 // StartedFrom describes the disk from which a process has started.

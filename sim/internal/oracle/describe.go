@@ -75,7 +75,11 @@ func describeForwarding(msg core.Message) string {
 	case *core.ForwardReply:
 		return fmt.Sprintf("ForwardReply b=%v origin=%x poll=%d first=%d statuses=%d", m.B, m.Origin, m.Poll, m.First, len(m.Statuses))
 	case *core.ReadIndex:
-		return fmt.Sprintf("ReadIndex origin=%x number=%d", m.Origin, m.Number)
+		return fmt.Sprintf("ReadIndex origin=%x number=%d promised=%v", m.Origin, m.Number, m.Promised)
+	case *core.Confirm:
+		return fmt.Sprintf("Confirm b=%v origin=%x number=%d", m.B, m.Origin, m.Number)
+	case *core.Confirmed:
+		return fmt.Sprintf("Confirmed b=%v origin=%x number=%d", m.B, m.Origin, m.Number)
 	case *core.ReadIndexReply:
 		return fmt.Sprintf("ReadIndexReply origin=%x number=%d commit=%d", m.Origin, m.Number, m.Commit)
 	case *core.Query:
@@ -136,4 +140,5 @@ var MessageNames = [...]string{"", "Probe", "Identity", "PreVote", "PreVoteGrant
 	"Accepted", "Chosen", "Heartbeat", "HeartbeatReply", "Fetch", "Entries", "Release", "TimeoutNow", "SnapshotOffer",
 	"SnapshotFetch", "SnapshotChunk", "Report", "ReportReply", "Renew", "Renewed", "Forward", "ForwardReply",
 	"ReadIndex", "ReadIndexReply", "Query", "QueryReply", "Removal", "Compare", "CompareReply", "Obsolete", "Loss",
-	"SpaceReport", "DiscardRequest", "IntactQuery", "IntactReply", "DiscardPermit", "LogHold", "LogRead", "LogReadReply"}
+	"SpaceReport", "DiscardRequest", "IntactQuery", "IntactReply", "DiscardPermit", "LogHold", "LogRead", "LogReadReply",
+	"Confirm", "Confirmed"}

@@ -73,11 +73,6 @@ var exceptionCases = []ExceptionCase{
 		}
 		return FirstOf(first, g.Record(1, 1, Ballot(1, 1), 8)), g.Exceptions
 	}},
-	{exception.ClockDrift, "the clocks keep their bound", "proved property", func(within bool) (*Violation, exception.Uses) {
-		p, _ := elected()
-		p.s.drifting = within
-		return p.grantsWithStoppedClock(true).result()
-	}},
 	{exception.EarlyCompaction, "no disk has been full", "is not 100ns old", func(within bool) (*Violation, exception.Uses) {
 		h := HistoryAges{Exceptions: exception.Uses{}, WasFull: within}
 		return FirstOf(h.Observe(0, 1, 0, 100), h.Observe(50, 2, 2, 100)), h.Exceptions

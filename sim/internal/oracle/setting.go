@@ -29,7 +29,8 @@ func (g *ChosenLog) fold(i core.Instance, v core.Value) (found *Violation) {
 	if w, err := v.Waiver(); err == nil {
 		waive(&s, w)
 	}
-	if v.Kind() == core.KindVersion && v.MinVersion() > s.Version {
+	recordsVersion := v.Kind() == core.KindVersion || tagged && v.MinVersion() > core.OldestVersion
+	if recordsVersion && v.MinVersion() > s.Version {
 		s.Version = v.MinVersion()
 		s.Since = i
 	}

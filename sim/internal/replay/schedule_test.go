@@ -62,7 +62,7 @@ func TestEveryDecisionKindHasAPhrase(t *testing.T) {
 	for k := core.MessageKind(1); k < core.MessageKind(len(oracle.MessageNames)); k++ {
 		require.NotEmpty(t, oracle.MessageNames[k])
 	}
-	require.Equal(t, int(core.KindLogReadReply), len(oracle.MessageNames)-1, "a new message gets a name")
+	require.Equal(t, int(core.KindConfirmed), len(oracle.MessageNames)-1, "a new message gets a name")
 }
 
 func TestPhrasesOfSampleDecisions(t *testing.T) {

@@ -28,6 +28,7 @@ func roleScenarios() []Scenario {
 			Bug: "no-catch-up", script: runLearner, opts: func(o *config.Options) { o.Nodes = 4; only(&o.Learners, 3) }},
 		{Name: "hand-over", About: "6 leadership transfers and 6 clean shutdowns of the master under load: updates pause for only a few syncs, and no read uses an old lease",
 			Bug: "handover-keeps-lease", script: runHandOver, opts: func(o *config.Options) {
+				o.LeaseReads = true
 				o.FreezeEntries = 100
 				o.Retain = 0
 				o.Hold = 1

@@ -53,7 +53,7 @@ func protocolScenarios() []Scenario {
 		{Name: "same-lock", About: "two clients send identical lock requests to two successive masters: only one request succeeds", Bug: "answers-other-value", script: runSameLock},
 		{Name: "give-up", About: "a master steps down if it holds the lease but cannot commit, or if its disk is full", Bug: "no-give-up", script: runGiveUp},
 		{Name: "stopped-reader", About: "a paused master resumes in the middle of pipelined reads: none is served from the stale view",
-			Bug: "clock-before-view", script: runStoppedReader},
+			Bug: "clock-before-view", script: runStoppedReader, opts: func(o *config.Options) { o.LeaseReads = true }},
 		{Name: "long-absence", About: "a node that missed 100,000 updates catches up from the log while the others keep committing", Bug: "no-catch-up",
 			script: runLongAbsence, opts: func(o *config.Options) { o.MaxEntries = 0 }},
 		{Name: "wiped-voter", About: "a wiped voter returns with an empty disk and does not vote under its old member id", Bug: "blank-votes", script: runWipedVoter},

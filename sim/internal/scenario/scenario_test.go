@@ -36,7 +36,7 @@ func TestScenarios(t *testing.T) {
 func TestLeaseCheckFiresBeyondTheDeclaredDrift(t *testing.T) {
 	fired := false
 	for seed := uint64(1); seed <= 400 && !fired; seed++ {
-		o, err := config.ParseOptions(config.Swarm(seed), "nodes=3,rate=150000,adverse=true,delay=local,faults=isolate-master,fault=600000,lose=0,uneven=false")
+		o, err := config.ParseOptions(config.Swarm(seed), "nodes=3,drift=false,rate=150000,adverse=true,delay=local,faults=isolate-master,fault=600000,lose=0,uneven=false")
 		require.NoError(t, err)
 		w := sim.New(seed, o, choice.NewRandom(seed))
 		w.ContinueAfterFailure() // spec-step may be the first to see it

@@ -209,6 +209,7 @@ func (p *PointFlags) Target() (archive.Target, error) {
 	case given("to-time"):
 		at, err := parseTimeFlag("--to-time", p.toTime)
 		t.Time = core.WallTimeOf(at)
+		t.Now = core.WallTimeOf(time.Now())
 		return t, err
 	}
 	return t, nil

@@ -271,7 +271,8 @@ func printStatus(a *term.App, all []nodeStatus, survey *members.Survey) error {
 	if a.IsJSON() {
 		return errors.Join(a.PrintJSONList("nodes", list), err)
 	}
-	settings := slices.Concat(securityLines(survey.Protections()), leasePeriodLines(survey.LeasePeriods()), ancestryLines(all), statusPageLines(all))
+	settings := slices.Concat(securityLines(survey.Protections()), leasePeriodLines(survey.LeasePeriods()),
+		readRuleLines(all), ancestryLines(all), statusPageLines(all))
 	return errors.Join(t.End(), printSettings(a, incidentLines(all)), printSettings(a, loadLines(all)),
 		printSettings(a, backupLines(all)), printSettings(a, settings), printIncarnation(a, all), err)
 }
@@ -282,6 +283,20 @@ func statusPageLines(all []nodeStatus) []string {
 		return nil
 	}
 	return []string{"status page: run arakoon ui"}
+}
+
+// readRuleLines describes how the master makes reads linearizable. It returns no lines if the master's admin
+// port has not responded.
+func readRuleLines(all []nodeStatus) []string {
+	k := slices.IndexFunc(all, func(s nodeStatus) bool { return s.fromAdminPort && s.page.Serving })
+	switch {
+	case k < 0:
+		return nil
+	case all[k].page.ConfirmsReads:
+		return []string{"reads: confirmed by a quorum"}
+	default:
+		return []string{"reads: under the master's lease (lease_reads is set, or the upgrade from 0.2.0 is incomplete)"}
+	}
 }
 
 // leasePeriodLines describes the lease periods of the nodes, given their names grouped by period. It

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/tlssetup"
+	"github.com/openvstorage/arakoon-go/realnet"
 )
 
 // Single returns the path of the configuration file in the state directory dir. If the file does
@@ -46,6 +47,9 @@ func Single(dir string, node Node) (path string, err error) {
 // empty data directory. Such a directory may belong to a cluster node whose configuration file is
 // missing. Starting a new node there would present an empty cluster to that node's clients.
 func checkUnused(dir string) error {
+	if err := realnet.RefuseEtcdDir(dir); err != nil {
+		return err
+	}
 	entries, _ := os.ReadDir(dir) // errors are reported when the directory is written to
 	for _, e := range entries {
 		if inside, err := os.ReadDir(filepath.Join(dir, e.Name())); e.Name() == "data" && err == nil && len(inside) == 0 {

@@ -32,6 +32,7 @@ type restoreFlags struct {
 	point            *backupcmd.PointFlags
 	node, admin      string
 	replace, noUsers bool
+	otherNetwork     bool
 }
 
 // RestoreCommand returns the command "arakoon restore".
@@ -62,22 +63,28 @@ versions, and the leases. It lists what it leaves out, such as etcd's users and 
 --replace and the flags that choose a point cannot be used with such a file.
 
 By default the result is an independent copy, which fences no node and never writes
-to the original's archive. With --replace it is the successor of the original: it
-fences the old nodes that it reaches, and continues the archive. --replace is refused
-while the original or a successor has a master. With any SOURCE, it also reads the
-configured backup_destination to find successors and revocations.
+to the original's archive. A copy must not use an address of the original, unless
+--other-network states that those addresses lead to other machines here.
+
+With --replace the result is the successor of the original: it fences the old nodes
+that it reaches, and continues the archive. --replace is refused while the original
+or a successor has a master. With any SOURCE, it also reads the configured
+backup_destination to find successors and revocations.
 
 If the backup has no users and the configuration uses TLS, either --admin or
 --no-users is required, unless the file sets initial_admin. The command exits with
 status 9 if the backup is damaged.`,
 		Example: `  arakoon restore /backup/ricky.backup --config copy.ini --node arakoon_0
   arakoon restore --to-time 2026-03-01T14:05:00Z --replace
-  arakoon restore /backup/ricky.db --admin admin
+  arakoon restore /backup/ricky.db --replace --admin admin
   arakoon restore etcd-snapshot.db --admin admin`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("admin") && f.admin == "" || len(args) == 1 && args[0] == "" {
 				return term.UsageErrorf("SOURCE and --admin must not be empty")
+			}
+			if f.replace && f.otherNetwork {
+				return term.UsageErrorf("--replace and --other-network cannot be used together")
 			}
 			return restore(cmd.Context(), a, term.OptionalArgument(args), &f)
 		},
@@ -85,6 +92,8 @@ status 9 if the backup is damaged.`,
 	f.point = backupcmd.AddPointFlags(c)
 	c.Flags().StringVar(&f.node, "node", "", "node that gets the data (default: the node of this machine)")
 	c.Flags().BoolVar(&f.replace, "replace", false, "make the new cluster the successor of the original, and fence its nodes")
+	c.Flags().BoolVar(&f.otherNetwork, "other-network", false,
+		"allow a copy at the original's addresses, in a network that cannot reach the original")
 	c.Flags().StringVar(&f.admin, "admin", "", "if the backup has no users, make this certificate name the first admin")
 	c.Flags().BoolVar(&f.noUsers, "no-users", false, "if the backup has no users, give every client full access")
 	return c
@@ -303,7 +312,25 @@ func (r *restoreRun) permit(ctx context.Context) (err error) {
 	if err := r.restore.Permit(r.responses); err != nil {
 		return err
 	}
-	return r.checkNeighbours()
+	if err := r.checkNeighbours(); err != nil {
+		return err
+	}
+	return r.checkAddresses()
+}
+
+// checkAddresses returns an error if a copy would use an address of the original. A copy fences no node,
+// so the original's nodes could start with their old disks, and both clusters would accept writes from
+// the same clients. It is not enough that none of those nodes is running now.
+func (r *restoreRun) checkAddresses() error {
+	shared := members.SharingAddresses(r.cfg, r.restore.Members())
+	if r.flags.replace || r.flags.otherNetwork || len(shared) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w an independent copy: %s gives %s an address of the original cluster, "+
+		"so clients could write to both clusters. Next: if the original is gone or must be given up, pass --replace. "+
+		"For a copy beside it, give every node a new IP address or new ports. "+
+		"If these addresses lead to other machines here, and the original cannot be reached, pass --other-network",
+		recovery.ErrRestoreRefused, r.cfg.File, strings.Join(shared, ", "))
 }
 
 // checkNeighbours returns an error if another configured node has a store on this machine that would

@@ -123,7 +123,8 @@ func (r *restoreRun) clusterLines() []string {
 	}
 	lines := []string{fmt.Sprintf("cluster_incarnation %v is an independent copy. It fences no node, and does not write to the original's backup destination.", g.Cluster)}
 	if r.sharesAddresses() {
-		lines = append(lines, "It uses addresses of the original, whose nodes must therefore never start with their old disks.")
+		lines = append(lines,
+			"It uses addresses of the original, so its network must stay separate from the original's nodes and clients.")
 	}
 	return lines
 }

@@ -49,7 +49,8 @@ func NodeToRun(cfg *config.Config, name string) (n *config.Node, err error) {
 // exit code of err is preserved.
 func WithProblemPrefix(err error) error { return fmt.Errorf("problem: %w", err) }
 
-// CheckDirs returns an error if one of the node's directories is missing or not writable.
+// CheckDirs returns an error if one of the node's directories is missing, is not writable, or belongs
+// to etcd.
 func CheckDirs(n *config.Node) error {
 	for _, d := range []struct {
 		key, path string
@@ -60,6 +61,9 @@ func CheckDirs(n *config.Node) error {
 		{"tlx_dir", n.TLXDir, term.ExitTLXDir},
 		{"head_dir", n.HeadDir, term.ExitHeadDir},
 	} {
+		if err := realnet.RefuseEtcdDir(d.path); err != nil {
+			return term.WithExitCode(term.ExitConfig, err)
+		}
 		if err := probeDir(d.path); err != nil {
 			return term.WithExitCode(d.code, term.WithFileAdvice(fmt.Errorf("cannot write to the %s of node %s: %w",
 				d.key, n.Name, err)))

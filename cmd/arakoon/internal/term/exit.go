@@ -120,7 +120,7 @@ func NextStep(err error) string {
 		return "your user name is the name in your certificate (--tls-cert); an admin can add the user (user add) and grant roles (role grant)"
 	case errors.Is(err, client.ErrTLS) && errors.As(err, &mistake) && mistake.Reason == certs.PeerUsesTLS:
 		return "to connect with TLS, pass the cluster's CA certificate with --tls-ca-cert and your own certificate with --tls-cert"
-	case errors.Is(err, client.ErrWrongCluster):
+	case errors.Is(err, client.ErrWrongCluster) && !strings.Contains(err.Error(), "Next: "):
 		return "check --endpoints and --cluster, or " + EnvEndpoints + " and " + EnvCluster
 	case errors.Is(err, client.ErrNoClusterID):
 		return "pass --cluster ID with the cluster_id of the node's configuration file, and check that the port is its client_port"

@@ -13,7 +13,7 @@ var (
 	BugBallotsNotUnique     = bug("ballots-not-unique", "seed 180000000000022", "agreement,one-value-per-ballot", "ballots are compared by round only, ignoring the proposer's ID")
 	BugParkedSurvives       = bug("parked-survives", "explorer ballots=2,values=1,crashes=0,slow=0,standers=2", "own-rule", "out-of-order entries buffered in one ballot are accepted in the next ballot")
 	BugHeldCutBehind        = bug("held-cut-behind", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "", "replacing an entry truncates the entries after it, as in Raft")
-	BugNotHighestBallot     = bug("not-highest-ballot", "seed 202", "spec-step,proposal-from-quorum,own-rule", "a new master proposes the first reported value instead of the one with the highest ballot")
+	BugNotHighestBallot     = bug("not-highest-ballot", "seed 180000000000002", "spec-step,proposal-from-quorum,own-rule", "a new master proposes the first reported value instead of the one with the highest ballot")
 	BugHighestRoundOnly     = bug("highest-round-only", "seed 180000000000004", "spec-step", "a new master compares only the rounds of ballots when it selects the value to propose again")
 	BugStalePromise         = bug("stale-promise", "explorer ballots=3,values=0,crashes=0,slow=0,catchup=0,standers=2", "own-rule", "a candidate counts a promise that was made for an earlier ballot")
 	BugElectionOneShort     = bug("election-one-short", "explorer ballots=2,values=1,crashes=0,slow=0,catchup=0,standers=2", "own-rule", "a candidate wins an election with one promise fewer than a majority")
@@ -39,13 +39,13 @@ var (
 	BugGrantOwnPeriod         = bug("grant-own-period", "scenario uneven-leases", "own-rule", "an acceptor grants a lease for its own configured period instead of the master's")
 	BugPeriodLoweredEarly     = bug("period-lowered-early", "seed 2", "promises-only-grow", "a node lowers its stored lease period to its configured one while the master still uses a longer period")
 	BugReadWithoutLease       = bug("read-without-lease", "schedule", "spec-step,one-lease-holder,own-rule", "the master keeps serving consistent reads after its lease has expired")
-	BugReadsBeforeBarrier     = bug("reads-before-barrier", "seed 80", "spec-step,own-rule,checkers-agree", "a new master serves reads before its barrier is chosen")
+	BugReadsBeforeBarrier     = bug("reads-before-barrier", "seed 220000000000001", "spec-step,own-rule", "a new master serves reads before its barrier is chosen")
 	BugClockBeforeView        = bug("clock-before-view", "scenario stopped-reader", "", "a reader checks the lease against a clock reading taken before it was suspended")
 	BugHandOverKeepsLease     = bug("handover-keeps-lease", "scenario hand-over", "", "a master keeps serving reads after it has transferred leadership")
 	BugReleaseRegrants        = bug("release-regrants", "test TestRelease_IsNeverGrantedAgain", "", "a node grants a lease to a ballot that has already been released")
 	BugHandOverBeforeCaughtUp = bug("handover-before-caught-up", "seed 7", "spec-step", "a master transfers leadership before its successor has all entries")
 	BugPreferredThrashes      = bug("preferred-thrashes", "scenario preferred", "", "preferred masters keep taking leadership from each other without delay")
-	BugWitnessStands          = bug("witness-stands", "seed 111", "eligible-master", "a witness campaigns for election")
+	BugWitnessStands          = bug("witness-stands", "seed 172", "eligible-master", "a witness campaigns for election")
 	BugForcedIgnored          = bug("forced-ignored", "scenario forced", "", "all nodes campaign although a forced master is configured")
 
 	// Bootstrap and untrusted peers.
@@ -109,7 +109,7 @@ var (
 	// The log and the store file.
 	BugDamageIsTorn          = bug("damage-is-torn", "seed 85", "exact-recovery", "recovery truncates a corrupt batch as a torn write although intact batches follow it")
 	BugSegmentUnnamed        = bug("segment-unnamed", "seed 1", "exact-recovery", "the directory is not synced after a log segment is created")
-	BugOpenNotSynced         = bug("open-not-synced", "seed 2", "exact-recovery", "log data that is read back during recovery is not made durable")
+	BugOpenNotSynced         = bug("open-not-synced", "seed 1", "exact-recovery", "log data that is read back during recovery is not made durable")
 	BugFullDiskStops         = bug("full-disk-stops", "scenario disk-full", "", "a node exits when the disk of its log is full")
 	BugRetentionBeforeRoom   = bug("retention-before-room", "scenario small-disk", "", "the log keeps its full retention while updates are rejected for lack of disk space")
 	BugHistoryBeforeRoom     = bug("history-before-room", "scenario history-fills-disk", "", "the master keeps history although it fills the disk of a follower")
@@ -142,17 +142,28 @@ var (
 	BugReadOnlyIgnored   = bug("read-only-ignored", "scenario read-only", "", "a read-only node accepts updates")
 
 	// Requests that any node serves.
-	BugSessionIgnored       = bug("session-ignored", "seed 130000000000004", "exactly-once", "the master proposes a forwarded update again when it receives another copy")
-	BugResendBeforeFence    = bug("resend-before-fence", "seed 130000000000007", "exactly-once", "a node forwards its updates again as soon as it learns of a new master")
-	BugFenceIgnored         = bug("fence-ignored", "seed 130000000000005", "linearizable", "the state machine executes a forwarded batch from a ballot below its fence")
-	BugFenceNotInSnapshot   = bug("fence-not-in-snapshot", "test TestFence_ASnapshotReplacesIt kvstore", "", "a node that installs a snapshot does not take over the fence")
-	BugReadJoinsRequest     = bug("read-joins-request", "seed 130000000000003", "fresh-reads,own-rule", "a read uses the response to a read index request that was already in flight")
-	BugReadIndexAnyOrigin   = bug("read-index-any-origin", "seed 190000000000006", "spec-step", "a restarted node uses a read index that was sent to its previous process")
-	BugRefusalAnyOrigin     = bug("refusal-any-origin", "seed 190000000000018", "exactly-once", "a restarted node fails an update because the master refused an update of its previous process")
-	BugQueryAnyOrigin       = bug("query-any-origin", "seed 190000000000002", "client-leases", "a restarted node responds to a keep-alive with a result that was sent to its previous process")
-	BugMasterReadsBehind    = bug("master-reads-behind", "seed 130000000000002", "one-lease-holder,linearizable", "the master serves reads before it has applied an update that a follower has acknowledged")
-	BugReadsDuringReplay    = bug("reads-during-replay", "seed 130000000000015", "fresh-reads", "a restarted node serves reads while it replays its log")
-	BugKeepAliveBeforeGrant = bug("keep-alive-before-grant", "seed 110000000000014", "client-leases", "the master evaluates a keep-alive before it has applied the grant that a follower has acknowledged")
+	BugSessionIgnored          = bug("session-ignored", "seed 130000000000004", "exactly-once", "the master proposes a forwarded update again when it receives another copy")
+	BugResendBeforeFence       = bug("resend-before-fence", "seed 130000000000007", "exactly-once", "a node forwards its updates again as soon as it learns of a new master")
+	BugFenceIgnored            = bug("fence-ignored", "seed 130000000000012", "linearizable", "the state machine executes a forwarded batch from a ballot below its fence")
+	BugFenceNotInSnapshot      = bug("fence-not-in-snapshot", "test TestFence_ASnapshotReplacesIt kvstore", "", "a node that installs a snapshot does not take over the fence")
+	BugReadJoinsRequest        = bug("read-joins-request", "seed 130000000000001", "fresh-reads,own-rule", "a read uses the response to a read index request that was already in flight")
+	BugReadUnconfirmed         = bug("read-unconfirmed", "seed 220000000000003", "fresh-reads", "the master serves a read on the strength of its lease, without the confirmation of a quorum")
+	BugConfirmIgnoresPromise   = bug("confirm-ignores-promise", "seed 220000000000002", "spec-step,own-rule", "a voter confirms a ballot although it has promised a higher one")
+	BugConfirmedByMinority     = bug("confirmed-by-minority", "seed 220000000000006", "own-rule", "a read is served after the confirmation of any one other voter")
+	BugStaleConfirmation       = bug("stale-confirmation", "seed 220000000000003", "spec-step,fresh-reads", "the confirmation of the previous request counts for a read")
+	BugConfirmedAnyOrigin      = bug("confirmed-any-origin", "test TestConfirm_CountsOnlyResponsesToThisProcessAndBallot", "", "a master counts a confirmation that was sent to its previous process")
+	BugOriginConfirmsAnyBallot = bug("origin-confirms-any-ballot", "test TestConfirm_ARequestCountsOnlyWithTheMastersBallot core/replica", "", "a follower's request for a read index counts as its confirmation, whatever it has promised")
+	BugRequestJoinsRound       = bug("request-joins-round", "seed 220000000000003", "own-rule", "a follower's request for a read index uses a round of confirmations that was already in flight")
+	BugQueryUnconfirmed        = bug("query-unconfirmed", "test TestConfirm_APausedMasterServesNothingThatClaimsToBeCurrent core/replica", "", "the master responds to a keep-alive without the confirmation of a quorum")
+	BugTimelineUnconfirmed     = bug("timeline-unconfirmed", "test TestArchiver_AMasterThatMayBeDeposedDoesNotTreatMissingEntriesAsAConflict kvstore/archive", "", "a master starts a timeline of the archive on the strength of its lease")
+	BugServingUnconfirmed      = bug("serving-unconfirmed", "test TestBranch_AMasterClaimsOnlyALeaseThatItRenewedDuringTheConflict", "", "a master makes another branch yield with a lease from before the conflict")
+	BugCommonJumpFollowed      = bug("common-jump-followed", "test TestClock_TheLogFollowsAJumpOfAllClocksOnlyAfterProbation core/replica", "", "the log follows a jump of all clocks at once")
+	BugReadIndexAnyOrigin      = bug("read-index-any-origin", "seed 190000000000006", "spec-step", "a restarted node uses a read index that was sent to its previous process")
+	BugRefusalAnyOrigin        = bug("refusal-any-origin", "seed 190000000000018", "exactly-once", "a restarted node fails an update because the master refused an update of its previous process")
+	BugQueryAnyOrigin          = bug("query-any-origin", "seed 190000000000002", "client-leases", "a restarted node responds to a keep-alive with a result that was sent to its previous process")
+	BugMasterReadsBehind       = bug("master-reads-behind", "seed 130000000000016", "one-lease-holder,linearizable", "the master serves reads before it has applied an update that a follower has acknowledged")
+	BugReadsDuringReplay       = bug("reads-during-replay", "seed 130000000000015", "fresh-reads", "a restarted node serves reads while it replays its log")
+	BugKeepAliveBeforeGrant    = bug("keep-alive-before-grant", "seed 110000000000167", "client-leases", "the master evaluates a keep-alive before it has applied the grant that a follower has acknowledged")
 
 	// Responses to an earlier process or request.
 	BugStartAnyProcess   = bug("start-any-process", "test TestStart_AVoterWaitsForEveryVoterOrOneLeasePeriod", "", "a starting voter stops waiting for a peer that has responded only to its previous process")
@@ -163,7 +174,7 @@ var (
 
 	// The Lock service.
 	BugLockNotAdopted  = bug("lock-not-adopted", "seed 170000000000004", "lock-service", "a repeated call wins without adopting the key, which an earlier call then deletes")
-	BugLockOfOtherCall = bug("lock-of-other-call", "seed 170000000000003", "lock-service", "a call that leaves deletes the key although a later call has adopted it")
+	BugLockOfOtherCall = bug("lock-of-other-call", "seed 170000000000001", "lock-service", "a call that leaves deletes the key although a later call has adopted it")
 	BugLockUnconfirmed = bug("lock-unconfirmed", "seed 170000000000001", "lock-service", "a call wins as soon as its wait ends, without a linearizable read")
 	BugLockKeyStays    = bug("lock-key-stays", "seed 170000000000001", "lock-service", "a call that leaves before it has begun to wait does not delete its key")
 
@@ -196,7 +207,7 @@ var (
 	BugMissingFunctionSkipped = bug("missing-function-skipped", "scenario function-missed", "", "a node that lacks the function of a chosen call returns an error instead of stopping at that call")
 
 	// Watches on the native key space.
-	BugSnapshotUntold     = bug("snapshot-untold", "seed 36", "told-once", "watchers miss the changes that arrive in a snapshot")
+	BugSnapshotUntold     = bug("snapshot-untold", "seed 54", "told-once", "watchers miss the changes that arrive in a snapshot")
 	BugToldTwice          = bug("told-twice", "seed 2", "told-once", "a watch that resumes on another node repeats the last instance that it delivered")
 	BugRefusedTold        = bug("refused-told", "seed 18", "told-once", "a failed test-and-set is reported to watchers as a change")
 	BugFunctionsUntold    = bug("functions-untold", "seed 214", "told-once", "writes by user functions are not reported to watchers")
@@ -220,7 +231,7 @@ var (
 	BugOpenWatchSleeps     = bug("open-watch-sleeps", "seed 110000000000010", "revised-events", "the watcher index treats an unbounded key range as bounded")
 	BugFenceReadsOldView   = bug("fence-reads-old-view", "seed 110000000000003", "fence-holds", "a comparison of create revisions also succeeds if it was true at an earlier revision")
 	BugTokenFromVersion    = bug("token-from-version", "seed 110000000000002", "fence-holds", "a key's create revision is set to its version")
-	BugReadIndexApplied    = bug("read-index-applied", "seed 110000000000003", "fresh-reads", "a read index covers only the master's applied index, although a follower may have applied more")
+	BugReadIndexApplied    = bug("read-index-applied", "seed 110000000000004", "fresh-reads", "a read index covers only the master's applied index, although a follower may have applied more")
 	BugEmptyLeaseShared    = bug("empty-lease-shared", "seed 140000000000002", "revised-answers", "any user may use another user's lease while it has no keys")
 	BugOneKeySuffices      = bug("one-key-suffices", "test TestOwners_DecideWhoMayUseALease kvstore", "", "write access to one key of another user's lease suffices to use the lease")
 	BugRunByCheckpoint     = bug("run-by-checkpoint", "seed 110000000000001", "same-state", "a node closes the open block of history early while it writes a checkpoint")
@@ -232,9 +243,9 @@ var (
 
 	// Continuous backup.
 	BugAppendUnchecked      = bug("append-unchecked", "seed 160000000000001", "archive-restores", "a master appends to the archive without checking that its end is part of the master's history")
-	BugNeededSegmentExpires = bug("needed-segment-expires", "seed 160000000000004", "archive-retains", "the retention deletes a segment that the oldest remaining backup needs")
-	BugExpiryByWallTime     = bug("expiry-by-wall-time", "seed 160000000000014", "archive-retains", "the retention measures the age of a backup by its stamp, so a jump of the clocks expires it")
-	BugOnlyMasterHoldsLog   = bug("only-master-holds-log", "seed 221", "archive-continues", "followers remove entries that are not archived yet")
+	BugNeededSegmentExpires = bug("needed-segment-expires", "seed 160000000000005", "archive-retains", "the retention deletes a segment that the oldest remaining backup needs")
+	BugExpiryByWallTime     = bug("expiry-by-wall-time", "seed 160000000000032", "archive-retains", "the retention measures the age of a backup by its stamp, so a jump of the clocks expires it")
+	BugOnlyMasterHoldsLog   = bug("only-master-holds-log", "seed 107", "archive-continues", "followers remove entries that are not archived yet")
 
 	// Admission control.
 	BugFIFOQueue          = bug("fifo-queue", "test TestQueue_ClientsShareTheMasterEqually core/replica", "", "waiting requests are served in order of arrival, whichever client sent them")
@@ -267,7 +278,7 @@ var (
 	BugLearnerRests          = bug("learner-rests", "test TestSnapshot_ALearnerFetchesTheEntriesAfterIt", "", "a learner stops fetching entries after it has installed a snapshot")
 	BugLengthUnchecked       = bug("length-unchecked", "schedule", "liveness", "the length in a frame header is trusted without verifying its checksum")
 	BugMovedIsGone           = bug("moved-is-gone", "test TestInstall_AReadOfEntriesThatHaveMovedIsRepeated core/replica", "", "a node discards its state if it reads its log while a snapshot installation recreates the log")
-	BugHeaderOverwritten     = bug("header-overwritten", "seed 8", "exact-recovery", "a segment that is rewritten during recovery gets a header that lists the wrong records for the preceding batch")
+	BugHeaderOverwritten     = bug("header-overwritten", "seed 176", "exact-recovery", "a segment that is rewritten during recovery gets a header that lists the wrong records for the preceding batch")
 	BugFlightByCount         = bug("flight-by-count", "schedule", "bounded-resources", "undecided values are limited only by count, not by size, so promises can become too large to send")
 	BugKeyByBeginning        = bug("key-by-beginning", "schedule", "same-state", "a key of exactly the maximum inline length is confused with a longer key that has it as a prefix")
 	BugQueueWaitsOn          = bug("queue-waits-on", "schedule", "answer-in-time", "an update waits without a timeout for a slow pipeline")
