@@ -165,6 +165,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{e2eTests + "/security", "go.etcd.io/etcd/api", "requests to the etcd port under attack"},
 	{e2eTests + "/security", "google.golang.org/grpc", "the client of the etcd port under attack"},
 	{e2eTests + "/monitoring", "go.etcd.io/etcd/api", "writing etcd keys for the key browser"},
+	{e2eTests + "/faults", "go.etcd.io/etcd/api", "reading from the etcd port of a paused node"},
 	{e2eTests + "/recovery", "go.etcd.io/etcd/api", "checking the etcd key space after a disaster"},
 	{e2eTests + "/backup", "go.etcd.io/etcd/api", "writing to the etcd key space before a restore"},
 	{e2eTests + "/soak", "go.etcd.io/etcd/api", "the workload of the etcd port"},

@@ -169,9 +169,9 @@ func TestRestoringOneBackupTwiceRepeatsNoRevision(t *testing.T) {
 		}
 	}
 	writeMore()
-	for _, args := range [][]string{{file, "--replace"}, {file, "--replace"}, {file}, {file}} {
+	for _, flag := range []string{"--replace", "--replace", "--other-network", "--other-network"} {
 		c.destroyDisks()
-		c.restore(args...)
+		c.restore(file, flag)
 		writeMore()
 	}
 }

@@ -78,7 +78,83 @@ func persistedRequests(reports []report.ClientReport) ([]model.EtcdRequest, erro
 		}
 		requests = append(requests, transactionOf(delivered[revision]))
 	}
-	return append(requests, uncertainCompactions(reports)...), nil
+	return append(withRevocations(requests, reports), uncertainCompactions(reports)...), nil
+}
+
+// withRevocations replaces each transaction that may have been the revocation of a lease with such a
+// revocation. Watches report both as deletions.
+//
+// The checker assumes that a persisted deletion of a key is the work of the only client that has deleted
+// this key. It derives deadlines for failed requests from that assumption, and would reject a correct
+// history in which a revocation has deleted the key too.
+func withRevocations(transactions []model.EtcdRequest, reports []report.ClientReport) []model.EtcdRequest {
+	leasedPuts, failedDeletes := leasedPutsAndFailedDeletes(reports)
+	var grants, uncertain []model.EtcdRequest
+	leased := map[string]*model.PutOptions{} // the latest put of each key, if that put had a lease
+	for i, request := range transactions {
+		operations := request.Txn.OperationsOnSuccess
+		var deleted []string
+		var puts []*model.PutOptions
+		for k, op := range operations {
+			if put := leased[op.Delete.Key]; op.Type == model.DeleteOperation && put != nil {
+				deleted = append(deleted, put.Key)
+				puts = append(puts, put)
+			}
+			delete(leased, cmp.Or(op.Delete.Key, op.Put.Key))
+			if leasedPuts[op.Put] {
+				leased[op.Put.Key] = &operations[k].Put
+			}
+		}
+		if len(deleted) != len(operations) || !slices.IsSorted(deleted) {
+			continue
+		}
+		// An invented lease holds exactly the deleted keys.
+		id := int64(i + 1)
+		for _, put := range puts {
+			put.LeaseID = id
+		}
+		grant := &model.LeaseGrantRequest{LeaseID: id}
+		grants = append(grants, model.EtcdRequest{Type: model.LeaseGrant, LeaseGrant: grant})
+		revoke := &model.LeaseRevokeRequest{LeaseID: id}
+		transactions[i] = model.EtcdRequest{Type: model.LeaseRevoke, LeaseRevoke: revoke}
+
+		// A failed deletion may have been the cause instead, so the checker must not discard it. It is listed
+		// last, where it gets no deadline, and in the branch that the replay does not execute.
+		if slices.ContainsFunc(deleted, func(key string) bool { return failedDeletes[key] }) {
+			txn := &model.TxnRequest{}
+			for _, op := range operations {
+				if failedDeletes[op.Delete.Key] {
+					txn.OperationsOnFailure = append(txn.OperationsOnFailure, op)
+				}
+			}
+			uncertain = append(uncertain, model.EtcdRequest{Type: model.Txn, Txn: txn})
+		}
+	}
+	return slices.Concat(grants, transactions, uncertain)
+}
+
+// leasedPutsAndFailedDeletes returns the puts that had a lease, without their lease IDs, and the keys of the
+// deletions whose outcome is unknown.
+func leasedPutsAndFailedDeletes(reports []report.ClientReport) (map[model.PutOptions]bool, map[string]bool) {
+	puts := map[model.PutOptions]bool{}
+	deletes := map[string]bool{}
+	for _, r := range reports {
+		for _, call := range r.KeyValue {
+			request := call.Input.(model.EtcdRequest)
+			if request.Type != model.Txn {
+				continue
+			}
+			for _, op := range request.Txn.AllOperations() {
+				if op.Type == model.PutOperation && op.Put.LeaseID != 0 {
+					puts[model.PutOptions{Key: op.Put.Key, Value: op.Put.Value}] = true
+				}
+				if op.Type == model.DeleteOperation && call.Output.(model.MaybeEtcdResponse).Error != "" {
+					deletes[op.Delete.Key] = true
+				}
+			}
+		}
+	}
+	return puts, deletes
 }
 
 func groupByRevision(events []model.WatchEvent) map[int64][]model.PersistedEvent {
@@ -124,6 +200,50 @@ func uncertainCompactions(reports []report.ClientReport) []model.EtcdRequest {
 
 func TestHistoryCheckAcceptsCorrectHistory(t *testing.T) {
 	require.NoError(t, checkHistory(correctHistory().reports(), validate.Config{}))
+}
+
+// Key a has a lease, and is deleted at revision 3. A client's deletion of that key fails.
+func TestHistoryCheckDistinguishesRevocationFromDeletion(t *testing.T) {
+	const lease = 7
+	grant := porcupine.Operation{
+		Input:  model.EtcdRequest{Type: model.LeaseGrant, LeaseGrant: &model.LeaseGrantRequest{LeaseID: lease}},
+		Output: responseOf(model.EtcdResponse{Revision: 1, LeaseGrant: &model.LeaseGrantResponse{}}),
+	}
+	revoke := porcupine.Operation{
+		Input:  model.EtcdRequest{Type: model.LeaseRevoke, LeaseRevoke: &model.LeaseRevokeRequest{LeaseID: lease}},
+		Output: responseOf(model.EtcdResponse{Revision: 3, LeaseRevoke: &model.LeaseRevokeResponse{}}),
+	}
+	putA := putOperation(2, "a", "1")
+	putA.Input.(model.EtcdRequest).Txn.OperationsOnSuccess[0].Put.LeaseID = lease
+	putB := putOperation(4, "b", "2")
+	deletion := model.PersistedEvent{Revision: 3, Event: model.Event{Type: model.DeleteOperation, Key: "a"}}
+	failedDelete := porcupine.Operation{
+		Input:  transactionOf([]model.PersistedEvent{deletion}),
+		Output: model.MaybeEtcdResponse{Error: "timeout"},
+	}
+	events := []model.PersistedEvent{putEvent(2, "a", "1"), deletion, putEvent(4, "b", "2")}
+	events[0].IsCreate = true
+	events[2].IsCreate = true
+
+	cases := []struct {
+		name  string
+		calls []porcupine.Operation
+		want  error
+	}{
+		{"revocation", []porcupine.Operation{revoke, putB, readOfA(4), failedDelete}, nil},
+		{"deletion", []porcupine.Operation{failedDelete, putB, readOfA(4)}, nil},
+		{"neither", []porcupine.Operation{putB, readOfA(4), failedDelete}, errNotLinearizable},
+		{"stale read", []porcupine.Operation{revoke, putB, readOfA(2, versionOfA(1))}, errNotLinearizable},
+	}
+	for _, c := range cases {
+		t.Run(c.name, func(t *testing.T) {
+			reports := []report.ClientReport{
+				{ClientID: 1, KeyValue: inSequence(append([]porcupine.Operation{readOfA(1), grant, putA}, c.calls...))},
+				{ClientID: 2, Watch: []model.WatchOperation{watchOperation("", events)}},
+			}
+			require.ErrorIs(t, checkHistory(reports, validate.Config{}), c.want)
+		})
+	}
 }
 
 func TestControlHistoryCheckDetectsAnomalies(t *testing.T) {
@@ -178,15 +298,24 @@ func (h sampleHistory) reports() []report.ClientReport {
 		putOperation(4, "b", "3"),
 		readOfA(4, h.lastRead),
 	}
+	return []report.ClientReport{
+		{ClientID: 1, KeyValue: inSequence(operations)},
+		{ClientID: 2, Watch: []model.WatchOperation{watchOperation("", h.watchAll), watchOperation("a", h.watchA)}},
+	}
+}
+
+// inSequence makes client 1 call the operations one after the other.
+func inSequence(operations []porcupine.Operation) []porcupine.Operation {
 	for i := range operations {
 		operations[i].ClientId = 1
 		operations[i].Call = int64(10*i + 1)
 		operations[i].Return = int64(10*i + 2)
 	}
-	return []report.ClientReport{
-		{ClientID: 1, KeyValue: operations},
-		{ClientID: 2, Watch: []model.WatchOperation{watchOperation("", h.watchAll), watchOperation("a", h.watchA)}},
-	}
+	return operations
+}
+
+func responseOf(response model.EtcdResponse) model.MaybeEtcdResponse {
+	return model.MaybeEtcdResponse{EtcdResponse: response}
 }
 
 // versionOfA returns key a as it is after its first or second put.

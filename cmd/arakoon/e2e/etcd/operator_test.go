@@ -49,6 +49,14 @@ func (c arakoonCluster) waitHealthy(t *testing.T) {
 	require.NoError(t, harness.WaitHealthy(t.Context(), c.nodes))
 }
 
+// command runs an arakoon command of the working tree that must succeed, and returns its output.
+func (c arakoonCluster) command(t *testing.T, args ...string) string {
+	t.Helper()
+	out, err := harness.Output("", harness.Binary(t), append(args, "--config", c.nodes.ConfigPath())...)
+	require.NoError(t, err)
+	return out
+}
+
 // moveMaster makes member i the master. The master refuses the request while the member is behind,
 // so the command is repeated.
 func (c arakoonCluster) moveMaster(t *testing.T, i int) {

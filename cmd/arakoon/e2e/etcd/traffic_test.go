@@ -24,56 +24,83 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
 const (
-	trafficRate      = 400 // requests per second, at most
-	trafficKillPause = 2 * time.Second
+	// These rates limit the requests per second. The lower one is that of etcd's medium profile. It is the
+	// default because the search for a linearization takes much longer after pauses than after kills.
+	killTrafficRate    = 400
+	defaultTrafficRate = 200
+	// trafficFaultPause is the time for which the traffic runs undisturbed before each fault.
+	trafficFaultPause = 2 * time.Second
+	// minTrafficFaults lets each fault run in both of its variants, which alternate.
+	minTrafficFaults = 2
 )
 
-// TestRobustnessTrafficSatisfiesEtcdModel runs the traffic of etcd's robustness tests while members
-// are killed. It then uses etcd's model to check linearizability, the guarantees of watches, and
-// reads at old revisions.
+type trafficKind struct {
+	name    string
+	traffic traffic.Traffic
+}
+
+var trafficKinds = []trafficKind{
+	{"put-delete-lease", traffic.EtcdPutDeleteLease},
+	{"put", traffic.EtcdPut},
+	{"kubernetes", traffic.Kubernetes},
+	{"delete", traffic.EtcdDelete},
+	{"create-delete", traffic.KubernetesCreateDelete},
+}
+
+// TestRobustnessTrafficSatisfiesEtcdModel runs the traffic of etcd's robustness tests under each of
+// trafficFaults. It then uses etcd's model to check linearizability, the guarantees of watches, and
+// reads at old revisions. With -short, each fault runs with only one kind of traffic.
 func TestRobustnessTrafficSatisfiesEtcdModel(t *testing.T) {
-	kinds := []struct {
-		name    string
-		traffic traffic.Traffic
-	}{
-		{"put-delete-lease", traffic.EtcdPutDeleteLease},
-		{"put", traffic.EtcdPut},
-		{"delete", traffic.EtcdDelete},
-		{"kubernetes", traffic.Kubernetes},
-		{"create-delete", traffic.KubernetesCreateDelete},
-	}
-	for _, st := range comparedStores() {
+	for i, fault := range trafficFaults {
+		kinds := harness.Size(trafficKinds, []trafficKind{trafficKinds[i%len(trafficKinds)]})
 		for _, kind := range kinds {
-			t.Run(st.name+"/"+kind.name, func(t *testing.T) {
-				run := trafficRun{
-					kind:    kind.traffic,
-					cluster: st.start(t),
-					length:  harness.Duration(15*time.Second, 5*time.Second),
-					rng:     rand.New(rand.NewPCG(harness.Seed(t), 0)),
-				}
-				err := run.check(t)
-				if err != nil && st.name == realEtcd.name {
-					t.Logf("etcd, which runs only for comparison, failed the check: %v", err)
-					return
-				}
-				require.NoError(t, err)
+			t.Run("arakoon/"+fault.name+"/"+kind.name, func(t *testing.T) {
+				require.NoError(t, fault.newRun(t, kind.traffic).check(t))
 			})
 		}
 	}
+	if testing.Short() {
+		return
+	}
+	for _, kind := range trafficKinds {
+		t.Run("etcd/kill/"+kind.name, func(t *testing.T) {
+			c := realEtcd.start(t)
+			rng := rand.New(rand.NewPCG(harness.Seed(t), 0))
+			kill := func(int) { restartMember(t, c, rng.IntN(clusterSize)) }
+			run := trafficRun{kind: kind.traffic, cluster: c, rate: killTrafficRate, inject: kill}
+			if err := run.check(t); err != nil {
+				t.Logf("etcd, which runs only for comparison, failed the check: %v", err)
+			}
+		})
+	}
+}
+
+// TestControlRobustnessCheckDetectsStaleLeaseReads shows that the traffic and the checker notice the
+// stale reads of a master that relies on its lease after its clock has stopped.
+func TestControlRobustnessCheckDetectsStaleLeaseReads(t *testing.T) {
+	fault := stoppedClockFault
+	fault.settings = []localcluster.Setting{{Key: "lease_reads", Value: "true"}}
+	err := fault.newRun(t, traffic.Kubernetes).check(t)
+	require.ErrorIs(t, err, errNotLinearizable)
+	require.ErrorContains(t, err, "illegal", "a timeout of the search does not show a violation")
 }
 
 // trafficRun is one run of robustness traffic on an empty cluster.
 type trafficRun struct {
 	kind    traffic.Traffic
 	cluster cluster
-	length  time.Duration
-	rng     *rand.Rand
-	kills   int
+	rate    int // requests per second, at most
+	// inject injects one fault and repairs it. Its argument is the number of earlier calls.
+	inject func(round int)
+	faults int
 }
 
+// check returns an error if the traffic cannot run or its history violates etcd's model. It must be
+// called from the goroutine of the test.
 func (r *trafficRun) check(t *testing.T) error {
 	reports, err := r.record(t.Context())
 	if err != nil {
@@ -81,9 +108,22 @@ func (r *trafficRun) check(t *testing.T) error {
 	}
 	requests := traffic.CalculateStats(reports, 0, time.Hour)
 	watches := traffic.CalculateWatchStats(reports, 0, time.Hour)
-	t.Logf("%d successful and %d failed requests, %d events, %d progress notifications, %d kills",
-		requests.Successes, requests.Failures, watches.Events, watches.ProgressNotifies, r.kills)
-	return checkHistory(reports, validate.Config{ExpectRevisionUnique: r.kind.ExpectUniqueRevision()})
+	t.Logf("%d successful and %d failed requests, %d events, %d progress notifications, %d faults",
+		requests.Successes, requests.Failures, watches.Events, watches.ProgressNotifies, r.faults)
+	err = checkHistory(reports, validate.Config{ExpectRevisionUnique: r.kind.ExpectUniqueRevision()})
+	if err != nil {
+		saveHistory(t, reports)
+	}
+	return err
+}
+
+// saveHistory writes the histories to a directory that is kept if the test fails. report.LoadClientReports
+// reads them back.
+func saveHistory(t *testing.T, reports []report.ClientReport) {
+	saved, err := report.NewTestReport(zap.NewNop(), harness.Dir(t), nil, nil)
+	require.NoError(t, err)
+	saved.SetClientReports(reports)
+	require.NoError(t, saved.SaveEtcdData())
 }
 
 // record runs the traffic, together with a watch of all keys on each member, and returns the
@@ -102,19 +142,8 @@ func (r *trafficRun) record(ctx context.Context) ([]report.ClientReport, error) 
 
 	// The watches end when they have reached the revision that is sent on this channel.
 	finalRevision := make(chan int64, 1)
-	var group errgroup.Group
-	group.Go(func() error {
-		defer close(finalRevision)
-		if err := r.generate(ctx, clients); err != nil {
-			return err
-		}
-		if err := writeFinalRevision(ctx, endpoints, clients); err != nil {
-			return err
-		}
-		finalRevision <- report.OperationsMaxRevision(clients.Reports())
-		return nil
-	})
-	group.Go(func() error {
+	var watching errgroup.Group
+	watching.Go(func() error {
 		return client.CollectClusterWatchEvents(ctx, client.CollectClusterWatchEventsParam{
 			Lg:              zap.NewNop(),
 			Endpoints:       endpoints,
@@ -122,13 +151,22 @@ func (r *trafficRun) record(ctx context.Context) ([]report.ClientReport, error) 
 			ClientSet:       watchers,
 		})
 	})
-	if err := group.Wait(); err != nil {
+	// After a failure, this ends the watches at once, because an empty store has revision 1.
+	defer func() { finalRevision <- 1 }()
+	if err := r.generate(ctx, clients); err != nil {
+		return nil, err
+	}
+	if err := writeFinalRevision(ctx, endpoints, clients); err != nil {
+		return nil, err
+	}
+	finalRevision <- report.OperationsMaxRevision(clients.Reports())
+	if err := watching.Wait(); err != nil {
 		return nil, err
 	}
 	return slices.Concat(clients.Reports(), watchers.Reports()), nil
 }
 
-// generate runs key-value, watch and compaction traffic while it kills random members.
+// generate runs key-value, watch and compaction traffic while it injects faults.
 func (r *trafficRun) generate(ctx context.Context, clients *client.ClientSet) error {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -136,7 +174,7 @@ func (r *trafficRun) generate(ctx context.Context, clients *client.ClientSet) er
 	defer close(finish)
 
 	endpoints := r.cluster.Endpoints()
-	limiter := rate.NewLimiter(trafficRate, trafficRate)
+	limiter := rate.NewLimiter(rate.Limit(r.rate), r.rate)
 	keys := traffic.NewKeyStore(10, "key")
 	objects := traffic.NewKubernetesStorage()
 	profile := &traffic.KeyValue{MemberClientCount: 6, ClusterClientCount: 2}
@@ -166,9 +204,14 @@ func (r *trafficRun) generate(ctx context.Context, clients *client.ClientSet) er
 	if err != nil {
 		return err
 	}
-	randomMember := func(int) int { return r.rng.IntN(clusterSize) }
-	r.kills, err = crashMembers(ctx, r.cluster, r.length, trafficKillPause, randomMember)
-	return err
+	length := harness.Duration(15*time.Second, 5*time.Second)
+	for start := time.Now(); r.faults < minTrafficFaults || time.Since(start) < length; r.faults++ {
+		time.Sleep(trafficFaultPause)
+		r.inject(r.faults)
+	}
+	// The history must also cover the members after their last recovery.
+	time.Sleep(trafficFaultPause / 2)
+	return nil
 }
 
 // writeFinalRevision ends the history with a successful write, as etcd's checker requires.

@@ -3,7 +3,9 @@
 package etcd
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -20,11 +22,15 @@ const (
 	longPeriod = 10 * time.Second
 	// maxGapAfterRestart is far below the restart quarantine of a node that still honours longPeriod.
 	maxGapAfterRestart = 2 * time.Second
+	// These are the lines with which "arakoon status" reports how reads are made linearizable.
+	leaseRule  = "reads: under the master's lease"
+	quorumRule = "reads: confirmed by a quorum"
 )
 
 // TestUpgradeAndChangeOfLeasePeriodLoseNothing takes a cluster of the previous release with a lease
 // period of 10 s to the working tree with its default period, and then back to 10 s. It restarts one
-// node at a time, under load on the native port and on the etcd ports of all nodes.
+// node at a time, under load on the native port and on the etcd ports of all nodes. Linearizable reads
+// must keep working while the cluster changes from lease reads to reads that a quorum confirms.
 func TestUpgradeAndChangeOfLeasePeriodLoseNothing(t *testing.T) {
 	t.Run("both-at-once", func(t *testing.T) {
 		u := startUpgrade(t)
@@ -49,6 +55,8 @@ type upgrade struct {
 	nativeStore    counterStore
 	etcdCounters   *ledger
 	nativeCounters *ledger
+	// readRule is the line that "arakoon status" must print.
+	readRule string
 }
 
 func startUpgrade(t *testing.T) *upgrade {
@@ -61,11 +69,13 @@ func startUpgrade(t *testing.T) *upgrade {
 		nativeStore:    nativeStore(t, c),
 		etcdCounters:   newLedger(),
 		nativeCounters: newLedger(),
+		readRule:       leaseRule,
 	}
 }
 
 // roll restarts every node with the working tree and the given period. Calls may fail, because
-// clients are connected to the node that stops.
+// clients are connected to the node that stops. Reads through the other nodes and reads of the native
+// client must not fail.
 //
 // After each restart, a restarted node and a node that is yet to be restarted take turns as master.
 // Updates must succeed through all nodes under each, so both kinds forward to the other kind.
@@ -79,19 +89,45 @@ func (u *upgrade) roll(t *testing.T, name string, period time.Duration) {
 		etcdLoad.waitProgress(t, steadyUpdates)
 		nativeLoad.waitProgress(t, steadyUpdates)
 		require.Equal(t, master, leaderOf(t, u), "the master changed without a fault")
+		u.requireReadRule(t)
 	}
 	const last = clusterSize - 1
 	serveWithMaster(last)
 	harness.SetLeasePeriod(t, u.nodes, period)
 	for i := range clusterSize {
+		otherNodes := u.etcdCounters.start(t, slices.Delete(slices.Clone(u.etcdStores), i, i+1)...)
 		require.NoError(t, u.nodes.Stop(u.name(i)))
 		u.nodes.Use(u.name(i), harness.Binary(t))
 		require.NoError(t, u.Start(t.Context(), i))
-		if i != last {
+		if i == last {
+			u.waitCurrentVersion(t)
+			u.readRule = quorumRule
+		} else {
 			serveWithMaster(last)
 		}
 		serveWithMaster(i)
+		requireNoFailedRead(t, fmt.Sprintf("%s, etcd ports other than that of %s", name, u.name(i)), otherNodes.finish())
 	}
+	etcdLoad.waitProgress(t, steadyUpdates)
+
+	result := etcdLoad.finish()
+	t.Logf("%s, all etcd ports: %v", name, result)
+	if err := result.failures(); err != nil {
+		t.Logf("%s, all etcd ports: %v", name, err)
+	}
+	requireNoFailedRead(t, name+", native port", nativeLoad.finish())
+	u.audit(t)
+}
+
+func requireNoFailedRead(t *testing.T, name string, result loadResult) {
+	t.Helper()
+	t.Logf("%s: %v", name, result)
+	require.Positive(t, result.reads.Acked, "%s: successful reads", name)
+	require.Zero(t, result.reads.Failed, "%s: failed reads: %v", name, result.reads.Why)
+}
+
+func (u *upgrade) waitCurrentVersion(t *testing.T) {
+	t.Helper()
 	for i := range clusterSize {
 		waitFor(t, func() error {
 			if version := u.status(t, i).Version; version != core.Version {
@@ -100,16 +136,21 @@ func (u *upgrade) roll(t *testing.T, name string, period time.Duration) {
 			return nil
 		})
 	}
-	etcdLoad.waitProgress(t, steadyUpdates)
+}
 
-	for port, w := range map[string]*counterLoad{"etcd ports": etcdLoad, "native port": nativeLoad} {
-		result := w.finish()
-		t.Logf("%s, %s: %v", name, port, result)
-		if err := result.failures(); err != nil {
-			t.Logf("%s, %s: %v", name, port, err)
-		}
+// requireReadRule checks the output of the working tree's "arakoon status", and that every node serves
+// linearizable reads. No node may be restarting.
+func (u *upgrade) requireReadRule(t *testing.T) {
+	t.Helper()
+	require.Contains(t, u.command(t, "status"), u.readRule)
+	ctx, cancel := context.WithTimeout(t.Context(), callTimeout)
+	defer cancel()
+	for i, store := range u.etcdStores {
+		acknowledged := u.etcdCounters.lastAcknowledged()
+		value, err := store.read(ctx, acknowledged.key)
+		require.NoError(t, err, "read through %s", u.name(i))
+		require.GreaterOrEqual(t, value, acknowledged.acked, "read through %s", u.name(i))
 	}
-	u.audit(t)
 }
 
 // finish checks that the short period is in effect, and moves the cluster back to the long one.

@@ -3,12 +3,13 @@
 // Package faults tests that a cluster of real processes stays consistent while its nodes are
 // killed, paused, upgraded, wiped, replaced and given new certificates under load.
 //
-// Every test is a scenario: a cluster, a workload, and a series of rounds that each inject one
+// Most tests are a scenario: a cluster, a workload, and a series of rounds that each inject one
 // fault or make one change. The workload uses package consistency to detect stale reads, lost
 // updates and histories that are not linearizable.
 //
 // Read scenario_test.go first, then workload_test.go.
-// crash_test.go contains the simplest tests.
+// crash_test.go contains the simplest tests. stalereads_test.go needs no workload: it stops the
+// master's clock, and times each read itself.
 //
 // The upgrade tests and one negative control build earlier commits, so they need git, tar and a
 // clone with the full history. The test of user functions needs sh and runs "go mod tidy", which

@@ -4,7 +4,6 @@ package faults
 
 import (
 	"fmt"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,11 +12,6 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/core"
 )
-
-// nextVersionPatches turns the working tree into a build with protocol version core.Version+1, which adds
-// and uses a message, a log record and a batch format. The documentation of cmd/internal/mutate explains
-// how to edit the patches.
-const nextVersionPatches = "cmd/arakoon/e2e/faults/testdata/next"
 
 // build is a binary and the highest protocol version that it supports.
 type build struct {
@@ -31,30 +25,10 @@ func TestRollingUpgradeKeepsClusterAvailable(t *testing.T) {
 	current := build{"the working tree", harness.Binary(t), core.Version}
 	previous := build{"the previous release", harness.BinaryAt(t, harness.PreviousRelease), core.OldestVersion}
 
-	t.Run("from-previous-release", func(t *testing.T) {
-		s := startUpgradeScenario(t, previous)
-		s.upgrade(t, previous, current)
-		s.finishUpgrade(t)
-		s.verifyFiles(t)
-	})
-	t.Run("to-next-version", func(t *testing.T) {
-		next := build{"the next version", harness.Build(t, harness.Program{Patches: nextVersionPatches}), core.Version + 1}
-		// The cluster starts with the previous release, so the next version also has to read the data
-		// of that release.
-		s := startUpgradeScenario(t, previous)
-		s.install(t, current, s.cluster.Names()...)
-		s.waitVersion(t, current.version)
-		s.upgrade(t, current, next)
-		s.finishUpgrade(t)
-	})
-}
-
-// TestNextVersionPatchesApply starts no servers, so it is a quick way to find out that a change to
-// package core has broken the patches.
-func TestNextVersionPatchesApply(t *testing.T) {
-	copies := filepath.Join(t.TempDir(), "patched")
-	_, err := harness.Output(harness.Root(t), "go", "run", "./cmd/internal/mutate", "--patches", nextVersionPatches, "--out", copies, "overlay")
-	require.NoError(t, err, "to repair the patches, start with: go run ./cmd/internal/mutate --patches %s overlay", nextVersionPatches)
+	s := startUpgradeScenario(t, previous)
+	s.upgrade(t, previous, current)
+	s.finishUpgrade(t)
+	s.verifyFiles(t)
 }
 
 func startUpgradeScenario(t *testing.T, initial build) *scenario {

@@ -25,15 +25,16 @@ import (
 type role string
 
 const (
-	ours      role = "ours"      // the working tree
-	etcd      role = "etcd"      // the real etcd
-	base      role = "base"      // the earlier build
-	plaintext role = "plaintext" // the working tree without TLS, in the TLS rows
-	echo      role = "echo"      // a server that stores nothing
+	ours      role = "ours"        // the working tree
+	etcd      role = "etcd"        // the real etcd
+	base      role = "base"        // the earlier build
+	plaintext role = "plaintext"   // the working tree without TLS, in the TLS rows
+	leases    role = "lease-reads" // the working tree with the option lease_reads, in the rows of reads
+	echo      role = "echo"        // a server that stores nothing
 )
 
 // baselines lists the roles that the working tree is compared with, in the order of the output.
-var baselines = []role{etcd, base, plaintext, echo}
+var baselines = []role{etcd, base, plaintext, leases, echo}
 
 // cluster is three running servers of either database.
 type cluster struct {
@@ -156,8 +157,10 @@ func dialBare(ctx context.Context, nodes *localcluster.Cluster) (load.Store, err
 
 // startEtcdPorts starts an empty Arakoon cluster with default settings and nodeMemory per node. The
 // endpoints are the addresses of its etcd ports.
-func startEtcdPorts(b *testing.B, r role, binary string) (c *cluster, nodes *localcluster.Cluster, endpoints []string) {
-	nodes = harness.NewCluster(b, localcluster.Options{Binary: binary, Etcd: true})
+func startEtcdPorts(b *testing.B, r role, binary string, settings ...localcluster.Setting) (
+	c *cluster, nodes *localcluster.Cluster, endpoints []string,
+) {
+	nodes = harness.NewCluster(b, localcluster.Options{Binary: binary, Etcd: true, Settings: settings})
 	harness.SetLeasePeriod(b, nodes, 0)
 	harness.LimitMemory(b, nodes, binary, nodeMemory)
 	c = startNodes(b, r, nodes)
@@ -172,8 +175,8 @@ func startEtcdPorts(b *testing.B, r role, binary string) (c *cluster, nodes *loc
 }
 
 // startEtcdAPI starts and fills an Arakoon cluster whose clients use the etcd API.
-func startEtcdAPI(b *testing.B, r role, binary string) *cluster {
-	c, nodes, endpoints := startEtcdPorts(b, r, binary)
+func startEtcdAPI(b *testing.B, r role, binary string, settings ...localcluster.Setting) *cluster {
+	c, nodes, endpoints := startEtcdPorts(b, r, binary, settings...)
 	c.dial = func(ctx context.Context, conns connections) (load.Store, error) {
 		if conns == spread {
 			return dialEtcd(endpoints...)

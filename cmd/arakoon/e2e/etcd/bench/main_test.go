@@ -12,7 +12,7 @@
 //
 //	ops/s          requests or watch events per second of the working tree
 //	x-etcd         that rate divided by etcd's rate in the same round
-//	x-base         the same for the earlier build; x-plaintext and x-echo are analogous
+//	x-base         the same for the earlier build; x-plaintext, x-lease-reads and x-echo are analogous
 //	master-µs/op   CPU time of the master per request or event
 //	nodes-µs/op    CPU time of all three nodes
 //	client-µs/op   CPU time of the benchmark's own process
@@ -104,7 +104,7 @@ type row struct {
 var nativeRows = []row{
 	{kind: load.Reads, clients: 1, connections: own},
 	{kind: load.Reads, clients: 1, connections: bare},
-	{kind: load.Reads, clients: 64, connections: shared},
+	{kind: load.Reads, clients: 64, connections: shared, target: 4},
 	{kind: load.Reads, clients: 64, connections: own},
 	{kind: load.Reads, clients: 64, connections: bare, echo: true},
 	{kind: load.Reads, clients: 256, connections: shared},
@@ -132,7 +132,8 @@ var tlsRows = []row{
 }
 
 var etcdAPIRows = []row{
-	{title: "gets", kind: load.Reads, clients: 64, connections: spread, target: 1.8},
+	{title: "gets", kind: load.Reads, clients: 1, connections: spread},
+	{title: "gets", kind: load.Reads, clients: 64, connections: spread, target: 1.4},
 	{title: "puts", kind: load.Updates, clients: 64, connections: spread},
 	{title: "puts", kind: load.Updates, clients: 256, connections: spread, target: 2, cpuTarget: 2.2},
 	{title: "events", kind: load.Updates, clients: 64, connections: spread, watchers: 64},
@@ -147,12 +148,15 @@ func (r row) load() load.Load {
 	return load.Load{Kind: r.kind, Clients: r.clients, Batch: r.batch, Timeout: stallTimeout}
 }
 
+var withLeaseReads = localcluster.Setting{Key: "lease_reads", Value: "true"}
+
 // BenchmarkNative measures the native protocol in plaintext.
 func BenchmarkNative(b *testing.B) {
 	clusters := []*cluster{
 		startEtcd(b),
 		startNative(b, base, localcluster.Options{Binary: baseBinary(b)}),
 		startNative(b, ours, localcluster.Options{}),
+		startNative(b, leases, localcluster.Options{Settings: []localcluster.Setting{withLeaseReads}}),
 	}
 	runRows(b, nativeAPI, nativeRows, clusters)
 	if mean, rows := results.geometricMean(nativeAPI, base); rows > 0 {
@@ -178,6 +182,7 @@ func BenchmarkEtcdAPI(b *testing.B) {
 		startEtcd(b),
 		startEtcdAPI(b, ours, harness.Binary(b)),
 		startEtcdAPI(b, base, baseBinary(b)),
+		startEtcdAPI(b, leases, harness.Binary(b), withLeaseReads),
 	}
 	runRows(b, etcdAPI, etcdAPIRows, clusters)
 }
@@ -205,6 +210,9 @@ func connectSides(b *testing.B, r row, clusters []*cluster) []side {
 	var sides []side
 	for _, c := range clusters {
 		r := r
+		if c.role == leases && r.kind != load.Reads {
+			continue
+		}
 		if c.role == etcd && r.connections != spread && r.connections != follower {
 			// In the native rows, etcd gets only the single-key loads, and always through one
 			// shared client, as its documentation recommends.

@@ -192,6 +192,7 @@ func (p *report) write(b *testing.B) {
 		etcd:      "etcd " + version.Version,
 		base:      baseName(),
 		plaintext: "plaintext",
+		leases:    "lease reads",
 		echo:      "echo server",
 	}
 	encoded, err := json.MarshalIndent(p, "", " ")

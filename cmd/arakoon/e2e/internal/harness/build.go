@@ -22,7 +22,7 @@ const (
 // These commits are arguments for [BinaryAt].
 const (
 	// PreviousRelease is release 0.2.0, from which the upgrade tests start and with which the benchmarks
-	// compare. Its protocol version is core.OldestVersion, which may be equal to core.Version.
+	// compare. Its protocol version is core.OldestVersion.
 	PreviousRelease = "aeb3ca07"
 	// FirstRelease is release 0.1.0. It serves only in negative controls, because it has defects that
 	// the tests must detect. Its nodes cannot form a cluster with those of the working tree.

@@ -2,7 +2,6 @@ package harness
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -98,8 +97,7 @@ func (c *Operator) Freeze(node string) (resume func()) {
 // Pause sends SIGSTOP to a node. On Linux, it also waits until all threads of the node have stopped.
 func (c *Operator) Pause(node string) {
 	c.t.Helper()
-	c.SignalNodes(syscall.SIGSTOP, node)
-	c.WaitFor(node+" to pause", func(context.Context) error { return checkStopped(c.PID(node)) })
+	Pause(c.t, c.Cluster, node)
 }
 
 // checkStopped returns an error unless every thread of the process has stopped. The threads keep running for a

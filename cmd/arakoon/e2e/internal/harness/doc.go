@@ -16,6 +16,8 @@
 //
 // An [Operator] adds commands, waits and reads of both key spaces to a cluster. [Conda], [Pip],
 // [Maven] and [Debian] install third-party programs, and [StartProcess] runs them.
+// [PauseWithClock] and [Partition] inject faults into nodes that run [MachineBinary], so that the
+// arakoon command itself needs no hooks for them.
 //
 // All suites have the same two flags, -seed and -duration (see [Seed] and [Duration]). Other
 // parameters are constants or subtests, except for -lease-period in the security suite and the sizes
