@@ -308,7 +308,7 @@ func TestTransport_BadFramesDropTheConnection(t *testing.T) {
 	}{
 		{"length", []byte{255, 255, 255, 255, 0, 0, 0, 0, 0, 0, 0, 0, 1}, st.badLength.Load},
 		{"crc", flipped, st.badCRC.Load},
-		{"version", frameOf(7, envelope), st.badVersion.Load},
+		{"version", frameOf(core.Version+1, envelope), st.badVersion.Load},
 		{"message size", endedFrame([]byte{core.Version, 9, 0, 0, 0, 'x'}), st.badMessage.Load},
 		{"envelope", frameOf(core.Version, []byte("no envelope")), st.badMessage.Load},
 	} {

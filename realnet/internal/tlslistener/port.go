@@ -146,7 +146,6 @@ func (l *listener) serve(s *socket) {
 	s.slot.SetBusy()
 	select {
 	case l.ready <- conn:
-		s.settle()
 	case <-s.settled:
 		_ = conn.Close() // aborted before Accept returned the connection
 	}
@@ -156,6 +155,8 @@ func (l *listener) serve(s *socket) {
 func (l *listener) Accept() (net.Conn, error) {
 	select {
 	case conn := <-l.ready:
+		// The sender cannot do this. If it were delayed, Close could abort a connection that is already in use.
+		conn.socket.settle()
 		return conn, nil
 	case <-l.closed:
 		return nil, net.ErrClosed
