@@ -51,10 +51,50 @@ func AppendEnvelope(dst []byte, e *Envelope) []byte {
 		dst = appendString(dst, string(e.Functions))
 	}
 	dst = appendMessage(dst, e.Msg)
-	if m, ok := e.Msg.(*ReadIndex); ok && e.Version >= confirmSince {
-		dst = appendBallot(dst, m.Promised)
+	if e.Version >= trailerSince {
+		dst = appendTrailer(dst, e)
 	}
 	return dst
+}
+
+// trailerSince is the protocol version that introduced the fields which follow the body of a message.
+const trailerSince = 7
+
+func appendTrailer(dst []byte, e *Envelope) []byte {
+	switch m := e.Msg.(type) {
+	case *ReadIndex:
+		dst = appendBallot(dst, m.Promised)
+	case *Renew, *ReportReply:
+		dst = appendUint64(dst, uint64(e.Applied))
+	case *HeartbeatReply:
+		dst = appendUint64(dst, uint64(e.Lag))
+	case *Forward:
+		for k := range m.Updates {
+			demand := m.Demand(k)
+			dst = binary.LittleEndian.AppendUint32(dst, demand.VariableSteps)
+			dst = appendUint64(appendUint64(dst, uint64(demand.Remaining)), uint64(demand.Waited))
+		}
+	default:
+	}
+	return dst
+}
+
+func (d *decoder) trailer(e *Envelope) {
+	switch m := e.Msg.(type) {
+	case *ReadIndex:
+		m.Promised = d.ballot()
+	case *Renew, *ReportReply:
+		e.Applied = d.instance()
+	case *HeartbeatReply:
+		e.Lag = time.Duration(d.U64())
+	case *Forward:
+		for k := range m.Demands {
+			m.Demands[k].VariableSteps = d.U32()
+			m.Demands[k].Remaining = time.Duration(d.U64())
+			m.Demands[k].Waited = time.Duration(d.U64())
+		}
+	default:
+	}
 }
 
 // DecodeEnvelope decodes a single envelope that occupies all of b. The values in the result alias
@@ -82,8 +122,8 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 		e.Functions = FunctionSet(d.Text())
 	}
 	e.Msg = decodeMessage(&d, kind)
-	if m, ok := e.Msg.(*ReadIndex); ok && version >= confirmSince {
-		m.Promised = d.ballot()
+	if version >= trailerSince {
+		d.trailer(&e)
 	}
 	if e.Msg == nil || !d.Done() || !e.Functions.wellFormed() {
 		return Envelope{}, fmt.Errorf("%w: kind %d, %d bytes", ErrEnvelope, kind, len(b))

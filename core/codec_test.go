@@ -36,7 +36,7 @@ func samples() []Message {
 		&Renew{b, 3, time.Second, 4}, &Renewed{b, 3}, &Removal{9}, &Compare{1, 2, true}, &CompareReply{1, 2, true, 3},
 		&Obsolete{Incarnation{7}, true}, &Loss{7, b},
 		&Forward{B: b, Origin: 1, Floor: 2, First: 3, Updates: [][]byte{[]byte("x"), []byte("yz")},
-			Demands: []Demand{{Client: "user a", Conn: 5, Cost: 6, MaxWork: 7}, {}}},
+			Demands: []Demand{{Client: "user a", Conn: 5, Cost: 6, Work: 7}, {}}},
 		&Forward{B: b, Origin: 1, Floor: 2, First: 3, Poll: 4},
 		&ForwardReply{B: b, Origin: 1, Poll: 2, First: 3, Statuses: []byte{4, 5}},
 		&SpaceReport{1}, &DiscardRequest{Ticket{1, 2}, 3}, &IntactQuery{Ticket{1, 2}, 3}, &IntactReply{Ticket{1, 2}}, &DiscardPermit{Ticket{1, 2}, 3, 4, 5},
@@ -73,6 +73,22 @@ func TestEnvelope_EveryKindRoundTrips(t *testing.T) {
 	}
 	for k := KindProbe; k < kindEnd; k++ {
 		require.True(t, seen[k], "no sample of kind %d", k)
+	}
+}
+
+func TestEnvelope_TheTrailerIsOmittedForThePreviousRelease(t *testing.T) {
+	forward := func(d Demand) Message { return &Forward{Updates: [][]byte{{1}}, Demands: []Demand{d}} }
+	for _, test := range []struct{ full, old Envelope }{
+		{Envelope{Msg: &Renew{}, Applied: 5}, Envelope{Msg: &Renew{}}},
+		{Envelope{Msg: &ReportReply{}, Applied: 5}, Envelope{Msg: &ReportReply{}}},
+		{Envelope{Msg: &HeartbeatReply{}, Lag: 5}, Envelope{Msg: &HeartbeatReply{}}},
+		{Envelope{Msg: forward(Demand{Work: 1, VariableSteps: 2, Remaining: 3, Waited: 4})}, Envelope{Msg: forward(Demand{Work: 1})}},
+	} {
+		require.Equal(t, AppendEnvelope(nil, &test.old), AppendEnvelope(nil, &test.full))
+		test.full.Version = trailerSince
+		got, err := DecodeEnvelope(AppendEnvelope(nil, &test.full))
+		require.NoError(t, err)
+		require.Equal(t, test.full, got)
 	}
 }
 

@@ -1,7 +1,9 @@
 package core
 
+import "time"
+
 // Demand describes an update to the master's scheduler (see package admission). It never enters the
-// log, and it affects only the order in which concurrent updates are proposed.
+// log, and it affects only whether and when the update is proposed.
 type Demand struct {
 	// Client names the user or the address that the update is charged to. It has at most
 	// MaxClientBytes bytes.
@@ -10,9 +12,27 @@ type Demand struct {
 	// Cost is the known cost of the update in addition to its encoded size, in bytes. It accounts
 	// for the steps of a transaction.
 	Cost uint32
-	// MaxWork is the most work, in bytes, that a potentially expensive update can cause when it is
-	// applied. It is 0 for an update that accesses only single keys.
-	MaxWork uint32
+	// Work estimates the UpdateWork, from the state of the node that received the update.
+	Work uint32
+
+	// The remaining fields are not forwarded before protocol version 7.
+
+	// VariableSteps is the number of steps whose work grows with the stored data, such as the scan of a
+	// range. Other updates can make them more costly than Work suggests.
+	VariableSteps uint32
+	// Remaining is the time until the client's deadline, or 0 if there is no deadline. Waited is the time
+	// since the client's request arrived. Both are durations, because the clocks of two nodes cannot be
+	// compared, and both refer to the moment at which the Demand is handed over.
+	Remaining, Waited time.Duration
+}
+
+// After returns the Demand of the same update after it has waited for a further period.
+func (d Demand) After(period time.Duration) Demand {
+	if d.Remaining > 0 {
+		d.Remaining = max(d.Remaining-period, 1)
+		d.Waited += period
+	}
+	return d
 }
 
 // MaxClientBytes is the maximum length of Demand.Client.

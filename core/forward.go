@@ -273,16 +273,21 @@ func decodeForwarding(d *decoder, kind MessageKind) Message {
 	}
 }
 
+// Demand returns the Demand of Updates[k].
+func (m *Forward) Demand(k int) Demand {
+	if k < len(m.Demands) {
+		return m.Demands[k]
+	}
+	return Demand{}
+}
+
 func appendDemands(dst []byte, m *Forward) []byte {
 	for k := range m.Updates {
-		var demand Demand
-		if k < len(m.Demands) {
-			demand = m.Demands[k]
-		}
+		demand := m.Demand(k)
 		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(demand.Client)))
 		dst = appendUint64(append(dst, demand.Client...), demand.Conn)
 		dst = binary.LittleEndian.AppendUint32(dst, demand.Cost)
-		dst = binary.LittleEndian.AppendUint32(dst, demand.MaxWork)
+		dst = binary.LittleEndian.AppendUint32(dst, demand.Work)
 	}
 	return dst
 }
@@ -294,7 +299,7 @@ func (d *decoder) demands(count int) (demands []Demand) {
 		if name := d.bounded(MaxClientBytes); string(name) != client {
 			client = string(name)
 		}
-		demands = append(demands, Demand{Client: client, Conn: d.U64(), Cost: d.U32(), MaxWork: d.U32()})
+		demands = append(demands, Demand{Client: client, Conn: d.U64(), Cost: d.U32(), Work: d.U32()})
 	}
 	return demands
 }

@@ -16,6 +16,11 @@ type LeaderTasks interface {
 	// HoldsUpdates reports whether the master must propose no client updates, because an update from
 	// Updates has to be applied before them.
 	HoldsUpdates() bool
+	// Proposed is called when this node has proposed the updates of clients in instance i. It must not
+	// take much time, even for large updates.
+	Proposed(i Instance, updates [][]byte)
+	// DeferCostly makes Due and Updates omit costly updates until the given time.
+	DeferCostly(until Time)
 	// Lead is called when this node has acquired or regained the master lease in ballot b, after
 	// Observe has processed the first entry of that ballot. The methods below are called only while
 	// the node holds that lease.
@@ -30,7 +35,10 @@ type LeaderTasks interface {
 	// Query handles a query from any node, and must tolerate malformed input. The query and the
 	// result are at most MaxQueryBytes long. If ready is false, the query is retried after each call
 	// to Observe. A query may be repeated and its result may be discarded, so it must be idempotent.
-	Query(now Time, query []byte) (result []byte, ready bool)
+	//
+	// Of the instances that were passed to Proposed, only those up to dependsOn can change the result.
+	// The query does not wait for later ones to be applied.
+	Query(now Time, query []byte) (result []byte, dependsOn Instance, ready bool)
 	// LimitHistory makes Updates compact the history of old versions to about the given number of
 	// bytes, unless the operator has turned compaction off. Zero removes the limit.
 	LimitHistory(bytes uint64)

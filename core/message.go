@@ -84,7 +84,12 @@ type Envelope struct {
 	// the time in a Renew or ReportReply. Only package replica sets and reads it. It is not encoded
 	// for other messages.
 	Clock WallTime
-	Msg   Message
+	// Applied is the sender's applied instance in a Renew or ReportReply. Lag is the time by which the
+	// sender of a HeartbeatReply trails the master's applied instance. Only package replica sets and reads
+	// them (see its lag.go). They are 0 before protocol version 7.
+	Applied Instance
+	Lag     time.Duration
+	Msg     Message
 }
 
 type (

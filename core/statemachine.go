@@ -21,6 +21,9 @@ type StateMachine interface {
 	// LeaderTasks returns the time-driven tasks that the master runs for this state machine. It
 	// always returns the same object.
 	LeaderTasks() LeaderTasks
+	// TotalWork returns a running total of the work that Apply has done (see UpdateWork). It grows while
+	// an update is being applied, and is safe for concurrent use.
+	TotalWork() int64
 	// Close closes the state machine's files. It must not be called while any background job is
 	// running.
 	Close() error

@@ -21,6 +21,7 @@ import (
 //	6  Release 0.2.0. Lower versions were never published.
 //	7  A quorum confirms reads (see confirm.go).
 //	   Lease IDs differ between clusters (see kvstore/revisions.go), and a barrier can record the version.
+//	   Forwarded updates carry deadlines, and followers report their lag (see appendTrailer).
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.
 	OldestVersion byte = 6

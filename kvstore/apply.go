@@ -115,9 +115,9 @@ func (s *Store) execute(t *core.Transition, wanted bool) (results []any) {
 		if s.observation != nil {
 			s.observeUpdate(n, encoded)
 		}
-		workBefore := s.totalWork()
+		workBefore := s.TotalWork()
 		o := s.executeUpdate(encoded)
-		s.noteWork(n, s.totalWork()-workBefore, len(encoded))
+		s.noteWork(n, s.TotalWork()-workBefore, len(encoded))
 		s.chain.hashUpdate(encoded, &o)
 		if wanted {
 			results[n] = s.result(&o)

@@ -1,6 +1,8 @@
 package kvstore
 
 import (
+	"sync/atomic"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -17,47 +19,50 @@ const (
 	maxFunctionWork = 32 << 20
 )
 
-// DemandOf estimates the cost of an update. The caller sets the fields that identify the client.
-func DemandOf(u command.Update) core.Demand {
+// DemandOf estimates the cost of an update. The caller sets the fields that identify the client. view is a
+// recent state, or nil to assume the worst for an update of the MVCC store.
+func DemandOf(u command.Update, view *View) core.Demand {
 	_, bare := command.Caller(u)
 	if envelope, isMVCC := bare.(command.MVCCUpdate); isMVCC {
-		if request, err := mvcc.Decode(envelope.Request); err == nil {
-			return MVCCDemandOf(request)
+		request, _ := mvcc.Decode(envelope.Request) // Validate rejects a malformed request
+		estimate := mvcc.WorstCase(request)
+		if estimate.Work > 0 && view != nil && view.mvcc != nil {
+			estimate = mvcc.EstimateIn(view.MVCC(), request, admission.CostlyWork, nil)
 		}
+		return MVCCDemandOf(estimate, len(envelope.Request))
 	}
-	return core.Demand{Cost: uint32(stepCost * command.Steps(u)), MaxWork: maxWork(u)}
+	demand := core.Demand{Cost: uint32(stepCost * command.Steps(u))}
+	addVariableSteps(&demand, bare)
+	return demand
 }
 
-func maxWork(u command.Update) (work uint32) {
+// addVariableSteps accounts for the steps of a native update whose work is known only afterwards. The
+// scheduler prices them by the measured work of the client's previous updates.
+func addVariableSteps(demand *core.Demand, u command.Update) {
 	switch u := u.(type) {
-	case command.DeletePrefix:
-		return mvcc.MaxReadBytes // the work has no limit, so assume that of the largest MVCC update
-	case command.RevokeLeases:
-		return mvcc.MaxReadBytes
+	case command.DeletePrefix: // writes one tombstone, and visits only the keys in the memtables
+		demand.VariableSteps++
 	case command.UserFunction:
-		return maxFunctionWork
-	case command.UpdateAs:
-		return maxWork(u.Update)
+		demand.VariableSteps++
+		demand.Work = maxFunctionWork / admission.UncertainDivisor
+	case command.RevokeLeases:
+		demand.Work = mvcc.MaxReadBytes
 	case command.Sequence:
 		for _, step := range u.Updates {
-			work = max(work, maxWork(step))
+			addVariableSteps(demand, step)
 		}
-		return work
 	default:
-		return 0
 	}
 }
 
-// MVCCDemandOf is like DemandOf for an update of the MVCC store that is already decoded.
-func MVCCDemandOf(request mvcc.Request) core.Demand {
-	steps, maxWork := mvcc.Estimate(request)
-	return core.Demand{Cost: uint32(mvccStepCost * steps), MaxWork: uint32(maxWork)}
+// MVCCDemandOf is like DemandOf for an update of the MVCC store with the given estimate and encoded size.
+//
+// The result adds to the cost. That keeps the results of the updates in flight, and thus of one instance,
+// below the size at which results are dropped.
+func MVCCDemandOf(e mvcc.Estimate, updateBytes int) core.Demand {
+	return core.Demand{Cost: uint32(mvccStepCost*int64(e.Steps) + e.ResultBytes/8),
+		Work: uint32(uncoveredWork(e.Work, updateBytes)), VariableSteps: uint32(e.VariableSteps)}
 }
-
-// ResultCost returns the amount to add to core.Demand.Cost for an MVCC update that is expected to
-// return the given number of bytes. It keeps the results of the updates in flight, and thus of one
-// instance, below the size at which results are dropped.
-func ResultCost(bytes int64) uint32 { return uint32(min(bytes, mvcc.MaxResultBytes) / 8) }
 
 const entryWork = admission.EntryWork
 
@@ -68,24 +73,33 @@ const (
 	coveredWork = 4 << 10
 )
 
+func uncoveredWork(work int64, updateBytes int) int64 {
+	return max(0, work-workPerByte*int64(updateBytes)-coveredWork)
+}
+
 // checkpointWork is the work after which a checkpoint is started. It takes about a second to repeat.
 const checkpointWork = 512 << 20
 
 // Work implements core.Applier.
 func (s *Store) Work() []core.UpdateWork { return s.work }
 
-// totalWork returns a running total of the work in both key spaces.
-func (s *Store) totalWork() int64 {
-	work := s.txn.mutable.work
-	if s.mvcc != nil {
-		work += s.mvcc.work + s.mvcc.mutable.work
+// TotalWork implements core.StateMachine.
+func (s *Store) TotalWork() int64 { return s.totalWork.Load() }
+
+// workCounter is a running total of the entries and bytes accessed (see admission.EntryWork). It may differ
+// between nodes.
+type workCounter struct{ atomic.Int64 }
+
+// add does nothing if c is nil.
+func (c *workCounter) add(work int64) {
+	if c != nil {
+		c.Add(work)
 	}
-	return work
 }
 
 // noteWork records the work of the update at the given position in its batch.
 func (s *Store) noteWork(index int, work int64, updateBytes int) {
-	work -= workPerByte*int64(updateBytes) + coveredWork
+	work = uncoveredWork(work, updateBytes)
 	if work > 0 {
 		s.work = append(s.work, core.UpdateWork{Index: index, Work: work})
 		s.counters.work += work

@@ -29,23 +29,49 @@ func storeWithKeys() *Store {
 	return s
 }
 
-func TestDemandOf_OnlyUpdatesOfUnknownCostAreExpensive(t *testing.T) {
-	key := mvcc.Span{Key: "k"}
-	for _, u := range []command.Update{
-		fruitlessScan, envelope(mvcc.DeleteRange{Span: allOfA}), envelope(mvcc.Revoke{ID: 1}),
-		envelope(mvcc.Txn{If: []mvcc.Compare{{Span: allOfA}}}),
-		envelope(mvcc.Txn{Else: []mvcc.Request{mvcc.Txn{Then: []mvcc.Request{mvcc.Range{Span: allOfA}}}}}),
-		command.DeletePrefix{Prefix: "a"}, seq(set("k", "v"), seq(command.UserFunction{Name: "f"})),
-	} {
-		require.Positive(t, DemandOf(u).MaxWork, "%+v", u)
-		require.Positive(t, DemandOf(command.UpdateAs{User: "u", Update: u}).MaxWork, "%+v", u)
+func TestDemandOf_FollowsTheMeasuredWorkWhateverTheShape(t *testing.T) {
+	empty := mvcc.Span{Key: "x", End: "y"}
+	ten := mvcc.Span{Key: "a10", End: "a2"}
+	var rewrites, small mvcc.Txn
+	for k := range 100 {
+		rewrites.Then = append(rewrites.Then, mvcc.Put{Key: fmt.Sprint("a", k), IgnoreValue: true})
+		small.Then = append(small.Then, mvcc.Put{Key: fmt.Sprint("s", k), Lease: 1})
 	}
-	for _, u := range []command.Update{
-		set("k", "v"), seq(set("k", "v"), del("l")), envelope(mvcc.Grant{TTL: 5}),
-		envelope(mvcc.Txn{If: []mvcc.Compare{{Span: key}}, Then: []mvcc.Request{mvcc.Put{Key: "k"}}, Else: []mvcc.Request{mvcc.Range{Span: key}}}),
+	withPut := func(r mvcc.Request) mvcc.Txn { return mvcc.Txn{Then: []mvcc.Request{mvcc.Put{Key: "x1"}, r}} }
+	for name, request := range map[string]mvcc.Request{
+		"lock":           withPut(mvcc.Range{Span: empty, SortBy: mvcc.FieldCreateRevision, Limit: 1}),
+		"empty deletion": mvcc.DeleteRange{Span: empty},
+		"empty lease":    mvcc.Revoke{ID: 2},
+		"deletion":       mvcc.DeleteRange{Span: mvcc.Span{Key: "s", End: "t"}},
+		"lease":          mvcc.Revoke{ID: 1},
+		"range":          withPut(mvcc.Range{Span: ten}),
+		"old revision":   withPut(mvcc.Range{Span: ten, Revision: 50}),
+		"comparison":     mvcc.Txn{If: []mvcc.Compare{{Span: ten, Field: mvcc.FieldValue, Relation: mvcc.Greater}}},
+		"few rewrites":   mvcc.Txn{Then: rewrites.Then[:5]},
+		"many rewrites":  mvcc.Txn{Then: rewrites.Then},
 	} {
-		require.Zero(t, DemandOf(u).MaxWork, "%+v", u)
+		s := storeWithKeys()
+		applyValue(s, updatesValue(envelope(mvcc.Grant{ID: 1}), envelope(mvcc.Grant{ID: 2}), envelope(small)))
+		v := view(s)
+		estimate := int64(DemandOf(envelope(request), v).Work)
+		v.Release()
+		applyValue(s, updatesValue(envelope(request)))
+		switch work := s.Work(); {
+		case len(work) == 0:
+			require.Zero(t, estimate, name)
+		case work[0].Work > admission.CostlyWork:
+			require.GreaterOrEqual(t, estimate, work[0].Work, name)
+		default:
+			require.InEpsilon(t, work[0].Work, estimate, 0.5, name)
+		}
+		require.Greater(t, int64(DemandOf(envelope(request), nil).Work), int64(admission.CostlyWork), name)
 	}
+}
+
+func TestDemandOf_CountsTheVariableStepsOfNativeUpdates(t *testing.T) {
+	u := seq(set("k", "v"), command.DeletePrefix{Prefix: "a"}, seq(command.UserFunction{Name: "f"}))
+	require.EqualValues(t, 2, DemandOf(command.UpdateAs{User: "u", Update: u}, nil).VariableSteps)
+	require.Zero(t, DemandOf(set("k", "v"), nil))
 }
 
 func TestWork_IsReportedForTheUpdatesThatCauseIt(t *testing.T) {

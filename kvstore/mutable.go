@@ -27,14 +27,12 @@ type mutableMemtable struct {
 	tap     tap // see Store.Observe
 
 	writtenEntries, writtenBytes int // entries and bytes written by the instance that is being applied
-	// work is the running total of the entries and bytes accessed (see admission.EntryWork). Unlike
-	// the counts above, it may differ between nodes.
-	work int64
+	work                         *workCounter
 }
 
-func newMutableMemtable(changes *changefeed.Recorder, opts *Options) mutableMemtable {
+func newMutableMemtable(changes *changefeed.Recorder, opts *Options, work *workCounter) mutableMemtable {
 	knownEmpty := emptyRanges{usedAfter: cmp.Or(opts.SkipsBeforeCaching, skipsBeforeCaching)}
-	return mutableMemtable{memtable: newMemtable(), changes: changes, knownEmpty: knownEmpty}
+	return mutableMemtable{memtable: newMemtable(), changes: changes, knownEmpty: knownEmpty, work: work}
 }
 
 // reset starts an empty memtable. It does not reuse memory, because the previous memtable remains
@@ -57,7 +55,7 @@ func (m *mutableMemtable) fail(err error) {
 func (m *mutableMemtable) countWrite(bytes int) {
 	m.writtenEntries++
 	m.writtenBytes += bytes
-	m.work += entryWork + int64(bytes)
+	m.work.add(entryWork + int64(bytes))
 }
 
 // recordChange must be called before a key is set or removed, because an observer reads the previous
@@ -73,7 +71,7 @@ func (m *mutableMemtable) recordChange(kind watch.Kind, key string, value []byte
 
 // find looks up key in the memtable and then in the base. A read error is recorded in m.err.
 func (m *mutableMemtable) find(key string) (v tree.Value, found bool) {
-	m.work += entryWork
+	m.work.add(entryWork)
 	v, found, err := m.findOver(m.base, key)
 	m.fail(err)
 	m.preloaded.substitute(m.base, key, &v)
@@ -84,7 +82,7 @@ func (m *mutableMemtable) find(key string) (v tree.Value, found bool) {
 func (m *mutableMemtable) read(v *tree.Value) []byte {
 	m.preloaded.needed = m.preloaded.needed || v.InFile()
 	b, err := v.Read()
-	m.work += int64(len(b))
+	m.work.add(int64(len(b)))
 	m.fail(err)
 	return b
 }
@@ -218,7 +216,7 @@ func (m *mutableMemtable) clearPrefix(prefix string) int {
 	m.countWrite(len(prefix))
 	count, err := m.clear(prefix, below, m.base.ascendingLookup())
 	m.fail(err)
-	m.work += entryWork * int64(count)
+	m.work.add(entryWork * int64(count))
 	if count > 0 {
 		m.recordChange(watch.DeletePrefix, prefix, nil)
 	}

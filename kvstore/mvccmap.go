@@ -35,7 +35,7 @@ type mapReader struct {
 	failedReads *atomic.Uint64         // counter of failed reads, or nil during Apply, which counts them itself
 	admitLoad   func(bytes int64) bool // see View.AdmittedMVCC, or nil
 	err         error
-	work        int64 // running total of the entries and bytes read
+	work        *workCounter // nil when reading from a view
 }
 
 // succeeded records err if it is the first read error, and reports whether all reads so far have
@@ -84,7 +84,7 @@ func (r *mapReader) read(v tree.Value) []byte {
 		v = loaded[0]
 	}
 	value, _ := v.Read() // cannot fail, because the value is in memory
-	r.work += int64(len(value))
+	r.work.add(int64(len(value)))
 	return value
 }
 
@@ -101,7 +101,7 @@ func (r *mapReader) record(v tree.Value) mvcc.Record {
 	}
 	handle := new(v)
 	if !handle.HasHead() {
-		r.work += tree.PageSize
+		r.work.add(tree.PageSize)
 	}
 	head, err := handle.Head()
 	r.succeeded(err)
@@ -109,7 +109,7 @@ func (r *mapReader) record(v tree.Value) mvcc.Record {
 }
 
 func (r *mapReader) find(key string) (v tree.Value, found bool) {
-	r.work += entryWork
+	r.work.add(entryWork)
 	v, found, err := r.memtable.findOver(r.base, key)
 	if r.preloaded != nil {
 		r.preloaded.substitute(r.base, key, &v)
@@ -124,7 +124,7 @@ func (r *mapReader) walk(from, to string, visit func(key string, v tree.Value) b
 	c.seek(from)
 	r.succeeded(walkKeys(&c, func(key string) bool { return key < to }, -1, func(key string) bool {
 		v := c.value()
-		r.work += entryWork + int64(len(key))
+		r.work.add(entryWork + int64(len(key)))
 		return r.succeeded(c.linkErr) && visit(key, v)
 	}))
 }
@@ -234,7 +234,7 @@ func (r *mapReader) Load(handles []any) [][]byte {
 
 // Count implements mvcc.Reader. It visits only the keys near the ends of the range.
 func (r *mapReader) Count(from, to string) int {
-	r.work += entryWork
+	r.work.add(entryWork)
 	return countOver(r.memtable, from, to, r.countInBase)
 }
 
@@ -291,7 +291,8 @@ type mvccSpace struct {
 }
 
 func newMVCCSpace(store *Store) *mvccSpace {
-	s := &mvccSpace{mutable: newMutableMemtable(nil, &store.opts), store: store}
+	s := &mvccSpace{mutable: newMutableMemtable(nil, &store.opts, &store.totalWork), store: store}
+	s.work = &store.totalWork
 	s.executor.LeaseSeed = store.leaseSeed
 	s.memtable = &s.mutable.memtable
 	s.knownEmpty = &s.mutable.knownEmpty

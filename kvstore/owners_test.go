@@ -139,13 +139,13 @@ func TestOwners_AKeepAliveThatWasCheckedBeforeTheGrantIsRejected(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 1}))
 	s.lessor.Observe(1)
-	response, ready := s.lessor.Query(1, early.Encode())
+	response, _, ready := s.lessor.Query(1, early.Encode())
 	require.True(t, ready)
 	require.True(t, lessor.DecodeStatus(response).Rejected)
 
 	own, err := view(s).LeaseQuery("bob", 1, true)
 	require.NoError(t, err)
-	_, ready = s.lessor.Query(1, own.Encode())
+	_, _, ready = s.lessor.Query(1, own.Encode())
 	require.False(t, ready, "the first keep-alive is accepted and waits for the log")
 }
 

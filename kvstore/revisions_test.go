@@ -99,7 +99,7 @@ func mvccMilestoneOf(t *testing.T, s *Store, v *View) (m mvccMilestone) {
 	s.lessor.Observe(1)
 	for i := range m.leases {
 		m.leases[i], _ = mvcc.ReadLease(r, int64(i+1))
-		status, _ := s.lessor.Query(1, lessor.Query{ID: int64(i + 1), Policy: s.fingerprints.of(s.Policy())}.Encode())
+		status, _, _ := s.lessor.Query(1, lessor.Query{ID: int64(i + 1), Policy: s.fingerprints.of(s.Policy())}.Encode())
 		want := m.leases[i]
 		want.Owner = "" // a status does not include it
 		require.Equal(t, want, lessor.DecodeStatus(status).Lease)

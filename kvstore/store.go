@@ -120,6 +120,7 @@ type Store struct {
 	observation   *observation // nil unless Observe was called
 	counters      counters
 	work          []core.UpdateWork // see Work
+	totalWork     workCounter
 	policy        atomic.Pointer[auth.Policy]
 	loads         atomic.Pointer[[]Load]
 	chainDigests  []core.Digest // samples of the apply chain hash that Digests has not returned yet
@@ -184,7 +185,7 @@ func newStore(opts Options) *Store {
 	}
 	s.txn.calls.functions = opts.Functions
 	s.functionNames = opts.Functions.Names()
-	s.txn.mutable = newMutableMemtable(s.changes, &s.opts)
+	s.txn.mutable = newMutableMemtable(s.changes, &s.opts, &s.totalWork)
 	s.base.p.Store(&base{})
 	return s
 }
@@ -242,7 +243,7 @@ func (s *Store) load(t *tree.Tree) error {
 	s.chain.value = m.chain
 	s.applyErr = nil
 	s.counters = counters{entries: m.entries, bytes: m.bytes}
-	s.txn.mutable = newMutableMemtable(s.changes, &s.opts)
+	s.txn.mutable = newMutableMemtable(s.changes, &s.opts, &s.totalWork)
 	s.changes.Restart(s.applied)
 	root := t.Root()
 	if m.atFreezePoint {

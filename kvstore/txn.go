@@ -121,7 +121,7 @@ func (t *txn) ascend(first, last command.Bound, limit int, fn func(key string, v
 	c := newCursor(t.mutable.base, &t.writeSet, &t.mutable.memtable)
 	seekFirst(&c, first)
 	counted := func(key string, v tree.Value) bool {
-		t.mutable.work += entryWork + int64(len(key))
+		t.mutable.work.add(entryWork + int64(len(key)))
 		return fn(key, v)
 	}
 	t.mutable.fail(walkKeys(&c, last.AdmitsAsUpper, limit, visitor{fn: counted}.boundTo(&c)))
@@ -225,7 +225,7 @@ func (t *txn) keysBefore(prefix string, fn func(key string) bool) {
 	passed := 0
 	for c.seek(prefix); c.valid() && strings.HasPrefix(c.key(), prefix); {
 		key := c.key()
-		t.mutable.work += entryWork + int64(len(key))
+		t.mutable.work.add(entryWork + int64(len(key)))
 		if end, hidden := t.removed(key); hidden {
 			passed++
 			if passed == 1 {

@@ -99,7 +99,8 @@ func (s *Server) Leased() bool { return s.Reads().Leased(s.Clock) }
 // Vitals returns the latest health measurements of the event loop, the workers and the disks.
 func (s *Server) Vitals() admin.Vitals {
 	sample := s.monitor.sample.Load()
-	return admin.Vitals{SinceLastIteration: s.Clock().Sub(s.host.LastIteration()), Behind: s.monitor.behind.Load(),
-		Store: &sample.Store, Jobs: sample.Jobs, JobTimes: s.host.JobTimes(), Hanging: hangingJobs(s.host.JobTimes(), time.Now()),
-		Loads: s.store.Loads(), DiskSize: s.diskSize()}
+	return admin.Vitals{SinceLastIteration: s.Clock().Sub(s.host.LastIteration()),
+		Store: &sample.Store, Jobs: sample.Jobs, JobTimes: s.host.JobTimes(),
+		Hanging: hangingJobs(s.host.JobTimes(), time.Now(), s.monitor.applying.Load()),
+		Loads:   s.store.Loads(), DiskSize: s.diskSize()}
 }

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
@@ -18,8 +19,9 @@ const (
 // verifies the entire store file.
 const importHangsAfter = time.Minute
 
-// hangingJobs returns the jobs that have been running long enough to be considered hung.
-func hangingJobs(watches *[replica.JobKinds]metrics.Stopwatch, now time.Time) (all []admin.HangPage) {
+// hangingJobs returns the jobs that have been running long enough to be considered hung. That excludes
+// an apply job if applying is true.
+func hangingJobs(watches *[replica.JobKinds]metrics.Stopwatch, now time.Time, applying bool) (all []admin.HangPage) {
 	for k := range watches {
 		if replica.JobKind(k).UsesDestination() {
 			continue // the archiver has its own timeouts, and reports them in the status
@@ -28,7 +30,7 @@ func hangingJobs(watches *[replica.JobKinds]metrics.Stopwatch, now time.Time) (a
 		if replica.JobKind(k) == replica.JobImport {
 			after = importHangsAfter
 		}
-		if age := watches[k].Age(now); age >= after {
+		if age := watches[k].Age(now); age >= after && !(applying && replica.JobKind(k) == replica.JobApply) {
 			all = append(all, admin.HangPage{Job: replica.JobKind(k).String(), Seconds: age.Seconds()})
 		}
 	}
@@ -66,10 +68,17 @@ func (t *hangLogger) observe(hanging []admin.HangPage) {
 func (s *Server) watchHangs(t *hangLogger) {
 	tick := time.NewTicker(hangCheckInterval)
 	defer tick.Stop()
+	var workSeen int64
+	var workedAt time.Time
 	for {
 		select {
 		case now := <-tick.C:
-			t.observe(hangingJobs(s.host.JobTimes(), now))
+			if work := s.store.TotalWork(); work-workSeen > admission.Quantum {
+				workSeen = work
+				workedAt = now
+			}
+			s.monitor.applying.Store(now.Sub(workedAt) < hangsAfter)
+			t.observe(hangingJobs(s.host.JobTimes(), now, s.monitor.applying.Load()))
 		case <-s.done:
 			return
 		}

@@ -34,21 +34,22 @@ func TestHanging_ARunningJobIsReportedWithItsAge(t *testing.T) {
 		text.Reset()
 		s.Begin(at)
 		if kind.UsesDestination() {
-			require.Empty(t, hangingJobs(watches, at.Add(time.Hour)), "a backup destination that hangs must not make the node unready")
-			s.End(at.Add(time.Hour))
+			require.Empty(t, hangingJobs(watches, at.Add(time.Hour), false), "a backup destination that hangs must not make the node unready")
+			s.End(at.Add(time.Hour), false)
 			continue
 		}
-		require.Empty(t, hangingJobs(watches, at.Add(after-1)), "%v", kind)
+		require.Empty(t, hangingJobs(watches, at.Add(after-1), false), "%v", kind)
+		require.Equal(t, kind == replica.JobApply, hangingJobs(watches, at.Add(after), true) == nil, "%v", kind)
 		_, longest := s.Read(at.Add(after))
 		require.Equal(t, after, longest, "%v: the longest of late is still running", kind)
 		for i := range 3 {
-			hanging := hangingJobs(watches, at.Add(after+time.Duration(i)*time.Second))
+			hanging := hangingJobs(watches, at.Add(after+time.Duration(i)*time.Second), false)
 			require.Len(t, hanging, 1, "%v", kind)
 			require.Regexp(t, `^\w.* for `, hanging[0].String(), "%v has no words", kind)
 			logger.observe(hanging)
 		}
 		s.End(at.Add(after + 3*time.Second))
-		logger.observe(hangingJobs(watches, at.Add(after+3*time.Second)))
+		logger.observe(hangingJobs(watches, at.Add(after+3*time.Second), false))
 		require.Equal(t, 2, strings.Count(text.String(), "\n"), "%s", &text)
 	}
 }

@@ -24,14 +24,13 @@ const (
 type monitor struct {
 	status   atomic.Pointer[replica.Status] // never nil once the Server has started
 	sample   atomic.Pointer[storeSample]    // never nil once the Server has started
-	behind   atomic.Bool                    // true if the node lags the master
+	applying atomic.Bool                    // true if the store has recently done much work, so that it is not hanging
 	starting atomic.Bool                    // true until the node has caught up after startup
 
 	log           *slog.Logger // receives the changes of the status
 	statusAt      core.Time    // time of status
 	master        core.Seat    // the master at statusAt
 	sampleAt      core.Time    // time at which the next sample is due
-	lag           lagTracker
 	startupTarget startupTarget
 	meter         jobMeter
 }
@@ -60,8 +59,6 @@ func (s *Server) publish(now core.Time) {
 		s.peers.SetDirectory(s.network.directory)
 	}
 	m := &s.monitor
-	m.lag.observe(now, &st)
-	m.behind.Store(m.lag.behind)
 	m.starting.Store(!m.startupTarget.reached(&st))
 	admin.LogChanges(m.log, m.status.Swap(&st), &st)
 	m.statusAt = now

@@ -29,4 +29,5 @@
 //	controller, transfer  claims, and the detection of stalled transfers
 //	login                 the rate of password checks
 //	scheduler             the window of updates in flight
+//	deadline              the refusal of requests that cannot be served in time
 package admission

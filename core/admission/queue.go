@@ -13,7 +13,7 @@ type Class uint8
 const (
 	Small Class = iota
 	Large
-	Expensive // an update whose cost is unknown until it is applied
+	Expensive // an update that does much work on the stored data
 )
 
 // Path identifies a leaf of a Queue's hierarchy, which holds entries in FIFO order.

@@ -51,6 +51,7 @@ func (r *Replica) listActivities() []activity {
 		// New updates are proposed first, so that their log records and messages are part of this Flush.
 		&r.clock,                        // precedes every proposal, because it supplies the time of the entry
 		&action{run: r.sessions.endOld}, // keeps the updates for an earlier ballot from being proposed
+		&r.lag,                          // decides whether this node refuses requests
 		&r.forwarder,                    // on the master, adds this node's own updates to the proposer's queue
 		&r.proposer,
 		&r.freezer,

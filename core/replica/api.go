@@ -62,6 +62,9 @@ var (
 	// ErrOldVersion is returned if the cluster's protocol version is lower than
 	// Request.NeedsVersion. The update was not executed.
 	ErrOldVersion = fmt.Errorf("not all nodes support protocol version %d yet", core.Version)
+	// ErrBehind is returned for an update or a linearizable read if this node trails the master by so much
+	// that the request would probably time out. The request was not executed, and can be sent to another node.
+	ErrBehind = errors.New("this node is too far behind the master")
 	// ErrNoView is returned if this node cannot serve reads, for example because its state machine
 	// is being rebuilt or has diverged from those of its peers.
 	ErrNoView = errors.New("this node cannot serve reads because it has no valid state")

@@ -6,12 +6,16 @@ import (
 	"slices"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/tlog"
 )
 
-// applyBytes limits the total size of the values in one apply job, so that views and responses are
-// produced at short intervals even while a long log is being replayed.
-const applyBytes = 4 << 20
+// These constants limit the total size of the values in one apply job and its work, so that views and
+// responses are produced at short intervals even while a long log is being replayed.
+const (
+	applyBytes = 4 << 20
+	applyWork  = 4 * admission.CostlyWork
+)
 
 // applier applies chosen entries in order, one job at a time.
 type applier struct {
@@ -70,7 +74,7 @@ func (e *appliedInstance) releaseResults() {
 
 // applyJob applies consecutive chosen entries to the state machine.
 type applyJob struct {
-	sm      core.Applier
+	sm      StateMachine
 	entries []core.Entry
 	wanted  []bool                // wanted[i] is true if clients await the results of entries[i]
 	runs    [][]core.ForwardedRun // runs[i] lists the updates in entries[i] that this node forwarded
@@ -90,7 +94,7 @@ func (a *applier) start(now core.Time) {
 	}
 	maxBytes := a.r.log.StepBytes(applyBytes)
 	if entries := a.r.log.Cached(a.applied+1, a.commit, maxBytes); len(entries) > 0 {
-		a.startApplyJob(entries)
+		a.startApplyJob(now, entries)
 		return
 	}
 	read := a.r.log.NextRead(a.applied+1, a.commit, maxBytes)
@@ -113,10 +117,10 @@ func (a *applier) finishRead(now core.Time, read *tlog.ReadJob) {
 		}
 		return
 	}
-	a.startApplyJob(entries)
+	a.startApplyJob(now, entries)
 }
 
-func (a *applier) startApplyJob(entries []core.Entry) {
+func (a *applier) startApplyJob(now core.Time, entries []core.Entry) {
 	j := &applyJob{sm: a.r.sm, entries: entries, wanted: make([]bool, len(entries)),
 		runs: make([][]core.ForwardedRun, len(entries)), done: make([]appliedInstance, 0, len(entries)),
 		makeView: a.viewJobsLeft > 0 && a.r.readable() && !a.r.Replaying()}
@@ -125,7 +129,9 @@ func (a *applier) startApplyJob(entries []core.Entry) {
 		j.runs[k] = a.r.forwarder.ownRuns(entries[k].Value)
 		j.wanted[k] = prop != nil && len(prop.clients) > 0 || len(j.runs[k]) > 0
 	}
-	if j.makeView {
+	// Keep-alives are authorized with a view. If views ceased between two of them, the second one could wait
+	// for a costly update.
+	if j.makeView && now >= a.r.queries.activeUntil {
 		a.viewJobsLeft--
 	}
 	a.startJob(JobApply, j.run, func(now core.Time) { a.finishApply(now, j) })
@@ -133,6 +139,7 @@ func (a *applier) startApplyJob(entries []core.Entry) {
 
 func (j *applyJob) run() {
 	loaded := 0 // number of entries that ReadAhead has covered
+	workBefore := j.sm.TotalWork()
 	for k := range j.entries {
 		if k == loaded {
 			loaded += j.sm.ReadAhead(j.entries[k:])
@@ -146,6 +153,9 @@ func (j *applyJob) run() {
 		j.done = append(j.done, appliedInstance{instance: e.Instance, ballot: e.Ballot, results: results, work: slices.Clone(j.sm.Work())})
 		if j.sm.Full() {
 			break // the remaining entries must wait for a checkpoint to free memory
+		}
+		if j.sm.TotalWork()-workBefore > applyWork {
+			break
 		}
 	}
 	if j.makeView {

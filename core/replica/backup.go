@@ -98,7 +98,7 @@ func (w *backupWait) onResponse(a Response) {
 	case a.Err == nil:
 		w.phase = backupApplying
 		w.instance = max(w.instance, a.Instance)
-	case errors.Is(a.Err, ErrNoView), errors.Is(a.Err, ErrNoMaster):
+	case errors.Is(a.Err, ErrNoView), errors.Is(a.Err, ErrNoMaster), errors.Is(a.Err, ErrBehind):
 		w.err = errNoConfirmation
 	default:
 		w.err = fmt.Errorf("%w: %w", ErrUnconfirmed, a.Err)

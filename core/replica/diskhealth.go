@@ -1,14 +1,18 @@
 package replica
 
-import "github.com/openvstorage/arakoon-go/core"
+import (
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/admission"
+)
 
 // diskHealth detects a master whose disk is slow or hung. Such a master keeps its lease, because
 // heartbeats need no disk. It transfers leadership instead, provided that another node is ready.
 type diskHealth struct {
 	activityBase
 	// startedAt holds, for each kind of job, the start time of the most recent job, or core.Never
-	// if that job has finished.
+	// if that job has finished. An apply job counts as started again whenever it has done much work.
 	startedAt [jobKinds]core.Time
+	workSeen  int64 // core.StateMachine.TotalWork at startedAt[JobApply]
 	// syncCovers is the last accepted instance at the start of the running sync.
 	syncCovers core.Instance
 	// overtakenAt is the time at which a later instance was chosen, or core.Never. That shows that
@@ -41,6 +45,9 @@ func (h *diskHealth) noteStarted(now core.Time) {
 		if j.Kind == JobSync {
 			h.syncCovers = h.r.node.Last()
 		}
+		if j.Kind == JobApply {
+			h.workSeen = h.r.sm.TotalWork()
+		}
 	}
 }
 
@@ -48,6 +55,11 @@ func (h *diskHealth) noteStarted(now core.Time) {
 func (h *diskHealth) tick(now core.Time) {
 	if h.r.syncer.busy() && h.r.node.Commit() > h.syncCovers {
 		h.overtakenAt = min(h.overtakenAt, now)
+	}
+	// A costly update takes as long on every other node, so a transfer would only add an outage.
+	if work := h.r.sm.TotalWork(); h.startedAt[JobApply] != core.Never && work-h.workSeen > admission.CostlyWork {
+		h.startedAt[JobApply] = now
+		h.workSeen = work
 	}
 	h.congestedSince = min(h.congestedSince, now)
 	if !h.r.congested() || !h.r.Leads() {

@@ -109,6 +109,7 @@
 //	forward_master.go  the master's side of those updates
 //	readindex.go    confirmation by a quorum, and linearizable reads on any node
 //	query.go        queries for the master from any node, such as lease keep-alives
+//	lag.go          flow control for followers that apply more slowly than the master
 //	replay.go       holding reads back after a restart
 //	freshness.go    tracking whether the published state is current, for watchers
 //	leadertasks.go  timer-driven work of the master, such as expiring client leases

@@ -121,11 +121,13 @@ func (in *installer) noteTransferProgress(now, began core.Time) {
 	p.holder = in.source
 }
 
-// These constants determine the pause after a transfer that has filled the disk.
+// These constants determine the pause after a transfer that has failed.
 const (
-	// spacePauseFactor is the length of the pause as a multiple of the time that the transfer took.
-	spacePauseFactor = 9
-	maxSpacePause    = 10 * time.Minute
+	// spacePauseFactor is the length of the pause if the disk was filled, as a multiple of the time that the
+	// transfer took.
+	spacePauseFactor    = 9
+	maxBackoffDoublings = 4 // see installer.abandon
+	maxTransferPause    = 10 * time.Minute
 )
 
 // spacePause keeps a node from downloading a snapshot that does not fit again and again, which would
@@ -148,7 +150,7 @@ func (p *spacePause) end() { *p = spacePause{} }
 func (in *installer) noteImportResult(now core.Time, err error) {
 	in.r.discarder.noteWrite(now, forSnapshot, err)
 	if in.incoming != nil && errors.Is(err, disk.ErrFull) {
-		in.pause.until = now.Add(min(spacePauseFactor*in.progress.credit, maxSpacePause))
+		in.pause.until = now.Add(min(spacePauseFactor*in.progress.credit, maxTransferPause))
 	}
 }
 

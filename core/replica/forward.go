@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -98,7 +99,8 @@ type Forwarded struct {
 //
 // ErrOutcomeUnknown is returned only if the update was sent to a master and then RequestTimeout
 // passed, this node installed a snapshot, or its state was found to differ from that of its peers.
-// Every other error means that the update was not executed.
+// Every other error means that the update was not executed. That includes ErrBusy for an update that
+// gets no turn in time for its deadline (see core.Demand.Remaining), and ErrBehind.
 //
 // Forward is the same as Submit if the update calls user functions. It returns nil in that case, and
 // if it refuses the update.
@@ -115,6 +117,7 @@ func (r *Replica) Forward(req Request) *Forwarded {
 	if f.count == 0 {
 		f.oldest = core.Never
 	}
+	req.Demand.Remaining = min(req.Demand.Remaining, r.requestTimeout()) // the update times out then in any case
 	u := &Forwarded{update: req.Update, demand: req.Demand, tag: req.Tag}
 	f.wait(u)
 	f.arrived = append(f.arrived, u)
@@ -215,9 +218,25 @@ func (f *forwarder) tick(now core.Time) {
 	for f.maySend(now) {
 		f.sendWaiting(now)
 	}
+	if now >= f.shedDue() {
+		f.waiting.Shed(now, func(u *Forwarded) core.Time { return u.since },
+			func(u *Forwarded) { f.finish(u, Response{Err: ErrBusy}) })
+	}
 	if now >= f.pollDue() {
 		f.poll(now)
 	}
+}
+
+// shedDue returns the time at which to refuse the waiting updates that cannot meet their deadlines, or
+// core.Never during an election.
+//
+// An update that has been sent is never refused here. The master may have proposed it, and a client that
+// repeated it would then have it executed twice.
+func (f *forwarder) shedDue() core.Time {
+	if !f.knowsBallot() {
+		return core.Never
+	}
+	return f.waiting.ShedDue()
 }
 
 // whyNoUpdates returns an error if updates that have not been sent should fail instead of waiting.
@@ -227,6 +246,8 @@ func (f *forwarder) whyNoUpdates() error {
 		return ErrRemoved
 	case !f.r.readable():
 		return ErrNoView
+	case f.r.lag.refuses:
+		return ErrBehind
 	default:
 		return nil
 	}
@@ -241,7 +262,7 @@ func (f *forwarder) due(now core.Time) core.Time {
 		(f.whyNoUpdates() != nil || f.r.Leads() && f.ballot.Less(f.r.node.Ballot())), f.maySend(now):
 		return now
 	default:
-		return max(now, min(f.oldest.Add(f.r.requestTimeout()), f.pollDue()))
+		return max(now, min(f.oldest.Add(f.r.requestTimeout()), f.pollDue(), f.shedDue()))
 	}
 }
 
@@ -293,7 +314,9 @@ func (f *forwarder) transmit(now core.Time, first uint64, updates []*Forwarded) 
 			u.sentAt = now
 			u.polls = f.polls
 			m.Updates = append(m.Updates, u.update)
-			m.Demands = append(m.Demands, u.demand)
+			demand := u.demand.After(now.Sub(u.since))
+			demand.Work = max(demand.Work, uint32(min(u.ticket.Work, math.MaxUint32))) // the estimate has aged here
+			m.Demands = append(m.Demands, demand)
 			bytes += len(u.update) + len(u.demand.Client)
 		}
 		first += uint64(len(m.Updates))

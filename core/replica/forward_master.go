@@ -137,7 +137,7 @@ func (t *sessions) onForward(now core.Time, from origin, m *core.Forward) {
 		// This check is the only protection against a retransmitted or duplicated message. The
 		// fence does not apply, because both copies would have the current ballot.
 		if sequence := m.First + uint64(k); s.extendTo(sequence) && s.status(sequence) == statusMissing {
-			req := Request{Update: update, Demand: demandOf(m, k), session: s, sequence: sequence}
+			req := Request{Update: update, Demand: demandOf(m, k), session: s, sequence: sequence, receivedAt: now}
 			t.setStatus(&req, t.enqueue(req))
 		}
 	}
@@ -152,10 +152,8 @@ func (t *sessions) onForward(now core.Time, from origin, m *core.Forward) {
 
 // demandOf returns the demand of a forwarded update. It makes the connection's number distinct from
 // those of other nodes.
-func demandOf(m *core.Forward, k int) (demand core.Demand) {
-	if k < len(m.Demands) {
-		demand = m.Demands[k]
-	}
+func demandOf(m *core.Forward, k int) core.Demand {
+	demand := m.Demand(k)
 	demand.Conn ^= m.Origin
 	return demand
 }

@@ -231,7 +231,9 @@ func TestForward_TheMasterReadsWhatAFollowerHasAcknowledged(t *testing.T) {
 	require.False(t, served)
 	r.Read("read")
 	r.QueryLeader(nil, "query")
+	r.QueryLeader([]byte("independent"), "independent")
 	b.iterateWithout(JobApply, master, 20)
+	require.True(t, b.responded("independent"))
 	require.False(t, b.responded("read") || b.responded("query"))
 	b.hold[master] = false
 	require.Equal(t, acknowledged, b.await("read").Instance)

@@ -68,6 +68,8 @@ type installer struct {
 	// failures is the number of consecutive attempts to fetch a snapshot that have failed. It is reset
 	// once the node needs no snapshot.
 	failures int
+	// backoff holds, for each peer, the time before which its offers are declined (see abandon).
+	backoff map[core.Seat]core.Time
 }
 
 type installPhase uint8
@@ -80,7 +82,10 @@ const (
 	installFinishing // verifying the file and renaming it into place
 )
 
-func (in *installer) init(core.Time) { in.retryAt = core.Never }
+func (in *installer) init(core.Time) {
+	in.retryAt = core.Never
+	in.backoff = map[core.Seat]core.Time{}
+}
 
 func (in *installer) due(core.Time) core.Time { return min(in.chunkTimeoutDue(), in.leaderlessDue()) }
 
@@ -125,7 +130,8 @@ func (in *installer) obsolete(i core.Instance) bool {
 func (in *installer) onInstall(now core.Time, src core.SnapshotSource) {
 	switch {
 	case in.phase != installIdle, in.busy(), in.r.stopping.begun, in.r.rebuilding && in.r.repair.prefersOwnData():
-	case in.awaitsLogFromHolder(now, src.From), in.pause.applies(now, in.r.space.storeFree):
+	case in.awaitsLogFromHolder(now, src.From), in.pause.applies(now, in.r.space.storeFree),
+		in.failures > 0 && now < in.backoff[src.From]:
 		in.declined++
 	default:
 		in.beginFetching(now, src, true)
@@ -222,11 +228,18 @@ func (in *installer) finishChunk(now core.Time, last bool, err error) {
 
 // abandon stops fetching from the current source. Chunks that were already imported are kept
 // for the next attempt.
+//
+// If transfers keep failing and have to start from the beginning, the node leaves that source alone for a
+// time that doubles with each failure. It would otherwise load the source and the network without a pause.
 func (in *installer) abandon(now core.Time, why string) {
 	in.phase = installIdle
 	in.awaitingChunk = false
 	in.retryAt = core.Never
 	in.noteFailedAttempt(why)
+	if in.incoming == nil && in.failures >= persistentFailures {
+		pause := max(in.firstChunkWait(), in.progress.credit) << min(in.failures-persistentFailures, maxBackoffDoublings)
+		in.backoff[in.source] = now.Add(min(pause, maxTransferPause))
+	}
 	in.window.clear()
 	in.referral = min(in.referral, referralUsed)
 	in.announce(now, false)

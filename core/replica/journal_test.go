@@ -25,19 +25,20 @@ type journal struct {
 	size   int64 // reported size of its checkpoint
 
 	kept
-	owner    core.Incarnation
-	since    int // updates since the last freeze point
-	active   int // updates since the last freeze
-	dirty    bool
-	frozen   *kept
-	slots    [2]kept
-	imported bool
-	spoil    bool // makes all further results and digests wrong
-	marks    []core.Digest
-	aside    []string
-	work     []core.UpdateWork
-	live     int // views not released
-	viewed   int // live views at the time when a snapshot was adopted
+	owner     core.Incarnation
+	since     int // updates since the last freeze point
+	active    int // updates since the last freeze
+	dirty     bool
+	frozen    *kept
+	slots     [2]kept
+	imported  bool
+	spoil     bool // makes all further results and digests wrong
+	marks     []core.Digest
+	aside     []string
+	work      []core.UpdateWork
+	totalWork int64
+	live      int // views not released
+	viewed    int // live views at the time when a snapshot was adopted
 }
 
 // kept is the content of a checkpoint.
@@ -110,6 +111,8 @@ func (j *journal) ReadAhead([]core.Entry) int { return 1 }
 // Work reports that every update whose text begins with "costly" has read 100 MiB. The work of
 // an update that begins with "heavy" is the most that causes no pause.
 func (j *journal) Work() []core.UpdateWork { return j.work }
+
+func (j *journal) TotalWork() int64 { return j.totalWork }
 
 func (j *journal) Validate(u []byte) error {
 	if len(u) == 0 {
@@ -384,11 +387,20 @@ func (*journal) LeaderTasks() core.LeaderTasks { return noLeaderTasks{} }
 
 type noLeaderTasks struct{}
 
-func (noLeaderTasks) History() (uint64, bool)                        { return 0, true }
-func (noLeaderTasks) HoldsUpdates() bool                             { return false }
-func (noLeaderTasks) LimitHistory(uint64)                            {}
-func (noLeaderTasks) Observe(core.Time)                              {}
-func (noLeaderTasks) Lead(core.Time, core.Ballot)                    {}
-func (noLeaderTasks) Due() core.Time                                 { return core.Never }
-func (noLeaderTasks) Updates(core.Time) [][]byte                     { return nil }
-func (noLeaderTasks) Query(_ core.Time, query []byte) ([]byte, bool) { return query, true }
+func (noLeaderTasks) History() (uint64, bool)          { return 0, true }
+func (noLeaderTasks) HoldsUpdates() bool               { return false }
+func (noLeaderTasks) LimitHistory(uint64)              {}
+func (noLeaderTasks) Observe(core.Time)                {}
+func (noLeaderTasks) Lead(core.Time, core.Ballot)      {}
+func (noLeaderTasks) Due() core.Time                   { return core.Never }
+func (noLeaderTasks) Updates(core.Time) [][]byte       { return nil }
+func (noLeaderTasks) Proposed(core.Instance, [][]byte) {}
+func (noLeaderTasks) DeferCostly(core.Time)            {}
+
+// Query returns the query, whose result depends on all instances unless it is "independent".
+func (noLeaderTasks) Query(_ core.Time, query []byte) ([]byte, core.Instance, bool) {
+	if string(query) == "independent" {
+		return query, 0, true
+	}
+	return query, 1 << 60, true
+}

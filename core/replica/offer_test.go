@@ -77,15 +77,23 @@ func TestReplica_ReportsASnapshotTransferThatKeepsFailing(t *testing.T) {
 	b.write(m, 100, 30)
 	b.until("a short log", func() bool { return b.status(m).Log.First > 60 })
 	b.open(away)
-	b.until("a failing transfer", func() bool {
+	loseSnapshots := func() {
 		for _, env := range b.mail {
 			if chunk, ok := env.Msg.(*core.SnapshotChunk); ok {
 				chunk.Gone = true
 			}
 		}
+	}
+	b.until("a failing transfer", func() bool {
+		loseSnapshots()
 		install := b.status(away).Install
 		return install.Failing()
 	})
+	for range 20_000 {
+		loseSnapshots()
+		b.iterate()
+	}
+	require.Less(t, b.status(away).Install.Failures, 25, "the attempts must back off")
 	b.until("caught up", func() bool { return len(b.sms[away].Updates) == 130 })
 	require.Zero(t, b.status(away).Install.Failures)
 }

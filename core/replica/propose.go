@@ -18,15 +18,16 @@ type Request struct {
 	// NeedsVersion is the minimum cluster protocol version required to execute Update.
 	NeedsVersion byte
 	Functions    []string // names of the user functions that Update calls
-	// Demand identifies the client and estimates the cost of the update.
+	// Demand identifies the client and estimates the cost of the update. Submit ignores its deadline.
 	Demand core.Demand
 
 	queuedAt core.Time // time from which the wait counts, or 0 until the next Flush sets it
 	ticket   admission.Ticket
 	// session and sequence identify a forwarded update in the master's queue. Such an update has no
 	// Tag, because its origin responds to the client.
-	session  *session
-	sequence uint64
+	session    *session
+	sequence   uint64
+	receivedAt core.Time // set only for a forwarded update
 }
 
 // Validate checks an update. It is safe for concurrent use and should not be called on the
@@ -74,16 +75,29 @@ func (p *proposer) tick(now core.Time) {
 		p.r.leaderTasks.propose(now)
 	}
 	p.propose(now)
+	if now >= p.shedDue(now) {
+		p.queue.scheduler.Shed(now, func(req Request) core.Time { return req.receivedAt },
+			func(req Request) { p.r.sessions.setStatus(&req, ErrBusy) })
+	}
 	p.failLateQueue(now)
 	p.failLateProposals(now)
 }
 
 func (p *proposer) due(now core.Time) core.Time {
-	admitAt := max(now, p.queue.restWake())
+	admitAt := max(now, min(p.queue.pauseDue(), p.shedDue(now)))
 	if p.queue.scheduler.Ready() { // the end of this Flush has made more work possible
 		admitAt = now
 	}
 	return min(admitAt, p.queueDue(), p.proposalsDue())
+}
+
+// shedDue returns the time at which to refuse the updates that cannot meet their deadlines, or core.Never.
+// The updates of a master that does not serve yet are still waiting for the election.
+func (p *proposer) shedDue(now core.Time) core.Time {
+	if now >= p.r.node.LeaseEnd() {
+		return core.Never
+	}
+	return p.queue.scheduler.ShedDue()
 }
 
 func (p *proposer) describe(_ core.Time, s *Status) {
@@ -192,7 +206,7 @@ func (p *proposer) checkCalls(functions []string) error {
 // has free slots. It never waits for a batch to fill up.
 func (p *proposer) propose(now core.Time) {
 	p.queue.scheduler.Discount = p.discount(now)
-	p.queue.admitWaiting(now)
+	p.queue.admitWaiting(now, p.pause(now))
 	for len(p.queue.requests) > 0 && p.mayPropose() && !p.r.leaderTasks.HoldsUpdates() {
 		k, bytes := p.queue.batch(p.r.log.StepBytes(core.MaxBatchBytes))
 		stamp := p.r.clock.logTime(now)
@@ -206,10 +220,11 @@ func (p *proposer) propose(now core.Time) {
 		if !p.r.node.Fits(size) {
 			return
 		}
-		prop, value := p.nextProposal(k, bytes, stamp, runs)
+		prop, updates := p.nextProposal(k, bytes)
 		p.batches++
 		p.updates += uint64(k)
-		p.r.step(now, core.Propose{RequestID: p.add(now, prop), Value: value})
+		p.r.step(now, core.Propose{RequestID: p.add(now, prop), Value: p.encode(stamp, runs, updates)})
+		p.r.leaderTasks.Proposed(prop.Instance, updates)
 		if len(runs) > 0 {
 			p.r.sessions.noteBatch(prop.Instance)
 		}
@@ -309,12 +324,12 @@ func (q *queue) batch(maxBytes int) (k, bytes int) {
 	return k, bytes
 }
 
-// nextProposal removes the first k updates from the queue and encodes them as one value.
-func (p *proposer) nextProposal(k, bytes int, stamp core.WallTime, runs []core.ForwardedRun) (*proposal, core.Value) {
+// nextProposal removes the first k updates from the queue, whose total size is bytes.
+func (p *proposer) nextProposal(k, bytes int) (*proposal, [][]byte) {
 	updates := make([][]byte, k)
 	tickets := make([]admission.Ticket, k)
 	var clients []client
-	if len(runs) == 0 {
+	if p.queue.requests[0].session == nil {
 		clients = make([]client, 0, k)
 	}
 	for j := range k {
@@ -327,11 +342,14 @@ func (p *proposer) nextProposal(k, bytes int, stamp core.WallTime, runs []core.F
 	}
 	p.queue.bytes -= bytes
 	p.queue.requests = slices.Delete(p.queue.requests, 0, k)
-	prop := &proposal{clients: clients, tickets: tickets}
+	return &proposal{clients: clients, tickets: tickets}, updates
+}
+
+func (p *proposer) encode(stamp core.WallTime, runs []core.ForwardedRun, updates [][]byte) core.Value {
 	if len(runs) > 0 {
-		return prop, core.ForwardedValue(p.r.sessions.ballot, stamp, runs, updates)
+		return core.ForwardedValue(p.r.sessions.ballot, stamp, runs, updates)
 	}
-	return prop, p.r.node.Batch(stamp, updates)
+	return p.r.node.Batch(stamp, updates)
 }
 
 // failUnlessAccepting fails all queued updates and linearizable reads with ErrNotMaster if the node
@@ -375,7 +393,7 @@ func (p *proposer) respondToApplied(now core.Time, e *appliedInstance) {
 		return
 	}
 	if prop.Ballot == e.ballot {
-		p.queue.noteApplied(now, p.r.node.DiskTimeout()/4, prop.tickets, e.work)
+		p.noteApplied(now, prop, e.work)
 	}
 	p.end(prop.RequestID)
 	if e.results == nil || prop.Ballot != e.ballot {

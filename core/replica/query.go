@@ -18,6 +18,8 @@ type queries struct {
 	sent       int       // number of pending queries, at the front, that master has been sent
 	master     core.Seat // recipient of the most recent Query
 	retryAt    core.Time // time at which to repeat the sent queries
+	// activeUntil is the time until which further queries are expected.
+	activeUntil core.Time
 }
 
 type query struct {
@@ -32,8 +34,8 @@ type query struct {
 // master. The query must be at most core.MaxQueryBytes long, and may be evaluated more than once.
 //
 // The master evaluates the query while it holds the lease, in a state that includes every
-// acknowledged update. Response.Result is the resulting []byte. The errors are ErrNoMaster,
-// ErrNoView, ErrRemoved, ErrBusy and ErrReadOnly.
+// acknowledged update on which the result depends. Response.Result is the resulting []byte. The errors are
+// ErrNoMaster, ErrNoView, ErrRemoved, ErrBusy and ErrReadOnly.
 func (r *Replica) QueryLeader(encoded []byte, tag any) {
 	q := &r.queries
 	switch {
@@ -56,6 +58,7 @@ func (q *queries) tick(now core.Time) {
 	}
 	for k := len(q.pending) - 1; k >= 0 && q.pending[k].since == 0; k-- {
 		q.pending[k].since = now
+		q.activeUntil = now.Add(q.r.node.DiskTimeout())
 	}
 	if err := q.whyNoQueries(); err != nil {
 		q.fail(core.Never, err)
@@ -143,7 +146,7 @@ func (q *queries) onQueryReply(m *core.QueryReply) {
 type receivedQuery struct {
 	queryID
 	bytes  []byte
-	index  core.Instance // instance that must be applied before the result is valid
+	index  core.Instance // last instance that may have been acknowledged when the query arrived
 	awaits uint64        // number of the request that the voters must confirm, or 0
 	since  core.Time
 }
@@ -187,8 +190,8 @@ func (d *leaderTasks) serveQueries(now core.Time) {
 	var to origin
 	var items []core.QueryItem
 	waiting := slices.DeleteFunc(d.queries[d.asked:confirmed], func(q receivedQuery) bool {
-		result, ready := d.Query(now, q.bytes)
-		if !ready || d.r.applier.applied < q.index {
+		result, dependsOn, ready := d.Query(now, q.bytes)
+		if !ready || d.r.applier.applied < min(q.index, dependsOn) {
 			return false
 		}
 		if q.from != to || len(items) == core.MaxQueries {

@@ -17,8 +17,9 @@ type queue struct {
 	// waitingSince is the time since which updates have been waiting in the scheduler without any
 	// batch being applied. It is 0 until the next Flush sets it.
 	waitingSince core.Time
-	advances     uint64    // see Replica.QueueAdvances
-	restUntil    core.Time // end of the pause after a costly update
+	advances     uint64 // see Replica.QueueAdvances
+	// pauseUntil is the end of the pause that proposer.noteApplied has last extended, at pausedAt.
+	pausedAt, pauseUntil core.Time
 
 	requests []Request // admitted updates that wait for a free slot in the pipeline, oldest first
 	bytes    int       // total size of requests
@@ -27,14 +28,6 @@ type queue struct {
 	// executed after an earlier one on the same connection was refused.
 	refusing map[uint64]bool
 }
-
-// restPerByte is the pause after a costly update, per byte of its work. It is of the same order as the
-// time that the work took, and amounts to half a second for the largest update.
-//
-// Without the pause, one client could keep every node applying such updates without interruption.
-// Each request of another client would then wait for a whole update, and a slightly slower follower
-// would fall further and further behind.
-const restPerByte = 2 * time.Nanosecond
 
 // These constants define the result of proposer.discount.
 const (
@@ -96,10 +89,13 @@ func (q *queue) append(req Request) {
 	q.bytes += len(req.Update)
 }
 
-// admitWaiting admits as many waiting updates as the scheduler allows.
-func (q *queue) admitWaiting(now core.Time) {
+// admitWaiting admits as many waiting updates as the scheduler allows. pause applies until q.pauseUntil.
+func (q *queue) admitWaiting(now core.Time, pause admission.Pause) {
 	q.stamp(now)
-	q.scheduler.Resting = now < q.restUntil
+	if now >= q.pauseUntil {
+		pause = admission.PauseNone
+	}
+	q.scheduler.Pause = pause
 	for {
 		req, ticket, ok := q.scheduler.Next()
 		if !ok {
@@ -137,29 +133,48 @@ func (q *queue) stalledSince() core.Time {
 	return since
 }
 
-// restWake returns the time at which waiting updates may be admitted after a pause, or Never.
-func (q *queue) restWake() core.Time {
-	if !q.scheduler.Resting || q.scheduler.Waiting().Updates == 0 {
+// pauseDue returns the time at which waiting updates may be admitted after a pause, or Never.
+func (q *queue) pauseDue() core.Time {
+	if q.scheduler.Pause == admission.PauseNone || q.scheduler.Waiting().Updates == 0 {
 		return core.Never
 	}
-	return q.restUntil
+	return q.pauseUntil
 }
 
-// noteApplied charges the measured work of an applied batch to its clients. A costly update starts a
-// pause of at most maxRest.
-func (q *queue) noteApplied(now core.Time, maxRest time.Duration, tickets []admission.Ticket, work []core.UpdateWork) {
+// pause returns the updates that may use only half of the master's time.
+//
+// Without a pause for costly updates, one client could keep every node applying them without interruption,
+// and each request of another client would wait for a whole such update. While a follower lags, the pause
+// covers all bulk updates. It is never longer, because one sick node would otherwise stall the cluster.
+func (p *proposer) pause(now core.Time) admission.Pause {
+	if now < p.r.lag.slowFollowerUntil {
+		return admission.PauseBulk
+	}
+	return admission.PauseCostly
+}
+
+// noteApplied charges the measured work of an applied proposal to its clients. If the proposal contains an
+// update that p.pause covers, further such updates wait for as long as this proposal has taken.
+func (p *proposer) noteApplied(now core.Time, prop *proposal, work []core.UpdateWork) {
+	q := &p.queue
 	if q.scheduler.Waiting().Updates > 0 {
 		q.advances++
 	}
 	q.waitingSince = 0
-	for k, ticket := range tickets {
-		bytes := workOf(work, k)
-		q.scheduler.Measured(ticket, bytes)
-		if bytes > admission.CostlyWork {
-			q.restUntil = max(q.restUntil, now.Add(min(time.Duration(bytes)*restPerByte, maxRest)))
-			q.scheduler.Resting = true
-		}
+	pause := p.pause(now)
+	covered := slices.ContainsFunc(work, func(w core.UpdateWork) bool { return pause.Covers(0, w.Work) })
+	for k, ticket := range prop.tickets {
+		q.scheduler.Measured(ticket, workOf(work, k))
+		covered = covered || pause.Covers(ticket.Cost, 0)
 	}
+	if !covered {
+		return
+	}
+	began := max(prop.proposedAt, q.pausedAt) // proposals overlap, and no period may count twice
+	q.pausedAt = now
+	q.pauseUntil = min(max(q.pauseUntil, began).Add(2*now.Sub(began)), now.Add(p.r.node.DiskTimeout()/4))
+	q.scheduler.Pause = pause
+	p.r.leaderTasks.DeferCostly(q.pauseUntil)
 }
 
 // QueueAdvances returns the number of client batches that this node has applied while other updates

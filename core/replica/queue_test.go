@@ -13,9 +13,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core/admission"
 )
 
-// scan is the demand of an update that may read as much as an update can.
+// scan is the demand of an update that is expected to do half of the work that may be in flight.
 func scan(client string) core.Demand {
-	return core.Demand{Client: client, Conn: uint64(client[0]), MaxWork: admission.MaxExpensiveWork / 2}
+	return core.Demand{Client: client, Conn: uint64(client[0]), Work: admission.CostlyWork / 2, VariableSteps: 1}
 }
 
 // put is the demand of an update that fills a tenth of the window.
@@ -76,7 +76,7 @@ func TestQueue_ClientsShareTheMasterEqually(t *testing.T) {
 	})
 }
 
-// Limit: Potentially expensive updates in flight
+// Limit: Work of updates in flight
 func TestQueue_ExpensiveUpdatesDoNotHoldUpOthers(t *testing.T) {
 	eachRoute(t, func(t *testing.T, b *bench, m int, attacker, other route) {
 		b.hold[m] = true
@@ -161,7 +161,12 @@ func TestQueue_OneClientCannotFillIt(t *testing.T) {
 
 func TestQueue_OtherClientsAreServedInThePauseAfterACostlyUpdate(t *testing.T) {
 	eachRoute(t, func(t *testing.T, b *bench, m int, attacker, other route) {
-		require.NoError(t, b.await(attacker.many("costly first", 1, scan("attacker"))).Err)
+		b.hold[m] = true
+		first := attacker.many("costly first", 1, scan("attacker"))
+		b.iterateWithout(JobApply, m, 100)
+		b.hold[m] = false
+		b.iterate()
+		require.NoError(t, b.await(first).Err)
 		last := attacker.many("costly", 2, scan("attacker"))
 		for k := range 3 {
 			require.NoError(t, b.await(other.many(fmt.Sprint("light", k), 1, scan("other"))).Err)
@@ -218,5 +223,64 @@ func TestQueue_MoreUpdatesAreAdmittedOnlyWhileTheQuorumIsSlow(t *testing.T) {
 				require.LessOrEqual(t, len(prop.tickets), 11, "a batch must not exceed the undiscounted window")
 			}
 		})
+	}
+}
+
+func TestQueue_CheapRangesShareOneRoundTrip(t *testing.T) {
+	eachRoute(t, func(t *testing.T, b *bench, m int, send, _ route) {
+		before := b.status(m).Batches
+		require.NoError(t, b.await(send.many("lock", 100, core.Demand{Cost: 20 << 10, VariableSteps: 2})).Err)
+		require.Equal(t, before+1, b.status(m).Batches)
+	})
+}
+
+// Limit: Time that an etcd update waits
+func TestDeadline_OnlyUpdatesThatWereNotProposedAreRefused(t *testing.T) {
+	b, m, followers := newForwardingBench(t, 3)
+	forward := route(func(req Request) { b.nodes[followers[0]].Forward(req) })
+	b.hold[m] = true
+	demand := put("a")
+	demand.Remaining = time.Second
+	forward.many("u", 100, demand) // fills the windows of both nodes
+	patient := forward.many("patient", 1, put("a"))
+	b.iterateWithout(JobApply, m, 700)
+	b.requireNoErrors()
+	b.iterateWithout(JobApply, m, 100)
+	for k := range 100 {
+		require.True(t, b.responded(fmt.Sprint("u", k)))
+	}
+	b.hold[m] = false
+	b.requireRanOnce(patient)
+	require.Equal(t, 10, countPrefix(b.sms[m].Updates, "u"))
+	for k := range 100 {
+		if u := fmt.Sprint("u", k); slices.Contains(b.sms[m].Updates, u) {
+			require.NoError(t, b.responses[u].Err)
+		} else {
+			require.ErrorIs(t, b.responses[u].Err, ErrBusy)
+		}
+	}
+}
+
+func TestDeadline_WaitingForAnElectionIsNotOverload(t *testing.T) {
+	b, m, followers := newForwardingBench(t, 3)
+	b.kill(m)
+	b.drops = dropKind(core.KindPreVote)
+	b.pass(time.Second)
+	b.nodes[followers[0]].Forward(Request{Update: []byte("u"), Tag: "u", Demand: core.Demand{Remaining: 4 * time.Second}})
+	b.pass(3100 * time.Millisecond)
+	b.drops = nil
+	b.requireRanOnce("u")
+}
+
+func TestDiskHealth_ABusyApplierIsNotAHangingDisk(t *testing.T) {
+	for _, work := range []int64{0, 1 << 20} {
+		b, m, _ := newForwardingBench(t, 3)
+		b.hold[m] = true
+		b.forward(m, "u")
+		for range 80 {
+			b.iterateWithout(JobApply, m, 100)
+			b.sms[m].totalWork += work
+		}
+		require.Equal(t, work > 0, b.master() == m)
 	}
 }

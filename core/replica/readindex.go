@@ -42,7 +42,7 @@ type indexRequest struct {
 
 // ReadAnywhere queues a linearizable read that ReadView.ServeCommitted could not serve. The node
 // does not have to be the master, and the read survives a change of master. The Response contains a
-// view, or else ErrNoMaster, ErrNoView, ErrRemoved or ErrBusy.
+// view, or else ErrNoMaster, ErrNoView, ErrBehind, ErrRemoved or ErrBusy.
 //
 // The view may include an update from Submit that the master has not applied yet, and that a later
 // Read on the master would miss. Keys that are written with Submit must therefore be read either
@@ -85,6 +85,9 @@ func (x *indexReads) trace(e core.Event) {
 // tick requests a read index for the waiting reads and, on the master, responds to such
 // requests.
 func (x *indexReads) tick(now core.Time) {
+	if x.r.lag.refuses {
+		x.r.reader.failAll(&x.asking, ErrBehind)
+	}
 	x.asking.setArrival(now)
 	x.serveReadIndexes(now) // a response to this node's own request allows the next one
 	if now >= x.askDue() {

@@ -43,6 +43,7 @@ type Replica struct {
 	queries     queries
 	leaderTasks leaderTasks
 	freshness   freshness
+	lag         lag
 	replay      replay
 	clock       timekeeper
 
@@ -118,6 +119,7 @@ func (r *Replica) Deliver(now core.Time, env core.Envelope) {
 		return // the entries will be resent or fetched later
 	}
 	r.clock.receive(now, &env)
+	r.lag.receive(now, &env)
 	r.step(now, core.Deliver{Envelope: env})
 }
 
@@ -151,6 +153,7 @@ func (r *Replica) Flush(now core.Time) *Output {
 		r.output.Wake = r.tickReopen(now)
 	}
 	r.clock.send(now)
+	r.lag.send(now)
 	r.output.Version, r.output.Since = r.node.Version()
 	clear(r.proposer.queue.refusing) // accept updates again, because this Output delivers the refusals
 	out := r.output

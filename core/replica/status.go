@@ -33,6 +33,10 @@ type Status struct {
 	Last            core.Instance // last accepted instance
 	InFlight        int
 	Queued          int
+	// Lag is the time by which this node's state trails that of the master. Behind is true from the start of
+	// the node, and from a lag of a few seconds, until the node has caught up.
+	Lag    time.Duration
+	Behind bool
 	// Forwarding is the number of unfinished updates from Forward, and ForwardingBytes is their
 	// total size. Resent counts the updates that were forwarded again after a change of master.
 	Forwarding, ForwardingBytes int
@@ -158,7 +162,7 @@ type InstallStatus struct {
 	Chunks   uint64 // chunks imported since startup
 	Done     uint64 // snapshots installed since startup
 	// Declined is the number of offers that were declined, because another peer keeps the log after the
-	// last snapshot or because the last attempt filled the disk.
+	// last snapshot or because recent attempts have failed.
 	Declined uint64
 	Error    string // reason why the last attempt was abandoned
 	// Failures is the number of consecutive attempts that have failed, or 0 if the node needs no snapshot.

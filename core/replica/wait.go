@@ -48,6 +48,7 @@ const (
 	WaitBallotsExhausted  WaitReason = "ballots exhausted"
 	WaitDatacentres       WaitReason = "datacentres not responding" // Names
 	WaitLagging           WaitReason = "lagging"
+	WaitBehind            WaitReason = "behind the master" // see ErrBehind and Status.Lag
 )
 
 // These reasons apply to a node that cannot keep up because its disk is full.
@@ -145,6 +146,8 @@ func (r *Replica) waitingFor() Wait {
 		return Wait{Reason: WaitDatacentres, Names: awaited}
 	case n.Lags():
 		return Wait{Reason: WaitLagging}
+	case r.lag.refuses:
+		return Wait{Reason: WaitBehind}
 	default:
 		return Wait{}
 	}

@@ -169,6 +169,21 @@ func Decode(b []byte) (Update, error) {
 	return u, nil
 }
 
+// DecodeUnlessNative returns the update in b without its caller. It returns nil at once for an update of the
+// native key space, which may take long to decode, and also if b is malformed.
+func DecodeUnlessNative(b []byte) Update {
+	d := decoder{b: b}
+	if d.skip(encodingVersion) && d.skip(kindUpdateAs) {
+		d.bytes()
+	}
+	if d.u8() < kindUpdateAs {
+		return nil
+	}
+	u, _ := Decode(b)
+	_, bare := Caller(u)
+	return bare
+}
+
 // decoder reads fields from an encoded update. The first invalid field sets err, and all later
 // reads return zero values.
 type decoder struct {

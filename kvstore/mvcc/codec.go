@@ -62,6 +62,16 @@ func Decode(encoded []byte) (Request, error) {
 	return request, Result{Refusal: refusal}.Err()
 }
 
+// RevokedLease returns the ID in an encoded Revoke. It does not decode any other request.
+func RevokedLease(encoded []byte) (id int64, ok bool) {
+	if len(encoded) == 0 || encoded[0] != kindRevoke {
+		return 0, false
+	}
+	request, _ := decode(encoded)
+	revoke, ok := request.(Revoke)
+	return revoke.ID, ok
+}
+
 func decode(encoded []byte) (request Request, refusal Error) {
 	if len(encoded) > MaxRequestBytes {
 		return nil, ErrRequestTooLarge

@@ -1,94 +1,141 @@
 package mvcc
 
-// Estimate describes the cost of an update without reading the key space. steps is the number of
-// its operations and comparisons, in all branches. maxWork is the most work, in bytes, that the
-// update can do if it accesses more keys than it names, and 0 otherwise.
-func Estimate(request Request) (steps int, maxWork int64) {
-	access := func(span Span) {
-		steps++
-		if span.End != "" {
-			maxWork = MaxReadBytes
+// Estimate describes the cost of an update. It covers all branches of a transaction, because other updates
+// may change the outcome of its comparisons.
+type Estimate struct {
+	Steps int // operations and comparisons
+	// VariableSteps is the number of steps that can visit any number of keys, or write a value that is not
+	// in the request.
+	VariableSteps int
+	// Work is the number of bytes that the update reads, compares and writes beyond those in the request,
+	// plus a fixed amount for each key.
+	Work int64
+	// ResultBytes is the size of the entries that the update returns, as counted for MaxResultBytes.
+	ResultBytes int64
+}
+
+const (
+	// deletedKeyWork and deletedKeyRecords describe the records that the deletion of one key writes.
+	deletedKeyRecords = 4
+	deletedKeyWork    = deletedKeyRecords * (entryOverhead + 32)
+)
+
+// WorstCase estimates an update without reading the key space. Work is 0 if the request itself bounds the
+// work and the result. Otherwise, EstimateIn has a much better estimate.
+func WorstCase(request Request) (e Estimate) {
+	step := func(variable, loadsValue, returns bool) {
+		e.Steps++
+		if variable {
+			e.VariableSteps++
+		}
+		if variable || loadsValue || returns {
+			e.Work = MaxReadBytes
+		}
+		if returns {
+			e.ResultBytes = MaxResultBytes
 		}
 	}
 	walk(request, func(r Request) {
 		switch r := r.(type) {
+		case Put:
+			step(r.IgnoreValue, false, r.Previous)
 		case Range:
-			access(r.Span)
-			if r.Revision > 0 { // an old revision is found by scanning the history
-				maxWork = MaxReadBytes
-			}
+			step(r.Span.End != "" || r.Revision > 0, false, !r.CountOnly) // an old revision is found by a scan
 		case DeleteRange:
-			access(r.Span)
+			step(r.Span.End != "", false, r.Previous)
 		case Txn:
 			for _, c := range r.If {
-				access(c.Span)
+				step(c.Span.End != "", c.ordersValues(), false)
 			}
 		case Revoke:
-			steps++
-			maxWork = max(maxWork, MaxLeaseBytes)
+			step(true, false, false)
 		default:
-			steps++
+			e.Steps++
 		}
 	})
-	return steps, maxWork
+	return e
 }
 
-// assumedEntryBytes is the size that ExpectedResultBytes assumes for an entry of a range with a limit.
-const assumedEntryBytes = 32 << 10
-
-// eachReturnedSpan calls visit for each operation of an update that may return entries, with the
-// limit on their number, or 0 if there is none.
-func eachReturnedSpan(request Request, visit func(span Span, limit int64)) {
-	walk(request, func(r Request) {
-		switch r := r.(type) {
-		case Put:
-			if r.Previous {
-				visit(Span{Key: r.Key}, 0)
-			}
-		case DeleteRange:
-			if r.Previous {
-				visit(r.Span, 0)
-			}
-		case Range:
-			if !r.CountOnly {
-				visit(r.Span, max(r.Limit, 0))
-			}
-		default:
-		}
-	})
+// ordersValues reports whether c loads the stored values whatever their length.
+func (c Compare) ordersValues() bool {
+	return c.Field == FieldValue && (c.Relation == Less || c.Relation == Greater)
 }
 
-// ReturnsEntries reports whether the result of an update may contain entries.
-func ReturnsEntries(request Request) (returns bool) {
-	eachReturnedSpan(request, func(Span, int64) { returns = true })
-	return returns
-}
-
-// ExpectedResultBytes estimates the size of the entries that an update will return, up to
-// MaxResultBytes. A single key is expected to be as large as it is in r, or as the largest value that
-// the update writes. A range without a limit is expected to reach the maximum. The estimate is
-// undefined if meter stops the reads.
-func ExpectedResultBytes(r Reader, request Request, meter Meter) (total int64) {
-	s := open(r, unbounded, 0)
+// EstimateIn estimates an update by visiting the keys that it would visit in r, without loading large
+// values. It reports its own work and the entries of the expected result to meter, which may be nil.
+//
+// It returns the WorstCase as soon as the work exceeds maxWork, and if a read fails or meter stops it.
+func EstimateIn(r Reader, request Request, maxWork int64, meter Meter) Estimate {
+	e := WorstCase(request)
+	s := open(r, maxWork, unbounded)
 	s.meter = meter
-	var written int64
+	s.estimating = true
+	var written int // size of the largest value in the request
 	walk(request, func(r Request) {
 		if p, isPut := r.(Put); isPut {
-			written = max(written, int64(len(p.Value)))
+			written = max(written, len(p.Value))
 		}
 	})
-	eachReturnedSpan(request, func(span Span, limit int64) {
-		switch {
-		case total >= MaxResultBytes:
-		case span.End == "":
-			stored := s.load(span.Key, currentPrefix+span.Key)
-			// The margin covers the copies that a port makes of the key and the metadata.
-			total += max(int64(stored.recordLen), written) + 2*(int64(len(span.Key))+2*entryOverhead)
-		case limit > 0:
-			total += min(limit, MaxResultBytes) * assumedEntryBytes
-		default:
-			total = MaxResultBytes
+	walk(request, func(r Request) { s.estimate(r, written) })
+	if s.outcome() == 0 {
+		e.Work = maxWork - s.readBudget
+		e.ResultBytes = min(unbounded-s.resultBudget, MaxResultBytes)
+	}
+	return e
+}
+
+// estimate deducts the work and the result of one step from the budgets. A key whose entry is returned may
+// have received a value of the given size by then, from this update or from a similar one.
+func (s *state) estimate(step Request, written int) {
+	returned := func(v version) {
+		s.spend(int64(v.valueLen))
+		v.valueLen = max(v.valueLen, written)
+		s.hold(&v)
+	}
+	switch r := step.(type) {
+	case Put:
+		if !r.IgnoreValue && !r.Previous {
+			return
 		}
-	})
-	return min(total, MaxResultBytes)
+		old := s.load(r.Key, currentPrefix+r.Key)
+		if r.IgnoreValue {
+			s.spend(2 * int64(old.valueLen)) // the value is read and written
+		}
+		if r.Previous {
+			returned(old)
+		}
+	case DeleteRange:
+		s.scanStored(r.Span, func(v version) bool {
+			if r.Previous {
+				s.spend(int64(v.valueLen))
+				s.hold(&v)
+			}
+			return s.spend(deletedKeyWork + deletedKeyRecords*int64(len(v.Key)))
+		})
+	case Range:
+		if r.Span.End == "" && r.Revision <= 0 && !r.CountOnly {
+			returned(s.load(r.Span.Key, currentPrefix+r.Span.Key))
+			return
+		}
+		r.Revision = min(r.Revision, s.counters.Revision) // the revision may exist by then
+		s.readRange(r)
+	case Txn:
+		for _, c := range r.If {
+			if c.Span.End != "" || c.ordersValues() {
+				s.scanStored(c.Span, func(v version) bool {
+					s.holdsForVersion(c, v)
+					return true
+				})
+			}
+		}
+	case Revoke:
+		l, _ := s.lease(r.ID)
+		s.spend(l.EndWork())
+	default:
+	}
+}
+
+// EndWork estimates the work of revoking or expiring l. See Estimate.Work.
+func (l *Lease) EndWork() int64 {
+	return l.Keys*(deletedKeyWork+3*entryOverhead) + l.Bytes // each key is also found, loaded and detached
 }

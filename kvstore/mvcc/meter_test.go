@@ -59,13 +59,14 @@ func TestQueryMetered_ChargesEveryKindOfReadAndStopsOnRequest(t *testing.T) {
 	require.Greater(t, work["sort"], work["list"])
 }
 
-func TestExpectedResultBytes_CoversTheEntriesOfAnUpdate(t *testing.T) {
+func TestEstimateIn_CoversTheEntriesOfAllBranches(t *testing.T) {
 	m := &memory{}
 	m.must(t, Put{Key: "large", Value: mebibyte})
-	expected := func(r Request) int64 { return ExpectedResultBytes(m, r, &tally{maxWork: 1 << 40}) }
-	require.False(t, ReturnsEntries(then(Put{Key: "large"}, Range{Span: everything, CountOnly: true})))
+	expected := func(r Request) int64 { return EstimateIn(m, r, 2<<20, nil).ResultBytes }
+	all := Range{Span: everything}
+	require.Zero(t, expected(then(Put{Key: "large"}, Range{Span: everything, CountOnly: true})))
 	require.InDelta(t, len(mebibyte), expected(DeleteRange{Span: Span{Key: "large"}, Previous: true}), 1000)
 	require.InDelta(t, len(mebibyte), expected(Put{Key: "new", Value: mebibyte, Previous: true}), 1000)
-	require.Less(t, expected(then(Put{Key: "lock"}, Range{Span: everything, Limit: 1})), int64(64<<10))
-	require.EqualValues(t, MaxResultBytes, expected(Txn{Else: []Request{Put{Key: "k"}, Range{Span: everything}}}))
+	require.InDelta(t, len(mebibyte), expected(Txn{Else: []Request{Put{Key: "k"}, all}}), 1000)
+	require.EqualValues(t, MaxResultBytes, expected(then(Put{Key: "k"}, all, all, all)), "the estimate gives up")
 }

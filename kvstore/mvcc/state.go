@@ -20,6 +20,8 @@ type state struct {
 	heads  HeadReader // reader, or an adapter for it
 	meter  Meter      // nil unless the request is a metered query
 	owner  string     // owner of the lease that the request grants, or empty for none
+	// estimating is true if large values count against the read budget without being loaded.
+	estimating bool
 
 	leaseSeed func() uint32 // see Executor.LeaseSeed
 	// counters is the request's working copy of the counters. The revision is not incremented until
@@ -125,11 +127,16 @@ func (s *state) err() error { return Result{Refusal: s.outcome()}.Err() }
 // charge deducts bytes, plus a fixed overhead, from the read budget and reports whether the request
 // may continue.
 func (s *state) charge(bytes int) bool {
-	s.readBudget -= int64(bytes) + entryOverhead
-	s.refuse(refuseIf(s.readBudget < 0, ErrTooMuchWork))
-	if s.meter != nil && s.refusal == 0 && !s.meter.Work(int64(bytes)+entryOverhead) {
+	if s.spend(int64(bytes)+entryOverhead) && s.meter != nil && !s.meter.Work(int64(bytes)+entryOverhead) {
 		s.refuse(ErrTooMuchWork)
 	}
+	return s.refusal == 0
+}
+
+// spend is like charge, but adds no overhead and does not inform the meter.
+func (s *state) spend(work int64) bool {
+	s.readBudget -= work
+	s.refuse(refuseIf(s.readBudget < 0, ErrTooMuchWork))
 	return s.refusal == 0
 }
 

@@ -162,7 +162,7 @@ func (s *state) fetch(n int, at func(i int) *version) {
 }
 
 func (s *state) loadBatch(batch []*version) {
-	if len(batch) == 0 || s.refusal != 0 {
+	if len(batch) == 0 || s.refusal != 0 || s.estimating {
 		return
 	}
 	handles := make([]any, len(batch))

@@ -64,14 +64,11 @@ type Controller interface {
 // modify the data that it refers to.
 type Vitals struct {
 	SinceLastIteration time.Duration // time since the last event loop iteration
-	// Behind is true if the node lags: it takes several seconds to apply a log entry after learning
-	// that the entry was chosen.
-	Behind   bool
-	Store    *kvstore.Stats
-	Loads    []kvstore.Load // unfinished bulk loads
-	Jobs     []JobPage      // background work in progress
-	JobTimes *[replica.JobKinds]metrics.Stopwatch
-	Hanging  []HangPage
+	Store              *kvstore.Stats
+	Loads              []kvstore.Load // unfinished bulk loads
+	Jobs               []JobPage      // background work in progress
+	JobTimes           *[replica.JobKinds]metrics.Stopwatch
+	Hanging            []HangPage
 	// DiskSize is the size in bytes of the disk that holds the log or the store, whichever has less
 	// free space. It is 0 if unknown.
 	DiskSize uint64

@@ -92,8 +92,8 @@ func lagFailing(s *Server, st *replica.Status) string {
 	if n > maxReadyLag {
 		return fmt.Sprintf("%d instances behind, more than %d", n, maxReadyLag)
 	}
-	if st.Master != "" && s.backend.Vitals().Behind {
-		return fmt.Sprintf("catching up, %d instances behind", n)
+	if st.Master != "" && st.Behind {
+		return fmt.Sprintf("catching up, %d instances and %.1f s behind", n, st.Lag.Seconds())
 	}
 	return ""
 }

@@ -79,7 +79,7 @@ func (s *Server) BriefPage() StatusPage {
 	p := StatusPage{APIVersion: APIVersion, Name: st.Name, ClusterID: s.cfg.ClusterID, Role: st.Role.String(), Serving: st.Serving,
 		Master: st.Master, Ballot: st.Ballot.String(), Promised: st.Promised.String(),
 		Commit: uint64(st.Commit), Applied: uint64(st.Applied), Last: uint64(st.Last), Lag: uint64(lag(&st)),
-		InFlight: st.InFlight, Queued: st.Queued, LeaseLeftMS: st.LeaseLeft.Milliseconds(),
+		LagMS: st.Lag.Milliseconds(), InFlight: st.InFlight, Queued: st.Queued, LeaseLeftMS: st.LeaseLeft.Milliseconds(),
 		LeasePeriodMS: s.cfg.LeasePeriod.Milliseconds(), DiskTimeoutMS: s.cfg.DiskTimeout.Milliseconds(),
 		ConfirmsReads: !st.LeaseReads,
 		Waiting:       cmp.Or(s.whyExcluded(&st), advice.Waiting(&st)), Undecided: undecidedInstance(&st),

@@ -66,7 +66,9 @@ type StatusPage struct {
 	// use the same node name. Each element is one sentence.
 	PeerTrouble []string `json:"peer_trouble"`
 	Lag         uint64   `json:"lag"` // number of chosen instances not yet applied on this node
-	ReadOnly    bool     `json:"read_only"`
+	// LagMS is the time by which the state of this node trails that of the master.
+	LagMS    int64 `json:"lag_ms"`
+	ReadOnly bool  `json:"read_only"`
 	// Version is the cluster's protocol version. It has been in effect since instance Since, which
 	// is 0 if the cluster was bootstrapped with that version. MaxVersion is the highest version
 	// that this node supports. The cluster upgrades once every node supports a higher version.

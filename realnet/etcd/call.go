@@ -27,6 +27,7 @@ const maxRequestBytes = 3 << 19
 type caller struct {
 	conn    *conn
 	stream  transport.Stream // nil until the call is served
+	began   time.Time        // time at which the call began to be served
 	user    string
 	account *guard.Account // pays for the call
 	login   *auth.Login    // the call's token, or nil if it has none
@@ -47,7 +48,11 @@ func (c *caller) send(ctx context.Context, m proto.Message, claim *guard.Claim) 
 	length := proto.Size(m)
 	if claim == nil && length > transport.FreeBytes {
 		claim = c.account.NewClaim(admission.Responses)
-		if err := claim.Acquire(ctx, int64(length+h2.QueuedBytes)); err != nil {
+		err := claim.Acquire(ctx, int64(length+h2.QueuedBytes))
+		if errors.Is(err, context.DeadlineExceeded) {
+			return errOutcomeUnknown // the call may have had an effect, so it cannot be refused any more
+		}
+		if err != nil {
 			return transport.AdmissionError(err)
 		}
 	}
@@ -159,6 +164,7 @@ func (c *call) Serve(ctx context.Context, stream transport.Stream, desc grpc.Str
 	}
 	defer c.releaseSlot()
 	c.stream = stream
+	c.began = began
 	defer stream.Finish()
 	defer c.releaseResponse()
 	if requiresMaster(ctx) && !s.followsMaster() {

@@ -26,6 +26,7 @@ var (
 	errEnabling       = status.Error(codes.Unavailable, "arakoon: the master is about to enable the etcd key space: try again. If this persists, set enable_etcd in the configuration file of every node")
 	errStarting       = status.Error(codes.Unavailable, "arakoon: this node has just started and has not loaded the user accounts yet: try another node")
 	errNoState        = status.Error(codes.Unavailable, "arakoon: this node cannot serve reads at the moment: try another node")
+	errBehind         = status.Error(codes.Unavailable, "arakoon: the request was not executed, because "+replica.ErrBehind.Error()+": try another node")
 	errRestoring      = status.Error(codes.Unavailable, "arakoon: "+mvcc.ErrRestoring.Error())
 )
 
@@ -49,6 +50,7 @@ var etcdErrors = []struct{ own, etcd error }{
 	{mvcc.ErrInconsistent, status.Error(codes.Internal, "arakoon: "+mvcc.ErrInconsistent.Error()+". This is a bug in Arakoon: please report it")},
 	{mvcc.ErrRestoring, errRestoring},
 	{replica.ErrNoView, errNoState},
+	{replica.ErrBehind, errBehind},
 	{replica.ErrNoMaster, rpctypes.ErrGRPCNoLeader},
 	{replica.ErrRemoved, status.Error(codes.Unavailable, "arakoon: "+replica.ErrRemoved.Error())},
 	{replica.ErrRejected, status.Error(codes.InvalidArgument, "arakoon: "+advice.Explain(replica.ErrRejected).Error())},

@@ -164,7 +164,7 @@ func (s *Server) detach(ctx context.Context) (context.Context, func()) {
 // isTransient reports whether a step failed because of an election or of overload.
 func isTransient(err error) bool {
 	st := statusOf(err)
-	return errors.Is(st, errOutcomeUnknown) || errors.Is(st, rpctypes.ErrGRPCTimeout) ||
+	return errors.Is(st, errOutcomeUnknown) || errors.Is(st, rpctypes.ErrGRPCTimeout) || errors.Is(st, errBehind) ||
 		errors.Is(st, rpctypes.ErrGRPCNoLeader) || errors.Is(st, rpctypes.ErrGRPCRequestTooManyRequests)
 }
 

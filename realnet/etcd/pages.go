@@ -17,6 +17,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/gateway"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
@@ -117,6 +118,8 @@ func (s *Server) whyUnhealthy(ctx context.Context, excludedAlarms []string, seri
 		return "ALARM NOSPACE"
 	case s.checkIntact(ctx) != nil && !slices.Contains(excludedAlarms, "CORRUPT"):
 		return "ALARM CORRUPT"
+	case !serializable && st.Wait.Reason == replica.WaitBehind:
+		return "RANGE ERROR:" + replica.ErrBehind.Error()
 	case !serializable && !s.followsMaster():
 		return "RAFT NO LEADER"
 	}
@@ -129,7 +132,7 @@ func (s *Server) whyUnhealthy(ctx context.Context, excludedAlarms []string, seri
 // checkRead returns the error that a read of the key space would get. It returns no data, so it needs
 // no claim and no role.
 func (s *Server) checkRead(ctx context.Context, serializable bool) error {
-	if !serializable && !s.followsMaster() {
+	if !serializable && !s.followsMaster() && s.node.Status().Wait.Reason != replica.WaitBehind {
 		return rpctypes.ErrNoLeader
 	}
 	view, err := s.view(ctx, serializable)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/admission"
@@ -181,7 +182,8 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	if err := s.authorize(ctx, request); err != nil {
 		return mvcc.Result{}, err
 	}
-	if err := s.reserveResult(ctx, request); err != nil {
+	estimate, err := s.estimate(ctx, request)
+	if err != nil {
 		return mvcc.Result{}, err
 	}
 	c := callerOf(ctx)
@@ -191,14 +193,15 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	}
 	encoded := command.Encode(update)
 	proposal := replica.Request{Update: encoded, Err: s.node.Validate(encoded), NeedsVersion: command.NeedsVersion(update)}
-	proposal.Demand = kvstore.MVCCDemandOf(request)
+	proposal.Demand = kvstore.MVCCDemandOf(estimate, len(encoded))
 	proposal.Demand.Client = c.account.Client()
 	proposal.Demand.Conn = c.account.ID()
-	if c.response != nil {
-		proposal.Demand.Cost += kvstore.ResultCost(c.response.Size())
-	}
 	var forwarded *replica.Forwarded // accessed only on the event loop
 	a, err := s.callReplica(ctx, func(r *replica.Replica, _ core.Time, tag any) {
+		if deadline, some := ctx.Deadline(); some {
+			proposal.Demand.Remaining = max(time.Until(deadline), 1)
+			proposal.Demand.Waited = time.Since(c.began)
+		}
 		proposal.Tag = tag
 		forwarded = r.Forward(proposal)
 	})
@@ -220,29 +223,41 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 	return result, result.Err()
 }
 
-// reserveResult waits for the memory that the result of an update is expected to need, and leaves
-// the claim in caller.response. A client that does not read its responses therefore waits before its
-// next update is executed.
-func (s *Server) reserveResult(ctx context.Context, request mvcc.Request) error {
+// estimate predicts the cost of an update from the local state. It also waits for the memory that the result
+// is expected to need, and leaves the claim in caller.response. A client that does not read its responses
+// therefore waits before its next update is executed.
+func (s *Server) estimate(ctx context.Context, request mvcc.Request) (mvcc.Estimate, error) {
+	worst := mvcc.WorstCase(request)
 	overhead := resultOverhead(request)
-	if overhead <= transport.FreeBytes && !mvcc.ReturnsEntries(request) {
-		return nil
+	if worst.Work == 0 {
+		return worst, callerOf(ctx).reserveResult(ctx, overhead)
 	}
+	estimate := worst
 	err := s.read(ctx, true, func(view *kvstore.View, m meter) error {
 		space := view.AdmittedMVCC(m.Expect)
 		if space == nil {
 			return errFeatureOff
 		}
-		m.Meter.Hold(overhead + mvcc.ExpectedResultBytes(space, request, m))
+		m.Meter.Hold(overhead)
+		estimate = mvcc.EstimateIn(space, request, admission.CostlyWork, m)
 		return nil
 	})
-	if errors.Is(err, errStarting) || errors.Is(err, errNoState) || errors.Is(err, replica.ErrNoView) {
-		// A node that cannot serve reads can still forward updates.
-		c := callerOf(ctx)
-		c.response = c.account.NewClaim(admission.Responses)
-		return transport.AdmissionError(c.response.Acquire(ctx, mvcc.MaxResultBytes))
+	// A node that cannot serve reads can still forward updates.
+	unreadable := errors.Is(err, errStarting) || errors.Is(err, errNoState) || errors.Is(err, replica.ErrNoView)
+	if unreadable || err == nil && estimate == worst {
+		return worst, callerOf(ctx).reserveResult(ctx, overhead+worst.ResultBytes)
 	}
-	return err
+	return estimate, err
+}
+
+// reserveResult replaces c.response with a claim for the given memory.
+func (c *caller) reserveResult(ctx context.Context, memory int64) error {
+	c.releaseResponse()
+	if memory <= transport.FreeBytes {
+		return nil
+	}
+	c.response = c.account.NewClaim(admission.Responses)
+	return transport.AdmissionError(c.response.Acquire(ctx, memory))
 }
 
 // settleResult adjusts c.response to the memory that the result of an update really needs.

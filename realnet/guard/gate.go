@@ -182,12 +182,19 @@ func (a *Account) newClaim(r admission.Resource, class admission.Class) *Claim {
 // admission.ErrRestricted or ctx.Err() if it fails, and the claim is then still empty. The caller
 // must follow the order of resources that package admission describes, and must end the wait
 // through ctx instead of calling Release concurrently.
+//
+// If ctx has a deadline, the wait ends after admission.MaxWait, so that the client still receives the refusal.
 func (c *Claim) Acquire(ctx context.Context, size int64) error {
 	g := c.account.gate
 	c.account.lock()
 	if err := g.controller.Acquire(g.now(), &c.state, size); err != nil {
 		g.unlock()
 		return c.refused(err, size)
+	}
+	if deadline, some := ctx.Deadline(); some && c.state.Waiting() {
+		var cancel func()
+		ctx, cancel = context.WithTimeout(ctx, admission.MaxWait(time.Until(deadline)))
+		defer cancel()
 	}
 	return c.unlockAndWait(ctx)
 }

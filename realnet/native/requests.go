@@ -67,7 +67,7 @@ func (s *session) buildCall(r *wire.Request) *Call {
 	signed := s.signUpdate(r.Update)
 	c := &Call{Update: command.Encode(signed), needsVersion: command.NeedsVersion(signed), functions: command.Calls(signed), session: s, op: r.Op,
 		valueBytes: valueBytes(r.Update), receivedAt: time.Now(), mayClose: command.MayClose(r.Update)}
-	c.demand = kvstore.DemandOf(r.Update)
+	c.demand = kvstore.DemandOf(r.Update, nil)
 	c.demand.Client = s.account.Client()
 	c.demand.Conn = s.account.ID()
 	r.Update = nil // release the much larger decoded form before the call is queued

@@ -39,7 +39,8 @@
 //
 // The master has at most one batch of its own updates in flight, with at most one Expire of bounded
 // size. Client updates are processed between batches, so they are not blocked when many leases
-// expire at once.
+// expire at once. The owners of overdue leases take turns, and large leases observe the same pause as the
+// costly updates of clients.
 //
 // # Reading order
 //

@@ -8,6 +8,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
@@ -27,8 +28,8 @@ const (
 	maxExpiringBytes  = 4 << 20
 )
 
-// leasesPerSweep is the number of deadlines that a new master recomputes in one step, which takes
-// one or two milliseconds.
+// leasesPerSweep is the number of deadlines that a new master recomputes in one step, and of the overdue
+// leases that are queued in one step. Either takes one or two milliseconds.
 const leasesPerSweep = 2048
 
 // lease is a replicated lease together with its deadline on the local clock.
@@ -38,6 +39,9 @@ type lease struct {
 	// restartNumber identifies the most recent reset of all deadlines (restartState.number) that
 	// this deadline reflects.
 	restartNumber uint64
+	// revokedIn is at least the latest instance in which this node has proposed to revoke the lease.
+	revokedIn core.Instance
+	queued    *admission.Entry[*lease] // nil unless the lease is in leases.overdue
 }
 
 // restartState describes the most recent reset of all lease deadlines, which happens when this node
@@ -72,9 +76,14 @@ func (l *lease) remaining(now core.Time) time.Duration {
 type leases struct {
 	byID btree.Map[int64, *lease]
 	// byDeadline orders the leases by deadline. After the deadlines are reset, a lease is missing
-	// until its deadline has been recomputed.
-	byDeadline  *btree.BTreeG[*lease]
-	lastRestart restartState
+	// until its deadline has been recomputed. It is also missing while it is in overdue.
+	byDeadline *btree.BTreeG[*lease]
+	// overdue holds the leases that wait for their turn to expire. In the order of their deadlines, the
+	// large leases of one user would delay the release of another user's lock.
+	overdue         *admission.Queue[*lease]
+	deferLargeUntil core.Time     // see core.LeaderTasks.DeferCostly
+	lastRevoke      core.Instance // latest instance in which this node has proposed to revoke any lease
+	lastRestart     restartState
 	// toRenew holds the IDs of the leases whose first keep-alive has not been recorded in the log
 	// yet.
 	toRenew btree.Set[int64]
@@ -88,15 +97,27 @@ type leases struct {
 
 func newLeases() leases {
 	sooner := func(a, b *lease) bool { return compareDeadlines(a, b) < 0 }
-	return leases{byDeadline: btree.NewBTreeGOptions(sooner, btree.Options{NoLocks: true}), expiring: map[mvcc.LeaseRef]bool{}}
+	return leases{byDeadline: btree.NewBTreeGOptions(sooner, btree.Options{NoLocks: true}),
+		overdue: new(admission.Queue[*lease]), expiring: map[mvcc.LeaseRef]bool{}}
 }
 
-// reset drops all leases. It keeps the expiring set, because Expire updates that this node has
-// proposed may still be applied.
+// reset drops all leases. It keeps the records of the updates that this node has proposed, because
+// those may still be applied.
 func (ls *leases) reset() {
 	expiring := ls.expiring
+	lastRevoke := ls.lastRevoke
 	*ls = newLeases()
 	ls.expiring = expiring
+	ls.lastRevoke = lastRevoke
+}
+
+// noteRevoke records that this node has proposed to revoke a lease in instance i. The grant of that lease
+// may not be applied yet, so a new lease assumes that the latest revocation concerns it.
+func (ls *leases) noteRevoke(id int64, i core.Instance) {
+	ls.lastRevoke = i
+	if l, found := ls.byID.Get(id); found {
+		l.revokedIn = i
+	}
 }
 
 // observe records the latest replicated state of a lease. A zero Serial means that the lease was
@@ -115,7 +136,7 @@ func (ls *leases) observe(now core.Time, state mvcc.Lease) {
 		ls.remove(l)
 	}
 	if state.Serial != 0 {
-		ls.insert(now, &lease{Lease: state, restartNumber: ls.lastRestart.number})
+		ls.insert(now, &lease{Lease: state, restartNumber: ls.lastRestart.number, revokedIn: ls.lastRevoke})
 	}
 }
 
@@ -133,7 +154,7 @@ func (ls *leases) insert(now core.Time, l *lease) {
 
 func (ls *leases) remove(l *lease) {
 	ls.byID.Delete(l.ID)
-	ls.byDeadline.Delete(l)
+	ls.unschedule(l)
 	ls.toRenew.Delete(l.ID)
 	delete(ls.expiring, l.Ref())
 	if !l.Renewed {
@@ -141,8 +162,16 @@ func (ls *leases) remove(l *lease) {
 	}
 }
 
-func (ls *leases) setDeadline(now core.Time, l *lease, left time.Duration) {
+func (ls *leases) unschedule(l *lease) {
 	ls.byDeadline.Delete(l)
+	if l.queued != nil {
+		ls.overdue.Remove(l.queued)
+		l.queued = nil
+	}
+}
+
+func (ls *leases) setDeadline(now core.Time, l *lease, left time.Duration) {
+	ls.unschedule(l)
 	l.endIn(now, left)
 	ls.byDeadline.Set(l)
 }
@@ -154,6 +183,7 @@ func (ls *leases) restart(now core.Time, clock int64) {
 	ls.tickAt = now.Add(tickPeriod)
 	ls.toRenew.Clear() // pending keep-alives will be retried
 	ls.byDeadline.Clear()
+	ls.overdue = new(admission.Queue[*lease])
 	ls.lastRestart = restartState{number: ls.lastRestart.number + 1, began: now, clock: clock, sweeping: true, next: math.MinInt64}
 	ls.sweep()
 }
@@ -194,6 +224,7 @@ func (ls *leases) refreshDeadline(l *lease) {
 		l.endIn(ls.lastRestart.began, l.ttl()-time.Duration(used)*tickPeriod)
 	}
 	l.restartNumber = ls.lastRestart.number
+	l.queued = nil
 	ls.byDeadline.Set(l)
 }
 
@@ -223,19 +254,34 @@ func (ls *leases) keepAlive(now core.Time, l *lease) bool {
 // due returns the time at which the master next has lease work to do, such as proposing an
 // expiration.
 func (ls *leases) due() core.Time {
-	first, some := ls.byDeadline.Min()
-	switch {
-	case ls.lastRestart.sweeping:
+	if ls.lastRestart.sweeping || ls.toRenew.Len() > 0 || ls.overdue.Next(skipLarge) != nil {
 		return 0
-	case !some:
-		return core.Never
-	case ls.toRenew.Len() > 0:
-		return 0
-	case ls.unrenewed > 0:
-		return min(first.deadline, ls.tickAt)
-	default:
-		return first.deadline
 	}
+	due := core.Never
+	if first, some := ls.byDeadline.Min(); some {
+		due = first.deadline
+	}
+	if ls.overdue.Len() > 0 {
+		due = min(due, ls.deferLargeUntil)
+	}
+	if ls.unrenewed > 0 {
+		due = min(due, ls.tickAt)
+	}
+	return due
+}
+
+func (l *lease) class() admission.Class {
+	if l.EndWork() > admission.SmallBytes {
+		return admission.Large
+	}
+	return admission.Small
+}
+
+func skipLarge(l *lease) admission.Skip {
+	if l.class() == admission.Large {
+		return admission.SkipClass
+	}
+	return admission.SkipNothing
 }
 
 // requests returns the lease updates that the master should propose now. Renewals and expirations
@@ -257,19 +303,42 @@ func (ls *leases) requests(now core.Time, clock int64) (requests []mvcc.Request)
 	return requests
 }
 
-// expire selects the leases for the next Expire update in deadline order, and marks them as
-// expiring.
+// queueOverdue moves a bounded number of leases from byDeadline to overdue. It reports whether it has moved
+// all whose deadlines have passed.
+func (ls *leases) queueOverdue(now core.Time) bool {
+	for range leasesPerSweep {
+		l, some := ls.byDeadline.Min()
+		if !some || l.deadline > now {
+			return true
+		}
+		ls.byDeadline.Delete(l)
+		l.queued = ls.overdue.Push(admission.Path{Client: l.Owner, Class: l.class()}, admission.EntryWork+l.EndWork(), l)
+	}
+	return false
+}
+
+// expire selects the leases for the next Expire update, and marks them as expiring. Their owners take turns.
 func (ls *leases) expire(now core.Time) (refs []mvcc.LeaseRef) {
+	if !ls.queueOverdue(now) {
+		return nil
+	}
+	skip := skipLarge
+	if now >= ls.deferLargeUntil {
+		skip = func(*lease) admission.Skip { return admission.SkipNothing }
+	}
 	var keys, bytes int64
-	ls.byDeadline.Scan(func(l *lease) bool {
+	for e := ls.overdue.Next(skip); e != nil && len(refs) < maxLeasesPerBatch; e = ls.overdue.Next(skip) {
+		l := e.Value
 		keys += l.Keys
 		bytes += l.Bytes
-		if l.deadline > now || len(refs) > 0 && (keys > maxExpiringKeys || bytes > maxExpiringBytes) {
-			return false
+		if len(refs) > 0 && (keys > maxExpiringKeys || bytes > maxExpiringBytes) {
+			break
 		}
-		refs = append(refs, l.Ref())
+		ls.overdue.Take(e)
+		l.queued = nil
+		ls.byDeadline.Set(l) // the lease is queued again if the proposal is lost
 		ls.expiring[l.Ref()] = true
-		return len(refs) < maxLeasesPerBatch
-	})
+		refs = append(refs, l.Ref())
+	}
 	return refs
 }

@@ -26,6 +26,8 @@ type Lessor struct {
 	enabling   enabling
 
 	initialAdmin string // user to add if there are none, or empty
+	// usersChangeIn is the latest instance in which this node has proposed a change of the users.
+	usersChangeIn core.Instance
 }
 
 // notes accumulates the changes that have been applied since the last call to Observe.
@@ -104,6 +106,9 @@ func (le *Lessor) History() (bytes uint64, compacts bool) {
 func (le *Lessor) LimitHistory(bytes uint64) {
 	le.compaction.spaceLimit = int64(min(bytes, math.MaxInt64))
 }
+
+// DeferCostly implements core.LeaderTasks.
+func (le *Lessor) DeferCostly(until core.Time) { le.leases.deferLargeUntil = until }
 
 // Lead implements core.LeaderTasks.
 func (le *Lessor) Lead(now core.Time, b core.Ballot) {

@@ -2,10 +2,12 @@ package lessor
 
 import (
 	"encoding/binary"
+	"math"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/le"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 )
 
@@ -40,7 +42,7 @@ type LeaseStatus struct {
 	// Remaining is the minimum remaining lifetime, measured from when the query was sent. If the lease
 	// has never been renewed, a later master may end it up to a second earlier, but never before its TTL.
 	Remaining time.Duration
-	Revision  int64 // current revision of the key space
+	Revision  int64 // revision that the master has applied
 }
 
 // Encode returns the wire form of q.
@@ -87,23 +89,49 @@ func numberOf(b bool) int64 {
 	return 0
 }
 
+// Proposed implements core.LeaderTasks. It records the updates that can end a lease or change the users.
+func (le *Lessor) Proposed(i core.Instance, updates [][]byte) {
+	for _, encoded := range updates {
+		switch u := command.DecodeUnlessNative(encoded).(type) {
+		case command.UserChange: // includes RevokeLeases
+			le.usersChangeIn = i
+		case command.MVCCUpdate:
+			if id, revokes := mvcc.RevokedLease(u.Request); revokes {
+				le.leases.noteRevoke(id, i)
+			}
+		default:
+		}
+	}
+}
+
+// allInstances is the dependency of a result that any update may change.
+const allInstances = core.Instance(math.MaxInt64)
+
 // Query implements core.LeaderTasks. It takes an encoded Query and returns an encoded LeaseStatus.
-func (le *Lessor) Query(now core.Time, encoded []byte) (result []byte, ready bool) {
+//
+// A successful keep-alive depends only on the updates that Proposed has recorded. If it waited for all
+// others too, one costly update would make the holders of short leases give them up. If it did not wait for
+// these, it could succeed after a follower has acknowledged the revocation of its lease or of its user.
+func (le *Lessor) Query(now core.Time, encoded []byte) (result []byte, dependsOn core.Instance, ready bool) {
+	dependsOn = allInstances
 	q, ok := decodeQuery(encoded)
 	if !ok || !q.Linearizable && q.Policy != le.policy() {
-		return nil, true
+		return nil, dependsOn, true
 	}
 	status := LeaseStatus{Revision: le.counters.Revision}
 	if l, found := le.leases.find(q.ID); found {
-		if q.KeepAlive && q.Policy != 0 && q.Serial != l.Serial {
-			return nil, true
-		}
-		if q.KeepAlive && !le.leases.keepAlive(now, l) {
-			return nil, false
+		switch {
+		case !q.KeepAlive:
+		case q.Policy != 0 && q.Serial != l.Serial:
+			return nil, dependsOn, true
+		case !le.leases.keepAlive(now, l):
+			return nil, dependsOn, false
+		default:
+			dependsOn = max(le.usersChangeIn, l.revokedIn)
 		}
 		status.Found = true
 		status.Lease = l.Lease
 		status.Remaining = l.remaining(now)
 	}
-	return status.encode(), true
+	return status.encode(), dependsOn, true
 }

@@ -461,7 +461,7 @@ func (n *Node) HandleResponse(a *replica.Response) {
 		n.finishAdmin(r, a.Err)
 	case errors.Is(a.Err, replica.ErrNotMaster), errors.Is(a.Err, replica.ErrBusy), isVersionRefusal(a.Err), errors.Is(a.Err, replica.ErrNoMaster), errors.Is(a.Err, replica.ErrRemoved),
 		errors.Is(a.Err, replica.ErrDiskFull), errors.Is(a.Err, replica.ErrNoView), errors.Is(a.Err, replica.ErrReadOnly),
-		r.cancelled && errors.Is(a.Err, replica.ErrCancelled):
+		r.AnyNode && errors.Is(a.Err, replica.ErrBehind), r.cancelled && errors.Is(a.Err, replica.ErrCancelled):
 		r.Refused = a.Err.Error()
 		r.versionRefused = isVersionRefusal(a.Err)
 		n.W.Coverage.refused(r, a.Err)

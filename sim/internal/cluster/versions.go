@@ -101,7 +101,7 @@ func (f *binaryState) stoppedForMissingFunction(err error) bool {
 // submit passes an update to the replica.
 func (n *Node) submit(r *Request) {
 	req := replica.Request{Update: r.Encoded, Err: n.Replica.Validate(r.Encoded), Tag: r,
-		NeedsVersion: command.NeedsVersion(r.Op.Update), Functions: command.Calls(r.Op.Update), Demand: demandOf(r)}
+		NeedsVersion: command.NeedsVersion(r.Op.Update), Functions: command.Calls(r.Op.Update), Demand: n.demandOf(r)}
 	if r.AnyNode {
 		n.forward(r, req)
 		return
@@ -111,8 +111,14 @@ func (n *Node) submit(r *Request) {
 
 // demandOf describes an update to the scheduler. The simulated clients belong to three users, so
 // that both users and their connections compete.
-func demandOf(r *Request) core.Demand {
-	demand := kvstore.DemandOf(r.Op.Update)
+func (n *Node) demandOf(r *Request) core.Demand {
+	demand := kvstore.DemandOf(r.Op.Update, nil)
+	if demand.Work > 0 && r.AnyNode {
+		if view, _, ok := n.Replica.Reads().Local(); ok {
+			demand = kvstore.DemandOf(r.Op.Update, view.(*kvstore.View))
+			view.Release()
+		}
+	}
 	if r.Client != nil {
 		demand.Client = [...]string{"a", "b", "c"}[r.Client.Id%3]
 		demand.Conn = 1 + uint64(r.Client.Id)

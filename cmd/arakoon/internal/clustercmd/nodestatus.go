@@ -133,6 +133,7 @@ func notes(p *admin.StatusPage) string {
 		note := "INCIDENT: " + replica.IncidentKind(incident.Kind).Summary()
 		add(!slices.Contains(list, note), note)
 	}
+	add(p.LagMS >= 1000, fmt.Sprintf("%.1f s behind", float64(p.LagMS)/1000))
 	add(p.Waiting != "", p.Waiting)
 	add(p.Votes != "" && (p.Serving || p.Master == "" && p.Vote == core.VoteCounts.String()), p.Votes)
 	add(p.Repair != "" && p.Repair != p.Waiting, p.Repair)
