@@ -166,10 +166,12 @@ func (r *Run) checkAsNewNode(step proved.Restart, replaced bool, lostCommit prov
 	}
 	s.DiskBallot.Set(step.N, proved.Map[proved.Ballot]{})
 	s.Commit.Set(step.N, max(s.Commit.At(step.N), lostCommit))
-	if step.K+1 < step.E && hasEntryOfPromise(step) {
-		// The node has lost the commit index of entries that it copied in an earlier epoch. It could have
-		// followed their ballot at that time.
-		s.Promised.Set(step.N, max(s.Promised.At(step.N), step.B))
+	for i, b := range step.Ballots.All() {
+		if b == step.B && i < step.E {
+			// The node has lost the commit index of an entry that it copied in an earlier epoch. Unless it could
+			// have followed the ballot at that time, this step has no effect and the restart is rejected below.
+			trial.followInEpochOf(i, proved.Follow{N: step.N, B: b})
+		}
 	}
 	if replaced {
 		s.Promised.Set(step.N, step.B)

@@ -87,8 +87,13 @@ func (r *Run) changeAt(i proved.Inst) int {
 
 // configurationOf returns the configuration of the node's epoch.
 func (r *Run) configurationOf(n proved.Node) *configuration {
+	return r.configurationAt(r.spec.Epoch.At(n))
+}
+
+// configurationAt returns the configuration of the epoch that contains instance i.
+func (r *Run) configurationAt(i proved.Inst) *configuration {
 	k := len(r.configurations) - 1
-	for epoch := r.spec.Epoch.At(n); r.configurations[k].from > epoch; {
+	for r.configurations[k].from > i {
 		k--
 	}
 	return &r.configurations[k]

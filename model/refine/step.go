@@ -71,15 +71,24 @@ func (r *Run) checkConventions(at core.Seat, voter bool, e *core.Event) string {
 }
 
 // follow takes the action Follow. A node that has lost its commit index copies the chosen entries of earlier
-// epochs again, and raises its promise to their ballots as it did in those epochs.
+// epochs again, and raises its promise to their ballots as it could have done in those epochs.
 func (r *Run) follow(s *seat, e *core.Event) *proved.Rule {
-	epoch := r.spec.Epoch.At(s.node)
-	if r.waive(LossyRestart, e.From == core.NoSeat && s.lostCommit > 0 && r.spec.Commit.At(s.node)+1 < epoch) {
-		r.spec.Epoch.Set(s.node, 0)
-		defer r.spec.Epoch.Set(s.node, epoch)
+	step := proved.Follow{N: s.node, B: ballot(e.Ballot)}
+	rule := takeInAnyUse(r, step.B, step)
+	next := r.spec.Commit.At(s.node) + 1
+	copiesAgain := e.From == core.NoSeat && next <= s.lostCommit
+	if r.waive(LossyRestart, rule != nil && copiesAgain) {
+		return r.followInEpochOf(next, step)
 	}
-	b := ballot(e.Ballot)
-	return takeInAnyUse(r, b, proved.Follow{N: s.node, B: b})
+	return rule
+}
+
+// followInEpochOf takes the step as if the node were in the epoch of instance i.
+func (r *Run) followInEpochOf(i proved.Inst, step proved.Follow) *proved.Rule {
+	epoch := r.spec.Epoch.At(step.N)
+	defer r.spec.Epoch.Set(step.N, epoch)
+	r.spec.Epoch.Set(step.N, r.configurationAt(i).from)
+	return takeInAnyUse(r, step.B, step)
 }
 
 // execute takes the actions that correspond to the event.

@@ -61,9 +61,9 @@ var (
 		Name:   "lossy-restart",
 		Checks: []string{"spec-step"},
 		Rule: "Restart recovers at least the state that was synced, and a later restart may regain the commit index " +
-			"that was lost. Until then, the node may follow the ballots of entries from earlier epochs. All other " +
-			"guards apply.",
-		Period: "While the disk is corrupt.",
+			"that was lost. For an entry that it has to commit again, the node may follow a ballot as if it were still " +
+			"in the epoch of that entry. All other guards apply.",
+		Period: "While the disk is corrupt. For Follow, until the node has regained its commit index.",
 		Reason: "The specification covers only the loss of single entries above the checkpoint.",
 	})
 	ForgetfulVoter = define(Exception{

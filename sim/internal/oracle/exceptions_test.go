@@ -126,6 +126,103 @@ var exceptionCases = []ExceptionCase{
 	}},
 }
 
+func TestLossyRestart_AllowsOnlyTheBallotsOfEntriesThatAreCommittedAgain(t *testing.T) {
+	first := Ballot(1, 1)
+	second := Ballot(2, 1)
+	unelected := Ballot(9, 1)
+	damaged := refine.Disk{Damaged: true}
+	const copied = core.NoSeat
+	const oldEpoch = "follows-old-epoch"
+	for name, c := range map[string]struct {
+		run  *scriptedRun
+		rule string // the guard that rejects the run, or empty
+	}{
+		"copies an entry of the first epoch":  {inThirdEpoch().recovers(damaged, 0).follows(first, copied), ""},
+		"copies an entry of the second epoch": {inThirdEpoch().recovers(damaged, 2).follows(second, copied), ""},
+		"copies with a ballot that had ended": {inThirdEpoch().recovers(damaged, 2).follows(first, copied), oldEpoch},
+		"copies with an unelected ballot": {
+			inThirdEpoch().recovers(damaged, 0).follows(unelected, copied), "follows-candidate"},
+		"follows an old master": {inThirdEpoch().recovers(damaged, 0).follows(first, 0), oldEpoch},
+		"follows an old master after copying": {
+			inThirdEpoch().recovers(damaged, 0).follows(first, copied).follows(second, 0), oldEpoch},
+		"has regained its commit index": {
+			inThirdEpoch().recovers(damaged, 0).recovers(damaged, 4).follows(second, copied), oldEpoch},
+		"copies after an ordinary restart": {
+			inThirdEpoch().recovers(refine.Disk{}, 3, heldAt(4, second)).follows(second, copied), oldEpoch},
+
+		"holds an entry of an earlier epoch": {inThirdEpoch().recoversPromise(damaged, heldAt(4, second)), ""},
+		"holds it on an intact disk":         {inThirdEpoch().recoversPromise(refine.Disk{}, heldAt(4, second)), oldEpoch},
+		"holds a ballot that had ended":      {inThirdEpoch().recoversPromise(damaged, heldAt(4, first)), oldEpoch},
+		"holds an entry of its own epoch":    {inThirdEpoch().recoversPromise(damaged, heldAt(5, second)), oldEpoch},
+		"holds an unelected ballot": {
+			inThirdEpoch().recoversPromise(damaged, heldAt(4, unelected)), "follows-candidate"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if c.rule == "" {
+				require.Nil(t, c.run.found)
+				return
+			}
+			require.NotNil(t, c.run.found)
+			require.Contains(t, c.run.found.Text, c.rule)
+		})
+	}
+}
+
+// thirdEpoch is the first instance of the last epoch of inThirdEpoch.
+const thirdEpoch = 5
+
+// inThirdEpoch is a run in which ballot 1.1 has chosen instances 1 and 2, and ballot 2.1 has chosen instances 3
+// and 4 in the next epoch. Node 2 has copied them without a promise, and has entered the third epoch. Its
+// checkpoint is at instance 3, so a restart with a lower commit index has lost synced data.
+func inThirdEpoch() *scriptedRun {
+	p := enact()
+	p.s.Founded(&core.Genesis{Delta: 2})
+	for k, b := range []core.Ballot{Ballot(1, 1), Ballot(2, 1)} {
+		start := core.Instance(2*k + 1)
+		boundary := start + 2
+		p.campaigns(0, 1, b, 1).leads(0, b, 0b011)
+		p.s.Changed(start, boundary, []core.MemberID{1, 2, 0})
+		for i := start; i < boundary; i++ {
+			p.proposes(0, b, i, 7).syncs(0).accepts(1, b, i, 7).syncs(1).commits(0, b, i)
+			copies := core.Event{Action: core.ActTake, Ballot: b, Instance: i, ValueHash: 7}
+			commit := func(e *core.Event) { e.Commit = i }
+			p.takes(1, copies, commit)
+			p.takes(2, Pick(i == 3, core.Event{Action: core.ActInstall, Instance: i}, copies), commit)
+		}
+		p.takes(0, core.Event{Action: core.ActStepDown, Ballot: b}, func(e *core.Event) { e.Role = core.RoleFollower })
+		for seat := range core.Seat(3) {
+			p.takes(seat, core.Event{Action: core.ActSwitch, Instance: boundary}, nil).syncs(seat)
+		}
+	}
+	return p
+}
+
+// heldAt describes a recovered entry whose value is lost.
+func heldAt(i core.Instance, b core.Ballot) core.Event {
+	return core.Event{Action: core.ActHeld, Instance: i, Ballot: b}
+}
+
+// recovers restarts node 2 in the third epoch, with the given commit index and entries.
+func (p *scriptedRun) recovers(disk refine.Disk, commit core.Instance, held ...core.Event) *scriptedRun {
+	e := core.Event{Action: core.ActRestart, Instance: thirdEpoch, Promised: p.state[2].Promised, Commit: commit,
+		Role: core.RoleFollower}
+	p.pos[2] = 0
+	p.state[2] = e
+	p.found = Earlier(p.found, p.s.Restarted(2, disk, p.now, append([]core.Event{e}, held...)))
+	return p
+}
+
+// recoversPromise restarts node 2 with commit index 3, and with the ballot of the held entry as its promise.
+func (p *scriptedRun) recoversPromise(disk refine.Disk, held core.Event) *scriptedRun {
+	p.state[2].Promised = held.Ballot
+	return p.recovers(disk, 3, held)
+}
+
+// follows raises the promise of node 2. from is the master's seat, or core.NoSeat for a copied entry.
+func (p *scriptedRun) follows(b core.Ballot, from core.Seat) *scriptedRun {
+	return p.takes(2, core.Event{Action: core.ActFollow, Ballot: b, From: from}, func(e *core.Event) { e.Promised = b })
+}
+
 func (p *scriptedRun) result() (*Violation, exception.Uses) { return p.found, p.uses }
 
 // lossyRestart is a run in which node 1 restarts from the given disk without its synced vote for instance 1.
