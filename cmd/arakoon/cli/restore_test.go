@@ -258,6 +258,22 @@ func TestRestore_ACopyAtTheOriginalsAddressesNeedsAFlagAndLeavesTheArchiveAlone(
 	require.Equal(t, before, m.ok("m10", contents))
 }
 
+func TestRestore_NamesReplaceBeforeItAdvisesRemovingTheDataOfAnotherNode(t *testing.T) {
+	t.Parallel()
+	m := newMachines(t)
+	m.bootstrap(fileOf("", 0), 0)
+	m.await("m10", "arakoon backup create full.backup")
+	m.stopService("m10")
+	m.ok("m10", "mv data/arakoon_0.db data/arakoon_1.db; mkdir /mnt/backups; mv data/* /mnt/backups")
+	first, second, _ := strings.Cut(fileOf("", 0, 1), "[arakoon_1]")
+	m.writeConfig(first+"[arakoon_1]"+strings.ReplaceAll(second, "/var/lib/arakoon", "/mnt/backups"), 0)
+
+	const restore = "arakoon restore full.backup --node arakoon_0"
+	require.Contains(t, m.exits(term.ExitFailure, "m10", restore), "pass --replace")
+	require.Contains(t, m.exits(term.ExitFailure, "m10", restore+" --other-network"), "would not join")
+	m.ok("m10", restore+" --replace")
+}
+
 func TestRestore_AndExportRefuseATimeAfterTheClocksJumped(t *testing.T) {
 	t.Parallel()
 	m := newMachines(t)

@@ -312,10 +312,12 @@ func (r *restoreRun) permit(ctx context.Context) (err error) {
 	if err := r.restore.Permit(r.responses); err != nil {
 		return err
 	}
-	if err := r.checkNeighbours(); err != nil {
+	// The addresses come first. An operator who has only forgotten --replace must not be advised to remove
+	// the data of the original's other nodes.
+	if err := r.checkAddresses(); err != nil {
 		return err
 	}
-	return r.checkAddresses()
+	return r.checkNeighbours()
 }
 
 // checkAddresses returns an error if a copy would use an address of the original. A copy fences no node,
