@@ -293,10 +293,26 @@ func readRuleLines(all []nodeStatus) []string {
 	case k < 0:
 		return nil
 	case all[k].page.ConfirmsReads:
-		return []string{"reads: confirmed by a quorum"}
+		return append([]string{"reads: confirmed by a quorum"}, leaseReaderLines(all)...)
 	default:
 		return []string{"reads: under the master's lease (lease_reads is set, or the upgrade from 0.2.0 is incomplete)"}
 	}
+}
+
+// leaseReaderLines names the nodes whose election would switch the cluster to lease reads.
+func leaseReaderLines(all []nodeStatus) []string {
+	var names []string
+	for _, s := range all {
+		if s.fromAdminPort && s.page.Voter && !s.page.Witness && !s.page.ConfirmsReads {
+			names = append(names, s.page.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("as master, %s would serve reads without a quorum. Next: unless an upgrade is in "+
+		"progress, give lease_reads the same value on all nodes, and restart those that you change",
+		strings.Join(names, ", "))}
 }
 
 // leasePeriodLines describes the lease periods of the nodes, given their names grouped by period. It

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
@@ -41,4 +42,18 @@ func TestStatusDescribesTheArchiveAndEveryNodesProblem(t *testing.T) {
 	}, backupLines([]nodeStatus{node("b", unmounted), master, node("c", unmounted), node("d", nil), witness, down}))
 	require.Contains(t, backupLines([]nodeStatus{node("b", unmounted)})[0], "no master reports on the archive")
 	require.Empty(t, backupLines([]nodeStatus{node("d", nil), witness, down}))
+}
+
+func TestReadRuleLines_NameAFollowerThatWouldUseLeaseReads(t *testing.T) {
+	all := []nodeStatus{
+		{fromAdminPort: true, page: admin.StatusPage{Name: "a", Voter: true, Serving: true, ConfirmsReads: true}},
+		{fromAdminPort: true, page: admin.StatusPage{Name: "witness", Voter: true, Witness: true}},
+		{fromAdminPort: true, page: admin.StatusPage{Name: "learner"}},
+	}
+	require.Equal(t, []string{"reads: confirmed by a quorum"}, readRuleLines(all))
+
+	all = append(all, nodeStatus{fromAdminPort: true, page: admin.StatusPage{Name: "b", Voter: true}})
+	lines := readRuleLines(all)
+	require.Len(t, lines, 2)
+	require.Contains(t, lines[1], "as master, b would serve reads without a quorum")
 }
