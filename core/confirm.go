@@ -29,8 +29,8 @@ type (
 		B              Ballot
 		Origin, Number uint64
 	}
-	// Confirmed is the positive response to a Confirm, whose fields it echoes. There is no negative one,
-	// because the responses to heartbeats already make a deposed master step down.
+	// Confirmed is the positive response to a Confirm, whose fields it echoes. There is no negative one.
+	// The responses to heartbeats already make a deposed master step down.
 	Confirmed Confirm
 )
 
@@ -54,16 +54,16 @@ func (n *Node) LeaseReads() bool {
 }
 
 // Confirmed reports whether this node may serve the reads that arrived before it sent the Confirm with the
-// given number, provided that it holds the lease (see [Node.LeaseEnd]). The voters in also have confirmed
-// these reads in another way.
+// given number, provided that it holds the lease (see [Node.LeaseEnd]). The parameter also holds the
+// voters that have confirmed these reads in another way.
 //
 // The result can be true before that request is sent. This is the case with lease reads, and if this node
-// and those in also already form a quorum.
+// and those voters already form a quorum.
 func (n *Node) Confirmed(number uint64, also SeatSet) bool {
 	if n.proposer.role != RoleMaster {
 		return false
 	}
-	// The response to a later request also counts, because that request was sent after the reads too.
+	// A later request was also sent after the reads arrived, so its response counts too.
 	voters := also.With(n.cfg.Self)
 	for _, seat := range n.identity.otherVoters {
 		if n.proposer.progress[seat].confirmed >= number {
@@ -101,7 +101,7 @@ func (n *Node) onConfirm(from Seat, m *Confirm) {
 	n.send(from, new(Confirmed(*m)))
 }
 
-// onConfirmed records a confirmation. It must be meant for this process, because a master whose disk was
+// onConfirmed records a confirmation. It must be meant for this process. A master whose disk was
 // rolled back can use a ballot again, and its numbers then start again too.
 func (n *Node) onConfirmed(from Seat, m *Confirmed) {
 	if m.B == n.proposer.ballot && m.Origin == n.cfg.ProcessID {

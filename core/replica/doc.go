@@ -103,7 +103,7 @@
 //	propose.go      batching and proposing updates
 //	sync.go         log syncs and the messages that wait for them
 //	apply.go        applying chosen entries and responding to clients
-//	readview.go     lease-based reads on other goroutines
+//	readview.go     reads on other goroutines that need no confirmation
 //	read.go         reads that must wait, and publishing views
 //	forward.go      updates from any node: the origin's side
 //	forward_master.go  the master's side of those updates

@@ -53,6 +53,6 @@ func (c *timeCheck) step(from, to Point, v core.Value) error {
 		return nil
 	}
 	return fmt.Errorf("%v cannot be restored, because %w: %v is followed by %v, %s. "+
-		"Next: find the instance with arakoon backup changes, and pass --to-instance instead of --to-time",
+		"Next: find the instance with arakoon backup changes KEY, and pass --to-instance instead of --to-time",
 		t, ErrImplausibleTime, from, to, problem)
 }

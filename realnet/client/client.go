@@ -30,6 +30,7 @@ type Config struct {
 	Cluster string
 	// Nodes is like Endpoints, but also specifies the name of each node, which is then verified
 	// from the first TLS connection on. The OCaml Arakoon requires Nodes instead of Endpoints.
+	// If Cluster is set and Nodes leads to two clusters with that ID, the first to respond is used.
 	Nodes []Node
 
 	// FixedNodes disables node discovery. If it is true, the Client uses only the addresses in

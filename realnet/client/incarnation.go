@@ -13,8 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
-// incarnation keeps a Client with one cluster. The cluster ID is not sufficient, because it is only a
-// name. A copy has the same ID, and so has a cluster that was created again at the same addresses. A
+// incarnation keeps a Client with one cluster. The cluster ID alone does not identify a
+// cluster. A copy has the same ID, and so has a cluster that was created again at the same addresses. A
 // Client that moved to such a cluster would miss its acknowledged updates without any error.
 //
 // Each connection therefore begins with a request for the node's membership, which includes the

@@ -234,7 +234,7 @@ func (s *session) acquireViews(views *readViews, run []wire.Request) bool {
 	return true
 }
 
-// needsLease reports whether r is a linearizable read, which must be served under the master lease.
+// needsLease reports whether r is a linearizable read, which only the master may serve.
 func (v *Server) needsLease(r wire.Request) bool {
 	return r.Consistency.Strictness == wire.Consistent && !v.cfg.ReadOnly
 }

@@ -12,8 +12,8 @@
 //	                              ^
 //	            Replica.QueryLeader on any node -> Query -> LeaseStatus
 //
-// Every node tracks the leases, but only a master that holds its read lease handles keep-alives and
-// proposes updates.
+// Every node tracks the leases, but only the holder of the master lease handles keep-alives and
+// proposes updates. A keep-alive is confirmed in the same way as a linearizable read.
 //
 // # Safety: leases never expire early
 //

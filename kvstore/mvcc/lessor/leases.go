@@ -176,8 +176,8 @@ func (ls *leases) setDeadline(now core.Time, l *lease, left time.Duration) {
 	ls.byDeadline.Set(l)
 }
 
-// restart resets all lease deadlines. It is called when this node acquires the master's read lease.
-// Holding the read lease guarantees that no other node can acknowledge keep-alives. To avoid blocking
+// restart resets all lease deadlines. It is called when this node acquires the master lease.
+// No earlier master can acknowledge a keep-alive that is sent from then on. To avoid blocking
 // the event loop, the deadlines are recomputed lazily by the sweep and find methods.
 func (ls *leases) restart(now core.Time, clock int64) {
 	ls.tickAt = now.Add(tickPeriod)

@@ -155,7 +155,7 @@ func (l *listener) serve(s *socket) {
 func (l *listener) Accept() (net.Conn, error) {
 	select {
 	case conn := <-l.ready:
-		// The sender cannot do this. If it were delayed, Close could abort a connection that is already in use.
+		// Settle the socket before returning it. Otherwise Close could abort a connection that is already in use.
 		conn.socket.settle()
 		return conn, nil
 	case <-l.closed:
