@@ -163,6 +163,7 @@ var thirdParty = []struct{ dir, module, reason string }{
 	{e2eTests + "/kubernetes", "google.golang.org/grpc", "a test connects with the API server's certificate"},
 	{e2eTests + "/backup", "github.com/minio/minio-go", "listing the unfinished uploads on the S3 server"},
 	{e2eTests + "/security", "go.etcd.io/etcd/api", "requests to the etcd port under attack"},
+	{e2eTests + "/security", "go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb", "unread Observe streams"},
 	{e2eTests + "/security", "google.golang.org/grpc", "the client of the etcd port under attack"},
 	{e2eTests + "/monitoring", "go.etcd.io/etcd/api", "writing etcd keys for the key browser"},
 	{e2eTests + "/faults", "go.etcd.io/etcd/api", "reading from the etcd port of a paused node"},

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -27,6 +28,8 @@ const (
 	valueBytes = 100
 	// peakClients is the number of clients that saturates a cluster.
 	peakClients = 256
+	// throttledPercent is the share of the time for which a slow follower runs.
+	throttledPercent = 15
 	// longTimeout limits waits whose length grows with the amount of data.
 	longTimeout = 15 * time.Minute
 )
@@ -136,6 +139,22 @@ func background(t *testing.T, run func(context.Context) error) (stop func()) {
 	})
 	t.Cleanup(stop)
 	return stop
+}
+
+// throttle lets a node run for only the given percentage of every 100 ms, until release is called.
+func throttle(t *testing.T, c *localcluster.Cluster, node string, percent int) (release func()) {
+	return background(t, func(ctx context.Context) error {
+		for harness.Sleep(ctx, time.Duration(percent)*time.Millisecond) == nil {
+			if err := c.Signal(node, syscall.SIGSTOP); err != nil {
+				return err
+			}
+			time.Sleep(time.Duration(100-percent) * time.Millisecond)
+			if err := c.Signal(node, syscall.SIGCONT); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // waitAcks waits until the recorder has counted n more acknowledgements.

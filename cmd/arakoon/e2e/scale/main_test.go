@@ -6,6 +6,7 @@
 //   - catchup_test.go: a follower catches up after an outage, or after the loss of its disk.
 //   - handover_test.go: the gap between two writes when the master steps down.
 //   - steady_test.go: ten minutes of full load during constant maintenance of the log and the store.
+//   - overload_test.go: three times the load that a cluster can serve, and a follower that is too slow.
 //   - sites_test.go: after the loss of a datacentre, the other one has all acknowledged updates.
 //   - backup_test.go: backup and restore of a store of 2 GB, and the cost of continuous backup.
 //   - import_test.go: the import of a million entries from a log of the OCaml Arakoon.

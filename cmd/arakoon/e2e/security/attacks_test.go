@@ -45,6 +45,8 @@ type attack struct {
 	// users selects the cluster and the stricter checks that users_test.go describes. The nodes are
 	// already running when setup is called.
 	users bool
+	// defaultLeasePeriod selects the server's default lease period, regardless of -lease-period.
+	defaultLeasePeriod bool
 	// settings are added to the configuration file of a cluster with users.
 	settings []localcluster.Setting
 	// linkDelay delays all messages between the nodes of a cluster with users.

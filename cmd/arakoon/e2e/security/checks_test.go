@@ -41,6 +41,7 @@ var (
 	errNodeExited         = errors.New("a node exited")
 	errTooMuchMemory      = errors.New("too much memory")
 	errLeaseStolen        = errors.New("a user used the lease of another")
+	errLeaseLost          = errors.New("a well-behaved client lost its lease")
 	errLogTooLarge        = errors.New("too much log output")
 	errImpostorAccepted   = errors.New("a node accepted the impostor's hello")
 	errImpostorGreeted    = errors.New("a node sent its hello to the impostor")
@@ -57,6 +58,9 @@ func runAttack(t *testing.T, at attack, opts localcluster.Options) (cluster *loc
 	opts.Settings = at.settings
 	a := newAttacker(t, opts, at.users)
 	a.linkDelay = at.linkDelay
+	if at.defaultLeasePeriod {
+		harness.SetLeasePeriod(t, a.cluster, 0)
+	}
 	duration := at.durationWith(opts.TLS)
 	ctx, cancel := context.WithTimeout(t.Context(), duration+2*harness.Timeout)
 	defer cancel()

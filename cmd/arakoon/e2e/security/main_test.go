@@ -28,6 +28,8 @@
 //
 //	make e2e SUITE=security RUN=WithUsers ARGS=-lease-period=0
 //
+// TestCostlyLoadsSpareOtherUsers runs the largest allowed updates beside another user's leases of 2 s.
+//
 // TestUsersGetFairShares lets users on the two client ports compete for the same cluster.
 //
 // The tests in files_test.go cover directories and keys that other users of a machine can access.
