@@ -15,6 +15,7 @@ type Checker struct {
 	liveness *liveness
 	archive  *archiveChecker
 	logTime  logTimeState
+	overload overloadState
 }
 
 // node is a simulated node together with the state of the checks on it. Each type of state is defined
@@ -42,7 +43,7 @@ type node struct {
 
 // Install creates the checks for a World that has not run yet, and sets w.Checks and w.Live.
 func Install(w *cluster.World) *Checker {
-	c := &Checker{w: w, archive: newArchiveChecker(w)}
+	c := &Checker{w: w, archive: newArchiveChecker(w), overload: overloadState{refusedAt: map[string]int64{}}}
 	c.liveness = &liveness{W: w, checker: c}
 	for _, n := range w.Nodes {
 		c.nodes = append(c.nodes, &node{Node: n, checker: c, images: imageState{nextRecoveryCheck: recoveryEvery}})

@@ -39,6 +39,7 @@
 //	logtime.go              the time in proposals
 //	archive*.go             continuous backup
 //	response.go, forward.go deadlines for responses, and valid reasons for errors
+//	overload.go             fairness, early rejection and flow control
 //	failstop.go             valid reasons for a process to exit
 //	nowork.go               work that an event loop iteration has left undone
 //	bounds.go               limits on queues, jobs and files

@@ -19,6 +19,7 @@ import (
 // SlotBegins implements cluster.Observer.
 func (c *Checker) SlotBegins() {
 	c.checkPeriodically()
+	c.checkThroughput()
 	c.archive.maybeRestore()
 }
 
@@ -40,6 +41,7 @@ func (c *Checker) AfterEvent() {
 	for _, t := range c.w.Truths {
 		c.checkLeases(t)
 	}
+	c.observeOverload()
 	c.w.Coverage.ObserveLeaseHolder(c.w.Truth.Leases.Holder)
 }
 
@@ -339,6 +341,9 @@ func (c *Checker) Acknowledged(of *cluster.Node, r *cluster.Request) {
 	n := c.node(of)
 	n.checkAcknowledged(r)
 	n.checkVersion(r)
+	if r.Load != nil {
+		n.checkServed(r)
+	}
 }
 
 // BackupRead implements cluster.RequestObserver.
@@ -350,6 +355,7 @@ func (c *Checker) BackupRead(n *cluster.Node, file []byte, visible core.Instance
 func (c *Checker) RequestFailed(n *cluster.Node, r *cluster.Request, err error) {
 	if r.AnyNode {
 		c.node(n).checkForwardError(r, err)
+		c.node(n).checkOverloadError(r, err)
 	}
 }
 

@@ -298,7 +298,7 @@ func (l *liveness) idle() bool {
 			return false
 		}
 	}
-	return true
+	return !l.checker.loadWaits(func(*cluster.Request) bool { return true })
 }
 
 // hasOldJobs reports whether a node is still running a job that was issued before the last fault

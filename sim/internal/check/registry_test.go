@@ -43,6 +43,9 @@ var cases = map[string][]oracle.Case{ // the cases are independent
 	"no-work-left":      noWorkLeftCases,
 	"bounded-backlog":   backlogCases,
 	"log-time":          logTimeCases,
+	"fair-turns":        fairTurnCases,
+	"early-rejection":   earlyRejectionCases,
+	"flow-control":      flowControlCases,
 	"no-panic":          panicCases,
 }
 

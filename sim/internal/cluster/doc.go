@@ -20,6 +20,7 @@
 //	node.go, job.go            a process: its inputs, event loop and background jobs
 //	observer.go, verdict.go    the events that the checks receive, failures, and the ground truth
 //	client.go, pipeline.go     clients (session.go is the server side of a connection)
+//	overload.go                greedy clients, and updates that take long to apply
 //	nemesis.go, effect.go      fault scheduling, and the faults that were drawn but not applied
 //	budget.go, impact.go       limits on data loss, so that a correct cluster always survives
 //	diskchange.go, members.go  disk replacement and membership changes

@@ -18,6 +18,9 @@ type forwarding struct {
 	AnyNode bool
 	// LeaderQuery is set instead of Op for Replica.QueryLeader. The result is stored in Applied.
 	LeaderQuery []byte
+	// Renews is true for a keep-alive whose lease has been renewed before, and is not about to end.
+	Renews bool
+	Load   *LoadClient // sender of the update, or nil
 	// AtFollower is true if the node was not master when the request arrived.
 	AtFollower bool
 	cancelled  bool // the client has cancelled the update

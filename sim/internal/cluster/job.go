@@ -163,12 +163,20 @@ func (n *Node) deliverResult(r *RunningJob) {
 	if r.Job.Kind != replica.JobSync && !w.Healed {
 		late = w.Choose(choice.Identity{A: n.Id(), B: uint8(r.Job.Kind), N: r.N}, choice.DecideResultDelay, choice.Odds{PPM: lateResultPPM, Outcomes: len(w.Durations.Sync)})
 	}
-	if late == 0 {
+	var delay int64
+	if late > 0 {
+		delay = w.Durations.Sync[late-1]
+	}
+	if r.Job.Kind == replica.JobApply && !w.Healed {
+		delay += int64(n.Machine.busy) // known only now that the job has run
+		n.Machine.busy = 0
+	}
+	if delay == 0 {
 		n.Enqueue(Input{Kind: InFinish, Job: r})
 		return
 	}
 	n.PendingResults++
-	w.Push(Event{At: w.Now + w.Durations.Sync[late-1], Kind: evResult, Node: n.Id(), Life: n.Life, N: r.N, job: r})
+	w.Push(Event{At: w.Now + delay, Kind: evResult, Node: n.Id(), Life: n.Life, N: r.N, job: r})
 }
 
 func crashIn(k replica.JobKind) config.Fault {

@@ -19,6 +19,7 @@ type machine struct {
 	OwnData bool
 	// inherited is true if that file was the snapshot of a diverged store.
 	inherited bool
+	heavyState
 }
 
 // StorePath is the path of the store file on a node's disk.
@@ -68,6 +69,7 @@ func (m *machine) Apply(t core.Transition, wanted bool) ([]any, error) {
 		return nil, err
 	}
 	w.Stats.Applied++
+	m.noteHeavy(i)
 	w.Checks.Applied(m.n, i, v, m.Chain(), m.Dirty())
 	return results, nil
 }

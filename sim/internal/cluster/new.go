@@ -50,6 +50,7 @@ func (w *World) Begin() {
 		w.Clients[i].Begin()
 	}
 	w.Bulk.Begin()
+	w.beginOverload()
 	w.ScheduleQuietPeriods()
 	w.Push(Event{At: w.End(), Kind: EvHeal})
 }

@@ -112,6 +112,9 @@ func (n *Node) submit(r *Request) {
 // demandOf describes an update to the scheduler. The simulated clients belong to three users, so
 // that both users and their connections compete.
 func (n *Node) demandOf(r *Request) core.Demand {
+	if r.Load != nil {
+		return r.Load.demand()
+	}
 	demand := kvstore.DemandOf(r.Op.Update, nil)
 	if demand.Work > 0 && r.AnyNode {
 		if view, _, ok := n.Replica.Reads().Local(); ok {

@@ -294,6 +294,7 @@ var FocusedPresets = []preset{
 		o.Reserve = choice.Pick(s, 0, 0, 32<<10)
 	}},
 	{"bare clocks", focusedClocks},
+	{"bare overload", focusedOverload},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

@@ -197,6 +197,17 @@ type Options struct {
 	LockContenders int
 	// Routing determines which requests clients send to any node. See [RoutingMaster].
 	Routing string
+	// Greedy is the number of clients that send heavy updates without pause, beside two modest clients. It
+	// is meant for runs without Ranges and with a fast network, because its checks bound delays.
+	Greedy int
+	// HeavyWork is the simulated work of a heavy update in MiB, each of which takes 20 ms to apply.
+	HeavyWork int
+	// KnownCost prices a heavy update like a large request instead of a scan.
+	KnownCost bool
+	// Deadline is the timeout of the greedy and modest clients in milliseconds, or 0 for none.
+	Deadline int
+	// SlowApply is the percentage by which the last node takes longer to apply a heavy update.
+	SlowApply int
 
 	// Datacentres is the number of datacentres, to which nodes are assigned round-robin. If it is
 	// 0, nodes have no datacentre.
@@ -481,6 +492,11 @@ var Fields = append([]field{
 	intField("long-ttl", 0, 1000, func(o *Options) *int { return &o.LongTTL }),
 	intField("lock-contenders", 0, 16, func(o *Options) *int { return &o.LockContenders }),
 	nameField("routing", routings, func(o *Options) *string { return &o.Routing }),
+	intField("greedy", 0, 24, func(o *Options) *int { return &o.Greedy }),
+	intField("heavy-work", 0, 1024, func(o *Options) *int { return &o.HeavyWork }),
+	boolField("known-cost", func(o *Options) *bool { return &o.KnownCost }),
+	intField("deadline", 0, 100_000, func(o *Options) *int { return &o.Deadline }),
+	intField("slow-apply", 0, 1000, func(o *Options) *int { return &o.SlowApply }),
 	intField("datacentres", 0, 3, func(o *Options) *int { return &o.Datacentres }),
 	nameField("rule", []string{core.RuleMajority.String(), core.RuleLocality.String()}, func(o *Options) *string { return &o.Rule }),
 	seatsField("witnesses", func(o *Options) *core.SeatSet { return &o.Witnesses }),

@@ -16,17 +16,22 @@ const leasesPerHolder = 1 << 48
 
 // holder obtains a lease and sends keep-alives for it to random nodes. Some keep-alives come just
 // before or after the lease expires, and the holder eventually abandons the lease. If Options.LongTTL
-// is set, the holder also obtains longer leases, which it abandons at once.
+// is set, the holder also obtains longer leases, which it abandons at once. Beside greedy clients, it
+// renews its lease often and finally revokes it.
 type holder struct {
 	*client
 	lease   int64
 	ttl     time.Duration
 	granted bool
+	// safeUntil is halfway through the TTL of the last successful keep-alive, or 0 if there is none to rely on.
+	safeUntil int64
 }
 
 func (h *holder) step() {
 	switch {
 	case h.w.Healed:
+	case h.w.Opts.Greedy > 0 && h.safeUntil != 0 && h.Below(4) == 0:
+		h.revoke()
 	case !h.granted || h.Below(8) == 0:
 		h.grant()
 	case h.w.Opts.LongTTL > 0 && h.Below(4) == 0:
@@ -38,6 +43,7 @@ func (h *holder) step() {
 
 func (h *holder) grant() {
 	h.granted = false
+	h.safeUntil = 0
 	h.lease++
 	seconds := int64(mvcc.MinTTL + h.Below(2))
 	long := h.w.Opts.LongTTL > 0 && h.Below(3) == 0
@@ -59,8 +65,20 @@ func (h *holder) grant() {
 	})
 }
 
+// revoke revokes the lease, and then sends a keep-alive that must fail.
+func (h *holder) revoke() {
+	h.granted = false
+	h.safeUntil = 0
+	h.truth.ClientLeases.Revoking(h.lease)
+	h.update(mvcc.Revoke{ID: h.lease}, func(mvcc.Result) {
+		h.truth.ClientLeases.Revoked(h.lease, h.w.Now)
+		h.keepAlive()
+	})
+}
+
 func (h *holder) keepAlive() {
 	request := new(cluster.Request)
+	request.Renews = h.w.Now < h.safeUntil
 	request.LeaderQuery = lessor.Query{ID: h.lease, KeepAlive: true}.Encode()
 	h.send(request, func(r *cluster.Request) {
 		status := lessor.DecodeStatus(r.Applied.([]byte))
@@ -69,6 +87,9 @@ func (h *holder) keepAlive() {
 			return
 		}
 		h.granted = status.Found
+		if status.Found {
+			h.safeUntil = r.Sent + int64(h.ttl)/2
+		}
 		if status.Found && r.AtFollower {
 			h.w.Coverage.Hit(cluster.MarkKeepAliveForwarded)
 		}
@@ -98,6 +119,9 @@ func (h *holder) askRemaining() {
 func (h *holder) acknowledged(sent int64, found bool) {
 	h.w.ReportUnless(h.truth.ClientLeases.Acknowledged(h.lease, sent, found), exception.ClockDrift, h.w.Opts.Drift)
 	percent := [...]int64{0, 10, 33, 33, 60, 95, 101, 103}[h.Below(8)]
+	if h.w.Opts.Greedy > 0 {
+		percent /= 5
+	}
 	h.due = sent + int64(h.ttl)*percent/100
 }
 

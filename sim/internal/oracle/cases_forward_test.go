@@ -62,6 +62,12 @@ var clientLeaseCases = []Case{
 		c := grantedLease()
 		return FirstOf(expireAt(c, 3*second), c.Acknowledged(1, 2*second, flawed))
 	}},
+	{Flaw: "a keep-alive succeeds after an acknowledged revocation", Run: func(flawed bool) *Violation {
+		c := grantedLease()
+		c.Revoking(1)
+		c.Revoked(1, 2*second)
+		return FirstOf(expireAt(c, 2*second), c.Acknowledged(1, Pick(flawed, 2*second, 2*second-1), true))
+	}},
 	{Flaw: "a keep-alive does not find a granted lease", Run: func(flawed bool) *Violation {
 		return grantedLease().Acknowledged(1, 2*second, !flawed)
 	}},

@@ -10,7 +10,7 @@ import (
 // ClientLeases implements the client-leases check for the leases of the MVCC store. A lease must
 // last for its TTL, measured from when its holder sent the grant or the last acknowledged
 // keep-alive. It ends at the instant at which its removal is chosen. All times are simulated times.
-// Holders must use each lease ID once and never revoke a lease.
+// Holders must use each lease ID once, and call Revoking before they revoke a lease.
 type ClientLeases struct {
 	all  map[int64]*clientLease // only used for lookups
 	open []*clientLease         // leases that have not ended, including those not granted yet
@@ -22,6 +22,9 @@ type clientLease struct {
 	exists  bool  // the grant is chosen
 	renewed int64 // send time of the latest acknowledged grant or keep-alive, or 0
 	ended   int64 // time at which the removal was chosen, or 0
+	// released is true once the holder has sent a revocation. revoked is the time of its acknowledgement, or 0.
+	released bool
+	revoked  int64
 }
 
 // Requested records that a client is about to request a lease.
@@ -32,6 +35,12 @@ func (c *ClientLeases) Requested(id int64, ttl time.Duration) {
 	c.all[id] = &clientLease{id: id, ttl: ttl}
 	c.open = append(c.open, c.all[id])
 }
+
+// Revoking records that a holder is about to revoke its lease, which may then end at any time.
+func (c *ClientLeases) Revoking(id int64) { c.all[id].released = true }
+
+// Revoked records that the revocation of a lease was acknowledged at time now.
+func (c *ClientLeases) Revoked(id, now int64) { c.all[id].revoked = now }
 
 // Observe compares the leases with those that exist after all values that are chosen at time now.
 // It returns the number of leases that have just ended.
@@ -55,6 +64,9 @@ func (c *ClientLeases) Observe(now int64, existing []mvcc.Lease) (ended int, fou
 // sent before the grant is acknowledged.
 func (c *ClientLeases) Acknowledged(id int64, sent int64, found bool) *Violation {
 	l := c.all[id]
+	if found && l.revoked != 0 && sent >= l.revoked {
+		return Violated("client-leases", "a keep-alive found lease %d after its revocation was acknowledged", id)
+	}
 	if found {
 		l.renewed = max(l.renewed, sent)
 		return c.checkDuration(l)
@@ -67,7 +79,7 @@ func (c *ClientLeases) Acknowledged(id int64, sent int64, found bool) *Violation
 
 func (c *ClientLeases) checkDuration(l *clientLease) *Violation {
 	lasted := time.Duration(l.ended - l.renewed)
-	if l.ended != 0 && l.renewed != 0 && lasted < l.ttl {
+	if l.ended != 0 && l.renewed != 0 && lasted < l.ttl && !l.released {
 		return Violated("client-leases", "lease %d has a TTL of %s, but expired %s after its last acknowledged grant or keep-alive was sent", l.id, l.ttl, lasted)
 	}
 	return nil

@@ -252,6 +252,16 @@ var (
 	BugExpensiveUnbounded = bug("expensive-unbounded", "test TestQueue_ExpensiveUpdatesDoNotHoldUpOthers core/replica", "", "the master proposes any number of potentially expensive updates at a time")
 	BugWorkNotCharged     = bug("work-not-charged", "test TestQueue_WorkWithoutAPauseIsChargedToo core/replica", "", "the measured work of an update does not delay its client's next turn")
 	BugLargeClaimPassed   = bug("large-claim-passed", "test TestController_SeededOverload core/admission", "", "claims that fit are granted while a larger claim waits for memory, so that claim starves")
+	BugCostlyUnpriced     = bug("costly-unpriced", "seed 230000000000001", "fair-turns", "the master ignores the estimated work of an update")
+	BugKeepAliveWaits     = bug("keep-alive-waits", "seed 230000000000001", "fair-turns", "a keep-alive waits until the master has applied all chosen updates")
+	BugRevokeOverlooked   = bug("revoke-overlooked", "seed 230000000000006", "client-leases", "a keep-alive does not wait for a revocation that a follower has acknowledged")
+	BugMasterNeverSheds   = bug("master-never-sheds", "seed 230000000000002", "early-rejection", "the master keeps updates in its queue beyond their deadlines")
+	BugBurstShed          = bug("burst-shed", "seed 230000000000002", "early-rejection", "a burst is refused as early as a lasting overload")
+	BugSentRefused        = bug("sent-refused", "seed 230000000000002", "exactly-once", "the origin refuses an update that it has sent, when its deadline is near")
+	BugLagIgnored         = bug("lag-ignored", "seed 230000000000002", "flow-control", "the master does not slow down for a follower that lags")
+	BugNoFloor            = bug("no-floor", "seed 230000000000008", "flow-control", "the master admits no bulk update while a follower lags")
+	BugBehindServes       = bug("behind-serves", "seed 230000000000008", "flow-control", "a follower that is far behind holds updates instead of refusing them")
+	BugLagFromCommit      = bug("lag-from-commit", "seed 230000000000008", "flow-control", "a follower measures its lag against the commit index, so a costly update makes it refuse requests")
 
 	// The client ports, the peer transport and the event loop, which only the whole-server simulation runs.
 	BugResumeAfterCatchUp        = bug("resume-after-catch-up", "server", "", "a node that has not reached the start revision of a watch catches up first, and then starts the watch at its new revision")
