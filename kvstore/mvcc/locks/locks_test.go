@@ -171,3 +171,38 @@ func TestObserver_ReportsEachLeaderAndValueOnce(t *testing.T) {
 	put("l/1", "d")
 	require.Equal(t, []string{"d"}, observe())
 }
+
+// scarceMeter is an mvcc.Meter with a limited amount of memory. Loading a value counts as work.
+type scarceMeter struct{ free, work int }
+
+func (m *scarceMeter) Work(n int64) bool {
+	m.work += int(n)
+	return true
+}
+
+func (m *scarceMeter) Hold(keyBytes, valueBytes int) bool {
+	m.free -= keyBytes + valueBytes
+	return m.free >= 0
+}
+
+func (m *scarceMeter) Drop(keyBytes, valueBytes int) { m.free += keyBytes + valueBytes }
+
+func TestObserver_ClaimsMemoryBeforeItLoadsAValue(t *testing.T) {
+	const size = 100_000
+	s := newSpace(t)
+	o := NewObserver("l")
+	for _, path := range []string{"lookup", "event"} {
+		s.execute(mvcc.Put{Key: "l/1", Value: make([]byte, size)})
+		m := &scarceMeter{free: size - 1}
+		_, _, err := o.Next(s, m)
+		require.ErrorIs(t, err, mvcc.ErrTooMuchWork, path)
+		require.Less(t, m.work, size, path)
+
+		m = &scarceMeter{free: size + 1000}
+		next, seen, err := o.Next(s, m)
+		require.NoError(t, err, path)
+		require.Len(t, seen.Leader.Value, size, path)
+		require.Greater(t, m.work, size, path)
+		o = next
+	}
+}

@@ -37,9 +37,19 @@ func (o Observer) Next(r mvcc.Reader, meter mvcc.Meter) (Observer, Observation, 
 	if o.Events.Span.Key == "" {
 		return o.lookUp(r, meter)
 	}
-	batch, err := o.Events.NextWithin(r, 1, mvcc.Budget{Work: meter.Work})
+	// One change wakes all observers, so each must have its memory before it loads the value.
+	var held int64
+	fits := func(bytes int64) bool {
+		more := bytes - held
+		held = bytes
+		return meter.Hold(0, int(more))
+	}
+	batch, err := o.Events.NextWithin(r, 1, mvcc.Budget{Work: meter.Work, Fits: fits})
 	if err != nil {
 		return o, Observation{}, err
+	}
+	if batch.Needs > 0 {
+		return o, Observation{}, mvcc.ErrTooMuchWork
 	}
 	if batch.Compacted != 0 {
 		return o.lookUp(r, meter)
@@ -56,9 +66,6 @@ func (o Observer) Next(r mvcc.Reader, meter mvcc.Meter) (Observer, Observation, 
 	}
 	if event.Deleted {
 		return o.lookUp(r, meter)
-	}
-	if !meter.Hold(len(event.Entry.Key), len(event.Entry.Value)) {
-		return o, Observation{}, mvcc.ErrTooMuchWork
 	}
 	return o.follow(event.Entry, event.Entry.ModRevision)
 }
