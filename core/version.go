@@ -22,6 +22,7 @@ import (
 //	7  A quorum confirms reads (see confirm.go).
 //	   Lease IDs differ between clusters (see kvstore/revisions.go), and a barrier can record the version.
 //	   Forwarded updates carry deadlines, and followers report their lag (see appendTrailer).
+//	   An etcd transaction can have more than 128 operations (see mvcc.NeedsVersion).
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.
 	OldestVersion byte = 6

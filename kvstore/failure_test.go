@@ -3,6 +3,7 @@ package kvstore
 import (
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -61,4 +62,14 @@ func TestPanicInApply_IsReportedAsABug(t *testing.T) {
 	require.Contains(t, requireBugReport(t, s, err, 2).Stack, "mapReader")
 	_, again := core.ApplyValue(s, 2, core.Value{core.KindNoop}, false)
 	require.Equal(t, err, again)
+}
+
+// The client port does not wait for the protocol version that longer transactions need.
+func TestCheckNativeUpdate_KeepsTheDefaultLimitOnOperations(t *testing.T) {
+	check := func(operations int) error {
+		deletions := slices.Repeat([]mvcc.Request{mvcc.DeleteRange{Span: allKeys}}, operations)
+		return CheckNativeUpdate(New(Options{}).Policy(), "", envelope(mvcc.Txn{Then: deletions}))
+	}
+	require.NoError(t, check(128))
+	require.ErrorContains(t, check(129), "at most 128")
 }

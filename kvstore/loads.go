@@ -139,6 +139,9 @@ func CheckNativeUpdate(policy *auth.Policy, user string, u command.Update) error
 	if !isTxn || len(txn.If)+len(txn.Else) > 0 || slices.ContainsFunc(txn.Then, isMoreThanWrite) {
 		return command.Errorf(command.CodeBadInput, "the client port only puts and deletes etcd keys: use an etcd client")
 	}
+	if len(txn.Then) > mvcc.DefaultOperations { // more would need mvcc.NeedsVersion
+		return command.Errorf(command.CodeBadInput, "%v of at most %d", mvcc.ErrTooManyOperations, mvcc.DefaultOperations)
+	}
 	if policy.Open() {
 		return nil
 	}
@@ -177,6 +180,9 @@ func NativeResultOf(result any) command.Result {
 // queryMVCC implements command.MVCCQuery.
 func (v *View) queryMVCC(caller string, q command.MVCCQuery, reserve func(int) bool) (command.QueryResult, error) {
 	request, err := mvcc.Decode(q.Request)
+	if mvcc.CheckWithin(request, mvcc.DefaultOperations) == mvcc.ErrTooManyOperations {
+		err = mvcc.ErrTooManyOperations
+	}
 	if err != nil {
 		return command.Refused(command.CodeBadInput, err.Error()), nil
 	}

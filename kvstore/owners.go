@@ -29,7 +29,7 @@ func (s *Store) revokeLeases(caller string, u command.RevokeLeases) outcome {
 		if l.Owner == u.User {
 			expire.Leases = append(expire.Leases, l.Ref())
 		}
-		return len(expire.Leases) < mvcc.MaxSteps
+		return len(expire.Leases) < mvcc.MaxExpiredLeases
 	}))
 	o := s.executeMVCC(caller, command.MVCCUpdate{Request: mvcc.Encode(expire)})
 	// The native protocol cannot carry an MVCC result.

@@ -190,7 +190,7 @@ func TestRevokeLeases_EndsTheLeasesOfARemovedUserInBatches(t *testing.T) {
 	require.NoError(t, executeAs(s, "alice", mvcc.Grant{ID: 2}))
 	require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 1}))
 	require.NoError(t, executeAs(s, "bob", mvcc.Put{Key: "b", Lease: 1}))
-	for range mvcc.MaxSteps {
+	for range 1024 { // fixed, because logs of protocol version 6 must replay identically
 		require.NoError(t, executeAs(s, "bob", mvcc.Grant{}))
 	}
 	revoke := command.RevokeLeases{User: "bob"}

@@ -12,6 +12,7 @@ import (
 // bytes plus populateOverhead, which estimates the memory that it occupies in a memtable.
 const (
 	populatePartBytes       = 1 << 20
+	populatePartItems       = 1024 // keys and leases
 	populateCheckpointBytes = 16 << 20
 	populateOverhead        = 256
 )
@@ -67,7 +68,7 @@ func (p *populator) Entry(e mvcc.Entry) error {
 
 func (p *populator) added(size int) error {
 	p.partBytes += size + populateOverhead
-	if p.partBytes < populatePartBytes && len(p.part.Leases)+len(p.part.Entries) < mvcc.MaxSteps {
+	if p.partBytes < populatePartBytes && len(p.part.Leases)+len(p.part.Entries) < populatePartItems {
 		return nil
 	}
 	return p.applyPart()

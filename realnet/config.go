@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
+	"github.com/openvstorage/arakoon-go/realnet/internal/etcdlimits"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
 )
@@ -125,6 +126,8 @@ type Config struct {
 	// request them, and defaults to 5 s.
 	Etcd               backend.Start
 	EtcdProgressPeriod time.Duration
+	// EtcdLimits limits a single request to the etcd port.
+	EtcdLimits etcdlimits.Options
 	// EnableEtcd makes the master enable the etcd key space. Until then, etcd clients wait.
 	EnableEtcd bool
 
@@ -250,6 +253,9 @@ func (c *Config) checkNode(n *peer.Node, self bool) error {
 	}
 	if self && n.EtcdPort != 0 && (c.Etcd == nil || n.Witness || c.ReadOnly) {
 		return fmt.Errorf("realnet: node %q has an etcd port, which requires Config.Etcd and is not supported on witness or read-only nodes", n.Name)
+	}
+	if self && n.EtcdPort != 0 {
+		return c.EtcdLimits.CheckMemory(c.Limits.Gate())
 	}
 	if !self && n.MessagingPort == 0 {
 		return fmt.Errorf("realnet: node %q has no messaging port", n.Name)

@@ -35,6 +35,8 @@ func ConfigOf(file *config.Config, n *config.Node) (Config, error) {
 		}
 	}
 	c.Limits.Connections = n.MaxConnections
+	c.EtcdLimits.MaxTxnOps = file.EtcdMaxTxnOps
+	c.EtcdLimits.MaxRequestBytes = file.EtcdMaxRequestBytes
 	for _, d := range []struct {
 		path string
 		to   *string

@@ -22,7 +22,7 @@ func (s *Server) startEtcd(listeners []net.Listener, audit *guard.Audit) {
 	c := &s.cfg
 	s.etcd = c.Etcd(backend.Config{ClusterID: c.ClusterID, Name: c.Name, LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, ProgressPeriod: c.EtcdProgressPeriod,
 		MasterEnables: c.EnableEtcd, Encrypted: c.TLS.Service, NeedsIdentity: c.TLS.Service && c.TLS.ValidateService && !c.TLS.Optional,
-		Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, Log: c.Log,
+		Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, EtcdLimits: c.EtcdLimits, Log: c.Log,
 		Admin: s.admin, Audit: audit}, s, listeners)
 }
 

@@ -2,6 +2,7 @@ package realnet
 
 import (
 	"log/slog"
+	"net"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -9,7 +10,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
+	"github.com/openvstorage/arakoon-go/realnet/internal/etcdlimits"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
@@ -82,4 +87,18 @@ func TestLimits_LeaveFileDescriptorsToTheNode(t *testing.T) {
 	require.LessOrEqual(t, c.Limits.Connections+c.Limits.PeerConnects+guard.ReservedDescriptors, 1024)
 	require.Greater(t, c.Limits.Connections, 512)
 	require.Contains(t, c.Limits.ConnectionsLoweredBy, "1024 open files")
+}
+
+func TestMemory_EtcdLimitsThatDoNotFitAreRefused(t *testing.T) {
+	require.Equal(t, mvcc.MaxOperations, config.HighestEtcdTxnOps)
+	check := func(memory int64, operations, bytes int) error {
+		cfg := fitted(t, memory, Config{})
+		cfg.EtcdLimits = etcdlimits.Options{MaxTxnOps: operations, MaxRequestBytes: bytes}
+		cfg.Etcd = func(backend.Config, backend.Node, []net.Listener) backend.Port { return nil }
+		return cfg.checkNode(&peer.Node{Name: "a", IPs: []string{"127.0.0.1"}, EtcdPort: 2379}, true)
+	}
+	require.NoError(t, check(220<<20, 2048, 5<<20))
+	require.NoError(t, check(4<<30, config.HighestEtcdTxnOps, config.HighestEtcdRequestBytes))
+	require.ErrorContains(t, check(1<<30, config.HighestEtcdTxnOps, 0), "allows only 34 MiB")
+	require.ErrorContains(t, check(1<<30, 0, config.HighestEtcdRequestBytes), "allows only 34 MiB")
 }

@@ -3,23 +3,45 @@ package mvcc
 import (
 	"cmp"
 	"slices"
+
+	"github.com/tidwall/btree"
 )
 
 // Check validates a request without reading any state. It returns an Error if the request is
 // invalid. Execute and Query repeat the validation, but calling Check first keeps invalid requests
 // out of the log. Only requests that pass Check may be passed to Encode.
-func Check(request Request) error { return Result{Refusal: check(request)}.Err() }
+func Check(request Request) error { return CheckWithin(request, MaxOperations) }
 
-func check(request Request) Error {
+// CheckWithin is like Check, with a lower limit in place of MaxOperations.
+func CheckWithin(request Request, operations int) error {
+	return Result{Refusal: check(request, operations)}.Err()
+}
+
+// longTxnSince is the first protocol version that allows more than DefaultOperations.
+const longTxnSince = 7
+
+// NeedsVersion returns the cluster version (see core.Version) that is required before a valid request
+// may be added to the log, or 0 if any supported version will do.
+//
+// An older node would refuse a long transaction that the others execute, and its state would diverge.
+// An older master never proposes one, so Execute replays its log without knowing the version.
+func NeedsVersion(request Request) byte {
+	if t, isTxn := request.(Txn); isTxn && checkLists(t, DefaultOperations) != 0 {
+		return longTxnSince
+	}
+	return 0
+}
+
+func check(request Request, operations int) Error {
 	switch r := request.(type) {
 	case Put, DeleteRange, Range:
-		return checkOperation(request, 0)
+		return checkOperation(request, 0, 0)
 	case Txn:
-		return checkWholeTxn(r)
+		return checkWholeTxn(r, operations)
 	case Grant:
 		return refuseIf(r.TTL > MaxTTL, ErrTTLTooLarge)
 	case Expire:
-		return refuseIf(len(r.Leases) > MaxSteps, ErrTooManyOperations)
+		return refuseIf(len(r.Leases) > MaxExpiredLeases, ErrTooManyOperations)
 	case Events:
 		return cmp.Or(refuseIf(r.After < 0, ErrMalformed), checkSpan(r.Span))
 	case Compact, Purge, Trim, Revoke, Renewed, Tick, GetLease, ListLeases:
@@ -37,8 +59,8 @@ func refuseIf(bad bool, refusal Error) Error {
 }
 
 // checkOperation validates one operation of a Txn. The remaining argument limits the length of the
-// If, Then and Else lists if the operation is itself a Txn.
-func checkOperation(operation Request, remaining int) Error {
+// If, Then and Else lists if the operation is itself a Txn. depth counts the enclosing transactions.
+func checkOperation(operation Request, remaining, depth int) Error {
 	switch o := operation.(type) {
 	case Put:
 		return cmp.Or(
@@ -51,7 +73,7 @@ func checkOperation(operation Request, remaining int) Error {
 	case Range:
 		return cmp.Or(checkSpan(o.Span), refuseIf(o.SortBy > FieldValue, ErrInvalidSort))
 	case Txn:
-		return checkTxn(o, remaining)
+		return checkTxn(o, remaining, depth)
 	default:
 		return ErrMalformed
 	}
@@ -59,9 +81,10 @@ func checkOperation(operation Request, remaining int) Error {
 
 func checkSpan(s Span) Error { return refuseIf(s.Key == "", ErrEmptyKey) }
 
-func checkTxn(t Txn, remaining int) (refusal Error) {
-	remaining -= max(len(t.If), len(t.Then), len(t.Else))
-	if remaining < 0 {
+func checkTxn(t Txn, remaining, depth int) (refusal Error) {
+	longest := max(len(t.If), len(t.Then), len(t.Else))
+	remaining -= longest
+	if remaining < 0 || longest > 0 && depth >= MaxDepth {
 		return ErrTooManyOperations
 	}
 	for _, c := range t.If {
@@ -70,7 +93,7 @@ func checkTxn(t Txn, remaining int) (refusal Error) {
 	}
 	for _, branch := range t.branches() {
 		for _, operation := range branch {
-			refusal = cmp.Or(refusal, checkOperation(operation, remaining))
+			refusal = cmp.Or(refusal, checkOperation(operation, remaining, depth+1))
 		}
 	}
 	return refusal
@@ -78,19 +101,29 @@ func checkTxn(t Txn, remaining int) (refusal Error) {
 
 func (t Txn) branches() [2][]Request { return [2][]Request{t.Then, t.Else} }
 
-func checkWholeTxn(t Txn) Error {
-	if refusal := checkTxn(t, MaxOperations); refusal != 0 {
+func checkWholeTxn(t Txn, operations int) Error {
+	if refusal := checkLists(t, operations); refusal != 0 {
 		return refusal
 	}
-	steps := -1 // do not count the outermost Txn
-	walk(t, func(r Request) {
-		nested, _ := r.(Txn)
-		steps += 1 + len(nested.If)
-	})
-	if steps > MaxSteps {
-		return ErrTooManyOperations
-	}
 	return refuseIf(writesTwice(t), ErrDuplicateKey)
+}
+
+// checkLists validates the lengths and the elements of all lists in t.
+func checkLists(t Txn, operations int) Error {
+	return cmp.Or(checkTxn(t, operations, 0), refuseIf(t.steps() > MaxSteps(operations), ErrTooManyOperations))
+}
+
+// steps returns the number of comparisons and operations in t, including nested transactions.
+func (t Txn) steps() int { return len(t.If) + stepsOf(t.Then) + stepsOf(t.Else) }
+
+func stepsOf(operations []Request) int {
+	steps := len(operations)
+	for _, operation := range operations {
+		if nested, isTxn := operation.(Txn); isTxn {
+			steps += nested.steps()
+		}
+	}
+	return steps
 }
 
 // walk calls visit for request and, recursively, for the operations in both branches of a Txn.
@@ -105,30 +138,17 @@ func walk(request Request, visit func(Request)) {
 	}
 }
 
-// write describes the keys modified by a Put or a DeleteRange.
-type write struct {
-	span Span
-	put  bool
-}
-
-// conflicts reports whether w and an earlier write must not be in one request, because they could
-// modify the same key. Two deletions never conflict, because the second one finds the key already
-// deleted. As in etcd, a put may follow the deletion of a range without an upper bound.
-func (w write) conflicts(earlier write) bool {
-	if w.put && earlier.span.End == NoEnd && earlier.span.Covers(w.span.Key) {
-		return false
-	}
-	return w.put && earlier.span.Covers(w.span.Key) || earlier.put && w.span.Covers(earlier.span.Key)
-}
-
 // writesTwice reports whether two writes of a single execution of t could conflict. Such requests
 // must be rejected, because the history stores at most one superseded version per key and revision.
+//
+// Two deletions never conflict, because the second one finds the key already deleted. As in etcd, a
+// put may follow the deletion of a range without an upper bound.
 func writesTwice(t Txn) bool {
 	for _, branch := range t.branches() {
 		if hasOnlyDistinctPuts(branch) {
 			continue
 		}
-		if _, twice := writesOfList(branch); twice {
+		if new(putSet).conflicts(branch, false) || new(putSet).conflicts(branch, true) {
 			return true
 		}
 	}
@@ -136,9 +156,9 @@ func writesTwice(t Txn) bool {
 }
 
 // hasOnlyDistinctPuts reports whether operations consists of reads and of puts of different keys.
-// It saves most transactions from the comparison of all pairs in writesOfList.
+// It saves most transactions from building a putSet.
 func hasOnlyDistinctPuts(operations []Request) bool {
-	keys := make([]string, 0, MaxOperations)
+	keys := make([]string, 0, DefaultOperations)
 	for _, operation := range operations {
 		switch o := operation.(type) {
 		case Put:
@@ -152,33 +172,57 @@ func hasOnlyDistinctPuts(operations []Request) bool {
 	return len(slices.Compact(keys)) == len(keys)
 }
 
-// writesOf returns the writes that an operation may perform, and reports whether two writes of a
-// single execution could conflict.
-func writesOf(operation Request) (writes []write, twice bool) {
-	switch o := operation.(type) {
-	case Put:
-		return []write{{Span{Key: o.Key}, true}}, false
-	case DeleteRange:
-		return []write{{o.Span, false}}, false
-	case Txn:
-		then, twiceInThen := writesOfList(o.Then)
-		otherwise, twiceInElse := writesOfList(o.Else)
-		return append(then, otherwise...), twiceInThen || twiceInElse
-	default:
-		return nil, false
+// putSet holds the keys of the visited puts that can be in the same execution as the next operation.
+// Comparing all pairs of writes instead would take seconds for the longest transaction.
+type putSet struct{ btree.Set[string] }
+
+// conflicts visits operations, and reports whether one of them modifies a key in the set. Visiting
+// them forward finds the writes that follow a put, and backward the deletions that precede one.
+func (s *putSet) conflicts(operations []Request, backward bool) (found bool) {
+	for i, operation := range operations {
+		if backward {
+			operation = operations[len(operations)-1-i]
+		}
+		switch o := operation.(type) {
+		case Put:
+			found = s.Contains(o.Key)
+			s.Insert(o.Key)
+		case DeleteRange:
+			s.Ascend(o.Span.Key, func(first string) bool {
+				found = o.Span.Covers(first) && (!backward || o.Span.End != NoEnd)
+				return false
+			})
+		case Txn:
+			found = s.branchesConflict(o, backward)
+		default:
+		}
+		if found {
+			return true
+		}
 	}
+	return false
 }
 
-func writesOfList(operations []Request) (all []write, twice bool) {
-	conflicts := func(w write) bool {
-		return slices.ContainsFunc(all, w.conflicts)
+// branchesConflict is like conflicts for a nested Txn. Only one branch is executed, so the puts of the
+// shorter branch leave the set while the longer one is visited.
+func (s *putSet) branchesConflict(t Txn, backward bool) bool {
+	shorter, longer := t.Then, t.Else
+	if stepsOf(shorter) > stepsOf(longer) {
+		shorter, longer = longer, shorter
 	}
-	for _, operation := range operations {
-		writes, twice := writesOf(operation)
-		if twice || slices.ContainsFunc(writes, conflicts) {
-			return nil, true
+	if s.conflicts(shorter, backward) {
+		return true
+	}
+	eachPutKey(shorter, s.Delete)
+	found := s.conflicts(longer, backward)
+	eachPutKey(shorter, s.Insert)
+	return found
+}
+
+func eachPutKey(operations []Request, visit func(key string)) {
+	walk(Txn{Then: operations}, func(r Request) {
+		if p, isPut := r.(Put); isPut {
+			visit(p.Key)
 		}
-		all = append(all, writes...)
-	}
-	return all, false
+	})
 }

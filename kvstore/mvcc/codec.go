@@ -76,7 +76,7 @@ func decode(encoded []byte) (request Request, refusal Error) {
 	if len(encoded) > MaxRequestBytes {
 		return nil, ErrRequestTooLarge
 	}
-	c := codec{data: encoded, reading: true, elements: MaxSteps}
+	c := codec{data: encoded, reading: true, elements: int64(min(MaxSteps(MaxOperations), len(encoded)))}
 	c.request(&request)
 	if !c.done() {
 		return nil, ErrMalformed
@@ -185,7 +185,7 @@ func list[T any](c *codec, field *[]T, element func(*codec, *T)) {
 	n := int64(len(*field))
 	c.numbers(&n)
 	if c.reading && n != 0 {
-		if n < 0 || n > c.elements || c.depth > MaxOperations {
+		if n < 0 || n > c.elements || c.depth > MaxDepth {
 			c.fail()
 			return
 		}

@@ -30,7 +30,7 @@ const maxKeptScratch = 64 << 10
 func (x *Executor) reset() {
 	changes, scratch := x.state.changes, x.state.scratch
 	*x = Executor{LeaseSeed: x.LeaseSeed}
-	if cap(changes) <= MaxOperations {
+	if cap(changes) <= DefaultOperations {
 		clear(changes)
 		x.state.changes = changes[:0]
 	}
@@ -48,7 +48,7 @@ func (x *Executor) ExecuteAs(space Space, owner string, encoded []byte) Result {
 	s.leaseSeed = x.LeaseSeed
 	before := s.counters
 	request, refusal := decode(encoded)
-	s.refuse(cmp.Or(refusal, check(request)))
+	s.refuse(cmp.Or(refusal, check(request, MaxOperations)))
 	result := s.evaluate(request)
 	if result.Refusal == 0 {
 		s.commit(space, before)

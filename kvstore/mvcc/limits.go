@@ -8,16 +8,28 @@ const (
 	MaxRequestBytes = 16 << 20 // maximum size of an encoded request
 	// MaxOperations is the maximum length of the If, Then and Else lists of a Txn. For a nested
 	// Txn, the limit is reduced by the length of the longest list of each enclosing Txn.
-	MaxOperations = 128
-	// MaxSteps is the maximum total number of comparisons and operations in a Txn, including nested
-	// transactions. It also limits the number of leases in an Expire.
-	MaxSteps = 1024
+	MaxOperations = 10 << 10
+	// MaxDepth is the maximum number of transactions that enclose an operation or a comparison.
+	MaxDepth = 128
+	// MaxExpiredLeases is the maximum number of leases in an Expire.
+	MaxExpiredLeases = 1024
 
 	MinTTL = 2 // minimum lease TTL, in seconds
 	// MaxTTL is the maximum lease TTL, in seconds. It is chosen so that the TTL in nanoseconds fits
 	// in an int64.
 	MaxTTL = 9_000_000_000
 )
+
+// etcd's default limits. A port enforces them, or the values of its options, before a request enters
+// the log. Execute knows only the limits above, so nodes with different options never diverge.
+const (
+	DefaultOperations   = 128     // see CheckWithin
+	DefaultRequestBytes = 3 << 19 // size of an update in etcd's wire format
+)
+
+// MaxSteps returns the maximum total number of comparisons and operations in a Txn, including nested
+// transactions, if each list may have the given length. All three lists of a Txn can be full.
+func MaxSteps(operations int) int { return max(3*operations, 1024) }
 
 // Limits on the work done by a single update, which blocks all other updates while it runs.
 const (

@@ -26,7 +26,7 @@ type Meter interface {
 func QueryMetered(r Reader, request Request, maxBytes int, meter Meter) Result {
 	s := open(r, MaxQueryReadBytes, int64(maxBytes))
 	s.meter = meter
-	s.refuse(cmp.Or(check(request), refuseIf(!ReadOnly(request), ErrMalformed)))
+	s.refuse(cmp.Or(check(request, MaxOperations), refuseIf(!ReadOnly(request), ErrMalformed)))
 	return s.evaluate(request)
 }
 

@@ -18,6 +18,26 @@ func then(operations ...Request) Txn { return Txn{Then: operations} }
 
 func times(n int, r Request) []Request { return slices.Repeat([]Request{r}, n) }
 
+func nested(depth int, r Request) Request {
+	for range depth {
+		r = then(r)
+	}
+	return r
+}
+
+func TestNeedsVersion_CoversEveryTransactionThatVersion6Refuses(t *testing.T) {
+	get := Range{Span: Span{Key: "b"}}
+	longest := then(times(128, get)...)
+	largest := then(times(32, then(times(31, get)...))...) // 1,024 steps
+	for _, r := range []Request{longest, largest, nested(128, get), Put{Key: "k"}} {
+		require.Zero(t, NeedsVersion(r))
+	}
+	for _, r := range []Request{then(times(129, get)...), then(longest), Txn{Then: largest.Then, Else: times(1, get)}} {
+		require.EqualValues(t, 7, NeedsVersion(r))
+		(&memory{}).must(t, r)
+	}
+}
+
 func TestCheck(t *testing.T) {
 	put, get, del := Put{Key: "b"}, Range{Span: Span{Key: "b"}}, DeleteRange{Span: Span{Key: "a", End: "c"}}
 	for name, c := range map[string]struct {
@@ -38,7 +58,9 @@ func TestCheck(t *testing.T) {
 		"as many operations as allowed": {then(times(MaxOperations, get)...), 0},
 		"one more":                      {then(times(MaxOperations+1, get)...), ErrTooManyOperations},
 		"nested lists share the limit":  {then(then(times(MaxOperations, get)...)), ErrTooManyOperations},
-		"many short lists":              {then(times(40, then(times(40, get)...))...), ErrTooManyOperations},
+		"many short lists":              {then(times(200, then(times(200, get)...))...), ErrTooManyOperations},
+		"as deep as allowed":            {nested(MaxDepth, get), 0},
+		"one level deeper":              {nested(MaxDepth+1, get), ErrTooManyOperations},
 		"two puts":                      {then(put, put), ErrDuplicateKey},
 		"two puts far apart":            {Txn{Else: []Request{put, Put{Key: "other"}, put}}, ErrDuplicateKey},
 		"a put, then its delete":        {then(put, del), ErrDuplicateKey},

@@ -43,7 +43,7 @@ func (p Part) check() error {
 		}
 	}
 	for _, e := range p.Entries {
-		if refusal := checkOperation(Put{Key: e.Key, Value: e.Value}, 0); refusal != 0 {
+		if refusal := checkOperation(Put{Key: e.Key, Value: e.Value}, 0, 0); refusal != 0 {
 			return fmt.Errorf("%w: key %.40q", refusal, e.Key)
 		}
 		if !e.precedes(p.Revision) || e.Version >= p.Revision {

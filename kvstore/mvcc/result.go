@@ -1,6 +1,9 @@
 package mvcc
 
-import "strconv"
+import (
+	"fmt"
+	"strconv"
+)
 
 // Result is the outcome of a Request. The documentation of each request type lists the fields that
 // it sets. A Result shares no memory with the store.
@@ -130,16 +133,26 @@ var errorTexts = [...]string{
 	ErrLeaseExists:       "the lease already exists",
 	ErrTTLTooLarge:       "the lease TTL is too large",
 	ErrRequestTooLarge:   "the request, or a key or value in it, is too large",
-	ErrTooMuchWork:       "the request reads or modifies too much data: use smaller ranges",
-	ErrResultTooLarge:    "the response is too large: set a limit or use smaller ranges",
-	ErrLeaseFull:         "too many keys or bytes are attached to the lease: use another lease",
-	ErrTooManyLeases:     "the cluster has too many leases: revoke unused leases, or attach several keys to one lease",
 	ErrUnreadable:        "cannot read the MVCC store",
 	ErrRestoring:         "the etcd key space is incomplete, because it was saved during a restore: restore another backup",
 	ErrInconsistent:      "the records of the etcd key space are inconsistent",
 	ErrVersionLimit:      "the key has reached the highest possible version: delete the key and put it again",
 	ErrLeaseShareUsed:    "this user has too many leases: revoke unused leases, or attach several keys to one lease",
+
+	ErrTooMuchWork: fmt.Sprintf("%s: an update may change %d keys, write %d MiB and read %d MiB, and a query may "+
+		"read %d GiB. Use smaller ranges, or delete in steps with arakoon delete-prefix --etcd",
+		TooMuchWorkPrefix, MaxChanges, MaxChangeBytes>>20, MaxReadBytes>>20, MaxQueryReadBytes>>30),
+	ErrResultTooLarge: fmt.Sprintf("the response is too large: set a limit or use smaller ranges. An update may "+
+		"return %d MiB, and the limit for a query depends on the node's memory", MaxResultBytes>>20),
+	ErrLeaseFull: fmt.Sprintf("too many keys or bytes are attached to the lease, which may have %d keys and %d MiB: "+
+		"use another lease", MaxLeaseKeys, MaxLeaseBytes>>20),
+	ErrTooManyLeases: fmt.Sprintf("the cluster has too many leases: revoke unused leases, or attach several keys to "+
+		"one lease. The limit is %d", MaxLeases),
 }
+
+// TooMuchWorkPrefix begins the text of ErrTooMuchWork in every release. The native protocol carries
+// only the text of a refused update.
+const TooMuchWorkPrefix = "the request reads or modifies too much data"
 
 // Error implements error.
 func (e Error) Error() string {

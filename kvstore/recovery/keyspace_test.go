@@ -47,7 +47,7 @@ func TestKeySpace_IsRestoredAcrossSeveralCheckpoints(t *testing.T) {
 	for i := range 30 {
 		keys.entries = append(keys.entries, mvcc.Entry{Key: fmt.Sprint(10 + i), Value: value, CreateRevision: 2, ModRevision: 9, Version: 3, Lease: 4})
 	}
-	for i := range 2 * mvcc.MaxSteps {
+	for i := range 2048 { // several parts
 		keys.entries = append(keys.entries, mvcc.Entry{Key: fmt.Sprint("small", i), CreateRevision: 2, ModRevision: 2, Version: 1})
 	}
 	_, r := restored(t, FromKeySpace(keys, 0), migrationTime, false)

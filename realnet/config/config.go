@@ -46,6 +46,10 @@ type Config struct {
 	StableFor time.Duration
 	ReadOnly  bool // refuse updates, and serve all reads from each node's local state
 
+	// Limits on a request to the etcd port. Zero selects the server's default.
+	EtcdMaxTxnOps       int
+	EtcdMaxRequestBytes int
+
 	// Thresholds that trigger a checkpoint. Zero selects the server's default.
 	CheckpointEntries int
 	CheckpointBytes   int64

@@ -18,7 +18,14 @@ const (
 	maxHistoryAge = 10 * 365 * 24 * time.Hour
 )
 
-// store reads the [global] options for checkpoints, log retention, MVCC history and the scrub.
+// The highest values of the options etcd_max_txn_ops and etcd_max_request_bytes. They are within the fixed
+// limits of package mvcc.
+const (
+	HighestEtcdTxnOps       = 10 << 10
+	HighestEtcdRequestBytes = 10 << 20
+)
+
+// store reads the [global] options for checkpoints, log retention, the etcd key space and the scrub.
 func (l *loader) store(cfg *Config, global *Section) {
 	cfg.CheckpointEntries = int(l.int(global, "checkpoint_entries", 1, 1<<31-1))
 	cfg.CheckpointBytes = l.size(global, "checkpoint_bytes", minCheckpoint, maxCheckpoint, 0)
@@ -26,6 +33,8 @@ func (l *loader) store(cfg *Config, global *Section) {
 	cfg.RetentionBytes = l.size(global, "log_retention", 0, maxRetention, -1)
 	cfg.RetentionEntries = uint64(l.int(global, "log_retention_entries", 0, 1<<62))
 	cfg.EnableEtcd = l.bool(global, "enable_etcd")
+	cfg.EtcdMaxTxnOps = int(l.int(global, "etcd_max_txn_ops", 1, HighestEtcdTxnOps))
+	cfg.EtcdMaxRequestBytes = int(l.size(global, "etcd_max_request_bytes", 1<<10, HighestEtcdRequestBytes, 0))
 	cfg.HistoryBytes = l.size(global, "history_bytes", 0, maxRetention, 0)
 	cfg.HistoryAge = l.duration(global, "history_age", 0, maxHistoryAge)
 	if _, set := global.Lookup("history_bytes"); set && cfg.HistoryBytes == 0 {

@@ -20,9 +20,6 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
-// maxRequestBytes is etcd's default request size limit.
-const maxRequestBytes = 3 << 19
-
 // caller identifies the client that made a call. Service handlers find it with callerOf.
 type caller struct {
 	conn    *conn
@@ -177,7 +174,7 @@ func (c *call) Serve(ctx context.Context, stream transport.Stream, desc grpc.Str
 	if err := s.checkRole(served.ctx, &c.caller, c.method); err != nil {
 		return statusOf(err)
 	}
-	return s.clientError(c.method, s.serveInSession(served, c.method, desc))
+	return s.explainLimit(&c.caller, s.clientError(c.method, s.serveInSession(served, c.method, desc)))
 }
 
 // checkRole denies a call of a caller without a role before its request is received. The local

@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -13,6 +14,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
 // Errors that have no equivalent in etcd.
@@ -28,6 +31,10 @@ var (
 	errNoState        = status.Error(codes.Unavailable, "arakoon: this node cannot serve reads at the moment: try another node")
 	errBehind         = status.Error(codes.Unavailable, "arakoon: the request was not executed, because "+replica.ErrBehind.Error()+": try another node")
 	errRestoring      = status.Error(codes.Unavailable, "arakoon: "+mvcc.ErrRestoring.Error())
+
+	errOldVersion = status.Errorf(codes.FailedPrecondition,
+		"arakoon: a transaction may have only %d operations, because %v",
+		mvcc.DefaultOperations, advice.Explain(replica.ErrOldVersion))
 )
 
 // etcdErrors maps internal errors to gRPC status errors. Clients recognize etcd's errors by their
@@ -56,7 +63,7 @@ var etcdErrors = []struct{ own, etcd error }{
 	{replica.ErrRejected, status.Error(codes.InvalidArgument, "arakoon: "+advice.Explain(replica.ErrRejected).Error())},
 	{replica.ErrBusy, rpctypes.ErrGRPCRequestTooManyRequests},
 	{replica.ErrDiskFull, rpctypes.ErrGRPCNoSpace},
-	{replica.ErrOldVersion, errFeatureOff},
+	{replica.ErrOldVersion, errOldVersion},
 	{replica.ErrOutcomeUnknown, errOutcomeUnknown},
 	{context.DeadlineExceeded, errOutcomeUnknown},
 	{context.Canceled, errOutcomeUnknown},
@@ -102,6 +109,30 @@ func (s *Server) clientError(method string, err error) error {
 	default:
 		return err
 	}
+}
+
+// explainLimit adds the limit and the next step to etcd's errors for oversized requests, and returns
+// other errors unchanged. It also logs the hint, because most clients do not show it.
+func (s *Server) explainLimit(c *caller, err error) error {
+	limits := s.cfg.EtcdLimits
+	st := status.Convert(err)
+	var cause guard.Cause
+	var hint string
+	switch text := st.Message(); {
+	case text == rpctypes.ErrTooManyOps.Error():
+		cause = "refused a transaction with too many operations"
+		hint = fmt.Sprintf("a transaction may have %d operations per list, %d in total, and %d levels: split it, "+
+			"or raise the option etcd_max_txn_ops", limits.Operations(), limits.Steps(), mvcc.MaxDepth)
+	case text == rpctypes.ErrRequestTooLarge.Error(), strings.HasPrefix(text, transport.MessageTooLargePrefix):
+		cause = "refused a request that is too large"
+		hint = fmt.Sprintf("a request may have %d bytes: send less data at a time, or raise the option "+
+			"etcd_max_request_bytes. The limits of %d bytes per key and %d per value are fixed",
+			limits.UpdateBytes(), mvcc.MaxKeyBytes, mvcc.MaxValueBytes)
+	default:
+		return err
+	}
+	s.warnings.Warn(cause, "client", c.account.Client(), "next", hint)
+	return &transport.HintedError{Status: st, Hint: hint}
 }
 
 // mailboxError converts a failure to submit a call to the event loop into an error which indicates

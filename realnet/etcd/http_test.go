@@ -26,6 +26,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
+	"github.com/openvstorage/arakoon-go/realnet/internal/etcdlimits"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -253,12 +254,12 @@ func testCrossSite(t *testing.T, c *cluster) {
 
 func testJSONLimits(t *testing.T, c *cluster) {
 	w := c.dialWeb(0, "root")
-	require.Regexp(t, "^200 ", w.post("/v3/kv/put", putJSON(maxRequestBytes-100)))
+	require.Regexp(t, "^200 ", w.post("/v3/kv/put", putJSON(mvcc.DefaultRequestBytes-100)))
 	require.Regexp(t, "^429 .*at most", w.post("/v3/kv/put", strings.Repeat(" ", 3<<20+1)))
 	const compare = `{"key":"eA==","result":"EQUAL","target":"MOD","mod_revision":0}`
 	require.Regexp(t, "^200 ", w.post("/v3/kv/txn", `{"compare":[`+strings.Repeat(compare+",", 127)+compare+`]}`))
 	// These requests are incomplete, so the limit on operations must apply before they are decoded.
-	require.Regexp(t, "^400 .*too many operations", w.post("/v3/kv/txn", `{"compare":[`+strings.Repeat("{},", 10*mvcc.MaxSteps)))
+	require.Regexp(t, "^400 .*too many operations", w.post("/v3/kv/txn", `{"compare":[`+strings.Repeat("{},", 10*etcdlimits.Options{}.Steps())))
 	require.Regexp(t, "^400 .*too many operations", w.post("/v3/kv/txn", strings.Repeat(`{"success":[{"request_txn":`, 500)))
 
 	for _, endless := range [][2]string{{"/v3/kv/put", "{}"}, {"/v3/watch", `{"x":"`}} {

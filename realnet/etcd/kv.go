@@ -21,7 +21,7 @@ func (s *Server) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespon
 
 // Put sets the value of a key.
 func (s *Server) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
-	if proto.Size(r) > maxRequestBytes {
+	if proto.Size(r) > s.cfg.EtcdLimits.UpdateBytes() {
 		return nil, rpctypes.ErrGRPCRequestTooLarge
 	}
 	result, err := s.update(ctx, putOf(r))
@@ -30,7 +30,7 @@ func (s *Server) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, er
 
 // DeleteRange deletes the keys in a range.
 func (s *Server) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
-	if proto.Size(r) > maxRequestBytes {
+	if proto.Size(r) > s.cfg.EtcdLimits.UpdateBytes() {
 		return nil, rpctypes.ErrGRPCRequestTooLarge
 	}
 	result, err := s.update(ctx, deleteOf(r))
@@ -47,14 +47,14 @@ func (s *Server) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.Comp
 // the log.
 func (s *Server) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
 	txn := txnOf(r)
-	if err := mvcc.Check(txn); err != nil {
+	if err := mvcc.CheckWithin(txn, s.cfg.EtcdLimits.Operations()); err != nil {
 		return nil, err
 	}
 	if mvcc.ReadOnly(txn) {
 		result, err := s.query(ctx, txn, isSerializable(r))
 		return txnResponse(s.header(result.Revision), txn, result), err
 	}
-	if proto.Size(r) > maxRequestBytes {
+	if proto.Size(r) > s.cfg.EtcdLimits.UpdateBytes() {
 		return nil, rpctypes.ErrGRPCRequestTooLarge
 	}
 	result, err := s.update(ctx, txn)

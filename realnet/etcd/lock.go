@@ -165,7 +165,7 @@ func (s *Server) updateQueue(ctx context.Context, request mvcc.Request) (mvcc.Re
 	if grant, ok := request.(mvcc.Grant); ok {
 		return s.update(ctx, mvcc.Grant{TTL: max(grant.TTL, s.minTTL())})
 	}
-	if len(mvcc.Encode(request)) > maxRequestBytes {
+	if len(mvcc.Encode(request)) > s.cfg.EtcdLimits.UpdateBytes() {
 		return mvcc.Result{}, mvcc.ErrRequestTooLarge
 	}
 	return s.update(ctx, request)

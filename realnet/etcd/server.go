@@ -92,6 +92,7 @@ func (s *Server) listen(listeners []net.Listener) {
 	s.grpc = h2.NewServer(h2.Config{
 		Methods:          methods.lookup,
 		MaxStreams:       s.connStreams(),
+		Limits:           s.cfg.EtcdLimits,
 		HandshakeTimeout: s.cfg.Limits.HandshakeTimeout(),
 		Warnings:         s.warnings,
 	})
@@ -100,6 +101,7 @@ func (s *Server) listen(listeners []net.Listener) {
 		Routes:           each(services, func(one service) gateway.Routes { return one.routes }),
 		Mux:              s.newPages(),
 		HostNames:        s.cfg.Admin.HostNames,
+		Limits:           s.cfg.EtcdLimits,
 		HandshakeTimeout: s.cfg.Limits.HandshakeTimeout(),
 		StallTime:        s.stallTime(),
 		Warnings:         s.warnings,

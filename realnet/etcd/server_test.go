@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
@@ -58,7 +59,7 @@ func (c *cluster) errorsAreForwarded(conns []*grpc.ClientConn) {
 		kv := pb.NewKVClient(conn)
 		_, err := kv.Put(c.ctx, &pb.PutRequest{Key: []byte("k"), Lease: 7})
 		require.ErrorIs(c.t, err, rpctypes.ErrGRPCLeaseNotFound)
-		large := &pb.PutRequest{Key: []byte("k"), Value: make([]byte, maxRequestBytes)}
+		large := &pb.PutRequest{Key: []byte("k"), Value: make([]byte, mvcc.DefaultRequestBytes)}
 		_, err = kv.Put(c.ctx, large)
 		require.ErrorIs(c.t, err, rpctypes.ErrGRPCRequestTooLarge)
 		put := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: large}}

@@ -192,7 +192,7 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 		update = command.UpdateAs{User: c.user, Update: update}
 	}
 	encoded := command.Encode(update)
-	proposal := replica.Request{Update: encoded, Err: s.node.Validate(encoded), NeedsVersion: command.NeedsVersion(update)}
+	proposal := replica.Request{Update: encoded, Err: s.node.Validate(encoded), NeedsVersion: mvcc.NeedsVersion(request)}
 	proposal.Demand = kvstore.MVCCDemandOf(estimate, len(encoded))
 	proposal.Demand.Client = c.account.Client()
 	proposal.Demand.Conn = c.account.ID()

@@ -47,6 +47,10 @@ type Contents struct {
 	// Orphans lists the keys that are attached to a lease which the snapshot lacks. Such keys never
 	// expire in etcd, so Save passes them on without a lease.
 	Orphans Names
+	// Oversized lists the keys whose put would exceed mvcc.DefaultRequestBytes. OversizedBytes is the size
+	// of the largest of these puts.
+	Oversized      Names
+	OversizedBytes int64
 
 	// The remaining fields describe the data that Save leaves out.
 
@@ -195,11 +199,18 @@ func (s *Snapshot) readLeases() error {
 	})
 }
 
+// putOverhead is the most that etcd's PutRequest adds to its key and value, in bytes.
+const putOverhead = 24
+
 func (s *Snapshot) countKeys() error {
 	last, changes, err := s.eachLiveKey(func(key []byte, r *record) error {
 		size := int64(len(key)) + int64(r.valueSize)
 		s.Keys++
 		s.Bytes += size
+		if put := size + putOverhead; put > mvcc.DefaultRequestBytes {
+			s.Oversized.add(key)
+			s.OversizedBytes = max(s.OversizedBytes, put)
+		}
 		if r.lease == 0 {
 			return nil
 		}

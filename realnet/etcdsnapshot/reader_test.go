@@ -389,3 +389,15 @@ func FuzzRead(f *testing.F) {
 		require.Greater(t, counters.Compacted, s.Revision)
 	})
 }
+
+func TestRead_ReportsValuesThatExceedTheDefaultRequestSize(t *testing.T) {
+	d := newDraft()
+	for i, key := range []string{"a", "b"} {
+		e := firstVersion(key, int64(2+i))
+		e.Value = make([]byte, mvcc.DefaultRequestBytes-putOverhead-len(key)+i)
+		d.put(0, e)
+	}
+	contents, _ := readAndExport(t, withChecksum(d.database(t)))
+	require.Equal(t, Names{1, []string{"b"}}, contents.Oversized)
+	require.EqualValues(t, mvcc.DefaultRequestBytes+1, contents.OversizedBytes)
+}

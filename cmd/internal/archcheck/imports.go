@@ -39,6 +39,9 @@ const etcdPort = "realnet/etcd"
 // etcdTransport is the contract between the services of the etcd port and its two protocols.
 const etcdTransport = etcdPort + "/internal/transport"
 
+// etcdLimits is shared by the node and the protocols of its etcd port.
+const etcdLimits = "realnet/internal/etcdlimits"
+
 // importRules defines the allowed dependencies between the packages of this module. The reason of a
 // rule is printed when the rule is violated.
 var importRules = []importRule{
@@ -122,17 +125,18 @@ var importRules = []importRule{
 	{"realnet/peer", []string{"core", "core/frame", "realnet/address", "realnet/certs", "realnet/guard", "realnet/peer/handshake", "realnet/peer/internal/route", "realnet/internal/metrics", "realnet/internal/tlslistener"}, "the peer transport only carries messages and must not depend on the replica or the store"},
 	{"realnet/native", []string{"core", "core/admission", "core/connorder", "core/replica", "kvstore", "kvstore/auth", "kvstore/command", "realnet/certs", "realnet/clusterinfo", "realnet/guard", "realnet/host", "realnet/watchers", "realnet/internal/metrics", "realnet/internal/epoll", "realnet/internal/tlslistener", "realnet/wire", "kvstore/changefeed", "kvstore/watch"}, "the native protocol server uses its node through an interface and must not depend on other servers"},
 	{"realnet/admin", []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/advice", "kvstore/auth", "kvstore/command", "kvstore/mvcc", "kvstore/tree", "realnet/address", "realnet/certs", "realnet/client", "realnet/clusterinfo", "realnet/internal/backend", "realnet/guard", "realnet/watchers", "realnet/internal/metrics", "realnet/host", "realnet/peer", "realnet/native", "realnet/internal/site", "realnet/internal/tlslistener", "realnet/wire", "kvstore/watch"}, "the admin server may query the other servers, but uses its node only through an interface"},
-	{"realnet/internal/backend", []string{"core", "core/replica", "kvstore", "kvstore/auth", "realnet/guard", "realnet/watchers", "realnet/internal/metrics"}, "the backend interface must not depend on its implementation or on the servers that use it"},
+	{"realnet/internal/backend", []string{etcdLimits, "core", "core/replica", "kvstore", "kvstore/auth", "realnet/guard", "realnet/watchers", "realnet/internal/metrics"}, "the backend interface must not depend on its implementation or on the servers that use it"},
 	{etcdPort, []string{"core", "core/admission", "core/replica", "kvstore", "kvstore/advice", "kvstore/auth", "kvstore/command", "kvstore/mvcc/lessor", "kvstore/mvcc/locks", "kvstore/mvcc", "realnet/etcdsnapshot", "realnet/internal/backend", "realnet/guard", "realnet/watchers", "realnet/internal/metrics", "realnet/certs", "realnet/internal/tlslistener", etcdTransport, etcdPort + "/internal/h2", etcdPort + "/internal/gateway"}, "the etcd server uses its node through an interface and must not depend on other servers"},
+	{etcdLimits, []string{"core/admission", "kvstore/mvcc"}, "the node checks these limits without linking gRPC"},
 	{etcdTransport, []string{"core/admission", "core/replica", "kvstore/mvcc", "realnet/guard"},
 		"the contract must not depend on the services or the protocols that implement it"},
 	{etcdTransport + "/transporttest", []string{"core/admission", "realnet/guard", "realnet/nettest", etcdTransport},
 		"the protocols of the etcd port are tested without a node"},
-	{etcdPort + "/internal/h2", []string{"core/admission", "kvstore/mvcc", "realnet/guard", etcdTransport},
+	{etcdPort + "/internal/h2", []string{etcdLimits, "core/admission", "kvstore/mvcc", "realnet/guard", etcdTransport},
 		"the HTTP/2 layer accesses the services only through package transport"},
-	{etcdPort + "/internal/gateway", []string{"core/admission", "kvstore/mvcc", "realnet/guard", "realnet/internal/site",
+	{etcdPort + "/internal/gateway", []string{etcdLimits, "core/admission", "kvstore/mvcc", "realnet/guard", "realnet/internal/site",
 		"realnet/internal/tlslistener", etcdTransport}, "the JSON gateway accesses the services only through package transport"},
-	{"realnet", []string{"core", "core/admission", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/advice", "kvstore/auth", "kvstore/tree", "kvstore/command", "kvstore/changefeed", "kvstore/archive", "kvstore/recovery"}, "the server assembles the production components, including the page cache, and must not depend on simulation code"},
+	{"realnet", []string{etcdLimits, "core", "core/admission", "core/disk", "core/frame", "core/tlog", "core/replica", "kvstore", "kvstore/advice", "kvstore/auth", "kvstore/tree", "kvstore/command", "kvstore/changefeed", "kvstore/archive", "kvstore/recovery"}, "the server assembles the production components, including the page cache, and must not depend on simulation code"},
 	{"cmd", []string{"core", "docs", "kvstore", "model", "sim", "realnet"}, "commands may import only the main package trees of this repository"},
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/etcdlimits"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
 	"github.com/openvstorage/arakoon-go/realnet/watchers"
 )
@@ -80,6 +81,8 @@ type Config struct {
 	// ProgressPeriod is the interval between progress notifications to idle watchers. Zero selects
 	// the default.
 	ProgressPeriod time.Duration
+	// EtcdLimits limits a single request.
+	EtcdLimits etcdlimits.Options
 	// MasterEnables is true if the master enables the etcd key space without a command.
 	MasterEnables bool
 	Encrypted     bool // true if the port uses TLS

@@ -52,7 +52,7 @@ func (c *client) fill() {
 	if c.Below(4) == 0 {
 		txn.Then = []mvcc.Request{mvcc.DeleteRange{Span: mvcc.Span{Key: key(first / 8), End: "c"}, Previous: c.Below(2) == 0}}
 	} else {
-		for k := range min(c.w.Opts.MVCCKeys, mvcc.MaxOperations>>c.Below(3)) {
+		for k := range min(c.w.Opts.MVCCKeys, mvcc.DefaultOperations>>c.Below(3)) {
 			// The keys descend, so that the order of the events differs from that of the keys.
 			txn.Then = append(txn.Then, mvcc.Put{Key: key(first + c.w.Opts.MVCCKeys - k), Value: fmt.Append(nil, c.Revision)})
 		}

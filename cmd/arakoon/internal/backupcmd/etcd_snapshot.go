@@ -188,6 +188,12 @@ func (e *EtcdSnapshot) Warnings() (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("the snapshot lacks the lease of some keys: %s. A restore keeps them without a lease, so they never expire, as in etcd. "+
 			"Next: delete those that are no longer needed", describeNames(s.Orphans)))
 	}
+	if s.Oversized.Count > 0 {
+		warnings = append(warnings, fmt.Sprintf("some values exceed the default limit of %d bytes per request: %s. "+
+			"With that limit, etcd clients can read them, but cannot write them again. "+
+			"Next: check that the option etcd_max_request_bytes is at least %d MiB on every node",
+			mvcc.DefaultRequestBytes, describeNames(s.Oversized), s.OversizedBytes>>20+1))
+	}
 	if slices.Contains(s.Alarms.First, etcdsnapshot.AlarmCorrupt) {
 		warnings = append(warnings, "etcd had raised the alarm CORRUPT, so the data of its members differed. Next: check that the snapshot was taken from a healthy member")
 	}

@@ -34,7 +34,7 @@ type batch struct {
 func (b *batch) fits(next item, etcd bool) bool {
 	limit := maxEntries
 	if etcd {
-		limit = mvcc.MaxOperations
+		limit = mvcc.DefaultOperations
 	}
 	return len(b.items) < limit && b.bytes+len(next.key)+len(next.value) <= maxBytes
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/connect"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/keyspace"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
@@ -154,6 +155,9 @@ func DeleteCommand(a *term.App) *cobra.Command {
 	return c
 }
 
+const notAtomicWarning = "the prefix has too many keys for one update, so they are deleted in steps. This is not " +
+	"atomic: other clients see a partial deletion, and keys that are written meanwhile may remain"
+
 // DeletePrefixCommand returns the command "arakoon delete-prefix".
 func DeletePrefixCommand(a *term.App) *cobra.Command {
 	var yes bool
@@ -161,7 +165,10 @@ func DeletePrefixCommand(a *term.App) *cobra.Command {
 		Use:   "delete-prefix PREFIX",
 		Short: "Delete all keys with a prefix",
 		Long: `Delete all keys with a prefix and print the number of deleted keys. The empty prefix
-deletes every key and requires --yes.`,
+deletes every key and requires --yes.
+
+The deletion is atomic, unless it exceeds the limit of one etcd update (131,072 keys).
+The command then prints a warning and deletes in steps. If it is interrupted, run it again.`,
 		Example: `  arakoon delete-prefix tmp/
   arakoon delete-prefix "" --yes`,
 		Args: cobra.ExactArgs(1),
@@ -175,6 +182,11 @@ deletes every key and requires --yes.`,
 			}
 			return withKeySpace(a, nil, func(s keySpaces) error {
 				n, revision, err := s.selected.DeletePrefix(cmd.Context(), prefix)
+				// The cluster checks roles before limits, so steps begin only if the whole prefix may be deleted.
+				if etcd, isEtcd := s.selected.(keyspace.Etcd); isEtcd && errors.Is(err, client.ErrLimit) {
+					a.PrintWarnings([]string{notAtomicWarning})
+					n, revision, err = etcd.DeletePrefixInSteps(cmd.Context(), prefix)
+				}
 				if err != nil {
 					return err
 				}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strings"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/kvstore"
@@ -71,7 +72,7 @@ func explain(op, key string, err error) error {
 		return errOCaml
 	case e.Code == command.CodeNotSupported && isDisabled(e):
 		return errDisabled
-	case e.Message == mvcc.ErrTooMuchWork.Error():
+	case strings.HasPrefix(e.Message, mvcc.TooMuchWorkPrefix):
 		return explain(op, key, mvcc.ErrTooMuchWork)
 	}
 	e.Op = op
@@ -119,6 +120,38 @@ func (s Etcd) Delete(ctx context.Context, key string) (int64, error) {
 func (s Etcd) DeletePrefix(ctx context.Context, prefix string) (int64, int64, error) {
 	result, err := s.update(ctx, mvcc.DeleteRange{Span: spanOf(client.Prefix(prefix))})
 	return result.Count, result.Revision, explain("DELETE_PREFIX", prefix, err)
+}
+
+// DeletePrefixInSteps is like DeletePrefix for any number of keys. It deletes one page of keys per update,
+// in ascending order, so a key that is written meanwhile may remain.
+func (s Etcd) DeletePrefixInSteps(ctx context.Context, prefix string) (deleted, revision int64, err error) {
+	return deleteInSteps(ctx, prefix, s.Query, s.update)
+}
+
+func deleteInSteps(ctx context.Context, prefix string, query, update requestFunc) (deleted, revision int64, err error) {
+	incomplete := func(err error) error {
+		return fmt.Errorf("the deletion stopped after at least %d keys, so run the command again: %w",
+			deleted, explain("DELETE_PREFIX", prefix, err))
+	}
+	p := newPager(&Scan{Span: client.Prefix(prefix), KeysOnly: true, Latest: true})
+	for {
+		step := p.request.Span
+		page, err := p.next(ctx, query)
+		if err != nil {
+			return deleted, 0, incomplete(err)
+		}
+		if page.More {
+			step.End = p.request.Span.Key
+		}
+		result, err := update(ctx, mvcc.DeleteRange{Span: step})
+		if err != nil {
+			return deleted, 0, incomplete(err)
+		}
+		deleted += result.Count
+		if !page.More {
+			return deleted, result.Revision, nil
+		}
+	}
 }
 
 // lowestKey is the first possible key, because the etcd key space has no empty key.
@@ -179,8 +212,8 @@ func (s Etcd) Scan(ctx context.Context, scan *Scan) iter.Seq2[Entry, error] {
 	}
 }
 
-// queryFunc executes a read-only request, as Etcd.Query does.
-type queryFunc func(context.Context, mvcc.Request) (mvcc.Result, error)
+// requestFunc executes a request, as Etcd.Query does.
+type requestFunc func(context.Context, mvcc.Request) (mvcc.Result, error)
 
 // pager reads the pages of a Scan.
 type pager struct {
@@ -193,7 +226,7 @@ func newPager(s *Scan) *pager {
 }
 
 // next returns the next page. It must not be called after a page whose More is false.
-func (p *pager) next(ctx context.Context, query queryFunc) (mvcc.Result, error) {
+func (p *pager) next(ctx context.Context, query requestFunc) (mvcc.Result, error) {
 	r := &p.request
 	if p.scan.Limit > 0 {
 		r.Limit = min(r.Limit, int64(p.scan.Limit-p.scan.Count))

@@ -126,3 +126,27 @@ func TestExplain_AnOCamlNodeDoesNotMeanAMissingKey(t *testing.T) {
 	unknownCommand := &client.Error{Code: command.CodeNotFound, Message: "67: command not found", Err: client.ErrNotFound}
 	require.Equal(t, errOCaml, explain("GET", "k", unknownCommand))
 }
+
+func TestDeleteInSteps_ReportsAnInterruptionAndCanBeRepeated(t *testing.T) {
+	m := twoPages(t)
+	m.execute(t, mvcc.Put{Key: "j"})
+	m.execute(t, mvcc.Put{Key: "l"})
+	updates := 0
+	update := func(_ context.Context, request mvcc.Request) (mvcc.Result, error) {
+		updates++
+		if updates == 2 {
+			return mvcc.Result{}, &client.Error{Err: client.ErrOutcomeUnknown}
+		}
+		return mvcc.Execute(m, mvcc.Encode(request)), nil
+	}
+	_, _, err := deleteInSteps(t.Context(), "k", m.query, update)
+	require.ErrorIs(t, err, client.ErrOutcomeUnknown)
+	require.ErrorContains(t, err, "after at least 256 keys")
+
+	deleted, _, err := deleteInSteps(t.Context(), "k", m.query, update)
+	require.NoError(t, err)
+	require.EqualValues(t, 1, deleted)
+	left, err := m.query(t.Context(), mvcc.Range{Span: spanOf(client.All())})
+	require.NoError(t, err)
+	require.EqualValues(t, 2, left.Count)
+}

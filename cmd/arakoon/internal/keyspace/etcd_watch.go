@@ -44,7 +44,7 @@ func (s Etcd) Watch(ctx context.Context, prefix, from string, onOutage func(erro
 
 // etcdWatch holds the state of one running watch.
 type etcdWatch struct {
-	query    queryFunc
+	query    requestFunc
 	span     client.Span
 	onOutage func(error)
 	yield    func(Batch, error) bool

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -65,6 +66,9 @@ type gatewayClient struct{ methods transport.Methods }
 func (g gatewayClient) Invoke(ctx context.Context, method string, _, reply any, _ ...grpc.CallOption) error {
 	call := ctx.Value(httpCallKey{}).(*httpCall)
 	if err := call.run(ctx, method, g.methods(method)); err != nil {
+		if hinted, ok := errors.AsType[*transport.HintedError](err); ok {
+			call.out.Header().Set(transport.HintKey, hinted.Hint)
+		}
 		return err
 	}
 	if !call.deliver(<-call.responses, reply.(proto.Message), call.out.writeWhole) {

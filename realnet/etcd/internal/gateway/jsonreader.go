@@ -22,17 +22,13 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/etcdlimits"
 )
 
 // jsonInput is the format of etcd's JSON requests.
 var jsonInput = protojson.UnmarshalOptions{DiscardUnknown: true}
 
 const (
-	// maxJSONBytes is the size of the longest JSON request. It is enough for transport.MaxMessageBytes in base64.
-	maxJSONBytes = 3 << 20
-	// jsonCopies is the number of copies of a request that exist while it is decoded: the text, the
-	// unquoted strings and their decoded bytes.
-	jsonCopies = 3
 	// firstBufferBytes is the size of the first buffer for a request of unknown length. Keep-alives and
 	// most watch requests fit in it, and then need no claim.
 	firstBufferBytes = 256
@@ -42,27 +38,24 @@ const (
 
 // Decoding needs memory for the structure of a request, which can be far larger than its text. An
 // object costs transport.StepBytes, and any other element elementBytes. Each level of nesting beyond freeDepth
-// also costs levelBytes of stack. maxStructureBytes is enough for a transaction of mvcc.MaxSteps.
+// also costs levelBytes of stack.
 const (
-	elementBytes      = 32
-	freeDepth         = 8
-	levelBytes        = 2 << 10
-	maxStructureBytes = 2 << 20
+	elementBytes = 32
+	freeDepth    = 8
+	levelBytes   = 2 << 10
 )
 
 // flatStructureBytes covers the structure of a request without nested objects. It is claimed together
 // with the text, because a caller that has yet to log in cannot enlarge a claim.
 const flatStructureBytes = transport.StepBytes + 16*elementBytes
 
-var (
-	errLongJSON = status.Errorf(codes.ResourceExhausted, "arakoon: a JSON request may have at most %d bytes", maxJSONBytes)
-	errSlowJSON = status.Error(codes.Unavailable, "arakoon: the request was not executed: the client stopped sending it")
-)
+var errSlowJSON = status.Error(codes.Unavailable, "arakoon: the request was not executed: the client stopped sending it")
 
 // jsonReader reads the requests of one call from an HTTP body. It holds a claim for each request
 // before it buffers or decodes the request. One goroutine may receive while another one stops it.
 type jsonReader struct {
 	conn         *httpConn
+	limits       etcdlimits.Options
 	length       int64 // length of the body, or -1 if it is unknown
 	manyRequests bool  // whether the method takes a stream of requests
 
@@ -80,9 +73,15 @@ type jsonReader struct {
 }
 
 func newJSONReader(c *httpConn, r *http.Request) *jsonReader {
-	j := &jsonReader{conn: c, length: r.ContentLength, body: r.Body, ended: r.Body == http.NoBody}
+	j := &jsonReader{conn: c, limits: c.server.cfg.Limits, length: r.ContentLength,
+		body: r.Body, ended: r.Body == http.NoBody}
 	j.buffered = bufio.NewReaderSize(j, transport.FreeBytes)
 	return j
+}
+
+func (j *jsonReader) tooLong() error {
+	return status.Errorf(codes.ResourceExhausted, "arakoon: a JSON request may have at most %d bytes: "+
+		"send less data at a time, or raise the option etcd_max_request_bytes", j.limits.JSONBytes())
 }
 
 // Read implements io.Reader. It limits the wait for the client, except between streamed requests.
@@ -159,18 +158,18 @@ func (j *jsonReader) skipRest() {
 	j.receiving.Lock()
 	defer j.receiving.Unlock()
 	j.midway = true
-	j.consumed = -maxJSONBytes // a request that is somewhat too long also gets its error
-	_ = j.discardRest()        // stop reports an incomplete body
+	j.consumed = -j.limits.JSONBytes() // a request that is somewhat too long also gets its error
+	_ = j.discardRest()                // stop reports an incomplete body
 }
 
 // discardRest reads to the end of the body, which counts towards the length of the current request.
 func (j *jsonReader) discardRest() error {
-	_, err := j.buffered.Discard(maxJSONBytes - j.consumed + 1)
+	_, err := j.buffered.Discard(j.limits.JSONBytes() - j.consumed + 1)
 	switch err {
 	case io.EOF:
 		return nil
 	case nil:
-		return errLongJSON
+		return j.tooLong()
 	default:
 		return err
 	}
@@ -183,7 +182,7 @@ func (j *jsonReader) discardRest() error {
 func (j *jsonReader) receive(ctx context.Context, account *guard.Account, m proto.Message) (*guard.Claim, error) {
 	j.receiving.Lock()
 	defer j.receiving.Unlock()
-	r := &jsonRequest{ctx: ctx, account: account, reader: j, limit: maxJSONBytes}
+	r := &jsonRequest{ctx: ctx, account: account, reader: j, limit: j.limits.JSONBytes()}
 	err := r.read()
 	if err == nil && !j.manyRequests {
 		err = j.discardRest()
@@ -235,8 +234,8 @@ func (r *jsonRequest) read() error {
 	j.consumed = 0
 	j.midway = !j.manyRequests
 	if !j.manyRequests && j.length >= 0 {
-		if j.length > maxJSONBytes {
-			return errLongJSON
+		if j.length > int64(j.limits.JSONBytes()) {
+			return j.tooLong()
 		}
 		r.limit = int(j.length)
 	}
@@ -267,9 +266,9 @@ func (r *jsonRequest) takeBuffered() error {
 	part = part[:r.scanner.scan(part)]
 	j.consumed += skipped + len(part)
 	switch {
-	case j.consumed > maxJSONBytes:
-		return errLongJSON
-	case r.scanner.structure > maxStructureBytes:
+	case j.consumed > j.limits.JSONBytes():
+		return j.tooLong()
+	case r.scanner.structure > j.limits.JSONStructureBytes():
 		return mvcc.ErrTooManyOperations
 	}
 	if err := r.grow(len(r.text) + len(part)); err != nil {
@@ -291,7 +290,7 @@ func (r *jsonRequest) grow(length int) error {
 		capacity = min(max(length, 2*cap(r.text), firstBufferBytes), r.limit)
 	}
 	r.reader.transfer.EndTransfer() // the client is not to blame for a wait
-	size := jsonCopies * int64(capacity)
+	size := etcdlimits.JSONCopies * int64(capacity)
 	if size > transport.FreeBytes {
 		size += flatStructureBytes
 	}
@@ -324,7 +323,7 @@ func (r *jsonRequest) reserve(size int64) error {
 		size = max(size, admission.MediumBytes+1)
 	}
 	if size > admission.MediumBytes {
-		size = jsonCopies*int64(r.limit) + maxStructureBytes
+		size = etcdlimits.JSONCopies*int64(r.limit) + r.reader.limits.JSONStructureBytes()
 	}
 	larger := r.account.NewClaim(admission.Requests)
 	if err := larger.Acquire(r.ctx, size); err != nil {
@@ -338,15 +337,15 @@ func (r *jsonRequest) reserve(size int64) error {
 
 // decode decodes the text into m, and reduces the claim to the memory of m.
 func (r *jsonRequest) decode(m proto.Message) error {
-	if err := r.reserve(jsonCopies*int64(cap(r.text)) + r.scanner.structure); err != nil {
+	if err := r.reserve(etcdlimits.JSONCopies*int64(cap(r.text)) + r.scanner.structure); err != nil {
 		return err
 	}
 	if err := jsonInput.Unmarshal(r.text, m); err != nil {
 		return r.malformed(err)
 	}
 	size := proto.Size(m)
-	if size > transport.MaxMessageBytes {
-		return transport.MessageTooLarge(int64(size))
+	if limit := r.reader.limits.MessageBytes(); size > limit {
+		return transport.MessageTooLarge(int64(size), limit)
 	}
 	if memory := int64(size) + r.scanner.structure; memory > transport.FreeBytes && r.claim != nil {
 		r.claim.Resize(min(memory, r.held))

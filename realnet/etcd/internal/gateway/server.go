@@ -15,6 +15,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/etcdlimits"
 	"github.com/openvstorage/arakoon-go/realnet/internal/site"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 )
@@ -40,6 +41,7 @@ type Config struct {
 	// HostNames returns the names under which a browser may access the node without TLS.
 	HostNames func() []string
 
+	Limits           etcdlimits.Options
 	HandshakeTimeout time.Duration // limits the wait for the header of a request
 	StallTime        time.Duration // limits each wait in the middle of a transfer
 	Warnings         *guard.Warnings

@@ -18,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport/transporttest"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/etcdlimits"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
@@ -91,7 +92,7 @@ func TestRequest_IsChargedFromItsFirstByteUntilTheClientDisconnects(t *testing.T
 	_, err := io.WriteString(client, postHeader("/v3/kv/put", 100_000)+"{")
 	require.NoError(t, err)
 	nettest.Eventually(t, "the request is charged", func() bool {
-		return p.Held("medium_requests") == jsonCopies*100_000+flatStructureBytes
+		return p.Held("medium_requests") == etcdlimits.JSONCopies*100_000+flatStructureBytes
 	})
 	require.NoError(t, client.Close())
 	p.AwaitAllReleased()

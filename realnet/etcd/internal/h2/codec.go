@@ -20,21 +20,40 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
-// decode unmarshals a request into m. claim pays for the encoded request, and is nil if that has at
-// most transport.FreeBytes. decode returns the claim that pays for m, also if it fails.
-func decode(ctx context.Context, account *guard.Account, body []byte, m proto.Message,
-	claim *guard.Claim) (*guard.Claim, error) {
-	size := int64(len(body))
+// decodedBytes returns the memory for a request of m's type with the given encoded length. steps counts
+// only for a transaction.
+func decodedBytes(m proto.Message, length, steps int) int64 {
 	switch m.(type) {
 	case *pb.TxnRequest:
-		steps := countSteps(body, mvcc.MaxSteps)
-		if steps > mvcc.MaxSteps {
-			return claim, mvcc.ErrTooManyOperations
-		}
-		size += int64(steps) * transport.StepBytes
+		return int64(length + steps*transport.StepBytes)
 	case *pb.WatchRequest:
-		size *= 4 // a filter of one byte is decoded to an int32
+		return 4 * int64(length) // a filter of one byte is decoded to an int32
+	default:
+		return int64(length)
 	}
+}
+
+// firstClaimBytes returns the memory to claim before a request is received. A large claim covers the most
+// that the request can need, because large claims that wait to grow could deadlock.
+func firstClaimBytes(m proto.Message, length, maxSteps int) int64 {
+	if length > admission.MediumBytes {
+		return decodedBytes(m, length, maxSteps)
+	}
+	return int64(length)
+}
+
+// decode unmarshals a request into m. claim has firstClaimBytes, and is nil if the request has at
+// most transport.FreeBytes. decode returns the claim that pays for m, also if it fails.
+func decode(ctx context.Context, account *guard.Account, body []byte, m proto.Message,
+	claim *guard.Claim, maxSteps int) (*guard.Claim, error) {
+	steps := 0
+	if _, isTxn := m.(*pb.TxnRequest); isTxn {
+		steps = countSteps(body, maxSteps, 0)
+	}
+	if steps > maxSteps {
+		return claim, mvcc.ErrTooManyOperations
+	}
+	size := decodedBytes(m, len(body), steps)
 	if hasGroup(body, m.ProtoReflect().Descriptor()) {
 		return claim, errGroup
 	}
@@ -86,8 +105,11 @@ const (
 
 // countSteps returns the number of comparisons and operations in an encoded TxnRequest, including
 // nested ones. It stops counting above limit, and at malformed input or a group, which
-// also end decoding.
-func countSteps(txn []byte, limit int) (steps int) {
+// also end decoding. Excessive depth counts as too many steps, because no claim pays for the stack.
+func countSteps(txn []byte, limit, depth int) (steps int) {
+	if depth > mvcc.MaxDepth {
+		return limit + 1
+	}
 	eachMessageField(txn, func(number protowire.Number, step []byte) bool {
 		if number > txnFailureField {
 			return true
@@ -96,7 +118,7 @@ func countSteps(txn []byte, limit int) (steps int) {
 		if number != txnCompareField && steps <= limit {
 			eachMessageField(step, func(number protowire.Number, nested []byte) bool {
 				if number == nestedTxnField {
-					steps += countSteps(nested, limit-steps)
+					steps += countSteps(nested, limit-steps, depth+1)
 				}
 				return steps <= limit
 			})

@@ -48,6 +48,8 @@ func TestEncode_ALargeResponseRefersToItsValues(t *testing.T) {
 	}
 }
 
+const maxSteps = 1024
+
 func TestDecode_ClaimsTheMemoryForATransactionsStepsFirst(t *testing.T) {
 	gate := guard.NewGate(admission.Limits{Memory: admission.MinMemory}, slog.New(slog.DiscardHandler))
 	account := gate.Open("alice", &net.TCPAddr{}, func() bool { return true })
@@ -56,14 +58,14 @@ func TestDecode_ClaimsTheMemoryForATransactionsStepsFirst(t *testing.T) {
 		body, err := proto.Marshal(&pb.TxnRequest{Compare: []*pb.Compare{{}}, Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestTxn{RequestTxn: nested}}}})
 		require.NoError(t, err)
 		txn := &pb.TxnRequest{}
-		claim, err := decode(context.Background(), account, body, txn, nil)
+		claim, err := decode(context.Background(), account, body, txn, nil, maxSteps)
 		return txn, claim, err
 	}
-	_, claim, err := decodeSteps(mvcc.MaxSteps)
+	_, claim, err := decodeSteps(maxSteps)
 	require.NoError(t, err)
-	require.Greater(t, claim.Size(), int64(mvcc.MaxSteps*transport.StepBytes))
+	require.Greater(t, claim.Size(), int64(maxSteps*transport.StepBytes))
 
-	txn, _, err := decodeSteps(mvcc.MaxSteps + 1)
+	txn, _, err := decodeSteps(maxSteps + 1)
 	require.ErrorIs(t, err, mvcc.ErrTooManyOperations)
 	require.Empty(t, txn.Success)
 }
@@ -75,12 +77,40 @@ func TestDecode_RejectsGroupsButNotValuesThatLookLikeThem(t *testing.T) {
 	decodePut := func() error {
 		body, err := proto.Marshal(&pb.TxnRequest{Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: put}}, {}}})
 		require.NoError(t, err)
-		_, err = decode(context.Background(), nil, body, &pb.TxnRequest{}, nil)
+		_, err = decode(context.Background(), nil, body, &pb.TxnRequest{}, nil, maxSteps)
 		return err
 	}
 	require.NoError(t, decodePut())
 	put.ProtoReflect().SetUnknown(group)
 	require.ErrorIs(t, decodePut(), errGroup)
-	_, err := decode(context.Background(), nil, group, &pb.AuthenticateRequest{}, nil)
+	_, err := decode(context.Background(), nil, group, &pb.AuthenticateRequest{}, nil, maxSteps)
 	require.ErrorIs(t, err, errGroup)
+}
+
+func TestDecode_ALargeRequestNeverWaitsWhileItHoldsMemory(t *testing.T) {
+	key := make([]byte, admission.MediumBytes)
+	create := &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: key}}
+	for _, m := range []proto.Message{&pb.TxnRequest{Compare: []*pb.Compare{{Key: key}}}, &pb.WatchRequest{RequestUnion: create}} {
+		gate := guard.NewGate(admission.Limits{Memory: admission.MinMemory}, slog.New(slog.DiscardHandler))
+		account := gate.Open("alice", &net.TCPAddr{}, func() bool { return true })
+		body, err := proto.Marshal(m)
+		require.NoError(t, err)
+		claim := account.NewClaim(admission.Requests)
+		require.True(t, claim.Resize(firstClaimBytes(m, len(body), maxSteps)))
+		require.True(t, account.NewClaim(admission.Requests).Resize(gate.MaxClaim(admission.Requests)-claim.Size()))
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel() // any wait fails
+		_, err = decode(ctx, account, body, m, claim, maxSteps)
+		require.NoError(t, err, "%T", m)
+	}
+}
+
+func TestCountSteps_LimitsTheDepth(t *testing.T) {
+	txn := &pb.TxnRequest{}
+	for depth := range mvcc.MaxDepth + 2 {
+		body, err := proto.Marshal(txn)
+		require.NoError(t, err)
+		require.Equal(t, depth > mvcc.MaxDepth, countSteps(body, maxSteps, 0) > maxSteps)
+		txn = &pb.TxnRequest{Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestTxn{RequestTxn: txn}}}}
+	}
 }

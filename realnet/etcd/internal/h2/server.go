@@ -2,15 +2,18 @@ package h2
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/tap"
 
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/etcdlimits"
 )
 
 // streamWorkers is the number of pooled goroutines that serve calls. Reusing goroutines avoids
@@ -21,6 +24,7 @@ const streamWorkers = 128
 type Config struct {
 	Methods          transport.Methods
 	MaxStreams       uint32 // concurrent calls per connection
+	Limits           etcdlimits.Options
 	HandshakeTimeout time.Duration
 	Warnings         *guard.Warnings
 }
@@ -82,5 +86,9 @@ func admit(ctx context.Context, info *tap.Info) (context.Context, error) {
 func serve(_ any, out grpc.ServerStream) error {
 	st := out.Context().Value(streamKey{}).(*stream)
 	st.out = out
-	return st.call.Serve(out.Context(), st, st.desc)
+	err := st.call.Serve(out.Context(), st, st.desc)
+	if hinted, ok := errors.AsType[*transport.HintedError](err); ok {
+		out.SetTrailer(metadata.Pairs(transport.HintKey, hinted.Hint))
+	}
+	return err
 }

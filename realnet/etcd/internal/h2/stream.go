@@ -179,17 +179,18 @@ func (st *stream) Receive(ctx context.Context, account *guard.Account, m proto.M
 	if err != nil {
 		return err
 	}
+	maxSteps := st.conn.server.cfg.Limits.Steps()
 	var claim *guard.Claim
 	if size > transport.FreeBytes {
 		claim = account.NewClaim(admission.Requests)
-		if err := claim.Acquire(ctx, int64(size)); err != nil {
+		if err := claim.Acquire(ctx, firstClaimBytes(m, size, maxSteps)); err != nil {
 			return transport.AdmissionError(err)
 		}
 	}
 	body, err := st.awaitBody(ctx, size, claim, only)
 	if err == nil {
 		st.conn.server.bytesIn.Add(uint64(size))
-		claim, err = decode(ctx, account, body, m, claim)
+		claim, err = decode(ctx, account, body, m, claim, maxSteps)
 	}
 	return st.holdRequest(claim, err)
 }
@@ -238,8 +239,8 @@ func (st *stream) awaitPrefix(ctx context.Context) (size int, err error) {
 		return 0, errCompressed
 	}
 	length := binary.BigEndian.Uint32(st.early[1:])
-	if length > transport.MaxMessageBytes {
-		return 0, transport.MessageTooLarge(int64(length))
+	if limit := st.conn.server.cfg.Limits.MessageBytes(); int64(length) > int64(limit) {
+		return 0, transport.MessageTooLarge(int64(length), limit)
 	}
 	return int(length), nil
 }

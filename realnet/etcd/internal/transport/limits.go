@@ -15,9 +15,6 @@ import (
 const (
 	// MaxHeaderBytes limits the headers of a call.
 	MaxHeaderBytes = 8 << 10
-	// MaxMessageBytes limits a request in protobuf's wire format. It is slightly above etcd's limit on
-	// requests, so that a request just over that limit gets etcd's error.
-	MaxMessageBytes = 2 << 20
 	// FreeBytes is the request memory, and also the response memory, that a stream may use without a
 	// claim. The limit on streams bounds the total. Keep-alives and health checks fit in it, so they
 	// never wait behind other calls.
@@ -35,12 +32,29 @@ var (
 		"arakoon: the request was not executed: it arrived too slowly while others waited for its memory")
 )
 
-// MessageTooLarge returns the error for a request above MaxMessageBytes. Clients know its text from
-// etcd's gRPC server.
-func MessageTooLarge(length int64) error {
-	return status.Errorf(codes.ResourceExhausted, "grpc: received message larger than max (%d vs. %d)",
-		length, MaxMessageBytes)
+// MessageTooLargePrefix begins the text of MessageTooLarge. Clients know it from etcd's gRPC server.
+const MessageTooLargePrefix = "grpc: received message larger than max"
+
+// MessageTooLarge returns the error for a request whose length exceeds limit.
+func MessageTooLarge(length int64, limit int) error {
+	return status.Errorf(codes.ResourceExhausted, "%s (%d vs. %d)", MessageTooLargePrefix, length, limit)
 }
+
+// HintKey is the name of the gRPC trailer, and of the HTTP header, that carries HintedError.Hint.
+const HintKey = "arakoon-hint"
+
+// HintedError is one of etcd's errors together with the next step. The hint cannot be part of the
+// status, because clients compare its message with etcd's, and errors.Is also compares its details.
+type HintedError struct {
+	Status *status.Status
+	Hint   string
+}
+
+// Error implements error.
+func (e *HintedError) Error() string { return e.Status.String() }
+
+// GRPCStatus returns the status that the client receives.
+func (e *HintedError) GRPCStatus() *status.Status { return e.Status }
 
 // AdmissionError converts the failure of a claim into an error which indicates that the request had
 // no effect.
