@@ -139,7 +139,7 @@ func newClusterForUsers(t *testing.T, opts localcluster.Options) *localcluster.C
 // startWithUsers starts the nodes, enables the etcd key space, and adds the users.
 func startWithUsers(ctx context.Context, a *attacker) {
 	if a.linkDelay > 0 {
-		startWithRelays(ctx, a)
+		harness.StartWithRelays(a.t, a.cluster, harness.Delay(a.t, a.linkDelay))
 	} else {
 		startNodes(ctx, a)
 	}

@@ -107,8 +107,14 @@ func (d *Data) Start(ctx context.Context, l Load, stores ...Store) *Run {
 	for i := range clients {
 		clients[i] = d.newWorker(l, stores[i%len(stores)], i)
 	}
+	return StartAndWait(ctx, clients, l.Timeout)
+}
+
+// StartAndWait is like [Data.Start] for any clients. The load fails if no request succeeds for the
+// duration of timeout.
+func StartAndWait(ctx context.Context, clients []Requester, timeout time.Duration) *Run {
 	run := Start(context.WithoutCancel(ctx), NewRecorder(), clients)
-	go run.abortOnStall(l.Timeout)
+	go run.abortOnStall(timeout)
 	run.waitStarted(ctx)
 	run.Take()
 	return run

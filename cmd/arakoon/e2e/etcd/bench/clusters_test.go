@@ -63,6 +63,11 @@ func (c *cluster) fill(b *testing.B, conns connections) {
 	require.NoError(b, c.data.Fill(b.Context(), c.admin, stallTimeout), "filling %s", c.role)
 }
 
+// verify checks that the cluster has not lost an update.
+func (c *cluster) verify(b *testing.B) {
+	require.NoError(b, c.data.Verify(b.Context(), c.admin, stallTimeout), "verifying all keys of %s", c.role)
+}
+
 // side connects the clients of a row. They keep their connections for all rounds.
 func (c *cluster) side(b *testing.B, r row) side {
 	count := r.clients
@@ -80,7 +85,14 @@ func (c *cluster) side(b *testing.B, r row) side {
 			stores[i] = readBackStore{stores[i]}
 		}
 	}
+	var clients []load.Requester
+	if r.operation != nil {
+		clients = setUpOperation(b, r, stores)
+	}
 	start := func(ctx context.Context) (workload, error) {
+		if r.operation != nil {
+			return load.StartAndWait(ctx, clients, stallTimeout), nil
+		}
 		if r.watchers > 0 {
 			return startWatchedLoad(ctx, c.data, r, stores)
 		}
@@ -98,9 +110,9 @@ func etcdCluster(members *etcdcluster.Cluster) *cluster {
 	return c
 }
 
-// startEtcd starts and fills a cluster of the real etcd, with its default settings.
-func startEtcd(b *testing.B) *cluster {
-	members := etcdcluster.Start(b, etcdcluster.Options{})
+// startEtcd starts and fills a cluster of the real etcd.
+func startEtcd(b *testing.B, opts etcdcluster.Options) *cluster {
+	members := etcdcluster.Start(b, opts)
 	c := etcdCluster(members)
 	c.dial = func(ctx context.Context, conns connections) (load.Store, error) {
 		if conns == spread {
@@ -156,14 +168,22 @@ func dialBare(ctx context.Context, nodes *localcluster.Cluster) (load.Store, err
 }
 
 // startEtcdPorts starts an empty Arakoon cluster with default settings and nodeMemory per node. The
-// endpoints are the addresses of its etcd ports.
-func startEtcdPorts(b *testing.B, r role, binary string, settings ...localcluster.Setting) (
+// endpoints are the addresses of its etcd ports. If relay is nil, the nodes connect to each other directly.
+func startEtcdPorts(b *testing.B, r role, binary string, relay harness.Relay, settings ...localcluster.Setting) (
 	c *cluster, nodes *localcluster.Cluster, endpoints []string,
 ) {
 	nodes = harness.NewCluster(b, localcluster.Options{Binary: binary, Etcd: true, Settings: settings})
 	harness.SetLeasePeriod(b, nodes, 0)
 	harness.LimitMemory(b, nodes, binary, nodeMemory)
+	if relay != nil {
+		harness.StartWithRelays(b, nodes, relay)
+	}
 	c = startNodes(b, r, nodes)
+	return c, nodes, enableEtcd(b, nodes)
+}
+
+// enableEtcd enables the etcd API of a running cluster, and returns the addresses of its etcd ports.
+func enableEtcd(b *testing.B, nodes *localcluster.Cluster) (endpoints []string) {
 	ctx, cancel := context.WithTimeout(b.Context(), harness.Timeout)
 	defer cancel()
 	require.NoError(b, nodes.EnableEtcd(ctx))
@@ -171,12 +191,12 @@ func startEtcdPorts(b *testing.B, r role, binary string, settings ...localcluste
 	for _, node := range nodes.Config().Nodes {
 		endpoints = append(endpoints, fmt.Sprint("127.0.0.1:", node.EtcdPort))
 	}
-	return c, nodes, endpoints
+	return endpoints
 }
 
 // startEtcdAPI starts and fills an Arakoon cluster whose clients use the etcd API.
-func startEtcdAPI(b *testing.B, r role, binary string, settings ...localcluster.Setting) *cluster {
-	c, nodes, endpoints := startEtcdPorts(b, r, binary, settings...)
+func startEtcdAPI(b *testing.B, r role, binary string, relay harness.Relay, settings ...localcluster.Setting) *cluster {
+	c, nodes, endpoints := startEtcdPorts(b, r, binary, relay, settings...)
 	c.dial = func(ctx context.Context, conns connections) (load.Store, error) {
 		if conns == spread {
 			return dialEtcd(endpoints...)

@@ -52,7 +52,7 @@ func BenchmarkKubernetes(b *testing.B) {
 	length := harness.Duration(15*time.Second, time.Second/2)
 
 	members := etcdcluster.Start(b, etcdcluster.Options{Flags: []string{"--quota-backend-bytes=8589934592"}})
-	our, nodes, endpoints := startEtcdPorts(b, ours, harness.Binary(b))
+	our, nodes, endpoints := startEtcdPorts(b, ours, harness.Binary(b), nil)
 	clusters := []*kubeCluster{
 		// etcd writes its changes every 100 ms.
 		{cluster: etcdCluster(members), conns: kubeload.Dial(b, members.Endpoints()...), flush: func(*testing.B) {}},
@@ -99,9 +99,7 @@ func BenchmarkKubernetes(b *testing.B) {
 	})
 	results.Notes = append(results.Notes, fmt.Sprintf(
 		"The Kubernetes rows use %g GB of values, and count keys per second. A round of updates lasts %v", float64(size)/1e9, length))
-	if !b.Failed() {
-		results.write(b)
-	}
+	results.write(b)
 }
 
 // measureJob is like measure for a job that ends by itself. The CPU times and the bytes written

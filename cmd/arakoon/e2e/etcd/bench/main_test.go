@@ -18,6 +18,9 @@
 //	client-µs/op   CPU time of the benchmark's own process
 //	written-B/B    bytes that each node writes to the disk per byte of keys and values (a mean)
 //
+// BenchmarkMatrix has three rounds of 0.6s, and one more level of names for the round trip between the
+// nodes: Matrix/rtt_2ms/mutex_64 selects a cell, and Matrix//mutex selects an operation.
+//
 // Targets are logged, but not enforced. A benchmark fails if a request fails, a response is wrong or
 // stale, or a watcher misses a revision.
 //
@@ -28,7 +31,7 @@
 // Relative paths in these environment variables are relative to the root of the repository:
 //
 //	ARAKOON_BENCH_BASE     the earlier build: a commit or the path of a binary (default: the previous release)
-//	ARAKOON_BENCH_OUT      a directory for bench.md, bench.json and bench.svg (default: write no files)
+//	ARAKOON_BENCH_OUT      a directory for bench.{md,json,svg} and matrix.{md,json,svg} (default: write no files)
 //	ARAKOON_E2E_GB         the size of the data in BenchmarkKubernetes (default: 2)
 //	ARAKOON_E2E_PROFILES   a directory for profiles of the nodes in BenchmarkKubernetes
 //
@@ -43,8 +46,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/etcdcluster"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/load"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
@@ -93,6 +95,11 @@ type row struct {
 	watchers    int  // if not zero, the row counts the events of this many watchers instead of requests
 	readBack    bool // whether each update is followed by a linearizable read of its key
 	echo        bool // whether the row is also compared with an echo server
+
+	operation operation // if not nil, the clients perform this operation instead of the kind
+	latency   bool      // whether the row reports mean latencies instead of rates
+	// timed makes the ratios compare mean latencies instead of counted rates.
+	timed bool
 
 	// The targets of the row. Zero means that there is none.
 	target        float64 // the lowest rate relative to etcd's
@@ -153,7 +160,7 @@ var withLeaseReads = localcluster.Setting{Key: "lease_reads", Value: "true"}
 // BenchmarkNative measures the native protocol in plaintext.
 func BenchmarkNative(b *testing.B) {
 	clusters := []*cluster{
-		startEtcd(b),
+		startEtcd(b, etcdcluster.Options{}),
 		startNative(b, base, localcluster.Options{Binary: baseBinary(b)}),
 		startNative(b, ours, localcluster.Options{}),
 		startNative(b, leases, localcluster.Options{Settings: []localcluster.Setting{withLeaseReads}}),
@@ -168,7 +175,7 @@ func BenchmarkNative(b *testing.B) {
 // The rows are also compared with the working tree in plaintext, which gives the cost of TLS.
 func BenchmarkTLS(b *testing.B) {
 	clusters := []*cluster{
-		startEtcd(b),
+		startEtcd(b, etcdcluster.Options{}),
 		startNative(b, plaintext, localcluster.Options{}),
 		startNative(b, ours, localcluster.Options{TLS: true}),
 		startNative(b, base, localcluster.Options{Binary: baseBinary(b), TLS: true}),
@@ -179,10 +186,10 @@ func BenchmarkTLS(b *testing.B) {
 // BenchmarkEtcdAPI measures all clusters through etcd's client.
 func BenchmarkEtcdAPI(b *testing.B) {
 	clusters := []*cluster{
-		startEtcd(b),
-		startEtcdAPI(b, ours, harness.Binary(b)),
-		startEtcdAPI(b, base, baseBinary(b)),
-		startEtcdAPI(b, leases, harness.Binary(b), withLeaseReads),
+		startEtcd(b, etcdcluster.Options{}),
+		startEtcdAPI(b, ours, harness.Binary(b), nil),
+		startEtcdAPI(b, base, baseBinary(b), nil),
+		startEtcdAPI(b, leases, harness.Binary(b), nil, withLeaseReads),
 	}
 	runRows(b, etcdAPI, etcdAPIRows, clusters)
 }
@@ -197,12 +204,10 @@ func runRows(b *testing.B, api string, rows []row, clusters []*cluster) {
 		})
 	}
 	for _, c := range clusters {
-		require.NoError(b, c.data.Verify(b.Context(), c.admin, stallTimeout), "verifying all keys of %s", c.role)
+		c.verify(b)
 	}
 	results.Repeated += m.repeated
-	if !b.Failed() {
-		results.write(b)
-	}
+	results.write(b)
 }
 
 // connectSides connects the clients of a row to each cluster that takes part in it.

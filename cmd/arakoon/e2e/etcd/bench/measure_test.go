@@ -29,8 +29,15 @@ const (
 
 func rounds() int { return harness.Size(5, 1) }
 
-// roundDuration returns how long each side is measured in one round.
-func roundDuration() time.Duration { return harness.Duration(time.Second, 200*time.Millisecond) }
+// schedule specifies how often and for how long each side of a row is measured.
+type schedule struct {
+	rounds   int
+	duration time.Duration
+}
+
+func defaultSchedule() schedule {
+	return schedule{rounds: rounds(), duration: harness.Duration(time.Second, 200*time.Millisecond)}
+}
 
 // workload is a running load. *load.Run implements it.
 type workload interface {
@@ -54,6 +61,7 @@ type sample struct {
 	MasterMicros float64 `json:"master_cpu_us"`
 	NodesMicros  float64 `json:"nodes_cpu_us"`
 	ClientMicros float64 `json:"client_cpu_us"`
+	MeanMicros   float64 `json:"mean_us,omitempty"`
 	P50Micros    int64   `json:"p50_us"`
 	P99Micros    int64   `json:"p99_us"`
 	// WrittenPerByte is the number of bytes that the disk has written, per node and per byte of the
@@ -65,6 +73,7 @@ type sample struct {
 
 // meter takes the samples of one benchmark, and keeps its clusters from disturbing each other.
 type meter struct {
+	schedule
 	pids []int // the processes of all clusters
 	// budget is the remaining time for waiting until clusters are idle and for repeating disturbed
 	// measurements. It bounds the length of a run.
@@ -73,7 +82,7 @@ type meter struct {
 }
 
 func newMeter(clusters []*cluster) *meter {
-	m := &meter{budget: harness.Size(50*time.Second, 0)}
+	m := &meter{schedule: defaultSchedule(), budget: harness.Size(50*time.Second, 0)}
 	for _, c := range clusters {
 		m.pids = append(m.pids, c.pids...)
 	}
@@ -84,7 +93,7 @@ func newMeter(clusters []*cluster) *meter {
 // random order, so that changes in the speed of the machine affect all of them alike.
 func (m *meter) measure(b *testing.B, sides []side) map[role][]sample {
 	samples := map[role][]sample{}
-	for range rounds() {
+	for range m.rounds {
 		for _, i := range rand.Perm(len(sides)) {
 			s := sides[i]
 			samples[s.role] = append(samples[s.role], m.undisturbedSample(b, s))
@@ -98,13 +107,13 @@ func (m *meter) undisturbedSample(b *testing.B, s side) sample {
 	others := m.pidsExcept(s.pids)
 	for attempt := 1; ; attempt++ {
 		m.settle()
-		result, err := s.sample(b.Context(), others)
+		result, err := s.sample(b.Context(), m.duration, others)
 		require.NoError(b, err, "measuring %s", s.role)
 		if !result.Disturbed || attempt == maxAttempts || m.budget <= 0 {
 			return result
 		}
 		m.repeated++
-		m.budget -= settleStep + warmUp + roundDuration()
+		m.budget -= settleStep + warmUp + m.duration
 	}
 }
 
@@ -124,7 +133,7 @@ func (m *meter) settle() {
 	}
 }
 
-func (s side) sample(ctx context.Context, others []int) (sample, error) {
+func (s side) sample(ctx context.Context, duration time.Duration, others []int) (sample, error) {
 	master, err := s.masterPID(ctx)
 	if err != nil {
 		return sample{}, err
@@ -141,7 +150,7 @@ func (s side) sample(ctx context.Context, others []int) (sample, error) {
 	nodesCPU := trackCPU(s.pids...)
 	clientCPU := trackCPU(os.Getpid())
 	before := run.Total()
-	run.Wait(ctx, roundDuration())
+	run.Wait(ctx, duration)
 	// A ratio needs a rate above zero, so a stall extends the measurement.
 	deadline := time.Now().Add(stallTimeout)
 	for run.Total() == before && time.Now().Before(deadline) && run.Wait(ctx, time.Millisecond) {
@@ -152,6 +161,7 @@ func (s side) sample(ctx context.Context, others []int) (sample, error) {
 		MasterMicros: masterCPU(window.Acked),
 		NodesMicros:  nodesCPU(window.Acked),
 		ClientMicros: clientCPU(window.Acked),
+		MeanMicros:   window.Latencies.Mean(),
 		P50Micros:    window.At(50).Microseconds(),
 		P99Micros:    window.At(99).Microseconds(),
 		Disturbed:    wasBusy(),

@@ -15,7 +15,7 @@ import (
 func samplesWithRates(perSecond ...float64) []sample {
 	var samples []sample
 	for _, rate := range perSecond {
-		samples = append(samples, sample{PerSecond: rate})
+		samples = append(samples, sample{PerSecond: rate, MeanMicros: 1e6 / rate})
 	}
 	return samples
 }
@@ -46,4 +46,26 @@ func TestChartShowsRowsThatTheBenchmarkMeasures(t *testing.T) {
 		}
 	}
 	require.Equal(t, 6, strings.Count(p.chart(), "3.0× (3,000/s)"))
+}
+
+func TestMatrixReportsBothMeasurementsButAveragesOnlyTheFirst(t *testing.T) {
+	var p report
+	add := func(api string, r row, rate float64) {
+		samples := map[role][]sample{ours: samplesWithRates(rate), etcd: samplesWithRates(1000)}
+		p.Rows = append(p.Rows, newResult("", api, r, samples))
+	}
+	get := matrixRows[0].row
+	keepAlive := matrixRows[len(matrixRows)-1].row
+	add(matrixAPI(0), cell(get, 1), 500)
+	add(matrixAPI(0)+secondTry, cell(get, 1), 1100)
+	add(matrixAPI(0), cell(get, 64), 8000)
+	add(matrixAPI(0), cell(keepAlive, 64), 100)
+	add(matrixAPI(roundTrips[1]), cell(get, 64), 1000)
+
+	require.Equal(t, []string{
+		"rtt_0ms/get_1_spread MISSED the target of 0.95 with 0.500, and then measured 1.100",
+		"Geometric mean of 2 cells without delay: 2.00 (target of at least 1.50)",
+	}, p.matrixSummary())
+	require.Contains(t, p.matrixChart(), "0.50×, 1.10×")
+	require.NoError(t, xml.Unmarshal([]byte(p.matrixChart()), new(struct{})))
 }

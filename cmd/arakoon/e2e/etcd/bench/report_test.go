@@ -66,7 +66,12 @@ func newResult(name, api string, r row, samples map[role][]sample) result {
 	for _, baseline := range baselines {
 		var ratios []float64
 		for round, other := range samples[baseline] {
-			ratios = append(ratios, samples[ours][round].PerSecond/other.PerSecond)
+			our := samples[ours][round]
+			if r.timed {
+				ratios = append(ratios, other.MeanMicros/our.MeanMicros)
+			} else {
+				ratios = append(ratios, our.PerSecond/other.PerSecond)
+			}
 		}
 		if len(ratios) > 0 {
 			res.Ratios[baseline] = ratio{Median: harness.Median(ratios), Min: slices.Min(ratios), Max: slices.Max(ratios)}
@@ -75,7 +80,7 @@ func newResult(name, api string, r row, samples map[role][]sample) result {
 	return res
 }
 
-// medians returns the medians of the rates and CPU times of one side.
+// medians returns the medians of the rates, mean latencies and CPU times of one side.
 func (r result) medians(of role) sample {
 	median := func(field func(sample) float64) float64 {
 		var values []float64
@@ -86,10 +91,19 @@ func (r result) medians(of role) sample {
 	}
 	return sample{
 		PerSecond:    median(func(s sample) float64 { return s.PerSecond }),
+		MeanMicros:   median(func(s sample) float64 { return s.MeanMicros }),
 		MasterMicros: median(func(s sample) float64 { return s.MasterMicros }),
 		NodesMicros:  median(func(s sample) float64 { return s.NodesMicros }),
 		ClientMicros: median(func(s sample) float64 { return s.ClientMicros }),
 	}
+}
+
+// speed formats the rate of one side, or its mean latency if the row reports latencies.
+func (r result) speed(of role) string {
+	if r.row.latency {
+		return fmt.Sprintf("%.1f ms", r.medians(of).MeanMicros/1000)
+	}
+	return thousands(r.medians(of).PerSecond)
 }
 
 // medianLatency returns the median over all rounds of one side's median latency.
@@ -178,15 +192,18 @@ func (p *report) geometricMean(api string, baseline role) (mean float64, rows in
 	return math.Exp(sum / float64(rows)), rows
 }
 
-// write writes the output files if harness.OutEnv is set.
-func (p *report) write(b *testing.B) {
-	if len(p.Rows) == 0 {
+// write writes the output files of all benchmarks but the matrix.
+func (p *report) write(b *testing.B) { p.writeFiles(b, "bench", defaultSchedule(), p.chart) }
+
+// writeFiles writes name.md, name.json and name.svg if harness.OutEnv is set and the benchmark has passed.
+func (p *report) writeFiles(b *testing.B, name string, plan schedule, chart func() string) {
+	if len(p.Rows) == 0 || b.Failed() {
 		return
 	}
 	p.Date = time.Now().Format(time.DateOnly)
 	p.CPUs = runtime.NumCPU()
-	p.Rounds = rounds()
-	p.Seconds = roundDuration().Seconds()
+	p.Rounds = plan.rounds
+	p.Seconds = plan.duration.Seconds()
 	p.Names = map[role]string{
 		ours:      "working tree",
 		etcd:      "etcd " + version.Version,
@@ -197,7 +214,11 @@ func (p *report) write(b *testing.B) {
 	}
 	encoded, err := json.MarshalIndent(p, "", " ")
 	require.NoError(b, err)
-	harness.WriteResults(b, map[string]string{"bench.md": p.markdown(), "bench.json": string(encoded) + "\n", "bench.svg": p.chart()})
+	harness.WriteResults(b, map[string]string{
+		name + ".md":   p.markdown(),
+		name + ".json": string(encoded) + "\n",
+		name + ".svg":  chart(),
+	})
 }
 
 func (p *report) setting() string {
@@ -238,7 +259,7 @@ func (p *report) table(b *strings.Builder, baseline role) {
 		their := r.medians(baseline)
 		ratio := r.Ratios[baseline]
 		line(r.API, r.title(), strconv.Itoa(r.row.clients), string(r.row.connections),
-			thousands(our.PerSecond), thousands(their.PerSecond),
+			r.speed(ours), r.speed(baseline),
 			fmt.Sprintf("%.2f", ratio.Median), fmt.Sprintf("%.2f–%.2f", ratio.Min, ratio.Max),
 			fmt.Sprintf("%.1f / %.1f", our.MasterMicros, their.MasterMicros),
 			fmt.Sprintf("%.1f / %.1f", our.NodesMicros, their.NodesMicros))

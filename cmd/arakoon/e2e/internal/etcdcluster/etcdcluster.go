@@ -69,6 +69,8 @@ type Options struct {
 	// Restore is the command line of "etcdutl snapshot restore" that creates the data directory of
 	// each member, without the flags that identify the member. If it is nil, the cluster starts empty.
 	Restore []string
+	// Relay carries the connections between the members, unless it is nil.
+	Relay harness.Relay
 }
 
 // TLS holds the paths of the certificates for the client ports. All members use the same
@@ -129,10 +131,15 @@ func Launch(ctx context.Context, binary, dir string, opts Options) (*Cluster, er
 		return nil, err
 	}
 	copy(ports[:size], opts.ClientPorts)
-	peerURL := func(i int) string { return fmt.Sprint("http://127.0.0.1:", ports[size+i]) }
-	var peers []string
+	peerAddress := func(i int) string { return fmt.Sprint("127.0.0.1:", ports[size+i]) }
+	var peers, peerURLs []string
 	for i := range size {
-		peers = append(peers, fmt.Sprintf("m%d=%s", i, peerURL(i)))
+		advertised := peerAddress(i)
+		if opts.Relay != nil {
+			advertised = opts.Relay(advertised)
+		}
+		peerURLs = append(peerURLs, "http://"+advertised)
+		peers = append(peers, fmt.Sprintf("m%d=%s", i, peerURLs[i]))
 	}
 	c := &Cluster{binary: binary}
 	for i := range size {
@@ -141,7 +148,7 @@ func Launch(ctx context.Context, binary, dir string, opts Options) (*Cluster, er
 			"--name=" + name,
 			"--data-dir=" + filepath.Join(dir, name),
 			"--initial-cluster=" + strings.Join(peers, ","),
-			"--initial-advertise-peer-urls=" + peerURL(i),
+			"--initial-advertise-peer-urls=" + peerURLs[i],
 		}
 		if opts.Restore != nil {
 			if _, err := harness.Output("", opts.Restore[0], slices.Concat(opts.Restore[1:], identity)...); err != nil {
@@ -152,7 +159,7 @@ func Launch(ctx context.Context, binary, dir string, opts Options) (*Cluster, er
 		if err != nil {
 			return nil, err
 		}
-		m.args = slices.Concat(m.args, identity, []string{"--listen-peer-urls=" + peerURL(i)}, opts.Flags)
+		m.args = slices.Concat(m.args, identity, []string{"--listen-peer-urls=http://" + peerAddress(i)}, opts.Flags)
 		m.logPath = filepath.Join(dir, name+".log")
 		c.members = append(c.members, m)
 	}
