@@ -97,9 +97,7 @@ type row struct {
 	echo        bool // whether the row is also compared with an echo server
 
 	operation operation // if not nil, the clients perform this operation instead of the kind
-	latency   bool      // whether the row reports mean latencies instead of rates
-	// timed makes the ratios compare mean latencies instead of counted rates.
-	timed bool
+	latency   bool      // whether the row compares mean latencies instead of rates
 
 	// The targets of the row. Zero means that there is none.
 	target        float64 // the lowest rate relative to etcd's

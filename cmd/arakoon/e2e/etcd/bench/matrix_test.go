@@ -56,7 +56,7 @@ func cell(r row, clients int) row {
 	r.clients = clients
 	r.connections = spread
 	// A single client may complete fewer than ten operations in a round. Counting them would be too coarse.
-	r.timed = r.latency || clients == 1
+	r.latency = r.latency || clients == 1
 	return r
 }
 

@@ -67,7 +67,7 @@ func newResult(name, api string, r row, samples map[role][]sample) result {
 		var ratios []float64
 		for round, other := range samples[baseline] {
 			our := samples[ours][round]
-			if r.timed {
+			if r.latency {
 				ratios = append(ratios, other.MeanMicros/our.MeanMicros)
 			} else {
 				ratios = append(ratios, our.PerSecond/other.PerSecond)
