@@ -85,7 +85,7 @@ func memtableLimit(interval, sincePoint, size, n uint64) uint64 {
 }
 
 // freezeIfMemtableFull starts a local checkpoint between two cluster-wide ones, to keep memtables
-// small on nodes with little memory. It does nothing if Options.MemtablesPerPoint is 1, the store has
+// small. It does nothing if Options.MemtablesPerPoint is 1, the store has
 // no file, or a checkpoint is pending.
 func (s *Store) freezeIfMemtableFull() {
 	c := &s.counters

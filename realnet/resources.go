@@ -54,8 +54,24 @@ func FitProcess(c *Config) error {
 // live heap even while it is empty. With Go's default of 100, a node without any data would
 // accumulate as much garbage as the size of the cache, and would incur page faults while doing so.
 func gcPercent(cacheBytes int64) int {
-	const garbageBytes, least = 128 << 20, 5
+	const garbageBytes, least = 96 << 20, 5
 	return int(min(max(100*garbageBytes/max(cacheBytes, 1), least), 100))
+}
+
+// minMemtables is the default number of memtables between two cluster-wide checkpoints. It equals the
+// divisor of a node with 1 GiB of memory.
+const minMemtables = 3
+
+// memtablesPerPoint returns the value for kvstore.Options.MemtablesPerPoint. Any sustained load fills
+// the memtables, unlike the queues, so they are small even if memory is plentiful. A configured
+// checkpoint interval is divided only if memory is short.
+//
+// Lowering the default interval instead would keep nodes of different releases from comparing digests.
+func (c *Config) memtablesPerPoint() uint64 {
+	if c.CheckpointBytes != 0 || c.CheckpointEntries != 0 {
+		return uint64(c.Limits.MemoryDivisor)
+	}
+	return uint64(max(c.Limits.MemoryDivisor, minMemtables))
 }
 
 // A memoryPlan divides the memory of the Go runtime. All sizes are in bytes. Only the page cache is

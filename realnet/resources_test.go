@@ -60,6 +60,17 @@ func TestMemory_AllPartsFitTheLimit(t *testing.T) {
 	}
 }
 
+func TestMemory_MemtablesGrowOnlyIfTheIntervalIsConfigured(t *testing.T) {
+	memtables := func(limit, interval int64) int {
+		cfg := fitted(t, limit, Config{CheckpointBytes: interval})
+		return int(cfg.memtablesPerPoint())
+	}
+	require.Equal(t, 3, memtables(16<<30, 0))
+	require.Equal(t, 1, memtables(16<<30, 128<<20))
+	require.Equal(t, 3, memtables(1<<30, 128<<20))
+	require.Equal(t, maxDivisor, memtables(256<<20, 0))
+}
+
 func TestMemory_LowersOnlyTheDefaultConnectionLimit(t *testing.T) {
 	cfg := fitted(t, 1<<30, Config{})
 	require.Equal(t, "the memory allowed by a test", cfg.Limits.ConnectionsLoweredBy)

@@ -4,14 +4,14 @@ import "sync/atomic"
 
 // Cache is a page cache. It is safe for concurrent use and can be shared by several trees.
 //
-// Pages are stored in a single pointer-free arena, which the garbage collector does not scan. The
+// Pages are stored in large pointer-free chunks, which the garbage collector does not scan. The
 // cache is 8-way set-associative, and the state of each slot is a single atomic word. A reader pins
 // a page with a compare-and-swap on that word. Unpinned pages are evicted using the CLOCK (second
 // chance) algorithm. Operations never block: if no slot is available, the reader uses a private
 // buffer.
 type Cache struct {
-	arena []byte
-	words []atomic.Uint64
+	chunks [][]byte
+	words  []atomic.Uint64
 	// ckpts and crcs hold the checkpoint number and checksum of the page in each slot, which
 	// identify its version. They are written only while the slot is locked, and read only while it
 	// is pinned.
@@ -41,6 +41,11 @@ const (
 	defaultSize = 4 << 20
 )
 
+// chunkPages is the number of slots that are allocated together. A new chunk occupies no physical
+// memory until it is used. However, the Go runtime clears all of an allocation if any part of it reuses
+// freed memory. With a single allocation, the whole cache of an empty node would then be resident.
+const chunkPages = 256
+
 // CacheStats holds the cumulative statistics of a Cache.
 type CacheStats struct {
 	Hits, Misses uint64
@@ -52,15 +57,19 @@ type CacheStats struct {
 func NewCache(bytes int64) *Cache {
 	sets := max(bytes/(cacheWays*PageSize), 1)
 	slots := sets * cacheWays
+	var chunks [][]byte
+	for left := slots; left > 0; left -= chunkPages {
+		chunks = append(chunks, make([]byte, min(left, chunkPages)*PageSize))
+	}
 	return &Cache{
-		arena: make([]byte, slots*PageSize), words: make([]atomic.Uint64, slots),
+		chunks: chunks, words: make([]atomic.Uint64, slots),
 		ckpts: make([]uint64, slots), crcs: make([]uint32, slots), hands: make([]atomic.Uint32, sets),
 	}
 }
 
 // Stats returns the cumulative statistics of the cache. It is safe for concurrent use.
 func (c *Cache) Stats() CacheStats {
-	s := CacheStats{Bytes: int64(len(c.arena))}
+	s := CacheStats{Bytes: int64(len(c.words)) * PageSize}
 	for i := range c.counts {
 		s.Hits += c.counts[i].hits.Load()
 		s.Misses += c.counts[i].misses.Load()
@@ -88,7 +97,10 @@ func (c *Cache) setOf(tag uint64) int {
 	return int(h * uint64(len(c.hands)) >> 32)
 }
 
-func (c *Cache) slotBytes(i int) []byte { return c.arena[i*PageSize : (i+1)*PageSize : (i+1)*PageSize] }
+func (c *Cache) slotBytes(i int) []byte {
+	start := i % chunkPages * PageSize
+	return c.chunks[i/chunkPages][start : start+PageSize : start+PageSize]
+}
 
 // get pins and returns the page that r refers to, if it is cached.
 func (c *Cache) get(tree uint64, r ref) (pin, bool) {

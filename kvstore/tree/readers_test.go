@@ -128,3 +128,16 @@ func TestCache_ClockHandWrapsAround(t *testing.T) {
 		c.publish(c.lock(1, r), 1, r, 0)
 	}
 }
+
+func TestCache_SlotsAreDisjointPartsOfSmallAllocations(t *testing.T) {
+	const bytes = 2<<20 + cacheWays*PageSize
+	c := NewCache(bytes)
+	require.EqualValues(t, bytes, c.Stats().Bytes)
+	for _, chunk := range c.chunks {
+		require.LessOrEqual(t, cap(chunk), 1<<20)
+	}
+	for i := range c.words {
+		require.Zero(t, c.slotBytes(i)[0], "slot %d", i)
+		c.slotBytes(i)[0] = 1
+	}
+}
