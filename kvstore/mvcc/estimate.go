@@ -4,8 +4,8 @@ package mvcc
 // may change the outcome of its comparisons.
 type Estimate struct {
 	Steps int // operations and comparisons
-	// VariableSteps is the number of steps that can visit any number of keys, or write a value that is not
-	// in the request.
+	// VariableSteps is the number of steps that can visit any number of keys, plus rewriteSteps for each put
+	// of a value that is not in the request.
 	VariableSteps int
 	// Work is the number of bytes that the update reads, compares and writes beyond those in the request,
 	// plus a fixed amount for each key.
@@ -14,8 +14,11 @@ type Estimate struct {
 	ResultBytes int64
 }
 
+// rewriteSteps reflects that writing a stored value again takes far longer than reading it.
+const rewriteSteps = 16
+
+// These constants describe the records that the deletion of one key writes, apart from the key itself.
 const (
-	// deletedKeyWork and deletedKeyRecords describe the records that the deletion of one key writes.
 	deletedKeyRecords = 4
 	deletedKeyWork    = deletedKeyRecords * (entryOverhead + 32)
 )
@@ -38,7 +41,10 @@ func WorstCase(request Request) (e Estimate) {
 	walk(request, func(r Request) {
 		switch r := r.(type) {
 		case Put:
-			step(r.IgnoreValue, false, r.Previous)
+			step(false, r.IgnoreValue, r.Previous)
+			if r.IgnoreValue {
+				e.VariableSteps += rewriteSteps
+			}
 		case Range:
 			step(r.Span.End != "" || r.Revision > 0, false, !r.CountOnly) // an old revision is found by a scan
 		case DeleteRange:
