@@ -35,7 +35,7 @@ func TestHanging_ARunningJobIsReportedWithItsAge(t *testing.T) {
 		s.Begin(at)
 		if kind.UsesDestination() {
 			require.Empty(t, hangingJobs(watches, at.Add(time.Hour), false), "a backup destination that hangs must not make the node unready")
-			s.End(at.Add(time.Hour), false)
+			s.End(at.Add(time.Hour))
 			continue
 		}
 		require.Empty(t, hangingJobs(watches, at.Add(after-1), false), "%v", kind)
