@@ -54,7 +54,7 @@ func FitProcess(c *Config) error {
 // live heap even while it is empty. With Go's default of 100, a node without any data would
 // accumulate as much garbage as the size of the cache, and would incur page faults while doing so.
 func gcPercent(cacheBytes int64) int {
-	const garbageBytes, least = 96 << 20, 5
+	const garbageBytes, least = 64 << 20, 5
 	return int(min(max(100*garbageBytes/max(cacheBytes, 1), least), 100))
 }
 
@@ -89,7 +89,7 @@ const (
 	// maxClientMemory is the budget that admits a response of 2 GiB, which is the limit of gRPC.
 	maxClientMemory = 2450 << 20
 	// baseSlack is the slack of a node that has just the recommended amount of memory.
-	baseSlack = 224 << 20
+	baseSlack = 248 << 20
 	// maxSlack is enough for the default numbers of connections, streams and watchers.
 	maxSlack = 2 << 30
 	// maxDivisor is the divisor beyond which little is saved, because most queues have reached the
@@ -110,7 +110,7 @@ const (
 func replicationMemory(divisor int) int64 {
 	l := guard.Limits{MemoryDivisor: divisor}
 	store := (2*kvstore.DefaultCheckpointBytes + kvstore.DefaultChangeFeedBytes) / divisor // two memtables and the change feed
-	log := l.Scale(tlog.DefaultCacheBytes) + l.Scale(replica.MaxUnwrittenBytes)
+	log := tlog.DefaultCacheBytes + l.Scale(replica.MaxUnwrittenBytes)
 	// Entries fill the send queue of a master, or the mailbox of a follower.
 	peers := l.Scale(max(guard.DefaultPeerQueue, guard.DefaultMailboxBytes))
 	return int64(store + log + peers)

@@ -203,7 +203,6 @@ func (s *Server) openReplica() (*replica.Replica, error) {
 		TLogMaxSize: segment, TLogMaxEntries: s.cfg.TLogMaxEntries, Preallocate: min(preallocate, segment/4),
 		Compress: !s.cfg.NoCompression, Reserve: reserveSegments * segment,
 		Retention:        tlog.Retention{Bytes: s.cfg.RetentionBytes, Entries: s.cfg.RetentionEntries},
-		LogCacheBytes:    int64(s.cfg.Limits.Scale(tlog.DefaultCacheBytes)),
 		Limits:           replica.Limits{Bytes: queuedBytes(&s.cfg.Limits), Log: s.cfg.Limits.Scale(replica.MaxUnwrittenBytes)},
 		CheckpointPeriod: s.cfg.CheckpointPeriod, ScrubPeriod: max(cmp.Or(s.cfg.ScrubPeriod, replica.DefaultScrubPeriod), 0),
 		ReadOnly: s.cfg.ReadOnly, Rand: env.Rand, Trace: env.trace(), Archiver: archiver,

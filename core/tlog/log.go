@@ -12,7 +12,7 @@ import (
 // Default values for Options, in bytes.
 const (
 	DefaultTLogMaxSize = 64 << 20
-	DefaultCacheBytes  = 64 << 20
+	DefaultCacheBytes  = 40 << 20
 )
 
 // Options configures a Log.
