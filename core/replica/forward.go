@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -50,9 +51,11 @@ type forwarder struct {
 	floor uint64
 
 	count, bytes int // number and total size of all unfinished updates
-	// oldest is a lower bound on the arrival times of the unfinished updates. It is valid only
+	// oldest is a lower bound on the timeoutStart of the unfinished updates. It is valid only
 	// while count is positive.
 	oldest core.Time
+	// advancedAt is the time at which a waiting update has last had its turn.
+	advancedAt core.Time
 
 	// hasCancelled is true if waiting may contain a cancelled update.
 	hasCancelled bool
@@ -88,6 +91,7 @@ type Forwarded struct {
 	tag       any
 	since     core.Time   // arrival time, or 0 until the next Flush sets it
 	ballot    core.Ballot // ballot for which the update was sent
+	turnAt    core.Time   // time at which the update entered forwarder.sent, or 0 while it waits
 	sentAt    core.Time
 	polls     uint64 // number of polls that preceded the most recent transmission
 	cancelled bool
@@ -117,7 +121,6 @@ func (r *Replica) Forward(req Request) *Forwarded {
 	if f.count == 0 {
 		f.oldest = core.Never
 	}
-	req.Demand.Remaining = min(req.Demand.Remaining, r.requestTimeout()) // the update times out then in any case
 	u := &Forwarded{update: req.Update, demand: req.Demand, tag: req.Tag}
 	f.wait(u)
 	f.arrived = append(f.arrived, u)
@@ -127,6 +130,7 @@ func (r *Replica) Forward(req Request) *Forwarded {
 }
 
 func (f *forwarder) wait(u *Forwarded) {
+	u.turnAt = 0
 	f.waiting.Push(admission.Update{Demand: u.demand, Bytes: len(u.update)}, u)
 }
 
@@ -291,6 +295,7 @@ func (f *forwarder) maySend(now core.Time) bool {
 
 // sendWaiting numbers as many waiting updates as the limits allow, and sends them.
 func (f *forwarder) sendWaiting(now core.Time) {
+	f.advancedAt = now
 	first := len(f.sent)
 	for len(f.sent) < core.MaxForwarded {
 		u, ticket, ok := f.waiting.Next()
@@ -299,6 +304,7 @@ func (f *forwarder) sendWaiting(now core.Time) {
 		}
 		u.ballot = f.ballot
 		u.ticket = ticket
+		u.turnAt = now
 		f.sent = append(f.sent, u)
 	}
 	f.transmit(now, f.floor+uint64(first), f.sent[first:])
@@ -314,14 +320,30 @@ func (f *forwarder) transmit(now core.Time, first uint64, updates []*Forwarded) 
 			u.sentAt = now
 			u.polls = f.polls
 			m.Updates = append(m.Updates, u.update)
-			demand := u.demand.After(now.Sub(u.since))
-			demand.Work = max(demand.Work, uint32(min(u.ticket.Work, math.MaxUint32))) // the estimate has aged here
-			m.Demands = append(m.Demands, demand)
+			m.Demands = append(m.Demands, f.demandAt(now, u))
 			bytes += len(u.update) + len(u.demand.Client)
 		}
 		first += uint64(len(m.Updates))
 		f.r.sendRequest(now, f.master, m)
 	}
+}
+
+// demandAt returns the Demand with which an update is sent to the master.
+func (f *forwarder) demandAt(now core.Time, u *Forwarded) core.Demand {
+	demand := u.demand.After(now.Sub(u.since))
+	// A refusal is of use only if it arrives before this node gives up.
+	demand.Remaining = min(demand.Remaining, max(f.timeoutStart(u).Add(f.r.requestTimeout()).Sub(now), 1))
+	demand.Work = max(demand.Work, uint32(min(u.ticket.Work, math.MaxUint32))) // the estimate has aged here
+	return demand
+}
+
+// timeoutStart returns the time from which the request timeout of an update counts. If its client is willing
+// to wait for longer, the time in a queue that advances does not count.
+func (f *forwarder) timeoutStart(u *Forwarded) core.Time {
+	if u.demand.Remaining <= f.r.requestTimeout() {
+		return u.since
+	}
+	return max(u.since, cmp.Or(u.turnAt, f.advancedAt))
 }
 
 // pollDue returns the time at which to poll the master, or core.Never. A poll discovers the
@@ -461,10 +483,10 @@ func (f *forwarder) failAll() {
 func (f *forwarder) failLate(now core.Time) {
 	f.oldest = core.Never
 	late := func(u *Forwarded) bool {
-		if now >= u.since.Add(f.r.requestTimeout()) {
+		if now >= f.timeoutStart(u).Add(f.r.requestTimeout()) {
 			return true
 		}
-		f.oldest = min(f.oldest, u.since)
+		f.oldest = min(f.oldest, f.timeoutStart(u))
 		return false
 	}
 	end := f.floor + uint64(len(f.sent))

@@ -71,6 +71,7 @@ func (p *proposer) init(core.Time) {
 // tick proposes the queued updates and fails the late ones. The state machine's timer-driven updates
 // and client updates take turns at being proposed first, so that neither can starve the other.
 func (p *proposer) tick(now core.Time) {
+	p.setPause(now)
 	if p.r.leaderTasks.proposalID != p.lastID {
 		p.r.leaderTasks.propose(now)
 	}
@@ -84,7 +85,7 @@ func (p *proposer) tick(now core.Time) {
 }
 
 func (p *proposer) due(now core.Time) core.Time {
-	admitAt := max(now, min(p.queue.pauseDue(), p.shedDue(now)))
+	admitAt := max(now, min(p.pauseDue(), p.shedDue(now)))
 	if p.queue.scheduler.Ready() { // the end of this Flush has made more work possible
 		admitAt = now
 	}
@@ -206,7 +207,7 @@ func (p *proposer) checkCalls(functions []string) error {
 // has free slots. It never waits for a batch to fill up.
 func (p *proposer) propose(now core.Time) {
 	p.queue.scheduler.Discount = p.discount(now)
-	p.queue.admitWaiting(now, p.pause(now))
+	p.queue.admitWaiting(now)
 	for len(p.queue.requests) > 0 && p.mayPropose() && !p.r.leaderTasks.HoldsUpdates() {
 		k, bytes := p.queue.batch(p.r.log.StepBytes(core.MaxBatchBytes))
 		stamp := p.r.clock.logTime(now)

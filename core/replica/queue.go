@@ -20,6 +20,7 @@ type queue struct {
 	advances     uint64 // see Replica.QueueAdvances
 	// pauseUntil is the end of the pause that proposer.noteApplied has last extended, at pausedAt.
 	pausedAt, pauseUntil core.Time
+	awaitCheckpointUntil core.Time // see proposer.costlyPauseEnd
 
 	requests []Request // admitted updates that wait for a free slot in the pipeline, oldest first
 	bytes    int       // total size of requests
@@ -89,13 +90,9 @@ func (q *queue) append(req Request) {
 	q.bytes += len(req.Update)
 }
 
-// admitWaiting admits as many waiting updates as the scheduler allows. pause applies until q.pauseUntil.
-func (q *queue) admitWaiting(now core.Time, pause admission.Pause) {
+// admitWaiting admits as many waiting updates as the scheduler allows.
+func (q *queue) admitWaiting(now core.Time) {
 	q.stamp(now)
-	if now >= q.pauseUntil {
-		pause = admission.PauseNone
-	}
-	q.scheduler.Pause = pause
 	for {
 		req, ticket, ok := q.scheduler.Next()
 		if !ok {
@@ -133,12 +130,42 @@ func (q *queue) stalledSince() core.Time {
 	return since
 }
 
-// pauseDue returns the time at which waiting updates may be admitted after a pause, or Never.
-func (q *queue) pauseDue() core.Time {
-	if q.scheduler.Pause == admission.PauseNone || q.scheduler.Waiting().Updates == 0 {
-		return core.Never
+// setPause makes the scheduler and the leader tasks observe the current pause.
+func (p *proposer) setPause(now core.Time) {
+	p.r.leaderTasks.DeferCostly(p.costlyPauseEnd())
+	switch {
+	case now < p.queue.pauseUntil:
+		p.queue.scheduler.Pause = p.pause(now)
+	case now < p.costlyPauseEnd():
+		p.queue.scheduler.Pause = admission.PauseCostly
+	default:
+		p.queue.scheduler.Pause = admission.PauseNone
 	}
-	return q.pauseUntil
+}
+
+// pauseDue returns the time at which waiting updates may be admitted after a pause, or Never.
+func (p *proposer) pauseDue() core.Time {
+	switch q := &p.queue; {
+	case q.scheduler.Pause == admission.PauseNone || q.scheduler.Waiting().Updates == 0:
+		return core.Never
+	case q.scheduler.Pause == admission.PauseBulk:
+		return q.pauseUntil
+	default:
+		return p.costlyPauseEnd()
+	}
+}
+
+// checkpointPauseFactor limits how long a checkpoint prolongs the pause after a costly update, as a multiple of
+// the time that the update has taken.
+const checkpointPauseFactor = 8
+
+// costlyPauseEnd returns the end of the pause for costly updates, which is longer during a checkpoint. Such an
+// update can fill a memtable by itself, and all other updates would then wait for the rest of the checkpoint.
+func (p *proposer) costlyPauseEnd() core.Time {
+	if p.r.checkpointer.immutable == 0 {
+		return p.queue.pauseUntil
+	}
+	return max(p.queue.pauseUntil, p.queue.awaitCheckpointUntil)
 }
 
 // pause returns the updates that may use only half of the master's time.
@@ -173,8 +200,11 @@ func (p *proposer) noteApplied(now core.Time, prop *proposal, work []core.Update
 	began := max(prop.proposedAt, q.pausedAt) // proposals overlap, and no period may count twice
 	q.pausedAt = now
 	q.pauseUntil = min(max(q.pauseUntil, began).Add(2*now.Sub(began)), now.Add(p.r.node.DiskTimeout()/4))
-	q.scheduler.Pause = pause
-	p.r.leaderTasks.DeferCostly(q.pauseUntil)
+	if slices.ContainsFunc(work, func(w core.UpdateWork) bool { return w.Work > admission.CostlyWork }) {
+		// The limit is below the time after which a queue without progress fails.
+		q.awaitCheckpointUntil = now.Add(min(checkpointPauseFactor*now.Sub(began), p.r.node.DiskTimeout()/2))
+	}
+	p.setPause(now)
 }
 
 // QueueAdvances returns the number of client batches that this node has applied while other updates

@@ -284,3 +284,32 @@ func TestDiskHealth_ABusyApplierIsNotAHangingDisk(t *testing.T) {
 		require.Equal(t, work > 0, b.master() == m)
 	}
 }
+
+func TestDeadline_ALongOneOutlastsTheRequestTimeoutWhileTheQueueAdvances(t *testing.T) {
+	b, m, _ := newForwardingBench(t, 3)
+	b.hold[m] = true
+	demand := scan("a")
+	demand.Remaining = time.Minute
+	last := route(func(req Request) { b.nodes[m].Forward(req) }).many("u", 40, demand)
+	for range 14 {
+		b.iterateWithout(JobApply, m, 1000)
+		b.runHeld(m, JobApply)
+	}
+	require.False(t, b.responded(last))
+	b.hold[m] = false
+	b.await(last)
+	b.requireNoErrors()
+}
+
+func TestQueue_ACostlyUpdateWaitsForTheCheckpointOfThePreviousOne(t *testing.T) {
+	b, m, _ := newForwardingBench(t, 3)
+	b.hold[m] = true
+	b.sms[m].freeze = 1
+	last := route(b.nodes[m].Submit).many("costly", 2, core.Demand{Work: 100 << 20})
+	b.iterateWithout(JobApply, m, 100)
+	b.iterateWithout(JobCheckpoint, m, 500)
+	require.Equal(t, 1, countPrefix(b.sms[m].Updates, "costly"))
+	b.hold[m] = false
+	b.pass(200 * time.Millisecond)
+	require.True(t, b.responded(last))
+}

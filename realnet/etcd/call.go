@@ -72,7 +72,7 @@ func (c *caller) releaseResponse() {
 	c.response = nil
 }
 
-// callTimeout returns how long a call waits for the cluster. It exceeds the Replica's own timeout,
+// callTimeout returns how long a call without a deadline waits for the cluster. It exceeds the Replica's own timeout,
 // whose error is more specific. Only the caller's deadline limits the wait for this node's resources.
 func (s *Server) callTimeout() time.Duration {
 	return replica.RequestTimeout(s.cfg.DiskTimeout) + time.Second

@@ -12,8 +12,8 @@ import (
 )
 
 // callReplica runs call on the node's event loop and waits for the Replica's response. If ctx is
-// done or callTimeout passes first, it returns the error of a context. If the response then arrives
-// late and holds a view of the state machine, that view is released.
+// done first, or has no deadline and callTimeout passes, it returns the error of a context. If the response
+// then arrives late and holds a view of the state machine, that view is released.
 func (s *Server) callReplica(ctx context.Context, call func(r *replica.Replica, now core.Time, tag any)) (replica.Response, error) {
 	responses := make(chan replica.Response, 1)
 	var settled atomic.Bool
@@ -32,7 +32,9 @@ func (s *Server) callReplica(ctx context.Context, call func(r *replica.Replica, 
 		timer = time.NewTimer(math.MaxInt64)
 	}
 	defer s.callTimers.Put(timer)
-	timer.Reset(s.callTimeout())
+	if _, limited := ctx.Deadline(); !limited {
+		timer.Reset(s.callTimeout())
+	}
 	defer timer.Stop()
 	select {
 	case a := <-responses:
