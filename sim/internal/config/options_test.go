@@ -81,9 +81,13 @@ func TestExplicitOptionsOverrideThoseOfTheSeed(t *testing.T) {
 func TestSwarmReachesEverything(t *testing.T) {
 	var all FaultSet
 	seen := map[string]map[string]bool{}
-	seeds := WithFocused(0)
+	var seeds []uint64
 	for seed := range uint64(500) {
-		seeds = append(seeds, seed)
+		if seed < 30 {
+			seeds = append(seeds, WithFocused(seed)...)
+		} else {
+			seeds = append(seeds, seed)
+		}
 	}
 	for _, seed := range seeds {
 		o := Swarm(seed)
