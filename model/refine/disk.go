@@ -105,6 +105,7 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 		s.node = member
 	}
 	step := r.prepareRestart(s, now, found, disk.Checkpoint)
+	committed := r.spec.Commit.At(previous) // takeRestart may lower it even if it then rejects the step
 	rule := r.takeRestart(step)
 	switch {
 	case rule == nil && s.node != previous:
@@ -117,7 +118,7 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 			// The previous process may have synced its promise without reporting that. The node can
 			// repeat the promise without an event.
 			take(r, proved.SyncHardState{N: previous, B: step.B, E: step.E, T: step.T})
-			s.lostCommit = max(s.lostCommit, r.spec.Commit.At(previous))
+			s.lostCommit = max(s.lostCommit, committed)
 		}
 		s.node = previous
 		r.replaceNode(s)
