@@ -28,6 +28,9 @@ import (
 //   - The origin forwards the update for another ballot only after it has applied such a barrier
 //     without having seen the update. The first copy can then never be executed.
 //
+// The master may also return an update that it has not admitted. That is a refusal after which the origin,
+// instead of the client, sends the update again.
+//
 // No result travels over the network. The origin executes the batch like every other node and keeps
 // the results of its own updates. A response therefore cannot be lost with the master, and a read
 // on the same node observes every update that the node has acknowledged.
@@ -331,8 +334,6 @@ func (f *forwarder) transmit(now core.Time, first uint64, updates []*Forwarded) 
 // demandAt returns the Demand with which an update is sent to the master.
 func (f *forwarder) demandAt(now core.Time, u *Forwarded) core.Demand {
 	demand := u.demand.After(now.Sub(u.since))
-	// A refusal is of use only if it arrives before this node gives up.
-	demand.Remaining = min(demand.Remaining, max(f.timeoutStart(u).Add(f.r.requestTimeout()).Sub(now), 1))
 	demand.Work = max(demand.Work, uint32(min(u.ticket.Work, math.MaxUint32))) // the estimate has aged here
 	return demand
 }
@@ -386,12 +387,25 @@ func (f *forwarder) onForwardReply(now core.Time, from core.Seat, m *core.Forwar
 		u := f.find(sequence)
 		switch status := forwardStatus(status); {
 		case u == nil || u.ballot != m.B || status == statusAccepted:
+		case status == statusReturned:
+			f.requeueReturned(sequence)
 		case status != statusMissing:
 			f.finishSent(sequence, Response{Err: status.err()})
 		case u.polls < m.Poll && u.ballot == f.ballot:
 			f.transmit(now, sequence, []*Forwarded{u})
 		}
 	}
+}
+
+// requeueReturned makes an update wait again that the master will never propose under this sequence number.
+func (f *forwarder) requeueReturned(sequence uint64) {
+	u := f.takeSent(sequence)
+	if u.demand.VariableSteps > 0 {
+		// The estimate is old, and the schedulers would take it for a new one.
+		u.demand.Work = max(u.demand.Work, admission.CostlyWork/8)
+	}
+	f.wait(u)
+	f.hasCancelled = true
 }
 
 // find returns the unfinished update with the given sequence number, or nil.

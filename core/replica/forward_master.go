@@ -21,7 +21,13 @@ const (
 	statusReadOnly
 	statusInvalid
 	statusHistoryKept
+	statusReturned // the origin sends the update again under a new sequence number (see returnWaiting)
 )
+
+// returnedSince is the protocol version that introduced statusReturned.
+const returnedSince = 7
+
+var errReturned = errors.New("the update was returned to its origin")
 
 func statusOf(err error) forwardStatus {
 	switch {
@@ -29,6 +35,8 @@ func statusOf(err error) forwardStatus {
 		return statusAccepted
 	case errors.Is(err, ErrNotMaster): // the origin sends the update again
 		return statusMissing
+	case errors.Is(err, errReturned):
+		return statusReturned
 	case errors.Is(err, ErrBusy):
 		return statusBusy
 	case errors.Is(err, ErrHistoryKept):
@@ -82,6 +90,7 @@ type session struct {
 	origin   origin
 	ballot   core.Ballot
 	floor    uint64 // the origin has finished all lower sequence numbers
+	proposed uint64 // highest sequence number that has been proposed
 	statuses []byte // statuses[k] is the forwardStatus of sequence number floor+k
 }
 
@@ -143,11 +152,35 @@ func (t *sessions) onForward(now core.Time, from origin, m *core.Forward) {
 	}
 	if m.Poll != 0 {
 		s.extendTo(m.First - 1)
+		t.returnWaiting(now, s)
 		t.reportStatuses(now, s, m.Poll)
 	}
 	if !slices.Contains(t.nonVoters, s) && !t.r.node.IsVoter(from.seat, from.disk) {
 		t.nonVoters = append(t.nonVoters, s)
 	}
+}
+
+// returnWaiting hands the updates that have waited for too long without a turn back to their origin.
+//
+// An origin's oldest unfinished update limits the sequence numbers that it can use, so a costly update that
+// waits here would stop all other clients of that node. The origin also gives up on an update after the
+// request timeout, with an unknown outcome, even if the deadline is later.
+func (t *sessions) returnWaiting(now core.Time, s *session) {
+	if version, _ := t.r.node.Version(); version < returnedSince {
+		return
+	}
+	t.r.proposer.queue.scheduler.RemoveFunc(func(req Request) bool {
+		if req.session != s {
+			return false
+		}
+		blocksOrigin := s.proposed > req.sequence+core.MaxForwarded/2
+		wouldTimeOut := req.Demand.Remaining > t.r.requestTimeout() && now.Sub(req.receivedAt) >= t.r.requestTimeout()/2
+		if !blocksOrigin && !wouldTimeOut {
+			return false
+		}
+		t.setStatus(&req, errReturned)
+		return true
+	})
 }
 
 // demandOf returns the demand of a forwarded update. It makes the connection's number distinct from

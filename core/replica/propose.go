@@ -339,6 +339,8 @@ func (p *proposer) nextProposal(k, bytes int) (*proposal, [][]byte) {
 		tickets[j] = req.ticket
 		if req.session == nil {
 			clients = append(clients, client{tag: req.Tag, index: j})
+		} else {
+			req.session.proposed = max(req.session.proposed, req.sequence)
 		}
 	}
 	p.queue.bytes -= bytes

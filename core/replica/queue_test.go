@@ -313,3 +313,25 @@ func TestQueue_ACostlyUpdateWaitsForTheCheckpointOfThePreviousOne(t *testing.T) 
 	b.pass(200 * time.Millisecond)
 	require.True(t, b.responded(last))
 }
+
+func TestQueue_AWaitingUpdateDoesNotExhaustTheSequenceNumbersOfItsOrigin(t *testing.T) {
+	b, m, followers := newForwardingBench(t, 3)
+	forward := route(func(req Request) { b.nodes[followers[0]].Forward(req) })
+	b.nodes[m].proposer.queue.pauseUntil = b.now.Add(time.Second)
+	costly := forward.many("costly", 1, core.Demand{Client: "a", Work: 100 << 20})
+	require.NoError(t, b.await(forward.many("small", core.MaxForwarded+1, core.Demand{Client: "b"})).Err)
+	require.False(t, b.responded(costly))
+	b.requireRanOnce(costly)
+}
+
+func TestDeadline_ALongOneOutlastsTheRequestTimeoutInTheQueueOfTheMaster(t *testing.T) {
+	b, m, followers := newForwardingBench(t, 3)
+	b.nodes[m].proposer.queue.pauseUntil = b.now.Add(14 * time.Second)
+	demand := core.Demand{Work: 100 << 20, Remaining: time.Minute}
+	b.nodes[followers[0]].Forward(Request{Update: []byte("costly"), Tag: "costly", Demand: demand})
+	for k := range 14 {
+		b.submit(m, fmt.Sprint(k))
+		b.pass(time.Second)
+	}
+	b.requireRanOnce("costly")
+}
