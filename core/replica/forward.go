@@ -59,6 +59,7 @@ type forwarder struct {
 	oldest core.Time
 	// advancedAt is the time at which a waiting update has last had its turn.
 	advancedAt core.Time
+	behindAt   core.Time // last time at which this node was too far behind to accept updates
 
 	// hasCancelled is true if waiting may contain a cancelled update.
 	hasCancelled bool
@@ -209,6 +210,9 @@ func (f *forwarder) tick(now core.Time) {
 	}
 	clear(f.arrived)
 	f.arrived = f.arrived[:0]
+	if f.r.lag.refuses {
+		f.behindAt = now
+	}
 	if now >= f.oldest.Add(f.r.requestTimeout()) {
 		f.failLate(now)
 	}
@@ -339,12 +343,13 @@ func (f *forwarder) demandAt(now core.Time, u *Forwarded) core.Demand {
 }
 
 // timeoutStart returns the time from which the request timeout of an update counts. If its client is willing
-// to wait for longer, the time in a queue that advances does not count.
+// to wait for longer, the time in a queue that advances does not count. Neither does the time that this node
+// needs to catch up, after which it will know the result.
 func (f *forwarder) timeoutStart(u *Forwarded) core.Time {
-	if u.demand.Remaining <= f.r.requestTimeout() {
+	if u.demand.Remaining <= f.r.requestTimeout() || u.cancelled {
 		return u.since
 	}
-	return max(u.since, cmp.Or(u.turnAt, f.advancedAt))
+	return max(u.since, f.behindAt, cmp.Or(u.turnAt, f.advancedAt))
 }
 
 // pollDue returns the time at which to poll the master, or core.Never. A poll discovers the

@@ -31,6 +31,7 @@ func TestLag_ASlowFollowerSlowsBulkUpdatesAndThenRefusesRequests(t *testing.T) {
 	full := b.countUpdates(m, slow, put("a"), period)
 	b.countUpdates(m, slow, put("a"), time.Second)
 	require.False(t, b.status(slow).Behind)
+	b.nodes[slow].Forward(Request{Update: []byte("sent"), Tag: "sent", Demand: core.Demand{Remaining: time.Minute}})
 	require.InDelta(t, 0.65, float64(b.countUpdates(m, slow, put("a"), period))/float64(full), 0.15)
 	require.InDelta(t, full, b.countUpdates(m, slow, core.Demand{}, period), 2, "small updates are not slowed")
 
@@ -44,13 +45,14 @@ func TestLag_ASlowFollowerSlowsBulkUpdatesAndThenRefusesRequests(t *testing.T) {
 	require.Equal(t, WaitBehind, st.Wait.Reason)
 	require.InDelta(t, 2.1, st.Lag.Seconds(), 0.2)
 
-	b.iterateWithout(JobApply, slow, 11_000)
+	b.iterateWithout(JobApply, slow, 12_000)
 	require.InDelta(t, full, b.countUpdates(m, slow, put("a"), period), 2, "the master has stopped waiting")
 	require.Less(t, len(b.nodes[slow].lag.unreached), 100)
 
 	b.hold[slow] = false
 	b.until("caught up", func() bool { return !b.status(slow).Behind })
 	require.NoError(t, b.await(b.forward(slow, "accepted")).Err)
+	require.NoError(t, b.responses["sent"].Err, "an update with a long deadline waits for its result")
 	require.NotContains(t, b.sms[m].Updates, "refused")
 }
 

@@ -256,8 +256,8 @@ func (k *kubeCluster) testShortLog(t *testing.T, target float64) {
 }
 
 // testMassDeletion deletes 90 % of the keys and compacts, and then watches the store files under a
-// light load. One follower is throttled, so the clients repeat requests that were refused as not executed.
-// Any other error fails the test.
+// light load. One follower is throttled during the deletions, so the clients repeat requests that were refused as
+// not executed. Any other error fails the test.
 func (k *kubeCluster) testMassDeletion(t *testing.T) {
 	// gracePeriod is how long the files may stay at one size before the test stops waiting. It allows
 	// for several checkpoints, and for moving the remaining data before a file is truncated.
@@ -277,6 +277,7 @@ func (k *kubeCluster) testMassDeletion(t *testing.T) {
 	deletions, err := k.pods.DeleteMarked(t.Context(), conns)
 	require.NoError(t, err)
 	checkWindow(t, "transactions of deletions", &deletions)
+	release()
 	require.NoError(t, k.pods.Compact(t.Context(), conns[0]))
 	stopCompacting := background(t, func(ctx context.Context) error { return k.pods.CompactEvery(ctx, conns[0], period) })
 
@@ -306,8 +307,7 @@ func (k *kubeCluster) testMassDeletion(t *testing.T) {
 	t.Logf("the files last shrank %s after the compaction; the live data has %s", harness.Format(shrunk.Sub(start)), gigabytes(k.pods.LiveBytes()))
 	harness.LogAtLeast(t, "fraction of the store file returned to the file system", returned, targetReturned)
 	harness.LogAtMost(t, "longest pause of the updates", finish(t, "updates", updates).Stall, targetPause)
-	t.Logf("requests were refused and repeated %d times while %s was throttled", refusals.Load(), slow)
-	release()
+	t.Logf("requests were refused and repeated %d times because %s was throttled", refusals.Load(), slow)
 	requireEqual(t, k.Cluster)
 	k.await(t, harness.Timeout, func() error { return k.Ready(t.Context(), slow) })
 	k.verify(t, slow, kubeload.Namespaces)
