@@ -119,8 +119,8 @@ func TestRestore_ACopyIsRefusedBesideTheStoppedOriginalsFiles(t *testing.T) {
 	m.ok("m10", "arakoon backup create ../full.backup")
 	m.stopService("m10")
 	m.writeConfig(strings.Replace(fileOf("", 0, 3), "/var/lib/arakoon", "../m10/data", 1), 3)
-	require.Contains(t, m.exits(term.ExitFailure, "m13", "mkdir data; arakoon restore ../full.backup --node arakoon_3"),
-		"the directories of arakoon_0 hold data")
+	const restore = "mkdir data; arakoon restore ../full.backup --node arakoon_3 --other-network"
+	require.Contains(t, m.exits(term.ExitFailure, "m13", restore), "the directories of arakoon_0 hold data")
 }
 
 // The file was written by "arakoon node backup" of release 0.2.0.

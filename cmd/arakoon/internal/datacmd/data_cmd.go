@@ -168,7 +168,7 @@ func DeletePrefixCommand(a *term.App) *cobra.Command {
 deletes every key and requires --yes.
 
 The deletion is atomic, unless it exceeds the limit of one etcd update (131,072 keys).
-The command then prints a warning and deletes in steps. If it is interrupted, run it again.`,
+The command then warns and deletes in steps. If it is interrupted, run it again.`,
 		Example: `  arakoon delete-prefix tmp/
   arakoon delete-prefix "" --yes`,
 		Args: cobra.ExactArgs(1),
