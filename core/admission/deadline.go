@@ -19,6 +19,8 @@ const (
 	// maxOverloadTimeouts is the number of timeouts after which a client gets the full wait again. Its load
 	// may have fallen to a level that needs a long queue, but can be served in time.
 	maxOverloadTimeouts = 10
+	// maxTimeout limits the durations that clients and peers send, so that no sum or multiple overflows.
+	maxTimeout = 24 * time.Hour
 	// shedInterval is the minimum time between two searches of the queue.
 	shedInterval = 10 * time.Millisecond
 )
@@ -69,14 +71,15 @@ func (s *Scheduler[T]) Shed(now core.Time, received func(T) core.Time, refuse fu
 		if w.Remaining <= 0 || w.Ordered { // the later updates of an ordered connection would overtake this one
 			return false
 		}
-		timeout := w.Waited + w.Remaining
+		waited := min(max(w.Waited, 0), maxTimeout)
+		timeout := waited + min(w.Remaining, maxTimeout)
 		wait := timeout / overloadDivisor
 		o := h.overloads[w.Client]
 		if !o.applies(now, timeout) {
 			wait = MaxWait(timeout)
 			o = overload{timeout: timeout, since: now}
 		}
-		if end := received(w.value).Add(wait - w.Waited); now < end {
+		if end := received(w.value).Add(wait - waited); now < end {
 			h.pending = true
 			h.due = min(h.due, end)
 			return false

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -55,6 +56,7 @@ func TestShed_OverloadShortensTheQueueButABurstStillWaits(t *testing.T) {
 
 	s.send(150, "other client", core.Demand{Client: "other", Remaining: 5 * time.Second})
 	s.send(150, "long timeout", core.Demand{Remaining: 11 * time.Second})
+	s.send(1, "maximal timeout", core.Demand{Remaining: math.MaxInt64, Waited: time.Second})
 	s.send(150, "no deadline", core.Demand{})
 	s.run(6*time.Second, 3)
 	s.run(4*time.Second, 0)

@@ -95,7 +95,8 @@ func EstimateIn(r Reader, request Request, maxWork int64, meter Meter) Estimate 
 func (s *state) estimate(step Request, written int) {
 	returned := func(v version) {
 		s.spend(int64(v.valueLen))
-		v.valueLen = max(v.valueLen, written)
+		left := MaxResultBytes - (unbounded - s.resultBudget) // no result can be larger
+		v.valueLen = max(v.valueLen, min(written, int(left)))
 		s.hold(&v)
 	}
 	switch r := step.(type) {
@@ -123,8 +124,10 @@ func (s *state) estimate(step Request, written int) {
 			returned(s.load(r.Span.Key, currentPrefix+r.Span.Key))
 			return
 		}
-		r.Revision = min(r.Revision, s.counters.Revision) // the revision may exist by then
-		s.readRange(r)
+		r.Revision = min(r.Revision, s.counters.Revision)          // the revision may exist by then
+		if r.Revision <= 0 || r.Revision >= s.counters.Compacted { // otherwise the step fails without any work
+			s.readRange(r)
+		}
 	case Txn:
 		for _, c := range r.If {
 			if c.Span.End != "" || c.ordersValues() {

@@ -70,3 +70,31 @@ func TestEstimateIn_CoversTheEntriesOfAllBranches(t *testing.T) {
 	require.InDelta(t, len(mebibyte), expected(Txn{Else: []Request{Put{Key: "k"}, all}}), 1000)
 	require.EqualValues(t, MaxResultBytes, expected(then(Put{Key: "k"}, all, all, all)), "the estimate gives up")
 }
+
+// heldBytes is a Meter that adds up the values that it holds.
+type heldBytes int
+
+func (*heldBytes) Work(int64) bool { return true }
+func (*heldBytes) Drop(int, int)   {}
+
+func (h *heldBytes) Hold(_, valueBytes int) bool {
+	*h += heldBytes(valueBytes)
+	return true
+}
+
+func TestEstimateIn_HoldsNoMoreThanAnUpdateCanReturn(t *testing.T) {
+	txn := Txn{Then: []Request{Put{Key: "large", Value: mebibyte}}}
+	for k := range 100 {
+		txn.Then = append(txn.Then, Range{Span: Span{Key: fmt.Sprint(k)}})
+	}
+	var held heldBytes
+	EstimateIn(&memory{}, txn, 1<<20, &held)
+	require.LessOrEqual(t, int(held), MaxResultBytes)
+}
+
+func TestEstimateIn_ACompactedRevisionIsCheap(t *testing.T) {
+	m := &memory{}
+	m.must(t, Put{Key: "k"})
+	m.must(t, Compact{Revision: 2})
+	require.Less(t, EstimateIn(m, then(Put{Key: "k"}, Range{Span: everything, Revision: 1}), 1<<20, nil).Work, int64(1000))
+}
