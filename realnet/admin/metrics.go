@@ -71,6 +71,7 @@ var (
 	mBuild      = gauge("build_info", "Always 1. The labels give the version of the binary.", "version", "commit", "go_version")
 	mUpSince    = gauge("up_since_timestamp_seconds", "Start time of the process in Unix seconds.")
 	mIsMaster   = gauge("is_master", "1 if this node is master and is serving requests under a lease.")
+	mLag        = gauge("lag_seconds", "Time by which the state of this node trails that of the master.")
 	mVersion    = gauge("protocol_version", "Protocol version of the cluster (of=cluster) and highest version that this node supports (of=node).", "of")
 	mHasMaster  = gauge("has_master", "1 if a master is known to this node. Absent on a node that cannot vote and has no known master.")
 	mVotes      = gauge("votes", "1 if this node can vote. It is 0 for learners and for voters that have lost their vote.")
@@ -194,6 +195,7 @@ func (c scrape) histogram(m metric, b *metrics.Histogram, labels ...string) {
 // replica emits the metrics for leadership, votes and replication progress.
 func (m *collector) replica(c scrape, st *replica.Status) {
 	c.flag(mIsMaster, st.Serving)
+	c.value(mLag, st.Lag.Seconds())
 	if st.Master != "" || st.Vote == core.VoteCounts {
 		c.flag(mHasMaster, st.Master != "")
 	}
