@@ -16,7 +16,11 @@ import (
 // The cost of the check depends on the request and on the user's grants, but not on the number of
 // keys in the store or on a lease.
 func (v *View) CheckMVCC(user string, request mvcc.Request) error {
-	return v.checkAccess(user, func(a mvccAccess) error { return a.check(request) })
+	err := v.checkAccess(user, func(a mvccAccess) error { return a.check(request) })
+	if err != nil || v.policy.Open() || mvcc.ReadOnly(request) {
+		return err
+	}
+	return v.policy.RequireWriter(user)
 }
 
 // LeaseQuery returns the query that asks the master for the state of a lease on behalf of user, and

@@ -1,6 +1,7 @@
 package kvstore
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -44,7 +45,8 @@ func (s *Store) recordLoad(caller string, u command.RecordLoad) error {
 	}
 	loads := slices.Clone(s.Loads())
 	i := slices.IndexFunc(loads, func(l Load) bool { return l.ID == u.ID })
-	if i < 0 {
+	isNew := i < 0
+	if isNew {
 		i = len(loads)
 		loads = append(loads, Load{ID: u.ID, User: caller, Source: u.Source, Started: s.applyingAt})
 	}
@@ -59,11 +61,22 @@ func (s *Store) recordLoad(caller string, u command.RecordLoad) error {
 	if u.Finished {
 		loads = slices.Delete(loads, i, i+1)
 	}
-	if len(appendLoads(nil, loads)) > maxLoadsBytes {
-		return command.Errorf(command.CodeBadInput, "%d loads are unfinished, and no more can be recorded. Next: finish or dismiss the loads that arakoon status lists", len(loads)-1)
+	if len(appendLoads(nil, loads)) > maxLoadsBytes || isNew && !u.Finished && !s.withinLoadShare(caller, loads) {
+		return command.Errorf(command.CodeBadInput, "%d loads are unfinished, and no more can be recorded for %s. "+
+			"Next: finish or dismiss the loads that arakoon status lists", len(loads)-1, caller)
 	}
 	s.loads.Store(&loads)
 	return nil
+}
+
+// loadSharesSince is the first protocol version in which a user gets only a share of maxLoadsBytes.
+const loadSharesSince = 7
+
+func (s *Store) withinLoadShare(user string, loads []Load) bool {
+	setting, _ := core.DecodeSetting(s.log.Setting) // an undecodable setting has version 0
+	own := slices.DeleteFunc(slices.Clone(loads), func(l Load) bool { return l.User != user })
+	return setting.Version < loadSharesSince ||
+		s.Policy().WithinShare(user, len(appendLoads(nil, own)), len(appendLoads(nil, loads)), maxLoadsBytes)
 }
 
 func isPrintable(text string) bool {
@@ -125,14 +138,18 @@ func cutLoads(b []byte) (loads []Load, rest []byte, ok bool) {
 }
 
 // CheckNativeUpdate is like auth.Policy.CheckUpdate for an update that has arrived through the
-// native protocol. It also authorizes the keys of an MVCCUpdate.
+// native protocol. It also authorizes the keys of an MVCCUpdate. Every update needs the write role on
+// some prefix, except that any role suffices for a change of the caller's own token or password.
 //
-// Such an update must be a list of puts and deletions. Any other request could use a lease, which
+// An MVCCUpdate must be a list of puts and deletions. Any other request could use a lease, which
 // the policy alone cannot authorize, or return entries, which the protocol cannot carry.
 func CheckNativeUpdate(policy *auth.Policy, user string, u command.Update) error {
+	if _, changesUser := u.(command.UserChange); changesUser {
+		return cmp.Or(policy.CheckUpdate(user, u), mvccAccess{policy: policy, user: user}.checkHasRole())
+	}
 	envelope, isMVCC := u.(command.MVCCUpdate)
 	if !isMVCC {
-		return policy.CheckUpdate(user, u)
+		return cmp.Or(policy.CheckUpdate(user, u), policy.RequireWriter(user))
 	}
 	request, _ := mvcc.Decode(envelope.Request) // request is nil if decoding fails
 	txn, isTxn := request.(mvcc.Txn)
@@ -145,7 +162,7 @@ func CheckNativeUpdate(policy *auth.Policy, user string, u command.Update) error
 	if policy.Open() {
 		return nil
 	}
-	return mvccAccess{policy: policy, user: user}.check(txn)
+	return cmp.Or(mvccAccess{policy: policy, user: user}.check(txn), policy.RequireWriter(user))
 }
 
 func isMoreThanWrite(operation mvcc.Request) bool {

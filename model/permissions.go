@@ -17,6 +17,8 @@ func (us users) hasRolesFor(name string, request any) bool {
 	switch c := request.(type) {
 	case command.Nop, command.ListUsers:
 		return true
+	case command.Authenticated:
+		return us.holdsCredential(name, c) && us.hasRolesFor(name, c.UserChange)
 	case command.Sequence:
 		return !slices.ContainsFunc(c.Updates, func(step command.Update) bool { return !us.hasRolesFor(name, step) })
 	case command.MultiGet:
@@ -75,7 +77,7 @@ func requiredRole(request any) (role command.Role, start string) {
 		return command.RoleAdmin, c.Grant.Prefix
 	case command.RevokeRole:
 		return command.RoleAdmin, c.Grant.Prefix
-	default: // AddUser and RemoveUser require the admin role on all keys
+	default: // AddUser, RemoveUser and SetCertificates require the admin role on all keys
 		return command.RoleAdmin, ""
 	}
 }

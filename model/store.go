@@ -13,10 +13,13 @@ type store struct {
 	users
 }
 
-func (s store) tables() [4]state { return [4]state{s.content, s.tokens, s.passwords, s.roles} }
+func (s store) tables() [6]state {
+	return [...]state{s.content, s.tokens, s.passwords, s.roles, s.pinned, s.pinnedCAs}
+}
 
 func (s store) equal(t store) bool {
-	return slices.Equal(s.content, t.content) && slices.Equal(s.tokens, t.tokens) && slices.Equal(s.passwords, t.passwords) && slices.Equal(s.roles, t.roles)
+	ours, theirs := s.tables(), t.tables()
+	return slices.EqualFunc(ours[:], theirs[:], slices.Equal)
 }
 
 // apply checks the caller's permissions and executes a top-level update. It returns the new store

@@ -14,6 +14,8 @@ type users struct {
 	tokens    state // maps a user name to its token hash, which is empty if there is no token
 	passwords state // maps a user name to its password hash, if it has one
 	roles     state // maps a grantKey to a role, encoded as one byte
+	pinned    state // maps a name to the keys that are not revoked, if it has revoked certificates
+	pinnedCAs state // maps the same names to the CAs that the revocation covers
 }
 
 // grantKey returns the key of a user's grant on a prefix. The key is unambiguous because user names
@@ -43,6 +45,9 @@ func (us users) hasRole(name string, role command.Role, start string) bool {
 // change applies a change to the users, which the caller must already be authorized to make. It
 // rejects a change that would leave no user with the admin role on all keys.
 func (us users) change(caller string, c command.UserChange) (users, command.Code) {
+	if a, ok := c.(command.Authenticated); ok {
+		return us.changeAuthenticated(caller, a)
+	}
 	if _, revokes := c.(command.RevokeLeases); revokes {
 		return us, command.CodeOK // package revisions models the leases
 	}
@@ -71,6 +76,9 @@ func (us users) changed(caller string, c command.UserChange) (users, command.Cod
 	case command.RemoveUser:
 		us.tokens = us.tokens.with(c.Name, command.None)
 		us.passwords = us.passwords.with(c.Name, command.None)
+		if us.pinned.get(c.Name).Some {
+			us.pinned = us.pinned.with(c.Name, command.Some(nil))
+		}
 		us.roles = us.roles.only(func(key string) bool { return !strings.HasPrefix(key, grantKey(c.Name, "")) })
 		return us, command.CodeOK
 	case command.GrantRole:
@@ -151,6 +159,9 @@ func (us users) visibleTo(caller string) []command.User {
 		if whole || len(grants) > 0 {
 			list = append(list, command.User{Name: p.key, Grants: grants, HasToken: whole && p.value != "",
 				HasPassword: whole && us.passwords.get(p.key).Some})
+		}
+		if whole {
+			list[len(list)-1].Certificates = us.certificatesOf(p.key)
 		}
 	}
 	return list

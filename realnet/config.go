@@ -126,6 +126,8 @@ type Config struct {
 	// request them, and defaults to 5 s.
 	Etcd               backend.Start
 	EtcdProgressPeriod time.Duration
+	// EtcdTokenTTL is the time after which the token of a login expires, and defaults to 5 minutes.
+	EtcdTokenTTL time.Duration
 	// EtcdLimits limits a single request to the etcd port.
 	EtcdLimits etcdlimits.Options
 	// EnableEtcd makes the master enable the etcd key space. Until then, etcd clients wait.

@@ -26,7 +26,7 @@ func ConfigOf(file *config.Config, n *config.Node) (Config, error) {
 		BackupDestination: file.BackupDestination, BackupInterval: file.BackupInterval,
 		BackupRetention: file.BackupRetention,
 		MaxValueBytes:   file.MaxValueBytes, Reporting: n.Reporting,
-		EtcdProgressPeriod: n.EtcdProgress, EnableEtcd: file.EnableEtcd,
+		EtcdProgressPeriod: n.EtcdProgress, EtcdTokenTTL: file.EtcdTokenTTL, EnableEtcd: file.EnableEtcd,
 	}
 	if t := &file.TLS; n.TLSCert != "" {
 		c.TLS = TLS{

@@ -23,7 +23,7 @@ func (s *Server) startEtcd(listeners []net.Listener, audit *guard.Audit) {
 	s.etcd = c.Etcd(backend.Config{ClusterID: c.ClusterID, Name: c.Name, LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, ProgressPeriod: c.EtcdProgressPeriod,
 		MasterEnables: c.EnableEtcd, Encrypted: c.TLS.Service, NeedsIdentity: c.TLS.Service && c.TLS.ValidateService && !c.TLS.Optional,
 		Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, EtcdLimits: c.EtcdLimits, Log: c.Log,
-		Admin: s.admin, Audit: audit}, s, listeners)
+		TokenTTL: c.EtcdTokenTTL, Admin: s.admin, Audit: audit}, s, listeners)
 }
 
 // etcdStats returns a function that reports the statistics of the etcd port, or nil if the node has

@@ -58,6 +58,7 @@ func (s *Server) publish(now core.Time) {
 	if s.network.noteCluster(&st) {
 		s.peers.SetDirectory(s.network.directory)
 	}
+	s.protection.notePolicy(s.Policy())
 	m := &s.monitor
 	m.starting.Store(!m.startupTarget.reached(&st))
 	admin.LogChanges(m.log, m.status.Swap(&st), &st)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -57,6 +58,7 @@ type protection struct {
 
 	certificate atomic.Pointer[certificateState] // nil if TLS is disabled
 	members     atomic.Pointer[core.Membership]
+	policy      *auth.Policy // the argument of the last notePolicy, accessed only by the event loop
 }
 
 // certificateState is the result of the most recent inspection of the certificate files. It is
@@ -81,8 +83,8 @@ func openProtection(cfg *Config) (*protection, error) {
 }
 
 // wrap replaces the listeners of the TLS-enabled ports with TLS listeners. clients holds the
-// connection slots of the client ports.
-func (p *protection) wrap(ls *listeners, clients *guard.Slots) {
+// connection slots of the client ports, and policy returns the current users.
+func (p *protection) wrap(ls *listeners, clients *guard.Slots, policy func() *auth.Policy) {
 	if p.files == nil {
 		return
 	}
@@ -94,9 +96,7 @@ func (p *protection) wrap(ls *listeners, clients *guard.Slots) {
 		c.CPU = cpu
 		c.Limits = p.cfg.Limits
 		c.Log = p.cfg.Log
-		if c.Name != "messaging" { // package core decides about each message of a removed node
-			c.Removed = p.wasRemoved
-		}
+		c.Revoked = func(conn *tlslistener.Conn) error { return p.checkRevoked(c.Name, conn, policy()) }
 		c.Optional = t.Optional && !c.AllowPlaintext
 		p.ports[c.Name] = tlslistener.New(c)
 		for i, l := range sockets {
@@ -118,15 +118,53 @@ func (p *protection) wrap(ls *listeners, clients *guard.Slots) {
 // setMembers records a new membership, and closes the connections of the nodes that it has removed.
 func (p *protection) setMembers(m core.Membership) {
 	p.members.Store(&m)
+	p.closeRevoked()
+}
+
+// notePolicy closes the connections whose certificates a new policy has revoked.
+func (p *protection) notePolicy(policy *auth.Policy) {
+	if policy != p.policy && !policy.SamePins(p.policy) {
+		p.closeRevoked()
+	}
+	p.policy = policy
+}
+
+func (p *protection) closeRevoked() {
 	for _, port := range p.ports { // order does not matter
-		port.CloseRemoved()
+		port.CloseRevoked()
 	}
 }
 
-// wasRemoved reports whether the named node was removed from the cluster. A removed node still
-// accepts its own certificate, with which an operator on its machine inspects it.
-func (p *protection) wasRemoved(node string) bool {
-	return node != p.cfg.Name && p.members.Load().WasRemoved(node)
+// checkRevoked returns an error if the named port must refuse the valid certificate of a connection.
+func (p *protection) checkRevoked(port string, conn *tlslistener.Conn, policy *auth.Policy) error {
+	id := &conn.Identity
+	members := p.members.Load()
+	switch {
+	case id.Node && (id.Name == p.cfg.Name || members.Find(id.Name) != nil):
+		// Removing a user with the name of a member must not cut that member off. A removed node still
+		// accepts its own certificate, with which an operator on its machine inspects it.
+		return nil
+	case id.Node && port != "messaging" && members.WasRemoved(id.Name):
+		// While a cluster has no users, this certificate would give access to all keys. On the messaging
+		// port, package core decides about each message.
+		return &certs.Error{Reason: certs.NodeRemoved, Detail: "issued to " + id.Name}
+	case policy.Revokes(id.Name, conn.Certificate):
+		return &certs.Error{Reason: certs.Revoked, Detail: "issued to " + id.Name}
+	default:
+		return nil
+	}
+}
+
+// authorities returns the fingerprints of the names of the trusted CAs.
+func (p *protection) authorities() (names command.Fingerprints) {
+	if p.files == nil {
+		return ""
+	}
+	b, _ := p.files.Last()
+	for _, ca := range b.Authorities {
+		names += command.FingerprintsOf(ca.RawSubject)
+	}
+	return names
 }
 
 // peerDialer returns the dialer for connections to the messaging ports of other nodes.

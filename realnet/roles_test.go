@@ -86,7 +86,7 @@ var operations = []operation{
 	{"prefix", read, 3, func(p, q string) (wire.Op, []byte) {
 		return querying(command.PrefixKeys{Prefix: covering(p, q), Max: -1})
 	}},
-	{"sequence that asserts", read, 3, func(p, q string) (wire.Op, []byte) {
+	{"sequence that asserts", write, 3, func(p, q string) (wire.Op, []byte) {
 		return updating(sequence(command.AssertExists{Key: p + "k"}, command.AssertRange{Prefix: q}))
 	}},
 	{"count", read, 0, func(_, _ string) (wire.Op, []byte) { return querying(command.KeyCount{}) }},
@@ -227,7 +227,11 @@ func TestRoles_Table(t *testing.T) {
 					}
 					require.NotNil(t, refusal)
 					require.Equal(t, command.CodeDenied, refusal.Code, refusal.Message)
-					require.Regexp(t, "^"+name+" .*lacks the role "+v.needs.String()+" on ", refusal.Message)
+					missing := v.needs
+					if v.name == "sequence that asserts" && (c.grant.Role < read || !inside && c.grant.Prefix != "") {
+						missing = read // the keys are checked before the role that any log entry needs
+					}
+					require.Regexp(t, "^"+name+" .*lacks the role "+missing.String()+" on ", refusal.Message)
 					require.Equal(t, before, l.servers[0].Reads().Applied(), "a denied request has entered the log")
 				})
 			}
@@ -283,7 +287,8 @@ func TestRoles_AClientCantNameItsOwnUser(t *testing.T) {
 	t.Parallel()
 	l := newSecuredCluster(t, 1, nil)
 	l.withAdminUser()
-	for _, u := range []command.Update{command.UpdateAs{User: "root", Update: command.AddUser{Name: "eve"}}, command.Set{Key: "k"}} {
+	for _, u := range []command.Update{command.UpdateAs{User: "root", Update: command.AddUser{Name: "eve"}}, command.Set{Key: "k"},
+		command.Authenticated{UserChange: command.AddUser{Name: "eve"}}} {
 		request := wire.AppendString(wire.AppendCommand(nil, wire.OpChangeUser), command.Encode(u))
 		require.Equal(t, command.CodeUnknownFailure, l.rawAs("eve").ask(t, wire.OpChangeUser, request).Err.Code)
 	}

@@ -230,7 +230,7 @@ func (s *Server) start(ls *listeners) {
 	s.peerAddrs = addrsOf(ls.peer)
 	s.protection.setMembers(s.replica.Members())
 	s.slots = guard.NewSlots("client", s.cfg.Limits.Connections, s.cfg.logOf(LogClients))
-	s.protection.wrap(ls, s.slots)
+	s.protection.wrap(ls, s.slots, s.Policy)
 	if s.cfg.events == nil {
 		s.cfg.events = new(admin.Events)
 	}
@@ -269,7 +269,8 @@ func (s *Server) startServices(ls *listeners) {
 	s.gate = guard.NewGate(c.Limits.Gate(), c.logOf(LogClients))
 	s.watchers = watchers.New(s)
 	s.native = native.New(native.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly, Encrypted: c.TLS.Service,
-		Witness: c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.logOf(LogClients), Audit: audit,
+		Authorities: s.protection.authorities,
+		Witness:     c.Nodes[c.self()].Witness, Functions: c.Functions, Limits: c.Limits, Log: c.logOf(LogClients), Audit: audit,
 		Gate: s.gate, Watchers: s.watchers, Slots: s.slots, MaxValueBytes: c.MaxValueBytes, Reporting: c.Reporting,
 		Singleton: s.singleton, Members: func() clusterinfo.Membership { return s.admin.Membership() }}, s, ls.client)
 	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, ExplicitBootstrap: c.ExplicitBootstrap, InitialAdmin: c.InitialAdmin,

@@ -231,12 +231,13 @@ func (in *installer) finishChunk(now core.Time, last bool, err error) {
 //
 // If transfers keep failing and have to start from the beginning, the node leaves that source alone for a
 // time that doubles with each failure. It would otherwise load the source and the network without a pause.
+// After a full disk, only spacePause applies, because it ends as soon as the disk has been enlarged.
 func (in *installer) abandon(now core.Time, why string) {
 	in.phase = installIdle
 	in.awaitingChunk = false
 	in.retryAt = core.Never
 	in.noteFailedAttempt(why)
-	if in.incoming == nil && in.failures >= persistentFailures {
+	if in.incoming == nil && in.failures >= persistentFailures && now >= in.pause.until {
 		pause := max(in.firstChunkWait(), in.progress.credit) << min(in.failures-persistentFailures, maxBackoffDoublings)
 		in.backoff[in.source] = now.Add(min(pause, maxTransferPause))
 	}

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,22 +11,65 @@ import (
 
 // Apply returns the policy that results when caller makes the given change. If the change fails, it
 // returns p and a *command.Error with CodeDenied, CodeNotFound or CodeBadInput.
+//
+// A command.Authenticated is subject to further rules: the caller's credential must still be valid, an
+// admin must remain able to connect, and the admin of a prefix gets only a share of the policy.
 func (p *Policy) Apply(caller string, change command.UserChange) (*Policy, error) {
-	if err := p.CheckUpdate(caller, change); err != nil {
+	c, authenticated := change.(command.Authenticated)
+	if !authenticated {
+		c.UserChange = change
+	}
+	if err := cmp.Or(p.checkCredential(caller, c), p.CheckUpdate(caller, change)); err != nil {
 		return p, err
 	}
-	changed, err := p.changedUser(caller, change)
+	next, err := p.changed(caller, c)
 	if err != nil {
 		return p, err
 	}
-	next := p.with(change.Subject(), changed)
 	if !slices.ContainsFunc(next.users, (*user).isClusterAdmin) {
 		return p, badInput("%s is the last admin on all keys: grant that role to another user first", change.Subject())
 	}
-	if n := next.Size(); n > MaxBytes {
-		return p, badInput("users, roles and tokens would take %d bytes, but at most %d are allowed: remove some first", n, MaxBytes)
+	if authenticated {
+		err = p.checkLockout(next, caller, c)
+	}
+	if _, grants := c.UserChange.(command.GrantRole); grants && authenticated {
+		err = cmp.Or(err, p.checkShare(next, caller))
+	}
+	if err := cmp.Or(err, next.checkSize()); err != nil {
+		return p, err
 	}
 	return next, nil
+}
+
+// changed returns the policy after c, without checking it as a whole.
+func (p *Policy) changed(caller string, c command.Authenticated) (*Policy, error) {
+	if set, ok := c.UserChange.(command.SetCertificates); ok {
+		return p.withCertificates(set, c.Authorities)
+	}
+	u, err := p.changedUser(caller, c.UserChange)
+	if err != nil {
+		return nil, err
+	}
+	name := c.Subject()
+	next := p.with(name, u)
+	if u == nil && name != command.Anonymous {
+		next = next.withPin(pin{name: name, authorities: cmp.Or(c.Authorities, p.pinOf(name).authorities)})
+	}
+	return next, nil
+}
+
+func (p *Policy) checkSize() error {
+	if p.Size() <= MaxBytes {
+		return nil
+	}
+	largest := slices.MaxFunc(p.users, func(a, b *user) int { return a.size() - b.size() })
+	return badInput("users, roles and tokens would take %d bytes, but at most %d are allowed: remove some first. "+
+		"The largest user, %s, takes %d bytes, and %d names have revoked certificates",
+		p.Size(), MaxBytes, largest.name, largest.size(), len(p.pins))
+}
+
+func unknownUser(name string) error {
+	return command.Errorf(command.CodeNotFound, "%s is not a known user", displayName(name))
 }
 
 func badInput(format string, args ...any) error {
@@ -42,7 +86,10 @@ func (p *Policy) with(name string, u *user) *Policy {
 	if u != nil {
 		users = slices.Insert(users, i, u)
 	}
-	return &Policy{users}
+	if p.Open() {
+		return &Policy{users: users}
+	}
+	return &Policy{users: users, pins: p.pins}
 }
 
 // changedUser returns the affected user as it will be after the change, or nil if the change
@@ -53,7 +100,7 @@ func (p *Policy) changedUser(caller string, change command.UserChange) (*user, e
 	}
 	u := p.find(change.Subject())
 	if _, adds := change.(command.AddUser); u == nil && !adds {
-		return nil, command.Errorf(command.CodeNotFound, "%s is not a known user", displayName(change.Subject()))
+		return nil, unknownUser(change.Subject())
 	}
 	switch change := change.(type) {
 	case command.AddUser:

@@ -106,14 +106,13 @@ func (c caller) update(u command.Update) (missing string) {
 		// Nop accesses no keys, and the store authorizes an MVCCUpdate itself.
 		return ""
 	case command.RecordLoad:
-		if c.user == nil || len(c.user.widest[command.RoleWrite]) == 0 {
-			return "write on any prefix"
-		}
-		return ""
+		return c.writesAnyPrefix()
 	case command.EnableFeature:
 		return c.prefix(command.RoleAdmin, "")
 	case command.UpdateAs:
 		return c.update(u.Update)
+	case command.Authenticated:
+		return c.userChange(u.UserChange)
 	case command.UserChange:
 		return c.userChange(u)
 	default:

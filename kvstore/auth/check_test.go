@@ -181,7 +181,7 @@ func BenchmarkLongSequenceManyGrants(b *testing.B) {
 			grants = append(grants, grant(command.RoleWrite, key))
 		}
 	}
-	p, u := &Policy{[]*user{newUser("alice", credentials{}, grants)}}, sequence(steps...)
+	p, u := &Policy{users: []*user{newUser("alice", credentials{}, grants)}}, sequence(steps...)
 	for b.Loop() {
 		require.NoError(b, p.CheckUpdate("alice", u))
 	}

@@ -14,13 +14,16 @@ import (
 // encoding. The encoding is canonical: for any input that Decode accepts, Encode reproduces the
 // same bytes. Version 2 is used only if a user has a password.
 //
-//	policy := version u8 (1 or 2), users to the end
+//	policy := pins, version u8 (1 or 2), users to the end
+//	pin    := 3 u8, name, keys, authorities
 //	user   := name, token hash, password hash (in version 2), count u16, grants
 //	grant  := role u8, prefix
-//	name, hash, prefix := length u16, bytes
+//	name, hash, prefix, keys, authorities := length u16, bytes
 const (
 	withoutPasswords = 1
 	withPasswords    = 2
+	pinTag           = 3
+	pinHeader        = 1 + 3*2
 	userHeader       = 3 * 2
 	grantHeader      = 1 + 2
 )
@@ -49,10 +52,18 @@ func (p *Policy) Size() int {
 		size += 2 * len(p.users)
 	}
 	for _, u := range p.users {
-		size += userHeader + len(u.name) + len(u.tokenHash) + len(u.passwordHash)
-		for _, g := range u.grants {
-			size += grantHeader + len(g.Prefix)
-		}
+		size += u.size()
+	}
+	for _, pinned := range p.pins {
+		size += pinHeader + len(pinned.name) + len(pinned.keys) + len(pinned.authorities)
+	}
+	return size
+}
+
+func (u *user) size() int {
+	size := userHeader + len(u.name) + len(u.tokenHash) + len(u.passwordHash)
+	for _, g := range u.grants {
+		size += grantHeader + len(g.Prefix)
 	}
 	return size
 }
@@ -64,7 +75,12 @@ func (p *Policy) Encode() []byte {
 		return nil
 	}
 	version := p.encodingVersion()
-	b := append(make([]byte, 0, p.Size()), version)
+	b := make([]byte, 0, p.Size())
+	for _, pinned := range p.pins {
+		b = appendString(append(b, pinTag), pinned.name)
+		b = appendString(appendString(b, string(pinned.keys)), string(pinned.authorities))
+	}
+	b = append(b, version)
 	for _, u := range p.users {
 		b = appendString(appendString(b, u.name), u.tokenHash)
 		if version == withPasswords {
@@ -88,12 +104,21 @@ func Decode(b []byte) (*Policy, error) {
 	if len(b) == 0 {
 		return nil, nil
 	}
-	if len(b) > MaxBytes || b[0] != withoutPasswords && b[0] != withPasswords {
-		return nil, fmt.Errorf("%w: unsupported version %d or size %d", ErrMalformed, b[0], len(b))
-	}
 	p := &Policy{}
-	for r := (le.Reader{Rest: b[1:]}); len(r.Rest) > 0; {
-		u := decodeUser(&r, b[0])
+	r := le.Reader{Rest: b}
+	version := r.U8()
+	for ; version == pinTag; version = r.U8() {
+		next := pin{name: r.Text(), keys: command.Fingerprints(r.Text()), authorities: command.Fingerprints(r.Text())}
+		if n := len(p.pins); r.Failed || next.authorities == "" || n > 0 && p.pins[n-1].name >= next.name {
+			return nil, fmt.Errorf("%w: pin %d is invalid or out of order", ErrMalformed, n+1)
+		}
+		p.pins = append(p.pins, next)
+	}
+	if len(b) > MaxBytes || version != withoutPasswords && version != withPasswords {
+		return nil, fmt.Errorf("%w: unsupported version %d or size %d", ErrMalformed, version, len(b))
+	}
+	for len(r.Rest) > 0 {
+		u := decodeUser(&r, version)
 		if n := len(p.users); u == nil || n > 0 && p.users[n-1].name >= u.name {
 			return nil, fmt.Errorf("%w: user %d is invalid or out of order", ErrMalformed, n+1)
 		}
@@ -102,8 +127,8 @@ func Decode(b []byte) (*Policy, error) {
 	if !slices.ContainsFunc(p.users, (*user).isClusterAdmin) {
 		return nil, fmt.Errorf("%w: no user is an admin on all keys", ErrMalformed)
 	}
-	if b[0] != p.encodingVersion() {
-		return nil, fmt.Errorf("%w: version %d without any password", ErrMalformed, b[0])
+	if version != p.encodingVersion() {
+		return nil, fmt.Errorf("%w: version %d without any password", ErrMalformed, version)
 	}
 	return p, nil
 }

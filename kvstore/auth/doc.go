@@ -13,18 +13,22 @@
 //     role. Counting keys requires read on all keys, and calling a user function requires write on
 //     all keys.
 //   - Granting and revoking a role require admin on the prefix. Adding or removing a user, setting
-//     another user's token or password, enabling a feature, listing the owners of leases and
-//     revoking a user's leases require admin on all keys.
-//   - A Nop, listing users or features, and setting the caller's own token or password require no role.
+//     another user's token or password, revoking certificates, enabling a feature, listing the owners
+//     of leases and revoking a user's leases require admin on all keys.
+//   - A Nop, listing users or features, and setting the caller's own token or password require no role
+//     when they are executed. A node has stricter rules for the updates that it proposes (see
+//     [Policy.RequireWriter]).
 //   - The first user must be the caller or come with a token, and becomes an admin on all keys. From
 //     then on there is always at least one such admin, so a cluster never becomes open again.
 //
 // # Reading order
 //
-//	policy.go  users and their roles
-//	check.go   the roles that each command requires
-//	keyset.go  roles on sets of keys, such as the keys of a lease
-//	change.go  changes to users
-//	login.go   passwords, and the tokens that prove them
-//	codec.go   the encoding of a policy
+//	policy.go        users and their roles
+//	check.go         the roles that each command requires
+//	keyset.go        roles on sets of keys, such as the keys of a lease
+//	change.go        changes to users
+//	certificates.go  revoked certificates, and the protection of the last admin
+//	limits.go        each user's share of replicated resources
+//	login.go         passwords, and the tokens that prove them
+//	codec.go         the encoding of a policy
 package auth

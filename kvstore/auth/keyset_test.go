@@ -17,7 +17,7 @@ func TestKeySet_SeekingAgreesWithCheckingEveryKey(t *testing.T) {
 		for _, prefix := range rapid.SliceOfN(word, 0, 6).Draw(t, "prefixes") {
 			u, _ = u.withGrant(command.Grant{Role: command.Role(rapid.IntRange(1, 3).Draw(t, "role")), Prefix: prefix})
 		}
-		p := &Policy{[]*user{u}}
+		p := &Policy{users: []*user{u}}
 		keys := slices.Sorted(slices.Values(rapid.SliceOfN(word, 1, 8).Draw(t, "keys")))
 		seeks := 0
 		set := func(from string) (string, bool) {

@@ -1,6 +1,9 @@
 package auth
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"crypto/subtle"
 	"encoding/base64"
 	"encoding/binary"
 	"strings"
@@ -16,21 +19,62 @@ type Login struct {
 	Key  command.ClientKey
 }
 
-// Token returns the form in which a client presents the login. It must be kept secret.
-func (l Login) Token() string {
-	return base64.RawURLEncoding.EncodeToString([]byte(l.User)) + "." + base64.RawURLEncoding.EncodeToString(l.Key[:])
+// ExpiringTokensSince is the first protocol version in which tokens expire. Until the cluster uses it,
+// a client may present its token to a node that knows only the earlier form.
+const ExpiringTokensSince = 7
+
+// TokenRules holds the state of a node that determines which tokens it issues and accepts.
+type TokenRules struct {
+	Version  byte  // the cluster's protocol version
+	Now      int64 // the node's wall clock, in Unix milliseconds
+	Lifetime int64 // in milliseconds
 }
 
-// ParseLogin decodes the output of Login.Token. For any other text it returns the zero Login, which
-// no policy accepts.
-func ParseLogin(token string) Login {
-	encodedName, encodedKey, _ := strings.Cut(token, ".")
-	name, nameErr := base64.RawURLEncoding.DecodeString(encodedName)
-	key, keyErr := base64.RawURLEncoding.DecodeString(encodedKey)
-	if nameErr != nil || keyErr != nil || len(key) != len(command.ClientKey{}) {
-		return Login{}
+// Token returns the form in which a client presents a login that p accepts. It must be kept secret.
+//
+// The token holds the time of the login, and the key under a mask that depends on that time and on the
+// stored hash, like SCRAM's ClientProof (RFC 5802, section 3). Its holder lacks the hash, and so cannot
+// change the time. The reader of a backup lacks the key, and so cannot make a token.
+func (p *Policy) Token(l Login, rules TokenRules) string {
+	proof := l.Key[:]
+	if rules.Version >= ExpiringTokensSince {
+		proof = binary.LittleEndian.AppendUint64(proof, uint64(rules.Now))
+		p.mask(l.User, proof)
 	}
-	return Login{User: string(name), Key: command.ClientKey(key)}
+	return base64.RawURLEncoding.EncodeToString([]byte(l.User)) + "." + base64.RawURLEncoding.EncodeToString(proof)
+}
+
+// A proof consists of a key and a time.
+const (
+	keyBytes   = len(command.ClientKey{})
+	proofBytes = keyBytes + 8
+)
+
+// mask masks the key in a proof, or removes the mask.
+func (p *Policy) mask(name string, proof []byte) {
+	hash := p.PasswordHash(name)
+	mac := hmac.New(sha256.New, hash[:])
+	_, _ = mac.Write(proof[keyBytes:]) // writing to a hash cannot fail
+	subtle.XORBytes(proof, proof[:keyBytes], mac.Sum(nil))
+}
+
+// LoginOf returns the login in a token, and reports whether p accepts it and the token has not expired.
+// A token from a node whose clock is ahead is accepted if the difference is less than the lifetime.
+func (p *Policy) LoginOf(token string, rules TokenRules) (Login, bool) {
+	encodedName, encodedProof, _ := strings.Cut(token, ".")
+	name, nameErr := base64.RawURLEncoding.DecodeString(encodedName)
+	proof, proofErr := base64.RawURLEncoding.DecodeString(encodedProof)
+	current := len(proof) == keyBytes && rules.Version < ExpiringTokensSince
+	if len(proof) == proofBytes {
+		issued := int64(binary.LittleEndian.Uint64(proof[keyBytes:]))
+		current = rules.Now-rules.Lifetime < issued && issued < rules.Now+rules.Lifetime
+		p.mask(string(name), proof)
+	}
+	if nameErr != nil || proofErr != nil || !current {
+		return Login{}, false
+	}
+	l := Login{User: string(name), Key: command.ClientKey(proof)}
+	return l, p.Accepts(l)
 }
 
 // PasswordHash returns the hash of the named user's password. If there is no such user or password,

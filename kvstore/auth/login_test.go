@@ -1,7 +1,9 @@
 package auth
 
 import (
+	"encoding/base64"
 	"encoding/binary"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,14 +21,10 @@ func TestLogin_LastsUntilThePasswordIsSetAgain(t *testing.T) {
 	set, login := password("alice", 1)
 	p, err := withAlice(t).Apply("alice", set)
 	require.NoError(t, err, "a user needs no role for its own password")
-	require.Equal(t, login, ParseLogin(login.Token()))
 	write := command.GrantRole{User: "alice", Grant: grant(command.RoleWrite, "")}
 	require.True(t, after(t, p, write, command.RevokeRole(write), command.SetToken{User: "alice", Hash: hash}).Accepts(login))
 	require.False(t, p.Accepts(Login{User: "root", Key: login.Key}))
 	require.False(t, p.Accepts(Login{User: "alice", Key: command.ClientKey(set.Hash[4+command.SaltBytes:])}), "a backup reveals the token")
-	for _, token := range []string{"", ".", "abc.1", login.Token() + "A"} {
-		require.False(t, p.Accepts(ParseLogin(token)), token)
-	}
 
 	again, _ := password("alice", 2)
 	remove := command.SetPassword{User: "alice"}
@@ -35,6 +33,37 @@ func TestLogin_LastsUntilThePasswordIsSetAgain(t *testing.T) {
 		require.False(t, later.Accepts(login))
 		require.Equal(t, []command.UserChange{remove}, p.Revoked(later))
 	}
+}
+
+func TestToken_ExpiresAndCannotBeExtended(t *testing.T) {
+	set, login := password("alice", 1)
+	p := after(t, withAlice(t), set)
+	at := func(now int64) TokenRules { return TokenRules{Version: ExpiringTokensSince, Now: now, Lifetime: 100} }
+	accepts := func(token string, rules TokenRules) bool {
+		got, valid := p.LoginOf(token, rules)
+		require.True(t, !valid || got == login)
+		return valid
+	}
+	token := p.Token(login, at(1000))
+	for now, valid := range map[int64]bool{900: false, 901: true, 1099: true, 1100: false} {
+		require.Equal(t, valid, accepts(token, at(now)), "at %d", now)
+	}
+	for _, malformed := range []string{"", ".", "abc.1", token + "A"} {
+		require.False(t, accepts(malformed, at(1000)), malformed)
+	}
+
+	name, encoded, _ := strings.Cut(token, ".")
+	proof, err := base64.RawURLEncoding.DecodeString(encoded)
+	require.NoError(t, err)
+	binary.LittleEndian.PutUint64(proof[keyBytes:], 2000)
+	require.False(t, accepts(name+"."+base64.RawURLEncoding.EncodeToString(proof), at(2000)))
+
+	upgrading := TokenRules{Version: ExpiringTokensSince - 1, Now: 1000, Lifetime: 100}
+	permanent := name + "." + base64.RawURLEncoding.EncodeToString(login.Key[:])
+	require.Equal(t, permanent, p.Token(login, upgrading), "nodes of the previous release must accept it")
+	require.True(t, accepts(permanent, upgrading))
+	require.True(t, accepts(token, upgrading), "a follower learns of the new version late")
+	require.False(t, accepts(permanent, at(1000)))
 }
 
 func TestPasswordHash_OfAnUnknownUserHasTheUsualCost(t *testing.T) {

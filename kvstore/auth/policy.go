@@ -12,6 +12,7 @@ import (
 // allows everything.
 type Policy struct {
 	users []*user // sorted by name, never empty
+	pins  []pin   // sorted by name
 }
 
 // user holds the credentials and the grants of one user. It is immutable, because successive
@@ -150,7 +151,8 @@ func (p *Policy) Users(caller string) []command.User {
 	for _, u := range p.all() {
 		grants := slices.Clone(u.grants)
 		if u == viewer || viewer.isClusterAdmin() {
-			seen = append(seen, command.User{Name: u.name, Grants: grants, HasToken: u.tokenHash != "", HasPassword: u.passwordHash != ""})
+			seen = append(seen, command.User{Name: u.name, Grants: grants, HasToken: u.tokenHash != "",
+				HasPassword: u.passwordHash != "", Certificates: p.certificateStatus(u.name)})
 			continue
 		}
 		grants = slices.DeleteFunc(grants, func(g command.Grant) bool { return !viewer.has(command.RoleAdmin, g.Prefix) })

@@ -14,6 +14,8 @@ import (
 //   - a GrantRole for a grant that was replaced by a lower role
 //   - a SetToken without a hash for a token that was removed or replaced
 //   - a SetPassword without a hash for a password that was removed or replaced
+//   - a SetCertificates for a user whose certificates were revoked. It names no keys, because the user
+//     needs a new certificate, and must not be applied as it is.
 //
 // An open policy revokes nothing.
 func (p *Policy) Revoked(later ...*Policy) (changes []command.UserChange) {
@@ -24,6 +26,10 @@ func (p *Policy) Revoked(later ...*Policy) (changes []command.UserChange) {
 			versions = append(versions, l.find(u.name))
 		}
 		changes = append(changes, u.revoked(versions)...)
+		repinned := func(l *Policy) bool { return l.pinOf(u.name) != pin{} && l.pinOf(u.name) != p.pinOf(u.name) }
+		if !slices.Contains(versions, nil) && slices.ContainsFunc(later, repinned) {
+			changes = append(changes, command.SetCertificates{User: u.name})
+		}
 	}
 	return changes
 }

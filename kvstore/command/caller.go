@@ -42,6 +42,13 @@ func QueryCaller(q Query) (user string, bare Query) {
 
 // NeedsVersion returns the cluster version (see core.Version) that is required before u may be added
 // to the log, or 0 if any supported version will do. A node with an older version would execute u
-// differently, and its state would diverge. At present, all supported versions have the same updates.
+// differently, and its state would diverge.
 // The request in an MVCCUpdate is opaque here, and mvcc.NeedsVersion covers it.
-func NeedsVersion(u Update) byte { return 0 }
+func NeedsVersion(u Update) byte {
+	switch _, bare := Caller(u); bare.(type) {
+	case Authenticated, SetCertificates:
+		return AuthenticatedSince
+	default:
+		return 0
+	}
+}

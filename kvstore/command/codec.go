@@ -17,6 +17,8 @@ import (
 //	 40 MVCCUpdate    ballot, request    41 RevokeLeases  name
 //	 42 RecordLoad    ID u64, done u64, entries u64, name, finished u8
 //	 43 SetPassword   name, hash         44 AddFirstUser  name, hash
+//	 45 SetCertificates name, fingerprints
+//	 46 Authenticated   hash, fingerprints (of the key, the issuers and the authorities), change
 //	update   := kind u8, then
 //	  1 Set           key, value         14 DeletePrefix  prefix
 //	  2 Delete        key                15 AssertExists  key
@@ -26,7 +28,7 @@ import (
 //	  6 Nop
 //	  7 UserFunction  name, argument?
 //	  8 Assert        key, value?
-//	key, value, prefix, name, hash, ballot, request := length u32, bytes
+//	key, value, prefix, name, hash, fingerprints, ballot, request := length u32, bytes
 //	grant := role u8, prefix
 //	x? := 0 u8 | 1 u8, length u32, bytes
 //
@@ -58,6 +60,9 @@ const (
 	kindRecordLoad    = 42
 	kindSetPassword   = 43
 	kindAddFirstUser  = 44
+
+	kindSetCertificates = 45
+	kindAuthenticated   = 46
 )
 
 // loggedSteps is the maximum number of sequence steps that Decode accepts in one update. It exceeds

@@ -90,16 +90,18 @@ func (g Grant) String() string {
 
 // User describes a user in the result of ListUsers.
 type User struct {
-	Name        string
-	Grants      []Grant // sorted by prefix, with at most one grant per prefix
-	HasToken    bool
-	HasPassword bool
+	Name         string
+	Grants       []Grant // sorted by prefix, with at most one grant per prefix
+	HasToken     bool
+	HasPassword  bool
+	Certificates CertificateStatus
 }
 
 // These are the bits of the credentials in an encoded User.
 const (
 	hasToken = 1 << iota
 	hasPassword
+	certificatesShift = iota // the remaining bits hold the CertificateStatus
 )
 
 func (u User) credentials() (bits byte) {
@@ -109,7 +111,7 @@ func (u User) credentials() (bits byte) {
 	if u.HasPassword {
 		bits |= hasPassword
 	}
-	return bits
+	return bits | byte(u.Certificates)<<certificatesShift
 }
 
 // EncodeUsers encodes the result of a ListUsers query. The format uses the notation of codec.go:
@@ -136,7 +138,8 @@ func DecodeUsers(b []byte) ([]User, error) {
 		bits := d.u8()
 		u.HasToken = bits&hasToken != 0
 		u.HasPassword = bits&hasPassword != 0
-		if bits != u.credentials() {
+		u.Certificates = CertificateStatus(bits >> certificatesShift)
+		if u.Certificates > NoCertificate {
 			d.fail("unknown credentials %#x", bits)
 		}
 		for range d.count(minGrantBytes) {

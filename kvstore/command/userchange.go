@@ -3,7 +3,8 @@ package command
 import "fmt"
 
 // UserChange is an update that manages a user. It is one of AddUser, AddFirstUser, RemoveUser,
-// GrantRole, RevokeRole, SetToken, SetPassword and RevokeLeases, and cannot be a step of a sequence.
+// GrantRole, RevokeRole, SetToken, SetPassword, SetCertificates and RevokeLeases, optionally wrapped in
+// Authenticated, and cannot be a step of a sequence.
 // It fails with CodeDenied if the caller lacks the required role, with CodeNotFound if the user does
 // not exist (except for AddUser, AddFirstUser and RevokeLeases), and with CodeBadInput if it violates
 // another rule of package auth.
@@ -25,7 +26,8 @@ type (
 		TokenHash []byte
 	}
 
-	// RemoveUser removes a user, along with the user's roles, token and password.
+	// RemoveUser removes a user, along with the user's roles, token and password. Within Authenticated,
+	// it also revokes the user's certificates.
 	RemoveUser struct{ Name string }
 
 	// GrantRole grants a user a role on a prefix, replacing any role that the user had on the same
@@ -56,20 +58,45 @@ type (
 		Hash []byte
 	}
 
+	// SetCertificates revokes all certificates of a user, except for those with the given public keys.
+	// It also removes the user's token and password, because the holder of a revoked key could have set
+	// them. If Keys is empty, it instead ends all revocations for the name, even if there is no such
+	// user any more. It is valid only within Authenticated.
+	SetCertificates struct {
+		User string
+		Keys Fingerprints
+	}
+
+	// Authenticated wraps a change with the facts that only the receiving node knows. A node adds it
+	// from version AuthenticatedSince on, and a client cannot send it. It selects the rules of that
+	// version, so that earlier log entries keep their meaning. See auth.Policy.Apply.
+	Authenticated struct {
+		UserChange // neither Authenticated nor RevokeLeases
+		// Certificate or TokenHash is the credential of the caller. An anonymous caller has neither.
+		Certificate Certificate
+		TokenHash   []byte
+		// Authorities holds the names of the CAs that the node trusts. It is empty without TLS.
+		Authorities Fingerprints
+	}
+
 	// RevokeLeases revokes leases of the MVCC store that a user owns, and deletes their keys. One
 	// update revokes at least one lease, if there is any, and at most 1,024. The user may have been
 	// removed already.
 	RevokeLeases struct{ User string }
 )
 
-func (AddUser) isUpdate()      {}
-func (AddFirstUser) isUpdate() {}
-func (RemoveUser) isUpdate()   {}
-func (GrantRole) isUpdate()    {}
-func (RevokeRole) isUpdate()   {}
-func (SetToken) isUpdate()     {}
-func (SetPassword) isUpdate()  {}
-func (RevokeLeases) isUpdate() {}
+// AuthenticatedSince is the first protocol version with Authenticated and SetCertificates.
+const AuthenticatedSince = 7
+
+func (SetCertificates) isUpdate() {}
+func (AddUser) isUpdate()         {}
+func (AddFirstUser) isUpdate()    {}
+func (RemoveUser) isUpdate()      {}
+func (GrantRole) isUpdate()       {}
+func (RevokeRole) isUpdate()      {}
+func (SetToken) isUpdate()        {}
+func (SetPassword) isUpdate()     {}
+func (RevokeLeases) isUpdate()    {}
 
 // Subject implements UserChange.
 func (c AddUser) Subject() string { return c.Name }
@@ -94,6 +121,12 @@ func (c SetPassword) Subject() string { return c.User }
 
 // Subject implements UserChange.
 func (c RevokeLeases) Subject() string { return c.User }
+
+// Subject implements UserChange.
+func (c SetCertificates) Subject() string { return c.User }
+
+// Format implements fmt.Formatter. It omits the caller's credential, like SetToken.Format.
+func (c Authenticated) Format(f fmt.State, _ rune) { fmt.Fprint(f, c.UserChange) }
 
 // Format implements fmt.Formatter. It redacts the token hash. Package fmt does not call Format for
 // a SetToken in an unexported struct field, so printing such a struct reveals the hash.
@@ -131,14 +164,25 @@ func userChangeKind(c UserChange) byte {
 		return kindSetPassword
 	case AddFirstUser:
 		return kindAddFirstUser
+	case SetCertificates:
+		return kindSetCertificates
 	default:
 		return kindSetToken
 	}
 }
 
 func appendUserChange(dst []byte, c UserChange) []byte {
+	if a, wrapped := c.(Authenticated); wrapped {
+		dst = appendBytes(append(dst, kindAuthenticated), a.TokenHash)
+		for _, f := range []Fingerprints{a.Certificate.Key, a.Certificate.Issuers, a.Authorities} {
+			dst = appendString(dst, string(f))
+		}
+		return appendUserChange(dst, a.UserChange)
+	}
 	dst = appendString(append(dst, userChangeKind(c)), c.Subject())
 	switch c := c.(type) {
+	case SetCertificates:
+		return appendString(dst, string(c.Keys))
 	case GrantRole:
 		return appendGrant(dst, c.Grant)
 	case RevokeRole:
@@ -188,13 +232,44 @@ func (d *decoder) userChangeOrUpdate() Update {
 		return SetPassword{User: d.string(), Hash: d.bytes()}
 	case d.skip(kindAddFirstUser):
 		return AddFirstUser{Name: d.string(), TokenHash: d.bytes()}
+	case d.skip(kindSetCertificates):
+		return SetCertificates{User: d.string(), Keys: d.fingerprints()}
+	case d.skip(kindAuthenticated):
+		return d.authenticated()
 	default:
 		return d.update(MaxDepth)
 	}
 }
 
+func (d *decoder) fingerprints() Fingerprints {
+	f := Fingerprints(d.bytes())
+	if !f.Valid() {
+		d.fail("%d bytes are not a list of fingerprints", len(f))
+	}
+	return f
+}
+
+func (d *decoder) authenticated() Update {
+	a := Authenticated{
+		TokenHash:   d.bytes(),
+		Certificate: Certificate{Key: d.fingerprints(), Issuers: d.fingerprints()},
+		Authorities: d.fingerprints(),
+	}
+	if !d.skip(kindAuthenticated) && !d.skip(kindRevokeLeases) {
+		a.UserChange, _ = d.userChangeOrUpdate().(UserChange)
+	}
+	if a.UserChange == nil {
+		d.fail("a credential is not followed by a change of a user")
+	}
+	return a
+}
+
 func describeUserChange(c UserChange) string {
 	switch c := c.(type) {
+	case Authenticated:
+		return describeUserChange(c.UserChange)
+	case SetCertificates:
+		return fmt.Sprintf("%s;%x", describeKey("SetCertificates", c.User), c.Keys)
 	case AddUser:
 		return describeKey("AddUser", c.Name)
 	case RemoveUser:

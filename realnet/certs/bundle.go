@@ -24,6 +24,10 @@ type Identity struct {
 	Name     string // empty if there is no certificate or it has no name
 	Verified bool   // true if the certificate is valid and signed by a trusted CA
 	Node     bool   // true if the certificate belongs to a node rather than a user
+	// Key is the certificate's public key, and Issuers holds the issuer's name for each certificate of the
+	// verified chain. Both are in DER encoding.
+	Key     []byte
+	Issuers [][]byte
 }
 
 // Name returns the name of a certificate, which is its common name or else its first DNS name. It
@@ -95,11 +99,16 @@ func (b *Bundle) Identify(chain []*x509.Certificate) (Identity, error) {
 	if len(chain) == 0 {
 		return Identity{}, nil
 	}
-	if _, err := b.verify(chain, x509.ExtKeyUsageClientAuth); err != nil {
+	verified, err := b.verify(chain, x509.ExtKeyUsageClientAuth)
+	if err != nil {
 		return Identity{}, err
 	}
-	_, err := b.verify(chain, x509.ExtKeyUsageServerAuth)
-	return Identity{Name: Name(chain[0]), Verified: true, Node: err == nil}, nil
+	_, err = b.verify(chain, x509.ExtKeyUsageServerAuth)
+	id := Identity{Name: Name(chain[0]), Verified: true, Node: err == nil, Key: chain[0].RawSubjectPublicKeyInfo}
+	for _, c := range verified {
+		id.Issuers = append(id.Issuers, c.RawIssuer)
+	}
+	return id, nil
 }
 
 // CheckNode returns an *Error unless id identifies the named node.

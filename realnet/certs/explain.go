@@ -32,6 +32,7 @@ const (
 	OwnRefused
 	OwnMissing
 	NodeRemoved
+	Revoked
 )
 
 // reasonTexts holds the description and the suggested remedy for each Reason.
@@ -47,9 +48,11 @@ var reasonTexts = [...]struct{ what, next string }{
 	NothingInCommon:   {"the two sides have no TLS version or cipher suite in common", "check tls_version and tls_cipher_list"},
 	OwnExpired:        {"the remote side reports that the local certificate has expired or is not valid yet", "arakoon tls renew, or correct the clock"},
 	OwnUnknownCA:      {"the remote side does not trust the CA of the local certificate", "use the same tls_ca_cert on both sides, with certificates signed by that CA"},
-	OwnRefused:        {"the remote side rejected the local certificate", "check its CA, name and dates with arakoon tls show"},
-	OwnMissing:        {"the remote side requires a certificate, but none is configured", "create one with arakoon tls issue NAME, and set tls_cert and tls_key"},
-	NodeRemoved:       {"the certificate belongs to a node that was removed from the cluster", "shut that node down, or add it again with arakoon member add"},
+	OwnRefused: {"the remote side rejected the local certificate", "check its CA, name and dates with arakoon tls show, " +
+		"and ask an admin whether it was revoked"},
+	OwnMissing:  {"the remote side requires a certificate, but none is configured", "create one with arakoon tls issue NAME, and set tls_cert and tls_key"},
+	NodeRemoved: {"the certificate belongs to a node that was removed from the cluster", "shut that node down, or add it again with arakoon member add"},
+	Revoked:     {"the certificate has been revoked", "use the newest certificate, or create one with arakoon user cert NAME"},
 }
 
 // String returns a general description of the failure, which contains no data from the connection.

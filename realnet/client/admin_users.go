@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/x509"
 	"fmt"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -36,9 +37,9 @@ func (a Admin) AddFirstUser(ctx context.Context, name, token string) error {
 	return a.changeUser(ctx, command.AddFirstUser{Name: name, TokenHash: hash[:]})
 }
 
-// RemoveUser deletes a user, including the user's roles, token and password. It returns [ErrRefused]
-// if the user is the last one with the admin role on all keys. The user's etcd leases remain until they
-// expire or are revoked.
+// RemoveUser deletes a user, including the user's roles, token and password, and revokes the user's
+// certificates. It returns [ErrRefused] if the user is the last one with the admin role on all keys, or if
+// the client uses one of those certificates. The user's etcd leases remain until they expire or are revoked.
 func (a Admin) RemoveUser(ctx context.Context, name string) error {
 	return a.changeUser(ctx, command.RemoveUser{Name: name})
 }
@@ -75,7 +76,7 @@ func (a Admin) RemoveToken(ctx context.Context, user string) error {
 
 // SetPassword sets the password with which the user logs in on the etcd port, and ends the user's
 // earlier logins. The password must have 1 to 1,024 bytes. Only a salted hash of it is sent to the
-// cluster. A user needs no role to set its own password.
+// cluster. A user with any role can set its own password.
 func (a Admin) SetPassword(ctx context.Context, user, password string) error {
 	if password == "" || len(password) > command.MaxPasswordBytes {
 		return fmt.Errorf("%w: the password has %d bytes: use 1 to %d", ErrRefused, len(password), command.MaxPasswordBytes)
@@ -89,6 +90,22 @@ func (a Admin) SetPassword(ctx context.Context, user, password string) error {
 // RemovePassword removes the user's password, and ends the user's logins.
 func (a Admin) RemovePassword(ctx context.Context, user string) error {
 	return a.changeUser(ctx, command.SetPassword{User: user})
+}
+
+// PinCertificates revokes all certificates of a user, except for those with the same public key as first or
+// one of others. It also removes the user's token and password. The revocation covers the CAs that the
+// master trusts at present. It returns [ErrRefused] if it would revoke the client's own certificate.
+func (a Admin) PinCertificates(ctx context.Context, user string, first *x509.Certificate, others ...*x509.Certificate) error {
+	keys := command.FingerprintsOf(first.RawSubjectPublicKeyInfo)
+	for _, c := range others {
+		keys += command.FingerprintsOf(c.RawSubjectPublicKeyInfo)
+	}
+	return a.changeUser(ctx, command.SetCertificates{User: user, Keys: keys})
+}
+
+// UnpinCertificates makes all certificates of a user or a removed user valid again, including revoked ones.
+func (a Admin) UnpinCertificates(ctx context.Context, user string) error {
+	return a.changeUser(ctx, command.SetCertificates{User: user})
 }
 
 func (a Admin) changeUser(ctx context.Context, change command.UserChange) error {

@@ -96,6 +96,8 @@ var Options = []Option{
 	{Section: SectionGlobal, Key: "log_retention", Type: TypeSize, Default: "1 GiB", Description: "Amount of log to keep before the latest checkpoint, so that a node that was offline can catch up without a snapshot.", Extension: true},
 	{Section: SectionGlobal, Key: "log_retention_entries", Type: TypeInt, Default: "0", Description: "Minimum number of instances to keep before the latest checkpoint, even if they exceed `log_retention`.", Extension: true},
 	{Section: SectionGlobal, Key: "enable_etcd", Type: TypeBool, Default: "false", Description: "Makes the master enable the etcd key space, as `arakoon feature enable revisions` does. Until then, etcd clients wait instead of being refused. Removing the option does not disable the key space. `arakoon init` sets it.", Extension: true},
+	{Section: SectionGlobal, Key: "etcd_auth_token_ttl", Type: TypeInt, Default: "300", Extension: true,
+		Description: "Time in seconds after which the token of a [login](../operations/security.md#passwords) expires."},
 	{Section: SectionGlobal, Key: "etcd_max_txn_ops", Type: TypeInt, Default: "128", Extension: true,
 		Description: "Like etcd's `--max-txn-ops`, up to 10240. See [Limits](limits.md#raise-the-request-limits)."},
 	{Section: SectionGlobal, Key: "etcd_max_request_bytes", Type: TypeSize, Default: "1536 KiB", Extension: true,

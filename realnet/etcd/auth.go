@@ -16,9 +16,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 )
 
-// Authenticate checks a password and returns a token that every node accepts until the password is
-// set again or the user is removed. A wrong password, an unknown user and a user without a password
-// get the same error after the same work.
+// Authenticate checks a password and returns a token that every node accepts until it expires, the password
+// is set again or the user is removed. A wrong password, an unknown user and a user without a password get
+// the same error after the same work.
 func (s *Server) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
 	if len(r.Name) > command.MaxUserNameBytes || len(r.Password) > command.MaxPasswordBytes {
 		s.logFailedLogin(callerOf(ctx), s.node.Policy(), r.Name)
@@ -48,7 +48,7 @@ func (s *Server) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*
 		return nil, rpctypes.ErrGRPCAuthFailed
 	}
 	c.conn.openSession(login)
-	return &pb.AuthenticateResponse{Header: s.localHeader(ctx), Token: login.Token()}, nil
+	return &pb.AuthenticateResponse{Header: s.localHeader(ctx), Token: policy.Token(login, s.tokenRules())}, nil
 }
 
 func (s *Server) logFailedLogin(c *caller, policy *auth.Policy, name string) {

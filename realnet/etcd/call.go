@@ -14,7 +14,6 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/h2"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -27,7 +26,7 @@ type caller struct {
 	began   time.Time        // time at which the call began to be served
 	user    string
 	account *guard.Account // pays for the call
-	login   *auth.Login    // the call's token, or nil if it has none
+	token   *string        // nil if the call has none
 	session *session       // nil unless the token has been verified
 	// response pays for the result of the call's latest read or update, until it is sent. It is nil
 	// if that result needs no more than transport.FreeBytes.

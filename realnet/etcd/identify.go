@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -26,28 +27,42 @@ import (
 // newCaller returns the caller of a new call, as far as the local policy can identify it. It does not
 // block.
 func (c *conn) newCaller(ctx context.Context) caller {
-	call := caller{conn: c, user: c.user, account: c.account, login: loginOf(ctx)}
-	if call.login != nil && c.server.node.Policy().Accepts(*call.login) {
-		call.joinSession()
-	}
+	call := caller{conn: c, user: c.user, account: c.account, token: tokenOf(ctx)}
+	call.joinSession(c.server.node.Policy())
 	return call
 }
 
-// loginOf returns the login in the metadata of a call, or nil if the call has no token.
-func loginOf(ctx context.Context) *auth.Login {
+// tokenOf returns the token in the metadata of a call, or nil if the call has none.
+func tokenOf(ctx context.Context) *string {
 	for _, key := range [...]string{rpctypes.TokenFieldNameGRPC, rpctypes.TokenFieldNameSwagger} {
 		if tokens := metadata.ValueFromIncomingContext(ctx, key); len(tokens) > 0 {
-			return new(auth.ParseLogin(strings.TrimPrefix(tokens[0], "Bearer ")))
+			return new(strings.TrimPrefix(tokens[0], "Bearer "))
 		}
 	}
 	return nil
 }
 
-// joinSession makes the user of c.login, which must have been verified, the user of the call.
-func (c *caller) joinSession() {
-	c.session = c.conn.openSession(*c.login)
-	c.user = c.session.login.User
-	c.account = c.session.account
+// defaultTokenTTL is the same as etcd's.
+const defaultTokenTTL = 5 * time.Minute
+
+func (s *Server) tokenRules() auth.TokenRules {
+	return auth.TokenRules{Version: s.node.Status().Protocol.Version, Now: time.Now().UnixMilli(),
+		Lifetime: cmp.Or(s.cfg.TokenTTL, defaultTokenTTL).Milliseconds()}
+}
+
+// joinSession makes the user of the call's token the user of the call, if policy accepts the token.
+//
+// A token expires only for new calls. etcd's Go client does not log in again for an open stream, so it
+// would otherwise lose its watches.
+func (c *caller) joinSession(policy *auth.Policy) {
+	if c.token == nil {
+		return
+	}
+	if login, valid := policy.LoginOf(*c.token, c.conn.server.tokenRules()); valid {
+		c.session = c.conn.openSession(login)
+		c.user = login.User
+		c.account = c.session.account
+	}
 }
 
 // hasRole reports whether the caller may use more than a minimum of the node's resources.
@@ -66,7 +81,7 @@ func (s *Server) identify(ctx context.Context, method string) error {
 	if c.session != nil || method == pb.Auth_Authenticate_FullMethodName || method == health.Health_Check_FullMethodName {
 		return nil
 	}
-	if c.login == nil {
+	if c.token == nil {
 		refusal := c.checkCredentials(s.node.Policy(), method)
 		if refusal == nil || c.conn.unidentified {
 			return refusal
@@ -76,8 +91,8 @@ func (s *Server) identify(ctx context.Context, method string) error {
 	if err != nil {
 		return err
 	}
-	if c.login != nil && policy.Accepts(*c.login) {
-		c.joinSession()
+	c.joinSession(policy)
+	if c.session != nil {
 		return nil
 	}
 	return c.checkCredentials(policy, method)
@@ -87,7 +102,7 @@ func (s *Server) identify(ctx context.Context, method string) error {
 // continue as the user of its connection. Like etcd, a cluster without users ignores tokens.
 func (c *caller) checkCredentials(policy *auth.Policy, method string) error {
 	switch {
-	case c.login != nil && !policy.Open():
+	case c.token != nil && !policy.Open():
 		return rpctypes.ErrGRPCInvalidAuthToken
 	case c.conn.unidentified:
 		return rpctypes.ErrGRPCUserEmpty

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -15,6 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/h2"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 )
 
 // spaceOf returns the MVCC store of a view, or errFeatureOff if it is not enabled.
@@ -152,8 +154,9 @@ func (s *Server) authorize(ctx context.Context, request mvcc.Request) error {
 		return nil
 	}
 	// Tokens are not checked when an update is applied. With its own copy of the passwords, a follower
-	// would accept a token whose revocation the master has already acknowledged.
-	current := callerOf(ctx).session != nil
+	// would accept a token whose revocation the master has already acknowledged. Likewise, a node that
+	// has just started may not have applied the revocation of a certificate again.
+	current := callerOf(ctx).session != nil || s.node.PolicyPending()
 	err := s.authorizeInView(ctx, request, !current)
 	if err != nil && !current {
 		return s.authorizeInView(ctx, request, false)
@@ -167,7 +170,8 @@ func (s *Server) authorizeInView(ctx context.Context, request mvcc.Request, seri
 		return err
 	}
 	defer view.Release()
-	return view.CheckMVCC(callerOf(ctx).user, request)
+	c := callerOf(ctx)
+	return cmp.Or(tlslistener.Describe(c.conn.Conn).CheckRevoked(), view.CheckMVCC(c.user, request))
 }
 
 // update executes a request on behalf of the caller and waits for its result. The caller's name is

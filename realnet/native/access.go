@@ -1,6 +1,7 @@
 package native
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/openvstorage/arakoon-go/kvstore"
@@ -35,9 +36,10 @@ func (s *session) signQuery(q command.Query) command.Query {
 // connection is closed.
 //
 // The node's local policy may be stale, so a denial is confirmed with a linearizable read after the
-// connection's earlier updates have completed.
+// connection's earlier updates have completed. A node that has just started also confirms a permission,
+// because it may not have applied the revocation of the client's certificate again.
 func (s *session) checkAccess(u command.Update) (denied error, alive bool) {
-	if kvstore.CheckNativeUpdate(s.server.backend.Policy(), s.user, u) == nil {
+	if s.allowedLocally(u) {
 		return nil, true
 	}
 	if !s.submitUpdates() || !s.waitIdle() {
@@ -51,7 +53,51 @@ func (s *session) checkAccess(u command.Update) (denied error, alive bool) {
 		return refusal, true
 	}
 	defer view.Release()
-	return kvstore.CheckNativeUpdate(view.Policy(), s.user, u), true
+	return cmp.Or(s.checkRevoked(), kvstore.CheckNativeUpdate(view.Policy(), s.user, u)), true
+}
+
+// allowedLocally reports whether the node's own policy suffices to accept u.
+func (s *session) allowedLocally(u command.Update) bool {
+	b := s.server.backend
+	return !b.PolicyPending() && s.checkRevoked() == nil && kvstore.CheckNativeUpdate(b.Policy(), s.user, u) == nil
+}
+
+func (s *session) checkRevoked() error { return tlslistener.Describe(s.nc).CheckRevoked() }
+
+// prepareUserChange returns the form in which an audited update enters the log, or an error if it must
+// not be proposed.
+func (s *session) prepareUserChange(u command.Update) (command.Update, error) {
+	change, changesUser := u.(command.UserChange)
+	if _, onlyLeases := u.(command.RevokeLeases); onlyLeases || !changesUser {
+		return u, nil
+	}
+	if err := cmp.Or(s.checkFirstUser(u), s.awaitTurnToChangeUsers()); err != nil {
+		return nil, err
+	}
+	wrapped := command.Authenticated{UserChange: change, Certificate: tlslistener.Describe(s.nc).Certificate,
+		Authorities: s.server.cfg.Authorities()}
+	if s.userToken != nil && s.user != command.Anonymous {
+		wrapped.TokenHash = s.userToken.hash[:]
+	}
+	b := s.server.backend
+	if b.Status().Protocol.Version >= command.AuthenticatedSince || command.NeedsVersion(u) != 0 {
+		return wrapped, nil
+	}
+	// During an upgrade, the log cannot carry the new rules yet, so the master checks them in advance.
+	if _, err := b.Policy().Apply(s.user, wrapped); codeOf(err) == command.CodeBadInput && b.Status().Serving {
+		return nil, err
+	}
+	return u, nil
+}
+
+// awaitTurnToChangeUsers limits the rate at which a reader can write to the log, which it does by changing
+// its own token or password. Each such change counts like a wrong password.
+func (s *session) awaitTurnToChangeUsers() error {
+	if !s.hasRole() || s.server.backend.Policy().RequireWriter(s.user) == nil {
+		return nil
+	}
+	_, err := s.account.CheckPassword(s.ctx, func() bool { return false })
+	return err
 }
 
 // logDenial logs a denied request without revealing its key, and returns the error message for the
@@ -140,7 +186,8 @@ func (s *session) auditedUpdate(r *wire.Request, verb, object string) bool {
 		return false
 	}
 	s.failure = nil
-	if err := s.checkFirstUser(r.Update); err != nil {
+	var err error
+	if r.Update, err = s.prepareUserChange(r.Update); err != nil {
 		s.audit(verb, object, err)
 		return s.failWith(err)
 	}

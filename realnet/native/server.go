@@ -26,12 +26,14 @@ type Config struct {
 	ReadOnly  bool   // reject updates, and serve all reads from local state
 	Witness   bool   // the node is a witness and cannot serve reads
 	Encrypted bool   // the port uses TLS
-	Functions command.Functions
-	Limits    guard.Limits       // resource limits, with defaults already filled in
-	Gate      *guard.Gate        // admits the work of all client ports
-	Watchers  *watchers.Registry // holds the watchers of all client ports
-	Log       *slog.Logger
-	Audit     *guard.Audit
+	// Authorities returns the value for command.Authenticated.Authorities.
+	Authorities func() command.Fingerprints
+	Functions   command.Functions
+	Limits      guard.Limits       // resource limits, with defaults already filled in
+	Gate        *guard.Gate        // admits the work of all client ports
+	Watchers    *watchers.Registry // holds the watchers of all client ports
+	Log         *slog.Logger
+	Audit       *guard.Audit
 
 	// Slots limits the connections to all client ports of the node. If it is nil, the Server has
 	// Limits.Connections slots to itself.

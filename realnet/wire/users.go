@@ -15,12 +15,13 @@ import (
 
 // decodeUserChange decodes the payload of CHANGE_USER. It rejects every update that is not a
 // command.UserChange. Otherwise a client could impersonate any user by sending an update that
-// specifies its own caller.
+// specifies its own caller or credential.
 func decodeUserChange(payload []byte) (command.Update, error) {
 	const maxBytes = 4 << 10 // enough for the longest user name and prefix
 	if len(payload) <= maxBytes {
 		u, _ := command.Decode(payload) // u is nil if decoding fails
-		if change, ok := u.(command.UserChange); ok {
+		_, forged := u.(command.Authenticated)
+		if change, ok := u.(command.UserChange); ok && !forged {
 			return change, nil
 		}
 	}
@@ -43,6 +44,11 @@ func DescribeChange(c command.UserChange) (verb, object string) {
 			return "user passwd", c.User + " --remove"
 		}
 		return "user passwd", c.User
+	case command.SetCertificates:
+		if c.Keys == "" {
+			return "user cert", c.User + " --any"
+		}
+		return "user cert", c.User
 	case command.RemoveUser:
 		return "user remove", c.Name
 	case command.GrantRole:

@@ -92,6 +92,7 @@ var completions = map[string]completion{
 
 	"NAME":                {nodes: true, users: true},
 	"user remove NAME":    completeUsers,
+	"user cert NAME":      completeUsers,
 	"user token NAME":     completeUsers,
 	"user passwd NAME":    completeUsers,
 	"user leases NAME":    completeUsers,

@@ -72,8 +72,7 @@ func TestInstall_UsersGetBundlesAndEmptyDisksBootstrapNoCluster(t *testing.T) {
 
 // testBundlesAndLostDisks checks the limits of bundles, and then loses and restores the data of all nodes.
 func testBundlesAndLostDisks(t *testing.T, m *machines) {
-	require.Contains(t, m.ok("m9", "arakoon user remove alice"), "certificates for alice are not revoked")
-	require.Contains(t, m.ok("m9", "arakoon user add alice --bundle"), "was issued earlier")
+	m.replay("Revoke a certificate")
 	require.Contains(t, m.exits(term.ExitDenied, "m11", "arakoon get colour"), "only the certificate of its node")
 	require.Contains(t, m.exits(term.ExitFailure, "m9", "arakoon cluster bootstrap"), "already been bootstrapped")
 	m.await("m9", "arakoon backup create")

@@ -104,7 +104,7 @@ var importRules = []importRule{
 	{"realnet/address", nil, "clients also parse addresses, so this package must have no dependencies"},
 	{"realnet/certs", nil, "clients also load certificates, so this package must have no dependencies"},
 	{"realnet/certs/authority", []string{"realnet/certs"}, "the certificate authority only writes certificate files"},
-	{"realnet/internal/tlslistener", []string{"realnet/certs", "realnet/guard"}, "the TLS listener is shared by all ports and must be independent of their protocols"},
+	{"realnet/internal/tlslistener", []string{"kvstore/command", "realnet/certs", "realnet/guard"}, "the TLS listener is shared by all ports and must be independent of their protocols"},
 	{"realnet/internal/site", nil, "the checks for cross-site requests are shared by two ports and must be independent of them"},
 	{"realnet/internal/sys", []string{"core"}, "operating system wrappers must be independent of the code that uses them"},
 	{"realnet/wire", []string{"core", "kvstore/command"}, "the wire format only encodes messages and commands and must not execute them"},

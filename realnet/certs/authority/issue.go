@@ -26,6 +26,9 @@ type Subject struct {
 	// Hosts lists the IP addresses and host names of a node. Arakoon's nodes and clients ignore
 	// them, but other clients such as curl, browsers and Prometheus verify them.
 	Hosts []string
+	// Register, if it is not nil, receives the new certificate before any file is replaced. If it returns
+	// an error, the certificate is discarded.
+	Register func(*x509.Certificate) error
 }
 
 // fileName matches the certificate names that are safe to use as file names.
@@ -40,7 +43,7 @@ func (a *Authority) IssueUntil(s Subject, end time.Time) error {
 	if err := CheckName(s.Name); err != nil {
 		return err
 	}
-	return a.issueWithNewKey(s.Name, s.template(), end)
+	return a.issueWithNewKey(s, s.template(), end)
 }
 
 // CheckName returns an error if name is not a valid certificate name.
@@ -72,19 +75,22 @@ func (s Subject) template() *x509.Certificate {
 	return t
 }
 
-func (a *Authority) issueWithNewKey(name string, template *x509.Certificate, end time.Time) error {
+func (a *Authority) issueWithNewKey(s Subject, template *x509.Certificate, end time.Time) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return err
 	}
 	c, err := a.sign(template, a.signer, key.Public(), end)
+	if err == nil && s.Register != nil {
+		err = s.Register(c)
+	}
 	if err != nil {
 		return err
 	}
-	if err := writeKey(a.KeyPath(name), key); err != nil {
+	if err := writeKey(a.KeyPath(s.Name), key); err != nil {
 		return err
 	}
-	return writeCertificates(a.CertPath(name), c)
+	return writeCertificates(a.CertPath(s.Name), c)
 }
 
 // Issued is a certificate stored in the CA's directory.
@@ -145,7 +151,7 @@ func (a *Authority) renewOne(old Issued, end time.Time) error {
 	template.SubjectKeyId = nil
 	template.SignatureAlgorithm = x509.UnknownSignatureAlgorithm
 	if !a.signs(old.Certificate) {
-		return a.issueWithNewKey(old.Name, &template, end)
+		return a.issueWithNewKey(Subject{Name: old.Name}, &template, end)
 	}
 	c, err := a.sign(&template, a.signer, template.PublicKey, end)
 	if err != nil {

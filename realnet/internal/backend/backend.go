@@ -81,6 +81,8 @@ type Config struct {
 	// ProgressPeriod is the interval between progress notifications to idle watchers. Zero selects
 	// the default.
 	ProgressPeriod time.Duration
+	// TokenTTL is the time after which the token of a login expires. Zero selects the default.
+	TokenTTL time.Duration
 	// EtcdLimits limits a single request.
 	EtcdLimits etcdlimits.Options
 	// MasterEnables is true if the master enables the etcd key space without a command.

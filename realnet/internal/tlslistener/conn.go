@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
@@ -16,12 +17,15 @@ type Conn struct {
 	net.Conn
 	Encrypted bool
 	Identity  certs.Identity
+	// Certificate holds the fingerprints of Identity, if that is verified.
+	Certificate command.Certificate
 	// Unverified is the reason why the client's certificate failed verification. It is nil if the
 	// certificate is valid or the client presented none.
 	Unverified error
 
 	socket    *socket
-	onClose   func() // optional callback, run once by Close
+	revoked   func(*Conn) error // Config.Revoked
+	onClose   func()            // optional callback, run once by Close
 	closeOnce sync.Once
 }
 

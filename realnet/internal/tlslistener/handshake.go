@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
@@ -46,7 +47,7 @@ func (p *Port) plaintext(s *socket) *Conn {
 func (p *Port) handshake(s *socket) *Conn {
 	// Use Last instead of Current, so that a hung file system cannot block the handshake.
 	bundle, _ := p.cfg.Files.Last()
-	conn := &Conn{socket: s, Encrypted: true}
+	conn := &Conn{socket: s, Encrypted: true, revoked: p.cfg.Revoked}
 	encrypted := tls.Server(s, p.serverConfig(bundle, conn))
 	conn.Conn = encrypted
 	s.handshaking = true
@@ -77,7 +78,11 @@ func (p *Port) serverConfig(b *certs.Bundle, conn *Conn) *tls.Config {
 	}
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		conn.Identity, conn.Unverified = b.Identify(s.PeerCertificates)
-		if err := p.checkRemoved(conn.Identity); err != nil {
+		if id := conn.Identity; id.Verified {
+			conn.Certificate.Key = command.FingerprintsOf(id.Key)
+			conn.Certificate.Issuers = command.FingerprintsOf(id.Issuers...)
+		}
+		if err := conn.CheckRevoked(); err != nil {
 			return err
 		}
 		if p.cfg.Mutual {

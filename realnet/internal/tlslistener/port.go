@@ -35,9 +35,9 @@ type Config struct {
 	Slots  *guard.Slots
 	Limits guard.Limits
 	Log    *slog.Logger
-	// Removed reports whether the named node was removed from the cluster, in which case its
-	// certificate is refused. It may be nil. Call Port.CloseRemoved when its results change.
-	Removed func(node string) bool
+	// Revoked returns an error if the valid certificate of a connection must be refused. It is called for
+	// every write, and may be nil. Call Port.CloseRevoked when its results change.
+	Revoked func(*Conn) error
 }
 
 // A Port holds the TLS settings, handshake limits and statistics of one port, which may listen on
@@ -48,7 +48,7 @@ type Port struct {
 	large    *guard.Slots // limits the handshakes that have exceeded smallHandshakeBytes
 	queues   *queues
 	warnings *guard.Warnings
-	nodes    nodeConns
+	verified verifiedConns
 
 	failed        atomic.Uint64
 	plaintextOpen atomic.Int64

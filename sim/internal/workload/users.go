@@ -31,7 +31,7 @@ func (d *draw) withUsers() Operation {
 	}
 	if d.choose(choice.Identity{A: d.client, N: d.n}, choice.DecideUsers, choice.Odds{PPM: d.opts.Users, Outcomes: 1}) != 0 {
 		caller := d.mostly(Admin)
-		return d.userOperation(caller).As(caller)
+		return d.withCredential(d.userOperation(caller)).As(caller)
 	}
 	return d.operation().As(d.mostly([...]string{own, Admin}[d.below(2)]))
 }
@@ -80,6 +80,29 @@ func (d *draw) userOperation(caller string) Operation {
 	default:
 		return Operation{Update: command.GrantRole{User: d.user(), Grant: d.grant()}}
 	}
+}
+
+// withCredential wraps half of the changes to users as a node does, and turns some of those into changes of
+// certificates. The others stand for the log entries of the previous release.
+func (d *draw) withCredential(op Operation) Operation {
+	change, ok := op.Update.(command.UserChange)
+	if !ok || d.below(2) == 0 {
+		return op
+	}
+	oneOf := func(n int) command.Fingerprints { return command.FingerprintsOf([]byte{byte(d.below(n))}) }
+	a := command.Authenticated{UserChange: change, Authorities: oneOf(1)}
+	switch d.below(8) {
+	case 1:
+		a.UserChange = command.SetCertificates{User: d.user()}
+	case 2, 3:
+		a.UserChange = command.SetCertificates{User: d.user(), Keys: oneOf(2)}
+	}
+	if d.below(4) == 1 {
+		a.TokenHash = bytes.Repeat([]byte{byte(d.below(3))}, command.TokenHashBytes)
+	} else {
+		a.Certificate = command.Certificate{Key: oneOf(2), Issuers: oneOf(2)}
+	}
+	return Operation{Update: a}
 }
 
 // credentialChange returns a change that sets or removes a token or a password, or that adds a first

@@ -40,9 +40,9 @@ this machine only. Copy the files to the nodes, which reload them within a secon
 	ca := &cobra.Command{
 		Use:   "ca COMMAND",
 		Short: "Replace the CA without downtime",
-		Long: `Replace the CA, for example after a key is lost or compromised. Run the
-commands below in order, and copy the changed files to all nodes and clients after
-each. This also revokes all tokens.`,
+		Long: `Replace the CA, for example after the key of a node or of the CA is compromised. Run
+the commands below in order, and copy the changed files to all nodes and clients after
+each. This also revokes all tokens. For the key of a user, see "arakoon user cert".`,
 		Example: `  arakoon tls ca add
   arakoon tls renew
   arakoon tls ca drop
@@ -187,6 +187,12 @@ certificate, which cannot authenticate as a node.`,
 		cfg, ca, err := openAuthority(cmd.Context(), a, trustsSigner, *unchecked)
 		if err != nil {
 			return err
+		}
+		if force && cfg.Node(args[0]) == nil && !ca.Replacing() {
+			if err := checkNotPinned(cmd.Context(), a, cfg, args[0]); err != nil {
+				return err
+			}
+			a.PrintWarnings([]string{"copies of the earlier key remain valid. To revoke them: arakoon user cert " + args[0]})
 		}
 		return tlsIssue(a, cfg, ca, args[0], hosts, force)
 	}

@@ -3,7 +3,6 @@ package accesscmd
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -31,7 +30,7 @@ access to every client that can connect.`,
   arakoon user ls`,
 	}
 	c.AddCommand(userListCommand(a), userAddCommand(a), userRemoveCommand(a), userPasswordCommand(a), userTokenCommand(a),
-		userLeasesCommand(a))
+		userCertificateCommand(a), userLeasesCommand(a))
 	return c
 }
 
@@ -75,8 +74,8 @@ func userAddCommand(a *term.App) *cobra.Command {
 		Short: "Add a user, optionally with roles and a bundle",
 		Long: `Add a user, and grant the roles that --role specifies. With --bundle, also issue a
 certificate and write a bundle, which the user installs with "arakoon install". If the
-user exists, its other roles and its certificate are kept. Every valid certificate with
-this name gets the user's roles, including those of a user that was removed earlier.
+user exists, its other roles and its certificate are kept. The certificates of a removed
+user with the same name stay revoked, so use --bundle or "arakoon user cert".
 
 A cluster from "arakoon init" starts with the user admin. In a cluster without users,
 the name of the first user must match your own client certificate, and that user gets
@@ -118,16 +117,6 @@ func parseGrants(a *term.App, values []string) (grants []clusterinfo.Grant, err 
 	return grants, nil
 }
 
-// warnAboutOldCertificate warns if name, which already has a certificate, is not a user at present.
-func warnAboutOldCertificate(ctx context.Context, a *term.App, c *client.Client, name string) {
-	users, err := c.Admin().Users(ctx)
-	if err == nil && !slices.ContainsFunc(users, func(u clusterinfo.User) bool { return u.Name == name }) {
-		a.PrintWarnings([]string{fmt.Sprintf("a certificate for %s was issued earlier, "+
-			"and every copy of it now has this user's roles. If its key was lost, "+
-			"remove the user again and choose another name", name)})
-	}
-}
-
 func addUserWithRoles(ctx context.Context, a *term.App, name string, roles []string, withBundle bool) error {
 	grants, err := parseGrants(a, roles)
 	if err != nil {
@@ -142,21 +131,23 @@ func addUserWithRoles(ctx context.Context, a *term.App, name string, roles []str
 			return err
 		}
 	}
+	var status command.CertificateStatus
 	err = connect.WithClient(ctx, a, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
 		if source != nil && cfg.File == "" {
 			return term.UsageErrorf("--bundle uses the configuration file, " +
 				"which may belong to another cluster than --endpoints: pass --config FILE instead")
 		}
-		if source != nil && source.HasUserCertificate(name) {
-			warnAboutOldCertificate(ctx, a, c, name)
-		}
-		if slices.ContainsFunc(grants, replacesClusterAdmin) {
-			if err := checkNotLastTokenAdmin(ctx, c, cfg, name); err != nil {
-				return err
-			}
-		}
 		if err := addUser(ctx, a, c, cfg, name); err != nil {
 			return err
+		}
+		if cfg.TLS.Service {
+			if status, err = certificateStatus(ctx, c, name); err != nil {
+				return fmt.Errorf("added the user %s, but could not check its certificates: %w", name, err)
+			}
+		}
+		if status == command.AnyCertificate && source != nil && source.HasUserCertificate(name) {
+			a.PrintWarnings([]string{fmt.Sprintf("a certificate for %s was issued earlier, and every copy of it "+
+				"has this user's roles. To revoke it: arakoon user cert %[1]s", name)})
 		}
 		for _, g := range grants {
 			if err := c.Admin().GrantRole(ctx, name, g); err != nil {
@@ -165,6 +156,14 @@ func addUserWithRoles(ctx context.Context, a *term.App, name string, roles []str
 		}
 		return nil
 	})
+	switch {
+	case err != nil, status != command.NoCertificate:
+	case source != nil:
+		_, err = replaceCertificate(ctx, a, name)
+	default:
+		a.PrintWarnings([]string{fmt.Sprintf("all certificates of %s are refused, because a user with this name was "+
+			"removed earlier. Next, if it needs one: arakoon user cert %[1]s", name)})
+	}
 	if err != nil || source == nil {
 		return a.PrintOutcome(err)
 	}
@@ -186,23 +185,13 @@ func userRemoveCommand(a *term.App) *cobra.Command {
 even on open connections. The last admin on all keys cannot be removed. The user's etcd
 leases remain until they expire or "arakoon user leases NAME --revoke" revokes them.
 
-The user's certificates are not revoked. They still give access to the status pages,
-and regain all other access if a user with the same name is added. If a key was lost,
-do not use the name again until you have replaced the CA.`,
+The user's certificates are revoked, and stay revoked if the name is added again. A user
+cannot remove itself with its own certificate.`,
 		Example: "  arakoon user remove alice",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return connect.WithClient(cmd.Context(), a, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
-				if err := checkNotLastTokenAdmin(ctx, c, cfg, args[0]); err != nil {
-					return err
-				}
-				err := c.Admin().RemoveUser(ctx, args[0])
-				if err == nil && cfg.TLS.Service && args[0] != command.Anonymous {
-					a.PrintWarnings([]string{fmt.Sprintf("certificates for %s are not revoked, "+
-						"and work again if a user with this name is added. If a key was lost, "+
-						"choose another name for the next user", args[0])})
-				}
-				return a.PrintOutcome(err)
+			return changeUsers(cmd.Context(), a, func(ctx context.Context, c *client.Client) error {
+				return c.Admin().RemoveUser(ctx, args[0])
 			})
 		},
 	}
@@ -221,19 +210,15 @@ stores only a hash of the token.`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if remove {
-				return reduceAccess(cmd.Context(), a, args[0], func(ctx context.Context, c *client.Client) error {
+				return changeUsers(cmd.Context(), a, func(ctx context.Context, c *client.Client) error {
 					return c.Admin().RemoveToken(ctx, args[0])
 				})
 			}
 			return connect.WithClient(cmd.Context(), a, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
-				last, err := isLastTokenAdmin(ctx, c, cfg, args[0])
-				if err != nil {
-					return err
-				}
 				token, err := c.Admin().NewToken(ctx, args[0])
-				if err == nil && last {
-					a.PrintWarnings([]string{fmt.Sprintf("the previous token of %s no longer works, "+
-						"and no other admin has one. Next: store the new token in %s", args[0], a.Flags.TokenFile)})
+				if err == nil && cfg.Token != "" {
+					a.PrintWarnings([]string{fmt.Sprintf("the previous token of %s no longer works. "+
+						"Next, if that is your own user: store the new token in %s", args[0], a.Flags.TokenFile)})
 				}
 				return printToken(a, token, err)
 			})
@@ -279,17 +264,10 @@ func roleChangeCommand(
 			}
 			grant := clusterinfo.Grant{Role: role, Prefix: prefix}
 			apply := func(ctx context.Context, c *client.Client) error { return change(c.Admin(), ctx, args[0], grant) }
-			revokesAdmin := name == "revoke" && grant == clusterAdmin
-			if revokesAdmin || name == "grant" && replacesClusterAdmin(grant) {
-				return reduceAccess(cmd.Context(), a, args[0], apply)
-			}
 			return changeUsers(cmd.Context(), a, apply)
 		},
 	}
 }
-
-// replacesClusterAdmin reports whether granting g would take the admin role on all keys from a user.
-func replacesClusterAdmin(g clusterinfo.Grant) bool { return g.Prefix == "" && g != clusterAdmin }
 
 // listCommand returns the "ls" subcommand of parent, which fetches the users and passes them to
 // print.
@@ -320,7 +298,7 @@ func listCommand(a *term.App, parent, short string, print func([]clusterinfo.Use
 func userListCommand(a *term.App) *cobra.Command {
 	return listCommand(a, "user", "List users and their roles", func(users []clusterinfo.User) error {
 		var list []term.Object
-		t := a.NewTable("USER", "TOKEN", "PASSWORD", "ROLES")
+		t := a.NewTable("USER", "CERTIFICATES", "TOKEN", "PASSWORD", "ROLES")
 		for _, u := range users {
 			grants := []term.Object{}
 			texts := []string{}
@@ -329,8 +307,9 @@ func userListCommand(a *term.App) *cobra.Command {
 				texts = append(texts, g.String())
 			}
 			list = append(list, term.Object{"name": u.Name, "has_token": u.HasToken, "has_password": u.HasPassword,
-				"roles": grants})
-			t.Row(u.Name, term.YesNo(u.HasToken), term.YesNo(u.HasPassword), strings.Join(texts, ", "))
+				"certificates": u.Certificates.String(), "roles": grants})
+			t.Row(u.Name, u.Certificates.String(), term.YesNo(u.HasToken), term.YesNo(u.HasPassword),
+				strings.Join(texts, ", "))
 		}
 		return a.EndList(t, "users", list)
 	})

@@ -158,6 +158,8 @@ func revocationCommand(change command.UserChange) string {
 		return "arakoon user token --remove " + term.Operands(user)
 	case command.SetPassword:
 		return "arakoon user passwd --remove " + term.Operands(user)
+	case command.SetCertificates:
+		return "arakoon user cert " + term.Operands(user)
 	default:
 		return "arakoon user remove " + term.Operands(user)
 	}
@@ -240,6 +242,8 @@ func (r *restoreRun) revocationObject(change command.UserChange) term.Object {
 		o["kind"] = "token"
 	case command.SetPassword:
 		o["kind"] = "password"
+	case command.SetCertificates:
+		o["kind"] = "certificate"
 	default: // the user was removed
 	}
 	o["user"] = change.Subject()

@@ -1,0 +1,54 @@
+package command
+
+import "crypto/sha256"
+
+// FingerprintBytes is the size of a fingerprint, which is the first half of a SHA-256 hash.
+const FingerprintBytes = 16
+
+// Fingerprints is a concatenation of fingerprints. They identify public keys or the names of CAs.
+type Fingerprints string
+
+// FingerprintsOf returns the fingerprints of public keys (SubjectPublicKeyInfo) or of distinguished
+// names, in DER encoding.
+func FingerprintsOf(encoded ...[]byte) (all Fingerprints) {
+	for _, der := range encoded {
+		sum := sha256.Sum256(der)
+		all += Fingerprints(sum[:FingerprintBytes])
+	}
+	return all
+}
+
+// Valid reports whether f consists of whole fingerprints.
+func (f Fingerprints) Valid() bool { return len(f)%FingerprintBytes == 0 }
+
+// Overlaps reports whether f and other have a fingerprint in common.
+func (f Fingerprints) Overlaps(other Fingerprints) bool {
+	for ; len(f) >= FingerprintBytes; f = f[FingerprintBytes:] {
+		for rest := other; len(rest) >= FingerprintBytes; rest = rest[FingerprintBytes:] {
+			if rest[:FingerprintBytes] == f[:FingerprintBytes] {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Certificate identifies a verified client certificate. It omits the dates and the serial number, so a
+// renewal does not change it. The zero value stands for no certificate.
+type Certificate struct {
+	Key     Fingerprints // its public key
+	Issuers Fingerprints // the issuers of all certificates in its chain
+}
+
+// CertificateStatus specifies which of the certificates with a user's name are accepted.
+type CertificateStatus uint8
+
+// These are the values of CertificateStatus.
+const (
+	AnyCertificate     CertificateStatus = iota // all that a trusted CA has signed
+	PinnedCertificates                          // those with the keys of the latest SetCertificates
+	NoCertificate                               // none, because a user with this name was removed
+)
+
+// String returns "any", "pinned" or "revoked".
+func (s CertificateStatus) String() string { return [...]string{"any", "pinned", "revoked"}[s] }
