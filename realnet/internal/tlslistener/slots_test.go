@@ -52,7 +52,7 @@ func connect(t *testing.T, l net.Listener, d certs.Dialer) (near net.Conn, far *
 func TestPort_StalledHandshakesHoldNoCPUAndEvictNoAdmittedConnection(t *testing.T) {
 	_, l, d := smallPort(t)
 	near, far := connect(t, l, d)
-	require.Equal(t, certs.Identity{Name: "n0", Verified: true, Node: true}, far.Identity)
+	require.NoError(t, far.Identity.CheckNode("n0"))
 	var attackers []net.Conn
 	for range 3 * 4 {
 		conn, err := net.Dial("tcp", l.Addr().String())

@@ -298,7 +298,7 @@ func listCommand(a *term.App, parent, short string, print func([]clusterinfo.Use
 func userListCommand(a *term.App) *cobra.Command {
 	return listCommand(a, "user", "List users and their roles", func(users []clusterinfo.User) error {
 		var list []term.Object
-		t := a.NewTable("USER", "CERTIFICATES", "TOKEN", "PASSWORD", "ROLES")
+		t := a.NewTable("USER", "TOKEN", "PASSWORD", "ROLES", "CERTIFICATES")
 		for _, u := range users {
 			grants := []term.Object{}
 			texts := []string{}
@@ -308,8 +308,8 @@ func userListCommand(a *term.App) *cobra.Command {
 			}
 			list = append(list, term.Object{"name": u.Name, "has_token": u.HasToken, "has_password": u.HasPassword,
 				"certificates": u.Certificates.String(), "roles": grants})
-			t.Row(u.Name, u.Certificates.String(), term.YesNo(u.HasToken), term.YesNo(u.HasPassword),
-				strings.Join(texts, ", "))
+			t.Row(u.Name, term.YesNo(u.HasToken), term.YesNo(u.HasPassword), strings.Join(texts, ", "),
+				u.Certificates.String())
 		}
 		return a.EndList(t, "users", list)
 	})

@@ -1,0 +1,19 @@
+package tlslistener
+
+import (
+	"net"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/realnet/certs"
+)
+
+func TestConn_WritesNothingBetweenARevocationAndItsClosing(t *testing.T) {
+	near, far := net.Pipe()
+	require.NoError(t, far.Close()) // a write that reaches the pipe fails with another error
+	revoked := &certs.Error{Reason: certs.Revoked}
+	c := &Conn{Conn: near, Identity: certs.Identity{Verified: true}, revoked: func(*Conn) error { return revoked }}
+	_, err := c.Write([]byte("secret"))
+	require.Equal(t, revoked, err)
+}
