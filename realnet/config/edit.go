@@ -3,9 +3,10 @@ package config
 import (
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
+
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // Text is a configuration file that is being edited. Lines that are not edited, including comments,
@@ -20,7 +21,7 @@ type Text struct {
 
 // OpenText reads and parses a configuration file for editing.
 func OpenText(path string) (*Text, error) {
-	f, err := os.Open(path)
+	f, err := openFile(path, safepath.OpenFile) // the contents may be written back for another user
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // Load reads and validates a server configuration from a path or a file:// URL. It also returns
@@ -58,13 +60,31 @@ func LocalPath(location string) (string, error) {
 	return "", &Error{File: location, Cause: "unknown protocol:" + scheme, Next: "pass the path of a local file", Code: ExitConfig}
 }
 
+// LegacyPath is the default configuration file of the OCaml Arakoon, and the only default that is relative
+// to the working directory.
+const LegacyPath = "cfg/arakoon.ini"
+
+// openFile calls open, unless path is LegacyPath and another user controls it. That user's server would
+// otherwise receive the updates and the token of anyone who runs a command in this directory.
+func openFile(path string, open func(string, int, os.FileMode) (*os.File, error)) (*os.File, error) {
+	if path == LegacyPath {
+		if _, err := os.Stat(path); err != nil {
+			return nil, err
+		}
+		if err := safepath.Check(path); err != nil {
+			return nil, fmt.Errorf("%w (to use this file anyway, specify it as ./%s)", err, path)
+		}
+	}
+	return open(path, os.O_RDONLY, 0)
+}
+
 // Open reads and parses the configuration file at location. It checks only the syntax.
 func Open(location string) (*File, error) {
 	path, err := LocalPath(location)
 	if err != nil {
 		return nil, err
 	}
-	f, err := os.Open(path)
+	f, err := openFile(path, os.OpenFile)
 	if err != nil {
 		cause := err.Error()
 		next := "specify the configuration file with --config"

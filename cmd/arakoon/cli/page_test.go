@@ -39,7 +39,7 @@ Specify the cluster with ` + "`--config FILE`" + `, or with ` + "`--endpoints HO
 The environment variables ` + "`ARAKOON_CONFIG`" + `, ` + "`ARAKOON_CLUSTER`" + ` and ` + "`ARAKOON_ENDPOINTS`" + ` provide defaults
 for these flags. If none of them is set, the first of these files that exists is used:
 
-* ` + "`cfg/arakoon.ini`" + `, the default of the OCaml Arakoon
+* ` + "`cfg/arakoon.ini`" + `, the default of the OCaml Arakoon, which is refused if another user can change it
 * ` + "`~/.config/arakoon/arakoon.ini`" + `, where the bundle of a user is installed
 * ` + "`/etc/arakoon.ini`" + `
 * the configuration file of a single node that ` + "`arakoon server`" + ` created on this machine

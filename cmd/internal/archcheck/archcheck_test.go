@@ -79,6 +79,8 @@ func TestEachRuleCanFail(t *testing.T) {
 			"must not be skipped"},
 		{"skip in an end-to-end test", e2eTests + "/faults/a_test.go", `import "testing"; func f(t *testing.T) { t.Skip() }`, "must not be skipped"},
 		{"simulator's command line meets realnet", "sim/cli/a.go", own + `realnet/wire"`, "must not depend on each other"},
+		{"second loader", "cmd/arakoon/internal/a/a.go", "var f = config.Load", "through package connect"},
+		{"owner changed by path", "cmd/arakoon/internal/a/a.go", "var f = os.Chown", "use package safepath"},
 		{"next step in core", "core/replica/a.go", `const a = "it failed. Next: retry"`, "return a typed reason"},
 		{"command in core", "core/a.go", `func f() string { return "run arakoon status" }`, "return a typed reason"},
 		{"advice after an exempt declaration", "core/a.go",

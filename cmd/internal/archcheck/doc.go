@@ -8,6 +8,7 @@
 //	imports.go    allowed dependencies between packages; start here
 //	bans.go       constructs that would make the simulated code nondeterministic
 //	advice.go     advice for operators stays out of core
+//	commands.go   how commands load the configuration and write files
 //	packages.go   package comments, and the location of main packages
 //	citations.go  references to files, directories, tests, make targets and headings
 //	limits.go     each limit in the documentation has a test

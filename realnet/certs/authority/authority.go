@@ -28,6 +28,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // caName is the base name of the CA's certificate and key files.
@@ -67,7 +68,7 @@ func Create(dir string, end time.Time) (*Authority, error) {
 			return nil, fmt.Errorf("%s: %w", path, fs.ErrExist)
 		}
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := safepath.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
 	return a, a.addSigner(end)

@@ -4,15 +4,13 @@ import (
 	"crypto"
 	"crypto/x509"
 	"encoding/pem"
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"syscall"
+
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 func writeCertificates(path string, all ...*x509.Certificate) error {
-	return ReplaceFile(path, EncodeCertificates(all...), 0o644)
+	return safepath.UpdateFile(path, EncodeCertificates(all...))
 }
 
 // EncodeCertificates returns certificates in PEM format.
@@ -30,11 +28,11 @@ func writeKey(path string, key crypto.Signer) error {
 	if err != nil {
 		return err
 	}
-	return WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600)
+	return safepath.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600)
 }
 
 func readKey(path string) (crypto.Signer, error) {
-	text, err := os.ReadFile(path)
+	text, err := safepath.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
@@ -57,45 +55,4 @@ func parseKey(block *pem.Block) (any, error) {
 	default:
 		return x509.ParsePKCS8PrivateKey(block.Bytes)
 	}
-}
-
-// ReplaceFile atomically replaces the contents of a file, creating the file if necessary.
-//
-// An existing file keeps its permissions and, if the process is allowed to set it, its owner, so
-// that a node running as another user can still read it. A new file gets the given mode and the
-// owner of its directory.
-func ReplaceFile(path string, content []byte, mode os.FileMode) error {
-	if old, err := os.Stat(path); err == nil {
-		mode = old.Mode().Perm()
-	}
-	return WriteFile(path, content, mode)
-}
-
-// WriteFile is like ReplaceFile, but also applies mode to an existing file.
-func WriteFile(path string, content []byte, mode os.FileMode) error {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target
-	}
-	f, err := os.CreateTemp(filepath.Dir(path), ".arakoon-*.part")
-	if err != nil {
-		return err
-	}
-	like, err := os.Stat(path)
-	if err != nil {
-		like, err = os.Stat(filepath.Dir(path))
-	}
-	if err == nil {
-		if owner, ok := like.Sys().(*syscall.Stat_t); ok {
-			_ = f.Chown(int(owner.Uid), int(owner.Gid)) // best effort, because changing the owner requires root
-		}
-	}
-	_, err = f.Write(content)
-	err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
-	if err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return nil
 }

@@ -25,7 +25,6 @@ import (
 // file of that user's choice.
 func TestDevRefusesDirectoryOfAnotherUser(t *testing.T) {
 	harness.RequireRoot(t, "to create files of another user")
-	const nobody = 65534
 	binary := harness.Binary(t)
 	for name, foreign := range map[string]string{
 		"the directory":      "real",

@@ -12,6 +12,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // addUser adds a user. If the cluster has neither TLS nor users, the user gets the token in
@@ -45,13 +46,13 @@ func addUser(ctx context.Context, a *term.App, c *client.Client, cfg *config.Con
 }
 
 func createTokenFile(path, token string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := safepath.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
 	_, err = fmt.Fprintln(f, token)
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(path))
+		return errors.Join(err, safepath.Remove(path))
 	}
 	return osdisk.SyncDirectory(filepath.Dir(path))
 }

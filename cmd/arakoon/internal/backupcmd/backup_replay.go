@@ -18,6 +18,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/archive"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // replayFlags holds the flags that "backup changes" and "backup export" share.
@@ -56,6 +57,9 @@ func newScratch(ctx context.Context, a *term.App, parent string) (*scratch, erro
 	dir, err := os.MkdirTemp(parent, "arakoon-replay-")
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the temporary store (see --temp-dir): %w", err)
+	}
+	if err := safepath.CheckForRoot(dir); err != nil && parent != "" {
+		return nil, errors.Join(fmt.Errorf("--temp-dir: %w", err), os.Remove(dir))
 	}
 	d, err := osdisk.New(dir)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // extension is the file name extension of bundles.
@@ -141,10 +142,17 @@ func (s *Source) Write(name string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(Dir(s.Config.File), 0o700); err != nil {
+	if err := safepath.MkdirAll(Dir(s.Config.File), 0o700); err != nil {
 		return err
 	}
-	return authority.WriteFile(Path(s.Config.File, name), encoded, secretMode)
+	// The bundle is not given to the owner of its directory, who may have written the configuration file
+	// and named keys in it that only the caller can read.
+	out, err := safepath.Replace(Path(s.Config.File, name))
+	if err != nil {
+		return err
+	}
+	_, err = out.File.Write(encoded)
+	return out.Finish(err)
 }
 
 func (s *Source) create(name string) (*Bundle, error) {
@@ -180,11 +188,11 @@ func (s *Source) addCertificates(b *Bundle) error {
 	}
 	paths := s.paths(b.Name)
 	var errs [4]error
-	b.ca, errs[0] = os.ReadFile(paths.CA)
-	b.cert, errs[1] = os.ReadFile(paths.Cert)
-	b.key, errs[2] = os.ReadFile(paths.Key)
+	b.ca, errs[0] = safepath.ReadFile(paths.CA)
+	b.cert, errs[1] = safepath.ReadFile(paths.Cert)
+	b.key, errs[2] = safepath.ReadFile(paths.Key)
 	if b.Kind == Admin {
-		b.caKey, errs[3] = os.ReadFile(filepath.Join(filepath.Dir(paths.CA), caKeyName))
+		b.caKey, errs[3] = safepath.ReadFile(filepath.Join(filepath.Dir(paths.CA), caKeyName))
 	}
 	return errors.Join(errs[:]...)
 }

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 )
 
@@ -45,33 +45,34 @@ func unusedName(path string) string {
 	}
 }
 
-// directory is a directory of a node.
-type directory struct {
-	path string
-	keep bool // true if the directory is in use, so that its owner and mode must not change
+// withDirectory opens a directory that may belong to owner, and passes it to use.
+func withDirectory(path string, owner *Owner, use func(dir *os.File, empty bool) error) error {
+	dir, err := owner.OpenFile(path, syscall.O_DIRECTORY, 0)
+	if err != nil {
+		return err
+	}
+	names, err := dir.Readdirnames(0)
+	if err == nil {
+		err = use(dir, !slices.ContainsFunc(names, func(name string) bool { return name != "lost+found" }))
+	}
+	return errors.Join(err, dir.Close())
 }
 
-// planDirectory decides what to do with a directory of a node. Only a new or empty directory is given
-// to owner, because any other may be shared with other programs.
-func planDirectory(path string, owner *Owner) (directory, error) {
-	entries, err := os.ReadDir(path)
+// checkDirectory returns an error unless a directory of a node is missing, is empty or belongs to owner.
+func checkDirectory(path string, owner *Owner) error {
+	err := withDirectory(path, owner, func(dir *os.File, empty bool) error {
+		info, err := dir.Stat()
+		if err != nil || empty || owner == nil || term.OwnerOf(info) == owner.UID {
+			return err
+		}
+		return fmt.Errorf("%s is not empty and does not belong to the user %s, who runs the node. "+
+			"Next: give the node a directory of its own. If this one holds only the files of the node, "+
+			"change their owner to %[2]s", path, owner.Name)
+	})
 	if errors.Is(err, fs.ErrNotExist) {
-		return directory{path: path}, nil
+		return nil
 	}
-	if err != nil {
-		return directory{}, err
-	}
-	if !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lost+found" }) {
-		return directory{path: path}, nil
-	}
-	info, err := os.Stat(path)
-	if err != nil {
-		return directory{}, err
-	}
-	if stat, ok := info.Sys().(*syscall.Stat_t); ok && owner != nil && int(stat.Uid) != owner.UID {
-		return directory{}, fmt.Errorf("%s is not empty and does not belong to the user %s, who runs the node. Next: give the node a directory of its own. If this one holds only the files of the node, change their owner to %[2]s", path, owner.Name)
-	}
-	return directory{path: path, keep: true}, nil
+	return err
 }
 
 // Replaced returns the copies that Apply keeps of the files that it replaces.
@@ -87,7 +88,7 @@ func (in *Installation) Replaced() (paths []string) {
 // Apply makes the changes durably. If one fails, Apply removes the files and directories that it has
 // created, and restores the files that it has replaced.
 func (in *Installation) Apply() error {
-	var t transaction
+	t := transaction{owner: in.options.Owner}
 	err := in.apply(&t)
 	if err != nil {
 		for _, undo := range slices.Backward(t.undo) {
@@ -98,8 +99,12 @@ func (in *Installation) Apply() error {
 }
 
 func (in *Installation) apply(t *transaction) error {
-	for _, d := range in.dirs {
-		if err := t.makeDirectory(d, in.options.Owner); err != nil {
+	// A directory sorts before its subdirectories, so it is still empty when its turn comes.
+	for _, dir := range slices.Sorted(slices.Values(in.dirs)) {
+		if err := t.makeAll(dir); err != nil {
+			return err
+		}
+		if err := t.claim(dir, directoryMode, t.owner); err != nil {
 			return err
 		}
 	}
@@ -117,62 +122,57 @@ func (in *Installation) apply(t *transaction) error {
 		return nil
 	}
 	// arakoon init may have created this directory under a strict umask. The keys have their own modes.
-	return os.Chmod(in.tlsDir, parentMode)
+	return withDirectory(in.tlsDir, t.owner, func(dir *os.File, _ bool) error { return dir.Chmod(parentMode) })
 }
 
 // transaction makes changes to the file system and records how to undo them.
-type transaction struct{ undo []func() error }
+type transaction struct {
+	owner *Owner
+	undo  []func() error
+}
 
 // makeAll creates a directory and its parents. Their mode does not depend on the umask, because the
 // node may run as another user.
 func (t *transaction) makeAll(path string) error {
-	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	parent := filepath.Dir(filepath.Clean(path))
 	if err := t.makeAll(parent); err != nil {
 		return err
 	}
-	if err := os.Mkdir(path, parentMode); err != nil {
+	if err := t.owner.MkdirAll(path, parentMode); err != nil {
 		return err
 	}
-	t.undo = append(t.undo, func() error { return os.Remove(path) })
-	return errors.Join(os.Chmod(path, parentMode), osdisk.SyncDirectory(parent))
+	t.undo = append(t.undo, func() error { return t.owner.Remove(path) })
+	return errors.Join(t.claim(path, parentMode, nil), osdisk.SyncDirectory(parent))
 }
 
-func (t *transaction) makeDirectory(d directory, owner *Owner) error {
-	if d.keep {
-		return nil
-	}
-	if err := t.makeAll(d.path); err != nil {
-		return err
-	}
-	if err := os.Chmod(d.path, directoryMode); err != nil {
-		return err
-	}
-	return owner.own(d.path)
+// claim sets the mode of an empty directory, and gives it to owner unless that is nil. It does not change
+// any other directory, because that may be shared with other programs.
+func (t *transaction) claim(path string, mode fs.FileMode, owner *Owner) error {
+	return withDirectory(path, t.owner, func(dir *os.File, empty bool) error {
+		if !empty {
+			return nil
+		}
+		if err := dir.Chmod(mode); err != nil || owner == nil {
+			return err
+		}
+		return dir.Chown(owner.UID, owner.GID)
+	})
 }
 
 func (t *transaction) write(f file) error {
-	dir := filepath.Dir(f.path)
-	if err := t.makeAll(dir); err != nil {
+	if err := t.makeAll(filepath.Dir(f.path)); err != nil {
 		return err
 	}
-	undo := func() error { return os.Remove(f.path) }
-	if old, err := os.ReadFile(f.path); err == nil {
-		undo = func() error { return authority.ReplaceFile(f.path, old, f.mode) }
+	undo := func() error { return t.owner.Remove(f.path) }
+	if old, err := t.owner.ReadFile(f.path); err == nil {
+		undo = func() error { return f.owner.WriteFile(f.path, old, f.mode) }
 	}
-	if err := authority.WriteFile(f.path, f.content, f.mode); err != nil {
+	if err := f.owner.WriteFile(f.path, f.content, f.mode); err != nil {
 		return fmt.Errorf("cannot write %s: %w", f.path, err)
 	}
 	t.undo = append(t.undo, undo)
-	return errors.Join(f.owner.own(f.path), osdisk.SyncDirectory(dir))
-}
-
-// own gives a file to o. It does nothing if o is nil.
-func (o *Owner) own(path string) error {
-	if o == nil {
-		return nil
-	}
-	return os.Chown(path, o.UID, o.GID)
+	return nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // Options specifies where and how to install a bundle.
@@ -35,10 +36,7 @@ type Options struct {
 }
 
 // Owner is a user of the operating system.
-type Owner struct {
-	Name     string
-	UID, GID int
-}
+type Owner = safepath.Owner
 
 // Installation is the list of changes that install a bundle on this machine.
 type Installation struct {
@@ -48,7 +46,7 @@ type Installation struct {
 	bundle  *Bundle
 	options Options
 	tlsDir  string
-	dirs    []directory
+	dirs    []string
 	files   []file // in the order in which to write them
 }
 
@@ -221,7 +219,7 @@ func (in *Installation) installedNodes() []string {
 	if _, err := os.Lstat(in.options.ConfigFile); err != nil {
 		return nil
 	}
-	text, _ := os.ReadFile(in.recordPath()) // a missing record lists no nodes
+	text, _ := safepath.ReadFile(in.recordPath()) // a missing record lists no nodes
 	return strings.Fields(string(text))
 }
 
@@ -233,7 +231,7 @@ func (in *Installation) checkReplacements() error {
 	missing := false
 	for i := range in.files {
 		f := &in.files[i]
-		old, err := os.ReadFile(f.path)
+		old, err := safepath.ReadFile(f.path)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			missing = true
@@ -280,14 +278,13 @@ func (in *Installation) addNode() error {
 		return fmt.Errorf("%s already holds the data of a node, which may belong to another cluster. Next: move it elsewhere, or pass --update if it is the data of %s", n.Home, n.Name)
 	}
 	for _, path := range []string{n.Home, n.TLogDir, n.TLXDir, n.HeadDir, n.StoreDir(), n.LogDir} {
-		if path == "" || slices.ContainsFunc(in.dirs, func(d directory) bool { return d.path == path }) {
+		if path == "" || slices.Contains(in.dirs, filepath.Clean(path)) {
 			continue
 		}
-		d, err := planDirectory(path, o.Owner)
-		if err != nil {
+		if err := checkDirectory(path, o.Owner); err != nil {
 			return err
 		}
-		in.dirs = append(in.dirs, d)
+		in.dirs = append(in.dirs, filepath.Clean(path))
 	}
 	if o.NewCluster {
 		const explanation = "This file lets the node bootstrap a new cluster. The node removes it once it belongs to a cluster.\n"

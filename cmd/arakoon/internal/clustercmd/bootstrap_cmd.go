@@ -46,7 +46,7 @@ func bootstrap(ctx context.Context, a *term.App, c *client.Client, cfg *config.C
 		return term.UsageErrorf("cluster bootstrap must know all voters: pass the nodes' configuration file with --config")
 	}
 	// The nodes' configuration file specifies which of them are learners.
-	nodes, _, err := config.Load(connect.ConfigPath(a))
+	nodes, _, err := connect.LoadNodes(a, connect.ConfigPath(a))
 	if err != nil {
 		return err
 	}

@@ -253,7 +253,7 @@ func membershipConfig(
 		return nil, nil, term.UsageErrorf(
 			"a new node must have a section in the configuration file: pass --config FILE instead of --endpoints")
 	}
-	if file, _, err = config.Load(file.File); err != nil {
+	if file, err = connect.WithNodeOptions(file); err != nil {
 		return nil, nil, err
 	}
 	for _, name := range names {

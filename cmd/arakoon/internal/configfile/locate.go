@@ -20,7 +20,7 @@ import (
 // Default locations of configuration files and data.
 const (
 	SystemPath    = "/etc/arakoon.ini"
-	LegacyPath    = "cfg/arakoon.ini"  // default path of the OCaml Arakoon
+	LegacyPath    = config.LegacyPath
 	DefaultHome   = "/var/lib/arakoon" // default node directory, and the state directory of the systemd unit
 	stateFileName = "arakoon.ini"      // name of the configuration file in a state directory
 )

@@ -10,6 +10,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // Change lists the names of the nodes that SetNodes added or moved to a new address.
@@ -42,7 +43,7 @@ func SetNodes(path string, nodes []Node, incarnation string) (Change, error) {
 	if err != nil {
 		return Change{}, err
 	}
-	return e.Change, authority.ReplaceFile(cfg.File, []byte(text.String()), 0o644)
+	return e.Change, safepath.UpdateFile(cfg.File, []byte(text.String()))
 }
 
 type editor struct {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/tlssetup"
 	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // Single returns the path of the configuration file in the state directory dir. If the file does
@@ -34,7 +35,7 @@ func Single(dir string, node Node) (path string, err error) {
 		return "", err
 	}
 	home := filepath.Join(dir, "data")
-	if err := os.MkdirAll(home, 0o700); err != nil {
+	if err := safepath.MkdirAll(home, 0o700); err != nil {
 		return "", err
 	}
 	if node.Port == 0 {

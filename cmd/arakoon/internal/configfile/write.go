@@ -15,8 +15,8 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/tlssetup"
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/address"
-	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // DefaultPort is the default client port of a node. The messaging port is the client port plus
@@ -135,23 +135,27 @@ func (c *Cluster) homeOn(host, name string) string {
 }
 
 // install validates the configuration text and writes it to path. With TLS, it adds the TLS options
-// in a temporary file and then renames that file.
+// in a temporary file and then copies that file.
 func install(path, text string, c Cluster) error {
 	cfg, _, err := config.Check(text, path)
 	if err != nil {
 		return err
 	}
 	if c.Plaintext {
-		return authority.ReplaceFile(path, []byte(text), 0o644)
+		return safepath.UpdateFile(path, []byte(text))
 	}
 	cfg.File = path + ".new"
-	if err := authority.ReplaceFile(cfg.File, []byte(text), 0o644); err != nil {
+	if err := safepath.UpdateFile(cfg.File, []byte(text)); err != nil {
 		return err
 	}
 	if _, err := tlssetup.Init(cfg, tlssetup.Options{Dir: tlssetup.DefaultDir(path), PlainAdmin: c.PlainAdmin, InitialAdmin: c.Admin}); err != nil {
-		return errors.Join(err, os.Remove(cfg.File))
+		return errors.Join(err, safepath.Remove(cfg.File))
 	}
-	return os.Rename(cfg.File, path)
+	complete, err := safepath.ReadFile(cfg.File)
+	if err != nil {
+		return err
+	}
+	return errors.Join(safepath.UpdateFile(path, complete), safepath.Remove(cfg.File))
 }
 
 // assign returns the configuration of n, filling in a missing name or port with a value that does

@@ -96,7 +96,7 @@ func givenConfig(a *term.App) (*config.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	return cfg, ApplyCredentials(a, cfg)
+	return cfg, applyCredentials(a, cfg)
 }
 
 // FindCluster returns the configuration of the cluster to connect to. Flags take precedence over

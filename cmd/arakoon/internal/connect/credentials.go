@@ -5,17 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
-// ApplyCredentials applies the TLS flags and --token-file to cfg.
-func ApplyCredentials(a *term.App, cfg *config.Config) error {
+// applyCredentials applies the TLS flags and --token-file to cfg. It returns an error if the cluster would
+// ignore the credential that the caller has named.
+func applyCredentials(a *term.App, cfg *config.Config) error {
 	if a.Flags.TokenFile != "" {
 		var err error
 		cfg.Token, err = readToken(a.Flags.TokenFile)
@@ -23,13 +24,26 @@ func ApplyCredentials(a *term.App, cfg *config.Config) error {
 			return err
 		}
 	}
-	return OverrideTLS(cfg, a.Flags.TLS)
+	if err := OverrideTLS(cfg, a.Flags.TLS); err != nil {
+		return err
+	}
+	t := &cfg.TLS
+	// While TLS is optional, the token is still needed for the nodes that have not been restarted.
+	if a.Flags.TokenFile != "" && t.Service && !t.Optional && t.Cert != "" {
+		return term.UsageErrorf("the token would be ignored, because the certificate %s takes precedence: "+
+			"omit --token-file and unset %s, and choose the user with --tls-cert", t.Cert, term.EnvTokenFile)
+	}
+	if a.Flags.TLS.Cert != "" && !t.Service && !t.Admin {
+		return term.UsageErrorf("the certificate would be ignored, because %s does not set tls_service: "+
+			"omit --tls-cert and unset %s", cfg.File, term.EnvCert)
+	}
+	return nil
 }
 
 // readToken returns the token in a file. A file that does not exist yet holds no token, because
 // "user add" creates the file.
 func readToken(path string) (string, error) {
-	content, err := os.ReadFile(path)
+	content, err := safepath.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	} else if err != nil {

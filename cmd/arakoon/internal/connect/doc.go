@@ -7,6 +7,7 @@
 // # Reading order
 //
 //	connect.go        finding the configuration, and creating a client
+//	load.go           loading a particular file, or the options of the nodes
 //	credentials.go    certificates and tokens
 //	nodes.go          the current members, and nodes by name
 //	admin_request.go  requests to the admin port of the master

@@ -98,7 +98,7 @@ func SelectNodes(cfg *config.Config, names []string) ([]*config.Node, error) {
 
 // ConfiguredNode loads the server configuration and returns the named node.
 func ConfiguredNode(a *term.App, name string) (*config.Node, error) {
-	cfg, _, err := config.Load(ConfigPath(a))
+	cfg, _, err := LoadNodes(a, ConfigPath(a))
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -12,7 +11,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
-	"github.com/openvstorage/arakoon-go/realnet/osdisk"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // Output is the destination of a backup or dump. A regular file is replaced atomically once the
@@ -23,6 +22,8 @@ type Output struct {
 	Path    string   // final name of File, or "" if File is written directly
 	written bool     // true once a byte has been written
 	Failure error    // error of a failed write
+
+	replacement *safepath.Replacement // nil if File is written directly
 }
 
 // Write implements io.Writer.
@@ -72,7 +73,7 @@ func OpenOutput(ctx context.Context, a *term.App, path string) (*Output, error) 
 		a.Stdout = a.Stderr
 		return t, nil
 	case errors.Is(err, os.ErrNotExist):
-		return newAtomicFile(path, nil)
+		return newAtomicFile(path)
 	case err != nil:
 		return nil, err
 	case info.Mode().IsRegular():
@@ -81,13 +82,22 @@ func OpenOutput(ctx context.Context, a *term.App, path string) (*Output, error) 
 			return nil, term.UsageErrorf("%s is part of a backup archive, and replacing it would damage the archive; "+
 				"choose another name for the output", path)
 		}
-		return newAtomicFile(path, info)
+		return newAtomicFile(path)
 	case info.IsDir():
 		return nil, term.UsageErrorf("%s is a directory; specify a file name", path)
 	}
 	// Opening a named pipe blocks until the pipe has a reader.
-	f, err := term.CallUntilDone(ctx, func() (*os.File, error) { return os.OpenFile(path, os.O_WRONLY, 0) })
-	return &Output{to: f, File: f}, err
+	f, err := term.CallUntilDone(ctx, func() (*os.File, error) { return safepath.OpenFile(path, os.O_WRONLY, 0) })
+	if err != nil {
+		return nil, err
+	}
+	// Another user may have prepared a pipe in order to read the output.
+	info, err = f.Stat()
+	if err != nil || info.Mode()&os.ModeDevice == 0 && term.OwnerOf(info) != 0 && term.OwnerOf(info) != os.Geteuid() {
+		return nil, errors.Join(cmp.Or(err, term.UsageErrorf(
+			"%s belongs to another user; to write to it anyway, specify - and redirect the output", path)), f.Close())
+	}
+	return &Output{to: f, File: f}, nil
 }
 
 // OpenDumpOutput is like OpenOutput, but never replaces a backup or a store file, which may be the
@@ -117,33 +127,23 @@ func isStdout(a *term.App, info os.FileInfo) bool {
 	return err == nil && os.SameFile(info, out)
 }
 
-// newAtomicFile creates a temporary file in the directory of path, which Finish later renames to
-// path. If path is a symbolic link, the link is kept and its target is replaced. old describes the
-// existing file, whose permissions are preserved, or is nil if there is none.
-func newAtomicFile(path string, old os.FileInfo) (*Output, error) {
-	for range 40 { // the Linux limit on nested symbolic links
-		link, err := os.Readlink(path)
-		if err != nil {
-			break
-		}
-		if !filepath.IsAbs(link) {
-			link = filepath.Join(filepath.Dir(path), link)
-		}
-		path = link
-	}
-	if running, err := offline.Running(filepath.Dir(path)); running && err == nil {
-		return nil, term.UsageErrorf("%s is in the directory of a running node; choose another directory", path)
-	}
-	f, err := os.CreateTemp(filepath.Dir(path), "arakoon-*.part")
+// newAtomicFile creates a temporary file that Finish later renames to path. The permissions of an existing
+// file are preserved if it belongs to the caller. Another user could have chosen them to read the output.
+func newAtomicFile(path string) (*Output, error) {
+	r, err := safepath.Replace(path)
 	if err != nil {
 		return nil, err
 	}
-	if old != nil {
-		if err := f.Chmod(old.Mode().Perm()); err != nil {
-			return nil, errors.Join(err, f.Close(), os.Remove(f.Name()))
+	if running, err := offline.Running(filepath.Dir(r.Path)); running && err == nil {
+		return nil, r.Finish(term.UsageErrorf("%s is in the directory of a running node; choose another directory", path))
+	}
+	if r.Old != nil && int(r.Old.Uid) == os.Geteuid() {
+		if err := r.File.Chmod(os.FileMode(r.Old.Mode).Perm()); err != nil {
+			return nil, r.Finish(err)
 		}
 	}
-	return &Output{to: f, File: f, Path: path}, nil
+	r.Keep = true
+	return &Output{to: r.File, File: r.File, Path: r.Path, replacement: r}, nil
 }
 
 // Finish closes the file. If err is nil, it syncs the data and renames the temporary file to its
@@ -159,14 +159,6 @@ func (t *Output) Finish(err error) error {
 			err = errors.Join(err, serr)
 		}
 		return errors.Join(err, t.File.Close())
-	case err != nil:
-		return errors.Join(err, t.File.Close(), os.Remove(t.File.Name()))
 	}
-	if err := errors.Join(t.File.Sync(), t.File.Close()); err != nil {
-		return errors.Join(err, os.Remove(t.File.Name()))
-	}
-	if err := os.Rename(t.File.Name(), t.Path); err != nil {
-		return fmt.Errorf("output written to %s, but renaming it to %s failed: %w", t.File.Name(), t.Path, err)
-	}
-	return osdisk.SyncDirectory(filepath.Dir(t.Path))
+	return t.replacement.Finish(err)
 }

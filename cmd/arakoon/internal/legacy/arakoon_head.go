@@ -21,6 +21,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // Exit codes of --inject-as-head, as defined by the OCaml Arakoon.
@@ -45,6 +46,9 @@ func injectExitCode(a *term.App, err error) int {
 func injectAsHead(a *term.App, call *Invocation) error {
 	_, n, err := loadNode(call.config, call.args[1])
 	if err != nil {
+		return err
+	}
+	if err := safepath.CheckForRoot(n.HeadDir); err != nil {
 		return err
 	}
 	file, head := call.args[0], filepath.Join(n.HeadDir, realnet.HeadFile)
@@ -111,6 +115,7 @@ func installHead(a *term.App, file, head string, rename bool) error {
 		if err != nil {
 			return err
 		}
+		//archcheck:allow paths because injectAsHead has checked the directory
 		return errors.Join(os.Rename(file, head), d.SyncDir("."))
 	}
 	fmt.Fprintf(a.Stdout, "cp %s %s\n", file, head)
@@ -163,7 +168,7 @@ func inspectCluster(a *term.App, call *Invocation) error {
 // the backup to that file. It returns the last instance applied to the backup.
 func saveAndDump(a *term.App, call *Invocation, n *config.Node, dump string) (core.Instance, error) {
 	store := filepath.Join(filepath.Dir(dump), n.Name+".db")
-	if err := os.MkdirAll(filepath.Dir(dump), 0o700); err != nil {
+	if err := safepath.MkdirAll(filepath.Dir(dump), 0o700); err != nil {
 		return 0, err
 	}
 	cfg, _, err := call.cluster()

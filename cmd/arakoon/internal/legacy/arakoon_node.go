@@ -56,7 +56,11 @@ func loadNode(path, name string) (*config.Config, *config.Node, error) {
 // detach runs the same command line again in a new session, without standard input and output. It
 // validates the configuration first, because errors of the detached process would not be visible.
 func detach(o *serve.NodeOptions, args []string) error {
-	if _, _, err := loadNode(o.Config, o.Name); err != nil {
+	_, n, err := loadNode(o.Config, o.Name)
+	if err != nil {
+		return err
+	}
+	if err := serve.CheckRoot(n); err != nil {
 		return err
 	}
 	self, err := os.Executable()

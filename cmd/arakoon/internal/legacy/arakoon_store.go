@@ -2,6 +2,7 @@ package legacy
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -20,6 +21,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // runArakoonStore runs a legacy action that reads a store file.
@@ -74,7 +76,8 @@ func setInStore(path, record, value string) error {
 	if !found {
 		return fmt.Errorf("cannot set key %q: only client keys are supported, which must start with %q", record, userKeyPrefix)
 	}
-	if _, err := os.Stat(path); err != nil {
+	_, err := os.Stat(path)
+	if err := cmp.Or(err, safepath.CheckForRoot(path)); err != nil {
 		return err
 	}
 	d, err := osdisk.New(filepath.Dir(path))

@@ -18,6 +18,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // Options holds the command-line options of the benchmark. A zero field selects the default of the
@@ -105,7 +106,7 @@ type worker struct {
 }
 
 func (w *worker) run(ctx context.Context, scenario []phase) (err error) {
-	f, err := os.OpenFile(fmt.Sprintf("c%d", w.number+1), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	f, err := safepath.OpenFile(fmt.Sprintf("c%d", w.number+1), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}

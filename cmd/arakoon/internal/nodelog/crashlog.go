@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // The crash log keeps the last crashLines lines and truncates each message to crashLineLength
@@ -45,7 +46,7 @@ func (l *Log) WriteCrashLog() error {
 	var errs []error
 	text := []byte(l.recent.text())
 	for _, path := range l.node.Load().CrashLogs {
-		errs = append(errs, os.WriteFile(fmt.Sprintf("%s.debug.%d", path, time.Now().Unix()), text, 0o640))
+		errs = append(errs, safepath.WriteFile(fmt.Sprintf("%s.debug.%d", path, time.Now().Unix()), text, 0o640))
 	}
 	return errors.Join(errs...)
 }

@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 	"syscall"
+
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // logFile is an append-only log file that can be reopened for rotation.
@@ -61,7 +63,7 @@ func (l *logFile) reopen() error {
 	if info, err := os.Stat(l.path); err == nil && info.Mode()&os.ModeNamedPipe != 0 {
 		mode = os.O_RDWR // O_WRONLY would block until the pipe has a reader
 	}
-	f, err := os.OpenFile(l.path, mode, 0o640)
+	f, err := safepath.OpenFile(l.path, mode, 0o640)
 	if err != nil {
 		return err
 	}

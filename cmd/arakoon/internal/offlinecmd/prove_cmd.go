@@ -47,7 +47,7 @@ To continue the cluster from these files, use "arakoon cluster recover".`,
 				return term.UsageErrorf(
 					"no configuration file specified: pass --config FILE, which lists the nodes' directories")
 			}
-			cfg, _, err := config.Load(connect.ConfigPath(a))
+			cfg, _, err := connect.LoadNodes(a, connect.ConfigPath(a))
 			if err != nil {
 				return err
 			}

@@ -1,12 +1,12 @@
 package recovercmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -140,7 +140,7 @@ func loadNodeConfig(a *term.App) (*config.Config, error) {
 		return nil, term.UsageErrorf(
 			"no configuration file specified: pass --config FILE, which lists the node's directories")
 	}
-	cfg, warnings, err := config.Load(connect.ConfigPath(a))
+	cfg, warnings, err := connect.LoadNodes(a, connect.ConfigPath(a))
 	a.PrintConfigWarnings(warnings)
 	return cfg, err
 }
@@ -265,10 +265,7 @@ func (r *recoverReport) askMembers(ctx context.Context, logged []core.Member) (e
 func askMembers(
 	ctx context.Context, a *term.App, file *config.Config, logged []core.Member, refusal error,
 ) ([]recovery.Response, error) {
-	cfg, _, err := config.LoadClient(file.File)
-	if err == nil {
-		err = connect.ApplyCredentials(a, cfg)
-	}
+	cfg, err := connect.LoadClient(a, file.File)
 	if err != nil {
 		return nil, err
 	}
@@ -337,12 +334,7 @@ func survivorFiles(dirs *offline.Directories, n *config.Node, writable bool) (re
 	if err != nil || !writable {
 		return recovery.Source{Label: n.Home, Files: files}, err
 	}
-	if info, err := os.Stat(n.Home); err == nil && os.Geteuid() == 0 && term.OwnerOf(info) != 0 {
-		return recovery.Source{}, term.ExitErrorf(term.ExitHomeDir,
-			"home of node %s: %s: the node could not use files that root creates. Next: run the command as the owner",
-			n.Name, term.DescribeOwner(n.Home))
-	}
-	if err := serve.CheckDirs(n); err != nil {
+	if err := cmp.Or(serve.CheckDirs(n), serve.CheckRoot(n)); err != nil {
 		return recovery.Source{}, err
 	}
 	serve.UnlinkWitnessStore(n)

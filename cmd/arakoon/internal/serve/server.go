@@ -101,16 +101,15 @@ func RunNode(a *term.App, o *NodeOptions) error {
 	if err != nil {
 		return err
 	}
+	if err := CheckRoot(n); err != nil {
+		return err
+	}
 	o.Name = n.Name
 	log, err := openNodeLog(a, n, o)
 	if err != nil {
 		return err
 	}
 	defer log.Close()
-	if text := RootWarning(n); text != "" {
-		fmt.Fprintln(a.Stderr, "warning: "+text)
-		log.Warn(text)
-	}
 	// Subscribe before starting the node, so that no signal is lost.
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGTERM, os.Interrupt, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGHUP, syscall.SIGQUIT)

@@ -23,6 +23,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // NodeToRun returns the named node, or this machine's node if name is empty. It returns an error if
@@ -83,8 +84,10 @@ func probeDir(dir string) error {
 	if !info.IsDir() {
 		return &os.PathError{Op: "use", Path: dir, Err: syscall.ENOTDIR}
 	}
-	name := filepath.Join(dir, fmt.Sprintf("touch-%d", os.Getpid()))
-	f, err := os.Create(name)
+	if errors.Is(safepath.CheckForRoot(dir), safepath.ErrUntrusted) {
+		return nil // the node cannot run as root here (see CheckRoot), so a write by root would prove nothing
+	}
+	f, err := os.CreateTemp(dir, "touch-") // creates the file exclusively, and therefore follows no link
 	if isFull(err) {
 		return nil
 	}
@@ -95,7 +98,7 @@ func probeDir(dir string) error {
 	if isFull(werr) {
 		werr = nil
 	}
-	return errors.Join(werr, f.Sync(), f.Close(), os.Remove(name))
+	return errors.Join(werr, f.Sync(), f.Close(), os.Remove(f.Name()))
 }
 
 // witnessLink returns the two paths of the symbolic link to a witness's store. link is NODE.db in
@@ -123,17 +126,15 @@ func UnlinkWitnessStore(n *config.Node) {
 	}
 }
 
-// RootWarning returns a warning if the process runs as root but the node's home directory belongs
-// to another user, who would be unable to open the files that the node creates. Otherwise it
-// returns "".
-func RootWarning(n *config.Node) string {
-	info, err := os.Stat(n.Home)
-	if err != nil || os.Geteuid() != 0 || term.OwnerOf(info) == 0 {
-		return ""
+// CheckRoot returns an error if the process runs as root and another user controls one of the node's
+// directories. That user could redirect the writes with links, and could not open the files that root creates.
+func CheckRoot(n *config.Node) error {
+	for _, dir := range []string{n.Home, n.TLogDir, n.TLXDir, n.HeadDir} {
+		if err := safepath.CheckForRoot(dir); err != nil {
+			return term.WithExitCode(term.ExitHomeDir, err)
+		}
 	}
-	return fmt.Sprintf(
-		"home of node %s: %s: the owner will be unable to use the files created now; start the node as the owner",
-		n.Name, term.DescribeOwner(n.Home))
+	return nil
 }
 
 func isFull(err error) bool {

@@ -144,7 +144,7 @@ otherwise the exit code that "arakoon server" would return for this file.`,
 }
 
 func configCheck(a *term.App, path, node string) error {
-	cfg, warnings, err := config.Load(path)
+	cfg, warnings, err := connect.LoadNodes(a, path)
 	findings := []string{}
 	for _, w := range warnings {
 		findings = append(findings, w.String())

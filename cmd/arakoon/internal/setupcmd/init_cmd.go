@@ -16,6 +16,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/bundle"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/connect"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
@@ -165,7 +166,7 @@ func writeBundlesAndReport(a *term.App, source *bundle.Source, names, next []str
 // warnAboutFile prints the warnings about a new file, and reports the nodes that did not get the etcd
 // port that was requested.
 func warnAboutFile(a *term.App, path string, requested []configfile.Node) error {
-	cfg, warnings, err := config.Load(path)
+	cfg, warnings, err := connect.LoadNodes(a, path)
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,9 @@ func StartDetached(ctx context.Context, node *exec.Cmd, user *syscall.Credential
 	}
 	defer func() { _ = output.Close() }()
 	if user != nil {
-		if err := errors.Join(os.Chown(dir, int(user.Uid), -1), os.Chown(address.Name, int(user.Uid), -1)); err != nil {
+		// The directory stays ours, because its owner could replace the socket with a link.
+		if err := errors.Join(os.Chown(address.Name, int(user.Uid), -1), os.Chmod(address.Name, 0o600),
+			output.Chmod(0o600), os.Chmod(dir, 0o711)); err != nil {
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // FirstUser is the user name in the client certificate that Init creates.
@@ -127,7 +128,7 @@ func setGlobal(text *config.Text, ca *authority.Authority, o Options) {
 }
 
 func save(text *config.Text) error {
-	return authority.ReplaceFile(text.Name, []byte(text.String()), 0o644)
+	return safepath.UpdateFile(text.Name, []byte(text.String()))
 }
 
 // IssueNode creates a certificate for node n. If the node's section of the configuration file has

@@ -1,6 +1,7 @@
 package transfercmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -99,14 +100,11 @@ func runImport(ctx context.Context, a *term.App, options ocamlimport.Options, in
 	if into == "" {
 		return importInto(ctx, a, options, nil, nil)
 	}
-	cfg, _, err := config.LoadClient(into)
+	cfg, err := connect.LoadClient(a, into)
 	if err != nil {
 		return err
 	}
 	if !isLocalAndStopped(cfg) {
-		if err := connect.ApplyCredentials(a, cfg); err != nil {
-			return err
-		}
 		return connect.WithClientFor(a, cfg, func(c *client.Client, cfg *config.Config) error {
 			return importInto(ctx, a, options, cfg,
 				&ocamlimport.Cluster{Client: c, Timeout: a.Flags.Timeout, Progress: options.Progress})
@@ -137,7 +135,7 @@ func isLocalAndStopped(cfg *config.Config) bool {
 
 // addVoters appends to nodes the server configuration of each voter in the configuration file.
 func addVoters(a *term.App, nodes *ocamlimport.Nodes, file string) error {
-	cfg, _, err := config.Load(file)
+	cfg, _, err := connect.LoadNodes(a, file)
 	if err != nil {
 		return err
 	}
@@ -150,11 +148,8 @@ func addVoters(a *term.App, nodes *ocamlimport.Nodes, file string) error {
 			continue
 		}
 		c, err := serve.ServerConfig(cfg, n, &serve.NodeOptions{}, &nodelog.Log{})
-		if err := errors.Join(err, cfg.CheckCertificate(n), serve.CheckDirs(n)); err != nil {
+		if err := errors.Join(err, cfg.CheckCertificate(n), cmp.Or(serve.CheckDirs(n), serve.CheckRoot(n))); err != nil {
 			return err
-		}
-		if warning := serve.RootWarning(n); warning != "" {
-			a.PrintWarnings([]string{warning})
 		}
 		c.Functions = a.Functions
 		// The import is itself the request for a new cluster. The initial admin is added at the first
