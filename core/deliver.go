@@ -7,19 +7,20 @@ func (n *Node) onDeliver(env *Envelope) {
 		n.countRefusal("wrong seat")
 		return
 	}
-	if n.handleSuccession(env) {
+	if n.handleSuccession(env) || n.Superseded() != nil {
+		return
+	}
+	// A removed node can forge every field except its name, so nothing below may see a refused message.
+	if n.refusesRemoved(env) {
+		n.refuseRemoved(env)
 		return
 	}
 	n.detectFork(env)
-	if n.Superseded() != nil || !n.refusesRemoved(env) && !n.acceptsBranch(env) {
+	if !n.acceptsBranch(env) {
 		return
 	}
 	if n.Forked() {
 		n.countRefusal(RefusedOtherIncarnation)
-		return
-	}
-	if n.refusesRemoved(env) {
-		n.refuseRemoved(env)
 		return
 	}
 	n.noteVersion(env)

@@ -57,8 +57,7 @@ func (n *Node) Excludes(seat Seat) bool {
 //
 // A request for data is always dropped. So is every message of a node with an empty disk, which
 // would otherwise join the cluster as a learner without data. The remaining messages can inform this
-// node of a newer membership. They are dropped only while it follows a master, which shows that its
-// membership is current.
+// node of a newer membership, and are dropped unless it may need them.
 func (n *Node) refusesRemoved(env *Envelope) bool {
 	if !n.Excludes(env.From) {
 		return false
@@ -66,29 +65,49 @@ func (n *Node) refusesRemoved(env *Envelope) bool {
 	switch env.Msg.(type) {
 	case *Fetch, *SnapshotFetch, *Report, *Forward, *ReadIndex, *Query, *LogRead:
 		return true
-	case *Release, *TimeoutNow:
-		if env.Epoch <= n.members.Epoch { // a master that has removed itself transfers leadership
-			return false
-		}
 	default:
+		return env.Cluster.IsZero() || !n.mayNeedRemoved(env)
 	}
-	return env.Cluster.IsZero() || n.followsMaster() && n.Master() != env.From
+}
+
+// mayNeedRemoved reports whether this node may depend on a message from a node that it knows as
+// removed. The sender may have been added again since, or may be a master that has removed itself.
+//
+// A node that is the master or follows another one learns of every change without the sender, even if
+// it has no vote. So does the only voter, which has no master for a moment after each start.
+func (n *Node) mayNeedRemoved(env *Envelope) bool {
+	if master := n.Master(); n.proposer.role == RoleMaster || master != NoSeat && master != env.From {
+		return false
+	}
+	return !n.decidesAlone() || n.releasesPromisedBallot(env)
+}
+
+// releasesPromisedBallot reports whether env transfers leadership from the master that this node has
+// last followed. The release of a higher ballot would make this node refuse the heartbeats of later masters.
+func (n *Node) releasesPromisedBallot(env *Envelope) bool {
+	b, _ := ballotOf(env.Msg)
+	transfers := env.Msg.Kind() == KindRelease || env.Msg.Kind() == KindTimeoutNow
+	owned := !b.IsZero() && b.Member == n.senderID(env)
+	return transfers && owned && b == n.acceptor.promised && env.Epoch <= n.members.Epoch
 }
 
 // followsMaster reports whether this node is a voter that holds or has granted an unexpired lease.
 func (n *Node) followsMaster() bool { return n.votes() && n.Master() != NoSeat }
 
 // refuseRemoved counts a message from a removed node, and sends that node a Removal at most once
-// per lease period. If this node has no master, it still looks for a newer membership at the sender.
+// per lease period. If this node may be outdated, it still looks for a newer membership at the sender.
 //
 // A Compare still gets its response. A node of an abandoned branch believes no Removal, and without the
 // response it would never yield. Empty nodes would then copy its branch again after each conflict.
 func (n *Node) refuseRemoved(env *Envelope) {
 	n.countRefusal(RefusedRemoved)
+	if n.Forked() {
+		return
+	}
 	if m, ok := env.Msg.(*Compare); ok && n.matchesClusterAndDisk(env) {
 		n.replyToCompare(env, m, n.conflictWith(env))
 	}
-	if !n.followsMaster() {
+	if n.mayNeedRemoved(env) {
 		n.noteEpoch(env)
 	}
 	p := &n.learner.peers[env.From]

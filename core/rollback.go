@@ -101,11 +101,19 @@ const everyID MemberID = math.MaxUint32
 // stops voting and ignores all messages, including requests for entries.
 func (n *Node) Forked() bool { return n.acceptor.voidID == everyID }
 
+// decidesAlone reports whether this node is the only voter, so that nothing can be chosen without it.
+func (n *Node) decidesAlone() bool {
+	return len(n.members.Voters) == 1 && n.votes() && !n.changingVoters()
+}
+
 // detectFork marks this node's log as diverged from the cluster's if the node is the only voter and
 // a peer reports a change of voters that it did not make. No such change can be chosen without the
 // only voter, so the node's disk must have been rolled back.
+//
+// The report cannot be verified, so it does not count if this node knows the peer as removed. A rollback
+// therefore goes undetected here if all other members were removed before the copy and added again after it.
 func (n *Node) detectFork(env *Envelope) {
-	if env.Epoch > n.members.Epoch && n.matchesClusterAndDisk(env) && len(n.members.Voters) == 1 && n.votes() && !n.changingVoters() {
+	if env.Epoch > n.members.Epoch && n.matchesClusterAndDisk(env) && n.decidesAlone() {
 		n.stepDown()
 		n.acceptor.voidID = everyID
 		n.append(Record{Kind: RecordForgotten, Instance: n.acceptor.last(), Ballot: Ballot{Member: everyID}})

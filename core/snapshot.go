@@ -29,7 +29,8 @@ func (n *Node) onSnapshotOffer(from Seat, m *SnapshotOffer) {
 	n.learner.fetchDeadline = n.now.Add(minFetchTimeout)
 	n.learner.source = from // if the installation fails, continue with the next peer
 	source := SnapshotSource{From: from, Instance: m.Instance}
-	if seat := n.SeatOf(m.Follower); seat != NoSeat && seat != n.cfg.Self {
+	// This node would refuse the chunks of a follower that its outdated membership lists as removed.
+	if seat := n.SeatOf(m.Follower); seat != NoSeat && seat != n.cfg.Self && !n.Excludes(seat) {
 		source.Follower = &seat
 	}
 	n.effects.Install = append(n.effects.Install, source)

@@ -136,6 +136,9 @@ func (n *Node) handleSuccession(env *Envelope) bool {
 
 // onAncestorMessage responds to a member of a replaced cluster with this cluster's genesis. The
 // sender may share its name with a current member, so nothing about that peer is updated.
+//
+// Even a removed node may report extra updates, which only raises an incident. Operators remove the old
+// members that seem lost, and such a node may hold the only evidence that acknowledged updates are missing.
 func (n *Node) onAncestorMessage(env *Envelope) {
 	n.countRefusal(RefusedObsolete)
 	m, isNotice := env.Msg.(*Obsolete)

@@ -71,10 +71,11 @@ var waitTexts = map[replica.WaitReason]string{
 		"addresses in the file until a majority there has recorded them. Next: if all machines have moved, start the " +
 		"other nodes at their new addresses. If this node is a copy of another cluster's node, stop it and run " +
 		"arakoon cluster recover --clone {node}",
-	replica.WaitForked: "this disk is a copy from when the node was the only voter, and the cluster has since " +
-		"continued without it: updates acknowledged after the copy was restored are not in the cluster. Next: stop " +
-		"the node and move its directories to a safe place, since they are the only copy of those updates. Then " +
-		"start it with empty directories and the cluster's current configuration file",
+	replica.WaitForked: "this node was the only voter, and stopped because a peer reported a later change of voters: " +
+		"either this disk is an old copy, or the report was false. Next: stop the node and keep its files, which may " +
+		"be the only copy of acknowledged updates. If no other voter exists, run arakoon cluster recover {node}. Only " +
+		"if arakoon status shows another node as master, move the directories to a safe place and start this node " +
+		"with empty ones and the cluster's current configuration file",
 	replica.WaitConflictingBranch: "this node's history conflicts with that of {names}, and the history that elects " +
 		"a master will win. Next: start all voters and keep all files. If arakoon status then shows no master on any " +
 		"node, run arakoon cluster recover on the node whose history you want to keep",

@@ -36,6 +36,7 @@
 //	gap.go, durable.go      entries that must stay in the log
 //	discard.go              the deletion of a store for lack of space
 //	disaster.go             a majority that is rolled back or lost
+//	hostile.go              forged messages from removed members
 //	logtime.go              the time in proposals
 //	archive*.go             continuous backup
 //	response.go, forward.go deadlines for responses, and valid reasons for errors

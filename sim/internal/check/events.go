@@ -126,6 +126,12 @@ func (c *Checker) Received(n *cluster.Node, env *core.Envelope) {
 	}
 }
 
+// Forged implements cluster.LoopObserver.
+func (c *Checker) Forged(n *cluster.Node, env *core.Envelope, before *replica.Status) {
+	after := n.Replica.Status(n.ClockFn())
+	c.w.Report(checkIgnored(env, before, &after))
+}
+
 // BeforeInput implements cluster.LoopObserver.
 func (c *Checker) BeforeInput(of *cluster.Node, in *cluster.Input) {
 	n := c.node(of)

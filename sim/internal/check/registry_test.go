@@ -11,12 +11,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
 )
 
 // cases holds the cases of the checks that need a node or a cluster. Package oracle has the others.
 var cases = map[string][]oracle.Case{ // the cases are independent
 	"chosen-entry-kept": keptCases,
+	"removed-is-ignored": {{Flaw: "a probe deposes the master", Run: func(flawed bool) *oracle.Violation {
+		after := &replica.Status{Role: oracle.Pick(flawed, core.RoleFollower, core.RoleMaster)}
+		return checkIgnored(oracle.From(1, &core.Probe{}), &replica.Status{Role: core.RoleMaster}, after)
+	}}},
 	"chosen-before-applied": {{Flaw: "a state beyond the commit index", Run: func(flawed bool) *oracle.Violation {
 		return checkAppliedIndex(0, 7, oracle.Pick(flawed, core.Instance(6), 7))
 	}}},

@@ -113,6 +113,7 @@ const (
 	DecideBackupRequest                              // whether an operator asks for a full backup in a time slot
 	DecideCancel                                     // whether and when a client cancels a forwarded update
 	DecideBackupHold                                 // how long an operator waits before reading a backup
+	DecideHostile                                    // which forged messages a removed member sends, if any
 	DecisionEnd
 )
 
@@ -126,7 +127,7 @@ var decisionNames = [...]string{"", "lose", "duplicate", "delay", "copy-delay", 
 	"crawl", "sync-aim", "together", "call-late", "alike", "result", "mixed", "unnamed", "cut-write", "misread", "misread-at", "misread-again", "lose-site", "astray",
 	"rot-head", "build", "inject", "mid-change", "users", "lease-period", "disaster", "disaster-part", "clock-jump",
 	"all-clocks-jump", "outage", "outage-who", "dest-delay", "dest-fault", "backup-now",
-	"cancel", "backup-hold"}
+	"cancel", "backup-hold", "hostile"}
 
 func (k DecisionKind) String() string { return decisionNames[k] }
 

@@ -320,6 +320,7 @@ func (n *Node) iterate() {
 	w := n.W
 	n.IterationScheduled = false
 	n.readWallClock()
+	n.maybeReceiveForgeries()
 	inputs := n.Inbox
 	n.Inbox = n.spareInbox
 	n.spareInbox = nil

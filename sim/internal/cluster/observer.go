@@ -48,6 +48,8 @@ type ProcessObserver interface {
 type LoopObserver interface {
 	// Received is called when a message reaches the inbox of n.
 	Received(n *Node, env *core.Envelope)
+	// Forged is called after n has handled a message from a hostile former member, with its status before.
+	Forged(n *Node, env *core.Envelope, before *replica.Status)
 	// BeforeInput and AfterInput are called around each input that the replica handles.
 	BeforeInput(n *Node, in *Input)
 	AfterInput(n *Node, in *Input)

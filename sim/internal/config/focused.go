@@ -295,6 +295,7 @@ var FocusedPresets = []preset{
 	}},
 	{"bare clocks", focusedClocks},
 	{"bare overload", focusedOverload},
+	{"bare removals", focusedRemovals},
 }
 
 // minimize configures a short, small run with only the given faults. Unlike simplify, it also

@@ -9,7 +9,7 @@ import (
 
 // MemberFaults lists the fault classes that change the set of voters, and the classes that count
 // their effects.
-var MemberFaults = []Fault{FaultWipe, FaultLogLost, FaultUnmounted, FaultRollback, FaultReadmitted, FaultAdd, FaultRemove, FaultReplace, FaultPromote, FaultSwitchOff, FaultMidChange}
+var MemberFaults = []Fault{FaultWipe, FaultLogLost, FaultUnmounted, FaultRollback, FaultReadmitted, FaultAdd, FaultRemove, FaultReplace, FaultPromote, FaultSwitchOff, FaultMidChange, FaultHostile}
 
 // diskLosses contains the faults that make a node lose its promises. memberChanges contains the
 // membership changes that an operator requests.
@@ -78,6 +78,25 @@ func focusedMembers(o *Options, s *choice.Stream) {
 		o.Faults = o.Faults.With(FaultFlip)
 		o.DiskCorruption = choice.Million
 	}
+	o.swarmDelta(s)
+	o.Routing = choice.Pick(s, RoutingMaster, RoutingAnyNode)
+}
+
+// focusedRemovals configures a small run in which members are removed, forge messages, and may be added again.
+func focusedRemovals(o *Options, s *choice.Stream) {
+	o.onlyFaults(FaultRemove, choice.Pick(s, FaultAdd, FaultReplace, FaultPromote),
+		choice.Pick(s, FaultRestart, FaultPower, FaultIsolate, FaultDropMaster, FaultWipe))
+	o.Rates[FaultHostile] = 50_000
+	o.Fault = choice.Million
+	o.Lease = 200 * time.Millisecond
+	o.Leases = 12
+	o.Addresses = true
+	o.Nodes = choice.Pick(s, 2, 2, 3)
+	o.AddSpares(s.Below(3))
+	if s.Below(3) == 0 {
+		o.shortLog()
+	}
+	o.Delay = choice.Pick(s, "local", "lan")
 	o.swarmDelta(s)
 	o.Routing = choice.Pick(s, RoutingMaster, RoutingAnyNode)
 }

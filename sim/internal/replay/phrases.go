@@ -126,6 +126,7 @@ var phrases = []phrase{
 	{kind: choice.DecideInheritedResponse, choice: staleResponseTimes,
 		text: "the {N} {msg} from {A} to {B} brings back the {response} for an earlier process after {C}"},
 	{kind: choice.DecideMidChange, text: "the {N} step of {A} in a change of members brings {C}", choice: cluster.MidChangeWords},
+	{kind: choice.DecideHostile, text: "the {N} turn of {A} begins with forgery {C} of a removed member"},
 	{kind: choice.DecideDisaster, text: "slot {n} brings the disaster {class}"},
 	{kind: choice.DecideDisasterPart, text: "the disaster of slot {n} has {part} {C}", choice: cluster.DisasterWords},
 	{kind: choice.DecideAllClocksJump, text: "slot {n} sets all wall clocks a year ahead"},

@@ -74,6 +74,9 @@ var (
 	BugRollNotInSnapshot   = bug("roll-not-in-snapshot", "test TestBoundary_APendingChangeOutlastsRestartAndSnapshot", "", "installing a snapshot drops a pending membership change")
 	BugWaiverOutlivesSite  = bug("waiver-outlives-site", "test TestMembers_AWaiverEndsWithItsDatacentre", "", "a datacentre stays waived after its last voter has been removed")
 	BugRemovedStillFed     = bug("removed-still-fed", "scenario removed-returns", "", "a removed node is still sent the log and snapshots")
+	BugRemovedForks        = bug("removed-forks", "seed 240000000000002", "removed-is-ignored", "the only voter stops for good if a removed member claims a newer set of voters")
+	BugRemovedReleases     = bug("removed-releases", "seed 240000000000006", "removed-is-ignored", "a node that has another master still accepts a leadership transfer from a removed member")
+	BugRemovedMisleads     = bug("removed-misleads", "seed 240000000000001", "removed-is-ignored", "a node without a vote believes a removed member although it follows a master")
 	BugFoundsAnew          = bug("founds-anew", "test TestFirstBoot_IsRefusedIfTheStoreOrTheFileNamesACluster", "", "a node with an empty log bootstraps a new cluster although its configuration or store refers to an existing one")
 
 	// Rolled-back majorities and recovered clusters.
