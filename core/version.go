@@ -23,6 +23,7 @@ import (
 //	   Lease IDs differ between clusters (see kvstore/revisions.go), and a barrier can record the version.
 //	   Forwarded updates carry deadlines, and followers report their lag (see appendTrailer).
 //	   An etcd transaction can have more than 128 operations (see mvcc.NeedsVersion).
+//	   Certificates can be revoked, login tokens expire, and users have shares of tables (see kvstore/auth).
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.
 	OldestVersion byte = 6

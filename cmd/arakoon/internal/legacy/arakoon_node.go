@@ -60,7 +60,7 @@ func detach(o *serve.NodeOptions, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := serve.CheckRoot(n); err != nil {
+	if _, err := serve.CheckRootAtStart(n); err != nil {
 		return err
 	}
 	self, err := os.Executable()

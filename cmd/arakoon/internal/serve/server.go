@@ -101,7 +101,8 @@ func RunNode(a *term.App, o *NodeOptions) error {
 	if err != nil {
 		return err
 	}
-	if err := CheckRoot(n); err != nil {
+	warning, err := CheckRootAtStart(n)
+	if err != nil {
 		return err
 	}
 	o.Name = n.Name
@@ -110,6 +111,10 @@ func RunNode(a *term.App, o *NodeOptions) error {
 		return err
 	}
 	defer log.Close()
+	if warning != "" {
+		a.PrintWarnings([]string{warning})
+		log.Warn(warning)
+	}
 	// Subscribe before starting the node, so that no signal is lost.
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGTERM, os.Interrupt, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGHUP, syscall.SIGQUIT)

@@ -126,6 +126,22 @@ func UnlinkWitnessStore(n *config.Node) {
 	}
 }
 
+// CheckRootAtStart is like CheckRoot, but returns only a warning for a node whose log belongs to root.
+// Release 0.2.0 ran such nodes, for example on a container's volume, and an upgrade must not stop them.
+func CheckRootAtStart(n *config.Node) (warning string, err error) {
+	err = CheckRoot(n)
+	if !errors.Is(err, safepath.ErrUntrusted) {
+		return "", err
+	}
+	segments, _ := filepath.Glob(filepath.Join(n.TLogDir, "*.tlog")) // without a match, the node is refused
+	for _, path := range segments {
+		if info, statErr := os.Lstat(path); statErr == nil && term.OwnerOf(info) == 0 {
+			return err.Error(), nil
+		}
+	}
+	return "", err
+}
+
 // CheckRoot returns an error if the process runs as root and another user controls one of the node's
 // directories. That user could redirect the writes with links, and could not open the files that root creates.
 func CheckRoot(n *config.Node) error {
