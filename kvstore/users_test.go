@@ -176,3 +176,18 @@ func TestGrows_UnwrapsUpdateAs(t *testing.T) {
 	require.True(t, grows(command.UpdateAs{Update: set("k", "v")}))
 	require.False(t, grows(command.UpdateAs{Update: command.SetToken{Hash: tokenHash}}))
 }
+
+func TestUsers_AnUpdateOfARevokedCertificateIsDeniedInLogOrder(t *testing.T) {
+	s := New(Options{})
+	addUsers(t, s)
+	ca, oldKey, newKey := command.FingerprintsOf([]byte("ca")), command.FingerprintsOf(nil), command.FingerprintsOf([]byte{1})
+	write := func(key command.Fingerprints) command.Code {
+		u := command.Sign(set("a", "2"), "alice", command.Certificate{Key: key, Issuers: ca}, core.Version)
+		return ResultOf(applyValue(s, core.EncodeBatch([][]byte{command.Encode(u)}))[0]).Code
+	}
+	require.Zero(t, write(oldKey))
+	pin := command.SetCertificates{User: "alice", Keys: newKey}
+	require.Zero(t, applyAs(s, "root", command.Authenticated{UserChange: pin, Authorities: ca}))
+	require.Equal(t, command.CodeDenied, write(oldKey))
+	require.Zero(t, write(newKey))
+}

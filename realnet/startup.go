@@ -15,11 +15,12 @@ type startupTarget struct {
 }
 
 // reached reports whether the node has applied the target instance. Until a master is known, it
-// first updates the target from st.
+// first updates the target from st. An empty node needs a master, because it cannot know whether the cluster
+// has users.
 func (g *startupTarget) reached(st *replica.Status) bool {
 	if !g.fixed {
 		g.fixed = st.Master != ""
 		g.instance = max(st.HighestKnownCommit, st.ReplayThrough)
 	}
-	return st.Applied >= g.instance
+	return st.Applied >= g.instance && (g.fixed || st.Applied > 0)
 }

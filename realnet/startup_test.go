@@ -10,6 +10,7 @@ import (
 
 func TestStartupTarget_IsTheFirstMastersCommitIndex(t *testing.T) {
 	var g startupTarget
+	require.False(t, g.reached(&replica.Status{}), "an empty node would treat every caller as an admin")
 	require.False(t, g.reached(&replica.Status{Applied: 3, ReplayThrough: 5}), "it replays")
 	require.True(t, g.reached(&replica.Status{Applied: 5, ReplayThrough: 5}), "alone it has to go by what it has")
 	require.False(t, g.reached(&replica.Status{Applied: 5, HighestKnownCommit: 90, Master: "n1"}))

@@ -38,6 +38,15 @@ func (p *Policy) Revokes(name string, c command.Certificate) bool {
 	return pinned.authorities.Overlaps(c.Issuers) && !pinned.keys.Overlaps(c.Key)
 }
 
+// Unpinned returns a copy of p that accepts all certificates of the named user, or nil if p has no such
+// user with pinned keys. A restore uses it, because the pinned key of that time may no longer exist.
+func (p *Policy) Unpinned(name string) *Policy {
+	if p.certificateStatus(name) != command.PinnedCertificates {
+		return nil
+	}
+	return p.withPin(pin{name: name})
+}
+
 // SamePins reports whether both policies have users and revoke the same certificates.
 func (p *Policy) SamePins(other *Policy) bool {
 	return !p.Open() && !other.Open() && slices.Equal(p.pins, other.pins)

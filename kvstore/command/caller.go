@@ -6,6 +6,9 @@ type (
 	UpdateAs struct {
 		User   string
 		Update Update
+		// Certificate is the certificate that identified User, if any. The update is denied if that has been
+		// revoked by the time it is applied, which a lagging node cannot know when it forwards the update.
+		Certificate Certificate
 	}
 
 	// QueryAs wraps a query with the name of the authenticated user that sent it, like UpdateAs.
@@ -19,8 +22,24 @@ func (UpdateAs) isUpdate() {}
 func (QueryAs) isQuery()   {}
 
 // maxCallerBytes is the maximum number of bytes that UpdateAs adds to an encoded update: the kind,
-// the name length and the name.
-const maxCallerBytes = 1 + 4 + MaxUserNameBytes
+// the name length and the name. A certificate, with a chain of up to ten, adds at most maxCertificateBytes.
+const (
+	maxCallerBytes      = 1 + 4 + MaxUserNameBytes
+	maxCertificateBytes = 1 + 2*4 + (1+10)*FingerprintBytes
+)
+
+// Sign returns u as it enters the log of a cluster with the given protocol version, on behalf of a user
+// with the certificate c, which may be zero.
+func Sign(u Update, user string, c Certificate, version byte) Update {
+	switch {
+	case user == Anonymous:
+		return u
+	case version < AuthenticatedSince:
+		return UpdateAs{User: user, Update: u}
+	default:
+		return UpdateAs{User: user, Update: u, Certificate: c}
+	}
+}
 
 // Caller unwraps an UpdateAs and returns the user name and the inner update. For any other update
 // it returns Anonymous and u.
@@ -45,6 +64,9 @@ func QueryCaller(q Query) (user string, bare Query) {
 // differently, and its state would diverge.
 // The request in an MVCCUpdate is opaque here, and mvcc.NeedsVersion covers it.
 func NeedsVersion(u Update) byte {
+	if as, ok := u.(UpdateAs); ok && as.Certificate.Key != "" {
+		return AuthenticatedSince
+	}
 	switch _, bare := Caller(u); bare.(type) {
 	case Authenticated, SetCertificates:
 		return AuthenticatedSince

@@ -13,9 +13,19 @@ type Fingerprints string
 func FingerprintsOf(encoded ...[]byte) (all Fingerprints) {
 	for _, der := range encoded {
 		sum := sha256.Sum256(der)
-		all += Fingerprints(sum[:FingerprintBytes])
+		all = all.Union(Fingerprints(sum[:FingerprintBytes]))
 	}
 	return all
+}
+
+// Union returns f followed by those fingerprints of other that it lacks.
+func (f Fingerprints) Union(other Fingerprints) Fingerprints {
+	for ; len(other) >= FingerprintBytes; other = other[FingerprintBytes:] {
+		if !f.Overlaps(other[:FingerprintBytes]) {
+			f += other[:FingerprintBytes]
+		}
+	}
+	return f
 }
 
 // Valid reports whether f consists of whole fingerprints.
@@ -38,6 +48,25 @@ func (f Fingerprints) Overlaps(other Fingerprints) bool {
 type Certificate struct {
 	Key     Fingerprints // its public key
 	Issuers Fingerprints // the issuers of all certificates in its chain
+}
+
+func appendCertificate(dst []byte, c Certificate) []byte {
+	return appendString(appendString(dst, string(c.Key)), string(c.Issuers))
+}
+
+func (d *decoder) certificate() Certificate {
+	return Certificate{Key: d.fingerprints(), Issuers: d.fingerprints()}
+}
+
+func (d *decoder) optionalCertificate() Certificate {
+	if !d.skip(kindCertificate) {
+		return Certificate{}
+	}
+	c := d.certificate()
+	if c.Key == "" {
+		d.fail("a certificate has no key")
+	}
+	return c
 }
 
 // CertificateStatus specifies which of the certificates with a user's name are accepted.

@@ -9,7 +9,7 @@ import (
 // encodingVersion is the first byte of every encoded update. Numbers are little-endian. The
 // encoding is canonical: for any input that Decode accepts, Append reproduces the same bytes.
 //
-//	encoding := version u8 (1), [33 u8 (UpdateAs), name,] update or change
+//	encoding := version u8 (1), [33 u8 (UpdateAs), name, [47 u8, certificate,]] update or change
 //	change   := kind u8, then
 //	 34 AddUser       name               37 RevokeRole    name, grant
 //	 35 RemoveUser    name               38 SetToken      name, hash
@@ -18,7 +18,7 @@ import (
 //	 42 RecordLoad    ID u64, done u64, entries u64, name, finished u8
 //	 43 SetPassword   name, hash         44 AddFirstUser  name, hash
 //	 45 SetCertificates name, fingerprints
-//	 46 Authenticated   hash, fingerprints (of the key, the issuers and the authorities), change
+//	 46 Authenticated   hash, certificate, fingerprints (of the authorities), change
 //	update   := kind u8, then
 //	  1 Set           key, value         14 DeletePrefix  prefix
 //	  2 Delete        key                15 AssertExists  key
@@ -29,6 +29,7 @@ import (
 //	  7 UserFunction  name, argument?
 //	  8 Assert        key, value?
 //	key, value, prefix, name, hash, fingerprints, ballot, request := length u32, bytes
+//	certificate := fingerprints (of the key), fingerprints (of the issuers)
 //	grant := role u8, prefix
 //	x? := 0 u8 | 1 u8, length u32, bytes
 //
@@ -63,6 +64,7 @@ const (
 
 	kindSetCertificates = 45
 	kindAuthenticated   = 46
+	kindCertificate     = 47
 )
 
 // loggedSteps is the maximum number of sequence steps that Decode accepts in one update. It exceeds
@@ -76,7 +78,7 @@ var ErrMalformed = errors.New("command: malformed update")
 func Encode(u Update) []byte {
 	size := 2 + Size(u)
 	if as, ok := u.(UpdateAs); ok {
-		size += 1 + 4 + len(as.User)
+		size += 1 + 4 + len(as.User) + 1 + 2*4 + len(as.Certificate.Key) + len(as.Certificate.Issuers)
 	}
 	return Append(make([]byte, 0, size), u)
 }
@@ -122,7 +124,11 @@ func appendUpdate(dst []byte, u Update) []byte {
 	case Nop:
 		return append(dst, kindNop)
 	case UpdateAs:
-		return appendUpdate(appendString(append(dst, kindUpdateAs), u.User), u.Update)
+		dst = appendString(append(dst, kindUpdateAs), u.User)
+		if u.Certificate.Key != "" {
+			dst = appendCertificate(append(dst, kindCertificate), u.Certificate)
+		}
+		return appendUpdate(dst, u.Update)
 	case UserChange:
 		return appendUserChange(dst, u)
 	case RecordLoad:
@@ -155,7 +161,7 @@ func appendOption(dst []byte, o Option) []byte {
 func Decode(b []byte) (Update, error) {
 	limit := MaxUpdateBytes
 	if len(b) > 1 && b[1] == kindUpdateAs {
-		limit += maxCallerBytes
+		limit += maxCallerBytes + maxCertificateBytes
 	}
 	if len(b) > limit {
 		return nil, fmt.Errorf("%w: %d bytes exceed the limit of %d", ErrMalformed, len(b), limit)
@@ -180,6 +186,7 @@ func DecodeUnlessNative(b []byte) Update {
 	d := decoder{b: b}
 	if d.skip(encodingVersion) && d.skip(kindUpdateAs) {
 		d.bytes()
+		d.optionalCertificate()
 	}
 	if d.u8() < kindUpdateAs {
 		return nil
@@ -281,7 +288,7 @@ func (d *decoder) count(size int) int {
 
 func (d *decoder) outermost() Update {
 	if d.skip(kindUpdateAs) {
-		return UpdateAs{User: d.string(), Update: d.userChangeOrUpdate()}
+		return UpdateAs{User: d.string(), Certificate: d.optionalCertificate(), Update: d.userChangeOrUpdate()}
 	}
 	return d.userChangeOrUpdate()
 }

@@ -24,7 +24,7 @@ var userChanges = []struct {
 
 func TestUserChanges_FormatIsFixed(t *testing.T) {
 	for _, c := range userChanges {
-		for encoded, u := range map[string]Update{c.encoded: c.change, "\x01\x21\x01\x00\x00\x00a" + c.encoded[1:]: UpdateAs{"a", c.change}} {
+		for encoded, u := range map[string]Update{c.encoded: c.change, "\x01\x21\x01\x00\x00\x00a" + c.encoded[1:]: UpdateAs{User: "a", Update: c.change}} {
 			require.Equal(t, encoded, string(Encode(u)))
 			decoded, err := Decode([]byte(encoded))
 			require.NoError(t, err)
@@ -35,7 +35,7 @@ func TestUserChanges_FormatIsFixed(t *testing.T) {
 }
 
 func TestDecode_CallersAndChangesAreOutermost(t *testing.T) {
-	inner := []Update{UpdateAs{"a", Nop{}}}
+	inner := []Update{UpdateAs{User: "a", Update: Nop{}}}
 	for _, c := range userChanges {
 		inner = append(inner, c.change)
 	}
@@ -43,14 +43,14 @@ func TestDecode_CallersAndChangesAreOutermost(t *testing.T) {
 		_, err := Decode(Encode(nest(u, 1)))
 		require.ErrorIs(t, err, ErrMalformed, "%v", u)
 	}
-	_, err := Decode(Encode(UpdateAs{"a", inner[0]}))
+	_, err := Decode(Encode(UpdateAs{User: "a", Update: inner[0]}))
 	require.ErrorIs(t, err, ErrMalformed)
 }
 
 func TestUpdateAs_IsUnwrapped(t *testing.T) {
 	limits := Limits{ValueBytes: 1, UpdateBytes: 12}
 	for _, u := range samples() {
-		as := UpdateAs{"alice", u}
+		as := UpdateAs{User: "alice", Update: u}
 		decoded, err := Decode(Encode(as))
 		require.NoError(t, err)
 		require.Equal(t, as, decoded)
@@ -62,14 +62,14 @@ func TestUpdateAs_IsUnwrapped(t *testing.T) {
 }
 
 func TestUpdateAs_AnUpdateAtTheLimitDecodes(t *testing.T) {
-	u := UpdateAs{strings.Repeat("n", MaxUserNameBytes), Delete{Key: strings.Repeat("k", MaxUpdateBytes-8)}}
+	u := UpdateAs{User: strings.Repeat("n", MaxUserNameBytes), Update: Delete{Key: strings.Repeat("k", MaxUpdateBytes-8)}}
 	require.NoError(t, DefaultLimits().Check(u))
 	_, err := Decode(Encode(u))
 	require.NoError(t, err)
 }
 
 func TestSetToken_HashIsNeverPrinted(t *testing.T) {
-	u := UpdateAs{"a", SetToken{User: "u", Hash: secretHash}}
+	u := UpdateAs{User: "a", Update: SetToken{User: "u", Hash: secretHash}}
 	require.Equal(t, `SetToken       ;"u";hidden as "a"`, Describe(u))
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%+q", "%x"} {
 		require.NotRegexp(t, "SS|53|83", fmt.Sprintf(verb, u))
@@ -103,4 +103,21 @@ func FuzzDecodeUsers(f *testing.F) {
 			require.Equal(t, b, EncodeUsers(users))
 		}
 	})
+}
+
+func TestCodec_KeepsTheCertificateOfTheCaller(t *testing.T) {
+	c := Certificate{Key: FingerprintsOf([]byte("key")), Issuers: FingerprintsOf([]byte("ca"), []byte("ca"))}
+	require.Len(t, c.Issuers, FingerprintBytes)
+	change := Authenticated{UserChange: SetCertificates{User: "b", Keys: c.Key}, Certificate: c, TokenHash: []byte{}}
+	for _, u := range []Update{Nop{}, change} {
+		signed := Sign(u, "a", c, AuthenticatedSince)
+		decoded, err := Decode(Encode(signed))
+		require.NoError(t, err)
+		require.Equal(t, signed, decoded)
+		require.EqualValues(t, AuthenticatedSince, NeedsVersion(signed))
+	}
+	require.Nil(t, DecodeUnlessNative(Encode(Sign(Nop{}, "a", c, AuthenticatedSince))))
+	require.Zero(t, NeedsVersion(Sign(Nop{}, "a", c, AuthenticatedSince-1)))
+	_, err := Decode(Encode(Authenticated{UserChange: change}))
+	require.ErrorIs(t, err, ErrMalformed)
 }

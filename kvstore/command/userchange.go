@@ -85,7 +85,7 @@ type (
 	RevokeLeases struct{ User string }
 )
 
-// AuthenticatedSince is the first protocol version with Authenticated and SetCertificates.
+// AuthenticatedSince is the first protocol version with Authenticated, SetCertificates and UpdateAs.Certificate.
 const AuthenticatedSince = 7
 
 func (SetCertificates) isUpdate() {}
@@ -174,9 +174,7 @@ func userChangeKind(c UserChange) byte {
 func appendUserChange(dst []byte, c UserChange) []byte {
 	if a, wrapped := c.(Authenticated); wrapped {
 		dst = appendBytes(append(dst, kindAuthenticated), a.TokenHash)
-		for _, f := range []Fingerprints{a.Certificate.Key, a.Certificate.Issuers, a.Authorities} {
-			dst = appendString(dst, string(f))
-		}
+		dst = appendString(appendCertificate(dst, a.Certificate), string(a.Authorities))
 		return appendUserChange(dst, a.UserChange)
 	}
 	dst = appendString(append(dst, userChangeKind(c)), c.Subject())
@@ -252,7 +250,7 @@ func (d *decoder) fingerprints() Fingerprints {
 func (d *decoder) authenticated() Update {
 	a := Authenticated{
 		TokenHash:   d.bytes(),
-		Certificate: Certificate{Key: d.fingerprints(), Issuers: d.fingerprints()},
+		Certificate: d.certificate(),
 		Authorities: d.fingerprints(),
 	}
 	if !d.skip(kindAuthenticated) && !d.skip(kindRevokeLeases) {

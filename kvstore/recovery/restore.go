@@ -93,6 +93,8 @@ type Restored struct {
 	Revocations Revocations
 	// FirstAdmin is the user that was added because the backup had none, or empty.
 	FirstAdmin string
+	// PinnedAdmin is the first admin on all keys if the backup has pinned its keys, or empty.
+	PinnedAdmin string
 }
 
 // BeginRestore locks the founder's directories and makes the checks that need no pass over the backup.
@@ -158,6 +160,10 @@ func (r *Restore) firstPolicy(users int) (*auth.Policy, error) {
 	chosen := o.Admin != "" || o.NoUsers
 	admin := cmp.Or(o.Admin, o.InitialAdmin)
 	switch {
+	case users > 0 && o.Admin != "" && r.store == nil:
+		return nil, nil // decided once the users have been read
+	case users > 0 && o.Admin != "" && r.store.Policy().Unpinned(o.Admin) != nil:
+		return r.store.Policy().Unpinned(o.Admin), nil
 	case users > 0 && chosen:
 		return nil, fmt.Errorf("%w: the backup has users, which a restore always keeps. Next: omit --admin and --no-users", ErrUsers)
 	case users > 0:
@@ -328,6 +334,9 @@ func (r *Restore) Prepare(random func([]byte)) (err error) {
 func (r *Restore) examineLater() error {
 	restored := outline{LogState: r.store.LogState(), Instance: r.store.Applied(), Policy: r.store.Policy()}
 	r.result.Point = restored.point()
+	if admin := restored.Policy.Admin(); restored.Policy.Unpinned(admin) != nil {
+		r.result.PinnedAdmin = admin
+	}
 	r.settings = append(r.settings, restored.Setting)
 	if restored.Policy.Open() && !r.opts.Replace {
 		return nil

@@ -154,8 +154,8 @@ func (s *Server) authorize(ctx context.Context, request mvcc.Request) error {
 		return nil
 	}
 	// Tokens are not checked when an update is applied. With its own copy of the passwords, a follower
-	// would accept a token whose revocation the master has already acknowledged. Likewise, a node that
-	// has just started may not have applied the revocation of a certificate again.
+	// would accept a token whose revocation the master has already acknowledged. A node that is
+	// catching up may not know the protocol version yet, and would then omit the certificate from the update.
 	current := callerOf(ctx).session != nil || s.node.PolicyPending()
 	err := s.authorizeInView(ctx, request, !current)
 	if err != nil && !current {
@@ -191,10 +191,12 @@ func (s *Server) update(ctx context.Context, request mvcc.Request) (mvcc.Result,
 		return mvcc.Result{}, err
 	}
 	c := callerOf(ctx)
-	var update command.Update = command.MVCCUpdate{Request: mvcc.Encode(request)}
-	if c.user != command.Anonymous {
-		update = command.UpdateAs{User: c.user, Update: update}
+	var certificate command.Certificate
+	if c.session == nil {
+		certificate = tlslistener.Describe(c.conn.Conn).Certificate
 	}
+	update := command.Sign(command.MVCCUpdate{Request: mvcc.Encode(request)}, c.user, certificate,
+		s.node.Status().Protocol.Version)
 	encoded := command.Encode(update)
 	proposal := replica.Request{Update: encoded, Err: s.node.Validate(encoded), NeedsVersion: mvcc.NeedsVersion(request)}
 	proposal.Demand = kvstore.MVCCDemandOf(estimate, len(encoded))

@@ -15,12 +15,12 @@ import (
 // of each request (see package kvstore/auth). This file attaches the user's identity to requests,
 // keeps denied updates out of the log, and authorizes admin commands for the local node.
 
-// signUpdate wraps u with the name of the session's user, unless the user is anonymous.
+// signUpdate wraps u with the identity of the session's user, unless the user is anonymous.
 func (s *session) signUpdate(u command.Update) command.Update {
 	if s.user == command.Anonymous {
-		return u
+		return u // avoids copying the status
 	}
-	return command.UpdateAs{User: s.user, Update: u}
+	return command.Sign(u, s.user, tlslistener.Describe(s.nc).Certificate, s.server.backend.Status().Protocol.Version)
 }
 
 // signQuery wraps q with the name of the session's user, unless the user is anonymous.
@@ -36,10 +36,9 @@ func (s *session) signQuery(q command.Query) command.Query {
 // connection is closed.
 //
 // The node's local policy may be stale, so a denial is confirmed with a linearizable read after the
-// connection's earlier updates have completed. A node that has just started also confirms a permission,
-// because it may not have applied the revocation of the client's certificate again.
+// connection's earlier updates have completed.
 func (s *session) checkAccess(u command.Update) (denied error, alive bool) {
-	if s.allowedLocally(u) {
+	if kvstore.CheckNativeUpdate(s.server.backend.Policy(), s.user, u) == nil {
 		return nil, true
 	}
 	if !s.submitUpdates() || !s.waitIdle() {
@@ -53,16 +52,8 @@ func (s *session) checkAccess(u command.Update) (denied error, alive bool) {
 		return refusal, true
 	}
 	defer view.Release()
-	return cmp.Or(s.checkRevoked(), kvstore.CheckNativeUpdate(view.Policy(), s.user, u)), true
+	return kvstore.CheckNativeUpdate(view.Policy(), s.user, u), true
 }
-
-// allowedLocally reports whether the node's own policy suffices to accept u.
-func (s *session) allowedLocally(u command.Update) bool {
-	b := s.server.backend
-	return !b.PolicyPending() && s.checkRevoked() == nil && kvstore.CheckNativeUpdate(b.Policy(), s.user, u) == nil
-}
-
-func (s *session) checkRevoked() error { return tlslistener.Describe(s.nc).CheckRevoked() }
 
 // prepareUserChange returns the form in which an audited update enters the log, or an error if it must
 // not be proposed.
@@ -74,8 +65,9 @@ func (s *session) prepareUserChange(u command.Update) (command.Update, error) {
 	if err := cmp.Or(s.checkFirstUser(u), s.awaitTurnToChangeUsers()); err != nil {
 		return nil, err
 	}
-	wrapped := command.Authenticated{UserChange: change, Certificate: tlslistener.Describe(s.nc).Certificate,
-		Authorities: s.server.cfg.Authorities()}
+	wrapped := command.Authenticated{UserChange: change, Certificate: tlslistener.Describe(s.nc).Certificate}
+	// The caller's intermediate CAs are included, because a later root may sign them again.
+	wrapped.Authorities = s.server.cfg.Authorities().Union(wrapped.Certificate.Issuers)
 	if s.userToken != nil && s.user != command.Anonymous {
 		wrapped.TokenHash = s.userToken.hash[:]
 	}

@@ -59,7 +59,7 @@ func (s *session) newCall(r *wire.Request) (c *Call, alive bool) {
 // acceptsAtOnce reports whether u can be submitted without an audit or a further check.
 func (s *session) acceptsAtOnce(u command.Update) bool {
 	_, _, audited := auditOf(u)
-	return !audited && s.server.checkUpdate(u) == nil && s.allowedLocally(u)
+	return !audited && s.server.checkUpdate(u) == nil && kvstore.CheckNativeUpdate(s.server.backend.Policy(), s.user, u) == nil
 }
 
 // buildCall encodes an accepted update and returns the Call that submits it.

@@ -4,6 +4,7 @@
 //	ca.crt              the trusted CA certificates: normally one, or two during a CA rotation
 //	ca.key              the private key of the newest CA, which nodes do not need
 //	NAME.crt, NAME.key  the certificate and key of a node or user
+//	NAME.SERIAL.old     a replaced certificate of a user, with its key
 //
 // By default, certificates expire together with the signing CA. They do not contain the cluster
 // name, because a node presents its certificate to unauthenticated clients. Keys use ECDSA P-256.

@@ -4,17 +4,20 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/realnet/certs"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // Subject identifies the node or user to whom a certificate is issued.
@@ -87,10 +90,26 @@ func (a *Authority) issueWithNewKey(s Subject, template *x509.Certificate, end t
 	if err != nil {
 		return err
 	}
+	if err := a.keepUserKey(s.Name); err != nil {
+		return err
+	}
 	if err := writeKey(a.KeyPath(s.Name), key); err != nil {
 		return err
 	}
 	return writeCertificates(a.CertPath(s.Name), c)
+}
+
+// keepUserKey copies the certificate and key of a user to NAME.SERIAL.old before they are replaced. The
+// cluster may have pinned this key, and it may then be the only one with which an admin can connect.
+func (a *Authority) keepUserKey(name string) error {
+	cert, _ := safepath.ReadFile(a.CertPath(name)) // files that cannot be read are not a usable pair
+	key, _ := safepath.ReadFile(a.KeyPath(name))
+	pair, err := tls.X509KeyPair(cert, key)
+	if err != nil || slices.Contains(pair.Leaf.ExtKeyUsage, x509.ExtKeyUsageServerAuth) {
+		return nil
+	}
+	path := filepath.Join(a.dir, fmt.Sprintf("%s.%.4x.old", name, pair.Leaf.SerialNumber.Bytes()))
+	return safepath.WriteFile(path, slices.Concat(cert, key), 0o600)
 }
 
 // Issued is a certificate stored in the CA's directory.

@@ -130,19 +130,61 @@ func TestRevokedCertificateIsRefusedEverywhere(t *testing.T) {
 
 	backup := filepath.Join(harness.Dir(t), "full.backup")
 	c.MustRun("backup", "create", backup)
+	c.MustRun("user", "cert", "admin")
 	c.StopNodes(c.Names()...)
 	for _, n := range c.Config().Nodes {
 		require.NoError(t, errors.Join(os.RemoveAll(n.Home), os.Mkdir(n.Home, 0o700)))
 	}
-	c.MustRun("restore", backup, "--replace", "--node", c.Names()[0])
+	c.MustRun("restore", backup, "--replace", "--admin", "admin", "--node", c.Names()[0])
 	c.StartNodes(c.Names()...)
 	c.WaitHealthy()
+	c.MustRun("user", "cert", "admin")
 	check("after a restore")
 
 	for _, step := range [][]string{{"tls", "ca", "add"}, {"tls", "renew"}, {"tls", "ca", "drop"}, {"tls", "ca", "finish"}} {
 		c.MustRun(step...)
 	}
 	require.True(t, copyKey(t, c, "alice").canWrite(), "a pin must not outlast its CA")
+}
+
+func TestRevokedCertificateCannotWriteThroughNodeThatMissedTheRevocation(t *testing.T) {
+	c := harness.InitEtcdCluster(t, harness.EtcdOptions{Binary: harness.MachineBinary(t)})
+	c.MustRun("user", "add", "alice", "--role", "write:a/", "--bundle")
+	c.MoveMaster("arakoon_0")
+	const lagging = "arakoon_2"
+	for range harness.Size(5, 2) {
+		conn, err := harness.DialEtcdAddress(certs.Dialer{TLS: copyKey(t, c, "alice").tls}, lagging, c.EtcdAddress(lagging))
+		require.NoError(t, err)
+		put := func(key string) error {
+			_, err := pb.NewKVClient(conn).Put(t.Context(), &pb.PutRequest{Key: []byte(key)})
+			return err
+		}
+		require.NoError(t, put("a/before"))
+		heal := harness.Partition(t, c.Cluster, lagging)
+		c.MustRun("user", "cert", "alice")
+		refused := make(chan error)
+		go func() { refused <- put("a/after") }()
+		time.Sleep(harness.PollPause) // the node accepts the update, and waits for the master
+		heal()
+		require.Error(t, <-refused)
+		require.NoError(t, conn.Close())
+		c.WaitHealthy()
+		require.NotContains(t, c.ReadEtcd(), "a/after")
+	}
+}
+
+func TestRevokedCertificateIsKeptForAnAdminWhoStillNeedsIt(t *testing.T) {
+	c := harness.InitEtcdCluster(t, harness.EtcdOptions{Names: []string{"arakoon_0"}})
+	cert := c.Config().TLS.Cert
+	c.MustRun("user", "cert", "admin", "--pin", cert)
+	c.StopNodes(c.Names()...)
+	c.MustRun("tls", "issue", "admin", "--force")
+	c.StartNodes(c.Names()...)
+	kept, err := filepath.Glob(filepath.Join(filepath.Dir(cert), "admin.*.old"))
+	require.NoError(t, err)
+	require.Len(t, kept, 1)
+	c.MustRun("user", "cert", "admin", "--tls-cert", kept[0], "--tls-key", kept[0])
+	c.MustRun("user", "ls")
 }
 
 // abuses holds attempts of users to exceed their roles. Each reports whether it has succeeded.

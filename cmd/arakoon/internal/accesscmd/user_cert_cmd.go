@@ -3,6 +3,7 @@ package accesscmd
 import (
 	"context"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -28,7 +29,8 @@ func userCertificateCommand(a *term.App) *cobra.Command {
 		Long: `Issue a new key and certificate for a user, and pin the key. Every node then refuses
 all other certificates with this name, and closes their connections. The user's token
 and password are removed too, because the holder of a stolen key could have set them.
-The user keeps its roles, and its bundle is updated if it has one.
+The user keeps its roles, and its bundle is updated if it has one. If a thief has used
+an admin's key, or has admin.bundle with the key of the CA, also replace the CA.
 
 If another CA issues your certificates, pass the new certificate with --pin. It must
 have a new key, because certificates are identified by their public keys.`,
@@ -50,7 +52,7 @@ have a new key, because certificates are identified by their public keys.`,
 			return err
 		}
 		return printFiles(a, ca, []string{name},
-			"give "+name+" the new files. All earlier certificates, bundles, tokens and passwords of this user are revoked")
+			"give "+name+" the new files. Its earlier certificates, its token and its password are revoked")
 	}
 	c.Flags().StringArrayVar(&files, "pin", nil, "pin the certificate in this `FILE` instead of issuing one; may be repeated")
 	c.Flags().BoolVar(&acceptAny, "any", false, "accept all certificates with this name again, including revoked ones")
@@ -66,27 +68,43 @@ func pin(ctx context.Context, a *term.App, cfg *config.Config, name string, keep
 	return connect.WithClientFor(a, cfg, func(c *client.Client, _ *config.Config) error {
 		ctx, cancel := context.WithTimeout(ctx, a.Flags.Timeout)
 		defer cancel()
+		if upgradeIsIncomplete(ctx, c) {
+			return errors.New("the cluster cannot revoke certificates yet. Next: upgrade all nodes")
+		}
 		return c.Admin().PinCertificates(ctx, name, keep[0], keep[1:]...)
 	})
 }
 
 func pinFiles(ctx context.Context, a *term.App, name string, files []string) error {
+	cfg, _, err := authorityDir(a)
+	if err != nil {
+		return err
+	}
+	trusted, err := certs.Open(certs.Paths{CA: cfg.TLS.CA}, "")
+	if err != nil {
+		return err
+	}
 	var keep []*x509.Certificate
 	for _, file := range files {
 		chain, err := certs.ReadFile(file)
 		if err != nil {
 			return err
 		}
-		if owner := certs.Name(chain[0]); owner != name {
-			return term.UsageErrorf("--pin %s: the certificate was issued to %q instead of %q", file, owner, name)
+		if id, err := trusted.Current().Identify(chain); err != nil {
+			return term.UsageErrorf("--pin %s: %v", file, err)
+		} else if id.Name != name {
+			return term.UsageErrorf("--pin %s: the certificate was issued to %q instead of %q", file, id.Name, name)
 		}
 		keep = append(keep, chain[0])
 	}
-	cfg, err := connect.ClientConfig(a)
-	if err != nil {
-		return err
-	}
 	return pin(ctx, a, cfg, name, keep...)
+}
+
+// upgradeIsIncomplete reports whether the cluster cannot revoke certificates yet.
+func upgradeIsIncomplete(ctx context.Context, c *client.Client) bool {
+	master, _ := c.Admin().WhoMaster(ctx) // without a master, the next request fails too
+	health, err := c.Admin().Health(ctx, master)
+	return err == nil && health.Version < command.AuthenticatedSince
 }
 
 // replaceCertificate issues a certificate for a user and revokes the earlier ones. The files are replaced
@@ -96,7 +114,7 @@ func pinFiles(ctx context.Context, a *term.App, name string, files []string) err
 func replaceCertificate(ctx context.Context, a *term.App, name string) (*authority.Authority, error) {
 	cfg, ca, err := openAuthority(ctx, a, trustsSigner, false)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w. If another CA issues your certificates, pass --pin FILE instead", err)
 	}
 	var inUse []*x509.Certificate
 	if chain, err := certs.ReadFile(cfg.TLS.Cert); err == nil && certs.Name(chain[0]) == name {
@@ -116,7 +134,8 @@ func replaceCertificate(ctx context.Context, a *term.App, name string) (*authori
 		err = pin(ctx, a, cfg, name, issued)
 	}
 	if err != nil && issued != nil {
-		return nil, fmt.Errorf("the replacement of the certificate of %s is incomplete, and must be repeated: %w", name, err)
+		return nil, fmt.Errorf("the replacement of the certificate of %s is incomplete (%w). Repeat the command. "+
+			"If it is refused, a thief may have pinned another key: replace the CA, with --unchecked", name, err)
 	}
 	return ca, err
 }

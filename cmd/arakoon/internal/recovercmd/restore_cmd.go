@@ -94,7 +94,8 @@ status 9 if the backup is damaged.`,
 	c.Flags().BoolVar(&f.replace, "replace", false, "make the new cluster the successor of the original, and fence its nodes")
 	c.Flags().BoolVar(&f.otherNetwork, "other-network", false,
 		"allow a copy at the original's addresses, in a network that cannot reach the original")
-	c.Flags().StringVar(&f.admin, "admin", "", "if the backup has no users, make this certificate name the first admin")
+	c.Flags().StringVar(&f.admin, "admin", "",
+		"make this certificate name the first admin, or unpin its keys if the backup has users")
 	c.Flags().BoolVar(&f.noUsers, "no-users", false, "if the backup has no users, give every client full access")
 	return c
 }

@@ -35,9 +35,16 @@ func (r *restoreRun) warnings() []string {
 	if r.source.Etcd != nil {
 		warnings = append(warnings, r.etcdSnapshotWarnings()...)
 	}
-	if own := r.clientName(); r.flags.admin != "" && own != "" && own != r.flags.admin {
+	if own := r.clientName(); r.flags.admin != "" && r.result.FirstAdmin != "" && own != "" && own != r.flags.admin {
 		warnings = append(warnings, fmt.Sprintf("the only user is %s, but %s is issued to %s, so commands with this configuration will be denied. "+
 			"Next: use a certificate with the name %[1]s, or empty the directories and restore again with --admin %[3]s", r.flags.admin, r.cfg.TLS.Cert, own))
+	}
+	if admin := r.flags.admin; admin != "" && r.result.FirstAdmin == "" {
+		warnings = append(warnings, fmt.Sprintf("all revoked certificates of %s are valid again. "+
+			"Next, before clients can reach the cluster: arakoon user cert %[1]s", admin))
+	} else if admin := r.result.PinnedAdmin; admin != "" {
+		warnings = append(warnings, fmt.Sprintf("the cluster accepts only the key that %s had at the restored point. "+
+			"Next, if you have replaced it since: empty the directories and restore again with --admin %[1]s", admin))
 	}
 	if r.destinationWarning != "" {
 		warnings = append(warnings, r.destinationWarning)
