@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/epoll"
 	"github.com/openvstorage/arakoon-go/realnet/internal/sys"
 )
@@ -55,6 +56,15 @@ func (s *Server) listenOn(address, what string) (net.Listener, error) {
 		return listen(address)
 	}
 	return sys.ListenOn(address, what, s.cfg.Log, sys.PortWait)
+}
+
+// pace gives the connections of all ports a guard.Pacer.
+func (ls *listeners) pace(gate *guard.Gate) {
+	for _, group := range [][]net.Listener{ls.client, ls.peer, ls.admin, ls.etcd} {
+		for i, l := range group {
+			group[i] = gate.Listen(l)
+		}
+	}
 }
 
 func (ls *listeners) close() {

@@ -84,7 +84,7 @@ func openProtection(cfg *Config) (*protection, error) {
 
 // wrap replaces the listeners of the TLS-enabled ports with TLS listeners. clients holds the
 // connection slots of the client ports, and policy returns the current users.
-func (p *protection) wrap(ls *listeners, clients *guard.Slots, policy func() *auth.Policy) {
+func (p *protection) wrap(ls *listeners, clients *guard.Slots, gate *guard.Gate, policy func() *auth.Policy) {
 	if p.files == nil {
 		return
 	}
@@ -94,6 +94,7 @@ func (p *protection) wrap(ls *listeners, clients *guard.Slots, policy func() *au
 		c.Node = p.cfg.Name
 		c.Files = p.files
 		c.CPU = cpu
+		c.Trusts = gate.Knows
 		c.Limits = p.cfg.Limits
 		c.Log = p.cfg.Log
 		c.Revoked = func(conn *tlslistener.Conn) error { return p.checkRevoked(c.Name, conn, policy()) }
@@ -106,6 +107,7 @@ func (p *protection) wrap(ls *listeners, clients *guard.Slots, policy func() *au
 	wrap(ls.peer, tlslistener.Config{Name: "messaging", Protocol: t.Protocol.Modern(), Mutual: true, Refusal: peer.TLSRefusal()})
 	wrap(ls.admin, tlslistener.Config{Name: "admin", Protocol: t.Protocol.Modern(), Mutual: t.ValidateAdmin, AllowPlaintext: !t.Admin, Refusal: admin.TLSRefusal()})
 	handshakes := guard.NewBorrowingSlots("client, TLS handshakes", p.cfg.Limits.Handshakes, clients, p.cfg.Log)
+	handshakes.Trusts = gate.Knows
 	if t.Service {
 		wrap(ls.client, tlslistener.Config{Name: "client", Slots: handshakes, Protocol: t.Protocol, Mutual: t.ValidateService, Refusal: native.TLSRefusal()})
 	}

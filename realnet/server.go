@@ -230,7 +230,9 @@ func (s *Server) start(ls *listeners) {
 	s.peerAddrs = addrsOf(ls.peer)
 	s.protection.setMembers(s.replica.Members())
 	s.slots = guard.NewSlots("client", s.cfg.Limits.Connections, s.cfg.logOf(LogClients))
-	s.protection.wrap(ls, s.slots, s.Policy)
+	s.gate = guard.NewGate(s.cfg.Limits.Gate(), s.cfg.logOf(LogClients))
+	ls.pace(s.gate)
+	s.protection.wrap(ls, s.slots, s.gate, s.Policy)
 	if s.cfg.events == nil {
 		s.cfg.events = new(admin.Events)
 	}
@@ -266,7 +268,6 @@ func (s *Server) start(ls *listeners) {
 func (s *Server) startServices(ls *listeners) {
 	c := &s.cfg
 	audit := guard.NewAudit(c.Log)
-	s.gate = guard.NewGate(c.Limits.Gate(), c.logOf(LogClients))
 	s.watchers = watchers.New(s)
 	s.native = native.New(native.Config{ClusterID: c.ClusterID, Name: c.Name, ReadOnly: c.ReadOnly, Encrypted: c.TLS.Service,
 		Authorities: s.protection.authorities,

@@ -22,6 +22,8 @@ type Controller struct {
 	clients map[string]*client
 	lastID  uint64
 	granted []*Claim
+
+	recentAddresses, earlierAddresses map[string]bool // see Authenticated
 }
 
 // client is the account of a user or an address.
@@ -37,6 +39,9 @@ type Conn struct {
 	// Restricted is true while the caller has no role. Such a client can hold almost nothing. The
 	// host may change the field between calls.
 	Restricted bool
+	// Known is true if the caller has the credentials of a user, or if Controller.Knows its address. It matters only
+	// while Restricted is true.
+	Known bool
 
 	id        uint64
 	client    *client
@@ -60,6 +65,7 @@ type Claim struct {
 	conn     *Conn
 	resource Resource
 	class    Class
+	standing standing // that of conn when the claim last began to wait or grew
 	pool     poolID
 	size     int64          // the amount held, or the amount wanted while entry is set
 	entry    *Entry[*Claim] // non-nil while the claim waits
@@ -84,7 +90,12 @@ func (c *Claim) Size() int64 { return c.size }
 // Resource returns the resource to which the claim refers.
 func (c *Claim) Resource() Resource { return c.resource }
 
-func (c *Claim) path() Path { return Path{Client: c.conn.client.name, Class: c.class, Conn: c.conn.id} }
+func (c *Claim) path() Path {
+	if c.standing != withRole {
+		return c.restrictedPath()
+	}
+	return Path{Client: c.conn.client.name, Class: c.class, Conn: c.conn.id}
+}
 
 // New returns a Controller with the given limits.
 func New(l Limits) *Controller {
@@ -158,7 +169,12 @@ func (c *Controller) enqueue(now core.Time, claim *Claim, size int64) {
 	claim.pool = p.id
 	claim.size = size
 	claim.conn.client.refs++
-	claim.entry = p.waiting.Push(claim.path(), size, claim)
+	claim.standing = claim.conn.standing()
+	cost := size
+	if p.id == input {
+		cost *= inputWeight
+	}
+	claim.entry = p.waiting.Push(claim.path(), cost, claim)
 	p.noteContention(now)
 	c.dispatch(p)
 }
@@ -275,6 +291,9 @@ func (c *Controller) move(claim *Claim, to poolID, size int64) {
 		claim.pool = to
 		c.listTransfer(claim)
 	}
+	if size > claim.size {
+		claim.standing = claim.conn.standing()
+	}
 	claim.size = size
 	c.account(claim, size)
 	switch {
@@ -295,6 +314,7 @@ func (c *Controller) account(claim *Claim, amount int64) {
 		claim.conn.allowance[claim.resource] += amount
 	default:
 		c.pools[claim.pool].held += amount
+		c.pools[claim.pool].heldBy[claim.standing] += amount
 		claim.conn.held[claim.pool] += amount
 		claim.conn.client.held[claim.pool] += amount
 	}

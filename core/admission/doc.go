@@ -27,6 +27,7 @@
 //	queue                 hierarchical fair queueing
 //	limits, pool          resources, the memory budget, and each client's share
 //	controller, transfer  claims, and the detection of stalled transfers
+//	restricted            the common share of all callers without a role
 //	login                 the rate of password checks
 //	scheduler             the window of updates in flight
 //	deadline              the refusal of requests that cannot be served in time

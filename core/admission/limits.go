@@ -25,6 +25,9 @@ const (
 	Processors
 	// Logins counts the password checks that are running. See Controller.EndLogin.
 	Logins
+	// Input limits the rate at which callers without a role are served on all ports. Its claims are released after
+	// InputPeriod whatever their holders do, so it may be acquired out of order.
+	Input
 )
 
 // Sizes of claims for memory, in bytes. Small, medium and large claims draw on separate parts of
@@ -39,10 +42,6 @@ const (
 
 // allowanceStreams is the number of streams that each connection may have outside Limits.Streams.
 const allowanceStreams = 2
-
-// Limits for a restricted client, in addition to the allowances of its connections. It cannot have
-// watchers or claims above SmallBytes, and has one claim at a time of every other resource.
-const restrictedStreams = 16
 
 // Work is measured in bytes read, written or returned, plus EntryWork for every key that is visited
 // and for every event that is matched against a watcher.
@@ -60,7 +59,8 @@ const (
 const maxScans = 16
 
 // A transfer is stalled if its connection has moved less than StallBytes during StallTime while
-// other claims were waiting for the same memory. This is a rate of 64 KiB/s.
+// other claims were waiting for the same memory. This is a rate of 64 KiB/s. For a caller without a
+// role, the other claims do not matter.
 const (
 	StallTime  = 10 * time.Second
 	StallBytes = 10 * 64 << 10
@@ -104,6 +104,7 @@ func (l Limits) capacities() (c [poolCount]int64) {
 	c[longScans] = maxScans
 	c[processors] = l.Processors
 	c[logins] = 1
+	c[input] = classInput * restrictedDivisor
 
 	unit := min(l.Memory, maxPartitionedMemory) / 48
 	c[smallRequests] = unit

@@ -21,6 +21,7 @@ const (
 	longScans
 	processors
 	logins
+	input
 	poolCount
 
 	// noPool is the pool of a claim that is empty or lies within its connection's allowance.
@@ -29,7 +30,7 @@ const (
 
 var poolNames = [poolCount]string{"streams", "watchers", "small_requests", "medium_requests", "large_requests", "reserve_requests",
 	"small_responses", "medium_responses", "large_responses", "reserve_responses",
-	"update_responses", "short_scans", "long_scans", "processors", "logins"}
+	"update_responses", "short_scans", "long_scans", "processors", "logins", "input_without_role"}
 
 // poolOf returns the pool from which a claim of the given size draws.
 func poolOf(r Resource, size int64) poolID {
@@ -58,6 +59,8 @@ func poolOf(r Resource, size int64) poolID {
 		return longScans
 	case Logins:
 		return logins
+	case Input:
+		return input
 	default:
 		return processors
 	}
@@ -79,7 +82,8 @@ func (c *Controller) reserveOf(id poolID, size int64) (reserve *pool, ok bool) {
 type pool struct {
 	id       poolID
 	capacity int64
-	held     int64 // never above capacity
+	held     int64            // never above capacity
+	heldBy   [standings]int64 // the parts of held
 	waiting  Queue[*Claim]
 	// blocked is true if the claim whose turn it is does not fit. No other claim may then be granted
 	// or grow, or a large claim could wait forever.
@@ -112,7 +116,7 @@ func (p *pool) overShare(conn *Conn, more int64) Skip {
 	byClient := conn.client.held[p.id]
 	byConn := conn.held[p.id]
 	if conn.Restricted {
-		return skipClientIf(byClient >= restrictedShare(p.id))
+		return p.overRestrictedShare(conn)
 	}
 	switch p.id {
 	case largeRequests, largeResponses, processors:
@@ -151,17 +155,6 @@ func (p *pool) clientShare(byOthers int64) int64 {
 		return min(left*7/8, left-2*MediumBytes)
 	}
 	return left * 7 / 8
-}
-
-func restrictedShare(id poolID) int64 {
-	switch id {
-	case streams:
-		return restrictedStreams
-	case watchers:
-		return 0
-	default:
-		return 1
-	}
 }
 
 // admits reports whether conn may take more of the pool without waiting.

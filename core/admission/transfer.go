@@ -62,7 +62,7 @@ func (c *Controller) unlistTransfer(claim *Claim) {
 // Stalled about once per second.
 func (c *Controller) Contended() bool {
 	for id := smallRequests; id < overdraft; id++ {
-		if c.pools[id].waiting.Len() > 0 {
+		if p := &c.pools[id]; p.waiting.Len() > 0 || p.held > p.heldBy[withRole] {
 			return true
 		}
 	}
@@ -72,20 +72,24 @@ func (c *Controller) Contended() bool {
 // Stalled returns the transfers that have stalled (see StallTime), each of them once. The host must
 // end them and release their claims.
 //
-// Nothing can wait for the memory that Overdraw uses, so that memory always counts as contended.
+// Nothing can wait for the memory that Overdraw uses, so that memory always counts as contended. So does
+// the memory of a caller without a role.
 func (c *Controller) Stalled(now core.Time) (stalled []*Claim) {
 	for id := smallRequests; id <= overdraft; id++ {
 		p := &c.pools[id]
-		var contendedSince core.Time
-		if id != overdraft {
-			if p.waiting.Len() == 0 {
-				continue
-			}
+		contended := p.waiting.Len() > 0
+		if contended {
 			p.noteContention(now)
-			contendedSince = p.contendedSince
 		}
 		for _, claim := range p.transfers {
-			if now.Sub(max(contendedSince, claim.transferSince, claim.conn.progress[id].mark)) >= StallTime {
+			since := max(claim.transferSince, claim.conn.progress[id].mark)
+			if id != overdraft && claim.standing == withRole {
+				if !contended {
+					continue
+				}
+				since = max(since, p.contendedSince)
+			}
+			if now.Sub(since) >= StallTime {
 				stalled = append(stalled, claim)
 				p.stalls++
 				// The client has kept others waiting as if it had used the whole pool.

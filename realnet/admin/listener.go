@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
@@ -17,9 +18,10 @@ const maxConnections = 64
 // listener wraps a net.Listener to enforce the connection limit of the admin port.
 type listener struct {
 	net.Listener
-	slots    *guard.Slots
-	stall    time.Duration // write timeout for clients that stop reading
-	warnings *guard.Warnings
+	slots     *guard.Slots
+	stall     time.Duration // write timeout for clients that stop reading
+	warnings  *guard.Warnings
+	setCaller func(*http.Request) // Server.setCaller
 }
 
 // connection is an accepted connection that holds one of the port's slots.
@@ -41,6 +43,8 @@ func (l *listener) Accept() (net.Conn, error) {
 		}
 		guard.BoundUnsent(conn)
 		c := &connection{Conn: conn, stall: l.stall, warnings: l.warnings}
+		// Until its first request, a connection has the caller of a request without a token.
+		l.setCaller(new(http.Request).WithContext(withConnection(context.Background(), c)))
 		if l.slots.Acquire(&c.slot, conn.RemoteAddr(), func() { _ = conn.Close() }) {
 			return c, nil
 		}
@@ -92,12 +96,26 @@ func connectionOf(r *http.Request) *connection {
 	return r.Context().Value(connectionKey{}).(*connection)
 }
 
+// setCaller makes the caller of r the caller of its connection's guard.Pacer.
+func (s *Server) setCaller(r *http.Request) {
+	user, _ := s.identify(r) // a caller that fails to authenticate is anonymous
+	guard.PacerOf(connectionOf(r).Conn).SetCaller(user, func() bool { return s.maySeeDetails(r) })
+}
+
 // trackBusy wraps a handler so that a connection is marked as busy once its request headers have
-// arrived. No handler reads the request body. If a request has a body anyway, the client must send
-// it within timeout.
-func trackBusy(next http.Handler, timeout time.Duration) http.Handler {
+// arrived and the caller has its turn. No handler reads the request body. If a request has a body anyway,
+// the client must send it within timeout.
+func (s *Server) trackBusy(next http.Handler, timeout time.Duration) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := connectionOf(r)
+		s.setCaller(r)
+		cost := int64(admission.ReportCost)
+		if r.URL.Path == "/livez" || r.URL.Path == "/readyz" {
+			cost = admission.RequestCost
+		}
+		if guard.PacerOf(c.Conn).Wait(cost) != nil {
+			panic(http.ErrAbortHandler)
+		}
 		c.slot.SetBusy()
 		if r.Body != http.NoBody {
 			_ = c.SetReadDeadline(time.Now().Add(timeout)) // any error also makes the read fail

@@ -107,13 +107,16 @@ const (
 func (s *Server) Start(l net.Listener) {
 	s.addr = l.Addr()
 	slots := guard.NewSlots("admin", maxConnections, s.cfg.Log)
+	slots.Trusts = s.cfg.Gate.Knows
 	s.slots.Store(slots)
 	s.warnings = guard.NewWarnings(s.cfg.Log.With("node", s.cfg.Name))
 	timeout := s.cfg.Limits.HandshakeTimeout()
-	s.http = http.Server{Handler: trackBusy(s.requireNode(s.routes()), timeout), ReadHeaderTimeout: timeout, MaxHeaderBytes: maxHeaderBytes,
+	s.http = http.Server{Handler: s.trackBusy(s.requireNode(s.routes()), timeout), ReadHeaderTimeout: timeout, MaxHeaderBytes: maxHeaderBytes,
 		IdleTimeout: time.Minute, ConnContext: withConnection, ErrorLog: log.New(s, "", 0)}
 	stall := time.Duration(s.cfg.Limits.ClientStallMS) * time.Millisecond
-	s.wg.Go(func() { _ = s.http.Serve(&listener{Listener: l, slots: slots, stall: stall, warnings: s.warnings}) })
+	s.wg.Go(func() {
+		_ = s.http.Serve(&listener{Listener: l, slots: slots, stall: stall, warnings: s.warnings, setCaller: s.setCaller})
+	})
 	ctx, stop := context.WithCancel(context.Background())
 	s.stop = stop
 	s.wg.Go(func() { s.series.Record(ctx, s.sample) })

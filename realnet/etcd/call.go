@@ -126,10 +126,10 @@ func (c *call) Open() {
 	if c.hadRole {
 		c.conn.slot.SetBusy()
 		c.conn.lostRole.Store(false) // a later loss of the role gets a full period again
-		c.conn.scheduleRoleCheck()
 	} else {
 		c.conn.slot.KeepIdle()
 	}
+	c.conn.scheduleRoleCheck()
 }
 
 // Close implements transport.Call.
@@ -139,6 +139,7 @@ func (c *call) Close() {
 		c.conn.usesSpare.Store(false)
 	}
 	if c.conn.calls.Add(-1) == 0 {
+		c.conn.lostRole.Store(false) // the next call gets a full period again
 		c.conn.slot.KeepIdle()
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
@@ -22,6 +23,7 @@ type conn struct {
 	unidentified bool
 	slot         guard.Slot
 	account      *guard.Account
+	pacer        *guard.Pacer
 	ctx          context.Context // cancelled when the connection is closed
 	end          func()
 
@@ -37,9 +39,10 @@ func (s *Server) newConn(nc net.Conn) *conn {
 	guard.SetUserTimeout(nc, s.stallTime())
 	guard.BoundUnsent(nc)
 	identity := tlslistener.Describe(nc).Identity
-	c := &conn{Conn: nc, server: s, user: command.UserNamed(identity.Name)}
+	c := &conn{Conn: nc, server: s, pacer: guard.PacerOf(nc), user: command.UserNamed(identity.Name)}
 	c.unidentified = s.cfg.NeedsIdentity && !identity.Verified
 	c.account = s.cfg.Gate.Open(c.user, nc.RemoteAddr(), c.hasRole)
+	c.pacer.SetCaller(c.user, c.hasRole)
 	c.ctx, c.end = context.WithCancel(s.ctx)
 	s.connections.Add(1)
 	context.AfterFunc(c.ctx, c.release)
@@ -66,6 +69,9 @@ func (c *conn) slotCaller() guard.Caller {
 	hasRole := func() bool { return c.server.node.PolicyPending() || c.hasRole() }
 	return guard.Caller{Name: c.user, MayLogIn: c.user == command.Anonymous && !hasRole(), HasRole: hasRole}
 }
+
+// AwaitTurn implements transport.Client.
+func (c *conn) AwaitTurn() error { return c.pacer.Wait(admission.RequestCost) }
 
 // Name implements transport.Client.
 func (c *conn) Name() string { return c.account.Client() }
@@ -109,7 +115,7 @@ func (c *conn) scheduleRoleCheck() {
 	}
 }
 
-// recheckRole closes a connection whose client has lost its last role but keeps its streams open. The
+// recheckRole closes a connection whose client has no role, or has lost it, but keeps its streams open. The
 // calls that were in flight have one period to end with their proper result.
 func (c *conn) recheckRole() {
 	hasRole := c.hasRole() || c.hasSessionWithRole()
@@ -123,7 +129,7 @@ func (c *conn) recheckRole() {
 	lost := inUse && !hasRole
 	lostBefore := c.lostRole.Swap(lost)
 	if lost && lostBefore {
-		c.server.warnings.Warn("closing a connection whose user no longer has a role", "client", c.account.Client())
+		c.server.warnings.Warn("closing a connection that keeps calls open without a role", "client", c.account.Client())
 		c.Evict()
 	}
 }

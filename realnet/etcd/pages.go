@@ -189,6 +189,9 @@ func (s *Server) renderMetrics(ctx context.Context) (*metricsPage, error) {
 	if c.user == command.Anonymous && s.cfg.Admin.PagesNeedIdentity() {
 		return nil, rpctypes.ErrGRPCUserEmpty
 	}
+	if c.conn.pacer.Wait(admission.ReportCost) != nil {
+		return nil, transport.ErrStreamClosed
+	}
 	page := &metricsPage{header: http.Header{}, status: http.StatusOK}
 	claim, err := c.account.Read(ctx, 0, func(m *guard.Meter) {
 		if !m.Hold(admission.SmallBytes) || !m.Work(admission.FreeWork+1) || !m.Work(metricsWork) {

@@ -99,6 +99,7 @@ func (c *conn) pruneSessionsLocked() {
 	s := c.server
 	holder := c.slotCaller()
 	hasRole := c.hasRole()
+	pacedUser, pacedRole := c.user, c.hasRole
 	var valid []*session
 	for _, se := range s.sessions.byConn[c] {
 		if c.ctx.Err() != nil || !se.validIn(s.node.Policy()) {
@@ -110,9 +111,11 @@ func (c *conn) pruneSessionsLocked() {
 		if !hasRole && se.hasRole() {
 			hasRole = true
 			holder = guard.Caller{Name: se.login.User, HasRole: func() bool { return s.node.Policy().HasRole(se.login.User) }}
+			pacedUser, pacedRole = se.login.User, se.hasRole
 		}
 	}
 	c.slot.Reassign(holder)
+	c.pacer.SetCaller(pacedUser, pacedRole)
 	s.sessions.byConn[c] = valid
 	if len(valid) == 0 {
 		delete(s.sessions.byConn, c)

@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -74,9 +75,9 @@ func (g *Gate) endStalled() {
 	for _, c := range g.controller.Stalled(g.now()) {
 		claim := c.Owner.(*Claim)
 		end := claim.onStall
-		message := Cause("ending a stalled response: the client read less than 64 KiB/s for 10 s while others waited for memory")
+		message := Cause("ending a stalled response: the client read less than 64 KiB/s for 10 s while others waited for memory, or without a role")
 		if c.Resource() == admission.Requests {
-			message = "ending a stalled request: the client sent less than 64 KiB/s for 10 s while others waited for memory"
+			message = "ending a stalled request: the client sent less than 64 KiB/s for 10 s while others waited for memory, or without a role"
 		}
 		size := c.Size()
 		ends = append(ends, func() {
@@ -128,12 +129,28 @@ type Account struct {
 func (g *Gate) Open(user string, remote net.Addr, hasRole func() bool) *Account {
 	client := "user " + user
 	client = client[:min(len(client), core.MaxClientBytes)]
+	address := originName(originOf(remote))
 	if user == command.Anonymous {
-		client = "address " + originName(originOf(remote))
+		client = "address " + address
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return &Account{gate: g, remote: remote.String(), hasRole: hasRole, conn: g.controller.Open(client)}
+	conn := g.controller.Open(client)
+	conn.Known = user != command.Anonymous || g.controller.Knows(address)
+	return &Account{gate: g, remote: remote.String(), hasRole: hasRole, conn: conn}
+}
+
+// Knows reports whether a node, or a user with a role, has authenticated from a host on any port.
+func (g *Gate) Knows(origin netip.Prefix) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.controller.Knows(originName(origin))
+}
+
+func (g *Gate) authenticated(remote net.Addr) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.controller.Authenticated(originName(originOf(remote)))
 }
 
 // Close closes the account. It does not release the account's claims. Further calls do nothing.

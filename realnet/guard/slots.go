@@ -19,7 +19,7 @@ import (
 // of the user that has the most. Among those, it evicts the longest-idle connection of the origin
 // (source address) that has the most. One user or origin can therefore fill the free slots, but
 // loses them to others on demand. A busy connection is never evicted in favour of a new connection
-// of the same user and origin. Origins marked by Slot.Trust are evicted after all others, unless
+// of the same user and origin. Trusted origins are evicted after all others, unless
 // they hold a large share of the slots.
 //
 // Two rules take precedence. The connections of users without a role are evicted before all others,
@@ -33,6 +33,10 @@ import (
 //
 // If there are more than maxCandidates connections or users, a random sample of them is examined.
 type Slots struct {
+	// Trusts reports whether an origin is trusted, and is usually Gate.Knows. It may be nil, and must not be changed
+	// after the first connection.
+	Trusts func(netip.Prefix) bool
+
 	reserved int    // the capacity without borrowed slots
 	lender   *Slots // nil unless the Slots was created by NewBorrowingSlots
 	warnings *Warnings
@@ -42,7 +46,6 @@ type Slots struct {
 	open      map[*Slot]struct{}
 	users     map[userKey]*user
 	origins   map[netip.Prefix]*origin
-	trusted   map[netip.Prefix]bool
 	displaced uint64    // total number of evicted connections
 	refused   uint64    // total number of refused connections
 	refusedAt time.Time // time of the most recent refusal of a user with a role
@@ -114,19 +117,14 @@ const (
 // fewer slots than this, so its peers are never evicted by chance.
 const maxCandidates = 2 * DefaultPeerConnects
 
-// Limits for trusted hosts, which are hosts from which a connection has authenticated. A trusted
-// host is protected from eviction only while it holds at most 1/trustedSlotsDivisor of the slots.
-// At most maxTrusted hosts are remembered.
-const (
-	trustedSlotsDivisor = 4
-	maxTrusted          = 4096
-)
+// A trusted host is protected from eviction only while it holds at most 1/trustedSlotsDivisor of the slots.
+const trustedSlotsDivisor = 4
 
 // NewSlots returns a Slots with the given number of slots. The port name is included in
 // its log messages.
 func NewSlots(port string, slots int, log *slog.Logger) *Slots {
 	return &Slots{reserved: slots, capacity: slots, users: map[userKey]*user{}, warnings: NewWarnings(log.With("port", port)), open: map[*Slot]struct{}{},
-		origins: map[netip.Prefix]*origin{}, trusted: map[netip.Prefix]bool{}}
+		origins: map[netip.Prefix]*origin{}}
 }
 
 // NewBorrowingSlots returns a Slots for connections that will move to lender, such as those in a
@@ -254,9 +252,10 @@ func (a *Slots) add(p *Slot, caller Caller, from netip.Prefix) (loser candidate,
 	}
 	p.origin = a.origins[from]
 	if p.origin == nil {
-		p.origin = &origin{address: from, trusted: a.trusted[from]}
+		p.origin = &origin{address: from}
 		a.origins[from] = p.origin
 	}
+	p.origin.trusted = a.Trusts != nil && a.Trusts(from)
 	p.origin.slots++
 	a.joinUser(p, caller)
 	a.open[p] = struct{}{}
@@ -385,22 +384,6 @@ func (a *Slots) fewSlots() int { return min(max(a.capacity/fewSlotsDivisor, 1), 
 // trusted. The caller must hold a.mu.
 func (a *Slots) protects(o *origin) bool {
 	return o.trusted && o.slots <= a.capacity/trustedSlotsDivisor
-}
-
-// Trust marks the connection's remote host as trusted, so that the host's current and future
-// connections are evicted last. It should be called once the connection has authenticated.
-func (p *Slot) Trust() {
-	a := p.slots
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for other := range a.trusted { // if the set is full, drop an arbitrary origin
-		if len(a.trusted) < maxTrusted || p.origin.trusted {
-			break
-		}
-		delete(a.trusted, other)
-	}
-	a.trusted[p.origin.address] = true
-	p.origin.trusted = true
 }
 
 // Origin returns the remote host of the connection.

@@ -3,6 +3,7 @@ package guard
 import (
 	"log/slog"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -87,9 +88,7 @@ func TestSlots_LeavingTwiceCountsOnce(t *testing.T) {
 
 func TestSlots_ProtectsATrustedOriginThatHoldsFewSlots(t *testing.T) {
 	v := &visitors{t: t, a: NewSlots("test", 8, slog.New(slog.DiscardHandler))}
-	earlier, _ := v.enter("earlier", "10.0.0.1", 0)
-	earlier.Trust()
-	earlier.Release()
+	v.a.Trusts = func(origin netip.Prefix) bool { return originName(origin) == "10.0.0.1" }
 	v.enter("first", "10.0.0.1", 1)
 	second, _ := v.enter("second", "10.0.0.1", 2)
 	for i := range 20 {
@@ -100,16 +99,6 @@ func TestSlots_ProtectsATrustedOriginThatHoldsFewSlots(t *testing.T) {
 	v.left = nil
 	v.enter("third", "10.0.0.1", 100)
 	require.Equal(t, []string{"first"}, v.left, "beyond a quarter of the slots it is like any other")
-}
-
-func TestSlots_RemembersABoundedNumberOfOrigins(t *testing.T) {
-	v := &visitors{t: t, a: NewSlots("test", 8, slog.New(slog.DiscardHandler))}
-	for i := range maxTrusted + 10 {
-		p, _ := v.enter("", net.IPv4(10, 0, byte(i>>8), byte(i)).String(), 0)
-		p.Trust()
-		p.Release()
-	}
-	require.Len(t, v.a.trusted, maxTrusted)
 }
 
 // fill gives a user n busy connections, which are spread over the given number of addresses.

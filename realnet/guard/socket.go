@@ -10,12 +10,15 @@ import (
 
 // Socket returns the underlying TCP connection of c, unwrapping layers such as TLS. It returns nil
 // if c is not a TCP connection.
-func Socket(c net.Conn) *net.TCPConn {
-	if wrapper, ok := c.(interface{ NetConn() net.Conn }); ok {
-		return Socket(wrapper.NetConn())
+func Socket(c net.Conn) *net.TCPConn { return unwrap[*net.TCPConn](c) }
+
+// unwrap returns the outermost layer of c that has the type T, or the zero value if there is none.
+func unwrap[T net.Conn](c net.Conn) T {
+	layer, found := c.(T)
+	if wrapper, ok := c.(interface{ NetConn() net.Conn }); ok && !found {
+		return unwrap[T](wrapper.NetConn())
 	}
-	tc, _ := c.(*net.TCPConn)
-	return tc
+	return layer
 }
 
 // RoundTrip returns the kernel's estimate of a connection's round-trip time, or 0 if no estimate is

@@ -70,7 +70,8 @@ func (s *session) park() bool {
 		s.slowReadsLeft--
 		return false
 	}
-	if s.loop == nil || s.consumed < len(s.buf) {
+	// The guard.Pacer of a caller without a role needs blocking reads.
+	if s.loop == nil || s.consumed < len(s.buf) || !s.hasRole() {
 		return false
 	}
 	s.buf = s.buf[:0]

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -22,6 +23,8 @@ const maxReadBatch = 64
 // handled.
 func (s *session) handle(r *wire.Request) bool {
 	switch {
+	case s.pacer.Wait(inputCost(r.Op)) != nil:
+		return false
 	case s.checkToken() != nil:
 		return s.protocolError(&wire.ProtocolError{Reason: "token changed", Response: wire.AppendError(nil, errTokenChanged.Code, errTokenChanged.Message)})
 	case s.forOperators && (r.Update != nil || r.Query != nil):
@@ -35,6 +38,14 @@ func (s *session) handle(r *wire.Request) bool {
 		return s.submitUpdates() && s.serveReads() && s.waitIdle() && s.handleCommand(r) &&
 			(len(s.replies) < freeResponseBytes || s.flushReplies())
 	}
+}
+
+// inputCost returns the admission.Input that a request costs a caller without a role.
+func inputCost(op wire.Op) int64 {
+	if op == wire.OpStatistics {
+		return admission.ReportCost
+	}
+	return admission.RequestCost
 }
 
 // newCall validates and authorizes an update and returns its Call. If the update is rejected,

@@ -18,6 +18,7 @@ import (
 type session struct {
 	server     *Server
 	nc         net.Conn
+	pacer      *guard.Pacer
 	user       string        // user name from the client certificate or token, or command.Anonymous
 	userToken  *sessionToken // nil unless the client identifies itself with a token
 	unverified error         // non-nil if the client presented a certificate that failed verification
@@ -82,7 +83,7 @@ type readerState struct {
 
 func newSession(v *Server, nc net.Conn) *session {
 	s := &session{server: v, nc: nc, stall: time.Duration(v.cfg.Limits.ClientStallMS) * time.Millisecond,
-		slot: new(guard.Slot), wake: make(chan struct{}, 1)}
+		pacer: guard.PacerOf(nc), slot: new(guard.Slot), wake: make(chan struct{}, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.closed = s.ctx.Done()
 	c := tlslistener.Describe(nc)
@@ -95,6 +96,7 @@ func newSession(v *Server, nc net.Conn) *session {
 // openAccount opens the account to which the session's work is charged. The caller must close it.
 func (s *session) openAccount() {
 	s.account = s.server.cfg.Gate.Open(s.user, s.nc.RemoteAddr(), s.hasRole)
+	s.pacer.SetCaller(s.user, s.hasRole)
 }
 
 func (s *session) hasRole() bool { return s.server.backend.Policy().HasRole(s.user) }

@@ -69,6 +69,9 @@ var errUnsent = errors.New("epoll: write buffer is full because the peer is not 
 // NetConn returns the underlying TCP connection, for example to set socket options.
 func (s *Socket) NetConn() net.Conn { return s.TCPConn }
 
+// Polled reports whether the socket is registered with a Poller.
+func (s *Socket) Polled() bool { return s.polled }
+
 // Allow sets the number of bytes that subsequent reads on a registered socket may fetch from the
 // kernel. The limit bounds the work done by crypto/tls, which keeps reading for as long as it
 // receives records without application data.

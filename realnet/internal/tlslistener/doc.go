@@ -8,7 +8,7 @@
 // Three limits bound the resources that unauthenticated clients can consume: the number of
 // concurrent handshakes, the time to complete a handshake, and the number of CPUs that compute
 // handshakes. When the first limit is reached, a new connection evicts a handshake from the address
-// that has the most. Addresses that have previously presented a valid certificate are protected
+// that has the most. Addresses from which a node or a user with a role has authenticated are protected
 // from eviction and wait for a CPU in a separate queue, as long as they hold at most a quarter of
 // the handshake slots. Within a queue, addresses take turns.
 //

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,7 +33,9 @@ type Config struct {
 	CPU           Semaphore // limits the CPUs used for handshakes, shared by all ports of a node
 	// Slots limits the handshakes in progress, and may be shared with other ports. If it is nil, the
 	// Port has Limits.Handshakes slots to itself.
-	Slots  *guard.Slots
+	Slots *guard.Slots
+	// Trusts is the guard.Slots.Trusts of the slots that the Port has to itself.
+	Trusts func(netip.Prefix) bool
 	Limits guard.Limits
 	Log    *slog.Logger
 	// Revoked returns an error if the valid certificate of a connection must be refused. It is called for
@@ -59,6 +62,7 @@ type Port struct {
 func New(cfg Config) *Port {
 	if cfg.Slots == nil {
 		cfg.Slots = guard.NewSlots(cfg.Name+", TLS handshakes", cfg.Limits.Handshakes, cfg.Log)
+		cfg.Slots.Trusts = cfg.Trusts
 	}
 	return &Port{cfg: cfg, slots: cfg.Slots, large: guard.NewSlots(cfg.Name+", large TLS handshakes", cfg.Limits.Handshakes, cfg.Log),
 		queues: newQueues(cfg.CPU), warnings: guard.NewWarnings(cfg.Log.With("port", cfg.Name))}
@@ -141,7 +145,8 @@ func (l *listener) serve(s *socket) {
 		return
 	}
 	if conn.Identity.Verified {
-		s.slot.Trust()
+		// Only nodes have a role on the messaging port. The other ports set the caller again.
+		guard.PacerOf(conn).SetCaller(conn.Identity.Name, func() bool { return conn.Identity.Node })
 	}
 	s.slot.SetBusy()
 	select {

@@ -20,7 +20,7 @@ func NewCPUSemaphore() Semaphore { return make(Semaphore, max(runtime.GOMAXPROCS
 // one class causes little delay in the others.
 type queues struct {
 	cpu     Semaphore
-	trusted Semaphore // for hosts that have previously presented a valid certificate
+	trusted Semaphore // for hosts that guard.Slots.Trusts
 	begun   Semaphore // for untrusted hosts, once the server has sent its first response
 	fresh   Semaphore
 

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -24,10 +25,11 @@ func smallPort(t *testing.T) (*Port, net.Listener, certs.Dialer) {
 	require.NoError(t, ca.Issue(authority.Subject{Name: "n0", Node: true}))
 	files, err := certs.Open(certs.Paths{CA: ca.CAPath(), Cert: ca.CertPath("n0"), Key: ca.KeyPath("n0")}, "n0")
 	require.NoError(t, err)
-	p := New(Config{Node: "n0", Files: files, Mutual: true, CPU: make(Semaphore, 1),
+	gate := guard.NewGate(admission.Limits{}, slog.New(slog.DiscardHandler))
+	p := New(Config{Node: "n0", Trusts: gate.Knows, Files: files, Mutual: true, CPU: make(Semaphore, 1),
 		Limits: guard.Limits{Handshakes: 4, HandshakeMS: int(nettest.Timeout.Milliseconds())},
 		Log:    slog.New(slog.DiscardHandler)})
-	l := p.Listen(nettest.Listen(t, "127.0.0.1:0"))
+	l := p.Listen(gate.Listen(nettest.Listen(t, "127.0.0.1:0")))
 	t.Cleanup(func() {
 		require.NoError(t, l.Close())
 		goleak.VerifyNone(t)

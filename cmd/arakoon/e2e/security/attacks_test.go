@@ -157,7 +157,7 @@ func (at attack) runsWith(useTLS bool) bool {
 
 func (at attack) durationWith(useTLS bool) time.Duration {
 	if at.users {
-		return harness.Duration(cmp.Or(at.duration, durationWithUsers), cmp.Or(at.duration, shortDurationWithUsers))
+		return harness.Duration(cmp.Or(at.duration, durationWithUsers), cmp.Or(at.shortDuration, at.duration, shortDurationWithUsers))
 	}
 	full := cmp.Or(at.duration, defaultDuration)
 	if useTLS && at.manyConnections {

@@ -38,6 +38,7 @@ var (
 	errMasterChanged      = errors.New("the master changed")
 	errClientHarmed       = errors.New("a well-behaved client was harmed")
 	errCostlyRuns         = errors.New("small updates waited behind many costly transactions")
+	errFloodServed        = errors.New("a flood without credentials was not slowed down")
 	errNodeExited         = errors.New("a node exited")
 	errTooMuchMemory      = errors.New("too much memory")
 	errLeaseStolen        = errors.New("a user used the lease of another")

@@ -28,6 +28,10 @@
 //
 //	make e2e SUITE=security RUN=WithUsers ARGS=-lease-period=0
 //
+// To run only its floods without credentials, which are described in roleless_test.go:
+//
+//	make e2e SUITE=security RUN=WithUsers/flood-of
+//
 // TestCostlyLoadsSpareOtherUsers runs the largest allowed updates beside another user's leases of 2 s.
 //
 // TestUsersGetFairShares lets users on the two client ports compete for the same cluster.
@@ -41,9 +45,17 @@
 package security
 
 import (
+	"log"
+	"os"
 	"testing"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	if os.Getenv(floodVariable) == "" {
+		harness.Main(m)
+	} else if err := floodMain(); err != nil {
+		log.Fatal(err)
+	}
+}

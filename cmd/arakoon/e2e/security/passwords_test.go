@@ -3,7 +3,6 @@
 package security
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -62,21 +61,11 @@ func wrongPasswords(ctx context.Context, a *attacker) {
 
 // logIn tries a password of writerUser on a new connection, and returns the HTTP status.
 func (a *attacker) logIn(ctx context.Context, source net.IP, node, password string) (int, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	conn, err := a.dialFrom(ctx, source, a.etcdAddress(node))
-	if err != nil {
-		return 0, err
+	code, err := a.statusOf(ctx, source, a.etcdAddress(node), loginRequest(password))
+	if err == nil {
+		a.hits.Add(1)
 	}
-	a.hits.Add(1)
-	if _, err := conn.Write(post("/v3/auth/authenticate", fmt.Sprintf(`{"name":%q,"password":%q}`, writerUser, password))); err != nil {
-		return 0, err
-	}
-	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
-	if err != nil {
-		return 0, err
-	}
-	return response.StatusCode, nil
+	return code, err
 }
 
 // changingTokens replaces the token of a user without a role as fast as possible. Each request

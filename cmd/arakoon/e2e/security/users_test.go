@@ -17,6 +17,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
 // The attacks in this file's list run against three nodes with TLS, users, etcd ports, the default
@@ -84,6 +85,18 @@ var attacksOnUsers = []attack{
 	{name: "wrong-passwords", users: true, run: wrongPasswords, duration: defaultDuration},
 	{name: "changing-tokens", users: true, linkDelay: 30 * time.Millisecond, run: changingTokens},
 	{name: "endless-etcd-probes", users: true, run: endlessProbesOfEtcd, duration: defaultDuration},
+
+	// Floods without credentials.
+	floodWithoutRole("unfinished-logins", unfinishedLogins),
+	floodWithoutRole("version", repeatedHTTP((*attacker).etcdAddress, httpGet("/version"))),
+	floodWithoutRole("readyz", repeatedHTTP((*attacker).etcdAddress, httpGet("/readyz"))),
+	floodWithoutRole("wrong-passwords", repeatedHTTP((*attacker).etcdAddress, loginRequest("guess"))),
+	floodWithoutRole("http2-settings", repeatedSettings),
+	floodWithoutRole("http2-resets", resetCalls),
+	floodWithoutRole("native-commands", repeatedCommand(wire.OpWhoMaster)),
+	floodWithoutRole("native-statistics", repeatedCommand(wire.OpStatistics)),
+	floodWithoutRole("admin-probes", repeatedHTTP((*attacker).adminAddress, httpGet("/readyz"))),
+	floodWithoutRole("peer-handshakes", refusedPeers),
 
 	// Legitimate transfers that exceed the memory budget.
 	{name: "puts-of-1MB", users: true, run: concurrentPuts(80, megabyte), duration: defaultDuration, finite: true},

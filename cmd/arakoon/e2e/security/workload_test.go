@@ -40,6 +40,8 @@ type worker struct {
 	failures int
 	firstErr error
 	lastErr  error
+	// latencies holds the durations of the operations that workload.add has run.
+	latencies []time.Duration
 	// longestGap is set when the workload stops.
 	longestGap time.Duration
 }
@@ -125,10 +127,12 @@ func (w *workload) add(ctx context.Context, name string, pace time.Duration, ope
 	w.wg.Go(func() {
 		for ctx.Err() == nil {
 			opCtx, cancel := context.WithTimeout(ctx, operationTimeout)
+			began := time.Now()
 			err := operation(opCtx)
 			cancel()
 			if ctx.Err() == nil {
 				added.record(err)
+				added.latencies = append(added.latencies, time.Since(began))
 			}
 			time.Sleep(pace)
 		}

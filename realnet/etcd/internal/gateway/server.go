@@ -110,7 +110,7 @@ func (s *Server) trackConn(nc net.Conn, state http.ConnState) {
 func (s *Server) screen(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := httpConnOf(r)
-		if c.client.Context().Err() != nil {
+		if c.client.AwaitTurn() != nil || c.client.Context().Err() != nil {
 			panic(http.ErrAbortHandler) // net/http had buffered these bytes before the connection was closed
 		}
 		c.inRequest.Store(true)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"net"
 	"os"
 	"sync"
 	"time"
@@ -165,6 +166,9 @@ func (c *conn) Read(b []byte) (int, error) {
 				c.server.cfg.Warnings.Warn("closing a connection that violates the protocol",
 					"client", c.client.Name(), "reason", err)
 				return 0, err
+			}
+			if len(r.composed) > 0 && r.frame.kind == headersFrame && c.client.AwaitTurn() != nil {
+				return 0, net.ErrClosed
 			}
 		}
 	}

@@ -27,6 +27,9 @@ type Methods func(name string) grpc.StreamDesc
 
 // Client represents the client of one connection. Its methods are safe for concurrent use.
 type Client interface {
+	// AwaitTurn must be called before the headers of any request are handled. It blocks only if the client has no
+	// role. If it returns an error, the socket is closed.
+	AwaitTurn() error
 	// Admit identifies the caller from the gRPC metadata in ctx, and counts the call against the
 	// limit on concurrent calls. The error is a gRPC status.
 	Admit(ctx context.Context, method string) (Call, error)

@@ -107,6 +107,7 @@ func (c *client) Admit(_ context.Context, method string) (transport.Call, error)
 
 func (c *client) Name() string             { return c.account.Client() }
 func (c *client) Context() context.Context { return c.ctx }
+func (c *client) AwaitTurn() error         { return nil }
 func (c *client) SetIdle()                 {}
 func (c *client) Evict()                   { _ = c.Close() } // the socket may already be closed
 

@@ -1,0 +1,240 @@
+//go:build e2e
+
+package security
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/realnet/wire"
+)
+
+// The attacks in this file flood the master without credentials, from many addresses. The flood comes from a
+// separate process with one processor and the lowest priority, so that it harms the workload only through the node.
+
+const (
+	floodAddresses = 1000
+	// floodVariable is the environment variable that makes the test binary run a floodPlan instead of its tests.
+	floodVariable = "ARAKOON_E2E_FLOOD"
+	// targetP99 is the target for the latency of a user with a role.
+	targetP99 = 250 * time.Millisecond
+	// maxFloodResponseRate limits the bytes per second that a flood may receive. The allowance of callers without a
+	// role yields less than this on any machine.
+	maxFloodResponseRate = 1 << 20
+	knownPassword        = "correct horse"
+)
+
+// A floodPlan describes what each source address of a flood does. It connects again if its connection ends.
+type floodPlan struct {
+	Address  string
+	First    []byte // sent once on each connection
+	Repeated []byte // sent again after each read, unless it is empty
+	Duration time.Duration
+}
+
+// floodResult is the output of the flooding process.
+type floodResult struct{ Connections, ReceivedBytes int64 }
+
+func httpGet(path string) []byte { return fmt.Appendf(nil, "GET %s HTTP/1.1\r\nHost: a\r\n\r\n", path) }
+
+func loginRequest(password string) []byte {
+	return post("/v3/auth/authenticate", fmt.Sprintf(`{"name":%q,"password":%q}`, writerUser, password))
+}
+
+// unfinishedLogins announces logins of 21,000 bytes, and sends one byte of each. They must not take the memory for
+// small requests.
+func unfinishedLogins(a *attacker, node string) floodPlan {
+	begun := message(make([]byte, 21_000))[:6]
+	return floodPlan{Address: a.etcdAddress(node), First: openCalls(1, pb.Auth_Authenticate_FullMethodName, begun, nil)}
+}
+
+// repeatedHTTP pipelines a request, so that the node has more work with it than the attacker.
+func repeatedHTTP(address func(*attacker, string) string, request []byte) func(*attacker, string) floodPlan {
+	return func(a *attacker, node string) floodPlan {
+		return floodPlan{Address: address(a, node), Repeated: bytes.Repeat(request, 8)}
+	}
+}
+
+// repeatedSettings sends frames that the node must acknowledge, but that never become a call.
+func repeatedSettings(a *attacker, node string) floodPlan {
+	frames := bytes.Repeat(appendFrame(nil, settingsFrame, 0, 0, nil), 500)
+	return floodPlan{Address: a.etcdAddress(node), First: openCalls(0, "", nil, nil), Repeated: frames}
+}
+
+// resetCalls starts and cancels calls, and then ends the connection with an invalid frame.
+func resetCalls(a *attacker, node string) floodPlan {
+	calls := openCalls(300, pb.Auth_Authenticate_FullMethodName, nil, resetCall)
+	return floodPlan{Address: a.etcdAddress(node), First: appendFrame(calls, dataFrame, 0, 0, nil)}
+}
+
+func repeatedCommand(op wire.Op) func(*attacker, string) floodPlan {
+	return func(a *attacker, node string) floodPlan {
+		commands := bytes.Repeat(wire.AppendCommand(nil, op), 500)
+		return floodPlan{Address: a.cluster.Address(node), First: a.prologue(), Repeated: commands}
+	}
+}
+
+// refusedPeers completes TLS handshakes that the messaging port then refuses.
+func refusedPeers(a *attacker, node string) floodPlan { return floodPlan{Address: a.peerAddress(node)} }
+
+// floodWithoutRole returns an attack that floods the master. The client ports admit callers without a certificate.
+func floodWithoutRole(name string, prepare func(a *attacker, node string) floodPlan) attack {
+	setup := func(ctx context.Context, a *attacker) {
+		require.NoError(a.t, a.cluster.Set(localcluster.Setting{Key: "tls_service_validate_peer", Value: "false"}))
+		require.NoError(a.t, a.newClient(ctx, a.clientConfig()).Admin().SetPassword(ctx, writerUser, knownPassword))
+		a.killAll()
+		startNodes(ctx, a)
+		require.NoError(a.t, harness.WaitHealthy(ctx, a.cluster))
+	}
+	at := attack{name: "flood-of-" + name, users: true, defaultLeasePeriod: true, setup: setup, finite: true,
+		duration: 30 * time.Second, shortDuration: shortDurationWithUsers}
+	at.run = func(ctx context.Context, a *attacker) {
+		master := a.master(ctx)
+		plan := prepare(a, master)
+		plan.Duration = at.durationWith(true)
+		a.observeFlood(ctx, master, plan)
+	}
+	return at
+}
+
+// observeFlood runs a flood beside a user's puts, a known client's logins, and health probes.
+func (a *attacker) observeFlood(ctx context.Context, node string, plan floodPlan) {
+	knownAddress, unknownAddress := net.IPv4(127, 0, 0, 3), net.IPv4(127, 0, 0, 4)
+	logIn := a.expectOK(knownAddress, a.etcdAddress(node), loginRequest(knownPassword))
+	require.NoError(a.t, logIn(ctx))
+
+	observing, cancel := context.WithCancel(ctx)
+	defer cancel()
+	w := &workload{cancel: cancel}
+	writer := a.withKeyOf(writerUser).newEtcdClient(ctx, node)
+	w.add(observing, "a put of 20 kB", fastPace, func(ctx context.Context) error {
+		_, err := writer.Put(ctx, &pb.PutRequest{Key: []byte(dataPrefix), Value: make([]byte, 20_000)})
+		return err
+	})
+	w.add(observing, "a login from a known address", slowPace, logIn)
+	w.add(observing, "an admin probe from a known address", slowPace,
+		a.expectOK(knownAddress, a.adminAddress(node), httpGet("/readyz")))
+	w.add(observing, "an etcd probe from an unknown address", slowPace,
+		a.expectOK(unknownAddress, a.etcdAddress(node), httpGet("/readyz")))
+	result := a.runFloodProcess(ctx, plan)
+	w.stop()
+
+	a.checkNoErrors(w)
+	for _, each := range w.workers {
+		a.t.Logf("%s: %d times, p99 %v", each.name, len(each.latencies), each.p99())
+	}
+	harness.LogAtMost(a.t, "p99 latency of a user with a role", w.workers[0].p99(), targetP99)
+	a.hits.Add(result.Connections)
+	rate := int64(float64(result.ReceivedBytes) / plan.Duration.Seconds())
+	a.t.Logf("the flood completed %d handshakes, and received %d KiB/s", result.Connections, rate>>10)
+	if rate > maxFloodResponseRate {
+		a.reportf("%w: it received %d KiB/s", errFloodServed, rate>>10)
+	}
+}
+
+// p99 returns the 99th percentile of the worker's latencies. It must be called after the workload has stopped.
+func (w *worker) p99() time.Duration {
+	if len(w.latencies) == 0 {
+		return w.longestGap
+	}
+	slices.Sort(w.latencies)
+	return w.latencies[len(w.latencies)*99/100].Round(time.Millisecond)
+}
+
+// expectOK returns an operation that sends an HTTP request on a new connection without a certificate.
+func (a *attacker) expectOK(source net.IP, address string, request []byte) func(context.Context) error {
+	return func(ctx context.Context) error {
+		code, err := a.withCertificate(noCertificate).statusOf(ctx, source, address, request)
+		if err == nil && code != http.StatusOK {
+			return fmt.Errorf("status %d", code)
+		}
+		return err
+	}
+}
+
+// statusOf sends an HTTP request on a new connection, and returns the status of the response.
+func (a *attacker) statusOf(ctx context.Context, source net.IP, address string, request []byte) (int, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	conn, err := a.dialFrom(ctx, source, address)
+	if err != nil {
+		return 0, err
+	}
+	if _, err := conn.Write(request); err != nil {
+		return 0, err
+	}
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		return 0, err
+	}
+	return response.StatusCode, nil
+}
+
+func (a *attacker) runFloodProcess(ctx context.Context, plan floodPlan) (result floodResult) {
+	harness.RequireTools(a.t, "nice")
+	self, err := os.Executable()
+	require.NoError(a.t, err)
+	encoded, err := json.Marshal(plan)
+	require.NoError(a.t, err)
+	process := exec.CommandContext(ctx, "nice", "-n", "19", self)
+	process.Env = append(os.Environ(), "GOMAXPROCS=1", floodVariable+"=1")
+	process.Stdin = bytes.NewReader(encoded)
+	process.Stderr = os.Stderr
+	output, err := process.Output()
+	require.NoError(a.t, err)
+	require.NoError(a.t, json.Unmarshal(output, &result))
+	return result
+}
+
+// floodMain is the main function of the flooding process. It reads a floodPlan and prints a floodResult.
+func floodMain() error {
+	var plan floodPlan
+	if err := json.NewDecoder(os.Stdin).Decode(&plan); err != nil {
+		return err
+	}
+	a := (&attacker{}).withCertificate(noCertificate)
+	// The default key exchange would take most of the little CPU time that this process gets.
+	a.tls.CurvePreferences = []tls.CurveID{tls.X25519}
+	// More concurrent handshakes would evict each other on the ports that have few slots for them.
+	a.handshakes = make(chan struct{}, 128)
+	var connections, received atomic.Int64
+	go times(floodAddresses, func(i int) {
+		for ; ; time.Sleep(retryPause) {
+			if conn, err := a.dialFrom(context.Background(), pool{sources: floodAddresses}.source(i), plan.Address); err == nil {
+				connections.Add(1)
+				plan.use(conn, &received)
+			}
+		}
+	})
+	time.Sleep(plan.Duration)
+	return json.NewEncoder(os.Stdout).Encode(floodResult{connections.Load(), received.Load()})
+}
+
+// use floods one connection until it ends.
+func (p floodPlan) use(conn net.Conn, received *atomic.Int64) {
+	defer func() { _ = conn.Close() }()
+	buffer := make([]byte, 16<<10)
+	_, err := conn.Write(p.First)
+	for err == nil {
+		_, _ = conn.Write(p.Repeated) // any error also makes the read fail
+		var n int
+		n, err = conn.Read(buffer)
+		received.Add(int64(n))
+	}
+}
