@@ -187,7 +187,9 @@ func (c *cluster) aRegainedRoleRestartsTheGracePeriod(node int, conn *grpc.Clien
 		return cleared
 	}
 	swapLostRole(true)
-	require.NoError(c.t, putAs(c.withToken(token), conn, "a/1"))
+	ctx, cancel := context.WithCancel(c.withToken(token))
+	defer cancel()
+	require.False(c.t, c.watchAs(ctx, conn).create(watchAlicesKey).Canceled)
 	require.True(c.t, swapLostRole(false), "the next check without a role would close the connection at once")
 }
 

@@ -68,7 +68,10 @@ func TestControlCostlyTransactionsStopUpdatesWithoutLimit(t *testing.T) {
 // Release 0.2.0 limits the memory of callers without a role one by one, and does not limit their requests.
 func TestControlFloodsSucceedAgainstPreviousRelease(t *testing.T) {
 	binary := harness.BinaryAt(t, harness.PreviousRelease)
-	for name, want := range map[string]error{"flood-of-unfinished-logins": errClientHarmed, "flood-of-version": errFloodServed} {
+	for name, want := range map[string]error{
+		"flood-of-unfinished-logins": errClientHarmed,
+		"flood-of-version":           errFloodServed,
+	} {
 		t.Run(name, func(t *testing.T) {
 			_, violations := runAttack(t, attackNamed(t, name), localcluster.Options{Binary: binary})
 			require.ErrorIs(t, violations, want)

@@ -8,13 +8,17 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"slices"
+	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -22,11 +26,14 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
 
 // The attacks in this file flood the master without credentials, from many addresses. The flood comes from a
 // separate process with one processor and the lowest priority, so that it harms the workload only through the node.
+// The process lowers its priority, and its time starts, once every address has connected. On a busy machine, it would
+// otherwise spend the whole attack on a few handshakes.
 
 const (
 	floodAddresses = 1000
@@ -37,19 +44,25 @@ const (
 	// maxFloodResponseRate limits the bytes per second that a flood may receive. The allowance of callers without a
 	// role yields less than this on any machine.
 	maxFloodResponseRate = 1 << 20
-	knownPassword        = "correct horse"
+	// floodStartTime limits the wait for all addresses to connect.
+	floodStartTime = 30 * time.Second
+	knownPassword  = "correct horse"
 )
 
 // A floodPlan describes what each source address of a flood does. It connects again if its connection ends.
 type floodPlan struct {
 	Address  string
 	First    []byte // sent once on each connection
-	Repeated []byte // sent again after each read, unless it is empty
+	Repeated []byte // then sent for as long as the node reads it
 	Duration time.Duration
 }
 
 // floodResult is the output of the flooding process.
-type floodResult struct{ Connections, ReceivedBytes int64 }
+type floodResult struct {
+	Addresses      int64 // number of addresses that have connected
+	Connections    int64
+	BytesPerSecond int64 // rate at which responses arrived
+}
 
 func httpGet(path string) []byte { return fmt.Appendf(nil, "GET %s HTTP/1.1\r\nHost: a\r\n\r\n", path) }
 
@@ -57,17 +70,17 @@ func loginRequest(password string) []byte {
 	return post("/v3/auth/authenticate", fmt.Sprintf(`{"name":%q,"password":%q}`, writerUser, password))
 }
 
-// unfinishedLogins announces logins of 21,000 bytes, and sends one byte of each. They must not take the memory for
+// unfinishedLogins announces logins of 60,000 bytes, and sends one byte of each. They must not take the memory for
 // small requests.
 func unfinishedLogins(a *attacker, node string) floodPlan {
-	begun := message(make([]byte, 21_000))[:6]
+	begun := message(make([]byte, 60_000))[:6]
 	return floodPlan{Address: a.etcdAddress(node), First: openCalls(1, pb.Auth_Authenticate_FullMethodName, begun, nil)}
 }
 
 // repeatedHTTP pipelines a request, so that the node has more work with it than the attacker.
 func repeatedHTTP(address func(*attacker, string) string, request []byte) func(*attacker, string) floodPlan {
 	return func(a *attacker, node string) floodPlan {
-		return floodPlan{Address: address(a, node), Repeated: bytes.Repeat(request, 8)}
+		return floodPlan{Address: address(a, node), Repeated: bytes.Repeat(request, 100)}
 	}
 }
 
@@ -92,6 +105,19 @@ func repeatedCommand(op wire.Op) func(*attacker, string) floodPlan {
 
 // refusedPeers completes TLS handshakes that the messaging port then refuses.
 func refusedPeers(a *attacker, node string) floodPlan { return floodPlan{Address: a.peerAddress(node)} }
+
+// heldCall opens a call without credentials and never sends its request. The node must not wait for it forever.
+func heldCall(ctx context.Context, a *attacker) {
+	conn, err := a.withCertificate(noCertificate).dial(ctx, a.etcdAddress(a.master(ctx)))
+	require.NoError(a.t, err)
+	_, err = conn.Write(openCalls(1, pb.Auth_Authenticate_FullMethodName, nil, nil))
+	require.NoError(a.t, err)
+	a.hits.Add(1)
+	require.NoError(a.t, conn.SetReadDeadline(time.Now().Add(20*time.Second)))
+	if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
+		a.reportf("a call without credentials stayed open for 20 s")
+	}
+}
 
 // floodWithoutRole returns an attack that floods the master. The client ports admit callers without a certificate.
 func floodWithoutRole(name string, prepare func(a *attacker, node string) floodPlan) attack {
@@ -141,8 +167,12 @@ func (a *attacker) observeFlood(ctx context.Context, node string, plan floodPlan
 	}
 	harness.LogAtMost(a.t, "p99 latency of a user with a role", w.workers[0].p99(), targetP99)
 	a.hits.Add(result.Connections)
-	rate := int64(float64(result.ReceivedBytes) / plan.Duration.Seconds())
-	a.t.Logf("the flood completed %d handshakes, and received %d KiB/s", result.Connections, rate>>10)
+	rate := result.BytesPerSecond
+	a.t.Logf("the flood opened %d connections from %d addresses, and received %d KiB/s",
+		result.Connections, result.Addresses, rate>>10)
+	if result.Addresses < floodAddresses {
+		a.reportf("only %d addresses took part in the flood", result.Addresses)
+	}
 	if rate > maxFloodResponseRate {
 		a.reportf("%w: it received %d KiB/s", errFloodServed, rate>>10)
 	}
@@ -174,7 +204,7 @@ func (a *attacker) statusOf(ctx context.Context, source net.IP, address string, 
 	defer cancel()
 	conn, err := a.dialFrom(ctx, source, address)
 	if err != nil {
-		return 0, err
+		return 0, fmt.Errorf("connecting: %w", err)
 	}
 	if _, err := conn.Write(request); err != nil {
 		return 0, err
@@ -187,12 +217,12 @@ func (a *attacker) statusOf(ctx context.Context, source net.IP, address string, 
 }
 
 func (a *attacker) runFloodProcess(ctx context.Context, plan floodPlan) (result floodResult) {
-	harness.RequireTools(a.t, "nice")
 	self, err := os.Executable()
 	require.NoError(a.t, err)
 	encoded, err := json.Marshal(plan)
 	require.NoError(a.t, err)
-	process := exec.CommandContext(ctx, "nice", "-n", "19", self)
+	process := exec.CommandContext(ctx, self)
+	process.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	process.Env = append(os.Environ(), "GOMAXPROCS=1", floodVariable+"=1")
 	process.Stdin = bytes.NewReader(encoded)
 	process.Stderr = os.Stderr
@@ -213,28 +243,47 @@ func floodMain() error {
 	a.tls.CurvePreferences = []tls.CurveID{tls.X25519}
 	// More concurrent handshakes would evict each other on the ports that have few slots for them.
 	a.handshakes = make(chan struct{}, 128)
-	var connections, received atomic.Int64
+	var addresses, connections, received atomic.Int64
+	began := time.Now()
 	go times(floodAddresses, func(i int) {
+		countAddress := sync.OnceFunc(func() { addresses.Add(1) })
 		for ; ; time.Sleep(retryPause) {
 			if conn, err := a.dialFrom(context.Background(), pool{sources: floodAddresses}.source(i), plan.Address); err == nil {
+				countAddress()
 				connections.Add(1)
 				plan.use(conn, &received)
 			}
 		}
 	})
+	for addresses.Load() < floodAddresses && time.Since(began) < floodStartTime {
+		time.Sleep(retryPause)
+	}
+	// The process has a group to itself. On Linux, PRIO_PROCESS would change only one thread.
+	if err := syscall.Setpriority(syscall.PRIO_PGRP, 0, 19); err != nil {
+		return err
+	}
 	time.Sleep(plan.Duration)
-	return json.NewEncoder(os.Stdout).Encode(floodResult{connections.Load(), received.Load()})
+	rate := int64(float64(received.Load()) / time.Since(began).Seconds())
+	return json.NewEncoder(os.Stdout).Encode(floodResult{addresses.Load(), connections.Load(), rate})
 }
 
 // use floods one connection until it ends.
 func (p floodPlan) use(conn net.Conn, received *atomic.Int64) {
-	defer func() { _ = conn.Close() }()
+	socket := guard.Socket(conn)
+	defer func() { _ = socket.Close() }()
+	_ = socket.SetWriteBuffer(16 << 10) // by default, all connections together would buffer gigabytes
+	go func() {
+		_, err := conn.Write(p.First)
+		for err == nil && len(p.Repeated) > 0 {
+			_, err = conn.Write(p.Repeated)
+		}
+	}()
 	buffer := make([]byte, 16<<10)
-	_, err := conn.Write(p.First)
-	for err == nil {
-		_, _ = conn.Write(p.Repeated) // any error also makes the read fail
-		var n int
-		n, err = conn.Read(buffer)
+	for {
+		n, err := conn.Read(buffer)
 		received.Add(int64(n))
+		if err != nil {
+			return
+		}
 	}
 }

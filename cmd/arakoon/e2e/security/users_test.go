@@ -114,6 +114,7 @@ var attacksOnUsers = []attack{
 	// Resources that all users share.
 	{name: "stolen-leases", users: true, run: stolenLeases, duration: defaultDuration, finite: true},
 	{name: "stalled-json-transfers", users: true, setup: withData(listKeys, megabyte), run: stalledJSONTransfers, duration: defaultDuration, finite: true},
+	{name: "held-call", users: true, run: heldCall, duration: defaultDuration, finite: true},
 	{name: "hoarded-leases", users: true, run: hoardedLeases},
 	{name: "hoarded-streams", users: true, run: hoardedStreams, duration: defaultDuration, finite: true},
 	{name: "hoarded-watchers", users: true, run: hoardedWatchers, duration: defaultDuration, finite: true},
