@@ -16,6 +16,7 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -25,7 +26,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
 )
@@ -99,7 +99,8 @@ func resetCalls(a *attacker, node string) floodPlan {
 func repeatedCommand(op wire.Op) func(*attacker, string) floodPlan {
 	return func(a *attacker, node string) floodPlan {
 		commands := bytes.Repeat(wire.AppendCommand(nil, op), 500)
-		return floodPlan{Address: a.cluster.Address(node), First: a.prologue(), Repeated: commands}
+		// The node responds to a batch only at its end, so a single command shows that the flood is being served.
+		return floodPlan{Address: a.cluster.Address(node), First: wire.AppendCommand(a.prologue(), op), Repeated: commands}
 	}
 }
 
@@ -122,7 +123,8 @@ func heldCall(ctx context.Context, a *attacker) {
 // floodWithoutRole returns an attack that floods the master. The client ports admit callers without a certificate.
 func floodWithoutRole(name string, prepare func(a *attacker, node string) floodPlan) attack {
 	setup := func(ctx context.Context, a *attacker) {
-		require.NoError(a.t, a.cluster.Set(localcluster.Setting{Key: "tls_service_validate_peer", Value: "false"}))
+		optional := strings.NewReplacer("tls_service_validate_peer = true", "tls_service_validate_peer = false")
+		require.NoError(a.t, a.cluster.Edit(optional.Replace))
 		require.NoError(a.t, a.newClient(ctx, a.clientConfig()).Admin().SetPassword(ctx, writerUser, knownPassword))
 		a.killAll()
 		startNodes(ctx, a)
@@ -170,6 +172,7 @@ func (a *attacker) observeFlood(ctx context.Context, node string, plan floodPlan
 	rate := result.BytesPerSecond
 	a.t.Logf("the flood opened %d connections from %d addresses, and received %d KiB/s",
 		result.Connections, result.Addresses, rate>>10)
+	require.True(a.t, rate > 0 || len(plan.Repeated) == 0, "the port refused the flood before it served any of it")
 	if result.Addresses < floodAddresses {
 		a.reportf("only %d addresses took part in the flood", result.Addresses)
 	}
