@@ -103,8 +103,8 @@ func pinFiles(ctx context.Context, a *term.App, name string, files []string) err
 // upgradeIsIncomplete reports whether the cluster cannot revoke certificates yet.
 func upgradeIsIncomplete(ctx context.Context, c *client.Client) bool {
 	master, _ := c.Admin().WhoMaster(ctx) // without a master, the next request fails too
-	health, err := c.Admin().Health(ctx, master)
-	return err == nil && health.Version < command.AuthenticatedSince
+	report, err := c.Admin().Members(ctx, master)
+	return err == nil && report.Health != nil && report.Health.Version < command.AuthenticatedSince
 }
 
 // replaceCertificate issues a certificate for a user and revokes the earlier ones. The files are replaced
