@@ -353,7 +353,7 @@ func TestUpdate_IsCancelledWhenItsCallerGivesUp(t *testing.T) {
 	port := c.ports[follower]
 	account := port.cfg.Gate.Open("root", &net.TCPAddr{}, func() bool { return true })
 	defer account.Close()
-	ctx, leave := context.WithCancel(context.WithValue(c.ctx, callerKey{}, &caller{account: account, user: "root"}))
+	ctx, leave := context.WithCancel(context.WithValue(c.ctx, callerKey{}, &caller{conn: &conn{}, account: account, user: "root"}))
 	defer leave()
 	deferring := &deferringNode{Node: port.node, leave: leave}
 	_, err := (&Server{cfg: port.cfg, node: deferring}).update(ctx, mvcc.Put{Key: "abandoned"})

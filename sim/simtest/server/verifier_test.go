@@ -325,7 +325,8 @@ func (v *verifier) checkError(x *exchange) {
 
 // acceptedIn reports whether the token of x is valid in s. It returns true if x has no token.
 func (x *exchange) acceptedIn(s state) bool {
-	return x.token == "" || s.Policy().Accepts(auth.ParseLogin(x.token))
+	_, valid := s.Policy().LoginOf(x.token, auth.TokenRules{Lifetime: 1 << 62}) // no run outlasts a token
+	return x.token == "" || valid
 }
 
 // checkToken requires that the token of a call on keys had not been revoked before the call. A serializable
