@@ -51,7 +51,9 @@ func (s *Server) PolicyPending() bool {
 }
 
 // Protection describes the node's TLS configuration and any ways in which the node is unprotected.
-func (s *Server) Protection() clusterinfo.Protection { return s.protection.describe(s.Policy()) }
+func (s *Server) Protection() clusterinfo.Protection {
+	return s.protection.describe(s.Policy(), s.PolicyPending())
+}
 
 // singleton reports whether this node is the only voter. Before the cluster is bootstrapped, the
 // result is based on the configuration file.

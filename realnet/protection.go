@@ -42,7 +42,7 @@ type TLS struct {
 var ErrCertificate = errors.New("cannot load the TLS files")
 
 // tlsPorts returns the maximum number of ports on this node that can use TLS. The client and etcd
-// ports count as one, because they share their handshake slots.
+// ports count as one. They share their handshake slots with the admin port, which adds its own to them.
 func (c *Config) tlsPorts() int {
 	if c.TLS.Paths.Cert == "" {
 		return 0
@@ -105,9 +105,10 @@ func (p *protection) wrap(ls *listeners, clients *guard.Slots, gate *guard.Gate,
 		}
 	}
 	wrap(ls.peer, tlslistener.Config{Name: "messaging", Protocol: t.Protocol.Modern(), Mutual: true, Refusal: peer.TLSRefusal()})
-	wrap(ls.admin, tlslistener.Config{Name: "admin", Protocol: t.Protocol.Modern(), Mutual: t.ValidateAdmin, AllowPlaintext: !t.Admin, Refusal: admin.TLSRefusal()})
-	handshakes := guard.NewBorrowingSlots("client, TLS handshakes", p.cfg.Limits.Handshakes, clients, p.cfg.Log)
+	handshakes := guard.NewBorrowingSlots("client, TLS handshakes", 2*p.cfg.Limits.Handshakes, clients, p.cfg.Log)
 	handshakes.Trusts = gate.Knows
+	wrap(ls.admin, tlslistener.Config{Name: "admin", Slots: handshakes, Protocol: t.Protocol.Modern(), Mutual: t.ValidateAdmin,
+		AllowPlaintext: !t.Admin, Refusal: admin.TLSRefusal()})
 	if t.Service {
 		wrap(ls.client, tlslistener.Config{Name: "client", Slots: handshakes, Protocol: t.Protocol, Mutual: t.ValidateService, Refusal: native.TLSRefusal()})
 	}
@@ -272,8 +273,8 @@ func (p *protection) withoutUsers() string {
 	return warnNoUsers
 }
 
-// describe returns the security status reported to clients and operators.
-func (p *protection) describe(policy *auth.Policy) clusterinfo.Protection {
+// describe returns the security status reported to clients and operators. pending is Server.PolicyPending.
+func (p *protection) describe(policy *auth.Policy, pending bool) clusterinfo.Protection {
 	open := policy.Open()
 	d := clusterinfo.Protection{HasUsers: !open, Open: []string{}, Warnings: []string{}, ClearText: []string{}}
 	if text := p.unencrypted(); text != "" {
@@ -282,7 +283,7 @@ func (p *protection) describe(policy *auth.Policy) clusterinfo.Protection {
 	if p.exposesPasswords(policy) {
 		d.Open = append(d.Open, warnPlaintextPasswords)
 	}
-	if open && p.files != nil && p.cfg.InitialAdmin == "" {
+	if open && p.files != nil && !pending {
 		d.Open = append(d.Open, p.withoutUsers())
 	}
 	if st := p.certificate.Load(); st != nil {

@@ -34,10 +34,9 @@ const (
 // Costs of the steps that a node takes for a caller without a role, in units of Input. A byte that is received
 // costs 1. Each unit stands for at most a few hundred nanoseconds of CPU time.
 const (
-	ConnectionCost = 256
-	ReadCost       = 64 // a read from a socket, in addition to its bytes
-	RequestCost    = 256
-	ReportCost     = 8 << 10 // a request for metrics, statistics or a status page
+	ReadCost    = 64 // a read from a socket, in addition to its bytes
+	RequestCost = 256
+	ReportCost  = 8 << 10 // a request for metrics, statistics or a status page
 )
 
 const (

@@ -27,8 +27,9 @@ type listener struct {
 // connection is an accepted connection that holds one of the port's slots.
 type connection struct {
 	net.Conn
-	slot  guard.Slot
-	stall time.Duration
+	slot   guard.Slot
+	stall  time.Duration
+	probed bool // whether it has sent a health probe
 	// warnings logs clients that attempt TLS on this plaintext port. It is set to nil once the
 	// first byte has been checked.
 	warnings *guard.Warnings
@@ -102,6 +103,20 @@ func (s *Server) setCaller(r *http.Request) {
 	guard.PacerOf(connectionOf(r).Conn).SetCaller(user, func() bool { return s.maySeeDetails(r) })
 }
 
+// awaitTurn waits until a caller without a role may be served. The first health probe of a connection does not
+// wait, because a flood would evict it from the port's few slots meanwhile. It costs less than accepting it did.
+func (c *connection) awaitTurn(r *http.Request) error {
+	switch {
+	case r.URL.Path != "/livez" && r.URL.Path != "/readyz":
+		return guard.PacerOf(c.Conn).Wait(admission.ReportCost)
+	case c.probed:
+		return guard.PacerOf(c.Conn).Wait(admission.RequestCost)
+	default:
+		c.probed = true
+		return nil
+	}
+}
+
 // trackBusy wraps a handler so that a connection is marked as busy once its request headers have
 // arrived and the caller has its turn. No handler reads the request body. If a request has a body anyway,
 // the client must send it within timeout.
@@ -109,11 +124,7 @@ func (s *Server) trackBusy(next http.Handler, timeout time.Duration) http.Handle
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := connectionOf(r)
 		s.setCaller(r)
-		cost := int64(admission.ReportCost)
-		if r.URL.Path == "/livez" || r.URL.Path == "/readyz" {
-			cost = admission.RequestCost
-		}
-		if guard.PacerOf(c.Conn).Wait(cost) != nil {
+		if c.awaitTurn(r) != nil {
 			panic(http.ErrAbortHandler)
 		}
 		c.slot.SetBusy()

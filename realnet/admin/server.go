@@ -112,7 +112,8 @@ func (s *Server) Start(l net.Listener) {
 	s.warnings = guard.NewWarnings(s.cfg.Log.With("node", s.cfg.Name))
 	timeout := s.cfg.Limits.HandshakeTimeout()
 	s.http = http.Server{Handler: s.trackBusy(s.requireNode(s.routes()), timeout), ReadHeaderTimeout: timeout, MaxHeaderBytes: maxHeaderBytes,
-		IdleTimeout: time.Minute, ConnContext: withConnection, ErrorLog: log.New(s, "", 0)}
+		IdleTimeout: time.Minute, ConnContext: withConnection, ErrorLog: log.New(s, "", 0),
+		DisableGeneralOptionsHandler: true} // that handler would bypass trackBusy
 	stall := time.Duration(s.cfg.Limits.ClientStallMS) * time.Millisecond
 	s.wg.Go(func() {
 		_ = s.http.Serve(&listener{Listener: l, slots: slots, stall: stall, warnings: s.warnings, setCaller: s.setCaller})

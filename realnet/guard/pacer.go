@@ -24,9 +24,7 @@ type Pacer struct {
 	open   context.Context // cancelled by Close
 	close  func()
 
-	// These fields belong to Read.
-	started bool  // whether admission.ConnectionCost has been paid
-	unpaid  int64 // cost of the reads since the last wait
+	unpaid int64 // cost of the reads since the last wait, accessed only by Read
 
 	mu     sync.Mutex
 	claims []*Claim // granted during the last admission.InputPeriod, oldest first
@@ -125,11 +123,10 @@ func (p *Pacer) Read(b []byte) (int, error) {
 	if socket, ok := p.Conn.(interface{ Polled() bool }); ok && socket.Polled() {
 		return 0, syscall.EAGAIN
 	}
-	if !p.started || p.unpaid >= pacedReadBytes {
-		if err := p.Wait(max(p.unpaid, admission.ConnectionCost)); err != nil {
+	if p.unpaid >= pacedReadBytes {
+		if err := p.Wait(p.unpaid); err != nil {
 			return 0, err
 		}
-		p.started = true
 		p.unpaid = 0
 	}
 	defer time.AfterFunc(admission.MaxWithoutInput, p.endSilence).Stop()

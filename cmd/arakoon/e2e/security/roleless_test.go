@@ -160,6 +160,8 @@ func (a *attacker) observeFlood(ctx context.Context, node string, plan floodPlan
 		a.expectOK(knownAddress, a.adminAddress(node), httpGet("/readyz")))
 	w.add(observing, "an etcd probe from an unknown address", slowPace,
 		a.expectOK(unknownAddress, a.etcdAddress(node), httpGet("/readyz")))
+	w.add(observing, "an admin probe from an unknown address", slowPace,
+		a.expectOK(unknownAddress, a.adminAddress(node), httpGet("/livez")))
 	result := a.runFloodProcess(ctx, plan)
 	w.stop()
 

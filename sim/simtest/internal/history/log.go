@@ -141,9 +141,12 @@ func (s *Step) fromClient() bool {
 
 func unwrap(u command.Update) (user string, bare command.Update) {
 	if as, wrapped := u.(command.UpdateAs); wrapped {
-		return as.User, as.Update
+		user, u = as.User, as.Update
 	}
-	return "", u
+	if change, wrapped := u.(command.Authenticated); wrapped {
+		return user, change.UserChange
+	}
+	return user, u
 }
 
 // refusal reports whether code means that a request of the native protocol was not evaluated.
