@@ -68,21 +68,21 @@ func (a *attacker) logIn(ctx context.Context, source net.IP, node, password stri
 	return code, err
 }
 
-// changingTokens replaces the token of a user without a role as fast as possible. Each request
+// changingTokens replaces the token of a user with a write role as fast as possible. Each request
 // changes the policy, under which the nodes have authorized the keep-alives and the watchers of all
 // other users. Those keep-alives must still arrive before their leases expire.
 func changingTokens(ctx context.Context, a *attacker) {
-	roleless := a.withKeyOf(rolelessUser)
-	config := roleless.clientConfig()
+	writer := a.withKeyOf(writerUser)
+	config := writer.clientConfig()
 	config.Connections = 1
 	var clients []*client.Client
 	for range 64 {
-		clients = append(clients, roleless.newClient(ctx, config))
+		clients = append(clients, writer.newClient(ctx, config))
 	}
 	forEach(clients, func(cl *client.Client) {
 		// The pauses spread the requests evenly, so that the policy is never the same for a round trip.
 		for harness.Sleep(ctx, rand.N(4*a.linkDelay)) == nil {
-			if _, err := cl.Admin().NewToken(ctx, rolelessUser); err == nil {
+			if _, err := cl.Admin().NewToken(ctx, writerUser); err == nil {
 				a.hits.Add(1)
 			}
 		}
