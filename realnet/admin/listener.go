@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
+	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
@@ -103,18 +104,24 @@ func (s *Server) setCaller(r *http.Request) {
 	guard.PacerOf(connectionOf(r).Conn).SetCaller(user, func() bool { return s.maySeeDetails(r) })
 }
 
-// awaitTurn waits until a caller without a role may be served. The first health probe of a connection does not
-// wait, because a flood would evict it from the port's few slots meanwhile. It costs less than accepting it did.
-func (c *connection) awaitTurn(r *http.Request) error {
-	switch {
-	case r.URL.Path != "/livez" && r.URL.Path != "/readyz":
-		return guard.PacerOf(c.Conn).Wait(admission.ReportCost)
-	case c.probed:
-		return guard.PacerOf(c.Conn).Wait(admission.RequestCost)
-	default:
-		c.probed = true
-		return nil
+// awaitTurn waits until a caller without a role may be served, and makes it the first to be evicted. The first
+// health probe of a connection is exempt, because a flood would evict it from the port's few slots while it
+// waits. Serving it costs less than accepting it did.
+func (c *connection) awaitTurn(r *http.Request, hasRole bool) error {
+	cost := int64(admission.ReportCost)
+	if r.URL.Path == "/livez" || r.URL.Path == "/readyz" {
+		cost = admission.RequestCost
+		if !c.probed {
+			c.probed = true
+			return nil
+		}
 	}
+	holder := guard.Caller{Name: command.Anonymous, HasRole: func() bool { return hasRole }} // as in Slots.Acquire
+	if !hasRole {
+		holder.Name = "callers without a role"
+	}
+	c.slot.Reassign(holder)
+	return guard.PacerOf(c.Conn).Wait(cost)
 }
 
 // trackBusy wraps a handler so that a connection is marked as busy once its request headers have
@@ -124,7 +131,7 @@ func (s *Server) trackBusy(next http.Handler, timeout time.Duration) http.Handle
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := connectionOf(r)
 		s.setCaller(r)
-		if c.awaitTurn(r) != nil {
+		if c.awaitTurn(r, s.maySeeDetails(r)) != nil {
 			panic(http.ErrAbortHandler)
 		}
 		c.slot.SetBusy()

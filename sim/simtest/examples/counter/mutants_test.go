@@ -12,10 +12,11 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/simtest"
 )
 
-// If a bug injected into Arakoon lets the master serve reads without a lease, the linearizability
-// check finds a stale read.
+// If bugs injected into Arakoon let the master serve reads with neither a lease nor the confirmation of a
+// quorum, the linearizability check finds a stale read.
 func TestInjected_StaleReadsAreNotLinearizable(t *testing.T) {
 	require.NoError(t, core.Inject("read-without-lease"))
+	require.NoError(t, core.Inject("read-unconfirmed"))
 	defer core.ClearInjectedBugs()
 	report := simtest.Fails(t, simtest.Config{Seeds: 500, Linearizable: true}, threeWriters((*Writer).Add))
 	assert.Regexp(t, `not linearizable: call \d+ of client \d, MultiGetOption.* That is stale`, report)
