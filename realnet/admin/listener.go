@@ -11,10 +11,16 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 )
 
 // maxConnections is the maximum number of concurrent connections to the admin port.
 const maxConnections = 64
+
+// evictionPause spaces the TLS connections that enter a full port. Handshakes finish in bursts that can exceed
+// maxConnections, and the last connections of a burst would evict the first before their requests are read. A
+// handshake takes about as long as the pause, so the port is not much easier to saturate.
+const evictionPause = time.Millisecond
 
 // listener wraps a net.Listener to enforce the connection limit of the admin port.
 type listener struct {
@@ -42,6 +48,9 @@ func (l *listener) Accept() (net.Conn, error) {
 		conn, err := l.Listener.Accept()
 		if err != nil {
 			return nil, err
+		}
+		if tlslistener.Describe(conn).Encrypted && l.slots.Stats().Open >= maxConnections {
+			time.Sleep(evictionPause)
 		}
 		guard.BoundUnsent(conn)
 		c := &connection{Conn: conn, stall: l.stall, warnings: l.warnings}
