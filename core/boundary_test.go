@@ -3,6 +3,8 @@ package core
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -174,6 +176,16 @@ func randomChanges(t *testing.T, r *rand.Rand) {
 	require.Empty(t, m.members.Joining, m.Joining())
 	for _, h := range c.hosts {
 		h.down = m.members.WasRemoved(h.name())
+		// The master never contacts a learner first. A node that is added again, and knows none of the current
+		// voters, therefore needs an empty disk and a current file (see the known issues).
+		isVoter := func(s SeatConfig) bool { return m.members.Voter(s.Name) != nil }
+		addedAgain := h.node.members.Change.Removed == h.name() || h.node.members.WasRemoved(h.name())
+		if addedAgain && !h.down && !slices.ContainsFunc(h.node.cfg.Seats, isVoter) {
+			names := slices.Sorted(slices.Values([]string{h.name(), m.members.Voters[0].Name}))
+			h.cfg.Self = Seat(slices.Index(names, h.name()))
+			h.cfg.Seats = seatsOf(strings.Join(names, " "))
+			c.newDisk(h)
+		}
 	}
 	c.until("all nodes that were not removed catching up", 5*testLease, c.settled(m.Commit()))
 }
