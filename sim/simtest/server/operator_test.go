@@ -380,7 +380,8 @@ func (o *operator) probe(ctx context.Context) error {
 }
 
 // heldResources returns the metrics of the memory, streams and watchers that the nodes have granted to clients.
-// They include the resources for reading the metrics.
+// They include the resources for reading the metrics. Empty pools are omitted, because a pool that was briefly
+// in use at the start, such as the input of the setup, has not leaked if it is empty at the end.
 func (w *world) heldResources() (held []string) {
 	a := w.newActor("scraper")
 	defer a.close()
@@ -390,7 +391,7 @@ func (w *world) heldResources() (held []string) {
 		require.NoError(w.t, err)
 		require.Contains(w.t, text, heldMetric)
 		for line := range strings.Lines(text) {
-			if strings.HasPrefix(line, heldMetric) {
+			if strings.HasPrefix(line, heldMetric) && !strings.HasSuffix(line, " 0\n") {
 				held = append(held, n.Name+": "+line)
 			}
 		}
