@@ -1,6 +1,7 @@
 package authority
 
 import (
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -29,15 +30,18 @@ type Subject struct {
 	// Hosts lists the IP addresses and host names of a node. Arakoon's nodes and clients ignore
 	// them, but other clients such as curl, browsers and Prometheus verify them.
 	Hosts []string
-	// Register, if it is not nil, receives the new certificate before any file is replaced. If it returns
-	// an error, the certificate is discarded.
+	// KeepKeyOf, if it is not nil, is the current certificate, whose key the new one keeps. The signing CA
+	// must have issued it, because the key of a CA that is being replaced may have been stolen.
+	KeepKeyOf *x509.Certificate
+	// Register, if it is not nil, receives the certificate of a new key before any file is replaced. If it
+	// returns an error, the certificate is discarded.
 	Register func(*x509.Certificate) error
 }
 
 // fileName matches the certificate names that are safe to use as file names.
 var fileName = regexp.MustCompile(`^[A-Za-z0-9_:-][A-Za-z0-9_:.@-]{0,127}$`)
 
-// Issue generates a new key and certificate for s and writes them to the directory, replacing any
+// Issue generates a certificate for s, and a key unless s.KeepKeyOf is set. They replace any
 // existing ones with the same name.
 func (a *Authority) Issue(s Subject) error { return a.IssueUntil(s, a.End()) }
 
@@ -46,7 +50,14 @@ func (a *Authority) IssueUntil(s Subject, end time.Time) error {
 	if err := CheckName(s.Name); err != nil {
 		return err
 	}
-	return a.issueWithNewKey(s, s.template(), end)
+	if s.KeepKeyOf == nil {
+		return a.issueWithNewKey(s, s.template(), end)
+	}
+	if !a.signs(s.KeepKeyOf) {
+		return fmt.Errorf("%s needs a new key, because the current CA has not issued its certificate. "+
+			"Next: arakoon tls issue %[1]s --force", s.Name)
+	}
+	return a.certify(s.Name, s.template(), s.KeepKeyOf.PublicKey, end)
 }
 
 // CheckName returns an error if name is not a valid certificate name.
@@ -172,9 +183,14 @@ func (a *Authority) renewOne(old Issued, end time.Time) error {
 	if !a.signs(old.Certificate) {
 		return a.issueWithNewKey(Subject{Name: old.Name}, &template, end)
 	}
-	c, err := a.sign(&template, a.signer, template.PublicKey, end)
+	return a.certify(old.Name, &template, template.PublicKey, end)
+}
+
+// certify writes a certificate for an existing key.
+func (a *Authority) certify(name string, template *x509.Certificate, key crypto.PublicKey, end time.Time) error {
+	c, err := a.sign(template, a.signer, key, end)
 	if err != nil {
 		return err
 	}
-	return writeCertificates(a.CertPath(old.Name), c)
+	return writeCertificates(a.CertPath(name), c)
 }

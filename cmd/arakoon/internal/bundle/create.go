@@ -100,6 +100,12 @@ func (s *Source) HasUserCertificate(name string) bool {
 	return err == nil && !isNodeCertificate(chain[0])
 }
 
+// NeedsKey reports whether Write creates a new key, because this machine has no certificate for name.
+func (s *Source) NeedsKey(name string) bool {
+	_, err := os.Stat(s.paths(name).Cert)
+	return s.Config.TLS.CA != "" && errors.Is(err, fs.ErrNotExist)
+}
+
 func isNodeCertificate(c *x509.Certificate) bool {
 	return slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 }
@@ -131,8 +137,8 @@ func (s *Source) openAuthority(name string) (*authority.Authority, error) {
 }
 
 // Write writes the bundle of a node or user to Path, which only its owner can read. It first issues a
-// certificate if this machine has none for that name, or if a node's certificate lacks one of the
-// node's addresses.
+// key and a certificate if NeedsKey reports true. If a node's certificate lacks one of the node's
+// addresses, Write adds the address and keeps the key.
 func (s *Source) Write(name string) error {
 	b, err := s.create(name)
 	if err != nil {
@@ -214,6 +220,7 @@ func (s *Source) issueIfNeeded(name string) error {
 		return nil
 	default:
 		// The node has moved. Names that were added with --host are still needed.
+		subject.KeepKeyOf = chain[0]
 		subject.Hosts = append(subject.Hosts, chain[0].DNSNames...)
 		for _, ip := range chain[0].IPAddresses {
 			subject.Hosts = append(subject.Hosts, ip.String())
