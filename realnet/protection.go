@@ -291,7 +291,11 @@ func (p *protection) describe(policy *auth.Policy, pending bool) clusterinfo.Pro
 		d.Warnings = append(d.Warnings, st.problems...)
 	}
 	for _, name := range []string{"client", "messaging", "admin", "etcd"} {
-		if port := p.ports[name]; port != nil && p.cfg.TLS.Optional && (name != "admin" || p.cfg.TLS.Admin) {
+		port := p.ports[name]
+		if port != nil {
+			d.UsedCertificates = append(d.UsedCertificates, port.UsedCertificates()...)
+		}
+		if port != nil && p.cfg.TLS.Optional && (name != "admin" || p.cfg.TLS.Admin) {
 			d.ClearText = appendPlaintextUse(d.ClearText, name, port.Stats())
 		}
 	}

@@ -2,6 +2,7 @@ package certs
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -28,7 +29,12 @@ type Identity struct {
 	// verified chain. Both are in DER encoding.
 	Key     []byte
 	Issuers [][]byte
+	Digest  string // see Digest
 }
+
+// Digest returns a short hash that distinguishes a certificate from its renewals without revealing its name.
+// The hash is too short for authentication.
+func Digest(c *x509.Certificate) string { return fmt.Sprintf("%.6x", sha256.Sum256(c.Raw)) }
 
 // Name returns the name of a certificate, which is its common name or else its first DNS name. It
 // returns "" if the certificate has neither.
@@ -104,7 +110,8 @@ func (b *Bundle) Identify(chain []*x509.Certificate) (Identity, error) {
 		return Identity{}, err
 	}
 	_, err = b.verify(chain, x509.ExtKeyUsageServerAuth)
-	id := Identity{Name: Name(chain[0]), Verified: true, Node: err == nil, Key: chain[0].RawSubjectPublicKeyInfo}
+	id := Identity{Name: Name(chain[0]), Verified: true, Node: err == nil, Key: chain[0].RawSubjectPublicKeyInfo,
+		Digest: Digest(chain[0])}
 	for _, c := range verified {
 		id.Issuers = append(id.Issuers, c.RawIssuer)
 	}

@@ -34,6 +34,9 @@ type Protection struct {
 	Open      []string `json:"open"`
 	ClearText []string `json:"clear_text"`
 	Warnings  []string `json:"warnings"`
+	// UsedCertificates holds short hashes of the certificates with which clients have connected since the
+	// node started. It may contain duplicates, and contains no names because callers without a role can read it.
+	UsedCertificates []string `json:"used_certificates,omitempty"`
 }
 
 // Certificate describes the TLS certificate of a node.

@@ -10,6 +10,18 @@ import (
 type verifiedConns struct {
 	mu   sync.Mutex
 	open map[*Conn]struct{}
+	used []string // see UsedCertificates, oldest first
+}
+
+// maxUsedCertificates limits the memory for UsedCertificates, and the size of the reports that contain them.
+const maxUsedCertificates = 1000
+
+// UsedCertificates returns the certs.Digest of each certificate with which a client has connected. Beyond
+// maxUsedCertificates, the oldest are omitted.
+func (p *Port) UsedCertificates() []string {
+	p.verified.mu.Lock()
+	defer p.verified.mu.Unlock()
+	return slices.Clone(p.verified.used)
 }
 
 // CheckRevoked returns the result of Config.Revoked, or nil if the client has no valid certificate.
@@ -31,8 +43,8 @@ func (c *Conn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// track registers a connection for CloseRevoked. It returns false if the certificate was revoked during
-// the handshake.
+// track registers a connection for CloseRevoked and UsedCertificates. It returns false if the certificate
+// was revoked during the handshake.
 func (p *Port) track(c *Conn) bool {
 	if !c.Identity.Verified {
 		return true
@@ -47,6 +59,10 @@ func (p *Port) track(c *Conn) bool {
 		verified.open = map[*Conn]struct{}{}
 	}
 	verified.open[c] = struct{}{}
+	if !slices.Contains(verified.used, c.Identity.Digest) {
+		excess := max(0, len(verified.used)+1-maxUsedCertificates)
+		verified.used = append(verified.used[excess:], c.Identity.Digest)
+	}
 	c.onClose = func() {
 		verified.mu.Lock()
 		defer verified.mu.Unlock()

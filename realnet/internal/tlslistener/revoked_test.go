@@ -2,6 +2,7 @@ package tlslistener
 
 import (
 	"net"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,4 +17,13 @@ func TestConn_WritesNothingBetweenARevocationAndItsClosing(t *testing.T) {
 	c := &Conn{Conn: near, Identity: certs.Identity{Verified: true}, revoked: func(*Conn) error { return revoked }}
 	_, err := c.Write([]byte("secret"))
 	require.Equal(t, revoked, err)
+}
+
+func TestAPortRemembersOnlyTheNewestCertificates(t *testing.T) {
+	var p Port
+	for i := range 2 * (maxUsedCertificates + 1) { // each certificate connects twice
+		p.track(&Conn{Identity: certs.Identity{Verified: true, Digest: strconv.Itoa(i / 2)}})
+	}
+	require.Len(t, p.UsedCertificates(), maxUsedCertificates)
+	require.Equal(t, []string{"1", "2"}, p.UsedCertificates()[:2])
 }
