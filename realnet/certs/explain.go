@@ -35,10 +35,13 @@ const (
 	Revoked
 )
 
+const useSameCA = "use the same tls_ca_cert on both sides, with certificates signed by that CA. " +
+	"If the CA was replaced: arakoon install NAME.bundle --update"
+
 // reasonTexts holds the description and the suggested remedy for each Reason.
 var reasonTexts = [...]struct{ what, next string }{
-	Expired:           {"the certificate has expired or is not valid yet", "arakoon tls renew, or correct the clock"},
-	UnknownCA:         {"the certificate is signed by an untrusted CA", "use the same tls_ca_cert on both sides, with certificates signed by that CA"},
+	Expired:           {"the certificate has expired or is not valid yet", "arakoon tls renew and install the new bundles, or correct the clock"},
+	UnknownCA:         {"the certificate is signed by an untrusted CA", useSameCA},
 	WeakSignature:     {"the certificate is signed with SHA-1 or MD5, which can be forged", "reissue it with SHA-256"},
 	WrongName:         {"the certificate has the wrong name", "check the node's address and its tls_cert, or create a certificate with arakoon tls issue NODE"},
 	NotANode:          {"the certificate has the wrong key usage: a node certificate must allow serverAuth and clientAuth", "arakoon tls issue NODE"},
@@ -46,8 +49,8 @@ var reasonTexts = [...]struct{ what, next string }{
 	PeerUsesPlaintext: {"the remote side uses plaintext, but the local side uses TLS", "use the same tls options on both sides, or set tls_optional = true while they differ"},
 	PeerUsesTLS:       {"the remote side uses TLS, but the local side uses plaintext", "use the same tls options on both sides, and restart a node after changing them"},
 	NothingInCommon:   {"the two sides have no TLS version or cipher suite in common", "check tls_version and tls_cipher_list"},
-	OwnExpired:        {"the remote side reports that the local certificate has expired or is not valid yet", "arakoon tls renew, or correct the clock"},
-	OwnUnknownCA:      {"the remote side does not trust the CA of the local certificate", "use the same tls_ca_cert on both sides, with certificates signed by that CA"},
+	OwnExpired:        {"the remote side reports that the local certificate has expired or is not valid yet", "arakoon tls renew and install the new bundles, or correct the clock"},
+	OwnUnknownCA:      {"the remote side does not trust the CA of the local certificate", useSameCA},
 	OwnRefused: {"the remote side rejected the local certificate", "check its CA, name and dates with arakoon tls show, " +
 		"and ask an admin whether it was revoked"},
 	OwnMissing:  {"the remote side requires a certificate, but none is configured", "create one with arakoon tls issue NAME, and set tls_cert and tls_key"},

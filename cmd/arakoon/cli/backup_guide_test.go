@@ -31,8 +31,7 @@ func testRestoresOfTheBackupGuide(t *testing.T, m *machines) {
 	m.await("m10", "arakoon backup changes user/2 | grep deleted")
 	created := m.ok("m10", "arakoon backup changes user/2 | grep created")
 	beforeMistake := regexp.MustCompile(`(?m)^\S+Z`).FindString(created)
-	m.writeConfig(fileOf("", 3), 3)
-	m.ok("m13", "mkdir data")
+	m.nodes["m13"] = "arakoon_0"
 	m.replayExcerpts("Restore a copy", "2026-03-01T14:05:00Z", beforeMistake)
 	m.exits(term.ExitNotFound, "m10", "arakoon get user/2")
 	m.replayExcerpts("Undo a mistake")

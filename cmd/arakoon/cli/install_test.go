@@ -43,6 +43,8 @@ func TestInstall_SetUpAClusterAndReplaceAMachine(t *testing.T) {
 	m := setUpCluster(t)
 	m.powerOff("m11")
 	m.replay("Replace a machine")
+	m.ok("m21", "cmp arakoon-tls/arakoon_1.key ../m11/arakoon-tls/arakoon_1.key")
+	m.awaitOutput("m10", "arakoon env", "ETCDCTL_ENDPOINTS=.*192.168.1.21:2379") // with the old file
 	if !testing.Short() {
 		m.replay("Add machines")
 		m.powerOff("m10")
@@ -73,6 +75,7 @@ func TestInstall_UsersGetBundlesAndEmptyDisksBootstrapNoCluster(t *testing.T) {
 // testBundlesAndLostDisks checks the limits of bundles, and then loses and restores the data of all nodes.
 func testBundlesAndLostDisks(t *testing.T, m *machines) {
 	m.replay("Revoke a certificate")
+	require.Contains(t, m.ok("m9", "arakoon user add bob --role read:logs/"), "the user bob already exists")
 	require.Contains(t, m.exits(term.ExitDenied, "m11", "arakoon get colour"), "only the certificate of its node")
 	require.Contains(t, m.exits(term.ExitFailure, "m9", "arakoon cluster bootstrap"), "already been bootstrapped")
 	m.await("m9", "arakoon backup create")

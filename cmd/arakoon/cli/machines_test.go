@@ -160,7 +160,9 @@ const repeatUnknown = `arakoon() {
 		status=0
 		{ errors=$(command arakoon "$@" 2>&1 >&3) || status=$?; } 3>&1
 		[ $status = 6 ] || break
+		repeated=1
 	done
+	[ -z "$repeated" ] || errors=$(printf '%s\n' "$errors" | sed '/^warning: the user .* already exists/d')
 	[ -z "$errors" ] || printf '%s\n' "$errors" >&2
 	return $status
 }

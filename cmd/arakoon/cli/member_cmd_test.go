@@ -85,10 +85,10 @@ func TestMember_Refusals(t *testing.T) {
 		"could bootstrap a second cluster. Next: set "+strings.TrimSpace(incarnation))
 	m.expires(term.ExitFailure, "m10", "arakoon member add arakoon_1 arakoon_4",
 		"arakoon_4 does not respond at 192.168.1.14:4000 .*refused.* Next: .*arakoon server --node arakoon_4")
-	expect(term.ExitUsage, "member add arakoon_9", "has no node arakoon_9: add a section for it")
+	expect(term.ExitUsage, "member add arakoon_9", "named arakoon_9. Next: run arakoon config node")
 	expect(term.ExitUsage, "member add arakoon_1 arakoon_1", "listed twice")
 	expect(term.ExitUsage, "member add arakoon_1 --cluster ricky --endpoints arakoon_0=192.168.1.10:4000", "pass --config")
-	expect(term.ExitUsage, "member replace arakoon_0 arakoon_0", "needs no command")
+	expect(term.ExitUsage, "member replace arakoon_0 arakoon_0", "arakoon install arakoon_0.bundle --update --start")
 	expect(term.ExitUsage, "status -o ini", "choose table")
 	expect(term.ExitFailure, "member remove arakoon_1", "arakoon_1 is not a member. Next: arakoon member ls")
 	expect(term.ExitFailure, "member replace arakoon_9 arakoon_1", "arakoon_9 is not a member. Next: arakoon member ls")

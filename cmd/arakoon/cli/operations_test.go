@@ -81,7 +81,8 @@ func (m *machines) replayCommands(commands []transcriptCommand) {
 		case strings.HasPrefix(line, "arakoon install "):
 			m.install(c)
 		case strings.HasPrefix(line, "etcdctl "): // the end-to-end tests have that program
-		case strings.Contains(line, "install "): // only one build is available here, whereas .ci/package and the end-to-end upgrade tests use two
+		case strings.Contains(line, "install ") && !strings.Contains(line, ".bundle"):
+			// Only one build is available here, whereas .ci/package and the end-to-end upgrade tests use two.
 		case strings.HasPrefix(line, "export "):
 			m.exports[c.machine] += "unset ARAKOON_CONFIG; " + line + "; "
 		case quietWait.MatchString(line):
@@ -148,16 +149,25 @@ func (m *machines) survives(machine string) {
 }
 
 func TestOperations_ADeadDisk(t *testing.T) {
-	m := threeMachines(t, fileOf("", 0, 1, 2))
+	m := setUpCluster(t)
 	m.powerOff("m11")
-	m.ok("m11", "rm -r data")
+	m.ok("m11", "rm -r data arakoon_1.bundle")
+	const install = "arakoon install arakoon_1.bundle --update --start"
+	require.Contains(t, m.exits(term.ExitHomeDir, "m11", "arakoon server --node arakoon_1"), install)
+	require.Contains(t, m.exits(term.ExitFailure, "m11", install), "copy the bundle from the administrator's machine")
 	m.replay("Replace a failed disk")
-	m.survives("m12")
+	m.powerOff("m12")
+	m.awaitOutput("m9", "arakoon get colour", "green")
+	m.await("m9", "arakoon set colour blue")
 }
 
 func TestOperations_AnotherAddress(t *testing.T) {
 	m := threeMachines(t, fileOf("", 0, 1, 2))
-	m.replay("Change the address of a node")
+	m.powerOff("m11")
+	m.ok("m21", "mkdir data; sed s/192.168.1.11/192.168.1.21/ ../m11/arakoon.ini > arakoon.ini")
+	m.start("m21", "arakoon server --node arakoon_1")
+	m.awaitOutput("m10", "arakoon member ls", "(?s)3 of 3 vote.*arakoon_1 is at 192.168.1.21:4000")
+	m.await("m21", "arakoon node health arakoon_1")
 	m.ok("m11", "arakoon node checkpoint arakoon_1") // with the old configuration file
 	m.survives("m12")
 }

@@ -50,8 +50,14 @@ func testMetricsAndRestartsWithTLS(t *testing.T, m *machines) {
 
 func testRollOfCertificates(t *testing.T, m *machines) {
 	m.ok("m10", "mkdir old; cp /etc/arakoon-tls/* old")
-	m.replay("Renew certificates")
-	m.replay("Replace the CA")
+	// Without bundles, the files that each command names are sufficient.
+	for _, step := range []struct{ command, files string }{
+		{"renew", "ca.crt arakoon_$n.crt"}, {"ca add", "ca.crt"}, {"renew", "arakoon_$n.*"}, {"ca drop", "ca.crt"},
+	} {
+		m.ok("m10", "arakoon tls "+step.command)
+		m.ok("m10", "cd arakoon-tls; for n in 1 2; do cp "+step.files+" ../../m1$n/arakoon-tls; done")
+	}
+	m.ok("m10", "arakoon tls ca finish")
 	m.await("m10", "arakoon get colour --tls-cert old/admin.crt 2>&1 | grep -q 'no connection'")
 	require.Contains(t, m.exits(term.ExitDenied, "m10", "arakoon get colour --tls-cert old/admin.crt"),
 		"does not trust the CA of the local certificate")
@@ -60,6 +66,47 @@ func testRollOfCertificates(t *testing.T, m *machines) {
 	m.ok("m10", "arakoon tls ca add --config kept.ini")
 	require.Contains(t, m.exits(term.ExitFailure, "m10", "arakoon tls issue admin --force --config kept.ini"),
 		"arakoon_1 does not trust the new CA yet")
+}
+
+func TestSecurity_BundlesRenewCertificatesAndReplaceTheCA(t *testing.T) {
+	m := setUpCluster(t)
+	m.exports["m20"] = "unset ARAKOON_CONFIG; "
+	m.replay("Give a user access")
+	m.replay("Renew certificates")
+	for n := range 3 {
+		require.Len(t, m.glob(machineOf(n), "arakoon-tls/*.crt.old"), 2)
+		require.Empty(t, m.glob(machineOf(n), "arakoon-tls/*.key.old"))
+	}
+	m.await("m20", "arakoon get app/colour")
+	require.NotContains(t, m.ok("m9", "arakoon tls show"), "warning")
+	if !testing.Short() {
+		testReplacementOfTheCA(t, m)
+	}
+}
+
+// testReplacementOfTheCA follows the steps of "Replace the CA", but forgets the user alice.
+func testReplacementOfTheCA(t *testing.T, m *machines) {
+	updateNodes := func() { m.replayCommands(transcript(t, "Renew certificates")[1:3]) }
+	updateUser := func(machine, name string) {
+		m.ok(machine, "arakoon install --update ../m9/arakoon-bundles/"+name+".bundle")
+		m.await(machine, "arakoon get app/colour")
+	}
+	m.replay("Step 4: Add a user")
+	updateUser("m21", "alice")
+
+	m.ok("m9", "arakoon tls ca add")
+	updateNodes()
+	m.ok("m9", "arakoon tls renew")
+	updateUser("m20", "bob")
+	require.Regexp(t, `^warning: .*"alice".*\n$`, m.ok("m9", "arakoon tls show > /dev/null"))
+	updateNodes()
+	m.ok("m9", "arakoon tls ca drop")
+	updateNodes()
+	m.ok("m9", "arakoon tls ca finish")
+
+	m.await("m20", "arakoon get app/colour")
+	require.Contains(t, m.exits(term.ExitDenied, "m21", "arakoon get app/colour"), "install NAME.bundle --update")
+	updateUser("m21", "alice")
 }
 
 func TestSecurity_ARunningCluster(t *testing.T) {

@@ -37,7 +37,8 @@ func TestTenCommandsSetUpACluster(t *testing.T) {
 	}
 
 	require.Equal(t, "on\n", s.run("m9", "arakoon get --etcd app/flag"))
-	require.Regexp(t, `admin +no +no +admin on all keys\nalice +no +no +read on all keys\n$`, s.run("m9", "arakoon user ls"))
+	require.Regexp(t, `admin +no +no +admin on all keys +any\nalice +no +no +read on all keys +any\n$`,
+		s.run("m9", "arakoon user ls"))
 	s.await("m9", "arakoon status | grep '^restorable: '")
 	s.refused("m9", "ETCDCTL_CERT= ETCDCTL_KEY= etcdctl --command-timeout 1s get app/flag")
 	require.Equal(t, "arakoon 750\narakoon 600\nroot 644\n", s.run("m11", "stat -c '%U %a' /var/lib/arakoon /etc/arakoon-tls/arakoon_1.key /etc/arakoon.ini"))

@@ -41,8 +41,8 @@ this machine only. Copy the files to the nodes, which reload them within a secon
 		Use:   "ca COMMAND",
 		Short: "Replace the CA without downtime",
 		Long: `Replace the CA, for example after the key of a node or of the CA is compromised. Run
-the commands below in order, and copy the changed files to all nodes and clients after
-each. This also revokes all tokens. For the key of a user, see "arakoon user cert".`,
+the commands below in order, and follow the step that each of them prints.
+This also revokes all tokens. For the key of a user, see "arakoon user cert".`,
 		Example: `  arakoon tls ca add
   arakoon tls renew
   arakoon tls ca drop
@@ -208,7 +208,8 @@ func tlsIssue(
 		return term.UsageErrorf("--host applies only to the nodes of a configuration file, and %s is not one", name)
 	}
 	if _, err := os.Lstat(ca.KeyPath(name)); err == nil && !force {
-		return fmt.Errorf("key file %s already exists. Next: run arakoon tls renew to renew the certificate, or pass --force to create a new key", ca.KeyPath(name))
+		return fmt.Errorf("key file %s already exists. Next: run arakoon tls renew to renew the certificate, "+
+			"or arakoon user cert to revoke a user's key. --force creates a new key, but revokes none", ca.KeyPath(name))
 	}
 	if time.Now().After(ca.End()) {
 		return errors.New("the CA has expired. Next: arakoon tls renew")
@@ -231,8 +232,8 @@ func tlsRenewCommand(a *term.App) *cobra.Command {
 		Use:   "renew",
 		Short: "Extend the validity of the CA and all its certificates",
 		Long: `Renew the CA certificate and all certificates in the same directory that the CA has
-issued. Expired certificates can also be renewed. The keys do not change, so only
-the .crt files need to be copied, in any order, and no restart is required.
+issued. Expired certificates can also be renewed. The keys do not change. Install the
+updated bundles with "arakoon install --update", in any order and without a restart.
 
 If you have created a new CA with "arakoon tls ca add", this command instead
 generates new keys and signs their certificates with the new CA.`,
@@ -266,9 +267,11 @@ func tlsRenew(a *term.App, ca *authority.Authority, end time.Time) error {
 		names = append(names, c.Name)
 	}
 	if ca.Replacing() {
-		return printFiles(a, ca, names, "copy to each node and user its new .crt and .key; then run: arakoon tls ca drop")
+		return printFiles(a, ca, names, installStep("the users", "ca.crt, NAME.crt and NAME.key")+
+			"; once arakoon tls show warns of no user, update the nodes; then run: arakoon tls ca drop")
 	}
-	return printFiles(a, ca, names, "copy to each node and user ca.crt and its own .crt")
+	return printFiles(a, ca, names,
+		installStep("all nodes and users", "ca.crt and NAME.crt")+"; then run: arakoon tls show")
 }
 
 func caAddCommand(a *term.App) *cobra.Command {
@@ -294,7 +297,7 @@ contains both CAs. The old CA's key is not needed and is overwritten.`,
 		if err != nil {
 			return err
 		}
-		return printFiles(a, ca, []string{"ca"}, "copy ca.crt to all nodes and users; then run: arakoon tls renew")
+		return printFiles(a, ca, []string{"ca"}, installStep("the nodes", "ca.crt")+"; then run: arakoon tls renew")
 	}
 	return c
 }
@@ -321,7 +324,8 @@ could have created them. This requires the admin role on all keys.`,
 		if err != nil {
 			return err
 		}
-		const next = "copy ca.crt to all nodes and users; if a key was stolen, restart the nodes and run: arakoon tls ca finish"
+		next := installStep("all nodes and users", "ca.crt") +
+			"; if a key was stolen, restart the nodes and run: arakoon tls ca finish"
 		if err := revokeTokens(cmd.Context(), a, cfg, false); err != nil {
 			err = fmt.Errorf("removed the old CA from %s, but %v. Next: copy ca.crt to all nodes and users, then run arakoon tls ca finish", ca.CAPath(), err)
 			if !*unchecked {
@@ -415,12 +419,12 @@ func trustsSigner(c *clusterinfo.Certificate, signer string) string {
 	if slices.Contains(c.Trusts, signer) {
 		return ""
 	}
-	return "does not trust the new CA yet. Next: copy ca.crt to it"
+	return "does not trust the new CA yet. Next: " + installStep("the node", "ca.crt")
 }
 
 func trustsOnlySigner(c *clusterinfo.Certificate, signer string) string {
 	if slices.ContainsFunc(c.Trusts, func(name string) bool { return name != signer }) {
-		return "still trusts the old CA. Next: copy ca.crt to it"
+		return "still trusts the old CA. Next: " + installStep("the node", "ca.crt")
 	}
 	return ""
 }
@@ -429,7 +433,8 @@ func usesSigner(c *clusterinfo.Certificate, signer string) string {
 	if c.Issuer == signer {
 		return ""
 	}
-	return "still uses a certificate of the old CA. Next: arakoon tls renew, and copy its new .crt to it"
+	return "still uses a certificate of the old CA. Next: arakoon tls renew, and " +
+		installStep("the node", "NAME.crt and NAME.key")
 }
 
 // reloadGracePeriod is the time allowed for a node to reload certificate files that were just
@@ -468,6 +473,11 @@ func checkReady(s *members.Survey, signer string, ready readiness) (warnings []s
 		}
 	}
 	return warnings, err
+}
+
+// installStep returns the step that brings changed certificate files to their owners.
+func installStep(owners, files string) string {
+	return fmt.Sprintf("update %s with arakoon install NAME.bundle --update (without bundles, copy %s)", owners, files)
 }
 
 // printFiles prints the names of the certificates that were written, followed by the next step.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,7 +27,8 @@ func tlsShowCommand(a *term.App) *cobra.Command {
 		Short: "List certificates in files and in use by the nodes",
 		Long: `List the certificates in the given files. Without arguments, list the certificates
 named in the configuration, all others in the directory of tls_ca_cert, and the
-certificate that each node is currently using.`,
+certificate that each node is currently using. A warning names each user whose
+certificate no running node has seen, and who may therefore have missed a renewal.`,
 		Example: `  arakoon tls show
   arakoon tls show alice.crt`,
 		RunE: func(cmd *cobra.Command, args []string) error { return tlsShow(cmd.Context(), a, args) },
@@ -50,7 +52,9 @@ func tlsShow(ctx context.Context, a *term.App, files []string) error {
 			return errors.New("the configuration has no tls_ca_cert, so TLS is disabled. Next: arakoon tls init")
 		}
 		files = certificateFiles(cfg)
-		inUse = certificatesInUse(members.RunSurvey(ctx, cfg))
+		survey := members.RunSurvey(ctx, cfg)
+		inUse = certificatesInUse(survey)
+		defer a.PrintWarnings(laggingUsers(survey, files))
 	}
 	var all []shownCertificate
 	var failed error
@@ -104,6 +108,22 @@ func certificatesInUse(s *members.Survey) (all []shownCertificate) {
 		}
 	}
 	return all
+}
+
+// laggingUsers returns a warning for each file with a user's certificate that no responding node has seen.
+func laggingUsers(s *members.Survey, files []string) (warnings []string) {
+	var used []string
+	for _, p := range s.Protections() {
+		used = append(used, p.UsedCertificates...)
+	}
+	for _, file := range files {
+		chain, err := certs.ReadFile(file) // tlsShow reports the error
+		if err == nil && kindOf(chain[0]) == "user" && !slices.Contains(used, certs.Digest(chain[0])) {
+			warnings = append(warnings, fmt.Sprintf("no running node has seen the current certificate of %q. "+
+				"Next: have that user install it and connect", certs.Name(chain[0])))
+		}
+	}
+	return warnings
 }
 
 func printCertificates(a *term.App, all []shownCertificate) error {

@@ -7,26 +7,30 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/client"
+	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/osdisk"
 	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
-// addUser adds a user. If the cluster has neither TLS nor users, the user gets the token in
-// --token-file.
+// addUser adds a user, and warns if the user exists. If the cluster has neither TLS nor users, the user
+// gets the token in --token-file.
 func addUser(ctx context.Context, a *term.App, c *client.Client, cfg *config.Config, name string) error {
-	if a.Flags.TokenFile == "" || cfg.TLS.Service {
+	users, err := c.Admin().Users(ctx)
+	if slices.ContainsFunc(users, func(u clusterinfo.User) bool { return u.Name == name }) {
+		a.PrintWarnings([]string{"the user " + name + " already exists, and keeps its credentials and its roles " +
+			"on other prefixes. Next: check the result with arakoon user ls"})
+	}
+	if a.Flags.TokenFile == "" || cfg.TLS.Service || len(users) > 0 {
+		// A caller who may not list the users gets here too, so that the audit log records the attempt.
 		return c.Admin().AddUser(ctx, name)
 	}
-	users, err := c.Admin().Users(ctx)
 	if err != nil {
 		return err
-	}
-	if len(users) > 0 {
-		return c.Admin().AddUser(ctx, name)
 	}
 	// The token must be on disk before the cluster requires it. The file stays after a failure,
 	// whose outcome may be unknown, and another attempt uses the same token.

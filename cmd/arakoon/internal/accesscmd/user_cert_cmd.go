@@ -52,7 +52,7 @@ have a new key, because certificates are identified by their public keys.`,
 			return err
 		}
 		return printFiles(a, ca, []string{name},
-			"give "+name+" the new files. Its earlier certificates, its token and its password are revoked")
+			installStep(name, "NAME.crt and NAME.key")+". Its earlier certificates, its token and its password are revoked")
 	}
 	c.Flags().StringArrayVar(&files, "pin", nil, "pin the certificate in this `FILE` instead of issuing one; may be repeated")
 	c.Flags().BoolVar(&acceptAny, "any", false, "accept all certificates with this name again, including revoked ones")

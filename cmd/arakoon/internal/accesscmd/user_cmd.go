@@ -109,12 +109,21 @@ func parseGrants(a *term.App, values []string) (grants []clusterinfo.Grant, err 
 		if value == name+":" {
 			return nil, term.UsageErrorf("--role %s: the prefix is empty; for all keys, pass --role %s", value, name)
 		}
+		if strings.HasSuffix(prefix, "*") {
+			return nil, wildcardError(prefix)
+		}
 		if prefix, err = a.DecodeKey(prefix); err != nil {
 			return nil, err
 		}
 		grants = append(grants, clusterinfo.Grant{Role: role, Prefix: prefix})
 	}
 	return grants, nil
+}
+
+// wildcardError returns the error for a prefix that was probably meant as a pattern.
+func wildcardError(prefix string) error {
+	return term.UsageErrorf("%q: a role applies to a prefix, in which * is not a wildcard. "+
+		"Next: omit the *. If the keys do contain it, pass the prefix with --hex", prefix)
 }
 
 func addUserWithRoles(ctx context.Context, a *term.App, name string, roles []string, withBundle bool) error {
@@ -261,6 +270,9 @@ func roleChangeCommand(
 			role, ok := command.ParseRole(args[1])
 			if !ok {
 				return term.UsageErrorf("unknown role %s: choose read, write or admin", args[1])
+			}
+			if name == "grant" && strings.HasSuffix(args[2], "*") {
+				return wildcardError(args[2])
 			}
 			prefix, err := a.DecodeKey(args[2])
 			if err != nil {

@@ -76,7 +76,8 @@ func encodeArchive(files map[string][]byte) ([]byte, error) {
 func Read(path string) (*Bundle, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%v. Next: copy the bundle from the administrator's machine, "+
+			"where arakoon bundle writes it", err)
 	}
 	defer func() { _ = f.Close() }() // the file was only read
 	compressed, err := gzip.NewReader(f)

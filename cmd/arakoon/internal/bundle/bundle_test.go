@@ -10,11 +10,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 )
 
 // machine is a directory that stands for the file system of one machine.
@@ -85,7 +87,6 @@ func TestRefusedInstallationChangesNothing(t *testing.T) {
 		want      string
 	}{
 		"another machine":   {bundle: "far", want: "not an address of this machine"},
-		"installed already": {prepare: installed, want: "already installed"},
 		"a second marker":   {prepare: installed, options: Options{NewCluster: true, Update: true}, want: "applies only to the first installation"},
 		"another ID":        {prepare: other("other", true, 4000), options: Options{Update: true}, want: "belongs to cluster other"},
 		"another CA":        {prepare: other("ricky", false, 4000), options: Options{Update: true}, want: "certificates of another cluster"},
@@ -123,15 +124,25 @@ func TestRefusedInstallationChangesNothing(t *testing.T) {
 	}
 }
 
-func TestAMachineThatMissedTheReplacementOfTheCACanFollowTheAdvice(t *testing.T) {
-	for _, name := range []string{"here", "alice"} {
-		m := newMachine(t)
-		require.NoError(t, m.install(m.cluster("ricky", false, 4000), name, Options{}))
-		replaced := m.cluster("ricky", false, 4000)
-		require.ErrorContains(t, m.install(replaced, name, Options{Update: true}), "move that directory elsewhere and pass --update")
-		require.NoError(t, os.Rename(filepath.Join(m.root, "etc/arakoon-tls"), filepath.Join(m.root, "old")))
-		require.NoError(t, m.install(replaced, name, Options{Update: true}))
-	}
+func TestANodeThatMissedTheReplacementOfTheCACanFollowTheAdvice(t *testing.T) {
+	m := newMachine(t)
+	require.NoError(t, m.install(m.cluster("ricky", false, 4000), "here", Options{}))
+	replaced := m.cluster("ricky", false, 4000)
+	require.ErrorContains(t, m.install(replaced, "here", Options{Update: true}), "move that directory elsewhere")
+	require.NoError(t, os.Rename(filepath.Join(m.root, "etc/arakoon-tls"), filepath.Join(m.root, "old")))
+	require.NoError(t, m.install(replaced, "here", Options{Update: true}))
+}
+
+func TestAUserAcceptsANewCAOnlyForTheSameCluster(t *testing.T) {
+	m := newMachine(t)
+	require.NoError(t, m.install(m.cluster("ricky", false, 4000), "alice", Options{}))
+	update := Options{Update: true}
+	require.ErrorContains(t, m.install(m.cluster("other", false, 4000), "alice", update), "another cluster")
+	require.ErrorContains(t, m.install(m.cluster("ricky", false, 5000), "alice", update), "another cluster")
+	replaced := m.cluster("ricky", false, 4000)
+	require.ErrorContains(t, m.install(replaced, "bob", update), "another cluster")
+	require.ErrorContains(t, m.install(replaced, "alice", Options{}), "pass --update")
+	require.NoError(t, m.install(replaced, "alice", update))
 }
 
 func TestModesDoNotDependOnTheUmask(t *testing.T) {
@@ -240,4 +251,12 @@ func TestMovedNodeGetsACertificateForItsNewAddress(t *testing.T) {
 	parsed, err := b.certificates()
 	require.NoError(t, err)
 	require.NoError(t, parsed.Certificate.Leaf.VerifyHostname("203.0.113.9"))
+}
+
+func TestMovedNodeCannotCarryItsKeyToANewCA(t *testing.T) {
+	s := newMachine(t).cluster("ricky", false, 4000)
+	_, err := authority.AddCA(filepath.Dir(s.Config.TLS.CA), time.Now().Add(time.Hour))
+	require.NoError(t, err)
+	s.Config.Node("far").IPs = []string{"203.0.113.9"}
+	require.ErrorContains(t, s.Write("far"), "arakoon tls issue far --force")
 }

@@ -51,8 +51,8 @@ type Installation struct {
 }
 
 // Plan checks that b may be installed and returns the necessary changes, without making any. It
-// returns an error if b is meant for another machine, if it is installed already, or if it would
-// replace the files of another cluster or user.
+// returns an error if b is meant for another machine, or if it would replace the files of another
+// cluster or user. Installing the same bundle again creates whatever is missing, as after a lost disk.
 func (b *Bundle) Plan(o Options) (*Installation, error) {
 	tlsDir, err := filepath.Abs(tlssetup.DefaultDir(o.ConfigFile))
 	if err != nil {
@@ -72,7 +72,7 @@ func (b *Bundle) Plan(o Options) (*Installation, error) {
 	if err := in.checkRecipient(); err != nil {
 		return nil, err
 	}
-	if err := in.checkSameCluster(); err != nil {
+	if err := in.checkSameCluster(); err != nil && !in.renewsUser() {
 		return nil, err
 	}
 	in.addCertificates()
@@ -171,6 +171,16 @@ func (in *Installation) checkSameCluster() error {
 	}
 }
 
+// renewsUser reports whether the bundle has the same user, cluster ID and node address as the installed one.
+// Its CA may differ, because the user may have missed the replacement of the CA. Nodes get no such exception,
+// because their data would not belong to a cluster that was created again at the same addresses.
+func (in *Installation) renewsUser() bool {
+	text, _ := safepath.ReadFile(in.options.ConfigFile) // an empty text is not valid either
+	old, _, err := config.CheckClient(string(text), in.options.ConfigFile)
+	return err == nil && in.bundle.Kind == User && clientName(old) == in.bundle.Name &&
+		old.ClusterID == in.Config.ClusterID && configfile.ShareNode(old, in.Config)
+}
+
 // sameCluster reports whether old has the bundle's CA or, if there is none to compare, one of its nodes.
 func (in *Installation) sameCluster(old *config.Config) bool {
 	if trusted, err := certs.ReadFile(old.TLS.CA); err == nil {
@@ -223,18 +233,16 @@ func (in *Installation) installedNodes() []string {
 	return strings.Fields(string(text))
 }
 
-// checkReplacements compares the files with those on the machine. It returns an error if there is
-// nothing to do, or if a file must not be replaced.
+// checkReplacements compares the files with those on the machine. It returns an error if a file must
+// not be replaced, or if NewCluster is repeated.
 func (in *Installation) checkReplacements() error {
 	b := in.bundle
 	var different []string
-	missing := false
 	for i := range in.files {
 		f := &in.files[i]
 		old, err := safepath.ReadFile(f.path)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			missing = true
 		case err != nil:
 			return err
 		case bytes.Equal(old, f.content):
@@ -250,15 +258,11 @@ func (in *Installation) checkReplacements() error {
 	switch {
 	case recorded && in.options.NewCluster:
 		return fmt.Errorf("the bundle of %s is already installed, and --new-cluster applies only to the first installation. "+
-			"Next: arakoon status. If all nodes have lost their data, run arakoon restore. Only if the cluster has never run, start all nodes and run arakoon cluster bootstrap", b.Name)
-	case in.options.Update:
-		return nil
-	case len(different) > 0:
+			"Next: if only this node has lost its disk, omit --new-cluster. "+
+			"If all nodes have lost their data, run arakoon restore. "+
+			"Only if the cluster has never run, start all nodes and run arakoon cluster bootstrap", b.Name)
+	case len(different) > 0 && !in.options.Update:
 		return fmt.Errorf("the bundle differs from these files of the same cluster: %s. Next: pass --update to replace them, or write a current bundle with arakoon bundle %s", strings.Join(different, ", "), b.Name)
-	case !missing && b.Kind != Node:
-		return fmt.Errorf("the bundle of %s is already installed in %s. Next: arakoon status", b.Name, in.options.ConfigFile)
-	case !missing && recorded:
-		return fmt.Errorf("the bundle of %s is already installed in %s. Next: to create missing directories or to start the node, pass --update", b.Name, in.options.ConfigFile)
 	default:
 		return nil
 	}

@@ -26,8 +26,9 @@ func MemberCommand(a *term.App) *cobra.Command {
 		Use:   "member COMMAND",
 		Short: "List, add, remove and replace cluster members",
 		Long: `List, add, remove and replace cluster members. Changes are made one at a time while
-the cluster keeps serving. Replacing a disk or changing an address does not require
-a membership change.`,
+the cluster keeps serving.
+
+` + sameNameAdvice("NODE"),
 		Example: `  arakoon member ls
   arakoon member add arakoon_3 arakoon_4
   arakoon member replace arakoon_2 arakoon_5`,
@@ -35,6 +36,13 @@ a membership change.`,
 	c.AddCommand(memberLsCommand(a), memberAddCommand(a), memberRemoveCommand(a), memberReplaceCommand(a),
 		memberPromoteCommand(a))
 	return c
+}
+
+// sameNameAdvice returns the procedures that give a node a new disk or machine.
+func sameNameAdvice(node string) string {
+	return fmt.Sprintf(`A node that keeps its name needs no membership change.
+  After a lost disk, run on its machine: arakoon install %s.bundle --update --start
+  To replace its machine, begin with: arakoon config node %[1]s=HOST`, node)
 }
 
 func memberLsCommand(a *term.App) *cobra.Command {
@@ -156,13 +164,14 @@ func memberReplaceCommand(a *term.App) *cobra.Command {
 		Short: "Replace a voter with a new node",
 		Long: `Replace the voter OLD with the node NEW, which joins as with "arakoon member add".
 OLD stops voting at the same log index at which NEW starts, so the number of voters
-does not change. After the command succeeds, the machine of OLD can be shut down.` + membershipChangeHelp,
+does not change. After the command succeeds, the machine of OLD can be shut down.
+
+` + sameNameAdvice("OLD") + membershipChangeHelp,
 		Example: "  arakoon member replace arakoon_2 arakoon_5",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == args[1] {
-				return term.UsageErrorf("replacing a machine under the same node name needs no command: " +
-					"stop the old machine, and start the new one with empty directories")
+				return term.UsageErrorf("OLD and NEW are the same node. %s", sameNameAdvice(args[0]))
 			}
 			return changeMembers(a, cmd, core.MemberRequest{Op: core.MemberOpReplace, Old: args[0]}, args[1:])
 		},
@@ -259,8 +268,8 @@ func membershipConfig(
 	for _, name := range names {
 		n := file.Node(name)
 		if n == nil {
-			return nil, nil, term.UsageErrorf(
-				"%s has no node %s: add a section for it, and add its name to cluster in [global]", file.File, name)
+			return nil, nil, term.UsageErrorf("%s has no node named %s. Next: run arakoon config node NAME=HOST, and "+
+				"follow its steps. A new NAME adds a node, and an existing NAME replaces that node's machine", file.File, name)
 		}
 		if slices.Contains(newcomers, n) {
 			return nil, nil, term.UsageErrorf("%s is listed twice: remove the duplicate", name)

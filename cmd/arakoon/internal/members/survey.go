@@ -220,6 +220,8 @@ func (s *Survey) locate(m *clusterinfo.Member) config.Node {
 		}
 		n = *own
 		n.Learner = !m.Voter
+	} else if own != nil {
+		n.EtcdPort = own.EtcdPort // the cluster does not store etcd ports
 	}
 	return n
 }
@@ -261,7 +263,8 @@ func (s *Survey) Differences() (all []string) {
 // whose own file would allow it to bootstrap a second cluster.
 func (s *Survey) Warnings() (all []string) {
 	if d := s.Differences(); len(d) > 0 {
-		all = append(all, fmt.Sprintf("%s differs from the cluster: %s. Next: arakoon member ls -o ini", s.file.File, strings.Join(d, "; ")))
+		all = append(all, fmt.Sprintf("%s differs from the cluster: %s. "+
+			"Next: arakoon member ls -o ini, or install a current bundle", s.file.File, strings.Join(d, "; ")))
 	}
 	for _, name := range s.names() {
 		if m := s.responses[name].membership; s.isOurCluster(m) && m.File.MayFound {

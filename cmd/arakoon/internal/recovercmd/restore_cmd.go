@@ -64,7 +64,8 @@ versions, and the leases. It lists what it leaves out, such as etcd's users and 
 
 By default the result is an independent copy, which fences no node and never writes
 to the original's archive. A copy must not use an address of the original, unless
---other-network states that those addresses lead to other machines here.
+--other-network states that those addresses lead to other machines here. To configure
+a copy, run "arakoon init HOST" on its machine, and install the bundle without flags.
 
 With --replace the result is the successor of the original: it fences the old nodes
 that it reaches, and continues the archive. --replace is refused while the original
@@ -331,7 +332,7 @@ func (r *restoreRun) checkAddresses() error {
 	}
 	return fmt.Errorf("%w an independent copy: %s gives %s an address of the original cluster, "+
 		"so clients could write to both clusters. Next: if the original is gone or must be given up, pass --replace. "+
-		"For a copy beside it, give every node a new IP address or new ports. "+
+		"For a copy beside it, give every node a new IP address or new ports (see arakoon restore --help). "+
 		"If these addresses lead to other machines here, and the original cannot be reached, pass --other-network",
 		recovery.ErrRestoreRefused, r.cfg.File, strings.Join(shared, ", "))
 }

@@ -173,7 +173,7 @@ func revocationCommand(change command.UserChange) string {
 }
 
 func roleCommandLine(verb, user string, g command.Grant) string {
-	if strings.ContainsFunc(g.Prefix, func(c rune) bool { return c > unicode.MaxASCII || !unicode.IsPrint(c) }) {
+	if strings.ContainsFunc(g.Prefix, func(c rune) bool { return c == '*' || c > unicode.MaxASCII || !unicode.IsPrint(c) }) {
 		return fmt.Sprintf("arakoon role %s --hex %s",
 			verb, term.Operands(user, g.Role.String(), hex.EncodeToString([]byte(g.Prefix))))
 	}

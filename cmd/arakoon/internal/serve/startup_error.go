@@ -43,7 +43,12 @@ func NodeToRun(cfg *config.Config, name string) (n *config.Node, err error) {
 	if err := ocamlimport.CheckFinished(n.Home); err != nil {
 		return nil, term.WithExitCode(term.ExitLogMissing, err)
 	}
-	return n, CheckDirs(n)
+	err = CheckDirs(n)
+	if errors.Is(err, os.ErrNotExist) {
+		err = fmt.Errorf("%w. Next, if the disk was lost and the other nodes have a master: "+
+			"arakoon install %s.bundle --update --start", err, n.Name)
+	}
+	return n, err
 }
 
 // WithProblemPrefix prefixes a configuration error with "problem:", as the OCaml Arakoon does. The

@@ -42,7 +42,7 @@ the key of the CA. Bundles are written to NAME-bundles next to the configuration
 			if len(names) == 0 {
 				names = allBundles(source)
 			}
-			if err := writeBundles(source, names); err != nil {
+			if err := writeBundles(a, source, names); err != nil {
 				return err
 			}
 			next := "copy each bundle to its machine, and run there: arakoon install NAME.bundle (with --update if an earlier bundle is installed)"
@@ -90,8 +90,12 @@ func withWrittenBundles(source *bundle.Source, names []string) []string {
 	return names
 }
 
-func writeBundles(source *bundle.Source, names []string) error {
+func writeBundles(a *term.App, source *bundle.Source, names []string) error {
 	for _, name := range names {
+		if source.NeedsKey(name) {
+			a.PrintWarnings([]string{"the bundle of " + name + " gets a new private key, " +
+				"because this machine has no certificate with that name"})
+		}
 		if err := source.Write(name); err != nil {
 			return err
 		}
@@ -108,13 +112,12 @@ func RefreshBundles(a *term.App, ca *authority.Authority) error {
 	}
 	source, err := bundle.OpenSource(path)
 	if err == nil {
-		err = writeBundles(source, withWrittenBundles(source, nil))
+		err = writeBundles(a, source, withWrittenBundles(source, nil))
 	}
 	if err != nil {
 		return fmt.Errorf("wrote the certificates in %s, but could not update the bundles: %v. Afterwards run: arakoon bundle", filepath.Dir(ca.CAPath()), err)
 	}
-	_, err = fmt.Fprintf(a.Stderr, "updated the bundles in %s; instead of copying single files, "+
-		"you can run arakoon install NAME.bundle --update on each machine\n", bundle.Dir(path))
+	_, err = fmt.Fprintf(a.Stderr, "updated the bundles in %s\n", bundle.Dir(path))
 	return err
 }
 

@@ -28,7 +28,7 @@ import (
 func ConfigCommand(a *term.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "config COMMAND",
-		Short:   "Check or edit the configuration file",
+		Short:   "Check the configuration file, or add and replace machines",
 		Long:    "Check the configuration file, or add nodes to it. Nodes read the file at startup.",
 		Example: "  arakoon config check\n  arakoon config node arakoon_3=192.168.1.13",
 	}
@@ -49,7 +49,7 @@ file sets explicit_bootstrap, the cluster_incarnation of the running cluster is 
 This command does not change the membership. A new node votes only after
 "arakoon member add".`,
 		Example: `  arakoon config node 192.168.1.13 192.168.1.14
-  arakoon config node arakoon_0=db0.example.org`,
+  arakoon config node arakoon_1=192.168.1.21    # replace the machine of arakoon_1`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return configNode(cmd.Context(), a, args, etcdPorts) },
 	}
@@ -108,10 +108,11 @@ func incarnationToPin(ctx context.Context, a *term.App, cfg *config.Config) stri
 
 func stepsAfter(c configfile.Change) (steps []string) {
 	if len(c.Moved) > 0 {
-		steps = append(steps, "restart "+strings.Join(c.Moved, ", ")+" with this file, or on a new machine with: arakoon install NODE.bundle --start")
+		steps = append(steps, "restart "+strings.Join(c.Moved, ", ")+" with this file, "+
+			"or on a new machine with: arakoon install NODE.bundle --start")
 	}
 	if len(c.Added) == 0 {
-		return steps
+		return append(steps, "update the other nodes and the users with: arakoon install NAME.bundle --update")
 	}
 	return append(steps, "copy each new node's bundle to its machine, and run there: arakoon install NODE.bundle --start", "arakoon member add "+strings.Join(c.Added, " "))
 }

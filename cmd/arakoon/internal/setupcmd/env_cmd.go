@@ -22,24 +22,22 @@ func EnvCommand(a *term.App) *cobra.Command {
 		Short: "Print the environment variables for arakoon and etcdctl",
 		Long: `Print shell commands that set the environment variables with which arakoon and etcdctl
 connect to the cluster. The variables select the configuration file and the certificate
-that this command would use. The command does not contact the cluster.`,
+that this command would use. The addresses come from the cluster if a node responds.`,
 		Example: `  eval "$(arakoon env)"
   eval "$(arakoon env --tls-cert /etc/arakoon-tls/alice.crt)"
   arakoon env -o json`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
-			cfg, err := connect.ClientConfig(a)
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			cfg, survey, err := connect.Survey(cmd.Context(), a)
 			if err != nil {
 				return err
 			}
 			if cfg.File == "" {
 				return term.UsageErrorf(
-					"env needs a configuration file, because it does not contact the cluster: pass --config FILE")
+					"env needs a configuration file, which lists the etcd ports: pass --config FILE")
 			}
-			if _, err := cfg.ClientDialer(); err != nil {
-				return err
-			}
-			variables, err := environment(a, cfg)
+			a.PrintWarnings(survey.Warnings())
+			variables, err := environment(a, survey.Config())
 			if err != nil {
 				return err
 			}

@@ -151,7 +151,7 @@ func initCluster(a *term.App, c configfile.Cluster, args []string, etcdPorts []i
 // prints the nodes in the file, the bundles and the next steps.
 func writeBundlesAndReport(a *term.App, source *bundle.Source, names, next []string) error {
 	cfg := source.Config
-	if err := writeBundles(source, names); err != nil {
+	if err := writeBundles(a, source, names); err != nil {
 		return fmt.Errorf("wrote %s, but not all bundles: %v. Afterwards run: %s",
 			cfg.File, err, commandFor(a, cfg.File, "bundle"))
 	}

@@ -36,7 +36,7 @@ func InstallCommand(a *term.App) *cobra.Command {
 	var f installFlags
 	c := &cobra.Command{
 		Use:   "install FILE",
-		Short: "Install the bundle of a node or a user on this machine",
+		Short: "Install a node's or user's bundle, also after a lost disk",
 		Long: `Install a bundle that "arakoon init", "arakoon config node" or "arakoon user add
 --bundle" has written. --config selects another place for the configuration file.
 
@@ -52,11 +52,13 @@ Nodes without the marker only join an existing cluster.
 The bundle of a user or of the administrator is installed in ~/.config/arakoon, where
 the other commands find it.
 
-The command changes nothing if the bundle is damaged, is meant for another machine,
-or is already installed. It never replaces the files of another cluster.`,
+After a lost disk, install the node's bundle again. The node copies the data from the
+others and regains its vote. The command never deletes data, and changes nothing if
+the bundle is damaged or is meant for another machine or cluster.`,
 		Example: `  arakoon install arakoon_0.bundle --new-cluster --start
-  arakoon install arakoon_3.bundle --start     # joins an existing cluster
-  arakoon install arakoon_0.bundle --update    # after arakoon tls renew
+  arakoon install arakoon_3.bundle --start             # joins an existing cluster
+  arakoon install arakoon_1.bundle --update --start    # after a lost disk
+  arakoon install arakoon_0.bundle --update            # after arakoon tls renew
   arakoon install alice.bundle`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return install(cmd.Context(), a, args[0], f) },
@@ -107,7 +109,8 @@ func install(ctx context.Context, a *term.App, path string, f installFlags) erro
 	running, _ := offline.Running(n.TLogDir) // on error, starting the node reports the problem
 	switch {
 	case running && len(r.replaced) > 0:
-		r.next = []string{"if the configuration has changed, restart the node. It reloads its certificates by itself"}
+		r.next = []string{"restart the node only if you have changed its options. " +
+			"Certificates and the addresses of other nodes need no restart"}
 	case running:
 	case f.start:
 		if r.started, err = startInstalled(ctx, a, cfg, n, o.Owner, asService); err != nil {
@@ -194,7 +197,7 @@ func startInstalled(
 	ctx context.Context, a *term.App, cfg *config.Config, n *config.Node, owner *bundle.Owner, asService bool,
 ) (string, error) {
 	const failed = "the bundle is installed, but the node did not start: %v. Next: "
-	const retry = "correct the problem, and repeat this command with --update instead of --new-cluster"
+	const retry = "correct the problem, and repeat this command without --new-cluster"
 	if asService {
 		if err := systemd.StartService(ctx); err != nil {
 			return "", fmt.Errorf(failed+"read journalctl -u %s, "+retry, err, systemd.Service)
