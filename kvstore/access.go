@@ -59,7 +59,7 @@ func (v *View) checkAccess(user string, check func(mvccAccess) error) error {
 type mvccAccess struct {
 	policy *auth.Policy
 	user   string
-	reader mvcc.Reader
+	reader mvcc.Reader // nil to check only the keys, and no leases
 }
 
 // check authorizes a request. All checks that do not read the store come first.
@@ -71,7 +71,8 @@ func (a mvccAccess) check(request mvcc.Request) error {
 	if f.Admin || f.Master {
 		return a.policy.Require(a.user, command.Grant{Role: command.RoleAdmin})
 	}
-	if err := cmp.Or(a.checkSpans(command.RoleWrite, f.Writes), a.checkSpans(command.RoleRead, f.Reads)); err != nil {
+	err := cmp.Or(a.checkSpans(command.RoleWrite, f.Writes), a.checkSpans(command.RoleRead, f.Reads))
+	if err != nil || a.reader == nil {
 		return err
 	}
 	switch r := request.(type) {

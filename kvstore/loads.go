@@ -141,8 +141,9 @@ func cutLoads(b []byte) (loads []Load, rest []byte, ok bool) {
 // native protocol. It also authorizes the keys of an MVCCUpdate. Every update needs the write role on
 // some prefix, except that any role suffices for a change of the caller's own token or password.
 //
-// An MVCCUpdate must be a list of puts and deletions. Any other request could use a lease, which
-// the policy alone cannot authorize, or return entries, which the protocol cannot carry.
+// An MVCCUpdate must be a list of puts and deletions, which may depend on the revisions of single keys.
+// Other requests could return entries, which the protocol cannot carry, or have a cost that the request
+// does not show. The policy alone cannot authorize the lease of a put, so only Apply does that.
 func CheckNativeUpdate(policy *auth.Policy, user string, u command.Update) error {
 	if _, changesUser := u.(command.UserChange); changesUser {
 		return cmp.Or(policy.CheckUpdate(user, u), mvccAccess{policy: policy, user: user}.checkHasRole())
@@ -153,10 +154,11 @@ func CheckNativeUpdate(policy *auth.Policy, user string, u command.Update) error
 	}
 	request, _ := mvcc.Decode(envelope.Request) // request is nil if decoding fails
 	txn, isTxn := request.(mvcc.Txn)
-	if !isTxn || len(txn.If)+len(txn.Else) > 0 || slices.ContainsFunc(txn.Then, isMoreThanWrite) {
+	if !isTxn || len(txn.Else) > 0 || slices.ContainsFunc(txn.If, isMoreThanRevisionCheck) ||
+		slices.ContainsFunc(txn.Then, isMoreThanWrite) {
 		return command.Errorf(command.CodeBadInput, "the client port only puts and deletes etcd keys: use an etcd client")
 	}
-	if len(txn.Then) > mvcc.DefaultOperations { // more would need mvcc.NeedsVersion
+	if max(len(txn.If), len(txn.Then)) > mvcc.DefaultOperations { // more would need mvcc.NeedsVersion
 		return command.Errorf(command.CodeBadInput, "%v of at most %d", mvcc.ErrTooManyOperations, mvcc.DefaultOperations)
 	}
 	if policy.Open() {
@@ -165,10 +167,14 @@ func CheckNativeUpdate(policy *auth.Policy, user string, u command.Update) error
 	return cmp.Or(mvccAccess{policy: policy, user: user}.check(txn), policy.RequireWriter(user))
 }
 
+func isMoreThanRevisionCheck(c mvcc.Compare) bool {
+	return c.Span.End != "" || c.Field != mvcc.FieldModRevision
+}
+
 func isMoreThanWrite(operation mvcc.Request) bool {
 	switch o := operation.(type) {
 	case mvcc.Put:
-		return o.Lease != 0 || o.Previous || o.IgnoreLease
+		return o.Previous || o.IgnoreLease
 	case mvcc.DeleteRange:
 		return o.Previous
 	default:
@@ -178,7 +184,7 @@ func isMoreThanWrite(operation mvcc.Request) bool {
 
 // NativeResultOf converts a result of Apply other than a *Pending for the native protocol. Of an
 // MVCC result, only the refusal remains, or else an encoded mvcc.Result with the revision and the
-// total number of deleted keys.
+// total number of deleted keys. A failed comparison becomes a failed assertion.
 func NativeResultOf(result any) command.Result {
 	r, isMVCC := result.(mvcc.Result)
 	switch {
@@ -186,6 +192,8 @@ func NativeResultOf(result any) command.Result {
 		return result.(command.Result)
 	case r.Refusal != 0:
 		return command.Failed(command.CodeBadInput, r.Refusal.Error())
+	case !r.Succeeded:
+		return command.Failed(command.CodeAssertionFailed, "an etcd key has another revision")
 	}
 	summary := mvcc.Result{Revision: r.Revision}
 	for _, operation := range r.Results {

@@ -1,6 +1,7 @@
 package kvstore
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -86,4 +87,22 @@ func TestMVCCQuery_ReservesMemoryForItsResultOnly(t *testing.T) {
 	span := mvcc.Span{Key: "m", End: "n"}
 	require.Less(t, reserved(mvcc.Range{Span: span, Descending: true, Limit: 1}), keys*valueBytes)
 	require.Greater(t, reserved(mvcc.Events{Span: span}), keys*valueBytes)
+}
+
+func TestCheckNativeUpdate_AllowsRevisionChecksAndLeavesLeasesToApply(t *testing.T) {
+	s := storeWithOwners(t)
+	require.NoError(t, executeAs(s, "bob", mvcc.Grant{ID: 77, TTL: 60}))
+	txn := mvcc.Txn{Then: []mvcc.Request{mvcc.Put{Key: "a", Lease: 77}}}
+	check := func(span mvcc.Span, field mvcc.Field, count int) error {
+		txn.If = slices.Repeat([]mvcc.Compare{{Span: span, Field: field}}, count)
+		return CheckNativeUpdate(s.Policy(), "alice", envelope(txn))
+	}
+	require.ErrorContains(t, check(mvcc.Span{Key: "b"}, mvcc.FieldModRevision, 1), "role")
+	require.ErrorContains(t, check(mvcc.Span{Key: "a", End: "b"}, mvcc.FieldModRevision, 1), "use an etcd client")
+	require.ErrorContains(t, check(mvcc.Span{Key: "a"}, mvcc.FieldValue, 1), "use an etcd client")
+	require.ErrorContains(t, check(mvcc.Span{Key: "a"}, mvcc.FieldModRevision, 129), "at most 128")
+	require.NoError(t, check(mvcc.Span{Key: "a"}, mvcc.FieldModRevision, 128))
+	require.Zero(t, mvcc.NeedsVersion(txn))
+	require.Zero(t, DemandOf(envelope(txn), nil).Work)
+	require.ErrorContains(t, executeAs(s, "alice", txn), "role")
 }
