@@ -113,12 +113,15 @@ func (s *Store) execute(t *core.Transition, wanted bool) (results []any) {
 	}
 	for n, encoded := range t.Updates {
 		if s.observation != nil {
-			s.observeUpdate(n, encoded)
+			s.observeUpdate(Cause{Index: n, Shared: len(t.Updates) > 1}, encoded)
 		}
 		workBefore := s.TotalWork()
 		o := s.executeUpdate(encoded)
 		s.noteWork(n, s.TotalWork()-workBefore, len(encoded))
 		s.chain.hashUpdate(encoded, &o)
+		if s.observation != nil && s.observation.Deletion != nil {
+			s.observation.reportDeletions(s.observation.cause.Update, o.Code, o.mvccResult)
+		}
 		if wanted {
 			results[n] = s.result(&o)
 		}

@@ -36,6 +36,7 @@ func (s Selection) bounds(prefix string) (first, last command.Bound, some bool) 
 // Cause identifies the update that changed a key.
 type Cause struct {
 	Index  int            // position of the update in its batch, starting at 0
+	Shared bool           // whether the batch has other updates
 	User   string         // caller of the update, or command.Anonymous
 	Update command.Update // the update without its command.UpdateAs
 }
@@ -58,20 +59,23 @@ type Effect struct {
 	MVCC bool // whether the key belongs to the MVCC store
 	Kind EffectKind
 	Key  string
-	// Previous and Value are the values before and after the change. They are set only if
-	// Observer.Values is true.
-	Previous, Value []byte
+	// Before and After are the entry before and after the change, if Observer.Values is true. For a
+	// native key, only their Value is set.
+	Before, After mvcc.Entry
 }
 
 // Observer receives the changes that updates make to selected keys of both key spaces.
 type Observer struct {
 	Keys   Selection
-	Values bool // whether to set Effect.Previous and Effect.Value
+	Values bool // whether to set Effect.Before and Effect.After
 	// Effect is called during Apply for each change, in the order of execution. A prefix deletion
 	// results in one call for each selected key that it deletes. An update that fails or is fenced
 	// results in none. The arguments are valid only during the call, which must not use the store.
 	// Returning false ends the observation.
 	Effect func(Cause, Effect) bool
+	// Deletion, if not nil, is called after an update for each key or range that the update has deleted,
+	// even if no such key existed or is selected. Deletions by user functions are not reported.
+	Deletion func(c Cause, inMVCC bool, s mvcc.Span)
 }
 
 // Observe reports the effects of all later instances to o, in place of any earlier observer. It is
@@ -97,19 +101,55 @@ type tap struct {
 }
 
 // observeUpdate prepares the observation of the update at the given position of a batch.
-func (s *Store) observeUpdate(index int, encoded []byte) {
+func (s *Store) observeUpdate(position Cause, encoded []byte) {
 	o := s.observation
 	if s.txn.calls.missing != nil {
 		// This update is executed on a state that no node had, and Apply is about to fail.
 		o.ended = true
 	}
-	o.cause = Cause{Index: index}
+	o.cause = position
 	if u, err := command.Decode(encoded); err == nil {
 		o.cause.User, o.cause.Update = command.Caller(u)
 	}
 	s.txn.mutable.tap = tap{observation: o}
 	if s.mvcc != nil {
 		s.mvcc.mutable.tap = tap{observation: o, mvcc: true}
+	}
+}
+
+// reportDeletions calls Deletion for a step of an update with the given outcome.
+func (o *observation) reportDeletions(step any, code command.Code, result *mvcc.Result) {
+	// The native deletion of an absent key fails, but the client still relies on the key being gone.
+	if _, isDelete := step.(command.Delete); code != command.CodeOK && (!isDelete || code != command.CodeNotFound) {
+		return
+	}
+	switch s := step.(type) {
+	case command.Delete:
+		o.Deletion(o.cause, false, mvcc.Span{Key: s.Key})
+	case command.Replace:
+		if !s.Wanted.Some {
+			o.Deletion(o.cause, false, mvcc.Span{Key: s.Key})
+		}
+	case command.DeletePrefix:
+		end, _ := prefixEnd(s.Prefix)
+		o.Deletion(o.cause, false, mvcc.Span{Key: s.Prefix, End: cmp.Or(end, mvcc.NoEnd)})
+	case command.Sequence:
+		for _, u := range s.Updates {
+			o.reportDeletions(u, code, nil)
+		}
+	case command.MVCCUpdate:
+		request, _ := mvcc.Decode(s.Request) // a request that has succeeded is well-formed
+		o.reportDeletions(request, code, result)
+	case mvcc.DeleteRange:
+		o.Deletion(o.cause, true, s.Span)
+	case mvcc.Txn:
+		executed := s.Else
+		if result.Succeeded {
+			executed = s.Then
+		}
+		for i := range result.Results {
+			o.reportDeletions(executed[i], code, &result.Results[i])
+		}
 	}
 }
 
@@ -158,19 +198,19 @@ func (m *mutableMemtable) observeClear(prefix string) {
 func (m *mutableMemtable) report(kind EffectKind, key string, previous *tree.Value, value []byte) {
 	e := Effect{MVCC: m.tap.mvcc, Kind: kind, Key: key}
 	if m.tap.Values {
-		e.Value = value
+		e.After.Value = value
 		if previous != nil {
-			e.Previous = m.read(previous)
+			e.Before.Value = m.read(previous)
 		}
 	}
 	if e.MVCC {
-		before, err := mvcc.ParseCurrent(key, e.Previous)
+		before, err := mvcc.ParseCurrent(key, e.Before.Value)
 		m.fail(err)
-		after, err := mvcc.ParseCurrent(key, e.Value)
+		after, err := mvcc.ParseCurrent(key, e.After.Value)
 		m.fail(err)
 		e.Key = after.Key
-		e.Previous = before.Value
-		e.Value = after.Value
+		e.Before = before
+		e.After = after
 	}
 	m.tap.ended = m.err != nil || !m.tap.Effect(m.tap.cause, e)
 }

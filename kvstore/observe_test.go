@@ -29,7 +29,7 @@ type observed struct {
 func observe(s *Store, keys Selection) *[]observed {
 	var all []observed
 	s.Observe(Observer{Keys: keys, Values: true, Effect: func(c Cause, e Effect) bool {
-		all = append(all, observed{c.Index, c.User, e.MVCC, e.Kind, strings.Clone(e.Key), string(e.Previous), string(e.Value)})
+		all = append(all, observed{c.Index, c.User, e.MVCC, e.Kind, strings.Clone(e.Key), string(e.Before.Value), string(e.After.Value)})
 		return true
 	}})
 	return &all

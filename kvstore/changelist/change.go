@@ -2,6 +2,7 @@ package changelist
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -15,12 +16,21 @@ type Update struct {
 	Timeline int // number of the archive's timeline
 	Instance core.Instance
 	Index    int           // position in the batch of the instance, starting at 0
+	Shared   bool          // whether the instance has other updates
 	Time     core.WallTime // time of the log after the instance
 	// User is the caller, or empty for the expiry of a lease, which the master proposes by itself.
 	User      string
 	Operation string // for example "set", "sequence" or "lease-expiry"
 	// Operand is the prefix of an OperationDeletePrefix or the name of an OperationFunction.
 	Operand string
+}
+
+// Label returns the instance of u, followed by a dot and the index if the instance has other updates.
+func (u Update) Label() string {
+	if u.Shared {
+		return fmt.Sprintf("%d.%d", u.Instance, u.Index)
+	}
+	return fmt.Sprint(u.Instance)
 }
 
 // These are the operations that have an operand.
@@ -44,7 +54,8 @@ type Change struct {
 // changeOf copies an effect.
 func changeOf(u Update, e kvstore.Effect) Change {
 	key := strings.Clone(e.Key)
-	return Change{Update: u, Kind: e.Kind, Count: 1, Key: key, LastKey: key, Previous: bytes.Clone(e.Previous), Value: bytes.Clone(e.Value)}
+	return Change{Update: u, Kind: e.Kind, Count: 1, Key: key, LastKey: key,
+		Previous: bytes.Clone(e.Before.Value), Value: bytes.Clone(e.After.Value)}
 }
 
 // add extends the summary c by one key.
@@ -59,6 +70,7 @@ func (c *Change) add(key string) {
 // describe sets the fields of u that depend on the cause.
 func (u *Update) describe(cause kvstore.Cause) {
 	u.Index = cause.Index
+	u.Shared = cause.Shared
 	u.User = strings.Clone(cause.User)
 	u.Operation = operationOf(cause.Update)
 	u.Operand = ""

@@ -21,7 +21,6 @@ type collector struct {
 
 	update  Update   // the update whose effects are arriving
 	listed  bool     // whether the instance is in the interval of the query
-	updates int      // number of updates of the instance that have changed selected keys
 	effects int      // number of effects of the update
 	pending []Change // changes of the update that have not been emitted
 }
@@ -34,7 +33,6 @@ func (c *collector) observer() kvstore.Observer {
 func (c *collector) beginInstance(timeline int, i core.Instance, at core.WallTime) {
 	c.update = Update{Timeline: timeline, Instance: i, Time: at}
 	c.listed = at >= c.query.Since
-	c.updates = 0
 }
 
 func (c *collector) add(cause kvstore.Cause, e kvstore.Effect) bool {
@@ -45,13 +43,11 @@ func (c *collector) add(cause kvstore.Cause, e kvstore.Effect) bool {
 		c.result.InOtherSpace++
 		return true
 	}
-	if c.updates == 0 || cause.Index != c.update.Index {
+	if c.effects == 0 || cause.Index != c.update.Index {
 		c.flush()
 		c.update.describe(cause)
 		c.result.Last = c.update
-		c.result.EarlierInInstance = c.updates
 		c.result.Updates++
-		c.updates++
 	}
 	c.result.Changes++
 	c.effects++

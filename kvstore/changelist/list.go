@@ -3,13 +3,14 @@
 // The log holds commands rather than changes. For example, it does not show whether a transaction
 // succeeded, or which keys a user function wrote. [List] therefore restores a full backup, replays the
 // log after it, and observes the writes of the store (see kvstore.Store.Observe). The package is
-// deterministic, and its memory use does not depend on the number of changes.
+// deterministic, and the memory use of List does not depend on the number of changes.
 //
 // # Reading order
 //
 //	list.go       choosing the parts of the archive to replay, and reporting gaps
 //	collector.go  turning the effects of an update into changes or summaries
 //	change.go     the description of a change
+//	undo.go       finding the keys that a mistake has changed, and their later changes
 package changelist
 
 import (
@@ -37,13 +38,18 @@ type Query struct {
 	EveryKey     bool // whether to list each key even if an update changes more than MaxKeysListed
 }
 
-// Host provides List with storage and receives its output. An error from any method aborts List.
-type Host interface {
+// Replayer provides a replay with storage. An error from any method aborts the replay.
+type Replayer interface {
 	// Open calls route.Open to create a temporary store. List closes each store before it opens the
 	// next one.
 	Open(route *archive.Route) (*kvstore.Store, error)
 	// Applied is called after each replayed instance.
 	Applied(*kvstore.Store) error
+}
+
+// Host provides List with storage and receives its output. An error from Change aborts List.
+type Host interface {
+	Replayer
 	// Change is called for each change, in the order of the archive.
 	Change(Change) error
 }
@@ -57,10 +63,8 @@ type Result struct {
 	Changes    int  // number of changes of single keys, including those in summaries
 	Updates    int  // number of updates that made them
 	Summarized bool // whether any Change is a summary
-	// Last is the last update that changed a selected key, if Updates is not 0. EarlierInInstance is
-	// the number of other such updates in its instance.
-	Last              Update
-	EarlierInInstance int
+	// Last is the last update that changed a selected key, if Updates is not 0.
+	Last Update
 	// InOtherSpace is the number of changes that the query would find in the other key space.
 	InOtherSpace int
 }

@@ -96,13 +96,12 @@ func TestList_NamesTheUserAndTheOperationInBothKeySpaces(t *testing.T) {
 	require.Equal(t, []string{"2.0 alice set() created 1 k/1..k/1", "2.3 bob user-function(move) deleted 1 k/1..k/1", "2.3 bob user-function(move) created 1 k/new..k/new"}, native)
 	require.Equal(t, 2, result.InOtherSpace)
 	require.Equal(t, 3, result.Last.Index)
-	require.Equal(t, 1, result.EarlierInInstance)
+	require.Equal(t, "2.3", result.Last.Label())
 	require.Empty(t, result.Gaps)
 
 	versioned, result := lines(t, bucket, Query{Keys: underK, MVCC: true})
 	require.Equal(t, []string{"3.1 carol transaction() created 1 k/1..k/1", "4.0  lease-expiry() deleted 1 k/1..k/1"}, versioned)
 	require.Equal(t, 3, result.InOtherSpace)
-	require.Zero(t, result.EarlierInInstance)
 }
 
 func TestList_SummarizesAnUpdateThatChangesManyKeys(t *testing.T) {

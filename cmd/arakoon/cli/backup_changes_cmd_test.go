@@ -68,27 +68,38 @@ func (m *mistakeArchive) requireNoTemporaryFiles() {
 	require.Empty(m.t, left)
 }
 
-// lastCommand returns the arguments of the command on the last line of the output.
-func lastCommand(t *testing.T, output string) string {
-	_, line, found := strings.Cut(output[strings.LastIndex(strings.TrimSpace(output), "\n"):], "  arakoon ")
-	require.True(t, found, output)
-	return strings.TrimSpace(line)
+// exportCommand returns the arguments of the export_command that a "backup changes" reports as JSON.
+func (m *mistakeArchive) exportCommand(code int, line string) string {
+	out, _ := m.call(code, line+" -o json")
+	var parsed term.Object
+	require.NoError(m.t, json.Unmarshal([]byte(out), &parsed), out)
+	return strings.TrimPrefix(parsed["export_command"].(string), "arakoon ")
 }
 
-func TestBackupChanges_EndsWithTheExportOfTheMomentBeforeAPrefixDelete(t *testing.T) {
+func TestBackupChanges_AcceptsTimesWithoutAZone(t *testing.T) {
+	newMistakeArchive(t)
+	for since, want := range map[string]int{"2026-03-01 14:00:03": 1, "2026-03-01 15:00:02+01:00": 2} {
+		var out, errw bytes.Buffer
+		args := []string{"backup", "changes", "user/new", "--from", "archive", "-o", "plain", "--since", since}
+		require.Zero(t, run(nil, args, &bytes.Buffer{}, &out, &errw), &errw)
+		require.Equal(t, want, strings.Count(out.String(), "\n"))
+	}
+}
+
+func TestBackupChanges_ListsAPrefixDeleteAndLeavesTheChoiceOfTheMistakeOpen(t *testing.T) {
 	m := newMistakeArchive(t)
 	out, _ := m.call(term.ExitOK, "backup changes user/ --prefix --from archive")
 	require.Equal(t, `TIME                         INSTANCE  USER   OPERATION        CHANGE   KEY
-2026-03-01T14:00:02.000000Z  2         alice  set              created  user/new
+2026-03-01T14:00:02.000000Z  2.0       alice  set              created  user/new
 2026-03-01T14:00:03.000000Z  3         bob    delete-prefix u  deleted  21 keys from user/00 to user/new
 
 Replayed history 1 from instance 1 at 2026-03-01T14:00:01Z to instance 3 at 2026-03-01T14:00:03Z.
 To list the keys of the summarized updates, add --every-key.
 Matching keys were changed in the etcd key space. To list these changes, repeat the command with --etcd.
-To undo a change, export the instance before it and run "arakoon load --prune". For the last change:
-  arakoon backup export user/ --from archive --to-instance 2 --file undo.dump
+To revert an update and keep later writes, start with this dry run:
+  arakoon backup undo INSTANCE --from archive
 `, out)
-	out, _ = m.call(term.ExitOK, lastCommand(t, out))
+	out, _ = m.call(term.ExitOK, m.exportCommand(term.ExitOK, "backup changes user/ --prefix --from archive"))
 	require.Contains(t, out, "exported 21 native keys")
 	require.Contains(t, readFile(t, "undo.dump"), "user/19\told\nuser/new\tprecious\n# end of dump, 21 entries\n")
 
@@ -96,8 +107,7 @@ To undo a change, export the instance before it and run "arakoon load --prune". 
 	require.Equal(t, 22, strings.Count(out, "\n"))
 	require.True(t, strings.HasSuffix(out, "\t1\t3\tbob\tdelete-prefix u\tdeleted\tuser/new\tprecious\t\n"), out)
 
-	out, _ = m.call(term.ExitOK, "backup changes --hex --from archive 757365722f3035")
-	m.call(term.ExitOK, lastCommand(t, out))
+	m.call(term.ExitOK, m.exportCommand(term.ExitOK, "backup changes --hex --from archive 757365722f3035"))
 	require.Contains(t, readFile(t, "undo.dump"), "\n757365722f3035\t6f6c64\n# end of dump, 1 entries\n")
 }
 
@@ -134,7 +144,7 @@ func TestBackupChanges_FailsIfTheArchiveDoesNotCoverTheInterval(t *testing.T) {
 	segment := m.Segment()
 	out, errw = m.call(term.ExitFailure, "backup changes user/new --from archive")
 	require.Regexp(t, `Z +1 +3 +bob .*\n.*Z +2 +5 +anonymous +delete `, out)
-	require.Contains(t, lastCommand(t, out), "--history 2 --to-instance 4")
+	require.Contains(t, m.exportCommand(term.ExitFailure, "backup changes user/new --from archive"), "--history 2 --to-instance 4")
 	require.Contains(t, errw, "(the logs were too short). The selected keys differ")
 	m.call(term.ExitOK, "backup changes user/new --from archive --since 2026-03-01T14:00:05Z")
 

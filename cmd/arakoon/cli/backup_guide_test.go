@@ -2,6 +2,7 @@ package cli
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,12 +35,13 @@ func testRestoresOfTheBackupGuide(t *testing.T, m *machines) {
 	m.nodes["m13"] = "arakoon_0"
 	m.replayExcerpts("Restore a copy", "2026-03-01T14:05:00Z", beforeMistake)
 	m.exits(term.ExitNotFound, "m10", "arakoon get user/2")
-	m.replayExcerpts("Undo a mistake")
+	m.ok("m10", "arakoon set user/3 carol")
+	mistake := strings.Fields(m.ok("m10", "arakoon backup changes user/2 | grep deleted"))[1]
+	m.replayExcerpts("Undo a mistake", "undo 7", "undo "+mistake)
 
-	m.ok("m10", "arakoon set colour red")
 	require.Contains(t, m.exits(term.ExitUsage, "m10", "arakoon backup export colour --file ricky.backup"),
 		"a dump would destroy it")
-	m.replayExcerpts("Restore a single key")
+	m.replayExcerpts("Roll back a prefix")
 	m.ok("m10", "arakoon backup create")
 	for _, machine := range []string{"m10", "m11", "m12"} {
 		m.powerOff(machine)

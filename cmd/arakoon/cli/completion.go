@@ -88,7 +88,7 @@ var completions = map[string]completion{
 
 	// These values are free text.
 	"KEY": {}, "VALUE": {}, "PREFIX": {}, "FIRST": {}, "LAST": {}, "EXPECTED": {}, "WANTED": {},
-	"NAME=HOST:PORT": {}, "DATACENTRE": {}, "user add NAME": {},
+	"NAME=HOST:PORT": {}, "DATACENTRE": {}, "user add NAME": {}, "INSTANCE-INSTANCE": {},
 
 	"NAME":                {nodes: true, users: true},
 	"user remove NAME":    completeUsers,
@@ -109,7 +109,7 @@ var completions = map[string]completion{
 	"--config": completeFiles, "--tls-ca-cert": completeFiles, "--tls-cert": completeFiles, "--tls-key": completeFiles,
 	"--token-file": completeFiles, "--file": completeFiles, "--dump": completeFiles, "--store": completeFiles,
 	"--into":                completeFiles,
-	"backup changes --from": completeFiles, "backup export --from": completeFiles,
+	"backup changes --from": completeFiles, "backup export --from": completeFiles, "backup undo --from": completeDirs,
 	"--dir": completeDirs, "--home": completeDirs, "--temp-dir": completeDirs, "--backup": completeDirs,
 	"cluster recover --from": completeDirs,
 }

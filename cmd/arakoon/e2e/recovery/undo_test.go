@@ -7,22 +7,25 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/e2e/internal/harness"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/bulk"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/keyspace"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// Each mistake is followed by a write to another prefix, which the undo must keep.
-func TestMistakesAreFoundInTheArchiveAndUndoneInTheRunningCluster(t *testing.T) {
-	t.Parallel()
+// startArchivingCluster returns a cluster with users whose first full backup is complete.
+func startArchivingCluster(t *testing.T) *cluster {
 	destination := filepath.Join(harness.Dir(t), "archive")
 	require.NoError(t, os.Mkdir(destination, 0o700))
 	// This program has the user function "finish".
@@ -38,6 +41,13 @@ func TestMistakesAreFoundInTheArchiveAndUndoneInTheRunningCluster(t *testing.T) 
 		}
 		return nil
 	})
+	return c
+}
+
+// Each mistake is followed by a write to another prefix, which the undo must keep.
+func TestMistakesAreFoundInTheArchiveAndUndoneInTheRunningCluster(t *testing.T) {
+	t.Parallel()
+	c := startArchivingCluster(t)
 	c.set("app/after the backup", "1")
 	for i := range 30 {
 		c.put(numbered("app/", i), "1")
@@ -88,25 +98,142 @@ func TestMistakesAreFoundInTheArchiveAndUndoneInTheRunningCluster(t *testing.T) 
 	c.requireHealed()
 }
 
-// undo waits until "backup changes" lists a line that matches pattern. It then runs the export command
-// that the output suggests, loads the dump, and checks that the expected data is back.
+// undo reverts the update that findMistake returns, and checks that the expected data is back.
 func (c *cluster) undo(pattern string, selection ...string) {
 	c.t.Helper()
 	require.NotEmpty(c.t, harness.Differences(c.want.plain, c.ReadPlain(""))+harness.Differences(c.want.etcd, c.ReadEtcd()), "the mistake has changed nothing")
 	c.set(fmt.Sprint("later/", len(c.want.plain)), "1")
 	c.put(fmt.Sprint("later/", len(c.want.etcd)), "1")
-	var out string
+	c.MustRun("backup", "undo", c.findMistake(pattern, selection...), "--yes")
+	c.requireData()
+}
+
+// findMistake waits until "backup changes" lists a line that matches pattern, and returns its instance.
+func (c *cluster) findMistake(pattern string, selection ...string) string {
+	var match []string
 	c.WaitFor("backup changes to list "+pattern, func(context.Context) error {
-		out = c.MustRun(append([]string{"backup", "changes"}, selection...)...)
-		if !regexp.MustCompile(pattern).MatchString(out) {
+		out := c.MustRun(append([]string{"backup", "changes"}, selection...)...)
+		match = regexp.MustCompile(`(\S+) +` + pattern).FindStringSubmatch(out)
+		if match == nil {
 			return errors.New(out)
 		}
 		return nil
 	})
-	lines := strings.Split(strings.TrimSpace(out), "\n")
-	dump := filepath.Join(c.t.TempDir(), "undo.dump")
-	export := strings.Fields(strings.Replace(lines[len(lines)-1], "undo.dump", dump, 1))
-	c.MustRun(export[1:]...)
-	c.MustRun("load", "--prune", "--yes", dump)
+	return match[1]
+}
+
+func TestAKilledUndoIsRepeatedUnderARunningWriter(t *testing.T) {
+	t.Parallel()
+	c := startArchivingCluster(t)
+	c.undoUnderWriter(false, c.want.plain)
+	c.undoUnderWriter(true, c.want.etcd)
+	c.requireHealed()
+}
+
+func (c *cluster) undoUnderWriter(etcd bool, want map[string]string) {
+	const keys = 10_000
+	t, ctx := c.t, c.t.Context()
+	key := func(i int) string { return numbered("many/", i) }
+	cl := c.NewClient()
+	defer cl.Close()
+	space := keyspace.New(cl, etcd, c.Timeout)
+	w := bulk.Writer{Client: cl, Timeout: c.Timeout, Etcd: etcd}
+	for i := range keys {
+		want[key(i)] = fmt.Sprint("old ", i)
+		require.NoError(t, w.Set(ctx, key(i), []byte(want[key(i)])))
+	}
+	require.NoError(t, w.Flush(ctx))
+	_, _, err := space.DeletePrefix(ctx, "many/")
+	require.NoError(t, err)
+	mistake := c.findMistake(`admin .* deleted +10000 keys`, "many/", "--prefix", fmt.Sprint("--etcd=", etcd))
+
+	// The writer overwrites one key in ten, all over the prefix.
+	writing, stop := context.WithCancel(ctx)
+	defer stop()
+	done := make(chan error, 1)
+	writes := 0
+	go func() {
+		var err error
+		for ; err == nil && harness.Sleep(writing, 2*time.Millisecond) == nil; writes++ {
+			k := key(writes*370%keys + 5)
+			want[k] = fmt.Sprint("later ", writes)
+			err = errors.Join(w.Set(ctx, k, []byte(want[k])), w.Flush(ctx))
+		}
+		done <- err
+	}()
+
+	undo := exec.CommandContext(ctx, c.Binary, "backup", "undo", mistake, "--yes", "--config", c.ConfigPath())
+	require.NoError(t, undo.Start())
+	c.WaitFor("the first restored key", func(ctx context.Context) error {
+		for {
+			if _, _, err := space.Get(ctx, key(0)); !errors.Is(err, client.ErrNotFound) {
+				return err
+			}
+		}
+	})
+	require.NoError(t, undo.Process.Kill())
+	require.ErrorContains(t, undo.Wait(), "killed")
+	// A client deletes one key that is back, and one that is still absent.
+	_, err = space.Delete(ctx, key(0))
+	require.NoError(t, err)
+	_, err = space.Delete(ctx, key(keys-1))
+	require.ErrorIs(t, err, client.ErrNotFound, "the undo was killed too late")
+
+	began := time.Now()
+	out, status := c.Run("backup", "undo", mistake, "--yes")
+	require.Equal(t, term.ExitAssertion, status, out)
+	stop()
+	require.NoError(t, <-done)
+	t.Logf("etcd %v: the repeated undo took %v, and the writer made %d writes", etcd, time.Since(began), writes)
+	delete(want, key(0))
+	delete(want, key(keys-1))
 	c.requireData()
+
+	out = c.MustFail("backup", "undo", mistake, "--yes")
+	require.Contains(t, out, fmt.Sprintf("Restored %d of %d keys", keys-2-min(writes, keys/10), keys))
+	c.requireData()
+}
+
+func TestUndoRestoresKeysWithALiveLeaseOnRequest(t *testing.T) {
+	t.Parallel()
+	c := startArchivingCluster(t)
+	leases := map[string]int64{}
+	for _, key := range []string{"app/live", "app/ended"} {
+		c.CallEtcd("a put with a lease", func(ctx context.Context, cl harness.EtcdClient) error {
+			lease, err := cl.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: 3600})
+			if err == nil {
+				leases[key] = lease.ID
+				_, err = cl.Put(ctx, &pb.PutRequest{Key: []byte(key), Value: []byte("1"), Lease: lease.ID})
+			}
+			return err
+		})
+	}
+	revoke := func(key string) {
+		c.CallEtcd("a revocation", func(ctx context.Context, cl harness.EtcdClient) error {
+			_, err := cl.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: leases[key]})
+			return err
+		})
+	}
+	c.MustRun("delete-prefix", "app/", "--etcd")
+	revoke("app/ended")
+	mistake := c.findMistake(`admin .* deleted`, "app/live", "--etcd")
+	require.Regexp(t, `app/ended: its lease has ended\n.*app/live: .*--leases`, c.MustFail("backup", "undo", mistake, "--yes"))
+	alice := filepath.Join(filepath.Dir(c.Config().TLS.CA), "alice.crt")
+	out, status := c.Run("backup", "undo", mistake, "--yes", "--leases", "--tls-cert", alice)
+	require.Equal(t, term.ExitDenied, status, "the lease is not alice's: %s", out)
+	c.requireData()
+	require.Contains(t, c.MustFail("backup", "undo", mistake, "--yes", "--leases"), "Restored 1 of 2 keys")
+	require.Equal(t, "1", c.ReadEtcd()["app/live"])
+	revoke("app/live")
+	c.requireData()
+}
+
+func TestUndoRefusesAChangeOfUsersAndTheArchiveOfAnotherCluster(t *testing.T) {
+	t.Parallel()
+	c := startArchivingCluster(t)
+	c.MustRun("user", "add", "carol")
+	instance := fmt.Sprint(c.BriefStatus(c.Master()).Applied)
+	require.Contains(t, c.MustFail("backup", "undo", instance, "--yes"), "users, roles and members cannot be undone")
+	out := startCluster(t, 1).MustFail("backup", "undo", instance, "--from", c.Config().BackupDestination)
+	require.Contains(t, out, "was not written by this cluster")
 }

@@ -8,10 +8,10 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/datafile"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/dump"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/core"
@@ -30,23 +30,21 @@ Changes made by prefix deletes, transactions, user functions and the end of a le
 are included. An update that failed has changed nothing and is not listed. If one
 update changed more than %d of the keys, they are summarized.
 
-The output ends with the "backup export" command for the moment before the last
-change. If the archive does not cover the whole interval, the command lists the
-changes that it can find, reports the gaps, and exits with status 1, or with status
-9 if an object is damaged.
+If the archive does not cover the whole interval, the command reports the gaps, and
+exits with status 1, or with status 9 if an object is damaged.
 
 The command does not contact the cluster, so the last few seconds may be missing. It
 restores a full backup into a temporary store, which needs as much disk space as a
 node's store, and replays the log. Use --since to start from a recent backup.`, changelist.MaxKeysListed),
 		Example: `  arakoon backup changes user/42 --values
-  arakoon backup changes user/ --prefix --since 2026-03-01T14:00:00Z
+  arakoon backup changes user/ --prefix --since 10m
   arakoon backup changes /registry/ --prefix --etcd --from s3://backups/ricky`,
 		Args: cobra.ExactArgs(1),
 	}
 	l := &changeListing{a: a, command: c, flags: addReplayFlags(c)}
 	c.Flags().BoolVar(&l.query.Keys.Prefix, "prefix", false, "list the changes to all keys that start with KEY")
-	c.Flags().String("since", "", "list only the changes at or after this `time` (RFC 3339)")
-	c.Flags().String("until", "", "list only the changes at or before this `time` (RFC 3339)")
+	c.Flags().String("since", "", "list only the changes from this `time` (UTC if no zone) or age, such as 10m")
+	c.Flags().String("until", "", "list only the changes up to this `time` or age")
 	c.Flags().BoolVar(&l.query.EveryKey, "every-key", false, "list every key instead of summarizing large updates")
 	c.Flags().BoolVar(&l.query.Values, "values", false, "show the values before and after each change")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -97,23 +95,19 @@ func (l *changeListing) timeFlag(name string) (core.WallTime, error) {
 	if !flag.Changed {
 		return 0, nil
 	}
+	if age, err := time.ParseDuration(flag.Value.String()); err == nil && age > 0 {
+		return max(core.WallTimeOf(time.Now().Add(-age)), 1), nil
+	}
 	t, err := parseTimeFlag("--"+name, flag.Value.String())
 	return core.WallTimeOf(t), err
 }
 
 func (l *changeListing) run(ctx context.Context) (err error) {
-	source, err := OpenSource(ctx, l.a, l.flags.from)
+	source, err := openArchive(ctx, l.a, l.flags.from)
 	if err != nil {
 		return err
 	}
 	defer source.Close()
-	if source.Etcd != nil {
-		return datafile.EtcdSnapshotRefusal(source.Location)
-	}
-	if source.IsFile {
-		return term.UsageErrorf("%s is a single backup, which holds no log of changes: "+
-			"pass the directory or URL of an archive, or read the keys with backup export", source.Location)
-	}
 	l.timelines = len(source.Catalog.Timelines) > 1
 	if l.scratch, err = newScratch(ctx, l.a, l.flags.tempDir); err != nil {
 		return err
@@ -195,6 +189,9 @@ func (l *changeListing) cells(c changelist.Change) []string {
 		keys = fmt.Sprintf("%d keys from %s to %s", c.Count, keys, l.cell([]byte(c.LastKey)))
 	}
 	cells := []string{at, fmt.Sprint(c.Instance), cmp.Or(c.User, "(master)"), operation, c.Kind.String(), keys}
+	if l.a.Flags.Output == term.OutputTable { // scripts expect an integer in plain output
+		cells[1] = c.Label()
+	}
 	if l.query.Values {
 		cells = append(cells, l.valueCell(c.Previous, hasPrevious(c)), l.valueCell(c.Value, hasValue(c)))
 	}
@@ -335,24 +332,17 @@ func (l *changeListing) printSummary(w io.Writer, r *changelist.Result) error {
 		space, advice := term.OtherKeySpace(l.flags.etcd)
 		add("Matching keys were changed in the %s key space. To list these changes, %s.", space, advice)
 	}
-	if r.EarlierInInstance > 0 {
-		add("Instance %d holds %d of the listed updates. An export before that instance lacks all of them.", r.Last.Instance, r.EarlierInInstance+1)
-	}
 	if r.Updates > 0 {
-		add("To undo a change, export the instance before it and run \"arakoon load --prune\". For the last change:")
-		add("  %s", l.exportCommand(r.Last))
+		add("To revert an update and keep later writes, start with this dry run:\n  arakoon backup undo %s",
+			strings.Join(append([]string{"INSTANCE"}, l.givenFlags("config", "from", "temp-dir")...), " "))
 	}
 	_, err := fmt.Fprintln(w, strings.Join(lines, "\n"))
 	return err
 }
 
-// exportCommand returns the command that exports the selected keys as they were before u.
-func (l *changeListing) exportCommand(u changelist.Update) string {
-	var options []string
-	if !l.query.Keys.Prefix {
-		options = append(options, "--key")
-	}
-	for _, name := range []string{"etcd", "hex", "base64", "config", "from", "temp-dir"} {
+// givenFlags returns the shell words that repeat the named flags of this command.
+func (l *changeListing) givenFlags(names ...string) (options []string) {
+	for _, name := range names {
 		switch flag := l.command.Flags().Lookup(name); {
 		case !flag.Changed || flag.Value.String() == "false" && flag.Value.Type() == "bool":
 		case flag.Value.Type() == "bool":
@@ -360,6 +350,15 @@ func (l *changeListing) exportCommand(u changelist.Update) string {
 		default:
 			options = append(options, "--"+name, term.ShellWord(flag.Value.String()))
 		}
+	}
+	return options
+}
+
+// exportCommand returns the command that exports the selected keys as they were before u.
+func (l *changeListing) exportCommand(u changelist.Update) string {
+	options := l.givenFlags("etcd", "hex", "base64", "config", "from", "temp-dir")
+	if !l.query.Keys.Prefix {
+		options = slices.Insert(options, 0, "--key")
 	}
 	if l.timelines {
 		options = append(options, "--history", fmt.Sprint(u.Timeline))

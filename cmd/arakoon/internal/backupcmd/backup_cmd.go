@@ -27,7 +27,7 @@ import (
 func BackupCommand(a *term.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "backup COMMAND",
-		Short: "Create, list and verify backups",
+		Short: "Create, list and verify backups, and undo mistakes",
 		Long: `Create, list and verify backups. A SOURCE is a backup file, or the directory or
 s3:// URL of an archive that continuous backup has written. The default is the
 backup_destination in the configuration file.`,
@@ -36,7 +36,7 @@ backup_destination in the configuration file.`,
   arakoon backup verify /backup/ricky.backup`,
 	}
 	c.AddCommand(backupInitCommand(a))
-	c.AddCommand(backupChangesCommand(a), backupExportCommand(a))
+	c.AddCommand(backupChangesCommand(a), backupUndoCommand(a), backupExportCommand(a))
 	c.AddCommand(backupCreateCommand(a), backupListCommand(a), backupVerifyCommand(a))
 	return c
 }
@@ -188,7 +188,7 @@ type PointFlags struct {
 // AddPointFlags adds --to-time, --to-instance and --history to c.
 func AddPointFlags(c *cobra.Command) *PointFlags {
 	p := &PointFlags{Command: c}
-	c.Flags().StringVar(&p.toTime, "to-time", "", "use the state at this time (RFC 3339, such as 2026-03-01T14:05:00Z) instead of the latest")
+	c.Flags().StringVar(&p.toTime, "to-time", "", "use the state at this time (such as 2026-03-01T14:05:00Z; UTC if no zone) instead of the latest")
 	c.Flags().Uint64Var(&p.toInstance, "to-instance", 0, "use the state after this instance (log index) instead of the latest")
 	c.Flags().IntVar(&p.timeline, "history", 0, "use this history of the archive (see arakoon backup list) instead of the newest that has the point")
 	return p
@@ -215,12 +215,17 @@ func (p *PointFlags) Target() (archive.Target, error) {
 	return t, nil
 }
 
-// parseTimeFlag parses the value of a flag that holds a time in RFC 3339 format.
+// parseTimeFlag parses the value of a flag that holds a time in RFC 3339 format. A space may replace the
+// T. A time without a zone is in UTC, like the times that the commands print.
 func parseTimeFlag(flag, value string) (time.Time, error) {
-	t, err := time.Parse(time.RFC3339Nano, value)
+	text := strings.Replace(value, " ", "T", 1)
+	t, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil {
-		return time.Time{}, term.UsageErrorf("%s %q: expected a time with a zone in RFC 3339 format, "+
-			"such as 2026-03-01T14:05:00Z or 2026-03-01T15:05:00+01:00", flag, value)
+		t, err = time.Parse(time.RFC3339Nano, text+"Z")
+	}
+	if err != nil {
+		return time.Time{}, term.UsageErrorf(`%s %q: expected a time such as "2026-03-01 14:05:00" (UTC) `+
+			"or 2026-03-01T15:05:00+01:00", flag, value)
 	}
 	if t.UnixMicro() <= 0 {
 		return time.Time{}, term.UsageErrorf("%s %s: the time must be after 1970-01-01T00:00:00Z", flag, value)

@@ -26,16 +26,14 @@ func backupExportCommand(a *term.App) *cobra.Command {
 "arakoon load" reads. The default is the latest point. The SOURCE may also be a
 single backup file.
 
-To undo a mistake, find its instance with "backup changes", export the keys at the
-instance before it, and run "load --prune" on the dump. This also deletes the keys
-with the prefix that did not exist at that point, and reverts all later changes to
-the prefix. Use --key to undo the change of a single key.
+To roll back a whole prefix, run "load --prune" on the dump. To revert one mistake
+and keep later writes, use "backup undo" instead.
 
 The command does not contact the cluster. It restores a full backup into a temporary
 store, which needs as much disk space as a node's store, and replays the log. If it
 fails, the dump has no last line, and load rejects it.`,
-		Example: `  arakoon backup export user/ --to-instance 1041 --file undo.dump
-  arakoon load --prune undo.dump
+		Example: `  arakoon backup export user/ --to-instance 1041 --file user.dump
+  arakoon load --prune user.dump
   arakoon backup export /registry/ --etcd --to-time 2026-03-01T14:05:00Z > old.dump
   arakoon backup export colour --key --from /backup/ricky.backup`,
 		Args: cobra.ExactArgs(1),

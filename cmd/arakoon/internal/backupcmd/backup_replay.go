@@ -21,7 +21,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
-// replayFlags holds the flags that "backup changes" and "backup export" share.
+// replayFlags holds the flags of the commands that replay an archive.
 type replayFlags struct {
 	etcd    bool
 	from    string
@@ -34,6 +34,20 @@ func addReplayFlags(c *cobra.Command) *replayFlags {
 	c.Flags().StringVar(&f.from, "from", "", "read from this `SOURCE` instead of the configured backup_destination")
 	c.Flags().StringVar(&f.tempDir, "temp-dir", "", "build the temporary store in this `directory` (default $TMPDIR or /tmp)")
 	return f
+}
+
+// openArchive is like OpenSource for a command that needs the log of changes.
+func openArchive(ctx context.Context, a *term.App, location string) (*Source, error) {
+	source, err := OpenSource(ctx, a, location)
+	if err != nil || !source.IsFile {
+		return source, err
+	}
+	source.Close()
+	if source.Etcd != nil {
+		return nil, datafile.EtcdSnapshotRefusal(source.Location)
+	}
+	return nil, term.UsageErrorf("%s is a single backup, which holds no log of changes: "+
+		"pass the directory or URL of an archive, or read the keys with backup export", source.Location)
 }
 
 const (
@@ -80,7 +94,7 @@ func (s *scratch) remove() error {
 	return os.RemoveAll(s.dir)
 }
 
-// Open implements changelist.Host. It replaces the previous store, which must be closed.
+// Open implements changelist.Replayer. It replaces the previous store, which must be closed.
 func (s *scratch) Open(route *archive.Route) (*kvstore.Store, error) {
 	if err := s.store.Disk.Remove(scratchFile); err != nil && !errors.Is(err, disk.ErrNotExist) {
 		return nil, err
@@ -101,7 +115,7 @@ func (s *scratch) Open(route *archive.Route) (*kvstore.Store, error) {
 	return route.Open(archive.Replay{Store: s.store, Owner: core.Incarnation{1}, Loading: loading, Applied: s.Applied})
 }
 
-// Applied implements changelist.Host.
+// Applied implements changelist.Replayer.
 func (s *scratch) Applied(store *kvstore.Store) error {
 	s.progress.Printf("replaying the log: instance %d at %v", store.Applied(), store.LogState().Clock.Time)
 	return s.ctx.Err()

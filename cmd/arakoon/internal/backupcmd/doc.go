@@ -11,5 +11,6 @@
 //	etcd_snapshot.go       an etcd snapshot as the source
 //	backup_replay.go       the temporary store in which an archive is replayed
 //	backup_changes_cmd.go  backup changes
+//	backup_undo_cmd.go     backup undo
 //	backup_export_cmd.go   backup export
 package backupcmd

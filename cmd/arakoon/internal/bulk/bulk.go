@@ -1,4 +1,4 @@
-// Package bulk writes, compares and lists many entries of a cluster, in batches of up to about one
+// Package bulk writes, compares, reverts and lists many entries of a cluster, in batches of up to about one
 // megabyte. It supports both key spaces.
 package bulk
 
@@ -23,7 +23,7 @@ type item struct {
 	key    string
 	value  []byte
 	delete bool // used only by Writer
-	tag    int  // used only by Comparer
+	tag    int  // not used by Writer
 }
 
 type batch struct {
@@ -56,7 +56,7 @@ func (b *batch) flush(send func([]item) error) error {
 
 // sendOrSplit calls send, and repeats it for each half of items if the cluster refuses them. A small
 // batch can exceed a limit because the values that are already stored under its keys are large. The
-// etcd key space also refuses a batch that contains a key twice.
+// etcd key space also refuses a batch that contains a key twice, and one failed condition fails a whole batch.
 func sendOrSplit(items []item, send func([]item) error) error {
 	err := send(items)
 	if len(items) == 1 || !isRefusal(err) {
@@ -72,7 +72,7 @@ func sendOrSplit(items []item, send func([]item) error) error {
 // isRefusal reports whether a request had no effect and may succeed if it is smaller.
 func isRefusal(err error) bool {
 	if e, ok := errors.AsType[*client.Error](err); ok {
-		return e.Code == command.CodeBadInput
+		return e.Code == command.CodeBadInput || e.Code == command.CodeAssertionFailed
 	}
 	return errors.Is(err, mvcc.ErrResultTooLarge)
 }

@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -82,61 +83,67 @@ func (c *Comparer) Add(ctx context.Context, tag int, key string, value []byte) e
 
 // Flush compares the buffered entries.
 func (c *Comparer) Flush(ctx context.Context) error {
-	compare := c.compareNative
-	if c.Etcd {
-		compare = c.compareEtcd
-	}
 	return c.batch.flush(func(items []item) error {
-		states, err := compare(ctx, items)
-		if err != nil {
-			return err
+		entries, err := c.entries(ctx, items)
+		for i, e := range entries {
+			c.Report(items[i].tag, items[i].key, items[i].value, stateOf(e, items[i].value))
 		}
-		if len(states) != len(items) {
-			return fmt.Errorf("the cluster returned %d results for %d keys", len(states), len(items))
-		}
-		for i, it := range items {
-			c.Report(it.tag, it.key, it.value, states[i])
-		}
-		return nil
+		return err
 	})
 }
 
-func (c *Comparer) compareNative(ctx context.Context, items []item) ([]State, error) {
-	keys := make([]string, len(items))
-	for i, it := range items {
-		keys[i] = it.key
-	}
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
-	defer cancel()
-	stored, err := c.Client.MultiGetOption(ctx, keys)
-	states := make([]State, len(stored))
-	for i, o := range stored[:min(len(stored), len(items))] {
-		states[i] = stateOf(o.Some, bytes.Equal(o.Bytes, items[i].value))
-	}
-	return states, err
-}
-
-func (c *Comparer) compareEtcd(ctx context.Context, items []item) ([]State, error) {
-	var txn mvcc.Txn
-	for _, it := range items {
-		txn.Then = append(txn.Then, mvcc.Range{Span: mvcc.Span{Key: it.key}})
-	}
-	result, err := c.Query(ctx, txn)
-	states := make([]State, len(result.Results))
-	for i, r := range result.Results[:min(len(states), len(items))] {
-		found := len(r.Entries) > 0
-		states[i] = stateOf(found, found && r.Entries[0].Lease == 0 && bytes.Equal(r.Entries[0].Value, items[i].value))
-	}
-	return states, err
-}
-
-func stateOf(found, equal bool) State {
+func stateOf(e *mvcc.Entry, value []byte) State {
 	switch {
-	case !found:
+	case e == nil:
 		return Absent
-	case equal:
+	case e.Lease == 0 && bytes.Equal(e.Value, value):
 		return Equal
 	default:
 		return Different
 	}
+}
+
+// entries returns the current entry for each item, or nil for an absent key.
+func (r Reader) entries(ctx context.Context, items []item) ([]*mvcc.Entry, error) {
+	read := r.nativeEntries
+	if r.Etcd {
+		read = r.etcdEntries
+	}
+	entries, err := read(ctx, items)
+	if err != nil || len(entries) != len(items) {
+		return nil, cmp.Or(err, fmt.Errorf("the cluster returned %d results for %d keys", len(entries), len(items)))
+	}
+	return entries, nil
+}
+
+func (r Reader) nativeEntries(ctx context.Context, items []item) ([]*mvcc.Entry, error) {
+	keys := make([]string, len(items))
+	for i, it := range items {
+		keys[i] = it.key
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	stored, err := r.Client.MultiGetOption(ctx, keys)
+	entries := make([]*mvcc.Entry, len(stored))
+	for i, o := range stored {
+		if o.Some {
+			entries[i] = &mvcc.Entry{Value: o.Bytes}
+		}
+	}
+	return entries, err
+}
+
+func (r Reader) etcdEntries(ctx context.Context, items []item) ([]*mvcc.Entry, error) {
+	var txn mvcc.Txn
+	for _, it := range items {
+		txn.Then = append(txn.Then, mvcc.Range{Span: mvcc.Span{Key: it.key}})
+	}
+	result, err := r.Query(ctx, txn)
+	entries := make([]*mvcc.Entry, len(result.Results))
+	for i, found := range result.Results {
+		if len(found.Entries) > 0 {
+			entries[i] = &found.Entries[0]
+		}
+	}
+	return entries, err
 }

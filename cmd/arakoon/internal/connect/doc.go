@@ -10,5 +10,6 @@
 //	load.go           loading a particular file, or the options of the nodes
 //	credentials.go    certificates and tokens
 //	nodes.go          the current members, and nodes by name
+//	master.go         the membership and health according to the master
 //	admin_request.go  requests to the admin port of the master
 package connect

@@ -2,7 +2,6 @@ package transfercmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -136,7 +135,7 @@ func dismissLoad(ctx context.Context, a *term.App, text string) error {
 		return term.UsageErrorf("--dismiss %s: expected the ID of a load, as shown by arakoon status", text)
 	}
 	return connect.WithClient(ctx, a, func(ctx context.Context, c *client.Client, _ *config.Config) error {
-		m, err := masterMembership(ctx, c)
+		m, err := connect.MasterMembership(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -145,21 +144,6 @@ func dismissLoad(ctx context.Context, a *term.App, text string) error {
 		}
 		return a.PrintOutcome(c.Admin().RecordLoad(ctx, command.RecordLoad{ID: id, Finished: true}))
 	})
-}
-
-// masterMembership returns the membership and health according to the master. Health is not nil.
-// Both are empty for the OCaml Arakoon.
-func masterMembership(ctx context.Context, c *client.Client) (*clusterinfo.Membership, error) {
-	// Any node responds to Members, so a linearizable read must locate the master first.
-	_, err := c.Admin().Features(ctx)
-	if err != nil && !errors.Is(err, client.ErrNotFound) {
-		return nil, err
-	}
-	m, err := c.Admin().Members(ctx, "")
-	if errors.Is(err, client.ErrRefused) {
-		return &clusterinfo.Membership{Health: &clusterinfo.Health{}}, nil
-	}
-	return m, err
 }
 
 func isUnfinished(h *clusterinfo.Health, id uint64) bool {

@@ -124,7 +124,7 @@ func (l *loader) reportProgress(activity string, keys int) {
 func (l *loader) inspectCluster(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, l.app.Flags.Timeout)
 	defer cancel()
-	l.members, err = masterMembership(ctx, l.client)
+	l.members, err = connect.MasterMembership(ctx, l.client)
 	if err != nil {
 		return err
 	}
