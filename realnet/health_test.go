@@ -42,7 +42,7 @@ func TestHealth_ReportsLivenessAndReadiness(t *testing.T) {
 	s := tr.servers[0]
 	tr.awaitGet(s, "/readyz", http.StatusOK, "")
 	tr.awaitGet(s, "/readyz?verbose", http.StatusOK, "[+]local_store ok\n[+]digest ok\n[+]version ok\n[+]lag ok\n"+
-		"[+]vote ok\n[+]linearizable_read ok\n[+]clients ok\n[+]disk ok\nok\n")
+		"[+]vote ok\n[+]linearizable_read ok\n[+]forwarding ok\n[+]clients ok\n[+]disk ok\nok\n")
 
 	tr.stop(1)
 	tr.stop(2)

@@ -107,6 +107,7 @@
 //	read.go         reads that must wait, and publishing views
 //	forward.go      updates from any node: the origin's side
 //	forward_master.go  the master's side of those updates
+//	forward_health.go  detecting that those updates do not reach the master
 //	readindex.go    confirmation by a quorum, and linearizable reads on any node
 //	query.go        queries for the master from any node, such as lease keep-alives
 //	lag.go          flow control for followers that apply more slowly than the master

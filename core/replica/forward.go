@@ -71,6 +71,7 @@ type forwarder struct {
 	polls  uint64    // number of the most recent poll
 	polled core.Seat // recipient of the most recent poll
 	pollAt core.Time // earliest time of the next poll to the same recipient
+	health forwardHealth
 
 	resent uint64 // number of updates that were forwarded again after a change of master
 }
@@ -98,6 +99,7 @@ type Forwarded struct {
 	turnAt    core.Time   // time at which the update entered forwarder.sent, or 0 while it waits
 	sentAt    core.Time
 	polls     uint64 // number of polls that preceded the most recent transmission
+	turnPolls uint64 // number of polls that preceded turnAt
 	cancelled bool
 }
 
@@ -281,6 +283,7 @@ func (f *forwarder) noteMaster(seat core.Seat, b core.Ballot) {
 	if f.ballot.Less(b) {
 		f.ballot = b
 		f.master = seat
+		f.resetHealth()
 	}
 }
 
@@ -312,6 +315,7 @@ func (f *forwarder) sendWaiting(now core.Time) {
 		u.ballot = f.ballot
 		u.ticket = ticket
 		u.turnAt = now
+		u.turnPolls = f.polls
 		f.sent = append(f.sent, u)
 	}
 	f.transmit(now, f.floor+uint64(first), f.sent[first:])
@@ -372,7 +376,11 @@ func (f *forwarder) pollDue() core.Time {
 }
 
 func (f *forwarder) poll(now core.Time) {
+	if f.polled != f.r.destination() {
+		f.resetHealth()
+	}
 	f.polls++
+	f.noteUndelivered(now, f.health.respondedAtPoll)
 	f.polled = f.r.destination()
 	f.pollAt = now.Add(f.r.retryInterval())
 	next := f.floor + uint64(len(f.sent))
@@ -387,6 +395,7 @@ func (f *forwarder) onForwardReply(now core.Time, from core.Seat, m *core.Forwar
 		return
 	}
 	f.noteMaster(from, m.B)
+	f.health.respondedAtPoll = f.polls
 	for k, status := range m.Statuses {
 		sequence := m.First + uint64(k)
 		u := f.find(sequence)
@@ -397,6 +406,7 @@ func (f *forwarder) onForwardReply(now core.Time, from core.Seat, m *core.Forwar
 		case status != statusMissing:
 			f.finishSent(sequence, Response{Err: status.err()})
 		case u.polls < m.Poll && u.ballot == f.ballot:
+			f.noteUndelivered(now, u.turnPolls)
 			f.transmit(now, sequence, []*Forwarded{u})
 		}
 	}
@@ -456,6 +466,7 @@ func (f *forwarder) ownRuns(v core.Value) []core.ForwardedRun {
 // removes their results from e. A fenced batch has no results.
 func (f *forwarder) respondToApplied(e *appliedInstance, runs []core.ForwardedRun) {
 	for _, run := range runs {
+		f.health.respondedAtPoll = f.polls
 		for k := range min(run.Count, len(e.results)-run.Index) {
 			sequence := run.First + uint64(k)
 			switch {

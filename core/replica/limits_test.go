@@ -134,11 +134,11 @@ func TestReplica_AnUnverifiedStateIsNotRead(t *testing.T) {
 	}
 	require.Empty(t, r.reader.masterReads)
 	require.Empty(t, r.reader.localReads)
-	require.Equal(t, WaitUnverified, r.waitingFor().Reason)
+	require.Equal(t, WaitUnverified, r.waitingFor(0).Reason)
 	r.divergence.verdict = core.VerdictDiverged
-	require.Equal(t, WaitDiverged, r.waitingFor().Reason)
+	require.Equal(t, WaitDiverged, r.waitingFor(0).Reason)
 	r.divergence.verdict, r.rebuilding = core.VerdictNone, true
-	require.Equal(t, WaitNoSnapshotSource, r.waitingFor().Reason)
+	require.Equal(t, WaitNoSnapshotSource, r.waitingFor(0).Reason)
 }
 
 // A stop request gets one response, and a second request does not wait for it.

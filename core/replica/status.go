@@ -186,7 +186,7 @@ func (r *Replica) Status(now core.Time) Status {
 		Promised: n.Promised(), Commit: n.Commit(), Applied: r.applier.applied, Last: n.Last(), InFlight: n.InFlight(),
 		StallTimeout: n.StallTimeout(), LagBackoff: n.LagBackoff(), Incarnation: r.cfg.Core.Incarnation,
 		Cluster: n.Cluster(), Voter: n.Voter(), HighestKnownCommit: n.HighestKnownCommit(), Vote: n.Vote(),
-		Members: n.Membership(), Joining: n.Joining(), Wait: r.waitingFor(), Refused: map[string]uint64{}}
+		Members: n.Membership(), Joining: n.Joining(), Wait: r.waitingFor(now), Refused: map[string]uint64{}}
 	s.Elections = r.elections
 	s.MastersSeen = r.masters.count
 	s.WasRemoved = n.WasRemoved()

@@ -46,7 +46,8 @@ const (
 	WaitVoteRetired       WaitReason = "disk retired"
 	WaitVoteNewDisk       WaitReason = "new disk"
 	WaitBallotsExhausted  WaitReason = "ballots exhausted"
-	WaitDatacentres       WaitReason = "datacentres not responding" // Names
+	WaitDatacentres       WaitReason = "datacentres not responding"      // Names
+	WaitForwarding        WaitReason = "updates do not reach the master" // Names is the master
 	WaitLagging           WaitReason = "lagging"
 	WaitBehind            WaitReason = "behind the master" // see ErrBehind and Status.Lag
 )
@@ -74,7 +75,7 @@ const (
 
 // waitingFor returns the reason why this node cannot fully participate in the cluster, or the zero
 // Wait if it can. Several conditions can hold at once, so causes are listed before their effects.
-func (r *Replica) waitingFor() Wait {
+func (r *Replica) waitingFor(now core.Time) Wait {
 	n := r.node
 	missing := n.Missing()
 	awaited := n.Awaited()
@@ -144,6 +145,8 @@ func (r *Replica) waitingFor() Wait {
 		return Wait{Reason: WaitOtherIncarnation}
 	case len(awaited) > 0:
 		return Wait{Reason: WaitDatacentres, Names: awaited}
+	case r.forwarder.failing(now):
+		return Wait{Reason: WaitForwarding, Names: []string{n.NameOf(n.Master())}}
 	case n.Lags():
 		return Wait{Reason: WaitLagging}
 	case r.lag.refuses:

@@ -90,6 +90,8 @@ var waitTexts = map[replica.WaitReason]string{
 		"data to a new cluster",
 	replica.WaitDatacentres: "updates are waiting for datacentre {names}: restore one of its voters, or waive the " +
 		"datacentre",
+	replica.WaitForwarding: "forwarded updates do not reach the master {names}, although its heartbeats arrive. " +
+		"Next: check the network from {node} to {names} for a firewall rule or an MTU that drops large packets",
 	replica.WaitBehind: "this node is behind the master, and refuses updates and linearizable reads until it has " +
 		"caught up. If this persists, check its CPU, disk and network, or reduce the bulk updates",
 	replica.WaitLagging: "this node is missing chosen entries and no peer is sending them: check its network " +

@@ -36,6 +36,7 @@ var checks = []check{
 	{"lag", true, lagFailing},
 	{"vote", false, voteFailing},
 	{"linearizable_read", false, readFailing},
+	{"forwarding", false, forwardingFailing},
 	{"clients", true, clientsFailing},
 	{"disk", false, diskFailing},
 }
@@ -159,6 +160,14 @@ func readFailing(s *Server, st *replica.Status) string {
 		return "there is no master: " + advice.Undecided(st.Undecided)
 	}
 	return "there is no master"
+}
+
+// forwardingFailing fails if the updates that this node forwards do not reach the master.
+func forwardingFailing(_ *Server, st *replica.Status) string {
+	if st.Wait.Reason == replica.WaitForwarding {
+		return advice.Waiting(st)
+	}
+	return ""
 }
 
 // unreadyAfterRefusal is how long a node reports that it is not ready after refusing a client for

@@ -135,6 +135,10 @@ func (s *Server) checkRead(ctx context.Context, serializable bool) error {
 	if !serializable && !s.followsMaster() && s.node.Status().Wait.Reason != replica.WaitBehind {
 		return rpctypes.ErrNoLeader
 	}
+	// etcd has no check for updates. A read may succeed in this state, because its messages are small.
+	if !serializable && s.node.Status().Wait.Reason == replica.WaitForwarding {
+		return errors.New("forwarded updates do not reach the master")
+	}
 	view, err := s.view(ctx, serializable)
 	if err == nil {
 		_, err = spaceOf(view)

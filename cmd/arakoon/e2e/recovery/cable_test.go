@@ -5,10 +5,8 @@ package recovery
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -18,10 +16,6 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
-// isolatedEnv is set in a test process that has a network namespace of its own. Its value is the
-// path of the arakoon binary.
-const isolatedEnv = "ARAKOON_E2E_ISOLATED"
-
 // These are the addresses at the two ends of a cable (RFC 5737).
 const (
 	nearAddress = "192.0.2.1"
@@ -29,12 +23,23 @@ const (
 )
 
 // cable is the only connection between one node and everything else, including the test.
-type cable struct{ t *testing.T }
+type cable struct {
+	t         *testing.T
+	namespace string // of the far end
+}
 
 // unplug drops all packets without closing any connection.
 func (c cable) unplug() { ip(c.t, "link", "set", "near", "down") }
 
 func (c cable) plug() { ip(c.t, "link", "set", "near", "up") }
+
+// dropLargePackets silently drops the packets above 1,000 bytes that the far end sends.
+func (c cable) dropLargePackets() {
+	ip(c.t, "-n", c.namespace, "link", "set", "far", "gso_max_segs", "1")
+	ip(c.t, "netns", "exec", c.namespace, "tc", "qdisc", "add", "dev", "far", "root", "pfifo") // hides the loss from TCP
+	ip(c.t, "route", "add", farAddress, "dev", "near", "advmss", "1460")
+	ip(c.t, "link", "set", "near", "mtu", "1000")
+}
 
 func ip(t *testing.T, args ...string) {
 	t.Helper()
@@ -46,9 +51,8 @@ func ip(t *testing.T, args ...string) {
 // remote is behind a cable. The test runs in a child process with its own network namespace, so
 // that the machine's network is not changed.
 func withCable(t *testing.T, remote string, test func(*cluster, cable)) {
-	binary := os.Getenv(isolatedEnv)
-	if binary == "" {
-		runIsolated(t)
+	binary, inside := harness.Isolate(t)
+	if !inside {
 		return
 	}
 	namespace := fmt.Sprint("arkcable", os.Getpid())
@@ -57,7 +61,6 @@ func withCable(t *testing.T, remote string, test func(*cluster, cable)) {
 		_, err := harness.Output("", "ip", "netns", "del", namespace)
 		assert.NoError(t, err)
 	})
-	ip(t, "link", "set", "lo", "up")
 	ip(t, "link", "add", "near", "type", "veth", "peer", "name", "far", "netns", namespace)
 	ip(t, "addr", "add", nearAddress+"/24", "dev", "near")
 	ip(t, "link", "set", "near", "up")
@@ -81,20 +84,5 @@ func withCable(t *testing.T, remote string, test func(*cluster, cable)) {
 	script := fmt.Sprintf("#!/bin/sh\nexec ip netns exec %s %s \"$@\"\n", namespace, binary)
 	require.NoError(t, os.WriteFile(wrapper, []byte(script), 0o755))
 	c.Use(remote, wrapper)
-	test(c, cable{t})
-}
-
-// runIsolated runs the top-level test t again, in a new network namespace.
-func runIsolated(t *testing.T) {
-	harness.RequireRoot(t, "create network namespaces")
-	harness.RequireTools(t, "ip", "sh")
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
-	cmd.Env = append(os.Environ(), isolatedEnv+"="+harness.Binary(t))
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
-	out, err := cmd.CombinedOutput()
-	if cmd.ProcessState == nil {
-		harness.Skip(t, "this test needs network namespaces: %v", err)
-	}
-	require.NoError(t, err, "%s", out)
-	require.Contains(t, string(out), "--- PASS: "+t.Name())
+	test(c, cable{t, namespace})
 }
