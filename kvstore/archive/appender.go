@@ -3,6 +3,7 @@ package archive
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -169,8 +170,10 @@ func (a *Archiver) describe(what string, err error) error {
 	if asBlocked(err) != nil {
 		return fmt.Errorf("%s %w", a.opts.Destination, err)
 	}
-	return fmt.Errorf("cannot %s in %s: %w. Next: check that the destination is reachable and writable and has free space. The attempt is repeated automatically",
-		what, a.opts.Destination, err)
+	if !strings.Contains(err.Error(), "Next: ") {
+		err = fmt.Errorf("%w. Next: check that the destination is reachable and writable and has free space", err)
+	}
+	return fmt.Errorf("cannot %s in %s: %w. The attempt is repeated automatically", what, a.opts.Destination, err)
 }
 
 // failAppender records a failure, after which the appender starts again from the marker. A write that
@@ -198,8 +201,8 @@ func (a *Archiver) failAppender(err error) {
 		a.failRequests(err)
 	}
 	if errors.Is(err, errTimeout) && p.retry.failures > 1 {
-		// The job of the bulk worker probably hangs too, or takes the bandwidth that the log needs.
-		a.bulkWorker.stop(errTimeout)
+		// The job of the bulk worker probably hangs too.
+		a.stopIfStalled(&a.bulkWorker, errTimeout)
 	}
 }
 

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -407,6 +408,41 @@ func TestArchiver_AHangingUploadDoesNotFillTheDisk(t *testing.T) {
 	require.ErrorContains(t, c.await(tag, time.Second).Err, "disk space")
 	c.backUp()
 	c.requireIntact(1)
+}
+
+// transferSlowly lets the given time pass, while a hanging job of the node transfers 10 KB per second.
+func (n *node) transferSlowly(kind replica.JobKind, d time.Duration) {
+	for range d / time.Second {
+		n.handles[kind].transferred += 10_000
+		n.c.pass(time.Second)
+	}
+}
+
+func TestArchiver_ASlowSegmentIsAbortedOnlyWhenItStalls(t *testing.T) {
+	c := runningCluster(t, 1)
+	m := c.master()
+	m.hangs = always
+	c.write(1)
+	m.transferSlowly(replica.JobArchive, time.Minute)
+	require.NotContains(t, m.status().Problem, errTimeout.Error())
+	c.awaitProblem(m, core.ArchiveFailing, errTimeout.Error())
+}
+
+func TestArchiver_ASlowBackupSurvivesTimeoutsOfTheLog(t *testing.T) {
+	c := runningCluster(t, 1)
+	m, _ := c.interruptAt(core.BackupWriting)
+	c.within(time.Second, "the hang", func() bool { return len(m.hanging) > 0 })
+	upload := m.hanging[0]
+	m.hangs = always
+	m.transferSlowly(replica.JobBackup, 11*time.Minute)
+	require.True(t, slices.Contains(m.hanging, upload))
+	c.within(30*time.Second, "the end of the stalled upload", func() bool { return !slices.Contains(m.hanging, upload) })
+}
+
+func TestArchiver_GeneralAdviceDoesNotFollowSpecificAdvice(t *testing.T) {
+	a := NewArchiver(Options{})
+	require.ErrorContains(t, a.describe("write", errInjected), "free space")
+	require.NotContains(t, a.describe("write", errors.New("unknown CA. Next: trust it")).Error(), "free space")
 }
 
 func TestArchiver_AStopArchivesTheLastWrites(t *testing.T) {

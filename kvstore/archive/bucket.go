@@ -12,6 +12,7 @@ import (
 
 // Bucket stores immutable objects under slash-separated names. Its methods may block, and may be
 // called concurrently. An operation that fails may still take effect, even after it has returned.
+// An error whose remedy is known states that remedy after "Next: ".
 type Bucket interface {
 	// Create starts to write an object, which is invisible until it is committed.
 	Create(name string) (Writer, error)
@@ -27,6 +28,9 @@ type Bucket interface {
 	// Interrupt makes the calls in progress and the open readers and writers fail promptly. It does
 	// not block, and does not affect later calls.
 	Interrupt()
+	// Transferred returns the number of bytes that all calls have sent and received so far, including the
+	// calls in progress. It does not block. A Bucket that cannot observe its transfers returns 0.
+	Transferred() int64
 }
 
 // Writer writes one object. The caller must end it with Commit or Abort.

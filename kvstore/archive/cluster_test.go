@@ -401,6 +401,7 @@ func (c *cluster) fail(operation, prefix string) {
 type handle struct {
 	node        *node
 	interrupted bool
+	transferred int64
 }
 
 func (h *handle) intercept(operation, name string) error {
@@ -420,6 +421,8 @@ func (h *handle) noteChange(operation, name string) {
 }
 
 func (h *handle) Interrupt() { h.interrupted = true }
+
+func (h *handle) Transferred() int64 { return h.transferred }
 
 func (h *handle) Create(name string) (Writer, error) {
 	if err := h.intercept("create", name); err != nil {

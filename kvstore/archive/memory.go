@@ -46,6 +46,9 @@ func (m Memory) Delete(name string) error {
 // Interrupt implements Bucket. It does nothing, because no call blocks.
 func (Memory) Interrupt() {}
 
+// Transferred implements Bucket.
+func (Memory) Transferred() int64 { return 0 }
+
 type memoryWriter struct {
 	bucket Memory
 	name   string

@@ -14,6 +14,10 @@ import (
 // call is not enough, because it does not affect an operation that begins just afterwards.
 const interruptInterval = 50 * time.Millisecond
 
+// minProgress is the number of bytes that a job must transfer to have its time limit renewed. Small requests do
+// not count, because they fit into a socket's buffer even during an outage.
+const minProgress = 32 << 10
+
 var (
 	errTimeout = errors.New("the destination did not respond")
 	errStopped = errors.New("the access was interrupted")
@@ -30,6 +34,8 @@ type worker struct {
 	running, finished bool // at most one is true, and finished lasts until the next Tick
 	startedAt         core.Time
 	limit             time.Duration
+	deadline          core.Time
+	transferred       int64 // result of Transferred when the deadline was set
 	interruptAt       core.Time
 	reason            error       // why the job was stopped
 	err               error       // result of the job
@@ -53,6 +59,7 @@ func (a *Archiver) start(w *worker, limit time.Duration, run func(Bucket) error,
 	w.stopped.Store(false)
 	w.startedAt = a.now
 	w.limit = limit
+	w.renew(a.now)
 	w.reason = nil
 	w.then = then
 	var err error
@@ -85,14 +92,31 @@ func (a *Archiver) supervise(w *worker) {
 	if !w.running {
 		return
 	}
-	if w.reason == nil && a.reached(w.startedAt.Add(w.limit)) {
-		w.stop(fmt.Errorf("%w within %v", errTimeout, w.limit))
+	if w.reason == nil && a.reached(w.deadline) {
+		a.stopIfStalled(w, fmt.Errorf("%w within %v", errTimeout, w.limit))
 	}
 	if w.reason != nil && a.reached(w.interruptAt) {
 		w.Interrupt()
 		w.interruptAt = a.now.Add(interruptInterval)
 		a.reached(w.interruptAt)
 	}
+}
+
+// stopIfStalled stops a job, unless the job has made progress since its deadline was set. A transfer over a
+// slow link would otherwise be aborted and repeated from the start.
+func (a *Archiver) stopIfStalled(w *worker, reason error) {
+	if w.Transferred()-w.transferred < minProgress {
+		w.stop(reason)
+		return
+	}
+	w.renew(a.now)
+	a.reached(w.deadline) // schedules the wake-up
+}
+
+// renew restarts the time limit of the job.
+func (w *worker) renew(now core.Time) {
+	w.deadline = now.Add(w.limit)
+	w.transferred = w.Transferred()
 }
 
 // stop makes a running job fail with the given reason, unless it succeeds first.

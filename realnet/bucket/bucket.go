@@ -23,7 +23,8 @@ type Bucket interface {
 }
 
 // Open returns the bucket at location, which is a directory or an s3:// URL (see
-// destination.Parse). It does not access the storage, and fails only if the location is malformed.
+// destination.Parse). It does not access the storage, and fails only if the location or an
+// environment variable is invalid.
 //
 // Neither the directory nor the S3 bucket is ever created, because that would hide a missing mount
 // or a misspelled name. If it does not exist, calls fail with an error other than

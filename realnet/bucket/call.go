@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -27,8 +28,9 @@ func (e transientError) Unwrap() error { return e.error }
 
 // A caller runs operations that may block forever.
 type caller struct {
-	stall   time.Duration // how long an operation may run without progress
-	running chan struct{} // semaphore of size maxOperations
+	stall       time.Duration // how long an operation may run without progress
+	running     chan struct{} // semaphore of size maxOperations
+	transferred atomic.Int64  // bytes that were passed to reportProgress
 
 	mu     sync.Mutex
 	ctx    context.Context // cancelled and replaced by Interrupt
@@ -65,20 +67,23 @@ func (c *caller) Close() {
 	c.cancel(errInterrupted)
 }
 
+func (c *caller) Transferred() int64 { return c.transferred.Load() }
+
 // watchdog is the timer that ends a stalled operation. It is stored in the operation's context.
 type watchdog struct {
-	timer *time.Timer
-	stall time.Duration
+	timer  *time.Timer
+	caller *caller
 }
 
 type watchdogKey struct{}
 
 // reportProgress restarts the stall timeout of the operation that ctx belongs to, and extends that
-// timeout once by extra.
-func reportProgress(ctx context.Context, extra time.Duration) {
+// timeout once by extra. bytes is the amount of data that was transferred since the last report, if known.
+func reportProgress(ctx context.Context, bytes int, extra time.Duration) {
 	w, ok := ctx.Value(watchdogKey{}).(watchdog)
 	if ok && ctx.Err() == nil {
-		w.timer.Reset(w.stall + extra)
+		w.caller.transferred.Add(int64(bytes))
+		w.timer.Reset(w.caller.stall + extra)
 	}
 }
 
@@ -92,10 +97,10 @@ func call[T any](ctx context.Context, c *caller, operation func(context.Context)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	timer := time.AfterFunc(c.stall, func() {
-		cancel(transientError{fmt.Errorf("the storage has not responded for %v", c.stall)})
+		cancel(transientError{fmt.Errorf("the storage has not responded for %v or longer", c.stall)})
 	})
 	defer timer.Stop()
-	ctx = context.WithValue(ctx, watchdogKey{}, watchdog{timer, c.stall})
+	ctx = context.WithValue(ctx, watchdogKey{}, watchdog{timer, c})
 
 	select {
 	case c.running <- struct{}{}:

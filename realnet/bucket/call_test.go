@@ -35,7 +35,7 @@ func TestSlowOperationThatMakesProgressIsNotAbandoned(t *testing.T) {
 		require.NoError(t, c.do(c.context(), func(ctx context.Context) error {
 			for range 100 {
 				time.Sleep(900 * time.Millisecond)
-				reportProgress(ctx, 0)
+				reportProgress(ctx, 0, 0)
 			}
 			return nil
 		}))

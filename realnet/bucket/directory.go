@@ -55,7 +55,7 @@ func (d *directory) checkRoot() error {
 	info, err := os.Stat(d.root)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("the directory %s does not exist: mount its file system, or create it", d.root)
+		return fmt.Errorf("the directory %s does not exist. Next: mount its file system, or create it", d.root)
 	case err != nil:
 		return err
 	case !info.IsDir():
@@ -120,7 +120,7 @@ func (d *directory) walk(ctx context.Context, dir, prefix string, objects []arch
 			return nil, err
 		}
 		for _, entry := range entries {
-			reportProgress(ctx, 0)
+			reportProgress(ctx, 0, 0)
 			name := dir + entry.Name()
 			// The root of a file system contains lost+found, which only the superuser can read.
 			if !strings.HasPrefix(name, prefix) || reserved(name) || name == "lost+found" {
@@ -302,7 +302,7 @@ func (u *fileUpload) commit(ctx context.Context, part []byte) error {
 	if err := u.append(ctx, part); err != nil {
 		return err
 	}
-	reportProgress(ctx, 0)
+	reportProgress(ctx, 0, 0)
 	if err := u.dir.makeDirs(path.Dir(u.name)); err != nil {
 		return err
 	}
@@ -322,7 +322,7 @@ func (u *fileUpload) commit(ctx context.Context, part []byte) error {
 		}
 		return archive.ErrExists
 	case errors.Is(err, unix.EPERM) || errors.Is(err, errors.ErrUnsupported):
-		return fmt.Errorf("%w (the file system must support hard links)", err)
+		return fmt.Errorf("%w. Next: check that the file system supports hard links", err)
 	default:
 		return err
 	}

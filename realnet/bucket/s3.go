@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"crypto/md5"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -23,7 +25,7 @@ import (
 // It is never deleted, so that concurrent tests cannot disturb each other.
 const probeName = ".conditional-write-test"
 
-var errOverwrites = errors.New("the S3 server ignores the header If-None-Match, so two masters could overwrite each other's objects: use a server that supports conditional writes")
+var errOverwrites = errors.New("the S3 server ignores the header If-None-Match, so two masters could overwrite each other's objects. Next: use a server that supports conditional writes")
 
 // s3 stores objects in S3-compatible storage. Every write is conditional on the absence of the
 // object.
@@ -46,19 +48,31 @@ func (s *s3) explain(err error) error {
 		return nil
 	}
 	response := minio.ToErrorResponse(err)
+	message := strings.TrimSuffix(err.Error(), ".")
 	switch status := response.StatusCode; {
 	case response.Code == minio.NoSuchKey:
 		return archive.ErrNotFound
 	case response.Code == minio.PreconditionFailed || status == http.StatusPreconditionFailed:
 		return archive.ErrExists
 	case response.Code == minio.NoSuchBucket:
-		return fmt.Errorf("the bucket %s does not exist at %s: create it, or correct the URL", s.bucket, s.client.EndpointURL())
+		return fmt.Errorf("the bucket %s does not exist at %s. Next: create it, or correct the URL", s.bucket, s.client.EndpointURL())
 	case status == http.StatusForbidden || status == http.StatusUnauthorized || response.Code == "ExpiredToken":
 		s.credentials.Expire() // they may have been replaced
 		if s.chain.anonymous.Load() {
-			return fmt.Errorf("%s: no S3 credentials were found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or provide a shared credentials file or a role", response.Code)
+			return fmt.Errorf("%s: no S3 credentials were found. Next: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or provide a shared credentials file or a role", response.Code)
 		}
-		return fmt.Errorf("%s: %w (check the credentials, and their permissions on the bucket %s)", response.Code, err, s.bucket)
+		return fmt.Errorf("%s: %s. Next: check the credentials, and their permissions on the bucket %s",
+			response.Code, message, s.bucket)
+	case status == http.StatusNotImplemented || status == http.StatusMethodNotAllowed || response.Code == minio.NotImplemented:
+		return fmt.Errorf("the server does not support the request: %s. Next: check that the endpoint is an S3 server "+
+			"that supports conditional writes (If-None-Match) and multipart uploads, or back up to a directory", message)
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return fmt.Errorf("%w. Next: set AWS_CA_BUNDLE to a PEM file with the CA certificate of the S3 server, "+
+			"and restart the node or repeat the command", err)
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return fmt.Errorf("%w. Next: check that the S3 server's certificate is current and names the endpoint's host", err)
+	case errors.Is(err, http.ErrSchemeMismatch):
+		return fmt.Errorf("%w. Next: enable TLS on the S3 server, or use an endpoint that starts with http://", err)
 	case status == 0:
 		return transientError{err}
 	case status >= http.StatusInternalServerError || status == http.StatusTooManyRequests:

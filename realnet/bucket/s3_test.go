@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"bytes"
+	"encoding/pem"
 	"fmt"
 	"io"
 	"net/http"
@@ -153,4 +154,51 @@ func TestCredentialsAreReadAgainAfterADenial(t *testing.T) {
 	require.NotContains(t, err.Error(), "hunter2")
 	provide("current")
 	buckettest.RequireObject(t, b, "object", []byte("data"))
+}
+
+func TestUnsupportedRequestIsExplained(t *testing.T) {
+	b := openFake(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNotImplemented) })
+	require.ErrorContains(t, archive.Put(b, "marker", nil), "supports conditional writes")
+}
+
+func TestEachTLSFailureHasItsOwnAdvice(t *testing.T) {
+	serve := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serveObject(w, r, []byte("data")) })
+	plaintext := openFake(t, serve).driver.(*s3).client.EndpointURL().Host
+	server := httptest.NewTLSServer(serve)
+	defer server.Close()
+	read := func(endpoint string) error {
+		b, err := Open("s3://backups/a?region=here&endpoint=" + endpoint)
+		if err != nil {
+			return err
+		}
+		defer b.Close()
+		_, err = b.Open("object")
+		return err
+	}
+	require.ErrorContains(t, read(server.URL), "Next: set AWS_CA_BUNDLE")
+	require.ErrorContains(t, read("https://"+plaintext), "starts with http://")
+
+	path := filepath.Join(t.TempDir(), "ca.pem")
+	t.Setenv("AWS_CA_BUNDLE", path)
+	require.ErrorIs(t, read(server.URL), os.ErrNotExist)
+	require.NoError(t, read("http://"+plaintext))
+	require.NoError(t, os.WriteFile(path, server.Certificate().Raw, 0o600))
+	require.ErrorContains(t, read(server.URL), "no certificate in PEM format")
+
+	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	require.NoError(t, os.WriteFile(path, authority, 0o600))
+	require.NoError(t, read(server.URL))
+	require.ErrorContains(t, read(strings.Replace(server.URL, "127.0.0.1", "localhost", 1)), "names the endpoint's host")
+}
+
+func TestTransferredCountsBothDirections(t *testing.T) {
+	data := make([]byte, 100_000)
+	b := openFake(t, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		serveObject(w, r, data) // refuses a conditional write
+	})
+	buckettest.RequireObject(t, b, "object", data)
+	require.EqualValues(t, len(data), b.Transferred())
+	require.ErrorIs(t, archive.Put(b, "object", data), archive.ErrExists)
+	require.GreaterOrEqual(t, b.Transferred(), int64(2*len(data)))
 }

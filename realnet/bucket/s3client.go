@@ -3,10 +3,12 @@ package bucket
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"os"
 	"strings"
@@ -17,14 +19,16 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/openvstorage/arakoon-go/realnet/bucket/destination"
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
 const (
 	// s3Stall is short, because TCP may need minutes to resume a connection after an outage.
 	s3Stall = 5 * time.Second
-	// bufferedPerSecond is the assumed rate at which a request body leaves the socket's buffer and
-	// is stored by the server. No progress can be observed during that time.
-	bufferedPerSecond = 1 << 20
+	// bufferedPerSecond is the lowest expected rate at which a request body leaves the buffers of the socket,
+	// the network and any proxy. No progress can be observed during that time, which maxBufferedWait limits.
+	bufferedPerSecond = 16 << 10
+	maxBufferedWait   = 30 * time.Second
 	// completionWait is the additional time in which a server may assemble a multipart upload.
 	completionWait = 2 * time.Minute
 )
@@ -41,6 +45,11 @@ func newS3(d destination.Destination) (*s3, error) {
 	if err != nil {
 		return nil, err
 	}
+	if path := os.Getenv("AWS_CA_BUNDLE"); secure && path != "" {
+		if transport.TLSClientConfig.RootCAs, err = readAuthorities(path); err != nil {
+			return nil, fmt.Errorf("invalid environment variable AWS_CA_BUNDLE: %w", err)
+		}
+	}
 	s := &s3{bucket: d.Bucket, prefix: d.Prefix, chain: newCredentialChain()}
 	s.credentials = credentials.New(s.chain)
 	// The client must not repeat requests. The second attempt of a conditional write would report
@@ -56,6 +65,19 @@ func newS3(d destination.Destination) (*s3, error) {
 		return nil, fmt.Errorf("invalid S3 endpoint: %w", err)
 	}
 	return s, nil
+}
+
+// readAuthorities returns the certificates in a PEM file.
+func readAuthorities(path string) (*x509.CertPool, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(text) {
+		return nil, fmt.Errorf("%s contains no certificate in PEM format", path)
+	}
+	return pool, nil
 }
 
 func endpointOf(d destination.Destination) (*url.URL, error) {
@@ -109,23 +131,27 @@ type progressTransport struct{ http.RoundTripper }
 
 func (t progressTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	ctx := request.Context()
-	extra := time.Duration(max(request.ContentLength, 0)) * time.Second / bufferedPerSecond
+	extra := min(time.Duration(max(request.ContentLength, 0))*time.Second/bufferedPerSecond, maxBufferedWait)
 	if request.Method == http.MethodPost && request.URL.Query().Has("uploadId") {
 		extra = completionWait
 	}
-	reportProgress(ctx, 0)
+	reportProgress(ctx, 0, 0)
 	if request.Body != nil {
-		request = request.Clone(ctx)
+		request = request.Clone(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: boundUnsent}))
 		request.Body = &progressReader{request.Body, ctx, extra}
 	}
 	response, err := t.RoundTripper.RoundTrip(request)
 	if err != nil {
 		return nil, err
 	}
-	reportProgress(ctx, extra)
+	reportProgress(ctx, 0, extra)
 	response.Body = &progressReader{response.Body, ctx, extra}
 	return response, nil
 }
+
+// boundUnsent makes the transport read a request body at the speed of the link. The kernel would otherwise accept
+// several MiB at once, and an upload would appear to stall while they are sent.
+func boundUnsent(info httptrace.GotConnInfo) { guard.BoundUnsent(info.Conn) }
 
 type progressReader struct {
 	io.ReadCloser
@@ -136,7 +162,7 @@ type progressReader struct {
 func (r *progressReader) Read(p []byte) (int, error) {
 	n, err := r.ReadCloser.Read(p)
 	if n > 0 {
-		reportProgress(r.ctx, r.extra)
+		reportProgress(r.ctx, n, r.extra)
 	}
 	return n, err
 }

@@ -112,7 +112,7 @@ var importRules = []importRule{
 	{"realnet/wire", []string{"core", "kvstore/command"}, "the wire format only encodes messages and commands and must not execute them"},
 	{"realnet/clusterinfo", []string{"kvstore/command"}, "servers and clients share these types, which must not depend on either"},
 	{"realnet/client", []string{"kvstore/command", "realnet/address", "realnet/certs", "realnet/clusterinfo", "realnet/wire", "kvstore/watch"}, "importing the client must not link in the server or the store"},
-	{"realnet/bucket", []string{"kvstore/archive", "realnet/bucket/destination", "realnet/osdisk"}, "a bucket only stores objects and must be independent of their contents"},
+	{"realnet/bucket", []string{"kvstore/archive", "realnet/bucket/destination", "realnet/guard", "realnet/osdisk"}, "a bucket only stores objects and must be independent of their contents"},
 	{"realnet/bucket/destination", nil, "the configuration also parses destinations, so this package must have no dependencies"},
 	{"realnet/etcdsnapshot", []string{"kvstore/mvcc"}, "etcd's snapshot format only converts keys and leases, and must not depend on a store or a server"},
 	{"realnet/config", []string{"core", "realnet/address", "realnet/bucket/destination", "realnet/certs", "realnet/safepath"},

@@ -224,6 +224,9 @@ func (b *bucket) Interrupt() {
 	}
 }
 
+// Transferred implements archive.Bucket. A simulated transfer has no partial progress.
+func (*bucket) Transferred() int64 { return 0 }
+
 // cutShort lets a job start only the given number of requests to the destination. The job sees no
 // response to the last of them.
 func (r *RunningJob) cutShort(requests int) {

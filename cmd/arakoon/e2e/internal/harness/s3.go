@@ -30,14 +30,17 @@ type S3 struct {
 	process   *Process
 }
 
-// StartS3 runs SeaweedFS until the test ends, and returns when it can store objects. It installs
-// the program with [Conda].
+// InstallS3 installs SeaweedFS with [Conda], and returns the path of its program.
+func InstallS3(t testing.TB) string { return filepath.Join(Conda(t, "seaweedfs==4.18"), "weed") }
+
+// StartS3 runs SeaweedFS until the test ends, and returns when it can store objects. The flags are
+// passed to the server.
 //
 // It puts the credentials in the environment of the test, from which nodes and commands inherit
 // them. The test therefore cannot be parallel.
-func StartS3(t testing.TB) *S3 {
+func StartS3(t testing.TB, flags ...string) *S3 {
 	t.Helper()
-	weed := filepath.Join(Conda(t, "seaweedfs==4.18"), "weed")
+	weed := InstallS3(t)
 	dir := Dir(t)
 	components := []string{"master", "volume", "filer", "s3"}
 	ports, err := localcluster.FreePorts(2 * len(components))
@@ -56,7 +59,7 @@ func StartS3(t testing.TB) *S3 {
 		args = append(args, fmt.Sprintf("-%s.port=%d", component, ports[i]))
 		args = append(args, fmt.Sprintf("-%s.port.grpc=%d", component, ports[len(components)+i]))
 	}
-	cmd := exec.Command(weed, args...)
+	cmd := exec.Command(weed, append(args, flags...)...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "TMPDIR="+dir)
 	s.process = StartProcess(t, cmd, filepath.Join(dir, "weed.log"))
