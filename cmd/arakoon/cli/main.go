@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/datafile"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/legacy"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -43,7 +44,7 @@ func run(functions command.Functions, args []string, in io.Reader, out, errw io.
 		a.Flags.Output = requestedOutput(args)
 	}
 	code := interrupted(ctx, term.ExitCode(err))
-	a.PrintError(err, code)
+	a.PrintError(datafile.ExplainConfigError(err), code)
 	return code
 }
 

@@ -156,6 +156,9 @@ func (s *Source) readFile() error {
 		}
 		return err
 	}
+	if err := datafile.RefuseWrongKind(s.Location, "a backup", datafile.FormatBackup); err != nil {
+		return err
+	}
 	s.Catalog, err = archive.SingleBackup(archive.Object{Name: s.Location, Size: size}, func() (io.ReadCloser, error) {
 		return os.Open(s.Location)
 	})

@@ -108,7 +108,7 @@ func OpenDumpOutput(ctx context.Context, a *term.App, path string) (*Output, err
 		if err != nil {
 			return nil, err
 		}
-		if format != formatOther && format != formatArchivePart { // OpenOutput protects the latter
+		if format == FormatBackup || format == FormatStore || format == FormatEtcd { // OpenOutput protects archives
 			return nil, term.UsageErrorf(
 				"%s is a backup or a store file, and a dump would destroy it; choose another name for the output", path)
 		}

@@ -14,10 +14,6 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// errFullBackup is returned by commands that were given a full backup but need another format.
-var errFullBackup = errors.New("it is a backup from arakoon backup create. Next: inspect it with arakoon backup list or arakoon backup verify, " +
-	"found a new cluster from it with arakoon restore, or extract keys for arakoon load with arakoon backup export")
-
 // Store identifies a store file on a read-only disk.
 type Store struct {
 	*offline.Disk
@@ -30,10 +26,7 @@ func OpenStore(a *term.App, args []string, node string) (Store, error) {
 	var dir, name string
 	switch {
 	case len(args) == 1 && node == "":
-		if format, _, _ := FormatOf(args[0]); format == FormatBackup { // any error is reported below
-			return Store{}, fmt.Errorf("%s is not a store file: %w", args[0], errFullBackup)
-		}
-		if err := RefuseEtcdSnapshot(args[0]); err != nil {
+		if err := RefuseWrongKind(args[0], "a store file", FormatStore); err != nil {
 			return Store{}, err
 		}
 		dir, name = filepath.Split(args[0])

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/datafile"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/mvccdump"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
@@ -18,7 +19,7 @@ import (
 // holds one entry: key, tab, value. The contents of the MVCC store, if any, come after the ordinary
 // keys (see package mvccdump). A trailer line gives the total number of entries, which makes
 // truncation detectable. In a dump of one prefix, a line after the header records the scope.
-const Begin = "# arakoon dump"
+const Begin = datafile.DumpBegin
 
 // A Scope is a prefix in one key space. A dump that records a scope contains every key with
 // that prefix and no other key, which allows "load --prune" to delete the keys that it lacks.

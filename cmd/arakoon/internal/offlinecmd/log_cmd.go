@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/connect"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/datafile"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/core"
@@ -73,7 +74,7 @@ pass --config and --node instead of DIR.`,
 // argument or the configuration of the named node.
 func logDirs(a *term.App, args []string, node string) (dir, archive string, err error) {
 	if len(args) == 1 && node == "" {
-		return args[0], "", nil
+		return args[0], "", datafile.RefuseWrongKind(args[0], "a directory")
 	}
 	if len(args) == 1 || node == "" || connect.ConfigPath(a) == "" {
 		return "", "", term.UsageErrorf("no log specified: pass its directory, or --config FILE and --node NAME")

@@ -15,6 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/bundle"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/connect"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/datafile"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/serve"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
@@ -167,7 +168,7 @@ func configCheck(a *term.App, path, node string) error {
 	}
 	verdict := path + " is valid"
 	if err != nil {
-		findings = append(findings, err.Error())
+		findings = append(findings, datafile.ExplainConfigError(err).Error())
 		verdict = "a node would not start with " + path
 	} else if len(findings) > 0 {
 		err = errors.New("warnings")

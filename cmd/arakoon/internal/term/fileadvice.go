@@ -32,9 +32,9 @@ func fileAdvice(err error) string {
 	case errors.Is(err, syscall.EROFS):
 		return "mount the file system read-write; if it was, the kernel remounted it after an error: see dmesg"
 	case errors.Is(err, syscall.ENOTDIR):
-		return "a component of the path is not a directory: move it away, or correct the path"
+		return "a component of the path is not a directory: correct the path, or rename the file that is in the way"
 	case errors.Is(err, syscall.EISDIR):
-		return "the path is a directory: move it away, or correct the path"
+		return "the path is a directory: specify a file, or rename the directory if it is in the way"
 	case errors.Is(err, syscall.ENAMETOOLONG):
 		return "choose a shorter path"
 	case errors.Is(err, syscall.ELOOP):

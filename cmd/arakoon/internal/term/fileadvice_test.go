@@ -24,7 +24,7 @@ func TestFileAdvice(t *testing.T) {
 		{"link", dir + "/link is a link to " + dir + "/gone, which does not exist"},
 		{"loop", "symbolic link loop"},
 		{"file/below", "a component of the path is not a directory"},
-		{".", "the path is a directory: move it away"},
+		{".", "the path is a directory: specify a file"},
 		{strings.Repeat("x", 300), "choose a shorter path"},
 	} {
 		_, err := os.OpenFile(filepath.Join(dir, c.path), os.O_RDWR, 0)

@@ -58,7 +58,7 @@ import needs free space in $TMPDIR for twice the size of the data.`,
 					"and --from cannot be combined with --store")
 			}
 			for _, path := range append([]string{options.Store}, dirs...) {
-				if err := datafile.RefuseEtcdSnapshot(path); err != nil {
+				if err := datafile.RefuseWrongKind(path, "data of the OCaml Arakoon"); err != nil {
 					return err
 				}
 			}

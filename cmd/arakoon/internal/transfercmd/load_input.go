@@ -66,6 +66,10 @@ func openLoadInput(ctx context.Context, a *term.App, path string) (*LoadInput, e
 	if path == "-" {
 		return streamInput(a, "standard input", a.Input()), nil
 	}
+	err := datafile.RefuseWrongKind(path, "a dump", datafile.FormatDump, datafile.FormatBackup, datafile.FormatStore)
+	if err != nil {
+		return nil, fmt.Errorf("%w; nothing was stored", err)
+	}
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
