@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -24,6 +25,10 @@ import (
 // probeName is the object with which a client tests that the server refuses to overwrite objects.
 // It is never deleted, so that concurrent tests cannot disturb each other.
 const probeName = ".conditional-write-test"
+
+// minResumedBytes is the amount of data after which a broken download is resumed instead of repeated. Servers
+// limit the duration of a response, so every repetition over a slow link would be cut off too.
+const minResumedBytes = 64 << 10
 
 var errOverwrites = errors.New("the S3 server ignores the header If-None-Match, so two masters could overwrite each other's objects. Next: use a server that supports conditional writes")
 
@@ -100,7 +105,13 @@ func (s *s3) read(ctx context.Context, name string, offset, size int64) ([]byte,
 		return nil, errors.New("the S3 server did not return the requested range of bytes")
 	}
 	data := make([]byte, min(size, info.Size))
-	if _, err := io.ReadFull(body, data); err != nil {
+	n, err := io.ReadFull(body, data)
+	if err != nil && n >= minResumedBytes {
+		received := slices.Clone(data[:n]) // releases the rest of the buffer
+		rest, err := s.read(ctx, name, offset+int64(n), size-int64(n))
+		return append(received, rest...), err
+	}
+	if err != nil {
 		// The cause is not wrapped, because callers take io.ErrUnexpectedEOF for a truncated object.
 		return nil, transientError{fmt.Errorf("the download was cut off: %v", err)}
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -107,6 +108,18 @@ func TestBrokenDownloadIsRepeatedAndNeverEndsTheObject(t *testing.T) {
 	_, err = io.ReadAll(r)
 	require.ErrorContains(t, err, "cut off")
 	require.NotErrorIs(t, err, io.ErrUnexpectedEOF)
+}
+
+func TestDownloadThatMakesProgressIsResumed(t *testing.T) {
+	data := buckettest.Data(1, 4*firstRead)
+	b := openFake(t, func(w http.ResponseWriter, r *http.Request) {
+		complete := httptest.NewRecorder()
+		serveObject(complete, r, data)
+		maps.Copy(w.Header(), complete.Header())
+		w.WriteHeader(complete.Code)
+		_, _ = w.Write(complete.Body.Next(minResumedBytes + 1))
+	})
+	buckettest.RequireObject(t, b, "object", data)
 }
 
 func TestServerThatIgnoresRangesIsRefused(t *testing.T) {

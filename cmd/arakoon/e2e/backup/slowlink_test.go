@@ -29,10 +29,10 @@ done
 tc filter add dev lo parent 1: protocol ip u32 match ip dport 443 0xffff flowid 1:1
 tc filter add dev lo parent 1: protocol ip u32 match ip sport 443 0xffff flowid 1:2`
 
-// The data crosses the link three times: as log, as full backup, and for the verification.
+// The data crosses the link as log, as full backup, and for the verification.
 func TestS3BehindASlowLinkAndAPrivateCA(t *testing.T) {
 	if testing.Short() {
-		t.Skip("this test takes five minutes")
+		t.Skip("this test takes seven minutes")
 	}
 	harness.RequireTools(t, "tc")
 	harness.InstallS3(t) // needs the machine's network
@@ -52,7 +52,7 @@ func TestS3BehindASlowLinkAndAPrivateCA(t *testing.T) {
 	require.ErrorContains(t, err, "Next: set AWS_CA_BUNDLE")
 	t.Setenv("AWS_CA_BUNDLE", ca.CAPath())
 	c := startCluster(t, location, localcluster.Options{Binary: binary, Nodes: 1})
-	c.Timeout = 8 * time.Minute
+	c.Timeout = 12 * time.Minute
 	for k := range 100 {
 		value := make([]byte, 100_000)
 		_, _ = rand.Read(value)
