@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
-	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
+	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
 )
 
 // Metrics of the admission controller, which covers all client ports.

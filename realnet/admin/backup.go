@@ -11,7 +11,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
+	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )

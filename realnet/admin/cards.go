@@ -3,7 +3,7 @@ package admin
 import (
 	"slices"
 
-	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
+	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
+	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
 )
 
 // maxEvents is the number of events that a node keeps.

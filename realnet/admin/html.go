@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
+	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/keylist"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/chart"
-	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 

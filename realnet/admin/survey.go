@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
+	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
