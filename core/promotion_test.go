@@ -215,7 +215,7 @@ func TestAddress_IsTheOneThatTheNodeReports(t *testing.T) {
 	c.run(testLease)
 	m := c.elect().node
 	require.Equal(t, "elsewhere", m.Peers()[m.SeatOf(h.name())].Address)
-	require.Len(t, m.Differences(), 1)
+	require.Empty(t, m.Differences(), "the master needs no restart")
 	require.Zero(t, m.members.Epoch, "the voters are the same")
 }
 

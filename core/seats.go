@@ -148,10 +148,11 @@ func (n *Node) ranks(seats SeatSet) (ranks SeatSet) {
 	return ranks
 }
 
-// Differences describes how the configuration file disagrees with the cluster's quorum rule and
-// voters. Quorums always follow the cluster's values. However, a node counts as a witness if either
-// source marks it as one, and the master copies a node's own configured address into the
-// membership.
+// Differences describes how the configuration file disagrees with the cluster's quorum rule, and with
+// the datacentres and witnesses among its voters. Quorums always follow the cluster's values. However,
+// a node counts as a witness if either source marks it as one.
+//
+// Changed members and addresses are not differences, because a running node follows such changes.
 func (n *Node) Differences() (out []string) {
 	g := n.identity.genesis
 	if g == nil {
@@ -164,33 +165,21 @@ func (n *Node) Differences() (out []string) {
 		return out // the node knows only the initial voters, for example while it fetches a snapshot
 	}
 	for _, s := range n.members.configured {
-		if !g.AwaitsReturn(n.members.Membership, s.Name) {
-			out = append(out, s.differences(n.members.Voter(s.Name))...)
-		}
-	}
-	for _, v := range n.members.Voters {
-		if !slices.ContainsFunc(n.members.configured, func(s SeatConfig) bool { return s.Name == v.Name }) {
-			out = append(out, v.Name+": this voter is missing from the configuration")
+		if v := n.members.Voter(s.Name); v != nil {
+			out = append(out, s.differences(v)...)
 		}
 	}
 	return out
 }
 
-// differences describes how the configured node s differs from v, the voter with the same name. v
-// is nil if there is no such voter.
+// differences describes how the configured node s differs from v, the voter with the same name.
 func (s SeatConfig) differences(v *Member) (out []string) {
 	note := func(differs bool, format string, args ...any) {
 		if differs {
 			out = append(out, s.Name+": the configuration specifies "+fmt.Sprintf(format, args...))
 		}
 	}
-	if v == nil {
-		note(!s.Learner, "a voter, but the cluster has no such voter")
-		return out
-	}
-	note(s.Learner, "a learner, but the node is a voter in the cluster")
 	note(s.Datacentre != v.Datacentre, "datacentre %q, but the cluster has %q", s.Datacentre, v.Datacentre)
 	note(s.Witness != v.Witness, "witness = %v, but the cluster has %v", s.Witness, v.Witness)
-	note(s.Address != v.Address && v.Address != "", "address %q, but the cluster has %q", s.Address, v.Address)
 	return out
 }
