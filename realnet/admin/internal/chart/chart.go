@@ -98,27 +98,22 @@ func (m measure) points(samples []Sample, total func(*Sample) metrics.Total) (po
 	return points
 }
 
-// draw returns the SVG paths of a line and of the area below it. An interval without a value leaves
-// a gap, and an isolated value is drawn as a dot.
+// draw returns the SVG paths of a line and of the area below it. The line stays on the axis during an
+// interval without a value, because gaps would reduce the chart of a quiet node to scattered dots.
 func draw(points []point, top float64, span time.Duration) (linePath, areaPath string) {
-	var line, area strings.Builder
-	absent := func(i int) bool { return i < 0 || i == len(points) || math.IsNaN(points[i].value) }
-	for i, p := range points {
-		if absent(i) {
-			continue
-		}
-		x, y := 100-100*p.age.Seconds()/span.Seconds(), 100-100*p.value/top
-		if absent(i - 1) {
-			fmt.Fprintf(&line, "M%.1f %.1f", x, y)
-			fmt.Fprintf(&area, "M%.1f 100", x)
-		}
-		fmt.Fprintf(&line, "L%.1f %.1f", x, y)
-		fmt.Fprintf(&area, "L%.1f %.1f", x, y)
-		if absent(i + 1) {
-			area.WriteString("V100Z")
-		}
+	if len(points) == 0 {
+		return "", ""
 	}
-	return line.String(), area.String()
+	x := func(p point) float64 { return 100 - 100*p.age.Seconds()/span.Seconds() }
+	var corners []string
+	for _, p := range points {
+		if math.IsNaN(p.value) {
+			p.value = 0
+		}
+		corners = append(corners, fmt.Sprintf("%.1f %.1f", x(p), 100-100*p.value/top))
+	}
+	line := strings.Join(corners, "L")
+	return "M" + line, fmt.Sprintf("M%.1f 100L%sV100Z", x(points[0]), line)
 }
 
 func perSecond(before, now metrics.Total, elapsed time.Duration) float64 {

@@ -26,9 +26,9 @@ func seriesOf(updates ...int) *Series {
 func TestCharts(t *testing.T) {
 	charts := seriesOf(300, 0, 450).Charts()
 	require.Equal(t, Chart{Title: "Updates", Latest: "150/s", Top: "200/s", Middle: "100/s", Span: "1 min",
-		Line: "M90.0 50.0L90.0 50.0L95.0 100.0L100.0 25.0", Area: "M90.0 100L90.0 50.0L95.0 100.0L100.0 25.0V100Z"}, charts[0])
-	require.Equal(t, []string{"3 ms", "4 ms", "M90.0 25.0L90.0 25.0M100.0 25.0L100.0 25.0"}, []string{charts[1].LatestMean, charts[1].Top, charts[1].MeanLine},
-		"an interval without updates has no latency")
+		Line: "M90.0 50.0L95.0 100.0L100.0 25.0", Area: "M90.0 100L90.0 50.0L95.0 100.0L100.0 25.0V100Z"}, charts[0])
+	require.Equal(t, []string{"3 ms", "4 ms", "M90.0 25.0L95.0 100.0L100.0 25.0"}, []string{charts[1].LatestMean, charts[1].Top, charts[1].MeanLine},
+		"an interval without updates does not break the line into dots")
 	require.Empty(t, new(Series).Charts()[0].Line)
 }
 
@@ -61,5 +61,5 @@ func TestSeries_DropsSamplesOlderThanHalfAnHour(t *testing.T) {
 	c := seriesOf(updates...).Charts()[0]
 	require.Equal(t, "30 min", c.Span)
 	require.Equal(t, "100/s", c.Top)
-	require.Equal(t, maxPoints, strings.Count(c.Line, "L"))
+	require.Equal(t, maxPoints, strings.Count(c.Area, "L"))
 }
