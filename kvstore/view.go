@@ -3,11 +3,13 @@ package kvstore
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"sync/atomic"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
@@ -147,6 +149,20 @@ func (v *View) Scan() (keys uint64, content Digest, err error) {
 		keys++
 	})
 	return keys, content, err
+}
+
+// ScanMVCC returns a digest of the current entries of the etcd key space, including their revisions and
+// leases. The digest is zero if there are none.
+func (v *View) ScanMVCC() (content Digest, err error) {
+	var scratch []byte
+	err = v.EachSelected(Selection{Prefix: true}, true, func(e mvcc.Entry) bool {
+		var d Digest
+		head := fmt.Sprintln(e.CreateRevision, e.ModRevision, e.Version, e.Lease, e.Key)
+		d, scratch = tree.EntryDigest(scratch, head, e.Value)
+		content = content.Add(d)
+		return true
+	})
+	return content, err
 }
 
 // Content reads all entries and returns their content digest, like Scan. It returns the zero Digest

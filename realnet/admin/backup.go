@@ -3,7 +3,6 @@ package admin
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"sync/atomic"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
-	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
@@ -157,16 +155,6 @@ func fullBackup(b core.FullBackup) clusterinfo.FullBackup {
 
 func backupProgress(p core.BackupProgress) clusterinfo.BackupProgress {
 	return clusterinfo.BackupProgress{Phase: string(p.Phase), Bytes: p.Bytes, Percent: p.Percent}
-}
-
-// BackupLines describes the archive in the form "label: text", given the status that the master
-// reported. The status page and the command line show the same lines.
-func BackupLines(b *clusterinfo.BackupStatus) []string {
-	var lines []string
-	for _, fact := range diagnosis.BackupFacts(b) {
-		lines = append(lines, fmt.Sprintf("%s: %s", fact.Label, fact.Text))
-	}
-	return lines
 }
 
 // Metrics of continuous backup. Those that describe the archive are exported only by the master.

@@ -32,6 +32,8 @@ func (s *Server) etcdPage(store *kvstore.Stats) *EtcdPage {
 	return p
 }
 
+const incompleteEtcd = "etcd clients are refused because the etcd key space is incomplete. Next: restore another backup"
+
 // String returns a one-line summary for operators.
 func (p *EtcdPage) String() string {
 	keys := fmt.Sprintf("etcd: revision %d, %d keys, %d leases", p.Revision, p.Keys, p.Leases)
@@ -39,7 +41,7 @@ func (p *EtcdPage) String() string {
 	case p.Revision == 0:
 		return "etcd clients are refused. Next: arakoon feature enable revisions"
 	case p.Restoring:
-		return "etcd clients are refused because the etcd key space is incomplete. Next: restore another backup"
+		return incompleteEtcd
 	case p.Port == nil:
 		return keys + ", no etcd_port"
 	default:

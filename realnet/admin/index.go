@@ -2,8 +2,9 @@ package admin
 
 import (
 	"net/http"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/singleflight"
 
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
@@ -15,14 +16,13 @@ import (
 type indexData struct {
 	StatusPage
 	Generated time.Time
-	Findings  []diagnosis.Finding // most severe first, never empty
-	Cost      string              // describes the impact of one more voter failure
-	Cards     []card
-	Archive   []diagnosis.Fact // nil if the cluster has no backup destination
-	Charts    []chart.Chart
-	Events    []event // newest first
-	Checks    []CheckResult
-	Ready     bool
+	diagnosis.Verdict
+	Cards   []card
+	Archive []diagnosis.Fact // nil if the cluster has no backup destination
+	Charts  []chart.Chart
+	Events  []event // newest first
+	Checks  []CheckResult
+	Ready   bool
 }
 
 // index serves the HTML status page.
@@ -41,13 +41,17 @@ func (s *Server) index(w http.ResponseWriter, r *http.Request) {
 func (s *Server) renderIndex(details bool) []byte {
 	d := indexData{StatusPage: s.BriefPage(), Generated: time.Now().UTC(), Charts: s.series.Charts(), Events: s.cfg.Events.list(details)}
 	d.Checks, d.Ready = s.Ready(false, nil)
-	if !details {
+	if details {
+		select {
+		case state := <-s.sharedState(scanNever):
+			d.Data = state.Val.(*StatusPage).Data
+		case <-time.After(surveyWait): // the page must also appear while the disk hangs
+		}
+	} else {
 		d.hideDetails()
 	}
-	cluster := s.survey(&d.Membership)
-	cluster.Loads = d.Loads
-	d.Findings = cluster.Findings()
-	d.Cost = cluster.NextFailure()
+	cluster := s.survey(d.Report())
+	d.Verdict = cluster.Verdict()
 	d.Archive = cluster.Backup()
 	d.Cards = cardsOf(cluster, d.Findings)
 	return render("status.html", &d)
@@ -84,24 +88,25 @@ func includeEtcdCalls(sample *chart.Sample, methods []backend.MethodStats) {
 	}
 }
 
-// pageLifetime is how long a rendered status page is cached.
+// pageLifetime is how long a rendered status page or a list of alarms is cached.
 const pageLifetime = time.Second
 
-// pageCache shares one rendered status page among requests. Rendering queries every other node,
-// so without the cache a high request rate would load the whole cluster.
-type pageCache struct {
-	mu      sync.Mutex
-	page    []byte
+// surveyCache shares one result of a survey among requests. A survey queries every other node, so
+// without the cache a high request rate would load the whole cluster.
+type surveyCache[T any] struct {
+	calls   singleflight.Group // serializes the access to the other fields
+	value   T
 	expires time.Time
 }
 
-// get returns the cached page, calling renew to replace it if it has expired.
-func (c *pageCache) get(renew func() []byte) []byte {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !time.Now().Before(c.expires) {
-		c.page = renew()
-		c.expires = time.Now().Add(pageLifetime)
-	}
-	return c.page
+// get returns the cached value, calling renew to replace it if it has expired.
+func (c *surveyCache[T]) get(renew func() T) T {
+	value, _, _ := c.calls.Do("", func() (any, error) {
+		if !time.Now().Before(c.expires) {
+			c.value = renew()
+			c.expires = time.Now().Add(pageLifetime)
+		}
+		return c.value, nil
+	})
+	return value.(T)
 }

@@ -33,7 +33,7 @@ import (
 // Limit: Status page refresh rate
 func TestIndex_RequestsShareOnePageASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var c pageCache
+		var c surveyCache[[]byte]
 		made := 0
 		for want := 1; want <= 2; want++ {
 			var wg sync.WaitGroup

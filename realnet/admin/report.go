@@ -26,7 +26,41 @@ func (s *Server) health(st *replica.Status) *clusterinfo.Health {
 		Hanging: s.hanging(&vitals), TooLarge: s.tooLarge(), Waiting: cmp.Or(s.whyExcluded(st), advice.Waiting(st)),
 		Undecided: undecidedInstance(st), Awaited: st.Protocol.Awaited, Waived: st.Protocol.Setting.Waived,
 		Backup: s.backupHealth(&st.Archive), Incidents: incidentKinds(st), Conflicts: st.ConflictingPeers,
-		Clock: advice.Clock(&st.Clock), Loads: publicLoads(vitals.Loads, time.Now())}
+		Clock: advice.Clock(&st.Clock), Loads: publicLoads(vitals.Loads, time.Now()),
+		Problems: s.problems(st, &vitals), Differences: st.Protocol.Differences, FailedChecks: s.failedChecks(st)}
+}
+
+// problems returns the value of Health.Problems.
+func (s *Server) problems(st *replica.Status, vitals *Vitals) []string {
+	all := s.peerTrouble(&st.Protocol)
+	if st.Install.Failing() {
+		all = append(all, "attempts to fetch a snapshot keep failing. Next: for the cause, run arakoon status "+st.Name)
+	}
+	if vitals.Store.MVCC.Restoring {
+		all = append(all, incompleteEtcd)
+	}
+	return all
+}
+
+// failedChecks returns only names, because the reasons may contain the addresses of clients.
+func (s *Server) failedChecks(st *replica.Status) []string {
+	names := []string{}
+	for _, c := range checks {
+		if c.failing(s, st) != "" {
+			names = append(names, c.name)
+		}
+	}
+	return names
+}
+
+// Report returns the node's report for the diagnosis, with the details about loads and backups that
+// the client port omits.
+func (p *StatusPage) Report() *clusterinfo.Membership {
+	m := p.Membership
+	m.Health = new(*m.Health)
+	m.Health.Loads = p.Loads
+	m.Health.Backup = p.Backup
+	return &m
 }
 
 // hanging describes a job or an event loop iteration that is taking too long. It returns "" if

@@ -76,8 +76,9 @@ type Server struct {
 	stop     context.CancelFunc // stops the goroutine that samples the counters for charts
 
 	series          chart.Series
-	indexPage       pageCache
-	publicIndexPage pageCache    // for callers without a role
+	indexPage       surveyCache[[]byte]
+	publicIndexPage surveyCache[[]byte] // for callers without a role
+	alarms          surveyCache[[]backend.Alarms]
 	watchers        atomic.Int32 // number of active /watch requests
 	lastPending     atomic.Pointer[pendingRequest]
 	profiling       sync.Mutex // held while a profile is being collected

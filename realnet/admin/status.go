@@ -5,13 +5,15 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"strconv"
 	"time"
+
+	"golang.org/x/sync/singleflight"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
+	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
@@ -34,39 +36,68 @@ func cheapToScan(keys uint64, s *kvstore.Stats) bool {
 // is small or content is true, it also scans the store to compute a digest of the contents.
 func (s *Server) StatusPage(content bool) StatusPage {
 	p := s.BriefPage()
-	// Status requests are not rate-limited, so concurrent requests share a single scan.
-	shown, _, _ := s.scans.Do(strconv.FormatBool(content), func() (any, error) {
-		var state StatusPage
-		s.readState(&state, content)
-		return state, nil
-	})
-	state := shown.(StatusPage)
+	depth := scanIfCheap
+	if content {
+		depth = scanAlways
+	}
+	state := (<-s.sharedState(depth)).Val.(*StatusPage)
 	p.Instance = state.Instance
 	p.Chain = state.Chain
 	p.KeyCount = state.KeyCount
 	p.ContentDigest = state.ContentDigest
+	p.Data = state.Data
+	if p.Etcd != nil && p.Data != nil { // the brief status has an older sample
+		p.Etcd.Revision = p.Data.Revision
+		p.Etcd.Keys = p.Data.EtcdKeys
+	}
 	return p
 }
 
-// readState fills in the fields of p that describe the state machine.
-func (s *Server) readState(p *StatusPage, content bool) {
+// scanDepth determines whether readState computes digests.
+type scanDepth string
+
+const (
+	scanNever   scanDepth = "never"
+	scanIfCheap scanDepth = "if cheap"
+	scanAlways  scanDepth = "always"
+)
+
+// sharedState delivers the result of readState. Status requests are not rate-limited, so concurrent
+// requests share a single scan.
+func (s *Server) sharedState(depth scanDepth) <-chan singleflight.Result {
+	return s.scans.DoChan(string(depth), func() (any, error) { return s.readState(depth), nil })
+}
+
+// readState returns a page with only the fields that describe the state machine. A failed read leaves
+// its fields empty, and is counted in Store.FailedReads.
+func (s *Server) readState(depth scanDepth) *StatusPage {
 	v, at := s.backend.LocalView()
 	if v == nil {
-		return
+		return &StatusPage{}
 	}
 	defer v.Release()
-	p.Instance = uint64(at)
-	p.Chain = v.Chain().String()
+	p := &StatusPage{Instance: uint64(at), Chain: v.Chain().String()}
 	keys, err := v.KeyCount()
-	if err != nil {
-		return // the error is counted in Store.FailedReads
+	var etcd mvcc.Counters
+	if r := v.MVCC(); r != nil && err == nil {
+		etcd, err = mvcc.ReadCounters(r)
 	}
+	if err != nil {
+		return p
+	}
+	store := s.backend.Vitals().Store
 	p.KeyCount = uint64(keys)
-	if content || cheapToScan(p.KeyCount, s.backend.Vitals().Store) {
-		if _, digest, err := v.Scan(); err == nil { // errors are counted in Store.FailedReads
-			p.ContentDigest = digest.String()
+	p.Data = &DataPage{Keys: p.KeyCount + uint64(etcd.Keys), EtcdKeys: etcd.Keys, Revision: etcd.Revision,
+		Bytes: store.Bytes()}
+	if depth == scanAlways || depth == scanIfCheap && cheapToScan(p.Data.Keys, store) {
+		_, nativeDigest, nativeErr := v.Scan()
+		etcdDigest, etcdErr := v.ScanMVCC()
+		if nativeErr == nil && etcdErr == nil {
+			p.ContentDigest = nativeDigest.String()
+			p.Data.Digest = nativeDigest.Add(etcdDigest).String()
 		}
 	}
+	return p
 }
 
 // BriefPage returns the node's status without the fields that describe the state machine. It is

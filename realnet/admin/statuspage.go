@@ -118,17 +118,31 @@ type StatusPage struct {
 	MembersPage
 
 	// The following fields describe the state machine after applying Instance. They must be
-	// identical on any two nodes that report the same Instance.
+	// identical on any two nodes that report the same Instance. KeyCount and ContentDigest cover only
+	// the native key space.
 	Instance      uint64 `json:"at"`
 	KeyCount      uint64 `json:"key_count"`
 	ContentDigest string `json:"content_digest"`
 	Chain         string `json:"chain"`
+	// Data covers both key spaces. It is nil in a brief status, and if the store cannot be read.
+	Data *DataPage `json:"data,omitempty"`
 
 	ClientsPage
 
 	Counters map[string]uint64 `json:"counters"` // totals since the process started
 	Refused  map[string]uint64 `json:"refused"`  // number of rejected inputs, by reason
 	Peers    map[string]uint64 `json:"peer_transport"`
+}
+
+// DataPage describes both key spaces at one instance.
+type DataPage struct {
+	Keys     uint64 `json:"keys"` // number of native and etcd keys
+	EtcdKeys int64  `json:"etcd_keys"`
+	Revision int64  `json:"revision"` // 0 if the etcd key space is disabled
+	// Bytes estimates the size of the data and its history. It depends on the node's last checkpoint.
+	Bytes uint64 `json:"size_bytes"`
+	// Digest equals StatusPage.ContentDigest if there are no etcd keys. It is empty without a scan.
+	Digest string `json:"digest"`
 }
 
 // MembersPage is the section of a StatusPage that describes the cluster membership.

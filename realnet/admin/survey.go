@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
+	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
+	"github.com/openvstorage/arakoon-go/realnet/survey"
 )
 
 // surveyWait is how long the status page waits for responses from the other nodes, which are
@@ -53,11 +56,12 @@ func (s *Server) reportOf(ctx context.Context, m *clusterinfo.Member, local *clu
 	if m.Name == s.cfg.Name {
 		return diagnosis.Report{Member: *m, Response: local, Connected: true}
 	}
-	r := diagnosis.Report{Member: *m}
-	var err error
-	r.Response, err = s.askMember(ctx, m, local.Cluster)
-	if err != nil {
-		r.Failure = failureText(ctx, err)
+	options := survey.Options{ClusterID: s.cfg.ClusterID, Dialer: s.cfg.Dialer, Timeout: surveyWait}
+	result := survey.Query(ctx, options, client.Node{Name: m.Name, Addresses: s.clientAddresses(m)})
+	r := diagnosis.Report{Member: *m, Response: result.Membership}
+	if r.Health() == nil {
+		r.Response = nil
+		r.Failure = failureText(ctx, cmp.Or(result.Err, errors.New("the response contains no health report")))
 	}
 	if p := s.peers.Peer(m.Name); p != nil {
 		r.Connected = p.Connected()
@@ -68,29 +72,16 @@ func (s *Server) reportOf(ctx context.Context, m *clusterinfo.Member, local *clu
 	return r
 }
 
-// askMember requests the membership from a member's client port, using a short-lived connection. It
-// returns an error if the response comes from a different node or cluster.
-func (s *Server) askMember(ctx context.Context, m *clusterinfo.Member, incarnation string) (*clusterinfo.Membership, error) {
-	c, err := client.New(client.Config{Cluster: s.cfg.ClusterID, FixedNodes: true, TLS: s.cfg.Dialer.TLS, TLSOptional: s.cfg.Dialer.Optional,
-		Nodes: []client.Node{{Name: m.Name, Addresses: s.clientAddresses(m)}}})
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = c.Close() }() // Close never fails
-	resp, err := c.Admin().Members(ctx, m.Name)
-	switch {
-	case err != nil:
-		return nil, err
-	case resp.Source != m.Name:
-		return nil, fmt.Errorf("a different node, %s, is listening at this address", resp.Source)
-	case resp.Health == nil:
-		return nil, errors.New("the response contains no health report")
-	case resp.Fenced && resp.Cluster != incarnation:
-		return nil, fmt.Errorf("a fenced node of the former cluster %s is listening at this address", resp.Cluster)
-	case resp.Cluster != incarnation && resp.Cluster != "" && incarnation != "":
-		return nil, fmt.Errorf("a node of another cluster, %s, is listening at this address", resp.Cluster)
-	}
-	return resp, nil
+// Alarms implements backend.Admin.
+func (s *Server) Alarms() []backend.Alarms {
+	return s.alarms.get(func() (all []backend.Alarms) {
+		for _, r := range s.survey(new(s.Membership())).Nodes {
+			if h := r.Health(); h != nil {
+				all = append(all, backend.Alarms{Member: r.Name, NoSpace: h.DiskLow, Corrupt: h.Diverged || h.Damaged})
+			}
+		}
+		return all
+	})
 }
 
 // clientAddresses returns a member's client addresses as recorded in the log, followed by those in
@@ -109,9 +100,6 @@ func (s *Server) clientAddresses(m *clusterinfo.Member) []string {
 func failureText(ctx context.Context, err error) string {
 	if ctx.Err() != nil {
 		return fmt.Sprintf("no response within %v", surveyWait)
-	}
-	if e, ok := errors.AsType[*client.Error](err); ok && len(e.Failures) > 0 {
-		err = e.Failures[0].Err
 	}
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		err = errno

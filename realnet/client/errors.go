@@ -141,6 +141,17 @@ func (e *Error) Answered() bool {
 	return e.Code != command.CodeOK || slices.ContainsFunc(e.Failures, Failure.responded)
 }
 
+// ReportedMaster returns the name of the master to which another node referred the call, or "" if no
+// node did.
+func (e *Error) ReportedMaster() string {
+	for _, f := range e.Failures {
+		if master, ok := errors.AsType[otherMasterError](f.Err); ok {
+			return string(master)
+		}
+	}
+	return ""
+}
+
 func (f Failure) responded() bool {
 	return errors.Is(f.Err, errNoMasterKnown) || errors.Is(f.Err, errNotJoined) || errors.Is(f.Err, errReplaced) ||
 		errors.Is(f.Err, errUnrelated) || errors.As(f.Err, new(otherMasterError)) ||

@@ -52,6 +52,14 @@ type Health struct {
 	Loads []Load `json:"loads,omitempty"`
 	// Conflicts lists the peers whose branch of the log has recently conflicted with that of the node.
 	Conflicts []string `json:"conflicts,omitempty"`
+	// Problems describes the faults that have no field of their own, each followed by the operator's next
+	// step if there is one.
+	Problems []string `json:"problems,omitempty"`
+	// Differences lists the settings of the node's configuration file that the cluster does not use.
+	Differences []string `json:"differences,omitempty"`
+	// FailedChecks names the readiness checks that fail. It is empty if the node is ready, and nil if the
+	// node runs release 0.2.0.
+	FailedChecks []string `json:"failed_checks"`
 	// Awaited lists the datacentres whose missing acknowledgement is blocking updates.
 	Awaited []string `json:"awaited,omitempty"`
 	// Waived lists the datacentres that an operator has exempted from the locality rule, so that

@@ -89,15 +89,21 @@ func (s *Server) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.M
 	})}, nil
 }
 
-// Alarm reports NOSPACE while this node rejects writes because its disk is full or nearly full.
+// Alarm lists the alarms NOSPACE and CORRUPT of all members that respond to this node.
 // Alarms cannot be activated by clients, and deactivating one has no effect.
 func (s *Server) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
 	if r.Action == pb.AlarmRequest_ACTIVATE {
 		return nil, unsupported(activateAlarm)
 	}
 	response := &pb.AlarmResponse{Header: s.localHeader(ctx)}
-	if st := s.node.Status(); r.Action == pb.AlarmRequest_GET && r.Alarm != pb.AlarmType_CORRUPT && (st.DiskLow || st.DiskFull) {
-		response.Alarms = []*pb.AlarmMember{{MemberID: s.memberID, Alarm: pb.AlarmType_NOSPACE}}
+	add := func(member string, alarm pb.AlarmType, active bool) {
+		if active && r.Action == pb.AlarmRequest_GET && (r.Alarm == pb.AlarmType_NONE || r.Alarm == alarm) {
+			response.Alarms = append(response.Alarms, &pb.AlarmMember{MemberID: backend.IDOf(member), Alarm: alarm})
+		}
+	}
+	for _, a := range s.cfg.Admin.Alarms() {
+		add(a.Member, pb.AlarmType_NOSPACE, a.NoSpace)
+		add(a.Member, pb.AlarmType_CORRUPT, a.Corrupt)
 	}
 	return response, nil
 }

@@ -143,7 +143,7 @@ func BeforeRecovery(ctx context.Context, o Options, nodes []client.Node) (respon
 		switch {
 		case r.Membership != nil:
 			responses = append(responses, responseOf(r.Membership))
-		case errors.As(r.Err, new(*certs.Error)), errors.Is(r.Err, client.ErrDenied), isOCaml(r.Err):
+		case errors.As(r.Err, new(*certs.Error)), errors.Is(r.Err, client.ErrDenied), IsOCaml(r.Err):
 			addresses := strings.Join(r.Node.Addresses, ", ")
 			failure = fmt.Errorf("%s is running at %s and %w: %w", r.Node.Name, addresses, ErrUndetermined, r.Err)
 		}
@@ -153,8 +153,8 @@ func BeforeRecovery(ctx context.Context, o Options, nodes []client.Node) (respon
 	return responses, errors.Join(failure, ctx.Err())
 }
 
-// isOCaml reports whether a query failed because the node runs the OCaml Arakoon.
-func isOCaml(err error) bool {
+// IsOCaml reports whether a query failed because the node runs the OCaml Arakoon.
+func IsOCaml(err error) bool {
 	call, ok := errors.AsType[*client.Error](err)
 	return ok && call.Code == command.CodeUserHookNotFound
 }

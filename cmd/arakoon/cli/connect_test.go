@@ -16,7 +16,7 @@ func TestConnect_AnAddressIsEnough(t *testing.T) {
 	m.ok("m10", "arakoon tls init; cp /etc/arakoon-tls/ca.crt /etc/arakoon-tls/admin.* ../m20")
 	m.bootstrap(m.ok("m10", `sed "s,$PWD/,../m10/," /etc/arakoon.ini`), 0, 1, 2)
 	m.await("m10", "arakoon user add admin")
-	m.await("m10", "arakoon node health arakoon_1")
+	m.await("m10", "arakoon status arakoon_0 arakoon_1 arakoon_2")
 	m.replay("Connect with an address")
 	m.replay("Check the cluster ID")
 
@@ -25,7 +25,7 @@ func TestConnect_AnAddressIsEnough(t *testing.T) {
 		{"who-master", "arakoon_"},
 		{"get colour --endpoints arakoon_1=192.168.1.11:4000", "green"},
 		{"get colour --endpoints 192.168.1.13:4000,192.168.1.12:4000", "green"},
-		{"status", "arakoon_2"},
+		{"status || test $? = 10", "arakoon_2"},
 		{"ping", "arakoon_2"},
 		{"node status arakoon_2", "arakoon_2"},
 		{"member ls -o ini", "cluster_id = ricky"},

@@ -86,7 +86,7 @@ func testBundlesAndLostDisks(t *testing.T, m *machines) {
 	for _, machine := range nodes {
 		m.startService(machine)
 	}
-	m.await("m9", "test $(arakoon status | grep -c 'blank.*arakoon restore') = 3")
+	m.await("m9", "test $(arakoon status | grep -c -e ' blank ' -e '^Next: .*arakoon restore') = 4")
 	m.exits(term.ExitUnavailable, "m9", "arakoon who-master --timeout 1s")
 	require.Contains(t, m.exits(term.ExitFailure, "m9", "arakoon cluster bootstrap"), "holds backups of cluster ricky")
 	require.Contains(t, m.exits(term.ExitFailure, "m21", "arakoon install ../m11/arakoon_1.bundle --new-cluster"),

@@ -176,16 +176,16 @@ func TestLoad_ThatWasInterruptedIsShownUntilItIsRepeatedOrDismissed(t *testing.T
 	r.await("m10", "arakoon get colour")
 
 	unfinished := regexp.MustCompile(`load (\w{16}) of (\w.tsv) by anonymous is running or was interrupted: started at 2\d+-`)
-	require.Len(t, unfinished.FindAllString(r.ok("m10", "arakoon status"), -1), 2)
+	require.Len(t, unfinished.FindAllString(r.awaitOutput("m10", "arakoon status", ""), -1), 2)
 	require.Regexp(t, unfinished, r.ok("m10", "curl -sf http://192.168.1.10:4020/"))
 
 	r.ok("m10", "arakoon load a.tsv")
 	require.Len(t, r.etcdRange("a").Entries, 2500)
-	left := unfinished.FindAllStringSubmatch(r.ok("m10", "arakoon status"), -1)
+	left := unfinished.FindAllStringSubmatch(r.awaitOutput("m10", "arakoon status", ""), -1)
 	require.Len(t, left, 1)
 	require.Equal(t, "b.tsv", left[0][2])
 	r.ok("m10", "arakoon load --dismiss "+left[0][1])
-	require.NotRegexp(t, unfinished, r.ok("m10", "arakoon status"))
+	require.NotRegexp(t, unfinished, r.awaitOutput("m10", "arakoon status", ""))
 	r.exits(term.ExitNotFound, "m10", "arakoon load --dismiss "+left[0][1])
 }
 

@@ -221,11 +221,15 @@ func (m *machines) runInShell(machine, line string) (string, int) {
 }
 
 // poll repeats a command line until it succeeds with an output that is accepted, or until
-// nettest.Timeout has passed. It returns the last output and exit code.
+// nettest.Timeout has passed. It returns the last output and exit code. The status of a degraded cluster
+// counts as a success.
 func (m *machines) poll(machine, line string, accept func(out string) bool) (string, int) {
 	end := time.Now().Add(nettest.Timeout)
 	for pause := 25 * time.Millisecond; ; pause = min(2*pause, 400*time.Millisecond) {
 		out, code := m.run(machine, line)
+		if code == term.ExitDegraded {
+			code = term.ExitOK
+		}
 		if code == term.ExitOK && accept(out) || time.Now().After(end) {
 			return out, code
 		}

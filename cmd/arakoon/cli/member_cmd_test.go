@@ -53,7 +53,7 @@ func TestMember_AClientKeepsWorkingWhileAllMachinesAreReplaced(t *testing.T) {
 	stop := m.write()
 	for _, n := range original {
 		if n == 2 { // a configuration file of which only one node remains
-			assert.Regexp(t, `(?s)NOTE\narakoon_2 .*\narakoon_3 .*\narakoon_4 .*arakoon_0 is not a member; .*arakoon_4 is missing`, m.ok("m10", "arakoon status"))
+			assert.Regexp(t, `(?s)DIGEST\narakoon_2 .*\narakoon_3 .*\narakoon_4 .*arakoon_0 is not a member; .*arakoon_4 is missing`, m.awaitOutput("m10", "arakoon status", ""))
 		}
 		m.ok("m13", fmt.Sprintf("arakoon member replace arakoon_%d arakoon_%d", n, n+3))
 		m.powerOff(machineOf(n))

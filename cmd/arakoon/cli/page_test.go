@@ -88,6 +88,7 @@ After an empty listing, a hint is an object with the fields ` + "`api_version`" 
 | 7 (` + "`denied`" + `) | Access was denied because of a missing role or identity, or a TLS misconfiguration. Nothing was changed. |
 | 8 (` + "`limit_exceeded`" + `) | A limit was exceeded. Nothing was changed. |
 | 9 (` + "`corrupt`" + `) | A store or log is corrupt, or ` + "`bench`" + ` read an incorrect value. |
+| 10 (` + "`degraded`" + `) | ` + "`status`" + `: the cluster has a master, but needs attention. |
 | 43, 44, 46, 47 (` + "`directory`" + `) | Server: ` + "`tlog_dir`" + `, ` + "`home`" + `, ` + "`tlx_dir`" + ` or ` + "`head_dir`" + `, respectively, is missing or not writable. |
 | 45 (` + "`store_corrupt`" + `) | Server: the store is corrupt. |
 | 49 (` + "`log_corrupt`" + `) | Server: the log is corrupt. |

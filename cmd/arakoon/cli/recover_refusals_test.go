@@ -81,7 +81,7 @@ func TestLostStore_OfASingleNodeGetsAdviceThatWorks(t *testing.T) {
 	m.ok("m10", "rm data/arakoon_0.db")
 	require.Regexp(t, `the log holds only instances \d+ to \d+.*aside`, m.exits(1, "m10", "arakoon cluster recover"))
 	m.startService("m10")
-	m.awaitOutput("m10", "arakoon node status arakoon_0", "no other node that could send a snapshot.*aside")
+	m.awaitOutput("m10", "arakoon node status arakoon_0", "(?s)no other node that could send a snapshot.*aside")
 	m.stopService("m10")
 	m.ok("m10", `mv data kept; mkdir data; for f in kept/*.aside-recovered-*; do name=${f##*/}; cp $f data/${name%.aside-*}; done`)
 	m.ok("m10", "arakoon cluster recover --yes")

@@ -17,6 +17,8 @@ var (
 	documentedInstance = regexp.MustCompile(`--(skip|to-instance) \d+`)
 	padding            = regexp.MustCompile(` +`)
 	asideSuffix        = regexp.MustCompile(`\.aside-\S+`)
+	exampleDigest      = regexp.MustCompile(`\b[0-9a-f]{16}\b`)
+	statusWithExit     = regexp.MustCompile(`^(arakoon status.*)  # exits with status (\d+)$`)
 	number             = regexp.MustCompile(`\d+`)
 )
 
@@ -27,7 +29,8 @@ func (m *machines) replayExcerpts(heading string, examples ...string) {
 	var got string
 	for _, c := range transcript(m.t, heading) {
 		line, refused := strings.CutSuffix(strings.NewReplacer(examples...).Replace(c.line), "  # exits with status 9")
-		want := number.ReplaceAllString(regexp.QuoteMeta(c.output), `\d+`)
+		want := exampleDigest.ReplaceAllString(regexp.QuoteMeta(c.output), `\w+`)
+		want = number.ReplaceAllString(want, `\d+`)
 		want = padding.ReplaceAllString(want, " +")
 		want = strings.NewReplacer(`\.\.\.`+"\n", ".*", `\.\.\.`, ".*").Replace(want)
 		pattern := regexp.MustCompile("(?s)^" + want + "$")
@@ -37,6 +40,10 @@ func (m *machines) replayExcerpts(heading string, examples ...string) {
 			continue
 		case line == "systemctl start arakoon":
 			m.startService(c.machine)
+			continue
+		case statusWithExit.MatchString(line):
+			parts := statusWithExit.FindStringSubmatch(line)
+			m.awaitOutput(c.machine, parts[1]+" && echo exit 0 || echo exit $?", "(?s)^"+want+"exit "+parts[2]+"\n$")
 			continue
 		case refused:
 			got = m.exits(term.ExitIntegrity, c.machine, line)

@@ -110,7 +110,7 @@ func TestRestore_ACopyRunsBesideTheOriginalAndOnlyASuccessorMakesItObsolete(t *t
 	m.startService("m13")
 	m.writeConfig(fileOf(pin, 0, 3), 0)
 	m.startService("m10")
-	m.awaitOutput("m10", "arakoon node status arakoon_0", "is fenced.*keeps its files")
+	m.awaitOutput("m10", "arakoon node status arakoon_0", "(?s)is fenced.*keeps its files")
 	require.Equal(t, "green\n", m.ok("m13", "arakoon get colour"))
 }
 

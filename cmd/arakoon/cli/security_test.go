@@ -51,6 +51,8 @@ func testMetricsAndRestartsWithTLS(t *testing.T, m *machines) {
 func testRollOfCertificates(t *testing.T, m *machines) {
 	m.ok("m10", "mkdir old; cp /etc/arakoon-tls/* old")
 	m.replay("Renew certificates")
+	m.ok("m10", "mkdir earlier; cp /etc/arakoon-tls/admin.* earlier; arakoon tls renew --days 400")
+	m.awaitOutput("m10", "arakoon status --tls-cert earlier/admin.crt", "your own certificate expires first: 36")
 	m.replay("Replace the CA")
 	m.await("m10", "arakoon get colour --tls-cert old/admin.crt 2>&1 | grep -q 'no connection'")
 	require.Contains(t, m.exits(term.ExitDenied, "m10", "arakoon get colour --tls-cert old/admin.crt"),

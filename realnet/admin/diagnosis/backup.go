@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -11,17 +12,18 @@ import (
 // healthy archive, so that one slow request does not cause a warning.
 const maxBackupLag = 10 * time.Second
 
-// backupTrouble reports a node whose continuous backup fails, lags or cannot restore the present.
+func backupProblem(m *clusterinfo.Membership) []string {
+	return []string{cmp.Or(m.Health.Backup, &clusterinfo.BackupStatus{}).Problem}
+}
+
+// backupTrouble reports an archive that lags or cannot restore the present, unless backupProblem has the cause.
 func backupTrouble(name string, h *clusterinfo.Health) *Finding {
 	b := h.Backup
-	if b == nil {
+	if b == nil || b.Problem != "" {
 		return nil
 	}
-	what, next := splitNext(b.Problem)
 	lag := time.Duration(b.LagSeconds * float64(time.Second))
 	switch {
-	case what != "":
-		return &Finding{Severity: Warning, Summary: name + " reports: " + what, Next: next}
 	case b.LastGap != nil && b.LastGap.Open:
 		return &Finding{Severity: Warning, Summary: "The backup archive has a gap, so nothing after " + backupPoint(b.LastGap.After) + " can be restored yet",
 			Next: "wait for the full backup that " + name + " is taking"}
@@ -54,16 +56,16 @@ func (c *Cluster) Backup() []Fact {
 		switch {
 		case h == nil || h.Backup == nil:
 		case h.Backup.Active && r.Response.Serving:
-			return BackupFacts(h.Backup)
+			return backupFacts(h.Backup)
 		default:
-			facts = BackupFacts(&clusterinfo.BackupStatus{})
+			facts = backupFacts(&clusterinfo.BackupStatus{})
 		}
 	}
 	return facts
 }
 
-// BackupFacts describes the archive, given the status that the master reported.
-func BackupFacts(b *clusterinfo.BackupStatus) []Fact {
+// backupFacts describes the archive, given the status that the master reported.
+func backupFacts(b *clusterinfo.BackupStatus) []Fact {
 	if !b.Active {
 		return []Fact{{"backup", "no master reports on the archive (arakoon backup list reads it directly)"}}
 	}

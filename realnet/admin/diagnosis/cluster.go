@@ -1,10 +1,12 @@
 // Package diagnosis analyzes the health reports of a cluster's nodes. It lists the cluster's
 // problems by severity, each with a next step for the operator, and describes the impact of one
-// more failure. Both results are pure functions of the reports.
+// more failure. Both results are pure functions of the reports. The status page and the command
+// "arakoon status" both show its [Verdict]. This package is not a supported API.
 //
 // # Reading order
 //
 //	cluster      the reports, and facts derived from them
+//	verdict      the overall result
 //	findings     the Finding type, and the list of checks in priority order
 //	master       cluster-wide checks: master, datacentres, membership and versions
 //	nodes        per-node checks
@@ -17,6 +19,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 )
 
@@ -25,7 +28,49 @@ type Cluster struct {
 	Local       *clusterinfo.Membership // the local node's own view of the membership
 	Nodes       []Report                // one report for each member and for the local node
 	LeasePeriod time.Duration           // the local node's lease period
-	Loads       []clusterinfo.Load      // the unfinished loads, according to the local node
+}
+
+// FromOutside returns the cluster as seen by a caller that is not a node. The best-informed node that
+// responded takes the place of the local node, and provides Member and Connected of the reports.
+func FromOutside(reports []Report) *Cluster {
+	c := &Cluster{Nodes: reports, Local: &clusterinfo.Membership{Health: &clusterinfo.Health{}}}
+	for _, r := range reports {
+		if r.Response != nil && (c.silent() || betterInformed(r.Response, c.Local)) {
+			c.Local = r.Response
+			c.LeasePeriod = r.leasePeriod()
+		}
+	}
+	for i := range reports {
+		if m := c.Local.Find(reports[i].Name); m != nil {
+			reports[i].Member = *m
+			reports[i].Connected = m.Votes
+		}
+	}
+	return c
+}
+
+// betterInformed prefers a recovered cluster to its ancestors, and then the master, a node that can
+// vote, and the node that has applied more.
+func betterInformed(a, b *clusterinfo.Membership) bool {
+	votes := core.VoteCounts.String()
+	switch {
+	case len(a.Ancestors) != len(b.Ancestors):
+		return len(a.Ancestors) > len(b.Ancestors)
+	case a.Serving != b.Serving:
+		return a.Serving
+	case (a.Health.Vote == votes) != (b.Health.Vote == votes):
+		return a.Health.Vote == votes
+	}
+	return a.Health.Applied > b.Health.Applied
+}
+
+// silent reports whether no node has responded to a caller outside the cluster.
+func (c *Cluster) silent() bool { return c.Local.Source == "" }
+
+// belongs reports whether a node has responded as part of the local node's cluster, or of any cluster
+// while the local node has none.
+func (c *Cluster) belongs(r *Report) bool {
+	return r.Response != nil && (r.Response.Cluster == c.Local.Cluster || c.Local.Cluster == "")
 }
 
 // A Report holds the information collected about one node.
@@ -82,7 +127,7 @@ func (c *Cluster) names(holds func(r *Report) bool) (names []string) {
 // master whose client port did not respond still counts, provided that the local node regards it as
 // the master and has a peer connection to it.
 func (c *Cluster) master() *Report {
-	i := slices.IndexFunc(c.Nodes, func(r Report) bool { return r.Response != nil && r.Response.Serving })
+	i := slices.IndexFunc(c.Nodes, func(r Report) bool { return c.belongs(&r) && r.Response.Serving })
 	if i < 0 {
 		i = slices.IndexFunc(c.Nodes, func(r Report) bool { return r.Name == c.Local.Master && r.Response == nil && r.Connected })
 	}
@@ -100,11 +145,11 @@ func (c *Cluster) membership() *clusterinfo.Membership {
 	return c.Local
 }
 
-// votes reports whether a node is known to count towards a majority at the moment.
-func (c *Cluster) votes(r *Report) bool {
+// Votes reports whether a node is known to count towards a majority at the moment.
+func (c *Cluster) Votes(r *Report) bool {
 	m := c.membership().Find(r.Name)
 	h := r.Health()
-	return m != nil && m.Votes && h != nil && r.Response.Cluster != "" && !h.VoteLost && !h.Diverged && h.Hanging == ""
+	return m != nil && m.Votes && c.belongs(r) && r.Response.Cluster != "" && !h.VoteLost && !h.Diverged && h.Hanging == ""
 }
 
 // lacksVote reports whether the node is a voter that reported that it currently cannot vote.

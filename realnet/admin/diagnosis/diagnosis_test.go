@@ -79,8 +79,8 @@ func TestDiagnosis(t *testing.T) {
 		{1, nil, "The cluster is healthy: a is master and the only voter.", "If a fails, nothing is served"},
 		{3, []event{down(2)}, "c has been down or unreachable for 3 min. Next: start it", spareNone},
 		{5, []event{down(2)}, "c has been down", spareOne},
-		{3, []event{func(c *Cluster) { c.Nodes[2].Response = nil }}, "c is connected, but does not respond on its client port. Next:", spareNone},
-		{3, []event{func(c *Cluster) { c.Local, c.Nodes[0].Response, c.Nodes[2].Response = c.Nodes[1].Response, nil, nil }}, "a is connected, but", "Unknown"},
+		{3, []event{func(c *Cluster) { c.Nodes[2].Response = nil }}, "c is connected to a, but its client port does not respond from here. Next:", spareNone},
+		{3, []event{func(c *Cluster) { c.Local, c.Nodes[0].Response, c.Nodes[2].Response = c.Nodes[1].Response, nil, nil }}, "a is connected to b, but", "Unknown"},
 		{3, []event{func(c *Cluster) { c.Local.Members[2].Votes, c.Local.Members[2].Note = false, "unreachable" }}, "c is running, but a cannot count its vote (unreachable)", spareNone},
 		{3, []event{resign}, "There is no master, although a majority can vote. Next: wait 20 s", stopped},
 		{3, []event{func(c *Cluster) { c.Local = c.Nodes[1].Response }, down(0)}, "There is no master, although", stopped},
@@ -133,5 +133,40 @@ func TestDiagnosis_NeverAdvisesWaitingForALostMajority(t *testing.T) {
 	require.Contains(t, c.Findings()[0].Next, "arakoon cluster recover")
 	for _, f := range c.Findings() {
 		require.NotContains(t, f.Next, "wait", f.Summary)
+	}
+}
+
+func TestVerdict_FromOutside(t *testing.T) {
+	cluster := func(i int, incarnation string, ancestors ...string) event {
+		return func(c *Cluster) {
+			c.Nodes[i].Response.Cluster = incarnation
+			c.Nodes[i].Response.Ancestors = ancestors
+		}
+	}
+	refused := func(c *Cluster) { c.Nodes[2].Failure = (&certs.Error{Reason: certs.Expired}).Error() }
+	for _, row := range []struct {
+		events []event
+		state  State
+		first  string
+	}{
+		{nil, StateHealthy, "a is master"},
+		{[]event{period(0, 750), period(1, 10000)}, StateHealthy, "different lease periods"},
+		{[]event{down(0), down(1)}, StateUnreachable, "a is connected to c, but its client port does not respond from here"},
+		{[]event{down(0), down(1), down(2)}, StateUnreachable, "No node"},
+		{[]event{down(2), refused}, StateDegraded, "c cannot be checked"},
+		{[]event{resign}, StateUnavailable, "no master"},
+		{[]event{health(0, func(h *clusterinfo.Health) { h.Awaited = []string{"west"} })}, StateUnavailable, "west"},
+		{[]event{health(1, func(h *clusterinfo.Health) { h.Behind = true })}, StateDegraded, "b is catching up"},
+		{[]event{health(1, func(h *clusterinfo.Health) { h.FailedChecks = []string{"clients"} })}, StateDegraded, "b is not ready"},
+		{[]event{cluster(2, "bb")}, StateSplit, "each may hold data that the other lacks"},
+		{[]event{cluster(0, "bb", "5a0c91e7")}, StateSplit, "stop the nodes of 5a0c91e7 and keep their files"},
+	} {
+		c := healthy(3)
+		for _, happen := range row.events {
+			happen(c)
+		}
+		v := FromOutside(c.Nodes).Verdict()
+		require.Equal(t, row.state, v.State, row.first)
+		require.Contains(t, v.Findings[0].String(), row.first)
 	}
 }

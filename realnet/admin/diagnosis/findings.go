@@ -20,12 +20,15 @@ const (
 // String returns the severity in lower case.
 func (s Severity) String() string { return [...]string{"healthy", "notice", "warning", "critical"}[s] }
 
+// MarshalText returns the same text as String.
+func (s Severity) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+
 // A Finding describes one problem in the cluster, or states that the cluster is healthy.
 type Finding struct {
-	Severity Severity
-	Summary  string   // one sentence without the final period
-	Next     string   // next step for the operator, may be empty
-	Nodes    []string // names of the affected nodes
+	Severity Severity `json:"severity"`
+	Summary  string   `json:"summary"`         // one sentence without the final period
+	Next     string   `json:"next,omitempty"`  // next step for the operator, may be empty
+	Nodes    []string `json:"nodes,omitempty"` // names of the affected nodes
 }
 
 // String returns the finding as one line.
@@ -42,11 +45,13 @@ type check func(c *Cluster) []Finding
 // checks lists all checks. Findings of equal severity are shown in this order, which puts causes
 // before their effects.
 var checks = []check{
-	eachHealth(diverged), eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(diskLow),
-	eachHealth(incidents), eachHealth(conflicts),
-	refusedByTLS, eachHealth(hanging), unresponsiveNodes, withoutVotes, unreachableNodes, eachHealth(damaged),
-	eachHealth(diskNearlyFull), eachHealth(backupTrouble), partialBackup, eachHealth(tooLarge), eachHealth(wrongClock), certificates, eachHealth(waiting),
+	otherClusters, eachHealth(diverged), eachHealth(repairing), noMaster, awaitedDatacentres, eachHealth(diskLow),
+	eachHealth(incidents), eachHealth(conflicts), reported(Critical, fenced),
+	reported(Warning, refusedByTLS), eachHealth(hanging), unresponsiveNodes, withoutVotes, unreachableNodes, eachHealth(damaged),
+	eachHealth(diskNearlyFull), reported(Warning, backupProblem), eachHealth(backupTrouble), partialBackup,
+	eachHealth(tooLarge), reported(Warning, otherProblems), reported(Warning, waiting),
 	unfinishedLoads, membershipChange, eachHealth(behind), waivedDatacentres, mixedVersions, mixedLeasePeriods,
+	reported(Notice, differences),
 }
 
 // Findings returns the cluster's problems, most severe first. If there are none, it returns a
@@ -56,6 +61,7 @@ func (c *Cluster) Findings() []Finding {
 	for _, check := range checks {
 		all = append(all, check(c)...)
 	}
+	all = append(all, c.unexplainedChecks(all)...)
 	if len(all) == 0 {
 		return []Finding{c.healthyFinding()}
 	}
@@ -67,13 +73,13 @@ func (c *Cluster) Findings() []Finding {
 // master.
 func (c *Cluster) healthyFinding() Finding {
 	if n := c.membership().Voters; n > 1 {
-		return Finding{Summary: fmt.Sprintf("The cluster is healthy: %s is master, and %d of %d voters can vote", c.master().Name, len(c.names(c.votes)), n)}
+		return Finding{Summary: fmt.Sprintf("The cluster is healthy: %s is master, and %d of %d voters can vote", c.master().Name, len(c.names(c.Votes)), n)}
 	}
 	return Finding{Summary: fmt.Sprintf("The cluster is healthy: %s is master and the only voter", c.master().Name)}
 }
 
 func unfinishedLoads(c *Cluster) (findings []Finding) {
-	for _, l := range c.Loads {
+	for _, l := range c.masterHealth().Loads {
 		f := Finding{Severity: Notice, Summary: "The " + l.String(), Next: l.Advice()}
 		if l.Stalled {
 			f.Severity = Warning

@@ -16,13 +16,16 @@ func noMaster(c *Cluster) []Finding {
 	if c.master() != nil || c.Local.Fenced {
 		return nil
 	}
-	voting := len(c.names(c.votes))
+	voting := len(c.names(c.Votes))
 	m := c.membership()
 	election := (2 * slices.Max(c.leasePeriods())).Round(time.Second)
 	f := Finding{Severity: Critical, Summary: "There is no master, although a majority can vote",
 		Next: fmt.Sprintf("wait %s for an election, then check the messaging ports and the nodes' logs", Duration(election))}
 	conflicting := c.names(func(r *Report) bool { return r.Health() != nil && len(r.Health().Conflicts) > 0 })
 	switch undecided := c.undecided(); {
+	case c.silent():
+		f.Summary = "No node has reported its state"
+		f.Next = "check that the nodes are running, and that the addresses, cluster_id and TLS settings are correct"
 	case undecided != nil:
 		f.Summary, f.Next = splitNext("There is no master: " + undecided.Waiting)
 	case len(conflicting) > 0:
@@ -37,6 +40,43 @@ func noMaster(c *Cluster) []Finding {
 		f.Next = c.majorityAdvice()
 	}
 	return []Finding{f}
+}
+
+// otherClusters reports the nodes that may accept updates for a second cluster.
+func otherClusters(c *Cluster) (all []Finding) {
+	for _, r := range c.Nodes {
+		switch m := r.Response; {
+		case m == nil || m.Cluster == "" || m.Fenced:
+		case c.replaced(m.Cluster):
+			all = append(all, Finding{Critical,
+				fmt.Sprintf("%s belongs to the former cluster %s and is not fenced yet", r.Name, m.Cluster),
+				"stop the nodes of " + m.Cluster + " and keep their files, or let them reach the messaging port of a " +
+					"recovered node. The recovered cluster lacks any updates that they accept", []string{r.Name}})
+		case !c.belongs(&r) && !c.replaced(c.Local.Cluster):
+			all = append(all, Finding{Critical,
+				fmt.Sprintf("%s (%s) and %s (%s) belong to different clusters, and each may hold data that the other lacks",
+					r.Name, m.Cluster, c.Local.Source, c.Local.Cluster),
+				"decide which cluster to keep, stop the nodes of the other, move their directories to a safe place, " +
+					"and restart them with empty directories and the current configuration file", []string{r.Name}})
+		}
+	}
+	return all
+}
+
+// replaced reports whether any node knows that a recovered cluster has replaced the given one.
+func (c *Cluster) replaced(incarnation string) bool {
+	return slices.ContainsFunc(c.Nodes, func(r Report) bool {
+		m := r.Response
+		return m != nil && (slices.Contains(m.Ancestors, incarnation) || m.Fenced && m.Cluster == incarnation)
+	})
+}
+
+// Incarnation returns the value for the option cluster_incarnation, or "" if there is no single valid one.
+func (c *Cluster) Incarnation() string {
+	if c.Local.Fenced || len(otherClusters(c)) > 0 {
+		return ""
+	}
+	return c.Local.Cluster
 }
 
 // undecided returns the health of the node that reports the latest instance which log damage keeps
@@ -54,11 +94,11 @@ func (c *Cluster) undecided() (found *clusterinfo.Health) {
 // majority.
 func (c *Cluster) majorityAdvice() string {
 	repairing := c.names(func(r *Report) bool { return r.lacksVote() && r.Health().Vote == core.VoteDamaged.String() })
-	available := len(c.names(c.votes)) + len(repairing)
+	available := len(c.names(c.Votes)) + len(repairing)
 	if available >= c.membership().Needed {
 		return "wait while the damaged logs are repaired. If an entry cannot be recovered, this command will name its instance"
 	}
-	missing := c.names(func(r *Report) bool { return r.Voter && !c.votes(r) && !r.lacksVote() })
+	missing := c.names(func(r *Report) bool { return r.Voter && !c.Votes(r) && !r.lacksVote() })
 	if available+len(missing) < c.membership().Needed {
 		return `find the disks that last voted (one may not be mounted). If they are lost, stop the surviving node and run arakoon cluster recover on it: see "Loss of a majority" in docs/operations/recovery.md`
 	}
@@ -90,7 +130,7 @@ func membershipChange(c *Cluster) []Finding {
 	if !m.Changing {
 		return nil
 	}
-	f := Finding{Severity: Notice, Next: "wait, and do not restart other nodes. Run arakoon member ls to see its progress"}
+	f := Finding{Severity: Notice, Next: "wait, and do not restart other nodes. Run arakoon status NODE to see its progress"}
 	var changes []string
 	for _, member := range m.Members {
 		if member.Joining {

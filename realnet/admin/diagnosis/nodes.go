@@ -100,11 +100,6 @@ func tooLarge(name string, h *clusterinfo.Health) *Finding {
 	return when(h.TooLarge != "", Warning, name+" "+h.TooLarge, "give the node more memory, or request less data at a time. Its log names the client")
 }
 
-func wrongClock(name string, h *clusterinfo.Health) *Finding {
-	what, next := splitNext(h.Clock)
-	return when(what != "", Warning, name+" reports: "+what, next)
-}
-
 func damaged(name string, h *clusterinfo.Health) *Finding {
 	return when(h.Damaged && !h.VoteLost && h.Repair == "", Warning, name+" has detected corruption in its files", `see "Damaged store or log" in docs/operations/recovery.md`)
 }
@@ -120,40 +115,60 @@ func withoutVotes(c *Cluster) []Finding {
 }
 
 func withoutVote(name string, h *clusterinfo.Health, next string) *Finding {
-	if h.Vote == core.VoteObsolete.String() {
-		what, next := splitNext(h.Waiting)
-		return &Finding{Severity: Critical, Summary: name + " reports: " + what, Next: next}
-	}
 	if h.Vote == core.VoteRetired.String() {
 		next = advice.LostVote(replica.VoterStatus{Name: name, Vote: core.VoteRetired})
 	}
-	return when(h.VoteLost && h.Undecided == 0, Warning, fmt.Sprintf("%s has no vote (%s)", name, h.Vote), next)
+	return when(h.VoteLost && h.Undecided == 0 && h.Vote != core.VoteObsolete.String(), Warning,
+		fmt.Sprintf("%s has no vote (%s)", name, h.Vote), next)
 }
 
-// waiting returns a warning if the node reports that it is waiting for something before it can
-// participate fully. It skips the causes that other checks report: a lost vote, a diverged state,
+// waiting returns the reason why a node cannot participate fully.
+// It skips the causes that other checks report: a lost vote, a diverged state,
 // and datacentres that are blocking updates.
-func waiting(name string, h *clusterinfo.Health) *Finding {
-	what, next := splitNext(h.Waiting)
-	return when(what != "" && h.Waiting != h.Repair && !h.VoteLost && !h.Diverged && h.Undecided == 0 && len(h.Awaited) == 0, Warning, name+" reports: "+what, next)
+func waiting(m *clusterinfo.Membership) []string {
+	h := m.Health
+	if h.Waiting == h.Repair || h.VoteLost || h.Diverged || h.Undecided != 0 || len(h.Awaited) > 0 {
+		return nil
+	}
+	return []string{h.Waiting}
 }
 
+func fenced(m *clusterinfo.Membership) []string {
+	if m.Health.Vote != core.VoteObsolete.String() {
+		return nil
+	}
+	return []string{cmp.Or(m.Health.Waiting, "this node is fenced")}
+}
+
+// behind skips a node that is waiting, because that node may be unable to catch up.
 func behind(name string, h *clusterinfo.Health) *Finding {
-	return when(h.Behind && !h.VoteLost, Notice, fmt.Sprintf("%s is catching up and is %d instances behind", name, h.Lag),
-		"wait. Run arakoon node status to see the remaining time")
+	return when(h.Behind && !h.VoteLost && h.Waiting == "", Warning,
+		fmt.Sprintf("%s is catching up and is %d instances behind", name, h.Lag),
+		"wait. Run arakoon status "+name+" to see the remaining time")
+}
+
+// unexplainedChecks reports the nodes that are not ready although no finding gives a reason.
+func (c *Cluster) unexplainedChecks(found []Finding) []Finding {
+	return eachHealth(func(name string, h *clusterinfo.Health) *Finding {
+		explains := func(f Finding) bool { return f.Severity >= Warning && slices.Contains(f.Nodes, name) }
+		return when(len(h.FailedChecks) > 0 && c.master() != nil && !slices.ContainsFunc(found, explains), Warning,
+			name+" is not ready (failed checks: "+list(h.FailedChecks)+")", "for the reason, run arakoon status "+name)
+	})(c)
 }
 
 // unresponsiveNodes reports the nodes that did not respond on their client port. A node that is
 // still connected as a peer is not described as down.
 func unresponsiveNodes(c *Cluster) (all []Finding) {
 	for _, r := range c.Nodes {
-		if r.Response != nil {
+		if r.Response != nil || c.silent() {
 			continue
 		}
 		f := Finding{Warning, r.Name + " is down or unreachable", "start it, or check its machine and network", []string{r.Name}}
-		if r.Connected {
-			f.Summary = r.Name + " is connected, but does not respond on its client port"
-			f.Next = "check whether its machine is down, its process is stalled, or a firewall blocks the port"
+		if isRefusal(": " + r.Failure) {
+			f.Summary, f.Next = splitNext(r.Name + " cannot be checked: " + r.Failure)
+		} else if r.Connected {
+			f.Summary = r.Name + " is connected to " + c.Local.Source + ", but its client port does not respond from here"
+			f.Next = "check for a firewall, a tunnel that leads to only one node, or a stalled process or machine"
 		} else if r.Disconnected > 0 {
 			f.Summary = r.Name + " has been down or unreachable for " + Duration(r.Disconnected)
 		}
@@ -175,34 +190,47 @@ func unreachableNodes(c *Cluster) (all []Finding) {
 	return all
 }
 
-func refusedByTLS(c *Cluster) []Finding { return c.tlsWarnings(true) }
-
-func certificates(c *Cluster) []Finding { return c.tlsWarnings(false) }
-
-// tlsWarnings converts the nodes' TLS warnings to findings. It selects the warnings about failed
-// handshakes if refusals is true, and all other warnings otherwise. Identical warnings from several
-// nodes are merged into one finding.
-func (c *Cluster) tlsWarnings(refusals bool) (all []Finding) {
-	var seen []string
-	for _, r := range c.Nodes {
-		for _, text := range r.warnings() {
-			if isRefusal(text) != refusals || slices.Contains(seen, text) {
-				continue
-			}
-			seen = append(seen, text)
-			names := c.names(func(r *Report) bool { return slices.Contains(r.warnings(), text) })
-			what, next := splitNext(text)
-			all = append(all, Finding{Warning, list(names) + pluralize(names, " reports: ", " report: ") + what, next, names})
-		}
-	}
-	return all
+func refusedByTLS(m *clusterinfo.Membership) []string {
+	return slices.DeleteFunc(slices.Clone(m.Protection.Warnings), func(w string) bool { return !isRefusal(w) })
 }
 
-func (r *Report) warnings() []string {
-	if r.Response == nil {
-		return nil
+func otherProblems(m *clusterinfo.Membership) []string {
+	certificates := slices.DeleteFunc(slices.Clone(m.Protection.Warnings), isRefusal)
+	return slices.Concat([]string{m.Health.Clock}, certificates, m.Health.Problems)
+}
+
+func differences(m *clusterinfo.Membership) []string { return m.Health.Differences }
+
+// reported returns a check that quotes messages of the nodes. Identical messages from several nodes
+// are merged into one finding.
+func reported(severity Severity, messages func(*clusterinfo.Membership) []string) check {
+	return func(c *Cluster) (all []Finding) {
+		texts, nodes := c.Collect(messages)
+		for _, text := range texts {
+			names := nodes[text]
+			what, next := splitNext(text)
+			all = append(all, Finding{severity, list(names) + pluralize(names, " reports: ", " report: ") + what, next, names})
+		}
+		return all
 	}
-	return r.Response.Protection.Warnings
+}
+
+// Collect calls messages for each response. It returns the distinct messages that are not empty, in
+// the order of their first appearance, and the names of the nodes for each of them.
+func (c *Cluster) Collect(messages func(*clusterinfo.Membership) []string) (texts []string, nodes map[string][]string) {
+	nodes = map[string][]string{}
+	for _, r := range c.Nodes {
+		if r.Response == nil {
+			continue
+		}
+		for _, text := range messages(r.Response) {
+			if text != "" && nodes[text] == nil {
+				texts = append(texts, text)
+			}
+			nodes[text] = append(nodes[text], r.Name)
+		}
+	}
+	return texts, nodes
 }
 
 // isRefusal reports whether a warning contains the text of a certs.Error, which indicates a failed

@@ -111,6 +111,16 @@ type Admin interface {
 	Live() error
 	// HostNames returns the configured names and addresses of this node.
 	HostNames() []string
+	// Alarms returns an element for each member that responds within half a second. The result may be
+	// a second old, and must not be modified.
+	Alarms() []Alarms
+}
+
+// Alarms holds the conditions of one member that etcd reports as alarms.
+type Alarms struct {
+	Member  string
+	NoSpace bool // the disk is too full for updates
+	Corrupt bool // a file is damaged, or the state differs from that of other members
 }
 
 // Node is the interface through which a Port accesses its node. Its methods are safe for concurrent

@@ -51,7 +51,7 @@ func testEmptiedDestination(t *testing.T, destination string) {
 	succeed("tls", "issue", "guest")
 	require.Contains(t, succeed("backup", "create"), "wrote and verified full/000001/")
 	everyNode(restorable)
-	require.Regexp(t, `(?m)^restorable: 2\S+ \(instance \d+\) to 2.*\nlast verification: 2`, succeed("status"))
+	require.Regexp(t, `(?m)^restorable: 2\S+ \(instance \d+\) to 2.*\nlast verification: 2`, harness.Status(t, cluster.ConfigPath()))
 	for _, command := range []string{"init", "create"} {
 		_, err := arakoon("backup", command, "--tls-cert", filepath.Join(filepath.Dir(cluster.Config().TLS.CA), "guest.crt"))
 		require.ErrorContains(t, err, "lacks the role admin")
@@ -70,7 +70,7 @@ func testEmptiedDestination(t *testing.T, destination string) {
 	_, err = harness.Up(t.Context(), cluster)
 	require.NoError(t, err)
 	everyNode(func(b *clusterinfo.BackupStatus) bool { return b.WrongMarker })
-	require.Contains(t, succeed("status"), "run arakoon backup init")
+	require.Contains(t, harness.Status(t, cluster.ConfigPath()), "run arakoon backup init")
 	_, err = arakoon("backup", "create")
 	require.ErrorContains(t, err, "has no marker file")
 	objects, err = b.List("")

@@ -142,7 +142,7 @@ func (u *upgrade) waitCurrentVersion(t *testing.T) {
 // linearizable reads. No node may be restarting.
 func (u *upgrade) requireReadRule(t *testing.T) {
 	t.Helper()
-	require.Contains(t, u.command(t, "status"), u.readRule)
+	require.Contains(t, harness.Status(t, u.nodes.ConfigPath()), u.readRule)
 	ctx, cancel := context.WithTimeout(t.Context(), callTimeout)
 	defer cancel()
 	for i, store := range u.etcdStores {

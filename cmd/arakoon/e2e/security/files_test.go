@@ -72,7 +72,7 @@ func TestReadablePrivateKeyIsReportedAndNotInherited(t *testing.T) {
 	}
 	awaitWarning := func(want bool) {
 		require.NoError(t, harness.Poll(t.Context(), 5*time.Second, func() error {
-			if status := arakoon("status"); strings.Contains(status, warning) != want {
+			if status := harness.Status(t, cluster.ConfigPath()); strings.Contains(status, warning) != want {
 				return errors.New(status)
 			}
 			if want && !containsText(cluster.LogPath(node), warning) {
@@ -81,7 +81,7 @@ func TestReadablePrivateKeyIsReportedAndNotInherited(t *testing.T) {
 			return nil
 		}))
 	}
-	require.NotContains(t, arakoon("status"), warning)
+	require.NotContains(t, harness.Status(t, cluster.ConfigPath()), warning)
 	for _, mode := range []os.FileMode{0o644, 0o640} {
 		require.NoError(t, os.Chmod(ca.KeyPath(node), mode))
 		awaitWarning(true)

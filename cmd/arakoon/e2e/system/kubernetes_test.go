@@ -101,7 +101,7 @@ func (k *kubernetes) startPods() {
 // bootstrap checks that the pods form no cluster by themselves. It then runs the guide's commands that
 // execute in a pod, the first of which creates the cluster.
 func (k *kubernetes) bootstrap() {
-	k.waitForSuccess("test $(arakoon status | grep -c 'blank.*arakoon cluster bootstrap') = %d", len(k.pods))
+	k.waitForSuccess("test $(arakoon status | grep -c -e ' blank ' -e '^Next: .*arakoon cluster bootstrap') = %d", len(k.pods)+1)
 	time.Sleep(2 * time.Second) // Let the nodes find each other.
 	for _, p := range k.pods {
 		require.Error(k.t, p.check(p.Readiness), "%s is ready although the cluster was not bootstrapped", p.name)

@@ -52,10 +52,12 @@ func TestDocumentedConfigurationRunsOnThreeMachines(t *testing.T) {
 	require.Equal(t, "green\n", out)
 
 	// Every admin port is on 127.0.0.1, and the local one must not be mistaken for another node's.
-	out, err = arakoon(1, "status")
-	require.NoError(t, err)
+	require.NoError(t, harness.Poll(t.Context(), harness.Timeout, func() error {
+		out, err = arakoon(1, "status")
+		return err
+	}))
 	for _, name := range names {
-		require.Regexp(t, `(?m)^`+name+` +\w.* +arakoon_\d `, out)
+		require.Regexp(t, `(?m)^`+name+` +(master|follower) +yes `, out)
 	}
 	_, err = arakoon(1, "node", "health", names[0])
 	require.ErrorContains(t, err, "only accepts local connections")

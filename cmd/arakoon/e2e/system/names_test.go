@@ -41,7 +41,7 @@ func TestHostNamesFollowAddressChanges(t *testing.T) {
 			// connections, and so hide a client or node that does not give up on them.
 			time.Sleep(5 * time.Second)
 		}
-		n.mustRun("arakoon status")
+		n.waitForSuccess("arakoon status")
 	})
 }
 

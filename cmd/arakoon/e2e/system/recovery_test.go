@@ -59,7 +59,7 @@ func TestClusterSurvivesRollingDiskReplacement(t *testing.T) {
 
 	replaceDisks(c.Names()[:2]...)
 	waitFor(t, 20*time.Second, func() error {
-		if out, _ := c.run("status"); !strings.Contains(out, "2 are needed") {
+		if out, _ := c.run("status"); !strings.Contains(out, "a majority is 2") {
 			return fmt.Errorf("status does not report the lost majority: %s", out)
 		}
 		return nil

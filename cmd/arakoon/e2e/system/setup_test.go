@@ -217,5 +217,6 @@ func (s *site) requireNoCluster() {
 	time.Sleep(3 * time.Second) // A bootstrap would take a fraction of this time.
 	out, _, err := s.shell("m9", "arakoon status")
 	require.Error(s.t, err, out)
-	require.Len(s.t, regexp.MustCompile(`(?m)^arakoon_\d +blank .*arakoon restore`).FindAllString(out, -1), 3, out)
+	require.Len(s.t, regexp.MustCompile(`(?m)^arakoon_\d +blank `).FindAllString(out, -1), 3, out)
+	require.Contains(s.t, out, "arakoon restore")
 }

@@ -2,12 +2,15 @@
 //
 // # Reading order
 //
-//	cluster_cmd.go    status, ping, who-master and drop-master
-//	status_lines.go   the lines of status about security and backups
+//	status_cmd.go     status, which prints the verdict of package diagnosis
+//	status_query.go   the queries behind status
+//	status_lines.go   the lines above and below the table
+//	nodestatus.go     status NODE
+//	readiness.go      the readiness checks of status NODE
+//	cluster_cmd.go    ping, who-master and drop-master
 //	master_cmd.go     master
 //	member_cmd.go     member
 //	node_cmd.go       node
-//	nodestatus.go     node status
 //	locality_cmd.go   the group cluster, and cluster locality
 //	bootstrap_cmd.go  cluster bootstrap
 //	feature_cmd.go    feature

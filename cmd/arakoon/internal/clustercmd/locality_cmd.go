@@ -24,8 +24,7 @@ func ClusterCommand(a *term.App) *cobra.Command {
 		Use:   "cluster COMMAND",
 		Short: "Inspect or recover the cluster, and manage its datacentres",
 		Long:  "Inspect or recover the cluster, and manage its datacentres.",
-		Example: `  arakoon cluster status
-  arakoon cluster locality show
+		Example: `  arakoon cluster locality show
   arakoon cluster recover arakoon_0`,
 	}
 	locality := &cobra.Command{
@@ -55,11 +54,7 @@ exempted from the quorum with "arakoon cluster locality waive".`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return connect.WithMembers(cmd.Context(), a, nil, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
-				nodes, err := connect.SelectNodes(cfg, nil)
-				if err != nil {
-					return err
-				}
-				return printLocality(a, nodeStatuses(ctx, c, cfg, nodes, true))
+				return printLocality(a, nodeStatuses(ctx, c, cfg, true))
 			})
 		},
 	}
@@ -73,7 +68,7 @@ func printLocality(a *term.App, answers []nodeStatus) error {
 	for i := range answers {
 		p := &answers[i].page
 		if err := answers[i].err; err != nil {
-			errs = append(errs, err)
+			errs = append(errs, fmt.Errorf("node %s: %w", p.Name, err))
 			continue
 		}
 		if !answers[i].fromAdminPort {

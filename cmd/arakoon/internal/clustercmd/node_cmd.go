@@ -1,11 +1,10 @@
 package clustercmd
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 
 	"github.com/spf13/cobra"
 
@@ -26,7 +25,7 @@ func NodeCommand(a *term.App) *cobra.Command {
 		Use:   "node COMMAND",
 		Short: "Inspect and maintain nodes",
 		Long:  "Inspect and maintain running nodes.",
-		Example: `  arakoon node status
+		Example: `  arakoon node spare arakoon_1
   arakoon node collapse arakoon_1 --leave 2`,
 	}
 	c.AddCommand(nodeStatusCommand(a), nodeHealthCommand(a), nodeSpareCommand(a), nodeCheckpointCommand(a),
@@ -50,8 +49,7 @@ func withNode(ctx context.Context, a *term.App, name string, f func(r *remote.Co
 }
 
 func nodeHealthCommand(a *term.App) *cobra.Command {
-	var level string
-	var exclude []string
+	var checks readiness
 	c := &cobra.Command{
 		Use:   "health NODE",
 		Short: "Check whether a node is ready to serve",
@@ -66,41 +64,16 @@ check. Exit with status 5 if the node is not ready or not reachable.`,
 			if err != nil {
 				return err
 			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), a.Flags.Timeout)
-			defer cancel()
-			q := url.Values{"verbose": {""}, "exclude": exclude}
-			if level != "" {
-				q.Set("level", level)
+			report, err := checks.request(cmd.Context(), a, cfg, n)
+			if a.IsJSON() && report != "" {
+				return cmp.Or(a.PrintJSON(term.Object{"ready": err == nil, "report": report}), err)
 			}
-			body, err := adminclient.Request(ctx, cfg, http.MethodGet, n, "/readyz?"+q.Encode())
-			return printHealth(a, body, err)
+			_, printErr := fmt.Fprint(a.Stdout, report)
+			return cmp.Or(printErr, err)
 		},
 	}
-	c.Flags().StringVar(&level, "level", "", "set to local to check only that the node can serve reads from its own state")
-	c.Flags().StringSliceVar(&exclude, "exclude", nil, "checks to skip")
+	checks.addFlags(c)
 	return c
-}
-
-// printHealth prints the response of the /readyz endpoint, and returns an error if the node is not
-// ready.
-func printHealth(a *term.App, body []byte, err error) error {
-	var refused *adminclient.StatusError
-	if errors.As(err, &refused) && refused.Status != http.StatusServiceUnavailable {
-		return term.UsageErrorf("%s", refused.Text)
-	}
-	if err != nil && refused == nil {
-		return err
-	}
-	ready := err == nil
-	if a.IsJSON() {
-		err = a.PrintJSON(term.Object{"ready": ready, "report": string(body)})
-	} else {
-		_, err = a.Stdout.Write(body)
-	}
-	if err == nil && !ready {
-		err = term.Silent(fmt.Errorf("not ready: %w", client.ErrUnavailable))
-	}
-	return err
 }
 
 func nodeSpareCommand(a *term.App) *cobra.Command {

@@ -1,7 +1,6 @@
 package clustercmd
 
 import (
-	"errors"
 	"testing"
 	"time"
 
@@ -9,15 +8,14 @@ import (
 
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
+	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-func TestStatusDescribesTheArchiveAndEveryNodesProblem(t *testing.T) {
-	node := func(name string, b *clusterinfo.BackupStatus) (s nodeStatus) {
-		s.page.Name = name
-		s.page.Serving = b != nil && b.Active
-		s.setHealth(&clusterinfo.Health{Backup: b})
-		return s
+func TestStatusDescribesTheArchive(t *testing.T) {
+	node := func(name string, b *clusterinfo.BackupStatus) nodeStatus {
+		return nodeStatus{report: &clusterinfo.Membership{Source: name, Serving: b.Active, Health: &clusterinfo.Health{Backup: b}}}
 	}
+	lines := func(all ...nodeStatus) []string { return clusterLines(diagnose(all), &config.Config{}, all) }
 	at := func(instance uint64) clusterinfo.BackupPoint {
 		return clusterinfo.BackupPoint{Instance: instance, Time: time.Date(2026, 3, 1, 14, 0, int(instance), 5e8, time.UTC)}
 	}
@@ -26,10 +24,6 @@ func TestStatusDescribesTheArchiveAndEveryNodesProblem(t *testing.T) {
 		LastGap:      &clusterinfo.BackupGap{After: at(20), Before: at(30), Reason: "the logs were too short"},
 		LastVerified: clusterinfo.FullBackup{BackupPoint: at(30), Bytes: 100, VerifiedAt: at(31).Time}})
 	unmounted := &clusterinfo.BackupStatus{State: "blocked", Problem: "no marker"}
-	witness := node("w", nil)
-	witness.page.Witness = true
-	down := node("x", nil)
-	down.err = errors.New("down")
 
 	require.Equal(t, []string{
 		"backup: running, archived up to instance 40, 0.5 s behind",
@@ -37,11 +31,19 @@ func TestStatusDescribesTheArchiveAndEveryNodesProblem(t *testing.T) {
 		"restorable: 2026-03-01T14:00:30.5Z (instance 30) to 2026-03-01T14:00:40.5Z (instance 40)",
 		"last gap: after 2026-03-01T14:00:20.5Z (instance 20), before 2026-03-01T14:00:30.5Z (instance 30): the logs were too short",
 		"last verification: 2026-03-01T14:00:31.5Z, of the full backup at instance 30 (100 B)",
-		"backup problem on b, c: no marker",
-		"backup problem on d: no backup_destination is set, so no backups are taken during its time as master. Next: use the same backup_destination on every node",
-	}, backupLines([]nodeStatus{node("b", unmounted), master, node("c", unmounted), node("d", nil), witness, down}))
-	require.Contains(t, backupLines([]nodeStatus{node("b", unmounted)})[0], "no master reports on the archive")
-	require.Empty(t, backupLines([]nodeStatus{node("d", nil), witness, down}))
+	}, lines(node("b", unmounted), master))
+	require.Contains(t, lines(node("b", unmounted))[0], "no master reports on the archive")
+}
+
+func TestReadiness_IsNeverAssumedWithoutTheAdminPort(t *testing.T) {
+	evaluate := func(failedChecks []string) error {
+		s := &nodeStatus{report: &clusterinfo.Membership{Health: &clusterinfo.Health{FailedChecks: failedChecks}}}
+		_, err := new(readiness).evaluate(t.Context(), nil, nil, nil, s)
+		return err
+	}
+	require.NoError(t, evaluate([]string{}))
+	require.ErrorIs(t, evaluate([]string{"lag"}), errNotReady)
+	require.ErrorIs(t, evaluate(nil), errNotReady, "release 0.2.0")
 }
 
 func TestReadRuleLines_NameAFollowerThatWouldUseLeaseReads(t *testing.T) {

@@ -48,16 +48,6 @@ func WithMembers(
 	ctx context.Context, a *term.App, named []string,
 	f func(ctx context.Context, c *client.Client, cfg *config.Config) error,
 ) error {
-	return WithSurvey(ctx, a, named, func(ctx context.Context, c *client.Client, cfg *config.Config, _ *members.Survey) error {
-		return f(ctx, c, cfg)
-	})
-}
-
-// WithSurvey is like WithMembers, but also passes to f the membership that each node reported.
-func WithSurvey(
-	ctx context.Context, a *term.App, named []string,
-	f func(ctx context.Context, c *client.Client, cfg *config.Config, s *members.Survey) error,
-) error {
 	_, s, err := Survey(ctx, a)
 	if err != nil {
 		return err
@@ -66,7 +56,7 @@ func WithSurvey(
 	ctx, cancel := context.WithTimeout(ctx, a.Flags.Timeout)
 	defer cancel()
 	return WithClientFor(a, s.Config(named...), func(c *client.Client, cfg *config.Config) error {
-		return f(ctx, c, cfg, s)
+		return f(ctx, c, cfg)
 	})
 }
 

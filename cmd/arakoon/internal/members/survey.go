@@ -67,6 +67,12 @@ func queryNode(ctx context.Context, file *config.Config, n *config.Node) respons
 	return response{n, r.Membership, r.Err}
 }
 
+// Query fetches the membership and the health of one node from its client port. It needs no role.
+func Query(ctx context.Context, file *config.Config, n *config.Node) (*clusterinfo.Membership, error) {
+	r := queryNode(ctx, file, n)
+	return r.membership, r.err
+}
+
 func clientAddresses(n *config.Node) (all []string) {
 	for _, ip := range n.IPs {
 		all = append(all, net.JoinHostPort(ip, strconv.Itoa(n.ClientPort)))
@@ -288,30 +294,12 @@ func (s *Survey) Protections() (all []Protection) {
 	return all
 }
 
-// LeasePeriods groups the names of the nodes that responded by their lease period.
-func (s *Survey) LeasePeriods() map[time.Duration][]string {
-	nodes := map[time.Duration][]string{}
-	for _, name := range s.names() {
-		if m := s.responses[name].membership; m != nil {
-			period := leasePeriod(m)
-			nodes[period] = append(nodes[period], name)
-		}
-	}
-	return nodes
-}
-
 // Health returns the health that a node reported, or nil if it reported none.
 func (s *Survey) Health(name string) *clusterinfo.Health {
 	if m := s.responses[name].membership; m != nil {
 		return m.Health
 	}
 	return nil
-}
-
-// IsWitness reports whether a node has reported that it is a witness.
-func (s *Survey) IsWitness(name string) bool {
-	m := s.responses[name].membership
-	return m != nil && m.Find(name) != nil && m.Find(name).Witness
 }
 
 // leasePeriod returns the lease period of the node that reported m, or 0 if it is unknown.

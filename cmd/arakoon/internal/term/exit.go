@@ -27,7 +27,8 @@ const (
 	ExitUnknown     = 6 // timed out, or the outcome is unknown
 	ExitDenied      = 7 // permission denied, or TLS failure
 	ExitLimit       = 8
-	ExitIntegrity   = 9 // corruption was found
+	ExitIntegrity   = 9  // corruption was found
+	ExitDegraded    = 10 // the cluster serves requests, but has a problem
 	ExitInterrupted = 130
 )
 
@@ -41,6 +42,7 @@ var ExitNames = map[int]string{
 	ExitDenied:       "denied",
 	ExitLimit:        "limit_exceeded",
 	ExitIntegrity:    "corrupt",
+	ExitDegraded:     "degraded",
 	ExitInterrupted:  "interrupted",
 	ExitTLogDir:      "directory",
 	ExitHomeDir:      "directory",
@@ -128,6 +130,9 @@ func NextStep(err error) string {
 		return "" // interrupted by the user
 	case errors.As(err, &call) && errors.Is(err, client.ErrNoMaster) && !call.Answered():
 		return unreachableAdvice
+	case errors.As(err, &call) && errors.Is(err, client.ErrNoMaster) && call.ReportedMaster() != "":
+		return "this command must reach the master " + call.ReportedMaster() + " directly. If you use a tunnel, " +
+			"forward the client port of that node. Otherwise run arakoon status"
 	case errors.Is(err, client.ErrNoMaster):
 		return "run arakoon status"
 	case errors.Is(err, client.ErrUnavailable) && errors.Is(err, context.DeadlineExceeded):

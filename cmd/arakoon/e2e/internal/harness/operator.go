@@ -22,6 +22,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
@@ -168,12 +169,21 @@ func (c *Operator) WaitFor(condition string, check func(ctx context.Context) err
 	require.NoError(c.t, err, "waiting for %s (exited nodes: %v)", condition, c.Ended())
 }
 
+// Status returns the output of "arakoon status" for a cluster that must be healthy or degraded.
+func Status(t testing.TB, configPath string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), Binary(t), "status", "--config", configPath)
+	out, _ := cmd.CombinedOutput() // the exit status reports any failure
+	require.Contains(t, []int{term.ExitOK, term.ExitDegraded}, cmd.ProcessState.ExitCode(), "%s", out)
+	return string(out)
+}
+
 // WaitForAdvice waits until the output of "arakoon status" matches pattern, and returns the output.
 func (c *Operator) WaitForAdvice(pattern string) (out string) {
 	c.t.Helper()
 	c.WaitFor("status to print "+pattern, func(context.Context) error {
 		out, _ = c.Run("--timeout", "2s", "status")
-		if !regexp.MustCompile(pattern).MatchString(out) {
+		if !regexp.MustCompile("(?s)" + pattern).MatchString(out) {
 			return errors.New(out)
 		}
 		return nil
