@@ -30,7 +30,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.cluster }} cannot tolerate another failure (available voters: {{ $value }})'
-          description: 'One more failure stops updates, if they have not already stopped. Do not restart any other node. Next: run arakoon member ls.'
+          description: 'One more failure stops updates, if they have not already stopped. Do not restart any other node. Next: run arakoon status.'
 
       - alert: ArakoonVoterWithoutVote
         expr: arakoon_alarms{name="vote"} == 1
@@ -55,7 +55,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The master of {{ $labels.cluster }} has changed {{ $value | printf "%.0f" }} times in 15 minutes'
-          description: 'Common causes are slow disks, packet loss, and machines that pause for most of a lease period. Next: run arakoon node status --watch. See "Lease period" in docs/operations/deployment.md.'
+          description: 'Common causes are slow disks, packet loss, and machines that pause for most of a lease period. Next: run arakoon status --watch. See "Lease period" in docs/operations/deployment.md.'
 
       # Lag is measured in time instead of instances, because nodes are scraped at different moments.
       - alert: ArakoonFollowerLags
@@ -66,7 +66,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} is more than a minute behind'
-          description: 'Its local reads are stale. Next: run arakoon node status --watch to see whether it is catching up.'
+          description: 'Its local reads are stale. Next: run arakoon status --watch to see whether it is catching up.'
 
       - alert: ArakoonMemberChangeStuck
         expr: max by (cluster) (arakoon_membership_changing) == 1
@@ -74,7 +74,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'A membership change in {{ $labels.cluster }} has not completed within an hour'
-          description: 'Next: run arakoon member ls to see why it is blocked. To cancel it, run arakoon member remove NODE.'
+          description: 'Next: run arakoon status to see why it is blocked. To cancel it, run arakoon member remove NODE.'
 
   - name: arakoon-node
     rules:
@@ -87,7 +87,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The disk of {{ $labels.node }} of {{ $labels.cluster }} is slow or stalled'
-          description: 'Log syncs take more than 250 ms on average, or a disk operation is stuck. Next: run arakoon node health {{ $labels.node }}, and check iostat -x and dmesg on its machine.'
+          description: 'Log syncs take more than 250 ms on average, or a disk operation is stuck. Next: run arakoon status {{ $labels.node }}, and check iostat -x and dmesg on its machine.'
 
       - alert: ArakoonDiskNearlyFull
         expr: arakoon_disk_free_bytes / arakoon_disk_size_bytes < 0.2
@@ -95,7 +95,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The disk of {{ $labels.node }} of {{ $labels.cluster }} has {{ $value | humanizePercentage }} free'
-          description: 'Next: run arakoon node status {{ $labels.node }}. See "Full disk" in docs/operations/recovery.md.'
+          description: 'Next: run arakoon status {{ $labels.node }}. See "Full disk" in docs/operations/recovery.md.'
 
       - alert: ArakoonDiskFull
         expr: max without (name) (arakoon_alarms{name=~"disk_low|disk_full"}) == 1
@@ -112,7 +112,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.node }} of {{ $labels.cluster }} keeps failing to fetch a snapshot'
-          description: 'The node cannot catch up or repair its store without one. Next: run arakoon node status {{ $labels.node }}, which shows the cause. See "Catching up from a snapshot" in docs/operations/maintenance.md.'
+          description: 'The node cannot catch up or repair its store without one. Next: run arakoon status {{ $labels.node }}, which shows the cause. See "Catching up from a snapshot" in docs/operations/maintenance.md.'
 
       - alert: ArakoonFileLost
         expr: arakoon_alarms{name="lost_file"} == 1
@@ -120,7 +120,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'A data file of {{ $labels.node }} of {{ $labels.cluster }} was removed or moved while in use'
-          description: 'The node has not been able to write the file again. Its data is lost when the node stops, so do not restart it yet. Next: run arakoon node health {{ $labels.node }}.'
+          description: 'The node has not been able to write the file again. Its data is lost when the node stops, so do not restart it yet. Next: run arakoon status {{ $labels.node }}.'
 
       # The repair needs no command, but the disk may be failing, and a damaged store file is kept.
       - alert: ArakoonDamageRepaired
@@ -145,7 +145,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The data of {{ $labels.node }} of {{ $labels.cluster }} is corrupt or has diverged from the other nodes'
-          description: 'The likely cause is a faulty disk or faulty memory. Next: run arakoon node status {{ $labels.node }}. See "Damaged store or log" in docs/operations/recovery.md.'
+          description: 'The likely cause is a faulty disk or faulty memory. Next: run arakoon status {{ $labels.node }}. See "Damaged store or log" in docs/operations/recovery.md.'
 
       # Fires until an operator acknowledges the incident, even if the node has healed itself since.
       - alert: ArakoonIncident

@@ -17,11 +17,11 @@ var obstacleTexts = map[core.ObstacleKind]string{
 		"bytes, address %d bytes, datacentre %d bytes): see arakoon member --help",
 		core.MaxNameBytes, core.MaxAddressBytes, core.MaxDatacentreBytes),
 	core.ObstacleOtherChange: "one change at a time: {node} is still waiting to become a voter. Wait for it (arakoon " +
-		"member ls), or cancel with arakoon member remove {node}",
-	core.ObstacleRemoveUnknown:  "{node} is not a member: arakoon member ls lists the members",
+		"status), or cancel with arakoon member remove {node}",
+	core.ObstacleRemoveUnknown:  "{node} is not a member: arakoon status lists the members",
 	core.ObstaclePromoteUnknown: "{node} is not a member: add it with arakoon member add {node}",
-	core.ObstacleNotVoter:       "{node} is not a voter: arakoon member ls lists the voters",
-	core.ObstacleAlreadyVoter: "{node} is already a voter (see arakoon member ls). To replace its machine or disk, " +
+	core.ObstacleNotVoter:       "{node} is not a voter: arakoon status lists the voters",
+	core.ObstacleAlreadyVoter: "{node} is already a voter (see arakoon status). To replace its machine or disk, " +
 		"stop the old node and start the new one under the same name",
 	core.ObstacleAlreadyLearner: "{node} is already a learner: run arakoon member promote {node} to make it a voter",
 	core.ObstacleSameAddress: "{node} has the same address as {other}: correct its section in the configuration " +
@@ -93,7 +93,7 @@ func NotVoter(st *replica.Status) string {
 			"= true in its section"
 	case st.Commit < st.HighestKnownCommit:
 		return "this node has not reached the log entry that makes it a member, if there is one. Next: wait until it " +
-			"has caught up, or check with arakoon member ls"
+			"has caught up, or check with arakoon status"
 	default:
 		return "this node is not a member according to its copy of the log. Next: arakoon member add " +
 			st.Name + ", or shut it down if it was removed"

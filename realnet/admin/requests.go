@@ -128,7 +128,7 @@ func parseMemberRequest(q url.Values) (core.MemberRequest, error) {
 	o := core.MemberRequest{Old: q.Get("old"), Repeated: q.Get("repeated") == "true",
 		Node: core.Member{Name: q.Get("node"), Datacentre: q.Get("datacentre"), Witness: q.Get("witness") == "true", Address: q.Get("address")}}
 	if !address.ValidNodeName(o.Node.Name) || !fileValue.MatchString(o.Old) || !fileValue.MatchString(o.Node.Datacentre) {
-		return o, errors.New("node and datacentre names must be valid in a configuration file. Next: arakoon member ls")
+		return o, errors.New("node and datacentre names must be valid in a configuration file. Next: arakoon status")
 	}
 	if _, err := address.Parse(o.Node.Address); err != nil {
 		return o, fmt.Errorf("%w. Next: correct the section of %s", err, o.Node.Name)

@@ -52,11 +52,11 @@ func transcript(t *testing.T, heading string) (all []transcriptCommand) {
 	return all
 }
 
-// normalizeOutput removes the parts of an output that differ between runs: instances, disks, dates,
+// normalizeOutput removes the parts of an output that differ between runs: instances, masters, disks, dates,
 // progress and blanks. It also removes the majority between two added nodes, because the master may
 // add the second node by itself in the meantime.
 func normalizeOutput(output string) string {
-	output = regexp.MustCompile(`(?m)instance \d+|^\d+  |until [-\d]{10}|\b[0-9a-f]{8}\b|^waiting: .*\n| +$`).ReplaceAllString(output, "")
+	output = regexp.MustCompile(`(?m)instance \d+|\S+ is master,|^\d+  |until [-\d]{10}|\b[0-9a-f]{8}\b|^waiting: .*\n| +$`).ReplaceAllString(output, "")
 	output = regexp.MustCompile(`\d of \d(\n\S+ votes since)`).ReplaceAllString(output, "$1")
 	return regexp.MustCompile(` +`).ReplaceAllString(output, " ")
 }

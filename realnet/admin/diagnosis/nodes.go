@@ -63,7 +63,7 @@ func incidents(name string, h *clusterinfo.Health) *Finding {
 		}
 	}
 	return when(len(summaries) > 0, severity, name+" reports an incident: "+strings.Join(summaries, ", "),
-		"read the details in arakoon node status "+name+" or in its log, and then run arakoon node acknowledge "+name)
+		"read the details in arakoon status "+name+" or in its log, and then run arakoon node acknowledge "+name)
 }
 
 // conflicts skips a node that is waiting, because that node's own report describes the conflict.

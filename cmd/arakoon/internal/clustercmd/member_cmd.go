@@ -28,8 +28,7 @@ func MemberCommand(a *term.App) *cobra.Command {
 		Long: `List, add, remove and replace cluster members. Changes are made one at a time while
 the cluster keeps serving. Replacing a disk or changing an address does not require
 a membership change.`,
-		Example: `  arakoon member ls
-  arakoon member add arakoon_3 arakoon_4
+		Example: `  arakoon member add arakoon_3 arakoon_4
   arakoon member replace arakoon_2 arakoon_5`,
 	}
 	c.AddCommand(memberLsCommand(a), memberAddCommand(a), memberRemoveCommand(a), memberReplaceCommand(a),

@@ -233,7 +233,7 @@ Use it from another terminal:
   %[3]s set colour green
   %[3]s get colour
   %[3]s status
-  %[3]s node status --watch
+  %[3]s status --watch
 
 Kill the master, check the status, and restart the node:
 

@@ -175,9 +175,9 @@ func (c *Changer) Do(ctx context.Context, o core.MemberRequest) error {
 func checkIsMember(o *core.MemberRequest, ms *clusterinfo.Membership) error {
 	switch name := o.Node.Name; {
 	case o.Op == core.MemberOpReplace && ms.Find(o.Old) == nil:
-		return rejection(o.Old + " is not a member. Next: arakoon member ls")
+		return rejection(o.Old + " is not a member. Next: arakoon status")
 	case o.Op == core.MemberOpRemove && ms.Find(name) == nil:
-		return rejection(name + " is not a member. Next: arakoon member ls")
+		return rejection(name + " is not a member. Next: arakoon status")
 	case o.Op == core.MemberOpPromote && ms.Find(name) == nil:
 		return rejection(name + " is not a member. Next: arakoon member add " + name)
 	}
@@ -212,7 +212,7 @@ func (c *Changer) try(ctx context.Context, a *attempt) (done bool, err error) {
 	// If the change has disappeared from the log, another command has cancelled it. Sending the
 	// request again would undo that command.
 	if a.seenInLog && c.last.Serving && !inProgress(&a.request, c.last) && !inEffect(&a.request, c.last) {
-		return false, rejection("another command has cancelled the change. Next: arakoon member ls")
+		return false, rejection("another command has cancelled the change. Next: arakoon status")
 	}
 	a.seenInLog = a.seenInLog || inProgress(&a.request, c.last)
 	state, err := c.post(ctx, &a.request)

@@ -50,7 +50,7 @@ func (u *UnfinishedError) Error() string {
 	if u.WaitingFor != "" {
 		text += fmt.Sprintf(" (%s: %s)", name, u.WaitingFor)
 	}
-	text += ". If the change is in the log, the cluster will complete it automatically, so do not shut down any machine. Next: arakoon member ls, or repeat this command to keep waiting"
+	text += ". If the change is in the log, the cluster will complete it automatically, so do not shut down any machine. Next: arakoon status, or repeat this command to keep waiting"
 	if u.Request.Op == core.MemberOpAdd || u.Request.Op == core.MemberOpReplace {
 		text += ". While " + name + " is a learner, arakoon member remove " + name + " cancels the change"
 	}

@@ -161,7 +161,7 @@ func explainBackupRefusal(refusal *command.Error, err error) error {
 	case refusal == nil:
 		return err
 	case refusal.Message == wire.MsgOnWitness:
-		return fmt.Errorf("%w. Next: back up a node that is not a witness (see arakoon node status)", err)
+		return fmt.Errorf("%w. Next: back up a node that is not a witness (see arakoon status)", err)
 	case refusal.Code == command.CodeInconsistentRead:
 		return &mayBeStaleError{err}
 	default:

@@ -144,7 +144,7 @@ func NextStep(err error) string {
 	case isDiskFull(err) && strings.Contains(err.Error(), advice.Compact):
 		return ""
 	case isDiskFull(err):
-		return "delete keys or free up disk space; for details, run arakoon node status"
+		return "delete keys or free up disk space; for details, run arakoon status"
 	case errors.Is(err, client.ErrLimit):
 		return "send smaller requests"
 	case errors.As(err, new(*ExitError)):
