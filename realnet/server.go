@@ -275,7 +275,7 @@ func (s *Server) startServices(ls *listeners) {
 		Gate: s.gate, Watchers: s.watchers, Slots: s.slots, MaxValueBytes: c.MaxValueBytes, Reporting: c.Reporting,
 		Singleton: s.singleton, Members: func() clusterinfo.Membership { return s.admin.Membership() }}, s, ls.client)
 	s.admin = admin.New(admin.Config{ClusterID: c.ClusterID, ClusterIncarnation: c.ClusterIncarnation, ExplicitBootstrap: c.ExplicitBootstrap, InitialAdmin: c.InitialAdmin,
-		Name: c.Name, Release: c.Release,
+		Name: c.Name, Release: c.Release, ForcedMaster: c.Master,
 		Nodes: c.Nodes, ReadOnly: c.ReadOnly, LiveWithin: 3 * host.IdleInterval, Limits: c.Limits, Log: c.logOf(LogServer),
 		LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, Dialer: s.protection.clientDialer(), Gate: s.gate, ClientSlots: s.slots,
 		BackupDestination: c.BackupDestination, BackupInterval: c.BackupInterval,

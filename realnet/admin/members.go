@@ -87,8 +87,8 @@ func describeFile(cfg *Config, ms *core.Membership) clusterinfo.NodeFile {
 		}
 	}
 	return clusterinfo.NodeFile{Cluster: cfg.ClusterIncarnation, Datacentre: self.Datacentre, Witness: self.Witness, MessagingPort: self.MessagingPort,
-		ExplicitBootstrap: cfg.ExplicitBootstrap,
-		MayFound:          cfg.ClusterIncarnation == "" && !cfg.ExplicitBootstrap && !self.Learner && others > 0 && 2*others >= len(ms.Voters)}
+		ExplicitBootstrap: cfg.ExplicitBootstrap, Master: cfg.ForcedMaster,
+		MayFound: cfg.ClusterIncarnation == "" && !cfg.ExplicitBootstrap && !self.Learner && others > 0 && 2*others >= len(ms.Voters)}
 }
 
 func describeMember(cfg *Config, st *replica.Status, m *core.Member) clusterinfo.Member {

@@ -40,6 +40,7 @@ type Config struct {
 	Nodes             peer.Nodes
 	ReadOnly          bool
 	LiveWithin        time.Duration // /livez fails if the event loop stalls for longer than this
+	ForcedMaster      string        // the only node that may become master, or ""
 	LeasePeriod       time.Duration
 	DiskTimeout       time.Duration
 	BackupDestination string // empty if the node has none

@@ -71,6 +71,8 @@ type NodeFile struct {
 	Datacentre    string `json:"datacentre"`
 	Witness       bool   `json:"witness"`
 	MessagingPort int    `json:"messaging_port"`
+	// Master is the only node that may become master, or empty if any voter may.
+	Master string `json:"master,omitempty"`
 	// MayFound is true if starting this configuration with empty directories could bootstrap a
 	// second cluster while the existing cluster keeps running.
 	MayFound bool `json:"may_found"`

@@ -111,6 +111,7 @@ func TestDiagnosis(t *testing.T) {
 		{3, []event{period(0, 750), period(1, 10000), period(2, 750)}, "The nodes use different lease periods: 750ms on a and c; 10s on b. Next:", "clients wait about 1 s"},
 		{3, []event{period(0, 10000), period(1, 10000)}, "The cluster is healthy", spareOne},
 		{3, []event{func(c *Cluster) { c.Nodes[1].Witness, c.Nodes[2].Witness = true, true }}, "The cluster is healthy", "If a fails, updates and consistent reads stop: the other"},
+		{3, []event{func(c *Cluster) { c.Local.File.Master = "a" }}, "The cluster is healthy", "allows no other master"},
 		{3, []event{twoDatacentres}, "The cluster is healthy", "If c fails, updates wait"},
 		{3, []event{twoDatacentres, health(0, func(h *clusterinfo.Health) { h.Waived = []string{"west"} })}, "Datacentre west is waived", spareOne},
 		{3, []event{twoDatacentres, down(2), health(0, func(h *clusterinfo.Health) { h.Awaited = []string{"west"} })}, "Updates are waiting for datacentre west. Next:", spareNone},

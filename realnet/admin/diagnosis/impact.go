@@ -46,6 +46,9 @@ func anyVoters(n int) string {
 // indispensable describes the voters whose failure would stop updates even though a majority would
 // remain. It returns "" if there are none.
 func (c *Cluster) indispensable() string {
+	if forced := c.membership().File.Master; forced != "" {
+		return "If " + forced + " fails, updates and consistent reads stop: the option master allows no other master."
+	}
 	if full := c.names(func(r *Report) bool { return c.Votes(r) && !r.Witness }); len(full) == 1 {
 		return "If " + full[0] + " fails, updates and consistent reads stop: the other voters are witnesses."
 	}
