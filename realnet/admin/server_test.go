@@ -134,7 +134,7 @@ func TestAdmin_ConcurrentRequestsShareOneScan(t *testing.T) {
 	s := adminOf(t)
 	nettest.Eventually(t, "a page that shows what was being read already", func() bool {
 		release, asked := make(chan struct{}), make(chan StatusPage, 1)
-		reading := s.scans.DoChan("true", func() (any, error) { <-release; return StatusPage{KeyCount: 77}, nil })
+		reading := s.scans.DoChan(string(scanAlways), func() (any, error) { <-release; return &StatusPage{KeyCount: 77}, nil })
 		go func() { asked <- s.StatusPage(true) }()
 		time.Sleep(time.Millisecond)
 		close(release)
