@@ -196,7 +196,7 @@ type pageCluster struct {
 // own. Its arguments are "server --config DIR/FILE --node NAME", and the home is DIR/NAME.
 const tmpfsWrapper = `#!/bin/sh
 exec unshare --map-root-user --mount sh -c \
-  'mount -t tmpfs -o size=%d none "${3%%/*}/$5" && exec "$ARAKOON_BINARY" "$@"' - "$@"
+  'mount -t tmpfs -o size=%d,mode=700 none "${3%%/*}/$5" && exec "$ARAKOON_BINARY" "$@"' - "$@"
 `
 
 func startPageCluster(t *testing.T) *pageCluster {
