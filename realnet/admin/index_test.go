@@ -19,8 +19,8 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
+	"github.com/openvstorage/arakoon-go/realnet/admin/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/chart"
-	"github.com/openvstorage/arakoon-go/realnet/admin/internal/diagnosis"
 	"github.com/openvstorage/arakoon-go/realnet/admin/internal/keylist"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
@@ -33,7 +33,7 @@ import (
 // Limit: Status page refresh rate
 func TestIndex_RequestsShareOnePageASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var c pageCache
+		var c surveyCache[[]byte]
 		made := 0
 		for want := 1; want <= 2; want++ {
 			var wg sync.WaitGroup

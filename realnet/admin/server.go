@@ -40,6 +40,7 @@ type Config struct {
 	Nodes             peer.Nodes
 	ReadOnly          bool
 	LiveWithin        time.Duration // /livez fails if the event loop stalls for longer than this
+	ForcedMaster      string        // the only node that may become master, or ""
 	LeasePeriod       time.Duration
 	DiskTimeout       time.Duration
 	BackupDestination string // empty if the node has none
@@ -76,8 +77,9 @@ type Server struct {
 	stop     context.CancelFunc // stops the goroutine that samples the counters for charts
 
 	series          chart.Series
-	indexPage       pageCache
-	publicIndexPage pageCache    // for callers without a role
+	indexPage       surveyCache[[]byte]
+	publicIndexPage surveyCache[[]byte] // for callers without a role
+	alarms          surveyCache[[]backend.Alarms]
 	watchers        atomic.Int32 // number of active /watch requests
 	lastPending     atomic.Pointer[pendingRequest]
 	profiling       sync.Mutex // held while a profile is being collected

@@ -53,7 +53,7 @@ func TestMember_AClientKeepsWorkingWhileAllMachinesAreReplaced(t *testing.T) {
 	stop := m.write()
 	for _, n := range original {
 		if n == 2 { // a configuration file of which only one node remains
-			assert.Regexp(t, `(?s)NOTE\narakoon_2 .*\narakoon_3 .*\narakoon_4 .*arakoon_0 is not a member; .*arakoon_4 is missing`, m.ok("m10", "arakoon status"))
+			assert.Regexp(t, `(?s)DIGEST\narakoon_2 .*\narakoon_3 .*\narakoon_4 .*arakoon_0 is not a member; .*arakoon_4 is missing`, m.awaitOutput("m10", "arakoon status", ""))
 		}
 		m.ok("m13", fmt.Sprintf("arakoon member replace arakoon_%d arakoon_%d", n, n+3))
 		m.powerOff(machineOf(n))
@@ -90,8 +90,8 @@ func TestMember_Refusals(t *testing.T) {
 	expect(term.ExitUsage, "member add arakoon_1 --cluster ricky --endpoints arakoon_0=192.168.1.10:4000", "pass --config")
 	expect(term.ExitUsage, "member replace arakoon_0 arakoon_0", "arakoon install arakoon_0.bundle --update --start")
 	expect(term.ExitUsage, "status -o ini", "choose table")
-	expect(term.ExitFailure, "member remove arakoon_1", "arakoon_1 is not a member. Next: arakoon member ls")
-	expect(term.ExitFailure, "member replace arakoon_9 arakoon_1", "arakoon_9 is not a member. Next: arakoon member ls")
+	expect(term.ExitFailure, "member remove arakoon_1", "arakoon_1 is not a member. Next: arakoon status")
+	expect(term.ExitFailure, "member replace arakoon_9 arakoon_1", "arakoon_9 is not a member. Next: arakoon status")
 	expect(term.ExitFailure, "member promote arakoon_1", "Next: arakoon member add arakoon_1")
 	expect(term.ExitFailure, "member remove arakoon_0", "the last voter: arakoon member replace")
 	expect(term.ExitFailure, "member add --learner arakoon_1 arakoon_0",

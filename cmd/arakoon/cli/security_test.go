@@ -50,6 +50,9 @@ func testMetricsAndRestartsWithTLS(t *testing.T, m *machines) {
 
 func testRollOfCertificates(t *testing.T, m *machines) {
 	m.ok("m10", "mkdir old; cp /etc/arakoon-tls/* old")
+	m.ok("m10", "arakoon tls renew --days 365; mkdir earlier; cp /etc/arakoon-tls/admin.* earlier")
+	m.ok("m10", "arakoon tls renew --days 400")
+	m.awaitOutput("m10", "arakoon status --tls-cert earlier/admin.crt", "your own certificate expires first: 36")
 	// Without bundles, the files that each command names are sufficient.
 	for _, step := range []struct{ command, files string }{
 		{"renew", "ca.crt arakoon_$n.crt"}, {"ca add", "ca.crt"}, {"renew", "arakoon_$n.*"}, {"ca drop", "ca.crt"},

@@ -290,7 +290,7 @@ func TestSnapshotLeavesTheDiskAsItWas(t *testing.T) {
 	// The mount would hide the file that permits the bootstrap.
 	initial := filepath.Join(harness.Dir(t), "home")
 	require.NoError(t, os.CopyFS(initial, os.DirFS(home)))
-	harness.MountHome(t, c.Cluster, soleNode, "-t", "tmpfs", "-o", fmt.Sprint("size=", diskBytes), "tmpfs")
+	harness.MountHome(t, c.Cluster, soleNode, "-t", "tmpfs", "-o", fmt.Sprint("mode=700,size=", diskBytes), "tmpfs")
 	require.NoError(t, os.CopyFS(home, os.DirFS(initial)))
 	free := func() int64 {
 		var fs syscall.Statfs_t

@@ -21,7 +21,7 @@ func startOnSmallDisks(t *testing.T, nodes, megabytes int, settings ...localclus
 	settings = append(settings, setting("tlog_max_size", 64<<20), setting("checkpoint_period", "30s"))
 	c := newCluster(t, localcluster.Options{Nodes: nodes, Settings: settings})
 	for _, node := range c.Names() {
-		harness.MountHome(t, c.Cluster, node, "-t", "tmpfs", "-o", fmt.Sprintf("size=%dm", megabytes), "none")
+		harness.MountHome(t, c.Cluster, node, "-t", "tmpfs", "-o", fmt.Sprintf("mode=700,size=%dm", megabytes), "none")
 	}
 	c.bootstrap()
 	return c

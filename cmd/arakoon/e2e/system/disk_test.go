@@ -46,7 +46,7 @@ func TestOverwritesDoNotFillSmallDisk(t *testing.T) {
 func TestNodesSurviveInodeExhaustion(t *testing.T) {
 	c := newCluster(t, 3)
 	for _, name := range c.Names() {
-		harness.MountHome(t, c.Cluster, name, "-t", "tmpfs", "-o", "size=1g,nr_inodes=40", "none")
+		harness.MountHome(t, c.Cluster, name, "-t", "tmpfs", "-o", "mode=700,size=1g,nr_inodes=40", "none")
 	}
 	c.startAll()
 	c.mustRun("set", "k", "v")
@@ -109,7 +109,7 @@ func (c *cluster) metric(node, name string) float64 {
 func TestNodeStartsWithFullLogDisk(t *testing.T) {
 	harness.RequireRoot(t, "mount a file system")
 	logDir := harness.Dir(t)
-	if err := syscall.Mount("tmpfs", logDir, "tmpfs", 0, "size=32k"); err != nil {
+	if err := syscall.Mount("tmpfs", logDir, "tmpfs", 0, "mode=700,size=32k"); err != nil {
 		harness.Skip(t, "this test needs to mount a tmpfs: %v", err)
 	}
 	t.Cleanup(func() { assert.NoError(t, syscall.Unmount(logDir, 0)) })
