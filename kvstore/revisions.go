@@ -13,7 +13,7 @@ import (
 // ErrRevisionsOff is returned for requests to the MVCC store before the feature "revisions" is
 // enabled.
 var ErrRevisionsOff error = &command.Error{Code: command.CodeNotSupported,
-	Message: "the revisions feature is disabled. Next: arakoon feature enable revisions"}
+	Message: "the revisions feature is disabled. Next: arakoon cluster features --enable revisions"}
 
 // These limits, in bytes, apply to all MVCC updates of one instance together. They are needed
 // because a short update can write or return many megabytes.

@@ -59,7 +59,7 @@ func TestHead_OfTheOCamlArakoonStartsNoEmptyNode(t *testing.T) {
 	c.Home, c.HeadDir = t.TempDir(), t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(c.HeadDir, HeadFile), append([]byte("ToKyO CaBiNeT\n"), make([]byte, 64<<10)...), 0o600))
 	_, err := Start(c)
-	require.ErrorContains(t, err, "arakoon import")
+	require.ErrorContains(t, err, "arakoon cluster import")
 }
 
 func TestHead_IsNotReplacedByANodeWithoutData(t *testing.T) {

@@ -130,7 +130,7 @@ func TestKeys_ArePagedAndEscaped(t *testing.T) {
 	require.True(t, strings.Contains(get("/key?key=large", http.StatusOK), html.EscapeString(large)+"</pre>"), "the page has the whole value")
 	require.True(t, get("/key?key=large&download", http.StatusOK) == large, "the download has the whole value")
 	require.Contains(t, get("/key?key=missing&download", http.StatusNotFound), "does not exist in the native key space")
-	require.Contains(t, get("/keys?space=etcd", http.StatusNotFound), "arakoon feature enable revisions")
+	require.Contains(t, get("/keys?space=etcd", http.StatusNotFound), "arakoon cluster features --enable revisions")
 	get("/keys?space=other", http.StatusBadRequest)
 	nettest.Eventually(t, "the pages have released their memory", func() bool {
 		return !slices.ContainsFunc(tr.servers[0].gate.Stats(), func(p admission.PoolStats) bool { return p.Held > 0 })

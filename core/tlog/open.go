@@ -251,7 +251,7 @@ func refuseOrphans(d disk.Disk, dir string, names []string) error {
 			return err
 		} else if !ours {
 			//archcheck:allow advice because many callers wrap the errors of opening files
-			return foreignf("%s has an unknown format and was probably written by the OCaml Arakoon. Next: point tlog_dir at an empty directory, and migrate the data with arakoon import", join(dir, name))
+			return foreignf("%s has an unknown format and was probably written by the OCaml Arakoon. Next: point tlog_dir at an empty directory, and migrate the data with arakoon cluster import", join(dir, name))
 		}
 		return missingf("%s exists but %s does not", join(dir, name), join(dir, idName))
 	}

@@ -71,7 +71,7 @@ var refusals = []struct {
 		require.NoError(t, d.Remove("log/ID"))
 		require.NoError(t, d.Remove("log/001.tlog"))
 		write(t, d, "log/000.tlog", []byte{0, 0, 0, 0, 0, 0, 0, 0, 1, 2, 3, 4, 2, 0, 0, 0, 9, 9})
-	}, ErrForeign, []string{"T101", "log/000.tlog", "OCaml", "migrate the data with arakoon import"}},
+	}, ErrForeign, []string{"T101", "log/000.tlog", "OCaml", "migrate the data with arakoon cluster import"}},
 	{"OCaml archive", func(t *testing.T, d *simdisk.Mem) {
 		require.NoError(t, d.Remove("log/ID"))
 		require.NoError(t, d.Remove("log/001.tlog"))

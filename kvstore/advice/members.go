@@ -46,7 +46,7 @@ var obstacleTexts = map[core.ObstacleKind]string{
 	core.ObstacleOnlyWitness: "datacentre {datacentre} would have no full voter, only the witness {node}: first add " +
 		"a full voter there with arakoon member add, or remove the witness",
 	core.ObstacleDatacentreDown: "updates need datacentre {datacentre}, where no voter is responding: restart a " +
-		"voter there, or run arakoon cluster locality waive {datacentre}",
+		"voter there, or run arakoon cluster locality --waive {datacentre}",
 
 	core.ObstacleNotResponding: "the node is not responding: start it, or cancel with arakoon member remove {node}",
 	core.ObstacleRetiredDisk: "its disk was replaced by another disk: to restore its vote, run arakoon member " +

@@ -140,7 +140,7 @@ var errorTexts = [...]string{
 	ErrLeaseShareUsed:    "this user has too many leases: revoke unused leases, or attach several keys to one lease",
 
 	ErrTooMuchWork: fmt.Sprintf("%s: an update may change %d keys, write %d MiB and read %d MiB, and a query may "+
-		"read %d GiB. Use smaller ranges, or delete in steps with arakoon delete-prefix --etcd",
+		"read %d GiB. Use smaller ranges, or delete in steps with arakoon delete --prefix --etcd",
 		TooMuchWorkPrefix, MaxChanges, MaxChangeBytes>>20, MaxReadBytes>>20, MaxQueryReadBytes>>30),
 	ErrResultTooLarge: fmt.Sprintf("the response is too large: set a limit or use smaller ranges. An update may "+
 		"return %d MiB, and the limit for a query depends on the node's memory", MaxResultBytes>>20),

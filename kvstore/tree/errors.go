@@ -16,7 +16,7 @@ var (
 	ErrForeign = errors.New("tree: this is not a store file")
 	// ErrOCaml is returned for a Tokyo Cabinet file, the store format of the OCaml Arakoon. It
 	// wraps ErrForeign.
-	ErrOCaml = fmt.Errorf("%w of this implementation, but a database of the OCaml Arakoon: use arakoon import to migrate its data into a cluster with separate directories", ErrForeign)
+	ErrOCaml = fmt.Errorf("%w of this implementation, but a database of the OCaml Arakoon: use arakoon cluster import to migrate its data into a cluster with separate directories", ErrForeign)
 	// ErrNewer is returned if the file has a format version that this binary does not support.
 	ErrNewer = errors.New("tree: the store file has a newer format")
 )

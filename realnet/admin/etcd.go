@@ -39,7 +39,7 @@ func (p *EtcdPage) String() string {
 	keys := fmt.Sprintf("etcd: revision %d, %d keys, %d leases", p.Revision, p.Keys, p.Leases)
 	switch {
 	case p.Revision == 0:
-		return "etcd clients are refused. Next: arakoon feature enable revisions"
+		return "etcd clients are refused. Next: arakoon cluster features --enable revisions"
 	case p.Restoring:
 		return incompleteEtcd
 	case p.Port == nil:

@@ -19,7 +19,7 @@ import (
 var pageFiles embed.FS
 
 // templates returns the HTML pages. Each page is self-contained and uses no external resources or
-// scripts. Links are relative, because "arakoon ui" serves the pages below a path of its own.
+// scripts. Links are relative, because "arakoon status --web" serves the pages below a path of its own.
 //
 // The pages are parsed on first use, because otherwise every command would start 4 ms later.
 var templates = sync.OnceValue(func() *template.Template {

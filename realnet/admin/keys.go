@@ -152,7 +152,7 @@ func (d *keysData) explain(err error) int {
 		d.Refusal = fmt.Sprintf("This key does not exist in the %s key space.", d.Space)
 		return http.StatusNotFound
 	case byStore && refusal.Code == command.CodeNotSupported:
-		d.Refusal = "The etcd key space is not enabled. Next: arakoon feature enable revisions"
+		d.Refusal = "The etcd key space is not enabled. Next: arakoon cluster features --enable revisions"
 		return http.StatusNotFound
 	case byStore && refusal.Code == command.CodeDenied:
 		d.Refusal = refusal.Message

@@ -59,7 +59,7 @@ func (s *Server) logFailedLogin(c *caller, policy *auth.Policy, name string) {
 		return
 	}
 	// The name is not logged, because it may be a password that was entered in the wrong field.
-	s.warnings.Warn("refused a login of an unknown user", "remote", remote, "next", "compare the client's user name with arakoon user ls")
+	s.warnings.Warn("refused a login of an unknown user", "remote", remote, "next", "compare the client's user name with arakoon user list")
 }
 
 // AuthStatus reports whether the cluster has users. Changes of users are not counted, so the

@@ -25,7 +25,7 @@ var (
 	// update twice. Some clients retry UNAVAILABLE, which etcd returns in this case, and etcd's Go
 	// client retries DEADLINE_EXCEEDED and CANCELLED. The npm package etcd3 retries UNKNOWN too.
 	errOutcomeUnknown = status.Error(codes.Unknown, "arakoon: no answer came in time: an update may or may not have been executed")
-	errFeatureOff     = status.Error(codes.FailedPrecondition, "arakoon: the etcd key space is not enabled on this cluster. Next: arakoon feature enable revisions")
+	errFeatureOff     = status.Error(codes.FailedPrecondition, "arakoon: the etcd key space is not enabled on this cluster. Next: arakoon cluster features --enable revisions")
 	errEnabling       = status.Error(codes.Unavailable, "arakoon: the master is about to enable the etcd key space: try again. If this persists, set enable_etcd in the configuration file of every node")
 	errStarting       = status.Error(codes.Unavailable, "arakoon: this node has just started and has not loaded the user accounts yet: try another node")
 	errNoState        = status.Error(codes.Unavailable, "arakoon: this node cannot serve reads at the moment: try another node")

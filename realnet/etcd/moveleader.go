@@ -16,7 +16,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 
-// MoveLeader transfers leadership like "arakoon master move", and waits until the successor serves.
+// MoveLeader transfers leadership like "arakoon cluster master --move", and waits until the successor serves.
 // As in etcd, only the master accepts the call.
 func (s *Server) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequest) (*pb.MoveLeaderResponse, error) {
 	members := s.node.EtcdMembers()

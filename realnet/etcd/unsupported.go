@@ -21,13 +21,13 @@ var alternatives = map[string]string{
 	pb.Cluster_MemberPromote_FullMethodName: "arakoon member promote NAME",
 
 	pb.Maintenance_Downgrade_FullMethodName: "to return to an older release, use arakoon restore with a backup from before the upgrade",
-	activateAlarm:                           "to stop the updates of a user, run arakoon role revoke USER write PREFIX (NOSPACE is raised and cleared automatically)",
+	activateAlarm:                           "to stop the updates of a user, run arakoon user role --revoke USER write PREFIX (NOSPACE is raised and cleared automatically)",
 
 	pb.Auth_AuthEnable_FullMethodName:           "arakoon user add NAME (access control begins with the first user)",
-	pb.Auth_AuthDisable_FullMethodName:          `to admit unidentified clients, run arakoon user add anonymous and arakoon role grant anonymous write "", and set tls_service_validate_peer = false`,
+	pb.Auth_AuthDisable_FullMethodName:          `to admit unidentified clients, run arakoon user add anonymous and arakoon user role anonymous write "", and set tls_service_validate_peer = false`,
 	pb.Auth_UserAdd_FullMethodName:              "arakoon user add NAME",
 	pb.Auth_UserGet_FullMethodName:              "arakoon role ls",
-	pb.Auth_UserList_FullMethodName:             "arakoon user ls",
+	pb.Auth_UserList_FullMethodName:             "arakoon user list",
 	pb.Auth_UserDelete_FullMethodName:           "arakoon user remove NAME",
 	pb.Auth_UserChangePassword_FullMethodName:   "arakoon user passwd NAME",
 	pb.Auth_UserGrantRole_FullMethodName:        grantRole,
@@ -41,8 +41,8 @@ var alternatives = map[string]string{
 }
 
 const (
-	grantRole  = "arakoon role grant USER read|write|admin PREFIX"
-	revokeRole = "arakoon role revoke USER read|write|admin PREFIX"
+	grantRole  = "arakoon user role USER read|write|admin PREFIX"
+	revokeRole = "arakoon user role --revoke USER read|write|admin PREFIX"
 	fixedRoles = " (the roles are fixed, and are granted to a user on a prefix)"
 )
 

@@ -28,7 +28,7 @@ func TestBackupGuide_TranscriptsMatchTheOutput(t *testing.T) {
 }
 
 func testRestoresOfTheBackupGuide(t *testing.T, m *machines) {
-	m.ok("m10", "arakoon delete-prefix user/")
+	m.ok("m10", "arakoon delete --prefix user/")
 	m.await("m10", "arakoon backup changes user/2 | grep deleted")
 	created := m.ok("m10", "arakoon backup changes user/2 | grep created")
 	beforeMistake := regexp.MustCompile(`(?m)^\S+Z`).FindString(created)

@@ -16,57 +16,54 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/transfercmd"
 )
 
-// commands returns the top-level commands. A new command needs one line here, unless it is a subcommand
-// of a group in its own package. The order does not matter, because the help sorts commands by name.
-func commands(a *term.App) []*cobra.Command {
-	return []*cobra.Command{
-		serve.ServerCommand(a),
+// addCommands adds the top-level commands to root, in the groups and the order in which the help lists
+// them. A new command needs one line here, unless it is a subcommand of a group in its own package.
+func addCommands(a *term.App, root *cobra.Command) {
+	addGroup(root, "Start a cluster",
 		devcmd.DevCommand(a),
-
 		setupcmd.InitCommand(a),
 		setupcmd.InstallCommand(a),
-		setupcmd.BundleCommand(a),
+		serve.ServerCommand(a),
 		setupcmd.EnvCommand(a),
-		setupcmd.ConfigCommand(a),
-
+	)
+	addGroup(root, "Read and write keys",
 		datacmd.GetCommand(a),
 		datacmd.SetCommand(a),
 		datacmd.DeleteCommand(a),
-		datacmd.DeletePrefixCommand(a),
-		datacmd.TestAndSetCommand(a),
-		datacmd.RangeCommand(a),
-		datacmd.PrefixCommand(a),
+		datacmd.ListCommand(a),
 		datacmd.WatchCommand(a),
 		datacmd.SequenceCommand(a),
-		datacmd.BenchCommand(a),
-
 		transfercmd.LoadCommand(a),
-		transfercmd.ImportCommand(a),
-
+	)
+	addGroup(root, "Diagnose and maintain",
 		clustercmd.StatusCommand(a),
-		clustercmd.PingCommand(a),
-		clustercmd.UICommand(a),
-		clustercmd.WhoMasterCommand(a),
-		clustercmd.DropMasterCommand(a),
-		clustercmd.MasterCommand(a),
 		clustercmd.MemberCommand(a),
-		clustercmd.FeatureCommand(a),
-		withSubcommands(clustercmd.ClusterCommand(a), offlinecmd.ProveCommand(a), recovercmd.RecoverCommand(a)),
-		withSubcommands(clustercmd.NodeCommand(a), backupcmd.NodeBackupCommand(a)),
-
-		accesscmd.TLSCommand(a),
-		accesscmd.UserCommand(a),
-		accesscmd.RoleCommand(a),
-
+		withSubcommands(clustercmd.NodeCommand(a), offlinecmd.InspectCommand(a), backupcmd.NodeBackupCommand(a)),
+		withSubcommands(clustercmd.ClusterCommand(a), offlinecmd.CheckDatacentreCommand(a),
+			recovercmd.RecoverCommand(a), transfercmd.ImportCommand(a), datacmd.BenchCommand(a)),
+		setupcmd.ConfigCommand(a),
+	)
+	addGroup(root, "Protect the data",
 		backupcmd.BackupCommand(a),
 		recovercmd.RestoreCommand(a),
+		accesscmd.UserCommand(a),
+		accesscmd.TLSCommand(a),
+	)
+	addGroup(root, "Other commands", versionCommand(a), completionCommand(a))
 
-		offlinecmd.LogCommand(a),
-		offlinecmd.StoreCommand(a),
+	// These commands are hidden. They remain for scripts, like the names in former.go.
+	root.AddCommand(datacmd.TestAndSetCommand(a), clustercmd.PingCommand(a), accesscmd.RoleCommand(a))
+}
 
-		versionCommand(a),
-		completionCommand(a),
+func init() { cobra.EnableCommandSorting = false }
+
+// addGroup adds commands to root, under a title in the help.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, c := range commands {
+		c.GroupID = title
 	}
+	root.AddCommand(commands...)
 }
 
 // withSubcommands adds commands of other packages to a group, and returns the group.

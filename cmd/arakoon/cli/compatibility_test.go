@@ -64,7 +64,7 @@ func refusedByCode(kind, name string) (why string, known bool) {
 	case "command":
 		for op := range wire.OpEnd {
 			if op.String() == name && !op.Supported() {
-				return "Nurseries and streaming the log to OCaml nodes are not supported. To migrate data, use `arakoon import`", true
+				return "Nurseries and streaming the log to OCaml nodes are not supported. To migrate data, use `arakoon cluster import`", true
 			}
 			known = known || op.String() == name
 		}

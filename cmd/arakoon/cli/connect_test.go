@@ -20,7 +20,7 @@ func TestConnect_AnAddressIsEnough(t *testing.T) {
 	m.replay("Connect with an address")
 	m.replay("Check the cluster ID")
 
-	m.await("m10", "arakoon who-master | grep -v arakoon_1 || arakoon master move arakoon_0") // the endpoint is now a follower
+	m.await("m10", "arakoon cluster master | grep -v arakoon_1 || arakoon cluster master --move arakoon_0") // the endpoint is now a follower
 	for _, c := range shortCases(2, []struct{ line, output string }{
 		{"who-master", "arakoon_"},
 		{"get colour --endpoints arakoon_1=192.168.1.11:4000", "green"},

@@ -61,8 +61,7 @@ func TestErrors_TheReferenceNamesEveryExitCode(t *testing.T) {
 
 func TestAliases(t *testing.T) {
 	for alias, want := range map[string]string{
-		"put": "set", "del": "delete", "list": "prefix", "ls": "prefix",
-		"member list": "member ls", "user list": "user ls", "role list": "role ls", "feature list": "feature ls", "backup ls": "backup list",
+		"put": "set", "del": "delete", "ls": "list", "member ls": "member list", "backup ls": "backup list",
 	} {
 		c, _, err := rootCommand(&term.App{}).Find(strings.Fields(alias))
 		require.NoError(t, err)
@@ -98,23 +97,23 @@ func TestCompletion_WorksWhileTheClusterDoesNotRespond(t *testing.T) {
 
 	const noFiles, files, dirs = ":4", ":0", ":16"
 	for line, want := range map[string]string{
-		"master move ":                   "n0 " + noFiles,
-		"master move n0 ":                noFiles,
-		"member add n1 ":                 "n0 " + noFiles,
-		"node backup n0 ":                files,
-		"server --bootstrap-without n1,": "n1,n0 " + noFiles,
-		"user remove ":                   noFiles,
-		"role grant alice ":              "read write admin " + noFiles,
-		"feature enable ":                "revisions " + noFiles,
-		"get ":                           noFiles,
-		"get k -o j":                     "json jsonl " + noFiles,
-		"member list -o i":               "ini " + noFiles,
-		"get k --tls-cert ":              files,
-		"watch k --from ":                noFiles,
-		"backup export k --from ":        files,
-		"import ":                        dirs,
-		"completion z":                   "zsh " + noFiles,
-		"ping --config no-such.ini ":     noFiles,
+		"cluster master --move ":                      "n0 " + noFiles,
+		"cluster master --move n0 ":                   noFiles,
+		"member add n1 ":                              "n0 " + noFiles,
+		"node backup n0 ":                             files,
+		"server --bootstrap-without n1,":              "n1,n0 " + noFiles,
+		"user remove ":                                noFiles,
+		"user role alice ":                            "read write admin " + noFiles,
+		"cluster features --enable ":                  "revisions " + noFiles,
+		"get ":                                        noFiles,
+		"get k -o j":                                  "json jsonl " + noFiles,
+		"member list -o i":                            "ini " + noFiles,
+		"get k --tls-cert ":                           files,
+		"watch k --from ":                             noFiles,
+		"backup export k --from ":                     files,
+		"cluster import ":                             dirs,
+		"completion z":                                "zsh " + noFiles,
+		"ping --config no-such.ini ":                  noFiles,
 		"ping --endpoints x=127.0.0.1:1 --cluster c ": "x " + noFiles,
 	} {
 		stdout, stderr, code := runLine("__complete --timeout 50ms --config " + file + " " + line)
@@ -128,10 +127,10 @@ func TestCompletion_WorksWhileTheClusterDoesNotRespond(t *testing.T) {
 
 func TestEveryCommandHasHelp(t *testing.T) {
 	a := &term.App{Stdin: strings.NewReader(""), Stdout: &bytes.Buffer{}, Stderr: &bytes.Buffer{}}
-	for _, c := range rootCommand(a).Commands() {
+	for _, c := range listedCommands(rootCommand(a)) {
 		require.NotEmpty(t, c.Short, c.Name())
 		require.NotEmpty(t, c.Long, c.Name())
-		require.Contains(t, c.Example, "arakoon "+c.Name(), c.Name())
+		require.Contains(t, c.Example, c.CommandPath(), c.Name())
 		for _, line := range strings.Split(c.Long, "\n") {
 			require.LessOrEqual(t, len(line), 90, "%s: %s", c.Name(), line)
 		}

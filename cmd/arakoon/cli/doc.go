@@ -5,7 +5,7 @@
 //	arakoon dev                               run a local cluster for development
 //	arakoon server --config F --node N        run a node
 //	arakoon get | set | delete | …            read and write keys
-//	arakoon status | who-master | …           inspect and operate a cluster
+//	arakoon status | member | …               inspect and operate a cluster
 //	arakoon --node N -config F                legacy command line of the OCaml Arakoon
 //
 // This package holds only the global flags, the help and the dispatch. If the first argument is an
@@ -16,6 +16,7 @@
 //
 //	main.go        dispatch, and the exit code
 //	commands.go    the list of commands
+//	former.go      the former names of commands
 //	root.go        the global flags, the help, and the conventions that all commands share
 //	completion.go  shell completion
 //	version.go     the version command

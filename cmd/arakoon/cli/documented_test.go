@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -97,6 +98,9 @@ func validateCommandLine(args []string) error {
 		return err
 	}
 	c, rest, err := rootCommand(&term.App{}).Find(args)
+	if err == nil && (c.Hidden || c.HasParent() && c.HasSubCommands()) {
+		return errors.New("the help does not list this command")
+	}
 	if err == nil {
 		err = c.ParseFlags(rest)
 	}

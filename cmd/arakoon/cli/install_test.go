@@ -31,10 +31,10 @@ func setUpCluster(t *testing.T) *machines {
 	m.ok("m9", "mkdir /mnt/backups")
 	m.replay("Step 1: Create the bundles")
 	// Every start of a node reserves three log segments.
-	m.ok("m9", "sed -i '/^cluster_id/a tlog_max_size = 1048576' /etc/arakoon.ini; arakoon bundle")
+	m.ok("m9", "sed -i '/^cluster_id/a tlog_max_size = 1048576' /etc/arakoon.ini; arakoon config bundle")
 	m.replay("Step 2: Copy the bundles")
 	m.replay("Step 3: Install the bundles")
-	m.await("m9", "arakoon user ls")
+	m.await("m9", "arakoon user list")
 	m.replay("Check the cluster")
 	return m
 }
@@ -90,7 +90,7 @@ func testBundlesAndLostDisks(t *testing.T, m *machines) {
 		m.startService(machine)
 	}
 	m.await("m9", "test $(arakoon status | grep -c -e ' blank ' -e '^Next: .*arakoon restore') = 4")
-	m.exits(term.ExitUnavailable, "m9", "arakoon who-master --timeout 1s")
+	m.exits(term.ExitUnavailable, "m9", "arakoon cluster master --timeout 1s")
 	require.Contains(t, m.exits(term.ExitFailure, "m9", "arakoon cluster bootstrap"), "holds backups of cluster ricky")
 	require.Contains(t, m.exits(term.ExitFailure, "m21", "arakoon install ../m11/arakoon_1.bundle --new-cluster"),
 		"holds backups of cluster ricky")
@@ -101,5 +101,5 @@ func testBundlesAndLostDisks(t *testing.T, m *machines) {
 	m.ok("m10", "arakoon restore --replace --node arakoon_0")
 	m.startService("m10")
 	m.await("m20", "arakoon get app/colour")
-	m.awaitOutput("m9", "arakoon member ls", "(?m)^3 of 3 vote")
+	m.awaitOutput("m9", "arakoon member list", "(?m)^3 of 3 vote")
 }

@@ -33,7 +33,7 @@ func TestEtcdKeys_AWatchSurvivesAFailover(t *testing.T) {
 		want += "set\t" + key + "\tv\n"
 	}
 	write("n/1")
-	master := strings.TrimSpace(r.ok("m10", "arakoon who-master"))
+	master := strings.TrimSpace(r.ok("m10", "arakoon cluster master"))
 	r.powerOff("m1" + strings.TrimPrefix(master, "arakoon_"))
 	write("n/2")
 	write("n/3")

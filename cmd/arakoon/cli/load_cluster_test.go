@@ -41,7 +41,7 @@ func newLoadRig(t *testing.T, nodes ...int) *loadRig {
 }
 
 func connectLoadRig(t *testing.T, m *machines) *loadRig {
-	m.await("m10", "arakoon feature enable revisions")
+	m.await("m10", "arakoon cluster features --enable revisions")
 	a := &term.App{Stdout: io.Discard, Stderr: io.Discard,
 		Flags: term.Flags{Config: m.configPath("m10"), Timeout: nettest.Timeout}}
 	cfg, err := connect.ClientConfig(a)
@@ -170,8 +170,8 @@ func TestLoad_ThatWasInterruptedIsShownUntilItIsRepeatedOrDismissed(t *testing.T
 		require.ErrorIs(t, r.loadWithPause(prefix+".tsv", text, func() error { return broken }), broken)
 	}
 	require.NotEmpty(t, r.etcdRange("a").Entries, "etcd clients are not locked out")
-	require.Equal(t, "2001\n", r.ok("m10", "arakoon range --keys-only --limit 0 -o plain | wc -l"), "the records are not keys")
-	r.ok("m10", "arakoon node checkpoint arakoon_0")
+	require.Equal(t, "2001\n", r.ok("m10", "arakoon list --range --keys-only --limit 0 -o plain | wc -l"), "the records are not keys")
+	r.ok("m10", "arakoon node collapse --checkpoint-only arakoon_0")
 	r.restart("m10")
 	r.await("m10", "arakoon get colour")
 
@@ -194,14 +194,14 @@ func TestLoad_ContinuesAfterAChangeOfMaster(t *testing.T) {
 	r.awaitVotes()
 	text := r.writeDump("k.tsv", "", manyLines("k")...)
 	require.NoError(t, r.loadWithPause("k.tsv", text, func() error {
-		master := strings.TrimSpace(r.ok("m10", "arakoon who-master"))
+		master := strings.TrimSpace(r.ok("m10", "arakoon cluster master"))
 		r.powerOff("m1" + strings.TrimPrefix(master, "arakoon_"))
 		r.await("m10", "arakoon set colour blue")
 		r.awaitOutput("m10", "arakoon status", " of k.tsv ") // the new master has the record
 		return nil
 	}))
 	require.Len(t, r.etcdRange("k").Entries, 2500)
-	require.Equal(t, "2500\n", r.ok("m10", "arakoon prefix k --keys-only --limit 0 -o plain | wc -l"))
+	require.Equal(t, "2500\n", r.ok("m10", "arakoon list k --keys-only --limit 0 -o plain | wc -l"))
 	r.awaitStatusWithout("m10", "k.tsv")
 }
 
@@ -233,7 +233,7 @@ func TestLoad_OfAnExportUndoesAMistake(t *testing.T) {
 	for _, space := range []string{"", "--etcd"} {
 		r.ok("m10", "arakoon backup export p/ --from good.backup "+space+" | arakoon load --prune --yes")
 	}
-	require.Equal(t, "p/a\t1\np/b\t2\n", r.ok("m10", "arakoon prefix p/ -o plain"))
+	require.Equal(t, "p/a\t1\np/b\t2\n", r.ok("m10", "arakoon list p/ -o plain"))
 	var got []string
 	for _, e := range r.etcdRange("p/").Entries {
 		got = append(got, e.Key, string(e.Value))

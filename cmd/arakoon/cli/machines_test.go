@@ -289,7 +289,7 @@ func (m *machines) expires(code int, machine, line, pattern string) string {
 
 // state describes the cluster for the report of a failure.
 func (m *machines) state(machine string) string {
-	state, _ := m.run(machine, "arakoon status || true; arakoon member ls || true; tail ../*/data/*.log")
+	state, _ := m.run(machine, "arakoon status || true; arakoon member list || true; tail ../*/data/*.log")
 	return state
 }
 

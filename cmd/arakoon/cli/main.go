@@ -34,7 +34,7 @@ func run(functions command.Functions, args []string, in io.Reader, out, errw io.
 	defer stop()
 	a.Ctx = ctx
 	root := rootCommand(a)
-	root.SetArgs(args)
+	root.SetArgs(replaceFormerName(args, root.PersistentFlags()))
 	// An error before the start of a command is a mistake in the command line.
 	started := false
 	trackCommandStart(root, &started)
@@ -57,7 +57,8 @@ func flagAdvice(err error) string {
 	case unknown.GetSpecifiedShortnames() != "":
 		return "; put -- before a key or value that begins with -"
 	case unknown.GetSpecifiedName() == "etcd":
-		return "; get, set, delete, delete-prefix, range, prefix and watch accept it. For transactions and leases, use an etcd client such as etcdctl"
+		return "; get, set, delete, list and watch accept it. " +
+			"For transactions and leases, use an etcd client such as etcdctl"
 	}
 	return ""
 }

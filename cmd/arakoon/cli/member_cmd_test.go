@@ -109,7 +109,7 @@ func testRefusalsWithoutASecondVoter(m *machines, incarnation string) {
 	m.expires(term.ExitUnknown, "m10", "arakoon member promote arakoon_1",
 		`the change is not complete \(arakoon_1: .*do not shut down any machine`)
 	m.boot(fileOf(incarnation, 0, 1), 1)
-	m.awaitOutput("m10", "arakoon member ls", "2 of 2 vote")
+	m.awaitOutput("m10", "arakoon member list", "2 of 2 vote")
 	m.awaitOutput("m10", "arakoon status", "arakoon_0 was started .* would let it bootstrap a second cluster")
 
 	m.powerOff("m11")

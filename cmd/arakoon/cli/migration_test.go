@@ -153,7 +153,7 @@ func TestMigrationAndMaintenanceUnderLoad(t *testing.T) {
 		// A master refuses some actions, and any node can be the master for a while on a busy machine.
 		d.await("m10", fmt.Sprintf("arakoon %s datac 192.168.1.1%d %s %s", action, n, port, more))
 	}
-	d.imported = d.contentBy("m10", fmt.Sprintf("arakoon import --store %s/arakoon_0.db %[1]s --into /etc/arakoon.ini", ocamlFiles(t)+"/arakoon_0"))
+	d.imported = d.contentBy("m10", fmt.Sprintf("arakoon cluster import --store %s/arakoon_0.db %[1]s --into /etc/arakoon.ini", ocamlFiles(t)+"/arakoon_0"))
 	for n := range 3 {
 		d.startNode(n)
 	}
@@ -189,13 +189,13 @@ func TestMigrationAndMaintenanceUnderLoad(t *testing.T) {
 	d.goesOn(0)
 	for n := range 3 {
 		d.stopNode(n)
-		require.Equal(t, d.after(d.written.Load()), d.contentBy(machineOf(n), fmt.Sprintf("arakoon store check data/arakoon_%d.db", n)), "node %d", n)
+		require.Equal(t, d.after(d.written.Load()), d.contentBy(machineOf(n), fmt.Sprintf("arakoon node inspect store --verify data/arakoon_%d.db", n)), "node %d", n)
 	}
 
 	d.boot(fileOf("", 3), 3)
 	d.ok("m13", "arakoon load ../backup.db")
 	d.stopNode(3)
-	restored := d.contentBy("m13", "arakoon store check data/arakoon_3.db")
+	restored := d.contentBy("m13", "arakoon node inspect store --verify data/arakoon_3.db")
 	require.GreaterOrEqual(t, restored.Keys, d.imported.Keys+acknowledged, "the backup has what was acknowledged before it")
 	require.Equal(t, d.after(restored.Keys-d.imported.Keys), restored)
 }

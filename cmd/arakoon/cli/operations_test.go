@@ -166,9 +166,9 @@ func TestOperations_AnotherAddress(t *testing.T) {
 	m.powerOff("m11")
 	m.ok("m21", "mkdir data; sed s/192.168.1.11/192.168.1.21/ ../m11/arakoon.ini > arakoon.ini")
 	m.start("m21", "arakoon server --node arakoon_1")
-	m.awaitOutput("m10", "arakoon member ls", "(?s)3 of 3 vote.*arakoon_1 is at 192.168.1.21:4000")
+	m.awaitOutput("m10", "arakoon member list", "(?s)3 of 3 vote.*arakoon_1 is at 192.168.1.21:4000")
 	m.await("m21", "arakoon node health arakoon_1")
-	m.ok("m11", "arakoon node checkpoint arakoon_1") // with the old configuration file
+	m.ok("m11", "arakoon node collapse --checkpoint-only arakoon_1") // with the old configuration file
 	m.survives("m12")
 }
 
@@ -198,8 +198,8 @@ func TestOperations_ADatacentreMoved(t *testing.T) {
 	m.awaitOutput("m10", "arakoon node status arakoon_5 -o json", `"installed":[1-9]`)
 	m.survives("m11")
 	m.powerOff("m15")
-	proof := m.ok("m15", "arakoon cluster prove north --dump -")
+	proof := m.ok("m15", "arakoon cluster check-datacentre north --dump -")
 	require.Contains(t, proof, "colour\tblue\nshape\tround\n")
-	require.Contains(t, m.exits(term.ExitIntegrity, "m12", "arakoon cluster prove west"),
+	require.Contains(t, m.exits(term.ExitIntegrity, "m12", "arakoon cluster check-datacentre west"),
 		"no voter of the cluster is in datacentre west")
 }

@@ -43,6 +43,7 @@ for these flags. If none of them is set, the first of these files that exists is
 * ` + "`~/.config/arakoon/arakoon.ini`" + `, where the bundle of a user is installed
 * ` + "`/etc/arakoon.ini`" + `
 * the configuration file of a single node that ` + "`arakoon server`" + ` created on this machine
+* that of your running ` + "`arakoon dev`" + `
 
 If the user's file and the machine's file belong to different clusters, you must choose one. Commands that work on
 a node's files, such as ` + "`restore`" + `, prefer the machine's file.
@@ -52,7 +53,7 @@ the configuration file. See [Security](../operations/security.md).
 
 ## Key spaces
 
-The commands ` + "`get`" + `, ` + "`set`" + `, ` + "`delete`" + `, ` + "`delete-prefix`" + `, ` + "`range`" + `, ` + "`prefix`" + ` and ` + "`watch`" + ` use the native key space, or
+The commands ` + "`get`" + `, ` + "`set`" + `, ` + "`delete`" + `, ` + "`list`" + ` and ` + "`watch`" + ` use the native key space, or
 with ` + "`--etcd`" + ` the [etcd key space](../guides/etcd.md#use-the-arakoon-command). If they find nothing, but the other key space has
 a matching key that you may read, they print a hint to standard error.
 
@@ -98,6 +99,19 @@ After an empty listing, a hint is an object with the fields ` + "`api_version`" 
 | 130 (` + "`interrupted`" + `) | Interrupted by a signal. |
 `
 
+const formerHead = `
+## Former names
+
+The commands of release 0.2.0 still work, but the help no longer lists them.
+
+| Former name | Replacement |
+|---|---|
+` +
+	"| `ping`, `node health`, `node status` | `status NODE` |\n" +
+	"| `node backup` | `backup create --store-file` |\n" +
+	"| `role ls` | `user list` |\n" +
+	"| `test-and-set` | `set --if`, `delete --if` |\n"
+
 const legacyHead = `
 ## Legacy command line
 
@@ -116,6 +130,10 @@ func page() string {
 	b.WriteString("\n## Commands\n")
 	commands := commandWriter{b: &b, firstUse: map[string]string{}}
 	commands.write(root)
+	b.WriteString(formerHead)
+	for _, former := range slices.Sorted(maps.Keys(formerNames)) {
+		fmt.Fprintf(&b, "| `%s` | `%s` |\n", former, formerNames[former])
+	}
 	b.WriteString(legacyHead)
 	var unsupported []string
 	for _, o := range legacy.Options {
@@ -150,7 +168,7 @@ func (w commandWriter) earlierUse(c *cobra.Command, text string) string {
 
 // write writes the section for c, or the sections for its subcommands if it has any.
 func (w commandWriter) write(c *cobra.Command) {
-	if c.IsAdditionalHelpTopicCommand() || c.Name() == "help" {
+	if c.Hidden {
 		return
 	}
 	if c.HasSubCommands() {
@@ -161,11 +179,6 @@ func (w commandWriter) write(c *cobra.Command) {
 	}
 	parent := strings.TrimPrefix(c.Parent().CommandPath()+" ", "arakoon ")
 	fmt.Fprintf(w.b, "\n### %s%s\n", parent, c.Use)
-	// A second name for a command has the summary of the first.
-	if earlier := w.earlierUse(c, c.Short); earlier != "" {
-		fmt.Fprintf(w.b, "\nSame as `%s`.\n", earlier)
-		return
-	}
 	w.writeDescription(c)
 	if len(c.Aliases) > 0 {
 		fmt.Fprintf(w.b, "\nAlso available as `%s`.\n", parent+strings.Join(c.Aliases, "` and `"+parent))

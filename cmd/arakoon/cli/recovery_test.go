@@ -59,7 +59,7 @@ func (m *machines) replayExcerpts(heading string, examples ...string) {
 func (m *machines) awaitVotes() {
 	m.t.Helper()
 	for _, node := range []string{"arakoon_0", "arakoon_1", "arakoon_2"} {
-		m.await("m10", "arakoon node spare "+node)
+		m.await("m10", "arakoon node can-stop "+node)
 	}
 }
 
@@ -160,18 +160,18 @@ func TestRecovery_ADestroyedEntry(t *testing.T) {
 	m.ok("m10", "arakoon set shape shape-value; arakoon set size large")
 	m.powerOff("m10")
 	m.corrupt("m10", "*.tlog", "shape-value")
-	require.Contains(t, m.exits(term.ExitIntegrity, "m10", "arakoon log verify data"), "arakoon cluster recover")
+	require.Contains(t, m.exits(term.ExitIntegrity, "m10", "arakoon node inspect log --verify data"), "arakoon cluster recover")
 	m.replayExcerpts("Skip a log entry")
 	require.Equal(t, "large\n", m.ok("m10", "arakoon get size"))
 }
 
 func TestRecovery_ADestroyedPage(t *testing.T) {
 	m := oneMachine(t, "")
-	m.ok("m10", "arakoon set shape shape-value; arakoon node checkpoint arakoon_0; arakoon set size large")
+	m.ok("m10", "arakoon set shape shape-value; arakoon node collapse --checkpoint-only arakoon_0; arakoon set size large")
 	m.stopService("m10")
 	m.ok("m10", "rm data/*.tlog")
 	m.corrupt("m10", "*.db", "shape-value")
-	require.Contains(t, m.exits(term.ExitIntegrity, "m10", "arakoon store check data/arakoon_0.db"),
+	require.Contains(t, m.exits(term.ExitIntegrity, "m10", "arakoon node inspect store --verify data/arakoon_0.db"),
 		"arakoon cluster recover")
 	m.replayExcerpts("Drop unreadable keys")
 	m.ok("m10", "arakoon set shape round")

@@ -38,7 +38,7 @@ func TestOldCluster_IsRefusedAndLeftUnchangedButItsBackupIsRestored(t *testing.T
 		const advice = `T106.*with release 0\.2\.0, stop its writes, .*backup create FILE.*arakoon restore FILE`
 		require.Regexp(t, advice, m.exits(term.ExitNewerVersion, "m10", "arakoon server --node arakoon_0"))
 		require.Regexp(t, advice, m.exits(term.ExitFailure, "m10", "arakoon cluster recover arakoon_0 --yes"))
-		require.Regexp(t, advice, m.exits(term.ExitFailure, "m10", "arakoon log verify data"))
+		require.Regexp(t, advice, m.exits(term.ExitFailure, "m10", "arakoon node inspect log --verify data"))
 		require.Equal(t, before, m.ok("m10", contents), dir)
 	}
 	m.ok("m10", "rm data/*; arakoon restore old/upgraded.backup --replace")
@@ -47,7 +47,7 @@ func TestOldCluster_IsRefusedAndLeftUnchangedButItsBackupIsRestored(t *testing.T
 
 func TestPreviousRelease_ItsDirectoryIsServed(t *testing.T) {
 	m := newMachineWithOldFiles(t)
-	m.ok("m10", "mv old/restored-by-0.2.0 data; arakoon log verify data")
+	m.ok("m10", "mv old/restored-by-0.2.0 data; arakoon node inspect log --verify data")
 	requireOldKeys(m, "restored")
 }
 

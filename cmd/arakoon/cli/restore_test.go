@@ -184,7 +184,7 @@ func TestRestore_ReachesAPointOfAnArchiveAndPrintsCommandsThatRevokeAgain(t *tes
 	m.startService("m10")
 	m.await("m10", asGuest+"get secret")
 	m.ok("m10", strings.Join(regexp.MustCompile(`(?m)^  arakoon .*`).FindAllString(out, -1), "\n"))
-	require.Equal(t, "admin\tno\tno\tadmin on all keys\tany\nguest\tno\tno\t\tany\n", m.ok("m10", "arakoon user ls -o plain"))
+	require.Equal(t, "admin\tno\tno\tadmin on all keys\tany\nguest\tno\tno\t\tany\n", m.ok("m10", "arakoon user list -o plain"))
 }
 
 func TestRestore_OfAFileIsRefusedBesideTheOwnerOfTheArchive(t *testing.T) {

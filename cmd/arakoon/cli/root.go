@@ -22,7 +22,10 @@ const helpTemplate = `{{with (or .Long .Short)}}{{. | trimTrailingWhitespaces}}
   {{.UseLine}}{{if .Aliases}}
 
 Aliases:
-  {{.NameAndAliases}}{{end}}{{if .HasAvailableSubCommands}}
+  {{.NameAndAliases}}{{end}}{{range $group := .Groups}}
+
+{{.Title}}:{{range $.Commands}}{{if eq .GroupID $group.ID}}
+  {{rpad .Name .NamePadding}} {{.Short}}{{end}}{{end}}{{end}}{{if and .HasParent .HasAvailableSubCommands}}
 
 Commands:{{range .Commands}}{{if .IsAvailableCommand}}
   {{rpad .Name .NamePadding}} {{.Short}}{{end}}{{end}}{{end}}{{if .HasAvailableLocalFlags}}
@@ -31,7 +34,10 @@ Flags:
 {{.LocalFlags.FlagUsages | trimTrailingWhitespaces}}{{end}}{{if .HasAvailableInheritedFlags}}
 
 Global flags:
-{{.InheritedFlags.FlagUsages | trimTrailingWhitespaces}}{{end}}
+{{.InheritedFlags.FlagUsages | trimTrailingWhitespaces}}{{end}}{{if not .HasParent}}
+
+The command line of the OCaml Arakoon is also supported, for example "arakoon --node N
+-config F". Run "arakoon -help" to list its options.{{end}}
 `
 
 // rootCommand returns the root of the command tree.
@@ -39,16 +45,13 @@ func rootCommand(a *term.App) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "arakoon COMMAND",
 		Short: "A distributed, strongly consistent key-value store",
-		Long: `Arakoon is a distributed, strongly consistent key-value store.
-
-The command line of the OCaml Arakoon is also supported, for example "arakoon --node
-N -config F" and "arakoon --get KEY".
-Run "arakoon -help" to list its options.`,
-		Example: `  arakoon dev       # run a local three-node cluster
-  arakoon server    # run a single node that can later grow into a cluster
-  arakoon server --config cluster.ini --node arakoon_0
-  arakoon --config cluster.ini set colour green
-  arakoon --config cluster.ini get colour`,
+		Long: `Arakoon is a distributed, strongly consistent key-value store. It serves its own
+protocol and etcd's API, each with its own keys. Pass --etcd for the keys of etcd clients.`,
+		Example: `  arakoon dev                        # run three nodes on this machine
+  arakoon set colour green           # in another terminal
+  arakoon status                     # see what is wrong, and what to do
+  arakoon init HOST1 HOST2 HOST3     # set up a cluster on three machines
+  arakoon help backup undo           # read about a command`,
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return checkFlags(a, c) },
@@ -76,7 +79,7 @@ Run "arakoon -help" to list its options.`,
 		"output format: table, plain (tab-separated), json or jsonl (one object per line)")
 	f.BoolVar(&a.Flags.Hex, "hex", false, "read and print keys and values in hexadecimal")
 	f.BoolVar(&a.Flags.Base64, "base64", false, "read and print keys and values in base64")
-	root.AddCommand(commands(a)...)
+	addCommands(a, root)
 	prepareCommands(a, root)
 	return root
 }
@@ -86,20 +89,12 @@ func prepareCommands(a *term.App, c *cobra.Command) {
 	for _, sub := range c.Commands() {
 		prepareCommands(a, sub)
 	}
-	addListAliases(c)
+	if c.Name() == "list" {
+		c.Aliases = append(c.Aliases, "ls")
+	}
 	addCompletion(a, c)
 	requireSubcommands(c)
 	addUsageToArgumentErrors(c)
-}
-
-// addListAliases makes "list" and "ls" interchangeable as the name of c.
-func addListAliases(c *cobra.Command) {
-	switch c.Name() {
-	case "ls":
-		c.Aliases = append(c.Aliases, "list")
-	case "list":
-		c.Aliases = append(c.Aliases, "ls")
-	}
 }
 
 // addUsageToArgumentErrors makes c report the correct usage when it receives the wrong number of
@@ -129,7 +124,9 @@ func requireSubcommands(c *cobra.Command) {
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		var names []string
 		for _, sub := range c.Commands() {
-			names = append(names, sub.Name())
+			if !sub.Hidden {
+				names = append(names, sub.Name())
+			}
 		}
 		which := strings.TrimPrefix(c.CommandPath(), "arakoon ")
 		if len(args) == 0 {

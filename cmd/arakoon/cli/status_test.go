@@ -23,8 +23,8 @@ func TestStatus_FromHealthyToUnavailable(t *testing.T) {
 	m := statusMachines(t, "")
 	m.replayExcerpts("A healthy cluster")
 	m.replayExcerpts("The details of a node")
-	m.await("m10", "arakoon feature enable revisions")
-	m.await("m10", "arakoon delete-prefix colour")
+	m.await("m10", "arakoon cluster features --enable revisions")
+	m.await("m10", "arakoon delete --prefix colour")
 	m.await("m10", "arakoon set a 1 --etcd; arakoon set b 2 --etcd")
 	m.replayExcerpts("Only etcd keys")
 	digest := func() string {

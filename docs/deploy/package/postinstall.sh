@@ -13,7 +13,7 @@ add_user() {
 can_spare() {
   env -i STATE_DIRECTORY=/var/lib/arakoon /bin/sh -ac '
     [ ! -r /etc/default/arakoon ] || . /etc/default/arakoon
-    exec /usr/bin/arakoon node spare --timeout 15s'
+    exec /usr/bin/arakoon node can-stop --timeout 15s'
 }
 
 restart_if_spared() {

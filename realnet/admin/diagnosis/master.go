@@ -109,7 +109,7 @@ func (c *Cluster) majorityAdvice() string {
 func awaitedDatacentres(c *Cluster) (all []Finding) {
 	for _, name := range c.masterHealth().Awaited {
 		all = append(all, Finding{Severity: Critical, Summary: "Updates are waiting for datacentre " + name,
-			Next: "bring back a voter in that datacentre, or run arakoon cluster locality waive " + name})
+			Next: "bring back a voter in that datacentre, or run arakoon cluster locality --waive " + name})
 	}
 	return all
 }
@@ -117,7 +117,7 @@ func awaitedDatacentres(c *Cluster) (all []Finding) {
 func waivedDatacentres(c *Cluster) (all []Finding) {
 	for _, name := range c.masterHealth().Waived {
 		all = append(all, Finding{Severity: Notice, Summary: "Datacentre " + name + " is waived: updates are acknowledged without it",
-			Next: "once it has caught up, run arakoon cluster locality restore " + name})
+			Next: "once it has caught up, run arakoon cluster locality --restore " + name})
 	}
 	return all
 }

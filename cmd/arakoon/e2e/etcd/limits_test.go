@@ -75,7 +75,7 @@ func TestRaisedLimitsAdmitLargeRequestsAndAnyPrefixCanBeDeleted(t *testing.T) {
 		require.NoError(t, putInOneTxn(t, client, fmt.Sprintf("events/%d/", i), 1000))
 	}
 	_, err = client.Delete(ctx, "events/", clientv3.WithPrefix())
-	require.Regexp(t, "131072 keys.*arakoon delete-prefix --etcd", err)
+	require.Regexp(t, "131072 keys.*arakoon delete --prefix --etcd", err)
 	require.Regexp(t, `not atomic.*\n200000\b`, c.commandWithWarnings(t, "delete-prefix", "events/", "--etcd"))
 
 	left, err := client.Get(ctx, "", clientv3.WithPrefix())

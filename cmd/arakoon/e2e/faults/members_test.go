@@ -131,7 +131,7 @@ func (s *scenario) changeMembers(t *testing.T, change memberChange, datacentre s
 	return gap
 }
 
-// requireDatacentreHasAllData kills all nodes of an idle cluster. "arakoon cluster prove" must then
+// requireDatacentreHasAllData kills all nodes of an idle cluster. "arakoon cluster check-datacentre" must then
 // show that the disks of one datacentre hold the cluster's final content.
 func (s *scenario) requireDatacentreHasAllData(t *testing.T, datacentre string) {
 	page, err := s.cluster.Status(t.Context(), s.cluster.Names()[0])

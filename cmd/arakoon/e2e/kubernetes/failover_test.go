@@ -96,7 +96,7 @@ func TestControlLostLeadershipIsDetected(t *testing.T) {
 
 func TestControlMissingRoleIsDetected(t *testing.T) {
 	g := followGuide(t)
-	g.shell(`arakoon role revoke kube-apiserver admin ""; arakoon role grant kube-apiserver write /registry/`)
+	g.shell(`arakoon user role --revoke kube-apiserver admin ""; arakoon user role kube-apiserver write /registry/`)
 	c := startControlPlane(t, g, 1)
 	c.createNamespace("writable")
 	require.Regexp(t, storeErrors, string(c.readFile(c.servers[0].process.LogPath)))

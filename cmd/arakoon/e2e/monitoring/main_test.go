@@ -9,7 +9,7 @@
 //	make e2e SUITE=monitoring RUN=TestAlertRules/ArakoonDiskFull
 //
 // TestStatusPage renders the status page in a headless browser. It needs chromium, unshare, and
-// user namespaces. TestUI uses that browser through "arakoon ui", and also needs root and curl.
+// user namespaces. TestUI uses that browser through "arakoon status --web", and also needs root and curl.
 // Both write the screenshots for the documents to their artifact directories, which go test keeps
 // only with the flag -artifacts. To update them, run the tests without -short, so that
 // the graphs have a minute of data, and copy the files:

@@ -25,7 +25,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 )
 
-// TestUI opens the pages of a cluster with TLS and users through "arakoon ui". The browser has no
+// TestUI opens the pages of a cluster with TLS and users through "arakoon status --web". The browser has no
 // certificate of its own. The subtests share the cluster and the browser.
 func TestUI(t *testing.T) {
 	harness.RequireRoot(t, "acting as another local user")
@@ -171,14 +171,14 @@ func startUICluster(t *testing.T) *harness.Operator {
 	return c
 }
 
-// uiProcess is a running "arakoon ui".
+// uiProcess is a running "arakoon status --web".
 type uiProcess struct {
 	*harness.Process
 	link *url.URL // the link that it has printed
 	file *url.URL // the argument with which it has started a browser
 }
 
-// startUI runs "arakoon ui" with a stand-in for the browser, which records its arguments.
+// startUI runs "arakoon status --web" with a stand-in for the browser, which records its arguments.
 func startUI(t *testing.T, c *harness.Operator, args ...string) *uiProcess {
 	cmd := exec.Command(c.Binary, append([]string{"ui", "--config", c.ConfigPath()}, args...)...)
 	// The permissions of the file itself, and not those of the directory, must keep other users
@@ -212,7 +212,7 @@ func (ui *uiProcess) awaitURL(t *testing.T, path string) (found *url.URL) {
 	return found
 }
 
-// signIn opens the link that "arakoon ui" has passed to the browser, and returns the text of the
+// signIn opens the link that "arakoon status --web" has passed to the browser, and returns the text of the
 // status page.
 func (ui *uiProcess) signIn(t *testing.T, b *browser) string {
 	b.call(t, "Page.navigate", object{"url": ui.file.String()}, nil)

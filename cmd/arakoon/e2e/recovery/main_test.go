@@ -4,7 +4,7 @@
 // and stores, deleted files, full disks, machines that are rolled back, cloned or moved, and the loss
 // of a majority.
 //
-// Every test first proves that its damage is real, for example with "arakoon log verify". It then
+// Every test first proves that its damage is real, for example with "arakoon node inspect log --verify". It then
 // either issues no command at all, or the three commands of cluster.recoverOn. Finally it compares
 // both key spaces with the acknowledged updates.
 //

@@ -27,7 +27,7 @@ import (
 )
 
 // The test gives the same keys to new clusters, once as a dump for "arakoon load" and twice as a
-// log of the OCaml Arakoon for "arakoon import".
+// log of the OCaml Arakoon for "arakoon cluster import".
 func TestImportOfLargeLogMatchesLoad(t *testing.T) {
 	entries := harness.Size(1_000_000, 20_000)
 	requireSpaceFor(t, 2*entries) // Two clusters exist at the same time.

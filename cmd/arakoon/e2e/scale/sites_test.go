@@ -159,7 +159,7 @@ func destroyDatacentre(t *testing.T, c *localcluster.Cluster, datacentre string)
 	}
 }
 
-// proof is the result of "arakoon cluster prove".
+// proof is the result of "arakoon cluster check-datacentre".
 type proof struct {
 	Complete bool     `json:"complete"`
 	Doubts   []string `json:"doubts"`

@@ -65,7 +65,7 @@ func TestAnotherUserCannotRedirectCommands(t *testing.T) {
 		"log directory of install": `
 			init --config a.ini
 			echo "log_dir = $PWD/theirs/log" >> a.ini
-			arakoon bundle --config a.ini
+			arakoon config bundle --config a.ini
 			arakoon install a-bundles/n.bundle --config etc/a.ini --owner nobody
 			as_nobody rmdir theirs/log
 			as_nobody ln -s ../victim/empty theirs/log
@@ -135,10 +135,10 @@ func TestUsualPathsKeepWorking(t *testing.T) {
 			as_nobody arakoon config check etc/a.ini --node n`,
 		"default locations": `
 			install -D -m 644 "$CLUSTER" cfg/arakoon.ini
-			as_nobody arakoon who-master
+			as_nobody arakoon cluster master
 			mkdir .config
 			mv cfg .config/arakoon
-			as_nobody arakoon who-master`,
+			as_nobody arakoon cluster master`,
 		"volumes of a pod": `
 			install -d -m 2777 -g 2000 cfg data
 			install -d -m 3777 -g 2000 secret

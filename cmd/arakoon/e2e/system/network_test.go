@@ -78,7 +78,7 @@ func (n *network) waitForSuccess(format string, args ...any) {
 // a node must be prefix followed by the number of its machine.
 func (n *network) masterFirst(prefix string) []int {
 	var i int
-	_, err := fmt.Sscanf(n.mustRun("arakoon master show"), prefix+"%d", &i)
-	require.NoError(n.t, err, "parsing the output of arakoon master show")
+	_, err := fmt.Sscanf(n.mustRun("arakoon cluster master"), prefix+"%d", &i)
+	require.NoError(n.t, err, "parsing the output of arakoon cluster master")
 	return []int{i, (i + 1) % 3, (i + 2) % 3}
 }

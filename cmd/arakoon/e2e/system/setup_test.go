@@ -38,7 +38,7 @@ func TestTenCommandsSetUpACluster(t *testing.T) {
 
 	require.Equal(t, "on\n", s.run("m9", "arakoon get --etcd app/flag"))
 	require.Regexp(t, `admin +no +no +admin on all keys +any\nalice +no +no +read on all keys +any\n$`,
-		s.run("m9", "arakoon user ls"))
+		s.run("m9", "arakoon user list"))
 	s.await("m9", "arakoon status | grep '^restorable: '")
 	s.refused("m9", "ETCDCTL_CERT= ETCDCTL_KEY= etcdctl --command-timeout 1s get app/flag")
 	require.Equal(t, "arakoon 750\narakoon 600\nroot 644\n", s.run("m11", "stat -c '%U %a' /var/lib/arakoon /etc/arakoon-tls/arakoon_1.key /etc/arakoon.ini"))
@@ -66,7 +66,7 @@ func TestTenCommandsSetUpACluster(t *testing.T) {
 	s.stopNodes()
 	s.run("m10", "setpriv --reuid arakoon --regid arakoon --clear-groups arakoon restore --replace")
 	s.restartAll(":", "--update --start")
-	s.await("m9", "arakoon member ls | grep '^3 of 3 vote'")
+	s.await("m9", "arakoon member list | grep '^3 of 3 vote'")
 	require.Equal(t, "app/flag\non\n", s.run("m9", "etcdctl get app/flag"))
 }
 

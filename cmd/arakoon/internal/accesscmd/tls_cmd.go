@@ -37,19 +37,7 @@ this machine only. Copy the files to the nodes, which reload them within a secon
   arakoon tls issue alice
   arakoon tls renew`,
 	}
-	ca := &cobra.Command{
-		Use:   "ca COMMAND",
-		Short: "Replace the CA without downtime",
-		Long: `Replace the CA, for example after the key of a node or of the CA is compromised. Run
-the commands below in order, and follow the step that each of them prints.
-This also revokes all tokens. For the key of a user, see "arakoon user cert".`,
-		Example: `  arakoon tls ca add
-  arakoon tls renew
-  arakoon tls ca drop
-  arakoon tls ca finish`,
-	}
-	ca.AddCommand(caAddCommand(a), caDropCommand(a), caFinishCommand(a))
-	c.AddCommand(tlsInitCommand(a), tlsIssueCommand(a), tlsShowCommand(a), tlsRenewCommand(a), ca)
+	c.AddCommand(tlsInitCommand(a), tlsIssueCommand(a), tlsShowCommand(a), tlsRenewCommand(a), tlsCACommand(a))
 	return c
 }
 
@@ -274,97 +262,91 @@ func tlsRenew(a *term.App, ca *authority.Authority, end time.Time) error {
 		installStep("all nodes and users", "ca.crt and NAME.crt")+"; then run: arakoon tls show")
 }
 
-func caAddCommand(a *term.App) *cobra.Command {
+func tlsCACommand(a *term.App) *cobra.Command {
 	c := &cobra.Command{
-		Use:   "add",
-		Short: "Create a new CA and trust both the old and the new CA",
-		Long: `Create a new CA, which signs all certificates from now on. The file ca.crt then
-contains both CAs. The old CA's key is not needed and is overwritten.`,
-		Example: "  arakoon tls ca add",
-		Args:    cobra.NoArgs,
+		Use:   "ca add|drop|finish",
+		Short: "Replace the CA without downtime",
+		Long: `Replace the CA, for example after the key of a node or of the CA is compromised. For
+the key of a user, see "arakoon user cert". Run the examples in order, and follow the
+instructions that each of them prints.
+
+  add     Create a new CA, which signs from now on. ca.crt then contains both CAs.
+          The old CA's key is not needed and is overwritten.
+  drop    Remove the old CA from ca.crt, and revoke all tokens. A node with the new
+          file refuses old certificates, but keeps open connections until it restarts.
+  finish  Check that no node trusts the old CA, and remove all tokens and passwords,
+          which a stolen key can set until every node has restarted.`,
+		Example: `  arakoon tls ca add
+  arakoon tls renew
+  arakoon tls ca drop
+  arakoon tls ca finish`,
+		Args: cobra.ExactArgs(1),
 	}
 	end := daysFlag(c)
-	c.RunE = func(*cobra.Command, []string) error {
-		until, err := end()
-		if err != nil {
-			return err
-		}
-		_, dir, err := authorityDir(a)
-		if err != nil {
-			return err
-		}
-		ca, err := authority.AddCA(dir, until)
-		if err != nil {
-			return err
-		}
-		return printFiles(a, ca, []string{"ca"}, installStep("the nodes", "ca.crt")+"; then run: arakoon tls renew")
-	}
-	return c
-}
-
-func caDropCommand(a *term.App) *cobra.Command {
-	c := &cobra.Command{
-		Use:   "drop",
-		Short: "Stop trusting the old CA, and revoke all tokens",
-		Long: `Remove the old CA from ca.crt. Once a node has the new file, it rejects new
-connections that use certificates of the old CA. Existing connections stay open
-until the node is restarted.
-
-The command also revokes the tokens of all users, because the holder of a stolen key
-could have created them. This requires the admin role on all keys.`,
-		Example: "  arakoon tls ca drop",
-		Args:    cobra.NoArgs,
-	}
 	unchecked := uncheckedFlag(c)
-	c.RunE = func(cmd *cobra.Command, _ []string) error {
-		cfg, ca, err := openAuthority(cmd.Context(), a, usesSigner, *unchecked)
-		if err == nil {
-			err = ca.DropCA()
+	keepPasswords := c.Flags().Bool("keep-passwords", false, "with finish, keep the passwords, if no key was stolen")
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		switch args[0] {
+		case "add":
+			return addCA(a, end)
+		case "drop":
+			return dropCA(cmd.Context(), a, *unchecked)
+		case "finish":
+			return finishCAReplacement(cmd.Context(), a, *keepPasswords)
 		}
-		if err != nil {
-			return err
-		}
-		next := installStep("all nodes and users", "ca.crt") +
-			"; if a key was stolen, restart the nodes and run: arakoon tls ca finish"
-		if err := revokeTokens(cmd.Context(), a, cfg, false); err != nil {
-			err = fmt.Errorf("removed the old CA from %s, but %v. Next: copy ca.crt to all nodes and users, then run arakoon tls ca finish", ca.CAPath(), err)
-			if !*unchecked {
-				return err
-			}
-			a.PrintWarnings([]string{err.Error()})
-		}
-		return printFiles(a, ca, []string{"ca"}, next)
+		return term.UsageErrorf("unknown step %s: choose add, drop or finish", args[0])
 	}
 	return c
 }
 
-func caFinishCommand(a *term.App) *cobra.Command {
-	var keepPasswords bool
-	c := &cobra.Command{
-		Use:   "finish",
-		Short: "Check that no node trusts the old CA, and revoke all tokens and passwords",
-		Long: `Check that no running node trusts the old CA, and remove the tokens and passwords
-of all users. A stolen key can set both until every node has the new ca.crt and has
-been restarted, so run this command after those steps. Then set new ones with
-"arakoon user token" and "arakoon user passwd".`,
-		Example: "  arakoon tls ca finish",
-		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			cfg, ca, err := openAuthority(cmd.Context(), a, nil, true)
-			if err != nil {
-				return err
-			}
-			if ca.Replacing() {
-				return fmt.Errorf("%s still contains the old CA. Next: arakoon tls ca drop", ca.CAPath())
-			}
-			if err := awaitNodes(cmd.Context(), a, cfg, ca.Signer(), trustsOnlySigner); err != nil {
-				return err
-			}
-			return a.PrintOutcome(revokeTokens(cmd.Context(), a, cfg, !keepPasswords))
-		},
+func addCA(a *term.App, end func() (time.Time, error)) error {
+	until, err := end()
+	if err != nil {
+		return err
 	}
-	c.Flags().BoolVar(&keepPasswords, "keep-passwords", false, "do not remove passwords; use this if no key was stolen")
-	return c
+	_, dir, err := authorityDir(a)
+	if err != nil {
+		return err
+	}
+	ca, err := authority.AddCA(dir, until)
+	if err != nil {
+		return err
+	}
+	return printFiles(a, ca, []string{"ca"}, installStep("the nodes", "ca.crt")+"; then run: arakoon tls renew")
+}
+
+func dropCA(ctx context.Context, a *term.App, unchecked bool) error {
+	cfg, ca, err := openAuthority(ctx, a, usesSigner, unchecked)
+	if err == nil {
+		err = ca.DropCA()
+	}
+	if err != nil {
+		return err
+	}
+	next := installStep("all nodes and users", "ca.crt") +
+		"; if a key was stolen, restart the nodes and run: arakoon tls ca finish"
+	if err := revokeTokens(ctx, a, cfg, false); err != nil {
+		err = fmt.Errorf("removed the old CA from %s, but %v. Next: copy ca.crt to all nodes and users, then run arakoon tls ca finish", ca.CAPath(), err)
+		if !unchecked {
+			return err
+		}
+		a.PrintWarnings([]string{err.Error()})
+	}
+	return printFiles(a, ca, []string{"ca"}, next)
+}
+
+func finishCAReplacement(ctx context.Context, a *term.App, keepPasswords bool) error {
+	cfg, ca, err := openAuthority(ctx, a, nil, true)
+	if err != nil {
+		return err
+	}
+	if ca.Replacing() {
+		return fmt.Errorf("%s still contains the old CA. Next: arakoon tls ca drop", ca.CAPath())
+	}
+	if err := awaitNodes(ctx, a, cfg, ca.Signer(), trustsOnlySigner); err != nil {
+		return err
+	}
+	return a.PrintOutcome(revokeTokens(ctx, a, cfg, !keepPasswords))
 }
 
 // revokeTokens removes the token of every user, and prints a warning for each token. If

@@ -23,7 +23,7 @@ func addUser(ctx context.Context, a *term.App, c *client.Client, cfg *config.Con
 	users, err := c.Admin().Users(ctx)
 	if slices.ContainsFunc(users, func(u clusterinfo.User) bool { return u.Name == name }) {
 		a.PrintWarnings([]string{"the user " + name + " already exists, and keeps its credentials and its roles " +
-			"on other prefixes. Next: check the result with arakoon user ls"})
+			"on other prefixes. Next: check the result with arakoon user list"})
 	}
 	if a.Flags.TokenFile == "" || cfg.TLS.Service || len(users) > 0 {
 		// A caller who may not list the users gets here too, so that the audit log records the attempt.

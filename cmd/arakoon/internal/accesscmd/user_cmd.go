@@ -2,6 +2,7 @@ package accesscmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -21,41 +22,27 @@ import (
 func UserCommand(a *term.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "user COMMAND",
-		Short: "Manage users",
+		Short: "Manage users, their roles and their credentials",
 		Long: `List, add and remove users. A client's user name is the name in its certificate, the
 user of its token or password, or else anonymous. A cluster without users gives full
 access to every client that can connect.`,
 		Example: `  arakoon user add admin
   arakoon user add alice
-  arakoon user ls`,
+  arakoon user list`,
 	}
-	c.AddCommand(userListCommand(a), userAddCommand(a), userRemoveCommand(a), userPasswordCommand(a), userTokenCommand(a),
-		userCertificateCommand(a), userLeasesCommand(a))
+	c.AddCommand(userListCommand(a), userAddCommand(a), userRemoveCommand(a), userRoleCommand(a),
+		userPasswordCommand(a), userTokenCommand(a), userCertificateCommand(a), userLeasesCommand(a))
 	return c
 }
 
-// RoleCommand returns the command "arakoon role".
+// RoleCommand returns the hidden group "role", whose listing scripts may still parse.
 func RoleCommand(a *term.App) *cobra.Command {
 	c := &cobra.Command{
-		Use:   "role COMMAND",
-		Short: "Manage the roles of users",
-		Long: `List, grant and revoke roles. A role applies to the keys with a given prefix, or to
-all keys if the prefix is "". Each role includes the ones before it.
-
-  read    read keys; on all keys, also count keys and run node backup
-  write   change keys; on all keys, also call user functions
-  admin   grant and revoke roles; on all keys, also manage users and the cluster,
-          and run backup create`,
-		Example: `  arakoon role grant alice read config/
-  arakoon role grant billing write invoices/
-  arakoon role ls`,
+		Use:    "role COMMAND",
+		Short:  `Replaced by "arakoon user role" and "arakoon user list"`,
+		Hidden: true,
 	}
-	c.AddCommand(roleListCommand(a),
-		roleChangeCommand(a, "grant", "Grant a user a role on a prefix",
-			"Grant a user a role on a prefix, replacing any previous role on that prefix.", client.Admin.GrantRole),
-		roleChangeCommand(a, "revoke", "Revoke a role",
-			"Revoke a role. The role and prefix must match the grant. The last admin on all keys\ncannot lose that role.",
-			client.Admin.RevokeRole))
+	c.AddCommand(roleListCommand(a))
 	return c
 }
 
@@ -252,17 +239,26 @@ func printToken(a *term.App, token string, err error) error {
 	return err
 }
 
-func roleChangeCommand(
-	a *term.App, name, short, long string, change func(client.Admin, context.Context, string, clusterinfo.Grant) error,
-) *cobra.Command {
-	return &cobra.Command{
-		Use:     name + " USER read|write|admin PREFIX",
-		Short:   short,
-		Long:    long,
-		Example: fmt.Sprintf("  arakoon role %s alice read config/\n  arakoon role %[1]s auditor read \"\"", name),
+func userRoleCommand(a *term.App) *cobra.Command {
+	var revoke bool
+	c := &cobra.Command{
+		Use:   "role USER read|write|admin PREFIX",
+		Short: "Grant or revoke a role on a prefix",
+		Long: `Grant a user a role on the keys with PREFIX, or on all keys if PREFIX is "". The role
+replaces any previous role on that prefix. Each role includes the ones before it.
+
+  read    read keys; on all keys, also count keys and back them up as a store file
+  write   change keys; on all keys, also call user functions
+  admin   grant and revoke roles; on all keys, also manage users and the cluster,
+          and take full backups
+
+With --revoke, the role and the prefix must match the grant. The last admin on all keys
+cannot lose that role.`,
+		Example: `  arakoon user role alice read config/
+  arakoon user role --revoke auditor read ""`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 3 {
-				return fmt.Errorf(`role %s takes a user, a role and a prefix; use "" for all keys`, name)
+				return errors.New(`user role takes a user, a role and a prefix; use "" for all keys`)
 			}
 			return nil
 		},
@@ -271,7 +267,7 @@ func roleChangeCommand(
 			if !ok {
 				return term.UsageErrorf("unknown role %s: choose read, write or admin", args[1])
 			}
-			if name == "grant" && strings.HasSuffix(args[2], "*") {
+			if !revoke && strings.HasSuffix(args[2], "*") {
 				return wildcardError(args[2])
 			}
 			prefix, err := a.DecodeKey(args[2])
@@ -279,20 +275,26 @@ func roleChangeCommand(
 				return err
 			}
 			grant := clusterinfo.Grant{Role: role, Prefix: prefix}
-			apply := func(ctx context.Context, c *client.Client) error { return change(c.Admin(), ctx, args[0], grant) }
-			return changeUsers(cmd.Context(), a, apply)
+			return changeUsers(cmd.Context(), a, func(ctx context.Context, c *client.Client) error {
+				if revoke {
+					return c.Admin().RevokeRole(ctx, args[0], grant)
+				}
+				return c.Admin().GrantRole(ctx, args[0], grant)
+			})
 		},
 	}
+	c.Flags().BoolVar(&revoke, "revoke", false, "revoke the role instead of granting it")
+	return c
 }
 
-// listCommand returns the "ls" subcommand of parent, which fetches the users and passes them to
+// listCommand returns the "list" subcommand of parent, which fetches the users and passes them to
 // print.
 func listCommand(a *term.App, parent, short string, print func([]clusterinfo.User) error) *cobra.Command {
 	return &cobra.Command{
-		Use:     "ls",
+		Use:     "list",
 		Short:   short,
 		Long:    short + ".\nAn admin on all keys sees all roles. Other users see their own roles and the roles\nwithin the prefixes that they administer.",
-		Example: fmt.Sprintf("  arakoon %s ls\n  arakoon %[1]s ls -o json", parent),
+		Example: fmt.Sprintf("  arakoon %s list\n  arakoon %[1]s list -o json", parent),
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return connect.WithClient(cmd.Context(), a, func(ctx context.Context, c *client.Client, _ *config.Config) error {

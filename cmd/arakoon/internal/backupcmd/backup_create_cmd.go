@@ -48,8 +48,8 @@ master's admin port.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case len(args) == 0 && (node != "" || d.AllowStale || d.Force):
-				return term.UsageErrorf("--node, --allow-stale and --force require FILE, " +
+			case len(args) == 0 && (node != "" || d.AllowStale || d.Force || d.StoreFile):
+				return term.UsageErrorf("--store-file, --node, --allow-stale and --force require FILE, " +
 					"because only the master writes to the backup_destination")
 			case len(args) == 0:
 				return backUpToDestination(cmd.Context(), a)
@@ -62,6 +62,8 @@ master's admin port.`,
 		},
 	}
 	c.Flags().StringVar(&node, "node", "", "use only this node")
+	c.Flags().BoolVar(&d.StoreFile, "store-file", false,
+		"write a store file without users and roles, which requires only the read role")
 	d.addFlags(c)
 	return c
 }
@@ -150,28 +152,14 @@ func backupRank(h *clusterinfo.Health) int {
 	}
 }
 
-// NodeBackupCommand returns the command "arakoon node backup".
+// NodeBackupCommand returns the hidden command "backup" of "arakoon node".
 func NodeBackupCommand(a *term.App) *cobra.Command {
 	d := Download{BackupCall: remote.BackupCall{StoreFile: true}}
 	c := &cobra.Command{
-		Use:   "backup NODE FILE",
-		Short: "Back up a node's store",
-		Long: `Write a complete, compacted copy of a node's store to FILE, and print its instance
-and its number of keys. The node keeps serving during the backup. Any node except a
-witness can be backed up, including the master. The backup is a store file without
-users and roles. To include them, use "arakoon backup create" instead.
-
-The backup contains every write that was acknowledged before the command started. If
-the node cannot confirm that within --timeout, the command exits with status 5. With
---allow-stale, it prints a warning instead and copies the node's state as it is.
-
-An existing file is replaced only once the backup is complete. --force is needed to
-replace a backup of another cluster or a more recent backup. FILE may also be a pipe,
-a device, or - for standard output.`,
-		Example: `  arakoon node backup arakoon_1 /backup/ricky.db
-  arakoon backup verify /backup/ricky.db
-  arakoon node backup arakoon_1 - | gzip > ricky.db.gz`,
-		Args: cobra.ExactArgs(2),
+		Use:    "backup NODE FILE",
+		Short:  `Former spelling of "arakoon backup create --store-file --node NODE FILE"`,
+		Hidden: true,
+		Args:   cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "" {
 				return term.UsageErrorf("NODE is empty: pass the name of a node")

@@ -77,12 +77,12 @@ func Read(path string) (*Bundle, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("%v. Next: copy the bundle from the administrator's machine, "+
-			"where arakoon bundle writes it", err)
+			"where arakoon config bundle writes it", err)
 	}
 	defer func() { _ = f.Close() }() // the file was only read
 	compressed, err := gzip.NewReader(f)
 	if err != nil {
-		return nil, fmt.Errorf("%s is not a bundle. Next: use a .bundle file that arakoon init or arakoon bundle has written", path)
+		return nil, fmt.Errorf("%s is not a bundle. Next: use a .bundle file that arakoon init or arakoon config bundle has written", path)
 	}
 	b, err := decode(compressed)
 	if newer, ok := errors.AsType[newerFormat](err); ok {

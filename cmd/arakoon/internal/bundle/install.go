@@ -262,7 +262,7 @@ func (in *Installation) checkReplacements() error {
 			"If all nodes have lost their data, run arakoon restore. "+
 			"Only if the cluster has never run, start all nodes and run arakoon cluster bootstrap", b.Name)
 	case len(different) > 0 && !in.options.Update:
-		return fmt.Errorf("the bundle differs from these files of the same cluster: %s. Next: pass --update to replace them, or write a current bundle with arakoon bundle %s", strings.Join(different, ", "), b.Name)
+		return fmt.Errorf("the bundle differs from these files of the same cluster: %s. Next: pass --update to replace them, or write a current bundle with arakoon config bundle %s", strings.Join(different, ", "), b.Name)
 	default:
 		return nil
 	}

@@ -7,12 +7,12 @@
 //	status_lines.go   the lines above and below the table
 //	nodestatus.go     status NODE
 //	readiness.go      the readiness checks of status NODE
-//	cluster_cmd.go    ping, who-master and drop-master
-//	master_cmd.go     master
+//	ping_cmd.go       the former command ping
+//	master_cmd.go     cluster master
 //	member_cmd.go     member
 //	node_cmd.go       node
 //	locality_cmd.go   the group cluster, and cluster locality
 //	bootstrap_cmd.go  cluster bootstrap
-//	feature_cmd.go    feature
-//	ui_cmd.go         ui
+//	feature_cmd.go    cluster features
+//	ui_cmd.go         status --web
 package clustercmd

@@ -13,40 +13,29 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// FeatureCommand returns the command "arakoon feature".
-func FeatureCommand(a *term.App) *cobra.Command {
+func featuresCommand(a *term.App) *cobra.Command {
+	var enable bool
 	c := &cobra.Command{
-		Use:   "feature COMMAND",
-		Short: "List and enable optional features",
-		Long: `List and enable optional features. A disabled feature has no overhead.
-
-  revisions   the etcd key space, a second key space with revisions and leases`,
-		Example: "  arakoon feature ls\n  arakoon feature enable revisions",
-	}
-	c.AddCommand(&cobra.Command{
-		Use:   "enable NAME",
-		Short: "Enable a feature permanently",
-		Long: `Enable a feature for the whole cluster. The user needs the admin role on all keys.
-This cannot be undone.`,
-		Example: "  arakoon feature enable revisions",
-		Args:    cobra.ExactArgs(1),
+		Use:   "features [FEATURE]",
+		Short: "List or enable optional features",
+		Long: `List the optional features and whether each is enabled, or enable one for the whole
+cluster. Enabling requires the admin role on all keys, and cannot be undone. The only
+feature is "revisions", the etcd key space.`,
+		Example: "  arakoon cluster features --enable revisions",
+		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if enable != (len(args) == 1) {
+				return term.UsageErrorf("pass --enable FEATURE to enable a feature, or no argument to list them")
+			}
 			return connect.WithClient(cmd.Context(), a, func(ctx context.Context, c *client.Client, _ *config.Config) error {
-				return a.PrintOutcome(c.Admin().EnableFeature(ctx, args[0]))
-			})
-		},
-	}, &cobra.Command{
-		Use:     "ls",
-		Short:   "List features and whether they are enabled",
-		Long:    "List the optional features and whether each is enabled.",
-		Example: "  arakoon feature ls\n  arakoon feature ls -o json",
-		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return connect.WithClient(cmd.Context(), a, func(ctx context.Context, c *client.Client, _ *config.Config) error {
+				if enable {
+					return a.PrintOutcome(c.Admin().EnableFeature(ctx, args[0]))
+				}
 				return listFeatures(ctx, a, c)
 			})
 		},
-	})
+	}
+	c.Flags().BoolVar(&enable, "enable", false, "enable FEATURE permanently")
 	return c
 }
 

@@ -13,25 +13,55 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// MasterCommand returns the command "arakoon master".
-func MasterCommand(a *term.App) *cobra.Command {
+func masterCommand(a *term.App) *cobra.Command {
+	var release, move bool
 	c := &cobra.Command{
-		Use:   "master COMMAND",
-		Short: "Show or transfer leadership",
-		Long:  "Show the current master (the leader), or transfer leadership to another node.",
-		Example: `  arakoon master show
-  arakoon master release
-  arakoon master move arakoon_1`,
+		Use:   "master [NODE]",
+		Short: "Print the name of the master, or transfer leadership",
+		Long: `Print the name of the master (the leader). If there is no master, wait up to
+--timeout for an election to finish, and then exit with status 5.
+
+--move transfers leadership to NODE, which must be up to date and eligible. Otherwise
+nothing changes. The request is sent to the master's admin port. Updates in flight
+complete first, and the cluster is unavailable for only a few milliseconds.
+
+--release lets any up-to-date node take over. If none does so within a quarter of
+disk_timeout or half a lease period, whichever is longer, the master steps down anyway
+and does not campaign for two lease periods. The command returns when the next master is
+serving, or one disk_timeout after the old master stepped down.`,
+		Example: `  arakoon cluster master --move arakoon_1
+  arakoon cluster master --release`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case release:
+				return dropMaster(cmd.Context(), a, args)
+			case move != (len(args) == 1):
+				return term.UsageErrorf("pass --move NODE to transfer leadership, or no argument to print the master")
+			case move:
+				return moveMaster(cmd.Context(), a, args[0])
+			}
+			return printMaster(cmd.Context(), a)
+		},
 	}
-	show := WhoMasterCommand(a)
-	show.Use = "show"
-	show.Example = "  arakoon master show"
-	release := DropMasterCommand(a)
-	release.Use = "release [NODE]"
-	release.Example = "  arakoon master release\n  arakoon master release arakoon_0"
-	release.Long += "\n\nThis command is the same as drop-master."
-	c.AddCommand(show, release, masterMoveCommand(a))
+	c.Flags().BoolVar(&move, "move", false, "transfer leadership to NODE")
+	c.Flags().BoolVar(&release, "release", false, "make the master give up leadership; with NODE, only if that is the master")
+	c.MarkFlagsMutuallyExclusive("move", "release")
 	return c
+}
+
+func printMaster(ctx context.Context, a *term.App) error {
+	return connect.WithClient(ctx, a, func(ctx context.Context, c *client.Client, _ *config.Config) error {
+		name, err := c.Admin().WhoMaster(ctx)
+		if err != nil {
+			return err
+		}
+		if a.IsJSON() {
+			return a.PrintJSON(term.Object{"master": name})
+		}
+		_, err = fmt.Fprintln(a.Stdout, name)
+		return err
+	})
 }
 
 func dropMaster(ctx context.Context, a *term.App, args []string) error {
@@ -40,28 +70,17 @@ func dropMaster(ctx context.Context, a *term.App, args []string) error {
 	})
 }
 
-func masterMoveCommand(a *term.App) *cobra.Command {
-	return &cobra.Command{
-		Use:   "move NODE",
-		Short: "Transfer leadership to a specific node",
-		Long: `Transfer leadership to NODE, which must be up to date and eligible to be master.
-Otherwise nothing changes and the reason is printed. The request is sent to the
-master's admin port.`,
-		Example: "  arakoon master move arakoon_1",
-		Args:    cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			cfg, n, err := connect.LookupNode(cmd.Context(), a, args[0])
-			if err != nil {
-				return err
-			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), a.Flags.Timeout)
-			defer cancel()
-			from, err := connect.SendAdminRequest(ctx, cfg, "/handover?"+url.Values{"to": {n.Name}}.Encode())
-			if err != nil || a.IsJSON() {
-				return a.PrintOutcome(err)
-			}
-			_, err = fmt.Fprintf(a.Stdout, "%s transferred leadership to %s\n", from, n.Name)
-			return err
-		},
+func moveMaster(ctx context.Context, a *term.App, to string) error {
+	cfg, n, err := connect.LookupNode(ctx, a, to)
+	if err != nil {
+		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, a.Flags.Timeout)
+	defer cancel()
+	from, err := connect.SendAdminRequest(ctx, cfg, "/handover?"+url.Values{"to": {n.Name}}.Encode())
+	if err != nil || a.IsJSON() {
+		return a.PrintOutcome(err)
+	}
+	_, err = fmt.Fprintf(a.Stdout, "%s transferred leadership to %s\n", from, n.Name)
+	return err
 }

@@ -29,11 +29,11 @@ func MemberCommand(a *term.App) *cobra.Command {
 the cluster keeps serving.
 
 ` + sameNameAdvice("NODE"),
-		Example: `  arakoon member ls
+		Example: `  arakoon member list
   arakoon member add arakoon_3 arakoon_4
   arakoon member replace arakoon_2 arakoon_5`,
 	}
-	c.AddCommand(memberLsCommand(a), memberAddCommand(a), memberRemoveCommand(a), memberReplaceCommand(a),
+	c.AddCommand(memberListCommand(a), memberAddCommand(a), memberRemoveCommand(a), memberReplaceCommand(a),
 		memberPromoteCommand(a))
 	return c
 }
@@ -45,9 +45,9 @@ func sameNameAdvice(node string) string {
   To replace its machine, begin with: arakoon config node %[1]s=HOST`, node)
 }
 
-func memberLsCommand(a *term.App) *cobra.Command {
+func memberListCommand(a *term.App) *cobra.Command {
 	return &cobra.Command{
-		Use:   "ls",
+		Use:   "list",
 		Short: "List the members, or generate a configuration file from them",
 		Long: `List the members as reported by the master, or by the most up-to-date node if there
 is no master. One running node from the configuration is sufficient.
@@ -56,9 +56,9 @@ With --output ini, print a configuration file for nodes and clients. The members
 their addresses and cluster_incarnation come from the running cluster. All other
 settings are copied from --config, including the sections of learners that are not
 members. Comments are not copied.`,
-		Example: `  arakoon member ls
-  arakoon member ls -o json
-  arakoon member ls -o ini > new.ini`,
+		Example: `  arakoon member list
+  arakoon member list -o json
+  arakoon member list -o ini > new.ini`,
 		Args:        cobra.NoArgs,
 		Annotations: map[string]string{"output": term.OutputINI},
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -24,11 +24,11 @@ func NodeCommand(a *term.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "node COMMAND",
 		Short: "Inspect and maintain nodes",
-		Long:  "Inspect and maintain running nodes.",
-		Example: `  arakoon node spare arakoon_1
+		Long:  "Inspect and maintain individual nodes. To see their state, use \"arakoon status NODE\".",
+		Example: `  arakoon node can-stop arakoon_1
   arakoon node collapse arakoon_1 --leave 2`,
 	}
-	c.AddCommand(nodeStatusCommand(a), nodeHealthCommand(a), nodeSpareCommand(a), nodeCheckpointCommand(a),
+	c.AddCommand(nodeStatusCommand(a), nodeHealthCommand(a), nodeCanStopCommand(a),
 		nodeCollapseCommand(a), nodeAcknowledgeCommand(a))
 	return c
 }
@@ -51,14 +51,10 @@ func withNode(ctx context.Context, a *term.App, name string, f func(r *remote.Co
 func nodeHealthCommand(a *term.App) *cobra.Command {
 	var checks readiness
 	c := &cobra.Command{
-		Use:   "health NODE",
-		Short: "Check whether a node is ready to serve",
-		Long: `Query the /readyz endpoint of a node's admin port and print the result of each
-check. Exit with status 5 if the node is not ready or not reachable.`,
-		Example: `  arakoon node health arakoon_0
-  arakoon node health arakoon_0 --level local
-  arakoon node health arakoon_0 --exclude lag`,
-		Args: cobra.ExactArgs(1),
+		Use:    "health NODE",
+		Short:  `Replaced by "arakoon status NODE"`,
+		Hidden: true,
+		Args:   cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cfg, n, err := connect.LookupNode(cmd.Context(), a, args[0])
 			if err != nil {
@@ -76,9 +72,9 @@ check. Exit with status 5 if the node is not ready or not reachable.`,
 	return c
 }
 
-func nodeSpareCommand(a *term.App) *cobra.Command {
+func nodeCanStopCommand(a *term.App) *cobra.Command {
 	return &cobra.Command{
-		Use:   "spare [NODE]",
+		Use:   "can-stop [NODE]",
 		Short: "Check whether a node can be stopped safely",
 		Long: `Check whether NODE can be stopped now without making the cluster unavailable. The
 default is the node on this machine. The check passes if all other voters are voting,
@@ -88,8 +84,8 @@ and one of them must be eligible to be master.
 If the node cannot be stopped safely, the command keeps checking until --timeout
 expires, and then exits with status 1. It takes no lock, so check and stop only one
 node at a time.`,
-		Example: `  arakoon node spare && systemctl restart arakoon
-  arakoon node spare arakoon_1 --timeout 5m`,
+		Example: `  arakoon node can-stop && systemctl restart arakoon
+  arakoon node can-stop arakoon_1 --timeout 5m`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return connect.WithMembers(cmd.Context(), a, args, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
@@ -145,25 +141,9 @@ aside. It uses the node's admin port, and requires the admin role.`,
 	}
 }
 
-func nodeCheckpointCommand(a *term.App) *cobra.Command {
-	return &cobra.Command{
-		Use:   "checkpoint NODE",
-		Short: "Write a checkpoint of a node's store",
-		Long: `Write all applied updates to the node's store file and wait until they are durable.
-Nodes also write checkpoints automatically. A node that restarts directly after a
-checkpoint has no log entries to replay.`,
-		Example: "  arakoon node checkpoint arakoon_0",
-		Args:    cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return withNode(cmd.Context(), a, args[0], func(r *remote.Conn) error {
-				return a.PrintOutcome(r.Do(cmd.Context(), wire.OpFlushStore, wire.AppendCommand(nil, wire.OpFlushStore)))
-			})
-		},
-	}
-}
-
 func nodeCollapseCommand(a *term.App) *cobra.Command {
 	var leave int32
+	var checkpointOnly bool
 	c := &cobra.Command{
 		Use:   "collapse NODE",
 		Short: "Remove log files that a node no longer needs",
@@ -183,10 +163,15 @@ head.db. Only a witness (a voter that serves no data) depends on that file.`,
 					leave)
 			}
 			return withNode(cmd.Context(), a, args[0], func(r *remote.Conn) error {
+				if checkpointOnly {
+					return a.PrintOutcome(r.Do(cmd.Context(), wire.OpFlushStore, wire.AppendCommand(nil, wire.OpFlushStore)))
+				}
 				return a.PrintOutcome(r.Collapse(cmd.Context(), leave, a.CountProgress("step")))
 			})
 		},
 	}
 	c.Flags().Int32Var(&leave, "leave", 1, "number of log files to keep")
+	c.Flags().BoolVar(&checkpointOnly, "checkpoint-only", false, "only write the checkpoint, which shortens a restart")
+	c.MarkFlagsMutuallyExclusive("leave", "checkpoint-only")
 	return c
 }

@@ -21,17 +21,9 @@ import (
 func nodeStatusCommand(a *term.App) *cobra.Command {
 	var watch bool
 	c := &cobra.Command{
-		Use:   "status [NODE...]",
-		Short: "Show log positions, lag and background jobs of nodes",
-		Long: `Show the role, log positions, lag and background jobs of the named nodes, or of all
-nodes. Each job is listed with its progress, rate and estimated remaining time. Less
-information is available for a node whose admin port is not reachable from this
-machine. Exit with status 5 if a node does not respond.
-
-With --watch, refresh the output until Ctrl-C.`,
-		Example: `  arakoon node status
-  arakoon node status arakoon_1 --watch
-  arakoon node status -o json`,
+		Use:    "status [NODE...]",
+		Short:  `Replaced by "arakoon status NODE"`,
+		Hidden: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return showStatus(cmd.Context(), a, args, watch, true, func(cfg *config.Config, all []nodeStatus) error {
 				return printNodes(cmd.Context(), a, cfg, all, args, nil)

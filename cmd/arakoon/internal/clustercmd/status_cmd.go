@@ -23,7 +23,8 @@ const watchInterval = 2 * time.Second
 
 // StatusCommand returns the command "arakoon status".
 func StatusCommand(a *term.App) *cobra.Command {
-	var watch bool
+	var watch, web bool
+	var page uiOptions
 	var checks readiness
 	c := &cobra.Command{
 		Use:   "status [NODE...]",
@@ -38,12 +39,21 @@ have APPLIED the same instance (log index) must have the same DIGEST, which is o
 above 100,000 keys or 64 MiB. SIZE is an estimate that includes history.
 
 With NODE, show the log positions, background jobs, address, version, response time and
-readiness checks of the named nodes. Exit with status 5 unless all of them are ready.`,
+readiness checks of the named nodes. Exit with status 5 unless all of them are ready.
+
+--web opens the status page and the key browser of NODE, or of the master. The command
+runs a read-only proxy on 127.0.0.1, which uses your credentials and survives the failure
+of a node. Each link that the command prints works only once. Keep it secret.`,
 		Example: `  arakoon status
-  arakoon status --output json
-  arakoon status arakoon_1 --watch`,
+  arakoon status arakoon_1 --watch
+  ssh -t -L 8400:127.0.0.1:8400 m10 arakoon status --web --port 8400`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 && !checks.complete() {
+			switch {
+			case web && len(args) <= 1 && !watch && checks.complete():
+				return ui(cmd.Context(), a, args, page)
+			case web || page != uiOptions{}:
+				return term.UsageErrorf("usage: arakoon status --web [--port PORT] [--no-browser] [NODE]")
+			case len(args) == 0 && !checks.complete():
 				return term.UsageErrorf("--level and --exclude select the readiness checks of a node: specify NODE")
 			}
 			return showStatus(cmd.Context(), a, args, watch, len(args) > 0, func(cfg *config.Config, all []nodeStatus) error {
@@ -55,6 +65,9 @@ readiness checks of the named nodes. Exit with status 5 unless all of them are r
 		},
 	}
 	c.Flags().BoolVar(&watch, "watch", false, "refresh every two seconds")
+	c.Flags().BoolVar(&web, "web", false, "open the status page in a browser")
+	c.Flags().Uint16Var(&page.port, "port", 0, "with --web, the local port of the proxy (default: any free port)")
+	c.Flags().BoolVar(&page.noBrowser, "no-browser", false, "with --web, only print the link")
 	checks.addFlags(c)
 	return c
 }

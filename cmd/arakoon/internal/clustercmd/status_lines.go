@@ -100,7 +100,7 @@ func clusterLines(c *diagnosis.Cluster, cfg *config.Config, all []nodeStatus) (l
 	}
 	lines = append(lines, readRuleLines(all)...)
 	if slices.ContainsFunc(all, func(s nodeStatus) bool { return s.fromAdminPort }) {
-		lines = append(lines, "status page: run arakoon ui")
+		lines = append(lines, "status page: run arakoon status --web")
 	}
 	return lines
 }

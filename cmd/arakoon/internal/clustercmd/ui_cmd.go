@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/adminclient"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/connect"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/members"
@@ -25,37 +23,13 @@ import (
 const (
 	// uiNodeTimeout limits the wait for a node's page before the next node is tried.
 	uiNodeTimeout = 5 * time.Second
-	// uiSurveyInterval is how often "arakoon ui" looks for changes of the membership.
+	// uiSurveyInterval is how often "arakoon status --web" looks for changes of the membership.
 	uiSurveyInterval = 30 * time.Second
 )
 
 type uiOptions struct {
 	port      uint16
 	noBrowser bool
-}
-
-// UICommand returns the command "arakoon ui".
-func UICommand(a *term.App) *cobra.Command {
-	var o uiOptions
-	cmd := &cobra.Command{
-		Use:   "ui [NODE]",
-		Short: "Open the status page and the key browser",
-		Long: `Open the status page of NODE, or of the master, in a web browser. The command runs a
-proxy on 127.0.0.1 until it is interrupted. The proxy connects to the nodes' admin
-ports with your certificate or token, so the key browser shows the keys that you may
-read. It cannot change anything. If the node fails, another node serves the pages.
-
-The command prints a link, and opens it with $BROWSER or the desktop's browser. A
-link works only once, and the command then prints the next one. Keep it secret.`,
-		Example: `  arakoon ui
-  arakoon ui arakoon_1
-  ssh -t -L 8400:127.0.0.1:8400 m10 arakoon ui --port 8400    # on another machine`,
-		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return ui(cmd.Context(), a, args, o) },
-	}
-	cmd.Flags().Uint16Var(&o.port, "port", 0, "local port of the proxy (default: any free port)")
-	cmd.Flags().BoolVar(&o.noBrowser, "no-browser", false, "only print the link")
-	return cmd
 }
 
 func ui(ctx context.Context, a *term.App, named []string, o uiOptions) error {

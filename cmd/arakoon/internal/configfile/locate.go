@@ -57,9 +57,11 @@ func UserPath() string {
 // SinglePath returns the configuration file of a single node with the given state directory.
 func SinglePath(dir string) string { return filepath.Join(dir, stateFileName) }
 
-// ForClient returns the first configuration file that exists in one of the default locations, or ""
-// if there is none.
-func ForClient() string { return cmp.Or(firstExisting(LegacyPath, UserPath()), ForMachine()) }
+// ForClient returns the first configuration file that exists in one of the default locations, or else
+// that of the user's running development cluster. It returns "" if there is none.
+func ForClient() string {
+	return cmp.Or(firstExisting(LegacyPath, UserPath()), ForMachine(), runningDev())
+}
 
 // ForMachine returns the configuration file of this machine's node, or "" if there is none. If
 // DefaultHome is not accessible, the path in that directory is returned anyway, because a permission
@@ -75,10 +77,10 @@ func ForMachine() string {
 // ForServer is like ForClient for commands that need the options of the nodes. It prefers the
 // machine's file, and ignores the user's file if that has only the options of a client.
 func ForServer() string {
-	if path := ForMachine(); path != "" || !DescribesServers(UserPath()) {
+	if path := ForMachine(); path != "" || !DescribesServers(ForClient()) {
 		return path
 	}
-	return UserPath()
+	return ForClient()
 }
 
 // DescribesServers reports whether the file at path has options that only nodes need.

@@ -47,7 +47,7 @@ func SendAdminRequest(ctx context.Context, cfg *config.Config, path string) (nod
 	case len(errs) > 0: // Connection errors are more informative than "not master" responses.
 		return "", errors.Join(errs...)
 	case masterIsRemote:
-		return "", fmt.Errorf("cannot send the request to the master on another machine (see arakoon master show): %w", adminclient.ErrLoopbackOnly)
+		return "", fmt.Errorf("cannot send the request to the master on another machine (see arakoon cluster master): %w", adminclient.ErrLoopbackOnly)
 	case len(elsewhere) > 0:
 		return "", fmt.Errorf("%w: %w", client.ErrNoMaster, errors.Join(elsewhere...))
 	}

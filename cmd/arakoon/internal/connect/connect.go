@@ -115,7 +115,7 @@ func FindCluster(a *term.App) (*config.Config, error) {
 	}
 	if path == "" {
 		return nil, term.UsageErrorf("no cluster specified: pass --config FILE or set ARAKOON_CONFIG, " +
-			"or pass --endpoints HOST:PORT (if you have no cluster yet, run arakoon server)")
+			"or pass --endpoints HOST:PORT (if you have no cluster yet, run arakoon dev)")
 	}
 	cfg, warnings, err := config.LoadClient(path)
 	a.PrintConfigWarnings(warnings)

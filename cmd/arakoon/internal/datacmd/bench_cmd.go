@@ -15,7 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// BenchCommand returns the command "arakoon bench".
+// BenchCommand returns the command "arakoon cluster bench".
 func BenchCommand(a *term.App) *cobra.Command {
 	var p load.Plan
 	c := &cobra.Command{
@@ -38,9 +38,9 @@ exit code 9. Ctrl-C stops the benchmark early and prints the results so far.
 Latencies are in milliseconds. STALL is the longest interval without any response.
 UNKNOWN counts updates whose outcome is unknown, for example after a change of
 master.`,
-		Example: `  arakoon bench
-  arakoon bench mixed --clients 256 --duration 1m
-  arakoon bench sequences ranges --clients 16 --prefix app/bench/ -o json`,
+		Example: `  arakoon cluster bench
+  arakoon cluster bench mixed --clients 256 --duration 1m
+  arakoon cluster bench sequences ranges --clients 16 --prefix app/bench/ -o json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				p.Kinds = []load.Kind{load.Updates, load.Reads}
@@ -84,7 +84,7 @@ func bench(ctx context.Context, a *term.App, p *load.Plan) error {
 	results, leftover, err := p.Execute(ctx, func() (*client.Client, error) { return connect.NewClient(a, cfg) })
 	progressInPlace(a, "")
 	if leftover != "" {
-		a.PrintWarnings([]string{"benchmark keys may remain; remove them with: arakoon delete-prefix " +
+		a.PrintWarnings([]string{"benchmark keys may remain; remove them with: arakoon delete --prefix " +
 			a.Show([]byte(leftover))})
 	}
 	if errors.Is(err, load.ErrWrong) {

@@ -1,6 +1,8 @@
 package datacmd
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -95,18 +97,27 @@ func printUpdate(a *term.App, revision int64) error {
 
 // SetCommand returns the command "arakoon set".
 func SetCommand(a *term.App) *cobra.Command {
+	var expected []string
+	var ifAbsent bool
 	c := &cobra.Command{
 		Use:     "set KEY VALUE",
 		Aliases: []string{"put"},
 		Short:   "Set the value of a key",
 		Long: `Set the value of a key. If VALUE is -, the value is read verbatim from standard
-input. With --etcd, the key is detached from its lease, as by "etcdctl put".`,
+input. With --etcd, the key is detached from its lease, as by "etcdctl put".
+
+With --if or --if-absent, the update of a native key is a compare-and-swap. The command
+prints the previous value, and exits with status 4 if that was not as expected.`,
 		Example: `  arakoon set colour green
+  arakoon set colour blue --if green
   arakoon set picture - < picture.png
   arakoon set --hex 00ff cafe
   arakoon set app/flag on --etcd`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if expected != nil || ifAbsent {
+				return swap(cmd.Context(), a, args[0], expected, args[1:])
+			}
 			key, err := singleKey(a, args[0])
 			if err != nil {
 				return err
@@ -125,19 +136,44 @@ input. With --etcd, the key is detached from its lease, as by "etcdctl put".`,
 		},
 	}
 	addEtcdFlag(a, c)
+	addIfFlag(c, &expected)
+	c.Flags().BoolVar(&ifAbsent, "if-absent", false, "require that the key does not exist")
+	c.MarkFlagsMutuallyExclusive("if", "if-absent", "etcd")
 	return c
+}
+
+// addIfFlag adds the flag --if, which stores its value as the only element of *expected.
+func addIfFlag(c *cobra.Command, expected *[]string) {
+	c.Flags().Func("if", "require that the key has this `value`", func(value string) error {
+		*expected = []string{value}
+		return nil
+	})
 }
 
 // DeleteCommand returns the command "arakoon delete".
 func DeleteCommand(a *term.App) *cobra.Command {
+	var expected []string
+	var prefix, yes bool
 	c := &cobra.Command{
 		Use:     "delete KEY",
 		Aliases: []string{"del"},
-		Short:   "Delete a key",
-		Long:    "Delete a key. Exit with status 3 if the key does not exist.",
-		Example: "  arakoon delete colour\n  arakoon delete app/flag --etcd",
-		Args:    cobra.ExactArgs(1),
+		Short:   "Delete a key, or all keys with a prefix",
+		Long: `Delete a key. Exit with status 3 if the key does not exist. --if works as it does for
+"arakoon set".
+
+With --prefix, print the number of deleted keys. The deletion is atomic, unless it
+exceeds the limit of one etcd update (131,072 keys). The command then warns and deletes
+in steps. If it is interrupted, run it again.`,
+		Example: `  arakoon delete colour
+  arakoon delete --prefix tmp/ --etcd`,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if prefix {
+				return deletePrefix(cmd.Context(), a, args[0], yes)
+			}
+			if expected != nil {
+				return swap(cmd.Context(), a, args[0], expected, nil)
+			}
 			key, err := singleKey(a, args[0])
 			if err != nil {
 				return err
@@ -152,113 +188,69 @@ func DeleteCommand(a *term.App) *cobra.Command {
 		},
 	}
 	addEtcdFlag(a, c)
+	addIfFlag(c, &expected)
+	c.Flags().BoolVar(&prefix, "prefix", false, "delete all keys that begin with KEY")
+	c.Flags().BoolVar(&yes, "yes", false, "confirm that an empty prefix deletes every key")
+	c.MarkFlagsMutuallyExclusive("if", "prefix")
+	c.MarkFlagsMutuallyExclusive("if", "etcd")
 	return c
 }
 
 const notAtomicWarning = "the prefix has too many keys for one update, so they are deleted in steps. This is not " +
 	"atomic: other clients see a partial deletion, and keys that are written meanwhile may remain"
 
-// DeletePrefixCommand returns the command "arakoon delete-prefix".
-func DeletePrefixCommand(a *term.App) *cobra.Command {
-	var yes bool
-	c := &cobra.Command{
-		Use:   "delete-prefix PREFIX",
-		Short: "Delete all keys with a prefix",
-		Long: `Delete all keys with a prefix and print the number of deleted keys. The empty prefix
-deletes every key and requires --yes.
-
-The deletion is atomic, unless it exceeds the limit of one etcd update (131,072 keys).
-The command then warns and deletes in steps. If it is interrupted, run it again.`,
-		Example: `  arakoon delete-prefix tmp/
-  arakoon delete-prefix "" --yes`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			prefix, err := a.DecodeKey(args[0])
-			if err != nil {
-				return err
-			}
-			if prefix == "" && !yes {
-				return term.UsageErrorf("the empty prefix deletes every key: pass --yes to confirm")
-			}
-			return withKeySpace(a, nil, func(s keySpaces) error {
-				n, revision, err := s.selected.DeletePrefix(cmd.Context(), prefix)
-				// The cluster checks roles before limits, so steps begin only if the whole prefix may be deleted.
-				if etcd, isEtcd := s.selected.(keyspace.Etcd); isEtcd && errors.Is(err, client.ErrLimit) {
-					a.PrintWarnings([]string{notAtomicWarning})
-					n, revision, err = etcd.DeletePrefixInSteps(cmd.Context(), prefix)
-				}
-				if err != nil {
-					return err
-				}
-				if n == 0 {
-					defer s.explainEmpty(cmd.Context(), client.Prefix(prefix))
-				}
-				if a.IsJSON() {
-					return a.PrintJSON(withRevision(a, term.Object{"deleted": n}, revision))
-				}
-				_, err = fmt.Fprintln(a.Stdout, n)
-				return err
-			})
-		},
+func deletePrefix(ctx context.Context, a *term.App, argument string, yes bool) error {
+	prefix, err := a.DecodeKey(argument)
+	if err != nil {
+		return err
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "confirm deleting every key")
-	addEtcdFlag(a, c)
-	return c
+	if prefix == "" && !yes {
+		return term.UsageErrorf("the empty prefix deletes every key: pass --yes to confirm")
+	}
+	return withKeySpace(a, nil, func(s keySpaces) error {
+		n, revision, err := s.selected.DeletePrefix(ctx, prefix)
+		// The cluster checks roles before limits, so steps begin only if the whole prefix may be deleted.
+		if etcd, isEtcd := s.selected.(keyspace.Etcd); isEtcd && errors.Is(err, client.ErrLimit) {
+			a.PrintWarnings([]string{notAtomicWarning})
+			n, revision, err = etcd.DeletePrefixInSteps(ctx, prefix)
+		}
+		if err != nil {
+			return err
+		}
+		if n == 0 {
+			defer s.explainEmpty(ctx, client.Prefix(prefix))
+		}
+		if a.IsJSON() {
+			return a.PrintJSON(withRevision(a, term.Object{"deleted": n}, revision))
+		}
+		_, err = fmt.Fprintln(a.Stdout, n)
+		return err
+	})
 }
 
-// errNotSwapped is returned by test-and-set if the current value differs from the expected value.
+// errNotSwapped is returned by swap if the current value differs from the expected value.
 var errNotSwapped = fmt.Errorf("the current value differs from the expected value; nothing was changed: %w", client.ErrAssertionFailed)
 
-// TestAndSetCommand returns the command "arakoon test-and-set".
+// TestAndSetCommand returns the hidden command "arakoon test-and-set".
 func TestAndSetCommand(a *term.App) *cobra.Command {
 	var absent, remove bool
 	c := &cobra.Command{
-		Use:   "test-and-set KEY [EXPECTED] [WANTED]",
-		Short: "Set a key if it has the expected value (compare-and-swap)",
-		Long: `Set KEY to WANTED if its current value is EXPECTED, and print the previous value. To
-require that the key does not exist, pass --absent instead of EXPECTED. To delete
-the key, pass --delete instead of WANTED. Exit with status 4 if the value was not as
-expected.`,
-		Example: `  arakoon test-and-set colour green blue
-  arakoon test-and-set colour --absent green
-  arakoon test-and-set colour green --delete`,
-		Args: func(_ *cobra.Command, args []string) error {
-			want := 3
-			if absent {
-				want--
-			}
-			if remove {
-				want--
-			}
-			if len(args) != want {
-				return fmt.Errorf("test-and-set takes %d arguments with these flags, got %d", want, len(args))
-			}
-			if want == 3 && args[1] == "-" && args[2] == "-" {
-				return errors.New("only one of EXPECTED and WANTED can be read from standard input")
-			}
-			return nil
-		},
+		Use:    "test-and-set KEY [EXPECTED] [WANTED]",
+		Short:  `Former spelling of "arakoon set --if" and "arakoon delete --if"`,
+		Hidden: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			key, err := a.DecodeKey(args[0])
-			if err != nil {
-				return err
+			expectedEnd := 2
+			if absent {
+				expectedEnd--
 			}
-			expected, rest, err := optional(a, args[1:], !absent)
-			if err != nil {
-				return err
+			count := expectedEnd + 1
+			if remove {
+				count--
 			}
-			wanted, _, err := optional(a, rest, !remove)
-			if err != nil {
-				return err
+			if len(args) != count {
+				return term.UsageErrorf("test-and-set takes %d arguments with these flags, got %d", count, len(args))
 			}
-			return connect.WithClient(cmd.Context(), a, func(ctx context.Context, c *client.Client, _ *config.Config) error {
-				before, err := c.TestAndSet(ctx, key, expected, wanted)
-				if err != nil {
-					return err
-				}
-				return printSwap(a, key, before, before.Some == expected.Some &&
-					string(before.Bytes) == string(expected.Bytes))
-			})
+			return swap(cmd.Context(), a, args[0], args[1:expectedEnd], args[expectedEnd:])
 		},
 	}
 	c.Flags().BoolVar(&absent, "absent", false, "expect the key not to exist")
@@ -266,14 +258,34 @@ expected.`,
 	return c
 }
 
-// optional decodes args[0] as a value and returns it with the remaining arguments. If present is
-// false, it returns client.None and consumes no argument.
-func optional(a *term.App, args []string, present bool) (client.Option, []string, error) {
-	if !present {
-		return client.None, args, nil
+// swap executes a compare-and-swap. expectedArg and wantedArg each hold one argument, or none for an
+// absent key.
+func swap(ctx context.Context, a *term.App, keyArg string, expectedArg, wantedArg []string) error {
+	if term.OptionalArgument(expectedArg) == "-" && term.OptionalArgument(wantedArg) == "-" {
+		return term.UsageErrorf("only one of the expected and the new value can be read from standard input")
+	}
+	key, keyErr := a.DecodeKey(keyArg)
+	expected, expectedErr := optionalValue(a, expectedArg)
+	wanted, wantedErr := optionalValue(a, wantedArg)
+	if err := cmp.Or(keyErr, expectedErr, wantedErr); err != nil {
+		return err
+	}
+	return connect.WithClient(ctx, a, func(ctx context.Context, c *client.Client, _ *config.Config) error {
+		before, err := c.TestAndSet(ctx, key, expected, wanted)
+		if err != nil {
+			return err
+		}
+		return printSwap(a, key, before, before.Some == expected.Some && bytes.Equal(before.Bytes, expected.Bytes))
+	})
+}
+
+// optionalValue decodes the only element of args, or returns client.None if args is empty.
+func optionalValue(a *term.App, args []string) (client.Option, error) {
+	if len(args) == 0 {
+		return client.None, nil
 	}
 	v, err := a.DecodeValue(args[0])
-	return client.Some(v), args[1:], err
+	return client.Some(v), err
 }
 
 func printSwap(a *term.App, key string, before client.Option, swapped bool) error {

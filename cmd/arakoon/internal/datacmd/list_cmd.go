@@ -17,31 +17,26 @@ import (
 // defaultLimit is the default of --limit.
 const defaultLimit = 100
 
-// listFlags holds the flags of the range and prefix commands.
+// listFlags holds the flags of the list command.
 type listFlags struct {
-	consistency readFlags
-	limit       int
-	keysOnly    bool
-	reverse     bool
-	exFirst     bool
-	exLast      bool
+	consistency  readFlags
+	limit        int
+	keysOnly     bool
+	reverse      bool
+	isRange      bool
+	excludeFirst bool
+	excludeLast  bool
 }
 
-func (l *listFlags) register(c *cobra.Command) {
-	l.consistency.register(c)
-	c.Flags().IntVar(&l.limit, "limit", defaultLimit, "maximum number of entries, or 0 for all")
-	c.Flags().BoolVar(&l.keysOnly, "keys-only", false, "print keys without values")
-	c.Flags().BoolVar(&l.reverse, "reverse", false, "list in descending order")
-}
-
-// RangeCommand returns the command "arakoon range".
-func RangeCommand(a *term.App) *cobra.Command {
+// ListCommand returns the command "arakoon list".
+func ListCommand(a *term.App) *cobra.Command {
 	var l listFlags
 	c := &cobra.Command{
-		Use:   "range [FIRST [LAST]]",
-		Short: "List the entries in a key range",
-		Long: `List the entries from FIRST to LAST, inclusive, in ascending order. An omitted bound
-is unlimited. FIRST is always the lower bound, even with --reverse.
+		Use:   "list [PREFIX] | list --range [FIRST [LAST]]",
+		Short: "List the entries with a prefix or in a range",
+		Long: `List the entries whose keys begin with PREFIX, or all entries, in ascending order.
+With --range, list the entries from FIRST to LAST, inclusive. An omitted bound is
+unlimited. FIRST is always the lower bound, even with --reverse.
 
 --timeout applies to each response, not to the whole listing. With --limit 0
 --output plain, the output is a dump that "arakoon load" can read, with a header
@@ -49,32 +44,49 @@ line and a trailer line that gives the number of entries.
 
 With --etcd, all entries are read at one revision, and JSON output includes their
 revisions, versions and leases.`,
-		Example: `  arakoon range a b
-  arakoon range user/ --exclude-first --limit 0 --keys-only
-  arakoon range --reverse --limit 1
-  arakoon range a b --etcd`,
+		Example: `  arakoon list user/ --keys-only --limit 0
+  arakoon list --range a b --exclude-last
+  arakoon list --etcd --reverse --limit 1`,
 		Args: cobra.MaximumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			span := client.All()
-			for i, arg := range args {
-				key, err := a.DecodeKey(arg)
-				if err != nil {
-					return err
-				}
-				if i == 0 {
-					span.First = bound(key, l.exFirst)
-				} else {
-					span.Last = bound(key, l.exLast)
-				}
+			span, err := l.span(a, args)
+			if err != nil {
+				return err
 			}
 			return list(cmd.Context(), a, span, &l)
 		},
 	}
-	l.register(c)
+	l.consistency.register(c)
 	addEtcdFlag(a, c)
-	c.Flags().BoolVar(&l.exFirst, "exclude-first", false, "exclude FIRST from the range")
-	c.Flags().BoolVar(&l.exLast, "exclude-last", false, "exclude LAST from the range")
+	c.Flags().IntVar(&l.limit, "limit", defaultLimit, "maximum number of entries, or 0 for all")
+	c.Flags().BoolVar(&l.keysOnly, "keys-only", false, "print keys without values")
+	c.Flags().BoolVar(&l.reverse, "reverse", false, "list in descending order")
+	c.Flags().BoolVar(&l.isRange, "range", false, "treat the arguments as the bounds of a range")
+	c.Flags().BoolVar(&l.excludeFirst, "exclude-first", false, "exclude FIRST from the range")
+	c.Flags().BoolVar(&l.excludeLast, "exclude-last", false, "exclude LAST from the range")
 	return c
+}
+
+// span returns the keys that the command's arguments select.
+func (l *listFlags) span(a *term.App, args []string) (client.Span, error) {
+	span := client.All()
+	if !l.isRange && (len(args) > 1 || l.excludeFirst || l.excludeLast) {
+		return span, term.UsageErrorf("a second key, --exclude-first and --exclude-last require --range")
+	}
+	for i, arg := range args {
+		key, err := a.DecodeKey(arg)
+		switch {
+		case err != nil:
+			return span, err
+		case !l.isRange:
+			span = client.Prefix(key)
+		case i == 0:
+			span.First = bound(key, l.excludeFirst)
+		default:
+			span.Last = bound(key, l.excludeLast)
+		}
+	}
+	return span, nil
 }
 
 func bound(key string, exclude bool) client.Bound {
@@ -82,32 +94,6 @@ func bound(key string, exclude bool) client.Bound {
 		return client.Excluding(key)
 	}
 	return client.Including(key)
-}
-
-// PrefixCommand returns the command "arakoon prefix".
-func PrefixCommand(a *term.App) *cobra.Command {
-	var l listFlags
-	c := &cobra.Command{
-		Use:     "prefix [PREFIX]",
-		Aliases: []string{"list", "ls"},
-		Short:   "List the entries with a key prefix",
-		Long: `List the entries whose keys begin with PREFIX, or all entries, in ascending order.
-The output is the same as that of "arakoon range".`,
-		Example: `  arakoon prefix user/
-  arakoon prefix user/ --keys-only --limit 0 --output plain
-  arakoon list --etcd`,
-		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			prefix, err := a.DecodeKey(term.OptionalArgument(args))
-			if err != nil {
-				return err
-			}
-			return list(cmd.Context(), a, client.Prefix(prefix), &l)
-		},
-	}
-	l.register(c)
-	addEtcdFlag(a, c)
-	return c
 }
 
 // list prints the entries in span as they arrive from the cluster.

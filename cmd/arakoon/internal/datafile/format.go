@@ -51,13 +51,13 @@ var formats = []struct {
 	{formatArchivePart, archive.IsObject, "one object of a backup archive",
 		"pass the directory of the whole archive to arakoon backup verify or arakoon restore"},
 	{FormatStore, tree.HasMagic, "a store file",
-		"inspect the store with arakoon store check, or found a new cluster with arakoon restore"},
+		"inspect the store with arakoon node inspect store --verify, or found a new cluster with arakoon restore"},
 	{format: FormatEtcd, matches: etcdsnapshot.HasMagic}, // see EtcdSnapshotRefusal
 	{FormatDump, beginsWith(DumpBegin), "a dump", "write its keys to a running cluster with arakoon load"},
 	{formatGzip, beginsWith("\x1f\x8b"), "a bundle or another compressed file",
 		"install a bundle with arakoon install, or decompress any other file with gunzip"},
 	{formatLog, beginsWith("ARKTLOG\n"), "one file of a transaction log",
-		"pass its directory to arakoon log verify or arakoon log dump"},
+		"pass its directory to arakoon node inspect log --verify or arakoon node inspect log --dump"},
 	{formatConfig, regexp.MustCompile(`^(\s*#.*\n)*\s*\[global\]\r?\n`).Match, "a configuration file",
 		"pass the file with --config"},
 }

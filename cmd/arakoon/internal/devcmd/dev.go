@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/localcluster"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/serve"
@@ -37,6 +38,7 @@ func DevCommand(a *term.App) *cobra.Command {
 process that listens on free loopback ports. The data is kept in --dir and reused by
 the next run. Nodes are not restarted automatically, so you can kill one and watch
 the failover. A directory that another user owns or can write to is refused.
+While the cluster runs, your commands use it unless they find another configuration.
 
 Nodes and clients use TLS with certificates in the same directory. The admin ports
 also accept plain HTTP for browsers. With --plaintext, clients need no certificates,
@@ -190,6 +192,10 @@ func dev(ctx context.Context, a *term.App, o devOptions) (err error) {
 		fmt.Fprintln(a.Stderr, "stopping the nodes")
 		err = errors.Join(err, c.Close())
 	}()
+	// If the announcement fails, printUsage shows how to select the cluster.
+	if announcement, err := configfile.AnnounceDev(c.ConfigPath()); err == nil {
+		defer func() { _ = announcement.Close() }() // exiting releases the lock in any case
+	}
 	for _, name := range c.Names() {
 		if err := c.Start(name); err != nil {
 			return err
@@ -226,24 +232,23 @@ func printUsage(a *term.App, c *localcluster.Cluster, master string, took time.D
 	for _, n := range c.Config().Nodes {
 		fmt.Fprintf(w, "  %s  clients 127.0.0.1:%d  status http://127.0.0.1:%d/  pid %d\n", n.Name, n.ClientPort, n.AdminPort, c.PID(n.Name))
 	}
-	fmt.Fprintf(w, `
-Use it from another terminal:
-
-  export %[1]s=%[2]s
-  %[3]s set colour green
-  %[3]s get colour
-  %[3]s status
-  %[3]s status --watch
+	fmt.Fprint(w, "\nUse it from another terminal:\n\n")
+	if cmp.Or(os.Getenv(term.EnvConfig), os.Getenv(term.EnvEndpoints), configfile.ForClient()) != c.ConfigPath() {
+		fmt.Fprintf(w, "  export %s=%s\n", term.EnvConfig, c.ConfigPath())
+	}
+	fmt.Fprintf(w, `  %[1]s set colour green
+  %[1]s get colour
+  %[1]s status
 
 Kill the master, check the status, and restart the node:
 
-  kill -9 %[4]d
-  %[3]s status
-  %[3]s server --node %[5]s
+  kill -9 %[2]d
+  %[1]s status
+  %[1]s server --config %[3]s --node %[4]s
 
 Press Ctrl-C to stop the nodes. The data is kept.
 
-`, term.EnvConfig, c.ConfigPath(), os.Args[0], c.PID(master), master)
+`, os.Args[0], c.PID(master), c.ConfigPath(), master)
 }
 
 // printEtcdUsage explains how to connect with etcdctl, if the cluster has etcd ports. wanted is the

@@ -47,7 +47,7 @@ func decodeResult(encoded []byte, err error) (mvcc.Result, error) {
 }
 
 var (
-	errDisabled = errors.New("the etcd key space is not enabled on this cluster. To enable it permanently, run: arakoon feature enable revisions")
+	errDisabled = errors.New("the etcd key space is not enabled on this cluster. To enable it permanently, run: arakoon cluster features --enable revisions")
 	errOCaml    = errors.New("the node runs the OCaml Arakoon, which has no etcd key space")
 )
 

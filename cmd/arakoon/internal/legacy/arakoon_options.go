@@ -136,7 +136,7 @@ var Options = []Option{
 	{Name: "--uncompress-tlog", args: oneString, action: true, Unsupported: true,
 		Hint: "all tools read compressed log files directly"},
 	{Name: "--replay-tlogs", args: []argKind{argString, argString, argString}, action: true, Unsupported: true,
-		Hint: "nodes replay their logs at startup; for files of the OCaml Arakoon, use arakoon import"},
+		Hint: "nodes replay their logs at startup; for files of the OCaml Arakoon, use arakoon cluster import"},
 	{Name: "-load-plugin", args: oneString, Unsupported: true,
 		Hint: "user functions are written in Go and built into the binary"},
 	{Name: "--dev-fiddle-store-i", args: []argKind{argString, argInt}, action: true, Unsupported: true,

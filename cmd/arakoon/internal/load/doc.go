@@ -1,5 +1,5 @@
 // Package load generates load on a cluster and records rates, latencies and stalls. It implements
-// "arakoon bench", and the end-to-end tests and "make bench" build on it.
+// "arakoon cluster bench", and the end-to-end tests and "make bench" build on it.
 //
 // # The closed loop
 //
@@ -29,6 +29,6 @@
 //	store.go      the Store interface and its implementation
 //	data.go       keys and values of verified workloads
 //	worker.go     verifying clients for the closed-loop engine
-//	plan.go       "arakoon bench": its limits and its steps
-//	histogram.go  the histogram that "arakoon bench" prints
+//	plan.go       "arakoon cluster bench": its limits and its steps
+//	histogram.go  the histogram that "arakoon cluster bench" prints
 package load

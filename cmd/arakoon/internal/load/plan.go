@@ -13,7 +13,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/client"
 )
 
-// Plan holds the parameters of "arakoon bench". The benchmark creates a set of keys, runs each
+// Plan holds the parameters of "arakoon cluster bench". The benchmark creates a set of keys, runs each
 // workload on them while verifying the responses, and then removes the keys.
 type Plan struct {
 	Kinds            []Kind

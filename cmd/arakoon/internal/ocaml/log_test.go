@@ -121,7 +121,7 @@ func TestLogFile_WrittenByHand(t *testing.T) {
 	require.Equal(t, []string{"0=", "1=6:"}, got)
 }
 
-// Limit: Size of a log entry, key or value for `arakoon import`
+// Limit: Size of a log entry, key or value for `arakoon cluster import`
 func TestLogFile_HostileLengthsTakeNoMemory(t *testing.T) {
 	first := int64(0)
 	for _, c := range []struct {

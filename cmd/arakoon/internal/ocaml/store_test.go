@@ -101,7 +101,7 @@ type endless struct{}
 
 func (endless) Read(p []byte) (int, error) { return len(p), nil }
 
-// Limit: Line length of a dump for `arakoon import`
+// Limit: Line length of a dump for `arakoon cluster import`
 func TestDump_DoesNotBufferAnEndlessLine(t *testing.T) {
 	_, err := ReadDump("f", io.MultiReader(strings.NewReader("i: None\n"), endless{}), pairs{}.add)
 	require.EqualError(t, err, "f, offset 8: the line is longer than 128 MiB")

@@ -13,7 +13,7 @@ import (
 
 // UnfinishedKey marks an incomplete import. It is written before the first imported key, and
 // deleted after all keys have been read back and verified.
-const UnfinishedKey = "arakoon import has not finished"
+const UnfinishedKey = "arakoon cluster import has not finished"
 
 // Cluster imports data into a running cluster.
 type Cluster struct {
@@ -32,7 +32,7 @@ func (c *Cluster) CheckEmpty(ctx context.Context) error {
 	}
 	// The error from Exists is ignored, because the result only selects the error message.
 	if unfinished, _ := c.Client.Exists(ctx, UnfinishedKey); unfinished {
-		return fmt.Errorf("the cluster holds %d keys from an import that has not finished. Next: remove all keys with arakoon delete-prefix '' --yes and run the import again", keys)
+		return fmt.Errorf("the cluster holds %d keys from an import that has not finished. Next: remove all keys with arakoon delete --prefix '' --yes and run the import again", keys)
 	}
 	return fmt.Errorf("the cluster holds %d keys, but an import requires an empty cluster. Next: check that --into refers to the new cluster and that the old cluster is stopped", keys)
 }

@@ -64,7 +64,7 @@ func TestNodes_DoNotStartOnAPartOfAnImport(t *testing.T) {
 	n := oneNode(t)
 	home := n.Configs[0].Home
 	require.ErrorIs(t, n.Import(interrupted(t, &n.Progress), manyKeys(t, "first")), context.Canceled)
-	require.ErrorContains(t, CheckFinished(home), "run arakoon import again")
+	require.ErrorContains(t, CheckFinished(home), "run arakoon cluster import again")
 
 	second := manyKeys(t, "second")
 	require.NoError(t, n.Import(t.Context(), second))

@@ -1,4 +1,4 @@
-// Package ocamlimport implements "arakoon import". It reconstructs the data of an OCaml Arakoon
+// Package ocamlimport implements "arakoon cluster import". It reconstructs the data of an OCaml Arakoon
 // node and writes it to an empty cluster.
 //
 //	store, log ─► Replay ─► scratch file ─► Content ─► Import ─► a running cluster, or

@@ -19,12 +19,12 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// ProveCommand returns the command "arakoon cluster prove".
-func ProveCommand(a *term.App) *cobra.Command {
+// CheckDatacentreCommand returns the command "arakoon cluster check-datacentre".
+func CheckDatacentreCommand(a *term.App) *cobra.Command {
 	var dump string
 	var atBase bool
 	c := &cobra.Command{
-		Use:   "prove DATACENTRE",
+		Use:   "check-datacentre DATACENTRE",
 		Short: "Check that one datacentre's files contain every acknowledged update",
 		Long: `Read the data directories of all nodes in one datacentre, and report whether they
 are certain to contain every acknowledged update. The directories must be on this
@@ -39,8 +39,8 @@ exits with status 9. Typical reasons are a missing or corrupt log, another quoru
 rule, or a datacentre that was exempted from the quorum.
 
 To continue the cluster from these files, use "arakoon cluster recover".`,
-		Example: `  arakoon cluster prove west --config cluster.ini
-  arakoon cluster prove west --config cluster.ini -o json`,
+		Example: `  arakoon cluster check-datacentre west --config cluster.ini
+  arakoon cluster check-datacentre west --config cluster.ini -o json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if connect.ConfigPath(a) == "" {

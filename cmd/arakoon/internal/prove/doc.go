@@ -1,5 +1,5 @@
 // Package prove determines what the files of one datacentre prove about the state of a cluster. It
-// implements "arakoon cluster prove", which verifies the guarantee of the locality rule and changes
+// implements "arakoon cluster check-datacentre", which verifies the guarantee of the locality rule and changes
 // nothing.
 //
 // Package recovery merges the logs, replays them in memory and finds the reasons why an acknowledged

@@ -148,7 +148,7 @@ func (r *restoreRun) revokedLines() (lines []string) {
 		lines = append(lines, fmt.Sprintf("No user, role or token, up to the end of the archive (%v).", revoked.Through))
 	}
 	for _, reason := range revoked.Unknown {
-		lines = append(lines, "Unknown, because "+reason+". Review arakoon user ls.")
+		lines = append(lines, "Unknown, because "+reason+". Review arakoon user list.")
 	}
 	return lines
 }
@@ -158,9 +158,9 @@ func revocationCommand(change command.UserChange) string {
 	user := term.ShellWord(change.Subject())
 	switch c := change.(type) {
 	case command.RevokeRole:
-		return roleCommandLine("revoke", user, c.Grant)
+		return roleCommandLine("user role --revoke", user, c.Grant)
 	case command.GrantRole:
-		return roleCommandLine("grant", user, c.Grant)
+		return roleCommandLine("user role", user, c.Grant)
 	case command.SetToken:
 		return "arakoon user token --remove " + term.Operands(user)
 	case command.SetPassword:
@@ -172,12 +172,12 @@ func revocationCommand(change command.UserChange) string {
 	}
 }
 
-func roleCommandLine(verb, user string, g command.Grant) string {
+func roleCommandLine(name, user string, g command.Grant) string {
 	if strings.ContainsFunc(g.Prefix, func(c rune) bool { return c == '*' || c > unicode.MaxASCII || !unicode.IsPrint(c) }) {
-		return fmt.Sprintf("arakoon role %s --hex %s",
-			verb, term.Operands(user, g.Role.String(), hex.EncodeToString([]byte(g.Prefix))))
+		return fmt.Sprintf("arakoon %s --hex %s",
+			name, term.Operands(user, g.Role.String(), hex.EncodeToString([]byte(g.Prefix))))
 	}
-	return fmt.Sprintf("arakoon role %s %s", verb, term.Operands(user, g.Role.String(), term.ShellWord(g.Prefix)))
+	return fmt.Sprintf("arakoon %s %s", name, term.Operands(user, g.Role.String(), term.ShellWord(g.Prefix)))
 }
 
 func (r *restoreRun) nextSteps() (steps []string) {
@@ -202,7 +202,7 @@ func (r *restoreRun) nextSteps() (steps []string) {
 		steps = append(steps, "Run the commands above before clients can reach the cluster.")
 	}
 	if admin := r.result.FirstAdmin; admin != "" {
-		steps = append(steps, fmt.Sprintf("As %s, add the other users with arakoon user add and arakoon role grant. Until then they are denied.", admin))
+		steps = append(steps, fmt.Sprintf("As %s, add the other users with arakoon user add and arakoon user role. Until then they are denied.", admin))
 	}
 	return steps
 }

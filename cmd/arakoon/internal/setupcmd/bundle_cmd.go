@@ -14,8 +14,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 )
 
-// BundleCommand returns the command "arakoon bundle".
-func BundleCommand(a *term.App) *cobra.Command {
+func configBundleCommand(a *term.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "bundle [NAME]...",
 		Short: "Write the bundles of nodes and users again",
@@ -26,8 +25,8 @@ administrator, and of the users that already have one.
 A bundle is one file with the configuration, a certificate and its private key, which
 "arakoon install" installs on another machine. The administrator's bundle also contains
 the key of the CA. Bundles are written to NAME-bundles next to the configuration file.`,
-		Example: `  arakoon bundle
-  arakoon bundle arakoon_1 alice`,
+		Example: `  arakoon config bundle
+  arakoon config bundle arakoon_1 alice`,
 		RunE: func(_ *cobra.Command, names []string) error {
 			source, err := BundleSource(a)
 			if err != nil {
@@ -115,7 +114,7 @@ func RefreshBundles(a *term.App, ca *authority.Authority) error {
 		err = writeBundles(a, source, withWrittenBundles(source, nil))
 	}
 	if err != nil {
-		return fmt.Errorf("wrote the certificates in %s, but could not update the bundles: %v. Afterwards run: arakoon bundle", filepath.Dir(ca.CAPath()), err)
+		return fmt.Errorf("wrote the certificates in %s, but could not update the bundles: %v. Afterwards run: arakoon config bundle", filepath.Dir(ca.CAPath()), err)
 	}
 	_, err = fmt.Fprintf(a.Stderr, "updated the bundles in %s\n", bundle.Dir(path))
 	return err

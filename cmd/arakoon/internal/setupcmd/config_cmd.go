@@ -33,7 +33,7 @@ func ConfigCommand(a *term.App) *cobra.Command {
 		Long:    "Check the configuration file, or add nodes to it. Nodes read the file at startup.",
 		Example: "  arakoon config check\n  arakoon config node arakoon_3=192.168.1.13",
 	}
-	c.AddCommand(configCheckCommand(a), configNodeCommand(a))
+	c.AddCommand(configCheckCommand(a), configNodeCommand(a), configBundleCommand(a))
 	return c
 }
 

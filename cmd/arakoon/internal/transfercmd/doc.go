@@ -1,5 +1,5 @@
 // Package transfercmd implements the commands that bring existing data into a cluster: "arakoon load"
-// for dumps and backups, and "arakoon import" for the files of the OCaml Arakoon.
+// for dumps and backups, and "arakoon cluster import" for the files of the OCaml Arakoon.
 //
 // # Reading order
 //

@@ -23,7 +23,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
-// ImportCommand returns the command "arakoon import".
+// ImportCommand returns the command "arakoon cluster import".
 func ImportCommand(a *term.App) *cobra.Command {
 	var options ocamlimport.Options
 	var into string
@@ -47,8 +47,8 @@ directories. Start the nodes after the import.
 If the input is corrupt, the command exits with status 9 and prints the file, the
 offset, and the --until value that imports everything before the corruption. The
 import needs free space in $TMPDIR for twice the size of the data.`,
-		Example: `  arakoon import /old/arakoon_0
-  arakoon import --store /old/head/head.db /old/tlx /old/tlog --into new.ini`,
+		Example: `  arakoon cluster import /old/arakoon_0
+  arakoon cluster import --store /old/head/head.db /old/tlx /old/tlog --into new.ini`,
 		RunE: func(cmd *cobra.Command, dirs []string) error {
 			switch {
 			case len(dirs) == 0 && options.Store == "":

@@ -53,7 +53,7 @@ exported prefix that the dump lacks, except for keys that are attached to a leas
 A load is not atomic. It sends batches of up to one megabyte, and --timeout applies
 to each batch. "arakoon status" shows an interrupted load until the same input is
 loaded again, or until the load is dismissed.`,
-		Example: `  arakoon range --config old.ini --limit 0 --output plain > all.tsv
+		Example: `  arakoon list --range --config old.ini --limit 0 --output plain > all.tsv
   arakoon load --config new.ini all.tsv
   arakoon load --prune exported.tsv
   arakoon load --dismiss 5c1f0e2a9b7d3c44`,

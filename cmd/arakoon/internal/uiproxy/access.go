@@ -89,7 +89,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 const (
 	msgCrossOrigin = "This proxy refuses requests from other web pages."
-	msgUseLink     = " Open the latest link that arakoon ui has printed."
+	msgUseLink     = " Open the latest link that arakoon status --web has printed."
 )
 
 func equalSecrets(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }

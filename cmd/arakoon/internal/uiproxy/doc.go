@@ -1,4 +1,4 @@
-// Package uiproxy implements the local HTTP proxy of "arakoon ui", which shows the pages of the
+// Package uiproxy implements the local HTTP proxy of "arakoon status --web", which shows the pages of the
 // nodes' admin ports in a browser that has no certificate for the cluster.
 //
 //	browser --> 127.0.0.1:PORT/SESSION/NODE/PAGE --> Proxy --> admin port of NODE, /PAGE

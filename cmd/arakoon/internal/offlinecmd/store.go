@@ -5,54 +5,28 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/spf13/cobra"
-
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/datafile"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
 )
 
-// StoreCommand returns the command "arakoon store".
-func StoreCommand(a *term.App) *cobra.Command {
-	c := &cobra.Command{
-		Use:   "store COMMAND",
-		Short: "Inspect a store file or a backup",
-		Long:  "Inspect a store file or a backup on this machine without contacting the node.",
-		Example: `  arakoon store check /var/lib/arakoon/arakoon_0.db
-  arakoon store stat --config cluster.ini --node arakoon_0`,
+// inspectStore opens the store file in args or of o.node read-only, and prints the report that o selects.
+func inspectStore(a *term.App, args []string, o inspectOptions) error {
+	f, err := datafile.OpenStore(a, args, o.node)
+	if err != nil {
+		return err
 	}
-	c.AddCommand(storeTool(a, "check", "Check the integrity of a store", `Read every page of a store file and verify the checksums, key order, counts and
-content digest. Also verify that each page is accounted for exactly once, as either
-in use or free. Print all problems found and exit with status 9 if there are any.`, checkStore),
-		dumpStoreCommand(a),
-		storeTool(a, "stat", "Show statistics of a store file", `Show statistics of a store file: the number of keys, the pages by type, the tree
-height, the fill factor and both checkpoints.`, statStore))
-	return c
-}
-
-// storeTool returns a subcommand of "arakoon store" that opens a store file read-only and calls do.
-func storeTool(a *term.App, name, short, long string, do func(*term.App, datafile.Store) error) *cobra.Command {
-	var node string
-	c := &cobra.Command{
-		Use:   name + " FILE | " + name + " --config FILE --node NAME",
-		Short: short,
-		Long: long + `
-
-The command does not modify the store file. Stop the node first, because a running
-node would change the file while the command reads it.`,
-		Example: fmt.Sprintf("  arakoon store %s /var/lib/arakoon/arakoon_0.db\n  arakoon store %[1]s --config cluster.ini --node arakoon_0", name),
-		Args:    cobra.MaximumNArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
-			f, err := datafile.OpenStore(a, args, node)
-			if err != nil {
-				return err
-			}
-			defer f.Close()
-			return datafile.StoreError(do(a, f))
-		},
+	defer f.Close()
+	switch {
+	case o.verify:
+		err = checkStore(a, f)
+	case o.dump:
+		w := bufio.NewWriter(a.Stdout)
+		err = errors.Join(tree.Dump(w, f, f.Name, o.values), w.Flush())
+	default:
+		err = statStore(a, f)
 	}
-	c.Flags().StringVar(&node, "node", "", "name of the node in --config whose store to read")
-	return c
+	return datafile.StoreError(err)
 }
 
 func checkStore(a *term.App, f datafile.Store) error {
@@ -98,18 +72,6 @@ func checkStore(a *term.App, f datafile.Store) error {
 		fmt.Fprintln(w, offlineDamageAdvice+". If this file is a backup or a head.db, write a new one from a healthy node instead")
 	}
 	return errors.Join(w.Flush(), failed)
-}
-
-func dumpStoreCommand(a *term.App) *cobra.Command {
-	var values bool
-	c := storeTool(a, "dump", "Print the contents of a store",
-		`Print the checkpoints, pages and keys of a store. With --values, also print values.`,
-		func(a *term.App, f datafile.Store) error {
-			w := bufio.NewWriter(a.Stdout)
-			return errors.Join(tree.Dump(w, f, f.Name, values), w.Flush())
-		})
-	c.Flags().BoolVar(&values, "values", false, "also print values")
-	return c
 }
 
 func statStore(a *term.App, f datafile.Store) error {

@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/connect"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/datafile"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offline"
@@ -19,55 +17,24 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 )
 
-// LogCommand returns the command "arakoon log".
-func LogCommand(a *term.App) *cobra.Command {
-	c := &cobra.Command{
-		Use:   "log COMMAND",
-		Short: "Inspect a node's transaction log",
-		Long:  "Inspect the transaction log files on this machine without contacting the node.",
-		Example: `  arakoon log ls /var/lib/arakoon/arakoon_0
-  arakoon log verify --config cluster.ini --node arakoon_0`,
+// inspectLog opens the transaction log in args or of o.node read-only, and prints the report that o selects.
+func inspectLog(a *term.App, args []string, o inspectOptions) error {
+	dir, archive, err := logDirs(a, args, o.node)
+	if err != nil {
+		return err
 	}
-	c.AddCommand(logTool(a, "ls", "List the files of a transaction log", `List the files of a transaction log, oldest first, with their instance ranges and
-sizes and whether they are compressed or corrupt. Only headers are read.`, listLog),
-		logTool(a, "dump", "Print the contents of a transaction log", `Print a transaction log with one line per batch and per record. Corruption is
-detected by the same rules as at node startup.`, dumpLog),
-		logTool(a, "verify", "Check the integrity of a transaction log", `Read the whole transaction log, including compressed files, and verify every
-checksum and the continuity between files. Print any corruption and exit with status
-9. A torn write at the end of the log, as left by a power failure, is not
-corruption.`, verifyLog))
-	return c
-}
-
-// logTool returns a subcommand of "arakoon log" that opens a transaction log read-only and calls
-// do.
-func logTool(a *term.App, name, short, long string, do func(*term.App, *offline.Disk) error) *cobra.Command {
-	var node string
-	c := &cobra.Command{
-		Use:   name + " DIR | " + name + " --config FILE --node NAME",
-		Short: short,
-		Long: long + `
-
-The command does not modify the log. If the node is running, the command sees the
-data written so far. If the node keeps compressed log files in a separate tlx_dir,
-pass --config and --node instead of DIR.`,
-		Example: fmt.Sprintf("  arakoon log %s /var/lib/arakoon/arakoon_0\n  arakoon log %[1]s --config cluster.ini --node arakoon_0", name),
-		Args:    cobra.MaximumNArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
-			dir, archive, err := logDirs(a, args, node)
-			if err != nil {
-				return err
-			}
-			d, err := offline.Open(dir, archive)
-			if err != nil {
-				return err
-			}
-			defer d.Close()
-			return do(a, d)
-		},
+	d, err := offline.Open(dir, archive)
+	if err != nil {
+		return err
 	}
-	c.Flags().StringVar(&node, "node", "", "name of the node in --config whose log to read")
-	return c
+	defer d.Close()
+	switch {
+	case o.verify:
+		return verifyLog(a, d)
+	case o.dump:
+		return dumpLog(a, d)
+	}
+	return listLog(a, d)
 }
 
 // logDirs returns the directories of the log and of its compressed files, from either a directory
@@ -135,7 +102,7 @@ func instance(i core.Instance) string {
 	return strconv.FormatUint(uint64(i), 10)
 }
 
-// segmentNote returns the NOTE column of "log ls" for a log file.
+// segmentNote returns the NOTE column for a log file.
 func segmentNote(s *tlog.SegmentInfo) string {
 	var notes []string
 	if !s.Live {
