@@ -39,7 +39,8 @@ func repairOutlook(node string, r *replica.RepairStatus) string {
 	caution := ""
 	if r.Lost() {
 		caution = ". It acknowledges no updates until then. Do not stop it unless the other nodes are healthy"
-		next = "save the readable data for a later arakoon load (arakoon node backup " +
+		next = "save the readable data for a later arakoon load " +
+			"(arakoon backup create --store-file --node " +
 			node + " FILE --allow-stale), because stopping the node destroys its open files, and then " + next
 	}
 	switch {

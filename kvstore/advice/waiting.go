@@ -40,7 +40,7 @@ var waitTexts = map[replica.WaitReason]string{
 	replica.WaitStoringGenesis: "this node is writing the identity of its cluster to its disk",
 	replica.WaitExistingCluster: "this node's log directory is empty although cluster_incarnation refers to an " +
 		"existing cluster: check that its disk is mounted. The node joins as soon as a member listed in its " +
-		"configuration file is up (arakoon member list -o ini prints the current configuration). A new member must " +
+		"configuration file is up (arakoon status -o ini prints the current configuration). A new member must " +
 		"first be added with arakoon member add",
 	replica.WaitBootstrapPermission: "this node has no data, and has found no cluster to join. Next: check that its " +
 		"disk is mounted and that the other nodes are running. If all nodes have lost their data, stop them and run " +

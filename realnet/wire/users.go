@@ -30,7 +30,7 @@ func decodeUserChange(payload []byte) (command.Update, error) {
 }
 
 // DescribeChange formats a user change in command-line syntax, for the audit log. verb is the
-// subcommand, such as "role grant", and object contains its arguments. The hash of a token or
+// subcommand of release 0.2.0, such as "role grant", and object contains its arguments. The hash of a token or
 // password is never included.
 func DescribeChange(c command.UserChange) (verb, object string) {
 	grant := func(g command.Grant) string { return " " + g.Role.String() + " " + strconv.Quote(g.Prefix) }

@@ -99,7 +99,7 @@ var completions = map[string]completion{
 	"FEATURE":          completeWords(clusterinfo.FeatureRevisions),
 
 	"--output": completeWords(term.OutputTable, term.OutputPlain, term.OutputJSON, term.OutputJSONL),
-	"member list --output": completeWords(term.OutputTable, term.OutputPlain, term.OutputJSON, term.OutputJSONL,
+	"status --output": completeWords(term.OutputTable, term.OutputPlain, term.OutputJSON, term.OutputJSONL,
 		term.OutputINI),
 	"--role":    completeWords("read", "write", "admin"),
 	"--level":   completeWords("local"),

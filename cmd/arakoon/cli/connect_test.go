@@ -28,7 +28,7 @@ func TestConnect_AnAddressIsEnough(t *testing.T) {
 		{"status || test $? = 10", "arakoon_2"},
 		{"ping", "arakoon_2"},
 		{"node status arakoon_2", "arakoon_2"},
-		{"member ls -o ini", "cluster_id = ricky"},
+		{"status -o ini", "cluster_id = ricky"},
 		{"user ls", "admin on all keys"},
 		{"backup create full.backup", "full.backup"},
 	}...) {

@@ -33,7 +33,8 @@ func TestTheHelpListsFewCommands(t *testing.T) {
 	assert.LessOrEqual(t, len(runnable), 55)
 }
 
-// Each line of the file has a command of release 0.2.0 and, after a colon, its flags.
+// Each line of the file has a command of release 0.2.0 and, after a colon, its flags. The flag --unlock-etcd
+// is missing, because its removal is documented.
 func TestEveryCommandAndFlagOfThePreviousReleaseIsAccepted(t *testing.T) {
 	text, err := os.ReadFile("testdata/commands-0.2.0.txt")
 	require.NoError(t, err)

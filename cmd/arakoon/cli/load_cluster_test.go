@@ -138,7 +138,7 @@ func TestLoad_ChangesNothingInAClusterInUseWithoutConsent(t *testing.T) {
 	r.writeDump("old.tsv", "", "v\told", etcdLine("a", "old"))
 	r.writeDump("new.tsv", "", "v\tnew", etcdLine("a", "new"))
 	r.ok("m10", "arakoon load old.tsv")
-	for _, line := range []string{"arakoon node backup arakoon_0 store.db", "arakoon backup list store.db"} {
+	for _, line := range []string{"arakoon backup create --store-file store.db", "arakoon backup list store.db"} {
 		require.Contains(t, r.ok("m10", line), "the etcd key space and", line)
 	}
 	r.ok("m10", "arakoon backup create full.backup && arakoon load --yes new.tsv")

@@ -108,6 +108,7 @@ The commands of release 0.2.0 still work, but the help no longer lists them.
 |---|---|
 ` +
 	"| `ping`, `node health`, `node status` | `status NODE` |\n" +
+	"| `member ls` | `status` |\n" +
 	"| `node backup` | `backup create --store-file` |\n" +
 	"| `role ls` | `user list` |\n" +
 	"| `test-and-set` | `set --if`, `delete --if` |\n"

@@ -67,7 +67,7 @@ user with the same name stay revoked, so use --bundle or "arakoon user cert".
 A cluster from "arakoon init" starts with the user admin. In a cluster without users,
 the name of the first user must match your own client certificate, and that user gets
 the admin role on all keys. From then on, the cluster denies every request that no role
-allows. Access control cannot be disabled again, so collect the names of all clients first.
+allows. Access control cannot be disabled again, so collect all clients' names first.
 
 Without TLS there are no certificates. Pass --token-file for the first user instead.
 The command writes a new token to that file, and later commands need the same flag.`,

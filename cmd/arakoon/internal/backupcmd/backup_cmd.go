@@ -81,7 +81,7 @@ func resolveSource(a *term.App, location string) (SourceLocation, error) {
 type Source struct {
 	SourceLocation
 	// Catalog describes an archive, or a single backup as if it were an archive. It is nil if the
-	// source is a store file, as written by "arakoon node backup", or an etcd snapshot.
+	// source is a store file, as written by "backup create --store-file", or an etcd snapshot.
 	Catalog *archive.Catalog
 	Bucket  archive.Bucket // nil for a file
 	Etcd    *EtcdSnapshot  // nil unless the source is an etcd snapshot

@@ -145,7 +145,7 @@ func atArchivingMaster(ctx context.Context, a *term.App, request func(*config.Co
 			}
 			n := cfg.Node(name)
 			if n == nil {
-				return fmt.Errorf("the master %s is not in the configuration. Next: arakoon member list -o ini", name)
+				return fmt.Errorf("the master %s is not in the configuration. Next: arakoon status -o ini", name)
 			}
 			err = request(cfg, n)
 			refused, _ := errors.AsType[*adminclient.StatusError](err)

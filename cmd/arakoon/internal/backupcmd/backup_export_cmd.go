@@ -118,7 +118,7 @@ func (e *prefixExport) fromCatalog(ctx context.Context, catalog *archive.Catalog
 	return errors.Join(e.write(ctx, store, out), store.Close())
 }
 
-// fromStoreFile exports from a backup that "arakoon node backup" has written. It needs no replay.
+// fromStoreFile exports from a backup that "backup create --store-file" has written. It needs no replay.
 func (e *prefixExport) fromStoreFile(ctx context.Context, path string, target archive.Target, out io.Writer) error {
 	if target != (archive.Target{}) {
 		return term.UsageErrorf("%s holds only one state: omit --to-time, --to-instance and --history", path)

@@ -24,13 +24,12 @@ import (
 func MemberCommand(a *term.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "member COMMAND",
-		Short: "List, add, remove and replace cluster members",
-		Long: `List, add, remove and replace cluster members. Changes are made one at a time while
-the cluster keeps serving.
+		Short: "Add, remove and replace cluster members",
+		Long: `Add, remove and replace cluster members. Changes are made one at a time while
+the cluster keeps serving. "arakoon status" lists the members.
 
 ` + sameNameAdvice("NODE"),
-		Example: `  arakoon member list
-  arakoon member add arakoon_3 arakoon_4
+		Example: `  arakoon member add arakoon_3 arakoon_4
   arakoon member replace arakoon_2 arakoon_5`,
 	}
 	c.AddCommand(memberListCommand(a), memberAddCommand(a), memberRemoveCommand(a), memberReplaceCommand(a),
@@ -47,38 +46,32 @@ func sameNameAdvice(node string) string {
 
 func memberListCommand(a *term.App) *cobra.Command {
 	return &cobra.Command{
-		Use:   "list",
-		Short: "List the members, or generate a configuration file from them",
-		Long: `List the members as reported by the master, or by the most up-to-date node if there
-is no master. One running node from the configuration is sufficient.
-
-With --output ini, print a configuration file for nodes and clients. The members,
-their addresses and cluster_incarnation come from the running cluster. All other
-settings are copied from --config, including the sections of learners that are not
-members. Comments are not copied.`,
-		Example: `  arakoon member list
-  arakoon member list -o json
-  arakoon member list -o ini > new.ini`,
+		Use:         "list",
+		Short:       `Replaced by "arakoon status"`,
+		Hidden:      true,
 		Args:        cobra.NoArgs,
 		Annotations: map[string]string{"output": term.OutputINI},
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			file, s, err := connect.Survey(cmd.Context(), a)
-			if err != nil {
-				return err
-			}
-			ms, err := s.Best()
-			if err != nil {
-				return err
-			}
-			if a.Flags.Output == term.OutputINI {
-				text, err := members.File(file, ms)
-				_, werr := fmt.Fprint(a.Stdout, text)
-				return errors.Join(err, werr)
-			}
-			defer a.PrintWarnings(s.Warnings())
-			return printMembers(a, ms)
-		},
+		RunE:        func(cmd *cobra.Command, _ []string) error { return listMembers(cmd.Context(), a) },
 	}
+}
+
+// listMembers prints the members according to the master, or else to the most up-to-date node.
+func listMembers(ctx context.Context, a *term.App) error {
+	file, s, err := connect.Survey(ctx, a)
+	if err != nil {
+		return err
+	}
+	ms, err := s.Best()
+	if err != nil {
+		return err
+	}
+	if a.Flags.Output == term.OutputINI {
+		text, err := members.File(file, ms)
+		_, werr := fmt.Fprint(a.Stdout, text)
+		return errors.Join(err, werr)
+	}
+	defer a.PrintWarnings(s.Warnings())
+	return printMembers(a, ms)
 }
 
 func printMembers(a *term.App, ms *clusterinfo.Membership) error {

@@ -41,14 +41,20 @@ above 100,000 keys or 64 MiB. SIZE is an estimate that includes history.
 With NODE, show the log positions, background jobs, address, version, response time and
 readiness checks of the named nodes. Exit with status 5 unless all of them are ready.
 
+--output ini prints a configuration file. The members, their addresses and
+cluster_incarnation come from the cluster, and all other settings from --config.
+
 --web opens the status page and the key browser of NODE, or of the master. The command
 runs a read-only proxy on 127.0.0.1, which uses your credentials and survives the failure
 of a node. Each link that the command prints works only once. Keep it secret.`,
 		Example: `  arakoon status
   arakoon status arakoon_1 --watch
   ssh -t -L 8400:127.0.0.1:8400 m10 arakoon status --web --port 8400`,
+		Annotations: map[string]string{"output": term.OutputINI},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
+			case a.Flags.Output == term.OutputINI:
+				return listMembers(cmd.Context(), a)
 			case web && len(args) <= 1 && !watch && checks.complete():
 				return ui(cmd.Context(), a, args, page)
 			case web || page != uiOptions{}:

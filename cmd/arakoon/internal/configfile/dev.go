@@ -39,8 +39,8 @@ func AnnounceDev(path string) (io.Closer, error) {
 	return f, nil
 }
 
-// runningDev returns the configuration file of the user's running development cluster, or "".
-func runningDev() string {
+// RunningDev returns the configuration file of the user's running development cluster, or "".
+func RunningDev() string {
 	f, err := os.Open(filepath.Join(StateDir(), devFileName))
 	if err != nil {
 		return ""

@@ -60,7 +60,7 @@ func SinglePath(dir string) string { return filepath.Join(dir, stateFileName) }
 // ForClient returns the first configuration file that exists in one of the default locations, or else
 // that of the user's running development cluster. It returns "" if there is none.
 func ForClient() string {
-	return cmp.Or(firstExisting(LegacyPath, UserPath()), ForMachine(), runningDev())
+	return cmp.Or(firstExisting(LegacyPath, UserPath()), ForMachine(), RunningDev())
 }
 
 // ForMachine returns the configuration file of this machine's node, or "" if there is none. If

@@ -23,7 +23,7 @@ type Format uint8
 const (
 	formatOther       Format = iota
 	FormatBackup             // written by "arakoon backup create"
-	FormatStore              // a store file, which may be a backup by "arakoon node backup"
+	FormatStore              // a store file, which may be a backup by "backup create --store-file"
 	FormatEtcd               // a bbolt database, which may be a snapshot by "etcdctl snapshot save"
 	formatArchivePart        // an object of an archive other than a full backup
 	FormatDump               // text that begins with DumpBegin

@@ -244,11 +244,11 @@ Kill the master, check the status, and restart the node:
 
   kill -9 %[2]d
   %[1]s status
-  %[1]s server --config %[3]s --node %[4]s
+  %[1]s server --node %[3]s
 
 Press Ctrl-C to stop the nodes. The data is kept.
 
-`, os.Args[0], c.PID(master), c.ConfigPath(), master)
+`, os.Args[0], c.PID(master), master)
 }
 
 // printEtcdUsage explains how to connect with etcdctl, if the cluster has etcd ports. wanted is the

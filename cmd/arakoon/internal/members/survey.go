@@ -270,7 +270,7 @@ func (s *Survey) Differences() (all []string) {
 func (s *Survey) Warnings() (all []string) {
 	if d := s.Differences(); len(d) > 0 {
 		all = append(all, fmt.Sprintf("%s differs from the cluster: %s. "+
-			"Next: arakoon member list -o ini, or install a current bundle", s.file.File, strings.Join(d, "; ")))
+			"Next: arakoon status -o ini, or install a current bundle", s.file.File, strings.Join(d, "; ")))
 	}
 	for _, name := range s.names() {
 		if m := s.responses[name].membership; s.isOurCluster(m) && m.File.MayFound {

@@ -3,7 +3,8 @@
 //
 // # Reading order
 //
-//	log_cmd.go    log
-//	store_cmd.go  store
-//	prove_cmd.go  cluster prove
+//	inspect_cmd.go  node inspect
+//	log.go          its reports about a transaction log
+//	store.go        its reports about a store file
+//	prove_cmd.go    cluster check-datacentre
 package offlinecmd

@@ -41,8 +41,8 @@ func RestoreCommand(a *term.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "restore [SOURCE]",
 		Short: "Create a new cluster from a backup",
-		Long: `Create a new cluster from a backup. SOURCE is a backup file, including one of "node
-backup" or --backup-db, a file from "etcdctl snapshot save", or the directory or
+		Long: `Create a new cluster from a backup. SOURCE is a backup file, including a store file
+from --backup-db, a file from "etcdctl snapshot save", or the directory or
 s3:// URL of an archive. The default is the backup_destination in the configuration
 file. An archive can be restored to any point that "arakoon backup list" shows, and
 the default is the latest.

@@ -42,7 +42,7 @@ func (r *Conn) OpenBackup(ctx context.Context, call BackupCall) (*BackupReader, 
 	case call.Cluster != "" && m.Cluster != call.Cluster:
 		return nil, fmt.Errorf("%s has cluster_incarnation %s instead of %s", r.Label, m.Cluster, call.Cluster)
 	case isOCaml && !call.StoreFile:
-		return nil, fmt.Errorf("%s runs the OCaml Arakoon, which lacks this backup format: use arakoon node backup",
+		return nil, fmt.Errorf("%s runs the OCaml Arakoon, which lacks this backup format: pass --store-file and --node",
 			r.Label)
 	case isOCaml && !call.Stale:
 		return nil, fmt.Errorf("%s runs the OCaml Arakoon, so %w", r.Label, ErrMayBeStale)

@@ -21,6 +21,9 @@ func (o *NodeOptions) resolveConfig(config, dir, listen string) (err error) {
 	if _, err := os.Lstat(configfile.SystemPath); config == "" && err == nil {
 		config = configfile.SystemPath
 	}
+	if dev := configfile.RunningDev(); config == "" && o.Name != "" && dev == configfile.ForClient() {
+		config = dev
+	}
 	o.Config = config
 	if config != "" && dir == "" {
 		return nil

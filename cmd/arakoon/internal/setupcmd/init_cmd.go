@@ -153,7 +153,7 @@ func writeBundlesAndReport(a *term.App, source *bundle.Source, names, next []str
 	cfg := source.Config
 	if err := writeBundles(a, source, names); err != nil {
 		return fmt.Errorf("wrote %s, but not all bundles: %v. Afterwards run: %s",
-			cfg.File, err, commandFor(a, cfg.File, "bundle"))
+			cfg.File, err, commandFor(a, cfg.File, "config bundle"))
 	}
 	if a.IsJSON() {
 		return a.PrintJSON(term.Object{"file": cfg.File, "nodes": cfg.Names(), "bundles": bundlePaths(source, names),
