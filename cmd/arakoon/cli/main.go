@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"regexp"
 
 	"github.com/spf13/pflag"
 
@@ -40,12 +41,23 @@ func run(functions command.Functions, args []string, in io.Reader, out, errw io.
 	trackCommandStart(root, &started)
 	err := root.ExecuteContext(ctx)
 	if err != nil && !started {
-		err = term.UsageErrorf("%v%s", err, flagAdvice(err))
+		err = term.UsageErrorf("%s%s", flagErrorText(err), flagAdvice(err))
 		a.Flags.Output = requestedOutput(args)
 	}
 	code := interrupted(ctx, term.ExitCode(err))
 	a.PrintError(datafile.ExplainConfigError(err), code)
 	return code
+}
+
+var (
+	exclusiveFlagsError = regexp.MustCompile(`^if any flags in the group .*; \[(\S+) ([^ \]]+).* were all set$`)
+	booleanFlagError    = regexp.MustCompile(`strconv\.ParseBool: .*`)
+)
+
+// flagErrorText returns the message of err, and rewords the most obscure ones of cobra.
+func flagErrorText(err error) string {
+	text := exclusiveFlagsError.ReplaceAllString(err.Error(), "--$1 and --$2 cannot be used together")
+	return booleanFlagError.ReplaceAllString(text, "the flag takes no value, so replace = with a space")
 }
 
 // flagAdvice returns the text to append to an error about an unknown flag, or "".

@@ -89,7 +89,7 @@ func TestMember_Refusals(t *testing.T) {
 	expect(term.ExitUsage, "member add arakoon_1 arakoon_1", "listed twice")
 	expect(term.ExitUsage, "member add arakoon_1 --cluster ricky --endpoints arakoon_0=192.168.1.10:4000", "pass --config")
 	expect(term.ExitUsage, "member replace arakoon_0 arakoon_0", "arakoon install arakoon_0.bundle --update --start")
-	expect(term.ExitUsage, "status -o ini", "choose table")
+	expect(term.ExitUsage, "user list -o ini", "choose table")
 	expect(term.ExitFailure, "member remove arakoon_1", "arakoon_1 is not a member. Next: arakoon status")
 	expect(term.ExitFailure, "member replace arakoon_9 arakoon_1", "arakoon_9 is not a member. Next: arakoon status")
 	expect(term.ExitFailure, "member promote arakoon_1", "Next: arakoon member add arakoon_1")

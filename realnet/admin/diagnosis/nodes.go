@@ -163,8 +163,10 @@ func unresponsiveNodes(c *Cluster) (all []Finding) {
 		if r.Response != nil || c.silent() {
 			continue
 		}
-		next := "start it, or check its machine and network. After a lost disk: arakoon install " + r.Name +
-			".bundle --update --start"
+		next := "start it, or check its machine and network"
+		if c.master() != nil { // only a master can give an empty node a vote
+			next += ". After a lost disk: arakoon install " + r.Name + ".bundle --update --start"
+		}
 		f := Finding{Warning, r.Name + " is down or unreachable", next, []string{r.Name}}
 		if isRefusal(": " + r.Failure) {
 			f.Summary, f.Next = splitNext(r.Name + " cannot be checked: " + r.Failure)

@@ -322,6 +322,9 @@ func (l *changeListing) printSummary(w io.Writer, r *changelist.Result) error {
 	case r.Updates == 0:
 		add("Found no changes to %v.", scope)
 	}
+	if r.Updates == 0 && l.query.Until == 0 {
+		add("The changes of the last few seconds may not be archived yet.")
+	}
 	for _, s := range r.Searched {
 		add("Replayed history %d from %v to %v.", s.Timeline, s.From, s.To)
 	}
@@ -411,7 +414,7 @@ func gapsError(gaps []changelist.Gap, restorable []archive.Range) error {
 	case code == term.ExitIntegrity || len(restorable) == 0:
 		text.WriteString("run arakoon backup verify")
 	default:
-		text.WriteString("choose --since and --until within one range of the archive:")
+		text.WriteString("choose times for --since and --until within one range of the archive:")
 		for _, r := range restorable {
 			fmt.Fprintf(&text, "\n    %v", r)
 		}

@@ -55,6 +55,7 @@ The command waits for the archive to catch up, and replays it like "backup chang
 	c.Flags().BoolVar(&u.reverter.Leases, "leases", false, "include keys whose lease still exists, which may be locks")
 	c.Flags().BoolVar(&u.allowStale, "allow-stale", false, "use an archive that lags behind the cluster")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
+		u.spaceGiven = c.Flags().Changed("etcd")
 		if err := u.parse(args[0], *prefix, c.Flags().Changed("prefix")); err != nil {
 			return err
 		}
@@ -70,6 +71,7 @@ type undo struct {
 	a          *term.App
 	flags      *replayFlags
 	allowStale bool
+	spaceGiven bool // whether --etcd was given; a single update does not need the flag
 	mistake    changelist.Mistake
 	reverter   bulk.Reverter
 }
@@ -106,9 +108,18 @@ func (u *undo) run(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
+	if last := u.mistake.Last.Instance; uint64(last) > master.Health.Applied {
+		return term.UsageErrorf("instance %d does not exist, because the cluster is at instance %d. "+
+			"Next: find the INSTANCE with arakoon backup changes KEY", last, master.Health.Applied)
+	}
 	plan, err := u.plan(ctx, master)
 	if err != nil {
 		return explainPlan(err)
+	}
+	if u.spaceGiven && plan.MVCC != u.flags.etcd {
+		space, advice := term.OtherKeySpace(u.flags.etcd)
+		return term.UsageErrorf("instance %s changed the %s key space. Next: check the INSTANCE, or %s",
+			plan.First.Label(), space, advice)
 	}
 	if plan.MVCC && master.Health.Speaks < conditionalEtcdSince {
 		return fmt.Errorf("the master %s is too old to undo changes of etcd keys. Next: upgrade the cluster, or %s",
@@ -214,12 +225,13 @@ func (u *undo) report(plan *changelist.Undo, reasons []string) (err error) {
 	case u.reverter.Write:
 		err = a.PrintSteps(append(lines, fmt.Sprintf("Restored %d of %d keys.", restored, len(plan.Keys))), nil)
 	default:
-		err = a.PrintSteps(append(lines, fmt.Sprintf("Would restore %d of %d keys. Nothing was changed.",
+		err = a.PrintSteps(append(lines, fmt.Sprintf(
+			"Would restore %d of %d keys, counting those that have their old value already. Nothing was changed.",
 			restored, len(plan.Keys))), []string{"repeat the command with --yes"})
 	}
 	if err != nil || len(skipped) == 0 || !u.reverter.Write {
 		return err
 	}
 	return term.ExitErrorf(term.ExitAssertion, "the undo has finished, but skipped %d of the keys. "+
-		"Next: to see their old values, run arakoon backup changes KEY --values", len(skipped))
+		"Next: to see their old values, run arakoon backup changes KEY --values --etcd=%t", len(skipped), plan.MVCC)
 }

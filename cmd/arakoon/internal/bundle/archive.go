@@ -77,7 +77,7 @@ func Read(path string) (*Bundle, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("%v. Next: copy the bundle from the administrator's machine, "+
-			"where arakoon config bundle writes it", err)
+			"where arakoon config bundle writes it to NAME-bundles beside the configuration file", err)
 	}
 	defer func() { _ = f.Close() }() // the file was only read
 	compressed, err := gzip.NewReader(f)

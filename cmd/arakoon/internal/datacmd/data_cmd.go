@@ -145,6 +145,9 @@ prints the previous value, and exits with status 4 if that was not as expected.`
 // addIfFlag adds the flag --if, which stores its value as the only element of *expected.
 func addIfFlag(c *cobra.Command, expected *[]string) {
 	c.Flags().Func("if", "require that the key has this `value`", func(value string) error {
+		if *expected != nil {
+			return errors.New("only one condition is allowed")
+		}
 		*expected = []string{value}
 		return nil
 	})

@@ -84,6 +84,9 @@ func (l *listFlags) span(a *term.App, args []string) (client.Span, error) {
 			span.First = bound(key, l.excludeFirst)
 		default:
 			span.Last = bound(key, l.excludeLast)
+			if key < span.First.Key {
+				a.PrintWarnings([]string{"the range is empty, because LAST sorts before FIRST"})
+			}
 		}
 	}
 	return span, nil

@@ -3,6 +3,7 @@ package datafile
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/connect"
@@ -29,12 +30,15 @@ func OpenStore(a *term.App, args []string, node string) (Store, error) {
 		if err := RefuseWrongKind(args[0], "a store file", FormatStore); err != nil {
 			return Store{}, err
 		}
+		if info, err := os.Stat(args[0]); err == nil && info.IsDir() {
+			return Store{}, term.UsageErrorf("%s is a directory: pass the store file NODE.db", args[0])
+		}
 		dir, name = filepath.Split(args[0])
 		if dir == "" {
 			dir = "."
 		}
 	case len(args) == 1 || node == "" || connect.ConfigPath(a) == "":
-		return Store{}, term.UsageErrorf("no store specified: pass its file, or --config FILE and --node NAME")
+		return Store{}, term.UsageErrorf("specify one store: pass either its file, or --config FILE and --node NAME")
 	default:
 		n, err := connect.ConfiguredNode(a, node)
 		if err != nil {

@@ -2,6 +2,7 @@ package offlinecmd
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -44,7 +45,7 @@ func logDirs(a *term.App, args []string, node string) (dir, archive string, err 
 		return args[0], "", datafile.RefuseWrongKind(args[0], "a directory")
 	}
 	if len(args) == 1 || node == "" || connect.ConfigPath(a) == "" {
-		return "", "", term.UsageErrorf("no log specified: pass its directory, or --config FILE and --node NAME")
+		return "", "", term.UsageErrorf("specify one log: pass either its directory, or --config FILE and --node NAME")
 	}
 	n, err := connect.ConfiguredNode(a, node)
 	if err != nil {
@@ -72,10 +73,12 @@ func describeUserChange(update []byte) string {
 	}
 }
 
+var errNoLog = errors.New("no log files found; pass the node's tlog_dir")
+
 func listLog(a *term.App, d *offline.Disk) error {
 	segments, err := tlog.Ls(d, ".")
-	if err != nil {
-		return err
+	if err != nil || len(segments) == 0 {
+		return cmp.Or(err, errNoLog)
 	}
 	var list []term.Object
 	damaged := false
@@ -142,7 +145,7 @@ func verifyLog(a *term.App, d *offline.Disk) error {
 		return err
 	}
 	if r.Segments == 0 && len(r.Damage) == 0 {
-		return errors.New("no log files found; pass the node's tlog_dir")
+		return errNoLog
 	}
 	var failed error
 	if len(r.Damage) > 0 {

@@ -136,7 +136,7 @@ func initCluster(a *term.App, c configfile.Cluster, args []string, etcdPorts []i
 	next := []string{
 		"copy each node's bundle to its machine, and run there: arakoon install NODE.bundle --new-cluster --start",
 		fmt.Sprintf("check the cluster with %s, or open its status page with %s",
-			commandFor(a, path, "status"), commandFor(a, path, "ui")),
+			commandFor(a, path, "status"), commandFor(a, path, "status --web")),
 	}
 	if strings.HasPrefix(c.Backup, "s3://") {
 		next = slices.Insert(next, 0, "give every node credentials for the bucket, because the bundles contain none. With the package, set AWS_SHARED_CREDENTIALS_FILE in /etc/default/arakoon")
