@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
+	"github.com/openvstorage/arakoon-go/realnet/native"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
@@ -20,10 +21,21 @@ func (s *Server) startEtcd(listeners []net.Listener, audit *guard.Audit) {
 	s.etcdStarting.Add(1)
 	defer s.etcdStarting.Done()
 	c := &s.cfg
+	var shared backend.Native
+	if c.sharesClientPort() {
+		shared = native.SharedPort{Server: s.native, NeedsCertificate: c.TLS.ValidateService}
+		s.clientAddrs = addrsOf(listeners)
+	}
 	s.etcd = c.Etcd(backend.Config{ClusterID: c.ClusterID, Name: c.Name, LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, ProgressPeriod: c.EtcdProgressPeriod,
 		MasterEnables: c.EnableEtcd, Encrypted: c.TLS.Service, NeedsIdentity: c.TLS.Service && c.TLS.ValidateService && !c.TLS.Optional,
 		Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, EtcdLimits: c.EtcdLimits, Log: c.Log,
-		TokenTTL: c.EtcdTokenTTL, Admin: s.admin, Audit: audit}, s, listeners)
+		TokenTTL: c.EtcdTokenTTL, Admin: s.admin, Audit: audit, Native: shared}, s, listeners)
+}
+
+// sharesClientPort reports whether the etcd port of this node also serves the native protocol.
+func (c *Config) sharesClientPort() bool {
+	n := &c.Nodes[c.self()]
+	return n.EtcdPort != 0 && n.EtcdPort == n.ClientPort
 }
 
 // etcdStats returns a function that reports the statistics of the etcd port, or nil if the node has

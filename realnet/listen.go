@@ -29,7 +29,7 @@ func (s *Server) listen() (*listeners, error) {
 		{"admin", s.cfg.AdminListener, n.AdminListenAddresses(), &ls.admin},
 		{"etcd", s.cfg.EtcdListener, n.EtcdListenAddresses(), &ls.etcd},
 	} {
-		if s.cfg.CatchUpOnly && port.to != &ls.peer {
+		if s.cfg.CatchUpOnly && port.to != &ls.peer || s.cfg.sharesClientPort() && port.to == &ls.client {
 			continue
 		}
 		if port.given != nil {

@@ -298,7 +298,9 @@ func (l *loader) checkAddresses(cfg *Config) {
 		for _, ip := range n.IPs {
 			claim(n, ip, "client_port", n.ClientPort)
 			claim(n, ip, "messaging_port", n.MessagingPort)
-			claim(n, ip, "etcd_port", n.EtcdPort)
+			if n.EtcdPort != n.ClientPort { // one port can serve both protocols
+				claim(n, ip, "etcd_port", n.EtcdPort)
+			}
 		}
 		claim(n, n.AdminHost(), "admin_port", n.AdminPort)
 	}

@@ -34,25 +34,34 @@ func (s *Server) accept(l net.Listener) {
 // does not block.
 func (s *Server) admitConn(nc net.Conn) *conn {
 	c := s.newConn(nc)
-	if s.cfg.Slots.AcquireAs(&c.slot, c.slotCaller(), nc.RemoteAddr(), c.Evict) {
-		s.wg.Go(func() { s.dispatch(c) })
+	full := !c.acquireSlot(s.cfg.Slots)
+	if !full || s.cfg.Native != nil && c.acquireSlot(s.cfg.Native.OperatorSlots()) {
+		s.wg.Go(func() { s.dispatch(c, full) })
 	} else {
 		c.Evict()
 	}
 	return c
 }
 
+func (c *conn) acquireSlot(slots *guard.Slots) bool {
+	return slots.AcquireAs(&c.slot, c.slotCaller(), c.RemoteAddr(), c.Evict)
+}
+
 // prefaceMethod begins the connection preface of HTTP/2. No HTTP/1 request begins with it (RFC 9113,
 // section 3.4).
 const prefaceMethod = "PRI "
 
-// dispatch passes a connection to the gRPC server or to the HTTP server, depending on its first
-// bytes. ALPN cannot decide this, because plaintext connections have none and some clients ignore
-// its result.
-func (s *Server) dispatch(c *conn) {
+// dispatch passes a connection to the server of its protocol, depending on its first bytes. ALPN cannot
+// decide this, because plaintext connections have none and some clients ignore its result. If the port is
+// full, only the native protocol is served, because operators use it.
+func (s *Server) dispatch(c *conn, full bool) {
 	first, err := c.readFirstBytes()
 	switch {
-	case err != nil: // nothing is logged, because TCP health probes disconnect without sending data
+	case err == nil && s.cfg.Native != nil && s.cfg.Native.Recognizes(first):
+		c.slot.Release()
+		c.end()
+		s.cfg.Native.Adopt(c.Conn, first)
+	case err != nil || full: // nothing is logged, because TCP health probes disconnect without sending data
 		_ = c.Close()
 	case strings.HasPrefix(string(first), prefaceMethod):
 		s.grpcConns.put(s.grpc.NewConn(c.Conn, first, c))

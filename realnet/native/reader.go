@@ -42,13 +42,10 @@ func (s *session) readLoop() {
 // prologue reads and validates the protocol prologue, which must arrive within the handshake
 // timeout. It reports whether commands may follow.
 func (s *session) prologue() bool {
-	s.buf = make([]byte, 0, minBuffer)
+	s.buf = append(make([]byte, 0, minBuffer), s.buf...)
 	s.setReadTimeout(s.server.cfg.Limits.HandshakeTimeout())
 	defer s.setReadTimeout(0)
-	for {
-		if !s.fill() {
-			return false
-		}
+	for received := len(s.buf) > 0 || s.fill(); received; received = s.fill() {
 		if certs.BeginsTLS(s.buf[0]) {
 			return s.refuseTLS()
 		}
@@ -67,6 +64,7 @@ func (s *session) prologue() bool {
 			return false
 		}
 	}
+	return false
 }
 
 // refuseTLS logs a warning and closes a connection that starts a TLS handshake on a plaintext port.

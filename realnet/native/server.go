@@ -161,14 +161,15 @@ func (v *Server) accept(l net.Listener) {
 		}
 		guard.SetUserTimeout(nc, time.Duration(v.cfg.Limits.ClientStallMS)*time.Millisecond)
 		guard.BoundUnsent(nc)
-		v.startSession(nc)
+		v.startSession(nc, nil)
 	}
 }
 
 // startSession starts serving nc, or closes it if no connection slot is available or the Server is
-// closed.
-func (v *Server) startSession(nc net.Conn) {
+// closed. first holds the bytes that have already been read from nc.
+func (v *Server) startSession(nc net.Conn, first []byte) {
 	s := newSession(v, nc)
+	s.buf = first
 	caller := v.slotCaller(s.user)
 	s.forOperators = !v.slots.AcquireAs(s.slot, caller, nc.RemoteAddr(), s.evict)
 	admitted := !s.forOperators || v.operatorSlots.AcquireAs(s.slot, caller, nc.RemoteAddr(), s.evict)

@@ -195,7 +195,7 @@ func servePiped(t *testing.T, node *fakeBackend, cfg Config) (*Server, *fakeBack
 // connectPipe starts a session on a net.Pipe and returns the client's end.
 func (v *Server) connectPipe() net.Conn {
 	near, far := net.Pipe()
-	v.startSession(far)
+	v.startSession(far, nil)
 	return near
 }
 
@@ -273,7 +273,7 @@ func TestServer_ResponsesOfABatchLeaveInOneWrite(t *testing.T) {
 	nc, err := l.Accept()
 	require.NoError(t, err)
 	c := &countingConn{Conn: nc}
-	v.startSession(c)
+	v.startSession(c, nil)
 	var requests []byte
 	for i := range 50 {
 		requests = append(requests, nettest.Set(fmt.Sprint(i), "v")...)

@@ -98,6 +98,18 @@ type Config struct {
 	Log      *slog.Logger
 	Audit    *guard.Audit // records admin requests
 	Admin    Admin
+	Native   Native // nil unless the port is also the node's client port
+}
+
+// Native takes over the connections of a Port that use the native protocol. Its methods are safe for
+// concurrent use, and do not block.
+type Native interface {
+	// Recognizes reports whether a connection uses the native protocol, given at least its first four bytes.
+	Recognizes(first []byte) bool
+	// Adopt serves or closes a connection that holds no slot. first holds the bytes that have been read from nc.
+	Adopt(nc net.Conn, first []byte)
+	// OperatorSlots returns the slots in which operators can connect when Config.Slots is full.
+	OperatorSlots() *guard.Slots
 }
 
 // Admin provides the parts of the admin port that the etcd port also serves over HTTP. Its methods are

@@ -31,7 +31,11 @@ func (p *Port) admit(s *socket) *Conn {
 	case p.cfg.AllowPlaintext:
 		return p.plaintext(s)
 	}
-	_, _ = s.Write(p.cfg.Refusal) // fails only if the client has disconnected
+	refusal, found := p.cfg.OtherRefusals[first]
+	if !found {
+		refusal = p.cfg.Refusal
+	}
+	_, _ = s.Write(refusal) // fails only if the client has disconnected
 	p.refuse(s, &certs.Error{Reason: certs.PeerUsesPlaintext})
 	return nil
 }

@@ -28,6 +28,8 @@ type Config struct {
 	AllowPlaintext     bool   // also accept connections without TLS
 	Optional           bool   // like AllowPlaintext, but logs a warning (used while migrating to TLS)
 	Refusal            []byte // response to refused plaintext connections, in the port's own protocol
+	// OtherRefusals replaces Refusal for the port's other protocols, by the first byte of a connection.
+	OtherRefusals map[byte][]byte
 	// NextProtocols lists the protocols offered through ALPN. gRPC clients require "h2".
 	NextProtocols []string
 	CPU           Semaphore // limits the CPUs used for handshakes, shared by all ports of a node
