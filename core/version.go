@@ -24,6 +24,7 @@ import (
 //	   Forwarded updates carry deadlines, and followers report their lag (see appendTrailer).
 //	   An etcd transaction can have more than 128 operations (see mvcc.NeedsVersion).
 //	   Certificates can be revoked, login tokens expire, and users have shares of tables (see kvstore/auth).
+//	   A handshake announces all ports and the etcd URLs of a node (see realnet/address).
 const (
 	// OldestVersion is the lowest protocol version that this binary supports.
 	OldestVersion byte = 6

@@ -59,6 +59,7 @@ func NodesOf(file *config.Config) (nodes peer.Nodes) {
 		nodes = append(nodes, peer.Node{
 			Name: m.Name, IPs: m.IPs, ClientPort: m.ClientPort, MessagingPort: m.MessagingPort, EtcdPort: m.EtcdPort,
 			AdminPort: m.AdminPort, AdminIP: m.AdminIP, Datacentre: m.Datacentre, Learner: m.Learner, Witness: m.Witness,
+			EtcdURLs: m.EtcdURLs, Listen: m.Listen, VerifiedHosts: file.VerifiedHosts(&m),
 		})
 	}
 	return nodes

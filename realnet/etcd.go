@@ -6,9 +6,9 @@ import (
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
-	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
 // startEtcd starts the etcd API server if the node has an etcd port. It must be called before the
@@ -46,21 +46,12 @@ func (s *Server) CallReplica(call func(r *replica.Replica, now core.Time, tag an
 // StoreStats implements backend.Node.
 func (s *Server) StoreStats() *kvstore.Stats { return &s.monitor.sample.Load().Store }
 
-// EtcdMembers implements backend.Node. The replicated membership does not include etcd ports, so a
-// member that is missing from this node's configuration file is assumed to use the same port number
-// as this node.
+// EtcdMembers implements backend.Node.
 func (s *Server) EtcdMembers() (all []backend.Member) {
 	for _, m := range s.admin.Membership().Members {
-		at := peer.Node{IPs: m.IPs}
-		port := s.cfg.Nodes[s.cfg.self()].EtcdPort
-		if n := s.cfg.Nodes.Find(m.Name); n != nil {
-			port = n.EtcdPort
-		}
-		member := backend.Member{Name: m.Name, Voter: m.Voter, Witness: m.Witness, Messaging: at.Addresses(m.MessagingPort)}
-		if port != 0 && !m.Witness {
-			member.Etcd = at.Addresses(port)
-		}
-		all = append(all, member)
+		a := address.Address{IPs: m.IPs, EtcdPort: m.EtcdPort, EtcdURLs: m.EtcdURLs}
+		all = append(all, backend.Member{Name: m.Name, Voter: m.Voter, Witness: m.Witness,
+			PeerURLs: a.URLs(m.MessagingPort, s.cfg.TLS.Paths.Cert != ""), ClientURLs: a.ClientURLs(s.cfg.TLS.Service)})
 	}
 	return all
 }

@@ -19,15 +19,16 @@ func (s *Server) listen() (*listeners, error) {
 	n := &s.cfg.Nodes[s.cfg.self()]
 	ls := &listeners{}
 	for _, port := range []struct {
-		what  string
-		given net.Listener
-		addrs []string
-		to    *[]net.Listener
+		what   string
+		given  net.Listener
+		chosen []string // overrides addrs
+		addrs  []string
+		to     *[]net.Listener
 	}{
-		{"client", s.cfg.ClientListener, n.ListenAddresses(n.ClientPort), &ls.client},
-		{"messaging", s.cfg.PeerListener, n.ListenAddresses(n.MessagingPort), &ls.peer},
-		{"admin", s.cfg.AdminListener, n.AdminListenAddresses(), &ls.admin},
-		{"etcd", s.cfg.EtcdListener, n.EtcdListenAddresses(), &ls.etcd},
+		{"client", s.cfg.ClientListener, n.Listen.Client, n.ListenAddresses(n.ClientPort), &ls.client},
+		{"messaging", s.cfg.PeerListener, n.Listen.Messaging, n.ListenAddresses(n.MessagingPort), &ls.peer},
+		{"admin", s.cfg.AdminListener, n.Listen.Admin, n.AdminListenAddresses(), &ls.admin},
+		{"etcd", s.cfg.EtcdListener, n.Listen.Etcd, n.EtcdListenAddresses(), &ls.etcd},
 	} {
 		if s.cfg.CatchUpOnly && port.to != &ls.peer {
 			continue
@@ -35,6 +36,9 @@ func (s *Server) listen() (*listeners, error) {
 		if port.given != nil {
 			*port.to = []net.Listener{port.given}
 			continue
+		}
+		if len(port.chosen) > 0 {
+			port.addrs = port.chosen
 		}
 		for _, addr := range port.addrs {
 			l, err := s.listenOn(addr, port.what)

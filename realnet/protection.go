@@ -227,6 +227,11 @@ func (p *protection) inspectFiles() {
 	} else if st.DaysLeft <= certs.WarnDays {
 		st.problems = append(st.problems, fmt.Sprintf("the certificate expires in %d days, on %s. Next: arakoon tls renew", st.DaysLeft, st.Expires.Format(time.DateOnly)))
 	}
+	if n := p.cfg.Nodes.Find(p.cfg.Name); n != nil && p.cfg.TLS.Service {
+		if err := certs.CheckHosts(b.Certificate.Leaf, n.VerifiedHosts); err != nil {
+			st.problems = append(st.problems, err.Error())
+		}
+	}
 	if ignored != nil {
 		st.problems = append(st.problems, fmt.Sprintf("the TLS files have changed but cannot be used, so the previous ones stay in use: %v", ignored))
 	}

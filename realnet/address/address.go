@@ -6,6 +6,10 @@
 // Fields with zero values are omitted. Unknown fields are ignored, so that future versions can add
 // new ones.
 //
+// A node also announces its address in each handshake with a peer. Only an announcement has the fields
+// etcd and etcd_urls. The membership has no space for them, and a node whose recorded address changes
+// may consider itself relocated (see core.Node.Relocated).
+//
 // A host may be an IP address or a host name. Resolver resolves host names.
 package address
 
@@ -18,17 +22,22 @@ import (
 	"strings"
 )
 
-// MaxBytes is the maximum length of a formatted address.
-const MaxBytes = 255
+// Maximum lengths of a formatted address.
+const (
+	MaxBytes          = 255  // in the log, and in a handshake of protocol version 6
+	MaxAnnouncedBytes = 3072 // in a handshake of a later version
+)
 
-// Address holds the hosts and ports on which a node listens. The fields correspond to the options
+// Address holds the hosts and ports at which others reach a node. The fields correspond to the options
 // in the node's section of the configuration file.
 type Address struct {
 	IPs           []string // IP addresses or host names
 	ClientPort    int
 	MessagingPort int
-	AdminPort     int    // 0 if the node has no admin port
-	AdminIP       string // defaults to 127.0.0.1
+	AdminPort     int      // 0 if the node has no admin port
+	AdminIP       string   // defaults to 127.0.0.1
+	EtcdPort      int      // 0 if the node has no etcd port, or the port is unknown
+	EtcdURLs      []string // replaces the URLs that follow from IPs and EtcdPort
 }
 
 // String formats the address in the form accepted by Parse. It returns "" if IPs is empty.
@@ -40,7 +49,10 @@ func (a Address) String() string {
 	if a.AdminIP != "" {
 		text += " admin_ip=" + a.AdminIP
 	}
-	return text
+	if len(a.EtcdURLs) > 0 {
+		text += " etcd_urls=" + strings.Join(a.EtcdURLs, ",")
+	}
+	return text + field("etcd", a.EtcdPort)
 }
 
 func field(name string, port int) string {
@@ -52,12 +64,17 @@ func field(name string, port int) string {
 
 // Parse parses an address produced by String. It returns the zero Address if text is empty or if
 // there is an error.
-func Parse(text string) (Address, error) {
+func Parse(text string) (Address, error) { return parse(text, MaxBytes) }
+
+// ParseAnnounced is like Parse, but accepts up to MaxAnnouncedBytes.
+func ParseAnnounced(text string) (Address, error) { return parse(text, MaxAnnouncedBytes) }
+
+func parse(text string, limit int) (Address, error) {
 	if text == "" {
 		return Address{}, nil
 	}
-	if len(text) > MaxBytes {
-		return Address{}, fmt.Errorf("address is %d bytes long, but at most %d are allowed: list fewer or shorter names in the ip option", len(text), MaxBytes)
+	if len(text) > limit {
+		return Address{}, fmt.Errorf("address is %d bytes long, but at most %d are allowed: list fewer or shorter names in the ip option", len(text), limit)
 	}
 	var a Address
 	if err := a.read(strings.Split(text, " ")); err != nil {
@@ -89,6 +106,11 @@ func (a *Address) set(field string) (err error) {
 		a.MessagingPort, err = port(value)
 	case "admin":
 		a.AdminPort, err = port(value)
+	case "etcd":
+		a.EtcdPort, err = port(value)
+	case "etcd_urls":
+		a.EtcdURLs = strings.Split(value, ",")
+		err = CheckURLs(a.EtcdURLs)
 	case "admin_ip":
 		a.AdminIP = value
 		err = checkHost(value)
@@ -114,25 +136,22 @@ func checkHost(host string) error {
 	return nil
 }
 
-// Messaging returns the host:port address of the messaging port for each host, or nil if the port
-// is 0.
-func (a Address) Messaging() (all []string) {
+// Messaging returns the host:port address of the messaging port for each dialable host, or nil if the
+// port is 0.
+func (a Address) Messaging() []string {
 	if a.MessagingPort == 0 {
 		return nil
 	}
-	for _, ip := range a.IPs {
-		all = append(all, net.JoinHostPort(ip, strconv.Itoa(a.MessagingPort)))
-	}
-	return all
+	return Join(a.IPs, a.MessagingPort)
 }
 
-// Wildcard reports whether ip is 0.0.0.0 or ::, which other machines cannot dial.
-func Wildcard(ip string) bool { return net.ParseIP(ip).IsUnspecified() }
-
-// SeenFrom returns a copy of a that other machines can dial. If a lists a wildcard IP address, the
-// copy lists only the host of remote instead.
-func (a Address) SeenFrom(remote net.Addr) Address {
-	if host, _, err := net.SplitHostPort(remote.String()); err == nil && slices.ContainsFunc(a.IPs, Wildcard) {
+// SeenFrom returns a copy of a that this machine can dial, given the two ends of the connection on which a
+// was announced. The remote host replaces a wildcard, and the loopback addresses of another machine.
+func (a Address) SeenFrom(local, remote net.Addr) Address {
+	own, _, _ := net.SplitHostPort(local.String()) // on error, the empty host matches no other
+	host, _, err := net.SplitHostPort(remote.String())
+	elsewhere := host != own && !Loopback(host)
+	if err == nil && (slices.ContainsFunc(a.IPs, Wildcard) || elsewhere && OnlyLoopback(a.IPs)) {
 		a.IPs = []string{host}
 	}
 	return a

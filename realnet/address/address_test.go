@@ -10,7 +10,9 @@ func TestAnAddressRoundTrips(t *testing.T) {
 	for text, want := range map[string]Address{
 		"":                         {},
 		"db-1.example messaging=1": {IPs: []string{"db-1.example"}, MessagingPort: 1},
-		"10.0.0.1,fe80::1%eth0 client=1 messaging=2 admin=3 admin_ip=::": {[]string{"10.0.0.1", "fe80::1%eth0"}, 1, 2, 3, "::"},
+		"10.0.0.1,fe80::1%eth0 client=1 messaging=2 admin=3 admin_ip=::": {[]string{"10.0.0.1", "fe80::1%eth0"}, 1, 2, 3, "::", 0, nil},
+		"a etcd_urls=http://b:1,https://[::1] etcd=4": {IPs: []string{"a"}, EtcdPort: 4,
+			EtcdURLs: []string{"http://b:1", "https://[::1]"}},
 	} {
 		if got, err := Parse(text); err != nil || !reflect.DeepEqual(got, want) || want.String() != text {
 			t.Errorf("%q: read %#v, %v; written %q", text, got, err, want)

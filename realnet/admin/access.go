@@ -207,7 +207,7 @@ func (s *Server) checkSite(r *http.Request) error {
 // HostNames implements backend.Admin.
 func (s *Server) HostNames() []string {
 	n := s.cfg.Nodes.Find(s.cfg.Name)
-	return slices.Concat([]string{n.Name, n.AdminIP}, n.IPs)
+	return slices.Concat([]string{n.Name, n.AdminIP}, n.IPs, n.VerifiedHosts)
 }
 
 // deny responds with status 403 if the caller lacks a role or the request is cross-site, and with

@@ -20,7 +20,7 @@ func (s *Server) Membership() clusterinfo.Membership {
 }
 
 func (s *Server) membership(st *replica.Status) clusterinfo.Membership {
-	m := describeMembers(&s.cfg, st, s.peers.Connected)
+	m := describeMembers(&s.cfg, st, s.peers.Connected, s.peers.Announced)
 	m.Protection = s.backend.Protection()
 	m.Health = s.health(st)
 	for _, p := range s.peers.Peers() {
@@ -33,7 +33,8 @@ func (s *Server) membership(st *replica.Status) clusterinfo.Membership {
 
 // describeMembers converts the membership in a replica status to the form that is returned to
 // clients.
-func describeMembers(cfg *Config, st *replica.Status, connected func(name string) bool) clusterinfo.Membership {
+func describeMembers(cfg *Config, st *replica.Status, connected func(name string) bool,
+	announced func(name string) address.Address) clusterinfo.Membership {
 	ms := &st.Members
 	d := clusterinfo.Membership{Source: st.Name, Master: st.Master, Serving: st.Serving, Members: []clusterinfo.Member{}, File: describeFile(cfg, ms)}
 	d.Fenced = st.Ancestry.Obsolete
@@ -56,7 +57,7 @@ func describeMembers(cfg *Config, st *replica.Status, connected func(name string
 		all = append(all, in)
 	}
 	for i := range all {
-		m := describeMember(cfg, st, &all[i])
+		m := describeMember(ms, &all[i], addressOfMember(cfg, &all[i], st.Relocated, announced(all[i].Name)))
 		without := withoutVote(st, &m, connected)
 		m.Note = memberNote(st, &m, without)
 		m.Votes = without == ""
@@ -91,11 +92,10 @@ func describeFile(cfg *Config, ms *core.Membership) clusterinfo.NodeFile {
 		MayFound: cfg.ClusterIncarnation == "" && !cfg.ExplicitBootstrap && !self.Learner && others > 0 && 2*others >= len(ms.Voters)}
 }
 
-func describeMember(cfg *Config, st *replica.Status, m *core.Member) clusterinfo.Member {
-	ms := &st.Members
-	a := addressOfMember(cfg, m, st.Relocated)
+func describeMember(ms *core.Membership, m *core.Member, a address.Address) clusterinfo.Member {
 	d := clusterinfo.Member{Name: m.Name, Voter: ms.Voter(m.Name) != nil, Datacentre: m.Datacentre, Witness: m.Witness,
-		IPs: a.IPs, ClientPort: a.ClientPort, MessagingPort: a.MessagingPort, AdminPort: a.AdminPort, AdminIP: a.AdminIP}
+		IPs: address.Advertised(a.IPs), ClientPort: a.ClientPort, MessagingPort: a.MessagingPort,
+		AdminPort: a.AdminPort, AdminIP: a.AdminIP, EtcdPort: a.EtcdPort, EtcdURLs: a.EtcdURLs}
 	d.Joining = m.Name == ms.Joining || m.Name == ms.Change.Added.Name
 	d.Leaving = !d.Joining && (m.Name == ms.Replaces || m.Name == ms.Change.Removed)
 	if d.Voter {
@@ -105,19 +105,30 @@ func describeMember(cfg *Config, st *replica.Status, m *core.Member) clusterinfo
 	return d
 }
 
-// addressOfMember returns the address recorded for a member in the log, falling back to the
-// configuration file. A relocated node uses only the file. Every address that the node passes to
-// clients or queries itself comes from this function.
-func addressOfMember(cfg *Config, m *core.Member, relocated bool) address.Address {
-	if a, err := address.Parse(m.Address); err == nil && len(a.IPs) > 0 && !relocated {
-		return a
+// addressOfMember returns the address that a member has announced, falling back to the log and then to the
+// configuration file. A relocated node ignores the log. Every address that the node passes to clients or
+// queries itself comes from this function.
+func addressOfMember(cfg *Config, m *core.Member, relocated bool, announced address.Address) address.Address {
+	known := address.Address{IPs: []string{}}
+	if n := cfg.Nodes.Find(m.Name); n != nil {
+		known = n.Address()
 	}
-	for _, n := range cfg.Nodes {
-		if n.Name == m.Name {
-			return address.Address{IPs: n.IPs, ClientPort: n.ClientPort, MessagingPort: n.MessagingPort, AdminPort: n.AdminPort, AdminIP: n.AdminIP}
-		}
+	logged, _ := address.Parse(m.Address) // an invalid address is treated as empty
+	recorded := len(logged.IPs) > 0 && !relocated
+	if recorded {
+		logged.EtcdPort = known.EtcdPort
+		logged.EtcdURLs = known.EtcdURLs
+		known = logged
 	}
-	return address.Address{IPs: []string{}}
+	if slices.ContainsFunc(announced.IPs, address.Wildcard) {
+		announced.IPs = known.IPs
+	}
+	// Protocol version 6 announces no client port. An announcement from another address than the recorded one
+	// is outdated, or comes from a process that the master has not accepted as the member.
+	if announced.ClientPort == 0 || recorded && !slices.Equal(announced.Messaging(), known.Messaging()) {
+		return known
+	}
+	return announced
 }
 
 // withoutVote returns the reason why a member cannot vote, or "" if it can.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/replica"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
@@ -46,7 +47,8 @@ func TestStatusHTML_ShowsAChangeOfMembers(t *testing.T) {
 		Members: core.Membership{Joining: "c", Replaces: "b",
 			Voters: []core.Member{{Name: "a"}, {Name: "b"}}, Learners: []core.Member{{Name: "c", Address: "far client=7"}}}}
 	var d indexData
-	d.Membership = describeMembers(&Config{Name: "a", Nodes: []peer.Node{{Name: "a"}}}, st, func(string) bool { return false })
+	d.Membership = describeMembers(&Config{Name: "a", Nodes: []peer.Node{{Name: "a"}}}, st, func(string) bool { return false },
+		func(string) address.Address { return address.Address{} })
 	require.True(t, d.Membership.Changing && d.Membership.Find("b").Leaving && d.Membership.Find("c").Joining)
 	require.Equal(t, []string{"far:7"}, d.Membership.Find("c").Addresses())
 	require.Regexp(t, `(?s)unreachable; leaves when c votes.*is catching up.*second cluster`, string(render("details.html", &d)))

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -193,4 +194,16 @@ func DaysLeft(end time.Time) int {
 		left -= 24 * time.Hour
 	}
 	return int(left / (24 * time.Hour))
+}
+
+// CheckHosts returns an error that names the hosts for which a node's certificate is not valid.
+func CheckHosts(c *x509.Certificate, hosts []string) error {
+	missing := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return c.VerifyHostname(host) == nil })
+	if len(missing) == 0 {
+		return nil
+	}
+	slices.Sort(missing)
+	return fmt.Errorf("the certificate does not cover %s, so etcd and HTTPS clients cannot connect there. "+
+		"Next: run arakoon tls renew with the current configuration file, or ask your own CA for a new certificate",
+		strings.Join(slices.Compact(missing), ", "))
 }

@@ -1,9 +1,9 @@
 package clusterinfo
 
 import (
-	"net"
 	"slices"
-	"strconv"
+
+	"github.com/openvstorage/arakoon-go/realnet/address"
 )
 
 // Membership describes the members of a cluster, as reported by one node.
@@ -59,6 +59,9 @@ type Member struct {
 	MessagingPort int      `json:"messaging_port"`
 	AdminPort     int      `json:"admin_port"`
 	AdminIP       string   `json:"admin_ip"`
+	// EtcdPort and EtcdURLs are the member's options of these names, as far as the reporting node knows them.
+	EtcdPort int      `json:"etcd_port,omitempty"`
+	EtcdURLs []string `json:"etcd_urls,omitempty"`
 
 	Note string `json:"note"` // human-readable status
 }
@@ -100,13 +103,10 @@ func (m *Membership) Before(o *Membership) bool {
 }
 
 // Addresses returns the host:port addresses of the member's client port. Wildcard addresses such as
-// 0.0.0.0 are omitted.
+// 0.0.0.0 are omitted, and so are the loopback addresses of a member that has others.
 func (m *Member) Addresses() []string {
-	var all []string
-	for _, ip := range m.IPs {
-		if m.ClientPort > 0 && !net.ParseIP(ip).IsUnspecified() {
-			all = append(all, net.JoinHostPort(ip, strconv.Itoa(m.ClientPort)))
-		}
+	if m.ClientPort <= 0 {
+		return nil
 	}
-	return all
+	return address.Join(slices.DeleteFunc(slices.Clone(m.IPs), address.Wildcard), m.ClientPort)
 }

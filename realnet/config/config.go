@@ -31,6 +31,9 @@ type Config struct {
 	Nodes          []Node        // nodes in the order of the cluster option, followed by any other learners
 	MaxValueBytes  int           // values of this length or more are refused (0 for the default)
 
+	// ClientHosts lists further host names and addresses under which clients reach the cluster.
+	ClientHosts []string
+
 	TLS TLS
 	// Token identifies a client that has no certificate. It is not read from the configuration file.
 	Token string
@@ -82,9 +85,11 @@ type Node struct {
 	IPs             []string
 	ClientPort      int
 	MessagingPort   int
-	AdminPort       int           // 0 if the admin port is disabled
-	AdminIP         string        // empty means 127.0.0.1
-	EtcdPort        int           // 0 if the etcd port is disabled
+	AdminPort       int      // 0 if the admin port is disabled
+	AdminIP         string   // empty means 127.0.0.1
+	EtcdPort        int      // 0 if the etcd port is disabled
+	EtcdURLs        []string // URLs for the etcd member list, or nil to derive them from IPs
+	Listen          address.Listen
 	EtcdProgress    time.Duration // interval between watch progress notifications, or 0 for the default
 	Home            string
 	TLogDir         string  // directory of the transaction log, defaults to Home
@@ -134,7 +139,7 @@ func (c *Config) servesEtcd() bool {
 	return slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.EtcdPort != 0 })
 }
 
-// AdminHost returns the address on which the admin port listens, which defaults to 127.0.0.1.
+// AdminHost returns the address of the admin port, which defaults to 127.0.0.1.
 func (n *Node) AdminHost() string {
 	if n.AdminIP == "" {
 		return "127.0.0.1"
@@ -142,7 +147,7 @@ func (n *Node) AdminHost() string {
 	return n.AdminIP
 }
 
-// Address returns the node's configured IP addresses and ports.
+// Address returns the node's addresses and ports as the log records them.
 func (n *Node) Address() address.Address {
 	return address.Address{IPs: n.IPs, ClientPort: n.ClientPort, MessagingPort: n.MessagingPort, AdminPort: n.AdminPort, AdminIP: n.AdminIP}
 }

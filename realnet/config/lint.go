@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/openvstorage/arakoon-go/realnet/address"
 )
 
 func sortWarnings(w []Warning) {
@@ -43,12 +45,11 @@ func (l *loader) lintEtcdPorts(cfg *Config) {
 // lintLoopback warns about nodes that have only loopback addresses while other nodes have
 // non-loopback addresses.
 func (l *loader) lintLoopback(cfg *Config) {
-	hidden := func(n Node) bool { return !slices.ContainsFunc(n.IPs, func(ip string) bool { return !isLoopback(ip) }) }
-	if !slices.ContainsFunc(cfg.Nodes, func(n Node) bool { return !hidden(n) }) {
+	if !slices.ContainsFunc(cfg.Nodes, func(n Node) bool { return !address.OnlyLoopback(n.IPs) }) {
 		return // all nodes run on one machine
 	}
 	for _, n := range cfg.Nodes {
-		if hidden(n) {
+		if address.OnlyLoopback(n.IPs) {
 			l.warn(l.line(l.file.Section(n.Name), "ip"), "ip = %s: nodes on other machines cannot reach node %s at a loopback address", strings.Join(n.IPs, ", "), n.Name)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
-	"net/netip"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 )
 
 // serverConfig reads and validates all options.
@@ -79,6 +79,7 @@ func (l *loader) global() (*Config, *Section) {
 			"copy the line that arakoon status prints, or remove this line until the cluster has been bootstrapped")
 	}
 	cfg.ExplicitBootstrap = l.bool(global, "explicit_bootstrap")
+	cfg.ClientHosts = l.clientHosts(global)
 	cfg.LeaseReads = l.bool(global, "lease_reads")
 	names := l.list(global, "cluster")
 	if len(names) == 0 {
@@ -164,7 +165,7 @@ func (l *loader) address(n *Node, s *Section) {
 		l.missing(s, "ip")
 	}
 	for _, ip := range n.IPs {
-		if _, err := netip.ParseAddr(ip); err != nil && !hostName.MatchString(ip) {
+		if !validHost(ip) {
 			l.fail(l.line(s, "ip"), ExitConfig, fmt.Sprintf("ip = %s: neither an address nor a host name", ip), "write an IPv4 or IPv6 address, or a host name that all nodes can resolve. Ports belong in client_port and messaging_port")
 		}
 	}
@@ -172,6 +173,11 @@ func (l *loader) address(n *Node, s *Section) {
 	n.AdminPort = int(l.int(s, "admin_port", 1, 65535))
 	n.AdminIP = l.string(s, "admin_ip")
 	n.EtcdPort = int(l.int(s, "etcd_port", 1, 65535))
+	n.EtcdURLs = l.etcdURLs(n, s)
+	n.Listen.Admin = l.listen(s, "admin", n.AdminPort)
+	if n.AdminIP == "" && !address.OnlyLoopback(address.Listen{Admin: n.Listen.Admin}.Hosts()) {
+		n.AdminIP = "0.0.0.0" // makes clients dial the node's ip
+	}
 }
 
 // incarnation matches a cluster incarnation, the random ID generated at bootstrap, as formatted by
@@ -194,6 +200,9 @@ func (l *loader) node(n *Node, global *Section) {
 	s := l.file.Section(n.Name)
 	l.address(n, s)
 	n.MessagingPort = l.port(s, "messaging_port")
+	n.Listen.Client = l.listen(s, "client", n.ClientPort)
+	n.Listen.Messaging = l.listen(s, "messaging", n.MessagingPort)
+	n.Listen.Etcd = l.listen(s, "etcd", n.EtcdPort)
 	n.EtcdProgress = time.Duration(l.int(s, "etcd_progress_ms", 100, 3_600_000)) * time.Millisecond
 	n.Datacentre = l.string(s, "datacentre")
 	n.Home = l.string(s, "home")
@@ -309,26 +318,18 @@ func (l *loader) checkAddresses(cfg *Config) {
 // as prefixes to identify that machine. If ip is an ordinary address or the machine cannot be
 // identified, the only prefix is "", which covers the whole cluster.
 func (n *Node) machines(ip string) []string {
-	if !onEveryMachine(ip) || slices.ContainsFunc(n.IPs, onEveryMachine) {
+	if !onEveryMachine(ip) || slices.ContainsFunc(address.Dialable(n.IPs), onEveryMachine) {
 		return []string{""}
 	}
 	var names []string
-	for _, own := range n.IPs {
+	for _, own := range address.Dialable(n.IPs) {
 		names = append(names, own+" ")
 	}
 	return names
 }
 
 // onEveryMachine reports whether ip is a loopback or wildcard address.
-func onEveryMachine(ip string) bool {
-	a, err := netip.ParseAddr(ip)
-	return isLoopback(ip) || err == nil && a.IsUnspecified()
-}
-
-func isLoopback(ip string) bool {
-	a, err := netip.ParseAddr(ip)
-	return ip == "localhost" || err == nil && a.IsLoopback()
-}
+func onEveryMachine(ip string) bool { return address.Loopback(ip) || address.Wildcard(ip) }
 
 // checkGlobal rejects the invalid settings that the OCaml Arakoon also rejects, first in [global]
 // and then in each node's section.

@@ -78,14 +78,9 @@ func (s *Server) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.M
 		}
 		view.Release()
 	}
-	scheme := "http://"
-	if s.cfg.Encrypted {
-		scheme = "https://"
-	}
 	return &pb.MemberListResponse{Header: s.header(0), Members: each(s.node.EtcdMembers(), func(m backend.Member) *pb.Member {
 		return &pb.Member{ID: backend.IDOf(m.Name), Name: m.Name, IsLearner: !m.Voter,
-			PeerURLs:   each(m.Messaging, func(address string) string { return "arakoon://" + address }),
-			ClientURLs: each(m.Etcd, func(address string) string { return scheme + address })}
+			PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs}
 	})}, nil
 }
 

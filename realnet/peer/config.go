@@ -46,8 +46,8 @@ func (ns Nodes) Find(name string) *Node {
 // Node describes one node in the configuration file.
 type Node struct {
 	Name string
-	// IPs holds the node's IP addresses or host names. The node listens on all of them, and peers
-	// try them in order.
+	// IPs holds the node's IP addresses or host names. Peers try them in order, and the node
+	// listens on all of them unless Listen specifies otherwise.
 	IPs           []string
 	ClientPort    int    // 0 selects a free port (local node only)
 	MessagingPort int    // 0 selects a free port (local node only)
@@ -57,16 +57,21 @@ type Node struct {
 	Datacentre    string
 	Learner       bool // true if the node is not one of the initial voters
 	Witness       bool // true if the node votes and keeps a log but serves no data
+
+	EtcdURLs []string // URLs for the etcd member list, or nil to derive them from IPs
+	Listen   address.Listen
+	// VerifiedHosts lists the hosts that clients look for in the node's certificate.
+	VerifiedHosts []string
 }
 
 // Addresses returns the host:port addresses at which other machines can reach the given port of the
 // node.
-func (n *Node) Addresses(port int) []string {
-	var a []string
-	for _, ip := range n.IPs {
-		a = append(a, net.JoinHostPort(ip, strconv.Itoa(port)))
-	}
-	return a
+func (n *Node) Addresses(port int) []string { return address.Join(n.IPs, port) }
+
+// Address returns the hosts, ports and URLs at which others reach the node.
+func (n *Node) Address() address.Address {
+	return address.Address{IPs: n.IPs, ClientPort: n.ClientPort, MessagingPort: n.MessagingPort,
+		AdminPort: n.AdminPort, AdminIP: n.AdminIP, EtcdPort: n.EtcdPort, EtcdURLs: n.EtcdURLs}
 }
 
 // LogAddress returns the node's address in the form stored in the replicated log. It returns "" if
@@ -75,37 +80,49 @@ func (n *Node) LogAddress() string {
 	if n.MessagingPort == 0 || slices.ContainsFunc(n.IPs, address.Wildcard) {
 		return ""
 	}
-	return validText(address.Address{IPs: n.IPs, ClientPort: n.ClientPort, MessagingPort: n.MessagingPort, AdminPort: n.AdminPort, AdminIP: n.AdminIP})
+	a := n.Address()
+	a.EtcdPort = 0
+	a.EtcdURLs = nil
+	return validText(a, address.Parse)
 }
 
-// announcement returns the address that the node sends to its peers in the handshake. If no
-// messaging port is configured, it uses the port on which the node actually listens.
-func (n *Node) announcement(listens net.Addr) string {
-	a := address.Address{IPs: n.IPs, MessagingPort: n.MessagingPort}
+// fullAnnouncementSince is the first protocol version in which a node announces more than its messaging address.
+const fullAnnouncementSince = 7
+
+// announcement returns the address that the node sends to its peers in a handshake of the given version.
+// If no messaging port is configured, it uses the port on which the node actually listens.
+func (n *Node) announcement(listens net.Addr, version byte) string {
+	a := n.Address()
 	if tcp, ok := listens.(*net.TCPAddr); ok && n.MessagingPort == 0 {
 		a.MessagingPort = tcp.Port
 	}
-	return validText(a)
+	if version < fullAnnouncementSince {
+		return validText(address.Address{IPs: a.IPs, MessagingPort: a.MessagingPort}, address.Parse)
+	}
+	return validText(a, address.ParseAnnounced)
 }
 
 // validText formats an address, or returns "" if other nodes would fail to parse it. A node whose
 // list of host names is too long then remains reachable at the addresses in its peers'
 // configuration files.
-func validText(a address.Address) string {
-	if _, err := address.Parse(a.String()); err != nil {
+func validText(a address.Address, parse func(string) (address.Address, error)) string {
+	if _, err := parse(a.String()); err != nil {
 		return ""
 	}
 	return a.String()
 }
 
-// ListenAddresses returns the addresses on which the node listens for the given port. If the node
+// ListenAddresses returns the default listening addresses of the given port. If the node
 // has a host name other than localhost, it listens on all interfaces, because a machine may resolve
 // its own name to an address that other machines cannot reach.
-func (n *Node) ListenAddresses(port int) []string {
+func (n *Node) ListenAddresses(port int) (all []string) {
 	if slices.ContainsFunc(n.IPs, listensEverywhere) {
 		return []string{net.JoinHostPort("", strconv.Itoa(port))}
 	}
-	return n.Addresses(port)
+	for _, ip := range n.IPs {
+		all = append(all, net.JoinHostPort(ip, strconv.Itoa(port)))
+	}
+	return all
 }
 
 func listensEverywhere(host string) bool {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/peer/handshake"
@@ -134,6 +135,7 @@ func (p *Peer) adoptLink(l *link, source route.Origin) bool {
 		_ = p.link.conn.Close()
 	}
 	p.link = l
+	p.announced, _ = address.ParseAnnounced(l.Address) // already validated by ReadIntroduction
 	p.refusal = nil
 	p.tlsError = nil
 	p.closeRejectedCallers()
@@ -222,7 +224,7 @@ func (p *Peer) dial(addr string) (*link, error) {
 	l := &link{Link: route.Link{Dialled: addr}, conn: conn}
 	h := handshake.Hello{Oldest: p.t.version.oldest(), Newest: core.Version, Cluster: p.t.cfg.ClusterID, From: p.t.cfg.Name, To: p.name}
 	if l.version, err = p.sendHello(conn, h); err == nil {
-		l.Identity, err = p.introduce(conn, h)
+		l.Identity, err = p.introduce(conn, h, l.version)
 	}
 	if err != nil {
 		_ = conn.Close()
@@ -289,8 +291,8 @@ func (p *Peer) sendHello(conn net.Conn, h handshake.Hello) (version byte, err er
 
 // introduce exchanges introductions with the remote process and returns its identity. If the peer
 // refuses the connection, the error is a *Refusal.
-func (p *Peer) introduce(conn net.Conn, h handshake.Hello) (handshake.Identity, error) {
-	own := handshake.Introduction{Identity: p.t.identity}
+func (p *Peer) introduce(conn net.Conn, h handshake.Hello, version byte) (handshake.Identity, error) {
+	own := handshake.Introduction{Identity: p.t.identity(version)}
 	known := p.t.table.Load()
 	own.Sign(h, known.Cluster, p.incarnation())
 	if _, err := conn.Write(handshake.AppendIntroduction(nil, own)); err != nil {

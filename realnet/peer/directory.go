@@ -73,10 +73,29 @@ func (t *Transport) Peer(name string) *Peer {
 	return nil
 }
 
+// Announced returns the address that the named node, which may be this one, last announced for itself. It
+// returns the zero Address if there has been no link to that node since the Transport was created.
+func (t *Transport) Announced(name string) address.Address {
+	if name == t.cfg.Name {
+		return t.cfg.Nodes[t.self].Address()
+	}
+	p := t.Peer(name)
+	if p == nil {
+		return address.Address{}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.announced
+}
+
 // update refreshes the peer's addresses and incarnation, and whether it is expected to be running,
 // from the membership and the configuration file.
 func (p *Peer) update(s core.Peer, d *Directory) {
 	logged, _ := address.Parse(s.Address) // an invalid address is treated as empty
+	if !address.OnlyLoopback(p.t.cfg.Nodes[p.t.self].IPs) {
+		// The peer may run on another machine. A peer on this machine is found by its announcement.
+		logged.IPs = slices.DeleteFunc(logged.IPs, address.Loopback)
+	}
 	k := route.Known{Log: logged.Messaging(), FileOnly: s.FileOnly, Member: s.Member && !d.Cluster.IsZero(), Voter: handshake.FingerprintOf(s.Incarnation)}
 	for _, disk := range d.Retired {
 		k.Retired = append(k.Retired, handshake.FingerprintOf(disk))

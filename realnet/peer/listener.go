@@ -191,13 +191,14 @@ func (t *Transport) handleIntroduction(in *incoming, h handshake.Hello) (why *re
 	if err != nil {
 		return t.rejectForeign(in.conn, [4]byte{}, err)
 	}
-	announced, _ := address.Parse(intro.Address) // already validated by ReadIntroduction
-	in.caller = route.Caller{Identity: intro.Identity, Announced: announced.SeenFrom(in.conn.RemoteAddr()).Messaging(),
+	announced, _ := address.ParseAnnounced(intro.Address) // already validated by ReadIntroduction
+	announced = announced.SeenFrom(in.conn.LocalAddr(), in.conn.RemoteAddr())
+	in.caller = route.Caller{Identity: intro.Identity, Announced: announced.Messaging(),
 		Proven: intro.Signed(h, t.table.Load().Cluster, t.incarnation)}
 	if in.peer == nil && in.caller.Proven && !t.table.Load().Seats[t.self].FileOnly {
 		in.peer = t.requestSeat(in, h.From)
 	}
-	own := handshake.Introduction{Identity: t.identity}
+	own := handshake.Introduction{Identity: t.identity(in.version)}
 	if in.peer == nil {
 		own.Refusal = handshake.UnknownName
 		why = t.rejectUnknown(h)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/core/frame"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/metrics"
@@ -48,6 +49,7 @@ type Peer struct {
 	mu         sync.Mutex
 	routes     *route.Table
 	link       *link                  // current outgoing link, or nil
+	announced  address.Address        // received on the latest link, and kept after that link has closed
 	voter      core.Incarnation       // random ID of the peer's disk, or zero if it is not a voter
 	callers    map[*incoming]struct{} // incoming connections that use the peer's name
 	duplicate  duplicate

@@ -45,7 +45,6 @@ type Transport struct {
 	cfg         *Config
 	self        core.Seat
 	incarnation core.Incarnation // random ID of this node's log directory
-	identity    handshake.Identity
 	// deliver passes received messages to the node. It returns false once the node has stopped.
 	deliver func(from string, envs []core.Envelope, size int) bool
 	// meet requests a peer table entry for an unknown node name.
@@ -80,7 +79,6 @@ type Transport struct {
 func NewTransport(cfg *Config, incarnation core.Incarnation, listeners []net.Listener,
 	deliver func(string, []core.Envelope, int) bool, meet func(string) <-chan struct{}) *Transport {
 	t := &Transport{cfg: cfg, self: core.Seat(cfg.Nodes.Index(cfg.Name)), incarnation: incarnation, deliver: deliver, meet: meet, log: cfg.Log,
-		identity: handshake.Identity{Disk: handshake.FingerprintOf(incarnation), Address: cfg.Nodes.Find(cfg.Name).announcement(listeners[0].Addr())},
 		warnings: guard.NewWarnings(cfg.Log), listeners: listeners,
 		slots:       guard.NewSlots("messaging", cfg.Limits.PeerConnects, cfg.Log),
 		unprovenSem: make(chan struct{}, 1),
@@ -89,6 +87,12 @@ func NewTransport(cfg *Config, incarnation core.Incarnation, listeners []net.Lis
 	t.resolver = address.NewResolver(t.ctx)
 	t.table.Store(&peerTable{})
 	return t
+}
+
+// identity returns the description of this process for a handshake of the given protocol version.
+func (t *Transport) identity(version byte) handshake.Identity {
+	return handshake.Identity{Disk: handshake.FingerprintOf(t.incarnation),
+		Address: t.cfg.Nodes[t.self].announcement(t.listeners[0].Addr(), version)}
 }
 
 // Start starts accepting connections in the background.

@@ -110,7 +110,7 @@ var importRules = []importRule{
 	{"realnet/internal/site", nil, "the checks for cross-site requests are shared by two ports and must be independent of them"},
 	{"realnet/internal/sys", []string{"core"}, "operating system wrappers must be independent of the code that uses them"},
 	{"realnet/wire", []string{"core", "kvstore/command"}, "the wire format only encodes messages and commands and must not execute them"},
-	{"realnet/clusterinfo", []string{"kvstore/command"}, "servers and clients share these types, which must not depend on either"},
+	{"realnet/clusterinfo", []string{"kvstore/command", "realnet/address"}, "servers and clients share these types, which must not depend on either"},
 	{"realnet/client", []string{"kvstore/command", "realnet/address", "realnet/certs", "realnet/clusterinfo", "realnet/wire", "kvstore/watch"}, "importing the client must not link in the server or the store"},
 	{"realnet/bucket", []string{"kvstore/archive", "realnet/bucket/destination", "realnet/guard", "realnet/osdisk"}, "a bucket only stores objects and must be independent of their contents"},
 	{"realnet/bucket/destination", nil, "the configuration also parses destinations, so this package must have no dependencies"},

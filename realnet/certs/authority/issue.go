@@ -30,7 +30,7 @@ type Subject struct {
 	// Hosts lists the IP addresses and host names of a node. Arakoon's nodes and clients ignore
 	// them, but other clients such as curl, browsers and Prometheus verify them.
 	Hosts []string
-	// KeepKeyOf, if it is not nil, is the current certificate, whose key the new one keeps. The signing CA
+	// KeepKeyOf, if it is not nil, is the current certificate, whose key and hosts are kept. The signing CA
 	// must have issued it, because the key of a CA that is being replaced may have been stolen.
 	KeepKeyOf *x509.Certificate
 	// Register, if it is not nil, receives the certificate of a new key before any file is replaced. If it
@@ -76,17 +76,25 @@ func (s Subject) template() *x509.Certificate {
 		return t
 	}
 	t.ExtKeyUsage = append(t.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
-	hosts := slices.Concat([]string{s.Name, "localhost", "127.0.0.1", "::1"}, s.Hosts)
-	for i, host := range hosts {
+	if s.KeepKeyOf != nil {
+		t.DNSNames = s.KeepKeyOf.DNSNames
+		t.IPAddresses = s.KeepKeyOf.IPAddresses
+	}
+	addHosts(t, slices.Concat([]string{s.Name, "localhost", "127.0.0.1", "::1"}, s.Hosts))
+	return t
+}
+
+// addHosts adds the hosts that a template lacks.
+func addHosts(t *x509.Certificate, hosts []string) {
+	for _, host := range hosts {
 		switch ip := net.ParseIP(host); {
-		case host == "" || ip.IsUnspecified() || slices.Contains(hosts[:i], host):
+		case host == "" || ip.IsUnspecified() || t.VerifyHostname(host) == nil:
 		case ip != nil:
 			t.IPAddresses = append(t.IPAddresses, ip)
 		default:
 			t.DNSNames = append(t.DNSNames, host)
 		}
 	}
-	return t
 }
 
 func (a *Authority) issueWithNewKey(s Subject, template *x509.Certificate, end time.Time) error {
@@ -155,12 +163,12 @@ func (a *Authority) Issued() (all []Issued, err error) {
 
 // Renew reissues the signing CA and all issued certificates so that they expire at end. It returns
 // the issued certificates as they were before the renewal. It refuses a CA that another tool has
-// created.
+// created. Each certificate keeps its hosts, and gains those of the subject with its name in nodes.
 //
 // Certificates of the signing CA keep their keys, so no secrets need to be distributed.
 // Certificates of a CA that is being replaced get new keys. Otherwise an attacker who had stolen a
 // node's key could pair it with the renewed certificate, which the node presents to every client.
-func (a *Authority) Renew(end time.Time) ([]Issued, error) {
+func (a *Authority) Renew(end time.Time, nodes ...Subject) ([]Issued, error) {
 	if isForeign(a.signer) {
 		return nil, fmt.Errorf("the CA %q was not created by Arakoon, so nothing was renewed. Next: renew the certificates with the tool that issued them, such as kubeadm certs renew", a.Signer())
 	}
@@ -169,13 +177,16 @@ func (a *Authority) Renew(end time.Time) ([]Issued, error) {
 		err = a.extend(end)
 	}
 	for i := 0; i < len(issued) && err == nil; i++ {
-		err = a.renewOne(issued[i], end)
+		err = a.renewOne(issued[i], end, nodes)
 	}
 	return issued, err
 }
 
-func (a *Authority) renewOne(old Issued, end time.Time) error {
+func (a *Authority) renewOne(old Issued, end time.Time, nodes []Subject) error {
 	template := *old.Certificate
+	if i := slices.IndexFunc(nodes, func(s Subject) bool { return s.Name == old.Name }); i >= 0 {
+		addHosts(&template, nodes[i].Hosts)
+	}
 	// Clear the fields that depend on the old keys, because the keys may change.
 	template.AuthorityKeyId = nil
 	template.SubjectKeyId = nil

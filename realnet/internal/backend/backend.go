@@ -184,11 +184,11 @@ var ErrNoSpace = errors.New("not enough disk space for a temporary file")
 
 // Member describes a node of the cluster.
 type Member struct {
-	Name      string
-	Voter     bool
-	Witness   bool
-	Messaging []string // host:port addresses of the messaging port
-	Etcd      []string // host:port addresses of the etcd port, if the node has one
+	Name       string
+	Voter      bool
+	Witness    bool
+	PeerURLs   []string // URLs of the messaging port
+	ClientURLs []string // URLs of the etcd port, if the node is known to have one
 }
 
 // IDOf derives an etcd member ID or cluster ID from a name. It returns 0 for the empty name.

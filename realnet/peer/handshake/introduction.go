@@ -31,7 +31,7 @@ func (f Fingerprint) IsZero() bool { return f == Fingerprint{} }
 // Identity distinguishes processes that use the same node name.
 type Identity struct {
 	Disk    Fingerprint
-	Address string // configured listen address, in the format of package address
+	Address string // advertised address, in the format of package address
 }
 
 // Refusal is the listener's reason for rejecting an introduction, or Accepted.
@@ -94,7 +94,7 @@ func ReadIntroduction(src io.Reader) (in Introduction, err error) {
 	}
 	text, rest, ok := cutString16(b[fixed:])
 	recovered := len(rest) == 1 && rest[0] == 1
-	if _, err := address.Parse(text); err != nil || !ok || len(rest) != 0 && !recovered {
+	if _, err := address.ParseAnnounced(text); err != nil || !ok || len(rest) != 0 && !recovered {
 		return in, ErrMalformed
 	}
 	in = Introduction{Identity{Fingerprint(b[1:]), text}, [16]byte(b[1+len(in.Disk):]), Refusal(b[0]), recovered}

@@ -74,7 +74,7 @@ one at a time.`,
 	}
 	c.Flags().StringVar(&o.Dir, "dir", "", "directory for the certificates (default NAME-tls next to the configuration file)")
 	c.Flags().BoolVar(&o.Running, "running", false, "assume that the cluster is running without TLS, even if no node responds")
-	hostFlag(c, &o.Hosts)
+	setupcmd.HostFlag(c, &o.Hosts)
 	end := daysFlag(c)
 	c.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if o.Expiry, err = end(); err != nil {
@@ -83,10 +83,6 @@ one at a time.`,
 		return tlsInit(cmd.Context(), a, o)
 	}
 	return c
-}
-
-func hostFlag(c *cobra.Command, hosts *[]string) {
-	c.Flags().StringSliceVar(hosts, "host", nil, "further host name or address under which etcd and HTTP clients reach a node, such as that of a load balancer")
 }
 
 func tlsInit(ctx context.Context, a *term.App, o tlssetup.Options) error {
@@ -184,7 +180,7 @@ certificate, which cannot authenticate as a node.`,
 		}
 		return tlsIssue(a, cfg, ca, args[0], hosts, force)
 	}
-	hostFlag(c, &hosts)
+	setupcmd.HostFlag(c, &hosts)
 	c.Flags().BoolVar(&force, "force", false, "replace an existing key and certificate; copies of the old ones remain valid")
 	return c
 }
@@ -220,7 +216,7 @@ func tlsRenewCommand(a *term.App) *cobra.Command {
 		Use:   "renew",
 		Short: "Extend the validity of the CA and all its certificates",
 		Long: `Renew the CA certificate and all certificates in the same directory that the CA has
-issued. Expired certificates can also be renewed. The keys do not change. Install the
+issued, even if expired. Nodes gain their new hosts. The keys do not change. Install the
 updated bundles with "arakoon install --update", in any order and without a restart.
 
 If you have created a new CA with "arakoon tls ca add", this command instead
@@ -236,17 +232,17 @@ generates new keys and signs their certificates with the new CA.`,
 		if err != nil {
 			return err
 		}
-		_, ca, err := openAuthority(cmd.Context(), a, trustsSigner, *unchecked)
+		cfg, ca, err := openAuthority(cmd.Context(), a, trustsSigner, *unchecked)
 		if err != nil {
 			return err
 		}
-		return tlsRenew(a, ca, until)
+		return tlsRenew(a, cfg, ca, until)
 	}
 	return c
 }
 
-func tlsRenew(a *term.App, ca *authority.Authority, end time.Time) error {
-	renewed, err := ca.Renew(end)
+func tlsRenew(a *term.App, cfg *config.Config, ca *authority.Authority, end time.Time) error {
+	renewed, err := tlssetup.Renew(ca, cfg, end)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
@@ -124,7 +125,7 @@ func send(ctx context.Context, dialer certs.Dialer, cfg *config.Config, method s
 	host := n.AdminHost()
 	// A node that listens on all interfaces is reachable at its first configured address.
 	if net.ParseIP(host).IsUnspecified() {
-		host = n.IPs[0]
+		host = address.Dialable(n.IPs)[0]
 	}
 	address := net.JoinHostPort(host, strconv.Itoa(n.AdminPort))
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, http.NoBody)
@@ -160,7 +161,7 @@ func connectError(n *config.Node, err error) error {
 // IsLocal reports whether any address of the node belongs to this machine.
 func IsLocal(n *config.Node) bool {
 	own, _ := net.InterfaceAddrs() // on error, only loopback addresses count as local
-	for _, name := range n.IPs {
+	for _, name := range address.Dialable(n.IPs) {
 		addresses, _ := net.LookupIP(name) // names that do not resolve are skipped
 		for _, ip := range addresses {
 			if ip.IsLoopback() || slices.ContainsFunc(own, func(a net.Addr) bool { return strings.HasPrefix(a.String(), ip.String()+"/") }) {

@@ -207,8 +207,7 @@ func (s *Source) issueIfNeeded(name string) error {
 	subject := authority.Subject{Name: name}
 	n := s.Config.Node(name)
 	if n != nil {
-		subject.Node = true
-		subject.Hosts = append(slices.Clone(n.IPs), n.AdminIP)
+		subject = tlssetup.Subject(s.Config, n)
 	}
 	paths := s.paths(name)
 	chain, err := certs.ReadFile(paths.Cert)
@@ -216,15 +215,10 @@ func (s *Source) issueIfNeeded(name string) error {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		return err
-	case n == nil, !slices.ContainsFunc(n.IPs, func(host string) bool { return chain[0].VerifyHostname(host) != nil }):
+	case certs.CheckHosts(chain[0], subject.Hosts) == nil:
 		return nil
 	default:
-		// The node has moved. Names that were added with --host are still needed.
 		subject.KeepKeyOf = chain[0]
-		subject.Hosts = append(subject.Hosts, chain[0].DNSNames...)
-		for _, ip := range chain[0].IPAddresses {
-			subject.Hosts = append(subject.Hosts, ip.String())
-		}
 	}
 	ca, err := s.openAuthority(name)
 	if err != nil {
@@ -252,7 +246,8 @@ func (s *Source) clientText(user string) string {
 	text.AddSection("global", global)
 	for _, n := range cfg.Nodes {
 		entries := []config.Entry{{Key: "client_port", Value: strconv.Itoa(n.ClientPort)}}
-		text.AddSection(n.Name, s.copyOptions(entries, n.Name, "ip", "admin_ip", "admin_port", "etcd_port"))
+		text.AddSection(n.Name, s.copyOptions(entries, n.Name,
+			"ip", "admin_ip", "admin_port", "admin_listen", "etcd_port", "etcd_urls"))
 	}
 	return strings.TrimPrefix(text.String(), "\n")
 }

@@ -126,7 +126,7 @@ func (in *Installation) checkRecipient() error {
 	switch {
 	case b.Kind != Node:
 		return nil
-	case !adminclient.IsLocal(n):
+	case !adminclient.IsLocal(n) && len(n.Listen.Messaging) == 0: // behind a NAT, the ip is not local
 		next := "install it on the machine with that address"
 		if local, err := configfile.LocalNode(in.Config); err == nil && local != n {
 			next = "install " + local.Name + extension + " on this machine"

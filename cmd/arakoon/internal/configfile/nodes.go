@@ -3,11 +3,15 @@ package configfile
 import (
 	"cmp"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/tlssetup"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs/authority"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/safepath"
@@ -97,9 +101,36 @@ func (e *editor) move(was, now *config.Node) {
 	for _, entry := range addressEntries(now) {
 		e.text.Set(now.Name, entry.Key, entry.Value)
 	}
+	e.replaceHost(was, now.IPs[0])
 	e.nodes[slices.IndexFunc(e.nodes, func(n config.Node) bool { return n.Name == now.Name })] = *now
 	e.Moved = append(e.Moved, now.Name)
 }
+
+// replaceHost updates the options that repeat a former host of a moved node. Loopback and wildcard addresses
+// stay, because they are valid on the new machine too.
+func (e *editor) replaceHost(was *config.Node, host string) {
+	for _, key := range []string{"etcd_urls", "client_listen", "messaging_listen", "admin_listen", "etcd_listen"} {
+		entry, ok := e.text.Section(was.Name).Lookup(key)
+		if !ok {
+			continue
+		}
+		e.text.Set(was.Name, key, hostInList.ReplaceAllStringFunc(entry.Value, func(word string) string {
+			old, port, err := net.SplitHostPort(word)
+			old = cmp.Or(old, word)
+			switch {
+			case !slices.Contains(was.IPs, old) || address.Loopback(old) || address.Wildcard(old):
+				return word
+			case err != nil:
+				return host
+			default:
+				return net.JoinHostPort(host, port)
+			}
+		}))
+	}
+}
+
+// hostInList matches each HOST or HOST:PORT in a list of addresses or URLs.
+var hostInList = regexp.MustCompile(`[^\s,/]+`)
 
 // inherited lists the options that a new node copies from the first node in the file.
 var inherited = []string{"home", "tlog_dir", "tlx_dir", "log_dir", "log_level", "datacentre"}
@@ -156,7 +187,7 @@ func issue(cfg *config.Config, added []string) error {
 		}
 	}
 	for _, name := range added {
-		if err := ca.Issue(authority.Subject{Name: name, Node: true, Hosts: cfg.Node(name).IPs}); err != nil {
+		if err := ca.Issue(tlssetup.Subject(cfg, cfg.Node(name))); err != nil {
 			return err
 		}
 	}

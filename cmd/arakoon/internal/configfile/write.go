@@ -84,6 +84,8 @@ type Cluster struct {
 	// Admin makes tlssetup.FirstUser the admin of the new cluster. It requires TLS.
 	Admin  bool
 	Backup string // destination of continuous backup, or empty
+	// ClientHosts lists further names under which clients reach the cluster.
+	ClientHosts []string
 }
 
 // Write creates a configuration file at path and, unless c.Plaintext is set, the certificates. It
@@ -98,6 +100,9 @@ func Write(path string, c Cluster) error {
 	}
 	if c.Backup != "" && !valuePattern.MatchString(c.Backup) {
 		return errors.New("the backup destination must be printable ASCII without spaces")
+	}
+	if err := config.CheckClientHosts(c.ClientHosts); err != nil {
+		return fmt.Errorf("--host: %w. Next: pass a host without scheme or port", err)
 	}
 	var placed []config.Node
 	for _, n := range c.Nodes {
@@ -121,6 +126,9 @@ func Write(path string, c Cluster) error {
 	}
 	if c.Backup != "" {
 		global += "backup_destination = " + c.Backup + "\n"
+	}
+	if len(c.ClientHosts) > 0 {
+		global += "client_hosts = " + strings.Join(c.ClientHosts, ", ") + "\n"
 	}
 	return install(path, global+text.String(), c)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
@@ -165,11 +166,7 @@ func NewClient(a *term.App, cfg *config.Config) (*client.Client, error) {
 	c := client.Config{Endpoints: cfg.Endpoints, Cluster: cfg.ClusterID, TLS: d.TLS, TLSOptional: d.Optional,
 		Token: cfg.Token, PageTimeout: a.Flags.Timeout}
 	for _, n := range cfg.Nodes {
-		node := client.Node{Name: n.Name}
-		for _, ip := range n.IPs {
-			node.Addresses = append(node.Addresses, net.JoinHostPort(ip, strconv.Itoa(n.ClientPort)))
-		}
-		c.Nodes = append(c.Nodes, node)
+		c.Nodes = append(c.Nodes, client.Node{Name: n.Name, Addresses: address.Join(n.IPs, n.ClientPort)})
 	}
 	return client.New(c)
 }

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -135,7 +136,7 @@ func checkPlaintext(c *localcluster.Cluster) error {
 		return fmt.Errorf("the cluster in %s was created with TLS: omit --plaintext, remove that directory, or choose another --dir", c.Dir())
 	}
 	for _, n := range cfg.Nodes {
-		for _, host := range append([]string{n.AdminHost()}, n.IPs...) {
+		for _, host := range slices.Concat([]string{n.AdminHost()}, n.IPs, n.Listen.Hosts()) {
 			if host != "localhost" && !net.ParseIP(host).IsLoopback() {
 				return fmt.Errorf("--plaintext allows only loopback addresses, but node %s has the address %s: change it in %s, or choose another --dir", n.Name, host, cfg.File)
 			}
@@ -167,7 +168,7 @@ func renewIfDue(c *localcluster.Cluster) error {
 	}
 	ca, err := c.Authority()
 	if err == nil && certs.DaysLeft(ca.End()) <= certs.WarnDays {
-		_, err = ca.Renew(tlssetup.ExpiryAfter(authority.DefaultDays))
+		_, err = tlssetup.Renew(ca, c.Config(), tlssetup.ExpiryAfter(authority.DefaultDays))
 	}
 	return err
 }

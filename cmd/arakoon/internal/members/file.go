@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -32,9 +33,9 @@ func File(cfg *config.Config, ms *clusterinfo.Membership) (string, error) {
 	placed := slices.Clone(cfg.Nodes)
 	for i := range ms.Members {
 		s := member(copyOf(old, ms.Members[i].Name), &ms.Members[i])
-		// The cluster does not store etcd ports, so choose one as "arakoon config node" does.
+		// If the member's etcd port is unknown, choose one as "arakoon config node" does.
 		if n := missingNode(cfg, &ms.Members[i]); n != nil {
-			n.EtcdPort = configfile.FreeEtcdPort(n, placed, configfile.UsualEtcdPort(cfg))
+			n.EtcdPort = cmp.Or(ms.Members[i].EtcdPort, configfile.FreeEtcdPort(n, placed, configfile.UsualEtcdPort(cfg)))
 			placed = append(placed, *n)
 			s.set("etcd_port", when(n.EtcdPort != 0, strconv.Itoa(n.EtcdPort)))
 		}
@@ -98,6 +99,10 @@ func member(s *section, m *clusterinfo.Member) *section {
 		s.set("messaging_port", strconv.Itoa(m.MessagingPort))
 		s.set("admin_port", when(m.AdminPort != 0, strconv.Itoa(m.AdminPort)))
 		s.set("admin_ip", m.AdminIP)
+	}
+	if m.EtcdPort != 0 {
+		s.set("etcd_port", strconv.Itoa(m.EtcdPort))
+		s.set("etcd_urls", strings.Join(m.EtcdURLs, ", "))
 	}
 	s.set("datacentre", m.Datacentre)
 	s.set("witness", when(m.Witness, "true"))

@@ -5,12 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/clusterinfo"
@@ -73,12 +72,7 @@ func Query(ctx context.Context, file *config.Config, n *config.Node) (*clusterin
 	return r.membership, r.err
 }
 
-func clientAddresses(n *config.Node) (all []string) {
-	for _, ip := range n.IPs {
-		all = append(all, net.JoinHostPort(ip, strconv.Itoa(n.ClientPort)))
-	}
-	return all
-}
+func clientAddresses(n *config.Node) []string { return address.Join(n.IPs, n.ClientPort) }
 
 // addressText formats the client addresses of a node for display.
 func addressText(n *config.Node) string { return strings.Join(clientAddresses(n), ", ") }
@@ -86,7 +80,8 @@ func addressText(n *config.Node) string { return strings.Join(clientAddresses(n)
 // nodeOf converts a member to a node configuration.
 func nodeOf(m *clusterinfo.Member) *config.Node {
 	return &config.Node{Name: m.Name, IPs: m.IPs, ClientPort: m.ClientPort, MessagingPort: m.MessagingPort, AdminPort: m.AdminPort,
-		AdminIP: m.AdminIP, Datacentre: m.Datacentre, Witness: m.Witness, Learner: !m.Voter}
+		AdminIP: m.AdminIP, EtcdPort: m.EtcdPort, EtcdURLs: m.EtcdURLs,
+		Datacentre: m.Datacentre, Witness: m.Witness, Learner: !m.Voter}
 }
 
 // RunSurvey concurrently queries the membership from all configured nodes, and from every
@@ -226,8 +221,8 @@ func (s *Survey) locate(m *clusterinfo.Member) config.Node {
 		}
 		n = *own
 		n.Learner = !m.Voter
-	} else if own != nil {
-		n.EtcdPort = own.EtcdPort // the cluster does not store etcd ports
+	} else if own != nil && n.EtcdPort == 0 {
+		n.EtcdPort = own.EtcdPort // the reporting node may not know the port
 	}
 	return n
 }

@@ -8,12 +8,12 @@ import (
 	"io"
 	"net"
 	"os"
-	"strconv"
 	"syscall"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -43,9 +43,9 @@ func Dial(ctx context.Context, cfg *config.Config, n *config.Node, timeout time.
 		return nil, err
 	}
 	var errs []error
-	for _, ip := range n.IPs {
+	for _, addr := range address.Join(n.IPs, n.ClientPort) {
 		limited, cancel := context.WithTimeout(ctx, min(DialTimeout, timeout))
-		nc, err := d.Dial(limited, n.Name, net.JoinHostPort(ip, strconv.Itoa(n.ClientPort)))
+		nc, err := d.Dial(limited, n.Name, addr)
 		cancel()
 		if err != nil {
 			errs = append(errs, err)

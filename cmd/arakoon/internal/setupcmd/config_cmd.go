@@ -232,6 +232,9 @@ func checkCertificate(findings []string, cfg *config.Config, n *config.Node) ([]
 	if err := files.Current().Check(n.Name); err != nil {
 		findings = append(findings, fmt.Sprintf("%s: %v", n.TLSCert, err))
 	}
+	if err := certs.CheckHosts(files.Current().Certificate.Leaf, cfg.VerifiedHosts(n)); err != nil && cfg.TLS.Service {
+		findings = append(findings, fmt.Sprintf("%s: %v", n.TLSCert, err))
+	}
 	if info, err := os.Stat(n.TLSKey); err == nil && info.Mode().Perm()&0o004 != 0 {
 		findings = append(findings, fmt.Sprintf("%s: this private key is world-readable. Next: chmod o-r %[1]s", n.TLSKey))
 	}

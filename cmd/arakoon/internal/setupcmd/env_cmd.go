@@ -3,9 +3,7 @@ package setupcmd
 import (
 	"cmp"
 	"fmt"
-	"net"
 	"path/filepath"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -91,13 +89,9 @@ func environment(a *term.App, cfg *config.Config) ([]variable, error) {
 
 // etcdEndpoints returns the URLs of the nodes' etcd ports.
 func etcdEndpoints(cfg *config.Config) (urls []string) {
-	scheme := "http://"
-	if cfg.TLS.Service {
-		scheme = "https://"
-	}
 	for _, n := range cfg.Nodes {
-		if n.EtcdPort != 0 {
-			urls = append(urls, scheme+net.JoinHostPort(n.IPs[0], strconv.Itoa(n.EtcdPort)))
+		if all := n.EtcdAddress().ClientURLs(cfg.TLS.Service); len(all) > 0 {
+			urls = append(urls, all[0])
 		}
 	}
 	return urls

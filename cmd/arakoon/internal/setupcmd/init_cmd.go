@@ -61,6 +61,7 @@ second. Raise lease_period_ms if the nodes are far apart or often pause.`,
 			return initCluster(a, o, args, etcdPorts)
 		},
 	}
+	HostFlag(c, &o.ClientHosts)
 	f := c.Flags()
 	f.StringVar(&o.Backup, "backup", "", "back up continuously to a directory that all nodes share, or to s3://BUCKET/PREFIX")
 	f.StringVar(&o.Home, "home", "", "data directory on each node (default "+configfile.DefaultHome+")")
@@ -73,6 +74,11 @@ second. Raise lease_period_ms if the nodes are far apart or often pause.`,
 	f.Lookup("clear-text").Hidden = true
 	f.Lookup("etcd").Hidden = true
 	return c
+}
+
+// HostFlag adds the flag --host, whose values belong in the option client_hosts.
+func HostFlag(c *cobra.Command, hosts *[]string) {
+	c.Flags().StringSliceVar(hosts, "host", nil, "further name under which clients reach the cluster, saved in client_hosts")
 }
 
 // defaultInitPath returns the configuration file that init writes without --config.

@@ -28,7 +28,7 @@ type Options struct {
 	PlainAdmin bool // also allow plain HTTP on the admin port
 	// InitialAdmin makes FirstUser the admin of the cluster, if that has no users.
 	InitialAdmin bool
-	// Hosts lists further host names and addresses for the certificate of every node.
+	// Hosts is added to client_hosts, which the certificate of every node covers.
 	Hosts []string
 }
 
@@ -59,6 +59,9 @@ func Init(cfg *config.Config, o Options) (*authority.Authority, error) {
 			return nil, err
 		}
 	}
+	if err := addClientHosts(cfg, text, o.Hosts); err != nil {
+		return nil, err
+	}
 	ca, err := create(cfg.File, o)
 	if err != nil {
 		return nil, err
@@ -68,7 +71,7 @@ func Init(cfg *config.Config, o Options) (*authority.Authority, error) {
 	}
 	setGlobal(text, ca, o)
 	for i := range cfg.Nodes {
-		if err := issueNode(ca, &cfg.Nodes[i], text, o.Hosts); err != nil {
+		if err := issueNode(ca, cfg, &cfg.Nodes[i], text); err != nil {
 			return nil, err
 		}
 	}
@@ -138,14 +141,49 @@ func IssueNode(ca *authority.Authority, cfg *config.Config, n *config.Node, host
 	if err != nil {
 		return err
 	}
-	if err := issueNode(ca, n, text, hosts); err != nil || n.TLSCert != "" {
+	if err := addClientHosts(cfg, text, hosts); err != nil {
+		return err
+	}
+	if err := issueNode(ca, cfg, n, text); err != nil || n.TLSCert != "" && len(hosts) == 0 {
 		return err
 	}
 	return save(text)
 }
 
-func issueNode(ca *authority.Authority, n *config.Node, text *config.Text, hosts []string) error {
-	text.Set(n.Name, "tls_cert", ca.CertPath(n.Name))
-	text.Set(n.Name, "tls_key", ca.KeyPath(n.Name))
-	return ca.Issue(authority.Subject{Name: n.Name, Node: true, Hosts: slices.Concat(n.IPs, []string{n.AdminIP}, hosts)})
+func issueNode(ca *authority.Authority, cfg *config.Config, n *config.Node, text *config.Text) error {
+	if n.TLSCert == "" {
+		text.Set(n.Name, "tls_cert", ca.CertPath(n.Name))
+		text.Set(n.Name, "tls_key", ca.KeyPath(n.Name))
+	}
+	return ca.Issue(Subject(cfg, n))
+}
+
+// addClientHosts adds hosts to client_hosts, both in cfg and in the text of its file.
+func addClientHosts(cfg *config.Config, text *config.Text, hosts []string) error {
+	if err := config.CheckClientHosts(hosts); err != nil {
+		return fmt.Errorf("--host: %w. Next: pass a host without scheme or port", err)
+	}
+	for _, host := range hosts {
+		if !slices.Contains(cfg.ClientHosts, host) {
+			cfg.ClientHosts = append(cfg.ClientHosts, host)
+		}
+	}
+	if len(hosts) > 0 {
+		text.Set("global", "client_hosts", strings.Join(cfg.ClientHosts, ", "))
+	}
+	return nil
+}
+
+// Subject returns the subject of every certificate that is issued to node n.
+func Subject(cfg *config.Config, n *config.Node) authority.Subject {
+	return authority.Subject{Name: n.Name, Node: true, Hosts: cfg.CertificateHosts(n)}
+}
+
+// Renew calls ca.Renew, and makes the certificates of the nodes cover their current hosts.
+func Renew(ca *authority.Authority, cfg *config.Config, end time.Time) ([]authority.Issued, error) {
+	var nodes []authority.Subject
+	for i := range cfg.Nodes {
+		nodes = append(nodes, Subject(cfg, &cfg.Nodes[i]))
+	}
+	return ca.Renew(end, nodes...)
 }

@@ -1,0 +1,113 @@
+package address
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Listen holds the host:port addresses on which the ports of a node listen. A port whose list is
+// empty listens at its advertised address. These addresses are never sent to another node.
+type Listen struct {
+	Client, Messaging, Admin, Etcd []string
+}
+
+// Hosts returns the host of each address.
+func (l Listen) Hosts() (all []string) {
+	for _, entry := range slices.Concat(l.Client, l.Messaging, l.Admin, l.Etcd) {
+		host, _, _ := net.SplitHostPort(entry) // on error, the host is empty
+		all = append(all, host)
+	}
+	return all
+}
+
+// Wildcard reports whether ip is 0.0.0.0 or ::, which other machines cannot dial.
+func Wildcard(ip string) bool { return net.ParseIP(ip).IsUnspecified() }
+
+// Loopback reports whether host leads every machine to itself.
+func Loopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
+
+// OnlyLoopback reports whether all hosts are loopback addresses.
+func OnlyLoopback(hosts []string) bool {
+	return !slices.ContainsFunc(hosts, func(host string) bool { return !Loopback(host) })
+}
+
+// Dialable returns those hosts of a node that others should dial. Loopback addresses are omitted
+// unless the node has no other host, because they would lead another machine to its own node.
+func Dialable(hosts []string) []string {
+	if OnlyLoopback(hosts) {
+		return hosts
+	}
+	return slices.DeleteFunc(slices.Clone(hosts), Loopback)
+}
+
+// Join returns the host:port address of each dialable host.
+func Join(hosts []string, port int) (all []string) {
+	for _, host := range Dialable(hosts) {
+		all = append(all, net.JoinHostPort(host, strconv.Itoa(port)))
+	}
+	return all
+}
+
+// Advertised returns hosts with the name of this machine in place of a wildcard. A wildcard in a
+// configuration file can only refer to the machine that reads the file.
+func Advertised(hosts []string) []string {
+	if !slices.ContainsFunc(hosts, Wildcard) {
+		return hosts
+	}
+	name, _ := os.Hostname() // on error, the name is empty
+	return append(slices.DeleteFunc(slices.Clone(hosts), Wildcard), cmp.Or(name, "localhost"))
+}
+
+// URLs returns the HTTP or HTTPS URLs of a port of the node, or nil if port is 0.
+func (a Address) URLs(port int, encrypted bool) (all []string) {
+	if port == 0 {
+		return nil
+	}
+	scheme := "http"
+	if encrypted {
+		scheme = "https"
+	}
+	for _, host := range Join(Advertised(a.IPs), port) {
+		all = append(all, (&url.URL{Scheme: scheme, Host: host}).String())
+	}
+	return all
+}
+
+// ClientURLs returns the URLs at which etcd clients reach the node, or nil if it has no etcd port.
+func (a Address) ClientURLs(encrypted bool) []string {
+	if len(a.EtcdURLs) > 0 {
+		return a.EtcdURLs
+	}
+	return a.URLs(a.EtcdPort, encrypted)
+}
+
+// EtcdHosts returns the hosts in ClientURLs.
+func (a Address) EtcdHosts() (all []string) {
+	for _, text := range a.ClientURLs(false) {
+		if u, err := url.Parse(text); err == nil {
+			all = append(all, u.Hostname())
+		}
+	}
+	return all
+}
+
+// CheckURLs returns an error unless each URL has the form http[s]://HOST[:PORT] without a wildcard.
+func CheckURLs(urls []string) error {
+	for _, text := range urls {
+		u, err := url.Parse(text)
+		if err != nil || !slices.Contains([]string{"http://" + u.Host, "https://" + u.Host}, strings.TrimSuffix(text, "/")) {
+			return fmt.Errorf("%q is neither http://HOST:PORT nor https://HOST:PORT", text)
+		}
+		number, _ := port(cmp.Or(u.Port(), "80")) // 0 if the port is invalid
+		if number == 0 || Wildcard(u.Hostname()) || checkHost(u.Hostname()) != nil {
+			return fmt.Errorf("clients cannot connect to %q", text)
+		}
+	}
+	return nil
+}
