@@ -223,7 +223,7 @@ func (c *Config) Prepare() error {
 		return fmt.Errorf("realnet: the cluster id has %d bytes, at most %d are allowed", len(c.ClusterID), handshake.MaxName)
 	case c.Home == "" && c.Disk == nil:
 		return fmt.Errorf("realnet: node %q has no home directory", c.Name)
-	case c.TLS.Paths.Cert == "" && (c.TLS.Service || c.TLS.Admin):
+	case !c.TLS.hasCertificate() && (c.TLS.Service || c.TLS.Admin):
 		return fmt.Errorf("realnet: node %q is configured to use TLS but has no certificate", c.Name)
 	case c.self() < 0:
 		return fmt.Errorf("realnet: node %q is not one of the cluster's nodes", c.Name)

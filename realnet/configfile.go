@@ -28,10 +28,11 @@ func ConfigOf(file *config.Config, n *config.Node) (Config, error) {
 		MaxValueBytes:   file.MaxValueBytes, Reporting: n.Reporting,
 		EtcdProgressPeriod: n.EtcdProgress, EtcdTokenTTL: file.EtcdTokenTTL, EnableEtcd: file.EnableEtcd,
 	}
-	if t := &file.TLS; n.TLSCert != "" {
+	if t := &file.TLS; n.TLSCert != "" || n.ServiceTLS.Cert != "" {
 		c.TLS = TLS{
 			Paths: certs.Paths{CA: t.CA, Cert: n.TLSCert, Key: n.TLSKey}, Protocol: t.Protocol, Optional: t.Optional,
 			Service: t.Service, ValidateService: t.ValidateService, Admin: t.Admin, ValidateAdmin: t.ValidateAdmin,
+			ServicePaths: n.ServiceTLS, Metrics: t.Metrics,
 		}
 	}
 	c.Limits.Connections = n.MaxConnections

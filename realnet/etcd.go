@@ -7,6 +7,7 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore"
 	"github.com/openvstorage/arakoon-go/realnet/address"
+	"github.com/openvstorage/arakoon-go/realnet/admin"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 	"github.com/openvstorage/arakoon-go/realnet/native"
@@ -14,7 +15,8 @@ import (
 
 // startEtcd starts the etcd API server if the node has an etcd port. It must be called before the
 // event loop starts.
-func (s *Server) startEtcd(listeners []net.Listener, audit *guard.Audit) {
+func (s *Server) startEtcd(ls *listeners, audit *guard.Audit) {
+	listeners := ls.etcd
 	if len(listeners) == 0 {
 		return
 	}
@@ -26,10 +28,25 @@ func (s *Server) startEtcd(listeners []net.Listener, audit *guard.Audit) {
 		shared = native.SharedPort{Server: s.native, NeedsCertificate: c.TLS.ValidateService}
 		s.clientAddrs = addrsOf(listeners)
 	}
+	var divert func(net.Conn, []byte) bool
+	if c.sharesAdminPort() {
+		l := admin.NewSharedListener(listeners[0].Addr())
+		ls.admin = []net.Listener{l}
+		divert = l.Divert
+	}
 	s.etcd = c.Etcd(backend.Config{ClusterID: c.ClusterID, Name: c.Name, LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, ProgressPeriod: c.EtcdProgressPeriod,
 		MasterEnables: c.EnableEtcd, Encrypted: c.TLS.Service, NeedsIdentity: c.TLS.Service && c.TLS.ValidateService && !c.TLS.Optional,
 		Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, EtcdLimits: c.EtcdLimits, Log: c.Log,
-		TokenTTL: c.EtcdTokenTTL, Admin: s.admin, Audit: audit, Native: shared}, s, listeners)
+		TokenTTL: c.EtcdTokenTTL, Admin: s.admin, Audit: audit, Native: shared, DivertAdmin: divert}, s, listeners)
+	for _, l := range ls.metrics {
+		ls.admin = append(ls.admin, s.admin.MetricsListener(l, s.etcd.Probes()))
+	}
+}
+
+// sharesAdminPort reports whether the etcd port of this node also serves the requests of the admin port.
+func (c *Config) sharesAdminPort() bool {
+	n := &c.Nodes[c.self()]
+	return c.sharesClientPort() && n.AdminPort == n.EtcdPort && n.AdminIP == ""
 }
 
 // sharesClientPort reports whether the etcd port of this node also serves the native protocol.

@@ -11,7 +11,7 @@ import (
 
 // listeners holds the open listeners for each of a node's ports.
 type listeners struct {
-	client, peer, admin, etcd []net.Listener
+	client, peer, admin, etcd, metrics []net.Listener
 }
 
 // listen opens the node's ports, using the listeners from the Config where they are provided.
@@ -29,8 +29,10 @@ func (s *Server) listen() (*listeners, error) {
 		{"messaging", s.cfg.PeerListener, n.Listen.Messaging, n.ListenAddresses(n.MessagingPort), &ls.peer},
 		{"admin", s.cfg.AdminListener, n.Listen.Admin, n.AdminListenAddresses(), &ls.admin},
 		{"etcd", s.cfg.EtcdListener, n.Listen.Etcd, n.EtcdListenAddresses(), &ls.etcd},
+		{"metrics", nil, n.Listen.Metrics, nil, &ls.metrics},
 	} {
-		if s.cfg.CatchUpOnly && port.to != &ls.peer || s.cfg.sharesClientPort() && port.to == &ls.client {
+		if s.cfg.CatchUpOnly && port.to != &ls.peer || s.cfg.sharesClientPort() && port.to == &ls.client ||
+			s.cfg.sharesAdminPort() && port.to == &ls.admin {
 			continue
 		}
 		if port.given != nil {
@@ -64,7 +66,7 @@ func (s *Server) listenOn(address, what string) (net.Listener, error) {
 
 // pace gives the connections of all ports a guard.Pacer.
 func (ls *listeners) pace(gate *guard.Gate) {
-	for _, group := range [][]net.Listener{ls.client, ls.peer, ls.admin, ls.etcd} {
+	for _, group := range [][]net.Listener{ls.client, ls.peer, ls.admin, ls.etcd, ls.metrics} {
 		for i, l := range group {
 			group[i] = gate.Listen(l)
 		}
@@ -72,7 +74,7 @@ func (ls *listeners) pace(gate *guard.Gate) {
 }
 
 func (ls *listeners) close() {
-	for _, group := range [][]net.Listener{ls.client, ls.peer, ls.admin, ls.etcd} {
+	for _, group := range [][]net.Listener{ls.client, ls.peer, ls.admin, ls.etcd, ls.metrics} {
 		for _, l := range group {
 			_ = l.Close()
 		}

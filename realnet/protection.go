@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -20,8 +21,8 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/peer"
 )
 
-// TLS configures encryption for a node. If Paths contains no certificate, all ports use plaintext.
-// Otherwise the messaging port uses mutual TLS, and the remaining fields control the other ports.
+// TLS configures encryption for a node. If Paths contains a certificate, the messaging port uses
+// mutual TLS. The remaining fields control the other ports.
 type TLS struct {
 	Paths    certs.Paths
 	Protocol certs.Protocol // versions below TLS 1.2 apply only to the client port
@@ -35,7 +36,19 @@ type TLS struct {
 	// Optional makes all ports accept plaintext as well, and makes the node fall back to plaintext
 	// if a TLS connection to a peer fails.
 	Optional bool
+
+	// ServicePaths, if it has a certificate, replaces Paths on all ports except the messaging port. These ports
+	// then follow etcd's rules: the certificate need not name the node, and ValidateService refuses a client
+	// without a certificate even if the client has a password.
+	ServicePaths certs.Paths
+	// Metrics makes the metrics listeners use TLS like the etcd port.
+	Metrics bool
 }
+
+// separate reports whether clients and peers see different certificates.
+func (t *TLS) separate() bool { return t.ServicePaths.Cert != "" }
+
+func (t *TLS) hasCertificate() bool { return t.Paths.Cert != "" || t.separate() }
 
 // ErrCertificate is wrapped by the error that Start returns if the certificate, key or CA file
 // cannot be loaded.
@@ -44,7 +57,7 @@ var ErrCertificate = errors.New("cannot load the TLS files")
 // tlsPorts returns the maximum number of ports on this node that can use TLS. The client and etcd
 // ports count as one. They share their handshake slots with the admin port, which adds its own to them.
 func (c *Config) tlsPorts() int {
-	if c.TLS.Paths.Cert == "" {
+	if !c.TLS.hasCertificate() {
 		return 0
 	}
 	return 3
@@ -52,9 +65,10 @@ func (c *Config) tlsPorts() int {
 
 // protection holds a node's TLS state and produces its security warnings.
 type protection struct {
-	cfg   *Config
-	files *certs.Files // nil if TLS is disabled
-	ports map[string]*tlslistener.Port
+	cfg     *Config
+	files   *certs.Files // of the messaging port, or nil if that port uses plaintext
+	service *certs.Files // of the other ports, or nil if TLS is disabled
+	ports   map[string]*tlslistener.Port
 
 	certificate atomic.Pointer[certificateState] // nil if TLS is disabled
 	members     atomic.Pointer[core.Membership]
@@ -71,11 +85,18 @@ type certificateState struct {
 // openProtection loads the node's certificate, if one is configured.
 func openProtection(cfg *Config) (*protection, error) {
 	p := &protection{cfg: cfg, ports: map[string]*tlslistener.Port{}}
-	if cfg.TLS.Paths.Cert == "" {
+	if !cfg.TLS.hasCertificate() {
 		return p, nil
 	}
 	var err error
-	if p.files, err = certs.Open(cfg.TLS.Paths, cfg.Name); err != nil {
+	if cfg.TLS.Paths.Cert != "" {
+		p.files, err = certs.Open(cfg.TLS.Paths, cfg.Name)
+		p.service = p.files
+	}
+	if err == nil && cfg.TLS.separate() {
+		p.service, err = certs.Open(cfg.TLS.ServicePaths, "")
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCertificate, err)
 	}
 	p.inspectFiles()
@@ -85,14 +106,15 @@ func openProtection(cfg *Config) (*protection, error) {
 // wrap replaces the listeners of the TLS-enabled ports with TLS listeners. clients holds the
 // connection slots of the client ports, and policy returns the current users.
 func (p *protection) wrap(ls *listeners, clients *guard.Slots, gate *guard.Gate, policy func() *auth.Policy) {
-	if p.files == nil {
+	if p.service == nil {
 		return
 	}
 	t := &p.cfg.TLS
 	cpu := tlslistener.NewCPUSemaphore()
 	wrap := func(sockets []net.Listener, c tlslistener.Config) {
 		c.Node = p.cfg.Name
-		c.Files = p.files
+		c.Files = cmp.Or(c.Files, p.service)
+		c.IsNode = p.isNode
 		c.CPU = cpu
 		c.Trusts = gate.Knows
 		c.Limits = p.cfg.Limits
@@ -104,19 +126,37 @@ func (p *protection) wrap(ls *listeners, clients *guard.Slots, gate *guard.Gate,
 			sockets[i] = p.ports[c.Name].Listen(l)
 		}
 	}
-	wrap(ls.peer, tlslistener.Config{Name: "messaging", Protocol: t.Protocol.Modern(), Mutual: true, Refusal: peer.TLSRefusal()})
+	if p.files != nil {
+		wrap(ls.peer, tlslistener.Config{Name: "messaging", Files: p.files, Protocol: t.Protocol.Modern(), Mutual: true,
+			Refusal: peer.TLSRefusal()})
+	}
 	handshakes := guard.NewBorrowingSlots("client, TLS handshakes", 2*p.cfg.Limits.Handshakes, clients, p.cfg.Log)
 	handshakes.Trusts = gate.Knows
 	wrap(ls.admin, tlslistener.Config{Name: "admin", Slots: handshakes, Protocol: t.Protocol.Modern(), Mutual: t.ValidateAdmin,
 		AllowPlaintext: !t.Admin, Refusal: admin.TLSRefusal()})
+	if t.Metrics {
+		wrap(ls.metrics, tlslistener.Config{Name: "metrics", Slots: handshakes, Protocol: t.Protocol.Modern(),
+			Mutual: t.ValidateService, Refusal: admin.TLSRefusal()})
+	}
 	if t.Service {
 		wrap(ls.client, tlslistener.Config{Name: "client", Slots: handshakes, Protocol: t.Protocol, Mutual: t.ValidateService, Refusal: native.TLSRefusal()})
 	}
 	if t.Service && len(ls.etcd) > 0 {
-		wrap(ls.etcd, tlslistener.Config{Name: "etcd", Slots: handshakes, Protocol: t.Protocol.Modern(), Mutual: t.ValidateService, AllowNoCertificate: true,
-			Refusal: admin.TLSRefusal(), OtherRefusals: map[byte][]byte{native.FirstByte: native.TLSRefusal()},
+		wrap(ls.etcd, tlslistener.Config{Name: "etcd", Slots: handshakes, Protocol: t.Protocol.Modern(), Mutual: t.ValidateService,
+			AllowNoCertificate: !t.separate(),
+			Refusal:            admin.TLSRefusal(), OtherRefusals: map[byte][]byte{native.FirstByte: native.TLSRefusal()},
 			NextProtocols: []string{"http/1.1", "h2"}}) // in this order, so that only gRPC clients use HTTP/2
 	}
+}
+
+// isNode reports whether a certificate with the given name and both key usages belongs to a node. Arakoon's CA
+// gives both usages only to nodes. The CAs of etcd clusters often give them to clients too, so the name decides.
+func (p *protection) isNode(name string) bool {
+	if !p.cfg.TLS.separate() {
+		return true
+	}
+	members := p.members.Load()
+	return p.files != nil && (p.cfg.Nodes.Find(name) != nil || members.Find(name) != nil || members.WasRemoved(name))
 }
 
 // setMembers records a new membership, and closes the connections of the nodes that it has removed.
@@ -161,10 +201,10 @@ func (p *protection) checkRevoked(port string, conn *tlslistener.Conn, policy *a
 
 // authorities returns the fingerprints of the names of the trusted CAs.
 func (p *protection) authorities() (names command.Fingerprints) {
-	if p.files == nil {
+	if p.service == nil {
 		return ""
 	}
-	b, _ := p.files.Last()
+	b, _ := p.service.Last()
 	for _, ca := range b.Authorities {
 		names += command.FingerprintsOf(ca.RawSubject)
 	}
@@ -186,7 +226,15 @@ func (p *protection) clientDialer() certs.Dialer {
 	if !p.cfg.TLS.Service {
 		return certs.Dialer{Connect: p.cfg.Environment.Dial}
 	}
-	return p.peerDialer()
+	d := p.peerDialer()
+	if p.cfg.TLS.separate() {
+		var hosts []string
+		for _, n := range p.cfg.Nodes {
+			hosts = append(hosts, n.IPs...)
+		}
+		d.TLS = cmp.Or(p.files, p.service).HostConfig(p.cfg.TLS.Protocol.Modern(), hosts)
+	}
+	return d
 }
 
 // ClientConfig returns the configuration of a client that runs on this node. It knows all nodes of c,
@@ -214,21 +262,34 @@ func (p *protection) adminRules() admin.Rules {
 }
 
 // inspectFiles reloads the TLS files if they have changed and records any problems with the
-// certificate.
+// certificates. The status describes the certificate that expires first.
 func (p *protection) inspectFiles() {
-	p.files.Current()
-	b, ignored := p.files.Last()
+	t := &p.cfg.TLS
+	st := p.inspect(p.service, cmp.Or(t.ServicePaths, t.Paths))
+	if p.files != nil && t.separate() {
+		peer := p.inspect(p.files, t.Paths)
+		st.problems = append(st.problems, peer.problems...)
+		if peer.Expires.Before(st.Expires) {
+			st.Certificate = peer.Certificate
+		}
+	}
+	p.certificate.Store(st)
+}
+
+func (p *protection) inspect(files *certs.Files, paths certs.Paths) *certificateState {
+	files.Current()
+	b, ignored := files.Last()
 	st := &certificateState{Certificate: clusterinfo.Certificate{Expires: b.Expires(), Issuer: b.Certificate.Leaf.Issuer.CommonName}}
 	for _, ca := range b.Authorities {
 		st.Trusts = append(st.Trusts, ca.Subject.CommonName)
 	}
 	st.DaysLeft = certs.DaysLeft(st.Expires)
-	if err := b.Check(p.cfg.Name); err != nil {
+	if err := b.Check(p.cfg.Name); err != nil && files == p.files {
 		st.problems = append(st.problems, fmt.Sprintf("other nodes and clients will refuse this node's certificate: %v", err))
 	} else if st.DaysLeft <= certs.WarnDays {
 		st.problems = append(st.problems, fmt.Sprintf("the certificate expires in %d days, on %s. Next: arakoon tls renew", st.DaysLeft, st.Expires.Format(time.DateOnly)))
 	}
-	if n := p.cfg.Nodes.Find(p.cfg.Name); n != nil && p.cfg.TLS.Service {
+	if n := p.cfg.Nodes.Find(p.cfg.Name); n != nil && p.cfg.TLS.Service && files == p.service {
 		if err := certs.CheckHosts(b.Certificate.Leaf, n.VerifiedHosts); err != nil {
 			st.problems = append(st.problems, err.Error())
 		}
@@ -236,16 +297,17 @@ func (p *protection) inspectFiles() {
 	if ignored != nil {
 		st.problems = append(st.problems, fmt.Sprintf("the TLS files have changed but cannot be used, so the previous ones stay in use: %v", ignored))
 	}
-	if err := p.cfg.TLS.Paths.CheckKeyMode(); err != nil {
+	if err := paths.CheckKeyMode(); err != nil {
 		st.problems = append(st.problems, err.Error())
 	}
-	p.certificate.Store(st)
+	return st
 }
 
 // These warnings describe the ways in which a node can be unprotected.
 const (
 	warnPlaintext          = "TLS is disabled: anyone with network access can read all traffic, connect without authentication, and impersonate a node. Next: arakoon tls init, then restart the nodes"
 	warnPlaintextClients   = "clients use plaintext: anyone with access to the client port can read its traffic and connect without authentication. Next: tls_service = true"
+	warnPlaintextPeers     = "peers use plaintext: anyone with access to the peer URLs can read all data and impersonate a node. Next: use https for the peer URLs"
 	warnTLSOptional        = "tls_optional is on: plaintext connections are accepted, even from nodes. Next, once no plaintext connections remain: remove that option"
 	warnPlaintextPasswords = "passwords are accepted without TLS: anyone who can observe the network can read them, and the tokens that replace them. Next: enable TLS, then set new passwords"
 	warnNoUsers            = "the cluster has no users: anyone who connects can read, write and administer it. Next: connect with a client certificate and run arakoon user add NAME, with the name in that certificate"
@@ -256,8 +318,10 @@ const (
 // otherwise.
 func (p *protection) unencrypted() string {
 	switch t := &p.cfg.TLS; {
-	case p.files == nil:
+	case p.service == nil:
 		return warnPlaintext
+	case p.files == nil:
+		return warnPlaintextPeers
 	case t.Optional:
 		return warnTLSOptional
 	case !t.Service:
@@ -268,7 +332,7 @@ func (p *protection) unencrypted() string {
 
 // exposesPasswords reports whether clients can send a valid password without TLS.
 func (p *protection) exposesPasswords(policy *auth.Policy) bool {
-	return p.unencrypted() != "" && policy.HasPasswords()
+	return (!p.cfg.TLS.Service || p.cfg.TLS.Optional) && policy.HasPasswords()
 }
 
 // withoutUsers returns the warning for a cluster that has no users.
@@ -289,7 +353,7 @@ func (p *protection) describe(policy *auth.Policy, pending bool) clusterinfo.Pro
 	if p.exposesPasswords(policy) {
 		d.Open = append(d.Open, warnPlaintextPasswords)
 	}
-	if open && p.files != nil && !pending {
+	if open && p.service != nil && !pending {
 		d.Open = append(d.Open, p.withoutUsers())
 	}
 	if st := p.certificate.Load(); st != nil {

@@ -29,7 +29,7 @@ func (s *Server) watchProtection() {
 	tick := time.NewTicker(certs.RereadEvery / 4)
 	defer tick.Stop()
 	for {
-		if p.files != nil {
+		if p.service != nil {
 			p.inspectFiles()
 			l.noteCertificate(p.certificate.Load())
 		}

@@ -281,10 +281,10 @@ func (s *Server) startServices(ls *listeners) {
 		BackupDestination: c.BackupDestination, BackupInterval: c.BackupInterval,
 		Rules: s.protection.adminRules(), TLSPorts: s.protection.ports, EtcdStats: s.etcdStats(ls.etcd), Events: c.events, Audit: audit}, s, s.peers, s.native)
 	s.native.Start()
-	s.startEtcd(ls.etcd, audit)
+	s.startEtcd(ls, audit)
 	s.watchers.Start()
 	if len(ls.admin) > 0 {
-		s.admin.Start(ls.admin[0])
+		s.admin.Start(ls.admin...)
 	}
 }
 

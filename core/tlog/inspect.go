@@ -56,6 +56,15 @@ func RefuseOldCluster(d disk.Disk, dir string) error {
 	return nil
 }
 
+// ClusterID returns the cluster to which the log in dir belongs, or "" if there is no readable ID file.
+func ClusterID(d disk.Disk, dir string) string {
+	id, _, err := readID(d, dir)
+	if err != nil {
+		return ""
+	}
+	return id.cluster
+}
+
 // Exists reports whether dir contains an ID file or any segment file.
 func Exists(d disk.Disk, dir string) (bool, error) {
 	names, err := d.List(dir)

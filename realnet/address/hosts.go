@@ -15,6 +15,8 @@ import (
 // empty listens at its advertised address. These addresses are never sent to another node.
 type Listen struct {
 	Client, Messaging, Admin, Etcd []string
+	// Metrics serves only the metrics and etcd's probes, and requires an etcd port. Only etcd's flags set it.
+	Metrics []string
 }
 
 // Hosts returns the host of each address.

@@ -40,6 +40,10 @@ type connection struct {
 	// warnings logs clients that attempt TLS on this plaintext port. It is set to nil once the
 	// first byte has been checked.
 	warnings *guard.Warnings
+
+	shared bool         // whether it was accepted by the etcd port
+	unread []byte       // bytes that the etcd port has already taken from the socket
+	only   http.Handler // if not nil, replaces all routes of the admin port
 }
 
 // Accept implements net.Listener.
@@ -49,11 +53,17 @@ func (l *listener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
+		c, prepared := conn.(*connection) // see shared.go
+		if !prepared {
+			c = &connection{Conn: conn}
+		}
+		conn = c.Conn
+		c.stall = l.stall
+		c.warnings = l.warnings
 		if tlslistener.Describe(conn).Encrypted && l.slots.Stats().Open >= maxConnections {
 			time.Sleep(evictionPause)
 		}
 		guard.BoundUnsent(conn)
-		c := &connection{Conn: conn, stall: l.stall, warnings: l.warnings}
 		// Until its first request, a connection has the caller of a request without a token.
 		l.setCaller(new(http.Request).WithContext(withConnection(context.Background(), c)))
 		if l.slots.Acquire(&c.slot, conn.RemoteAddr(), func() { _ = conn.Close() }) {
@@ -66,6 +76,11 @@ func (l *listener) Accept() (net.Conn, error) {
 // Read implements net.Conn. It rejects a connection that starts with a TLS handshake, because the
 // HTTP server would otherwise keep waiting for the end of a request line.
 func (c *connection) Read(b []byte) (int, error) {
+	if len(c.unread) > 0 {
+		n := copy(b, c.unread)
+		c.unread = c.unread[n:]
+		return n, nil
+	}
 	n, err := c.Conn.Read(b)
 	if c.warnings != nil && n > 0 {
 		if certs.BeginsTLS(b[0]) {
@@ -118,7 +133,7 @@ func (s *Server) setCaller(r *http.Request) {
 // waits. Serving it costs less than accepting it did.
 func (c *connection) awaitTurn(r *http.Request, hasRole bool) error {
 	cost := int64(admission.ReportCost)
-	if r.URL.Path == "/livez" || r.URL.Path == "/readyz" {
+	if r.URL.Path == "/livez" || r.URL.Path == "/readyz" || r.URL.Path == "/health" {
 		cost = admission.RequestCost
 		if !c.probed {
 			c.probed = true

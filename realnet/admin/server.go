@@ -105,21 +105,23 @@ const (
 	maxProfile     = 2 * time.Minute // maximum duration of a profile
 )
 
-// Start begins serving the admin port on l in the background.
-func (s *Server) Start(l net.Listener) {
-	s.addr = l.Addr()
+// Start begins serving the admin port on at least one listener in the background.
+func (s *Server) Start(listeners ...net.Listener) {
+	s.addr = listeners[0].Addr()
 	slots := guard.NewSlots("admin", maxConnections, s.cfg.Log)
 	slots.Trusts = s.cfg.Gate.Knows
 	s.slots.Store(slots)
 	s.warnings = guard.NewWarnings(s.cfg.Log.With("node", s.cfg.Name))
 	timeout := s.cfg.Limits.HandshakeTimeout()
-	s.http = http.Server{Handler: s.trackBusy(s.requireNode(s.routes()), timeout), ReadHeaderTimeout: timeout, MaxHeaderBytes: maxHeaderBytes,
+	s.http = http.Server{Handler: s.trackBusy(restrict(s.requireNode(s.routes())), timeout), ReadHeaderTimeout: timeout, MaxHeaderBytes: maxHeaderBytes,
 		IdleTimeout: time.Minute, ConnContext: withConnection, ErrorLog: log.New(s, "", 0),
 		DisableGeneralOptionsHandler: true} // that handler would bypass trackBusy
 	stall := time.Duration(s.cfg.Limits.ClientStallMS) * time.Millisecond
-	s.wg.Go(func() {
-		_ = s.http.Serve(&listener{Listener: l, slots: slots, stall: stall, warnings: s.warnings, setCaller: s.setCaller})
-	})
+	for _, l := range listeners {
+		s.wg.Go(func() {
+			_ = s.http.Serve(&listener{Listener: l, slots: slots, stall: stall, warnings: s.warnings, setCaller: s.setCaller})
+		})
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	s.stop = stop
 	s.wg.Go(func() { s.series.Record(ctx, s.sample) })

@@ -38,6 +38,20 @@ func (f *Files) ClientConfig(p Protocol, anyNode bool) *tls.Config {
 	return c
 }
 
+// HostConfig is like ClientConfig, but accepts a certificate for any of the hosts, of which there must be at
+// least one. Certificates that were issued for etcd's client URLs often do not name their node.
+func (f *Files) HostConfig(p Protocol, hosts []string) *tls.Config {
+	c := f.ClientConfig(p, true)
+	c.ServerName = hosts[0]
+	c.VerifyConnection = func(s tls.ConnectionState) error {
+		if !slices.ContainsFunc(hosts, func(host string) bool { return s.PeerCertificates[0].VerifyHostname(host) == nil }) {
+			return &Error{WrongName, fmt.Sprintf("valid for none of the hosts %v", hosts)}
+		}
+		return f.Current().verifyNode(s.PeerCertificates, "")
+	}
+	return c
+}
+
 // A Dialer connects to nodes. The zero value makes plaintext connections.
 type Dialer struct {
 	// TLS is the client configuration, or nil for plaintext. If its ServerName is empty, the node's

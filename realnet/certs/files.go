@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// Paths holds the paths of the PEM files used for TLS. CA is required and may contain several
-// certificates. Cert and Key must be both set or both empty.
+// Paths holds the paths of the PEM files used for TLS. CA may contain several certificates, and is
+// optional only for a server that trusts no client certificate. Cert and Key must be both set or both empty.
 type Paths struct{ CA, Cert, Key string }
 
 // Files provides the certificates in a set of PEM files and reloads them when the files change. It
@@ -125,7 +125,9 @@ func (p Paths) read() (c content, err error) {
 	if (p.Cert == "") != (p.Key == "") {
 		return c, errors.New("a certificate and its key are required together: specify both files")
 	}
-	c.ca, err = readText(p.CA)
+	if p.CA != "" || p.Cert == "" {
+		c.ca, err = readText(p.CA)
+	}
 	if err != nil || p.Cert == "" {
 		return c, err
 	}
@@ -173,7 +175,7 @@ func Parse(p Paths, ca, cert, key []byte) (*Bundle, error) {
 
 func (p Paths) parse(c content) (*Bundle, error) {
 	authorities, err := parsePEM([]byte(c.ca))
-	if err != nil {
+	if err != nil && (p.CA != "" || p.Cert == "") {
 		return nil, fmt.Errorf("%s: %w", p.CA, err)
 	}
 	b := &Bundle{Authorities: authorities, Pool: x509.NewCertPool()}

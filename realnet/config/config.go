@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/realnet/address"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 )
 
 // Config holds the settings from a configuration file that this server honours. Paths are stored as
@@ -103,6 +104,7 @@ type Node struct {
 	CrashLogs       []string              // crash log paths without the .debug.TIME suffix, at least one
 	Reporting       time.Duration         // interval at which statistics are logged
 	TLSCert, TLSKey string                // empty if the node does not use TLS
+	ServiceTLS      certs.Paths           // see realnet.TLS.ServicePaths; set only by etcd's flags
 	Learner         bool
 	Witness         bool
 	Datacentre      string
@@ -141,6 +143,9 @@ func (c *Config) servesEtcd() bool {
 
 // AdminHost returns the address of the admin port, which defaults to 127.0.0.1.
 func (n *Node) AdminHost() string {
+	if n.AdminIP == "" && n.AdminPort == n.ClientPort && n.AdminPort == n.EtcdPort && len(n.IPs) > 0 {
+		return address.Dialable(n.IPs)[0] // a node with etcd's flags has one port for all three
+	}
 	if n.AdminIP == "" {
 		return "127.0.0.1"
 	}

@@ -32,6 +32,9 @@ func (c *Config) dialer(encrypted bool) (certs.Dialer, error) {
 		// suggest changing the file's owner, which is bad advice for another user's private key.
 		return certs.Dialer{}, fmt.Errorf("%v. Next: run this as the owner of these files, or create your own certificate with arakoon tls issue NAME and pass it with --tls-cert", err)
 	}
+	if len(t.Hosts) > 0 {
+		return certs.Dialer{TLS: files.HostConfig(t.Protocol, t.Hosts)}, nil
+	}
 	return certs.Dialer{TLS: files.ClientConfig(t.Protocol, t.AnyNode || t.Protocol.Legacy()), Optional: t.Optional}, nil
 }
 

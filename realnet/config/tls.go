@@ -28,6 +28,11 @@ type TLS struct {
 	// AnyNode makes a client accept the certificate of any node. It is set by commands that are
 	// given an address instead of a node name, and has no corresponding option.
 	AnyNode bool
+	// Hosts makes a client accept any certificate for one of these hosts, instead of verifying the name of the
+	// node. It is set by endpoints that are https URLs.
+	Hosts []string
+	// Metrics makes the metrics listeners use TLS like the etcd port. Only etcd's flags set it.
+	Metrics bool
 }
 
 // tls reads the TLS options. It rejects a configuration that would provide less security than its
@@ -160,7 +165,7 @@ func (l *loader) warnPlaintext(cfg *Config, global *Section) {
 // CheckCertificate returns an error if the configuration enables TLS but specifies no certificate
 // for the node n.
 func (c *Config) CheckCertificate(n *Node) error {
-	if n.TLSCert != "" || !c.TLS.Service && !c.TLS.Admin && !c.nodesHaveCertificates() {
+	if n.TLSCert != "" || n.ServiceTLS.Cert != "" || !c.TLS.Service && !c.TLS.Admin && !c.nodesHaveCertificates() {
 		return nil
 	}
 	return &Error{File: c.File, Line: n.Line, Code: ExitConfig, Cause: fmt.Sprintf("the cluster uses TLS, but [%s] has no tls_cert and tls_key", n.Name),

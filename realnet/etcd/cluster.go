@@ -22,6 +22,9 @@ import (
 // use the reported version to select features.
 const etcdVersion = "3.7.0"
 
+// Version is the version of etcd that this server reports.
+const Version = etcdVersion
+
 // header returns a response header. The Raft term is set to the round of the node's promised
 // ballot, which never decreases.
 func (s *Server) header(revision int64) *pb.ResponseHeader {

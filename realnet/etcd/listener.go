@@ -61,6 +61,9 @@ func (s *Server) dispatch(c *conn, full bool) {
 		c.slot.Release()
 		c.end()
 		s.cfg.Native.Adopt(c.Conn, first)
+	case err == nil && s.cfg.DivertAdmin != nil && s.cfg.DivertAdmin(c.Conn, first):
+		c.slot.Release()
+		c.end()
 	case err != nil || full: // nothing is logged, because TCP health probes disconnect without sending data
 		_ = c.Close()
 	case strings.HasPrefix(string(first), prefaceMethod):

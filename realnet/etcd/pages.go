@@ -35,9 +35,15 @@ type healthCheck struct {
 
 // newPages returns the HTTP pages that are not calls of etcd's API. Only the metrics need an identity.
 func (s *Server) newPages() *http.ServeMux {
-	mux := http.NewServeMux()
+	mux := s.Probes()
 	mux.HandleFunc("GET /version", serveVersion)
 	mux.HandleFunc("GET /metrics", s.serveMetrics)
+	return mux
+}
+
+// Probes implements backend.Port.
+func (s *Server) Probes() *http.ServeMux {
+	mux := http.NewServeMux()
 	mux.HandleFunc("GET /health", s.serveHealth)
 	// A node that is catching up or has no key space must not be restarted, so liveness depends only on
 	// the event loop that would serve the read.

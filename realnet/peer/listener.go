@@ -280,7 +280,8 @@ func (t *Transport) rejectForeign(conn net.Conn, first [4]byte, err error) *reje
 	}
 	// HTTP or the Arakoon client protocol
 	return &rejection{"refused a connection to the messaging port: the client uses " + guard.Cause(what),
-		fmt.Sprintf("this port is only for nodes, and clients must use port %d", t.cfg.Nodes[t.self].ClientPort)}
+		fmt.Sprintf("this port is only for nodes, and clients must use port %d. A member of etcd cannot be a peer",
+			t.cfg.Nodes[t.self].ClientPort)}
 }
 
 // read delivers incoming messages until the connection fails. Frames that are already buffered are

@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/clustercmd"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/datacmd"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/devcmd"
+	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/etcdflags"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/offlinecmd"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/recovercmd"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/serve"
@@ -24,6 +25,7 @@ func addCommands(a *term.App, root *cobra.Command) {
 		setupcmd.InitCommand(a),
 		setupcmd.InstallCommand(a),
 		serve.ServerCommand(a),
+		etcdflags.Command(a),
 		setupcmd.EnvCommand(a),
 	)
 	addGroup(root, "Read and write keys",

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
 	"regexp"
 
 	"github.com/spf13/pflag"
@@ -16,12 +17,16 @@ import (
 )
 
 // Main runs the arakoon command with the arguments in os.Args and then exits the process. It does
-// not return.
+// not return. A binary with the name etcd runs "arakoon etcd".
 //
 // Nodes started by the command can execute the given user functions. Use function.All to build the
 // set, or pass nil for none.
 func Main(functions command.Functions) {
-	os.Exit(run(functions, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	args := os.Args[1:]
+	if filepath.Base(os.Args[0]) == "etcd" {
+		args = append([]string{"etcd"}, args...)
+	}
+	os.Exit(run(functions, args, os.Stdin, os.Stdout, os.Stderr))
 }
 
 // run executes one command line with the given standard streams and returns the exit code.

@@ -34,6 +34,8 @@ type Port interface {
 	Published()
 	// Stats returns the Port's statistics. It is safe for concurrent use.
 	Stats() Stats
+	// Probes returns a new mux that serves only etcd's health checks, to every caller.
+	Probes() *http.ServeMux
 	// Drain closes the listeners and asks the clients to send new calls to other nodes. Calls in
 	// flight continue, except those that wait for a lock. Drain blocks for a short time while their
 	// keys are deleted, and must be followed by Close.
@@ -99,6 +101,9 @@ type Config struct {
 	Audit    *guard.Audit // records admin requests
 	Admin    Admin
 	Native   Native // nil unless the port is also the node's client port
+	// DivertAdmin is nil unless the port is also the node's admin port. It takes over a connection and returns
+	// true if the bytes that have been read from it begin a request for the admin port.
+	DivertAdmin func(nc net.Conn, first []byte) bool
 }
 
 // Native takes over the connections of a Port that use the native protocol. Its methods are safe for

@@ -82,6 +82,9 @@ func (p *Port) serverConfig(b *certs.Bundle, conn *Conn) *tls.Config {
 	}
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		conn.Identity, conn.Unverified = b.Identify(s.PeerCertificates)
+		if p.cfg.IsNode != nil && !p.cfg.IsNode(conn.Identity.Name) {
+			conn.Identity.Node = false
+		}
 		if id := conn.Identity; id.Verified {
 			conn.Certificate.Key = command.FingerprintsOf(id.Key)
 			conn.Certificate.Issuers = command.FingerprintsOf(id.Issuers...)

@@ -128,7 +128,7 @@ func FindCluster(a *term.App) (*config.Config, error) {
 }
 
 // FromEndpoints builds a client configuration from endpoints of the form [NODE=]HOST:PORT and a
-// cluster ID, which may be empty.
+// cluster ID, which may be empty. As in etcdctl, an endpoint may be a URL.
 func FromEndpoints(cluster string, endpoints []string) (*config.Config, error) {
 	cfg := &config.Config{ClusterID: cluster}
 	for _, e := range endpoints {
@@ -137,7 +137,11 @@ func FromEndpoints(cluster string, endpoints []string) (*config.Config, error) {
 		if !named {
 			address = e
 		}
+		address, encrypted := strings.CutPrefix(strings.TrimPrefix(address, "http://"), "https://")
 		host, port, ok := splitEndpoint(address)
+		if encrypted {
+			cfg.TLS.Hosts = append(cfg.TLS.Hosts, host)
+		}
 		switch {
 		case !ok || name == "":
 			return nil, term.UsageErrorf("--endpoints %q: expected HOST:PORT or NODE=HOST:PORT, "+

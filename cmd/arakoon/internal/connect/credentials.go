@@ -28,6 +28,9 @@ func applyCredentials(a *term.App, cfg *config.Config) error {
 		return err
 	}
 	t := &cfg.TLS
+	if len(t.Hosts) > 0 && t.CA == "" {
+		return term.UsageErrorf("an https endpoint requires the CA of its certificate: pass --tls-ca-cert")
+	}
 	// While TLS is optional, the token is still needed for the nodes that have not been restarted.
 	if a.Flags.TokenFile != "" && t.Service && !t.Optional && t.Cert != "" {
 		return term.UsageErrorf("the token would be ignored, because the certificate %s takes precedence: "+

@@ -215,6 +215,10 @@ func (s *Survey) locate(m *clusterinfo.Member) config.Node {
 	own := s.file.Node(m.Name)
 	if own != nil && !s.moved(own, m) {
 		if s.file.File == "" { // --endpoints provides only the client address
+			if n.AdminPort == n.ClientPort && n.EtcdPort == n.ClientPort { // one port, which may be mapped
+				n.AdminPort = own.ClientPort
+				n.EtcdPort = own.ClientPort
+			}
 			n.IPs = own.IPs
 			n.ClientPort = own.ClientPort
 			return n

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"os/signal"
 	"reflect"
@@ -24,6 +25,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/config"
 	"github.com/openvstorage/arakoon-go/realnet/etcd"
 	"github.com/openvstorage/arakoon-go/realnet/node"
+	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
 // ServerCommand returns the command "arakoon server".
@@ -83,6 +85,7 @@ type NodeOptions struct {
 	// OCaml Arakoon's format and accepts connections from nodes that are added to its configuration file.
 	Arakoon bool
 	Autofix bool
+	Etcd    *EtcdOptions // if not nil, replaces Config
 	// Task is an optional function to run instead of serving clients. The node stops when it
 	// returns.
 	Task     func(ctx context.Context, s *realnet.Server) error
@@ -92,7 +95,7 @@ type NodeOptions struct {
 // RunNode runs a node until a signal stops it, it fails, or o.Task completes.
 func RunNode(a *term.App, o *NodeOptions) error {
 	a.Flush = SpoolOutputs(a)
-	cfg, warnings, err := config.Load(o.Config)
+	cfg, warnings, err := o.load()
 	a.PrintConfigWarnings(warnings)
 	if err != nil {
 		return WithProblemPrefix(err)
@@ -102,7 +105,9 @@ func RunNode(a *term.App, o *NodeOptions) error {
 		return err
 	}
 	warning, err := CheckRootAtStart(n)
-	if err != nil {
+	if errors.Is(err, safepath.ErrUntrusted) && o.Etcd != nil && o.Etcd.Container {
+		warning = err.Error()
+	} else if err != nil {
 		return err
 	}
 	o.Name = n.Name
@@ -128,6 +133,11 @@ func RunNode(a *term.App, o *NodeOptions) error {
 	for _, w := range warnings {
 		log.Warn(w.Text, "file", w.File, "line", w.Line)
 	}
+	if o.Etcd != nil {
+		for _, text := range o.Etcd.Warnings {
+			log.Warn(text)
+		}
+	}
 	rc, err := ServerConfig(cfg, n, o, log)
 	if err != nil {
 		return err
@@ -150,6 +160,9 @@ func RunNode(a *term.App, o *NodeOptions) error {
 	}
 	if o.single && len(cfg.Nodes) == 1 {
 		printQuickStart(a, cfg, n)
+	}
+	if o.Etcd != nil {
+		go r.announceLikeEtcd()
 	}
 	replayEarlySignal(a, signals)
 	return serve(a, r, signals)
@@ -237,7 +250,11 @@ func openNodeLog(a *term.App, n *config.Node, o *NodeOptions) (*nodelog.Log, err
 	if !o.terminal {
 		terminal = nil
 	}
-	log, err := nodelog.Open(n, nodelog.Options{Stdout: a.Stdout, Terminal: terminal, Arakoon: o.Arakoon})
+	console := a.Stdout
+	if o.Etcd != nil && !o.Etcd.LogToStdout {
+		console = a.Stderr
+	}
+	log, err := nodelog.Open(n, nodelog.Options{Stdout: console, Terminal: terminal, Arakoon: o.Arakoon})
 	if err != nil {
 		return nil, term.WithExitCode(term.ExitConfig,
 			term.WithFileAdvice(fmt.Errorf("problem: cannot open the log file of node %s: %w", n.Name, err)))
@@ -307,7 +324,12 @@ func serve(a *term.App, r *runningNode, signals <-chan os.Signal) error {
 				log.Fatal("node did not stop cleanly", "reason", err)
 				return err
 			}
-			log.Fatal("node stopped; everything seems OK")
+			// The scripts of the OCaml Arakoon expect a fatal line. Some scripts for etcd delete the data after one.
+			level := slog.LevelInfo
+			if o.Arakoon {
+				level = config.LevelFatal
+			}
+			log.Log(context.Background(), level, "node stopped; everything seems OK")
 			return nil
 		}
 	}
@@ -378,7 +400,7 @@ func reload(log *nodelog.Log, o *NodeOptions) {
 	if err := log.Reopen(); err != nil {
 		log.Error("failed to reopen the log files", "reason", err)
 	}
-	cfg, _, err := config.Load(o.Config)
+	cfg, _, err := o.load()
 	if err != nil || cfg.Node(o.Name) == nil {
 		log.Error("failed to reload the configuration; the log level is unchanged", "reason", err)
 		return

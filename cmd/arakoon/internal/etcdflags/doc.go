@@ -1,0 +1,13 @@
+// Package etcdflags implements "arakoon etcd", which runs a node with the command line and the
+// environment variables of etcd 3.5 to 3.7.
+//
+// # Reading order
+//
+//	table.go      every flag of etcd, and whether it is mapped, ignored or refused
+//	parse.go      reading the command line and the environment
+//	translate.go  the pure translation to a config.Config
+//	urls.go       the part of the translation for members and addresses
+//	tls.go        the part of the translation for TLS
+//	check.go      the refusals that depend on files and on the other members
+//	command.go    the command, which passes the result to package serve
+package etcdflags

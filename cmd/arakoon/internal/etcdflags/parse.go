@@ -1,0 +1,142 @@
+package etcdflags
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// settings holds the values of etcd's flags, and the messages that reading them has produced.
+type settings struct {
+	flags    *flag.FlagSet
+	warnings []string
+	err      error // the first error
+}
+
+// parse reads a command line and an environment. The command line takes precedence. The error is
+// flag.ErrHelp if the command line asks for help.
+func parse(args, environ []string) (*settings, error) {
+	s := &settings{flags: flag.NewFlagSet("etcd", flag.ContinueOnError)}
+	s.flags.SetOutput(io.Discard)
+	for _, g := range groups {
+		for word := range strings.FieldsSeq(g.flags) {
+			name, value, _ := strings.Cut(word, "=")
+			if value == "true" || value == "false" {
+				s.flags.Bool(name, value == "true", "")
+			} else {
+				s.flags.String(name, value, "")
+			}
+			s.flags.Var(s.flags.Lookup(name).Value, experimental+name, "")
+		}
+	}
+	s.readEnvironment(environ)
+	if err := s.flags.Parse(args); err != nil {
+		return nil, err
+	}
+	if s.flags.NArg() > 0 {
+		return nil, fmt.Errorf("%q is not a flag, and the subcommands of etcd are not supported", s.flags.Arg(0))
+	}
+	return s, nil
+}
+
+func (s *settings) readEnvironment(environ []string) {
+	for _, entry := range environ {
+		variable, value, _ := strings.Cut(entry, "=")
+		name, isEtcd := strings.CutPrefix(variable, "ETCD_")
+		name = strings.ReplaceAll(strings.ToLower(name), "_", "-")
+		switch {
+		case !isEtcd || value == "":
+		case s.flags.Lookup(name) == nil || name == "version": // images record a release in ETCD_VERSION
+			s.warn("the variable %s is unknown and has no effect", variable)
+		case s.flags.Set(name, value) != nil:
+			s.fail(name, "%s must be true or false", variable)
+		}
+	}
+}
+
+// reportUnmapped records a warning for each ignored flag, and an error for a refused flag. The messages omit
+// the values, which may be passwords.
+func (s *settings) reportUnmapped() {
+	for _, g := range groups {
+		for word := range strings.FieldsSeq(g.flags) {
+			name, _, _ := strings.Cut(word, "=")
+			switch {
+			case !s.changed(name):
+			case g.treatment == ignored:
+				s.warn("--%s is ignored. %s", name, g.text)
+			case g.treatment == refused:
+				s.fail(name, "this setting is not supported. %s", g.text)
+			}
+		}
+	}
+}
+
+// get returns the value of a flag, or the default if the value is empty.
+func (s *settings) get(name string) string {
+	f := s.flags.Lookup(name)
+	return cmp.Or(f.Value.String(), f.DefValue)
+}
+
+// changed reports whether the value of a flag differs from the default.
+func (s *settings) changed(name string) bool { return s.get(name) != s.flags.Lookup(name).DefValue }
+
+// list returns the elements of a comma-separated value.
+func (s *settings) list(name string) []string {
+	return strings.FieldsFunc(s.get(name), func(r rune) bool { return r == ',' || r == ' ' })
+}
+
+// number returns the value of a numeric flag, or 0 if the flag is not set. A value outside the range that
+// Arakoon supports is replaced by the nearest limit, with a warning.
+func (s *settings) number(name string, low, high int64) int64 {
+	n, err := strconv.ParseUint(cmp.Or(s.get(name), "0"), 0, 63)
+	if err != nil {
+		s.fail(name, "%q is not a positive number", s.get(name))
+	}
+	return within(s, name, int64(n), low, high)
+}
+
+// duration is like number for a duration. unit applies to a value without a unit, and may be empty.
+func (s *settings) duration(name, unit string, low, high time.Duration) time.Duration {
+	d, err := time.ParseDuration(s.get(name))
+	if err != nil {
+		d, err = time.ParseDuration(s.get(name) + unit)
+	}
+	if err != nil || d < 0 {
+		s.fail(name, "%q is not a duration such as 30m", s.get(name))
+	}
+	return within(s, name, d, low, high)
+}
+
+func within[T ~int64](s *settings, name string, value, low, high T) T {
+	nearest := min(max(value, low), high)
+	if value == 0 || value == nearest {
+		return value
+	}
+	s.warn("--%s: using %v instead of %v, which is outside the supported range", name, nearest, value)
+	return nearest
+}
+
+// choose returns the meaning of a flag that has a fixed set of values.
+func choose[T any](s *settings, name string, meanings map[string]T) T {
+	meaning, ok := meanings[s.get(name)]
+	if !ok {
+		s.fail(name, "%q is none of %v", s.get(name), slices.Sorted(maps.Keys(meanings)))
+	}
+	return meaning
+}
+
+func (s *settings) warn(format string, args ...any) {
+	s.warnings = append(s.warnings, fmt.Sprintf(format, args...))
+}
+
+// fail records an error about a flag, unless there is one already.
+func (s *settings) fail(name, format string, args ...any) {
+	variable := "ETCD_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
+	s.err = cmp.Or(s.err, fmt.Errorf("--%s (%s): %s", name, variable, fmt.Sprintf(format, args...)))
+}

@@ -1,0 +1,95 @@
+package etcdflags
+
+import (
+	"cmp"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+// machine holds the facts about this machine on which the translation depends.
+type machine struct {
+	hostname string
+	// clusterID is the ID in the node's transaction log, or empty if the node has no log.
+	clusterID string
+}
+
+const (
+	defaultQuota = 2 << 30 // etcd's default for --quota-backend-bytes
+	unlimited    = -1      // disables a limit on the history
+)
+
+var logLevels = map[string]slog.Level{
+	"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "error": slog.LevelError,
+	"panic": config.LevelFatal, "fatal": config.LevelFatal,
+}
+
+func (s *settings) dataDir() string { return cmp.Or(s.get("data-dir"), s.get("name")+".etcd") }
+
+func (s *settings) tlogDir() string { return cmp.Or(s.get("wal-dir"), s.dataDir()) }
+
+// translate returns the configuration that the flags describe, whose first node is the local one. It performs no
+// I/O. The result does not pass through the format of a configuration file, in which a path cannot have spaces.
+func (s *settings) translate(m machine) (*config.Config, error) {
+	s.reportUnmapped()
+	lease := s.number("election-timeout", core.MinLease.Milliseconds(), core.MaxLease.Milliseconds())
+	cfg := &config.Config{
+		File:                "FILE", // a placeholder in the advice to run commands that need a file
+		ClusterID:           cmp.Or(m.clusterID, s.get("initial-cluster-token")),
+		ExplicitBootstrap:   choose(s, "initial-cluster-state", map[string]bool{"new": false, "existing": true}),
+		LeasePeriod:         cmp.Or(time.Duration(lease)*time.Millisecond, core.FastLease),
+		RetentionBytes:      -1, // the default
+		EnableEtcd:          true,
+		EtcdMaxTxnOps:       int(s.number("max-txn-ops", 1, config.HighestEtcdTxnOps)),
+		EtcdMaxRequestBytes: int(s.number("max-request-bytes", 1<<10, config.HighestEtcdRequestBytes)),
+		EtcdTokenTTL:        time.Duration(s.number("auth-token-ttl", 1, 1e9)) * time.Second,
+		HistoryAge:          s.historyAge(),
+		HistoryBytes:        s.historyBytes(),
+		Nodes:               []config.Node{s.localNode()},
+	}
+	s.translateTLS(cfg)
+	s.translateClientURLs(&cfg.Nodes[0], m.hostname)
+	s.translateMembers(cfg, m.clusterID != "")
+	return cfg, s.err
+}
+
+// localNode returns the local node without its addresses and certificates.
+func (s *settings) localNode() config.Node {
+	n := config.Node{
+		Name: s.get("name"),
+		Home: s.dataDir(), HeadDir: s.dataDir(), LogDir: s.dataDir(), TLogDir: s.tlogDir(), TLXDir: s.tlogDir(),
+		CrashLogs:    []string{filepath.Join(s.dataDir(), s.get("name"))},
+		LogLevel:     choose(s, "log-level", logLevels),
+		EtcdProgress: s.duration("watch-progress-notify-interval", "", 100*time.Millisecond, time.Hour),
+	}
+	for output := range strings.SplitSeq(s.get("log-outputs"), ",") {
+		console := slices.Contains([]string{"default", "stderr", "stdout", "systemd/journal"}, output)
+		n.LogSinks = append(n.LogSinks, config.Sink{Console: console, Path: output})
+	}
+	return n
+}
+
+func (s *settings) historyAge() time.Duration {
+	const retention = "auto-compaction-retention"
+	if choose(s, "auto-compaction-mode", map[string]bool{"periodic": true, "revision": false}) {
+		return cmp.Or(s.duration(retention, "h", time.Second, 10*365*24*time.Hour), unlimited)
+	}
+	if s.changed(retention) {
+		s.warn("--%s is ignored in revision mode. History is compacted when it exceeds --quota-backend-bytes", retention)
+	}
+	return unlimited
+}
+
+func (s *settings) historyBytes() int64 {
+	const quota = "quota-backend-bytes"
+	if n, _ := strconv.Atoi(s.get(quota)); n < 0 { // number reports a malformed value
+		return unlimited
+	}
+	return cmp.Or(s.number(quota, 1, 1<<50), defaultQuota)
+}

@@ -1,0 +1,141 @@
+package etcdflags
+
+import (
+	"cmp"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/realnet/address"
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+// An endpoint is a parsed URL.
+type endpoint struct {
+	scheme, host string
+	port         int
+}
+
+func (e endpoint) address() string { return net.JoinHostPort(e.host, strconv.Itoa(e.port)) }
+
+// parseURL parses one URL in the value of the named flag.
+func (s *settings) parseURL(name, text string) endpoint {
+	u, err := url.Parse(strings.TrimSpace(text))
+	if err != nil {
+		u = &url.URL{}
+	}
+	port, err := strconv.ParseUint(u.Port(), 10, 16)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Path != "" {
+		s.fail(name, "%q is neither http://HOST:PORT nor https://HOST:PORT", text)
+	}
+	return endpoint{u.Scheme, cmp.Or(u.Hostname(), "0.0.0.0"), int(port)}
+}
+
+// endpoints returns the URLs of a flag. The result is never empty.
+func (s *settings) endpoints(name string) (all []endpoint) {
+	for text := range strings.SplitSeq(s.get(name), ",") {
+		all = append(all, s.parseURL(name, text))
+	}
+	return all
+}
+
+// encrypted reports whether the URLs of a flag use TLS.
+func (s *settings) encrypted(name string) bool { return s.endpoints(name)[0].scheme == "https" }
+
+// listenAddresses returns the URLs of a flag as HOST:PORT.
+func (s *settings) listenAddresses(name string) (addresses []string) {
+	all := s.endpoints(name)
+	for _, e := range all {
+		if e.scheme != all[0].scheme {
+			s.fail(name, "http and https cannot be mixed. Use one scheme for all URLs")
+		}
+		if !slices.Contains(addresses, e.address()) {
+			addresses = append(addresses, e.address())
+		}
+	}
+	return addresses
+}
+
+// translateClientURLs sets the addresses of the etcd port and of the metrics.
+func (s *settings) translateClientURLs(n *config.Node, hostname string) {
+	n.Listen.Etcd = s.listenAddresses("listen-client-urls")
+	if s.changed("listen-metrics-urls") {
+		n.Listen.Metrics = s.listenAddresses("listen-metrics-urls")
+	}
+	name := "advertise-client-urls"
+	if !s.changed(name) {
+		name = "listen-client-urls"
+	}
+	for _, e := range s.endpoints(name) {
+		if e.port == 0 {
+			s.fail(name, "clients cannot connect to port 0. Choose a port")
+		}
+		if address.Wildcard(e.host) {
+			s.warn("--%s: clients cannot connect to %s, so the node advertises its host name %s", name, e.host, hostname)
+			e.host = hostname
+		}
+		n.EtcdURLs = append(n.EtcdURLs, e.scheme+"://"+e.address())
+		n.EtcdPort = cmp.Or(n.EtcdPort, e.port)
+	}
+	if err := address.CheckURLs(n.EtcdURLs); err != nil {
+		s.fail(name, "%v", err)
+	}
+}
+
+// translateMembers adds the other members to cfg, and sets the peer addresses of all members. Once the node
+// has a log, the log defines the membership, and --initial-cluster may be outdated or missing.
+func (s *settings) translateMembers(cfg *config.Config, hasLog bool) {
+	const cluster, advertise = "initial-cluster", "initial-advertise-peer-urls"
+	for _, member := range s.list(cluster) {
+		name, text, _ := strings.Cut(member, "=")
+		if cfg.Node(name) == nil {
+			cfg.Nodes = append(cfg.Nodes, config.Node{Name: name})
+		}
+		s.addPeerURL(cfg.Node(name), cluster, s.parseURL(cluster, text))
+	}
+	self := &cfg.Nodes[0]
+	self.Listen.Messaging = s.listenAddresses("listen-peer-urls")
+	if len(self.IPs) == 0 && len(cfg.Nodes) > 1 && !hasLog {
+		s.fail(cluster, "the list lacks this node. Add %s, or correct --name", self.Name)
+	}
+	if len(self.IPs) == 0 || s.changed(advertise) {
+		self.IPs = nil
+		for _, e := range s.endpoints(advertise) {
+			s.addPeerURL(self, advertise, e)
+		}
+	}
+	if len(cfg.Nodes) == 1 && slices.ContainsFunc(self.IPs, address.Wildcard) {
+		self.IPs = []string{"localhost"} // no peer dials a single node
+	}
+	if len(cfg.Nodes) > core.MaxVoters {
+		s.fail(cluster, "at most %d members are supported", core.MaxVoters)
+	}
+	for i := range cfg.Nodes {
+		// etcd has no flags for the native protocol and for admin requests, so they share the etcd port. The port
+		// of another member is a guess until that member has announced its own.
+		n := &cfg.Nodes[i]
+		n.ClientPort = self.EtcdPort
+		n.AdminPort = self.EtcdPort
+		if !address.ValidNodeName(n.Name) {
+			s.fail("name", "%q is not a valid name. Use letters, digits and the characters - _ : .", n.Name)
+		}
+		if len(cfg.Nodes) > 1 && (n.MessagingPort == 0 || slices.ContainsFunc(n.IPs, address.Wildcard)) {
+			s.fail(cluster, "the peer URL of %s has a wildcard or port 0. Use an address that peers can dial", n.Name)
+		}
+	}
+}
+
+// addPeerURL adds a URL from the named flag to the address of a member.
+func (s *settings) addPeerURL(n *config.Node, name string, e endpoint) {
+	if len(n.IPs) > 0 && e.port != n.MessagingPort {
+		s.fail(name, "the peer URLs of %s have different ports. Use one port for each member", n.Name)
+	}
+	if s.changed(name) && e.scheme != s.endpoints("listen-peer-urls")[0].scheme {
+		s.fail(name, "%s uses %s, unlike --listen-peer-urls. Use one scheme for all peers", n.Name, e.scheme)
+	}
+	n.IPs = append(n.IPs, e.host)
+	n.MessagingPort = e.port
+}

@@ -1,0 +1,40 @@
+package serve
+
+import (
+	"context"
+
+	"github.com/openvstorage/arakoon-go/realnet/config"
+)
+
+// EtcdOptions holds the settings of a node that was started with etcd's flags, and has no configuration file.
+type EtcdOptions struct {
+	Config      *config.Config
+	Warnings    []string // logged at startup
+	LogToStdout bool     // the console sink is standard output instead of standard error
+	// Container lets root use directories that other users can change, with a warning. etcd's image runs as
+	// root, and its volumes are often writable by everyone or belong to a user of the host.
+	Container bool
+}
+
+// load returns the current configuration.
+func (o *NodeOptions) load() (*config.Config, []config.Warning, error) {
+	if o.Etcd != nil {
+		return o.Etcd.Config, nil, nil
+	}
+	return config.Load(o.Config)
+}
+
+// announceLikeEtcd logs the messages for which scripts wait, as soon as the node is ready.
+func (r *runningNode) announceLikeEtcd() {
+	if r.node.WaitReady(context.Background()) != nil {
+		return // the node has stopped
+	}
+	r.log.Info("ready to serve client requests")
+	message := "serving client traffic insecurely; this is strongly discouraged!"
+	if r.file.TLS.Service {
+		message = "serving client traffic securely"
+	}
+	for _, address := range r.section.Listen.Etcd {
+		r.log.Info(message, "address", address)
+	}
+}
