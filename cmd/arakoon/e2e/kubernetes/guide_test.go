@@ -81,10 +81,12 @@ func (g *guide) shell(script string) string {
 	cmd.WaitDelay = harness.RequestTimeout
 	cmd.Env = append(os.Environ(),
 		"PATH="+g.path("bin")+string(os.PathListSeparator)+os.Getenv("PATH"),
-		"ARAKOON_CONFIG="+g.store.ConfigPath(),
 		"KUBECONFIG="+g.path("super-admin.conf"),
 		"KUBECACHEDIR="+g.path("cache"),
 		"KUBEADM_INIT_DRYRUN_DIR="+g.dir)
+	if g.store != nil {
+		cmd.Env = append(cmd.Env, "ARAKOON_CONFIG="+g.store.ConfigPath())
+	}
 	out, err := cmd.CombinedOutput()
 	require.NoError(g.t, err, "%s\n%s", script, out)
 	return string(out)

@@ -101,15 +101,26 @@ func (s *settings) translateMembers(cfg *config.Config, hasLog bool) {
 	if len(self.IPs) == 0 && len(cfg.Nodes) > 1 && !hasLog {
 		s.fail(cluster, "the list lacks this node. Add %s, or correct --name", self.Name)
 	}
+	source := advertise
+	if !s.changed(advertise) && s.endpoints("listen-peer-urls")[0].port != 0 {
+		source = "listen-peer-urls" // a member whose initial flags were removed most likely has this address
+	}
 	if len(self.IPs) == 0 || s.changed(advertise) {
 		self.IPs = nil
-		for _, e := range s.endpoints(advertise) {
-			s.addPeerURL(self, advertise, e)
+		for _, e := range s.endpoints(source) {
+			s.addPeerURL(self, source, e)
 		}
 	}
 	if len(cfg.Nodes) == 1 && slices.ContainsFunc(self.IPs, address.Wildcard) {
 		self.IPs = []string{"localhost"} // no peer dials a single node
 	}
+	s.completeMembers(cfg)
+}
+
+// completeMembers validates the members, and sets their ports for the arakoon command.
+func (s *settings) completeMembers(cfg *config.Config) {
+	const cluster = "initial-cluster"
+	self := &cfg.Nodes[0]
 	if len(cfg.Nodes) > core.MaxVoters {
 		s.fail(cluster, "at most %d members are supported", core.MaxVoters)
 	}
@@ -124,6 +135,10 @@ func (s *settings) translateMembers(cfg *config.Config, hasLog bool) {
 		}
 		if len(cfg.Nodes) > 1 && (n.MessagingPort == 0 || slices.ContainsFunc(n.IPs, address.Wildcard)) {
 			s.fail(cluster, "the peer URL of %s has a wildcard or port 0. Use an address that peers can dial", n.Name)
+		}
+		sameURLs := func(o config.Node) bool { return o.MessagingPort == n.MessagingPort && slices.Equal(o.IPs, n.IPs) }
+		if slices.ContainsFunc(cfg.Nodes[:i], sameURLs) {
+			s.fail(cluster, "%s has the peer URL of another member. Give each member its own", n.Name)
 		}
 	}
 }

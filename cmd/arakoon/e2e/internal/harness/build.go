@@ -177,3 +177,11 @@ func BinaryAt(t testing.TB, commit string) string {
 		return Program{}.build(filepath.Join(dir, "src"), dir)
 	})
 }
+
+// NamedEtcd returns the path of a link to binary that has the name etcd.
+func NamedEtcd(t testing.TB, binary string) string {
+	t.Helper()
+	link := filepath.Join(t.TempDir(), "etcd")
+	require.NoError(t, os.Symlink(binary, link))
+	return link
+}
