@@ -4,11 +4,13 @@ package dropin
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -22,11 +24,15 @@ import (
 func TestThreeNodesFromVariablesSurviveTheLossOfTheMasterAndOfADisk(t *testing.T) {
 	all := newMembers(t, 3, "http", "http")
 	start(all...)
-	for _, m := range all {
-		require.Contains(t, all[0].etcdctl("member", "list"), m.clients)
-	}
+	require.NoError(t, harness.Poll(t.Context(), timeout, func() error {
+		list := all[0].etcdctl("member", "list")
+		if slices.ContainsFunc(all, func(m *member) bool { return !strings.Contains(list, m.clients) }) {
+			return errors.New(list)
+		}
+		return nil
+	}))
 	all[0].etcdctl("put", "k1", "a")
-	all[0].arakoon("cluster", "master", "--move", "m1")
+	all[0].moveMaster("m1")
 	all[1].process.Kill()
 	all[2].etcdctl("put", "k2", "b")
 	start(all[1])
@@ -50,7 +56,8 @@ func TestThreeNodesFromVariablesSurviveTheLossOfTheMasterAndOfADisk(t *testing.T
 		require.Equal(t, "a\nb\nc", m.etcdctl("get", "--prefix", "k", "--print-value-only"))
 	}
 	all[0].arakoon("member", "remove", "m2")
-	require.NotContains(t, all[0].etcdctl("member", "list"), "m2")
+	all[2].process.Kill()
+	require.Contains(t, all[0].arakoon("status"), "healthy")
 }
 
 func TestAMemberThatEveryNodeListsBecomesAVoter(t *testing.T) {
@@ -134,6 +141,12 @@ func TestASingleNodeNotifiesSystemdAndIsManagedThroughItsClientURL(t *testing.T)
 	<-m.process.Exited()
 	require.ErrorContains(t, m.process.Running(), "exit status 0")
 	require.NotContains(t, m.log(), "fatal")
+
+	// A test fixture may choose new ports for every start.
+	moved := newMembers(t, 1, "http", "http")[0]
+	moved.set("DATA_DIR=" + m.dir)
+	start(moved)
+	require.Contains(t, moved.arakoon("user", "list", "--token-file", m.dir+".token"), "admin")
 }
 
 func TestEtcdsDirectoryAndPeersAreRefusedAndASnapshotMovesTheData(t *testing.T) {

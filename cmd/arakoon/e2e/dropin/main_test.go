@@ -140,6 +140,18 @@ func (m *member) arakoon(args ...string) string {
 	return eventually(m.t, harness.Binary(m.t), append(args, "--endpoints", m.clients)...)
 }
 
+// moveMaster makes the named member the master, with an admin request.
+func (m *member) moveMaster(to string) {
+	m.t.Helper()
+	require.NoError(m.t, harness.Poll(m.t.Context(), timeout, func() error {
+		_, err := harness.Output("", harness.Binary(m.t), "cluster", "master", "--move", to, "--endpoints", m.clients)
+		if err != nil && strings.Contains(err.Error(), "already the master") {
+			return nil
+		}
+		return err
+	}))
+}
+
 // httpStatus returns the status of a request, or "" if the connection fails.
 func httpStatus(args ...string) string {
 	args = append(args, "--noproxy", "*", "-m", "60", "-so", os.DevNull, "-w", "%{http_code}")

@@ -61,7 +61,7 @@ func TestTLSForPeersOnlyWorks(t *testing.T) {
 	}
 	start(all...)
 	all[0].etcdctl("put", "key", "value")
-	all[0].arakoon("cluster", "master", "--move", "m1")
+	all[0].moveMaster("m1")
 }
 
 func TestSeparateCertificatesKeepClientsAndNodesApart(t *testing.T) {
@@ -89,8 +89,9 @@ func TestSeparateCertificatesKeepClientsAndNodesApart(t *testing.T) {
 		require.Empty(t, httpStatus("--cacert", ca+".crt", url+"/health"), "a CA makes certificates mandatory")
 	}
 	t.Setenv("ARAKOON_TLS_CA_CERT", ca+".crt")
-	m.arakoon("user", "add", "alice", "--tls-cert", alice+".crt")
-	m.arakoon("cluster", "master", "--move", "m2", "--tls-cert", alice+".crt")
+	t.Setenv("ARAKOON_TLS_CERT", alice+".crt")
+	m.arakoon("user", "add", "alice")
+	m.moveMaster("m2")
 
 	pair, err := tls.LoadX509KeyPair(alice+".crt", alice+".key")
 	require.NoError(t, err)
