@@ -31,8 +31,9 @@ tc filter add dev lo parent 1: protocol ip u32 match ip sport 443 0xffff flowid 
 
 // The data crosses the link as log, as full backup, and for the verification.
 func TestS3BehindASlowLinkAndAPrivateCA(t *testing.T) {
+	values := 100
 	if testing.Short() {
-		t.Skip("this test takes seven minutes")
+		values = 5
 	}
 	harness.RequireTools(t, "tc")
 	harness.InstallS3(t) // needs the machine's network
@@ -53,14 +54,14 @@ func TestS3BehindASlowLinkAndAPrivateCA(t *testing.T) {
 	t.Setenv("AWS_CA_BUNDLE", ca.CAPath())
 	c := startCluster(t, location, localcluster.Options{Binary: binary, Nodes: 1})
 	c.Timeout = 12 * time.Minute
-	for k := range 100 {
+	for k := range values {
 		value := make([]byte, 100_000)
 		_, _ = rand.Read(value)
 		c.Call("a write", func(ctx context.Context, cl *client.Client) error { return cl.Set(ctx, fmt.Sprint(k), value) })
 	}
 	start := time.Now()
 	t.Log(c.MustRun("backup", "create"), time.Since(start))
-	require.Greater(t, time.Since(start), 160*time.Second, "the link is not limited")
+	require.Greater(t, time.Since(start), time.Duration(values)*1600*time.Millisecond, "the link is not limited")
 	require.Zero(t, c.Metric(c.Master(), "arakoon_backup_errors_total"))
 	t.Log(c.MustRun("backup", "verify", server.Destination("ricky")))
 

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"syscall"
@@ -23,7 +24,8 @@ func Isolate(t *testing.T) (binary string, inside bool) {
 	}
 	RequireRoot(t, "create network namespaces")
 	RequireTools(t, "ip", "sh")
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$",
+		fmt.Sprint("-test.short=", testing.Short()))
 	cmd.Env = append(os.Environ(), isolatedEnv+"="+Binary(t))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
 	out, err := cmd.CombinedOutput()
