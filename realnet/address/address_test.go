@@ -1,6 +1,8 @@
 package address
 
 import (
+	"net"
+	"os"
 	"reflect"
 	"strings"
 	"testing"
@@ -31,6 +33,25 @@ func TestInvalidAddressesAreRefused(t *testing.T) {
 	for _, text := range []string{" ", "a,,b", "a\nb", "a client=65536", "a client=-1", "a admin", "a admin_ip=[x]", strings.Repeat("a", MaxBytes+1)} {
 		if a, err := Parse(text); err == nil || a.IPs != nil {
 			t.Errorf("%q: %v, %v", text, a, err)
+		}
+	}
+}
+
+func TestWildcardAndLoopbackAreNotAdvertised(t *testing.T) {
+	name, _ := os.Hostname()
+	for ips, want := range map[string]string{"0.0.0.0": name, "127.0.0.1,db": "db", "::1": "[::1]"} {
+		got := Address{IPs: strings.Split(ips, ","), EtcdPort: 1}.ClientURLs(true)
+		if !reflect.DeepEqual(got, []string{"https://" + want + ":1"}) {
+			t.Errorf("%s: %v", ips, got)
+		}
+	}
+}
+
+func TestLoopbackIsDialledOnlyForAPeerOnThisMachine(t *testing.T) {
+	at := func(ip string) net.Addr { return &net.TCPAddr{IP: net.ParseIP(ip)} }
+	for remote, want := range map[string]string{"10.0.0.1": "127.0.0.2", "::1": "127.0.0.2", "10.0.0.2": "10.0.0.2"} {
+		if got := (Address{IPs: []string{"127.0.0.2"}}).SeenFrom(at("10.0.0.1"), at(remote)); got.IPs[0] != want {
+			t.Errorf("from %s: %v", remote, got)
 		}
 	}
 }

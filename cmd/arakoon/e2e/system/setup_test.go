@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -159,9 +158,14 @@ func (s *site) await(machine, script string) {
 type setupStep struct{ machine, line, output string }
 
 // guide returns the commands in the numbered steps of the getting-started page.
-func (s *site) guide() (steps []setupStep) {
-	page := readDoc(s.t, filepath.Join("getting-started", "cluster.md"))
-	page = page[strings.Index(page, "\n## Step 1"):strings.Index(page, "\n## Check the cluster")]
+func (s *site) guide() []setupStep {
+	return s.steps("getting-started/cluster.md", "## Step 1", "## Check the cluster")
+}
+
+// steps returns the commands between two headings of a page.
+func (s *site) steps(name, from, to string) (steps []setupStep) {
+	page := readDoc(s.t, name)
+	page = page[strings.Index(page, "\n"+from):strings.Index(page, "\n"+to)]
 	for _, block := range submatches("(?s)```\\w*\n(.*?)```", page) {
 		for line := range strings.Lines(block) {
 			if machine, command, isCommand := strings.Cut(strings.TrimSpace(line), "$ "); isCommand {

@@ -221,6 +221,9 @@ func (s *Survey) locate(m *clusterinfo.Member) config.Node {
 		}
 		n = *own
 		n.Learner = !m.Voter
+		if len(n.EtcdURLs) == 0 {
+			n.EtcdURLs = m.EtcdURLs
+		}
 	} else if own != nil && n.EtcdPort == 0 {
 		n.EtcdPort = own.EtcdPort // the reporting node may not know the port
 	}

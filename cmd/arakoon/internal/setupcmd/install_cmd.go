@@ -172,7 +172,9 @@ func withInstallAdvice(err error) error {
 // checkServiceRuns returns an error if the systemd service would not run node n as owner.
 func checkServiceRuns(cfg *config.Config, n *config.Node, owner *bundle.Owner) error {
 	if local, err := configfile.LocalNode(cfg); err != nil || local != n {
-		return fmt.Errorf("--start: the service runs one node, and would not select %s, because several nodes have an address of this machine. Next: choose another file with --config", n.Name)
+		return fmt.Errorf("--start: the service runs one node, and would not select %s, "+
+			"because several nodes or none have an address of this machine. "+
+			"Next: give the machine the host name %[1]s, or choose another file with --config", n.Name)
 	}
 	if owner != nil && owner.Name != systemd.Service {
 		return term.UsageErrorf(
