@@ -115,7 +115,7 @@ func (p *protection) wrap(ls *listeners, clients *guard.Slots, gate *guard.Gate,
 	if t.Service && len(ls.etcd) > 0 {
 		wrap(ls.etcd, tlslistener.Config{Name: "etcd", Slots: handshakes, Protocol: t.Protocol.Modern(), Mutual: t.ValidateService, AllowNoCertificate: true,
 			Refusal: admin.TLSRefusal(), OtherRefusals: map[byte][]byte{native.FirstByte: native.TLSRefusal()},
-			NextProtocols: []string{"http/1.1", "h2"}}) // in this order, so that only gRPC clients use HTTP/2
+			NextProtocols: []string{"h2", "http/1.1"}}) // in this order, because a proxy that offers both may carry gRPC
 	}
 }
 

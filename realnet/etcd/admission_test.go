@@ -218,7 +218,7 @@ func TestStreams_AreLimitedExceptForHealthChecks(t *testing.T) {
 	c.put(c.dial(0, "root"), "k", "v")
 }
 
-func TestCall_HoldsItsStreamUntilItIsClosedAndItsHandlerHasReturned(t *testing.T) {
+func TestCall_HoldsItsStreamUntilItIsClosed(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, guard.Limits{Streams: 8})
 	_, conn := c.connectObserved()
@@ -233,18 +233,12 @@ func TestCall_HoldsItsStreamUntilItIsClosedAndItsHandlerHasReturned(t *testing.T
 		defer open(pb.KV_Range_FullMethodName).Close()
 	}
 	running := open(pb.KV_Range_FullMethodName)
-	closeWhileRunning := grpc.StreamDesc{Handler: func(any, grpc.ServerStream) error {
-		running.Close()
-		require.EqualValues(t, 1, c.pool(0, "streams").Held)
-		return nil
-	}}
-	require.NoError(t, running.Serve(c.ctx, unusedStream{}, closeWhileRunning))
+	cancelled, cancel := context.WithCancel(c.ctx)
+	cancel()
+	require.ErrorContains(t, running.Serve(cancelled, nil, grpc.StreamDesc{}), "canceled")
+	require.EqualValues(t, 1, c.pool(0, "streams").Held)
+	running.Close()
 	require.Zero(t, c.pool(0, "streams").Held)
-
-	closed := open(pb.KV_Range_FullMethodName)
-	closed.Close()
-	require.Zero(t, c.pool(0, "streams").Held)
-	require.ErrorIs(t, closed.Serve(c.ctx, unusedStream{}, closeWhileRunning), transport.ErrStreamClosed)
 
 	// At the limit, the connection has one spare stream, which it can use again and again.
 	for conn.account.NewClaim(admission.Streams).Resize(1) {
@@ -256,11 +250,6 @@ func TestCall_HoldsItsStreamUntilItIsClosedAndItsHandlerHasReturned(t *testing.T
 		spare.Close()
 	}
 }
-
-// unusedStream is the stream of a handler that neither receives nor sends.
-type unusedStream struct{ transport.Stream }
-
-func (unusedStream) Finish() {}
 
 func TestCallerWithoutARole_IsDeniedBeforeItsRequestIsReceived(t *testing.T) {
 	t.Parallel()

@@ -3,13 +3,13 @@ package etcd
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/openvstorage/arakoon-go/core/admission"
@@ -88,13 +88,9 @@ func requiresMaster(ctx context.Context) bool {
 type call struct {
 	caller
 	method  string
-	hadRole bool // whether the caller had a role when the call was admitted
-	spare   bool // whether the call was admitted beyond the limit
-
-	// slot is the claim for admission.Streams. holders counts its users: the protocol from Open to
-	// Close, and the handler while it runs.
-	slot    *guard.Claim
-	holders atomic.Int32
+	hadRole bool         // whether the caller had a role when the call was admitted
+	spare   bool         // whether the call was admitted beyond the limit
+	slot    *guard.Claim // for admission.Streams
 }
 
 // Admit implements transport.Client.
@@ -106,7 +102,8 @@ func (c *conn) Admit(ctx context.Context, method string) (transport.Call, error)
 	// A health check must succeed on a node that is at its limit, so each connection has a spare
 	// stream for it.
 	call.spare = !call.slot.Resize(1)
-	if call.spare && (method != health.Health_Check_FullMethodName || !c.usesSpare.CompareAndSwap(false, true)) {
+	mayBeCheck := method == health.Health_Check_FullMethodName || method == transport.HTTPMethod
+	if call.spare && (!mayBeCheck || !c.usesSpare.CompareAndSwap(false, true)) {
 		err := rpctypes.ErrGRPCRequestTooManyRequests
 		if !call.hadRole && needsRole(method) && s.followsMaster() {
 			err = s.denial(&call.caller, method)
@@ -121,7 +118,6 @@ func (c *conn) Admit(ctx context.Context, method string) (transport.Call, error)
 // Open implements transport.Call. The connection is busy while it has open calls, unless the client
 // has no role. Such clients could otherwise occupy all slots.
 func (c *call) Open() {
-	c.holders.Store(1)
 	c.conn.calls.Add(1)
 	if c.hadRole {
 		c.conn.slot.SetBusy()
@@ -134,7 +130,7 @@ func (c *call) Open() {
 
 // Close implements transport.Call.
 func (c *call) Close() {
-	c.releaseSlot()
+	c.slot.Release()
 	if c.spare {
 		c.conn.usesSpare.Store(false)
 	}
@@ -144,22 +140,15 @@ func (c *call) Close() {
 	}
 }
 
-func (c *call) releaseSlot() {
-	if c.holders.Add(-1) == 0 {
-		c.slot.Release()
-	}
-}
-
 // Serve implements transport.Call. It records metrics, rejects calls that cannot succeed, and converts
 // errors to etcd's status errors.
 func (c *call) Serve(ctx context.Context, stream transport.Stream, desc grpc.StreamDesc) (err error) {
 	s := c.conn.server
 	m, began := s.meters.begin(c.method)
 	defer func() { m.end(ctx, began, err) }()
-	if !c.holders.CompareAndSwap(1, 2) {
-		return transport.ErrStreamClosed
+	if ctx.Err() != nil {
+		return status.FromContextError(ctx.Err()).Err()
 	}
-	defer c.releaseSlot()
 	c.stream = stream
 	c.began = began
 	defer stream.Finish()

@@ -8,8 +8,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc"
-	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
@@ -54,19 +52,6 @@ func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRes
 		response.Errors = append(response.Errors, why)
 	}
 	return response, nil
-}
-
-// checkHealth is the grpc.MethodHandler of the gRPC health check. It reports SERVING if this node is the master or
-// an up-to-date follower.
-func (s *Server) checkHealth(_ any, _ context.Context, decode func(any) error,
-	_ grpc.UnaryServerInterceptor) (any, error) {
-	if err := decode(&health.HealthCheckRequest{}); err != nil {
-		return nil, err
-	}
-	if s.followsMaster() {
-		return &health.HealthCheckResponse{Status: health.HealthCheckResponse_SERVING}, nil
-	}
-	return &health.HealthCheckResponse{Status: health.HealthCheckResponse_NOT_SERVING}, nil
 }
 
 // MemberList lists voters and learners. As in etcd, its header has no revision.

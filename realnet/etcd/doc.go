@@ -32,8 +32,8 @@
 //	lock, lockwaiter, lockwatch     the Lock and Election services, which run the rules of package locks
 //	moveleader, unsupported         leadership transfers, and the alternatives to the missing calls
 //	snapshot                        the Snapshot call, which converts one of the node's backups
-//	pages, stats                    the health endpoints and other HTTP pages, and metrics
+//	pages, health, stats            the HTTP pages, the health service of gRPC, and metrics
 //	internal/transport              the contract between the services and the protocols
-//	internal/h2                     gRPC: frames, streams, flow control, and the assumptions about the library
-//	internal/gateway                JSON over HTTP/1
+//	internal/h2                     HTTP/2 and gRPC: frames, streams and flow control
+//	internal/gateway                JSON over HTTP
 package etcd

@@ -45,7 +45,7 @@ func (c *cluster) beginWeb(conn net.Conn) webConn {
 
 func (c *cluster) dialWeb(node int, user string) webConn {
 	config := c.tlsOf(user)
-	config.NextProtos = []string{"h2", "http/1.1"} // as curl does
+	config.NextProtos = []string{"http/1.1"}
 	conn, err := tls.Dial("tcp", c.address(node), config)
 	require.NoError(c.t, err)
 	require.Equal(c.t, "http/1.1", conn.ConnectionState().NegotiatedProtocol)

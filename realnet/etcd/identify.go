@@ -11,7 +11,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
-	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 
 	"github.com/openvstorage/arakoon-go/kvstore/auth"
@@ -78,7 +77,7 @@ func (c *caller) hasRole() bool {
 // stale, so a linearizable read confirms a refusal that depends on it.
 func (s *Server) identify(ctx context.Context, method string) error {
 	c := callerOf(ctx)
-	if c.session != nil || method == pb.Auth_Authenticate_FullMethodName || method == health.Health_Check_FullMethodName {
+	if c.session != nil || method == pb.Auth_Authenticate_FullMethodName || strings.HasPrefix(method, healthService) {
 		return nil
 	}
 	if c.token == nil {

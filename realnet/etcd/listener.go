@@ -64,7 +64,7 @@ func (s *Server) dispatch(c *conn, full bool) {
 	case err != nil || full: // nothing is logged, because TCP health probes disconnect without sending data
 		_ = c.Close()
 	case strings.HasPrefix(string(first), prefaceMethod):
-		s.grpcConns.put(s.grpc.NewConn(c.Conn, first, c))
+		s.h2.Serve(c.Conn, first, c)
 	case certs.BeginsTLS(first[0]):
 		s.warnings.Warn("refused a connection: "+guard.Cause(certs.PeerUsesTLS.String()), "remote", c.RemoteAddr().String(), "next", certs.PeerUsesTLS.Next())
 		guard.WriteLast(c.Conn, []byte(certs.PlaintextResponse))
@@ -94,8 +94,7 @@ func (c *conn) readFirstBytes() ([]byte, error) {
 	return buffer[:n], c.SetReadDeadline(time.Time{})
 }
 
-// connQueue is the net.Listener from which the gRPC server or the HTTP server accepts its
-// connections.
+// connQueue is the net.Listener from which the HTTP/1 server accepts its connections.
 type connQueue struct {
 	addr  net.Addr
 	conns chan net.Conn

@@ -52,8 +52,11 @@ var _ interface {
 type methodTable map[string]grpc.StreamDesc
 
 func (s *Server) newMethodTable() methodTable {
-	// The health service has only its method Check, because etcd clients do not use the other two.
-	table := methodTable{health.Health_Check_FullMethodName: unary(s.checkHealth)}
+	table := methodTable{
+		health.Health_Check_FullMethodName: unary(s.checkHealth),
+		health.Health_List_FullMethodName:  unary(s.listHealth),
+		health.Health_Watch_FullMethodName: {Handler: s.watchHealth, ServerStreams: true},
+	}
 	for _, service := range services {
 		prefix := "/" + service.desc.ServiceName + "/"
 		for _, m := range service.desc.Methods {

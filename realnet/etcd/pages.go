@@ -178,7 +178,7 @@ func (s *Server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", page.header.Get("Content-Type"))
 		w.WriteHeader(page.status)
 		c := callerOf(stream.Context())
-		c.response.BeginTransfer(c.conn.Evict)
+		c.response.BeginTransfer(func() { gateway.Abort(r) })
 		_, _ = c.response.Writer(w).Write(page.Bytes()) // a failed write closes the connection
 		return nil
 	})

@@ -33,11 +33,11 @@ type Server struct {
 	clusterID, memberID uint64
 	warnings            *guard.Warnings
 
-	grpc *h2.Server
+	h2   *h2.Server
 	http *gateway.Server
 
-	listeners            []net.Listener
-	grpcConns, httpConns *connQueue
+	listeners []net.Listener
+	httpConns *connQueue
 
 	meters        methodMeters
 	connections   atomic.Int64  // number of open connections
@@ -89,13 +89,6 @@ func Start(cfg backend.Config, node backend.Node, listeners []net.Listener) back
 func (s *Server) listen(listeners []net.Listener) {
 	methods := s.newMethodTable()
 	s.meters = newMethodMeters(methods)
-	s.grpc = h2.NewServer(h2.Config{
-		Methods:          methods.lookup,
-		MaxStreams:       s.connStreams(),
-		Limits:           s.cfg.EtcdLimits,
-		HandshakeTimeout: s.cfg.Limits.HandshakeTimeout(),
-		Warnings:         s.warnings,
-	})
 	s.http = gateway.NewServer(gateway.Config{
 		Methods:          methods.lookup,
 		Routes:           each(services, func(one service) gateway.Routes { return one.routes }),
@@ -107,11 +100,18 @@ func (s *Server) listen(listeners []net.Listener) {
 		Warnings:         s.warnings,
 		Conns:            &s.wg,
 	})
+	s.h2 = h2.NewServer(h2.Config{
+		Methods:          methods.lookup,
+		HTTP:             s.http.ServeExchange,
+		MaxStreams:       s.connStreams(),
+		Limits:           s.cfg.EtcdLimits,
+		HandshakeTimeout: s.cfg.Limits.HandshakeTimeout(),
+		StallTime:        s.stallTime(),
+		Warnings:         s.warnings,
+	})
 	s.listeners = listeners
-	s.grpcConns = newConnQueue(listeners[0].Addr())
 	s.httpConns = newConnQueue(listeners[0].Addr())
 	// Serve returns when its server is stopped, and closes its queue.
-	s.wg.Go(func() { _ = s.grpc.Serve(s.grpcConns) })
 	s.wg.Go(func() { _ = s.http.Serve(s.httpConns) })
 	for _, l := range listeners {
 		s.wg.Go(func() { s.accept(l) })
@@ -139,7 +139,7 @@ func (s *Server) Published() {
 // Drain implements backend.Port. Its goroutines end at the latest when Close is called.
 func (s *Server) Drain() {
 	go s.closeListeners()
-	go s.grpc.GracefulStop()
+	s.h2.Drain()
 	go func() { _ = s.http.Shutdown(s.ctx) }() // Close ends the requests that remain
 	s.waiters.drain()
 }
@@ -148,7 +148,7 @@ func (s *Server) Drain() {
 func (s *Server) Close() {
 	s.end()
 	s.closeListeners()
-	s.grpc.Stop()
 	_ = s.http.Close() // closing a connQueue cannot fail
 	s.wg.Wait()
+	s.h2.Close()
 }

@@ -108,8 +108,8 @@ func (s *Server) Stats() backend.Stats {
 		Watchers:      s.cfg.Watchers.SpanWatchers(),
 		FailedLogins:  s.failedLogins.Load(),
 		Methods:       []backend.MethodStats{},
-		BytesIn:       s.grpc.BytesIn(),
-		BytesOut:      s.grpc.BytesOut(),
+		BytesIn:       s.h2.BytesIn(),
+		BytesOut:      s.h2.BytesOut(),
 		FailedUpdates: s.failedUpdates.Load(),
 	}
 	for method, m := range s.meters { // the result is sorted below

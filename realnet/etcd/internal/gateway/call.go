@@ -3,11 +3,9 @@ package gateway
 import (
 	"context"
 	"net/http"
-	"strings"
 	"sync"
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -17,7 +15,7 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
-// httpCall is a call that has arrived as an HTTP/1 request. It implements transport.Stream.
+// httpCall is a call that has arrived as an HTTP request. It implements transport.Stream.
 type httpCall struct {
 	conn     *httpConn
 	metadata metadata.MD
@@ -55,24 +53,14 @@ func ServeAsCall(w http.ResponseWriter, r *http.Request, method string, handler 
 	}
 }
 
+// Abort ends the response to r so that the client sees a failure. It does not block. r must have been
+// received by a Server.
+func Abort(r *http.Request) { httpConnOf(r).abort() }
+
 func newHTTPCall(w http.ResponseWriter, r *http.Request) *httpCall {
 	c := httpConnOf(r)
-	return &httpCall{conn: c, metadata: metadataOf(r.Header), in: newJSONReader(c, r),
-		out: &jsonWriter{w: w, conn: c, chunked: r.ProtoAtLeast(1, 1)}, responses: make(chan httpResponse, 1)}
-}
-
-// metadataOf returns the gRPC metadata that the header of a request stands for.
-func metadataOf(header http.Header) metadata.MD {
-	md := metadata.MD{}
-	for name, values := range header { // order does not matter
-		if key, ok := strings.CutPrefix(name, runtime.MetadataHeaderPrefix); ok {
-			md.Append(key, values...)
-		}
-	}
-	if token := header.Get("Authorization"); token != "" {
-		md.Append(rpctypes.TokenFieldNameGRPC, token)
-	}
-	return md
+	return &httpCall{conn: c, metadata: transport.MetadataOf(r.Header), in: newJSONReader(c, r),
+		out: &jsonWriter{w: w, conn: c, chunked: r.ProtoMajor == 1 && r.ProtoMinor > 0}, responses: make(chan httpResponse, 1)}
 }
 
 // run admits the call and runs its handler.
@@ -133,7 +121,7 @@ func (call *httpCall) Send(ctx context.Context, m proto.Message, _ int, claim *g
 // SendResult implements transport.Stream. It needs the whole claim, because it keeps the message until
 // it has been written.
 func (call *httpCall) SendResult(ctx context.Context, m proto.Message, claim *guard.Claim) error {
-	claim.BeginTransfer(call.conn.client.Evict)
+	claim.BeginTransfer(call.conn.abort)
 	select {
 	case call.responses <- httpResponse{m, claim}:
 		return nil

@@ -1,7 +1,8 @@
-// Package gateway carries the calls of the etcd port as JSON over HTTP/1, in the format of etcd's
+// Package gateway carries the calls of the etcd port as JSON over HTTP, in the format of etcd's
 // gateway and within the memory that the guard.Gate grants. It accesses the services through the
 // interfaces in package transport, so a JSON call is admitted, authorized and counted like a gRPC call.
-// Its HTTP server also serves the port's other pages, such as the health endpoints.
+// Its HTTP server also serves the port's other pages, such as the health endpoints. Package h2
+// passes on the requests that arrive over HTTP/2.
 //
 // # Reading order
 //

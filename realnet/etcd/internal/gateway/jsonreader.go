@@ -299,6 +299,10 @@ func (r *jsonRequest) grow(length int) error {
 	}
 	r.reader.transfer = r.claim
 	r.claim.BeginTransfer(func() { r.reader.interrupt(transport.ErrStalledRequest) })
+	// In a stream of requests, the window would outlast the claim.
+	if stream := r.reader.conn.stream; stream != nil && !r.reader.manyRequests {
+		stream.Expect(capacity - length)
+	}
 	r.text = append(make([]byte, 0, capacity), r.text...)
 	return nil
 }

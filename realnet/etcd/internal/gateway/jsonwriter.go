@@ -26,11 +26,11 @@ const maxBufferBytes = 16 << 10
 // chunk, because clients such as etcd3gw parse chunk by chunk.
 //
 // It reports no errors, which the gateway would log without a rate limit. A failed write closes the
-// connection, and that ends the call.
+// connection or stream, and that ends the call.
 type jsonWriter struct {
 	w       http.ResponseWriter
 	conn    *httpConn
-	chunked bool // false for HTTP/1.0
+	chunked bool // true only for HTTP/1.1
 
 	buffered []byte // output of the gateway since the last Flush
 	status   int    // 0 unless the gateway has reported an error
@@ -104,7 +104,7 @@ func (j *jsonWriter) writeChunk(r httpResponse) {
 	j.encode(j.conn, r, fmt.Sprintf("%x\r\n%s", int64(length), resultPrefix), resultSuffix+"\r\n")
 }
 
-// encode writes a response between a prefix and a suffix. If it fails, it closes the connection, so
+// encode writes a response between a prefix and a suffix. If it fails, it aborts the response, so
 // that the client cannot take a part of the response for the whole.
 func (j *jsonWriter) encode(w io.Writer, r httpResponse, prefix, suffix string) {
 	size := proto.Size(r.message)
@@ -113,7 +113,7 @@ func (j *jsonWriter) encode(w io.Writer, r httpResponse, prefix, suffix string) 
 	e.message(r.message.ProtoReflect())
 	e.text(suffix)
 	if e.err != nil || e.out.Flush() != nil {
-		j.conn.client.Evict()
+		j.conn.abort()
 	}
 }
 

@@ -63,7 +63,7 @@ func NewServer(cfg Config) *Server {
 	cfg.Mux.Handle("/v3/", api)
 	cfg.Mux.Handle("/v3beta/", api)
 	s.Server = &http.Server{
-		Handler:                      s.screen(cfg.Mux),
+		Handler:                      http.HandlerFunc(s.serveHTTP1),
 		DisableGeneralOptionsHandler: true,
 		ReadHeaderTimeout:            cfg.HandshakeTimeout,
 		IdleTimeout:                  idleTime,
@@ -106,29 +106,41 @@ func (s *Server) trackConn(nc net.Conn, state http.ConnState) {
 	}
 }
 
-// screen wraps a handler with the checks that apply to all HTTP requests.
-func (s *Server) screen(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		c := httpConnOf(r)
-		if c.client.AwaitTurn() != nil || c.client.Context().Err() != nil {
-			panic(http.ErrAbortHandler) // net/http had buffered these bytes before the connection was closed
-		}
-		c.inRequest.Store(true)
-		if r.Body != http.NoBody {
-			// net/http discards a body that the handler has not read. It must not wait for it forever.
-			c.limitReading(s.cfg.HandshakeTimeout)
-		}
-		if len(r.Header) > maxHeaderLines {
-			http.Error(w, errManyHeaderLines.Error(), http.StatusRequestHeaderFieldsTooLarge)
-			return
-		}
-		if err := s.checkSite(r); err != nil {
-			s.cfg.Warnings.Warn("refused an HTTP request from a web page", "remote", r.RemoteAddr, "reason", err)
-			http.Error(w, err.Error(), http.StatusForbidden)
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
+func (s *Server) serveHTTP1(w http.ResponseWriter, r *http.Request) {
+	c := httpConnOf(r)
+	if c.client.AwaitTurn() != nil || c.client.Context().Err() != nil {
+		panic(http.ErrAbortHandler) // net/http had buffered these bytes before the connection was closed
+	}
+	c.inRequest.Store(true)
+	if r.Body != http.NoBody {
+		// net/http discards a body that the handler has not read. It must not wait for it forever.
+		c.limitReading(s.cfg.HandshakeTimeout)
+	}
+	s.serve(w, r)
+}
+
+// ServeExchange serves a request that has arrived over HTTP/2.
+func (s *Server) ServeExchange(stream transport.Exchange, r *http.Request) {
+	c := &httpConn{server: s, stream: stream}
+	c.Conn, c.client = stream.Conn()
+	s.serve(stream, r.WithContext(context.WithValue(r.Context(), httpConnKey{}, c)))
+}
+
+// serve applies the checks for all HTTP requests, and then runs the handler.
+func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
+	if len(r.Header) > maxHeaderLines {
+		http.Error(w, errManyHeaderLines.Error(), http.StatusRequestHeaderFieldsTooLarge)
+		return
+	}
+	if err := s.checkSite(r); err != nil {
+		s.cfg.Warnings.Warn("refused an HTTP request from a web page", "remote", r.RemoteAddr, "reason", err)
+		http.Error(w, err.Error(), http.StatusForbidden)
+		return
+	}
+	// As in etcd, OPTIONS succeeds for any path. It is the default health check of HAProxy.
+	if r.Method != http.MethodOptions {
+		s.cfg.Mux.ServeHTTP(w, r)
+	}
 }
 
 // checkSite rejects the requests that a third-party web page makes through a browser.
@@ -155,12 +167,14 @@ func fromBrowser(r *http.Request) bool {
 	return r.URL.Path == "/metrics" && strings.HasPrefix(r.UserAgent(), "Mozilla/")
 }
 
-// httpConn wraps a client's socket beneath the HTTP server.
+// httpConn wraps a client's socket beneath the HTTP/1 server. With HTTP/2, each request has an httpConn of
+// its own, which must not be read, written or closed.
 type httpConn struct {
 	net.Conn
 	server *Server
 	client transport.Client
-	first  []byte // bytes that were read from the socket before NewConn
+	stream transport.Exchange // nil for HTTP/1
+	first  []byte             // bytes that were read from the socket before NewConn
 
 	finished    atomic.Bool  // set if the connection must be closed after the current response
 	inRequest   atomic.Bool  // whether the header of the current request is complete
@@ -200,6 +214,23 @@ func (c *httpConn) read(b []byte) (int, error) {
 	n := copy(b, c.first)
 	c.first = c.first[n:]
 	return n, nil
+}
+
+// SetReadDeadline implements net.Conn. With HTTP/2, it affects only one request.
+func (c *httpConn) SetReadDeadline(t time.Time) error {
+	if c.stream != nil {
+		return c.stream.SetReadDeadline(t)
+	}
+	return c.Conn.SetReadDeadline(t)
+}
+
+// abort ends the current response so that the client sees a failure.
+func (c *httpConn) abort() {
+	if c.stream != nil {
+		c.stream.Abort()
+	} else {
+		c.client.Evict()
+	}
 }
 
 // limitReading makes reads fail after the given time.

@@ -1,14 +1,16 @@
 package h2
 
 import (
+	"bytes"
+	"compress/gzip"
 	"context"
-	"errors"
+	"encoding/binary"
+	"io"
+	"net"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc/codes"
-	grpcproto "google.golang.org/grpc/encoding/proto"
-	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -18,6 +20,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/etcdlimits"
 )
 
 // decodedBytes returns the memory for a request of m's type with the given encoded length. steps counts
@@ -35,21 +38,91 @@ func decodedBytes(m proto.Message, length, steps int) int64 {
 
 // firstClaimBytes returns the memory to claim before a request is received. A large claim covers the most
 // that the request can need, because large claims that wait to grow could deadlock.
-func firstClaimBytes(m proto.Message, length, maxSteps int) int64 {
-	if length > admission.MediumBytes {
-		return decodedBytes(m, length, maxSteps)
+func firstClaimBytes(m proto.Message, length int, compressed bool, limits etcdlimits.Options) int64 {
+	switch {
+	case length <= admission.MediumBytes:
+		return int64(length)
+	case compressed:
+		return inflatingBytes(m, length, limits.MessageBytes(), limits)
+	default:
+		return decodedBytes(m, length, limits.Steps())
 	}
-	return int64(length)
+}
+
+// resize returns a claim of the given size in place of claim, which may be nil. If resize fails, it returns
+// a claim that the caller must release.
+func resize(ctx context.Context, account *guard.Account, claim *guard.Claim, size int64) (*guard.Claim, error) {
+	if claim == nil {
+		claim = account.NewClaim(admission.Requests)
+		return claim, transport.AdmissionError(claim.Acquire(ctx, size))
+	}
+	if claim.Resize(size) {
+		return claim, nil
+	}
+	// Waiting while holding a claim for the same memory could deadlock. The memory for large
+	// requests is separate, and its holders never wait for smaller claims.
+	larger := account.NewClaim(admission.Requests)
+	if err := larger.Acquire(ctx, max(size, admission.MediumBytes+1)); err != nil {
+		return claim, transport.AdmissionError(err)
+	}
+	claim.Release()
+	larger.Resize(size)
+	return larger, nil
+}
+
+// gzipReaderBytes is the memory of a gzip.Reader.
+const gzipReaderBytes = 48 << 10
+
+var errBadGzip = status.Error(codes.Internal, "arakoon: the compressed request is not one valid gzip member")
+
+// inflatingBytes returns the most memory that is needed to decompress and decode a request of m's type.
+func inflatingBytes(m proto.Message, compressed, length int, limits etcdlimits.Options) int64 {
+	return int64(compressed+gzipReaderBytes) + decodedBytes(m, length, min(limits.Steps(), length/2))
+}
+
+// inflate decompresses a request of m's type. It replaces claim with one that decode does not have to
+// enlarge, and returns a claim also if it fails.
+//
+// gzip ends with the length of its content. inflate checks and claims that length first, and stops there.
+func inflate(ctx context.Context, account *guard.Account, body []byte, m proto.Message,
+	claim *guard.Claim, limits etcdlimits.Options) ([]byte, *guard.Claim, error) {
+	if len(body) < 4 {
+		return nil, claim, errBadGzip
+	}
+	length := int64(binary.LittleEndian.Uint32(body[len(body)-4:]))
+	if length > int64(limits.MessageBytes()) {
+		return nil, claim, transport.MessageTooLarge(length, limits.MessageBytes())
+	}
+	claim, err := resize(ctx, account, claim, inflatingBytes(m, len(body), int(length), limits))
+	if err != nil {
+		return nil, claim, err
+	}
+	r, err := gzip.NewReader(bytes.NewReader(body))
+	if err != nil {
+		return nil, claim, errBadGzip
+	}
+	content := make([]byte, length)
+	_, err = io.ReadFull(r, content)
+	if extra, end := r.Read(make([]byte, 1)); err != nil || extra > 0 || end != io.EOF { // the end verifies the checksum
+		return nil, claim, errBadGzip
+	}
+	claim.Resize(decodedBytes(m, len(content), stepsOf(m, content, limits.Steps())))
+	return content, claim, nil
+}
+
+// stepsOf is like countSteps for an encoded request of m's type.
+func stepsOf(m proto.Message, body []byte, limit int) int {
+	if _, isTxn := m.(*pb.TxnRequest); !isTxn {
+		return 0
+	}
+	return countSteps(body, limit, 0)
 }
 
 // decode unmarshals a request into m. claim has firstClaimBytes, and is nil if the request has at
 // most transport.FreeBytes. decode returns the claim that pays for m, also if it fails.
 func decode(ctx context.Context, account *guard.Account, body []byte, m proto.Message,
 	claim *guard.Claim, maxSteps int) (*guard.Claim, error) {
-	steps := 0
-	if _, isTxn := m.(*pb.TxnRequest); isTxn {
-		steps = countSteps(body, maxSteps, 0)
-	}
+	steps := stepsOf(m, body, maxSteps)
 	if steps > maxSteps {
 		return claim, mvcc.ErrTooManyOperations
 	}
@@ -57,23 +130,11 @@ func decode(ctx context.Context, account *guard.Account, body []byte, m proto.Me
 	if hasGroup(body, m.ProtoReflect().Descriptor()) {
 		return claim, errGroup
 	}
-	switch {
-	case size <= transport.FreeBytes || claim != nil && size == int64(len(body)):
-	case claim == nil:
-		claim = account.NewClaim(admission.Requests)
-		if err := claim.Acquire(ctx, size); err != nil {
-			return claim, transport.AdmissionError(err)
+	if size > transport.FreeBytes && (claim == nil || size != int64(len(body))) {
+		var err error
+		if claim, err = resize(ctx, account, claim, size); err != nil {
+			return claim, err
 		}
-	case !claim.Resize(size):
-		// Waiting while holding a claim for the same memory could deadlock. The memory for large
-		// requests is separate, and its holders never wait for smaller claims.
-		larger := account.NewClaim(admission.Requests)
-		if err := larger.Acquire(ctx, max(size, admission.MediumBytes+1)); err != nil {
-			return claim, transport.AdmissionError(err)
-		}
-		claim.Release()
-		claim = larger
-		claim.Resize(size)
 	}
 	if err := (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(body, m); err != nil {
 		return claim, status.Errorf(codes.Internal, "grpc: failed to unmarshal the received message: %v", err)
@@ -159,14 +220,14 @@ const (
 	chunkBytes = 16 << 10
 	// MinSharedBytes is the size below which a copy of a value takes less memory than a reference.
 	MinSharedBytes = 256
-	// partBytes is the memory for one element of a mem.BufferSlice.
+	// partBytes is the memory for one element of a net.Buffers, including spare capacity.
 	partBytes = 48
 )
 
 // encodedResponse is a response in its wire format.
 type encodedResponse struct {
-	parts  mem.BufferSlice
-	length int
+	parts  net.Buffers
+	length int // without the prefix
 }
 
 // memory returns the memory that e occupies while it waits to be written.
@@ -180,7 +241,8 @@ var cachedSizes = proto.MarshalOptions{UseCachedSize: true}
 // encode encodes a response for which proto.Size has just returned length. The result may refer to
 // the values in m.
 func encode(m proto.Message, length int) (*encodedResponse, error) {
-	e := encoder{chunk: make([]byte, 0, min(length, chunkBytes))}
+	e := encoder{chunk: make([]byte, messagePrefixBytes, messagePrefixBytes+min(length, chunkBytes))}
+	binary.BigEndian.PutUint32(e.chunk[1:], uint32(length))
 	if length <= chunkBytes {
 		e.copy(m, length)
 	} else {
@@ -191,7 +253,7 @@ func encode(m proto.Message, length int) (*encodedResponse, error) {
 }
 
 type encoder struct {
-	parts mem.BufferSlice
+	parts net.Buffers
 	chunk []byte // bytes that follow parts
 	err   error
 }
@@ -199,7 +261,7 @@ type encoder struct {
 // cut moves the bytes of the current chunk to parts. Its remaining capacity stays in use.
 func (e *encoder) cut() {
 	if len(e.chunk) > 0 {
-		e.parts = append(e.parts, mem.SliceBuffer(e.chunk))
+		e.parts = append(e.parts, e.chunk)
 		e.chunk = e.chunk[len(e.chunk):]
 	}
 }
@@ -235,7 +297,7 @@ func (e *encoder) bytes(number protowire.Number, b []byte) {
 		return
 	}
 	e.cut()
-	e.parts = append(e.parts, mem.SliceBuffer(b))
+	e.parts = append(e.parts, b)
 }
 
 func (e *encoder) message(m proto.Message) {
@@ -284,16 +346,3 @@ func (e *encoder) keyValue(kv *mvccpb.KeyValue) {
 	e.bytes(5, kv.Value)
 	integer(6, kv.Lease)
 }
-
-// codec passes encoded responses on to gRPC, which queues them without a copy
-// (TestGRPC_QueuesResponsesWithoutCopyingThem). Requests do not pass through gRPC (see frames.go).
-type codec struct{}
-
-// Name implements encoding.CodecV2.
-func (codec) Name() string { return grpcproto.Name }
-
-// Marshal implements encoding.CodecV2.
-func (codec) Marshal(v any) (mem.BufferSlice, error) { return v.(*encodedResponse).parts, nil }
-
-// Unmarshal implements encoding.CodecV2.
-func (codec) Unmarshal(mem.BufferSlice, any) error { return errors.ErrUnsupported }

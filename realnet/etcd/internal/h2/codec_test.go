@@ -1,7 +1,10 @@
 package h2
 
 import (
+	"bytes"
+	"compress/gzip"
 	"context"
+	"encoding/binary"
 	"log/slog"
 	"net"
 	"slices"
@@ -10,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
@@ -18,6 +20,7 @@ import (
 	"github.com/openvstorage/arakoon-go/kvstore/mvcc"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
+	"github.com/openvstorage/arakoon-go/realnet/internal/etcdlimits"
 )
 
 func TestEncode_ALargeResponseRefersToItsValues(t *testing.T) {
@@ -40,11 +43,12 @@ func TestEncode_ALargeResponseRefersToItsValues(t *testing.T) {
 	} {
 		e, err := encode(m, proto.Size(m))
 		require.NoError(t, err)
-		require.Equal(t, e.length, e.parts.Len())
+		body := slices.Concat(e.parts...)[messagePrefixBytes:]
+		require.Len(t, body, e.length)
 		decoded := m.ProtoReflect().New().Interface()
-		require.NoError(t, proto.Unmarshal(e.parts.Materialize(), decoded))
+		require.NoError(t, proto.Unmarshal(body, decoded))
 		require.True(t, proto.Equal(m, decoded), "%T", m)
-		require.True(t, slices.ContainsFunc(e.parts, func(b mem.Buffer) bool { return &b.ReadOnlyData()[0] == &last.Value[0] }), "%T", m)
+		require.True(t, slices.ContainsFunc(e.parts, func(b []byte) bool { return &b[0] == &last.Value[0] }), "%T", m)
 	}
 }
 
@@ -96,7 +100,7 @@ func TestDecode_ALargeRequestNeverWaitsWhileItHoldsMemory(t *testing.T) {
 		body, err := proto.Marshal(m)
 		require.NoError(t, err)
 		claim := account.NewClaim(admission.Requests)
-		require.True(t, claim.Resize(firstClaimBytes(m, len(body), maxSteps)))
+		require.True(t, claim.Resize(firstClaimBytes(m, len(body), false, etcdlimits.Options{})))
 		require.True(t, account.NewClaim(admission.Requests).Resize(gate.MaxClaim(admission.Requests)-claim.Size()))
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel() // any wait fails
@@ -113,4 +117,30 @@ func TestCountSteps_LimitsTheDepth(t *testing.T) {
 		require.Equal(t, depth > mvcc.MaxDepth, countSteps(body, maxSteps, 0) > maxSteps)
 		txn = &pb.TxnRequest{Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestTxn{RequestTxn: txn}}}}
 	}
+}
+
+func TestInflate_StopsAtTheLengthThatItHasClaimed(t *testing.T) {
+	gate := guard.NewGate(admission.Limits{Memory: admission.MinMemory}, slog.New(slog.DiscardHandler))
+	try := func(length int, stated uint32, hasRole bool) error {
+		var body bytes.Buffer
+		w := gzip.NewWriter(&body)
+		_, _ = w.Write(make([]byte, length))
+		require.NoError(t, w.Close())
+		binary.LittleEndian.PutUint32(body.Bytes()[body.Len()-4:], stated)
+		account := gate.Open("alice", &net.TCPAddr{}, func() bool { return hasRole })
+		content, claim, err := inflate(t.Context(), account, body.Bytes(), &pb.PutRequest{}, nil, etcdlimits.Options{})
+		defer claim.Release()
+		if err == nil {
+			require.Len(t, content, length)
+			require.EqualValues(t, length, claim.Size())
+		}
+		return err
+	}
+	require.NoError(t, try(0, 0, false))
+	require.NoError(t, try(1000, 1000, false))
+	require.NoError(t, try(1<<20, 1<<20, true))
+	require.ErrorContains(t, try(1<<20, 1<<20, false), "permission denied")
+	require.ErrorContains(t, try(3<<20, 3<<20, true), transport.MessageTooLargePrefix)
+	require.ErrorIs(t, try(3<<20, 10, true), errBadGzip)
+	require.ErrorIs(t, try(10, 1000, true), errBadGzip)
 }

@@ -3,101 +3,118 @@ package h2
 import (
 	"context"
 	"net"
+	"net/http"
+	"strconv"
+	"strings"
 	"sync"
-	"sync/atomic"
 
-	"google.golang.org/grpc/peer"
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
 
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 )
 
-// conn wraps a client's socket beneath gRPC. It receives the requests itself and observes the
-// responses (see frames.go), so that each stream can wait for its memory separately.
+// conn is an HTTP/2 connection. One goroutine reads from its socket, and another one writes.
 type conn struct {
-	net.Conn
+	socket net.Conn
 	server *Server
 	client transport.Client
-
 	reader frameReader
-	writer frameWriter
 
-	mu          sync.Mutex
-	streams     map[uint32]*stream // streams that are not closed
-	aborted     []uint32           // streams that gRPC must still be asked to reset
-	interrupted atomic.Bool        // whether aborted is not empty
+	// handlers holds one element for each running handler. A client that resets its streams at once could
+	// otherwise start handlers faster than they end.
+	handlers   chan struct{}
+	goroutines sync.WaitGroup // the writer and the handlers
+
+	mu      sync.Mutex
+	streams map[uint32]*stream // streams that are not closed
+	writer  frameWriter
 }
 
-// NewConn returns the connection that the Server must be given for a socket. first holds the bytes
-// that have already been read from the socket.
-func (s *Server) NewConn(socket net.Conn, first []byte, client transport.Client) net.Conn {
-	c := &conn{Conn: socket, server: s, client: client, streams: map[uint32]*stream{}}
-	c.reader.unread = first
-	c.reader.passing = prefaceBytes
-	context.AfterFunc(client.Context(), c.closeStreams)
+func (s *Server) newConn(socket net.Conn, first []byte, client transport.Client) *conn {
+	c := &conn{socket: socket, server: s, client: client, reader: frameReader{socket: socket, unread: first},
+		handlers: make(chan struct{}, s.cfg.MaxStreams), streams: map[uint32]*stream{}}
+	c.writer.init(s.cfg.MaxStreams)
 	return c
 }
 
-// Close implements net.Conn. gRPC calls it after any error (TestGRPC_ClosesAConnectionThatFails).
-func (c *conn) Close() error { return c.client.Close() }
-
-func (c *conn) closeStreams() {
+func (c *conn) serve() {
+	context.AfterFunc(c.client.Context(), c.client.Evict)
+	defer context.AfterFunc(c.server.draining, c.goAway)()
+	c.goroutines.Go(c.writeFrames)
+	if err := c.readFrames(); violatesProtocol(err) {
+		c.server.cfg.Warnings.Warn("closing a connection that violates the protocol",
+			"client", c.client.Name(), "reason", err)
+	}
+	_ = c.client.Close() // the socket may already be closed
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	for _, st := range c.streams { // order does not matter
 		st.closeLocked()
 	}
+	c.writer.wake.raise()
+	c.mu.Unlock()
+	c.goroutines.Wait()
 }
 
-// openStream registers the stream whose headers gRPC has just read. It must be called on gRPC's
-// reading goroutine.
-func (c *conn) openStream(call transport.Call, method string) *stream {
-	st := &stream{
-		conn:   c,
-		id:     c.reader.lastStream,
-		call:   call,
-		desc:   c.server.cfg.Methods(method),
-		window: streamWindowBytes,
-		ended:  c.reader.endsWithHeaders,
+// header is the header or the trailer of a response.
+type header []hpack.HeaderField
+
+func statusHeader(code int) header { return header{{Name: ":status", Value: strconv.Itoa(code)}} }
+
+// field returns the first value of a field in the header of a request, or "" if there is none.
+func field(f *http2.MetaHeadersFrame, name string) string {
+	for _, one := range f.Fields {
+		if one.Name == name {
+			return one.Value
+		}
 	}
+	return ""
+}
+
+// openStream starts the handler of a new request, or refuses the request.
+func (c *conn) openStream(f *http2.MetaHeadersFrame) error {
+	if err := c.client.AwaitTurn(); err != nil {
+		return err
+	}
+	c.handlers <- struct{}{} // waits only for the handlers of closed streams, which have been cancelled
+	st := &stream{conn: c, id: f.StreamID, window: streamWindowBytes, ended: f.StreamEnded()}
+	refusal := st.admit(f)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if refusal != nil {
+		<-c.handlers
+		c.writer.control = st.appendEndLocked(c.writer.control, refusal)
+		c.writer.wake.raise()
+		return nil
+	}
 	c.streams[st.id] = st
-	call.Open()
-	if c.client.Context().Err() != nil {
-		st.closeLocked()
+	st.call.Open()
+	c.goroutines.Add(1)
+	select {
+	case c.server.work <- st:
+	default:
+		go st.serve()
 	}
-	return st
+	return nil
 }
 
-// closeIfFlushed closes a stream that the client has reset. It returns false instead if gRPC still
-// holds responses for the stream. gRPC writes no frame that would close the stream later
-// (TestGRPC_CancelsACallSilentlyWhenTheClientResetsIt).
-func (c *conn) closeIfFlushed(id uint32) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	st := c.streams[id]
-	if st == nil {
-		return true
+// admit routes a request and admits its call. If it refuses the request, it returns the whole response.
+func (st *stream) admit(f *http2.MetaHeadersFrame) (refusal header) {
+	var size uint32
+	for _, one := range f.Fields {
+		size += one.Size()
 	}
-	if len(st.unsent) > 0 {
-		return false
+	variant, isGRPC := strings.CutPrefix(field(f, "content-type"), grpcContentType)
+	switch {
+	case f.Truncated || size > transport.MaxHeaderBytes:
+		return statusHeader(http.StatusRequestHeaderFieldsTooLarge)
+	case !isGRPC:
+		return st.admitHTTP(f)
+	case variant != "" && variant[0] != '+' && variant[0] != ';': // such as gRPC-Web
+		return statusHeader(http.StatusUnsupportedMediaType)
+	case field(f, ":method") != http.MethodPost:
+		return statusHeader(http.StatusMethodNotAllowed)
+	default:
+		return st.admitGRPC(f)
 	}
-	st.closeLocked()
-	return true
-}
-
-// localAddr embeds the conn in its local address. This lets handlers retrieve the conn, because
-// gRPC exposes only the addresses of a connection (TestGRPC_PassesTheLocalAddressOnUnchanged).
-type localAddr struct {
-	net.Addr
-	conn *conn
-}
-
-// LocalAddr implements net.Conn.
-func (c *conn) LocalAddr() net.Addr { return localAddr{c.Conn.LocalAddr(), c} }
-
-// connOf returns the connection on which the call with context ctx was received.
-func connOf(ctx context.Context) *conn {
-	p, _ := peer.FromContext(ctx)
-	return p.LocalAddr.(localAddr).conn
 }

@@ -1,29 +1,31 @@
-// Package h2 carries the calls of the etcd port over gRPC, within the memory that the guard.Gate
-// grants. It accesses the services through the interfaces in package transport.
+// Package h2 serves HTTP/2 (RFC 9113) on the etcd port, within the memory that the guard.Gate grants.
+// It routes each request by its content type, because a proxy sends gRPC calls, health checks and JSON
+// requests over one connection. It accesses the services through the interfaces in package transport.
 //
-// On its own, gRPC would buffer at least 64 KiB for every stream, would open the window for a whole
-// message without asking the handler, and would not report when a response has left its queue. This
-// package therefore sits between the socket and gRPC, and takes over a part of HTTP/2:
+//	                               +-- application/grpc --> transport.Call
+//	socket --> reader --> stream --+
+//	socket <-- writer <-- stream   +-- anything else -----> Config.HTTP
 //
-//	           +-- DATA frames ----> stream --- requests ---> handler
-//	socket --> conn                                              |
-//	           +-- other frames ---> gRPC <---- responses -------+
-//	socket <-- conn <--------------- gRPC
+// The servers of gRPC and net/http cannot do this job. gRPC refuses other requests, buffers at least
+// 64 KiB for every stream, and does not report when a response has left its queue. net/http cannot
+// open the window of one stream for one message. Parsing frames and compressing headers is left to
+// golang.org/x/net/http2.
 //
-// A stream opens its window only when the memory for a request has been granted. It keeps the claim
-// for a response until conn has seen gRPC write or drop that response.
+// # Memory
 //
-// # Upgrading gRPC
-//
-// This design depends on behaviour that gRPC does not document. grpc_test.go describes each assumption
-// beside a test that checks it against the library, and the code names the test where it relies on
-// one. Run these tests first after an upgrade, and add one for any new assumption.
+// Every stream is admitted as a call, and counts until its handler has returned and its responses have
+// been written or dropped. Its window opens beyond streamWindowBytes only when the memory for a request has
+// been granted. It keeps the claim for a response until the writer has taken the last byte. Frames that
+// belong to no admitted stream wait in a small buffer, and the reader pauses while that buffer is full.
 //
 // # Reading order
 //
-//	server  gRPC's options, and the two functions that gRPC calls
-//	conn    a connection and its set of streams
-//	frames  reading and writing frames, and the window of the connection
-//	stream  the messages of a call, their claims, and the window of the stream
-//	codec   protobuf decoding and encoding in bounded memory
+//	server  the settings, and the pool of goroutines
+//	reader  incoming frames
+//	conn    the life of a connection, and routing and admitting a request
+//	writer  outgoing frames, and the client's windows
+//	stream  the state and the receive window of a stream
+//	grpc    the headers, messages and status of a gRPC call
+//	http    any other request
+//	codec   protobuf and gzip in bounded memory
 package h2

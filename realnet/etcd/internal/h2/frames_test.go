@@ -7,20 +7,34 @@ import (
 	"net"
 	"os"
 	"slices"
+	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.uber.org/goleak"
+	"golang.org/x/net/http2"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport"
 	"github.com/openvstorage/arakoon-go/realnet/etcd/internal/transport/transporttest"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+const (
+	dataFrame     = 0
+	headersFrame  = 1
+	resetFrame    = 3
+	settingsFrame = 4
+	pingFrame     = 6
+
+	endStreamFlag  = 1
+	endHeadersFlag = 4
+	paddedFlag     = 8
+)
 
 var (
 	frame       = transporttest.EncodeFrame
@@ -29,6 +43,8 @@ var (
 
 var testConfig = Config{
 	Methods:          transporttest.Methods,
+	HTTP:             echoBody,
+	StallTime:        nettest.Timeout,
 	MaxStreams:       100,
 	HandshakeTimeout: nettest.Timeout,
 	Warnings:         guard.NewWarnings(slog.New(slog.DiscardHandler)),
@@ -40,18 +56,37 @@ type port struct {
 	*transporttest.Port
 }
 
-func newPort(t *testing.T) port {
-	s := NewServer(testConfig)
-	p := port{t, transporttest.Listen(t, s.NewConn)}
-	go func() { _ = s.Serve(p) }() // returns when the server is stopped
-	t.Cleanup(s.Stop)
+func newPort(t *testing.T) port { return newPortWith(t, testConfig) }
+
+func newPortWith(t *testing.T, cfg Config) port {
+	s := NewServer(cfg)
+	var conns sync.WaitGroup
+	t.Cleanup(func() {
+		conns.Wait()
+		s.Close()
+	})
+	p := port{t, transporttest.Listen(t, func(socket net.Conn, first []byte, client transport.Client) net.Conn {
+		c := s.newConn(socket, first, client)
+		conns.Go(c.serve)
+		return servedConn{socket, c}
+	})}
+	go func() {
+		for err := error(nil); err == nil; {
+			_, err = p.Accept()
+		}
+	}()
 	return p
+}
+
+type servedConn struct {
+	net.Conn
+	conn *conn
 }
 
 // dial returns both ends of a new connection.
 func (p port) dial() (transporttest.RawClient, *conn) {
 	client, server := p.Dial()
-	return transporttest.Begin(p.t, client), server.(*conn)
+	return transporttest.Begin(p.t, client), server.(servedConn).conn
 }
 
 func requireClosed(t *testing.T, client net.Conn) {
@@ -105,41 +140,10 @@ func TestFrames_APingIsAcknowledgedOnAnIdleConnection(t *testing.T) {
 	}
 }
 
-// recordedConn records the argument of each call of Write.
-type recordedConn struct {
-	net.Conn
-	writes [][]byte
-}
-
-func (c *recordedConn) Write(b []byte) (int, error) {
-	c.writes = append(c.writes, slices.Clone(b))
-	return len(b), nil
-}
-
-func TestFrames_ThePingAcknowledgementSharesTheNextWriteThatEndsAFrame(t *testing.T) {
-	socket := &recordedConn{}
-	c := &conn{Conn: socket}
-	c.writer.started = true
-	c.writer.configured = true
-	c.writer.ackTimer = time.AfterFunc(time.Hour, func() {})
-	first := frame(pingFrame, ackFlag, 0, []byte("ping one"))
-	second := frame(pingFrame, ackFlag, 0, []byte("ping two"))
-	data := frame(dataFrame, 0, 1, slices.Concat(second, []byte("rest")))
-	header, lookalike, rest := data[:frameHeaderBytes], second, []byte("rest")
-
-	for _, b := range [][]byte{first, header, lookalike, rest, header, lookalike, rest, first, second} {
-		n, err := c.Write(b)
-		require.NoError(t, err)
-		require.Len(t, b, n)
-	}
-	want := [][]byte{header, lookalike, slices.Concat(rest, first), header, lookalike, rest, slices.Concat(second, first)}
-	require.Equal(t, want, socket.writes)
-}
-
 func TestFrames_AStreamCannotBeResetBeforeItsCall(t *testing.T) {
 	t.Parallel()
 	p := newPort(t)
-	for _, reset := range [][]byte{appendReset(nil, 1), frame(headersFrame, endHeadersFlag, 1, []byte("\x00\x01A\x01a"))} {
+	for _, reset := range [][]byte{appendFrame(nil, http2.FrameWindowUpdate, 1, 0), frame(headersFrame, endHeadersFlag, 1, []byte("\x00\x01A\x01a"))} {
 		raw, _ := p.dial()
 		raw.Send(reset, callHeaders(1, pb.KV_Range_FullMethodName))
 		requireClosed(t, raw)

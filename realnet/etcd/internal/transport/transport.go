@@ -1,15 +1,14 @@
 // Package transport is the contract between the services of the etcd port and the two protocols that
-// carry their calls: gRPC (package h2) and JSON over HTTP/1 (package gateway). The services implement
+// carry their calls: gRPC (package h2) and JSON (package gateway). The services implement
 // Client and Call, and each protocol implements Stream. A call takes these steps:
 //
 //  1. The protocol receives the call's headers, and passes them to Client.Admit.
 //  2. It calls Call.Open.
 //  3. It calls Call.Serve, whose handler receives and sends messages through the Stream.
-//  4. It calls Call.Close when it no longer holds any response of the call.
+//  4. It calls Call.Close when Serve has returned and it no longer holds any response of the call.
 //
-// If the client gives up, step 4 may happen during step 3, before it, or instead of it.
-//
-// The limits and errors that both protocols share are in limits.go.
+// The limits and errors that both protocols share are in limits.go, and the way from HTTP/2 to the
+// gateway is in http.go.
 package transport
 
 import (
@@ -46,7 +45,8 @@ type Client interface {
 }
 
 // Call is a call that has been admitted. Open and Close must each be called exactly once, and must
-// not overlap with Open or Close of another call on the same connection. Neither blocks.
+// not overlap with Open or Close of another call on the same connection, unless a third call stays open
+// meanwhile. Neither blocks.
 type Call interface {
 	// Open marks the connection as being in use.
 	Open()

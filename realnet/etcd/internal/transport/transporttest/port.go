@@ -83,6 +83,9 @@ func (p *Port) Held(pool string) int64 {
 	return all[slices.IndexFunc(all, func(s admission.PoolStats) bool { return s.Name == pool })].Held
 }
 
+// Calls returns the number of open calls.
+func (p *Port) Calls() int64 { return p.calls.Load() }
+
 // AwaitAllReleased waits until all calls are closed and all claims are released.
 func (p *Port) AwaitAllReleased() {
 	p.t.Helper()
