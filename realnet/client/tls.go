@@ -34,6 +34,9 @@ func TLSMistake(reply *command.Error, err error) error {
 	if reply != nil && reply.Code == command.CodeNotSupported && reply.Message == wire.MsgTLSOnly {
 		return &certs.Error{Reason: certs.PeerUsesTLS}
 	}
+	if reply != nil && reply.Code == command.CodeNotSupported && reply.Message == wire.MsgNoCertificate {
+		return &certs.Error{Reason: certs.OwnMissing}
+	}
 	if e, ok := errors.AsType[*certs.Error](certs.Explain(err)); ok {
 		return e
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/core/admission"
 	"github.com/openvstorage/arakoon-go/realnet"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/client"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/nettest"
@@ -37,9 +38,9 @@ func TestSharedPort_ServesTheNativeProtocolAsStrictlyAsTheClientPort(t *testing.
 	_, err := dial(c.tlsOf("root")).Get(c.ctx, "k")
 	require.ErrorContains(t, err, "not found")
 	_, err = dial(&tls.Config{RootCAs: c.tlsOf("root").RootCAs}).Get(c.ctx, "k")
-	require.ErrorContains(t, err, "requires a client certificate")
+	require.ErrorContains(t, err, certs.OwnMissing.String())
 	_, err = dial(nil).Get(c.ctx, "k")
-	require.ErrorContains(t, err, "TLS")
+	require.ErrorContains(t, err, certs.PeerUsesTLS.String())
 
 	for range 8 {
 		c.watch(c.dial(0, "root")).create(&pb.WatchCreateRequest{Key: []byte("k")})
@@ -54,7 +55,7 @@ func TestSharedPort_ServesTheNativeProtocolAsStrictlyAsTheClientPort(t *testing.
 func TestHTTP2_RequestsShareAConnectionWithinTheLimits(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, minMemory)
-	socket, _ := c.connectObserved()
+	socket, conn := c.connectObserved()
 	defer socket.Close()
 	h2c := &http.Transport{Protocols: new(http.Protocols), HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: 64 << 10},
 		DialContext: func(context.Context, string, string) (net.Conn, error) { return socket, nil }}
@@ -89,9 +90,11 @@ func TestHTTP2_RequestsShareAConnectionWithinTheLimits(t *testing.T) {
 	require.Equal(t, http.StatusTooManyRequests, status("POST", "/v3/kv/put", strings.Repeat(" ", 3<<20+1)))
 	require.NoError(t, unread.Body.Close())
 	require.NoError(t, watch.Body.Close())
+	nettest.Eventually(t, "the calls end", func() bool { return conn.calls.Load() == 0 })
 	c.awaitAllReleased(0)
 
-	defer c.exhaust(admission.Streams, 64, 1)()
+	for conn.account.NewClaim(admission.Streams).Resize(1) {
+	}
 	require.Equal(t, http.StatusTooManyRequests, status("POST", "/v3/kv/put", putJSON(1)))
 	require.Equal(t, http.StatusOK, status("GET", "/health", ""))
 }

@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
+	"github.com/openvstorage/arakoon-go/realnet/certs"
 	"github.com/openvstorage/arakoon-go/realnet/guard"
 	"github.com/openvstorage/arakoon-go/realnet/internal/tlslistener"
 	"github.com/openvstorage/arakoon-go/realnet/wire"
@@ -32,10 +33,9 @@ func (p SharedPort) OperatorSlots() *guard.Slots { return p.Server.operatorSlots
 // Adopt implements backend.Native.
 func (p SharedPort) Adopt(nc net.Conn, first []byte) {
 	if c := tlslistener.Describe(nc); p.NeedsCertificate && c.Encrypted && !c.Identity.Verified {
-		const reason = "the native protocol requires a client certificate"
-		const next = "connect with a certificate from the cluster's CA"
-		p.Server.warnings.Warn("refused a connection: "+reason, "remote", nc.RemoteAddr().String(), "next", next)
-		guard.WriteLast(nc, wire.AppendError(nil, command.CodeDenied, reason+": "+next))
+		p.Server.warnings.Warn("refused a connection: "+guard.Cause(certs.NoCertificate.String()),
+			"remote", nc.RemoteAddr().String(), "next", certs.NoCertificate.Next())
+		guard.WriteLast(nc, wire.AppendError(nil, command.CodeNotSupported, wire.MsgNoCertificate))
 		_ = nc.Close() // the socket may already be closed
 		return
 	}

@@ -20,6 +20,10 @@ const (
 // requires it. Clients match on this text, so it must not change.
 const MsgTLSOnly = "this port speaks TLS only: give the client the cluster's CA (tls_ca_cert)"
 
+// MsgNoCertificate is like MsgTLSOnly for a client that lacks a required certificate, on a port whose TLS
+// handshake also admits etcd clients without one.
+const MsgNoCertificate = "this port requires a client certificate: create one with arakoon tls issue NAME"
+
 // deniedTag is the message prefix that marks a permission error. Existing Arakoon clients have no
 // error code for this case, so it is sent as CodeBadInput, the closest code that all of them
 // support and that leaves the connection open. The prefix is part of the wire format.

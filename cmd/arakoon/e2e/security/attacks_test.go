@@ -115,6 +115,8 @@ var attacks = []attack{
 	{name: "slow-etcd-consumers", etcd: true, setup: withEtcdKeys, run: slowEtcdConsumers},
 	{name: "idle-etcd-streams", etcd: true, setup: withEtcdKeys, run: idleEtcdStreams, shortDuration: defaultDuration, manyConnections: true},
 	{name: "many-etcd-streams", etcd: true, setup: withEtcdKeys, run: manyEtcdStreams},
+	{name: "many-http2-requests", etcd: true, setup: withEtcdKeys, run: manyHTTP2Requests},
+	{name: "gzip-bombs", etcd: true, setup: withEtcdKeys, run: gzipBombs},
 	{name: "huge-etcd-messages", etcd: true, setup: withEtcdKeys, run: hugeEtcdMessages},
 	{name: "huge-json-requests", etcd: true, setup: withEtcdKeys, run: hugeJSONRequests},
 	{name: "unfinished-http-requests", etcd: true, setup: withEtcdKeys, run: unfinishedHTTPRequests},

@@ -4,6 +4,7 @@ package security
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
 	"slices"
 
@@ -67,6 +68,34 @@ func manyEtcdStreams(ctx context.Context, a *attacker) {
 	a.withKeyOf(otherUser).holdEtcdPorts(ctx,
 		pool{size: 3, sources: 1, payload: openCalls(8000, methodPut, truncated, nil)},
 		pool{size: 3, sources: 1, payload: openCalls(8000, methodRange, message(allKeys), resetCall)})
+}
+
+// manyHTTP2Requests is like manyEtcdStreams for JSON and the other pages. The requests are never finished, are
+// reset at once, or have responses that are never read.
+func manyHTTP2Requests(ctx context.Context, a *attacker) {
+	many := func(method, path, body string, finish func([]byte, int) []byte) pool {
+		fields := [][2]string{{":method", method}, {":path", path}}
+		return pool{size: 1, sources: 1, payload: openRequests(8000, fields, []byte(body), finish)}
+	}
+	a.withKeyOf(otherUser).holdEtcdPorts(ctx,
+		many("POST", "/v3/watch", "{", nil),
+		many("POST", "/v3/kv/range", `{"key":"AA==","range_end":"AA=="}`, endCall),
+		many("GET", "/metrics", "", endCall),
+		many("GET", "/health", "", resetCall))
+}
+
+// gzipBombs sends requests that expand a thousandfold, to just below the limit and to far above it.
+func gzipBombs(ctx context.Context, a *attacker) {
+	bombs := func(size int) pool {
+		var compressed bytes.Buffer
+		w := gzip.NewWriter(&compressed)
+		_, _ = w.Write(field(15, make([]byte, size))) // A buffer cannot fail.
+		_ = w.Close()
+		request := message(compressed.Bytes())
+		request[0] = 1
+		return pool{size: 3, sources: 1, payload: openCalls(2000, methodRange, request, endCall)}
+	}
+	a.withKeyOf(otherUser).holdEtcdPorts(ctx, bombs(1_900_000), bombs(7<<20))
 }
 
 // hugeEtcdMessages sends messages of 8 MiB, and transactions with a million empty operations.

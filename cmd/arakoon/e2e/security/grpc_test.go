@@ -61,8 +61,14 @@ func appendFrame(b []byte, kind, flags byte, stream int, payload []byte) []byte 
 // openCalls returns the bytes of a connection that starts a number of calls with the same data. If
 // finish is not nil, it appends further frames to each call.
 func openCalls(calls int, method string, data []byte, finish func(b []byte, stream int) []byte) []byte {
+	fields := [][2]string{{":method", "POST"}, {":path", method}, {"content-type", "application/grpc"}, {"grpc-encoding", "gzip"}}
+	return openRequests(calls, fields, data, finish)
+}
+
+// openRequests is like openCalls for any kind of request.
+func openRequests(calls int, fields [][2]string, data []byte, finish func(b []byte, stream int) []byte) []byte {
 	var headers []byte
-	for _, h := range [][2]string{{":method", "POST"}, {":scheme", "http"}, {":path", method}, {":authority", "a"}, {"content-type", "application/grpc"}} {
+	for _, h := range append([][2]string{{":scheme", "http"}, {":authority", "a"}}, fields...) {
 		// This is a literal header field without indexing (RFC 7541, section 6.2.2).
 		headers = fmt.Appendf(headers, "\x00%c%s%c%s", len(h[0]), h[0], len(h[1]), h[1])
 	}

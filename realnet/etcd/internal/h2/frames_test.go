@@ -70,6 +70,7 @@ func newPortWith(t *testing.T, cfg Config) port {
 		conns.Go(c.serve)
 		return servedConn{socket, c}
 	})}
+	t.Cleanup(func() { _ = p.Close() })
 	go func() {
 		for err := error(nil); err == nil; {
 			_, err = p.Accept()
