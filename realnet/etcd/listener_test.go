@@ -49,7 +49,8 @@ func TestSharedPort_ServesTheNativeProtocolAsStrictlyAsTheClientPort(t *testing.
 	refused.send("GET /version HTTP/1.1\r\nHost: n0\r\n\r\n")
 	_, err = refused.in.ReadByte()
 	require.Error(t, err, "the slots for operators are only for the native protocol")
-	require.NoError(t, dial(c.tlsOf("root")).Admin().AddUser(c.ctx, "root"))
+	_, err = dial(c.tlsOf("root")).Admin().Ping(c.ctx, "n0")
+	require.NoError(t, err)
 }
 
 func TestHTTP2_RequestsShareAConnectionWithinTheLimits(t *testing.T) {

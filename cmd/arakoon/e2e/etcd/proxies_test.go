@@ -63,7 +63,7 @@ func TestProxiesGiveTheSameResultsAsInFrontOfEtcd(t *testing.T) {
 		{"HAProxy", "haproxy", nil},
 		{"HAProxy with checks over HTTP2", "haproxy", []string{alpn, "alpn h2 check-alpn h2"}},
 		{"HAProxy with shared connections and default checks", "haproxy",
-			[]string{" GET /readyz", "", " check-alpn http/1.1", "", "mode http", "mode http\nhttp-reuse always"}},
+			[]string{" GET /readyz", "", "mode http", "mode http\nhttp-reuse always"}},
 		{"nginx", "nginx", nil},
 		{"nginx with HTTP1.0", "nginx", []string{"proxy_http_version 1.1;", ""}},
 	} {
