@@ -16,12 +16,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 
-// etcdVersion is the etcd release that this server is compatible with. Kubernetes and other clients
+// Version is the etcd release that this server is compatible with. Kubernetes and other clients
 // use the reported version to select features.
-const etcdVersion = "3.7.0"
-
-// Version is the version of etcd that this server reports.
-const Version = etcdVersion
+const Version = "3.7.0"
 
 // header returns a response header. The Raft term is set to the round of the node's promised
 // ballot, which never decreases.
@@ -41,7 +38,7 @@ func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRes
 	counters, err := s.counters(ctx)
 	st := s.node.Status()
 	store := s.node.StoreStats()
-	response := &pb.StatusResponse{Header: s.header(counters.Revision), Version: etcdVersion, StorageVersion: etcdVersion, Leader: backend.IDOf(st.Master),
+	response := &pb.StatusResponse{Header: s.header(counters.Revision), Version: Version, StorageVersion: Version, Leader: backend.IDOf(st.Master),
 		RaftIndex: uint64(st.Commit), RaftAppliedIndex: uint64(st.Applied), RaftTerm: st.Promised.Round, IsLearner: !st.Voter,
 		DbSize: max(store.Tree.FileBytes, int64(store.Bytes())), DbSizeInUse: int64(store.Bytes()), DowngradeInfo: &pb.DowngradeInfo{}}
 	response.DbSizeQuota = response.DbSize + int64(st.DiskFree)

@@ -62,7 +62,7 @@ func (s *Server) Probes() *http.ServeMux {
 func serveVersion(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	// A failed write closes the connection.
-	_, _ = fmt.Fprintf(w, `{"etcdserver":%[1]q,"etcdcluster":%[1]q,"storage":%[1]q}`, etcdVersion)
+	_, _ = fmt.Fprintf(w, `{"etcdserver":%[1]q,"etcdcluster":%[1]q,"storage":%[1]q}`, Version)
 }
 
 // handleChecks registers a path that runs all checks, and a path below it for each check.

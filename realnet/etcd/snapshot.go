@@ -119,7 +119,7 @@ func (s *Server) sendSnapshot(stream pb.Maintenance_SnapshotServer, size int64, 
 		}
 		// Send cannot be interrupted, so the timer frees the checkpoint and the backup slot.
 		idle := time.AfterFunc(idleTime, release)
-		err := stream.Send(&pb.SnapshotResponse{RemainingBytes: uint64(remaining), Blob: blob, Version: etcdVersion})
+		err := stream.Send(&pb.SnapshotResponse{RemainingBytes: uint64(remaining), Blob: blob, Version: Version})
 		if !idle.Stop() {
 			return errSnapshotUnread
 		}

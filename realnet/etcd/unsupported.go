@@ -52,7 +52,7 @@ func unsupported(method string) error {
 	if next, known := alternatives[method]; known {
 		return status.Errorf(codes.Unimplemented, "arakoon: %s is not supported. Next: %s", path.Base(method), next)
 	}
-	return status.Errorf(codes.Unimplemented, "arakoon: the method %.200q is unknown. Next: use a call of the API of etcd %s", method, etcdVersion)
+	return status.Errorf(codes.Unimplemented, "arakoon: the method %.200q is unknown. Next: use a call of the API of etcd %s", method, Version)
 }
 
 // serveUnknown serves the methods that are not in the methodTable. Server.clientError adds the text.
