@@ -18,7 +18,6 @@ import (
 	"github.com/openvstorage/arakoon-go/docs"
 	"github.com/openvstorage/arakoon-go/realnet"
 	"github.com/openvstorage/arakoon-go/realnet/config"
-	"github.com/openvstorage/arakoon-go/realnet/etcd"
 	"github.com/openvstorage/arakoon-go/realnet/safepath"
 )
 
@@ -42,7 +41,7 @@ mapped, ignored or refused. The global flags of arakoon do not apply.`,
 				return term.UsageErrorf("%v: see docs/reference/etcd-flags.md", err)
 			case s.changed("version"):
 				_, err = fmt.Fprintf(a.Stdout, "etcd Version: %s\nGit SHA: arakoon-%s\nGo Version: %s\nGo OS/Arch: %s/%s\n",
-					etcd.Version, docs.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+					serve.EtcdVersion, docs.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 				return err
 			}
 			cfg, err := prepare(s)

@@ -4,7 +4,11 @@ import (
 	"context"
 
 	"github.com/openvstorage/arakoon-go/realnet/config"
+	"github.com/openvstorage/arakoon-go/realnet/etcd"
 )
+
+// EtcdVersion is the version of etcd that a node reports.
+const EtcdVersion = etcd.Version
 
 // EtcdOptions holds the settings of a node that was started with etcd's flags, and has no configuration file.
 type EtcdOptions struct {
