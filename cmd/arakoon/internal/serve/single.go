@@ -8,6 +8,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/configfile"
 	"github.com/openvstorage/arakoon-go/cmd/arakoon/internal/term"
+	"github.com/openvstorage/arakoon-go/realnet/address"
 	"github.com/openvstorage/arakoon-go/realnet/config"
 )
 
@@ -67,5 +68,6 @@ two others, and follow the printed steps, which end with "member add". The data 
 
   %[7]s config node %[8]s=THIS_HOST HOST_2 HOST_3
 
-`, filepath.Dir(cfg.File), n.IPs[0], n.ClientPort, scheme, n.AdminHost(), n.AdminPort, command, n.Name)
+`, filepath.Dir(cfg.File), address.Advertised(n.IPs)[0], n.ClientPort,
+		scheme, address.Advertised([]string{n.AdminHost()})[0], n.AdminPort, command, n.Name)
 }
