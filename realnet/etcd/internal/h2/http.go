@@ -77,8 +77,10 @@ func (e *exchange) serveHTTP() (trailer header) {
 			e.Abort()
 		}
 	}()
-	e.conn.server.cfg.HTTP(e, e.request)
-	e.Flush()
+	if e.ctx.Err() == nil { // a request that is reset at once must cost no work
+		e.conn.server.cfg.HTTP(e, e.request)
+		e.Flush()
+	}
 	return nil
 }
 

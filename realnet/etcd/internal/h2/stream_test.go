@@ -142,10 +142,15 @@ func TestStream_CountsUntilItsHandlerHasReturned(t *testing.T) {
 	t.Parallel()
 	finish := make(chan struct{})
 	cfg := testConfig
-	cfg.HTTP = func(transport.Exchange, *http.Request) { <-finish }
+	cfg.HTTP = func(e transport.Exchange, _ *http.Request) {
+		e.Flush()
+		<-finish
+	}
 	p := newPortWith(t, cfg)
 	raw, _ := p.dial()
-	raw.Send(postHeaders(1, ""), appendFrame(nil, http2.FrameRSTStream, 1, 0), frame(pingFrame, 0, 0, make([]byte, 8)))
+	raw.Send(postHeaders(1, ""))
+	raw.Await(headersFrame, 1)
+	raw.Send(appendFrame(nil, http2.FrameRSTStream, 1, 0), frame(pingFrame, 0, 0, make([]byte, 8)))
 	raw.Await(pingFrame, 0)
 	open := p.Calls()
 	close(finish)
