@@ -32,7 +32,7 @@ const timeout = 3 * time.Minute
 var controllerNames = []string{"kube-controller-manager", "kube-scheduler"}
 
 // advertisedAddress returns an address for API server i to publish. Kubernetes refuses loopback
-// addresses here, and nothing connects to this one.
+// addresses here, and only the pods of a real kubelet connect to this one.
 func advertisedAddress(i int) string { return fmt.Sprint("192.0.2.", i+1) }
 
 // controlPlane runs the programs of Kubernetes as a kubelet would run kubeadm's static pods. Only
@@ -41,6 +41,7 @@ type controlPlane struct {
 	t           *testing.T
 	guide       *guide
 	servers     []*apiServer
+	serverFlags []string
 	controllers map[string]*harness.Process
 	// starts counts the processes that have been started, to give each its own log.
 	starts int
@@ -53,12 +54,12 @@ type apiServer struct {
 }
 
 // startControlPlane starts API servers, and waits until they are ready. It starts no controllers.
-func startControlPlane(t *testing.T, g *guide, servers int) *controlPlane {
+func startControlPlane(t *testing.T, g *guide, servers int, flags ...string) *controlPlane {
 	t.Helper()
 	g.shell(`kubeadm init phase certs all --config kubeadm.yaml
 		kubeadm init phase kubeconfig all --config kubeadm.yaml --kubeconfig-dir "$PWD"
 		kubeadm init phase control-plane all --config kubeadm.yaml --dry-run`)
-	c := &controlPlane{t: t, guide: g, controllers: map[string]*harness.Process{}}
+	c := &controlPlane{t: t, guide: g, serverFlags: flags, controllers: map[string]*harness.Process{}}
 	client := c.adminClient()
 	ports, err := localcluster.FreePorts(servers)
 	require.NoError(t, err)
@@ -139,7 +140,8 @@ func (c *controlPlane) waitFor(process *harness.Process, condition string, check
 func (c *controlPlane) startServer(i int) {
 	c.t.Helper()
 	s := c.servers[i]
-	s.process = c.start("kube-apiserver", "--bind-address=127.0.0.1", fmt.Sprint("--secure-port=", s.port), "--advertise-address="+advertisedAddress(i))
+	flags := []string{"--bind-address=127.0.0.1", fmt.Sprint("--secure-port=", s.port), "--advertise-address=" + advertisedAddress(i)}
+	s.process = c.start("kube-apiserver", append(flags, c.serverFlags...)...)
 	c.waitReady(s)
 }
 

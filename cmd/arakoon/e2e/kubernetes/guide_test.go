@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -26,6 +27,8 @@ type guide struct {
 	// dir is the working directory of the commands, and stands in for /etc/kubernetes.
 	dir  string
 	text string
+	// timeout limits each script.
+	timeout time.Duration
 }
 
 func openGuide(t *testing.T, store *harness.Operator) *guide {
@@ -33,7 +36,7 @@ func openGuide(t *testing.T, store *harness.Operator) *guide {
 	harness.RequireTools(t, "bash")
 	page, err := os.ReadFile(filepath.Join(harness.Root(t), guidePath))
 	require.NoError(t, err)
-	g := &guide{t: t, store: store, dir: harness.Dir(t)}
+	g := &guide{t: t, store: store, dir: harness.Dir(t), timeout: timeout}
 	pairs := []string{"/etc/kubernetes", g.dir, "/etc/arakoon-tls", filepath.Dir(store.Config().TLS.CA)}
 	for i, url := range store.EtcdURLs() {
 		pairs = append(pairs, fmt.Sprintf("https://192.168.1.1%d:2379", i), url)
@@ -61,7 +64,7 @@ func (g *guide) block(heading, language string) string {
 	_, section, _ := strings.Cut(g.text, "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	blocks := regexp.MustCompile("(?s)```"+language+"\n(.*?)\n```").FindAllStringSubmatch(section, -1)
-	require.Len(g.t, blocks, 1, "%s blocks under %q in %s", language, heading, guidePath)
+	require.Len(g.t, blocks, 1, "%s blocks under %q", language, heading)
 	return blocks[0][1]
 }
 
@@ -74,7 +77,7 @@ func (g *guide) follow(heading string) string {
 // shell runs a script that must succeed, and returns its combined output.
 func (g *guide) shell(script string) string {
 	g.t.Helper()
-	ctx, cancel := context.WithTimeout(g.t.Context(), timeout)
+	ctx, cancel := context.WithTimeout(g.t.Context(), g.timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", script)
 	cmd.Dir = g.dir

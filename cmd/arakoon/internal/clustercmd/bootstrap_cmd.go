@@ -35,13 +35,17 @@ configured backup_destination.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return connect.WithClient(cmd.Context(), a, func(ctx context.Context, c *client.Client, cfg *config.Config) error {
-				return bootstrap(ctx, a, c, cfg)
+				return bootstrap(ctx, a, c, cfg, func() error { return nil })
 			})
 		},
 	}
 }
 
-func bootstrap(ctx context.Context, a *term.App, c *client.Client, cfg *config.Config) error {
+var errBootstrapped = errors.New("the cluster has already been bootstrapped")
+
+// bootstrap creates a cluster on empty nodes. It calls confirm after all checks, and changes nothing if
+// confirm returns an error.
+func bootstrap(ctx context.Context, a *term.App, c *client.Client, cfg *config.Config, confirm func() error) error {
 	if cfg.File == "" || connect.ConfigPath(a) == "" {
 		return term.UsageErrorf("cluster bootstrap must know all voters: pass the nodes' configuration file with --config")
 	}
@@ -64,6 +68,9 @@ func bootstrap(ctx context.Context, a *term.App, c *client.Client, cfg *config.C
 	}
 	if err := CheckNeverBackedUp(ctx, a, nodes); err != nil {
 		return err
+	}
+	if err := confirm(); err != nil {
+		return fmt.Errorf("the cluster was not bootstrapped: %w", err)
 	}
 	for _, n := range voters {
 		_, err := adminclient.Request(ctx, cfg, http.MethodPost, n, "/bootstrap")
@@ -131,7 +138,7 @@ func awaitEmptyNode(ctx context.Context, cfg *config.Config, n *config.Node) err
 		case err == nil && page.Cluster == (core.Incarnation{}).String() && page.Applied == 0:
 			return nil
 		case err == nil:
-			return fmt.Errorf("the cluster has already been bootstrapped: %s has its data. Next: arakoon status", n.Name)
+			return fmt.Errorf("%w: %s has its data. Next: arakoon status", errBootstrapped, n.Name)
 		case errors.Is(err, client.ErrDenied), errors.Is(err, adminclient.ErrLoopbackOnly):
 			return fmt.Errorf("the cluster was not bootstrapped: %w", err)
 		case last == nil || ctx.Err() == nil:

@@ -13,6 +13,7 @@
 //	node_cmd.go       node
 //	locality_cmd.go   the group cluster, and cluster locality
 //	bootstrap_cmd.go  cluster bootstrap
+//	chart_cmd.go      the hidden command that the jobs of the Helm chart run
 //	feature_cmd.go    cluster features
 //	ui_cmd.go         status --web
 package clustercmd

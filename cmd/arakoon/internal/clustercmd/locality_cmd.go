@@ -27,7 +27,7 @@ func ClusterCommand(a *term.App) *cobra.Command {
 		Example: `  arakoon cluster master --move arakoon_1
   arakoon cluster recover arakoon_0`,
 	}
-	c.AddCommand(masterCommand(a), bootstrapCommand(a), featuresCommand(a), localityCommand(a))
+	c.AddCommand(masterCommand(a), bootstrapCommand(a), featuresCommand(a), localityCommand(a), chartJobCommand(a))
 	return c
 }
 

@@ -206,10 +206,7 @@ func changeMembers(a *term.App, cmd *cobra.Command, o core.MemberRequest, names 
 	for i, name := range names {
 		o.Node = core.Member{Name: name}
 		if newcomers != nil {
-			n := newcomers[i]
-			o.Node.Datacentre = n.Datacentre
-			o.Node.Witness = n.Witness
-			o.Node.Address = n.Address().String()
+			o.Node = memberOf(newcomers[i])
 		}
 		if err := changeMember(ctx, a, c, o); err != nil {
 			return withBatchProgress(err, names[:i], names[i+1:])
@@ -220,6 +217,10 @@ func changeMembers(a *term.App, cmd *cobra.Command, o core.MemberRequest, names 
 		return printMembers(a, c.Members())
 	}
 	return nil
+}
+
+func memberOf(n *config.Node) core.Member {
+	return core.Member{Name: n.Name, Datacentre: n.Datacentre, Witness: n.Witness, Address: n.Address().String()}
 }
 
 func changeMember(ctx context.Context, a *term.App, c *members.Changer, o core.MemberRequest) error {
