@@ -27,7 +27,7 @@ func debianRoot(t *testing.T) string {
 	const script = `sources=/etc/apt/sources.list.d/debian.sources
 		[ -f $sources ] || sources=/etc/apt/sources.list
 		. /etc/os-release
-		mmdebstrap --quiet --mode=unshare --variant=essential --include="$0" "$VERSION_CODENAME" "$1" $sources`
+		mmdebstrap --quiet --variant=essential --include="$0" "$VERSION_CODENAME" "$1" $sources`
 	return harness.Install(t, harness.Installation{Installer: "mmdebstrap", Packages: packages, Run: func(dir string) error {
 		_, err := harness.Output("", "sh", "-c", script, strings.Join(packages, ","), dir)
 		return err

@@ -62,8 +62,6 @@ func bridgePort(i int) string               { return fmt.Sprint("port", i) }
 // unplug disconnects a machine without closing its connections.
 func (m *machines) unplug(i int) { m.ip(m.bridgeNamespace(), "link", "set", bridgePort(i), "down") }
 
-func (m *machines) plug(i int) { m.ip(m.bridgeNamespace(), "link", "set", bridgePort(i), "up") }
-
 // limitRate limits the rate at which a machine sends to all others together. Packets are dropped
 // when they would have to queue for more than 50 ms.
 func (m *machines) limitRate(i int, bitsPerSecond int) {
