@@ -8,8 +8,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc"
-	health "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
@@ -18,9 +16,9 @@ import (
 	"github.com/openvstorage/arakoon-go/realnet/internal/backend"
 )
 
-// etcdVersion is the etcd release that this server is compatible with. Kubernetes and other clients
+// Version is the etcd release that this server is compatible with. Kubernetes and other clients
 // use the reported version to select features.
-const etcdVersion = "3.7.0"
+const Version = "3.7.0"
 
 // header returns a response header. The Raft term is set to the round of the node's promised
 // ballot, which never decreases.
@@ -40,7 +38,7 @@ func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRes
 	counters, err := s.counters(ctx)
 	st := s.node.Status()
 	store := s.node.StoreStats()
-	response := &pb.StatusResponse{Header: s.header(counters.Revision), Version: etcdVersion, StorageVersion: etcdVersion, Leader: backend.IDOf(st.Master),
+	response := &pb.StatusResponse{Header: s.header(counters.Revision), Version: Version, StorageVersion: Version, Leader: backend.IDOf(st.Master),
 		RaftIndex: uint64(st.Commit), RaftAppliedIndex: uint64(st.Applied), RaftTerm: st.Promised.Round, IsLearner: !st.Voter,
 		DbSize: max(store.Tree.FileBytes, int64(store.Bytes())), DbSizeInUse: int64(store.Bytes()), DowngradeInfo: &pb.DowngradeInfo{}}
 	response.DbSizeQuota = response.DbSize + int64(st.DiskFree)
@@ -54,19 +52,6 @@ func (s *Server) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRes
 		response.Errors = append(response.Errors, why)
 	}
 	return response, nil
-}
-
-// checkHealth is the grpc.MethodHandler of the gRPC health check. It reports SERVING if this node is the master or
-// an up-to-date follower.
-func (s *Server) checkHealth(_ any, _ context.Context, decode func(any) error,
-	_ grpc.UnaryServerInterceptor) (any, error) {
-	if err := decode(&health.HealthCheckRequest{}); err != nil {
-		return nil, err
-	}
-	if s.followsMaster() {
-		return &health.HealthCheckResponse{Status: health.HealthCheckResponse_SERVING}, nil
-	}
-	return &health.HealthCheckResponse{Status: health.HealthCheckResponse_NOT_SERVING}, nil
 }
 
 // MemberList lists voters and learners. As in etcd, its header has no revision.

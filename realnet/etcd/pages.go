@@ -35,9 +35,15 @@ type healthCheck struct {
 
 // newPages returns the HTTP pages that are not calls of etcd's API. Only the metrics need an identity.
 func (s *Server) newPages() *http.ServeMux {
-	mux := http.NewServeMux()
+	mux := s.Probes()
 	mux.HandleFunc("GET /version", serveVersion)
 	mux.HandleFunc("GET /metrics", s.serveMetrics)
+	return mux
+}
+
+// Probes implements backend.Port.
+func (s *Server) Probes() *http.ServeMux {
+	mux := http.NewServeMux()
 	mux.HandleFunc("GET /health", s.serveHealth)
 	// A node that is catching up or has no key space must not be restarted, so liveness depends only on
 	// the event loop that would serve the read.
@@ -56,7 +62,7 @@ func (s *Server) newPages() *http.ServeMux {
 func serveVersion(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	// A failed write closes the connection.
-	_, _ = fmt.Fprintf(w, `{"etcdserver":%[1]q,"etcdcluster":%[1]q,"storage":%[1]q}`, etcdVersion)
+	_, _ = fmt.Fprintf(w, `{"etcdserver":%[1]q,"etcdcluster":%[1]q,"storage":%[1]q}`, Version)
 }
 
 // handleChecks registers a path that runs all checks, and a path below it for each check.
@@ -178,7 +184,7 @@ func (s *Server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", page.header.Get("Content-Type"))
 		w.WriteHeader(page.status)
 		c := callerOf(stream.Context())
-		c.response.BeginTransfer(c.conn.Evict)
+		c.response.BeginTransfer(func() { gateway.Abort(r) })
 		_, _ = c.response.Writer(w).Write(page.Bytes()) // a failed write closes the connection
 		return nil
 	})

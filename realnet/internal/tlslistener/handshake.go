@@ -31,7 +31,11 @@ func (p *Port) admit(s *socket) *Conn {
 	case p.cfg.AllowPlaintext:
 		return p.plaintext(s)
 	}
-	_, _ = s.Write(p.cfg.Refusal) // fails only if the client has disconnected
+	refusal, found := p.cfg.OtherRefusals[first]
+	if !found {
+		refusal = p.cfg.Refusal
+	}
+	_, _ = s.Write(refusal) // fails only if the client has disconnected
 	p.refuse(s, &certs.Error{Reason: certs.PeerUsesPlaintext})
 	return nil
 }
@@ -78,6 +82,9 @@ func (p *Port) serverConfig(b *certs.Bundle, conn *Conn) *tls.Config {
 	}
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		conn.Identity, conn.Unverified = b.Identify(s.PeerCertificates)
+		if p.cfg.IsNode != nil && !p.cfg.IsNode(conn.Identity.Name) {
+			conn.Identity.Node = false
+		}
 		if id := conn.Identity; id.Verified {
 			conn.Certificate.Key = command.FingerprintsOf(id.Key)
 			conn.Certificate.Issuers = command.FingerprintsOf(id.Issuers...)

@@ -28,6 +28,8 @@ type Config struct {
 	AllowPlaintext     bool   // also accept connections without TLS
 	Optional           bool   // like AllowPlaintext, but logs a warning (used while migrating to TLS)
 	Refusal            []byte // response to refused plaintext connections, in the port's own protocol
+	// OtherRefusals replaces Refusal for the port's other protocols, by the first byte of a connection.
+	OtherRefusals map[byte][]byte
 	// NextProtocols lists the protocols offered through ALPN. gRPC clients require "h2".
 	NextProtocols []string
 	CPU           Semaphore // limits the CPUs used for handshakes, shared by all ports of a node
@@ -41,6 +43,8 @@ type Config struct {
 	// Revoked returns an error if the valid certificate of a connection must be refused. It is called for
 	// every write, and may be nil. Call Port.CloseRevoked when its results change.
 	Revoked func(*Conn) error
+	// IsNode, if not nil, limits the names whose certificates identify a node.
+	IsNode func(name string) bool
 }
 
 // A Port holds the TLS settings, handshake limits and statistics of one port, which may listen on
