@@ -35,7 +35,7 @@ func (s *Server) startEtcd(ls *listeners, audit *guard.Audit) {
 		divert = l.Divert
 	}
 	s.etcd = c.Etcd(backend.Config{ClusterID: c.ClusterID, Name: c.Name, LeasePeriod: c.LeasePeriod, DiskTimeout: c.DiskTimeout, ProgressPeriod: c.EtcdProgressPeriod,
-		MasterEnables: c.EnableEtcd, Encrypted: c.TLS.Service, NeedsIdentity: c.TLS.Service && c.TLS.ValidateService && !c.TLS.Optional,
+		MasterEnables: c.EnableEtcd, NeedsIdentity: c.TLS.Service && c.TLS.ValidateService && !c.TLS.Optional,
 		Slots: s.slots, Gate: s.gate, Watchers: s.watchers, Limits: c.Limits, EtcdLimits: c.EtcdLimits, Log: c.Log,
 		TokenTTL: c.EtcdTokenTTL, Admin: s.admin, Audit: audit, Native: shared, DivertAdmin: divert}, s, listeners)
 	for _, l := range ls.metrics {

@@ -89,7 +89,6 @@ type Config struct {
 	EtcdLimits etcdlimits.Options
 	// MasterEnables is true if the master enables the etcd key space without a command.
 	MasterEnables bool
-	Encrypted     bool // true if the port uses TLS
 	NeedsIdentity bool // true if a client needs a certificate or a token, even in a cluster without users
 	// Slots limits the number of connections. It is shared with the client port because both ports
 	// draw on the same file descriptor limit.
