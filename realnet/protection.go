@@ -257,8 +257,11 @@ func (c *Config) ClientConfig() (client.Config, error) {
 func (p *protection) adminRules() admin.Rules {
 	t := &p.cfg.TLS
 	encrypted := t.Admin && !t.Optional
-	return admin.Rules{Encrypted: encrypted, PagesNeedIdentity: encrypted && t.ValidateService, AdminNeedsIdentity: (t.Admin || t.Service) && !t.Optional,
-		KeysNeedIdentity: t.ValidateService && !t.Optional}
+	// Without a CA for clients, nobody can have an identity until there are users, whose roles then apply.
+	hasClientCA := !t.separate() || t.ServicePaths.CA != ""
+	return admin.Rules{Encrypted: encrypted, PagesNeedIdentity: encrypted && t.ValidateService,
+		AdminNeedsIdentity: (t.Admin || t.Service) && !t.Optional && hasClientCA,
+		KeysNeedIdentity:   t.ValidateService && !t.Optional}
 }
 
 // inspectFiles reloads the TLS files if they have changed and records any problems with the

@@ -25,13 +25,16 @@ func CheckOrigin(r *http.Request) error {
 
 // CheckHost rejects a request whose host is not an IP address, localhost or one of the given names.
 // This prevents DNS rebinding, in which an attacker points a host name at this machine so that the
-// attacker's page appears to have the same origin.
+// attacker's page appears to have the same origin. As in a certificate, a leading * matches one label.
 func CheckHost(r *http.Request, names []string) error {
 	host, _, err := net.SplitHostPort(r.Host)
 	if err != nil {
 		host = strings.Trim(r.Host, "[]")
 	}
-	isHost := func(name string) bool { return name != "" && strings.EqualFold(name, host) }
+	_, domain, _ := strings.Cut(host, ".")
+	isHost := func(name string) bool {
+		return name != "" && (strings.EqualFold(name, host) || strings.EqualFold(name, "*."+domain))
+	}
 	if net.ParseIP(host) == nil && !isHost("localhost") && !slices.ContainsFunc(names, isHost) {
 		return fmt.Errorf("%w: the Host header is neither an IP address nor a configured name of this node", ErrCrossSite)
 	}

@@ -50,6 +50,8 @@ func TestTLSForClientsOnlyWorksWithASharedServerCertificate(t *testing.T) {
 	otherHost := strings.Replace(all[0].clients, "127.0.0.1", "localhost", 1)
 	_, err := harness.Output("", harness.Binary(t), "list", "--tls-ca-cert", ca+".crt", "--endpoints", otherHost)
 	require.ErrorContains(t, err, "none of the hosts")
+	t.Setenv("ARAKOON_TLS_CA_CERT", ca+".crt")
+	all[0].moveMaster("m1")
 }
 
 func TestTLSForPeersOnlyWorks(t *testing.T) {

@@ -87,6 +87,8 @@ func TestChartBootstrapsOnlyOnInstallAndWithoutHook(t *testing.T) {
 	const before = "pre-upgrade,pre-rollback"
 	require.Equal(t, map[string]string{"shrink": before, "members": "", "certificates": "", "bootstrap": ""}, hooks("arakoon"))
 	require.Equal(t, map[string]string{"shrink": before, "members": ""}, hooks("arakoon", "--is-upgrade"))
+	require.Equal(t, map[string]string{"check": before + ",pre-install", "restore": ""},
+		hooks("arakoon", "--set=backup.claim=a,backup.restore=true"))
 }
 
 func TestChartRestartsPodsForOptionsButNotForScaling(t *testing.T) {

@@ -53,6 +53,8 @@ func TestHelmReleaseKeepsWritesAndCreatesOneCluster(t *testing.T) {
 		{helmUpgrade + "--set replicas=3 --wait", 3},
 		{helmUpgrade + "--set replicas=5 --wait", 5},
 		{"kubectl delete pvc/data-arakoon-0 pod/arakoon-0", 5},
+		{"if " + helmUpgrade + "--set backup.restore=true; then false; fi\n" +
+			"kubectl logs job/arakoon-check-empty | grep 'has its data'", 5},
 		{r.block("Renew the certificates", "sh"), 5},
 		{helmUpgrade + "--set image=arakoon:next --wait", 5},
 		{helmUninstall + helmInstall + "--set replicas=3 --wait --wait-for-jobs", 3},
@@ -74,7 +76,11 @@ func TestHelmReleaseKeepsWritesAndCreatesOneCluster(t *testing.T) {
 	r.run("helm rollback arakoon 1")
 	r.requireNoCluster()
 
-	r.run(helmUpgrade + "--set backup.claim=backups\n" + r.block("Restore a backup", "sh"))
+	// In a new namespace, only the archive shows that the cluster is not new.
+	r.run(helmUninstall + "kubectl delete configmap arakoon-bootstrapped\n" + helmInstall + "\n" +
+		"kubectl wait --for=create --timeout=2m configmap/arakoon-bootstrapped")
+	r.requireNoCluster()
+	r.run(r.block("Restore a backup", "sh"))
 	r.incarnation = r.membership().Cluster
 	r.startWriter()
 	r.requireVoters(3)

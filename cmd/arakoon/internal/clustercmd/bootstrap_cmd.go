@@ -41,7 +41,10 @@ configured backup_destination.`,
 	}
 }
 
-var errBootstrapped = errors.New("the cluster has already been bootstrapped")
+var (
+	errBootstrapped = errors.New("the cluster has already been bootstrapped")
+	errBackedUp     = errors.New("this cluster may have run before")
+)
 
 // bootstrap creates a cluster on empty nodes. It calls confirm after all checks, and changes nothing if
 // confirm returns an error.
@@ -63,7 +66,7 @@ func bootstrap(ctx context.Context, a *term.App, c *client.Client, cfg *config.C
 	// Check all voters first, so that no node keeps a permission for a bootstrap that cannot happen.
 	for _, n := range voters {
 		if err := awaitEmptyNode(ctx, cfg, n); err != nil {
-			return err
+			return fmt.Errorf("no cluster was created: %w", err)
 		}
 	}
 	if err := CheckNeverBackedUp(ctx, a, nodes); err != nil {
@@ -112,11 +115,11 @@ func CheckNeverBackedUp(ctx context.Context, a *term.App, cfg *config.Config) er
 	})
 	switch {
 	case marker != nil:
-		return fmt.Errorf("%s holds backups of cluster %s, so this cluster may have run before. "+
+		return fmt.Errorf("%s holds backups of cluster %s, so %w. "+
 			"Next: if the other nodes have their data, start this node without a new cluster, and it joins them. "+
 			"If all nodes have lost their data, run arakoon restore. "+
 			"To start with an empty cluster, configure an empty backup_destination",
-			cfg.BackupDestination, marker.ClusterID)
+			cfg.BackupDestination, marker.ClusterID, errBackedUp)
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, context.DeadlineExceeded):
@@ -140,14 +143,14 @@ func awaitEmptyNode(ctx context.Context, cfg *config.Config, n *config.Node) err
 		case err == nil:
 			return fmt.Errorf("%w: %s has its data. Next: arakoon status", errBootstrapped, n.Name)
 		case errors.Is(err, client.ErrDenied), errors.Is(err, adminclient.ErrLoopbackOnly):
-			return fmt.Errorf("the cluster was not bootstrapped: %w", err)
+			return err
 		case last == nil || ctx.Err() == nil:
 			last = err
 		}
 		select {
 		case <-ctx.Done():
-			return term.ExitErrorf(term.ExitUnavailable, "the cluster was not bootstrapped, "+
-				"because %s does not respond: %v. Next: start all voters, and repeat this command", n.Name, last)
+			return term.ExitErrorf(term.ExitUnavailable,
+				"%s does not respond: %v. Next: start all voters, and repeat this command", n.Name, last)
 		case <-time.After(bootstrapPoll):
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -44,12 +45,13 @@ func chartJobCommand(a *term.App) *cobra.Command {
 		"bootstrap":    j.unlessBootstrapped(j.bootstrap),
 		"members":      j.matchMembers,
 		"shrink":       j.shrink,
+		"check-empty":  j.checkEmpty,
 	}
 	c := &cobra.Command{
 		Use:       "chart-job JOB",
 		Short:     "Run a job of the Helm chart",
 		Hidden:    true,
-		ValidArgs: []string{"certificates", "bootstrap", "members", "shrink"},
+		ValidArgs: slices.Sorted(maps.Keys(jobs)),
 		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if j.marker == "" || j.secret == "" || len(j.voters) == 0 {
@@ -124,7 +126,26 @@ func (j *chartJob) bootstrap(ctx context.Context) error {
 		// The volumes have outlived the marker.
 		return mark()
 	}
+	if errors.Is(err, errBackedUp) {
+		// The cluster that will be restored here needs the marker too.
+		return errors.Join(err, mark())
+	}
 	return err
+}
+
+// checkEmpty runs before a restore stops the pods, and fails unless all nodes respond and are empty. The restore
+// itself sees only one volume and no running node, so it would replace an intact majority with an older state.
+func (j *chartJob) checkEmpty(ctx context.Context) error {
+	err := connect.WithClient(ctx, j.App, func(ctx context.Context, _ *client.Client, cfg *config.Config) (err error) {
+		for i := range cfg.Nodes {
+			err = errors.Join(err, awaitEmptyNode(ctx, cfg, &cfg.Nodes[i]))
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("backup.restore needs an installed release whose pods all run on empty volumes: %w", err)
+	}
+	return nil
 }
 
 // shrink removes the members whose pods an upgrade is about to stop. It runs with the configuration file

@@ -48,7 +48,8 @@ mapped, ignored or refused. The global flags of arakoon do not apply.`,
 			if err != nil {
 				return term.WithExitCode(term.ExitConfig, term.WithFileAdvice(err))
 			}
-			return serve.RunNode(a, &serve.NodeOptions{Name: s.get("name"), Etcd: &serve.EtcdOptions{
+			without := s.list("bootstrap-without")
+			return serve.RunNode(a, &serve.NodeOptions{Name: s.get("name"), Without: without, Etcd: &serve.EtcdOptions{
 				Config: cfg, Warnings: s.warnings, Container: inContainer(),
 				LogToStdout: slices.Contains(s.list("log-outputs"), "stdout"),
 			}})

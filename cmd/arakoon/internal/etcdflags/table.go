@@ -33,6 +33,7 @@ var groups = []group{
 	{mapped, "initial-advertise-peer-urls=http://localhost:2380 initial-cluster",
 		"The options cluster, ip and messaging_port."},
 	{mapped, "initial-cluster-state=new", "With the value existing, an empty node never bootstraps."},
+	{mapped, "bootstrap-without", "Not a flag of etcd. Starts a new cluster without the listed members."},
 	{mapped, "initial-cluster-token=etcd-cluster", "The option cluster_id, for an empty node."},
 	{mapped, "listen-metrics-urls", "Serves only /metrics, /health, /livez and /readyz."},
 	{mapped, "cert-file key-file", "The certificate of the client URLs."},

@@ -1,32 +1,36 @@
 {{- /*
-The jobs are implemented in cmd/arakoon/internal/clustercmd/chart_cmd.go. Only shrink is a hook, because it must
-finish before pods stop. A hook after an installation or upgrade would deadlock with --wait, which first waits
-for pods that cannot become ready without the job.
+The jobs are implemented in cmd/arakoon/internal/clustercmd/chart_cmd.go. Only shrink and check-empty are hooks,
+because they must finish before pods stop. A hook after an installation or upgrade would deadlock with --wait, which
+first waits for pods that cannot become ready without the job.
 */}}
 {{- $name := include "arakoon.name" . }}
-{{- $jobs := .Values.backup.restore | default false | ternary (list "restore") (list "shrink" "members") }}
+{{- $jobs := .Values.backup.restore | default false | ternary (list "check-empty" "restore") (list "shrink" "members") }}
 {{- if and .Release.IsInstall (not .Values.backup.restore) }}
 {{- $jobs = concat $jobs (list "certificates" "bootstrap") }}
 {{- end }}
 {{- range $job := $jobs }}
+{{- $isHook := list "shrink" "check-empty" | has $job }}
 {{- $backup := list "bootstrap" "restore" | has $job | ternary $.Values.backup dict }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- if eq $job "shrink" }}
-  name: {{ $name }}-shrink
+  {{- if $isHook }}
+  name: {{ $name }}-{{ $job }}
   annotations:
-    helm.sh/hook: pre-upgrade,pre-rollback
+    helm.sh/hook: pre-upgrade,pre-rollback{{ if eq $job "check-empty" }},pre-install{{ end }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
   {{- else }}
   # A Job cannot be changed, and "helm template" always renders revision 1, so the name covers the values too.
   name: {{ $name }}-{{ $job }}-{{ $.Release.Revision }}-{{ list $.Values $.Chart.Version | toJson | sha256sum | trunc 6 }}
   {{- end }}
 spec:
-  {{- if eq $job "shrink" }}
+  {{- if $isHook }}
   # The job must not outlast Helm's timeout, and then remove members for an upgrade that has failed.
   activeDeadlineSeconds: 240
+  {{- end }}
+  {{- if eq $job "check-empty" }}
+  backoffLimit: 0
   {{- end }}
   template:
     metadata:
@@ -63,13 +67,13 @@ spec:
           {{- include "arakoon.container" (list $ $backup) | nindent 10 }}
         {{- end }}
       volumes:
-        - {name: config, configMap: {name: {{ $name }}, optional: {{ eq $job "shrink" }}}}
+        - {name: config, configMap: {name: {{ $name }}, optional: {{ $isHook }}}}
         - name: tls
           {{- if eq $job "certificates" }}
           emptyDir: {medium: Memory}
           {{- else }}
           secret:
-            optional: {{ eq $job "shrink" }}
+            optional: {{ $isHook }}
             {{- include "arakoon.secret" $ | nindent 12 }}
           {{- end }}
         {{- if eq $job "restore" }}

@@ -84,8 +84,9 @@ func inflatingBytes(m proto.Message, compressed, length int, limits etcdlimits.O
 // enlarge, and returns a claim also if it fails.
 //
 // gzip ends with the length of its content. inflate checks and claims that length first, and stops there.
-func inflate(ctx context.Context, account *guard.Account, body []byte, m proto.Message,
-	claim *guard.Claim, limits etcdlimits.Options) ([]byte, *guard.Claim, error) {
+func (s *Server) inflate(ctx context.Context, account *guard.Account, body []byte, m proto.Message,
+	claim *guard.Claim) ([]byte, *guard.Claim, error) {
+	limits := s.cfg.Limits
 	if len(body) < 4 {
 		return nil, claim, errBadGzip
 	}
@@ -96,6 +97,10 @@ func inflate(ctx context.Context, account *guard.Account, body []byte, m proto.M
 	claim, err := resize(ctx, account, claim, inflatingBytes(m, len(body), int(length), limits))
 	if err != nil {
 		return nil, claim, err
+	}
+	if length > bulkBufferBytes {
+		s.inflating.Lock()
+		defer s.inflating.Unlock()
 	}
 	r, err := gzip.NewReader(bytes.NewReader(body))
 	if err != nil {

@@ -128,7 +128,7 @@ func TestInflate_StopsAtTheLengthThatItHasClaimed(t *testing.T) {
 		require.NoError(t, w.Close())
 		binary.LittleEndian.PutUint32(body.Bytes()[body.Len()-4:], stated)
 		account := gate.Open("alice", &net.TCPAddr{}, func() bool { return hasRole })
-		content, claim, err := inflate(t.Context(), account, body.Bytes(), &pb.PutRequest{}, nil, etcdlimits.Options{})
+		content, claim, err := new(Server).inflate(t.Context(), account, body.Bytes(), &pb.PutRequest{}, nil)
 		defer claim.Release()
 		if err == nil {
 			require.Len(t, content, length)

@@ -159,7 +159,7 @@ func (st *stream) Receive(ctx context.Context, account *guard.Account, m proto.M
 	}
 	body, err := st.awaitBody(ctx, size, claim, only)
 	if err == nil && compressed {
-		body, claim, err = inflate(ctx, account, body, m, claim, limits)
+		body, claim, err = st.conn.server.inflate(ctx, account, body, m, claim)
 	}
 	if err == nil {
 		st.conn.server.bytesIn.Add(uint64(size))
