@@ -186,6 +186,15 @@ func TestEtcdsDirectoryAndPeersAreRefusedAndASnapshotMovesTheData(t *testing.T) 
 	require.Equal(t, "key\nvalue", all[2].etcdctl("get", "key"))
 }
 
+func TestAMajorityBootstrapsWithoutAMemberOnRequest(t *testing.T) {
+	running := newMembers(t, 3, "http", "http")[:2]
+	for _, m := range running {
+		m.set("BOOTSTRAP_WITHOUT=m2")
+	}
+	start(running...)
+	running[0].etcdctl("put", "key", "value")
+}
+
 // The flags are read from etcd's source, because its help omits some, and building three releases takes long.
 func TestEveryFlagOfEtcdIsKnown(t *testing.T) {
 	definition := regexp.MustCompile(`fs\.(\w*)Var\(\s*[\w.&*]+(?:\([^()]*(?:\([^()]*\))?[^()]*\))?,\s*"([\w-]+)"`)
