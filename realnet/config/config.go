@@ -143,7 +143,8 @@ func (c *Config) servesEtcd() bool {
 
 // AdminHost returns the address of the admin port, which defaults to 127.0.0.1.
 func (n *Node) AdminHost() string {
-	if n.AdminIP == "" && n.AdminPort == n.ClientPort && n.AdminPort == n.EtcdPort && len(n.IPs) > 0 {
+	sharesPort := n.AdminPort != 0 && n.AdminPort == n.ClientPort && n.AdminPort == n.EtcdPort
+	if n.AdminIP == "" && sharesPort && len(n.IPs) > 0 {
 		return address.Dialable(n.IPs)[0] // a node with etcd's flags has one port for all three
 	}
 	if n.AdminIP == "" {

@@ -87,7 +87,7 @@ var completions = map[string]completion{
 	"LOAD": completeWords(string(load.Updates), string(load.Reads), string(load.Mixed), string(load.Sequences), string(load.Ranges)),
 
 	// These values are free text.
-	"KEY": {}, "VALUE": {}, "PREFIX": {}, "EXPECTED": {}, "WANTED": {},
+	"KEY": {}, "VALUE": {}, "PREFIX": {}, "EXPECTED": {}, "WANTED": {}, "JOB": {},
 	"NAME=HOST:PORT": {}, "DATACENTRE": {}, "user add NAME": {}, "INSTANCE-INSTANCE": {},
 
 	"NAME":             {nodes: true, users: true},
