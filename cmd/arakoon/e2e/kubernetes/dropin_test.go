@@ -44,7 +44,7 @@ func TestKubeadmsStaticPodServesAnAPIServer(t *testing.T) {
 	if !inside {
 		return
 	}
-	g := &guide{t: t, dir: harness.Dir(t)}
+	g := &guide{t: t, dir: harness.Dir(t), timeout: timeout}
 	require.NoError(t, os.Mkdir(g.path("bin"), 0o755))
 	g.provide("kubeadm", kubeadm)
 	g.provide("arakoon", binary)

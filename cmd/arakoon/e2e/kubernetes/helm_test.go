@@ -80,7 +80,7 @@ func TestHelmReleaseKeepsWritesAndCreatesOneCluster(t *testing.T) {
 	r.run(helmUninstall + "kubectl delete configmap arakoon-bootstrapped\n" + helmInstall + "\n" +
 		"kubectl wait --for=create --timeout=2m configmap/arakoon-bootstrapped")
 	r.requireNoCluster()
-	r.run(r.block("Restore a backup", "sh"))
+	r.run(r.block("Restore a release", "sh"))
 	r.incarnation = r.membership().Cluster
 	r.startWriter()
 	r.requireVoters(3)
