@@ -134,7 +134,8 @@ func (c *cluster) authEnabled(conn *grpc.ClientConn) bool {
 func (c *cluster) badCredentialsGetTheErrorsOfEtcd(node int, conn *grpc.ClientConn) {
 	t := c.t
 	for _, wrong := range [][2]string{{"alice", "wrong"}, {"nobody", "secret"}, {"alice", strings.Repeat("x", command.MaxPasswordBytes+1)}} {
-		_, err := logIn(c.ctx, conn, wrong[0], wrong[1])
+		// On one connection, the slow hashes would add up to the grace period of a caller without a role.
+		_, err := logIn(c.ctx, c.dialWithoutCertificate(node), wrong[0], wrong[1])
 		require.ErrorIs(t, err, rpctypes.ErrGRPCAuthFailed)
 	}
 	require.EqualValues(t, 3, c.ports[node].Stats().FailedLogins)
