@@ -108,10 +108,6 @@ func (u *undo) run(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	if last := u.mistake.Last.Instance; uint64(last) > master.Health.Applied {
-		return term.UsageErrorf("instance %d does not exist, because the cluster is at instance %d. "+
-			"Next: find the INSTANCE with arakoon backup changes KEY", last, master.Health.Applied)
-	}
 	plan, err := u.plan(ctx, master)
 	if err != nil {
 		return explainPlan(err)
@@ -146,6 +142,10 @@ func (u *undo) plan(ctx context.Context, master *clusterinfo.Membership) (_ *cha
 	timeline, err := u.awaitArchive(source, master)
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), err)
+	}
+	if last := u.mistake.Last.Instance; uint64(last) > master.Health.Applied {
+		return nil, term.UsageErrorf("instance %d does not exist, because the cluster is at instance %d. "+
+			"Next: find the INSTANCE with arakoon backup changes KEY", last, master.Health.Applied)
 	}
 	s, err := newScratch(ctx, u.a, u.flags.tempDir)
 	if err != nil {
