@@ -30,7 +30,7 @@ func (s *Server) startEtcd(ls *listeners, audit *guard.Audit) {
 	}
 	var divert func(net.Conn, []byte) bool
 	if c.sharesAdminPort() {
-		l := admin.NewSharedListener(listeners[0].Addr())
+		l := admin.SharedListener{ConnQueue: guard.NewConnQueue(listeners[0].Addr())}
 		ls.admin = []net.Listener{l}
 		divert = l.Divert
 	}

@@ -2,63 +2,29 @@ package admin
 
 import (
 	"bytes"
-	"context"
 	"net"
 	"net/http"
 	"strings"
+
+	"github.com/openvstorage/arakoon-go/realnet/guard"
 )
 
 // This file provides the listeners of a node that was started with etcd's flags, and has no admin port of its own.
 
 // SharedListener accepts the connections that the arakoon command makes to the etcd port for the pages and
 // requests of the admin port. They are authorized as on a separate port. It is safe for concurrent use.
-type SharedListener struct {
-	addr  net.Addr
-	conns chan net.Conn
-	open  context.Context // cancelled by Close
-	close func()
-}
-
-// NewSharedListener returns a listener for Server.Start. addr is the address of the etcd port.
-func NewSharedListener(addr net.Addr) *SharedListener {
-	l := &SharedListener{addr: addr, conns: make(chan net.Conn)}
-	l.open, l.close = context.WithCancel(context.Background())
-	return l
-}
+type SharedListener struct{ *guard.ConnQueue }
 
 // Divert implements backend.Config.DivertAdmin. It recognizes a request by NodeHeader, which the command
 // sends together with the request line.
-func (l *SharedListener) Divert(nc net.Conn, first []byte) bool {
+func (l SharedListener) Divert(nc net.Conn, first []byte) bool {
 	header, _, _ := bytes.Cut(first, []byte("\r\n\r\n"))
 	if !bytes.Contains(header, []byte("\r\n"+NodeHeader+": ")) {
 		return false
 	}
-	select {
-	case l.conns <- &connection{Conn: nc, unread: first, shared: true}:
-		return true
-	case <-l.open.Done():
-		return false
-	}
+	l.Put(&connection{Conn: nc, unread: first, shared: true})
+	return true
 }
-
-// Accept implements net.Listener.
-func (l *SharedListener) Accept() (net.Conn, error) {
-	select {
-	case c := <-l.conns:
-		return c, nil
-	case <-l.open.Done():
-		return nil, net.ErrClosed
-	}
-}
-
-// Close implements net.Listener.
-func (l *SharedListener) Close() error {
-	l.close()
-	return nil
-}
-
-// Addr implements net.Listener.
-func (l *SharedListener) Addr() net.Addr { return l.addr }
 
 // MetricsListener returns a listener for Server.Start whose connections reach only the given probes and the
 // metrics. Like etcd's metrics URL, it needs no identity. MetricsListener adds the metrics to probes.

@@ -142,6 +142,7 @@ func TestHTTP(t *testing.T) {
 		{"probes fail on an unhealthy node", testFailingProbes},
 		{"one connection survives errors", testGatewayErrors},
 		{"each streamed message is one chunk", testChunks},
+		{"a WebSocket carries one call", testWebSockets},
 		{"web pages are refused", testCrossSite},
 		{"requests are limited", testJSONLimits},
 		{"requests wait for memory", testJSONWaits},

@@ -73,7 +73,7 @@ func (s *Server) dispatch(c *conn, full bool) {
 		guard.WriteLast(c.Conn, []byte(certs.PlaintextResponse))
 		_ = c.Close()
 	default:
-		s.httpConns.put(s.http.NewConn(c.Conn, first, c))
+		s.httpConns.Put(s.http.NewConn(c.Conn, first, c))
 	}
 }
 
@@ -96,45 +96,3 @@ func (c *conn) readFirstBytes() ([]byte, error) {
 	}
 	return buffer[:n], c.SetReadDeadline(time.Time{})
 }
-
-// connQueue is the net.Listener from which the HTTP/1 server accepts its connections.
-type connQueue struct {
-	addr  net.Addr
-	conns chan net.Conn
-	open  context.Context // cancelled by Close
-	close func()
-}
-
-func newConnQueue(addr net.Addr) *connQueue {
-	q := &connQueue{addr: addr, conns: make(chan net.Conn)}
-	q.open, q.close = context.WithCancel(context.Background())
-	return q
-}
-
-// put waits until c is accepted. It closes c if the queue is closed first.
-func (q *connQueue) put(c net.Conn) {
-	select {
-	case q.conns <- c:
-	case <-q.open.Done():
-		_ = c.Close()
-	}
-}
-
-// Accept implements net.Listener.
-func (q *connQueue) Accept() (net.Conn, error) {
-	select {
-	case c := <-q.conns:
-		return c, nil
-	case <-q.open.Done():
-		return nil, net.ErrClosed
-	}
-}
-
-// Close implements net.Listener.
-func (q *connQueue) Close() error {
-	q.close()
-	return nil
-}
-
-// Addr implements net.Listener.
-func (q *connQueue) Addr() net.Addr { return q.addr }

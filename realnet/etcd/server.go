@@ -37,7 +37,7 @@ type Server struct {
 	http *gateway.Server
 
 	listeners []net.Listener
-	httpConns *connQueue
+	httpConns *guard.ConnQueue
 
 	meters        methodMeters
 	connections   atomic.Int64  // number of open connections
@@ -110,7 +110,7 @@ func (s *Server) listen(listeners []net.Listener) {
 		Warnings:         s.warnings,
 	})
 	s.listeners = listeners
-	s.httpConns = newConnQueue(listeners[0].Addr())
+	s.httpConns = guard.NewConnQueue(listeners[0].Addr())
 	// Serve returns when its server is stopped, and closes its queue.
 	s.wg.Go(func() { _ = s.http.Serve(s.httpConns) })
 	for _, l := range listeners {
@@ -148,7 +148,7 @@ func (s *Server) Drain() {
 func (s *Server) Close() {
 	s.end()
 	s.closeListeners()
-	_ = s.http.Close() // closing a connQueue cannot fail
+	_ = s.http.Close() // closing a ConnQueue cannot fail
 	s.wg.Wait()
 	s.h2.Close()
 }

@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/tls"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -15,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gorilla/websocket"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/net/http2"
@@ -54,7 +56,7 @@ func TestProtocolFeaturesMatchEtcd(t *testing.T) {
 		{login + "Origin: https://other.example\r\n" + body, "200", "403"},
 		{login + "A: " + large + "\r\n" + body, "200", "431"},
 		{"GET /v3/watch" + host + "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n" +
-			"Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n", "101", "501"},
+			"Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n", "101", ""},
 	} {
 		for i, want := range []string{c.etcd, cmp.Or(c.arakoon, c.etcd)} {
 			conn := p.dial(t, p.addresses[i])
@@ -88,6 +90,35 @@ func TestProtocolFeaturesMatchEtcd(t *testing.T) {
 				assert.Equal(t, want, clients[i].request(t, c.header, c.body), "store %d: %.200q", i, c.header)
 			}
 		}
+	}
+}
+
+func TestWebSocketsMatchEtcd(t *testing.T) {
+	p := startTLSPair(t)
+	for _, address := range p.addresses {
+		var login struct{ Token string }
+		response, err := p.gateway(t, address).client.Post("https://"+address+"/v3/auth/authenticate", "",
+			strings.NewReader(loginRequest))
+		require.NoError(t, err)
+		require.NoError(t, json.NewDecoder(response.Body).Decode(&login))
+		require.NoError(t, response.Body.Close())
+
+		dialer := websocket.Dialer{TLSClientConfig: &tls.Config{RootCAs: p.client.RootCAs},
+			Subprotocols: []string{"Bearer", login.Token}}
+		socket, _, err := dialer.Dial("wss://"+address+"/v3/watch", nil)
+		require.NoError(t, err)
+		require.NoError(t, socket.SetReadDeadline(time.Now().Add(harness.Timeout)))
+		for _, step := range [][2]string{
+			{`{"create_request":{"key":"L2s="}}`, `"created":true}}$`},
+			{`{"cancel_request":{}}`, `"canceled":true}}$`},
+			{`{"create_request":{"key":"aw=="}}`, `permission denied`},
+		} {
+			require.NoError(t, socket.WriteMessage(websocket.TextMessage, []byte(step[0])))
+			_, message, err := socket.ReadMessage()
+			require.NoError(t, err)
+			assert.Regexp(t, step[1], string(message), address)
+		}
+		require.NoError(t, socket.Close())
 	}
 }
 

@@ -60,7 +60,8 @@ func Abort(r *http.Request) { httpConnOf(r).abort() }
 func newHTTPCall(w http.ResponseWriter, r *http.Request) *httpCall {
 	c := httpConnOf(r)
 	return &httpCall{conn: c, metadata: transport.MetadataOf(r.Header), in: newJSONReader(c, r),
-		out: &jsonWriter{w: w, conn: c, chunked: r.ProtoMajor == 1 && r.ProtoMinor > 0}, responses: make(chan httpResponse, 1)}
+		out:       &jsonWriter{w: w, conn: c, chunked: c.stream == nil && r.ProtoMinor > 0},
+		responses: make(chan httpResponse, 1)}
 }
 
 // run admits the call and runs its handler.

@@ -11,4 +11,5 @@
 //	call        one call, from its admission to its last response
 //	jsonreader  requests in bounded memory
 //	jsonwriter  responses in bounded memory
+//	websocket   the same calls over a WebSocket
 package gateway

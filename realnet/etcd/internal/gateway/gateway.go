@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/gorilla/websocket"
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -42,6 +43,10 @@ func (s *Server) newAPI() http.Handler {
 		}
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if httpConnOf(r).stream == nil && websocket.IsWebSocketUpgrade(r) {
+			s.serveWebSocket(w, r)
+			return
+		}
 		call := newHTTPCall(w, r)
 		defer call.close()
 		routed := r.WithContext(context.WithValue(r.Context(), httpCallKey{}, call))

@@ -119,7 +119,7 @@ func (s *Server) serveHTTP1(w http.ResponseWriter, r *http.Request) {
 	s.serve(w, r)
 }
 
-// ServeExchange serves a request that has arrived over HTTP/2.
+// ServeExchange serves a request that has arrived over HTTP/2 or a WebSocket.
 func (s *Server) ServeExchange(stream transport.Exchange, r *http.Request) {
 	c := &httpConn{server: s, stream: stream}
 	c.Conn, c.client = stream.Conn()
@@ -167,8 +167,8 @@ func fromBrowser(r *http.Request) bool {
 	return r.URL.Path == "/metrics" && strings.HasPrefix(r.UserAgent(), "Mozilla/")
 }
 
-// httpConn wraps a client's socket beneath the HTTP/1 server. With HTTP/2, each request has an httpConn of
-// its own, which must not be read, written or closed.
+// httpConn wraps a client's socket beneath the HTTP/1 server. With HTTP/2 or a WebSocket, each request has an
+// httpConn of its own, which must not be read, written or closed.
 type httpConn struct {
 	net.Conn
 	server *Server

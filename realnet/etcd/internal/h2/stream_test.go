@@ -43,6 +43,17 @@ func TestStalledTransfers_AreResetAndTheirConnectionStaysOpen(t *testing.T) {
 	raw.Await(dataFrame, 5)
 }
 
+func TestResponse_ItsHeaderDoesNotWaitForTheConnectionsWindow(t *testing.T) {
+	t.Parallel()
+	raw, _ := newPort(t).dial()
+	raw.Call(1, pb.KV_Range_FullMethodName, &pb.RangeRequest{Limit: 1 << 20})
+	for received := 0; received < defaultWindowBytes; {
+		received += len(raw.Await(dataFrame, 1))
+	}
+	raw.Call(3, pb.KV_Range_FullMethodName, &pb.RangeRequest{})
+	raw.Await(headersFrame, 3)
+}
+
 func TestResponse_FollowsTheClientsWindowsAndKeepsItsMemoryUntilTheReset(t *testing.T) {
 	t.Parallel()
 	p := newPort(t)

@@ -181,10 +181,10 @@ func (st *stream) scheduleLocked() {
 	switch w := &st.conn.writer; {
 	case st.closed:
 		st.moveToLocked(nil)
-	case len(st.unsent) > 0 && st.sendWindowLocked() > 0:
-		st.moveToLocked(&w.withData)
 	case st.header != nil || st.served && len(st.unsent) == 0:
 		st.moveToLocked(&w.withoutData)
+	case len(st.unsent) > 0 && st.sendWindowLocked() > 0:
+		st.moveToLocked(&w.withData)
 	default:
 		st.moveToLocked(nil)
 	}
@@ -211,14 +211,15 @@ func (st *stream) wakeWriterLocked() {
 	}
 }
 
-// appendTurnLocked appends the stream's header, one DATA frame and its end, as far as they are due.
+// appendTurnLocked appends the stream's header or one DATA frame, and its end if that is due. A header
+// takes no data with it, because new streams would then overtake those that wait for the connection's window.
 func (st *stream) appendTurnLocked(b []byte) []byte {
 	w := &st.conn.writer
+	n := min(st.sendWindowLocked(), w.window, int64(min(st.queued, maxFrameBytes, batchBytes-len(b))))
 	if st.header != nil {
 		b = w.appendHeader(b, st.id, st.header, 0)
 		st.header = nil
-	}
-	if n := min(st.sendWindowLocked(), w.window, int64(min(st.queued, maxFrameBytes, batchBytes-len(b)))); n > 0 {
+	} else if n > 0 {
 		st.credit -= n
 		w.window -= n
 		b = st.appendDataLocked(appendFrameHeader(b, int(n), http2.FrameData, 0, st.id), int(n))
