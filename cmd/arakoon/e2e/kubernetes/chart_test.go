@@ -63,13 +63,17 @@ func TestChartPassesLint(t *testing.T) {
 
 func TestChartRefusesUnsafeValues(t *testing.T) {
 	for flag, reason := range map[string]string{
-		"--set=replicas=0":                              "replicas",
-		"--set=replicas=9":                              "replicas",
-		"--set=replicaCount=5":                          "replicaCount",
-		"--set-string=options.explicit_bootstrap=false": "the chart controls",
-		"--set=options.history_age=1h\n[global]":        "history_age",
-		"--set=backup.claim=a,backup.s3=s3://b":         "only one",
-		"--set=backup.restore=true":                     "needs backup.claim",
+		"--set=replicas=0":                                     "replicas",
+		"--set=replicas=9":                                     "replicas",
+		"--set=replicaCount=5":                                 "replicaCount",
+		"--set-string=options.explicit_bootstrap=false":        "the chart controls",
+		"--set=options.history_age=1h\n[global]":               "history_age",
+		"--set=backup.claim=a,backup.s3=s3://b":                "only one",
+		"--set=options.disk_timeout=5µs":                       "disk_timeout",
+		"--set=backup.s3=s3://backups/é":                       "s3",
+		"--set-string=options.tls_admin_validate_peer=true":    "the chart controls",
+		"--set-string=options.tls_service_validate_peer=false": "the chart controls",
+		"--set=backup.restore=true":                            "needs backup.claim",
 	} {
 		_, err := helmOffline(t, "template", flag)
 		require.ErrorContains(t, err, reason, flag)

@@ -43,7 +43,7 @@ func chartJobCommand(a *term.App) *cobra.Command {
 	jobs := map[string]func(context.Context) error{
 		"certificates": j.unlessBootstrapped(j.createCertificates),
 		"bootstrap":    j.unlessBootstrapped(j.bootstrap),
-		"members":      j.matchMembers,
+		"members":      j.matchCurrentRelease,
 		"shrink":       j.shrink,
 		"check-empty":  j.checkEmpty,
 	}
@@ -57,7 +57,11 @@ func chartJobCommand(a *term.App) *cobra.Command {
 			if j.marker == "" || j.secret == "" || len(j.voters) == 0 {
 				return term.UsageErrorf("--marker, --secret and --voters are required")
 			}
-			return jobs[args[0]](cmd.Context())
+			if err := jobs[args[0]](cmd.Context()); err != nil {
+				// Most errors give a next step for machines, which may not apply to pods.
+				return fmt.Errorf("%w\n  first read \"Troubleshooting\" in docs/getting-started/helm.md", err)
+			}
+			return nil
 		},
 	}
 	c.Flags().StringVar(&j.marker, "marker", "", "ConfigMap that records the bootstrap")
@@ -155,11 +159,35 @@ func (j *chartJob) shrink(ctx context.Context) error {
 	if _, err := os.Stat(connect.ConfigPath(j.App)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	file, _, err := connect.LoadNodes(j.App, connect.ConfigPath(j.App))
-	if err != nil || len(file.Nodes) <= len(j.voters) {
+	replicas, err := j.configuredReplicas()
+	if err != nil || replicas <= len(j.voters) {
 		return err
 	}
 	return j.matchMembers(ctx)
+}
+
+// matchCurrentRelease calls matchMembers, unless a later upgrade has changed the replicas. Helm does not delete
+// the job of a failed upgrade, and a retry of that job would remove the members that the later upgrade added.
+func (j *chartJob) matchCurrentRelease(ctx context.Context) error {
+	replicas, err := j.configuredReplicas()
+	if err != nil {
+		return err
+	}
+	if replicas != len(j.voters) {
+		return fmt.Errorf("changed nothing, because the release has %d replicas and this job is for %d. "+
+			"Next: delete this job if it belongs to an earlier upgrade", replicas, len(j.voters))
+	}
+	return j.matchMembers(ctx)
+}
+
+// configuredReplicas counts the sections of the configuration file other than [global]. It does not validate
+// the options, because an invalid option would then block the upgrade or rollback that corrects the option.
+func (j *chartJob) configuredReplicas() (int, error) {
+	file, err := config.Open(connect.ConfigPath(j.App))
+	if err != nil {
+		return 0, err
+	}
+	return len(file.Sections) - 1, nil
 }
 
 // matchMembers removes and adds members until they are exactly j.voters. Removals come first, because
@@ -171,15 +199,31 @@ func (j *chartJob) matchMembers(ctx context.Context) error {
 	}
 	c := &members.Changer{File: file, MasterTimeout: j.Flags.Timeout, Progress: progressLines(j.App)}
 	if err := c.Prepare(ctx, nil); err != nil {
-		return fmt.Errorf("%w\n  first read \"Troubleshooting\" in docs/getting-started/helm.md", err)
+		return err
 	}
-	// Members lists the learners last.
-	for _, m := range slices.Backward(c.Members().Members) {
-		if !slices.Contains(j.voters, m.Name) {
-			remove := core.MemberRequest{Op: core.MemberOpRemove, Node: core.Member{Name: m.Name}}
-			if err := changeMember(ctx, j.App, c, remove); err != nil {
-				return err
-			}
+	// Members that cannot vote are removed first, because the majority may need the live ones until then.
+	// Members lists the learners last, so they end up at the front of surplus.
+	var surplus, keptUp, keptDown []string
+	for _, m := range c.Members().Members {
+		switch {
+		case !slices.Contains(j.voters, m.Name) && m.Votes:
+			surplus = append(surplus, m.Name)
+		case !slices.Contains(j.voters, m.Name):
+			surplus = slices.Insert(surplus, 0, m.Name)
+		case m.Votes:
+			keptUp = append(keptUp, m.Name)
+		case m.Voter:
+			keptDown = append(keptDown, m.Name)
+		}
+	}
+	if len(surplus) > 0 && len(keptUp) <= len(keptDown) {
+		return fmt.Errorf("removed no member, because the remaining voters would have no majority (up: %v, down: %v). "+
+			"Next: repeat the upgrade once the pods %v are ready", keptUp, keptDown, j.voters)
+	}
+	for _, name := range surplus {
+		remove := core.MemberRequest{Op: core.MemberOpRemove, Node: core.Member{Name: name}}
+		if err := changeMember(ctx, j.App, c, remove); err != nil {
+			return err
 		}
 	}
 	for _, n := range nodes {

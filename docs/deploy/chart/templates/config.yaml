@@ -26,8 +26,10 @@ backup_destination = {{ $values.backup.s3 | default "/var/backups/arakoon" }}
 {{- end }}
 {{- $identity := list "cluster" "cluster_id" "client_hosts" "explicit_bootstrap" "backup_destination" }}
 {{- $security := list "initial_admin" "clear_text" "tls_ca_cert" "tls_cert" "tls_key" "tls_service" }}
+{{- /* The admin logs in with a certificate, and the kubelet's probes have none. */}}
+{{- $peers := list "tls_service_validate_peer" "tls_admin_validate_peer" }}
 {{- range $key, $value := $values.options }}
-{{- if concat $identity $security | has $key }}
+{{- if concat $identity $security $peers | has $key }}
 {{- fail (print "remove options." $key ", because the chart controls this option") }}
 {{- end }}
 {{ $key }} = {{ $value }}
