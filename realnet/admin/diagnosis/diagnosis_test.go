@@ -171,3 +171,10 @@ func TestVerdict_FromOutside(t *testing.T) {
 		require.Contains(t, v.Findings[0].String(), row.first)
 	}
 }
+
+func TestCollect_NamesANodeOnceIfBothOfItsCertificatesExpire(t *testing.T) {
+	c := healthy(3)
+	c.Local.Protection.Warnings = []string{ending, ending}
+	_, nodes := c.Collect(otherProblems)
+	require.Equal(t, []string{"a"}, nodes[ending])
+}

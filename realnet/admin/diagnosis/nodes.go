@@ -231,7 +231,7 @@ func (c *Cluster) Collect(messages func(*clusterinfo.Membership) []string) (text
 			if text != "" && nodes[text] == nil {
 				texts = append(texts, text)
 			}
-			nodes[text] = append(nodes[text], r.Name)
+			nodes[text] = slices.Compact(append(nodes[text], r.Name)) // two certificates may cause one message
 		}
 	}
 	return texts, nodes
