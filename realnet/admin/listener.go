@@ -160,6 +160,8 @@ func (s *Server) trackBusy(next http.Handler, timeout time.Duration) http.Handle
 		}
 		c.slot.SetBusy()
 		if r.Body != http.NoBody {
+			// The HTTP server would otherwise wait for the body before it responds, while the slot is still busy.
+			w.Header().Set("Connection", "close")
 			_ = c.SetReadDeadline(time.Now().Add(timeout)) // any error also makes the read fail
 		}
 		next.ServeHTTP(w, r)

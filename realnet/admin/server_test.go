@@ -99,6 +99,17 @@ func TestAdmin_ReadyzRespondsOnAFullPort(t *testing.T) {
 	nettest.RequireClosed(t, silent[0], "the idlest connection is evicted")
 }
 
+func TestAdmin_RequestsThatWithholdTheirBodiesDoNotLockOutProbes(t *testing.T) {
+	s := adminFor(t, follower{}, "", time.Hour) // so that no timeout closes a connection
+	for range maxConnections {
+		conn := begin(t, s, "GET /readyz HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n")
+		_, err := conn.Read(make([]byte, 1))
+		require.NoError(t, err, "the response waits for the body")
+	}
+	code, body := nettest.HTTPGet(t, s.Addr(), "/readyz")
+	require.Equal(t, http.StatusOK, code, body)
+}
+
 func TestAdmin_AnUnfinishedRequestTimesOut(t *testing.T) {
 	s := adminFor(t, follower{}, "", 50*time.Millisecond)
 	for _, text := range []string{"", "GET /", "GET / HTTP/1.1\r\nHost: x\r\n",
