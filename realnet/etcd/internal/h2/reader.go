@@ -231,10 +231,9 @@ func (c *conn) applySettingsLocked(f *http2.SettingsFrame) error {
 		}
 		return s.Valid()
 	})
-	if w.initialWindow > before {
-		for _, st := range c.streams { // order does not matter
-			st.scheduleLocked()
-		}
+	if w.initialWindow > before && len(c.streams) > 0 && !w.resumeDue {
+		w.resumeDue = true
+		time.AfterFunc(resumeDelay, c.resumeStreams)
 	}
 	w.control = appendFrameHeader(w.control, 0, http2.FrameSettings, http2.FlagSettingsAck, 0)
 	w.wake.raise()

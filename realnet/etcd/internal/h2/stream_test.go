@@ -182,3 +182,24 @@ func TestHTTP_AnUnreadResponseIsResetAndADrainingConnectionStillServes(t *testin
 	raw.Await(resetFrame, 1)
 	p.AwaitAllReleased()
 }
+
+func initialWindow(n byte) []byte { return frame(settingsFrame, 0, 0, []byte{0, 4, 0, 0, 0, n}) }
+
+func TestSettings_DoNotMakeTheReaderVisitAllStreams(t *testing.T) {
+	t.Parallel()
+	p := newPort(t)
+	raw, conn := p.dial()
+	raw.Send(initialWindow(0))
+	raw.Call(1, pb.KV_Range_FullMethodName, &pb.RangeRequest{Limit: 100})
+	raw.Await(headersFrame, 1)
+	settings, err := http2.NewFramer(nil, bytes.NewReader(initialWindow(7))).ReadFrame()
+	require.NoError(t, err)
+
+	conn.mu.Lock()
+	_, err = conn.handleLocked(settings)
+	scheduled := conn.writer.withData.Len()
+	conn.mu.Unlock()
+	require.NoError(t, err)
+	require.Zero(t, scheduled)
+	require.Len(t, raw.Await(dataFrame, 1), 7)
+}

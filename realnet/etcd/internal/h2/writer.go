@@ -23,6 +23,9 @@ const (
 	// pingAckDelay is how long the acknowledgement of a PING waits for a response with which it can
 	// share a write.
 	pingAckDelay = 10 * time.Millisecond
+	// resumeDelay is how long blocked streams wait after the client has raised its initial window. Without the
+	// delay, every SETTINGS frame of 15 bytes could cost a visit to thousands of streams.
+	resumeDelay = 10 * time.Millisecond
 )
 
 // frameWriter is the sending side of a connection. It is guarded by conn.mu.
@@ -36,6 +39,7 @@ type frameWriter struct {
 	withData, withoutData list.List
 	window                int64 // amount that the client accepts on the connection
 	initialWindow         int64 // amount that the client accepts on a new stream
+	resumeDue             bool  // whether a timer will call resumeStreams
 
 	// encoder writes to block. Headers must be sent in the order in which they are encoded.
 	encoder *hpack.Encoder
@@ -110,6 +114,16 @@ func (w *frameWriter) widen(increment int64) {
 	w.window += increment
 	if w.withData.Len() > 0 {
 		w.wake.raise()
+	}
+}
+
+// resumeStreams schedules the streams that a larger initial window has unblocked.
+func (c *conn) resumeStreams() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.writer.resumeDue = false
+	for _, st := range c.streams { // order does not matter
+		st.wakeWriterLocked()
 	}
 }
 
