@@ -22,7 +22,7 @@ func validHost(host string) bool {
 // CheckClientHosts returns an error unless hosts is a valid value of client_hosts.
 func CheckClientHosts(hosts []string) error {
 	for _, host := range hosts {
-		if !validHost(strings.TrimPrefix(host, "*.")) || address.Wildcard(host) {
+		if net.ParseIP(host) == nil && !hostName.MatchString(strings.TrimPrefix(host, "*.")) || address.Wildcard(host) {
 			return fmt.Errorf("%q is not a host name or an address that clients can dial", host)
 		}
 	}
@@ -89,9 +89,8 @@ func (l *loader) listen(s *Section, name string, port int) (all []string) {
 			entry = net.JoinHostPort(entry, strconv.Itoa(port))
 		}
 		host, text, _ := net.SplitHostPort(entry) // on error, both are empty
-		// Port 0 selects a free port, which suits only the messaging port of a node without peers.
 		number, err := strconv.ParseUint(text, 10, 16)
-		if err != nil || !validHost(host) || number == 0 && name != "messaging" {
+		if err != nil || !validHost(host) || number == 0 {
 			l.fail(l.line(s, key), ExitConfig, fmt.Sprintf("%s: %q is neither HOST nor HOST:PORT", key, entry),
 				"write an address of this machine, or 0.0.0.0 for all of them")
 		}

@@ -203,6 +203,10 @@ func (l *loader) node(n *Node, global *Section) {
 	n.Listen.Client = l.listen(s, "client", n.ClientPort)
 	n.Listen.Messaging = l.listen(s, "messaging", n.MessagingPort)
 	n.Listen.Etcd = l.listen(s, "etcd", n.EtcdPort)
+	if len(n.Listen.Client) > 0 && n.ClientPort == n.EtcdPort {
+		l.fail(l.line(s, "client_listen"), ExitConfig, "client_listen has no effect, because client_port equals etcd_port",
+			"use etcd_listen for both protocols, or use different ports")
+	}
 	n.EtcdProgress = time.Duration(l.int(s, "etcd_progress_ms", 100, 3_600_000)) * time.Millisecond
 	n.Datacentre = l.string(s, "datacentre")
 	n.Home = l.string(s, "home")

@@ -212,9 +212,12 @@ func startError(cfg *config.Config, n *config.Node, err error) error {
 		return term.WithExitCode(term.ExitConfig, term.WithFileAdvice(err))
 	case errors.Is(err, replica.ErrConfiguration):
 		return term.WithExitCode(term.ExitConfig, err)
+	case errors.Is(err, syscall.EADDRNOTAVAIL) && len(n.Listen.Hosts()) > 0:
+		return term.ExitErrorf(term.ExitConfig, "%w; replace that address with one of this machine, "+
+			"in the ip and *_listen options of node %s or in etcd's --listen flags", err, n.Name)
 	case errors.Is(err, syscall.EADDRINUSE):
-		return term.ExitErrorf(term.ExitConfig, "%w; the node is already running, or another process is using the port",
-			err)
+		return term.ExitErrorf(term.ExitConfig, "%w; the node is already running, another process is using the port, "+
+			"or two listening addresses of the node overlap", err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL) && localNodeName(cfg) != "":
 		return term.ExitErrorf(term.ExitConfig,
 			"%w; this machine has the ip of node %s: start that node, or correct the ip", err, localNodeName(cfg))

@@ -48,6 +48,9 @@ func TestStartError_NamesTheNodeThatOwnsMachineOrDirectory(t *testing.T) {
 	cfg := &config.Config{Nodes: []config.Node{{Name: "far", IPs: []string{"192.0.2.7"}, Home: "h"},
 		{Name: "here", IPs: []string{"127.0.0.1"}, Home: "h"}, {Name: "beside", IPs: []string{"127.0.0.1"}, Home: "h"}}}
 	require.ErrorContains(t, startError(cfg, cfg.Node("far"), syscall.EADDRNOTAVAIL), "this machine has the ip of node here: start that node")
+	cfg.Node("here").Listen.Etcd = []string{"192.0.2.1:2379"}
+	require.ErrorContains(t, startError(cfg, cfg.Node("here"), syscall.EADDRNOTAVAIL), "*_listen options")
+	require.ErrorContains(t, startError(cfg, cfg.Node("here"), syscall.EADDRINUSE), "overlap")
 	require.ErrorContains(t, startError(cfg, cfg.Node("here"), disk.ErrLocked), "node beside uses the same directory: give each node its own")
 	cfg.Nodes = cfg.Nodes[:2]
 	require.ErrorContains(t, startError(cfg, cfg.Node("here"), disk.ErrLocked), "this node must already be running")
