@@ -1,0 +1,112 @@
+package replay
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+)
+
+// A Fault is one way in which a run differs from the default run: an injected fault with its details, a
+// delay, or a choice of a client.
+type Fault struct {
+	At int64 // simulated time in nanoseconds
+	// Text consists of the fault's lines in the schedule, and of a description of its class.
+	Text string
+	// Ordinary is true for a usual delay or a choice of a client.
+	Ordinary bool
+	// Decisions holds the decision that injects the fault, followed by those that select its details.
+	Decisions []choice.Decision
+}
+
+// Faults lists the faults of a recording in chronological order. The terminal and the page both show this
+// list. The recording must come from [Recorded] or [Shrink], because a parsed one has no times.
+func (r *Recording) Faults() []Fault {
+	g := newWording(r.Options)
+	var faults []Fault
+	for _, group := range groupDecisions(r.Decisions) {
+		first := group[0]
+		f := Fault{At: first.Time, Ordinary: !namesFault(first.Identity), Decisions: group}
+		var lines []string
+		for _, d := range group {
+			if d.Kind == choice.DecideFaultAt {
+				f.At += int64(d.Choice) * int64(r.Options.Lease) / 2000
+			}
+			line := g.format(d)
+			if r.Optional[d.Identity] {
+				line += " (no effect)"
+			} else if class, ok := classOf(d.Identity); ok {
+				line += " (" + class.Class().Description + ")"
+			}
+			lines = append(lines, line)
+		}
+		f.Text = strings.Join(lines, "; ")
+		faults = append(faults, f)
+	}
+	slices.SortStableFunc(faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
+	return faults
+}
+
+// Without returns a copy of the recording that lacks the fault and its details.
+func (r *Recording) Without(f Fault) Recording {
+	rest := *r
+	rest.Decisions = withoutGroup(r.Decisions, f.Decisions)
+	return rest
+}
+
+func withoutGroup(all, group []choice.Decision) []choice.Decision {
+	removed := choice.NewSchedule(group)
+	return slices.DeleteFunc(slices.Clone(all), func(d choice.Decision) bool { return removed[d.Identity] != 0 })
+}
+
+// groupDecisions joins each decision with the later ones that select its details.
+func groupDecisions(all []choice.Decision) (groups [][]choice.Decision) {
+	index := map[choice.Identity]int{}
+	for _, d := range all {
+		key := groupKey(d.Identity)
+		if k, ok := index[key]; ok {
+			groups[k] = append(groups[k], d)
+			continue
+		}
+		index[key] = len(groups)
+		groups = append(groups, []choice.Decision{d})
+	}
+	return groups
+}
+
+// groupKey returns a value that a fault has in common with its details, and with no other decision.
+func groupKey(id choice.Identity) choice.Identity {
+	switch id.Kind {
+	case choice.DecideFaultAt, choice.DecideFaultTarget, choice.DecideFaultDuration:
+		id.Kind = choice.DecideFault
+	case choice.DecideDisaster, choice.DecideDisasterPart:
+		return choice.Identity{Kind: choice.DecideDisaster, N: id.N}
+	case choice.DecideAdminTarget, choice.DecideBackupHold:
+		id.Kind = choice.DecideAdminRequest
+	case choice.DecideOutageTarget:
+		id.Kind = choice.DecideOutage
+	case choice.DecideCopyDelay:
+		id.Kind = choice.DecideDuplicate
+	case choice.DecideMisreadAt, choice.DecideMisreadAgain:
+		id.Kind = choice.DecideMisread
+	case choice.DecideCorruptFile, choice.DecideCorruptOffset, choice.DecideCorruptBit,
+		choice.DecideCorruptBatchHeader, choice.DecideCorruptFileHeader, choice.DecideAfterCorruption:
+		id.Kind = choice.DecideCorrupt
+	default:
+	}
+	return id
+}
+
+// classOf returns the class of the fault that a decision injects, if its line in a schedule names one.
+func classOf(id choice.Identity) (class config.Fault, ok bool) {
+	switch id.Kind {
+	case choice.DecideFault:
+		return config.Fault(id.A), true
+	case choice.DecideInject, choice.DecideDisaster, choice.DecideOutage, choice.DecideDestinationFault:
+		return config.Fault(id.M), true
+	default:
+		return 0, false
+	}
+}
