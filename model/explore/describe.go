@@ -60,7 +60,28 @@ func (e *Explorer) describeValue(k int32) string {
 	if b, ok := v.Barrier(); ok {
 		return fmt.Sprintf("the barrier of %v", b)
 	}
-	return fmt.Sprintf("value %x", []byte(v))
+	return fmt.Sprintf("an entry of kind %d with the hash %08x", v.Kind(), uint32(v.Hash()))
+}
+
+// describeHash describes the value with the given hash, or returns "" if no node has sent or stored it.
+func (e *Explorer) describeHash(hash uint64) string {
+	for k, v := range e.values {
+		if v.Hash() == hash {
+			return e.describeValue(int32(k))
+		}
+	}
+	return ""
+}
+
+// describeRecords lists the log entries among the records.
+func (e *Explorer) describeRecords(records []core.Record) string {
+	var entries []core.Entry
+	for _, r := range records {
+		if r.Kind == core.RecordAccepted {
+			entries = append(entries, core.Entry{Instance: r.Instance, Ballot: r.Ballot, Value: r.Bytes})
+		}
+	}
+	return e.entries(entries)
 }
 
 func (e *Explorer) list(values []core.Value) string {
@@ -94,7 +115,7 @@ func (e *Explorer) describeMessage(msg core.Message) string {
 	case *core.Behind:
 		return fmt.Sprintf("Behind(%v commit %d)", m.B, m.Commit)
 	case *core.Nack:
-		return fmt.Sprintf("Nack(%v reason %d, promised %v, commit %d)", m.B, m.Reason, m.Promised, m.Commit)
+		return fmt.Sprintf("Nack(%v reason %q, promised %v, commit %d)", m.B, m.Reason, m.Promised, m.Commit)
 	case *core.Accept:
 		return fmt.Sprintf("Accept(%v first %d, commit %d, from %d: %s)", m.B, m.First, m.Commit, m.From, e.list(m.Values))
 	case *core.Accepted:
@@ -114,6 +135,7 @@ func (e *Explorer) describeMessage(msg core.Message) string {
 	case *core.TimeoutNow:
 		return fmt.Sprintf("TimeoutNow(%v commit %d)", m.B, m.Commit)
 	default: // heartbeats and other messages that need no special formatting
-		return fmt.Sprintf("%T%+v", m, m)
+		fields := strings.TrimSuffix(strings.TrimPrefix(fmt.Sprintf("%+v", m), "&{"), "}")
+		return strings.TrimPrefix(fmt.Sprintf("%T(%s)", m, fields), "*core.")
 	}
 }

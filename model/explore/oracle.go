@@ -20,7 +20,7 @@ type oracle struct {
 }
 
 // newOracle returns an oracle whose state reflects the initial start of each node.
-func newOracle(b *Bounds, starts []transition) *oracle {
+func newOracle(b *Bounds, starts []transition, describeValue func(hash uint64) string) *oracle {
 	alpha, delta := b.window()
 	genesis := core.Genesis{Alpha: alpha, Delta: delta}
 	members := make([]core.MemberID, b.seats())
@@ -28,7 +28,8 @@ func newOracle(b *Bounds, starts []transition) *oracle {
 		members[k] = core.MemberID(k + 1)
 	}
 	// The explorer does not model clocks, so it assumes that any timeout may already have elapsed.
-	s := refine.NewRun(refine.Config{Members: members, Delta: genesis.ChangeDelay(), Timeless: true})
+	s := refine.NewRun(refine.Config{Members: members, Delta: genesis.ChangeDelay(), Timeless: true,
+		DescribeValue: describeValue})
 	for k := range starts {
 		if reason := applyToSpec(s, &starts[k]); reason != "" {
 			panic("explore: the specification rejects the initial state: " + reason)

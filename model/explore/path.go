@@ -96,7 +96,7 @@ func (e *Explorer) PathText(injectedBug string) string {
 	if injectedBug != "" {
 		fmt.Fprintf(&b, "plant %s\n", injectedBug)
 	}
-	fmt.Fprintf(&b, "check %s\nsaid %s\n", e.found.Check, e.found.Text)
+	fmt.Fprintf(&b, "check %s\nsaid %s\n", e.found.Check, strings.ReplaceAll(e.found.Text, "\n", "\n# "))
 	for n, line := range e.Path() {
 		fmt.Fprintf(&b, "%3d. %s\n", n+1, line)
 	}

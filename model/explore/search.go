@@ -70,7 +70,7 @@ func New(b Bounds) (*Explorer, error) {
 	}
 	starts := e.begin(&e.to)
 	if b.Spec > 0 {
-		e.oracle = newOracle(&b, starts)
+		e.oracle = newOracle(&b, starts, e.describeHash)
 	}
 	e.recordState(0)
 	e.nextDepth()

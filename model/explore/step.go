@@ -229,7 +229,7 @@ func (r *host) execute(eff *core.Effects) {
 func (r *host) write(eff *core.Effects) {
 	r.wrote = true
 	if _, whole := overlay(r.disk.log(), eff.Append); !whole {
-		r.fail("log", "appending these records would leave a hole in the log: %v", eff.Append)
+		r.fail("log", "appending these records would leave a hole in the log: %s", r.e.describeRecords(eff.Append))
 		return
 	}
 	r.disk.pending = append(slices.Clone(r.disk.pending), pending{position: eff.Position, state: eff.State,

@@ -14,5 +14,5 @@
 //
 // The set Node consists of exactly the mentioned nodes.
 //
-// Reading order: proved.go, map.go, nodeset.go, quantifier.go and module.go.
+// Reading order: proved.go, map.go, nodeset.go, quantifier.go, explain.go and module.go.
 package proved

@@ -331,6 +331,101 @@ var Rules = []*Rule{
 	101: {Action: "FinishRead", Names: []string{"read-before-index"}, Text: "The node has committed the index."},
 }
 
+// meanings holds the comment of each constant, variable and action.
+var meanings = map[string]string{
+	"Owner":           "The only node that may start the ballot.",
+	"Period":          "The lease period of the ballot's master.",
+	"Delta":           "The number of instances beyond its commit index in which a master may propose.",
+	"Boundary":        "If the value changes the voters when it is chosen at the instance, the first instance that the new voters decide. Otherwise 0.",
+	"Quorums":         "The quorums of the voters that a value names. Value 0 names the initial voters.",
+	"promised":        "The highest ballot that the node has promised. A candidate or master uses this ballot.",
+	"accepted":        "The ballot of each log entry. For a lost entry, an upper bound on its ballot.",
+	"value":           "The value of each log entry, or 0 if it is lost. Up to the commit index, the values that make up the node's state machine.",
+	"commit":          "The commit index.",
+	"epoch":           "The node's epoch. An epoch consists of the instances that one set of voters decides, and is identified by the first of them. The initial epoch is 0.",
+	"candidate":       "Whether the node is collecting promises.",
+	"master":          "Whether the node has been elected and has not left its ballot.",
+	"barrier":         "The instance that a master must commit before it serves reads.",
+	"diskPromise":     "The lowest promise that a restart can recover.",
+	"diskEpoch":       "The earliest epoch that a restart can recover.",
+	"diskPeriod":      "The shortest lease period that a restart can recover.",
+	"diskBallot":      "The lowest ballot that a restart can recover for each log entry.",
+	"snapshot":        "The last instance of the node's durable checkpoint.",
+	"promiseMade":     "Whether the node has made a promise for the ballot. It is sent once it is on disk.",
+	"reportedCommit":  "The commit index in the promise.",
+	"reportedBallot":  "The ballots of the entries in the promise.",
+	"reportedValue":   "The values of the entries in the promise.",
+	"ballotEpoch":     "The epoch in which the ballot was started.",
+	"elected":         "Whether the ballot has had a master.",
+	"electors":        "Whether the node's promise was counted in the election.",
+	"proposal":        "The value that the master has proposed for the instance.",
+	"unsyncedVote":    "Whether the node has written the proposal since its last restart.",
+	"vote":            "Whether the node has synced the proposal, and so may have sent its vote.",
+	"announced":       "The highest commit index that the master has reached.",
+	"sentEntry":       "The value of the committed entry with that ballot and instance that a node has sent to a peer.",
+	"sentValue":       "The value that a node has sent for the instance, as part of a snapshot.",
+	"sentCommit":      "The instance up to which all values have been sent.",
+	"clock":           "The node's monotonic clock.",
+	"drifted":         "Whether the clocks have ever violated the bound on their drift.",
+	"grant":           "The ballot to which the node has last granted a lease.",
+	"grantEnd":        "The end of that grant, on the node's clock.",
+	"leaseEnd":        "The end of the master's lease, on its clock.",
+	"requested":       "The master's latest lease request. A request is identified by the time on the master's clock at which the requested lease ends.",
+	"unsentGrant":     "The latest request that the node has granted since its last restart.",
+	"sentGrant":       "The latest request for which the node has sent its grant.",
+	"released":        "Whether the master has announced that it has left the ballot.",
+	"decided":         "The highest instance that any master has committed. Every acknowledged update is at or below it.",
+	"chosen":          "The value of the first commit of each instance.",
+	"lowest":          "The lowest ballot in which a master has committed the instance.",
+	"decider":         "The ballot of the first commit of the instance. Only the invariants use this variable.",
+	"lastEpoch":       "The latest epoch that the chosen values define.",
+	"epochEnd":        "The first instance of the next epoch, or 0 if there is none.",
+	"voters":          "The value that names the voters of the epoch.",
+	"fence":           "The highest ballot that was elected in the epoch before the epoch was over. Only the invariants use this variable.",
+	"asked":           "The number of the latest read index request of a server process.",
+	"awaited":         "The request of the first process for which a request of the second process waits, or 0.",
+	"confirmed":       "The latest request of the process for which the node has confirmed the ballot.",
+	"readIndex":       "Whether a master has responded to the request with that commit index.",
+	"readFloor":       "The value of decided when the last read arrived that waits for the request.",
+	"leaseUsed":       "Whether any read has relied on a lease instead of a confirmation.",
+	"staleRead":       "Whether a read has missed an instance that was committed before it arrived.",
+	"StartElection":   "StartElection: the node promises its own ballot b and becomes a candidate.",
+	"Promise":         "Promise: the node responds to a Prepare for ballot b, possibly not for the first time.",
+	"BecomeMaster":    "BecomeMaster: the promises of the nodes in q elect the candidate. It must commit the instance last before it serves reads.",
+	"Follow":          "Follow: the node raises its promise to ballot b without a Prepare, because it has received a message or an entry of that ballot. It does so in spite of any grant.",
+	"StepDown":        "StepDown: a candidate or master leaves its ballot, which is always allowed.",
+	"Propose":         "Propose: the master proposes v for instance i and writes it to its own log. A promise has reported v with the ballot top, or else top is 0 and v is new. Without lost entries, the rules select the value with the highest ballot.",
+	"Accept":          "Accept: the node writes the proposal v of ballot b for instance i to its log.",
+	"Commit":          "Commit: the master commits instance i with the votes of the nodes in q.",
+	"LearnCommit":     "LearnCommit: the node advances its commit index to k on the word of the master of ballot b.",
+	"Send":            "Send: the node sends the instance i of its state machine, which becomes part of a snapshot. If the entry is still in its log, it sends the entry as well.",
+	"Salvage":         "Salvage: the repair of a corrupt log identifies the entry of ballot b as chosen for instance i. No node can evaluate this guard, because it reads the history. The action is the assumption that a repair identifies only chosen entries.",
+	"Take":            "Take: the node commits a peer's entry of ballot b for instance i. If its own entry is intact and has a higher ballot, it keeps that ballot.",
+	"Collapse":        "Collapse: the node has a durable checkpoint of instance k, and deletes its log up to there.",
+	"Install":         "Install: the node replaces its state machine with a peer's durable snapshot of instance k.",
+	"Switch":          "Switch: the node enters the epoch e.",
+	"SyncEntry":       "SyncEntry: the node's entry of ballot b for instance i becomes durable.",
+	"SyncHardState":   "SyncHardState: from now on, a restart recovers at least the promise b, the epoch e and the lease period t. Only a later grant can lower that period.",
+	"Restart":         "Restart: the node crashes and loses its memory. From its disk, it recovers the promise b, the epoch e, the lease period t, the commit index k, and the ballots and values of the entries after k. It may recover any of its unsynced writes, and any entry may be lost to corruption. Until the time end, it is in quarantine: it behaves as if it had granted a lease to b. These rules are also the assumption that a disk keeps what it has synced.",
+	"Tick":            "Tick: time passes, and the clocks now have the given readings. Its guards are the bound on the drift of clocks. Only the theorems that exclude a Jump depend on them.",
+	"Jump":            "Jump: the clocks take any readings, for example because a machine was paused with its clock.",
+	"LeaseRequest":    "LeaseRequest: the master requests a lease that ends at the time t on its clock.",
+	"LeaseGrant":      "LeaseGrant: the node grants the request t of ballot b until the time end on its own clock. The grant replaces any earlier grant, quarantine and stored lease period.",
+	"SendGrant":       "SendGrant: the node sends its grants for ballot b, up to the request t.",
+	"LeaseHold":       "LeaseHold: the master extends its lease to the time t with the grants of the nodes in q.",
+	"HandOver":        "HandOver: the node announces that it has left ballot b, so that the grants can end early.",
+	"Release":         "Release: the node ends its grant or its quarantine, because ballot b was released.",
+	"Drop":            "Drop: a node that has left its ballot ends its grant to itself.",
+	"Read":            "Read: the master serves a read without sending a message.",
+	"BeginRead":       "BeginRead: a read arrives at the server process p, and waits for its request r.",
+	"AskReadIndex":    "AskReadIndex: the process sends its request r. A master sends it to the voters.",
+	"AnswerReadIndex": "AnswerReadIndex: a master with a lease responds to the request r of process p with the index i.",
+	"AwaitVoters":     "AwaitVoters: the request r of process p arrives at the process m, and waits for its request s.",
+	"Confirm":         "Confirm: the node confirms ballot b for the request r of process p. That is either the master's process, or the node's own at the moment when it sends the request.",
+	"AnswerConfirmed": "AnswerConfirmed: a master with the process m responds to the request r of process p with the index i, because the nodes in q have confirmed it. No guard reads a clock.",
+	"FinishRead":      "FinishRead: the node serves a read that waits for the request r of process p. It uses the index i from the response to the request s.",
+}
+
 // StartElection: the node promises its own ballot b and becomes a candidate.
 type StartElection struct {
 	N Node
@@ -381,6 +476,20 @@ func (a StartElection) Apply(s *State) {
 	s.Candidate.Set(a.N, true)
 	s.Master.Set(a.N, false)
 	s.BallotEpoch.Set(a.B, x4)
+}
+
+// Explain implements [Action].
+func (a StartElection) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[0] {
+		x.require(x.read("n", "Node", a.N), "be", x.read("Owner", "Node", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
+	}
+	if rule == Rules[1] {
+		x.require(x.read("b", "Ballot", a.B), "be above", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[2] {
+		x.require(x.read("grantEnd", "Time", s.GrantEnd.At(a.N), x.read("n", "Node", a.N)), "be at most", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)))
+		x.require(x.read("Owner", "Node", s.Constants.Owner(s.Grant.At(a.N)), x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N))), "be", x.read("Owner", "Node", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
+	}
 }
 
 // Promise: the node responds to a Prepare for ballot b, possibly not for the first time.
@@ -435,6 +544,27 @@ func (a Promise) Apply(s *State) {
 	*s.ReportedValue.Edit(a.N).Edit(a.B) = x3
 	s.Candidate.Set(a.N, false)
 	s.Master.Set(a.N, false)
+}
+
+// Explain implements [Action].
+func (a Promise) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[3] {
+		if !(a.B > 0) {
+			x.require(x.read("b", "Ballot", a.B), "be above", operand{sort: "", value: int64(0)})
+		} else {
+			x.require(x.read("b", "Ballot", a.B), "be at most", x.read("diskPromise", "Ballot", s.DiskPromise.At(s.Constants.Owner(a.B)), x.read("Owner", "Node", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B))))
+		}
+	}
+	if rule == Rules[4] {
+		x.require(x.read("b", "Ballot", a.B), "be at least", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[5] {
+		x.require(x.read("grantEnd", "Time", s.GrantEnd.At(a.N), x.read("n", "Node", a.N)), "be at most", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)))
+		x.require(x.read("Owner", "Node", s.Constants.Owner(s.Grant.At(a.N)), x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N))), "be", x.read("Owner", "Node", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
+	}
+	if rule == Rules[6] {
+		x.require(x.read("electors", "", s.Electors.At(a.B).At(a.N), x.read("b", "Ballot", a.B), x.read("n", "Node", a.N)), "be", operand{value: false})
+	}
 }
 
 // BecomeMaster: the promises of the nodes in q elect the candidate. It must commit the instance
@@ -516,6 +646,76 @@ func (a BecomeMaster) Apply(s *State) {
 	s.LeaseEnd.Set(a.N, 0)
 }
 
+// Explain implements [Action].
+func (a BecomeMaster) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[7] {
+		x.require(x.read("candidate", "", s.Candidate.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
+	}
+	if rule == Rules[8] {
+		x.require(x.read("q", "", a.Q), "be in", x.read("Quorums", "", s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), x.read("voters", "Value", s.Voters.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))))
+	}
+	if rule == Rules[9] {
+		_ = a.Q.all(nil, func(a6 Node) bool {
+			return s.PromiseMade.At(a6).At(s.Promised.At(a.N)) ||
+				func() bool {
+					x.require(x.read("promiseMade", "", s.PromiseMade.At(a6).At(s.Promised.At(a.N)), x.read("a", "Node", a6), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N))), "be", operand{value: true})
+					return false
+				}()
+		})
+	}
+	if rule == Rules[10] {
+		_ = a.Q.all(nil, func(a7 Node) bool {
+			return (s.DiskPromise.At(a7) >= s.Promised.At(a.N)) ||
+				func() bool {
+					x.require(x.read("diskPromise", "Ballot", s.DiskPromise.At(a7), x.read("a", "Node", a7)), "be at least", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
+					return false
+				}()
+		})
+	}
+	if rule == Rules[11] {
+		_ = a.Q.all(nil, func(a8 Node) bool {
+			return (s.ReportedCommit.At(a8).At(s.Promised.At(a.N)) <= s.Commit.At(a.N)) ||
+				func() bool {
+					x.require(x.read("reportedCommit", "Inst", s.ReportedCommit.At(a8).At(s.Promised.At(a.N)), x.read("a", "Node", a8), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N))), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
+					return false
+				}()
+		})
+	}
+	if rule == Rules[12] {
+		_ = allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), func(q2 NodeSet) bool {
+			return !q2.all(nil, func(a9 Node) bool {
+				return !(a.Q.Has(a9) && a.allInst(s, a.Last+1, noHigh, func(i2 Inst) bool {
+					return !(i2 > a.Last) ||
+						(s.ReportedBallot.At(a9).At(s.Promised.At(a.N)).At(i2) == 0)
+				}))
+			}) ||
+				func() bool {
+					q2.all(nil, func(a10 Node) bool {
+						return func() bool {
+							if !a.Q.Has(a10) {
+								x.require(x.read("a", "Node", a10), "be in", x.read("q", "", a.Q))
+							} else {
+								_ = a.allInst(s, a.Last+1, noHigh, func(i3 Inst) bool {
+									return !(i3 > a.Last) ||
+										((s.ReportedBallot.At(a10).At(s.Promised.At(a.N)).At(i3) == 0) ||
+											func() bool {
+												x.require(x.read("reportedBallot", "Ballot", s.ReportedBallot.At(a10).At(s.Promised.At(a.N)).At(i3), x.read("a", "Node", a10), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)), x.read("i", "Inst", i3)), "be", operand{sort: "", value: int64(0)})
+												x.premise(func() {
+													x.require(x.read("i", "Inst", i3), "be at most", x.read("last", "Inst", a.Last))
+												})
+												return false
+											}())
+								})
+							}
+							return true
+						}()
+					})
+					return false
+				}()
+		})
+	}
+}
+
 func (a BecomeMaster) allInst(s *State, low, high int64, holds func(int64) bool) bool {
 	if !holdsAround(a.Last, low, high, holds) {
 		return false
@@ -559,6 +759,19 @@ func (a Follow) Apply(s *State) {
 	s.Master.Set(a.N, false)
 }
 
+// Explain implements [Action].
+func (a Follow) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[13] {
+		x.require(x.read("elected", "", s.Elected.At(a.B), x.read("b", "Ballot", a.B)), "be", operand{value: true})
+	}
+	if rule == Rules[14] {
+		x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B)), "be at least", x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[15] {
+		x.require(x.read("b", "Ballot", a.B), "be above", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
+	}
+}
+
 // StepDown: a candidate or master leaves its ballot, which is always allowed.
 type StepDown struct {
 	N Node
@@ -577,6 +790,10 @@ func (a StepDown) Apply(s *State) {
 	s.MentionNode(a.N)
 	s.Candidate.Set(a.N, false)
 	s.Master.Set(a.N, false)
+}
+
+// Explain implements [Action].
+func (a StepDown) Explain(s *State, rule *Rule, x *Explanation) {
 }
 
 // Propose: the master proposes v for instance i and writes it to its own log. A promise has
@@ -651,6 +868,97 @@ func (a Propose) Apply(s *State) {
 	s.UnsyncedVote.Edit(a.N).Edit(x1).Set(a.I, true)
 }
 
+// Explain implements [Action].
+func (a Propose) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[16] {
+		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
+	}
+	if rule == Rules[17] {
+		x.require(x.read("i", "Inst", a.I), "be above", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[18] {
+		x.require(x.read("accepted", "Ballot", s.Accepted.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)), "be below", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[19] {
+		x.require(x.read("i", "Inst", a.I), "be at most", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", x.read("Delta", "Inst", s.Constants.Delta()), s.Commit.At(a.N)+s.Constants.Delta()))
+	}
+	if rule == Rules[20] {
+		if !(s.Epoch.At(a.N) <= a.I) {
+			x.require(x.read("i", "Inst", a.I), "be at least", x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))
+		} else {
+			x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))), "be", operand{sort: "", value: int64(0)})
+			x.require(x.read("i", "Inst", a.I), "be below", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))))
+		}
+	}
+	if rule == Rules[21] {
+		if !(a.V != 0) {
+			x.require(x.read("v", "Value", a.V), "differ from", operand{sort: "", value: int64(0)})
+		} else {
+			x.require(x.read("top", "Ballot", a.Top), "be", operand{sort: "", value: int64(0)})
+			a.nodes(s).all(nil, func(a4 Node) bool {
+				return func() bool {
+					if !(s.Electors.At(s.Promised.At(a.N)).At(a4) && (s.ReportedBallot.At(a4).At(s.Promised.At(a.N)).At(a.I) == a.Top)) {
+						if !s.Electors.At(s.Promised.At(a.N)).At(a4) {
+							x.require(x.read("electors", "", s.Electors.At(s.Promised.At(a.N)).At(a4), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)), x.read("a", "Node", a4)), "be", operand{value: true})
+						} else {
+							x.require(x.read("reportedBallot", "Ballot", s.ReportedBallot.At(a4).At(s.Promised.At(a.N)).At(a.I), x.read("a", "Node", a4), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)), x.read("i", "Inst", a.I)), "be", x.read("top", "Ballot", a.Top))
+						}
+					} else {
+						x.require(x.read("reportedValue", "Value", s.ReportedValue.At(a4).At(s.Promised.At(a.N)).At(a.I), x.read("a", "Node", a4), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)), x.read("i", "Inst", a.I)), "be", x.read("v", "Value", a.V))
+					}
+					return true
+				}()
+			})
+		}
+	}
+	if rule == Rules[22] {
+		_ = allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), func(q3 NodeSet) bool {
+			return !q3.all(nil, func(a5 Node) bool {
+				return !(s.Electors.At(s.Promised.At(a.N)).At(a5) && (s.ReportedBallot.At(a5).At(s.Promised.At(a.N)).At(a.I) <= 0))
+			}) ||
+				func() bool {
+					q3.all(nil, func(a6 Node) bool {
+						return func() bool {
+							if !s.Electors.At(s.Promised.At(a.N)).At(a6) {
+								x.require(x.read("electors", "", s.Electors.At(s.Promised.At(a.N)).At(a6), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)), x.read("a", "Node", a6)), "be", operand{value: true})
+							} else {
+								x.require(x.read("reportedBallot", "Ballot", s.ReportedBallot.At(a6).At(s.Promised.At(a.N)).At(a.I), x.read("a", "Node", a6), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)), x.read("i", "Inst", a.I)), "be at most", operand{sort: "", value: int64(0)})
+							}
+							return true
+						}()
+					})
+					return false
+				}()
+		})
+		x.premise(func() {
+			x.require(x.read("top", "Ballot", a.Top), "differ from", operand{sort: "", value: int64(0)})
+		})
+	}
+	if rule == Rules[23] {
+		_ = allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), func(q4 NodeSet) bool {
+			return !q4.all(nil, func(a7 Node) bool {
+				return !(s.Electors.At(s.Promised.At(a.N)).At(a7) && (s.ReportedBallot.At(a7).At(s.Promised.At(a.N)).At(a.I) <= a.Top))
+			}) ||
+				func() bool {
+					q4.all(nil, func(a8 Node) bool {
+						return func() bool {
+							if !s.Electors.At(s.Promised.At(a.N)).At(a8) {
+								x.require(x.read("electors", "", s.Electors.At(s.Promised.At(a.N)).At(a8), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)), x.read("a", "Node", a8)), "be", operand{value: true})
+							} else {
+								x.require(x.read("reportedBallot", "Ballot", s.ReportedBallot.At(a8).At(s.Promised.At(a.N)).At(a.I), x.read("a", "Node", a8), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)), x.read("i", "Inst", a.I)), "be at most", x.read("top", "Ballot", a.Top))
+							}
+							return true
+						}()
+					})
+					return false
+				}()
+		})
+		x.premise(func() {
+			x.require(x.read("top", "Ballot", a.Top), "be", operand{sort: "", value: int64(0)})
+		})
+	}
+}
+
 func (a Propose) nodes(s *State) NodeSet {
 	nodes := s.nodes
 	nodes = nodes.With(a.N)
@@ -697,6 +1005,26 @@ func (a Accept) Apply(s *State) {
 	s.Accepted.Edit(a.N).Set(a.I, a.B)
 	s.Value.Edit(a.N).Set(a.I, a.V)
 	s.UnsyncedVote.Edit(a.N).Edit(a.B).Set(a.I, true)
+}
+
+// Explain implements [Action].
+func (a Accept) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[24] {
+		if !(a.V != 0) {
+			x.require(x.read("v", "Value", a.V), "differ from", operand{sort: "", value: int64(0)})
+		} else {
+			x.require(x.read("v", "Value", a.V), "be", x.read("proposal", "Value", s.Proposal.At(a.B).At(a.I), x.read("b", "Ballot", a.B), x.read("i", "Inst", a.I)))
+		}
+	}
+	if rule == Rules[25] {
+		x.require(x.read("b", "Ballot", a.B), "be", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[26] {
+		x.require(x.read("i", "Inst", a.I), "be above", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[27] {
+		x.require(x.read("b", "Ballot", a.B), "be at least", x.read("accepted", "Ballot", s.Accepted.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I)))
+	}
 }
 
 // Commit: the master commits instance i with the votes of the nodes in q.
@@ -770,6 +1098,39 @@ func (a Commit) Apply(s *State) {
 	}
 }
 
+// Explain implements [Action].
+func (a Commit) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[28] {
+		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
+	}
+	if rule == Rules[29] {
+		x.require(x.read("i", "Inst", a.I), "be", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
+	}
+	if rule == Rules[30] {
+		x.require(x.read("q", "", a.Q), "be in", x.read("Quorums", "", s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), x.read("voters", "Value", s.Voters.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))))
+	}
+	if rule == Rules[31] {
+		_ = a.Q.all(nil, func(a2 Node) bool {
+			return s.Vote.At(a2).At(s.Promised.At(a.N)).At(a.I) ||
+				func() bool {
+					x.require(x.read("vote", "", s.Vote.At(a2).At(s.Promised.At(a.N)).At(a.I), x.read("a", "Node", a2), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)), x.read("i", "Inst", a.I)), "be", operand{value: true})
+					return false
+				}()
+		})
+	}
+	if rule == Rules[32] {
+		if !(s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)) >= (a.I + s.Constants.Delta())) {
+			x.require(x.read("Boundary", "Inst", s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)), x.read("i", "Inst", a.I), x.read("value", "Value", s.Value.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I))), "be at least", x.combine(x.read("i", "Inst", a.I), "+", x.read("Delta", "Inst", s.Constants.Delta()), a.I+s.Constants.Delta()))
+		} else {
+			x.require(x.read("Boundary", "Inst", s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)), x.read("i", "Inst", a.I), x.read("value", "Value", s.Value.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I))), "be above", x.read("lastEpoch", "Inst", s.LastEpoch))
+		}
+		x.premise(func() {
+			x.require(x.read("i", "Inst", a.I), "be at most", x.read("decided", "Inst", s.Decided))
+			x.require(x.read("Boundary", "Inst", s.Constants.Boundary(a.I, s.Value.At(a.N).At(a.I)), x.read("i", "Inst", a.I), x.read("value", "Value", s.Value.At(a.N).At(a.I), x.read("n", "Node", a.N), x.read("i", "Inst", a.I))), "be", operand{sort: "", value: int64(0)})
+		})
+	}
+}
+
 // LearnCommit: the node advances its commit index to k on the word of the master of ballot b.
 type LearnCommit struct {
 	N Node
@@ -809,6 +1170,34 @@ func (a LearnCommit) Apply(s *State) {
 	s.Commit.Set(a.N, x1)
 }
 
+// Explain implements [Action].
+func (a LearnCommit) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[33] {
+		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
+	}
+	if rule == Rules[34] {
+		x.require(x.read("k", "Inst", a.K), "be at most", x.read("announced", "Inst", s.Announced.At(a.B), x.read("b", "Ballot", a.B)))
+	}
+	if rule == Rules[35] {
+		_ = allBetween(nil, s.Commit.At(a.N)+1, a.K, func(i2 Inst) bool {
+			return !((i2 > s.Commit.At(a.N)) && (i2 <= a.K)) ||
+				(((s.Accepted.At(a.N).At(i2) == a.B) && (s.Value.At(a.N).At(i2) != 0)) ||
+					func() bool {
+						if !(s.Accepted.At(a.N).At(i2) == a.B) {
+							x.require(x.read("accepted", "Ballot", s.Accepted.At(a.N).At(i2), x.read("n", "Node", a.N), x.read("i", "Inst", i2)), "be", x.read("b", "Ballot", a.B))
+						} else {
+							x.require(x.read("value", "Value", s.Value.At(a.N).At(i2), x.read("n", "Node", a.N), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+						}
+						x.premise(func() {
+							x.require(x.read("i", "Inst", i2), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
+							x.require(x.read("i", "Inst", i2), "be above", x.read("k", "Inst", a.K))
+						})
+						return false
+					}())
+		})
+	}
+}
+
 // Send: the node sends the instance i of its state machine, which becomes part of a snapshot. If
 // the entry is still in its log, it sends the entry as well.
 type Send struct {
@@ -843,6 +1232,17 @@ func (a Send) Apply(s *State) {
 	s.SentCommit = x4
 }
 
+// Explain implements [Action].
+func (a Send) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[36] {
+		if !(a.I > 0) {
+			x.require(x.read("i", "Inst", a.I), "be above", operand{sort: "", value: int64(0)})
+		} else {
+			x.require(x.read("i", "Inst", a.I), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
+		}
+	}
+}
+
 // Salvage: the repair of a corrupt log identifies the entry of ballot b as chosen for instance i.
 // No node can evaluate this guard, because it reads the history. The action is the assumption that
 // a repair identifies only chosen entries.
@@ -869,6 +1269,25 @@ func (a Salvage) Apply(s *State) {
 	s.MentionBallot(a.B)
 	s.MentionInst(a.I)
 	s.SentEntry.Edit(a.B).Set(a.I, a.V)
+}
+
+// Explain implements [Action].
+func (a Salvage) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[37] {
+		if !((s.Lowest.At(a.I) != 0) && (s.Lowest.At(a.I) <= a.B) && (a.V != 0)) {
+			if !((s.Lowest.At(a.I) != 0) && (s.Lowest.At(a.I) <= a.B)) {
+				if !(s.Lowest.At(a.I) != 0) {
+					x.require(x.read("lowest", "Ballot", s.Lowest.At(a.I), x.read("i", "Inst", a.I)), "differ from", operand{sort: "", value: int64(0)})
+				} else {
+					x.require(x.read("b", "Ballot", a.B), "be at least", x.read("lowest", "Ballot", s.Lowest.At(a.I), x.read("i", "Inst", a.I)))
+				}
+			} else {
+				x.require(x.read("v", "Value", a.V), "differ from", operand{sort: "", value: int64(0)})
+			}
+		} else {
+			x.require(x.read("v", "Value", a.V), "be", x.read("proposal", "Value", s.Proposal.At(a.B).At(a.I), x.read("b", "Ballot", a.B), x.read("i", "Inst", a.I)))
+		}
+	}
 }
 
 // Take: the node commits a peer's entry of ballot b for instance i. If its own entry is intact and
@@ -916,6 +1335,23 @@ func (a Take) Apply(s *State) {
 	s.Commit.Set(a.N, a.I)
 }
 
+// Explain implements [Action].
+func (a Take) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[38] {
+		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
+	}
+	if rule == Rules[39] {
+		x.require(x.read("i", "Inst", a.I), "be", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
+	}
+	if rule == Rules[40] {
+		if !(a.V != 0) {
+			x.require(x.read("v", "Value", a.V), "differ from", operand{sort: "", value: int64(0)})
+		} else {
+			x.require(x.read("v", "Value", a.V), "be", x.read("sentEntry", "Value", s.SentEntry.At(a.B).At(a.I), x.read("b", "Ballot", a.B), x.read("i", "Inst", a.I)))
+		}
+	}
+}
+
 // Collapse: the node has a durable checkpoint of instance k, and deletes its log up to there.
 type Collapse struct {
 	N Node
@@ -952,6 +1388,13 @@ func (a Collapse) Apply(s *State) {
 	s.Snapshot.Set(a.N, x1)
 	*s.Accepted.Edit(a.N) = x2
 	*s.DiskBallot.Edit(a.N) = x3
+}
+
+// Explain implements [Action].
+func (a Collapse) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[41] {
+		x.require(x.read("k", "Inst", a.K), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
+	}
 }
 
 // Install: the node replaces its state machine with a peer's durable snapshot of instance k.
@@ -1004,6 +1447,16 @@ func (a Install) Apply(s *State) {
 	s.Commit.Set(a.N, x5)
 }
 
+// Explain implements [Action].
+func (a Install) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[42] {
+		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
+	}
+	if rule == Rules[43] {
+		x.require(x.read("k", "Inst", a.K), "be at most", x.read("sentCommit", "Inst", s.SentCommit))
+	}
+}
+
 // Switch: the node enters the epoch e.
 type Switch struct {
 	N Node
@@ -1037,6 +1490,28 @@ func (a Switch) Apply(s *State) {
 	s.Epoch.Set(a.N, a.E)
 }
 
+// Explain implements [Action].
+func (a Switch) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[44] {
+		if s.Candidate.At(a.N) {
+			x.require(x.read("candidate", "", s.Candidate.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
+		} else {
+			x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
+		}
+	}
+	if rule == Rules[45] {
+		if !((a.E == s.LastEpoch) || (s.EpochEnd.At(a.E) != 0)) {
+			x.require(x.read("e", "Inst", a.E), "be", x.read("lastEpoch", "Inst", s.LastEpoch))
+			x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(a.E), x.read("e", "Inst", a.E)), "differ from", operand{sort: "", value: int64(0)})
+		} else {
+			x.require(x.read("e", "Inst", a.E), "be at most", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
+		}
+	}
+	if rule == Rules[46] {
+		x.require(x.read("e", "Inst", a.E), "be at least", x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))
+	}
+}
+
 // SyncEntry: the node's entry of ballot b for instance i becomes durable.
 type SyncEntry struct {
 	N Node
@@ -1064,6 +1539,13 @@ func (a SyncEntry) Apply(s *State) {
 	x1 := max(s.DiskBallot.At(a.N).At(a.I), a.B)
 	s.Vote.Edit(a.N).Edit(a.B).Set(a.I, true)
 	s.DiskBallot.Edit(a.N).Set(a.I, x1)
+}
+
+// Explain implements [Action].
+func (a SyncEntry) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[47] {
+		x.require(x.read("unsyncedVote", "", s.UnsyncedVote.At(a.N).At(a.B).At(a.I), x.read("n", "Node", a.N), x.read("b", "Ballot", a.B), x.read("i", "Inst", a.I)), "be", operand{value: true})
+	}
 }
 
 // SyncHardState: from now on, a restart recovers at least the promise b, the epoch e and the lease
@@ -1098,6 +1580,17 @@ func (a SyncHardState) Apply(s *State) {
 	s.DiskPromise.Set(a.N, x1)
 	s.DiskEpoch.Set(a.N, x2)
 	s.DiskPeriod.Set(a.N, x3)
+}
+
+// Explain implements [Action].
+func (a SyncHardState) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[48] {
+		if !(a.B <= s.Promised.At(a.N)) {
+			x.require(x.read("b", "Ballot", a.B), "be at most", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
+		} else {
+			x.require(x.read("e", "Inst", a.E), "be at most", x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))
+		}
+	}
 }
 
 // Restart: the node crashes and loses its memory. From its disk, it recovers the promise b, the
@@ -1208,6 +1701,68 @@ func (a Restart) Apply(s *State) {
 	*s.UnsentGrant.Edit(a.N) = x5
 }
 
+// Explain implements [Action].
+func (a Restart) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[49] {
+		if !(s.DiskPromise.At(a.N) <= a.B) {
+			x.require(x.read("b", "Ballot", a.B), "be at least", x.read("diskPromise", "Ballot", s.DiskPromise.At(a.N), x.read("n", "Node", a.N)))
+		} else {
+			x.require(x.read("b", "Ballot", a.B), "be at most", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
+		}
+	}
+	if rule == Rules[50] {
+		if !((s.DiskEpoch.At(a.N) <= a.E) && (a.E <= s.Epoch.At(a.N))) {
+			if !(s.DiskEpoch.At(a.N) <= a.E) {
+				x.require(x.read("e", "Inst", a.E), "be at least", x.read("diskEpoch", "Inst", s.DiskEpoch.At(a.N), x.read("n", "Node", a.N)))
+			} else {
+				x.require(x.read("e", "Inst", a.E), "be at most", x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))
+			}
+		} else {
+			x.require(x.read("e", "Inst", a.E), "be", x.read("lastEpoch", "Inst", s.LastEpoch))
+			x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(a.E), x.read("e", "Inst", a.E)), "differ from", operand{sort: "", value: int64(0)})
+		}
+	}
+	if rule == Rules[51] {
+		x.require(x.read("t", "Time", a.T), "be at least", x.read("diskPeriod", "Time", s.DiskPeriod.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[52] {
+		x.require(x.read("k", "Inst", a.K), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[53] {
+		x.require(x.read("k", "Inst", a.K), "be at least", x.read("snapshot", "Inst", s.Snapshot.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[54] {
+		_ = a.allInst(s, a.K+1, noHigh, func(i5 Inst) bool {
+			return !(i5 > a.K) ||
+				((a.Ballots.At(i5) >= s.DiskBallot.At(a.N).At(i5)) ||
+					func() bool {
+						x.require(x.read("ballots", "Ballot", a.Ballots.At(i5), x.read("i", "Inst", i5)), "be at least", x.read("diskBallot", "Ballot", s.DiskBallot.At(a.N).At(i5), x.read("n", "Node", a.N), x.read("i", "Inst", i5)))
+						x.premise(func() {
+							x.require(x.read("i", "Inst", i5), "be at most", x.read("k", "Inst", a.K))
+						})
+						return false
+					}())
+		})
+	}
+	if rule == Rules[55] {
+		_ = a.allInst(s, a.K+1, noHigh, func(i6 Inst) bool {
+			return !((i6 > a.K) && (a.Values.At(i6) != 0)) ||
+				((s.Proposal.At(a.Ballots.At(i6)).At(i6) == a.Values.At(i6)) ||
+					func() bool {
+						x.require(x.read("proposal", "Value", s.Proposal.At(a.Ballots.At(i6)).At(i6), x.read("ballots", "Ballot", a.Ballots.At(i6), x.read("i", "Inst", i6)), x.read("i", "Inst", i6)), "be", x.read("values", "Value", a.Values.At(i6), x.read("i", "Inst", i6)))
+						x.premise(func() {
+							x.require(x.read("i", "Inst", i6), "be at most", x.read("k", "Inst", a.K))
+							x.require(x.read("values", "Value", a.Values.At(i6), x.read("i", "Inst", i6)), "be", operand{sort: "", value: int64(0)})
+						})
+						return false
+					}())
+		})
+	}
+	if rule == Rules[56] {
+		x.require(x.combine(x.read("end", "Time", a.End), "-", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)), a.End-s.Clock.At(a.N)), "be at least", x.combine(x.combine(operand{sort: "", value: int64(26)}, "*", x.read("t", "Time", a.T), 26*a.T), "/", operand{sort: "", value: int64(25)}, (26*a.T)/25))
+	}
+}
+
 func (a Restart) allInst(s *State, low, high int64, holds func(int64) bool) bool {
 	if !holdsAround(a.E, low, high, holds) {
 		return false
@@ -1270,6 +1825,34 @@ func (a Tick) Apply(s *State) {
 	s.Clock = x1
 }
 
+// Explain implements [Action].
+func (a Tick) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[57] {
+		_ = a.nodes(s).all(nil, func(a4 Node) bool {
+			return (a.Now.At(a4) >= s.Clock.At(a4)) ||
+				func() bool {
+					x.require(x.read("now", "Time", a.Now.At(a4), x.read("a", "Node", a4)), "be at least", x.read("clock", "Time", s.Clock.At(a4), x.read("a", "Node", a4)))
+					return false
+				}()
+		})
+	}
+	if rule == Rules[58] {
+		_ = a.nodes(s).all(nil, func(a5 Node) bool {
+			return !(a.Now.At(a5) > s.Clock.At(a5)) ||
+				a.nodes(s).all(nil, func(m2 Node) bool {
+					return ((25 * (a.Now.At(a5) - s.Clock.At(a5))) <= (26 * (a.Now.At(m2) - s.Clock.At(m2)))) ||
+						func() bool {
+							x.require(x.combine(x.read("now", "Time", a.Now.At(a5), x.read("a", "Node", a5)), "-", x.read("clock", "Time", s.Clock.At(a5), x.read("a", "Node", a5)), a.Now.At(a5)-s.Clock.At(a5)), "be at most", x.combine(x.combine(operand{sort: "", value: int64(26)}, "*", x.combine(x.read("now", "Time", a.Now.At(m2), x.read("m", "Node", m2)), "-", x.read("clock", "Time", s.Clock.At(m2), x.read("m", "Node", m2)), a.Now.At(m2)-s.Clock.At(m2)), 26*(a.Now.At(m2)-s.Clock.At(m2))), "/", operand{sort: "", value: int64(25)}, (26*(a.Now.At(m2)-s.Clock.At(m2)))/25))
+							x.premise(func() {
+								x.require(x.read("now", "Time", a.Now.At(a5), x.read("a", "Node", a5)), "be at most", x.read("clock", "Time", s.Clock.At(a5), x.read("a", "Node", a5)))
+							})
+							return false
+						}()
+				})
+		})
+	}
+}
+
 func (a Tick) nodes(s *State) NodeSet {
 	nodes := s.nodes
 	for key2 := range a.Now.All() {
@@ -1305,6 +1888,10 @@ func (a Jump) Apply(s *State) {
 	s.Drifted = true
 }
 
+// Explain implements [Action].
+func (a Jump) Explain(s *State, rule *Rule, x *Explanation) {
+}
+
 // LeaseRequest: the master requests a lease that ends at the time t on its clock.
 type LeaseRequest struct {
 	N Node
@@ -1333,6 +1920,16 @@ func (a LeaseRequest) Apply(s *State) {
 	x1 := s.Promised.At(a.N)
 	x2 := max(s.Requested.At(s.Promised.At(a.N)), a.T)
 	s.Requested.Set(x1, x2)
+}
+
+// Explain implements [Action].
+func (a LeaseRequest) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[59] {
+		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
+	}
+	if rule == Rules[60] {
+		x.require(x.read("t", "Time", a.T), "be at most", x.combine(x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)), "+", x.read("Period", "Time", s.Constants.Period(s.Promised.At(a.N)), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N))), s.Clock.At(a.N)+s.Constants.Period(s.Promised.At(a.N))))
+	}
 }
 
 // LeaseGrant: the node grants the request t of ballot b until the time end on its own clock. The
@@ -1380,6 +1977,22 @@ func (a LeaseGrant) Apply(s *State) {
 	s.DiskPeriod.Set(a.N, x2)
 }
 
+// Explain implements [Action].
+func (a LeaseGrant) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[61] {
+		x.require(x.read("t", "Time", a.T), "be at most", x.read("requested", "Time", s.Requested.At(a.B), x.read("b", "Ballot", a.B)))
+	}
+	if rule == Rules[62] {
+		x.require(x.read("b", "Ballot", a.B), "be", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[63] {
+		x.require(x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B)))
+	}
+	if rule == Rules[64] {
+		x.require(x.combine(x.read("end", "Time", a.End), "-", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)), a.End-s.Clock.At(a.N)), "be at least", x.combine(x.combine(operand{sort: "", value: int64(26)}, "*", x.read("Period", "Time", s.Constants.Period(a.B), x.read("b", "Ballot", a.B)), 26*s.Constants.Period(a.B)), "/", operand{sort: "", value: int64(25)}, (26*s.Constants.Period(a.B))/25))
+	}
+}
+
 // SendGrant: the node sends its grants for ballot b, up to the request t.
 type SendGrant struct {
 	N Node
@@ -1419,6 +2032,25 @@ func (a SendGrant) Apply(s *State) {
 	s.SentGrant.Edit(a.N).Set(a.B, x1)
 }
 
+// Explain implements [Action].
+func (a SendGrant) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[65] {
+		x.require(x.read("t", "Time", a.T), "be at most", x.read("unsentGrant", "Time", s.UnsentGrant.At(a.N).At(a.B), x.read("n", "Node", a.N), x.read("b", "Ballot", a.B)))
+	}
+	if rule == Rules[66] {
+		x.require(x.read("b", "Ballot", a.B), "be at most", x.read("diskPromise", "Ballot", s.DiskPromise.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[67] {
+		x.require(x.read("diskEpoch", "Inst", s.DiskEpoch.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("ballotEpoch", "Inst", s.BallotEpoch.At(a.B), x.read("b", "Ballot", a.B)))
+	}
+	if rule == Rules[68] {
+		x.require(x.read("diskPeriod", "Time", s.DiskPeriod.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("Period", "Time", s.Constants.Period(a.B), x.read("b", "Ballot", a.B)))
+		x.premise(func() {
+			x.require(x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N)), "differ from", x.read("b", "Ballot", a.B))
+		})
+	}
+}
+
 // LeaseHold: the master extends its lease to the time t with the grants of the nodes in q.
 type LeaseHold struct {
 	N Node
@@ -1454,6 +2086,22 @@ func (a LeaseHold) Apply(s *State) {
 	s.LeaseEnd.Set(a.N, x1)
 }
 
+// Explain implements [Action].
+func (a LeaseHold) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[69] {
+		x.require(x.read("q", "", a.Q), "be in", x.read("Quorums", "", s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), x.read("voters", "Value", s.Voters.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))))
+	}
+	if rule == Rules[70] {
+		_ = a.Q.all(nil, func(a2 Node) bool {
+			return (s.SentGrant.At(a2).At(s.Promised.At(a.N)) >= a.T) ||
+				func() bool {
+					x.require(x.read("sentGrant", "Time", s.SentGrant.At(a2).At(s.Promised.At(a.N)), x.read("a", "Node", a2), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N))), "be at least", x.read("t", "Time", a.T))
+					return false
+				}()
+		})
+	}
+}
+
 // HandOver: the node announces that it has left ballot b, so that the grants can end early.
 type HandOver struct {
 	N Node
@@ -1481,6 +2129,20 @@ func (a HandOver) Apply(s *State) {
 	s.MentionBallot(a.B)
 	s.MentionNode(a.N)
 	s.Released.Set(a.B, true)
+}
+
+// Explain implements [Action].
+func (a HandOver) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[71] {
+		if !(s.Constants.Owner(a.B) == a.N) {
+			x.require(x.read("n", "Node", a.N), "be", x.read("Owner", "Node", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
+		} else {
+			x.require(x.read("elected", "", s.Elected.At(a.B), x.read("b", "Ballot", a.B)), "be", operand{value: true})
+		}
+	}
+	if rule == Rules[72] {
+		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
+	}
 }
 
 // Release: the node ends its grant or its quarantine, because ballot b was released.
@@ -1512,6 +2174,20 @@ func (a Release) Apply(s *State) {
 	s.GrantEnd.Set(a.N, 0)
 }
 
+// Explain implements [Action].
+func (a Release) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[73] {
+		x.require(x.read("released", "", s.Released.At(a.B), x.read("b", "Ballot", a.B)), "be", operand{value: true})
+	}
+	if rule == Rules[74] {
+		if !(s.Grant.At(a.N) <= a.B) {
+			x.require(x.read("b", "Ballot", a.B), "be at least", x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N)))
+		} else {
+			x.require(x.read("Owner", "Node", s.Constants.Owner(s.Grant.At(a.N)), x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N))), "be", x.read("Owner", "Node", s.Constants.Owner(a.B), x.read("b", "Ballot", a.B)))
+		}
+	}
+}
+
 // Drop: a node that has left its ballot ends its grant to itself.
 type Drop struct {
 	N Node
@@ -1537,6 +2213,16 @@ func (a Drop) Check(s *State) *Rule {
 func (a Drop) Apply(s *State) {
 	s.MentionNode(a.N)
 	s.GrantEnd.Set(a.N, 0)
+}
+
+// Explain implements [Action].
+func (a Drop) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[75] {
+		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: false})
+	}
+	if rule == Rules[76] {
+		x.require(x.read("n", "Node", a.N), "be", x.read("Owner", "Node", s.Constants.Owner(s.Grant.At(a.N)), x.read("grant", "Ballot", s.Grant.At(a.N), x.read("n", "Node", a.N))))
+	}
 }
 
 // Read: the master serves a read without sending a message.
@@ -1576,6 +2262,27 @@ func (a Read) Apply(s *State) {
 	s.LeaseUsed = true
 }
 
+// Explain implements [Action].
+func (a Read) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[77] {
+		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
+	}
+	if rule == Rules[78] {
+		x.require(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("barrier", "Inst", s.Barrier.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[79] {
+		if !(s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) {
+			x.require(x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)), "be at most", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
+		} else {
+			x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))), "be", operand{sort: "", value: int64(0)})
+			x.require(x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1), "be below", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))))
+		}
+	}
+	if rule == Rules[80] {
+		x.require(x.read("leaseEnd", "Time", s.LeaseEnd.At(a.N), x.read("n", "Node", a.N)), "be above", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)))
+	}
+}
+
 // BeginRead: a read arrives at the server process p, and waits for its request r.
 type BeginRead struct {
 	P Process
@@ -1602,6 +2309,13 @@ func (a BeginRead) Apply(s *State) {
 	s.ReadFloor.Edit(a.P).Set(a.R, x1)
 }
 
+// Explain implements [Action].
+func (a BeginRead) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[81] {
+		x.require(x.read("r", "Request", a.R), "be above", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
+	}
+}
+
 // AskReadIndex: the process sends its request r. A master sends it to the voters.
 type AskReadIndex struct {
 	P Process
@@ -1625,6 +2339,13 @@ func (a AskReadIndex) Apply(s *State) {
 	s.MentionProcess(a.P)
 	s.MentionRequest(a.R)
 	s.Asked.Set(a.P, a.R)
+}
+
+// Explain implements [Action].
+func (a AskReadIndex) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[82] {
+		x.require(x.read("r", "Request", a.R), "be above", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
+	}
 }
 
 // AnswerReadIndex: a master with a lease responds to the request r of process p with the index i.
@@ -1677,6 +2398,33 @@ func (a AnswerReadIndex) Apply(s *State) {
 	s.LeaseUsed = true
 }
 
+// Explain implements [Action].
+func (a AnswerReadIndex) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[83] {
+		x.require(x.read("r", "Request", a.R), "be at most", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
+	}
+	if rule == Rules[84] {
+		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
+	}
+	if rule == Rules[85] {
+		x.require(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("barrier", "Inst", s.Barrier.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[86] {
+		if !(s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) {
+			x.require(x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)), "be at most", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
+		} else {
+			x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))), "be", operand{sort: "", value: int64(0)})
+			x.require(x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1), "be below", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))))
+		}
+	}
+	if rule == Rules[87] {
+		x.require(x.read("leaseEnd", "Time", s.LeaseEnd.At(a.N), x.read("n", "Node", a.N)), "be above", x.read("clock", "Time", s.Clock.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[88] {
+		x.require(x.read("i", "Inst", a.I), "be at least", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
+	}
+}
+
 // AwaitVoters: the request r of process p arrives at the process m, and waits for its request s.
 type AwaitVoters struct {
 	M Process
@@ -1712,6 +2460,16 @@ func (a AwaitVoters) Apply(s *State) {
 	s.ReadFloor.Edit(a.M).Set(a.S, x1)
 }
 
+// Explain implements [Action].
+func (a AwaitVoters) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[89] {
+		x.require(x.read("r", "Request", a.R), "be at most", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
+	}
+	if rule == Rules[90] {
+		x.require(x.read("s", "Request", a.S), "be above", x.read("asked", "Request", s.Asked.At(a.M), x.read("m", "Process", a.M)))
+	}
+}
+
 // Confirm: the node confirms ballot b for the request r of process p. That is either the master's
 // process, or the node's own at the moment when it sends the request.
 type Confirm struct {
@@ -1745,6 +2503,16 @@ func (a Confirm) Apply(s *State) {
 	s.MentionNode(a.N)
 	x1 := max(s.Confirmed.At(a.N).At(a.B).At(a.P), a.R)
 	s.Confirmed.Edit(a.N).Edit(a.B).Set(a.P, x1)
+}
+
+// Explain implements [Action].
+func (a Confirm) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[91] {
+		x.require(x.read("r", "Request", a.R), "be at most", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
+	}
+	if rule == Rules[92] {
+		x.require(x.read("b", "Ballot", a.B), "be at least", x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)))
+	}
 }
 
 // AnswerConfirmed: a master with the process m responds to the request r of process p with the
@@ -1809,6 +2577,48 @@ func (a AnswerConfirmed) Apply(s *State) {
 	s.ReadIndex.Edit(a.P).Edit(a.R).Set(a.I, true)
 }
 
+// Explain implements [Action].
+func (a AnswerConfirmed) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[93] {
+		x.require(x.read("r", "Request", a.R), "be at most", x.read("asked", "Request", s.Asked.At(a.P), x.read("p", "Process", a.P)))
+	}
+	if rule == Rules[94] {
+		x.require(x.read("master", "", s.Master.At(a.N), x.read("n", "Node", a.N)), "be", operand{value: true})
+	}
+	if rule == Rules[95] {
+		x.require(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "be at least", x.read("barrier", "Inst", s.Barrier.At(a.N), x.read("n", "Node", a.N)))
+	}
+	if rule == Rules[96] {
+		if !(s.Epoch.At(a.N) <= (s.Commit.At(a.N) + 1)) {
+			x.require(x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)), "be at most", x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1))
+		} else {
+			x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))), "be", operand{sort: "", value: int64(0)})
+			x.require(x.combine(x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(a.N)+1), "be below", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N))))
+		}
+	}
+	if rule == Rules[97] {
+		x.require(x.read("q", "", a.Q), "be in", x.read("Quorums", "", s.Constants.Quorums(s.Voters.At(s.Epoch.At(a.N))), x.read("voters", "Value", s.Voters.At(s.Epoch.At(a.N)), x.read("epoch", "Inst", s.Epoch.At(a.N), x.read("n", "Node", a.N)))))
+	}
+	if rule == Rules[98] {
+		_ = a.Q.all(nil, func(a2 Node) bool {
+			return (((a2 == a.N) || (s.Confirmed.At(a2).At(s.Promised.At(a.N)).At(a.P) >= a.R)) || ((s.Awaited.At(a.M).At(a.P).At(a.R) != 0) && (s.Confirmed.At(a2).At(s.Promised.At(a.N)).At(a.M) >= s.Awaited.At(a.M).At(a.P).At(a.R)))) ||
+				func() bool {
+					x.require(x.read("a", "Node", a2), "be", x.read("n", "Node", a.N))
+					x.require(x.read("confirmed", "Request", s.Confirmed.At(a2).At(s.Promised.At(a.N)).At(a.P), x.read("a", "Node", a2), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)), x.read("p", "Process", a.P)), "be at least", x.read("r", "Request", a.R))
+					if !(s.Awaited.At(a.M).At(a.P).At(a.R) != 0) {
+						x.require(x.read("awaited", "Request", s.Awaited.At(a.M).At(a.P).At(a.R), x.read("m", "Process", a.M), x.read("p", "Process", a.P), x.read("r", "Request", a.R)), "differ from", operand{sort: "", value: int64(0)})
+					} else {
+						x.require(x.read("confirmed", "Request", s.Confirmed.At(a2).At(s.Promised.At(a.N)).At(a.M), x.read("a", "Node", a2), x.read("promised", "Ballot", s.Promised.At(a.N), x.read("n", "Node", a.N)), x.read("m", "Process", a.M)), "be at least", x.read("awaited", "Request", s.Awaited.At(a.M).At(a.P).At(a.R), x.read("m", "Process", a.M), x.read("p", "Process", a.P), x.read("r", "Request", a.R)))
+					}
+					return false
+				}()
+		})
+	}
+	if rule == Rules[99] {
+		x.require(x.read("i", "Inst", a.I), "be at least", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
+	}
+}
+
 // FinishRead: the node serves a read that waits for the request r of process p. It uses the index
 // i from the response to the request s.
 type FinishRead struct {
@@ -1846,966 +2656,1945 @@ func (a FinishRead) Apply(s *State) {
 	s.StaleRead = x1
 }
 
+// Explain implements [Action].
+func (a FinishRead) Explain(s *State, rule *Rule, x *Explanation) {
+	if rule == Rules[100] {
+		if !(a.S >= a.R) {
+			x.require(x.read("r", "Request", a.R), "be at most", x.read("s", "Request", a.S))
+		} else {
+			x.require(x.read("readIndex", "", s.ReadIndex.At(a.P).At(a.S).At(a.I), x.read("p", "Process", a.P), x.read("s", "Request", a.S), x.read("i", "Inst", a.I)), "be", operand{value: true})
+		}
+	}
+	if rule == Rules[101] {
+		x.require(x.read("i", "Inst", a.I), "be at most", x.read("commit", "Inst", s.Commit.At(a.N), x.read("n", "Node", a.N)))
+	}
+}
+
 // Invariants lists the conjuncts of the inductive invariant.
 var Invariants = []Property{
 	{
 		Name:      "I_EpochEnd",
 		Doc:       "Epochs are not empty, and the last one has no end.",
 		Variables: []string{"lastEpoch", "epochEnd"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e1 Inst) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e1 Inst) bool {
 				return !(s.EpochEnd.At(e1) != 0) ||
-					(((e1 < s.EpochEnd.At(e1)) && (s.EpochEnd.At(e1) <= s.LastEpoch)) ||
-						fail(&failure, "e=%d", e1))
+					((e1 < s.EpochEnd.At(e1)) && (s.EpochEnd.At(e1) <= s.LastEpoch))
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e2 Inst) bool {
+				return !(s.EpochEnd.At(e2) != 0) ||
+					(((e2 < s.EpochEnd.At(e2)) && (s.EpochEnd.At(e2) <= s.LastEpoch)) ||
+						func() bool {
+							if !(e2 < s.EpochEnd.At(e2)) {
+								x.require(x.read("e", "Inst", e2), "be below", x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)))
+							} else {
+								x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)), "be at most", x.read("lastEpoch", "Inst", s.LastEpoch))
+							}
+							x.premise(func() {
+								x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)), "be", operand{sort: "", value: int64(0)})
+							})
+							return false
+						}())
+			})
 		},
 	},
 	{
 		Name:      "I_EpochOrder",
 		Doc:       "Epochs do not overlap.",
 		Variables: []string{"lastEpoch", "epochEnd"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e1 Inst) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e1 Inst) bool {
 				return !((e1 == s.LastEpoch) || (s.EpochEnd.At(e1) != 0)) ||
 					allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(f1 Inst) bool {
 						return !((f1 == s.LastEpoch) || (s.EpochEnd.At(f1) != 0)) ||
-							((((e1 == f1) || ((s.EpochEnd.At(e1) != 0) && (s.EpochEnd.At(e1) <= f1))) || ((s.EpochEnd.At(f1) != 0) && (s.EpochEnd.At(f1) <= e1))) ||
-								fail(&failure, "e=%d f=%d", e1, f1))
+							(((e1 == f1) || ((s.EpochEnd.At(e1) != 0) && (s.EpochEnd.At(e1) <= f1))) || ((s.EpochEnd.At(f1) != 0) && (s.EpochEnd.At(f1) <= e1)))
 					})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e2 Inst) bool {
+				return !((e2 == s.LastEpoch) || (s.EpochEnd.At(e2) != 0)) ||
+					allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(f2 Inst) bool {
+						return !((f2 == s.LastEpoch) || (s.EpochEnd.At(f2) != 0)) ||
+							((((e2 == f2) || ((s.EpochEnd.At(e2) != 0) && (s.EpochEnd.At(e2) <= f2))) || ((s.EpochEnd.At(f2) != 0) && (s.EpochEnd.At(f2) <= e2))) ||
+								func() bool {
+									x.require(x.read("e", "Inst", e2), "be", x.read("f", "Inst", f2))
+									if !(s.EpochEnd.At(e2) != 0) {
+										x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)), "differ from", operand{sort: "", value: int64(0)})
+									} else {
+										x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)), "be at most", x.read("f", "Inst", f2))
+									}
+									if !(s.EpochEnd.At(f2) != 0) {
+										x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(f2), x.read("f", "Inst", f2)), "differ from", operand{sort: "", value: int64(0)})
+									} else {
+										x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(f2), x.read("f", "Inst", f2)), "be at most", x.read("e", "Inst", e2))
+									}
+									x.premise(func() {
+										if e2 == s.LastEpoch {
+											x.require(x.read("e", "Inst", e2), "differ from", x.read("lastEpoch", "Inst", s.LastEpoch))
+										} else {
+											x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)), "be", operand{sort: "", value: int64(0)})
+										}
+										if f2 == s.LastEpoch {
+											x.require(x.read("f", "Inst", f2), "differ from", x.read("lastEpoch", "Inst", s.LastEpoch))
+										} else {
+											x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(f2), x.read("f", "Inst", f2)), "be", operand{sort: "", value: int64(0)})
+										}
+									})
+									return false
+								}())
+					})
+			})
 		},
 	},
 	{
 		Name:      "I_NodeEpoch",
 		Doc:       "A node is in an epoch that has begun.",
 		Variables: []string{"epoch", "diskEpoch", "decided", "lastEpoch", "epochEnd"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
-				return (((s.Epoch.At(n1) == s.LastEpoch) || (s.EpochEnd.At(s.Epoch.At(n1)) != 0)) && (s.Epoch.At(n1) <= (s.Decided + 1)) && (s.DiskEpoch.At(n1) <= s.Epoch.At(n1))) ||
-					fail(&failure, "n=%d", n1)
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(n1 Node) bool {
+				return ((s.Epoch.At(n1) == s.LastEpoch) || (s.EpochEnd.At(s.Epoch.At(n1)) != 0)) && (s.Epoch.At(n1) <= (s.Decided + 1)) && (s.DiskEpoch.At(n1) <= s.Epoch.At(n1))
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(n2 Node) bool {
+				return (((s.Epoch.At(n2) == s.LastEpoch) || (s.EpochEnd.At(s.Epoch.At(n2)) != 0)) && (s.Epoch.At(n2) <= (s.Decided + 1)) && (s.DiskEpoch.At(n2) <= s.Epoch.At(n2))) ||
+					func() bool {
+						if !(((s.Epoch.At(n2) == s.LastEpoch) || (s.EpochEnd.At(s.Epoch.At(n2)) != 0)) && (s.Epoch.At(n2) <= (s.Decided + 1))) {
+							if !((s.Epoch.At(n2) == s.LastEpoch) || (s.EpochEnd.At(s.Epoch.At(n2)) != 0)) {
+								x.require(x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2)), "be", x.read("lastEpoch", "Inst", s.LastEpoch))
+								x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))), "differ from", operand{sort: "", value: int64(0)})
+							} else {
+								x.require(x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2)), "be at most", x.combine(x.read("decided", "Inst", s.Decided), "+", operand{sort: "", value: int64(1)}, s.Decided+1))
+							}
+						} else {
+							x.require(x.read("diskEpoch", "Inst", s.DiskEpoch.At(n2), x.read("n", "Node", n2)), "be at most", x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2)))
+						}
+						return false
+					}()
+			})
 		},
 	},
 	{
 		Name:      "I_Behind",
 		Doc:       "A node's disk is not ahead of its memory, and it has committed only decided instances.",
 		Variables: []string{"promised", "commit", "diskPromise", "snapshot", "decided"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
-				return ((s.DiskPromise.At(n1) <= s.Promised.At(n1)) && (s.Snapshot.At(n1) <= s.Commit.At(n1)) && (s.Commit.At(n1) <= s.Decided)) ||
-					fail(&failure, "n=%d", n1)
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(n1 Node) bool {
+				return (s.DiskPromise.At(n1) <= s.Promised.At(n1)) && (s.Snapshot.At(n1) <= s.Commit.At(n1)) && (s.Commit.At(n1) <= s.Decided)
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(n2 Node) bool {
+				return ((s.DiskPromise.At(n2) <= s.Promised.At(n2)) && (s.Snapshot.At(n2) <= s.Commit.At(n2)) && (s.Commit.At(n2) <= s.Decided)) ||
+					func() bool {
+						if !((s.DiskPromise.At(n2) <= s.Promised.At(n2)) && (s.Snapshot.At(n2) <= s.Commit.At(n2))) {
+							if !(s.DiskPromise.At(n2) <= s.Promised.At(n2)) {
+								x.require(x.read("diskPromise", "Ballot", s.DiskPromise.At(n2), x.read("n", "Node", n2)), "be at most", x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)))
+							} else {
+								x.require(x.read("snapshot", "Inst", s.Snapshot.At(n2), x.read("n", "Node", n2)), "be at most", x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)))
+							}
+						} else {
+							x.require(x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)), "be at most", x.read("decided", "Inst", s.Decided))
+						}
+						return false
+					}()
+			})
 		},
 	},
 	{
 		Name:      "I_Roles",
 		Doc:       "A candidate or master uses its own ballot of its own epoch. A ballot is elected once.",
 		Variables: []string{"promised", "epoch", "candidate", "master", "ballotEpoch", "elected"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
-				return ((!(s.Candidate.At(n1) || s.Master.At(n1)) || ((s.Promised.At(n1) > 0) && (s.Constants.Owner(s.Promised.At(n1)) == n1) && (s.BallotEpoch.At(s.Promised.At(n1)) == s.Epoch.At(n1)))) && (!s.Candidate.At(n1) || !s.Elected.At(s.Promised.At(n1))) && (!s.Master.At(n1) || s.Elected.At(s.Promised.At(n1)))) ||
-					fail(&failure, "n=%d", n1)
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(n1 Node) bool {
+				return (!(s.Candidate.At(n1) || s.Master.At(n1)) || ((s.Promised.At(n1) > 0) && (s.Constants.Owner(s.Promised.At(n1)) == n1) && (s.BallotEpoch.At(s.Promised.At(n1)) == s.Epoch.At(n1)))) && (!s.Candidate.At(n1) || !s.Elected.At(s.Promised.At(n1))) && (!s.Master.At(n1) || s.Elected.At(s.Promised.At(n1)))
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(n2 Node) bool {
+				return ((!(s.Candidate.At(n2) || s.Master.At(n2)) || ((s.Promised.At(n2) > 0) && (s.Constants.Owner(s.Promised.At(n2)) == n2) && (s.BallotEpoch.At(s.Promised.At(n2)) == s.Epoch.At(n2)))) && (!s.Candidate.At(n2) || !s.Elected.At(s.Promised.At(n2))) && (!s.Master.At(n2) || s.Elected.At(s.Promised.At(n2)))) ||
+					func() bool {
+						if !((!(s.Candidate.At(n2) || s.Master.At(n2)) || ((s.Promised.At(n2) > 0) && (s.Constants.Owner(s.Promised.At(n2)) == n2) && (s.BallotEpoch.At(s.Promised.At(n2)) == s.Epoch.At(n2)))) && (!s.Candidate.At(n2) || !s.Elected.At(s.Promised.At(n2)))) {
+							if !(!(s.Candidate.At(n2) || s.Master.At(n2)) || ((s.Promised.At(n2) > 0) && (s.Constants.Owner(s.Promised.At(n2)) == n2) && (s.BallotEpoch.At(s.Promised.At(n2)) == s.Epoch.At(n2)))) {
+								if !((s.Promised.At(n2) > 0) && (s.Constants.Owner(s.Promised.At(n2)) == n2)) {
+									if !(s.Promised.At(n2) > 0) {
+										x.require(x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)), "be above", operand{sort: "", value: int64(0)})
+									} else {
+										x.require(x.read("Owner", "Node", s.Constants.Owner(s.Promised.At(n2)), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))), "be", x.read("n", "Node", n2))
+									}
+								} else {
+									x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(s.Promised.At(n2)), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))), "be", x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2)))
+								}
+								x.premise(func() {
+									if s.Candidate.At(n2) {
+										x.require(x.read("candidate", "", s.Candidate.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+									} else {
+										x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+									}
+								})
+							} else {
+								x.require(x.read("elected", "", s.Elected.At(s.Promised.At(n2)), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))), "be", operand{value: false})
+								x.premise(func() {
+									x.require(x.read("candidate", "", s.Candidate.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+								})
+							}
+						} else {
+							x.require(x.read("elected", "", s.Elected.At(s.Promised.At(n2)), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))), "be", operand{value: true})
+							x.premise(func() {
+								x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+							})
+						}
+						return false
+					}()
+			})
 		},
 	},
 	{
 		Name:      "I_Elected",
 		Doc:       "An elected ballot cannot be started again.",
 		Variables: []string{"diskPromise", "ballotEpoch", "elected", "decided", "lastEpoch", "epochEnd"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 				return !s.Elected.At(b1) ||
-					(((b1 > 0) && (s.DiskPromise.At(s.Constants.Owner(b1)) >= b1) && ((s.BallotEpoch.At(b1) == s.LastEpoch) || (s.EpochEnd.At(s.BallotEpoch.At(b1)) != 0)) && (s.BallotEpoch.At(b1) <= (s.Decided + 1))) ||
-						fail(&failure, "b=%d", b1))
+					((b1 > 0) && (s.DiskPromise.At(s.Constants.Owner(b1)) >= b1) && ((s.BallotEpoch.At(b1) == s.LastEpoch) || (s.EpochEnd.At(s.BallotEpoch.At(b1)) != 0)) && (s.BallotEpoch.At(b1) <= (s.Decided + 1)))
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+				return !s.Elected.At(b2) ||
+					(((b2 > 0) && (s.DiskPromise.At(s.Constants.Owner(b2)) >= b2) && ((s.BallotEpoch.At(b2) == s.LastEpoch) || (s.EpochEnd.At(s.BallotEpoch.At(b2)) != 0)) && (s.BallotEpoch.At(b2) <= (s.Decided + 1))) ||
+						func() bool {
+							if !((b2 > 0) && (s.DiskPromise.At(s.Constants.Owner(b2)) >= b2)) {
+								if !(b2 > 0) {
+									x.require(x.read("b", "Ballot", b2), "be above", operand{sort: "", value: int64(0)})
+								} else {
+									x.require(x.read("diskPromise", "Ballot", s.DiskPromise.At(s.Constants.Owner(b2)), x.read("Owner", "Node", s.Constants.Owner(b2), x.read("b", "Ballot", b2))), "be at least", x.read("b", "Ballot", b2))
+								}
+							} else {
+								if !((s.BallotEpoch.At(b2) == s.LastEpoch) || (s.EpochEnd.At(s.BallotEpoch.At(b2)) != 0)) {
+									x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2)), "be", x.read("lastEpoch", "Inst", s.LastEpoch))
+									x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))), "differ from", operand{sort: "", value: int64(0)})
+								} else {
+									x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2)), "be at most", x.combine(x.read("decided", "Inst", s.Decided), "+", operand{sort: "", value: int64(1)}, s.Decided+1))
+								}
+							}
+							x.premise(func() {
+								x.require(x.read("elected", "", s.Elected.At(b2), x.read("b", "Ballot", b2)), "be", operand{value: false})
+							})
+							return false
+						}())
+			})
 		},
 	},
 	{
 		Name:      "I_ElectedByQuorum",
 		Doc:       "The electors of a ballot include a quorum.",
 		Variables: []string{"ballotEpoch", "elected", "electors", "voters"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 				return !s.Elected.At(b1) ||
-					(!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b1))), func(q1 NodeSet) bool {
+					!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b1))), func(q1 NodeSet) bool {
 						return !q1.all(nil, func(a1 Node) bool {
 							return s.Electors.At(b1).At(a1)
 						})
-					}) ||
-						fail(&failure, "b=%d", b1))
+					})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+				return !s.Elected.At(b2) ||
+					(!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b2))), func(q2 NodeSet) bool {
+						return !q2.all(nil, func(a2 Node) bool {
+							return s.Electors.At(b2).At(a2)
+						})
+					}) ||
+						func() bool {
+							allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b2))), func(q3 NodeSet) bool {
+								return func() bool {
+									_ = q3.all(nil, func(a3 Node) bool {
+										return s.Electors.At(b2).At(a3) ||
+											func() bool {
+												x.require(x.read("electors", "", s.Electors.At(b2).At(a3), x.read("b", "Ballot", b2), x.read("a", "Node", a3)), "be", operand{value: true})
+												return false
+											}()
+									})
+									return true
+								}()
+							})
+							x.premise(func() {
+								x.require(x.read("elected", "", s.Elected.At(b2), x.read("b", "Ballot", b2)), "be", operand{value: false})
+							})
+							return false
+						}())
+			})
 		},
 	},
 	{
 		Name:      "I_Electors",
 		Doc:       "The promises that have elected a ballot are on disk.",
 		Variables: []string{"diskPromise", "promiseMade", "elected", "electors"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 					return !s.Electors.At(b1).At(a1) ||
-						((s.Elected.At(b1) && s.PromiseMade.At(a1).At(b1) && (s.DiskPromise.At(a1) >= b1)) ||
-							fail(&failure, "a=%d b=%d", a1, b1))
+						(s.Elected.At(b1) && s.PromiseMade.At(a1).At(b1) && (s.DiskPromise.At(a1) >= b1))
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(a2 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+					return !s.Electors.At(b2).At(a2) ||
+						((s.Elected.At(b2) && s.PromiseMade.At(a2).At(b2) && (s.DiskPromise.At(a2) >= b2)) ||
+							func() bool {
+								if !(s.Elected.At(b2) && s.PromiseMade.At(a2).At(b2)) {
+									if !s.Elected.At(b2) {
+										x.require(x.read("elected", "", s.Elected.At(b2), x.read("b", "Ballot", b2)), "be", operand{value: true})
+									} else {
+										x.require(x.read("promiseMade", "", s.PromiseMade.At(a2).At(b2), x.read("a", "Node", a2), x.read("b", "Ballot", b2)), "be", operand{value: true})
+									}
+								} else {
+									x.require(x.read("diskPromise", "Ballot", s.DiskPromise.At(a2), x.read("a", "Node", a2)), "be at least", x.read("b", "Ballot", b2))
+								}
+								x.premise(func() {
+									x.require(x.read("electors", "", s.Electors.At(b2).At(a2), x.read("b", "Ballot", b2), x.read("a", "Node", a2)), "be", operand{value: false})
+								})
+								return false
+							}())
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_Promises",
 		Doc:       "A node keeps its promises. Only the owner promises a ballot before its Prepare is sent.",
 		Variables: []string{"promised", "diskPromise", "promiseMade"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 					return !s.PromiseMade.At(a1).At(b1) ||
-						(((s.Promised.At(a1) >= b1) && ((a1 == s.Constants.Owner(b1)) || (s.DiskPromise.At(s.Constants.Owner(b1)) >= b1))) ||
-							fail(&failure, "a=%d b=%d", a1, b1))
+						((s.Promised.At(a1) >= b1) && ((a1 == s.Constants.Owner(b1)) || (s.DiskPromise.At(s.Constants.Owner(b1)) >= b1)))
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(a2 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+					return !s.PromiseMade.At(a2).At(b2) ||
+						(((s.Promised.At(a2) >= b2) && ((a2 == s.Constants.Owner(b2)) || (s.DiskPromise.At(s.Constants.Owner(b2)) >= b2))) ||
+							func() bool {
+								if !(s.Promised.At(a2) >= b2) {
+									x.require(x.read("promised", "Ballot", s.Promised.At(a2), x.read("a", "Node", a2)), "be at least", x.read("b", "Ballot", b2))
+								} else {
+									x.require(x.read("a", "Node", a2), "be", x.read("Owner", "Node", s.Constants.Owner(b2), x.read("b", "Ballot", b2)))
+									x.require(x.read("diskPromise", "Ballot", s.DiskPromise.At(s.Constants.Owner(b2)), x.read("Owner", "Node", s.Constants.Owner(b2), x.read("b", "Ballot", b2))), "be at least", x.read("b", "Ballot", b2))
+								}
+								x.premise(func() {
+									x.require(x.read("promiseMade", "", s.PromiseMade.At(a2).At(b2), x.read("a", "Node", a2), x.read("b", "Ballot", b2)), "be", operand{value: false})
+								})
+								return false
+							}())
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_CaughtUp",
 		Doc:       "A master has committed everything that its electors had.",
 		Variables: []string{"promised", "commit", "master", "reportedCommit", "electors"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(n1 Node) bool {
 				return !s.Master.At(n1) ||
 					s.nodes.all(f.Node, func(a1 Node) bool {
 						return !s.Electors.At(s.Promised.At(n1)).At(a1) ||
-							((s.ReportedCommit.At(a1).At(s.Promised.At(n1)) <= s.Commit.At(n1)) ||
-								fail(&failure, "n=%d a=%d", n1, a1))
+							(s.ReportedCommit.At(a1).At(s.Promised.At(n1)) <= s.Commit.At(n1))
 					})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(n2 Node) bool {
+				return !s.Master.At(n2) ||
+					s.nodes.all(f.Node, func(a2 Node) bool {
+						return !s.Electors.At(s.Promised.At(n2)).At(a2) ||
+							((s.ReportedCommit.At(a2).At(s.Promised.At(n2)) <= s.Commit.At(n2)) ||
+								func() bool {
+									x.require(x.read("reportedCommit", "Inst", s.ReportedCommit.At(a2).At(s.Promised.At(n2)), x.read("a", "Node", a2), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))), "be at most", x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)))
+									x.premise(func() {
+										x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+										x.require(x.read("electors", "", s.Electors.At(s.Promised.At(n2)).At(a2), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)), x.read("a", "Node", a2)), "be", operand{value: false})
+									})
+									return false
+								}())
+					})
+			})
 		},
 	},
 	{
 		Name:      "I_Proposals",
 		Doc:       "Only elected ballots propose, and only in instances whose epoch is settled.",
 		Variables: []string{"ballotEpoch", "elected", "proposal", "decided", "epochEnd"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 				return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 					return !(s.Proposal.At(b1).At(i1) != 0) ||
-						(((b1 > 0) && (i1 > 0) && s.Elected.At(b1) && (s.BallotEpoch.At(b1) <= i1) && ((s.EpochEnd.At(s.BallotEpoch.At(b1)) == 0) || (i1 < s.EpochEnd.At(s.BallotEpoch.At(b1)))) && (i1 <= (s.Decided + s.Constants.Delta()))) ||
-							fail(&failure, "b=%d i=%d", b1, i1))
+						((b1 > 0) && (i1 > 0) && s.Elected.At(b1) && (s.BallotEpoch.At(b1) <= i1) && ((s.EpochEnd.At(s.BallotEpoch.At(b1)) == 0) || (i1 < s.EpochEnd.At(s.BallotEpoch.At(b1)))) && (i1 <= (s.Decided + s.Constants.Delta())))
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+				return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+					return !(s.Proposal.At(b2).At(i2) != 0) ||
+						(((b2 > 0) && (i2 > 0) && s.Elected.At(b2) && (s.BallotEpoch.At(b2) <= i2) && ((s.EpochEnd.At(s.BallotEpoch.At(b2)) == 0) || (i2 < s.EpochEnd.At(s.BallotEpoch.At(b2)))) && (i2 <= (s.Decided + s.Constants.Delta()))) ||
+							func() bool {
+								if !((b2 > 0) && (i2 > 0) && s.Elected.At(b2) && (s.BallotEpoch.At(b2) <= i2) && ((s.EpochEnd.At(s.BallotEpoch.At(b2)) == 0) || (i2 < s.EpochEnd.At(s.BallotEpoch.At(b2))))) {
+									if !((b2 > 0) && (i2 > 0) && s.Elected.At(b2)) {
+										if !((b2 > 0) && (i2 > 0)) {
+											if !(b2 > 0) {
+												x.require(x.read("b", "Ballot", b2), "be above", operand{sort: "", value: int64(0)})
+											} else {
+												x.require(x.read("i", "Inst", i2), "be above", operand{sort: "", value: int64(0)})
+											}
+										} else {
+											x.require(x.read("elected", "", s.Elected.At(b2), x.read("b", "Ballot", b2)), "be", operand{value: true})
+										}
+									} else {
+										if !(s.BallotEpoch.At(b2) <= i2) {
+											x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2)), "be at most", x.read("i", "Inst", i2))
+										} else {
+											x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))), "be", operand{sort: "", value: int64(0)})
+											x.require(x.read("i", "Inst", i2), "be below", x.read("epochEnd", "Inst", s.EpochEnd.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))))
+										}
+									}
+								} else {
+									x.require(x.read("i", "Inst", i2), "be at most", x.combine(x.read("decided", "Inst", s.Decided), "+", x.read("Delta", "Inst", s.Constants.Delta()), s.Decided+s.Constants.Delta()))
+								}
+								x.premise(func() {
+									x.require(x.read("proposal", "Value", s.Proposal.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+								})
+								return false
+							}())
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_ProposalEpoch",
 		Doc:       "A ballot that proposes in an instance belongs to the only epoch that contains it.",
 		Variables: []string{"ballotEpoch", "proposal", "lastEpoch", "epochEnd"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 				return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 					return !(s.Proposal.At(b1).At(i1) != 0) ||
 						allMentioned(s.mentionedInst, f.Inst, noLow, i1, func(e1 Inst) bool {
 							return !(((e1 == s.LastEpoch) || (s.EpochEnd.At(e1) != 0)) && (e1 <= i1) && ((s.EpochEnd.At(e1) == 0) || (i1 < s.EpochEnd.At(e1)))) ||
-								((s.BallotEpoch.At(b1) == e1) ||
-									fail(&failure, "b=%d i=%d e=%d", b1, i1, e1))
+								(s.BallotEpoch.At(b1) == e1)
 						})
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+				return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+					return !(s.Proposal.At(b2).At(i2) != 0) ||
+						allMentioned(s.mentionedInst, f.Inst, noLow, i2, func(e2 Inst) bool {
+							return !(((e2 == s.LastEpoch) || (s.EpochEnd.At(e2) != 0)) && (e2 <= i2) && ((s.EpochEnd.At(e2) == 0) || (i2 < s.EpochEnd.At(e2)))) ||
+								((s.BallotEpoch.At(b2) == e2) ||
+									func() bool {
+										x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2)), "be", x.read("e", "Inst", e2))
+										x.premise(func() {
+											x.require(x.read("proposal", "Value", s.Proposal.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+											if e2 == s.LastEpoch {
+												x.require(x.read("e", "Inst", e2), "differ from", x.read("lastEpoch", "Inst", s.LastEpoch))
+											} else {
+												x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)), "be", operand{sort: "", value: int64(0)})
+											}
+											x.require(x.read("e", "Inst", e2), "be above", x.read("i", "Inst", i2))
+											if s.EpochEnd.At(e2) == 0 {
+												x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)), "differ from", operand{sort: "", value: int64(0)})
+											} else {
+												x.require(x.read("i", "Inst", i2), "be at least", x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)))
+											}
+										})
+										return false
+									}())
+						})
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_Log",
 		Doc:       "Each intact entry above the commit index was proposed in its ballot.",
 		Variables: []string{"accepted", "value", "commit", "proposal"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(n1 Node) bool {
 				return allMentioned(s.mentionedInst, f.Inst, s.Commit.At(n1)+1, noHigh, func(i1 Inst) bool {
 					return !((i1 > s.Commit.At(n1)) && (s.Value.At(n1).At(i1) != 0)) ||
-						((s.Proposal.At(s.Accepted.At(n1).At(i1)).At(i1) == s.Value.At(n1).At(i1)) ||
-							fail(&failure, "n=%d i=%d", n1, i1))
+						(s.Proposal.At(s.Accepted.At(n1).At(i1)).At(i1) == s.Value.At(n1).At(i1))
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(n2 Node) bool {
+				return allMentioned(s.mentionedInst, f.Inst, s.Commit.At(n2)+1, noHigh, func(i2 Inst) bool {
+					return !((i2 > s.Commit.At(n2)) && (s.Value.At(n2).At(i2) != 0)) ||
+						((s.Proposal.At(s.Accepted.At(n2).At(i2)).At(i2) == s.Value.At(n2).At(i2)) ||
+							func() bool {
+								x.require(x.read("proposal", "Value", s.Proposal.At(s.Accepted.At(n2).At(i2)).At(i2), x.read("accepted", "Ballot", s.Accepted.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)), x.read("i", "Inst", i2)), "be", x.read("value", "Value", s.Value.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)))
+								x.premise(func() {
+									x.require(x.read("i", "Inst", i2), "be at most", x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)))
+									x.require(x.read("value", "Value", s.Value.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+								})
+								return false
+							}())
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_Master",
 		Doc:       "A master's log contains its uncommitted proposals, and it announces its commit index.",
 		Variables: []string{"promised", "accepted", "value", "commit", "master", "proposal", "announced"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(n1 Node) bool {
 				return !s.Master.At(n1) ||
 					allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
-						return ((s.Announced.At(s.Promised.At(n1)) == s.Commit.At(n1)) && (!((i1 > s.Commit.At(n1)) && (s.Proposal.At(s.Promised.At(n1)).At(i1) != 0)) || ((s.Accepted.At(n1).At(i1) == s.Promised.At(n1)) && (s.Value.At(n1).At(i1) != 0)))) ||
-							fail(&failure, "n=%d i=%d", n1, i1)
+						return (s.Announced.At(s.Promised.At(n1)) == s.Commit.At(n1)) && (!((i1 > s.Commit.At(n1)) && (s.Proposal.At(s.Promised.At(n1)).At(i1) != 0)) || ((s.Accepted.At(n1).At(i1) == s.Promised.At(n1)) && (s.Value.At(n1).At(i1) != 0)))
 					})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(n2 Node) bool {
+				return !s.Master.At(n2) ||
+					allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+						return ((s.Announced.At(s.Promised.At(n2)) == s.Commit.At(n2)) && (!((i2 > s.Commit.At(n2)) && (s.Proposal.At(s.Promised.At(n2)).At(i2) != 0)) || ((s.Accepted.At(n2).At(i2) == s.Promised.At(n2)) && (s.Value.At(n2).At(i2) != 0)))) ||
+							func() bool {
+								if !(s.Announced.At(s.Promised.At(n2)) == s.Commit.At(n2)) {
+									x.require(x.read("announced", "Inst", s.Announced.At(s.Promised.At(n2)), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))), "be", x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)))
+								} else {
+									if !(s.Accepted.At(n2).At(i2) == s.Promised.At(n2)) {
+										x.require(x.read("accepted", "Ballot", s.Accepted.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)), "be", x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)))
+									} else {
+										x.require(x.read("value", "Value", s.Value.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+									}
+									x.premise(func() {
+										x.require(x.read("i", "Inst", i2), "be at most", x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)))
+										x.require(x.read("proposal", "Value", s.Proposal.At(s.Promised.At(n2)).At(i2), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+									})
+								}
+								x.premise(func() {
+									x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+								})
+								return false
+							}()
+					})
+			})
 		},
 	},
 	{
 		Name:      "I_Votes",
 		Doc:       "A node's log accounts for all its votes.",
 		Variables: []string{"accepted", "snapshot", "proposal", "unsyncedVote", "vote", "lowest"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 						return !(s.Vote.At(a1).At(b1).At(i1) || s.UnsyncedVote.At(a1).At(b1).At(i1)) ||
-							(((s.Proposal.At(b1).At(i1) != 0) && ((i1 <= s.Snapshot.At(a1)) || ((s.Accepted.At(a1).At(i1) >= b1) || ((s.Lowest.At(i1) != 0) && (s.Accepted.At(a1).At(i1) >= s.Lowest.At(i1)))))) ||
-								fail(&failure, "a=%d b=%d i=%d", a1, b1, i1))
+							((s.Proposal.At(b1).At(i1) != 0) && ((i1 <= s.Snapshot.At(a1)) || ((s.Accepted.At(a1).At(i1) >= b1) || ((s.Lowest.At(i1) != 0) && (s.Accepted.At(a1).At(i1) >= s.Lowest.At(i1))))))
 					})
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(a2 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+						return !(s.Vote.At(a2).At(b2).At(i2) || s.UnsyncedVote.At(a2).At(b2).At(i2)) ||
+							(((s.Proposal.At(b2).At(i2) != 0) && ((i2 <= s.Snapshot.At(a2)) || ((s.Accepted.At(a2).At(i2) >= b2) || ((s.Lowest.At(i2) != 0) && (s.Accepted.At(a2).At(i2) >= s.Lowest.At(i2)))))) ||
+								func() bool {
+									if !(s.Proposal.At(b2).At(i2) != 0) {
+										x.require(x.read("proposal", "Value", s.Proposal.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+									} else {
+										x.require(x.read("i", "Inst", i2), "be at most", x.read("snapshot", "Inst", s.Snapshot.At(a2), x.read("a", "Node", a2)))
+										x.require(x.read("accepted", "Ballot", s.Accepted.At(a2).At(i2), x.read("a", "Node", a2), x.read("i", "Inst", i2)), "be at least", x.read("b", "Ballot", b2))
+										if !(s.Lowest.At(i2) != 0) {
+											x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+										} else {
+											x.require(x.read("accepted", "Ballot", s.Accepted.At(a2).At(i2), x.read("a", "Node", a2), x.read("i", "Inst", i2)), "be at least", x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)))
+										}
+									}
+									x.premise(func() {
+										if s.Vote.At(a2).At(b2).At(i2) {
+											x.require(x.read("vote", "", s.Vote.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{value: false})
+										} else {
+											x.require(x.read("unsyncedVote", "", s.UnsyncedVote.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{value: false})
+										}
+									})
+									return false
+								}())
+					})
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_DurableVotes",
 		Doc:       "A node's disk accounts for the votes that it may have sent.",
 		Variables: []string{"diskBallot", "snapshot", "vote", "lowest"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 						return !s.Vote.At(a1).At(b1).At(i1) ||
-							(((i1 <= s.Snapshot.At(a1)) || ((s.DiskBallot.At(a1).At(i1) >= b1) || ((s.Lowest.At(i1) != 0) && (s.DiskBallot.At(a1).At(i1) >= s.Lowest.At(i1))))) ||
-								fail(&failure, "a=%d b=%d i=%d", a1, b1, i1))
+							((i1 <= s.Snapshot.At(a1)) || ((s.DiskBallot.At(a1).At(i1) >= b1) || ((s.Lowest.At(i1) != 0) && (s.DiskBallot.At(a1).At(i1) >= s.Lowest.At(i1)))))
 					})
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(a2 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+						return !s.Vote.At(a2).At(b2).At(i2) ||
+							(((i2 <= s.Snapshot.At(a2)) || ((s.DiskBallot.At(a2).At(i2) >= b2) || ((s.Lowest.At(i2) != 0) && (s.DiskBallot.At(a2).At(i2) >= s.Lowest.At(i2))))) ||
+								func() bool {
+									x.require(x.read("i", "Inst", i2), "be at most", x.read("snapshot", "Inst", s.Snapshot.At(a2), x.read("a", "Node", a2)))
+									x.require(x.read("diskBallot", "Ballot", s.DiskBallot.At(a2).At(i2), x.read("a", "Node", a2), x.read("i", "Inst", i2)), "be at least", x.read("b", "Ballot", b2))
+									if !(s.Lowest.At(i2) != 0) {
+										x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+									} else {
+										x.require(x.read("diskBallot", "Ballot", s.DiskBallot.At(a2).At(i2), x.read("a", "Node", a2), x.read("i", "Inst", i2)), "be at least", x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)))
+									}
+									x.premise(func() {
+										x.require(x.read("vote", "", s.Vote.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{value: false})
+									})
+									return false
+								}())
+					})
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_Reports",
 		Doc:       "A promise accounts for the node's votes in all lower ballots.",
 		Variables: []string{"promiseMade", "reportedCommit", "reportedBallot", "vote", "lowest"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 					return !s.PromiseMade.At(a1).At(b1) ||
 						allMentioned(s.mentionedBallot, f.Ballot, noLow, b1-1, func(c1 Ballot) bool {
 							return !(c1 < b1) ||
 								allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 									return !s.Vote.At(a1).At(c1).At(i1) ||
-										(((i1 <= s.ReportedCommit.At(a1).At(b1)) || ((s.ReportedBallot.At(a1).At(b1).At(i1) >= c1) || ((s.Lowest.At(i1) != 0) && (s.ReportedBallot.At(a1).At(b1).At(i1) >= s.Lowest.At(i1))))) ||
-											fail(&failure, "a=%d b=%d c=%d i=%d", a1, b1, c1, i1))
+										((i1 <= s.ReportedCommit.At(a1).At(b1)) || ((s.ReportedBallot.At(a1).At(b1).At(i1) >= c1) || ((s.Lowest.At(i1) != 0) && (s.ReportedBallot.At(a1).At(b1).At(i1) >= s.Lowest.At(i1)))))
 								})
 						})
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(a2 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+					return !s.PromiseMade.At(a2).At(b2) ||
+						allMentioned(s.mentionedBallot, f.Ballot, noLow, b2-1, func(c2 Ballot) bool {
+							return !(c2 < b2) ||
+								allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+									return !s.Vote.At(a2).At(c2).At(i2) ||
+										(((i2 <= s.ReportedCommit.At(a2).At(b2)) || ((s.ReportedBallot.At(a2).At(b2).At(i2) >= c2) || ((s.Lowest.At(i2) != 0) && (s.ReportedBallot.At(a2).At(b2).At(i2) >= s.Lowest.At(i2))))) ||
+											func() bool {
+												x.require(x.read("i", "Inst", i2), "be at most", x.read("reportedCommit", "Inst", s.ReportedCommit.At(a2).At(b2), x.read("a", "Node", a2), x.read("b", "Ballot", b2)))
+												x.require(x.read("reportedBallot", "Ballot", s.ReportedBallot.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be at least", x.read("c", "Ballot", c2))
+												if !(s.Lowest.At(i2) != 0) {
+													x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+												} else {
+													x.require(x.read("reportedBallot", "Ballot", s.ReportedBallot.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be at least", x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)))
+												}
+												x.premise(func() {
+													x.require(x.read("promiseMade", "", s.PromiseMade.At(a2).At(b2), x.read("a", "Node", a2), x.read("b", "Ballot", b2)), "be", operand{value: false})
+													x.require(x.read("c", "Ballot", c2), "be at least", x.read("b", "Ballot", b2))
+													x.require(x.read("vote", "", s.Vote.At(a2).At(c2).At(i2), x.read("a", "Node", a2), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)), "be", operand{value: false})
+												})
+												return false
+											}())
+								})
+						})
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_UnsyncedReports",
 		Doc:       "The same holds for the votes that the node has not synced.",
 		Variables: []string{"promiseMade", "reportedCommit", "reportedBallot", "unsyncedVote", "lowest"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 					return !s.PromiseMade.At(a1).At(b1) ||
 						allMentioned(s.mentionedBallot, f.Ballot, noLow, b1-1, func(c1 Ballot) bool {
 							return !(c1 < b1) ||
 								allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 									return !s.UnsyncedVote.At(a1).At(c1).At(i1) ||
-										(((i1 <= s.ReportedCommit.At(a1).At(b1)) || ((s.ReportedBallot.At(a1).At(b1).At(i1) >= c1) || ((s.Lowest.At(i1) != 0) && (s.ReportedBallot.At(a1).At(b1).At(i1) >= s.Lowest.At(i1))))) ||
-											fail(&failure, "a=%d b=%d c=%d i=%d", a1, b1, c1, i1))
+										((i1 <= s.ReportedCommit.At(a1).At(b1)) || ((s.ReportedBallot.At(a1).At(b1).At(i1) >= c1) || ((s.Lowest.At(i1) != 0) && (s.ReportedBallot.At(a1).At(b1).At(i1) >= s.Lowest.At(i1)))))
 								})
 						})
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(a2 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+					return !s.PromiseMade.At(a2).At(b2) ||
+						allMentioned(s.mentionedBallot, f.Ballot, noLow, b2-1, func(c2 Ballot) bool {
+							return !(c2 < b2) ||
+								allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+									return !s.UnsyncedVote.At(a2).At(c2).At(i2) ||
+										(((i2 <= s.ReportedCommit.At(a2).At(b2)) || ((s.ReportedBallot.At(a2).At(b2).At(i2) >= c2) || ((s.Lowest.At(i2) != 0) && (s.ReportedBallot.At(a2).At(b2).At(i2) >= s.Lowest.At(i2))))) ||
+											func() bool {
+												x.require(x.read("i", "Inst", i2), "be at most", x.read("reportedCommit", "Inst", s.ReportedCommit.At(a2).At(b2), x.read("a", "Node", a2), x.read("b", "Ballot", b2)))
+												x.require(x.read("reportedBallot", "Ballot", s.ReportedBallot.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be at least", x.read("c", "Ballot", c2))
+												if !(s.Lowest.At(i2) != 0) {
+													x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+												} else {
+													x.require(x.read("reportedBallot", "Ballot", s.ReportedBallot.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be at least", x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)))
+												}
+												x.premise(func() {
+													x.require(x.read("promiseMade", "", s.PromiseMade.At(a2).At(b2), x.read("a", "Node", a2), x.read("b", "Ballot", b2)), "be", operand{value: false})
+													x.require(x.read("c", "Ballot", c2), "be at least", x.read("b", "Ballot", b2))
+													x.require(x.read("unsyncedVote", "", s.UnsyncedVote.At(a2).At(c2).At(i2), x.read("a", "Node", a2), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)), "be", operand{value: false})
+												})
+												return false
+											}())
+								})
+						})
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_ReportedValues",
 		Doc:       "Each intact entry in a promise was proposed in its ballot.",
 		Variables: []string{"reportedBallot", "reportedValue", "proposal"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 						return !(s.ReportedValue.At(a1).At(b1).At(i1) != 0) ||
-							((s.Proposal.At(s.ReportedBallot.At(a1).At(b1).At(i1)).At(i1) == s.ReportedValue.At(a1).At(b1).At(i1)) ||
-								fail(&failure, "a=%d b=%d i=%d", a1, b1, i1))
+							(s.Proposal.At(s.ReportedBallot.At(a1).At(b1).At(i1)).At(i1) == s.ReportedValue.At(a1).At(b1).At(i1))
 					})
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(a2 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+						return !(s.ReportedValue.At(a2).At(b2).At(i2) != 0) ||
+							((s.Proposal.At(s.ReportedBallot.At(a2).At(b2).At(i2)).At(i2) == s.ReportedValue.At(a2).At(b2).At(i2)) ||
+								func() bool {
+									x.require(x.read("proposal", "Value", s.Proposal.At(s.ReportedBallot.At(a2).At(b2).At(i2)).At(i2), x.read("reportedBallot", "Ballot", s.ReportedBallot.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), x.read("i", "Inst", i2)), "be", x.read("reportedValue", "Value", s.ReportedValue.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)))
+									x.premise(func() {
+										x.require(x.read("reportedValue", "Value", s.ReportedValue.At(a2).At(b2).At(i2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+									})
+									return false
+								}())
+					})
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_Safe",
 		Doc:       "The invariant of Paxos: no lower ballot can choose a value that differs from a proposal.",
 		Variables: []string{"diskPromise", "ballotEpoch", "proposal", "unsyncedVote", "vote", "voters"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, b1-1, func(c1 Ballot) bool {
 					return !(c1 < b1) ||
 						allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 							return !((s.Proposal.At(b1).At(i1) != 0) && (s.Proposal.At(c1).At(i1) != s.Proposal.At(b1).At(i1))) ||
-								(allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b1))), func(q1 NodeSet) bool {
+								allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b1))), func(q1 NodeSet) bool {
 									return !q1.all(nil, func(a1 Node) bool {
 										return !((s.DiskPromise.At(a1) > c1) && !(s.Vote.At(a1).At(c1).At(i1) || s.UnsyncedVote.At(a1).At(c1).At(i1)))
 									})
-								}) ||
-									fail(&failure, "b=%d c=%d i=%d", b1, c1, i1))
+								})
 						})
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, b2-1, func(c2 Ballot) bool {
+					return !(c2 < b2) ||
+						allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+							return !((s.Proposal.At(b2).At(i2) != 0) && (s.Proposal.At(c2).At(i2) != s.Proposal.At(b2).At(i2))) ||
+								(allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b2))), func(q2 NodeSet) bool {
+									return !q2.all(nil, func(a2 Node) bool {
+										return !((s.DiskPromise.At(a2) > c2) && !(s.Vote.At(a2).At(c2).At(i2) || s.UnsyncedVote.At(a2).At(c2).At(i2)))
+									})
+								}) ||
+									func() bool {
+										_ = allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b2))), func(q3 NodeSet) bool {
+											return !q3.all(nil, func(a3 Node) bool {
+												return !((s.DiskPromise.At(a3) > c2) && !(s.Vote.At(a3).At(c2).At(i2) || s.UnsyncedVote.At(a3).At(c2).At(i2)))
+											}) ||
+												func() bool {
+													q3.all(nil, func(a4 Node) bool {
+														return func() bool {
+															if !(s.DiskPromise.At(a4) > c2) {
+																x.require(x.read("diskPromise", "Ballot", s.DiskPromise.At(a4), x.read("a", "Node", a4)), "be above", x.read("c", "Ballot", c2))
+															} else {
+																if s.Vote.At(a4).At(c2).At(i2) {
+																	x.require(x.read("vote", "", s.Vote.At(a4).At(c2).At(i2), x.read("a", "Node", a4), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)), "be", operand{value: false})
+																} else {
+																	x.require(x.read("unsyncedVote", "", s.UnsyncedVote.At(a4).At(c2).At(i2), x.read("a", "Node", a4), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)), "be", operand{value: false})
+																}
+															}
+															return true
+														}()
+													})
+													return false
+												}()
+										})
+										x.premise(func() {
+											x.require(x.read("c", "Ballot", c2), "be at least", x.read("b", "Ballot", b2))
+											x.require(x.read("proposal", "Value", s.Proposal.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+											x.require(x.read("proposal", "Value", s.Proposal.At(c2).At(i2), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)), "be", x.read("proposal", "Value", s.Proposal.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)))
+										})
+										return false
+									}())
+						})
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_Decided",
 		Doc:       "Exactly the decided instances have been committed, with a proposed value.",
 		Variables: []string{"proposal", "decided", "chosen", "lowest"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
-				return (((i1 > 0) && (i1 <= s.Decided)) && ((s.Chosen.At(i1) != 0) && (s.Proposal.At(s.Lowest.At(i1)).At(i1) == s.Chosen.At(i1))) || !((i1 > 0) && (i1 <= s.Decided)) && (s.Lowest.At(i1) == 0)) ||
-					fail(&failure, "i=%d", i1)
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+				return ((i1 > 0) && (i1 <= s.Decided)) && ((s.Chosen.At(i1) != 0) && (s.Proposal.At(s.Lowest.At(i1)).At(i1) == s.Chosen.At(i1))) || !((i1 > 0) && (i1 <= s.Decided)) && (s.Lowest.At(i1) == 0)
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+				return (((i2 > 0) && (i2 <= s.Decided)) && ((s.Chosen.At(i2) != 0) && (s.Proposal.At(s.Lowest.At(i2)).At(i2) == s.Chosen.At(i2))) || !((i2 > 0) && (i2 <= s.Decided)) && (s.Lowest.At(i2) == 0)) ||
+					func() bool {
+						if (i2 > 0) && (i2 <= s.Decided) {
+							if !(s.Chosen.At(i2) != 0) {
+								x.require(x.read("chosen", "Value", s.Chosen.At(i2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+							} else {
+								x.require(x.read("proposal", "Value", s.Proposal.At(s.Lowest.At(i2)).At(i2), x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), x.read("i", "Inst", i2)), "be", x.read("chosen", "Value", s.Chosen.At(i2), x.read("i", "Inst", i2)))
+							}
+						} else {
+							x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+						}
+						return false
+					}()
+			})
 		},
 	},
 	{
 		Name:      "I_Chosen",
 		Doc:       "A quorum has voted for each decided instance.",
 		Variables: []string{"ballotEpoch", "vote", "decided", "lowest", "voters"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
 				return !((i1 > 0) && (i1 <= s.Decided)) ||
-					(!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i1)))), func(q1 NodeSet) bool {
+					!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i1)))), func(q1 NodeSet) bool {
 						return !q1.all(nil, func(a1 Node) bool {
 							return s.Vote.At(a1).At(s.Lowest.At(i1)).At(i1)
 						})
-					}) ||
-						fail(&failure, "i=%d", i1))
+					})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allBetween(f.Inst, 0+1, s.Decided, func(i2 Inst) bool {
+				return !((i2 > 0) && (i2 <= s.Decided)) ||
+					(!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i2)))), func(q2 NodeSet) bool {
+						return !q2.all(nil, func(a2 Node) bool {
+							return s.Vote.At(a2).At(s.Lowest.At(i2)).At(i2)
+						})
+					}) ||
+						func() bool {
+							allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i2)))), func(q3 NodeSet) bool {
+								return func() bool {
+									_ = q3.all(nil, func(a3 Node) bool {
+										return s.Vote.At(a3).At(s.Lowest.At(i2)).At(i2) ||
+											func() bool {
+												x.require(x.read("vote", "", s.Vote.At(a3).At(s.Lowest.At(i2)).At(i2), x.read("a", "Node", a3), x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), x.read("i", "Inst", i2)), "be", operand{value: true})
+												return false
+											}()
+									})
+									return true
+								}()
+							})
+							x.premise(func() {
+								x.require(x.read("i", "Inst", i2), "be at most", operand{sort: "", value: int64(0)})
+								x.require(x.read("i", "Inst", i2), "be above", x.read("decided", "Inst", s.Decided))
+							})
+							return false
+						}())
+			})
 		},
 	},
 	{
 		Name:      "I_LaterProposals",
 		Doc:       "Every proposal from the committing ballot on has the chosen value.",
 		Variables: []string{"proposal", "decided", "chosen", "lowest"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 				return allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
 					return !((i1 > 0) && (i1 <= s.Decided) && (b1 >= s.Lowest.At(i1)) && (s.Proposal.At(b1).At(i1) != 0)) ||
-						((s.Proposal.At(b1).At(i1) == s.Chosen.At(i1)) ||
-							fail(&failure, "b=%d i=%d", b1, i1))
+						(s.Proposal.At(b1).At(i1) == s.Chosen.At(i1))
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+				return allBetween(f.Inst, 0+1, s.Decided, func(i2 Inst) bool {
+					return !((i2 > 0) && (i2 <= s.Decided) && (b2 >= s.Lowest.At(i2)) && (s.Proposal.At(b2).At(i2) != 0)) ||
+						((s.Proposal.At(b2).At(i2) == s.Chosen.At(i2)) ||
+							func() bool {
+								x.require(x.read("proposal", "Value", s.Proposal.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", x.read("chosen", "Value", s.Chosen.At(i2), x.read("i", "Inst", i2)))
+								x.premise(func() {
+									x.require(x.read("i", "Inst", i2), "be at most", operand{sort: "", value: int64(0)})
+									x.require(x.read("i", "Inst", i2), "be above", x.read("decided", "Inst", s.Decided))
+									x.require(x.read("b", "Ballot", b2), "be below", x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)))
+									x.require(x.read("proposal", "Value", s.Proposal.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+								})
+								return false
+							}())
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_Announced",
 		Doc:       "A master has committed its own proposals up to the commit index that it has announced.",
 		Variables: []string{"proposal", "announced", "decided", "lowest"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 				return allMentioned(s.mentionedInst, f.Inst, noLow, s.Announced.At(b1), func(i1 Inst) bool {
 					return !((s.Proposal.At(b1).At(i1) != 0) && (i1 <= s.Announced.At(b1))) ||
-						(((i1 > 0) && (i1 <= s.Decided) && (s.Lowest.At(i1) <= b1)) ||
-							fail(&failure, "b=%d i=%d", b1, i1))
+						((i1 > 0) && (i1 <= s.Decided) && (s.Lowest.At(i1) <= b1))
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+				return allMentioned(s.mentionedInst, f.Inst, noLow, s.Announced.At(b2), func(i2 Inst) bool {
+					return !((s.Proposal.At(b2).At(i2) != 0) && (i2 <= s.Announced.At(b2))) ||
+						(((i2 > 0) && (i2 <= s.Decided) && (s.Lowest.At(i2) <= b2)) ||
+							func() bool {
+								if !((i2 > 0) && (i2 <= s.Decided)) {
+									if !(i2 > 0) {
+										x.require(x.read("i", "Inst", i2), "be above", operand{sort: "", value: int64(0)})
+									} else {
+										x.require(x.read("i", "Inst", i2), "be at most", x.read("decided", "Inst", s.Decided))
+									}
+								} else {
+									x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "be at most", x.read("b", "Ballot", b2))
+								}
+								x.premise(func() {
+									x.require(x.read("proposal", "Value", s.Proposal.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+									x.require(x.read("i", "Inst", i2), "be above", x.read("announced", "Inst", s.Announced.At(b2), x.read("b", "Ballot", b2)))
+								})
+								return false
+							}())
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_AnnouncedDecided",
 		Doc:       "Only decided instances are announced.",
 		Variables: []string{"announced", "decided"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
-				return (s.Announced.At(b1) <= s.Decided) ||
-					fail(&failure, "b=%d", b1)
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+				return s.Announced.At(b1) <= s.Decided
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+				return (s.Announced.At(b2) <= s.Decided) ||
+					func() bool {
+						x.require(x.read("announced", "Inst", s.Announced.At(b2), x.read("b", "Ballot", b2)), "be at most", x.read("decided", "Inst", s.Decided))
+						return false
+					}()
+			})
 		},
 	},
 	{
 		Name:      "I_Committed",
 		Doc:       "A node has committed the chosen values, and can send those in its log to a peer.",
 		Variables: []string{"accepted", "value", "commit", "snapshot", "proposal", "chosen", "lowest"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(n1 Node) bool {
 				return allBetween(f.Inst, 0+1, s.Commit.At(n1), func(i1 Inst) bool {
 					return !((i1 > 0) && (i1 <= s.Commit.At(n1))) ||
-						(((s.Value.At(n1).At(i1) == s.Chosen.At(i1)) && (!(i1 > s.Snapshot.At(n1)) || ((s.Lowest.At(i1) != 0) && (s.Lowest.At(i1) <= s.Accepted.At(n1).At(i1)) && (s.Chosen.At(i1) != 0) && (s.Proposal.At(s.Accepted.At(n1).At(i1)).At(i1) == s.Chosen.At(i1))))) ||
-							fail(&failure, "n=%d i=%d", n1, i1))
+						((s.Value.At(n1).At(i1) == s.Chosen.At(i1)) && (!(i1 > s.Snapshot.At(n1)) || ((s.Lowest.At(i1) != 0) && (s.Lowest.At(i1) <= s.Accepted.At(n1).At(i1)) && (s.Chosen.At(i1) != 0) && (s.Proposal.At(s.Accepted.At(n1).At(i1)).At(i1) == s.Chosen.At(i1)))))
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(n2 Node) bool {
+				return allBetween(f.Inst, 0+1, s.Commit.At(n2), func(i2 Inst) bool {
+					return !((i2 > 0) && (i2 <= s.Commit.At(n2))) ||
+						(((s.Value.At(n2).At(i2) == s.Chosen.At(i2)) && (!(i2 > s.Snapshot.At(n2)) || ((s.Lowest.At(i2) != 0) && (s.Lowest.At(i2) <= s.Accepted.At(n2).At(i2)) && (s.Chosen.At(i2) != 0) && (s.Proposal.At(s.Accepted.At(n2).At(i2)).At(i2) == s.Chosen.At(i2))))) ||
+							func() bool {
+								if !(s.Value.At(n2).At(i2) == s.Chosen.At(i2)) {
+									x.require(x.read("value", "Value", s.Value.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)), "be", x.read("chosen", "Value", s.Chosen.At(i2), x.read("i", "Inst", i2)))
+								} else {
+									if !((s.Lowest.At(i2) != 0) && (s.Lowest.At(i2) <= s.Accepted.At(n2).At(i2)) && (s.Chosen.At(i2) != 0)) {
+										if !((s.Lowest.At(i2) != 0) && (s.Lowest.At(i2) <= s.Accepted.At(n2).At(i2))) {
+											if !(s.Lowest.At(i2) != 0) {
+												x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+											} else {
+												x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "be at most", x.read("accepted", "Ballot", s.Accepted.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)))
+											}
+										} else {
+											x.require(x.read("chosen", "Value", s.Chosen.At(i2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+										}
+									} else {
+										x.require(x.read("proposal", "Value", s.Proposal.At(s.Accepted.At(n2).At(i2)).At(i2), x.read("accepted", "Ballot", s.Accepted.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)), x.read("i", "Inst", i2)), "be", x.read("chosen", "Value", s.Chosen.At(i2), x.read("i", "Inst", i2)))
+									}
+									x.premise(func() {
+										x.require(x.read("i", "Inst", i2), "be at most", x.read("snapshot", "Inst", s.Snapshot.At(n2), x.read("n", "Node", n2)))
+									})
+								}
+								x.premise(func() {
+									x.require(x.read("i", "Inst", i2), "be at most", operand{sort: "", value: int64(0)})
+									x.require(x.read("i", "Inst", i2), "be above", x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)))
+								})
+								return false
+							}())
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_SentEntries",
 		Doc:       "Each entry that was sent to a peer has the chosen value, and was proposed in its ballot.",
 		Variables: []string{"proposal", "sentEntry", "lowest"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 				return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 					return !(s.SentEntry.At(b1).At(i1) != 0) ||
-						(((s.Lowest.At(i1) != 0) && (s.Lowest.At(i1) <= b1) && (s.SentEntry.At(b1).At(i1) != 0) && (s.Proposal.At(b1).At(i1) == s.SentEntry.At(b1).At(i1))) ||
-							fail(&failure, "b=%d i=%d", b1, i1))
+						((s.Lowest.At(i1) != 0) && (s.Lowest.At(i1) <= b1) && (s.SentEntry.At(b1).At(i1) != 0) && (s.Proposal.At(b1).At(i1) == s.SentEntry.At(b1).At(i1)))
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+				return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+					return !(s.SentEntry.At(b2).At(i2) != 0) ||
+						(((s.Lowest.At(i2) != 0) && (s.Lowest.At(i2) <= b2) && (s.SentEntry.At(b2).At(i2) != 0) && (s.Proposal.At(b2).At(i2) == s.SentEntry.At(b2).At(i2))) ||
+							func() bool {
+								if !((s.Lowest.At(i2) != 0) && (s.Lowest.At(i2) <= b2) && (s.SentEntry.At(b2).At(i2) != 0)) {
+									if !((s.Lowest.At(i2) != 0) && (s.Lowest.At(i2) <= b2)) {
+										if !(s.Lowest.At(i2) != 0) {
+											x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+										} else {
+											x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "be at most", x.read("b", "Ballot", b2))
+										}
+									} else {
+										x.require(x.read("sentEntry", "Value", s.SentEntry.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+									}
+								} else {
+									x.require(x.read("proposal", "Value", s.Proposal.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", x.read("sentEntry", "Value", s.SentEntry.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)))
+								}
+								x.premise(func() {
+									x.require(x.read("sentEntry", "Value", s.SentEntry.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+								})
+								return false
+							}())
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_SentValues",
 		Doc:       "A snapshot contains the chosen values.",
 		Variables: []string{"sentValue", "sentCommit", "chosen"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allBetween(f.Inst, 0+1, s.SentCommit, func(i1 Inst) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allBetween(f.Inst, 0+1, s.SentCommit, func(i1 Inst) bool {
 				return !((i1 > 0) && (i1 <= s.SentCommit)) ||
-					((s.SentValue.At(i1) == s.Chosen.At(i1)) ||
-						fail(&failure, "i=%d", i1))
+					(s.SentValue.At(i1) == s.Chosen.At(i1))
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allBetween(f.Inst, 0+1, s.SentCommit, func(i2 Inst) bool {
+				return !((i2 > 0) && (i2 <= s.SentCommit)) ||
+					((s.SentValue.At(i2) == s.Chosen.At(i2)) ||
+						func() bool {
+							x.require(x.read("sentValue", "Value", s.SentValue.At(i2), x.read("i", "Inst", i2)), "be", x.read("chosen", "Value", s.Chosen.At(i2), x.read("i", "Inst", i2)))
+							x.premise(func() {
+								x.require(x.read("i", "Inst", i2), "be at most", operand{sort: "", value: int64(0)})
+								x.require(x.read("i", "Inst", i2), "be above", x.read("sentCommit", "Inst", s.SentCommit))
+							})
+							return false
+						}())
+			})
 		},
 	},
 	{
 		Name:      "I_SentDecided",
 		Doc:       "A snapshot contains only decided instances.",
 		Variables: []string{"sentCommit", "decided"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if !(s.SentCommit <= s.Decided) {
-				failure = "the formula is false"
-			}
-			return failure
+		Holds: func(s *State, f *Focus) bool {
+			return s.SentCommit <= s.Decided
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			x.require(x.read("sentCommit", "Inst", s.SentCommit), "be at most", x.read("decided", "Inst", s.Decided))
 		},
 	},
 	{
 		Name:      "I_Fence",
 		Doc:       "The fence of an epoch is a ballot that a quorum has promised.",
 		Variables: []string{"ballotEpoch", "elected", "fence"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e1 Inst) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e1 Inst) bool {
 				return !(s.Fence.At(e1) != 0) ||
-					((s.Elected.At(s.Fence.At(e1)) && (s.BallotEpoch.At(s.Fence.At(e1)) == e1)) ||
-						fail(&failure, "e=%d", e1))
+					(s.Elected.At(s.Fence.At(e1)) && (s.BallotEpoch.At(s.Fence.At(e1)) == e1))
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(e2 Inst) bool {
+				return !(s.Fence.At(e2) != 0) ||
+					((s.Elected.At(s.Fence.At(e2)) && (s.BallotEpoch.At(s.Fence.At(e2)) == e2)) ||
+						func() bool {
+							if !s.Elected.At(s.Fence.At(e2)) {
+								x.require(x.read("elected", "", s.Elected.At(s.Fence.At(e2)), x.read("fence", "Ballot", s.Fence.At(e2), x.read("e", "Inst", e2))), "be", operand{value: true})
+							} else {
+								x.require(x.read("ballotEpoch", "Inst", s.BallotEpoch.At(s.Fence.At(e2)), x.read("fence", "Ballot", s.Fence.At(e2), x.read("e", "Inst", e2))), "be", x.read("e", "Inst", e2))
+							}
+							x.premise(func() {
+								x.require(x.read("fence", "Ballot", s.Fence.At(e2), x.read("e", "Inst", e2)), "be", operand{sort: "", value: int64(0)})
+							})
+							return false
+						}())
+			})
 		},
 	},
 	{
 		Name:      "I_BelowFence",
 		Doc:       "The fence is at least every ballot that can commit a new instance of the epoch.",
 		Variables: []string{"ballotEpoch", "elected", "decided", "epochEnd", "fence"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 				return !(s.Elected.At(b1) && !((s.EpochEnd.At(s.BallotEpoch.At(b1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.BallotEpoch.At(b1))))) ||
-					((b1 <= s.Fence.At(s.BallotEpoch.At(b1))) ||
-						fail(&failure, "b=%d", b1))
+					(b1 <= s.Fence.At(s.BallotEpoch.At(b1)))
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+				return !(s.Elected.At(b2) && !((s.EpochEnd.At(s.BallotEpoch.At(b2)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.BallotEpoch.At(b2))))) ||
+					((b2 <= s.Fence.At(s.BallotEpoch.At(b2))) ||
+						func() bool {
+							x.require(x.read("b", "Ballot", b2), "be at most", x.read("fence", "Ballot", s.Fence.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))))
+							x.premise(func() {
+								x.require(x.read("elected", "", s.Elected.At(b2), x.read("b", "Ballot", b2)), "be", operand{value: false})
+								if !(s.EpochEnd.At(s.BallotEpoch.At(b2)) != 0) {
+									x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))), "differ from", operand{sort: "", value: int64(0)})
+								} else {
+									x.require(x.combine(x.read("decided", "Inst", s.Decided), "+", operand{sort: "", value: int64(1)}, s.Decided+1), "be at least", x.read("epochEnd", "Inst", s.EpochEnd.At(s.BallotEpoch.At(b2)), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(b2), x.read("b", "Ballot", b2))))
+								}
+							})
+							return false
+						}())
+			})
 		},
 	},
 	{
 		Name:      "I_DecidedBelowFence",
 		Doc:       "The fence is at least every ballot that has decided an instance of the epoch.",
 		Variables: []string{"ballotEpoch", "decided", "lowest", "fence"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
 				return !((i1 > 0) && (i1 <= s.Decided)) ||
-					((s.Lowest.At(i1) <= s.Fence.At(s.BallotEpoch.At(s.Lowest.At(i1)))) ||
-						fail(&failure, "i=%d", i1))
+					(s.Lowest.At(i1) <= s.Fence.At(s.BallotEpoch.At(s.Lowest.At(i1))))
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allBetween(f.Inst, 0+1, s.Decided, func(i2 Inst) bool {
+				return !((i2 > 0) && (i2 <= s.Decided)) ||
+					((s.Lowest.At(i2) <= s.Fence.At(s.BallotEpoch.At(s.Lowest.At(i2)))) ||
+						func() bool {
+							x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "be at most", x.read("fence", "Ballot", s.Fence.At(s.BallotEpoch.At(s.Lowest.At(i2))), x.read("ballotEpoch", "Inst", s.BallotEpoch.At(s.Lowest.At(i2)), x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)))))
+							x.premise(func() {
+								x.require(x.read("i", "Inst", i2), "be at most", operand{sort: "", value: int64(0)})
+								x.require(x.read("i", "Inst", i2), "be above", x.read("decided", "Inst", s.Decided))
+							})
+							return false
+						}())
+			})
 		},
 	},
 	{
 		Name:      "I_Barrier",
 		Doc:       "The promises that elected a master show that no lower ballot can choose an instance after its barrier.",
 		Variables: []string{"promised", "epoch", "master", "barrier", "reportedBallot", "electors", "voters"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(n1 Node) bool {
 				return !s.Master.At(n1) ||
-					(allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n1))), func(q1 NodeSet) bool {
+					allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n1))), func(q1 NodeSet) bool {
 						return !q1.all(nil, func(a1 Node) bool {
 							return !(s.Electors.At(s.Promised.At(n1)).At(a1) && allMentioned(s.mentionedInst, nil, s.Barrier.At(n1)+1, noHigh, func(i1 Inst) bool {
 								return !(i1 > s.Barrier.At(n1)) ||
 									(s.ReportedBallot.At(a1).At(s.Promised.At(n1)).At(i1) == 0)
 							}))
 						})
-					}) ||
-						fail(&failure, "n=%d", n1))
+					})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(n2 Node) bool {
+				return !s.Master.At(n2) ||
+					(allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n2))), func(q2 NodeSet) bool {
+						return !q2.all(nil, func(a2 Node) bool {
+							return !(s.Electors.At(s.Promised.At(n2)).At(a2) && allMentioned(s.mentionedInst, nil, s.Barrier.At(n2)+1, noHigh, func(i2 Inst) bool {
+								return !(i2 > s.Barrier.At(n2)) ||
+									(s.ReportedBallot.At(a2).At(s.Promised.At(n2)).At(i2) == 0)
+							}))
+						})
+					}) ||
+						func() bool {
+							_ = allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n2))), func(q3 NodeSet) bool {
+								return !q3.all(nil, func(a3 Node) bool {
+									return !(s.Electors.At(s.Promised.At(n2)).At(a3) && allMentioned(s.mentionedInst, nil, s.Barrier.At(n2)+1, noHigh, func(i3 Inst) bool {
+										return !(i3 > s.Barrier.At(n2)) ||
+											(s.ReportedBallot.At(a3).At(s.Promised.At(n2)).At(i3) == 0)
+									}))
+								}) ||
+									func() bool {
+										q3.all(nil, func(a4 Node) bool {
+											return func() bool {
+												if !s.Electors.At(s.Promised.At(n2)).At(a4) {
+													x.require(x.read("electors", "", s.Electors.At(s.Promised.At(n2)).At(a4), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)), x.read("a", "Node", a4)), "be", operand{value: true})
+												} else {
+													_ = allMentioned(s.mentionedInst, nil, s.Barrier.At(n2)+1, noHigh, func(i4 Inst) bool {
+														return !(i4 > s.Barrier.At(n2)) ||
+															((s.ReportedBallot.At(a4).At(s.Promised.At(n2)).At(i4) == 0) ||
+																func() bool {
+																	x.require(x.read("reportedBallot", "Ballot", s.ReportedBallot.At(a4).At(s.Promised.At(n2)).At(i4), x.read("a", "Node", a4), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)), x.read("i", "Inst", i4)), "be", operand{sort: "", value: int64(0)})
+																	x.premise(func() {
+																		x.require(x.read("i", "Inst", i4), "be at most", x.read("barrier", "Inst", s.Barrier.At(n2), x.read("n", "Node", n2)))
+																	})
+																	return false
+																}())
+													})
+												}
+												return true
+											}()
+										})
+										return false
+									}()
+							})
+							x.premise(func() {
+								x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+							})
+							return false
+						}())
+			})
 		},
 	},
 	{
 		Name:      "I_Informed",
 		Doc:       "After its barrier, a master knows every instance of its epoch that no higher ballot has decided.",
 		Variables: []string{"promised", "commit", "epoch", "master", "barrier", "lowest", "epochEnd"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(n1 Node) bool {
 				return !s.Master.At(n1) ||
 					allMentioned(s.mentionedInst, f.Inst, max(s.Commit.At(n1)+1, s.Barrier.At(n1)+1, s.Epoch.At(n1)), noHigh, func(i1 Inst) bool {
 						return !((i1 > s.Commit.At(n1)) && (i1 > s.Barrier.At(n1)) && (s.Epoch.At(n1) <= i1) && ((s.EpochEnd.At(s.Epoch.At(n1)) == 0) || (i1 < s.EpochEnd.At(s.Epoch.At(n1))))) ||
-							(((s.Lowest.At(i1) == 0) || (s.Lowest.At(i1) > s.Promised.At(n1))) ||
-								fail(&failure, "n=%d i=%d", n1, i1))
+							((s.Lowest.At(i1) == 0) || (s.Lowest.At(i1) > s.Promised.At(n1)))
 					})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(n2 Node) bool {
+				return !s.Master.At(n2) ||
+					allMentioned(s.mentionedInst, f.Inst, max(s.Commit.At(n2)+1, s.Barrier.At(n2)+1, s.Epoch.At(n2)), noHigh, func(i2 Inst) bool {
+						return !((i2 > s.Commit.At(n2)) && (i2 > s.Barrier.At(n2)) && (s.Epoch.At(n2) <= i2) && ((s.EpochEnd.At(s.Epoch.At(n2)) == 0) || (i2 < s.EpochEnd.At(s.Epoch.At(n2))))) ||
+							(((s.Lowest.At(i2) == 0) || (s.Lowest.At(i2) > s.Promised.At(n2))) ||
+								func() bool {
+									x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+									x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "be above", x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)))
+									x.premise(func() {
+										x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+										x.require(x.read("i", "Inst", i2), "be at most", x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)))
+										x.require(x.read("i", "Inst", i2), "be at most", x.read("barrier", "Inst", s.Barrier.At(n2), x.read("n", "Node", n2)))
+										x.require(x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2)), "be above", x.read("i", "Inst", i2))
+										if s.EpochEnd.At(s.Epoch.At(n2)) == 0 {
+											x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))), "differ from", operand{sort: "", value: int64(0)})
+										} else {
+											x.require(x.read("i", "Inst", i2), "be at least", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))))
+										}
+									})
+									return false
+								}())
+					})
+			})
 		},
 	},
 	{
 		Name:      "I_NextDecided",
 		Doc:       "If a node is behind, the instance after its commit index has been committed.",
 		Variables: []string{"commit", "decided", "lowest"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(n1 Node) bool {
 				return !(s.Commit.At(n1) < s.Decided) ||
 					allBetween(f.Inst, s.Commit.At(n1)+1, s.Commit.At(n1)+1, func(i1 Inst) bool {
 						return !(i1 == (s.Commit.At(n1) + 1)) ||
-							((s.Lowest.At(i1) != 0) ||
-								fail(&failure, "n=%d i=%d", n1, i1))
+							(s.Lowest.At(i1) != 0)
 					})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(n2 Node) bool {
+				return !(s.Commit.At(n2) < s.Decided) ||
+					allBetween(f.Inst, s.Commit.At(n2)+1, s.Commit.At(n2)+1, func(i2 Inst) bool {
+						return !(i2 == (s.Commit.At(n2) + 1)) ||
+							((s.Lowest.At(i2) != 0) ||
+								func() bool {
+									x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+									x.premise(func() {
+										x.require(x.read("i", "Inst", i2), "differ from", x.combine(x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(n2)+1))
+										x.require(x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)), "be at least", x.read("decided", "Inst", s.Decided))
+									})
+									return false
+								}())
+					})
+			})
 		},
 	},
 	{
 		Name:      "I_Requests",
 		Doc:       "Only elected ballots request leases.",
 		Variables: []string{"elected", "requested"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 				return !(s.Requested.At(b1) > 0) ||
-					(s.Elected.At(b1) ||
-						fail(&failure, "b=%d", b1))
+					s.Elected.At(b1)
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+				return !(s.Requested.At(b2) > 0) ||
+					(s.Elected.At(b2) ||
+						func() bool {
+							x.require(x.read("elected", "", s.Elected.At(b2), x.read("b", "Ballot", b2)), "be", operand{value: true})
+							x.premise(func() {
+								x.require(x.read("requested", "Time", s.Requested.At(b2), x.read("b", "Ballot", b2)), "be at most", operand{sort: "", value: int64(0)})
+							})
+							return false
+						}())
+			})
 		},
 	},
 	{
 		Name:      "I_Grants",
 		Doc:       "Only requests that were sent are granted.",
 		Variables: []string{"requested", "unsentGrant", "sentGrant"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
-					return (max(s.UnsentGrant.At(a1).At(b1), s.SentGrant.At(a1).At(b1)) <= s.Requested.At(b1)) ||
-						fail(&failure, "a=%d b=%d", a1, b1)
+					return max(s.UnsentGrant.At(a1).At(b1), s.SentGrant.At(a1).At(b1)) <= s.Requested.At(b1)
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(a2 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+					return (max(s.UnsentGrant.At(a2).At(b2), s.SentGrant.At(a2).At(b2)) <= s.Requested.At(b2)) ||
+						func() bool {
+							x.require(operand{sort: "Time", value: Time(max(s.UnsentGrant.At(a2).At(b2), s.SentGrant.At(a2).At(b2)))}, "be at most", x.read("requested", "Time", s.Requested.At(b2), x.read("b", "Ballot", b2)))
+							return false
+						}()
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_Released",
 		Doc:       "A ballot is released only after its owner has left it.",
 		Variables: []string{"promised", "master", "elected", "released"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 				return !s.Released.At(b1) ||
-					((s.Elected.At(b1) && (!s.Master.At(s.Constants.Owner(b1)) || (s.Promised.At(s.Constants.Owner(b1)) > b1))) ||
-						fail(&failure, "b=%d", b1))
+					(s.Elected.At(b1) && (!s.Master.At(s.Constants.Owner(b1)) || (s.Promised.At(s.Constants.Owner(b1)) > b1)))
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+				return !s.Released.At(b2) ||
+					((s.Elected.At(b2) && (!s.Master.At(s.Constants.Owner(b2)) || (s.Promised.At(s.Constants.Owner(b2)) > b2))) ||
+						func() bool {
+							if !s.Elected.At(b2) {
+								x.require(x.read("elected", "", s.Elected.At(b2), x.read("b", "Ballot", b2)), "be", operand{value: true})
+							} else {
+								x.require(x.read("promised", "Ballot", s.Promised.At(s.Constants.Owner(b2)), x.read("Owner", "Node", s.Constants.Owner(b2), x.read("b", "Ballot", b2))), "be above", x.read("b", "Ballot", b2))
+								x.premise(func() {
+									x.require(x.read("master", "", s.Master.At(s.Constants.Owner(b2)), x.read("Owner", "Node", s.Constants.Owner(b2), x.read("b", "Ballot", b2))), "be", operand{value: false})
+								})
+							}
+							x.premise(func() {
+								x.require(x.read("released", "", s.Released.At(b2), x.read("b", "Ballot", b2)), "be", operand{value: false})
+							})
+							return false
+						}())
+			})
 		},
 	},
 	{
 		Name:      "I_RequestedPeriod",
 		Doc:       "A master has requested no lease that ends more than a period from now.",
 		Variables: []string{"promised", "master", "clock", "drifted", "requested"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.Drifted ||
+		Holds: func(s *State, f *Focus) bool {
+			return s.Drifted ||
 				s.nodes.all(f.Node, func(n1 Node) bool {
 					return !s.Master.At(n1) ||
-						((s.Requested.At(s.Promised.At(n1)) <= (s.Clock.At(n1) + s.Constants.Period(s.Promised.At(n1)))) ||
-							fail(&failure, "n=%d", n1))
+						(s.Requested.At(s.Promised.At(n1)) <= (s.Clock.At(n1) + s.Constants.Period(s.Promised.At(n1))))
 				})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.Drifted ||
+				s.nodes.all(f.Node, func(n2 Node) bool {
+					return !s.Master.At(n2) ||
+						((s.Requested.At(s.Promised.At(n2)) <= (s.Clock.At(n2) + s.Constants.Period(s.Promised.At(n2)))) ||
+							func() bool {
+								x.require(x.read("requested", "Time", s.Requested.At(s.Promised.At(n2)), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))), "be at most", x.combine(x.read("clock", "Time", s.Clock.At(n2), x.read("n", "Node", n2)), "+", x.read("Period", "Time", s.Constants.Period(s.Promised.At(n2)), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))), s.Clock.At(n2)+s.Constants.Period(s.Promised.At(n2))))
+								x.premise(func() {
+									x.require(x.read("drifted", "", s.Drifted), "be", operand{value: true})
+									x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+								})
+								return false
+							}())
+				})
 		},
 	},
 	{
 		Name:      "I_Honoured",
 		Doc:       "Until a request that it has granted ends, a node follows the master and honours the grant.",
 		Variables: []string{"promised", "epoch", "master", "clock", "drifted", "grant", "grantEnd", "unsentGrant", "sentGrant", "decided", "epochEnd", "fence"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.Drifted ||
+		Holds: func(s *State, f *Focus) bool {
+			return s.Drifted ||
 				s.nodes.all(f.Node, func(n1 Node) bool {
 					return !(s.Master.At(n1) && !(s.Promised.At(n1) < s.Fence.At(s.Epoch.At(n1))) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
 						s.nodes.all(f.Node, func(a1 Node) bool {
 							return !(max(s.UnsentGrant.At(a1).At(s.Promised.At(n1)), s.SentGrant.At(a1).At(s.Promised.At(n1))) > s.Clock.At(n1)) ||
-								(((s.Promised.At(a1) == s.Promised.At(n1)) && (s.Grant.At(a1) == s.Promised.At(n1)) && (s.Epoch.At(a1) >= s.Epoch.At(n1)) && ((25 * (s.GrantEnd.At(a1) - s.Clock.At(a1))) >= (26 * (max(s.UnsentGrant.At(a1).At(s.Promised.At(n1)), s.SentGrant.At(a1).At(s.Promised.At(n1))) - s.Clock.At(n1))))) ||
-									fail(&failure, "n=%d a=%d", n1, a1))
+								((s.Promised.At(a1) == s.Promised.At(n1)) && (s.Grant.At(a1) == s.Promised.At(n1)) && (s.Epoch.At(a1) >= s.Epoch.At(n1)) && ((25 * (s.GrantEnd.At(a1) - s.Clock.At(a1))) >= (26 * (max(s.UnsentGrant.At(a1).At(s.Promised.At(n1)), s.SentGrant.At(a1).At(s.Promised.At(n1))) - s.Clock.At(n1)))))
 						})
 				})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.Drifted ||
+				s.nodes.all(f.Node, func(n2 Node) bool {
+					return !(s.Master.At(n2) && !(s.Promised.At(n2) < s.Fence.At(s.Epoch.At(n2))) && !((s.EpochEnd.At(s.Epoch.At(n2)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n2))))) ||
+						s.nodes.all(f.Node, func(a2 Node) bool {
+							return !(max(s.UnsentGrant.At(a2).At(s.Promised.At(n2)), s.SentGrant.At(a2).At(s.Promised.At(n2))) > s.Clock.At(n2)) ||
+								(((s.Promised.At(a2) == s.Promised.At(n2)) && (s.Grant.At(a2) == s.Promised.At(n2)) && (s.Epoch.At(a2) >= s.Epoch.At(n2)) && ((25 * (s.GrantEnd.At(a2) - s.Clock.At(a2))) >= (26 * (max(s.UnsentGrant.At(a2).At(s.Promised.At(n2)), s.SentGrant.At(a2).At(s.Promised.At(n2))) - s.Clock.At(n2))))) ||
+									func() bool {
+										if !((s.Promised.At(a2) == s.Promised.At(n2)) && (s.Grant.At(a2) == s.Promised.At(n2)) && (s.Epoch.At(a2) >= s.Epoch.At(n2))) {
+											if !((s.Promised.At(a2) == s.Promised.At(n2)) && (s.Grant.At(a2) == s.Promised.At(n2))) {
+												if !(s.Promised.At(a2) == s.Promised.At(n2)) {
+													x.require(x.read("promised", "Ballot", s.Promised.At(a2), x.read("a", "Node", a2)), "be", x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)))
+												} else {
+													x.require(x.read("grant", "Ballot", s.Grant.At(a2), x.read("a", "Node", a2)), "be", x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)))
+												}
+											} else {
+												x.require(x.read("epoch", "Inst", s.Epoch.At(a2), x.read("a", "Node", a2)), "be at least", x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2)))
+											}
+										} else {
+											x.require(x.combine(x.read("grantEnd", "Time", s.GrantEnd.At(a2), x.read("a", "Node", a2)), "-", x.read("clock", "Time", s.Clock.At(a2), x.read("a", "Node", a2)), s.GrantEnd.At(a2)-s.Clock.At(a2)), "be at least", x.combine(x.combine(operand{sort: "", value: int64(26)}, "*", x.combine(operand{sort: "Time", value: Time(max(s.UnsentGrant.At(a2).At(s.Promised.At(n2)), s.SentGrant.At(a2).At(s.Promised.At(n2))))}, "-", x.read("clock", "Time", s.Clock.At(n2), x.read("n", "Node", n2)), max(s.UnsentGrant.At(a2).At(s.Promised.At(n2)), s.SentGrant.At(a2).At(s.Promised.At(n2)))-s.Clock.At(n2)), 26*(max(s.UnsentGrant.At(a2).At(s.Promised.At(n2)), s.SentGrant.At(a2).At(s.Promised.At(n2)))-s.Clock.At(n2))), "/", operand{sort: "", value: int64(25)}, (26*(max(s.UnsentGrant.At(a2).At(s.Promised.At(n2)), s.SentGrant.At(a2).At(s.Promised.At(n2)))-s.Clock.At(n2)))/25))
+										}
+										x.premise(func() {
+											x.require(x.read("drifted", "", s.Drifted), "be", operand{value: true})
+											x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+											x.require(x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)), "be below", x.read("fence", "Ballot", s.Fence.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))))
+											if !(s.EpochEnd.At(s.Epoch.At(n2)) != 0) {
+												x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))), "differ from", operand{sort: "", value: int64(0)})
+											} else {
+												x.require(x.combine(x.read("decided", "Inst", s.Decided), "+", operand{sort: "", value: int64(1)}, s.Decided+1), "be at least", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))))
+											}
+											x.require(operand{sort: "Time", value: Time(max(s.UnsentGrant.At(a2).At(s.Promised.At(n2)), s.SentGrant.At(a2).At(s.Promised.At(n2))))}, "be at most", x.read("clock", "Time", s.Clock.At(n2), x.read("n", "Node", n2)))
+										})
+										return false
+									}())
+						})
+				})
 		},
 	},
 	{
 		Name:      "I_DurablyHonoured",
 		Doc:       "A node also honours a grant that it has sent after a restart.",
 		Variables: []string{"promised", "epoch", "master", "diskPromise", "diskEpoch", "diskPeriod", "clock", "drifted", "sentGrant", "decided", "epochEnd", "fence"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.Drifted ||
+		Holds: func(s *State, f *Focus) bool {
+			return s.Drifted ||
 				s.nodes.all(f.Node, func(n1 Node) bool {
 					return !(s.Master.At(n1) && !(s.Promised.At(n1) < s.Fence.At(s.Epoch.At(n1))) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
 						s.nodes.all(f.Node, func(a1 Node) bool {
 							return !(s.SentGrant.At(a1).At(s.Promised.At(n1)) > s.Clock.At(n1)) ||
-								(((s.DiskPromise.At(a1) == s.Promised.At(n1)) && (s.DiskEpoch.At(a1) >= s.Epoch.At(n1)) && (s.DiskPeriod.At(a1) >= s.Constants.Period(s.Promised.At(n1)))) ||
-									fail(&failure, "n=%d a=%d", n1, a1))
+								((s.DiskPromise.At(a1) == s.Promised.At(n1)) && (s.DiskEpoch.At(a1) >= s.Epoch.At(n1)) && (s.DiskPeriod.At(a1) >= s.Constants.Period(s.Promised.At(n1))))
 						})
 				})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.Drifted ||
+				s.nodes.all(f.Node, func(n2 Node) bool {
+					return !(s.Master.At(n2) && !(s.Promised.At(n2) < s.Fence.At(s.Epoch.At(n2))) && !((s.EpochEnd.At(s.Epoch.At(n2)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n2))))) ||
+						s.nodes.all(f.Node, func(a2 Node) bool {
+							return !(s.SentGrant.At(a2).At(s.Promised.At(n2)) > s.Clock.At(n2)) ||
+								(((s.DiskPromise.At(a2) == s.Promised.At(n2)) && (s.DiskEpoch.At(a2) >= s.Epoch.At(n2)) && (s.DiskPeriod.At(a2) >= s.Constants.Period(s.Promised.At(n2)))) ||
+									func() bool {
+										if !((s.DiskPromise.At(a2) == s.Promised.At(n2)) && (s.DiskEpoch.At(a2) >= s.Epoch.At(n2))) {
+											if !(s.DiskPromise.At(a2) == s.Promised.At(n2)) {
+												x.require(x.read("diskPromise", "Ballot", s.DiskPromise.At(a2), x.read("a", "Node", a2)), "be", x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)))
+											} else {
+												x.require(x.read("diskEpoch", "Inst", s.DiskEpoch.At(a2), x.read("a", "Node", a2)), "be at least", x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2)))
+											}
+										} else {
+											x.require(x.read("diskPeriod", "Time", s.DiskPeriod.At(a2), x.read("a", "Node", a2)), "be at least", x.read("Period", "Time", s.Constants.Period(s.Promised.At(n2)), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))))
+										}
+										x.premise(func() {
+											x.require(x.read("drifted", "", s.Drifted), "be", operand{value: true})
+											x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+											x.require(x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)), "be below", x.read("fence", "Ballot", s.Fence.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))))
+											if !(s.EpochEnd.At(s.Epoch.At(n2)) != 0) {
+												x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))), "differ from", operand{sort: "", value: int64(0)})
+											} else {
+												x.require(x.combine(x.read("decided", "Inst", s.Decided), "+", operand{sort: "", value: int64(1)}, s.Decided+1), "be at least", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))))
+											}
+											x.require(x.read("sentGrant", "Time", s.SentGrant.At(a2).At(s.Promised.At(n2)), x.read("a", "Node", a2), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))), "be at most", x.read("clock", "Time", s.Clock.At(n2), x.read("n", "Node", n2)))
+										})
+										return false
+									}())
+						})
+				})
 		},
 	},
 	{
 		Name:      "I_NoRenewal",
 		Doc:       "A deposed master can neither have nor obtain a lease.",
 		Variables: []string{"promised", "epoch", "master", "diskPromise", "clock", "drifted", "unsentGrant", "sentGrant", "voters", "fence"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.Drifted ||
+		Holds: func(s *State, f *Focus) bool {
+			return s.Drifted ||
 				s.nodes.all(f.Node, func(n1 Node) bool {
 					return !(s.Master.At(n1) && (s.Promised.At(n1) < s.Fence.At(s.Epoch.At(n1)))) ||
-						(allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n1))), func(q1 NodeSet) bool {
+						allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n1))), func(q1 NodeSet) bool {
 							return !q1.all(nil, func(a1 Node) bool {
 								return !((s.DiskPromise.At(a1) > s.Promised.At(n1)) && (max(s.UnsentGrant.At(a1).At(s.Promised.At(n1)), s.SentGrant.At(a1).At(s.Promised.At(n1))) <= s.Clock.At(n1)))
 							})
-						}) ||
-							fail(&failure, "n=%d", n1))
+						})
 				})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.Drifted ||
+				s.nodes.all(f.Node, func(n2 Node) bool {
+					return !(s.Master.At(n2) && (s.Promised.At(n2) < s.Fence.At(s.Epoch.At(n2)))) ||
+						(allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n2))), func(q2 NodeSet) bool {
+							return !q2.all(nil, func(a2 Node) bool {
+								return !((s.DiskPromise.At(a2) > s.Promised.At(n2)) && (max(s.UnsentGrant.At(a2).At(s.Promised.At(n2)), s.SentGrant.At(a2).At(s.Promised.At(n2))) <= s.Clock.At(n2)))
+							})
+						}) ||
+							func() bool {
+								_ = allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n2))), func(q3 NodeSet) bool {
+									return !q3.all(nil, func(a3 Node) bool {
+										return !((s.DiskPromise.At(a3) > s.Promised.At(n2)) && (max(s.UnsentGrant.At(a3).At(s.Promised.At(n2)), s.SentGrant.At(a3).At(s.Promised.At(n2))) <= s.Clock.At(n2)))
+									}) ||
+										func() bool {
+											q3.all(nil, func(a4 Node) bool {
+												return func() bool {
+													if !(s.DiskPromise.At(a4) > s.Promised.At(n2)) {
+														x.require(x.read("diskPromise", "Ballot", s.DiskPromise.At(a4), x.read("a", "Node", a4)), "be above", x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)))
+													} else {
+														x.require(operand{sort: "Time", value: Time(max(s.UnsentGrant.At(a4).At(s.Promised.At(n2)), s.SentGrant.At(a4).At(s.Promised.At(n2))))}, "be at most", x.read("clock", "Time", s.Clock.At(n2), x.read("n", "Node", n2)))
+													}
+													return true
+												}()
+											})
+											return false
+										}()
+								})
+								x.premise(func() {
+									x.require(x.read("drifted", "", s.Drifted), "be", operand{value: true})
+									x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+									x.require(x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2)), "be at least", x.read("fence", "Ballot", s.Fence.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))))
+								})
+								return false
+							}())
+				})
 		},
 	},
 	{
 		Name:      "I_Lease",
 		Doc:       "A quorum has granted the lease of each master.",
 		Variables: []string{"promised", "epoch", "master", "leaseEnd", "sentGrant", "voters"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(n1 Node) bool {
 				return !(s.Master.At(n1) && (s.LeaseEnd.At(n1) > 0)) ||
-					(!allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n1))), func(q1 NodeSet) bool {
+					!allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n1))), func(q1 NodeSet) bool {
 						return !q1.all(nil, func(a1 Node) bool {
 							return s.SentGrant.At(a1).At(s.Promised.At(n1)) >= s.LeaseEnd.At(n1)
 						})
-					}) ||
-						fail(&failure, "n=%d", n1))
+					})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(n2 Node) bool {
+				return !(s.Master.At(n2) && (s.LeaseEnd.At(n2) > 0)) ||
+					(!allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n2))), func(q2 NodeSet) bool {
+						return !q2.all(nil, func(a2 Node) bool {
+							return s.SentGrant.At(a2).At(s.Promised.At(n2)) >= s.LeaseEnd.At(n2)
+						})
+					}) ||
+						func() bool {
+							allOf(s.Constants.Quorums(s.Voters.At(s.Epoch.At(n2))), func(q3 NodeSet) bool {
+								return func() bool {
+									_ = q3.all(nil, func(a3 Node) bool {
+										return (s.SentGrant.At(a3).At(s.Promised.At(n2)) >= s.LeaseEnd.At(n2)) ||
+											func() bool {
+												x.require(x.read("sentGrant", "Time", s.SentGrant.At(a3).At(s.Promised.At(n2)), x.read("a", "Node", a3), x.read("promised", "Ballot", s.Promised.At(n2), x.read("n", "Node", n2))), "be at least", x.read("leaseEnd", "Time", s.LeaseEnd.At(n2), x.read("n", "Node", n2)))
+												return false
+											}()
+									})
+									return true
+								}()
+							})
+							x.premise(func() {
+								x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+								x.require(x.read("leaseEnd", "Time", s.LeaseEnd.At(n2), x.read("n", "Node", n2)), "be at most", operand{sort: "", value: int64(0)})
+							})
+							return false
+						}())
+			})
 		},
 	},
 	{
 		Name:      "I_ReadFloor",
 		Doc:       "A read must include only decided instances.",
 		Variables: []string{"decided", "readFloor"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
 				return allMentioned(s.mentionedRequest, f.Request, noLow, noHigh, func(r1 Request) bool {
-					return (s.ReadFloor.At(p1).At(r1) <= s.Decided) ||
-						fail(&failure, "p=%d r=%d", p1, r1)
+					return s.ReadFloor.At(p1).At(r1) <= s.Decided
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p2 Process) bool {
+				return allMentioned(s.mentionedRequest, f.Request, noLow, noHigh, func(r2 Request) bool {
+					return (s.ReadFloor.At(p2).At(r2) <= s.Decided) ||
+						func() bool {
+							x.require(x.read("readFloor", "Inst", s.ReadFloor.At(p2).At(r2), x.read("p", "Process", p2), x.read("r", "Request", r2)), "be at most", x.read("decided", "Inst", s.Decided))
+							return false
+						}()
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_Asked",
 		Doc:       "Only requests that were sent have responses.",
 		Variables: []string{"asked", "readIndex"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
 				return allMentioned(s.mentionedRequest, f.Request, noLow, noHigh, func(r1 Request) bool {
 					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 						return !s.ReadIndex.At(p1).At(r1).At(i1) ||
-							((r1 <= s.Asked.At(p1)) ||
-								fail(&failure, "p=%d r=%d i=%d", p1, r1, i1))
+							(r1 <= s.Asked.At(p1))
 					})
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p2 Process) bool {
+				return allMentioned(s.mentionedRequest, f.Request, noLow, noHigh, func(r2 Request) bool {
+					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+						return !s.ReadIndex.At(p2).At(r2).At(i2) ||
+							((r2 <= s.Asked.At(p2)) ||
+								func() bool {
+									x.require(x.read("r", "Request", r2), "be at most", x.read("asked", "Request", s.Asked.At(p2), x.read("p", "Process", p2)))
+									x.premise(func() {
+										x.require(x.read("readIndex", "", s.ReadIndex.At(p2).At(r2).At(i2), x.read("p", "Process", p2), x.read("r", "Request", r2), x.read("i", "Inst", i2)), "be", operand{value: false})
+									})
+									return false
+								}())
+					})
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_Decider",
 		Doc:       "The first commit of an instance was that of a proposal.",
 		Variables: []string{"proposal", "decided", "lowest", "decider"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
-				return (((i1 > 0) && (i1 <= s.Decided)) && ((s.Lowest.At(i1) <= s.Decider.At(i1)) && (s.Proposal.At(s.Decider.At(i1)).At(i1) != 0)) || !((i1 > 0) && (i1 <= s.Decided)) && (s.Decider.At(i1) == 0)) ||
-					fail(&failure, "i=%d", i1)
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
+				return ((i1 > 0) && (i1 <= s.Decided)) && ((s.Lowest.At(i1) <= s.Decider.At(i1)) && (s.Proposal.At(s.Decider.At(i1)).At(i1) != 0)) || !((i1 > 0) && (i1 <= s.Decided)) && (s.Decider.At(i1) == 0)
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+				return (((i2 > 0) && (i2 <= s.Decided)) && ((s.Lowest.At(i2) <= s.Decider.At(i2)) && (s.Proposal.At(s.Decider.At(i2)).At(i2) != 0)) || !((i2 > 0) && (i2 <= s.Decided)) && (s.Decider.At(i2) == 0)) ||
+					func() bool {
+						if (i2 > 0) && (i2 <= s.Decided) {
+							if !(s.Lowest.At(i2) <= s.Decider.At(i2)) {
+								x.require(x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), "be at most", x.read("decider", "Ballot", s.Decider.At(i2), x.read("i", "Inst", i2)))
+							} else {
+								x.require(x.read("proposal", "Value", s.Proposal.At(s.Decider.At(i2)).At(i2), x.read("decider", "Ballot", s.Decider.At(i2), x.read("i", "Inst", i2)), x.read("i", "Inst", i2)), "differ from", operand{sort: "", value: int64(0)})
+							}
+						} else {
+							x.require(x.read("decider", "Ballot", s.Decider.At(i2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+						}
+						return false
+					}()
+			})
 		},
 	},
 	{
 		Name:      "I_DeciderElected",
 		Doc:       "Every quorum of an instance's epoch contains an elector of the ballot that has decided the instance.",
 		Variables: []string{"electors", "decided", "decider", "lastEpoch", "epochEnd", "voters"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
 				return !((i1 > 0) && (i1 <= s.Decided)) ||
 					allMentioned(s.mentionedInst, f.Inst, noLow, i1, func(e1 Inst) bool {
 						return !(((e1 == s.LastEpoch) || (s.EpochEnd.At(e1) != 0)) && (e1 <= i1) && ((s.EpochEnd.At(e1) == 0) || (i1 < s.EpochEnd.At(e1)))) ||
-							(allOf(s.Constants.Quorums(s.Voters.At(e1)), func(q1 NodeSet) bool {
+							allOf(s.Constants.Quorums(s.Voters.At(e1)), func(q1 NodeSet) bool {
 								return !q1.all(nil, func(a1 Node) bool {
 									return !s.Electors.At(s.Decider.At(i1)).At(a1)
 								})
-							}) ||
-								fail(&failure, "i=%d e=%d", i1, e1))
+							})
 					})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allBetween(f.Inst, 0+1, s.Decided, func(i2 Inst) bool {
+				return !((i2 > 0) && (i2 <= s.Decided)) ||
+					allMentioned(s.mentionedInst, f.Inst, noLow, i2, func(e2 Inst) bool {
+						return !(((e2 == s.LastEpoch) || (s.EpochEnd.At(e2) != 0)) && (e2 <= i2) && ((s.EpochEnd.At(e2) == 0) || (i2 < s.EpochEnd.At(e2)))) ||
+							(allOf(s.Constants.Quorums(s.Voters.At(e2)), func(q2 NodeSet) bool {
+								return !q2.all(nil, func(a2 Node) bool {
+									return !s.Electors.At(s.Decider.At(i2)).At(a2)
+								})
+							}) ||
+								func() bool {
+									_ = allOf(s.Constants.Quorums(s.Voters.At(e2)), func(q3 NodeSet) bool {
+										return !q3.all(nil, func(a3 Node) bool {
+											return !s.Electors.At(s.Decider.At(i2)).At(a3)
+										}) ||
+											func() bool {
+												q3.all(nil, func(a4 Node) bool {
+													return func() bool {
+														x.require(x.read("electors", "", s.Electors.At(s.Decider.At(i2)).At(a4), x.read("decider", "Ballot", s.Decider.At(i2), x.read("i", "Inst", i2)), x.read("a", "Node", a4)), "be", operand{value: true})
+														return true
+													}()
+												})
+												return false
+											}()
+									})
+									x.premise(func() {
+										x.require(x.read("i", "Inst", i2), "be at most", operand{sort: "", value: int64(0)})
+										x.require(x.read("i", "Inst", i2), "be above", x.read("decided", "Inst", s.Decided))
+										if e2 == s.LastEpoch {
+											x.require(x.read("e", "Inst", e2), "differ from", x.read("lastEpoch", "Inst", s.LastEpoch))
+										} else {
+											x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)), "be", operand{sort: "", value: int64(0)})
+										}
+										x.require(x.read("e", "Inst", e2), "be above", x.read("i", "Inst", i2))
+										if s.EpochEnd.At(e2) == 0 {
+											x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)), "differ from", operand{sort: "", value: int64(0)})
+										} else {
+											x.require(x.read("i", "Inst", i2), "be at least", x.read("epochEnd", "Inst", s.EpochEnd.At(e2), x.read("e", "Inst", e2)))
+										}
+									})
+									return false
+								}())
+					})
+			})
 		},
 	},
 	{
 		Name:      "I_ConfirmedAsked",
 		Doc:       "Only requests that were sent are confirmed.",
 		Variables: []string{"asked", "confirmed"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 					return allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
-						return (s.Confirmed.At(a1).At(b1).At(p1) <= s.Asked.At(p1)) ||
-							fail(&failure, "a=%d b=%d p=%d", a1, b1, p1)
+						return s.Confirmed.At(a1).At(b1).At(p1) <= s.Asked.At(p1)
 					})
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(a2 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+					return allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p2 Process) bool {
+						return (s.Confirmed.At(a2).At(b2).At(p2) <= s.Asked.At(p2)) ||
+							func() bool {
+								x.require(x.read("confirmed", "Request", s.Confirmed.At(a2).At(b2).At(p2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("p", "Process", p2)), "be at most", x.read("asked", "Request", s.Asked.At(p2), x.read("p", "Process", p2)))
+								return false
+							}()
+					})
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_Confirmed",
 		Doc:       "A node that has confirmed a ballot for a read has not elected a higher one that decided an instance before the read.",
 		Variables: []string{"electors", "decider", "confirmed", "readFloor"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(a1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(a1 Node) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 					return allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
 						return allMentioned(s.mentionedRequest, f.Request, noLow, s.Confirmed.At(a1).At(b1).At(p1), func(r1 Request) bool {
 							return !(r1 <= s.Confirmed.At(a1).At(b1).At(p1)) ||
 								allMentioned(s.mentionedInst, f.Inst, noLow, s.ReadFloor.At(p1).At(r1), func(i1 Inst) bool {
 									return !((i1 <= s.ReadFloor.At(p1).At(r1)) && (s.Decider.At(i1) > b1)) ||
-										(!s.Electors.At(s.Decider.At(i1)).At(a1) ||
-											fail(&failure, "a=%d b=%d p=%d r=%d i=%d", a1, b1, p1, r1, i1))
+										!s.Electors.At(s.Decider.At(i1)).At(a1)
 								})
 						})
 					})
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(a2 Node) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+					return allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p2 Process) bool {
+						return allMentioned(s.mentionedRequest, f.Request, noLow, s.Confirmed.At(a2).At(b2).At(p2), func(r2 Request) bool {
+							return !(r2 <= s.Confirmed.At(a2).At(b2).At(p2)) ||
+								allMentioned(s.mentionedInst, f.Inst, noLow, s.ReadFloor.At(p2).At(r2), func(i2 Inst) bool {
+									return !((i2 <= s.ReadFloor.At(p2).At(r2)) && (s.Decider.At(i2) > b2)) ||
+										(!s.Electors.At(s.Decider.At(i2)).At(a2) ||
+											func() bool {
+												x.require(x.read("electors", "", s.Electors.At(s.Decider.At(i2)).At(a2), x.read("decider", "Ballot", s.Decider.At(i2), x.read("i", "Inst", i2)), x.read("a", "Node", a2)), "be", operand{value: false})
+												x.premise(func() {
+													x.require(x.read("r", "Request", r2), "be above", x.read("confirmed", "Request", s.Confirmed.At(a2).At(b2).At(p2), x.read("a", "Node", a2), x.read("b", "Ballot", b2), x.read("p", "Process", p2)))
+													x.require(x.read("i", "Inst", i2), "be above", x.read("readFloor", "Inst", s.ReadFloor.At(p2).At(r2), x.read("p", "Process", p2), x.read("r", "Request", r2)))
+													x.require(x.read("decider", "Ballot", s.Decider.At(i2), x.read("i", "Inst", i2)), "be at most", x.read("b", "Ballot", b2))
+												})
+												return false
+											}())
+								})
+						})
+					})
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_Awaited",
 		Doc:       "The request for which a peer's request waits covers the reads of that peer.",
 		Variables: []string{"asked", "awaited", "readFloor"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(m1 Process) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(m1 Process) bool {
 				return allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
 					return allMentioned(s.mentionedRequest, f.Request, noLow, noHigh, func(r1 Request) bool {
 						return allMentioned(s.mentionedRequest, f.Request, r1, noHigh, func(s1 Request) bool {
 							return !((s.Awaited.At(m1).At(p1).At(s1) != 0) && (r1 <= s1)) ||
-								(((s1 <= s.Asked.At(p1)) && (s.ReadFloor.At(p1).At(r1) <= s.ReadFloor.At(m1).At(s.Awaited.At(m1).At(p1).At(s1)))) ||
-									fail(&failure, "m=%d p=%d r=%d s=%d", m1, p1, r1, s1))
+								((s1 <= s.Asked.At(p1)) && (s.ReadFloor.At(p1).At(r1) <= s.ReadFloor.At(m1).At(s.Awaited.At(m1).At(p1).At(s1))))
 						})
 					})
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(m2 Process) bool {
+				return allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p2 Process) bool {
+					return allMentioned(s.mentionedRequest, f.Request, noLow, noHigh, func(r2 Request) bool {
+						return allMentioned(s.mentionedRequest, f.Request, r2, noHigh, func(s2 Request) bool {
+							return !((s.Awaited.At(m2).At(p2).At(s2) != 0) && (r2 <= s2)) ||
+								(((s2 <= s.Asked.At(p2)) && (s.ReadFloor.At(p2).At(r2) <= s.ReadFloor.At(m2).At(s.Awaited.At(m2).At(p2).At(s2)))) ||
+									func() bool {
+										if !(s2 <= s.Asked.At(p2)) {
+											x.require(x.read("s", "Request", s2), "be at most", x.read("asked", "Request", s.Asked.At(p2), x.read("p", "Process", p2)))
+										} else {
+											x.require(x.read("readFloor", "Inst", s.ReadFloor.At(p2).At(r2), x.read("p", "Process", p2), x.read("r", "Request", r2)), "be at most", x.read("readFloor", "Inst", s.ReadFloor.At(m2).At(s.Awaited.At(m2).At(p2).At(s2)), x.read("m", "Process", m2), x.read("awaited", "Request", s.Awaited.At(m2).At(p2).At(s2), x.read("m", "Process", m2), x.read("p", "Process", p2), x.read("s", "Request", s2))))
+										}
+										x.premise(func() {
+											x.require(x.read("awaited", "Request", s.Awaited.At(m2).At(p2).At(s2), x.read("m", "Process", m2), x.read("p", "Process", p2), x.read("s", "Request", s2)), "be", operand{sort: "", value: int64(0)})
+											x.require(x.read("r", "Request", r2), "be above", x.read("s", "Request", s2))
+										})
+										return false
+									}())
+						})
+					})
+				})
+			})
 		},
 	},
 	{
 		Name:      "I_ReadIndex",
 		Doc:       "A read index covers the reads that wait for its request or for an earlier one.",
 		Variables: []string{"drifted", "readIndex", "readFloor", "leaseUsed"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = !(!s.Drifted || !s.LeaseUsed) ||
+		Holds: func(s *State, f *Focus) bool {
+			return !(!s.Drifted || !s.LeaseUsed) ||
 				allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p1 Process) bool {
 					return allMentioned(s.mentionedRequest, f.Request, noLow, noHigh, func(r1 Request) bool {
 						return allMentioned(s.mentionedRequest, f.Request, r1, noHigh, func(s1 Request) bool {
 							return !(r1 <= s1) ||
 								allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 									return !s.ReadIndex.At(p1).At(s1).At(i1) ||
-										((s.ReadFloor.At(p1).At(r1) <= i1) ||
-											fail(&failure, "p=%d r=%d s=%d i=%d", p1, r1, s1, i1))
+										(s.ReadFloor.At(p1).At(r1) <= i1)
 								})
 						})
 					})
 				})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = !(!s.Drifted || !s.LeaseUsed) ||
+				allMentioned(s.mentionedProcess, f.Process, noLow, noHigh, func(p2 Process) bool {
+					return allMentioned(s.mentionedRequest, f.Request, noLow, noHigh, func(r2 Request) bool {
+						return allMentioned(s.mentionedRequest, f.Request, r2, noHigh, func(s2 Request) bool {
+							return !(r2 <= s2) ||
+								allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+									return !s.ReadIndex.At(p2).At(s2).At(i2) ||
+										((s.ReadFloor.At(p2).At(r2) <= i2) ||
+											func() bool {
+												x.require(x.read("readFloor", "Inst", s.ReadFloor.At(p2).At(r2), x.read("p", "Process", p2), x.read("r", "Request", r2)), "be at most", x.read("i", "Inst", i2))
+												x.premise(func() {
+													if !s.Drifted {
+														x.require(x.read("drifted", "", s.Drifted), "be", operand{value: true})
+													} else {
+														x.require(x.read("leaseUsed", "", s.LeaseUsed), "be", operand{value: true})
+													}
+													x.require(x.read("readIndex", "", s.ReadIndex.At(p2).At(s2).At(i2), x.read("p", "Process", p2), x.read("s", "Request", s2), x.read("i", "Inst", i2)), "be", operand{value: false})
+													x.require(x.read("r", "Request", r2), "be above", x.read("s", "Request", s2))
+												})
+												return false
+											}())
+								})
+						})
+					})
+				})
 		},
 	},
 	{
 		Name:      "I_NoStaleRead",
 		Doc:       "No read has been stale.",
 		Variables: []string{"drifted", "leaseUsed", "staleRead"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if !(!(!s.Drifted || !s.LeaseUsed) || !s.StaleRead) {
-				failure = "the formula is false"
-			}
-			return failure
+		Holds: func(s *State, f *Focus) bool {
+			return !(!s.Drifted || !s.LeaseUsed) || !s.StaleRead
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			x.require(x.read("staleRead", "", s.StaleRead), "be", operand{value: false})
+			x.premise(func() {
+				if !s.Drifted {
+					x.require(x.read("drifted", "", s.Drifted), "be", operand{value: true})
+				} else {
+					x.require(x.read("leaseUsed", "", s.LeaseUsed), "be", operand{value: true})
+				}
+			})
 		},
 	},
 }
@@ -2816,11 +4605,8 @@ var Theorems = []Property{
 		Name:      "T_Agreement",
 		Doc:       "Two ballots in which a quorum has voted for an instance have proposed the same value.",
 		Variables: []string{"ballotEpoch", "proposal", "vote", "voters"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
 				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(c1 Ballot) bool {
 					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i1 Inst) bool {
 						return !(!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b1))), func(q1 NodeSet) bool {
@@ -2832,135 +4618,351 @@ var Theorems = []Property{
 								return s.Vote.At(a2).At(c1).At(i1)
 							})
 						})) ||
-							((s.Proposal.At(b1).At(i1) == s.Proposal.At(c1).At(i1)) ||
-								fail(&failure, "b=%d c=%d i=%d", b1, c1, i1))
+							(s.Proposal.At(b1).At(i1) == s.Proposal.At(c1).At(i1))
 					})
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+				return allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(c2 Ballot) bool {
+					return allMentioned(s.mentionedInst, f.Inst, noLow, noHigh, func(i2 Inst) bool {
+						return !(!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b2))), func(q5 NodeSet) bool {
+							return !q5.all(nil, func(a7 Node) bool {
+								return s.Vote.At(a7).At(b2).At(i2)
+							})
+						}) && !allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(c2))), func(q6 NodeSet) bool {
+							return !q6.all(nil, func(a8 Node) bool {
+								return s.Vote.At(a8).At(c2).At(i2)
+							})
+						})) ||
+							((s.Proposal.At(b2).At(i2) == s.Proposal.At(c2).At(i2)) ||
+								func() bool {
+									x.require(x.read("proposal", "Value", s.Proposal.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", x.read("proposal", "Value", s.Proposal.At(c2).At(i2), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)))
+									x.premise(func() {
+										_ = !allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(b2))), func(q3 NodeSet) bool {
+											return !q3.all(nil, func(a4 Node) bool {
+												return s.Vote.At(a4).At(b2).At(i2)
+											}) ||
+												func() bool {
+													q3.all(nil, func(a3 Node) bool {
+														return func() bool {
+															x.require(x.read("vote", "", s.Vote.At(a3).At(b2).At(i2), x.read("a", "Node", a3), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{value: false})
+															return true
+														}()
+													})
+													return false
+												}()
+										})
+										_ = !allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(c2))), func(q4 NodeSet) bool {
+											return !q4.all(nil, func(a6 Node) bool {
+												return s.Vote.At(a6).At(c2).At(i2)
+											}) ||
+												func() bool {
+													q4.all(nil, func(a5 Node) bool {
+														return func() bool {
+															x.require(x.read("vote", "", s.Vote.At(a5).At(c2).At(i2), x.read("a", "Node", a5), x.read("c", "Ballot", c2), x.read("i", "Inst", i2)), "be", operand{value: false})
+															return true
+														}()
+													})
+													return false
+												}()
+										})
+									})
+									return false
+								}())
+					})
+				})
+			})
 		},
 	},
 	{
 		Name:      "T_CommittedIsChosen",
 		Doc:       "Every value that a node has committed is the one for which a quorum has voted.",
 		Variables: []string{"value", "commit", "ballotEpoch", "proposal", "vote", "lowest", "voters"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.nodes.all(f.Node, func(n1 Node) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return s.nodes.all(f.Node, func(n1 Node) bool {
 				return allBetween(f.Inst, 0+1, s.Commit.At(n1), func(i1 Inst) bool {
 					return !((i1 > 0) && (i1 <= s.Commit.At(n1))) ||
-						((!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i1)))), func(q1 NodeSet) bool {
+						(!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i1)))), func(q1 NodeSet) bool {
 							return !q1.all(nil, func(a1 Node) bool {
 								return s.Vote.At(a1).At(s.Lowest.At(i1)).At(i1)
 							})
-						}) && (s.Value.At(n1).At(i1) == s.Proposal.At(s.Lowest.At(i1)).At(i1))) ||
-							fail(&failure, "n=%d i=%d", n1, i1))
+						}) && (s.Value.At(n1).At(i1) == s.Proposal.At(s.Lowest.At(i1)).At(i1)))
 				})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.nodes.all(f.Node, func(n2 Node) bool {
+				return allBetween(f.Inst, 0+1, s.Commit.At(n2), func(i2 Inst) bool {
+					return !((i2 > 0) && (i2 <= s.Commit.At(n2))) ||
+						((!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i2)))), func(q2 NodeSet) bool {
+							return !q2.all(nil, func(a2 Node) bool {
+								return s.Vote.At(a2).At(s.Lowest.At(i2)).At(i2)
+							})
+						}) && (s.Value.At(n2).At(i2) == s.Proposal.At(s.Lowest.At(i2)).At(i2))) ||
+							func() bool {
+								if allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i2)))), func(q4 NodeSet) bool {
+									return !q4.all(nil, func(a4 Node) bool {
+										return s.Vote.At(a4).At(s.Lowest.At(i2)).At(i2)
+									})
+								}) {
+									allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i2)))), func(q3 NodeSet) bool {
+										return func() bool {
+											_ = q3.all(nil, func(a3 Node) bool {
+												return s.Vote.At(a3).At(s.Lowest.At(i2)).At(i2) ||
+													func() bool {
+														x.require(x.read("vote", "", s.Vote.At(a3).At(s.Lowest.At(i2)).At(i2), x.read("a", "Node", a3), x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), x.read("i", "Inst", i2)), "be", operand{value: true})
+														return false
+													}()
+											})
+											return true
+										}()
+									})
+								} else {
+									x.require(x.read("value", "Value", s.Value.At(n2).At(i2), x.read("n", "Node", n2), x.read("i", "Inst", i2)), "be", x.read("proposal", "Value", s.Proposal.At(s.Lowest.At(i2)).At(i2), x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), x.read("i", "Inst", i2)))
+								}
+								x.premise(func() {
+									x.require(x.read("i", "Inst", i2), "be at most", operand{sort: "", value: int64(0)})
+									x.require(x.read("i", "Inst", i2), "be above", x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)))
+								})
+								return false
+							}())
+				})
+			})
 		},
 	},
 	{
 		Name:      "T_AcknowledgedKept",
 		Doc:       "An acknowledged update is never lost. Its instance remains chosen with the value of its first commit, and no later master proposes another value.",
 		Variables: []string{"ballotEpoch", "proposal", "vote", "decided", "chosen", "lowest", "voters"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
 				return !((i1 > 0) && (i1 <= s.Decided)) ||
 					allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b1 Ballot) bool {
-						return (!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i1)))), func(q1 NodeSet) bool {
+						return !allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i1)))), func(q1 NodeSet) bool {
 							return !q1.all(nil, func(a1 Node) bool {
 								return s.Vote.At(a1).At(s.Lowest.At(i1)).At(i1)
 							})
-						}) && (s.Proposal.At(s.Lowest.At(i1)).At(i1) == s.Chosen.At(i1)) && (!((b1 >= s.Lowest.At(i1)) && (s.Proposal.At(b1).At(i1) != 0)) || (s.Proposal.At(b1).At(i1) == s.Chosen.At(i1)))) ||
-							fail(&failure, "i=%d b=%d", i1, b1)
+						}) && (s.Proposal.At(s.Lowest.At(i1)).At(i1) == s.Chosen.At(i1)) && (!((b1 >= s.Lowest.At(i1)) && (s.Proposal.At(b1).At(i1) != 0)) || (s.Proposal.At(b1).At(i1) == s.Chosen.At(i1)))
 					})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allBetween(f.Inst, 0+1, s.Decided, func(i2 Inst) bool {
+				return !((i2 > 0) && (i2 <= s.Decided)) ||
+					allMentioned(s.mentionedBallot, f.Ballot, noLow, noHigh, func(b2 Ballot) bool {
+						return (!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i2)))), func(q2 NodeSet) bool {
+							return !q2.all(nil, func(a2 Node) bool {
+								return s.Vote.At(a2).At(s.Lowest.At(i2)).At(i2)
+							})
+						}) && (s.Proposal.At(s.Lowest.At(i2)).At(i2) == s.Chosen.At(i2)) && (!((b2 >= s.Lowest.At(i2)) && (s.Proposal.At(b2).At(i2) != 0)) || (s.Proposal.At(b2).At(i2) == s.Chosen.At(i2)))) ||
+							func() bool {
+								if !(!allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i2)))), func(q5 NodeSet) bool {
+									return !q5.all(nil, func(a5 Node) bool {
+										return s.Vote.At(a5).At(s.Lowest.At(i2)).At(i2)
+									})
+								}) && (s.Proposal.At(s.Lowest.At(i2)).At(i2) == s.Chosen.At(i2))) {
+									if allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i2)))), func(q4 NodeSet) bool {
+										return !q4.all(nil, func(a4 Node) bool {
+											return s.Vote.At(a4).At(s.Lowest.At(i2)).At(i2)
+										})
+									}) {
+										allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i2)))), func(q3 NodeSet) bool {
+											return func() bool {
+												_ = q3.all(nil, func(a3 Node) bool {
+													return s.Vote.At(a3).At(s.Lowest.At(i2)).At(i2) ||
+														func() bool {
+															x.require(x.read("vote", "", s.Vote.At(a3).At(s.Lowest.At(i2)).At(i2), x.read("a", "Node", a3), x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), x.read("i", "Inst", i2)), "be", operand{value: true})
+															return false
+														}()
+												})
+												return true
+											}()
+										})
+									} else {
+										x.require(x.read("proposal", "Value", s.Proposal.At(s.Lowest.At(i2)).At(i2), x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)), x.read("i", "Inst", i2)), "be", x.read("chosen", "Value", s.Chosen.At(i2), x.read("i", "Inst", i2)))
+									}
+								} else {
+									x.require(x.read("proposal", "Value", s.Proposal.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", x.read("chosen", "Value", s.Chosen.At(i2), x.read("i", "Inst", i2)))
+									x.premise(func() {
+										x.require(x.read("b", "Ballot", b2), "be below", x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)))
+										x.require(x.read("proposal", "Value", s.Proposal.At(b2).At(i2), x.read("b", "Ballot", b2), x.read("i", "Inst", i2)), "be", operand{sort: "", value: int64(0)})
+									})
+								}
+								x.premise(func() {
+									x.require(x.read("i", "Inst", i2), "be at most", operand{sort: "", value: int64(0)})
+									x.require(x.read("i", "Inst", i2), "be above", x.read("decided", "Inst", s.Decided))
+								})
+								return false
+							}()
+					})
+			})
 		},
 	},
 	{
 		Name:      "T_NoSilentLoss",
 		Doc:       "Every quorum of the voters that decided an instance contains a disk that has the instance in its checkpoint or its log, or that has marked the entry as lost. The theorem does not claim that a copy survives, because Restart allows corruption to destroy all of them.",
 		Variables: []string{"diskBallot", "snapshot", "ballotEpoch", "decided", "lowest", "voters"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
+		Holds: func(s *State, f *Focus) bool {
+			return allBetween(f.Inst, 0+1, s.Decided, func(i1 Inst) bool {
 				return !((i1 > 0) && (i1 <= s.Decided)) ||
-					(allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i1)))), func(q1 NodeSet) bool {
+					allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i1)))), func(q1 NodeSet) bool {
 						return !q1.all(nil, func(a1 Node) bool {
 							return !((i1 <= s.Snapshot.At(a1)) || (s.DiskBallot.At(a1).At(i1) >= s.Lowest.At(i1)))
 						})
-					}) ||
-						fail(&failure, "i=%d", i1))
+					})
 			})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = allBetween(f.Inst, 0+1, s.Decided, func(i2 Inst) bool {
+				return !((i2 > 0) && (i2 <= s.Decided)) ||
+					(allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i2)))), func(q2 NodeSet) bool {
+						return !q2.all(nil, func(a2 Node) bool {
+							return !((i2 <= s.Snapshot.At(a2)) || (s.DiskBallot.At(a2).At(i2) >= s.Lowest.At(i2)))
+						})
+					}) ||
+						func() bool {
+							_ = allOf(s.Constants.Quorums(s.Voters.At(s.BallotEpoch.At(s.Lowest.At(i2)))), func(q3 NodeSet) bool {
+								return !q3.all(nil, func(a3 Node) bool {
+									return !((i2 <= s.Snapshot.At(a3)) || (s.DiskBallot.At(a3).At(i2) >= s.Lowest.At(i2)))
+								}) ||
+									func() bool {
+										q3.all(nil, func(a4 Node) bool {
+											return func() bool {
+												x.require(x.read("i", "Inst", i2), "be at most", x.read("snapshot", "Inst", s.Snapshot.At(a4), x.read("a", "Node", a4)))
+												x.require(x.read("diskBallot", "Ballot", s.DiskBallot.At(a4).At(i2), x.read("a", "Node", a4), x.read("i", "Inst", i2)), "be at least", x.read("lowest", "Ballot", s.Lowest.At(i2), x.read("i", "Inst", i2)))
+												return true
+											}()
+										})
+										return false
+									}()
+							})
+							x.premise(func() {
+								x.require(x.read("i", "Inst", i2), "be at most", operand{sort: "", value: int64(0)})
+								x.require(x.read("i", "Inst", i2), "be above", x.read("decided", "Inst", s.Decided))
+							})
+							return false
+						}())
+			})
 		},
 	},
 	{
 		Name:      "T_OneLease",
 		Doc:       "While the clocks keep their bound, at most one master holds a lease. A lease ends with its epoch. Former voters that lag behind can still grant one, but T_OneReader shows that it allows no reads.",
 		Variables: []string{"epoch", "master", "clock", "drifted", "leaseEnd", "decided", "epochEnd"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.Drifted ||
+		Holds: func(s *State, f *Focus) bool {
+			return s.Drifted ||
 				s.nodes.all(f.Node, func(n1 Node) bool {
 					return !(s.Master.At(n1) && (s.LeaseEnd.At(n1) > s.Clock.At(n1)) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
 						s.nodes.all(f.Node, func(m1 Node) bool {
 							return !(s.Master.At(m1) && (s.LeaseEnd.At(m1) > s.Clock.At(m1)) && !((s.EpochEnd.At(s.Epoch.At(m1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(m1))))) ||
-								((n1 == m1) ||
-									fail(&failure, "n=%d m=%d", n1, m1))
+								(n1 == m1)
 						})
 				})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.Drifted ||
+				s.nodes.all(f.Node, func(n2 Node) bool {
+					return !(s.Master.At(n2) && (s.LeaseEnd.At(n2) > s.Clock.At(n2)) && !((s.EpochEnd.At(s.Epoch.At(n2)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n2))))) ||
+						s.nodes.all(f.Node, func(m2 Node) bool {
+							return !(s.Master.At(m2) && (s.LeaseEnd.At(m2) > s.Clock.At(m2)) && !((s.EpochEnd.At(s.Epoch.At(m2)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(m2))))) ||
+								((n2 == m2) ||
+									func() bool {
+										x.require(x.read("n", "Node", n2), "be", x.read("m", "Node", m2))
+										x.premise(func() {
+											x.require(x.read("drifted", "", s.Drifted), "be", operand{value: true})
+											x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+											x.require(x.read("leaseEnd", "Time", s.LeaseEnd.At(n2), x.read("n", "Node", n2)), "be at most", x.read("clock", "Time", s.Clock.At(n2), x.read("n", "Node", n2)))
+											if !(s.EpochEnd.At(s.Epoch.At(n2)) != 0) {
+												x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))), "differ from", operand{sort: "", value: int64(0)})
+											} else {
+												x.require(x.combine(x.read("decided", "Inst", s.Decided), "+", operand{sort: "", value: int64(1)}, s.Decided+1), "be at least", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))))
+											}
+											x.require(x.read("master", "", s.Master.At(m2), x.read("m", "Node", m2)), "be", operand{value: false})
+											x.require(x.read("leaseEnd", "Time", s.LeaseEnd.At(m2), x.read("m", "Node", m2)), "be at most", x.read("clock", "Time", s.Clock.At(m2), x.read("m", "Node", m2)))
+											if !(s.EpochEnd.At(s.Epoch.At(m2)) != 0) {
+												x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(m2)), x.read("epoch", "Inst", s.Epoch.At(m2), x.read("m", "Node", m2))), "differ from", operand{sort: "", value: int64(0)})
+											} else {
+												x.require(x.combine(x.read("decided", "Inst", s.Decided), "+", operand{sort: "", value: int64(1)}, s.Decided+1), "be at least", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(m2)), x.read("epoch", "Inst", s.Epoch.At(m2), x.read("m", "Node", m2))))
+											}
+										})
+										return false
+									}())
+						})
+				})
 		},
 	},
 	{
 		Name:      "T_OneReader",
 		Doc:       "While the clocks keep their bound, only the holder of the lease may serve reads locally.",
 		Variables: []string{"commit", "epoch", "master", "barrier", "clock", "drifted", "leaseEnd", "decided", "epochEnd"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if f == nil {
-				f = &Focus{}
-			}
-			_ = s.Drifted ||
+		Holds: func(s *State, f *Focus) bool {
+			return s.Drifted ||
 				s.nodes.all(f.Node, func(n1 Node) bool {
 					return !(s.Master.At(n1) && (s.Commit.At(n1) >= s.Barrier.At(n1)) && (s.Epoch.At(n1) <= (s.Commit.At(n1) + 1)) && ((s.EpochEnd.At(s.Epoch.At(n1)) == 0) || ((s.Commit.At(n1) + 1) < s.EpochEnd.At(s.Epoch.At(n1)))) && (s.LeaseEnd.At(n1) > s.Clock.At(n1))) ||
-						((s.Master.At(n1) && (s.LeaseEnd.At(n1) > s.Clock.At(n1)) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1))))) ||
-							fail(&failure, "n=%d", n1))
+						(s.Master.At(n1) && (s.LeaseEnd.At(n1) > s.Clock.At(n1)) && !((s.EpochEnd.At(s.Epoch.At(n1)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n1)))))
 				})
-			return failure
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			_ = s.Drifted ||
+				s.nodes.all(f.Node, func(n2 Node) bool {
+					return !(s.Master.At(n2) && (s.Commit.At(n2) >= s.Barrier.At(n2)) && (s.Epoch.At(n2) <= (s.Commit.At(n2) + 1)) && ((s.EpochEnd.At(s.Epoch.At(n2)) == 0) || ((s.Commit.At(n2) + 1) < s.EpochEnd.At(s.Epoch.At(n2)))) && (s.LeaseEnd.At(n2) > s.Clock.At(n2))) ||
+						((s.Master.At(n2) && (s.LeaseEnd.At(n2) > s.Clock.At(n2)) && !((s.EpochEnd.At(s.Epoch.At(n2)) != 0) && ((s.Decided + 1) >= s.EpochEnd.At(s.Epoch.At(n2))))) ||
+							func() bool {
+								if !(s.Master.At(n2) && (s.LeaseEnd.At(n2) > s.Clock.At(n2))) {
+									if !s.Master.At(n2) {
+										x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: true})
+									} else {
+										x.require(x.read("leaseEnd", "Time", s.LeaseEnd.At(n2), x.read("n", "Node", n2)), "be above", x.read("clock", "Time", s.Clock.At(n2), x.read("n", "Node", n2)))
+									}
+								} else {
+									x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))), "be", operand{sort: "", value: int64(0)})
+									x.require(x.combine(x.read("decided", "Inst", s.Decided), "+", operand{sort: "", value: int64(1)}, s.Decided+1), "be below", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))))
+								}
+								x.premise(func() {
+									x.require(x.read("drifted", "", s.Drifted), "be", operand{value: true})
+									x.require(x.read("master", "", s.Master.At(n2), x.read("n", "Node", n2)), "be", operand{value: false})
+									x.require(x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)), "be below", x.read("barrier", "Inst", s.Barrier.At(n2), x.read("n", "Node", n2)))
+									x.require(x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2)), "be above", x.combine(x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(n2)+1))
+									if s.EpochEnd.At(s.Epoch.At(n2)) == 0 {
+										x.require(x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))), "differ from", operand{sort: "", value: int64(0)})
+									} else {
+										x.require(x.combine(x.read("commit", "Inst", s.Commit.At(n2), x.read("n", "Node", n2)), "+", operand{sort: "", value: int64(1)}, s.Commit.At(n2)+1), "be at least", x.read("epochEnd", "Inst", s.EpochEnd.At(s.Epoch.At(n2)), x.read("epoch", "Inst", s.Epoch.At(n2), x.read("n", "Node", n2))))
+									}
+									x.require(x.read("leaseEnd", "Time", s.LeaseEnd.At(n2), x.read("n", "Node", n2)), "be at most", x.read("clock", "Time", s.Clock.At(n2), x.read("n", "Node", n2)))
+								})
+								return false
+							}())
+				})
 		},
 	},
 	{
 		Name:      "T_ConfirmedReads",
 		Doc:       "Whatever the clocks do, every confirmed read, on the master or on a follower, includes all instances that any master had committed when it arrived. With T_CommittedIsChosen, reads are linearizable.",
 		Variables: []string{"leaseUsed", "staleRead"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if !(s.LeaseUsed || !s.StaleRead) {
-				failure = "the formula is false"
-			}
-			return failure
+		Holds: func(s *State, f *Focus) bool {
+			return s.LeaseUsed || !s.StaleRead
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			x.require(x.read("staleRead", "", s.StaleRead), "be", operand{value: false})
+			x.premise(func() {
+				x.require(x.read("leaseUsed", "", s.LeaseUsed), "be", operand{value: true})
+			})
 		},
 	},
 	{
 		Name:      "T_LeaseReads",
 		Doc:       "While the clocks keep their bound, the same holds if some or all reads rely on the lease.",
 		Variables: []string{"drifted", "staleRead"},
-		Check: func(s *State, f *Focus) (failure string) {
-			if !(s.Drifted || !s.StaleRead) {
-				failure = "the formula is false"
-			}
-			return failure
+		Holds: func(s *State, f *Focus) bool {
+			return s.Drifted || !s.StaleRead
+		},
+		Explain: func(s *State, f *Focus, x *Explanation) {
+			x.require(x.read("staleRead", "", s.StaleRead), "be", operand{value: false})
+			x.premise(func() {
+				x.require(x.read("drifted", "", s.Drifted), "be", operand{value: true})
+			})
 		},
 	},
 }

@@ -9,6 +9,8 @@ type Action interface {
 	// Check returns the first guard that is false in s, or nil if the step is enabled. It skips the
 	// guard s.Ignored. It does not modify s and does not allocate.
 	Check(s *State) *Rule
+	// Explain records why Check has returned the rule for the same state.
+	Explain(s *State, rule *Rule, x *Explanation)
 	// Apply performs the updates without checking the guards. All new values are computed in the state
 	// before the step.
 	Apply(s *State)
@@ -28,14 +30,22 @@ func (r *Rule) String() string {
 	return r.Action + "/" + strings.Join(r.Names, ",") + ": " + r.Text
 }
 
+// Citation returns the words with which a failure report identifies the rule. They omit the names, which
+// suggest particular bugs although any bug may violate the rule.
+func (r *Rule) Citation() string { return "the rule of " + r.Action + ` "` + r.Text + `"` }
+
+// ActionDoc returns the comment of the rule's action, which defines its arguments.
+func (r *Rule) ActionDoc() string { return meanings[r.Action] }
+
 // Property is an invariant or a theorem.
 type Property struct {
 	Name, Doc string
 	// Variables lists the variables that occur in the formula, by their names in the module.
 	Variables []string
-	// Check returns "" if the property holds. Otherwise it returns values of the leading universally
-	// quantified variables for which the property is false, such as "n=2 i=17". The Focus may be nil.
-	Check func(*State, *Focus) string
+	// Holds reports whether the property is true within the Focus.
+	Holds func(*State, *Focus) bool
+	// Explain records why Holds has returned false for the same arguments.
+	Explain func(*State, *Focus, *Explanation)
 }
 
 // Init returns the initial state.

@@ -122,6 +122,9 @@ func TestCorrectStepsAreEnabledAndWrongStepsBreakTheirRule(t *testing.T) {
 		}
 		require.NotNil(t, rule, w.rule)
 		require.Contains(t, rule.Names, w.rule)
+		x := plainExplanation()
+		step.Explain(s, rule, x)
+		require.NotEmpty(t, x.Unmet, w.rule)
 		lenient := s.Clone()
 		lenient.Ignored = rule
 		require.NotSame(t, rule, step.Check(lenient))
@@ -133,7 +136,7 @@ func TestPropertiesHoldInEveryStateOfTheScript(t *testing.T) {
 	last := runScript(func(s *State, _ Action) { states = append(states, s.Clone()) })
 	for index, s := range append(states, last) {
 		for _, p := range slices.Concat(Invariants, Theorems) {
-			require.Empty(t, p.Check(s, nil), "%s before step %d", p.Name, index)
+			require.True(t, p.Holds(s, &Focus{}), "%s before step %d", p.Name, index)
 		}
 	}
 	require.Zero(t, states[0].Promised.At(0))
@@ -146,21 +149,22 @@ func TestViolationIsReportedWithinTheFocus(t *testing.T) {
 	s := runScript(func(*State, Action) {})
 	s.Value.Edit(1).Set(2, 5)
 	p := Theorems[slices.IndexFunc(Theorems, func(p Property) bool { return p.Name == "T_CommittedIsChosen" })]
-	require.Equal(t, "n=1 i=2", p.Check(s, nil))
-	require.Equal(t, "n=1 i=2", p.Check(s, &Focus{Inst: []Inst{2, 99}}))
-	require.Empty(t, p.Check(s, &Focus{Inst: []Inst{1}}))
-	require.Empty(t, p.Check(s, &Focus{Node: []Node{0, 2}}))
+	require.False(t, p.Holds(s, &Focus{}))
+	require.False(t, p.Holds(s, &Focus{Inst: []Inst{2, 99}}))
+	require.True(t, p.Holds(s, &Focus{Inst: []Inst{1}}))
+	require.True(t, p.Holds(s, &Focus{Node: []Node{0, 2}}))
 }
 
 func TestChecksAndCopiesDoNotAllocate(t *testing.T) {
 	var target State
+	var everything Focus
 	properties := slices.Concat(Invariants, Theorems)
 	runScript(func(s *State, step Action) {
 		require.Zero(t, testing.AllocsPerRun(5, func() {
 			step.Check(s)
 			s.CopyTo(&target)
 			for _, p := range properties {
-				p.Check(s, nil)
+				p.Holds(s, &everything)
 			}
 		}), step.Name())
 	})

@@ -1,7 +1,6 @@
 package proved
 
 import (
-	"fmt"
 	"math"
 	"math/bits"
 	"slices"
@@ -91,10 +90,4 @@ func choose[T any](condition bool, then, otherwise T) T {
 		return then
 	}
 	return otherwise
-}
-
-// fail records the values for which a property is false, and returns false.
-func fail(failure *string, format string, values ...any) bool {
-	*failure = fmt.Sprintf(format, values...)
-	return false
 }

@@ -12,7 +12,7 @@ import (
 // specification allows it. If a node sends anything else, its peer's Take or Install is rejected.
 func (r *Run) sendCommitted(n proved.Node, after proved.Inst) {
 	for i := max(after, r.spec.Snapshot.At(n)) + 1; i <= r.spec.Commit.At(n); i++ {
-		take(r, proved.Send{N: n, I: i})
+		attempt(r, proved.Send{N: n, I: i})
 	}
 }
 
@@ -27,10 +27,10 @@ func (r *Run) noteStart(s *seat, disk Disk, found []core.Event) {
 
 // takeChosen takes the action Take. After a repair or a rollback, the logs can contain chosen entries
 // that no node has committed with the same ballot. Such an entry must satisfy the guard of Salvage.
-func (r *Run) takeChosen(step proved.Take) *proved.Rule {
+func (r *Run) takeChosen(step proved.Take) *violation {
 	if r.maySalvage && r.spec.SentEntry.At(step.B).At(step.I) != step.V {
-		if rule := r.salvage(proved.Salvage{B: step.B, I: step.I, V: step.V}); rule != nil {
-			return rule
+		if violated := r.salvage(proved.Salvage{B: step.B, I: step.I, V: step.V}); violated != nil {
+			return violated
 		}
 	}
 	return take(r, step)

@@ -1,6 +1,7 @@
 package refine
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -40,24 +41,95 @@ func describeEvent(e *core.Event) string {
 		"{round}", strconv.FormatUint(e.Round, 10)).Replace(actionDescriptions[e.Action])
 }
 
-// describeRestart describes a restart that violates the given rule. found is as for [Run.Restart].
-func (r *Run) describeRestart(step *proved.Restart, found []core.Event, rule *proved.Rule) string {
-	if slices.Contains(rule.Names, "quarantine-skipped") {
-		required := (26*step.T + 24) / 25 // see Outlasts in the specification
-		return fmt.Sprintf("restarted with a quarantine of %v, but its lease period of %v requires %v",
-			time.Duration(step.End-r.spec.Clock.At(step.N)), time.Duration(step.T), time.Duration(required))
-	}
+// describeRestart describes a restart. found is as for [Run.Restart].
+func describeRestart(found []core.Event) string {
 	return fmt.Sprintf("restarted with promised ballot %v, commit index %d and %d entries above it",
 		found[0].Promised, found[0].Commit, len(found)-1)
 }
 
+// violation is a guard that is false, with the values that make it false.
+type violation struct {
+	rule   *proved.Rule
+	values proved.Explanation
+}
+
 // explain returns the message for a step that violates a rule. did describes the step.
-func (r *Run) explain(at core.Seat, did string, rule *proved.Rule) string {
-	n := r.seats[at].node
-	return fmt.Sprintf("n%d %s. Spec action %s is not enabled, because this guard is false: %q (rule %s). In the spec, n%d is %s. "+
-		"Its synced promise is %v, and its last grant is to ballot %v",
-		at, did, rule.Action, rule.Text, strings.Join(rule.Names, ", "), at, r.describeNode(n),
-		coreBallot(r.spec.DiskPromise.At(n)), coreBallot(r.spec.Grant.At(n)))
+func (r *Run) explain(at core.Seat, did string, v *violation) string {
+	return fmt.Sprintf("n%d %s, which violates %s%s\nIn the spec, n%d is %s.\n%s",
+		at, did, v.rule.Citation(), describeValues(&v.values), at, r.describeNode(r.seats[at].node), v.rule.ActionDoc())
+}
+
+// maxListed limits the comparisons and the facts in a message, because a formula can range over the whole log.
+const maxListed = 8
+
+// describeValues returns a line for each comparison and each fact. Each line begins with a line break.
+func describeValues(x *proved.Explanation) string {
+	return listLines(x.Unmet, "\n", "\nor: ") + listLines(x.Facts, "\n  ", "\n  ")
+}
+
+func listLines(lines []string, prefix, separator string) string {
+	if len(lines) == 0 {
+		return ""
+	}
+	if len(lines) > maxListed {
+		lines = append(lines[:maxListed:maxListed], fmt.Sprintf("(%d more)", len(lines)-maxListed))
+	}
+	return prefix + strings.Join(lines, separator)
+}
+
+// format returns a value of the specification in the notation of traces. See [proved.Explanation].
+func (r *Run) format(sort string, value any) string {
+	var members []string
+	switch v := value.(type) {
+	case int64:
+		return r.formatNumber(sort, v)
+	case proved.NodeSet:
+		for n := range v.All() {
+			members = append(members, r.nodeName(n))
+		}
+	case []proved.NodeSet:
+		for _, set := range v {
+			members = append(members, r.format("", set))
+		}
+	default:
+		return fmt.Sprint(value)
+	}
+	return "{" + strings.Join(members, ", ") + "}"
+}
+
+func (r *Run) formatNumber(sort string, number int64) string {
+	switch {
+	case sort == "Node":
+		return r.nodeName(number)
+	case sort == "Ballot":
+		return coreBallot(number).String()
+	case sort == "Time":
+		return time.Duration(number).String()
+	case sort == "Process":
+		return fmt.Sprintf("process %08x", uint32(number))
+	case sort == "Value" && number != 0:
+		return r.valueName(uint64(number))
+	default:
+		return strconv.FormatInt(number, 10)
+	}
+}
+
+func (r *Run) valueName(hash uint64) string {
+	name := fmt.Sprintf("value %08x", uint32(hash))
+	if r.describeValue == nil {
+		return name
+	}
+	return cmp.Or(r.describeValue(hash), name)
+}
+
+func (r *Run) nodeName(n proved.Node) string {
+	if n == nobody {
+		return "nobody"
+	}
+	if k := slices.IndexFunc(r.seats, func(s seat) bool { return s.node == n }); k >= 0 {
+		return fmt.Sprintf("n%d", k)
+	}
+	return fmt.Sprintf("former disk %d", n)
 }
 
 func (r *Run) describeNode(n proved.Node) string {

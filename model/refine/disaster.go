@@ -93,7 +93,7 @@ func (r *Run) formerlyUsedIn(b proved.Ballot, epoch proved.Inst) bool {
 // takeInAnyUse takes an action of ballot b whose guards hold for the current or a former use of the
 // ballot. If there is no such use, it returns the rule that the current use violates. The action must
 // not change the epoch or the proposals of the ballot.
-func takeInAnyUse[A proved.Action](r *Run, b proved.Ballot, action A) *proved.Rule {
+func takeInAnyUse[A proved.Action](r *Run, b proved.Ballot, action A) *violation {
 	violated := take(r, action)
 	if violated == nil {
 		return nil
@@ -110,7 +110,7 @@ func takeInAnyUse[A proved.Action](r *Run, b proved.Ballot, action A) *proved.Ru
 		}
 		r.spec.BallotEpoch.Set(b, use.epoch)
 		r.spec.Proposal.Set(b, use.proposals)
-		if r.waive(ReusedBallot, take(r, action) == nil) {
+		if r.waive(ReusedBallot, attempt(r, action)) {
 			return nil
 		}
 	}
@@ -139,7 +139,7 @@ func (r *Run) recallProposals(step proved.Restart) (undo func()) {
 
 // salvage takes the action Salvage. A reused ballot may have replaced its earlier proposal of the chosen
 // value, which other nodes can still copy.
-func (r *Run) salvage(step proved.Salvage) *proved.Rule {
+func (r *Run) salvage(step proved.Salvage) *violation {
 	current := r.spec.Proposal.At(step.B).At(step.I)
 	replaced := current != 0 && current != step.V && r.spec.Chosen.At(step.I) == step.V
 	if r.waive(ReusedBallot, r.rolledBack && replaced) {

@@ -24,30 +24,30 @@ func (s *seat) enqueue(w write) {
 }
 
 // writeEntry records that the event has written its entry. It returns rejected, the result of the action.
-func (r *Run) writeEntry(s *seat, e *core.Event, rejected *proved.Rule) *proved.Rule {
+func (r *Run) writeEntry(s *seat, e *core.Event, rejected *violation) *violation {
 	s.enqueue(write{position: e.Position, ballot: ballot(e.Ballot), instance: proved.Inst(e.Instance)})
 	return rejected
 }
 
 // writeHardState is like writeEntry for the node's promise, epoch and lease period.
-func (r *Run) writeHardState(s *seat, e *core.Event, rejected *proved.Rule) *proved.Rule {
+func (r *Run) writeHardState(s *seat, e *core.Event, rejected *violation) *violation {
 	s.enqueue(write{position: e.Position, ballot: r.spec.Promised.At(s.node), epoch: r.spec.Epoch.At(s.node), period: s.period})
 	return rejected
 }
 
 // sync makes the writes up to the position durable, and sends the grants that were waiting for them.
-func (r *Run) sync(s *seat, position core.Position) *proved.Rule {
+func (r *Run) sync(s *seat, position core.Position) *violation {
 	s.synced = max(s.synced, position)
 	done := 0
 	for ; done < len(s.pending) && s.pending[done].position <= position; done++ {
-		var rule *proved.Rule
+		var violated *violation
 		if w := s.pending[done]; w.instance != 0 {
-			rule = take(r, proved.SyncEntry{N: s.node, B: w.ballot, I: w.instance})
+			violated = take(r, proved.SyncEntry{N: s.node, B: w.ballot, I: w.instance})
 		} else {
-			rule = take(r, proved.SyncHardState{N: s.node, B: w.ballot, E: w.epoch, T: s.shortestPeriod(done)})
+			violated = take(r, proved.SyncHardState{N: s.node, B: w.ballot, E: w.epoch, T: s.shortestPeriod(done)})
 		}
-		if rule != nil {
-			return rule
+		if violated != nil {
+			return violated
 		}
 	}
 	s.pending = slices.Delete(s.pending, 0, done)
@@ -106,18 +106,18 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 	}
 	step := r.prepareRestart(s, now, found, disk.Checkpoint)
 	committed := r.spec.Commit.At(previous) // takeRestart may lower it even if it then rejects the step
-	rule := r.takeRestart(step)
+	violated := r.takeRestart(step)
 	switch {
-	case rule == nil && s.node != previous:
+	case violated == nil && s.node != previous:
 		s.spare = previous
-	case rule != nil && (replaced || disk.Damaged):
-		if rule = r.checkAsNewNode(step, replaced, s.lostCommit); rule != nil {
+	case violated != nil && (replaced || disk.Damaged):
+		if violated = r.checkAsNewNode(step, replaced, s.lostCommit); violated != nil {
 			break
 		}
 		if r.waive(LossyRestart, !replaced) {
 			// The previous process may have synced its promise without reporting that. The node can
 			// repeat the promise without an event.
-			take(r, proved.SyncHardState{N: previous, B: step.B, E: step.E, T: step.T})
+			attempt(r, proved.SyncHardState{N: previous, B: step.B, E: step.E, T: step.T})
 			s.lostCommit = max(s.lostCommit, committed)
 		}
 		s.node = previous
@@ -125,8 +125,8 @@ func (r *Run) Restart(at core.Seat, disk Disk, now core.Time, found []core.Event
 		step = r.prepareRestart(s, now, found, found[0].Commit)
 		step.Apply(&r.spec)
 	}
-	if rule != nil {
-		return r.explain(at, r.describeRestart(&step, found, rule), rule)
+	if violated != nil {
+		return r.explain(at, describeRestart(found), violated)
 	}
 	*s = seat{node: s.node, spare: s.spare, lostCommit: s.lostCommit, offset: s.offset, period: step.T,
 		pending: s.pending[:0], unsent: s.unsent[:0]}
@@ -159,7 +159,7 @@ func hasEntryOfPromise(step proved.Restart) bool {
 //
 // A replaced disk has a past of its own, so it may also have more state than the node. After a disaster, its
 // entries may come from another branch.
-func (r *Run) checkAsNewNode(step proved.Restart, replaced bool, lostCommit proved.Inst) *proved.Rule {
+func (r *Run) checkAsNewNode(step proved.Restart, replaced bool, lostCommit proved.Inst) *violation {
 	trial := r.Clone()
 	s := &trial.spec
 	for _, synced := range []*proved.Map[int64]{&s.DiskPromise, &s.DiskEpoch, &s.DiskPeriod, &s.Snapshot} {
@@ -189,14 +189,14 @@ func (r *Run) checkAsNewNode(step proved.Restart, replaced bool, lostCommit prov
 
 // takeRestart takes the step. A starting node raises its promise to the ballots of its entries, which can be
 // higher if it copied them as a learner. That is a separate action of the specification.
-func (r *Run) takeRestart(step proved.Restart) *proved.Rule {
+func (r *Run) takeRestart(step proved.Restart) *violation {
 	defer r.recallProposals(step)()
 	recovered := step.B
 	if hasEntryOfPromise(step) {
 		step.B = min(recovered, r.spec.Promised.At(step.N))
 	}
-	if rule := take(r, step); rule != nil || step.B == recovered {
-		return rule
+	if violated := take(r, step); violated != nil || step.B == recovered {
+		return violated
 	}
 	return take(r, proved.Follow{N: step.N, B: recovered})
 }
@@ -216,12 +216,12 @@ func (r *Run) prepareRestart(s *seat, now core.Time, found []core.Event, checkpo
 		step.Values.Set(proved.Inst(held.Instance), proved.Value(held.ValueHash))
 	}
 	// If one of these steps is not enabled, Restart is not enabled either.
-	take(r, proved.StepDown{N: n})
+	attempt(r, proved.StepDown{N: n})
 	if k := proved.Inst(checkpoint); k > r.spec.Commit.At(n) {
-		take(r, proved.Install{N: n, K: k})
+		attempt(r, proved.Install{N: n, K: k})
 	}
 	if step.E > r.spec.Epoch.At(n) {
-		take(r, proved.Switch{N: n, E: step.E})
+		attempt(r, proved.Switch{N: n, E: step.E})
 	}
 	return step
 }
@@ -241,8 +241,8 @@ func (r *Run) repeatVotes(n proved.Node) {
 		}
 	}
 	for _, i := range repeated {
-		if take(r, proved.Accept{N: n, B: b, I: i, V: r.spec.Value.At(n).At(i)}) == nil {
-			take(r, proved.SyncEntry{N: n, B: b, I: i})
+		if attempt(r, proved.Accept{N: n, B: b, I: i, V: r.spec.Value.At(n).At(i)}) {
+			attempt(r, proved.SyncEntry{N: n, B: b, I: i})
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 func (r *Run) Observe(at core.Seat, now core.Time) { r.setClock(&r.seats[at], now) }
 
 // Stopped records that the seat has no running process.
-func (r *Run) Stopped(at core.Seat) { take(r, proved.StepDown{N: r.seats[at].node}) }
+func (r *Run) Stopped(at core.Seat) { attempt(r, proved.StepDown{N: r.seats[at].node}) }
 
 // Sample selects the parts of the state on which the invariants are evaluated.
 type Sample struct {
@@ -34,9 +34,13 @@ func (r *Run) CheckInvariants(sample Sample) string {
 	for _, properties := range [][]proved.Property{proved.Invariants, proved.Theorems} {
 		for k := range properties {
 			p := &properties[k]
-			if where := p.Check(&r.spec, focus); where != "" && !r.waiveProperty(p) {
-				return fmt.Sprintf("after n%d %s, the proved property %s is false (%s): %s", sample.Seat, describeEvent(sample.Event), p.Name, where, p.Doc)
+			if p.Holds(&r.spec, focus) || r.waiveProperty(p) {
+				continue
 			}
+			values := proved.Explanation{Format: r.format}
+			p.Explain(&r.spec, focus, &values)
+			return fmt.Sprintf("after n%d %s, the proved property %s is false: %q%s",
+				sample.Seat, describeEvent(sample.Event), p.Name, p.Doc, describeValues(&values))
 		}
 	}
 	return ""

@@ -29,7 +29,7 @@ func (r *Run) grantEnd(s *seat, e *core.Event) proved.Time {
 	}
 }
 
-func (r *Run) executeLease(s *seat, e *core.Event) *proved.Rule {
+func (r *Run) executeLease(s *seat, e *core.Event) *violation {
 	n := s.node
 	b := ballot(e.Ballot)
 	clock := r.spec.Clock.At(n)
@@ -42,8 +42,8 @@ func (r *Run) executeLease(s *seat, e *core.Event) *proved.Rule {
 		}
 		r.periods.Set(b, proved.Time(e.Period))
 		r.requests.Edit(b).Set(int64(e.Round), end)
-		if rule := take(r, proved.LeaseRequest{N: n, T: end}); rule != nil {
-			return rule
+		if violated := take(r, proved.LeaseRequest{N: n, T: end}); violated != nil {
+			return violated
 		}
 		return r.grant(s, e)
 	case e.Action == core.ActGrant:
@@ -74,10 +74,10 @@ func (r *Run) request(e *core.Event) proved.Time {
 	return r.spec.Requested.At(b) + 1
 }
 
-func (r *Run) grant(s *seat, e *core.Event) *proved.Rule {
+func (r *Run) grant(s *seat, e *core.Event) *violation {
 	b := ballot(e.Ballot)
-	if rule := take(r, proved.LeaseGrant{N: s.node, B: b, T: r.request(e), End: r.grantEnd(s, e)}); rule != nil {
-		return rule
+	if violated := take(r, proved.LeaseGrant{N: s.node, B: b, T: r.request(e), End: r.grantEnd(s, e)}); violated != nil {
+		return violated
 	}
 	if period := r.periods.At(b); period != s.period {
 		s.period = period
@@ -94,7 +94,7 @@ func (r *Run) grant(s *seat, e *core.Event) *proved.Rule {
 // the master's LeaseHold is rejected.
 func (r *Run) sendGrants(s *seat) {
 	s.unsent = slices.DeleteFunc(s.unsent, func(b proved.Ballot) bool {
-		return take(r, proved.SendGrant{N: s.node, B: b, T: r.spec.UnsentGrant.At(s.node).At(b)}) == nil
+		return attempt(r, proved.SendGrant{N: s.node, B: b, T: r.spec.UnsentGrant.At(s.node).At(b)})
 	})
 }
 
@@ -106,17 +106,17 @@ func (r *Run) Read(at core.Seat, now core.Time) string {
 	// The host calls Read for every holder of a lease. With drifting clocks, such a read would be stale, and would
 	// exempt the run from T_ConfirmedReads. Only its guards are checked then.
 	step := proved.Read{N: s.node}
-	rule := step.Check(&r.spec)
+	violated := check(r, step)
 	if !r.spec.Drifted {
-		rule = take(r, step)
+		violated = take(r, step)
 	}
-	if rule != nil {
-		return r.explain(at, "would serve consistent reads", rule)
+	if violated != nil {
+		return r.explain(at, "would serve consistent reads", violated)
 	}
 	return ""
 }
 
-func (r *Run) executeRead(n proved.Node, e *core.Event) *proved.Rule {
+func (r *Run) executeRead(n proved.Node, e *core.Event) *violation {
 	p := proved.Process(e.Process >> 1) // not negative
 	own := proved.Process(e.OwnProcess >> 1)
 	request := proved.Request(e.Round)

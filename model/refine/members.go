@@ -140,7 +140,7 @@ func (r *Run) Wipe(at core.Seat) {
 // replaceNode gives the seat a node in the initial state. A member that has made a promise keeps its
 // state and takes no further steps. Any other node has never voted, so its state can be discarded.
 func (r *Run) replaceNode(s *seat) {
-	take(r, proved.StepDown{N: s.node})
+	attempt(r, proved.StepDown{N: s.node})
 	if r.isMember(s.node) && r.spec.Promised.At(s.node) != 0 {
 		s.node = s.spare
 		s.spare = nobody

@@ -29,17 +29,22 @@ type Config struct {
 	Drifting bool
 	// Waived, if not nil, is called for each violation that the Run accepts because of a fault.
 	Waived func(Waiver)
+	// DescribeValue, if not nil, describes the value with the given hash, or returns "" if it is unknown.
+	DescribeValue func(hash uint64) string
 }
 
 // Run is the state of the specification after the steps of one run. It is not safe for concurrent use.
 //
 // The methods that check a step return "" if the specification allows it. Otherwise they return a
-// message that names the violated rule, and the Run must not be used further.
+// message with the violated rule and its values, and the Run must not be used further. The first line of the
+// message is a summary.
 type Run struct {
 	spec     proved.State
 	timeless bool
 	waived   func(Waiver)
 	seats    []seat
+
+	describeValue func(hash uint64) string
 
 	delta proved.Inst
 	// configurations lists the initial voters and the chosen changes. Copies of a Run share the slice.
@@ -91,9 +96,10 @@ type seat struct {
 // NewRun returns a Run in the initial state.
 func NewRun(c Config) *Run {
 	r := &Run{timeless: c.Timeless, waived: c.Waived, delta: proved.Inst(c.Delta), seats: make([]seat, len(c.Members))}
+	r.describeValue = c.DescribeValue
 	r.spec = *proved.Init((*constants)(r))
 	if c.Drifting {
-		take(r, proved.Jump{})
+		attempt(r, proved.Jump{})
 	}
 	for k := range r.seats {
 		r.seats[k].node = r.newNode()
@@ -141,13 +147,34 @@ func (r *Run) Holds(at core.Seat, i core.Instance, b core.Ballot) bool {
 	return proved.Inst(i) <= r.spec.Commit.At(n) || r.spec.Accepted.At(n).At(proved.Inst(i)) >= ballot(b)
 }
 
-// take executes the action, or returns the first of its guards that is false.
-func take[A proved.Action](r *Run, a A) *proved.Rule {
-	rule := a.Check(&r.spec)
-	if rule == nil {
+// take executes the action, or returns the violation of the first of its guards that is false.
+func take[A proved.Action](r *Run, a A) *violation {
+	violated := check(r, a)
+	if violated == nil {
 		a.Apply(&r.spec)
 	}
-	return rule
+	return violated
+}
+
+// check is like take, but does not execute the action. It collects the values of a false guard at once,
+// because the caller may change the state before it reports the violation.
+func check[A proved.Action](r *Run, a A) *violation {
+	rule := a.Check(&r.spec)
+	if rule == nil {
+		return nil
+	}
+	violated := &violation{rule: rule, values: proved.Explanation{Format: r.format}}
+	a.Explain(&r.spec, rule, &violated.values)
+	return violated
+}
+
+// attempt executes an action that need not be enabled, and reports whether it was.
+func attempt[A proved.Action](r *Run, a A) bool {
+	enabled := a.Check(&r.spec) == nil
+	if enabled {
+		a.Apply(&r.spec)
+	}
+	return enabled
 }
 
 // A ballot of the specification consists of the round and, in this many low bits, the member ID.

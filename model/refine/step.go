@@ -17,8 +17,8 @@ func (r *Run) Step(at core.Seat, voter bool, now core.Time, e *core.Event) strin
 		return fmt.Sprintf("n%d %s, but %s", at, describeEvent(e), reason)
 	}
 	committed := r.spec.Commit.At(s.node)
-	if rule := r.execute(at, e); rule != nil {
-		return r.explain(at, describeEvent(e), rule)
+	if violated := r.execute(at, e); violated != nil {
+		return r.explain(at, describeEvent(e), violated)
 	}
 	r.sendCommitted(s.node, committed)
 	// The commit index is still advancing during ActSetting, and reads report no state.
@@ -48,7 +48,7 @@ func (r *Run) checkConventions(at core.Seat, voter bool, e *core.Event) string {
 		epoch := r.spec.Epoch.At(s.node)
 		lateAccept := e.Action == core.ActAccept && r.formerlyUsedIn(b, epoch)
 		if e.Action != core.ActStart && r.spec.BallotEpoch.At(b) != epoch && !lateAccept {
-			return "that ballot does not belong to its epoch"
+			return fmt.Sprintf("that ballot does not belong to its epoch %d. It belongs to epoch %d", epoch, r.spec.BallotEpoch.At(b))
 		}
 		if i := proved.Inst(e.Instance); e.Action == core.ActAccept && r.spec.Accepted.At(s.node).At(i) == b && r.spec.Value.At(s.node).At(i) != 0 {
 			return "it has already accepted that instance in that ballot"
@@ -63,7 +63,8 @@ func (r *Run) checkConventions(at core.Seat, voter bool, e *core.Event) string {
 		}
 	case core.ActHandOver:
 		if s.proposed > r.spec.Commit.At(s.node) {
-			return fmt.Sprintf("it has not committed its proposal for instance %d", s.proposed)
+			return fmt.Sprintf("it has not committed its proposal for instance %d. Its commit index is %d",
+				s.proposed, r.spec.Commit.At(s.node))
 		}
 	default:
 	}
@@ -72,19 +73,19 @@ func (r *Run) checkConventions(at core.Seat, voter bool, e *core.Event) string {
 
 // follow takes the action Follow. A node that has lost its commit index copies the chosen entries of earlier
 // epochs again, and raises its promise to their ballots as it could have done in those epochs.
-func (r *Run) follow(s *seat, e *core.Event) *proved.Rule {
+func (r *Run) follow(s *seat, e *core.Event) *violation {
 	step := proved.Follow{N: s.node, B: ballot(e.Ballot)}
-	rule := takeInAnyUse(r, step.B, step)
+	violated := takeInAnyUse(r, step.B, step)
 	next := r.spec.Commit.At(s.node) + 1
 	copiesAgain := e.From == core.NoSeat && next <= s.lostCommit
-	if r.waive(LossyRestart, rule != nil && copiesAgain) {
+	if r.waive(LossyRestart, violated != nil && copiesAgain) {
 		return r.followInEpochOf(next, step)
 	}
-	return rule
+	return violated
 }
 
 // followInEpochOf takes the step as if the node were in the epoch of instance i.
-func (r *Run) followInEpochOf(i proved.Inst, step proved.Follow) *proved.Rule {
+func (r *Run) followInEpochOf(i proved.Inst, step proved.Follow) *violation {
 	epoch := r.spec.Epoch.At(step.N)
 	defer r.spec.Epoch.Set(step.N, epoch)
 	r.spec.Epoch.Set(step.N, r.configurationAt(i).from)
@@ -92,7 +93,7 @@ func (r *Run) followInEpochOf(i proved.Inst, step proved.Follow) *proved.Rule {
 }
 
 // execute takes the actions that correspond to the event.
-func (r *Run) execute(at core.Seat, e *core.Event) *proved.Rule {
+func (r *Run) execute(at core.Seat, e *core.Event) *violation {
 	s := &r.seats[at]
 	n := s.node
 	b := ballot(e.Ballot)

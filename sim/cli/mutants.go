@@ -15,6 +15,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/openvstorage/arakoon-go/model/proved"
 )
 
 // bug describes a bug that can be injected. It has the same fields as core.BugInfo, which exists
@@ -180,8 +182,6 @@ var (
 	firedCheck = regexp.MustCompile(`(?m)^(?:FAILED|FAIL|check) +([\w-]+)`)
 	// firedInScenario matches the name of the check that made a scenario fail.
 	firedInScenario = regexp.MustCompile(`(?m)^FAIL .*?: ([\w-]+) at \d+\.\d+: `)
-	// violatedRule matches the names of a violated rule of the proved specification.
-	violatedRule = regexp.MustCompile(`\(rule ([a-z, -]+)\)`)
 )
 
 // run executes the simulation or test that should detect b in a subprocess, with the bugs named by
@@ -210,7 +210,10 @@ func (b *bug) run(ctx context.Context, inject string) (fired []string, err error
 			fired = append(fired, check)
 		}
 	}
-	if rule := violatedRule.FindSubmatch(out); rule != nil && slices.Contains(strings.Split(string(rule[1]), ", "), b.Name) {
+	violatesOwn := func(rule *proved.Rule) bool {
+		return slices.Contains(rule.Names, b.Name) && strings.Contains(string(out), rule.Citation())
+	}
+	if slices.ContainsFunc(proved.Rules, violatesOwn) {
 		fired = append(fired, ownRule)
 	}
 	return fired, nil

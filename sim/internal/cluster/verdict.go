@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/tree"
@@ -48,14 +49,15 @@ func (w *World) fail(v *oracle.Violation) {
 		return
 	}
 	f := Failure{Check: v.Check, At: w.Now, Text: v.Text, Instances: v.Instances}
+	summary, _, _ := strings.Cut(f.String(), "\n")
 	switch {
 	case w.Failure == nil:
 		w.Failure = &f
 		w.failedAt = w.Stats.Events
-		w.TraceCluster(trace.Failure, -1, "FAIL %s", &f)
+		w.TraceCluster(trace.Failure, -1, "FAIL %s", summary)
 	case w.ContinueOnFailure && !w.fired(v.Check):
 		w.also = append(w.also, f)
-		w.TraceCluster(trace.Failure, -1, "ALSO %s", &f)
+		w.TraceCluster(trace.Failure, -1, "ALSO %s", summary)
 	}
 }
 

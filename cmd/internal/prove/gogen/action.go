@@ -38,6 +38,7 @@ func (g *generator) actionType(a *subset.Action) {
 	}
 	g.printf("%s}\n", writes)
 
+	g.explainGuards(a)
 	for _, sort := range g.domains {
 		g.domain(name, sort)
 	}

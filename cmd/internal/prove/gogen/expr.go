@@ -45,7 +45,7 @@ func (g *generator) term(v env, e *subset.Expr, keys ...string) string {
 	case subset.If:
 		return g.conditional(v, e, keys)
 	case subset.ForAll, subset.Exists:
-		return g.quantifier(v, e, 0)
+		return g.quantifier(v, e, 0, nil)
 	case subset.Not:
 		return not(g.term(v, e.Args[0]))
 	case subset.And:
@@ -137,8 +137,9 @@ func (g *generator) conjunction(v env, operands []*subset.Expr) string {
 // quantifier translates a sequence of quantifiers of the same kind into nested loops. An existential
 // quantifier is the negation of "for all values, the conjuncts of the body imply FALSE".
 //
-// In a property, leading is the number of variables that the Focus restricts and that a failure reports.
-func (g *generator) quantifier(v env, e *subset.Expr, leading int) string {
+// In a property, leading is the number of variables that the Focus restricts. If found is not nil, it
+// returns a false expression that is evaluated for the values that end the loops.
+func (g *generator) quantifier(v env, e *subset.Expr, leading int, found func(env) string) string {
 	var loops []*subset.Expr
 	body := e
 	for ; body.Op == e.Op; body = body.Args[0] {
@@ -171,8 +172,8 @@ func (g *generator) quantifier(v env, e *subset.Expr, leading int) string {
 	if e.Op == subset.ForAll {
 		text = g.term(v, body)
 	}
-	if leading > 0 {
-		text = or(text, failure(v, loops[:leading]))
+	if found != nil {
+		text = or(text, found(v))
 	}
 	for depth := len(loops); depth >= 0; depth-- {
 		if len(tests[depth]) > 0 {
@@ -186,16 +187,6 @@ func (g *generator) quantifier(v env, e *subset.Expr, leading int) string {
 		return not(text)
 	}
 	return text
-}
-
-// failure returns a call that records the values of the variables of the loops.
-func failure(v env, loops []*subset.Expr) string {
-	var formats, values []string
-	for _, loop := range loops {
-		formats = append(formats, loop.Symbol.Name+"=%d")
-		values = append(values, v[loop.Symbol])
-	}
-	return fmt.Sprintf("fail(&failure, %q, %s)", strings.Join(formats, " "), strings.Join(values, ", "))
 }
 
 // loop returns the formula that body holds for all values of the variable of the quantifier e. It may
@@ -304,10 +295,10 @@ func not(operand string) string {
 	return "!" + operand
 }
 
-// or returns the disjunction of two operands, of which the second may be empty.
+// or returns the disjunction of two operands, of which either may be empty.
 func or(left, right string) string {
-	if right == "" {
-		return left
+	if left == "" || right == "" {
+		return left + right
 	}
 	return "(" + left + " ||\n" + right + ")"
 }

@@ -2,7 +2,7 @@
 // code relies on the hand-written files of that package, whose comment describes how quantifiers over
 // infinite sorts are evaluated.
 //
-// Reading order: gogen.go (declarations), action.go, expr.go and lambda.go.
+// Reading order: gogen.go (declarations), action.go, expr.go, lambda.go and explain.go.
 package gogen
 
 import (
@@ -36,6 +36,7 @@ func Generate(m *subset.Module) (source []byte, err error) {
 	g.state()
 	g.checkInit()
 	g.ruleList()
+	g.meanings()
 	for _, a := range m.Actions {
 		g.actionType(a)
 	}
@@ -256,14 +257,16 @@ func (g *generator) properties(name, doc string, properties []*subset.Property) 
 			}
 		}
 		g.printf("{\nName: %q,\nDoc: %q,\nVariables: %#v,", p.Name, p.Doc, variables)
-		g.printf("Check: func(s *State, f *Focus) (failure string) {")
+		var holds, explanation string
 		if leading, _ := p.Formula.Universal(); len(leading) > 0 {
-			g.printf("if f == nil {\nf = &Focus{}\n}")
-			g.printf("_ = %s", bare(g.quantifier(env{}, p.Formula, len(leading))))
+			holds = g.quantifier(env{}, p.Formula, len(leading), nil)
+			explanation = g.explainCounterexample(env{}, reduce(p.Formula), len(leading))
 		} else {
-			g.printf("if %s {\nfailure = \"the formula is false\"\n}", not(g.term(env{}, p.Formula)))
+			holds = g.term(env{}, p.Formula)
+			explanation = g.explain(env{}, reduce(p.Formula), true)
 		}
-		g.printf("return failure\n},\n},")
+		g.printf("Holds: func(s *State, f *Focus) bool {\nreturn %s\n},", bare(holds))
+		g.printf("Explain: func(s *State, f *Focus, x *Explanation) {\n%s},\n},", explanation)
 	}
 	g.printf("}\n")
 }
