@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,10 +23,12 @@ type Budget struct {
 	Progress func(*Shrunk) // if not nil, called with each new smallest run
 }
 
-// Size measures how large a run is.
+// Size measures how large a run is. Runs are compared by these fields, in this order.
 type Size struct {
-	Decisions int // number of decisions that differ from the default
-	Events    uint64
+	Faults     int // length of [Recording.Faults]
+	Complexity int // how far the faults are from the simplest one
+	Decisions  int // number of decisions that differ from the default
+	Events     uint64
 }
 
 // Shrunk is the smallest failing run that a search has found, along with statistics about the
@@ -41,8 +44,7 @@ type Shrunk struct {
 
 // Shrink searches for a smaller run that fails the same check as rec. It first tries a shorter
 // fault phase and fewer fault classes, nodes, clients and operations. It then removes decisions,
-// replaces faults with simpler ones, and finally reduces the values of decisions. Runs are compared
-// primarily by their number of decisions.
+// replaces faults with simpler ones, and finally reduces the values of decisions.
 //
 // Shrink returns an error if rec does not fail when replayed, or if it fails a different check than
 // recorded and b.AnyCheck is false.
@@ -77,6 +79,7 @@ func shrink(rec Recording, b Budget, run runFunc) (Shrunk, error) {
 	s.best = s.current
 	s.initial = s.current
 	s.drawShort()
+	s.drawSteady()
 	for _, d := range descents {
 		if s.budgetSpent() || d.fresh && !s.drawFresh() {
 			continue
@@ -168,8 +171,12 @@ func (s *shrinker) descentOver() bool {
 	return s.budgetSpent() || s.current.Runs-s.since > longDescent && s.current.After.Decisions > longRun
 }
 
-func (s *shrinker) budgetSpent() bool {
-	return s.budget.Runs > 0 && s.current.Runs >= s.budget.Runs || s.budget.Events > 0 && s.events >= s.budget.Events ||
+func (s *shrinker) budgetSpent() bool { return s.shareSpent(1) }
+
+// shareSpent reports whether the search has used one nth of its budget, or must stop.
+func (s *shrinker) shareSpent(n int) bool {
+	return s.budget.Runs > 0 && n*s.current.Runs >= s.budget.Runs ||
+		s.budget.Events > 0 && uint64(n)*s.events >= s.budget.Events ||
 		s.budget.Stop != nil && s.budget.Stop()
 }
 
@@ -180,7 +187,7 @@ func (s *shrinker) cost() string {
 	for _, d := range s.current.Decisions {
 		sum += uint64(d.Choice)
 	}
-	return fmt.Sprint(len(s.current.Decisions), sum, s.current.Options)
+	return fmt.Sprint(len(s.current.Decisions), s.current.After.Faults, s.current.After.Complexity, sum, s.current.Options)
 }
 
 // try runs a candidate and reports whether it still fails the same check. If so, the candidate
@@ -225,13 +232,22 @@ func (s *shrinker) adopt(r *cluster.Result) {
 	b.sources = nil
 	b.Check = found.Check
 	b.Message = found.Message
-	b.After = Size{Decisions: len(b.Decisions), Events: r.Stats.Events}
+	b.After = sizeOf(&b.Recording, r.Stats.Events)
 }
 
-// smaller reports whether a is preferable to b: it has fewer decisions, or equally many and no more
-// events. Ties favour a, because later candidates have smaller decision values.
+func sizeOf(rec *Recording, events uint64) Size {
+	size := Size{Faults: len(groupDecisions(rec.Decisions)), Decisions: len(rec.Decisions), Events: events}
+	for _, d := range rec.Decisions {
+		size.Complexity += complexity(d.Identity)
+	}
+	return size
+}
+
+// smaller reports whether a is preferable to b. Ties favour a, because later candidates have smaller
+// decision values.
 func smaller(a, b Size) bool {
-	return a.Decisions < b.Decisions || a.Decisions == b.Decisions && a.Events <= b.Events
+	return cmp.Or(cmp.Compare(a.Faults, b.Faults), cmp.Compare(a.Complexity, b.Complexity),
+		cmp.Compare(a.Decisions, b.Decisions), cmp.Compare(a.Events, b.Events)) <= 0
 }
 
 // sameFailure reports whether a and b are failures of the same check. Two panics match only if

@@ -47,63 +47,6 @@ func (s *shrinker) simplifyLossesOf(which func(*choice.Decision) bool) {
 	}
 }
 
-// simpleFaults lists the faults that may replace others, the simplest first.
-var simpleFaults = []config.Fault{config.FaultRestart, config.FaultCrash, config.FaultPower, config.FaultIsolate}
-
-// simplifyFaults tries to replace each slot fault and each disaster of a short run with a simpler fault
-// in the same slot.
-func (s *shrinker) simplifyFaults() {
-	if len(s.current.Decisions) > longRun {
-		return
-	}
-	for _, d := range s.current.Decisions {
-		if d.Kind != choice.DecideFault && d.Kind != choice.DecideDisaster {
-			continue
-		}
-		for _, f := range simpleFaults {
-			if d.Kind == choice.DecideFault && d.A == uint8(f) || s.replaceFault(d.Identity, f) {
-				break
-			}
-		}
-	}
-}
-
-// replaceFault tries to replace a fault and its details with the fault f on each node in turn, and
-// reports whether it succeeded. It never increases the number of decisions.
-func (s *shrinker) replaceFault(old choice.Identity, f config.Fault) bool {
-	id := choice.Identity{Kind: choice.DecideFault, A: uint8(f), N: old.N}
-	if present := choice.NewSchedule(s.current.Decisions); present[old] == 0 || present[id] != 0 {
-		return false
-	}
-	rest := slices.DeleteFunc(slices.Clone(s.current.Decisions), func(d choice.Decision) bool { return belongsTo(d.Identity, old) })
-	o := s.current.Options
-	o.Faults = o.Faults.With(f)
-	target := id
-	target.Kind = choice.DecideFaultTarget
-	for node := range uint32(o.Nodes) {
-		list := append(slices.Clip(rest), choice.Decision{Identity: id, Choice: 1})
-		if node > 0 {
-			list = append(list, choice.Decision{Identity: target, Choice: node})
-		}
-		if len(list) <= len(s.current.Decisions) && s.try(o, list) {
-			return true
-		}
-	}
-	return false
-}
-
-// belongsTo reports whether id is the given slot fault or disaster, or one of its details.
-func belongsTo(id, fault choice.Identity) bool {
-	switch id.Kind {
-	case choice.DecideFaultAt, choice.DecideFaultTarget, choice.DecideFaultDuration:
-		return fault.Kind == choice.DecideFault && id.A == fault.A && id.N == fault.N
-	case choice.DecideDisasterPart:
-		return fault.Kind == choice.DecideDisaster && id.N == fault.N
-	default:
-		return id == fault
-	}
-}
-
 // dropsMessage reports whether d causes the loss of a message.
 func dropsMessage(d *choice.Decision) bool {
 	switch d.Kind {

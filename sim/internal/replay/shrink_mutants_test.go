@@ -41,7 +41,7 @@ func TestShrinkKeepsTheFailure(t *testing.T) {
 		r := s.Replay()
 		require.NotNil(t, r.Failure)
 		require.Equal(t, rec.Check, r.Failure.Check)
-		require.Equal(t, s.After, Size{len(distinct(r.Decisions)), r.Stats.Events})
+		require.Equal(t, s.After, sizeOf(new(Recorded(&r)), r.Stats.Events))
 		again, err := Shrink(rec, Budget{Runs: 150})
 		require.NoError(t, err)
 		require.Equal(t, s, again)
