@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/replay"
 )
 
@@ -25,11 +26,12 @@ const maxDetailed = 3
 
 // artifacts describes the files that were written to explain a failure.
 type artifacts struct {
-	page, schedule string // file paths, empty if not written
-	whole          bool   // true if shrinking did not make the run much smaller
-	missing        error  // error that prevented writing the files
-	decisions      int    // number of decisions in the schedule
-	events         uint64 // length of the run in the files
+	page, schedule string        // file paths, empty if not written
+	whole          bool          // true if shrinking did not make the run much smaller
+	missing        error         // error that prevented writing the files
+	text           string        // failure message of the run in the files
+	faults         *faultListing // faults of that run
+	events         uint64        // length of the run in the files
 }
 
 // detailed sorts h.failed by seed and returns the failures to report in detail. It picks the lowest
@@ -76,15 +78,8 @@ func (f *failedSeed) writeArtifacts(ctx context.Context, dir string, events int)
 	if text := runSelf(ctx, "show", schedule, "--html", page, "--output", "json"); json.Unmarshal(text, &o) != nil || o.Check != f.Failure.Check {
 		return k
 	}
-	text, err := os.ReadFile(schedule)
-	if err != nil {
-		return artifacts{missing: err}
-	}
-	rec, err := replay.ParseRecording(schedule, string(text))
-	if err != nil {
-		return artifacts{missing: err}
-	}
-	k.decisions = len(rec.Decisions)
+	k.faults = o.FaultList
+	k.text = o.Text
 	k.page = page
 	k.schedule = schedule
 	k.events = o.Stats.Events
@@ -135,17 +130,46 @@ func (h *fuzzer) printFailures(out io.Writer) {
 func (f *failedSeed) print(out io.Writer) {
 	printFailure(out, f.run, f.Failure)
 	var hints []hint
-	// The page lists the same decisions under the same name.
-	small := fmt.Sprintf("smallest reproduction (injected faults and delays: %d, events: %d)", f.decisions, f.events)
 	switch {
 	case f.missing != nil:
 		fmt.Fprintf(out, "\n  cannot write the page and the shrunk schedule: %v\n", f.missing)
 	case f.whole:
 		hints = []hint{{f.page, "timeline of the whole run (no smaller reproduction was found)"}}
 	case f.page != "":
+		fmt.Fprintf(out, "\n  In the smallest reproduction: %s\n", firstLine(f.text))
+		printFaults(out, f.faults)
+		small := fmt.Sprintf("smallest reproduction (events: %d)", f.events)
 		hints = []hint{{f.page, "timeline of the run"}, {program + " show " + f.schedule, small}}
 	}
 	printHints(out, append(hints, hint{program + " replay " + f.name, "the full trace"})...)
+}
+
+// maxListedFaults is the number of faults above which the terminal shows only their count.
+const maxListedFaults = 20
+
+// faultListing holds the faults of a run, as the page lists them.
+type faultListing struct {
+	Count int      `json:"count"`
+	Lines []string `json:"lines,omitempty"` // empty if Count exceeds maxListedFaults
+}
+
+func faultsOf(r *cluster.Result) *faultListing {
+	rec := replay.Recorded(r)
+	faults := rec.Faults()
+	listing := &faultListing{Count: len(faults)}
+	if len(faults) <= maxListedFaults {
+		for _, f := range faults {
+			listing.Lines = append(listing.Lines, micros(f.At)+"  "+f.Text)
+		}
+	}
+	return listing
+}
+
+func printFaults(out io.Writer, listing *faultListing) {
+	fmt.Fprintf(out, "\n  injected faults and delays: %d\n", listing.Count)
+	for k, line := range listing.Lines {
+		fmt.Fprintf(out, "  %2d  %s\n", k+1, line)
+	}
 }
 
 func firstLine(s string) string {

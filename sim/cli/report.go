@@ -119,6 +119,8 @@ type outcome struct {
 	Schedule  string            `json:"schedule,omitempty"`
 	Commit    string            `json:"commit"`
 
+	// FaultList is set by the commands that execute a single run, if that run fails.
+	FaultList *faultListing `json:"fault_list,omitempty"`
 	// Unapplied describes the faults of the replayed schedule that had no effect.
 	Unapplied []string `json:"unapplied,omitempty"`
 	// ScheduleEvents is the number of events in the run that Schedule describes.

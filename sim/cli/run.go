@@ -110,6 +110,9 @@ func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
 	if asJSON(cmd) {
 		o := outcomeOf(r, name)
 		o.Unapplied = src.rec.Unapplied(r)
+		if r.Failure != nil {
+			o.FaultList = faultsOf(r)
+		}
 		if err := printJSON(out, o); err != nil {
 			return err
 		}
@@ -128,6 +131,7 @@ func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
 		for i := range r.Also {
 			printFailure(out, run, &r.Also[i])
 		}
+		printFaults(out, faultsOf(r))
 		// Repeat these flags, so that the suggested commands reproduce the same failures.
 		whole := name
 		for _, flag := range []string{"go-on", "no-spec"} {
