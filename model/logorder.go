@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -158,7 +159,8 @@ func (f *logChecker) checkInstance(i core.Instance, steps []step) error {
 	for _, o := range f.at[i] {
 		if o.Query != nil {
 			if want := f.store.query(o.Query); !QueryResultAgrees(o.Response, want) {
-				return fmt.Errorf("history: %v does not match the state after instance %d, for which the model returns %v", o, i, want)
+				return fmt.Errorf("history: %v does not match the state after instance %d, for which the model returns %v%s",
+					o, i, want, f.recentUpdates(o))
 			}
 			o.step = queryStep
 			continue
@@ -167,7 +169,8 @@ func (f *logChecker) checkInstance(i core.Instance, steps []step) error {
 			return !s.taken && s.encoded == o.encoded && ResultAgrees(o.Update, o.Result, s.result)
 		})
 		if k < 0 {
-			return fmt.Errorf("history: %v was not executed in instance %d with that result: %s", o, i, describeOutcome(steps, o.encoded))
+			return fmt.Errorf("history: %v was not executed in instance %d with that result: %s%s",
+				o, i, describeOutcome(steps, o.encoded), f.recentUpdates(o))
 		}
 		steps[k].taken = true
 		o.step = k + 1
@@ -186,6 +189,28 @@ func (f *logChecker) checkInstance(i core.Instance, steps []step) error {
 		o.changed = f.changed
 	}
 	return nil
+}
+
+// maxRecentUpdates is the number of updates that an error lists.
+const maxRecentUpdates = 4
+
+// recentUpdates returns a line for each of the last updates that were executed before o and may have changed
+// its keys. An update that was executed wrongly often shows only in the result of a later operation.
+func (f *logChecker) recentUpdates(o *operation) (text string) {
+	keys := historyFootprint([]Op{*o.Op})
+	var updates []*operation
+	for _, other := range f.ops {
+		if other.Update != nil && other.step > 0 && mayOverlap(keys, UpdateKeys(other.Update)) {
+			updates = append(updates, other)
+		}
+	}
+	slices.SortStableFunc(updates, func(a, b *operation) int {
+		return cmp.Or(cmp.Compare(a.instance, b.instance), cmp.Compare(a.step, b.step))
+	})
+	for _, u := range updates[max(0, len(updates)-maxRecentUpdates):] {
+		text += fmt.Sprintf("\nEarlier, instance %d executed: %v", u.instance, u)
+	}
+	return text
 }
 
 // earliestUnassigned picks the operation to match to a log update when several identical operations

@@ -31,6 +31,6 @@ func checkIgnored(env *core.Envelope, before, after *replica.Status) *oracle.Vio
 	if was == is {
 		return nil
 	}
-	return oracle.Violated("removed-is-ignored", "%s with epoch %d from the removed n%d changed n%d from %+v to %+v",
-		oracle.Describe(env.Msg), env.Epoch, env.From, env.To, was, is)
+	return oracle.Violated("removed-is-ignored", "%s with epoch %d from the removed n%d changed n%d: %s",
+		oracle.Describe(env.Msg), env.Epoch, env.From, env.To, oracle.Differences(is, was))
 }

@@ -18,8 +18,8 @@ func (g *ChosenLog) choose(i core.Instance, v Vote) *Violation {
 			g.Override = &Override{Instance: i, Vote: v}
 			return nil
 		}
-		return Violated("agreement", "instance %d: value %x was chosen in ballot %v, but value %x is now chosen in ballot %v by %v", i, s.Digest, s.Ballot,
-			v.Digest, v.Ballot, v.Seats)
+		return Violated("agreement", "instance %d: %s was chosen in ballot %v, but %s is now chosen in ballot %v by %v",
+			i, g.nameChosen(i), s.Ballot, g.nameDigest(i, v.Digest), v.Ballot, v.Seats)
 	}
 	if !s.Chosen {
 		s.Chosen = true

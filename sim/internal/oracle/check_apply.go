@@ -43,7 +43,8 @@ func (a *Applies) isChosen(seat core.Seat, i core.Instance, v core.Value) *Viola
 			seat, i, a.log.Prefix)
 	}
 	if digest, _ := a.log.Chosen(i); digest != DigestOf(v) {
-		return Violated("commit-is-chosen", "n%d applied a value at instance %d that differs from the chosen value", seat, i)
+		return Violated("commit-is-chosen", "n%d applied a value at instance %d that differs from the chosen value\n"+
+			"Applied: %s\nChosen: %s", seat, i, nameValue(v), a.log.nameChosen(i))
 	}
 	return nil
 }

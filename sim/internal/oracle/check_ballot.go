@@ -25,7 +25,8 @@ func (g *ChosenLog) vote(seat core.Seat, i core.Instance, b core.Ballot, digest 
 		v = &s.Votes[len(s.Votes)-1]
 	}
 	if v.Digest != digest {
-		found = Violated("one-value-per-ballot", "instance %d: ballot %v already has value %x, but value %x was accepted by n%d", i, b, v.Digest, digest, seat)
+		found = Violated("one-value-per-ballot", "instance %d: ballot %v already has %s, but %s was accepted by n%d",
+			i, b, g.nameDigest(i, v.Digest), g.nameDigest(i, digest), seat)
 	}
 	v.Seats = v.Seats.With(seat)
 	return v.Seats, found

@@ -100,7 +100,8 @@ func (c *Commits) entries(seat core.Seat, m *core.Entries) *Violation {
 	for i := range m.Entries {
 		e := &m.Entries[i]
 		if d, ok := c.log.Chosen(e.Instance); !ok || d != DigestOf(e.Value) {
-			return Violated("commit-is-chosen", "n%d sent the entry for instance %d in ballot %v as chosen, but that value is not chosen", seat, e.Instance, e.Ballot)
+			return Violated("commit-is-chosen", "n%d sent the entry for instance %d in ballot %v as chosen, but that value is not chosen\n"+
+				"Sent: %s\nChosen: %s", seat, e.Instance, e.Ballot, nameValue(e.Value), c.log.nameChosen(e.Instance))
 		}
 	}
 	return nil

@@ -145,7 +145,8 @@ func (x *DurableBeforeSend) accepted(l *Ledger, m *core.Accepted, env *core.Enve
 	}
 	for i := max(m.Commit+1, x.First[m.B]); i <= m.Through; i++ {
 		if !l.Holds(i, m.B) && !x.log.Exceptions.Waive(exception.RewrittenLog, i <= l.RewrittenThrough) {
-			return Violated("durable-before-send", "n%d sent %s before instance %d was durable in that ballot", l.seat, Describe(m), i)
+			return Violated("durable-before-send", "n%d sent %s before instance %d was durable in that ballot (its disk has %s)",
+				l.seat, Describe(m), i, l.describeDurable(i))
 		}
 	}
 	return nil

@@ -1,6 +1,8 @@
 package oracle
 
 import (
+	"fmt"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
 )
@@ -41,7 +43,8 @@ func (p *Proposals) Sent(env *core.Envelope) *Violation {
 		digest := DigestOf(value)
 		before, known := p.seen[proposal{m.B, i}]
 		if known && before != digest {
-			return Violated("one-value-per-ballot", "n%d proposed two values at instance %d in ballot %v", env.From, i, m.B)
+			return Violated("one-value-per-ballot", "n%d proposed two values at instance %d in ballot %v: %s and %s",
+				env.From, i, m.B, p.log.nameDigest(i, before), nameValue(value))
 		}
 		if known {
 			continue
@@ -58,10 +61,26 @@ func (p *Proposals) Sent(env *core.Envelope) *Violation {
 			continue
 		}
 		if !p.safe(m.B, i, digest) {
-			return Violated("proposal-from-quorum", "n%d proposed a value at instance %d in ballot %v that no quorum of durable promises allows (a previously accepted value must be proposed again)", env.From, i, m.B)
+			return Violated("proposal-from-quorum", "n%d proposed a value at instance %d in ballot %v that no quorum of durable promises allows "+
+				"(a previously accepted value must be proposed again)\nProposed: %s%s",
+				env.From, i, m.B, nameValue(value), p.describeVotes(m.B, i))
 		}
 	}
 	return nil
+}
+
+// describeVotes returns a line for each voter of instance i, with its promise and its last vote below b.
+func (p *Proposals) describeVotes(b core.Ballot, i core.Instance) (text string) {
+	for _, l := range p.ledgers {
+		if !p.counts(l, i) {
+			continue
+		}
+		text += fmt.Sprintf("\nn%d has durably promised %v", l.seat, l.Hard.Promised)
+		if h, ok := l.voted(i, b); ok {
+			text += fmt.Sprintf(", and accepted %s in ballot %v", p.log.nameDigest(i, h.Digest), h.Ballot)
+		}
+	}
+	return text
 }
 
 // safe reports whether some quorum of promises allows proposing the value with the given digest.

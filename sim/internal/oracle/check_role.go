@@ -10,7 +10,8 @@ import (
 // masters.
 func CheckEligible(serving, eligible core.SeatSet) *Violation {
 	if wrong := serving &^ eligible; wrong != 0 {
-		return Violated("eligible-master", "%s serves consistent reads, but is not eligible to be master", config.SeatNames(wrong))
+		return Violated("eligible-master", "%s serves consistent reads, but is not eligible to be master (eligible: %s)",
+			config.SeatNames(wrong), config.SeatNames(eligible))
 	}
 	return nil
 }

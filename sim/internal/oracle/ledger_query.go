@@ -93,7 +93,8 @@ func (l *Ledger) CheckRecovery(r *core.Restored, g *ChosenLog) *Violation {
 		}
 		if k >= len(r.Entries) || r.Entries[k].Instance != i || r.Entries[k].Ballot != want.Ballot ||
 			DigestOf(r.Entries[k].Value) != want.Digest {
-			return Violated("exact-recovery", "n%d did not recover its durable entry for instance %d in ballot %v", l.seat, i, want.Ballot)
+			return Violated("exact-recovery", "n%d did not recover its durable entry for instance %d in ballot %v\n%s",
+				l.seat, i, want.Ballot, describeRestored(r))
 		}
 		k++
 	}
@@ -117,7 +118,8 @@ func (l *Ledger) CheckPowerLossRecovery(r *core.Restored) *Violation {
 	for i := r.Commit + 1; i <= l.Last; i++ {
 		want, ok := l.highest(i)
 		if k := int(i - r.Commit - 1); ok && (k >= len(r.Entries) || r.Entries[k].Ballot.Less(want.Ballot)) {
-			return Violated("exact-recovery", "after a power loss now, n%d would not recover its durable entry for instance %d in ballot %v", l.seat, i, want.Ballot)
+			return Violated("exact-recovery", "after a power loss now, n%d would not recover its durable entry for instance %d in ballot %v\n%s",
+				l.seat, i, want.Ballot, describeRestored(r))
 		}
 	}
 	return nil
@@ -147,7 +149,8 @@ func (l *Ledger) CheckDamagedRecovery(r *core.Restored, g *ChosenLog) *Violation
 	for i := max(r.Reach, r.Commit) + 1; i <= l.Last; i++ {
 		reported := slices.ContainsFunc(r.Unknown, func(u core.Unknown) bool { return u.Ballot == core.MaxBallot })
 		if len(l.Accepted[i]) > 0 && (!reported || r.LostThrough != 0 && r.LostThrough < i) {
-			return Violated("exact-recovery", "n%d's corrupt log does not report that its entry for instance %d may be lost", l.seat, i)
+			return Violated("exact-recovery", "n%d's corrupt log does not report that its entry for instance %d may be lost\n%s",
+				l.seat, i, describeRestored(r))
 		}
 	}
 	for _, e := range slices.Concat(r.Entries, r.Tail) {

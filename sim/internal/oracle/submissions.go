@@ -39,7 +39,9 @@ func (s *Submissions) Check(chosen model.ChosenLog) *Violation {
 			d := DigestOf(u)
 			done[d]++
 			if allowed := s.taken[d] - s.refused[d]; done[d] > allowed && !isProposedByMaster(u) {
-				return Violated("exactly-once", "instance %d is execution number %d of an update that may be executed at most %d times: %s", i, done[d], allowed, DescribeUpdate(u))
+				return Violated("exactly-once", "instance %d is execution number %d of an update that may be executed at most %d times: %s\n"+
+					"Clients submitted the update %d times, and were told %d times that it had not been executed.",
+					i, done[d], allowed, DescribeUpdate(u), s.taken[d], s.refused[d])
 			}
 		}
 	}

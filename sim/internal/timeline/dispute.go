@@ -3,7 +3,6 @@ package timeline
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/kvstore/command"
@@ -59,39 +58,16 @@ func clip(text string, n int) string {
 func describeSlot(s *oracle.Slot, digest uint64) string {
 	for k := range s.Values {
 		if s.Values[k].Digest == digest {
-			return describeValue(s.Values[k].Value)
+			return clip(oracle.DescribeValue(s.Values[k].Value, describeUpdate), 300)
 		}
 	}
 	return fmt.Sprintf("%x", digest)
 }
 
-func describeValue(v core.Value) string {
-	switch v.Kind() {
-	case core.KindBarrier:
-		b := oracle.ReadBallot(v[1:])
-		return fmt.Sprintf("the barrier of %v", b)
-	case core.KindCheckpoint:
-		return "a freeze point"
-	case core.KindVersion:
-		return fmt.Sprintf("version %d", v[1])
-	case core.KindArchive:
-		return "the ID of the archive"
-	case core.KindLocality:
-		w, _ := v.Waiver()
-		return w.String()
-	}
-	updates, err := v.Updates()
+func describeUpdate(encoded []byte) string {
+	u, err := command.Decode(encoded)
 	if err != nil {
 		return err.Error()
 	}
-	var parts []string
-	for _, bytes := range updates {
-		u, err := command.Decode(bytes)
-		if err != nil {
-			parts = append(parts, err.Error())
-			continue
-		}
-		parts = append(parts, clip((&cluster.Request{Op: workload.Operation{Update: u}}).Describe(), 120))
-	}
-	return clip(strings.Join(parts, "; "), 300)
+	return clip((&cluster.Request{Op: workload.Operation{Update: u}}).Describe(), 120)
 }
