@@ -32,8 +32,12 @@ type Nemesis struct {
 func (m *Nemesis) Begin() {
 	m.W.drawClockJump(0)
 	for n := range uint32(2 * m.W.Opts.Leases) {
-		m.W.Push(Event{At: int64(n+1) * int64(m.W.Opts.Lease) / 2, Kind: evFaultSlot, N: n + 1})
+		m.scheduleSlot(n + 1)
 	}
+}
+
+func (m *Nemesis) scheduleSlot(n uint32) {
+	m.W.Push(Event{At: int64(n) * int64(m.W.Opts.Lease) / 2, Kind: evFaultSlot, N: n})
 }
 
 // slot decides which faults occur in slot n, and when. Each fault class is drawn independently, so
@@ -192,8 +196,12 @@ func (w *World) Seats() (all core.SeatSet) {
 }
 
 // healPermanently stops fault injection for the rest of the run. If faults are already paused, the
-// pause becomes permanent.
+// pause becomes permanent. The Director may postpone this.
 func (w *World) healPermanently() {
+	if w.Director != nil && w.Director.Prolongs() {
+		w.prolong()
+		return
+	}
 	w.InQuietPeriod = false
 	if !w.Healed {
 		w.Heal()
@@ -204,6 +212,9 @@ func (w *World) healPermanently() {
 // minority of nodes may stay faulty.
 func (w *World) Heal() {
 	w.TraceCluster(trace.World, -1, "all faults end")
+	if w.Director != nil {
+		w.Director.Healing()
+	}
 	w.Healed = true
 	w.swapBack()
 	w.Disaster.heal()

@@ -34,11 +34,12 @@ type Node struct {
 	ClockFn func() core.Time // reads Clk at the current simulated time
 	cache   *tree.Cache      // page cache of the store, which all processes reuse
 
-	// A node does not start while StaysDown, Off or absent is set.
+	// A node does not start while StaysDown, Off, absent or HeldDown is set.
 	Excluded  bool // stays faulty while the rest of the cluster must recover
 	StaysDown bool // stays down while the rest of the cluster must recover
 	Off       bool // removed from the cluster and powered off
 	absent    bool // kept down by a disaster
+	HeldDown  int  // number of handwritten steps that keep the node down
 
 	processState
 	nodeCounters
@@ -119,7 +120,7 @@ func (n *Node) Config() replica.Config {
 // injected crash may interrupt the startup after any disk operation.
 func (n *Node) Start() {
 	w := n.W
-	if n.Up || n.StaysDown || n.Off || n.absent {
+	if n.Up || n.StaysDown || n.Off || n.absent || n.HeldDown > 0 {
 		return
 	}
 	n.Life++
@@ -381,6 +382,9 @@ func (n *Node) emit(out *replica.Output) bool {
 		w.Coverage.sent(&out.Send[i])
 		w.Checks.Sent(n, &out.Send[i])
 		w.Nemesis.ObserveSend(n, out.Send[i].Msg)
+		if w.Director != nil {
+			w.Director.Sent(&out.Send[i])
+		}
 		w.Stats.Messages++
 		w.Net.Send(&out.Send[i])
 	}

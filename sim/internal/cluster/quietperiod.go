@@ -16,7 +16,7 @@ func (w *World) ScheduleQuietPeriods() {
 }
 
 // End returns the simulated time at which fault injection stops permanently.
-func (w *World) End() int64 { return int64(w.Opts.Lease) * int64(w.Opts.Leases) }
+func (w *World) End() int64 { return int64(w.Opts.Lease) * int64(w.faultLeases()) }
 
 // beginQuietPeriod stops all faults temporarily, unless the previous stop is still in progress. It
 // does nothing in runs that have lost more data than the cluster can repair.

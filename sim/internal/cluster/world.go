@@ -42,7 +42,9 @@ type World struct {
 
 	faults            *Faults
 	Script            script
-	inReadPause       bool // a node is paused in the middle of a read
+	Director          Director // nil unless the run has handwritten steps
+	extraLeases       int      // lease periods by which the Director has prolonged fault injection
+	inReadPause       bool     // a node is paused in the middle of a read
 	Counts            config.FaultCounts
 	Stats             Stats
 	Healed            bool
@@ -167,7 +169,7 @@ func (w *World) loop(t int64) {
 		e, _ = w.Pop()
 		w.Now = e.At
 		w.Stats.Events++
-		if w.Stats.Events > max(maxEvents, maxEventsPerLease*uint64(w.Opts.Leases), w.Limit) {
+		if w.Stats.Events > max(maxEvents, maxEventsPerLease*uint64(w.faultLeases()), w.Limit) {
 			w.FailAndEnd("liveness", "event storm: the run has reached %d events, more than any healthy run needs",
 				w.Stats.Events)
 			return
@@ -175,6 +177,9 @@ func (w *World) loop(t int64) {
 		w.hashEvent(&e)
 		w.Handle(&e)
 		w.Checks.AfterEvent()
+		if w.Director != nil {
+			w.Director.AfterEvent()
+		}
 		if w.Listener != nil {
 			w.Listener.AfterEvent()
 		}
@@ -242,6 +247,8 @@ type Result struct {
 	Decisions []choice.Decision
 	// Unapplied holds the reason for each of the Decisions that had no effect. It may have other keys too.
 	Unapplied map[choice.Identity]string
+	// Director holds the outcomes of the handwritten steps, or is nil if the run had none.
+	Director Director `json:"-"`
 
 	Exceptions exception.Uses // violations that the checks have waived
 }
@@ -256,7 +263,7 @@ func (w *World) result() Result {
 	w.Coverage.finish()
 	return Result{Seed: w.Seed, Options: w.Opts, Failure: w.Failure, Also: w.also, Hash: w.Hash, Disks: disks,
 		Stats: w.Stats, Faults: w.Counts, Marks: w.Coverage.counts, Virtual: w.Now, Decisions: w.Rec.Log,
-		Unapplied: w.unapplied, Exceptions: w.Exceptions}
+		Unapplied: w.unapplied, Director: w.Director, Exceptions: w.Exceptions}
 }
 
 // Fired reports whether the named check failed during the run.

@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/steps"
 )
 
 // ordinaryKinds lists the decisions that select ordinary delays and the requests of clients. All other
@@ -22,12 +23,15 @@ var ordinaryKinds = []choice.DecisionKind{
 // namesFault reports whether a decision injects a fault or selects one of its details.
 func namesFault(id choice.Identity) bool { return !slices.Contains(ordinaryKinds, id.Kind) }
 
-// Unapplied returns a message for each fault of the recording that had no effect in its replay, unless
+// Unapplied returns a message for each step or fault that had no effect in its replay, unless
 // it is optional. It adds a message if a replay that passed has not used the exception in Needs. A message
 // has the form "file:line: text: reason". The recording must come from [ParseRecording].
 func (r *Recording) Unapplied(replayed *cluster.Result) []string {
 	made := choice.NewSchedule(replayed.Decisions)
 	var messages []string
+	for _, message := range steps.Of(replayed).Incomplete() {
+		messages = append(messages, r.file+":"+message)
+	}
 	for _, d := range r.Decisions {
 		if !namesFault(d.Identity) || r.Optional[d.Identity] {
 			continue

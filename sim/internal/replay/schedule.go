@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,11 +12,16 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
+	"github.com/openvstorage/arakoon-go/sim/internal/steps"
 )
 
 // A Recording contains everything needed to replay a run, along with the failure that the run
-// found. During a replay, every decision that is not listed takes its default.
+// found. During a replay, every decision that is not listed takes its default, unless Random is set.
 type Recording struct {
+	steps.Script // the handwritten steps
+	// Random is true if the decisions that are not listed are drawn from the seed.
+	Random bool
+
 	Seed      uint64
 	Options   config.Options
 	Decisions []choice.Decision
@@ -33,6 +39,7 @@ type Recording struct {
 	// needsSource holds those of the header "needs".
 	sources     map[choice.Identity]string
 	needsSource string
+	file        string
 }
 
 // optionalPrefix marks the line of an optional fault.
@@ -42,6 +49,7 @@ const optionalPrefix = "optional: "
 // optional.
 func Recorded(r *cluster.Result) Recording {
 	rec := Recording{Seed: r.Seed, Options: r.Options, Decisions: distinct(r.Decisions), Optional: map[choice.Identity]bool{}}
+	rec.Script = steps.Of(r).Script
 	for _, d := range rec.Decisions {
 		if r.Unapplied[d.Identity] != "" {
 			rec.Optional[d.Identity] = true
@@ -69,8 +77,21 @@ func distinct(all []choice.Decision) []choice.Decision {
 }
 
 // World returns a new world that replays the recording when it is run.
-func (r *Recording) World() *cluster.World {
-	return sim.New(r.Seed, r.Options, choice.NewSchedule(r.Decisions))
+func (r *Recording) World() *cluster.World { return r.worldWith(r.decider()) }
+
+// worldWith is like World, but d makes the decisions.
+func (r *Recording) worldWith(d choice.Decider) *cluster.World {
+	w := sim.New(r.Seed, r.Options, d)
+	r.Install(w)
+	return w
+}
+
+func (r *Recording) decider() choice.Decider {
+	listed := choice.NewSchedule(r.Decisions)
+	if r.Random {
+		return choice.Override{Table: listed, Next: choice.NewRandom(r.Seed)}
+	}
+	return listed
 }
 
 // Replay runs the recording and returns the result.
@@ -115,16 +136,25 @@ var topicOf = map[choice.DecisionKind]int{ // never iterated, so map order canno
 }
 
 // Text returns the recording in the schedule file format. The file starts with "name value" header
-// lines, followed by one decision per line. Decisions are grouped by topic, and within a topic they
+// lines, followed by the steps and then one decision per line.
+// Decisions are grouped by topic, and within a topic they
 // appear in the order in which the run made them. A trailing "#" comment gives the simulated time
 // of each decision in seconds.
 func (r *Recording) Text() string {
 	var b strings.Builder
-	b.WriteString("# An arakoon-sim schedule. Decisions that are not listed take their default: no fault and the shortest delay.\n")
+	if !r.Random {
+		b.WriteString("# An arakoon-sim schedule. Decisions that are not listed take their default: no fault and the shortest delay.\n")
+	}
 	for _, h := range headers {
 		if value := h.print(r); value != "" {
 			fmt.Fprintf(&b, "%s %s\n", h.name, value)
 		}
+	}
+	if len(r.Steps) > 0 {
+		b.WriteString("\n# steps\n")
+	}
+	for _, s := range r.Steps {
+		fmt.Fprintln(&b, s.Text)
 	}
 	g := newWording(r.Options)
 	lines := make([][]string, len(topics))
@@ -180,7 +210,24 @@ func isException(name string) bool {
 	return slices.ContainsFunc(exception.All(), func(e *exception.Exception) bool { return e.Name == name })
 }
 
+// choicesHeader turns off the random decisions of a scenario.
+var choicesHeader = header{"choices",
+	func(r *Recording) string {
+		if r.Scenario == "" || r.Random {
+			return ""
+		}
+		return "listed"
+	},
+	func(_ *Recording, s string) error {
+		if s != "listed" {
+			return errors.New(`sim: expected "choices listed". Without this header, a scenario draws its choices from the seed`)
+		}
+		return nil
+	}}
+
 var headers = []header{
+	textHeader("scenario", func(r *Recording) *string { return &r.Scenario }),
+	choicesHeader,
 	{"seed", func(r *Recording) string { return fmt.Sprint(r.Seed) }, func(r *Recording, s string) error {
 		_, err := fmt.Sscanf(s, "%d", &r.Seed)
 		return err
@@ -232,9 +279,17 @@ func ParseRecording(file, text string) (Recording, error) {
 			g = newWording(r.Options)
 		}
 		line, _, _ = strings.Cut(line, "#")
+		step, stepErr := steps.Parse(line, k+1, r.Steps)
+		if stepErr == nil {
+			r.Steps = append(r.Steps, step)
+			continue
+		}
 		line, optional := strings.CutPrefix(line, optionalPrefix)
 		line = strings.TrimSpace(line)
 		d, err := g.parse(line)
+		if errors.Is(err, errNoDecision) {
+			err = stepErr
+		}
 		if err != nil {
 			return wrong(err)
 		}
@@ -251,6 +306,8 @@ func ParseRecording(file, text string) (Recording, error) {
 			r.Options.Faults = r.Options.Faults.With(class)
 		}
 	}
+	r.file = file
+	r.Random = r.Scenario != "" && seenHeaders["choices"] == 0
 	return r, nil
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
@@ -55,7 +54,7 @@ func Shrink(rec Recording, b Budget) (Shrunk, error) {
 type runFunc func(r *Recording, d choice.Decider, limit uint64, checkHistory bool) cluster.Result
 
 func runBounded(r *Recording, d choice.Decider, limit uint64, checkHistory bool) cluster.Result {
-	w := sim.New(r.Seed, r.Options, d)
+	w := r.worldWith(d)
 	w.Limit = limit
 	w.SkipHistoryCheck = !checkHistory
 	return w.Run()
@@ -63,7 +62,7 @@ func runBounded(r *Recording, d choice.Decider, limit uint64, checkHistory bool)
 
 func shrink(rec Recording, b Budget, run runFunc) (Shrunk, error) {
 	s := &shrinker{budget: b, run: run}
-	first := run(&rec, choice.NewSchedule(rec.Decisions), 0, true)
+	first := run(&rec, rec.decider(), 0, true)
 	switch {
 	case first.Failure == nil:
 		return Shrunk{}, fmt.Errorf("sim: seed %d: the run does not fail when replayed", rec.Seed)
@@ -200,7 +199,7 @@ func (s *shrinker) tryBy(d choice.Decider, o config.Options, decisions []choice.
 	// Limit the candidate to about twice as many events as the current run. If it has not failed by
 	// then, it is unlikely to fail at all.
 	limit := 2*s.current.After.Events + 2000
-	r := s.run(&Recording{Seed: s.current.Seed, Options: o, Decisions: decisions}, d, limit, s.target.Check == "linearizable" || s.budget.AnyCheck)
+	r := s.run(&Recording{Script: s.current.Script, Seed: s.current.Seed, Options: o, Decisions: decisions}, d, limit, s.target.Check == "linearizable" || s.budget.AnyCheck)
 	s.events += r.Stats.Events
 	if r.Failure == nil || !s.budget.AnyCheck && !sameFailure(r.Failure, &s.target) {
 		return false
@@ -222,6 +221,7 @@ func (s *shrinker) adopt(r *cluster.Result) {
 	b.Options = found.Options
 	b.Decisions = found.Decisions
 	b.Optional = found.Optional
+	b.Random = false
 	b.sources = nil
 	b.Check = found.Check
 	b.Message = found.Message

@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -89,8 +90,10 @@ func (g *wording) parse(line string) (choice.Decision, error) {
 			return d, fmt.Errorf("sim: invalid value in %q: %s", line, whyInvalid(g.table(k, shape.Identity), value))
 		}
 	}
-	return d, fmt.Errorf("sim: cannot parse decision %q, expected a line such as %q", line, "lose the 3rd Accept from n2 to n1")
+	return d, errNoDecision
 }
+
+var errNoDecision = errors.New("sim: the line does not have the form of any decision")
 
 // maxListedValues is the number of values above which an error message abbreviates their list.
 const maxListedValues = 70

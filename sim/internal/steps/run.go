@@ -1,0 +1,331 @@
+package steps
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/oracle"
+	"github.com/openvstorage/arakoon-go/sim/internal/stage"
+	"github.com/openvstorage/arakoon-go/sim/internal/trace"
+)
+
+// Check is the name of the check that fails if an expectation is not met.
+const Check = "expectation"
+
+// These limits are in lease periods.
+const (
+	maxWait   = 60   // for a trigger, the first master or a workload
+	maxLeases = 1000 // for all steps of a scenario
+)
+
+// A Script is the handwritten part of a schedule.
+type Script struct {
+	// Scenario describes a scenario, or is "" for other schedules. The fault injection phase of a scenario
+	// lasts until its steps have finished.
+	Scenario string
+	Steps    []Step
+}
+
+// An Outcome records how far a run has executed one step.
+type Outcome struct {
+	Began     bool
+	At, Ended int64        // simulated times, in nanoseconds, at which the step began and finished
+	Nodes     core.SeatSet // the nodes that the step's first NODES referred to
+	// Unapplied is the reason why the step had no effect or did not finish, or "" if it has finished.
+	Unapplied string
+}
+
+// notReached is the initial value of Outcome.Unapplied.
+const notReached = "the run does not reach this step"
+
+// A Run executes a Script in one world. It implements [cluster.Director].
+type Run struct {
+	Script
+	Outcomes []Outcome // one for each step
+
+	stage     *stage.Stage
+	names     map[string]core.SeatSet // never iterated, so map order cannot affect a run
+	scheduled int                     // number of pending events that the steps must wait for
+	waits     []*wait
+	faults    []*lastingFault
+	writers   []*stage.Writer
+	sent      [config.MaxNodes][len(oracle.MessageNames)]int // messages by sender and kind
+	sender    core.Seat                                      // sender of the latest message
+	brokenAt  int                                            // line of a step that could not run, or 0
+}
+
+// Install makes w execute the script. The world must be at time 0.
+func (s Script) Install(w *cluster.World) {
+	if len(s.Steps) == 0 && s.Scenario == "" {
+		return
+	}
+	r := &Run{Script: s, stage: &stage.Stage{World: w}, names: map[string]core.SeatSet{}}
+	r.Outcomes = slices.Repeat([]Outcome{{Unapplied: notReached}}, len(s.Steps))
+	w.Director = r
+	w.Net.Drop = r.drops
+	for _, n := range w.Nodes {
+		r.names[n.Name()] = n.Self()
+	}
+	for k, step := range s.Steps {
+		t := r.task(k)
+		if step.Timed {
+			r.after(step.At, t.arm)
+		} else if k == 0 {
+			t.await("the first election does not end", hasMaster(t, operands{}), t.arm)
+		}
+	}
+}
+
+// Of returns the execution of the steps in a finished run. It is empty if the run had no steps.
+func Of(result *cluster.Result) *Run {
+	if r, ok := result.Director.(*Run); ok {
+		return r
+	}
+	return &Run{}
+}
+
+// Incomplete returns a message for each step that had to run and did not, in the form "line: text: reason".
+// It omits the steps that a failure or an earlier step of their sequence has kept from running.
+func (r *Run) Incomplete() (messages []string) {
+	for k, o := range r.Outcomes {
+		s := r.Steps[k]
+		explained := o.Unapplied == notReached && (r.stage.Failure != nil || !s.Timed && messages != nil)
+		if o.Unapplied != "" && !s.optional && !explained {
+			messages = append(messages, fmt.Sprintf("%d: %q did not run: %s", s.Line, s.Text, o.Unapplied))
+		}
+	}
+	return messages
+}
+
+// Sent implements cluster.Director.
+func (r *Run) Sent(env *core.Envelope) {
+	r.sent[env.From][env.Msg.Kind()]++
+	r.sender = env.From
+}
+
+// AfterEvent implements cluster.Director.
+func (r *Run) AfterEvent() {
+	r.waits = slices.DeleteFunc(r.waits, func(w *wait) bool {
+		holds, _ := w.test()
+		if holds {
+			w.end(true)
+		}
+		return w.ended
+	})
+}
+
+// Prolongs implements cluster.Director.
+func (r *Run) Prolongs() bool {
+	return r.Scenario != "" && r.scheduled+len(r.waits) > 0 && r.stage.Now < r.horizon()
+}
+
+// Healing implements cluster.Director.
+func (r *Run) Healing() {
+	for _, f := range r.faults {
+		f.heal()
+	}
+	for _, w := range r.waits {
+		w.ended = true
+		w.task.abandon(r.tooLate())
+	}
+	r.waits = nil
+}
+
+// horizon returns the latest time at which the faults that are now in force will stop.
+func (r *Run) horizon() int64 {
+	w := r.stage
+	if every := int64(r.leases(w.Opts.QuietInterval)); every > 0 {
+		if next := (w.Now/every + 1) * every; next+every <= int64(r.leases(w.Opts.Leases)) {
+			return next
+		}
+	}
+	if r.Scenario != "" {
+		return int64(r.leases(maxLeases))
+	}
+	return w.End()
+}
+
+func (r *Run) tooLate() error {
+	switch {
+	case r.stage.InQuietPeriod:
+		return errors.New("faults have stopped for a quiet period. The option truce=0 disables these periods")
+	case r.Scenario != "":
+		return fmt.Errorf("faults have stopped by then. A scenario lasts at most %d lease periods", maxLeases)
+	default:
+		return fmt.Errorf("faults stop at %v. The option leases sets that time", time.Duration(r.stage.End()))
+	}
+}
+
+func (r *Run) leases(n int) time.Duration { return time.Duration(n) * r.stage.Opts.Lease }
+
+// after calls f in a separate event after d. A scenario does not end before that event.
+func (r *Run) after(d time.Duration, f func()) {
+	r.scheduled++
+	r.stage.Push(cluster.Event{At: r.stage.Now + int64(d), Kind: cluster.EvScript, Run: func() {
+		r.scheduled--
+		f()
+	}})
+}
+
+// A task is the execution of one step. It passes through arm, begin and finish, unless it is abandoned or
+// its expectation fails.
+type task struct {
+	*Run
+	index   int
+	step    *Step
+	outcome *Outcome
+	waiting *wait // the latest wait, or nil
+}
+
+func (r *Run) task(k int) *task {
+	return &task{Run: r, index: k, step: &r.Steps[k], outcome: &r.Outcomes[k]}
+}
+
+// A wait evaluates a test after every event, until the test holds or a deadline passes.
+type wait struct {
+	task  *task
+	test  test
+	then  func(held bool, actual string)
+	ended bool
+}
+
+func (w *wait) end(held bool) {
+	if w.ended {
+		return
+	}
+	w.ended = true
+	_, actual := w.test()
+	w.task.after(0, func() { w.then(held, actual) })
+}
+
+// watch calls then as soon as the test holds, or else after limit.
+func (t *task) watch(test test, limit time.Duration, then func(held bool, actual string)) {
+	w := &wait{task: t, test: test, then: then}
+	t.waiting = w
+	t.waits = append(t.waits, w)
+	t.stage.Later(int64(limit), func() { w.end(false) })
+}
+
+// await calls then as soon as the test holds. If that takes too long, it abandons the step with the problem.
+func (t *task) await(problem string, test test, then func()) {
+	t.watch(test, t.leases(maxWait), func(held bool, actual string) {
+		if !held {
+			t.abandon(fmt.Errorf("%s within %v: %s", problem, t.leases(maxWait), actual))
+			return
+		}
+		then()
+	})
+}
+
+// arm waits for the trigger of the step, if it has one.
+func (t *task) arm() {
+	if t.step.background {
+		t.next()
+	}
+	if t.step.trigger == nil || t.stage.Healed {
+		t.begin()
+		return
+	}
+	t.awaitTrigger()
+}
+
+func (t *task) awaitTrigger() {
+	o, err := t.resolve(t.step.trigger.args)
+	switch {
+	case errors.Is(err, errNoMaster):
+		t.await("no master is elected", hasMaster(t, o), t.awaitTrigger)
+	case err != nil:
+		t.abandon(err)
+	default:
+		t.await("its trigger does not fire", t.step.trigger.test(t, o), t.begin)
+	}
+}
+
+func (t *task) begin() {
+	s := t.step
+	args := s.args
+	if s.expected != nil {
+		args = s.expected.args
+	}
+	o, err := t.resolve(args)
+	if t.stage.Healed {
+		err = t.tooLate()
+	}
+	if err != nil {
+		t.abandon(err)
+		return
+	}
+	t.outcome.Began = true
+	t.outcome.At = t.stage.Now
+	t.outcome.Nodes = o.nodes
+	t.waiting = nil
+	if s.IsFault() {
+		t.stage.TraceCluster(trace.Fault, int(t.each(o.nodes)[0].Seat), "step %s", s.Text)
+	} else {
+		t.stage.TraceCluster(trace.World, -1, "step %s", s.Text)
+	}
+	if s.expected != nil {
+		t.expect(s.expected.test(t, o))
+	} else if err := s.action.run(t, o); err != nil {
+		t.abandon(err)
+	} else if t.waiting == nil {
+		t.finish()
+	}
+}
+
+// expect waits for the test to hold if the step has a deadline. Otherwise it watches for a counterexample.
+func (t *task) expect(test test) {
+	s := t.step
+	wanted := s.within > 0
+	if !wanted {
+		test = not(test)
+	}
+	t.watch(test, s.within+s.span, func(held bool, actual string) {
+		if held == wanted {
+			t.finish()
+		} else {
+			t.fail(actual)
+		}
+	})
+}
+
+// fail reports that the expectation is not met. That proves nothing if the run has skipped another step.
+func (t *task) fail(actual string) {
+	if t.brokenAt > 0 {
+		t.abandon(fmt.Errorf("it may depend on line %d", t.brokenAt))
+		return
+	}
+	elapsed := time.Duration(t.stage.Now - t.outcome.At).Round(time.Microsecond)
+	t.stage.Fail(Check, "line %d: %q is not met: after %v, %s\n%s",
+		t.step.Line, t.step.Text, elapsed, actual, t.describeNodes())
+}
+
+func (t *task) finish() {
+	t.outcome.Ended = t.stage.Now
+	t.outcome.Unapplied = ""
+	if !t.step.background {
+		t.next()
+	}
+}
+
+// abandon records why the step cannot run. That ends its sequence, unless the step is optional.
+func (t *task) abandon(reason error) {
+	if t.step.optional {
+		t.finish()
+	} else if t.brokenAt == 0 {
+		t.brokenAt = t.step.Line
+	}
+	t.outcome.Unapplied = reason.Error()
+}
+
+// next schedules the following step of the sequence, if there is one.
+func (t *task) next() {
+	if k := t.index + 1; k < len(t.Steps) && !t.Steps[k].Timed {
+		t.after(0, t.task(k).arm)
+	}
+}
