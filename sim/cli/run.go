@@ -10,24 +10,31 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/steps"
 )
 
 func runCommand() *cobra.Command {
 	var src source
 	var file string
 	var trace bool
+	var seeds int
 	cmd := &cobra.Command{
 		Use:   "run " + runArg,
-		Short: "Run one seed",
+		Short: "Run a seed, a schedule or a scenario file",
 		Example: `  arakoon-sim run 42
   arakoon-sim run ci:42                   use profile ci, which runs ten times as long
   arakoon-sim run 42 --trace | less
   arakoon-sim run 42 --options nodes=5,lose=0
-  arakoon-sim run 42 --record FILE        save the schedule for "replay FILE"`,
+  arakoon-sim run 42 --record FILE        save the schedule for "replay FILE"
+  arakoon-sim run FILE --seeds 100        run a scenario with 100 seeds
+  arakoon-sim run FILE:17                 run a scenario with seed 17`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := src.load(cmd, args); err != nil {
 				return err
+			}
+			if cmd.Flags().Changed("seeds") {
+				return runSeeds(cmd, &src, seeds)
 			}
 			w, err := src.world()
 			if err != nil {
@@ -47,6 +54,9 @@ func runCommand() *cobra.Command {
 	src.flags(cmd)
 	cmd.Flags().BoolVar(&trace, "trace", false, "print one line per event")
 	cmd.Flags().StringVar(&file, "record", "", "write the schedule of decisions to a file")
+	cmd.Flags().IntVar(&seeds, "seeds", 0, "run a scenario file with this many seeds, until one fails")
+	cmd.MarkFlagsMutuallyExclusive("seeds", "trace")
+	cmd.MarkFlagsMutuallyExclusive("seeds", "record")
 	goOnFlag(cmd)
 	return cmd
 }
@@ -106,6 +116,9 @@ func runOne(cmd *cobra.Command, w *cluster.World, trace bool) cluster.Result {
 func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
 	out := cmd.OutOrStdout()
 	name := src.name(cmd, r)
+	if !asJSON(cmd) {
+		printSteps(out, r)
+	}
 	verdict, exit := src.verdict(cmd, r)
 	if asJSON(cmd) {
 		o := outcomeOf(r, name)
@@ -147,7 +160,7 @@ func report(cmd *cobra.Command, src *source, r *cluster.Result) error {
 }
 
 // verdict returns the verdict of a run and its exitError, if any. It also prints the lines of a schedule
-// that had no effect. They fail a run that passes all checks, unless --options has edited the schedule.
+// that had no effect.
 func (s *source) verdict(cmd *cobra.Command, r *cluster.Result) (string, error) {
 	unapplied := s.rec.Unapplied(r)
 	for _, message := range unapplied {
@@ -156,12 +169,20 @@ func (s *source) verdict(cmd *cobra.Command, r *cluster.Result) (string, error) 
 	switch {
 	case r.Failure != nil:
 		return r.Failure.Check, exitFor(r.Failure)
-	case len(unapplied) > 0 && !s.edited:
+	case len(steps.Of(r).Incomplete()) > 0:
+		fmt.Fprintln(cmd.ErrOrStderr(), "  next: correct or remove these steps. No check has failed")
+		return "step-not-run", exitError(exitCoverage)
+	case s.incomplete(r):
 		fmt.Fprintln(cmd.ErrOrStderr(), `  next: correct or remove these lines, or begin those of faults with "optional: "`)
 		return "fault-not-injected", exitError(exitCoverage)
 	default:
 		return "ok", nil
 	}
+}
+
+// incomplete reports whether the run has skipped a step, or a fault of a schedule that --options has not edited.
+func (s *source) incomplete(r *cluster.Result) bool {
+	return len(steps.Of(r).Incomplete()) > 0 || !s.edited && len(s.rec.Unapplied(r)) > 0
 }
 
 func printStats(out io.Writer, r *cluster.Result, verdict string) {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -20,13 +22,14 @@ type source struct {
 	id      runID
 	options string
 	// file and rec are set only if the run was loaded from a schedule file.
-	file   string
-	rec    replay.Recording
-	edited bool // true if --options has changed an option of the schedule file
+	file     string
+	rec      replay.Recording
+	edited   bool // true if --options has changed an option of the schedule file
+	reseeded bool // true if the command line has selected the seed of a scenario
 }
 
 // runArg is the syntax of the argument that identifies a run, for usage lines.
-const runArg = "SEED | PROFILE:SEED | FILE"
+const runArg = "SEED | PROFILE:SEED | FILE[:SEED]"
 
 // flags registers the --seed and --options flags on cmd.
 func (s *source) flags(cmd *cobra.Command) {
@@ -35,11 +38,12 @@ func (s *source) flags(cmd *cobra.Command) {
 }
 
 // load resolves the command's argument, which is a seed such as 42, a profile and seed such as
-// ci:42, or the path of a schedule file. The --seed flag may be used instead of the argument.
+// ci:42, or the path of a schedule file with an optional seed. The --seed flag may
+// be used instead of the argument.
 func (s *source) load(cmd *cobra.Command, args []string) (err error) {
 	if name, _ := cmd.Flags().GetString("seed"); name != "" {
 		if len(args) > 0 && args[0] != name {
-			return usagef("the argument %s conflicts with --seed %s: specify only one run", args[0], name)
+			return usagef("the argument %s conflicts with --seed %s: specify only one run, such as 42 or FILE:42", args[0], name)
 		}
 		args = []string{name}
 	}
@@ -51,15 +55,21 @@ func (s *source) load(cmd *cobra.Command, args []string) (err error) {
 	if ok {
 		return nil
 	}
-	text, err := os.ReadFile(args[0])
+	path, seed, hasSeed := cutSeed(args[0])
+	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return usagef("%s is neither a seed, such as 42 or ci:42 (profiles: %s), nor a file", args[0], profileNames())
 	} else if err != nil {
 		return err
 	}
-	s.file = args[0]
+	s.file = path
 	if s.rec, err = replay.ParseRecording(s.file, string(text)); err != nil {
 		return usagef("%v", err)
+	}
+	if hasSeed {
+		if err := s.reseed(seed); err != nil {
+			return err
+		}
 	}
 	unedited, _ := s.rec.Options.With("") // --options may correct the options of an invalid file
 	if s.rec.Options, err = optionsFrom(s.rec.Options, s.options); err != nil {
@@ -67,6 +77,27 @@ func (s *source) load(cmd *cobra.Command, args []string) (err error) {
 	}
 	s.edited = s.rec.Options.Diff(unedited) != ""
 	return s.injectRecorded(cmd)
+}
+
+// cutSeed splits an argument of the form FILE:SEED, unless the whole argument is the name of a file.
+func cutSeed(arg string) (path string, seed uint64, found bool) {
+	colon := strings.LastIndexByte(arg, ':')
+	seed, err := strconv.ParseUint(arg[colon+1:], 10, 64)
+	if _, statErr := os.Stat(arg); colon < 0 || err != nil || statErr == nil {
+		return arg, 0, false
+	}
+	return arg[:colon], seed, true
+}
+
+// reseed replaces the seed of a scenario. It refuses other runs, in which the seed would change too little.
+func (s *source) reseed(seed uint64) error {
+	if !s.rec.Random {
+		return usagef(`other seeds need a file that begins with a "scenario" line and has no "choices listed". ` +
+			`For random runs, use "arakoon-sim fuzz"`)
+	}
+	s.rec.Seed = seed
+	s.reseeded = true
+	return nil
 }
 
 // optionsFrom applies the user's overrides to base. It returns a usage error if the resulting
@@ -109,6 +140,9 @@ func (s *source) name(cmd *cobra.Command, r *cluster.Result) string {
 		return s.id.args(r.Options, injectedBugs(cmd))
 	}
 	name := s.file
+	if s.reseeded {
+		name += fmt.Sprintf(":%d", s.rec.Seed)
+	}
 	for _, flag := range []string{"options", "inject"} {
 		if f := cmd.Flag(flag); f != nil && f.Changed {
 			name += " --" + flag + " " + f.Value.String()

@@ -51,6 +51,7 @@ var cases = map[string][]oracle.Case{ // the cases are independent
 	"fair-turns":        fairTurnCases,
 	"early-rejection":   earlyRejectionCases,
 	"flow-control":      flowControlCases,
+	"expectation":       expectationCases,
 	"no-panic":          panicCases,
 }
 

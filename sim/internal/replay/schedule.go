@@ -210,30 +210,15 @@ func isException(name string) bool {
 	return slices.ContainsFunc(exception.All(), func(e *exception.Exception) bool { return e.Name == name })
 }
 
-// choicesHeader turns off the random decisions of a scenario.
-var choicesHeader = header{"choices",
-	func(r *Recording) string {
-		if r.Scenario == "" || r.Random {
-			return ""
-		}
-		return "listed"
-	},
-	func(_ *Recording, s string) error {
-		if s != "listed" {
-			return errors.New(`sim: expected "choices listed". Without this header, a scenario draws its choices from the seed`)
-		}
-		return nil
-	}}
-
 var headers = []header{
-	textHeader("scenario", func(r *Recording) *string { return &r.Scenario }),
+	scenarioHeader,
 	choicesHeader,
 	{"seed", func(r *Recording) string { return fmt.Sprint(r.Seed) }, func(r *Recording, s string) error {
 		_, err := fmt.Sscanf(s, "%d", &r.Seed)
 		return err
 	}},
-	{"options", func(r *Recording) string { return r.Options.Diff(config.FaultFree()) }, func(r *Recording, s string) (err error) {
-		r.Options, err = config.ParseOptions(config.FaultFree(), s)
+	{"options", func(r *Recording) string { return r.Options.Diff(r.defaultOptions()) }, func(r *Recording, s string) (err error) {
+		r.Options, err = config.ParseOptions(r.defaultOptions(), withoutComment(s))
 		return err
 	}},
 	nameHeader("check", "check", func(r *Recording) *string { return &r.Check }, isCheck),
@@ -262,6 +247,9 @@ func ParseRecording(file, text string) (Recording, error) {
 			if first := seenHeaders[h.name]; first > 0 {
 				return wrong(fmt.Errorf("sim: duplicate of the header %q on line %d", h.name, first))
 			}
+			if h.name == "scenario" && len(seenHeaders) > 0 {
+				return wrong(errors.New(`sim: move the header "scenario" above the other headers`))
+			}
 			seenHeaders[h.name] = k + 1
 			value := strings.TrimSpace(line[len(h.name):])
 			if value == "" {
@@ -278,9 +266,12 @@ func ParseRecording(file, text string) (Recording, error) {
 		if g == nil {
 			g = newWording(r.Options)
 		}
-		line, _, _ = strings.Cut(line, "#")
+		line = withoutComment(line)
 		step, stepErr := steps.Parse(line, k+1, r.Steps)
 		if stepErr == nil {
+			if step.IsExpectation() && r.Scenario == "" && seenHeaders["seed"] == 0 {
+				return wrong(errNoScenario)
+			}
 			r.Steps = append(r.Steps, step)
 			continue
 		}
@@ -288,7 +279,7 @@ func ParseRecording(file, text string) (Recording, error) {
 		line = strings.TrimSpace(line)
 		d, err := g.parse(line)
 		if errors.Is(err, errNoDecision) {
-			err = stepErr
+			err = unknownLine(line, stepErr)
 		}
 		if err != nil {
 			return wrong(err)
@@ -307,7 +298,10 @@ func ParseRecording(file, text string) (Recording, error) {
 		}
 	}
 	r.file = file
-	r.Random = r.Scenario != "" && seenHeaders["choices"] == 0
+	if r.Random && len(r.Steps)+len(r.Decisions) == 0 {
+		return Recording{}, fmt.Errorf(`%s:%d: sim: the scenario has no steps: add a line such as "kill the master"`,
+			file, seenHeaders["scenario"])
+	}
 	return r, nil
 }
 

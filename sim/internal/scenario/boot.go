@@ -8,7 +8,6 @@ import (
 	"github.com/openvstorage/arakoon-go/core/replica"
 	"github.com/openvstorage/arakoon-go/kvstore/advice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
-	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
@@ -153,37 +152,6 @@ func runLostAtBoot(s *stage.Stage) string {
 	took := s.Now - told
 	s.Converge()
 	return fmt.Sprintf("waiting=%q started_after=%s", said, cluster.FormatTime(took))
-}
-
-// runUneven makes the node with the longest lease period master and then partitions it. The nodes
-// with shorter periods must not elect a new master until the old master's lease has expired.
-func runUneven(s *stage.Stage) string {
-	if s.Boot() == nil {
-		return ""
-	}
-	long := s.Nodes[2]
-	for _, n := range s.Nodes {
-		if n.Period() > long.Period() {
-			long = n
-		}
-	}
-	for tries := 0; s.OK() && s.Serving() != long; tries++ {
-		if tries == 30 {
-			s.Failf("n%d never became master", long.Seat)
-		}
-		if n := s.Serving(); n != nil {
-			s.SendAdmin(n, cluster.HandOver(config.NodeName(long.Seat)), nil)
-		}
-		s.Wait(10)
-		s.Until("a master", 80, func() bool { return s.Serving() != nil })
-	}
-	s.Wait(10)
-	s.CutOff(long)
-	cutAt := s.Now
-	s.Until("another master", 120, func() bool { n := s.Serving(); return n != nil && n != long })
-	took := s.Now - cutAt
-	s.Converge()
-	return fmt.Sprintf("longest=%v new_master_after=%s", long.Period(), cluster.FormatTime(took))
 }
 
 // runMoveLease restarts the nodes one by one with the long lease period, and then again with the

@@ -8,6 +8,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/replay"
 	"github.com/openvstorage/arakoon-go/sim/internal/stage"
 )
 
@@ -28,17 +29,17 @@ type Scenario struct {
 	Bug    string
 	script func(*stage.Stage) string // returns the scenario's metrics
 	opts   func(*config.Options)
+	file   *replay.Recording // replaces script and opts, if not nil
 }
 
 // Scenarios returns all scenarios.
 func Scenarios() []Scenario {
-	return slices.Concat(protocolScenarios(), clockScenarios(), forgeryScenarios(), roleScenarios(), siteScenarios(), storeScenarios(), spaceScenarios(), diskScenarios(), repairScenarios(), memberScenarios(), functionScenarios(), watchScenarios(), forwardScenarios(), disasterScenarios())
+	return slices.Concat(fileScenarios(), protocolScenarios(), clockScenarios(), forgeryScenarios(), roleScenarios(), siteScenarios(), storeScenarios(), spaceScenarios(), diskScenarios(), repairScenarios(), memberScenarios(), functionScenarios(), watchScenarios(), forwardScenarios(), disasterScenarios())
 }
 
 // protocolScenarios returns the scenarios for elections, leases, catch-up and first boot.
 func protocolScenarios() []Scenario {
 	return []Scenario{
-		{Name: "sync-stall", About: "a follower's sync takes 2 s: its votes are delayed, but its heartbeat responses are not", Bug: "heartbeat-waits", script: runStall},
 		{Name: "one-trip", About: "an update on a healthy cluster takes one round trip to a peer", Bug: "accept-unsent", script: runOneTrip},
 		{Name: "pipeline", About: "with 5 ms of latency between peers, several instances are in flight at once", Bug: "stop-and-wait", script: runPipeline},
 		{Name: "cut-master", About: "a master cut off from both peers fails its waiting clients within a lease period and stops serving reads",
@@ -52,16 +53,12 @@ func protocolScenarios() []Scenario {
 			Bug: "answers-other-value,tickets-forgotten", script: runOverwritten},
 		{Name: "same-lock", About: "two clients send identical lock requests to two successive masters: only one request succeeds", Bug: "answers-other-value", script: runSameLock},
 		{Name: "give-up", About: "a master steps down if it holds the lease but cannot commit, or if its disk is full", Bug: "no-give-up", script: runGiveUp},
-		{Name: "stopped-reader", About: "a paused master resumes in the middle of pipelined reads: none is served from the stale view",
-			Bug: "clock-before-view", script: runStoppedReader, opts: func(o *config.Options) { o.LeaseReads = true }},
 		{Name: "long-absence", About: "a node that missed 100,000 updates catches up from the log while the others keep committing", Bug: "no-catch-up",
 			script: runLongAbsence, opts: func(o *config.Options) { o.MaxEntries = 0 }},
 		{Name: "wiped-voter", About: "a wiped voter returns with an empty disk and does not vote under its old member id", Bug: "blank-votes", script: runWipedVoter},
 		{Name: "first-boot", About: "at first boot, the nodes report which node is missing and start when it arrives", Bug: "majority-genesis", script: runFirstBoot},
 		{Name: "lost-at-boot", About: "a disk is lost during bootstrap: no master is elected until --bootstrap-without is used", Bug: "blank-votes",
 			script: runLostAtBoot},
-		{Name: "uneven-leases", About: "leases do not overlap when nodes are configured with different lease periods", Bug: "grant-own-period", script: runUneven,
-			opts: func(o *config.Options) { o.UnevenLeases = true }},
 		{Name: "move-lease", About: "a cluster moves node by node to a long lease period and back: a restart then delays a failover only by the short period",
 			Bug: "period-lowered-early", script: runMoveLease, opts: func(o *config.Options) { o.Rates[config.FaultLeasePeriod] = 1 }},
 	}
@@ -70,6 +67,9 @@ func protocolScenarios() []Scenario {
 // Run executes the scenario on a new stage. If trace is not nil, it is called with the world before
 // the scenario starts, so that the caller can enable tracing.
 func (sc Scenario) Run(trace func(*cluster.World)) Result {
+	if sc.file != nil {
+		return sc.runFile(trace)
+	}
 	o := stage.Options(3)
 	if sc.opts != nil {
 		sc.opts(&o)
@@ -81,34 +81,6 @@ func (sc Scenario) Run(trace func(*cluster.World)) Result {
 	metrics := sc.script(s)
 	s.OK()
 	return Result{Name: sc.Name, Bug: sc.Bug, Problem: s.Problem, Metrics: metrics}
-}
-
-// runStall verifies that a stalled disk does not delay heartbeat responses. Heartbeats to the
-// healthy follower are dropped, so the master's lease depends on the follower with the stalled
-// disk.
-func runStall(s *stage.Stage) string {
-	m := s.Boot()
-	if m == nil {
-		return ""
-	}
-	wr := s.Writer(1, 0)
-	s.Wait(5)
-	slow, good := s.Others(m)[0], s.Others(m)[1]
-	s.Net.Drop = func(from, to core.Seat, msg core.Message) bool {
-		return config.GroupHeartbeats.Has(msg) && (from == good.Seat || to == good.Seat)
-	}
-	before := len(wr.Acked)
-	elections := s.Stats.Elections
-	slow.SlowDiskUntil = s.Now + s.Lease(20)
-	s.Wait(20)
-	commits := len(wr.Acked) - before
-	elected := s.Stats.Elections - elections
-	if elected != 0 || commits == 0 || s.Serving() != m {
-		s.Failf("%d elections, %d commits during the stall, serving: %t", elected, commits, s.Serving() == m)
-	}
-	s.Net.Drop = nil
-	s.Converge()
-	return fmt.Sprintf("elections=%d commits_during_stall=%d", elected, commits)
 }
 
 func runPipeline(s *stage.Stage) string {
@@ -333,39 +305,4 @@ func runGiveUp(s *stage.Stage) string {
 	full := s.AwaitReplacement(m)
 	s.Converge()
 	return fmt.Sprintf("new_master_after_cut=%s after_full_disk=%s", cluster.FormatTime(cut), cluster.FormatTime(full))
-}
-
-// runStoppedReader pauses the master while it is serving a read. More reads arrive after a new
-// master has committed a write. When the old master resumes, it must not serve them from its stale
-// view.
-func runStoppedReader(s *stage.Stage) string {
-	m := s.Boot()
-	if m == nil {
-		return ""
-	}
-	s.Wait(5)
-	first := s.Read(m, "w000001", nil)
-	s.RunUntil(s.Now)
-	m.Pause(s.Now + s.Lease(40))
-	if !s.Until("another master", 35, func() bool { n := s.Serving(); return n != nil && n != m }) {
-		return ""
-	}
-	w := s.Write(s.Serving(), nil)
-	s.Until("the new master's write", 5, func() bool { return w.Outcome == cluster.Success })
-	var late []*cluster.Request
-	for range 10 {
-		late = append(late, s.Read(m, "w000001", nil))
-	}
-	s.Wait(40)
-	stale := 0
-	for _, r := range late {
-		if r.Outcome == cluster.Success && string(r.Reply.Value) != "w000001" {
-			stale++
-		}
-	}
-	if stale > 0 {
-		s.Failf("%d reads were served from the stale view", stale)
-	}
-	s.Converge()
-	return fmt.Sprintf("first=%d stale=%d of=%d", first.Outcome, stale, len(late))
 }

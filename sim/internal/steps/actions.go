@@ -44,6 +44,10 @@ var actions = []action{
 	{"damage the disk of NODES", instant, onEach(damageDisk)},
 	{"wipe the disk of NODES", instant, onEach(wipeDisk)},
 	{"heal NODES", notAFault, heal},
+	{"transfer the leadership to NODES", notAFault, transfer},
+	{"write COUNT keys", notAFault, writeKeys},
+	{"start COUNT writers", notAFault, startWriters},
+	{"stop the writers", notAFault, stopWriters},
 	{"let NAME be NODES", notAFault, let},
 	{"wait TIME", notAFault, sleep},
 }
@@ -254,6 +258,30 @@ func (r *Run) unsurvivable(n *cluster.Node) error {
 	return fmt.Errorf("by design, the cluster cannot survive a loss of data on %s, because the other voters must be "+
 		"able to elect a master and hold every chosen entry. Lose fewer disks, or wait until a node votes again",
 		config.SeatNames(r.stage.Budget.Unavailable()|n.Self()))
+}
+
+// transfer requests a leadership transfer, unless the node is master already, and waits for the response.
+func transfer(t *task, o operands) error {
+	master := t.stage.Serving()
+	targets := t.each(o.nodes)
+	switch {
+	case len(targets) > 1:
+		return fmt.Errorf("a transfer needs one node instead of %s", config.SeatNames(o.nodes))
+	case master == nil:
+		return errNoMaster
+	case master == targets[0]:
+		return nil
+	}
+	r := t.stage.SendAdmin(master, cluster.HandOver(targets[0].Name()), nil)
+	responded := func() (bool, string) { return r.Outcome != cluster.Pending, master.Name() + " has not responded" }
+	t.await("the transfer does not end", responded, func() {
+		if r.Outcome == cluster.NothingHappened {
+			t.abandon(fmt.Errorf("%s has refused the transfer: %s", master.Name(), r.Refused))
+			return
+		}
+		t.finish()
+	})
+	return nil
 }
 
 func let(t *task, o operands) error {

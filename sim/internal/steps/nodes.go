@@ -12,7 +12,10 @@ import (
 )
 
 // A selector refers to a set of nodes. Each of its terms is a node, a role or a name.
-type selector struct{ terms, except []string }
+type selector struct {
+	terms, except []string
+	either        bool // one of the nodes suffices, because of "or" or "any node"
+}
 
 const (
 	theMaster = "the master"
@@ -31,6 +34,7 @@ var (
 func (p *parser) selector(text string) (selector, error) {
 	included, excluded, hasExcept := strings.Cut(text, " except ")
 	s := selector{terms: separator.Split(included, -1)}
+	s.either = strings.Contains(included, " or ") || slices.Contains(s.terms, anyNode)
 	if hasExcept {
 		s.except = separator.Split(excluded, -1)
 	}
@@ -48,6 +52,7 @@ func (p *parser) selector(text string) (selector, error) {
 type operands struct {
 	arguments
 	nodes, others core.SeatSet
+	negated       bool // the phrase is the negative form of a condition
 }
 
 // resolve determines the nodes that the arguments refer to at this moment.
@@ -67,7 +72,7 @@ func (r *Run) resolve(args arguments) (operands, error) {
 			return operands{}, errors.New(`"except" leaves no node`)
 		}
 	}
-	return operands{args, sets[0], sets[1]}, nil
+	return operands{arguments: args, nodes: sets[0], others: sets[1]}, nil
 }
 
 // union returns the nodes of all terms. Each "a follower" adds another node, which is not in taken.

@@ -38,6 +38,7 @@ type Outcome struct {
 	Nodes     core.SeatSet // the nodes that the step's first NODES referred to
 	// Unapplied is the reason why the step had no effect or did not finish, or "" if it has finished.
 	Unapplied string
+	excused   bool // the step is an optional fault that was due and could not take effect
 }
 
 // notReached is the initial value of Outcome.Unapplied.
@@ -55,7 +56,7 @@ type Run struct {
 	faults    []*lastingFault
 	writers   []*stage.Writer
 	sent      [config.MaxNodes][len(oracle.MessageNames)]int // messages by sender and kind
-	sender    core.Seat                                      // sender of the latest message
+	acked     []string                                       // keys of the successful writes, except for those of the writers
 	brokenAt  int                                            // line of a step that could not run, or 0
 }
 
@@ -95,7 +96,7 @@ func (r *Run) Incomplete() (messages []string) {
 	for k, o := range r.Outcomes {
 		s := r.Steps[k]
 		explained := o.Unapplied == notReached && (r.stage.Failure != nil || !s.Timed && messages != nil)
-		if o.Unapplied != "" && !s.optional && !explained {
+		if o.Unapplied != "" && !o.excused && !explained {
 			messages = append(messages, fmt.Sprintf("%d: %q did not run: %s", s.Line, s.Text, o.Unapplied))
 		}
 	}
@@ -104,8 +105,10 @@ func (r *Run) Incomplete() (messages []string) {
 
 // Sent implements cluster.Director.
 func (r *Run) Sent(env *core.Envelope) {
+	if accept, ok := env.Msg.(*core.Accept); ok && len(accept.Values) == 0 {
+		return // the message only announces the commit index
+	}
 	r.sent[env.From][env.Msg.Kind()]++
-	r.sender = env.From
 }
 
 // AfterEvent implements cluster.Director.
@@ -179,6 +182,7 @@ type task struct {
 	index   int
 	step    *Step
 	outcome *Outcome
+	due     bool  // the step has no trigger left to wait for
 	waiting *wait // the latest wait, or nil
 }
 
@@ -235,18 +239,19 @@ func (t *task) arm() {
 }
 
 func (t *task) awaitTrigger() {
-	o, err := t.resolve(t.step.trigger.args)
+	fires, err := t.observe(t.step.trigger)
 	switch {
 	case errors.Is(err, errNoMaster):
-		t.await("no master is elected", hasMaster(t, o), t.awaitTrigger)
+		t.await("no master is elected", hasMaster(t, operands{}), t.awaitTrigger)
 	case err != nil:
 		t.abandon(err)
 	default:
-		t.await("its trigger does not fire", t.step.trigger.test(t, o), t.begin)
+		t.await("its trigger does not fire", fires, t.begin)
 	}
 }
 
 func (t *task) begin() {
+	t.due = true
 	s := t.step
 	args := s.args
 	if s.expected != nil {
@@ -270,17 +275,24 @@ func (t *task) begin() {
 		t.stage.TraceCluster(trace.World, -1, "step %s", s.Text)
 	}
 	if s.expected != nil {
-		t.expect(s.expected.test(t, o))
-	} else if err := s.action.run(t, o); err != nil {
+		err = t.expect()
+	} else {
+		err = s.action.run(t, o)
+	}
+	if err != nil {
 		t.abandon(err)
 	} else if t.waiting == nil {
 		t.finish()
 	}
 }
 
-// expect waits for the test to hold if the step has a deadline. Otherwise it watches for a counterexample.
-func (t *task) expect(test test) {
+// expect waits for the claim to hold if the step has a deadline. Otherwise it watches for a counterexample.
+func (t *task) expect() error {
 	s := t.step
+	test, err := t.observe(s.expected)
+	if err != nil {
+		return err
+	}
 	wanted := s.within > 0
 	if !wanted {
 		test = not(test)
@@ -292,6 +304,7 @@ func (t *task) expect(test test) {
 			t.fail(actual)
 		}
 	})
+	return nil
 }
 
 // fail reports that the expectation is not met. That proves nothing if the run has skipped another step.
@@ -313,14 +326,16 @@ func (t *task) finish() {
 	}
 }
 
-// abandon records why the step cannot run. That ends its sequence, unless the step is optional.
+// abandon records why the step cannot run. That ends its sequence, unless the step is optional and due.
 func (t *task) abandon(reason error) {
-	if t.step.optional {
+	if t.step.optional && t.due {
+		t.outcome.excused = true
 		t.finish()
 	} else if t.brokenAt == 0 {
 		t.brokenAt = t.step.Line
 	}
 	t.outcome.Unapplied = reason.Error()
+	t.stage.TraceCluster(trace.World, -1, "line %d does not run: %v", t.step.Line, reason)
 }
 
 // next schedules the following step of the sequence, if there is one.

@@ -146,6 +146,9 @@ func (p *parser) body(s *Step, text string) (err error) {
 	} else if err != nil {
 		return err
 	}
+	if slices.ContainsFunc(args.selectors, func(s selector) bool { return s.either }) {
+		return errors.New(`"or" and "any node" belong in conditions: did you mean "and", "all nodes" or "a follower"?`)
+	}
 	s.action = &actions[k]
 	s.args = args
 	return nil

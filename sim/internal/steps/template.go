@@ -34,13 +34,13 @@ var (
 )
 
 // lookUp returns the index of the template that matches text, and the values of its placeholders. If
-// several templates match, the longest one is used, because a placeholder matches any words.
+// several templates match, the one with the most literal words is used.
 func (p *parser) lookUp(templates []string, text string) (index int, args arguments, err error) {
 	var bindings []binding
 	index = -1
 	for k, template := range templates {
 		found, ok := match(strings.Fields(template), strings.Fields(text))
-		if ok && (index < 0 || len(template) > len(templates[index])) {
+		if ok && (index < 0 || literals(template) > literals(templates[index])) {
 			index = k
 			bindings = found
 		}
@@ -56,10 +56,14 @@ func (p *parser) lookUp(templates []string, text string) (index int, args argume
 	return index, args, nil
 }
 
+func literals(template string) int {
+	return len(slices.DeleteFunc(strings.Fields(template), placeholderWord.MatchString))
+}
+
 // A binding holds the text that a placeholder has matched.
 type binding struct{ placeholder, text string }
 
-// inflections maps words to the forms that the templates use.
+// inflections holds pairs of words that are interchangeable.
 var inflections = map[string]string{ // never iterated, so map order cannot affect a run
 	"an": "a", "are": "is", "have": "has", "disks": "disk", "key": "keys", "writer": "writers",
 	"write": "writes", "succeeds": "succeed", "votes": "vote", "do": "does", "lack": "lacks",

@@ -1,0 +1,220 @@
+package replay
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/openvstorage/arakoon-go/sim"
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/steps"
+)
+
+// parseLines parses a schedule whose lines are separated by semicolons.
+func parseLines(t *testing.T, lines string) Recording {
+	t.Helper()
+	rec, err := ParseRecording("f", strings.ReplaceAll(lines, ";", "\n"))
+	require.NoError(t, err)
+	return rec
+}
+
+// shortScenario has four lines, and names the master m and a follower f.
+const shortScenario = "scenario test; options leases=1,clients=0; let m be the master; let f be a follower;"
+
+// Each expectation holds only because of the step before it, so both the step and the condition must work.
+func TestSteps_ExpectationsFailWithoutTheirCause(t *testing.T) {
+	for _, c := range []struct{ setUp, cause, expectation, instead string }{
+		{"", "kill m", "there is no master", "is master"},
+		{"", "cut the power of all nodes", "no read succeeds for 4s", "a request succeeded"},
+		{"", "pause m", "any node except m is master within 3s", "is master"},
+		{"", "restart m", "a master is elected within 3s", "no master was elected"},
+		{"", "partition m", "no write through m succeeds for 2s", "a request succeeded"},
+		{"", "partition f from m", "no read through f succeeds for 0.5s", "a request succeeded"},
+		{"", "drop messages from all nodes to m", "m is not master within 2s", "is master"},
+		{"", "drop every Accept from m to all nodes", "no write succeeds for 0.5s", "a request succeeded"},
+		{"", "delay messages from m to all nodes by 50ms", "no write succeeds for 50ms", "a request succeeded"},
+		{"", "slow the disks of all nodes for 1s", "no write succeeds for 0.9s", "a request succeeded"},
+		{"", "fill the disks of all nodes for 2s", "fewer than 1000 writes succeed for 1.5s", "a request succeeded"},
+		{"write 200 keys; partition f", "damage the disk of f", "f does not vote for 1s", "votes"},
+		{"wait 1s", "wipe the disk of f", "f does not vote for 0.5s", "votes"},
+		{"kill f; write 3 keys", "heal f", "all nodes have caught up within 2s", "is down"},
+		{"partition f; write 3 keys", "heal f", "f has every acknowledged write within 2s", "has 0 of 3"},
+		{"pause f", "heal f", "a write through m and f succeeds within 1s", "20 without a response"},
+		{"kill f for 1s", "wait 1.5s", "f votes", "is down"},
+		{"wait 1s", "transfer the leadership to f", "f is master within 1s", "is master"},
+		{"", "start 1 writer", "f or m has sent an Accept within 50ms", "has sent no Accept"},
+		{"start 1 writer; wait 15ms", "stop the writers", "no entry is chosen for 50ms", "was chosen"},
+		{"start 1 writer", "when any node has sent an Accept: kill the sender", "m is not master", "is master"},
+		{"", "background: when m has sent an Accept: kill m", "no write succeeds for 0.2s", "a request succeeded"},
+		{"", "pause m for 9s; at 9s: wait 0s", "m is not master", "is master"},
+	} {
+		t.Run(c.cause, func(t *testing.T) {
+			rec := parseLines(t, shortScenario+c.setUp+";"+c.cause+"; expect "+c.expectation)
+			r := rec.Replay()
+			require.Nil(t, r.Failure)
+			require.Empty(t, rec.Unapplied(&r))
+
+			rec = parseLines(t, shortScenario+c.setUp+"; expect "+c.expectation)
+			r = rec.Replay()
+			require.True(t, r.Fired(steps.Check))
+			message := Recorded(&r).Message
+			require.Contains(t, message, fmt.Sprintf("line %d: ", 6+strings.Count(c.setUp, ";")))
+			_, instead, _ := strings.Cut(message, "is not met")
+			require.Contains(t, instead, c.instead)
+		})
+	}
+}
+
+func TestSteps_ThatDoNotRunAreReportedWithoutAFailure(t *testing.T) {
+	for _, c := range [][2]string{
+		{shortScenario + "kill f; kill f", `f:6: "kill f" did not run: n`},
+		{shortScenario + "kill m; pause the master", "there is no master at that time"},
+		{shortScenario + "kill all nodes; optional: when there is a master: kill f", "its trigger does not fire"},
+		{shortScenario + "kill all nodes; write 1 key", "the writes do not succeed"},
+		{shortScenario + "wait 1s; wipe the disks of f and m; at 4s: expect there is no master for 9s", "by design"},
+		{shortScenario + "expect f has every acknowledged write", "no step has written a key"},
+		{shortScenario + "optional: kill n7; heal f", "has no fault"},
+		{shortScenario + "partition all nodes", "no node on the other side"},
+		{shortScenario + "at 0s: kill f", `defines "f" has not run`},
+		{"seed 1; at 7s: kill n1", "faults stop at 6s"},
+		{"seed 1; at 1h: kill n1", "does not reach"},
+		{"seed 1; expect there is a master for 9s", "faults stop at 6s"},
+		{"seed 1; write 1 key", "ranges=false"},
+	} {
+		rec := parseLines(t, c[0])
+		r := rec.Replay()
+		assert.Nil(t, r.Failure, c[0])
+		first, _, _ := strings.Cut(strings.Join(rec.Unapplied(&r), "\n"), "\n")
+		assert.Contains(t, first, c[1], c[0])
+	}
+}
+
+// invalidSteps holds pairs of an invalid line and a part of its error.
+var invalidSteps = [][2]string{
+	{"kil n1", `did you mean "kill NODES"`},
+	{"at 1s: wipe n1", `did you mean "wipe the disk of NODES"`},
+	{"power off all nodes", `did you mean "cut the power of NODES"`},
+	{"kill master", `did you mean "the master"`},
+	{"kill the sender", "unknown node"},
+	{"kill n0 or n1", "belong in conditions"},
+	{"kill n1 for 2", "such as 1.5s"},
+	{"kill n1 for 0s", "must be positive"},
+	{"at -1s: kill n1", "invalid time"},
+	{"at 1s kill n1", "a colon must follow"},
+	{"after 1s: kill n1", "at TIME"},
+	{"restart n1 for 1s", "has no duration"},
+	{"slow the disk of n1", "must end with a duration"},
+	{"when n1 has sent an acept: kill n1", `did you mean "Accept"`},
+	{"when no write succeeds: kill n1", "would fire at once"},
+	{"expect a write suceeds within 1s", `did you mean "a write succeeds"`},
+	{"expect a write succeeds for 1s", `"within 2s"`},
+	{"expect no write succeeds within 1s", `"for 2s"`},
+	{"optional: expect there is a master", "only a fault"},
+	{"expect there is a master", `must begin with a line such as "scenario`},
+	{"let n1 be n2", "invalid name"},
+	{"write 0 keys", "from 1 to"},
+	{"nodes 5", `did you mean "options nodes=5"`},
+	{"options nodes=5", "move the header"},
+	{"lose the 1st Accept from n1", `did you mean "lose the {N} {msg} from {A} to {B}"`},
+}
+
+func TestSteps_ErrorsGiveTheLineAndASuggestion(t *testing.T) {
+	for _, c := range invalidSteps {
+		_, err := ParseRecording("f", "wait 1 s\n"+c[0])
+		assert.ErrorContains(t, err, "f:2: ", c[0])
+		assert.ErrorContains(t, err, c[1])
+	}
+}
+
+func TestSteps_LeaveTheRunBeforeTheirTimeIdentical(t *testing.T) {
+	const at = 3_500_000_000
+	original := sim.RunWith(3, config.FaultFree())
+	rec := Recorded(&original)
+	plain := rec.World()
+	plain.RunUntil(at - 1)
+	for _, fault := range []string{"kill n1", "pause the master", "damage the disk of n1", "wipe the disk of n1"} {
+		edited := parseLines(t, rec.Text()+"at 3.5s: "+fault)
+		w := edited.World()
+		w.RunUntil(at - 1)
+		require.Equal(t, plain.Hash, w.Hash, fault)
+		r := w.Run()
+		require.Nil(t, r.Failure, fault)
+		require.Empty(t, steps.Of(&r).Incomplete())
+	}
+}
+
+// randomStep fills a random template. Its result may be invalid.
+func randomStep(random *choice.Stream) string {
+	pick := func(values ...string) string { return values[random.Next()%uint64(len(values))] }
+	words := strings.Fields(pick(steps.Templates()...) + pick("", " for TIME", " within TIME"))
+	for k, word := range words {
+		switch word {
+		case "NODES":
+			words[k] = pick("n0", "n1", "n2", "the master", "a follower", "n0 and n2", "all nodes")
+		case "TIME":
+			words[k] = pick("10ms", "700ms", "2s", "15s")
+		case "MESSAGE":
+			words[k] = pick(steps.Messages()[:16]...)
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// No combination of steps may make a check blame the correct code, and each run must replay from its recording.
+func TestSteps_RandomScenariosPassAllChecks(t *testing.T) {
+	runs := uint64(60)
+	if testing.Short() {
+		runs = 3
+	}
+	for seed := range runs {
+		random := choice.NamedStream(seed, "steps")
+		options := []string{"nodes=3", "nodes=5", "witnesses=n2", "nodes=4,learners=n2", "lease-reads=true"}[seed%5]
+		text := fmt.Sprintf("scenario random; seed %d; options %s; write 60 keys", seed, options)
+		for count := 0; count < 8; {
+			step, err := steps.Parse(randomStep(&random), 1, nil)
+			if err == nil && step.IsFault() {
+				text += "; optional: " + step.Text + "; wait 400ms"
+				count++
+			} else if err == nil && step.IsExpectation() {
+				text += "; background: " + step.Text
+			}
+		}
+		rec := parseLines(t, text)
+		w := rec.World()
+		w.Ignored = steps.Check
+		r := w.Run()
+		assert.Nil(t, r.Failure, text)
+
+		rec = Recorded(&r)
+		rec = parseLines(t, rec.Text())
+		w = rec.World()
+		w.Ignored = steps.Check
+		require.Equal(t, r.Hash, w.Run().Hash, text)
+	}
+}
+
+// The parser never panics, its errors name a line, and every file that it accepts survives Recording.Text.
+func FuzzParseRecording(f *testing.F) {
+	for _, c := range invalidSteps {
+		f.Add(c[0])
+	}
+	f.Add("scenario a\noptions nodes=5\nlet x be n0, a follower\nat 1s: optional: when x votes: kill x for 1s\nwait 1s")
+	f.Add("seed 1\nslot 4 brings isolate\nisolate of slot 4 lasts 4s\nexpect no write succeeds for 1s # comment")
+	f.Fuzz(func(t *testing.T, text string) {
+		rec, err := ParseRecording("f", text)
+		if err != nil {
+			require.Regexp(t, `^f:\d+: `, err.Error())
+			return
+		}
+		again, err := ParseRecording("f", rec.Text())
+		require.NoError(t, err)
+		require.Equal(t, rec.Text(), again.Text())
+		for k := range rec.Steps {
+			steps.Without(rec.Steps, k)
+		}
+	})
+}
