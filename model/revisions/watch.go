@@ -23,7 +23,8 @@ func (t *WatchChecker) CheckBatch(m *Model, b mvcc.Batch) error {
 	cursor := t.Watcher.Cursor
 	switch {
 	case b.Revision > m.Revision() || b.Progress > b.Revision:
-		return fmt.Errorf("received progress %d from a node at revision %d, which is impossible when the latest revision is %d", b.Progress, b.Revision, m.Revision())
+		return fmt.Errorf("received progress %d from a node at revision %d, which is impossible when the "+
+			"chosen updates only lead to revision %d", b.Progress, b.Revision, m.Revision())
 	case b.Compacted > m.compacted || b.Compacted != 0 && b.Compacted <= cursor+1:
 		return fmt.Errorf("was cancelled with compaction revision %d, but it needs revision %d and the store is compacted at %d", b.Compacted, cursor+1, m.compacted)
 	case cursor+1 < m.first && b.Progress > cursor:

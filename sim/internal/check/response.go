@@ -1,6 +1,8 @@
 package check
 
 import (
+	"time"
+
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
@@ -50,12 +52,12 @@ func (n *node) checkOverdue() *oracle.Violation {
 		if waited := n.W.Now - max(since, n.responses.masterUntil); free && !r.AnyNode && r.Op.Update != nil &&
 			waited > int64(n.Period())*slowestClockPPM(n.W)/choice.Million {
 			return oracle.Violated("answer-in-time", "n%d has not been master for %s but still holds a request that it should have rejected: %s",
-				n.Seat, cluster.FormatTime(waited), r)
+				n.Seat, time.Duration(waited), r)
 		}
 		limit := responseTimeout * longestDiskTimeout(n.W) * slowestClockPPM(n.W) / choice.Million
 		if waited := n.W.Now - since; waited > limit && !n.W.Exceptions.Waive(exception.BusyQueue, n.awaitsTurn(r, limit)) {
-			return oracle.Violated("answer-in-time", "n%d has not responded to a request for %s: %s",
-				n.Seat, cluster.FormatTime(waited), r)
+			return oracle.Violated("answer-in-time", "n%d has not responded to a request for %s, but the limit is %s: %s",
+				n.Seat, time.Duration(waited), time.Duration(limit), r)
 		}
 	}
 	return nil
@@ -78,7 +80,7 @@ func (n *node) checkAdminAnswered() *oracle.Violation {
 	for _, r := range n.Waiting {
 		if r.Admin != nil {
 			return oracle.Violated("answer-in-time", "n%d is idle but has not responded to an admin request for %s",
-				n.Seat, cluster.FormatTime(n.W.Now-r.Taken))
+				n.Seat, time.Duration(n.W.Now-r.Taken))
 		}
 	}
 	return nil

@@ -1,8 +1,9 @@
 package oracle
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/openvstorage/arakoon-go/core"
@@ -163,14 +164,16 @@ func (r *MVCC) CheckUpdateAs(i core.Instance, user string, request mvcc.Request,
 		}
 		others = append(others, describeMVCCOutcome(step.result, step.denied))
 	}
-	return Violated("revised-answers", "%s by %s returned %s at instance %d, but the model returned %v", revisions.Format(request), user, describeMVCCOutcome(got, denied), i, others)
+	required := cmp.Or(strings.Join(others, " or "), "nothing, because that instance does not execute the request")
+	return Violated("revised-answers", "%s by %s returned %s at instance %d, but the model returned %s",
+		revisions.Format(request), user, describeMVCCOutcome(got, denied), i, required)
 }
 
 func describeMVCCOutcome(result mvcc.Result, denied bool) string {
 	if denied {
 		return "a denial"
 	}
-	return fmt.Sprintf("%+v", result)
+	return nonZeroFields(result)
 }
 
 // CheckKeepAlive verifies a node's decision whether user may keep a lease alive, which the node

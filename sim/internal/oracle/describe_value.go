@@ -80,6 +80,17 @@ func describeRestored(r *core.Restored) string {
 		r.Commit, describeEntries(r.Entries), len(r.Unknown))
 }
 
+// nonZeroFields formats a struct like the verb %+v, but omits the fields that are zero.
+func nonZeroFields(v any) string {
+	var list []string
+	for field, value := range reflect.ValueOf(v).Fields() {
+		if !value.IsZero() {
+			list = append(list, fmt.Sprintf("%s:%+v", field.Name, value))
+		}
+	}
+	return "{" + strings.Join(list, " ") + "}"
+}
+
 // Differences lists the fields in which two structs differ, with both values.
 func Differences[T any](actual, required T) string {
 	var list []string

@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/steps"
 )
 
 // A Fault is one way in which a run differs from the default run: an injected fault with its details, a
@@ -18,14 +19,16 @@ type Fault struct {
 	// Ordinary is true for a usual delay or a choice of a client.
 	Ordinary bool
 	// Decisions holds the decision that injects the fault, followed by those that select its details.
+	// It is empty for a handwritten step.
 	Decisions []choice.Decision
+	step      int // index in Recording.Steps, if Decisions is empty
 }
 
 // Faults lists the faults of a recording in chronological order. The terminal and the page both show this
 // list. The recording must come from [Recorded] or [Shrink], because a parsed one has no times.
 func (r *Recording) Faults() []Fault {
 	g := newWording(r.Options)
-	var faults []Fault
+	faults := r.stepFaults()
 	for _, group := range groupDecisions(r.Decisions) {
 		first := group[0]
 		f := Fault{At: first.Time, Ordinary: !namesFault(first.Identity), Decisions: group}
@@ -49,10 +52,38 @@ func (r *Recording) Faults() []Fault {
 	return faults
 }
 
+// stepFaults lists the steps that inject faults.
+func (r *Recording) stepFaults() (faults []Fault) {
+	var at int64 // a step that has not begun is listed at the last known time of its sequence
+	for k, s := range r.Steps {
+		var outcome steps.Outcome
+		if k < len(r.outcomes) {
+			outcome = r.outcomes[k]
+		}
+		if outcome.Began {
+			at = outcome.At
+		} else if s.Timed {
+			at = int64(s.At)
+		}
+		f := Fault{At: at, Text: s.Text, step: k}
+		if outcome.Unapplied != "" {
+			f.Text += " (no effect)"
+		}
+		if s.IsFault() {
+			faults = append(faults, f)
+		}
+	}
+	return faults
+}
+
 // Without returns a copy of the recording that lacks the fault and its details.
 func (r *Recording) Without(f Fault) Recording {
 	rest := *r
 	rest.Decisions = withoutGroup(r.Decisions, f.Decisions)
+	if len(f.Decisions) == 0 {
+		rest.Steps = steps.Without(r.Steps, f.step)
+		rest.outcomes = nil
+	}
 	return rest
 }
 

@@ -34,6 +34,8 @@ type Recording struct {
 	// Optional holds the faults that need not have an effect. They are part of the recording because even
 	// the attempt to inject a fault can change the identities and the timing of later decisions.
 	Optional map[choice.Identity]bool
+	// outcomes holds the outcome of each step, if the recording was made from a run.
+	outcomes []steps.Outcome
 
 	// If the recording was parsed, sources holds the file, line number and quoted text of each decision, and
 	// needsSource holds those of the header "needs".
@@ -50,6 +52,7 @@ const optionalPrefix = "optional: "
 func Recorded(r *cluster.Result) Recording {
 	rec := Recording{Seed: r.Seed, Options: r.Options, Decisions: distinct(r.Decisions), Optional: map[choice.Identity]bool{}}
 	rec.Script = steps.Of(r).Script
+	rec.outcomes = steps.Of(r).Outcomes
 	for _, d := range rec.Decisions {
 		if r.Unapplied[d.Identity] != "" {
 			rec.Optional[d.Identity] = true

@@ -9,6 +9,7 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/steps"
 )
 
 // A Budget limits the search for a smaller run. Searches with the same Runs and Events and no Stop
@@ -202,6 +203,9 @@ func (s *shrinker) tryBy(d choice.Decider, o config.Options, decisions []choice.
 	if o.Validate() != nil { // invalid options would cause an unrelated failure
 		return false
 	}
+	if s.target.Check == steps.Check && o != s.current.Options {
+		return false // an expectation need not hold in another cluster
+	}
 	s.current.Runs++
 	// Limit the candidate to about twice as many events as the current run. If it has not failed by
 	// then, it is unlikely to fail at all.
@@ -228,6 +232,7 @@ func (s *shrinker) adopt(r *cluster.Result) {
 	b.Options = found.Options
 	b.Decisions = found.Decisions
 	b.Optional = found.Optional
+	b.outcomes = found.outcomes
 	b.Random = false
 	b.sources = nil
 	b.Check = found.Check
@@ -237,6 +242,7 @@ func (s *shrinker) adopt(r *cluster.Result) {
 
 func sizeOf(rec *Recording, events uint64) Size {
 	size := Size{Faults: len(groupDecisions(rec.Decisions)), Decisions: len(rec.Decisions), Events: events}
+	size.Faults += len(rec.stepFaults())
 	for _, d := range rec.Decisions {
 		size.Complexity += complexity(d.Identity)
 	}
@@ -251,8 +257,12 @@ func smaller(a, b Size) bool {
 }
 
 // sameFailure reports whether a and b are failures of the same check. Two panics match only if
-// their first lines are equal apart from digits.
+// their first lines are equal apart from digits, and two expectations only if they are on the same line.
 func sameFailure(a, b *cluster.Failure) bool {
+	if a.Check == steps.Check && b.Check == steps.Check {
+		line, _, _ := strings.Cut(a.Text, ":")
+		return strings.HasPrefix(b.Text, line+":")
+	}
 	return a.Check == b.Check && (a.Check != "no-panic" || withoutDigits(a.Text) == withoutDigits(b.Text))
 }
 

@@ -5,13 +5,14 @@ import (
 
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/steps"
 )
 
 // passes is the default order of shrinking passes. Passes that can remove the most come first.
 var passes = []func(*shrinker){
 	(*shrinker).shorten, (*shrinker).dropKinds, (*shrinker).dropClasses, (*shrinker).dropClients, (*shrinker).dropNodes,
 	(*shrinker).dropByKind, (*shrinker).simplifyLosses, (*shrinker).coarsen, (*shrinker).dropByTime,
-	(*shrinker).simplifyFaults, (*shrinker).resetOptions, (*shrinker).lower,
+	(*shrinker).dropSteps, (*shrinker).simplifyFaults, (*shrinker).resetOptions, (*shrinker).lower,
 }
 
 // passesByTime is an alternative order that removes decisions that are close in time before it
@@ -19,7 +20,7 @@ var passes = []func(*shrinker){
 var passesByTime = []func(*shrinker){
 	(*shrinker).shorten, (*shrinker).dropClients, (*shrinker).simplifyLosses, (*shrinker).dropByTime, (*shrinker).dropNodes, (*shrinker).coarsen,
 	(*shrinker).dropKinds, (*shrinker).dropClasses, (*shrinker).dropByKind,
-	(*shrinker).simplifyFaults, (*shrinker).resetOptions, (*shrinker).lower,
+	(*shrinker).dropSteps, (*shrinker).simplifyFaults, (*shrinker).resetOptions, (*shrinker).lower,
 }
 
 // options tries the current decisions with modified options, and reports whether the run still
@@ -73,6 +74,21 @@ func (s *shrinker) dropKinds() {
 		}
 		for a := range uint8(64) {
 			s.without(func(d *choice.Decision) bool { return d.Kind == k && d.A == a })
+		}
+	}
+}
+
+// dropSteps tries to remove each step that injects a fault. It keeps all steps if an expectation has failed,
+// because an expectation such as "a write fails" would also fail without the fault that justifies it.
+func (s *shrinker) dropSteps() {
+	if s.target.Check == steps.Check {
+		return
+	}
+	for _, f := range slices.Backward(s.current.stepFaults()) {
+		all := s.current.Steps
+		s.current.Steps = steps.Without(all, f.step)
+		if !s.try(s.current.Options, s.current.Decisions) {
+			s.current.Steps = all
 		}
 	}
 }
