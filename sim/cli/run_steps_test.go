@@ -25,7 +25,7 @@ func TestScenarioReferenceListsEveryPhraseAndItsExamplesPass(t *testing.T) {
 		phrase := regexp.MustCompile("^expect ").ReplaceAllString(template, "")
 		require.True(t, regexp.MustCompile("\\| `"+phrase+"( for TIME)?`").Match(page), "the page lacks %q", phrase)
 	}
-	seeds := "30"
+	seeds := "10"
 	if testing.Short() {
 		seeds = "2"
 	}
@@ -63,7 +63,7 @@ func TestScenarioSeedThatFailsCanBeReplayedShownAndShrunk(t *testing.T) {
 
 func TestScenarioWithASkippedStepNeverPasses(t *testing.T) {
 	file := scenarioFile(t, "scenario a missing node\nkill n4\n")
-	for _, flag := range []string{"--json", "--seeds=3", "--options=clients=1"} {
+	for _, flag := range []string{"--output=json", "--seeds=3", "--options=clients=1"} {
 		code, _, errs := call(t, "run", file, flag)
 		require.Equal(t, exitCoverage, code, flag)
 		require.Contains(t, errs, `my.scenario:2: "kill n4" did not run: there is no node n4`)

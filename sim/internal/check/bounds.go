@@ -44,9 +44,9 @@ func (n *node) checkBounds(s *replica.Status) *oracle.Violation {
 		return v
 	}
 	switch {
-	case len(n.Inbox) > maxInbox:
+	case len(n.Inbox) > maxInbox+w.StepRequests:
 		return oracle.Violated("bounded-resources", "n%d has %d inputs in its inbox, but the limit is %d",
-			n.Seat, len(n.Inbox), maxInbox)
+			n.Seat, len(n.Inbox), maxInbox+w.StepRequests)
 	case len(n.Jobs) > maxJobs:
 		return oracle.Violated("bounded-resources", "n%d has %d running jobs, but the limit is %d",
 			n.Seat, len(n.Jobs), maxJobs)
@@ -78,7 +78,7 @@ func (n *node) window(commit core.Instance) int {
 // last few requests or pipelined batches of each client, plus requests from operators, the bulk
 // workload and the liveness phase.
 func maxWaiting(w *cluster.World) int {
-	return maxWaitingPerClient*len(w.Clients)*max(1, w.Opts.Pipeline) + 32
+	return maxWaitingPerClient*len(w.Clients)*max(1, w.Opts.Pipeline) + 32 + w.StepRequests
 }
 
 // checkJobConcurrency checks that a process does not exceed the concurrency limit of any job kind.

@@ -43,6 +43,7 @@ type World struct {
 	faults            *Faults
 	Script            script
 	Director          Director // nil unless the run has handwritten steps
+	StepRequests      int      // upper bound on the requests that the Director has in flight
 	extraLeases       int      // lease periods by which the Director has prolonged fault injection
 	inReadPause       bool     // a node is paused in the middle of a read
 	Counts            config.FaultCounts

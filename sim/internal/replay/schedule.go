@@ -270,19 +270,14 @@ func ParseRecording(file, text string) (Recording, error) {
 			g = newWording(r.Options)
 		}
 		line = withoutComment(line)
-		step, stepErr := steps.Parse(line, k+1, r.Steps)
-		if stepErr == nil {
-			if step.IsExpectation() && r.Scenario == "" && seenHeaders["seed"] == 0 {
-				return wrong(errNoScenario)
-			}
-			r.Steps = append(r.Steps, step)
-			continue
-		}
-		line, optional := strings.CutPrefix(line, optionalPrefix)
-		line = strings.TrimSpace(line)
-		d, err := g.parse(line)
+		sentence, optional := strings.CutPrefix(line, optionalPrefix)
+		sentence = strings.TrimSpace(sentence)
+		d, err := g.parse(sentence)
 		if errors.Is(err, errNoDecision) {
-			err = unknownLine(line, stepErr)
+			if err := r.addStep(line, k+1, seenHeaders["seed"] > 0); err != nil {
+				return wrong(err)
+			}
+			continue
 		}
 		if err != nil {
 			return wrong(err)
@@ -292,7 +287,7 @@ func ParseRecording(file, text string) (Recording, error) {
 		}
 		seen[d.Identity] = k + 1
 		r.Decisions = append(r.Decisions, d)
-		r.sources[d.Identity] = source(line)
+		r.sources[d.Identity] = source(sentence)
 		if optional {
 			r.Optional[d.Identity] = true
 		}

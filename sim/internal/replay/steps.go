@@ -60,6 +60,19 @@ func withoutComment(line string) string {
 // a power loss would lose nothing.
 var errNoScenario = errors.New(`sim: a file with expectations must begin with a line such as "scenario my first test"`)
 
+// addStep parses a line as a step. hasSeed is true if the file has the header "seed", as every recorded run does.
+func (r *Recording) addStep(line string, number int, hasSeed bool) error {
+	step, err := steps.Parse(line, number, r.Steps)
+	if err != nil {
+		return unknownLine(line, err)
+	}
+	if step.IsExpectation() && r.Scenario == "" && !hasSeed {
+		return errNoScenario
+	}
+	r.Steps = append(r.Steps, step)
+	return nil
+}
+
 // unknownLine returns the error for a line that is neither a decision nor, because of stepErr, a step.
 func unknownLine(line string, stepErr error) error {
 	if h := headerOf(line); h != nil {

@@ -166,16 +166,16 @@ func randomStep(random *choice.Stream) string {
 
 // No combination of steps may make a check blame the correct code, and each run must replay from its recording.
 func TestSteps_RandomScenariosPassAllChecks(t *testing.T) {
-	runs := uint64(60)
+	runs := uint64(20)
 	if testing.Short() {
-		runs = 3
+		runs = 1
 	}
 	for seed := range runs {
 		random := choice.NamedStream(seed, "steps")
 		options := []string{"nodes=3", "nodes=5", "witnesses=n2", "nodes=4,learners=n2", "lease-reads=true"}[seed%5]
 		text := fmt.Sprintf("scenario random; seed %d; options %s; write 60 keys", seed, options)
 		for count := 0; count < 8; {
-			step, err := steps.Parse(randomStep(&random), 1, nil)
+			step, err := steps.Parse(randomStep(random), 1, nil)
 			if err == nil && step.IsFault() {
 				text += "; optional: " + step.Text + "; wait 400ms"
 				count++

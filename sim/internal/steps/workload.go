@@ -7,6 +7,7 @@ import (
 
 	"github.com/openvstorage/arakoon-go/kvstore/command"
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/config"
 )
 
 // This file holds the requests that steps send. Each write sets a new key, which is never deleted.
@@ -33,6 +34,7 @@ func startWriters(t *task, o operands) error {
 	if err := t.mayRequest(); err != nil {
 		return err
 	}
+	t.stage.StepRequests += o.count
 	t.writers = append(t.writers, t.stage.Writer(o.count, 0))
 	return nil
 }
@@ -109,6 +111,7 @@ type probe struct {
 	request  func(*cluster.Node) *cluster.Request
 
 	sent, succeeded, refused, unknown int
+	inFlight                          [config.MaxNodes]int
 	server                            *cluster.Node // node that served the latest successful request
 	refusal                           string        // latest reason for a refusal
 }
@@ -123,7 +126,7 @@ func (t *task) probe(o operands, request func(*cluster.Node) *cluster.Request) t
 }
 
 // round sends the missing requests to the given node, or else to each node that considers itself master. It
-// does not wait for earlier requests, because a paused node would hold them.
+// sends at least one, because the requests in flight may be stuck.
 func (p *probe) round(during *wait) {
 	if during.ended {
 		return
@@ -131,7 +134,8 @@ func (p *probe) round(during *wait) {
 	w := p.task.stage
 	for _, n := range w.Nodes {
 		if p.operands.nodes.Has(n.Seat) || p.operands.nodes == 0 && n.IsMaster {
-			for range min(p.operands.count-p.succeeded, maxRound) {
+			missing := p.operands.count - p.succeeded - p.inFlight[n.Seat]
+			for range min(max(missing, 1), maxRound) {
 				p.send(n)
 			}
 		}
@@ -141,11 +145,15 @@ func (p *probe) round(during *wait) {
 
 func (p *probe) send(n *cluster.Node) {
 	p.sent++
+	p.inFlight[n.Seat]++
+	p.task.stage.StepRequests++
 	r := p.request(n)
 	r.AnyNode = !n.IsMaster
 	verify := r.OnResponse
 	r.OnResponse = func(*cluster.Request) {
 		verify(r)
+		p.inFlight[n.Seat]--
+		p.task.stage.StepRequests--
 		switch r.Outcome {
 		case cluster.Success:
 			p.succeeded++
