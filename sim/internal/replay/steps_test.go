@@ -78,6 +78,7 @@ func TestSteps_ThatDoNotRunAreReportedWithoutAFailure(t *testing.T) {
 		{shortScenario + "wait 1s; wipe the disks of f and m; at 4s: expect there is no master for 9s", "by design"},
 		{shortScenario + "expect f has every acknowledged write", "no step has written a key"},
 		{shortScenario + "optional: kill n7; heal f", "has no fault"},
+		{shortScenario + "delay messages from m to f by 15s", "cannot exceed 2s"},
 		{shortScenario + "partition all nodes", "no node on the other side"},
 		{shortScenario + "at 0s: kill f", `defines "f" has not run`},
 		{"seed 1; at 7s: kill n1", "faults stop at 6s"},

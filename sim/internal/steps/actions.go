@@ -194,11 +194,22 @@ func (r *Run) drops(from, to core.Seat, msg core.Message) bool {
 	return slices.ContainsFunc(r.faults, func(f *lastingFault) bool { return f.drops != nil && f.drops(from, to, msg) })
 }
 
+// maxDelay is the longest delay of a link, in lease periods. Messages with a longer delay would still be in
+// flight when the cluster must have recovered.
+const maxDelay = 2
+
 func delay(t *task, o operands) error {
 	if len(t.each(o.nodes|o.others)) == 1 {
 		return errNoLink
 	}
 	net := t.stage.Net
+	for _, from := range t.each(o.nodes) {
+		for _, to := range t.each(o.others) {
+			if limit := t.leases(maxDelay); time.Duration(net.Extra[from.Seat][to.Seat])+o.time > limit {
+				return fmt.Errorf("the delay of a link cannot exceed %v. Use a partition instead", limit)
+			}
+		}
+	}
 	add := func(d time.Duration) {
 		for _, from := range t.each(o.nodes) {
 			for _, to := range t.each(o.others) {
