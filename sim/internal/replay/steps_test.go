@@ -148,6 +148,12 @@ func TestSteps_LeaveTheRunBeforeTheirTimeIdentical(t *testing.T) {
 	}
 }
 
+// The checks also run at the beginning of each slot, which is where a pause with round times ends.
+func TestSteps_APauseMayEndAtTheBeginningOfASlot(t *testing.T) {
+	rec := parseLines(t, shortScenario+"start 1 writer; at 0.9s: partition m; at 1s: pause m for 5s")
+	require.Nil(t, rec.Replay().Failure)
+}
+
 // randomStep fills a random template. Its result may be invalid.
 func randomStep(random *choice.Stream) string {
 	pick := func(values ...string) string { return values[random.Next()%uint64(len(values))] }

@@ -141,14 +141,16 @@ func restart(t *task, n *cluster.Node) error {
 }
 
 func pause(t *task, n *cluster.Node) error {
-	until := t.faultEnd()
+	// The node must count as paused until the fault is healed. Otherwise a check that runs earlier in the same
+	// instant would blame the node for the requests that it holds.
+	until := t.faultEnd() + 1
 	if n.PausedUntil >= until {
 		return fmt.Errorf("%s is paused already", n.Name())
 	}
 	t.stage.Counts[config.FaultPause]++
 	n.Pause(until)
 	t.lasting(n.Self(), func() {
-		if n.PausedUntil == until && until > t.stage.Now {
+		if n.PausedUntil == until {
 			n.PausedUntil = t.stage.Now
 			n.Resume()
 		}
