@@ -151,6 +151,7 @@ func TestSteps_LeaveTheRunBeforeTheirTimeIdentical(t *testing.T) {
 // The checks also run at the beginning of each slot, which is where a pause with round times ends.
 func TestSteps_APauseMayEndAtTheBeginningOfASlot(t *testing.T) {
 	rec := parseLines(t, shortScenario+"start 1 writer; at 0.9s: partition m; at 1s: pause m for 5s")
+	rec.Options.Leases = 7 // schedules the slot before the end of the pause
 	require.Nil(t, rec.Replay().Failure)
 }
 

@@ -176,6 +176,9 @@ func (p *probe) String() string {
 	}
 	text := fmt.Sprintf("%d of %d requests succeeded (%d refused, %d with an unknown outcome, %d without a response)",
 		p.succeeded, p.sent, p.refused, p.unknown, p.sent-p.succeeded-p.refused-p.unknown)
+	if p.operands.nodes != 0 {
+		text += " through " + config.SeatNames(p.operands.nodes)
+	}
 	if p.refusal != "" {
 		text += ". Latest refusal: " + p.refusal
 	}
