@@ -108,6 +108,7 @@ func TestRecordingReadsBackAndReplays(t *testing.T) {
 	require.Empty(t, got.Unapplied(&again))
 	got.Decisions = rec.Decisions
 	got.sources = nil
+	got.file = ""
 	require.Equal(t, rec, got)
 }
 
