@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,11 +12,16 @@ import (
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
 	"github.com/openvstorage/arakoon-go/sim/internal/exception"
+	"github.com/openvstorage/arakoon-go/sim/internal/steps"
 )
 
 // A Recording contains everything needed to replay a run, along with the failure that the run
-// found. During a replay, every decision that is not listed takes its default.
+// found. During a replay, every decision that is not listed takes its default, unless Random is set.
 type Recording struct {
+	steps.Script // the handwritten steps
+	// Random is true if the decisions that are not listed are drawn from the seed.
+	Random bool
+
 	Seed      uint64
 	Options   config.Options
 	Decisions []choice.Decision
@@ -28,11 +34,14 @@ type Recording struct {
 	// Optional holds the faults that need not have an effect. They are part of the recording because even
 	// the attempt to inject a fault can change the identities and the timing of later decisions.
 	Optional map[choice.Identity]bool
+	// outcomes holds the outcome of each step, if the recording was made from a run.
+	outcomes []steps.Outcome
 
 	// If the recording was parsed, sources holds the file, line number and quoted text of each decision, and
 	// needsSource holds those of the header "needs".
 	sources     map[choice.Identity]string
 	needsSource string
+	file        string
 }
 
 // optionalPrefix marks the line of an optional fault.
@@ -42,6 +51,8 @@ const optionalPrefix = "optional: "
 // optional.
 func Recorded(r *cluster.Result) Recording {
 	rec := Recording{Seed: r.Seed, Options: r.Options, Decisions: distinct(r.Decisions), Optional: map[choice.Identity]bool{}}
+	rec.Script = steps.Of(r).Script
+	rec.outcomes = steps.Of(r).Outcomes
 	for _, d := range rec.Decisions {
 		if r.Unapplied[d.Identity] != "" {
 			rec.Optional[d.Identity] = true
@@ -69,8 +80,21 @@ func distinct(all []choice.Decision) []choice.Decision {
 }
 
 // World returns a new world that replays the recording when it is run.
-func (r *Recording) World() *cluster.World {
-	return sim.New(r.Seed, r.Options, choice.NewSchedule(r.Decisions))
+func (r *Recording) World() *cluster.World { return r.worldWith(r.decider()) }
+
+// worldWith is like World, but d makes the decisions.
+func (r *Recording) worldWith(d choice.Decider) *cluster.World {
+	w := sim.New(r.Seed, r.Options, d)
+	r.Install(w)
+	return w
+}
+
+func (r *Recording) decider() choice.Decider {
+	listed := choice.NewSchedule(r.Decisions)
+	if r.Random {
+		return choice.Override{Table: listed, Next: choice.NewRandom(r.Seed)}
+	}
+	return listed
 }
 
 // Replay runs the recording and returns the result.
@@ -115,16 +139,25 @@ var topicOf = map[choice.DecisionKind]int{ // never iterated, so map order canno
 }
 
 // Text returns the recording in the schedule file format. The file starts with "name value" header
-// lines, followed by one decision per line. Decisions are grouped by topic, and within a topic they
+// lines, followed by the steps and then one decision per line.
+// Decisions are grouped by topic, and within a topic they
 // appear in the order in which the run made them. A trailing "#" comment gives the simulated time
 // of each decision in seconds.
 func (r *Recording) Text() string {
 	var b strings.Builder
-	b.WriteString("# An arakoon-sim schedule. Decisions that are not listed take their default: no fault and the shortest delay.\n")
+	if !r.Random {
+		b.WriteString("# An arakoon-sim schedule. Decisions that are not listed take their default: no fault and the shortest delay.\n")
+	}
 	for _, h := range headers {
 		if value := h.print(r); value != "" {
 			fmt.Fprintf(&b, "%s %s\n", h.name, value)
 		}
+	}
+	if len(r.Steps) > 0 {
+		b.WriteString("\n# steps\n")
+	}
+	for _, s := range r.Steps {
+		fmt.Fprintln(&b, s.Text)
 	}
 	g := newWording(r.Options)
 	lines := make([][]string, len(topics))
@@ -181,12 +214,14 @@ func isException(name string) bool {
 }
 
 var headers = []header{
+	scenarioHeader,
+	choicesHeader,
 	{"seed", func(r *Recording) string { return fmt.Sprint(r.Seed) }, func(r *Recording, s string) error {
 		_, err := fmt.Sscanf(s, "%d", &r.Seed)
 		return err
 	}},
-	{"options", func(r *Recording) string { return r.Options.Diff(config.FaultFree()) }, func(r *Recording, s string) (err error) {
-		r.Options, err = config.ParseOptions(config.FaultFree(), s)
+	{"options", func(r *Recording) string { return r.Options.Diff(r.defaultOptions()) }, func(r *Recording, s string) (err error) {
+		r.Options, err = config.ParseOptions(r.defaultOptions(), withoutComment(s))
 		return err
 	}},
 	nameHeader("check", "check", func(r *Recording) *string { return &r.Check }, isCheck),
@@ -215,6 +250,9 @@ func ParseRecording(file, text string) (Recording, error) {
 			if first := seenHeaders[h.name]; first > 0 {
 				return wrong(fmt.Errorf("sim: duplicate of the header %q on line %d", h.name, first))
 			}
+			if h.name == "scenario" && len(seenHeaders) > 0 {
+				return wrong(errors.New(`sim: move the header "scenario" above the other headers`))
+			}
 			seenHeaders[h.name] = k + 1
 			value := strings.TrimSpace(line[len(h.name):])
 			if value == "" {
@@ -231,10 +269,16 @@ func ParseRecording(file, text string) (Recording, error) {
 		if g == nil {
 			g = newWording(r.Options)
 		}
-		line, _, _ = strings.Cut(line, "#")
-		line, optional := strings.CutPrefix(line, optionalPrefix)
-		line = strings.TrimSpace(line)
-		d, err := g.parse(line)
+		line = withoutComment(line)
+		sentence, optional := strings.CutPrefix(line, optionalPrefix)
+		sentence = strings.TrimSpace(sentence)
+		d, err := g.parse(sentence)
+		if errors.Is(err, errNoDecision) {
+			if err := r.addStep(line, k+1, seenHeaders["seed"] > 0); err != nil {
+				return wrong(err)
+			}
+			continue
+		}
 		if err != nil {
 			return wrong(err)
 		}
@@ -243,13 +287,18 @@ func ParseRecording(file, text string) (Recording, error) {
 		}
 		seen[d.Identity] = k + 1
 		r.Decisions = append(r.Decisions, d)
-		r.sources[d.Identity] = source(line)
+		r.sources[d.Identity] = source(sentence)
 		if optional {
 			r.Optional[d.Identity] = true
 		}
 		if class := config.Fault(d.A); d.Kind == choice.DecideFault && class < config.SlotFaults {
 			r.Options.Faults = r.Options.Faults.With(class)
 		}
+	}
+	r.file = file
+	if r.Random && len(r.Steps)+len(r.Decisions) == 0 {
+		return Recording{}, fmt.Errorf(`%s:%d: sim: the scenario has no steps: add a line such as "kill the master"`,
+			file, seenHeaders["scenario"])
 	}
 	return r, nil
 }
