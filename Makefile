@@ -20,7 +20,7 @@ export JOBS ?= 2
 # to clones in other directories. Omitting the information for debuggers saves a tenth of the time.
 export GOFLAGS := $(shell go env GOFLAGS) -trimpath -gcflags=github.com/openvstorage/arakoon-go/...=-dwarf=false -ldflags=-w
 
-.PHONY: help build dev check test longtest lint cover fuzz sim explore mutants tla prove e2e bench release ci nightly
+.PHONY: help build dev check test longtest lint cover fuzz sim site explore mutants tla prove e2e bench release ci nightly
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^##@ / { print "\n" substr($$0, 5) } /^[a-z][a-z0-9]*:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' Makefile
@@ -59,6 +59,9 @@ sim: ## Simulate clusters with new seeds for two minutes, or run another command
 	@mkdir -p sim-out
 	@bin/arakoon-sim $(or $(ARGS),fuzz --for 2m --jobs $(JOBS))
 
+site: ## Build the simulator as WebAssembly into bin/site, and open it in a browser (ARGS="--port 8000")
+	@.ci/site bin/site --open $(ARGS)
+
 explore: ## Check every reachable state of small clusters (SUITE=members: while a voter is replaced)
 	@.ci/step explore .ci/explore $(SUITE)
 
@@ -86,7 +89,7 @@ export AGAIN PART RUN SHORT STATUS SUITE
 
 ##@ Releases and continuous integration
 
-release: ## Build binaries, packages and images into bin/release (CHECK=1 also installs and tests them, as root)
+release: ## Build binaries, packages, images and the site into bin/release (CHECK=1 also installs and tests them, as root)
 	@.ci/$(if $(filter 1,$(CHECK)),package,release)
 
 ci: ## Run everything that a change must pass

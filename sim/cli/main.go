@@ -101,7 +101,7 @@ func newRoot(out, errs io.Writer, profile *cpuProfile, began *bool) *cobra.Comma
 	}
 	root.AddCommand(runCommand(), fuzzCommand(), replayCommand(), powerCommand(), scenariosCommand(), mutantsCommand(), treeCommand(),
 		shrinkCommand(), showCommand(), traceCommand(), coverageCommand(), checksCommand(), workerCommand(),
-		exploreCommand(), mergeCommand(), phrasesCommand(), huntCommand())
+		exploreCommand(), mergeCommand(), phrasesCommand(), huntCommand(), siteCommand())
 	root.SetGlobalNormalizationFunc(resolveFlagAlias)
 	return root
 }

@@ -14,27 +14,38 @@ import (
 
 	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
 	"github.com/openvstorage/arakoon-go/sim/internal/config"
+	"github.com/openvstorage/arakoon-go/sim/internal/page"
 	"github.com/openvstorage/arakoon-go/sim/internal/timeline"
 	"github.com/openvstorage/arakoon-go/sim/internal/trace"
+	"github.com/openvstorage/arakoon-go/sim/internal/whatif"
 )
 
 func showCommand() *cobra.Command {
 	var src source
 	var f showFilter
-	var page string
+	var file string
+	var serve bool
+	var port uint16
 	cmd := &cobra.Command{
 		Use:   "show " + runArg,
 		Short: "Show the events of a run as text or as a web page",
 		Example: `  arakoon-sim show 42 --what action,process,fault
   arakoon-sim show lost.schedule --node n0,n2 --from 1.2s --to 1.5s
-  arakoon-sim show lost.schedule --html lost.html      write a self-contained web page`,
+  arakoon-sim show lost.schedule --html lost.html      write a self-contained web page
+  arakoon-sim show lost.schedule --serve               edit the faults in a browser`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := checkServeFlags(cmd, serve); err != nil {
+				return err
+			}
 			if err := f.parse(); err != nil {
 				return err
 			}
 			if err := src.load(cmd, args); err != nil {
 				return err
+			}
+			if serve {
+				return serveRun(cmd, &src, port)
 			}
 			w, err := src.world()
 			if err != nil {
@@ -42,8 +53,8 @@ func showCommand() *cobra.Command {
 			}
 			t := timeline.Watch(w)
 			r := runOne(cmd, w, false)
-			if page != "" {
-				return f.writePage(cmd, &src, page, t, &r)
+			if file != "" {
+				return f.writePage(cmd, &src, file, t, &r)
 			}
 			f.print(cmd.OutOrStdout(), t)
 			return report(cmd, &src, &r)
@@ -55,7 +66,9 @@ func showCommand() *cobra.Command {
 	cmd.Flags().DurationVar(&f.from, "from", 0, "show only events from this simulated time on")
 	cmd.Flags().DurationVar(&f.to, "to", 0, "show only events up to this simulated time (0 means the end)")
 	cmd.Flags().StringVar(&f.what, "what", "", fmt.Sprintf("show only events of these kinds (%v) or containing these words, such as action,Accept", trace.Kinds()))
-	cmd.Flags().StringVar(&page, "html", "", "write a self-contained web page to this file instead of printing events")
+	cmd.Flags().StringVar(&file, "html", "", "write a self-contained web page to this file instead of printing events")
+	cmd.Flags().BoolVar(&serve, "serve", false, "serve a page on loopback on which the faults can be edited")
+	portFlag(cmd, &port)
 	return cmd
 }
 
@@ -122,28 +135,37 @@ func (f *showFilter) print(to io.Writer, t *timeline.Timeline) {
 
 func micros(ns int64) string { return fmt.Sprintf("%d.%06d", ns/1e9, ns%1e9/1e3) }
 
-// maxPageLines is the number of trace lines that a page contains at most, unless --from is given.
-// The last lines are kept because they lead up to the failure.
-const maxPageLines = 60_000
-
 // writePage writes the HTML page for the selected time range of a run to file, and then prints the
 // run's result.
 func (f *showFilter) writePage(cmd *cobra.Command, src *source, file string, t *timeline.Timeline, r *cluster.Result) error {
 	out := cmd.OutOrStdout()
 	from := int64(f.from)
-	if k := len(t.Entries) - maxPageLines; k > 0 && !cmd.Flags().Changed("from") {
-		from = t.Entries[k].At
+	if start := whatif.PageStart(t); start > 0 && !cmd.Flags().Changed("from") {
+		from = start
 		fmt.Fprintf(cmd.ErrOrStderr(), "the run is long, so the page begins at %s. Use --from 0s to include the whole run\n", micros(from))
 	}
-	page, err := renderPage(t.Between(from, int64(f.to)), r, src.name(cmd, r))
+	html, err := renderPage(t.Between(from, int64(f.to)), r, src.name(cmd, r))
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(file, page, 0o644); err != nil {
+	if err := os.WriteFile(file, html, 0o644); err != nil {
 		return err
 	}
 	if !asJSON(cmd) {
-		fmt.Fprintf(out, "%s: %d bytes\n", file, len(page))
+		fmt.Fprintf(out, "%s: %d bytes\n", file, len(html))
 	}
 	return report(cmd, src, r)
+}
+
+// renderPage returns the HTML page for a run. name holds the command-line arguments that identify
+// the run.
+func renderPage(t *timeline.Timeline, r *cluster.Result, name string) ([]byte, error) {
+	run, _, _ := strings.Cut(name, " ")
+	data, history, err := whatif.Describe(run, t, r)
+	if err != nil {
+		return nil, err
+	}
+	data.Commit = commit()
+	data.Replay = program + " replay " + name
+	return page.Render(data, history)
 }

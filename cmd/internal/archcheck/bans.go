@@ -38,6 +38,7 @@ var allowedImports = []struct{ dir, path, reason string }{
 	{"core/replica", "sync/atomic", "many goroutines read the published view and lease"},
 	{"kvstore", "sync/atomic", "reference counts of immutable views that are shared between goroutines"},
 	{"kvstore/function", "context", "a call forwards its context to the client"},
+	{"sim/internal/whatif", "net/url", "it only parses the address of the page"},
 }
 
 // bannedFuncs lists the functions that deterministic code must not call or reference.

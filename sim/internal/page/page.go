@@ -2,6 +2,7 @@
 //
 // By default, the page shows the protocol messages and the state of each node, for developers of
 // the consensus core. If [Data.Program] is set, it shows the calls of a user's program instead.
+// If [Data.Editor] is set, it also animates the cluster and lets the reader edit the faults.
 package page
 
 import (
@@ -35,6 +36,9 @@ type Data struct {
 	// Timeline.Calls, and protocol details are hidden until the reader asks for them. Decisions
 	// lists the injected faults. The page derives elections and restarts from Timeline.Tracks.
 	Program bool `json:"program,omitempty"`
+
+	// Editor is nil unless the page has a simulator that can run its edits.
+	Editor *Editor `json:"editor,omitempty"`
 }
 
 // Failure describes a failed check and explains its meaning. The first line of Text is the headline
@@ -60,11 +64,21 @@ func Render(data *Data, history string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	const frame = `<iframe id="history" title="non-linearizable history" sandbox="allow-scripts" `
 	if history != "" {
-		history = `<iframe id="history" title="non-linearizable history" srcdoc="` + html.EscapeString(history) + `"></iframe>`
+		history = frame + `srcdoc="` + html.EscapeString(history) + `"></iframe>`
+	} else if data.Editor != nil {
+		history = frame + `hidden></iframe>`
+	}
+	var editor, editorStyle, editorScript string
+	if data.Editor != nil {
+		editor = asset("editor.html")
+		editorStyle = asset("editor.css")
+		editorScript = asset("cluster.js") + asset("editor.js")
 	}
 	parts := strings.NewReplacer("{{TITLE}}", html.EscapeString(data.Title), "{{DATA}}", string(text), "{{PICTURE}}", history,
 		"{{STYLE}}", asset("page.css"), "{{SCRIPT}}", asset("page.js"), "{{DRAW}}", asset("draw.js"), "{{MARKS}}", asset("marks.js"),
+		"{{EDITOR}}", editor, "{{EDITOR_STYLE}}", editorStyle, "{{EDITOR_SCRIPT}}", editorScript,
 		"{{PROGRAM}}", asset("program.js"))
 	return []byte(parts.Replace(asset("page.html"))), nil
 }

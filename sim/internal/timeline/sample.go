@@ -189,8 +189,19 @@ func (t *Timeline) sampleLinks() {
 		t.Cuts[k-1].End = t.w.Now
 	}
 	if text := cutText(&now, len(t.w.Nodes)); text != "" {
-		t.Cuts = append(t.Cuts, Span{Begin: t.w.Now, End: -1, Text: text})
+		t.Cuts = append(t.Cuts, Span{Begin: t.w.Now, End: -1, Text: text, Links: cutLinks(&now)})
 	}
+}
+
+func cutLinks(cut *[config.MaxNodes][config.MaxNodes]bool) (links [][2]int) {
+	for from := range cut {
+		for to, isCut := range cut[from] {
+			if isCut {
+				links = append(links, [2]int{from, to})
+			}
+		}
+	}
+	return links
 }
 
 // cutText describes the links that are cut. Fully isolated nodes are listed by name, and the

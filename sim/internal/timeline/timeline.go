@@ -70,6 +70,8 @@ type Span struct {
 	End   int64  `json:"end"`
 	Until int64  `json:"until"` // scheduled expiry, or 0 if unknown
 	Text  string `json:"text"`
+	// Links holds the sender and the receiver of each link that is cut. It is set only in Timeline.Cuts.
+	Links [][2]int `json:"links,omitempty"`
 }
 
 // A Track is the timeline of one node.

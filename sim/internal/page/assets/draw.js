@@ -2,20 +2,33 @@
 // This file draws the timeline on a canvas, with one lane per node. Tooltip regions are recorded in
 // hits while drawing, so that they always match the drawn shapes.
 
-const D = JSON.parse(document.getElementById("data").textContent);
-const T = D.timeline;
+let D; // the page.Data of the run
+let T; // its timeline
+let guilty; // the nodes that the first line of the failure message names, which are highlighted
+let clientRows; // the clients that have made calls
 
 // Go encodes a nil slice as null.
 function fillLists(object, ...names) {
   for (const name of names) object[name] ??= [];
 }
-fillLists(D, "also", "decisions");
-fillLists(T, "entries", "arrows", "lanes", "cuts", "calls", "chosen", "budget");
-for (const lane of T.lanes) fillLists(lane, "lives", "stops", "leases", "disk", "owes", "states");
-for (const call of T.calls) fillLists(call, "nodes", "marks");
 
-// A program can make calls and fail after the last event of the cluster.
-T.end = T.calls.reduce((end, c) => Math.max(end, c.begin, c.end), Math.max(T.end, D.failure ? D.failure.at : 0));
+// setData selects the run that the page shows.
+function setData(data) {
+  D = data;
+  T = data.timeline;
+  fillLists(D, "also", "decisions");
+  fillLists(T, "entries", "arrows", "lanes", "cuts", "calls", "chosen", "budget");
+  for (const lane of T.lanes) fillLists(lane, "lives", "stops", "leases", "disk", "owes", "states");
+  for (const call of T.calls) fillLists(call, "nodes", "marks");
+
+  // A program can make calls and fail after the last event of the cluster.
+  T.end = T.calls.reduce((end, c) => Math.max(end, c.begin, c.end), Math.max(T.end, D.failure ? D.failure.at : 0));
+
+  const headline = D.failure ? D.failure.text.split(/\n|; \[/)[0] : "";
+  guilty = new Set([...headline.matchAll(/\bn(\d)\b/g)].map(match => Number(match[1])));
+  clientRows = [...new Set(T.calls.map(c => c.client))].sort((a, b) => a - b);
+}
+setData(JSON.parse(document.getElementById("data").textContent));
 
 const canvas = document.getElementById("picture");
 const GUTTER = 96, RULER = 26, ROW = 22, CLIENT_ROW = D.program ? 30 : ROW;
@@ -39,6 +52,7 @@ const view = {
   hidden: new Set(), // groups of messages that are not drawn
   protocol: !D.program, // whether protocol details are shown
   call: null, // the program's call that is selected, if any
+  onMove: null, // called after the cursor has moved
 };
 const colour = {};
 let hits = [];
@@ -52,11 +66,6 @@ function readColours() {
   colour.asking = colour.candidate;
 }
 
-// guilty holds the nodes that the first line of the failure message names. They are highlighted.
-const guilty = new Set();
-if (D.failure) for (const m of D.failure.text.split(/\n|; \[/)[0].matchAll(/\bn(\d)\b/g)) guilty.add(+m[1]);
-
-const clientRows = [...new Set(T.calls.map(c => c.client))].sort((a, b) => a - b);
 const clientName = client => (D.program ? "client " : "client c") + client;
 const clusterRows = () => view.protocol ? ["links cut", "chosen"] : ["links cut"];
 const laneHeight = () => !view.protocol ? 56 : T.lanes.length <= 3 ? 124 : 96;
@@ -101,6 +110,7 @@ function draw() {
     drawMarks(g);
     drawDecisions(g);
   }
+  drawDifference(g);
   drawFailure(g);
   drawCursor(g);
   g.restore();

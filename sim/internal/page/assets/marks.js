@@ -184,6 +184,11 @@ function through(g, at, ink, text, w, dash, down = 0) {
   g.fillText(text, x(at) + wide + 8 > width() ? x(at) - wide - 6 : x(at) + 5, RULER + 9 + down);
 }
 
+function drawDifference(g) {
+  const difference = D.editor?.difference;
+  if (difference) through(g, difference.at, colour.snapshot, "first difference", 2, [2, 3], 40);
+}
+
 function drawFailure(g) {
   if (!D.failure) return;
   for (const f of D.also) through(g, f.at, colour.warn, f.check, 1, [3, 3]);

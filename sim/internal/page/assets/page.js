@@ -213,6 +213,7 @@ function moveTo(t, call = null) {
     fillLines();
   }
   if (D.program) followCursor();
+  view.onMove?.();
   draw();
 }
 
@@ -300,7 +301,7 @@ function listen() {
   document.onkeydown = e => {
     const act = { ArrowLeft: () => step(-1), ArrowRight: () => step(1), "+": () => zoom(.6, view.cursor), "=": () => zoom(.6, view.cursor),
       "-": () => zoom(1.6, view.cursor), f: failure, Home: whole, PageUp: () => step(-20), PageDown: () => step(20) }[e.key];
-    if (!act || e.ctrlKey || e.metaKey) return;
+    if (!act || e.ctrlKey || e.metaKey || e.altKey || e.target.matches("select, #seed")) return;
     e.preventDefault();
     act();
   };
@@ -313,12 +314,19 @@ function theme(name) {
   draw();
 }
 
-fillHeader();
-fillDisputed();
-fillKinds();
-fillLegend();
-if (D.program) setUpProgram();
-else fillDecisions();
+// fillPage fills the parts of the page that depend on the run but not on the cursor.
+function fillPage() {
+  for (const id of ["said", "means", "facts", "disputed", "kinds", "decisions"]) $(id).replaceChildren();
+  document.title = D.title;
+  fillHeader();
+  fillDisputed();
+  fillKinds();
+  fillLegend();
+  if (D.program) setUpProgram();
+  else fillDecisions();
+}
+
+fillPage();
 listen();
 theme(matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light");
 failure();

@@ -1,0 +1,141 @@
+package whatif
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/openvstorage/arakoon-go/sim/internal/choice"
+	"github.com/openvstorage/arakoon-go/sim/internal/cluster"
+	"github.com/openvstorage/arakoon-go/sim/internal/page"
+	"github.com/openvstorage/arakoon-go/sim/internal/replay"
+	"github.com/openvstorage/arakoon-go/sim/internal/steps"
+)
+
+// An original is a run before any edit.
+type original struct {
+	run      string // name in the address
+	rec      replay.Recording
+	faults   []replay.Fault  // the faults that consist of decisions
+	outcomes []steps.Outcome // one for each step
+	captions []page.Caption
+}
+
+// newOriginal prepares a recording for editing. The result of its run supplies the times of the faults.
+func newOriginal(run string, rec replay.Recording, result *cluster.Result) *original {
+	o := &original{run: run, rec: rec, outcomes: steps.Of(result).Outcomes}
+	recorded := replay.Recorded(result)
+	drawn := func(f replay.Fault) bool { return !f.Ordinary && len(f.Decisions) > 0 }
+	if rec.Random {
+		if !slices.ContainsFunc(recorded.Faults(), drawn) {
+			return o
+		}
+		// A fault that is drawn from the seed can be cleared only if all decisions are listed.
+		o.rec.Random = false
+		o.rec.Optional = recorded.Optional
+	}
+	// An edit may let the run reach decisions that the original has not reached.
+	o.rec.Decisions = recorded.Decisions
+	made := choice.NewSchedule(recorded.Decisions)
+	for _, d := range rec.Decisions {
+		if made[d.Identity] == 0 {
+			d.Time = result.Virtual
+			o.rec.Decisions = append(o.rec.Decisions, d)
+		}
+	}
+	o.faults = slices.DeleteFunc(notableFaults(&o.rec), func(f replay.Fault) bool { return len(f.Decisions) == 0 })
+	return o
+}
+
+// bugSwitch is the ID of the switch for the injected bugs.
+const bugSwitch = "bug"
+
+// A switchboard collects the switches of a run.
+type switchboard struct {
+	cleared  []string
+	switches []page.Switch
+}
+
+// add adds a switch, and reports whether that switch is on.
+func (b *switchboard) add(id, text string, at int64) bool {
+	on := !slices.Contains(b.cleared, id)
+	b.switches = append(b.switches, page.Switch{ID: id, Text: text, At: at, On: on})
+	return on
+}
+
+// edit returns the recording with the edits of an address, and its switches in chronological order.
+func (o *original) edit(a address) (replay.Recording, []page.Switch, error) {
+	board := switchboard{cleared: a.clear}
+	rec := o.rec
+	if rec.Inject != "" && !board.add(bugSwitch, "injected bug "+rec.Inject, -1) {
+		rec.Inject = ""
+	}
+	for _, f := range o.faults {
+		if !board.add(f.Decisions[0].String(), f.Text, f.At) {
+			rec = rec.Without(f)
+		}
+	}
+	var err error
+	if rec.Steps, err = o.editSteps(&board, a.add); err != nil {
+		return rec, nil, err
+	}
+	for _, id := range a.clear {
+		if !slices.ContainsFunc(board.switches, func(s page.Switch) bool { return s.ID == id }) {
+			return rec, nil, fmt.Errorf("this run has no fault %.80q. The link may belong to another version", id)
+		}
+	}
+	if a.edited() { // these headers describe the result of the original
+		rec.Check = ""
+		rec.Message = ""
+		rec.Cause = ""
+		rec.Needs = ""
+	}
+	slices.SortStableFunc(board.switches, func(a, b page.Switch) int { return cmp.Compare(a.At, b.At) })
+	return rec, board.switches, nil
+}
+
+// editSteps returns the original and the added steps, without those whose switches are off.
+func (o *original) editSteps(board *switchboard, added []string) ([]steps.Step, error) {
+	all := slices.Clone(o.rec.Steps)
+	for k, step := range slices.Backward(o.rec.Steps) { // a removal shifts the later steps
+		at := int64(-1)
+		if o.outcomes[k].Began {
+			at = o.outcomes[k].At
+		}
+		if step.IsFault() && !board.add(fmt.Sprintf("%d. %s", k+1, step.Text), step.Text, at) {
+			all = steps.Without(all, k)
+		}
+	}
+	for _, text := range added {
+		step, err := steps.Parse(text, 0, nil)
+		if err != nil {
+			return nil, fmt.Errorf("the address adds %q: %w", text, err)
+		}
+		if board.add(text, text, int64(step.At)) {
+			all = append(all, step)
+		}
+	}
+	return all, nil
+}
+
+// excuse marks the faults of rec that have lost their effect through an edit as optional, because the command
+// line would otherwise reject the saved file. That does not change the run. It returns the affected faults.
+func (o *original) excuse(rec *replay.Recording, result *cluster.Result) (lost []string) {
+	listed := choice.NewSchedule(rec.Decisions)
+	made := choice.NewSchedule(result.Decisions)
+	rec.Optional = maps.Clone(rec.Optional)
+	for _, f := range o.faults {
+		before := len(rec.Optional)
+		for _, d := range f.Decisions {
+			applied := made[d.Identity] == d.Choice && result.Unapplied[d.Identity] == ""
+			if !f.Ordinary && listed[d.Identity] != 0 && !applied {
+				rec.Optional[d.Identity] = true
+			}
+		}
+		if len(rec.Optional) > before {
+			lost = append(lost, f.Text)
+		}
+	}
+	return lost
+}
