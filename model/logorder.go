@@ -200,7 +200,8 @@ func (f *logChecker) recentUpdates(o *operation) (text string) {
 	keys := historyFootprint([]Op{*o.Op})
 	var updates []*operation
 	for _, other := range f.ops {
-		if other.Update != nil && other.step > 0 && mayOverlap(keys, UpdateKeys(other.Update)) {
+		_, isNop := other.Update.(command.Nop)
+		if other.Update != nil && !isNop && other.step > 0 && mayOverlap(keys, UpdateKeys(other.Update)) {
 			updates = append(updates, other)
 		}
 	}

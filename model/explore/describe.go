@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/model/refine"
 )
 
 // describeStep returns a description of s that is unique among the steps of one global state.
@@ -115,7 +116,8 @@ func (e *Explorer) describeMessage(msg core.Message) string {
 	case *core.Behind:
 		return fmt.Sprintf("Behind(%v commit %d)", m.B, m.Commit)
 	case *core.Nack:
-		return fmt.Sprintf("Nack(%v reason %q, promised %v, commit %d)", m.B, m.Reason, m.Promised, m.Commit)
+		return fmt.Sprintf("Nack(%v reason %s, promised %v, commit %d)",
+			m.B, refine.DescribeRefusal(m.Reason), m.Promised, m.Commit)
 	case *core.Accept:
 		return fmt.Sprintf("Accept(%v first %d, commit %d, from %d: %s)", m.B, m.First, m.Commit, m.From, e.list(m.Values))
 	case *core.Accepted:

@@ -58,7 +58,7 @@ func TestInjectedBugsAtABoundaryAreSeenByTheSpec(t *testing.T) {
 		require.NoError(t, core.Inject(c.bug))
 		e := walk(t, "nodes=2,replace=1,values=0,slow=0,spec=2")
 		require.NotNil(t, e.Found(), c.bug)
-		require.Contains(t, e.Found().Text, "violates the rule of "+c.action, c.bug)
+		require.Contains(t, e.Found().Text, "violates a rule of "+c.action, c.bug)
 	}
 }
 

@@ -32,7 +32,9 @@ func (r *Rule) String() string {
 
 // Citation returns the words with which a failure report identifies the rule. They omit the names, which
 // suggest particular bugs although any bug may violate the rule.
-func (r *Rule) Citation() string { return "the rule of " + r.Action + ` "` + r.Text + `"` }
+func (r *Rule) Citation() string {
+	return "a rule of " + r.Action + " (" + strings.TrimSuffix(r.Text, ".") + ")"
+}
 
 // ActionDoc returns the comment of the rule's action, which defines its arguments.
 func (r *Rule) ActionDoc() string { return meanings[r.Action] }

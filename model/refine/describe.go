@@ -36,6 +36,29 @@ var actionDescriptions = [...]string{
 	core.ActUseIndex:        "served a read that waited for request {round} with the read index {instance}",
 }
 
+var refusalNames = map[core.Refusal]string{
+	core.RefusedPromised: "already-promised", core.RefusedGrant: "lease-granted", core.RefusedQuarantine: "quarantine",
+	core.RefusedNotVoter: "not-a-voter", core.RefusedDamaged: "log-damaged", core.RefusedForgotten: "disk-rolled-back",
+}
+
+// DescribeRefusal returns the name that traces and counterexamples use for the reason in a Nack.
+func DescribeRefusal(reason core.Refusal) string {
+	return cmp.Or(refusalNames[reason], strconv.Itoa(int(reason)))
+}
+
+// DescribeUnsynced lists the writes that the seat has appended to its log and not yet synced.
+func (r *Run) DescribeUnsynced(at core.Seat) string {
+	var writes []string
+	for _, w := range r.seats[at].pending {
+		if w.instance == 0 {
+			writes = append(writes, fmt.Sprintf("promise %v with lease period %v", coreBallot(w.ballot), time.Duration(w.period)))
+		} else {
+			writes = append(writes, fmt.Sprintf("instance %d in ballot %v", w.instance, coreBallot(w.ballot)))
+		}
+	}
+	return cmp.Or(listLines(writes, "", ", "), "nothing")
+}
+
 func describeEvent(e *core.Event) string {
 	return strings.NewReplacer("{ballot}", e.Ballot.String(), "{instance}", strconv.FormatUint(uint64(e.Instance), 10),
 		"{round}", strconv.FormatUint(e.Round, 10)).Replace(actionDescriptions[e.Action])
@@ -51,20 +74,31 @@ func describeRestart(found []core.Event) string {
 type violation struct {
 	rule   *proved.Rule
 	values proved.Explanation
+	// excluded, if not nil, is the reason why a voter is missing from the quorum of the step.
+	excluded *violation
 }
 
 // explain returns the message for a step that violates a rule. did describes the step.
 func (r *Run) explain(at core.Seat, did string, v *violation) string {
-	return fmt.Sprintf("n%d %s, which violates %s%s\nIn the spec, n%d is %s.\n%s",
-		at, did, v.rule.Citation(), describeValues(&v.values), at, r.describeNode(r.seats[at].node), v.rule.ActionDoc())
+	reason := v.rule.Citation() + describeValues(&v.values)
+	if v.excluded != nil {
+		reason += "\nCounting all voters would violate another rule (" + strings.TrimSuffix(v.excluded.rule.Text, ".") + ")" +
+			describeValues(&v.excluded.values)
+	}
+	return fmt.Sprintf("n%d %s, which violates %s\nIn the spec, n%d is %s.\n%s",
+		at, did, reason, at, r.describeNode(r.seats[at].node), v.rule.ActionDoc())
 }
 
 // maxListed limits the comparisons and the facts in a message, because a formula can range over the whole log.
 const maxListed = 8
 
-// describeValues returns a line for each comparison and each fact. Each line begins with a line break.
+// describeValues returns the text that follows the statement of a rule: the comparisons, and a line for each fact.
 func describeValues(x *proved.Explanation) string {
-	return listLines(x.Unmet, "\n", "\nor: ") + listLines(x.Facts, "\n  ", "\n  ")
+	prefix := "; "
+	if len(x.Unmet) > 1 {
+		prefix = "\nEither "
+	}
+	return listLines(x.Unmet, prefix, "\nor ") + listLines(x.Facts, "\n  ", "\n  ")
 }
 
 func listLines(lines []string, prefix, separator string) string {

@@ -54,7 +54,9 @@ func (r *Run) executeLease(s *seat, e *core.Event) *violation {
 		if !r.timeless {
 			end = proved.Time(e.LeaseEnd) + s.offset
 		}
-		return take(r, proved.LeaseHold{N: n, T: end, Q: granted})
+		return takeWithQuorum(r, n, granted, func(q proved.NodeSet) proved.LeaseHold {
+			return proved.LeaseHold{N: n, T: end, Q: q}
+		})
 	case e.Action == core.ActRelease && (grantEnded || !r.spec.Released.At(b)):
 		return take(r, proved.Release{N: n, B: b})
 	case e.Action == core.ActDrop && grantEnded:
@@ -139,7 +141,9 @@ func (r *Run) executeRead(n proved.Node, e *core.Event) *violation {
 			confirmed := r.spec.Confirmed.At(a).At(b)
 			return a == n || confirmed.At(p) >= request || awaited != 0 && confirmed.At(own) >= awaited
 		})
-		return take(r, proved.AnswerConfirmed{N: n, M: own, P: p, R: request, I: i, Q: confirming})
+		return takeWithQuorum(r, n, confirming, func(q proved.NodeSet) proved.AnswerConfirmed {
+			return proved.AnswerConfirmed{N: n, M: own, P: p, R: request, I: i, Q: q}
+		})
 	default:
 		answered := request
 		for answered < r.spec.Asked.At(p) && !r.spec.ReadIndex.At(p).At(answered).At(i) {

@@ -156,6 +156,19 @@ func take[A proved.Action](r *Run, a A) *violation {
 	return violated
 }
 
+// takeWithQuorum is like take for an action of node n whose quorum q this package has selected. If q is too
+// small, the violation includes the reason why another voter does not count.
+func takeWithQuorum[A proved.Action](r *Run, n proved.Node, q proved.NodeSet, action func(proved.NodeSet) A) *violation {
+	violated := take(r, action(q))
+	if violated == nil || r.configurationOf(n).isMajority(q) {
+		return violated
+	}
+	if all := check(r, action(proved.NodeSetOf(r.configurationOf(n).voters...))); all != nil && all.rule != violated.rule {
+		violated.excluded = all
+	}
+	return violated
+}
+
 // check is like take, but does not execute the action. It collects the values of a false guard at once,
 // because the caller may change the state before it reports the violation.
 func check[A proved.Action](r *Run, a A) *violation {

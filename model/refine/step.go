@@ -122,7 +122,9 @@ func (r *Run) execute(at core.Seat, e *core.Event) *violation {
 		return r.sync(s, e.Durable)
 	case core.ActCommit:
 		r.nameVoters(i, r.spec.Value.At(n).At(i))
-		return take(r, proved.Commit{N: n, I: i, Q: r.votersFor(n, i)})
+		return takeWithQuorum(r, n, r.votersFor(n, i), func(q proved.NodeSet) proved.Commit {
+			return proved.Commit{N: n, I: i, Q: q}
+		})
 	case core.ActLearn:
 		return take(r, proved.LearnCommit{N: n, B: b, K: i})
 	case core.ActTake:

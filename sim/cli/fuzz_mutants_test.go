@@ -29,7 +29,7 @@ func TestFuzzFindsInjectedBugsInItsWorkers(t *testing.T) {
 	code, out, _ := call(t, "fuzz", "smoke:1", "--seeds", "200", "--inject", "vote-before-sync", "--out", dir)
 	require.Equal(t, exitSafety, code, out)
 	require.Regexp(t, `^\nFAILED  durable-before-send  smoke:\d+ `, out)
-	found := regexp.MustCompile(`(?m)^  (\S+/page.html) .*\n  .*show (\S+/min.schedule) .*delays: (\d+), events: \d+\)$`).FindStringSubmatch(out)
+	found := regexp.MustCompile(`(?m)^  (\S+/page.html) .*\n  .*show (\S+/min.schedule) .*\(events: \d+\)$`).FindStringSubmatch(out)
 	require.NotNil(t, found, out)
 	code, again, _ := call(t, "replay", "--quiet", found[2])
 	require.Equal(t, exitSafety, code, again)
@@ -37,7 +37,7 @@ func TestFuzzFindsInjectedBugsInItsWorkers(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(page), "durable-before-send")
 	data, _ := pageOf(t, exitSafety, "show", found[2])
-	require.Equal(t, found[3], strconv.Itoa(len(data.Decisions)), "the terminal and the page count the same faults")
+	require.Contains(t, out, "injected faults and delays: "+strconv.Itoa(len(data.Decisions))+"\n")
 }
 
 // The table names a run for each bug. If that run no longer detects the bug, --seek

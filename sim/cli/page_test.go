@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"fmt"
 	"path/filepath"
 	"testing"
 
@@ -30,6 +31,19 @@ func TestPageShowsTwoLeases(t *testing.T) {
 	for _, name := range serve {
 		require.Contains(t, data.Failure.Text, name)
 	}
+}
+
+func TestPageAndTerminalListTheSameFaults(t *testing.T) {
+	defer func() { require.NoError(t, injectBugs("")) }()
+	const file = "../../sim/internal/replay/testdata/mutant-lease-from-ack.schedule"
+	data, _ := pageOf(t, exitSafety, "show", file)
+	require.NotEmpty(t, data.Decisions)
+	want := fmt.Sprintf("injected faults and delays: %d\n", len(data.Decisions))
+	for k, d := range data.Decisions {
+		want += fmt.Sprintf("  %2d  %s  %s\n", k+1, micros(d.At), d.Text)
+	}
+	_, out, _ := call(t, "run", file)
+	require.Contains(t, out, want)
 }
 
 func TestShrinkPrintsATest(t *testing.T) {

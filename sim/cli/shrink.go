@@ -28,8 +28,9 @@ func shrinkCommand() *cobra.Command {
   arakoon-sim shrink lost.schedule --events 0 --out lost.schedule
   arakoon-sim shrink ci:42 --out sim/internal/replay/testdata/lost.schedule --cause "a promise is not written" --test Lost`,
 		Long: `Searches for a smaller run that fails the same check. It first tries a shorter fault phase
-and fewer fault classes, nodes, clients and operations. It then removes decisions, and
-finally reduces their values. The same --events and --runs produce the same result.`,
+and fewer fault classes, nodes, clients and operations. It then removes faults and delays,
+replaces faults with simpler ones, and reduces their values. If an expectation fails, the
+steps and options stay. The same --events and --runs produce the same result.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := src.load(cmd, args); err != nil {

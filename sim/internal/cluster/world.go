@@ -4,6 +4,7 @@ import (
 	"io"
 	"runtime/debug"
 	"slices"
+	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
 	"github.com/openvstorage/arakoon-go/sim/internal/choice"
@@ -150,7 +151,8 @@ func (w *World) RunUntil(t int64) {
 			// themselves may panic on the inconsistent state.
 			if w.Failure == nil {
 				// The stack trace is only for diagnosis and does not influence any decision.
-				w.Fail("no-panic", "%v\n%s", p, debug.Stack())
+				_, frames, _ := strings.Cut(string(debug.Stack()), "\npanic(") // omits the frames of this handler
+				w.Fail("no-panic", "%v\npanic(%s", p, frames)
 			}
 			w.Done = true
 		}

@@ -195,8 +195,8 @@ func (r *MVCC) CheckQuery(i core.Instance, request mvcc.Request, got mvcc.Result
 		want = r.After(i).Apply(request)
 	}
 	if !revisions.Agree(got, want) {
-		return Violated("revised-answers", "%s returned %+v after instance %d, but the model returned %+v",
-			revisions.Format(request), got, i, want)
+		return Violated("revised-answers", "%s returned %s after instance %d, but the model returned %s",
+			revisions.Format(request), nonZeroFields(got), i, nonZeroFields(want))
 	}
 	return nil
 }

@@ -106,6 +106,15 @@ func (s *Steps) report(reason string) *Violation {
 	return Violated("spec-step", "%s", reason)
 }
 
+// WithUnsynced adds the node's unsynced writes to v, which may be nil. They distinguish a missing sync from a
+// missing write.
+func (s *Steps) WithUnsynced(seat core.Seat, v *Violation) *Violation {
+	if v != nil && !s.Failed {
+		v.Text += "\nAppended to its log and waiting for a sync: " + s.run.DescribeUnsynced(seat)
+	}
+	return v
+}
+
 // Wiped records that a node's disk was replaced.
 func (s *Steps) Wiped(seat core.Seat) { s.run.Wipe(seat) }
 

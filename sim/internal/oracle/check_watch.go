@@ -114,7 +114,8 @@ func (t *WatchChecker) skipTo(i core.Instance, reset bool) *Violation {
 		t.at++
 		for _, d := range t.effects.of(t.at) {
 			if t.follow(d) && !reset {
-				return Violated("told-once", "did not receive instance %d, which changes watched keys", t.at)
+				return Violated("told-once", "did not receive instance %d, which changes watched keys, "+
+					"although it has advanced through instance %d without a reset", t.at, i)
 			}
 		}
 	}

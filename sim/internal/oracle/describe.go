@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/openvstorage/arakoon-go/core"
+	"github.com/openvstorage/arakoon-go/model/refine"
 )
 
 // Describe formats a message as a single line for traces and failure reports.
@@ -26,7 +27,7 @@ func Describe(msg core.Message) string {
 	case *core.Behind:
 		return fmt.Sprintf("Behind b=%v commit=%d", m.B, m.Commit)
 	case *core.Nack:
-		return fmt.Sprintf("Nack b=%v reason=%d promised=%v commit=%d", m.B, m.Reason, m.Promised, m.Commit)
+		return fmt.Sprintf("Nack b=%v reason=%s promised=%v commit=%d", m.B, refine.DescribeRefusal(m.Reason), m.Promised, m.Commit)
 	case *core.Accept:
 		return fmt.Sprintf("Accept b=%v first=%d commit=%d from=%d values=%d", m.B, m.First, m.Commit, m.From, len(m.Values))
 	case *core.Accepted:

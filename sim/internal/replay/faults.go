@@ -24,14 +24,23 @@ type Fault struct {
 	step      int // index in Recording.Steps, if Decisions is empty
 }
 
+// maxShrunkFaults is the number of faults and delays up to which a run is treated as shrunk.
+const maxShrunkFaults = 100
+
 // Faults lists the faults of a recording in chronological order. The terminal and the page both show this
-// list. The recording must come from [Recorded] or [Shrink], because a parsed one has no times.
+// list. It includes the ordinary ones only for a shrunk run, in which the failure needs each of them.
+//
+// The recording must come from [Recorded] or [Shrink], because a parsed one has no times.
 func (r *Recording) Faults() []Fault {
 	g := newWording(r.Options)
 	faults := r.stepFaults()
-	for _, group := range groupDecisions(r.Decisions) {
+	groups := groupDecisions(r.Decisions)
+	for _, group := range groups {
 		first := group[0]
 		f := Fault{At: first.Time, Ordinary: !namesFault(first.Identity), Decisions: group}
+		if f.Ordinary && len(groups) > maxShrunkFaults {
+			continue
+		}
 		var lines []string
 		for _, d := range group {
 			if d.Kind == choice.DecideFaultAt {

@@ -25,7 +25,7 @@ type Budget struct {
 
 // Size measures how large a run is. Runs are compared by these fields, in this order.
 type Size struct {
-	Faults     int // length of [Recording.Faults]
+	Faults     int // number of faults and delays, not counting their details
 	Complexity int // how far the faults are from the simplest one
 	Decisions  int // number of decisions that differ from the default
 	Events     uint64

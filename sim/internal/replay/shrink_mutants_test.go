@@ -54,6 +54,19 @@ func TestShrinkKeepsTheFailure(t *testing.T) {
 	}
 }
 
+func TestShrinkReducesARollbackOfAMajorityToARestart(t *testing.T) {
+	defer core.ClearInjectedBugs()
+	require.NoError(t, core.Inject("quarantine-skipped"))
+	rec, err := ParseRecording("f", "slot 2 brings the disaster rollback-most\nthe disaster of slot 2 has others down")
+	require.NoError(t, err)
+	s, err := Shrink(rec, Budget{})
+	require.NoError(t, err)
+	require.Len(t, s.Decisions, 1)
+	require.Contains(t, s.Faults()[0].Text, "brings restart (")
+	require.Contains(t, s.Message, "is 0s, but must be at least 1.04s")
+	require.NotContains(t, s.Replay().Failure.Text, "quarantine-skipped")
+}
+
 // No decision can be removed from a run that is reported as minimal.
 func TestShrunkIsMinimal(t *testing.T) {
 	defer core.ClearInjectedBugs()

@@ -2,6 +2,7 @@ package replay
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -109,12 +110,66 @@ func TestShrinkReplacesLossesWithPartitions(t *testing.T) {
 func TestShrinkReplacesADisasterWithASimplerFault(t *testing.T) {
 	rec, err := ParseRecording("f", "slot 2 brings the disaster rollback-most\nthe disaster of slot 2 has first-node n1")
 	require.NoError(t, err)
+	rec.Decisions[0].Time = int64(rec.Options.Lease)
 	crash := choice.Identity{Kind: choice.DecideFault, A: uint8(config.FaultCrash), N: 2}
 	s, err := shrink(rec, Budget{}, failsIf(func(r *Recording) bool {
 		return has(r, rec.Decisions[0].Identity, 1) || has(r, crash, 1) && r.Options.Faults.Has(config.FaultCrash)
 	}))
 	require.NoError(t, err)
-	require.Equal(t, []string{"slot 2 brings crash"}, s.Words())
+	require.Equal(t, []choice.Decision{{Identity: crash, Choice: 1}}, s.Decisions)
+}
+
+// The replacement wins although it needs more decisions and more events, and although it comes a slot later.
+func TestShrinkPrefersTheSimplerFaultToTheShorterRun(t *testing.T) {
+	restart := choice.Identity{Kind: choice.DecideFault, A: uint8(config.FaultRestart), N: 3}
+	target := restart
+	target.Kind = choice.DecideFaultTarget
+	for _, line := range []string{"slot 2 brings power-all", "n2 dies in its 4th sync before operation 1"} {
+		rec, err := ParseRecording("f", line)
+		require.NoError(t, err)
+		rec.Decisions[0].Time = int64(rec.Options.Lease)
+		s, err := shrink(rec, Budget{}, failsIf(func(r *Recording) bool {
+			return r.Options.Nodes == 3 && (has(r, rec.Decisions[0].Identity, 1) || has(r, restart, 1) && has(r, target, 2))
+		}))
+		require.NoError(t, err)
+		require.Equal(t, []choice.Decision{{Identity: restart, Choice: 1}, {Identity: target, Choice: 2}}, s.Decisions, line)
+	}
+}
+
+func TestShrinkRemovesStepsUnlessAnExpectationFails(t *testing.T) {
+	rec, err := ParseRecording("f", "at 1s: kill n0\nat 2s: kill n1\nat 3s: kill n2")
+	require.NoError(t, err)
+	for check, want := range map[string]int{"agreement": 1, "expectation": 3} {
+		s, err := shrink(rec, Budget{}, func(r *Recording, _ choice.Decider, _ uint64, _ bool) cluster.Result {
+			result := cluster.Result{Options: r.Options}
+			if strings.Contains(r.Text(), "kill n1") {
+				result.Failure = &cluster.Failure{Check: check, Text: "line 4: not met"}
+			}
+			return result
+		})
+		require.NoError(t, err)
+		require.Len(t, s.Steps, want, check)
+		require.Equal(t, check == "expectation", s.Options == rec.Options)
+	}
+}
+
+func TestShrinkDrawsARunWithoutJitter(t *testing.T) {
+	rec := Recording{Options: config.FaultFree()}
+	for n := range uint32(2 * longRun) {
+		rec.Decisions = append(rec.Decisions, choice.Decision{Identity: choice.Identity{Kind: choice.DecideDelay, N: n}, Choice: 1})
+	}
+	brittle := failsIf(func(r *Recording) bool { return len(r.Decisions) == len(rec.Decisions) })
+	s, err := shrink(rec, Budget{Runs: 30}, func(r *Recording, d choice.Decider, limit uint64, history bool) cluster.Result {
+		drawn := func(kind choice.DecisionKind) bool {
+			return d.Choose(choice.Identity{Kind: kind}, choice.Odds{PPM: choice.Million, Outcomes: 1}) > 0
+		}
+		if drawn(choice.DecideLose) && !drawn(choice.DecideDelay) {
+			return cluster.Result{Options: r.Options, Failure: &cluster.Failure{Check: "agreement"}}
+		}
+		return brittle(r, d, limit, history)
+	})
+	require.NoError(t, err)
+	require.Empty(t, s.Decisions)
 }
 
 func TestShrinkDropsFaultsWithoutAnEffectUnlessTheFailureNeedsThem(t *testing.T) {
@@ -166,6 +221,7 @@ func TestFailuresAreAlike(t *testing.T) {
 		want bool
 	}{
 		{cluster.Failure{Check: "agreement", Text: "a"}, cluster.Failure{Check: "agreement", Text: "b"}, true},
+		{cluster.Failure{Check: "expectation", Text: "line 1: a"}, cluster.Failure{Check: "expectation", Text: "line 12: a"}, false},
 		{cluster.Failure{Check: "agreement"}, cluster.Failure{Check: "promises-only-grow"}, false},
 		{cluster.Failure{Check: "no-panic", Text: "index 3 out of 2\nstack"}, cluster.Failure{Check: "no-panic", Text: "index 7 out of 5\nother"}, true},
 		{cluster.Failure{Check: "no-panic", Text: "index 3 out of 2"}, cluster.Failure{Check: "no-panic", Text: "a nil pointer"}, false},

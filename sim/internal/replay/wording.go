@@ -296,16 +296,6 @@ func readOrdinal(s string, to *uint32) bool {
 	return number(digits, to) && ordinal(*to) == s
 }
 
-// Words returns one sentence for each decision in the recording.
-func (r *Recording) Words() []string {
-	g := newWording(r.Options)
-	out := make([]string, len(r.Decisions))
-	for i, d := range r.Decisions {
-		out[i] = g.format(d)
-	}
-	return out
-}
-
 // Phrases returns the sentence templates of all decisions. [Placeholders] explains them.
 func Phrases() []string {
 	var all []string

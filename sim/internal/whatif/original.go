@@ -44,7 +44,7 @@ func newOriginal(run string, rec replay.Recording, result *cluster.Result) *orig
 			o.rec.Decisions = append(o.rec.Decisions, d)
 		}
 	}
-	o.faults = slices.DeleteFunc(notableFaults(&o.rec), func(f replay.Fault) bool { return len(f.Decisions) == 0 })
+	o.faults = slices.DeleteFunc(o.rec.Faults(), func(f replay.Fault) bool { return len(f.Decisions) == 0 })
 	return o
 }
 
