@@ -127,7 +127,7 @@ func (l *Ledger) CheckPowerLossRecovery(r *core.Restored) *Violation {
 
 // highest returns the durable entry with the highest ballot at instance i.
 func (l *Ledger) highest(i core.Instance) (top Held, ok bool) {
-	for _, h := range l.Accepted[i] {
+	for _, h := range l.At(i) {
 		if !ok || top.Ballot.Less(h.Ballot) {
 			top = h
 			ok = true
