@@ -19,19 +19,19 @@ func TestExceptions_AcceptOnlyTheirCases(t *testing.T) {
 
 // exceptionCases holds the cases of the exceptions that need no simulated node. Package check has the others.
 var exceptionCases = []ExceptionCase{
-	{exception.LossyRestart, "the disk is intact", "held-cut-behind", func(within bool) (*Violation, exception.Uses) {
+	{exception.LossyRestart, "the disk is intact", "Each synced entry is recovered", func(within bool) (*Violation, exception.Uses) {
 		return lossyRestart(refine.Disk{Damaged: within}, nil).result()
 	}},
-	{exception.LossyRestart, "the quarantine is skipped", "quarantine-skipped", func(within bool) (*Violation, exception.Uses) {
+	{exception.LossyRestart, "the quarantine is skipped", "The quarantine outlasts", func(within bool) (*Violation, exception.Uses) {
 		return lossyRestart(refine.Disk{Damaged: true}, func(e *core.Event) {
 			e.Period = time.Second
 			e.GrantEnd = core.Time(Pick(within, 2*time.Second, 0))
 		}).result()
 	}},
-	{exception.LossyRestart, "the commit index is too high", "restart-commits", func(within bool) (*Violation, exception.Uses) {
+	{exception.LossyRestart, "the commit index is too high", "has committed the recovered", func(within bool) (*Violation, exception.Uses) {
 		return lossyRestart(refine.Disk{Damaged: true}, func(e *core.Event) { e.Commit = Pick[core.Instance](within, 0, 1) }).result()
 	}},
-	{exception.LossyRestart, "the commit index exceeds the lost one", "restart-commits", func(within bool) (*Violation, exception.Uses) {
+	{exception.LossyRestart, "the commit index exceeds the lost one", "has committed the recovered", func(within bool) (*Violation, exception.Uses) {
 		p, b := elected()
 		p.proposes(0, b, 1, 7).syncs(0).accepts(1, b, 1, 7).syncs(1).commits(0, b, 1)
 		p.proposes(0, b, 2, 8).syncs(0).accepts(1, b, 2, 8).syncs(1)
@@ -41,7 +41,7 @@ var exceptionCases = []ExceptionCase{
 		}
 		return p.result()
 	}},
-	{exception.LossyRestart, "an entry was never proposed", "corruption-unnoticed", func(within bool) (*Violation, exception.Uses) {
+	{exception.LossyRestart, "an entry was never proposed", "entry was proposed in", func(within bool) (*Violation, exception.Uses) {
 		held := core.Event{Action: core.ActHeld, Ballot: Ballot(1, 1), Instance: 2, ValueHash: Pick[uint64](within, 0, 9)}
 		return lossyRestart(refine.Disk{Damaged: true}, nil, held).result()
 	}},
@@ -60,7 +60,7 @@ var exceptionCases = []ExceptionCase{
 		return FirstOf(logValues(g, ledgers[:2], Ballot(2, 1), 3, Set("y")),
 			logValues(g, ledgers[:2], Ballot(3, 2), 3, Set(Pick(within, "y", "z")))), g.Exceptions
 	}},
-	{exception.ReusedBallot, "neither use has proposed the value", "not enabled", func(within bool) (*Violation, exception.Uses) {
+	{exception.ReusedBallot, "neither use has proposed the value", "has proposed this value", func(within bool) (*Violation, exception.Uses) {
 		p, b := withReusedBallot()
 		clear(p.uses)
 		return p.accepts(2, b, 1, Pick[uint64](within, 7, 9)).result()
@@ -132,7 +132,7 @@ func TestLossyRestart_AllowsOnlyTheBallotsOfEntriesThatAreCommittedAgain(t *test
 	unelected := Ballot(9, 1)
 	damaged := refine.Disk{Damaged: true}
 	const copied = core.NoSeat
-	const oldEpoch = "follows-old-epoch"
+	const oldEpoch = "an earlier epoch"
 	for name, c := range map[string]struct {
 		run  *scriptedRun
 		rule string // the guard that rejects the run, or empty
@@ -141,7 +141,7 @@ func TestLossyRestart_AllowsOnlyTheBallotsOfEntriesThatAreCommittedAgain(t *test
 		"copies an entry of the second epoch": {inThirdEpoch().recovers(damaged, 2).follows(second, copied), ""},
 		"copies with a ballot that had ended": {inThirdEpoch().recovers(damaged, 2).follows(first, copied), oldEpoch},
 		"copies with an unelected ballot": {
-			inThirdEpoch().recovers(damaged, 0).follows(unelected, copied), "follows-candidate"},
+			inThirdEpoch().recovers(damaged, 0).follows(unelected, copied), "has had a master"},
 		"follows an old master": {inThirdEpoch().recovers(damaged, 0).follows(first, 0), oldEpoch},
 		"follows an old master after copying": {
 			inThirdEpoch().recovers(damaged, 0).follows(first, copied).follows(second, 0), oldEpoch},
@@ -155,7 +155,7 @@ func TestLossyRestart_AllowsOnlyTheBallotsOfEntriesThatAreCommittedAgain(t *test
 		"holds a ballot that had ended":      {inThirdEpoch().recoversPromise(damaged, heldAt(4, first)), oldEpoch},
 		"holds an entry of its own epoch":    {inThirdEpoch().recoversPromise(damaged, heldAt(5, second)), oldEpoch},
 		"holds an unelected ballot": {
-			inThirdEpoch().recoversPromise(damaged, heldAt(4, unelected)), "follows-candidate"},
+			inThirdEpoch().recoversPromise(damaged, heldAt(4, unelected)), "has had a master"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if c.rule == "" {
@@ -256,5 +256,5 @@ func TestRestart_OfAReplacedDiskNeedsAQuarantine(t *testing.T) {
 	p, _ := elected()
 	p.s.Wiped(1)
 	found := []core.Event{{Action: core.ActRestart, Role: core.RoleFollower, Period: time.Second}}
-	require.Contains(t, p.s.Restarted(1, refine.Disk{Member: 2}, p.now, found).Text, "quarantine-skipped")
+	require.Contains(t, p.s.Restarted(1, refine.Disk{Member: 2}, p.now, found).Text, "The quarantine outlasts")
 }
