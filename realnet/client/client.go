@@ -95,6 +95,10 @@ type Config struct {
 	// The function that it returns is called with the outcome before the call returns. Retries are a
 	// part of one call. Trace is intended for metrics and tests, and must be safe for concurrent use.
 	Trace func(ctx context.Context, call Call) (done func(wire.Reply, error))
+	// TraceWatch is like Trace for watches. The function received is called before each Batch is
+	// delivered. The function done is called with the error that ends the watch, or with nil if the
+	// caller stops iterating.
+	TraceWatch func(ctx context.Context, prefix string, from ResumeToken) (received func(Batch), done func(error))
 }
 
 // Call describes a read or an update for Config.Trace. Exactly one of Update and Query is set. The

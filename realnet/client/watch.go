@@ -81,8 +81,11 @@ func (c *Client) Watch(ctx context.Context, prefix string, from ResumeToken, opt
 		for _, opt := range opts {
 			opt(w)
 		}
+		if c.cfg.TraceWatch != nil {
+			w.trace(c.cfg.TraceWatch(ctx, prefix, from))
+		}
 		if err := w.run(ctx); err != errIterationStopped {
-			yield(Batch{}, err)
+			w.yield(Batch{}, err)
 		}
 	}
 }
@@ -109,6 +112,21 @@ type watchState struct {
 	last     *node      // the node that most recently served the watch, or nil
 	attempts attemptLog // attempts since the watch was last served
 	rounds   int        // unsuccessful passes over all nodes since the watch was last served
+}
+
+// trace passes everything that the watch yields to the functions from Config.TraceWatch.
+func (w *watchState) trace(received func(Batch), done func(error)) {
+	yield := w.yield
+	w.yield = func(b Batch, err error) bool {
+		if err == nil {
+			received(b)
+		}
+		more := yield(b, err)
+		if err != nil || !more {
+			done(err)
+		}
+		return more
+	}
 }
 
 // run serves the watch, reconnecting with backoff whenever a node fails. It returns the error that
